@@ -103,6 +103,7 @@ func Open(_ context.Context, cfg *config.Config, deps Deps) (_ *Server, err erro
 	}
 	if s.raft, err = s.node.OpenRaft(raft.Options{
 		Dir: filepath.Join(cfg.Node.Dir, "raft"), Address: cfg.RaftAddress(), NodeID: int64(id.NodeID), SyncInterval: cfg.Raft.SyncInterval,
+		Sleep: true,
 	}); err != nil {
 		return nil, err
 	}

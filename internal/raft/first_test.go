@@ -27,15 +27,15 @@ func TestNewGroupElectsAtOnce(t *testing.T) {
 // TestEager: the first member asks until it hears of an election, and then no more.
 func TestEager(t *testing.T) {
 	asked := 0
-	hear := eager(7, 3, func(m raftpb.Message) error {
+	hear := eager(7, func(m raftpb.Message) error {
 		if m.Type == raftpb.Election {
 			require.EqualValues(t, 7, m.From)
 			asked++
 		}
 		return nil
 	})
-	tick, answer := raftpb.Message{Type: raftpb.LocalTick}, raftpb.Message{Type: raftpb.RequestPreVoteResp}
-	for _, m := range []raftpb.Message{tick, tick, answer, tick} {
+	ask, answer := localMessage(1, 7, localCampaign), raftpb.Message{Type: raftpb.RequestPreVoteResp}
+	for _, m := range []raftpb.Message{ask, ask, answer, ask} {
 		require.NoError(t, hear(m))
 	}
 	require.Equal(t, 2, asked)

@@ -97,13 +97,16 @@ type trio struct {
 	seen  []raftpb.Message
 }
 
-func newTrio(t testing.TB, dir string) *trio {
+func newTrio(t testing.TB, dir string, adjust ...func(*Options)) *trio {
 	c := &trio{t: t}
 	for i := range c.o {
 		c.o[i] = Options{
 			Dir: filepath.Join(dir, fmt.Sprint(i)), Cluster: "test", NodeID: int64(i + 1), Address: freeAddress(t),
 			Tick: 20 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20,
-			Log: silent(), Fault: c.record,
+			Log: silent(), Fault: c.record, Sleep: true,
+		}
+		for _, f := range adjust {
+			f(&c.o[i])
 		}
 	}
 	for i := range c.o {
@@ -161,7 +164,7 @@ func (c *trio) record(_ string, m *raftpb.Message) bool {
 func (c *trio) propose() bool {
 	for i := range c.hosts {
 		h := c.host(i)
-		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
+		ctx, cancel := context.WithTimeout(context.Background(), 150*time.Millisecond)
 		_, err := h.NodeHost().SyncPropose(ctx, h.NodeHost().GetNoOPSession(forgedShard), binary.BigEndian.AppendUint64(nil, 1))
 		cancel()
 		if err == nil {

@@ -19,12 +19,7 @@ func checksFirst(t raftpb.MessageType) bool {
 	return t == raftpb.Heartbeat || t == raftpb.Replicate || t == raftpb.InstallSnapshot
 }
 
-// fuse puts one in front of a replica that has been started, and returns its term. asks is for
-// eager.
-func (h *Host) fuse(shardID, replicaID uint64, asks int) (term uint64, err error) {
-	return intercept(h.NodeHost(), shardID, func(core handler) handler { return h.fused(shardID, replicaID, eager(replicaID, asks, core)) })
-}
-
+// fused puts one in front of next.
 func (h *Host) fused(shardID, replicaID uint64, next handler) handler {
 	blown := false
 	var log disputed

@@ -33,7 +33,8 @@ type Group struct {
 }
 
 // Config returns dragonboat's settings of a replica. Leases and recovery depend
-// on CheckQuorum, PreVote, OrderedConfigChange and on not quiescing.
+// on CheckQuorum, PreVote, and OrderedConfigChange. dragonboat's quiescence stays off: a
+// group in it does not notice that its leader has died. See sleep.go for ours.
 func (h *Host) Config(g Group) config.Config {
 	return config.Config{
 		ShardID:             g.ShardID,
@@ -75,11 +76,11 @@ func (h *Host) startReplica(ctx context.Context, g Group, start func(members map
 		h.guard.root(g.ShardID, g.ReplicaID)
 	}
 	h.failed.remove(g.ShardID, g.ReplicaID)
-	asks := h.firstAsks(g)
+	first := h.isFirst(g)
 	for {
 		err := guarded(func() error { return start(members, join) })
 		if err == nil {
-			return h.admit(g, asks)
+			return h.admit(g, first)
 		}
 		if !errors.Is(err, dragonboat.ErrShardAlreadyExist) {
 			return err
@@ -92,13 +93,20 @@ func (h *Host) startReplica(ctx context.Context, g Group, start func(members map
 	}
 }
 
-// admit lets messages through to a replica that has been started.
-func (h *Host) admit(g Group, asks int) error {
-	term, err := h.fuse(g.ShardID, g.ReplicaID, asks)
+// admit lets messages and ticks through to a replica that has been started.
+func (h *Host) admit(g Group, first bool) error {
+	s := &sleeper{shardID: g.ShardID, replicaID: g.ReplicaID}
+	term, err := intercept(h.NodeHost(), g.ShardID, func(state coreState, core handler) handler {
+		return s.watch(state, h.o.idleTicks(), eager(g.ReplicaID, h.fused(g.ShardID, g.ReplicaID, core)))
+	})
 	if err != nil {
 		return fmt.Errorf("replica %d of shard %x stopped while it was started: %w", g.ReplicaID, g.ShardID, err)
 	}
 	h.gate.enter(g.ShardID, g.ReplicaID, term, g.Check)
+	h.sleepers.add(s)
+	if first {
+		h.background.Go(func() { h.campaign(g) })
+	}
 	return nil
 }
 
@@ -125,6 +133,7 @@ func (h *Host) bootstrap(g Group) (map[uint64]string, bool, error) {
 // machine's Close tells when.
 func (h *Host) Stop(shardID, replicaID uint64) error {
 	h.gate.leave(shardID, replicaID)
+	h.sleepers.remove(shardID, replicaID)
 	err := h.NodeHost().StopReplica(shardID, replicaID)
 	if errors.Is(err, dragonboat.ErrShardNotFound) || errors.Is(err, dragonboat.ErrClosed) {
 		return nil

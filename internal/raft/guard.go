@@ -147,7 +147,7 @@ func (g *guard) incoming(m *raftpb.Message) bool {
 		}
 		return true
 	case raftpb.HeartbeatResp:
-		g.hear(m)
+		g.hear(m.ShardID, m.From, m.Reject)
 		return true
 	case raftpb.Heartbeat:
 		return g.short.accept(m)
@@ -236,10 +236,10 @@ func (g *guard) allowTransfer(m *raftpb.Message) {
 	p.transferTo, p.transferTerm = m.From, m.Term
 }
 
-func (g *guard) hear(m *raftpb.Message) {
+func (g *guard) hear(shardID, from uint64, unfit bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.shardLocked(m.ShardID).heard[m.From] = answer{g.now(), m.Reject}
+	g.shardLocked(shardID).heard[from] = answer{g.now(), unfit}
 }
 
 // silence returns how long ago a member last answered a heartbeat, and whether it

@@ -38,6 +38,9 @@ type Options struct {
 	// Tick is raft's unit of time, and the counts are in ticks. A leader silent for one to two times ElectionTicks is replaced.
 	Tick                          time.Duration
 	ElectionTicks, HeartbeatTicks int
+	// Sleep lets idle groups go without ticks and heartbeats. Requests to the NodeHost then
+	// need timeouts of half a second at least, and may end a second or two late.
+	Sleep bool
 	// Workers is the number of goroutines that step the groups and write the log,
 	// which they share.
 	Workers int
@@ -73,6 +76,11 @@ const (
 	// holdMarginTicks: promises to a leader outlast its lease by one tick.
 	holdMarginTicks = 2
 	minElectionTick = leaseMarginTicks + 1
+	// idleElections is how many election timeouts without work a group stays awake. Waking
+	// costs nothing; this only spares groups that are used now and then both kinds of upkeep.
+	idleElections = 4
+	// slowTick is the longest that dragonboat's own tick becomes for the sake of sleep.
+	slowTick = 500 * time.Millisecond
 	// closeWait bounds Close; dragonboat may wait for a stuck state machine.
 	closeWait = 20 * time.Second
 )
@@ -88,12 +96,13 @@ const (
 
 // Host is one dragonboat NodeHost.
 type Host struct {
-	o     Options
-	log   *logrus.Entry
-	book  *Book
-	hub   *hub
-	guard *guard
-	gate  *gate
+	o        Options
+	log      *logrus.Entry
+	book     *Book
+	hub      *hub
+	guard    *guard
+	gate     *gate
+	sleepers *sleepers
 	// refusals are noted in one place, whoever refuses.
 	refusals *refusals
 	failed   failed
@@ -104,7 +113,8 @@ type Host struct {
 	close    sync.Once
 	err      error // of Close
 
-	closing, watched chan struct{} // of watchLog
+	closing    chan struct{} // ends background
+	background sync.WaitGroup
 
 	registry  *registry
 	transport *transport
@@ -125,7 +135,7 @@ func Open(o Options) (*Host, error) {
 	}
 	h := &Host{
 		o: o, log: o.Log, hub: newHub(), self: o.self(), delays: newDelays(time.Now),
-		closing: make(chan struct{}), watched: make(chan struct{}),
+		closing: make(chan struct{}), sleepers: newSleepers(o.HeartbeatTicks, o.ElectionTicks),
 	}
 	if h.book, err = OpenBook(o.Dir); err != nil {
 		return nil, err
@@ -172,6 +182,23 @@ func (o Options) checked() (Options, error) {
 	return o, err
 }
 
+// idleTicks is after how many ticks without work a leader wants to sleep, 0 = never.
+func (o Options) idleTicks() int {
+	if !o.Sleep {
+		return 0
+	}
+	return idleElections * o.ElectionTicks
+}
+
+// requestTick is dragonboat's own tick. It visits every group, asleep or not, and is
+// left with the timeouts of requests; the ticks of raft come from pacer.
+func (o Options) requestTick() time.Duration {
+	if !o.Sleep {
+		return o.Tick
+	}
+	return min(slowTick, time.Duration(o.ElectionTicks)*o.Tick)
+}
+
 func (o Options) self() Target {
 	if o.NodeID != 0 {
 		return NodeTarget(o.NodeID)
@@ -202,7 +229,7 @@ func (h *Host) start(started bool) (err error) {
 		listen: h.o.Listen, deployment: h.o.deploymentID(), guard: h.guard, gate: h.gate, refusals: h.refusals,
 		fault: h.o.Fault, metrics: m, log: h.log,
 		tlsIn: h.o.Accept, tlsOut: h.o.Dial, plain: h.o.Accept == nil || h.o.PlainToo,
-		tick: h.o.Tick, learn: h.registry.Add, inlet: newInlet(h.o.Nodes),
+		tick: h.o.Tick, registry: h.registry, sleepers: h.sleepers, healthy: h.healthy, inlet: newInlet(h.o.Nodes),
 	}
 	h.transport = t
 	defer func() { // dragonboat panics on what it cannot read
@@ -218,7 +245,7 @@ func (h *Host) start(started bool) (err error) {
 		return fmt.Errorf("raft log in %s: %w", h.o.Dir, err)
 	}
 	h.nh.Store(nh)
-	go h.watchLog()
+	h.background.Go(h.watchLog)
 	return nil
 }
 
@@ -228,7 +255,7 @@ func (h *Host) nodeHostConfig(started bool, t *transport, m *metrics) config.Nod
 		DeploymentID:        h.o.deploymentID(),
 		NodeHostID:          string(h.self),
 		NodeHostDir:         h.o.Dir,
-		RTTMillisecond:      uint64(h.o.Tick.Milliseconds()),
+		RTTMillisecond:      uint64(h.o.requestTick().Milliseconds()),
 		RaftAddress:         h.o.Address,
 		ListenAddress:       h.o.Listen,
 		RaftEventListener:   h.hub,
@@ -290,6 +317,15 @@ func (h *Host) SetUnfit(on bool) { h.guard.unfit.Store(on) }
 
 // Unfit reports what SetUnfit was told.
 func (h *Host) Unfit() bool { return h.guard.unfit.Load() }
+
+// healthy reports whether pulses may speak for the replicas here. While the log hangs they
+// could send no heartbeats, and that the host cannot write is told by heartbeats only.
+func (h *Host) healthy() bool {
+	return !h.Unfit() && h.delays.pending() < time.Duration(h.o.HeartbeatTicks)*h.o.Tick
+}
+
+// Asleep is the number of replicas here that sleep.
+func (h *Host) Asleep() int { return h.sleepers.count() }
 
 // SetAddresses records where nodes listen for raft, by node id.
 func (h *Host) SetAddresses(byNode map[int64]string) error {
@@ -394,7 +430,7 @@ func (h *Host) stop(ctx context.Context) error {
 		return nil
 	}
 	close(h.closing)
-	<-h.watched
+	h.background.Wait()
 	done := make(chan error, 1)
 	go func() {
 		defer func() {

@@ -27,7 +27,6 @@ func stuckLog(waiting time.Duration) error {
 // watchLog is the goroutine that tells the server's log when the raft log gets stuck and
 // when it goes on. It touches no disk.
 func (h *Host) watchLog() {
-	defer close(h.watched)
 	t := time.NewTicker(time.Second)
 	defer t.Stop()
 	stuck := false

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -8,10 +9,11 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 )
 
-// pacer hands heartbeats and their answers to dragonboat once a tick, all in one
-// batch, instead of as they arrive.
+// pacer is raft's clock. Once a tick it hands dragonboat one batch: the heartbeats and
+// their answers that have arrived since the last, then the ticks of the replicas that
+// are awake.
 //
-// They are nearly all that an idle host receives, and every batch costs a pass of
+// Heartbeats are nearly all that an idle host receives, and every batch costs a pass of
 // dragonboat's step worker over the groups named in it. Nothing is lost by the
 // wait: raft counts in ticks, so what arrives between two of them has the same
 // effect when it is handled just before the second. A heartbeat that carries a
@@ -21,13 +23,13 @@ import (
 // a tick later: two ticks less than an election timeout and one more are still
 // before the first vote that another replica can ask for.
 type pacer struct {
-	tick   time.Duration
-	handle raftio.MessageHandler
-	learn  func(shardID, replicaID uint64, target string)
+	tick       time.Duration
+	deployment uint64
+	handle     raftio.MessageHandler
+	learn      func(shardID, replicaID uint64, target string)
 
 	mu   sync.Mutex
-	held raftpb.MessageBatch // without a source: learn has been told
-	free []raftpb.Message    // memory for the next batch
+	held []raftpb.Message // without a source: learn has been told
 }
 
 // paceLimit bounds the messages held, some 300 bytes each. What comes on top goes
@@ -42,7 +44,7 @@ func calm(m *raftpb.Message) bool {
 // hold takes the messages of b that may wait and returns b with the others. It
 // reuses their memory.
 func (p *pacer) hold(b raftpb.MessageBatch) raftpb.MessageBatch {
-	if b.BinVer != raftio.TransportBinVersion {
+	if b.BinVer != raftio.TransportBinVersion || b.DeploymentId != p.deployment {
 		return b // dragonboat says what is wrong with it
 	}
 	p.mu.Lock()
@@ -50,52 +52,57 @@ func (p *pacer) hold(b raftpb.MessageBatch) raftpb.MessageBatch {
 	urgent := b.Requests[:0]
 	for i := range b.Requests {
 		m := &b.Requests[i]
-		if !calm(m) || len(p.held.Requests) >= paceLimit {
+		if !calm(m) || len(p.held) >= paceLimit {
 			urgent = append(urgent, *m)
 			continue
 		}
 		p.learn(m.ShardID, m.From, b.SourceAddress)
-		p.held.Requests = append(p.held.Requests, *m)
+		p.held = append(p.held, *m)
 	}
-	p.held.DeploymentId, p.held.BinVer = b.DeploymentId, b.BinVer
 	b.Requests = urgent
 	return b
 }
 
-// release hands over what is held.
-func (p *pacer) release() {
-	p.mu.Lock()
-	b := p.held
-	p.held.Requests, p.free = p.free[:0], nil
-	p.mu.Unlock()
-	if len(b.Requests) > 0 {
-		p.handle(b)
-	}
-	p.mu.Lock()
-	p.free = b.Requests
-	p.mu.Unlock()
-}
-
-// run releases shortly before each tick until stop is closed. It is to be started
-// when dragonboat starts its ticker: both keep their phase.
-func (p *pacer) run(stop <-chan struct{}) {
-	// For the step worker to be through with some hundred groups.
-	lead := p.tick / 20
-	first := time.NewTimer(p.tick - lead)
-	defer first.Stop()
-	select {
-	case <-first.C:
-	case <-stop:
-		return
-	}
+// run ticks until ctx ends. ticks appends those that are due.
+func (p *pacer) run(ctx context.Context, ticks func(context.Context, []raftpb.Message) []raftpb.Message) {
 	t := time.NewTicker(p.tick)
 	defer t.Stop()
+	var batch []raftpb.Message
 	for {
-		p.release()
 		select {
 		case <-t.C:
-		case <-stop:
+		case <-ctx.Done():
 			return
 		}
+		p.mu.Lock()
+		batch, p.held = p.held, batch[:0]
+		p.mu.Unlock()
+		batch = ticks(ctx, batch)
+		p.deliver(batch...)
 	}
+}
+
+// deliver gives messages to the replicas here; dragonboat copies them.
+func (p *pacer) deliver(messages ...raftpb.Message) {
+	if len(messages) > 0 {
+		p.handle(raftpb.MessageBatch{Requests: messages, DeploymentId: p.deployment, BinVer: raftio.TransportBinVersion})
+	}
+}
+
+// localKind is what a host can say to its own replicas. dragonboat takes only messages of
+// peers from outside, so these travel as no-ops without a sender, which guard lets in from
+// no peer, and are translated in front of the core.
+type localKind uint64
+
+const (
+	localTick localKind = iota + 1
+	localCampaign
+)
+
+func localMessage(shardID, replicaID uint64, kind localKind) raftpb.Message {
+	return raftpb.Message{Type: raftpb.NoOP, ShardID: shardID, To: replicaID, Hint: uint64(kind)}
+}
+
+func isLocal(m *raftpb.Message, kind localKind) bool {
+	return m.Type == raftpb.NoOP && m.From == 0 && m.Hint == uint64(kind)
 }

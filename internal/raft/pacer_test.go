@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,16 +29,23 @@ func TestPacer(t *testing.T) {
 		learned := map[uint64]string{}
 		began := time.Now()
 		p := &pacer{
-			tick: 100 * time.Millisecond,
+			tick: 100 * time.Millisecond, deployment: 7,
 			handle: func(b raftpb.MessageBatch) {
 				b.Requests = append([]raftpb.Message(nil), b.Requests...) // its memory is used again
 				got <- handed{b, time.Since(began)}
 			},
 			learn: func(_, replicaID uint64, target string) { learned[replicaID] = target },
 		}
-		stop := make(chan struct{})
+		ctx, stop := context.WithCancel(t.Context())
+		ticks := []raftpb.Message{localMessage(1, 2, localTick)}
 		done := make(chan struct{})
-		go func() { p.run(stop); close(done) }()
+		go func() {
+			defer close(done)
+			p.run(ctx, func(_ context.Context, out []raftpb.Message) []raftpb.Message {
+				out, ticks = append(out, ticks...), nil
+				return out
+			})
+		}()
 
 		beat := message(raftpb.Heartbeat, 1, 2, 3)
 		answer := message(raftpb.HeartbeatResp, 3, 2, 3)
@@ -53,9 +61,8 @@ func TestPacer(t *testing.T) {
 		synctest.Wait()
 		require.Len(t, got, 1, "one batch for both senders")
 		b := <-got
-		require.Equal(t, []raftpb.Message{*beat, *answer}, b.Requests)
-		require.Less(t, b.when, p.tick, "before the tick")
-		require.Greater(t, b.when, p.tick*9/10)
+		require.Equal(t, []raftpb.Message{*beat, *answer, localMessage(1, 2, localTick)}, b.Requests, "before the tick")
+		require.Equal(t, p.tick, b.when)
 		require.EqualValues(t, 7, b.DeploymentId)
 		require.Empty(t, b.SourceAddress)
 		require.Equal(t, map[uint64]string{1: "a", 3: "b"}, learned)
@@ -70,21 +77,21 @@ func TestPacer(t *testing.T) {
 			require.Len(t, got, 1)
 			require.EqualValues(t, 10+i, (<-got).Requests[0].Term)
 		}
-		close(stop)
+		stop()
 		<-done
 	})
 }
 
 // What does not fit, and what dragonboat will refuse, is not held.
 func TestPacerLimits(t *testing.T) {
-	p := &pacer{learn: func(uint64, uint64, string) {}}
+	p := &pacer{deployment: 7, learn: func(uint64, uint64, string) {}}
 	beat := message(raftpb.Heartbeat, 1, 2, 3)
 	for range paceLimit {
 		require.Empty(t, p.hold(paced("a", beat)).Requests)
 	}
 	require.Len(t, p.hold(paced("a", beat)).Requests, 1)
 
-	p = &pacer{learn: func(uint64, uint64, string) {}}
+	p = &pacer{deployment: 7, learn: func(uint64, uint64, string) {}}
 	strange := paced("a", beat)
 	strange.BinVer++
 	require.Len(t, p.hold(strange).Requests, 1)

@@ -10,7 +10,7 @@ import (
 )
 
 // All that this package uses of dragonboat without being offered it is here: the place
-// where a replica's core takes its messages, and eight sizes. Whoever changes the version
+// where a replica's core takes its messages, a look at its state, and eight sizes. Whoever changes the version
 // of dragonboat looks here; private_test.go says whether it still fits. The reasons are in
 // docs/design/0015-private-parts-of-the-raft-library.md.
 
@@ -19,7 +19,7 @@ type handler func(raftpb.Message) error
 
 // intercept puts what around makes in front of the core of a replica that has been
 // started, and returns the replica's term.
-func intercept(h *dragonboat.NodeHost, shardID uint64, around func(core handler) handler) (term uint64, err error) {
+func intercept(h *dragonboat.NodeHost, shardID uint64, around func(state coreState, core handler) handler) (term uint64, err error) {
 	user, err := h.GetNodeUser(shardID)
 	if err != nil {
 		return 0, err
@@ -32,9 +32,45 @@ func intercept(h *dragonboat.NodeHost, shardID uint64, around func(core handler)
 	// The core calls itself through this field, with itself as first argument.
 	handle := field[func(core unsafe.Pointer, m raftpb.Message) error](raft, "handle")
 	inner, core := *handle, unsafe.Pointer(raft.UnsafeAddr())
-	outer := around(func(m raftpb.Message) error { return inner(core, m) })
+	outer := around(newPrivateState(raft), func(m raftpb.Message) error { return inner(core, m) })
 	*handle = func(_ unsafe.Pointer, m raftpb.Message) error { return outer(m) }
 	return raft.FieldByName("term").Uint(), nil
+}
+
+// coreState shows a core to the handlers in front of it, while they run.
+type coreState interface {
+	// position is cheap; leader 0 = none known.
+	position() (term, leader, commit uint64)
+	// settled reports whether a leader has nothing under way, and who follows it.
+	settled() (followers []uint64, ok bool)
+}
+
+type privateState struct {
+	raft                 reflect.Value
+	term, leader, commit *uint64
+}
+
+func newPrivateState(raft reflect.Value) *privateState {
+	return &privateState{raft, field[uint64](raft, "term"), field[uint64](raft, "leaderID"), field[uint64](raft.FieldByName("log").Elem(), "committed")}
+}
+
+func (p *privateState) position() (term, leader, commit uint64) { return *p.term, *p.leader, *p.commit }
+
+func (p *privateState) settled() (followers []uint64, ok bool) {
+	of := p.raft.FieldByName
+	// A limit on the rate is lifted by ticks only, and keeps out the proposals that would bring them.
+	if of("applied").Uint() != *p.commit || of("leaderTransferTarget").Uint() != 0 || of("nonVotings").Len() > 0 || of("rl").Elem().FieldByName("limited").Bool() {
+		return nil, false
+	}
+	for id, member := range of("remotes").Seq2() { // the leader's own match is the end of its log
+		if member.Elem().FieldByName("match").Uint() != *p.commit {
+			return nil, false
+		}
+		if id.Uint() != *p.leader {
+			followers = append(followers, id.Uint())
+		}
+	}
+	return followers, true
 }
 
 func field[T any](of reflect.Value, name string) *T {

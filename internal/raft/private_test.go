@@ -18,7 +18,7 @@ func TestIntercept(t *testing.T) {
 	require.NoError(t, h.StartInMemory(t.Context(), Group{ShardID: 1, ReplicaID: 1, Members: map[uint64]string{1: string(h.Self())}},
 		func(uint64, uint64) statemachine.IStateMachine { return &sum{} }))
 	var heard atomic.Int64
-	count := func(core handler) handler {
+	count := func(_ coreState, core handler) handler {
 		return func(m raftpb.Message) error {
 			heard.Add(1)
 			return core(m)

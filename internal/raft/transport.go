@@ -36,13 +36,15 @@ type transport struct {
 	tlsIn, tlsOut *tls.Config // nil: plain
 	plain         bool        // connections without TLS are taken
 
-	tick  time.Duration
-	learn func(shardID, replicaID uint64, target string) // where a peer is
+	tick     time.Duration
+	registry *registry
+	sleepers *sleepers
+	healthy  func() bool // whether the replicas here would answer heartbeats, and can write
 
 	handle raftio.MessageHandler
 	chunk  raftio.ChunkHandler
 	pacer  *pacer
-	stop   chan struct{} // closed by Close
+	stop   context.CancelFunc // ends ticks and pulses
 
 	mu       sync.Mutex
 	listener net.Listener
@@ -60,7 +62,7 @@ type transportFactory struct{ t *transport }
 // Create implements config.TransportFactory.
 func (f transportFactory) Create(_ config.NodeHostConfig, h raftio.MessageHandler, c raftio.ChunkHandler) raftio.ITransport {
 	f.t.handle, f.t.chunk = h, c
-	f.t.pacer = &pacer{tick: f.t.tick, handle: h, learn: f.t.learn}
+	f.t.pacer = &pacer{tick: f.t.tick, deployment: f.t.deployment, handle: h, learn: f.t.registry.Add}
 	return f.t
 }
 
@@ -76,13 +78,14 @@ func (t *transport) Start() error {
 	if err != nil {
 		return fmt.Errorf("raft listener: %w", err)
 	}
+	ctx, stop := context.WithCancel(context.Background())
 	t.mu.Lock()
-	t.listener, t.conns, t.stop = l, map[net.Conn]struct{}{}, make(chan struct{})
+	t.listener, t.conns, t.stop = l, map[net.Conn]struct{}{}, stop
 	t.mu.Unlock()
-	t.wg.Add(2)
+	t.wg.Add(1)
 	go t.accept(l)
-	// The next thing that dragonboat starts is its ticker.
-	go func() { defer t.wg.Done(); t.pacer.run(t.stop) }()
+	pulses := &pulser{t: t, lines: map[string]*pulseLine{}}
+	t.wg.Go(func() { t.pacer.run(ctx, pulses.tick) })
 	return nil
 }
 
@@ -92,7 +95,7 @@ func (t *transport) Close() error {
 	t.mu.Lock()
 	if t.conns != nil {
 		t.listener.Close()
-		close(t.stop)
+		t.stop()
 	}
 	for c := range t.conns {
 		c.Close()
@@ -173,9 +176,12 @@ func (t *transport) receive(c net.Conn) error {
 		if buf, err = readFrame(in); err != nil {
 			return err
 		}
-		if kind == kindMessages {
+		switch kind {
+		case kindMessages:
 			err = t.deliverBatch(buf, &batch, c.RemoteAddr())
-		} else {
+		case kindPulses:
+			err = t.deliverPulse(buf)
+		default:
 			err = t.deliverChunk(buf, &snapshot)
 		}
 		if err != nil {

@@ -28,6 +28,7 @@ const (
 
 	kindMessages  = 1 // bodies are raftpb.MessageBatch
 	kindSnapshots = 2 // bodies are raftpb.Chunk
+	kindPulses    = 3 // bodies are beats, see pulse.go
 )
 
 const (
@@ -64,7 +65,7 @@ func parseHello(b []byte, deployment, cluster uint64) (kind byte, err error) {
 		return 0, fmt.Errorf("%w: no hello", errWire)
 	case b[4] != wireVersion:
 		return 0, fmt.Errorf("%w: version %d, this build speaks %d", errWire, b[4], wireVersion)
-	case b[5] != kindMessages && b[5] != kindSnapshots:
+	case b[5] < kindMessages || b[5] > kindPulses:
 		return 0, fmt.Errorf("%w: kind %d", errWire, b[5])
 	case binary.BigEndian.Uint64(b[8:]) != deployment:
 		return 0, fmt.Errorf("%w: peer belongs to another cluster", errWire)

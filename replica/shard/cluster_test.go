@@ -134,7 +134,7 @@ func (c *cluster) isolate(n *node, on bool) {
 func (n *node) start() {
 	host, err := raft.Open(raft.Options{
 		Dir: filepath.Join(n.dir, "raft"), Cluster: "test", NodeID: n.id(), Address: n.addr,
-		Tick: testTick, Log: quiet(), Fault: n.c.fault(n.number),
+		Tick: testTick, Sleep: true, Log: quiet(), Fault: n.c.fault(n.number),
 		ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20,
 	})
 	require.NoError(n.c.t, err)

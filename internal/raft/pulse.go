@@ -1,0 +1,148 @@
+package raft
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/lni/dragonboat/v4/raftpb"
+)
+
+// beat says that a replica is idle in a term, with its log committed up to an index. A
+// pulse is the beats of one host for another, in one frame: five u64 BE for each.
+type beat struct{ shardID, from, to, term, commit uint64 }
+
+const beatLen = 5 * 8
+
+func (b beat) appendTo(dst []byte) []byte {
+	for _, v := range [...]uint64{b.shardID, b.from, b.to, b.term, b.commit} {
+		dst = binary.BigEndian.AppendUint64(dst, v)
+	}
+	return dst
+}
+
+func eachBeat(pulse []byte, visit func(beat)) error {
+	if len(pulse)%beatLen != 0 {
+		return fmt.Errorf("%w: pulse of %d bytes", errWire, len(pulse))
+	}
+	for u := binary.BigEndian.Uint64; len(pulse) > 0; pulse = pulse[beatLen:] {
+		visit(beat{u(pulse), u(pulse[8:]), u(pulse[16:]), u(pulse[24:]), u(pulse[32:])})
+	}
+	return nil
+}
+
+// deliverPulse takes the beats of another host.
+func (t *transport) deliverPulse(body []byte) error {
+	return eachBeat(body, func(b beat) {
+		if t.sleepers.hear(b) {
+			t.guard.hear(b.shardID, b.from, false) // a host that cannot write sends no pulses
+		}
+	})
+}
+
+// pulseLinger is how long a connection is kept without a pulse; less than idleTimeout.
+const pulseLinger = time.Minute
+
+// pulser gathers beats by host and sends them. It belongs to the goroutine that ticks,
+// which never waits for a peer.
+type pulser struct {
+	t     *transport
+	lines map[string]*pulseLine // by address
+}
+
+// pulseLine leads to one host.
+type pulseLine struct {
+	next   []byte      // the pulse being gathered
+	pulses chan []byte // to the goroutine that writes; closed to end it
+	used   time.Time
+}
+
+// tick appends the ticks that are due to out and sends the pulses.
+func (p *pulser) tick(ctx context.Context, out []raftpb.Message) []raftpb.Message {
+	healthy := p.t.healthy()
+	out = p.t.sleepers.tick(out, func(b beat) {
+		if healthy {
+			p.add(ctx, b)
+		}
+	})
+	p.flush(time.Now())
+	return out
+}
+
+func (p *pulser) add(ctx context.Context, b beat) {
+	addr, _, err := p.t.registry.Resolve(b.shardID, b.to)
+	if err != nil {
+		return // the group stays awake
+	}
+	line := p.lines[addr]
+	if line == nil {
+		line = &pulseLine{pulses: make(chan []byte, 1)}
+		p.lines[addr] = line
+		p.t.wg.Go(func() { p.t.sendPulses(ctx, addr, line.pulses) })
+	}
+	line.next = b.appendTo(line.next)
+}
+
+func (p *pulser) flush(now time.Time) {
+	for addr, line := range p.lines {
+		switch {
+		case len(line.next) > 0:
+			select {
+			case line.pulses <- line.next:
+			default: // the peer is slow or away; its groups wake
+			}
+			line.next, line.used = make([]byte, 0, len(line.next)), now
+		case now.Sub(line.used) > pulseLinger:
+			close(line.pulses)
+			delete(p.lines, addr)
+		}
+	}
+}
+
+// sendPulses writes to one host until pulses is closed or ctx ends. A pulse that fails is
+// not repeated: the next one says all again.
+func (t *transport) sendPulses(ctx context.Context, addr string, pulses <-chan []byte) {
+	var conn net.Conn
+	hangUp := func() {
+		if conn != nil {
+			conn.Close()
+			conn = nil
+		}
+	}
+	defer hangUp()
+	for {
+		var pulse []byte
+		select {
+		case pulse = <-pulses:
+		case <-ctx.Done():
+		}
+		if pulse == nil {
+			return
+		}
+		if pulse = t.fault.onPulse(addr, pulse); len(pulse) == 0 {
+			continue
+		}
+		if conn == nil {
+			conn, _ = t.dial(ctx, addr, kindPulses) // dragonboat logs who cannot be reached
+		}
+		if conn != nil && writeFrame(conn, pulse) != nil {
+			hangUp()
+		}
+	}
+}
+
+// onPulse leaves the beats that the fault would let through as heartbeats.
+func (f Fault) onPulse(to string, pulse []byte) []byte {
+	if f == nil {
+		return pulse
+	}
+	kept := pulse[:0]
+	_ = eachBeat(pulse, func(b beat) { // made here
+		if f(to, &raftpb.Message{Type: raftpb.Heartbeat, ShardID: b.shardID, From: b.from, To: b.to, Term: b.term, Commit: b.commit}) {
+			kept = b.appendTo(kept)
+		}
+	})
+	return kept
+}

@@ -1,0 +1,147 @@
+package raft
+
+import (
+	"testing"
+
+	"github.com/lni/dragonboat/v4/raftpb"
+	"github.com/stretchr/testify/require"
+)
+
+const testIdleTicks, testElectionTicks = 20, 5
+
+// fakeCore counts what reaches a replica.
+type fakeCore struct {
+	term, leader, commit uint64
+	unsettled            bool
+	ticks                int
+	sinceLeader          int // ticks since a heartbeat: raft campaigns by these
+
+	host   *sleepers
+	handle handler
+	mute   bool // its pulses are lost
+}
+
+func (c *fakeCore) position() (term, leader, commit uint64) { return c.term, c.leader, c.commit }
+func (c *fakeCore) settled() ([]uint64, bool)               { return []uint64{2, 3}, !c.unsettled }
+
+func (c *fakeCore) take(m raftpb.Message) error {
+	switch m.Type {
+	case raftpb.LocalTick:
+		c.ticks++
+		c.sinceLeader++
+	case raftpb.Heartbeat:
+		c.sinceLeader = 0
+	}
+	return nil
+}
+
+// fakeGroup is replicas 1 to 3 on a host each, led by the first, in steps of a tick.
+type fakeGroup [3]*fakeCore
+
+func newFakeGroup() (g fakeGroup) {
+	for i := range g {
+		c := &fakeCore{term: 2, leader: 1, commit: 9, host: newSleepers(2, testElectionTicks)}
+		s := &sleeper{shardID: 7, replicaID: uint64(i + 1)}
+		c.handle = s.watch(c, testIdleTicks, c.take)
+		c.host.add(s)
+		g[i] = c
+	}
+	return g
+}
+
+func (g fakeGroup) run(ticks int) {
+	for range ticks {
+		for _, c := range g {
+			for _, m := range c.host.tick(nil, func(b beat) {
+				if !c.mute {
+					g[b.to-1].host.hear(b)
+				}
+			}) {
+				_ = c.handle(m)
+			}
+		}
+	}
+}
+
+func (g fakeGroup) asleep() (each [3]int) {
+	for i, c := range g {
+		each[i] = c.host.count()
+	}
+	return each
+}
+
+func sleepingGroup(t *testing.T) fakeGroup {
+	g := newFakeGroup()
+	g.run(testIdleTicks)
+	require.Zero(t, g.asleep(), "too early")
+	g.run(10)
+	require.Equal(t, [3]int{1, 1, 1}, g.asleep())
+	return g
+}
+
+func TestSleepersGetNoTicks(t *testing.T) {
+	g := sleepingGroup(t)
+	for _, c := range g {
+		c.ticks = 0
+		require.NoError(t, c.handle(raftpb.Message{Type: raftpb.LocalTick}))
+	}
+	g.run(1000)
+	for _, c := range g {
+		require.Zero(t, c.ticks)
+	}
+}
+
+func TestWhatKeepsALeaderAwake(t *testing.T) {
+	for name, spoil := range map[string]func(fakeGroup){
+		"work under way":             func(g fakeGroup) { g[0].unsettled = true },
+		"follower behind":            func(g fakeGroup) { g[1].commit-- },
+		"follower in another term":   func(g fakeGroup) { g[1].term++ },
+		"follower without a leader":  func(g fakeGroup) { g[1].leader = 0 },
+		"follower of another leader": func(g fakeGroup) { g[1].leader = 3 },
+		"follower silent":            func(g fakeGroup) { g[2].mute = true },
+		"follower stopped":           func(g fakeGroup) { g[2].host.remove(7, 3) },
+	} {
+		g := newFakeGroup()
+		spoil(g)
+		g.run(100)
+		require.Equal(t, 100, g[0].ticks, name)
+	}
+}
+
+func TestWorkWakes(t *testing.T) {
+	for _, work := range []raftpb.MessageType{raftpb.Propose, raftpb.ReadIndex, raftpb.LeaderTransfer} {
+		g := sleepingGroup(t)
+		require.NoError(t, g[0].handle(raftpb.Message{Type: work}))
+		for range testIdleTicks / 2 {
+			require.NoError(t, g[1].handle(*message(raftpb.Heartbeat, 1, 2, 2)))
+			g.run(2)
+			require.Zero(t, g.asleep()[0], work)
+			require.LessOrEqual(t, g[1].sinceLeader, 2, "ticks from before a heartbeat do not count")
+		}
+		require.Zero(t, g.asleep())
+	}
+}
+
+// Failover takes no longer for a sleep: a follower is where it would be had it been awake.
+func TestSilenceCountsFromTheLastPulse(t *testing.T) {
+	g := sleepingGroup(t) // ends with a pulse and the tick behind it
+	g[0].mute = true
+	g.run(testElectionTicks - 1)
+	require.Equal(t, testElectionTicks, g[1].sinceLeader)
+
+	g[0].mute = false
+	g.run(10)
+	require.Equal(t, [3]int{1, 1, 1}, g.asleep())
+	require.Zero(t, g[1].sinceLeader, "silences do not add up")
+}
+
+func FuzzPulse(f *testing.F) {
+	f.Add(beat{7, 1, 2, 2, 9}.appendTo(nil))
+	f.Add([]byte{1})
+	f.Fuzz(func(t *testing.T, pulse []byte) {
+		g, again := sleepingGroup(t), []byte{}
+		if eachBeat(pulse, func(b beat) { g[1].host.hear(b); again = b.appendTo(again) }) == nil {
+			require.Equal(t, string(pulse), string(again))
+		}
+	})
+}
