@@ -102,13 +102,6 @@ class HashKeyTransform final : public rocksdb::SliceTransform {
   static size_t PrefixLen(const Slice& key) { return key.size() < 4 ? 4 : 4 + BigEndian16(key.data() + 2); }
 };
 
-class StateTransform final : public rocksdb::SliceTransform {
- public:
-  const char* Name() const override { return "arion.State"; }
-  bool InDomain(const Slice& key) const override { return IsInternal(key) && key.ends_with("state"); }
-  Slice Transform(const Slice& key) const override { return key; }
-};
-
 // A compaction of new records takes all files between its first and its last key along.
 // New rows of a log lie in front of the old ones, whose files it leaves alone if no
 // file holds both rows and records.
@@ -156,11 +149,6 @@ std::shared_ptr<rocksdb::CompactionFilterFactory> NewFilterFactory(std::shared_p
 
 std::shared_ptr<const rocksdb::SliceTransform> HashKeyPrefix() {
   static const auto transform = std::make_shared<const HashKeyTransform>();
-  return transform;
-}
-
-std::shared_ptr<const rocksdb::SliceTransform> StateKey() {
-  static const auto transform = std::make_shared<const StateTransform>();
   return transform;
 }
 

@@ -31,9 +31,6 @@ std::shared_ptr<rocksdb::CompactionFilterFactory> NewFilterFactory(std::shared_p
 // Slot, length and hash key, the common prefix of all records of a hash key.
 std::shared_ptr<const rocksdb::SliceTransform> HashKeyPrefix();
 
-// Has the key of a shard's bookkeeping in its domain and no other.
-std::shared_ptr<const rocksdb::SliceTransform> StateKey();
-
 // Gives the rows of engine.LogPrefix files of their own.
 std::shared_ptr<rocksdb::SstPartitionerFactory> LogApart();
 

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "db.h"
+#include "memtable.h"
 
 using rocksdb::Env;
 using rocksdb::Options;
@@ -74,13 +75,7 @@ static void SetWritePath(Options& o) {
   o.enable_pipelined_write = false;
   o.unordered_write = false;
   o.two_write_queues = false;
-
-  // Every batch writes the same key of internal state. A memtable remembers where it
-  // put that one last, instead of looking for it among all records: a twelfth of a
-  // write of two records (BenchmarkApplyMany). No range may be deleted that begins with
-  // a key of this kind: RocksDB takes the place in one list for one in another then, and
-  // the process ends.
-  o.memtable_insert_with_hint_prefix_extractor = arion::StateKey();
+  o.memtable_factory = arion::SlotMemtables();
 }
 
 // A process holds up to a thousand databases, most of them idle: no periodic work per

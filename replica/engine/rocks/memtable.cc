@@ -1,0 +1,259 @@
+// A memtable for keys that begin with a slot: a skip list for every four slots, found by
+// a directory of two levels.
+//
+// In RocksDB's single skip list an insert among 300,000 records looks at some thirty of
+// them, half of which are not in any cache: a third of what a replicated put cost. Slots
+// are hashes, so a list here holds some twenty records. The lists follow each other in the
+// order of keys; where all keys have one slot, this is an ordinary skip list.
+//
+// One thread writes (see SetWritePath) while any number read without a lock: whatever is
+// linked in is complete by then, and nothing is freed before the memtable.
+#include "memtable.h"
+
+#include <rocksdb/version.h>
+
+#include <atomic>
+#include <cstring>
+#include <new>
+#include <random>
+
+static_assert(ROCKSDB_MAJOR >= 7 && ROCKSDB_MAJOR <= 9, "see whether Key and Get still fit this RocksDB");
+
+namespace arion {
+namespace {
+
+using rocksdb::MemTableRep;
+using rocksdb::Slice;
+
+constexpr int kFanout = 128;  // of each level of the directory: 1 KB, all that an idle shard pays
+constexpr int kLists = kFanout * kFanout;
+constexpr int kMaxHeight = 11;  // each level has a quarter of the one below: for 4M records in a list
+
+// RocksDB's internal key: ours, and eight bytes of sequence number and kind.
+struct Key {
+  Slice user;
+  uint64_t sequence;
+
+  explicit Key(const Slice& internal) : user(internal.data(), internal.size() - sizeof sequence) {
+    memcpy(&sequence, user.data() + user.size(), sizeof sequence);  // little-endian, as our machines are
+  }
+
+  // An entry begins with the length of its key, as a varint.
+  static Key Of(const char* entry) {
+    size_t len = 0;
+    for (int shift = 0;; shift += 7) {
+      const auto byte = static_cast<uint8_t>(*entry++);
+      len |= size_t{byte & 0x7fu} << shift;
+      if (byte < 0x80) return Key(Slice(entry, len));
+    }
+  }
+
+  // The newer of two versions comes first.
+  bool operator<(const Key& other) const {
+    const int order = user.compare(other.user);
+    return order != 0 ? order < 0 : sequence > other.sequence;
+  }
+
+  int List() const {
+    const auto byte = [this](size_t i) { return i < user.size() ? static_cast<uint8_t>(user[i]) : 0; };
+    return (byte(0) << 8 | byte(1)) / (65536 / kLists);
+  }
+};
+
+// A node is the address of its entry. Its links lie in front of it, the lowest last. The
+// head of a list is a node of full height without an entry.
+using Node = const char*;
+using Link = std::atomic<Node>;
+
+Link& LinkOf(Node n, int level) { return reinterpret_cast<Link*>(const_cast<char*>(n))[-1 - level]; }
+Node NextOf(Node n, int level) { return LinkOf(n, level).load(std::memory_order_acquire); }
+
+// Asks for the links and the key of a node, which often lie in two cache lines.
+void Prefetch(Node n) {
+  if (n == nullptr) return;
+  __builtin_prefetch(n - 2 * sizeof(Link));
+  __builtin_prefetch(n + 48);
+}
+
+// Where a key belongs in a list, on each level. before may be the head, after null.
+struct Gap {
+  Node before[kMaxHeight], after[kMaxHeight];
+
+  // Without a key it is the end of the list.
+  Gap(Node head, const Key* key) {
+    Node at = head, bound = nullptr;
+    for (int level = kMaxHeight - 1; level >= 0; level--) {
+      Node next = NextOf(at, level);
+      for (; next != bound; next = NextOf(at, level)) {
+        Prefetch(next);
+        if (level > 0) Prefetch(NextOf(at, level - 1));  // in case next is too far
+        if (key != nullptr && !(Key::Of(next) < *key)) break;
+        at = next;
+      }
+      before[level] = at;
+      after[level] = bound = next;
+    }
+  }
+};
+
+class SlotTable final : public MemTableRep {
+ public:
+  using MemTableRep::MemTableRep;
+
+  // RocksDB fills the entry and inserts it before it asks for another.
+  rocksdb::KeyHandle Allocate(const size_t len, char** buf) override {
+    for (height_ = 1; height_ < kMaxHeight && random_() % 4 == 0;) height_++;
+    return *buf = reinterpret_cast<char*>(NewLinks(height_, len) + height_);
+  }
+
+  void Insert(rocksdb::KeyHandle handle) override {
+    const auto node = static_cast<Node>(handle);
+    const Key key = Key::Of(node);
+    const Gap gap(MakeHead(key.List()), &key);
+    for (int level = 0; level < height_; level++) {  // from below: a reader may go down anywhere
+      LinkOf(node, level).store(gap.after[level], std::memory_order_relaxed);
+      LinkOf(gap.before[level], level).store(node, std::memory_order_release);
+    }
+  }
+
+  bool Contains(const char* entry) const override {
+    const Node n = SeekInList(Key::Of(entry));
+    return n != nullptr && !(Key::Of(entry) < Key::Of(n));
+  }
+
+  void Get(const rocksdb::LookupKey& lookup, void* arg, bool (*more)(void*, const char*)) override {
+    // The installed headers only name LookupKey. Its first member points to the key, laid out as an entry.
+    const Key key = Key::Of(*reinterpret_cast<const char* const*>(&lookup));
+    for (Node n = SeekInList(key); n != nullptr && more(arg, n);) n = NextOf(n, 0);
+  }
+
+  size_t ApproximateMemoryUsage() override { return 0; }  // beyond the arena, which RocksDB counts
+
+  Iterator* GetIterator(rocksdb::Arena* arena) override;
+
+  // The first node that is not before key, as far as its own list goes.
+  Node SeekInList(const Key& key) const {
+    const Node head = Head(key.List());
+    return head == nullptr ? nullptr : Gap(head, &key).after[0];
+  }
+
+  // The first node of this list or a later one.
+  Node FirstFrom(int list) const {
+    for (; list < kLists; list++) {
+      if (Page(list) == nullptr) {
+        list |= kFanout - 1;
+      } else if (const Node head = Head(list); head != nullptr && NextOf(head, 0) != nullptr) {
+        return NextOf(head, 0);
+      }
+    }
+    return nullptr;
+  }
+
+  // The last node before key, or of all.
+  Node LastBefore(const Key* key) const {
+    for (int list = key == nullptr ? kLists - 1 : key->List(); list >= 0; list--) {
+      if (Page(list) == nullptr) {
+        list -= list % kFanout;
+      } else if (const Node head = Head(list); head != nullptr) {
+        if (const Node last = Gap(head, key).before[0]; last != head) return last;
+      }
+    }
+    return nullptr;
+  }
+
+ private:
+  Link* Page(int list) const { return pages_[list / kFanout].load(std::memory_order_acquire); }
+
+  Node Head(int list) const {
+    const Link* page = Page(list);
+    return page == nullptr ? nullptr : page[list % kFanout].load(std::memory_order_acquire);
+  }
+
+  Node MakeHead(int list) {
+    if (const Node head = Head(list); head != nullptr) return head;
+    if (Page(list) == nullptr) pages_[list / kFanout].store(NewLinks(kFanout, 0), std::memory_order_release);
+    const auto head = reinterpret_cast<Node>(NewLinks(kMaxHeight, 0) + kMaxHeight);
+    Page(list)[list % kFanout].store(head, std::memory_order_release);
+    return head;
+  }
+
+  // Null links with room behind them, from the arena, which aligns nothing.
+  Link* NewLinks(int count, size_t room) {
+    char* raw;
+    MemTableRep::Allocate(alignof(Link) - 1 + count * sizeof(Link) + room, &raw);
+    auto* links = reinterpret_cast<Link*>(raw + -reinterpret_cast<uintptr_t>(raw) % alignof(Link));
+    for (int i = 0; i < count; i++) new (links + i) Link(nullptr);
+    return links;
+  }
+
+  std::atomic<Link*> pages_[kFanout] = {};
+  int height_ = 0;  // of the node that was allocated last
+  std::minstd_rand random_;
+};
+
+class SlotIterator final : public MemTableRep::Iterator {
+ public:
+  SlotIterator(const SlotTable* table, bool frees_itself) : table_(table), frees_itself_(frees_itself) {}
+
+  // RocksDB does not free an iterator that it wanted in its arena, and the installed headers
+  // offer no way into that. The memory goes when this thread ends the next one, or ends.
+  ~SlotIterator() override {
+    struct Free {
+      void operator()(void* p) const { ::operator delete(p); }
+    };
+    thread_local std::unique_ptr<void, Free> ended;
+    if (frees_itself_) ended.reset(this);
+  }
+
+  bool Valid() const override { return at_ != nullptr; }
+  const char* key() const override { return at_; }
+  void SeekToFirst() override { at_ = table_->FirstFrom(0); }
+  void SeekToLast() override { at_ = table_->LastBefore(nullptr); }
+
+  void Next() override {
+    const Node next = NextOf(at_, 0);
+    at_ = next != nullptr ? next : table_->FirstFrom(Key::Of(at_).List() + 1);
+    if (at_ != nullptr) Prefetch(NextOf(at_, 0));
+  }
+
+  void Prev() override {
+    const Key key = Key::Of(at_);
+    at_ = table_->LastBefore(&key);
+  }
+
+  void Seek(const Slice& internal, const char* entry) override {
+    const Key key = entry != nullptr ? Key::Of(entry) : Key(internal);
+    at_ = table_->SeekInList(key);
+    if (at_ == nullptr) at_ = table_->FirstFrom(key.List() + 1);
+  }
+
+  void SeekForPrev(const Slice& internal, const char* entry) override {
+    const Key key = entry != nullptr ? Key::Of(entry) : Key(internal);
+    at_ = table_->SeekInList(key);
+    if (at_ == nullptr || key < Key::Of(at_)) at_ = table_->LastBefore(&key);
+  }
+
+ private:
+  const SlotTable* const table_;
+  const bool frees_itself_;
+  Node at_ = nullptr;
+};
+
+MemTableRep::Iterator* SlotTable::GetIterator(rocksdb::Arena* arena) { return new SlotIterator(this, arena != nullptr); }
+
+class Factory final : public rocksdb::MemTableRepFactory {
+ public:
+  const char* Name() const override { return "arion.Slots"; }
+
+  using MemTableRepFactory::CreateMemTableRep;
+  MemTableRep* CreateMemTableRep(const MemTableRep::KeyComparator&, rocksdb::Allocator* arena,
+                                 const rocksdb::SliceTransform*, rocksdb::Logger*) override {
+    return new SlotTable(arena);
+  }
+};
+
+}  // namespace
+
+std::shared_ptr<rocksdb::MemTableRepFactory> SlotMemtables() { return std::make_shared<Factory>(); }
+
+}  // namespace arion
