@@ -195,8 +195,6 @@ func (c *SpawnChild) apply(s *State) Result {
 	if voters := parent.voters(); 2*len(nodes) <= voters {
 		return refuse(code.NotEnoughMember, "%d bases of %d replicas are no majority", len(nodes), voters)
 	}
-	// The leader is wanted elsewhere than the parent's.
-	nodes = append(nodes[1:len(nodes):len(nodes)], nodes[0])
 	t = s.editTable(t.ID)
 	parent = &t.Shards[c.Shard]
 	id := int32(len(t.Shards))

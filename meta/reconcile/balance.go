@@ -29,6 +29,8 @@ func (p *Plan) arrange(s *catalog.State, v View, in Input) {
 	p.shift(pic, placement.Evacuation(pic.balanceable(true), maxShifts))
 	if s.Settings.Level >= catalog.LevelLively && pic.calm() {
 		p.balance(pic, in)
+	} else if s.Settings.Level == catalog.LevelSteady {
+		p.shift(pic, relief(pic, in.Knobs))
 	}
 }
 

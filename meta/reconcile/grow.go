@@ -6,6 +6,7 @@ import (
 
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/placement"
 	"github.com/arionkv/arion/meta/track"
 )
 
@@ -37,6 +38,31 @@ func outgrown(t *catalog.Table, shard int32, w track.View, in Input) (at uint32,
 	// Where a partition begins, and with one left on each side.
 	at = min(max(at/width*width, p.Slots.From+width), p.Slots.To-width)
 	return at, why
+}
+
+// relief moves the leader of one busy child of a split to a node with less to do. A child
+// begins where its parent is led, which helps nothing if they were split for their load.
+// Others stay there: clients notice when a leader moves.
+func relief(pic *picture, k Knobs) []placement.Move {
+	var children []*shardView
+	busy := map[int64]int{} // leaders, by node
+	for _, q := range pic.shards {
+		if k.ShardWrites == 0 || !q.LeaderUp || 3*q.Writes < k.ShardWrites { // a half, and not quite an even one
+			continue
+		}
+		busy[q.Leader.NodeID]++
+		if q.p.Base != 0 && q.movable() {
+			children = append(children, q)
+		}
+	}
+	for _, q := range children {
+		for _, r := range q.Followers {
+			if to := pic.nodes[r.NodeID]; to != nil && to.leads() && busy[r.NodeID]+1 < busy[q.Leader.NodeID] {
+				return []placement.Move{{Table: q.table.ID, Index: q.index, From: q.Leader.NodeID, To: r.NodeID}}
+			}
+		}
+	}
+	return nil
 }
 
 // watchLoad notes since when shards take more writes than one should. Splitting them helps

@@ -43,3 +43,20 @@ func TestShardsSplitByThemselves(t *testing.T) {
 	_, why := outgrown(one.Table(1), 0, w, Input{Knobs: knobs})
 	require.Empty(t, why, "a partition lies in one shard")
 }
+
+func TestBusyChildIsLedElsewhere(t *testing.T) {
+	w := newWorld(t, 1, 3)
+	w.create("t", [][]int64{{1, 2, 3}, {1, 2, 3}})
+	w.settle(10, 0)
+	pic, k := newPicture(w.s, w, Input{}), Knobs{ShardWrites: 10}
+	parent, child := pic.shards[0], pic.shards[1]
+	parent.Leader, parent.Writes, child.Writes = child.Leader, 5, 5
+	require.Empty(t, relief(pic, k), "no split has put them together")
+	child.p.Base = 1
+	moves := relief(pic, k)
+	require.Len(t, moves, 1)
+	require.Equal(t, child.index, moves[0].Index)
+	require.NotEqual(t, child.Leader.NodeID, moves[0].To)
+	parent.Writes = 1
+	require.Empty(t, relief(pic, k), "another node would be as busy")
+}

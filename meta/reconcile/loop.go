@@ -17,7 +17,7 @@ import (
 
 const (
 	interval       = 500 * time.Millisecond // between rounds when nothing happens
-	restInterval   = 20 * time.Millisecond  // between rounds when much happens: reports come in bursts
+	restInterval   = 5 * time.Millisecond   // between rounds when much happens: reports come in bursts
 	restShare      = 3                      // and so many times as long as the last round took, which with 100,000 shards is a second
 	confirmEvery   = 2 * time.Second        // leaders move in bursts too, and each command costs a log entry
 	placesEvery    = time.Minute            // an older copy of a node's directory is recognised if it is older than this, and mostly if it is younger

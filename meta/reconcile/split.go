@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"slices"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -146,7 +147,11 @@ func (p *Plan) goOnSplitting(t *catalog.Table, shard int32, v View, in Input) {
 			continue
 		}
 		voters++
-		if hasBase(parent, r) {
+		switch {
+		case !hasBase(parent, r):
+		case r.ID == w.Leader.ID: // the first member leads the child, and requests wait for it there
+			bases = slices.Insert(bases, 0, r.ID)
+		default:
 			bases = append(bases, r.ID)
 		}
 	}

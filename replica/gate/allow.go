@@ -129,7 +129,7 @@ func (p *Pass) locate() error {
 	if p.table = p.replica.Table(); p.table == nil || p.table.Dropped {
 		return kv.ErrUnknown
 	}
-	if !p.replica.Slots().Has(p.slot) {
+	if !p.replica.Slots().Has(p.slot) && !p.replica.HandsOver(p.slot) { // else it is parked when the shard refuses it
 		return kv.ErrForeign
 	}
 	return nil

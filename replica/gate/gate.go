@@ -45,6 +45,7 @@ type Gate struct {
 	guard   *auth.Guard
 	log     *logrus.Entry
 	ranges  *workers
+	parked  parked
 	metrics *metrics
 	slow    *obs.Throttle
 	slowLog slowLog
@@ -55,8 +56,11 @@ func New(o Options) *Gate {
 	return &Gate{host: o.Host, guard: o.Guard, log: o.Log, ranges: newWorkers(), metrics: newMetrics(o), slow: obs.NewThrottle(slowLogInterval)}
 }
 
-// Close waits for reads that run.
-func (g *Gate) Close() { g.ranges.close() }
+// Close waits for reads that run, and for requests that wait for a split.
+func (g *Gate) Close() {
+	g.parked.close()
+	g.ranges.close()
+}
 
 // SlowLog is the command that shows the slow requests.
 func (g *Gate) SlowLog() remotecmd.Command { return g.slowLog.command() }

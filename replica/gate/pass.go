@@ -30,8 +30,9 @@ type Pass struct {
 	held    throttle.Pass
 
 	write   kv.Write
-	key     []byte // of a get, as it is stored
-	hashKey []byte // nil if there is none, or many
+	asked   kv.Query // kept in case it is run again, after a split
+	key     []byte   // of a get, as it is stored
+	hashKey []byte   // nil if there is none, or many
 
 	// Times of the stages, zero for those skipped.
 	begin    time.Time
@@ -151,6 +152,13 @@ func (p *Pass) refuse(err error) {
 // goOn does what the request asks for. inline says that the goroutine is the
 // connection's, which may do a point read; another one has more to do.
 func (p *Pass) goOn(inline bool) {
+	if !p.Op.Write() || !p.queuesUp() {
+		p.submit(inline)
+	}
+}
+
+// submit gives the request to its replica.
+func (p *Pass) submit(inline bool) {
 	switch {
 	case p.Op.Write():
 		p.replica.WriteTraced(p.write, &p.trace, p.onWritten)
@@ -196,7 +204,13 @@ func (p *Pass) written(out kv.Outcome, err error) {
 
 // failed refuses a request for an error of the shard.
 func (p *Pass) failed(err error) {
-	if kv.Class(err) == nil {
+	if p.park(err) {
+		return
+	}
+	switch class := kv.Class(err); {
+	case class == kv.ErrNotLeader && p.replica.LedFromSplit():
+		err = kv.ErrUnknown // both make Pegasus's Go client ask for routes; only with this it tries again, too
+	case class == nil:
 		p.log().WithError(err).Error("request failed for a reason that clients are not told")
 	}
 	p.refuse(err)

@@ -65,13 +65,16 @@ func (p *Pass) found(s kv.Status, r *kv.Record, nowSec uint32, now time.Time) {
 
 func (p *Pass) query(v read.View) {
 	p.started = time.Now()
-	q, err := p.caller.Query(p.slots)
-	if err != nil {
-		p.refuse(err)
-		return
+	if p.asked == nil {
+		q, err := p.caller.Query(p.slots)
+		if err != nil {
+			p.refuse(err)
+			return
+		}
+		p.asked = q
+		p.observeQuery(q)
 	}
-	p.observeQuery(q)
-	rows, err := p.replica.Reads.Query(v, q)
+	rows, err := p.replica.Reads.Query(v, p.asked)
 	if p.unreadable(err) {
 		rows.Release()
 		return
@@ -104,7 +107,7 @@ func (p *Pass) unreadable(err error) bool {
 	case err == nil:
 		return false
 	case errors.Is(err, kv.ErrForeign):
-		p.refuse(err)
+		p.failed(err)
 		return true
 	}
 	p.replica.NoteDamage(err)

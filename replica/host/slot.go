@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/shard"
@@ -25,7 +26,8 @@ type slot struct {
 	id         shardID
 	assignment *arion.ReplicaAssignment
 	order      *arion.ReplicaAssignment // the newest, with what is to be done; see split.go
-	splitting  bool                     // a split entry was proposed and not answered
+	splitting  bool                     // a split is being prepared, or its entry is not answered yet
+	prepared   command.Split            // the last that the replica was prepared for
 	purged     uint32                   // end slot of the last compaction for the sake of a split
 	wanted     bool                     // assigned to this node by the last desired state
 	gone       bool                     // the catalog has said that its data may go
@@ -194,7 +196,7 @@ func (h *Host) open(s *slot) {
 func (h *Host) newReplica(id shardID, p *shard.Shard, dir string) *Replica {
 	return &Replica{
 		Shard: p, Load: &load.Load{}, Throttle: h.o.Throttles.Table(id.table), id: id, made: p.Made(), dir: dir,
-		Reads: &read.Reader{Contexts: h.o.Scans.Shard()},
+		Reads: &read.Reader{Contexts: h.o.Scans.Shard(id.table)},
 	}
 }
 

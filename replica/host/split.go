@@ -26,7 +26,14 @@ func (h *Host) split() {
 // it is there twice does no harm.
 func (h *Host) proposeSplitLocked(s *slot) {
 	want := command.Split{At: uint32(s.order.SplitAt), Attempt: s.order.SplitAttempt}
-	if want.At == 0 || s.splitting || !s.replica.Leading() || !s.replica.Wants(want) {
+	if want.At == 0 || s.splitting || !s.replica.Wants(want) {
+		return
+	}
+	if s.prepared != want {
+		h.prepareSplitLocked(s, want)
+		return
+	}
+	if !s.replica.Leading() {
 		return
 	}
 	s.splitting = true
@@ -43,6 +50,19 @@ func (h *Host) proposeSplitLocked(s *slot) {
 			}
 			h.Poke()
 		}()
+	})
+}
+
+// prepareSplitLocked does ahead of the split entry what would prolong its pause.
+func (h *Host) prepareSplitLocked(s *slot, want command.Split) {
+	s.splitting, s.prepared = true, want
+	r := s.replica
+	h.wg.Go(func() {
+		_ = r.PrepareSplit() // the checkpoint meets the same error, and tells of it
+		h.mu.Lock()
+		s.splitting = false
+		h.mu.Unlock()
+		h.Poke()
 	})
 }
 

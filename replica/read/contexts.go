@@ -61,8 +61,9 @@ type ContextStats struct {
 
 // Contexts are the open scans of one shard.
 type Contexts struct {
-	table *ContextTable
-	idle  list.List // guarded by table.mu
+	table   *ContextTable
+	tableID int32     // of the table that the shard belongs to
+	idle    list.List // guarded by table.mu
 }
 
 type scanContext struct {
@@ -95,8 +96,8 @@ func NewContextTable(o ContextOptions) *ContextTable {
 	return &ContextTable{opts: o, byID: make(map[kv.Resume]*scanContext)}
 }
 
-// Shard returns the contexts of one more shard.
-func (t *ContextTable) Shard() *Contexts { return &Contexts{table: t} }
+// Shard returns the contexts of one more shard of a table.
+func (t *ContextTable) Shard(tableID int32) *Contexts { return &Contexts{table: t, tableID: tableID} }
 
 // Stats describes the table.
 func (t *ContextTable) Stats() ContextStats {
@@ -140,19 +141,30 @@ func (c *Contexts) put(s *scan) kv.Resume {
 	return x.id
 }
 
-// take returns a parked scan and forgets its id. An id of another shard is
-// as unknown as one that never was.
+// take returns a parked scan and forgets its id. An id of another table is as unknown
+// as one that never was. One of another shard is not: scans move with their slots in a split.
 func (c *Contexts) take(id kv.Resume) (*scan, bool) {
 	t := c.table
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.expireLocked()
 	x, ok := t.byID[id]
-	if !ok || x.owner != c {
+	if !ok || x.owner.tableID != c.tableID {
 		return nil, false
 	}
 	t.removeLocked(x)
 	return x.scan, true
+}
+
+// left is what a parked scan has not seen yet, and whether this shard parked it. It is
+// empty for an unknown id.
+func (c *Contexts) left(id kv.Resume) (_ kv.Span, here bool) {
+	c.table.mu.Lock()
+	defer c.table.mu.Unlock()
+	if x, ok := c.table.byID[id]; ok {
+		return x.scan.Span, x.owner == c
+	}
+	return kv.Span{}, false
 }
 
 // newIDLocked makes an id that no earlier run of the server is likely to have

@@ -27,7 +27,7 @@ func named(name string) *scan { return &scan{Range: kv.Range{Span: kv.Span{Lower
 
 func TestContextIsOneShot(t *testing.T) {
 	table, _ := newTable(ContextOptions{})
-	p := table.Shard()
+	p := table.Shard(1)
 	id := p.put(named("a"))
 	s, ok := p.take(id)
 	require.True(t, ok)
@@ -39,7 +39,7 @@ func TestContextIsOneShot(t *testing.T) {
 
 func TestContextBelongsToItsPartition(t *testing.T) {
 	table, _ := newTable(ContextOptions{})
-	p, q := table.Shard(), table.Shard()
+	p, q := table.Shard(1), table.Shard(2)
 	id := p.put(named("a"))
 	_, ok := q.take(id)
 	require.False(t, ok)
@@ -55,7 +55,7 @@ func TestContextBelongsToItsPartition(t *testing.T) {
 
 func TestContextIDs(t *testing.T) {
 	table, _ := newTable(ContextOptions{PerShard: 1 << 20, Total: 1 << 20})
-	p := table.Shard()
+	p := table.Shard(1)
 	seen := map[kv.Resume]bool{}
 	high := map[kv.Resume]bool{}
 	for range 2000 {
@@ -69,7 +69,7 @@ func TestContextIDs(t *testing.T) {
 
 func TestContextLifeTime(t *testing.T) {
 	table, clock := newTable(ContextOptions{TTL: time.Minute})
-	p := table.Shard()
+	p := table.Shard(1)
 	old := p.put(named("old"))
 	clock.now = clock.now.Add(30 * time.Second)
 	young := p.put(named("young"))
@@ -84,7 +84,7 @@ func TestContextLifeTime(t *testing.T) {
 
 func TestLongestIdleIsEvicted(t *testing.T) {
 	table, _ := newTable(ContextOptions{PerShard: 3, Total: 4})
-	p, q := table.Shard(), table.Shard()
+	p, q := table.Shard(1), table.Shard(2)
 	a, b, c := p.put(named("a")), p.put(named("b")), p.put(named("c"))
 	s, ok := p.take(a) // a goes on reading
 	require.True(t, ok)
@@ -106,7 +106,7 @@ func TestLongestIdleIsEvicted(t *testing.T) {
 
 func TestContextMemoryIsBounded(t *testing.T) {
 	table, _ := newTable(ContextOptions{Bytes: 100_000})
-	p := table.Shard()
+	p := table.Shard(1)
 	for range 100 {
 		p.put(&scan{Range: kv.Range{SortKeys: kv.Filter{Pattern: bytes.Repeat([]byte("x"), 10_000)}}})
 		require.LessOrEqual(t, table.Stats().Bytes, 100_000)
@@ -120,7 +120,7 @@ func TestContextsConcurrently(t *testing.T) {
 	table := NewContextTable(ContextOptions{PerShard: 10, Total: 30})
 	var wg sync.WaitGroup
 	for i := range 4 {
-		p := table.Shard()
+		p := table.Shard(1)
 		wg.Go(func() {
 			for j := range 500 {
 				want := fmt.Sprint(i, j)

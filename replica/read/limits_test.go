@@ -421,7 +421,7 @@ func BenchmarkScan1000(b *testing.B) {
 // benchmarkReply reads and encodes; the engine costs nothing.
 func benchmarkReply(b *testing.B, answer func(*part, view) (*pegasus.RowsReply, error)) {
 	source := &canned{rows: 1000, broken: broken{value: record.Append(nil, record.Header{}, make([]byte, 100))}}
-	p := &part{Reader: &read.Reader{Contexts: read.NewContextTable(read.ContextOptions{}).Shard()}}
+	p := &part{Reader: &read.Reader{Contexts: read.NewContextTable(read.ContextOptions{}).Shard(1)}}
 	v := view{read.View{Engine: source, NowSec: 1000, Slots: key.AllSlots}, pegasus.DefaultLimits()}
 	var out []byte
 	b.ReportAllocs()

@@ -59,7 +59,7 @@ func (n *node) part(table, index int32) *part {
 		n.t.Cleanup(func() { require.NoError(n.t, e.Close()) })
 		p = &part{
 			t:       n.t,
-			Reader:  &read.Reader{Contexts: n.contexts.Shard()},
+			Reader:  &read.Reader{Contexts: n.contexts.Shard(1)},
 			origin:  pegasus.Origin{TableID: table, PartitionIndex: index, Server: "s"},
 			applier: apply.New(apply.Identity{TableID: table, Shard: index}, apply.State{Slots: key.AllSlots}),
 			engine:  e,

@@ -37,17 +37,18 @@ func newScan(q *kv.Range) *scan {
 	return s
 }
 
-// resume goes on with a scan. One is refused for good once a split has taken away some of
-// what it has not seen yet.
+// resume goes on with a scan. Once a split has taken away some of what it has not seen yet it
+// is refused, and stays open for the shard that has those slots now.
 func (r *Reader) resume(v View, id kv.Resume) (kv.Rows, error) {
-	s, ok := r.Contexts.take(id)
-	switch {
-	case !ok:
-		return kv.Rows{Status: kv.NotFound}, nil
-	case !v.ownsSpan(s.Span):
+	switch span, here := r.Contexts.left(id); {
+	case v.ownsSpan(span):
+		if s, ok := r.Contexts.take(id); ok {
+			return r.scan(v, s)
+		}
+	case here:
 		return kv.Rows{}, kv.ErrForeign
 	}
-	return r.scan(v, s)
+	return kv.Rows{Status: kv.NotFound}, nil
 }
 
 // Drop forgets an open range.

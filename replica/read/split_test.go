@@ -39,7 +39,7 @@ func halved(t *testing.T) (*read.Reader, read.View, []string, []string) {
 		}
 	}
 	require.NoError(t, e.Apply(&b))
-	r := &read.Reader{Contexts: read.NewContextTable(read.ContextOptions{}).Shard()}
+	r := &read.Reader{Contexts: read.NewContextTable(read.ContextOptions{}).Shard(1)}
 	return r, read.View{Engine: e, Slots: key.AllSlots}, own, gone
 }
 

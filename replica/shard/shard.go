@@ -147,6 +147,7 @@ type Shard struct {
 	forgetting atomic.Bool // old ones are being deleted
 	cutShort   atomic.Bool // see ChangesCutShort
 
+	born      time.Time   // when it took the base of a split; zero if not in this life
 	yielded   time.Time   // leadership, last, of its own accord; of watch
 	absence   time.Time   // when a voter was silent last, while leading; of CompareDue
 	removed   atomic.Bool // from the group
@@ -281,6 +282,7 @@ func (p *Shard) adopt() error {
 	if base == nil {
 		return ErrBaseLost
 	}
+	p.born = time.Now()
 	return p.machine.adopt(p.o.ParentDir, command.Split{At: id.Slots.From, Attempt: base.Attempt})
 }
 

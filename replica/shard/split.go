@@ -38,6 +38,11 @@ const (
 	rootRetry = 100 * time.Millisecond
 	// rootOverhead entries stay when the log is truncated for the first time.
 	rootOverhead = 1
+	// HandoverTime bounds each of the two steps for which requests wait in a split: until
+	// the child is open, and until it leads. Both together usually take a tenth of a second.
+	HandoverTime = 2 * time.Second
+	// firstTerm is that of the first leader of a group; its members are noted in term 1.
+	firstTerm = 2
 )
 
 // ErrBaseLost: a replica was to begin with a base that is not there. It must not
@@ -49,6 +54,9 @@ type owned struct {
 	slots   key.Slots
 	attempt int32 // of the last split
 	base    bool  // a base for the other part is durable here
+	// given is what the last split took away, at cut. Zero if that was in an earlier life.
+	given key.Slots
+	cut   time.Time
 }
 
 func baseName(s command.Split) string { return fmt.Sprintf("%s%04x-%d", basePrefix, s.At, s.Attempt) }
@@ -69,6 +77,35 @@ func (p *Shard) Indexes() *kv.Indexes { return p.machine.indexes.Load() }
 func (p *Shard) Split(s command.Split, done func(error)) {
 	p.propose(command.KindSplit, s.AppendTo(nil), done)
 }
+
+// PrepareSplit writes the engine's memory out while the shard serves, so that little is
+// left for the checkpoint, during which it does not.
+func (p *Shard) PrepareSplit() error {
+	h, err := p.Acquire()
+	if err != nil {
+		return err
+	}
+	defer h.Release()
+	return h.Flush()
+}
+
+// HandsOver reports whether this replica leads and has just given a slot up in a split. The
+// child is about to be led from the same server.
+func (p *Shard) HandsOver(slot uint16) bool {
+	o := p.machine.owned.Load()
+	return o.given.Has(slot) && time.Since(o.cut) < HandoverTime && p.leadership.get().mine
+}
+
+// TakesOver reports whether this replica has just been made by a split, and no other one
+// has led its shard.
+func (p *Shard) TakesOver() bool {
+	l := p.leadership.get()
+	return l.term <= firstTerm && (l.mine || l.leader == 0) && time.Since(p.born) < HandoverTime && !isClosed(p.closing)
+}
+
+// LedFromSplit reports whether a split in this life has made this replica, as the first
+// member of its group: the one that leads first.
+func (p *Shard) LedFromSplit() bool { return !p.born.IsZero() && p.replicaID == 1 }
 
 // Wants reports whether the split is still to be applied here.
 func (p *Shard) Wants(s command.Split) bool {
@@ -213,6 +250,9 @@ func (m *machine) publishOwned(st apply.State) {
 	next := &owned{slots: st.Slots, attempt: st.SplitAttempt}
 	if st.SplitAttempt > 0 {
 		next.base = m.hasBase(command.Split{At: st.Slots.To, Attempt: st.SplitAttempt})
+	}
+	if old != nil {
+		next.given, next.cut = key.Slots{From: st.Slots.To, To: old.slots.To}, time.Now()
 	}
 	m.owned.Store(next)
 	if old != nil && m.changed != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,6 +18,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/test/cluster"
 )
 
@@ -179,4 +181,61 @@ func atLeast(n *atomic.Int64, want int64) error {
 		return fmt.Errorf("%d of %d", have, want)
 	}
 	return nil
+}
+
+// TestSplitGoesUnnoticed: a client that never asks for routing again is served through a
+// split, and the scan that it has open goes on in the child.
+func TestSplitGoesUnnoticed(t *testing.T) {
+	c := cluster.Start(t, cluster.Options{})
+	f := setUpCopies(t, c, 1, 1) // no other replica can be elected on a busy machine
+	old := &oldClient{meta: c.Metas()[0], conns: map[string]net.Conn{}}
+	require.NoError(t, old.query())
+	const last = partitions - 1 // has the highest slots
+	moving := slices.DeleteFunc(names("k", 400), func(n string) bool { return key.PartitionIndex(key.Hash([]byte(n), nil), partitions) != last })
+	f.put(moving...)
+	var seen int
+	scan := func(name string, arg frame.Message) int64 {
+		res := rrdb.NewScanResponse()
+		answer, err := old.call(old.routing.Partitions[last].Primary.String(),
+			frame.Header{Proto: frame.ProtoTHFT0, Name: name, Seq: 3, AppID: old.routing.AppID, PartitionIndex: last}, arg, res)
+		require.NoError(t, err)
+		require.Equal(t, "ERR_OK", answer)
+		require.Zero(t, res.Error)
+		seen += len(res.Kvs)
+		return res.ContextID
+	}
+	open := scan(frame.RPCGetScanner, &rrdb.GetScannerRequest{
+		StartKey: base.BlobOf([]byte{0, 0}), StartInclusive: true, StopKey: base.BlobOf([]byte{0xff, 0xff}), BatchSize: 1,
+		HashKeyFilterPattern: base.BlobOf(nil), SortKeyFilterPattern: base.BlobOf(nil),
+	})
+	require.Positive(t, open)
+
+	counter := names("n", 400)[slices.IndexFunc(names("n", 400), func(n string) bool { return key.PartitionIndex(key.Hash([]byte(n), nil), partitions) == 1 })]
+	var stop atomic.Bool
+	var wg sync.WaitGroup
+	added := 0
+	wg.Go(func() {
+		var waited time.Duration
+		for !stop.Load() {
+			began := time.Now()
+			ok, _ := old.incr(counter)
+			if waited = max(waited, time.Since(began)); ok {
+				added++
+			} else if waited < shard.HandoverTime/2 { // else the machine is too slow to tell
+				t.Error("a write to the half that moves was refused without waiting for it")
+				return
+			}
+		}
+	})
+	f.split()
+	f.done(2)
+	stop.Store(true)
+	wg.Wait()
+	total, err := f.table.Get(f.ctx, []byte(counter), []byte("n"))
+	require.NoError(t, err)
+	require.Equal(t, fmt.Sprint(added), string(total))
+	for open > 0 {
+		open = scan(frame.RPCScan, &rrdb.ScanRequest{ContextID: open})
+	}
+	require.Equal(t, len(moving), seen)
 }

@@ -1,0 +1,109 @@
+package gate
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/arionkv/arion/kv"
+)
+
+// A split leaves some slots without a leader for a moment: the parent has given them up,
+// and the child, which is going to be led from the same server, is not at work yet. Their
+// requests wait here and go on to the child, so that clients notice only a pause. Nothing
+// waits for longer than shard.HandoverTime; then the client gets the refusal after all.
+
+const (
+	// maxParked bounds the requests that wait; their bytes are bounded by the fronts.
+	maxParked = 1 << 16
+	// parkedPoll is how often they look for the child. Splits are rare and short.
+	parkedPoll = time.Millisecond
+)
+
+// parked are the requests that wait for the children of splits.
+type parked struct {
+	// busy says that a goroutine is seeing to them. Written under mu.
+	busy atomic.Bool
+	wg   sync.WaitGroup
+
+	mu     sync.Mutex
+	passes []*Pass
+	closed bool
+}
+
+// park keeps a request if err, by which it has changed nothing, comes of a split that is
+// under way.
+func (p *Pass) park(err error) bool {
+	moved := errors.Is(err, kv.ErrForeign) && p.replica.HandsOver(p.slot)
+	early := errors.Is(err, kv.ErrNotLeader) && p.replica.TakesOver()
+	return (moved || early) && p.gate.parked.add(p)
+}
+
+// queuesUp parks a write that would overtake those which have waited for its shard.
+func (p *Pass) queuesUp() bool {
+	return p.gate.parked.busy.Load() && p.replica.TakesOver() && p.gate.parked.add(p)
+}
+
+func (q *parked) add(p *Pass) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.closed || len(q.passes) >= maxParked {
+		return false
+	}
+	q.passes = append(q.passes, p)
+	if !q.busy.Swap(true) {
+		q.wg.Go(q.run)
+	}
+	return true
+}
+
+// run lets requests go on in the order of their arrival, until none is left.
+func (q *parked) run() {
+	for waiting := q.takeAll(nil); len(waiting) > 0; waiting = q.takeAll(waiting) {
+		slices.SortStableFunc(waiting, func(a, b *Pass) int { return a.begin.Compare(b.begin) })
+		blocked := map[int32]bool{} // tables; a child may get ready in the middle of this round
+		waiting = slices.DeleteFunc(waiting, func(p *Pass) bool {
+			table := p.Table // p is not ours any more once it has gone on
+			blocked[table] = blocked[table] || !p.unpark()
+			return !blocked[table]
+		})
+		if len(waiting) > 0 {
+			time.Sleep(parkedPoll)
+		}
+	}
+}
+
+// takeAll appends the requests that have come to those that still wait.
+func (q *parked) takeAll(waiting []*Pass) []*Pass {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	waiting, q.passes = append(waiting, q.passes...), nil
+	q.busy.Store(len(waiting) > 0)
+	return waiting
+}
+
+// unpark lets the request go on or refuses it; false if it has to wait longer.
+func (p *Pass) unpark() bool {
+	if route := p.gate.host.Route(p.Table); route != nil && route.At(p.slot) != nil {
+		p.replica = route.At(p.slot)
+	}
+	switch child := p.replica.TakesOver(); {
+	case child && p.replica.Leading():
+		p.submit(false)
+	case child || p.replica.HandsOver(p.slot):
+		return false
+	default:
+		p.refuse(kv.ErrForeign)
+	}
+	return true
+}
+
+// close returns when all have been answered or have gone on.
+func (q *parked) close() {
+	q.mu.Lock()
+	q.closed = true
+	q.mu.Unlock()
+	q.wg.Wait()
+}
