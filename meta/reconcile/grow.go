@@ -56,8 +56,8 @@ func relief(pic *picture, k Knobs) []placement.Move {
 		}
 	}
 	for _, q := range children {
-		for _, r := range q.Followers {
-			if to := pic.nodes[r.NodeID]; to != nil && to.leads() && busy[r.NodeID]+1 < busy[q.Leader.NodeID] {
+		for _, r := range q.Replicas {
+			if to := pic.nodes[r.NodeID]; r.Follows && to != nil && to.leads() && busy[r.NodeID]+1 < busy[q.Leader.NodeID] {
 				return []placement.Move{{Table: q.table.ID, Index: q.index, From: q.Leader.NodeID, To: r.NodeID}}
 			}
 		}
