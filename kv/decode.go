@@ -41,7 +41,7 @@ var ErrMalformed = errors.New("malformed write")
 //	│ 18 index │ first slot u32 │ end slot u32 │ step u8 │ definition │ from, block │ to │
 //	└──────────┴────────────────┴──────────────┴─────────┴────────────┴─────────────┴────┘
 //
-// The generation is there if mode compares it, and the other fields of an operate as
+// The generation is there if mode compares or sets it, and the other fields of an operate as
 // far as has says so, except for the operations.
 //
 //	┌────────┬────────────────┬──────────────┬──────────┬────────────┬─────────────┬──────────────┐
@@ -74,6 +74,7 @@ type Decoder struct {
 	drop    Drop
 	index   Index
 	wipe    Wipe
+	txnStep TxnStep
 
 	duplicate Duplicate
 }
@@ -102,6 +103,8 @@ func (d *Decoder) Decode(b []byte) (Write, error) {
 		return &d.drop, nil
 	case KindIndex:
 		return &d.index, nil
+	case KindTxnStep:
+		return &d.txnStep, nil
 	case KindWipe:
 		return &d.wipe, nil
 	case KindDuplicate:
@@ -142,6 +145,8 @@ func (d *Decoder) read(b []byte, keep bool) (kind Kind, err error) {
 	case KindDrop:
 		d.drop = f.drop()
 		valid = d.drop.Valid()
+	case KindTxnStep:
+		d.txnStep, valid = f.txnStep()
 	case KindIndex:
 		d.index = f.index()
 		valid = d.index.Valid()

@@ -14,7 +14,7 @@ import (
 type Operate struct {
 	Key  []byte // as stored: the slot, then what names the record
 	Mode Mode
-	// Generation is what the record's is compared with, if Mode says so.
+	// Generation is what the record's is compared with or set to, if Mode says so.
 	Generation uint16
 	// TTL is the record's life in seconds from now, or one of the special values.
 	TTL uint32
@@ -41,8 +41,9 @@ const (
 	RemoveRecord                       // the record goes
 	GenerationEqual                    // the record's must be the Operate's; that of no record is 0
 	GenerationGreater                  // the Operate's must be above the record's
+	SetGeneration                      // the record gets the Operate's, as a copy of one elsewhere
 
-	allModes = GenerationGreater<<1 - 1
+	allModes = SetGeneration<<1 - 1
 )
 
 // Special values of Operate.TTL.
@@ -98,10 +99,12 @@ func (o *Operate) Valid() bool {
 	}
 	removes := o.Mode&RemoveRecord != 0
 	return ok && removes == (n == 0) && len(o.Key) > key.SlotLen && len(o.Key) <= math.MaxUint8 &&
-		len(o.Set) <= math.MaxUint8 && o.Mode <= allModes && (o.Generation == 0 || o.compares())
+		len(o.Set) <= math.MaxUint8 && o.Mode <= allModes && (o.Generation == 0 || o.hasGeneration())
 }
 
-func (o *Operate) compares() bool { return o.Mode&(GenerationEqual|GenerationGreater) != 0 }
+func (o *Operate) hasGeneration() bool {
+	return o.Mode&(GenerationEqual|GenerationGreater|SetGeneration) != 0
+}
 
 // Which fields follow, each only where it says something: most requests have a set, and
 // nothing else.
@@ -131,7 +134,7 @@ func (o *Operate) fields() (has byte) {
 // Size implements Write.
 func (o *Operate) Size() int {
 	n := 4 + len(o.Key) + len(o.Ops)
-	if o.compares() {
+	if o.hasGeneration() {
 		n += 2
 	}
 	has := o.fields()
@@ -155,7 +158,7 @@ func (o *Operate) AppendTo(dst []byte) []byte {
 	has := o.fields()
 	dst = append(dst, byte(KindOperate), byte(o.Mode), has, byte(len(o.Key)))
 	dst = append(dst, o.Key...)
-	if o.compares() {
+	if o.hasGeneration() {
 		dst = binary.BigEndian.AppendUint16(dst, o.Generation)
 	}
 	if has&hasTTL != 0 {
@@ -178,7 +181,7 @@ func (f *fields) operate() (o Operate, valid bool) {
 	o.Mode = Mode(f.u8())
 	has := f.u8()
 	o.Key = f.take(uint64(f.u8()))
-	if o.compares() {
+	if o.hasGeneration() {
 		o.Generation = f.u16()
 	}
 	if has&hasTTL != 0 {

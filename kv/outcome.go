@@ -16,6 +16,8 @@ type Outcome struct {
 	Shown Shown
 	// Operated is what an Operate did. Its Status is OK, whatever the code in there.
 	Operated *Operated
+	// Seen is the version at which a refused write of a TxnStep has read the record; 0 = it has not.
+	Seen uint64
 	// Got is what the gets of a Txn have found, in their order. Its Status is OK if Then was
 	// done, Unmet if Else was.
 	Got []Got

@@ -14,7 +14,7 @@ type Record struct {
 }
 
 // Query is a read of any number of records of one partition: a *Lookup, a *Range, a
-// *Find or a Resume. It may alias the request that it came by, and is not used any more once
+// *Find, a *TxnGet or a Resume. It may alias the request that it came by, and is not used any more once
 // there is an answer. A nil Query makes no sense and is answered so.
 type Query interface{ query() }
 

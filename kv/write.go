@@ -7,7 +7,7 @@ import (
 )
 
 // Write is an operation that changes records of one partition: a *Put, a *Remove, an
-// *Add, a *Mutate, a *Txn, a *Wipe or a *Duplicate; an *Update of an ordered table; an *Operate, a *Drop or an *Index of
+// *Add, a *Mutate, a *Txn, a *Wipe or a *Duplicate; an *Update of an ordered table; an *Operate, a *TxnStep, a *Drop or an *Index of
 // one of model bins. All of it is done or nothing, in the order of the shard's log.
 //
 // It may alias the request that it came by until there is an Outcome.
@@ -35,9 +35,10 @@ const (
 	KindWipe   Kind = 9
 	// KindDuplicate is of tables of model records.
 	KindDuplicate Kind = 11
-	KindOperate   Kind = 16 // of tables of model bins, as the next two
+	KindOperate   Kind = 16 // of tables of model bins, as the next three
 	KindDrop      Kind = 17
 	KindIndex     Kind = 18
+	KindTxnStep   Kind = 19
 
 	// Of a Txn's mutations only. The first removes the sort keys from SortKey on and below
 	// Value; an empty Value is no end.
@@ -47,7 +48,7 @@ const (
 	KindExpire Kind = 10
 )
 
-var kindNames = [...]string{"unknown", "put", "remove", "add", "mutate", "txn", KindRemoveRange: "remove range", KindGet: "get", KindUpdate: "update", KindWipe: "wipe", KindExpire: "expire", KindDuplicate: "duplicate", KindOperate: "operate", KindDrop: "drop", KindIndex: "index"}
+var kindNames = [...]string{"unknown", "put", "remove", "add", "mutate", "txn", KindRemoveRange: "remove range", KindGet: "get", KindUpdate: "update", KindWipe: "wipe", KindExpire: "expire", KindDuplicate: "duplicate", KindOperate: "operate", KindDrop: "drop", KindIndex: "index", KindTxnStep: "txn step"}
 
 func (k Kind) String() string {
 	if int(k) < len(kindNames) && kindNames[k] != "" {
@@ -110,6 +111,8 @@ func HashKeyOf(w Write) []byte {
 		return w.HashKey
 	case *Txn:
 		return w.HashKey
+	case *TxnStep:
+		return w.Key[min(key.SlotLen, len(w.Key)):]
 	case *Operate:
 		return w.Key[min(key.SlotLen, len(w.Key)):]
 	}

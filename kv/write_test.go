@@ -54,6 +54,8 @@ var each = []struct {
 		},
 		"\x10\x11\x0f\x03\x01\x02h" + "\x00\x07" + "\x00\x00\x00\x09" + "\x03few" + "\x00\x00\x00\x01k" + "\x00\x00\x00\x01f" + writeOp,
 	},
+	{"txn step", &TxnStep{Do: TxnOpen, Key: []byte("\x01\x02hash of twenty bytes"), ID: 1, Seconds: 2, Seen: 3, Digests: []byte("and one more of them")},
+		"\x13\x05\x01\x02hash of twenty bytes\x00\x00\x00\x00\x00\x00\x00\x01\x00\x00\x00\x02\x00\x00\x00\x00\x00\x00\x00\x03and one more of them"},
 	{"drop", &Drop{Slots: key.Slots{From: 1, To: 2}, BeforeMS: 3, Set: []byte("few")}, "\x11\x00\x00\x00\x01\x00\x00\x00\x02\x00\x00\x00\x00\x00\x00\x00\x03few"},
 	{"wipe", &Wipe{Slots: key.Slots{From: 1, To: 2}, WipeRule: WipeRule{What: WipePrefix, Name: []byte("p"), Spare: []byte("s"), BeforeMS: 4}},
 		"\x09\x00\x00\x00\x01\x00\x00\x00\x02\x03\x00\x00\x00\x00\x00\x00\x00\x04\x00\x00\x00\x01p\x00\x00\x00\x01s"},
@@ -84,7 +86,7 @@ func TestEncoding(t *testing.T) {
 			got, err := new(Decoder).Decode(b)
 			require.NoError(t, err)
 			require.Equal(t, tt.write, got)
-			require.Equal(t, "h"[:len(HashKeyOf(got))], string(HashKeyOf(got)))
+			require.Equal(t, "hash of twenty bytes"[:len(HashKeyOf(got))], string(HashKeyOf(got)))
 		})
 	}
 }

@@ -59,6 +59,7 @@ type Applier struct {
 	buf     []byte // stored bytes of the last lookup
 	changes changes
 	facts   knowledge
+	locks   lockCount
 }
 
 // New makes an Applier that continues from st, the state as Load found it.

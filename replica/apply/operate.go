@@ -5,26 +5,24 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/replica/engine"
 )
 
 // operate carries out the operations of a request on a record of named values.
 func (o *op) operate(w *kv.Operate, out *kv.Outcome) error {
+	if l, err := o.lock(w.Key); err != nil || l != nil {
+		out.Operated = &kv.Operated{Code: txn.Blocked}
+		return err
+	}
 	rec, exists, err := o.lookup(w.Key)
 	if err != nil {
 		return err
 	}
-	var before *kv.Record
-	if exists {
-		before = &kv.Record{Value: rec.value, Expire: rec.expire, Version: rec.index, WriteTimeMS: rec.timeMS}
-	}
-	now := row.Now{MS: o.stampMS, Sec: o.nowSec, DefaultTTL: o.defaultTTL, Drops: o.Applier.state.Drops}
-	after, operated, err := row.Write(w, before, now)
-	if err != nil {
-		return fmt.Errorf("record %x: %w: %w", w.Key, engine.ErrCorruption, err)
-	}
-	out.Operated = own(operated)
+	after, err := o.evaluate(w, rec, exists, out)
 	switch {
+	case err != nil:
+		return err
 	case after.Keep:
 	case after.Remove:
 		o.reindex(w.Key, rec.value, nil, 0)
@@ -35,6 +33,21 @@ func (o *op) operate(w *kv.Operate, out *kv.Outcome) error {
 		o.put(w.Key, next, after.Expire)
 	}
 	return nil
+}
+
+// evaluate answers w and returns what it makes of a record. It stores nothing.
+func (o *op) evaluate(w *kv.Operate, rec found, exists bool, out *kv.Outcome) (row.After, error) {
+	var before *kv.Record
+	if exists {
+		before = &kv.Record{Value: rec.value, Expire: rec.expire, Version: rec.index, WriteTimeMS: rec.timeMS}
+	}
+	now := row.Now{MS: o.stampMS, Sec: o.nowSec, DefaultTTL: o.defaultTTL, Drops: o.Applier.state.Drops}
+	after, operated, err := row.Write(w, before, now)
+	if err != nil {
+		return after, fmt.Errorf("record %x: %w: %w", w.Key, engine.ErrCorruption, err)
+	}
+	out.Operated = own(operated)
+	return after, nil
 }
 
 // own gives the results memory of their own: they alias the entry and the record.

@@ -68,6 +68,8 @@ func (o *op) owns(w kv.Write) bool {
 		return slots.Has(o.slot)
 	case *kv.Operate:
 		return slots.Owns(w.Key)
+	case *kv.TxnStep:
+		return slots.Owns(w.Key)
 	case *kv.Update:
 		return slots.Has(w.Partition)
 	case *kv.Wipe:

@@ -29,6 +29,8 @@ func (o *op) write(encoded []byte) (out kv.Outcome, err error) {
 		err = o.txn(w, &out)
 	case *kv.Operate:
 		err = o.operate(w, &out)
+	case *kv.TxnStep:
+		err = o.transact(w, &out)
 	case *kv.Update:
 		err = o.update(w, &out)
 	case *kv.Wipe:
@@ -37,6 +39,7 @@ func (o *op) write(encoded []byte) (out kv.Outcome, err error) {
 		err = o.duplicate(w, &out)
 	case *kv.Drop:
 		o.drop(w, &out)
+		err = o.dropProvisional()
 	case *kv.Index:
 		err = o.index(w, &out)
 	}

@@ -34,6 +34,12 @@ var InternalPrefix = key.StoredEnd
 // Do not modify.
 var IndexPrefix = append(bytes.Clone(InternalPrefix), 'x')
 
+// TxnPrefix starts the keys of the locks and monitors of transactions. They end with a stored key,
+// and compactions treat them like the entries of indexes.
+//
+// Do not modify.
+var TxnPrefix = append(bytes.Clone(InternalPrefix), 'w')
+
 // LogPrefix starts the keys of rows that are written once, each in front of those before it,
 // and are deleted from the end. Compactions leave the old ones alone then, which is why
 // nothing else of internal state may sort behind them.
@@ -226,13 +232,18 @@ type Stats struct {
 // FilterDrop is the whole rule of the compaction filter in Go: mem uses it and
 // tests compare the C++ filter with it.
 func FilterDrop(key, stored []byte, clock uint32) bool {
-	return (!bytes.HasPrefix(key, InternalPrefix) || bytes.HasPrefix(key, IndexPrefix)) && record.Droppable(stored, clock)
+	return (!bytes.HasPrefix(key, InternalPrefix) || attached(key)) && record.Droppable(stored, clock)
+}
+
+// attached reports whether an internal key ends with the stored key of a record.
+func attached(key []byte) bool {
+	return bytes.HasPrefix(key, IndexPrefix) || bytes.HasPrefix(key, TxnPrefix)
 }
 
 // FilterForeign is the rule for records that a split left behind, the twin of the
 // C++ filter's: they lie in slots that another shard has.
 func FilterForeign(stored []byte, owned key.Slots) bool {
-	if bytes.HasPrefix(stored, IndexPrefix) && len(stored) > len(IndexPrefix)+IndexedLen {
+	if attached(stored) && len(stored) > len(IndexPrefix)+IndexedLen {
 		stored = stored[len(stored)-IndexedLen:]
 	}
 	return owned.Valid() && len(stored) >= key.SlotLen && !bytes.HasPrefix(stored, InternalPrefix) && !owned.Owns(stored)

@@ -14,6 +14,9 @@ func (r *Reader) Query(v View, q kv.Query) (kv.Rows, error) {
 		return r.readRange(v, q)
 	case *kv.Find:
 		return r.find(v, q)
+	case *kv.TxnGet:
+		status, err := r.txnGet(v, q)
+		return kv.Rows{Status: status, Bytes: len(q.Record.Value)}, err
 	case kv.Resume:
 		return r.resume(v, q)
 	}

@@ -87,6 +87,7 @@ func (m *machine) adoptRestored(replay Replay) error {
 			r := replayed{engine: e, state: st, slots: m.place.id.Slots}
 			if err = replay(feed.Position{History: st.History, Version: st.Version()}, r.take); err == nil {
 				apply.ForgetIndexes(&r.batch, &r.state) // what was replayed is not in them
+				apply.ForgetTransactions(&r.batch)      // their locks would overwrite it
 				err = r.end()
 			}
 			st = r.state

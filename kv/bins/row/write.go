@@ -90,6 +90,9 @@ func (w *writing) write(now Now) (After, kv.Operated) {
 	if len(w.UserKey) > 0 {
 		after.Row.UserKey = w.UserKey
 	}
+	if w.Mode&kv.SetGeneration != 0 {
+		after.Row.Generation = max(w.Operate.Generation, 1)
+	}
 	return after, kv.Operated{Generation: after.Row.Generation, Expire: after.Expire, Results: results}
 }
 

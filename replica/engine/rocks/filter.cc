@@ -19,11 +19,12 @@ bool IsInternal(const Slice& key) {
   return key.starts_with(Slice("\xff\xff\xff\xff", 4));
 }
 
-// engine.IndexPrefix and engine.IndexedLen.
+// engine.IndexPrefix, engine.TxnPrefix and engine.IndexedLen.
 constexpr size_t kIndexPrefixLen = 5;
 constexpr size_t kIndexedLen = 22;
-bool IsIndex(const Slice& key) {
-  return key.starts_with(Slice("\xff\xff\xff\xffx", kIndexPrefixLen));
+bool IsAttached(const Slice& key) {
+  return key.starts_with(Slice("\xff\xff\xff\xffx", kIndexPrefixLen)) ||
+         key.starts_with(Slice("\xff\xff\xff\xffw", kIndexPrefixLen));
 }
 
 // engine.LogPrefix.
@@ -130,14 +131,14 @@ class LogPartitioners final : public rocksdb::SstPartitionerFactory {
 }  // namespace
 
 bool FilterDrops(const Slice& key, const Slice& value, uint32_t clock) {
-  if ((IsInternal(key) && !IsIndex(key)) || value.size() < kHeaderLen || (value[0] & ~kForeign) != kFormat) return false;
+  if ((IsInternal(key) && !IsAttached(key)) || value.size() < kHeaderLen || (value[0] & ~kForeign) != kFormat) return false;
   const uint32_t expire = BigEndian32(value.data() + kExpireOffset);
   return expire > 0 && expire < clock;
 }
 
 bool FilterForeign(const Slice& full, uint32_t from, uint32_t to) {
   Slice key = full;
-  if (IsIndex(key) && key.size() > kIndexPrefixLen + kIndexedLen) key.remove_prefix(key.size() - kIndexedLen);
+  if (IsAttached(key) && key.size() > kIndexPrefixLen + kIndexedLen) key.remove_prefix(key.size() - kIndexedLen);
   if (to == 0 || key.size() < 2 || IsInternal(key)) return false;
   const uint32_t slot = BigEndian16(key.data());
   return slot < from || slot >= to;

@@ -1,0 +1,80 @@
+package txn
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins"
+)
+
+func TestMonitorStates(t *testing.T) {
+	const inTime, late = 10, 11
+	for _, c := range []struct {
+		from State
+		do   kv.TxnAction
+		now  uint32
+		to   State
+		code uint8
+	}{
+		{StateNone, kv.TxnOpen, inTime, StateOpen, bins.OK},
+		{StateNone, kv.TxnExtend, inTime, StateNone, Expired},
+		{StateNone, kv.TxnCommit, inTime, StateNone, Expired},
+		{StateNone, kv.TxnFence, late, StateNone, Expired},
+		{StateOpen, kv.TxnOpen, inTime, StateOpen, MonitorExists},
+		{StateOpen, kv.TxnExtend, late, StateOpen, Expired},
+		{StateOpen, kv.TxnCommit, inTime, StateCommitted, bins.OK},
+		{StateOpen, kv.TxnCommit, late, StateAborted, Aborted},
+		{StateOpen, kv.TxnFence, inTime, StateAborted, Aborted},
+		{StateOpen, kv.TxnRetire, late, StateOpen, bins.Parameter},
+		{StateCommitted, kv.TxnExtend, inTime, StateCommitted, Committed},
+		{StateCommitted, kv.TxnCommit, late, StateCommitted, Committed},
+		{StateCommitted, kv.TxnFence, late, StateCommitted, Committed},
+		{StateCommitted, kv.TxnRetire, late, StateRetired, bins.OK},
+		{StateCommitted, kv.TxnClose, inTime, StateNone, bins.OK},
+		{StateRetired, kv.TxnCommit, late, StateRetired, Committed},
+		{StateAborted, kv.TxnCommit, inTime, StateAborted, Aborted},
+		{StateAborted, kv.TxnRetire, late, StateAborted, Aborted},
+	} {
+		m, code := Monitor{State: c.from, Deadline: inTime}.After(&kv.TxnStep{Do: c.do}, c.now)
+		require.Equal(t, []any{c.to, c.code}, []any{m.State, code}, "%+v", c)
+	}
+}
+
+func digests(from, to int) (out []byte) {
+	for i := from; i < to; i++ {
+		out = fmt.Appendf(out, "%020d", i)
+	}
+	return out
+}
+
+func TestMonitorLimits(t *testing.T) {
+	m, _ := Monitor{}.After(&kv.TxnStep{Do: kv.TxnOpen, ID: 7, Seconds: 9999, Digests: digests(5, MaxWrites)}, 100)
+	m, _ = m.After(&kv.TxnStep{Do: kv.TxnExtend, Digests: digests(0, 10)}, 101)
+	require.Equal(t, Monitor{State: StateOpen, ID: 7, Deadline: 100 + MaxTimeoutSec, Digests: digests(0, MaxWrites)}, m)
+	same, code := m.After(&kv.TxnStep{Do: kv.TxnExtend, Digests: digests(MaxWrites, MaxWrites+1)}, 101)
+	require.Equal(t, TooManyWrites, code)
+	require.Equal(t, m, same)
+}
+
+func TestOverdue(t *testing.T) {
+	require.False(t, Overdue(1000, 1000))
+	require.False(t, Overdue(1000, 1000-MaxTimeoutSec))
+	require.True(t, Overdue(1000, 1001))
+	require.True(t, Overdue(1000, 1), "the clock was set back")
+}
+
+func FuzzDecode(f *testing.F) {
+	f.Add((&Lock{Deadline: 1, ID: 2, Expire: 3, Row: []byte("row")}).AppendTo(nil))
+	f.Add(Monitor{Deadline: 1, State: StateOpen, ID: 2, Digests: digests(0, 2)}.AppendTo(nil))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if l, err := DecodeLock(b); err == nil {
+			require.Equal(t, b, l.AppendTo(nil))
+		}
+		if m, err := DecodeMonitor(b); err == nil {
+			require.Equal(t, b, m.AppendTo(nil))
+		}
+	})
+}

@@ -1,0 +1,239 @@
+package apply
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/kv/bins/txn"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
+)
+
+// TxnRow is a kind of row that transactions over several records keep. Their keys are
+//
+//	engine.TxnPrefix │ kind u8 │ stored key
+type TxnRow byte
+
+// The kinds.
+const (
+	LockRow    TxnRow = 'l'
+	MonitorRow TxnRow = 'm'
+	deletedRow TxnRow = 'd'
+)
+
+// Key is that of the row for a stored key.
+func (r TxnRow) Key(stored []byte) []byte {
+	return slices.Concat(engine.TxnPrefix, []byte{byte(r)}, stored)
+}
+
+// Bounds enclose the rows of some slots.
+func (r TxnRow) Bounds(s key.Slots) (lower, upper []byte) {
+	lower, upper = s.Bounds()
+	return r.Key(lower), r.Key(upper)
+}
+
+// DeletedKey names the row whose version says when a transaction last deleted a record in the slot
+// of a stored key.
+func DeletedKey(stored []byte) []byte {
+	return append(deletedRow.Key(stored[:key.SlotLen]), make([]byte, kv.DigestLen)...)
+}
+
+// ForgetTransactions deletes all locks and monitors.
+func ForgetTransactions(b *engine.Batch) {
+	b.DeleteRange(LockRow.Bounds(key.AllSlots))
+	b.DeleteRange(MonitorRow.Bounds(key.AllSlots))
+}
+
+// lockCount saves writes a lookup while a shard has no locks. It is derived from what is stored.
+type lockCount struct {
+	of key.Slots // for which n holds; others after a start or a split
+	n  int
+}
+
+// heldLock is a stored lock. Its row is valid until the next lookup.
+type heldLock struct {
+	txn.Lock
+	index, timeMS uint64 // of the last write under it
+}
+
+// lock returns that of a record, nil if there is none.
+func (o *op) lock(stored []byte) (*heldLock, error) {
+	if slots := o.Applier.state.Slots; o.locks.of != slots {
+		o.locks = lockCount{of: slots}
+		if err := o.eachLock(func([]byte, *heldLock) { o.locks.n++ }); err != nil {
+			return nil, err
+		}
+	}
+	if o.locks.n == 0 {
+		return nil, nil
+	}
+	rec, ok, err := o.lookup(LockRow.Key(stored))
+	if err != nil || !ok {
+		return nil, err
+	}
+	return decodeLock(stored, rec)
+}
+
+func decodeLock(k []byte, rec found) (*heldLock, error) {
+	l, err := txn.DecodeLock(rec.value)
+	if err != nil {
+		return nil, fmt.Errorf("lock %x: %w: %w", k, engine.ErrCorruption, err)
+	}
+	return &heldLock{l, rec.index, rec.timeMS}, nil
+}
+
+func (o *op) eachLock(visit func(rowKey []byte, l *heldLock)) error {
+	lower, upper := LockRow.Bounds(o.Applier.state.Slots)
+	return o.walk(lower, upper, false, func(k []byte, rec found) (bool, error) {
+		l, err := decodeLock(k, rec)
+		if err == nil {
+			visit(k, l)
+		}
+		return true, err
+	})
+}
+
+// putTxnRow stores a row of which the feed is not told.
+func (o *op) putTxnRow(k, value []byte, expire uint32) {
+	o.leave(k, value, record.Header{Expire: expire, Index: o.version, WriteTimeMS: o.stampMS})
+}
+
+func (o *op) transact(s *kv.TxnStep, out *kv.Outcome) error {
+	out.Operated = new(kv.Operated)
+	if s.Do.OnMonitor() {
+		return o.monitorStep(s, out.Operated)
+	}
+	l, err := o.lock(s.Key)
+	switch {
+	case err != nil:
+		return err
+	case !s.Do.Writes():
+		return o.roll(s, l)
+	case o.nowSec > s.Seconds:
+		out.Operated.Code = txn.Expired
+	case l == nil:
+		return o.lockAndWrite(s, out)
+	case l.ID != s.ID:
+		out.Operated.Code = txn.Blocked
+	case s.Do == kv.TxnFirstWrite:
+		out.Operated.Code = txn.AlreadyLocked
+	default:
+		provisional := found{value: l.Row, expire: l.Expire, index: l.index, timeMS: l.timeMS}
+		return o.writeProvisional(s, l.Deadline, provisional, l.Live(o.nowSec), out)
+	}
+	return nil
+}
+
+// lockAndWrite is a transaction's first write of a record. One that the record refuses takes no lock,
+// but has told the client something about the record: it counts as a read.
+func (o *op) lockAndWrite(s *kv.TxnStep, out *kv.Outcome) error {
+	deleted, _, err := o.lookup(DeletedKey(s.Key))
+	if err != nil {
+		return err
+	}
+	rec, exists, err := o.lookup(s.Key)
+	if err != nil {
+		return err
+	}
+	version := txn.Absent(deleted.index)
+	if exists && !row.Dropped(o.Applier.state.Drops, s.Key, rec.value, rec.index, rec.timeMS) {
+		version = txn.Present(rec.index)
+	}
+	if !txn.MayLock(s.Seen, version) {
+		out.Operated.Code = txn.VersionMismatch
+		return nil
+	}
+	switch err := o.writeProvisional(s, min(s.Seconds, o.nowSec+txn.MaxTimeoutSec), rec, exists, out); {
+	case err != nil:
+		return err
+	case out.Operated.Code == bins.OK:
+		o.locks.n++
+	case rec.index == o.version: // the rest of this entry may change it under the same version
+		out.Seen = txn.Unverifiable
+	default:
+		out.Seen = version
+	}
+	return nil
+}
+
+func (o *op) writeProvisional(s *kv.TxnStep, deadline uint32, rec found, exists bool, out *kv.Outcome) error {
+	after, err := o.evaluate(&s.Write, rec, exists, out)
+	if err != nil || after.Keep {
+		return err
+	}
+	l := txn.Lock{ID: s.ID, Deadline: deadline, Expire: after.Expire}
+	if !after.Remove {
+		l.Row = after.Row.AppendTo(nil)
+	}
+	o.putTxnRow(LockRow.Key(s.Key), o.run.keep(l.AppendTo), 0)
+	return nil
+}
+
+// roll releases a lock. Client and servers may all try: whoever is not the first finds nothing to do.
+func (o *op) roll(s *kv.TxnStep, l *heldLock) error {
+	if l == nil || l.ID != s.ID {
+		return nil
+	}
+	o.purge(LockRow.Key(s.Key))
+	o.locks.n--
+	if s.Do == kv.TxnRollBack {
+		return nil
+	}
+	next := bytes.Clone(l.Row)
+	rec, _, err := o.lookup(s.Key)
+	switch {
+	case err != nil:
+		return err
+	case l.Live(o.nowSec):
+		o.reindex(s.Key, rec.value, next, l.Expire)
+		o.put(s.Key, next, l.Expire)
+	default:
+		o.reindex(s.Key, rec.value, nil, 0)
+		o.erase(s.Key)
+		o.putTxnRow(DeletedKey(s.Key), nil, 0)
+	}
+	return nil
+}
+
+// dropProvisional turns the provisional versions that a truncation covers into deletes. It cannot wait
+// for the commit: by then the drop may be swept and forgotten.
+func (o *op) dropProvisional() error {
+	return o.eachLock(func(k []byte, l *heldLock) {
+		if row.Dropped(o.Applier.state.Drops, k[len(k)-engine.IndexedLen:], l.Row, l.index, l.timeMS) {
+			l.Row = nil
+			o.putTxnRow(bytes.Clone(k), o.run.keep(l.AppendTo), 0)
+		}
+	})
+}
+
+// monitorStep answers with the deadline in place of an expiry.
+func (o *op) monitorStep(s *kv.TxnStep, out *kv.Operated) error {
+	k := MonitorRow.Key(s.Key)
+	rec, exists, err := o.lookup(k)
+	if err != nil {
+		return err
+	}
+	var m txn.Monitor
+	if exists {
+		if m, err = txn.DecodeMonitor(rec.value); err != nil {
+			return fmt.Errorf("monitor %x: %w: %w", s.Key, engine.ErrCorruption, err)
+		}
+	}
+	next, code := m.After(s, o.nowSec)
+	out.Code, out.Expire = code, next.Deadline
+	switch {
+	case next.State == m.State && len(next.Digests) == len(m.Digests):
+	case next.State == txn.StateNone:
+		o.purge(k)
+	case next.Finished():
+		o.putTxnRow(k, o.run.keep(next.AppendTo), o.nowSec+txn.KeepDecisionSec)
+	default:
+		o.putTxnRow(k, o.run.keep(next.AppendTo), 0)
+	}
+	return nil
+}

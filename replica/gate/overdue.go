@@ -1,0 +1,43 @@
+package gate
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/read"
+)
+
+// Overdue is what transactions have left in one shard of a table.
+type Overdue struct {
+	Table string
+	read.Overdue
+}
+
+// Overdue looks through the shards that this node leads. It asks for no lease, which would keep idle
+// shards busy: the result may be old. An error is about some shards; the others are returned.
+func (g *Gate) Overdue() (all []Overdue, err error) {
+	led := map[*host.Replica]string{}
+	g.host.Each(func(_, _ int32, r *host.Replica) {
+		if t := r.Table(); t != nil && !t.Dropped && t.Settings.Model == setting.ModelBins && r.Leading() {
+			led[r] = t.Name
+		}
+	})
+	for r, table := range led {
+		eng, closed := r.Acquire()
+		if closed != nil {
+			continue
+		}
+		found, failure := read.FindOverdue(read.View{Engine: eng, NowSec: r.NowSec(), Slots: r.Slots()})
+		eng.Release()
+		if failure != nil {
+			r.NoteDamage(failure)
+			err = errors.Join(err, fmt.Errorf("table %s: %w", table, failure))
+		}
+		if len(found.Locks)+len(found.Monitors) > 0 {
+			all = append(all, Overdue{table, found})
+		}
+	}
+	return all, err
+}
