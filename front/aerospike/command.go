@@ -33,6 +33,7 @@ type command struct {
 	ops     []bins.Op
 	filter  *bins.Filter
 	write   kv.Operate
+	txn     *txnPart // nil outside of transactions
 
 	refusal error  // why it was not carried out
 	answer  []byte // one message
@@ -56,6 +57,7 @@ func (f *Front) release(c *command) {
 	// Not the whole structure: the pass is bound to it.
 	c.session, c.request, c.index, c.digest, c.set, c.userKey, c.filter = nil, aerospike.Message{}, 0, nil, nil, nil, nil
 	c.ops, c.write, c.refusal, c.answer = c.ops[:0], kv.Operate{}, nil, answer
+	c.txn = nil
 	f.commands.Put(c)
 }
 
@@ -70,6 +72,10 @@ func (s *session) message(body []byte) error {
 	case m.Info1&aerospike.Info1Batch != 0:
 		return s.batch(&m)
 	case m.Fields.Get(aerospike.FieldDigest) == nil:
+		if m.Fields.Get(aerospike.FieldTransaction) != nil { // no range can be locked or verified
+			s.last(aerospike.Unsupported)
+			return nil
+		}
 		return s.query(&m)
 	}
 	s.single(&m)
@@ -99,6 +105,9 @@ func (c *command) read(digest, filter []byte) uint8 {
 		return aerospike.Parameter
 	}
 	c.stored = appendStored(c.stored[:0], c.digest)
+	if code, done := c.readTxn(); done {
+		return code
+	}
 	if code := missing(f); code != aerospike.OK {
 		return code
 	}
@@ -120,8 +129,6 @@ func missing(f aerospike.Fields) uint8 {
 	switch {
 	case f.Get(aerospike.FieldFunction) != nil:
 		return aerospike.Unsupported
-	case f.Get(aerospike.FieldTransaction) != nil:
-		return aerospike.PaidOnly
 	}
 	return aerospike.OK
 }
@@ -204,9 +211,12 @@ func unanswered(commands []*command) (left []*command) {
 func (s *session) enter(commands []*command, now time.Time) {
 	var burst *gate.Burst
 	for _, c := range commands {
+		if len(c.answer) > 0 { // a row of a batch that was refused when it was read
+			continue
+		}
 		c.refusal = nil
 		s.running.Add(1)
-		if c.writes() || len(commands) == 1 {
+		if c.writes() || c.txn != nil || len(commands) == 1 {
 			c.pass.Enter(c.gateRequest(), now)
 			continue
 		}
@@ -238,6 +248,8 @@ func (c *command) gateRequest() gate.Request {
 		r.Op = load.Remove
 	case c.writes():
 		r.Op = load.Operate
+	case c.txn != nil:
+		r.Op = load.MultiGet // of lock and record
 	}
 	return r
 }
@@ -250,7 +262,13 @@ func (f *Front) table(namespace []byte) int32 {
 }
 
 // Write implements gate.Caller.
-func (c *command) Write() (kv.Write, error) { return &c.write, nil }
+func (c *command) Write() (kv.Write, error) {
+	if c.txn == nil {
+		return &c.write, nil
+	}
+	c.txn.step.Write = c.write
+	return &c.txn.step, nil
+}
 
 // Key implements gate.Caller.
 func (c *command) Key() ([]byte, error) { return c.stored, nil }
@@ -260,6 +278,9 @@ func (c *command) Written(out kv.Outcome) {
 	if out.Operated == nil { // the gate has found the write invalid
 		c.refuse(aerospike.Parameter)
 		return
+	}
+	if c.txn != nil {
+		c.txn.written(&out)
 	}
 	c.reply(out.Operated)
 }

@@ -96,6 +96,8 @@ func (c *command) writeForm(filter []byte) uint8 {
 	w := kv.Operate{Key: c.stored, Set: c.set, UserKey: c.userKey, TTL: m.TTL, Mode: modeOf(m), Filter: filter}
 	if w.Mode&(kv.GenerationEqual|kv.GenerationGreater) != 0 {
 		w.Generation = uint16(m.Generation)
+	} else if g := m.Fields.Uint32(aerospike.FieldGeneration); g != 0 {
+		w.Mode, w.Generation = w.Mode|kv.SetGeneration, uint16(g)
 	}
 	c.write = w
 	if w.Mode&kv.RemoveRecord != 0 {

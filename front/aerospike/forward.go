@@ -3,7 +3,6 @@ package aerospike
 import (
 	"encoding/binary"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -125,28 +124,16 @@ const indexAt = 14
 
 // batchOf makes a request of commands. Their places in it are their indexes.
 func batchOf(commands []*command, filter []byte, until time.Time) []byte {
-	rows := append(binary.BigEndian.AppendUint32(nil, uint32(len(commands))), 0)
+	rows := make([]aerospike.Row, len(commands))
 	for i, c := range commands {
-		m := &c.request
-		rows = append(binary.BigEndian.AppendUint32(rows, uint32(i)), c.digest...)
-		rows = append(rows, rowHasInfos|rowHasInfo4|rowHasGeneration|rowHasTTL, m.Info1, m.Info2, m.Info3, m.Info4)
-		rows = binary.BigEndian.AppendUint16(rows, uint16(m.Generation))
-		rows = binary.BigEndian.AppendUint32(rows, m.TTL)
-		rows = binary.BigEndian.AppendUint16(rows, m.FieldCount)
-		rows = binary.BigEndian.AppendUint16(rows, m.OpCount)
-		rows = append(append(rows, m.Fields...), m.Ops...)
+		rows[i] = aerospike.Row{Index: uint32(i), Digest: c.digest, Message: c.request}
 	}
-	m := aerospike.Message{Info1: aerospike.Info1Batch | aerospike.Info1Read, Info4: aerospike.Info4Forwarded, Timeout: millisecondsTo(until), FieldCount: 1}
+	m := aerospike.Batch(rows)
+	m.Info4, m.Timeout = aerospike.Info4Forwarded, millisecondsTo(until)
 	if filter != nil {
-		m.FieldCount++
+		m.AddField(aerospike.FieldFilter, filter)
 	}
-	frame := m.AppendHeader(aerospike.AppendFrameHeader(nil, aerospike.TypeMessage))
-	frame = aerospike.AppendField(slices.Grow(frame, len(rows)+len(filter)+16), aerospike.FieldBatch, rows)
-	if filter != nil {
-		frame = aerospike.AppendField(frame, aerospike.FieldFilter, filter)
-	}
-	aerospike.EndFrame(frame, 0)
-	return frame
+	return m.Frame()
 }
 
 // millisecondsTo is a timeout as requests have it, where 0 has another meaning.

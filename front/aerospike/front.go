@@ -70,6 +70,7 @@ type Front struct {
 	relay    relay
 	watches  watches
 	jobs     jobs
+	resolver *resolver
 }
 
 // New makes a front.
@@ -84,6 +85,7 @@ func New(o Options) *Front {
 		c.pass.Bind(o.Gate, c)
 		return c
 	}
+	f.resolver = startResolver(f)
 	return f
 }
 
@@ -95,6 +97,7 @@ func (f *Front) Open(nc net.Conn, first []byte) listen.Session { return newSessi
 
 // Close implements listen.Front. Connections of clients end by themselves.
 func (f *Front) Close(context.Context) error {
+	f.resolver.close()
 	f.jobs.close()
 	f.watches.close()
 	f.relay.close()

@@ -60,7 +60,10 @@ func (c *command) refuse(code uint8) { c.reply(&kv.Operated{Code: code}) }
 // reply makes the answer. It runs on goroutines that others wait for.
 func (c *command) reply(o *kv.Operated) {
 	m := aerospike.Message{Result: o.Code, Generation: uint32(o.Generation), TTL: expiryOf(o.Expire), Timeout: c.index}
-	c.answer = m.AppendHeader(c.answer[:0])
+	if c.txn != nil {
+		m.AddTxn(c.txn.told)
+	}
+	c.answer = append(m.AppendHeader(c.answer[:0]), m.Fields...)
 	if o.Code != aerospike.OK {
 		return
 	}

@@ -96,6 +96,9 @@ const (
 	FieldBatch           FieldType = 41
 	FieldBatchWithSet    FieldType = 42
 	FieldFilter          FieldType = 43
+
+	// FieldGeneration is Arion's own, for copies: the generation that a write gives the record, u32.
+	FieldGeneration FieldType = 200
 )
 
 // ErrMessage marks a message whose parts do not fill it exactly.

@@ -1,0 +1,152 @@
+package aerospike
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/bins/txn"
+	"github.com/arionkv/arion/replica/gate"
+)
+
+const (
+	// resolveInterval is the least time between two searches for overdue transactions.
+	resolveInterval = time.Second
+	// searchShare keeps searches to one part in so many of a processor: they step over all locks that
+	// were deleted since the last compaction.
+	searchShare = 20
+)
+
+// resolver finishes the overdue transactions in the shards that this node leads. It sends commands as
+// a client does. All of them may be repeated, so whatever fails is left to the next search.
+type resolver struct {
+	worker  *session // without a connection
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+}
+
+func startResolver(f *Front) *resolver {
+	ctx, cancel := context.WithCancel(context.Background())
+	r := &resolver{worker: &session{front: f, who: auth.Server, remote: f.o.Address}, cancel: cancel}
+	r.running.Go(func() { r.run(ctx) })
+	return r
+}
+
+func (r *resolver) close() {
+	r.worker.stopping.Store(true)
+	r.cancel()
+	r.running.Wait()
+}
+
+func (r *resolver) run(ctx context.Context) {
+	f := r.worker.front
+	for pause := resolveInterval; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+		began := time.Now()
+		all, err := f.o.Gate.Overdue()
+		if err != nil {
+			f.throttledError(err, "transactions cannot be listed")
+		}
+		pause = min(max(resolveInterval, searchShare*time.Since(began)), txn.DefaultTimeoutSec*time.Second)
+		for _, o := range all {
+			log := f.o.Log.WithFields(logrus.Fields{"table": o.Table, "lock_holders": len(o.Locks), "monitors": len(o.Monitors)})
+			f.throttle.Log(log, logrus.InfoLevel, "overdue", "finishing transactions that are past their deadline")
+			r.resolveLocks(o)
+			r.resolveMonitors(o)
+		}
+	}
+}
+
+// roll is a command of the resolver. To roll a monitor back fences it; to roll it forward retires it.
+type roll struct {
+	digest    []byte
+	direction byte   // a bit of Info4
+	id        uint64 // of the transaction that has the lock; 0 for a monitor
+}
+
+// resolveLocks has the monitors decide, and rolls the locks as they say.
+func (r *resolver) resolveLocks(o gate.Overdue) {
+	var ids []uint64
+	var fences, rolls []roll
+	for id := range o.Locks {
+		ids, fences = append(ids, id), append(fences, roll{aerospike.MonitorDigest(id), aerospike.Info4RollBack, 0})
+	}
+	for i, code := range r.send(o.Table, fences) {
+		switch id := ids[i]; code {
+		case txn.Committed:
+			rolls = appendRolls(rolls, o.Locks[id], aerospike.Info4RollForward, id)
+		case txn.Aborted, txn.Expired:
+			rolls = appendRolls(rolls, o.Locks[id], aerospike.Info4RollBack, id)
+		}
+	}
+	r.send(o.Table, rolls)
+}
+
+// resolveMonitors fences the open monitors, and retires the committed ones whose records can all be
+// rolled forward. Only a monitor that was read as committed is known to list all its records.
+func (r *resolver) resolveMonitors(o gate.Overdue) {
+	var ends []roll
+	for digest, m := range o.Monitors {
+		if m.State == txn.StateOpen {
+			ends = append(ends, roll{digest[:], aerospike.Info4RollBack, 0})
+			continue
+		}
+		records := slices.Collect(slices.Chunk(m.Digests, aerospike.DigestLen))
+		codes := r.send(o.Table, appendRolls(nil, records, aerospike.Info4RollForward, m.ID))
+		if slices.ContainsFunc(codes, func(code uint8) bool { return code != aerospike.OK }) {
+			break // a shard is away: to wait for it once per monitor would hold up the locks of others
+		}
+		ends = append(ends, roll{digest[:], aerospike.Info4RollForward, 0})
+	}
+	r.send(o.Table, ends)
+}
+
+func appendRolls(dst []roll, digests [][]byte, direction byte, id uint64) []roll {
+	for _, digest := range digests {
+		dst = append(dst, roll{digest, direction, id})
+	}
+	return dst
+}
+
+// send returns a result code for each roll.
+func (r *resolver) send(table string, rolls []roll) (codes []uint8) {
+	f := r.worker.front
+	for part := range slices.Chunk(rolls, rowsAtOnce) {
+		commands := make([]*command, len(part))
+		for i := range part {
+			commands[i] = r.command(table, part[i])
+		}
+		r.worker.run(commands, nil, 0)
+		for _, c := range commands {
+			codes = append(codes, c.answer[resultAt])
+			f.release(c)
+		}
+		f.budget.Add(-r.worker.owed.Swap(0))
+	}
+	return codes
+}
+
+func (r *resolver) command(table string, what roll) *command {
+	c := r.worker.front.newCommand(r.worker)
+	c.request = aerospike.Message{Info2: aerospike.Info2Write, Info4: what.direction}
+	c.request.AddField(aerospike.FieldNamespace, []byte(table))
+	c.request.AddTxn(aerospike.Txn{ID: what.id})
+	if what.id == 0 {
+		c.request.AddField(aerospike.FieldSet, []byte(aerospike.MonitorSet))
+	}
+	if code := c.read(what.digest, nil); code != aerospike.OK {
+		c.refuse(code)
+	} else if r.worker.stopping.Load() {
+		c.refuse(aerospike.Unavailable)
+	}
+	return c
+}
