@@ -6,28 +6,26 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"math"
+	"math/rand/v2"
 	"net"
-	"strings"
 	"time"
 
-	"golang.org/x/crypto/ripemd160" //nolint:staticcheck // the protocol names records by it
-
-	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
-	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/bins/txn"
 )
 
-// Bins reads and writes a table of model bins, for tools. Programs use Aerospike's clients. It has
-// one connection, to any server that has a part of the table, and is for one goroutine.
+// Bins reads and writes a table of model bins. It has one connection, to any server that has a part
+// of the table, and is for one goroutine. After a connection has failed, the next call makes another.
 type Bins struct {
-	table string
-	addr  string
-	nc    net.Conn
-	in    *bufio.Reader
+	table   string
+	connect func(context.Context) error // sets the fields below; nil once closed
+
+	addr string
+	nc   net.Conn // nil: none
+	in   *bufio.Reader
 }
 
 // BinRecord is a record of such a table. Digest names it; BinDigest makes one.
@@ -42,80 +40,20 @@ type BinRecord struct {
 
 // BinDigest is the digest of a record in a set. The first byte of the key is its type: a particle of
 // an integer, a string or bytes.
-func BinDigest(set string, key []byte) []byte {
-	h := ripemd160.New()
-	h.Write([]byte(set)) // never fails, as below
-	h.Write(key)
-	return h.Sum(nil)
-}
-
-// Bins connects to a table of model bins. Close it.
-func (t *Table) Bins(ctx context.Context) (*Bins, error) {
-	routing, err := t.c.QueryRouting(ctx, t.name)
-	if err != nil {
-		return nil, err
-	}
-	err = &Error{Op: "connect", Table: t.name, Partition: -1, Class: code.ClassRetryElsewhere, Kind: ErrUnavailable}
-	tried := map[string]bool{}
-	for _, p := range routing.Partitions {
-		addr := p.Primary.String()
-		if !p.HpPrimary.IsZero() {
-			addr = p.HpPrimary.String()
-		}
-		if tried[addr] {
-			continue
-		}
-		tried[addr] = true
-		nc, dialErr := t.c.pool.Dial(ctx, addr)
-		if dialErr == nil {
-			b := &Bins{table: t.name, addr: addr, nc: nc, in: bufio.NewReader(nc)}
-			if err := b.login(ctx, &t.c.cfg); err != nil {
-				nc.Close()
-				return nil, err
-			}
-			return b, nil
-		}
-		err = &Error{Op: "connect", Table: t.name, Partition: -1, Node: addr, Class: code.ClassRetryElsewhere, Kind: ErrUnavailable, Cause: dialErr}
-	}
-	return nil, err
-}
-
-func (b *Bins) login(ctx context.Context, c *config) error {
-	if c.prove == nil {
-		return nil
-	}
-	header, err := c.prove(ctx)
-	if err != nil {
-		return b.failure("login", ErrDenied, err, false)
-	}
-	m := aerospike.Admin{Command: aerospike.AdminLogin, Fields: aerospike.AppendField(nil, aerospike.AdminClear, []byte(header))}
-	frame := m.AppendTo(aerospike.AppendFrameHeader(nil, aerospike.TypeAdmin))
-	aerospike.EndFrame(frame, 0)
-	if _, err := b.nc.Write(frame); err != nil {
-		return b.failure("login", ErrUnavailable, err, false)
-	}
-	body, err := b.receive(ctx, "login", false)
-	if err != nil {
-		return err
-	}
-	answer, _, err := aerospike.CutAdmin(body)
-	if err == nil && answer.Result != 0 {
-		err = auth.ErrUnproven
-	}
-	if err != nil {
-		return b.failure("login", ErrDenied, err, false)
-	}
-	return nil
-}
-
-// Close ends the connection.
-func (b *Bins) Close() error { return b.nc.Close() }
+func BinDigest(set string, key []byte) []byte { return aerospike.Digest(set, key) }
 
 // Get reads a record.
 func (b *Bins) Get(ctx context.Context, set string, digest []byte) (*BinRecord, error) {
-	m, fields := b.about(&BinRecord{Set: set, Digest: digest})
+	return b.get(ctx, set, digest, b.one)
+}
+
+// binCall sends a request about a record and returns the answer, also one that refuses.
+type binCall func(ctx context.Context, op string, m aerospike.Message) (aerospike.Message, error)
+
+func (b *Bins) get(ctx context.Context, set string, digest []byte, call binCall) (*BinRecord, error) {
+	m := b.about(&BinRecord{Set: set, Digest: digest})
 	m.Info1 = aerospike.Info1Read | aerospike.Info1GetAll
-	answer, err := b.one(ctx, "get", m, fields, nil)
+	answer, err := call(ctx, "get", m)
 	if err != nil {
 		return nil, err
 	}
@@ -134,10 +72,14 @@ type BinWrite struct {
 // Operate carries out operations on a record, all or none, and returns what they return. It only
 // reads if all of them do.
 func (b *Bins) Operate(ctx context.Context, r *BinRecord, ops []bins.Op, w BinWrite) ([]bins.Op, error) {
-	m, fields := b.about(r)
-	var encoded []byte
+	answer, err := b.one(ctx, "operate", b.operation(r, ops, w))
+	return binRecordOf(&answer).Bins, err
+}
+
+func (b *Bins) operation(r *BinRecord, ops []bins.Op, w BinWrite) aerospike.Message {
+	m := b.about(r)
 	for _, op := range ops {
-		encoded = aerospike.AppendOp(encoded, op.Code, op.Particle, op.Name, op.Value)
+		m.Ops = aerospike.AppendOp(m.Ops, op.Code, op.Particle, op.Name, op.Value)
 		switch {
 		case op.Code != bins.OpRead:
 			m.Info2 |= aerospike.Info2Write
@@ -159,53 +101,113 @@ func (b *Bins) Operate(ctx context.Context, r *BinRecord, ops []bins.Op, w BinWr
 	} else {
 		m.TTL = uint32(min(int64(w.TTL/time.Second), math.MaxInt32))
 	}
-	answer, err := b.one(ctx, "operate", m, fields, encoded)
-	if err != nil {
-		return nil, err
+	return m
+}
+
+// Restore replaces up to 5,000 records by copies from elsewhere, with their generation and expiry.
+// Those that have expired are passed over. refused has the error of each record that was not written,
+// by its place. The call may be repeated.
+func (b *Bins) Restore(ctx context.Context, records []*BinRecord) (refused map[int]error, err error) {
+	var rows []aerospike.Row
+	for i, r := range records {
+		w := BinWrite{Replace: true, TTL: -1}
+		if !r.Expires.IsZero() {
+			if w.TTL = r.Expires.Sub(time.Now().Truncate(time.Second)); w.TTL < time.Second {
+				continue
+			}
+		}
+		ops := make([]bins.Op, len(r.Bins))
+		for i, bin := range r.Bins {
+			ops[i] = bins.Op{Code: bins.OpWrite, Particle: bin.Particle, Name: bin.Name, Value: bin.Value}
+		}
+		m := b.operation(r, ops, w)
+		m.AddField(aerospike.FieldGeneration, binary.BigEndian.AppendUint32(nil, uint32(r.Generation)))
+		rows = append(rows, aerospike.Row{Index: uint32(i), Digest: r.Digest, Message: m})
 	}
-	return binRecordOf(&answer).Bins, nil
+	return b.batch(ctx, "restore", rows)
+}
+
+// batch returns the errors of rows by their indexes. The rows all write, or all read.
+func (b *Bins) batch(ctx context.Context, op string, rows []aerospike.Row) (refused map[int]error, err error) {
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	m, write := aerospike.Batch(rows), rows[0].Info2 != 0
+	m.Timeout = millisecondsLeft(ctx)
+	refused, answered := map[int]error{}, 0
+	err = b.stream(ctx, op, m, write, func(answer *aerospike.Message) error {
+		if answered++; answer.Result != aerospike.OK {
+			refused[int(answer.Timeout)] = b.refusal(op, answer.Result, write)
+		}
+		return nil
+	})
+	if err == nil && answered != len(rows) {
+		err = b.failure(op, ErrProtocol, fmt.Errorf("%d answers for %d records", answered, len(rows)), write)
+	}
+	return refused, err
 }
 
 // Scan calls f for the records of a set, or of all if it is empty, up to a number; 0 = all. What f
-// is given is its own.
+// is given is its own; it must not use b.
 func (b *Bins) Scan(ctx context.Context, set string, limit int, f func(*BinRecord) error) error {
-	partitions := make([]byte, 0, 2*aerospike.Partitions)
-	for p := range aerospike.Partitions {
-		partitions = binary.LittleEndian.AppendUint16(partitions, uint16(p))
+	all := make([]uint16, aerospike.Partitions)
+	for p := range all {
+		all[p] = uint16(p)
 	}
-	m := aerospike.Message{Info1: aerospike.Info1Read | aerospike.Info1GetAll, FieldCount: 4}
-	fields := aerospike.AppendField(nil, aerospike.FieldNamespace, []byte(b.table))
-	fields = aerospike.AppendField(fields, aerospike.FieldSet, []byte(set))
-	fields = aerospike.AppendField(fields, aerospike.FieldPartitions, partitions)
-	fields = aerospike.AppendField(fields, aerospike.FieldMaxRecords, binary.BigEndian.AppendUint64(nil, uint64(limit)))
-	if err := b.send(ctx, "scan", m, fields, nil); err != nil {
-		return err
-	}
+	return b.ScanPartitions(ctx, BinScan{Partitions: all, Set: set, Limit: limit}, f)
+}
+
+// BinScan says which records ScanPartitions reads.
+type BinScan struct {
+	Partitions []uint16 // of the 4096 that Aerospike's protocol has
+	Set        string   // empty = all
+	Limit      int      // 0 = none
+	PerSecond  int      // records; 0 = no limit
+	Filter     []byte   // an expression as the protocol has it; nil = none
+}
+
+// ScanPartitions is Scan with more choices. It ends with ErrUnavailable if a partition was not read whole.
+func (b *Bins) ScanPartitions(ctx context.Context, s BinScan, f func(*BinRecord) error) error {
 	missing := false
-	for {
-		body, err := b.receive(ctx, "scan", false)
-		if err != nil {
-			return err
+	err := b.stream(ctx, "scan", b.scanRequest(s), false, func(answer *aerospike.Message) error {
+		if answer.Result == aerospike.OK && answer.Info3&aerospike.Info3PartitionDone == 0 {
+			return f(binRecordOf(answer))
 		}
-		for len(body) > 0 {
-			var answer aerospike.Message
-			if answer, body, err = aerospike.ParseMessage(body); err != nil {
-				return b.failure("scan", ErrProtocol, err, false)
-			}
-			switch {
-			case answer.Info3&aerospike.Info3Last != 0 && missing:
-				return b.failure("scan", ErrUnavailable, nil, false)
-			case answer.Info3&aerospike.Info3Last != 0:
-				return b.refusal("scan", answer.Result, false)
-			case answer.Result != aerospike.OK:
-				missing = true
-				continue
-			}
-			if err := f(binRecordOf(&answer)); err != nil {
-				return err
-			}
-		}
+		missing = missing || answer.Result != aerospike.OK
+		return nil
+	})
+	if err == nil && missing {
+		return b.failure("scan", ErrUnavailable, nil, false)
 	}
+	return err
+}
+
+// scanPatienceMS is how long a server of Aerospike is to wait for a reader that is busy.
+const scanPatienceMS = 120_000
+
+func (b *Bins) scanRequest(s BinScan) aerospike.Message {
+	var partitions []byte
+	for _, p := range s.Partitions {
+		partitions = binary.LittleEndian.AppendUint16(partitions, p)
+	}
+	m := aerospike.Message{Info1: aerospike.Info1Read, Info3: aerospike.Info3PartitionDone}
+	m.AddField(aerospike.FieldNamespace, []byte(b.table))
+	m.AddField(aerospike.FieldPartitions, partitions)
+	m.AddField(aerospike.FieldSocketTimeout, binary.BigEndian.AppendUint32(nil, scanPatienceMS))
+	m.AddField(aerospike.FieldQueryID, binary.BigEndian.AppendUint64(nil, rand.Uint64()))
+	if s.Set != "" {
+		m.AddField(aerospike.FieldSet, []byte(s.Set))
+	}
+	if s.Limit > 0 {
+		m.AddField(aerospike.FieldMaxRecords, binary.BigEndian.AppendUint64(nil, uint64(s.Limit)))
+	}
+	if s.PerSecond > 0 {
+		m.AddField(aerospike.FieldRecordsPerSec, binary.BigEndian.AppendUint32(nil, uint32(s.PerSecond)))
+	}
+	if s.Filter != nil {
+		m.AddField(aerospike.FieldFilter, s.Filter)
+	}
+	return m
 }
 
 // Truncate makes the records of a set vanish, or of all sets if it is empty, that were last written
@@ -215,27 +217,26 @@ func (b *Bins) Truncate(ctx context.Context, set string, before time.Time) error
 	if !before.IsZero() {
 		command += fmt.Sprintf(";lut=%d", before.UnixNano()-1)
 	}
-	frame := append(aerospike.AppendFrameHeader(nil, aerospike.TypeInfo), command+"\n"...)
-	if err := b.write("truncate", deadlineOf(ctx), frame); err != nil {
-		return err
-	}
-	body, err := b.receive(ctx, "truncate", true)
-	if _, answer, _ := strings.Cut(string(body), "\t"); err == nil && strings.TrimSpace(answer) != "ok" {
-		return b.failure("truncate", ErrServer, errors.New(strings.TrimSpace(answer)), false)
+	answer, err := b.info(ctx, "truncate", command, true)
+	if err == nil && answer != "ok" {
+		return b.failure("truncate", ErrServer, errors.New(answer), false)
 	}
 	return err
 }
 
-func (b *Bins) about(r *BinRecord) (m aerospike.Message, fields []byte) {
-	m.FieldCount = 3
-	fields = aerospike.AppendField(fields, aerospike.FieldNamespace, []byte(b.table))
-	fields = aerospike.AppendField(fields, aerospike.FieldSet, []byte(r.Set))
-	fields = aerospike.AppendField(fields, aerospike.FieldDigest, r.Digest)
+// Info sends one command of Aerospike's info protocol and returns the answer, which may tell of an error.
+func (b *Bins) Info(ctx context.Context, command string) (string, error) {
+	return b.info(ctx, "info", command, false)
+}
+
+func (b *Bins) about(r *BinRecord) (m aerospike.Message) {
+	m.AddField(aerospike.FieldNamespace, []byte(b.table))
+	m.AddField(aerospike.FieldSet, []byte(r.Set))
+	m.AddField(aerospike.FieldDigest, r.Digest)
 	if len(r.Key) > 0 {
-		m.FieldCount++
-		fields = aerospike.AppendField(fields, aerospike.FieldUserKey, r.Key)
+		m.AddField(aerospike.FieldUserKey, r.Key)
 	}
-	return m, fields
+	return m
 }
 
 func binRecordOf(m *aerospike.Message) *BinRecord {
@@ -256,76 +257,22 @@ func binRecordOf(m *aerospike.Message) *BinRecord {
 	return r
 }
 
-// one makes a call that has one answer.
-func (b *Bins) one(ctx context.Context, op string, m aerospike.Message, fields, ops []byte) (aerospike.Message, error) {
-	write := m.Info2 != 0
-	if err := b.send(ctx, op, m, fields, ops); err != nil {
-		return m, err
-	}
-	body, err := b.receive(ctx, op, write)
-	if err != nil {
-		return m, err
-	}
-	answer, _, err := aerospike.ParseMessage(body)
-	if err != nil {
-		return m, b.failure(op, ErrProtocol, err, write)
-	}
-	return answer, b.refusal(op, answer.Result, write)
-}
-
-func (b *Bins) send(ctx context.Context, op string, m aerospike.Message, fields, ops []byte) error {
-	deadline := deadlineOf(ctx)
-	m.Timeout = uint32(max(time.Until(deadline).Milliseconds(), 1))
-	return b.write(op, deadline, append(append(m.AppendHeader(aerospike.AppendFrameHeader(nil, aerospike.TypeMessage)), fields...), ops...))
-}
-
-func deadlineOf(ctx context.Context) time.Time {
-	if deadline, has := ctx.Deadline(); has {
-		return deadline
-	}
-	return time.Now().Add(defaults().timeouts.Scan)
-}
-
-// write sends a frame whose length is still missing.
-func (b *Bins) write(op string, deadline time.Time, frame []byte) error {
-	aerospike.EndFrame(frame, 0)
-	err := b.nc.SetDeadline(deadline)
-	if err == nil {
-		_, err = b.nc.Write(frame)
-	}
-	if err != nil {
-		return b.failure(op, ErrUnavailable, err, false)
-	}
-	return nil
-}
-
-func (b *Bins) receive(ctx context.Context, op string, write bool) ([]byte, error) {
-	header := make([]byte, aerospike.FrameHeaderLen)
-	_, err := io.ReadFull(b.in, header)
-	if err == nil {
-		var n int
-		if _, n, err = aerospike.ParseFrame(header); err == nil {
-			body := make([]byte, n)
-			if _, err = io.ReadFull(b.in, body); err == nil {
-				return body, nil
-			}
-		}
-	}
-	if ctx.Err() != nil {
-		return nil, b.failure(op, ErrTimeout, err, write)
-	}
-	return nil, b.failure(op, ErrUnavailable, err, write)
-}
-
 func (b *Bins) failure(op string, kind, cause error, unknown bool) error {
 	return &Error{Op: op, Table: b.table, Partition: -1, Node: b.addr, Kind: kind, Cause: cause, Unknown: unknown}
 }
+
+// Result codes that only Aerospike's own servers give.
+const (
+	securityOff      = 52
+	notAuthenticated = 80
+)
 
 // binKinds are the sentinels for result codes; the others are ErrInvalidArgument.
 var binKinds = map[uint8]error{
 	aerospike.ServerError: ErrServer, aerospike.NotFound: ErrNotFound, aerospike.OutOfSpace: ErrDiskFull, aerospike.Timeout: ErrTimeout,
 	aerospike.Forbidden: ErrDisabled, aerospike.Unavailable: ErrUnavailable, aerospike.TooBig: ErrTooLarge,
-	aerospike.Overload: ErrBusy, aerospike.RoleViolation: ErrDenied,
+	aerospike.Overload: ErrBusy, aerospike.RoleViolation: ErrDenied, notAuthenticated: ErrDenied,
+	txn.Blocked: ErrConflict, txn.VersionMismatch: ErrConflict, txn.Expired: ErrTxnExpired, txn.Aborted: ErrTxnExpired, txn.TooManyWrites: ErrTooLarge,
 }
 
 func (b *Bins) refusal(op string, result uint8, write bool) error {
@@ -337,4 +284,25 @@ func (b *Bins) refusal(op string, result uint8, write bool) error {
 		kind = ErrInvalidArgument
 	}
 	return b.failure(op, kind, fmt.Errorf("result %d", result), write && result == aerospike.Timeout)
+}
+
+// BinName names the record of a set whose key is a string.
+func BinName(set, key string) *BinRecord {
+	typed := append([]byte{bins.ParticleString}, key...)
+	return &BinRecord{Set: set, Key: typed, Digest: BinDigest(set, typed)}
+}
+
+// BinAdd is the operation that adds to an integer bin; one that is absent counts as 0.
+func BinAdd(bin string, n int64) bins.Op {
+	return bins.Op{Code: bins.OpAdd, Particle: bins.ParticleInteger, Name: bin, Value: binary.BigEndian.AppendUint64(nil, uint64(n))}
+}
+
+// Int is the value of an integer bin, and false if there is no such bin.
+func (r *BinRecord) Int(bin string) (int64, bool) {
+	for _, b := range r.Bins {
+		if b.Name == bin && b.Particle == bins.ParticleInteger && len(b.Value) == 8 {
+			return int64(binary.BigEndian.Uint64(b.Value)), true
+		}
+	}
+	return 0, false
 }

@@ -51,6 +51,10 @@ var (
 	ErrProtocol = errors.New("protocol error")
 	// ErrServer: the server failed in another way; see Error.Code.
 	ErrServer = errors.New("server error")
+	// ErrConflict: a record is locked by a transaction, or has changed since this one read it.
+	ErrConflict = errors.New("conflict with a transaction")
+	// ErrTxnExpired: the transaction is past its timeout.
+	ErrTxnExpired = errors.New("transaction expired")
 	// ErrClosed: the client was closed.
 	ErrClosed = errors.New("client closed")
 )

@@ -48,12 +48,17 @@ const partitions = 64
 
 func setUpCopies(t *testing.T, s chaos.System, shards, copies int, o ...client.Option) *fixture {
 	t.Helper()
+	return setUpTable(t, s, copies, map[string]string{setting.Shards: strconv.Itoa(shards)}, o...)
+}
+
+func setUpTable(t *testing.T, s chaos.System, copies int, envs map[string]string, o ...client.Option) *fixture {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
 	t.Cleanup(cancel)
 	f := &fixture{t: t, ctx: ctx, c: cluster.Connect(t, s.Metas(), o...)}
 	f.admin = admin.New(f.c)
 	_, err := f.admin.CreateTable(ctx, "t", admin.CreateOptions{
-		Partitions: partitions, Replicas: copies, Envs: map[string]string{setting.Shards: strconv.Itoa(shards)},
+		Partitions: partitions, Replicas: copies, Envs: envs,
 	})
 	require.NoError(t, err)
 	require.NoError(t, f.admin.WaitReady(ctx, "t"))

@@ -1,0 +1,244 @@
+package client
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/idl/pegasus/code"
+)
+
+// Bins connects to a table of model bins. Close it.
+func (t *Table) Bins(ctx context.Context) (*Bins, error) {
+	b := &Bins{table: t.name}
+	b.connect = func(ctx context.Context) error {
+		if err := b.dialLeader(ctx, t.c); err != nil || t.c.cfg.prove == nil {
+			return err
+		}
+		header, err := t.c.cfg.prove(ctx)
+		if err != nil {
+			return b.failure("login", ErrDenied, err, false)
+		}
+		return b.login(ctx, aerospike.AppendField(nil, aerospike.AdminClear, []byte(header)))
+	}
+	return b, b.connected(ctx)
+}
+
+// AerospikeNode is a server of Aerospike itself, and how to get in.
+type AerospikeNode struct {
+	Address, Namespace string
+	User, Password     string // empty: no login
+	Dial               func(ctx context.Context, address string) (net.Conn, error)
+}
+
+// Bins connects to the node, for tools that move data. Its scans find only the partitions that it has.
+func (n AerospikeNode) Bins(ctx context.Context) (*Bins, error) {
+	b := &Bins{table: n.Namespace}
+	b.connect = func(ctx context.Context) error {
+		if err := b.dial(ctx, n.Address, n.Dial); err != nil || n.User == "" {
+			return err
+		}
+		credential, err := auth.Credential(n.Password)
+		if err != nil {
+			return b.failure("login", ErrDenied, err, false)
+		}
+		user := aerospike.AppendField(nil, aerospike.AdminUser, []byte(n.User))
+		return b.login(ctx, aerospike.AppendField(user, aerospike.AdminCredential, []byte(credential)))
+	}
+	return b, b.connected(ctx)
+}
+
+// dialLeader picks a server by chance, so that several Bins spread.
+func (b *Bins) dialLeader(ctx context.Context, c *Client) error {
+	routing, err := c.QueryRouting(ctx, b.table)
+	if err != nil {
+		return err
+	}
+	err = &Error{Op: "connect", Table: b.table, Partition: -1, Class: code.ClassRetryElsewhere, Kind: ErrUnavailable}
+	tried := map[string]bool{}
+	for _, i := range rand.Perm(len(routing.Partitions)) {
+		p := routing.Partitions[i]
+		addr := p.Primary.String()
+		if !p.HpPrimary.IsZero() {
+			addr = p.HpPrimary.String()
+		}
+		if tried[addr] {
+			continue
+		}
+		tried[addr] = true
+		if err = b.dial(ctx, addr, c.pool.Dial); err == nil {
+			break
+		}
+	}
+	return err
+}
+
+func (b *Bins) dial(ctx context.Context, addr string, dial func(context.Context, string) (net.Conn, error)) error {
+	nc, err := dial(ctx, addr)
+	if err != nil {
+		return &Error{Op: "connect", Table: b.table, Partition: -1, Node: addr, Class: code.ClassRetryElsewhere, Kind: ErrUnavailable, Cause: err}
+	}
+	b.addr, b.nc, b.in = addr, nc, bufio.NewReader(nc)
+	return nil
+}
+
+func (b *Bins) login(ctx context.Context, proof aerospike.Fields) error {
+	m := aerospike.Admin{Command: aerospike.AdminLogin, Fields: proof}
+	return b.exchange(ctx, "login", m.AppendTo(aerospike.AppendFrameHeader(nil, aerospike.TypeAdmin)), false, func(body []byte) (bool, error) {
+		answer, _, err := aerospike.CutAdmin(body)
+		if err == nil && answer.Result != aerospike.OK && answer.Result != securityOff {
+			err = fmt.Errorf("%w (result %d)", auth.ErrUnproven, answer.Result)
+		}
+		if err != nil {
+			return false, b.failure("login", ErrDenied, err, false)
+		}
+		return false, nil
+	})
+}
+
+func (b *Bins) connected(ctx context.Context) error {
+	switch {
+	case b.nc != nil:
+		return nil
+	case b.connect == nil:
+		return b.failure("connect", ErrClosed, nil, false)
+	}
+	err := b.connect(ctx)
+	if err != nil {
+		b.hangUp()
+	}
+	return err
+}
+
+func (b *Bins) hangUp() {
+	if b.nc != nil {
+		_ = b.nc.Close() // nothing is buffered that could be lost
+		b.nc = nil
+	}
+}
+
+// Close ends the connection.
+func (b *Bins) Close() error {
+	b.hangUp()
+	b.connect = nil
+	return nil
+}
+
+func (b *Bins) info(ctx context.Context, op, command string, write bool) (answer string, err error) {
+	frame := append(aerospike.AppendFrameHeader(nil, aerospike.TypeInfo), command+"\n"...)
+	err = b.exchange(ctx, op, frame, write, func(body []byte) (bool, error) {
+		answer = strings.TrimSpace(strings.TrimPrefix(string(body), command))
+		return false, nil
+	})
+	return answer, err
+}
+
+// one is a binCall.
+func (b *Bins) one(ctx context.Context, op string, m aerospike.Message) (answer aerospike.Message, err error) {
+	write := m.Info2 != 0
+	m.Timeout = millisecondsLeft(ctx)
+	err = b.exchange(ctx, op, m.Frame(), write, func(body []byte) (_ bool, err error) {
+		if answer, _, err = aerospike.ParseMessage(body); err != nil {
+			err = b.failure(op, ErrProtocol, err, write)
+		}
+		return false, err
+	})
+	if err != nil {
+		return aerospike.Message{}, err
+	}
+	return answer, b.refusal(op, answer.Result, write)
+}
+
+// stream makes a call that has many answers, and gives take all but the one that ends them.
+func (b *Bins) stream(ctx context.Context, op string, m aerospike.Message, write bool, take func(*aerospike.Message) error) error {
+	return b.exchange(ctx, op, m.Frame(), write, func(body []byte) (more bool, err error) {
+		for len(body) > 0 && err == nil {
+			var answer aerospike.Message
+			if answer, body, err = aerospike.ParseMessage(body); err != nil {
+				return false, b.failure(op, ErrProtocol, err, write)
+			}
+			if answer.Info3&aerospike.Info3Last != 0 {
+				return false, b.refusal(op, answer.Result, write)
+			}
+			err = take(&answer)
+		}
+		return true, err
+	})
+}
+
+// exchange sends a frame and gives take the bodies of the answers. Any error ends the connection:
+// what is left of an answer would be taken for the next one.
+func (b *Bins) exchange(ctx context.Context, op string, frame []byte, write bool, take func(body []byte) (more bool, err error)) (err error) {
+	if ctx.Err() != nil {
+		return b.broken(ctx, op, ctx.Err(), false)
+	}
+	if err := b.connected(ctx); err != nil {
+		return err
+	}
+	nc := b.nc
+	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
+	defer func() {
+		if !stop() || err != nil {
+			b.hangUp()
+		}
+	}()
+	aerospike.EndFrame(frame, 0)
+	_ = nc.SetWriteDeadline(deadlineOf(ctx)) // fails on a closed connection only, as the write does
+	if _, err := nc.Write(frame); err != nil {
+		return b.broken(ctx, op, err, false)
+	}
+	for {
+		body, err := b.receive(deadlineOf(ctx))
+		if err != nil {
+			return b.broken(ctx, op, err, write)
+		}
+		if more, err := take(body); err != nil || !more {
+			return err
+		}
+	}
+}
+
+func (b *Bins) receive(deadline time.Time) ([]byte, error) {
+	_ = b.nc.SetReadDeadline(deadline) // as in exchange
+	header := make([]byte, aerospike.FrameHeaderLen)
+	if _, err := io.ReadFull(b.in, header); err != nil {
+		return nil, err
+	}
+	_, n, err := aerospike.ParseFrame(header)
+	if err != nil {
+		return nil, err
+	}
+	body := make([]byte, n)
+	_, err = io.ReadFull(b.in, body)
+	return body, err
+}
+
+// broken is the error for a connection that failed.
+func (b *Bins) broken(ctx context.Context, op string, cause error, unknown bool) error {
+	switch {
+	case errors.Is(ctx.Err(), context.Canceled):
+		return b.failure(op, ErrCanceled, ctx.Err(), unknown)
+	case !time.Now().Before(deadlineOf(ctx)):
+		return b.failure(op, ErrTimeout, cause, unknown)
+	}
+	return b.failure(op, ErrUnavailable, cause, unknown)
+}
+
+func deadlineOf(ctx context.Context) time.Time {
+	if deadline, has := ctx.Deadline(); has {
+		return deadline
+	}
+	return time.Now().Add(defaults().timeouts.Scan)
+}
+
+func millisecondsLeft(ctx context.Context) uint32 {
+	return uint32(max(time.Until(deadlineOf(ctx)).Milliseconds(), 1))
+}
