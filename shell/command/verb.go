@@ -74,7 +74,7 @@ func fillRegistry() {
 	}{
 		{"Records", [][]verb{recordVerbs(), expiryVerbs(), multiVerbs(), checkVerbs(), batchVerbs()}},
 		{"Scans", [][]verb{scanVerbs()}},
-		{"Data in bulk", [][]verb{bulkVerbs(), oxiaVerbs(), changesVerbs()}},
+		{"Data in bulk", [][]verb{bulkVerbs(), oxiaVerbs(), aerospikeVerbs(), changesVerbs()}},
 		{"Records of named values", [][]verb{binVerbs()}},
 		{"Backups", [][]verb{backupVerbs()}},
 		{"Other clusters", [][]verb{duplicateVerbs()}},

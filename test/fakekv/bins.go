@@ -2,9 +2,12 @@ package fakekv
 
 import (
 	"bufio"
+	"bytes"
+	"encoding/base64"
 	"io"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
@@ -20,7 +23,7 @@ func (c *conn) bins(in *bufio.Reader) {
 		if _, err := io.ReadFull(in, header); err != nil {
 			return
 		}
-		_, n, err := aerospike.ParseFrame(header)
+		kind, n, err := aerospike.ParseFrame(header)
 		if err != nil {
 			return
 		}
@@ -28,17 +31,26 @@ func (c *conn) bins(in *bufio.Reader) {
 		if _, err := io.ReadFull(in, body); err != nil {
 			return
 		}
-		m, _, err := aerospike.ParseMessage(body)
-		if err != nil {
+		out := aerospike.AppendFrameHeader(nil, kind)
+		if kind == aerospike.TypeInfo {
+			command := strings.TrimSpace(string(body))
+			out = append(out, command+"\t"+binsInfo[command]+"\n"...)
+		} else if m, _, err := aerospike.ParseMessage(body); err == nil {
+			out = c.n.c.binsAnswer(out, &m)
+		} else {
 			return
 		}
-		out := aerospike.AppendFrameHeader(nil, aerospike.TypeMessage)
-		out = c.n.c.binsAnswer(out, &m)
 		aerospike.EndFrame(out, 0)
 		if _, err := c.nc.Write(out); err != nil {
 			return
 		}
 	}
+}
+
+// binsInfo describes a node that has all of the namespace test. Other answers are empty.
+var binsInfo = map[string]string{
+	"namespaces": "test",
+	"replicas":   "test:0,1," + base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{0xff}, aerospike.Partitions/8)),
 }
 
 func (c *Cluster) binsAnswer(out []byte, m *aerospike.Message) []byte {

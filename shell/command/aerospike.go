@@ -1,0 +1,152 @@
+package command
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+// aerospikeVerbs bring data from Aerospike.
+func aerospikeVerbs() []verb {
+	return []verb{{
+		use: "copy_aerospike <address> [namespace]", short: "copy a namespace of a running Aerospike into the table, which is one of bins",
+		example: "copy_aerospike 10.0.0.5:3000\ncopy_aerospike 10.0.0.5:3000 shop --rate 20000 --cursor_file /tmp/shop.cursor",
+		min:     1, max: 2, flags: copyAerospikeFlags, run: runCopyAerospike, related: []string{"copy_data"},
+	}}
+}
+
+func copyAerospikeFlags(f *pflag.FlagSet) {
+	f.String("set", "", "only this set")
+	f.String("since", "", "only records written since this time; deletes are not seen")
+	f.Int("rate", 0, "at most so many records a second")
+	f.String("cursor_file", "", "keeps the progress; with an existing file the copy resumes")
+	f.String("source_user", "", "user of Aerospike")
+	f.String("source_password_file", "", "file with that user's password")
+	f.String("source_ca", "", "connect with TLS, and trust the certificates in this file")
+	f.String("source_tls_name", "", "name in the certificate of the node at <address>")
+	f.Bool("alternate", false, "reach the other nodes by their alternate addresses")
+}
+
+// aerospikeCursor is the content of a cursor file.
+type aerospikeCursor struct {
+	Copy  string // what is copied where, so that the file is not taken for that of another copy
+	Began time.Time
+	Done  []uint16
+}
+
+// maxNamedRefusals are listed; the rest is counted.
+const maxNamedRefusals = 10
+
+func runCopyAerospike(ctx context.Context, c *call) error {
+	a, err := c.aerospikeCopy(ctx)
+	if err != nil {
+		return err
+	}
+	cursor, err := resumeAerospike(a, c.flagText("cursor_file"))
+	if err != nil {
+		return err
+	}
+	var records, indexes, refused int
+	var reasons []string
+	p := c.progress("records")
+	a.Copied = func(n int) { records += n; p.add(int64(n), 0) }
+	a.Refused = func(what string, why error) {
+		if refused++; refused <= maxNamedRefusals {
+			reasons = append(reasons, what+": "+why.Error())
+		}
+	}
+	scripts, err := a.Scripts(ctx)
+	if err == nil {
+		indexes, err = a.Indexes(ctx)
+	}
+	if err == nil {
+		err = a.Records(ctx)
+	}
+	if p.end(); err != nil {
+		// Not wrapped: the shell would explain a failure of Aerospike as one of its own cluster.
+		return &refusal{code: "COPY_FAILED", what: c.verb + ": " + err.Error(), try: "the same command again; with --cursor_file it resumes"}
+	}
+	text := fmt.Sprintf("%d records, %d indexes and %d scripts copied to %s", records, indexes, scripts, quoted(a.To.Name()))
+	if refused > 0 {
+		return &refusal{code: "COPY_INCOMPLETE", what: fmt.Sprintf("%s: %s, but %d refused", c.verb, text, refused), cause: strings.Join(reasons, "\n")}
+	}
+	began := cursor.Began.UTC().Format(time.RFC3339)
+	return c.done(render.Summary{Text: text + "; began at " + began, Fields: []render.Field{
+		{Name: "copied", Value: records}, {Name: "indexes", Value: indexes}, {Name: "scripts", Value: scripts}, {Name: "began", Value: began},
+	}})
+}
+
+// resumeAerospike lets a copy go on from a cursor file, and keep that up to date.
+func resumeAerospike(a *transfer.Aerospike, path string) (*aerospikeCursor, error) {
+	what := fmt.Sprintf("namespace %q, set %q, since %s, to %q", a.From.Namespace, a.Set, a.Since.UTC().Format(time.RFC3339), a.To.Name())
+	cursor := &aerospikeCursor{Copy: what, Began: time.Now()}
+	if err := readCursor(path, cursor); err != nil {
+		return nil, err
+	}
+	if cursor.Copy != what {
+		return nil, usagef(path + " is the cursor of another copy (" + cursor.Copy + "); name another file")
+	}
+	a.Done = cursor.Done
+	a.Keep = func(done []uint16) error {
+		cursor.Done = done
+		return writeCursor(path, cursor)
+	}
+	return cursor, nil
+}
+
+// aerospikeCopy reads the arguments, and checks both ends.
+func (c *call) aerospikeCopy(ctx context.Context) (a *transfer.Aerospike, err error) {
+	a = &transfer.Aerospike{Set: c.flagText("set"), PerSecond: c.flagInt("rate")}
+	if a.To, err = c.session.table(ctx); err != nil {
+		return nil, err
+	}
+	if c.flags.Changed("since") {
+		if a.Since, err = c.moment("since"); err != nil {
+			return nil, err
+		}
+	}
+	if a.From, err = c.aerospikeSource(a.To.Name()); err != nil {
+		return nil, usagef(err.Error())
+	}
+	if err := a.From.Check(ctx); err != nil {
+		return nil, &refusal{code: "NO_SOURCE", what: c.verb + ": Aerospike cannot be read", cause: err.Error(), try: "help copy_aerospike"}
+	}
+	return a, c.onBins(ctx, func(ctx context.Context, b *client.Bins) error {
+		if answer, err := b.Info(ctx, "namespace/"+a.To.Name()); answer != "type=unknown" {
+			return err
+		}
+		return &refusal{code: "NOT_BINS", what: c.verb + ": table " + quoted(a.To.Name()) + " has another model", try: "create <table> --model bins"}
+	})
+}
+
+func (c *call) aerospikeSource(table string) (transfer.AerospikeCluster, error) {
+	from := transfer.AerospikeCluster{Seed: c.text(0), Namespace: c.optional(1, table), User: c.flagText("source_user"), Alternate: c.flagOn("alternate")}
+	if from.User != "" {
+		password, err := os.ReadFile(c.flagText("source_password_file"))
+		if err != nil {
+			return from, fmt.Errorf("--source_user needs --source_password_file: %w", err)
+		}
+		from.Password = strings.TrimRight(string(password), "\r\n")
+	}
+	if path := c.flagText("source_ca"); path != "" {
+		pem, err := os.ReadFile(path)
+		if err != nil {
+			return from, err
+		}
+		from.TLS = &tls.Config{RootCAs: x509.NewCertPool(), ServerName: c.flagText("source_tls_name")}
+		if !from.TLS.RootCAs.AppendCertsFromPEM(pem) {
+			return from, fmt.Errorf("%s has no certificate in PEM form", path)
+		}
+	}
+	return from, nil
+}

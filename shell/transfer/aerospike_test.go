@@ -1,0 +1,32 @@
+package transfer
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestParsePeers(t *testing.T) {
+	require.Empty(t, parsePeers("0,3000,[]"))
+	require.Equal(t,
+		[]aerospikePeer{{"127.0.0.1:22400", ""}, {"10.0.0.1:3000", "db"}, {"[::1]:3000", "db"}, {"[::2]:4000", ""}},
+		parsePeers("2,3000,[[B2,,[127.0.0.1:22400]],[C3,db,[10.0.0.1,[::1]]],[D4,,[[::2]:4000]]]"))
+}
+
+func TestParseMastered(t *testing.T) {
+	require.Equal(t, []uint16{0, 15}, parseMastered("test2:0,1,////;test:7,2,gAE=,////", "test"))
+	require.Empty(t, parseMastered("test:0", "test"))
+}
+
+func TestCreateIndex(t *testing.T) {
+	listed := "ns=old:indexname=i:set=NULL:bin=b:type=GEOJSON:indextype=NONE:context=khAB==:exp=null:state=RW"
+	require.Equal(t, "sindex-create:namespace=new;indexname=i;bin=b;type=geo2dsphere;context=khAB==", createIndex("new", pairs(listed, ":")))
+}
+
+func TestPlanScans(t *testing.T) {
+	var a Aerospike
+	one, two := aerospikePeer{address: "one"}, aerospikePeer{address: "two"}
+	a.pending[1], a.pending[2], a.pending[3], a.pending[4] = true, true, true, true
+	scans := a.plan(map[uint16]aerospikePeer{0: one, 1: one, 2: two, 3: one})
+	require.Equal(t, []*partitionScan{{one, []uint16{1, 3}}, {two, []uint16{2}}}, scans)
+}
