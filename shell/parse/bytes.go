@@ -52,7 +52,7 @@ func IsLiteral(arg string) bool { return strings.HasPrefix(arg, literalMark) }
 //	file:path      the content of a file
 //	-              the content of stdin
 func Bytes(arg string, stdin io.Reader) ([]byte, error) {
-	if IsLiteral(arg) {
+	if IsLiteral(arg) || !HasForm(arg) {
 		return []byte(Text(arg)), nil
 	}
 	if arg == "-" && stdin != nil {
@@ -108,11 +108,10 @@ func readAll(name string, r io.Reader) ([]byte, error) {
 // Field undoes render.EscapeField, and reads the forms hex: and b64:. A cell of a
 // csv file is no word: quotes and blanks stand for themselves.
 func Field(text string) ([]byte, error) {
-	form, rest, _ := strings.Cut(text, ":")
-	switch form {
-	case "hex":
+	if rest, ok := strings.CutPrefix(text, "hex:"); ok {
 		return decoded(hex.DecodeString(rest))(text)
-	case "b64":
+	}
+	if rest, ok := strings.CutPrefix(text, "b64:"); ok {
 		return decoded(base64.StdEncoding.DecodeString(rest))(text)
 	}
 	if !strings.Contains(text, `\`) {

@@ -118,15 +118,29 @@ func (r *binaryReader) Next() (Record, error) {
 	case err != nil:
 		return Record{}, err
 	case mark == markEnd:
-		return Record{}, io.EOF
+		return Record{}, r.end()
 	case mark != markRecord:
 		return Record{}, r.damaged(fmt.Errorf("mark %d is unknown", mark))
 	}
 	return r.record()
 }
 
+// end gives io.EOF if the file ends with its end mark, which has no checksum.
+func (r *binaryReader) end() error {
+	if _, err := r.in.Discard(8); err != nil {
+		return r.damaged(err)
+	}
+	if _, err := r.in.ReadByte(); err != nil {
+		return err
+	}
+	return r.damaged(errors.New("there are bytes behind the end mark"))
+}
+
 // damaged is not of one record: nothing behind it can be found.
 func (r *binaryReader) damaged(cause error) error {
+	if errors.Is(cause, io.EOF) { // callers would take it for the end of a whole file
+		cause = errCut
+	}
 	return fmt.Errorf("record %d at byte %d: damaged: %w", r.count+1, r.offset, cause)
 }
 

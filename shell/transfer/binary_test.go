@@ -41,10 +41,10 @@ func TestDamagedBinary(t *testing.T) {
 	require.Equal(t, records, got)
 
 	const end = 9 // bytes of the end mark
-	for n := range len(whole) - end + 1 {
+	for n := range len(whole) {
 		got, err := readAll(whole[:n])
 		require.Error(t, err)
-		require.NotEqual(t, io.EOF, err, "cut at %d", n)
+		require.NotErrorIs(t, err, io.EOF, "cut at %d", n)
 		require.Equal(t, records[:len(got)], append([]Record{}, got...), "cut at %d", n)
 	}
 	for i := range len(whole) - end {
@@ -52,7 +52,7 @@ func TestDamagedBinary(t *testing.T) {
 		changed[i] ^= 4
 		got, err := readAll(changed)
 		require.Error(t, err)
-		require.NotEqual(t, io.EOF, err, "changed at %d", i)
+		require.NotErrorIs(t, err, io.EOF, "changed at %d", i)
 		require.Equal(t, records[:len(got)], append([]Record{}, got...), "changed at %d", i)
 	}
 }

@@ -227,7 +227,7 @@ func (r *csvReader) records(cells []string) error {
 	}
 	var record Record
 	text, ok := at(r.hash)
-	if !ok || text == "" {
+	if sortKey, _ := at(r.sort); !ok || text == "" && (r.spread || sortKey == "") {
 		return errNoKey
 	}
 	var err error

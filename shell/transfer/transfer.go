@@ -84,7 +84,7 @@ func (e *Malformed) Error() string { return fmt.Sprintf("record %d: %v", e.Line,
 // Unwrap gives the cause.
 func (e *Malformed) Unwrap() error { return e.Cause }
 
-// errNoKey refuses records that no table takes.
+// errNoKey refuses rows without any key. A hash key alone may be empty.
 var errNoKey = errors.New("it has no hash key")
 
 // maxLine bounds a line of a text file: the largest value, every byte escaped.
