@@ -156,6 +156,8 @@ func number(value any) (float64, bool) {
 		return float64(v), true
 	case int64:
 		return float64(v), true
+	case uint16:
+		return float64(v), true
 	case uint32:
 		return float64(v), true
 	case uint64:

@@ -1,6 +1,8 @@
 package render
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,12 +21,20 @@ func newPicked(p *Printer, shape Shape) Result { return &pickedResult{p: p, shap
 
 func (r *pickedResult) Row(values ...any) error {
 	if like := r.p.View.Like; like != nil {
-		if !slices.ContainsFunc(values, func(v any) bool { return v != nil && like.MatchString(r.p.Text(v)) }) {
+		if !slices.ContainsFunc(values, func(v any) bool { return v != nil && like.MatchString(r.searched(v)) }) {
 			return nil
 		}
 	}
 	r.rows = append(r.rows, values)
 	return nil
+}
+
+// searched is the text of a value for View.Like: keys and values whole, and without quotes.
+func (r *pickedResult) searched(value any) string {
+	if _, ok := value.(Bytes); ok {
+		return r.p.cell(value)
+	}
+	return r.p.Text(value)
 }
 
 func (r *pickedResult) Done(s Summary) error {
@@ -57,6 +67,10 @@ func (r *pickedResult) pass() (Result, error) {
 	for i, column := range picked {
 		shape.Columns[i] = r.shape.Columns[column]
 		shape.Columns[i].Wide = shape.Columns[i].Wide && len(r.p.View.Columns) == 0
+	}
+	shape.Alone = 1 + slices.Index(picked, r.shape.Alone-1)
+	if len(r.p.View.Columns) > 1 { // more was asked for than that value
+		shape.Alone = 0
 	}
 	inner := r.p.begin(shape)
 	for _, row := range r.rows {
@@ -111,13 +125,13 @@ func (r *pickedResult) sort() error {
 func (r *pickedResult) compare(a, b any) int {
 	x, isX := number(a)
 	y, isY := number(b)
-	switch {
-	case isX && isY && x < y:
-		return -1
-	case isX && isY && x > y:
-		return 1
-	case isX && isY:
-		return 0
+	if isX && isY {
+		return cmp.Compare(x, y)
+	}
+	first, isFirst := a.(Bytes)
+	second, isSecond := b.(Bytes)
+	if isFirst && isSecond {
+		return bytes.Compare(first, second)
 	}
 	return strings.Compare(r.p.Text(a), r.p.Text(b))
 }

@@ -1,0 +1,86 @@
+package render
+
+import (
+	"bytes"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// printed gives standard output and standard error of a result.
+func printed(t *testing.T, p Printer, shape Shape, end Summary, rows ...[]any) (out, errs string) {
+	var o, e bytes.Buffer
+	p.Out, p.Err, p.Quiet, p.Bytes = &o, &e, true, Quoted
+	r := p.Begin(shape)
+	require.NotPanics(t, func() {
+		for _, row := range rows {
+			require.NoError(t, r.Row(row...))
+		}
+		require.NoError(t, r.Done(end))
+	})
+	return o.String(), e.String()
+}
+
+func TestFormatsOfARow(t *testing.T) {
+	shape, row := Shape{Columns: Columns("key", "size", "+note")}, []any{Bytes("a,\x1b"), Size(2048), nil}
+	for name, tc := range map[string]struct {
+		Printer
+		want string
+	}{
+		"table":           {Printer{Format: Table}, "key         size\n\"a,\\x1B\"  2.0 KB\n"},
+		"wide and exact":  {Printer{Format: Wide, Exact: true}, "key       size  note\n\"a,\\x1B\"  2048  -\n"},
+		"narrow screen":   {Printer{Format: Table, Width: 15}, "--- row 1\nkey  : \"a,\\x1B\"\nsize : 2.0 KB\n"},
+		"csv is not cut":  {Printer{Format: CSV, Cut: 1}, "key,size,note\n\"a,\\x1B\",2048,\n"},
+		"jsonl":           {Printer{Format: JSONL}, `{"key":{"utf8":"a,\u001b"},"size":2048,"note":null}` + "\n"},
+		"yaml":            {Printer{Format: YAML}, "- key: {\"utf8\":\"a,\\u001b\"}\n  size: 2048\n  note: null\n"},
+		"raw to a pipe":   {Printer{Format: Plain}, "a,\x1b\t2048\t\n"},
+		"raw to a screen": {Printer{Format: Plain, Terminal: true}, "a,\\x1B\t2048\t\n"},
+	} {
+		out, _ := printed(t, tc.Printer, shape, Summary{}, row)
+		require.Equal(t, tc.want, out, name)
+	}
+}
+
+func TestViews(t *testing.T) {
+	rows := [][]any{{Bytes("aa b"), 9}, {Bytes("aa"), 10}, {Bytes("\x01"), nil}, {Bytes("A"), uint16(2)}}
+	keys := []string{"key"}
+	for name, tc := range map[string]struct {
+		View
+		want string
+	}{
+		"keys sort as bytes":      {View{Sort: "key", Columns: keys}, "\x01\nA\naa\naa b\n"},
+		"numbers sort as numbers": {View{Sort: "-n", Columns: keys}, "aa\naa b\nA\n\x01\n"},
+		"like sees what is cut":   {View{Like: regexp.MustCompile("b"), Columns: []string{"n", "key"}}, "9\taa b\n"},
+		"like from the beginning": {View{Like: regexp.MustCompile("^aa$"), Without: keys}, "10\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			out, _ := printed(t, Printer{Format: Plain, View: tc.View, Cut: 1}, Shape{Columns: Columns("key", "n")}, Summary{}, rows...)
+			require.Equal(t, tc.want, out)
+		})
+	}
+}
+
+func TestRawValueWithChosenColumns(t *testing.T) {
+	for want, columns := range map[string][]string{"v": {"value"}, "k\n": {"key"}, "v\tk\n": {"value", "key"}} {
+		out, _ := printed(t, Printer{Format: Plain, View: View{Columns: columns}}, Shape{Columns: Columns("key", "value"), Alone: 2}, Summary{},
+			[]any{Bytes("k"), Bytes("v")})
+		require.Equal(t, want, out)
+	}
+}
+
+func TestUnknownColumn(t *testing.T) {
+	for _, view := range []View{{Sort: "-x"}, {Columns: []string{"a", "x"}}} {
+		p := Printer{View: view}
+		require.EqualError(t, p.Begin(Shape{Columns: Columns("a", "b")}).Done(Summary{}), `there is no column "x"; known are a, b`)
+	}
+}
+
+// A pipe must not take "Not found" for a value.
+func TestNegativeAnswersStayOutOfPipes(t *testing.T) {
+	for _, format := range []Format{Plain, CSV, YAML, JSONL} {
+		out, errs := printed(t, Printer{Format: format}, Shape{}, Summary{Code: "NOT_FOUND", Text: "Not found"})
+		require.Empty(t, out, format)
+		require.Regexp(t, "Not found|NOT_FOUND", errs, format)
+	}
+}
