@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -81,7 +80,7 @@ func runBatchSet(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	ttl, err := seconds("--ttl", parse.Text(c.flagText("ttl")))
+	ttl, err := seconds("--ttl", c.flagText("ttl"))
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,6 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/survey"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/profile"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -92,8 +92,8 @@ func runCopyData(ctx context.Context, c *call) error {
 
 // target is the table to copy to, in this cluster or another.
 func (c *call) target(ctx context.Context) (*client.Table, func(), error) {
-	name := parse.Text(c.flagText("target_app_name"))
-	cluster := parse.Text(c.flagText("target_cluster_name"))
+	name := c.flagText("target_app_name")
+	cluster := c.flagText("target_cluster_name")
 	if cluster == "" {
 		if name == c.session.Table {
 			return nil, nil, usagef("the table would be copied onto itself")
@@ -186,9 +186,39 @@ func clearDataFlags(f *pflag.FlagSet) {
 	f.BoolP("force", "f", false, "the same as --yes, as the Pegasus shell has it")
 }
 
+// checkPatterns refuses a filter that everything passes: a script's variable was empty, or a flag forgotten.
+func (c *call) checkPatterns() error {
+	for _, filter := range []string{"hash_key_filter", "sort_key_filter", "value_filter"} {
+		if c.flags.Changed(filter+"_type") && c.flagText(filter+"_type") != "exact" && c.flagText(filter+"_pattern") == "" {
+			return usagef("--" + filter + "_pattern is empty, which every record matches; to delete them all, give no filter")
+		}
+	}
+	return nil
+}
+
+// clearing says what clear_data deletes. With wipe.All the servers can do it without a scan.
+func (c *call) clearing(ctx context.Context, options client.ScanOptions) (what string, wipe client.Wipe, err error) {
+	what = "the matching records"
+	if wipe.All = !slices.ContainsFunc(scopeFlags, c.flags.Changed) && !c.flags.Changed("resume"); wipe.All {
+		what = "every record"
+	}
+	switch {
+	case c.flags.Changed("before") && !wipe.All:
+		err = usagef("--before goes with no filter")
+	case c.flags.Changed("before"): // which is not counted: it would take long, and this does not
+		wipe.Before, err = c.moment("before")
+		what += " last written before " + wipe.Before.UTC().Format(time.RFC3339)
+	case c.flagOn("dry_run"):
+		var n int64
+		n, err = c.countMatches(ctx, options)
+		what = fmt.Sprintf("%d records", n)
+	}
+	return what, wipe, err
+}
+
 func runClearData(ctx context.Context, c *call) error {
 	options, err := c.scanOptions()
-	if err != nil {
+	if err = cmp.Or(err, c.checkPatterns()); err != nil {
 		return err
 	}
 	options.PageSize = c.flagInt("max_batch_count")
@@ -197,26 +227,9 @@ func runClearData(ctx context.Context, c *call) error {
 	if table == "" {
 		return usagef("no table is in use; say: use <table>")
 	}
-	what, all := "every record", true
-	if options.HashKeys.Type != client.NoFilter || options.SortKeys.Type != client.NoFilter || !options.NoValue || c.flags.Changed("partition") {
-		what, all = "the matching records", false
-	}
-	wipe := client.Wipe{All: true}
-	switch {
-	case c.flags.Changed("before"): // which is not counted: it would take long, and this does not
-		if wipe.Before, err = c.moment("before"); err != nil {
-			return err
-		}
-		if !all {
-			return usagef("--before goes with no filter")
-		}
-		what = "every record last written before " + wipe.Before.UTC().Format(time.RFC3339)
-	case c.flagOn("dry_run"):
-		n, err := c.countMatches(ctx, options)
-		if err != nil {
-			return err
-		}
-		what = fmt.Sprintf("%d records", n)
+	what, wipe, err := c.clearing(ctx, options)
+	if err != nil {
+		return err
 	}
 	model := ""
 	look := func(ctx context.Context, a *admin.Admin) (plan, error) {
@@ -228,7 +241,7 @@ func runClearData(ctx context.Context, c *call) error {
 		return plan{act: fmt.Sprintf("delete %s of table %s", what, quoted(table)), radius: radius(ctx, a, t), object: table, lost: true, agreed: c.flagOn("force")}, nil
 	}
 	return c.change(ctx, look, func(_ context.Context, a *admin.Admin) error {
-		if all {
+		if wipe.All {
 			err := wipeAll(ctx, a.Client().Table(table), model, wipe)
 			if err == nil {
 				return c.done(render.Summary{Text: fmt.Sprintf("%s of %s deleted", what, quoted(table))})

@@ -44,7 +44,7 @@ func (i *invocation) done(s render.Summary) error {
 	return i.result.Done(s)
 }
 
-// notFound ends the result of a command whose one record is missing or whose
+// negative ends the result of a command whose one record is missing or whose
 // condition did not hold: an answer, no error, with a status of its own.
 func (i *invocation) negative(code string, s render.Summary) error {
 	i.exit = ExitNotFound
@@ -170,7 +170,7 @@ func seconds(name, text string) (time.Duration, error) {
 		if digits, ok := strings.CutSuffix(text, unit); ok {
 			var n uint64
 			n, err = strconv.ParseUint(digits, 10, 16)
-			d = time.Duration(n) * days * 24 * time.Hour
+			d = min(time.Duration(n)*days, math.MaxUint16) * 24 * time.Hour // too long, where more would overflow
 		}
 	}
 	if err != nil || d < time.Second || d > math.MaxInt32*time.Second {
@@ -186,7 +186,7 @@ func (c *call) moment(name string) (time.Time, error) {
 		return t, nil
 	}
 	age, err := seconds(name, text)
-	if err != nil {
+	if err != nil || isNumber(text) { // 2024 is more likely a year than seconds
 		return time.Time{}, usagef("--" + name + " " + quoted(text) + " is no moment such as 2026-12-17T15:04:05Z, nor an age such as 90s, 2h or 7d")
 	}
 	return time.Now().Add(-age), nil
@@ -197,7 +197,7 @@ func (c *call) flagBytes(name string) ([]byte, error) {
 	if !c.flags.Changed(name) {
 		return nil, nil
 	}
-	return c.decode(c.flagText(name))
+	return c.decode(c.flags.Lookup(name).Value.String())
 }
 
 // flagText is the value of a flag as text; empty for a verb without the flag.
@@ -206,13 +206,13 @@ func (c *call) flagText(name string) string {
 	if f == nil {
 		return ""
 	}
-	return f.Value.String()
+	return parse.Text(f.Value.String())
 }
 
 // flagBool reads a flag that takes true or false as its own word, as the
 // Pegasus shell has it (-a false).
 func (c *call) flagBool(name string) (bool, error) {
-	text := parse.Text(c.flagText(name))
+	text := c.flagText(name)
 	value, err := strconv.ParseBool(text)
 	if err != nil {
 		return false, usagef(fmt.Sprintf("--%s is %q, neither true nor false", name, text))

@@ -52,6 +52,7 @@ type sink interface {
 
 func runChanges(ctx context.Context, c *call) error {
 	if len(c.args) > 0 {
+		defer func(used string) { c.session.Table = used }(c.session.Table)
 		c.session.Table = c.text(0)
 	}
 	short, cancel := context.WithTimeout(ctx, c.session.Timeout)
@@ -64,8 +65,8 @@ func runChanges(ctx context.Context, c *call) error {
 	if kept == "" && to != stream && !strings.Contains(to, "://") {
 		kept = to + ".cursor"
 	}
-	from, err := readFollowed(kept)
-	if err != nil {
+	var from followed
+	if err := readCursor(kept, &from); err != nil {
 		return err
 	}
 	out, err := c.openSink(to, from.Bytes)
@@ -136,8 +137,6 @@ func replaceFile(path string, text []byte) error {
 	}
 	return os.Rename(path+".new", path)
 }
-
-func readFollowed(path string) (f followed, err error) { return f, readCursor(path, &f) }
 
 func (c *call) openSink(to string, size int64) (sink, error) {
 	if to == stream {

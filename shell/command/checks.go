@@ -90,7 +90,7 @@ func (c *call) check() (check client.Check, err error) {
 	if check.SortKey, err = c.flagBytes("check_sort_key"); err != nil {
 		return check, err
 	}
-	name := parse.Text(c.flagText("check_type"))
+	name := c.flagText("check_type")
 	for _, t := range checkTypes {
 		if t.name == name {
 			check.Type = t.kind
@@ -134,7 +134,7 @@ func (c *call) putFlags() (put client.Put, err error) {
 	if put.Value, err = c.flagBytes("set_value"); err != nil {
 		return put, err
 	}
-	put.TTL, err = seconds("--set_value_ttl_seconds", parse.Text(c.flagText("set_value_ttl_seconds")))
+	put.TTL, err = seconds("--set_value_ttl_seconds", c.flagText("set_value_ttl_seconds"))
 	return put, err
 }
 

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -61,7 +62,12 @@ func runClusterInfo(ctx context.Context, c *call) error {
 	})
 }
 
-func compactJSON(text string) string { return strings.Join(strings.Fields(text), "") }
+// compactJSON puts valid JSON on one line.
+func compactJSON(text string) string {
+	var line bytes.Buffer
+	_ = json.Compact(&line, []byte(text))
+	return line.String()
+}
 
 var levelMeanings = map[admin.Level]string{
 	admin.LevelStopped: "no client may ask: the whole cluster stops answering",

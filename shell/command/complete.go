@@ -152,7 +152,7 @@ func (s *Session) completeValue(f *pflag.Flag, last string) []string {
 	case "node", "from", "to", "target", "node_list", "address":
 		return s.candidates("node", last)
 	case "resume", "rejects":
-		return files(last)
+		return s.files(last)
 	case "target_cluster_name":
 		return s.candidates("context", last)
 	case "check_type":
@@ -179,7 +179,7 @@ func (s *Session) candidates(name, last string) []string {
 	case "true|false":
 		return []string{"true", "false"}
 	case "file":
-		return files(last)
+		return s.files(last)
 	case "command":
 		return nameParts(nil, last)
 	case "context":
@@ -192,7 +192,7 @@ func (s *Session) candidates(name, last string) []string {
 	}
 	if rest, ok := strings.CutPrefix(last, "file:"); ok {
 		var names []string
-		for _, f := range files(rest) {
+		for _, f := range s.files(rest) {
 			names = append(names, "file:"+f)
 		}
 		return names
@@ -201,7 +201,10 @@ func (s *Session) candidates(name, last string) []string {
 }
 
 // files lists what begins with last, directories with a slash.
-func files(last string) []string {
+func (s *Session) files(last string) []string {
+	if s.Allow != nil { // they would be those of a server
+		return nil
+	}
 	dir, _ := filepath.Split(last)
 	entries, err := os.ReadDir(filepath.Clean("./" + dir))
 	if filepath.IsAbs(last) {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/ops/survey"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -50,13 +49,13 @@ func runHotkey(ctx context.Context, c *call) error {
 	table, _ := c.flags.GetInt32("app_id") // parsed by pflag
 	index, _ := c.flags.GetInt32("partition_index")
 	id := admin.PartitionID{Table: table, Index: index}
-	kind, action := parse.Text(c.flagText("hotkey_type")), parse.Text(c.flagText("detect_action"))
+	kind, action := c.flagText("hotkey_type"), c.flagText("detect_action")
 	what, ok := map[string]admin.HotkeyAction{"start": admin.HotkeyStart, "stop": admin.HotkeyStop, "query": admin.HotkeyQuery}[action]
 	if !ok || kind != "read" && kind != "write" {
 		return usagef("--detect_action is start, stop or query; --hotkey_type is read or write")
 	}
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		addr := parse.Text(c.flagText("address"))
+		addr := c.flagText("address")
 		if addr == "" {
 			_, p, err := replicasOf(ctx, a, id)
 			if err != nil {
@@ -92,7 +91,7 @@ func diagnoseFlags(f *pflag.FlagSet) {
 }
 
 func runDiagnose(ctx context.Context, c *call) error {
-	only := parse.Text(c.flagText("gpid"))
+	only := c.flagText("gpid")
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		found, err := a.Diagnose(ctx)
 		if err != nil {

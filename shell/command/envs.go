@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -107,7 +106,7 @@ func clearFlags(f *pflag.FlagSet) {
 }
 
 func runClearEnvs(ctx context.Context, c *call) error {
-	prefix := parse.Text(c.flagText("prefix"))
+	prefix := c.flagText("prefix")
 	if c.flagOn("all") == (prefix != "") {
 		return usagef("say either --all or --prefix; help clear_app_envs")
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
 )
@@ -44,7 +43,7 @@ func (c *call) fileFormat(name string) (transfer.Format, error) {
 	if !c.flags.Changed("format") {
 		return transfer.FormatOf(name), nil
 	}
-	f, err := transfer.ParseFormat(parse.Text(c.flagText("format")))
+	f, err := transfer.ParseFormat(c.flagText("format"))
 	if err != nil {
 		return "", usagef("--format: " + err.Error())
 	}
@@ -165,6 +164,9 @@ func goOn(file *os.File, extra json.RawMessage) error {
 	var was exported
 	if err := json.Unmarshal(extra, &was); err != nil {
 		return usagef("--resume: the file to resume from is of no export")
+	}
+	if info, err := file.Stat(); err == nil && info.Size() < was.Bytes {
+		return usagef("--resume: " + file.Name() + " is shorter than it was; export anew, with --overwrite")
 	}
 	if err := file.Truncate(was.Bytes); err != nil {
 		return fmt.Errorf("export: %w", err)

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
 )
@@ -51,6 +50,7 @@ type importer struct {
 type importState struct {
 	Format   int    `json:"format"`
 	File     string `json:"file"`
+	Table    string `json:"table"`
 	Records  int64  `json:"records"` // read from the file, rejects included
 	Written  int64  `json:"written"`
 	Rejected int64  `json:"rejected"`
@@ -94,10 +94,10 @@ func (c *call) openImport(ctx context.Context) (*importer, error) {
 	if path == stream {
 		m.names = "stdin.rejects"
 	}
-	if name := parse.Text(c.flagText("rejects")); name != "" {
+	if name := c.flagText("rejects"); name != "" {
 		m.names = name
 	}
-	m.state = importState{Format: walkFormat, File: path}
+	m.state = importState{Format: walkFormat, File: path, Table: t.Name()}
 	m.path = c.resumeFile(t.Name())
 	if err := m.open(path, format); err != nil {
 		m.close()
@@ -120,15 +120,15 @@ func (m *importer) open(path string, format transfer.Format) (err error) {
 		return usagef("standard input cannot be gone on with; import a file to resume")
 	}
 	columns := transfer.Columns{
-		HashKey: parse.Text(m.c.flagText("hash_key_column")), SortKey: parse.Text(m.c.flagText("sort_key_column")),
-		Value: parse.Text(m.c.flagText("value_column")), Spread: m.c.flagOn("spread"),
+		HashKey: m.c.flagText("hash_key_column"), SortKey: m.c.flagText("sort_key_column"),
+		Value: m.c.flagText("value_column"), Spread: m.c.flagOn("spread"),
 	}
 	foreign := columns.Spread || columns.HashKey+columns.SortKey+columns.Value != ""
 	columns.Literal = m.c.flagOn("literal") || foreign && !m.c.flagOn("escapes")
 	if m.in, err = transfer.NewReader(format, in, columns); err != nil {
 		return usagef(path + ": " + err.Error())
 	}
-	if resume := parse.Text(m.c.flagText("resume")); resume != "" {
+	if resume := m.c.flagText("resume"); resume != "" {
 		return m.skipDone(resume)
 	}
 	return nil
@@ -143,6 +143,9 @@ func (m *importer) skipDone(path string) error {
 	file := m.state.File
 	if err := json.Unmarshal(b, &m.state); err != nil || m.state.Format != walkFormat || m.state.File != file {
 		return usagef("--resume: " + path + " is of no import of " + file)
+	}
+	if m.state.Table != m.t.Name() {
+		return usagef("--resume: that import went into table " + quoted(m.state.Table))
 	}
 	m.path = path
 	m.bar.done, m.bar.resumed = m.state.Records, m.state.Records
@@ -170,18 +173,12 @@ func (m *importer) close() {
 func (m *importer) run(ctx context.Context) error {
 	defer m.bar.end()
 	for {
-		batch, read, end, err := m.read()
+		before := m.state
+		end, err := m.step(ctx)
 		if err != nil {
+			m.state = before // a resumed run reads the batch again, and counts it then
 			return err
 		}
-		if err := sleep(ctx, m.pace.wait(read)); err != nil {
-			return err
-		}
-		if err := m.write(ctx, batch); err != nil {
-			return err
-		}
-		m.state.Records += int64(read)
-		m.show(read)
 		if end {
 			return nil
 		}
@@ -189,6 +186,23 @@ func (m *importer) run(ctx context.Context) error {
 			return usagef(fmt.Sprintf("%d records were rejected, see %s; --max_errors allows more", m.state.Rejected, m.names))
 		}
 	}
+}
+
+// step imports one batch.
+func (m *importer) step(ctx context.Context) (end bool, err error) {
+	batch, read, end, err := m.read()
+	if err != nil {
+		return false, err
+	}
+	if err := sleep(ctx, m.pace.wait(read)); err != nil {
+		return false, err
+	}
+	if err := m.write(ctx, batch); err != nil {
+		return false, err
+	}
+	m.state.Records += int64(read)
+	m.show(read)
+	return end, nil
 }
 
 func (m *importer) show(read int) {
@@ -291,6 +305,9 @@ func (m *importer) reject(cause error) error {
 	case errors.As(cause, &no):
 		line["hash_key"], line["sort_key"] = render.JSONBytes(no.entry.HashKey), render.JSONBytes(no.entry.SortKey)
 		line["value"] = render.JSONBytes(no.entry.Value)
+		if no.entry.TTL > 0 {
+			line["expires"] = time.Now().Add(no.entry.TTL).UTC().Format(time.RFC3339)
+		}
 	}
 	b, err := json.Marshal(line)
 	if err == nil {

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -159,7 +158,7 @@ var filterTypes = map[string]client.FilterType{
 
 // filter reads the flags prefix_type and prefix_pattern.
 func (c *call) filter(prefix string) (client.Filter, error) {
-	name := parse.Text(c.flagText(prefix + "_type"))
+	name := c.flagText(prefix + "_type")
 	kind, ok := filterTypes[name]
 	if !ok {
 		return client.Filter{}, usagef(fmt.Sprintf("--%s_type is %q; known are anywhere, prefix and postfix", prefix, name))

@@ -64,7 +64,7 @@ func (s *Session) Known() Known {
 	return n.known
 }
 
-// fetchNames has a connection of its own: it runs beside a verb.
+// fetch has a connection of its own: it runs beside a verb.
 func (n *names) fetch(done chan struct{}, metas []string, proof Proof) {
 	ctx, cancel := context.WithTimeout(context.Background(), namesTimeout)
 	defer cancel()

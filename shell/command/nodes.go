@@ -10,7 +10,6 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/survey"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -57,7 +56,7 @@ func nodesFlags(f *pflag.FlagSet) {
 }
 
 func runNodes(ctx context.Context, c *call) error {
-	status := parse.Text(c.flagText("status"))
+	status := c.flagText("status")
 	if status != "all" && status != "alive" && status != "unalive" {
 		return usagef(fmt.Sprintf("--status is %q; known are all, alive and unalive", status))
 	}
@@ -276,7 +275,7 @@ func diskFlags(f *pflag.FlagSet) {
 }
 
 func runDisks(ctx context.Context, c *call) error {
-	only := c.optional(0, parse.Text(c.flagText("node")))
+	only := c.optional(0, c.flagText("node"))
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		nodes, err := a.ListNodes(ctx)
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -49,10 +50,22 @@ func versionFlag(f *pflag.FlagSet) {
 	f.Int64("if_version", -1, "only if the record has this version")
 }
 
-// formFor is the verb as it is for the table in use.
-func (s *Session) formFor(ctx context.Context, v *verb) *verb {
+// tableNamedIn finds the value of --table, which decides what other flags there are.
+func tableNamedIn(args []string) (table string) {
+	for i, arg := range args {
+		if name, ok := strings.CutPrefix(arg, "--table="); ok {
+			table = name
+		} else if arg == "--table" && i+1 < len(args) {
+			table = parse.Text(args[i+1])
+		}
+	}
+	return table
+}
+
+// formFor is the verb as it is for a table.
+func (s *Session) formFor(ctx context.Context, v *verb, table string) *verb {
 	for _, o := range orderedForms() {
-		if o.name() == v.name() && s.isOrdered(ctx) {
+		if o.name() == v.name() && s.isOrdered(ctx, table) {
 			return &o
 		}
 	}
@@ -62,9 +75,9 @@ func (s *Session) formFor(ctx context.Context, v *verb) *verb {
 // modelTimeout bounds the question for the model of a table, which is asked once.
 const modelTimeout = time.Second
 
-func (s *Session) isOrdered(ctx context.Context) bool {
-	ordered, known := s.ordered[s.Table]
-	if known || s.Table == "" {
+func (s *Session) isOrdered(ctx context.Context, table string) bool {
+	ordered, known := s.ordered[table]
+	if known || table == "" {
 		return ordered
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(modelTimeout, s.Timeout))
@@ -73,7 +86,7 @@ func (s *Session) isOrdered(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	t, err := admin.New(c).GetTable(ctx, s.Table)
+	t, err := admin.New(c).GetTable(ctx, table)
 	if err != nil {
 		return false // the verb itself says what is wrong
 	}
@@ -81,8 +94,8 @@ func (s *Session) isOrdered(ctx context.Context) bool {
 	if s.ordered == nil {
 		s.ordered = map[string]bool{}
 	}
-	s.ordered[s.Table] = values.Model == setting.ModelOrdered
-	return s.ordered[s.Table]
+	s.ordered[table] = values.Model == setting.ModelOrdered
+	return s.ordered[table]
 }
 
 // onOrdered is onTable for an ordered one. What a write asked for and did not find is an
@@ -188,6 +201,9 @@ func runOrderedExist(ctx context.Context, c *call) error {
 }
 
 func runOrderedDel(ctx context.Context, c *call) error {
+	if len(c.args) == 2 && c.flags.Changed("if_version") {
+		return usagef("--if_version is about one record; a range is deleted whatever its versions are")
+	}
 	options, err := c.versionOptions()
 	if err != nil {
 		return err

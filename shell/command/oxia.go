@@ -39,7 +39,7 @@ func runCopyOxia(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	if !c.session.isOrdered(ctx) {
+	if !c.session.isOrdered(ctx, t.Name()) {
 		return &refusal{code: "NOT_ORDERED", what: c.verb + ": table " + quoted(t.Name()) + " has another model", try: "create <table> --model ordered"}
 	}
 	indexes, err := c.flags.GetStringArray("index")

@@ -62,9 +62,11 @@ func runCtxAdd(_ context.Context, c *call) error {
 		Cert: absolute(parse.Text(c.flagText("client_cert"))),
 	}
 	if p.Timeout != "" {
-		if _, err := parseDuration(p.Timeout); err != nil {
+		d, err := parseDuration(p.Timeout)
+		if err != nil {
 			return err
 		}
+		p.Timeout = d.String() // with a unit
 	}
 	if p.Output != "" {
 		if _, err := render.ParseFormat(p.Output); err != nil {

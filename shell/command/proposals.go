@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -130,10 +129,10 @@ func runBalance(ctx context.Context, c *call) error {
 	if err := c.need("gpid", "type", "from", "to"); err != nil {
 		return err
 	}
-	from, to := parse.Text(c.flagText("from")), parse.Text(c.flagText("to"))
+	from, to := c.flagText("from"), c.flagText("to")
 	move := []admin.Step{{Kind: admin.StepUnlead, Target: from, Node: from}, {Kind: admin.StepLead, Target: to, Node: to}}
 	var steps []admin.Step
-	kind := parse.Text(c.flagText("type"))
+	kind := c.flagText("type")
 	switch kind {
 	case "move_pri":
 		steps = move
@@ -145,7 +144,7 @@ func runBalance(ctx context.Context, c *call) error {
 		return usagef(fmt.Sprintf("--type is %q; known are move_pri, copy_pri and copy_sec", kind))
 	}
 	find := func(ctx context.Context, a *admin.Admin) (location, error) {
-		return placeOfPartition(ctx, a, parse.Text(c.flagText("gpid")))
+		return placeOfPartition(ctx, a, c.flagText("gpid"))
 	}
 	return c.propose(ctx, find, kind+" of %s from "+from+" on "+to, func(p location) ([]admin.Step, error) {
 		follows := slices.Contains(p.followers, from)
@@ -188,16 +187,16 @@ func runPropose(ctx context.Context, c *call) error {
 	if err := c.need("gpid", "type", "target", "node"); err != nil {
 		return err
 	}
-	id, err := partitionID(parse.Text(c.flagText("gpid")))
+	id, err := partitionID(c.flagText("gpid"))
 	if err != nil {
 		return err
 	}
-	name := strings.TrimPrefix(parse.Text(c.flagText("type")), "CT_")
+	name := strings.TrimPrefix(c.flagText("type"), "CT_")
 	kind, ok := stepKinds[name]
 	if !ok {
 		return usagef(fmt.Sprintf("--type is %q; help propose lists them", name))
 	}
-	step := admin.Step{Kind: kind, Target: parse.Text(c.flagText("target")), Node: parse.Text(c.flagText("node"))}
+	step := admin.Step{Kind: kind, Target: c.flagText("target"), Node: c.flagText("node")}
 	look := func(context.Context, *admin.Admin) (plan, error) {
 		return plan{act: fmt.Sprintf("propose %s of partition %d.%d on %s to %s", name, id.Table, id.Index, step.Node, step.Target)}, nil
 	}

@@ -72,7 +72,7 @@ func (c *call) servers(ctx context.Context, a *admin.Admin) ([]server, error) {
 		}
 		return list, nil
 	}
-	kind := parse.Text(c.flagText("node_type"))
+	kind := c.flagText("node_type")
 	for word, role := range map[string]string{" meta": "meta-server", " replica": "replica-server"} {
 		if strings.HasSuffix(c.called, word) { // as admin-cli has it
 			kind = role
@@ -134,7 +134,7 @@ func (c *call) remote(ctx context.Context, command string, args []string) error 
 			if x.err != nil {
 				failed++
 				message = x.err.Error()
-			} else if json.Valid([]byte(x.text)) && c.session.Printer.Format != render.Table {
+			} else if json.Valid([]byte(x.text)) && !c.session.Printer.People() {
 				message = json.RawMessage(x.text)
 			}
 			if err := r.Row(x.addr, x.role, x.err == nil, message); err != nil {

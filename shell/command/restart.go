@@ -7,7 +7,6 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/ops"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -25,7 +24,7 @@ func runRollingRestart(ctx context.Context, c *call) error {
 		if err != nil {
 			return plan{}, err
 		}
-		only := parse.Text(c.flagText("node"))
+		only := c.flagText("node")
 		for _, n := range all {
 			if n.Alive && (only == "" || only == n.Addr) {
 				nodes = append(nodes, n.Addr)

@@ -15,7 +15,6 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -121,7 +120,7 @@ func runHashScan(ctx context.Context, c *call) error {
 		return err
 	}
 	noValue := c.flagOn("no_value")
-	s := t.Scan(hashKey, selected, client.ScanOptions{NoValue: noValue && passes == nil})
+	s := t.Scan(hashKey, selected, client.ScanOptions{NoValue: noValue && passes == nil, Expiry: c.flagOn("detailed")})
 	return c.show(ctx, s, passes, noValue)
 }
 
@@ -135,7 +134,7 @@ func runFullScan(ctx context.Context, c *call) error {
 		return err
 	}
 	noValue := c.flagOn("no_value")
-	options.NoValue = noValue && passes == nil
+	options.NoValue, options.Expiry = noValue && passes == nil, c.flagOn("detailed")
 	s, err := c.scanner(ctx, options)
 	if err != nil {
 		return err
@@ -203,7 +202,7 @@ func (c *call) valueFilter() (func([]byte) bool, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch kind := parse.Text(c.flagText("value_filter_type")); kind {
+	switch kind := c.flagText("value_filter_type"); kind {
 	case "":
 		if pattern != nil {
 			return nil, usagef("--value_filter_pattern is given without --value_filter_type")
@@ -347,7 +346,7 @@ func (c *call) scanRows(ctx context.Context, noValue bool) (func(client.Row) err
 func (c *call) walk(ctx context.Context, s *client.Scanner, limit int, f func(client.Row) error) error {
 	defer s.Close()
 	timeout := c.session.Timeout
-	if text := parse.Text(c.flagText("timeout_ms")); text != "" {
+	if text := c.flagText("timeout_ms"); text != "" {
 		var err error
 		if timeout, err = parseDuration(text); err != nil {
 			return err

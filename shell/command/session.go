@@ -3,6 +3,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,6 +86,7 @@ func (s *Session) Quit() bool { return s.quit }
 
 // Close ends the connections.
 func (s *Session) Close() {
+	clear(s.ordered)
 	if s.client != nil {
 		s.client.Close()
 		s.client = nil
@@ -112,29 +114,24 @@ func (s *Session) Run(ctx context.Context, words []parse.Word) int {
 		return inv.fail(unknownVerb(texts))
 	case wantsHelp(words[used:]):
 		if s.ordered[s.Table] {
-			v = s.formFor(ctx, v)
+			v = s.formFor(ctx, v, s.Table)
 		}
 		inv.explain(v)
 		return ExitOK
 	}
-	v = s.formFor(ctx, v)
+	args := parse.Args(words[used:])
+	v = s.formFor(ctx, v, cmp.Or(tableNamedIn(args), s.Table))
 	inv.verb, inv.called = v.name(), strings.Join(texts[:used], " ")
 	if s.Allow != nil {
 		if err := s.Allow(inv.verb); err != nil {
 			return inv.fail(&refusal{code: "NOT_ALLOWED", what: inv.verb + ": not allowed here", cause: err.Error()})
 		}
 	}
-	cmd := newCommand(inv, v)
-	cmd.SetArgs(parse.Args(words[used:]))
-	if err := cmd.ExecuteContext(ctx); err != nil {
-		// The flags are of the failure as well: who asks for JSON gets it.
-		if restore, wrong := inv.override(cmd.Flags()); wrong == nil {
-			defer restore()
-		}
-		return inv.fail(err)
+	defer s.settle()
+	if v.changes { // a name may be that of another table afterwards
+		defer clear(s.ordered)
 	}
-	s.settle()
-	return inv.exit
+	return inv.execute(ctx, v, args)
 }
 
 // settle applies what a session verb has chosen.

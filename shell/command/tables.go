@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,7 +15,6 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/survey"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -104,7 +104,7 @@ var tableStates = map[string]admin.Status{
 }
 
 func runLs(ctx context.Context, c *call) error {
-	name := parse.Text(c.flagText("status"))
+	name := c.flagText("status")
 	if c.flagOn("all") {
 		name = "all"
 	}
@@ -142,8 +142,8 @@ func runLs(ctx context.Context, c *call) error {
 
 // nameFilter reads -p and -m.
 func (c *call) nameFilter() (func(string) bool, error) {
-	pattern := parse.Text(c.flagText("app_name_pattern"))
-	switch kind := parse.Text(c.flagText("match_type")); kind {
+	pattern := c.flagText("app_name_pattern")
+	switch kind := c.flagText("match_type"); kind {
 	case "all":
 		return func(string) bool { return true }, nil
 	case "exact":
@@ -278,7 +278,7 @@ func createFlags(f *pflag.FlagSet) {
 }
 
 func runCreate(ctx context.Context, c *call) error {
-	envs, err := parseEnvs(parse.Text(c.flagText("envs")))
+	envs, err := parseEnvs(c.flagText("envs"))
 	if err != nil {
 		return err
 	}
@@ -338,8 +338,8 @@ func dropFlags(f *pflag.FlagSet) {
 
 func runDrop(ctx context.Context, c *call) error {
 	reserve, _ := c.flags.GetInt64("reserve_seconds") // parsed by pflag
-	if reserve < 0 {
-		return usagef("--reserve_seconds is below 0")
+	if reserve < 0 || reserve > math.MaxUint32 {
+		return usagef(fmt.Sprintf("--reserve_seconds is not between 0 and %d", uint32(math.MaxUint32)))
 	}
 	options := admin.DropOptions{Reserve: time.Duration(reserve) * time.Second, FailIfMissing: true}
 	look := func(ctx context.Context, a *admin.Admin) (plan, error) {

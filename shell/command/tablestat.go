@@ -12,7 +12,6 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/survey"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -33,7 +32,7 @@ func statFlags(f *pflag.FlagSet) {
 }
 
 func runTableStat(ctx context.Context, c *call) error {
-	only := c.optional(0, parse.Text(c.flagText("app_name")))
+	only := c.optional(0, c.flagText("app_name"))
 	between := time.Duration(max(1, c.flagInt("sample_interval_ms"))) * time.Millisecond
 	return c.administerFor(ctx, c.session.Timeout+between, func(ctx context.Context, a *admin.Admin) error {
 		before, err := survey.Look(ctx, a, survey.Detail{})

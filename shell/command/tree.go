@@ -1,8 +1,8 @@
 package command
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -13,45 +13,51 @@ import (
 	"github.com/arionkv/arion/shell/parse"
 )
 
-// newCommand builds the cobra command of one verb for one invocation. Flags keep
-// what was parsed into them, so it serves once.
-func newCommand(inv *invocation, v *verb) *cobra.Command {
-	cmd := &cobra.Command{
-		Use: v.use, Short: v.short, Example: v.example,
-		SilenceUsage: true, SilenceErrors: true, DisableFlagsInUseLine: true,
+// execute runs a verb and gives its exit status.
+func (i *invocation) execute(ctx context.Context, v *verb, args []string) int {
+	flags := pflag.NewFlagSet(v.name(), pflag.ContinueOnError)
+	misuse := v.parseArgs(flags, args)
+	if help, _ := flags.GetBool("help"); help {
+		i.explain(v)
+		return ExitOK
 	}
-	cmd.CompletionOptions.DisableDefaultCmd = true
-	cmd.SetOut(inv.session.Printer.Out)
-	cmd.SetErr(inv.session.Printer.Err)
-	cmd.SetHelpFunc(func(*cobra.Command, []string) { inv.explain(v) })
-	flags := cmd.Flags()
-	v.addFlags(flags)
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
-		return &usageError{text: flagFault(err), try: "usage: " + v.use}
-	})
-	cmd.Args = func(_ *cobra.Command, args []string) error { return v.checkArgs(args) }
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		restore, err := inv.override(flags)
-		if err != nil {
-			return err
-		}
-		defer restore()
-		return v.run(cmd.Context(), &call{invocation: inv, args: args, flags: flags})
+	restore, err := i.override(flags) // for a failure as well: who asks for JSON gets it
+	defer restore()
+	if err = cmp.Or(misuse, err); err == nil {
+		err = v.run(ctx, &call{invocation: i, args: flags.Args(), flags: flags})
 	}
-	return cmd
+	if err != nil {
+		return i.fail(err)
+	}
+	return i.exit
 }
 
-// flagFault says what is wrong with a flag, without the marks of literal words.
-func flagFault(err error) string {
-	var bad *pflag.InvalidValueError
-	if !errors.As(err, &bad) {
-		return strings.ReplaceAll(err.Error(), "\x00", "")
+// parseArgs reads the words behind the verb's name into an empty set of flags.
+func (v *verb) parseArgs(flags *pflag.FlagSet, args []string) error {
+	v.addFlags(flags)
+	if err := flags.ParseAll(args, func(f *pflag.Flag, arg string) error { return setFlag(flags, f, arg) }); err != nil {
+		return &usageError{text: err.Error(), try: "usage: " + v.use}
 	}
-	wanted := map[string]string{
-		"int": "a whole number from 0", "int32": "a whole number from 0", "int64": "a whole number from 0", "float64": "a number from 0",
-		"duration": "a duration such as 500ms, 10s or 1m", "bool": "true or false",
-	}[bad.GetFlag().Value.Type()]
-	return fmt.Sprintf("--%s is %s; it takes %s", bad.GetFlag().Name, quoted(parse.Text(bad.GetValue())), wanted)
+	return v.checkArgs(flags.Args())
+}
+
+// flagForms say what flags take, by their type.
+var flagForms = map[string]string{
+	"int": "a whole number from 0", "int32": "a whole number from 0", "int64": "a whole number from 0", "float64": "a number from 0",
+	"duration": "a duration such as 500ms, 10s or 1m", "bool": "true or false",
+}
+
+// setFlag takes the value of a flag. A number may be negative only where that is the default.
+func setFlag(flags *pflag.FlagSet, f *pflag.Flag, arg string) error {
+	if f.Value.Type() == "string" { // flagBytes has to know whether it was quoted
+		return flags.Set(f.Name, arg)
+	}
+	text, form := parse.Text(arg), flagForms[f.Value.Type()]
+	negative := form != "" && strings.HasPrefix(text, "-") && text != f.DefValue
+	if negative || flags.Set(f.Name, text) != nil {
+		return fmt.Errorf("--%s is %s; it takes %s", f.Name, quoted(text), form)
+	}
+	return nil
 }
 
 // addFlags enters the flags of the verb, those of all verbs, and help.

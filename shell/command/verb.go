@@ -25,7 +25,7 @@ type verb struct {
 	changes bool
 	// local verbs ask no server.
 	local bool
-	// needs is what else must be said of the exit status and the like.
+	// related are the verbs that its help points to.
 	related []string
 }
 

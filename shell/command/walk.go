@@ -8,13 +8,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 
 	"github.com/spf13/pflag"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -38,6 +38,7 @@ type walkState struct {
 	Format  int             `json:"format"`
 	Verb    string          `json:"verb"`
 	Table   string          `json:"table"`
+	Scope   string          `json:"scope"`
 	Cursors []client.Cursor `json:"cursors"`
 	Done    []bool          `json:"done"`
 	Records int64           `json:"records"`
@@ -63,6 +64,34 @@ func (c *call) resumeFile(table string) string {
 	return filepath.Join(os.TempDir(), fmt.Sprintf("arion-%s-%s-%d.resume", c.verb, table, os.Getpid()))
 }
 
+// scopeFlags choose records, or where they go.
+var scopeFlags = []string{
+	"hash_key_filter_type", "hash_key_filter_pattern", "sort_key_filter_type", "sort_key_filter_pattern", "value_filter_type", "value_filter_pattern",
+	"partition", "target_cluster_name", "target_app_name", "no_overwrite", "no_ttl", "format",
+}
+
+// scope is the part of a command that must not change when it is resumed.
+func (c *call) scope() string {
+	words := []string{c.verb}
+	for _, text := range c.texts(0) {
+		words = append(words, asWord(text))
+	}
+	for _, name := range scopeFlags {
+		if c.flags.Changed(name) {
+			words = append(words, "--"+name+"="+asWord(c.flagText(name)))
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// checkScope keeps, above all, a clear_data from going on without its filter.
+func (c *call) checkScope(begun string) error {
+	if begun != c.scope() {
+		return usagef("--resume goes on only with the same filters and target; the run began as: " + begun)
+	}
+	return nil
+}
+
 // newWalk prepares the walk; nothing is read yet.
 func (c *call) newWalk(ctx context.Context, o client.ScanOptions) (*tableWalk, error) {
 	passes, err := c.valueFilter()
@@ -74,8 +103,8 @@ func (c *call) newWalk(ctx context.Context, o client.ScanOptions) (*tableWalk, e
 		return nil, err
 	}
 	w := &tableWalk{c: c, t: t, lanes: max(1, c.flagInt("lanes")), passes: passes, pace: c.pace(), bar: c.progress("records")}
-	w.state = walkState{Format: walkFormat, Verb: c.verb, Table: t.Name()}
-	path := parse.Text(c.flagText("resume"))
+	w.state = walkState{Format: walkFormat, Verb: c.verb, Table: t.Name(), Scope: c.scope()}
+	path := c.flagText("resume")
 	switch {
 	case c.session.Allow != nil && path != "":
 		return nil, usagef("--resume reads a file, and files are out of reach here")
@@ -114,6 +143,9 @@ func (w *tableWalk) load(path string) error {
 	}
 	if w.state.Verb != verb || w.state.Table != table {
 		return usagef(fmt.Sprintf("--resume: the file is of %s on table %s", w.state.Verb, w.state.Table))
+	}
+	if err := w.c.checkScope(w.state.Scope); err != nil {
+		return err
 	}
 	w.path = path
 	w.bar.done, w.bar.resumed = w.state.Records, w.state.Records
@@ -245,7 +277,7 @@ func (w *tableWalk) finished(i int) {
 	w.bar.setPart(part)
 }
 
-// interruptedAt adds the way to go on to an error that is shown.
+// advise adds the way to go on to an error that is shown.
 func (e *resumable) advise(f render.Failure) render.Failure {
 	note := fmt.Sprintf("%d records were done", e.records)
 	if f.Cause != "" {

@@ -1,0 +1,156 @@
+package command
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+// interrupt lets a command fail at the last partition of temp, and gives the flag with which it goes on.
+func (s *testShell) interrupt(line string) (resume string) {
+	s.t.Helper()
+	defer s.kv.Script(fakekv.Match{Table: "temp", Partition: 4}, 0, fakekv.Action{Error: "ERR_DISK_INSUFFICIENT"}).Remove()
+	resume = regexp.MustCompile(` --resume \S+`).FindString(s.ends(ExitBusy, line))
+	require.NotEmpty(s.t, resume)
+	return resume
+}
+
+// The fake cluster refuses a wipe, where a real one would delete everything.
+func (s *testShell) requireNoWipe() { require.Zero(s.t, s.kv.Count(frame.RPCArionWipe)) }
+
+func TestResumedClearKeepsItsFilter(t *testing.T) {
+	for _, filter := range []string{"-h prefix -x old", "-v exact -z stale"} {
+		t.Run(filter, func(t *testing.T) {
+			s := newShell(t)
+			s.fill("old", 40, "stale")
+			s.fill("new", 40, "fresh")
+			resume := s.interrupt("clear_data -f -l 1 " + filter)
+			left := s.kv.Len("temp")
+			require.Greater(t, left, 40)
+
+			require.Contains(t, s.ends(ExitUsage, "clear_data -f"+resume), "the same")
+			s.ends(ExitUsage, "clear_data -f -v exact -z fresh"+resume)
+			require.Equal(t, left, s.kv.Len("temp"))
+			s.requireNoWipe()
+
+			require.EqualValues(t, 40, s.object("clear_data -f " + filter + resume)["deleted"])
+			require.Equal(t, 40, s.kv.Len("temp"))
+		})
+	}
+}
+
+func TestSlipsClearNothing(t *testing.T) {
+	for _, flags := range []string{
+		"-h prefix", "-s prefix -y ''", "-v anywhere", "-x k", "-z v", "-v ''", "-p 4",
+		"--before 2024", "--before 30501w", "--before 1d -h prefix -x k",
+	} {
+		t.Run(flags, func(t *testing.T) {
+			s := newShell(t)
+			s.fill("k", 5, "v")
+			s.ends(ExitUsage, "clear_data -f "+flags)
+			require.Equal(t, 5, s.kv.Len("temp"))
+			s.requireNoWipe()
+		})
+	}
+}
+
+func TestClearEmptyValues(t *testing.T) {
+	s := newShell(t)
+	s.fill("empty", 3, "")
+	s.fill("full", 2, "v")
+	s.ok("clear_data -f -v exact -z ''")
+	require.Equal(t, 2, s.kv.Len("temp"))
+}
+
+func TestResumedCount(t *testing.T) {
+	s := newShell(t)
+	s.fill("k", 50, "v")
+	s.ok("multi_set k7 t 1 u 2")
+	resume := s.interrupt("count_data -d -l 1")
+	s.ends(ExitUsage, "count_data --table other"+resume)
+	s.ends(ExitUsage, "copy_data -a other"+resume)
+	require.Equal(t, "52\t50", s.ok("count_data -d -o raw"+resume))
+	require.NoFileExists(t, strings.Fields(resume)[1])
+}
+
+func TestResumedCopyKeepsItsTarget(t *testing.T) {
+	s := newShell(t)
+	s.kv.CreateTable("third", 2)
+	s.fill("k", 50, "v")
+	resume := s.interrupt("copy_data -a other -l 1")
+	s.ends(ExitUsage, "copy_data -a third"+resume)
+	s.ok("copy_data -a other" + resume)
+	require.Equal(t, s.records("temp"), s.records("other"))
+}
+
+func TestResumedExport(t *testing.T) {
+	for _, file := range []string{"x.jsonl", "x.csv", "x.bin"} {
+		t.Run(file, func(t *testing.T) {
+			s := newShell(t)
+			s.fill("k", 50, "v")
+			resume := s.interrupt("export -l 1 " + file)
+			part := s.read(file)
+
+			s.write("bystander", part+part)
+			s.ends(ExitUsage, "export bystander"+resume)
+			require.Equal(t, part+part, s.read("bystander"))
+
+			require.NoError(t, os.Truncate(file, 5))
+			require.Contains(t, s.ends(ExitUsage, "export "+file+resume), "shorter")
+
+			s.write(file, part+"half a rec")
+			s.ok("export " + file + resume)
+			require.EqualValues(t, 50, s.object("import --table other " + file)["written"])
+			require.Equal(t, s.records("temp"), s.records("other"))
+		})
+	}
+}
+
+func TestCopyWithoutOverwriting(t *testing.T) {
+	s := newShell(t)
+	s.fill("k", 5, "new")
+	s.ok("set k1 s old --table other")
+	require.Contains(t, s.ok("copy_data -a other -n"), `4 records copied from "temp" to "other", 1 left`)
+	require.Equal(t, `"old"`, s.ok("get k1 s --table other"))
+}
+
+func TestCopiesNeverLiveLonger(t *testing.T) {
+	now := time.Unix(1000, 0)
+	entries, expired := entriesOf([]client.Row{
+		{}, {Expires: now.Add(1900 * time.Millisecond)}, {Expires: now.Add(900 * time.Millisecond)}, {Expires: now.Add(-time.Hour)},
+	}, now)
+	require.Equal(t, []client.Entry{{}, {TTL: time.Second}}, entries)
+	require.Equal(t, 2, expired, "a TTL of 0 would be for ever")
+}
+
+func TestScanInPieces(t *testing.T) {
+	s := newShell(t)
+	s.fill("k", 20, "v")
+	var rows []any
+	for cursor := ""; ; {
+		piece := s.object("scan --limit 3" + cursor)
+		rows = append(rows, piece["rows"].([]any)...)
+		if piece["completed"] == true {
+			break
+		}
+		cursor = fmt.Sprintf(" --cursor '%s'", piece["cursor"])
+	}
+	require.Equal(t, s.object("scan")["rows"], rows)
+}
+
+func TestDetailedScansShowExpiry(t *testing.T) {
+	s := newShell(t)
+	s.ok("set k s v 1h")
+	for _, scan := range []string{"scan", "scan k", "full_scan", "hash_scan k '' ''"} {
+		require.Contains(t, s.ok(scan+" -d"), "(expires 2", scan)
+	}
+}
