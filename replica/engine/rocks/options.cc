@@ -89,9 +89,20 @@ static void SetFrugal(Options& o) {
   o.skip_stats_update_on_db_open = true;
 }
 
+// The filter of a table file is one entry of the cache, of a megabyte or more where records
+// are small. One that does not fit into its shard of the cache is read again for each lookup.
+// RocksDB would make shards as small as 512 KB.
+static int CacheShardBits(uint64_t cache_bytes) {
+  constexpr uint64_t kMinShardBytes = 24 << 20;
+  constexpr int kMaxBits = 6;  // as RocksDB
+  int bits = 0;
+  while (bits < kMaxBits && cache_bytes >> (bits + 1) >= kMinShardBytes) bits++;
+  return bits;
+}
+
 arion_opener* arion_opener_new(const arion_config* c) {
   auto* opener = new arion_opener;
-  opener->cache = rocksdb::NewLRUCache(c->block_cache_bytes);
+  opener->cache = rocksdb::NewLRUCache(c->block_cache_bytes, CacheShardBits(c->block_cache_bytes));
   Options& o = opener->options;
   o.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(c->memtables_bytes, opener->cache);
   o.table_factory.reset(NewTables(opener->cache));
