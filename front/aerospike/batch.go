@@ -128,9 +128,9 @@ func (r *rowReader) next(c *command) bool {
 // message reads what a row has beside index and digest.
 func (r *rowReader) message(kind byte) bool {
 	size := 1
-	for bit, n := range map[byte]int{rowHasInfos: 2, rowHasInfo4: 1, rowHasGeneration: 2, rowHasTTL: 4} {
-		if kind&bit != 0 {
-			size += n
+	for _, part := range [...]struct{ bit, bytes byte }{{rowHasInfos, 2}, {rowHasInfo4, 1}, {rowHasGeneration, 2}, {rowHasTTL, 4}} {
+		if kind&part.bit != 0 {
+			size += int(part.bytes)
 		}
 	}
 	if len(r.rest) < size+4 {

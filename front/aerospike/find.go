@@ -3,7 +3,6 @@ package aerospike
 import (
 	"bytes"
 	"encoding/binary"
-	"maps"
 	"slices"
 	"time"
 
@@ -20,8 +19,8 @@ import (
 type find struct {
 	query
 	index      setting.Index
-	begin, end []byte            // of the range, both included
-	places     map[uint16][]byte // by the first slot of the partitions wanted: the entry after which to go on
+	begin, end []byte // of the range, both included
+	places     places
 	from       kv.Find
 	value      []byte // of the record at hand
 }
@@ -82,9 +81,8 @@ func (f *find) readIndex(m *aerospike.Message) uint8 {
 
 // readPlaces reads which partitions are wanted, and from where on.
 func (f *find) readPlaces(fields aerospike.Fields) uint8 {
-	f.places = map[uint16][]byte{}
 	for p := fields.Get(aerospike.FieldPartitions); len(p) > 0; p = p[2:] {
-		f.places[uint16(slotsOf(int(binary.LittleEndian.Uint16(p))%aerospike.Partitions).From)] = nil
+		f.places.set(uint16(slotsOf(int(binary.LittleEndian.Uint16(p))%aerospike.Partitions).From), nil)
 	}
 	digests, values := fields.Get(aerospike.FieldDigests), fields.Get(aerospike.FieldResumeValues)
 	if len(digests)/aerospike.DigestLen != len(values)/8 {
@@ -93,7 +91,7 @@ func (f *find) readPlaces(fields aerospike.Fields) uint8 {
 	for ; len(digests) > 0; digests, values = digests[aerospike.DigestLen:], values[8:] {
 		stored := appendStored(nil, digests[:aerospike.DigestLen])
 		entry := binary.BigEndian.AppendUint64(nil, binary.LittleEndian.Uint64(values)^1<<63)
-		f.places[binary.BigEndian.Uint16(stored)] = append(entry, stored...)
+		f.places.set(binary.BigEndian.Uint16(stored), append(entry, stored...))
 	}
 	return aerospike.OK
 }
@@ -113,7 +111,7 @@ func (s *session) find(m *aerospike.Message) error {
 		s.last(code)
 		return nil
 	}
-	for waiting := time.Now(); len(f.places) > 0 && f.left > 0 && f.code == aerospike.OK; {
+	for waiting := time.Now(); f.places.count > 0 && f.left > 0 && f.code == aerospike.OK; {
 		f.part = f.firstShard()
 		sent, err := f.sendShard()
 		switch {
@@ -121,7 +119,7 @@ func (s *session) find(m *aerospike.Message) error {
 			return err
 		case sent:
 			waiting = time.Now()
-			f.forget()
+			f.places.forget(f.part)
 		case f.code != aerospike.OK:
 		case s.forwarded || s.stopping.Load() || time.Since(waiting) >= maxPatience:
 			f.tellUnavailable()
@@ -135,7 +133,7 @@ func (s *session) find(m *aerospike.Message) error {
 
 // firstShard is the shard of one of the partitions that are left, as far as it is known.
 func (f *find) firstShard() key.Slots {
-	first := slices.Min(slices.Collect(maps.Keys(f.places)))
+	first := f.places.first()
 	for _, p := range f.session.front.o.Places(f.session.front.table(f.namespace)) {
 		if p.Slots.Has(first) {
 			return p.Slots
@@ -144,22 +142,11 @@ func (f *find) firstShard() key.Slots {
 	return key.Slots{From: uint32(first), To: uint32(first) + slotsPerPartition}
 }
 
-// forget leaves the partitions of the shard at hand out from now on.
-func (f *find) forget() {
-	for slot := range f.places {
-		if f.part.Has(slot) {
-			delete(f.places, slot)
-		}
-	}
-}
-
 func (f *find) tellUnavailable() {
-	for slot := range f.places {
-		if f.part.Has(slot) {
-			f.session.reply(&aerospike.Message{Info3: aerospike.Info3PartitionDone, Result: aerospike.Unavailable, Generation: uint32(slot) / slotsPerPartition})
-		}
+	for slot := range f.places.in(f.part) {
+		f.session.reply(&aerospike.Message{Info3: aerospike.Info3PartitionDone, Result: aerospike.Unavailable, Generation: uint32(slot) / slotsPerPartition})
 	}
-	f.forget()
+	f.places.forget(f.part)
 }
 
 // sendShard sends what the index of a shard leads to, and says whether that is all.
@@ -201,7 +188,7 @@ func (f *find) Query(key.Slots) (kv.Query, error) {
 
 // wanted leaves out partitions that are not asked for, and what the client has already.
 func (f *find) wanted(value, stored []byte) bool {
-	after, ok := f.places[binary.BigEndian.Uint16(stored)]
+	after, ok := f.places.get(binary.BigEndian.Uint16(stored))
 	if !ok || len(after) == 0 {
 		return ok
 	}
@@ -244,9 +231,8 @@ func (f *find) forward() (all bool, err error) {
 // rest is a request for the partitions of the shard at hand.
 func (f *find) rest() []byte {
 	var partitions, digests, values []byte
-	for slot, after := range f.places {
-		switch {
-		case !f.part.Has(slot):
+	for slot := range f.places.in(f.part) {
+		switch after, _ := f.places.get(slot); {
 		case len(after) == 0:
 			partitions = binary.LittleEndian.AppendUint16(partitions, slot/slotsPerPartition)
 		default:
@@ -261,6 +247,6 @@ func (f *find) rest() []byte {
 func (f *find) passed(stored []byte, m *aerospike.Message) {
 	if v := m.Fields.Get(aerospike.FieldResumeValues); len(v) == 8 {
 		entry := binary.BigEndian.AppendUint64(nil, binary.LittleEndian.Uint64(v)^1<<63)
-		f.places[binary.BigEndian.Uint16(stored)] = append(entry, stored...)
+		f.places.set(binary.BigEndian.Uint16(stored), append(entry, stored...))
 	}
 }
