@@ -16,7 +16,7 @@ rocksdb_wanted=7.8
 
 # librocksdb-dev depends on the compression libraries, but a static link needs
 # their archives by name, so they are listed. Python is for clients/python-ikv.
-packages=(ca-certificates g++ gcc git libbz2-dev liblz4-dev librocksdb-dev
+packages=(ca-certificates g++ gcc git libbz2-dev liblua5.4-dev liblz4-dev librocksdb-dev
   libsnappy-dev libzstd-dev make python3 python3-setuptools python3-wheel zlib1g-dev)
 
 fail() {
@@ -61,7 +61,7 @@ check_other_system() {
       gcc -E -P - 2>/dev/null | sed -n 's/^V //p' | tr -d ' ') || version=
     [[ $version == "$rocksdb_wanted" ]] ||
       lacks+=("RocksDB $rocksdb_wanted headers and static library (found: ${version:-none})")
-    for lib in snappy lz4 zstd bz2 z; do
+    for lib in snappy lz4 zstd bz2 z lua5.4; do
       [[ $(gcc -print-file-name="lib$lib.a") == /* ]] || lacks+=("static library lib$lib.a")
     done
   fi

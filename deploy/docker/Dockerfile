@@ -3,7 +3,7 @@
 #   docker build -f deploy/docker/Dockerfile -t arion .
 FROM golang:1.26.8-bookworm AS build
 RUN apt-get update && apt-get install -y --no-install-recommends \
-    libbz2-dev liblz4-dev librocksdb-dev libsnappy-dev libzstd-dev zlib1g-dev
+    libbz2-dev liblua5.4-dev liblz4-dev librocksdb-dev libsnappy-dev libzstd-dev zlib1g-dev
 WORKDIR /src
 # The modules first: they change less often than the code.
 COPY go.mod go.sum ./

@@ -85,9 +85,9 @@ var rules = []rule{
 		except: []string{"test"}, forbids: []string{"test"},
 		instead: "only tests import test/",
 	}, {
-		except:  []string{"replica/engine/rocks"},
+		except:  []string{"internal/lua", "replica/engine/rocks"},
 		forbids: []string{"C"}, tests: true,
-		instead: "cgo lives in replica/engine/rocks; use the replica/engine contract, and engine/mem in tests",
+		instead: "cgo lives in replica/engine/rocks and internal/lua; use the replica/engine contract, and engine/mem in tests",
 	}, {
 		except:  []string{"cmd", "replica/engine/rocks", "test"},
 		forbids: []string{"replica/engine/rocks"},
@@ -103,7 +103,7 @@ var rules = []rule{
 		except: []string{"config"}, forbids: []string{"github.com/spf13/viper"}, tests: true,
 		instead: "take a config section; viper stays inside config.Load",
 	}, {
-		except: []string{"client/embedded", "idl/oxia", "internal/raft", "replica/engine/rocks", "replica/engine/rowcache"}, forbids: []string{"unsafe"},
+		except: []string{"client/embedded", "idl/oxia", "internal/lua", "internal/raft", "replica/engine/rocks", "replica/engine/rowcache"}, forbids: []string{"unsafe"},
 		instead: "reach into no library: what raft needs of dragonboat is in internal/raft/private.go",
 	},
 }

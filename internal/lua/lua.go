@@ -1,0 +1,133 @@
+// Package lua runs scripts that are not trusted in the reference implementation of Lua 5.4,
+// with limits on steps, processor time and memory. Scripts reach no file, network or other
+// state, and never call back into Go: bytes go in and bytes come out.
+//
+// The user of the package brings trusted chunks. They share a table, the host, which they get
+// as their argument and scripts cannot see:
+//
+//	host.load(source, name)      compiles a script, or raises an error
+//	host.wrap(metatable, value)  makes a userdata that hides a value; host.unwrap returns that
+//	host.metatable(value)        is the real metatable of a value
+//
+// They add the functions to it that State.Call calls.
+package lua
+
+// #cgo CFLAGS: -I/usr/include/lua5.4 -O2 -Wall
+// #cgo LDFLAGS: -Wl,-Bstatic -llua5.4 -Wl,-Bdynamic -lm
+// #include "state.h"
+import "C"
+
+import (
+	_ "embed"
+	"errors"
+	"sync"
+	"time"
+	"unsafe"
+)
+
+// Limits bound a State.
+type Limits struct {
+	Steps int64 // instructions and function calls of one Call
+	// CPU is the processor time of one Call. It ends scripts whose steps are few and costly.
+	CPU   time.Duration
+	Bytes int // of the whole state
+	// StringBytes bounds one string, and with that the time of one step.
+	StringBytes int
+}
+
+// The errors of scripts that reach a limit.
+var (
+	ErrSteps  = errors.New("the script has run for more steps than it may")
+	ErrTime   = errors.New("the script has used more processor time than it may")
+	ErrMemory = errors.New("the script needs more memory than it may have")
+)
+
+// maxMessage bounds the text of an error, which scripts choose.
+const maxMessage = 1024
+
+// Chunk is trusted code, compiled.
+type Chunk []byte
+
+var (
+	//go:embed sandbox.lua
+	sandboxSource string
+	//go:embed pattern.lua
+	patternSource string
+
+	sandbox = sync.OnceValue(func() []Chunk { return MustCompile(patternSource, sandboxSource) })
+)
+
+// MustCompile compiles sources that are part of the program.
+func MustCompile(sources ...string) (chunks []Chunk) {
+	const compiler = `(...).compile = function(source) return string.dump(assert(load(source, "=builtin")), true) end`
+	s, err := open(Limits{Steps: 1e6, CPU: time.Minute, Bytes: 16 << 20, StringBytes: 1 << 20}, []Chunk{Chunk(compiler)})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	for _, source := range sources {
+		chunk, err := s.Call("compile", []byte(source))
+		if err != nil {
+			panic(err)
+		}
+		chunks = append(chunks, chunk)
+	}
+	return chunks
+}
+
+// State is an interpreter, for one goroutine at a time.
+type State struct{ c *C.arion_lua }
+
+// Open makes a sandbox and runs the chunks in it. The caller closes it.
+func Open(l Limits, chunks []Chunk) (*State, error) { return open(l, sandbox(), chunks) }
+
+func open(l Limits, groups ...[]Chunk) (*State, error) {
+	s := &State{C.arion_lua_open(C.arion_lua_limits{
+		steps: C.int64_t(l.Steps), cpu_ns: C.int64_t(l.CPU), bytes: C.size_t(l.Bytes), string_bytes: C.size_t(l.StringBytes),
+	})}
+	if s.c == nil {
+		return nil, ErrMemory
+	}
+	for _, chunks := range groups {
+		for _, chunk := range chunks {
+			if _, err := result(C.arion_lua_run(s.c, chars(chunk), C.size_t(len(chunk)))); err != nil {
+				s.Close()
+				return nil, err
+			}
+		}
+	}
+	return s, nil
+}
+
+// Call calls a function of the host with a string, and returns a copy of the string that it
+// returns. The error is that of a limit, or has the text that was raised.
+func (s *State) Call(name string, arg []byte) ([]byte, error) {
+	return result(C.arion_lua_call(s.c, chars([]byte(name)), C.size_t(len(name)), chars(arg), C.size_t(len(arg))))
+}
+
+// Close frees the state.
+func (s *State) Close() {
+	if s.c != nil {
+		C.arion_lua_close(s.c)
+		s.c = nil
+	}
+}
+
+func chars(b []byte) *C.char { return (*C.char)(unsafe.Pointer(unsafe.SliceData(b))) }
+
+func result(r C.arion_lua_result) ([]byte, error) {
+	switch r.status {
+	case C.ARION_LUA_OK:
+		return C.GoBytes(unsafe.Pointer(r.text), C.int(r.len)), nil
+	case C.ARION_LUA_STEPS:
+		return nil, ErrSteps
+	case C.ARION_LUA_TIME:
+		return nil, ErrTime
+	case C.ARION_LUA_MEMORY:
+		return nil, ErrMemory
+	}
+	if r.text == nil {
+		return nil, errors.New("the script has raised an error that is not a string")
+	}
+	return nil, errors.New(C.GoStringN(r.text, C.int(min(r.len, maxMessage))))
+}

@@ -1,0 +1,179 @@
+#define _GNU_SOURCE
+#include "state.h"
+
+#include <lauxlib.h>
+#include <lua.h>
+#include <lualib.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#if LUA_VERSION_NUM != 504
+#error "Lua 5.4 is needed: see scripts/bootstrap.sh"
+#endif
+
+// Instructions between two looks at the limits.
+#define STEPS_PER_HOOK 100
+// What malloc needs for a block beyond its size.
+#define BLOCK_OVERHEAD 16
+// The registry's key of the table that trusted chunks share.
+#define HOST "arion.host"
+
+struct arion_lua {
+  lua_State *L;
+  arion_lua_limits limits;
+  size_t bytes;
+
+  // Of the current call.
+  int64_t steps_left, cpu_deadline_ns, last_tick_ns;
+  int exceeded; // the status for the limit that was reached, or 0
+  const char *name, *arg;
+  size_t name_len, arg_len;
+};
+
+static arion_lua *owner(lua_State *L) {
+  void *s;
+  lua_getallocf(L, &s);
+  return s;
+}
+
+static int64_t now_ns(clockid_t clock) {
+  struct timespec t;
+  clock_gettime(clock, &t);
+  return t.tv_sec * INT64_C(1000000000) + t.tv_nsec;
+}
+
+// The thread's clock costs a system call, so it is read once in a tick of the coarse one.
+static int out_of_time(arion_lua *s) {
+  int64_t tick = now_ns(CLOCK_MONOTONIC_COARSE);
+  if (tick == s->last_tick_ns) return 0;
+  s->last_tick_ns = tick;
+  return now_ns(CLOCK_THREAD_CPUTIME_ID) > s->cpu_deadline_ns;
+}
+
+// hook also runs at each call, so that loops inside the C library count. Once a limit is
+// reached every instruction fails: pcall cannot keep a script alive.
+static void hook(lua_State *L, lua_Debug *ar) {
+  arion_lua *s = owner(L);
+  if (!s->exceeded) {
+    s->steps_left -= ar->event == LUA_HOOKCOUNT ? STEPS_PER_HOOK : 1;
+    if (s->steps_left < 0) s->exceeded = ARION_LUA_STEPS;
+    else if (out_of_time(s)) s->exceeded = ARION_LUA_TIME;
+    else return;
+    lua_sethook(L, hook, LUA_MASKCOUNT | LUA_MASKCALL, 1);
+  }
+  lua_pushnil(L);
+  lua_error(L);
+}
+
+// allocate is a lua_Alloc. For a new block, old is the type of the object.
+static void *allocate(void *state, void *block, size_t old, size_t size) {
+  arion_lua *s = state;
+  size_t others = s->bytes - (block ? old + BLOCK_OVERHEAD : 0);
+  if (size == 0) {
+    free(block);
+    s->bytes = others;
+    return NULL;
+  }
+  if (!block && old == LUA_TSTRING && size > s->limits.string_bytes) return NULL;
+  if (size > s->limits.bytes || others + size + BLOCK_OVERHEAD > s->limits.bytes) return NULL;
+  block = realloc(block, size);
+  if (block) s->bytes = others + size + BLOCK_OVERHEAD;
+  return block;
+}
+
+// host.wrap(metatable, value) makes a userdata that hides a value.
+static int wrap(lua_State *L) {
+  luaL_checktype(L, 1, LUA_TTABLE);
+  lua_settop(L, 2);
+  lua_newuserdatauv(L, 0, 1);
+  lua_insert(L, 1);
+  lua_setiuservalue(L, 1, 1);
+  lua_setmetatable(L, 1);
+  return 1;
+}
+
+// host.search(text, part, from) is the position of part, or nil. Lua's own takes quadratic time.
+static int search(lua_State *L) {
+  size_t len, part_len;
+  const char *text = luaL_checklstring(L, 1, &len), *part = luaL_checklstring(L, 2, &part_len);
+  size_t skip = (size_t)luaL_checkinteger(L, 3) - 1;
+  const char *at = skip <= len ? memmem(text + skip, len - skip, part, part_len) : NULL;
+  if (at) lua_pushinteger(L, at - text + 1);
+  else lua_pushnil(L);
+  return 1;
+}
+
+// The libraries io, os, package and coroutine are not even linked. sandbox.lua takes away more.
+static int open_libraries(lua_State *L) {
+  static const luaL_Reg libraries[] = {
+      {LUA_GNAME, luaopen_base}, {"string", luaopen_string}, {"table", luaopen_table},
+      {"math", luaopen_math},    {"utf8", luaopen_utf8},     {"debug", luaopen_debug}, {NULL, NULL}};
+  static const luaL_Reg host[] = {{"wrap", wrap}, {"search", search}, {NULL, NULL}};
+  for (const luaL_Reg *l = libraries; l->name; l++) luaL_requiref(L, l->name, l->func, 1);
+  luaL_newlib(L, host);
+  lua_setfield(L, LUA_REGISTRYINDEX, HOST);
+  return 0;
+}
+
+static int run_chunk(lua_State *L) {
+  arion_lua *s = owner(L);
+  if (luaL_loadbuffer(L, s->arg, s->arg_len, "=host") != LUA_OK) return lua_error(L);
+  lua_getfield(L, LUA_REGISTRYINDEX, HOST);
+  lua_call(L, 1, 0);
+  return 0;
+}
+
+static int call_host(lua_State *L) {
+  arion_lua *s = owner(L);
+  lua_getfield(L, LUA_REGISTRYINDEX, HOST);
+  lua_pushlstring(L, s->name, s->name_len);
+  lua_rawget(L, -2);
+  lua_pushlstring(L, s->arg, s->arg_len);
+  lua_call(L, 1, 1);
+  return 1;
+}
+
+// protect runs f with fresh limits. Nothing outside of lua_pcall allocates.
+static arion_lua_result protect(arion_lua *s, lua_CFunction f) {
+  arion_lua_result r = {0};
+  s->exceeded = 0;
+  s->steps_left = s->limits.steps;
+  s->cpu_deadline_ns = now_ns(CLOCK_THREAD_CPUTIME_ID) + s->limits.cpu_ns;
+  lua_sethook(s->L, hook, LUA_MASKCOUNT | LUA_MASKCALL, STEPS_PER_HOOK);
+  lua_settop(s->L, 0);
+  lua_pushcfunction(s->L, f);
+  int status = lua_pcall(s->L, 0, 1, 0);
+  s->name = s->arg = NULL; // Go's memory
+  if (s->exceeded) r.status = s->exceeded;
+  else if (status == LUA_ERRMEM) r.status = ARION_LUA_MEMORY;
+  else if (status != LUA_OK) r.status = ARION_LUA_ERROR;
+  if (lua_type(s->L, -1) == LUA_TSTRING) r.text = lua_tolstring(s->L, -1, &r.len);
+  return r;
+}
+
+arion_lua *arion_lua_open(arion_lua_limits limits) {
+  arion_lua *s = calloc(1, sizeof *s);
+  if (!s) return NULL;
+  s->limits = limits;
+  s->L = lua_newstate(allocate, s);
+  if (s->L && protect(s, open_libraries).status == ARION_LUA_OK) return s;
+  arion_lua_close(s);
+  return NULL;
+}
+
+void arion_lua_close(arion_lua *s) {
+  if (s->L) lua_close(s->L);
+  free(s);
+}
+
+arion_lua_result arion_lua_run(arion_lua *s, const char *chunk, size_t len) {
+  s->arg = chunk, s->arg_len = len;
+  return protect(s, run_chunk);
+}
+
+arion_lua_result arion_lua_call(arion_lua *s, const char *name, size_t name_len, const char *arg, size_t arg_len) {
+  s->name = name, s->name_len = name_len;
+  s->arg = arg, s->arg_len = arg_len;
+  return protect(s, call_host);
+}

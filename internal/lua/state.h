@@ -1,0 +1,34 @@
+// A Lua state with limits. Lua reports errors by longjmp, which must never cross a Go
+// frame: everything that can raise one runs in here, under lua_pcall.
+#pragma once
+
+#include <stddef.h>
+#include <stdint.h>
+
+typedef struct arion_lua arion_lua;
+
+typedef struct {
+  int64_t steps;       // of one call
+  int64_t cpu_ns;      // of one call
+  size_t bytes;        // of the state
+  size_t string_bytes; // of one string
+} arion_lua_limits;
+
+enum { ARION_LUA_OK, ARION_LUA_ERROR, ARION_LUA_STEPS, ARION_LUA_TIME, ARION_LUA_MEMORY };
+
+// The text is a result or an error message. It is borrowed until the state is used again.
+typedef struct {
+  int status;
+  const char *text;
+  size_t len;
+} arion_lua_result;
+
+// NULL if there is no memory.
+arion_lua *arion_lua_open(arion_lua_limits limits);
+void arion_lua_close(arion_lua *s);
+
+// Runs a trusted chunk, source or compiled, with the host table as its argument.
+arion_lua_result arion_lua_run(arion_lua *s, const char *chunk, size_t len);
+
+// Calls a function of the host table with one string.
+arion_lua_result arion_lua_call(arion_lua *s, const char *name, size_t name_len, const char *arg, size_t arg_len);
