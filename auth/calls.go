@@ -123,6 +123,7 @@ var commands = map[string]Rights{
 	// Backups take records to places that the caller names, and bring them back under other names.
 	"backup.create": Control | Read, "backup.restore": Control | Read | Create,
 	"backup.plans": List, "backup.restores": List, "access.show": Grant, "access.change": Grant,
+	"udf.put":      Metadata,
 	"backup.users": Grant,
 }
 

@@ -50,6 +50,8 @@ type Manifest struct {
 	Ended   time.Time
 	Tables  []Table
 	Rules   string `json:",omitempty"` // users, roles and grants, of a backup of everything
+	// Modules are the sources of user-defined functions, by file name.
+	Modules map[string]string `json:",omitempty"`
 }
 
 // Table is one of a backup.

@@ -219,6 +219,7 @@ struct sync_response {
   21: binary catalog            // a copy of the whole catalog to be kept; empty = the node goes on with what it has
   22: i64 catalog_index         // of that copy
   23: string rules              // who may do what, see auth.ParseRules
+  30: optional map<string, string> modules // sources of user-defined functions, by file name
 }
 
 enum member_op {

@@ -39,7 +39,7 @@ func (k *Keeper) make(ctx context.Context, p plan.Plan, r *run) (*backup.Manifes
 		return nil, err
 	}
 	state := k.o.Group.State()
-	m := &backup.Manifest{ID: p.Run, Plan: p.Name, Cluster: k.o.Cluster}
+	m := &backup.Manifest{ID: p.Run, Plan: p.Name, Cluster: k.o.Cluster, Modules: state.Modules()}
 	if len(p.Tables) == 0 {
 		m.Rules = state.Rules().Text()
 	}

@@ -65,6 +65,7 @@ const (
 	kindChildReady       kind = 46
 	kindChangeAccess     kind = 50
 	kindChangePlan       kind = 51
+	kindPutModule        kind = 55
 	kindSkipEntry        kind = 60
 )
 
@@ -148,6 +149,8 @@ func newCommand(k kind) Command {
 		return &SpawnChild{}
 	case kindChildReady:
 		return &ChildReady{}
+	case kindPutModule:
+		return &PutModule{}
 	case kindChangeAccess:
 		return &ChangeAccess{}
 	case kindChangePlan:

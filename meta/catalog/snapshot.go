@@ -60,6 +60,7 @@ func (s *State) Snapshot() []byte {
 	e.uint(s.base)
 	e.str(s.rules.Text())
 	e.text(s.plans)
+	e.text(s.modules)
 	return e.buf
 }
 
@@ -104,6 +105,7 @@ func Restore(b []byte) (*State, error) {
 	if plans := d.text(); len(plans) > 0 {
 		s.plans = plans
 	}
+	maps.Copy(s.modules, d.text())
 	if err := d.Finish(); err != nil {
 		return nil, err
 	}

@@ -30,6 +30,7 @@ type State struct {
 	history []Era
 	rules   *auth.Rules // nil: nobody but root may do anything
 	plans   map[string]string
+	modules map[string]string
 	// before is the Index before the command that is being applied.
 	before uint64
 	// base is added to the raft index, which began anew where the metas' group was formed anew: nodes compare Versions.
@@ -45,6 +46,7 @@ func New() *State {
 		nodes:    map[int64]*Node{},
 		metas:    map[uint64]Meta{},
 		purged:   map[int64]int32{},
+		modules:  map[string]string{},
 		plans:    map[string]string{},
 	}
 }
@@ -55,7 +57,7 @@ func (s *State) Apply(index uint64, c Command) (*State, Result) {
 	next := &State{
 		Index: index + s.base, Version: s.Version, Edited: s.Edited, Settings: s.Settings,
 		tables: maps.Clone(s.tables), names: maps.Clone(s.names), nodes: maps.Clone(s.nodes), metas: s.metas, base: s.base,
-		purged: s.purged, history: s.history, rules: s.rules, plans: s.plans, before: s.Index,
+		purged: s.purged, history: s.history, rules: s.rules, plans: s.plans, modules: s.modules, before: s.Index,
 	}
 	r := c.apply(next)
 	next.before = 0

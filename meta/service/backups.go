@@ -327,6 +327,9 @@ func (s *Service) restoreAs(ctx context.Context, from setting.Source, name strin
 	if err == nil && r.Code != code.OK {
 		err = &code.Error{Code: r.Code, Hint: r.Hint}
 	}
+	if err == nil {
+		err = s.restoreModules(ctx, from, t)
+	}
 	return r.TableID, err
 }
 

@@ -155,6 +155,7 @@ func desiredState(state *catalog.State, q *arion.SyncRequest) *arion.SyncRespons
 		return r
 	}
 	r.Rules = state.Rules().Text()
+	r.Modules = state.Modules()
 	r.Tables, r.Replicas, r.Nodes = reconcile.Desired(state, q.Node.NodeID)
 	return r
 }

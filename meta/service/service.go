@@ -104,6 +104,7 @@ func New(o Options) *Service {
 	s.addOperations()
 	s.addClockCommands()
 	s.addAccessCommands()
+	s.addModuleCommands()
 	s.addBackupCommands()
 	return s
 }

@@ -117,6 +117,7 @@ type Host struct {
 	// serving is replaced as a whole; requests read it without a lock.
 	serving atomic.Pointer[serving]
 	rules   atomic.Pointer[auth.Rules]
+	modules atomic.Pointer[map[string]string]
 
 	mu       sync.Mutex
 	slots    map[ref]*slot
@@ -391,6 +392,7 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 	}
 	h.version = resp.Version
 	h.acceptRules(resp.Rules)
+	h.modules.Store(new(resp.Modules))
 	h.o.Learn(resp.Place.ClusterID, resp.Nodes)
 	h.acceptTablesLocked(resp.Tables)
 	h.acceptAssignmentsLocked(resp.Replicas)
@@ -411,6 +413,14 @@ func (h *Host) acceptRules(text string) {
 
 // Rules say who may do what; nil before a meta server has told.
 func (h *Host) Rules() *auth.Rules { return h.rules.Load() }
+
+// Modules are the sources of user-defined functions, by file name. Do not change them.
+func (h *Host) Modules() map[string]string {
+	if m := h.modules.Load(); m != nil {
+		return *m
+	}
+	return nil
+}
 
 func (h *Host) acceptTablesLocked(configs []*arion.TableConfig) {
 	tables := make(map[int32]*table.Table, len(configs))

@@ -1,0 +1,57 @@
+package catalog
+
+import (
+	"maps"
+
+	"github.com/arionkv/arion/idl/pegasus/code"
+)
+
+// Each replica server gets all modules with each new Version, so that they must be small together.
+const (
+	maxModules      = 256
+	maxModulesBytes = 2 << 20
+)
+
+// PutModule registers, replaces or removes a module of user-defined functions. The proposer has
+// compiled it.
+type PutModule struct {
+	File   string
+	Source string // empty removes it
+	// IfAbsent leaves a module of that name as it is.
+	IfAbsent bool
+}
+
+func (*PutModule) kind() kind { return kindPutModule }
+
+func (c *PutModule) put(e *encoder) {
+	e.str(c.File)
+	e.str(c.Source)
+	e.bool(c.IfAbsent)
+}
+
+func (c *PutModule) get(d *decoder) { c.File, c.Source, c.IfAbsent = d.str(), d.str(), d.bool() }
+
+func (c *PutModule) apply(s *State) Result {
+	if !validText(c.File) {
+		return refuse(code.InvalidParameters, "%q is no name for a module", c.File)
+	}
+	if old := s.modules[c.File]; old == c.Source || old != "" && c.IfAbsent {
+		return Result{}
+	}
+	s.modules = maps.Clone(s.modules)
+	if s.modules[c.File] = c.Source; c.Source == "" {
+		delete(s.modules, c.File)
+	}
+	size := 0
+	for _, source := range s.modules {
+		size += len(source)
+	}
+	if len(s.modules) > maxModules || size > maxModulesBytes {
+		return refuse(code.CapacityExceeded, "a cluster has at most %d modules of %d bytes together: remove one", maxModules, maxModulesBytes)
+	}
+	s.Version = s.Index
+	return Result{}
+}
+
+// Modules are the sources of user-defined functions, by file name. Do not change them.
+func (s *State) Modules() map[string]string { return s.modules }

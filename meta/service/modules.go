@@ -1,0 +1,43 @@
+package service
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/arionkv/arion/backup"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+func (s *Service) addModuleCommands() {
+	s.addLeaderCommand(leaderCommand{"udf.put", "FILE SOURCE", "store a Lua module, or remove it by an empty source; replica servers call it", s.putModule})
+}
+
+func (s *Service) putModule(ctx context.Context, _ *catalog.State, args []string) (string, error) {
+	if len(args) != 2 {
+		return "", errArguments
+	}
+	_, err := s.commit(ctx, &catalog.PutModule{File: args[0], Source: args[1]})
+	return "", err
+}
+
+// restoreModules adds the modules of a backup that the cluster lacks, for a table that can use them.
+func (s *Service) restoreModules(ctx context.Context, from setting.Source, t *backup.Table) error {
+	if v, _ := setting.Parse(t.Envs); v.Model != setting.ModelBins {
+		return nil
+	}
+	at, err := s.o.Stores.Open(from.URL)
+	if err != nil {
+		return err
+	}
+	m, err := backup.Read(ctx, at, from.Backup)
+	if err != nil {
+		return err
+	}
+	for file, source := range m.Modules {
+		if _, err := s.commit(ctx, &catalog.PutModule{File: file, Source: source, IfAbsent: true}); err != nil {
+			return fmt.Errorf("the table is being restored, but not the Lua module %s: %w", file, err)
+		}
+	}
+	return nil
+}
