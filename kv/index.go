@@ -48,13 +48,15 @@ func (x *Index) AppendTo(dst []byte) []byte {
 
 func appendIndexDef(dst []byte, x *bins.Index) []byte {
 	dst = append(dst, x.Type, byte(x.Of), byte(len(x.Set)))
-	return append(append(append(dst, x.Set...), byte(len(x.Bin))), x.Bin...)
+	dst = append(append(append(dst, x.Set...), byte(len(x.Bin))), x.Bin...)
+	return appendBlock(appendBlock(dst, []byte(x.Context)), []byte(x.Expression))
 }
 
 func (f *fields) indexDef() bins.Index {
 	x := bins.Index{Type: f.u8(), Of: bins.Part(f.u8())}
 	x.Set = string(f.take(uint64(f.u8())))
 	x.Bin = string(f.take(uint64(f.u8())))
+	x.Context, x.Expression = string(f.block()), string(f.block())
 	return x
 }
 

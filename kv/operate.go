@@ -22,6 +22,10 @@ type Operate struct {
 	Set []byte
 	// UserKey is what the client calls the record, to be kept with it; empty = unknown.
 	UserKey []byte
+	// DropUserKey makes the record forget it instead.
+	DropUserKey bool
+	// IfVersion, if set, is the Record.Version that the record must have; 0 = there must be none.
+	IfVersion *uint64
 	// Filter is an expression that must hold of a record that there is, see bins.NewFilter.
 	Filter []byte
 	// Ops are the operations as the protocol has them, see CutOp. None are needed to
@@ -113,6 +117,8 @@ const (
 	hasSet
 	hasUserKey
 	hasFilter
+	hasIfVersion
+	dropsUserKey // nothing follows
 )
 
 func (o *Operate) fields() (has byte) {
@@ -127,6 +133,12 @@ func (o *Operate) fields() (has byte) {
 	}
 	if len(o.Filter) > 0 {
 		has |= hasFilter
+	}
+	if o.IfVersion != nil {
+		has |= hasIfVersion
+	}
+	if o.DropUserKey {
+		has |= dropsUserKey
 	}
 	return has
 }
@@ -149,6 +161,9 @@ func (o *Operate) Size() int {
 	}
 	if has&hasFilter != 0 {
 		n += blockLen + len(o.Filter)
+	}
+	if has&hasIfVersion != 0 {
+		n += 8
 	}
 	return n
 }
@@ -173,6 +188,9 @@ func (o *Operate) AppendTo(dst []byte) []byte {
 	if has&hasFilter != 0 {
 		dst = appendBlock(dst, o.Filter)
 	}
+	if has&hasIfVersion != 0 {
+		dst = binary.BigEndian.AppendUint64(dst, *o.IfVersion)
+	}
 	return append(dst, o.Ops...)
 }
 
@@ -196,6 +214,10 @@ func (f *fields) operate() (o Operate, valid bool) {
 	if has&hasFilter != 0 {
 		o.Filter = f.block()
 	}
+	if has&hasIfVersion != 0 {
+		o.IfVersion = new(f.u64())
+	}
+	o.DropUserKey = has&dropsUserKey != 0
 	o.Ops = f.all()
 	return o, has == o.fields() && o.Valid()
 }

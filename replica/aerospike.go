@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -31,6 +32,8 @@ func (s *Server) aerospike(deps Deps, endpoint *arion.NodeEndpoint) *aerospike.F
 			return peers
 		},
 		Places: places.of, Change: s.changeAccess, EditIndexes: s.editIndexes, TLS: s.node.Trust.Dialer(),
+		Modules: s.host.Modules, PutModule: func(file, source string) error { return s.commandMeta("udf.put", file, source) },
+		Refresh: s.host.Poke, JobsDir: filepath.Join(s.cfg.Node.Dir, "jobs"),
 		MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Log: deps.Log.WithField("component", "aerospike"),
 	})
 }
@@ -40,9 +43,12 @@ const changeTimeout = 3 * time.Second
 
 // changeAccess has the metas change the rules. Whoever calls it has asked whether that is allowed:
 // the metas see a server.
-func (s *Server) changeAccess(c auth.Change) error {
+func (s *Server) changeAccess(c auth.Change) error { return s.commandMeta("access.change", c.Text()) }
+
+// commandMeta runs a remote command that says nothing unless it fails.
+func (s *Server) commandMeta(name string, args ...string) error {
 	var refused base.String
-	err := s.callMeta(frame.RPCCLICall, &admin.Command{Cmd: "access.change", Arguments: []string{c.Text()}}, &refused, func() error { return nil })
+	err := s.callMeta(frame.RPCCLICall, &admin.Command{Cmd: name, Arguments: args}, &refused, func() error { return nil })
 	if err == nil && refused.V != "" {
 		return errors.New(refused.V)
 	}

@@ -3,6 +3,7 @@ package aerospike
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -35,6 +36,10 @@ type command struct {
 	write   kv.Operate
 	txn     *txnPart // nil outside of transactions
 
+	calls   bool       // it applies a function, see function.go
+	copyTo  *kv.Record // if set, gets a copy of what a read finds
+	renewal renewal
+
 	refusal error  // why it was not carried out
 	answer  []byte // one message
 }
@@ -54,6 +59,7 @@ func (f *Front) release(c *command) {
 	if cap(answer) > maxIdleAnswer {
 		answer = nil
 	}
+	c.calls, c.copyTo, c.renewal = false, nil, renewal{}
 	// Not the whole structure: the pass is bound to it.
 	c.session, c.request, c.index, c.digest, c.set, c.userKey, c.filter = nil, aerospike.Message{}, 0, nil, nil, nil, nil
 	c.ops, c.write, c.refusal, c.answer = c.ops[:0], kv.Operate{}, nil, answer
@@ -68,6 +74,7 @@ func (s *session) message(body []byte) error {
 		return aerospike.ErrMessage
 	}
 	s.forwarded = m.Info4&aerospike.Info4Forwarded != 0
+	s.compress = m.Info1&aerospike.Info1Compress != 0
 	switch {
 	case m.Info1&aerospike.Info1Batch != 0:
 		return s.batch(&m)
@@ -108,30 +115,20 @@ func (c *command) read(digest, filter []byte) uint8 {
 	if code, done := c.readTxn(); done {
 		return code
 	}
-	if code := missing(f); code != aerospike.OK {
-		return code
-	}
 	if filter != nil {
 		var code uint8
 		if c.filter, code = bins.NewFilter(filter); code != aerospike.OK {
 			return code
 		}
 	}
+	if f.Get(aerospike.FieldModule) != nil {
+		return c.callForm()
+	}
 	return c.form(filter)
 }
 
 // maxSet is the length of the longest name of a set.
 const maxSet = 63
-
-// missing refuses what is not there yet: to pass over it would do something else than was
-// asked for.
-func missing(f aerospike.Fields) uint8 {
-	switch {
-	case f.Get(aerospike.FieldFunction) != nil:
-		return aerospike.Unsupported
-	}
-	return aerospike.OK
-}
 
 // appendStored appends the key under which a record is stored.
 func appendStored(dst, digest []byte) []byte {
@@ -167,6 +164,7 @@ func (s *session) run(commands []*command, filter []byte, timeoutMS uint32) {
 	for now := began; ; now = time.Now() {
 		s.enter(left, now)
 		s.running.Wait()
+		s.renew(left)
 		if left = unanswered(left); len(left) == 0 {
 			return
 		}
@@ -209,6 +207,9 @@ func unanswered(commands []*command) (left []*command) {
 // enter lets commands through the gate. Reads of several records go together, which costs the
 // engine less.
 func (s *session) enter(commands []*command, now time.Time) {
+	if slices.ContainsFunc(commands, func(c *command) bool { return c.calls }) {
+		commands = s.enterCalls(commands, now)
+	}
 	var burst *gate.Burst
 	for _, c := range commands {
 		if len(c.answer) > 0 { // a row of a batch that was refused when it was read
@@ -298,6 +299,13 @@ func (c *command) Found(s kv.Status, r *kv.Record, now uint32) {
 		c.session.front.throttledError(err, "record cannot be read")
 		c.refuse(aerospike.ServerError)
 		return
+	}
+	if c.copyTo != nil {
+		*c.copyTo = *r
+		c.copyTo.Value = slices.Clone(r.Value)
+	}
+	if out.Code == aerospike.OK {
+		c.renewal = renewalOf(r, c.request.TTL, now)
 	}
 	c.reply(&out)
 }

@@ -3,7 +3,6 @@ package aerospike
 import (
 	"bytes"
 	"encoding/binary"
-	"slices"
 	"time"
 
 	"github.com/arionkv/arion/idl/aerospike"
@@ -18,15 +17,16 @@ import (
 // all partitions of a shard together. The client has a place in each of them.
 type find struct {
 	query
-	index      setting.Index
-	begin, end []byte // of the range, both included
+	index      uint64
+	search     bins.Search
+	leftBefore uint64 // what left was when the shard at hand was begun
 	places     places
 	from       kv.Find
 	value      []byte // of the record at hand
 }
 
 // readIndex reads what a query says of an index.
-func (f *find) readIndex(m *aerospike.Message) uint8 {
+func (f *find) readIndex(m *aerospike.Message) (code uint8) {
 	r := m.Fields.Get(aerospike.FieldIndexRange)
 	// Number of ranges u8, name of the bin n u8 +, type u8, begin and end with their lengths u32.
 	take := func(n int) (b []byte) {
@@ -50,33 +50,37 @@ func (f *find) readIndex(m *aerospike.Message) uint8 {
 		return aerospike.Parameter
 	}
 	bin, particle := block(1), take(1)
-	f.begin, f.end = block(4), block(4)
-	if len(particle) != 1 || f.begin == nil || f.end == nil || len(r) > 0 {
+	begin, end := block(4), block(4)
+	if len(particle) != 1 || begin == nil || end == nil || len(r) > 0 {
 		return aerospike.Parameter
 	}
 	of := bins.Whole
 	if t := m.Fields.Get(aerospike.FieldIndexType); len(t) == 1 {
 		of = bins.Part(t[0])
 	}
-	if m.Fields.Get(aerospike.FieldIndexContext) != nil || m.Fields.Get(aerospike.FieldIndexExpression) != nil {
-		return aerospike.NoIndex
-	}
-	name := string(m.Fields.Get(aerospike.FieldIndexName))
-	all := f.session.front.o.Gate.Indexes(f.session.front.table(f.namespace))
-	i := slices.IndexFunc(all, func(x setting.Index) bool {
-		if name != "" {
-			return x.Name == name
-		}
-		return x.Bin == string(bin) && x.Type == particle[0] && x.Of == of && x.Set == string(f.set)
+	index := chooseIndex(f.session.front.o.Gate.Indexes(f.session.front.table(f.namespace)), string(m.Fields.Get(aerospike.FieldIndexName)), bins.Index{
+		Set: string(f.set), Bin: string(bin), Type: particle[0], Of: of,
+		Context: string(m.Fields.Get(aerospike.FieldIndexContext)), Expression: string(m.Fields.Get(aerospike.FieldIndexExpression)),
 	})
-	if i < 0 {
+	if index == nil {
 		return aerospike.NoIndex
 	}
-	f.index = all[i]
-	if f.index.Type == bins.ParticleInteger && (len(f.begin) != 8 || len(f.end) != 8) {
-		return aerospike.Parameter
+	f.index = index.ID()
+	f.search, code = index.Search(begin, end)
+	return code
+}
+
+// chooseIndex finds an index by its name, or else by its definition; nil if there is none. One of the
+// whole namespace serves for a set that has none of its own.
+func chooseIndex(all []setting.Index, name string, wanted bins.Index) *setting.Index {
+	for _, wanted.Set = range [...]string{wanted.Set, ""} {
+		for i, x := range all {
+			if x.Of != bins.Members && (x.Name == name && x.Type == wanted.Type || name == "" && x.Index == wanted) {
+				return &all[i]
+			}
+		}
 	}
-	return aerospike.OK
+	return nil
 }
 
 // readPlaces reads which partitions are wanted, and from where on.
@@ -152,10 +156,12 @@ func (f *find) tellUnavailable() {
 // sendShard sends what the index of a shard leads to, and says whether that is all.
 func (f *find) sendShard() (all bool, err error) {
 	f.from = kv.Find{
-		Slots: f.part, Index: f.index.ID(), KeyFrom: key.SlotLen, Wants: f.wanted, Where: f.matches,
-		Lower: bins.IndexValue(f.index.Type, f.begin), Upper: bins.IndexValue(f.index.Type, f.end), Want: kv.Want{As: f, MaxBytes: pageBytes},
+		Slots: f.part, Index: f.index, KeyFrom: key.SlotLen, Wants: f.wanted, Where: f.matches,
+		Want: kv.Want{As: f, MaxBytes: pageBytes},
 	}
-	for f.left > 0 {
+	f.leftBefore = f.left
+	for spans := f.search.Spans; len(spans) > 0 && f.left > 0; {
+		f.from.Lower, f.from.Upper = spans[0].Lower, spans[0].Upper
 		f.page()
 		switch {
 		case f.refusal != nil && elsewhere(f.refusal) && !f.session.forwarded:
@@ -171,8 +177,10 @@ func (f *find) sendShard() (all bool, err error) {
 		case f.rows.Status != kv.OK && f.rows.Status != kv.Incomplete:
 			return false, nil
 		}
-		more := f.rows.Status == kv.Incomplete
-		if err := f.sendPage(); err != nil || !more {
+		if f.rows.Status == kv.OK {
+			spans, f.from.At = spans[1:], nil
+		}
+		if err := f.sendPage(); err != nil {
 			return true, err
 		}
 	}
@@ -203,14 +211,8 @@ func (f *find) matches(value, stored []byte, rec *kv.Record) bool {
 	if err != nil {
 		return f.wants(stored, rec)
 	}
-	there := false
-	f.index.Values(r.Bins, func(data []byte) bool {
-		v := bins.IndexValue(f.index.Type, data)
-		there = bytes.Equal(v[:], value) && (f.index.Type == bins.ParticleInteger || bytes.Equal(data, f.begin))
-		return !there
-	})
 	f.value = append(f.value[:0], value...)
-	return there && f.wants(stored, rec)
+	return f.search.Matches(value, r.Bins) && f.wants(stored, rec)
 }
 
 // AppendRecord implements kv.Encoder: the client comes back with the value when it goes on.
@@ -221,7 +223,7 @@ func (f *find) AppendRecord(dst, digest []byte, rec *kv.Record) []byte {
 
 // forward has the records of the shard sent by whoever leads it.
 func (f *find) forward() (all bool, err error) {
-	if len(f.from.At) > 0 {
+	if f.left != f.leftBefore {
 		f.tellUnavailable() // the client knows best what it has got
 		return true, nil
 	}

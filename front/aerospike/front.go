@@ -47,6 +47,14 @@ type Options struct {
 	EditIndexes func(table string, edit func([]setting.Index) ([]setting.Index, error)) error
 	// Change changes the rules of who may do what, for whoever may do that.
 	Change func(auth.Change) error
+	// Modules are the sources of user-defined functions by file name, as this node knows them.
+	Modules func() map[string]string
+	// PutModule stores one for the whole cluster. An empty source removes it.
+	PutModule func(file, source string) error
+	// Refresh makes this node look for changes of the catalog now. It does not wait.
+	Refresh func()
+	// JobsDir is a directory of this front's own. It is made when it is needed.
+	JobsDir string
 	// TLS is how connections to the others begin; nil: plain.
 	TLS *tls.Config
 	// MaxBytes bounds the memory of requests and answers.
@@ -71,6 +79,9 @@ type Front struct {
 	watches  watches
 	jobs     jobs
 	resolver *resolver
+
+	plans     plans
+	functions functions
 }
 
 // New makes a front.
@@ -78,7 +89,10 @@ func New(o Options) *Front {
 	f := &Front{o: o, budget: admission.NewBudget(o.MaxBytes), throttle: obs.NewThrottle(logInterval)}
 	f.views.init(o.NodeID)
 	f.relay = relay{tls: o.TLS, idle: map[string][]*link{}}
-	f.jobs.byID = map[uint64]*job{}
+	f.jobs.dir, f.jobs.log = o.JobsDir, o.Log
+	f.jobs.removeOldMarks()
+	f.plans.texts = map[planID]string{}
+	f.functions.init()
 	f.watches = watches{relay: &f.relay, known: map[string]*watch{}}
 	f.commands.New = func() any {
 		c := new(command)

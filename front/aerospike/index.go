@@ -1,6 +1,8 @@
 package aerospike
 
 import (
+	"cmp"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -22,14 +25,18 @@ func indexDefinition(q *question) (setting.Index, error) {
 	if kind = strings.ToLower(kind); kind == "integer" {
 		kind = "numeric"
 	}
-	if q.keys["context"] != "" || q.keys["exp"] != "" || kind == "geo2dsphere" {
-		return setting.Index{}, errIndexKind
+	context, err := base64.StdEncoding.DecodeString(q.keys["context"])
+	expression, err2 := base64.StdEncoding.DecodeString(q.keys["exp"])
+	if err != nil || err2 != nil {
+		return setting.Index{}, errors.New("context and expression are written in base64")
 	}
-	return setting.NewIndex(q.keys["indexname"], q.keys["set"], bin, kind, strings.ToLower(q.keys["indextype"]))
+	return setting.IndexText{
+		Name: q.keys["indexname"], Set: q.keys["set"], Bin: bin, Type: kind, Of: strings.ToLower(q.keys["indextype"]), Context: context, Expression: expression,
+	}.Parse()
 }
 
 var (
-	errIndexKind   = errors.New("indexes are of numbers, strings and blobs in bins, their lists and maps, not of places, contexts or expressions")
+	errIndexCount  = fmt.Errorf("a namespace has at most %d indexes, drop one", kv.MaxIndexes)
 	errIndexExists = errors.New("another index has that name")
 )
 
@@ -38,6 +45,8 @@ func (s *session) createIndex(_ *view, q *question) string {
 	if err == nil {
 		err = s.editIndexes(q.namespace(), func(all []setting.Index) ([]setting.Index, error) {
 			switch i := slices.IndexFunc(all, func(o setting.Index) bool { return o.Name == x.Name }); {
+			case i < 0 && len(all) >= kv.MaxIndexes:
+				return nil, errIndexCount
 			case i < 0:
 				return append(all, x), nil
 			case all[i] != x:
@@ -45,6 +54,9 @@ func (s *session) createIndex(_ *view, q *question) string {
 			}
 			return all, nil
 		})
+	}
+	if err == nil {
+		s.awaitEverywhere(fmt.Sprintf("sindex-exists:namespace=%s;indexname=%s", q.namespace(), x.Name), "true")
 	}
 	return indexAnswer(err)
 }
@@ -60,8 +72,8 @@ func indexAnswer(err error) string {
 	switch {
 	case err == nil:
 		return "ok"
-	case errors.Is(err, errIndexKind):
-		code = aerospike.Unsupported
+	case errors.Is(err, errIndexCount):
+		code = aerospike.TooManyIndexes
 	case errors.Is(err, errIndexExists):
 		code = aerospike.IndexExists
 	case errors.Is(err, auth.ErrRefused):
@@ -127,8 +139,9 @@ func (s *session) listIndexes(v *view, q *question) string {
 			if !s.front.o.Gate.Indexed(t.ID, x.ID()) {
 				state = "WO"
 			}
-			texts = append(texts, fmt.Sprintf("ns=%s:indexname=%s:set=%s:bin=%s:type=%s:indextype=%s:context=null:exp=null:state=%s",
-				t.Name, x.Name, set, x.Bin, x.TypeName(), x.PartName(), state))
+			texts = append(texts, fmt.Sprintf("ns=%s:indexname=%s:set=%s:bin=%s:type=%s:indextype=%s:context=%s:exp=%s:state=%s",
+				t.Name, x.Name, set, cmp.Or(x.Bin, "null"), cmp.Or(x.TypeName(), "null"), x.PartName(),
+				cmp.Or(encoded(x.Context), "null"), cmp.Or(encoded(x.Expression), "null"), state))
 		}
 	}
 	return strings.Join(texts, ";")

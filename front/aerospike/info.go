@@ -2,6 +2,7 @@ package aerospike
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -9,8 +10,8 @@ import (
 )
 
 // build is the release of Aerospike whose clients' requests are understood. They choose by
-// it what they ask for.
-const build = "7.2.0.0"
+// it what they ask for. From 8.2 on some would send expressions as text, which are not understood.
+const build = "8.1.2.0"
 
 // info answers commands in text, one in a line. Clients find an answer by the command in
 // front of it, which is therefore returned byte for byte.
@@ -76,11 +77,6 @@ type answer func(s *session, v *view, q *question) string
 
 func fixed(text string) answer { return func(*session, *view, *question) string { return text } }
 
-// missingYet says in the protocol's form what this server does not do.
-func missingYet(what string) answer {
-	return fixed(fmt.Sprintf("ERROR:%d:%s are not supported by this server", aerospike.Unsupported, what))
-}
-
 var answers map[string]answer
 
 func init() { // not a literal, since some lead back here
@@ -88,7 +84,6 @@ func init() { // not a literal, since some lead back here
 	address := func(s *session, _ *view, _ *question) string { return withoutPort(s.front.o.Address) }
 	peers := func(_ *session, v *view, _ *question) string { return v.peersText() }
 	paid := fixed(fmt.Sprintf("ERROR:%d:not in this edition", aerospike.PaidOnly))
-	functions := missingYet("functions")
 	answers = map[string]answer{
 		"node":                 node,
 		"build":                fixed(build),
@@ -118,7 +113,13 @@ func init() { // not a literal, since some lead back here
 		"namespaces":           func(_ *session, v *view, _ *question) string { return strings.Join(v.names(), ";") },
 		"namespace":            namespaceFigures,
 		"statistics":           statistics,
-		"rack-ids":             paid,
+		"rack-ids":             rackIDs,
+		"rebalance-generation": func(_ *session, v *view, _ *question) string { return fmt.Sprint(v.leads) },
+		"cluster-stable":       clusterKey,
+		"services":             services,
+		"get-config":           configuration,
+		"xdr-set-filter":       paid,
+		"feature-key":          paid,
 		"racks":                paid,
 		"roster":               paid,
 		"sindex":               (*session).indexStat,
@@ -127,10 +128,16 @@ func init() { // not a literal, since some lead back here
 		"sindex-stat":          (*session).indexStat,
 		"sindex-delete":        (*session).deleteIndex,
 		"sindex-create":        (*session).createIndex,
-		"udf-list":             fixed(""),
-		"udf-get":              fixed("error=not_found"),
-		"udf-remove":           fixed("ok"),
-		"udf-put":              functions,
+		"udf-list":             (*session).listModules,
+		"udf-get":              (*session).getModule,
+		"udf-remove":           (*session).removeModule,
+		"udf-put":              (*session).putModule,
+		"sets":                 (*session).listSets,
+		moduleHash:             (*session).moduleHash,
+		refreshCatalog:         forServers(func(s *session, _ *view, _ *question) string { s.front.o.Refresh(); return "ok" }),
+		askLed:                 forServers((*session).tellLed),
+		offerPlan:              forServers((*session).takePlan),
+		askShare:               forServers((*session).tellShare),
 		"query-show":           (*session).showJob,
 		"query-abort":          (*session).abortJob,
 	}
@@ -139,6 +146,7 @@ func init() { // not a literal, since some lead back here
 // features are for clients that do not judge by build.
 var features = []string{
 	"peers", "replicas", "pscans", "pquery", "truncate-namespace", "batch-any", "batch-index", "query-show", "float", "geo", "blob-bits", "cdt-list", "cdt-map", "cdt-index",
+	"udf", "sindex-exists", "cluster-stable",
 }
 
 // setAgent takes note that the client has introduced itself, which it may once.
@@ -168,5 +176,38 @@ func namespaceFigures(_ *session, v *view, q *question) string {
 }
 
 func statistics(s *session, v *view, _ *question) string {
-	return fmt.Sprintf("cluster_size=%d;cluster_key=%s;cluster_integrity=true", len(v.peers)+1, s.front.views.node)
+	return fmt.Sprintf("cluster_size=%d;cluster_key=%s;cluster_integrity=true", len(v.peers)+1, clusterKey(s, v, nil))
+}
+
+// clusterKey is the same on nodes that see the same members.
+func clusterKey(s *session, v *view, _ *question) string {
+	key := s.front.o.NodeID
+	for _, p := range v.peers {
+		key ^= p.NodeID
+	}
+	return nodeName(key)
+}
+
+func services(_ *session, v *view, _ *question) string {
+	addresses := make([]string, len(v.peers))
+	for i, p := range v.peers {
+		addresses[i] = p.Address
+	}
+	return strings.Join(addresses, ";")
+}
+
+// rackIDs puts all nodes into rack 0, so that clients which prefer a rack work, and ask leaders.
+func rackIDs(_ *session, v *view, _ *question) string {
+	texts := v.names()
+	for i := range texts {
+		texts[i] += ":0"
+	}
+	return strings.Join(texts, ";")
+}
+
+func configuration(s *session, v *view, q *question) string {
+	if q.keys["context"] == "namespace" {
+		return namespaceFigures(s, v, &question{args: []string{cmp.Or(q.namespace(), q.keys["id"])}})
+	}
+	return fmt.Sprintf("cluster-name=%s;node-id=%s;batch-max-requests=%d", s.front.o.Cluster, s.front.views.node, maxRows)
 }

@@ -2,267 +2,178 @@ package aerospike
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"strconv"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins/row"
-	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/replica/load"
 )
 
-// job is a write to all records that a query finds, which goes on while its client does other
-// things. The client gives it to every node, and each does it for the partitions that it leads at
-// that moment. A node that ends forgets it.
+// job is this node's share of a write to all records that a query finds, which goes on while its
+// client does other things. Nobody takes over the share of a node that ends, since nobody knows which
+// of its last writes were carried out; see jobstatus.go for how clients hear of it.
 type job struct {
+	id        planID
+	plan      plan
+	set, kind string // for its status
 	request   aerospike.Message
-	worker    *session // without a connection: it carries out the writes
-	succeeded atomic.Int64
-	failed    atomic.Int64
-	stop      atomic.Bool
-	link      atomic.Pointer[link]  // by which the records come
-	done      atomic.Pointer[error] // what it ended with
-}
+	worker    *session
+	// seen are the records that an index has led to. It can lead to one several times, also because
+	// the job has changed it. Nil in a scan.
+	seen map[[aerospike.DigestLen]byte]struct{}
 
-// jobs are those of this node, by the numbers that clients give them.
-type jobs struct {
-	mu      sync.Mutex
-	byID    map[uint64]*job
-	ids     []uint64 // from the oldest on
-	active  int
-	closed  bool
-	running sync.WaitGroup
+	succeeded atomic.Int64
+	failed    atomic.Int64          // the record or the function has refused the write
+	missed    atomic.Int64          // the write was not carried out, or nobody knows
+	aborted   atomic.Bool           // by a client
+	done      atomic.Pointer[error] // what it ended with
+	finished  sync.Map              // ids of the other nodes that are known to have done their share
 }
 
 const (
-	// maxJobs run at once: each reads all of a set. maxKnownJobs are remembered, with those that are
-	// done.
-	maxJobs      = 8
-	maxKnownJobs = 1000
 	// jobPatience is how long a job waits for a shard to have a leader, in milliseconds.
 	jobPatience = uint32(5000)
+	// jobStep is how many records a job writes to at once, so that clients do not wait behind it.
+	jobStep = 128
+	// busyPatience is how long a job repeats writes that were refused for the moment.
+	busyPatience = time.Minute
+	// maxSeen bounds job.seen to some 200 MB.
+	maxSeen = 5_000_000
+	// resultAt is where a message has its result.
+	resultAt = 5
 )
 
-var (
-	errJobStopped = errors.New("aborted")
-	errJobFailed  = errors.New("some records could not be written or read")
-)
-
-// background begins a job, and answers at once.
+// background begins a job.
 func (s *session) background(m *aerospike.Message) uint8 {
-	j := &job{request: *m, worker: &session{front: s.front, who: s.who, remote: s.remote}}
+	j := &job{request: *m, worker: s.worker(), set: string(m.Fields.Get(aerospike.FieldSet)), kind: "background-ops"}
+	j.id = planID{string(m.Fields.Get(aerospike.FieldNamespace)), m.Fields.Uint64(aerospike.FieldQueryID)}
 	j.request.Fields, j.request.Ops = bytes.Clone(m.Fields), bytes.Clone(m.Ops)
 	// Nobody reads what the writes return, and no record is to come back by them.
 	j.request.Info1, j.request.Info3 = 0, aerospike.Info3UpdateOnly
-	op := load.Operate
-	if m.Info2&aerospike.Info2Delete != 0 {
-		op = load.Remove
+	j.request.Info2 |= aerospike.Info2Write
+	if m.Fields.Get(aerospike.FieldModule) != nil {
+		j.kind = "background-udf"
+		j.request.Ops, j.request.OpCount = nil, 0 // the bins that the query selects
 	}
-	if err := s.front.o.Gate.AllowsOn(s.who, op, string(m.Fields.Get(aerospike.FieldNamespace))); err != nil {
+	if m.Fields.Get(aerospike.FieldIndexRange) != nil {
+		j.seen = map[[aerospike.DigestLen]byte]struct{}{}
+	}
+	code := j.check()
+	if code == aerospike.OK {
+		j.plan, code = s.agree(m.Fields)
+	}
+	if code != aerospike.OK {
+		return code
+	}
+	return s.front.jobs.begin(j)
+}
+
+// check refuses a job that would fail for every record.
+func (j *job) check() uint8 {
+	f := j.worker.front
+	if err := f.o.Gate.AllowsOn(j.worker.who, load.Operate, j.id.namespace); err != nil {
 		return codeOf(err)
 	}
 	c := j.command(make([]byte, aerospike.DigestLen), nil)
-	defer s.front.release(c)
-	if len(c.answer) > 0 { // the operations make no sense
-		return c.answer[resultAt]
-	}
-	return s.front.jobs.begin(m.Fields.Uint64(aerospike.FieldQueryID), j)
-}
-
-func (a *jobs) begin(id uint64, j *job) uint8 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+	defer f.release(c)
 	switch {
-	case a.byID[id] != nil:
-		return aerospike.Parameter
-	case a.active >= maxJobs || a.closed:
-		return aerospike.Overload
-	case len(a.ids) >= maxKnownJobs:
-		delete(a.byID, a.ids[0])
-		a.ids = a.ids[1:]
+	case len(c.answer) > 0:
+		return c.result()
+	case c.calls && !f.callOf(c.request.Fields).Registered():
+		return aerospike.FunctionFailed
+	case j.seen != nil && f.table([]byte(j.id.namespace)) != 0:
+		q := find{query: query{session: j.worker, namespace: []byte(j.id.namespace), set: j.request.Fields.Get(aerospike.FieldSet)}}
+		return q.readIndex(&j.request)
 	}
-	a.byID[id], a.ids = j, append(a.ids, id)
-	a.active++
-	a.running.Go(func() {
-		err := j.run()
-		j.done.Store(&err)
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		a.active--
-	})
 	return aerospike.OK
 }
 
-func (a *jobs) close() {
-	a.mu.Lock()
-	a.closed = true
-	for _, j := range a.byID {
-		j.abort()
-	}
-	a.mu.Unlock()
-	a.running.Wait()
-}
-
-func (j *job) abort() {
-	j.stop.Store(true)
-	j.worker.stopping.Store(true)
-	if l := j.link.Load(); l != nil {
-		_ = l.nc.SetDeadline(time.Unix(1, 0)) // fails on a closed connection only
-	}
-}
-
-// resultAt is where a message has its result.
-const resultAt = 5
-
-// command is the write to a record.
+// command is the write to a record. It aliases the digest.
 func (j *job) command(digest, set []byte) *command {
 	c := j.worker.front.newCommand(j.worker)
 	c.request = j.request
-	fields := aerospike.AppendField(nil, aerospike.FieldNamespace, j.request.Fields.Get(aerospike.FieldNamespace))
-	c.request.Fields, c.request.FieldCount = aerospike.AppendField(fields, aerospike.FieldSet, set), 2
-	if code := c.read(bytes.Clone(digest), j.request.Fields.Get(aerospike.FieldFilter)); code != aerospike.OK {
+	c.request.Fields, c.request.FieldCount = aerospike.AppendField(nil, aerospike.FieldSet, set), 1
+	for _, t := range []aerospike.FieldType{aerospike.FieldNamespace, aerospike.FieldModule, aerospike.FieldFunction, aerospike.FieldArguments} {
+		if value := j.request.Fields.Get(t); value != nil {
+			c.request.Fields = aerospike.AppendField(c.request.Fields, t, value)
+			c.request.FieldCount++
+		}
+	}
+	if code := c.read(digest, j.request.Fields.Get(aerospike.FieldFilter)); code != aerospike.OK {
 		c.refuse(code)
 	}
 	return c
 }
 
-// run asks this node for the records as a client does, so that it goes on where their shards are led
-// meanwhile.
-func (j *job) run() error {
-	f := j.worker.front
-	l, err := f.relay.send(f.o.Address, j.query(), time.Time{}) // where few records fit, the next one may take long
-	if err != nil {
-		return err
-	}
-	j.link.Store(l)
-	for end := false; !end && err == nil && !j.stop.Load(); {
-		var body []byte
-		if _, body, err = l.next(j.worker.afford); err == nil {
-			end, err = j.take(body)
-		}
-		f.budget.Add(-j.worker.owed.Swap(0))
-	}
-	_ = l.nc.Close() // not kept: abort may still stop it
-	switch {
-	case j.stop.Load():
-		return errJobStopped
-	case err == nil && j.failed.Load() > 0:
-		return errJobFailed
+func (j *job) run() (err error) {
+	err = errors.New("internal error, see the log of the server")
+	defer j.worker.survive()
+	selection := aerospike.Message{Info1: aerospike.Info1Read | aerospike.Info1NoBins, Fields: j.request.Fields}
+	err = j.worker.walk(&selection, j.plan.partitionsOf(j.worker.front.o.NodeID), j.take)
+	if n := j.missed.Load(); err == nil && n > 0 {
+		return fmt.Errorf("%d writes were not carried out, or their outcome is unknown", n)
 	}
 	return err
 }
 
-// query asks for the keys of the records in the partitions that this node leads.
-func (j *job) query() []byte {
-	var led []key.Slots
-	view := j.worker.front.view()
-	for i := range view.tables {
-		if view.tables[i].Name == string(j.request.Fields.Get(aerospike.FieldNamespace)) {
-			led = view.tables[i].Led
+func (j *job) take(records []aerospike.Message) error {
+	for step := range slices.Chunk(records, jobStep) {
+		switch {
+		case j.worker.stopping.Load():
+			return errStopped
+		case len(j.seen) > maxSeen:
+			return fmt.Errorf("the index leads to more than %d records on one node, use a scan with a filter", maxSeen)
 		}
-	}
-	var partitions []byte
-	for p := range aerospike.Partitions {
-		for _, slots := range led {
-			if slots.Has(uint16(slotsOf(p).From)) {
-				partitions = binary.LittleEndian.AppendUint16(partitions, uint16(p))
+		var commands []*command
+		for _, m := range step {
+			if digest := m.Fields.Get(aerospike.FieldDigest); j.firstVisit([aerospike.DigestLen]byte(digest)) {
+				commands = append(commands, j.command(digest, m.Fields.Get(aerospike.FieldSet)))
+			}
+		}
+		for until := time.Now().Add(busyPatience); ; time.Sleep(lookAgain) {
+			if commands = j.write(commands, until); len(commands) == 0 {
+				break
 			}
 		}
 	}
-	q := query{request: &aerospike.Message{Info1: aerospike.Info1Read | aerospike.Info1NoBins, Fields: j.request.Fields}, left: everyRecord}
-	return q.askAs(0, partitions, nil, nil)
+	return nil
 }
 
-// jobStep is how many records a job writes to at once, so that clients do not wait behind it.
-const jobStep = 128
-
-// take writes to the records in a frame. end says that there are no more.
-func (j *job) take(body []byte) (end bool, err error) {
-	var commands []*command
-	defer func() { j.write(commands) }()
-	for len(body) > 0 && !end && !j.stop.Load() {
-		m, rest, err := aerospike.ParseMessage(body)
-		if err != nil {
-			return false, err
-		}
-		switch digest := m.Fields.Get(aerospike.FieldDigest); {
-		case m.Info3&aerospike.Info3Last != 0 && m.Result != aerospike.OK:
-			return false, fmt.Errorf("the query ended with result %d", m.Result)
-		case m.Info3&aerospike.Info3Last != 0:
-			end = true
-		case len(digest) != aerospike.DigestLen: // a partition that nobody leads
-			j.failed.Add(1)
-		default:
-			if commands = append(commands, j.command(digest, m.Fields.Get(aerospike.FieldSet))); len(commands) == jobStep {
-				j.write(commands)
-				commands = commands[:0]
-			}
-		}
-		body = rest
+func (j *job) firstVisit(digest [aerospike.DigestLen]byte) bool {
+	_, again := j.seen[digest]
+	if j.seen != nil {
+		j.seen[digest] = struct{}{}
 	}
-	return end, nil
+	return !again
 }
 
-func (j *job) write(commands []*command) {
+// write carries commands out, counts them, and returns those that are to be tried again.
+func (j *job) write(commands []*command, until time.Time) (again []*command) {
+	defer j.worker.settle()
 	j.worker.run(commands, j.request.Fields.Get(aerospike.FieldFilter), jobPatience)
 	for _, c := range commands {
-		switch c.answer[resultAt] {
+		switch c.result() {
 		case aerospike.OK:
 			j.succeeded.Add(1)
 		case aerospike.NotFound, row.FilteredOut: // since the query saw it
+		case aerospike.Overload, aerospike.KeyBusy, txn.Blocked:
+			if time.Now().Before(until) && !j.worker.stopping.Load() {
+				c.answer, again = c.answer[:0], append(again, c)
+				continue
+			}
+			j.missed.Add(1)
+		case aerospike.Timeout, aerospike.ServerError, aerospike.OutOfSpace, aerospike.Forbidden, aerospike.RoleViolation:
+			j.missed.Add(1)
 		default:
 			j.failed.Add(1)
 		}
 		j.worker.front.release(c)
 	}
-}
-
-// job finds the one that a command names, for whoever may know of its namespace.
-func (s *session) job(q *question) *job {
-	text := q.keys["id"]
-	if text == "" {
-		text = q.keys["trid"]
-	}
-	id, err := strconv.ParseUint(text, 10, 64)
-	if err != nil {
-		return nil
-	}
-	a := &s.front.jobs
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if j := a.byID[id]; j != nil && s.front.o.Gate.Knows(s.who, string(j.request.Fields.Get(aerospike.FieldNamespace))) == nil {
-		return j
-	}
-	return nil
-}
-
-func (s *session) showJob(_ *view, q *question) string {
-	j := s.job(q)
-	if j == nil {
-		return fmt.Sprintf("ERROR:%d:job not found", aerospike.NotFound)
-	}
-	status, progress := "active(ok)", "0.00"
-	if err := j.done.Load(); err != nil {
-		if *err != nil {
-			return fmt.Sprintf("ERROR:%d:%v: %d succeeded, %d failed", aerospike.ServerError, *err, j.succeeded.Load(), j.failed.Load())
-		}
-		status, progress = "done(ok)", "100.00"
-	}
-	f := j.request.Fields
-	return fmt.Sprintf("trid=%d:ns=%s:set=%s:status=%s:job-progress=%s:recs-succeeded=%d:recs-failed=%d:job-type=background-ops",
-		f.Uint64(aerospike.FieldQueryID), f.Get(aerospike.FieldNamespace), f.Get(aerospike.FieldSet), status, progress, j.succeeded.Load(), j.failed.Load())
-}
-
-func (s *session) abortJob(_ *view, q *question) string {
-	j := s.job(q)
-	if j == nil || j.done.Load() != nil || s.front.o.Gate.AllowsOn(s.who, load.Remove, string(j.request.Fields.Get(aerospike.FieldNamespace))) != nil {
-		return fmt.Sprintf("ERROR:%d:id not active", aerospike.NotFound)
-	}
-	j.abort()
-	return "ok"
+	return again
 }

@@ -111,7 +111,7 @@ func (q *query) ask(partitions, digests, values []byte) []byte {
 
 func (q *query) askAs(info4 byte, partitions, digests, values []byte) []byte {
 	m := aerospike.Message{
-		Info1: q.request.Info1, Info2: q.request.Info2, Info3: q.request.Info3, Info4: info4,
+		Info1: q.request.Info1 &^ aerospike.Info1Compress, Info2: q.request.Info2, Info3: q.request.Info3, Info4: info4,
 		OpCount: q.request.OpCount,
 	}
 	var fields []byte
@@ -123,7 +123,7 @@ func (q *query) askAs(info4 byte, partitions, digests, values []byte) []byte {
 	}
 	for _, t := range []aerospike.FieldType{
 		aerospike.FieldNamespace, aerospike.FieldSet, aerospike.FieldQueryID, aerospike.FieldRecordsPerSec, aerospike.FieldFilter,
-		aerospike.FieldIndexName, aerospike.FieldIndexRange, aerospike.FieldIndexType,
+		aerospike.FieldIndexName, aerospike.FieldIndexRange, aerospike.FieldIndexType, aerospike.FieldIndexContext, aerospike.FieldIndexExpression,
 	} {
 		add(t, q.request.Fields.Get(t))
 	}

@@ -19,8 +19,11 @@ import (
 // query answers a request for the records of some partitions.
 func (s *session) query(m *aerospike.Message) error {
 	switch {
-	case m.Info2&aerospike.Info2Write != 0 && missing(m.Fields) == aerospike.OK:
+	case m.Info2&aerospike.Info2Write != 0 || bytes.Equal(m.Fields.Get(aerospike.FieldFunctionMode), []byte{aerospike.FunctionInBackground}):
 		s.last(s.background(m))
+		return nil
+	case m.Fields.Get(aerospike.FieldModule) != nil:
+		s.aggregate(m)
 		return nil
 	case m.Fields.Get(aerospike.FieldIndexRange) != nil:
 		return s.find(m)
@@ -86,12 +89,7 @@ const pageBytes = 1 << 20
 
 func (q *query) read(m *aerospike.Message) uint8 {
 	f := m.Fields
-	switch code := missing(f); {
-	case code != aerospike.OK:
-		return code
-	case m.Info2&aerospike.Info2Write != 0:
-		return aerospike.Unsupported
-	case len(f.Get(aerospike.FieldPartitions))%2 != 0 || len(f.Get(aerospike.FieldDigests))%aerospike.DigestLen != 0:
+	if len(f.Get(aerospike.FieldPartitions))%2 != 0 || len(f.Get(aerospike.FieldDigests))%aerospike.DigestLen != 0 {
 		return aerospike.Parameter
 	}
 	if set := f.Get(aerospike.FieldSet); len(set) > 0 {
@@ -215,6 +213,9 @@ func (q *query) page() {
 func (q *query) sendPage() error {
 	s, n := q.session, q.rows.Count
 	defer q.rows.Release()
+	if n == 0 && s.sink != nil {
+		return s.flush() // which may want to stop
+	}
 	if n == 0 {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -47,6 +48,9 @@ type session struct {
 	until  time.Time // write deadline
 
 	forwarded bool // the request came from another server, which does not want it passed on
+	compress  bool // the request wants its answers compressed
+	// sink takes the answers of a session without a connection, see walk.
+	sink func(frames []byte) error
 
 	one     [1]*command    // the commands of a request that is none but one
 	running sync.WaitGroup // commands under way
@@ -77,12 +81,8 @@ func (r source) SetReadDeadline(t time.Time) error { return r.s.nc.SetReadDeadli
 func (s *session) Run() {
 	defer s.large.Release()
 	defer s.nc.Close()
-	defer func() {
-		if v := recover(); v != nil { // one request must not end a process that serves others
-			log := s.log().WithFields(logrus.Fields{"panic": fmt.Sprint(v), "stack": string(debug.Stack())})
-			s.front.throttle.Log(log, logrus.ErrorLevel, "panic", "panic while serving a request")
-		}
-	}()
+	defer s.settle()
+	defer s.survive()
 	for !s.stopping.Load() {
 		if err := s.serve(); err != nil {
 			if errors.Is(err, aerospike.ErrFrame) || errors.Is(err, aerospike.ErrMessage) || errors.Is(err, admission.ErrMemory) {
@@ -90,6 +90,15 @@ func (s *session) Run() {
 			}
 			return
 		}
+	}
+}
+
+// survive is deferred by each goroutine of a session: one request must not end a process that serves
+// others.
+func (s *session) survive() {
+	if v := recover(); v != nil {
+		log := s.log().WithFields(logrus.Fields{"panic": fmt.Sprint(v), "stack": string(debug.Stack())})
+		s.front.throttle.Log(log, logrus.ErrorLevel, "panic", "panic while serving a request")
 	}
 }
 
@@ -128,7 +137,7 @@ func (s *session) serve() error {
 	if err != nil {
 		return err
 	}
-	s.out = s.out[:0]
+	s.out, s.compress = s.out[:0], false
 	if err := s.answer(kind, body); err != nil {
 		return err
 	}
@@ -232,19 +241,45 @@ func (s *session) reply(m *aerospike.Message) {
 
 // flush sends what is in out.
 func (s *session) flush() error {
+	err := s.send(s.out)
+	if s.out = s.out[:0]; cap(s.out) > maxIdleOut {
+		s.out = nil
+	}
+	s.settle()
+	return err
+}
+
+func (s *session) send(frames []byte) error {
+	if s.sink != nil {
+		return s.sink(frames)
+	}
+	if s.compress {
+		frames = compressed(frames)
+	}
 	if now := time.Now(); s.until.Sub(now) < moveTimeout/2 { // not for each answer: it costs as much as a small one
 		s.until = now.Add(moveTimeout)
 		if err := s.nc.SetWriteDeadline(s.until); err != nil {
 			return err
 		}
 	}
-	_, err := s.nc.Write(s.out)
-	s.out = s.out[:0]
-	if cap(s.out) > maxIdleOut {
-		s.out = nil
-	}
+	_, err := s.nc.Write(frames)
+	return err
+}
+
+// settle gives back what the answer in the making has taken of the budget.
+func (s *session) settle() {
 	if owed := s.owed.Swap(0); owed > 0 {
 		s.front.budget.Add(-owed)
 	}
-	return err
+}
+
+// abandoned says that nobody waits for the answer any more. Clients send nothing while they wait; one
+// that does loses its connection.
+func (s *session) abandoned() bool {
+	defer s.patient()
+	_ = s.nc.SetReadDeadline(time.Now().Add(time.Millisecond)) // fails on a closed connection only
+	if _, err := s.nc.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
+		s.stopping.Store(true)
+	}
+	return s.stopping.Load()
 }

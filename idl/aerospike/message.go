@@ -3,6 +3,7 @@ package aerospike
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 )
 
 // Message is a request about records, or an answer. A frame of answers may have several.
@@ -91,7 +92,10 @@ const (
 	FieldIndexContext    FieldType = 23
 	FieldIndexExpression FieldType = 24
 	FieldIndexType       FieldType = 26
-	FieldFunction        FieldType = 30 // the module
+	FieldModule          FieldType = 30
+	FieldFunction        FieldType = 31
+	FieldArguments       FieldType = 32 // a MessagePack list
+	FieldFunctionMode    FieldType = 33
 	FieldBinNames        FieldType = 40
 	FieldBatch           FieldType = 41
 	FieldBatchWithSet    FieldType = 42
@@ -100,6 +104,9 @@ const (
 	// FieldGeneration is Arion's own, for copies: the generation that a write gives the record, u32.
 	FieldGeneration FieldType = 200
 )
+
+// FunctionInBackground is the FieldFunctionMode of a job; an aggregation has another.
+const FunctionInBackground = 2
 
 // ErrMessage marks a message whose parts do not fill it exactly.
 var ErrMessage = errors.New("malformed message")
@@ -160,6 +167,18 @@ func (f Fields) Get(t FieldType) []byte {
 		f = f[end:]
 	}
 	return nil
+}
+
+// Without returns a copy without the fields of some types, and how many fields that has.
+func (f Fields) Without(types ...FieldType) (left Fields, n uint16) {
+	for len(f) > 0 {
+		end := 4 + int(binary.BigEndian.Uint32(f))
+		if !slices.Contains(types, FieldType(f[4])) {
+			left, n = append(left, f[:end]...), n+1
+		}
+		f = f[end:]
+	}
+	return left, n
 }
 
 // Uint32 is the value of a field with a number, or 0.

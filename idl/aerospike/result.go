@@ -11,6 +11,7 @@ const (
 	Unavailable       uint8 = 11 // of a partition: another node has it
 	OutOfSpace        uint8 = 8
 	TooBig            uint8 = 13
+	KeyBusy           uint8 = 14
 	Unsupported       uint8 = 16
 	Overload          uint8 = 18 // clients may repeat the request
 	UnknownNamespace  uint8 = 20
@@ -26,8 +27,11 @@ const (
 	SessionExpired    uint8 = 66
 	InvalidRole       uint8 = 70
 	RoleViolation     uint8 = 81
+	FunctionFailed    uint8 = 100
 	BatchTooLarge     uint8 = 151
 	IndexExists       uint8 = 200
 	NoIndex           uint8 = 201
 	IndexNotReady     uint8 = 203
+	TooManyIndexes    uint8 = 206
+	QueryDuplicate    uint8 = 215
 )

@@ -17,6 +17,8 @@
 //	list.go, map.go           change them
 //	path.go, select.go        where inside a value an operation takes place
 //	bits.go, hll.go           operations on bits, and on HyperLogLog sketches (sketch.go)
+//	text.go, textchange.go    operations on text
+//	index.go, search.go       what of a record is indexed, and what a query finds (cells.go)
 //	expr.go, compile.go       expressions, with their functions (functions.go) and their
 //	filter.go                 use as filters and as operations
 package bins
@@ -161,7 +163,7 @@ func (r *run) one(i int, op *Op) uint8 {
 type operation func(r *run, op *Op) (value, uint8)
 
 // operations has them by the code of an Op.
-var operations [OpHLLModify + 1]operation
+var operations [OpToText + 1]operation
 
 func init() { // not a literal, since operations inside expressions lead back here
 	operations = [...]operation{
@@ -180,6 +182,9 @@ func init() { // not a literal, since operations inside expressions lead back he
 		OpDeleteAll:  (*run).deleteAll,
 		OpHLLRead:    onBin(callHLL, false),
 		OpHLLModify:  onBin(callHLL, true),
+		OpTextRead:   onBin(callText, false),
+		OpTextModify: onBin(callText, true),
+		OpToText:     (*run).toText,
 	}
 }
 

@@ -120,15 +120,21 @@ var bitReads = [...]func(f field, bits []byte, a *arguments) value{
 	readInteger,
 }
 
-const firstBitRead = 50
+const (
+	firstBitRead   = 50
+	numberOfBase64 = 55
+)
 
 func readBits(v value, q *request) (value, uint8) {
 	number, a := q.number-firstBitRead, &q.args
-	if number < 0 || number >= int64(len(bitReads)) {
+	if number < 0 || q.number > numberOfBase64 {
 		return value{}, Parameter
 	}
 	if v.particle == ParticleNone {
 		return value{}, OK
+	}
+	if q.number == numberOfBase64 {
+		return toBase64(v.data, a)
 	}
 	f := a.field()
 	if a.bad {

@@ -38,6 +38,7 @@ var modules = [...]caller{
 	0: callCDT,
 	1: callBits,
 	2: callHLL,
+	3: callText,
 }
 
 // template is a request of which some arguments are expressions: parts that follow each

@@ -14,6 +14,7 @@ type cdtOp struct {
 const (
 	maxCDT       = 128 // above all numbers
 	numberOfSort = 13
+	numberOfJoin = 28
 	numberOfSize = 16 // of lists; that of maps:
 	numberOfLen  = 96
 )
@@ -35,6 +36,7 @@ func init() {
 	for _, number := range []byte{7, 8, 10, 11, numberOfSort, 75} { // remove, sort and clear
 		cdtOps[number].makes = false
 	}
+	cdtOps[numberOfJoin] = cdtOp{on: kindList, run: joinTexts}
 	cdtOps[numberOfSize] = cdtOp{on: kindList, run: size}
 	cdtOps[numberOfLen] = cdtOp{on: kindMap, run: size}
 }
@@ -91,6 +93,10 @@ func (g get) run(remove bool) func(c *collection, a *arguments) (value, uint8) {
 			return value{}, Parameter
 		case code != OK:
 			return value{}, code
+		case returns&returnInverted != 0 && p.one && remove && len(c.values) == 0:
+			// Nothing to remove is no error.
+		case returns == returnInverted|returnExists && c.kind == kindList && len(c.values) == 0 && p.by == valueOrder:
+			return boolean(true), OK // as recorded
 		case returns&returnInverted != 0 && p.one:
 			return value{}, NotApplicable
 		case returns&returnInverted != 0:

@@ -17,6 +17,9 @@ const (
 	OpDeleteAll  = 14
 	OpHLLRead    = 15
 	OpHLLModify  = 16
+	OpTextRead   = 17
+	OpTextModify = 18
+	OpToText     = 19
 )
 
 // The types of values, "particles".

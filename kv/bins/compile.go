@@ -4,7 +4,7 @@ package bins
 func compile(b []byte) (compiled, bool) {
 	c := compiler{}
 	e := c.expression(b)
-	return compiled{e, c.variables, len(b)}, !c.bad
+	return compiled{e, c.variables, len(b), c.metadata}, !c.bad
 }
 
 // compiler reads expressions. Once something is wrong, it is bad.
@@ -13,7 +13,11 @@ type compiler struct {
 	depth     int
 	visible   []variable
 	variables int
+	metadata  bool
 }
+
+// The codes of functions that tell of a record what is not in its bins.
+const firstMetadata, lastMetadata = 64, 80
 
 // wrong is what stands for an expression that is none.
 var wrong = expression{is: typeUnknown, eval: func(*scope) operand { return unknown }}
@@ -41,6 +45,7 @@ func (c *compiler) expression(b []byte) expression {
 	if a.bad || code < 0 || code >= int64(len(functions)) || functions[code] == nil {
 		return c.wrong()
 	}
+	c.metadata = c.metadata || code >= firstMetadata && code <= lastMetadata
 	e := functions[code](c, &a)
 	if a.bad || a.left > 0 {
 		return c.wrong()

@@ -112,8 +112,9 @@ type expression struct {
 // compiled is a whole expression, with what is needed to evaluate it.
 type compiled struct {
 	expression
-	variables int // how many it has
-	work      int // that it is at least
+	variables int  // how many it has
+	work      int  // that it is at least
+	metadata  bool // it depends on more than the bins
 }
 
 func (c *compiled) run(s *scope) operand {

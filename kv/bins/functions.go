@@ -93,6 +93,7 @@ func init() { // not a literal, since these functions compile their arguments
 		80:  userKey,
 		81:  binValue,
 		82:  binParticle,
+		99:  toTextExpression,
 		100: fact(typeUnknown, func(*scope) operand { return operand{is: typeRemoved} }),
 		101: partsOfMap(func(m *collection) [][]byte { return m.keys }),
 		102: partsOfMap(func(m *collection) [][]byte { return m.values }),

@@ -23,6 +23,9 @@ func FuzzApply(f *testing.F) {
 		require.NoError(f, err)
 		f.Add(o.bins(f), o.Code, byte(0), arg)
 	})
+	for _, c := range textCases {
+		f.Add(storedRecord(f, map[string]value{"b": unpacked(pack(c.text)), "keep": textValue("é")}), textCode(c.request), byte(0), pack(c.request))
+	}
 	f.Fuzz(func(t *testing.T, before []byte, code, particle byte, arg []byte) {
 		ops := []Op{
 			{Code: code, Name: "b", Particle: particle, Value: arg},

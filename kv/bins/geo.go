@@ -15,16 +15,19 @@ func within(c *compiler, a *arguments) expression {
 			return unknown
 		}
 		one, other := newPlace(p.data[geoHead:]), newPlace(q.data[geoHead:])
-		switch {
-		case one == nil || other == nil:
+		if one == nil || other == nil {
 			return unknown
-		case one.isPoint():
-			return boolOperand(other.has(one.center))
-		case other.isPoint():
-			return boolOperand(one.has(other.center))
 		}
-		return boolOperand(false)
+		return boolOperand(one.meets(other))
 	}}
+}
+
+// meets reports whether one of two places is a point in the other.
+func (p *place) meets(other *place) bool {
+	if p.isPoint() {
+		return other.has(p.center)
+	}
+	return other.isPoint() && p.has(other.center)
 }
 
 // vector is a place on the sphere, as seen from its centre.
@@ -69,9 +72,9 @@ func newPlace(text []byte) *place {
 		polygons = make([][][][2]float64, 1)
 		valid = read(&polygons[0])
 	case "MultiPolygon":
-		valid = read(&polygons)
+		valid = read(&polygons) && len(polygons) > 0
 	}
-	if !valid {
+	if !valid || !onEarth(point) || p.radius < 0 {
 		return nil
 	}
 	p.center = newVector(point)
@@ -80,6 +83,9 @@ func newPlace(text []byte) *place {
 		for _, ring := range polygon {
 			var vs []vector
 			for _, at := range ring {
+				if !onEarth(at) {
+					return nil
+				}
 				vs = append(vs, newVector(at))
 			}
 			rings = append(rings, vs)
@@ -88,6 +94,8 @@ func newPlace(text []byte) *place {
 	}
 	return p
 }
+
+func onEarth(lngLat [2]float64) bool { return math.Abs(lngLat[0]) <= 180 && math.Abs(lngLat[1]) <= 90 }
 
 func (p *place) isPoint() bool { return p.radius == 0 && p.polygons == nil }
 
@@ -106,7 +114,7 @@ func (p *place) has(v vector) bool {
 		}
 	}
 	// Half the way through the earth is as long as the sine of half the angle.
-	half, _ := sinCos(p.radius / earthRadiusMeters / 2 * 180 / math.Pi)
+	half, _ := sinCos(min(p.radius/earthRadiusMeters/2*180/math.Pi, 90))
 	d := vector{v[0] - p.center[0], v[1] - p.center[1], v[2] - p.center[2]}
 	return p.radius > 0 && dot(d, d) <= 4*half*half
 }
@@ -140,7 +148,7 @@ func surrounds(ring []vector, v vector) bool {
 func newVector(lngLat [2]float64) vector {
 	sinLng, cosLng := sinCos(lngLat[0])
 	sinLat, cosLat := sinCos(lngLat[1])
-	return vector{cosLat * cosLng, cosLat * sinLng, sinLat}
+	return vector{float64(cosLat * cosLng), float64(cosLat * sinLng), float64(sinLat)}
 }
 
 // dot is the sum of products, each rounded by itself: see float.go.

@@ -2,15 +2,21 @@ package bins
 
 import (
 	"encoding/binary"
+	"errors"
 	"hash/fnv"
+	"slices"
 )
 
-// Index says what of a record leads to it: values of one type in a bin.
+// Index says what of a record leads to it: values of one type in a bin, somewhere inside
+// one, or in the result of an expression.
 type Index struct {
 	Set  string // whose records are in it; empty = all
 	Bin  string
-	Type byte // of the values: ParticleInteger, ParticleString or ParticleBytes
+	Type byte // of the values: ParticleInteger, ParticleString, ParticleBytes or ParticleGeo
 	Of   Part
+	// Context is a path into the bin, see path.go; Expression stands in place of a bin. Both are
+	// MessagePack, or empty.
+	Context, Expression string
 }
 
 // Part is the part of a bin that has the values.
@@ -22,13 +28,55 @@ const (
 	Elements              // of a list
 	MapKeys               //
 	MapValues             //
+	// Members is an index of the records of a set. It has no entries: scans do without.
+	Members
 )
 
 // Valid reports whether there can be such an index.
-func (x *Index) Valid() bool {
-	return len(x.Set) <= maxNameLen && x.Bin != "" && len(x.Bin) <= maxNameLen && x.Of <= MapValues &&
-		(x.Type == ParticleInteger || x.Type == ParticleString || x.Type == ParticleBytes)
+func (x *Index) Valid() bool { return x.Check() == nil }
+
+// Check says why there can be no such index.
+func (x *Index) Check() error {
+	switch {
+	case len(x.Set) > maxNameLen || len(x.Bin) > maxName || len(x.Context)+len(x.Expression) > maxIndexSource:
+		return errors.New("set, bin, context or expression is too long")
+	case x.Set != "" && *x == Index{Set: x.Set, Of: Members}:
+		return nil
+	case x.Of > MapValues:
+		return errors.New("the index of a set names a set and nothing else")
+	case !slices.Contains([]byte{ParticleInteger, ParticleString, ParticleBytes, ParticleGeo}, x.Type):
+		return errors.New("the type is numeric, string, blob or geo2dsphere")
+	case (x.Bin == "") == (x.Expression == "") || x.Bin == "" && x.Context != "":
+		return errors.New("it has either a bin, with a context if wanted, or an expression")
+	case x.Expression != "":
+		return x.checkExpression()
+	case x.Context != "" && len(x.path()) == 0:
+		return errors.New("the context is not a path to one element")
+	}
+	return nil
 }
+
+func (x *Index) checkExpression() error {
+	switch c, valid := compile([]byte(x.Expression)); {
+	case !valid:
+		return errors.New("the expression is not valid")
+	case c.metadata:
+		return errors.New("the expression may depend on bins only, not on time, key or other metadata")
+	case c.is != [...]dataType{Whole: typeOf[x.Type], Elements: typeList, MapKeys: typeMap, MapValues: typeMap}[x.Of]:
+		return errors.New("the expression does not have the type that is indexed")
+	}
+	return nil
+}
+
+// path is empty unless the context is one.
+func (x *Index) path() []step {
+	a := arguments{rest: []byte(x.Context), left: 1}
+	steps, _ := path(a.patterns())
+	return steps
+}
+
+// maxIndexSource bounds a context or an expression: each write reads it.
+const maxIndexSource = 16 << 10
 
 // maxNameLen is the length of a name of a bin or set that a byte can tell.
 const maxNameLen = 255
@@ -36,8 +84,9 @@ const maxNameLen = 255
 // ID tells indexes apart, in all shards and for ever.
 func (x *Index) ID() uint64 {
 	h := fnv.New64a()
-	h.Write([]byte{x.Type, byte(x.Of), byte(len(x.Set))}) // never fails, as below
+	h.Write([]byte{x.Type, byte(x.Of), byte(len(x.Set)), byte(len(x.Bin))}) // never fails, as below
 	h.Write([]byte(x.Set + x.Bin))
+	h.Write([]byte(x.Context + x.Expression))
 	return h.Sum64()
 }
 
@@ -54,19 +103,54 @@ func IndexValue(particle byte, data []byte) (v [IndexValueLen]byte) {
 	}
 	h := fnv.New64a()
 	h.Write(data)
-	binary.BigEndian.PutUint64(v[:], h.Sum64())
+	return indexNumber(h.Sum64())
+}
+
+func indexNumber(n uint64) (v [IndexValueLen]byte) {
+	binary.BigEndian.PutUint64(v[:], n)
 	return v
 }
 
-// Values calls do for each value of a record that the index is about, until it returns false. A
-// value may come twice.
-func (x *Index) Values(stored []byte, do func(data []byte) (more bool)) {
-	var found value
+// Entries calls do for each entry that a record has in the index, with the value that it stands for,
+// until it returns false. An entry may come twice.
+func (x *Index) Entries(stored []byte, do func(entry [IndexValueLen]byte, data []byte) (more bool)) {
+	if x.Of == Members {
+		return
+	}
+	x.Values(stored, func(data []byte) bool {
+		if x.Type != ParticleGeo {
+			return do(IndexValue(x.Type, data), data)
+		}
+		p := newPlace(data[geoHead:])
+		return p == nil || !slices.ContainsFunc(p.entries(), func(n uint64) bool { return !do(indexNumber(n), data) })
+	})
+}
+
+// source is the value that is indexed, or whose elements are; none if the record has none.
+func (x *Index) source(stored []byte) (found value) {
+	if x.Expression != "" {
+		s := scope{left: maxWork}
+		if c, valid := compile([]byte(x.Expression)); valid && s.rec.decode(stored) {
+			return c.run(&s).value()
+		}
+		return value{}
+	}
 	Each(stored, func(name []byte, particle byte, data []byte) {
 		if string(name) == x.Bin {
 			found = value{particle, data}
 		}
 	})
+	if x.Context == "" {
+		return found
+	}
+	s, inner := scope{left: maxWork}, value{}
+	s.within(found, x.path(), false, func(v value) (value, uint8) { inner = v; return v, OK })
+	return inner
+}
+
+// Values calls do for each value of a record that the index is about, until it returns false.
+func (x *Index) Values(stored []byte, do func(data []byte) (more bool)) {
+	found := x.source(stored)
 	if x.Of == Whole {
 		if x.takes(found.particle) {
 			do(found.data)

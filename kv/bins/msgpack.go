@@ -330,3 +330,19 @@ func (v value) packed() []byte {
 	}
 	return appendTyped(nil, v.particle, v.data)
 }
+
+// Pack returns a value as it would be inside a list. What is no value becomes nil.
+func Pack(particle byte, data []byte) []byte {
+	if v := (value{particle, data}); v.sized() {
+		return v.packed()
+	}
+	return value{}.packed()
+}
+
+// Unpack is the reverse, for bytes from anywhere. It is false if they cannot be stored. The result
+// may alias them.
+func Unpack(packed []byte) (particle byte, data []byte, ok bool) {
+	packed = stored(packed)
+	v := unpacked(packed)
+	return v.particle, v.data, packed != nil
+}

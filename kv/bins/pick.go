@@ -16,6 +16,8 @@ type pick struct {
 	// asked has the indexes of keys as they were asked for: in that order, and again if
 	// asked for again.
 	asked []int
+	// ranks has the ranks to return, where they do not follow from at alone.
+	ranks []int
 }
 
 // order is how elements were picked, which decides in what order places are returned.
@@ -49,7 +51,7 @@ func byRank(c *collection, a *arguments) (pick, uint8) {
 	if code != OK {
 		return pick{}, code
 	}
-	return pick{at: []int{c.ranked()[p.at[0]]}, one: true, by: rankOrder}, OK
+	return pick{at: c.withRanks(p.at[0], 1), one: true, by: rankOrder, ranks: p.at}, OK
 }
 
 func byKey(c *collection, a *arguments) (pick, uint8) {
@@ -107,16 +109,26 @@ func where(all [][]byte, holds func([]byte) bool) (at []int) {
 func byValues(c *collection, a *arguments) (pick, uint8) {
 	ranked := c.ranked()
 	begins := make([]int, len(ranked)+1) // how many patterns begin to fit at a rank, less those that end
+	// A map returns ranks in the order in which values were asked for. As recorded, only one with a
+	// single entry repeats them.
+	var asked []int
+	seen := map[[2]int]bool{}
 	for _, v := range a.patterns() {
-		begins[sort.Search(len(ranked), func(i int) bool { return compare(c.values[ranked[i]], v) >= 0 })]++
-		begins[sort.Search(len(ranked), func(i int) bool { return compare(c.values[ranked[i]], v) > 0 })]--
+		from := sort.Search(len(ranked), func(i int) bool { return compare(c.values[ranked[i]], v) >= 0 })
+		to := sort.Search(len(ranked), func(i int) bool { return compare(c.values[ranked[i]], v) > 0 })
+		begins[from]++
+		begins[to]--
+		if c.kind == kindMap && !seen[[2]int{from, to}] && c.left.spend(perElement*(to-from)) {
+			seen[[2]int{from, to}] = len(ranked) > 1
+			asked = append(asked, places(c, from, to-from)...)
+		}
 	}
 	taken, fitting := make([]bool, len(ranked)), 0
 	for rank, i := range ranked {
 		fitting += begins[rank]
 		taken[i] = fitting > 0
 	}
-	return pick{at: marked(taken, true), by: valueOrder}, OK
+	return pick{at: marked(taken, true), by: valueOrder, ranks: asked}, OK
 }
 
 func byKeys(c *collection, a *arguments) (pick, uint8) {
@@ -177,7 +189,7 @@ func places(c *collection, first, count int) (at []int) {
 func (c *collection) asRanks(p pick) pick {
 	p.by = rankOrder
 	if len(p.at) > 0 {
-		p.at = c.ranked()[p.at[0] : p.at[0]+len(p.at)]
+		p.ranks, p.at = p.at, c.withRanks(p.at[0], len(p.at))
 	}
 	return p
 }
@@ -192,6 +204,11 @@ func (c *collection) inverted(p pick) pick {
 		return pick{at: marked(taken, false), by: p.by}
 	}
 	others := pick{by: rankOrder}
+	for rank := range c.values {
+		if len(p.ranks) == 0 || rank < p.ranks[0] || rank > p.ranks[len(p.ranks)-1] {
+			others.ranks = append(others.ranks, rank)
+		}
+	}
 	for _, i := range c.ranked() {
 		if !taken[i] {
 			others.at = append(others.at, i)

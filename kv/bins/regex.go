@@ -48,7 +48,14 @@ func posix(pattern string, flags int64) (re *regexp.Regexp, steps int) {
 	if flags&ignoreCase != 0 {
 		syntaxFlags |= syntax.FoldCase
 	}
-	tree, err := syntax.Parse(pattern, syntaxFlags)
+	return compileRegexp(pattern, syntaxFlags)
+}
+
+func compileRegexp(pattern string, flags syntax.Flags) (re *regexp.Regexp, steps int) {
+	if len(pattern) > maxPattern {
+		return nil, 0
+	}
+	tree, err := syntax.Parse(pattern, flags)
 	if err != nil {
 		return nil, 0
 	}

@@ -114,7 +114,7 @@ func (c *collection) follow(p pick, in order) bool {
 	switch {
 	case p.by == in, c.kind == kindList && c.flags&ordered != 0:
 		return true
-	case in == rankOrder:
+	case in == rankOrder && p.ranks == nil:
 		return p.by == valueOrder || len(p.at) == len(c.values)
 	}
 	return false
@@ -126,6 +126,8 @@ func (c *collection) placesIn(p pick, in order) []int {
 	switch {
 	case in == indexOrder && p.asked != nil:
 		return slices.Clone(p.asked)
+	case in == rankOrder && p.ranks != nil:
+		return slices.Clone(p.ranks)
 	case in == indexOrder || len(p.at) == 0:
 		return slices.Clone(p.at)
 	case same && p.one:

@@ -2,7 +2,6 @@ package bins
 
 import (
 	"encoding/binary"
-	"encoding/json"
 	"math"
 )
 
@@ -128,7 +127,7 @@ func geo(b []byte) (value, uint8) {
 		return value{}, Parameter
 	}
 	cells := 8 * int(binary.BigEndian.Uint16(b[1:]))
-	if len(b) < geoHead+cells || !json.Valid(b[geoHead+cells:]) {
+	if len(b) < geoHead+cells || newPlace(b[geoHead+cells:]) == nil {
 		return value{}, GeoInvalid
 	}
 	return geoText(b[geoHead+cells:]), OK

@@ -175,17 +175,6 @@ type recorded struct {
 	After  *typed
 }
 
-// unmet counts the vectors that are not met, by kind, and says why.
-var unmet = map[string]struct {
-	count  int
-	reason string
-}{
-	"list": {6, "which of several equal elements an operation by rank means, where a list has no order; " +
-		"and that some of an empty list exist, if all but none are asked for"},
-	"map": {4, "the ranks of values that were asked for twice, or not in their order; " +
-		"and removing all but one key of an empty map, which is refused elsewhere"},
-}
-
 func TestOperationVectors(t *testing.T) {
 	count, differ := map[string]int{}, map[string][]string{}
 	eachVector(t, func(kind string, line []byte) {
@@ -200,8 +189,8 @@ func TestOperationVectors(t *testing.T) {
 		}
 	})
 	require.Equal(t, map[string]int{"list": 1575, "map": 1665, "path": 500, "bits": 540, "exp": 900}, count)
-	for kind := range count {
-		require.Len(t, differ[kind], unmet[kind].count, "but for %s:\n%s", unmet[kind].reason, strings.Join(differ[kind], "\n"))
+	for _, lines := range differ {
+		t.Error(strings.Join(lines, "\n"))
 	}
 }
 

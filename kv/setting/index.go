@@ -1,6 +1,7 @@
 package setting
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,16 +21,20 @@ const maxIndexes = 256
 
 // The words for types of values and parts of a bin.
 var (
-	indexTypes = map[string]byte{"numeric": bins.ParticleInteger, "string": bins.ParticleString, "blob": bins.ParticleBytes}
-	indexParts = []string{bins.Whole: "default", bins.Elements: "list", bins.MapKeys: "mapkeys", bins.MapValues: "mapvalues"}
+	indexTypes = map[string]byte{"numeric": bins.ParticleInteger, "string": bins.ParticleString, "blob": bins.ParticleBytes, "geo2dsphere": bins.ParticleGeo}
+	indexParts = []string{bins.Whole: "default", bins.Elements: "list", bins.MapKeys: "mapkeys", bins.MapValues: "mapvalues", bins.Members: "set"}
 )
 
-type indexText struct {
+// IndexText is an index in words, as clients and the setting have it.
+type IndexText struct {
 	Name string `json:"name"`
 	Set  string `json:"set,omitempty"`
 	Bin  string `json:"bin"`
 	Type string `json:"type"`
 	Of   string `json:"of,omitempty"`
+
+	Context    []byte `json:"context,omitempty"`
+	Expression []byte `json:"exp,omitempty"`
 }
 
 // TypeName and PartName are the words for what is indexed.
@@ -45,35 +50,32 @@ func (x *Index) TypeName() string {
 // PartName see TypeName.
 func (x *Index) PartName() string { return indexParts[x.Of] }
 
-// NewIndex makes an index of words, as clients and the setting have them.
-func NewIndex(name, set, bin, kind, part string) (Index, error) {
-	x := Index{Name: name, Index: bins.Index{Set: set, Bin: bin, Type: indexTypes[kind]}}
-	of := slices.Index(indexParts, part)
-	if part == "" {
-		of = int(bins.Whole)
+// Parse makes an index of its words.
+func (t IndexText) Parse() (Index, error) {
+	of := slices.Index(indexParts, cmp.Or(t.Of, indexParts[bins.Whole]))
+	if of < 0 || t.Name == "" {
+		return Index{}, fmt.Errorf("index %q of %q: it has a name, and is of default, list, mapkeys, mapvalues or set", t.Name, t.Of)
 	}
-	if of < 0 || name == "" {
-		return x, fmt.Errorf("index %q of %q: it has a name, and is of default, list, mapkeys or mapvalues", name, part)
+	x := bins.Index{Set: t.Set, Bin: t.Bin, Type: indexTypes[t.Type], Of: bins.Part(of), Context: string(t.Context), Expression: string(t.Expression)}
+	if err := x.Check(); err != nil {
+		return Index{}, fmt.Errorf("index %q: %w", t.Name, err)
 	}
-	if x.Of = bins.Part(of); !x.Valid() {
-		return x, fmt.Errorf("index %q of type %q: it has a bin, and the type numeric, string or blob", name, kind)
-	}
-	return x, nil
+	return Index{t.Name, x}, nil
 }
 
 // IndexesText writes the setting.
 func IndexesText(all []Index) string {
-	texts := make([]indexText, len(all))
+	texts := make([]IndexText, len(all))
 	for i := range all {
 		x := &all[i]
-		texts[i] = indexText{x.Name, x.Set, x.Bin, x.TypeName(), x.PartName()}
+		texts[i] = IndexText{x.Name, x.Set, x.Bin, x.TypeName(), x.PartName(), []byte(x.Context), []byte(x.Expression)}
 	}
 	b, _ := json.Marshal(texts) // plain texts always encode
 	return string(b)
 }
 
 func indexes(text string) (all []Index, err error) {
-	var texts []indexText
+	var texts []IndexText
 	if err := json.Unmarshal([]byte(text), &texts); err != nil {
 		return nil, errors.New("not a JSON list of indexes")
 	}
@@ -81,7 +83,7 @@ func indexes(text string) (all []Index, err error) {
 		return nil, fmt.Errorf("more than %d indexes", maxIndexes)
 	}
 	for _, t := range texts {
-		x, err := NewIndex(t.Name, t.Set, t.Bin, t.Type, t.Of)
+		x, err := t.Parse()
 		if err != nil {
 			return nil, err
 		}

@@ -125,9 +125,9 @@ func (o *op) eachEntry(x *bins.Index, stored, value []byte, do func(entry []byte
 	if err != nil || x.Set != "" && string(r.Set) != x.Set {
 		return // what is damaged is found by those who read it
 	}
-	x.Values(r.Bins, func(data []byte) bool {
-		v := bins.IndexValue(x.Type, data)
-		do(AppendIndexEntry(nil, x.ID(), v[:], stored))
+	id := x.ID()
+	x.Entries(r.Bins, func(v [bins.IndexValueLen]byte, _ []byte) bool {
+		do(AppendIndexEntry(nil, id, v[:], stored))
 		return true
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/wire"
@@ -70,6 +71,12 @@ func TestAerospikeLogin(t *testing.T) {
 		}
 		require.Len(t, c.Scan("test", "few"), len(digests)+1)
 		require.Contains(t, c.Ask("truncate:namespace=other;set=few"), "ERROR:81")
+		for _, command := range []string{"udf-put:filename=a.lua;content=IA==", "udf-remove:filename=a.lua", "arion-plan:ns=test;id=1;plan=[]"} {
+			require.Contains(t, c.Ask(command), "ERROR:81")
+		}
+		job := aerospike.AppendField(nil, aerospike.FieldNamespace, []byte("test"))
+		touch := aerospike.AppendOp(nil, bins.OpTouch, bins.ParticleNone, "", nil)
+		require.Equal(t, aerospike.OK, c.Call(aerospike.Message{Info2: aerospike.Info2Write, FieldCount: 1, OpCount: 1}, job, touch)[0].Result, "servers may agree on a plan")
 	}
 	last := s.Replicas()[len(s.Replicas())-1]
 	c := dial(last)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"os"
 	"strings"
 	"testing"
@@ -18,18 +17,12 @@ import (
 	"github.com/arionkv/arion/test/cluster"
 )
 
-// notYet are recorded exchanges of Aerospike's clients that need what Arion does not have.
-var notYet = map[string]bool{
-	"register udf": true, "execute udf": true, "execute udf, error": true, "background operation on a set": true,
-}
-
-// ownAnswers are commands in text that Arion answers by itself: they tell of the server, or
-// of what is not there yet.
+// ownAnswers are commands in text that Arion answers by itself: they tell of the server.
 var ownAnswers = map[string]bool{
 	"build": true, "node": true, "partition-generation": true, "peers-generation": true, "peers-clear-std": true, "features": true,
 	"service-clear-std": true, "services": true, "cluster-name": true, "release": true, "edition": true, "version": true, "cluster-stable:": true,
 	"rack-ids": true, "racks:": true, "roster:namespace=test": true, "feature-key": true, "sets/test/few": true,
-	"sindex-stat:namespace=test;indexname=few_i": true, "sindex-exists:ns=test;indexname=few_i": true, "sindex-stat:ns=test;indexname=few_i": true, "udf-get:filename=one.lua": true,
+	"sindex-stat:namespace=test;indexname=few_i": true, "sindex-exists:ns=test;indexname=few_i": true, "sindex-stat:ns=test;indexname=few_i": true,
 }
 
 // aerospikeFrame is a line of the recording.
@@ -53,16 +46,16 @@ func TestRecordedAerospike(t *testing.T) {
 	var replies []aerospikeFrame
 	played := 0
 	play := func() {
-		if request.Dir != "" && !notYet[request.Op] {
+		if request.Dir != "" {
 			conn.play(t, request, replies)
 			played++
-			if request.Op == "create index" {
-				c.Eventually("the index is made", func() error {
-					if answer := conn.Ask("sindex/test/few_i"); answer != "load_pct=100" {
-						return errors.New(answer)
-					}
-					return nil
-				})
+			switch request.Op {
+			case "register udf":
+				await(c, conn, "udf-list", "one.lua")
+			case "background operation on a set":
+				await(c, conn, "query-show", "status=done(ok)")
+			case "create index":
+				await(c, conn, "sindex/test/few_i", "load_pct=100")
 			}
 		}
 	}
@@ -77,7 +70,7 @@ func TestRecordedAerospike(t *testing.T) {
 		replies = append(replies, f)
 	}
 	play()
-	require.Equal(t, 68, played)
+	require.Equal(t, 72, played)
 }
 
 func (c *Aerospike) play(t *testing.T, request aerospikeFrame, want []aerospikeFrame) {

@@ -56,6 +56,6 @@ func TestBackground(t *testing.T) {
 	require.Zero(t, n)
 
 	begin(2, bins.OpAppend, bins.ParticleString, []byte("x")) // to numbers
-	require.Contains(t, strings.Join(ended("2"), " "), "ERROR:1:")
+	require.Regexp(t, `status=done\(ok\)\S*recs-succeeded=0:recs-failed=[1-9]`, strings.Join(ended("2"), " "))
 	require.Contains(t, conns[0].Ask("query-abort:id=2"), "not active")
 }

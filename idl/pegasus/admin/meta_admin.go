@@ -7,11 +7,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
-
 	thrift "github.com/apache/thrift/lib/go/thrift"
-
 	"github.com/arionkv/arion/idl/pegasus/base"
+	"time"
 )
 
 // (needed to ensure safety because of naive import list construction.)

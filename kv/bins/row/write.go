@@ -13,6 +13,7 @@ const (
 	RecordExists uint8 = 5  // and must not
 	KeyMismatch  uint8 = 19 // it is stored with another key of the user
 	FilteredOut  uint8 = 27 // the filter does not hold of it
+	Outdated     uint8 = 28 // it was written since the version that the request is based on
 )
 
 // Now is when a write is applied.
@@ -87,7 +88,9 @@ func (w *writing) write(now Now) (After, kv.Operated) {
 		return After{Remove: true}, kv.Operated{Results: results}
 	}
 	after := After{Expire: w.expiry(now), Row: Row{Generation: next(w.old.Generation), Set: w.Set, UserKey: w.old.UserKey, Bins: left}}
-	if len(w.UserKey) > 0 {
+	if w.DropUserKey {
+		after.Row.UserKey = nil
+	} else if len(w.UserKey) > 0 {
 		after.Row.UserKey = w.UserKey
 	}
 	if w.Mode&kv.SetGeneration != 0 {
@@ -99,6 +102,8 @@ func (w *writing) write(now Now) (After, kv.Operated) {
 // check says whether the record is as the request wants it, in the order of the protocol.
 func (w *writing) check(now Now) uint8 {
 	switch {
+	case w.IfVersion != nil && *w.IfVersion != w.rec.Version:
+		return Outdated
 	case !w.exists && (w.Mode&(kv.MustExist|kv.RemoveRecord) != 0 || w.touches()):
 		return bins.NotFound
 	case w.exists && w.Mode&kv.MustNotExist != 0:

@@ -1,0 +1,97 @@
+package aerospike
+
+import (
+	"errors"
+	"time"
+
+	"github.com/arionkv/arion/front/aerospike/udf"
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/load"
+)
+
+// aggregate answers a query with what a function makes of this node's share of the records.
+func (s *session) aggregate(m *aerospike.Message) {
+	if err := s.front.o.Gate.AllowsOn(s.who, load.Scan, string(m.Fields.Get(aerospike.FieldNamespace))); err != nil {
+		s.last(codeOf(err))
+		return
+	}
+	partitions := m.Fields.Get(aerospike.FieldPartitions)
+	if partitions == nil {
+		p, code := s.agree(m.Fields)
+		if code != aerospike.OK {
+			s.last(code)
+			return
+		}
+		partitions = p.partitionsOf(s.front.o.NodeID)
+	}
+	var code queryError
+	if err := s.stream(m, partitions); err != nil && !errors.As(err, &code) {
+		s.replyOp(appendFailure(nil, err))
+		code = queryError(aerospike.FunctionFailed)
+	}
+	s.last(uint8(code))
+}
+
+func (s *session) stream(m *aerospike.Message, partitions []byte) error {
+	if !s.front.functions.scans.acquire(time.Now().Add(maxPatience)) {
+		return queryError(aerospike.Overload)
+	}
+	defer s.front.functions.scans.release()
+	call := s.front.callOf(m.Fields)
+	stream, err := call.Stream()
+	if err != nil {
+		return err
+	}
+	defer stream.Close()
+	looked := time.Now()
+	err = s.walk(m, partitions, func(records []aerospike.Message) error {
+		for i := range records {
+			if err := s.sendValues(stream.Feed(recordOf(&records[i], call.Now))); err != nil {
+				return err
+			}
+			if time.Since(looked) > time.Second { // nothing may be sent for long, so no write would fail
+				if looked = time.Now(); s.abandoned() {
+					return errStopped
+				}
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return s.sendValues(stream.Finish())
+}
+
+func (s *session) sendValues(values []udf.Value, err error) error {
+	if err != nil {
+		return err
+	}
+	for _, v := range values {
+		s.replyOp(appendSuccess(nil, v))
+	}
+	if len(s.out) < frameBytes {
+		return nil
+	}
+	return s.flush()
+}
+
+// replyOp answers with a message of one operation.
+func (s *session) replyOp(op []byte) {
+	begin := len(s.out)
+	s.reply(&aerospike.Message{OpCount: 1})
+	s.out = append(s.out, op...)
+	aerospike.EndFrame(s.out, begin)
+}
+
+func recordOf(m *aerospike.Message, now time.Time) *udf.Record {
+	r := &udf.Record{
+		Generation: uint16(m.Generation), TTL: secondsLeft(m.TTL, now),
+		Set: m.Fields.Get(aerospike.FieldSet), Digest: m.Fields.Get(aerospike.FieldDigest), UserKey: m.Fields.Get(aerospike.FieldUserKey),
+	}
+	for op, rest, ok := kv.CutOp(m.Ops); ok; op, rest, ok = kv.CutOp(rest) {
+		r.Bins = append(r.Bins, udf.Bin{Name: op.Name, Value: udf.Value{Particle: op.Particle, Data: op.Value}})
+	}
+	return r
+}

@@ -1,0 +1,255 @@
+package aerospike
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"runtime"
+	"time"
+
+	"github.com/arionkv/arion/front/aerospike/udf"
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/replica/load"
+)
+
+// A function is applied to a record by its leader in three steps: read it, run the function, write
+// what that has changed if the record still has the version that was read; else begin again. See
+// docs/design/0022-lua.md.
+
+// functions bound what scripts take of a server.
+type functions struct {
+	// records let calls on one record take turns, instead of spoiling each other's writes.
+	records      [1024]semaphore
+	calls        semaphore // that hold a copy of a record
+	interpreters semaphore // of those, the ones that run a script
+	scans        semaphore // aggregations, which keep an interpreter for long, and counts of sets
+}
+
+func (f *functions) init() {
+	for i := range f.records {
+		f.records[i] = make(semaphore, 1)
+	}
+	f.calls, f.scans = make(semaphore, 128), make(semaphore, 8)
+	f.interpreters = make(semaphore, min(max(runtime.GOMAXPROCS(0), 4), 16))
+}
+
+type semaphore chan struct{}
+
+// acquire is false once the time has passed.
+func (s semaphore) acquire(until time.Time) bool {
+	wait := time.Until(until)
+	if wait <= 0 {
+		return false
+	}
+	select {
+	case s <- struct{}{}:
+		return true
+	case <-time.After(wait):
+		return false
+	}
+}
+
+func (s semaphore) release() { <-s }
+
+// callOf is the function that a request names.
+func (f *Front) callOf(fields aerospike.Fields) *udf.Call {
+	return &udf.Call{
+		Modules: f.o.Modules(), Module: string(fields.Get(aerospike.FieldModule)), Function: string(fields.Get(aerospike.FieldFunction)),
+		Arguments: fields.Get(aerospike.FieldArguments), Now: time.Now(),
+	}
+}
+
+// callForm checks a command that applies a function.
+func (c *command) callForm() uint8 {
+	m := &c.request
+	if !c.writes() || len(m.Ops) > 0 || m.Fields.Get(aerospike.FieldFunction) == nil {
+		return aerospike.Parameter
+	}
+	c.calls = true
+	return aerospike.OK
+}
+
+// enterCalls starts the commands that apply functions, and returns the others. Commands on the same
+// record as one of them keep their order.
+func (s *session) enterCalls(commands []*command, now time.Time) (others []*command) {
+	byRecord := map[string][]*command{}
+	for _, c := range commands {
+		if c.calls {
+			byRecord[string(c.digest)] = nil
+		}
+	}
+	for _, c := range commands {
+		if queue, ok := byRecord[string(c.digest)]; ok && len(c.answer) == 0 {
+			byRecord[string(c.digest)] = append(queue, c)
+		} else {
+			others = append(others, c)
+		}
+	}
+	for _, queue := range byRecord {
+		s.running.Go(func() { s.inOrder(queue, now.Add(maxPatience)) })
+	}
+	return others
+}
+
+func (s *session) inOrder(queue []*command, until time.Time) {
+	defer s.survive()
+	w := s.worker()
+	defer func() { s.owed.Add(w.owed.Load()) }()
+	for _, c := range queue {
+		c.refusal = nil
+		if c.calls {
+			w.call(c, until)
+			continue
+		}
+		c.session = w
+		w.runHere(c)
+		c.session = s
+	}
+}
+
+// worker makes a session without a connection, for another goroutine that works for the same caller.
+func (s *session) worker() *session { return &session{front: s.front, who: s.who, remote: s.remote} }
+
+// runHere tries commands once, on this node. Then each has an answer or a refusal.
+func (s *session) runHere(commands ...*command) {
+	s.enter(commands, time.Now())
+	s.running.Wait()
+}
+
+// call applies a function, and leaves the command with an answer or a refusal.
+func (s *session) call(c *command, until time.Time) {
+	if c.refusal = s.front.o.Gate.AllowsOn(s.who, load.Operate, string(c.request.Fields.Get(aerospike.FieldNamespace))); c.refusal != nil {
+		return
+	}
+	f := &s.front.functions
+	turn := f.records[int(binary.BigEndian.Uint16(c.digest[2:]))%len(f.records)]
+	for _, needed := range []semaphore{turn, f.calls} {
+		if !needed.acquire(until) {
+			c.refusal = kv.ErrBusy
+			return
+		}
+		defer needed.release()
+	}
+	for s.tryCall(c, until); c.result() == row.Outdated; s.tryCall(c, until) {
+		if time.Now().After(until) {
+			c.refuse(aerospike.KeyBusy)
+			return
+		}
+	}
+}
+
+// result is the code of the answer, or of the refusal.
+func (c *command) result() uint8 {
+	if len(c.answer) == 0 {
+		return codeOf(c.refusal)
+	}
+	return c.answer[resultAt]
+}
+
+func (s *session) tryCall(c *command, until time.Time) {
+	var rec kv.Record
+	s.step(c, aerospike.Message{Info1: aerospike.Info1Read | aerospike.Info1NoBins}, func(read *command) {
+		read.filter, read.copyTo = c.filter, &rec
+	})
+	if code := c.result(); code != aerospike.OK && (code != aerospike.NotFound || modeOf(&c.request)&kv.MustExist != 0) {
+		return
+	}
+	out, err := s.interpret(c, &rec, until)
+	switch {
+	case errors.Is(err, kv.ErrBusy), err == nil && !s.afford(len(out.Result.Data)):
+		c.refuse(aerospike.Overload)
+		return
+	case err != nil:
+		c.answerCall(aerospike.FunctionFailed, appendFailure(nil, err))
+		return
+	case out.Written:
+		s.step(c, writeOf(&c.request, &out), func(write *command) {
+			write.write.IfVersion, write.write.DropUserKey = &rec.Version, out.DropKey
+		})
+	}
+	// A record that has no bins afterwards, and had none before, is no error of the function.
+	if code := c.result(); code == aerospike.OK || code == aerospike.NotFound {
+		c.answerCall(aerospike.OK, appendSuccess(nil, out.Result))
+	}
+}
+
+// step carries out a plain request on the record of c, with the fields of c, which gets its answer.
+func (s *session) step(c *command, m aerospike.Message, adjust func(*command)) {
+	plain := s.front.newCommand(s)
+	defer s.front.release(plain)
+	m.Fields, m.FieldCount = c.request.Fields.Without(aerospike.FieldModule, aerospike.FieldArguments)
+	plain.request, plain.index = m, c.index
+	if code := plain.read(c.digest, nil); code != aerospike.OK {
+		plain.refuse(code)
+	} else {
+		adjust(plain)
+		s.runHere(plain)
+	}
+	c.answer, c.refusal = append(c.answer[:0], plain.answer...), plain.refusal
+}
+
+// interpret runs the function on a record, which has no value if there is none.
+func (s *session) interpret(c *command, rec *kv.Record, until time.Time) (udf.Outcome, error) {
+	if !s.front.functions.interpreters.acquire(until) {
+		return udf.Outcome{}, kv.ErrBusy
+	}
+	defer s.front.functions.interpreters.release()
+	call := s.front.callOf(c.request.Fields)
+	stored, _ := row.Decode(rec.Value) // the read has found it sound
+	r := udf.Record{
+		Generation: stored.Generation, TTL: secondsLeft(expiryOf(rec.Expire), call.Now), UpdatedMS: rec.WriteTimeMS,
+		Set: c.set, Digest: c.digest, UserKey: c.userKey,
+	}
+	if len(stored.UserKey) > 0 {
+		r.UserKey = stored.UserKey
+	}
+	bins.Each(stored.Bins, func(name []byte, particle byte, data []byte) {
+		r.Bins = append(r.Bins, udf.Bin{Name: string(name), Value: udf.Value{Particle: particle, Data: data}})
+	})
+	out, err := call.Apply(&r)
+	if err == nil && out.TTL != nil && (*out.TTL < -2 || *out.TTL > maxTTL) {
+		err = fmt.Errorf("record.set_ttl: %d is not between -2 and %d seconds", *out.TTL, maxTTL)
+	}
+	return out, err
+}
+
+// secondsLeft is the time to an expiry as answers have it; 0 = never.
+func secondsLeft(expiry uint32, now time.Time) uint32 {
+	if expiry == 0 {
+		return 0
+	}
+	return uint32(max(int64(expiry)+aerospike.ExpiryEpochUnix-now.Unix(), 1))
+}
+
+// writeOf is the request that stores what a function has changed.
+func writeOf(call *aerospike.Message, out *udf.Outcome) aerospike.Message {
+	m := aerospike.Message{Info2: call.Info2 &^ (aerospike.Info2Delete | aerospike.Info2RespondAllOps), Info4: call.Info4, Generation: call.Generation, TTL: call.TTL}
+	if out.TTL != nil {
+		m.TTL = uint32(*out.TTL) // -1 and -2 are the protocol's special values
+	}
+	for _, change := range out.Changes {
+		m.Ops = aerospike.AppendOp(m.Ops, bins.OpWrite, change.Particle, change.Name, change.Data)
+	}
+	if len(m.Ops) == 0 {
+		m.Ops = aerospike.AppendOp(nil, bins.OpTouch, bins.ParticleNone, "", nil)
+	}
+	return m
+}
+
+// answerCall completes the answer of the last step, which has no operations.
+func (c *command) answerCall(code uint8, op []byte) {
+	c.answer[resultAt], c.answer[aerospike.MessageHeaderLen-1] = code, 1
+	c.answer = append(c.answer, op...)
+}
+
+func appendSuccess(dst []byte, v udf.Value) []byte {
+	return aerospike.AppendOp(dst, bins.OpRead, v.Particle, "SUCCESS", v.Data)
+}
+
+func appendFailure(dst []byte, err error) []byte {
+	return aerospike.AppendOp(dst, bins.OpRead, bins.ParticleString, "FAILURE", bytes.ToValidUTF8([]byte(err.Error()), []byte("?")))
+}

@@ -1,0 +1,153 @@
+package aerospike
+
+import (
+	"crypto/sha1" // the protocol's name for a version of a module; it protects nothing
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/front/aerospike/udf"
+	"github.com/arionkv/arion/idl/aerospike"
+)
+
+const (
+	// maxModuleBytes bounds a module, which each call compiles.
+	maxModuleBytes = 256 << 10
+	// moduleHash is the command by which servers ask each other which version of a module they have.
+	moduleHash = "arion-udf-hash"
+)
+
+var (
+	moduleName   = regexp.MustCompile(`^[\w$-][\w$./-]{0,120}\.lua$`)
+	compilerLine = regexp.MustCompile(`:(\d+): `)
+)
+
+// infoError is an error in the form of the info protocol.
+func infoError(code uint8, problem any) string { return fmt.Sprintf("ERROR:%d:%v", code, problem) }
+
+func encoded(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
+
+func hashOf(source string) string { return fmt.Sprintf("%x", sha1.Sum([]byte(source))) }
+
+// modules are those that the caller may see: all, if he may read or manage some table.
+func (s *session) modules() map[string]string {
+	if g := s.front.o.Guard; g.On() && !g.MayAnywhere(s.who, auth.Read) && !g.MayAnywhere(s.who, auth.Metadata) {
+		return nil
+	}
+	return s.front.o.Modules()
+}
+
+func (s *session) listModules(*view, *question) string {
+	var b strings.Builder
+	all := s.modules()
+	for _, file := range slices.Sorted(maps.Keys(all)) {
+		fmt.Fprintf(&b, "filename=%s,hash=%s,type=LUA;", file, hashOf(all[file]))
+	}
+	return b.String()
+}
+
+func (s *session) getModule(_ *view, q *question) string {
+	if source, ok := s.modules()[q.keys["filename"]]; ok {
+		return "type=LUA;content=" + encoded(source) + ";"
+	}
+	return "error=not_found"
+}
+
+func (s *session) moduleHash(_ *view, q *question) string {
+	return hashOf(s.modules()[q.keys["filename"]])
+}
+
+// mayChangeModules asks for the right on the whole cluster: a module runs with the rights of
+// whoever calls it, on any namespace.
+func (s *session) mayChangeModules() error { return s.front.o.Guard.May(s.who, auth.Metadata, "") }
+
+func (s *session) putModule(_ *view, q *question) string {
+	if err := s.mayChangeModules(); err != nil {
+		return infoError(aerospike.RoleViolation, err)
+	}
+	file, source, err := moduleOf(q)
+	if err != nil {
+		return infoError(aerospike.Parameter, err)
+	}
+	if !s.front.functions.interpreters.acquire(time.Now().Add(maxPatience)) {
+		return infoError(aerospike.Overload, "all interpreters are busy, try again")
+	}
+	err = udf.Check(file, source)
+	s.front.functions.interpreters.release()
+	if err != nil {
+		line := "0"
+		if m := compilerLine.FindStringSubmatch(err.Error()); m != nil {
+			line = m[1]
+		}
+		return fmt.Sprintf("error=compile_error;file=%s;line=%s;message=%s", file, line, encoded(err.Error()))
+	}
+	return s.storeModule(file, source)
+}
+
+func moduleOf(q *question) (file, source string, err error) {
+	b, err := base64.StdEncoding.DecodeString(q.keys["content"])
+	switch kind := q.keys["udf-type"]; {
+	case !moduleName.MatchString(q.keys["filename"]):
+		err = errors.New("the file name of a module has letters, digits and _-$./ and ends in .lua")
+	case kind != "" && kind != "0" && !strings.EqualFold(kind, "LUA"):
+		err = errors.New("modules are written in Lua")
+	case err != nil || len(b) == 0 || len(b) > maxModuleBytes || !utf8.Valid(b):
+		err = fmt.Errorf("the content of a module is 1 to %d bytes of UTF-8, in base64", maxModuleBytes)
+	}
+	return q.keys["filename"], string(b), err
+}
+
+func (s *session) removeModule(_ *view, q *question) string {
+	if err := s.mayChangeModules(); err != nil {
+		return infoError(aerospike.RoleViolation, err)
+	}
+	return s.storeModule(q.keys["filename"], "")
+}
+
+// storeModule waits for the other servers, since clients wait only for the name to appear: after a
+// replacement they would call the old functions.
+func (s *session) storeModule(file, source string) string {
+	if err := s.front.o.PutModule(file, source); err != nil {
+		return infoError(aerospike.ServerError, strings.ReplaceAll(err.Error(), "\n", ", "))
+	}
+	s.awaitEverywhere(moduleHash+":filename="+file, hashOf(source))
+	return "ok"
+}
+
+const (
+	// refreshCatalog is the command by which a server tells another that the catalog has changed.
+	refreshCatalog = "arion-refresh"
+	// spreadTimeout is below the second for which clients wait for an answer.
+	spreadTimeout = 800 * time.Millisecond
+)
+
+// awaitEverywhere waits, for a short time, until all servers that can be reached give an answer which
+// shows that they know of a change of the catalog. The others learn of it within a second or so.
+func (s *session) awaitEverywhere(command, want string) {
+	until := time.Now().Add(spreadTimeout)
+	s.front.o.Refresh()
+	s.askPeers(refreshCatalog, until)
+	for v := s.view(); time.Now().Before(until); time.Sleep(lookAgain) {
+		answers, _ := s.askPeers(command, until)
+		if !slices.ContainsFunc(append(answers, s.tell(&v, command)), func(a string) bool { return a != want }) {
+			return
+		}
+	}
+}
+
+// forServers refuses a command to clients.
+func forServers(a answer) answer {
+	return func(s *session, v *view, q *question) string {
+		if err := s.front.o.Guard.Enter(s.who, auth.Need{Scope: auth.ForNodes}); err != nil {
+			return infoError(aerospike.RoleViolation, err)
+		}
+		return a(s, v, q)
+	}
+}

@@ -1,0 +1,55 @@
+package aerospike
+
+import (
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/key"
+)
+
+// renewal is what a read does to a record that is near its expiry, if the client wants that.
+type renewal struct {
+	ttl     uint32 // that its last write gave it; 0 = it is not renewed
+	version uint64
+}
+
+// renewalOf decides by the percentage of its life that a record may have left, which reads carry in
+// place of a time to live.
+func renewalOf(r *kv.Record, percent, now uint32) renewal {
+	if percent == 0 || percent > 100 || r.Expire == 0 {
+		return renewal{}
+	}
+	life := int64(r.Expire) + key.EpochUnix - int64(r.WriteTimeMS/1000)
+	if left := int64(r.Expire) - int64(now); left >= life || 100*left > life*int64(percent) {
+		return renewal{}
+	}
+	return renewal{uint32(life), r.Version}
+}
+
+// renew touches the records that reads have found due, unless they were written since. The reads are
+// answered whatever comes of it.
+func (s *session) renew(reads []*command) {
+	var touches []*command
+	for _, c := range reads {
+		if c.renewal.ttl == 0 {
+			continue
+		}
+		t := s.front.newCommand(s)
+		t.request = aerospike.Message{
+			Info2: aerospike.Info2Write, TTL: c.renewal.ttl, Ops: aerospike.AppendOp(nil, bins.OpTouch, bins.ParticleNone, "", nil),
+		}
+		t.request.Fields, _ = c.request.Fields.Without(aerospike.FieldUserKey)
+		if code := t.read(c.digest, nil); code != aerospike.OK { // as in a transaction
+			t.refuse(code)
+		}
+		t.write.IfVersion = &c.renewal.version
+		touches = append(touches, t)
+	}
+	if touches == nil {
+		return
+	}
+	s.runHere(touches...)
+	for _, t := range touches {
+		s.front.release(t)
+	}
+}

@@ -1,0 +1,60 @@
+package aerospike
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/idl/aerospike"
+)
+
+// countTimeout bounds the answer to one question about sets. No counts are kept, so the records are
+// read, and tools ask again and again.
+const countTimeout = 2 * time.Second
+
+var errTooManyToCount = errors.New("the records cannot be counted in time, use a scan")
+
+// listSets answers sets, sets/NAMESPACE and sets/NAMESPACE/SET for the records that this node leads.
+func (s *session) listSets(v *view, q *question) string {
+	var b strings.Builder
+	until := time.Now().Add(countTimeout)
+	for _, t := range v.tables {
+		if wanted := q.namespace(); wanted != "" && wanted != t.Name {
+			continue
+		}
+		counts, err := s.countSets(&t, until)
+		switch {
+		case err != nil:
+			return infoError(aerospike.ServerError, err)
+		case len(q.args) > 1:
+			return fmt.Sprintf("objects=%d:tombstones=0;", counts[q.args[1]])
+		}
+		for _, set := range slices.Sorted(maps.Keys(counts)) {
+			if set != "" && !strings.ContainsAny(set, ":;\t\n") {
+				fmt.Fprintf(&b, "ns=%s:set=%s:objects=%d:tombstones=0;", t.Name, set, counts[set])
+			}
+		}
+	}
+	return b.String()
+}
+
+func (s *session) countSets(t *mapped, until time.Time) (map[string]int, error) {
+	if !s.front.functions.scans.acquire(until) {
+		return nil, errTooManyToCount
+	}
+	defer s.front.functions.scans.release()
+	counts := map[string]int{}
+	selection := aerospike.Message{Info1: aerospike.Info1Read | aerospike.Info1NoBins, Fields: aerospike.AppendField(nil, aerospike.FieldNamespace, []byte(t.Name))}
+	return counts, s.walk(&selection, partitionsIn(t.Led), func(records []aerospike.Message) error {
+		for i := range records {
+			counts[string(records[i].Fields.Get(aerospike.FieldSet))]++
+		}
+		if time.Now().After(until) {
+			return errTooManyToCount
+		}
+		return nil
+	})
+}

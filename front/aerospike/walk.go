@@ -1,0 +1,74 @@
+package aerospike
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/key"
+)
+
+// queryError is the result code with which a query has ended, or left a partition out.
+type queryError uint8
+
+func (e queryError) Error() string {
+	return fmt.Sprintf("reading the records ended with result %d", uint8(e))
+}
+
+var errStopped = errors.New("the server is stopping")
+
+// walk runs a query for this server's own use, with the rights of the session, wherever the shards
+// are led. take gets the records page by page, valid until it returns; its error ends the walk.
+func (s *session) walk(selection *aerospike.Message, partitions []byte, take func(records []aerospike.Message) error) error {
+	if len(partitions) == 0 { // the node may know nothing of the namespace
+		return nil
+	}
+	q := query{request: selection, left: everyRecord}
+	m, _, err := aerospike.ParseMessage(q.askAs(0, partitions, nil, nil)[aerospike.FrameHeaderLen:])
+	if err != nil {
+		return err
+	}
+	reader := s.worker()
+	defer reader.settle()
+	reader.sink = func(frames []byte) error {
+		records, err := recordsIn(frames)
+		switch {
+		case err != nil:
+			return err
+		case s.stopping.Load():
+			return errStopped
+		}
+		return take(records)
+	}
+	if err := reader.query(&m); err != nil {
+		return err
+	}
+	return reader.flush()
+}
+
+func recordsIn(frames []byte) (records []aerospike.Message, err error) {
+	eachFrame(frames, func(frame []byte) {
+		for body := frame[aerospike.FrameHeaderLen:]; len(body) > 0 && err == nil; {
+			var m aerospike.Message
+			switch m, body, err = aerospike.ParseMessage(body); {
+			case err != nil:
+			case m.Result != aerospike.OK:
+				err = queryError(m.Result)
+			case m.Info3&aerospike.Info3Last == 0:
+				records = append(records, m)
+			}
+		}
+	})
+	return records, err
+}
+
+// partitionsIn lists the partitions whose records lie in some slots, as a request does.
+func partitionsIn(all []key.Slots) (partitions []byte) {
+	for _, slots := range all {
+		for slot := endOfPartition(slots.From); slot < slots.To; slot += slotsPerPartition {
+			partitions = binary.LittleEndian.AppendUint16(partitions, uint16(slot/slotsPerPartition))
+		}
+	}
+	return partitions
+}

@@ -1,0 +1,48 @@
+package bins
+
+import "bytes"
+
+// Span is a range of the values of an index, both ends included.
+type Span struct{ Lower, Upper [IndexValueLen]byte }
+
+// Search is what a query asks of an index.
+type Search struct {
+	// Spans hold the entries of all that is wanted, and maybe more. They are in order.
+	Spans  []Span
+	index  *Index
+	wanted func(data []byte) bool
+}
+
+// Search prepares a query: for integers from begin to end; for text or bytes equal to begin; for the
+// points in the region, or the regions around the point, whose GeoJSON is begin.
+func (x *Index) Search(begin, end []byte) (Search, uint8) {
+	s := Search{index: x, Spans: []Span{{IndexValue(x.Type, begin), IndexValue(x.Type, end)}}}
+	switch x.Type {
+	case ParticleInteger:
+		if len(begin) != 8 || len(end) != 8 || bytes.Compare(s.Spans[0].Lower[:], s.Spans[0].Upper[:]) > 0 {
+			return s, Parameter
+		}
+		s.wanted = func([]byte) bool { return true }
+	case ParticleGeo:
+		asked := newPlace(begin)
+		if asked == nil {
+			return s, GeoInvalid
+		}
+		s.Spans = asked.spans()
+		s.wanted = func(data []byte) bool { return asked.meets(newPlace(data[geoHead:])) }
+	default:
+		s.Spans[0].Upper = s.Spans[0].Lower
+		s.wanted = func(data []byte) bool { return bytes.Equal(data, begin) }
+	}
+	return s, OK
+}
+
+// Matches reports whether a record that an entry in the spans has led to is wanted. It may have
+// changed since, and several values can have the same entry.
+func (s *Search) Matches(entry, stored []byte) (found bool) {
+	s.index.Entries(stored, func(v [IndexValueLen]byte, data []byte) bool {
+		found = bytes.Equal(v[:], entry) && s.wanted(data)
+		return !found
+	})
+	return found
+}

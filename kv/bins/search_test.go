@@ -1,0 +1,78 @@
+package bins
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// hits says how often a query by an index returns a record with the bin b.
+func hits(t *testing.T, x Index, b value, asked []byte) (n int) {
+	require.NoError(t, x.Check())
+	stored := storedRecord(t, map[string]value{"b": b})
+	s, code := x.Search(asked, asked)
+	require.Equal(t, OK, code)
+	x.Entries(stored, func(v [IndexValueLen]byte, _ []byte) bool {
+		for _, span := range s.Spans {
+			if bytes.Compare(span.Lower[:], v[:]) <= 0 && bytes.Compare(v[:], span.Upper[:]) <= 0 && s.Matches(v[:], stored) {
+				n++
+			}
+		}
+		return true
+	})
+	return n
+}
+
+// TestGeoIndex: the index finds, once, what comparing without it finds, for regions of all sizes,
+// also at the poles and across the date line.
+func TestGeoIndex(t *testing.T) {
+	r, x, inside := rand.New(rand.NewPCG(3, 4)), Index{Bin: "b", Type: ParticleGeo}, 0
+	for i := range 2000 {
+		lng, lat, degrees := float64(r.IntN(13)*30-180), float64(r.IntN(7)*30-90), math.Pow(10, r.Float64()*7-5)
+		near := func() string {
+			return fmt.Sprintf("[%v,%v]", math.Remainder(lng+degrees*r.NormFloat64(), 360), max(-90, min(lat+degrees*r.NormFloat64(), 90)))
+		}
+		point := fmt.Appendf(nil, `{"type":"Point","coordinates":%s}`, near())
+		region := fmt.Appendf(nil, `{"type":"AeroCircle","coordinates":[%s,%v]}`, near(), degrees*150_000)
+		if i%2 == 0 && math.Abs(lat) < 90 {
+			region = fmt.Appendf(nil, `{"type":"Polygon","coordinates":[[%s,%s,%s,%[1]s]]}`, near(), near(), near())
+		}
+		want := 0
+		if newPlace(point).meets(newPlace(region)) {
+			want = 1
+		}
+		inside += want
+		require.Equal(t, want, hits(t, x, geoText(point), region), "%s in %s", point, region)
+		require.Equal(t, want, hits(t, x, geoText(region), point), "%s around %s", region, point)
+	}
+	require.Greater(t, inside, 400)
+	_, code := x.Search([]byte(`{"type":"Point","coordinates":[0,91]}`), nil)
+	require.Equal(t, GeoInvalid, code)
+}
+
+func TestIndexByContextAndExpression(t *testing.T) {
+	last := Index{Bin: "b", Type: ParticleString, Of: MapKeys, Context: string(pack(list(stepList, -1)))}
+	b := listOf(pairs{"x", 1}, pairs{"y", 1})
+	require.Equal(t, 1, hits(t, last, b, []byte("y")))
+	require.Zero(t, hits(t, last, b, []byte("x")))
+	require.Zero(t, hits(t, last, integer(1), []byte("y")))
+
+	twice := Index{Type: ParticleInteger, Expression: string(pack(list(22, list(81, 2, plain("b")), 2)))}
+	require.Equal(t, 1, hits(t, twice, integer(4), integer(8).data))
+	require.Zero(t, hits(t, twice, integer(4), integer(4).data))
+	require.Zero(t, hits(t, twice, b, integer(0).data))
+
+	for want, x := range map[string]Index{
+		"bins only":    {Type: ParticleInteger, Expression: string(pack(list(69)))},
+		"the type":     {Type: ParticleString, Expression: twice.Expression},
+		"either":       {Bin: "b", Type: ParticleInteger, Expression: twice.Expression},
+		"not a path":   {Bin: "b", Type: ParticleInteger, Context: "\x91"},
+		"nothing else": {Of: Members},
+	} {
+		require.ErrorContains(t, x.Check(), want)
+	}
+}

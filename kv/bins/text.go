@@ -1,0 +1,314 @@
+package bins
+
+import (
+	"encoding/base64"
+	"regexp"
+	"regexp/syntax"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
+)
+
+// Operations on text. Positions count code points, negative ones from the end, and are cut to
+// what there is. Those that change text are in textchange.go.
+
+// perTextByte is the cost of the most expensive of them, which look into Unicode's tables.
+const perTextByte = 32
+
+// textCall is one such operation under way. What it returns counts only while code is OK.
+type textCall struct {
+	text string
+	args *arguments
+	left *budget
+	code uint8
+}
+
+// callText carries out an operation on text.
+func callText(s *scope, v value, b []byte, changes bool) (after, result value, code uint8) {
+	q := parse(b)
+	if q.args.bad {
+		return v, value{}, Parameter
+	}
+	after, code = s.within(v, q.path, changes, func(v value) (value, uint8) {
+		c := textCall{text: string(v.data), args: &q.args, left: &s.left}
+		switch {
+		case v.particle != ParticleNone && !v.isText():
+			return v, BinType
+		case !utf8.Valid(v.data):
+			return v, NotApplicable
+		case !c.spend(perTextByte * (len(v.data) + len(b))):
+			return v, c.code
+		case changes:
+			return c.change(v, &q)
+		case q.number >= int64(len(textReads)):
+			return v, Parameter
+		case v.particle == ParticleNone:
+			return v, OK
+		}
+		if result = textReads[q.number](&c); q.args.bad {
+			return v, Parameter
+		}
+		return v, c.code
+	})
+	return after, result, code
+}
+
+var textReads = [...]func(c *textCall) value{
+	0:  func(c *textCall) value { return integer(int64(utf8.RuneCountInString(c.text))) },
+	1:  func(c *textCall) value { from, to := c.span(); return textValue(c.text[from:to]) },
+	2:  func(c *textCall) value { return textValue(firstRunes(c.text[c.position():], 1)) },
+	3:  (*textCall).find,
+	4:  canonically(strings.Contains),
+	5:  canonically(strings.HasPrefix),
+	6:  canonically(strings.HasSuffix),
+	7:  (*textCall).toInteger,
+	8:  (*textCall).toFloat,
+	9:  func(c *textCall) value { return integer(int64(len(c.text))) },
+	10: (*textCall).isNumeric,
+	11: func(c *textCall) value { return boolean(!strings.ContainsFunc(c.text, unicode.IsLower)) },
+	12: func(c *textCall) value { return boolean(!strings.ContainsFunc(c.text, unicode.IsUpper)) },
+	13: func(c *textCall) value { return value{ParticleBytes, []byte(c.text)} },
+	14: (*textCall).split,
+	15: (*textCall).fromBase64,
+	16: (*textCall).matches,
+}
+
+func textValue(s string) value { return value{ParticleString, []byte(s)} }
+
+// text returns the next argument, which is valid UTF-8.
+func (a *arguments) text() string {
+	h := next(a.any())
+	a.bad = a.bad || h.kind != kindText || !utf8.Valid(h.text)
+	return string(h.text)
+}
+
+// separator returns the next argument if there is one.
+func (a *arguments) separator() string {
+	if a.left == 0 {
+		return ""
+	}
+	return a.text()
+}
+
+// require ends the operation with a code unless something holds.
+func (c *textCall) require(holds bool, code uint8) bool {
+	if !holds && c.code == OK {
+		c.code = code
+	}
+	return holds
+}
+
+func (c *textCall) spend(work int) bool { return c.require(c.left.spend(work), Parameter) }
+
+func firstRunes(s string, n int) string {
+	for at := range s {
+		if n--; n < 0 {
+			return s[:at]
+		}
+	}
+	return s
+}
+
+// position returns the next argument as an offset in bytes.
+func (c *textCall) position() int {
+	n := c.args.place()
+	if n < 0 {
+		n += utf8.RuneCountInString(c.text)
+	}
+	return len(firstRunes(c.text, n))
+}
+
+// span reads a position and, if there is one, an end, which is outside.
+func (c *textCall) span() (from, to int) {
+	if from = c.position(); c.args.left == 0 {
+		return from, len(c.text)
+	}
+	return from, max(from, c.position())
+}
+
+// canonically compares without regard to whether accents are composed with their letters.
+func canonically(test func(text, part string) bool) func(*textCall) value {
+	return func(c *textCall) value { return boolean(test(norm.NFC.String(c.text), norm.NFC.String(c.args.text()))) }
+}
+
+// spelled returns part composed or decomposed, if only so the text has it.
+func (c *textCall) spelled(part string) string {
+	for _, form := range [...]string{part, norm.NFC.String(part), norm.NFD.String(part)} {
+		if strings.Contains(c.text, form) {
+			return form
+		}
+	}
+	return part
+}
+
+// find returns the position of the nth occurrence, counted from the end if negative; or -1.
+func (c *textCall) find() value {
+	part, nth := c.spelled(c.args.text()), c.args.integerOr(1)
+	if !c.require(nth != 0, Parameter) || part == "" {
+		return integer(0)
+	}
+	count := int64(strings.Count(c.text, part))
+	if nth < 0 {
+		nth += count + 1
+	}
+	if nth < 1 || nth > count {
+		return integer(-1)
+	}
+	end := 0
+	for range nth {
+		end += strings.Index(c.text[end:], part) + len(part)
+	}
+	return integer(int64(utf8.RuneCountInString(c.text[:end-len(part)])))
+}
+
+func (c *textCall) toInteger() value {
+	n, err := strconv.ParseInt(c.text, 10, 64)
+	c.require(err == nil, NotApplicable)
+	return integer(n)
+}
+
+func (c *textCall) toFloat() value {
+	f, ok := parseDecimal(c.text)
+	c.require(ok, NotApplicable)
+	return float(f)
+}
+
+// parseDecimal does not take Go's words for infinity, or its hexadecimal numbers.
+func parseDecimal(s string) (float64, bool) {
+	f, err := strconv.ParseFloat(s, 64)
+	return f, err == nil && strings.Trim(s, "0123456789+-.eE") == ""
+}
+
+func (c *textCall) isNumeric() value {
+	const anyNumber, onlyInteger, onlyFloat = 0, 1, 2
+	_, is := parseDecimal(c.text)
+	switch wanted := c.args.integerOr(anyNumber); wanted {
+	case onlyInteger:
+		_, err := strconv.ParseInt(c.text, 10, 64)
+		is = err == nil
+	case onlyFloat:
+		_, fraction, _ := strings.Cut(c.text, ".")
+		is = is && strings.IndexAny(fraction, "0123456789") == 0
+	default:
+		c.require(wanted == anyNumber, Parameter)
+	}
+	return boolean(is)
+}
+
+func (c *textCall) split() value {
+	parts := strings.Split(c.text, c.args.separator())
+	packed := appendHead(nil, kindList, len(parts), 0)
+	for _, part := range parts {
+		packed = appendTyped(packed, ParticleString, []byte(part))
+	}
+	return value{ParticleList, packed}
+}
+
+func (c *textCall) fromBase64() value {
+	b, err := base64.StdEncoding.DecodeString(c.text)
+	c.require(err == nil, NotApplicable)
+	return value{ParticleBytes, b}
+}
+
+func (c *textCall) matches() value {
+	re, search := c.regexp(c.args.text(), c.args.integerOr(0))
+	return boolean(re != nil && c.spend(search) && re.MatchString(c.text))
+}
+
+// regexp compiles a pattern in Perl's syntax as Go has it, and tells the most that one search of
+// the text can cost. It returns nil if the operation has failed.
+func (c *textCall) regexp(pattern string, flags int64) (re *regexp.Regexp, search int) {
+	options := syntax.Perl
+	for bit, option := range [...]syntax.Flags{syntax.FoldCase, syntax.OneLine, syntax.DotNL} {
+		if flags&(1<<bit) != 0 {
+			options ^= option
+		}
+	}
+	re, steps := compileRegexp(pattern, options)
+	if !c.require(re != nil, Parameter) || !c.spend(perElement*steps) {
+		return nil, 0
+	}
+	return re, (len(c.text) + 1) * steps
+}
+
+// asText writes a number, a bool or bytes as text.
+func (v value) asText() (value, uint8) {
+	switch {
+	case v.particle == ParticleNone:
+		return v, OK
+	case v.particle == ParticleInteger:
+		return textValue(strconv.FormatInt(v.integer(), 10)), OK
+	case v.particle == ParticleFloat:
+		return textValue(strconv.FormatFloat(v.float(), 'g', -1, 64)), OK
+	case v.particle == ParticleBool:
+		return textValue(strconv.FormatBool(v.data[0] != 0)), OK
+	case !v.isText() && !v.isBytes():
+		return value{}, BinType
+	case !utf8.Valid(v.data):
+		return value{}, NotApplicable
+	}
+	return value{ParticleString, v.data}, OK
+}
+
+func (r *run) toText(op *Op) (value, uint8) {
+	v := r.rec.get(op.Name)
+	r.left.spend(len(v.data))
+	return v.asText()
+}
+
+func toTextExpression(c *compiler, a *arguments) expression {
+	e := c.next(a, typeUnknown)
+	return expression{typeText, func(s *scope) operand {
+		o := e.eval(s)
+		if !s.left.spend(len(o.data)) {
+			return unknown
+		}
+		v, _ := o.value().asText() // no value is unknown
+		return v.operand()
+	}}
+}
+
+// joinTexts is the operation on a list of texts that undoes split.
+func joinTexts(c *collection, a *arguments) (value, uint8) {
+	separator := a.separator()
+	switch added := len(separator) * len(c.values); {
+	case added > MaxBytes:
+		return value{}, TooBig
+	case a.bad || !c.left.spend(added):
+		return value{}, Parameter
+	}
+	parts := make([]string, len(c.values))
+	for i, v := range c.values {
+		h := next(v)
+		if h.kind != kindText {
+			return value{}, Parameter
+		}
+		parts[i] = string(h.text)
+	}
+	return textValue(strings.Join(parts, separator)), OK
+}
+
+// toBase64 is the operation on bytes: [offset, size [, 1: the size is what is left out at the end]].
+func toBase64(b []byte, a *arguments) (value, uint8) {
+	from, size := 0, len(b)
+	if a.left > 0 {
+		from, size = a.place(), a.place()
+	}
+	if from < 0 {
+		from += len(b)
+	}
+	to := from + size
+	if a.integerOr(0)&1 != 0 {
+		to = len(b) - size
+	}
+	switch {
+	case a.bad || from < 0 || size < 0:
+		return value{}, Parameter
+	case to < from || to > len(b):
+		return value{}, NotApplicable
+	}
+	return textValue(base64.StdEncoding.EncodeToString(b[from:to])), OK
+}

@@ -1,0 +1,111 @@
+package bins
+
+import (
+	"strings"
+	"testing"
+	"unicode"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/text/cases"
+	"golang.org/x/text/unicode/norm"
+)
+
+// textCases are a text, an operation, and its result, the text afterwards, or its code.
+var textCases = []struct {
+	text    any
+	request []any
+	want    any
+}{
+	{"héllo", list(0), 5},
+	{"héllo", list(1, 1, -1), "éll"},
+	{"héllo", list(1, 4, 2), ""},
+	{"héllo", list(2, -4), "é"},
+	{"éabab", list(3, "ab", -1), 3},
+	{"éabab", list(3, "ab", 3), -1},
+	{"e\u0301x", list(5, "é"), true},
+	{"-12", list(7), -12},
+	{"inf", list(8), NotApplicable},
+	{"5", list(10, 2), false},
+	{"5.0", list(10, 2), true},
+	{"A1", list(11), true},
+	{"a,,é", list(14, ","), list("a", "", "é")},
+	{"aé", list(14), list("a", "é")},
+	{"AUI=", list(15), value{ParticleBytes, []byte{1, 0x42}}},
+	{"x\nAb1", list(16, `^a\w\d`, 3), true},
+	{"x\nAb1", list(16, `^a\w\d`, 1), false},
+	{"x", list(17), Parameter},
+	{7, list(0), BinType},
+	{"\xff", list(0), NotApplicable},
+	{"héllo", list(50, -3, "_"), "hé_llo"},
+	{"héllo", list(51, 1, "ab"), "hablo"},
+	{"a", list(52, list("b", "c")), "abc"},
+	{"héllo", list(53, 2), "hé"},
+	{"aaa", list(54, list("a", "b")), "baa"},
+	{"aaa", list(55, list("a", "")), ""},
+	{"straße", list(56), "STRASSE"},
+	{"e\u0301", list(59), "é"},
+	{" a ", list(60), "a "},
+	{"é", list(63, 4, "äb"), "äbäé"},
+	{"a", list(64, 1<<50, "x"), TooBig},
+	{"ab", list(65, 1<<62), TooBig},
+	{"ab", list(65, -1, writeNoFail), "ab"},
+	{"a1b2", list(66, list(`(\d)`, `$1x\$`), 16), "a1x$b2x$"},
+	{"a1b2", list(66, list(`\d`, ``), 0), "ab2"},
+	{"a", list(67, "b", writeCreateOnly), BinExists},
+	{"a", list(56, writeCreateOnly|writeNoFail), Parameter},
+	{nil, list(68, "b"), "b"},
+	{nil, list(68, "b", writeUpdateOnly), nil},
+	{nil, list(56), nil},
+	{list("a"), list(inPath, list(stepList, 0), list(67, "b")), list("ab")},
+}
+
+func textCode(request []any) byte {
+	if request[0].(int) < 50 {
+		return OpTextRead
+	}
+	return OpTextModify
+}
+
+func TestText(t *testing.T) {
+	for _, c := range textCases {
+		changes := textCode(c.request) == OpTextModify
+		after, got, code := callText(&scope{left: maxWork}, unpacked(pack(c.text)), pack(c.request), changes)
+		if want, fails := c.want.(uint8); fails {
+			require.Equal(t, want, code, "%v", c)
+			continue
+		}
+		if changes {
+			got = after
+		}
+		require.Equal(t, OK, code, "%v", c)
+		require.Equal(t, pack(c.want), got.packed(), "%v", c)
+	}
+}
+
+// TestReplacingOutOfBudget: it fails, and does not replace only some.
+func TestReplacingOutOfBudget(t *testing.T) {
+	_, _, code := callText(&scope{left: 1 << 20}, textValue(strings.Repeat("a", 5000)), pack(list(66, list("a", "b"), 16)), true)
+	require.Equal(t, Parameter, code)
+}
+
+func TestMakingText(t *testing.T) {
+	for want, c := range map[string]struct {
+		before  value
+		code    byte
+		request []any
+	}{
+		"0.5":  {float(0.5), OpToText, nil},
+		"a-b":  {listOf("a", "b"), OpCDTRead, list(numberOfJoin, "-")},
+		"QgM=": {value{ParticleBytes, []byte{1, 0x42, 3}}, OpBitsRead, list(numberOfBase64, -2, 0, 1)},
+		"77":   {integer(7), OpExpRead, list(list(127, 3, 0x43, list(65, 2), list(99, list(81, 2, plain("b")))))},
+	} {
+		_, got := do(t, c.before, c.code, c.request...)
+		require.Equal(t, textValue(want), got)
+	}
+}
+
+// TestUnicodeVersion fails when new tables come with Go. Replicas of two releases would then store
+// different text for the same entry, so the change needs a new version of the log's format.
+func TestUnicodeVersion(t *testing.T) {
+	require.Equal(t, []string{"15.0.0", "15.0.0", "15.0.0"}, []string{unicode.Version, cases.UnicodeVersion, norm.Version})
+}

@@ -1,0 +1,148 @@
+package bins
+
+import (
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/cases"
+	"golang.org/x/text/language"
+	"golang.org/x/text/unicode/norm"
+)
+
+// textChange is an operation that changes text. It reads its arguments up to the write flags.
+type textChange struct {
+	makes bool // an absent bin counts as empty text; else it stays absent
+	run   func(c *textCall) string
+}
+
+var textChanges = map[int64]textChange{
+	50: {true, func(c *textCall) string { at := c.position(); return c.text[:at] + c.args.text() + c.text[at:] }},
+	51: {true, (*textCall).overwrite},
+	52: {true, func(c *textCall) string { return c.text + strings.Join(c.args.texts(), "") }},
+	53: {false, func(c *textCall) string { from, to := c.span(); return c.text[:from] + c.text[to:] }},
+	54: {false, func(c *textCall) string { return c.replace(1) }},
+	55: {false, func(c *textCall) string { return c.replace(farAway) }},
+	56: {false, func(c *textCall) string { return cases.Upper(language.Und).String(c.text) }},
+	57: {false, func(c *textCall) string { return cases.Lower(language.Und).String(c.text) }},
+	58: {false, func(c *textCall) string { return cases.Fold().String(c.text) }},
+	59: {false, func(c *textCall) string { return norm.NFC.String(c.text) }},
+	60: {false, func(c *textCall) string { return strings.TrimLeftFunc(c.text, unicode.IsSpace) }},
+	61: {false, func(c *textCall) string { return strings.TrimRightFunc(c.text, unicode.IsSpace) }},
+	62: {false, func(c *textCall) string { return strings.TrimSpace(c.text) }},
+	63: {true, func(c *textCall) string { return c.padding() + c.text }},
+	64: {true, func(c *textCall) string { return c.text + c.padding() }},
+	65: {true, func(c *textCall) string { return c.repeated(c.text, c.args.place()) }},
+	66: {false, (*textCall).replaceMatches},
+	67: {true, func(c *textCall) string { return c.text + c.args.text() }},
+	68: {true, func(c *textCall) string { return c.args.text() + c.text }},
+}
+
+func (c *textCall) change(v value, q *request) (value, uint8) {
+	op, known := textChanges[q.number]
+	if !known {
+		return v, Parameter
+	}
+	text := op.run(c)
+	flags := c.args.integerOr(0)
+	exists, createOnly, updateOnly := v.particle != ParticleNone, flags&writeCreateOnly != 0, flags&writeUpdateOnly != 0
+	c.require(!exists || !createOnly, BinExists)
+	c.fits(len(text))
+	switch {
+	case c.args.bad, createOnly && (updateOnly || !op.makes || len(q.path) > 0):
+		return v, Parameter
+	case !exists && (updateOnly || !op.makes), c.code != OK && flags&writeNoFail != 0:
+		return v, OK
+	}
+	return textValue(text), c.code
+}
+
+// fits is asked before text of a size is made.
+func (c *textCall) fits(size int) bool { return c.require(size <= MaxBytes, TooBig) && c.spend(size) }
+
+// texts returns the next argument, a list of texts.
+func (a *arguments) texts() (all []string) {
+	for _, v := range a.patterns() {
+		one := arguments{rest: v, left: 1}
+		all = append(all, one.text())
+		a.bad = a.bad || one.bad
+	}
+	return all
+}
+
+func (a *arguments) textPair() (first, second string) {
+	both := a.texts()
+	if a.bad = a.bad || len(both) != 2; a.bad {
+		return "", ""
+	}
+	return both[0], both[1]
+}
+
+func (c *textCall) overwrite() string {
+	at, with := c.position(), c.args.text()
+	covered := firstRunes(c.text[at:], utf8.RuneCountInString(with))
+	return c.text[:at] + with + c.text[at+len(covered):]
+}
+
+func (c *textCall) replace(most int) string {
+	part, with := c.args.textPair()
+	part = c.spelled(part)
+	n := min(most, strings.Count(c.text, part))
+	if !c.require(part != "", Parameter) || !c.fits(len(c.text)+n*(len(with)-len(part))) {
+		return ""
+	}
+	return strings.Replace(c.text, part, with, n)
+}
+
+func (c *textCall) repeated(s string, n int) string {
+	if !c.require(n >= 0, Parameter) || !c.fits(len(s)*min(n, MaxBytes+1)) {
+		return ""
+	}
+	return strings.Repeat(s, n)
+}
+
+func (c *textCall) padding() string {
+	length, with := c.args.place(), c.args.text()
+	missing := length - utf8.RuneCountInString(c.text)
+	if !c.require(length >= 0 && with != "", Parameter) || missing <= 0 {
+		return ""
+	}
+	return firstRunes(c.repeated(with, 1+missing/utf8.RuneCountInString(with)), missing)
+}
+
+// replaceMatches pays for a whole search at each match, which is what the worst pattern takes.
+func (c *textCall) replaceMatches() string {
+	const everyMatch = 16
+	pattern, with := c.args.textPair()
+	flags := c.args.integerOr(0)
+	re, search := c.regexp(pattern, flags)
+	if re == nil || !c.spend(search) {
+		return ""
+	}
+	most, each := 1, search+len(with)
+	if flags&everyMatch != 0 {
+		most += int(*c.left) / each
+	}
+	var out []byte
+	template, done := goTemplate(with), 0
+	for _, m := range re.FindAllStringSubmatchIndex(c.text, most) {
+		if !c.spend(each) || !c.require(len(out)+strings.Count(template, "$")*(m[1]-m[0]) <= maxLive, TooBig) {
+			return ""
+		}
+		out, done = re.ExpandString(append(out, c.text[done:m[0]]...), template, c.text, m), m[1]
+	}
+	return string(out) + c.text[done:]
+}
+
+var templateParts = regexp.MustCompile(`\\.|\$\d+`)
+
+// goTemplate rewrites a replacement in which $1x is group 1 and an x, and a backslash quotes.
+func goTemplate(with string) string {
+	return templateParts.ReplaceAllStringFunc(with, func(part string) string {
+		if part[0] == '$' {
+			return "${" + part[1:] + "}"
+		}
+		return strings.ReplaceAll(part[1:], "$", "$$")
+	})
+}
