@@ -109,12 +109,13 @@ func TestTransactionsOverRecords(t *testing.T) {
 		conn := DialAerospike(t, c.Addr("replica1"))
 		open, committed, orphan := rawTxn{t, conn, 1}, rawTxn{t, conn, 2}, rawTxn{t, conn, 3}
 		open.open("open")
-		open.lock("open")
+		open.lock("open", rawTimeoutSec)
 		committed.open("committed")
-		committed.lock("committed")
+		committed.lock("committed", txn.MaxTimeoutSec) // found by way of the monitor
+		committed.lock("unlisted", rawTimeoutSec)      // finds the monitor
 		require.Equal(t, aerospike.OK, committed.commit())
-		orphan.lock("orphan")
-		for name, want := range map[string]int64{"open": 1, "committed": 2, "orphan": 1} {
+		orphan.lock("orphan", rawTimeoutSec)
+		for name, want := range map[string]int64{"open": 1, "committed": 2, "unlisted": 2, "orphan": 1} {
 			c.Eventually("release of "+name, func() error { return countUp(b, name) })
 			requireCount(t, b, name, want)
 		}
@@ -159,8 +160,8 @@ func (x rawTxn) open(name string) {
 	))
 }
 
-func (x rawTxn) lock(name string) {
-	in := aerospike.Txn{ID: x.id, Deadline: uint32(time.Now().Unix()-aerospike.ExpiryEpochUnix) + rawTimeoutSec}
+func (x rawTxn) lock(name string, seconds uint32) {
+	in := aerospike.Txn{ID: x.id, Deadline: uint32(time.Now().Unix()-aerospike.ExpiryEpochUnix) + seconds}
 	require.Equal(x.t, aerospike.OK, x.write("s", client.BinName("s", name).Digest, in, 0, client.BinAdd("n", 1)))
 }
 
