@@ -292,8 +292,12 @@ func (c *command) Found(s kv.Status, r *kv.Record, now uint32) {
 		c.refuse(statusCodes[s])
 		return
 	}
+	ops := c.ops
+	if c.readsAll() {
+		ops = nil
+	}
 	out, err := row.Read(r, &row.Request{
-		Key: c.stored, Set: c.set, UserKey: c.userKey, Filter: c.filter, Ops: c.ops, NowMS: (uint64(now) + key.EpochUnix) * 1000,
+		Key: c.stored, Set: c.set, UserKey: c.userKey, Filter: c.filter, Ops: ops, NowMS: (uint64(now) + key.EpochUnix) * 1000,
 	})
 	if err != nil {
 		c.session.front.throttledError(err, "record cannot be read")
@@ -307,7 +311,9 @@ func (c *command) Found(s kv.Status, r *kv.Record, now uint32) {
 	if out.Code == aerospike.OK {
 		c.renewal = renewalOf(r, c.request.TTL, now)
 	}
-	c.reply(&out)
+	if c.reply(&out); out.Code == aerospike.OK && c.readsAll() {
+		c.appendAllBins(r.Value)
+	}
 }
 
 // Refuse implements gate.Caller.

@@ -1,11 +1,13 @@
 package aerospike
 
 import (
+	"encoding/binary"
 	"strings"
 
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -96,4 +98,23 @@ func (c *command) appendResults(results []bins.Result) (n int) {
 
 func (c *command) appendResult(r *bins.Result) {
 	c.answer = aerospike.AppendOp(c.answer, c.ops[r.Op].Code, r.Particle, r.Name, r.Value)
+}
+
+// readsAll says that the command is a plain get.
+func (c *command) readsAll() bool {
+	return len(c.ops) == 1 && c.ops[0].Code == bins.OpRead && c.ops[0].Name == "" && c.request.Info2&aerospike.Info2RespondAllOps == 0
+}
+
+// appendAllBins completes the answer to a plain get straight from the stored row, without allocating.
+func (c *command) appendAllBins(stored []byte) {
+	r, err := row.Decode(stored)
+	n := uint16(0)
+	if err != nil || !bins.Each(r.Bins, func(name []byte, particle byte, value []byte) {
+		c.answer = aerospike.AppendOp(c.answer, bins.OpRead, particle, name, value)
+		n++
+	}) {
+		c.refuse(aerospike.ServerError)
+		return
+	}
+	binary.BigEndian.PutUint16(c.answer[aerospike.MessageHeaderLen-2:], n)
 }
