@@ -63,6 +63,13 @@ func TestCopyAerospike(t *testing.T) {
 		require.NoError(t, a.Records(ctx))
 		require.Equal(t, want, copied)
 	}
+	require.Equal(t, "ok", conn.Ask("udf-put:filename=one.lua;content=ZnVuY3Rpb24gb25lKHIsIGEpIHJldHVybiBhICsgMSBlbmQ=;udf-type=LUA"))
+	c.Eventually("the script is taken", func() error {
+		if n, err := a.Scripts(ctx); n != 1 {
+			return errors.Join(err, errors.New("none is listed"))
+		}
+		return nil
+	})
 	c.Eventually("the index is copied", func() error {
 		_, err := a.Indexes(ctx)
 		if got := conn.Ask("sindex/new"); got != "ns=new:indexname=by_l:set=s:bin=l:type=numeric:indextype=list:context=null:exp=null:state=RW" {
