@@ -5777,6 +5777,7 @@ func (p *SyncRequest) String() string {
 //   - Gone
 //   - Hint
 //   - Expelled
+//   - Demanded
 //   - Clock
 //   - Catalog
 //   - CatalogIndex
@@ -5796,7 +5797,8 @@ type SyncResponse struct {
 	Gone          []*ReplicaRef        `thrift:"gone,11" db:"gone" json:"gone"`
 	Hint          string               `thrift:"hint,12" db:"hint" json:"hint"`
 	Expelled      bool                 `thrift:"expelled,13" db:"expelled" json:"expelled"`
-	// unused fields # 14 to 19
+	Demanded      []int32              `thrift:"demanded,14" db:"demanded" json:"demanded"`
+	// unused fields # 15 to 19
 	Clock        *ClockAnswer `thrift:"clock,20" db:"clock" json:"clock,omitempty"`
 	Catalog      []byte       `thrift:"catalog,21" db:"catalog" json:"catalog"`
 	CatalogIndex int64        `thrift:"catalog_index,22" db:"catalog_index" json:"catalog_index"`
@@ -5874,6 +5876,10 @@ func (p *SyncResponse) GetHint() string {
 
 func (p *SyncResponse) GetExpelled() bool {
 	return p.Expelled
+}
+
+func (p *SyncResponse) GetDemanded() []int32 {
+	return p.Demanded
 }
 
 var SyncResponse_Clock_DEFAULT *ClockAnswer
@@ -6059,6 +6065,16 @@ func (p *SyncResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 		case 13:
 			if fieldTypeId == thrift.BOOL {
 				if err := p.ReadField13(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 14:
+			if fieldTypeId == thrift.LIST {
+				if err := p.ReadField14(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -6289,6 +6305,28 @@ func (p *SyncResponse) ReadField13(ctx context.Context, iprot thrift.TProtocol) 
 	return nil
 }
 
+func (p *SyncResponse) ReadField14(ctx context.Context, iprot thrift.TProtocol) error {
+	_, size, err := iprot.ReadListBegin(ctx)
+	if err != nil {
+		return thrift.PrependError("error reading list begin: ", err)
+	}
+	tSlice := make([]int32, 0, thrift.PreallocSize(size))
+	p.Demanded = tSlice
+	for i := 0; i < size; i++ {
+		var _elem19 int32
+		if v, err := iprot.ReadI32(ctx); err != nil {
+			return thrift.PrependError("error reading field 0: ", err)
+		} else {
+			_elem19 = v
+		}
+		p.Demanded = append(p.Demanded, _elem19)
+	}
+	if err := iprot.ReadListEnd(ctx); err != nil {
+		return thrift.PrependError("error reading list end: ", err)
+	}
+	return nil
+}
+
 func (p *SyncResponse) ReadField20(ctx context.Context, iprot thrift.TProtocol) error {
 	p.Clock = &ClockAnswer{}
 	if err := p.Clock.Read(ctx, iprot); err != nil {
@@ -6332,19 +6370,19 @@ func (p *SyncResponse) ReadField30(ctx context.Context, iprot thrift.TProtocol) 
 	tMap := make(map[string]string, thrift.PreallocSize(size))
 	p.Modules = tMap
 	for i := 0; i < size; i++ {
-		var _key19 string
+		var _key20 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_key19 = v
+			_key20 = v
 		}
-		var _val20 string
+		var _val21 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_val20 = v
+			_val21 = v
 		}
-		p.Modules[_key19] = _val20
+		p.Modules[_key20] = _val21
 	}
 	if err := iprot.ReadMapEnd(ctx); err != nil {
 		return thrift.PrependError("error reading map end: ", err)
@@ -6394,6 +6432,9 @@ func (p *SyncResponse) Write(ctx context.Context, oprot thrift.TProtocol) error 
 			return err
 		}
 		if err := p.writeField13(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField14(ctx, oprot); err != nil {
 			return err
 		}
 		if err := p.writeField20(ctx, oprot); err != nil {
@@ -6622,6 +6663,27 @@ func (p *SyncResponse) writeField13(ctx context.Context, oprot thrift.TProtocol)
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 13:expelled: ", p), err)
+	}
+	return err
+}
+
+func (p *SyncResponse) writeField14(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "demanded", thrift.LIST, 14); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 14:demanded: ", p), err)
+	}
+	if err := oprot.WriteListBegin(ctx, thrift.I32, len(p.Demanded)); err != nil {
+		return thrift.PrependError("error writing list begin: ", err)
+	}
+	for _, v := range p.Demanded {
+		if err := oprot.WriteI32(ctx, int32(v)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T. (0) field write error: ", p), err)
+		}
+	}
+	if err := oprot.WriteListEnd(ctx); err != nil {
+		return thrift.PrependError("error writing list end: ", err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 14:demanded: ", p), err)
 	}
 	return err
 }
@@ -7610,13 +7672,13 @@ func (p *StatusResponse) ReadField3(ctx context.Context, iprot thrift.TProtocol)
 	tSlice := make([]*ReplicaReport, 0, thrift.PreallocSize(size))
 	p.Replicas = tSlice
 	for i := 0; i < size; i++ {
-		_elem26 := &ReplicaReport{
+		_elem28 := &ReplicaReport{
 			CompactionState: 0,
 		}
-		if err := _elem26.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem26), err)
+		if err := _elem28.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem28), err)
 		}
-		p.Replicas = append(p.Replicas, _elem26)
+		p.Replicas = append(p.Replicas, _elem28)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8146,11 +8208,11 @@ func (p *MetaListResponse) ReadField2(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*MetaPlace, 0, thrift.PreallocSize(size))
 	p.Metas = tSlice
 	for i := 0; i < size; i++ {
-		_elem28 := &MetaPlace{}
-		if err := _elem28.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem28), err)
+		_elem30 := &MetaPlace{}
+		if err := _elem30.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem30), err)
 		}
-		p.Metas = append(p.Metas, _elem28)
+		p.Metas = append(p.Metas, _elem30)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8345,11 +8407,11 @@ func (p *MetaLifeRequest) ReadField2(ctx context.Context, iprot thrift.TProtocol
 	tSlice := make([]*NodeLife, 0, thrift.PreallocSize(size))
 	p.Lives = tSlice
 	for i := 0; i < size; i++ {
-		_elem30 := &NodeLife{}
-		if err := _elem30.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem30), err)
+		_elem32 := &NodeLife{}
+		if err := _elem32.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem32), err)
 		}
-		p.Lives = append(p.Lives, _elem30)
+		p.Lives = append(p.Lives, _elem32)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8859,11 +8921,11 @@ func (p *HeldReplica) ReadField7(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]*ReplicaMember, 0, thrift.PreallocSize(size))
 	p.Members = tSlice
 	for i := 0; i < size; i++ {
-		_elem32 := &ReplicaMember{}
-		if err := _elem32.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem32), err)
+		_elem34 := &ReplicaMember{}
+		if err := _elem34.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem34), err)
 		}
-		p.Members = append(p.Members, _elem32)
+		p.Members = append(p.Members, _elem34)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8888,13 +8950,13 @@ func (p *HeldReplica) ReadField9(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]int64, 0, thrift.PreallocSize(size))
 	p.Removed = tSlice
 	for i := 0; i < size; i++ {
-		var _elem33 int64
+		var _elem35 int64
 		if v, err := iprot.ReadI64(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem33 = v
+			_elem35 = v
 		}
-		p.Removed = append(p.Removed, _elem33)
+		p.Removed = append(p.Removed, _elem35)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9387,11 +9449,11 @@ func (p *HoldingsResponse) ReadField5(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*TableConfig, 0, thrift.PreallocSize(size))
 	p.Tables = tSlice
 	for i := 0; i < size; i++ {
-		_elem36 := &TableConfig{}
-		if err := _elem36.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem36), err)
+		_elem38 := &TableConfig{}
+		if err := _elem38.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem38), err)
 		}
-		p.Tables = append(p.Tables, _elem36)
+		p.Tables = append(p.Tables, _elem38)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9407,11 +9469,11 @@ func (p *HoldingsResponse) ReadField6(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*ReplicaAssignment, 0, thrift.PreallocSize(size))
 	p.Replicas = tSlice
 	for i := 0; i < size; i++ {
-		_elem37 := &ReplicaAssignment{}
-		if err := _elem37.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem37), err)
+		_elem39 := &ReplicaAssignment{}
+		if err := _elem39.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem39), err)
 		}
-		p.Replicas = append(p.Replicas, _elem37)
+		p.Replicas = append(p.Replicas, _elem39)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9427,11 +9489,11 @@ func (p *HoldingsResponse) ReadField7(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*NodeEndpoint, 0, thrift.PreallocSize(size))
 	p.Nodes = tSlice
 	for i := 0; i < size; i++ {
-		_elem38 := &NodeEndpoint{}
-		if err := _elem38.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem38), err)
+		_elem40 := &NodeEndpoint{}
+		if err := _elem40.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem40), err)
 		}
-		p.Nodes = append(p.Nodes, _elem38)
+		p.Nodes = append(p.Nodes, _elem40)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9456,11 +9518,11 @@ func (p *HoldingsResponse) ReadField9(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*HeldReplica, 0, thrift.PreallocSize(size))
 	p.Held = tSlice
 	for i := 0; i < size; i++ {
-		_elem39 := &HeldReplica{}
-		if err := _elem39.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem39), err)
+		_elem41 := &HeldReplica{}
+		if err := _elem41.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem41), err)
 		}
-		p.Held = append(p.Held, _elem39)
+		p.Held = append(p.Held, _elem41)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -11067,11 +11129,11 @@ func (p *TxnResponse) ReadField4(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]*VersionedRecord, 0, thrift.PreallocSize(size))
 	p.Got = tSlice
 	for i := 0; i < size; i++ {
-		_elem44 := &VersionedRecord{}
-		if err := _elem44.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem44), err)
+		_elem46 := &VersionedRecord{}
+		if err := _elem46.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem46), err)
 		}
-		p.Got = append(p.Got, _elem44)
+		p.Got = append(p.Got, _elem46)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -13642,11 +13704,11 @@ func (p *RangeResponse) ReadField3(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]*RangeRow, 0, thrift.PreallocSize(size))
 	p.Rows = tSlice
 	for i := 0; i < size; i++ {
-		_elem46 := &RangeRow{}
-		if err := _elem46.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem46), err)
+		_elem48 := &RangeRow{}
+		if err := _elem48.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem48), err)
 		}
-		p.Rows = append(p.Rows, _elem46)
+		p.Rows = append(p.Rows, _elem48)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)

@@ -215,6 +215,7 @@ struct sync_response {
   11: list<replica_ref> gone    // of the reported replicas: those whose data may go, also if unchanged
   12: string hint               // why err is not ERR_OK, or why the node is given nothing yet; for people
   13: bool expelled             // another process has the node's place: close all replicas at once
+  14: list<i32> demanded        // tables that clients ask for, in ascending order: open their replicas first
   20: optional clock_answer clock
   21: binary catalog            // a copy of the whole catalog to be kept; empty = the node goes on with what it has
   22: i64 catalog_index         // of that copy

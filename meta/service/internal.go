@@ -115,7 +115,7 @@ func (s *Service) sync(ctx context.Context, q *arion.SyncRequest, came time.Time
 	s.o.Tracker.Synced(q)
 	r := desiredState(state, q)
 	r.Clock = s.o.Clocks.Answer(q.Node.NodeID, q.Clock, came)
-	r.Gone = gone(state, held)
+	r.Gone, r.Demanded = gone(state, held), s.demand.among(q.Replicas, came)
 	if old := s.predecessor(state, state.Node(q.Node.NodeID)); old != nil {
 		r.Hint = s.tellUnmounted(q.Node, old)
 	}

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"time"
 
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -22,6 +23,7 @@ func (s *Service) queryConfig(ctx context.Context, q *admin.QueryCfgRequest) (*a
 	if c := routable(t); c != code.OK {
 		return s.noConfig(c, ""), nil
 	}
+	s.demand.note(t.ID, time.Now())
 	for !s.o.Tracker.Informed(state.Nodes()) {
 		if !pause(ctx, s.o.Tracker.Changed()) {
 			return nil, ctx.Err()

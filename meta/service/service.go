@@ -83,6 +83,7 @@ type Service struct {
 	resolver resolver
 	throttle *obs.Throttle
 	copies   copies
+	demand   demand
 	drops    singleflight.Group // by table
 	merging  atomic.Bool        // a server that came late is being taken in
 

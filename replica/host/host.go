@@ -121,6 +121,8 @@ type Host struct {
 
 	mu       sync.Mutex
 	slots    map[ref]*slot
+	tasks    []task  // that wait for openQueue
+	demanded []int32 // tables that clients ask for, sorted
 	tables   map[int32]*table.Table
 	obeyed   arion.CatalogPlace // newest that is on the disk
 	version  int64              // of the desired state applied in this life
@@ -309,6 +311,7 @@ func (h *Host) run() {
 	defer h.wg.Done()
 	for {
 		h.round()
+		time.Sleep(h.rest())
 		select {
 		case <-h.ctx.Done():
 			return
@@ -316,6 +319,14 @@ func (h *Host) run() {
 		case <-h.poke:
 		}
 	}
+}
+
+// rest is the least pause between two rounds. Each replica that opens asks for one, and each
+// reports all replicas: while many wait, rounds would take the time that opening needs.
+func (h *Host) rest() time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return min(time.Duration(len(h.tasks))*time.Millisecond, syncInterval/4)
 }
 
 // round reports, asks, and moves towards the answer.
@@ -378,7 +389,7 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 	if resp.Hint != "" && resp.Hint != h.notice {
 		h.log.WithField("dir", h.o.Dir).Warn("this node is given nothing yet: " + resp.Hint)
 	}
-	h.notice = resp.Hint
+	h.notice, h.demanded = resp.Hint, resp.Demanded
 	for _, r := range resp.Gone {
 		if s := h.slots[ref{r.Group, r.ReplicaID}]; s != nil {
 			s.gone = true

@@ -1,8 +1,10 @@
 package host
 
 import (
+	"cmp"
 	"errors"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -127,21 +129,49 @@ func (h *Host) occupiedLocked(s *slot) bool {
 	return false
 }
 
+// task is the opening or closing of a slot.
+type task struct {
+	slot *slot
+	work func(*slot)
+}
+
+// startLocked queues a task and adds a worker, which takes whichever is the most urgent
+// when its turn comes.
 func (h *Host) startLocked(s *slot, work func(*slot)) {
 	s.busy = true
-	h.wg.Add(1)
-	go func() {
-		defer h.wg.Done()
+	h.tasks = append(h.tasks, task{s, work})
+	h.wg.Go(func() {
 		select {
 		case h.openQueue <- struct{}{}:
-			work(s)
-			<-h.openQueue
 		case <-h.ctx.Done():
+			return
 		}
+		t := h.nextTask()
+		t.work(t.slot)
+		<-h.openQueue
 		h.mu.Lock()
-		s.busy = false
+		t.slot.busy = false
 		h.mu.Unlock()
-	}()
+	})
+}
+
+// nextTask prefers tables that clients wait for. Otherwise all nodes go in the same order:
+// a replica is of no use until a majority of its group is open.
+func (h *Host) nextTask() task {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	rank := func(id shardID) int {
+		if _, ok := slices.BinarySearch(h.demanded, id.table); ok {
+			return 0
+		}
+		return 1
+	}
+	next := slices.MinFunc(h.tasks, func(x, y task) int {
+		a, b := x.slot.id, y.slot.id
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.table, b.table), cmp.Compare(a.shard, b.shard))
+	})
+	h.tasks = slices.DeleteFunc(h.tasks, func(t task) bool { return t.slot == next.slot })
+	return next
 }
 
 func (h *Host) dirOf(a *arion.ReplicaAssignment) string {

@@ -87,6 +87,7 @@ static void SetFrugal(Options& o) {
   o.max_manifest_file_size = 16 << 20;
   o.manifest_preallocation_size = 64 << 10;  // the default reserves 4 MB of disk each
   o.skip_stats_update_on_db_open = true;
+  o.max_file_opening_threads = 1;  // the default starts 15 threads, twice, for each database; several open at once anyway
 }
 
 // The filter of a table file is one entry of the cache, of a megabyte or more where records
