@@ -74,9 +74,12 @@ func (d *delays) worst() time.Duration {
 type timedLog struct {
 	raftio.ILogDB
 	delays *delays
+	// stepped is told of each pass of a step worker: all of them save, if only nothing.
+	stepped func(worker uint64)
 }
 
 func (l timedLog) SaveRaftState(updates []raftpb.Update, worker uint64) error {
+	l.stepped(worker)
 	l.delays.begin(worker)
 	defer l.delays.end(worker)
 	return l.ILogDB.SaveRaftState(updates, worker)

@@ -77,6 +77,7 @@ func (h *Host) startReplica(ctx context.Context, g Group, start func(members map
 	}
 	h.failed.remove(g.ShardID, g.ReplicaID)
 	first := h.isFirst(g)
+	defer h.urge(g.ShardID)()
 	for {
 		err := guarded(func() error { return start(members, join) })
 		if err == nil {
@@ -93,9 +94,28 @@ func (h *Host) startReplica(ctx context.Context, g Group, start func(members map
 	}
 }
 
+// urgePause is how long the start of a replica may lie unnoticed.
+const urgePause = 10 * time.Millisecond
+
+// urge keeps the apply worker looking at a replica that starts, until stop is called.
+func (h *Host) urge(shardID uint64) (stop func()) {
+	done := make(chan struct{})
+	go func() {
+		for {
+			select {
+			case <-time.After(urgePause):
+				h.workers.lookAt(shardID)
+			case <-done:
+				return
+			}
+		}
+	}()
+	return func() { close(done) }
+}
+
 // admit lets messages and ticks through to a replica that has been started.
 func (h *Host) admit(g Group, first bool) error {
-	s := &sleeper{shardID: g.ShardID, replicaID: g.ReplicaID}
+	s := &sleeper{shardID: g.ShardID, replicaID: g.ReplicaID, ticked: func() { h.workers.lookAt(g.ShardID) }}
 	term, err := intercept(h.NodeHost(), g.ShardID, func(state coreState, core handler) handler {
 		return s.watch(state, h.o.idleTicks(), eager(g.ReplicaID, h.fused(g.ShardID, g.ReplicaID, core)))
 	})

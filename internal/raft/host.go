@@ -116,6 +116,7 @@ type Host struct {
 	closing    chan struct{} // ends background
 	background sync.WaitGroup
 
+	workers   *workers // set before the first replica starts
 	registry  *registry
 	transport *transport
 }
@@ -244,6 +245,7 @@ func (h *Host) start(started bool) (err error) {
 	if err != nil {
 		return fmt.Errorf("raft log in %s: %w", h.o.Dir, err)
 	}
+	h.workers = workersOf(nh)
 	h.nh.Store(nh)
 	h.background.Go(h.watchLog)
 	return nil
@@ -264,7 +266,7 @@ func (h *Host) nodeHostConfig(started bool, t *transport, m *metrics) config.Nod
 		MaxReceiveQueueSize: maxQueueBytes,
 		Expert: config.ExpertConfig{
 			LogDB:        config.LogDBConfig{Shards: 1}, // recorded by dragonboat, and must not change
-			LogDBFactory: logFactory{logOptions, &h.wal, h.delays},
+			LogDBFactory: logFactory{logOptions, &h.wal, h.delays, func(worker uint64) { h.workers.stepped(worker) }},
 			Engine: config.EngineConfig{
 				ExecShards: uint64(h.o.Workers), CommitShards: commitWorkers, ApplyShards: applyWorkers,
 				SnapshotShards: snapshotWorkers, CloseShards: closeWorkers,

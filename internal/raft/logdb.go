@@ -16,8 +16,9 @@ const LogDir = "log"
 // logFactory makes dragonboat use package wal.
 type logFactory struct {
 	wal.Options
-	made   *atomic.Pointer[wal.Store]
-	delays *delays
+	made    *atomic.Pointer[wal.Store]
+	delays  *delays
+	stepped func(worker uint64)
 }
 
 // Name implements config.LogDBFactory. It is recorded in the directory.
@@ -32,5 +33,5 @@ func (f logFactory) Create(_ config.NodeHostConfig, _ config.LogDBCallback, dirs
 		return nil, err
 	}
 	f.made.Store(s)
-	return timedLog{s, f.delays}, nil
+	return timedLog{s, f.delays, f.stepped}, nil
 }

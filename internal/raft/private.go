@@ -3,6 +3,7 @@ package raft
 import (
 	"reflect"
 	"sync"
+	"time"
 	"unsafe"
 
 	"github.com/lni/dragonboat/v4"
@@ -10,7 +11,8 @@ import (
 )
 
 // All that this package uses of dragonboat without being offered it is here: the place
-// where a replica's core takes its messages, a look at its state, and eight sizes. Whoever changes the version
+// where a replica's core takes its messages, a look at its state, the queues of the
+// workers, and nine numbers. Whoever changes the version
 // of dragonboat looks here; private_test.go says whether it still fits. The reasons are in
 // docs/design/0015-private-parts-of-the-raft-library.md.
 
@@ -73,6 +75,52 @@ func (p *privateState) settled() (followers []uint64, ok bool) {
 	return followers, true
 }
 
+// workQueue holds the groups that one of dragonboat's workers is to look at next.
+type workQueue struct {
+	mu     *sync.Mutex
+	groups *map[uint64]struct{}
+	wake   chan struct{}
+}
+
+func (q workQueue) add(shardID uint64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	(*q.groups)[shardID] = struct{}{}
+}
+
+// workers keeps dragonboat's workers from visiting groups that sleep.
+type workers struct{ step, apply []workQueue }
+
+func workersOf(h *dragonboat.NodeHost) *workers {
+	engine := reflect.ValueOf(h).Elem().FieldByName("engine").Elem()
+	queues := func(name string) (all []workQueue) {
+		ready := engine.FieldByName(name).Elem()
+		for i, wake := range *field[[]chan struct{}](ready, "channels") {
+			q := ready.FieldByName("maps").Index(i).Elem()
+			all = append(all, workQueue{field[sync.Mutex](q, "mu"), field[map[uint64]struct{}](q, "ready"), wake})
+		}
+		return all
+	}
+	return &workers{queues("stepWorkReady"), queues("applyWorkReady")}
+}
+
+// stepped is called in each pass of a step worker, counted from 1. One that wakes for
+// work which it has done already, as happens all the time, finds its queue empty and takes
+// that for "all groups": beside a thousand idle ones a put took three times as long. So the
+// queue always holds a group that does not exist.
+func (w *workers) stepped(worker uint64) { w.step[worker-1].add(0) }
+
+// lookAt has the apply worker of a group look for work that it has missed: the start of a
+// replica that it had not heard of, entries behind a snapshot.
+func (w *workers) lookAt(shardID uint64) {
+	q := w.apply[shardID%uint64(len(w.apply))]
+	q.add(shardID)
+	select {
+	case q.wake <- struct{}{}:
+	default:
+	}
+}
+
 func field[T any](of reflect.Value, name string) *T {
 	return (*T)(unsafe.Pointer(of.FieldByName(name).UnsafeAddr()))
 }
@@ -122,7 +170,15 @@ var incomingProposalsMaxLen uint64
 //go:linkname receiveQueueLen github.com/lni/dragonboat/v4.receiveQueueLen
 var receiveQueueLen uint64
 
+// So often each worker visits all of its groups, for work that it has missed.
+//
+//go:linkname nodeReloadInterval github.com/lni/dragonboat/v4.nodeReloadInterval
+var nodeReloadInterval time.Duration
+
 const (
+	// visitAll is long, since groups that are awake are visited at each tick anyway.
+	visitAll = 5 * time.Second
+
 	// inMemEntries holds a full window of a shard's entries several times over;
 	// a slice grows when a follower is sent more at once.
 	inMemEntries = 32
@@ -148,10 +204,11 @@ const (
 // stock is what dragonboat comes with.
 var stock = [...]uint64{
 	entrySliceSize, minEntrySliceSize, maxEntriesToApplySize, taskQueueBusyCap, maxEntrySize,
-	pendingProposalShards, incomingProposalsMaxLen, receiveQueueLen,
+	pendingProposalShards, incomingProposalsMaxLen, receiveQueueLen, uint64(nodeReloadInterval.Milliseconds()),
 }
 
 func init() {
+	nodeReloadInterval = visitAll
 	entrySliceSize, minEntrySliceSize = inMemEntries, inMemFree
 	maxEntriesToApplySize, taskQueueBusyCap = applyBytes, applySteps
 	maxEntrySize = sendBytes

@@ -37,7 +37,7 @@ func TestIntercept(t *testing.T) {
 }
 
 func TestStockSizes(t *testing.T) {
-	require.EqualValues(t, [...]uint64{512, 96, 64 << 20, 64, 64 << 20, 16, 2048, 1024}, stock,
+	require.EqualValues(t, [...]uint64{512, 96, 64 << 20, 64, 64 << 20, 16, 2048, 1024, 200}, stock,
 		"dragonboat no longer has one of these variables, or sets it otherwise")
 	require.EqualValues(t, inMemEntries, entrySliceSize)
 	require.EqualValues(t, inMemFree, minEntrySliceSize)
@@ -47,4 +47,21 @@ func TestStockSizes(t *testing.T) {
 	require.EqualValues(t, proposalTables, pendingProposalShards)
 	require.EqualValues(t, queueLength, incomingProposalsMaxLen)
 	require.EqualValues(t, queueLength, receiveQueueLen)
+}
+
+// The queue of a step worker is never left empty, which would mean all groups.
+func TestStepQueueHoldsAGroup(t *testing.T) {
+	h, err := Open(testOptions(t, t.TempDir(), freeAddress(t)))
+	require.NoError(t, err)
+	defer func() { require.NoError(t, h.Close()) }()
+	require.NoError(t, h.StartInMemory(t.Context(), Group{ShardID: 1, ReplicaID: 1, Members: map[uint64]string{1: string(h.Self())}},
+		func(uint64, uint64) statemachine.IStateMachine { return &sum{} }))
+	require.Len(t, h.workers.apply, applyWorkers)
+	require.Eventually(t, func() bool {
+		q := h.workers.step[0]
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		_, ok := (*q.groups)[0]
+		return ok
+	}, 20*time.Second, time.Millisecond)
 }

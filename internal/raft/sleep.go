@@ -27,6 +27,7 @@ type idleState struct {
 // sleeper decides which ticks one replica gets.
 type sleeper struct {
 	shardID, replicaID uint64
+	ticked             func() // told of each tick that it gets
 
 	// idle is nil while the replica has work. Written by the step worker.
 	idle atomic.Pointer[idleState]
@@ -51,6 +52,7 @@ func (s *sleeper) watch(c coreState, idleTicks int, next handler) handler {
 			return nil // dragonboat's own only times its requests, see Options.requestTick
 		case tick:
 			m, quiet = raftpb.Message{Type: raftpb.LocalTick}, quiet+1
+			s.ticked()
 		case !routine(&m):
 			quiet = 0
 		case m.Type == raftpb.Heartbeat:

@@ -41,7 +41,7 @@ type fakeGroup [3]*fakeCore
 func newFakeGroup() (g fakeGroup) {
 	for i := range g {
 		c := &fakeCore{term: 2, leader: 1, commit: 9, host: newSleepers(2, testElectionTicks)}
-		s := &sleeper{shardID: 7, replicaID: uint64(i + 1)}
+		s := &sleeper{shardID: 7, replicaID: uint64(i + 1), ticked: func() {}}
 		c.handle = s.watch(c, testIdleTicks, c.take)
 		c.host.add(s)
 		g[i] = c
