@@ -55,9 +55,24 @@ func (h *Host) Config(g Group) config.Config {
 // StartOnDisk starts a replica and returns when it is ready, or stopped. It
 // waits, bounded by ctx, for a former replica of the shard to be unloaded.
 func (h *Host) StartOnDisk(ctx context.Context, g Group, create statemachine.CreateOnDiskStateMachineFunc) error {
+	watched := func(shardID, replicaID uint64) statemachine.IOnDiskStateMachine {
+		return watchedMachine{create(shardID, replicaID), h.workers, shardID}
+	}
 	return h.startReplica(ctx, g, func(members map[uint64]string, join bool) error {
-		return h.NodeHost().StartOnDiskReplica(members, join, create, h.Config(g))
+		return h.NodeHost().StartOnDiskReplica(members, join, watched, h.Config(g))
 	})
+}
+
+// watchedMachine tells workers when entries are applied.
+type watchedMachine struct {
+	statemachine.IOnDiskStateMachine
+	workers *workers
+	shardID uint64
+}
+
+func (m watchedMachine) Update(entries []statemachine.Entry) ([]statemachine.Entry, error) {
+	m.workers.applied(m.shardID)
+	return m.IOnDiskStateMachine.Update(entries)
 }
 
 // StartInMemory is StartOnDisk for a state that is replayed from the log.

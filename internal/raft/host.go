@@ -86,10 +86,11 @@ const (
 )
 
 // Worker counts of dragonboat. Its defaults are for machines with dozens of
-// cores: 16 appliers, 48 snapshot workers.
+// cores: 16 appliers, 48 snapshot workers. A group goes to the applier of its number
+// modulo their count, which must be odd: the first shards of all tables end in the same bits.
 const (
 	commitWorkers   = 1 // unused: commits are not notified
-	applyWorkers    = 8 // a blocked apply holds up every eighth shard
+	applyWorkers    = 7 // a blocked apply holds up every seventh shard
 	snapshotWorkers = 8 // also the limit of snapshots streamed at once
 	closeWorkers    = 4
 )

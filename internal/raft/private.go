@@ -110,10 +110,15 @@ func workersOf(h *dragonboat.NodeHost) *workers {
 // queue always holds a group that does not exist.
 func (w *workers) stepped(worker uint64) { w.step[worker-1].add(0) }
 
+// applied is the same for the apply worker of a group.
+func (w *workers) applied(shardID uint64) { w.applier(shardID).add(0) }
+
+func (w *workers) applier(shardID uint64) workQueue { return w.apply[shardID%uint64(len(w.apply))] }
+
 // lookAt has the apply worker of a group look for work that it has missed: the start of a
 // replica that it had not heard of, entries behind a snapshot.
 func (w *workers) lookAt(shardID uint64) {
-	q := w.apply[shardID%uint64(len(w.apply))]
+	q := w.applier(shardID)
 	q.add(shardID)
 	select {
 	case q.wake <- struct{}{}:

@@ -13,8 +13,9 @@ import (
 var errUnknownPeer = errors.New("raft peer has no known address")
 
 // connectionsPerPeer is how many connections carry the messages to one peer, so
-// that a large entry of one shard does not hold up the heartbeats of all.
-const connectionsPerPeer = 4
+// that a large entry of one shard does not hold up the heartbeats of all. Odd for
+// the same reason as applyWorkers.
+const connectionsPerPeer = 3
 
 // registry answers dragonboat's question where replica r of shard s listens.
 // dragonboat fills it with targets, from membership and from the messages that
@@ -101,6 +102,6 @@ func (r *registry) Resolve(shardID, replicaID uint64) (addr, connection string, 
 	return "", "", fmt.Errorf("%w: replica %d of shard %x", errUnknownPeer, replicaID, shardID)
 }
 
-var connectionKeys = [connectionsPerPeer]string{"0-", "1-", "2-", "3-"}
+var connectionKeys = [connectionsPerPeer]string{"0-", "1-", "2-"}
 
 func (r *registry) Close() error { return nil }
