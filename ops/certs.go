@@ -1,6 +1,11 @@
 package ops
 
-import "time"
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
 
 // renewWithin is how long before its end a certificate is worth a word. It agrees with
 // auth/cert.
@@ -24,5 +29,19 @@ func (d *doctor) certs() {
 		}
 		d.find(severity, subject, "its certificate ends soon, and nobody will speak to it then",
 			"it ends at "+end.UTC().Format(time.RFC3339), "arion cert node NAME, and copy the directory over the old one")
+	}
+}
+
+// unproven lists the clients that a secured cluster serves without a proof.
+func (d *doctor) unproven() {
+	clients := map[string]bool{}
+	for _, s := range d.now.servers() {
+		for _, x := range s.Metrics.Samples["arion_unproven_connections"] {
+			clients[x.Labels["address"]+" as "+x.Labels["user"]] = true
+		}
+	}
+	if len(clients) > 0 {
+		d.find(Note, "cluster", "clients are served that do not prove who they are",
+			"in the last hour: "+strings.Join(slices.Sorted(maps.Keys(clients)), ", "), "give them certificates or tokens, then revoke; user list")
 	}
 }

@@ -61,6 +61,7 @@ func Findings(before, now *Cluster) []Finding {
 		d.disks()
 		d.files()
 		d.certs()
+		d.unproven()
 		d.clocks()
 		d.shardClocks()
 		d.metaCalls()

@@ -91,6 +91,9 @@ func TestFindings(t *testing.T) {
 		{"certificate", func(c *Cluster) {
 			tell(c, 1, fmt.Sprintf("arion_certificate_end_timestamp_seconds %d\n", end.Add(48*time.Hour).Unix()))
 		}, []string{"warning|node n2|its certificate ends soon, and nobody will speak to it then|it ends at"}},
+		{"unproven clients", func(c *Cluster) {
+			tell(c, 1, `arion_unproven_connections{address="10.1.2.3",user="anonymous"} 2`+"\n")
+		}, []string{"note|cluster|clients are served that do not prove who they are|in the last hour: 10.1.2.3 as anonymous"}},
 		{"clock", clocks(0, 0, -3600), []string{"warning|node n3|its clock is off|59m59.999s behind"}},
 		{"clock of a meta server", clocks(0, 0, 0, 0, 60), []string{"warning|meta m2|its clock is off|1m0.001s ahead"}},
 		{"most clocks", clocks(60, 60, 60, 60), []string{"warning|cluster|most clocks differ|4 of 6 clocks, node n1: 1m0.001s ahead"}},

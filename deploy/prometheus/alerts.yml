@@ -147,3 +147,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} deletes changes of {{ $value }} shards before their time"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#changes-are-cut-short
+      - alert: ArionCertificateEndsSoon
+        expr: >-
+          arion_certificate_end_timestamp_seconds - time() < 30 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-certificate-ends-soon

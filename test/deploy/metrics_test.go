@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,7 +15,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/ops/metrics"
 	"github.com/arionkv/arion/test/cluster"
 )
@@ -54,11 +57,18 @@ func TestMetricsExist(t *testing.T) {
 
 // measured gives the labels of all that the servers of a cluster in use measure, by name.
 func measured(t *testing.T) map[string]map[string]bool {
-	c := cluster.Start(t, cluster.Options{})
+	certs := filepath.Join(t.TempDir(), "certs")
+	require.NoError(t, cert.Init(certs))
+	authority, err := cert.OpenAuthority(certs)
+	require.NoError(t, err)
+	c := cluster.Start(t, cluster.Options{Change: func(name string, c *config.Config) {
+		c.TLS = config.TLS{Certs: filepath.Join(certs, name), Mode: config.TLSAccept}
+		require.NoError(t, authority.Issue(c.TLS.Certs, cert.Request{Name: name, Node: true, End: time.Now().Add(time.Hour)}))
+	}})
 	conn := cluster.Connect(t, c.Metas())
 	// Some are measured only once there is something to count, such as a slow request: the
 	// second write of a second is held back.
-	_, err := admin.New(conn).CreateTable(t.Context(), "users", admin.CreateOptions{Envs: map[string]string{
+	_, err = admin.New(conn).CreateTable(t.Context(), "users", admin.CreateOptions{Envs: map[string]string{
 		"replica.slow_query_threshold": "20", "replica.write_throttling": "1*delay*100",
 	}})
 	require.NoError(t, err)
