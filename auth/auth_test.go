@@ -53,7 +53,7 @@ func TestGrants(t *testing.T) {
 		{"nobody", "shop", List, false},
 		{"root", "", all, true},
 	} {
-		require.Equal(t, tc.may, r.May(tc.user, tc.want, tc.table), "%+v", tc)
+		require.Equal(t, tc.may, r.May(tc.user, tc.want, tc.table, ""), "%+v", tc)
 		g := NewGuard(true, func() *Rules { return r })
 		err := g.May(&Caller{name: tc.user}, tc.want, tc.table)
 		require.Equal(t, tc.may, err == nil, "%+v: %v", tc, err)
@@ -111,12 +111,12 @@ func TestAdd(t *testing.T) {
 	next, err := now.With(Change{Do: DoAdd, Rules: saved})
 	require.NoError(t, err)
 	require.Equal(t, now.Users["ada"], next.Users["ada"])
-	require.Equal(t, Write, next.Roles["clerk"])
+	require.Equal(t, Write, next.Roles["clerk"].Rights)
 	require.Equal(t, saved.Users["bob"], next.Users["bob"])
 
 	_, err = now.With(Change{Do: DoAdd, Rules: &Rules{Users: map[string]User{"root": {}}}})
 	require.ErrorContains(t, err, "root may do everything", "a backup is not believed more than a person")
-	_, err = now.With(Change{Do: DoAdd, Rules: &Rules{Users: map[string]User{"x": {Grants: []Granted{{"boss", "*"}}}}}})
+	_, err = now.With(Change{Do: DoAdd, Rules: &Rules{Users: map[string]User{"x": {Grants: []Granted{{"boss", "*", ""}}}}}})
 	require.ErrorContains(t, err, "there is no role")
 }
 

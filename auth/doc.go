@@ -5,10 +5,14 @@
 //
 //	rights.go  what one may do, and the roles
 //	rules.go   users with their grants: what the catalog keeps, and how it changes
+//	role.go    custom roles: rights, privileges, address list, quota
+//	pattern.go patterns of tables, and parts of a table
+//	quota.go   rates; usage.go counts connections
 //	guard.go   the one place that is asked
 //	calls.go   what each call, remote command and HTTP path needs
 //	secret.go  passwords and tokens, of which only hashes are kept
 //	cert/      certificates
+//	oidc/      tokens of an OpenID Connect provider
 //
 // # For a front
 //

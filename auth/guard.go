@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/arionkv/arion/auth/cert"
 )
@@ -15,6 +15,11 @@ import (
 // Guard is asked whether a caller may do something. A nil Guard allows everything, as does one
 // that is not on: nobody has to be who he says then.
 type Guard struct {
+	// These may be set before the first use.
+	Peer   func(net.Conn) cert.Peer                         // who a certificate names
+	Verify func(p Provider, token string) (Identity, error) // nil: a provider's tokens prove nothing
+	Record func(Event)                                      // nil: there is no audit log
+
 	on    bool
 	rules func() *Rules
 	// turns is taken while a password is checked, slowTurns by those who were wrong before.
@@ -23,12 +28,14 @@ type Guard struct {
 	// secret seals the sessions that this process has begun.
 	secret   [32]byte
 	believed beliefs
+	usage    usage
 }
 
 // NewGuard makes a guard. rules gives those in force, the same pointer as long as they are;
-// it is called for each question.
+// it is called for each question, and gives nil while the server has not heard of them.
 func NewGuard(on bool, rules func() *Rules) *Guard {
-	g := &Guard{on: on, rules: rules, turns: make(chan struct{}, 1), slowTurns: make(chan struct{}, 1)}
+	g := &Guard{Peer: cert.PeerOf, on: on, rules: rules, turns: make(chan struct{}, 1), slowTurns: make(chan struct{}, 1)}
+	g.usage = usage{meters: map[meterKey]*Meter{}, connections: map[string]int{}, unproven: map[Origin]*visits{}}
 	_, _ = rand.Read(g.secret[:]) // never fails, see there
 	return g
 }
@@ -36,7 +43,7 @@ func NewGuard(on bool, rules func() *Rules) *Guard {
 // On says whether rights are asked for.
 func (g *Guard) On() bool { return g != nil && g.on }
 
-// Rules are those in force; nil: none, or the guard is not on.
+// Rules are those in force; nil: not known yet, or the guard is not on.
 func (g *Guard) Rules() *Rules {
 	if !g.On() {
 		return nil
@@ -50,24 +57,16 @@ type Caller struct {
 	node bool
 	from netip.Addr
 
+	token    string    // hash of the token that proved the name, if one did
+	provider *Provider // that vouches for name and groups, if one does
+	groups   []string
+	expired  atomic.Bool // the provider's token
+
 	standing atomic.Pointer[standing]
 }
 
 // Server is the caller of what a server does of its own accord.
 var Server = &Caller{name: "server", node: true}
-
-// standing is what the rules say of a caller, as long as they are these.
-type standing struct {
-	rules  *Rules
-	name   string
-	grants []grant
-}
-
-type grant struct {
-	tables string
-	begins bool // tables is the beginning of their names
-	rights Rights
-}
 
 // Connected is who is at the other end of a connection, by its certificate. The handshake
 // must be over.
@@ -76,6 +75,9 @@ func (g *Guard) Connected(nc net.Conn) *Caller {
 		return &Caller{name: cert.Root} // whoever may open the socket may read the catalog's files
 	}
 	p := cert.PeerOf(nc)
+	if g != nil {
+		p = g.Peer(nc)
+	}
 	return &Caller{name: p.Name, node: p.Node, from: addressOf(nc.RemoteAddr())}
 }
 
@@ -110,57 +112,51 @@ func (g *Guard) Name(c *Caller) string {
 
 func (c *Caller) mayAll() bool { return c != nil && (c.node || c.name == cert.Root) }
 
-func (g *Guard) standingOf(c *Caller) *standing {
-	rules := g.rules()
-	if s := c.standing.Load(); s != nil && s.rules == rules {
-		return s
-	}
-	s := &standing{rules: rules, name: c.name}
-	if s.name == "" {
-		s.name = Anonymous
-		if rules != nil {
-			s.name = rules.owner(c.from)
-		}
-	}
-	if rules != nil {
-		s.grants = rules.grantsOf(s.name)
-	}
-	c.standing.Store(s)
-	return s
-}
-
-func (r *Rules) grantsOf(user string) []grant {
-	var out []grant
-	for _, g := range r.Users[user].Grants {
-		tables, begins := strings.CutSuffix(g.Tables, everything)
-		out = append(out, grant{tables, begins, r.rights(g.Role)})
-	}
-	return out
-}
-
-// on gives the rights on a table; "" is the cluster.
-func (s *standing) on(table string) (have Rights) {
-	for i := range s.grants {
-		g := &s.grants[i]
-		if g.tables == table || g.begins && strings.HasPrefix(table, g.tables) {
-			have |= g.rights
-		}
-	}
-	return have
-}
-
-// May is nil if the caller has all these rights on the table, and a *Refusal if not. The table
-// "" is the cluster. No rights at all ask whether he has any.
+// May is nil if the caller has all these rights on the whole table, and a *Refusal if not. The table
+// "" is the cluster. No rights at all ask whether he has any, if only on a part.
 func (g *Guard) May(c *Caller, want Rights, table string) error {
+	parts, err := g.Parts(c, want, table)
+	if err == nil && !parts.Whole() {
+		return parts.Refusal()
+	}
+	return err
+}
+
+// Parts says where in a table the caller has these rights. If nowhere, the error is a *Refusal.
+func (g *Guard) Parts(c *Caller, want Rights, table string) (Parts, error) {
 	if !g.On() || c.mayAll() {
-		return nil
+		return Parts{}, nil
 	}
 	if c != nil {
-		if have := g.standingOf(c).on(table); have != 0 && have&want == want {
-			return nil
+		if parts, ok := g.standingOf(c).parts(want, table); ok {
+			return parts, nil
 		}
 	}
-	return &Refusal{User: g.Name(c), Want: want, Table: table}
+	return Parts{}, &Refusal{User: g.Name(c), Want: want, Table: table}
+}
+
+// Limits for a Stranger. They leave room for a login with a provider's token.
+const (
+	StrangerBytes   = 64 << 10        // of a request
+	StrangerTimeout = 5 * time.Second // to finish a request once it is begun
+)
+
+// Stranger reports that the caller has proven nothing and is granted nothing.
+func (g *Guard) Stranger(c *Caller) bool { return (c == nil || c.name == "") && !g.MayAnywhere(c, 0) }
+
+// Starting reports that the server has not heard of the rules yet. A refusal is not final then:
+// tell the caller to try again.
+func (g *Guard) Starting() bool { return g.On() && g.rules() == nil }
+
+// Lapsed reports that the caller's token has expired or was dropped. The caller has no rights any
+// more, and should be made to log in again.
+func (g *Guard) Lapsed(c *Caller) bool { return c.byToken() && g.standingOf(c).lapsed }
+
+func (c *Caller) byToken() bool { return c != nil && (c.token != "" || c.provider != nil) }
+
+// Fenced reports that the address lists of the caller's roles leave no right at all.
+func (g *Guard) Fenced(c *Caller) bool {
+	return c != nil && !g.MayAnywhere(c, 0) && g.standingOf(c).fenced
 }
 
 // Enter is asked before a call runs. It lets in what others ask for later.
@@ -199,6 +195,7 @@ type Refusal struct {
 	User  string
 	Want  Rights // 0: anything
 	Table string // "": the cluster
+	Part  bool   // the user has the rights on other parts of the table
 	Node  bool   // only nodes may
 }
 
@@ -209,6 +206,9 @@ func (r *Refusal) Error() string {
 	on, what := "the cluster", r.Want.String()
 	if r.Table != "" {
 		on = "table " + r.Table
+	}
+	if r.Part {
+		on = "this part of " + on
 	}
 	if r.Want == 0 {
 		what = "any"

@@ -1,10 +1,10 @@
 package auth
 
 import (
-	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
 	"net"
+	"net/netip"
 	"strings"
 	"sync"
 	"time"
@@ -21,6 +21,19 @@ func Basic(user, password string) string {
 // Authorize proves a user by the text of an Authorization header: `Bearer` and a token, or `Basic`
 // with name and password. The same one is believed without a look at the password for a while.
 func (g *Guard) Authorize(header string, from net.Addr) (*Caller, error) {
+	rules := g.rules() // before the check: a password that changes meanwhile must not be remembered
+	key := belief{sha256.Sum256(append(g.secret[:], header...)), addressOf(from)}
+	if who := g.believed.find(key, rules); who != nil && !g.Lapsed(who) {
+		return who, nil
+	}
+	who, err := g.authorize(header, from)
+	if err == nil {
+		g.believed.add(key, rules, who)
+	}
+	return who, err
+}
+
+func (g *Guard) authorize(header string, from net.Addr) (*Caller, error) {
 	kind, proof, _ := strings.Cut(header, " ")
 	switch strings.ToLower(kind) {
 	case "bearer":
@@ -28,16 +41,7 @@ func (g *Guard) Authorize(header string, from net.Addr) (*Caller, error) {
 	case "basic":
 		text, _ := base64.StdEncoding.DecodeString(proof)
 		user, password, _ := strings.Cut(string(text), ":")
-		mac := hmac.New(sha256.New, g.secret[:])
-		mac.Write(text) // never fails
-		if g.believed.has([sha256.Size]byte(mac.Sum(nil)), g.rules()) {
-			return &Caller{name: user, from: addressOf(from)}, nil
-		}
-		who, err := g.Password(user, password, from)
-		if err == nil {
-			g.believed.add([sha256.Size]byte(mac.Sum(nil)), g.rules())
-		}
-		return who, err
+		return g.Password(user, password, from)
 	}
 	return nil, ErrUnproven
 }
@@ -47,25 +51,38 @@ const (
 	maxBeliefs = 1024
 )
 
-// beliefs are the passwords that were right a moment ago: who shows his with each request would
-// wait 30 ms for each. They end with the rules under which they were checked.
+// beliefs are the headers that were right a moment ago: a password that comes with each request would
+// cost 30 ms for each. They end with the rules under which they were checked.
 type beliefs struct {
 	mu    sync.Mutex
 	rules *Rules
-	until map[[sha256.Size]byte]time.Time
+	known map[belief]believed
 }
 
-func (b *beliefs) has(proof [sha256.Size]byte, rules *Rules) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.rules == rules && time.Now().Before(b.until[proof])
+type belief struct {
+	header [sha256.Size]byte
+	from   netip.Addr
 }
 
-func (b *beliefs) add(proof [sha256.Size]byte, rules *Rules) {
+type believed struct {
+	who   *Caller
+	until time.Time
+}
+
+func (b *beliefs) find(key belief, rules *Rules) *Caller {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.rules != rules || len(b.until) >= maxBeliefs {
-		b.rules, b.until = rules, map[[sha256.Size]byte]time.Time{}
+	if k := b.known[key]; b.rules == rules && time.Now().Before(k.until) {
+		return k.who
 	}
-	b.until[proof] = time.Now().Add(beliefLife)
+	return nil
+}
+
+func (b *beliefs) add(key belief, rules *Rules, who *Caller) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.known == nil || b.rules != rules || len(b.known) >= maxBeliefs {
+		b.rules, b.known = rules, map[belief]believed{}
+	}
+	b.known[key] = believed{who, time.Now().Add(beliefLife)}
 }

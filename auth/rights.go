@@ -39,7 +39,7 @@ func (r Rights) String() string {
 // ParseRights reads what String writes.
 func ParseRights(text string) (r Rights, err error) {
 	for _, name := range strings.Split(text, ",") {
-		i := slices.Index(rightNames, strings.TrimSpace(name))
+		i := slices.Index(rightNames, strings.ToLower(strings.TrimSpace(name)))
 		if i < 0 {
 			return 0, fmt.Errorf("%q is no right; there are %s", name, strings.Join(rightNames, ", "))
 		}

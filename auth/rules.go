@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -27,8 +26,9 @@ const Anonymous = "anonymous"
 // Rules say what users may do. They are never changed in place; nil are rules that grant
 // nothing.
 type Rules struct {
-	Users map[string]User   `json:"users,omitempty"`
-	Roles map[string]Rights `json:"roles,omitempty"` // beside BuiltIn
+	Users map[string]User `json:"users,omitempty"`
+	Roles map[string]Role `json:"roles,omitempty"` // beside those built in
+	OIDC  Provider        `json:"oidc,omitzero"`
 }
 
 // User is a person or a program.
@@ -45,6 +45,15 @@ type User struct {
 type Granted struct {
 	Role   string `json:"role"`
 	Tables string `json:"tables"`
+	// Part, unless empty, is such a pattern of hash keys, sets or keys, by the table's model.
+	Part string `json:"part,omitempty"`
+}
+
+func (g Granted) String() string {
+	if g.Part == "" {
+		return g.Role + " on " + g.Tables
+	}
+	return g.Role + " on " + g.Part + " of " + g.Tables
 }
 
 // Change is one change of the rules. Do says which, and the fields that belong to it are set.
@@ -57,22 +66,44 @@ type Change struct {
 	From   []netip.Prefix `json:"from,omitempty"`
 	Hash   string         `json:"hash,omitempty"` // of a password or token
 	Rules  *Rules         `json:"rules,omitempty"`
+
+	Part       string      `json:"part,omitempty"`
+	Token      string      `json:"token,omitempty"` // see TokenID
+	Privileges []Privilege `json:"privileges,omitempty"`
+	Quota      QuotaChange `json:"quota,omitzero"`
+	OIDC       Provider    `json:"oidc,omitzero"`
+	Steps      []Change    `json:"steps,omitempty"`
+	// Force drops a role that users have, and takes revoking what is not granted for done.
+	Force bool `json:"force,omitempty"`
 }
 
 // What Change.Do may be.
 const (
-	DoGrant       = "grant"       // Role on Tables to User, who is made if need be
-	DoRevoke      = "revoke"      // the same grant
-	DoFrom        = "from"        // networks of User, instead of those before
-	DoPassword    = "password"    // Hash; empty takes it away
-	DoAddToken    = "add-token"   // Hash
-	DoDropTokens  = "drop-tokens" // all of User
-	DoDropUser    = "drop-user"   // with all that he has
-	DoSetRole     = "set-role"    // Role has Rights
-	DoDropRole    = "drop-role"   // that nobody has
-	DoAdd         = "add"         // users and roles of Rules whose names are free
-	patternLength = 255           // bytes, as a table's name
-	hashLength    = 256           // bytes
+	DoGrant      = "grant"       // Role on Part of Tables to User, who is made if need be
+	DoRevoke     = "revoke"      // the same grant
+	DoFrom       = "from"        // networks of User, instead of those before
+	DoPassword   = "password"    // Hash; empty takes it away
+	DoAddToken   = "add-token"   // Hash
+	DoDropTokens = "drop-tokens" // Token of User, or all
+	DoDropUser   = "drop-user"   // with all that he has
+	DoSetRole    = "set-role"    // Role has Rights
+	DoDropRole   = "drop-role"   // that nobody has
+	DoAdd        = "add"         // users and roles of Rules whose names are free
+
+	DoCreateUser     = "create-user"     // User, who must be new
+	DoNeedUser       = "need-user"       // changes nothing, and fails unless User exists
+	DoCreateRole     = "create-role"     // Role, which must be new, with Rights, Privileges, From and Quota
+	DoRoleFrom       = "role-from"       // networks of Role, instead of those before
+	DoQuota          = "quota"           // Quota of Role
+	DoAddPrivileges  = "add-privileges"  // Privileges to Role
+	DoDropPrivileges = "drop-privileges" // Privileges from Role
+	DoProvider       = "provider"        // OIDC; the zero one takes it away
+	DoAll            = "all"             // all Steps, or none
+)
+
+const (
+	patternLength = 255 // bytes, as a table's name
+	hashLength    = 256 // bytes
 	everything    = "*"
 )
 
@@ -97,35 +128,29 @@ func strict(text string, v any) error {
 
 // Text writes the rules. Equal ones give equal texts.
 func (r *Rules) Text() string {
-	if r == nil || len(r.Users)+len(r.Roles) == 0 {
+	if r == nil || len(r.Users)+len(r.Roles) == 0 && r.OIDC == (Provider{}) {
 		return ""
 	}
 	return mustText(r)
 }
 
-// Shown are the rules without what proves anybody: "set" stands for it.
+// Shown are the rules without what proves anybody: "set" stands for a password, its id for a token.
 func (r *Rules) Shown() *Rules {
 	if r == nil {
 		return nil
 	}
-	shown := &Rules{Users: map[string]User{}, Roles: r.Roles}
+	shown := &Rules{Users: map[string]User{}, Roles: r.Roles, OIDC: r.OIDC}
 	for name, u := range r.Users {
 		if u.Password != "" {
 			u.Password = "set"
 		}
-		u.Tokens = slices.Repeat([]string{"set"}, len(u.Tokens))
+		u.Tokens = slices.Clone(u.Tokens)
+		for i, hash := range u.Tokens {
+			u.Tokens[i] = TokenID(hash)
+		}
 		shown.Users[name] = u
 	}
 	return shown
-}
-
-// May reports whether a user has all these rights on a table, or on the cluster.
-func (r *Rules) May(user string, want Rights, table string) bool {
-	if r == nil {
-		return user == cert.Root
-	}
-	s := standing{grants: r.grantsOf(user)}
-	return user == cert.Root || s.on(table)&want == want
 }
 
 // Text writes the change.
@@ -139,40 +164,52 @@ func mustText(v any) string {
 	return string(b)
 }
 
-// rights of a role; 0 if there is none of that name.
-func (r *Rules) rights(role string) Rights {
-	if built := BuiltIn[role]; built != 0 || r == nil {
-		return built
-	}
-	return r.Roles[role]
-}
-
 // With gives the rules after a change, or says why it makes no sense.
 func (r *Rules) With(c Change) (*Rules, error) {
-	next := &Rules{Users: map[string]User{}, Roles: map[string]Rights{}}
+	next := &Rules{Users: map[string]User{}, Roles: map[string]Role{}}
 	if r != nil {
 		maps.Copy(next.Users, r.Users)
 		maps.Copy(next.Roles, r.Roles)
+		next.OIDC = r.OIDC
 	}
+	return next, next.apply(c)
+}
+
+func (r *Rules) apply(c Change) error {
 	switch c.Do {
-	case DoSetRole, DoDropRole:
-		return next, next.changeRole(c)
+	case DoCreateRole, DoSetRole, DoDropRole, DoRoleFrom, DoQuota, DoAddPrivileges, DoDropPrivileges:
+		return r.changeRole(c)
 	case DoAdd:
-		return next, next.add(c.Rules)
+		return r.add(c.Rules)
+	case DoProvider:
+		r.OIDC = c.OIDC
+		return c.OIDC.validate()
+	case DoAll:
+		for _, step := range c.Steps {
+			if err := r.apply(step); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
-	return next, next.changeUser(c)
+	return r.changeUser(c)
 }
 
 func (r *Rules) changeUser(c Change) error {
-	if !cert.NameForm.MatchString(c.User) {
+	external := externalForm.MatchString(c.User)
+	if !external && !cert.NameForm.MatchString(c.User) {
 		return fmt.Errorf("%q is no name of a user", c.User)
 	}
 	u, known := r.Users[c.User]
 	switch {
 	case c.User == cert.Root:
 		return errors.New("root may do everything, with the certificate of that name alone")
-	case !known && (c.Do == DoRevoke || c.Do == DoDropUser || c.Do == DoDropTokens):
-		return fmt.Errorf("there is no user %q", c.User)
+	case !known && (c.Do == DoRevoke || c.Do == DoDropUser || c.Do == DoDropTokens || c.Do == DoNeedUser):
+		return fmt.Errorf("%w %q", ErrNoUser, c.User)
+	case known && c.Do == DoCreateUser:
+		return fmt.Errorf("%w %q", ErrUserExists, c.User)
+	case external && (c.Hash != "" || len(c.From) > 0):
+		return fmt.Errorf("%s is proven by the OIDC provider alone", c.User)
 	case c.Do == DoDropUser:
 		delete(r.Users, c.User)
 		return nil
@@ -194,7 +231,9 @@ func (r *Rules) changeUser(c Change) error {
 func (r *Rules) add(others *Rules) error {
 	free, _ := r.Free(others)
 	for _, name := range slices.Sorted(maps.Keys(free.Roles)) {
-		if err := r.changeRole(Change{Do: DoSetRole, Role: name, Rights: free.Roles[name]}); err != nil {
+		role := free.Roles[name]
+		quota := QuotaChange{&role.Quota.Reads, &role.Quota.Writes, &role.Quota.Bytes, &role.Quota.Connections}
+		if err := r.changeRole(Change{Do: DoCreateRole, Role: name, Rights: role.Rights, Privileges: role.Privileges, From: role.From, Quota: quota}); err != nil {
 			return err
 		}
 	}
@@ -202,7 +241,7 @@ func (r *Rules) add(others *Rules) error {
 		u := free.Users[name]
 		changes := []Change{{Do: DoFrom, From: u.From}, {Do: DoPassword, Hash: u.Password}}
 		for _, g := range u.Grants {
-			changes = append(changes, Change{Do: DoGrant, Role: g.Role, Tables: g.Tables})
+			changes = append(changes, Change{Do: DoGrant, Role: g.Role, Tables: g.Tables, Part: g.Part})
 		}
 		for _, t := range u.Tokens {
 			changes = append(changes, Change{Do: DoAddToken, Hash: t})
@@ -220,17 +259,17 @@ func (r *Rules) add(others *Rules) error {
 // Free are the users and roles of others whose names are free. The names of those that are
 // there, and are not the same, are taken.
 func (r *Rules) Free(others *Rules) (free *Rules, taken []string) {
-	free = &Rules{Users: map[string]User{}, Roles: map[string]Rights{}}
+	free = &Rules{Users: map[string]User{}, Roles: map[string]Role{}}
 	if r == nil {
 		r = &Rules{}
 	}
 	if others == nil {
 		others = &Rules{}
 	}
-	for name, rights := range others.Roles {
+	for name, role := range others.Roles {
 		if old, there := r.Roles[name]; !there {
-			free.Roles[name] = rights
-		} else if old != rights {
+			free.Roles[name] = role
+		} else if mustText(old) != mustText(role) {
 			taken = append(taken, "role "+name)
 		}
 	}
@@ -257,23 +296,25 @@ func (r *Rules) Names() (names []string) {
 	return names
 }
 
-var patternForm = regexp.MustCompile(`^[^*]*\*?$`)
-
 func (r *Rules) change(u *User, c Change) error {
-	grant := Granted{c.Role, c.Tables}
+	grant := Granted{c.Role, c.Tables, c.Part}
+	if _, known := r.Role(c.Role); !known && (c.Do == DoGrant || c.Do == DoRevoke) {
+		return fmt.Errorf("%w %q; there are %s", ErrNoRole, c.Role, strings.Join(r.RoleNames(), ", "))
+	}
 	switch c.Do {
+	case DoCreateUser, DoNeedUser:
 	case DoGrant:
 		switch {
-		case r.rights(c.Role) == 0:
-			return fmt.Errorf("there is no role %q; there are %s", c.Role, strings.Join(r.roleNames(), ", "))
-		case c.Tables == "" || len(c.Tables) > patternLength || !patternForm.MatchString(c.Tables):
+		case !validPattern(c.Part):
+			return fmt.Errorf("the part %q is neither a name nor a prefix and a star", c.Part)
+		case c.Tables == "" || !validPattern(c.Tables):
 			return fmt.Errorf("%q is neither a table nor the beginning of names and a star", c.Tables)
 		case !slices.Contains(u.Grants, grant):
 			u.Grants = append(slices.Clone(u.Grants), grant)
 		}
 	case DoRevoke:
-		if !slices.Contains(u.Grants, grant) {
-			return fmt.Errorf("%s is not granted %s on %s", c.User, c.Role, c.Tables)
+		if !c.Force && !slices.Contains(u.Grants, grant) {
+			return fmt.Errorf("%s is not granted %s", c.User, grant)
 		}
 		u.Grants = slices.DeleteFunc(slices.Clone(u.Grants), func(g Granted) bool { return g == grant })
 	case DoFrom:
@@ -285,7 +326,11 @@ func (r *Rules) change(u *User, c Change) error {
 			u.Tokens = append(slices.Clone(u.Tokens), c.Hash)
 		}
 	case DoDropTokens:
-		u.Tokens = nil
+		dropped := func(hash string) bool { return c.Token == "" || c.Token == TokenID(hash) }
+		if c.Token != "" && !slices.ContainsFunc(u.Tokens, dropped) {
+			return fmt.Errorf("%s has no token of that id; `token list` shows them", c.User)
+		}
+		u.Tokens = slices.DeleteFunc(slices.Clone(u.Tokens), dropped)
 	default:
 		return fmt.Errorf("%q is no change of the rules", c.Do)
 	}
@@ -293,44 +338,6 @@ func (r *Rules) change(u *User, c Change) error {
 		return errors.New("that is no hash of a password or token")
 	}
 	return nil
-}
-
-func (r *Rules) changeRole(c Change) error {
-	switch {
-	case BuiltIn[c.Role] != 0:
-		return fmt.Errorf("the role %s is built in", c.Role)
-	case !cert.NameForm.MatchString(c.Role):
-		return fmt.Errorf("%q is no name of a role", c.Role)
-	case c.Do == DoSetRole && c.Rights == 0:
-		return errors.New("a role has at least one right")
-	case c.Do == DoSetRole:
-		if r.Roles[c.Role] = c.Rights; len(r.Roles) > MaxRoles {
-			return fmt.Errorf("there are %d roles already", MaxRoles)
-		}
-		return nil
-	case r.Roles[c.Role] == 0:
-		return fmt.Errorf("there is no role %q", c.Role)
-	}
-	for _, name := range slices.Sorted(maps.Keys(r.Users)) {
-		if slices.ContainsFunc(r.Users[name].Grants, func(g Granted) bool { return g.Role == c.Role }) {
-			return fmt.Errorf("%s has the role %s: revoke it first", name, c.Role)
-		}
-	}
-	delete(r.Roles, c.Role)
-	return nil
-}
-
-func (r *Rules) roleNames() []string {
-	return slices.Sorted(maps.Keys(r.AllRoles()))
-}
-
-// AllRoles are the roles, with those that are built in.
-func (r *Rules) AllRoles() map[string]Rights {
-	roles := maps.Clone(BuiltIn)
-	if r != nil {
-		maps.Copy(roles, r.Roles)
-	}
-	return roles
 }
 
 // owner is the user whose network an address is in, the smallest if there are several.

@@ -201,15 +201,27 @@ func HashToken(token string) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:])
 }
 
-// Token proves a user by one of his tokens, without a name. It costs a walk over the users.
+// Token proves a user by a token, ours or the provider's. It costs a walk over the users, or the
+// check of a signature.
 func (g *Guard) Token(token string, from net.Addr) (*Caller, error) {
-	if rules := g.rules(); rules != nil && strings.HasPrefix(token, tokenMark) {
-		hash := HashToken(token) // what is compared tells nothing of the token
-		for name, u := range rules.Users {
-			if slices.Contains(u.Tokens, hash) {
-				return &Caller{name: name, from: addressOf(from)}, nil
-			}
+	rules := g.rules()
+	if rules == nil {
+		return nil, ErrUnproven
+	}
+	if !strings.HasPrefix(token, tokenMark) {
+		return g.external(rules.OIDC, token, from)
+	}
+	hash := HashToken(token) // what is compared tells nothing of the token
+	for name, u := range rules.Users {
+		if slices.Contains(u.Tokens, hash) {
+			return &Caller{name: name, from: addressOf(from), token: hash}, nil
 		}
 	}
 	return nil, ErrUnproven
+}
+
+// TokenID names a token by its hash, in lists and to drop it.
+func TokenID(hash string) string {
+	sum := sha256.Sum256([]byte(hash))
+	return fmt.Sprintf("%x", sum[:4])
 }

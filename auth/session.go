@@ -18,6 +18,9 @@ const SessionLife = time.Hour
 // SessionLife is over.
 func (g *Guard) NewSession(c *Caller) []byte {
 	end := binary.BigEndian.AppendUint64(nil, uint64(time.Now().Add(SessionLife).Unix()))
+	if c.byToken() {
+		return end // proves nothing: a session would outlive the token
+	}
 	return append(end, g.seal(end, c.name)...)
 }
 

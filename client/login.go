@@ -21,7 +21,7 @@ func WithAuthority(file string) Option {
 	return func(c *config) { c.tls, c.certificate = cert.Believe(file) }
 }
 
-// WithToken proves who this program is by a token, as `arion user token` makes it. It is asked
+// WithToken proves who this program is by a token, as `arion token create` makes it. It is asked
 // for with each new connection, so that it can be renewed.
 func WithToken(token func(context.Context) (string, error)) Option {
 	return func(c *config) {

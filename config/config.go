@@ -64,7 +64,7 @@ type Gossip struct {
 // TLS says how this server proves itself, and whether others have to.
 type TLS struct {
 	Certs string `mapstructure:"certs"` // directory of the node's certificate, see auth/cert; empty = nothing is encrypted or asked
-	Mode  string `mapstructure:"mode"`  // accept, send or require
+	Mode  string `mapstructure:"mode"`  // accept, send, require or only
 }
 
 // The values of TLS.Mode are the steps by which a running cluster is secured. Each node may
@@ -73,6 +73,7 @@ const (
 	TLSAccept  = "accept"  // takes both, sends plain
 	TLSSend    = "send"    // takes both, sends encrypted
 	TLSRequire = "require" // takes nothing from nodes that do not prove themselves, and asks everybody for rights
+	TLSOnly    = "only"    // as require, and takes nothing plain from clients either
 )
 
 // Meta tells where the meta servers are and how they judge nodes.

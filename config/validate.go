@@ -113,7 +113,7 @@ func (c *Config) validateGossip(p *Problems) {
 }
 
 func (c *Config) validateTLS(p *Problems) {
-	p.oneOf("tls.mode", c.TLS.Mode, TLSAccept, TLSSend, TLSRequire)
+	p.oneOf("tls.mode", c.TLS.Mode, TLSAccept, TLSSend, TLSRequire, TLSOnly)
 }
 
 func (c *Config) validateMeta(p *Problems) {

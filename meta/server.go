@@ -3,6 +3,7 @@
 package meta
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -215,8 +216,10 @@ func (s *Server) startLoop(deps Deps) {
 }
 
 func (s *Server) serve(deps Deps) {
-	s.node.Guard = auth.NewGuard(s.node.Trust.Required(), func() *auth.Rules { return s.group.State().Rules() })
+	none := new(auth.Rules)
+	s.node.OpenGuard(func() *auth.Rules { return cmp.Or(s.group.State().Rules(), none) })
 	s.service = service.New(service.Options{
+		TLS:   s.node.Trust.Dialer(),
 		Group: s.group, Guard: s.node.Guard, Tracker: s.tracker, Clocks: s.clocks, Now: s.clock.Now, Caller: s.pool, Address: s.metaAddress, Self: s.self, Cluster: s.cfg.Node.Cluster,
 		Reserve: s.cfg.Meta.DropReserve, Commands: s.node.Commands("meta"), Knobs: reconcile.DefaultKnobs(s.cfg.Meta.ReplaceAfter), Log: deps.Log.WithField("component", "service"),
 		Backups: s.backups, Stores: s.node.Stores,

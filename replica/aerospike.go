@@ -34,6 +34,7 @@ func (s *Server) aerospike(deps Deps, endpoint *arion.NodeEndpoint) *aerospike.F
 		Places: places.of, Change: s.changeAccess, EditIndexes: s.editIndexes, TLS: s.node.Trust.Dialer(),
 		Modules: s.host.Modules, PutModule: func(file, source string) error { return s.commandMeta("udf.put", file, source) },
 		Refresh: s.host.Poke, JobsDir: filepath.Join(s.cfg.Node.Dir, "jobs"),
+		Rules:    s.latestRules,
 		MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Log: deps.Log.WithField("component", "aerospike"),
 	})
 }
@@ -53,6 +54,16 @@ func (s *Server) commandMeta(name string, args ...string) error {
 		return errors.New(refused.V)
 	}
 	return err
+}
+
+// latestRules has every change in it that was acknowledged, through whichever server.
+func (s *Server) latestRules() (rules *auth.Rules, err error) {
+	var text base.String
+	err = s.callMeta(frame.RPCCLICall, &admin.Command{Cmd: "access.show"}, &text, func() (err error) {
+		rules, err = auth.ParseRules(text.V)
+		return err
+	})
+	return rules, err
 }
 
 // callMeta asks one meta server after the other until one has a verdict that is no error.

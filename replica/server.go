@@ -14,7 +14,6 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/config"
 	arionfront "github.com/arionkv/arion/front/arion"
 	"github.com/arionkv/arion/front/oxia"
@@ -172,7 +171,7 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 		Engines:     deps.Opener,
 		OpenForeign: deps.OpenForeign,
 		Archives:    archive.New(s.node.Stores.Open, deps.Log.WithField("component", "archive")),
-		Duplicates:  duplicate.New(s.clock.Now, deps.Log.WithField("component", "duplicate")),
+		Duplicates:  duplicate.New(s.clock.Now, filepath.Join(s.cfg.Node.Dir, "certs"), deps.Log.WithField("component", "duplicate")),
 		Compactions: compact.NewRunner(deps.Log.WithField("component", "compact"), s.clock.Now),
 		Sweeps:      sweep.NewRunner(deps.Log.WithField("component", "sweep")),
 		Indexes:     index.NewRunner(deps.Log.WithField("component", "index")),
@@ -184,7 +183,7 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	s.openConsole(deps)
 	commands := s.commands()
-	s.node.Guard = auth.NewGuard(s.node.Trust.Required(), s.host.Rules)
+	s.node.OpenGuard(s.host.Rules)
 	s.gate = gate.New(gate.Options{Host: s.host, Guard: s.node.Guard, Log: deps.Log.WithField("component", "gate"), Registerer: deps.Registry})
 	commands.Add(s.gate.SlowLog())
 	mux := rpc.NewMux()

@@ -139,3 +139,20 @@ func TestAuthorityIsMadeOnce(t *testing.T) {
 		require.ErrorContains(t, a.Issue(t.TempDir(), Request{Name: name, End: time.Now().Add(day)}), "is no name")
 	}
 }
+
+// With a NodesFile the name makes a node, and the unit does not.
+func TestNodeNames(t *testing.T) {
+	a := authority(t)
+	open := func(name string, unit bool) *Store {
+		dir := issue(t, a, Request{Name: name, Node: unit, End: time.Now().Add(time.Hour)}).dir
+		require.NoError(t, os.WriteFile(filepath.Join(dir, NodesFile), []byte("*.db.example\n"), 0o600))
+		s, err := Open(dir)
+		require.NoError(t, err)
+		return s
+	}
+	server := open("a.db.example", true)
+	_, served, dialled := meet(t, server.NodeServer(), open("b.db.example", false).Client())
+	require.NoError(t, errors.Join(served, dialled))
+	_, served, _ = meet(t, server.NodeServer(), open("web.example", true).Client())
+	require.ErrorContains(t, served, NodesFile)
+}

@@ -3,8 +3,13 @@ package cert
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
+	"fmt"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 )
 
 // Peer is whom a certificate names; the zero Peer showed none.
@@ -19,19 +24,67 @@ func Encrypted(nc net.Conn) bool {
 	return secure
 }
 
+// PeerOf says who is at the other end of a connection, where no NodesFile counts. A handshake must
+// be over.
+func PeerOf(nc net.Conn) Peer { return nodeNames(nil).peer(chainOf(nc)) }
+
 // PeerOf says who is at the other end of a connection. A handshake must be over.
-func PeerOf(nc net.Conn) Peer {
-	secure, ok := nc.(*tls.Conn)
-	if !ok {
+func (s *Store) PeerOf(nc net.Conn) Peer {
+	f, err := s.current()
+	if err != nil {
 		return Peer{}
 	}
-	return peerOf(secure.ConnectionState().PeerCertificates)
+	return f.nodes.peer(chainOf(nc))
 }
 
-func peerOf(chain []*x509.Certificate) Peer {
+func chainOf(nc net.Conn) []*x509.Certificate {
+	if secure, ok := nc.(*tls.Conn); ok {
+		return secure.ConnectionState().PeerCertificates
+	}
+	return nil
+}
+
+// NodesFile may lie beside the certificate of an authority that does not reserve OU=node for the
+// servers. It has patterns of their common names, such as *.db.example.com, which count instead.
+const NodesFile = "node.names"
+
+// nodeNames are the patterns of a NodesFile; nil: there is none.
+type nodeNames []string
+
+func readNodeNames(dir string) (nodeNames, error) {
+	file := filepath.Join(dir, NodesFile)
+	text, err := os.ReadFile(file)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("certificates: %w", err)
+	}
+	names := strings.Fields(string(text))
+	if len(names) == 0 || slices.ContainsFunc(names, func(p string) bool { _, err := filepath.Match(p, ""); return err != nil }) {
+		return nil, fmt.Errorf("certificates: %s: each line is a pattern such as *.db.example.com", file)
+	}
+	return names, nil
+}
+
+func (n nodeNames) peer(chain []*x509.Certificate) Peer {
 	if len(chain) == 0 {
 		return Peer{}
 	}
-	subject := chain[0].Subject
-	return Peer{Name: subject.CommonName, Node: slices.Contains(subject.OrganizationalUnit, NodeUnit)}
+	name := chain[0].Subject.CommonName
+	if n == nil {
+		return Peer{Name: name, Node: slices.Contains(chain[0].Subject.OrganizationalUnit, NodeUnit)}
+	}
+	return Peer{Name: name, Node: slices.ContainsFunc(n, func(p string) bool { ok, _ := filepath.Match(p, name); return ok })}
+}
+
+func (n nodeNames) mustBeNode(chain []*x509.Certificate) error {
+	switch p := n.peer(chain); {
+	case p.Node:
+		return nil
+	case n == nil:
+		return fmt.Errorf("the certificate of %q is none of a node: its subject lacks OU=%s", p.Name, NodeUnit)
+	default:
+		return fmt.Errorf("the certificate of %q is none of a node: no pattern in %s matches", p.Name, NodesFile)
+	}
 }

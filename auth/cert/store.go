@@ -37,6 +37,7 @@ type files struct {
 	pair   tls.Certificate // with Leaf
 	roots  *x509.CertPool
 	gossip [][]byte
+	nodes  nodeNames
 	server *tls.Config // for anybody
 	peer   *tls.Config // for nodes
 }
@@ -76,7 +77,7 @@ func (s *Store) current() (*files, error) {
 
 func (s *Store) stampOf() string {
 	var b strings.Builder
-	for _, name := range []string{AuthorityFile, CertFile, KeyFile, GossipFile} {
+	for _, name := range []string{AuthorityFile, CertFile, KeyFile, GossipFile, NodesFile} {
 		if info, err := os.Stat(filepath.Join(s.dir, name)); err == nil {
 			fmt.Fprint(&b, name, info.ModTime().UnixNano(), info.Size(), ";")
 		}
@@ -100,10 +101,13 @@ func read(dir string) (*files, error) {
 	if f.gossip, err = readGossipKeys(filepath.Join(dir, GossipFile)); err != nil {
 		return nil, err
 	}
+	if f.nodes, err = readNodeNames(dir); err != nil {
+		return nil, err
+	}
 	f.server = f.serverConfig()
 	f.peer = f.server.Clone()
 	f.peer.ClientAuth = tls.RequireAndVerifyClientCert
-	f.peer.VerifyConnection = func(cs tls.ConnectionState) error { return mustBeNode(cs.PeerCertificates) }
+	f.peer.VerifyConnection = func(cs tls.ConnectionState) error { return f.nodes.mustBeNode(cs.PeerCertificates) }
 	return f, nil
 }
 
@@ -200,9 +204,13 @@ func Believe(file string) (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("certificate of the authority: %w", err)
 	}
+	nodes, err := readNodeNames(filepath.Dir(file))
+	if err != nil {
+		return nil, err
+	}
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, // as in Client
-		VerifyConnection: func(cs tls.ConnectionState) error { return verifyNode(cs, roots) },
+		VerifyConnection: func(cs tls.ConnectionState) error { return verifyNode(cs, roots, nodes) },
 	}, nil
 }
 
@@ -211,10 +219,10 @@ func (s *Store) verifyNode(cs tls.ConnectionState) error {
 	if err != nil {
 		return err
 	}
-	return verifyNode(cs, f.roots)
+	return verifyNode(cs, f.roots, f.nodes)
 }
 
-func verifyNode(cs tls.ConnectionState, roots *x509.CertPool) error {
+func verifyNode(cs tls.ConnectionState, roots *x509.CertPool, nodes nodeNames) error {
 	between := x509.NewCertPool()
 	for _, c := range cs.PeerCertificates[1:] {
 		between.AddCert(c)
@@ -222,14 +230,7 @@ func verifyNode(cs tls.ConnectionState, roots *x509.CertPool) error {
 	if _, err := cs.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: between}); err != nil {
 		return fmt.Errorf("the server's certificate: %w", err)
 	}
-	return mustBeNode(cs.PeerCertificates)
-}
-
-func mustBeNode(chain []*x509.Certificate) error {
-	if p := peerOf(chain); !p.Node {
-		return fmt.Errorf("the certificate of %q is none of a node: its subject lacks OU=%s", p.Name, NodeUnit)
-	}
-	return nil
+	return nodes.mustBeNode(cs.PeerCertificates)
 }
 
 // End is when the certificate in use ends.
@@ -247,7 +248,7 @@ func (s *Store) Self() Peer {
 	if err != nil {
 		return Peer{}
 	}
-	return peerOf([]*x509.Certificate{f.pair.Leaf})
+	return f.nodes.peer([]*x509.Certificate{f.pair.Leaf})
 }
 
 // Trouble says what an operator should do something about, or is nil: files that cannot be

@@ -42,9 +42,14 @@ func ReadKey(path string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("key of backups: %w", err)
 	}
+	return ParseKey(text, path)
+}
+
+// ParseKey reads a key in hex. Errors name its source.
+func ParseKey(text []byte, source string) ([]byte, error) {
 	key, err := hex.DecodeString(strings.TrimSpace(string(text)))
 	if err != nil || len(key) != keyLen {
-		return nil, fmt.Errorf("key of backups: %s does not hold %d bytes in hex; `openssl rand -hex %d` makes some", path, keyLen, keyLen)
+		return nil, fmt.Errorf("key of backups: %s does not hold %d bytes in hex; `openssl rand -hex %d` makes some", source, keyLen, keyLen)
 	}
 	return key, nil
 }

@@ -2,11 +2,8 @@ package aerospike
 
 import (
 	"encoding/binary"
-	"maps"
-	"slices"
-	"strings"
-
-	"github.com/sirupsen/logrus"
+	"errors"
+	"fmt"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
@@ -20,7 +17,9 @@ func (s *session) admin(body []byte) error {
 		return aerospike.ErrMessage
 	}
 	answers := []aerospike.Admin{{Result: aerospike.NoSecurity}}
-	if s.front.o.Guard.On() {
+	if s.front.o.Guard.Starting() {
+		answers[0].Result = aerospike.Timeout
+	} else if s.front.o.Guard.On() {
 		answers = s.administer(&m)
 	}
 	begin := len(s.out)
@@ -75,7 +74,12 @@ func (s *session) login(user string, f aerospike.Fields) aerospike.Admin {
 		err = auth.ErrUnproven
 	}
 	if err != nil {
+		guard.Audit(s.who, auth.Event{Remote: s.remote, Call: "login", Err: err})
 		return aerospike.Admin{Result: aerospike.InvalidCredential}
+	}
+	if guard.Fenced(who) {
+		guard.Audit(who, auth.Event{Remote: s.remote, Call: "login", Err: auth.ErrRefused})
+		return aerospike.Admin{Result: aerospike.NotAllowListed}
 	}
 	s.who = who
 	fields := aerospike.AppendField(nil, aerospike.AdminSession, guard.NewSession(who))
@@ -83,107 +87,92 @@ func (s *session) login(user string, f aerospike.Fields) aerospike.Admin {
 	return aerospike.Admin{Fields: aerospike.AppendField(fields, aerospike.AdminSessionLife, life)}
 }
 
-// roleNames are the names that Aerospike has for some roles. All others stand for themselves.
-var roleNames = map[string]string{
-	"read": "reader", "read-write": "writer", "data-admin": "owner", "sys-admin": "operator", "user-admin": "admin",
-}
-
-// list tells of users or roles, one or all.
-func (s *session) list(m *aerospike.Admin, user string) (out []aerospike.Admin) {
+// list tells of users or roles, one or all. Everybody may ask about himself.
+func (s *session) list(m *aerospike.Admin, user string) []aerospike.Admin {
 	guard := s.front.o.Guard
-	if err := guard.May(s.who, auth.Grant, ""); err != nil && (user == "" || user != guard.Name(s.who)) {
+	own := m.Command == aerospike.AdminQueryUsers && user == guard.Name(s.who) && !guard.Stranger(s.who)
+	if !own && guard.May(s.who, auth.Grant, "") != nil {
 		return []aerospike.Admin{{Result: aerospike.RoleViolation}}
 	}
-	rules, unknown := guard.Rules(), aerospike.InvalidUser
-	if rules == nil {
-		rules = new(auth.Rules)
+	rules, err := s.front.o.Rules()
+	if err != nil {
+		s.front.throttledError(err, "users cannot be listed")
+		return []aerospike.Admin{{Result: aerospike.Timeout}}
 	}
+	var out []aerospike.Admin
 	if m.Command == aerospike.AdminQueryRoles {
-		wanted := string(m.Fields.Get(aerospike.AdminRole))
-		unknown = aerospike.InvalidRole
-		for _, name := range slices.Sorted(maps.Keys(rules.AllRoles())) {
-			if wanted == "" || wanted == name {
-				out = append(out, aerospike.Admin{Fields: aerospike.AppendField(nil, aerospike.AdminRole, []byte(name))})
-			}
+		if out = listRoles(rules, string(m.Fields.Get(aerospike.AdminRole))); len(out) == 0 {
+			return []aerospike.Admin{{Result: aerospike.InvalidRole}}
 		}
-	} else {
-		for _, name := range slices.Sorted(maps.Keys(rules.Users)) {
-			if user == "" || user == name {
-				fields := aerospike.AppendField(nil, aerospike.AdminUser, []byte(name))
-				out = append(out, aerospike.Admin{Fields: aerospike.AppendField(fields, aerospike.AdminRoles, aerospike.AppendNames(nil, grantsOf(rules.Users[name])))})
-			}
-		}
-	}
-	if len(out) == 0 {
-		return []aerospike.Admin{{Result: unknown}}
+	} else if out = s.listUsers(rules, user); len(out) == 0 && user != "" {
+		return []aerospike.Admin{{Result: aerospike.InvalidUser}}
 	}
 	return append(out, aerospike.Admin{Result: aerospike.EndOfList})
 }
 
-// grantsOf names the roles of a user; those on some tables with these.
-func grantsOf(u auth.User) (names []string) {
-	for _, g := range u.Grants {
-		name := g.Role
-		if g.Tables != everywhere {
-			name += "@" + g.Tables
-		}
-		names = append(names, name)
-	}
-	return names[:min(len(names), 255)]
-}
-
-const everywhere = "*"
-
 // change changes the rules for whoever has the right to.
 func (s *session) change(m *aerospike.Admin, user string) (result uint8) {
+	e := auth.Event{Remote: s.remote, Call: fmt.Sprint("admin command ", m.Command), Want: auth.Grant}
+	defer func() { s.front.o.Guard.Audit(s.who, e) }()
+	if e.Err = s.mayChange(m, user); e.Err != nil {
+		return adminCode(e.Err)
+	}
+	var c auth.Change
+	if roleCommands[m.Command] != "" {
+		c, result = roleChange(m)
+	} else {
+		c, result = userChange(m, user)
+	}
+	if result != aerospike.OK {
+		e.Err = fmt.Errorf("result %d", result)
+		return result
+	}
+	e.Call = "access.change " + c.Redacted()
+	result, e.Err = s.front.commit(c)
+	return result
+}
+
+func (s *session) mayChange(m *aerospike.Admin, user string) error {
 	guard := s.front.o.Guard
-	defer func() {
-		s.log().WithFields(logrus.Fields{"component": "audit", "user": guard.Name(s.who), "of": user, "command": m.Command, "allowed": result == aerospike.OK}).Info("administration")
-	}()
-	if m.Command == aerospike.AdminChangePassword { // one's own
-		if _, err := guard.Credential(user, string(m.Fields.Get(aerospike.AdminOldPassword)), s.nc.RemoteAddr()); err != nil {
-			return aerospike.InvalidCredential
-		}
-	} else if err := guard.May(s.who, auth.Grant, ""); err != nil {
-		return aerospike.RoleViolation
-	}
-	var changes []auth.Change
-	switch m.Command {
-	case aerospike.AdminDropUser:
-		changes = append(changes, auth.Change{Do: auth.DoDropUser, User: user})
-	case aerospike.AdminCreateUser, aerospike.AdminSetPassword, aerospike.AdminChangePassword:
-		hash, err := auth.HashCredential(string(m.Fields.Get(aerospike.AdminPassword)))
-		if err != nil || len(m.Fields.Get(aerospike.AdminPassword)) == 0 {
-			return aerospike.InvalidPassword
-		}
-		changes = append(changes, auth.Change{Do: auth.DoPassword, User: user, Hash: hash})
-	case aerospike.AdminGrantRoles, aerospike.AdminRevokeRoles:
-	default:
-		return aerospike.InvalidCommand
-	}
-	do, roles := auth.DoGrant, []string(nil)
-	switch m.Command {
-	case aerospike.AdminRevokeRoles:
-		do = auth.DoRevoke
-		fallthrough
-	case aerospike.AdminGrantRoles, aerospike.AdminCreateUser: // nobody gets roles with a password
-		roles, _ = aerospike.ParseNames(m.Fields.Get(aerospike.AdminRoles))
-	}
-	for _, role := range roles {
-		role, tables, some := strings.Cut(role, "@")
-		if !some {
-			tables = everywhere
-		}
-		if named := roleNames[role]; named != "" {
-			role = named
-		}
-		changes = append(changes, auth.Change{Do: do, User: user, Role: role, Tables: tables})
-	}
-	for _, c := range changes {
-		if err := s.front.o.Change(c); err != nil {
-			s.log().WithError(err).Info("a change of users is refused")
-			return aerospike.InvalidField
+	if m.Command != aerospike.AdminChangePassword || user != guard.Name(s.who) {
+		if err := guard.May(s.who, auth.Grant, ""); err != nil || m.Command != aerospike.AdminChangePassword {
+			return err
 		}
 	}
-	return aerospike.OK
+	_, err := guard.Credential(user, string(m.Fields.Get(aerospike.AdminOldPassword)), s.nc.RemoteAddr())
+	return err
+}
+
+// commit tries a change out before it sends it: the metas refuse in words, and clients want a code.
+func (f *Front) commit(c auth.Change) (uint8, error) {
+	rules, err := f.o.Rules()
+	if err != nil {
+		return aerospike.Timeout, err
+	}
+	if _, err := rules.With(c); err != nil {
+		return adminCode(err), err
+	}
+	if err := f.o.Change(c); err != nil {
+		return aerospike.Timeout, err // it may have been made
+	}
+	return aerospike.OK, nil
+}
+
+var adminCodes = map[error]uint8{
+	auth.ErrRefused:    aerospike.RoleViolation,
+	auth.ErrUnproven:   aerospike.InvalidCredential,
+	auth.ErrNoUser:     aerospike.InvalidUser,
+	auth.ErrUserExists: aerospike.UserExists,
+	auth.ErrNoRole:     aerospike.InvalidRole,
+	auth.ErrBuiltIn:    aerospike.InvalidRole,
+	auth.ErrRoleExists: aerospike.RoleExists,
+}
+
+func adminCode(err error) uint8 {
+	for known, code := range adminCodes {
+		if errors.Is(err, known) {
+			return code
+		}
+	}
+	return aerospike.InvalidField
 }

@@ -7,15 +7,10 @@ import (
 	"github.com/arionkv/arion/front/aerospike/udf"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/replica/load"
 )
 
 // aggregate answers a query with what a function makes of this node's share of the records.
 func (s *session) aggregate(m *aerospike.Message) {
-	if err := s.front.o.Gate.AllowsOn(s.who, load.Scan, string(m.Fields.Get(aerospike.FieldNamespace))); err != nil {
-		s.last(codeOf(err))
-		return
-	}
 	partitions := m.Fields.Get(aerospike.FieldPartitions)
 	if partitions == nil {
 		p, code := s.agree(m.Fields)

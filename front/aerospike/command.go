@@ -8,6 +8,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
@@ -242,13 +243,22 @@ func (c *command) gateRequest() gate.Request {
 	partition := aerospike.PartitionOf(c.digest)
 	r := gate.Request{
 		Op: load.Get, Table: c.session.front.table(c.request.Fields.Get(aerospike.FieldNamespace)), Partition: int32(partition), Model: setting.ModelBins, Slots: slotsOf(partition),
-		Bytes: len(c.request.Fields) + len(c.request.Ops), Who: c.session.who,
+		Bytes: len(c.request.Fields) + len(c.request.Ops), Who: c.session.who, Set: c.set,
 	}
 	switch {
 	case c.write.Mode&kv.RemoveRecord != 0:
 		r.Op = load.Remove
+		if c.filter != nil { // which tells of the bins
+			r.Needs = auth.Read | auth.Write
+		}
 	case c.writes():
 		r.Op = load.Operate
+		if c.blind() {
+			r.Needs = auth.Write
+		}
+		if c.txn != nil && !c.txn.step.Do.Writes() { // a roll, or a step of a monitor
+			r.Needs, r.AnySet = auth.Write, c.txn.step.Do.OnMonitor()
+		}
 	case c.txn != nil:
 		r.Op = load.MultiGet // of lock and record
 	}

@@ -2,12 +2,10 @@ package aerospike
 
 import (
 	"encoding/binary"
-	"errors"
 	"sync"
 	"time"
 
 	"github.com/arionkv/arion/idl/aerospike"
-	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -39,15 +37,18 @@ func (s *session) forward(commands []*command, filter []byte, until time.Time) {
 	var strange []*command // of tables that this node has nothing of
 	for _, c := range commands {
 		r := c.gateRequest()
-		if err := s.front.o.Gate.AllowsOn(s.who, r.Op, string(c.request.Fields.Get(aerospike.FieldNamespace))); err != nil {
-			if errors.Is(err, kv.ErrForbidden) {
-				c.refuse(codeOf(err))
-			}
-			continue
+		address := ""
+		if r.Table != 0 {
+			address = s.front.leader(r.Table, int(r.Partition))
 		}
-		if r.Table == 0 {
+		r.Unmetered = r.Table != 0 && address == "" // it goes nowhere yet
+		switch _, err := s.front.o.Gate.Forward(&r, string(c.request.Fields.Get(aerospike.FieldNamespace)), nil, nil); {
+		case elsewhere(err):
+		case err != nil:
+			c.refuse(codeOf(err))
+		case r.Table == 0:
 			strange = append(strange, c)
-		} else if address := s.front.leader(r.Table, int(r.Partition)); address != "" {
+		case address != "":
 			byLeader[address] = append(byLeader[address], c)
 		}
 	}
@@ -99,6 +100,7 @@ func (s *session) takeAnswers(l *link, commands []*command) error {
 		if err != nil {
 			return err
 		}
+		s.front.o.Gate.Forwarded(s.who, len(body))
 		for len(body) > 0 {
 			m, rest, err := aerospike.ParseMessage(body)
 			if err != nil {

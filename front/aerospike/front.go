@@ -55,6 +55,8 @@ type Options struct {
 	Refresh func()
 	// JobsDir is a directory of this front's own. It is made when it is needed.
 	JobsDir string
+	// Rules asks the metas for the latest ones, without hashes.
+	Rules func() (*auth.Rules, error)
 	// TLS is how connections to the others begin; nil: plain.
 	TLS *tls.Config
 	// MaxBytes bounds the memory of requests and answers.

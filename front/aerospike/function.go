@@ -8,12 +8,12 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/front/aerospike/udf"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
-	"github.com/arionkv/arion/replica/load"
 )
 
 // A function is applied to a record by its leader in three steps: read it, run the function, write
@@ -122,7 +122,7 @@ func (s *session) runHere(commands ...*command) {
 
 // call applies a function, and leaves the command with an answer or a refusal.
 func (s *session) call(c *command, until time.Time) {
-	if c.refusal = s.front.o.Gate.AllowsOn(s.who, load.Operate, string(c.request.Fields.Get(aerospike.FieldNamespace))); c.refusal != nil {
+	if c.refusal = s.allows(auth.Read|auth.Write, c.request.Fields); c.refusal != nil {
 		return
 	}
 	f := &s.front.functions

@@ -95,7 +95,9 @@ func (s *session) index(q *question) (x setting.Index, table int32, ok bool) {
 	if len(q.args) > 1 {
 		name = q.args[1]
 	}
-	table = s.front.table([]byte(q.namespace()))
+	if s.front.o.Gate.Knows(s.who, q.namespace()) == nil {
+		table = s.front.table([]byte(q.namespace()))
+	}
 	all := s.front.o.Gate.Indexes(table)
 	if i := slices.IndexFunc(all, func(x setting.Index) bool { return x.Name == name }); i >= 0 {
 		return all[i], table, true

@@ -66,8 +66,13 @@ func (q *question) namespace() string {
 
 func (s *session) tell(v *view, text string) string {
 	q := parseQuestion(text)
+	if !openQuestions[q.name] && s.front.o.Guard.Stranger(s.who) {
+		return fmt.Sprintf("ERROR:%d:not authenticated", aerospike.NotAuthenticated)
+	}
 	if answer, ok := answers[q.name]; ok {
-		return answer(s, v, &q)
+		said := answer(s, v, &q)
+		s.auditQuestion(&q, said)
+		return said
 	}
 	return "ERROR:4:unrecognized command"
 }
@@ -104,7 +109,7 @@ func init() { // not a literal, since some lead back here
 		"user-agent-set":       (*session).setAgent,
 		"truncate":             (*session).truncate,
 		"truncate-namespace":   (*session).truncate,
-		truncateHere:           (*session).truncateHere,
+		truncateHere:           forServers((*session).truncateHere),
 		"status":               fixed("ok"),
 		"edition":              fixed("arion"),
 		"version":              fixed("arion build " + build),

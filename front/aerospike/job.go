@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/bins/txn"
-	"github.com/arionkv/arion/replica/load"
 )
 
 // job is this node's share of a write to all records that a query finds, which goes on while its
@@ -77,7 +77,7 @@ func (s *session) background(m *aerospike.Message) uint8 {
 // check refuses a job that would fail for every record.
 func (j *job) check() uint8 {
 	f := j.worker.front
-	if err := f.o.Gate.AllowsOn(j.worker.who, load.Operate, j.id.namespace); err != nil {
+	if err := j.worker.allows(auth.Read|auth.Write, j.request.Fields); err != nil {
 		return codeOf(err)
 	}
 	c := j.command(make([]byte, aerospike.DigestLen), nil)
@@ -162,7 +162,7 @@ func (j *job) write(commands []*command, until time.Time) (again []*command) {
 		case aerospike.OK:
 			j.succeeded.Add(1)
 		case aerospike.NotFound, row.FilteredOut: // since the query saw it
-		case aerospike.Overload, aerospike.KeyBusy, txn.Blocked:
+		case aerospike.Overload, aerospike.QuotaExceeded, aerospike.KeyBusy, txn.Blocked:
 			if time.Now().Before(until) && !j.worker.stopping.Load() {
 				c.answer, again = c.answer[:0], append(again, c)
 				continue

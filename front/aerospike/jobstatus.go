@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
-	"github.com/arionkv/arion/replica/load"
 )
 
 // Clients ask the nodes that they can reach how a job is doing. So that they hear of a node that has
@@ -127,7 +127,7 @@ func (j *job) describe(state string) string {
 func (s *session) abortJob(_ *view, q *question) string {
 	id, _ := q.id()
 	j, _ := s.front.jobs.find(id)
-	if j == nil || j.done.Load() != nil || s.front.o.Gate.AllowsOn(s.who, load.Remove, j.id.namespace) != nil {
+	if j == nil || j.done.Load() != nil || s.front.o.Gate.AllowsSet(s.who, auth.Write, j.id.namespace, []byte(j.set)) != nil {
 		return infoError(aerospike.NotFound, "id not active")
 	}
 	j.aborted.Store(true)

@@ -2,11 +2,11 @@ package aerospike
 
 import (
 	"encoding/binary"
-	"errors"
 	"time"
 
 	"github.com/arionkv/arion/idl/aerospike"
-	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 )
 
@@ -21,13 +21,6 @@ func (q *query) forward() (done bool, err error) {
 func (q *query) forwardAs(request []byte, passed func(stored []byte, m *aerospike.Message)) (done bool, err error) {
 	s := q.session
 	table := s.front.table(q.namespace)
-	if err := s.front.o.Gate.Allows(s.who, load.Scan, table); err != nil {
-		if errors.Is(err, kv.ErrForbidden) {
-			q.refusal, q.code = err, codeOf(err)
-			return false, nil
-		}
-		return false, nil
-	}
 	address := s.front.leader(table, int(q.part.From/slotsPerPartition))
 	if address == "" {
 		return false, nil
@@ -39,6 +32,10 @@ func (q *query) forwardAs(request []byte, passed func(stored []byte, m *aerospik
 	for {
 		_, body, err := l.next(s.afford)
 		if err != nil {
+			l.drop()
+			return false, nil
+		}
+		if !q.admitForwarded(len(body)) {
 			l.drop()
 			return false, nil
 		}
@@ -56,6 +53,20 @@ func (q *query) forwardAs(request []byte, passed func(stored []byte, m *aerospik
 			return false, nil
 		}
 	}
+}
+
+// admitForwarded checks rights and quota for each page that comes from another server.
+func (q *query) admitForwarded(size int) bool {
+	s := q.session
+	r := gate.Request{Op: load.Scan, Model: setting.ModelBins, Who: s.who, Set: q.set, Bytes: size}
+	err := s.withinQuota(func() error {
+		_, err := s.front.o.Gate.Forward(&r, string(q.namespace), nil, nil)
+		return err
+	})
+	if err != nil && !elsewhere(err) {
+		q.refusal, q.code = err, codeOf(err)
+	}
+	return err == nil
 }
 
 // passOn sends the records in a frame to the client. end says that there are no more, refused

@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
@@ -18,6 +19,10 @@ import (
 
 // query answers a request for the records of some partitions.
 func (s *session) query(m *aerospike.Message) error {
+	if err := s.allows(auth.Read, m.Fields); err != nil {
+		s.last(codeOf(err))
+		return nil
+	}
 	switch {
 	case m.Info2&aerospike.Info2Write != 0 || bytes.Equal(m.Fields.Get(aerospike.FieldFunctionMode), []byte{aerospike.FunctionInBackground}):
 		s.last(s.background(m))
@@ -200,14 +205,17 @@ func (q *query) sendPart() (all bool, err error) {
 }
 
 // page reads the next records of the piece into rows.
-func (q *query) page() {
+func (q *query) page() { q.refusal = q.session.withinQuota(q.tryPage) }
+
+func (q *query) tryPage() error {
 	q.refusal, q.began = nil, time.Now()
 	q.session.running.Add(1)
 	q.pass.Enter(gate.Request{
 		Op: load.Scan, Table: q.session.front.table(q.namespace), Partition: int32(q.part.From / slotsPerPartition), Model: setting.ModelBins, Slots: q.part,
-		Who: q.session.who,
+		Who: q.session.who, Set: q.set,
 	}, q.began)
 	q.session.running.Wait()
+	return q.refusal
 }
 
 func (q *query) sendPage() error {

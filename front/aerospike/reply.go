@@ -2,8 +2,10 @@ package aerospike
 
 import (
 	"encoding/binary"
+	"errors"
 	"strings"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
@@ -39,6 +41,9 @@ var refusalCodes = map[error]uint8{
 }
 
 func codeOf(err error) uint8 {
+	if errors.Is(err, auth.ErrQuota) {
+		return aerospike.QuotaExceeded
+	}
 	if code, ok := refusalCodes[kv.Class(err)]; ok {
 		return code
 	}

@@ -41,6 +41,7 @@ type session struct {
 	nc     net.Conn
 	remote string
 	who    *auth.Caller
+	slot   auth.Slot
 	in     *bufio.Reader
 	large  admission.Intake // requests that do not fit into in
 	out    []byte
@@ -83,6 +84,7 @@ func (s *session) Run() {
 	defer s.nc.Close()
 	defer s.settle()
 	defer s.survive()
+	defer s.front.o.Guard.Vacate(&s.slot)
 	for !s.stopping.Load() {
 		if err := s.serve(); err != nil {
 			if errors.Is(err, aerospike.ErrFrame) || errors.Is(err, aerospike.ErrMessage) || errors.Is(err, admission.ErrMemory) {
@@ -131,6 +133,9 @@ func (s *session) serve() error {
 	if err != nil {
 		return err
 	}
+	if err := s.mayRead(length); err != nil {
+		return err
+	}
 	s.since.Store(0)
 	defer func() { s.since.Store(time.Now().UnixNano()) }()
 	body, taken, err := s.body(length)
@@ -152,7 +157,7 @@ func (s *session) serve() error {
 func (s *session) body(length int) (body []byte, taken int, err error) {
 	if whole := aerospike.FrameHeaderLen + length; whole <= inBytes {
 		if s.in.Buffered() < whole {
-			if err := s.nc.SetReadDeadline(time.Now().Add(moveTimeout)); err != nil {
+			if err := s.nc.SetReadDeadline(time.Now().Add(s.frameTimeout())); err != nil {
 				return nil, 0, err
 			}
 			defer s.patient()
@@ -186,6 +191,10 @@ func (s *session) answer(kind aerospike.Type, body []byte) error {
 		s.info(body)
 		return nil
 	case aerospike.TypeMessage:
+		if s.front.o.Guard.Occupy(&s.slot, s.who) != nil { // not for info: a client must be able to watch the cluster
+			s.last(aerospike.QuotaExceeded)
+			return nil
+		}
 		return s.message(body)
 	case aerospike.TypeAdmin:
 		return s.admin(body)
@@ -205,6 +214,9 @@ func (s *session) unpack(body []byte) (aerospike.Type, []byte, error) {
 	size := binary.BigEndian.Uint64(body)
 	if size < aerospike.FrameHeaderLen || size > aerospike.FrameHeaderLen+aerospike.MaxBody {
 		return 0, nil, aerospike.ErrFrame
+	}
+	if err := s.mayRead(int(size)); err != nil {
+		return 0, nil, err
 	}
 	if !s.afford(int(size)) {
 		return 0, nil, admission.ErrMemory

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
 )
 
@@ -23,6 +24,9 @@ func (s *session) listSets(v *view, q *question) string {
 	until := time.Now().Add(countTimeout)
 	for _, t := range v.tables {
 		if wanted := q.namespace(); wanted != "" && wanted != t.Name {
+			continue
+		}
+		if s.front.o.Guard.May(s.who, auth.Read, t.Name) != nil { // they are counted by a scan
 			continue
 		}
 		counts, err := s.countSets(&t, until)

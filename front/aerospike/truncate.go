@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -27,8 +26,8 @@ const truncateTimeout = 3 * time.Second
 // does it for its own, so that all nodes are asked until nothing is left out.
 func (s *session) truncate(_ *view, q *question) string {
 	name := q.namespace()
-	if err := s.front.o.Guard.May(s.who, auth.Write, name); err != nil {
-		return fmt.Sprintf("ERROR:%d:%v", aerospike.RoleViolation, err)
+	if _, err := s.truncateRight(name, q.keys["set"]); err != nil {
+		return fmt.Sprintf("ERROR:%d:%v", codeOf(err), err)
 	}
 	before, err := beforeMS(q.keys["lut"], time.Now())
 	if err != nil {
@@ -104,6 +103,7 @@ func (s *session) truncateHere(_ *view, q *question) string {
 // truncateShards truncates the shards that this node leads, and lists their slots.
 func (s *session) truncateShards(namespace, set string, before uint64) string {
 	id := s.front.table([]byte(namespace))
+	right, _ := s.truncateRight(namespace, set) // the gate asks again
 	var drops []*drop
 	for _, t := range s.front.o.Gate.Tables(setting.ModelBins) {
 		for _, led := range t.Led {
@@ -112,7 +112,7 @@ func (s *session) truncateShards(namespace, set string, before uint64) string {
 			}
 			d := &drop{remote: s.remote, write: kv.Drop{Slots: led, BeforeMS: before, Set: []byte(set)}, done: make(chan struct{})}
 			d.pass.Bind(s.front.o.Gate, d)
-			d.pass.Enter(gate.Request{Op: load.Remove, Table: id, Model: setting.ModelBins, Slots: led, Who: s.who}, time.Now())
+			d.pass.Enter(gate.Request{Op: load.Remove, Table: id, Model: setting.ModelBins, Slots: led, Who: s.who, Needs: right, Set: d.write.Set}, time.Now())
 			drops = append(drops, d)
 		}
 	}

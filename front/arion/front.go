@@ -49,7 +49,7 @@ func (f *Front) Register(m *rpc.Mux) {
 
 func (f *Front) enter(op load.Op) rpc.Handler {
 	return func(req *rpc.Request) {
-		if f.gate.Outdated(req.AppID) && req.FirstOf(req.AppID) {
+		if f.gate.Outdated(req.Who(), req.AppID) && req.FirstOf(req.AppID) {
 			req.Fail(code.ObjectNotFound) // the client asks a meta server, then repeats it
 			return
 		}

@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"time"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -71,6 +72,7 @@ func (s *service) free(c *call) {
 // enter begins the request.
 func (c *call) enter() {
 	c.err, c.status, c.more = nil, kv.OK, false
+	c.request.Unmetered = c.renew // a session must not end because its user is busy
 	c.pass.Enter(c.request, time.Now())
 }
 
@@ -120,12 +122,8 @@ func (s *service) try(ctx context.Context, c *call) error {
 			return nil
 		}
 		if elsewhere(c.err) {
-			leader, err := s.leaderFor(ctx, c)
-			if err != nil {
+			if err := s.tryLeader(ctx, c); err != nil {
 				return err
-			}
-			if leader != "" && leader != s.routes.self {
-				c.err = s.forward(ctx, leader, c)
 			}
 		}
 		if c.err == nil || !c.repeatable() || !s.pause(ctx, pause) {
@@ -134,20 +132,35 @@ func (s *service) try(ctx context.Context, c *call) error {
 	}
 }
 
-// leaderFor is who leads the partition of a request, for those who may know.
-func (s *service) leaderFor(ctx context.Context, c *call) (string, error) {
+// tryLeader forwards a request if another server is known to lead its partition, and leaves the
+// outcome in c.err. An error is final.
+func (s *service) tryLeader(ctx context.Context, c *call) error {
 	shard := shardOf(c.request.Table, c.request.Partition)
-	table, err := s.routes.nameOf(ctx, shard.table())
+	table, err := s.nameFor(ctx, shard)
 	switch {
 	case errors.Is(err, errNoNamespace):
-		return "", kv.ErrUnknown
+		return s.gate.Hidden(c.request.Who)
 	case err != nil:
-		return "", nil // nobody knows at present
+		return nil // nobody knows at present
 	}
-	if err := s.gate.AllowsOn(c.request.Who, c.request.Op, table); err != nil {
-		return "", err
+	leader := s.routes.leader(ctx, shard)
+	if leader == "" || leader == s.routes.self {
+		return nil
 	}
-	return s.routes.leader(ctx, shard), nil
+	var parts auth.Parts
+	if parts, c.err = s.gate.Forward(&c.request, table, &c.write, c.key); c.err == nil {
+		c.err = s.forward(ctx, leader, c, parts)
+	}
+	return nil
+}
+
+// nameFor is the name of a shard's table. For a caller without a right on it there is none.
+func (s *service) nameFor(ctx context.Context, shard shardID) (string, error) {
+	table, err := s.routes.nameOf(ctx, shard.table())
+	if err == nil && errors.Is(s.gate.Knows(callerOf(ctx), table), kv.ErrForbidden) {
+		return "", errNoNamespace
+	}
+	return table, err
 }
 
 func (c *call) repeatable() bool {

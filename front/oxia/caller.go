@@ -2,7 +2,9 @@ package oxia
 
 import (
 	"context"
+	"errors"
 	"net"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -12,22 +14,20 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/arionkv/arion/auth"
-	"github.com/arionkv/arion/replica/gate"
 )
 
 // proven tells the requests of a connection who has made it. TLS ended before grpc got it.
 type proven struct {
 	credentials.TransportCredentials
-	gate *gate.Gate
 }
 
 // ServerHandshake implements credentials.TransportCredentials.
 func (p proven) ServerHandshake(nc net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return nc, caller{p.gate.Who(nc.(*conn).Conn)}, nil
+	return nc, caller{nc.(*conn)}, nil
 }
 
-// caller is who has made a connection.
-type caller struct{ who *auth.Caller }
+// caller leads from a request to its connection.
+type caller struct{ *conn }
 
 // AuthType implements credentials.AuthInfo.
 func (caller) AuthType() string { return "arion" }
@@ -46,25 +46,73 @@ func (s *service) identify(ctx context.Context) (context.Context, error) {
 	if !ok {
 		return ctx, nil
 	}
-	who := c.who
-	if md, _ := metadata.FromIncomingContext(ctx); s.gate.Guarded() && len(md.Get("authorization")) > 0 {
+	guard, who := s.gate.Guard(), c.who
+	if guard.Starting() {
+		return ctx, errStarting
+	}
+	if header := metadata.ValueFromIncomingContext(ctx, "authorization"); guard.On() && len(header) > 0 {
 		var err error
-		if who, err = s.gate.Authorize(md.Get("authorization")[0], p.Addr); err != nil {
+		if who, err = guard.Authorize(header[0], p.Addr); err != nil {
+			guard.Audit(c.who, auth.Event{Remote: p.Addr.String(), Call: "login", Err: err})
 			return ctx, status.Error(codes.Unauthenticated, err.Error())
 		}
+	}
+	if guard.Stranger(who) {
+		return ctx, errStranger
+	}
+	c.recognize()
+	if err := guard.Occupy(&c.slot, who); err != nil {
+		return ctx, status.Error(codes.ResourceExhausted, "too many connections: "+err.Error())
 	}
 	return context.WithValue(ctx, asker{}, who), nil
 }
 
-func (s *service) identifyCall(ctx context.Context, q any, _ *grpc.UnaryServerInfo, h grpc.UnaryHandler) (any, error) {
-	ctx, err := s.identify(ctx)
-	if err != nil {
-		return nil, err
+var (
+	errStarting = failure(codes.Unavailable, notInitialized, "the server has not heard from a meta server yet", nil)
+	errStranger = status.Error(codes.Unauthenticated, "show a certificate, or a token in the header `authorization`")
+	// errLapsed makes a client open its stream again, with the token that it has by then.
+	errLapsed = failure(codes.Unavailable, unavailable, "the token of this stream is no longer valid", nil)
+)
+
+// strangerBytes are read from a connection before somebody has to prove himself on it.
+const strangerBytes = 4 * auth.StrangerBytes
+
+func (c *conn) recognize() { c.knownOnce.Do(func() { close(c.known) }) }
+
+// count ends the connection of a stranger who sends too much. It waits first: the proof may have come
+// with these bytes.
+func (c *conn) count(n int) error {
+	if c.received > strangerBytes {
+		return nil
 	}
-	return h(ctx, q)
+	if c.received += n; c.received <= strangerBytes {
+		return nil
+	}
+	select {
+	case <-c.known:
+		return nil
+	case <-c.closed:
+	case <-time.After(auth.StrangerTimeout):
+	}
+	return errors.Join(auth.ErrUnproven, c.Close())
+}
+
+// asStream serves a unary method as a stream, which is the same on the wire. grpc would read all of
+// a unary request before it lets anybody ask who has sent it.
+func asStream(m grpc.MethodDesc) grpc.StreamDesc {
+	return grpc.StreamDesc{StreamName: m.MethodName, ServerStreams: true, Handler: func(srv any, ss grpc.ServerStream) error {
+		reply, err := m.Handler(srv, ss.Context(), ss.RecvMsg, nil)
+		if err != nil {
+			return err
+		}
+		return ss.SendMsg(reply)
+	}}
 }
 
 func (s *service) identifyStream(srv any, ss grpc.ServerStream, _ *grpc.StreamServerInfo, h grpc.StreamHandler) error {
+	if srv != s { // health, which everybody may ask
+		return h(srv, ss)
+	}
 	ctx, err := s.identify(ss.Context())
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
 )
 
@@ -50,14 +51,18 @@ func (s *service) refusal(ctx context.Context, shard shardID, err error) error {
 	switch class {
 	case kv.ErrNotLeader, kv.ErrUnknown, kv.ErrForeign:
 		about := map[string]string{"shard": strconv.FormatInt(int64(shard), 10)}
-		if leader := s.routes.leader(ctx, shard); leader != "" && leader != s.routes.self {
-			about["leader"] = leader
+		if _, err := s.nameFor(ctx, shard); err == nil {
+			if leader := s.routes.leader(ctx, shard); leader != "" && leader != s.routes.self {
+				about["leader"] = leader
+			}
 		}
 		return failure(codes.Aborted, notLeader, "this server does not lead the shard", about)
 	case kv.ErrBusy:
 		return failure(codes.Unavailable, unavailable, err.Error(), nil)
 	}
-	if class == kv.ErrForbidden && s.gate.Unknown(callerOf(ctx)) {
+	if guard, who := s.gate.Guard(), callerOf(ctx); class == kv.ErrForbidden && guard.Lapsed(who) {
+		return errLapsed
+	} else if class == kv.ErrForbidden && guard.Name(who) == auth.Anonymous {
 		return status.Error(codes.Unauthenticated, err.Error()+", or a token in the header `authorization`")
 	}
 	if c, ok := noReason[class]; ok {

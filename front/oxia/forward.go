@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/front/pegasus"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -35,13 +36,13 @@ func elsewhere(err error) bool {
 }
 
 // forward sends the operation to the server that leads its partition and takes the answer.
-func (s *service) forward(ctx context.Context, leader string, c *call) error {
+func (s *service) forward(ctx context.Context, leader string, c *call, parts auth.Parts) error {
 	ctx, cancel := context.WithTimeout(ctx, tryTimeout)
 	defer cancel()
 	if c.request.Op.Write() {
 		return s.forwardUpdate(ctx, leader, c)
 	}
-	return s.forwardRange(ctx, leader, c)
+	return s.forwardRange(ctx, leader, c, parts)
 }
 
 func (s *service) ask(ctx context.Context, leader, name string, c *call, arg, result frame.Message) error {
@@ -83,12 +84,13 @@ func (s *service) forwardUpdate(ctx context.Context, leader string, c *call) err
 
 func (s *service) onceUntil() uint64 { return s.clock.UnixMS(time.Now().Add(2 * patience)) }
 
-func (s *service) forwardRange(ctx context.Context, leader string, c *call) error {
+func (s *service) forwardRange(ctx context.Context, leader string, c *call, parts auth.Parts) error {
 	arg := &arion.RangeRequest{Lower: c.key, Upper: []byte{}, Renew: c.renew}
 	if !c.request.Op.Point() {
 		q := &c.query
 		arg = &arion.RangeRequest{
 			Lower: q.Lower, Upper: q.Upper, Reverse: q.Reverse, NoValues: q.NoValues, MaxRows: int32(q.MaxRows), MaxBytes: int32(q.MaxBytes),
+			Within: parts.Readable(),
 		}
 	}
 	resp := arion.NewRangeResponse()
@@ -97,6 +99,7 @@ func (s *service) forwardRange(ctx context.Context, leader string, c *call) erro
 	}
 	c.err, c.status, c.more = nil, kv.Status(resp.Status), resp.More
 	for _, row := range resp.Rows {
+		s.gate.Forwarded(c.request.Who, len(row.Key)+len(row.Value))
 		rec := kv.Record{Value: row.Value, WriteTimeMS: uint64(row.WriteTimeMs)}
 		if c.request.Op.Point() {
 			c.Found(c.status, &rec, 0)
@@ -182,7 +185,10 @@ func (s *service) serveRange(req *rpc.Request) {
 		op = load.Get
 	}
 	c := s.framed(req, op)
-	c.key, c.renew = arg.Lower, arg.Renew
+	c.key, c.renew = arg.Lower, arg.Renew && op == load.Get && isSession(arg.Lower)
+	if req.Who().Node() {
+		c.request.Within = arg.Within
+	}
 	c.found = func(r *kv.Record) { add(nil, r) }
 	c.query = kv.Range{Span: kv.Span{Lower: arg.Lower, Upper: arg.Upper}, Reverse: arg.Reverse, KeyFrom: key.RowPrefixLen, Want: kv.Want{
 		As: collect(add), NoValues: arg.NoValues, MaxRows: int(arg.MaxRows), MaxBytes: min(int(arg.MaxBytes), messageBytes),
@@ -192,4 +198,8 @@ func (s *service) serveRange(req *rpc.Request) {
 		resp.Status, resp.More = int32(c.status), c.more
 		req.Reply(resp)
 	})
+}
+
+func isSession(stored []byte) bool {
+	return len(stored) == key.RowPrefixLen+8 && key.Row(stored[key.RowPrefixLen-1]) == key.RowSession
 }

@@ -1,8 +1,6 @@
 package oxia
 
 import (
-	"context"
-
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/encoding"
@@ -38,14 +36,6 @@ func refused(v any, err error) error {
 		return errMalformed
 	}
 	return err
-}
-
-func refuseMalformed(m grpc.MethodDesc) grpc.MethodDesc {
-	handle := m.Handler
-	m.Handler = func(srv any, ctx context.Context, decode func(any) error, i grpc.UnaryServerInterceptor) (any, error) {
-		return handle(srv, ctx, func(v any) error { return refused(v, decode(v)) }, i)
-	}
-	return m
 }
 
 func refuseMalformedStream(srv any, ss grpc.ServerStream, _ *grpc.StreamServerInfo, h grpc.StreamHandler) error {

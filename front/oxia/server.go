@@ -3,6 +3,7 @@ package oxia
 import (
 	"context"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/arionkv/arion/auth"
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/replica/gate"
@@ -58,16 +60,16 @@ type Server struct {
 func New(o Options) *Server {
 	s := &Server{conns: listen.NewHanded(), served: make(chan struct{}), service: newService(o)}
 	s.grpc = grpc.NewServer(
-		grpc.Creds(proven{insecure.NewCredentials(), o.Gate}),
+		grpc.Creds(proven{insecure.NewCredentials()}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: pingInterval, PermitWithoutStream: true}),
 		grpc.MaxRecvMsgSize(maxRequest), grpc.MaxConcurrentStreams(maxStreams),
 		grpc.ForceServerCodecV2(patientCodec{encoding.GetCodecV2(proto.Name)}),
-		grpc.ChainStreamInterceptor(s.service.identifyStream, refuseMalformedStream), grpc.UnaryInterceptor(s.service.identifyCall),
+		grpc.ChainStreamInterceptor(s.service.identifyStream, refuseMalformedStream),
 	)
 	desc := wire.OxiaClient_ServiceDesc
-	desc.Methods = make([]grpc.MethodDesc, len(desc.Methods))
-	for i, m := range wire.OxiaClient_ServiceDesc.Methods {
-		desc.Methods[i] = refuseMalformed(m)
+	desc.Methods, desc.Streams = nil, slices.Clone(desc.Streams)
+	for _, m := range wire.OxiaClient_ServiceDesc.Methods {
+		desc.Streams = append(desc.Streams, asStream(m))
 	}
 	older := desc
 	older.ServiceName = olderName
@@ -90,7 +92,10 @@ func (s *Server) Open(nc net.Conn, first []byte) listen.Session {
 			_ = s.grpc.Serve(s.conns) // ends with Close only
 		}()
 	})
-	c := &conn{Peeked: listen.Peeked{Conn: nc, First: first}, front: s, closed: make(chan struct{})}
+	c := &conn{Peeked: listen.Peeked{Conn: nc, First: first}, front: s, closed: make(chan struct{}), known: make(chan struct{}), who: s.service.gate.Who(nc)}
+	if !s.service.gate.Guard().Stranger(c.who) {
+		c.recognize()
+	}
 	c.touch()
 	return c
 }
@@ -124,6 +129,12 @@ type conn struct {
 	last   atomic.Int64 // when something was read, in Unix nanoseconds
 	once   sync.Once
 	closed chan struct{}
+
+	who       *auth.Caller // by certificate or address
+	slot      auth.Slot
+	received  int           // bytes, counted up to strangerBytes
+	known     chan struct{} // closed once somebody other than a stranger has used it
+	knownOnce sync.Once
 }
 
 func (c *conn) touch() { c.last.Store(time.Now().UnixNano()) }
@@ -131,6 +142,9 @@ func (c *conn) touch() { c.last.Store(time.Now().UnixNano()) }
 func (c *conn) Read(b []byte) (int, error) {
 	n, err := c.Peeked.Read(b)
 	c.touch()
+	if err == nil {
+		err = c.count(n)
+	}
 	return n, err
 }
 
@@ -146,6 +160,7 @@ func (c *conn) Run() {
 		_ = c.Close()
 	}
 	<-c.closed
+	c.front.service.gate.Guard().Vacate(&c.slot)
 }
 
 // Resting implements listen.Session. Clients ping each 10 s, so one that is there has

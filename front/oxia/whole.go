@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -28,9 +27,9 @@ func (s shardID) whole() bool { return s.valid() && s.partition() == wholePartit
 type parts []*reader
 
 func (s *service) parts(ctx context.Context, whole shardID) (parts, error) {
-	name, err := s.routes.nameOf(ctx, whole.table())
+	name, err := s.nameFor(ctx, whole)
 	if err != nil {
-		return nil, s.refusal(ctx, whole, kv.ErrUnknown)
+		return nil, s.refusal(ctx, whole, s.gate.Hidden(callerOf(ctx)))
 	}
 	n, err := s.routes.find(ctx, name)
 	if err != nil {
@@ -254,12 +253,9 @@ func (s *service) scanWhole(q *wire.RangeScanRequest, stream grpc.ServerStreamin
 	return stream.Send(out)
 }
 
-// wholeSession is set in the numbers of sessions that are open in every shard. What shards
-// draw is less.
-const wholeSession = 1 << 52
-
+// createWhole opens a session of one number in every shard.
 func (s *service) createWhole(ctx context.Context, q *wire.CreateSessionRequest) (*wire.CreateSessionResponse, error) {
-	id := wholeSession | rand.Int64N(wholeSession)
+	id := s.gate.SessionID(callerOf(ctx))
 	return &wire.CreateSessionResponse{SessionId: id}, s.everywhere(ctx, shardID(q.Shard), func(shard int64) error {
 		_, err := s.openSession(ctx, &wire.CreateSessionRequest{Shard: shard, SessionTimeoutMs: q.SessionTimeoutMs, ClientIdentity: q.ClientIdentity}, id)
 		return err

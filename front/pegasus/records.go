@@ -85,7 +85,7 @@ func (s *Records) Register(m *rpc.Mux) {
 // partitions that it knows, and repeats the request with the same number: under the new
 // count that is half of what was meant.
 func (s *Records) outdated(req *rpc.Request) bool {
-	if !s.gate.Outdated(req.AppID) || !req.FirstOf(req.AppID) {
+	if !s.gate.Outdated(req.Who(), req.AppID) || !req.FirstOf(req.AppID) {
 		return false
 	}
 	req.Fail(code.ObjectNotFound)

@@ -19,29 +19,42 @@ const adminHeaderLen = 16
 
 // The commands.
 const (
-	AdminAuthenticate   uint8 = 0
-	AdminCreateUser     uint8 = 1
-	AdminDropUser       uint8 = 2
-	AdminSetPassword    uint8 = 3
-	AdminChangePassword uint8 = 4
-	AdminGrantRoles     uint8 = 5
-	AdminRevokeRoles    uint8 = 6
-	AdminQueryUsers     uint8 = 9
-	AdminQueryRoles     uint8 = 16
-	AdminLogin          uint8 = 20
+	AdminAuthenticate     uint8 = 0
+	AdminCreateUser       uint8 = 1
+	AdminDropUser         uint8 = 2
+	AdminSetPassword      uint8 = 3
+	AdminChangePassword   uint8 = 4
+	AdminGrantRoles       uint8 = 5
+	AdminRevokeRoles      uint8 = 6
+	AdminQueryUsers       uint8 = 9
+	AdminCreateRole       uint8 = 10
+	AdminDropRole         uint8 = 11
+	AdminGrantPrivileges  uint8 = 12
+	AdminRevokePrivileges uint8 = 13
+	AdminSetAllowList     uint8 = 14
+	AdminSetQuotas        uint8 = 15
+	AdminQueryRoles       uint8 = 16
+	AdminLogin            uint8 = 20
 )
 
 // The fields.
 const (
-	AdminUser        FieldType = 0
-	AdminPassword    FieldType = 1 // as the client hashes it, like the next two
-	AdminOldPassword FieldType = 2
-	AdminCredential  FieldType = 3
-	AdminClear       FieldType = 4 // the password as it is
-	AdminSession     FieldType = 5
-	AdminSessionLife FieldType = 6  // u32, seconds
-	AdminRoles       FieldType = 10 // count u8, then length u8 and name of each
-	AdminRole        FieldType = 11
+	AdminUser         FieldType = 0
+	AdminPassword     FieldType = 1 // as the client hashes it, like the next two
+	AdminOldPassword  FieldType = 2
+	AdminCredential   FieldType = 3
+	AdminClear        FieldType = 4 // the password as it is
+	AdminSession      FieldType = 5
+	AdminSessionLife  FieldType = 6  // u32, seconds
+	AdminRoles        FieldType = 10 // count u8, then length u8 and name of each
+	AdminRole         FieldType = 11
+	AdminPrivileges   FieldType = 12 // see Privilege
+	AdminAllowList    FieldType = 13 // addresses and networks, with commas
+	AdminReadQuota    FieldType = 14 // u32 a second, like the next
+	AdminWriteQuota   FieldType = 15
+	AdminReadFigures  FieldType = 16 // count u8, then u32 each, like the next
+	AdminWriteFigures FieldType = 17
+	AdminConnections  FieldType = 18 // u32
 )
 
 // CutAdmin reads a message, which aliases b, and leaves what is behind it.
@@ -83,11 +96,59 @@ func ParseNames(b []byte) (names []string, ok bool) {
 	}
 	n := int(b[0])
 	for b = b[1:]; len(names) < n; {
-		if len(b) == 0 || len(b)-1 < int(b[0]) {
+		name, rest, ok := cutName(b)
+		if !ok {
 			return nil, false
 		}
-		end := 1 + int(b[0])
-		names, b = append(names, string(b[1:end])), b[end:]
+		names, b = append(names, name), rest
 	}
 	return names, true
+}
+
+// Privilege is something that a role may do. A field has their count u8, then of each the code u8 and,
+// from firstScoped on, length u8 and namespace, length u8 and set. Empty names stand for all.
+type Privilege struct {
+	Code           uint8
+	Namespace, Set string
+}
+
+const firstScoped = 10
+
+// AppendPrivileges makes the value of a field with privileges.
+func AppendPrivileges(dst []byte, all []Privilege) []byte {
+	dst = append(dst, byte(len(all)))
+	for _, p := range all {
+		if dst = append(dst, p.Code); p.Code >= firstScoped {
+			dst = append(append(dst, byte(len(p.Namespace))), p.Namespace...)
+			dst = append(append(dst, byte(len(p.Set))), p.Set...)
+		}
+	}
+	return dst
+}
+
+// ParsePrivileges reads what AppendPrivileges writes. An empty field has none.
+func ParsePrivileges(b []byte) (all []Privilege, ok bool) {
+	if len(b) == 0 {
+		return nil, true
+	}
+	n := int(b[0])
+	for b = b[1:]; len(b) > 0; {
+		p := Privilege{Code: b[0]}
+		if b = b[1:]; p.Code >= firstScoped {
+			p.Namespace, b, _ = cutName(b) // if it fails, so does the next
+			if p.Set, b, ok = cutName(b); !ok {
+				return nil, false
+			}
+		}
+		all = append(all, p)
+	}
+	return all, len(all) == n
+}
+
+func cutName(b []byte) (name string, rest []byte, ok bool) {
+	if len(b) == 0 || len(b)-1 < int(b[0]) {
+		return "", nil, false
+	}
+	end := 1 + int(b[0])
+	return string(b[1:end]), b[end:], true
 }

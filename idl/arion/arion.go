@@ -13076,14 +13076,16 @@ func (p *UpdateResponse) String() string {
 //   - MaxRows
 //   - MaxBytes
 //   - Renew
+//   - Within
 type RangeRequest struct {
-	Lower    []byte `thrift:"lower,1" db:"lower" json:"lower"`
-	Upper    []byte `thrift:"upper,2" db:"upper" json:"upper"`
-	Reverse  bool   `thrift:"reverse,3" db:"reverse" json:"reverse"`
-	NoValues bool   `thrift:"no_values,4" db:"no_values" json:"no_values"`
-	MaxRows  int32  `thrift:"max_rows,5" db:"max_rows" json:"max_rows"`
-	MaxBytes int32  `thrift:"max_bytes,6" db:"max_bytes" json:"max_bytes"`
-	Renew    bool   `thrift:"renew,7" db:"renew" json:"renew"`
+	Lower    []byte   `thrift:"lower,1" db:"lower" json:"lower"`
+	Upper    []byte   `thrift:"upper,2" db:"upper" json:"upper"`
+	Reverse  bool     `thrift:"reverse,3" db:"reverse" json:"reverse"`
+	NoValues bool     `thrift:"no_values,4" db:"no_values" json:"no_values"`
+	MaxRows  int32    `thrift:"max_rows,5" db:"max_rows" json:"max_rows"`
+	MaxBytes int32    `thrift:"max_bytes,6" db:"max_bytes" json:"max_bytes"`
+	Renew    bool     `thrift:"renew,7" db:"renew" json:"renew"`
+	Within   []string `thrift:"within,8" db:"within" json:"within,omitempty"`
 }
 
 func NewRangeRequest() *RangeRequest {
@@ -13117,6 +13119,16 @@ func (p *RangeRequest) GetMaxBytes() int32 {
 func (p *RangeRequest) GetRenew() bool {
 	return p.Renew
 }
+
+var RangeRequest_Within_DEFAULT []string
+
+func (p *RangeRequest) GetWithin() []string {
+	return p.Within
+}
+func (p *RangeRequest) IsSetWithin() bool {
+	return p.Within != nil
+}
+
 func (p *RangeRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -13194,6 +13206,16 @@ func (p *RangeRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 		case 7:
 			if fieldTypeId == thrift.BOOL {
 				if err := p.ReadField7(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 8:
+			if fieldTypeId == thrift.LIST {
+				if err := p.ReadField8(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -13279,6 +13301,28 @@ func (p *RangeRequest) ReadField7(ctx context.Context, iprot thrift.TProtocol) e
 	return nil
 }
 
+func (p *RangeRequest) ReadField8(ctx context.Context, iprot thrift.TProtocol) error {
+	_, size, err := iprot.ReadListBegin(ctx)
+	if err != nil {
+		return thrift.PrependError("error reading list begin: ", err)
+	}
+	tSlice := make([]string, 0, thrift.PreallocSize(size))
+	p.Within = tSlice
+	for i := 0; i < size; i++ {
+		var _elem46 string
+		if v, err := iprot.ReadString(ctx); err != nil {
+			return thrift.PrependError("error reading field 0: ", err)
+		} else {
+			_elem46 = v
+		}
+		p.Within = append(p.Within, _elem46)
+	}
+	if err := iprot.ReadListEnd(ctx); err != nil {
+		return thrift.PrependError("error reading list end: ", err)
+	}
+	return nil
+}
+
 func (p *RangeRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "range_request"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -13303,6 +13347,9 @@ func (p *RangeRequest) Write(ctx context.Context, oprot thrift.TProtocol) error 
 			return err
 		}
 		if err := p.writeField7(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField8(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -13402,6 +13449,29 @@ func (p *RangeRequest) writeField7(ctx context.Context, oprot thrift.TProtocol) 
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 7:renew: ", p), err)
+	}
+	return err
+}
+
+func (p *RangeRequest) writeField8(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetWithin() {
+		if err := oprot.WriteFieldBegin(ctx, "within", thrift.LIST, 8); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 8:within: ", p), err)
+		}
+		if err := oprot.WriteListBegin(ctx, thrift.STRING, len(p.Within)); err != nil {
+			return thrift.PrependError("error writing list begin: ", err)
+		}
+		for _, v := range p.Within {
+			if err := oprot.WriteString(ctx, string(v)); err != nil {
+				return thrift.PrependError(fmt.Sprintf("%T. (0) field write error: ", p), err)
+			}
+		}
+		if err := oprot.WriteListEnd(ctx); err != nil {
+			return thrift.PrependError("error writing list end: ", err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 8:within: ", p), err)
+		}
 	}
 	return err
 }

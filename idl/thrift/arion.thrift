@@ -459,6 +459,7 @@ struct range_request {
   5: i32 max_rows
   6: i32 max_bytes
   7: bool renew          // the row is a session, whose time begins anew
+  8: optional list<string> within // patterns of the only keys to be returned; absent: all
 }
 
 struct range_row {

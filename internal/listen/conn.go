@@ -70,6 +70,9 @@ func (s *Server) frontOf(first []byte) Front {
 // greet reads the first bytes of the protocol, inside of TLS if there is any.
 func (c *conn) greet() (net.Conn, []byte, Reason) {
 	first, why := firstBytes(c.nc)
+	if why == "" && c.srv.opts.RefusePlain && !IsTLS(first) && c.nc.LocalAddr().Network() != "unix" {
+		return nil, nil, plain
+	}
 	if why != "" || !IsTLS(first) {
 		return c.nc, first, why
 	}

@@ -63,18 +63,20 @@ const (
 	tooMany  Reason = "too_many" // refused at the door
 	stranger Reason = "magic"    // first bytes of no protocol spoken here
 	noTLS    Reason = "tls"      // a TLS hello on a plain port, or a handshake that failed
+	plain    Reason = "plain"    // no TLS, where it is required
 	hesitant Reason = "timeout"  // the first bytes did not arrive in time
 	gone     Reason = "peer"     // closed before it said anything
 )
 
 // Options of a Server.
 type Options struct {
-	Fronts     []Front               // the first that matches serves
-	TLS        *tls.Config           // nil: no connection may begin with TLS
-	MaxConns   int                   // required; a quarter of the descriptors is kept for files whatever it is
-	Nodes      *admission.Nodes      // some connections are kept for them; may be nil
-	Log        *logrus.Entry         // nil discards
-	Registerer prometheus.Registerer // nil keeps metrics unregistered
+	Fronts      []Front               // the first that matches serves
+	TLS         *tls.Config           // nil: no connection may begin with TLS
+	RefusePlain bool                  // TCP connections must begin with TLS
+	MaxConns    int                   // required; a quarter of the descriptors is kept for files whatever it is
+	Nodes       *admission.Nodes      // some connections are kept for them; may be nil
+	Log         *logrus.Entry         // nil discards
+	Registerer  prometheus.Registerer // nil keeps metrics unregistered
 }
 
 // Server accepts connections for its fronts.

@@ -58,7 +58,7 @@ type Node struct {
 	Trust Trust
 	// Stores opens the places of backups.
 	Stores store.Options
-	// Guard says who may do what. The role sets it before it opens its port.
+	// Guard says who may do what. The role calls OpenGuard before it opens its port.
 	Guard *auth.Guard
 	// Peers are the nodes of the cluster, by address: some connections are kept for them.
 	Peers admission.Nodes
@@ -70,7 +70,7 @@ func New(c *config.Config, d Deps) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	key, err := store.ReadKey(c.Backup.KeyFile)
+	key, err := backupKey(c.Backup.KeyFile)
 	if err != nil {
 		return nil, err
 	}
@@ -141,6 +141,7 @@ func (n *Node) Port(mux *rpc.Mux, pages http.Handler, fronts ...listen.Front) *l
 	r := &n.Config.RPC
 	return rpc.NewPort(rpc.Options{
 		Mux: mux, TLS: n.Trust.Listener(), Guard: n.Guard, HTTP: n.guarded(pages), Fronts: fronts, Log: n.log("rpc"), Registerer: n.Registerer(), Nodes: &n.Peers,
+		RefusePlain:   n.Trust.Mode == config.TLSOnly,
 		ThftHostPorts: r.ThftHostPorts, MaxConns: r.MaxConns,
 		MaxInFlightPerConn: r.MaxInFlight, MaxInFlightBytes: int64(r.MaxInFlightBytes),
 	})

@@ -30,19 +30,23 @@ func (n *Node) guarded(pages http.Handler) http.Handler {
 			pages.ServeHTTP(w, r)
 			return
 		}
-		nc := listen.ConnOf(r)
-		who := n.Guard.Connected(nc)
-		if header := r.Header.Get("Authorization"); header != "" {
-			var err error
-			if who, err = n.Guard.Authorize(header, nc.RemoteAddr()); err != nil {
-				http.Error(w, err.Error(), http.StatusUnauthorized)
-				return
-			}
+		who, err := n.caller(r)
+		status := http.StatusUnauthorized
+		if err == nil {
+			err, status = n.Guard.May(who, want, ""), http.StatusForbidden
 		}
-		if err := n.Guard.May(who, want, ""); err != nil {
-			http.Error(w, err.Error(), http.StatusForbidden)
+		if n.Guard.Audit(who, auth.Event{Remote: r.RemoteAddr, Call: r.URL.Path, Want: want, Err: err}); err != nil {
+			http.Error(w, err.Error(), status)
 			return
 		}
 		pages.ServeHTTP(w, r)
 	})
+}
+
+func (n *Node) caller(r *http.Request) (*auth.Caller, error) {
+	nc := listen.ConnOf(r)
+	if header := r.Header.Get("Authorization"); header != "" {
+		return n.Guard.Authorize(header, nc.RemoteAddr())
+	}
+	return n.Guard.Connected(nc), nil
 }

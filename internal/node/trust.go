@@ -33,7 +33,9 @@ func OpenTrust(c config.TLS) (Trust, error) {
 }
 
 // Required says that nodes believe nobody who does not prove himself.
-func (t Trust) Required() bool { return t.Certs != nil && t.Mode == config.TLSRequire }
+func (t Trust) Required() bool {
+	return t.Certs != nil && (t.Mode == config.TLSRequire || t.Mode == config.TLSOnly)
+}
 
 // sends says that connections to other nodes are encrypted.
 func (t Trust) sends() bool { return t.Certs != nil && t.Mode != config.TLSAccept }

@@ -3,6 +3,7 @@
 package remotecmd
 
 import (
+	"errors"
 	"fmt"
 	"sort"
 	"strings"
@@ -80,4 +81,15 @@ func (r *Registry) help(args []string) (string, error) {
 		fmt.Fprintf(&b, "%-40s %s\n", strings.TrimSpace(name+" "+r.commands[name].Args), r.commands[name].Help)
 	}
 	return b.String(), nil
+}
+
+// ErrFailed stands for the error of a command in the audit log: its words may repeat an argument.
+var ErrFailed = errors.New("failed")
+
+// Outcome is ErrFailed for the answer of a command that has failed.
+func Outcome(answer string) error {
+	if strings.HasPrefix(answer, "error: ") || strings.HasPrefix(answer, "unknown command") {
+		return ErrFailed
+	}
+	return nil
 }

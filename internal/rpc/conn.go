@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"runtime/debug"
 	"sync"
@@ -27,6 +28,8 @@ type conn struct {
 	nc     net.Conn
 	remote string
 	who    *auth.Caller
+	slot   auth.Slot
+	lapsed bool          // who has no valid token any more
 	room   chan struct{} // wakes the reading goroutine when it waits
 
 	in           inbuf
@@ -88,6 +91,7 @@ func remoteOf(nc net.Conn) string {
 // Run implements listen.Session.
 func (c *conn) Run() {
 	defer c.srv.forget(c)
+	defer c.srv.opts.Guard.Vacate(&c.slot)
 	defer func() {
 		if v := recover(); v != nil {
 			c.srv.panicked("connection", caught{v, debug.Stack()})
@@ -96,7 +100,9 @@ func (c *conn) Run() {
 	}()
 	reason := closeReason("")
 	for reason == "" {
-		if reason = c.handleBuffered(); reason == "" {
+		if reason = c.handleBuffered(); reason == "" && c.lapsed {
+			reason = closePeer // once all is answered; the client logs in again
+		} else if reason == "" {
 			reason = c.fill()
 		}
 	}
@@ -137,6 +143,9 @@ func (c *conn) nextFrame() (int, closeReason) {
 	if err != nil {
 		return 0, c.broken(err)
 	}
+	if n > auth.StrangerBytes && c.srv.opts.Guard.Stranger(c.who) {
+		return 0, c.broken(fmt.Errorf("%d bytes from a caller without proof or rights", n))
+	}
 	c.wanted = n
 	if n == 0 || n > len(b) {
 		return 0, ""
@@ -166,8 +175,7 @@ func (c *conn) dispatch(n int, paid bool, now int64) closeReason {
 		r.Fail(code.Busy)
 	case r.route.handler == nil && r.route.batch == nil:
 		r.Fail(code.HandlerNotFound)
-	case c.srv.opts.Guard.Enter(c.who, r.route.need) != nil:
-		r.Fail(code.ACLDeny)
+	case c.srv.opts.Guard.On() && c.refuses(r):
 	case err != nil:
 		r.Fail(code.InvalidParameters)
 	case r.route.batch != nil:

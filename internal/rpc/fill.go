@@ -73,7 +73,7 @@ func (c *conn) nextLook() int64 {
 	case c.partialSince != 0 && large:
 		return c.srv.now() + int64(lookEvery)
 	case c.partialSince != 0:
-		return c.partialSince + int64(c.srv.opts.FrameTimeout)
+		return c.partialSince + int64(c.frameTimeout())
 	case large:
 		return c.srv.now() + int64(c.srv.opts.FrameTimeout)
 	}
@@ -125,7 +125,7 @@ func (c *conn) readFailed(err error) closeReason {
 		c.setReadDeadline(c.nextLook())
 		return ""
 	}
-	if c.srv.now()-c.partialSince < c.patience(c.srv.opts.FrameTimeout) {
+	if c.srv.now()-c.partialSince < c.patience(c.frameTimeout()) {
 		c.setReadDeadline(c.nextLook())
 		return ""
 	}

@@ -1,7 +1,7 @@
 package rpc
 
 import (
-	"github.com/sirupsen/logrus"
+	"time"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/cert"
@@ -23,17 +23,47 @@ func login(r *Request) {
 	case !alone:
 		r.Fail(code.InvalidParameters)
 		return
+	case guard.Starting():
+		r.Fail(code.Busy)
+		return
 	case guard.On():
 		who, err := (*auth.Caller)(nil), auth.ErrUnproven
 		if cert.Encrypted(c.nc) { // what was sent in clear is known to others
 			who, err = guard.Authorize(q.Authorization, c.nc.RemoteAddr())
 		}
 		if err != nil {
-			c.srv.throttle.Log(c.log().WithField("component", "audit"), logrus.InfoLevel, "login", "login refused")
+			guard.Audit(c.who, auth.Event{Remote: c.remote, Call: "login", Err: err})
 			r.Fail(code.Unauthenticated)
 			return
 		}
 		c.who = who
 	}
 	r.Reply(&arion.LoginResponse{User: guard.Name(c.who)})
+}
+
+// refuses answers a request that must not reach its handler.
+func (c *conn) refuses(r *Request) bool {
+	guard, need := c.srv.opts.Guard, r.route.need
+	if need.Scope == auth.ForAll {
+		return false
+	}
+	if c.lapsed = guard.Lapsed(c.who); c.lapsed || guard.Occupy(&c.slot, c.who) != nil {
+		r.Fail(code.Busy)
+		return true
+	}
+	if need.Scope != auth.OnServer && need.Scope != auth.ForNodes {
+		return false // the handler asks
+	}
+	err := guard.Enter(c.who, need)
+	if guard.Audit(c.who, auth.Event{Remote: c.remote, Call: r.route.name, Want: need.Want, Err: err}); err != nil {
+		r.Fail(code.ACLDeny)
+	}
+	return err != nil
+}
+
+func (c *conn) frameTimeout() time.Duration {
+	if c.srv.opts.Guard.Stranger(c.who) {
+		return min(c.srv.opts.FrameTimeout, auth.StrangerTimeout)
+	}
+	return c.srv.opts.FrameTimeout
 }

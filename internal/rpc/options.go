@@ -96,9 +96,10 @@ type Options struct {
 	// those that show that they know them, see Request.KnowsHostPorts.
 	ThftHostPorts bool
 
-	TLS   *tls.Config      // nil: no connection may begin with TLS
-	Guard *auth.Guard      // nil: everybody may do everything
-	Nodes *admission.Nodes // some connections are kept for them; may be nil
+	TLS         *tls.Config      // nil: no connection may begin with TLS
+	RefusePlain bool             // see listen.Options
+	Guard       *auth.Guard      // nil: everybody may do everything
+	Nodes       *admission.Nodes // some connections are kept for them; may be nil
 
 	MaxConns           int
 	MaxInFlightPerConn int

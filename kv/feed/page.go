@@ -32,6 +32,11 @@ func AppendBatch(page []byte, version uint64, batch []byte) []byte {
 func (c *Change) AppendTo(page []byte, version uint64) []byte {
 	var w Writer
 	w.Reset(c.TimeMS)
+	w.add(c)
+	return AppendBatch(page, version, w.Bytes())
+}
+
+func (w *Writer) add(c *Change) {
 	w.From(c.Origin, c.TimeMS)
 	switch c.Kind {
 	case Put:
@@ -43,7 +48,6 @@ func (c *Change) AppendTo(page []byte, version uint64) []byte {
 	case Wipe:
 		w.Wipe(c.Key, c.Slots)
 	}
-	return AppendBatch(page, version, w.Bytes())
 }
 
 // CutBatch takes the first batch off a page that is not empty. Errors wrap ErrMalformed.
@@ -56,4 +60,33 @@ func CutBatch(page []byte) (version uint64, batch, rest []byte, err error) {
 		}
 	}
 	return 0, nil, nil, fmt.Errorf("%w: page of %d bytes", ErrMalformed, len(page))
+}
+
+// Filter copies the changes of a page that pass, with their versions and atomic steps. Errors wrap
+// ErrMalformed.
+func Filter(page []byte, pass func(*Change) bool) ([]byte, error) {
+	out, w := []byte{}, Writer{}
+	for len(page) > 0 {
+		version, batch, rest, err := CutBatch(page)
+		if err != nil {
+			return nil, err
+		}
+		w.Reset(Stamp(batch))
+		err = Read(batch, func(c *Change) error {
+			if pass(c) {
+				w.add(c)
+			}
+			if c.Ends {
+				w.End()
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+		if page = rest; w.Bytes() != nil {
+			out = AppendBatch(out, version, w.Bytes())
+		}
+	}
+	return out, nil
 }

@@ -68,6 +68,9 @@ func (c *RegisterNode) apply(s *State) Result {
 	case old == nil && len(s.nodes) >= MaxNodes:
 		return refuse(code.CapacityExceeded, "%d nodes are known: that is the limit", len(s.nodes))
 	}
+	if holder := s.certHolder(&n); old == nil && holder != nil {
+		return refuse(code.InconsistentState, "the certificate of %q belongs to the server at %s: give this one its own, with `arion cert node`, or `node forget` the other", n.Cert, holder.RPCAddress)
+	}
 	n.State = NodeActive
 	if old != nil {
 		n.Taken = old.Taken
@@ -105,6 +108,17 @@ func (s *State) supersede(n *Node) {
 			s.nodes[o.ID] = &gone
 		}
 	}
+}
+
+// certHolder is a node at another address that has the certificate of n. At the same address a
+// certificate passes on to whoever comes with a new disk.
+func (s *State) certHolder(n *Node) *Node {
+	for _, o := range s.Nodes() {
+		if n.Cert != "" && o.Cert == n.Cert && o.RPCAddress != n.RPCAddress {
+			return o
+		}
+	}
+	return nil
 }
 
 // SetNodeState drains a node, relieves it of its leaders, or takes it back into service.

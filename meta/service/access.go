@@ -7,10 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
@@ -49,26 +48,35 @@ func (s *Service) whoami(who *auth.Caller) string {
 	return string(b)
 }
 
-// allowed says whether the caller may have a request carried out. What administers is written
-// down, and what is refused.
-func (s *Service) allowed(req *rpc.Request, name string, q any) error {
-	need := auth.Calls[name]
-	err := s.refusal(req.Who(), need, q)
-	s.audit(req, name, strings.Join(tablesOf(s.o.Group.State(), q), ","), need.Want, err)
-	return err
+// audit records a call with its outcome.
+func (s *Service) audit(req *rpc.Request, name string, q any, outcome code.Code) {
+	e := auth.Event{Remote: req.Remote, Call: name, Table: strings.Join(tablesOf(s.o.Group.State(), q), ","), Want: auth.Calls[name].Want}
+	if outcome == code.ACLDeny {
+		e.Err = auth.ErrRefused
+	} else if outcome != code.OK {
+		e.Err = &code.Error{Code: outcome}
+	}
+	s.o.Guard.Audit(req.Who(), e)
 }
 
-// looking are the rights by which nothing is changed.
-const looking = auth.Read | auth.List
-
-// audit writes a line: who, from where, what, and whether he may. Arguments stay out of it,
-// for they may be secret.
-func (s *Service) audit(req *rpc.Request, what, table string, want auth.Rights, refused error) {
-	if refused == nil && want&^looking == 0 || req.Who().Node() {
-		return
+// audited is what the audit log says of a command. Arguments may be secret, and stay out of it unless
+// they are understood.
+func audited(q *admin.Command) string {
+	if q.Cmd == "access.change" && len(q.Arguments) == 1 {
+		if c, err := auth.ParseChange(q.Arguments[0]); err == nil {
+			return q.Cmd + " " + c.Redacted()
+		}
 	}
-	s.o.Log.WithFields(logrus.Fields{"component": "audit", "user": s.o.Guard.Name(req.Who()), "remote": req.Remote,
-		"call": what, "table": table, "allowed": refused == nil}).Info("administration")
+	return q.Cmd
+}
+
+// denial is the code of a refusal. A server that knows no leader may have old rules, as it has just
+// after its start: the client is to ask another one.
+func (s *Service) denial() code.Code {
+	if addr, self := s.leaderAddress(); addr == "" && !self {
+		return code.ServiceNotActive
+	}
+	return code.ACLDeny
 }
 
 func (s *Service) refusal(who *auth.Caller, need auth.Need, q any) error {

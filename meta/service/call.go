@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -67,6 +68,7 @@ func accept[Q, R any, PQ request[Q], PR response[R]](s *Service, c call[Q, R], r
 	}
 	reply := func(r *R) {
 		if mayForward {
+			s.audit(req, c.name, q, PR(r).GetErr().Code())
 			s.hideTables(req.Who(), PR(r))
 		}
 		if mayForward && !req.HostPorts() {
@@ -75,8 +77,8 @@ func accept[Q, R any, PQ request[Q], PR response[R]](s *Service, c call[Q, R], r
 		req.Reply(PR(r))
 	}
 	if mayForward { // else another meta server has asked
-		if err := s.allowed(req, c.name, q); err != nil {
-			reply(c.fail(code.ACLDeny, err.Error()))
+		if err := s.refusal(req.Who(), auth.Calls[c.name], q); err != nil {
+			reply(c.fail(s.denial(), err.Error()))
 			return
 		}
 	}

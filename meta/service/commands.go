@@ -42,13 +42,18 @@ func (s *Service) acceptCommand(req *rpc.Request, call func(name string, args []
 		req.Reply(&base.String{V: s.whoami(req.Who())})
 		return
 	}
-	want := auth.Command(q.Cmd)
-	err := s.o.Guard.May(req.Who(), want, "")
-	if s.audit(req, q.Cmd, "", want, err); err != nil {
-		req.Reply(&base.String{V: "error: " + err.Error()})
+	e := auth.Event{Remote: req.Remote, Call: audited(q), Want: auth.Command(q.Cmd)}
+	if e.Err = s.o.Guard.May(req.Who(), e.Want, ""); e.Err != nil {
+		s.o.Guard.Audit(req.Who(), e)
+		req.Reply(&base.String{V: "error: " + e.Err.Error()})
 		return
 	}
-	s.background(req, func(context.Context) frame.Message { return &base.String{V: call(q.Cmd, q.Arguments)} })
+	s.background(req, func(context.Context) frame.Message {
+		answer := call(q.Cmd, q.Arguments)
+		e.Err = remotecmd.Outcome(answer)
+		s.o.Guard.Audit(req.Who(), e)
+		return &base.String{V: answer}
+	})
 }
 
 // acceptForwarded answers with an error in the frame if this server does not lead: the asker looks for the leader again.

@@ -34,6 +34,11 @@ func (s *Service) registered(ctx context.Context, state *catalog.State, q *arion
 	if old != nil && old.Cert != "" && old.Cert != n.Cert {
 		return nil, code.Errorf(code.InconsistentState, "the node has shown the certificate of %q, and now that of %q: give it the right one", old.Cert, n.Cert)
 	}
+	if old == nil && cert != "" {
+		if err := s.soleHolder(ctx, state, &n); err != nil {
+			return nil, err
+		}
+	}
 	c := &catalog.RegisterNode{Node: n}
 	if old != nil {
 		heard := s.heard(old)

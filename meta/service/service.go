@@ -15,6 +15,7 @@ package service
 
 import (
 	"context"
+	"crypto/tls"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -60,6 +61,7 @@ type Options struct {
 	Tracker  *track.Tracker
 	Clocks   *clock.Board
 	Caller   Caller
+	TLS      *tls.Config                   // of connections to other servers; nil: plain
 	Address  func(replicaID uint64) string // rpc address of a meta server, "" if unknown
 	Self     *arion.NodeEndpoint
 	Cluster  string        // name, until the catalog has it

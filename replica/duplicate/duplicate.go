@@ -8,12 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"path/filepath"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
@@ -57,8 +59,9 @@ func (t *Target) id() id { return id{t.Number, t.Shard, t.To.ID, t.Source} }
 
 // Runner sends. Make it with New, close it.
 type Runner struct {
-	now func() time.Time
-	log *logrus.Entry
+	certs string
+	now   func() time.Time
+	log   *logrus.Entry
 
 	done    sync.WaitGroup
 	mu      sync.Mutex
@@ -66,9 +69,9 @@ type Runner struct {
 	clients map[string]*client.Client // by cluster
 }
 
-// New makes a Runner. now is the node's clock.
-func New(now func() time.Time, log *logrus.Entry) *Runner {
-	return &Runner{now: now, log: log, running: map[id]*sending{}, clients: map[string]*client.Client{}}
+// New makes a Runner. now is the node's clock, certs the directory with certificates for other clusters.
+func New(now func() time.Time, certs string, log *logrus.Entry) *Runner {
+	return &Runner{certs: certs, now: now, log: log, running: map[id]*sending{}, clients: map[string]*client.Client{}}
 }
 
 // Tick says what is to be sent from now on.
@@ -158,6 +161,20 @@ func (r *Runner) Needs(of Source, clusters int) time.Duration {
 
 func cluster(d *setting.Duplication) string { return strings.Join(d.Metas, ",") + " " + d.Certs }
 
+// certificate finds the one that a table's setting names. If that could be any path, the owner of a
+// table could write everywhere with the server's own certificate.
+func certificate(below, name string) (dir string, err error) {
+	if !filepath.IsLocal(name) {
+		return "", fmt.Errorf("the certificate %q must be the name of a directory in %s", name, below)
+	}
+	dir = filepath.Join(below, name)
+	store, err := cert.Open(dir)
+	if err == nil && store.Self().Node {
+		err = fmt.Errorf("%s holds the certificate of a server; `arion cert client` makes one for a duplication", dir)
+	}
+	return dir, err
+}
+
 // table finds the table that takes over. All shards share a client.
 func (r *Runner) table(ctx context.Context, d *setting.Duplication) (*client.Table, error) {
 	name := cluster(d)
@@ -169,7 +186,11 @@ func (r *Runner) table(ctx context.Context, d *setting.Duplication) (*client.Tab
 	}
 	options := []client.Option{client.WithTimeouts(client.Timeouts{Write: sendTimeout})}
 	if d.Certs != "" {
-		options = append(options, client.WithCertificate(d.Certs))
+		dir, err := certificate(r.certs, d.Certs)
+		if err != nil {
+			return nil, err
+		}
+		options = append(options, client.WithCertificate(dir))
 	}
 	c, err := client.Open(ctx, d.Metas, options...)
 	if err != nil {

@@ -2,14 +2,12 @@ package gate
 
 import (
 	"fmt"
-	"net"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/load"
-	"github.com/arionkv/arion/replica/table"
 )
 
 // keyRoom is what a write may have beyond the values that the table's setting counts:
@@ -17,56 +15,6 @@ import (
 const keyRoom = 128 << 10
 
 var errModel = fmt.Errorf("%w: the table is for clients of another protocol, see its "+setting.ModelName, kv.ErrInvalid)
-
-// Who is at the other end of a front's connection.
-func (g *Gate) Who(nc net.Conn) *auth.Caller { return g.guard.Connected(nc) }
-
-// Guarded says whether anybody is asked who he is.
-func (g *Gate) Guarded() bool { return g.guard.On() }
-
-// Authorize is who an Authorization header proves to ask. The error is auth.ErrUnproven.
-func (g *Gate) Authorize(header string, from net.Addr) (*auth.Caller, error) {
-	return g.guard.Authorize(header, from)
-}
-
-// Unknown says that somebody has not proven who he is, and comes from nobody's network.
-func (g *Gate) Unknown(who *auth.Caller) bool { return g.guard.Name(who) == auth.Anonymous }
-
-// Knows says whether somebody may hear of a table, that there is none included: he needs any
-// right on it. The error is kv.ErrForbidden.
-func (g *Gate) Knows(who *auth.Caller, table string) error { return g.may(who, 0, table) }
-
-// Allows says whether somebody may do such an operation on a table, for what does not go
-// through a Pass. The error is kv.ErrForbidden, or kv.ErrUnknown.
-func (g *Gate) Allows(who *auth.Caller, op load.Op, tableID int32) error {
-	if !g.guard.On() {
-		return nil
-	}
-	t := g.host.Tables()[tableID]
-	if t == nil {
-		return kv.ErrUnknown
-	}
-	return g.allows(who, op, t)
-}
-
-func (g *Gate) allows(who *auth.Caller, op load.Op, t *table.Table) error {
-	return g.AllowsOn(who, op, t.Name)
-}
-
-// AllowsOn is Allows for a table that this node may not have heard of.
-func (g *Gate) AllowsOn(who *auth.Caller, op load.Op, table string) error {
-	if !g.guard.On() {
-		return nil
-	}
-	return g.may(who, needs(op), table)
-}
-
-func (g *Gate) may(who *auth.Caller, want auth.Rights, table string) error {
-	if err := g.guard.May(who, want, table); err != nil {
-		return fmt.Errorf("%w: %w", kv.ErrForbidden, err)
-	}
-	return nil
-}
 
 // needs is the right for an operation. Some writes tell what was there.
 func needs(op load.Op) auth.Rights {

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"time"
@@ -11,7 +12,6 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/host"
-	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -43,19 +43,19 @@ const clockEvery = time.Second
 // Changes gives those behind a position. If there are none it waits for some until ctx is
 // done, which is no error. Only the leader answers: another replica may be behind.
 func (g *Gate) Changes(ctx context.Context, f Follow) (Changes, error) {
+	meter := g.guard.Meter(f.Who)
+	if !meter.Take(false, 0, time.Now()) {
+		return Changes{}, errQuota
+	}
 	tick := time.NewTicker(clockEvery)
 	defer tick.Stop()
 	for {
-		r, err := g.leader(f.Who, load.Scan, f.Table, f.Slot)
+		r, parts, err := g.leader(f.Who, auth.Read, f.Table, f.Slot)
 		if err != nil {
 			return Changes{}, err
 		}
 		applied := r.Applied()
-		read := r.ChangesAfter
-		if f.Copy {
-			read = func(at feed.Position, maxBytes int) (shard.Changes, error) { return r.CopyFrom(at, f.From, maxBytes) }
-		}
-		out, err := read(f.After, f.MaxBytes)
+		out, err := f.read(r, g.fence(f.Who, parts, r.Table().Settings.Model))
 		slots := r.Slots() // after it: what a split gave away meanwhile is not all there
 		if errors.Is(err, kv.ErrDenied) && r.Table().Settings.Changes.Keep > 0 {
 			r.PushClock(func(error) {}) // they are kept from the next entry on
@@ -66,6 +66,7 @@ func (g *Gate) Changes(ctx context.Context, f Follow) (Changes, error) {
 			if !f.Afford(len(out.Page)) {
 				err = kv.ErrBusy
 			}
+			meter.Answered(len(out.Page), time.Now())
 			return Changes{out, slots, r.Table().Settings.Model}, err
 		}
 		select {
@@ -77,25 +78,66 @@ func (g *Gate) Changes(ctx context.Context, f Follow) (Changes, error) {
 	}
 }
 
-// leader is the replica of the shard that has a slot, if it leads and somebody may do such an
-// operation on it.
-func (g *Gate) leader(who *auth.Caller, op load.Op, table int32, slot uint16) (*host.Replica, error) {
-	route := g.host.Route(table)
-	if route == nil {
-		return nil, kv.ErrUnknown
+// source is what a Follow reads.
+type source interface {
+	ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error)
+	CopyFrom(at feed.Position, from []byte, maxBytes int) (shard.Changes, error)
+}
+
+func (f *Follow) read(r source, within fence) (shard.Changes, error) {
+	if f.Copy {
+		return f.copy(r, within)
 	}
-	r := route.At(slot)
+	out, err := r.ChangesAfter(f.After, f.MaxBytes)
+	if err == nil && !within.Whole() {
+		out.Page, err = feed.Filter(out.Page, within.showsChange)
+	}
+	return out, err
+}
+
+// copy must not tell a hidden key as the place to go on. It names the next slot, or the place behind
+// the last visible record, and reads on until it has one of them.
+func (f *Follow) copy(r source, within fence) (shard.Changes, error) {
+	for from := f.From; ; {
+		out, err := r.CopyFrom(f.After, from, f.MaxBytes)
+		if err != nil || within.Whole() {
+			return out, err
+		}
+		next := f.From
+		out.Page, err = feed.Filter(out.Page, func(c *feed.Change) bool {
+			shown := within.showsChange(c)
+			if shown {
+				next = append(bytes.Clone(c.Key), 0)
+			}
+			return shown
+		})
+		if err != nil || len(out.Next) == 0 {
+			return out, err
+		}
+		if from = out.Next; bytes.Compare(from[:key.SlotLen], next) > 0 {
+			next = from[:key.SlotLen]
+		}
+		if out.Next = next; !bytes.Equal(next, f.From) {
+			return out, nil
+		}
+	}
+}
+
+// leader is the replica of the shard that has a slot, if it leads, with the parts of it on which
+// somebody has these rights.
+func (g *Gate) leader(who *auth.Caller, want auth.Rights, table int32, slot uint16) (r *host.Replica, parts auth.Parts, err error) {
+	if route := g.host.Route(table); route != nil {
+		r = route.At(slot)
+	}
 	if r == nil || r.Table() == nil || r.Table().Dropped {
-		return nil, kv.ErrUnknown
+		return nil, parts, g.Hidden(who)
 	}
-	if err := g.allows(who, op, r.Table()); err != nil {
-		return nil, err
-	}
-	switch {
+	switch parts, err = g.parts(who, want, r.Table().Name); {
+	case err != nil:
 	case !r.Slots().Has(slot):
-		return nil, kv.ErrForeign
+		err = kv.ErrForeign
 	case !r.Leading():
-		return nil, kv.ErrNotLeader
+		err = kv.ErrNotLeader
 	}
-	return r, nil
+	return r, parts, err
 }

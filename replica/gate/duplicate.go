@@ -7,6 +7,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/shard"
 )
@@ -27,7 +28,11 @@ type Duplicated struct {
 // stand by. w may be nil, to ask where the shard of a slot is. done is called once; w must stay
 // unchanged until then.
 func (g *Gate) Duplicate(who *auth.Caller, table int32, slot uint16, sender uint64, w *kv.Duplicate, done func(Duplicated, error)) {
-	r, err := g.leader(who, load.MultiPut, table, slot)
+	size := 0
+	if w != nil {
+		size = len(w.Page)
+	}
+	r, err := g.receiver(who, table, slot, size)
 	if err != nil {
 		done(Duplicated{}, err)
 		return
@@ -60,10 +65,14 @@ func (g *Gate) Duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 func (g *Gate) WriteAll(who *auth.Caller, table, partition int32, all []kv.Write, done func(error)) {
 	route := g.host.Route(table)
 	if route == nil || !route.Slots(partition).Valid() {
-		done(kv.ErrUnknown)
+		done(g.Hidden(who))
 		return
 	}
-	r, err := g.leader(who, load.MultiPut, table, uint16(route.Slots(partition).From))
+	size := 0
+	for _, w := range all {
+		size += w.Size()
+	}
+	r, err := g.receiver(who, table, uint16(route.Slots(partition).From), size)
 	switch {
 	case err != nil:
 	case r.Table().Settings.Model != 0:
@@ -93,4 +102,18 @@ func (g *Gate) WriteAll(who *auth.Caller, table, partition int32, all []kv.Write
 		r.Load.Count(load.MultiPut, w.Size())
 		r.Write(w, one)
 	}
+}
+
+// receiver is the leader that takes so many bytes from another cluster, whose user must be allowed to
+// write the whole table.
+func (g *Gate) receiver(who *auth.Caller, table int32, slot uint16, size int) (*host.Replica, error) {
+	r, parts, err := g.leader(who, auth.Write, table, slot)
+	switch {
+	case err != nil:
+	case !parts.Whole():
+		err = g.refusal(parts.Refusal())
+	case !g.guard.Meter(who).Take(true, size, time.Now()):
+		err = errQuota
+	}
+	return r, err
 }

@@ -66,9 +66,9 @@ func (g *Gate) Close() {
 func (g *Gate) SlowLog() remotecmd.Command { return g.slowLog.command() }
 
 // Outdated tells whether an id of a table is that of a former number of partitions.
-func (g *Gate) Outdated(table int32) bool {
+func (g *Gate) Outdated(who *auth.Caller, table int32) bool {
 	r := g.host.Route(table)
-	return r != nil && r.Stale
+	return r != nil && r.Stale && g.guard.MayAnywhere(who, 0) // see Hidden
 }
 
 // Drop forgets a range that was left open.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -28,6 +29,8 @@ type Pass struct {
 	slot    uint16    // of the key if the client tells its hash, else the first of slots
 	table   *table.Table
 	held    throttle.Pass
+	parts   auth.Parts  // that the caller is granted
+	meter   *auth.Meter // that was charged
 
 	write   kv.Write
 	asked   kv.Query // kept in case it is run again, after a split
@@ -99,11 +102,15 @@ func (p *Pass) admit(r Request, now time.Time) bool {
 }
 
 func (p *Pass) find() (err error) {
-	if err := p.locate(); err != nil {
+	located := p.locate()
+	if p.table == nil || p.table.Dropped {
+		return p.gate.Hidden(p.Who)
+	}
+	if p.parts, err = p.gate.parts(p.Who, p.needs(), p.table.Name); err != nil {
 		return err
 	}
-	if err := p.gate.allows(p.Who, p.Op, p.table); err != nil {
-		return err
+	if located != nil {
+		return located
 	}
 	if err := p.forbidden(); err != nil {
 		return err
@@ -121,8 +128,26 @@ func (p *Pass) find() (err error) {
 			p.hashKey, _, _ = p.Model.SplitKey(p.key) // reads refuse what is no key
 		}
 	}
-	return err
+	if err != nil || !p.gate.guard.On() {
+		return err
+	}
+	return p.charge()
 }
+
+// charge holds a decoded request to the caller's parts and quota.
+func (p *Pass) charge() error {
+	if !p.parts.Whole() && !p.fence().admits(&p.Request, p.write, p.key) {
+		return p.gate.refusal(p.parts.Refusal())
+	}
+	meter := p.gate.meter(&p.Request)
+	if !meter.Take(p.Op.Write(), p.Bytes, p.begin) {
+		return errQuota
+	}
+	p.meter = meter
+	return nil
+}
+
+func (p *Pass) fence() fence { return p.gate.fence(p.Who, p.parts, p.Model) }
 
 // observe shows a hash key to the sketches of hot keys.
 func (p *Pass) observe(hashKey []byte) {
@@ -144,6 +169,7 @@ func (p *Pass) accept() {
 func (p *Pass) busy() { p.refuse(kv.ErrBusy) }
 
 func (p *Pass) refuse(err error) {
+	p.meter.Refund(p.Op.Write(), p.Bytes) // it is tried again, here or elsewhere
 	p.audit(err)
 	p.caller.Refuse(err)
 	p.end()
@@ -228,6 +254,7 @@ func (p *Pass) account(bytes int, now time.Time) *ops.SlowRequest {
 	l.Heat.Count(p.slot, p.Op.Write())
 	if !p.Op.Write() {
 		p.held.Size(bytes)
+		p.meter.Answered(bytes, now)
 		if p.Stale {
 			l.Backup.Add(1)
 			l.BackupBytes.Add(uint64(bytes))

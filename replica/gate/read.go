@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/read"
 )
@@ -73,6 +74,16 @@ func (p *Pass) query(v read.View) {
 		}
 		p.asked = q
 		p.observeQuery(q)
+	}
+	if p.parts.Whole() {
+		p.parts = auth.ReadableParts(p.Within)
+	}
+	if !p.parts.Whole() {
+		if !p.fence().admitsQuery(p.asked) {
+			p.refuse(p.gate.refusal(p.parts.Refusal()))
+			return
+		}
+		v.Shows = p.fence().shows
 	}
 	rows, err := p.replica.Reads.Query(v, p.asked)
 	if p.unreadable(err) {

@@ -28,6 +28,16 @@ type Request struct {
 	Stale bool // any replica may answer, and the answer may be old
 	// Who asks: the front has it of the Guard. Nil is somebody without any rights.
 	Who *auth.Caller
+	// Needs, unless 0, are the rights that the request needs, instead of those of its Op.
+	Needs auth.Rights
+	// Set is the only one that a request to a table of bins touches; empty: any.
+	Set []byte
+	// AnySet marks a write to the monitor of a transaction, which lies in no set: a right on any will do.
+	AnySet bool
+	// Within narrows a scan that another server has forwarded to what its client may read.
+	Within []string
+	// Unmetered exempts a heartbeat from the caller's quota.
+	Unmetered bool
 }
 
 // Caller is the front's side of a request. It is asked for one operation, by the kind of

@@ -360,7 +360,7 @@ func (h *Host) complain(err error) {
 	h.silent = h.silent || first
 	h.mu.Unlock()
 	if first {
-		h.log.WithError(err).Warn("meta servers do not answer, serving goes on with the last known assignments; do not restart this server until one does")
+		h.log.WithError(err).Warn("meta servers do not answer, serving goes on with the last known assignments and rights; do not restart this server until one does")
 	}
 }
 
@@ -411,7 +411,7 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 
 // acceptRules goes over to other rules. Some that cannot be read leave those before.
 func (h *Host) acceptRules(text string) {
-	if text == h.rules.Load().Text() {
+	if old := h.rules.Load(); old != nil && text == old.Text() {
 		return // callers keep what the same ones say
 	}
 	rules, err := auth.ParseRules(text)

@@ -48,6 +48,9 @@ type View struct {
 	Drops *kv.Drops
 	// Indexes are those of the shard.
 	Indexes *kv.Indexes
+	// Shows, if set, hides records of a range from this caller, whoever has opened it. It may
+	// replace the record's value.
+	Shows func(stored []byte, r *kv.Record) bool
 }
 
 // moment is what says whether a stored record is there.

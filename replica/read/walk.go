@@ -30,7 +30,8 @@ type walk struct {
 	now   moment
 	timer timer
 	// keep decides on live rows; nil keeps all.
-	keep func(encoded []byte) bool
+	keep  func(encoded []byte) bool
+	shows func(stored []byte, r *kv.Record) bool // see View
 
 	out      *rows
 	examined int
@@ -91,7 +92,7 @@ func (w *walk) want() (rows, size int) {
 		return 1, pageBytes
 	}
 	rows = within(w.MaxExamined, w.examined, pageRows-1)
-	if w.keep == nil && w.Where == nil {
+	if w.keep == nil && w.shows == nil && w.Where == nil {
 		rows = within(w.MaxRows, w.out.count, rows)
 	}
 	return rows + 1, within(w.MaxBytes, w.out.bytes-pageSlack, pageBytes)
@@ -124,7 +125,8 @@ func (w *walk) examine(p *engine.Page) (more bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		if status == kv.OK && (w.keep == nil || w.keep(k)) && (w.Where == nil || w.Where(k, &w.out.rec)) {
+		if status == kv.OK && (w.keep == nil || w.keep(k)) && (w.shows == nil || w.shows(k, &w.out.rec)) &&
+			(w.Where == nil || w.Where(k, &w.out.rec)) {
 			w.out.add(k[w.KeyFrom:])
 		}
 	}

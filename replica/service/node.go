@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/remotecmd"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/host"
@@ -82,11 +83,18 @@ func (s *Service) remoteCommand(req *rpc.Request) {
 	if !req.DecodeOrFail(cmd) {
 		return
 	}
-	if err := s.o.Guard.May(req.Who(), auth.Command(cmd.Cmd), ""); err != nil {
-		req.Reply(&base.String{V: "error: " + err.Error()})
+	e := auth.Event{Remote: req.Remote, Call: cmd.Cmd, Want: auth.Command(cmd.Cmd)}
+	if e.Err = s.o.Guard.May(req.Who(), e.Want, ""); e.Err != nil {
+		s.o.Guard.Audit(req.Who(), e)
+		req.Reply(&base.String{V: "error: " + e.Err.Error()})
 		return
 	}
-	go func() { req.Reply(&base.String{V: s.o.Commands.Call(cmd.Cmd, cmd.Arguments)}) }()
+	go func() {
+		answer := s.o.Commands.Call(cmd.Cmd, cmd.Arguments)
+		e.Err = remotecmd.Outcome(answer)
+		s.o.Guard.Audit(req.Who(), e)
+		req.Reply(&base.String{V: answer})
+	}()
 }
 
 // negotiate tells clients configured for Kerberos that none is needed here.

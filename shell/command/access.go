@@ -8,13 +8,14 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net/netip"
 	"os"
 	"slices"
-	"strings"
+
+	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -23,12 +24,12 @@ func accessVerbs() []verb {
 	return []verb{
 		{
 			use: "grant <user> <role> [tables]", short: "give a user a role, on a table, on those whose names begin so, or on everything",
-			example: "grant shop writer orders --dry-run\ngrant ada reader 'temp*' --dry-run\ngrant olga operator --dry-run",
-			min:     2, max: 3, run: runGrant(auth.DoGrant, "grant"), changes: true, related: []string{"role list", "user list", "revoke"},
+			example: "grant shop writer orders --dry-run\ngrant ada reader 'temp*' --part 'eu:*' --dry-run\ngrant olga operator --dry-run",
+			min:     2, max: 3, run: runGrant(auth.DoGrant, "grant"), flags: partFlag, changes: true, related: []string{"role list", "user list", "revoke"},
 		}, {
 			use: "revoke <user> <role> [tables]", short: "take a role back; tables as they were granted",
 			example: "revoke shop writer orders --dry-run\nrevoke olga operator --dry-run",
-			min:     2, max: 3, run: runGrant(auth.DoRevoke, "revoke"), changes: true, related: []string{"user list"},
+			min:     2, max: 3, run: runGrant(auth.DoRevoke, "revoke"), flags: partFlag, changes: true, related: []string{"user list"},
 		}, {
 			use: "user list", short: "list the users with their grants, and how they prove themselves",
 			example: "user list\nuser list -o json",
@@ -36,15 +37,19 @@ func accessVerbs() []verb {
 		}, {
 			use: "user passwd <user>", short: "set a password; it is asked for, or taken from ARION_NEW_PASSWORD",
 			example: "user passwd ada --dry-run\nuser passwd ada --dry-run -o json",
-			min:     1, max: 1, run: runPassword, changes: true, related: []string{"user token"},
+			min:     1, max: 1, run: runPassword, changes: true, related: []string{"token create"},
 		}, {
-			use: "user token <user>", short: "make a token and show it, once",
-			example: "user token shop --dry-run\nuser token shop --dry-run -o json",
-			min:     1, max: 1, run: runToken, changes: true, related: []string{"user drop_tokens"},
+			use: "token create <user>", aliases: []string{"user token"}, short: "make a token and show it, once",
+			example: "token create shop --dry-run\ntoken create shop --dry-run -o json",
+			min:     1, max: 1, run: runToken, changes: true, related: []string{"token list", "token drop"},
 		}, {
-			use: "user drop_tokens <user>", short: "make all tokens of a user worthless",
-			example: "user drop_tokens shop --dry-run\nuser drop_tokens shop --dry-run -o json",
-			min:     1, max: 1, run: runOnUser(auth.DoDropTokens, "drop the tokens of"), changes: true,
+			use: "token list", short: "list the ids of the tokens, the oldest of a user first",
+			example: "token list\ntoken list -o json",
+			run:     runTokens,
+		}, {
+			use: "token drop <user> [id]", aliases: []string{"user drop_tokens"}, short: "make a token worthless, or all of a user, also on open connections",
+			example: "token drop shop --dry-run\ntoken drop shop 5e3a91c0 --dry-run",
+			min:     1, max: 2, run: runDropTokens, changes: true,
 		}, {
 			use: "user from <user> [network]...", short: "say from which networks clients that can prove nothing are this user; none: from nowhere",
 			example: "user from shop 10.1.0.0/16 --dry-run\nuser from shop --dry-run",
@@ -62,13 +67,33 @@ func accessVerbs() []verb {
 			example: "role set auditor read,list --dry-run\nrole set auditor list --dry-run",
 			min:     2, max: 2, run: runSetRole, changes: true,
 		}, {
+			use: "role quota <role>", short: "limit what each user of a role takes of each server; 0 lifts a limit",
+			example: "role quota auditor --reads 1000 --connections 20 --dry-run\nrole quota auditor --reads 0 --dry-run",
+			min:     1, max: 1, flags: quotaFlags, run: runQuota, changes: true, related: []string{"role list"},
+		}, {
+			use: "role from <role> [network]...", short: "let a role count only for callers in these networks; none: everywhere",
+			example: "role from auditor 10.1.0.0/16 10.2.0.7 --dry-run\nrole from auditor --dry-run",
+			min:     1, max: unlimited, run: runRoleFrom, changes: true, related: []string{"role list"},
+		}, {
 			use: "role drop <role>", short: "remove a role that nobody has",
 			example: "role drop auditor --dry-run\nrole drop auditor --dry-run -o json",
 			min:     1, max: 1, run: runDropRole, changes: true,
 		}, {
+			use: "oidc set <issuer> <audience>", short: "accept the tokens of an OpenID Connect provider; grant to oidc:USER and group:GROUP",
+			example: "oidc set https://id.example.com arion --dry-run\noidc set https://id.example.com arion --user_claim email --dry-run",
+			min:     2, max: 2, flags: providerFlags, run: runSetProvider, changes: true, related: []string{"oidc show", "grant"},
+		}, {
+			use: "oidc show", short: "show whose tokens are accepted",
+			example: "oidc show\noidc show -o json",
+			run:     runProvider,
+		}, {
+			use: "oidc drop", short: "accept the provider's tokens no more",
+			example: "oidc drop --dry-run\noidc drop --dry-run -o json",
+			run:     runDropProvider, changes: true,
+		}, {
 			use: "can <user> <right> [table]", short: "say whether a user has a right on a table, or on the cluster",
-			example: "can ada read temp\ncan olga control",
-			min:     2, max: 3, run: runCan, related: []string{"whoami"},
+			example: "can ada read temp\ncan ada do READ on temp --part eu:7\ncan olga control",
+			min:     2, max: 5, flags: partFlag, run: runCan, related: []string{"whoami"},
 		}, {
 			use: "whoami", short: "show as whom the cluster sees this shell",
 			example: "whoami\nwhoami -o json",
@@ -96,11 +121,15 @@ func (c *call) changeRules(ctx context.Context, act string, change auth.Change) 
 	return c.changeAccess(ctx, plan{act: act}, func() (auth.Change, error) { return change, nil }, c.ok)
 }
 
+func partFlag(f *pflag.FlagSet) {
+	f.String("part", "", "only this hash key, set or key, by the table's model; a star at the end makes it a prefix")
+}
+
 func runGrant(do, word string) func(context.Context, *call) error {
 	return func(ctx context.Context, c *call) error {
-		tables := c.optional(2, "*")
-		return c.changeRules(ctx, fmt.Sprintf("%s %s the role %s on %s", word, c.text(0), c.text(1), tables),
-			auth.Change{Do: do, User: c.text(0), Role: c.text(1), Tables: tables})
+		g := auth.Granted{Role: c.text(1), Tables: c.optional(2, "*"), Part: parse.Text(c.flagText("part"))}
+		return c.changeRules(ctx, fmt.Sprintf("%s %s the role %s", word, c.text(0), g),
+			auth.Change{Do: do, User: c.text(0), Role: g.Role, Tables: g.Tables, Part: g.Part})
 	}
 }
 
@@ -123,13 +152,9 @@ func runDropRole(ctx context.Context, c *call) error {
 }
 
 func runFrom(ctx context.Context, c *call) error {
-	var from []netip.Prefix
-	for i := range c.args[1:] {
-		p, err := netip.ParsePrefix(c.text(i + 1))
-		if err != nil {
-			return usagef(fmt.Sprintf("%q is no network; say 10.1.0.0/16, or 10.1.2.3/32 for one address", c.text(i+1)))
-		}
-		from = append(from, p.Masked())
+	from, err := c.networks()
+	if err != nil {
+		return err
 	}
 	return c.changeRules(ctx, fmt.Sprintf("take clients that prove nothing from %v for %s", from, c.text(0)),
 		auth.Change{Do: auth.DoFrom, User: c.text(0), From: from})
@@ -174,6 +199,25 @@ func runToken(ctx context.Context, c *call) error {
 	})
 }
 
+func runTokens(ctx context.Context, c *call) error {
+	return c.rules(ctx, func(rules *auth.Rules) error {
+		r := c.open(render.Columns("user", "id"), nil)
+		for _, name := range slices.Sorted(maps.Keys(rules.Users)) {
+			for _, id := range rules.Users[name].Tokens { // the oldest first
+				if err := r.Row(name, id); err != nil {
+					return err
+				}
+			}
+		}
+		return c.done(render.Summary{})
+	})
+}
+
+func runDropTokens(ctx context.Context, c *call) error {
+	return c.changeRules(ctx, fmt.Sprintf("drop %s of the tokens of %s", c.optional(1, "all"), c.text(0)),
+		auth.Change{Do: auth.DoDropTokens, User: c.text(0), Token: c.optional(1, "")})
+}
+
 // rules asks for those in force.
 func (c *call) rules(ctx context.Context, f func(*auth.Rules) error) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
@@ -194,14 +238,7 @@ func runUsers(ctx context.Context, c *call) error {
 		r := c.open(render.Columns("user", "grants", "from", "password", "tokens"), nil)
 		for _, name := range slices.Sorted(maps.Keys(rules.Users)) {
 			u := rules.Users[name]
-			grants, from := []string{}, []string{}
-			for _, g := range u.Grants {
-				grants = append(grants, g.Role+" on "+g.Tables)
-			}
-			for _, p := range u.From {
-				from = append(from, p.String())
-			}
-			if err := r.Row(name, strings.Join(grants, ", "), orNil(strings.Join(from, ", ")), u.Password != "", len(u.Tokens)); err != nil {
+			if err := r.Row(name, commaList(u.Grants), orNil(commaList(u.From)), u.Password != "", len(u.Tokens)); err != nil {
 				return err
 			}
 		}
@@ -209,27 +246,26 @@ func runUsers(ctx context.Context, c *call) error {
 	})
 }
 
-func runRoles(ctx context.Context, c *call) error {
-	return c.rules(ctx, func(rules *auth.Rules) error {
-		r := c.open(render.Columns("role", "rights"), nil)
-		roles := rules.AllRoles()
-		for _, name := range slices.Sorted(maps.Keys(roles)) {
-			if err := r.Row(name, roles[name].String()); err != nil {
-				return err
-			}
-		}
-		return c.done(render.Summary{})
-	})
+// question reads the arguments of can, in either form.
+func (c *call) question() (right, table string, ok bool) {
+	if c.text(1) != "do" {
+		return c.text(1), c.optional(2, ""), len(c.args) <= 3
+	}
+	return c.optional(2, ""), c.optional(4, ""), len(c.args) == 3 || len(c.args) == 5 && c.text(3) == "on"
 }
 
 func runCan(ctx context.Context, c *call) error {
-	want, err := auth.ParseRights(c.text(1))
+	right, table, ok := c.question()
+	if !ok {
+		return usagef("that is no question; say `can USER RIGHT [TABLE]` or `can USER do RIGHT [on TABLE]`")
+	}
+	want, err := auth.ParseRights(right)
 	if err != nil {
 		return usagef(err.Error())
 	}
 	return c.rules(ctx, func(rules *auth.Rules) error {
 		s := render.Summary{Text: "yes", Fields: []render.Field{{Name: "allowed", Value: true}}}
-		if !rules.May(c.text(0), want, c.optional(2, "")) {
+		if !rules.May(c.text(0), want, table, parse.Text(c.flagText("part"))) {
 			s.Text, s.Fields[0].Value = "no", false
 			return c.negative("NOT_ALLOWED", s)
 		}

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -164,7 +166,13 @@ func (s *Session) completeValue(f *pflag.Flag, last string) []string {
 // candidates lists what can stand for a placeholder of a synopsis.
 func (s *Session) candidates(name, last string) []string {
 	switch name {
-	case "table", "new_name":
+	case "user":
+		return slices.Collect(maps.Keys(s.knownRules().Users))
+	case "role":
+		return s.knownRules().RoleNames()
+	case "right", "rights":
+		return strings.Split(auth.BuiltIn["admin"].String(), ",")
+	case "table", "tables", "new_name":
 		return s.Known().Tables
 	case "node":
 		return s.Known().Nodes

@@ -59,12 +59,12 @@ func dupToFlag(f *pflag.FlagSet) {
 func dupFlags(f *pflag.FlagSet) {
 	dupToFlag(f)
 	f.String("as", "", "name of the table there; without, the same")
-	f.String("certs", "", "directory on the servers that send, with a certificate for the other cluster")
+	f.String("certs", "", "directory in node.dir/certs of the servers that send, with a certificate for the other cluster")
 }
 
 func dupSwitchFlags(f *pflag.FlagSet) {
 	dupToFlag(f)
-	f.String("certs", "", "directory on the servers there, with a certificate for this cluster")
+	f.String("certs", "", "directory in node.dir/certs of the servers there, with a certificate for this cluster")
 }
 
 // denyWrites is how a table stands by: clients ask again who leads, until they are told to go

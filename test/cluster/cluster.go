@@ -274,3 +274,6 @@ func Connect(t testing.TB, metas []string, o ...client.Option) *client.Client {
 
 // BackupDir is where file: targets of backups lie.
 func (c *Cluster) BackupDir() string { return filepath.Join(c.dir, "backups") }
+
+// Log is what all servers write to.
+func (c *Cluster) Log() *logrus.Logger { return c.log }

@@ -60,7 +60,7 @@ func TestAerospikeLogin(t *testing.T) {
 		})
 		c = dial(name)
 		require.Equal(t, aerospike.RoleViolation, c.Add("test", "few", digests[0], 1))
-		require.Empty(t, c.Ask("namespaces"))
+		require.Contains(t, c.Ask("namespaces"), "ERROR:80")
 		require.Equal(t, aerospike.InvalidCredential, login(c, "guess").Result)
 		require.Equal(t, aerospike.RoleViolation, c.Add("test", "few", digests[0], 1))
 		session = login(c, "secret").Fields.Get(aerospike.AdminSession)

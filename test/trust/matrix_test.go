@@ -25,9 +25,12 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/calls"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/wire"
@@ -42,7 +45,7 @@ type secured struct {
 	authority *cert.Authority
 }
 
-func authority(t *testing.T) (dir string, a *cert.Authority) {
+func authority(t testing.TB) (dir string, a *cert.Authority) {
 	dir = filepath.Join(t.TempDir(), "certs")
 	require.NoError(t, cert.Init(dir))
 	a, err := cert.OpenAuthority(dir)
@@ -50,7 +53,7 @@ func authority(t *testing.T) (dir string, a *cert.Authority) {
 	return dir, a
 }
 
-func start(t *testing.T, o cluster.Options) *secured {
+func start(t testing.TB, o cluster.Options) *secured {
 	s := &secured{}
 	s.certs, s.authority = authority(t)
 	o.Change = func(name string, c *config.Config) { c.TLS.Certs = s.issue(t, name, true) }
@@ -59,7 +62,7 @@ func start(t *testing.T, o cluster.Options) *secured {
 }
 
 // issue gives the directory of a new certificate.
-func (s *secured) issue(t *testing.T, name string, node bool) string {
+func (s *secured) issue(t testing.TB, name string, node bool) string {
 	dir := filepath.Join(s.certs, name)
 	require.NoError(t, s.authority.Issue(dir, cert.Request{Name: name, Node: node, End: time.Now().Add(time.Hour)}))
 	return dir
@@ -109,6 +112,12 @@ func registeredAt(t *testing.T, root *client.Client, addr string) []string {
 // about makes an argument that concerns a table that does not exist: who may do it anywhere
 // is told so, and nothing happens.
 func about(name string) frame.Message {
+	switch name { // these are looked at before anybody asks for rights
+	case frame.RPCArionUpdate:
+		return &arion.UpdateRequest{Update: (&kv.Update{Steps: []kv.Step{{Act: kv.ActRemove, Key: key.AppendOrdered(nil, "k")}}}).AppendTo(nil)}
+	case frame.RPCArionRange:
+		return &arion.RangeRequest{Lower: key.AppendRow(nil, 0, key.RowCounters)}
+	}
 	arg := calls.All[unforwarded(name)].Arg()
 	v := reflect.ValueOf(arg).Elem()
 	if v.Kind() == reflect.Struct {
@@ -130,6 +139,9 @@ func outcome(t *testing.T, c *wire.Conn, name string, table int32) string {
 	if r, ok := a.Result.(interface{ GetErr() *base.ErrorCode }); ok && r.GetErr() != nil {
 		return r.GetErr().String()
 	}
+	if r, ok := a.Result.(interface{ GetErrorHint() string }); ok && strings.HasPrefix(r.GetErrorHint(), kv.ErrForbidden.Error()) {
+		return code.ACLDeny.String() // a server of Pegasus that duplicates is told in words
+	}
 	return a.Error
 }
 
@@ -140,7 +152,7 @@ func TestEveryCall(t *testing.T) {
 	root := s.as(t, cert.Root)
 	table, err := admin.New(root).CreateTable(context.Background(), "temp", admin.CreateOptions{Partitions: 4, Replicas: 1})
 	require.NoError(t, err)
-	callers := map[string]auth.Rights{"nobody": 0} // by the name of the certificate
+	callers := map[string]auth.Rights{"nobody": 0, auth.Anonymous: 0} // by the name of the certificate
 	for role, rights := range auth.BuiltIn {
 		callers[role] = rights
 		change(t, root, s.Metas()[0], auth.Change{Do: auth.DoGrant, User: role, Role: role, Tables: "*"})
@@ -159,10 +171,15 @@ func TestEveryCall(t *testing.T) {
 		names := registeredAt(t, root, s.Addr(server))
 		require.Greater(t, len(names), 10)
 		for who, rights := range callers {
-			c := dial(t, s.Addr(server), s.issue(t, who, false))
+			dir := ""
+			if who != auth.Anonymous {
+				dir = s.issue(t, who, false)
+			}
+			c := dial(t, s.Addr(server), dir)
 			for _, name := range names {
 				need, known := auth.Calls[name]
 				require.True(t, known || name != unforwarded(name), "%s of %s is in no table: enter it in auth.Calls", name, server)
+				require.Contains(t, calls.All, unforwarded(name), "enter it in test/calls, so that it is tried")
 				if calls.All[unforwarded(name)].Result == nil || need.Scope == auth.ByCommand {
 					continue // never answered; tried below
 				}
@@ -201,10 +218,10 @@ func TestDocs(t *testing.T) {
 func tableOfCalls() string {
 	scopes := map[auth.Scope]string{
 		auth.ForNodes: "only servers", auth.ForAll: "nothing", auth.OnTable: "on the table", auth.OnCluster: "on the cluster",
-		auth.OnServer: "on the cluster", auth.ByCommand: "as the command needs",
+		auth.OnServer: "on the cluster", auth.ByCommand: "as the command needs", loggedIn: "a login, or any right",
 	}
 	needing := map[string][]string{}
-	for name, n := range auth.Calls {
+	enter := func(n auth.Need, text string) {
 		need := scopes[n.Scope]
 		switch {
 		case n.Want != 0:
@@ -212,7 +229,15 @@ func tableOfCalls() string {
 		case n.Scope == auth.OnTable:
 			need = "any right " + need
 		}
-		needing[need] = append(needing[need], "`"+name+"`")
+		needing[need] = append(needing[need], text)
+	}
+	for name, n := range auth.Calls {
+		enter(n, "`"+name+"`")
+	}
+	for n, calls := range frontCalls {
+		for protocol, names := range calls {
+			enter(n, protocol+" (`"+strings.Join(strings.Fields(names), "`, `")+"`)")
+		}
 	}
 	out := "| needs | calls |\n|---|---|\n"
 	for _, need := range slices.Sorted(maps.Keys(needing)) {

@@ -109,7 +109,7 @@ func (t *Table) refresh() {
 	t.mu.Lock()
 	if err == nil {
 		t.now.Store(s)
-	} else if code.Of(err) == code.ObjectNotFound {
+	} else if c := code.Of(err); c == code.ObjectNotFound || c == code.ACLDeny {
 		t.now.Store(nil)
 	}
 	t.running, t.lastAt = false, time.Now()

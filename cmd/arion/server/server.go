@@ -62,7 +62,7 @@ func (s *withConsole) Close(ctx context.Context) error {
 
 func newConsole(cfg *config.Config) *console.Console {
 	authority := ""
-	if cfg.TLS.Certs != "" && cfg.TLS.Mode == config.TLSRequire {
+	if cfg.TLS.Certs != "" && (cfg.TLS.Mode == config.TLSRequire || cfg.TLS.Mode == config.TLSOnly) {
 		authority = filepath.Join(cfg.TLS.Certs, cert.AuthorityFile)
 	}
 	return console.New(cfg.Meta.Servers, authority)

@@ -1,0 +1,44 @@
+package auth
+
+import (
+	"errors"
+	"strings"
+)
+
+// Event is a line of the audit log. It never holds a secret or a value.
+type Event struct {
+	Remote string
+	Call   string
+	Table  string
+	Want   Rights // what the call needs
+	Err    error  // why it was refused or has failed
+
+	User     string // set by Audit, as is the next
+	Stranger bool
+}
+
+// Audit records a call that administers, and any that was refused. What servers ask of each other
+// is left out: it was recorded where it entered the cluster.
+func (g *Guard) Audit(c *Caller, e Event) {
+	if g == nil || g.Record == nil || c.Node() || e.Want&^(Read|List) == 0 && !e.Refused() {
+		return
+	}
+	e.User, e.Stranger = g.Name(c), g.Stranger(c)
+	g.Record(e)
+}
+
+// Refused reports that the caller lacked a right or a proof.
+func (e Event) Refused() bool { return errors.Is(e.Err, ErrRefused) || errors.Is(e.Err, ErrUnproven) }
+
+// Redacted is the text of a change without hashes and certificates.
+func (c Change) Redacted() string {
+	var steps []string
+	for _, step := range c.Steps {
+		steps = append(steps, step.Redacted())
+	}
+	if len(steps) > 0 {
+		return strings.Join(steps, " ")
+	}
+	c.Hash, c.Rules, c.OIDC.Authority = "", c.Rules.Shown(), ""
+	return c.Text()
+}

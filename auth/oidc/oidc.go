@@ -1,0 +1,122 @@
+// Package oidc verifies the tokens of an OpenID Connect provider. It is apart from package auth
+// because it uses the network, and clients do not need it.
+package oidc
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"golang.org/x/time/rate"
+
+	"github.com/arionkv/arion/auth"
+)
+
+const (
+	fetchTimeout = 5 * time.Second
+	// keysLife is how long a key that the provider has withdrawn is still trusted. While the
+	// provider is down, the known keys stay.
+	keysLife = 15 * time.Minute
+	// Every forged token asks for fresh keys, so requests to the provider are spaced.
+	fetchEvery = time.Second
+	fetchBurst = 4
+)
+
+// Verifier keeps the keys of the provider that was asked about last. The zero Verifier is ready.
+type Verifier struct {
+	mu       sync.Mutex
+	provider auth.Provider
+	client   *http.Client
+	tokens   *oidc.IDTokenVerifier
+	err      error     // of the last discovery
+	next     time.Time // of the next one
+}
+
+// Verify checks signature, issuer, audience and times of a token. It may wait for the provider.
+func (v *Verifier) Verify(p auth.Provider, token string) (auth.Identity, error) {
+	tokens, err := v.discover(p)
+	if err != nil {
+		return auth.Identity{}, fmt.Errorf("ask %s: %w", p.Issuer, err)
+	}
+	verified, err := tokens.Verify(context.Background(), token) // the client bounds the wait
+	if err != nil {
+		return auth.Identity{}, err
+	}
+	var claims map[string]any
+	if err := verified.Claims(&claims); err != nil {
+		return auth.Identity{}, err
+	}
+	user, _ := claims[p.UserClaim].(string)
+	switch confirmed, said := claims["email_verified"]; {
+	case user == "":
+		return auth.Identity{}, fmt.Errorf("the token lacks the claim %q", p.UserClaim)
+	case p.UserClaim == "email" && said && confirmed != true:
+		return auth.Identity{}, fmt.Errorf("the provider has not verified the address %q", user)
+	}
+	return auth.Identity{User: user, Groups: names(claims[p.GroupsClaim]), Expiry: verified.Expiry}, nil
+}
+
+// names reads a claim that is a string or a list of them.
+func names(claim any) (all []string) {
+	switch claim := claim.(type) {
+	case string:
+		return []string{claim}
+	case []any:
+		for _, one := range claim {
+			all = append(all, names(one)...)
+		}
+	}
+	return all
+}
+
+func (v *Verifier) discover(p auth.Provider) (*oidc.IDTokenVerifier, error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if p != v.provider {
+		v.provider, v.client, v.tokens, v.next = p, newClient(p.Authority), nil, time.Time{}
+	}
+	if time.Now().After(v.next) {
+		var found *oidc.Provider
+		if found, v.err = oidc.NewProvider(oidc.ClientContext(context.Background(), v.client), p.Issuer); v.err == nil {
+			v.tokens = found.Verifier(&oidc.Config{ClientID: p.Audience})
+		}
+		if v.next = time.Now().Add(keysLife); v.tokens == nil {
+			v.next = time.Now().Add(fetchEvery)
+		}
+	}
+	if v.tokens == nil {
+		return nil, v.err
+	}
+	return v.tokens, nil
+}
+
+func newClient(authority string) *http.Client {
+	t := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
+	if authority != "" {
+		t.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
+		t.TLSClientConfig.RootCAs.AppendCertsFromPEM([]byte(authority)) // if there is none, nobody is trusted
+	}
+	return &http.Client{Timeout: fetchTimeout, Transport: spaced{t, rate.NewLimiter(rate.Every(fetchEvery), fetchBurst)}}
+}
+
+// spaced sends few requests, and only encrypted ones.
+type spaced struct {
+	next  http.RoundTripper
+	limit *rate.Limiter
+}
+
+func (s spaced) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Scheme != "https" {
+		return nil, errors.New("keys are fetched by https only")
+	}
+	if err := s.limit.Wait(r.Context()); err != nil {
+		return nil, err
+	}
+	return s.next.RoundTrip(r)
+}

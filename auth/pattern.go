@@ -1,0 +1,128 @@
+package auth
+
+import (
+	"strings"
+)
+
+// pattern matches one name, or all names with a prefix. It is written as the name, or as the
+// prefix and a star.
+type pattern struct {
+	text   string
+	prefix bool
+}
+
+// anything matches every name, the empty one included.
+var anything = pattern{prefix: true}
+
+// patternOf takes the empty text for a star.
+func patternOf(text string) pattern {
+	name, star := strings.CutSuffix(text, everything)
+	return pattern{name, star || text == ""}
+}
+
+func validPattern(text string) bool {
+	return len(text) <= patternLength && !strings.Contains(patternOf(text).text, everything)
+}
+
+func (p pattern) String() string {
+	if p.prefix {
+		return p.text + everything
+	}
+	return p.text
+}
+
+func fits[T string | []byte](p pattern, name T) bool {
+	if p.prefix && len(name) > len(p.text) {
+		name = name[:len(p.text)]
+	}
+	return string(name) == p.text
+}
+
+func (p pattern) covers(q pattern) bool { return fits(p, q.text) && (p.prefix || !q.prefix) }
+
+// intersect gives what both match. Two patterns are either nested or disjoint.
+func (p pattern) intersect(q pattern) (_ pattern, overlap bool) {
+	if p.covers(q) {
+		return q, true
+	}
+	return p, q.covers(p)
+}
+
+// Parts are the parts of one table on which a caller has some rights. What names a part depends on
+// the table's model: the hash key, the set, or the key. The zero Parts is the whole table.
+type Parts struct {
+	of    *standing
+	table string
+	want  Rights
+}
+
+// Whole reports that nothing is left out.
+func (p Parts) Whole() bool { return p.of == nil }
+
+// Has reports whether a name is in the parts. It does not allocate.
+func (p Parts) Has(name []byte) bool {
+	if p.Whole() {
+		return true
+	}
+	var have Rights
+	for i := range p.of.grants {
+		if g := &p.of.grants[i]; fits(g.part, name) && fits(g.tables, p.table) {
+			have |= g.rights
+		}
+	}
+	return have&p.want == p.want
+}
+
+// HasAll reports whether every name with a prefix is in the parts.
+func (p Parts) HasAll(prefix []byte) bool {
+	return p.where(func(part pattern) bool { return part.prefix && fits(part, prefix) })
+}
+
+// HasSome reports whether a name with a prefix can be in the parts.
+func (p Parts) HasSome(prefix []byte) bool {
+	return p.where(func(part pattern) bool { return fits(part, prefix) || strings.HasPrefix(part.text, string(prefix)) })
+}
+
+// where reports whether the grants on the chosen parts add up to the wanted rights.
+func (p Parts) where(chosen func(part pattern) bool) bool {
+	if p.Whole() {
+		return true
+	}
+	var have Rights
+	for i := range p.of.grants {
+		if g := &p.of.grants[i]; fits(g.tables, p.table) && chosen(g.part) {
+			have |= g.rights
+		}
+	}
+	return have&p.want == p.want
+}
+
+// Readable lists the patterns of the parts that may be read, for another server; nil for the whole table.
+func (p Parts) Readable() (patterns []string) {
+	if p.Whole() {
+		return nil
+	}
+	for _, g := range p.of.grants {
+		if g.rights&Read != 0 && fits(g.tables, p.table) {
+			patterns = append(patterns, g.part.String())
+		}
+	}
+	return patterns
+}
+
+// ReadableParts is the reverse of Parts.Readable.
+func ReadableParts(patterns []string) Parts {
+	if len(patterns) == 0 {
+		return Parts{}
+	}
+	s := &standing{}
+	for _, text := range patterns {
+		s.grants = append(s.grants, grant{anything, patternOf(text), Read})
+	}
+	return Parts{of: s, want: Read}
+}
+
+// Refusal is the error for a request outside the parts, which must not be the whole table.
+func (p Parts) Refusal() error {
+	return &Refusal{User: p.of.name, Want: p.want, Table: p.table, Part: true}
+}

@@ -1,0 +1,90 @@
+package auth
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func limited(t testing.TB, q QuotaChange) *Rules {
+	return with(t, Change{Do: DoCreateRole, Role: "app", Rights: Read, Quota: q},
+		Change{Do: DoGrant, User: "ada", Role: "app", Tables: "shop", Part: "eu:*"},
+		Change{Do: DoGrant, User: "ada", Role: "reader", Tables: "temp*"},
+		Change{Do: DoGrant, User: Anonymous, Role: "app", Tables: "*"})
+}
+
+func TestRates(t *testing.T) {
+	r := limited(t, QuotaChange{Reads: new(uint32(100)), Writes: new(uint32(10)), Bytes: new(uint32(1000))})
+	g, now := guardOf(&r), time.Now()
+	meter := func() *Meter { return g.Meter(&Caller{name: "ada"}) } // of a new connection each time
+	passing := func(write bool) (n int) {
+		for n < 1000 && meter().Take(write, 0, now) {
+			n++
+		}
+		return n
+	}
+	require.Equal(t, 100, passing(false))
+	require.Equal(t, 10, passing(true))
+	require.True(t, g.Meter(&Caller{}).Take(false, 0, now), "another user of the role")
+	changed(t, &r, Change{Do: DoCreateUser, User: "bob"})
+	meter().Refund(false, 0)
+	require.Equal(t, 1, passing(false), "new rules fill no bucket")
+	now = now.Add(time.Second / 2)
+	require.Equal(t, 50, passing(false))
+	meter().Answered(5000, now)
+	now = now.Add(3 * time.Second)
+	require.Zero(t, passing(false), "the answer is not paid for")
+	now = now.Add(time.Hour)
+	require.Equal(t, 100, passing(false), "a pause saves up one second")
+}
+
+func TestConnectionQuota(t *testing.T) {
+	r := limited(t, QuotaChange{Connections: new(uint32(1))})
+	g, ada := guardOf(&r), &Caller{name: "ada"}
+	var first, second Slot
+	require.NoError(t, g.Occupy(&first, &Caller{}))
+	require.Equal(t, map[Origin]int{{User: Anonymous}: 1}, g.Unproven())
+	require.NoError(t, g.Occupy(&first, ada))
+	require.Zero(t, g.Connections(Anonymous), "a login moves the connection")
+	changed(t, &r, Change{Do: DoCreateUser, User: "bob"})
+	require.ErrorIs(t, g.Occupy(&second, ada), ErrQuota)
+	require.NoError(t, g.Occupy(&first, ada))
+	g.Vacate(&first)
+	require.NoError(t, g.Occupy(&first, ada), "a late request takes no slot")
+	require.NoError(t, g.Occupy(&second, ada))
+}
+
+// checkOfGet is all that a get asks of the guard, in the connection and in the gate.
+func checkOfGet(t testing.TB, q QuotaChange, table string) func() {
+	r := limited(t, q)
+	g, c, slot, now, hashKey := guardOf(&r), &Caller{name: "ada"}, new(Slot), time.Now(), []byte("eu:7")
+	return func() {
+		parts, err := g.Parts(c, Read, table)
+		if err != nil || g.Lapsed(c) || g.Occupy(slot, c) != nil || !parts.Has(hashKey) || !g.Meter(c).Take(false, 32, now) {
+			t.Fatal("refused")
+		}
+	}
+}
+
+var ample = QuotaChange{Reads: new(uint32(1e9))}
+
+func TestCheckDoesNotAllocate(t *testing.T) {
+	require.Zero(t, testing.AllocsPerRun(100, checkOfGet(t, ample, "temp")))
+	require.Zero(t, testing.AllocsPerRun(100, checkOfGet(t, ample, "shop")))
+}
+
+func BenchmarkCheckOfGet(b *testing.B) {
+	run := func(name string, q QuotaChange, table string) {
+		b.Run(name, func(b *testing.B) {
+			check := checkOfGet(b, q, table)
+			b.ReportAllocs()
+			for b.Loop() {
+				check()
+			}
+		})
+	}
+	run("table", QuotaChange{}, "temp")
+	run("part", QuotaChange{}, "shop")
+	run("quota", ample, "temp")
+}

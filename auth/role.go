@@ -1,0 +1,166 @@
+package auth
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"github.com/arionkv/arion/auth/cert"
+)
+
+// Role is what a grant gives.
+type Role struct {
+	// Rights hold on whatever the role is granted on.
+	Rights Rights `json:"rights,omitempty"`
+	// Privileges hold on their own tables, as far as the grant covers these.
+	Privileges []Privilege `json:"privileges,omitempty"`
+	// From, unless empty, are the only networks from which the role gives anything.
+	From  []netip.Prefix `json:"from,omitempty"`
+	Quota Quota          `json:"quota,omitzero"`
+}
+
+// Privilege is one of AerospikeRoles on some tables. Tables and Part are as in Granted.
+type Privilege struct {
+	Name   string `json:"name"`
+	Tables string `json:"tables"`
+	Part   string `json:"part,omitempty"`
+}
+
+func (p Privilege) String() string { return Granted{p.Name, p.Tables, p.Part}.String() }
+
+// AerospikeRoles are the privileges of Aerospike's admin protocol. Its clients expect a built-in
+// role of the same name for each.
+var AerospikeRoles = map[string]Rights{
+	"user-admin":     Grant,
+	"sys-admin":      List | Metadata | Drop | Control,
+	"data-admin":     List | Metadata | Drop,
+	"udf-admin":      List | Metadata,
+	"sindex-admin":   List | Metadata,
+	"read":           Read,
+	"read-write":     Read | Write,
+	"read-write-udf": Read | Write,
+	"write":          Write,
+	"truncate":       Drop,
+}
+
+// Why a change is refused, for protocols that have codes for it.
+var (
+	ErrNoUser     = errors.New("there is no user")
+	ErrUserExists = errors.New("there is already a user")
+	ErrNoRole     = errors.New("there is no role")
+	ErrRoleExists = errors.New("there is already a role")
+	ErrBuiltIn    = errors.New("is built in")
+)
+
+func builtIn(role string) Rights { return BuiltIn[role] | AerospikeRoles[role] }
+
+// Role finds a role, built in or not.
+func (r *Rules) Role(name string) (role Role, found bool) {
+	if rights := builtIn(name); rights != 0 || r == nil {
+		return Role{Rights: rights}, rights != 0
+	}
+	role, found = r.Roles[name]
+	return role, found
+}
+
+// RoleNames lists BuiltIn and the custom roles, sorted.
+func (r *Rules) RoleNames() []string {
+	names := slices.Collect(maps.Keys(BuiltIn))
+	if r != nil {
+		names = slices.AppendSeq(names, maps.Keys(r.Roles))
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (r Role) reachableFrom(a netip.Addr) bool {
+	return len(r.From) == 0 || slices.ContainsFunc(r.From, func(p netip.Prefix) bool { return p.Contains(a) })
+}
+
+// ParseNetwork reads a network, or a single address.
+func ParseNetwork(text string) (netip.Prefix, error) {
+	if a, err := netip.ParseAddr(text); err == nil {
+		return netip.PrefixFrom(a.Unmap(), a.Unmap().BitLen()), nil
+	}
+	p, err := netip.ParsePrefix(text)
+	if err != nil {
+		return p, fmt.Errorf("%q is no network; say 10.1.0.0/16, or 10.1.2.3 for one address", text)
+	}
+	return p.Masked(), nil
+}
+
+func (r *Rules) changeRole(c Change) error {
+	role, known := r.Role(c.Role)
+	switch {
+	case known && c.Do == DoCreateRole:
+		return fmt.Errorf("%w %q", ErrRoleExists, c.Role)
+	case builtIn(c.Role) != 0:
+		return fmt.Errorf("the role %s %w; `role set` makes one that can be changed", c.Role, ErrBuiltIn)
+	case !cert.NameForm.MatchString(c.Role):
+		return fmt.Errorf("%q is no name of a role", c.Role)
+	case !known && c.Do != DoSetRole && c.Do != DoCreateRole:
+		return fmt.Errorf("%w %q", ErrNoRole, c.Role)
+	case c.Do == DoSetRole && c.Rights == 0:
+		return errors.New("a role has at least one right")
+	case c.Do == DoDropRole:
+		return r.dropRole(c.Role, c.Force)
+	}
+	role.change(c)
+	if r.Roles[c.Role] = role; len(r.Roles) > MaxRoles {
+		return fmt.Errorf("there are %d roles already", MaxRoles)
+	}
+	return role.validate()
+}
+
+// change never writes into the role's slices: older rules share them.
+func (r *Role) change(c Change) {
+	switch c.Do {
+	case DoCreateRole:
+		*r = Role{Rights: c.Rights, Privileges: c.Privileges, From: c.From, Quota: c.Quota.applyTo(Quota{})}
+	case DoSetRole:
+		r.Rights = c.Rights
+	case DoRoleFrom:
+		r.From = c.From
+	case DoQuota:
+		r.Quota = c.Quota.applyTo(r.Quota)
+	case DoAddPrivileges:
+		for _, p := range c.Privileges {
+			if !slices.Contains(r.Privileges, p) {
+				r.Privileges = append(slices.Clip(r.Privileges), p)
+			}
+		}
+	case DoDropPrivileges:
+		r.Privileges = slices.DeleteFunc(slices.Clone(r.Privileges), func(p Privilege) bool { return slices.Contains(c.Privileges, p) })
+	}
+}
+
+func (r *Role) validate() error {
+	if max(len(r.Privileges), len(r.From)) > maxOfUser {
+		return fmt.Errorf("a role has at most %d privileges and networks", maxOfUser)
+	}
+	for _, p := range r.Privileges {
+		if AerospikeRoles[p.Name] == 0 || p.Tables == "" || !validPattern(p.Tables) || !validPattern(p.Part) {
+			return fmt.Errorf("%q is no privilege", p)
+		}
+	}
+	return nil
+}
+
+func (r *Rules) dropRole(role string, revoke bool) error {
+	grants := func(g Granted) bool { return g.Role == role }
+	for _, name := range slices.Sorted(maps.Keys(r.Users)) {
+		u := r.Users[name]
+		if !slices.ContainsFunc(u.Grants, grants) {
+			continue
+		}
+		if !revoke {
+			return fmt.Errorf("%s has the role %s: revoke it first", name, role)
+		}
+		u.Grants = slices.DeleteFunc(slices.Clone(u.Grants), grants)
+		r.Users[name] = u
+	}
+	delete(r.Roles, role)
+	return nil
+}

@@ -1,0 +1,158 @@
+package auth
+
+import (
+	"maps"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// maxMeters bounds the meters of users and quotas that are long gone. Beyond it all are
+	// forgotten, and new connections begin with new ones.
+	maxMeters = 16 * MaxUsers
+	// maxUnproven addresses are remembered, each for unprovenLife after its last connection. They
+	// are labels of a metric.
+	maxUnproven  = 64
+	unprovenLife = time.Hour
+)
+
+// usage is what the users take of this server. It outlives changes of the rules.
+type usage struct {
+	refused atomic.Uint64
+
+	mu          sync.Mutex
+	meters      map[meterKey]*Meter
+	connections map[string]int // by user
+	unproven    map[Origin]*visits
+}
+
+// meterKey has the quota in it, so that raising a quota clears the debt under the old one.
+type meterKey struct {
+	user  string
+	quota Quota
+}
+
+// Origin is where callers that prove nothing come from, and whom they count as.
+type Origin struct {
+	Address netip.Addr
+	User    string
+}
+
+type visits struct {
+	open int
+	left time.Time
+}
+
+func (u *usage) meter(user string, q Quota) *Meter {
+	if q.Connections = 0; q == (Quota{}) {
+		return nil
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	key := meterKey{user, q}
+	if u.meters[key] == nil {
+		if len(u.meters) >= maxMeters {
+			clear(u.meters)
+		}
+		u.meters[key] = &Meter{quota: q, refused: &u.refused}
+	}
+	return u.meters[key]
+}
+
+// Slot is a connection's place in the quota of its user. The zero Slot holds none.
+type Slot struct {
+	holder atomic.Pointer[standing]
+	visits *visits // guarded by usage.mu, as is the next
+	closed bool
+}
+
+// Occupy counts a connection for a caller, or returns ErrQuota. Call it for each request: it is
+// cheap unless the caller or the rules have changed. A connection keeps a slot that it has.
+func (g *Guard) Occupy(slot *Slot, c *Caller) error {
+	if !g.On() || c == nil || c.mayAll() {
+		return nil
+	}
+	s := g.standingOf(c)
+	if slot.holder.Load() == s {
+		return nil
+	}
+	u := &g.usage
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if slot.closed {
+		return nil
+	}
+	old, limit := slot.holder.Load(), int(s.quota.Connections)
+	if (old == nil || old.name != s.name) && limit > 0 && u.connections[s.name] >= limit {
+		u.refused.Add(1)
+		return ErrQuota
+	}
+	u.vacateLocked(slot)
+	u.connections[s.name]++
+	slot.holder.Store(s)
+	if c.name == "" && len(s.grants) > 0 {
+		slot.visits = u.visitLocked(Origin{c.from, s.name})
+	}
+	return nil
+}
+
+// Vacate is called when the connection has ended.
+func (g *Guard) Vacate(slot *Slot) {
+	if !g.On() {
+		return
+	}
+	g.usage.mu.Lock()
+	defer g.usage.mu.Unlock()
+	g.usage.vacateLocked(slot)
+	slot.closed = true
+}
+
+func (u *usage) vacateLocked(slot *Slot) {
+	if s := slot.holder.Swap(nil); s != nil {
+		if u.connections[s.name]--; u.connections[s.name] == 0 {
+			delete(u.connections, s.name)
+		}
+	}
+	if v := slot.visits; v != nil {
+		v.open, v.left, slot.visits = v.open-1, time.Now(), nil
+	}
+}
+
+func (u *usage) visitLocked(o Origin) *visits {
+	if u.unproven[o] == nil {
+		if u.forgetLocked(); len(u.unproven) >= maxUnproven {
+			return nil
+		}
+		u.unproven[o] = &visits{}
+	}
+	u.unproven[o].open++
+	return u.unproven[o]
+}
+
+func (u *usage) forgetLocked() {
+	maps.DeleteFunc(u.unproven, func(_ Origin, v *visits) bool { return v.open == 0 && time.Since(v.left) > unprovenLife })
+}
+
+// Connections is how many slots a user has on this server.
+func (g *Guard) Connections(user string) int {
+	g.usage.mu.Lock()
+	defer g.usage.mu.Unlock()
+	return g.usage.connections[user]
+}
+
+// Unproven lists who was served without a proof in the last hour, with the connections open now.
+func (g *Guard) Unproven() map[Origin]int {
+	g.usage.mu.Lock()
+	defer g.usage.mu.Unlock()
+	g.usage.forgetLocked()
+	open := map[Origin]int{}
+	for o, v := range g.usage.unproven {
+		open[o] = v.open
+	}
+	return open
+}
+
+// OverQuota counts the requests that quotas have refused.
+func (g *Guard) OverQuota() uint64 { return g.usage.refused.Load() }

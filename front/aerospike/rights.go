@@ -1,0 +1,98 @@
+package aerospike
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/auth"
+)
+
+import (
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/bins"
+)
+
+// errLapsed ends a connection, so that its client logs in again.
+var errLapsed = errors.New("the caller's token is no longer valid")
+
+// openQuestions are the info commands that a stranger may send.
+var openQuestions = map[string]bool{"status": true, "build": true}
+
+// mayRead says whether a frame of so many bytes is taken from this caller.
+func (s *session) mayRead(length int) error {
+	switch guard := s.front.o.Guard; {
+	case length > auth.StrangerBytes && guard.Stranger(s.who):
+		return fmt.Errorf("%w: %d bytes before a login", aerospike.ErrFrame, length)
+	case guard.Lapsed(s.who):
+		return errLapsed
+	}
+	return nil
+}
+
+// frameTimeout is how long the rest of a small frame may take.
+func (s *session) frameTimeout() time.Duration {
+	if s.front.o.Guard.Stranger(s.who) {
+		return auth.StrangerTimeout
+	}
+	return moveTimeout
+}
+
+// allows asks for rights on the namespace and set that a request names.
+func (s *session) allows(want auth.Rights, f aerospike.Fields) error {
+	return s.front.o.Gate.AllowsSet(s.who, want, string(f.Get(aerospike.FieldNamespace)), f.Get(aerospike.FieldSet))
+}
+
+// blind reports a write whose answer tells nothing of the bins, so that the right to write is enough.
+func (c *command) blind() bool {
+	for i := range c.ops {
+		switch c.ops[i].Code {
+		case bins.OpWrite, bins.OpAdd, bins.OpAppend, bins.OpPrepend, bins.OpTouch, bins.OpDeleteAll:
+		default:
+			return false
+		}
+	}
+	return len(c.ops) > 0 && c.filter == nil && c.request.Fields.Get(aerospike.FieldModule) == nil
+}
+
+// truncateRight is the one by which the caller may truncate a set, or all sets.
+func (s *session) truncateRight(namespace, set string) (auth.Rights, error) {
+	if s.front.o.Gate.AllowsSet(s.who, auth.Drop, namespace, []byte(set)) == nil {
+		return auth.Drop, nil
+	}
+	return auth.Write, s.front.o.Gate.AllowsSet(s.who, auth.Write, namespace, []byte(set))
+}
+
+// withinQuota repeats a step of a scan that the quota refuses: a scan is slowed down, not broken off.
+func (s *session) withinQuota(step func() error) error {
+	for began := time.Now(); ; time.Sleep(lookAgain) {
+		if err := step(); !errors.Is(err, auth.ErrQuota) || s.stopping.Load() || time.Since(began) > moveTimeout {
+			return err
+		}
+	}
+}
+
+// auditedQuestions are the info commands that administer.
+var auditedQuestions = map[string]bool{
+	"truncate": true, "truncate-namespace": true, "sindex-create": true, "sindex-delete": true, "udf-put": true, "udf-remove": true, "query-abort": true,
+}
+
+// auditQuestion records an info command with its answer.
+func (s *session) auditQuestion(q *question, answer string) {
+	if !auditedQuestions[q.name] {
+		return
+	}
+	var err error
+	if strings.HasPrefix(answer, fmt.Sprintf("ERROR:%d:", aerospike.RoleViolation)) {
+		err = auth.ErrRefused
+	} else if strings.HasPrefix(strings.ToUpper(answer), "ERROR") {
+		err = errors.New(answer)
+	}
+	s.front.o.Guard.Audit(s.who, auth.Event{Remote: s.remote, Call: q.name, Table: q.namespace(), Want: auth.Metadata, Err: err})
+}
+
+// Questions lists the info commands, so that a test can hold each against the rights.
+func Questions() []string { return slices.Sorted(maps.Keys(answers)) }

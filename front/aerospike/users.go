@@ -1,0 +1,109 @@
+package aerospike
+
+import (
+	"cmp"
+	"encoding/binary"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/idl/aerospike"
+)
+
+const everywhere = "*"
+
+// userChange translates a command about a user into one atomic change.
+func userChange(m *aerospike.Admin, user string) (c auth.Change, result uint8) {
+	c = auth.Change{Do: auth.DoAll, Steps: []auth.Change{{Do: auth.DoNeedUser, User: user}}}
+	switch m.Command {
+	case aerospike.AdminDropUser:
+		c.Steps[0].Do = auth.DoDropUser
+	case aerospike.AdminCreateUser:
+		c.Steps[0].Do = auth.DoCreateUser
+		if !cert.NameForm.MatchString(user) {
+			return c, aerospike.InvalidUser
+		}
+		result = cmp.Or(addPassword(&c, user, m.Fields), addRoles(&c, auth.DoGrant, user, m.Fields))
+	case aerospike.AdminSetPassword, aerospike.AdminChangePassword:
+		result = addPassword(&c, user, m.Fields)
+	case aerospike.AdminGrantRoles:
+		result = addRoles(&c, auth.DoGrant, user, m.Fields)
+	case aerospike.AdminRevokeRoles:
+		result = addRoles(&c, auth.DoRevoke, user, m.Fields)
+	default:
+		result = aerospike.InvalidCommand
+	}
+	return c, result
+}
+
+// noPassword is what clients send for a user who is to log in by certificate only. Everybody knows
+// it, so it must never become a password.
+var noPassword = sync.OnceValue(func() string {
+	credential, _ := auth.Credential("nopassword") // fails for a bad length only
+	return credential
+})
+
+func addPassword(c *auth.Change, user string, f aerospike.Fields) uint8 {
+	credential, hash := string(f.Get(aerospike.AdminPassword)), ""
+	if credential != noPassword() {
+		var err error
+		if hash, err = auth.HashCredential(credential); err != nil || credential == "" {
+			return aerospike.InvalidPassword
+		}
+	}
+	c.Steps = append(c.Steps, auth.Change{Do: auth.DoPassword, User: user, Hash: hash})
+	return aerospike.OK
+}
+
+// addRoles reads names of the form ROLE, ROLE@TABLES or ROLE@TABLES/PART.
+func addRoles(c *auth.Change, do, user string, f aerospike.Fields) uint8 {
+	field := f.Get(aerospike.AdminRoles)
+	roles, ok := aerospike.ParseNames(field)
+	if !ok && len(field) > 0 {
+		return aerospike.InvalidRole
+	}
+	for _, name := range roles {
+		role, scope, _ := strings.Cut(name, "@")
+		tables, part, _ := strings.Cut(scope, "/")
+		c.Steps = append(c.Steps, auth.Change{Do: do, User: user, Role: role, Tables: cmp.Or(tables, everywhere), Part: part, Force: do == auth.DoRevoke})
+	}
+	return aerospike.OK
+}
+
+// grantsOf is the reverse of addRoles.
+func grantsOf(u auth.User) (names []string) {
+	for _, g := range u.Grants {
+		name := g.Role
+		if g.Part != "" {
+			name += "@" + g.Tables + "/" + g.Part
+		} else if g.Tables != everywhere {
+			name += "@" + g.Tables
+		}
+		names = append(names, name[:min(len(name), 255)])
+	}
+	return names
+}
+
+func (s *session) listUsers(rules *auth.Rules, wanted string) (out []aerospike.Admin) {
+	for _, name := range slices.Sorted(maps.Keys(rules.Users)) {
+		if wanted != "" && wanted != name {
+			continue
+		}
+		quota, connections := rules.QuotaOf(name), uint32(s.front.o.Guard.Connections(name))
+		fields := aerospike.AppendField(nil, aerospike.AdminUser, []byte(name))
+		fields = aerospike.AppendField(fields, aerospike.AdminRoles, aerospike.AppendNames(nil, grantsOf(rules.Users[name])))
+		fields = aerospike.AppendField(fields, aerospike.AdminReadFigures, userFigures(quota.Reads))
+		fields = aerospike.AppendField(fields, aerospike.AdminWriteFigures, userFigures(quota.Writes))
+		fields = aerospike.AppendField(fields, aerospike.AdminConnections, binary.BigEndian.AppendUint32(nil, connections))
+		out = append(out, aerospike.Admin{Fields: fields})
+	}
+	return out
+}
+
+// userFigures are a quota and three current rates. These are not measured by user, and are 0.
+func userFigures(quota uint32) []byte {
+	return append(binary.BigEndian.AppendUint32([]byte{4}, quota), make([]byte, 3*4)...)
+}

@@ -1,0 +1,70 @@
+package node
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/sirupsen/logrus"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/oidc"
+	"github.com/arionkv/arion/internal/obs"
+)
+
+// strangersInterval spaces the lines that callers without a name can make a server write.
+const strangersInterval = time.Second
+
+// OpenGuard sets Guard, with its audit log and metrics. See auth.NewGuard for rules.
+func (n *Node) OpenGuard(rules func() *auth.Rules) {
+	n.Guard = auth.NewGuard(n.Trust.Required(), rules)
+	if n.Trust.Certs != nil {
+		n.Guard.Peer = n.Trust.Certs.PeerOf
+	}
+	log, throttle, verifier := n.log("audit"), obs.NewThrottle(strangersInterval), new(oidc.Verifier)
+	n.Guard.Verify = func(p auth.Provider, token string) (auth.Identity, error) {
+		id, err := verifier.Verify(p, token)
+		if err != nil { // the caller is not told why
+			throttle.Log(log.WithField("error", shortened(err.Error())), logrus.InfoLevel, "oidc", "OIDC token refused")
+		}
+		return id, err
+	}
+	n.Guard.Record = func(e auth.Event) {
+		if line := log.WithFields(auditFields(e)); e.Stranger {
+			throttle.Log(line, logrus.InfoLevel, "stranger", "administration")
+		} else {
+			line.Info("administration")
+		}
+	}
+	obs.Registered(n.Registerer(), guardMetrics{n.Guard})
+}
+
+func auditFields(e auth.Event) logrus.Fields {
+	outcome := "done"
+	if e.Err != nil {
+		outcome = shortened(e.Err.Error())
+	}
+	return logrus.Fields{"user": e.User, "remote": e.Remote, "call": shortened(e.Call), "table": shortened(e.Table), "allowed": !e.Refused(), "outcome": outcome}
+}
+
+// shortened bounds a text that a caller has chosen.
+func shortened(text string) string { return text[:min(len(text), 1024)] }
+
+var (
+	overQuota = prometheus.NewDesc("arion_quota_refusals_total", "Requests refused by the quota of a role.", nil, nil)
+	unproven  = prometheus.NewDesc("arion_unproven_connections", "Open connections that are served without a proof, for the addresses of the last hour.", []string{"address", "user"}, nil)
+)
+
+// guardMetrics is a prometheus.Collector.
+type guardMetrics struct{ guard *auth.Guard }
+
+func (guardMetrics) Describe(out chan<- *prometheus.Desc) {
+	out <- overQuota
+	out <- unproven
+}
+
+func (m guardMetrics) Collect(out chan<- prometheus.Metric) {
+	out <- prometheus.MustNewConstMetric(overQuota, prometheus.CounterValue, float64(m.guard.OverQuota()))
+	for o, open := range m.guard.Unproven() {
+		out <- prometheus.MustNewConstMetric(unproven, prometheus.GaugeValue, float64(open), o.Address.String(), o.User)
+	}
+}

@@ -1,0 +1,62 @@
+package service
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+
+	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// soleHolder refuses a new node that shows the certificate of a running server. The catalog refuses
+// that of a node at another address; what is left needs a look at the network.
+func (s *Service) soleHolder(ctx context.Context, state *catalog.State, n *catalog.Node) error {
+	taken := func(addr string) error {
+		return code.Errorf(code.InconsistentState, "the certificate of %q belongs to the server at %s: give this one its own, with `arion cert node`", n.Cert, addr)
+	}
+	for _, o := range state.Nodes() {
+		if o.Cert == n.Cert && o.RPCAddress == n.RPCAddress && s.runs(ctx, o) {
+			return taken(o.RPCAddress)
+		}
+	}
+	for _, id := range s.o.Group.Members() {
+		// A meta server and a replica server on one host may share a certificate.
+		if addr := s.o.Address(id); hostOf(addr) != hostOf(n.RPCAddress) && s.certAt(ctx, addr) == n.Cert {
+			return taken(addr)
+		}
+	}
+	return nil
+}
+
+func (s *Service) runs(ctx context.Context, n *catalog.Node) bool {
+	ctx, cancel := context.WithTimeout(ctx, whoTimeout)
+	defer cancel()
+	r := arion.NewStatusResponse()
+	err := s.o.Caller.Call(ctx, n.RPCAddress, frame.RPCArionStatus, arion.NewStatusRequest(), r)
+	return err == nil && r.Node != nil && r.Node.NodeID == n.ID
+}
+
+// certAt is the name in the certificate of a server; empty if it does not answer. The wait is short,
+// since a node must be able to join while meta servers are down.
+func (s *Service) certAt(ctx context.Context, addr string) string {
+	if s.o.TLS == nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, whoTimeout/2)
+	defer cancel()
+	nc, err := (&tls.Dialer{Config: s.o.TLS}).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return ""
+	}
+	defer nc.Close()
+	return cert.PeerOf(nc).Name
+}
+
+func hostOf(addr string) string {
+	host, _, _ := net.SplitHostPort(addr) // empty for what is no address
+	return host
+}

@@ -1,0 +1,189 @@
+package gate
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// fence keeps a caller inside the parts of a table that were granted. A request that names something
+// outside is refused; a scan or a feed leaves it out. What is not known here is refused.
+//
+// In a table of bins the front names the set (Request.Set) and touches no record of another one.
+type fence struct {
+	auth.Parts
+	model setting.Model
+	user  string
+}
+
+func (g *Gate) fence(who *auth.Caller, parts auth.Parts, m setting.Model) fence {
+	return fence{parts, m, g.guard.Name(who)}
+}
+
+// admits checks a write, or else the stored key of a get.
+func (f fence) admits(r *Request, w kv.Write, stored []byte) bool {
+	switch {
+	case f.model == setting.ModelBins:
+		return r.AnySet || f.Has(r.Set)
+	case r.Op.Write():
+		return f.admitsWrite(w)
+	case r.Op.Point():
+		return f.hasKey(stored)
+	}
+	return true // see admitsQuery and shows
+}
+
+func (f fence) admitsWrite(w kv.Write) bool {
+	switch w := w.(type) {
+	case *kv.Put, *kv.Remove, *kv.Add, *kv.Mutate, *kv.Txn:
+		return f.Has(kv.HashKeyOf(w))
+	case *kv.Update:
+		for i := range w.Steps {
+			if !f.admitsStep(&w.Steps[i]) {
+				return false
+			}
+		}
+		return true
+	}
+	return false
+}
+
+// admitsStep also gives a new session its number, see SessionID.
+func (f fence) admitsStep(s *kv.Step) bool {
+	mine := s.Session == kv.NoSession || f.ownsSession(s.Session)
+	switch s.Act {
+	case kv.ActPut:
+		return mine && f.hasOrdered(s.Key)
+	case kv.ActAppend:
+		return mine && f.HasAll(key.AppendUnordered(nil, s.Key))
+	case kv.ActRemove:
+		return f.hasOrdered(s.Key)
+	case kv.ActRemoveRange:
+		return f.HasAll(sharedPrefix(s.Key, s.End))
+	case kv.ActOpenSession:
+		if s.Session <= 0 {
+			s.Session = sessionID(f.user, rand.Uint32())
+		}
+		return f.ownsSession(s.Session)
+	case kv.ActCloseSession:
+		return mine
+	}
+	return false
+}
+
+// sharedPrefix begins every key between two ordered keys. It is empty if they differ in level.
+func sharedPrefix(from, to []byte) []byte {
+	n := 0
+	for n < min(len(from), len(to)) && from[n] == to[n] {
+		n++
+	}
+	return key.AppendUnordered(nil, from[:n])
+}
+
+func (f fence) admitsQuery(q kv.Query) bool {
+	switch q := q.(type) {
+	case *kv.Lookup:
+		if len(q.Prefix) > 0 {
+			return f.hasKey(q.Prefix)
+		}
+		return !slices.ContainsFunc(q.Keys, func(k []byte) bool { return !f.hasKey(k) })
+	case *kv.Range:
+		return len(q.HashKey) == 0 || f.Has(q.HashKey)
+	case kv.Resume, nil:
+		return true
+	}
+	return f.model == setting.ModelBins
+}
+
+// hasKey judges a stored key of the models in which it tells the part.
+func (f fence) hasKey(stored []byte) bool {
+	if f.model == setting.ModelRecords {
+		_, hashKey, _, err := key.DecodeStored(stored)
+		return err == nil && f.Has(hashKey)
+	}
+	switch kind, rest := f.orderedRow(stored); kind {
+	case key.RowRecord:
+		return f.hasOrdered(rest)
+	case key.RowIndex:
+		_, record, err := key.DecodeIndex(rest)
+		return err == nil && f.hasOrdered(record)
+	case key.RowSession:
+		return len(rest) == 8 && f.ownsSession(int64(binary.BigEndian.Uint64(rest)))
+	default:
+		return kind == key.RowCounters // where notifications begin
+	}
+}
+
+// orderedRow is 0 for what is no row of an ordered table.
+func (f fence) orderedRow(stored []byte) (key.Row, []byte) {
+	if f.model != setting.ModelOrdered || len(stored) < key.RowPrefixLen {
+		return 0, nil
+	}
+	return key.Row(stored[key.RowPrefixLen-1]), stored[key.RowPrefixLen:]
+}
+
+func (f fence) hasOrdered(k []byte) bool {
+	var buf [256]byte // keeps most keys off the heap
+	return f.Has(key.AppendUnordered(buf[:0], k))
+}
+
+// shows filters a scan. A row of notifications stays, without the events of others, so that its
+// reader moves on.
+func (f fence) shows(stored []byte, r *kv.Record) bool {
+	if kind, _ := f.orderedRow(stored); kind == key.RowChange {
+		r.Value = f.ownEvents(r.Value)
+		return true
+	}
+	return f.model == setting.ModelBins || f.hasKey(stored)
+}
+
+func (f fence) ownEvents(events []byte) (own []byte) {
+	for len(events) > 0 {
+		e, rest, err := kv.CutEvent(events)
+		if err != nil {
+			break
+		}
+		if e.What == kv.RemovedRange && f.HasSome(sharedPrefix(e.Key, e.End)) || f.hasOrdered(e.Key) {
+			own = kv.AppendEvent(own, &e)
+		}
+		events = rest
+	}
+	return own
+}
+
+// showsChange filters a feed.
+func (f fence) showsChange(c *feed.Change) bool {
+	switch {
+	case c.Kind == feed.Wipe: // concerns every hash key
+		return true
+	case c.Kind == feed.Drop:
+		return len(c.Key) == 0 || f.Has(c.Key)
+	case f.model != setting.ModelBins:
+		return f.hasKey(c.Key)
+	case c.Kind == feed.Remove: // has a digest and no set; the follower may hold the record
+		return true
+	}
+	r, err := row.Decode(c.Value)
+	return err == nil && f.Has(r.Set)
+}
+
+// SessionID draws a number for a session of an ordered table that tells whose it is. Closing a
+// session deletes its records, so a caller with a part of the table may only use such sessions.
+//
+//	bit 52: set, which no shard's counter reaches │ 20 bits: hash of user and rest │ 32 bits: random
+func (g *Gate) SessionID(who *auth.Caller) int64 { return sessionID(g.guard.Name(who), rand.Uint32()) }
+
+func sessionID(user string, random uint32) int64 {
+	sum := sha256.Sum256(binary.BigEndian.AppendUint32([]byte(user), random))
+	return 1<<52 | int64(binary.BigEndian.Uint32(sum[:])>>12)<<32 | int64(random)
+}
+
+func (f fence) ownsSession(id int64) bool { return id == sessionID(f.user, uint32(id)) }

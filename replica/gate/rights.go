@@ -1,0 +1,117 @@
+package gate
+
+import (
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/load"
+)
+
+var (
+	errQuota    = fmt.Errorf("%w: %w", kv.ErrBusy, auth.ErrQuota)
+	errNoRights = fmt.Errorf("%w: the caller has no right on any table; `grant` gives one, and a certificate shows who you are", kv.ErrForbidden)
+)
+
+// Guard is what the gate asks. It may be nil, see auth.Guard.
+func (g *Gate) Guard() *auth.Guard { return g.guard }
+
+// Who is at the other end of a front's connection.
+func (g *Gate) Who(nc net.Conn) *auth.Caller { return g.guard.Connected(nc) }
+
+// Knows says whether somebody may hear of a table, that there is none included: he needs any
+// right on it. The error is that of refusal.
+func (g *Gate) Knows(who *auth.Caller, table string) error {
+	return g.refusal(g.guard.May(who, 0, table))
+}
+
+// Hidden is the answer for the number of a table that does not exist, or that the caller may not
+// know of: the same for both. A client with rights elsewhere then asks the metas, by name.
+func (g *Gate) Hidden(who *auth.Caller) error {
+	if g.guard.MayAnywhere(who, 0) || g.guard.Starting() {
+		return kv.ErrUnknown
+	}
+	return errNoRights
+}
+
+// Allows says whether somebody may do such an operation somewhere in a table, for what does not go
+// through a Pass. The error is kv.ErrForbidden, or kv.ErrUnknown.
+func (g *Gate) Allows(who *auth.Caller, op load.Op, tableID int32) error {
+	if !g.guard.On() {
+		return nil
+	}
+	t := g.host.Tables()[tableID]
+	if t == nil {
+		return g.Hidden(who)
+	}
+	_, err := g.parts(who, needs(op), t.Name)
+	return err
+}
+
+// AllowsSet says whether somebody has rights on a set of a table, which this node may not have heard
+// of. No set is the whole table. The error is that of refusal.
+func (g *Gate) AllowsSet(who *auth.Caller, want auth.Rights, table string, set []byte) error {
+	parts, err := g.guard.Parts(who, want, table)
+	if err == nil && !parts.Has(set) {
+		err = parts.Refusal()
+	}
+	return g.refusal(err)
+}
+
+// Forward does for a request that goes to another server what a Pass does: it checks the rights and
+// charges the quota. The other server sees a node, and asks nothing. w is the write, stored the key
+// of a get; a scan must take the returned parts along.
+func (g *Gate) Forward(r *Request, table string, w kv.Write, stored []byte) (auth.Parts, error) {
+	parts, err := g.guard.Parts(r.Who, r.needs(), table)
+	switch {
+	case err != nil:
+	case !parts.Whole() && !g.fence(r.Who, parts, r.Model).admits(r, w, stored):
+		err = parts.Refusal()
+	case !g.meter(r).Take(r.Op.Write(), r.Bytes, time.Now()):
+		return parts, errQuota
+	}
+	return parts, g.refusal(err)
+}
+
+// Forwarded charges the answer of the other server to the caller's quota.
+func (g *Gate) Forwarded(who *auth.Caller, bytes int) {
+	if m := g.guard.Meter(who); m != nil {
+		m.Answered(bytes, time.Now())
+	}
+}
+
+func (g *Gate) meter(r *Request) *auth.Meter {
+	if r.Unmetered {
+		return nil
+	}
+	return g.guard.Meter(r.Who)
+}
+
+// parts is where somebody has rights in a table that was asked for by number.
+func (g *Gate) parts(who *auth.Caller, want auth.Rights, table string) (auth.Parts, error) {
+	parts, err := g.guard.Parts(who, want, table)
+	if err != nil && g.guard.May(who, 0, table) != nil {
+		return parts, g.Hidden(who)
+	}
+	return parts, g.refusal(err)
+}
+
+// refusal makes a kv.ErrForbidden of the guard's answer, or kv.ErrUnknown while it lacks the rules.
+func (g *Gate) refusal(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case g.guard.Starting():
+		return kv.ErrUnknown
+	}
+	return fmt.Errorf("%w: %w", kv.ErrForbidden, err)
+}
+
+func (r *Request) needs() auth.Rights {
+	if r.Needs != 0 {
+		return r.Needs
+	}
+	return needs(r.Op)
+}
