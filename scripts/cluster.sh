@@ -98,9 +98,17 @@ signal() {
   kill "-$1" "$pid"
 }
 
+# A process that ends loses its command line first. It keeps its ports and locks
+# until its last thread has given the memory back.
+is_ending() {
+  local pid
+  pid=$(cat "$dir/$1.pid" 2>/dev/null) || return 1
+  ! grep -qs . "/proc/$pid/cmdline" && compgen -G "/proc/$pid/task/*/fd/*" >/dev/null
+}
+
 wait_gone() {
   local deadline=$((SECONDS + stop_timeout))
-  while pid_of "$1" >/dev/null; do
+  while pid_of "$1" >/dev/null || is_ending "$1"; do
     ((SECONDS < deadline)) || return 1
     sleep 0.05
   done
