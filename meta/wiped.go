@@ -63,7 +63,8 @@ func (s *Server) refuseWiped(replicaID uint64) error {
 	}
 	return fmt.Errorf("meta server %s starts without data, but %s knows its place in the group as node %016x: "+
 		"it must not vote without its log. Is the disk of %s mounted? If the directory is lost: `arion cluster remove_meta %[1]s`, then "+
-		"`arion cluster add_meta %[1]s`, and start it with meta.join = true", s.self.RPCAddress, s.cfg.Meta.Servers[at], holders[at], s.cfg.Node.Dir)
+		"`arion cluster add_meta %[1]s`, and start it with meta.join = true. These need a majority of the metas; without one, first "+
+		"`arion meta recover --config FILE` on a server that has its directory", s.self.RPCAddress, s.cfg.Meta.Servers[at], holders[at], s.cfg.Node.Dir)
 }
 
 // formTimeout is how long a group may take to enter its first members.

@@ -135,9 +135,9 @@ func (id Identity) check(path, role, cluster string) error {
 	case id.NodeID <= 0:
 		return fmt.Errorf("%s has no node id", path)
 	case id.Role != role:
-		return fmt.Errorf("%s belongs to a %s server, not to a %s server", path, id.Role, role)
+		return fmt.Errorf("%s belongs to a %s server, not to a %s server: correct node.dir, or give each server its own directory back", path, id.Role, role)
 	case id.Cluster != cluster:
-		return fmt.Errorf("%s belongs to cluster %q, not to %q", path, id.Cluster, cluster)
+		return fmt.Errorf("%s belongs to cluster %q, not to %q: correct node.cluster or node.dir", path, id.Cluster, cluster)
 	}
 	return nil
 }
