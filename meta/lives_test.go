@@ -50,3 +50,16 @@ func TestLivesOfANode(t *testing.T) {
 	require.True(t, outdated(sync(130, copied...)), "it stays so")
 	require.True(t, outdated(sync(130, append(copied, &arion.NodeLife{Number: 16, Log: 130})...)), "after another start, too")
 }
+
+// What only the leading meta server remembers is gone when all servers lose power together.
+func TestPlacesReachTheCatalog(t *testing.T) {
+	c := newCluster(t, 1, 1)
+	c.leader()
+	created, _ := c.create(0, "t", 1, 1, false)
+	require.Equal(t, code.OK, created)
+	node := c.nodes[0]
+	for _, log := range []int64{100, 200, 300} {
+		node.set(func() { node.log = log })
+		require.Eventually(t, func() bool { return c.metas[0].group.State().Node(1).Place.Log == uint64(log) }, patience, 10*time.Millisecond)
+	}
+}

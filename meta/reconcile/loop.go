@@ -20,7 +20,7 @@ const (
 	restInterval   = 5 * time.Millisecond   // between rounds when much happens: reports come in bursts
 	restShare      = 3                      // and so many times as long as the last round took, which with 100,000 shards is a second
 	confirmEvery   = 2 * time.Second        // leaders move in bursts too, and each command costs a log entry
-	placesEvery    = time.Minute            // an older copy of a node's directory is recognised if it is older than this, and mostly if it is younger
+	placesEvery    = time.Second            // a copy of a node's directory that is older than this and one sync is recognised, also after a crash of all metas
 	proposeTimeout = 5 * time.Second
 	pokeTimeout    = 2 * time.Second
 	pokeAgain      = 300 * time.Millisecond // a node that was called is given this long before the next call

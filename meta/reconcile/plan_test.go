@@ -60,7 +60,7 @@ func input(age time.Duration) Input {
 		Young: true, Stalled: func(int32) time.Duration { return age }, Served: func(int32) time.Duration { return age }}
 }
 
-// Places are recorded together once a minute, and at once of a node that fell silent.
+// Places are recorded together now and then, and at once of a node that fell silent.
 func TestPlacesAreNoted(t *testing.T) {
 	v := &fakeView{places: map[int64]identity.Place{1: {Log: 5}, 2: {Log: 7}, 3: {Life: 9, Log: 8}}}
 	noted := func(in Input) map[int64]identity.Place {

@@ -86,7 +86,7 @@ func livesOf(q *arion.SyncRequest) identity.Lives {
 	return lives
 }
 
-// heard is how far the node was when it was heard of last. The catalog knows it to a minute, this server better if it has led
+// heard is how far the node was when it was heard of last. The catalog knows it to a second or two, this server better if it has led
 // for so long.
 func (s *Service) heard(n *catalog.Node) identity.Place {
 	if last := s.o.Tracker.Place(n.ID); last.Life == n.Place.Life && last.Log > n.Place.Log {
