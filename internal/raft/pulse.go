@@ -61,12 +61,7 @@ type pulseLine struct {
 
 // tick appends the ticks that are due to out and sends the pulses.
 func (p *pulser) tick(ctx context.Context, out []raftpb.Message) []raftpb.Message {
-	healthy := p.t.healthy()
-	out = p.t.sleepers.tick(out, func(b beat) {
-		if healthy {
-			p.add(ctx, b)
-		}
-	})
+	out = p.t.sleepers.tick(out, p.t.healthy(), func(b beat) { p.add(ctx, b) })
 	p.flush(time.Now())
 	return out
 }

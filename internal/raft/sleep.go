@@ -55,7 +55,8 @@ func (s *sleeper) watch(c coreState, idleTicks int, next handler) handler {
 			s.ticked()
 		case !routine(&m):
 			quiet = 0
-		case m.Type == raftpb.Heartbeat:
+		}
+		if m.Type == raftpb.Heartbeat || m.Type == raftpb.Replicate {
 			s.owed.Store(0)
 		}
 		err := next(m)
@@ -63,7 +64,9 @@ func (s *sleeper) watch(c coreState, idleTicks int, next handler) handler {
 		switch idle := s.idle.Load(); {
 		case idle != nil && (quiet == 0 || idle.term != term || idle.leader != leader || idle.commit != commit):
 			s.idle.Store(nil)
-			s.owed.Store(0)
+			if m.Type != raftpb.RequestPreVote { // says nothing of the leader: its silence goes on
+				s.owed.Store(0)
+			}
 		case idle != nil || !tick || idleTicks == 0 || leader == 0:
 		case leader != s.replicaID: // it is the leader who waits
 			s.idle.Store(&idleState{term, leader, commit, []uint64{leader}})
@@ -125,17 +128,23 @@ func (a *sleepers) count() int {
 
 // tick appends the ticks of the replicas that are awake to out, and gives send the beats
 // that are due. A leader beats once it is idle, a follower only in answer.
-func (a *sleepers) tick(out []raftpb.Message, send func(beat)) []raftpb.Message {
+//
+// A host that is not healthy sends no beats. Its leaders wake at once: by the time that
+// they missed the answers, their followers would have begun elections.
+func (a *sleepers) tick(out []raftpb.Message, healthy bool, send func(beat)) []raftpb.Message {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.now++
 	a.asleep = 0
 	for _, s := range a.shards {
 		idle := s.idle.Load()
+		if !healthy && idle != nil && idle.leader == s.replicaID {
+			idle = nil
+		}
 		if out = s.tickLocked(out, idle, a.now); s.asleep {
 			a.asleep++
 		}
-		if a.now%a.pulseTicks == 0 && (s.asleep || idle != nil && idle.leader == s.replicaID) {
+		if healthy && a.now%a.pulseTicks == 0 && (s.asleep || idle != nil && idle.leader == s.replicaID) {
 			for _, peer := range idle.peers {
 				send(beat{s.shardID, s.replicaID, peer, idle.term, idle.commit})
 			}

@@ -19,6 +19,7 @@ type fakeCore struct {
 	host   *sleepers
 	handle handler
 	mute   bool // its pulses are lost
+	unfit  bool
 }
 
 func (c *fakeCore) position() (term, leader, commit uint64) { return c.term, c.leader, c.commit }
@@ -52,7 +53,7 @@ func newFakeGroup() (g fakeGroup) {
 func (g fakeGroup) run(ticks int) {
 	for range ticks {
 		for _, c := range g {
-			for _, m := range c.host.tick(nil, func(b beat) {
+			for _, m := range c.host.tick(nil, !c.unfit, func(b beat) {
 				if !c.mute {
 					g[b.to-1].host.hear(b)
 				}
@@ -133,6 +134,23 @@ func TestSilenceCountsFromTheLastPulse(t *testing.T) {
 	g.run(10)
 	require.Equal(t, [3]int{1, 1, 1}, g.asleep())
 	require.Zero(t, g[1].sinceLeader, "silences do not add up")
+}
+
+// The follower that notices first must not make the other one begin to count anew.
+func TestPreVoteDoesNotEndASilence(t *testing.T) {
+	g := sleepingGroup(t)
+	g[0].mute = true
+	g.run(testElectionTicks - 2)
+	require.NoError(t, g[1].handle(*message(raftpb.RequestPreVote, 3, 2, 3)))
+	g.run(1)
+	require.Equal(t, testElectionTicks, g[1].sinceLeader)
+}
+
+func TestLeaderWithoutPulsesWakesAtOnce(t *testing.T) {
+	g := sleepingGroup(t)
+	g[0].unfit, g[0].ticks = true, 0
+	g.run(testElectionTicks)
+	require.Equal(t, testElectionTicks, g[0].ticks)
 }
 
 func FuzzPulse(f *testing.F) {
