@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
 )
 
 // A split leaves some slots without a leader for a moment: the parent has given them up,
 // and the child, which is going to be led from the same server, is not at work yet. Their
-// requests wait here and go on to the child, so that clients notice only a pause. Nothing
-// waits for longer than shard.HandoverTime; then the client gets the refusal after all.
+// requests wait here and go on to the child, so that clients notice only a pause. They wait
+// for shard.HandoverTime until the child opens, and as long until it leads; then the client
+// gets the refusal after all.
 
 const (
 	// maxParked bounds the requests that wait; their bytes are bounded by the fronts.
@@ -89,15 +91,29 @@ func (p *Pass) unpark() bool {
 	if route := p.gate.host.Route(p.Table); route != nil && route.At(p.slot) != nil {
 		p.replica = route.At(p.slot)
 	}
-	switch child := p.replica.TakesOver(); {
-	case child && p.replica.Leading():
+	switch serves, soon := prospect(p.replica, p.slot); {
+	case serves:
 		p.submit(false)
-	case child || p.replica.HandsOver(p.slot):
+	case soon:
 		return false
 	default:
 		p.refuse(kv.ErrForeign)
 	}
 	return true
+}
+
+// splitting is what parked requests want to know of a replica.
+type splitting interface {
+	Leading() bool
+	Slots() key.Slots
+	TakesOver() bool
+	HandsOver(slot uint16) bool
+}
+
+// prospect says whether a replica serves a slot now, and if not, whether this server soon will.
+// A request may have waited behind others for longer than its own split took.
+func prospect(r splitting, slot uint16) (serves, soon bool) {
+	return r.Leading() && r.Slots().Has(slot), r.TakesOver() || r.HandsOver(slot)
 }
 
 // close returns when all have been answered or have gone on.
