@@ -7,6 +7,9 @@ type Outcome struct {
 	// Foreign says that the records belong to another partition since a split. Nothing
 	// was done, and the rest of the Outcome means nothing.
 	Foreign bool
+	// Postponed says that the writes before it have used up the memory of their log entry.
+	// Nothing was done here either.
+	Postponed bool
 	// Version is that of the records written. It is higher for each write of a shard.
 	Version uint64
 	// Sum is what an Add arrived at. If that does not fit, the write is Invalid and Sum

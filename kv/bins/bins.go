@@ -89,6 +89,22 @@ func Apply(stored []byte, ops []Op, env Env) (next []byte, results []Result, cod
 type run struct {
 	scope
 	results []Result
+	// returned is the size of results, see maxReturned.
+	returned int
+}
+
+const (
+	// maxReturned bounds the results of a request: a few bytes ask for a whole bin, any
+	// number of times.
+	maxReturned = 4*MaxBytes - 1
+	// resultBytes is what a result counts beside its value. With it their number fits in
+	// the 16 bits of the protocol.
+	resultBytes = 64
+)
+
+func (r *run) addResult(op int, name string, v value) {
+	r.returned += resultBytes + len(v.data)
+	r.results = append(r.results, Result{Op: op, Name: name, Particle: v.particle, Value: v.data})
 }
 
 // scope is what operations work on, and expressions are evaluated on.
@@ -127,6 +143,9 @@ func (r *run) all(ops []Op, absent bool) uint8 {
 		if code := r.one(i, &ops[i]); code != OK {
 			return code
 		}
+		if r.returned > maxReturned {
+			return TooBig
+		}
 	}
 	if absent && r.rec.empty() {
 		return NotFound
@@ -146,7 +165,7 @@ func (r *run) one(i int, op *Op) uint8 {
 	}
 	v, code := operations[op.Code](r, op)
 	if code == OK && v.particle != ParticleNone {
-		r.results = append(r.results, Result{Op: i, Name: op.Name, Particle: v.particle, Value: v.data})
+		r.addResult(i, op.Name, v)
 	}
 	switch {
 	case code != OK:

@@ -134,6 +134,16 @@ func TestLimits(t *testing.T) {
 }
 
 // TestFilter knows what a record is besides its bins.
+func TestResultsAreBounded(t *testing.T) {
+	stored := storedRecord(t, map[string]value{"b": {ParticleString, make([]byte, MaxBytes-10)}})
+	for _, read := range []Op{{Code: OpRead, Name: "b"}, {Code: OpRead}} {
+		_, _, code := Apply(stored, []Op{read, read, read}, Env{})
+		require.Equal(t, OK, code)
+		_, _, code = Apply(stored, []Op{read, read, read, read, read}, Env{})
+		require.Equal(t, TooBig, code)
+	}
+}
+
 func TestFilter(t *testing.T) {
 	stored := storedRecord(t, map[string]value{"i": integer(5), "s": {ParticleString, []byte("b.c")}, "l": listOf(3, 1, 2)})
 	env := Env{

@@ -10,7 +10,7 @@ func (r *run) read(op *Op) (value, uint8) { return r.rec.get(op.Name), OK }
 func (r *run) readAll(op int) {
 	for i := range r.rec.bins {
 		if b := &r.rec.bins[i]; b.particle != ParticleNone {
-			r.results = append(r.results, Result{Op: op, Name: string(b.name), Particle: b.particle, Value: b.data})
+			r.addResult(op, string(b.name), b.value)
 		}
 	}
 }

@@ -98,6 +98,7 @@ type op struct {
 	nowSec     uint32 // stampMS in seconds since 2016
 	defaultTTL uint32
 	slot       uint16 // of the hash key of a Mutate or Txn
+	made       int    // bytes of the values written and returned so far, see maxMade
 }
 
 // Apply carries out e, the log entry at index, adds its writes to batch and appends
@@ -154,6 +155,7 @@ func (o *op) apply(e command.Entry, outcomes []kv.Outcome) ([]kv.Outcome, error)
 			if err != nil {
 				return outcomes, err
 			}
+			o.made += returned(&out)
 			outcomes = append(outcomes, out)
 			o.changes.feed.End()
 		}
@@ -182,6 +184,7 @@ func (o *op) put(key, value []byte, expire uint32) {
 
 // leave stores a record with its header.
 func (o *op) leave(key, value []byte, h record.Header) {
+	o.made += len(value)
 	o.batch.PutHeader(key, h, value)
 	o.run.add(pending{key: key, value: value, expire: h.Expire, index: h.Index, timeMS: h.WriteTimeMS, origin: h.Origin})
 }

@@ -25,6 +25,10 @@ func (o *op) txn(w *kv.Txn, out *kv.Outcome) error {
 	case kv.Invalid:
 		return nil
 	}
+	if fits, err := o.fits(w.HashKey, branch); !fits {
+		out.Status = kv.Invalid
+		return err
+	}
 	for i := range branch {
 		if err := o.txnStep(w.HashKey, &branch[i], out); err != nil {
 			return err

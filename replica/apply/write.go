@@ -15,6 +15,9 @@ func (o *op) write(encoded []byte) (out kv.Outcome, err error) {
 	if !o.owns(w) {
 		return kv.Outcome{Foreign: true}, nil
 	}
+	if o.made > maxMade && amplifies(w) {
+		return kv.Outcome{Postponed: true}, nil
+	}
 	out.Version = o.version
 	switch w := w.(type) {
 	case *kv.Put:

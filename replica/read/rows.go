@@ -68,6 +68,8 @@ func (p *rows) add(key []byte) {
 	p.bytes += len(key) + len(p.rec.Value)
 	if p.As != nil {
 		p.body = p.As.AppendRecord(p.body, key, &p.rec)
+		// An encoder may make much more of a record than it is.
+		p.bytes = max(p.bytes, (len(p.body)-p.count*p.As.Overhead())/2)
 	}
 	if p.reversed {
 		p.ends = append(p.ends, len(p.body))

@@ -361,11 +361,22 @@ func (r *proposer) applied(sequence uint64, outcomes []kv.Outcome, run runTimes)
 	r.note(f)
 	for i, w := range f.writes {
 		w.trace.ran(run)
-		if outcomes[i].Foreign {
+		switch {
+		case outcomes[i].Foreign:
 			w.done(kv.Outcome{}, kv.ErrForeign)
-			continue
+		case outcomes[i].Postponed:
+			r.postpone(w)
+		default:
+			w.done(outcomes[i], nil)
 		}
-		w.done(outcomes[i], nil)
+	}
+}
+
+// postpone queues a write again that its entry had no memory for; later ones may have
+// overtaken it. The first write of an entry is always carried out, so this ends.
+func (r *proposer) postpone(w write) {
+	if err := r.queue.put(w); err != nil {
+		w.done(kv.Outcome{}, err)
 	}
 }
 
