@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"strings"
 	"syscall"
 	"time"
@@ -69,6 +70,7 @@ func (h *hostFaults) list() []Fault {
 	return append(faults,
 		Fault{"long absence", 2, h.absence},
 		Fault{"replica server loses its disk", 1, h.wipe},
+		Fault{"old directory put back", 2, h.oldDirectory},
 		Fault{"replica server replaced", 1, h.replace},
 	)
 }
@@ -211,6 +213,27 @@ func (h *hostFaults) wipe(ctx context.Context) error {
 	pause(ctx, h.rng, 10*time.Millisecond, 3*time.Second)
 	if err := h.n.StartAll(); err != nil {
 		return err
+	}
+	return over(ctx, h.whole(ctx))
+}
+
+// oldDirectory puts a server's directory back as it was before its last start.
+func (h *hostFaults) oldDirectory(ctx context.Context) error {
+	name := h.v.victim(ctx, h.rng)
+	for h.owns(name) { // a mount point cannot be renamed
+		name = h.n.Replicas()[h.rng.IntN(len(h.n.Replicas()))]
+	}
+	dir := h.n.DataDir(name)
+	for _, change := range []func() error{
+		func() error { return os.CopyFS(dir+".old", os.DirFS(dir)) },
+		func() error { return errors.Join(os.RemoveAll(dir), os.Rename(dir+".old", dir)) },
+	} {
+		if err := h.whole(ctx); err != nil {
+			return over(ctx, err)
+		}
+		if err := errors.Join(h.n.Kill(name), change(), h.n.StartAll()); err != nil {
+			return err
+		}
 	}
 	return over(ctx, h.whole(ctx))
 }
