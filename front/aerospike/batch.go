@@ -38,7 +38,7 @@ func (s *session) batch(m *aerospike.Message) error {
 	var commands []*command
 	for left > 0 {
 		commands = commands[:0]
-		for ; left > 0 && len(commands) < rowsAtOnce; left-- {
+		for full := s.owed.Load() + groupBytes; left > 0 && len(commands) < rowsAtOnce && s.owed.Load() < full; left-- {
 			c := s.front.newCommand(s)
 			commands = append(commands, c)
 			if !r.next(c) {
@@ -56,6 +56,7 @@ func (s *session) batch(m *aerospike.Message) error {
 
 // sendRows sends the answers and gives the commands back.
 func (s *session) sendRows(commands []*command) error {
+	defer s.front.budget.Add(-s.owed.Swap(0)) // not with the first frame: the other answers wait behind it
 	begin := len(s.out)
 	s.out = aerospike.AppendFrameHeader(s.out, aerospike.TypeMessage)
 	for _, c := range commands {

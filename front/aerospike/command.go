@@ -84,6 +84,10 @@ func (s *session) message(body []byte) error {
 			s.last(aerospike.Unsupported)
 			return nil
 		}
+		if !s.affordRequest(&m, m.Fields.Get(aerospike.FieldFilter)) {
+			s.last(aerospike.Overload)
+			return nil
+		}
 		return s.query(&m)
 	}
 	s.single(&m)
@@ -107,6 +111,9 @@ func (s *session) single(m *aerospike.Message) {
 
 // read takes the request apart. It returns a result code unless the command can be tried.
 func (c *command) read(digest, filter []byte) uint8 {
+	if !c.session.affordRequest(&c.request, filter) {
+		return aerospike.Overload
+	}
 	f := c.request.Fields
 	c.digest, c.set, c.userKey = digest, f.Get(aerospike.FieldSet), f.Get(aerospike.FieldUserKey)
 	if len(c.digest) != aerospike.DigestLen || len(c.set) > maxSet {
@@ -293,6 +300,10 @@ func (c *command) Written(out kv.Outcome) {
 	if c.txn != nil {
 		c.txn.written(&out)
 	}
+	if !c.session.affordAnswer(out.Operated, 0) {
+		c.refuse(aerospike.Timeout) // it is done, and clients take this for "may have been"
+		return
+	}
 	c.reply(out.Operated)
 }
 
@@ -320,6 +331,9 @@ func (c *command) Found(s kv.Status, r *kv.Record, now uint32) {
 	}
 	if out.Code == aerospike.OK {
 		c.renewal = renewalOf(r, c.request.TTL, now)
+	}
+	if !c.session.affordAnswer(&out, len(r.Value)) {
+		out = kv.Operated{Code: aerospike.Overload}
 	}
 	if c.reply(&out); out.Code == aerospike.OK && c.readsAll() {
 		c.appendAllBins(r.Value)

@@ -25,8 +25,12 @@ func (s *session) info(body []byte) {
 		if len(line) == 0 {
 			continue
 		}
+		text := s.tell(&v, string(line))
+		if len(s.out) > maxIdleOut && !s.afford(len(line)+len(text)+2) {
+			text, body = fmt.Sprintf("ERROR:%d:no memory for more answers, ask for less at once", aerospike.Overload), nil
+		}
 		s.out = append(append(s.out, line...), '\t')
-		s.out = append(append(s.out, s.tell(&v, string(line))...), '\n')
+		s.out = append(append(s.out, text...), '\n')
 	}
 	aerospike.EndFrame(s.out, begin)
 }

@@ -24,7 +24,7 @@ func FuzzRows(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r := rowReader{rest: b}
 		for len(r.rest) > 0 {
-			c := new(command)
+			c := &command{session: sessionWith(1 << 20)}
 			if !r.next(c) {
 				return
 			}

@@ -125,6 +125,7 @@ func (s *session) Abort(listen.Reason) { _ = s.nc.Close() }
 
 // serve reads a request and answers it. An error ends the connection.
 func (s *session) serve() error {
+	s.large.Rest()
 	header, err := s.in.Peek(aerospike.FrameHeaderLen)
 	if err != nil {
 		return err

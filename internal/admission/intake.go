@@ -84,6 +84,14 @@ func (in *Intake) pay(more int64) error {
 	return nil
 }
 
+// Rest is for a connection that may stay silent for long: it keeps no memory that others
+// could miss.
+func (in *Intake) Rest() {
+	if cap(in.buf) > maxKept || in.held > 0 && in.Budget.Tight() {
+		in.Release()
+	}
+}
+
 // Release gives the memory back. It must be called when the connection ends.
 func (in *Intake) Release() {
 	in.Budget.Add(-in.held)

@@ -1,0 +1,63 @@
+package aerospike
+
+import (
+	"bufio"
+	"bytes"
+	"io"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/internal/admission"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins"
+)
+
+func sessionWith(budget int64) *session {
+	return &session{front: &Front{budget: admission.NewBudget(budget)}, nc: watched{}}
+}
+
+func TestRequestsAndAnswersAreCounted(t *testing.T) {
+	c := &command{session: sessionWith(1 << 20), request: aerospike.Message{OpCount: 60000}, ops: make([]bins.Op, 1)}
+	require.EqualValues(t, aerospike.Overload, c.read(make([]byte, aerospike.DigestLen), nil))
+
+	large := kv.Outcome{Operated: &kv.Operated{Results: []bins.Result{{Value: make([]byte, 600<<10)}}}}
+	for _, want := range []uint8{aerospike.OK, aerospike.Timeout} {
+		c.Written(large)
+		m, _, err := aerospike.ParseMessage(c.answer)
+		require.NoError(t, err)
+		require.Equal(t, want, m.Result)
+	}
+}
+
+// watched is a connection that tells of writes.
+type watched struct {
+	net.Conn
+	wrote func()
+}
+
+func (w watched) Write(b []byte) (int, error)    { w.wrote(); return len(b), nil }
+func (watched) SetReadDeadline(time.Time) error  { return nil }
+func (watched) SetWriteDeadline(time.Time) error { return nil }
+
+func TestRowsAreCountedUntilTheLastIsSent(t *testing.T) {
+	s := sessionWith(1 << 20)
+	s.nc = watched{wrote: func() { require.NotZero(t, s.front.budget.Used()) }}
+	require.True(t, s.afford(2*frameBytes))
+	require.NoError(t, s.sendRows([]*command{{answer: make([]byte, frameBytes)}, {answer: make([]byte, frameBytes)}}))
+	require.Zero(t, s.front.budget.Used())
+}
+
+func TestSilentConnectionLeavesTheBudgetToOthers(t *testing.T) {
+	const request = 600 << 10
+	s := sessionWith(1 << 20)
+	s.in = bufio.NewReader(bytes.NewReader(make([]byte, request)))
+	s.large = admission.Intake{From: source{s}, Budget: s.front.budget}
+	_, err := s.large.Next(request)
+	require.NoError(t, err)
+	require.ErrorIs(t, s.serve(), io.EOF)
+	require.Zero(t, s.front.budget.Used())
+}
