@@ -356,3 +356,16 @@ func TestGeo(t *testing.T) {
 		require.Equal(t, c.inside, filter.Match(nil, Env{}), "%v", c)
 	}
 }
+
+func TestUnsignedNumbersAreKept(t *testing.T) {
+	v := value{ParticleList, []byte("\x91\xcf\xff\xff\xff\xff\xff\xff\xff\xff")}
+	after, first := do(t, v, OpCDTRead, 17, 0)
+	require.Equal(t, v, after)
+	require.Equal(t, integer(-1), first)
+}
+
+func TestClassesOfTheCLibrary(t *testing.T) {
+	re, _ := posix(`^\w+\sb`, 1)
+	require.NotNil(t, re)
+	require.True(t, re.MatchString("aa b"))
+}

@@ -108,10 +108,7 @@ func nextLong(b []byte) head {
 		return head{kind: kindFloat, size: size, number: math.Float64bits(float64(math.Float32frombits(uint32(n))))}
 	case c == 0xcb:
 		return head{kind: kindFloat, size: size, number: n}
-	case c >= 0xcc && c <= 0xcf:
-		if n > math.MaxInt64 {
-			return head{}
-		}
+	case c >= 0xcc && c <= 0xcf: // beyond 63 bits a number is kept, and counts as negative, as clients read it
 		return head{kind: kindInteger, size: size, number: n}
 	case c >= 0xd0 && c <= 0xd3:
 		unused := 64 - 8*width
@@ -174,7 +171,7 @@ var sizes = func() (s [256]uint8) {
 			s[c] = 1
 		case c >= 0xa0 && c < 0xc0:
 			s[c] = uint8(1 + c&0x1f)
-		case c >= 0xca && c <= 0xd3 && c != 0xcf: // one of these is for numbers that are too great
+		case c >= 0xca && c <= 0xd3:
 			s[c] = uint8(1 + widths[c-0xc0])
 		}
 	}

@@ -48,7 +48,10 @@ func posix(pattern string, flags int64) (re *regexp.Regexp, steps int) {
 	if flags&ignoreCase != 0 {
 		syntaxFlags |= syntax.FoldCase
 	}
-	return compileRegexp(pattern, syntaxFlags)
+	if re, steps = compileRegexp(pattern, syntaxFlags); re != nil {
+		return re, steps
+	}
+	return compileRegexp(pattern, syntaxFlags|syntax.PerlX) // the C library also knows \w, \s and \b
 }
 
 func compileRegexp(pattern string, flags syntax.Flags) (re *regexp.Regexp, steps int) {

@@ -24,6 +24,9 @@ func (x *Index) Search(begin, end []byte) (Search, uint8) {
 		}
 		s.wanted = func([]byte) bool { return true }
 	case ParticleGeo:
+		if len(begin) > MaxBytes {
+			return s, TooBig
+		}
 		asked := newPlace(begin)
 		if asked == nil {
 			return s, GeoInvalid

@@ -2,19 +2,20 @@ package bins
 
 import "container/heap"
 
+// maxHeap is the length from which lists are sorted instead, which is faster for many ranks.
+const maxHeap = 4096
+
 // withRanks returns the indexes of count elements from a rank on, in the order of their ranks.
 //
 // Equal elements of a list without order could have their ranks either way round. The recorded
 // answers are those of a selection by a binary heap from the nearer end, so that is done here.
 func (c *collection) withRanks(first, count int) []int {
-	if c.kind != kindList || c.flags&ordered != 0 {
+	if c.kind != kindList || c.flags&ordered != 0 || len(c.values) > maxHeap {
 		return c.ranked()[first : first+count]
 	}
 	above := len(c.values) - first - count
 	h := rankHeap{values: c.values, at: places(c, 0, len(c.values)), greatest: above < first}
-	if !c.left.spend(perElement * (len(c.values) + 8*(min(first, above)+count))) {
-		return h.at[:count] // the request fails
-	}
+	c.left.spend(perElement * (len(c.values) + 4*(min(first, above)+count)))
 	heap.Init(&h)
 	for range min(first, above) {
 		heap.Pop(&h)
