@@ -25,9 +25,13 @@ func (o *Options) tables() []Table {
 }
 
 // envs are the settings that a table is made with.
-func (t *Table) envs() map[string]string {
+func (t *Table) envs(servers int) map[string]string {
 	if t.Model == "" {
 		return nil
 	}
-	return map[string]string{setting.ModelName: t.Model}
+	envs := map[string]string{setting.ModelName: t.Model}
+	if t.Model == "bins" && servers > 1 {
+		envs[setting.Shards] = "4" // Aerospike's clients fail when they scan a node that leads nothing
+	}
+	return envs
 }

@@ -51,7 +51,7 @@ func (b *box) create(ctx context.Context, a *admin.Admin, t Table) error {
 	}
 	return poll(ctx, func() error {
 		_, err := a.CreateTable(ctx, t.Name, admin.CreateOptions{
-			Partitions: t.Partitions, Replicas: b.options.replicasOf(t), Envs: t.envs(),
+			Partitions: t.Partitions, Replicas: b.options.replicasOf(t), Envs: t.envs(b.options.Replicas),
 		})
 		return err
 	})
