@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// maxRows is the most commands in a batch, as a real server has it by default.
-	maxRows = 5000
+	// maxRows is the most commands in a batch. It costs time, not memory.
+	maxRows = 1_000_000
 	// rowsAtOnce are under way together. What they answer is in memory until it is sent.
 	rowsAtOnce = 500
 	// frameBytes is about the size of a frame with several answers.

@@ -69,9 +69,21 @@ func (c *command) callForm() uint8 {
 	if !c.writes() || len(m.Ops) > 0 || m.Fields.Get(aerospike.FieldFunction) == nil {
 		return aerospike.Parameter
 	}
+	if len(m.Fields) > maxCallBytes {
+		return aerospike.TooBig
+	}
 	c.calls = true
 	return aerospike.OK
 }
+
+const (
+	// callsAtOnce of one batch are under way together: enough to share syncs, and others get their turn.
+	callsAtOnce = 32
+	// callsTimeout is when the rest of a batch of slow functions is refused.
+	callsTimeout = 30 * time.Second
+	// maxCallBytes bounds the fields of a call, with its arguments.
+	maxCallBytes = 2 * bins.MaxBytes
+)
 
 // enterCalls starts the commands that apply functions, and returns the others. Commands on the same
 // record as one of them keep their order.
@@ -89,25 +101,37 @@ func (s *session) enterCalls(commands []*command, now time.Time) (others []*comm
 			others = append(others, c)
 		}
 	}
+	queues := make(chan []*command, len(byRecord))
 	for _, queue := range byRecord {
-		s.running.Go(func() { s.inOrder(queue, now.Add(maxPatience)) })
+		queues <- queue
+	}
+	close(queues)
+	for range min(len(byRecord), callsAtOnce) {
+		s.running.Go(func() {
+			for queue := range queues {
+				s.inOrder(queue, now)
+			}
+		})
 	}
 	return others
 }
 
-func (s *session) inOrder(queue []*command, until time.Time) {
+func (s *session) inOrder(queue []*command, began time.Time) {
 	defer s.survive()
 	w := s.worker()
 	defer func() { s.owed.Add(w.owed.Load()) }()
 	for _, c := range queue {
 		c.refusal = nil
-		if c.calls {
-			w.call(c, until)
-			continue
+		switch {
+		case time.Since(began) > callsTimeout || s.stopping.Load():
+			c.refusal = kv.ErrBusy
+		case c.calls:
+			w.call(c, time.Now().Add(maxPatience))
+		default:
+			c.session = w
+			w.runHere(c)
+			c.session = s
 		}
-		c.session = w
-		w.runHere(c)
-		c.session = s
 	}
 }
 

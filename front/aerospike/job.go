@@ -123,7 +123,8 @@ func (j *job) run() (err error) {
 }
 
 func (j *job) take(records []aerospike.Message) error {
-	for step := range slices.Chunk(records, jobStep) {
+	size := min(jobStep, 1+maxCallBytes/len(j.request.Fields)) // each command has a copy of the arguments
+	for step := range slices.Chunk(records, size) {
 		switch {
 		case j.worker.stopping.Load():
 			return errStopped

@@ -41,7 +41,7 @@ func (a *jobs) begin(j *job) uint8 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch {
-	case a.findLocked(j.id.query) != nil || a.marked(j.id.query):
+	case a.marked(j.id.query): // a client may use an id again once its job has ended well
 		return aerospike.QueryDuplicate
 	case a.active >= maxJobs || a.closed:
 		return aerospike.Overload
@@ -50,6 +50,7 @@ func (a *jobs) begin(j *job) uint8 {
 		a.log.WithError(err).Error("background job cannot be recorded, and is refused")
 		return aerospike.ServerError
 	}
+	a.all = slices.DeleteFunc(a.all, func(old *job) bool { return old.id.query == j.id.query })
 	if len(a.all) >= maxKnownJobs {
 		oldest := slices.IndexFunc(a.all, func(j *job) bool { return j.done.Load() != nil })
 		a.all = slices.Delete(a.all, oldest, oldest+1)

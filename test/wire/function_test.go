@@ -91,7 +91,7 @@ func TestFunctions(t *testing.T) {
 	other, victim := conns[(busy+1)%3], c.Replicas()[busy]
 	require.Equal(t, aerospike.OK, conns[busy].function("bump", write, slowly)[0].Result)
 	require.Equal(t, aerospike.OK, other.function("bump", write, queryFields(3))[0].Result)
-	require.Equal(t, aerospike.QueryDuplicate, other.function("bump", write, queryFields(3))[0].Result)
+	require.Equal(t, aerospike.QueryDuplicate, conns[busy].function("bump", write, queryFields(3))[0].Result)
 	c.Stop(victim)
 	const failed = "ERROR:1:the job may have reached only some"
 	await(c, other, "query-show:id=3", failed)
