@@ -189,7 +189,7 @@ func (s *session) run(commands []*command, filter []byte, timeoutMS uint32) {
 		time.Sleep(lookAgain)
 	}
 	for _, c := range left {
-		if s.forwarded {
+		if s.forwarded || s.ofJob { // they need to know that it was not carried out
 			c.refuse(aerospike.Unavailable)
 		} else {
 			c.refuse(codeOf(c.refusal))

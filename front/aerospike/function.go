@@ -179,6 +179,9 @@ func (s *session) tryCall(c *command, until time.Time) {
 	s.step(c, aerospike.Message{Info1: aerospike.Info1Read | aerospike.Info1NoBins}, func(read *command) {
 		read.filter, read.copyTo = c.filter, &rec
 	})
+	if c.result() == aerospike.Timeout && !elsewhere(c.refusal) {
+		c.refuse(aerospike.Overload) // nothing is written yet, so nobody need be in doubt
+	}
 	if code := c.result(); code != aerospike.OK && (code != aerospike.NotFound || modeOf(&c.request)&kv.MustExist != 0) {
 		return
 	}

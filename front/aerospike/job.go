@@ -52,6 +52,7 @@ const (
 // background begins a job.
 func (s *session) background(m *aerospike.Message) uint8 {
 	j := &job{request: *m, worker: s.worker(), set: string(m.Fields.Get(aerospike.FieldSet)), kind: "background-ops"}
+	j.worker.ofJob = true
 	j.id = planID{string(m.Fields.Get(aerospike.FieldNamespace)), m.Fields.Uint64(aerospike.FieldQueryID)}
 	j.request.Fields, j.request.Ops = bytes.Clone(m.Fields), bytes.Clone(m.Ops)
 	// Nobody reads what the writes return, and no record is to come back by them.
@@ -163,7 +164,7 @@ func (j *job) write(commands []*command, until time.Time) (again []*command) {
 		case aerospike.OK:
 			j.succeeded.Add(1)
 		case aerospike.NotFound, row.FilteredOut: // since the query saw it
-		case aerospike.Overload, aerospike.QuotaExceeded, aerospike.KeyBusy, txn.Blocked:
+		case aerospike.Overload, aerospike.QuotaExceeded, aerospike.KeyBusy, aerospike.Unavailable, txn.Blocked:
 			if time.Now().Before(until) && !j.worker.stopping.Load() {
 				c.answer, again = c.answer[:0], append(again, c)
 				continue

@@ -49,6 +49,7 @@ type session struct {
 	until  time.Time // write deadline
 
 	forwarded bool // the request came from another server, which does not want it passed on
+	ofJob     bool // the session carries out the writes of a job
 	compress  bool // the request wants its answers compressed
 	// sink takes the answers of a session without a connection, see walk.
 	sink func(frames []byte) error
