@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
@@ -129,15 +130,8 @@ func (r *Runner) run(ctx context.Context, t Target) {
 		err := r.archive(ctx, t)
 		if err != nil && ctx.Err() == nil {
 			log.WithError(err).Warn("changes are not archived, restores to a point in time end here until they are")
-			wait(ctx, pause)
+			wait.Sleep(ctx, pause)
 		}
-	}
-}
-
-func wait(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }
 
@@ -167,7 +161,7 @@ func (r *Runner) archive(ctx context.Context, t Target) error {
 		}
 		if errors.Is(err, kv.ErrDenied) { // they are kept from the next entry on
 			t.Source.PushClock(func(error) {})
-			wait(ctx, soon)
+			wait.Sleep(ctx, soon)
 			return nil
 		}
 		if err != nil {
@@ -186,7 +180,7 @@ func (r *Runner) archive(ctx context.Context, t Target) error {
 		}
 		r.note(ctx, t, out.UntilMS)
 		if len(out.Page) < pageBytes {
-			wait(ctx, every)
+			wait.Sleep(ctx, every)
 			t.Source.PushClock(func(error) {}) // so that it is known up to when there was nothing
 		}
 	}

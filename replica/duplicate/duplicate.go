@@ -17,6 +17,7 @@ import (
 
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -238,13 +239,6 @@ type errAnew struct{ why string }
 
 func (e errAnew) Error() string { return "the table is copied anew: " + e.why }
 
-func wait(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-}
-
 // run sends until ctx ends.
 func (s *sending) run(ctx context.Context) {
 	log := s.runner.log.WithFields(logrus.Fields{"table": s.Table, "shard": s.Shard, "to": s.status.To})
@@ -268,7 +262,7 @@ func (s *sending) run(ctx context.Context) {
 			log.WithError(err).Warn("changes are not sent to another cluster, they wait")
 			failing = true
 		}
-		wait(ctx, pause)
+		wait.Sleep(ctx, pause)
 	}
 }
 
@@ -296,7 +290,7 @@ func (s *sending) step(ctx context.Context) error {
 
 // note writes the cursor down and waits until that is in the log.
 func (s *sending) note(ctx context.Context) error {
-	err := await(ctx, func(done func(error)) { s.Source.NoteSent(s.To.ID, s.cursor.encode(), done) })
+	err := wait.Callback(ctx, func(done func(error)) { s.Source.NoteSent(s.To.ID, s.cursor.encode(), done) })
 	if err != nil {
 		return fmt.Errorf("note how far it is: %w", err)
 	}
@@ -305,16 +299,4 @@ func (s *sending) note(ctx context.Context) error {
 	s.noted = s.cursor.UntilMS
 	s.mu.Unlock()
 	return nil
-}
-
-// await waits for what a call is told when it is done.
-func await(ctx context.Context, call func(done func(error))) error {
-	done := make(chan error, 1)
-	call(func(err error) { done <- err })
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
@@ -75,7 +76,7 @@ func (s *sending) finish(ctx context.Context) {
 	switch {
 	case at == endApplied:
 		s.reach(endSent)
-	case at == endDenied && since > letIn && await(ctx, s.Source.PushClock) == nil:
+	case at == endDenied && since > letIn && wait.Callback(ctx, s.Source.PushClock) == nil:
 		s.reach(endApplied) // this entry, and so all that were proposed before
 	}
 }
@@ -175,7 +176,7 @@ func (s *sending) copy(ctx context.Context) error {
 
 func (s *sending) follow(ctx context.Context) error {
 	now, applied := uint64(s.runner.now().UnixMilli()), s.Source.Applied()
-	if err := await(ctx, s.Source.ReadBarrier); err != nil {
+	if err := wait.Callback(ctx, s.Source.ReadBarrier); err != nil {
 		return err // another replica leads, and may have more
 	}
 	if s.cursor.UntilMS+uint64(maxBehind.Milliseconds()) < now {

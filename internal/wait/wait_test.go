@@ -1,0 +1,32 @@
+package wait
+
+import (
+	"context"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestSleepEndsWithContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		start := time.Now()
+		Sleep(ctx, time.Second)
+		require.Equal(t, time.Second, time.Since(start))
+		Sleep(ctx, time.Hour)
+		require.Equal(t, time.Minute, time.Since(start))
+	})
+}
+
+func TestCallback(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	require.Equal(t, io.EOF, Callback(ctx, func(done func(error)) { done(io.EOF) }))
+	cancel()
+	var late func(error)
+	require.Equal(t, context.Canceled, Callback(ctx, func(done func(error)) { late = done }))
+	late(nil) // must not block
+}
