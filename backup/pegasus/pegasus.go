@@ -1,4 +1,4 @@
-// Package pegasus reads backups of Apache Pegasus:
+// Package pegasus reads the files of Apache Pegasus: those for bulk loads, see Load, and backups:
 //
 //	ROOT/[POLICY/]BACKUP_ID/backup_info
 //	                       /TABLE_APPID/meta/app_metadata
@@ -127,7 +127,7 @@ func isFolderOf(folder, table string) bool {
 	return err == nil
 }
 
-// Checkpoint is the database of a partition.
+// Checkpoint is the files of a partition: its database, or what is to be loaded into it.
 type Checkpoint struct {
 	UnixMS int64  `json:"checkpoint_timestamp"`
 	Files  []File `json:"files"`
@@ -150,13 +150,18 @@ func (t *Table) Partition(ctx context.Context, index int32) (*Checkpoint, error)
 	if err != nil {
 		return nil, err
 	}
-	c := &Checkpoint{dir: path.Join(dir, strings.TrimSpace(string(name))), at: t.at}
-	if err := read(ctx, t.at, path.Join(c.dir, checkpointName), c); err != nil {
+	return readFiles(ctx, t.at, path.Join(dir, strings.TrimSpace(string(name))), checkpointName)
+}
+
+// readFiles reads the list of the files in a folder.
+func readFiles(ctx context.Context, s store.Store, dir, list string) (*Checkpoint, error) {
+	c := &Checkpoint{dir: dir, at: s}
+	if err := read(ctx, s, path.Join(dir, list), c); err != nil {
 		return nil, err
 	}
 	for _, f := range c.Files {
 		if path.Base(f.Name) != f.Name || !filepath.IsLocal(f.Name) {
-			return nil, fmt.Errorf("%w: %s lists %q", backup.ErrDamaged, path.Join(c.dir, checkpointName), f.Name)
+			return nil, fmt.Errorf("%w: %s lists %q", backup.ErrDamaged, path.Join(dir, list), f.Name)
 		}
 	}
 	return c, nil
