@@ -40,8 +40,9 @@ func (f *fields) drop() Drop {
 
 // Drops are what a shard has been told to drop. They do not change; nil is none.
 type Drops struct {
-	rules []dropRule // by set; that of all sets is the first, with the empty name
-	wiped []wiped
+	rules   []dropRule // by set; that of all sets is the first, with the empty name
+	wiped   []wiped
+	foreign []foreignDrop // by set
 }
 
 // dropRule is about what was written before a time and a version. The latter counts where clocks
@@ -80,7 +81,7 @@ func (d *Drops) find(set string) (int, bool) {
 func (d *Drops) With(set []byte, beforeMS, version uint64) (*Drops, bool) {
 	next := new(Drops)
 	if d != nil {
-		next.wiped = d.wiped
+		next.wiped, next.foreign = d.wiped, d.foreign
 		next.rules = slices.DeleteFunc(slices.Clone(d.rules), func(old dropRule) bool {
 			return len(set) == 0 && len(old.set) > 0 && old.beforeMS <= beforeMS
 		})
@@ -108,6 +109,9 @@ func (d *Drops) Newest() (version uint64) {
 	for i := range d.wiped {
 		version = max(version, d.wiped[i].version)
 	}
+	for i := range d.foreign {
+		version = max(version, d.foreign[i].version)
+	}
 	return version
 }
 
@@ -118,10 +122,11 @@ func (d *Drops) After(version uint64) *Drops {
 		return nil
 	}
 	next := &Drops{
-		rules: slices.DeleteFunc(slices.Clone(d.rules), func(r dropRule) bool { return r.version <= version }),
-		wiped: slices.DeleteFunc(slices.Clone(d.wiped), func(w wiped) bool { return w.version <= version }),
+		rules:   slices.DeleteFunc(slices.Clone(d.rules), func(r dropRule) bool { return r.version <= version }),
+		wiped:   slices.DeleteFunc(slices.Clone(d.wiped), func(w wiped) bool { return w.version <= version }),
+		foreign: slices.DeleteFunc(slices.Clone(d.foreign), func(f foreignDrop) bool { return f.version <= version }),
 	}
-	if len(next.rules)+len(next.wiped) == 0 {
+	if len(next.rules)+len(next.wiped)+len(next.foreign) == 0 {
 		return nil
 	}
 	return next
@@ -138,13 +143,16 @@ func (d *Drops) Digest() uint64 {
 }
 
 // AppendTo appends the stored form: the number of sets u32, for each its time u64, its version
-// u64 and its name with the length u8 in front; then for each wipe its version u64, time u64, slots
-// 2 × u32 and rule.
+// u64 and its name with the length u8 in front; the same for the drops of other clusters, each with
+// its slots 2 × u32 behind it; then for each wipe its version u64, time u64, slots 2 × u32 and rule.
 func (d *Drops) AppendTo(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint32(dst, uint32(len(d.rules)))
 	for _, r := range d.rules {
-		dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, r.beforeMS), r.version)
-		dst = append(append(dst, byte(len(r.set))), r.set...)
+		dst = r.appendTo(dst)
+	}
+	dst = binary.BigEndian.AppendUint32(dst, uint32(len(d.foreign)))
+	for _, f := range d.foreign {
+		dst = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(f.appendTo(dst), f.slots.From), f.slots.To)
 	}
 	for i := range d.wiped {
 		w := &d.wiped[i]
@@ -155,6 +163,11 @@ func (d *Drops) AppendTo(dst []byte) []byte {
 	return dst
 }
 
+func (r *dropRule) appendTo(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, r.beforeMS), r.version)
+	return append(append(dst, byte(len(r.set))), r.set...)
+}
+
 // DecodeDrops reads the stored form. Errors wrap ErrMalformed.
 func DecodeDrops(b []byte) (*Drops, error) {
 	var d *Drops
@@ -162,6 +175,13 @@ func DecodeDrops(b []byte) (*Drops, error) {
 	for n := f.u32(); n > 0 && !f.bad; n-- {
 		before, version, set := f.u64(), f.u64(), f.take(uint64(f.u8()))
 		d, _ = d.With(set, before, version)
+	}
+	for n := f.u32(); n > 0 && !f.bad; n-- {
+		if d == nil {
+			d = new(Drops)
+		}
+		rule := dropRule{beforeMS: f.u64(), version: f.u64(), set: string(f.take(uint64(f.u8())))}
+		d.foreign = append(d.foreign, foreignDrop{rule, key.Slots{From: f.u32(), To: f.u32()}})
 	}
 	for len(f.rest) > 0 {
 		w := wiped{version: f.u64(), beforeMS: f.u64(), slots: key.Slots{From: f.u32(), To: f.u32()}}

@@ -1,8 +1,10 @@
 package kv
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
+	"math"
 
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
@@ -12,16 +14,30 @@ import (
 // a record the later one stands: by the clock where it was written, then by the number of that
 // table, then by its version there. So it does no harm to do it twice, or late.
 type Duplicate struct {
-	// Table is the random number of the table that sends.
+	Sender Sender
+	// Table is the random number of the table that sends; those of Pegasus have none.
 	Table uint64
 	// Slots are those that the changes are about. A shard that lacks some does not do it.
 	Slots key.Slots
-	// Page are the changes, see feed.AppendBatch: puts, removes and wipes. There is one of a record
-	// and version at most, see feed.ReadLast.
+	// Page are the changes, see feed.AppendBatch: puts, removes, wipes and drops. There is one of a
+	// record and version at most, see feed.ReadLast.
 	Page []byte
 	// Copied, if there, says that the page is a copy.
 	Copied Copied
 }
+
+// Sender is the kind of table that a Duplicate comes from. The numbers are on disk.
+type Sender uint8
+
+// The senders.
+const (
+	SenderRecords Sender = iota // a table of model records
+	SenderBins                  // a table of model bins
+	// SenderPegasus is a table of Apache Pegasus. Its puts and removes are carried out in their order,
+	// like those of clients: the copy of older records, which the operator makes, has no write times
+	// to compare them with.
+	SenderPegasus
+)
 
 // Copied is a part of a copy. Records that the sender had, and which are not in it, were deleted
 // there while nobody told.
@@ -62,32 +78,44 @@ var errNotDuplicated = errors.New("a change that is not duplicated")
 
 // Valid implements Write.
 func (d *Duplicate) Valid() bool {
-	return d.Table != 0 && d.Slots.Valid() && d.Each(func(_ uint64, c *feed.Change) error {
-		ok := c.TimeMS < 1<<48
-		switch c.Kind {
-		case feed.Put, feed.Remove:
-			ok = ok && wellFormed(c.Key) && d.Slots.Owns(c.Key)
-		case feed.Wipe:
-			_, err := DecodeWipeRule(c.Key)
-			ok = ok && err == nil && d.Slots.Holds(c.Slots)
-		default:
-			ok = false
-		}
-		if !ok {
+	if d.Sender > SenderPegasus || (d.Table == 0) != (d.Sender == SenderPegasus) || !d.Slots.Valid() {
+		return false
+	}
+	if lower, upper := d.Slots.Bounds(); len(d.Copied.To) > 0 && (bytes.Compare(d.Copied.From, lower) < 0 || bytes.Compare(d.Copied.To, upper) > 0) {
+		return false // beyond the records lies the shard's own state
+	}
+	return d.Each(func(_ uint64, c *feed.Change) error {
+		if c.TimeMS >= 1<<48 || !d.allows(c) {
 			return errNotDuplicated
 		}
 		return nil
 	}) == nil
 }
 
+// binsKeyLen is the length of a stored key in a table of model bins: a slot and a digest.
+const binsKeyLen = key.SlotLen + DigestLen
+
+func (d *Duplicate) allows(c *feed.Change) bool {
+	switch {
+	case c.Kind == feed.Wipe:
+		_, err := DecodeWipeRule(c.Key)
+		return d.Sender == SenderRecords && err == nil && d.Slots.Holds(c.Slots)
+	case c.Kind == feed.Drop:
+		return d.Sender == SenderBins && len(c.Key) <= math.MaxUint8 && d.Slots.Holds(c.Slots)
+	case d.Sender == SenderBins:
+		return len(c.Key) == binsKeyLen && d.Slots.Owns(c.Key) && !bytes.HasPrefix(c.Key, key.StoredEnd)
+	}
+	return wellFormed(c.Key) && d.Slots.Owns(c.Key)
+}
+
 // Size implements Write.
 func (d *Duplicate) Size() int {
-	return 1 + 8 + 4 + 4 + 2*blockLen + len(d.Copied.From) + len(d.Copied.To) + 8 + 8 + len(d.Page)
+	return 2 + 8 + 4 + 4 + 2*blockLen + len(d.Copied.From) + len(d.Copied.To) + 8 + 8 + len(d.Page)
 }
 
 // AppendTo implements Write.
 func (d *Duplicate) AppendTo(dst []byte) []byte {
-	dst = binary.BigEndian.AppendUint64(append(dst, byte(KindDuplicate)), d.Table)
+	dst = binary.BigEndian.AppendUint64(append(dst, byte(KindDuplicate), byte(d.Sender)), d.Table)
 	dst = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(dst, d.Slots.From), d.Slots.To)
 	dst = appendBlock(appendBlock(dst, d.Copied.From), d.Copied.To)
 	dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, d.Copied.BeganMS), d.Copied.Known)
@@ -96,7 +124,7 @@ func (d *Duplicate) AppendTo(dst []byte) []byte {
 
 func (f *fields) duplicate() Duplicate {
 	return Duplicate{
-		Table: f.u64(), Slots: key.Slots{From: f.u32(), To: f.u32()},
+		Sender: Sender(f.u8()), Table: f.u64(), Slots: key.Slots{From: f.u32(), To: f.u32()},
 		Copied: Copied{From: f.block(), To: f.block(), BeganMS: f.u64(), Known: f.u64()}, Page: f.all(),
 	}
 }

@@ -150,7 +150,7 @@ func (d *Drops) WithForeignWipe(r WipeRule, version, beforeMS uint64, slots key.
 func (d *Drops) withWipe(w wiped) (*Drops, bool) {
 	next := new(Drops)
 	if d != nil {
-		next.rules = d.rules
+		next.rules, next.foreign = d.rules, d.foreign
 		next.wiped = slices.DeleteFunc(slices.Clone(d.wiped), func(old wiped) bool { return w.covers(&old) })
 	}
 	if len(next.wiped) >= maxWiped {

@@ -33,7 +33,7 @@ const (
 	KindTxn    Kind = 5
 	KindUpdate Kind = 8 // of ordered tables
 	KindWipe   Kind = 9
-	// KindDuplicate is of tables of model records.
+	// KindDuplicate is of tables of the models records and bins.
 	KindDuplicate Kind = 11
 	KindOperate   Kind = 16 // of tables of model bins, as the next three
 	KindDrop      Kind = 17

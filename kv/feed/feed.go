@@ -15,7 +15,8 @@
 //	└──────────┴─────────────┴────────────────┴─────────────────────┘
 //	string: length uvarint │ bytes
 //	flags:  kind in the lower four bits, 0x10 = there was a record, 0x20 = a step ends here,
-//	        0x40 = an origin follows the flags: time, table and version, each u64 BE
+//	        0x40 = an origin follows the flags: time, table and version, each u64 BE,
+//	        0x80 = a cluster of Apache Pegasus has sent it
 package feed
 
 import (
@@ -46,6 +47,7 @@ const (
 	existed  = 0x10
 	ends     = 0x20
 	foreign  = 0x40
+	pegasus  = 0x80
 
 	stampLen = 8
 )
@@ -69,6 +71,8 @@ type Change struct {
 	// Origin says where it was written first, if not in this table. TimeMS is by the clock
 	// there.
 	Origin Origin
+	// FromPegasus says that a cluster of Apache Pegasus has sent it.
+	FromPegasus bool
 }
 
 // Origin names a write of another table, mostly in another cluster.
@@ -84,6 +88,9 @@ type Writer struct {
 
 	from   Origin // of the next change
 	fromMS uint64
+
+	// FromPegasus is given to the changes that are noted while it is set.
+	FromPegasus bool
 }
 
 // Reset begins a batch whose entry has a stamp.
@@ -154,6 +161,9 @@ func (w *Writer) change(k Kind, key []byte, was bool) {
 	if was {
 		flags |= existed
 	}
+	if w.FromPegasus {
+		flags |= pegasus
+	}
 	if w.from == (Origin{}) {
 		w.buf = append(w.buf, flags)
 	} else {
@@ -187,6 +197,7 @@ func Read(batch []byte, visit func(*Change) error) error {
 		var c Change
 		flags := rest[0]
 		c.Kind, c.Existed, c.Ends, c.TimeMS = Kind(flags&kindMask), flags&existed != 0, flags&ends != 0, stamp
+		c.FromPegasus = flags&pegasus != 0
 		ok := true
 		if rest = rest[1:]; flags&foreign != 0 {
 			rest, ok = c.readOrigin(rest)

@@ -18,6 +18,29 @@ type Duplication struct {
 	// other cluster knows; empty = plain connections.
 	Certs  string `json:"certs,omitempty"`
 	Paused bool   `json:"paused,omitempty"`
+	// PegasusID, if not 0, says that the other cluster is one of Apache Pegasus, and under which id
+	// its [duplication-group] lists this one.
+	PegasusID int `json:"pegasus_id,omitempty"`
+	// NoCopy leaves out the first copy: that Pegasus cluster has the records already.
+	NoCopy bool `json:"no_copy,omitempty"`
+}
+
+// maxPegasusID is the largest id of a cluster: Pegasus stores it in seven bits.
+const maxPegasusID = 127
+
+// ToPegasus reports whether the other cluster is one of Apache Pegasus.
+func (d Duplication) ToPegasus() bool { return d.PegasusID != 0 }
+
+// Supports says why a table of a model cannot be sent this way, or nil.
+func (d Duplication) Supports(m Model) error {
+	switch {
+	case m == ModelOrdered:
+		return errors.New("tables of model ordered cannot be duplicated: their versions, sequences and sessions hold in one cluster only; " +
+			"use backups with " + ArchiveChanges + " against the loss of a site")
+	case m == ModelBins && d.ToPegasus():
+		return errors.New("only tables of model records can be sent to Apache Pegasus")
+	}
+	return nil
 }
 
 // maxDuplications bounds those of a table: each reads its changes.
@@ -40,6 +63,9 @@ func ParseDuplications(text string) (all []Duplication, err error) {
 	for i, d := range all {
 		if d.ID == 0 || d.Table == "" || len(d.Metas) == 0 || slices.Contains(d.Metas, "") {
 			return nil, fmt.Errorf("duplication %d: it has an id, metas and a table", i)
+		}
+		if d.PegasusID < 0 || d.PegasusID > maxPegasusID || d.NoCopy && !d.ToPegasus() {
+			return nil, fmt.Errorf("duplication %d: pegasus_id is from 1 to %d, and no_copy needs it", i, maxPegasusID)
 		}
 		if slices.ContainsFunc(all[:i], func(o Duplication) bool { return o.ID == d.ID }) {
 			return nil, fmt.Errorf("two duplications have the id %d", d.ID)

@@ -35,6 +35,7 @@ const (
 	PrimaryKey        = "ikv.primary_key"
 	ModelName         = "storage.model"
 	ArchiveChanges    = "changes.archive"
+	BulkLoadName      = "storage.bulk_load"
 	DenyClients       = "replica.deny_client_request"
 	DuplicateTo       = "duplicate.to"
 	IndexesName       = "bins.indexes"
@@ -67,7 +68,7 @@ var All = []Setting{
 		into(size[uint64](1<<20, 1<<40), func(v *Values) *uint64 { return &v.Changes.MaxBytes })},
 	{"default_ttl", "seconds, 0 = none", "0", "time to live of records written without one",
 		into(number[uint32](0, maxInt32), func(v *Values) *uint32 { return &v.DefaultTTL })},
-	{DuplicateTo, "JSON list of objects with id, metas, table, certs and paused", "", "tables of other clusters that are sent all changes; `dup add` sets it",
+	{DuplicateTo, "JSON list of objects with id, metas, table, certs, paused, pegasus_id and no_copy", "", "tables of other clusters that are sent all changes; `dup add` sets it",
 		into(ParseDuplications, func(v *Values) *[]Duplication { return &v.Duplicates })},
 	{PrimaryKey, "name of a field", "", "field by whose value documents are found, those of IKV's clients",
 		func(*Values, string) error { return nil }},
@@ -114,6 +115,8 @@ var All = []Setting{
 		into(scenario, func(v *Values) *Scenario { return &v.Tuning.Scenario })},
 	{"rocksdb.write_buffer_size", "bytes or a size, 16MB to 512MB", "", "size at which a memtable is flushed; without, the server's",
 		into(size[uint64](16<<20, 512<<20), func(v *Values) *uint64 { return &v.Tuning.MemtableBytes })},
+	{BulkLoadName, "JSON object", "", "the bulk load that runs, or the last one; `bulk_load start` sets it",
+		into(ParseBulkLoad, func(v *Values) *BulkLoad { return &v.BulkLoad })},
 	{ModelName, "records, ordered or bins", "records", "what its records are, at its creation only: those of Pegasus's clients, of Oxia's or of Aerospike's",
 		into(model, func(v *Values) *Model { return &v.Model })},
 	{RestoredFrom, "URL, backup, moment and table", "", "what the table began with; `backup restore` sets it",

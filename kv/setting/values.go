@@ -18,6 +18,7 @@ type Values struct {
 	MaxValueSize  int           // bytes of the largest value, or of those of one request
 
 	Indexes    []Index // of a table of model bins
+	BulkLoad   BulkLoad
 	Duplicates []Duplication
 	Source     Source // of the backup that it began with
 	Changes    Changes

@@ -127,10 +127,10 @@ func (r *Row) suits(set, userKey []byte, filter func() bool) uint8 {
 // Dropped reports whether a stored record, of this model or another, is gone by what was dropped.
 // Of the value its first 260 bytes are enough.
 func Dropped(d *kv.Drops, stored, value []byte, version, writtenMS uint64) bool {
-	return d != nil && (d.Wiped(stored, version, writtenMS) || setDropped(d, value, version, writtenMS))
+	return d != nil && (d.Wiped(stored, version, writtenMS) || setDropped(d, stored, value, version, writtenMS))
 }
 
-func setDropped(d *kv.Drops, value []byte, version, writtenMS uint64) bool {
+func setDropped(d *kv.Drops, stored, value []byte, version, writtenMS uint64) bool {
 	set, ok := setOf(value)
-	return ok && d.Hides(set, version, writtenMS)
+	return ok && d.HidesRecord(stored, set, version, writtenMS)
 }

@@ -43,7 +43,7 @@ func Write(w *kv.Operate, before *kv.Record, now Now) (After, kv.Operated, error
 		}
 		r.rec = *before
 	}
-	if r.exists && now.Drops.Hides(r.old.Set, before.Version, before.WriteTimeMS) {
+	if r.exists && now.Drops.HidesRecord(w.Key, r.old.Set, before.Version, before.WriteTimeMS) {
 		r = writing{Operate: w}
 	}
 	after, out := r.write(now)
