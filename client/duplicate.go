@@ -3,12 +3,16 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -56,4 +60,47 @@ func decodeDuplicated(c *call, body []byte) (Duplicated, error) {
 		e.Code, e.Class, e.Kind, e.Cause = refused, refused.Class(), kindOfCode(refused, true), errors.New(resp.Hint)
 		return Duplicated{}, e
 	}
+}
+
+// DuplicateToPegasus is for servers that send puts and removes to this table in a cluster of Apache
+// Pegasus, which knows the sender by clusterID. The changes, one or more, must all be of one partition.
+func (t *Table) DuplicateToPegasus(ctx context.Context, clusterID int8, changes []feed.Change) error {
+	_, hashKey, sortKey, err := key.DecodeStored(changes[0].Key)
+	if err != nil {
+		return invalid(opDuplicate.name, t.name, "malformed key")
+	}
+	arg := &rrdb.DuplicateRequest{Entries: make([]*rrdb.DuplicateEntry, len(changes))}
+	for i := range changes {
+		arg.Entries[i] = pegasusEntry(clusterID, &changes[i])
+	}
+	o := newOp(t, &opDuplicate, key.Hash(hashKey, sortKey), decodePegasusDuplicated)
+	o.c.frame = wire.AppendRequest(o.into(), frame.RPCDuplicate, arg)
+	_, err = waitOrCancel(ctx, o.start(ctx, true))
+	return err
+}
+
+// pegasusEntry is the request that makes a change. verify_timetag stays unset: Pegasus would drop the
+// second of two writes of the same millisecond.
+func pegasusEntry(clusterID int8, c *feed.Change) *rrdb.DuplicateEntry {
+	encoded := base.BlobOf(c.Key[key.SlotLen:])
+	name, arg := frame.RPCRemove, frame.Message(encoded)
+	if c.Kind == feed.Put {
+		name, arg = frame.RPCPut, &rrdb.UpdateRequest{Key: encoded, Value: base.BlobOf(c.Value), ExpireTsSeconds: int32(c.Expire)}
+	}
+	// The body of a native message: the argument as field 0, then STOP.
+	raw := append(frame.AppendMessage([]byte{byte(frame.FieldType(arg)), 0, 0}, arg), 0)
+	return &rrdb.DuplicateEntry{
+		Timestamp: new(int64(c.TimeMS) * 1000), Code: &base.TaskCode{Name: name}, RawMessage: base.BlobOf(raw), ClusterID: &clusterID,
+	}
+}
+
+func decodePegasusDuplicated(c *call, body []byte) (nothing, error) {
+	resp := rrdb.NewDuplicateResponse()
+	if err := wire.Decode(body, resp); err != nil {
+		return nothing{}, c.badDecode(err)
+	}
+	if resp.GetError() != 0 {
+		return nothing{}, fmt.Errorf("%w: %s", c.badStatus(resp.GetError()), resp.GetErrorHint())
+	}
+	return nothing{}, nil
 }

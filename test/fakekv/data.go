@@ -48,6 +48,7 @@ var dataCalls = map[string]func(*request) frame.Message{
 	"RPC_RRDB_RRDB_GET":              (*request).get,
 	"RPC_RRDB_RRDB_PUT":              (*request).put,
 	"RPC_RRDB_RRDB_REMOVE":           (*request).remove,
+	"RPC_RRDB_RRDB_DUPLICATE":        (*request).duplicate,
 	"RPC_RRDB_RRDB_TTL":              (*request).ttl,
 	"RPC_RRDB_RRDB_INCR":             (*request).incr,
 	"RPC_RRDB_RRDB_SORTKEY_COUNT":    (*request).sortKeyCount,
