@@ -14,6 +14,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/config"
 	arionfront "github.com/arionkv/arion/front/arion"
 	"github.com/arionkv/arion/front/oxia"
@@ -27,6 +28,7 @@ import (
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/replica/archive"
+	"github.com/arionkv/arion/replica/bulkload"
 	"github.com/arionkv/arion/replica/compact"
 	"github.com/arionkv/arion/replica/console"
 	"github.com/arionkv/arion/replica/duplicate"
@@ -48,6 +50,8 @@ type Deps struct {
 	Opener engine.Opener
 	// OpenForeign opens databases of Apache Pegasus, for restores.
 	OpenForeign func(dir string) (engine.Foreign, error)
+	// ReadTable reads the files of bulk loads.
+	ReadTable bulkload.ReadTable
 }
 
 // Server is a running replica server.
@@ -152,6 +156,10 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 	log := deps.Log.WithField("component", "host")
 	s.throttle = throttle.NewKeeper()
 	disk := host.NewDisk(s.cfg.Node.Dir, int64(s.cfg.Replica.DiskLowWater), log)
+	loads := bulkload.New(bulkload.Options{
+		Dir: filepath.Join(s.cfg.Node.Dir, "bulk_load"), Open: store.Options{Dir: s.node.Stores.Dir}.Open, // Pegasus does not encrypt
+		ReadTable: deps.ReadTable, DiskFull: disk.Full, Log: deps.Log.WithField("component", "bulk_load"),
+	})
 	s.host, err = host.Open(host.Options{
 		Dir: s.cfg.Node.Dir, Cluster: s.cfg.Node.Cluster, Endpoint: endpoint, Metas: s.cfg.Meta.Servers,
 		Pool: s.pool, Open: open, Clock: s.clock,
@@ -172,6 +180,7 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 		OpenForeign: deps.OpenForeign,
 		Archives:    archive.New(s.node.Stores.Open, deps.Log.WithField("component", "archive")),
 		Duplicates:  duplicate.New(s.clock.Now, filepath.Join(s.cfg.Node.Dir, "certs"), deps.Log.WithField("component", "duplicate")),
+		BulkLoads:   loads,
 		Compactions: compact.NewRunner(deps.Log.WithField("component", "compact"), s.clock.Now),
 		Sweeps:      sweep.NewRunner(deps.Log.WithField("component", "sweep")),
 		Indexes:     index.NewRunner(deps.Log.WithField("component", "index")),

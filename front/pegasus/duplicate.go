@@ -9,6 +9,8 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
 )
 
 // duplicated are the calls that a cluster of Apache Pegasus sends on.
@@ -22,15 +24,15 @@ var duplicated = map[string]*WriteCall{
 func (s *Records) duplicate(req *rpc.Request) {
 	arg := rrdb.NewDuplicateRequest()
 	err := req.Decode(arg)
-	var all []kv.Write
+	var page []byte
 	if err == nil {
-		all, err = duplicatedWrites(arg.Entries)
+		page, err = duplicatedPage(arg.Entries)
 	}
 	if err != nil {
 		req.Reply(duplicateReply(code.StatusNotSupported, err))
 		return
 	}
-	s.gate.WriteAll(req.Who(), req.AppID, req.PartitionIndex, all, func(err error) {
+	s.gate.DuplicateFromPegasus(req.Who(), req.AppID, req.PartitionIndex, page, func(err error) {
 		switch {
 		case err == nil:
 			req.Reply(duplicateReply(code.StatusOK, nil))
@@ -53,18 +55,48 @@ func duplicateReply(s code.Status, err error) *rrdb.DuplicateResponse {
 // nativeHeader is what a native message has in front of its argument: type and id of a field.
 const nativeHeader = 3
 
-func duplicatedWrites(entries []*rrdb.DuplicateEntry) ([]kv.Write, error) {
-	all := make([]kv.Write, 0, len(entries))
+// maxDuplicated bounds the changes of a request, in which each record repeats its hash key.
+const maxDuplicated = 32 << 20
+
+// duplicatedPage turns requests into a page of changes, see feed.AppendBatch.
+func duplicatedPage(entries []*rrdb.DuplicateEntry) ([]byte, error) {
+	var changes feed.Writer
+	changes.Reset(0)
 	for i, e := range entries {
 		call, raw := duplicated[e.Code.String()], e.RawMessage.Bytes()
 		if call == nil || len(raw) < nativeHeader {
 			return nil, fmt.Errorf("entry %d: %q with %d bytes is not taken over", i, e.Code.String(), len(raw))
 		}
-		w := new(Write) // each has memory of its own until all are done
+		w := new(Write)
 		if err := w.Read(call, raw[nativeHeader:]); err != nil || !w.Op.Valid() {
 			return nil, fmt.Errorf("entry %d: malformed %s: %v", i, e.Code.String(), err)
 		}
-		all = append(all, w.Op)
+		if noteWrite(&changes, w.Op); len(changes.Bytes()) > maxDuplicated {
+			return nil, fmt.Errorf("entry %d: the request writes more than %d bytes", i, maxDuplicated)
+		}
 	}
-	return all, nil
+	if changes.Bytes() == nil {
+		return nil, nil
+	}
+	return feed.AppendBatch(nil, 0, changes.Bytes()), nil
+}
+
+// noteWrite adds what a write does. It stops beyond maxDuplicated.
+func noteWrite(changes *feed.Writer, w kv.Write) {
+	switch w := w.(type) {
+	case *kv.Put:
+		changes.Put(w.Key, w.Value, w.Expire, false)
+	case *kv.Remove:
+		changes.Remove(w.Key)
+	case *kv.Mutate:
+		var stored []byte
+		for i := 0; i < len(w.Mutations) && len(changes.Bytes()) <= maxDuplicated; i++ {
+			m := &w.Mutations[i]
+			if stored = key.AppendStored(stored[:0], w.HashKey, m.SortKey); m.Kind == kv.KindRemove {
+				changes.Remove(stored)
+			} else {
+				changes.Put(stored, m.Value, m.Expire, false)
+			}
+		}
+	}
 }

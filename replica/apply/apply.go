@@ -94,6 +94,7 @@ type op struct {
 	batch      *engine.Batch
 	version    uint64 // of what the entry writes
 	follow     bool   // changes are noted
+	marks      bool   // writes are marked for a bulk load
 	stampMS    uint64
 	nowSec     uint32 // stampMS in seconds since 2016
 	defaultTTL uint32
@@ -150,6 +151,7 @@ func (o *op) apply(e command.Entry, outcomes []kv.Outcome) ([]kv.Outcome, error)
 	var err error
 	switch e.Kind {
 	case command.KindWrites:
+		o.marks = o.Applier.state.BulkLoad.Running()
 		for c := e.Writes(); c.Next(); {
 			out, err := o.write(c.Write)
 			if err != nil {
@@ -168,6 +170,8 @@ func (o *op) apply(e command.Entry, outcomes []kv.Outcome) ([]kv.Outcome, error)
 		err = o.forget(e.Body)
 	case command.KindSent:
 		err = o.sent(e.Body)
+	case command.KindLoad:
+		err = o.bulkLoad(e.Body)
 	}
 	return append(outcomes, kv.Outcome{Version: o.version}), err
 }
@@ -185,12 +189,14 @@ func (o *op) put(key, value []byte, expire uint32) {
 // leave stores a record with its header.
 func (o *op) leave(key, value []byte, h record.Header) {
 	o.made += len(value)
+	o.mark(key)
 	o.batch.PutHeader(key, h, value)
 	o.run.add(pending{key: key, value: value, expire: h.Expire, index: h.Index, timeMS: h.WriteTimeMS, origin: h.Origin})
 }
 
 // erase removes a record. key must stay unchanged until the run ends.
 func (o *op) erase(key []byte) {
+	o.mark(key)
 	if o.Applier.state.DeletesFrom > 0 {
 		o.bury(key)
 		return

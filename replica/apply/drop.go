@@ -82,8 +82,8 @@ func (o *op) wipe(w *kv.Wipe, out *kv.Outcome) error {
 
 // forgetDrops forgets those up to a version, once a sweep has deleted all that they hide.
 func (o *op) forgetDrops(version uint64) {
-	if old := o.Applier.state.Drops; old != nil && version > 0 && o.Applier.state.DeletesFrom == 0 { // else they tell what comes too late
-		o.setDrops(old.After(version))
+	if st := &o.Applier.state; st.Drops != nil && version > 0 && st.DeletesFrom == 0 && !st.BulkLoad.Running() { // else they tell what comes too late
+		o.setDrops(st.Drops.After(version))
 	}
 }
 

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/command"
@@ -84,6 +86,9 @@ func (o *op) bury(key []byte) {
 // duplicate takes over changes of another cluster. The shard's clock gets ahead of them, so that
 // what is written here later is later by the clocks, too.
 func (o *op) duplicate(w *kv.Duplicate, out *kv.Outcome) error {
+	if w.Sender == kv.SenderPegasus {
+		return o.fromPegasus(w)
+	}
 	o.keepDeletes()
 	err := w.Each(func(version uint64, c *feed.Change) error {
 		if c.Origin == (feed.Origin{}) {
@@ -91,25 +96,49 @@ func (o *op) duplicate(w *kv.Duplicate, out *kv.Outcome) error {
 		}
 		return o.takeOver(c)
 	})
+	if errors.Is(err, errTooManyRules) {
+		out.Status = kv.Invalid
+		return nil
+	}
 	if err == nil && len(w.Copied.To) > 0 {
 		err = o.clear(w, out)
 	}
 	return err
 }
 
+// fromPegasus carries out writes of Apache Pegasus. The feed marks them, so that they are not sent back.
+func (o *op) fromPegasus(w *kv.Duplicate) error {
+	o.changes.feed.FromPegasus = true
+	defer func() { o.changes.feed.FromPegasus = false }()
+	return w.Each(func(_ uint64, c *feed.Change) error {
+		if c.Kind == feed.Put {
+			o.store(c.Key, c.Value, c.Expire)
+		} else {
+			o.erase(c.Key)
+		}
+		return nil
+	})
+}
+
 func (o *op) takeOver(c *feed.Change) error {
-	if c.Kind == feed.Wipe {
+	switch c.Kind {
+	case feed.Wipe:
 		return o.takeWipe(c)
+	case feed.Drop:
+		return o.takeDrop(c)
 	}
 	h := record.Header{Expire: c.Expire, Index: o.version, WriteTimeMS: c.TimeMS, Origin: record.Origin(c.Origin)}
 	before, stands, existed, err := o.last(c.Key)
-	if err != nil || o.Applier.state.Drops.Outdates(c.Key, c.TimeMS) || stands && o.compare(&h, &before) <= 0 {
+	if err != nil || o.outdated(c) || stands && o.compare(&h, &before) <= 0 {
 		return err
 	}
 	o.advance(c.TimeMS + 1)
 	value, live := c.Value, c.Kind == feed.Put && !h.ExpiredAt(o.nowSec)
 	if !live { // it is remembered from now on, however long it was on its way
 		value, h.Expire = nil, o.nowSec
+	}
+	if err := o.reindexStored(c.Key, value, h.Expire); err != nil {
+		return err
 	}
 	if o.follow && (live || existed) {
 		o.changes.feed.From(c.Origin, c.TimeMS)
@@ -124,6 +153,33 @@ func (o *op) takeOver(c *feed.Change) error {
 	}
 	o.leave(c.Key, value, h)
 	return nil
+}
+
+// outdated reports whether a write of another cluster is older than a wipe or a drop of its record.
+func (o *op) outdated(c *feed.Change) bool {
+	drops := o.Applier.state.Drops
+	if drops == nil {
+		return false
+	}
+	r, err := row.Decode(c.Value) // only tables of model bins have drops of sets
+	return drops.Outdates(c.Key, c.TimeMS) || err == nil && drops.HidesRecord(c.Key, r.Set, 0, c.TimeMS)
+}
+
+// reindexStored is reindex for a record that has not been read yet.
+func (o *op) reindexStored(key, after []byte, expire uint32) error {
+	if o.Applier.state.Indexes == nil {
+		return nil
+	}
+	before, _, err := o.lookup(key)
+	if err == nil {
+		o.reindex(key, before.value, after, expire)
+	}
+	return err
+}
+
+// dropped reports whether the set of a visible record was dropped after its last write.
+func (o *op) dropped(key []byte, rec *found) bool {
+	return row.Dropped(o.Applier.state.Drops, key, rec.value, rec.index, rec.timeMS)
 }
 
 // compare says which of two writes of a record is the later one.
@@ -143,7 +199,7 @@ func (o *op) compare(a, b *record.Header) int {
 func (o *op) last(key []byte) (h record.Header, stands, exists bool, err error) {
 	if p, hit := o.run.find(key); hit {
 		h = record.Header{Expire: p.expire, Index: p.index, WriteTimeMS: p.timeMS, Origin: p.origin}
-		return h, !p.gone && !h.ExpiredAt(o.Applier.state.PurgeSec()), o.live(p), nil
+		return h, !p.gone && o.Applier.state.Remembers(h), o.live(p), nil
 	}
 	stored, found, err := o.state.Get(key, o.buf[:0])
 	if err != nil || !found {
@@ -154,7 +210,7 @@ func (o *op) last(key []byte) (h record.Header, stands, exists bool, err error) 
 		return h, false, false, fmt.Errorf("record %x: %w: %w", key, engine.ErrCorruption, err)
 	}
 	exists = !h.ExpiredAt(o.nowSec) && !o.Applier.state.Drops.Wiped(key, h.Index, h.WriteTimeMS)
-	return h, !h.ExpiredAt(o.Applier.state.PurgeSec()), exists, nil
+	return h, o.Applier.state.Remembers(h), exists, nil
 }
 
 // AppendCopied appends the last write of a stored record to a page of changes, also if the record
@@ -164,16 +220,20 @@ func AppendCopied(page, key, value []byte, h record.Header) []byte {
 	return c.AppendTo(page, h.Index)
 }
 
-// AppendWipes appends what was wiped among some slots to a page of changes, for a copy that begins
-// at a version.
-func AppendWipes(page []byte, d *kv.Drops, within key.Slots, version uint64) []byte {
-	d.EachWipe(func(r kv.WipeRule, beforeMS uint64, slots key.Slots) {
+// AppendRules appends what was wiped or dropped among some slots to a page of changes, for a copy
+// that begins at a version.
+func AppendRules(page []byte, d *kv.Drops, within key.Slots, version uint64) []byte {
+	add := func(kind feed.Kind, rule []byte, beforeMS uint64, slots key.Slots) {
 		slots = key.Slots{From: max(slots.From, within.From), To: min(slots.To, within.To)}
 		if slots.Valid() {
-			c := feed.Change{Kind: feed.Wipe, Key: r.AppendTo(nil), TimeMS: beforeMS, Slots: slots}
+			c := feed.Change{Kind: kind, Key: rule, TimeMS: beforeMS, Slots: slots}
 			page = c.AppendTo(page, version)
 		}
+	}
+	d.EachWipe(func(r kv.WipeRule, beforeMS uint64, slots key.Slots) {
+		add(feed.Wipe, r.AppendTo(nil), beforeMS, slots)
 	})
+	d.EachDrop(func(set string, beforeMS uint64, slots key.Slots) { add(feed.Drop, []byte(set), beforeMS, slots) })
 	return page
 }
 
@@ -183,15 +243,35 @@ func (o *op) takeWipe(c *feed.Change) error {
 	if err != nil {
 		return err
 	}
-	st := &o.Applier.state
-	next, _ := st.Drops.WithForeignWipe(rule, o.version+1, c.TimeMS, c.Slots)
-	if next == st.Drops {
+	next, ok := o.Applier.state.Drops.WithForeignWipe(rule, o.version+1, c.TimeMS, c.Slots)
+	return o.takeRule(c, next, ok)
+}
+
+// takeDrop hides what another cluster has dropped.
+func (o *op) takeDrop(c *feed.Change) error {
+	next, ok := o.Applier.state.Drops.WithForeign(c.Key, c.TimeMS, o.version+1, c.Slots)
+	return o.takeRule(c, next, ok)
+}
+
+// errTooManyRules ends a Duplicate, not the entry: the sender is told, and waits.
+var errTooManyRules = errors.New("too many wipes and drops")
+
+// takeRule puts the drops in force that a change has led to, if it did fit in.
+func (o *op) takeRule(c *feed.Change, next *kv.Drops, fits bool) error {
+	if !fits {
+		return errTooManyRules
+	}
+	if next == o.Applier.state.Drops {
 		return nil
 	}
 	o.advance(c.TimeMS + 1)
 	if o.follow {
 		o.changes.feed.From(c.Origin, c.TimeMS)
-		o.changes.feed.Wipe(c.Key, c.Slots)
+		if c.Kind == feed.Wipe {
+			o.changes.feed.Wipe(c.Key, c.Slots)
+		} else {
+			o.changes.feed.Drop(c.Key, c.TimeMS, c.Slots)
+		}
 	}
 	o.setDrops(next)
 	return nil
@@ -219,10 +299,11 @@ func (o *op) clear(w *kv.Duplicate, out *kv.Outcome) error {
 		if rec.origin.Table == w.Table {
 			had = rec.timeMS < w.Copied.BeganMS
 		}
-		if _, there := slices.BinarySearchFunc(copied, k, bytes.Compare); there || !had {
+		if _, there := slices.BinarySearchFunc(copied, k, bytes.Compare); there || !had || o.dropped(k, &rec) {
 			return true, nil
 		}
 		k = o.run.keep(func(b []byte) []byte { return append(b, k...) })
+		o.reindex(k, rec.value, nil, 0)
 		from, at := record.Origin{Table: w.Table}, w.Copied.BeganMS-1
 		if o.follow {
 			o.changes.feed.From(feed.Origin(from), at)

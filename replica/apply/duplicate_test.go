@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/command"
@@ -33,6 +35,7 @@ type clusters struct {
 	twins   map[*replica]*replica // the same log, compacted at other times
 	nowMS   uint64
 	senders []*sender
+	model   kv.Sender
 	cut     *sender // sends nothing at present
 }
 
@@ -44,7 +47,7 @@ func newClusters(t *testing.T, seed uint64, count int) *clusters {
 		c.tables = append(c.tables, r)
 		c.twins[r] = newReplica(t)
 		c.twins[r].Number = r.Number
-		r.Remember(NewKnown(1 << 20))
+		r.Remember(NewKnown(4 << 10))
 	}
 	for _, from := range c.tables {
 		for _, to := range c.tables {
@@ -72,6 +75,10 @@ func (c *clusters) write(r *replica) {
 	expire := uint32(0)
 	if c.random.IntN(3) == 0 {
 		expire = record.SecondsAt(c.nowMS) + uint32(c.random.IntN(4))
+	}
+	if c.model == kv.SenderBins {
+		c.writeBins(r)
+		return
 	}
 	var w kv.Write
 	switch c.random.IntN(12) {
@@ -121,6 +128,7 @@ func (c *clusters) step(s *sender) {
 
 func (c *clusters) deliver(s *sender, d kv.Duplicate) {
 	if len(d.Page) > 0 || len(d.Copied.To) > 0 {
+		d.Sender = c.model
 		require.True(c.t, d.Valid())
 		require.Nil(c.t, c.run(s.to, command.KindWrites, nil, &d).Next)
 	}
@@ -144,7 +152,7 @@ func (c *clusters) copy(s *sender) {
 	st := s.from.State()
 	s.at, s.untilMS = st.Version(), st.ClockMS
 	known := c.back(s).at
-	c.deliver(s, kv.Duplicate{Table: s.from.Number, Slots: key.AllSlots, Page: AppendWipes(nil, st.Drops, key.AllSlots, st.Version())})
+	c.deliver(s, kv.Duplicate{Table: s.from.Number, Slots: key.AllSlots, Page: AppendRules(nil, st.Drops, key.AllSlots, st.Version())})
 	it, err := s.from.engine.NewIter(engine.IterOptions{Upper: engine.InternalPrefix})
 	require.NoError(c.t, err)
 	defer it.Close()
@@ -156,7 +164,7 @@ func (c *clusters) copy(s *sender) {
 		for i := range page.Len() {
 			h, value, err := record.Decode(page.Value(i))
 			require.NoError(c.t, err)
-			if !st.Drops.Wiped(page.Key(i), h.Index, h.WriteTimeMS) {
+			if st.Remembers(h) && !row.Dropped(st.Drops, page.Key(i), value, h.Index, h.WriteTimeMS) {
 				d.Page = AppendCopied(d.Page, page.Key(i), value, h)
 			}
 			upper = append(append([]byte{}, page.Key(i)...), 0)
@@ -189,7 +197,7 @@ func (r *replica) records(sec uint32, exactly bool) map[string]string {
 		for i := range p.Len() {
 			h, value, err := record.Decode(p.Value(i))
 			require.NoError(r.t, err)
-			if !h.ExpiredAt(sec) && !r.State().Drops.Wiped(p.Key(i), h.Index, h.WriteTimeMS) {
+			if !h.ExpiredAt(sec) && !row.Dropped(r.State().Drops, p.Key(i), value, h.Index, h.WriteTimeMS) {
 				all[fmt.Sprintf("%q", p.Key(i))] = fmt.Sprintf("%s until %d", value, h.Expire)
 				if exactly {
 					all[fmt.Sprintf("%q", p.Key(i))] = fmt.Sprintf("%s %+v", value, h)
@@ -202,10 +210,16 @@ func (r *replica) records(sec uint32, exactly bool) map[string]string {
 // TestDuplicatesEndEqual: whatever is written where, sent late, again, or not for longer than deletes
 // are kept, all tables have the same records once everything is sent.
 func TestDuplicatesEndEqual(t *testing.T) {
+	t.Run("records", func(t *testing.T) { endEqual(t, kv.SenderRecords, 600) })
+	t.Run("bins", func(t *testing.T) { endEqual(t, kv.SenderBins, 300) })
+}
+
+func endEqual(t *testing.T, model kv.Sender, histories int) {
 	left := 0
-	for seed := range uint64(400) {
+	for seed := range uint64(histories) {
 		c := newClusters(t, seed, 2+int(seed%2))
-		for range 300 {
+		c.model = model
+		for range []int{20, 40, 80, 20, 300}[seed%5] { // in a long history later writes repair what went wrong
 			c.nowMS += uint64(c.random.IntN(3)) * uint64(c.random.IntN(800))
 			switch s := c.senders[c.random.IntN(len(c.senders))]; c.random.IntN(10) {
 			case 0, 1, 2, 3:
@@ -248,7 +262,7 @@ func TestDuplicatesEndEqual(t *testing.T) {
 			require.Equal(t, c.tables[0].records(sec, false), r.records(sec, false), "seed %d, table %d", seed, r.Number)
 		}
 	}
-	require.Greater(t, left, 400, "there was something to compare")
+	require.Greater(t, left, histories, "there was something to compare")
 }
 
 // settled: what is left to send are entries that changed nothing.
@@ -306,4 +320,87 @@ func TestCopyDeletes(t *testing.T) {
 		c.step(back)
 	}
 	require.Equal(t, a.records(sec, false), b.records(sec, false))
+}
+
+// countIn adds one to a record of named values.
+func countIn(slot byte, set string) *kv.Operate {
+	return &kv.Operate{Key: fmt.Appendf([]byte{slot, 0}, "%-20s", set), Set: []byte(set), Ops: []byte(addOne)}
+}
+
+func (c *clusters) writeBins(r *replica) {
+	w := countIn(byte(c.random.IntN(3)), pick(c.random, "a", "b"))
+	switch c.random.IntN(10) {
+	case 0:
+		c.run(r, command.KindWrites, nil, w, &kv.Drop{Slots: key.AllSlots, Set: []byte(pick(c.random, "", "a", "b"))}, countIn(0, "a"))
+		return
+	case 1, 2:
+		w.Mode, w.Ops = kv.RemoveRecord, nil
+	case 3:
+		w.TTL = 2
+	}
+	c.run(r, command.KindWrites, nil, w)
+}
+
+// fromBins is a change of another cluster, made at a second.
+func fromBins(sec uint32, c feed.Change) kv.Write {
+	c.TimeMS = stampAt(sec)
+	return &kv.Duplicate{Sender: kv.SenderBins, Table: 9, Slots: key.AllSlots, Page: c.AppendTo(nil, uint64(sec))}
+}
+
+// counterAt is the change by which the record of a slot has a count.
+func counterAt(t *testing.T, slot byte, n int) feed.Change {
+	r, w := newReplica(t), countIn(slot, "few")
+	for range n {
+		r.do(w)
+	}
+	stored, _, err := r.engine.Get(w.Key, nil)
+	require.NoError(t, err)
+	return feed.Change{Kind: feed.Put, Key: w.Key, Value: stored[record.HeaderLen:]}
+}
+
+func TestDuplicatesAreIndexed(t *testing.T) {
+	r := newReplica(t)
+	r.do(&kv.Index{Slots: key.AllSlots, Do: kv.IndexAdd, Def: bins.Index{Set: "few", Bin: "n", Type: bins.ParticleInteger}})
+	r.do(fromBins(now+1, counterAt(t, 0, 1)))
+	r.do(fromBins(now+3, counterAt(t, 0, 3)))
+	r.do(fromBins(now+2, counterAt(t, 0, 2)))
+	require.Equal(t, []string{fmt.Sprintf("3 %-20s", "few")}, entriesOf(t, r.engine))
+	r.do(fromBins(now+4, feed.Change{Kind: feed.Remove, Key: countIn(0, "few").Key}))
+	require.Empty(t, entriesOf(t, r.engine))
+}
+
+func TestForeignDrop(t *testing.T) {
+	r := newReplica(t)
+	r.at(now, countIn(0, "few"), countIn(1, "few"), countIn(0, "other"))
+	r.do(fromBins(now+2, feed.Change{Kind: feed.Drop, Key: []byte("few"), Slots: key.Slots{To: 256}}))
+	require.Len(t, r.records(now+9, false), 2, "other slots and sets stay")
+	reloaded, err := Load(r.engine, key.AllSlots)
+	require.NoError(t, err)
+	require.Equal(t, r.State().Drops.Digest(), reloaded.Drops.Digest())
+
+	r.do(fromBins(now+1, counterAt(t, 0, 1)))
+	require.Len(t, r.records(now+9, false), 2, "a write from before the drop comes too late")
+
+	dropped := command.Change{Key: countIn(0, "few").Key, Index: 1, WriteTimeMS: stampAt(now)}
+	r.run(sweepEntry(now+5, command.Sweep{Next: command.Pass{Done: true}, Changes: []command.Change{dropped}}))
+	r.do(fromBins(now+3, counterAt(t, 0, 1)))
+	require.Len(t, r.records(now+9, false), 3, "giving the space back is no new delete")
+}
+
+// Deletes of the second in which a duplication began did not count, and older writes brought the records back.
+func TestDeleteInTheFirstSecond(t *testing.T) {
+	c := newClusters(t, 1, 2)
+	a, b := c.tables[0], c.tables[1] // the clock of b is ahead
+	c.step(c.senders[0])
+	c.step(c.senders[1])
+	c.run(a, command.KindWrites, nil, put("h", "s", "older", 0))
+	c.nowMS += 10
+	c.run(b, command.KindWrites, nil, put("h", "s", "newer", 0), remove("h", "s"))
+	for _, s := range c.senders {
+		for s.at < s.from.State().Version() {
+			c.step(s)
+		}
+	}
+	require.Empty(t, a.records(now, false))
+	require.Empty(t, b.records(now, false))
 }

@@ -57,6 +57,8 @@ type State struct {
 	Drops *kv.Drops
 	// Indexes are those of a table of model bins, written like Drops.
 	Indexes *kv.Indexes
+	// BulkLoad is the last one, written like Drops.
+	BulkLoad BulkLoad
 }
 
 // stateKey sorts behind the keys of all records.
@@ -97,6 +99,9 @@ func Load(r Reader, made key.Slots) (State, error) {
 	}
 	if st.Drops, err = loadDrops(r); err == nil {
 		st.Indexes, err = loadIndexes(r)
+	}
+	if err == nil {
+		st.BulkLoad, err = readBulkLoad(r)
 	}
 	return st, err
 }
@@ -147,3 +152,7 @@ func (s State) PurgeSec() uint32 {
 	}
 	return record.SecondsAt(max(s.DeletesFrom, s.ClockMS-min(s.ClockMS, KeepDeletesMS)))
 }
+
+// Remembers reports whether every replica still has a write, also if it has expired or is a delete; see
+// record.Droppable. Only these may be sent in a copy, or they would win there and not here.
+func (s State) Remembers(h record.Header) bool { return h.Expire == 0 || h.Expire >= s.PurgeSec() }

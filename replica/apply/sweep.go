@@ -68,13 +68,18 @@ func (o *op) change(c command.Change) error {
 	case err != nil || !ok || rec.index != c.Index || rec.timeMS != c.WriteTimeMS:
 		return err
 	case c.Expire == 0: // also what clients do not see
-		visible := o.visible(c.Key, &rec)
+		// A tombstone for a dropped record would be a new delete to other clusters, and undo what
+		// they have written since the drop.
+		visible := o.visible(c.Key, &rec) && (o.Applier.state.DeletesFrom == 0 || !o.dropped(c.Key, &rec))
 		o.reindex(c.Key, rec.value, nil, 0)
 		if visible {
 			o.erase(c.Key)
-		} else {
-			o.purge(c.Key)
+			return nil
 		}
+		if o.follow {
+			o.facts.swap(c.Key, true, 0)
+		}
+		o.purge(c.Key)
 	case o.visible(c.Key, &rec):
 		// The looked-up value is the next lookup's memory; the overlay needs it until
 		// the run ends.

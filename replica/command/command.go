@@ -166,6 +166,8 @@ func (e Entry) check() (err error) {
 		_, err = DecodeForget(e.Body)
 	case KindSent:
 		_, err = DecodeSent(e.Body)
+	case KindLoad:
+		err = checkLoad(e.Body)
 	case KindNoop, KindCompare, KindClockBack:
 		if len(e.Body) > 0 {
 			err = fmt.Errorf("%w: %v with %d bytes", ErrCorrupt, e.Kind, len(e.Body))

@@ -30,11 +30,13 @@ const (
 	// KindSent notes how far the changes have got that another cluster is sent; the body is
 	// that of Sent.AppendTo.
 	KindSent Kind = 8
+	// KindLoad is a step of a bulk load; the body is that of Load.AppendTo.
+	KindLoad Kind = 9
 )
 
 var kindNames = [...]string{
 	KindWrites: "writes", KindNoop: "noop", KindSplit: "split", KindSweep: "sweep", KindCompare: "compare", KindClockBack: "clock_back",
-	KindForget: "forget", KindSent: "sent",
+	KindForget: "forget", KindSent: "sent", KindLoad: "load",
 }
 
 // String is the name for logs.

@@ -53,6 +53,11 @@ func (c *Console) duplications([]string) (string, error) {
 	return string(text), err
 }
 
+func (c *Console) bulkLoads([]string) (string, error) {
+	text, err := json.Marshal(c.o.Host.BulkLoads())
+	return string(text), err
+}
+
 // hotKeysShown per replica and kind.
 const hotKeysShown = 5
 
@@ -176,7 +181,7 @@ func (c *Console) manualCompaction(w http.ResponseWriter, r *http.Request) {
 	obs.WriteJSON(w, http.StatusOK, map[string]any{"status": status})
 }
 
-// duplication: no table of this release is duplicated.
+// duplication is empty: Pegasus counts in log entries of partitions, replica.duplications in seconds.
 func (c *Console) duplication(w http.ResponseWriter, r *http.Request) {
 	if id, ok := tableParameter(w, r, "appid"); ok {
 		if _, err := c.replicas([]string{strconv.Itoa(int(id))}); err != nil {

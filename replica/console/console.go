@@ -53,6 +53,7 @@ func (c *Console) Register(r *remotecmd.Registry) {
 		{Name: "replica.query-compact", Args: "[table[.shard]...]", Help: "state of manual compactions", Run: c.queryCompact},
 		{Name: "replica.query-app-envs", Args: "[table[.shard]...]", Help: "envs in force, per replica", Run: c.queryEnvs},
 		{Name: "replica.hot-keys", Args: "[table[.shard]...]", Help: "hottest hash keys of the last seconds, per replica", Run: c.hotKeys},
+		{Name: "replica.bulk-loads", Args: "", Help: "how far the shards led here are with their bulk loads", Run: c.bulkLoads},
 		{Name: "replica.duplications", Args: "", Help: "how far the shards led here are that are sent to other clusters", Run: c.duplications},
 		{Name: "replica.rates", Args: "[table[.shard]...]", Help: "requests and bytes per second of replicas, busiest first", Run: c.rates},
 		{Name: "replica.heat", Args: "minutes [table]", Help: "requests of the last minutes, up to a day, by table, or by ranges of one", Run: c.heat},

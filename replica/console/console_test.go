@@ -24,6 +24,7 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/remotecmd"
 	"github.com/arionkv/arion/replica/archive"
+	"github.com/arionkv/arion/replica/bulkload"
 	"github.com/arionkv/arion/replica/compact"
 	"github.com/arionkv/arion/replica/duplicate"
 	"github.com/arionkv/arion/replica/host"
@@ -56,7 +57,7 @@ func newConsole(t *testing.T) *Console {
 		Clock: clock.New(clock.Options{Log: log}), Publish: func([]*arion.ReplicaReport) {}, Throttles: throttles,
 		Life:        host.Life{Log: func() uint64 { return 0 }},
 		Compactions: compact.NewRunner(log, time.Now), Sweeps: sweep.NewRunner(log), Archives: archive.New(nil, log), Indexes: index.NewRunner(log),
-		Duplicates: duplicate.New(time.Now, log),
+		Duplicates: duplicate.New(time.Now, "", log), BulkLoads: bulkload.New(bulkload.Options{Log: log}),
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, h.Close()) })

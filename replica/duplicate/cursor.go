@@ -20,6 +20,8 @@ type cursor struct {
 	// then.
 	Copying bool   `json:",omitempty"`
 	From    []byte `json:",omitempty"`
+	// Anew says, before Table is known, that this is not the first beginning: a copy is due.
+	Anew bool `json:",omitempty"`
 	// BeganMS is when the copy began, and Places are where it went.
 	BeganMS uint64  `json:",omitempty"`
 	Places  []place `json:",omitempty"`

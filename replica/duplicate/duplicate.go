@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/wait"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -36,6 +37,14 @@ type Source interface {
 	PushClock(done func(error))
 	ReadBarrier(done func(error))
 	Slots() key.Slots
+	Unlocked() bool
+}
+
+// remote is the table that takes over. *client.Table is one.
+type remote interface {
+	Duplicate(ctx context.Context, slot uint16, sender uint64, changes *kv.Duplicate) (client.Duplicated, error)
+	DuplicateToPegasus(ctx context.Context, clusterID int8, changes []feed.Change) error
+	Partitions(ctx context.Context) (int, error)
 }
 
 // Target is a shard whose changes are to be sent.
@@ -43,6 +52,7 @@ type Target struct {
 	Number uint64 // of the table
 	Table  string
 	Shard  int32
+	Model  setting.Model
 	To     setting.Duplication
 	// Ends says that the table denies writes: somebody may wait for the last of them to be sent.
 	Ends   bool
@@ -60,9 +70,10 @@ func (t *Target) id() id { return id{t.Number, t.Shard, t.To.ID, t.Source} }
 
 // Runner sends. Make it with New, close it.
 type Runner struct {
-	certs string
-	now   func() time.Time
-	log   *logrus.Entry
+	certs   string
+	now     func() time.Time
+	log     *logrus.Entry
+	connect func(context.Context, *setting.Duplication) (remote, error)
 
 	done    sync.WaitGroup
 	mu      sync.Mutex
@@ -72,7 +83,9 @@ type Runner struct {
 
 // New makes a Runner. now is the node's clock, certs the directory with certificates for other clusters.
 func New(now func() time.Time, certs string, log *logrus.Entry) *Runner {
-	return &Runner{certs: certs, now: now, log: log, running: map[id]*sending{}, clients: map[string]*client.Client{}}
+	r := &Runner{certs: certs, now: now, log: log, running: map[id]*sending{}, clients: map[string]*client.Client{}}
+	r.connect = r.table
+	return r
 }
 
 // Tick says what is to be sent from now on.
@@ -87,6 +100,7 @@ func (r *Runner) Tick(targets []Target) {
 			ctx, cancel := context.WithCancel(context.Background())
 			s := &sending{Target: t, runner: r, cancel: cancel, status: ops.Duplication{
 				Table: t.Table, Shard: t.Shard, ID: t.To.ID, To: strings.Join(t.To.Metas, ","), As: t.To.Table, State: ops.DuplicationStarts,
+				UntilMS: uint64(r.now().UnixMilli()),
 			}}
 			r.running[i] = s
 			r.done.Go(func() { s.run(ctx) })
@@ -177,7 +191,7 @@ func certificate(below, name string) (dir string, err error) {
 }
 
 // table finds the table that takes over. All shards share a client.
-func (r *Runner) table(ctx context.Context, d *setting.Duplication) (*client.Table, error) {
+func (r *Runner) table(ctx context.Context, d *setting.Duplication) (remote, error) {
 	name := cluster(d)
 	r.mu.Lock()
 	c := r.clients[name]
@@ -228,6 +242,8 @@ const (
 	maxBehind = apply.KeepDeletesMS / 2 * time.Millisecond
 	// letIn is more than a write takes from the check whether the table denies it to the log.
 	letIn = time.Second
+	// probeEvery is how often an idle sender checks that the other table is still the same one.
+	probeEvery = 10 * time.Second
 	// look is how often a caught-up sender notes that it is.
 	look = 500 * time.Millisecond
 )
@@ -256,7 +272,7 @@ func (s *sending) run(ctx context.Context) {
 			continue
 		case errors.As(err, &anew):
 			log.WithField("reason", anew.why).Info("table is copied anew to another cluster")
-			s.cursor, s.loaded = cursor{}, true
+			s.cursor = cursor{Anew: true}
 			continue
 		case !failing:
 			log.WithError(err).Warn("changes are not sent to another cluster, they wait")
@@ -267,18 +283,14 @@ func (s *sending) run(ctx context.Context) {
 }
 
 func (s *sending) step(ctx context.Context) error {
-	to, err := s.runner.table(ctx, &s.To)
+	if err := s.loadCursor(ctx); err != nil {
+		return err
+	}
+	to, err := s.runner.connect(ctx, &s.To)
 	if err != nil {
 		return err
 	}
 	s.to = to
-	if !s.loaded {
-		b, err := s.Source.Sent(s.To.ID)
-		if err != nil {
-			return err
-		}
-		s.cursor, s.loaded = decodeCursor(b), true
-	}
 	switch {
 	case s.cursor.Table == 0:
 		return s.begin(ctx)
@@ -286,6 +298,19 @@ func (s *sending) step(ctx context.Context) error {
 		return s.copy(ctx)
 	}
 	return s.follow(ctx)
+}
+
+// loadCursor reads where the last leader was, once this one has applied all of its log.
+func (s *sending) loadCursor(ctx context.Context) error {
+	if s.loaded {
+		return nil
+	}
+	if err := wait.Callback(ctx, s.Source.ReadBarrier); err != nil {
+		return err
+	}
+	b, err := s.Source.Sent(s.To.ID)
+	s.cursor, s.loaded = decodeCursor(b), err == nil
+	return err
 }
 
 // note writes the cursor down and waits until that is in the log.

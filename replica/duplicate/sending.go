@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/shard"
 )
@@ -19,14 +20,15 @@ import (
 // sending is a shard whose changes are sent. All but the status is of one goroutine.
 type sending struct {
 	Target
-	runner  *Runner
-	cancel  context.CancelFunc
-	to      *client.Table
-	cursor  cursor
-	loaded  bool
-	news    bool // something was sent since the cursor was written down
-	notedAt time.Time
-	places  []client.Duplicated // shards that take over, in order; none = to be asked for
+	runner   *Runner
+	cancel   context.CancelFunc
+	to       remote
+	cursor   cursor
+	loaded   bool
+	news     bool // something was sent since the cursor was written down
+	notedAt  time.Time
+	probedAt time.Time
+	places   []client.Duplicated // shards that take over, in order; none = to be asked for
 
 	mu     sync.Mutex
 	status ops.Duplication
@@ -43,7 +45,7 @@ func (s *sending) told(now time.Time) ops.Duplication {
 	defer s.mu.Unlock()
 	d := s.status
 	d.Slots, d.BehindMS = slots, max(0, now.UnixMilli()-int64(d.UntilMS))
-	d.Drained = s.end == endSent
+	d.Drained = s.end == endSent && d.State == ops.DuplicationFollows && d.Error == ""
 	return d
 }
 
@@ -76,9 +78,19 @@ func (s *sending) finish(ctx context.Context) {
 	switch {
 	case at == endApplied:
 		s.reach(endSent)
-	case at == endDenied && since > letIn && wait.Callback(ctx, s.Source.PushClock) == nil:
-		s.reach(endApplied) // this entry, and so all that were proposed before
+	case at == endDenied && since > letIn && s.settled(ctx):
+		s.reach(endApplied)
 	}
+}
+
+// settled reports whether all writes are in the feed that were proposed so far, those of transactions
+// included, which appear when their locks go.
+func (s *sending) settled(ctx context.Context) bool {
+	if wait.Callback(ctx, s.Source.PushClock) != nil || !s.Source.Unlocked() {
+		wait.Sleep(ctx, look) // or the entry itself would wake the sender at once
+		return false
+	}
+	return wait.Callback(ctx, s.Source.PushClock) == nil
 }
 
 func (s *sending) reach(e end) {
@@ -94,7 +106,9 @@ func (s *sending) tell(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.at = s.cursor
-	s.status.UntilMS, s.status.Error = s.cursor.UntilMS, ""
+	if s.status.Error = ""; s.cursor.UntilMS > 0 {
+		s.status.UntilMS = s.cursor.UntilMS
+	}
 	switch {
 	case err != nil:
 		s.status.Error = err.Error()
@@ -119,6 +133,7 @@ func (s *sending) ask(ctx context.Context) error {
 	if len(s.places) > 0 {
 		return nil
 	}
+	var places []client.Duplicated // all or none: changes without a place would be left out
 	slots := s.Source.Slots()
 	for slot := slots.From; slot < slots.To; {
 		d, err := s.to.Duplicate(ctx, uint16(slot), s.Number, nil)
@@ -128,11 +143,36 @@ func (s *sending) ask(ctx context.Context) error {
 		if d.Table == s.Number {
 			return errItself
 		}
-		s.places = append(s.places, d)
+		places = append(places, d)
 		slot = max(d.Slots.To, slot+1)
 	}
+	s.places = places
 	return nil
 }
+
+// probe notices, while nothing is sent, that the other table is away or was replaced. Before a
+// switch it asks each time.
+func (s *sending) probe(ctx context.Context) error {
+	s.mu.Lock()
+	last := s.end == endApplied
+	s.mu.Unlock()
+	if s.To.ToPegasus() || !last && s.runner.now().Sub(s.probedAt) < probeEvery {
+		return nil
+	}
+	s.places = nil
+	if err := s.ask(ctx); err != nil {
+		return err
+	}
+	for i := range s.places {
+		if !s.cursor.fits(&s.places[i]) {
+			return errReplaced
+		}
+	}
+	s.probedAt = s.runner.now()
+	return nil
+}
+
+var errReplaced = errAnew{"the table there is another one, or was recovered from a replica that lacked some"}
 
 // begin notes where changes begin that are not in the copy. From the first note on deletes are
 // remembered.
@@ -144,16 +184,23 @@ func (s *sending) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.places = nil
-	if err := s.ask(ctx); err != nil {
-		return err
+	next := cursor{Table: pegasusTable, At: now.At, BeganMS: now.UntilMS, UntilMS: now.UntilMS, Copying: !s.To.NoCopy || s.cursor.Anew}
+	if !s.To.ToPegasus() {
+		s.places = nil
+		if err := s.ask(ctx); err != nil {
+			return err
+		}
+		next.Table = s.places[0].Table
+		for _, d := range s.places {
+			next.Places = append(next.Places, place{d.Slots, d.History, d.Known})
+		}
 	}
-	next := cursor{Table: s.places[0].Table, At: now.At, BeganMS: now.UntilMS, UntilMS: now.UntilMS, Copying: true}
-	for _, d := range s.places {
-		next.Places = append(next.Places, place{d.Slots, d.History, d.Known})
-	}
+	before := s.cursor
 	s.cursor = next
-	return s.note(ctx)
+	if err = s.note(ctx); err != nil {
+		s.cursor = before // it has not begun before the next leader would know
+	}
+	return err
 }
 
 func (s *sending) copy(ctx context.Context) error {
@@ -204,6 +251,9 @@ func (s *sending) follow(ctx context.Context) error {
 		}
 	}
 	if caughtUp {
+		if err := s.probe(ctx); err != nil {
+			return err
+		}
 		s.tell(nil)
 		s.finish(ctx)
 		select {
@@ -227,6 +277,9 @@ func (s *sending) send(ctx context.Context, page []byte, part *shard.Part) error
 	if len(page) == 0 && part == nil {
 		return nil
 	}
+	if s.To.ToPegasus() {
+		return s.sendToPegasus(ctx, page, part != nil)
+	}
 	if err := s.ask(ctx); err != nil {
 		return err
 	}
@@ -235,17 +288,26 @@ func (s *sending) send(ctx context.Context, page []byte, part *shard.Part) error
 	if part != nil { // all that it has: what is not in it counts as deleted
 		own = key.AllSlots
 	}
+	err := eachLast(page, func(version uint64, c *feed.Change) error { return s.sort(ctx, requests, own, version, c, part != nil) })
+	if err != nil {
+		return err
+	}
+	return s.deliver(ctx, requests)
+}
+
+// eachLast calls visit for the changes of a page, see feed.ReadLast.
+func eachLast(page []byte, visit func(version uint64, c *feed.Change) error) error {
 	for rest := page; len(rest) > 0; {
 		version, batch, behind, err := feed.CutBatch(rest)
 		if err == nil {
-			err = feed.ReadLast(batch, func(c *feed.Change) error { return s.sort(ctx, requests, own, version, c, part != nil) })
+			err = feed.ReadLast(batch, func(c *feed.Change) error { return visit(version, c) })
 		}
 		if err != nil {
 			return err
 		}
 		rest = behind
 	}
-	return s.deliver(ctx, requests)
+	return nil
 }
 
 // requests makes an empty one for each shard.
@@ -254,6 +316,9 @@ func (s *sending) requests(part *shard.Part) []request {
 	for i, d := range s.places {
 		r := &all[i]
 		r.to, r.Table, r.Slots = d, s.Number, d.Slots
+		if s.Model == setting.ModelBins {
+			r.Sender = kv.SenderBins
+		}
 		if part == nil {
 			continue
 		}
@@ -280,11 +345,14 @@ func (s *sending) sort(ctx context.Context, requests []request, own key.Slots, v
 	if c.Origin.Table == s.cursor.Table && !copied {
 		return nil
 	}
+	if s.Model == setting.ModelBins && c.Kind == feed.Put && len(c.Value) == 0 {
+		c.Kind = feed.Remove // a tombstone in a copy: no record of this model is empty
+	}
 	full := false
 	for i := range requests {
 		r := &requests[i]
 		switch c.Kind {
-		case feed.Wipe:
+		case feed.Wipe, feed.Drop:
 			clipped := *c
 			clipped.Slots = key.Slots{From: max(c.Slots.From, r.Slots.From, own.From), To: min(c.Slots.To, r.Slots.To, own.To)}
 			if clipped.Slots.Valid() {
@@ -331,7 +399,7 @@ func (s *sending) request(ctx context.Context, r *request) error {
 			return err
 		}
 		if !s.cursor.fits(&d) {
-			return errAnew{"the table there is another one, or was recovered from a replica that lacked some"}
+			return errReplaced
 		}
 		if len(d.Next) == 0 {
 			return nil

@@ -30,6 +30,9 @@ func needs(op load.Op) auth.Rights {
 // forbidden makes the checks that cost nothing, in the order that clients know.
 func (p *Pass) forbidden() error {
 	write, deny := p.Op.Write(), p.table.Settings.Deny
+	if write && deny.Writes && p.endsTransaction() {
+		deny.Writes = false
+	}
 	switch {
 	case p.Model != p.table.Settings.Model:
 		return errModel
@@ -45,6 +48,17 @@ func (p *Pass) forbidden() error {
 		return kv.ErrBusy
 	}
 	return nil
+}
+
+// endsTransaction reports whether a write only carries out or forces the decision of a transaction. A
+// table that denies writes takes these, or a commit that was acknowledged would stay half done.
+func (p *Pass) endsTransaction() bool {
+	if p.Model != setting.ModelBins {
+		return false
+	}
+	w, _ := p.caller.Write() // one that is none is denied
+	s, ok := w.(*kv.TxnStep)
+	return ok && !s.Do.Writes() && s.Do != kv.TxnOpen && s.Do != kv.TxnExtend && s.Do != kv.TxnCommit
 }
 
 // misplaced says that a get looks for a key where the client's partition does not have it,

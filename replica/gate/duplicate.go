@@ -2,11 +2,14 @@ package gate
 
 import (
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/shard"
@@ -39,11 +42,13 @@ func (g *Gate) Duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 	}
 	out := Duplicated{Place: r.Place(), Known: g.host.Known(r, sender)}
 	switch now := r.NowMS(); {
-	case r.Table().Settings.Model != 0:
-		err = fmt.Errorf("%w: only tables of model records are duplicated", kv.ErrInvalid)
 	case w == nil:
 		done(out, nil)
 		return
+	case !takes(r.Table().Settings.Model, w.Sender):
+		err = errOtherModel
+	case w.Sender == kv.SenderBins && w.Each(checkRow) != nil:
+		err = fmt.Errorf("%w: %w", kv.ErrInvalid, row.ErrMalformed)
 	case g.host.Disk().Full():
 		err = kv.ErrNoSpace
 	case w.LatestMS() > now+uint64(maxAhead.Milliseconds()):
@@ -55,53 +60,55 @@ func (g *Gate) Duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 	}
 	r.Load.Count(load.MultiPut, len(w.Page))
 	r.Write(w, func(o kv.Outcome, err error) {
+		if err == nil && o.Status != kv.OK {
+			err = fmt.Errorf("%w: the shard holds too many wipes or drops", kv.ErrBusy)
+		}
 		out.Next = o.Next
 		done(out, err)
 	})
 }
 
-// WriteAll takes over writes of a cluster that tells requests, in their order. Unlike those of clients
-// they are let in where the table denies writes.
-func (g *Gate) WriteAll(who *auth.Caller, table, partition int32, all []kv.Write, done func(error)) {
+// DuplicateFromPegasus takes over a page of puts and removes for a partition, all or none.
+func (g *Gate) DuplicateFromPegasus(who *auth.Caller, table, partition int32, page []byte, done func(error)) {
 	route := g.host.Route(table)
 	if route == nil || !route.Slots(partition).Valid() {
 		done(g.Hidden(who))
 		return
 	}
-	size := 0
-	for _, w := range all {
-		size += w.Size()
-	}
-	r, err := g.receiver(who, table, uint16(route.Slots(partition).From), size)
-	switch {
-	case err != nil:
-	case r.Table().Settings.Model != 0:
-		err = errModel
-	case g.host.Disk().Full():
-		err = kv.ErrNoSpace
-	}
-	if err != nil || len(all) == 0 {
+	slot := uint16(route.Slots(partition).From)
+	r, _, err := g.leader(who, auth.Write, table, slot)
+	if err != nil {
 		done(err)
 		return
 	}
-	var mu sync.Mutex
-	left := len(all)
-	one := func(_ kv.Outcome, failed error) {
-		mu.Lock()
-		if err == nil {
-			err = failed
-		}
-		left--
-		last := left == 0
-		mu.Unlock()
-		if last {
-			done(err)
-		}
+	w := &kv.Duplicate{Sender: kv.SenderPegasus, Slots: r.Slots(), Page: page}
+	if !w.Valid() {
+		done(fmt.Errorf("%w: the records are not all of partition %d; the table needs the partition count that it has on Pegasus", kv.ErrInvalid, partition))
+		return
 	}
-	for _, w := range all {
-		r.Load.Count(load.MultiPut, w.Size())
-		r.Write(w, one)
+	g.Duplicate(who, table, slot, 0, w, func(_ Duplicated, err error) { done(err) })
+}
+
+var (
+	errOtherModel = fmt.Errorf("%w: the two tables differ in their "+setting.ModelName, kv.ErrInvalid)
+	errNoWipe     = fmt.Errorf("%w: the table is duplicated to Apache Pegasus, which has no wipes; delete the records one by one", kv.ErrInvalid)
+)
+
+// takes reports whether a table of a model can hold the records of a sender.
+func takes(m setting.Model, s kv.Sender) bool {
+	return m != setting.ModelOrdered && (m == setting.ModelBins) == (s == kv.SenderBins)
+}
+
+// checkRow refuses a value that a later write of the record would take for a damaged disk.
+func checkRow(_ uint64, c *feed.Change) error {
+	if c.Kind != feed.Put {
+		return nil
 	}
+	r, err := row.Decode(c.Value)
+	if err == nil && !bins.Each(r.Bins, func([]byte, byte, []byte) {}) {
+		err = row.ErrMalformed
+	}
+	return err
 }
 
 // receiver is the leader that takes so many bytes from another cluster, whose user must be allowed to

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"slices"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -120,6 +121,9 @@ func (p *Pass) find() (err error) {
 		if p.write, err = p.caller.Write(); err == nil {
 			if w, ok := p.write.(*kv.Wipe); ok { // which only now is known to be about this shard
 				w.Slots = p.slots
+				if slices.ContainsFunc(p.table.Settings.Duplicates, setting.Duplication.ToPegasus) {
+					return errNoWipe
+				}
 			}
 			p.hashKey = kv.HashKeyOf(p.write)
 		}

@@ -26,6 +26,7 @@ import (
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/archive"
+	"github.com/arionkv/arion/replica/bulkload"
 	"github.com/arionkv/arion/replica/compact"
 	"github.com/arionkv/arion/replica/duplicate"
 	"github.com/arionkv/arion/replica/engine"
@@ -95,6 +96,8 @@ type Options struct {
 	Indexes *index.Runner
 	// Duplicates sends changes to other clusters; Close closes it.
 	Duplicates *duplicate.Runner
+	// BulkLoads loads files into shards; Close closes it.
+	BulkLoads *bulkload.Runner
 	// Archives writes changes into stores; Close closes it.
 	Archives *archive.Runner
 	// Engines makes databases of what OpenForeign reads.
@@ -482,6 +485,7 @@ func (h *Host) Close() error {
 	h.wg.Wait()
 	h.o.Sweeps.Close()
 	h.o.Duplicates.Close()
+	h.o.BulkLoads.Close()
 	h.o.Archives.Close()
 	h.o.Indexes.Close()
 	h.o.Compactions.Close()

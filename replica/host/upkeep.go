@@ -8,6 +8,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/archive"
+	"github.com/arionkv/arion/replica/bulkload"
 	"github.com/arionkv/arion/replica/compact"
 	"github.com/arionkv/arion/replica/duplicate"
 	"github.com/arionkv/arion/replica/index"
@@ -24,6 +25,7 @@ func (h *Host) maintain(now time.Time) {
 	var sweeps []sweep.Target
 	var archives []archive.Target
 	var duplicates []duplicate.Target
+	var loads []bulkload.Target
 	var indexes []index.Target
 	for id, r := range serving {
 		r.Load.Tick(now)
@@ -45,6 +47,9 @@ func (h *Host) maintain(now time.Time) {
 				archives = append(archives, archive.Target{Table: t.Number, Shard: id.shard, URL: c.Archive, Source: r.Shard})
 			}
 		}
+		if l := t.Settings.BulkLoad; l.ID != 0 && r.Leading() {
+			loads = append(loads, bulkload.Target{Table: t.Number, Load: l, MaxValueSize: t.Settings.MaxValueSize, Shard: r.Shard})
+		}
 		targets = append(targets, compact.Target{
 			ID: compact.ID{Table: id.table, Shard: id.shard}, Dir: r.dir, Schedule: t.Settings.Compaction, Compact: r.Compact,
 		})
@@ -59,6 +64,7 @@ func (h *Host) maintain(now time.Time) {
 	h.o.Sweeps.Tick(sweeps, now)
 	h.o.Archives.Tick(archives)
 	h.o.Duplicates.Tick(duplicates)
+	h.o.BulkLoads.Tick(loads)
 	h.o.Indexes.Tick(indexes)
 	h.share(serving)
 	h.compare(serving, now)
@@ -67,7 +73,10 @@ func (h *Host) maintain(now time.Time) {
 func duplicateTargets(id shardID, r *Replica, t *table.Table) (all []duplicate.Target) {
 	for _, d := range t.Settings.Duplicates {
 		if !d.Paused {
-			all = append(all, duplicate.Target{Number: uint64(t.Number), Table: t.Name, Shard: id.shard, To: d, Ends: t.Settings.Deny.Writes, Source: r.Shard})
+			all = append(all, duplicate.Target{
+				Number: uint64(t.Number), Table: t.Name, Shard: id.shard, Model: t.Settings.Model, To: d,
+				Ends: t.Settings.Deny.Writes && !t.Settings.BulkLoad.Running(), Source: r.Shard,
+			})
 		}
 	}
 	return all
@@ -165,6 +174,9 @@ func (h *Host) ArchivedUntilMS() uint64 { return h.o.Archives.Oldest() }
 
 // Duplications say how far the shards led here are that are sent to other clusters.
 func (h *Host) Duplications() []ops.Duplication { return h.o.Duplicates.Status() }
+
+// BulkLoads say how far the shards led here are with their bulk loads.
+func (h *Host) BulkLoads() []ops.ShardLoad { return h.o.BulkLoads.Status() }
 
 // Known is the version up to which a table of another cluster has what a replica led here has
 // written, 0 if it is sent nothing.

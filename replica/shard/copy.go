@@ -92,6 +92,10 @@ func (m *machine) adoptRestored(replay Replay) error {
 			}
 			st = r.state
 		}
+		var b engine.Batch
+		if apply.ForgetBulkLoad(&b, &st); err == nil && b.Len() > 0 {
+			err = e.Apply(&b)
+		}
 		st = st.Reformed(m.place.id.Group)
 		st.Slots, st.SplitAttempt = m.place.id.Slots, 0
 		return st, err

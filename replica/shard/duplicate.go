@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
@@ -21,27 +22,31 @@ type Part struct {
 }
 
 // CopyPart reads the last writes of records from a stored key on, also those of records that are
-// deleted or have expired. The first part begins with what was wiped.
+// deleted or have expired. The first part begins with what was wiped or dropped.
 func (p *Shard) CopyPart(from []byte, maxBytes int) (Part, error) {
 	h, err := p.Acquire()
 	if err != nil {
 		return Part{}, kv.ErrUnknown
 	}
 	defer h.Release()
-	slots, drops := p.Slots(), p.Drops()
+	slots := p.Slots()
+	st, err := apply.Load(h, slots)
+	if err != nil {
+		return Part{}, err
+	}
 	lower, upper := slots.Bounds()
 	out := Part{From: lower, To: upper, Last: true}
 	if bytes.Compare(from, lower) > 0 {
 		out.From = from
 	} else {
-		out.Page = apply.AppendWipes(nil, drops, slots, p.machine.kept.Load().base+p.AppliedIndex())
+		out.Page = apply.AppendRules(nil, st.Drops, slots, st.Version())
 	}
 	it, err := h.NewIter(engine.IterOptions{Lower: out.From, Upper: upper, Bulk: true, Label: "duplicate"})
 	if err != nil {
 		return Part{}, err
 	}
 	defer it.Close()
-	if err := out.read(it, drops, maxBytes); err != nil {
+	if err := out.read(it, &st, maxBytes); err != nil {
 		p.NoteDamage(err)
 		return Part{}, err
 	}
@@ -51,7 +56,7 @@ func (p *Shard) CopyPart(from []byte, maxBytes int) (Part, error) {
 	return out, nil
 }
 
-func (p *Part) read(it engine.Iter, drops *kv.Drops, maxBytes int) error {
+func (p *Part) read(it engine.Iter, st *apply.State, maxBytes int) error {
 	var page engine.Page
 	for {
 		if err := it.Next(copyRows, changesBytes, &page); err != nil || page.Len() == 0 {
@@ -63,7 +68,7 @@ func (p *Part) read(it engine.Iter, drops *kv.Drops, maxBytes int) error {
 			if err != nil {
 				return fmt.Errorf("copy %x: %w: %w", k, engine.ErrCorruption, err)
 			}
-			if !drops.Wiped(k, stored.Index, stored.WriteTimeMS) {
+			if st.Remembers(stored) && !row.Dropped(st.Drops, k, value, stored.Index, stored.WriteTimeMS) {
 				p.Page = apply.AppendCopied(p.Page, k, value, stored)
 			}
 			if len(p.Page) >= maxBytes {
@@ -89,6 +94,23 @@ func (p *Shard) Sent(duplication uint64) ([]byte, error) {
 // remembered.
 func (p *Shard) NoteSent(duplication uint64, cursor []byte, done func(error)) {
 	p.propose(command.KindSent, command.Sent{Duplication: duplication, Cursor: cursor}.AppendTo(nil), done)
+}
+
+// Unlocked reports whether it is certain that no transaction holds a lock in the shard.
+func (p *Shard) Unlocked() bool {
+	h, err := p.Acquire()
+	if err != nil {
+		return false
+	}
+	defer h.Release()
+	lower, upper := apply.LockRow.Bounds(p.Slots())
+	it, err := h.NewIter(engine.IterOptions{Lower: lower, Upper: upper, Label: "locks"})
+	if err != nil {
+		return false
+	}
+	defer it.Close()
+	var page engine.Page
+	return it.Next(1, 1, &page) == nil && page.Len() == 0
 }
 
 // Place is where a shard is, for those who send to it.

@@ -87,6 +87,7 @@ type machine struct {
 	owned       atomic.Pointer[owned]
 	drops       atomic.Pointer[kv.Drops]
 	indexes     atomic.Pointer[kv.Indexes]
+	bulkLoad    atomic.Pointer[apply.BulkLoad]
 	kept        atomic.Pointer[kept]
 	// changed, if set, is told when a split was applied. It must not block.
 	changed func()
@@ -193,6 +194,7 @@ func (m *machine) publish(st apply.State) {
 	// In this order: whoever knows of an entry knows what it did to the shard.
 	m.publishOwned(st)
 	m.publishChanges(st)
+	m.publishBulkLoad(st.BulkLoad)
 	m.applied.Store(st.AppliedIndex)
 	m.clockMS.Store(st.ClockMS)
 }

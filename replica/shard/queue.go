@@ -119,7 +119,7 @@ func (q *queue) take(dst []write, maxOps, maxBytes int) []write {
 			break
 		}
 		n, bytes = n+1, bytes+size
-		if alone {
+		if alone || movesClock(q.writes[n-1].op) {
 			break
 		}
 	}
@@ -129,6 +129,13 @@ func (q *queue) take(dst []write, maxOps, maxBytes int) []write {
 	q.writes = q.writes[:rest]
 	q.bytes -= bytes
 	return dst
+}
+
+// movesClock reports whether a write ends its entry. What another cluster sends may move the shard's
+// clock without a trace in the feed, which would then give the writes behind it too early a time.
+func movesClock(w kv.Write) bool {
+	d, ok := w.(*kv.Duplicate)
+	return ok && d.Sender != kv.SenderPegasus
 }
 
 // open lets writes in.

@@ -90,6 +90,7 @@ func OpenReplicaWith(ctx context.Context, cfg *config.Config, deps replica.Deps)
 		return nil, errors.Join(err, opener.Close())
 	}
 	deps.Opener = opener
+	deps.ReadTable = rocks.ReadTable
 	deps.OpenForeign = func(dir string) (engine.Foreign, error) { return rocks.OpenReadOnly(dir) }
 	srv, err := replica.Open(ctx, cfg, deps)
 	if err != nil {

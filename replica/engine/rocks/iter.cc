@@ -1,5 +1,6 @@
 // Page iteration: many rows per crossing.
 #include <rocksdb/options.h>
+#include <rocksdb/sst_file_reader.h>
 
 #include <algorithm>
 #include <cstring>
@@ -17,6 +18,7 @@ struct arion_iter {
   Slice lower_slice, upper_slice;  // RocksDB keeps pointers to these
   bool has_upper, reverse, started = false;
   uint32_t value_prefix;
+  std::unique_ptr<rocksdb::SstFileReader> table;  // if not of a database; outlives it
   std::unique_ptr<rocksdb::Iterator> it;
 
   // All keys of [lower, upper) belong to the hash key of lower. Then tables
@@ -82,6 +84,27 @@ arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, con
   }
   i->it.reset(d->db->NewIterator(o));
   return i;
+}
+
+arion_result arion_iter_of_table(const char* path, size_t len, arion_iter** out) {
+  using rocksdb::Status;
+  auto i = std::make_unique<arion_iter>();
+  i->table = std::make_unique<rocksdb::SstFileReader>(rocksdb::Options());
+  const Status s = i->table->Open(std::string(path, len));
+  if (!s.ok()) return Result(s.IsIOError() || s.IsCorruption() ? s : Status::Corruption(s.ToString()));
+  const auto p = i->table->GetTableProperties();
+  if (p->num_deletions + p->num_range_deletions + p->num_merge_operands > 0) {
+    return Result(Status::Corruption("the file has deletes or merges, and only puts are loaded"));
+  }
+  if (p->comparator_name != rocksdb::BytewiseComparator()->Name()) {
+    return Result(Status::Corruption("the file is not sorted by bytes"));
+  }
+  rocksdb::ReadOptions o;
+  o.fill_cache = false;
+  o.readahead_size = kBulkReadahead;
+  i->it.reset(i->table->NewIterator(o));
+  *out = i.release();
+  return Ok();
 }
 
 void arion_iter_free(arion_iter* it) { delete it; }

@@ -33,6 +33,21 @@ func (r *ReadOnly) Each(f func(key, value []byte) error) error {
 		return err
 	}
 	defer it.Close()
+	return each(it, f)
+}
+
+// ReadTable is Each for a single table file that another program has written.
+func ReadTable(path string, f func(key, value []byte) error) error {
+	var c *C.arion_iter
+	if err := take("open", path, C.arion_iter_of_table(ptr([]byte(path)), C.size_t(len(path)), &c)); err != nil {
+		return err
+	}
+	it := &iter{s: &store{dir: path}, c: c, roomBytes: firstRoomBytes, roomRows: firstRoomRows}
+	defer it.free()
+	return each(it, f)
+}
+
+func each(it engine.Iter, f func(key, value []byte) error) error {
 	var p engine.Page
 	for {
 		if err := it.Next(maxRoomRows, maxRoomBytes, &p); err != nil || p.Len() == 0 {

@@ -127,6 +127,8 @@ arion_result arion_tune(arion_db* d, const char* options, size_t len, int fill_c
 
 arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, const char* upper, size_t upper_len,
                            int has_upper, int reverse, int bulk, uint32_t value_prefix);
+// Walks one table file that another program has written. ARION_CORRUPTION if it has more than puts.
+arion_result arion_iter_of_table(const char* path, size_t len, arion_iter** out);
 void arion_iter_free(arion_iter* it);
 // Fills rows and buf; see engine.Iter.Next. n = rows, *bytes = bytes filled.
 // ARION_TOO_SMALL: n = bytes that the next row needs, nothing was consumed.

@@ -1,0 +1,177 @@
+package duplicate
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"maps"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/replica/shard"
+)
+
+// world is a shard that sends and the table that takes over, in the time of synctest. The test holds
+// mu, except while it lets time pass.
+type world struct {
+	runner *Runner
+	target Target
+
+	mu        sync.Mutex
+	records   map[string]string // by stored key
+	batches   [][]byte          // the version of each is its place plus one
+	forgotten uint64
+	cursor    []byte
+	locked    bool
+	copies    int
+
+	there    map[string]string
+	number   uint64 // of the table there
+	shards   int32
+	requests int
+	fail     func(slot uint16) error
+}
+
+func inWorld(t *testing.T, to setting.Duplication, test func(*testing.T, *world)) {
+	synctest.Test(t, func(t *testing.T) {
+		log := logrus.New()
+		log.SetOutput(io.Discard)
+		w := &world{runner: New(time.Now, "", logrus.NewEntry(log)), records: map[string]string{}, there: map[string]string{}, number: 2, shards: 2}
+		w.target = Target{Number: 7, To: to, Source: w}
+		w.runner.connect = func(context.Context, *setting.Duplication) (remote, error) { return w, nil }
+		defer w.runner.Close()
+		defer w.lock()()
+		test(t, w)
+	})
+}
+
+func (w *world) lock() (unlock func()) {
+	w.mu.Lock()
+	return w.mu.Unlock
+}
+
+// run lets the shard be led for a while.
+func (w *world) run(d time.Duration) ops.Duplication {
+	w.mu.Unlock()
+	defer w.mu.Lock()
+	w.runner.Tick([]Target{w.target})
+	time.Sleep(d)
+	synctest.Wait()
+	return w.runner.Status()[0]
+}
+
+func nowMS() uint64 { return uint64(time.Now().UnixMilli()) }
+
+func stored(n int) []byte { return key.AppendStored(nil, []byte{byte(n)}, nil) }
+
+func (w *world) note(change func(*feed.Writer)) {
+	var f feed.Writer
+	f.Reset(nowMS())
+	change(&f)
+	w.batches = append(w.batches, f.Bytes())
+}
+
+// fill gives a value to records all over the slots.
+func (w *world) fill(value string) {
+	for n := range 20 {
+		w.records[string(stored(n))] = value
+		w.note(func(f *feed.Writer) { f.Put(stored(n), []byte(value), 0, false) })
+	}
+}
+
+// The Source.
+
+func (w *world) ChangesAfter(at feed.Position, _ int) (shard.Changes, error) {
+	defer w.lock()()
+	out := shard.Changes{At: feed.Position{History: 1, Version: uint64(len(w.batches))}, UntilMS: nowMS()}
+	if at.History == 0 {
+		return out, nil
+	}
+	if at.Version < w.forgotten {
+		return out, kv.ErrOutdated
+	}
+	for v := at.Version; v < out.At.Version; v++ {
+		out.Page = feed.AppendBatch(out.Page, v+1, w.batches[v])
+	}
+	return out, nil
+}
+
+// CopyPart gives one record at a time.
+func (w *world) CopyPart(from []byte, _ int) (shard.Part, error) {
+	defer w.lock()()
+	for _, k := range slices.Sorted(maps.Keys(w.records)) {
+		if c := (feed.Change{Kind: feed.Put, Key: []byte(k), Value: []byte(w.records[k])}); bytes.Compare(c.Key, from) >= 0 {
+			return shard.Part{Page: c.AppendTo(nil, 1), From: from, To: []byte(k + "\x00")}, nil
+		}
+	}
+	w.copies++
+	return shard.Part{From: from, To: key.StoredEnd, Last: true}, nil
+}
+
+func (w *world) Sent(uint64) ([]byte, error) {
+	defer w.lock()()
+	return w.cursor, nil
+}
+
+func (w *world) NoteSent(_ uint64, cursor []byte, done func(error)) {
+	defer w.lock()()
+	w.cursor = cursor
+	done(nil)
+}
+
+func (w *world) Unlocked() bool {
+	defer w.lock()()
+	return !w.locked
+}
+
+func (*world) Applied() <-chan struct{}     { return nil }
+func (*world) PushClock(done func(error))   { done(nil) }
+func (*world) ReadBarrier(done func(error)) { done(nil) }
+func (*world) Slots() key.Slots             { return key.AllSlots }
+
+// The remote.
+
+func (w *world) Duplicate(_ context.Context, slot uint16, _ uint64, d *kv.Duplicate) (client.Duplicated, error) {
+	defer w.lock()()
+	out := client.Duplicated{Table: w.number, Slots: key.PartitionSlots(key.PartitionAt(slot, w.shards), w.shards)}
+	if w.fail != nil {
+		if err := w.fail(slot); err != nil {
+			return out, err
+		}
+	}
+	switch {
+	case d == nil:
+		return out, nil
+	case !d.Valid():
+		return out, kv.ErrInvalid
+	case !out.Slots.Holds(d.Slots):
+		return out, client.ErrShardSplit
+	}
+	w.requests++
+	return out, d.Each(func(_ uint64, c *feed.Change) error {
+		w.there[string(c.Key)] = string(c.Value)
+		return nil
+	})
+}
+
+func (w *world) DuplicateToPegasus(_ context.Context, _ int8, changes []feed.Change) error {
+	defer w.lock()()
+	w.requests++
+	for _, c := range changes {
+		w.there[string(c.Key)] = string(c.Value)
+	}
+	return nil
+}
+
+func (*world) Partitions(context.Context) (int, error) { return 1, nil }

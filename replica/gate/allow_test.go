@@ -1,0 +1,43 @@
+package gate
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// writing is a Caller that is only asked for its write.
+type writing struct {
+	Caller
+	w kv.Write
+}
+
+func (c writing) Write() (kv.Write, error) { return c.w, nil }
+
+func TestOnlyEndsOfTransactionsPassDenial(t *testing.T) {
+	ends := func(w kv.Write) bool {
+		return (&Pass{Request: Request{Model: setting.ModelBins}, caller: writing{w: w}}).endsTransaction()
+	}
+	var passed []kv.TxnAction
+	for do := kv.TxnWrite; do <= kv.TxnClose; do++ {
+		if ends(&kv.TxnStep{Do: do}) {
+			passed = append(passed, do)
+		}
+	}
+	require.Equal(t, []kv.TxnAction{kv.TxnRollForward, kv.TxnRollBack, kv.TxnFence, kv.TxnRetire, kv.TxnClose}, passed)
+	require.False(t, ends(&kv.Operate{}))
+}
+
+func TestDuplicatesMustFitTheModel(t *testing.T) {
+	for _, s := range []kv.Sender{kv.SenderRecords, kv.SenderPegasus} {
+		require.True(t, takes(setting.ModelRecords, s))
+		require.False(t, takes(setting.ModelBins, s))
+		require.False(t, takes(setting.ModelOrdered, s))
+	}
+	require.False(t, takes(setting.ModelRecords, kv.SenderBins))
+	require.Error(t, checkRow(1, &feed.Change{Kind: feed.Put, Value: []byte("no row")}))
+}
