@@ -82,7 +82,7 @@ var Calls = map[string]Need{
 	frame.RPCModifyBackupPolicy:  {OnCluster, Control | Read},
 	frame.RPCStartRestore:        {OnCluster, Control | Read | Create},
 	frame.RPCQueryRestoreStatus:  {OnCluster, Control},
-	frame.RPCStartBulkLoad:       {OnCluster, Control},
+	frame.RPCStartBulkLoad:       {OnCluster, Control | Read | Write},
 	frame.RPCControlBulkLoad:     {OnCluster, Control},
 	frame.RPCQueryBulkLoadStatus: {OnCluster, Control},
 	frame.RPCClearBulkLoad:       {OnCluster, Control},
@@ -125,6 +125,8 @@ var commands = map[string]Rights{
 	"backup.plans": List, "backup.restores": List, "access.show": Grant, "access.change": Grant,
 	"udf.put":      Metadata,
 	"backup.users": Grant,
+	// A load reads any folder that the servers see, and writes any table.
+	"bulk_load.start": Control | Read | Write, "bulk_load.list": List, "replica.bulk-loads": List,
 }
 
 // Command is the right on the cluster that a remote command needs.

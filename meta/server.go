@@ -229,6 +229,7 @@ func (s *Server) serve(deps Deps) {
 	}
 	mux := rpc.NewMux()
 	s.service.Register(mux)
+	s.service.DriveBulkLoads()
 	mux.Handle(frame.RPCArionMetaLife, s.witness.accept)
 	s.rpc = s.node.Port(mux, s.http(deps))
 	go func() { s.served <- s.rpc.Serve(s.listener) }()

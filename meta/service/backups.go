@@ -319,6 +319,7 @@ func (s *Service) restoreAs(ctx context.Context, from setting.Source, name strin
 		c.Envs = map[string]string{}
 	}
 	delete(c.Envs, setting.DuplicateTo) // other clusters follow the old one
+	delete(c.Envs, setting.BulkLoadName)
 	c.Envs[setting.RestoredFrom] = from.String()
 	if len(t.Shards) > 0 {
 		c.Envs[setting.Shards] = strconv.Itoa(t.Parts())

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"net"
@@ -29,11 +30,14 @@ func duplications(state *catalog.State, name string) (t *catalog.Table, all []se
 	return t, all, err
 }
 
-func (s *Service) setDuplications(ctx context.Context, name string, all []setting.Duplication) (code.Code, string, error) {
-	cmd := &catalog.UpdateEnvs{Name: name, Op: catalog.EnvSet, Keys: []string{setting.DuplicateTo}, Values: []string{setting.DuplicationsText(all)}}
+func (s *Service) setDuplications(ctx context.Context, t *catalog.Table, all []setting.Duplication) (code.Code, string, error) {
+	cmd := &catalog.UpdateEnvs{
+		Name: t.Name, Op: catalog.EnvSet, Keys: []string{setting.DuplicateTo}, Values: []string{setting.DuplicationsText(all)},
+		Were: []string{t.Envs[setting.DuplicateTo]},
+	}
 	if len(all) == 0 {
 		cmd.Op, cmd.Values = catalog.EnvDel, nil
-	} else if hint := checkSet(cmd.Keys, cmd.Values); hint != "" {
+	} else if hint := cmp.Or(checkSet(cmd.Keys, cmd.Values), checkDuplications(t.Envs[setting.ModelName], cmd.Values[0])); hint != "" {
 		return code.InvalidParameters, hint, nil
 	}
 	r, err := s.o.Group.Propose(ctx, cmd)
@@ -41,6 +45,17 @@ func (s *Service) setDuplications(ctx context.Context, name string, all []settin
 		s.awaitNodes(ctx, r)
 	}
 	return r.Code, r.Hint, err
+}
+
+// checkDuplications says why a table of a model cannot have a value of duplicate.to; empty if it can.
+func checkDuplications(model, text string) (hint string) {
+	v, _ := setting.Parse(map[string]string{setting.ModelName: model, setting.DuplicateTo: text}) // an empty one keeps its default
+	for _, d := range v.Duplicates {
+		if err := d.Supports(v.Model); err != nil {
+			return err.Error()
+		}
+	}
+	return ""
 }
 
 func addDuplicationReply(c code.Code, hint string) *admin.DuplicationAddResponse {
@@ -67,12 +82,13 @@ func (s *Service) addDuplication(ctx context.Context, q *admin.DuplicationAddReq
 		d.Table = *q.RemoteAppName
 	}
 	i := slices.IndexFunc(all, func(o setting.Duplication) bool { return o.Table == d.Table && slices.Equal(o.Metas, d.Metas) })
+	result := code.OK
 	if i >= 0 {
-		d = all[i] // asked again
-	} else if c, hint, err := s.setDuplications(ctx, q.AppName, append(all, d)); err != nil || c != code.OK {
+		d, result = all[i], code.DupExist
+	} else if c, hint, err := s.setDuplications(ctx, t, append(all, d)); err != nil || c != code.OK {
 		return addDuplicationReply(c, hint), err
 	}
-	r := addDuplicationReply(code.OK, "")
+	r := addDuplicationReply(result, "")
 	r.Appid, r.Dupid, r.RemoteAppName = t.ID, dupID(&d), &d.Table
 	return r, nil
 }
@@ -93,11 +109,41 @@ func (s *Service) queryDuplication(ctx context.Context, q *admin.DuplicationQuer
 	r := queryDuplicationReply(code.OK, "")
 	r.Appid = t.ID
 	for _, d := range all {
-		status := admin.DuplicationStatus_DS_LOG
-		if d.Paused {
-			status = admin.DuplicationStatus_DS_PAUSE
+		r.EntryList = append(r.EntryList, duplicationEntry(d))
+	}
+	return r, nil
+}
+
+func duplicationEntry(d setting.Duplication) *admin.DuplicationEntry {
+	status := admin.DuplicationStatus_DS_LOG
+	if d.Paused {
+		status = admin.DuplicationStatus_DS_PAUSE
+	}
+	return &admin.DuplicationEntry{Dupid: dupID(&d), Status: status, Remote: strings.Join(d.Metas, ","), RemoteAppName: &d.Table}
+}
+
+func listDuplicationsReply(c code.Code, hint string) *admin.DuplicationListResponse {
+	return &admin.DuplicationListResponse{Err: base.ErrorCodeOf(c), HintMessage: hint, AppStates: map[string]*admin.DuplicationAppState{}}
+}
+
+func (s *Service) listDuplications(ctx context.Context, q *admin.DuplicationListRequest) (*admin.DuplicationListResponse, error) {
+	tables, err := s.listTables(ctx, &admin.ConfigurationListAppsRequest{
+		Status: admin.AppStatus_AS_AVAILABLE, AppNamePattern: &q.AppNamePattern, MatchType: &q.MatchType,
+	})
+	if err != nil {
+		return nil, err
+	}
+	r := listDuplicationsReply(tables.Err.Code(), tables.GetHintMessage())
+	for _, t := range tables.Infos {
+		all, _ := setting.ParseDuplications(t.Envs[setting.DuplicateTo]) // most tables have none
+		if len(all) == 0 {
+			continue
 		}
-		r.EntryList = append(r.EntryList, &admin.DuplicationEntry{Dupid: dupID(&d), Status: status, Remote: strings.Join(d.Metas, ","), RemoteAppName: &d.Table})
+		entries := map[int32]*admin.DuplicationEntry{}
+		for _, d := range all {
+			entries[dupID(&d)] = duplicationEntry(d)
+		}
+		r.AppStates[t.AppName] = &admin.DuplicationAppState{Appid: t.AppID, AppName: t.AppName, PartitionCount: t.PartitionCount, Duplications: entries}
 	}
 	return r, nil
 }
@@ -131,7 +177,7 @@ func (s *Service) modifyDuplication(ctx context.Context, q *admin.DuplicationMod
 			return modifyDuplicationReply(code.InvalidParameters, ""), nil
 		}
 	} // else it is about the fail mode: changes always wait
-	c, hint, err := s.setDuplications(ctx, q.AppName, all)
+	c, hint, err := s.setDuplications(ctx, t, all)
 	r := modifyDuplicationReply(c, hint)
 	r.Appid = t.ID
 	return r, err

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/arionkv/arion/idl/pegasus/admin"
@@ -17,10 +18,14 @@ func (s *Service) updateEnvs(ctx context.Context, q *admin.ConfigurationUpdateAp
 	if err != nil {
 		return nil, err
 	}
-	if state.TableNamed(q.AppName) == nil {
+	t := state.TableNamed(q.AppName)
+	if t == nil {
 		return envReply(code.AppNotExist, "app cannot be found"), nil // upstream's words, scripts know them
 	}
 	cmd, hint := envCommand(q)
+	if i := slices.Index(q.Keys, setting.DuplicateTo); hint == "" && cmd.Op == catalog.EnvSet && i >= 0 {
+		hint = checkDuplications(t.Envs[setting.ModelName], q.Values[i])
+	}
 	if hint != "" {
 		return envReply(code.InvalidParameters, hint), nil
 	}
@@ -70,6 +75,9 @@ func checkSet(keys, values []string) string {
 	for i, k := range keys {
 		if k == setting.ModelName || k == setting.RestoredFrom {
 			return k + " counts at the creation of a table only"
+		}
+		if k == setting.BulkLoadName {
+			return k + " is set by `bulk_load start`"
 		}
 		if k == setting.Shards {
 			return k + " counts at the creation of a table only; `shard.split` makes more shards"

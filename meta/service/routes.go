@@ -85,6 +85,19 @@ func (s *Service) registerDuplications(mux *rpc.Mux) {
 		frame.RPCQueryDuplication, readTimeout, false, s.queryDuplication, queryDuplicationReply})
 	register(s, mux, call[admin.DuplicationModifyRequest, admin.DuplicationModifyResponse]{
 		frame.RPCModifyDuplication, writeTimeout, true, s.modifyDuplication, modifyDuplicationReply})
+	register(s, mux, call[admin.DuplicationListRequest, admin.DuplicationListResponse]{
+		frame.RPCListDuplication, readTimeout, false, s.listDuplications, listDuplicationsReply})
+}
+
+func (s *Service) registerBulkLoads(mux *rpc.Mux) {
+	register(s, mux, call[admin.StartBulkLoadRequest, admin.StartBulkLoadResponse]{
+		frame.RPCStartBulkLoad, writeTimeout, true, s.startBulkLoad, startBulkLoadReply})
+	register(s, mux, call[admin.ControlBulkLoadRequest, admin.ControlBulkLoadResponse]{
+		frame.RPCControlBulkLoad, writeTimeout, true, s.controlBulkLoad, controlBulkLoadReply})
+	register(s, mux, call[admin.QueryBulkLoadRequest, admin.QueryBulkLoadResponse]{
+		frame.RPCQueryBulkLoadStatus, readTimeout, false, s.queryBulkLoad, queryBulkLoadReply})
+	register(s, mux, call[admin.ClearBulkLoadStateRequest, admin.ClearBulkLoadStateResponse]{
+		frame.RPCClearBulkLoad, writeTimeout, true, s.clearBulkLoad, clearBulkLoadReply})
 }
 
 // absent enters an RPC whose service this build does not have: the answer is the same every time and true on every meta.
@@ -94,22 +107,8 @@ func absent[Q, R any, PQ request[Q], PR response[R]](s *Service, mux *rpc.Mux, n
 		fail:  func(code.Code, string) *R { return reply }})
 }
 
-// registerAbsent enters what comes later. Each says so in its own reply, with the code that upstream has for a sub-service
-// that is not configured.
+// registerAbsent enters what Arion has no use for.
 func (s *Service) registerAbsent(mux *rpc.Mux) {
-	const hint = "this service is not part of this release"
-	text := hint
-	err := func() *base.ErrorCode { return base.ErrorCodeOf(code.ServiceNotActive) }
-
 	absent[admin.ConfigurationRecoveryRequest](s, mux, frame.RPCStartRecovery,
 		&admin.ConfigurationRecoveryResponse{Err: base.ErrorCodeOf(code.ServiceAlreadyRunning), HintMessage: "the cluster is running: there is nothing to recover"})
-
-	absent[admin.StartBulkLoadRequest](s, mux, frame.RPCStartBulkLoad, &admin.StartBulkLoadResponse{Err: err(), HintMsg: hint})
-	absent[admin.ControlBulkLoadRequest](s, mux, frame.RPCControlBulkLoad, &admin.ControlBulkLoadResponse{Err: err(), HintMsg: &text})
-	absent[admin.QueryBulkLoadRequest](s, mux, frame.RPCQueryBulkLoadStatus, &admin.QueryBulkLoadResponse{Err: err(),
-		PartitionsStatus: []admin.BulkLoadStatus{}, BulkLoadStates: []map[*base.RPCAddress]*admin.PartitionBulkLoadState{}, HintMsg: &text})
-	absent[admin.ClearBulkLoadStateRequest](s, mux, frame.RPCClearBulkLoad, &admin.ClearBulkLoadStateResponse{Err: err(), HintMsg: hint})
-
-	absent[admin.DuplicationListRequest](s, mux, frame.RPCListDuplication,
-		&admin.DuplicationListResponse{Err: err(), HintMessage: hint, AppStates: map[string]*admin.DuplicationAppState{}})
 }

@@ -109,6 +109,7 @@ func New(o Options) *Service {
 	s.addAccessCommands()
 	s.addModuleCommands()
 	s.addBackupCommands()
+	s.addBulkLoadCommands()
 	return s
 }
 
@@ -122,6 +123,7 @@ func (s *Service) Register(mux *rpc.Mux) {
 	s.registerSplit(mux)
 	s.registerBackups(mux)
 	s.registerDuplications(mux)
+	s.registerBulkLoads(mux)
 	s.registerAbsent(mux)
 	s.registerInternal(mux)
 }

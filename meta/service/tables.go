@@ -140,6 +140,10 @@ func createCommand(q *admin.ConfigurationCreateAppRequest, now int64) (*catalog.
 	if err := setting.CheckAll(o.Envs); err != nil {
 		return nil, err
 	}
+	if hint := checkDuplications(o.Envs[setting.ModelName], o.Envs[setting.DuplicateTo]); hint != "" {
+		return nil, errors.New(hint)
+	}
+	delete(o.Envs, setting.BulkLoadName) // tools make tables with all envs of another
 	return &catalog.CreateTable{
 		Name: q.AppName, Number: catalog.DrawNumber(), PartitionCount: o.PartitionCount, ReplicaCount: o.ReplicaCount,
 		SuccessIfExist: o.SuccessIfExist, Envs: o.Envs, NowUnixSec: now,
@@ -326,6 +330,7 @@ func appInfo(t *catalog.Table) *admin.AppInfo {
 	info.PartitionCount, info.MaxReplicaCount = t.PartitionCount, t.ReplicaCount
 	// The recorded recall shows that a table never split says its count, not -1.
 	info.InitPartitionCount = t.InitPartitionCount
+	info.Duplicating, info.IsBulkLoading = envs[setting.DuplicateTo] != "", loadOf(t).Running()
 	info.Envs, info.IsStateful = envs, true
 	info.CreateSecond, info.DropSecond, info.ExpireSecond = t.CreateUnixSec, t.DropUnixSec, t.ExpireUnixSec
 	return info

@@ -1,0 +1,223 @@
+package service
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/backup"
+	"github.com/arionkv/arion/backup/pegasus"
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/wait"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/ops"
+)
+
+// A bulk load is a setting of its table. Leaders of shards do what its state asks for (replica/bulkload);
+// the leading meta server asks them how far they are, and moves the state on.
+
+const (
+	// loadPoll is how often nodes are asked while a load runs, and loadAskTimeout how long one may take.
+	loadPoll       = 100 * time.Millisecond
+	loadAskTimeout = time.Second
+	// maxLoadError bounds the reason of a failure in characters, so that it fits into the setting.
+	maxLoadError = 500
+)
+
+func (s *Service) addBulkLoadCommands() {
+	s.addLeaderCommand(leaderCommand{"bulk_load.start", "TABLE JSON", "load the files of pegasus-spark; the object has url, data_version and behind", s.startLoadCommand})
+	s.addLeaderCommand(leaderCommand{"bulk_load.list", "", "the last bulk load of each table, as JSON", s.listLoads})
+}
+
+// loadOf is the last load of a table, the zero one if there was none.
+func loadOf(t *catalog.Table) (l setting.BulkLoad) {
+	if text := t.Envs[setting.BulkLoadName]; text != "" {
+		l, _ = setting.ParseBulkLoad(text) // only setLoad writes it
+	}
+	return l
+}
+
+// setLoad replaces the load of a table, unless it has changed since t was read.
+func (s *Service) setLoad(ctx context.Context, t *catalog.Table, l setting.BulkLoad) error {
+	r, err := s.o.Group.Propose(ctx, &catalog.UpdateEnvs{
+		Name: t.Name, Op: catalog.EnvSet, Keys: []string{setting.BulkLoadName}, Values: []string{l.String()}, Were: []string{t.Envs[setting.BulkLoadName]},
+	})
+	if err != nil {
+		return err
+	}
+	if r.Code != code.OK {
+		return &code.Error{Code: r.Code, Hint: r.Hint}
+	}
+	s.log.WithField("table", t.Name).WithField("load", l.String()).Info("bulk load changes its state")
+	s.awaitNodes(ctx, r)
+	return nil
+}
+
+// loadTable finds a table that serves.
+func (s *Service) loadTable(ctx context.Context, name string) (*catalog.Table, error) {
+	state, err := s.o.Group.Barrier(ctx)
+	if err != nil {
+		return nil, err
+	}
+	t := state.TableNamed(name)
+	if t == nil || t.Status != catalog.StatusAvailable {
+		return nil, &code.Error{Code: code.AppNotExist, Hint: fmt.Sprintf("there is no table %q", name)}
+	}
+	return t, nil
+}
+
+// openLoad finds the folder of a load, if the table can take one now.
+func (s *Service) openLoad(ctx context.Context, t *catalog.Table, l setting.BulkLoad) (*pegasus.Load, error) {
+	if loadOf(t).Running() {
+		return nil, &code.Error{Code: code.Busy, Hint: "a bulk load of the table is running: wait for it, or cancel it"}
+	}
+	if v, _ := setting.Parse(t.Envs); v.Model != setting.ModelRecords {
+		return nil, invalidParameters("files of Pegasus are loaded into tables of model records only")
+	}
+	at, err := store.Options{Dir: s.o.Stores.Dir}.Open(l.URL) // Pegasus does not encrypt
+	if err != nil {
+		return nil, invalidParameters("%v", err)
+	}
+	folder, err := pegasus.OpenLoad(ctx, at, l.Dir)
+	switch {
+	case errors.Is(err, store.ErrNotExist):
+		return nil, &code.Error{Code: code.ObjectNotFound, Hint: err.Error()}
+	case errors.Is(err, backup.ErrDamaged):
+		return nil, &code.Error{Code: code.Corruption, Hint: err.Error()}
+	case err != nil:
+		return nil, &code.Error{Code: code.FileOperationFailed, Hint: err.Error()}
+	}
+	return folder, nil
+}
+
+// beginLoad returns once all shards have the load's first entry: what is written then stands against it.
+func (s *Service) beginLoad(ctx context.Context, t *catalog.Table, l setting.BulkLoad) error {
+	// By the clock, so that ids also grow where a catalog was lost and made anew.
+	l.ID, l.State = max(loadOf(t).ID+1, uint64(s.o.Now().UnixMilli())), setting.LoadChecking
+	if err := s.setLoad(ctx, t, l); err != nil {
+		return err
+	}
+	return s.awaitBegun(ctx, t.ID)
+}
+
+func (s *Service) awaitBegun(ctx context.Context, table int32) error {
+	for ; ctx.Err() == nil; wait.Sleep(ctx, loadPoll) {
+		state := s.o.Group.State()
+		if t := state.Table(table); t == nil || loadOf(t).State != setting.LoadChecking || s.loadProgress(ctx, state, t).Begun {
+			return nil
+		}
+	}
+	return &code.Error{Code: code.Timeout, Hint: "the load is entered and will run, but not all shards have begun it: it may still replace what is written now"}
+}
+
+// startLoadCommand takes files that were made for any table, unlike the call of Pegasus's tools: who
+// moves in has files with the id and the partition count of the old cluster.
+func (s *Service) startLoadCommand(ctx context.Context, _ *catalog.State, args []string) (string, error) {
+	var q setting.BulkLoad
+	if len(args) != 2 || json.Unmarshal([]byte(args[1]), &q) != nil || q.DataVersion < 0 || q.DataVersion > 1 {
+		return "", errors.New("want a table, and an object with url, behind and a data_version of 0 or 1")
+	}
+	t, err := s.loadTable(ctx, args[0])
+	if err != nil {
+		return "", err
+	}
+	l := setting.BulkLoad{URL: q.URL, DataVersion: q.DataVersion, Behind: q.Behind}
+	if _, err := s.openLoad(ctx, t, l); err != nil {
+		return "", err
+	}
+	return "OK", s.beginLoad(ctx, t, l)
+}
+
+func (s *Service) listLoads(ctx context.Context, state *catalog.State, _ []string) (string, error) {
+	all := []ops.TableLoad{}
+	for _, t := range state.Tables() {
+		if l := loadOf(t); t.Status == catalog.StatusAvailable && l.ID != 0 && l.State != setting.LoadCleared {
+			all = append(all, s.loadProgress(ctx, state, t))
+		}
+	}
+	text, err := json.Marshal(all)
+	return string(text), err
+}
+
+// loadProgress asks the nodes how far the load of a table is. What a silent one leads is not done.
+func (s *Service) loadProgress(ctx context.Context, state *catalog.State, t *catalog.Table) ops.TableLoad {
+	l := loadOf(t)
+	if !l.Running() || l.Paused {
+		return ops.TableLoad{Table: t.Name, Load: l, Percent: ops.Unknown, Trouble: l.Error}
+	}
+	ctx, cancel := context.WithTimeout(ctx, loadAskTimeout)
+	defer cancel()
+	nodes := state.Nodes()
+	reports := make([][]ops.ShardLoad, len(nodes))
+	var calls sync.WaitGroup
+	for i, n := range nodes {
+		if s.o.Tracker.Alive(n.ID) {
+			calls.Go(func() { reports[i] = s.askLoads(ctx, n.RPCAddress) })
+		}
+	}
+	calls.Wait()
+	return ops.SumLoad(t.Name, t.Number, l, slices.Concat(reports...))
+}
+
+func (s *Service) askLoads(ctx context.Context, addr string) (reports []ops.ShardLoad) {
+	var text base.String
+	err := s.o.Caller.Call(ctx, addr, remoteCommand, &admin.Command{Cmd: "replica.bulk-loads"}, &text)
+	if err != nil || json.Unmarshal([]byte(text.V), &reports) != nil {
+		return nil
+	}
+	return reports
+}
+
+// DriveBulkLoads moves loads from state to state while this server leads, in the background until Close.
+func (s *Service) DriveBulkLoads() { s.done.Go(func() { s.driveLoads(s.ctx) }) }
+
+func (s *Service) driveLoads(ctx context.Context) {
+	for ; ctx.Err() == nil; wait.Sleep(ctx, loadPoll) {
+		changed, state, idle := s.o.Group.Changed(), s.o.Group.State(), true
+		for _, t := range state.Tables() {
+			if l := loadOf(t); t.Status == catalog.StatusAvailable && l.Running() && !l.Paused {
+				idle = false
+				s.driveLoad(ctx, state, t)
+			}
+		}
+		if idle {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+		}
+	}
+}
+
+func (s *Service) driveLoad(ctx context.Context, state *catalog.State, t *catalog.Table) {
+	if !s.o.Group.IsLeader() {
+		return
+	}
+	sum := s.loadProgress(ctx, state, t)
+	l := sum.Load
+	switch {
+	case sum.Fatal && l.State == setting.LoadChecking:
+		l.State, l.Error = setting.LoadFailed, fmt.Sprintf("nothing was loaded: %.*s", maxLoadError, sum.Trouble)
+	case sum.Fatal:
+		l.State, l.Error = setting.LoadFailed, fmt.Sprintf("a part may be loaded: %.*s", maxLoadError, sum.Trouble)
+	case !sum.Done:
+		return
+	case l.State == setting.LoadChecking:
+		l.State = setting.LoadLoading
+	default:
+		l.State = setting.LoadSucceeded
+	}
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	if err := s.setLoad(ctx, t, l); err != nil {
+		s.log.WithError(err).WithField("table", t.Name).Debug("bulk load keeps its state until the next round")
+	}
+}
