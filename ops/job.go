@@ -11,7 +11,7 @@ import (
 // Job is one piece of work that the cluster does in the background. There is one of a
 // kind for an object at a time.
 type Job struct {
-	Kind, Object string // split, compact, drain, backup or restore, and the shard, table, node or plan
+	Kind, Object string // split, compact, drain, backup, restore or bulk_load, and the shard, table, node or plan
 	State        string
 	Percent      int // done; Unknown when it is not counted
 	Left         string

@@ -53,10 +53,13 @@ func newWorld(cluster *fakekv.Cluster) *world {
 		"backup.create": "20261217-030000",
 		"backup.plans": `[{"Name":"nightly","To":"s3://backups/arion","Every":86400,"Keep":7,"Next":1797562800,"Last":{"ID":"20261217-030000","UnixSec":1797476410,"Bytes":73400320,"Sent":1048576}},` +
 			`{"Name":"other","To":"file:x","Tables":["temp"],"Run":"20261217-040000","Last":{},"Now":{"Shards":4,"Finished":3,"Done":75,"Total":100,"Sent":5}}]`,
-		"backup.cancel":        `plan "nightly" is ended; what it made stays`,
-		"backup.list":          oneBackup,
-		"backup.restore":       "7",
-		"backup.restores":      `[{"Table":"temp2","From":"file:x 20261217-030000 0 temp","Replicas":3,"Opened":1,"Notes":["shard 0 on 127.0.0.1:34801: restores from a backup: 40 % of 70 MB"]}]`,
+		"backup.cancel":   `plan "nightly" is ended; what it made stays`,
+		"backup.list":     oneBackup,
+		"backup.restore":  "7",
+		"backup.restores": `[{"Table":"temp2","From":"file:x 20261217-030000 0 temp","Replicas":3,"Opened":1,"Notes":["shard 0 on 127.0.0.1:34801: restores from a backup: 40 % of 70 MB"]}]`,
+		"bulk_load.start": "OK",
+		"bulk_load.list": `[{"table":"temp","load":{"id":1,"state":"succeeded","url":"file:x"},"percent":-1},` +
+			`{"table":"other","load":{"id":1,"state":"failed","url":"file:y"},"percent":-1,"trouble":"nothing was loaded"}]`,
 		"backup.until":         "1797480000000",
 		"backup.abandon":       "",
 		"backup.users":         `{"Free":["role auditor","user ada"],"Taken":["user bob"]}`,
@@ -96,6 +99,8 @@ func newWorld(cluster *fakekv.Cluster) *world {
 	progress := int32(40)
 	for rpc, reply := range map[string]frame.Message{
 		"START_PARTITION_SPLIT":       &admin.StartPartitionSplitResponse{Err: ok()},
+		"CONTROL_BULK_LOAD":           &admin.ControlBulkLoadResponse{Err: ok()},
+		"CLEAR_BULK_LOAD":             &admin.ClearBulkLoadStateResponse{Err: ok()},
 		"START_MANUAL_COMPACT":        &admin.StartAppManualCompactResponse{Err: ok(), HintMsg: "succeed"},
 		"QUERY_MANUAL_COMPACT_STATUS": &admin.QueryAppManualCompactResponse{Err: ok(), Progress: &progress},
 		"PROPOSE_BALANCER":            &admin.ConfigurationBalancerResponse{Err: ok()},

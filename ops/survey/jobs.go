@@ -40,6 +40,15 @@ func (c Cluster) Jobs(ctx context.Context) ([]ops.Job, error) {
 	if err != nil {
 		return nil, err
 	}
+	loads, err := c.BulkLoads(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, l := range loads {
+		if l.Load.Running() {
+			jobs = append(jobs, l.Job())
+		}
+	}
 	drains, err := c.Drains(ctx)
 	return slices.Concat(jobs, ops.Backups(plans), ops.Restores(restores), drains), err
 }
@@ -56,6 +65,11 @@ func told[T any](ctx context.Context, c Cluster, command string, args ...string)
 // BackupPlans are the backups that are made, or were.
 func (c Cluster) BackupPlans(ctx context.Context) ([]plan.Status, error) {
 	return told[[]plan.Status](ctx, c, "backup.plans")
+}
+
+// BulkLoads are the last bulk loads of all tables.
+func (c Cluster) BulkLoads(ctx context.Context) ([]ops.TableLoad, error) {
+	return told[[]ops.TableLoad](ctx, c, "bulk_load.list")
 }
 
 // Restores are the tables that are being restored.

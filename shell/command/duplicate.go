@@ -1,11 +1,13 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -26,7 +28,8 @@ func duplicateVerbs() []verb {
 	return []verb{
 		{
 			use: "dup add <table>", short: "send all records and changes of a table to another cluster",
-			example: "dup add temp --to 10.0.1.1:34601,10.0.1.2:34601 --dry-run\ndup add temp --to 10.0.1.1:34601 --as temp_copy --dry-run",
+			example: "dup add temp --to 10.0.1.1:34601,10.0.1.2:34601 --dry-run\ndup add temp --to 10.0.1.1:34601 --as temp_copy --dry-run\n" +
+				"dup add temp --to 10.0.2.1:34601 --pegasus_id 2 --no_copy --dry-run",
 			aliases: []string{"add_dup", "duplication add"}, min: 1, max: 1, flags: dupFlags, run: runAddDup, changes: true, related: []string{"dup ls", "dup switch"},
 		}, {
 			use: "dup ls [table]", short: "list what is sent to other clusters, with how far it is behind",
@@ -60,6 +63,8 @@ func dupFlags(f *pflag.FlagSet) {
 	dupToFlag(f)
 	f.String("as", "", "name of the table there; without, the same")
 	f.String("certs", "", "directory in node.dir/certs of the servers that send, with a certificate for the other cluster")
+	f.Int("pegasus_id", 0, "the other cluster is Apache Pegasus, and its [duplication-group] gives this one that id")
+	f.Bool("no_copy", false, "with --pegasus_id: send only the changes from now on, since it has the records")
 }
 
 func dupSwitchFlags(f *pflag.FlagSet) {
@@ -108,15 +113,18 @@ func runAddDup(ctx context.Context, c *call) error {
 		return err
 	}
 	table := c.text(0)
-	d := setting.Duplication{ID: rand.Uint64() | 1, Metas: metas, Table: parse.Text(c.flagText("as")), Certs: c.flagText("certs")}
+	d := setting.Duplication{
+		ID: rand.Uint64() | 1, Metas: metas, Table: parse.Text(c.flagText("as")), Certs: c.flagText("certs"),
+		PegasusID: c.flagInt("pegasus_id"), NoCopy: c.flagOn("no_copy"),
+	}
 	if d.Table == "" {
 		d.Table = table
 	}
 	var here admin.Table
 	look := func(ctx context.Context, a *admin.Admin) (p plan, err error) {
 		p.act = fmt.Sprintf("send table %s to %s of %s", quoted(table), quoted(d.Table), strings.Join(metas, ","))
-		if here, err = a.GetTable(ctx, table); err == nil && !slices.Contains([]string{"", "records"}, here.Envs[setting.ModelName]) {
-			err = usagef("only tables for the clients of Apache Pegasus are sent to other clusters")
+		if here, err = a.GetTable(ctx, table); err == nil {
+			err = checkDuplication(d, &here)
 		}
 		return p, err
 	}
@@ -128,28 +136,78 @@ func runAddDup(ctx context.Context, c *call) error {
 		if slices.ContainsFunc(all, func(o setting.Duplication) bool { return o.Table == d.Table && slices.Equal(o.Metas, d.Metas) }) {
 			return usagef("the table is sent there already; dup ls shows how far it is")
 		}
-		if err := c.makeThere(ctx, metas, cert, d.Table, &here); err != nil {
+		if err := c.makeThere(ctx, &d, cert, &here); err != nil {
 			return err
 		}
 		if err := setDuplications(ctx, a, table, append(all, d)); err != nil {
 			return err
 		}
-		c.say("counters and conditional writes are exact only while one of the clusters writes a record; where both do, the later write stands")
+		if err := c.waitBegun(ctx, a, &d); err != nil {
+			return err
+		}
+		c.say("%s", conflictNote(&d))
 		return c.done(render.Summary{Text: fmt.Sprintf("table %s is being sent to %s; dup ls shows how far it is", quoted(table), strings.Join(metas, ","))})
 	})
 }
 
-// makeThere makes the table in the other cluster, like the one here, unless there is one.
-func (c *call) makeThere(ctx context.Context, metas []string, cert, name string, like *admin.Table) error {
-	conn, err := c.session.open(ctx, metas, Proof{Cert: cert})
+// checkDuplication refuses what the meta servers would, before a table is made in the other cluster.
+func checkDuplication(d setting.Duplication, t *admin.Table) error {
+	if d.PegasusID < 0 || d.PegasusID > math.MaxInt8 || d.NoCopy && !d.ToPegasus() {
+		return usagef("--pegasus_id is from 1 to 127, and --no_copy needs it")
+	}
+	v, _ := setting.Parse(t.Envs) // only the model counts here
+	if err := d.Supports(v.Model); err != nil {
+		return usagef(err.Error())
+	}
+	return nil
+}
+
+func conflictNote(d *setting.Duplication) string {
+	if d.ToPegasus() {
+		return "Apache Pegasus keeps the write that arrives last: let only one of the clusters write a record at a time"
+	}
+	return "counters and conditional writes are exact only while one of the clusters writes a record; where both do, the later write stands"
+}
+
+// waitBegun waits until all shards note their changes, if no copy will bring what is written before.
+func (c *call) waitBegun(ctx context.Context, a *admin.Admin, d *setting.Duplication) error {
+	if !d.NoCopy {
+		return nil
+	}
+	err := c.until(ctx, "waiting until all shards send", func(ctx context.Context) (bool, error) {
+		all, err := c.duplications(ctx, a)
+		return err == nil && all[d.ID].Whole && all[d.ID].State == ops.DuplicationFollows, nil
+	})
+	if err != nil {
+		return &refusal{code: "TIMEOUT", what: "the duplication is added, but not all shards send yet", try: "dup ls says why; let no client write here before it says follows"}
+	}
+	return nil
+}
+
+// openOther connects to the cluster that takes over. Pegasus knows no certificates.
+func (c *call) openOther(ctx context.Context, d *setting.Duplication, cert string) (*client.Client, error) {
+	if d.ToPegasus() {
+		cert = ""
+	}
+	return c.session.open(ctx, d.Metas, Proof{Cert: cert})
+}
+
+// makeThere makes the table in the other cluster, like the one here, unless there is one. On Pegasus
+// there must be one.
+func (c *call) makeThere(ctx context.Context, d *setting.Duplication, cert string, like *admin.Table) error {
+	conn, err := c.openOther(ctx, d, cert)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
+	if d.ToPegasus() {
+		_, err := conn.Table(d.Table).Partitions(ctx)
+		return err
+	}
 	a := admin.New(conn)
-	there, err := a.GetTable(ctx, name)
+	there, err := a.GetTable(ctx, d.Table)
 	switch {
-	case err == nil && there.Envs[setting.ModelName] != like.Envs[setting.ModelName]:
+	case err == nil && cmp.Or(there.Envs[setting.ModelName], "records") != cmp.Or(like.Envs[setting.ModelName], "records"):
 		return usagef("the table there is for clients of another protocol, see its " + setting.ModelName)
 	case !errors.Is(err, client.ErrTableNotFound):
 		return err
@@ -162,7 +220,7 @@ func (c *call) makeThere(ctx context.Context, metas []string, cert, name string,
 	if err != nil {
 		return err
 	}
-	_, err = a.CreateTable(ctx, name, admin.CreateOptions{Partitions: like.Partitions, Replicas: min(like.Replicas, len(nodes)), Envs: envs})
+	_, err = a.CreateTable(ctx, d.Table, admin.CreateOptions{Partitions: like.Partitions, Replicas: min(like.Replicas, len(nodes)), Envs: envs})
 	return err
 }
 
@@ -295,19 +353,70 @@ func runSwitchDup(ctx context.Context, c *call) error {
 		if d.Paused {
 			return usagef("it is paused; dup resume goes on")
 		}
-		if err := c.brief(ctx, func(ctx context.Context) error {
-			return a.SetEnvs(ctx, table, map[string]string{setting.DenyClients: denyWrites})
-		}); err != nil {
-			return err
-		}
-		if err := c.waitDrainedTo(ctx, a, d.ID); err != nil {
-			return fmt.Errorf("%w; table %s denies writes until: envs del %s", err, table, setting.DenyClients)
-		}
-		back, err := c.takeOver(ctx, a, &d)
+		there, err := c.reachOther(ctx, &d)
 		if err != nil {
-			return err
+			return &refusal{code: "UNAVAILABLE", what: "the other cluster cannot take over, and nothing was changed: " + err.Error(), try: "dup ls shows how far it is behind"}
+		}
+		defer there.Close()
+		if err := c.switchOver(ctx, a, admin.New(there), &d); err != nil {
+			return &refusal{
+				code: "UNAVAILABLE", what: fmt.Sprintf("the switch is not finished, and table %s may deny writes: %v", quoted(table), err),
+				try: "dup switch again goes on; envs del " + setting.DenyClients + " gives it up",
+			}
+		}
+		back := ", and sends changes back"
+		if d.ToPegasus() {
+			back = ""
 		}
 		return c.done(render.Summary{Text: fmt.Sprintf("table %s of %s has all writes and takes over%s; let the clients go there", quoted(d.Table), strings.Join(d.Metas, ","), back)})
+	})
+}
+
+// reachOther connects to the other cluster and finds the table there.
+func (c *call) reachOther(ctx context.Context, d *setting.Duplication) (conn *client.Client, err error) {
+	cert := c.session.Cert
+	if c.flagText("to") != "" {
+		if _, cert, err = c.otherCluster(); err != nil {
+			return nil, err
+		}
+	}
+	err = c.brief(ctx, func(ctx context.Context) error {
+		if conn, err = c.openOther(ctx, d, cert); err != nil {
+			return err
+		}
+		if _, err := conn.Table(d.Table).Partitions(ctx); err != nil {
+			return errors.Join(err, conn.Close())
+		}
+		return nil
+	})
+	return conn, err
+}
+
+// switchOver has the steps of a switch. Each may be done again.
+func (c *call) switchOver(ctx context.Context, here, there *admin.Admin, d *setting.Duplication) error {
+	if err := c.waitCaughtUp(ctx, here, d.ID); err != nil {
+		return err
+	}
+	err := c.brief(ctx, func(ctx context.Context) error {
+		return here.SetEnvs(ctx, c.text(0), map[string]string{setting.DenyClients: denyWrites})
+	})
+	if err == nil {
+		err = c.waitDrainedTo(ctx, here, d.ID)
+	}
+	if err != nil || d.ToPegasus() {
+		return err
+	}
+	return c.brief(ctx, func(ctx context.Context) error { return c.takeOver(ctx, here, there, d) })
+}
+
+// closeBehind is the lag below which a switch denies writes: clients wait for what is left to send.
+const closeBehind = 5 * time.Second
+
+func (c *call) waitCaughtUp(ctx context.Context, a *admin.Admin, id uint64) error {
+	return c.until(ctx, "waiting until the other cluster is close behind; writes go on", func(ctx context.Context) (bool, error) {
+		all, err := c.duplications(ctx, a)
+		sum := all[id]
+		return err == nil && sum.Whole && sum.State == ops.DuplicationFollows && sum.Error == "" && sum.BehindMS < closeBehind.Milliseconds(), nil
 	})
 }
 
@@ -328,38 +437,22 @@ func (c *call) waitDrainedTo(ctx context.Context, a *admin.Admin, id uint64) err
 }
 
 // takeOver lets the other cluster take writes, and send them here.
-func (c *call) takeOver(ctx context.Context, here *admin.Admin, d *setting.Duplication) (back string, err error) {
-	err = c.brief(ctx, func(ctx context.Context) error {
-		cert := c.session.Cert
-		if c.flagText("to") != "" {
-			if _, cert, err = c.otherCluster(); err != nil {
-				return err
-			}
-		}
-		conn, err := c.session.open(ctx, d.Metas, Proof{Cert: cert})
-		if err != nil {
+func (c *call) takeOver(ctx context.Context, here, there *admin.Admin, d *setting.Duplication) error {
+	t, err := there.GetTable(ctx, d.Table)
+	if err != nil {
+		return err
+	}
+	if t.Envs[setting.DenyClients] == denyWrites {
+		if _, err := there.DelEnvs(ctx, d.Table, setting.DenyClients); err != nil {
 			return err
 		}
-		defer conn.Close()
-		a := admin.New(conn)
-		t, err := a.GetTable(ctx, d.Table)
-		if err != nil {
-			return err
-		}
-		if t.Envs[setting.DenyClients] == denyWrites {
-			if _, err := a.DelEnvs(ctx, d.Table, setting.DenyClients); err != nil {
-				return err
-			}
-		}
-		metas := c.session.cluster(here).MetaServers(ctx)
-		all, err := duplicationsOf(&t)
-		if err != nil || slices.ContainsFunc(all, func(o setting.Duplication) bool { return o.Table == c.text(0) && sameServers(o.Metas, metas) }) {
-			return err
-		}
-		back = ", and sends changes back"
-		return setDuplications(ctx, a, d.Table, append(all, setting.Duplication{ID: rand.Uint64() | 1, Metas: metas, Table: c.text(0), Certs: c.flagText("certs")}))
-	})
-	return back, err
+	}
+	metas := c.session.cluster(here).MetaServers(ctx)
+	all, err := duplicationsOf(&t)
+	if err != nil || slices.ContainsFunc(all, func(o setting.Duplication) bool { return o.Table == c.text(0) && sameServers(o.Metas, metas) }) {
+		return err
+	}
+	return setDuplications(ctx, there, d.Table, append(all, setting.Duplication{ID: rand.Uint64() | 1, Metas: metas, Table: c.text(0), Certs: c.flagText("certs")}))
 }
 
 func sameServers(a, b []string) bool {

@@ -65,8 +65,6 @@ var elsewhere = []struct{ words, here, reason string }{
 	{words: "disable_backup_policy", here: "backup cancel"},
 	{words: "restore_app restore", here: "backup restore"},
 	{words: "query_restore_status", here: "job list"},
-	{words: "start_bulk_load query_bulk_load_status pause_bulk_load restart_bulk_load clear_bulk_load cancel_bulk_load bulk_load",
-		reason: "this server has no bulk load from block storage; import loads files"},
 	{words: "set_dup_fail_mode", reason: "changes wait until the other cluster takes them; dup ls says why it does not"},
 	{words: "table_migrator", here: "dup add"},
 	{words: "local_get sst_dump mlog_dump rdb_value_hex2str", reason: "arion offline --help: it reads the files of a stopped node"},

@@ -47,8 +47,8 @@ func jobRow(j ops.Job) []any {
 // jobName reads kind:object.
 func jobName(text string) (kind, object string, err error) {
 	kind, object, ok := strings.Cut(text, ":")
-	if !ok || object == "" || !slices.Contains([]string{"split", "compact", "drain", "backup", "restore"}, kind) {
-		return "", "", usagef(quoted(text) + " names no job; say split:TABLE.SHARD, compact:TABLE, drain:NODE, backup:PLAN or restore:TABLE, as job list shows them")
+	if !ok || object == "" || !slices.Contains([]string{"split", "compact", "drain", "backup", "restore", "bulk_load"}, kind) {
+		return "", "", usagef(quoted(text) + " names no job; say split:TABLE.SHARD, compact:TABLE, drain:NODE, backup:PLAN, restore:TABLE or bulk_load:TABLE, as job list shows them")
 	}
 	return kind, object, nil
 }
@@ -67,6 +67,8 @@ func (c *call) findJob(ctx context.Context, a *admin.Admin, kind, object string)
 	case "backup":
 		plans, err := c.session.cluster(a).BackupPlans(ctx)
 		return jobOf(ops.Backups(plans), object), err
+	case "bulk_load":
+		return c.loadJob(ctx, a, object)
 	case "restore":
 		tables, err := c.session.cluster(a).Restores(ctx)
 		return jobOf(ops.Restores(tables), object), err
@@ -173,6 +175,9 @@ func runJobCancel(ctx context.Context, c *call) error {
 	kind, object, err := jobName(c.text(0))
 	if err != nil {
 		return err
+	}
+	if kind == "bulk_load" {
+		return usagef("bulk_load cancel " + object + " ends it")
 	}
 	if kind == "compact" {
 		return usagef("a compaction cannot be called off; it ends by itself, and job wait " + c.text(0) + " waits for it")

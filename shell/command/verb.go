@@ -77,7 +77,7 @@ func fillRegistry() {
 		{"Data in bulk", [][]verb{bulkVerbs(), oxiaVerbs(), aerospikeVerbs(), changesVerbs()}},
 		{"Records of named values", [][]verb{binVerbs()}},
 		{"Backups", [][]verb{backupVerbs()}},
-		{"Other clusters", [][]verb{duplicateVerbs()}},
+		{"Other clusters", [][]verb{duplicateVerbs(), bulkLoadVerbs()}},
 		{"Tables", [][]verb{tableVerbs(), envVerbs(), tableStatVerbs(), loadVerbs()}},
 		{"Shards", [][]verb{shardVerbs(), proposalVerbs(), compactVerbs()}},
 		{"Cluster", [][]verb{clusterVerbs(), nodeVerbs(), metaVerbs(), jobVerbs()}},
