@@ -37,11 +37,15 @@ type side struct {
 }
 
 func start(t *testing.T, replicas, shards int) *side {
+	return startModel(t, "records", replicas, shards)
+}
+
+func startModel(t *testing.T, model string, replicas, shards int) *side {
 	s := &side{Cluster: cluster.Start(t, cluster.Options{Replicas: replicas}), t: t}
 	c := cluster.Connect(t, s.Metas())
 	s.admin, s.table = admin.New(c), c.Table(table)
 	_, err := s.admin.CreateTable(t.Context(), table, admin.CreateOptions{
-		Partitions: 16, Replicas: replicas, Envs: map[string]string{setting.Shards: fmt.Sprint(shards)},
+		Partitions: 16, Replicas: replicas, Envs: map[string]string{setting.Shards: fmt.Sprint(shards), setting.ModelName: model},
 	})
 	require.NoError(t, err)
 	require.NoError(t, s.admin.WaitReady(t.Context(), table))
@@ -108,9 +112,11 @@ func equal(t *testing.T, a, b *side) (all map[string]record) {
 
 // difference names a record that is not the same, for people.
 func difference(a, b map[string]record) string {
-	for k, r := range a {
-		if b[k] != r {
-			return fmt.Sprintf("%d and %d records, %s is %+v and %+v", len(a), len(b), k, r, b[k])
+	both := maps.Clone(a)
+	maps.Copy(both, b)
+	for k := range both {
+		if a[k] != b[k] {
+			return fmt.Sprintf("%d and %d records, %s is %+v and %+v", len(a), len(b), k, a[k], b[k])
 		}
 	}
 	return fmt.Sprintf("%d and %d records", len(a), len(b))

@@ -22,10 +22,10 @@ func TestToolsOfPegasus(t *testing.T) {
 	added := admin.NewDuplicationAddResponse()
 	call(frame.RPCAddDuplication, &admin.DuplicationAddRequest{AppName: table, RemoteClusterName: "there"}, added)
 	require.Equal(t, code.InvalidParameters, added.Err.Code())
-	for range 2 { // asked again it is the same one
+	for _, want := range []code.Code{code.OK, code.DupExist} { // asked again it is the same one
 		added = admin.NewDuplicationAddResponse()
 		call(frame.RPCAddDuplication, &admin.DuplicationAddRequest{AppName: table, RemoteClusterName: strings.Join(b.Metas(), ",")}, added)
-		require.Equal(t, code.OK, added.Err.Code(), added.GetHint())
+		require.Equal(t, want, added.Err.Code(), added.GetHint())
 	}
 	require.Len(t, equal(t, a, b), 1)
 
@@ -42,6 +42,9 @@ func TestToolsOfPegasus(t *testing.T) {
 	}
 	require.Len(t, list(), 1)
 	require.Equal(t, added.Dupid, list()[0].Dupid)
+	listed := admin.NewDuplicationListResponse()
+	call(frame.RPCListDuplication, &admin.DuplicationListRequest{MatchType: admin.PatternMatchType_PMT_MATCH_ALL}, listed)
+	require.Equal(t, list()[0], listed.AppStates[table].Duplications[added.Dupid])
 	change(admin.DuplicationStatus_DS_PAUSE)
 	require.Equal(t, admin.DuplicationStatus_DS_PAUSE, list()[0].Status)
 	change(admin.DuplicationStatus_DS_LOG)

@@ -1,0 +1,69 @@
+package duplicate
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/cluster"
+)
+
+// arion runs the program with words that have no spaces, and gives what it prints.
+func arion(t *testing.T, words string) (string, error) {
+	out, err := exec.CommandContext(t.Context(), cluster.Binary(t), append([]string{"--yes"}, strings.Fields(words)...)...).CombinedOutput()
+	return string(out), err
+}
+
+func (s *side) shell(words string) {
+	s.t.Helper()
+	out, err := arion(s.t, "--meta "+s.MetaList()+" "+words)
+	require.NoError(s.t, err, out)
+}
+
+// TestSwitchUnderLoad: when the switch answers, the other side has every write that was ever acknowledged.
+func TestSwitchUnderLoad(t *testing.T) {
+	t.Parallel()
+	a, b := start(t, 1, 2), start(t, 1, 1)
+	a.shell("dup add t --to " + b.MetaList())
+	b.Stop(b.MetaNames()[0])
+	out, err := arion(t, "--timeout 2s --meta "+a.MetaList()+" dup switch t")
+	require.Error(t, err, out)
+	a.set("still", "", "writable", 0)
+	b.Restart(b.MetaNames()[0])
+	b.WaitReady()
+
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	var writers sync.WaitGroup
+	acknowledged := make([][]string, 4)
+	for w := range acknowledged {
+		writers.Go(func() {
+			for i := 0; ctx.Err() == nil; i++ {
+				if k := fmt.Append(nil, w, i); a.table.Set(ctx, k, nil, k) == nil {
+					acknowledged[w] = append(acknowledged[w], string(k))
+				}
+			}
+		})
+	}
+	cluster.Eventually(t, patience, "the first write", func() error {
+		_, err := b.table.Get(ctx, []byte("0 0"), nil)
+		return err
+	})
+	a.shell("dup switch t")
+	there, err := b.records(ctx)
+	require.NoError(t, err)
+	stop()
+	writers.Wait()
+	for _, keys := range acknowledged {
+		for _, k := range keys {
+			require.Equal(t, k, there[fmt.Sprintf(`%q ""`, k)].value)
+		}
+	}
+	b.set("new", "", "sent back", 0)
+	require.Len(t, equal(t, a, b), len(there)+1)
+}
