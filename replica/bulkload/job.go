@@ -19,7 +19,7 @@ import (
 
 const (
 	// stepBytes is about the size of a log entry: a client's write waits for those in flight.
-	stepBytes = 256 << 10
+	stepBytes = 1 << 20
 	// stepsInFlight is half of a shard's window. The rest is the clients'.
 	stepsInFlight = 2
 	// retryPause follows an error that may heal, and congestionPause a look at a congested engine.
