@@ -86,8 +86,11 @@ func (r *routes) find(ctx context.Context, name string) (namespace, error) {
 	if time.Since(found.at) < r.life() {
 		return found.namespace, found.err
 	}
-	found.namespace, found.err = r.ask(ctx, name)
-	found.at = time.Now()
+	n, err := r.ask(ctx, name)
+	if errors.Is(err, errNoMeta) && errors.Is(ctx.Err(), context.Canceled) { // this caller has left, which says nothing to the next
+		return n, err
+	}
+	found.namespace, found.err, found.at = n, err, time.Now()
 	if errors.Is(found.err, errNoNamespace) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
