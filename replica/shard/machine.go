@@ -112,6 +112,9 @@ var _ statemachine.IOnDiskStateMachine = (*machine)(nil)
 // openEngine opens the live engine before raft starts: an error here concerns
 // one shard, an error from Open would stop the process.
 func (m *machine) openEngine() error {
+	if m.engines.live.Load() != nil {
+		return nil // see begin
+	}
 	name, fresh := m.place.live, m.place.live == ""
 	if fresh {
 		name = m.place.fresh(dbPrefix)

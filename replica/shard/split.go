@@ -274,13 +274,13 @@ func (m *machine) adopt(parentDir string, s command.Split) error {
 }
 
 // begin makes what lies in adoptedDir the live engine, with the bookkeeping of a
-// group that has no log yet.
+// group that has no log yet, and leaves it open: after a split requests are waiting.
 func (m *machine) begin(first func(apply.State) apply.State) error {
 	return m.beginWith(func(_ engine.Engine, st apply.State) (apply.State, error) { return first(st), nil })
 }
 
 func (m *machine) beginWith(first func(engine.Engine, apply.State) (apply.State, error)) error {
-	e, err := m.opener.Open(m.place.path(adoptedDir), engine.Options{MustExist: true})
+	e, err := m.opener.Open(m.place.path(adoptedDir), engine.Options{MustExist: true, BeforeFlush: m.syncLog})
 	if err != nil {
 		return err
 	}
@@ -299,7 +299,14 @@ func (m *machine) beginWith(first func(engine.Engine, apply.State) (apply.State,
 	if err == nil {
 		err = m.place.setLive(adoptedDir)
 	}
-	return errors.Join(err, e.Close())
+	if err == nil {
+		st, err = apply.Load(e, m.place.id.Slots) // as after a restart
+	}
+	if err != nil {
+		return errors.Join(err, e.Close())
+	}
+	m.use(e, m.place.path(adoptedDir), st)
+	return nil
 }
 
 func moveBase(from, to string) error {
