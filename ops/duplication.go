@@ -36,16 +36,16 @@ func SumDuplications(shards []Duplication) map[uint64]DuplicationSummary {
 	}
 	all, told, seen := map[uint64]DuplicationSummary{}, map[uint64]uint32{}, map[place]bool{}
 	for _, d := range shards {
-		at := place{d.ID, d.Slots.From}
-		if seen[at] {
-			continue // a former leader does not know yet that it is one
-		}
-		seen[at] = true
 		sum, known := all[d.ID]
 		if !known {
 			sum.Duplication = d
 		}
-		sum.Shards++
+		// A former leader may not know yet that it is one. Its shard counts once, with the worse of both.
+		if at := (place{d.ID, d.Slots.From}); !seen[at] {
+			seen[at] = true
+			sum.Shards++
+			told[d.ID] += d.Slots.To - d.Slots.From
+		}
 		sum.Drained = sum.Drained && d.Drained
 		if sum.BehindMS = max(sum.BehindMS, d.BehindMS); d.State != DuplicationFollows {
 			sum.State = d.State
@@ -53,7 +53,6 @@ func SumDuplications(shards []Duplication) map[uint64]DuplicationSummary {
 		if sum.Error == "" {
 			sum.Error = d.Error
 		}
-		told[d.ID] += d.Slots.To - d.Slots.From
 		sum.Whole = told[d.ID] == key.SlotCount
 		all[d.ID] = sum
 	}

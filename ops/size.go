@@ -10,6 +10,7 @@ type ShardSize struct {
 	AllBytes int64 // of all replicas
 	Applied  int64 // index in the raft log that the leader has applied
 	lowest   int64 // the same of the last replica
+	term     int64 // of the leader: a former one may not know yet that it is
 }
 
 // Lag is how many log entries the last follower is behind its leader.
@@ -26,8 +27,8 @@ func (p ShardSize) with(node string, r *arion.ReplicaReport) ShardSize {
 	}
 	p.Replicas++
 	p.AllBytes += r.SizeBytes
-	if leads(r) {
-		p.Leader, p.Bytes, p.Applied = node, r.SizeBytes, r.AppliedIndex
+	if leads(r) && r.Term >= p.term {
+		p.Leader, p.Bytes, p.Applied, p.term = node, r.SizeBytes, r.AppliedIndex, r.Term
 	}
 	return p
 }

@@ -1,0 +1,30 @@
+package ops
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestHeatHasThePresentMinute(t *testing.T) {
+	for _, minutes := range []int64{1, 60, 120, 121, 1440, 10080} {
+		for now := int64(30_000_000); now < 30_000_100; now++ {
+			h := NewHeat("t", now, minutes, 1)
+			require.LessOrEqual(t, len(h.Reads[0]), heatColumns)
+			h.Add(now, HeatRanges-1, 1, 2)
+			h.Add(now-minutes, 0, 10, 10)
+			h.Add(now+h.Step, 0, 10, 10)
+			require.EqualValues(t, 3, h.Requests(), "%d minutes up to %d", minutes, now)
+		}
+	}
+}
+
+func TestHeatOfServersAMinuteApart(t *testing.T) {
+	here, there := NewHeat("t", 1000, 3, HeatRanges), NewHeat("t", 1001, 3, HeatRanges)
+	here.Add(1000, 5, 1, 0)
+	there.Add(999, 5, 2, 0)
+	there.Add(1000, 5, 4, 0)
+	there.Add(1001, 5, 8, 0)
+	here.Merge(there)
+	require.Equal(t, []float64{0, 2, 5}, here.Reads[5])
+}
