@@ -20,6 +20,8 @@ const (
 
 // resolver turns "host:port" into the packed IPv4 form that the protocol carries. Nodes may advertise names.
 type resolver struct {
+	dns func(ctx context.Context, network, host string) ([]netip.Addr, error)
+
 	mu    sync.Mutex
 	names map[string]resolved
 }
@@ -52,8 +54,10 @@ func (r *resolver) lookup(host string) netip.Addr {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), resolveTimeout)
 	defer cancel()
-	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip4", host)
-	if err != nil || len(ips) == 0 {
+	ips, err := r.dns(ctx, "ip4", host)
+	if err == nil && len(ips) > 0 {
+		known.ip = ips[0]
+	} else if ctx.Err() == nil { // only silence is remembered: it costs time, for each shard of an answer
 		return known.ip // the last answer beats none
 	}
 	r.mu.Lock()
@@ -61,8 +65,8 @@ func (r *resolver) lookup(host string) netip.Addr {
 	if r.names == nil || len(r.names) > 4096 {
 		r.names = map[string]resolved{}
 	}
-	r.names[host] = resolved{ips[0], time.Now()}
-	return ips[0]
+	r.names[host] = resolved{known.ip, time.Now()}
+	return known.ip
 }
 
 // hostPort is the host_port form of an address text, with the name kept; nil if there is none.

@@ -172,7 +172,7 @@ func failure[Q, R any](s *Service, c call[Q, R], err error) *R {
 		return c.fail(known.Code, known.Hint)
 	case errors.Is(err, context.DeadlineExceeded):
 		return c.fail(code.Timeout, "not finished in time")
-	case errors.Is(err, context.Canceled):
+	case errors.Is(err, context.Canceled) && !c.writes: // clients take this code for "nothing was done"
 		return c.fail(code.ServiceNotActive, "the meta server is stopping")
 	}
 	s.log.WithError(err).WithField("rpc", c.name).Warn("request failed")

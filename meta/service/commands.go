@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/raft"
+	"github.com/arionkv/arion/ops"
 )
 
 // remoteCommand is the RPC that carries a text command; forwarded, it is answered by the leader or not at all.
@@ -100,6 +101,7 @@ func (s *Service) addLeaderCommand(c leaderCommand) {
 func (s *Service) onLeader(c leaderCommand, args []string) (string, error) {
 	ctx, cancel := context.WithTimeout(s.ctx, writeTimeout)
 	defer cancel()
+	failure := errors.New("no meta server leads")
 	for {
 		changed := s.o.Group.Changed()
 		addr, self := s.leaderAddress()
@@ -114,9 +116,12 @@ func (s *Service) onLeader(c leaderCommand, args []string) (string, error) {
 			if err == nil {
 				return unwrap(answer.V)
 			}
+			if !errors.Is(err, rpc.ErrUnreachable) && code.Of(err) != code.Busy {
+				failure = errors.New("the leading meta server did not answer: " + ops.OutcomeUnknown)
+			}
 		}
 		if !pause(ctx, changed) {
-			return "", errors.New("no meta server leads")
+			return "", failure
 		}
 	}
 }
@@ -140,8 +145,11 @@ func (s *Service) here(ctx context.Context, c leaderCommand, args []string) (str
 // commit proposes a command of an operator and turns a refusal into an error.
 func (s *Service) commit(ctx context.Context, c catalog.Command) (catalog.Result, error) {
 	r, err := s.o.Group.Propose(ctx, c)
-	if err == nil && r.Code != code.OK {
+	switch {
+	case err == nil && r.Code != code.OK:
 		err = fmt.Errorf("%s: %s", r.Code, r.Hint)
+	case err != nil && !errors.Is(err, raft.ErrNotLeader) && !errors.As(err, new(*code.Error)):
+		err = fmt.Errorf("%w: %s", err, ops.OutcomeUnknown)
 	}
 	return r, err
 }

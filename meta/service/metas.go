@@ -122,10 +122,36 @@ func (s *Service) metaRemove(ctx context.Context, state *catalog.State, args []s
 		if state.Meta(id).State == catalog.MetaLeaving {
 			return args[0] + " is leaving already", nil
 		}
+		if err := s.checkMajorityWithout(ctx, state, id); err != nil {
+			return "", err
+		}
 		if _, err := s.commit(ctx, &catalog.SetMeta{ReplicaID: id, State: catalog.MetaLeaving}); err != nil {
 			return "", err
 		}
 		return fmt.Sprintf("%s (replica %d) is leaving; stop it when meta.list shows it removed", s.o.Address(id), id), nil
 	}
 	return "", fmt.Errorf("no meta server has the address or replica id %q; meta.list shows them", args[0])
+}
+
+// checkMajorityWithout refuses a removal that could not be carried out. It would wait, and keep the dead servers from being
+// removed or replaced.
+func (s *Service) checkMajorityWithout(ctx context.Context, state *catalog.State, leaving uint64) error {
+	leader, _ := s.o.Group.Leader()
+	idle := s.idleMetas(ctx, state, leader)
+	if idle[leaving] != "" {
+		return nil // the majority that has elected the leader stays
+	}
+	others, working := 0, 0
+	for id, m := range state.LiveMetas() {
+		if id == leaving || m.State != catalog.MetaVoting {
+			continue
+		}
+		if others++; idle[id] == "" {
+			working++
+		}
+	}
+	if others > 0 && 2*working <= others {
+		return fmt.Errorf("only %d of the other %d meta servers are at work: first bring back or remove those that are not, see meta.list", working, others)
+	}
+	return nil
 }

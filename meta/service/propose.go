@@ -190,7 +190,7 @@ func noTarget(a *admin.ConfigurationProposalAction) bool {
 	return a.Target.IsZero() && (a.HpTarget == nil || a.HpTarget.Host == "")
 }
 
-// nodeText prefers the address field, as WIRE section 10 asks; native peers may fill only the other.
+// nodeText prefers the address field, which all clients fill; native peers may fill only the other.
 func nodeText(a *admin.ConfigurationProposalAction) string {
 	if !a.Node.IsZero() {
 		return a.Node.String()
@@ -209,5 +209,6 @@ func (s *Service) nodeAt(state *catalog.State, addr string) *catalog.Node {
 }
 
 func (s *Service) sameAddress(a, b string) bool {
-	return a == b || s.resolver.address(a).Equals(s.resolver.address(b))
+	packed := s.resolver.address(a)
+	return a == b || !packed.IsZero() && packed.Equals(s.resolver.address(b))
 }

@@ -16,6 +16,7 @@ package service
 import (
 	"context"
 	"crypto/tls"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -102,6 +103,7 @@ type Service struct {
 // New makes a service; Register gives it its RPCs.
 func New(o Options) *Service {
 	s := &Service{o: o, log: o.Log, throttle: obs.NewThrottle(throttleInterval), leaderCommands: map[string]leaderCommand{}}
+	s.resolver.dns = net.DefaultResolver.LookupNetIP
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.addCommands()
 	s.addOperations()

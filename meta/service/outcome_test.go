@@ -1,0 +1,97 @@
+package service
+
+import (
+	"context"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/ops"
+)
+
+// undecided is a group whose proposals get no outcome.
+type undecided struct {
+	*leader
+	why error
+}
+
+func (g undecided) Propose(context.Context, catalog.Command) (catalog.Result, error) {
+	return catalog.Result{}, g.why
+}
+
+// Clients take ServiceNotActive for "nothing was done", and go to the next server.
+func TestStopInTheMiddleOfAChange(t *testing.T) {
+	l := newLeader(t, 0)
+	l.o.Group = undecided{l, context.Canceled}
+	c := call[admin.ConfigurationRenameAppRequest, admin.ConfigurationRenameAppResponse]{writes: true, serve: l.renameTable, fail: renameReply}
+	r := run(t.Context(), l.Service, c, &admin.ConfigurationRenameAppRequest{}, true)
+	require.Equal(t, code.ClassUnknownOutcome, r.Err.Code().Class())
+}
+
+func TestCommandWithoutAnOutcome(t *testing.T) {
+	for why, unknown := range map[error]bool{context.DeadlineExceeded: true, context.Canceled: true, code.Errorf(code.Busy, "full"): false} {
+		l := newLeader(t, 1)
+		l.o.Group = undecided{l, why}
+		_, err := l.run("node.drain", address(1))
+		require.Equal(t, unknown, strings.Contains(err.Error(), ops.OutcomeUnknown), err)
+	}
+}
+
+func TestForwardedCommandWithoutAnAnswer(t *testing.T) {
+	for first, unknown := range map[error]bool{io.ErrUnexpectedEOF: true, rpc.ErrUnreachable: false, code.Errorf(code.Busy, "deposed"): false} {
+		l := newLeader(t, 1)
+		l.leads, l.elsewhere = false, 2
+		l.answer = func(string, string, frame.Message, frame.Message) error {
+			if len(l.calls) == 1 {
+				return first
+			}
+			l.cancel() // the time is up
+			return rpc.ErrUnreachable
+		}
+		_, err := l.run("node.drain", address(1))
+		require.Equal(t, unknown, strings.Contains(err.Error(), ops.OutcomeUnknown), err)
+	}
+}
+
+// A removal cannot be called off and keeps all others from beginning, that of a dead server too.
+func TestRemovalOfAMetaLeavesAMajority(t *testing.T) {
+	for name, tc := range map[string]struct {
+		metas   uint64
+		dead    []uint64
+		remove  string
+		refused bool
+	}{
+		"all are there":              {3, nil, "2", false},
+		"the dead one":               {3, []uint64{3}, "3", false},
+		"a living one beside a dead": {3, []uint64{3}, "2", true},
+		"the leader beside a dead":   {3, []uint64{3}, "1", true},
+		"three of four are left":     {5, []uint64{5}, "2", false},
+		"two of four are left":       {5, []uint64{4, 5}, "2", true},
+		"the only one":               {1, nil, "1", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLeader(t, 0)
+			for id := uint64(1); id <= tc.metas; id++ {
+				l.must(&catalog.RecordMeta{ReplicaID: id, NodeID: int64(id), Address: l.o.Address(id)})
+			}
+			l.answer = func(addr, name string, arg, result frame.Message) error {
+				if slices.ContainsFunc(tc.dead, func(id uint64) bool { return l.o.Address(id) == addr }) {
+					return rpc.ErrUnreachable
+				}
+				return statusOf(addr, 1, 1, &arion.ReplicaReport{State: arion.ReplicaState_SERVING})(addr, name, arg, result)
+			}
+			_, err := l.run("meta.remove", tc.remove)
+			require.Equal(t, tc.refused, err != nil, err)
+			require.Equal(t, !tc.refused, l.state.MetaChanging())
+		})
+	}
+}
