@@ -3,7 +3,7 @@
 //
 // Every call takes its time limit from its context, or else from the client's
 // meta time-out. A call that changes something and may not be repeated is not
-// repeated after its outcome became unknown; client.IsUnknownOutcome tells.
+// repeated after its outcome became unknown; IsUnknownOutcome tells.
 package admin
 
 import (

@@ -53,7 +53,7 @@ func (a *Admin) CompactionProgress(ctx context.Context, table string) (int, erro
 // moves, and clients learn of it by themselves.
 func (a *Admin) DoublePartitions(ctx context.Context, table string, to int) error {
 	arg := wire.NewStartPartitionSplitRequest()
-	arg.AppName, arg.NewPartitionCount_ = table, int32(to)
+	arg.AppName, arg.NewPartitionCount_ = table, saturated(to)
 	reply := wire.NewStartPartitionSplitResponse()
 	return a.meta(ctx, call{op: "double-partitions", target: table, rpc: frame.RPCStartPartitionSplit}, arg, reply,
 		func() error { return outcomeOf(reply.Err, reply.HintMsg) })

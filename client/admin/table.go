@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sort"
 	"time"
 
@@ -106,7 +107,7 @@ func (a *Admin) CreateTable(ctx context.Context, name string, o CreateOptions) (
 	arg := wire.NewConfigurationCreateAppRequest()
 	arg.AppName = name
 	arg.Options = wire.NewCreateAppOptions()
-	arg.Options.PartitionCount, arg.Options.ReplicaCount = int32(o.Partitions), int32(o.Replicas)
+	arg.Options.PartitionCount, arg.Options.ReplicaCount = int32(o.Partitions), saturated(o.Replicas)
 	arg.Options.SuccessIfExist, arg.Options.AppType, arg.Options.IsStateful = !o.FailIfExists, "pegasus", true
 	arg.Options.Envs = o.Envs
 	reply := wire.NewConfigurationCreateAppResponse()
@@ -146,7 +147,7 @@ func (a *Admin) DropTable(ctx context.Context, name string, o DropOptions) error
 	arg.Options = wire.NewDropAppOptions()
 	arg.Options.SuccessIfNotExist = !o.FailIfMissing
 	if o.Reserve > 0 {
-		s := int64((o.Reserve + time.Second - 1) / time.Second)
+		s := int64(math.Ceil(o.Reserve.Seconds()))
 		arg.Options.ReserveSeconds = &s
 	}
 	reply := wire.NewConfigurationDropAppResponse()
@@ -328,9 +329,12 @@ func (a *Admin) ReplicaCount(ctx context.Context, table string) (int, error) {
 // number. The replicas themselves follow.
 func (a *Admin) SetReplicaCount(ctx context.Context, table string, n int) (old int, err error) {
 	arg := wire.NewConfigurationSetMaxReplicaCountRequest()
-	arg.AppName, arg.MaxReplicaCount = table, int32(n)
+	arg.AppName, arg.MaxReplicaCount = table, saturated(n)
 	reply := wire.NewConfigurationSetMaxReplicaCountResponse()
 	err = a.meta(ctx, call{op: "set-replica-count", target: table, rpc: frame.RPCSetMaxReplicaCount, repeatable: true, changes: true},
 		arg, reply, func() error { return outcomeOf(reply.Err, reply.HintMessage) })
 	return int(reply.OldMaxReplicaCount), err
 }
+
+// saturated keeps a count that is out of range so, for the server to refuse it.
+func saturated(n int) int32 { return int32(max(math.MinInt32, min(n, math.MaxInt32))) }

@@ -209,6 +209,9 @@ func (m *Metas) one(ctx context.Context, addr string, request []byte, j judge, a
 	case !r.OK():
 		c, _ := code.Parse(string(r.Error))
 		a.err = fmt.Errorf("meta %s: %w", addr, &code.Error{Code: c})
+		if c.Class() == code.ClassUnknownOutcome {
+			a.err = Unanswered(a.err)
+		}
 		if c.Class() != code.ClassPermanent || c == code.HandlerNotFound {
 			a.verdict = another
 		}

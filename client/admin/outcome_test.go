@@ -1,0 +1,71 @@
+package admin_test
+
+import (
+	"bytes"
+	"context"
+	"math"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	wire "github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+func TestUnreadableAnswerIsNoRefusal(t *testing.T) {
+	c, a, ctx := setup(t)
+	c.Script(fakekv.Match{RPC: "RENAME_APP"}, 0, fakekv.Action{Reply: &base.String{V: "?"}})
+	err := a.RenameTable(ctx, "a", "b")
+	require.True(t, admin.IsUnknownOutcome(err), "%v", err)
+	require.Equal(t, 1, c.Count("RENAME_APP"))
+}
+
+// The first server may have done it, whatever the others say afterwards.
+func TestDoubtOutlastsLaterRefusals(t *testing.T) {
+	for name, first := range map[string]fakekv.Action{
+		"timeout": {Error: "ERR_TIMEOUT"}, "unreadable": {Reply: &base.String{V: "?"}}, "lost": {Disconnect: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, a, ctx := setup(t)
+			drop := fakekv.Match{RPC: "DROP_APP"}
+			c.Script(drop, 0, fakekv.Action{Error: "ERR_SERVICE_NOT_ACTIVE"})
+			c.Script(drop, 1, first)
+			ctx, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+			defer cancel()
+			err := a.DropTable(ctx, "a", admin.DropOptions{})
+			require.True(t, admin.IsUnknownOutcome(err) || c.Count("DROP_APP") == 0, "%v", err)
+		})
+	}
+}
+
+func TestLargeNumbersDoNotWrap(t *testing.T) {
+	c, a, ctx := setup(t)
+	count, drop := wire.NewConfigurationSetMaxReplicaCountRequest(), wire.NewConfigurationDropAppRequest()
+	sent := make(chan []byte, 2)
+	for _, rpc := range []string{"SET_MAX_REPLICA_COUNT", "DROP_APP"} {
+		c.Script(fakekv.Match{RPC: rpc}, 1, fakekv.Action{Answer: func(_ *fakekv.Node, args []byte) frame.Message {
+			sent <- bytes.Clone(args)
+			return nil
+		}})
+	}
+	_, err := a.SetReplicaCount(ctx, "none", 1<<32+1)
+	require.Error(t, err)
+	require.NoError(t, frame.Decode(<-sent, count))
+	require.EqualValues(t, math.MaxInt32, count.MaxReplicaCount)
+
+	require.NoError(t, a.DropTable(ctx, "none", admin.DropOptions{Reserve: math.MaxInt64}))
+	require.NoError(t, frame.Decode(<-sent, drop))
+	require.Positive(t, drop.Options.GetReserveSeconds())
+}
+
+func TestProposalWithoutAnAddressIsNotSent(t *testing.T) {
+	c, a, ctx := setup(t)
+	err := a.Propose(ctx, admin.PartitionID{}, false, admin.Step{Kind: admin.StepAdd, Node: "10.0.0.1:1"}, admin.Step{Kind: admin.StepRemove, Node: "?"})
+	require.ErrorIs(t, err, client.ErrInvalidArgument)
+	require.Zero(t, c.Count("PROPOSE_BALANCER"))
+}
