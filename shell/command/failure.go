@@ -95,7 +95,7 @@ func failureOf(err error, verb string) render.Failure {
 
 func interrupted(err error, verb string) render.Failure {
 	f := render.Failure{What: verb + ": interrupted", Code: "INTERRUPTED", Exit: ExitInterrupted}
-	if client.IsUnknownOutcome(err) {
+	if client.IsUnknownOutcome(err) || admin.IsUnknownOutcome(err) && Changes(strings.Fields(verb)) {
 		f.Cause = "the request had been sent: it may have been executed"
 	}
 	return f

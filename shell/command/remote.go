@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/survey"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
@@ -180,6 +181,9 @@ var inShell = strings.NewReplacer("meta.list", "cluster metas", "node.list", "no
 	"shard.recover", "shard recover", "shard.list", "shard list", "shard.split", "shard split", "balance.plan", "cluster plan")
 
 func failureOfServer(e *survey.Refusal, verb string) render.Failure {
+	if strings.HasSuffix(e.Text, ops.OutcomeUnknown) && Changes(strings.Fields(verb)) {
+		return render.Failure{What: verb + ": no outcome", Code: "IN_DOUBT", Cause: e.Text, Try: "look whether it happened before repeating", Exit: ExitInDoubt}
+	}
 	f := render.Failure{What: verb + ": the server refused", Code: "REFUSED_BY_SERVER", Cause: e.Text, Try: e.Try, Exit: ExitFailed}
 	if verb != "remote_command" {
 		f.Cause = inShell.Replace(f.Cause)

@@ -59,17 +59,11 @@ func (c *call) restartOne(ctx context.Context, a *admin.Admin, node string) erro
 	if err != nil {
 		return err
 	}
-	if _, err := c.session.cluster(a).MetaCommand(ctx, "node.drain", node, "leaders"); err != nil {
+	resume, err := c.relieve(ctx, a, node)
+	if err != nil {
 		return err
 	}
-	// Whatever happens from here on, the node must not stay without leaders.
-	defer func() {
-		end, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.session.Timeout)
-		defer cancel()
-		if _, err := c.session.cluster(a).MetaCommand(end, "node.resume", node); err != nil {
-			c.say("%s is still relieved: node resume %s", node, node)
-		}
-	}()
+	defer resume()
 	err = c.until(ctx, "leaders move off "+node, func(ctx context.Context) (bool, error) {
 		now, err := a.NodeState(ctx, node)
 		return err == nil && ops.Leaders(now.Replicas) == 0, nil
@@ -86,6 +80,22 @@ func (c *call) restartOne(ctx context.Context, a *admin.Admin, node string) erro
 		return err
 	}
 	return c.waitWhole(ctx, a)
+}
+
+// relieve has the leaders moved off a node, until resume is called. One that somebody has taken
+// out of service before stays as it is.
+func (c *call) relieve(ctx context.Context, a *admin.Admin, node string) (resume func(), err error) {
+	cluster := c.session.cluster(a)
+	status, err := cluster.MetaCommand(ctx, "node.drain-status", node)
+	if err != nil || jobOf(ops.Drains(status), node) != nil {
+		return func() {}, err
+	}
+	_, err = cluster.MetaCommand(ctx, "node.drain", node, "leaders")
+	return func() {
+		if _, err := cluster.MetaCommand(context.WithoutCancel(ctx), "node.resume", node); err != nil {
+			c.say("%s is still relieved: node resume %s", node, node)
+		}
+	}, err
 }
 
 // waitWhole waits until every shard of every table has all its replicas.
