@@ -66,7 +66,7 @@ func (o *op) index(w *kv.Index, out *kv.Outcome) error {
 		o.batch.DeleteRange(from, append(bytes.Clone(from), bytes.Repeat([]byte{0xff}, maxEntryKey)...))
 	case kv.IndexBuild:
 		lower, upper := st.Slots.Bounds()
-		if len(w.From) > 0 {
+		if bytes.Compare(w.From, lower) > 0 { // what a split left behind differs between replicas
 			lower = w.From
 		}
 		if len(w.To) > 0 {

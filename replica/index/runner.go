@@ -4,6 +4,7 @@
 package index
 
 import (
+	"bytes"
 	"context"
 	"slices"
 	"sync"
@@ -27,9 +28,18 @@ const (
 	stepTimeout = 30 * time.Second
 )
 
+// Shard is what the runner needs of a shard.Shard.
+type Shard interface {
+	Group() int64
+	Slots() key.Slots
+	Indexes() *kv.Indexes
+	Acquire() (*shard.Handle, error)
+	Write(kv.Write, shard.Done)
+}
+
 // Target is the leading replica of a shard, and the indexes that its table is to have.
 type Target struct {
-	*shard.Shard
+	Shard
 	Want []setting.Index
 }
 
@@ -41,12 +51,12 @@ type Runner struct {
 	wg     sync.WaitGroup
 
 	mu      sync.Mutex
-	running map[*shard.Shard]bool
+	running map[Shard]bool
 }
 
 // NewRunner makes a Runner. Close ends it.
 func NewRunner(log *logrus.Entry) *Runner {
-	r := &Runner{log: log, running: map[*shard.Shard]bool{}}
+	r := &Runner{log: log, running: map[Shard]bool{}}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
 }
@@ -138,7 +148,7 @@ func (t *Target) end(slots key.Slots, from []byte) ([]byte, error) {
 	}
 	defer h.Release()
 	lower, upper := slots.Bounds()
-	if len(from) > 0 {
+	if bytes.Compare(from, lower) > 0 { // after a split it may lie in the other half
 		lower = from
 	}
 	it, err := h.NewIter(engine.IterOptions{Lower: lower, Upper: upper, Bulk: true, Label: "index"})
