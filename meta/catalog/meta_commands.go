@@ -10,7 +10,7 @@ import (
 // Meta is one place in the metas' own raft group. Its number, the replica id, is never used again.
 type Meta struct {
 	NodeID  int64  // 0: never heard of
-	Address string // rpc; empty: recorded by a build that did not, the configuration has it
+	Address string // rpc; empty: not known yet, the configuration has it
 	State   MetaState
 }
 
@@ -69,10 +69,7 @@ func (*RecordMeta) kind() kind { return kindRecordMeta }
 func (c *RecordMeta) put(e *encoder) { e.uint(c.ReplicaID); e.int(c.NodeID); e.str(c.Address) }
 
 func (c *RecordMeta) get(d *decoder) {
-	c.ReplicaID, c.NodeID = d.Uint(), d.Int()
-	if d.Len() > 0 { // the first builds did not record addresses
-		c.Address = d.str()
-	}
+	c.ReplicaID, c.NodeID, c.Address = d.Uint(), d.Int(), d.str()
 }
 
 func (c *RecordMeta) apply(s *State) Result {

@@ -1,0 +1,42 @@
+package kv
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/key"
+)
+
+// After a change of leaders a step may come twice, late, or for an index that was made anew.
+func TestStepsOfAnIndex(t *testing.T) {
+	def := bins.Index{Set: "users", Bin: "age", Type: bins.ParticleInteger}
+	var state *Indexes
+	for i, tc := range []struct {
+		do       IndexStep
+		from, to string
+		taken    bool
+	}{
+		{IndexBuild, "", "m", false}, {IndexDrop, "", "", false},
+		{IndexAdd, "", "", true}, {IndexAdd, "", "", false},
+		{IndexBuild, "", "m", true}, {IndexBuild, "", "m", false}, {IndexBuild, "n", "", false}, {IndexBuild, "m", "c", false},
+		{IndexDrop, "", "", true}, {IndexAdd, "", "", true}, {IndexBuild, "m", "", false},
+		{IndexBuild, "", "", true}, {IndexBuild, "", "m", false},
+	} {
+		step, err := new(Decoder).Decode((&Index{Slots: key.AllSlots, Do: tc.do, Def: def, From: []byte(tc.from), To: []byte(tc.to)}).AppendTo(nil))
+		require.NoError(t, err)
+		before := state.AppendTo(nil)
+		next, taken := state.After(step.(*Index))
+		require.Equal(t, tc.taken, taken, "step %d", i)
+		require.Equal(t, before, state.AppendTo(nil), "readers hold the former state")
+		state, err = DecodeIndexes(next.AppendTo(nil))
+		require.NoError(t, err)
+	}
+	require.True(t, state.Find(def.ID()).Ready)
+	stored := state.AppendTo(nil)
+	for n := 1; n < len(stored); n++ {
+		_, err := DecodeIndexes(stored[:n])
+		require.ErrorIs(t, err, ErrMalformed)
+	}
+}

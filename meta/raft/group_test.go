@@ -1,0 +1,164 @@
+package raft
+
+import (
+	"bytes"
+	"errors"
+	"net"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/lni/dragonboat/v4/statemachine"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// member is one meta server's part of the group.
+type member struct {
+	*Group
+	t     *testing.T
+	id    uint64
+	dir   string
+	addrs map[uint64]string
+}
+
+func startMembers(t *testing.T, n uint64) (all []*member) {
+	addrs := map[uint64]string{}
+	var held []net.Listener
+	for id := uint64(1); id <= n; id++ {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		addrs[id], held = l.Addr().String(), append(held, l)
+		all = append(all, &member{t: t, id: id, dir: t.TempDir(), addrs: addrs})
+	}
+	for i, m := range all {
+		require.NoError(t, held[i].Close())
+		m.start()
+		t.Cleanup(m.stop)
+	}
+	return all
+}
+
+func (m *member) start() {
+	host, err := raft.Open(raft.Options{
+		Dir: m.dir, Cluster: "test", Address: m.addrs[m.id], Log: obs.Discard(),
+		Tick: 20 * time.Millisecond, ElectionTicks: 10, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20,
+	})
+	require.NoError(m.t, err)
+	m.Group, err = Open(Options{Host: host, ReplicaID: m.id, Members: m.addrs})
+	require.NoError(m.t, err)
+}
+
+func (m *member) stop() {
+	if m.Group != nil {
+		require.NoError(m.t, errors.Join(m.Close(), m.host.Close()))
+		m.Group = nil
+	}
+}
+
+// onLeader tries the running members until one does it.
+func onLeader(t *testing.T, all []*member, do func(*member) error) (leader *member) {
+	require.Eventually(t, func() bool {
+		return slices.ContainsFunc(all, func(m *member) bool {
+			leader = m
+			return m.Group != nil && do(m) == nil
+		})
+	}, time.Minute, 5*time.Millisecond)
+	return leader
+}
+
+func commit(t *testing.T, all []*member, c catalog.Command) (leader *member, r catalog.Result) {
+	leader = onLeader(t, all, func(m *member) (err error) {
+		r, err = m.Propose(t.Context(), c)
+		return err
+	})
+	return leader, r
+}
+
+func current(t *testing.T, all []*member) (s *catalog.State) {
+	onLeader(t, all, func(m *member) (err error) {
+		s, err = m.Barrier(t.Context())
+		return err
+	})
+	return s
+}
+
+func TestSuccessorKnowsAllAndBeginsAnEra(t *testing.T) {
+	all := startMembers(t, 3)
+	first, _ := commit(t, all, &catalog.NameCluster{Name: "one"})
+	before := first.State()
+	first.stop()
+
+	after := current(t, all)
+	require.Equal(t, "one", after.Settings.ClusterName)
+	require.Equal(t, before.Settings.ClusterID, after.Settings.ClusterID)
+	require.NotEqual(t, before.Place().Era, after.Place().Era)
+	require.Equal(t, catalog.Followed, after.Judge(before.Place()))
+
+	_, r := commit(t, all, &catalog.NameCluster{Name: "two"})
+	require.Equal(t, code.InvalidState, r.Code, "a refusal is a result")
+}
+
+func TestLeaderWithoutQuorumAnswersNothing(t *testing.T) {
+	all := startMembers(t, 2)
+	leader, _ := commit(t, all, &catalog.NameCluster{Name: "one"})
+	all[2-leader.id].stop()
+	_, err := leader.Barrier(t.Context())
+	require.Error(t, err)
+	require.Eventually(t, func() bool { return !leader.IsLeader() }, time.Minute, 5*time.Millisecond)
+	_, err = leader.Propose(t.Context(), &catalog.SetLevel{Level: catalog.LevelLively})
+	require.ErrorIs(t, err, ErrNotLeader)
+}
+
+func TestUnreadableCommandStaysOutOfTheLog(t *testing.T) {
+	all := startMembers(t, 1)
+	m, _ := commit(t, all, &catalog.NameCluster{Name: "one"})
+	_, err := m.Propose(t.Context(), &catalog.AddReplica{Why: 200})
+	require.Equal(t, code.InvalidParameters, code.Of(err))
+	m.stop()
+	m.start()
+	require.Equal(t, "one", current(t, all).Settings.ClusterName)
+}
+
+// An error returned to the library would end the process.
+func TestUnreadableEntryEndsOnlyTheMember(t *testing.T) {
+	all := startMembers(t, 1)
+	m, _ := commit(t, all, &catalog.NameCluster{Name: "one"})
+	_, err := machine{m.Group}.Update(statemachine.Entry{Index: 99, Cmd: []byte{200, 1}})
+	require.NoError(t, err)
+	require.ErrorIs(t, m.Failure(), catalog.ErrMalformed)
+	require.ErrorContains(t, m.Failure(), "entry 99")
+	require.False(t, m.IsLeader())
+	require.Equal(t, "one", m.State().Settings.ClusterName)
+}
+
+func TestSnapshotReplacesTheState(t *testing.T) {
+	var from, to Group
+	state, _ := catalog.New().Apply(7, &catalog.NameCluster{Name: "one"})
+	from.state.Store(state)
+	changed := to.Changed()
+	var stream bytes.Buffer
+	require.NoError(t, machine{&from}.SaveSnapshot(&stream, nil, nil))
+	require.NoError(t, machine{&to}.RecoverFromSnapshot(&stream, nil, nil))
+	require.Equal(t, state, to.State())
+	select {
+	case <-changed:
+	default:
+		t.Fatal("who waits for a change was not told")
+	}
+}
+
+func TestElectedIsNotLeadingYet(t *testing.T) {
+	g := Group{self: 1}
+	g.leader.Store(&leadership{replica: 1, term: 2})
+	g.onLeader(1, 2)
+	require.True(t, g.IsLeader(), "the same term, heard again")
+	g.onLeader(1, 3)
+	require.False(t, g.IsLeader(), "it has not begun the era of this term")
+	_, err := g.Propose(t.Context(), &catalog.NameCluster{Name: "one"})
+	require.ErrorIs(t, err, ErrNotLeader)
+}
