@@ -486,8 +486,8 @@ func TestLeaderClosedInCreate(t *testing.T) {
 	require.Equal(t, int32(1), id)
 }
 
-// TestAmnesia: a meta server that lost its directory must not come back in its old place.
-func TestAmnesia(t *testing.T) {
+// TestWipedMeta: a meta server that lost its directory must not come back in its old place.
+func TestWipedMeta(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	c.leader()
 	require.Eventually(t, func() bool {

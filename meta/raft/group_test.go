@@ -17,6 +17,11 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
+func TestMain(m *testing.M) {
+	obs.InstallRaftLogger(obs.Discard())
+	m.Run()
+}
+
 // member is one meta server's part of the group.
 type member struct {
 	*Group

@@ -40,9 +40,13 @@ func (s *Service) recover(ctx context.Context, state *catalog.State, args []stri
 	if err != nil {
 		return "", err
 	}
+	return s.recoverMatching(ctx, state, match, len(args) == 2)
+}
+
+func (s *Service) recoverMatching(ctx context.Context, state *catalog.State, match func(*catalog.Table, int32) bool, really bool) (string, error) {
 	answering := s.answering(ctx, state)
 	var rows [][]string
-	really, possible, did := len(args) == 2, false, false
+	possible, did := false, false
 	for _, t := range state.Tables() {
 		for i := range t.Shards {
 			if !t.Made() || !match(t, int32(i)) {
@@ -176,35 +180,12 @@ func (s *Service) recoverOne(ctx context.Context, state *catalog.State, t *catal
 	if entry, why := v.Stopped(); entry != 0 {
 		return s.passOver(ctx, t, index, entry, why, really)
 	}
-	best, there, voters := track.Replica{}, 0, 0
-	var copies []string
-	for _, r := range v.Replicas {
-		if r.Voting {
-			voters++
-		}
-		switch {
-		case answering[r.NodeID]:
-			return "", fmt.Errorf("the node of replica %d, %s, answers but does not report to the metas", r.ID, addressOf(state, r.NodeID))
-		case r.NodeUp && r.Outdated && r.Applied > 0:
-			copies = append(copies, s.describeCopy(state, r))
-		case !r.NodeUp || r.Outdated || r.State == arion.ReplicaState_LOST || r.State == arion.ReplicaState_FAILED:
-			continue
-		case r.State != arion.ReplicaState_SERVING:
-			return "", fmt.Errorf("replica %d on %s is %s, wait for it", r.ID, addressOf(state, r.NodeID), strings.ToLower(r.State.String()))
-		case r.Voting:
-			there++
-		}
-		if best.ID == 0 || goesFurther(r, best) {
-			best = r
-		}
+	best, copies, err := s.survivor(state, v, answering)
+	if err != nil {
+		return "", err
 	}
 	from := fmt.Sprintf("replica %d on %s (index %d)", best.ID, addressOf(state, best.NodeID), best.Applied)
-	switch {
-	case best.ID == 0:
-		return "", errors.New("no replica is at work; bring back one of the nodes that hold it")
-	case 2*there > voters:
-		return "", errors.New("a majority is at work, a leader will be elected")
-	case !really:
+	if !really {
 		text := fmt.Sprintf("would be formed anew from %s; the other %d replicas are given up, and with them every write that this one has not applied", from, len(v.Replicas)-1)
 		if len(copies) > 0 {
 			text += "; in older copies of their nodes' directories, as they were put back: " + strings.Join(copies, ", ")
@@ -221,6 +202,39 @@ func (s *Service) recoverOne(ctx context.Context, state *catalog.State, t *catal
 	s.log.WithField("table", t.ID).WithField("shard", index).WithField("from", addressOf(state, best.NodeID)).
 		WithField("index", best.Applied).Error("shard is formed anew by order of an operator, writes may be lost")
 	return "is formed anew from " + from, nil
+}
+
+// survivor chooses the replica that a shard goes on from, and describes the older copies that there are. An error says why
+// none may be chosen.
+func (s *Service) survivor(state *catalog.State, v track.View, answering map[int64]bool) (best track.Replica, copies []string, err error) {
+	there, voters := 0, 0
+	for _, r := range v.Replicas {
+		if r.Voting {
+			voters++
+		}
+		switch {
+		case answering[r.NodeID]:
+			return best, nil, fmt.Errorf("the node of replica %d, %s, answers but does not report to the metas", r.ID, addressOf(state, r.NodeID))
+		case r.NodeUp && r.Outdated && r.Applied > 0:
+			copies = append(copies, s.describeCopy(state, r))
+		case !r.NodeUp || r.Outdated || r.State == arion.ReplicaState_LOST || r.State == arion.ReplicaState_FAILED:
+			continue
+		case r.State != arion.ReplicaState_SERVING:
+			return best, nil, fmt.Errorf("replica %d on %s is %s, wait for it", r.ID, addressOf(state, r.NodeID), strings.ToLower(r.State.String()))
+		case r.Voting:
+			there++
+		}
+		if best.ID == 0 || goesFurther(r, best) {
+			best = r
+		}
+	}
+	switch {
+	case best.ID == 0:
+		return best, nil, errors.New("no replica is at work; bring back one of the nodes that hold it")
+	case 2*there > voters:
+		return best, nil, errors.New("a majority is at work, a leader will be elected")
+	}
+	return best, copies, nil
 }
 
 // goesFurther compares what two replicas could go on from. Between two older copies raft's rule decides: the log with the later
