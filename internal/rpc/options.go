@@ -9,26 +9,13 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/internal/obs"
 )
 
 const (
-	// DefaultMaxConns bounds open connections. An idle one costs about 12 KB
-	// (goroutine and small input buffer), one that pipelines about 200 KB, and
-	// each is a file descriptor that RocksDB then lacks.
-	DefaultMaxConns = 10_000
-
-	// DefaultMaxInFlightPerConn bounds unanswered requests of a connection.
-	// Clients with a single connection per server pipeline a few thousand; more
-	// adds latency, not throughput. Beyond it the connection is not read on.
-	DefaultMaxInFlightPerConn = 4096
-
-	// DefaultMaxInFlightBytes bounds the request and reply bytes held by the
-	// server: 256 MB is four frames of the largest size, or 200,000 small ones.
-	DefaultMaxInFlightBytes = 256 << 20
-
 	// DefaultMaxPendingOut stops the reading of a connection whose peer lets this
 	// much output wait: some of the largest values, enough to keep any network busy.
 	DefaultMaxPendingOut = 8 << 20
@@ -83,7 +70,7 @@ const (
 	maxIdleOut = 64 << 10
 )
 
-// Options of a Server. Zero values mean the defaults above.
+// Options of a Server. Zero values mean the defaults: those of config.RPC, or above.
 type Options struct {
 	Mux        *Mux                  // required
 	HTTP       http.Handler          // nil closes HTTP connections
@@ -113,9 +100,10 @@ func (o Options) withDefaults() Options {
 	if o.Log == nil {
 		o.Log = obs.Discard()
 	}
-	orDefault(&o.MaxConns, DefaultMaxConns)
-	orDefault(&o.MaxInFlightPerConn, DefaultMaxInFlightPerConn)
-	orDefault(&o.MaxInFlightBytes, int64(DefaultMaxInFlightBytes))
+	configured := config.Default().RPC
+	orDefault(&o.MaxConns, configured.MaxConns)
+	orDefault(&o.MaxInFlightPerConn, configured.MaxInFlight)
+	orDefault(&o.MaxInFlightBytes, int64(configured.MaxInFlightBytes))
 	orDefault(&o.MaxPendingOut, DefaultMaxPendingOut)
 	orDefault(&o.FrameTimeout, DefaultFrameTimeout)
 	orDefault(&o.WriteTimeout, DefaultWriteTimeout)

@@ -2,10 +2,10 @@ package host
 
 import (
 	"errors"
-	"path/filepath"
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/identity"
+	"github.com/arionkv/arion/replica/shard"
 )
 
 // Life is by what the metas know that this is the node, and not an older copy of its
@@ -65,7 +65,7 @@ func (h *Host) reportOutdated(s *slot, r *arion.ReplicaReport) {
 	}
 	r.State, r.Error = arion.ReplicaState_LOST, errOutdated.Error()
 	r.Term, r.AppliedIndex, r.WrittenUnixMs = int64(s.end.Term), int64(s.end.Index), int64(s.end.WrittenMS)
-	if s.end.Index == 0 && exists(filepath.Join(h.dirOf(s.assignment), "CURRENT")) {
+	if s.end.Index == 0 && shard.HasData(h.dirOf(s.assignment)) {
 		r.AppliedIndex = withoutLog
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
@@ -24,13 +23,13 @@ const (
 // closed, which writes everything to its engine. Without the old replica there is
 // nothing to do; opening the new one says what is missing.
 func (h *Host) prepareSource(a *arion.ReplicaAssignment) {
-	if a.FormedFrom == 0 || a.Join || exists(filepath.Join(h.dirOf(a), "CURRENT")) {
+	if a.FormedFrom == 0 || a.Join || shard.HasData(h.dirOf(a)) {
 		return
 	}
 	old := &arion.ReplicaAssignment{TableID: a.TableID, TableNumber: a.TableNumber, Shard: a.Shard,
 		Group: a.FormedFromGroup, ReplicaID: a.FormedFrom, InitialMembers: a.InitialMembers}
 	dir := h.dirOf(old)
-	if !exists(filepath.Join(dir, "CURRENT")) {
+	if !shard.HasData(dir) {
 		return
 	}
 	log := h.log.WithField("shard", shardID{a.TableID, a.Shard}.String()).WithField("replica", a.FormedFrom)

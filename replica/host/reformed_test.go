@@ -28,9 +28,9 @@ const (
 	estateWrites   = 20
 )
 
-// TestSettleEstate: a replica that was killed, with its writes in the raft log
+// TestSurvivorAppliesItsLog: a replica that was killed, with its writes in the raft log
 // only, has them in its engine before the new one begins with that.
-func TestSettleEstate(t *testing.T) {
+func TestSurvivorAppliesItsLog(t *testing.T) {
 	obs.InstallRaftLogger(obs.Discard())
 	dir := t.TempDir()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

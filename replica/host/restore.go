@@ -41,7 +41,7 @@ func (h *Host) aside(work func() error) error {
 func (h *Host) restore(s *slot) error {
 	a := s.assignment
 	dir := h.dirOf(a)
-	if !a.Restored || a.Join || a.FormedFrom != 0 || exists(filepath.Join(dir, "CURRENT")) || exists(shard.RestoreDir(dir)) {
+	if !a.Restored || a.Join || a.FormedFrom != 0 || shard.HasData(dir) || exists(shard.RestoreDir(dir)) {
 		return nil
 	}
 	h.mu.Lock()

@@ -184,7 +184,7 @@ func (h *Host) openShard(a *arion.ReplicaAssignment, replay shard.Replay) (p *sh
 		p, err = h.o.Open(a, h.dirOf(a), replay, h.Poke)
 		return err
 	}
-	if replay != nil && !exists(filepath.Join(h.dirOf(a), "CURRENT")) {
+	if replay != nil && !shard.HasData(h.dirOf(a)) {
 		err = h.aside(open)
 		return p, err
 	}

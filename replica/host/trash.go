@@ -43,7 +43,7 @@ func (h *Host) neededLocked(s *slot) bool {
 		a := o.assignment
 		begins := a.FormedFrom != 0 && ref{a.FormedFromGroup, a.FormedFrom} == refOf(s.assignment) ||
 			a.Base != nil && ref{a.Base.ParentGroup, a.Base.ParentReplicaID} == refOf(s.assignment)
-		if begins && o.wanted && !a.Join && !exists(filepath.Join(h.dirOf(a), "CURRENT")) {
+		if begins && o.wanted && !a.Join && !shard.HasData(h.dirOf(a)) {
 			return true
 		}
 	}

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -45,4 +46,11 @@ func Inspect(dir string) (Inspection, error) {
 func LoggedCommand(b []byte) ([]byte, error) {
 	_, command, err := openEnvelope(b)
 	return command, err
+}
+
+// HasData reports whether a replica has a database in its directory. In doubt it has:
+// nothing may be made in its place.
+func HasData(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, currentFile))
+	return !errors.Is(err, os.ErrNotExist)
 }

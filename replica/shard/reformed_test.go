@@ -34,7 +34,7 @@ func (c *cluster) reform(survivor int64) {
 // TestReformed: two of three replicas are gone; the third one's data goes on alone under a new id, wherever a crash
 // interrupts it, and a replica that joins gets all of it.
 func TestReformed(t *testing.T) {
-	for _, crash := range []string{"nowhere", "after the move", "no estate"} {
+	for _, crash := range []string{"nowhere", "after the move", "no survivor"} {
 		t.Run(crash, func(t *testing.T) {
 			c := newCluster(t, mem.Opener{}, 3)
 			c.openAll(0)
@@ -53,7 +53,7 @@ func TestReformed(t *testing.T) {
 				_, err := openPlace(newDir, identity{TableID: table, Group: newGroup, ReplicaID: newID, Rooted: true})
 				require.NoError(t, err)
 				require.NoError(t, os.Rename(filepath.Join(dir, live), filepath.Join(newDir, adoptedDir)))
-			case "no estate":
+			case "no survivor":
 				require.NoError(t, os.RemoveAll(dir))
 				_, err := n.tryOpen(0, false)
 				require.ErrorIs(t, err, ErrDataLost, "it must not begin empty")

@@ -14,6 +14,7 @@ import (
 	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/clock"
 	"github.com/arionkv/arion/internal/raft"
@@ -55,7 +56,7 @@ type Options struct {
 	// ReadIndexOnly switches leases off: every read is confirmed by a quorum.
 	ReadIndexOnly bool
 
-	SnapshotEntries    uint64 // 50000: entries between truncations of the log
+	SnapshotEntries    uint64 // as in config: entries between truncations of the log
 	CompactionOverhead uint64 // 10000: entries kept for slow followers
 
 	QueueOps   int           // 4096: writes waiting; beyond it kv.ErrBusy
@@ -77,7 +78,7 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	orDefault(&o.SnapshotEntries, 50000)
+	orDefault(&o.SnapshotEntries, uint64(config.Default().Raft.SnapshotEntries))
 	orDefault(&o.CompactionOverhead, 10000)
 	orDefault(&o.QueueOps, 4096)
 	orDefault(&o.QueueBytes, 64<<20)
