@@ -78,6 +78,9 @@ type finisher interface{ finish(body []byte, err *Error) }
 // wheel. Each takes mu, looks at state and attempt, and acts if it is still
 // concerned. The one that sets stateDone calls fin: hence exactly once.
 //
+// A step that may end the call is named …AndUnlock: it is entered with mu held and
+// releases it, since fin runs without locks.
+//
 // Lock order: call.mu, then those of conn, wheel and route, none of which calls
 // back with its lock held.
 type call struct {
@@ -161,13 +164,13 @@ func (c *call) begin(ctx context.Context, watch, force bool) {
 	c.mu.Lock()
 	if err != nil {
 		c.size = 0
-		c.failLocked(err)
+		c.failAndUnlock(err)
 		return
 	}
 	if watch && ctx.Done() != nil {
 		c.stop = context.AfterFunc(ctx, func() { c.cancel(ctx.Err()) })
 	}
-	c.dispatchLocked(c.start)
+	c.dispatchAndUnlock(c.start)
 }
 
 // admit takes a place among the calls in flight.
@@ -200,14 +203,14 @@ func (c *call) admit(ctx context.Context, force bool) error {
 	return nil
 }
 
-// dispatchLocked sends the call to whoever leads its partition. It unlocks.
-func (c *call) dispatchLocked(now wheel.Time) {
+// dispatchAndUnlock sends the call to whoever leads its partition.
+func (c *call) dispatchAndUnlock(now wheel.Time) {
 	snap := c.t.route.Current()
 	if snap == nil {
 		c.state = stateRouting
 		c.t.c.wheel.Arm(&c.timer, c.deadline)
 		if !c.t.route.Refresh(nil, c) {
-			c.dispatchLocked(now) // known since a moment ago
+			c.dispatchAndUnlock(now) // known since a moment ago
 			return
 		}
 		c.mu.Unlock()
@@ -215,7 +218,7 @@ func (c *call) dispatchLocked(now wheel.Time) {
 	}
 	c.snap = snap
 	if (c.sameCount != 0 && c.sameCount != snap.Count) || c.fixed >= snap.Count {
-		c.failLocked(errRecount)
+		c.failAndUnlock(errRecount)
 		return
 	}
 	if c.fixed != anyPartition {
@@ -225,11 +228,11 @@ func (c *call) dispatchLocked(now wheel.Time) {
 	}
 	c.node = snap.Partitions[c.placed].Leader
 	if c.node == nil {
-		c.retryLocked(backoffRoute, errNoLeader, now)
+		c.retryAndUnlock(backoffRoute, errNoLeader, now)
 		return
 	}
 	if err := c.sendLocked(now); err != nil {
-		c.retryLocked(backoffConnect, err, now)
+		c.retryAndUnlock(backoffConnect, err, now)
 		return
 	}
 	c.mu.Unlock()
@@ -280,30 +283,30 @@ func (c *call) OnReply(attempt uint32, r mux.Reply) {
 	}
 	if r.OK() {
 		c.own = r.Own
-		c.finishLocked(r.Body, nil)
+		c.finishAndUnlock(r.Body, nil)
 		return
 	}
 	if hedge {
 		c.mu.Unlock() // the leader's answer counts
 		return
 	}
-	c.refusedLocked(codeError(r.Error))
+	c.refusedAndUnlock(codeError(r.Error))
 }
 
-// refusedLocked acts upon a server's error. It unlocks.
-func (c *call) refusedLocked(e *code.Error) {
+// refusedAndUnlock acts upon a server's error.
+func (c *call) refusedAndUnlock(e *code.Error) {
 	now := c.t.c.wheel.Now()
 	c.lastCode = e.Code
 	switch e.Code.Class() {
 	case code.ClassRetryHere:
-		c.retryLocked(backoffBusy, e, now)
+		c.retryAndUnlock(backoffBusy, e, now)
 	case code.ClassRetryElsewhere:
-		c.retryLocked(backoffRoute, e, now)
+		c.retryAndUnlock(backoffRoute, e, now)
 	case code.ClassUnknownOutcome:
 		c.maybe = c.maybe || c.op.write
-		c.retryLocked(backoffBusy, e, now)
+		c.retryAndUnlock(backoffBusy, e, now)
 	default:
-		c.failLocked(e)
+		c.failAndUnlock(e)
 	}
 }
 
@@ -321,30 +324,30 @@ func (c *call) OnLost(attempt uint32, sent bool, err error) {
 		c.primary.conn = nil
 		c.lastCode = code.OK
 		if err == mux.ErrSlow {
-			c.failLocked(err)
+			c.failAndUnlock(err)
 			return
 		}
 		c.maybe = c.maybe || (sent && c.op.write)
-		c.retryLocked(backoffConnect, err, c.t.c.wheel.Now())
+		c.retryAndUnlock(backoffConnect, err, c.t.c.wheel.Now())
 		return
 	}
 	c.mu.Unlock()
 }
 
-// retryLocked plans another try, or gives up. It unlocks.
-func (c *call) retryLocked(kind backoffKind, err error, now wheel.Time) {
+// retryAndUnlock plans another try, or gives up.
+func (c *call) retryAndUnlock(kind backoffKind, err error, now wheel.Time) {
 	c.lastErr = err
 	if c.t.c.closed.Load() {
-		c.failLocked(ErrClosed)
+		c.failAndUnlock(ErrClosed)
 		return
 	}
 	if !c.repeatableLocked(c.maybe) {
-		c.failLocked(err)
+		c.failAndUnlock(err)
 		return
 	}
 	delay := c.pause(kind)
 	if now+wheel.Time(delay) >= c.deadline {
-		c.failLocked(err)
+		c.failAndUnlock(err)
 		return
 	}
 	for _, h := range c.t.c.cfg.hooks.retry {
@@ -355,7 +358,7 @@ func (c *call) retryLocked(kind backoffKind, err error, now wheel.Time) {
 	c.t.c.wheel.Arm(&c.timer, now+wheel.Time(delay))
 	// New routing ends the pause early, if it names another server.
 	if kind != backoffBusy && !c.t.route.Refresh(c.snap, c) && c.movedLocked() {
-		c.dispatchLocked(now)
+		c.dispatchAndUnlock(now)
 		return
 	}
 	c.mu.Unlock()
@@ -383,16 +386,16 @@ func (c *call) OnSilent(attempt uint32) {
 		c.asking = c.t.route.Refresh(c.t.route.Current(), c)
 	}
 	if c.movedLocked() {
-		c.abandonLocked()
+		c.abandonAndUnlock()
 		return
 	}
 	c.mu.Unlock()
 }
 
-// abandonLocked gives up the try under way and tries again. It unlocks. A write
+// abandonAndUnlock gives up the try under way and tries again. A write
 // takes the connection with it: it might reach the server later, after the
 // repetition and after what was written since.
-func (c *call) abandonLocked() {
+func (c *call) abandonAndUnlock() {
 	if c.op.write {
 		cn := c.primary.conn
 		c.mu.Unlock()
@@ -402,7 +405,7 @@ func (c *call) abandonLocked() {
 	c.primary.conn.Forget(c.primary.seq)
 	c.primary.conn = nil
 	c.lastCode = code.OK
-	c.retryLocked(backoffConnect, mux.ErrSilent, c.t.c.wheel.Now())
+	c.retryAndUnlock(backoffConnect, mux.ErrSilent, c.t.c.wheel.Now())
 }
 
 func (c *call) pause(kind backoffKind) time.Duration {
@@ -434,20 +437,20 @@ func (c *call) OnRoute(err error) {
 	now := c.t.c.wheel.Now()
 	switch c.state {
 	case stateRouting:
-		c.routedLocked(err, now)
+		c.routedAndUnlock(err, now)
 		return
 	case stateWaiting:
 		if code.Of(err) == code.ObjectNotFound {
-			c.failLocked(errNoTable)
+			c.failAndUnlock(errNoTable)
 			return
 		}
 		if err == nil && c.kind != backoffBusy && c.movedLocked() {
-			c.dispatchLocked(now)
+			c.dispatchAndUnlock(now)
 			return
 		}
 	case stateSent:
 		if err == nil && c.primary.conn != nil && c.primary.attempt == c.silent && c.movedLocked() {
-			c.abandonLocked()
+			c.abandonAndUnlock()
 			return
 		}
 	}
@@ -457,16 +460,16 @@ func (c *call) OnRoute(err error) {
 // errNoTable is what the meta servers' ObjectNotFound means for a call.
 var errNoTable = &code.Error{Code: code.AppNotExist}
 
-func (c *call) routedLocked(err error, now wheel.Time) {
+func (c *call) routedAndUnlock(err error, now wheel.Time) {
 	switch {
 	case err == nil:
-		c.dispatchLocked(now)
+		c.dispatchAndUnlock(now)
 	case code.Of(err) == code.ObjectNotFound:
-		c.failLocked(errNoTable)
+		c.failAndUnlock(errNoTable)
 	case kindOfLocal(err) == ErrDenied, code.Of(err) == code.HandlerNotFound:
-		c.failLocked(err)
+		c.failAndUnlock(err)
 	default:
-		c.retryLocked(backoffRoute, err, now)
+		c.retryAndUnlock(backoffRoute, err, now)
 	}
 }
 
@@ -476,13 +479,13 @@ func (c *call) Wake(now wheel.Time) {
 	switch {
 	case c.state == stateDone:
 	case c.t.c.closed.Load():
-		c.failLocked(ErrClosed)
+		c.failAndUnlock(ErrClosed)
 		return
 	case now >= c.deadline:
-		c.failLocked(context.DeadlineExceeded)
+		c.failAndUnlock(context.DeadlineExceeded)
 		return
 	case c.state == stateWaiting:
-		c.dispatchLocked(now)
+		c.dispatchAndUnlock(now)
 		return
 	case c.state == stateSent:
 		if !c.hedged && c.op.hedge && c.t.c.cfg.hedgeAfter > 0 {
@@ -527,17 +530,17 @@ func (c *call) cancel(cause error) {
 		c.mu.Unlock()
 		return
 	}
-	c.failLocked(cause)
+	c.failAndUnlock(cause)
 }
 
-// failLocked ends the call without a result. It unlocks.
-func (c *call) failLocked(err error) {
+// failAndUnlock ends the call without a result.
+func (c *call) failAndUnlock(err error) {
 	if c.state == stateDone {
 		c.mu.Unlock()
 		return
 	}
 	c.forgetLocked()
-	c.finishLocked(nil, c.errorLocked(err))
+	c.finishAndUnlock(nil, c.errorLocked(err))
 }
 
 // forgetLocked gives up the tries under way, noting whether they may have run.
@@ -556,8 +559,8 @@ func (c *call) forgetLocked() {
 	}
 }
 
-// finishLocked ends the call. It unlocks.
-func (c *call) finishLocked(body []byte, err *Error) {
+// finishAndUnlock ends the call.
+func (c *call) finishAndUnlock(body []byte, err *Error) {
 	began := c.state != stateNew
 	c.state = stateDone
 	c.forgetLocked()

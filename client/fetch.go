@@ -293,7 +293,7 @@ func (s *Scanner) arrived(c *call, got *arrival) {
 	if len(s.rows) == 0 {
 		s.turnLocked()
 	}
-	s.serve()
+	s.serveAndUnlock()
 }
 
 // failed reports an error to those who wait. The scan stays where it is.

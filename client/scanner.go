@@ -259,7 +259,7 @@ func (s *Scanner) pageAsync(limit int) *Deferred[[]Row] {
 		return r.d
 	}
 	s.queue = append(s.queue, r)
-	s.serve()
+	s.serveAndUnlock()
 	return r.d
 }
 
@@ -279,9 +279,9 @@ func (r *request) cancel(cause error) {
 	}
 }
 
-// serve gives out the rows there are and fetches more if someone waits or
-// prefetching is on. It unlocks.
-func (s *Scanner) serve() {
+// serveAndUnlock gives out the rows there are and fetches more if someone waits or
+// prefetching is on.
+func (s *Scanner) serveAndUnlock() {
 	type delivery struct {
 		r    *request
 		rows []Row

@@ -136,7 +136,7 @@ func (c *Conn) Send(frame []byte, sink Sink, attempt uint32, now wheel.Time) (in
 		wake = !c.writing && c.bulks.ready() && c.wakeLocked()
 	} else {
 		seq = c.sendLocked(frame, sink, attempt)
-		wake = c.forwardLocked(now)
+		wake = c.forwardAndRelock(now)
 	}
 	c.mu.Unlock()
 	if wake {
@@ -145,14 +145,14 @@ func (c *Conn) Send(frame []byte, sink Sink, attempt uint32, now wheel.Time) (in
 	return seq, nil
 }
 
-// forwardLocked sees to it that what was appended leaves. It reports whether the
+// forwardAndRelock sees to it that what was appended leaves. It reports whether the
 // caller is to wake the writer.
-func (c *Conn) forwardLocked(now wheel.Time) (wake bool) {
+func (c *Conn) forwardAndRelock(now wheel.Time) (wake bool) {
 	switch {
 	case c.writing:
 	case c.delivers && now-c.burst < maxBurst && len(c.wbuf) < smallWrite:
 	case c.pending.n == 1 && c.direct.Usable():
-		return c.handOverLocked()
+		return c.handOverAndRelock()
 	default:
 		return c.wakeLocked()
 	}
@@ -166,10 +166,10 @@ func (c *Conn) wakeLocked() (wake bool) {
 	return wake
 }
 
-// handOverLocked gives the kernel what it takes of wbuf without waiting. The lock
+// handOverAndRelock gives the kernel what it takes of wbuf without waiting. The lock
 // is released meanwhile. It reports whether the caller is to wake the writer, for
 // the rest. Nobody else may be writing.
-func (c *Conn) handOverLocked() (wake bool) {
+func (c *Conn) handOverAndRelock() (wake bool) {
 	buf := c.takeLocked()
 	c.mu.Unlock()
 	n := c.direct.Do(buf)

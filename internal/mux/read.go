@@ -89,7 +89,7 @@ func (c *Conn) flush() (waiting int) {
 	switch {
 	case !c.readyLocked() || c.writing || c.err != nil:
 	case len(c.wbuf) > 0 && c.direct.Usable():
-		wake = c.handOverLocked()
+		wake = c.handOverAndRelock()
 	default:
 		wake = c.wakeLocked()
 	}

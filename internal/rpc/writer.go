@@ -52,7 +52,7 @@ func (c *conn) answer(r *Request, result code.Code, m frame.Message) {
 	c.endLocked(r, grown)
 	spawn := c.startWriterLocked()
 	if spawn && size > 0 && c.pendingLocked() >= mediumOut {
-		spawn = !c.tryWriteLocked()
+		spawn = !c.tryWriteAndRelock()
 	}
 	c.mu.Unlock()
 
@@ -177,14 +177,14 @@ func (c *conn) flush() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.burst = false
-	if c.startWriterLocked() && !c.tryWriteLocked() {
+	if c.startWriterLocked() && !c.tryWriteAndRelock() {
 		go c.writeLoop()
 	}
 }
 
-// tryWriteLocked makes one write that does not wait. It gives the writing right up
+// tryWriteAndRelock makes one write that does not wait. It gives the writing right up
 // and returns true if nothing is left. The lock is released meanwhile.
-func (c *conn) tryWriteLocked() bool {
+func (c *conn) tryWriteAndRelock() bool {
 	c.nextLocked()
 	c.mu.Unlock()
 	n := c.direct.Do(c.sending[c.sent:])

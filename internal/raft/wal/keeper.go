@@ -97,10 +97,10 @@ func (s *Store) attest() error {
 	if len(s.dirty) == 0 && (s.attested >= s.dataEnd || s.synced < s.dataEnd) {
 		return s.err
 	}
-	err := s.keeperRoomLocked()
+	err := s.keeperRoomAndRelock()
 	if err == nil {
 		s.fillLocked()
-		err = s.writeLocked(s.end)
+		err = s.writeAndRelock(s.end)
 	}
 	if s.err == nil && err != nil {
 		return nil // no space; tidy tries again and says so
@@ -108,9 +108,9 @@ func (s *Store) attest() error {
 	return s.err
 }
 
-// keeperRoomLocked makes sure that what is dirty fits into the segment in use. The
+// keeperRoomAndRelock makes sure that what is dirty fits into the segment in use. The
 // keeper cannot wait for itself: it makes the next one.
-func (s *Store) keeperRoomLocked() error {
+func (s *Store) keeperRoomAndRelock() error {
 	return s.roomLocked(0, func() error {
 		s.mu.Unlock()
 		defer s.mu.Lock()
@@ -144,7 +144,7 @@ func (s *Store) free() error {
 	}
 	if len(s.dirty) > 0 {
 		if s.leftLocked() < s.dirtyBytes() {
-			if err := s.keeperRoomLocked(); err != nil {
+			if err := s.keeperRoomAndRelock(); err != nil {
 				return err
 			}
 		}
@@ -158,7 +158,7 @@ func (s *Store) free() error {
 			gone = append(gone, g)
 		}
 	}
-	if err := s.syncLocked(s.end); err != nil {
+	if err := s.syncAndRelock(s.end); err != nil {
 		return err
 	}
 	s.segs = slices.DeleteFunc(s.segs, func(g *segment) bool { return slices.Contains(gone, g) })

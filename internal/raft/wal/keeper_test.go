@@ -120,7 +120,7 @@ func TestCrashAfterMove(t *testing.T) {
 	require.NoError(t, s.RemoveEntriesTo(1, 2, 12))
 	nextSegment(t, s)
 	require.NoError(t, s.empty(listed(s, 1)))
-	require.NoError(t, s.syncLocked(s.end))
+	require.NoError(t, s.syncAndRelock(s.end))
 	crashed := d.clone()
 	require.NoError(t, s.Close())
 

@@ -141,5 +141,5 @@ func (s *Store) move(victim *segment, sp span) (next uint64, err error) {
 		return 0, s.fail(fmt.Errorf("move entries: %w", err))
 	}
 	s.endLocked()
-	return next, s.writeLocked(s.end) // or the buffer would grow
+	return next, s.writeAndRelock(s.end) // or the buffer would grow
 }

@@ -135,7 +135,7 @@ func (s *Store) lookUp(rd *reader, id raftio.NodeInfo, low, high uint64) error {
 		}
 	}
 	if pos > s.written { // moved just now
-		if err := s.writeLocked(s.end); err != nil {
+		if err := s.writeAndRelock(s.end); err != nil {
 			s.unpinLocked(rd)
 			return err
 		}

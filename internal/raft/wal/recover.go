@@ -83,18 +83,18 @@ func (s *Store) Close() (err error) {
 // finishUp makes everything durable, then says so in a record: whatever is
 // unreadable at the next open is damage.
 func (s *Store) finishUp() error {
-	if err := s.syncLocked(s.end); err != nil {
+	if err := s.syncAndRelock(s.end); err != nil {
 		return err
 	}
 	for range 2 {
 		if len(s.dirty) == 0 && s.attested >= s.dataEnd {
 			break
 		}
-		if err := s.keeperRoomLocked(); err != nil {
+		if err := s.keeperRoomAndRelock(); err != nil {
 			return s.err // without space the rest is left out, it may be
 		}
 		s.fillLocked()
-		if err := s.syncLocked(s.end); err != nil {
+		if err := s.syncAndRelock(s.end); err != nil {
 			return err
 		}
 	}

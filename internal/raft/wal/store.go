@@ -155,7 +155,7 @@ func (s *Store) save(n int, encode func()) error {
 	s.beginLocked()
 	encode()
 	s.endLocked()
-	return s.syncLocked(s.end)
+	return s.syncAndRelock(s.end)
 }
 
 // GetBootstrapInfo implements raftio.ILogDB.
@@ -199,9 +199,9 @@ func (s *Store) SaveRaftState(updates []pb.Update, _ uint64) error {
 	}
 	switch most {
 	case onDisk:
-		return s.syncLocked(s.end)
+		return s.syncAndRelock(s.end)
 	case inFile:
-		return s.writeLocked(s.end)
+		return s.writeAndRelock(s.end)
 	}
 	return s.err
 }
@@ -331,7 +331,7 @@ func (s *Store) SaveSnapshots(updates []pb.Update) error {
 		s.snapshotLocked(r, &u.Snapshot, 0)
 		s.endLocked()
 	}
-	return s.syncLocked(s.end)
+	return s.syncAndRelock(s.end)
 }
 
 // GetSnapshot implements raftio.ILogDB.

@@ -162,15 +162,15 @@ func (s *Store) entriesLocked(r *replica, entries []pb.Entry, kind uint16) error
 	return nil
 }
 
-// syncLocked returns when the log is durable up to pos. The first of several
+// syncAndRelock returns when the log is durable up to pos. The first of several
 // callers writes and syncs for all of them.
-func (s *Store) syncLocked(pos uint64) error {
+func (s *Store) syncAndRelock(pos uint64) error {
 	for s.err == nil && s.synced < pos {
 		if s.flushing {
 			s.cond.Wait()
 			continue
 		}
-		s.flushLocked(true)
+		s.flushAndRelock(true)
 	}
 	return s.err
 }
@@ -212,20 +212,20 @@ func (s *Store) every(interval time.Duration, f func() (more bool)) {
 	}
 }
 
-// writeLocked returns when the log is written up to pos, durably or not.
-func (s *Store) writeLocked(pos uint64) error {
+// writeAndRelock returns when the log is written up to pos, durably or not.
+func (s *Store) writeAndRelock(pos uint64) error {
 	for s.err == nil && s.written < pos {
 		if s.flushing {
 			s.cond.Wait()
 			continue
 		}
-		s.flushLocked(false)
+		s.flushAndRelock(false)
 	}
 	return s.err
 }
 
-// flushLocked writes the buffer, without the mutex, and syncs if asked to.
-func (s *Store) flushLocked(sync bool) {
+// flushAndRelock writes the buffer, without the mutex, and syncs if asked to.
+func (s *Store) flushAndRelock(sync bool) {
 	buf, seg, at, end := s.buf, s.cur, s.written, s.end
 	s.buf, s.idle = s.idle[:0], nil
 	s.flushing = true
