@@ -3,9 +3,9 @@ package arion
 import (
 	"fmt"
 
-	"github.com/arionkv/arion/front/pegasus"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -81,12 +81,12 @@ func (c *call) Written(out kv.Outcome) {
 		return
 	}
 	if c.Name == frame.RPCArionWipe {
-		c.Reply(&arion.WipeResponse{Status: pegasus.StatusOf(out.Status), EndSlot: int32(c.wipe.Slots.To)})
+		c.Reply(&arion.WipeResponse{Status: kvcode.StatusOf(out.Status), EndSlot: int32(c.wipe.Slots.To)})
 		return
 	}
 	resp := &arion.TxnResponse{Version: int64(out.Version), Held: out.Status == kv.OK, Got: make([]*arion.VersionedRecord, len(out.Got))}
 	if out.Status != kv.OK && out.Status != kv.Unmet {
-		resp.Status = pegasus.StatusOf(out.Status)
+		resp.Status = kvcode.StatusOf(out.Status)
 	}
 	for i := range out.Got {
 		resp.Got[i] = versioned(out.Got[i].Exists, &out.Got[i].Record)
@@ -98,7 +98,7 @@ func (c *call) Written(out kv.Outcome) {
 func (c *call) Found(s kv.Status, r *kv.Record, _ uint32) {
 	resp := &arion.GetResponse{Record: versioned(s == kv.OK, r)}
 	if s != kv.OK && s != kv.NotFound {
-		resp.Status = pegasus.StatusOf(s)
+		resp.Status = kvcode.StatusOf(s)
 	}
 	c.Reply(resp)
 }

@@ -9,11 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/arionkv/arion/front/pegasus"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
@@ -67,7 +67,7 @@ func codeOf(err error) code.Code {
 	if errors.Is(err, kv.ErrDenied) {
 		return code.OperationDisabled
 	}
-	return pegasus.CodeOf(err)
+	return kvcode.CodeOf(err)
 }
 
 const (

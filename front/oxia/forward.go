@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth"
-	"github.com/arionkv/arion/front/pegasus"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -53,7 +53,7 @@ func (s *service) ask(ctx context.Context, leader, name string, c *call, arg, re
 	case err == nil:
 		return nil
 	case errors.As(err, &refused):
-		if class := pegasus.ErrorOf(refused.Code); class != nil {
+		if class := kvcode.ErrorOf(refused.Code); class != nil {
 			return fmt.Errorf("%w, says %s", class, leader)
 		}
 		return err
@@ -130,7 +130,7 @@ func (s *service) carry(req *rpc.Request, c *call, answer func()) {
 	go func() {
 		<-c.done
 		if c.err != nil {
-			req.Fail(pegasus.CodeOf(c.err))
+			req.Fail(kvcode.CodeOf(c.err))
 		} else {
 			answer()
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -123,5 +124,5 @@ func (c *call) Refuse(err error) {
 		c.Ignore()
 		return
 	}
-	c.Fail(CodeOf(err))
+	c.Fail(kvcode.CodeOf(err))
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
+	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
@@ -37,7 +38,7 @@ func (s *Records) duplicate(req *rpc.Request) {
 		case err == nil:
 			req.Reply(duplicateReply(code.StatusOK, nil))
 		case errors.Is(err, kv.ErrNotLeader) || errors.Is(err, kv.ErrUnknown) || errors.Is(err, kv.ErrForeign):
-			req.Fail(CodeOf(err))
+			req.Fail(kvcode.CodeOf(err))
 		default:
 			req.Reply(duplicateReply(code.StatusBusy, err))
 		}

@@ -3,6 +3,7 @@ package pegasus
 import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
+	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 )
@@ -18,7 +19,7 @@ type GetReply struct {
 func (p *GetReply) Set(o Origin, s kv.Status, rec *kv.Record) *rrdb.ReadResponse {
 	p.value.Data = rec.Value
 	p.response = rrdb.ReadResponse{
-		Error: StatusOf(s), AppID: o.TableID, PartitionIndex: o.PartitionIndex, Server: o.Server, Value: &p.value,
+		Error: kvcode.StatusOf(s), AppID: o.TableID, PartitionIndex: o.PartitionIndex, Server: o.Server, Value: &p.value,
 	}
 	return &p.response
 }
@@ -26,7 +27,7 @@ func (p *GetReply) Set(o Origin, s kv.Status, rec *kv.Record) *rrdb.ReadResponse
 // TTLReply answers a ttl: seconds to live, or -1 without expiry. A record that
 // expires later than int32 can say shows the wrapped number, as Pegasus does.
 func TTLReply(o Origin, s kv.Status, rec *kv.Record, nowSec uint32) *rrdb.TTLResponse {
-	resp := &rrdb.TTLResponse{Error: StatusOf(s), AppID: o.TableID, PartitionIndex: o.PartitionIndex, Server: o.Server}
+	resp := &rrdb.TTLResponse{Error: kvcode.StatusOf(s), AppID: o.TableID, PartitionIndex: o.PartitionIndex, Server: o.Server}
 	switch {
 	case s != kv.OK:
 	case rec.Expire == 0:
@@ -80,7 +81,7 @@ func CountReply(o Origin, rows kv.Rows) *rrdb.CountResponse {
 	if rows.Status == kv.Incomplete {
 		resp.Count = -1
 	} else {
-		resp.Error = StatusOf(rows.Status)
+		resp.Error = kvcode.StatusOf(rows.Status)
 	}
 	return resp
 }

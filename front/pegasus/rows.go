@@ -8,6 +8,7 @@ import (
 	"github.com/apache/thrift/lib/go/thrift"
 
 	"github.com/arionkv/arion/idl/pegasus/binproto"
+	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 )
@@ -122,7 +123,7 @@ func (p *RowsReply) Write(ctx context.Context, to thrift.TProtocol) error {
 		w.FieldHeader(thrift.I32, id)
 		w.Buf = binary.BigEndian.AppendUint32(w.Buf, uint32(v))
 	}
-	i32(1, StatusOf(p.Status))
+	i32(1, kvcode.StatusOf(p.Status))
 	p.writeRecords(w)
 	id := int16(3)
 	if p.Scan {

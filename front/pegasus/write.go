@@ -7,6 +7,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/binproto"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
+	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 )
@@ -194,7 +195,7 @@ func condition(t rrdb.CasCheckType, sortKey, operand *base.Blob, show bool) kv.C
 
 func replyUpdated(w *Write, from Origin, out kv.Outcome) frame.Message {
 	w.updated = rrdb.UpdateResponse{
-		Error: StatusOf(out.Status), AppID: from.TableID, PartitionIndex: from.PartitionIndex, Decree: decree(out), Server: from.Server,
+		Error: kvcode.StatusOf(out.Status), AppID: from.TableID, PartitionIndex: from.PartitionIndex, Decree: decree(out), Server: from.Server,
 	}
 	return &w.updated
 }
@@ -203,7 +204,7 @@ func replyUpdated(w *Write, from Origin, out kv.Outcome) frame.Message {
 // count with their request.
 func replyRemoved(w *Write, from Origin, out kv.Outcome) frame.Message {
 	r := &rrdb.MultiRemoveResponse{
-		Error: StatusOf(out.Status), AppID: from.TableID, PartitionIndex: from.PartitionIndex, Decree: decree(out), Server: from.Server,
+		Error: kvcode.StatusOf(out.Status), AppID: from.TableID, PartitionIndex: from.PartitionIndex, Decree: decree(out), Server: from.Server,
 	}
 	if out.Status == kv.OK {
 		r.Count = int64(len(w.Op.(*kv.Mutate).Mutations))
@@ -213,14 +214,14 @@ func replyRemoved(w *Write, from Origin, out kv.Outcome) frame.Message {
 
 func replyIncr(_ *Write, from Origin, out kv.Outcome) frame.Message {
 	return &rrdb.IncrResponse{
-		Error: StatusOf(out.Status), NewValue_: out.Sum,
+		Error: kvcode.StatusOf(out.Status), NewValue_: out.Sum,
 		AppID: from.TableID, PartitionIndex: from.PartitionIndex, Decree: decree(out), Server: from.Server,
 	}
 }
 
 func replyCheckAndSet(_ *Write, from Origin, out kv.Outcome) frame.Message {
 	return &rrdb.CheckAndSetResponse{
-		Error: StatusOf(out.Status), CheckValueReturned: out.Shown.Asked, CheckValueExist: out.Shown.Exists, CheckValue: shown(out),
+		Error: kvcode.StatusOf(out.Status), CheckValueReturned: out.Shown.Asked, CheckValueExist: out.Shown.Exists, CheckValue: shown(out),
 		AppID: from.TableID, PartitionIndex: from.PartitionIndex, Decree: decree(out), Server: from.Server,
 	}
 }

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/arionkv/arion/front/pegasus"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/saver"
@@ -36,7 +36,7 @@ func (s *Service) backup(req *rpc.Request) {
 			err = s.save(arg, resp)
 		}
 		if err != nil {
-			c := pegasus.CodeOf(err)
+			c := kvcode.CodeOf(err)
 			if c == code.Unknown || c == code.OK {
 				c = code.FileOperationFailed
 			}

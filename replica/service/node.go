@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth"
-	"github.com/arionkv/arion/front/pegasus"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/remotecmd"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv/key"
@@ -53,7 +53,7 @@ func (s *Service) holdings(req *rpc.Request) {
 	go func() {
 		r, err := s.o.Host.Holdings()
 		if err != nil {
-			r = &arion.HoldingsResponse{Err: base.ErrorCodeOf(pegasus.CodeOf(err)), Node: s.o.Endpoint, Obeyed: &arion.CatalogPlace{}}
+			r = &arion.HoldingsResponse{Err: base.ErrorCodeOf(kvcode.CodeOf(err)), Node: s.o.Endpoint, Obeyed: &arion.CatalogPlace{}}
 		}
 		req.Reply(r)
 	}()
@@ -71,7 +71,7 @@ func (s *Service) changeMember(req *rpc.Request) {
 		defer cancel()
 		resp := &arion.ChangeMemberResponse{Err: base.ErrorCodeOf(code.OK)}
 		if err := s.o.Host.ChangeMember(ctx, arg); err != nil {
-			resp.Err, resp.Hint = base.ErrorCodeOf(pegasus.CodeOf(err)), err.Error()
+			resp.Err, resp.Hint = base.ErrorCodeOf(kvcode.CodeOf(err)), err.Error()
 		}
 		req.Reply(resp)
 	}()

@@ -48,8 +48,14 @@ var rules = []rule{
 		in: []string{"backup"}, forbids: []string{ours}, allows: []string{"backup", "kv"},
 		instead: "backup has the form of backups, for servers and people alike; hand in what is needed as plain values",
 	}, {
-		in: []string{"front"}, forbids: []string{ours}, allows: []string{"auth", "front", "idl", "internal", "kv", "replica/gate", "replica/load"},
-		instead: "a front translates between a protocol and kv, and asks replica/gate for the rest",
+		in: []string{"front"}, forbids: []string{ours}, allows: []string{"auth", "idl", "internal", "kv", "replica/gate", "replica/load"},
+		instead: "a front translates between a protocol and kv, and asks replica/gate for the rest; what two fronts share goes there or into internal",
+	}, {
+		in: []string{"front"}, except: []string{"front/oxia"}, forbids: []string{"idl/oxia"},
+		instead: "a front knows its own protocol, and the frames between our servers",
+	}, {
+		in: []string{"front"}, except: []string{"front/aerospike"}, forbids: []string{"idl/aerospike"},
+		instead: "a front knows its own protocol, and the frames between our servers",
 	}, {
 		in: []string{"replica/command", "replica/apply", "replica/shard"}, forbids: []string{"idl", "front"}, allows: []string{"idl/arion"}, tests: true,
 		instead: "what is stored and replicated knows no protocol: use kv, and translate in front",
@@ -135,6 +141,11 @@ func TestRulesFire(t *testing.T) {
 		{"config/load.go", "github.com/spf13/viper", false},
 		{"front/pegasus/write.go", module + "replica/apply", true},
 		{"front/pegasus/write.go", module + "idl/pegasus/rrdb", false},
+		{"front/oxia/forward.go", module + "front/pegasus", true},
+		{"front/oxia/forward.go", module + "idl/aerospike", true},
+		{"front/pegasus/write.go", module + "idl/oxia", true},
+		{"front/aerospike/module.go", module + "front/aerospike/udf", false},
+		{"front/oxia/write.go", module + "front/aerospike/udf", true},
 		{"replica/apply/write.go", module + "idl/pegasus/rrdb", true},
 		{"replica/shard/members.go", module + "idl/arion", false},
 		{"client/client.go", module + "internal/rpc", true},
@@ -189,11 +200,17 @@ func (r rule) broken(f source) (imported string, bad bool) {
 	for _, full := range f.imports {
 		short, own := strings.CutPrefix(full, module)
 		forbidden := within(short, r.forbids) || (own && within(ours, r.forbids))
-		if forbidden && !(own && within(short, r.allows)) {
+		if forbidden && !(own && (within(short, r.allows) || sameFront(dir, short))) {
 			return full, true
 		}
 	}
 	return "", false
+}
+
+// sameFront tells whether two packages are parts of one front.
+func sameFront(a, b string) bool {
+	parts := strings.Split(a, "/")
+	return len(parts) > 1 && parts[0] == "front" && within(b, []string{"front/" + parts[1]})
 }
 
 // within tells whether p is one of dirs or below one.

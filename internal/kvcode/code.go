@@ -1,4 +1,6 @@
-package pegasus
+// Package kvcode maps the errors and outcomes of kv to the codes that frames carry, and back.
+// The protocol of Pegasus and the calls between our own servers share those frames.
+package kvcode
 
 import (
 	"github.com/arionkv/arion/idl/pegasus/code"
