@@ -9,7 +9,8 @@ import (
 
 // Update changes records of one partition of an ordered table, all in one atomic step of
 // the log. Each step sees those before it. One that is refused leaves the others as they
-// are; its outcome says why.
+// are; its outcome says why. A step that has more to delete than MaxRemoved is the last that
+// is carried out and has an outcome: the caller goes on with its Rest and the steps behind it.
 type Update struct {
 	Partition uint16 // its first slot
 	Once      Once
@@ -37,6 +38,9 @@ const (
 	ActRemoveRange  Act = 4 // deletes those from Key on and below End
 	ActOpenSession  Act = 5
 	ActCloseSession Act = 6 // and deletes the records that it owns
+	// ActBoundary changes no record. It separates requests that share an Update: the events
+	// of the steps behind it go into a change of their own.
+	ActBoundary Act = 7
 )
 
 // Step is one change. Which fields count depends on the act. Keys are ordered ones, see
@@ -93,11 +97,14 @@ const MaxRemoved = 10_000
 
 // Rest is the step to follow one that had more to delete than it may.
 func (s *Step) Rest(out *StepOutcome) (rest Step, more bool) {
+	if len(out.Key) == 0 || s.Act != ActRemoveRange && s.Act != ActCloseSession {
+		return Step{}, false
+	}
 	rest = *s
 	if s.Act == ActRemoveRange {
 		rest.Key = out.Key
 	}
-	return rest, len(out.Key) > 0 && (s.Act == ActRemoveRange || s.Act == ActCloseSession)
+	return rest, true
 }
 
 // Stamps are what an ordered table keeps beside the value of a record.
@@ -143,6 +150,7 @@ const (
 //	4 remove range  │ key │ end
 //	5 open session  │ session i64 │ timeout u32 │ identity
 //	6 close session │ session i64
+//	7 boundary      │
 //
 // Keys, values and identities are blocks.
 
@@ -165,7 +173,7 @@ func (s *Step) valid() bool {
 		return s.If >= IfWhatever && key.Ordered(s.Key)
 	case ActRemoveRange:
 		return key.Ordered(s.Key) && key.Ordered(s.End)
-	case ActOpenSession:
+	case ActOpenSession, ActBoundary:
 		return true
 	case ActCloseSession:
 		return s.Session >= 0
@@ -208,6 +216,8 @@ func (s *Step) size() int {
 		return 1 + 2*blockLen + len(s.Key) + len(s.End)
 	case ActOpenSession:
 		return 1 + 8 + 4 + blockLen + len(s.Identity)
+	case ActBoundary:
+		return 1
 	}
 	return 1 + 8
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -19,7 +20,7 @@ import (
 const (
 	defaultNamespace = "default"
 	// assignmentsPause is how often a change of leaders is looked for.
-	assignmentsPause = 500 * time.Millisecond
+	assignmentsPause = 200 * time.Millisecond
 	// hesitation is before the first message to Python's client, which misses one that
 	// comes before its constructor has returned.
 	hesitation = 20 * time.Millisecond
@@ -41,14 +42,15 @@ func (s *service) GetShardAssignments(q *wire.ShardAssignmentsRequest, stream gr
 		return ctx.Err()
 	}
 	var told namespace
-	for first := true; ; {
-		n, err := s.routes.find(ctx, name)
+	for maxAge := time.Duration(0); ; maxAge = routeLife {
+		n, err := s.routes.byName(ctx, name, maxAge)
 		switch {
 		case errors.Is(err, errNoNamespace):
 			return failure(codes.NotFound, noNamespace, "there is no ordered table "+name+"; `table create "+name+" --model ordered` in the shell makes one", nil)
-		case err != nil && first:
+		case err != nil && told.table == 0:
 			return failure(codes.Unavailable, notInitialized, err.Error(), nil)
 		case err == nil && !slices.Contains(n.leaders, ""):
+			connectionOf(ctx).uses(n.table)
 			n.leaders = to.servers(n, told)
 			if n.table == told.table && slices.Equal(n.leaders, told.leaders) {
 				break
@@ -56,7 +58,7 @@ func (s *service) GetShardAssignments(q *wire.ShardAssignmentsRequest, stream gr
 			if err := stream.Send(assignments(name, n, to.python)); err != nil {
 				return err
 			}
-			told, first = n, false
+			told = n
 		}
 		if !s.pause(ctx, assignmentsPause) {
 			return s.ended(ctx)
@@ -82,8 +84,16 @@ func (s *service) audience(ctx context.Context) audience {
 	python := strings.Contains(agent, "grpc-python")
 	return audience{
 		self: s.routes.self, python: python, hasty: python || strings.Contains(agent, "grpc-node"),
-		bound: slices.Contains(md.Get(":authority"), s.routes.self),
+		bound: namesOneServer(strings.Join(md.Get(":authority"), ""), s.routes.self),
 	}
+}
+
+// namesOneServer reports whether the address that a client dialled leads to this server alone,
+// on whichever of its ports. Other names may be those of a load balancer.
+func namesOneServer(authority, self string) bool {
+	host, _, _ := net.SplitHostPort(authority) // empty if it is no address
+	own, _, _ := net.SplitHostPort(self)
+	return host == own || host == "localhost"
 }
 
 // servers are where the client is sent for each partition: to the leader, unless the death

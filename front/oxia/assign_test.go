@@ -32,3 +32,9 @@ func TestWhereClientsAreSent(t *testing.T) {
 		})
 	}
 }
+
+func TestNamesOneServer(t *testing.T) {
+	for authority, want := range map[string]bool{"10.0.0.1:34801": true, "10.0.0.1:6648": true, "localhost:6648": true, "oxia.svc:6648": false, "": false} {
+		require.Equal(t, want, namesOneServer(authority, "10.0.0.1:34801"), authority)
+	}
+}

@@ -3,10 +3,11 @@ package oxia
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/bits"
+	"math/rand/v2"
 	"time"
 
-	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -30,7 +31,7 @@ func (s shardID) slot() uint16 { return bits.Reverse16(uint16(s)) }
 func (s shardID) valid() bool { return s > 0 && s>>16 <= 1<<31-1 }
 
 // call is a request on its way through the gate, and the gate's Caller. It asks for one
-// of write, key and query, and what takes the answer is called during the pass.
+// of write, key, query and lookup, and what takes the answer is called during the pass.
 type call struct {
 	pass gate.Pass
 	done chan struct{} // has room for one
@@ -38,22 +39,24 @@ type call struct {
 
 	request gate.Request
 	write   kv.Update
-	order   []int // where in the request each step of write was; nil: at the same place
 	key     []byte
 	query   kv.Range
+	lookup  kv.Lookup
 	renew   bool // key is a session, whose time begins anew
 
-	err     error
-	out     kv.Outcome
-	status  kv.Status
-	found   func(*kv.Record)
-	timeout time.Duration // of the session that is renewed
-	more    bool          // of a query: a limit has left records behind
+	forwarded bool // another server has answered
+	err       error
+	out       kv.Outcome
+	status    kv.Status
+	found     func(*kv.Record)
+	restart   func()        // if set, called before a read is repeated: the last attempt may have given rows
+	timeout   time.Duration // of the session that is renewed
+	more      bool          // of a query: a limit has left records behind
 }
 
 func (s *service) newCall(ctx context.Context, shard shardID, op load.Op) *call {
 	c := s.take(shard, op)
-	c.peer, c.request.Who = peerOf(ctx), callerOf(ctx)
+	c.peer, c.request.Who = connectionOf(ctx).peer, callerOf(ctx)
 	return c
 }
 
@@ -71,7 +74,7 @@ func (s *service) free(c *call) {
 
 // enter begins the request.
 func (c *call) enter() {
-	c.err, c.status, c.more = nil, kv.OK, false
+	c.err, c.status, c.more, c.forwarded = nil, kv.OK, false, false
 	c.request.Unmetered = c.renew // a session must not end because its user is busy
 	c.pass.Enter(c.request, time.Now())
 }
@@ -79,99 +82,125 @@ func (c *call) enter() {
 const (
 	// patience is for how long a request waits here for a leader, which takes a second,
 	// or for room. Some clients never try again.
-	patience  = 5 * time.Second
-	pauseMin  = 5 * time.Millisecond
-	pauseMost = 100 * time.Millisecond
+	patience = 5 * time.Second
+	// doubtPatience is the same for a write that may have been done: no client can try that again.
+	doubtPatience = 15 * time.Second
+	pauseMin      = 5 * time.Millisecond
+	pauseMost     = 50 * time.Millisecond
 )
 
-// run carries the request out, here or at the server that leads the partition. It tries
-// again while that is busy, or not known, unless a write might be done twice.
-func (s *service) run(ctx context.Context, c *call) error {
-	if err := s.try(ctx, c); err != nil {
-		return err
+// update carries out all steps of a write, in several log entries if one of them has more to
+// delete than it may. c.out has the outcome of each then.
+func (s *service) update(ctx context.Context, c *call) error {
+	steps := c.write.Steps
+	defer func() { c.write.Steps = steps }()
+	var earlier []kv.StepOutcome
+	for first := true; ; first = false {
+		c.write.Once = kv.Once{ID: [2]uint64{rand.Uint64(), rand.Uint64()}, UntilMS: s.onceUntil(c)}
+		if err := s.run(ctx, c); err != nil {
+			if !first {
+				return inDoubt(err)
+			}
+			return err
+		}
+		last := len(c.out.Steps) - 1
+		rest, more := c.write.Steps[last].Rest(&c.out.Steps[last])
+		if !more {
+			break
+		}
+		earlier = append(earlier, c.out.Steps[:last]...)
+		c.write.Steps = c.write.Steps[last:]
+		c.write.Steps[0] = rest
 	}
-	return s.finish(ctx, c)
+	if len(earlier) > 0 {
+		c.out.Steps = append(earlier, c.out.Steps...)
+	}
+	return nil
 }
 
-// finish goes on with steps that had more to delete than one may.
-func (s *service) finish(ctx context.Context, c *call) error {
-	for i := range c.out.Steps {
-		rest, more := c.write.Steps[i].Rest(&c.out.Steps[i])
-		if !more {
-			continue
+// inDoubt is the error of a write that may have been done, whatever refused its last attempt.
+func inDoubt(last error) error {
+	return fmt.Errorf("%w: the write may have been done (last attempt: %v)", kv.ErrTimeout, last)
+}
+
+// run carries the request out, here or at the server that leads the partition. It tries
+// again while that is busy or not known. A write must have a name (kv.Once) for that.
+func (s *service) run(ctx context.Context, c *call) error {
+	begin, limit, doubt := time.Now(), patience, false
+	for attempt, pause := 0, pauseMin; ; attempt, pause = attempt+1, min(2*pause, pauseMost) {
+		again, err := s.attempt(ctx, c, attempt)
+		if err == nil {
+			return nil
 		}
-		next := s.newUpdate(ctx, shardOf(c.request.Table, c.request.Partition))
-		next.write.Steps = append(next.write.Steps, rest)
-		err := s.run(ctx, next)
-		s.free(next)
-		if err != nil {
+		if c.request.Op.Write() && errors.Is(err, kv.ErrTimeout) {
+			limit, doubt = doubtPatience, true
+		}
+		switch {
+		case again && time.Since(begin) < limit && s.pause(ctx, pause):
+		case doubt:
+			return inDoubt(err)
+		case errors.Is(err, kv.ErrTimeout):
+			return fmt.Errorf("%w: %v", kv.ErrBusy, err) // a read, which clients may repeat
+		default:
 			return err
 		}
 	}
-	return nil
 }
 
-func (s *service) try(ctx context.Context, c *call) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	for pause := pauseMin; ; pause = min(2*pause, pauseMost) {
-		c.enter()
-		<-c.done
-		if c.err == nil {
-			s.sessions.note(c)
-			return nil
-		}
-		if elsewhere(c.err) {
-			if err := s.tryLeader(ctx, c); err != nil {
-				return err
-			}
-		}
-		if c.err == nil || !c.repeatable() || !s.pause(ctx, pause) {
-			return c.err
-		}
+// attempt tries once, and reports whether it is worth trying again.
+func (s *service) attempt(ctx context.Context, c *call, attempt int) (again bool, err error) {
+	if err = s.runHere(c); err != nil && c.restart != nil {
+		c.restart()
 	}
-}
-
-// tryLeader forwards a request if another server is known to lead its partition, and leaves the
-// outcome in c.err. An error is final.
-func (s *service) tryLeader(ctx context.Context, c *call) error {
-	shard := shardOf(c.request.Table, c.request.Partition)
-	table, err := s.nameFor(ctx, shard)
+	if !elsewhere(err) {
+		return transient(err), err
+	}
+	n, routeErr := s.namespaceFor(ctx, c.shard())
 	switch {
-	case errors.Is(err, errNoNamespace):
-		return s.gate.Hidden(c.request.Who)
-	case err != nil:
-		return nil // nobody knows at present
+	case errors.Is(routeErr, errNoNamespace):
+		return false, s.gate.Hidden(c.request.Who)
+	case routeErr != nil:
+		return true, err // nobody knows at present
 	}
-	leader := s.routes.leader(ctx, shard)
-	if leader == "" || leader == s.routes.self {
-		return nil
+	if server := n.server(c.request.Partition, attempt); server != "" && server != s.routes.self {
+		parts, refused := s.gate.Forward(&c.request, n.name, &c.write, c.key)
+		if refused == nil && c.request.Op == load.BatchGet && !parts.Whole() {
+			refused = kv.ErrForbidden // its keys were not checked
+		}
+		if refused != nil {
+			return transient(refused), refused
+		}
+		err = s.forward(ctx, server, c, parts)
 	}
-	var parts auth.Parts
-	if parts, c.err = s.gate.Forward(&c.request, table, &c.write, c.key); c.err == nil {
-		c.err = s.forward(ctx, leader, c, parts)
+	if transient(err) {
+		s.routes.doubt()
 	}
-	return nil
+	return transient(err), err
 }
 
-// nameFor is the name of a shard's table. For a caller without a right on it there is none.
-func (s *service) nameFor(ctx context.Context, shard shardID) (string, error) {
-	table, err := s.routes.nameOf(ctx, shard.table())
-	if err == nil && errors.Is(s.gate.Knows(callerOf(ctx), table), kv.ErrForbidden) {
-		return "", errNoNamespace
+// namespaceFor is that of a shard. For a caller without a right on it there is none.
+func (s *service) namespaceFor(ctx context.Context, shard shardID) (namespace, error) {
+	n, err := s.routes.byShard(ctx, shard)
+	if err == nil && errors.Is(s.gate.Knows(callerOf(ctx), n.name), kv.ErrForbidden) {
+		return namespace{}, errNoNamespace
 	}
-	return table, err
+	return n, err
 }
 
-func (c *call) repeatable() bool {
-	switch kv.Class(c.err) {
-	case kv.ErrBusy, kv.ErrNotLeader, kv.ErrUnknown, kv.ErrForeign:
-		return true // nothing was done
-	case kv.ErrTimeout:
-		return !c.request.Op.Write() || c.write.Once != (kv.Once{})
+// runHere carries the request out if this server can.
+func (s *service) runHere(c *call) error {
+	c.enter()
+	if <-c.done; c.err == nil {
+		s.sessions.note(c)
 	}
-	return false
+	return c.err
 }
+
+func transient(err error) bool {
+	return elsewhere(err) || errors.Is(err, kv.ErrBusy) || errors.Is(err, kv.ErrTimeout)
+}
+
+func (c *call) shard() shardID { return shardOf(c.request.Table, c.request.Partition) }
 
 // Write implements gate.Caller.
 func (c *call) Write() (kv.Write, error) { return &c.write, nil }
@@ -180,12 +209,20 @@ func (c *call) Write() (kv.Write, error) { return &c.write, nil }
 func (c *call) Key() ([]byte, error) { return c.key, nil }
 
 // Query implements gate.Caller.
-func (c *call) Query(key.Slots) (kv.Query, error) { return &c.query, nil }
+func (c *call) Query(key.Slots) (kv.Query, error) {
+	if c.request.Op == load.BatchGet {
+		return &c.lookup, nil
+	}
+	return &c.query, nil
+}
 
 // Written implements gate.Caller.
 func (c *call) Written(out kv.Outcome) {
 	switch c.out = out; out.Status {
 	case kv.OK:
+		if len(out.Steps) == 0 || len(out.Steps) > len(c.write.Steps) { // it has the name of another write
+			c.err = kv.ErrInvalid
+		}
 	case kv.Late:
 		c.err = kv.ErrTimeout
 	default:

@@ -32,6 +32,18 @@ type caller struct{ *conn }
 // AuthType implements credentials.AuthInfo.
 func (caller) AuthType() string { return "arion" }
 
+// connectionOf is that of a request; an empty one for the server's own.
+func connectionOf(ctx context.Context) *conn {
+	if p, ok := peer.FromContext(ctx); ok {
+		if c, ok := p.AuthInfo.(caller); ok {
+			return c.conn
+		}
+	}
+	return &conn{}
+}
+
+func (c *conn) uses(table int32) { c.table.Store(table) }
+
 // asker is the key of whoever asks in the context of a request.
 type asker struct{}
 

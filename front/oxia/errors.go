@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/setting"
 )
 
 // Clients decide by the reason in an error whether to try again, and where. One without a
@@ -41,7 +42,6 @@ var noReason = map[error]codes.Code{
 	kv.ErrDenied:    codes.PermissionDenied,
 	kv.ErrForbidden: codes.PermissionDenied,
 	kv.ErrNoSpace:   codes.ResourceExhausted,
-	kv.ErrTooLarge:  codes.InvalidArgument,
 	kv.ErrInvalid:   codes.InvalidArgument,
 }
 
@@ -51,12 +51,14 @@ func (s *service) refusal(ctx context.Context, shard shardID, err error) error {
 	switch class {
 	case kv.ErrNotLeader, kv.ErrUnknown, kv.ErrForeign:
 		about := map[string]string{"shard": strconv.FormatInt(int64(shard), 10)}
-		if _, err := s.nameFor(ctx, shard); err == nil {
+		if _, err := s.namespaceFor(ctx, shard); err == nil {
 			if leader := s.routes.leader(ctx, shard); leader != "" && leader != s.routes.self {
 				about["leader"] = leader
 			}
 		}
 		return failure(codes.Aborted, notLeader, "this server does not lead the shard", about)
+	case kv.ErrTooLarge:
+		return status.Errorf(codes.InvalidArgument, "the request is larger than the table's setting %s allows, which is %d bytes at most", setting.MaxValueSize, setting.LargestValue)
 	case kv.ErrBusy:
 		return failure(codes.Unavailable, unavailable, err.Error(), nil)
 	}

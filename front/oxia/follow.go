@@ -2,7 +2,6 @@ package oxia
 
 import (
 	"cmp"
-	"context"
 	"encoding/binary"
 	"slices"
 	"time"
@@ -12,7 +11,6 @@ import (
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/load"
 )
 
@@ -40,6 +38,9 @@ func (r *reader) follow(look func() error) error {
 		}
 		if err := look(); err != nil {
 			return err
+		}
+		if !r.stale && r.caughtUp != nil {
+			r.caughtUp(asked)
 		}
 		t.Reset(pause)
 		select {
@@ -93,7 +94,7 @@ func (r *reader) changes(after uint64, send func(*wire.NotificationBatch) error)
 			})
 			for _, b := range found {
 				if err == nil {
-					err = send(b)
+					err = sendBatch(b, send)
 				}
 			}
 			if err != nil {
@@ -151,79 +152,4 @@ func notification(e *kv.Event) *wire.Notification {
 		return &wire.Notification{Type: wire.NotificationType_KEY_DELETED}
 	}
 	return &wire.Notification{Type: wire.NotificationType_KEY_RANGE_DELETED, KeyRangeLast: new(string(key.AppendUnordered(nil, e.End)))}
-}
-
-// GetSequenceUpdates sends the last key of a sequence, at once and whenever it has changed.
-func (s *service) GetSequenceUpdates(q *wire.GetSequenceUpdatesRequest, stream grpc.ServerStreamingServer[wire.GetSequenceUpdatesResponse]) error {
-	shard := q.Shard
-	if shard == 0 || shardID(shard).whole() {
-		find := s.holderOf
-		if shard != 0 {
-			find = func(ctx context.Context, name string) (shardID, error) {
-				return s.sequenceWhole(ctx, shardID(shard), name)
-			}
-		}
-		found, err := find(stream.Context(), q.Key)
-		if err != nil {
-			return err
-		}
-		shard = int64(found)
-	}
-	r, err := s.reader(stream.Context(), &shard)
-	if err != nil {
-		return err
-	}
-	told := ""
-	return r.follow(func() error {
-		last, err := r.lastOf(q.Key)
-		if err != nil || last == "" || last == told {
-			return err
-		}
-		told = last
-		return stream.Send(&wire.GetSequenceUpdatesResponse{HighestSequenceKey: last})
-	})
-}
-
-// lastOf is the last key of a sequence, "" if it has none.
-func (r *reader) lastOf(name string) (last string, err error) {
-	lower, upper := key.Sequence(name)
-	prefix := key.AppendRow(nil, r.shard.slot(), key.RowRecord)
-	q := kv.Range{
-		Span: kv.Span{Lower: slices.Concat(prefix, lower), Upper: slices.Concat(prefix, upper)}, Reverse: true,
-		Want: kv.Want{NoValues: true, MaxRows: 1},
-	}
-	for more := true; more && last == ""; {
-		more, err = r.page(&q, func(k []byte, _ *kv.Record) error {
-			found := string(key.AppendUnordered(nil, k))
-			if _, ok := key.SequenceParts(name, found); ok {
-				last = found
-			}
-			return nil
-		})
-		if err != nil {
-			return "", err
-		}
-	}
-	return last, nil
-}
-
-// holderOf finds the shard of a sequence, for Go's client names none: it has asked whoever
-// leads it. With one shard here there is no question; else it is the first that has keys of
-// the sequence.
-func (s *service) holderOf(ctx context.Context, name string) (shardID, error) {
-	for {
-		led := s.gate.Led(setting.ModelOrdered)
-		if len(led) == 1 {
-			return shardOf(led[0].Table, led[0].Partition), nil
-		}
-		for _, l := range led {
-			shard := shardOf(l.Table, l.Partition)
-			if last, err := (&reader{service: s, ctx: ctx, shard: shard}).lastOf(name); err == nil && last != "" {
-				return shard, nil
-			}
-		}
-		if !s.pause(ctx, expiryPause) {
-			return 0, s.ended(ctx)
-		}
-	}
 }

@@ -5,8 +5,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math/rand/v2"
+	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/arion"
@@ -39,6 +40,7 @@ func elsewhere(err error) bool {
 func (s *service) forward(ctx context.Context, leader string, c *call, parts auth.Parts) error {
 	ctx, cancel := context.WithTimeout(ctx, tryTimeout)
 	defer cancel()
+	c.forwarded = true
 	if c.request.Op.Write() {
 		return s.forwardUpdate(ctx, leader, c)
 	}
@@ -58,7 +60,6 @@ func (s *service) ask(ctx context.Context, leader, name string, c *call, arg, re
 		}
 		return err
 	}
-	s.routes.doubt()
 	if errors.Is(err, rpc.ErrUnreachable) {
 		return fmt.Errorf("%w: %w", kv.ErrNotLeader, err) // it was not sent
 	}
@@ -66,9 +67,6 @@ func (s *service) ask(ctx context.Context, leader, name string, c *call, arg, re
 }
 
 func (s *service) forwardUpdate(ctx context.Context, leader string, c *call) error {
-	if c.write.Once == (kv.Once{}) {
-		c.write.Once = kv.Once{ID: [2]uint64{rand.Uint64(), rand.Uint64()}, UntilMS: s.onceUntil()}
-	}
 	resp := arion.NewUpdateResponse()
 	if err := s.ask(ctx, leader, frame.RPCArionUpdate, c, &arion.UpdateRequest{Update: c.write.AppendTo(nil)}, resp); err != nil {
 		return err
@@ -82,11 +80,18 @@ func (s *service) forwardUpdate(ctx context.Context, leader string, c *call) err
 	return c.err
 }
 
-func (s *service) onceUntil() uint64 { return s.clock.UnixMS(time.Now().Add(2 * patience)) }
+// onceUntil is the time until which a write may be repeated. The shard judges it by its own clock.
+func (s *service) onceUntil(c *call) uint64 {
+	now := max(s.clock.UnixMS(time.Now()), s.gate.ClockMS(c.request.Table, c.request.Partition))
+	return now + uint64(2*doubtPatience.Milliseconds())
+}
 
 func (s *service) forwardRange(ctx context.Context, leader string, c *call, parts auth.Parts) error {
 	arg := &arion.RangeRequest{Lower: c.key, Upper: []byte{}, Renew: c.renew}
-	if !c.request.Op.Point() {
+	as := c.query.As
+	if c.request.Op == load.BatchGet {
+		arg.Lower, arg.Keys, arg.MaxBytes, as = c.lookup.Prefix, c.lookup.Keys, int32(c.lookup.MaxBytes), c.lookup.As
+	} else if !c.request.Op.Point() {
 		q := &c.query
 		arg = &arion.RangeRequest{
 			Lower: q.Lower, Upper: q.Upper, Reverse: q.Reverse, NoValues: q.NoValues, MaxRows: int32(q.MaxRows), MaxBytes: int32(q.MaxBytes),
@@ -104,7 +109,7 @@ func (s *service) forwardRange(ctx context.Context, leader string, c *call, part
 		if c.request.Op.Point() {
 			c.Found(c.status, &rec, 0)
 		} else {
-			c.query.As.AppendRecord(nil, row.Key, &rec)
+			as.AppendRecord(nil, row.Key, &rec)
 		}
 	}
 	return nil
@@ -145,7 +150,7 @@ func (s *service) serveUpdate(req *rpc.Request) {
 	}
 	w, err := d.Decode(arg.Update)
 	u, ok := w.(*kv.Update)
-	if err != nil || !ok {
+	if err != nil || !ok || !isText(u) {
 		req.Fail(code.InvalidParameters)
 		return
 	}
@@ -153,7 +158,7 @@ func (s *service) serveUpdate(req *rpc.Request) {
 	c.write = *u
 	c.write.Partition = shardOf(req.AppID, req.PartitionIndex).slot() // clients need not know
 	if c.write.Once != (kv.Once{}) && c.write.Once.UntilMS == 0 {
-		c.write.Once.UntilMS = s.onceUntil() // nor have the right time
+		c.write.Once.UntilMS = s.onceUntil(c) // nor have the right time
 	}
 	s.carry(req, c, func() {
 		s.sessions.note(c)
@@ -161,17 +166,52 @@ func (s *service) serveUpdate(req *rpc.Request) {
 	})
 }
 
+// isText reports whether all keys that an update stores are UTF-8: a list that met another one
+// could not be sent to clients of Oxia.
+func isText(u *kv.Update) bool {
+	var buf []byte
+	text := func(ordered []byte) bool {
+		buf = key.AppendUnordered(buf[:0], ordered)
+		return utf8.Valid(buf)
+	}
+	for i := range u.Steps {
+		s := &u.Steps[i]
+		if !text(s.Key) || !text(s.End) || !utf8.Valid(s.Identity) ||
+			slices.ContainsFunc(s.Indexes, func(x kv.IndexKey) bool { return !text(x.Key) }) {
+			return false
+		}
+	}
+	return true
+}
+
+// rangeOp is the kind of read that a request asks for; ok is false if it makes no sense.
+func rangeOp(arg *arion.RangeRequest) (op load.Op, ok bool) {
+	switch {
+	case len(arg.Lower) < key.RowPrefixLen:
+		return 0, false
+	case arg.Renew:
+		return load.Get, isSession(arg.Lower)
+	case len(arg.Keys) > 0:
+		return load.BatchGet, true
+	case len(arg.Upper) == 0:
+		return load.Get, true
+	}
+	return load.Scan, len(arg.Upper) >= key.RowPrefixLen
+}
+
 func (s *service) serveRange(req *rpc.Request) {
 	arg := arion.NewRangeRequest()
 	if !req.DecodeOrFail(arg) {
 		return
 	}
+	op, ok := rangeOp(arg)
+	if !ok {
+		req.Fail(code.InvalidParameters)
+		return
+	}
 	for _, bound := range [][]byte{arg.Lower, arg.Upper} { // clients need not know the slot
 		if len(bound) >= key.RowPrefixLen {
 			binary.BigEndian.PutUint16(bound, shardOf(req.AppID, req.PartitionIndex).slot())
-		} else if len(bound) > 0 || len(arg.Lower) == 0 {
-			req.Fail(code.InvalidParameters)
-			return
 		}
 	}
 	resp := &arion.RangeResponse{Rows: []*arion.RangeRow{}}
@@ -180,21 +220,22 @@ func (s *service) serveRange(req *rpc.Request) {
 			Key: append([]byte{}, k...), Value: append([]byte{}, r.Value...), WriteTimeMs: int64(r.WriteTimeMS),
 		})
 	}
-	op := load.Scan
-	if len(arg.Upper) == 0 {
-		op = load.Get
-	}
 	c := s.framed(req, op)
-	c.key, c.renew = arg.Lower, arg.Renew && op == load.Get && isSession(arg.Lower)
+	c.key, c.renew = arg.Lower, arg.Renew
 	if req.Who().Node() {
 		c.request.Within = arg.Within
 	}
 	c.found = func(r *kv.Record) { add(nil, r) }
-	c.query = kv.Range{Span: kv.Span{Lower: arg.Lower, Upper: arg.Upper}, Reverse: arg.Reverse, KeyFrom: key.RowPrefixLen, Want: kv.Want{
-		As: collect(add), NoValues: arg.NoValues, MaxRows: int(arg.MaxRows), MaxBytes: min(int(arg.MaxBytes), messageBytes),
-	}}
+	want := kv.Want{As: collect(add), NoValues: arg.NoValues, MaxRows: max(int(arg.MaxRows), 0), MaxBytes: messageBytes}
+	if arg.MaxBytes > 0 {
+		want.MaxBytes = min(int(arg.MaxBytes), messageBytes)
+	}
+	c.query = kv.Range{Span: kv.Span{Lower: arg.Lower, Upper: arg.Upper}, Reverse: arg.Reverse, KeyFrom: key.RowPrefixLen, Want: want}
+	c.lookup = kv.Lookup{Prefix: arg.Lower, Keys: arg.Keys, Want: want}
 	s.carry(req, c, func() {
-		s.sessions.note(c)
+		if s.sessions.note(c); c.status != kv.OK {
+			resp.Rows = resp.Rows[:0] // a session that is expiring
+		}
 		resp.Status, resp.More = int32(c.status), c.more
 		req.Reply(resp)
 	})

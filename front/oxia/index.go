@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"slices"
 
-	"google.golang.org/grpc"
-
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -72,43 +70,4 @@ func (r *reader) getByIndex(g *wire.GetRequest) (*wire.GetResponse, error) {
 			return out, err
 		}
 	}
-}
-
-// scanIndex sends the records that an index has in a range.
-func (r *reader) scanIndex(q *wire.RangeScanRequest, stream grpc.ServerStreamingServer[wire.RangeScanResponse]) error {
-	rows := kv.Range{
-		Span: r.indexed(*q.SecondaryIndexName, q.StartInclusive, q.EndExclusive, q.EndInclusive),
-		Want: kv.Want{NoValues: true, MaxRows: messageRecords},
-	}
-	for more := true; more; {
-		var found []entry
-		var err error
-		if found, more, err = r.entries(&rows); err != nil {
-			return err
-		}
-		if err := r.sendRecords(q, found, stream); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (r *reader) sendRecords(q *wire.RangeScanRequest, found []entry, stream grpc.ServerStreamingServer[wire.RangeScanResponse]) error {
-	out, size := &wire.RangeScanResponse{EndInclusive: q.EndInclusive}, 0
-	for i, e := range found {
-		record, err := r.lead(*q.SecondaryIndexName, e)
-		if err != nil {
-			return err
-		}
-		if record != nil {
-			out.Records, size = append(out.Records, record), size+len(record.Value)
-		}
-		if len(out.Records) > 0 && (size >= messageBytes || i == len(found)-1) {
-			if err := stream.Send(out); err != nil {
-				return err
-			}
-			out, size = &wire.RangeScanResponse{EndInclusive: q.EndInclusive}, 0
-		}
-	}
-	return nil
 }

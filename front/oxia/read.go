@@ -2,25 +2,19 @@ package oxia
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"slices"
-
-	"golang.org/x/sync/errgroup"
+	"errors"
+	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/load"
-)
-
-const (
-	// messageBytes of keys and values end a message of an answer. With one more value of
-	// the largest size it stays below the 4 MiB that most clients take.
-	messageBytes = 1 << 20
-	// messageRecords is how many records a message has at most.
-	messageRecords = 1000
 )
 
 // reader reads one shard on behalf of one call.
@@ -29,16 +23,26 @@ type reader struct {
 	ctx   context.Context
 	shard shardID
 	stale bool // any replica may answer
+	// caughtUp, if set, is told by follow that it has seen all that was written before a time.
+	caughtUp func(time.Time)
+	singly   bool // no lookups, which need a right on the whole table
 }
 
-func (s *service) reader(ctx context.Context, shard *int64) (*reader, error) {
+// shard checks the shard that a request names.
+func (s *service) shard(ctx context.Context, id *int64) (shardID, error) {
 	switch {
-	case shard == nil:
-		return nil, errNoShard
-	case !shardID(*shard).valid():
-		return nil, s.refusal(ctx, shardID(*shard), kv.ErrNotLeader)
+	case id == nil:
+		return 0, errNoShard
+	case !shardID(*id).valid():
+		return 0, s.refusal(ctx, shardID(*id), kv.ErrNotLeader)
 	}
-	return &reader{service: s, ctx: ctx, shard: shardID(*shard)}, nil
+	connectionOf(ctx).uses(shardID(*id).table())
+	return shardID(*id), nil
+}
+
+func (s *service) reader(ctx context.Context, id *int64) (*reader, error) {
+	shard, err := s.shard(ctx, id)
+	return &reader{service: s, ctx: ctx, shard: shard}, err
 }
 
 // Read answers gets in their order. Some clients read the first message only, and send
@@ -48,63 +52,93 @@ func (s *service) Read(q *wire.ReadRequest, stream grpc.ServerStreamingServer[wi
 	if err != nil {
 		return err
 	}
-	get := r.get
-	if r.shard.whole() {
-		p, err := s.parts(r.ctx, r.shard)
+	out := messages[*wire.GetResponse]{size: recordSize, send: func(gets []*wire.GetResponse) error {
+		return stream.Send(&wire.ReadResponse{Gets: gets})
+	}}
+	for left := q.Gets; len(left) > 0; {
+		found, err := r.getSome(left[:min(len(left), messageRecords)])
+		if err == nil {
+			err = out.add(found...)
+		}
 		if err != nil {
 			return err
 		}
-		get = p.get
+		left = left[len(found):]
 	}
-	out, size := &wire.ReadResponse{}, 0
-	for some := range slices.Chunk(q.Gets, getsAway) {
-		all, err := r.getAll(some, get)
-		if err != nil {
-			return err
-		}
-		for _, found := range all {
-			out.Gets = append(out.Gets, found)
-			if size += len(found.Value); size >= messageBytes {
-				if err := stream.Send(out); err != nil {
-					return err
-				}
-				out, size = &wire.ReadResponse{}, 0
-			}
-		}
-	}
-	if len(out.Gets) == 0 {
-		return nil
-	}
-	return stream.Send(out)
+	return out.flush()
 }
 
-// getsAway is how many gets of a request are answered together, and are on their way to
-// another server at once.
-const getsAway = 64
+func exact(g *wire.GetRequest) bool {
+	return g.ComparisonType == wire.KeyComparisonType_EQUAL && g.SecondaryIndexName == nil
+}
 
-// getAll answers gets in their order.
-func (r *reader) getAll(gets []*wire.GetRequest, get func(*wire.GetRequest) (*wire.GetResponse, error)) ([]*wire.GetResponse, error) {
-	out := make([]*wire.GetResponse, len(gets))
-	var group errgroup.Group
-	here := len(gets) == 1 || r.routes.leader(r.ctx, r.shard) == r.routes.self
-	for i, g := range gets {
-		one := func() (err error) {
-			out[i], err = get(g)
-			return err
-		}
-		if !here {
-			group.Go(one)
-		} else if err := one(); err != nil {
+// getSome answers the first of the gets, and as many behind it as one lookup can.
+func (r *reader) getSome(gets []*wire.GetRequest) ([]*wire.GetResponse, error) {
+	get, n := r.get, 0
+	for n < len(gets) && exact(gets[n]) {
+		n++
+	}
+	if r.shard.whole() {
+		p, err := r.parts(r.ctx, r.shard)
+		if err != nil {
 			return nil, err
 		}
+		get = p.get
+	} else if n > 1 && !r.singly {
+		if found, err := r.lookup(gets[:n]); err != nil || len(found) > 0 {
+			return found, err
+		}
 	}
-	return out, group.Wait()
+	found, err := get(gets[0])
+	return []*wire.GetResponse{found}, err
+}
+
+// notFound is never changed.
+var notFound = &wire.GetResponse{Status: wire.Status_KEY_NOT_FOUND}
+
+// lookup answers exact gets with one read, also if another server leads. A limit of bytes or
+// time may leave the last ones unanswered.
+func (r *reader) lookup(gets []*wire.GetRequest) (out []*wire.GetResponse, err error) {
+	keys := make([][]byte, len(gets))
+	for i, g := range gets {
+		keys[i] = ordered(g.Key)
+	}
+	c := r.newCall(r.ctx, r.shard, load.BatchGet)
+	defer r.free(c)
+	var broken error
+	out = make([]*wire.GetResponse, 0, len(gets))
+	c.lookup = kv.Lookup{Prefix: key.AppendRow(nil, r.shard.slot(), key.RowRecord), Keys: keys, Want: kv.Want{MaxBytes: messageBytes}}
+	c.restart = func() { out = out[:0] }
+	c.lookup.As = collect(func(k []byte, rec *kv.Record) {
+		for len(out) < len(keys) && !bytes.Equal(keys[len(out)], k) {
+			out = append(out, notFound)
+		}
+		if len(out) < len(keys) {
+			found, err := keyless(rec, gets[len(out)].IncludeValue)
+			out, broken = append(out, found), cmp.Or(broken, err)
+		}
+	})
+	switch err := r.run(r.ctx, c); {
+	case errors.Is(err, kv.ErrForbidden):
+		r.singly = true
+		return nil, nil
+	case err != nil:
+		return nil, r.refusal(r.ctx, r.shard, err)
+	case c.status != kv.OK:
+		return nil, unreadable(c.status)
+	}
+	for !c.more && len(out) < len(keys) {
+		out = append(out, notFound)
+	}
+	return out, broken
 }
 
 func (r *reader) get(g *wire.GetRequest) (*wire.GetResponse, error) {
 	var out *wire.GetResponse
 	var err error
 	switch {
+	case g.ComparisonType < wire.KeyComparisonType_EQUAL || g.ComparisonType > wire.KeyComparisonType_HIGHER:
+		return nil, status.Errorf(codes.InvalidArgument, "there is no comparison type %d", g.ComparisonType)
 	case g.SecondaryIndexName != nil:
 		out, err = r.getByIndex(g)
 	case g.ComparisonType == wire.KeyComparisonType_EQUAL:
@@ -125,7 +159,7 @@ func (r *reader) get(g *wire.GetRequest) (*wire.GetResponse, error) {
 	case err != nil:
 		return nil, err
 	case out == nil:
-		return &wire.GetResponse{Status: wire.Status_KEY_NOT_FOUND}, nil
+		return notFound, nil
 	case !g.IncludeValue:
 		out.Value = nil
 	}
@@ -175,6 +209,11 @@ func (r *reader) page(q *kv.Range, take func(k []byte, rec *kv.Record) error) (m
 			last, taken = append(last[:0], k...), take(k, rec)
 		}
 	})
+	c.restart = func() {
+		if last != nil && taken == nil { // storage failed halfway, and take must see no row twice
+			taken = r.refusal(r.ctx, r.shard, kv.ErrBusy)
+		}
+	}
 	err = r.run(r.ctx, c)
 	switch {
 	case taken != nil:
@@ -219,102 +258,21 @@ func (r *reader) record(k []byte, by *kv.IndexKey) (out *wire.GetResponse, err e
 
 // response is a record as clients have it. The key is an ordered one.
 func response(k []byte, r *kv.Record) (*wire.GetResponse, error) {
+	out, err := keyless(r, true)
+	if err == nil {
+		out.Key = new(string(key.AppendUnordered(nil, k)))
+	}
+	return out, err
+}
+
+func keyless(r *kv.Record, withValue bool) (*wire.GetResponse, error) {
 	stamps, value, err := kv.CutStamps(r.Value)
 	if err != nil {
 		return nil, unreadable(kv.Corrupt)
 	}
-	return &wire.GetResponse{
-		Version: version(&stamps, r.WriteTimeMS), Key: new(string(key.AppendUnordered(nil, k))),
-		Value: append([]byte{}, value...), // present, also if it is empty
-	}, nil
-}
-
-// between is the span of a request's bounds. Without an end it goes to the last record.
-func (r *reader) between(start, end string, inclusive bool) kv.Span {
-	s := r.rows(key.RowRecord)
-	if end != "" || inclusive {
-		s.Upper = append(bytes.Clone(s.Lower), ordered(end)...)
+	out := &wire.GetResponse{Version: version(&stamps, r.WriteTimeMS)}
+	if withValue {
+		out.Value = append([]byte{}, value...) // present, also if it is empty
 	}
-	if inclusive {
-		s.Upper = append(s.Upper, 0)
-	}
-	s.Lower = append(s.Lower, ordered(start)...)
-	return s
-}
-
-// List sends keys.
-func (s *service) List(q *wire.ListRequest, stream grpc.ServerStreamingServer[wire.ListResponse]) error {
-	r, err := s.reader(stream.Context(), q.Shard)
-	if err != nil {
-		return err
-	}
-	if r.shard.whole() {
-		return s.listWhole(q, stream)
-	}
-	rows := kv.Range{Want: kv.Want{NoValues: true}}
-	if q.SecondaryIndexName == nil {
-		rows.Span = r.between(q.StartInclusive, q.EndExclusive, q.EndInclusive)
-	} else {
-		rows.Span = r.indexed(*q.SecondaryIndexName, q.StartInclusive, q.EndExclusive, q.EndInclusive)
-	}
-	if q.EndInclusive { // newer clients want to hear of it, also where there is nothing
-		if err := stream.Send(&wire.ListResponse{EndInclusive: true}); err != nil {
-			return err
-		}
-	}
-	for more := true; more; {
-		out := &wire.ListResponse{EndInclusive: q.EndInclusive}
-		more, err = r.page(&rows, func(k []byte, _ *kv.Record) (err error) {
-			if q.SecondaryIndexName != nil {
-				_, k, err = key.DecodeIndex(k)
-			}
-			out.Keys = append(out.Keys, string(key.AppendUnordered(nil, k)))
-			return err
-		})
-		if err == nil && len(out.Keys) > 0 {
-			err = stream.Send(out)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// RangeScan sends records.
-func (s *service) RangeScan(q *wire.RangeScanRequest, stream grpc.ServerStreamingServer[wire.RangeScanResponse]) error {
-	r, err := s.reader(stream.Context(), q.Shard)
-	if err != nil {
-		return err
-	}
-	if r.shard.whole() {
-		return s.scanWhole(q, stream)
-	}
-	if q.EndInclusive {
-		if err := stream.Send(&wire.RangeScanResponse{EndInclusive: true}); err != nil {
-			return err
-		}
-	}
-	if q.SecondaryIndexName != nil {
-		return r.scanIndex(q, stream)
-	}
-	rows := kv.Range{Span: r.between(q.StartInclusive, q.EndExclusive, q.EndInclusive), Want: kv.Want{MaxRows: messageRecords}}
-	for more := true; more; {
-		out := &wire.RangeScanResponse{EndInclusive: q.EndInclusive}
-		more, err = r.page(&rows, func(k []byte, rec *kv.Record) error {
-			found, err := response(k, rec)
-			if err == nil && q.IncludeValues != nil && !*q.IncludeValues {
-				found.Value = nil
-			}
-			out.Records = append(out.Records, found)
-			return err
-		})
-		if err == nil && len(out.Records) > 0 {
-			err = stream.Send(out)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return out, nil
 }

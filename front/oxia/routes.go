@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
 )
 
 // Caller reaches other servers. rpc.Pool is one.
@@ -25,15 +26,14 @@ type Caller interface {
 const (
 	// routeLife is for how long an answer of the meta servers serves all who ask.
 	routeLife = 250 * time.Millisecond
-	// doubtLife is the same while an answer has proved wrong.
-	doubtLife = 25 * time.Millisecond
 	// metaTimeout bounds one question to one meta server.
-	metaTimeout = 2 * time.Second
+	metaTimeout = time.Second
 )
 
 // namespace is a table as clients must know it.
 type namespace struct {
-	table   int32
+	name    string
+	table   int32      // 0: there is no such table
 	leaders []string   // of each partition; "" = none known
 	others  [][]string // servers with a further replica of it, that live
 }
@@ -43,95 +43,131 @@ var (
 	errNoMeta      = errors.New("no meta server answers")
 )
 
-// routes knows who leads which shard, by asking the meta servers.
+// server is whom to ask for a partition; "" if nobody is known. It is the leader. A request
+// that fails again and again tries the other replicas in between: the meta servers may be
+// down, or not know of an election yet.
+func (n namespace) server(partition int32, attempt int) string {
+	if others := n.others[partition]; attempt%2 == 1 && len(others) > 0 {
+		return others[attempt/2%len(others)]
+	}
+	return n.leaders[partition]
+}
+
+// routes knows who leads which shard, by asking the meta servers. While none answers it goes
+// by what they said last.
 type routes struct {
 	pool  Caller
 	metas []string
-	self  string // address of this server
+	self  string              // address of this server
+	local func() []gate.Table // the ordered tables with a replica here
 
-	doubted atomic.Int64 // when an answer was last found wrong, in Unix nanoseconds
+	answering atomic.Int32 // the meta server that answered last
+	doubted   atomic.Int64 // when an answer was last found wrong, in Unix nanoseconds
+
+	names cached[map[int32]string] // of all ordered tables
 
 	mu     sync.Mutex
-	known  map[string]*route
-	tables map[int32]string // names of ordered tables
-
-	looking sync.Mutex // held while somebody asks for all tables
-	looked  time.Time
-}
-
-// route is the last answer about a namespace.
-type route struct {
-	mu sync.Mutex // held while somebody asks
-	at time.Time
-	namespace
-	err error
+	tables map[int32]*cached[namespace]
 }
 
 func newRoutes(o Options) *routes {
-	return &routes{pool: o.Pool, metas: o.Metas, self: o.Self, known: map[string]*route{}, tables: map[int32]string{}}
+	r := &routes{pool: o.Pool, metas: o.Metas, self: o.Self, tables: map[int32]*cached[namespace]{}}
+	r.local = func() []gate.Table { return o.Gate.Tables(setting.ModelOrdered) }
+	r.names.fetch = r.fetchNames
+	return r
 }
 
-// find returns a namespace as of now, give or take routeLife. Errors wrap errNoNamespace
-// or errNoMeta.
-func (r *routes) find(ctx context.Context, name string) (namespace, error) {
+// byName returns a namespace as of now, give or take maxAge. Errors wrap errNoNamespace or
+// errNoMeta, or are those of ctx.
+func (r *routes) byName(ctx context.Context, name string, maxAge time.Duration) (namespace, error) {
+	for range 2 { // the name may have passed to another table, which the first try finds out
+		id, _, err := r.lookup(ctx, func(_ int32, n string) bool { return n == name })
+		if err != nil {
+			return namespace{}, err
+		}
+		if n, err := r.route(id).fresh(ctx, maxAge); err != nil || n.name == name {
+			return n, err
+		}
+		maxAge = 0
+	}
+	return namespace{}, errNoNamespace
+}
+
+// byShard is byName for the namespace of a shard. It does not wait while that is in use.
+func (r *routes) byShard(ctx context.Context, shard shardID) (namespace, error) {
 	r.mu.Lock()
-	found := r.known[name]
-	if found == nil {
-		found = &route{}
-		r.known[name] = found
-	}
+	route := r.tables[shard.table()]
 	r.mu.Unlock()
-	found.mu.Lock()
-	defer found.mu.Unlock()
-	if time.Since(found.at) < r.life() {
-		return found.namespace, found.err
+	if route == nil { // numbers that people make up must not fill the memory
+		if _, err := r.nameOf(ctx, shard.table()); err != nil {
+			return namespace{}, err
+		}
+		route = r.route(shard.table())
 	}
-	n, err := r.ask(ctx, name)
-	if errors.Is(err, errNoMeta) && errors.Is(ctx.Err(), context.Canceled) { // this caller has left, which says nothing to the next
-		return n, err
+	n, err := route.recent(ctx, r.life())
+	if err == nil && (n.table == 0 || !shard.whole() && int(shard.partition()) >= len(n.leaders)) {
+		return namespace{}, errNoNamespace
 	}
-	found.namespace, found.err, found.at = n, err, time.Now()
-	if errors.Is(found.err, errNoNamespace) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		delete(r.known, name) // names that people make up must not fill the memory
+	return n, err
+}
+
+func (r *routes) route(table int32) *cached[namespace] {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.tables[table] == nil {
+		r.tables[table] = &cached[namespace]{fetch: func() (namespace, error) { return r.fetchNamespace(table) }}
 	}
-	return found.namespace, found.err
+	return r.tables[table]
 }
 
 // doubt says that a leader did not answer, so that there may be another soon.
 func (r *routes) doubt() { r.doubted.Store(time.Now().UnixNano()) }
 
 func (r *routes) life() time.Duration {
-	if time.Since(time.Unix(0, r.doubted.Load())) < patience {
-		return doubtLife
+	if time.Since(time.Unix(0, r.doubted.Load())) < routeLife {
+		return fetchPause
 	}
 	return routeLife
 }
 
 // leader is the address of whoever leads a shard; "" if that is not known.
 func (r *routes) leader(ctx context.Context, shard shardID) string {
-	name, err := r.nameOf(ctx, shard.table())
-	if err != nil {
-		return ""
-	}
-	n, err := r.find(ctx, name)
-	if err != nil || n.table != shard.table() || int(shard.partition()) >= len(n.leaders) {
+	n, err := r.byShard(ctx, shard)
+	if err != nil || shard.whole() {
 		return ""
 	}
 	return n.leaders[shard.partition()]
 }
 
-func (r *routes) ask(ctx context.Context, name string) (n namespace, err error) {
-	if ordered, err := r.lookup(ctx, func(_ int32, ordered string) bool { return ordered == name }); err != nil || !ordered {
-		return n, cmp.Or(err, errNoNamespace)
+// fetchNamespace asks for a table under its name, and again if it was renamed.
+func (r *routes) fetchNamespace(table int32) (namespace, error) {
+	ctx := context.Background()
+	for range 2 {
+		name, err := r.nameOf(ctx, table)
+		var n namespace
+		if err == nil {
+			n, err = r.query(name)
+		}
+		if n.table == table || errors.Is(err, errNoMeta) {
+			return n, err
+		}
+		if _, err := r.names.fresh(ctx, 0); err != nil {
+			return namespace{}, err
+		}
 	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.tables, table)
+	return namespace{}, nil
+}
+
+func (r *routes) query(name string) (n namespace, err error) {
 	q, resp := admin.NewQueryCfgRequest(), admin.NewQueryCfgResponse()
 	q.AppName = name
-	if err := r.call(ctx, frame.RPCQueryConfig, q, resp, func() code.Code { return resp.Err.Code() }); err != nil {
+	if err := r.call(frame.RPCQueryConfig, q, resp, func() code.Code { return resp.Err.Code() }); err != nil {
 		return n, err
 	}
-	n = namespace{table: resp.AppID, leaders: make([]string, resp.PartitionCount), others: make([][]string, resp.PartitionCount)}
+	n = namespace{name: name, table: resp.AppID, leaders: make([]string, resp.PartitionCount), others: make([][]string, resp.PartitionCount)}
 	for _, p := range resp.Partitions {
 		if p.Pid == nil || p.Pid.PartitionIndex < 0 || int(p.Pid.PartitionIndex) >= len(n.leaders) {
 			continue
@@ -161,56 +197,46 @@ func addressOf(host *base.HostPort, addr *base.RPCAddress) string {
 }
 
 // nameOf is the name of an ordered table.
-func (r *routes) nameOf(ctx context.Context, table int32) (name string, err error) {
-	known, err := r.lookup(ctx, func(id int32, of string) bool {
-		if id == table {
-			name = of
-		}
-		return id == table
-	})
-	if err == nil && !known {
-		err = errNoNamespace
-	}
+func (r *routes) nameOf(ctx context.Context, table int32) (string, error) {
+	_, name, err := r.lookup(ctx, func(id int32, _ string) bool { return id == table })
 	return name, err
 }
 
-// lookup looks for an ordered table, and for new ones if it is not known.
-func (r *routes) lookup(ctx context.Context, is func(id int32, name string) bool) (bool, error) {
-	if r.has(is) {
-		return true, nil
+// lookup looks for an ordered table. It reports errNoNamespace only by an answer that is newer
+// than the call: clients give up on it.
+func (r *routes) lookup(ctx context.Context, is func(id int32, name string) bool) (int32, string, error) {
+	if id, name, ok := firstOf(r.names.last(), is); ok {
+		return id, name, nil
 	}
-	r.looking.Lock()
-	defer r.looking.Unlock()
-	if r.has(is) || time.Since(r.looked) < routeLife {
-		return r.has(is), nil
+	names, err := r.names.fresh(ctx, 0)
+	if id, name, ok := firstOf(names, is); ok {
+		return id, name, nil
 	}
-	tables, err := r.ordered(ctx)
-	if err != nil {
-		return false, err
+	if err = cmp.Or(err, r.names.failure()); err == nil {
+		return 0, "", errNoNamespace
 	}
-	r.mu.Lock()
-	r.tables = tables
-	r.mu.Unlock()
-	r.looked = time.Now()
-	return r.has(is), nil
-}
-
-func (r *routes) has(is func(id int32, name string) bool) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for id, name := range r.tables {
-		if is(id, name) {
-			return true
+	for _, t := range r.local() { // meta servers without a majority list no tables, but name leaders
+		if is(t.ID, t.Name) {
+			return t.ID, t.Name, nil
 		}
 	}
-	return false
+	return 0, "", err
 }
 
-// ordered asks for the names of all ordered tables.
-func (r *routes) ordered(ctx context.Context) (map[int32]string, error) {
+func firstOf(names map[int32]string, is func(int32, string) bool) (int32, string, bool) {
+	for id, name := range names {
+		if is(id, name) {
+			return id, name, true
+		}
+	}
+	return 0, "", false
+}
+
+// fetchNames asks for the names of all ordered tables.
+func (r *routes) fetchNames() (map[int32]string, error) {
 	q, resp := admin.NewConfigurationListAppsRequest(), admin.NewConfigurationListAppsResponse()
 	q.Status = admin.AppStatus_AS_AVAILABLE
-	if err := r.call(ctx, frame.RPCListApps, q, resp, func() code.Code { return resp.Err.Code() }); err != nil {
+	if err := r.call(frame.RPCListApps, q, resp, func() code.Code { return resp.Err.Code() }); err != nil {
 		return nil, err
 	}
 	out := map[int32]string{}
@@ -222,16 +248,20 @@ func (r *routes) ordered(ctx context.Context) (map[int32]string, error) {
 	return out, nil
 }
 
-// call asks one meta server after the other until one knows.
-func (r *routes) call(ctx context.Context, name string, arg, result frame.Message, verdict func() code.Code) error {
+// call asks one meta server after the other until one knows, first the one that did last.
+func (r *routes) call(name string, arg, result frame.Message, verdict func() code.Code) error {
 	var failures []error
-	for _, addr := range r.metas {
-		bounded, cancel := context.WithTimeout(ctx, metaTimeout)
+	first := int(r.answering.Load())
+	for i := range r.metas {
+		at := (first + i) % len(r.metas)
+		addr := r.metas[at]
+		bounded, cancel := context.WithTimeout(context.Background(), metaTimeout)
 		err := r.pool.Call(bounded, addr, name, arg, result)
 		cancel()
 		if err == nil {
 			switch c := verdict(); c {
 			case code.OK:
+				r.answering.Store(int32(at))
 				return nil
 			case code.ObjectNotFound:
 				return errNoNamespace

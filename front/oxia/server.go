@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/auth"
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/internal/listen"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 )
 
@@ -30,7 +31,7 @@ const (
 	// pingInterval is the shortest at which a client may ping. They do each 10 s.
 	pingInterval = 5 * time.Second
 	// maxRequest is the largest request in bytes. What a table takes is less.
-	maxRequest = 256 << 20
+	maxRequest = 2 * setting.LargestValue
 	// maxStreams bounds the calls under way on one connection.
 	maxStreams = 4096
 )
@@ -96,6 +97,7 @@ func (s *Server) Open(nc net.Conn, first []byte) listen.Session {
 	if !s.service.gate.Guard().Stranger(c.who) {
 		c.recognize()
 	}
+	c.peer = nc.RemoteAddr().String()
 	c.touch()
 	return c
 }
@@ -129,6 +131,8 @@ type conn struct {
 	last   atomic.Int64 // when something was read, in Unix nanoseconds
 	once   sync.Once
 	closed chan struct{}
+	peer   string
+	table  atomic.Int32 // the last one that a request named; 0 before
 
 	who       *auth.Caller // by certificate or address
 	slot      auth.Slot

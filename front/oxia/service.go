@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
 	wire "github.com/arionkv/arion/idl/oxia"
@@ -41,13 +40,6 @@ func newService(o Options) *service {
 func (s *service) close() {
 	s.closeOnce.Do(func() { close(s.closing) })
 	s.sessions.close()
-}
-
-func peerOf(ctx context.Context) string {
-	if p, ok := peer.FromContext(ctx); ok {
-		return p.Addr.String()
-	}
-	return ""
 }
 
 // pause returns false when the call or the server ends.

@@ -3,6 +3,7 @@ package oxia
 import (
 	"context"
 	"encoding/binary"
+	"slices"
 	"sync"
 	"time"
 
@@ -41,9 +42,38 @@ type sessions struct {
 
 // live is the sessions of a partition.
 type live struct {
-	term   uint64
-	loaded bool // those that were there when this node began to lead are known
-	expiry map[int64]time.Time
+	term     uint64
+	loaded   bool                // those that were there when this node began to lead are known
+	expiry   map[int64]time.Time // the zero time: expired, but not closed yet
+	earliest time.Time           // none expires before
+}
+
+// renew moves the end of a session, unless that has expired: it is being closed.
+func (l *live) renew(id int64, until time.Time) bool {
+	if at, known := l.expiry[id]; known && at.IsZero() {
+		return false
+	}
+	if l.expiry[id] = until; until.Before(l.earliest) {
+		l.earliest = until
+	}
+	return true
+}
+
+// expired returns the sessions whose time is up, again and again until they are forgotten.
+func (l *live) expired(now time.Time) (ids []int64) {
+	if now.Before(l.earliest) {
+		return nil
+	}
+	l.earliest = now.Add(longestSession)
+	for id, at := range l.expiry {
+		if at.Before(l.earliest) {
+			l.earliest = at
+		}
+		if now.After(at) {
+			ids, l.expiry[id] = append(ids, id), time.Time{}
+		}
+	}
+	return ids
 }
 
 func newSessions(s *service) *sessions {
@@ -64,9 +94,11 @@ func (x *sessions) watch() {
 		for _, shard := range x.follow(x.gate.Led(setting.ModelOrdered)) {
 			x.load(shard)
 		}
-		for shard, silent := range x.silent(time.Now()) {
-			x.expire(shard, silent)
+		var shards sync.WaitGroup
+		for led, silent := range x.silent(time.Now()) {
+			shards.Go(func() { x.expire(led, silent) })
 		}
+		shards.Wait()
 	}
 }
 
@@ -115,7 +147,7 @@ func (x *sessions) load(shard shardID) {
 	}
 	for id, timeout := range found {
 		if _, renewed := l.expiry[id]; !renewed {
-			l.expiry[id] = time.Now().Add(timeout)
+			l.renew(id, time.Now().Add(timeout))
 		}
 	}
 	l.loaded = true
@@ -127,14 +159,14 @@ func timeoutOf(session *kv.Record) time.Duration {
 
 // note takes from a request that has been carried out here what it says of sessions.
 func (x *sessions) note(c *call) {
-	shard := shardOf(c.request.Table, c.request.Partition)
-	if c.renew && c.status == kv.OK {
-		x.renew(shard, int64(binary.BigEndian.Uint64(c.key[key.RowPrefixLen:])), c.timeout)
+	shard := c.shard()
+	if c.renew && c.status == kv.OK && !x.renew(shard, int64(numberOf(c.key[key.RowPrefixLen:])), c.timeout) {
+		c.status = kv.NotFound
 	}
 	if !c.request.Op.Write() {
 		return
 	}
-	for i := range c.write.Steps {
+	for i := range c.out.Steps {
 		switch s := &c.write.Steps[i]; s.Act {
 		case kv.ActOpenSession:
 			x.renew(shard, c.out.Steps[i].Session, time.Duration(s.Timeout)*time.Millisecond)
@@ -146,13 +178,12 @@ func (x *sessions) note(c *call) {
 	}
 }
 
-// renew gives a session its time from now on.
-func (x *sessions) renew(shard shardID, id int64, timeout time.Duration) {
+// renew gives a session its time from now on, and reports false if it is too late for that.
+func (x *sessions) renew(shard shardID, id int64, timeout time.Duration) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if l := x.led[shard]; l != nil { // else it will be loaded
-		l.expiry[id] = time.Now().Add(timeout)
-	}
+	l := x.led[shard]
+	return l == nil || l.renew(id, time.Now().Add(timeout)) // without l it will be loaded
 }
 
 func (x *sessions) forget(shard shardID, id int64) {
@@ -163,29 +194,34 @@ func (x *sessions) forget(shard shardID, id int64) {
 	}
 }
 
-// silent returns sessions whose time is up, not too many of one partition.
-func (x *sessions) silent(now time.Time) map[shardID][]int64 {
+// silent returns the sessions whose time is up.
+func (x *sessions) silent(now time.Time) map[gate.Led][]int64 {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	out := map[shardID][]int64{}
+	out := map[gate.Led][]int64{}
 	for shard, l := range x.led {
-		for id, at := range l.expiry {
-			if now.After(at) && len(out[shard]) < maxClosed {
-				out[shard] = append(out[shard], id)
-			}
+		if ids := l.expired(now); len(ids) > 0 {
+			out[gate.Led{Table: shard.table(), Partition: shard.partition(), Term: l.term}] = ids
 		}
 	}
 	return out
 }
 
-// expire closes silent sessions. If that fails they are still silent the next time.
-func (x *sessions) expire(shard shardID, silent []int64) {
-	c := x.newUpdate(x.ctx, shard)
+// expire closes silent sessions; those that are left are still silent the next time. It holds
+// only for the term in which they were silent, and is never forwarded: a leader that was paused
+// finds all sessions silent, since their heartbeats went to its successor.
+func (x *sessions) expire(led gate.Led, silent []int64) {
+	c := x.newUpdate(x.ctx, shardOf(led.Table, led.Partition))
 	defer x.free(c)
-	for _, id := range silent {
-		c.write.Steps = append(c.write.Steps, kv.Step{Act: kv.ActCloseSession, Session: id})
+	for some := range slices.Chunk(silent, maxClosed) {
+		c.write.Steps = c.write.Steps[:0]
+		for _, id := range some {
+			c.write.Steps = append(c.write.Steps, kv.Step{Act: kv.ActCloseSession, Session: id})
+		}
+		if x.ctx.Err() != nil || !slices.Contains(x.gate.Led(setting.ModelOrdered), led) || x.runHere(c) != nil {
+			return
+		}
 	}
-	_ = x.run(x.ctx, c)
 }
 
 func (s *service) newUpdate(ctx context.Context, shard shardID) *call {
@@ -215,7 +251,7 @@ func (s *service) openSession(ctx context.Context, q *wire.CreateSessionRequest,
 	c := s.newUpdate(ctx, shard)
 	defer s.free(c)
 	c.write.Steps = append(c.write.Steps, kv.Step{Act: kv.ActOpenSession, Session: id, Timeout: q.SessionTimeoutMs, Identity: []byte(q.ClientIdentity)})
-	if err := s.run(ctx, c); err != nil {
+	if err := s.update(ctx, c); err != nil {
 		return nil, s.refusal(ctx, shard, err)
 	}
 	return &wire.CreateSessionResponse{SessionId: c.out.Steps[0].Session}, nil
@@ -269,7 +305,7 @@ func (s *service) CloseSession(ctx context.Context, q *wire.CloseSessionRequest)
 	c := s.newUpdate(ctx, shard)
 	defer s.free(c)
 	c.write.Steps = append(c.write.Steps, kv.Step{Act: kv.ActCloseSession, Session: q.SessionId})
-	if err := s.run(ctx, c); err != nil {
+	if err := s.update(ctx, c); err != nil {
 		return nil, s.refusal(ctx, shard, err)
 	}
 	if c.out.Steps[0].Status != kv.OK {

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/zeebo/xxh3"
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
 	wire "github.com/arionkv/arion/idl/oxia"
@@ -27,12 +29,11 @@ func (s shardID) whole() bool { return s.valid() && s.partition() == wholePartit
 type parts []*reader
 
 func (s *service) parts(ctx context.Context, whole shardID) (parts, error) {
-	name, err := s.nameFor(ctx, whole)
-	if err != nil {
+	n, err := s.namespaceFor(ctx, whole)
+	switch {
+	case errors.Is(err, errNoNamespace):
 		return nil, s.refusal(ctx, whole, s.gate.Hidden(callerOf(ctx)))
-	}
-	n, err := s.routes.find(ctx, name)
-	if err != nil {
+	case err != nil:
 		return nil, s.refusal(ctx, whole, kv.ErrBusy)
 	}
 	all := make(parts, len(n.leaders))
@@ -47,17 +48,19 @@ func (p parts) of(k string) *reader {
 	return p[key.PartitionAt(uint16(uint32(xxh3.HashString(k))>>16), int32(len(p)))]
 }
 
-// holder has the record: it may have been written with a partition key, of which reads know
-// nothing.
-func (p parts) holder(k string) (*reader, *wire.GetResponse, error) {
-	home := p.of(k)
-	for _, r := range append(parts{home}, p...) {
-		found, err := r.record(ordered(k), nil)
-		if found != nil || err != nil {
+// holder answers an exact get, and is the shard that has the record. That may have been written
+// with a partition key, of which reads know nothing.
+func (p parts) holder(g *wire.GetRequest) (*reader, *wire.GetResponse, error) {
+	home := p.of(g.Key)
+	for i, r := range append(parts{home}, p...) {
+		if i > 0 && r == home {
+			continue
+		}
+		if found, err := r.get(g); found != notFound {
 			return r, found, err
 		}
 	}
-	return home, nil, nil
+	return home, notFound, nil
 }
 
 // writeWhole takes the operations one by one; clients send one at a time.
@@ -83,7 +86,10 @@ func (s *service) writeWhole(ctx context.Context, q *wire.WriteRequest) (*wire.W
 		}
 	}
 	for _, d := range q.Deletes {
-		at, _, err := p.holder(d.Key)
+		at := p.of(d.GetPartitionKey())
+		if d.PartitionKey == nil {
+			at, _, err = p.holder(&wire.GetRequest{Key: d.Key})
+		}
 		if err == nil {
 			err = write(at, &wire.WriteRequest{Deletes: []*wire.DeleteRequest{d}})
 		}
@@ -104,12 +110,9 @@ func (s *service) writeWhole(ctx context.Context, q *wire.WriteRequest) (*wire.W
 
 // get finds the one record, or the nearest of all shards.
 func (p parts) get(g *wire.GetRequest) (best *wire.GetResponse, err error) {
-	if g.ComparisonType == wire.KeyComparisonType_EQUAL && g.SecondaryIndexName == nil {
-		at, _, err := p.holder(g.Key)
-		if err != nil {
-			return nil, err
-		}
-		return at.get(g)
+	if exact(g) {
+		_, best, err = p.holder(g)
+		return best, err
 	}
 	largest := g.ComparisonType == wire.KeyComparisonType_FLOOR || g.ComparisonType == wire.KeyComparisonType_LOWER
 	for _, r := range p {
@@ -128,131 +131,6 @@ func nearer(a, b *wire.GetResponse) int {
 	return cmp.Or(bytes.Compare(ordered(a.GetSecondaryIndexKey()), ordered(b.GetSecondaryIndexKey())), bytes.Compare(ordered(a.GetKey()), ordered(b.GetKey())))
 }
 
-// storedRow is a row with memory of its own. The key is what follows the kind of row.
-type storedRow struct {
-	key []byte
-	kv.Record
-}
-
-// merge gives the rows of all shards in their order.
-func (p parts) merge(query func(*reader) kv.Range, take func(*reader, storedRow) error) error {
-	type source struct {
-		*reader
-		q    kv.Range
-		more bool
-		rows []storedRow
-	}
-	var all []*source
-	for _, r := range p {
-		all = append(all, &source{reader: r, q: query(r), more: true})
-	}
-	for {
-		var first *source
-		for _, s := range all {
-			for len(s.rows) == 0 && s.more {
-				var err error
-				s.more, err = s.page(&s.q, func(k []byte, rec *kv.Record) error {
-					row := storedRow{bytes.Clone(k), *rec}
-					row.Value = bytes.Clone(rec.Value)
-					s.rows = append(s.rows, row)
-					return nil
-				})
-				if err != nil {
-					return err
-				}
-			}
-			if len(s.rows) > 0 && (first == nil || bytes.Compare(s.rows[0].key, first.rows[0].key) < 0) {
-				first = s
-			}
-		}
-		if first == nil {
-			return nil
-		}
-		if err := take(first.reader, first.rows[0]); err != nil {
-			return err
-		}
-		first.rows = first.rows[1:]
-	}
-}
-
-// scan gives the records that a List or RangeScan asks for; keys alone if it wants no more.
-func (p parts) scan(q *wire.RangeScanRequest, keysOnly bool, take func(*wire.GetResponse) error) error {
-	return p.merge(func(r *reader) kv.Range {
-		rows := kv.Range{Want: kv.Want{MaxRows: messageRecords, NoValues: keysOnly || q.SecondaryIndexName != nil}}
-		if q.SecondaryIndexName == nil {
-			rows.Span = r.between(q.StartInclusive, q.EndExclusive, q.EndInclusive)
-		} else {
-			rows.Span = r.indexed(*q.SecondaryIndexName, q.StartInclusive, q.EndExclusive, q.EndInclusive)
-		}
-		return rows
-	}, func(r *reader, row storedRow) error {
-		k, by := row.key, []byte(nil)
-		if q.SecondaryIndexName != nil {
-			var err error
-			if by, k, err = key.DecodeIndex(row.key); err != nil {
-				return err
-			}
-		}
-		var found *wire.GetResponse
-		var err error
-		switch {
-		case keysOnly:
-			found = &wire.GetResponse{Key: new(string(key.AppendUnordered(nil, k)))}
-		case by != nil:
-			found, err = r.lead(*q.SecondaryIndexName, entry{by, k})
-		default:
-			found, err = response(k, &row.Record)
-		}
-		if found == nil || err != nil {
-			return err
-		}
-		return take(found)
-	})
-}
-
-func (s *service) listWhole(q *wire.ListRequest, stream grpc.ServerStreamingServer[wire.ListResponse]) error {
-	p, err := s.parts(stream.Context(), shardID(*q.Shard))
-	if err != nil {
-		return err
-	}
-	out, size := &wire.ListResponse{}, 0
-	scan := &wire.RangeScanRequest{StartInclusive: q.StartInclusive, EndExclusive: q.EndExclusive, SecondaryIndexName: q.SecondaryIndexName, EndInclusive: q.EndInclusive}
-	err = p.scan(scan, true, func(r *wire.GetResponse) error {
-		out.Keys, size = append(out.Keys, *r.Key), size+len(*r.Key)
-		if size < messageBytes {
-			return nil
-		}
-		full := out
-		out, size = &wire.ListResponse{}, 0
-		return stream.Send(full)
-	})
-	if err != nil || len(out.Keys) == 0 {
-		return err
-	}
-	return stream.Send(out)
-}
-
-func (s *service) scanWhole(q *wire.RangeScanRequest, stream grpc.ServerStreamingServer[wire.RangeScanResponse]) error {
-	p, err := s.parts(stream.Context(), shardID(*q.Shard))
-	if err != nil {
-		return err
-	}
-	out, size := &wire.RangeScanResponse{}, 0
-	err = p.scan(q, false, func(r *wire.GetResponse) error {
-		out.Records, size = append(out.Records, r), size+len(r.Value)
-		if size < messageBytes && len(out.Records) < messageRecords {
-			return nil
-		}
-		full := out
-		out, size = &wire.RangeScanResponse{}, 0
-		return stream.Send(full)
-	})
-	if err != nil || len(out.Records) == 0 {
-		return err
-	}
-	return stream.Send(out)
-}
-
 // createWhole opens a session of one number in every shard.
 func (s *service) createWhole(ctx context.Context, q *wire.CreateSessionRequest) (*wire.CreateSessionResponse, error) {
 	id := s.gate.SessionID(callerOf(ctx))
@@ -262,71 +140,94 @@ func (s *service) createWhole(ctx context.Context, q *wire.CreateSessionRequest)
 	})
 }
 
-// everywhere does something in each shard and gives the first error.
+// everywhere does something in each shard and gives the first error. It does so side by side: a
+// shard without a leader must not hold up the heartbeats for the others.
 func (s *service) everywhere(ctx context.Context, whole shardID, do func(shard int64) error) error {
 	p, err := s.parts(ctx, whole)
+	var group errgroup.Group
+	group.SetLimit(maxFanOut)
 	for _, r := range p {
-		err = cmp.Or(err, do(int64(r.shard)))
+		group.Go(func() error { return do(int64(r.shard)) })
 	}
-	return err
+	return cmp.Or(err, group.Wait())
 }
 
-// wholeStep is how many positions of changes there are in a millisecond. Positions of all
-// shards together are times, since each shard counts by itself.
 const (
+	// maxFanOut bounds the shards that one request works on at once.
+	maxFanOut = 64
+	// wholeStep is how many positions of changes there are in a millisecond. Positions of all
+	// shards together are times, since each shard counts by itself.
 	wholeStep = 1 << 10
 	// overlap is by how much clocks may differ: so much is told again to a client that comes
 	// back, rather than left out.
 	overlap = time.Second
 )
 
+// watermark makes the offsets of a stream that has the notifications of several shards. An
+// offset is the time of the shard that is furthest behind, so that a client that reconnects with
+// it misses nothing of any.
+type watermark struct {
+	offset int64    // the last one
+	sentMS []uint64 // by shard: all that is older was sent
+}
+
+func (w *watermark) advance(shard int, unixMS uint64) { w.sentMS[shard] = max(w.sentMS[shard], unixMS) }
+
+func (w *watermark) next() int64 {
+	w.offset = max(w.offset+1, int64(slices.Min(w.sentMS))*wholeStep)
+	return w.offset
+}
+
 // notifyWhole sends what becomes of records in all shards.
 func (s *service) notifyWhole(q *wire.NotificationsRequest, stream grpc.ServerStreamingServer[wire.NotificationBatch]) error {
-	p, err := s.parts(stream.Context(), shardID(q.Shard))
+	group, ctx := errgroup.WithContext(stream.Context())
+	p, err := s.parts(ctx, shardID(q.Shard))
 	if err != nil {
 		return err
 	}
-	after := make([]uint64, len(p))
-	for i, r := range p {
-		if q.StartOffsetExclusive == nil {
-			after[i], err = r.position()
-		} else {
-			after[i], err = r.positionAt(uint64(max(*q.StartOffsetExclusive, 0)) / wholeStep)
-		}
-		if err != nil {
-			return err
-		}
+	nowMS := s.clock.UnixMS(time.Now())
+	after, err := p.positions(q.StartOffsetExclusive)
+	if err != nil {
+		return err
 	}
-	var mu sync.Mutex
-	last := time.Now().UnixMilli() * wholeStep
+	mark := watermark{offset: q.GetStartOffsetExclusive(), sentMS: make([]uint64, len(p))}
 	if q.StartOffsetExclusive == nil {
-		if err := stream.Send(&wire.NotificationBatch{Shard: q.Shard, Offset: last, Timestamp: uint64(time.Now().UnixMilli())}); err != nil {
+		mark.offset = int64(nowMS) * wholeStep
+		if err := stream.Send(&wire.NotificationBatch{Shard: q.Shard, Offset: mark.offset, Timestamp: nowMS}); err != nil {
 			return err
 		}
-	} else {
-		last = *q.StartOffsetExclusive
 	}
-	ctx, cancel := context.WithCancel(stream.Context())
-	defer cancel()
-	ended := make(chan error, len(p))
+	var mu sync.Mutex // guards mark and stream
 	for i, r := range p {
-		r.ctx = ctx
-		go func() {
-			ended <- r.changes(after[i], func(b *wire.NotificationBatch) error {
+		r.caughtUp = func(at time.Time) {
+			mu.Lock()
+			defer mu.Unlock()
+			mark.advance(i, s.clock.UnixMS(at))
+		}
+		group.Go(func() error {
+			return r.changes(after[i], func(b *wire.NotificationBatch) error {
 				mu.Lock()
 				defer mu.Unlock()
-				last = max(last+1, int64(b.Timestamp)*wholeStep)
-				b.Shard, b.Offset = q.Shard, last
+				mark.advance(i, b.Timestamp)
+				b.Shard, b.Offset = q.Shard, mark.next()
 				return stream.Send(b)
 			})
-		}()
+		})
 	}
-	err = <-ended
-	cancel()
-	for range len(p) - 1 {
-		<-ended
+	return group.Wait()
+}
+
+// positions are those in each shard for an offset of a watermark; the present ones for nil.
+func (p parts) positions(offset *int64) (after []uint64, err error) {
+	after = make([]uint64, len(p))
+	for i := 0; i < len(p) && err == nil; i++ {
+		if offset == nil {
+			after[i], err = p[i].position()
+		} else {
+			after[i], err = p[i].positionAt(uint64(max(*offset, 0)) / wholeStep)
+		}
 	}
-	return err
+	return after, err
 }
 
 // positionAt is that of the last change which is surely older than a time.
@@ -344,20 +245,4 @@ func (r *reader) positionAt(unixMS uint64) (position uint64, err error) {
 		}
 	}
 	return position, nil
-}
-
-// sequenceWhole waits until a shard has keys of the sequence.
-func (s *service) sequenceWhole(ctx context.Context, whole shardID, name string) (shardID, error) {
-	for {
-		p, err := s.parts(ctx, whole)
-		if err != nil {
-			return 0, err
-		}
-		if i := slices.IndexFunc(p, func(r *reader) bool { last, err := r.lastOf(name); return err == nil && last != "" }); i >= 0 {
-			return p[i].shard, nil
-		}
-		if !s.pause(ctx, expiryPause) {
-			return 0, s.ended(ctx)
-		}
-	}
 }

@@ -3,14 +3,9 @@ package oxia
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io"
 	"slices"
-	"strconv"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -20,215 +15,118 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// maxPending bounds the unanswered writes of a stream. No more are read then.
-const maxPending = 1024
-
 // Write carries out one request.
 func (s *service) Write(ctx context.Context, q *wire.WriteRequest) (*wire.WriteResponse, error) {
-	if q.Shard == nil {
-		return nil, errNoShard
+	shard, err := s.shard(ctx, q.Shard)
+	if err == nil {
+		err = checkWrite(q)
 	}
-	if shardID(*q.Shard).whole() {
+	switch {
+	case err != nil:
+		return nil, err
+	case shard.whole():
 		return s.writeWhole(ctx, q)
 	}
-	c, err := s.newWrite(ctx, shardID(*q.Shard), q)
-	if err != nil {
-		return nil, err
+	one := []write{{request: q, bytes: proto.Size(q)}}
+	if _, err := s.writeAll(ctx, shard, one); err != nil {
+		return nil, s.refusal(ctx, shard, err)
 	}
+	return one[0].response()
+}
+
+// write is a request that has passed checkWrite.
+type write struct {
+	request  *wire.WriteRequest
+	bytes    int
+	order    []int // where in the request each step was; nil: at the same place
+	outcomes []kv.StepOutcome
+}
+
+// writeAll carries requests out in their order, as one update, and sets their outcomes.
+func (s *service) writeAll(ctx context.Context, shard shardID, writes []write) (forwarded bool, err error) {
+	c := s.newUpdate(ctx, shard)
 	defer s.free(c)
-	if len(c.write.Steps) == 0 {
-		return &wire.WriteResponse{}, nil
-	}
-	if err := s.run(ctx, c); err != nil {
-		return nil, s.refusal(ctx, shardID(*q.Shard), err)
-	}
-	return written(q, c.outcomes())
-}
-
-// pending is a request of a stream that is under way.
-type pending struct {
-	*call
-	request *wire.WriteRequest
-	err     error // why it is not
-}
-
-// WriteStream carries out requests in their order, many at once, and answers in the same
-// order: that is how clients tell the answers apart.
-func (s *service) WriteStream(stream grpc.BidiStreamingServer[wire.WriteRequest, wire.WriteResponse]) error {
-	ctx := stream.Context()
-	shard, err := shardOfHeader(ctx)
-	if err != nil {
-		return err
-	}
-	underWay := make(chan pending, maxPending)
-	ended := make(chan struct{})
-	defer close(ended)
-	go func() {
-		defer close(underWay)
-		led := false
-		for {
-			p := s.receive(ctx, stream, shard, &led)
-			if p.err == io.EOF {
-				return
-			}
-			select {
-			case underWay <- p:
-			case <-ended:
-				return // what was begun is carried out, and nobody hears of it
-			}
-			if p.err != nil {
-				return
-			}
+	for i := range writes {
+		c.write.Steps = writes[i].appendSteps(c.write.Steps)
+		c.request.Bytes += writes[i].bytes
+		if i < len(writes)-1 || writes[i].steps() == 0 {
+			c.write.Steps = append(c.write.Steps, kv.Step{Act: kv.ActBoundary})
 		}
-	}()
-	for closing := s.closing; ; {
-		select {
-		case p, more := <-underWay:
-			if !more {
-				return nil
-			}
-			if err := s.answer(ctx, stream, shard, p); err != nil {
-				return err
-			}
-			if closing != nil || len(underWay) > 0 {
-				continue
-			}
-		case <-closing: // what is under way is answered first
-			if closing = nil; len(underWay) > 0 {
-				continue
-			}
-		}
-		return errClosing
 	}
-}
-
-func shardOfHeader(ctx context.Context) (shardID, error) {
-	md, _ := metadata.FromIncomingContext(ctx)
-	if len(md.Get("namespace")) == 0 {
-		return 0, status.Error(codes.InvalidArgument, "a stream of writes needs the header namespace")
-	}
-	text := md.Get("shard-id")
-	if len(text) == 0 {
-		return 0, status.Error(codes.InvalidArgument, "a stream of writes needs the header shard-id")
-	}
-	n, err := strconv.ParseInt(text[0], 10, 64)
-	if err != nil {
-		return 0, status.Errorf(codes.InvalidArgument, "shard-id %q is no number", text[0])
-	}
-	return shardID(n), nil
-}
-
-// receive reads the next request and begins it. led says that earlier ones were begun here:
-// a client whose shard has moved since is told so, and goes to the leader. For one that came
-// although another server leads, requests are passed on one by one, so that the order stays.
-func (s *service) receive(ctx context.Context, stream grpc.BidiStreamingServer[wire.WriteRequest, wire.WriteResponse], shard shardID, led *bool) pending {
-	q, err := stream.Recv()
-	if err != nil {
-		return pending{err: err}
-	}
-	c, err := s.newWrite(ctx, shard, q)
-	if err != nil {
-		return pending{err: err}
-	}
-	if len(c.write.Steps) == 0 {
-		c.out = kv.Outcome{}
-		c.done <- struct{}{}
-		return pending{call: c, request: q}
-	}
-	for pause := pauseMin; ; pause = min(2*pause, pauseMost) {
-		c.enter()
-		select {
-		case <-c.done: // it was refused, or done already
-			if errors.Is(c.err, kv.ErrBusy) && s.pause(ctx, pause) {
-				continue // nothing that follows was begun, so that the order stays
-			}
-			if !*led && elsewhere(c.err) {
-				c.err = s.run(ctx, c)
-			}
-			c.done <- struct{}{}
-		default:
-			*led = true
-		}
-		return pending{call: c, request: q}
-	}
-}
-
-// answer waits for a request to end. An error ends the stream.
-func (s *service) answer(ctx context.Context, stream grpc.BidiStreamingServer[wire.WriteRequest, wire.WriteResponse], shard shardID, p pending) error {
-	if p.err != nil {
-		return p.err
-	}
-	<-p.done
-	defer s.free(p.call)
-	if p.call.err != nil {
-		return s.refusal(ctx, shard, p.call.err)
-	}
-	if err := s.finish(ctx, p.call); err != nil {
-		return s.refusal(ctx, shard, err)
-	}
-	out, err := written(p.request, p.outcomes())
-	if err != nil {
-		return err
-	}
-	return stream.Send(out)
-}
-
-// newWrite translates a request.
-func (s *service) newWrite(ctx context.Context, shard shardID, q *wire.WriteRequest) (*call, error) {
-	if !shard.valid() {
-		return nil, s.refusal(ctx, shard, kv.ErrNotLeader)
-	}
-	c := s.newCall(ctx, shard, load.MultiPut)
-	c.request.Bytes = proto.Size(q)
-	c.write.Partition = shard.slot()
-	places := make([]uint32, 0, len(q.Puts)+len(q.Deletes)+len(q.DeleteRanges))
-	for _, p := range q.Puts {
-		step, err := putStep(p)
-		if err != nil {
-			s.free(c)
-			return nil, err
-		}
-		c.write.Steps, places = append(c.write.Steps, step), append(places, p.OpIndex)
-	}
-	for _, d := range q.Deletes {
-		step := kv.Step{Act: kv.ActRemove, Key: ordered(d.Key), If: expected(d.ExpectedVersionId)}
-		c.write.Steps, places = append(c.write.Steps, step), append(places, d.OpIndex)
-	}
-	for _, r := range q.DeleteRanges {
-		step := kv.Step{Act: kv.ActRemoveRange, Key: ordered(r.StartInclusive), End: ordered(r.EndExclusive)}
-		c.write.Steps, places = append(c.write.Steps, step), append(places, r.OpIndex)
-	}
-	c.arrange(places)
 	c.request.Op = opOf(c.write.Steps)
-	return c, nil
+	if err := s.update(ctx, c); err != nil {
+		return false, err
+	}
+	for i, at := 0, 0; i < len(writes); i++ {
+		writes[i].outcomes = c.out.Steps[at : at+writes[i].steps()]
+		at += writes[i].steps() + 1
+	}
+	return c.forwarded, nil
+}
+
+func (w *write) steps() int {
+	return len(w.request.Puts) + len(w.request.Deletes) + len(w.request.DeleteRanges)
+}
+
+// appendSteps translates the request.
+func (w *write) appendSteps(steps []kv.Step) []kv.Step {
+	places := make([]uint32, 0, w.steps())
+	for _, p := range w.request.Puts {
+		steps, places = append(steps, putStep(p)), append(places, p.OpIndex)
+	}
+	for _, d := range w.request.Deletes {
+		step := kv.Step{Act: kv.ActRemove, Key: ordered(d.Key), If: expected(d.ExpectedVersionId)}
+		steps, places = append(steps, step), append(places, d.OpIndex)
+	}
+	for _, r := range w.request.DeleteRanges {
+		step := kv.Step{Act: kv.ActRemoveRange, Key: ordered(r.StartInclusive), End: ordered(r.EndExclusive)}
+		steps, places = append(steps, step), append(places, r.OpIndex)
+	}
+	w.arrange(steps[len(steps)-len(places):], places)
+	return steps
 }
 
 // arrange puts the steps into the order in which the client wants them.
-func (c *call) arrange(places []uint32) {
+func (w *write) arrange(steps []kv.Step, places []uint32) {
 	if slices.IsSorted(places) {
 		return
 	}
-	c.order = make([]int, len(places))
+	w.order = make([]int, len(places))
 	for i := range places {
-		c.order[i] = i
+		w.order[i] = i
 	}
-	slices.SortStableFunc(c.order, func(a, b int) int { return cmp.Compare(places[a], places[b]) })
-	asSent := slices.Clone(c.write.Steps)
-	for i, from := range c.order {
-		c.write.Steps[i] = asSent[from]
+	slices.SortStableFunc(w.order, func(a, b int) int { return cmp.Compare(places[a], places[b]) })
+	asSent := slices.Clone(steps)
+	for i, from := range w.order {
+		steps[i] = asSent[from]
 	}
 }
 
-// outcomes are those of the steps, in the order of the request.
-func (c *call) outcomes() []kv.StepOutcome {
-	if c.order == nil {
-		return c.out.Steps
+// response answers the request by its outcomes.
+func (w *write) response() (*wire.WriteResponse, error) {
+	if w.order == nil {
+		return written(w.request, w.outcomes)
 	}
-	out := make([]kv.StepOutcome, len(c.out.Steps))
-	for i, from := range c.order {
-		out[from] = c.out.Steps[i]
+	asSent := make([]kv.StepOutcome, len(w.outcomes))
+	for i, from := range w.order {
+		asSent[from] = w.outcomes[i]
 	}
-	return out
+	return written(w.request, asSent)
+}
+
+// checkWrite refuses what makes no sense, before anything is logged.
+func checkWrite(q *wire.WriteRequest) error {
+	for _, p := range q.Puts {
+		switch sequence := len(p.SequenceKeyDelta) > 0; {
+		case sequence && p.PartitionKey == nil:
+			return status.Error(codes.InvalidArgument, "a put with sequence deltas needs a partition key")
+		case sequence && p.SequenceKeyDelta[0] == 0:
+			return status.Error(codes.InvalidArgument, "the first sequence delta must be more than 0")
+		case p.GetOverrideVersionId() < 0 || p.GetOverrideModificationsCount() < 0:
+			return status.Error(codes.InvalidArgument, "override_version_id and override_modifications_count must not be negative")
+		}
+	}
+	return nil
 }
 
 // opOf is how the accounts name a request.
@@ -262,7 +160,7 @@ func expected(version *int64) int64 {
 // never is a version that no record has.
 const never = 1<<63 - 1
 
-func putStep(p *wire.PutRequest) (kv.Step, error) {
+func putStep(p *wire.PutRequest) kv.Step {
 	step := kv.Step{
 		Act: kv.ActPut, Key: ordered(p.Key), Value: p.Value, If: expected(p.ExpectedVersionId),
 		Session: orNone(p.SessionId), Version: orNone(p.OverrideVersionId), Modifications: orNone(p.OverrideModificationsCount),
@@ -271,18 +169,12 @@ func putStep(p *wire.PutRequest) (kv.Step, error) {
 	for _, x := range p.SecondaryIndexes {
 		step.Indexes = append(step.Indexes, kv.IndexKey{Index: []byte(x.IndexName), Key: ordered(x.SecondaryKey)})
 	}
-	if len(p.SequenceKeyDelta) == 0 {
-		return step, nil
+	if len(p.SequenceKeyDelta) > 0 {
+		if step.Act = kv.ActAppend; p.ExpectedVersionId != nil {
+			step.If = never // the record is a new one
+		}
 	}
-	switch step.Act = kv.ActAppend; {
-	case p.PartitionKey == nil:
-		return step, status.Error(codes.InvalidArgument, "a put with sequence deltas needs a partition key")
-	case p.SequenceKeyDelta[0] == 0:
-		return step, status.Error(codes.InvalidArgument, "the first sequence delta must be more than 0")
-	case p.ExpectedVersionId != nil:
-		step.If = never // the record is a new one
-	}
-	return step, nil
+	return step
 }
 
 // orNone is the number, or what kv takes for none. Negative ones make no sense.
@@ -304,7 +196,7 @@ var statuses = map[kv.Status]wire.Status{
 
 // written answers a request. The steps are its puts, its deletes and its ranges.
 func written(q *wire.WriteRequest, steps []kv.StepOutcome) (*wire.WriteResponse, error) {
-	out := &wire.WriteResponse{}
+	out := &wire.WriteResponse{Puts: make([]*wire.PutResponse, 0, len(q.Puts))}
 	for i := range steps {
 		s := &steps[i]
 		code, ok := statuses[s.Status]

@@ -13077,6 +13077,7 @@ func (p *UpdateResponse) String() string {
 //   - MaxBytes
 //   - Renew
 //   - Within
+//   - Keys
 type RangeRequest struct {
 	Lower    []byte   `thrift:"lower,1" db:"lower" json:"lower"`
 	Upper    []byte   `thrift:"upper,2" db:"upper" json:"upper"`
@@ -13086,6 +13087,7 @@ type RangeRequest struct {
 	MaxBytes int32    `thrift:"max_bytes,6" db:"max_bytes" json:"max_bytes"`
 	Renew    bool     `thrift:"renew,7" db:"renew" json:"renew"`
 	Within   []string `thrift:"within,8" db:"within" json:"within,omitempty"`
+	Keys     [][]byte `thrift:"keys,9" db:"keys" json:"keys,omitempty"`
 }
 
 func NewRangeRequest() *RangeRequest {
@@ -13125,8 +13127,18 @@ var RangeRequest_Within_DEFAULT []string
 func (p *RangeRequest) GetWithin() []string {
 	return p.Within
 }
+
+var RangeRequest_Keys_DEFAULT [][]byte
+
+func (p *RangeRequest) GetKeys() [][]byte {
+	return p.Keys
+}
 func (p *RangeRequest) IsSetWithin() bool {
 	return p.Within != nil
+}
+
+func (p *RangeRequest) IsSetKeys() bool {
+	return p.Keys != nil
 }
 
 func (p *RangeRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -13223,6 +13235,16 @@ func (p *RangeRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 					return err
 				}
 			}
+		case 9:
+			if fieldTypeId == thrift.LIST {
+				if err := p.ReadField9(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -13309,13 +13331,35 @@ func (p *RangeRequest) ReadField8(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([]string, 0, thrift.PreallocSize(size))
 	p.Within = tSlice
 	for i := 0; i < size; i++ {
-		var _elem46 string
+		var _elem48 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem46 = v
+			_elem48 = v
 		}
-		p.Within = append(p.Within, _elem46)
+		p.Within = append(p.Within, _elem48)
+	}
+	if err := iprot.ReadListEnd(ctx); err != nil {
+		return thrift.PrependError("error reading list end: ", err)
+	}
+	return nil
+}
+
+func (p *RangeRequest) ReadField9(ctx context.Context, iprot thrift.TProtocol) error {
+	_, size, err := iprot.ReadListBegin(ctx)
+	if err != nil {
+		return thrift.PrependError("error reading list begin: ", err)
+	}
+	tSlice := make([][]byte, 0, thrift.PreallocSize(size))
+	p.Keys = tSlice
+	for i := 0; i < size; i++ {
+		var _elem49 []byte
+		if v, err := iprot.ReadBinary(ctx); err != nil {
+			return thrift.PrependError("error reading field 0: ", err)
+		} else {
+			_elem49 = v
+		}
+		p.Keys = append(p.Keys, _elem49)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -13350,6 +13394,9 @@ func (p *RangeRequest) Write(ctx context.Context, oprot thrift.TProtocol) error 
 			return err
 		}
 		if err := p.writeField8(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField9(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -13471,6 +13518,29 @@ func (p *RangeRequest) writeField8(ctx context.Context, oprot thrift.TProtocol) 
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 8:within: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *RangeRequest) writeField9(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetKeys() {
+		if err := oprot.WriteFieldBegin(ctx, "keys", thrift.LIST, 9); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 9:keys: ", p), err)
+		}
+		if err := oprot.WriteListBegin(ctx, thrift.STRING, len(p.Keys)); err != nil {
+			return thrift.PrependError("error writing list begin: ", err)
+		}
+		for _, v := range p.Keys {
+			if err := oprot.WriteBinary(ctx, v); err != nil {
+				return thrift.PrependError(fmt.Sprintf("%T. (0) field write error: ", p), err)
+			}
+		}
+		if err := oprot.WriteListEnd(ctx); err != nil {
+			return thrift.PrependError("error writing list end: ", err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 9:keys: ", p), err)
 		}
 	}
 	return err
@@ -13774,11 +13844,11 @@ func (p *RangeResponse) ReadField3(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]*RangeRow, 0, thrift.PreallocSize(size))
 	p.Rows = tSlice
 	for i := 0; i < size; i++ {
-		_elem48 := &RangeRow{}
-		if err := _elem48.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem48), err)
+		_elem52 := &RangeRow{}
+		if err := _elem52.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem52), err)
 		}
-		p.Rows = append(p.Rows, _elem48)
+		p.Rows = append(p.Rows, _elem52)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)

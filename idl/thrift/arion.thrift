@@ -460,6 +460,7 @@ struct range_request {
   6: i32 max_bytes
   7: bool renew          // the row is a session, whose time begins anew
   8: optional list<string> within // patterns of the only keys to be returned; absent: all
+  9: optional list<binary> keys  // instead of a range: the rows that have one of these behind lower
 }
 
 struct range_row {

@@ -92,7 +92,7 @@ var All = []Setting{
 		into(throttle, func(v *Values) *Throttle { return &v.Throttling.Backup })},
 	{DenyClients, "timeout or reconfig, then *, then all, read or write", "", "refuse clients: timeout gives no answer, reconfig sends them to ask who leads",
 		into(deny, func(v *Values) *Deny { return &v.Deny })},
-	{MaxValueSize, "bytes or a size, 1KB to 16MB", "1048576", "largest value, or sum of the values of one request",
+	{MaxValueSize, "bytes or a size, 1KB to 16MB", "1048576", "largest value, or sum of the values of one request; ordered tables begin with 16MB",
 		into(size(1<<10, LargestValue), func(v *Values) *int { return &v.MaxValueSize })},
 	{"replica.read_throttling", throttleForm, "", "limit of reads per second; a batch of a scan counts as one",
 		into(throttle, func(v *Values) *Throttle { return &v.Throttling.Read })},
@@ -173,6 +173,9 @@ func Parse(envs map[string]string) (Values, error) {
 		if text, ok := envs[All[i].Name]; ok {
 			bad = append(bad, All[i].put(&v, text))
 		}
+	}
+	if _, set := envs[MaxValueSize]; !set && v.Model == ModelOrdered {
+		v.MaxValueSize = LargestValue // Oxia has no limit that its clients would know of
 	}
 	return v, errors.Join(bad...)
 }

@@ -41,8 +41,16 @@ func (o *op) update(w *kv.Update, out *kv.Outcome) error {
 		if err := u.step(&w.Steps[i], &out.Steps[i]); err != nil {
 			return err
 		}
+		if _, more := w.Steps[i].Rest(&out.Steps[i]); more {
+			out.Steps = out.Steps[:i+1] // else the rest would delete what later steps put
+			break
+		}
+		if w.Steps[i].Act == kv.ActBoundary && i < len(w.Steps)-1 {
+			u.writeChange()
+		}
 	}
-	u.finish()
+	u.writeChange()
+	u.put(u.row(key.RowCounters), u.run.keep(func(b []byte) []byte { return kv.AppendCounters(b, u.version, u.position) }), 0)
 	if w.Once != (kv.Once{}) {
 		outcomes := u.run.keep(func(b []byte) []byte { return kv.AppendStepOutcomes(b, out.Steps) })
 		u.put(u.once(w.Once), outcomes, u.nowSec+onceLife)
@@ -100,9 +108,8 @@ func (u *update) load() error {
 	return nil
 }
 
-// finish writes what became of the update as one change, also if that is nothing, and
-// the counters.
-func (u *update) finish() {
+// writeChange writes the events so far as one change, also if there are none.
+func (u *update) writeChange() {
 	u.position++
 	change := u.run.keep(func(b []byte) []byte {
 		last := make(map[string]int, len(u.events))
@@ -117,9 +124,7 @@ func (u *update) finish() {
 		return b
 	})
 	u.put(u.row(key.RowChange, number(int64(u.position))), change, u.nowSec+changeLife)
-	u.put(u.row(key.RowCounters), u.run.keep(func(b []byte) []byte {
-		return kv.AppendCounters(b, u.version, u.position)
-	}), 0)
+	u.events = u.events[:0]
 }
 
 // note keeps an event for the change. Its keys must live until the run ends.

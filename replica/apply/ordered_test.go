@@ -186,3 +186,9 @@ func TestMuchIsDeletedInSteps(t *testing.T) {
 	require.Equal(t, []int{2, 0}, left)
 	require.Zero(t, count(r.rows(), key.RowSession))
 }
+
+func TestBoundariesSeparateChanges(t *testing.T) {
+	r, boundary := newReplica(t), kv.Step{Act: kv.ActBoundary}
+	r.at(now, steps(plainStep(kv.ActPut, "a"), boundary, plainStep(kv.ActRemove, "a"), boundary, boundary))
+	require.Equal(t, 3, count(r.rows(), key.RowChange), "two requests and an empty one")
+}

@@ -36,3 +36,12 @@ func (g *Gate) Applied(table, partition int32) <-chan struct{} {
 	}
 	return nil
 }
+
+// ClockMS is the time of a partition's replica here, in Unix milliseconds of whole seconds; 0
+// if there is none. It is ahead of the server's after a leader has stamped entries too late a time.
+func (g *Gate) ClockMS(table, partition int32) uint64 {
+	if r, ok := g.host.Partition(table, partition); ok {
+		return (uint64(r.NowSec()) + key.EpochUnix) * 1000
+	}
+	return 0
+}

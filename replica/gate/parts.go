@@ -75,6 +75,8 @@ func (f fence) admitsStep(s *kv.Step) bool {
 		return f.ownsSession(s.Session)
 	case kv.ActCloseSession:
 		return mine
+	case kv.ActBoundary:
+		return true
 	}
 	return false
 }
@@ -92,7 +94,7 @@ func (f fence) admitsQuery(q kv.Query) bool {
 	switch q := q.(type) {
 	case *kv.Lookup:
 		if len(q.Prefix) > 0 {
-			return f.hasKey(q.Prefix)
+			return f.model != setting.ModelOrdered && f.hasKey(q.Prefix) // a hash key tells the part, the beginning of a key does not
 		}
 		return !slices.ContainsFunc(q.Keys, func(k []byte) bool { return !f.hasKey(k) })
 	case *kv.Range:

@@ -1,0 +1,201 @@
+package oxia
+
+import (
+	"bytes"
+
+	"google.golang.org/grpc"
+
+	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+)
+
+// List sends keys.
+func (s *service) List(q *wire.ListRequest, stream grpc.ServerStreamingServer[wire.ListResponse]) error {
+	r, err := s.reader(stream.Context(), q.Shard)
+	if err != nil {
+		return err
+	}
+	return scan[string]{
+		bounds: bounds{q.StartInclusive, q.EndExclusive, q.EndInclusive, q.SecondaryIndexName},
+		want:   kv.Want{NoValues: true},
+		record: func(k []byte, _ *kv.Record) (string, error) { return string(key.AppendUnordered(nil, k)), nil },
+		indexed: func(_ *reader, e entry) (string, bool, error) {
+			return string(key.AppendUnordered(nil, e.record)), true, nil
+		},
+		out: &messages[string]{size: func(k string) int { return len(k) }, send: func(keys []string) error {
+			return stream.Send(&wire.ListResponse{Keys: keys, EndInclusive: q.EndInclusive})
+		}},
+	}.run(r)
+}
+
+// RangeScan sends records.
+func (s *service) RangeScan(q *wire.RangeScanRequest, stream grpc.ServerStreamingServer[wire.RangeScanResponse]) error {
+	r, err := s.reader(stream.Context(), q.Shard)
+	if err != nil {
+		return err
+	}
+	trim := func(found *wire.GetResponse, err error) (*wire.GetResponse, error) {
+		if found != nil && q.IncludeValues != nil && !*q.IncludeValues {
+			found.Value = nil
+		}
+		return found, err
+	}
+	return scan[*wire.GetResponse]{
+		bounds: bounds{q.StartInclusive, q.EndExclusive, q.EndInclusive, q.SecondaryIndexName},
+		want:   kv.Want{MaxRows: messageRecords},
+		record: func(k []byte, rec *kv.Record) (*wire.GetResponse, error) { return trim(response(k, rec)) },
+		indexed: func(r *reader, e entry) (*wire.GetResponse, bool, error) {
+			found, err := trim(r.lead(*q.SecondaryIndexName, e))
+			return found, found != nil, err
+		},
+		out: &messages[*wire.GetResponse]{size: recordSize, send: func(records []*wire.GetResponse) error {
+			return stream.Send(&wire.RangeScanResponse{Records: records, EndInclusive: q.EndInclusive})
+		}},
+	}.run(r)
+}
+
+// bounds are the keys that a request asks for: those of an index, if it names one.
+type bounds struct {
+	start, end string
+	inclusive  bool // the end is
+	index      *string
+}
+
+// scan answers a List or a RangeScan with items of the type T.
+type scan[T any] struct {
+	bounds
+	want kv.Want
+	// record and indexed make the item of a row. ok is false if the record has changed since.
+	record  func(k []byte, rec *kv.Record) (T, error)
+	indexed func(r *reader, e entry) (item T, ok bool, err error)
+	out     *messages[T]
+}
+
+func (s scan[T]) run(r *reader) (err error) {
+	if s.inclusive { // newer clients want to hear of it, also where there is nothing
+		if err := s.out.send(nil); err != nil {
+			return err
+		}
+	}
+	if s.index == nil && !r.shard.whole() {
+		err = s.direct(r)
+	} else {
+		err = s.merged(r)
+	}
+	if err != nil {
+		return err
+	}
+	return s.out.flush()
+}
+
+func (s scan[T]) query(r *reader) kv.Range {
+	if s.index != nil {
+		return kv.Range{Span: r.indexed(*s.index, s.start, s.end, s.inclusive), Want: s.want}
+	}
+	return kv.Range{Span: r.between(s.start, s.end, s.inclusive), Want: s.want}
+}
+
+// direct makes the items of one shard straight from the storage engine's page.
+func (s scan[T]) direct(r *reader) (err error) {
+	var items []T
+	for rows, more := s.query(r), true; more && err == nil; items = items[:0] {
+		more, err = r.page(&rows, func(k []byte, rec *kv.Record) error {
+			item, err := s.record(k, rec)
+			items = append(items, item)
+			return err
+		})
+		if err == nil {
+			err = s.out.add(items...)
+		}
+	}
+	return err
+}
+
+func (s scan[T]) merged(r *reader) (err error) {
+	p := parts{r}
+	if r.shard.whole() {
+		if p, err = r.parts(r.ctx, r.shard); err != nil {
+			return err
+		}
+	}
+	return p.merge(s.query, func(r *reader, row storedRow) error {
+		item, ok, err := s.item(r, row)
+		if !ok || err != nil {
+			return err
+		}
+		return s.out.add(item)
+	})
+}
+
+func (s scan[T]) item(r *reader, row storedRow) (item T, ok bool, err error) {
+	if s.index == nil {
+		item, err = s.record(row.key, &row.Record)
+		return item, true, err
+	}
+	var e entry
+	if e.secondary, e.record, err = key.DecodeIndex(row.key); err != nil {
+		return item, false, unreadable(kv.Corrupt)
+	}
+	return s.indexed(r, e)
+}
+
+// between is the span of a request's bounds. Without an end it goes to the last record.
+func (r *reader) between(start, end string, inclusive bool) kv.Span {
+	s := r.rows(key.RowRecord)
+	if end != "" || inclusive {
+		s.Upper = append(bytes.Clone(s.Lower), ordered(end)...)
+	}
+	if inclusive {
+		s.Upper = append(s.Upper, 0)
+	}
+	s.Lower = append(s.Lower, ordered(start)...)
+	return s
+}
+
+// storedRow is a row with memory of its own. The key is what follows the kind of row.
+type storedRow struct {
+	key []byte
+	kv.Record
+}
+
+// merge gives the rows of all shards in their order.
+func (p parts) merge(query func(*reader) kv.Range, take func(*reader, storedRow) error) error {
+	type source struct {
+		*reader
+		q    kv.Range
+		more bool
+		rows []storedRow
+	}
+	var all []*source
+	for _, r := range p {
+		all = append(all, &source{reader: r, q: query(r), more: true})
+	}
+	for {
+		var first *source
+		for _, s := range all {
+			for len(s.rows) == 0 && s.more {
+				var err error
+				s.more, err = s.page(&s.q, func(k []byte, rec *kv.Record) error {
+					row := storedRow{bytes.Clone(k), *rec}
+					row.Value = bytes.Clone(rec.Value)
+					s.rows = append(s.rows, row)
+					return nil
+				})
+				if err != nil {
+					return err
+				}
+			}
+			if len(s.rows) > 0 && (first == nil || bytes.Compare(s.rows[0].key, first.rows[0].key) < 0) {
+				first = s
+			}
+		}
+		if first == nil {
+			return nil
+		}
+		if err := take(first.reader, first.rows[0]); err != nil {
+			return err
+		}
+		first.rows = first.rows[1:]
+	}
+}
