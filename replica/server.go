@@ -52,6 +52,8 @@ type Deps struct {
 	OpenForeign func(dir string) (engine.Foreign, error)
 	// ReadTable reads the files of bulk loads.
 	ReadTable bulkload.ReadTable
+	// Also, if set, is a second port, which is served like the first. The server closes it.
+	Also net.Listener
 }
 
 // Server is a running replica server.
@@ -210,6 +212,13 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	ordered.Register(mux)
 	s.rpc = s.node.Port(mux, s.http(deps), s.aerospike(deps, endpoint), ordered)
 	go func() { s.served <- s.rpc.Serve(s.listener) }()
+	if deps.Also != nil {
+		go func() { // ends when s.rpc closes
+			if err := s.rpc.Serve(deps.Also); err != nil {
+				s.log.WithError(err).Error("the second port is served no more")
+			}
+		}()
+	}
 }
 
 // Addr is the address that clients are told to dial.

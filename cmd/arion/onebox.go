@@ -48,6 +48,7 @@ there again at the next start.`,
 	f.IntVar(&o.Replicas, "replicas", 3, "replica servers")
 	f.IntVar(&o.MetaPort, "meta-port", 34601, "port of the first meta server; the others follow")
 	f.IntVar(&o.ReplicaPort, "replica-port", 34801, "port of the first replica server; the others follow")
+	f.Uint16Var(&o.AlsoPort, "also-port", 0, "a second port of the first replica server, such as Oxia's 6648")
 	f.StringArrayVar(&tables, "table", []string{"temp"}, "table to have, name[:partitions[:replicas]]; repeatable")
 	f.StringVar(&file, "config", "", "settings for all servers; addresses and directories are set by the onebox")
 	return cmd

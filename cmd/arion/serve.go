@@ -21,7 +21,13 @@ func newMeta() *cobra.Command {
 }
 
 func newReplica() *cobra.Command {
-	return newServe("replica", "Run a replica server", (*config.Config).Validate, server.OpenReplica)
+	var port uint16
+	cmd := newServe("replica", "Run a replica server", (*config.Config).Validate,
+		func(ctx context.Context, cfg *config.Config, log *logrus.Logger) (server.Server, error) {
+			return server.OpenReplicaAlsoOn(ctx, cfg, log, port)
+		})
+	cmd.Flags().Uint16Var(&port, "also-port", 0, "a second port to serve clients on, such as Oxia's 6648")
+	return cmd
 }
 
 // serving prepares the process for being a server, until the context ends.

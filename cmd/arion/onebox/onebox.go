@@ -61,7 +61,7 @@ func (b *box) start(ctx context.Context) error {
 	if b.metas, err = b.open(ctx, b.options.metas(), server.OpenMeta); err != nil {
 		return err
 	}
-	if b.replicas, err = b.open(ctx, b.options.replicas(), server.OpenReplica); err != nil {
+	if b.replicas, err = b.open(ctx, b.options.replicas(), b.openReplica); err != nil {
 		return err
 	}
 	if err := b.waitReady(ctx); err != nil {
@@ -91,6 +91,13 @@ func (b *box) open(ctx context.Context, nodes []node, open server.Open) ([]serve
 	}
 	err := group.Wait()
 	return compact(servers), err
+}
+
+func (b *box) openReplica(ctx context.Context, cfg *config.Config, log *logrus.Logger) (server.Server, error) {
+	if cfg.Node.Name == b.options.replicas()[0].name {
+		return server.OpenReplicaAlsoOn(ctx, cfg, log, b.options.AlsoPort)
+	}
+	return server.OpenReplica(ctx, cfg, log)
 }
 
 func compact(servers []server.Server) []server.Server {

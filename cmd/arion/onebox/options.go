@@ -22,6 +22,7 @@ type Options struct {
 	Replicas    int // replica servers
 	MetaPort    int // of the first; the others follow
 	ReplicaPort int
+	AlsoPort    uint16 // a second one of the first replica server; 0 = none
 	Tables      []Table
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"time"
@@ -70,8 +71,30 @@ func newConsole(cfg *config.Config) *console.Console {
 
 // OpenReplica starts a replica server on RocksDB.
 func OpenReplica(ctx context.Context, cfg *config.Config, log *logrus.Logger) (Server, error) {
+	return openReplica(ctx, cfg, log, nil)
+}
+
+// OpenReplicaAlsoOn is OpenReplica with a second port on the host of rpc.listen, for clients that
+// expect a well-known one; 0 = none.
+func OpenReplicaAlsoOn(ctx context.Context, cfg *config.Config, log *logrus.Logger, port uint16) (Server, error) {
+	if port == 0 {
+		return OpenReplica(ctx, cfg, log)
+	}
+	host, _, _ := net.SplitHostPort(cfg.RPC.Listen) // it was validated
+	also, err := net.Listen("tcp", net.JoinHostPort(host, fmt.Sprint(port)))
+	if err != nil {
+		return nil, fmt.Errorf("--also-port: %w", err)
+	}
+	srv, err := openReplica(ctx, cfg, log, also)
+	if err != nil {
+		return nil, errors.Join(err, also.Close())
+	}
+	return srv, nil
+}
+
+func openReplica(ctx context.Context, cfg *config.Config, log *logrus.Logger, also net.Listener) (Server, error) {
 	pages := newConsole(cfg)
-	srv, err := OpenReplicaWith(ctx, cfg, replica.Deps{Deps: node.Deps{Log: entry(log, "replica", cfg), Registry: obs.NewRegistry(), Console: pages}})
+	srv, err := OpenReplicaWith(ctx, cfg, replica.Deps{Also: also, Deps: node.Deps{Log: entry(log, "replica", cfg), Registry: obs.NewRegistry(), Console: pages}})
 	if err != nil {
 		pages.Close()
 		return nil, err
