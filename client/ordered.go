@@ -6,7 +6,9 @@ import (
 	"errors"
 	"iter"
 	"math/rand/v2"
+	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/zeebo/xxh3"
 
@@ -112,6 +114,9 @@ func (o *Ordered) Delete(ctx context.Context, k string, options ...WriteOption) 
 }
 
 func (o *Ordered) write(ctx context.Context, k string, s kv.Step, options []WriteOption) (kv.StepOutcome, error) {
+	if !utf8.ValidString(k) {
+		return kv.StepOutcome{}, invalid(opUpdate.name, o.t.name, "the key %q is not UTF-8", k)
+	}
 	s.Key, s.If, s.Session, s.Version, s.Modifications = key.AppendOrdered(nil, k), kv.IfWhatever, kv.NoSession, kv.Drawn, kv.Drawn
 	w := orderedWrite{place: k, step: s}
 	for _, option := range options {
@@ -273,29 +278,55 @@ func (o *Ordered) get(ctx context.Context, p placement, ordered []byte) (Ordered
 	return o.record(ordered, resp.Rows[0])
 }
 
-// Last reads the record with the largest key below another; an empty one is no bound. If
-// there is none it is ErrNotFound. Scan finds the smallest above.
-func (o *Ordered) Last(ctx context.Context, below string) (OrderedRecord, error) {
-	q := arion.RangeRequest{Lower: recordRow("")[:key.RowPrefixLen], Upper: recordRow(below), Reverse: true, MaxRows: 1, MaxBytes: pageBytes}
-	if below == "" {
-		q.Upper = key.RowEnd(0, key.RowRecord)
+// Comparison says which neighbour of a key Nearest finds.
+type Comparison int
+
+// The comparisons.
+const (
+	Floor   Comparison = iota // the largest key that is not above
+	Ceiling                   // the smallest that is not below
+	Lower                     // the largest below
+	Higher                    // the smallest above
+)
+
+// Nearest reads the record next to a key. If there is none it is ErrNotFound.
+func (o *Ordered) Nearest(ctx context.Context, k string, by Comparison) (OrderedRecord, error) {
+	bound := recordRow(k)
+	if by == Floor || by == Higher {
+		bound = append(bound, 0) // the next key that there can be
 	}
-	var last *arion.RangeRow
+	if by == Floor || by == Lower {
+		return o.edge(ctx, key.AppendRow(nil, 0, key.RowRecord), bound, true)
+	}
+	return o.edge(ctx, bound, key.RowEnd(0, key.RowRecord), false)
+}
+
+// Last reads the record with the largest key below another; an empty one is no bound. If
+// there is none it is ErrNotFound.
+func (o *Ordered) Last(ctx context.Context, below string) (OrderedRecord, error) {
+	if below == "" {
+		return o.edge(ctx, key.AppendRow(nil, 0, key.RowRecord), key.RowEnd(0, key.RowRecord), true)
+	}
+	return o.Nearest(ctx, below, Lower)
+}
+
+// edge reads the first or the last record of a range, of all partitions.
+func (o *Ordered) edge(ctx context.Context, lower, upper []byte, last bool) (OrderedRecord, error) {
+	var best *arion.RangeRow
 	err := o.everywhere(ctx, func(p placement) error {
-		one := q
-		resp, err := o.rows(ctx, p, &one)
-		if err == nil && len(resp.Rows) > 0 && (last == nil || bytes.Compare(resp.Rows[0].Key, last.Key) > 0) {
-			last = resp.Rows[0]
+		resp, err := o.rows(ctx, p, &arion.RangeRequest{Lower: lower, Upper: upper, Reverse: last, MaxRows: 1, MaxBytes: pageBytes})
+		if err == nil && len(resp.Rows) > 0 && (best == nil || (bytes.Compare(resp.Rows[0].Key, best.Key) > 0) == last) {
+			best = resp.Rows[0]
 		}
 		return err
 	})
 	switch {
 	case err != nil:
 		return OrderedRecord{}, err
-	case last == nil:
-		return OrderedRecord{}, &Error{Op: "last", Table: o.t.name, Partition: -1, Kind: ErrNotFound}
+	case best == nil:
+		return OrderedRecord{}, &Error{Op: "nearest", Table: o.t.name, Partition: -1, Kind: ErrNotFound}
 	}
-	return o.record(last.Key, last)
+	return o.record(best.Key, best)
 }
 
 const (
@@ -336,13 +367,14 @@ func (x Index) Scan(ctx context.Context, from, to string) iter.Seq2[OrderedRecor
 	}
 	return func(yield func(OrderedRecord, error) bool) {
 		x.o.merge(ctx, lower, upper, func(p placement, row *arion.RangeRow) bool {
-			_, k, err := key.DecodeIndex(row.Key)
+			by, k, err := key.DecodeIndex(row.Key)
 			var r OrderedRecord
 			if err == nil {
 				r, err = x.o.get(ctx, p, k)
 			}
-			if errors.Is(err, ErrNotFound) {
-				return true // deleted since
+			entry := IndexEntry{x.name, string(key.AppendUnordered(nil, by))}
+			if errors.Is(err, ErrNotFound) || err == nil && !slices.Contains(r.Indexes, entry) {
+				return true // deleted or changed since
 			}
 			return yield(r, err) && err == nil
 		}, func(err error) { yield(OrderedRecord{}, err) })

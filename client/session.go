@@ -2,7 +2,9 @@ package client
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
+	"iter"
 	"maps"
 	"sync"
 	"time"
@@ -132,6 +134,43 @@ func (s *Session) sign(ctx context.Context) error {
 	return nil
 }
 
+// SessionInfo describes a session of any client in one partition.
+type SessionInfo struct {
+	Partition int32
+	ID        int64
+	Identity  string
+	Timeout   time.Duration
+}
+
+// Sessions gives those that are open. An error is the last it gives.
+func (o *Ordered) Sessions(ctx context.Context) iter.Seq2[SessionInfo, error] {
+	return func(yield func(SessionInfo, error) bool) {
+		fail := func(err error) { yield(SessionInfo{}, err) }
+		o.merge(ctx, key.AppendRow(nil, 0, key.RowSession), key.RowEnd(0, key.RowSession), func(p placement, row *arion.RangeRow) bool {
+			if len(row.Key) != 8 || len(row.Value) < 4 {
+				fail(&Error{Op: "sessions", Table: o.t.name, Partition: p.index, Kind: ErrProtocol})
+				return false
+			}
+			timeout := time.Duration(binary.BigEndian.Uint32(row.Value)) * time.Millisecond
+			return yield(SessionInfo{p.index, int64(binary.BigEndian.Uint64(row.Key)), string(row.Value[4:]), timeout}, nil)
+		}, fail)
+	}
+}
+
+// EndSession closes a session that Sessions gave, and deletes what it owns. Its client learns of
+// that at its next heartbeat only. One that has ended is ErrNotFound.
+func (o *Ordered) EndSession(ctx context.Context, s SessionInfo) error {
+	routing, err := o.t.routing(ctx, nil)
+	if err != nil {
+		return err
+	}
+	if s.Partition < 0 || s.Partition >= routing.Count {
+		return invalid("end session", o.t.name, "partition %d of %d", s.Partition, routing.Count)
+	}
+	_, err = o.update(ctx, placement{s.Partition, routing.Count}, kv.Step{Act: kv.ActCloseSession, Session: s.ID})
+	return err
+}
+
 // Lock is a record that only one session owns at a time.
 type Lock struct {
 	o *Ordered
@@ -151,9 +190,15 @@ func (s *Session) Lock(ctx context.Context, k string, value []byte) (*Lock, erro
 	t := time.NewTicker(lockPause)
 	defer t.Stop()
 	for {
-		version, err := s.o.Put(ctx, k, value, IfNew, OwnedBy(s))
-		if !errors.Is(err, ErrVersion) {
-			return &Lock{o: s.o, s: s, Key: k, Version: version}, err
+		_, err := s.o.Get(ctx, k) // a put that is refused would cost a log entry each time
+		if errors.Is(err, ErrNotFound) {
+			var version int64
+			if version, err = s.o.Put(ctx, k, value, IfNew, OwnedBy(s)); err == nil {
+				return &Lock{o: s.o, s: s, Key: k, Version: version}, nil
+			}
+		}
+		if err != nil && !errors.Is(err, ErrVersion) {
+			return nil, err
 		}
 		select {
 		case <-t.C:

@@ -55,7 +55,7 @@ func transcripts(t *testing.T) (people, programs map[string]bool) {
 	people, programs = map[string]bool{}, map[string]bool{}
 	files, err := filepath.Glob("testdata/*.txt")
 	require.NoError(t, err)
-	for _, file := range files {
+	for _, file := range append(files, "../test/oxia/testdata/shell.txt") { // ordered tables need real servers
 		datadriven.RunTest(t, file, func(_ *testing.T, d *datadriven.TestData) string {
 			switch {
 			case d.Cmd != "run":

@@ -96,13 +96,13 @@ func (a *Admin) CreateTable(ctx context.Context, name string, o CreateOptions) (
 		o.Replicas = 3
 	}
 	// Known clients place keys by bit masks, and the Go client of Pegasus refuses single partitions.
-	least := 2
+	least, hint := 2, ", at least 2: the Go client of Pegasus opens no table of one partition"
 	if m := o.Envs[setting.ModelName]; m != "" && m != "records" {
-		least = 1
+		least, hint = 1, ""
 	}
 	if o.Partitions < least || o.Partitions&(o.Partitions-1) != 0 || o.Partitions > 1<<20 {
 		return 0, &Error{Op: c.op, Target: name, Kind: client.ErrInvalidArgument,
-			Hint: "the number of partitions must be a power of two, at least 2: the Go client of Pegasus opens no table of one partition"}
+			Hint: "the number of partitions must be a power of two" + hint}
 	}
 	arg := wire.NewConfigurationCreateAppRequest()
 	arg.AppName = name

@@ -33,7 +33,7 @@ func (v *verb) takesBytes() bool {
 // exitHelp is the same for all verbs: the statuses are a property of the outcome.
 const exitHelp = "exit status: 0 done, 1 failed, 2 usage, 3 not reached, 4 not found, 5 refused, 6 busy, 7 in doubt, 130 interrupted"
 
-func runHelp(_ context.Context, c *call) error {
+func runHelp(ctx context.Context, c *call) error {
 	var words []string
 	for i := range c.args {
 		words = append(words, c.text(i))
@@ -48,7 +48,7 @@ func runHelp(_ context.Context, c *call) error {
 		return c.done(render.Summary{Local: true})
 	}
 	if v, n := find(words); v != nil && n == len(words) {
-		c.explain(v)
+		c.explain(c.session.formFor(ctx, v, c.session.Table))
 		if len(under(words[0])) > 0 && n == 1 {
 			listVerbs(out, words[0])
 		}

@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"errors"
+	"strconv"
 	"strings"
 	"time"
 
@@ -23,18 +24,27 @@ func orderedForms() []verb {
 			use: "set <key> <value>", short: "write a record, and show its version",
 			example: "set /jobs/7 waits --new --index state=waits\nset /jobs/7 runs --if_version 12\nset /events done --next",
 			min:     2, max: 2, run: runOrderedSet, flags: func(f *pflag.FlagSet) {
-				versionFlag(f)
+				writeFlags(f)
+				f.Duration("ephemeral", 0, "in a session of its own that gets no heartbeat: gone after so long, 2s to 5m")
+				identityFlag(f)
 				f.Bool("new", false, "only if there is no such record")
 				f.Bool("next", false, "under the next key of the sequence that begins so")
 				f.StringArray("index", nil, "INDEX=KEY by which the record is found, too; may be repeated")
 			},
 		}, {
-			use: "get <key>", short: "read a record", example: "get /jobs/7\nget /jobs/7 -o json", min: 1, max: 1, run: runOrderedGet,
+			use: "get <key>", short: "read a record", example: "get /jobs/7\nget /jobs/8 --nearest floor", min: 1, max: 1, run: runOrderedGet,
+			flags: func(f *pflag.FlagSet) {
+				partitionKeyFlag(f)
+				f.String("nearest", "", "the record next to the key: floor, ceiling, lower or higher")
+			},
 		}, {
-			use: "exist <key>", short: "tell whether a record exists", example: "exist /jobs/7\nexist /jobs/7 -o json", min: 1, max: 1, run: runOrderedExist,
+			use: "count_data [from] [to]", short: "count the records from a key on and below another",
+			example: "count_data\ncount_data /jobs/ /jobs//", max: 2, run: runOrderedCount,
+		}, {
+			use: "exist <key>", short: "tell whether a record exists", example: "exist /jobs/7\nexist /jobs/7 -o json", min: 1, max: 1, flags: partitionKeyFlag, run: runOrderedExist,
 		}, {
 			use: "del <key> [end]", short: "delete a record, or all from a key on and below another",
-			example: "del /jobs/7 --if_version 12\ndel /jobs/ /jobs//", min: 1, max: 2, flags: versionFlag, run: runOrderedDel,
+			example: "del /jobs/7 --if_version 12\ndel /jobs/ /jobs//", min: 1, max: 2, flags: writeFlags, run: runOrderedDel,
 		}, {
 			use: "scan [from] [to]", short: "walk over the records from a key on and below another",
 			example: "scan /jobs/ /jobs//\nscan --index state waits waitt", max: 2, run: runOrderedScan, flags: func(f *pflag.FlagSet) {
@@ -46,7 +56,12 @@ func orderedForms() []verb {
 	}
 }
 
-func versionFlag(f *pflag.FlagSet) {
+func partitionKeyFlag(f *pflag.FlagSet) {
+	f.String("partition_key", "", "the record lies in the partition of this key; that of a sequence is its prefix")
+}
+
+func writeFlags(f *pflag.FlagSet) {
+	partitionKeyFlag(f)
 	f.Int64("if_version", -1, "only if the record has this version")
 }
 
@@ -113,12 +128,15 @@ func (c *call) onOrdered(ctx context.Context, f func(context.Context, *client.Or
 	})
 }
 
-func (c *call) versionOptions() (options []client.WriteOption, err error) {
+func (c *call) writeOptions() (options []client.WriteOption, err error) {
+	if c.flags.Changed("partition_key") {
+		options = append(options, client.With(c.flagText("partition_key")))
+	}
 	if !c.flags.Changed("if_version") {
-		return nil, nil
+		return options, nil
 	}
 	version, err := c.flags.GetInt64("if_version")
-	return []client.WriteOption{client.IfVersion(version)}, err
+	return append(options, client.IfVersion(version)), err
 }
 
 func runOrderedSet(ctx context.Context, c *call) error {
@@ -126,7 +144,7 @@ func runOrderedSet(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	options, err := c.versionOptions()
+	options, err := c.writeOptions()
 	if err != nil {
 		return err
 	}
@@ -145,6 +163,14 @@ func runOrderedSet(ctx context.Context, c *call) error {
 		options = append(options, client.Under(name, k))
 	}
 	return c.onOrdered(ctx, func(ctx context.Context, o *client.Ordered) error {
+		if c.flags.Changed("ephemeral") {
+			session, err := c.openSession(o, "ephemeral")
+			if err != nil {
+				return err
+			}
+			defer session.Abandon()
+			options = append(options, client.OwnedBy(session))
+		}
 		if c.flagOn("next") {
 			k, err := o.Append(ctx, c.text(0), value, nil, options...)
 			if err != nil {
@@ -171,13 +197,50 @@ func (c *call) orderedRecords(line func(p *render.Printer, row []any) string) (s
 	}
 }
 
-func runOrderedGet(ctx context.Context, c *call) error {
-	return c.onOrdered(ctx, func(ctx context.Context, o *client.Ordered) error {
-		r, err := o.Get(ctx, c.text(0))
+var comparisons = map[string]client.Comparison{"floor": client.Floor, "ceiling": client.Ceiling, "lower": client.Lower, "higher": client.Higher}
+
+func (c *call) getOrdered(ctx context.Context, o *client.Ordered) (client.OrderedRecord, error) {
+	switch {
+	case c.flags.Changed("nearest"):
+		by, ok := comparisons[c.flagText("nearest")]
+		if !ok || c.flags.Changed("partition_key") {
+			return client.OrderedRecord{}, usagef("--nearest takes floor, ceiling, lower or higher, and no --partition_key")
+		}
+		return o.Nearest(ctx, c.text(0), by)
+	case c.flags.Changed("partition_key"):
+		return o.GetWith(ctx, c.text(0), c.flagText("partition_key"))
+	}
+	return o.Get(ctx, c.text(0))
+}
+
+func runOrderedCount(ctx context.Context, c *call) error {
+	o, err := c.orderedTable(ctx)
+	if err != nil {
+		return err
+	}
+	n := 0
+	for _, err := range o.Scan(ctx, c.optional(0, ""), c.optional(1, "")) {
 		if err != nil {
 			return err
 		}
-		if err := c.orderedRecords(func(p *render.Printer, row []any) string { return p.Text(row[1]) })(r); err != nil {
+		n++
+	}
+	return c.done(render.Summary{Text: strconv.Itoa(n), Fields: []render.Field{{Name: "count", Value: n}}})
+}
+
+func runOrderedGet(ctx context.Context, c *call) error {
+	return c.onOrdered(ctx, func(ctx context.Context, o *client.Ordered) error {
+		r, err := c.getOrdered(ctx, o)
+		if err != nil {
+			return err
+		}
+		show := c.orderedRecords(func(p *render.Printer, row []any) string {
+			if c.flags.Changed("nearest") {
+				return p.Text(row[0]) + " => " + p.Text(row[1])
+			}
+			return p.Text(row[1])
+		})
+		if err := show(r); err != nil {
 			return err
 		}
 		return c.answered(render.Summary{})
@@ -186,7 +249,7 @@ func runOrderedGet(ctx context.Context, c *call) error {
 
 func runOrderedExist(ctx context.Context, c *call) error {
 	return c.onOrdered(ctx, func(ctx context.Context, o *client.Ordered) error {
-		_, err := o.Get(ctx, c.text(0))
+		_, err := c.getOrdered(ctx, o)
 		there := !errors.Is(err, client.ErrNotFound)
 		summary := render.Summary{Text: "True", Fields: []render.Field{{Name: "exist", Value: there}}}
 		switch {
@@ -201,12 +264,12 @@ func runOrderedExist(ctx context.Context, c *call) error {
 }
 
 func runOrderedDel(ctx context.Context, c *call) error {
-	if len(c.args) == 2 && c.flags.Changed("if_version") {
-		return usagef("--if_version is about one record; a range is deleted whatever its versions are")
-	}
-	options, err := c.versionOptions()
+	options, err := c.writeOptions()
 	if err != nil {
 		return err
+	}
+	if len(c.args) == 2 && len(options) > 0 {
+		return usagef("--if_version is about one record; a range is deleted whatever its versions are, and whatever its --partition_key")
 	}
 	return c.onOrdered(ctx, func(ctx context.Context, o *client.Ordered) error {
 		if len(c.args) == 2 {

@@ -39,8 +39,8 @@ func runCopyOxia(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	if !c.session.isOrdered(ctx, t.Name()) {
-		return &refusal{code: "NOT_ORDERED", what: c.verb + ": table " + quoted(t.Name()) + " has another model", try: "create <table> --model ordered"}
+	if _, err := c.orderedTable(ctx); err != nil {
+		return err
 	}
 	indexes, err := c.flags.GetStringArray("index")
 	if err != nil {

@@ -76,6 +76,7 @@ func fillRegistry() {
 		{"Scans", [][]verb{scanVerbs()}},
 		{"Data in bulk", [][]verb{bulkVerbs(), oxiaVerbs(), aerospikeVerbs(), changesVerbs()}},
 		{"Records of named values", [][]verb{binVerbs()}},
+		{"Ordered tables", [][]verb{lockVerbs()}},
 		{"Backups", [][]verb{backupVerbs()}},
 		{"Other clusters", [][]verb{duplicateVerbs(), bulkLoadVerbs()}},
 		{"Tables", [][]verb{tableVerbs(), envVerbs(), tableStatVerbs(), loadVerbs()}},

@@ -1,0 +1,153 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// lockVerbs are about the sessions of an ordered table, and the locks that they own.
+func lockVerbs() []verb {
+	return []verb{
+		{
+			use: "lock <key> [value]", short: "wait for a lock, or to be elected, and hold it until q or an interrupt",
+			example: "lock /locks/report --hold 1s\nlock /leader host-1 --hold 1s --session_timeout 5s", min: 1, max: 2, run: runLock,
+			flags: func(f *pflag.FlagSet) {
+				f.Duration("hold", 0, "release it after so long; 0 = not by itself")
+				f.Duration("session_timeout", 10*time.Second, "after how long it is free if this shell dies, 2s to 5m")
+				identityFlag(f)
+			},
+		}, {
+			use: "session list", short: "show the sessions of all clients", example: "session list\nsession list -o json", run: runSessionList,
+		}, {
+			use: "session end <identity>", short: "end the sessions of a client, which deletes its ephemeral records and locks",
+			example: "session end host-1 --yes\nsession end host-1 --dry-run", min: 1, max: 1, changes: true, run: runSessionEnd,
+		},
+	}
+}
+
+func identityFlag(f *pflag.FlagSet) {
+	f.String("identity", "", "of the session, as session list shows it; default: host and process")
+}
+
+// orderedTable is the table in use, which has to be an ordered one.
+func (c *call) orderedTable(ctx context.Context) (*client.Ordered, error) {
+	t, err := c.session.table(ctx)
+	if err == nil {
+		_, err = c.session.partitionsOf(ctx, t) // tells of a table that is not there
+	}
+	if err != nil {
+		return nil, err
+	}
+	if !c.session.isOrdered(ctx, t.Name()) {
+		return nil, &refusal{code: "NOT_ORDERED", what: c.verb + ": table " + quoted(t.Name()) + " has another model", try: "create <table> --model ordered"}
+	}
+	return t.Ordered(), nil
+}
+
+func (c *call) openSession(o *client.Ordered, timeoutFlag string) (*client.Session, error) {
+	timeout, err := c.flags.GetDuration(timeoutFlag)
+	if err != nil {
+		return nil, err
+	}
+	identity := c.flagText("identity")
+	if identity == "" {
+		host, _ := os.Hostname() // the process alone will do
+		identity = fmt.Sprintf("shell-%s-%d", host, os.Getpid())
+	}
+	return o.Session(identity, timeout)
+}
+
+func runLock(ctx context.Context, c *call) error {
+	o, err := c.orderedTable(ctx)
+	if err != nil {
+		return err
+	}
+	session, err := c.openSession(o, "session_timeout")
+	if err != nil {
+		return err
+	}
+	ctx, stop := c.untilQuit(ctx)
+	defer stop()
+	lock, err := session.Lock(ctx, c.text(0), []byte(c.optional(1, "")))
+	if err == nil {
+		err = c.hold(ctx, lock)
+	}
+	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.session.Timeout)
+	defer cancel()
+	if err := errors.Join(err, session.Close(closing)); err != nil {
+		return err
+	}
+	return c.done(render.Summary{Text: "released", Fields: []render.Field{{Name: "version", Value: lock.Version}}})
+}
+
+func (c *call) hold(ctx context.Context, lock *client.Lock) error {
+	length, err := c.flags.GetDuration("hold")
+	if err != nil {
+		return err
+	}
+	var over <-chan time.Time
+	if length > 0 {
+		over = time.After(length)
+	}
+	if p := c.session.Printer; p.People() {
+		fmt.Fprintf(p.Out, "locked, version %d\n", lock.Version)
+	}
+	select {
+	case <-lock.Lost():
+		return fmt.Errorf("the lock is lost: %w", client.ErrSessionEnded)
+	case <-over:
+	case <-ctx.Done():
+	}
+	return nil
+}
+
+func runSessionList(ctx context.Context, c *call) error {
+	o, err := c.orderedTable(ctx)
+	if err != nil {
+		return err
+	}
+	r := c.open(render.Columns("identity", "partition", "session", "timeout"), nil)
+	for s, err := range o.Sessions(ctx) {
+		if err == nil {
+			err = r.Row(s.Identity, s.Partition, s.ID, s.Timeout.String())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return c.done(render.Summary{})
+}
+
+func runSessionEnd(ctx context.Context, c *call) error {
+	identity := c.text(0)
+	p := plan{act: "end the sessions of " + quoted(identity), radius: "its ephemeral records and locks", object: identity, lost: true}
+	if ok, err := c.proceed(p); !ok {
+		return err
+	}
+	o, err := c.orderedTable(ctx)
+	if err != nil {
+		return err
+	}
+	ended := 0
+	for s, err := range o.Sessions(ctx) {
+		if err == nil && s.Identity == identity {
+			ended++
+			err = o.EndSession(ctx, s)
+		}
+		if err != nil && !errors.Is(err, client.ErrNotFound) {
+			return err
+		}
+	}
+	if ended == 0 {
+		return c.negative(codeNotFound, render.Summary{Text: "Not found"})
+	}
+	return c.done(render.Summary{Text: "OK", Fields: []render.Field{{Name: "ended", Value: ended}}})
+}
