@@ -20,6 +20,8 @@ type CreateTable struct {
 	Envs           map[string]string
 	NowUnixSec     int64
 	Placement      [][]int64 // node ids per shard, of which there are as many; the first is where the leader is wanted
+	// FirstSlots are where the shards begin, in ascending order; none = equal parts. A restored table is cut as its backup was.
+	FirstSlots []uint32
 }
 
 func (*CreateTable) kind() kind { return kindCreateTable }
@@ -40,6 +42,10 @@ func (c *CreateTable) put(e *encoder) {
 			e.int(n)
 		}
 	}
+	e.uint(uint64(len(c.FirstSlots)))
+	for _, slot := range c.FirstSlots {
+		e.uint(uint64(slot))
+	}
 }
 
 func (c *CreateTable) get(d *decoder) {
@@ -51,6 +57,9 @@ func (c *CreateTable) get(d *decoder) {
 			nodes = append(nodes, d.Int())
 		}
 		c.Placement = append(c.Placement, nodes)
+	}
+	for n := d.Count(1); n > 0 && d.OK(); n-- {
+		c.FirstSlots = append(c.FirstSlots, d.slot())
 	}
 }
 
@@ -71,14 +80,37 @@ func (c *CreateTable) apply(s *State) Result {
 		t.Envs = map[string]string{}
 	}
 	for i, nodes := range c.Placement {
-		slots := key.PartitionSlots(int32(i), int32(len(c.Placement)))
-		t.Shards = append(t.Shards, newShard(groupOf(t.Number, int32(i)), slots, nodes))
+		t.Shards = append(t.Shards, newShard(groupOf(t.Number, int32(i)), c.slots(i), nodes))
 	}
 	s.Settings.NextTableID = id + 1
 	s.tables[t.ID] = t
 	s.names[t.Name] = t.ID
 	s.changed(t)
 	return Result{TableID: t.ID}
+}
+
+func (c *CreateTable) slots(shard int) key.Slots {
+	switch len(c.FirstSlots) {
+	case 0:
+		return key.PartitionSlots(int32(shard), int32(len(c.Placement)))
+	case shard + 1:
+		return key.Slots{From: c.FirstSlots[shard], To: key.SlotCount}
+	}
+	return key.Slots{From: c.FirstSlots[shard], To: c.FirstSlots[shard+1]}
+}
+
+// wholePartitions reports whether the shards cover all slots, and cut no partition.
+func (c *CreateTable) wholePartitions() bool {
+	n := len(c.Placement)
+	if len(c.FirstSlots) == 0 {
+		return n&(n-1) == 0 && n <= int(c.PartitionCount)
+	}
+	for i, first := range c.FirstSlots {
+		if !c.slots(i).Valid() || first%(key.SlotCount/uint32(c.PartitionCount)) != 0 {
+			return false
+		}
+	}
+	return len(c.FirstSlots) == n && c.FirstSlots[0] == 0
 }
 
 func newShard(group int64, slots key.Slots, nodes []int64) Shard {
@@ -140,7 +172,7 @@ func (c *CreateTable) checkPlacement(s *State) Result {
 	if !validNumber(c.Number) {
 		return refuse(code.InvalidParameters, "a table needs a random number")
 	}
-	if n := len(c.Placement); n < 1 || n&(n-1) != 0 || n > int(c.PartitionCount) || n > MaxShards {
+	if n := len(c.Placement); n < 1 || n > MaxShards || !c.wholePartitions() {
 		return refuse(code.InvalidParameters, "%d shards for %d partitions: it takes a power of two of them, and no more than partitions", n, c.PartitionCount)
 	}
 	for i, nodes := range c.Placement {

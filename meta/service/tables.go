@@ -115,6 +115,9 @@ func (s *Service) present(ctx context.Context, state *catalog.State, nodes []pla
 // shardsFor says how many shards a new table begins with: one for two processors, since each costs a group of its own, and a group
 // alone keeps two busy. More come by splits.
 func (s *Service) shardsFor(state *catalog.State, c *catalog.CreateTable) int {
+	if len(c.FirstSlots) > 0 {
+		return len(c.FirstSlots)
+	}
 	wanted, _ := setting.Parse(c.Envs)
 	if wanted.Shards > 0 {
 		return wanted.Shards
