@@ -31,7 +31,7 @@ const (
 	// atOnce is how many shards a node copies at a time: enough to keep a disk or a line busy.
 	atOnce = 2
 	// patience is how long a copy goes on, or stays known, that nobody asks about.
-	patience = time.Minute
+	patience = 20 * time.Second
 )
 
 // Source is a replica.
@@ -74,9 +74,9 @@ type Saver struct {
 }
 
 type task struct {
-	status Status
-	asked  time.Time
-	cancel context.CancelFunc
+	status  Status
+	unasked *time.Timer // gives it up
+	cancel  context.CancelFunc
 }
 
 // New makes a Saver. Close it.
@@ -89,21 +89,15 @@ func New(o Options) *Saver {
 func (s *Saver) Save(id ID, url string, r Source, dir string, index uint64) Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := time.Now()
-	for other, t := range s.tasks {
-		if now.Sub(t.asked) > patience {
-			t.cancel()
-			delete(s.tasks, other)
-		}
-	}
 	t := s.tasks[id]
 	if t == nil {
 		ctx, cancel := context.WithCancel(context.Background())
 		t = &task{cancel: cancel}
+		t.unasked = time.AfterFunc(patience, func() { s.giveUp(id, t) })
 		s.tasks[id] = t
 		s.done.Go(func() { s.run(ctx, id, t, &copying{s: s, task: t, url: url, r: r, dir: dir, index: index}) })
 	}
-	t.asked = now
+	t.unasked.Reset(patience)
 	status := t.status
 	if status.Err != nil {
 		delete(s.tasks, id)
@@ -111,10 +105,20 @@ func (s *Saver) Save(id ID, url string, r Source, dir string, index uint64) Stat
 	return status
 }
 
+func (s *Saver) giveUp(id ID, t *task) {
+	t.cancel()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.tasks[id] == t {
+		delete(s.tasks, id)
+	}
+}
+
 // Close gives up what is under way.
 func (s *Saver) Close() {
 	s.mu.Lock()
 	for _, t := range s.tasks {
+		t.unasked.Stop()
 		t.cancel()
 	}
 	s.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -86,4 +87,25 @@ func TestSave(t *testing.T) {
 	there, err := at.Has(t.Context(), backup.ObjectOf(hex.EncodeToString(sum[:]), nil))
 	require.NoError(t, err)
 	require.False(t, there)
+}
+
+func TestCancelledBackupStopsSending(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := logrus.New()
+		log.SetOutput(io.Discard)
+		s := New(Options{Open: store.Options{Dir: t.TempDir()}.Open, Log: logrus.NewEntry(log), Wait: func(_ int, stop <-chan struct{}) bool {
+			<-stop
+			return false
+		}})
+		defer s.Close()
+		d := &database{t, t.TempDir()}
+		d.write("1.sst", "one")
+		for range 4 {
+			s.Save(ID{}, "file:x", d, t.TempDir(), 7)
+			time.Sleep(patience - time.Second)
+			require.Len(t, s.turns, 1)
+		}
+		time.Sleep(2 * time.Second)
+		require.Empty(t, s.turns)
+	})
 }
