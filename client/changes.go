@@ -71,7 +71,13 @@ type Change struct {
 	// place and key name a change, however often it comes.
 	Group, Version uint64
 	Place          int
-	Written        time.Time // by the clock of the shard; of a drop, the time before which records are gone
+	Written        time.Time // by the clock of its origin; of a drop, the time before which records are gone
+	// Stamp is the shard's own time of the change, which does not go back: Changes.Until and
+	// restores to a point in time go by it. A copied record has the time when it was written.
+	Stamp time.Time
+	// Origin is the number of the table, in another cluster, that the change was duplicated
+	// from; 0 if it was written here, and for a copied record.
+	Origin uint64
 
 	// Slots are those whose records a drop or a wipe is about. A record's slot begins its Key.
 	Slots key.Slots

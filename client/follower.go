@@ -125,7 +125,7 @@ func (f *follower) step() error {
 		var version uint64
 		var batch []byte
 		if version, batch, rest, err = feed.CutBatch(rest); err == nil {
-			at := Change{Group: r.at.History, Version: version}
+			at := Change{Group: r.at.History, Version: version, Stamp: time.UnixMilli(int64(feed.Stamp(batch)))}
 			err = feed.Read(batch, func(c *feed.Change) error {
 				if !f.Copying {
 					at.Place++
@@ -167,7 +167,7 @@ func healing(err error) bool {
 func (f *follower) take(page *changesPage, m setting.Model, out Change, c *feed.Change) error {
 	version := out.Version
 	out.Kind, out.Key, out.Value, out.Existed, out.Ends = ChangeKind(c.Kind), c.Key, c.Value, c.Existed, c.Ends
-	out.Written, out.Expires = time.UnixMilli(int64(c.TimeMS)), expiresAt(c.Expire)
+	out.Written, out.Expires, out.Origin = time.UnixMilli(int64(c.TimeMS)), expiresAt(c.Expire), c.Origin.Table
 	shown := c.Kind == feed.Drop || c.Kind == feed.Wipe // it is about many records
 	if shown {
 		out.Slots = f.Slots

@@ -29,6 +29,7 @@ func changesVerbs() []verb {
 func changesFlags(f *pflag.FlagSet) {
 	f.String("to", stream, "where the lines go: a file, nats://HOST:PORT/SUBJECT, or - for standard output; a file or subject is gone on with")
 	f.String("cursor_file", "", "where it is kept how far this is; without, beside the file")
+	f.Bool("follow", false, "go on until q or an interrupt, as it does anyway without --count")
 	f.Bool("copy", false, "begin with the records as they are")
 	f.IntP("count", "n", 0, "end after so many changes; 0 = never")
 }

@@ -25,6 +25,9 @@ type jsonChange struct {
 	Version uint64     `json:"version"`
 	Place   int        `json:"place"`
 	Written time.Time  `json:"written"`
+	// Stamp is the shard's own time, if it is not Written; Origin the table that it was duplicated from.
+	Stamp  time.Time `json:"stamp,omitzero"`
+	Origin string    `json:"origin,omitempty"`
 	// Ends says that an atomic step ends with this change.
 	Ends bool `json:"ends"`
 	// Slot is that of the record. A drop or a wipe is about those in Slots.
@@ -70,6 +73,12 @@ type jsonBin struct {
 func ChangeLine(c *client.Change) ([]byte, error) {
 	line := jsonChange{Change: c.Kind.String(), HashKey: c.HashKey, SortKey: c.SortKey, Set: string(c.Set), UserKey: c.UserKey, Existed: c.Existed, Group: strconv.FormatUint(c.Group, 16), Version: c.Version, Place: c.Place,
 		Written: c.Written.UTC(), Ends: c.Ends}
+	if !c.Stamp.Equal(c.Written) {
+		line.Stamp = c.Stamp.UTC()
+	}
+	if c.Origin != 0 {
+		line.Origin = strconv.FormatUint(c.Origin, 16)
+	}
 	if c.Slots.Valid() {
 		line.Slots = &c.Slots
 	} else if len(c.Key) >= key.SlotLen {
