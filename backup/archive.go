@@ -4,14 +4,15 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"path"
 	"slices"
 	"time"
 
+	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
@@ -25,7 +26,7 @@ import (
 //	                                          FROM and up to TO; all numbers are in hex
 //
 // TABLE is the table's random number, not its id. A shard made by a split begins a series of
-// its own where it was cut off.
+// its own where it was cut off. Each object ends with the SHA-256 of its name and its content.
 const (
 	changesDir = "changes/"
 	headName   = "head"
@@ -40,11 +41,15 @@ type Series struct {
 
 // Head is how far a series is.
 type Head struct {
-	Slots   key.Slots // of the shard
-	From    uint64    // version above which the changes are the shard's own: where it was cut off
-	Page    uint64    // end of the last page
-	Version uint64    // everything up to here is in the series, or has changed nothing
-	UntilMS uint64    // everything written before is in it
+	Slots     key.Slots // of the shard
+	From      uint64    // version above which the changes are the shard's own: where it was cut off
+	Begin     uint64    // version above which changes were kept when the series began
+	Page      uint64    // end of the last page
+	Version   uint64    // everything up to here is in the series, or has changed nothing
+	UntilMS   uint64    // everything written before is in it
+	DroppedMS uint64    `json:",omitempty"` // when the table was dropped, while it is
+	// Losses are the newest maxLosses of the shard, the oldest first.
+	Losses []plan.Loss `json:",omitempty"`
 }
 
 func (s Series) dir() string {
@@ -55,7 +60,31 @@ func pageName(from, to uint64) string { return fmt.Sprintf("%016x-%016x", from, 
 
 // Append adds a page behind from.
 func (s Series) Append(ctx context.Context, at store.Store, from, to uint64, page []byte) error {
-	return at.Put(ctx, s.dir()+pageName(from, to), int64(len(page)), bytes.NewReader(page))
+	return putSummed(ctx, at, s.dir()+pageName(from, to), page)
+}
+
+func sumOf(name string, content []byte) []byte {
+	h := sha256.New()
+	h.Write([]byte(name))
+	h.Write(content)
+	return h.Sum(nil)
+}
+
+func putSummed(ctx context.Context, at store.Store, name string, content []byte) error {
+	return at.Put(ctx, name, int64(len(content)+sha256.Size), bytes.NewReader(slices.Concat(content, sumOf(name, content))))
+}
+
+// readSummed refuses an object that was changed, cut short or put under another name.
+func readSummed(ctx context.Context, at store.Store, name string) ([]byte, error) {
+	all, err := readAll(ctx, at, name)
+	if err != nil {
+		return nil, err
+	}
+	end := max(0, len(all)-sha256.Size)
+	if !bytes.Equal(all[end:], sumOf(name, all[:end])) {
+		return nil, fmt.Errorf("%w: %s does not end with its own hash", ErrDamaged, name)
+	}
+	return all[:end], nil
 }
 
 // SetHead says how far the series is.
@@ -64,12 +93,12 @@ func (s Series) SetHead(ctx context.Context, at store.Store, h Head) error {
 	if err != nil {
 		return err
 	}
-	return at.Put(ctx, s.dir()+headName, int64(len(text)), bytes.NewReader(text))
+	return putSummed(ctx, at, s.dir()+headName, text)
 }
 
 // Head reads how far the series is. Errors wrap store.ErrNotExist if there is none.
 func (s Series) Head(ctx context.Context, at store.Store) (h Head, err error) {
-	text, err := readAll(ctx, at, s.dir()+headName)
+	text, err := readSummed(ctx, at, s.dir()+headName)
 	if err != nil {
 		return h, err
 	}
@@ -118,7 +147,7 @@ var ErrNotArchived = errors.New("not archived")
 // whole before the others have got as far.
 func (s *Shard) since(all []archived) (line []archived, untilMS uint64, err error) {
 	for _, a := range all {
-		if a.History != s.At.History || a.Shard < s.Number || a.UntilMS == 0 {
+		if a.History != s.At.History || a.Shard < s.Number || a.UntilMS == 0 || !s.Slots.Has(uint16(a.Slots.From)) {
 			continue
 		}
 		if line = append(line, a); untilMS == 0 || a.UntilMS-1 < untilMS {
@@ -133,27 +162,6 @@ func (s *Shard) since(all []archived) (line []archived, untilMS uint64, err erro
 		next = line[i].Slots.To
 	}
 	return line, untilMS, nil
-}
-
-// ArchivedUntil is the latest moment to which a table can be restored from a backup of it.
-func ArchivedUntil(ctx context.Context, at store.Store, t *Table) (time.Time, error) {
-	all, err := seriesOf(ctx, at, t.Number)
-	if err != nil {
-		return time.Time{}, err
-	}
-	until := uint64(math.MaxInt64)
-	for i := range t.Shards {
-		line, ms, err := t.Shards[i].since(all)
-		if err == nil {
-			// Pages are looked at by their names only.
-			err = line[0].read(ctx, at, t.Shards[i].At.Version, 0, nil)
-		}
-		if err != nil {
-			return time.Time{}, fmt.Errorf("table %s: %w", t.Name, err)
-		}
-		until = min(until, ms)
-	}
-	return time.UnixMilli(int64(until)), nil
 }
 
 // Changes calls visit for the changes of a shard behind what a backup has of it, written up to
@@ -182,7 +190,7 @@ func (s archived) read(ctx context.Context, at store.Store, after, untilMS uint6
 	if err != nil {
 		return err
 	}
-	last := max(after, s.From)
+	last, lastPage := max(after, s.From), ""
 	for _, o := range objects {
 		if path.Base(o.Name) == headName {
 			continue
@@ -194,24 +202,33 @@ func (s archived) read(ctx context.Context, at store.Store, after, untilMS uint6
 		case to <= last:
 			continue // also what two leaders wrote twice
 		case from > last:
-			return s.lacks(last, from)
+			return &gap{s.Series, last, from, lastPage}
 		}
 		if visit != nil {
 			if over, err := readPage(ctx, at, o.Name, last, untilMS, visit); over || err != nil {
 				return err
 			}
 		}
-		last = to
+		last, lastPage = to, o.Name
 	}
 	if last < s.Page {
-		return s.lacks(last, s.Page)
+		return &gap{s.Series, last, s.Page, lastPage}
 	}
 	return nil
 }
 
-func (s archived) lacks(from, to uint64) error {
-	return fmt.Errorf("%w: versions %d to %d of shard %d", ErrNotArchived, from, to, s.Shard)
+// gap is the error for versions that a series lacks.
+type gap struct {
+	Series
+	from, to uint64
+	behind   string // the page before it; empty if none is needed
 }
+
+func (g *gap) Error() string {
+	return fmt.Sprintf("%v: versions %d to %d of shard %d (%s%s)", ErrNotArchived, g.from, g.to, g.Shard, g.dir(), pageName(g.from, g.to))
+}
+
+func (g *gap) Unwrap() error { return ErrNotArchived }
 
 func pageOf(name string) (from, to uint64, err error) {
 	if _, err := fmt.Sscanf(path.Base(name), "%x-%x", &from, &to); err != nil {
@@ -222,7 +239,7 @@ func pageOf(name string) (from, to uint64, err error) {
 
 // readPage reports whether the moment lies in the page.
 func readPage(ctx context.Context, at store.Store, name string, last, untilMS uint64, visit func(uint64, []byte) error) (over bool, err error) {
-	page, err := readAll(ctx, at, name)
+	page, err := readSummed(ctx, at, name)
 	for err == nil && len(page) > 0 {
 		var version uint64
 		var batch []byte

@@ -41,6 +41,14 @@ const (
 // ErrDamaged: what lies in the store is not what was put there.
 var ErrDamaged = errors.New("backup is damaged")
 
+// TellsOfDamage reports whether an error of a restore will stay until somebody mends the backup.
+// It goes by the text, which is all that reports of replicas have of errors.
+func TellsOfDamage(text string) bool {
+	return slices.ContainsFunc([]error{ErrDamaged, ErrNotArchived, store.ErrNotExist, store.ErrSealed}, func(err error) bool {
+		return strings.Contains(text, err.Error())
+	})
+}
+
 // Manifest describes a backup.
 type Manifest struct {
 	Format  int
@@ -127,16 +135,6 @@ func (t *Table) Holding(slots key.Slots) *Shard {
 	return &t.Shards[i]
 }
 
-// Parts is the least number of equal parts of a table of which each lies in one shard of
-// the backup.
-func (t *Table) Parts() int {
-	parts := 1
-	for _, s := range t.Shards {
-		parts = max(parts, int(key.SlotCount/(s.Slots.To-s.Slots.From)))
-	}
-	return parts
-}
-
 // ObjectOf is where a file lies. With a key the name does not tell what is in it.
 func ObjectOf(sum string, key []byte) string {
 	if len(key) > 0 {
@@ -173,7 +171,7 @@ func (m *Manifest) Whole(ctx context.Context, s store.Store, key []byte) error {
 	}
 	return m.eachFile(func(t *Table, shard *Shard, f *File) error {
 		if !there[ObjectOf(f.SHA256, key)] {
-			return fmt.Errorf("%w: %s of table %s, shard %d, is not in the store any more", ErrDamaged, f.Name, t.Name, shard.Number)
+			return fmt.Errorf("%w: %s of table %s, shard %d, is not in the store any more (%s)", ErrDamaged, f.Name, t.Name, shard.Number, ObjectOf(f.SHA256, key))
 		}
 		return nil
 	})
@@ -273,13 +271,14 @@ func (f *File) Open(ctx context.Context, s store.Store, key []byte) (io.ReadClos
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", f.Name, err)
 	}
-	return &checked{ReadCloser: r, f: f, hash: sha256.New()}, nil
+	return &checked{ReadCloser: r, f: f, object: ObjectOf(f.SHA256, key), hash: sha256.New()}, nil
 }
 
 type checked struct {
 	io.ReadCloser
-	f    *File
-	hash interface {
+	f      *File
+	object string
+	hash   interface {
 		io.Writer
 		Sum([]byte) []byte
 	}
@@ -291,13 +290,13 @@ func (c *checked) Read(b []byte) (int, error) {
 	c.hash.Write(b[:n])
 	c.size += int64(n)
 	if errors.Is(err, io.EOF) && (c.size != c.f.Size || hex.EncodeToString(c.hash.Sum(nil)) != c.f.SHA256) {
-		return n, fmt.Errorf("%w: %s has other content than when it was put there", ErrDamaged, c.f.Name)
+		return n, fmt.Errorf("%w: %s has other content than when it was put there (%s)", ErrDamaged, c.f.Name, c.object)
 	}
 	return n, err
 }
 
-// Verify reads all files of a backup and says what is wrong with them. progress is told the
-// bytes that were read.
+// Verify reads all files of a backup, and the changes archived since, and says what is wrong
+// with them. progress is told the bytes of files that were read.
 func (m *Manifest) Verify(ctx context.Context, s store.Store, key []byte, progress func(bytes int64)) error {
 	var bad []error
 	seen := map[string]bool{}
@@ -316,6 +315,9 @@ func (m *Manifest) Verify(ctx context.Context, s store.Store, key []byte, progre
 	})
 	if err != nil {
 		return err
+	}
+	for i := range m.Tables {
+		bad = append(bad, m.Tables[i].verifyChanges(ctx, s))
 	}
 	return errors.Join(bad...)
 }

@@ -60,6 +60,9 @@ func Backups(plans []plan.Status) (jobs []Job) {
 		if p.Now != nil {
 			j.Percent = p.Now.Percent()
 			j.Left = fmt.Sprintf("%d of %d shards", p.Now.Shards-p.Now.Finished, p.Now.Shards)
+			if p.Now.Moved > 0 {
+				j.Left += fmt.Sprintf("; %d copied in full, from another replica than last time", p.Now.Moved)
+			}
 			if p.Now.Trouble != "" {
 				j.Left += "; " + p.Now.Trouble
 			}
@@ -76,7 +79,11 @@ func Restores(tables []plan.Restore) (jobs []Job) {
 		if len(r.Notes) > 0 {
 			left += "; " + r.Notes[0]
 		}
-		jobs = append(jobs, Job{Kind: "restore", Object: r.Table, State: "running", Percent: Unknown, Left: left})
+		state := "running"
+		if r.Damage != "" {
+			state, left = "stuck", r.Damage
+		}
+		jobs = append(jobs, Job{Kind: "restore", Object: r.Table, State: state, Percent: Unknown, Left: left})
 	}
 	return jobs
 }

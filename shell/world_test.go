@@ -60,7 +60,7 @@ func newWorld(cluster *fakekv.Cluster) *world {
 		"bulk_load.start": "OK",
 		"bulk_load.list": `[{"table":"temp","load":{"id":1,"state":"succeeded","url":"file:x"},"percent":-1},` +
 			`{"table":"other","load":{"id":1,"state":"failed","url":"file:y"},"percent":-1,"trouble":"nothing was loaded"}]`,
-		"backup.until":         "1797480000000",
+		"backup.check":         `{"UntilMS":1797480000000,"Losses":[{"UnixMS":1797479000250,"What":"clear_data"}]}`,
 		"backup.abandon":       "",
 		"backup.users":         `{"Free":["role auditor","user ada"],"Taken":["user bob"]}`,
 		"whoami":               `{"asked":true,"node":false,"user":"ada"}`,

@@ -8,6 +8,7 @@ import "time"
 type Progress struct {
 	Shards, Finished  int
 	Done, Total, Sent int64  // bytes; the total grows until all shards have begun
+	Moved             int    `json:",omitempty"` // shards that are copied in full, since another replica was copied last time
 	Trouble           string `json:",omitempty"` // the last, which may be over
 }
 
@@ -51,4 +52,27 @@ type Restore struct {
 	Table, From      string
 	Replicas, Opened int
 	Notes            []string `json:",omitempty"` // what the others are at, or what is wrong
+	Damage           string   `json:",omitempty"` // one of the Notes: the backup is not what it was
 }
+
+// Preview is what is known of a restore before it begins.
+type Preview struct {
+	Reach
+	NameTaken bool `json:",omitempty"`
+}
+
+// Reach is how far archived changes go on from a backup of a table.
+type Reach struct {
+	UntilMS int64  // the latest moment that it can be restored to; 0 = none
+	Gap     string `json:",omitempty"` // what is missing, if that is why it is no later
+	Losses  []Loss `json:",omitempty"` // the oldest first
+}
+
+// Loss is a moment at which many records went at once: what people restore to just before.
+type Loss struct {
+	UnixMS int64
+	What   string
+}
+
+// TableDropped is the What of a drop. Its time is when servers heard of it, after the last write.
+const TableDropped = "table dropped"

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -115,6 +116,9 @@ func (s *sealed) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	return nil, fmt.Errorf("open %s: %w", name, err)
 }
 
+// ErrSealed: an encrypted object fails its authentication.
+var ErrSealed = errors.New("does not open with this key, or was changed")
+
 type opened struct {
 	io.Reader
 	io.Closer
@@ -123,8 +127,10 @@ type opened struct {
 
 func (o *opened) Read(b []byte) (int, error) {
 	n, err := o.Reader.Read(b)
-	if err != nil && err != io.EOF {
-		err = fmt.Errorf("%s does not open with this key, or was changed: %w", o.name, err)
+	if errors.As(err, new(sio.Error)) {
+		err = fmt.Errorf("%s %w: %w", o.name, ErrSealed, err)
+	} else if err != nil && err != io.EOF {
+		err = fmt.Errorf("read %s: %w", o.name, err)
 	}
 	return n, err
 }

@@ -104,12 +104,13 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 }
 
-// endOthers gives up backups that are no longer planned, or are another leader's.
+// endOthers gives up backups that are no longer planned, or are another leader's. One that has
+// ended goes on to retire old ones until the next begins.
 func (k *Keeper) endOthers(plans map[string]string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for name, r := range k.runs {
-		if p, err := plan.Parse(plans[name]); err != nil || p.Run != r.id {
+		if p, err := plan.Parse(plans[name]); err != nil || p.Run != r.id && (p.Run != "" || p.Last.ID != r.id) {
 			r.cancel()
 			delete(k.runs, name)
 		}

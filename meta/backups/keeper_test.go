@@ -14,6 +14,8 @@ import (
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/track"
 )
@@ -121,4 +123,28 @@ func TestFailedBackup(t *testing.T) {
 	require.Equal(t, []string{"nosuch"}, p.Last.Missing)
 	require.Equal(t, noon.Add(10*time.Minute).Unix(), p.Next)
 	require.Zero(t, p.Last.Whole)
+}
+
+// TestRetiringOutlastsTheBackup: in a remote store it takes longer than a round.
+func TestRetiringOutlastsTheBackup(t *testing.T) {
+	running := plan.Plan{Name: "a"}.Begin(noon)
+	ended := running.End(plan.Result{ID: running.Run})
+	for text, want := range map[string]bool{running.Text(): false, ended.Text(): false, ended.Begin(noon.Add(time.Hour)).Text(): true, "": true} {
+		k, cancelled := New(Options{}), false
+		k.runs["a"] = &run{id: running.Run, cancel: func() { cancelled = true }}
+		k.endOthers(map[string]string{"a": text})
+		require.Equal(t, want, cancelled, text)
+	}
+}
+
+type deadNodes struct{}
+
+func (deadNodes) Call(context.Context, string, string, frame.Message, frame.Message) error {
+	return errors.New("connection refused")
+}
+
+func TestDeadNodeFailsNoBackup(t *testing.T) {
+	at, err := store.Options{Dir: t.TempDir()}.Open("file:x")
+	require.NoError(t, err)
+	require.NoError(t, New(Options{Caller: deadNodes{}, Log: obs.Discard()}).probe(t.Context(), at, "file:x", "node"))
 }

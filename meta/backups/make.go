@@ -23,8 +23,9 @@ import (
 )
 
 const (
-	askTimeout = 15 * time.Second
-	askEvery   = 500 * time.Millisecond
+	askTimeout   = 15 * time.Second
+	probeTimeout = 3 * time.Second // less than the shell waits for a command
+	askEvery     = 500 * time.Millisecond
 	// maxTries is how often a shard is begun anew before the backup is given up.
 	maxTries = 20
 	tryPause = 5 * time.Second
@@ -126,6 +127,7 @@ func (k *Keeper) table(ctx context.Context, p plan.Plan, r *run, t *backup.Table
 			}
 		}
 		if len(missing) == 0 {
+			t.Partitions = now.PartitionCount // they may have been doubled, and shards cut finer
 			return covered(t)
 		}
 		var work sync.WaitGroup
@@ -181,9 +183,16 @@ func (k *Keeper) note(r *run, change func(*plan.Progress)) {
 // shard has one copied, by another node if one fails.
 func (k *Keeper) shard(ctx context.Context, p plan.Plan, r *run, t *backup.Table, number int32, before string) (*backup.Shard, error) {
 	var last error
-	avoid := ""
+	avoid, moved := "", false
 	for range maxTries {
 		node, index, err := k.choose(ctx, t.ID, number, before, avoid)
+		if errors.Is(err, errDropped) {
+			return nil, err
+		}
+		if err == nil && before != "" && node != before && !moved {
+			moved = true
+			k.note(r, func(p *plan.Progress) { p.Moved++ })
+		}
 		if err == nil {
 			var s *backup.Shard
 			if s, err = k.copied(ctx, r, node, &arion.BackupRequest{URL: p.To, Backup: p.Run, TableID: t.ID, Shard: number, Index: index}); err == nil {
@@ -209,7 +218,7 @@ func (k *Keeper) choose(ctx context.Context, table, number int32, before, avoid 
 	state := k.o.Group.State()
 	t := state.Table(table)
 	if t == nil || int(number) >= len(t.Shards) {
-		return "", 0, errors.New("it is gone")
+		return "", 0, errDropped
 	}
 	best, leader := "", ""
 	for _, replica := range t.Shards[number].Replicas {
@@ -251,6 +260,7 @@ func (k *Keeper) copied(ctx context.Context, r *run, node string, q *arion.Backu
 		switch {
 		case err != nil:
 			if failures++; failures > 3 || resp != nil {
+				k.told(r, &told, &arion.BackupResponse{SentBytes: told.SentBytes}) // the next try counts anew
 				return nil, err
 			}
 		case len(resp.Manifest) > 0:
@@ -337,7 +347,15 @@ func (k *Keeper) probe(ctx context.Context, at store.Store, url, node string) er
 	if err := at.Put(ctx, name, int64(len(content)), bytes.NewReader(content)); err != nil {
 		return err
 	}
-	_, err := k.ask(ctx, node, &arion.BackupRequest{URL: url, Probe: name})
+	asking, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	resp, err := k.ask(asking, node, &arion.BackupRequest{URL: url, Probe: name})
+	if resp == nil {
+		// It may have died a moment ago, which is no reason to make no backup. If it comes back
+		// and writes elsewhere, Manifest.Whole notices.
+		k.o.Log.WithError(err).WithField("node", node).Warn("a server does not say whether it sees the place for backups")
+		return at.Remove(ctx, name)
+	}
 	if err != nil {
 		return errors.Join(err, at.Remove(ctx, name))
 	}

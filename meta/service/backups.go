@@ -11,14 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/pegasus"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
-	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 )
 
@@ -30,7 +26,7 @@ func (s *Service) addBackupCommands() {
 		{"backup.cancel", "NAME", "end a plan of backups, with the one under way; what is made stays", s.cancelBackup},
 		{"backup.list", "URL", "backups that lie in a place, as JSON", s.listBackups},
 		{"backup.restore", "URL BACKUP TABLE NEW_NAME until=MS|- replicas=N|-", "make a table that begins with one of a backup, and goes on with the changes up to a moment", s.restoreTable},
-		{"backup.until", "URL BACKUP TABLE", "the latest moment, in Unix milliseconds, to which a table can be restored from a backup", s.archivedUntil},
+		{"backup.check", "URL BACKUP TABLE NEW_NAME until=MS|- replicas=N|-", "fail as backup.restore would, or tell as JSON how far the changes of the table are archived", s.checkRestore},
 		{"backup.users", "URL BACKUP look|add", "users and roles of a backup of all tables, as JSON; add makes those whose names are free", s.restoreUsers},
 		{"backup.restores", "", "tables that are being restored, as JSON", s.restores},
 		{"backup.abandon", "TABLE", "give up a table that is being restored", s.abandonRestore},
@@ -187,187 +183,4 @@ func (s *Service) foreignBackups(ctx context.Context, url string) ([]plan.Summar
 		return nil, err
 	}
 	return pegasus.List(ctx, at)
-}
-
-// savedByPegasus finds a table of a backup of Apache Pegasus. It has no shards.
-func (s *Service) savedByPegasus(ctx context.Context, from setting.Source) (*backup.Table, store.Store, error) {
-	at, err := store.Options{Dir: s.o.Stores.Dir}.Open(from.URL)
-	if err != nil {
-		return nil, nil, err
-	}
-	t, err := pegasus.Open(ctx, at, from.Backup, from.Table)
-	if err != nil {
-		return nil, nil, err
-	}
-	partitions := int32(2) // the least there is
-	for partitions < t.Partitions {
-		partitions *= 2
-	}
-	return &backup.Table{Name: t.Name, ID: t.ID, Partitions: partitions, Replicas: t.Replicas, Envs: t.Envs}, at, nil
-}
-
-// saved finds a table of a backup.
-func (s *Service) saved(ctx context.Context, from setting.Source) (*backup.Table, store.Store, error) {
-	if pegasus.Is(from.Backup) {
-		return s.savedByPegasus(ctx, from)
-	}
-	at, err := s.o.Stores.Open(from.URL)
-	if err != nil {
-		return nil, nil, err
-	}
-	m, err := backup.Read(ctx, at, from.Backup)
-	if err != nil {
-		return nil, nil, err
-	}
-	t := m.Table(from.Table)
-	if t == nil {
-		return nil, nil, fmt.Errorf("backup %s has no table %q", from.Backup, from.Table)
-	}
-	return t, at, nil
-}
-
-// restorable checks that the moment lies between the backup and what is archived.
-func restorable(ctx context.Context, at store.Store, t *backup.Table, from setting.Source) error {
-	if len(t.Shards) == 0 {
-		return fmt.Errorf("backup %s has no changes to go on with", from.Backup)
-	}
-	for _, s := range t.Shards {
-		if s.UntilMS > from.UntilMS {
-			return fmt.Errorf("backup %s has changes up to %s: choose an older one", from.Backup, moment(s.UntilMS))
-		}
-	}
-	until, err := backup.ArchivedUntil(ctx, at, t)
-	if err == nil && uint64(until.UnixMilli()) < from.UntilMS {
-		err = fmt.Errorf("changes are archived up to %s, not to %s", moment(uint64(until.UnixMilli())), moment(from.UntilMS))
-	}
-	return err
-}
-
-func moment(ms uint64) string { return time.UnixMilli(int64(ms)).UTC().Format(time.RFC3339Nano) }
-
-func (s *Service) archivedUntil(ctx context.Context, _ *catalog.State, args []string) (string, error) {
-	if len(args) != 3 {
-		return "", errArguments
-	}
-	t, at, err := s.saved(ctx, setting.Source{URL: args[0], Backup: args[1], Table: args[2]})
-	if err != nil {
-		return "", err
-	}
-	until, err := backup.ArchivedUntil(ctx, at, t)
-	return strconv.FormatInt(until.UnixMilli(), 10), err
-}
-
-// restoreTable makes the table and does not wait for it: replica servers get the files.
-// restoreUsers never changes a user or a role that is there.
-func (s *Service) restoreUsers(ctx context.Context, state *catalog.State, args []string) (string, error) {
-	if len(args) != 3 || args[2] != "look" && args[2] != "add" {
-		return "", errArguments
-	}
-	at, err := s.o.Stores.Open(args[0])
-	if err != nil {
-		return "", err
-	}
-	m, err := backup.Read(ctx, at, args[1])
-	if err != nil {
-		return "", err
-	}
-	saved, err := auth.ParseRules(m.Rules)
-	if err != nil {
-		return "", fmt.Errorf("users of backup %s: %w", m.ID, err)
-	}
-	free, taken := state.Rules().Free(saved)
-	if args[2] == "add" {
-		if _, err := s.commit(ctx, &catalog.ChangeAccess{Change: auth.Change{Do: auth.DoAdd, Rules: saved}}); err != nil {
-			return "", err
-		}
-	}
-	return asJSON(plan.Users{Free: free.Names(), Taken: taken})
-}
-
-func (s *Service) restoreTable(ctx context.Context, _ *catalog.State, args []string) (string, error) {
-	if len(args) != 6 {
-		return "", errArguments
-	}
-	until, err := amount(args[4], "until")
-	replicas, err2 := amount(args[5], "replicas")
-	if err := errors.Join(err, err2); err != nil {
-		return "", err
-	}
-	from := setting.Source{URL: args[0], Backup: args[1], Table: args[2], UntilMS: uint64(until)}
-	id, err := s.restoreAs(ctx, from, args[3], int32(replicas))
-	return strconv.Itoa(int(id)), err
-}
-
-// restoreAs makes a table that begins with one of a backup. No replicas means as many as before.
-func (s *Service) restoreAs(ctx context.Context, from setting.Source, name string, replicas int32) (id int32, err error) {
-	t, at, err := s.saved(ctx, from)
-	if err != nil {
-		return 0, err
-	}
-	if from.UntilMS > 0 {
-		if err := restorable(ctx, at, t, from); err != nil {
-			return 0, err
-		}
-	}
-	c := &catalog.CreateTable{
-		Name: name, Number: catalog.DrawNumber(), PartitionCount: t.Partitions, ReplicaCount: t.Replicas, Envs: maps.Clone(t.Envs), NowUnixSec: s.o.Now().Unix(),
-	}
-	if replicas > 0 {
-		c.ReplicaCount = replicas
-	}
-	if c.Envs == nil {
-		c.Envs = map[string]string{}
-	}
-	delete(c.Envs, setting.DuplicateTo) // other clusters follow the old one
-	delete(c.Envs, setting.BulkLoadName)
-	c.Envs[setting.RestoredFrom] = from.String()
-	if len(t.Shards) > 0 {
-		c.Envs[setting.Shards] = strconv.Itoa(t.Parts())
-	}
-	r, err := s.make(ctx, c)
-	if err == nil && r.Code != code.OK {
-		err = &code.Error{Code: r.Code, Hint: r.Hint}
-	}
-	if err == nil {
-		err = s.restoreModules(ctx, from, t)
-	}
-	return r.TableID, err
-}
-
-func (s *Service) restores(_ context.Context, state *catalog.State, _ []string) (string, error) {
-	out := []plan.Restore{}
-	for _, t := range state.Tables() {
-		from := t.Envs[setting.RestoredFrom]
-		if t.Status != catalog.StatusCreating || from == "" {
-			continue
-		}
-		r := plan.Restore{Table: t.Name, From: from}
-		for i := range t.Shards {
-			for _, replica := range t.Shards[i].Replicas {
-				r.Replicas++
-				report := s.o.Tracker.Report(replica.NodeID, t.ID, int32(i), replica.ID)
-				switch {
-				case report == nil:
-				case report.State == arion.ReplicaState_SERVING:
-					r.Opened++
-				case report.Error != "":
-					r.Notes = append(r.Notes, fmt.Sprintf("shard %d on %s: %s", i, state.Node(replica.NodeID).RPCAddress, report.Error))
-				}
-			}
-		}
-		out = append(out, r)
-	}
-	return asJSON(out)
-}
-
-func (s *Service) abandonRestore(ctx context.Context, state *catalog.State, args []string) (string, error) {
-	if len(args) != 1 {
-		return "", errArguments
-	}
-	t := state.TableNamed(args[0])
-	if t == nil || t.Status != catalog.StatusCreating || t.Envs[setting.RestoredFrom] == "" {
-		return "", fmt.Errorf("table %q is not being restored", args[0])
-	}
-	_, err := s.commit(ctx, &catalog.AbandonTable{TableID: t.ID})
-	return fmt.Sprintf("table %q is given up", args[0]), err
 }

@@ -82,6 +82,12 @@ func (c Cluster) Backups(ctx context.Context, url string) ([]plan.Summary, error
 	return told[[]plan.Summary](ctx, c, "backup.list", url)
 }
 
+// CheckRestore fails as the meta command backup.restore would with the same arguments, and
+// else says how far the table's archive goes.
+func (c Cluster) CheckRestore(ctx context.Context, args ...string) (plan.Preview, error) {
+	return told[plan.Preview](ctx, c, "backup.check", args...)
+}
+
 // Compaction gives the compaction of a table, nil when none runs.
 func (c Cluster) Compaction(ctx context.Context, table string) (*ops.Job, error) {
 	n, err := c.Admin.CompactionProgress(ctx, table)

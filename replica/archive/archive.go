@@ -44,16 +44,19 @@ type Target struct {
 	Shard  int32
 	URL    string
 	Source Source
+	// Dropped: the table is. The archive goes on to a little behind that moment, and ends.
+	Dropped bool
 }
 
 type id struct {
-	table int64
-	shard int32
-	url   string
-	of    Source
+	table   int64
+	shard   int32
+	url     string
+	of      Source
+	dropped bool
 }
 
-func (t Target) id() id { return id{t.Table, t.Shard, t.URL, t.Source} }
+func (t Target) id() id { return id{t.Table, t.Shard, t.URL, t.Source, t.Dropped} }
 
 // Runner archives. Make it with New, close it.
 type Runner struct {
@@ -100,7 +103,7 @@ func (r *Runner) Tick(targets []Target) {
 func (r *Runner) note(ctx context.Context, t Target, untilMS uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if ctx.Err() == nil { // else Tick has forgotten it
+	if ctx.Err() == nil && !t.Dropped { // else Tick has forgotten it, or it will stand still
 		r.until[t.id()] = untilMS
 	}
 }
@@ -144,12 +147,21 @@ func (r *Runner) archive(ctx context.Context, t Target) error {
 	s := backup.Series{Table: t.Table, Shard: t.Shard, History: begin.History}
 	head, err := s.Head(ctx, at)
 	if errors.Is(err, store.ErrNotExist) {
-		head, err = backup.Head{From: cut, Page: begin.Version, Version: begin.Version}, nil
+		head, err = backup.Head{From: cut, Begin: begin.Version, Page: begin.Version, Version: begin.Version}, nil
 	}
 	if err != nil {
 		return err
 	}
-	for ctx.Err() == nil {
+	for behind := false; ctx.Err() == nil; {
+		if t.Dropped && complete(&head) {
+			<-ctx.Done()
+			break
+		}
+		if !behind {
+			if err := pushClock(ctx, t.Source); err != nil {
+				return err
+			}
+		}
 		out, err := t.Source.ChangesAfter(feed.Position{History: s.History, Version: head.Version}, pageBytes)
 		if errors.Is(err, kv.ErrOutdated) {
 			if _, begin = t.Source.ChangesBegin(); begin.History == s.History && head.Version < begin.Version {
@@ -160,29 +172,51 @@ func (r *Runner) archive(ctx context.Context, t Target) error {
 			}
 		}
 		if errors.Is(err, kv.ErrDenied) { // they are kept from the next entry on
-			t.Source.PushClock(func(error) {})
 			wait.Sleep(ctx, soon)
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		if len(out.Page) > 0 {
-			// Pages join, whatever changed nothing in between, so that a missing one is noticed.
-			if err := s.Append(ctx, at, head.Page, out.At.Version, out.Page); err != nil {
-				return err
-			}
-			head.Page = out.At.Version
+		behind = len(out.Page) >= pageBytes
+		if err := extend(ctx, at, s, &head, out); err != nil {
+			return err
 		}
-		head.Version, head.UntilMS, head.Slots = out.At.Version, out.UntilMS, t.Source.Slots()
+		if head.Slots = t.Source.Slots(); !behind {
+			noteDrop(&head, t.Dropped)
+		}
 		if err := s.SetHead(ctx, at, head); err != nil {
 			return err
 		}
-		r.note(ctx, t, out.UntilMS)
-		if len(out.Page) < pageBytes {
+		if r.note(ctx, t, out.UntilMS); !behind {
 			wait.Sleep(ctx, every)
-			t.Source.PushClock(func(error) {}) // so that it is known up to when there was nothing
 		}
 	}
 	return nil
+}
+
+// pushClock logs an empty entry, so that it is known up to when nothing was written. If that
+// fails, what was written before is archived all the same.
+func pushClock(ctx context.Context, s Source) error {
+	done := make(chan struct{})
+	s.PushClock(func(error) { close(done) })
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
+
+// extend adds changes to a series, and moves the head behind them.
+func extend(ctx context.Context, at store.Store, s backup.Series, head *backup.Head, out shard.Changes) error {
+	head.Version, head.UntilMS = out.At.Version, out.UntilMS
+	if len(out.Page) == 0 {
+		return nil
+	}
+	// Pages join, whatever changed nothing in between, so that a missing one is noticed.
+	if err := s.Append(ctx, at, head.Page, out.At.Version, out.Page); err != nil {
+		return err
+	}
+	head.Page = out.At.Version
+	return noteLosses(head, out.Page)
 }

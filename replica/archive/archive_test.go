@@ -139,12 +139,12 @@ func TestIdleTable(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, []uint64{10, 50}, got)
 		require.Greater(t, r.Oldest(), uint64(60))
-		until, err := backup.ArchivedUntil(t.Context(), at, &backup.Table{Number: 5, Shards: []backup.Shard{{Slots: whole, At: feed.Position{History: history}}}})
+		until, err := (&backup.Table{Number: 5, Shards: []backup.Shard{{Slots: whole, At: feed.Position{History: history}}}}).Reach(t.Context(), at)
 		require.NoError(t, err)
-		got, err = versions(t, at, backup.Shard{Slots: whole}, 10, uint64(until.UnixMilli()))
+		got, err = versions(t, at, backup.Shard{Slots: whole}, 10, uint64(until.UntilMS))
 		require.NoError(t, err)
 		require.Equal(t, []uint64{50, 60}, got)
-		_, err = versions(t, at, backup.Shard{Slots: whole}, 10, uint64(until.UnixMilli())+1)
+		_, err = versions(t, at, backup.Shard{Slots: whole}, 10, uint64(until.UntilMS)+1)
 		require.ErrorIs(t, err, backup.ErrNotArchived, "others may be written in the same millisecond")
 	})
 }
@@ -202,5 +202,28 @@ func TestSplitShard(t *testing.T) {
 		got, err = versions(t, at, backup.Shard{Number: 1, Slots: upper}, 16, 17)
 		require.NoError(t, err)
 		require.Equal(t, []uint64{17}, got, "its parent's changes do not concern it")
+	})
+}
+
+// TestDroppedTable: its last writes are archived, and then the shard is left alone.
+func TestDroppedTable(t *testing.T) {
+	archived(t, func(r *Runner, open func(string) (store.Store, error)) {
+		s := &shardOf{slots: whole, from: 1}
+		s.write(10)
+		r.Tick([]Target{{Table: 5, URL: "file:x", Source: s, Dropped: true}})
+		pass(every)
+		s.write(uint64(2 * afterDrop.Milliseconds()))
+		pass(2 * every)
+		at, err := open("file:x")
+		require.NoError(t, err)
+		head, err := backup.Series{Table: 5, History: history}.Head(t.Context(), at)
+		require.NoError(t, err)
+		require.Len(t, head.Losses, 1)
+		got, err := versions(t, at, backup.Shard{Slots: whole}, 0, head.DroppedMS-1)
+		require.NoError(t, err)
+		require.Equal(t, []uint64{10}, got)
+		pass(10 * every)
+		require.Equal(t, head.Version, s.now)
+		require.Zero(t, r.Oldest(), "no alert says that it is behind")
 	})
 }

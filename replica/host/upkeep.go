@@ -30,6 +30,9 @@ func (h *Host) maintain(now time.Time) {
 	for id, r := range serving {
 		r.Load.Tick(now)
 		t := r.Table()
+		if t != nil && t.Settings.Changes.Keep > 0 && t.Settings.Changes.Archive != "" && r.Leading() {
+			archives = append(archives, archive.Target{Table: t.Number, Shard: id.shard, URL: t.Settings.Changes.Archive, Source: r.Shard, Dropped: t.Dropped})
+		}
 		if t == nil || t.Dropped {
 			continue // heard of with the next answer, or its records stay as they are
 		}
@@ -41,11 +44,6 @@ func (h *Host) maintain(now time.Time) {
 			r.ForgetChanges(max(t.Settings.Changes.Keep, h.o.Duplicates.Needs(r.Shard, n)), t.Settings.Changes.MaxBytes)
 		} else if c := t.Settings.Changes; c.Keep > 0 {
 			r.ForgetChanges(c.Keep, c.MaxBytes)
-		}
-		if c := t.Settings.Changes; c.Keep > 0 {
-			if c.Archive != "" && r.Leading() {
-				archives = append(archives, archive.Target{Table: t.Number, Shard: id.shard, URL: c.Archive, Source: r.Shard})
-			}
 		}
 		if l := t.Settings.BulkLoad; l.ID != 0 && r.Leading() {
 			loads = append(loads, bulkload.Target{Table: t.Number, Load: l, MaxValueSize: t.Settings.MaxValueSize, Shard: r.Shard})

@@ -2,18 +2,15 @@ package command
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/backup"
-	backups "github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/shell/render"
@@ -24,7 +21,7 @@ func backupVerbs() []verb {
 	return []verb{
 		{
 			use: "backup create <to> [table...]", short: "make a backup of tables, or of all, once or again and again",
-			example: "backup create file:nightly temp --dry-run\nbackup create s3://bucket/arion --every 24h --keep 7 --name nightly --dry-run",
+			example: "backup create file:nightly temp --dry-run\nbackup create all --to file:nightly --dry-run\nbackup create s3://bucket/arion --every 24h --keep 7 --name nightly --dry-run",
 			min:     1, max: unlimited, flags: backupFlags, run: runBackup, changes: true, related: []string{"backup plans", "backup restore", "job list"},
 		}, {
 			use: "backup plans", short: "list the backups that are made, with how the last one ended",
@@ -51,6 +48,7 @@ func backupVerbs() []verb {
 }
 
 func backupFlags(f *pflag.FlagSet) {
+	f.String("to", "", "the place; with it all arguments are tables, or the word all")
 	f.String("name", "once", "name of the plan")
 	f.String("every", "", "make one again and again, such as every 24h")
 	f.Int("keep", 0, "newest backups of the plan that stay; 0 = all")
@@ -58,7 +56,7 @@ func backupFlags(f *pflag.FlagSet) {
 }
 
 func restoreFlags(f *pflag.FlagSet) {
-	f.String("backup", "", "which one; without, the newest")
+	f.String("backup", "", "which one; without, the newest that has the table")
 	f.String("as", "", "name of the new table; without, that of the old one")
 	f.String("until", "", "go on with archived changes up to this moment, such as 2026-12-17T15:04:05Z, or latest")
 	f.IntP("replica_count", "r", 0, "replicas of its data; 0 = as before")
@@ -88,6 +86,12 @@ func runBackup(ctx context.Context, c *call) error {
 		}
 	}
 	to, name, tables := c.text(0), c.flagText("name"), c.texts(1)
+	if c.flags.Changed("to") {
+		to, tables = c.flagText("to"), c.texts(0)
+	}
+	if tables = strings.FieldsFunc(strings.Join(tables, ","), func(r rune) bool { return r == ',' }); slices.Equal(tables, []string{"all"}) {
+		tables = nil
+	}
 	what := "all tables"
 	if len(tables) > 0 {
 		what = strings.Join(tables, ", ")
@@ -136,16 +140,19 @@ func (c *call) texts(from int) (all []string) {
 	return all
 }
 
+// errStuck: a job will not end unless somebody does something.
+var errStuck = errors.New("it cannot go on")
+
 // waitFor waits until a job runs no more, and says how far it is.
 func (c *call) waitFor(ctx context.Context, a *admin.Admin, kind, object string) error {
 	for said := ""; ; {
 		var left string
 		err := c.brief(ctx, func(ctx context.Context) error {
 			j, err := c.findJob(ctx, a, kind, object)
-			if j != nil {
+			if j != nil && j.State == "stuck" {
+				return fmt.Errorf("%w: %s", errStuck, j.Left)
+			} else if j != nil {
 				left = j.String()
-			} else {
-				left = ""
 			}
 			return err
 		})
@@ -222,137 +229,6 @@ func runListBackups(ctx context.Context, c *call) error {
 		}
 		return c.done(render.Summary{})
 	})
-}
-
-// chosenBackup finds the backup that a flag names, or the newest.
-func (c *call) chosenBackup(all []backups.Summary) (*backups.Summary, error) {
-	id := c.flagText("backup")
-	for i := len(all) - 1; i >= 0; i-- {
-		if all[i].ID == id || id == "" && all[i].Trouble == "" {
-			return &all[i], nil
-		}
-	}
-	if id == "" {
-		return nil, usagef("there is no backup in " + c.text(0))
-	}
-	return nil, usagef("there is no backup " + quoted(id) + " in " + c.text(0) + "; backup list shows them")
-}
-
-func runRestore(ctx context.Context, c *call) error {
-	from, table, as := c.text(0), c.text(1), c.flagText("as")
-	if table == "all" && as != "" {
-		return usagef("--as names one table, not all")
-	}
-	if table != "all" && c.flagOn("users") {
-		return usagef("--users goes with all")
-	}
-	var id string
-	var tables []string
-	until := int64(0)
-	if text := c.flagText("until"); text != "" && text != "latest" {
-		t, err := c.moment("until")
-		if err != nil {
-			return err
-		}
-		until = t.UnixMilli()
-	}
-	look := func(ctx context.Context, a *admin.Admin) (plan, error) {
-		all, err := c.session.cluster(a).Backups(ctx, from)
-		if err != nil {
-			return plan{}, err
-		}
-		if until > 0 { // a later backup has what came after
-			all = slices.DeleteFunc(all, func(b backups.Summary) bool { return b.Trouble == "" && b.Ended.UnixMilli() > until })
-		}
-		b, err := c.chosenBackup(all)
-		if err != nil {
-			return plan{}, err
-		}
-		id = b.ID
-		bytes := int64(0)
-		for _, t := range b.Tables {
-			if table == "all" || t.Name == table {
-				tables, bytes = append(tables, t.Name), bytes+t.Bytes
-			}
-		}
-		if len(tables) == 0 {
-			return plan{}, usagef("backup " + id + " has no table " + quoted(table) + "; backup list shows what it has")
-		}
-		p := plan{act: fmt.Sprintf("make %s of backup %s", strings.Join(tables, ", "), id), radius: fmt.Sprintf("%d bytes for each replica", bytes)}
-		if as != "" {
-			p.act += " as " + quoted(as)
-		}
-		if c.flagOn("users") {
-			users, err := c.savedUsers(ctx, a, from, id, "look")
-			if err != nil {
-				return plan{}, err
-			}
-			p.act += ", and " + orNothing(users.Free)
-			p.radius += "; left as they are: " + orNothing(users.Taken)
-		}
-		if c.flagText("until") == "latest" {
-			for _, name := range tables {
-				text, err := c.session.cluster(a).MetaCommand(ctx, "backup.until", from, id, name)
-				if err != nil {
-					return plan{}, err
-				}
-				if at, err := strconv.ParseInt(text, 10, 64); err == nil && (until == 0 || at < until) {
-					until = at
-				}
-			}
-		}
-		if until > 0 {
-			p.act += " as of " + time.UnixMilli(until).UTC().Format(time.RFC3339Nano)
-		}
-		return p, nil
-	}
-	return c.changeFor(ctx, jobWait, look, func(ctx context.Context, a *admin.Admin) error {
-		for _, name := range tables {
-			args := []string{from, id, name, name, orDash("until", until), orDash("replicas", c.flagInt("replica_count"))}
-			if as != "" {
-				args[3] = as
-			}
-			if err := c.brief(ctx, func(ctx context.Context) error {
-				_, err := c.session.cluster(a).MetaCommand(ctx, "backup.restore", args...)
-				return err
-			}); err != nil {
-				return fmt.Errorf("table %s: %w", name, err)
-			}
-			c.say("table %s is being restored as %s", name, args[3])
-			if c.flagOn("wait") {
-				if err := c.waitFor(ctx, a, "restore", args[3]); err != nil {
-					return err
-				}
-			}
-		}
-		if c.flagOn("users") {
-			users, err := c.savedUsers(ctx, a, from, id, "add")
-			if err != nil {
-				return err
-			}
-			c.say("made: %s; left as they are: %s", orNothing(users.Free), orNothing(users.Taken))
-		}
-		if c.flagOn("wait") {
-			return c.done(render.Summary{Text: "restored"})
-		}
-		return c.done(render.Summary{Text: "job list shows how far it is"})
-	})
-}
-
-// savedUsers asks what users and roles of a backup would come, or lets them.
-func (c *call) savedUsers(ctx context.Context, a *admin.Admin, from, id, do string) (users backups.Users, err error) {
-	text, err := c.session.cluster(a).MetaCommand(ctx, "backup.users", from, id, do)
-	if err == nil {
-		err = json.Unmarshal([]byte(text), &users)
-	}
-	return users, err
-}
-
-func orNothing(names []string) string {
-	if len(names) == 0 {
-		return "no users or roles"
-	}
-	return strings.Join(names, ", ")
 }
 
 func runVerify(ctx context.Context, c *call) error {

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -84,6 +83,15 @@ func (f *fixture) restore(from, id, table, name string) {
 	_, err := f.command("backup.restore", from, id, table, name, "until=-", "replicas=-")
 	require.NoError(f, err)
 	f.c.Eventually("restored table", func() error { return f.admin.WaitReady(f.ctx, name) })
+}
+
+// reach is how far the archive of a table goes at present.
+func (f *fixture) reach(from, id, table string) (r plan.Reach) {
+	f.Helper()
+	text, err := f.command("backup.check", from, id, table, "copy", "until=-", "replicas=1")
+	require.NoError(f, err)
+	require.NoError(f, json.Unmarshal([]byte(text), &r))
+	return r
 }
 
 func (f *fixture) records(t *client.Table) map[string]string {
@@ -201,15 +209,7 @@ func TestPointInTime(t *testing.T) {
 	})
 	base := f.backup("base", "file:pit", "users")
 	require.Empty(t, base.Last.Error)
-	until := func() time.Time {
-		text, err := f.command("backup.until", "file:pit", base.Last.ID, "users")
-		if err != nil {
-			return time.Time{}
-		}
-		ms, err := strconv.ParseInt(text, 10, 64)
-		require.NoError(t, err)
-		return time.UnixMilli(ms)
-	}
+	until := func() time.Time { return time.UnixMilli(f.reach("file:pit", base.Last.ID, "users").UntilMS) }
 	type moment struct {
 		at      time.Time
 		records map[string]string

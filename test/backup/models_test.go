@@ -149,11 +149,10 @@ func TestModels(t *testing.T) {
 	now := time.Now().Add(100 * time.Millisecond) // the clocks of shards are the leaders'
 	for model := range put {
 		f.c.Eventually("archived changes", func() error {
-			text, err := f.command("backup.until", "file:models", b.Last.ID, model)
-			if err == nil && text < fmt.Sprint(now.UnixMilli()) {
-				err = fmt.Errorf("archived up to %s", text)
+			if r := f.reach("file:models", b.Last.ID, model); r.UntilMS < now.UnixMilli() {
+				return fmt.Errorf("archived: %+v", r)
 			}
-			return err
+			return nil
 		})
 		_, err := f.command("backup.restore", "file:models", b.Last.ID, model, model+"2", fmt.Sprintf("until=%d", now.UnixMilli()), "replicas=-")
 		require.NoError(t, err)

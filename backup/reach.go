@@ -1,0 +1,98 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/kv/feed"
+)
+
+const (
+	// maxLosses bounds a head, which is written every few seconds.
+	maxLosses = 32
+	// sameLossMS is how far apart shards may tell of one command.
+	sameLossMS = 5000
+)
+
+// Note adds a loss to those of the head.
+func (h *Head) Note(l plan.Loss) {
+	h.Losses = append(h.Losses[max(0, len(h.Losses)+1-maxLosses):], l)
+}
+
+// Reach says how far archived changes go on from a backup of the table. Pages are looked at by
+// their names only. Errors wrap ErrNotArchived if they lead nowhere.
+func (t *Table) Reach(ctx context.Context, at store.Store) (plan.Reach, error) {
+	all, err := seriesOf(ctx, at, t.Number)
+	if err != nil {
+		return plan.Reach{}, err
+	}
+	r := plan.Reach{UntilMS: math.MaxInt64, Losses: lossesOf(all)}
+	for i := range t.Shards {
+		s := &t.Shards[i]
+		line, untilMS, err := s.since(all)
+		r.UntilMS = min(r.UntilMS, int64(untilMS))
+		for j := 0; err == nil && j < len(line); j++ {
+			err = line[j].read(ctx, at, s.At.Version, 0, nil)
+			if g, ok := errors.AsType[*gap](err); ok && g.behind != "" {
+				untilMS, err = lastStamp(ctx, at, g.behind)
+				r.UntilMS, r.Gap = min(r.UntilMS, int64(untilMS)-1), g.Error()
+			}
+		}
+		if err != nil {
+			return plan.Reach{}, fmt.Errorf("table %s: %w", t.Name, err)
+		}
+	}
+	return r, nil
+}
+
+func lastStamp(ctx context.Context, at store.Store, page string) (ms uint64, err error) {
+	_, err = readPage(ctx, at, page, 0, math.MaxUint64, func(_ uint64, batch []byte) error {
+		ms = feed.Stamp(batch)
+		return nil
+	})
+	return ms, err
+}
+
+// lossesOf are those of all shards. What several have of one command is told once, with the
+// earliest time.
+func lossesOf(all []archived) (out []plan.Loss) {
+	for _, a := range all {
+		out = append(out, a.Losses...)
+	}
+	slices.SortFunc(out, func(a, b plan.Loss) int { return cmp.Compare(a.UnixMS, b.UnixMS) })
+	told := map[string]int64{}
+	return slices.DeleteFunc(out, func(l plan.Loss) bool {
+		if at, ok := told[l.What]; ok && l.UnixMS-at < sameLossMS {
+			return true
+		}
+		told[l.What] = l.UnixMS
+		return false
+	})
+}
+
+// verifyChanges reads the pages that go on from a backup of the table, if there are any.
+func (t *Table) verifyChanges(ctx context.Context, at store.Store) error {
+	all, err := seriesOf(ctx, at, t.Number)
+	bad := []error{err}
+	for _, a := range all {
+		s := t.Holding(a.Slots)
+		if s == nil || s.At.History != a.History {
+			continue
+		}
+		err := a.read(ctx, at, s.At.Version, math.MaxUint64, func(uint64, []byte) error { return nil })
+		if g, ok := errors.AsType[*gap](err); ok && g.to <= a.Begin {
+			continue // the backup is older than the archive
+		}
+		bad = append(bad, err)
+	}
+	if err := errors.Join(bad...); err != nil {
+		return fmt.Errorf("archived changes of table %s: %w", t.Name, err)
+	}
+	return nil
+}

@@ -1,0 +1,215 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	backups "github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// restore is one run of backup restore.
+type restore struct {
+	*call
+	from, table, as string
+	latest          bool  // as far as the archive goes
+	untilMS         int64 // 0 = the moment of the backup
+
+	id     string // of the backup; it and the tables are chosen by look
+	tables []string
+}
+
+func runRestore(ctx context.Context, c *call) error {
+	r := &restore{call: c, from: c.text(0), table: c.text(1), as: c.flagText("as"), latest: c.flagText("until") == "latest"}
+	switch {
+	case r.table == "all" && r.as != "":
+		return usagef("--as names one table, not all")
+	case r.table != "all" && c.flagOn("users"):
+		return usagef("--users goes with all")
+	case c.flagText("until") != "" && !r.latest:
+		t, err := c.moment("until")
+		if err != nil {
+			return err
+		}
+		r.untilMS = t.UnixMilli()
+	}
+	return c.changeFor(ctx, jobWait, r.look, r.run)
+}
+
+func (r *restore) wants(t backups.TableSummary) bool { return r.table == "all" || t.Name == r.table }
+
+// choose finds the backup that id names, or else the newest that will do. It passes over none
+// that is damaged: whoever gets an older one must know.
+func (r *restore) choose(all []backups.Summary, id string) (*backups.Summary, error) {
+	for _, b := range slices.Backward(all) {
+		if b.Trouble != "" {
+			b.Ended, _ = backups.Began(b.ID) // the zero time if that is not known either
+		}
+		switch {
+		case id != "" && b.ID != id, id == "" && r.untilMS > 0 && b.Ended.UnixMilli() > r.untilMS:
+		case b.Trouble != "":
+			return nil, fmt.Errorf("backup %s: %s; --backup names another one", b.ID, b.Trouble)
+		case slices.ContainsFunc(b.Tables, r.wants):
+			return &b, nil
+		}
+	}
+	what := "backup"
+	if id != "" {
+		what += " " + quoted(id)
+	} else if r.untilMS > 0 {
+		what += " from before " + momentText(r.untilMS)
+	}
+	if r.table != "all" {
+		what += " with table " + quoted(r.table)
+	}
+	return nil, usagef("there is no " + what + " in " + r.from + "; backup list shows them")
+}
+
+func momentText(unixMS int64) string { return time.UnixMilli(unixMS).UTC().Format(time.RFC3339Nano) }
+
+// look checks all tables before the first one is made.
+func (r *restore) look(ctx context.Context, a *admin.Admin) (plan, error) {
+	all, err := r.session.cluster(a).Backups(ctx, r.from)
+	if err != nil {
+		return plan{}, err
+	}
+	b, err := r.choose(all, r.flagText("backup"))
+	if err != nil {
+		return plan{}, err
+	}
+	r.id = b.ID
+	bytes := int64(0)
+	for _, t := range b.Tables {
+		if r.wants(t) {
+			r.tables, bytes = append(r.tables, t.Name), bytes+t.Bytes
+		}
+	}
+	p := plan{act: fmt.Sprintf("make %s of backup %s", strings.Join(r.tables, ", "), r.id), radius: fmt.Sprintf("%d bytes for each replica", bytes)}
+	if r.as != "" {
+		p.act += " as " + quoted(r.as)
+	}
+	if r.flagOn("users") {
+		users, err := r.savedUsers(ctx, a, r.from, r.id, "look")
+		if err != nil {
+			return plan{}, err
+		}
+		p.act += ", and " + orNothing(users.Free)
+		p.radius += "; left as they are: " + orNothing(users.Taken)
+	}
+	notes, err := r.preview(ctx, a)
+	if p.radius += notes; r.untilMS > 0 {
+		p.act += " as of " + momentText(r.untilMS)
+	}
+	return p, err
+}
+
+// preview tells of each table how far it is archived and when it lost records, a line for each,
+// and finds out what "latest" is.
+func (r *restore) preview(ctx context.Context, a *admin.Admin) (notes string, err error) {
+	var ends []int64
+	for _, table := range r.tables {
+		p, err := r.session.cluster(a).CheckRestore(ctx, r.arguments(table)...)
+		taken := "there is a table " + quoted(cmp.Or(r.as, table)) + " already: rename it, or restore --as another"
+		switch {
+		case err != nil:
+			return "", err
+		case p.NameTaken && !r.flagOn("dry_run"):
+			return "", errors.New(taken)
+		case r.latest && (p.Gap != "" || p.UntilMS == 0):
+			return "", fmt.Errorf("%s; --dry-run without --until shows which moments there are", cmp.Or(p.Gap, "this backup has no changes to go on with"))
+		case p.NameTaken:
+			notes += "\nit would be refused, " + taken
+		}
+		ends, notes = append(ends, p.UntilMS), notes+describeReach(table, p.Reach)
+	}
+	if r.latest {
+		r.untilMS = slices.Min(ends)
+	}
+	return notes, nil
+}
+
+func describeReach(table string, r backups.Reach) (lines string) {
+	if r.UntilMS == 0 {
+		return ""
+	}
+	if lines = "\n" + table + ": changes are archived up to " + momentText(r.UntilMS); r.Gap != "" {
+		lines += "; " + r.Gap
+	}
+	for _, l := range r.Losses {
+		lines += fmt.Sprintf("\n%s: %s at %s; just before is --until %s", table, l.What, momentText(l.UnixMS), momentText(l.UnixMS-1))
+	}
+	return lines
+}
+
+func (r *restore) arguments(table string) []string {
+	return []string{r.from, r.id, table, cmp.Or(r.as, table), orDash("until", r.untilMS), orDash("replicas", r.flagInt("replica_count"))}
+}
+
+func (r *restore) run(ctx context.Context, a *admin.Admin) error {
+	for _, table := range r.tables {
+		if err := r.one(ctx, a, table); err != nil {
+			return fmt.Errorf("table %s: %w", table, err)
+		}
+	}
+	if r.flagOn("users") {
+		users, err := r.savedUsers(ctx, a, r.from, r.id, "add")
+		if err != nil {
+			return err
+		}
+		r.say("made: %s; left as they are: %s", orNothing(users.Free), orNothing(users.Taken))
+	}
+	if r.flagOn("wait") {
+		return r.done(render.Summary{Text: "restored"})
+	}
+	return r.done(render.Summary{Text: "job list shows how far it is"})
+}
+
+// one restores a table. With --wait it serves afterwards, or is not there.
+func (r *restore) one(ctx context.Context, a *admin.Admin, table string) error {
+	command := func(name string, args ...string) error {
+		return r.brief(ctx, func(ctx context.Context) error {
+			_, err := r.session.cluster(a).MetaCommand(ctx, name, args...)
+			return err
+		})
+	}
+	if err := command("backup.restore", r.arguments(table)...); err != nil {
+		return err
+	}
+	name := cmp.Or(r.as, table)
+	if r.say("table %s is being restored as %s", table, name); !r.flagOn("wait") {
+		return nil
+	}
+	switch err := r.waitFor(ctx, a, "restore", name); {
+	case errors.Is(err, errStuck):
+		return errors.Join(err, command("backup.abandon", name))
+	case err != nil:
+		return err
+	}
+	return r.brief(ctx, func(ctx context.Context) error { // a job that was cancelled has ended, too
+		_, err := a.GetTable(ctx, name)
+		return err
+	})
+}
+
+// savedUsers asks what users and roles of a backup would come, or lets them.
+func (c *call) savedUsers(ctx context.Context, a *admin.Admin, from, id, do string) (users backups.Users, err error) {
+	text, err := c.session.cluster(a).MetaCommand(ctx, "backup.users", from, id, do)
+	if err == nil {
+		err = json.Unmarshal([]byte(text), &users)
+	}
+	return users, err
+}
+
+func orNothing(names []string) string {
+	if len(names) == 0 {
+		return "no users or roles"
+	}
+	return strings.Join(names, ", ")
+}
