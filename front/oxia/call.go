@@ -42,6 +42,7 @@ type call struct {
 	key     []byte
 	query   kv.Range
 	lookup  kv.Lookup
+	wait    bool // if it is forwarded and finds no rows, the leader waits for the next write
 	renew   bool // key is a session, whose time begins anew
 
 	forwarded bool // another server has answered

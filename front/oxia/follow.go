@@ -20,6 +20,9 @@ const (
 	followPause = time.Second
 	// distantPause is the same where there is no replica that tells of writes.
 	distantPause = 20 * time.Millisecond
+	// maxWaiting streams of a server wait at the leader, which knows of a commit some 20 ms before
+	// its followers. Further ones read the replica here, and leave the connections to requests.
+	maxWaiting = 128
 )
 
 // follow calls look at once, and again whenever something was written, until it fails or
@@ -41,6 +44,9 @@ func (r *reader) follow(look func() error) error {
 		}
 		if !r.stale && r.caughtUp != nil {
 			r.caughtUp(asked)
+		}
+		if r.waited {
+			pause = 0
 		}
 		t.Reset(pause)
 		select {
@@ -84,6 +90,10 @@ func (r *reader) changes(after uint64, send func(*wire.NotificationBatch) error)
 	rows := kv.Range{Want: kv.Want{MaxRows: messageRecords}}
 	rows.Span = kv.Span{Lower: key.AppendNumbered(nil, r.shard.slot(), key.RowChange, after+1), Upper: key.RowEnd(r.shard.slot(), key.RowChange)}
 	return r.follow(func() error {
+		if r.wait = r.waiting.TryAcquire(1); r.wait {
+			defer r.waiting.Release(1)
+			r.stale = false
+		}
 		for more := true; more; {
 			var found []*wire.NotificationBatch
 			var err error

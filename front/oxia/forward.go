@@ -95,7 +95,7 @@ func (s *service) forwardRange(ctx context.Context, leader string, c *call, part
 		q := &c.query
 		arg = &arion.RangeRequest{
 			Lower: q.Lower, Upper: q.Upper, Reverse: q.Reverse, NoValues: q.NoValues, MaxRows: int32(q.MaxRows), MaxBytes: int32(q.MaxBytes),
-			Within: parts.Readable(),
+			Within: parts.Readable(), Wait: c.wait,
 		}
 	}
 	resp := arion.NewRangeResponse()
@@ -232,7 +232,15 @@ func (s *service) serveRange(req *rpc.Request) {
 	}
 	c.query = kv.Range{Span: kv.Span{Lower: arg.Lower, Upper: arg.Upper}, Reverse: arg.Reverse, KeyFrom: key.RowPrefixLen, Want: want}
 	c.lookup = kv.Lookup{Prefix: arg.Lower, Keys: arg.Keys, Want: want}
+	var applied <-chan struct{}
+	if arg.Wait { // before the read, so that no write falls in between
+		applied = s.gate.Applied(req.AppID, req.PartitionIndex)
+	}
 	s.carry(req, c, func() {
+		if arg.Wait && len(resp.Rows) == 0 && s.await(applied) && s.runHere(c) != nil {
+			req.Fail(pegasus.CodeOf(c.err))
+			return
+		}
 		if s.sessions.note(c); c.status != kv.OK {
 			resp.Rows = resp.Rows[:0] // a session that is expiring
 		}
@@ -243,4 +251,15 @@ func (s *service) serveRange(req *rpc.Request) {
 
 func isSession(stored []byte) bool {
 	return len(stored) == key.RowPrefixLen+8 && key.Row(stored[key.RowPrefixLen-1]) == key.RowSession
+}
+
+// await reports whether something was written before the server that asks gives up.
+func (s *service) await(applied <-chan struct{}) bool {
+	select {
+	case <-applied:
+		return true
+	case <-time.After(tryTimeout / 2):
+	case <-s.closing:
+	}
+	return false
 }

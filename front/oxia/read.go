@@ -23,6 +23,8 @@ type reader struct {
 	ctx   context.Context
 	shard shardID
 	stale bool // any replica may answer
+	// wait lets another server that leads hold an empty page back; waited says that one was asked so.
+	wait, waited bool
 	// caughtUp, if set, is told by follow that it has seen all that was written before a time.
 	caughtUp func(time.Time)
 	singly   bool // no lookups, which need a right on the whole table
@@ -199,7 +201,7 @@ func (r *reader) page(q *kv.Range, take func(k []byte, rec *kv.Record) error) (m
 	}
 	c := r.newCall(r.ctx, r.shard, load.Scan)
 	defer r.free(c)
-	c.request.Stale = r.stale
+	c.request.Stale, c.wait = r.stale, r.wait
 	var taken error
 	var last []byte
 	c.query, c.query.KeyFrom = *q, key.RowPrefixLen
@@ -215,6 +217,7 @@ func (r *reader) page(q *kv.Range, take func(k []byte, rec *kv.Record) error) (m
 		}
 	}
 	err = r.run(r.ctx, c)
+	r.waited = c.wait && c.forwarded
 	switch {
 	case taken != nil:
 		return false, taken

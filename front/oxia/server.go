@@ -34,6 +34,10 @@ const (
 	maxRequest = 2 * setting.LargestValue
 	// maxStreams bounds the calls under way on one connection.
 	maxStreams = 4096
+	// workers are goroutines that are kept for calls, whose stacks have grown. More are started on demand.
+	workers = 64
+	// window is that of HTTP/2 in bytes. To size it by itself grpc would send a ping for every small request.
+	window = 1 << 20
 )
 
 // Options of a Server. All fields are needed.
@@ -64,6 +68,7 @@ func New(o Options) *Server {
 		grpc.Creds(proven{insecure.NewCredentials()}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: pingInterval, PermitWithoutStream: true}),
 		grpc.MaxRecvMsgSize(maxRequest), grpc.MaxConcurrentStreams(maxStreams),
+		grpc.NumStreamWorkers(workers), grpc.StaticStreamWindowSize(window), grpc.StaticConnWindowSize(window),
 		grpc.ForceServerCodecV2(patientCodec{encoding.GetCodecV2(proto.Name)}),
 		grpc.ChainStreamInterceptor(s.service.identifyStream, refuseMalformedStream),
 	)

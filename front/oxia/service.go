@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc/status"
 
 	wire "github.com/arionkv/arion/idl/oxia"
@@ -14,11 +15,12 @@ import (
 // service is the methods of both names.
 type service struct {
 	wire.UnimplementedOxiaClientServer
-	gate   *gate.Gate
-	routes *routes
-	pool   Caller
-	clock  Clock
-	calls  sync.Pool
+	gate    *gate.Gate
+	routes  *routes
+	pool    Caller
+	clock   Clock
+	calls   sync.Pool
+	waiting *semaphore.Weighted // see maxWaiting
 
 	sessions *sessions
 
@@ -33,6 +35,7 @@ func newService(o Options) *service {
 		c.pass.Bind(o.Gate, c)
 		return c
 	}
+	s.waiting = semaphore.NewWeighted(maxWaiting)
 	s.sessions = newSessions(s)
 	return s
 }

@@ -13078,6 +13078,7 @@ func (p *UpdateResponse) String() string {
 //   - Renew
 //   - Within
 //   - Keys
+//   - Wait
 type RangeRequest struct {
 	Lower    []byte   `thrift:"lower,1" db:"lower" json:"lower"`
 	Upper    []byte   `thrift:"upper,2" db:"upper" json:"upper"`
@@ -13088,6 +13089,7 @@ type RangeRequest struct {
 	Renew    bool     `thrift:"renew,7" db:"renew" json:"renew"`
 	Within   []string `thrift:"within,8" db:"within" json:"within,omitempty"`
 	Keys     [][]byte `thrift:"keys,9" db:"keys" json:"keys,omitempty"`
+	Wait     bool     `thrift:"wait,10" db:"wait" json:"wait"`
 }
 
 func NewRangeRequest() *RangeRequest {
@@ -13132,6 +13134,10 @@ var RangeRequest_Keys_DEFAULT [][]byte
 
 func (p *RangeRequest) GetKeys() [][]byte {
 	return p.Keys
+}
+
+func (p *RangeRequest) GetWait() bool {
+	return p.Wait
 }
 func (p *RangeRequest) IsSetWithin() bool {
 	return p.Within != nil
@@ -13238,6 +13244,16 @@ func (p *RangeRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 		case 9:
 			if fieldTypeId == thrift.LIST {
 				if err := p.ReadField9(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 10:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField10(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -13367,6 +13383,15 @@ func (p *RangeRequest) ReadField9(ctx context.Context, iprot thrift.TProtocol) e
 	return nil
 }
 
+func (p *RangeRequest) ReadField10(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 10: ", err)
+	} else {
+		p.Wait = v
+	}
+	return nil
+}
+
 func (p *RangeRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "range_request"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -13397,6 +13422,9 @@ func (p *RangeRequest) Write(ctx context.Context, oprot thrift.TProtocol) error 
 			return err
 		}
 		if err := p.writeField9(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField10(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -13542,6 +13570,19 @@ func (p *RangeRequest) writeField9(ctx context.Context, oprot thrift.TProtocol) 
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 9:keys: ", p), err)
 		}
+	}
+	return err
+}
+
+func (p *RangeRequest) writeField10(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "wait", thrift.BOOL, 10); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 10:wait: ", p), err)
+	}
+	if err := oprot.WriteBool(ctx, bool(p.Wait)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.wait (10) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 10:wait: ", p), err)
 	}
 	return err
 }

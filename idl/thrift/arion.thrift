@@ -461,6 +461,7 @@ struct range_request {
   7: bool renew          // the row is a session, whose time begins anew
   8: optional list<string> within // patterns of the only keys to be returned; absent: all
   9: optional list<binary> keys  // instead of a range: the rows that have one of these behind lower
+  10: bool wait          // without rows, answer after the next write, or half a second
 }
 
 struct range_row {

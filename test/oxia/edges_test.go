@@ -60,6 +60,7 @@ func TestAtFollower(t *testing.T) {
 	t.Run("large values", k.testLargeValues)
 	t.Run("a put behind a long range delete", k.testLongRangeDelete)
 	t.Run("sequence updates without a shard", k.testSequenceUpdates)
+	t.Run("more subscribers than may wait at the leader", k.testManySubscribers)
 	t.Run("forged calls", k.testForgedCalls)
 	t.Run("a renamed table without meta servers", k.testWithoutMetas)
 }
@@ -109,6 +110,25 @@ func (k atFollower) testSequenceUpdates(t *testing.T) {
 		got, err := s.Recv()
 		require.NoError(t, err)
 		require.Equal(t, "u-00000000000000000001", got.HighestSequenceKey)
+	}
+}
+
+func (k atFollower) testManySubscribers(t *testing.T) {
+	var streams []grpc.ServerStreamingClient[wire.NotificationBatch]
+	for range 140 {
+		s, err := k.GetNotifications(bounded(t), &wire.NotificationsRequest{Shard: *k.shard})
+		require.NoError(t, err)
+		_, err = s.Recv()
+		require.NoError(t, err)
+		streams = append(streams, s)
+	}
+	for _, name := range []string{"n1", "n2"} {
+		k.put(t, put(name))
+		for _, s := range streams {
+			got, err := s.Recv()
+			require.NoError(t, err)
+			require.Equal(t, name, got.Notifications[0].GetKey())
+		}
 	}
 }
 

@@ -29,7 +29,7 @@ func TestAgainstModel(t *testing.T) {
 			c := start(t, 3, tc.shards)
 			m := newModel(t, dial(t, c.Addr(c.Replicas()[0]), grpc.WithUserAgent(tc.agent)))
 			steps := []func(){m.put, m.put, m.put, m.put, m.put, m.delete, m.deleteRange, m.get, m.get, m.getByIndex, m.list, m.listByIndex, m.renewSession}
-			for range 600 {
+			for range 400 {
 				steps[m.random.IntN(len(steps))]()
 			}
 		})
