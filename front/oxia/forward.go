@@ -38,13 +38,29 @@ func elsewhere(err error) bool {
 
 // forward sends the operation to the server that leads its partition and takes the answer.
 func (s *service) forward(ctx context.Context, leader string, c *call, parts auth.Parts) error {
-	ctx, cancel := context.WithTimeout(ctx, tryTimeout)
-	defer cancel()
 	c.forwarded = true
 	if c.request.Op.Write() {
+		ctx, cancel := s.routes.whileLeading(ctx, leader, c.shard())
+		defer cancel()
 		return s.forwardUpdate(ctx, leader, c)
 	}
+	ctx, cancel := context.WithTimeout(ctx, tryTimeout)
+	defer cancel()
 	return s.forwardRange(ctx, leader, c, parts)
+}
+
+// whileLeading bounds a forwarded write. It has more than tryTimeout while the server is said to
+// lead: sent again to a slow leader, it would only queue up behind itself.
+func (r *routes) whileLeading(ctx context.Context, server string, shard shardID) (context.Context, func()) {
+	ctx, cancel := context.WithTimeout(ctx, 2*patience)
+	watch := time.AfterFunc(tryTimeout, func() {
+		for ctx.Err() == nil && r.leader(ctx, shard) == server {
+			r.doubt()
+			time.Sleep(pauseMost)
+		}
+		cancel()
+	})
+	return ctx, func() { watch.Stop(); cancel() }
 }
 
 func (s *service) ask(ctx context.Context, leader, name string, c *call, arg, result frame.Message) error {

@@ -159,3 +159,16 @@ func TestRetriesReachEveryReplica(t *testing.T) {
 	}
 	require.Equal(t, "abacab", asked)
 }
+
+func TestSlowLeaderIsWaitedFor(t *testing.T) {
+	withRoutes(t, func(t *testing.T, r *routes, _ *fakeMetas) {
+		r.route(1).fetch = func() (namespace, error) { return namespace{table: 1, leaders: []string{"slow"}}, nil }
+		for server, want := range map[string]time.Duration{"slow": 2 * patience, "deposed": tryTimeout} {
+			begin := time.Now()
+			ctx, cancel := r.whileLeading(t.Context(), server, shardOf(1, 0))
+			<-ctx.Done()
+			cancel()
+			require.Equal(t, want, time.Since(begin), server)
+		}
+	})
+}
