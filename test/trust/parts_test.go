@@ -125,6 +125,10 @@ func (w *world) keys(t *testing.T) {
 		require.Equal(t, codes.PermissionDenied, w.put(t, k, "/m/2", "/z/2"))
 		_, err := first(k.Read(ctx, &oxia.ReadRequest{Shard: w.shard(), Gets: []*oxia.GetRequest{{Key: "/z/1"}}}))
 		require.Equal(t, codes.PermissionDenied, status.Code(err))
+		for other, want := range map[string]codes.Code{"/m/2": codes.OK, "/z/1": codes.PermissionDenied} {
+			_, err = first(k.Read(ctx, &oxia.ReadRequest{Shard: w.shard(), Gets: []*oxia.GetRequest{{Key: "/m/1"}, {Key: other}}}))
+			require.Equal(t, want, status.Code(err), "each get of a batch is checked")
+		}
 		floor, err := first(k.Read(ctx, &oxia.ReadRequest{Shard: w.shard(), Gets: []*oxia.GetRequest{{Key: "/z/9", ComparisonType: oxia.KeyComparisonType_FLOOR}}}))
 		require.NoError(t, err)
 		require.Equal(t, "/m/1", floor.Gets[0].GetKey())
