@@ -10,6 +10,7 @@ import (
 
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/gate"
 )
 
 func TestStepsGoByOpIndex(t *testing.T) {
@@ -46,7 +47,7 @@ func TestCheckWrite(t *testing.T) {
 
 // Clients repeat what fails with a reason, so that a write in doubt must have none.
 func TestWriteInDoubtIsNotRetried(t *testing.T) {
-	s := &service{}
+	s := &service{gate: &gate.Gate{}}
 	require.NotEmpty(t, status.Convert(s.refusal(t.Context(), 0, kv.ErrBusy)).Details())
 	for _, last := range []error{kv.ErrBusy, kv.ErrNotLeader} {
 		got := status.Convert(s.refusal(t.Context(), 0, inDoubt(last)))

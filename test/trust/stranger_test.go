@@ -48,7 +48,7 @@ func TestFromOutside(t *testing.T) {
 		c := dial(t, w.Addr(w.Replicas()[0]), w.issue(t, cert.Root, false))
 		a, err := c.Send(frame.AppendRequest(nil, &frame.Header{Name: frame.RPCArionRange, AppID: w.ids["default"]}, q), patience)
 		require.NoError(t, err)
-		require.Equal(t, code.OK.String(), a.Error)
+		require.Equal(t, code.InvalidParameters.String(), a.Error)
 	})
 	t.Run("audit", w.audit)
 }
