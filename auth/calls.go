@@ -118,6 +118,7 @@ var commands = map[string]Rights{
 	"help": List, "server-info": List, "server-stat": List, "config-dump": List, "meta.live_percentage": List,
 	"perf-counters": List, "perf-counters-by-substr": List, "perf-counters-by-prefix": List, "perf-counters-by-postfix": List,
 	"replica.query-compact": List, "replica.query-app-envs": List, "replica.rates": List, "replica.duplications": List, "replica.clock": List,
+	"event.list": List, "upgrade.status": List, "console.hides-contents": List, "replica.heat": List,
 	"node.list": List, "node.drain-status": List, "node.refused": List, "repair.status": List, "balance.plan": List,
 	"meta.list": List, "clock.list": List, "shard.list": List,
 	// Backups take records to places that the caller names, and bring them back under other names.
@@ -142,12 +143,17 @@ func Path(path string) Rights {
 	switch {
 	case path == "/healthz" || path == "/readyz":
 		return 0 // load balancers have no name
-	case path == "/" || strings.HasPrefix(path, "/console/"):
+	case path == "/" || ConsolePath(path):
 		return 0 // the console asks by itself
 	case strings.HasPrefix(path, "/debug/"), changes[path]:
 		return Control
 	}
 	return List
+}
+
+// ConsolePath reports whether a path is a page of the web console or one of its calls.
+func ConsolePath(path string) bool {
+	return strings.HasPrefix(path, "/console/") || strings.HasPrefix(path, "/api/v1/")
 }
 
 // changes are the paths that change something.

@@ -59,6 +59,7 @@ func (r *Rights) UnmarshalText(b []byte) (err error) {
 
 // BuiltIn are the roles that every cluster has.
 var BuiltIn = map[string]Rights{
+	"viewer":   List,
 	"reader":   Read | List,
 	"writer":   Read | Write | List,
 	"owner":    Read | Write | Create | Drop | List | Metadata,

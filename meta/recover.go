@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/node"
+	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/meta/catalog"
 	metaraft "github.com/arionkv/arion/meta/raft"
 	"github.com/arionkv/arion/meta/rebuild"
@@ -138,7 +139,7 @@ func lastCatalog(ctx context.Context, cfg *config.Config, deps Deps, p place) (_
 	if !host.HasReplica(metaraft.ShardID, p.ReplicaID) {
 		return nil, fmt.Errorf("%s holds no log of the metas: recover from a server that has its own", p.raftDir(cfg.Node.Dir))
 	}
-	group, err := metaraft.Open(metaraft.Options{Host: host, ReplicaID: p.ReplicaID, Join: p.Joined})
+	group, err := metaraft.Open(metaraft.Options{ReleaseLevel: version.Level, Host: host, ReplicaID: p.ReplicaID, Join: p.Joined})
 	if err != nil {
 		return nil, err
 	}
@@ -224,7 +225,7 @@ func firstCommand(ctx context.Context, cfg *config.Config, deps Deps, p place, c
 		return err
 	}
 	defer func() { err = errors.Join(err, host.Close()) }()
-	group, err := metaraft.Open(metaraft.Options{Host: host, ReplicaID: p.ReplicaID, Members: map[uint64]string{p.ReplicaID: address}})
+	group, err := metaraft.Open(metaraft.Options{ReleaseLevel: version.Level, Host: host, ReplicaID: p.ReplicaID, Members: map[uint64]string{p.ReplicaID: address}})
 	if err != nil {
 		return err
 	}

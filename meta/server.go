@@ -34,6 +34,8 @@ import (
 	"github.com/arionkv/arion/internal/settings"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/meta/backups"
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/events"
 	metaraft "github.com/arionkv/arion/meta/raft"
 	"github.com/arionkv/arion/meta/reconcile"
 	"github.com/arionkv/arion/meta/service"
@@ -155,7 +157,12 @@ func (s *Server) openGroup(ctx context.Context) (p place, err error) {
 	}
 	s.raft.WithholdVotes(len(s.cfg.Meta.Servers) > 1)
 	s.replicaID, s.forms = p.ReplicaID, !p.Joined && s.id.Heard == 0
-	s.group, err = metaraft.Open(metaraft.Options{Host: s.raft, ReplicaID: p.ReplicaID, Members: members, Join: p.Joined})
+	s.group, err = metaraft.Open(metaraft.Options{
+		Host: s.raft, ReplicaID: p.ReplicaID, Members: members, Join: p.Joined, ReleaseLevel: s.self.ReleaseLevel,
+		Annotate: func(ctx context.Context, state *catalog.State, c catalog.Command) catalog.Command {
+			return events.Attach(ctx, state, c, s.clock.Now())
+		},
+	})
 	if err != nil || p.Started {
 		return p, err
 	}

@@ -579,6 +579,7 @@ func (p *ReplicaRef) String() string {
 //   - Version
 //   - Zone
 //   - Life
+//   - ReleaseLevel
 type NodeEndpoint struct {
 	NodeID        int64    `thrift:"node_id,1" db:"node_id" json:"node_id"`
 	Role          NodeRole `thrift:"role,2" db:"role" json:"role"`
@@ -589,6 +590,7 @@ type NodeEndpoint struct {
 	Version       string   `thrift:"version,7" db:"version" json:"version"`
 	Zone          string   `thrift:"zone,8" db:"zone" json:"zone"`
 	Life          int64    `thrift:"life,9" db:"life" json:"life"`
+	ReleaseLevel  int32    `thrift:"release_level,10" db:"release_level" json:"release_level"`
 }
 
 func NewNodeEndpoint() *NodeEndpoint {
@@ -629,6 +631,10 @@ func (p *NodeEndpoint) GetZone() string {
 
 func (p *NodeEndpoint) GetLife() int64 {
 	return p.Life
+}
+
+func (p *NodeEndpoint) GetReleaseLevel() int32 {
+	return p.ReleaseLevel
 }
 func (p *NodeEndpoint) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
@@ -734,6 +740,16 @@ func (p *NodeEndpoint) Read(ctx context.Context, iprot thrift.TProtocol) error {
 					return err
 				}
 			}
+		case 10:
+			if fieldTypeId == thrift.I32 {
+				if err := p.ReadField10(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -831,6 +847,15 @@ func (p *NodeEndpoint) ReadField9(ctx context.Context, iprot thrift.TProtocol) e
 	return nil
 }
 
+func (p *NodeEndpoint) ReadField10(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI32(ctx); err != nil {
+		return thrift.PrependError("error reading field 10: ", err)
+	} else {
+		p.ReleaseLevel = v
+	}
+	return nil
+}
+
 func (p *NodeEndpoint) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "node_endpoint"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -861,6 +886,9 @@ func (p *NodeEndpoint) Write(ctx context.Context, oprot thrift.TProtocol) error 
 			return err
 		}
 		if err := p.writeField9(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField10(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -986,6 +1014,19 @@ func (p *NodeEndpoint) writeField9(ctx context.Context, oprot thrift.TProtocol) 
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 9:life: ", p), err)
+	}
+	return err
+}
+
+func (p *NodeEndpoint) writeField10(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "release_level", thrift.I32, 10); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 10:release_level: ", p), err)
+	}
+	if err := oprot.WriteI32(ctx, int32(p.ReleaseLevel)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.release_level (10) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 10:release_level: ", p), err)
 	}
 	return err
 }
@@ -5779,6 +5820,7 @@ func (p *SyncRequest) String() string {
 //   - Expelled
 //   - Demanded
 //   - Clock
+//   - ReleaseLevel
 //   - Catalog
 //   - CatalogIndex
 //   - Rules
@@ -5803,7 +5845,9 @@ type SyncResponse struct {
 	Catalog      []byte       `thrift:"catalog,21" db:"catalog" json:"catalog"`
 	CatalogIndex int64        `thrift:"catalog_index,22" db:"catalog_index" json:"catalog_index"`
 	Rules        string       `thrift:"rules,23" db:"rules" json:"rules"`
-	// unused fields # 24 to 29
+	// unused fields # 24 to 26
+	ReleaseLevel int32 `thrift:"release_level,27" db:"release_level" json:"release_level"`
+	// unused fields # 28 to 29
 	Modules map[string]string `thrift:"modules,30" db:"modules" json:"modules,omitempty"`
 }
 
@@ -5889,6 +5933,10 @@ func (p *SyncResponse) GetClock() *ClockAnswer {
 		return SyncResponse_Clock_DEFAULT
 	}
 	return p.Clock
+}
+
+func (p *SyncResponse) GetReleaseLevel() int32 {
+	return p.ReleaseLevel
 }
 
 func (p *SyncResponse) GetCatalog() []byte {
@@ -6085,6 +6133,16 @@ func (p *SyncResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 		case 20:
 			if fieldTypeId == thrift.STRUCT {
 				if err := p.ReadField20(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 27:
+			if fieldTypeId == thrift.I32 {
+				if err := p.ReadField27(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -6335,6 +6393,15 @@ func (p *SyncResponse) ReadField20(ctx context.Context, iprot thrift.TProtocol) 
 	return nil
 }
 
+func (p *SyncResponse) ReadField27(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI32(ctx); err != nil {
+		return thrift.PrependError("error reading field 27: ", err)
+	} else {
+		p.ReleaseLevel = v
+	}
+	return nil
+}
+
 func (p *SyncResponse) ReadField21(ctx context.Context, iprot thrift.TProtocol) error {
 	if v, err := iprot.ReadBinary(ctx); err != nil {
 		return thrift.PrependError("error reading field 21: ", err)
@@ -6447,6 +6514,9 @@ func (p *SyncResponse) Write(ctx context.Context, oprot thrift.TProtocol) error 
 			return err
 		}
 		if err := p.writeField23(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField27(ctx, oprot); err != nil {
 			return err
 		}
 		if err := p.writeField30(ctx, oprot); err != nil {
@@ -6738,6 +6808,19 @@ func (p *SyncResponse) writeField23(ctx context.Context, oprot thrift.TProtocol)
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 23:rules: ", p), err)
+	}
+	return err
+}
+
+func (p *SyncResponse) writeField27(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "release_level", thrift.I32, 27); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 27:release_level: ", p), err)
+	}
+	if err := oprot.WriteI32(ctx, int32(p.ReleaseLevel)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.release_level (27) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 27:release_level: ", p), err)
 	}
 	return err
 }

@@ -48,6 +48,7 @@ struct node_endpoint {
   7: string version
   8: string zone
   9: i64 life             // random, drawn at each start of the process
+  10: i32 release_level   // the highest that its build knows
 }
 
 // A start that the directory of a node remembers.
@@ -217,6 +218,7 @@ struct sync_response {
   13: bool expelled             // another process has the node's place: close all replicas at once
   14: list<i32> demanded        // tables that clients ask for, in ascending order: open their replicas first
   20: optional clock_answer clock
+  27: i32 release_level         // that every server knows
   21: binary catalog            // a copy of the whole catalog to be kept; empty = the node goes on with what it has
   22: i64 catalog_index         // of that copy
   23: string rules              // who may do what, see auth.ParseRules

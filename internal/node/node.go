@@ -92,7 +92,7 @@ func (n *Node) Endpoint(role arion.NodeRole, id identity.Identity) *arion.NodeEn
 	return &arion.NodeEndpoint{
 		NodeID: int64(id.NodeID), Role: role, Boot: id.Boot,
 		RPCAddress: n.Config.RPCAddress(), RaftAddress: n.Config.RaftAddress(), GossipAddress: n.Config.GossipAddress(),
-		Version: version.Release, Zone: n.Config.Node.Zone,
+		Version: version.Release, ReleaseLevel: version.Level, Zone: n.Config.Node.Zone,
 	}
 }
 

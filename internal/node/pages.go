@@ -1,8 +1,8 @@
 package node
 
 import (
+	"context"
 	"net/http"
-	"strings"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/cert"
@@ -16,7 +16,7 @@ func (n *Node) guarded(pages http.Handler) http.Handler {
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		want := auth.Path(r.URL.Path)
-		logsIn := r.Header.Get("Authorization") != "" || strings.HasPrefix(r.URL.Path, "/console/")
+		logsIn := r.Header.Get("Authorization") != "" || auth.ConsolePath(r.URL.Path)
 		switch {
 		case !logsIn || cert.Encrypted(listen.ConnOf(r)):
 		case r.Method == http.MethodGet && want == 0:
@@ -39,7 +39,7 @@ func (n *Node) guarded(pages http.Handler) http.Handler {
 			http.Error(w, err.Error(), status)
 			return
 		}
-		pages.ServeHTTP(w, r)
+		pages.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), userKey{}, n.Guard.Name(who))))
 	})
 }
 
@@ -49,4 +49,14 @@ func (n *Node) caller(r *http.Request) (*auth.Caller, error) {
 		return n.Guard.Authorize(header, nc.RemoteAddr())
 	}
 	return n.Guard.Connected(nc), nil
+}
+
+type userKey struct{}
+
+// UserOf names who has made an HTTP request.
+func UserOf(r *http.Request) string {
+	if name, ok := r.Context().Value(userKey{}).(string); ok {
+		return name
+	}
+	return auth.Anonymous
 }

@@ -67,6 +67,8 @@ const (
 	kindChangePlan       kind = 51
 	kindPutModule        kind = 55
 	kindSkipEntry        kind = 60
+	kindWithEvents       kind = 90
+	kindRaiseRelease     kind = 91
 )
 
 func newCommand(k kind) Command {
@@ -87,6 +89,10 @@ func newCommand(k kind) Command {
 		return &PurgeTables{}
 	case kindUpdateEnvs:
 		return &UpdateEnvs{}
+	case kindWithEvents:
+		return &WithEvents{}
+	case kindRaiseRelease:
+		return &RaiseRelease{}
 	case kindSetLevel:
 		return &SetLevel{}
 	case kindNameCluster:

@@ -65,6 +65,9 @@ func (c *RegisterNode) apply(s *State) Result {
 		return refuse(code.InvalidState, "node %x has begun another life meanwhile", n.ID)
 	case old != nil && old.Cert != "" && old.Cert != n.Cert:
 		return refuse(code.ACLDeny, "node %x has the certificate of %q, not of %q", n.ID, old.Cert, n.Cert)
+	case n.ReleaseLevel < s.Settings.ReleaseLevel:
+		return refuse(code.InconsistentState, "the cluster is at release level %d, and version %s knows only %d: start it with the newer release",
+			s.Settings.ReleaseLevel, n.Version, n.ReleaseLevel)
 	case old == nil && len(s.nodes) >= MaxNodes:
 		return refuse(code.CapacityExceeded, "%d nodes are known: that is the limit", len(s.nodes))
 	}

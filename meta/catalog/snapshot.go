@@ -57,6 +57,8 @@ func (s *State) Snapshot() []byte {
 		e.str(m.Address)
 		e.uint(uint64(m.State))
 	}
+	e.int(int64(s.Settings.ReleaseLevel))
+	e.events(s.events)
 	e.uint(s.base)
 	e.str(s.rules.Text())
 	e.text(s.plans)
@@ -95,6 +97,7 @@ func Restore(b []byte) (*State, error) {
 		id := d.Uint()
 		s.metas[id] = Meta{NodeID: d.Int(), Address: d.str(), State: MetaState(d.Uint())}
 	}
+	s.Settings.ReleaseLevel, s.events = d.int32(), d.events()
 	s.base = d.Uint()
 	if text := d.str(); text != "" {
 		var err error
@@ -228,11 +231,13 @@ func putNode(e *encoder, n *Node) {
 	e.int(n.RegisteredUnixSec)
 	e.place(n.Place)
 	e.str(n.Cert)
+	e.int(int64(n.ReleaseLevel))
 }
 
 func getNode(d *decoder) *Node {
 	return &Node{
 		ID: d.Int(), Boot: d.Int(), RPCAddress: d.str(), RaftAddress: d.str(), GossipAddress: d.str(),
 		Version: d.str(), Zone: d.str(), State: NodeState(d.Uint()), RegisteredUnixSec: d.Int(), Place: d.place(), Cert: d.str(),
+		ReleaseLevel: d.int32(),
 	}
 }

@@ -28,6 +28,7 @@ type State struct {
 	purged map[int64]int32 // tables that are no more, number to id
 
 	history []Era
+	events  []Event
 	rules   *auth.Rules // nil: nobody but root may do anything
 	plans   map[string]string
 	modules map[string]string
@@ -57,7 +58,7 @@ func (s *State) Apply(index uint64, c Command) (*State, Result) {
 	next := &State{
 		Index: index + s.base, Version: s.Version, Edited: s.Edited, Settings: s.Settings,
 		tables: maps.Clone(s.tables), names: maps.Clone(s.names), nodes: maps.Clone(s.nodes), metas: s.metas, base: s.base,
-		purged: s.purged, history: s.history, rules: s.rules, plans: s.plans, modules: s.modules, before: s.Index,
+		purged: s.purged, history: s.history, events: s.events, rules: s.rules, plans: s.plans, modules: s.modules, before: s.Index,
 	}
 	r := c.apply(next)
 	next.before = 0
@@ -66,7 +67,7 @@ func (s *State) Apply(index uint64, c Command) (*State, Result) {
 		refused.Index = index + s.base
 		return &refused, r
 	}
-	if c.kind() != kindConfirmLeaders {
+	if unwrap(c).kind() != kindConfirmLeaders {
 		next.Edited = next.Index
 	}
 	return next, r

@@ -84,6 +84,8 @@ type Settings struct {
 	Level       Level
 	NextTableID int32            // ids grow from 1 and are never reused
 	Options     map[string]int64 // what operators changed at run time; absent: the default of the build or its configuration
+
+	ReleaseLevel int32 // that every server knows; see RaiseRelease
 }
 
 // Table is one table. Shared with readers, never changed in place.
@@ -261,6 +263,7 @@ type Node struct {
 	RaftAddress       string
 	GossipAddress     string
 	Version           string
+	ReleaseLevel      int32 // the highest that its build knows
 	Zone              string
 	State             NodeState
 	RegisteredUnixSec int64

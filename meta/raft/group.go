@@ -14,6 +14,7 @@ import (
 
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/notify"
 )
@@ -44,6 +45,10 @@ type Options struct {
 	ReplicaID uint64            // of this server, from 1
 	Members   map[uint64]string // raft addresses of all metas, this one included
 	Join      bool              // this one was added to a running group; the same at every start
+
+	ReleaseLevel int32 // the highest that this server knows
+	// Annotate adds its events to a command that is about to be proposed. May be nil.
+	Annotate func(context.Context, *catalog.State, catalog.Command) catalog.Command
 }
 
 // Group is this server's replica of the catalog.
@@ -57,6 +62,9 @@ type Group struct {
 	changed notify.Signal
 	closing context.CancelFunc
 	eras    sync.WaitGroup // beginEras
+
+	releaseLevel int32
+	annotate     func(context.Context, *catalog.State, catalog.Command) catalog.Command
 }
 
 type leadership struct {
@@ -66,7 +74,7 @@ type leadership struct {
 
 // Open starts the replica. It returns when the local log is replayed, which needs no other server.
 func Open(o Options) (*Group, error) {
-	g := &Group{host: o.Host, self: o.ReplicaID}
+	g := &Group{host: o.Host, self: o.ReplicaID, releaseLevel: o.ReleaseLevel, annotate: o.Annotate}
 	g.state.Store(catalog.New())
 	g.leader.Store(&leadership{})
 	o.Host.Subscribe(ShardID, o.ReplicaID, raft.Events{Leader: g.onLeader, Removed: g.onRemoved, Failed: g.onFailed})
@@ -278,6 +286,13 @@ func remaining(ctx context.Context) time.Duration {
 func (g *Group) Propose(ctx context.Context, c catalog.Command) (catalog.Result, error) {
 	if !g.IsLeader() {
 		return catalog.Result{}, ErrNotLeader
+	}
+	state := g.State()
+	if err := version.Check(c, state.Settings.ReleaseLevel); err != nil {
+		return catalog.Result{Code: code.OperationDisabled, Hint: err.Error()}, nil
+	}
+	if g.annotate != nil {
+		c = g.annotate(ctx, state, c)
 	}
 	return g.propose(ctx, c)
 }

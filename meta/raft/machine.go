@@ -42,7 +42,15 @@ func (m machine) apply(e statemachine.Entry) (next *catalog.State, r catalog.Res
 		return nil, r, err
 	}
 	next, r = m.g.State().Apply(e.Index, c)
-	return next, r, nil
+	return next, r, m.checkRelease(next)
+}
+
+// checkRelease stops a server that was taken back to an older build after its cluster's upgrade was finalized.
+func (m machine) checkRelease(s *catalog.State) error {
+	if s.Settings.ReleaseLevel > m.g.releaseLevel {
+		return fmt.Errorf("the cluster is at release level %d, and this build knows only %d", s.Settings.ReleaseLevel, m.g.releaseLevel)
+	}
+	return nil
 }
 
 // fail ends the replica; an error to the library would end the process.
@@ -63,6 +71,9 @@ func (m machine) RecoverFromSnapshot(r io.Reader, _ []statemachine.SnapshotFile,
 	var s *catalog.State
 	if err == nil {
 		s, err = catalog.Restore(b)
+	}
+	if err == nil {
+		err = m.checkRelease(s)
 	}
 	if err != nil {
 		m.g.fail(fmt.Errorf("snapshot of the catalog: %w", err))

@@ -18,6 +18,7 @@ type Knobs struct {
 	BalanceMoves  int           // of those, how many for balance, 0 = an eighth
 	ShardSize     int64         // bytes beyond which a shard splits, 0 = never
 	ShardWrites   int64         // writes a second for which one splits while processors idle, 0 = never
+	HideContents  bool          // the web console shows no records
 }
 
 // DefaultKnobs are in force where the catalog says nothing; the delay comes from the configuration.
@@ -50,6 +51,17 @@ var options = map[string]Option{
 		func(k *Knobs) *int { return &k.Copies }),
 	"balance_moves": count("replicas moved for balance at once",
 		func(k *Knobs) *int { return &k.BalanceMoves }),
+	"hide_contents": {
+		Help:  "on: the web console neither shows nor changes records, whoever is logged in",
+		parse: parseSwitch, text: func(v int64) string { return switchWords[min(v, 1)] },
+		use: func(k *Knobs, v int64) { k.HideContents = v != 0 },
+		value: func(k Knobs) int64 {
+			if k.HideContents {
+				return 1
+			}
+			return 0
+		},
+	},
 	"shard_size": {
 		Help: "gigabytes beyond which a shard splits by itself, 0 = never",
 		parse: func(text string) (int64, error) {
@@ -74,6 +86,15 @@ func count(help string, field func(*Knobs) *int) Option {
 		use:   func(k *Knobs, v int64) { *field(k) = int(v) },
 		value: func(k Knobs) int64 { return int64(*field(&k)) },
 	}
+}
+
+var switchWords = []string{"off", "on"}
+
+func parseSwitch(text string) (int64, error) {
+	if i := slices.Index(switchWords, text); i >= 0 {
+		return int64(i), nil
+	}
+	return 0, fmt.Errorf("%q is neither on nor off", text)
 }
 
 func parseDelay(text string) (int64, error) {
@@ -123,6 +144,14 @@ func SetOption(name, value string) (*catalog.SetOption, error) {
 	}
 	v, err := o.parse(value)
 	return &catalog.SetOption{Name: name, Value: v}, err
+}
+
+// OptionText is the value that a command sets, as an operator writes it.
+func OptionText(c *catalog.SetOption) string {
+	if o, known := options[c.Name]; known && c.Value >= 0 {
+		return o.text(c.Value)
+	}
+	return "default"
 }
 
 // Text is the value of a setting that is in force.

@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/meta/events"
 	"github.com/arionkv/arion/meta/raft"
 )
 
@@ -86,9 +87,13 @@ func accept[Q, R any, PQ request[Q], PR response[R]](s *Service, c call[Q, R], r
 		reply(c.fail(code.Busy, "the meta server has too much to do"))
 		return
 	}
+	actor := s.actorOf(req)
+	if !mayForward {
+		actor = forwardedActor(req)
+	}
 	go func() {
 		defer s.end()
-		ctx, cancel := context.WithTimeout(s.ctx, c.timeout)
+		ctx, cancel := context.WithTimeout(events.WithActor(s.ctx, actor), c.timeout)
 		defer cancel()
 		reply(answer[Q, R, PQ, PR](ctx, s, c, q, mayForward))
 	}()
@@ -145,7 +150,7 @@ func run[Q, R any, PQ request[Q], PR response[R]](ctx context.Context, s *Servic
 // by a server that does not lead.
 func forward[Q, R any, PQ request[Q], PR response[R]](ctx context.Context, s *Service, c call[Q, R], addr string, q *Q) (*R, bool) {
 	r := PR(new(R))
-	err := s.o.Caller.Call(ctx, addr, c.name+forwarded, PQ(q), r)
+	err := s.o.Caller.Call(ctx, addr, c.name+forwarded, attribute(ctx, PQ(q)), r)
 	switch {
 	case err == nil && r.GetErr().Code() == code.ForwardToOthers:
 		return nil, false

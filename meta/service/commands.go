@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/internal/remotecmd"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/events"
 	"github.com/arionkv/arion/meta/raft"
 	"github.com/arionkv/arion/ops"
 )
@@ -30,11 +31,11 @@ type leaderCommand struct {
 }
 
 func (s *Service) registerCommands(mux *rpc.Mux) {
-	mux.Handle(remoteCommand, func(req *rpc.Request) { s.acceptCommand(req, s.o.Commands.Call) })
+	mux.Handle(remoteCommand, s.acceptCommand)
 	mux.Handle(remoteCommand+forwarded, s.acceptForwarded)
 }
 
-func (s *Service) acceptCommand(req *rpc.Request, call func(name string, args []string) string) {
+func (s *Service) acceptCommand(req *rpc.Request) {
 	q := admin.NewCommand()
 	if !req.DecodeOrFail(q) {
 		return
@@ -44,17 +45,29 @@ func (s *Service) acceptCommand(req *rpc.Request, call func(name string, args []
 		return
 	}
 	e := auth.Event{Remote: req.Remote, Call: audited(q), Want: auth.Command(q.Cmd)}
-	if e.Err = s.o.Guard.May(req.Who(), e.Want, ""); e.Err != nil {
+	e.Err = s.o.Guard.May(req.Who(), e.Want, "")
+	if q.Cmd == hidesContentsCommand && s.o.Guard.MayAnywhere(req.Who(), auth.Read) {
+		e.Err = nil // the console asks for users of single tables, too
+	}
+	if e.Err != nil {
 		s.o.Guard.Audit(req.Who(), e)
 		req.Reply(&base.String{V: "error: " + e.Err.Error()})
 		return
 	}
 	s.background(req, func(context.Context) frame.Message {
-		answer := call(q.Cmd, q.Arguments)
+		answer := s.callAs(s.actorOf(req), q)
 		e.Err = remotecmd.Outcome(answer)
 		s.o.Guard.Audit(req.Who(), e)
 		return &base.String{V: answer}
 	})
+}
+
+// callAs runs a command in somebody's name.
+func (s *Service) callAs(actor string, q *admin.Command) string {
+	if c, known := s.leaderCommands[q.Cmd]; known {
+		return commandText(s.onLeader(events.WithActor(s.ctx, actor), c, q.Arguments))
+	}
+	return s.o.Commands.Call(q.Cmd, q.Arguments)
 }
 
 // acceptForwarded answers with an error in the frame if this server does not lead: the asker looks for the leader again.
@@ -70,7 +83,7 @@ func (s *Service) acceptForwarded(req *rpc.Request) {
 	}
 	go func() {
 		defer s.end()
-		ctx, cancel := context.WithTimeout(s.ctx, writeTimeout)
+		ctx, cancel := context.WithTimeout(events.WithActor(s.ctx, forwardedActor(req)), writeTimeout)
 		defer cancel()
 		text, err := s.here(ctx, c, q.Arguments)
 		if errors.Is(err, raft.ErrNotLeader) {
@@ -93,13 +106,13 @@ func commandText(text string, err error) string {
 func (s *Service) addLeaderCommand(c leaderCommand) {
 	s.leaderCommands[c.name] = c
 	s.o.Commands.Add(remotecmd.Command{Name: c.name, Args: c.args, Help: c.help, Run: func(args []string) (string, error) {
-		return s.onLeader(c, args)
+		return s.onLeader(s.ctx, c, args)
 	}})
 }
 
 // onLeader finds the leader, which may be this server, and has the command carried out there.
-func (s *Service) onLeader(c leaderCommand, args []string) (string, error) {
-	ctx, cancel := context.WithTimeout(s.ctx, writeTimeout)
+func (s *Service) onLeader(ctx context.Context, c leaderCommand, args []string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	failure := errors.New("no meta server leads")
 	for {
@@ -112,7 +125,7 @@ func (s *Service) onLeader(c leaderCommand, args []string) (string, error) {
 			}
 		} else if addr != "" {
 			answer := &base.String{}
-			err := s.o.Caller.Call(ctx, addr, remoteCommand+forwarded, &admin.Command{Cmd: c.name, Arguments: args}, answer)
+			err := s.o.Caller.Call(ctx, addr, remoteCommand+forwarded, attribute(ctx, &admin.Command{Cmd: c.name, Arguments: args}), answer)
 			if err == nil {
 				return unwrap(answer.V)
 			}

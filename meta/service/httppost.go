@@ -7,7 +7,9 @@ import (
 	"net/http"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/meta/events"
 	"github.com/arionkv/arion/meta/raft"
 )
 
@@ -31,7 +33,7 @@ func (s *Service) servePost(w http.ResponseWriter, r *http.Request, do func(cont
 		http.Error(w, "the body is no JSON object", http.StatusBadRequest)
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), writeTimeout)
+	ctx, cancel := context.WithTimeout(events.WithActor(r.Context(), actorName(node.UserOf(r), r.RemoteAddr)), writeTimeout)
 	defer cancel()
 	c, hint, err := do(ctx, body)
 	switch {

@@ -156,6 +156,7 @@ func desiredState(state *catalog.State, q *arion.SyncRequest) *arion.SyncRespons
 	}
 	r.Rules = state.Rules().Text()
 	r.Modules = state.Modules()
+	r.ReleaseLevel = state.Settings.ReleaseLevel
 	r.Tables, r.Replicas, r.Nodes = reconcile.Desired(state, q.Node.NodeID)
 	return r
 }

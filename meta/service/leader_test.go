@@ -117,7 +117,7 @@ func (l *leader) report(silent ...int64) {
 func (l *leader) run(name string, args ...string) (string, error) {
 	c, known := l.leaderCommands[name]
 	require.True(l.t, known, name)
-	return l.onLeader(c, args)
+	return l.onLeader(l.ctx, c, args)
 }
 
 // The Group.

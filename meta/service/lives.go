@@ -74,7 +74,7 @@ func (s *Service) registration(q *arion.SyncRequest) catalog.Node {
 	e := q.Node
 	return catalog.Node{
 		ID: e.NodeID, Boot: e.Boot, RPCAddress: e.RPCAddress, RaftAddress: e.RaftAddress, GossipAddress: e.GossipAddress,
-		Version: e.Version, Zone: e.Zone, RegisteredUnixSec: s.o.Now().Unix(), Place: identity.Place{Life: e.Life, Log: uint64(q.Log)},
+		Version: e.Version, ReleaseLevel: e.ReleaseLevel, Zone: e.Zone, RegisteredUnixSec: s.o.Now().Unix(), Place: identity.Place{Life: e.Life, Log: uint64(q.Log)},
 	}
 }
 

@@ -26,6 +26,10 @@ func (s *Service) addOperations() {
 		{"repair.status", "", "shards that are not as they should be, and what is done about it", s.repairStatus},
 		{"catalog.merge", "[ADDR...] [yes]", "take what replica servers know into the catalog, which has lost it; without an address those that are refused", s.mergeAsked},
 		{"shard.recover", "all|TABLE|TABLE.SHARD [yes]", "form shards anew that lost their majority for good, from the best replica left; may lose writes", s.recover},
+		{"event.list", "", "the cluster's timeline as JSON, newest first", listEvents},
+		{"upgrade.status", "", "version and release level of every server", s.upgradeStatus},
+		{"upgrade.finalize", "", "raise the release level to what all servers know; none can go back afterwards", s.finalizeUpgrade},
+		{hidesContentsCommand, "", "whether the setting hide_contents is on", s.hidesContents},
 		{"balance.plan", "", "what level lively would move, without moving it", s.balancePlan},
 	} {
 		s.addLeaderCommand(c)

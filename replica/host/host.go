@@ -110,6 +110,8 @@ type Options struct {
 
 // Host owns the replicas of a node.
 type Host struct {
+	releaseLevel atomic.Int32
+
 	o    Options
 	log  *logrus.Entry
 	link metaLink
@@ -405,12 +407,16 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 		h.Poke() // whoever made the change waits to hear that it is known here
 	}
 	h.version = resp.Version
+	h.releaseLevel.Store(resp.ReleaseLevel)
 	h.acceptRules(resp.Rules)
 	h.modules.Store(new(resp.Modules))
 	h.o.Learn(resp.Place.ClusterID, resp.Nodes)
 	h.acceptTablesLocked(resp.Tables)
 	h.acceptAssignmentsLocked(resp.Replicas)
 }
+
+// ReleaseLevel is what every server of the cluster knows; 0 before a meta server has told.
+func (h *Host) ReleaseLevel() int32 { return h.releaseLevel.Load() }
 
 // acceptRules goes over to other rules. Some that cannot be read leave those before.
 func (h *Host) acceptRules(text string) {

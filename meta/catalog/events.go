@@ -1,0 +1,94 @@
+package catalog
+
+import "slices"
+
+// EventsPerKind are kept. The limit is by kind so that a thousand moved replicas do not push out the failure that caused them.
+const EventsPerKind = 200
+
+// Event is a line of the cluster's timeline. The proposer writes it, so builds may differ in their wording and still agree on
+// the state.
+type Event struct {
+	UnixMS  int64
+	Kind    string
+	Warning bool
+	Subject string // a table's name, a server's address, a user, or "cluster"
+	Text    string
+	By      string // who asked for it; empty: the cluster acted by itself
+}
+
+// WithEvents is a command whose events enter the timeline if it succeeds. Both are one log entry: there is no change without
+// its event, and no event without its change.
+type WithEvents struct {
+	Command Command // not itself a WithEvents
+	Events  []Event
+}
+
+func (*WithEvents) kind() kind { return kindWithEvents }
+
+func (c *WithEvents) put(e *encoder) {
+	e.events(c.Events)
+	e.buf = append(e.buf, byte(c.Command.kind()))
+	c.Command.put(e)
+}
+
+func (c *WithEvents) get(d *decoder) {
+	c.Events = d.events()
+	k := kind(d.Byte())
+	if c.Command = newCommand(k); c.Command == nil || k == kindWithEvents {
+		d.Fail("kind of the command with events")
+		return
+	}
+	c.Command.get(d)
+}
+
+func (c *WithEvents) apply(s *State) Result {
+	r := c.Command.apply(s)
+	s.events = newest(slices.Concat(s.events, c.Events))
+	return r
+}
+
+// unwrap returns the command that changes the catalog.
+func unwrap(c Command) Command {
+	if w, ok := c.(*WithEvents); ok {
+		return w.Command
+	}
+	return c
+}
+
+// newest keeps the last EventsPerKind of each kind, in place.
+func newest(all []Event) []Event {
+	left := map[string]int{}
+	for _, e := range all {
+		left[e.Kind]++
+	}
+	kept := all[:0]
+	for _, e := range all {
+		if left[e.Kind] <= EventsPerKind {
+			kept = append(kept, e)
+		}
+		left[e.Kind]--
+	}
+	return kept
+}
+
+// Events returns the timeline in the order of the log. Do not change it.
+func (s *State) Events() []Event { return s.events }
+
+func (e *encoder) events(list []Event) {
+	e.uint(uint64(len(list)))
+	for _, v := range list {
+		e.int(v.UnixMS)
+		e.str(v.Kind)
+		e.bool(v.Warning)
+		e.str(v.Subject)
+		e.str(v.Text)
+		e.str(v.By)
+	}
+}
+
+func (d *decoder) events() (list []Event) {
+	for n := d.Count(6); n > 0 && d.OK(); n-- {
+		list = append(list, Event{UnixMS: d.Int(), Kind: d.str(), Warning: d.bool(), Subject: d.str(), Text: d.str(), By: d.str()})
+	}
+	return list
+}

@@ -1,0 +1,68 @@
+package events
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+func TestTimeline(t *testing.T) {
+	node := func(id int64, addr, version string) catalog.Command {
+		return &catalog.RegisterNode{Node: catalog.Node{ID: id, RPCAddress: addr, Version: version}}
+	}
+	set := func(name, value string) catalog.Command {
+		return &catalog.UpdateEnvs{Name: "users", Op: catalog.EnvSet, Keys: []string{name}, Values: []string{value}}
+	}
+	leads := func(term, replica int64) catalog.Command {
+		return &catalog.ConfirmLeaders{Events: []catalog.LeaderEvent{{TableID: 1, Term: term, ReplicaID: replica}}}
+	}
+	s := catalog.New()
+	for _, step := range []struct {
+		command catalog.Command
+		want    string
+	}{
+		{node(1, "a", "1"), "a joined with version 1"},
+		{node(1, "a", "2"), "a restarted with version 2 (was 1)"},
+		{node(2, "b", "2"), "b joined with version 2"},
+		{&catalog.CreateTable{Name: "users", Number: catalog.DrawNumber(), PartitionCount: 1, ReplicaCount: 1, Placement: [][]int64{{1}}}, "users created with replica count 1"},
+		{&catalog.TableReady{TableID: 1}, ""},
+		{leads(1, 1), ""},
+		{set("default_ttl", "60"), "users default_ttl set to 60 (was not set)"},
+		{set("default_ttl", "60"), ""},
+		{&catalog.UpdateEnvs{Name: "users", Op: catalog.EnvClear}, "users default_ttl removed (was 60)"},
+		{set("to", "s3://key:secret@bucket"), "users to set to [hidden] (was not set)"},
+		{set("long", strings.Repeat("€", 99)), "users long set to " + strings.Repeat("€", 33) + "… (was not set)"},
+		{&catalog.NoteAway{NodeID: 1, UnixSec: 700}, "a stopped answering"},
+		{&catalog.AddReplica{TableID: 1, NodeID: 2, Replaces: 1, Why: catalog.ForRepair}, "users shard 1.0: copying a replica to b (repair: a has been away for 5m0s)"},
+		{&catalog.PromoteReplica{TableID: 1, ReplicaID: 2}, "users shard 1.0: the replica on b has caught up"},
+		{leads(2, 2), "b took over from a as leader of 1.0"},
+		{&catalog.RemoveReplica{TableID: 1, ReplicaID: 1}, "users shard 1.0: removed the replica on a"},
+		{&catalog.NoteAway{NodeID: 1}, "a is back after 5m0s"},
+		{&catalog.SetOption{Name: "replica_repair_delay", Value: int64(time.Minute)}, "cluster replica_repair_delay set to 1m0s"},
+		{&catalog.ChangeAccess{Change: auth.Change{Do: auth.DoGrant, User: "bob", Role: "reader", Tables: "*"}}, "cluster access rules changed: grant"},
+		{&catalog.DropTable{Name: "other", SuccessIfNotExist: true}, ""},
+		{&catalog.DropTable{Name: "users"}, "users dropped"},
+	} {
+		next, r := s.Apply(s.Index+1, Attach(WithActor(t.Context(), "ada"), s, step.command, time.Unix(1000, 0)))
+		require.Equal(t, code.OK, r.Code, r.Hint)
+		got := ""
+		for _, e := range next.Events()[len(s.Events()):] {
+			got += e.Subject + " " + e.Text
+			require.Equal(t, "ada", e.By)
+		}
+		require.Equal(t, step.want, got)
+		s = next
+
+		require.NotPanics(t, func() {
+			Attach(t.Context(), catalog.New(), step.command, time.Time{})
+			Attach(t.Context(), s, reflect.New(reflect.TypeOf(step.command).Elem()).Interface().(catalog.Command), time.Time{})
+		}, "a command may name what is not there")
+	}
+}

@@ -1,0 +1,81 @@
+package service
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net"
+	"slices"
+	"strconv"
+
+	"github.com/apache/thrift/lib/go/thrift"
+
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/events"
+	"github.com/arionkv/arion/ops"
+)
+
+func listEvents(_ context.Context, state *catalog.State, _ []string) (string, error) {
+	list := []ops.Event{}
+	for _, e := range slices.Backward(state.Events()) {
+		list = append(list, ops.Event(e))
+	}
+	text, err := json.Marshal(list)
+	return string(text), err
+}
+
+const hidesContentsCommand = "console.hides-contents"
+
+func (s *Service) hidesContents(_ context.Context, state *catalog.State, _ []string) (string, error) {
+	return strconv.FormatBool(s.o.Knobs.With(state).HideContents), nil
+}
+
+// actorOf names the sender of a request for the timeline.
+func (s *Service) actorOf(req *rpc.Request) string {
+	return actorName(s.o.Guard.Name(req.Who()), req.Remote)
+}
+
+func actorName(user, remote string) string {
+	if host, _, err := net.SplitHostPort(remote); err == nil {
+		return user + "@" + host
+	}
+	return user
+}
+
+// actorField is a Thrift field id that no request uses, so that generated code skips it.
+const actorField = 32000
+
+// attributed is a request that one meta server passes on to the leader, with the actor as an additional first field.
+type attributed struct {
+	request frame.Message
+	actor   string
+}
+
+func attribute(ctx context.Context, request frame.Message) frame.Message {
+	if actor := events.Actor(ctx); actor != "" {
+		return &attributed{request, actor}
+	}
+	return request
+}
+
+// forwardedActor is only for calls that nobody but a meta server may make: a client could name anybody.
+func forwardedActor(req *rpc.Request) string {
+	var a attributed
+	_ = req.Decode(&a) // without the field there is no actor
+	return a.actor
+}
+
+func (a *attributed) Write(ctx context.Context, p thrift.TProtocol) error {
+	return errors.Join(p.WriteFieldBegin(ctx, "actor", thrift.STRING, actorField), p.WriteString(ctx, a.actor), a.request.Write(ctx, p))
+}
+
+// Read takes the actor alone.
+func (a *attributed) Read(ctx context.Context, p thrift.TProtocol) error {
+	_, kind, id, err := p.ReadFieldBegin(ctx)
+	if err == nil && kind == thrift.STRING && id == actorField {
+		a.actor, err = p.ReadString(ctx)
+	}
+	return err
+}

@@ -1,0 +1,96 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// build is what one server runs.
+type build struct {
+	address, role, version string
+	level                  int32
+	answers                bool
+}
+
+// builds lists every server. Replica servers register their build in the catalog; meta servers are asked.
+func (s *Service) builds(ctx context.Context, state *catalog.State) []build {
+	ctx, cancel := context.WithTimeout(ctx, whoTimeout)
+	defer cancel()
+	ids := slices.AppendSeq(s.o.Group.Members(), maps.Keys(state.LiveMetas()))
+	slices.Sort(ids)
+	ids = slices.Compact(ids)
+	all := make([]build, len(ids))
+	var asking sync.WaitGroup
+	for i, id := range ids {
+		asking.Go(func() { all[i] = s.metaBuild(ctx, s.o.Address(id)) })
+	}
+	asking.Wait()
+	for _, n := range state.Nodes() {
+		if n.State != catalog.NodeReplaced {
+			all = append(all, build{n.RPCAddress, "replica", n.Version, n.ReleaseLevel, s.o.Tracker.Alive(n.ID)})
+		}
+	}
+	return all
+}
+
+func (s *Service) metaBuild(ctx context.Context, address string) build {
+	r := arion.NewStatusResponse()
+	if err := s.o.Caller.Call(ctx, address, frame.RPCArionStatus, arion.NewStatusRequest(), r); err != nil || r.Node == nil {
+		return build{address: address, role: "meta"}
+	}
+	return build{address, "meta", r.Node.Version, r.Node.ReleaseLevel, true}
+}
+
+// target is the highest level that any server knows. The error names those that keep the cluster from it.
+func target(all []build) (level int32, err error) {
+	for _, b := range all {
+		level = max(level, b.level)
+	}
+	var behind []string
+	for _, b := range all {
+		switch {
+		case !b.answers:
+			behind = append(behind, b.address+" does not answer")
+		case b.level < level:
+			behind = append(behind, fmt.Sprintf("%s knows only level %d", b.address, b.level))
+		}
+	}
+	if len(behind) > 0 {
+		err = fmt.Errorf("release level %d must wait: %s; start each with the new release, or remove it from the cluster", level, strings.Join(behind, ", "))
+	}
+	return level, err
+}
+
+func (s *Service) upgradeStatus(ctx context.Context, state *catalog.State, _ []string) (string, error) {
+	rows := [][]string{{"address", "role", "alive", "version", "knows_level", "cluster_level"}}
+	for _, b := range s.builds(ctx, state) {
+		knows := "-"
+		if b.version != "" {
+			knows = fmt.Sprint(b.level)
+		}
+		rows = append(rows, []string{b.address, b.role, fmt.Sprint(b.answers), orDash(b.version), knows, fmt.Sprint(state.Settings.ReleaseLevel)})
+	}
+	return lines(rows), nil
+}
+
+func (s *Service) finalizeUpgrade(ctx context.Context, state *catalog.State, _ []string) (string, error) {
+	level, err := target(s.builds(ctx, state))
+	if level <= state.Settings.ReleaseLevel {
+		return fmt.Sprintf("nothing to finalize: the release level is %d, and no server reports a higher one", state.Settings.ReleaseLevel), nil
+	}
+	if err == nil {
+		_, err = s.commit(ctx, &catalog.RaiseRelease{Level: level})
+	}
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("the release level is now %d", level), nil
+}
