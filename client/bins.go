@@ -67,6 +67,8 @@ type BinWrite struct {
 	TTL     time.Duration // 0 = as the table has it, negative = for ever
 	Replace bool          // bins that are not named go
 	Remove  bool          // the record goes
+	// IfGeneration, unless nil, is what the record must have, else ErrVersion; 0 = it must not exist.
+	IfGeneration *uint16
 }
 
 // Operate carries out operations on a record, all or none, and returns what they return. It only
@@ -92,6 +94,9 @@ func (b *Bins) operation(r *BinRecord, ops []bins.Op, w BinWrite) aerospike.Mess
 	m.OpCount = uint16(len(ops))
 	if w.Remove {
 		m.Info2 |= aerospike.Info2Write | aerospike.Info2Delete
+	}
+	if g := w.IfGeneration; g != nil {
+		m.Info2, m.Generation = m.Info2|aerospike.Info2GenerationEqual, uint32(*g)
 	}
 	if w.Replace {
 		m.Info3 |= aerospike.Info3CreateOrReplace
@@ -271,7 +276,7 @@ const (
 var binKinds = map[uint8]error{
 	aerospike.ServerError: ErrServer, aerospike.NotFound: ErrNotFound, aerospike.OutOfSpace: ErrDiskFull, aerospike.Timeout: ErrTimeout,
 	aerospike.Forbidden: ErrDisabled, aerospike.Unavailable: ErrUnavailable, aerospike.TooBig: ErrTooLarge,
-	aerospike.Overload: ErrBusy, aerospike.RoleViolation: ErrDenied, notAuthenticated: ErrDenied,
+	aerospike.Overload: ErrBusy, aerospike.RoleViolation: ErrDenied, notAuthenticated: ErrDenied, aerospike.WrongGeneration: ErrVersion,
 	txn.Blocked: ErrConflict, txn.VersionMismatch: ErrConflict, txn.Expired: ErrTxnExpired, txn.Aborted: ErrTxnExpired, txn.TooManyWrites: ErrTooLarge,
 }
 

@@ -96,6 +96,7 @@ type call struct {
 	start    wheel.Time
 	deadline wheel.Time
 	size     int64 // what the limiter was charged
+	span     *Span // nil = not traced
 
 	mu     sync.Mutex
 	state  callState
@@ -148,6 +149,9 @@ func (c *call) begin(ctx context.Context, watch, force bool) {
 	cl := c.t.c
 	c.timer.Wake = c
 	c.placed = -1
+	if h := cl.cfg.hooks.trace; h != nil {
+		c.span = h.StartSpan(ctx, c.op.name, c.t.name)
+	}
 	c.start = cl.wheel.Now()
 	c.deadline = c.start + wheel.Time(cl.cfg.timeouts.of(c.op.class))
 	if at, ok := ctx.Deadline(); ok {
@@ -244,8 +248,12 @@ func (c *call) sendLocked(now wheel.Time) error {
 		return err
 	}
 	frame.SetRoute(c.frame, c.address(now))
+	request := c.frame
+	if c.span != nil {
+		request = frame.AppendTraced(nil, c.frame, c.address(now), c.span.parent())
+	}
 	c.attempts++
-	seq, err := cn.Send(c.frame, c, c.attempts, now)
+	seq, err := cn.Send(request, c, c.attempts, now)
 	if err != nil {
 		return err
 	}
@@ -584,7 +592,7 @@ func (c *call) finishAndUnlock(body []byte, err *Error) {
 
 func (c *call) report(body []byte, err *Error) {
 	hooks := c.t.c.cfg.hooks.call
-	if len(hooks) == 0 {
+	if len(hooks) == 0 && c.span == nil {
 		return
 	}
 	took := time.Duration(c.t.c.wheel.Now() - c.start)
@@ -597,6 +605,9 @@ func (c *call) report(body []byte, err *Error) {
 	}
 	for _, h := range hooks {
 		h.OnCall(e)
+	}
+	if c.span != nil {
+		c.span.End(e)
 	}
 }
 

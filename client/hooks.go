@@ -1,9 +1,12 @@
 package client
 
 import (
+	"context"
+	"slices"
 	"time"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
 // Level of a log line.
@@ -27,8 +30,7 @@ type Logger interface {
 // interfaces below. Hooks run on the client's own goroutines and must not block.
 type Hook any
 
-// CallHook is told about every finished call: the place for latency metrics and
-// tracing.
+// CallHook is told about every finished call: the place for latency metrics.
 type CallHook interface{ OnCall(CallEvent) }
 
 // CallEvent describes a finished call.
@@ -42,6 +44,24 @@ type CallEvent struct {
 	Duration  time.Duration
 	Index     int64 // raft log index of a write; 0 if the server did not say
 	Err       error // nil or *Error; status errors such as ErrNotFound are not included
+}
+
+// TraceHook is asked at the start of every call on records, with the caller's context. It
+// returns nil for one that is not to be traced. A client has one at most; package otelhook
+// has that for OpenTelemetry.
+type TraceHook interface {
+	StartSpan(ctx context.Context, op, table string) *Span
+}
+
+// Span is a call that is traced. The server is told its ids.
+type Span struct {
+	TraceID [16]byte
+	SpanID  [8]byte
+	End     func(CallEvent) // called once
+}
+
+func (s *Span) parent() *frame.TraceParent {
+	return (*frame.TraceParent)(slices.Concat(s.TraceID[:], s.SpanID[:]))
 }
 
 // RetryHook is told when a call is to be sent again.
@@ -81,6 +101,7 @@ type RouteHook interface {
 // hooks sorts the hooks by kind once, so that a call pays for those it has.
 type hooks struct {
 	log     Logger
+	trace   TraceHook
 	call    []CallHook
 	retry   []RetryHook
 	hedge   []HedgeHook
@@ -90,6 +111,9 @@ type hooks struct {
 }
 
 func (h *hooks) add(hook Hook) {
+	if x, ok := hook.(TraceHook); ok {
+		h.trace = x
+	}
 	if x, ok := hook.(CallHook); ok {
 		h.call = append(h.call, x)
 	}

@@ -83,8 +83,9 @@ func leads(r *arion.ReplicaReport) bool {
 type Table struct {
 	ID         int32
 	Name       string
-	Partitions int // by which clients address it
-	Replicas   int // wanted of each shard
+	Model      string // records, ordered or bins
+	Partitions int    // by which clients address it
+	Replicas   int    // wanted of each shard
 	Places     []Place
 	PlacesErr  error // why they are not known
 }

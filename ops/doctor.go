@@ -66,7 +66,10 @@ func Findings(before, now *Cluster) []Finding {
 		d.shardClocks()
 		d.metaCalls()
 		d.logSyncs()
+		d.slowNodes("read")
+		d.slowNodes("write")
 		d.versions()
+		d.upgrade()
 	}
 	// As long as nodes do not obey, or have yet to report, shards seem worse than
 	// they are.
@@ -405,11 +408,11 @@ func (d *doctor) shards() {
 		}
 		if len(leaderless) > 0 {
 			d.find(Critical, subject, "shards have no leader: they neither read nor write",
-				fmt.Sprintf("%d of %d: %s", len(leaderless), len(t.Places), some(leaderless)), "cluster status; ddd_diagnose")
+				fmt.Sprintf("%d of %d: shard %s", len(leaderless), len(t.Places), some(leaderless)), "cluster status; ddd_diagnose")
 		}
 		if len(missing) > 0 {
 			d.find(Warning, subject, "shards miss replicas",
-				fmt.Sprintf("%d of %d: %s", len(missing), len(t.Places), some(missing)), "cluster status")
+				fmt.Sprintf("%d of %d: shard %s", len(missing), len(t.Places), some(missing)), "cluster status")
 		}
 		if n := len(t.Places); d.now.Shards != nil && n > 1 && n >= t.Partitions {
 			d.find(Note, subject, "its shards cannot be split: each holds a single partition", fmt.Sprintf("%d shards, %d partitions", n, t.Partitions), "table double "+t.Name)

@@ -129,12 +129,12 @@ func TestFindings(t *testing.T) {
 		{"places not known", func(c *Cluster) { c.Tables[0].Places, c.Tables[0].PlacesErr = nil, silent }, []string{
 			"critical|table temp|its shards cannot be found|no answer"}},
 		{"as many shards as partitions", func(c *Cluster) { c.Shards, c.Tables[0].Partitions = make([]Shard, 4), 4 }, []string{"note|table temp|its shards cannot be split|4 shards, 4 partitions"}},
-		{"no leader", func(c *Cluster) { c.Tables[0].Places[3].Leader = "" }, []string{"critical|table temp|shards have no leader|1 of 4: 3"}},
+		{"no leader", func(c *Cluster) { c.Tables[0].Places[3].Leader = "" }, []string{"critical|table temp|shards have no leader|1 of 4: shard 3"}},
 		{"missing replicas", func(c *Cluster) {
 			for i := range 2 {
 				c.Tables[0].Places[i].Followers = c.Tables[0].Places[i].Followers[:1]
 			}
-		}, []string{"warning|table temp|shards miss replicas|2 of 4: 0, 1"}},
+		}, []string{"warning|table temp|shards miss replicas|2 of 4: shard 0, 1"}},
 		{"few replicas", func(c *Cluster) { c.Tables[0].Replicas = 1 }, []string{"note|table temp|it does not bear the loss of a node|1 replicas"}},
 		{"failed replicas", func(c *Cluster) {
 			c.Nodes[1].Replicas[0].Error, c.Nodes[1].Replicas[3].Error = "block 7 is damaged", "block 7 is damaged"

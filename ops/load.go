@@ -11,7 +11,7 @@ import (
 // The operations on records, as servers count them.
 var (
 	reads  = []string{"get", "multi_get", "batch_get", "sortkey_count", "ttl"}
-	writes = []string{"put", "multi_put", "remove", "multi_remove", "incr", "check_and_set", "check_and_mutate"}
+	writes = []string{"put", "multi_put", "remove", "multi_remove", "incr", "check_and_set", "check_and_mutate", "txn", "operate"}
 	scans  = []string{"get_scanner", "scan"}
 )
 
@@ -58,6 +58,15 @@ func nodeLoad(before, now metrics.Set) NodeLoad {
 		ReadP99: p99(before, now, reads), WriteP99: p99(before, now, writes),
 		CPU:    metrics.Rate(before, now, "process_cpu_seconds_total"),
 		Memory: math.NaN(),
+	}
+	if now.Has(durations + "_count") { // the calls above are only those of Pegasus's protocol
+		l.Load = loadOf(func(operations []string) (sum float64) {
+			for _, op := range operations {
+				sum += metrics.Rate(before, now, "arion_replica_requests_total", "operation", op)
+			}
+			return sum
+		})
+		l.ReadP99, l.WriteP99 = quantileOf(0.99, before, now, "read"), quantileOf(0.99, before, now, "write")
 	}
 	if !now.At.IsZero() {
 		l.Memory = now.Sum("process_resident_memory_bytes")

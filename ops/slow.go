@@ -13,3 +13,11 @@ type SlowRequest struct {
 	Client    string  `json:"client"`
 	Node      string  `json:"-"`
 }
+
+// HotClient is a machine that sends many of a shard's requests, as its server tells it as JSON.
+type HotClient struct {
+	Shard    string  `json:"shard"`
+	Client   string  `json:"client"`
+	Share    float64 `json:"share"`
+	Requests float64 `json:"recent_requests"` // estimated from a sample
+}

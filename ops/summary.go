@@ -18,6 +18,7 @@ func Summary(now *Cluster, found []Finding) string {
 	}
 	// What is found of a cluster has a subject of its own.
 	text := strings.TrimPrefix(worst[0].Subject+": "+worst[0].What, "cluster: ")
+	text = strings.Replace(text, ": it ", " ", 1) // "node A: it is not alive" as one clause
 	if more := len(worst) - 1; more > 0 {
 		text += fmt.Sprintf(", and %s more", plural(more, "finding"))
 	}

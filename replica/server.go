@@ -27,6 +27,7 @@ import (
 	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/internal/tracing"
 	"github.com/arionkv/arion/replica/archive"
 	"github.com/arionkv/arion/replica/bulkload"
 	"github.com/arionkv/arion/replica/compact"
@@ -72,6 +73,7 @@ type Server struct {
 	throttle *throttle.Keeper
 	console  *console.Console
 	gate     *gate.Gate
+	tracer   *tracing.Tracer // nil = off
 	rpc      *listen.Server
 	served   chan error
 	self     int64      // id of the node
@@ -82,7 +84,7 @@ type Server struct {
 
 // Open starts a replica server and returns once it listens. It need not have
 // found a meta server by then; Ready tells.
-func Open(_ context.Context, cfg *config.Config, deps Deps) (_ *Server, err error) {
+func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err error) {
 	n, err := node.New(cfg, deps.Deps)
 	if err != nil {
 		return nil, err
@@ -98,6 +100,9 @@ func Open(_ context.Context, cfg *config.Config, deps Deps) (_ *Server, err erro
 	// nothing on disk has been touched yet.
 	if s.listener, err = net.Listen("tcp", cfg.RPC.Listen); err != nil {
 		return nil, fmt.Errorf("rpc port: %w", err)
+	}
+	if s.tracer, err = tracing.FromEnvironment(ctx, cfg.RPCAddress()); err != nil {
+		return nil, err
 	}
 	id, err := identity.Open(cfg.Node.Dir, identity.RoleReplica, cfg.Node.Cluster)
 	if err != nil {
@@ -195,7 +200,7 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	s.openConsole(deps)
 	commands := s.commands()
 	s.node.OpenGuard(s.host.Rules)
-	s.gate = gate.New(gate.Options{Host: s.host, Guard: s.node.Guard, Log: deps.Log.WithField("component", "gate"), Registerer: deps.Registry})
+	s.gate = gate.New(gate.Options{Host: s.host, Tracer: s.tracer, Guard: s.node.Guard, Log: deps.Log.WithField("component", "gate"), Registerer: deps.Registry})
 	commands.Add(s.gate.SlowLog())
 	mux := rpc.NewMux()
 	pegasus.NewRecords(s.gate, endpoint.RPCAddress).Register(mux)
@@ -254,6 +259,7 @@ func (s *Server) Close(ctx context.Context) error {
 	if s.gate != nil {
 		s.gate.Close()
 	}
+	s.tracer.Close()
 	if s.saver != nil {
 		s.saver.Close()
 	}

@@ -59,8 +59,8 @@ func TestDoctorFinds(t *testing.T) {
 				st.cluster.Node(1).Addr() + "  waits: it started with an empty directory"
 		}, []string{"critical: node 127.0.0.1:9: it is refused, keeps 8 replicas", "evidence: this catalog is an older copy: it ends earlier", "bring the right meta servers back",
 			"warning: node <2>: it started empty and is given nothing yet", "node replace <2>"}, command.ExitFailed},
-		{"missing replicas", func(st *stage, _ *world) { st.run(t, "table replicas temp 5") }, []string{"warning: table temp: shards miss replicas", "8 of 8: 0, 1, 2, 3, 4, 5, 6, 7", "cluster status"}, 0},
-		{"leaderless shard", func(st *stage, _ *world) { st.cluster.SetLeader("temp", 5, -1) }, []string{"critical: table temp: shards have no leader", "1 of 8: 5", "ddd_diagnose"}, command.ExitFailed},
+		{"missing replicas", func(st *stage, _ *world) { st.run(t, "table replicas temp 5") }, []string{"warning: table temp: shards miss replicas", "8 of 8: shard 0, 1, 2, 3, 4, 5, 6, 7", "cluster status"}, 0},
+		{"leaderless shard", func(st *stage, _ *world) { st.cluster.SetLeader("temp", 5, -1) }, []string{"critical: table temp: shards have no leader", "1 of 8: shard 5", "ddd_diagnose"}, command.ExitFailed},
 		{"hot for reads", at(0, hot("read")), []string{"warning: shard 1.3: it is hot: it takes far more reads", "reads/s, the others", "hot_keys temp.3; if there are many, shard split temp.3"}, 0},
 		{"hot for writes", at(0, hot("write")), []string{"far more writes", "hot_keys temp.3"}, 0},
 		{"failed replica", func(_ *stage, w *world) {

@@ -5,6 +5,7 @@ const (
 	OK                uint8 = 0
 	ServerError       uint8 = 1
 	NotFound          uint8 = 2
+	WrongGeneration   uint8 = 3
 	Parameter         uint8 = 4
 	Timeout           uint8 = 9 // clients may repeat the request
 	Forbidden         uint8 = 10

@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/metrics"
 )
@@ -35,7 +36,7 @@ func Look(ctx context.Context, a *admin.Admin, want Detail) (*ops.Cluster, error
 	c := &ops.Cluster{At: time.Now(), Nodes: nodes}
 	tables, err := a.ListTables(ctx, admin.StatusAvailable)
 	for _, t := range tables {
-		c.Tables = append(c.Tables, ops.Table{ID: t.ID, Name: t.Name, Partitions: t.Partitions, Replicas: t.Replicas})
+		c.Tables = append(c.Tables, ops.Table{ID: t.ID, Name: t.Name, Model: cmp.Or(t.Envs[setting.ModelName], "records"), Partitions: t.Partitions, Replicas: t.Replicas})
 	}
 	return c, err
 }

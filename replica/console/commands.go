@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/compact"
 	"github.com/arionkv/arion/replica/hotkey"
+	"github.com/arionkv/arion/replica/load"
 )
 
 func (c *Console) queryCompact(args []string) (string, error) {
@@ -88,6 +89,21 @@ func (c *Console) hotKeys(args []string) (string, error) {
 		}
 	}
 	text, err := json.MarshalIndent(lines, "", "  ")
+	return string(text), err
+}
+
+func (c *Console) hotClients(args []string) (string, error) {
+	replicas, err := c.replicas(args)
+	if err != nil {
+		return "", err
+	}
+	clients := []ops.HotClient{}
+	for _, r := range replicas {
+		for _, k := range r.Load.Clients.Top(hotKeysShown, c.now().Unix()) {
+			clients = append(clients, ops.HotClient{Shard: r.Name(), Client: string(k.Key), Share: k.Share, Requests: k.Count * load.ClientSample})
+		}
+	}
+	text, err := json.Marshal(clients)
 	return string(text), err
 }
 

@@ -52,6 +52,7 @@ func (c *Console) Register(r *remotecmd.Registry) {
 		{Name: "reset-log-start-level", Args: "[debug|info|warning|error]", Help: "change the log level; without one, back to the configured", Run: c.resetLogLevel},
 		{Name: "replica.query-compact", Args: "[table[.shard]...]", Help: "state of manual compactions", Run: c.queryCompact},
 		{Name: "replica.query-app-envs", Args: "[table[.shard]...]", Help: "envs in force, per replica", Run: c.queryEnvs},
+		{Name: "replica.hot-clients", Args: "[table[.shard]...]", Help: "machines that sent most requests in the last seconds, per replica", Run: c.hotClients},
 		{Name: "replica.hot-keys", Args: "[table[.shard]...]", Help: "hottest hash keys of the last seconds, per replica", Run: c.hotKeys},
 		{Name: "replica.bulk-loads", Args: "", Help: "how far the shards led here are with their bulk loads", Run: c.bulkLoads},
 		{Name: "replica.duplications", Args: "", Help: "how far the shards led here are that are sent to other clusters", Run: c.duplications},

@@ -22,6 +22,7 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/remotecmd"
+	"github.com/arionkv/arion/internal/tracing"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/host"
 )
@@ -30,11 +31,12 @@ import (
 // rest are counted.
 const slowLogInterval = time.Second
 
-// Options of a Gate. All fields are needed but Guard, without which everybody may do
+// Options of a Gate. All fields are needed but Tracer, and Guard, without which everybody may do
 // everything.
 type Options struct {
 	Host       *host.Host
 	Guard      *auth.Guard
+	Tracer     *tracing.Tracer // nil = no traces
 	Log        *logrus.Entry
 	Registerer prometheus.Registerer
 }
@@ -43,6 +45,7 @@ type Options struct {
 type Gate struct {
 	host    *host.Host
 	guard   *auth.Guard
+	tracer  *tracing.Tracer
 	log     *logrus.Entry
 	ranges  *workers
 	parked  parked
@@ -53,7 +56,7 @@ type Gate struct {
 
 // New makes a gate. Close it after the fronts.
 func New(o Options) *Gate {
-	return &Gate{host: o.Host, guard: o.Guard, log: o.Log, ranges: newWorkers(), metrics: newMetrics(o), slow: obs.NewThrottle(slowLogInterval)}
+	return &Gate{host: o.Host, guard: o.Guard, tracer: o.Tracer, log: o.Log, ranges: newWorkers(), metrics: newMetrics(o), slow: obs.NewThrottle(slowLogInterval)}
 }
 
 // Close waits for reads that run, and for requests that wait for a split.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/throttle"
@@ -31,7 +32,12 @@ func newMetrics(o Options) *metrics {
 		}
 		return 0
 	})
-	o.Registerer.MustRegister(m.slow, full, newLoads(o.Host))
+	build := prometheus.NewGauge(prometheus.GaugeOpts{Name: "arion_build_release_level", Help: "The highest release level that this server knows."})
+	build.Set(float64(version.Level))
+	finalized := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "arion_cluster_release_level", Help: "The release level that the cluster was finalized at.",
+	}, func() float64 { return float64(o.Host.ReleaseLevel()) })
+	o.Registerer.MustRegister(m.slow, full, build, finalized, newLoads(o.Host))
 	return m
 }
 
@@ -41,7 +47,7 @@ func newMetrics(o Options) *metrics {
 type loads struct {
 	host                                      *host.Host
 	requests, bytes, byOp, bytesByOp, waiting *prometheus.Desc
-	throttled, hot                            *prometheus.Desc
+	throttled, hot, durations                 *prometheus.Desc
 }
 
 func newLoads(h *host.Host) *loads {
@@ -56,6 +62,7 @@ func newLoads(h *host.Host) *loads {
 		byOp:      desc("requests_total", "Requests answered by the open replicas of a table.", "table", "operation"),
 		bytesByOp: desc("bytes_total", "User data moved by the open replicas of a table.", "table", "operation"),
 		throttled: desc("throttled_total", "Requests delayed or rejected by the rates of a table.", "table", "kind", "outcome"),
+		durations: desc("request_duration_seconds", "Time to answer requests on records, of all protocols.", "table", "kind"),
 		waiting:   desc("throttle_waiting", "Requests held back now."),
 	}
 }
@@ -69,6 +76,7 @@ func (l *loads) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v), labels...)
 	}
 	out <- prometheus.MustNewConstMetric(l.waiting, prometheus.GaugeValue, float64(l.host.Throttles().Waiting()))
+	l.latencies(out)
 	tables := map[string]*load.Totals{}
 	l.host.Each(func(_, index int32, r *host.Replica) {
 		t := r.Table()
@@ -91,6 +99,27 @@ func (l *loads) Collect(out chan<- prometheus.Metric) {
 		for o := range load.Ops {
 			counter(l.byOp, sum.Requests[o], name, o.String())
 			counter(l.bytesByOp, sum.Bytes[o], name, o.String())
+		}
+	}
+}
+
+// latencies leaves out histograms without requests, as those of most followers are.
+func (l *loads) latencies(out chan<- prometheus.Metric) {
+	sums := map[[2]string]load.Histogram{}
+	add := func(labels [2]string, latency *load.Latency) {
+		h := sums[labels]
+		h.Add(latency)
+		sums[labels] = h
+	}
+	l.host.Each(func(_, _ int32, r *host.Replica) {
+		if t := r.Table(); t != nil {
+			add([2]string{t.Name, "read"}, &r.Load.ReadLatency)
+			add([2]string{t.Name, "write"}, &r.Load.WriteLatency)
+		}
+	})
+	for labels, h := range sums {
+		if h.Count > 0 {
+			out <- prometheus.MustNewConstHistogram(l.durations, h.Count, h.Seconds, h.Buckets, labels[:]...)
 		}
 	}
 }

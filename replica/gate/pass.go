@@ -1,12 +1,14 @@
 package gate
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -126,6 +128,7 @@ func (p *Pass) find() (err error) {
 				}
 			}
 			p.hashKey = kv.HashKeyOf(p.write)
+			err = p.released()
 		}
 	case p.Op.Point():
 		if p.key, err = p.caller.Key(); err == nil {
@@ -153,6 +156,14 @@ func (p *Pass) charge() error {
 
 func (p *Pass) fence() fence { return p.gate.fence(p.Who, p.parts, p.Model) }
 
+// released refuses a kind of write that some replica might not be able to read yet.
+func (p *Pass) released() error {
+	if err := version.Check(p.write, p.gate.host.ReleaseLevel()); err != nil {
+		return fmt.Errorf("%w: %w", kv.ErrInvalid, err)
+	}
+	return nil
+}
+
 // observe shows a hash key to the sketches of hot keys.
 func (p *Pass) observe(hashKey []byte) {
 	sketch := &p.replica.Load.Reads
@@ -175,6 +186,9 @@ func (p *Pass) busy() { p.refuse(kv.ErrBusy) }
 func (p *Pass) refuse(err error) {
 	p.meter.Refund(p.Op.Write(), p.Bytes) // it is tried again, here or elsewhere
 	p.audit(err)
+	if p.gate.tracer != nil {
+		p.export(time.Now(), false, err)
+	}
 	p.caller.Refuse(err)
 	p.end()
 }
@@ -256,6 +270,9 @@ func (p *Pass) account(bytes int, now time.Time) *ops.SlowRequest {
 	l := p.replica.Load
 	l.Count(p.Op, bytes)
 	l.Heat.Count(p.slot, p.Op.Write())
+	if l.Latency(p.Op).Observe(now.Sub(p.begin)) {
+		l.ObserveClient(p.caller.Peer(), now.Unix())
+	}
 	if !p.Op.Write() {
 		p.held.Size(bytes)
 		p.meter.Answered(bytes, now)
@@ -265,7 +282,11 @@ func (p *Pass) account(bytes int, now time.Time) *ops.SlowRequest {
 		}
 	}
 	p.audit(nil)
-	return p.judge(now)
+	slow := p.judge(now)
+	if p.gate.tracer != nil {
+		p.export(now, slow != nil, nil)
+	}
+	return slow
 }
 
 // audit writes down who asked for what, if the table wants it; values never. The key is gone once

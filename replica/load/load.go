@@ -64,6 +64,11 @@ type Load struct {
 	// DetectReads and DetectWrites tell that an operator has asked for hot keys.
 	DetectReads, DetectWrites atomic.Bool
 
+	// Clients counts a sample of the requests by the machine that sent them.
+	Clients hotkey.Sketch
+
+	ReadLatency, WriteLatency Latency
+
 	// Heat tells where and when the requests were.
 	Heat Heat
 
@@ -83,6 +88,14 @@ type sample struct {
 func (l *Load) Count(o Op, bytes int) {
 	l.ops[o].requests.Add(1)
 	l.ops[o].bytes.Add(uint64(bytes))
+}
+
+// Latency is the histogram that an operation belongs to.
+func (l *Load) Latency(o Op) *Latency {
+	if o.Write() {
+		return &l.WriteLatency
+	}
+	return &l.ReadLatency
 }
 
 // Totals returns the counts.

@@ -48,7 +48,11 @@ func SetRoute(b []byte, r Route) {
 // AppendBackup appends b, a request of version 0, as one of version 1, which a
 // follower may answer.
 func AppendBackup(dst, b []byte, r Route) []byte {
-	h := Header{AppID: r.TableID, PartitionIndex: r.Partition, TimeoutMS: r.TimeoutMS, PartitionHash: r.Hash, Backup: true}
+	return appendVersion1(dst, b, r, Header{Backup: true})
+}
+
+func appendVersion1(dst, b []byte, r Route, h Header) []byte {
+	h.AppID, h.PartitionIndex, h.TimeoutMS, h.PartitionHash = r.TableID, r.Partition, r.TimeoutMS, r.Hash
 	w := binproto.Writer{Buf: dst}
 	at := h.beginTHFT1(&w)
 	w.Buf = append(w.Buf, b[thft0Len:]...)

@@ -95,7 +95,8 @@ type Header struct {
 	TimeoutMS      int32 // a hint at most: go clients send it truncated
 	ThreadHash     int32 // scheduling hint, ignored
 	PartitionHash  uint64
-	Backup         bool // any replica may serve the read
+	Backup         bool         // any replica may serve the read
+	Trace          *TraceParent // THFT version 1; nil = not traced
 
 	Name string // without the reply's suffix
 	Seq  int32  // THFT

@@ -130,6 +130,11 @@ func (h *Header) readMetaField(r *binproto.Reader, t thrift.TType, id int16) (er
 		h.PartitionHash = uint64(v)
 	case id == 5 && t == thrift.BOOL:
 		h.Backup, err = r.ReadBool(background)
+	case id == traceField && t == thrift.STRING:
+		var b []byte
+		if b, err = r.Blob(); len(b) == len(TraceParent{}) {
+			h.Trace = new(TraceParent(b))
+		}
 	default:
 		err = r.Skip(background, t)
 	}
@@ -191,6 +196,10 @@ func (h *Header) writeMeta(w *binproto.Writer) {
 	_ = w.WriteI64(background, int64(h.PartitionHash))
 	w.FieldHeader(thrift.BOOL, 5)
 	_ = w.WriteBool(background, h.Backup)
+	if h.Trace != nil {
+		w.FieldHeader(thrift.STRING, traceField)
+		_ = w.WriteBinary(background, h.Trace[:])
+	}
 	w.Stop()
 }
 

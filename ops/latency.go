@@ -1,0 +1,105 @@
+package ops
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/arionkv/arion/ops/metrics"
+)
+
+// durations is the histogram of requests on records by table and kind, whatever protocol they came by.
+const durations = "arion_replica_request_duration_seconds"
+
+// Service is how a table was served between two looks.
+type Service struct {
+	ReadP99, WriteP99 float64 // seconds; NaN without requests
+	Delayed, Rejected float64 // requests a second, by throttling
+}
+
+// TableServices gives the service of each table of now, by name.
+func TableServices(before, now *Cluster) map[string]Service {
+	const throttled = "arion_replica_throttled_total"
+	earlier := metricsOf(before.Nodes)
+	was, is := map[string]metrics.Set{}, map[string]metrics.Set{}
+	for _, n := range now.Nodes {
+		if !earlier[n.Addr].At.IsZero() && !n.Metrics.At.IsZero() {
+			groupByTable(was, earlier[n.Addr], durations+"_bucket", throttled)
+			groupByTable(is, n.Metrics, durations+"_bucket", throttled)
+		}
+	}
+	all := make(map[string]Service, len(now.Tables))
+	for _, t := range now.Tables {
+		was, is := was[t.Name], is[t.Name]
+		all[t.Name] = Service{
+			ReadP99: quantileOf(0.99, was, is, "read"), WriteP99: quantileOf(0.99, was, is, "write"),
+			Delayed: metrics.Rate(was, is, throttled, "outcome", "delayed"), Rejected: metrics.Rate(was, is, throttled, "outcome", "rejected"),
+		}
+	}
+	return all
+}
+
+func groupByTable(tables map[string]metrics.Set, node metrics.Set, names ...string) {
+	for _, name := range names {
+		for _, x := range node.Samples[name] {
+			table := x.Labels["table"]
+			if tables[table].Samples == nil {
+				tables[table] = metrics.Set{At: node.At, Samples: map[string][]metrics.Sample{}}
+			}
+			tables[table].Samples[name] = append(tables[table].Samples[name], x)
+		}
+	}
+}
+
+func quantileOf(q float64, before, now metrics.Set, kind string) float64 {
+	return metrics.Quantile(q, before, now, durations, func(l map[string]string) bool { return l["kind"] == kind })
+}
+
+// A node is slow when its median request takes slowFactor times as long as on the median of the others, and at least slowFloor
+// seconds. Medians, and slowRequests of them, so that one pause is no finding.
+const (
+	slowFactor   = 8
+	slowFloor    = 0.05
+	slowRequests = 10
+)
+
+func (d *doctor) slowNodes(kind string) {
+	earlier := metricsOf(d.before.Nodes)
+	medians, all := map[string]float64{}, []float64{}
+	for _, n := range d.now.Nodes {
+		was := earlier[n.Addr]
+		if !was.At.IsZero() && n.Metrics.Sum(durations+"_count", "kind", kind)-was.Sum(durations+"_count", "kind", kind) >= slowRequests {
+			medians[n.Addr] = quantileOf(0.5, was, n.Metrics, kind)
+			all = append(all, medians[n.Addr])
+		}
+	}
+	if len(all) < 2 {
+		return
+	}
+	slices.Sort(all)
+	usual := all[(len(all)-1)/2]
+	for _, n := range d.now.Nodes {
+		if m := medians[n.Addr]; m > usual && m >= max(slowFloor, slowFactor*usual) {
+			d.find(Warning, "node "+n.Addr, "its "+kind+"s are slow", fmt.Sprintf("the median takes %s, on other nodes %s", upTo(m), upTo(usual)), "slow_log")
+		}
+	}
+}
+
+// upTo describes a bucket by its bound.
+func upTo(seconds float64) string {
+	if math.IsInf(seconds, 1) {
+		return "several seconds"
+	}
+	return "up to " + time.Duration(math.Round(seconds*1e9)).String()
+}
+
+// upgrade reminds of an upgrade that all replica servers have and nobody has finalized.
+func (d *doctor) upgrade() {
+	settled := func(n *Node) bool {
+		return n.Metrics.Sum("arion_build_release_level") <= n.Metrics.Sum("arion_cluster_release_level")
+	}
+	if len(d.now.Nodes) > 0 && !slices.ContainsFunc(d.now.Nodes, settled) {
+		d.find(Note, "cluster", "an upgrade is not finalized", "new features wait, and servers can still go back", "cluster versions; cluster finalize")
+	}
+}

@@ -1,0 +1,51 @@
+package ops
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/ops/metrics"
+)
+
+// timed is a cluster whose nodes have each answered 100 writes a second, the given numbers of them quickly.
+func timed(t *testing.T, second int, quick ...int) *Cluster {
+	c := &Cluster{Tables: []Table{{Name: "users"}}}
+	for i, n := range quick {
+		set, err := metrics.Parse(time.Unix(int64(second), 0), strings.NewReader(fmt.Sprintf(`
+%[1]s_bucket{table="users",kind="write",le="0.002"} %[2]d
+%[1]s_bucket{table="users",kind="write",le="0.128"} %[3]d
+%[1]s_bucket{table="users",kind="write",le="+Inf"} %[3]d
+%[1]s_count{table="users",kind="write"} %[3]d
+arion_replica_requests_total{table="users",operation="operate"} %[3]d
+arion_replica_throttled_total{table="users",outcome="delayed"} %[4]d
+`, durations, n*second, 100*second, second)))
+		require.NoError(t, err)
+		c.Nodes = append(c.Nodes, &Node{Server: Server{Addr: fmt.Sprint(i), Metrics: set}})
+	}
+	return c
+}
+
+func TestTableServices(t *testing.T) {
+	before, now := timed(t, 1, 100, 90), timed(t, 2, 100, 90)
+	s := TableServices(before, now)["users"]
+	require.Equal(t, []float64{0.128, 2, 0}, []float64{s.WriteP99, s.Delayed, s.Rejected})
+	require.True(t, math.IsNaN(s.ReadP99))
+	l := NodeLoads(before, now)[0]
+	require.Equal(t, []float64{100, 0.002}, []float64{l.Writes, l.WriteP99}, "requests of other protocols count, too")
+}
+
+func TestSlowNode(t *testing.T) {
+	found := func(quick ...int) []Finding {
+		d := doctor{before: timed(t, 1, quick...), now: timed(t, 2, quick...)}
+		d.slowNodes("write")
+		return d.found
+	}
+	require.Empty(t, found(100, 90, 60))
+	require.Empty(t, found(0, 0, 0), "no node stands out")
+	require.Equal(t, []Finding{{Warning, "node 2", "its writes are slow", "the median takes up to 128ms, on other nodes up to 2ms", "slow_log"}}, found(100, 90, 10))
+}

@@ -1,0 +1,33 @@
+package gate
+
+import (
+	"time"
+
+	"github.com/arionkv/arion/internal/tracing"
+)
+
+// traced is a Caller whose protocol can name the client's span.
+type traced interface{ TraceParent() *[24]byte }
+
+// export gives the request to the tracer, which must not be nil. It runs before the answer, which ends the Caller's request.
+func (p *Pass) export(now time.Time, slow bool, refused error) {
+	var parent *[24]byte
+	if c, ok := p.caller.(traced); ok {
+		parent = c.TraceParent()
+	}
+	if !p.gate.tracer.Sample(slow || parent != nil, now) {
+		return
+	}
+	r := tracing.Request{Parent: parent, Operation: p.Op.String(), Client: p.caller.Peer(), Begin: p.begin, Err: refused}
+	if p.table != nil && p.replica != nil {
+		r.Table, r.Shard = p.table.Name, p.replica.Name()
+	}
+	if refused != nil { // the shard may not have got to note its times
+		r.Stages = []tracing.Stage{{Name: "refused", Took: now.Sub(p.begin)}}
+	} else {
+		for _, s := range p.stages(now) {
+			r.Stages = append(r.Stages, tracing.Stage{Name: s.name, Took: s.took})
+		}
+	}
+	p.gate.tracer.Record(r)
+}
