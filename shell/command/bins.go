@@ -35,12 +35,15 @@ func binVerbs() []verb {
 			short:   "change and read values of a record: write, add, append, prepend NAME=VALUE, read, remove NAME, touch",
 			example: "bins operate users ada write name=Ada\nbins operate users ada add visits=1 read visits\nbins operate users ada write 'tags=[\"a\", 1]' --ttl 1d",
 			min:     3, max: unlimited, run: runBinsOperate,
-			flags: func(f *pflag.FlagSet) { f.String("ttl", "", "seconds to live; never; default: as the table has it") },
+			flags: func(f *pflag.FlagSet) {
+				f.String("ttl", "", "seconds to live; never; default: as the table has it")
+				generationFlag(f)
+			},
 		}, {
 			use:     "bins del <set> <key>",
 			short:   "delete a record of named values",
 			example: "bins del users ada\nbins del users int:7",
-			min:     2, max: 2, run: runBinsDel,
+			min:     2, max: 2, flags: generationFlag, run: runBinsDel,
 		}, {
 			use:     "bins scan [set]",
 			short:   "show the records of a set, or of all",
@@ -150,7 +153,10 @@ func (c *call) onBins(ctx context.Context, f func(context.Context, *client.Bins)
 			return err
 		}
 		defer b.Close()
-		return f(ctx, b)
+		if err := f(ctx, b); !errors.Is(err, client.ErrVersion) {
+			return err
+		}
+		return c.otherVersion()
 	})
 }
 
@@ -218,7 +224,7 @@ func runBinsDel(ctx context.Context, c *call) error {
 	}
 	return c.onBins(ctx, func(ctx context.Context, b *client.Bins) error {
 		key.Key = nil // it need not be the one that is stored
-		_, err := b.Operate(ctx, key, nil, client.BinWrite{Remove: true})
+		_, err := b.Operate(ctx, key, nil, client.BinWrite{Remove: true, IfGeneration: c.generation()})
 		if errors.Is(err, client.ErrNotFound) {
 			return c.noRecord()
 		}
@@ -277,7 +283,7 @@ func runBinsOperate(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	var w client.BinWrite
+	w := client.BinWrite{IfGeneration: c.generation()}
 	switch text := parse.Text(c.flagText("ttl")); text {
 	case "":
 	case "never":

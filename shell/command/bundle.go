@@ -22,7 +22,7 @@ import (
 var (
 	bundled = []string{
 		"cluster status", "cluster info", "doctor", "node list -d", "cluster metas", "cluster settings", "table list", "table stat", "job list", "ddd_diagnose",
-		"server_info", "server_stat", "server_config", "remote_command -t meta-server repair.status",
+		"cluster events -n 0", "cluster versions", "server_info", "server_stat", "server_config", "remote_command -t meta-server repair.status",
 	}
 	bundledPages = map[string]string{
 		"metrics.txt":    "/metrics",

@@ -29,6 +29,10 @@ func loadVerbs() []verb {
 			example: "hot_keys\nhot_keys temp --like write\nhot_keys temp.1",
 			max:     1, run: runHotKeys, related: []string{"detect_hotkey", "table rates"},
 		}, {
+			use: "hot_clients [table[.shard]]", short: "show the machines that sent most requests in the last seconds",
+			example: "hot_clients\nhot_clients temp.1",
+			max:     1, run: runHotClients, related: []string{"hot_keys", "slow_log"},
+		}, {
 			use: "slow_log [table[.shard]]", short: "show the last slow requests, newest first, with their hash keys and where the time went",
 			example: "slow_log\nslow_log temp --like put\nslow_log temp.1 --sort -took_ms",
 			max:     1, run: runSlowLog, related: []string{"envs set", "hot_keys", "doctor"},
@@ -146,6 +150,33 @@ func runHotKeys(ctx context.Context, c *call) error {
 		for _, h := range all {
 			// The server has escaped the key already.
 			if err := r.Row(h.Shard, h.Kind, h.HashKey, int(100*h.Share), int64(h.Recent), h.node); err != nil {
+				return err
+			}
+		}
+		return c.done(render.Summary{})
+	})
+}
+
+func runHotClients(ctx context.Context, c *call) error {
+	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		chosen, err := c.chosen(ctx, a)
+		if err != nil {
+			return err
+		}
+		var all []ops.HotClient
+		err = c.askReplicas(ctx, a, "replica.hot-clients", func(_ string, text []byte) error {
+			var list []ops.HotClient
+			err := json.Unmarshal(text, &list)
+			all = append(all, slices.DeleteFunc(list, func(h ops.HotClient) bool { return !chosen(h.Shard) })...)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		slices.SortStableFunc(all, func(x, y ops.HotClient) int { return cmp.Compare(y.Requests, x.Requests) })
+		r := c.open(render.Columns("shard", "client", "share_percent", "requests"), nil)
+		for _, h := range all {
+			if err := r.Row(h.Shard, h.Client, int(100*h.Share), int64(h.Requests)); err != nil {
 				return err
 			}
 		}

@@ -10,10 +10,22 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// metaVerbs change the group of meta servers, and rescue shards.
+// metaVerbs ask the meta servers about the cluster, and change their group.
 func metaVerbs() []verb {
 	return []verb{
 		{
+			use: "cluster events [subject]", short: "show who failed, what moved and who changed what, of all or of one table or node",
+			example: "cluster events\ncluster events temp\ncluster events 127.0.0.1:34801 -n 0",
+			max:     1, flags: eventsFlags, run: runEvents, related: []string{"doctor"},
+		}, {
+			use: "cluster versions", short: "show the version and release level of every server",
+			example: "cluster versions\ncluster versions -o json",
+			run:     metaVerb("upgrade.status"), related: []string{"cluster finalize", "cluster restart"},
+		}, {
+			use: "cluster finalize", short: "end an upgrade: switch new formats on, after which no server can go back",
+			example: "cluster finalize --dry-run\ncluster finalize --dry-run -o json",
+			run:     runFinalize, changes: true, related: []string{"cluster versions"},
+		}, {
 			use: "cluster metas", short: "list the meta servers, and which one leads",
 			example: "cluster metas\ncluster metas -o json",
 			run:     metaVerb("meta.list"), related: []string{"cluster add_meta", "cluster remove_meta"},
@@ -27,6 +39,13 @@ func metaVerbs() []verb {
 			min:     1, max: 1, run: metaChange("meta.remove", "remove the meta server"), changes: true,
 		},
 	}
+}
+
+func runFinalize(ctx context.Context, c *call) error {
+	look := func(context.Context, *admin.Admin) (plan, error) {
+		return plan{act: "finalize the upgrade", radius: "no server can go back to the former release", object: "finalize"}, nil
+	}
+	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error { return c.metaSays(ctx, a, "upgrade.finalize") })
 }
 
 func metaChange(command, act string) func(context.Context, *call) error {

@@ -122,7 +122,7 @@ func (c *call) onOrdered(ctx context.Context, f func(context.Context, *client.Or
 		case errors.Is(err, client.ErrNotFound):
 			return c.negative(codeNotFound, render.Summary{Text: "Not found"})
 		case errors.Is(err, client.ErrVersion):
-			return c.negative(codeNotMet, render.Summary{Text: "The record has another version"})
+			return c.otherVersion()
 		}
 		return err
 	})

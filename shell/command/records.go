@@ -17,17 +17,17 @@ func recordVerbs() []verb {
 			use:     "set <hash_key> <sort_key> <value> [ttl_in_seconds]",
 			short:   "write a record",
 			example: "set user1 name Ada\nset user1 token hex:00FF 3600\nset user1 photo file:ada.jpg",
-			min:     3, max: 4, run: runSet,
+			min:     3, max: 4, flags: versionFlag, run: runSet,
 		}, {
 			use:     "get <hash_key> <sort_key>",
 			short:   "read a record",
 			example: "get user1 name\nget \"user 1\" 'sort key'",
-			min:     2, max: 2, run: runGet,
+			min:     2, max: 2, flags: detailedFlag, run: runGet,
 		}, {
 			use:     "del <hash_key> <sort_key>",
 			short:   "delete a record",
 			example: "del user1 name\ndel \"user 1\" hex:00FF",
-			min:     2, max: 2, run: runDel,
+			min:     2, max: 2, flags: versionFlag, run: runDel,
 		}, {
 			use:     "exist <hash_key> <sort_key>",
 			short:   "tell whether a record exists",
@@ -61,6 +61,9 @@ func runSet(ctx context.Context, c *call) error {
 		return err
 	}
 	return c.onTable(ctx, func(ctx context.Context, t *client.Table) error {
+		if c.flags.Changed("if_version") {
+			return c.writeIfVersion(ctx, t, hashKey, sortKey, client.PutMutation(sortKey, value, ttl))
+		}
 		if err := t.SetTTL(ctx, hashKey, sortKey, value, ttl); err != nil {
 			return err
 		}
@@ -69,6 +72,9 @@ func runSet(ctx context.Context, c *call) error {
 }
 
 func runGet(ctx context.Context, c *call) error {
+	if c.flagOn("detailed") {
+		return runGetDetailed(ctx, c)
+	}
 	return c.onRecord(ctx, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
 		value, err := t.Get(ctx, hashKey, sortKey)
 		if errors.Is(err, client.ErrNotFound) {
@@ -89,6 +95,9 @@ func runGet(ctx context.Context, c *call) error {
 
 func runDel(ctx context.Context, c *call) error {
 	return c.onRecord(ctx, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
+		if c.flags.Changed("if_version") {
+			return c.writeIfVersion(ctx, t, hashKey, sortKey, client.DeleteMutation(sortKey))
+		}
 		if err := t.Del(ctx, hashKey, sortKey); err != nil {
 			return err
 		}

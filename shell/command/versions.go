@@ -1,0 +1,69 @@
+package command
+
+import (
+	"context"
+	"errors"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/shell/render"
+)
+
+func detailedFlag(f *pflag.FlagSet) {
+	f.Bool("detailed", false, "also show version, time of the last write and expiry")
+}
+
+func runGetDetailed(ctx context.Context, c *call) error {
+	return c.onRecord(ctx, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
+		r, err := t.GetRecord(ctx, hashKey, sortKey)
+		if errors.Is(err, client.ErrNotFound) {
+			return c.negative(codeNotFound, render.Summary{Text: "Not found"})
+		}
+		if err != nil {
+			return err
+		}
+		var expires any
+		if !r.Expires.IsZero() {
+			expires = r.Expires
+		}
+		out := c.open(render.Columns("hash_key", "sort_key", "value", "version", "written", "expires"), nil)
+		if err := out.Row(render.Bytes(hashKey), render.Bytes(sortKey), render.Bytes(r.Value), int64(r.Version), r.Written, expires); err != nil {
+			return err
+		}
+		return c.answered(render.Summary{})
+	})
+}
+
+// writeIfVersion applies m if the record has the version of --if_version; 0 means that it does not exist.
+func (c *call) writeIfVersion(ctx context.Context, t *client.Table, hashKey, sortKey []byte, m client.Mutation) error {
+	version, err := c.flags.GetInt64("if_version")
+	if err != nil {
+		return err
+	}
+	r, err := t.Txn(hashKey).If(client.HasVersion(sortKey, uint64(version))).Then(m).Commit(ctx)
+	if err != nil {
+		return err
+	}
+	if !r.Held {
+		return c.otherVersion()
+	}
+	return c.answered(render.Summary{Text: "OK", Fields: []render.Field{{Name: "version", Value: int64(r.Version)}}})
+}
+
+func (c *call) otherVersion() error {
+	return c.negative(codeNotMet, render.Summary{Text: "The record has another version"})
+}
+
+func generationFlag(f *pflag.FlagSet) {
+	f.Uint16("if_generation", 0, "only if the record has this generation; 0 = only if there is none")
+}
+
+// generation is that of --if_generation; nil without the flag.
+func (c *call) generation() *uint16 {
+	if !c.flags.Changed("if_generation") {
+		return nil
+	}
+	g, _ := c.flags.GetUint16("if_generation") // pflag has parsed it
+	return &g
+}
