@@ -11,7 +11,7 @@ import (
 	"github.com/arionkv/arion/shell/command"
 )
 
-// The answer of api/cluster. Numbers that are not known are null.
+// The answer of the call cluster. Numbers that are not known are null.
 type clusterView struct {
 	At       time.Time     `json:"at"`
 	State    string        `json:"state"` // well, warning or critical
@@ -73,6 +73,7 @@ type nodeView struct {
 type tableView struct {
 	ID         int32  `json:"id"`
 	Name       string `json:"name"`
+	Model      string `json:"model"`
 	Partitions int    `json:"partitions"`
 	Shards     int    `json:"shards"`
 	Whole      int    `json:"whole"`    // shards with all replicas
@@ -80,6 +81,10 @@ type tableView struct {
 	Replicas   int    `json:"replicas"`
 	Bytes      int64  `json:"bytes"` // of one replica each
 	loadView
+	ReadP99  *float64 `json:"read_p99_ms"`
+	WriteP99 *float64 `json:"write_p99_ms"`
+	Delayed  *float64 `json:"delayed_per_sec"` // by throttling
+	Rejected *float64 `json:"rejected_per_sec"`
 }
 
 type jobView struct {
@@ -172,11 +177,14 @@ func nodeViews(before, now *ops.Cluster) []nodeView {
 func tableViews(before, now *ops.Cluster) []tableView {
 	all := make([]tableView, 0, len(now.Tables))
 	loads, sizes := ops.TableLoads(before, now), ops.Sizes(now.Nodes)
+	services := ops.TableServices(before, now)
 	for _, t := range now.Tables {
+		s := services[t.Name]
 		whole, writable, _ := ops.Health(t.Places)
 		all = append(all, tableView{
 			ID: t.ID, Name: t.Name, Partitions: t.Partitions, Shards: len(t.Places), Whole: whole, Writable: writable, Replicas: t.Replicas,
-			Bytes: sizes[t.ID].Total().Bytes, loadView: viewOfLoad(loads[t.Name]),
+			Bytes: sizes[t.ID].Total().Bytes, loadView: viewOfLoad(loads[t.Name]), Model: t.Model,
+			ReadP99: known(1000 * s.ReadP99), WriteP99: known(1000 * s.WriteP99), Delayed: known(s.Delayed), Rejected: known(s.Rejected),
 		})
 	}
 	return all

@@ -20,10 +20,13 @@ var web embed.FS
 // Path is where a server shows the console.
 const Path = "/console/"
 
+// API is where it answers the JSON calls.
+const API = "/api/v1/"
+
 // timeout bounds one question to the meta servers.
 const timeout = 3 * time.Second
 
-// Console is the handler of all below Path.
+// Console is the handler of all below Path and API.
 type Console struct {
 	mux  *http.ServeMux
 	door door
@@ -39,23 +42,42 @@ func New(metas []string, authority string) *Console {
 		panic(err) // the name is that of the line above
 	}
 	c.mux.Handle("GET "+Path, http.StripPrefix(Path, fresh(http.FileServerFS(pages))))
-	c.mux.HandleFunc("GET "+Path+"api/settings", settings)
-	c.mux.HandleFunc("POST "+Path+"api/login", c.door.login)
-	c.mux.HandleFunc("POST "+Path+"api/logout", c.door.logout)
-	for pattern, h := range map[string]func(*visitor, http.ResponseWriter, *http.Request){
-		"GET " + Path + "api/cluster": (*visitor).cluster, "GET " + Path + "api/heat": (*visitor).heat,
-		"POST " + Path + "api/run": (*visitor).run, "POST " + Path + "api/complete": (*visitor).complete,
-	} {
-		c.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-			v, err := c.door.who(r)
-			if err != nil {
-				turnAway(w, err)
-				return
-			}
-			h(v, w, r)
-		})
+	c.mux.Handle("GET "+API+"openapi.yaml", http.StripPrefix(API, fresh(http.FileServerFS(pages))))
+	for _, call := range c.calls() {
+		c.mux.HandleFunc(call.method+" "+API+call.name, call.serve)
 	}
 	return c
+}
+
+// call is one of the API; web/openapi.yaml describes each.
+type call struct {
+	method, name string
+	serve        http.HandlerFunc
+}
+
+func (c *Console) calls() []call {
+	return []call{
+		{"GET", "settings", settings},
+		{"POST", "login", c.door.login},
+		{"POST", "logout", c.door.logout},
+		{"GET", "cluster", c.asVisitor((*visitor).cluster)},
+		{"GET", "heat", c.asVisitor((*visitor).heat)},
+		{"GET", "changes", c.asVisitor((*visitor).changes)},
+		{"POST", "run", c.asVisitor((*visitor).run)},
+		{"POST", "complete", c.asVisitor((*visitor).complete)},
+	}
+}
+
+// asVisitor serves a call in the name of who is logged in.
+func (c *Console) asVisitor(serve func(*visitor, http.ResponseWriter, *http.Request)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		v, err := c.door.who(r)
+		if err != nil {
+			turnAway(w, err)
+			return
+		}
+		serve(v, w, r)
+	}
 }
 
 // policy lets pages load what the server itself gives, and nobody frame them.

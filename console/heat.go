@@ -1,6 +1,7 @@
 package console
 
 import (
+	"time"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -13,15 +14,15 @@ import (
 // one, by ranges of slots.
 func (v *visitor) heat(w http.ResponseWriter, r *http.Request) {
 	minutes, err := strconv.Atoi(r.URL.Query().Get("minutes"))
-	if err != nil || minutes < 1 {
-		refuse(w, http.StatusBadRequest, fmt.Errorf("minutes must be a number from 1"))
+	if err != nil || minutes < 1 || minutes > 24*60 {
+		refuse(w, http.StatusBadRequest, fmt.Errorf("minutes must be a number from 1 to 1440"))
 		return
 	}
 	asked, err := v.ask(r.Context())
 	if err == nil {
 		var maps []*ops.Heat
 		if maps, err = asked.Heat(r.Context(), minutes, r.URL.Query().Get("table")); err == nil {
-			answer(w, http.StatusOK, map[string]any{"maps": append([]*ops.Heat{}, maps...)})
+			answer(w, http.StatusOK, map[string]any{"now": time.Now().Unix(), "maps": append([]*ops.Heat{}, maps...)})
 			return
 		}
 	}

@@ -25,6 +25,9 @@ func large(tb testing.TB) (before, now *ops.Cluster) {
 			var text strings.Builder
 			for id := n / 3 * 30; id < n/3*30+30 && id < tables; id++ {
 				node.Replicas = append(node.Replicas, &arion.ReplicaReport{TableID: int32(id), ReplicaID: int64(n%3 + 1), LeaderReplicaID: 1, SizeBytes: 1 << 30})
+				for bucket := range 17 {
+					fmt.Fprintf(&text, "arion_replica_request_duration_seconds_bucket{kind=\"write\",table=\"table-%d\",le=\"%d\"} %d\n", id, bucket, count*bucket)
+				}
 				for _, operation := range []string{"get", "put", "scan", "multi_get"} {
 					fmt.Fprintf(&text, "arion_replica_requests_total{operation=%q,table=\"table-%d\"} %d\n", operation, id, count*id)
 				}

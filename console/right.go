@@ -1,11 +1,16 @@
 package console
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
 	"strings"
+
+	"github.com/arionkv/arion/ops/survey"
+	"github.com/arionkv/arion/shell/command"
 )
 
 // This file decides who may do what through the console where nobody is asked who he is:
@@ -52,16 +57,24 @@ func (v *visitor) mayChange(r *http.Request) error {
 // The commands of the shell that the console runs, by who may. What is in neither list
 // touches files of the machine, belongs to a terminal, or takes longer than a page waits.
 var (
-	looking = commands(`
-		get, exist, ttl, multi_get, multi_get_range, multi_get_sortkeys, sortkey_count, batch_get, scan, hash_scan, full_scan, count_data,
+	looking = commands(readVerbs + `,
+		cluster events, cluster versions, hot_clients,
 		table list, table show, table partitions, table stat, table rates, hot_keys, slow_log, envs get, envs list,
 		shard list, compact status, cluster info, cluster plan, cluster status, cluster metas, node list, node drain_status, node disk,
 		job list, job show, doctor, ddd_diagnose, server_info, server_stat, help, use, hash, version, key encode, key decode`)
-	changing = commands(`
-		set, del, incr, expire, persist, multi_set, multi_del, multi_del_range, check_and_set, check_and_mutate, batch_set, batch_del, compare_exchange,
+	changing = commands(writeVerbs + `,
 		table create, table drop, table recall, table rename, table double, table replicas, table idempotent, envs set, envs del, envs clear,
 		shard split, shard lead, shard add, shard remove, shard recover, balance, compact start, cluster level, cluster settings,
-		node drain, node resume, node replace, node forget, cluster add_meta, cluster remove_meta, job cancel, detect_hotkey`)
+		node drain, node resume, node replace, node forget, cluster add_meta, cluster remove_meta, cluster finalize, job cancel, detect_hotkey`)
+	// onRecords are refused while contents are hidden. Writes too: their conditions and answers tell values.
+	onRecords = commands(readVerbs + "," + writeVerbs)
+)
+
+const (
+	readVerbs = `get, exist, ttl, multi_get, multi_get_range, multi_get_sortkeys, sortkey_count, batch_get, scan, hash_scan, full_scan, count_data,
+		bins get, bins scan`
+	writeVerbs = `set, del, incr, expire, persist, multi_set, multi_del, multi_del_range, check_and_set, check_and_mutate, batch_set, batch_del, compare_exchange,
+		bins operate, bins del`
 )
 
 func commands(names string) map[string]bool {
@@ -74,6 +87,11 @@ func commands(names string) map[string]bool {
 
 // mayRun says why the browser may not run a command; nil if it may.
 func (v *visitor) mayRun(r *http.Request, verb string) error {
+	if onRecords[verb] {
+		if err := v.maySeeRecords(r.Context()); err != nil {
+			return err
+		}
+	}
 	switch {
 	case looking[verb]:
 		return nil
@@ -81,4 +99,36 @@ func (v *visitor) mayRun(r *http.Request, verb string) error {
 		return v.mayChange(r)
 	}
 	return errors.New("the console does not offer this command: use the shell, arion shell --meta HOST:PORT")
+}
+
+// hideContents is the cluster setting. The console does not change it: whoever is kept from records could switch it off.
+const hideContents = "hide_contents"
+
+var (
+	errHidden = errors.New("this cluster hides records in the console: its setting " + hideContents + " is on")
+	errUnhide = errors.New(hideContents + " is not changed in the console: use the shell, arion shell --meta HOST:PORT")
+)
+
+// maySeeRecords asks the meta servers each time, and refuses when they do not tell.
+func (v *visitor) maySeeRecords(ctx context.Context) error {
+	cluster, err := v.ask(ctx)
+	if err != nil {
+		return err
+	}
+	hidden, err := cluster.MetaCommand(ctx, "console.hides-contents")
+	if refused, ok := errors.AsType[*survey.Refusal](err); ok && refused.Try != "" {
+		return nil // these servers have no such setting
+	}
+	if err != nil {
+		return fmt.Errorf("cannot tell whether this cluster hides records: %w", err)
+	}
+	if hidden != "false" {
+		return errHidden
+	}
+	return nil
+}
+
+// unhides reports whether a command is about that setting.
+func unhides(words []string) bool {
+	return command.Name(words) == "cluster settings" && strings.Contains(strings.Join(words, " "), hideContents)
 }

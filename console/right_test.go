@@ -32,11 +32,11 @@ func TestOtherSites(t *testing.T) {
 		{"change by the page itself", "POST", "localhost", http.Header{"Origin": {"http://localhost"}}, http.StatusBadRequest},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			path := "api/settings"
+			path := "settings"
 			if tc.method == "POST" {
-				path = "api/run"
+				path = "run"
 			}
-			r := httptest.NewRequest(tc.method, Path+path, nil)
+			r := httptest.NewRequest(tc.method, API+path, nil)
 			r.Host = tc.host
 			for name, values := range tc.header {
 				r.Header[name] = values
@@ -68,7 +68,7 @@ func TestWhoMayChange(t *testing.T) {
 	run := func(from, forwarded string, request runRequest) (a runAnswer) {
 		body, err := json.Marshal(request)
 		require.NoError(t, err)
-		r := httptest.NewRequest("POST", Path+"api/run", bytes.NewReader(body))
+		r := httptest.NewRequest("POST", API+"run", bytes.NewReader(body))
 		r.Host, r.RemoteAddr = "localhost", from
 		if forwarded != "" {
 			r.Header.Set("X-Forwarded-For", forwarded)

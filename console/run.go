@@ -65,6 +65,10 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusBadRequest, err)
 		return
 	}
+	if unhides(textsOf(words)) {
+		refuse(w, http.StatusForbidden, errUnhide)
+		return
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), runTimeout)
 	defer cancel()
 	s := v.session()

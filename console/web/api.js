@@ -1,27 +1,28 @@
 // The calls of the server. Everything but the state of the cluster and heat maps is a
 // command of the shell, so that what a page does can be done there, too.
 import {useEffect, useState, useCallback, useRef} from './lib/preact.js';
+import {parseExactly} from './format.js';
 
-async function call(path, body) {
+async function call(path, body, parse = JSON.parse) {
   const request = body === undefined ? {} : {method: 'POST', body: JSON.stringify(body)};
   let response;
   try {
-    response = await fetch('api/' + path, request);
+    response = await fetch('../api/v1/' + path, request);
   } catch {
     throw new Error('this server does not answer any more');
   }
   const text = await response.text();
   let answer;
   try {
-    answer = JSON.parse(text);
+    answer = parse(text);
   } catch {
     throw new Error(text.trim() || response.statusText);
   }
-  if (!response.ok) throw Object.assign(new Error(answer.error || response.statusText), {stranger: response.status === 401});
+  if (!response.ok) throw Object.assign(new Error(answer.error || response.statusText), {status: response.status});
   return answer;
 }
 
-export const get = path => call(path);
+export const get = path => call(path, undefined, path.startsWith('changes') ? parseExactly : JSON.parse);
 export const login = proof => call('login', proof);
 export const logout = () => call('logout', {});
 export const complete = (line, table) => call('complete', {line, table});
@@ -33,6 +34,9 @@ export async function run(words, table = '') {
   return resultOf(await execute({words: words.map(String), table}));
 }
 
+// runLine is run for a command on records, as it is typed.
+export const runLine = async (line, table) => resultOf(await call('run', {line, table}, parseExactly));
+
 export function resultOf(answer) {
   const error = answer.result && answer.result.error;
   if (error) {
@@ -42,27 +46,30 @@ export function resultOf(answer) {
 }
 
 // usePoll asks again and again while the page can be seen, and keeps the last answer when
-// one fails. An ask that takes long is repeated less often.
-export function usePoll(ask, seconds, inputs = []) {
-  const [state, setState] = useState({data: null, error: '', stranger: false});
+// one fails. An ask that takes long is repeated less often: after patience times as long.
+export function usePoll(ask, seconds, inputs = [], {patience = 5} = {}) {
+  const [state, setState] = useState({data: null, error: ''});
   const again = useRef(() => {});
   useEffect(() => {
     let timer, ended = false;
     const look = async () => {
       clearTimeout(timer);
       const begin = Date.now();
+      let pause = seconds * 1000;
       if (!document.hidden) {
         try {
           const data = await ask();
-          if (!ended) setState({data, error: '', stranger: false});
+          if (!ended) setState({data, error: ''});
         } catch (e) {
-          if (!ended) setState(old => ({data: old.data, error: e.message, stranger: e.stranger}));
+          if (!ended) setState(old => ({data: old.data, error: e.message, status: e.status}));
+          pause = Math.max(pause, 2000);
         }
       }
-      if (!ended) timer = setTimeout(look, Math.max(seconds * 1000, 5 * (Date.now() - begin)));
+      clearTimeout(timer); // of a look that ran beside this one
+      if (!ended) timer = setTimeout(look, Math.max(pause, patience * (Date.now() - begin)));
     };
     again.current = look;
-    setState({data: null, error: '', stranger: false});
+    setState({data: null, error: ''});
     look();
     const shown = () => document.hidden || look();
     document.addEventListener('visibilitychange', shown);

@@ -4,6 +4,8 @@ import {get, logout, usePoll} from './api.js';
 import {Login} from './login.js';
 import {Dialogs, Loading, Problem} from './parts.js';
 import {Cluster} from './cluster.js';
+import {Events} from './events.js';
+import {Changes} from './changes.js';
 import {Heat} from './heat.js';
 import {Table, Create} from './table.js';
 import {Data} from './data.js';
@@ -12,8 +14,10 @@ import {Shell} from './shell.js';
 
 const pages = {
   '': {title: 'Cluster', page: Cluster},
+  events: {title: 'Events', page: Events},
   heat: {title: 'Heat map', page: Heat},
   data: {title: 'Data', page: Data},
+  changes: {title: 'Changes', page: Changes},
   slow: {title: 'Slow requests', page: Slow},
   shell: {title: 'Shell', page: Shell},
   table: {title: 'Table', page: Table, of: ''},
@@ -24,7 +28,7 @@ const placeNow = () => location.hash.replace(/^#\/?/, '').split('/').map(decodeU
 
 function App() {
   const [[name, ...rest], setPlace] = useState(placeNow());
-  const {data: cluster, error, stranger, refresh} = usePoll(() => get('cluster'), 3);
+  const {data: cluster, error, status, refresh} = usePoll(() => get('cluster'), 3);
   useEffect(() => {
     const moved = () => { setPlace(placeNow()); scrollTo(0, 0); };
     addEventListener('hashchange', moved);
@@ -37,7 +41,7 @@ function App() {
   }, [state, chosen, rest[0]]);
   // Without the meta servers nobody knows which tables there are.
   const Page = cluster && !cluster.known && chosen.page !== Shell ? Cluster : chosen.page;
-  if (stranger) return html`<${Login} done=${refresh} />`;
+  if (status === 401) return html`<${Login} done=${refresh} />`;
   return html`
     <header>
       <a class="brand" href="#/"><img src="icon.svg" alt="" width="24" height="24" /> Arion</a>

@@ -1,7 +1,9 @@
 // The first page: is the cluster well, and if not, what is to be done?
-import {html} from './lib/preact.js';
+import {html, useState} from './lib/preact.js';
 import {run, usePoll} from './api.js';
-import {Grid, Meter, change} from './parts.js';
+import {Facts, Grid, Meter, change} from './parts.js';
+import {Latest} from './events.js';
+import {Traffic} from './traffic.js';
 import {bytes, clock, count, milliseconds, plural} from './format.js';
 
 const signs = {well: '✓', warning: '!', critical: '✕', note: 'i'};
@@ -9,28 +11,52 @@ const signs = {well: '✓', warning: '!', critical: '✕', note: 'i'};
 export function Cluster({cluster}) {
   const {nodes, tables, findings, metas} = cluster;
   return html`
-    <section class=${'verdict ' + cluster.state} aria-live="polite">
+    <section class=${'verdict ' + cluster.state}>
       <span class="sign" aria-hidden="true">${signs[cluster.state]}</span>
-      <h1>${cluster.summary}</h1>
+      <h1 aria-live="polite">${cluster.summary}</h1>
       <p class="quiet">As of ${clock(cluster.at)}</p>
     </section>
-    ${findings.length > 0 && html`<section><h2>What was found</h2><ol class="findings">${findings.map(f => html`
-      <li key=${f.subject + f.what} class=${f.severity}><${Finding} ...${f} /></li>`)}</ol></section>`}
-    ${nodes.length > 0 && html`<section><h2>Nodes</h2><${Nodes} nodes=${nodes} /></section>`}
-    ${cluster.known && html`<section><h2>Tables</h2>
-      <${Grid} caption="Tables" search="name" order="-reads_per_sec" empty="There is no table yet." rows=${tables} columns=${[
-        {name: 'name', label: 'Table', show: t => html`<a href=${'#/table/' + encodeURIComponent(t.name)}>${t.name}</a>`},
+    ${findings.length > 0 && html`<${Findings} findings=${findings} />`}
+    ${cluster.known && html`<${Totals} nodes=${nodes} tables=${tables} /><div class="pair"><${Traffic} /><${Latest} /></div>`}
+    ${nodes.length > 0 && html`<section><h2>Nodes</h2><${Nodes} nodes=${nodes} findings=${findings} /></section>`}
+    ${cluster.known && html`<section><div class="heading"><h2>Tables</h2><p><a href="#/create">Dropped tables</a> <a class="button" href="#/create">New table</a></p></div>
+      <${Grid} caption="Tables" search="name" fixed order="whole" empty="There is no table yet." rows=${tables} columns=${[
+        {name: 'name', label: 'Table', width: '18%', show: t => html`<a href=${'#/table/' + encodeURIComponent(t.name)}>${t.name}</a>`},
+        {name: 'model', label: 'Model'},
         {name: 'reads_per_sec', label: 'Reads/s', number: true, show: t => count(t.reads_per_sec)},
         {name: 'writes_per_sec', label: 'Writes/s', number: true, show: t => count(t.writes_per_sec)},
         {name: 'scans_per_sec', label: 'Scans/s', number: true, show: t => count(t.scans_per_sec)},
+        ...latencies,
         {name: 'bytes', label: 'Size', number: true, show: t => bytes(t.bytes)},
-        {name: 'whole', label: 'Replicas', sort: t => t.whole / t.shards, show: health},
+        {name: 'whole', label: 'Replicas', width: '18%', wide: true, sort: t => t.whole / t.shards, show: health},
       ]} />
-      <p><a class="button" href="#/create">New table</a></p>
     </section>
-    <section><h2>Work in the background</h2><${Jobs} /></section>`}
+    <section><h2>Jobs</h2><${Jobs} /></section>`}
     ${metas.length > 0 && html`<section><h2>Meta servers</h2><ul class="plain">${metas.map(m => html`<li key=${m.address}>
       <${State} state=${m.error ? 'dead' : 'alive'} /> ${m.address} <span class="quiet">${m.error}</span></li>`)}</ul></section>`}`;
+}
+
+const latencies = [
+  {name: 'read_p99_ms', label: 'Read p99', number: true, show: x => milliseconds(x.read_p99_ms)},
+  {name: 'write_p99_ms', label: 'Write p99', number: true, show: x => milliseconds(x.write_p99_ms)},
+];
+
+function Totals({nodes, tables}) {
+  const over = (rows, name, combine) => rows.reduce((all, r) => (r[name] === null ? all : combine(all, r[name])), null);
+  const sum = (rows, name) => over(rows, name, (a, b) => a + b);
+  return html`<${Facts} of=${{
+    'Nodes alive': `${nodes.filter(n => n.state !== 'dead').length} of ${nodes.length}`,
+    'Reads/s': count(sum(tables, 'reads_per_sec')), 'Writes/s': count(sum(tables, 'writes_per_sec')), 'Errors/s': count(sum(nodes, 'failed_per_sec')),
+    'Worst write p99': milliseconds(over(nodes, 'write_p99_ms', Math.max)), 'Data': bytes(sum(tables, 'bytes')),
+  }} />`;
+}
+
+// Findings shows the worst few: one dead node makes a finding for each of its tables.
+function Findings({findings}) {
+  const [most, setMost] = useState(3);
+  return html`<section class="close"><h2 class="unseen">Findings</h2><ol class="findings">${findings.slice(0, most).map(f => html`
+    <li key=${f.subject + f.what} class=${f.severity}><${Finding} ...${f} /></li>`)}</ol>
+    ${findings.length > most && html`<button class="link" onClick=${() => setMost(Infinity)}>Show all ${findings.length} findings</button>`}</section>`;
 }
 
 const health = t => (t.whole === t.shards ? `all ${t.replicas}` :
@@ -47,20 +73,23 @@ function Finding({severity, subject, what, evidence, next}) {
 
 export const State = ({state}) => html`<span class=${'state ' + state}>${state}</span>`;
 
-function Nodes({nodes}) {
-  const rows = nodes.map(n => ({...n, mark: n.state === 'alive' ? '' : n.state, used: n.capacity_bytes - n.free_bytes}));
-  return html`<${Grid} caption="Nodes" search="address" rows=${rows} columns=${[
-    {name: 'address', label: 'Node', show: n => html`${n.address}<span class="quiet block">${n.version}</span>`},
+// Nodes lists those in trouble first.
+function Nodes({nodes, findings}) {
+  const named = new Set(findings.filter(f => f.severity !== 'note').map(f => f.subject));
+  const markOf = n => (n.state !== 'alive' ? n.state : named.has('node ' + n.address) ? 'troubled' : '');
+  const rows = nodes.map(n => ({...n, mark: markOf(n), used: n.capacity_bytes - n.free_bytes})).sort((a, b) => !a.mark - !b.mark);
+  return html`<${Grid} caption="Nodes" fixed search="address" rows=${rows} columns=${[
+    {name: 'address', label: 'Node', width: '15%', show: n => html`<a href=${'#/events/' + encodeURIComponent(n.address)}>${n.address}</a><span class="quiet block">${n.version}</span>`},
     {name: 'state', label: 'State', show: n => html`<span title=${n.error}><${State} state=${n.state} /></span>`},
-    {name: 'used', label: 'Disk', sort: n => n.used / n.capacity_bytes, show: n => (n.capacity_bytes ?
+    {name: 'used', label: 'Disk', width: '11%', sort: n => n.used / n.capacity_bytes, show: n => (n.capacity_bytes ?
       html`<${Meter} used=${n.used} of=${n.capacity_bytes} text=${bytes(n.free_bytes) + ' free'} />` : '–')},
     {name: 'cpus', label: 'CPUs', number: true, show: n => (n.cpus === null ? '–' : n.cpus.toFixed(1))},
     {name: 'memory_bytes', label: 'Memory', number: true, show: n => bytes(n.memory_bytes)},
     {name: 'reads_per_sec', label: 'Reads/s', number: true, show: n => count(n.reads_per_sec)},
     {name: 'writes_per_sec', label: 'Writes/s', number: true, show: n => count(n.writes_per_sec)},
     {name: 'failed_per_sec', label: 'Errors/s', number: true, show: n => count(n.failed_per_sec)},
-    {name: 'write_p99_ms', label: 'Write p99', number: true, show: n => milliseconds(n.write_p99_ms)},
-    {name: 'leaders', label: 'Leads', number: true, show: n => `${n.leaders} of ${n.replicas}`},
+    ...latencies,
+    {name: 'leaders', label: 'Leads', number: true, show: n => (n.state === 'dead' ? '–' : `${n.leaders} of ${n.replicas}`)},
   ]} />`;
 }
 

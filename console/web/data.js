@@ -1,178 +1,161 @@
 // Browse the records of a table, look at one, and edit it.
 import {html, useEffect, useState} from './lib/preact.js';
-import {run} from './api.js';
-import {agree, Loading, Problem} from './parts.js';
-import {hex, plural, rawOf, readable, wordOf} from './format.js';
+import {runLine} from './api.js';
+import {agree, Loading, Problem, TableChoice, Tabs} from './parts.js';
+import {bytesOf, clock, day, hex, parseExactly, plural, rawOf, readable, textOf} from './format.js';
+import {models} from './models.js';
 
 const page = 50;
-const textOf = raw => new TextDecoder('utf-8', {fatal: true}).decode(raw);
-const bytesOf = text => new TextEncoder().encode(text);
-const textWord = text => wordOf(bytesOf(text));
 
-export function Data({cluster, place: [table]}) {
-  if (cluster.tables.length === 0) return html`<h1>Data</h1><p>There is no table yet. <a href="#/create">Make one</a></p>`;
-  return html`<h1>Data</h1><${Records} table=${table || cluster.tables[0].name} cluster=${cluster} />`;
+export function Data({cluster, place: [name]}) {
+  const table = cluster.tables.find(t => !name || t.name === name);
+  return html`<h1>Data</h1>${table ? html`<${Records} key=${table.id} table=${table.name} model=${models[table.model]} cluster=${cluster} />` :
+    html`<p>There is no such table. <a href="#/create">Create one</a></p>`}`;
 }
 
-function Records({table, cluster}) {
-  const [how, setHow] = useState('is');
-  const [hash, setHash] = useState('');
-  const [sort, setSort] = useState('');
-  const [value, setValue] = useState('');
+// find gives a page more than was found before: from the cursor where the model has one, else by a longer scan.
+async function find(table, model, before) {
+  const {filter, cursor, rows = []} = before;
+  const limit = cursor ? page : rows.length + page;
+  const line = model.lookup?.(filter) || `${model.scan(filter)} --limit ${limit}${cursor ? ' --cursor ' + cursor : ''}`;
+  const result = await runLine(line, table).catch(e => {
+    if (e.status !== 413 || model !== models.records) throw e;
+    return runLine(line + ' --no_value', table);
+  });
+  const found = (result.rows ?? []).map(model.record);
+  return {filter, cursor: result.cursor, rows: cursor ? [...rows, ...found] : found, more: !(result.completed ?? found.length < limit)};
+}
+
+const Fields = ({labels, values, set, placeholder}) => labels.map((label, i) => html`
+  <label>${label} <input placeholder=${placeholder} spellcheck="false" value=${values[i]} onInput=${e => set(values.with(i, e.target.value))} /></label>`);
+
+function Records({table, model, cluster}) {
+  const [filter, setFilter] = useState(model.filters.map(() => ''));
   const [found, setFound] = useState(null);
   const [problem, setProblem] = useState('');
   const [chosen, setChosen] = useState(null);
-
-  const search = async (cursor = '') => {
-    const words = ['scan', '--detailed', '--limit', page];
-    if (hash) words.push(...{is: [textWord(hash)], begins: ['--hash_prefix', textWord(hash)], contains: ['--hash_contains', textWord(hash)]}[how]);
-    if (sort) words.push('--prefix', textWord(sort));
-    if (value) words.push('--value_contains', textWord(value));
-    if (cursor) words.push('--cursor', cursor);
+  const [done, setDone] = useState(null); // the last action, in each language
+  const search = before => {
     setProblem('');
-    try {
-      const result = await run(words, table).catch(e => {
-        if (!e.message.includes('larger than')) throw e;
-        return run([...words, '--no_value'], table);
-      });
-      const rows = result.rows.map(r => ({...r, id: hex(rawOf(r.hash_key)) + '/' + hex(rawOf(r.sort_key))}));
-      setFound(old => ({rows: cursor ? [...old.rows, ...rows] : rows, cursor: result.cursor || ''}));
-    } catch (e) {
-      setProblem(e.message);
-    }
+    find(table, model, before).then(setFound, e => setProblem(e.message));
   };
-  useEffect(() => { search(); }, []);
+  useEffect(() => search({filter}), []);
+  const choose = r => { setChosen(r); setDone(r?.key && model.get(r.key)); };
+  const written = action => { setChosen(null); setDone(action); search({filter}); };
 
   return html`
-    <form class="choices" onSubmit=${e => { e.preventDefault(); setChosen(null); search(); }}>
-      <label>Table <select value=${table} onChange=${e => { location.hash = '#/data/' + encodeURIComponent(e.target.value); }}>${cluster.tables.map(t => html`<option key=${t.name} value=${t.name}>${t.name}</option>`)}</select></label>
-      <label>Hash key <select aria-label="How the hash key is compared" value=${how} onChange=${e => setHow(e.target.value)}><option value="is">is</option><option value="begins">begins</option><option value="contains">contains</option></select></label>
-      <input aria-label="Hash key" placeholder="any" value=${hash} onInput=${e => setHash(e.target.value)} />
-      <label>Sort key begins <input placeholder="any" value=${sort} onInput=${e => setSort(e.target.value)} /></label>
-      <label>Value contains <input placeholder="anything" value=${value} onInput=${e => setValue(e.target.value)} /></label>
+    <form class="choices stacked" onSubmit=${e => { e.preventDefault(); choose(null); search({filter}); }}>
+      <${TableChoice} page="data" tables=${cluster.tables} name=${table} />
+      <${Fields} labels=${model.filters} values=${filter} set=${setFilter} placeholder="any" />
       <button class="main">Search</button>
-      <button type="button" disabled=${cluster.may_change} title=${cluster.may_change} onClick=${() => setChosen({hash_key: {utf8: hash}, sort_key: {utf8: sort}, isNew: true, id: 'new'})}>New record</button>
+      <button type="button" disabled=${cluster.may_change} title=${cluster.may_change} onClick=${() => choose({})}>New record</button>
     </form>
     <${Problem} text=${problem} />
-    <div class="split">
-      <div>${!found ? !problem && html`<${Loading} />` : html`
-        <ul class="records" aria-label="Records">${found.rows.map(r => html`<li key=${r.id}><button aria-pressed=${chosen && chosen.id === r.id} onClick=${() => setChosen(r)}>
-          <b>${readable(r.hash_key) || '(empty)'}</b> <span>${readable(r.sort_key)}</span><small>${r.value ? readable(r.value).slice(0, 200) : ''}</small></button></li>`)}</ul>
-        ${found.rows.length === 0 && html`<p class="quiet">No record was found.</p>`}
-        ${found.cursor && html`<button onClick=${() => search(found.cursor)}>More</button> `}
-        <span class="quiet">${plural(found.rows.length, 'record')}${found.cursor ? ', and there are more' : ''}</span>`}</div>
-      ${chosen && html`<${Record} key=${chosen.id} table=${table} chosen=${chosen} refusal=${cluster.may_change} metas=${cluster.metas} done=${() => { setChosen(null); search(); }} />`}
-    </div>`;
+    ${!found ? !problem && html`<${Loading} />` : html`<div class="split">
+      <div>
+        <ul class="records" aria-label="Records">${found.rows.map(r => html`<li><button aria-pressed=${chosen === r} onClick=${() => choose(r)}>
+          <b>${r.name[0] || '(empty)'}</b> <span>${r.name[1]}</span><small>${r.value ? readable(r.value).slice(0, 200) : ''}</small></button></li>`)}</ul>
+        ${found.more && html`<button onClick=${() => search(found)}>More</button> `}
+        <span class="quiet">${found.rows.length ? plural(found.rows.length, 'record') : 'No record was found.'}</span>
+      </div>
+      <div class="side">
+        ${chosen && html`<${Record} key=${chosen} table=${table} model=${model} chosen=${chosen} refusal=${cluster.may_change} written=${written} />`}
+        ${done && html`<${Code} action=${done} table=${table} metas=${cluster.metas.map(m => m.address)} />`}
+        ${!chosen && !done && found.rows.length > 0 && html`<p class="hint">Choose a record to see and edit it.</p>`}
+      </div></div>`}`;
 }
 
 // Record shows one record as it is now, not as it was when it was listed.
-function Record({table, chosen, refusal, metas, done}) {
+function Record({chosen, ...rest}) {
   const [old, setOld] = useState(null);
   const [problem, setProblem] = useState('');
-  const [form, setForm] = useState('text');
-  const [edited, setEdited] = useState(null);
-  const [ttl, setTTL] = useState('');
-  const [key, setKey] = useState([chosen.hash_key.utf8, chosen.sort_key.utf8]);
-  const words = chosen.isNew ? key.map(textWord) : [chosen.hash_key, chosen.sort_key].map(b => wordOf(rawOf(b)));
-
   useEffect(() => {
-    if (chosen.isNew) {
-      setOld(new Uint8Array());
-      setEdited('');
-      return;
-    }
-    Promise.all([run(['get', ...words], table), run(['ttl', ...words], table)]).then(([got, left]) => {
-      if (got.rows.length === 0) throw new Error('The record is gone by now.');
-      const raw = rawOf(got.rows[0].value);
-      setOld(raw);
-      setTTL(left.ttl_seconds === null ? '' : String(left.ttl_seconds));
-      setForm(isText(raw) ? isObject(raw) ? 'json' : 'text' : 'hex');
+    document.querySelector('.record').scrollIntoView({block: 'nearest'}); // on a phone it is above the list
+    if (!chosen.key) return;
+    runLine(rest.model.get(chosen.key).Shell, rest.table).then(got => {
+      if (!got.rows?.length) throw new Error('The record is gone by now.');
+      setOld({...rest.model.record(got.rows[0]), name: chosen.name});
     }).catch(e => setProblem(e.message));
   }, []);
-  if (!old) return html`<aside class="record"><${Loading} error=${problem} /></aside>`;
-
-  const shown = edited ?? show(old, form);
-  const save = async () => {
-    setProblem('');
-    let value;
-    try {
-      value = read(shown, form);
-    } catch (e) {
-      setProblem(e.message);
-      return;
-    }
-    const life = ttl ? [ttl] : [];
-    const name = chosen.isNew ? key.join(' : ') : readable(chosen.hash_key) + ' : ' + readable(chosen.sort_key);
-    const result = await agree({
-      would: `${chosen.isNew ? 'write a new record' : 'replace the value of'} ${name}`,
-      radius: ttl ? `It will be gone after ${ttl} seconds.` : 'It will stay until it is deleted.',
-      detail: chosen.isNew ? null : html`<p>Only if nobody else has changed it since you opened it.</p>`,
-    }, async () => {
-      // A condition keeps what somebody else wrote meanwhile.
-      const answer = chosen.isNew ? await run(['check_and_set', words[0], '-c', words[1], '-t', 'not_exist', '-s', words[1], '-v', wordOf(value), ...(ttl ? ['-l', ttl] : [])], table) :
-        await run(['compare_exchange', ...words, wordOf(old), wordOf(value), ...life], table);
-      if (!answer.ok) throw new Error(chosen.isNew ? 'There is a record with this key already: search for it.' : 'Somebody else has changed the record since you opened it: open it again.');
-      return answer;
-    });
-    if (result) done();
-  };
-  const remove = () => agree({would: `delete ${readable(chosen.hash_key)} : ${readable(chosen.sort_key)}`, radius: 'It cannot be had back.'},
-    () => run(['del', ...words], table)).then(result => result && done());
-
-  return html`<aside class="record" aria-label="Record">
-    ${chosen.isNew ? html`<label>Hash key <input value=${key[0]} onInput=${e => setKey([e.target.value, key[1]])} /></label>
-      <label>Sort key <input value=${key[1]} onInput=${e => setKey([key[0], e.target.value])} /></label>` :
-      html`<h2><code>${readable(chosen.hash_key) || '(empty)'}</code> : <code>${readable(chosen.sort_key)}</code></h2>`}
-    <div class="tabs" role="group" aria-label="Show the value as">${['text', 'json', 'hex'].map(f => html`<button key=${f} aria-pressed=${form === f} disabled=${edited !== null && !chosen.isNew}
-      onClick=${() => setForm(f)}>${f}</button>`)} <span class="quiet">${plural(old.length, 'byte')}</span></div>
-    <textarea aria-label="Value" rows="12" spellcheck="false" readOnly=${!!refusal} value=${shown} onInput=${e => setEdited(e.target.value)}></textarea>
-    <label>Gone after (seconds) <input inputmode="numeric" placeholder="never" readOnly=${!!refusal} value=${ttl} onInput=${e => { setTTL(e.target.value); setEdited(shown); }} /></label>
-    <${Problem} text=${problem} />
-    ${refusal ? html`<p class="quiet">${refusal}</p>` : html`<p class="buttons">
-      ${!chosen.isNew && html`<button class="danger" onClick=${remove}>Delete</button>`}
-      ${edited !== null && !chosen.isNew && html`<button onClick=${() => setEdited(null)}>Undo</button>`}
-      <button class="main" disabled=${edited === null} onClick=${save}>Save</button></p>`}
-    ${!chosen.isNew && html`<${Code} table=${table} chosen=${chosen} metas=${metas} />`}
-  </aside>`;
+  return html`<aside class="card record" aria-label="Record">${chosen.key && !old ? html`<${Loading} error=${problem} />` : html`<${Editor} old=${old} ...${rest} />`}</aside>`;
 }
 
-const isText = raw => { try { return !/[\u0000-\u0008\u000e-\u001f]/.test(textOf(raw)); } catch { return false; } };
-const isObject = raw => { try { return typeof JSON.parse(textOf(raw)) === 'object'; } catch { return false; } };
+function Editor({table, model, old, refusal, written}) {
+  const raw = old ? rawOf(old.value) : new Uint8Array();
+  const forms = model.forms.filter(f => !old || fits[f](raw));
+  const [form, setForm] = useState(old && forms.includes('json') ? 'json' : forms[0]);
+  const [edited, setEdited] = useState(null);
+  const [life, setLife] = useState(null);
+  const [typed, setTyped] = useState(model.keys.map(() => ''));
+  const [problem, setProblem] = useState('');
+  const left = () => (old?.expires ? String(Math.max(1, Math.round((new Date(old.expires) - Date.now()) / 1000))) : '');
+  const key = old ? old.key : typed.map(bytesOf), name = (old ? old.name : typed).join(' : ');
+
+  const write = (plan, action) => agree({...plan, detail: old && html`<p>Only if nobody else has changed it since you opened it.</p>`}, async () => {
+    if ((await runLine(action.Shell, table)).ok) return true;
+    throw new Error(old ? 'Somebody else has changed the record since you opened it: open it again.' : 'There is a record with this key already: search for it.');
+  }).then(ok => ok && written(action));
+  const save = () => {
+    setProblem('');
+    try {
+      if (!/^\d*$/.test(life ?? '')) throw new Error('The TTL is a whole number of seconds.');
+      const ttl = Number(life ?? left());
+      const radius = old && model.caution || (ttl ? `It will be gone after ${ttl} seconds.` : 'It gets no TTL of its own.');
+      write({would: `${old ? 'replace the value of' : 'write a new record'} ${name}`, radius}, model.put(key, old, edited === null ? raw : read(edited, form), ttl));
+    } catch (e) {
+      setProblem(e.message);
+    }
+  };
+  const untouched = old && edited === null && life === null;
+
+  return html`
+    ${old ? html`<h2><code>${name}</code></h2>
+      <p class="quiet">${model.version} ${JSON.stringify(old.version)} · ${plural(raw.length, 'byte')}${old.written && ` · written ${day(old.written)}, ${clock(old.written)}`}${old.ephemeral && ' · ends with its session'}</p>` :
+      html`<${Fields} labels=${model.keys} values=${typed} set=${setTyped} />`}
+    <${Tabs} label="Show the value as" names=${forms} chosen=${form} choose=${setForm} disabled=${old && edited !== null} />
+    <textarea aria-label="Value" rows="10" spellcheck="false" readOnly=${!!refusal} value=${edited ?? (old ? show(raw, form) : '')} onInput=${e => setEdited(e.target.value)}></textarea>
+    ${model.expires && html`<label>TTL in seconds <input inputmode="numeric" placeholder="none" readOnly=${!!refusal} value=${life ?? left()} onInput=${e => setLife(e.target.value)} /></label>`}
+    <${Problem} text=${problem} />
+    ${refusal ? html`<p class="quiet">${refusal}</p>` : html`<p class="buttons">
+      ${old && html`<button class="danger" onClick=${() => write({would: `delete ${name}`, radius: 'This cannot be undone.'}, model.del(key, old))}>Delete</button>
+        <button disabled=${untouched} onClick=${() => { setEdited(null); setLife(null); }}>Undo</button>`}
+      <button class="main" disabled=${untouched} onClick=${save}>Save</button></p>`}`;
+}
+
+// fits tells which forms give a value back unharmed. A text field turns CR into LF.
+const fits = {
+  text: raw => { try { return !/[\u0000-\u0008\u000b-\u001f]/.test(textOf(raw)); } catch { return false; } },
+  json: raw => { try { return typeof JSON.parse(textOf(raw)) === 'object'; } catch { return false; } },
+  hex: () => true,
+};
 
 // show writes a value in a form, and read takes it back.
 function show(raw, form) {
   if (form === 'hex') return hex(raw).replace(/(.{48})/g, '$1\n');
-  if (form === 'json' && isObject(raw)) return JSON.stringify(JSON.parse(textOf(raw)), null, 2);
-  return new TextDecoder().decode(raw);
+  return form === 'json' ? JSON.stringify(parseExactly(textOf(raw)), null, 2) : textOf(raw);
 }
 
 function read(text, form) {
   if (form === 'text') return bytesOf(text);
   if (form === 'json') {
-    try {
-      return bytesOf(JSON.stringify(JSON.parse(text)));
-    } catch (e) {
-      throw new Error('This is no JSON: ' + e.message);
-    }
+    if (!JSON.rawJSON) throw new Error('This browser would round large numbers in JSON: edit the value as text, or use a newer browser.');
+    return bytesOf(JSON.stringify(parseExactly(text)));
   }
   const digits = text.replace(/\s/g, '');
   if (digits.length % 2 || /[^0-9a-f]/i.test(digits)) throw new Error('Hex has two digits, 0 to f, for each byte.');
   return Uint8Array.from(digits.match(/../g) || [], d => parseInt(d, 16));
 }
 
-// Code is how a program reads the record that is shown.
-function Code({table, chosen, metas}) {
+// Code is how a program does what the page has just done.
+function Code({action, table, metas}) {
   const [language, setLanguage] = useState('Shell');
-  const list = metas.map(m => m.address);
-  const [hash, sort] = [chosen.hash_key, chosen.sort_key].map(b => JSON.stringify(b.utf8));
-  const binary = chosen.hash_key.b64 || chosen.sort_key.b64;
-  const quoted = JSON.stringify(list).replaceAll('","', '", "');
-  const code = {
-    Shell: `arion get --meta ${list.join(',')} --table ${table} ${wordOf(rawOf(chosen.hash_key))} ${wordOf(rawOf(chosen.sort_key))}`,
-    Go: `c, err := client.Open(ctx, []string{${quoted.slice(1, -1)}})\n…\nvalue, err := c.Table(${JSON.stringify(table)}).Get(ctx, []byte(${hash}), []byte(${sort}))`,
-    Python: `client = Pegasus(${quoted}, ${JSON.stringify(table)})\nyield client.init()\ncode, value = yield client.get(${hash}, ${sort})`,
+  const name = JSON.stringify(table), list = metas.map(m => `"${m}"`).join(', ');
+  const opening = {
+    Shell: `use ${name}`,
+    Go: `c, err := client.Open(ctx, []string{${list}})\ntable := c.Table(${name})`,
+    Python: `client = Pegasus([${list}], ${name})\nyield client.init()`,
   };
-  return html`<details><summary>Read it in a program</summary>
-    <div class="tabs" role="group" aria-label="Language">${Object.keys(code).map(l => html`<button key=${l} aria-pressed=${language === l} onClick=${() => setLanguage(l)}>${l}</button>`)}</div>
-    <pre>${language !== 'Shell' && binary ? 'The key is no text: write its bytes as your language does.\n' : ''}${code[language]}</pre></details>`;
+  return html`<section class="card code">
+    <div class="heading"><h2>The same in code</h2><${Tabs} label="Language" names=${Object.keys(action)} chosen=${language} choose=${setLanguage} /></div>
+    <pre tabindex="0">${opening[language] + '\n' + action[language]}</pre></section>`;
 }

@@ -1,6 +1,11 @@
 // How numbers, sizes and keys are written.
 
 const units = ['B', 'KB', 'MB', 'GB', 'TB', 'PB'];
+const whole = new Intl.NumberFormat('en', {maximumFractionDigits: 0});
+const times = new Intl.DateTimeFormat('en-GB', {timeStyle: 'medium'});
+const days = new Intl.DateTimeFormat('en-GB', {dateStyle: 'medium'});
+
+export const compact = new Intl.NumberFormat('en', {notation: 'compact'}).format;
 
 export function bytes(n) {
   if (n === null || n === undefined) return '–';
@@ -15,20 +20,29 @@ export function bytes(n) {
 export function count(n) {
   if (n === null || n === undefined) return '–';
   if (n > 0 && n < 10 && !Number.isInteger(n)) return n.toFixed(1);
-  return Math.round(n).toLocaleString('en');
+  return whole.format(n);
 }
 
 export const milliseconds = n => (n === null || n === undefined ? '–' : (n < 10 ? n.toFixed(1) : count(n)) + ' ms');
 
-export const clock = t => new Date(t).toLocaleTimeString('en-GB');
+export const clock = t => times.format(new Date(t));
+export const day = t => days.format(new Date(t));
 
 export const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? '' : 's'}`;
 
 // The shell gives bytes as {utf8}, with b64 beside it where that is not all of them.
 export const rawOf = b => (b.b64 !== undefined ? Uint8Array.from(atob(b.b64), c => c.charCodeAt(0)) : new TextEncoder().encode(b.utf8));
 
-// wordOf gives bytes as a word that the shell reads as nothing but these bytes.
-export const wordOf = raw => 'hex:' + hex(raw, '');
+export const bytesOf = text => new TextEncoder().encode(text);
+export const textOf = raw => new TextDecoder('utf-8', {fatal: true, ignoreBOM: true}).decode(raw);
+
+// quote gives bytes as a string that the shell, Go and Python all read as just these bytes.
+export const quote = raw => `"${Array.from(raw, c => (c >= 0x20 && c < 0x7f ? String.fromCharCode(c).replace(/["\\]/, '\\$&') : '\\x' + hex([c]))).join('')}"`;
+
+// parseExactly keeps numbers that JavaScript would change, such as 2^63 - 1 or 1.0, in a form
+// that JSON.stringify writes back as they were.
+export const parseExactly = text => JSON.parse(text, (_, value, context) =>
+  (typeof value === 'number' && context && String(value) !== context.source ? JSON.rawJSON(context.source) : value));
 
 export const hex = (raw, blank = ' ') => Array.from(raw, c => c.toString(16).padStart(2, '0')).join(blank);
 

@@ -2,37 +2,46 @@
 // one each row is a range of its keys.
 import {html, useEffect, useRef, useState} from './lib/preact.js';
 import {get, run, usePoll} from './api.js';
-import {Grid, Loading, Problem} from './parts.js';
+import {Grid, Loading, Problem, TableChoice, Tabs} from './parts.js';
 import {bytes, count, plural} from './format.js';
 import {Requests} from './slow.js';
+import {spans} from './traffic.js';
 
-const spans = [[60, 'hour'], [360, '6 hours'], [1440, 'day']];
-
-export function Heat({cluster, place: [table = '']}) {
-  const [minutes, setMinutes] = useState(60);
+export function Heat({cluster, place: [table = '', shard = '']}) {
+  const [span, setSpan] = useState('15 min');
   const [kind, setKind] = useState('all');
-  const {data, error} = usePoll(() => get(`heat?minutes=${minutes}&table=${encodeURIComponent(table)}`), 20, [minutes, table]);
-  const rows = data && rowsOf(data.maps, table, kind);
+  const {data, error} = usePoll(async () => {
+    const [{maps}, shards] = await Promise.all([get(`heat?minutes=${spans[span]}&table=${encodeURIComponent(table)}`), table && run(['shard', 'list', table])]);
+    return {maps, shards: shards.rows ?? []};
+  }, 20, [span]);
+  const zoomed = data?.shards.find(s => s.shard === shard);
+  const rows = data && rowsOf(data.maps, table, kind, zoomed);
+  const choose = row => { location.hash = table ? linkTo(table, data.shards.find(s => overlap(s.slots, row.name))?.shard) : linkTo(row.name); };
   return html`
-    <h1>${table ? html`Heat of <a href=${'#/table/' + encodeURIComponent(table)}>${table}</a>` : 'Heat map'}</h1>
-    <form class="choices" onSubmit=${e => e.preventDefault()}>
-      <label>Table <select value=${table} onChange=${e => { location.hash = '#/heat/' + encodeURIComponent(e.target.value); }}>
-        <option value="">all tables</option>${cluster.tables.map(t => html`<option key=${t.name} value=${t.name}>${t.name}</option>`)}</select></label>
-      <label>Last <select value=${minutes} onChange=${e => setMinutes(Number(e.target.value))}>${spans.map(([n, name]) => html`<option value=${n}>${name}</option>`)}</select></label>
-      <label>Requests <select value=${kind} onChange=${e => setKind(e.target.value)}><option value="all">all</option><option value="reads">reads</option><option value="writes">writes</option></select></label>
-    </form>
+    <h1>${table ? html`<a href="#/heat">Heat map</a> › ${shard ? html`<a href=${linkTo(table)}>${table}</a> › shard ${shard}` : table}` : 'Heat map'}</h1>
+    <div class="choices">
+      <${TableChoice} page="heat" tables=${cluster.tables} name=${table}><option value="">all tables</option><//>
+      <${Tabs} label="Time shown" names=${Object.keys(spans)} chosen=${span} choose=${setSpan} />
+      <${Tabs} label="Requests" names=${['all', 'reads', 'writes']} chosen=${kind} choose=${setKind} />
+    </div>
     <${Problem} text=${data && error} />
-    ${!rows ? html`<${Loading} error=${error} />` : rows.list.length === 0 ? html`<p class="quiet">Nothing was asked in this time.</p>` : html`
-      <p>${skewOf(rows, table)}</p>
-      <${Map} ...${rows} choose=${!table && (row => { location.hash = '#/heat/' + encodeURIComponent(row.name); })} />`}
-    ${table && html`<${Parts} table=${table} />`}`;
+    ${!rows ? html`<${Loading} error=${error} />` : html`
+      <div class="card">${rows.list.length === 0 ? html`<p class="quiet">No requests in this time.</p>` :
+        html`<p>${skewOf(rows, table)}</p><${Map} ...${rows} choose=${!shard && choose} />`}</div>
+      <${Parts} table=${table} shard=${shard} shards=${zoomed ? [zoomed] : data.shards} />`}`;
 }
 
+const linkTo = (table, shard = '') => `#/heat/${encodeURIComponent(table)}/${shard}`;
+
+// overlap compares two ranges of slots, each written as 0000-7fff.
+const overlap = (a, b) => a.slice(0, 4) <= b.slice(5) && b.slice(0, 4) <= a.slice(5);
+
 // rowsOf gives what is drawn: rows of requests a minute, the busiest table first.
-function rowsOf(maps, table, kind) {
+function rowsOf(maps, table, kind, shard) {
   const list = [];
   for (const map of maps) {
     map.reads.forEach((reads, i) => {
+      if (shard && !overlap(shard.slots, slotsOf(i, map.reads.length))) return;
       const cells = reads.map((n, x) => ((kind === 'writes' ? 0 : n) + (kind === 'reads' ? 0 : map.writes[i][x])) / map.step);
       list.push({name: table ? slotsOf(i, map.reads.length) : map.table, cells, sum: cells.reduce((a, b) => a + b, 0)});
     });
@@ -54,20 +63,20 @@ function skewOf({list}, table) {
   const all = list.reduce((sum, r) => sum + r.sum, 0);
   const hot = list.reduce((a, b) => (b.sum > a.sum ? b : a));
   const share = Math.round(100 * hot.sum / all);
-  if (list.length === 1) return `Only ${hot.name} was asked anything.`;
+  if (list.length === 1) return `Only ${hot.name} had requests.`;
   const even = Math.round(100 / list.length);
   return table && share < 3 * even ? 'The requests are spread evenly over the keys.' :
     html`<strong>${hot.name}</strong> took ${share} % of the requests${table ? html`; even would be ${even} %` : ''}.`;
 }
 
-const left = 110, bottom = 22;
+const left = 84, bottom = 22;
 
 // Map draws the rows. Arrow keys go from cell to cell as the mouse does.
 function Map({list, first, step, most, choose}) {
   const canvas = useRef();
   const [at, setAt] = useState(null);
   const columns = list[0].cells.length;
-  const height = Math.max(10, Math.min(22, Math.floor(420 / list.length)));
+  const height = Math.max(10, Math.min(32, Math.floor(420 / list.length)));
   useEffect(() => {
     const paint = () => draw(canvas.current, list, first, step, most, height, at);
     paint();
@@ -95,7 +104,7 @@ function Map({list, first, step, most, choose}) {
     <canvas ref=${canvas} tabindex="0" role="img" aria-label="Requests by time and place; arrow keys read single cells" style=${{height: height * list.length + bottom + 'px'}}
       onMouseMove=${point} onMouseLeave=${() => setAt(null)} onKeyDown=${key} onClick=${() => cell && choose && choose(cell)}></canvas>
     <figcaption aria-live="polite">${cell ? html`<strong>${cell.name}</strong> at ${timeOf(first + at[0] * step)}: ${plural(Math.round(cell.cells[at[0]]), 'request')} a minute` :
-      `Darker is quiet, brighter is busy; the most is ${plural(Math.round(most), 'request')} a minute.${choose ? ' Choose a row to see where in the table.' : ''}`}</figcaption>
+      `Darker is quiet, brighter is busy; the most is ${plural(Math.round(most), 'request')} a minute.${choose ? ' Choose a row to zoom in.' : ''}`}</figcaption>
   </figure>`;
 }
 
@@ -123,13 +132,13 @@ function draw(canvas, list, first, step, most, height, at) {
     pen.fillStyle = style.color;
     if (height >= 12 || y % 2 === 0) pen.fillText(row.name, 0, y * height + height / 2 + 4, left - 8);
     row.cells.forEach((n, x) => {
-      // By the logarithm: a hot key stands out, and the rest can still be seen.
-      pen.fillStyle = colourOf(n === 0 ? 0 : 0.12 + 0.88 * Math.log1p(n) / Math.log1p(most));
+      // By the root: a hot key stands out, and the rest can still be seen.
+      pen.fillStyle = colourOf(n === 0 ? 0 : 0.12 + 0.88 * Math.sqrt(n / most));
       pen.fillRect(left + Math.floor(x * wide), y * height, Math.ceil(wide), height - 1);
     });
   });
   pen.fillStyle = style.color;
-  for (let x = 0, every = Math.ceil(70 / wide); x < columns; x += every) pen.fillText(timeOf(first + x * step), left + x * wide, height * list.length + 16);
+  for (let x = 0, every = Math.ceil(70 / wide); (columns - x) * wide > 36; x += every) pen.fillText(timeOf(first + x * step), left + x * wide, height * list.length + 16);
   if (at) {
     pen.strokeStyle = '#fff';
     pen.lineWidth = 2;
@@ -137,25 +146,26 @@ function draw(canvas, list, first, step, most, height, at) {
   }
 }
 
-// Parts tells what is behind the heat of a table: its shards, hot keys and slow requests.
-function Parts({table}) {
-  const {data, error} = usePoll(async () => {
-    const [keys, shards, slow] = await Promise.all([run(['hot_keys', table]), run(['shard', 'list', table]), run(['slow_log', table])]);
-    return {keys: keys.rows, shards: shards.rows, slow: slow.rows};
-  }, 5, [table]);
+// Parts tells what is behind the heat: keys, clients, slow requests and shards.
+function Parts({table, shard, shards}) {
+  const {data, error} = usePoll(() => Promise.all(['hot_keys', 'hot_clients', 'slow_log'].map(async verb =>
+    (await run(table ? [verb, table] : [verb])).rows.filter(r => !shard || r.shard === shard).map((r, i) => ({...r, key: i + 1})))), 5);
   if (!data) return html`<${Loading} error=${error} />`;
-  return html`
-    <section><h2>Hottest keys of the last seconds</h2><${Grid} caption="Hot keys" order="-requests" empty="No key was asked for in the last seconds."
-      rows=${data.keys.map(k => ({...k, key: k.kind + k.shard + k.hash_key}))} columns=${[
-        {name: 'hash_key', label: 'Hash key', show: k => html`<code>${k.hash_key}</code>`}, {name: 'kind', label: 'Kind'},
-        {name: 'share_percent', label: 'Of its shard', number: true, show: k => k.share_percent + ' %'},
-        {name: 'requests', label: 'Requests', number: true, show: k => count(k.requests)}, {name: 'node', label: 'Node'}]} /></section>
-    <section><h2>${plural(data.shards.length, 'shard')}</h2><${Shards} shards=${data.shards} /></section>
-    <section><h2>Slow requests</h2><${Requests} rows=${data.slow} /></section>`;
+  const [keys, clients, slow] = data;
+  const load = [{name: 'shard', label: 'Shard'}, {name: 'share_percent', label: 'Share', number: true, show: k => k.share_percent + ' %'},
+    {name: 'requests', label: 'Requests', number: true, show: k => count(k.requests)}];
+  return html`<div class="pair">
+      <section><h2>Hottest keys right now</h2><${Grid} caption="Hot keys" order="-requests" empty="No requests in the last seconds." rows=${keys.slice(0, 8)}
+        columns=${[{name: 'hash_key', label: 'Hash key', show: k => html`<code>${k.hash_key}</code>`}, {name: 'kind', label: 'Kind'}, ...load]} /></section>
+      <section><h2>Busiest clients right now</h2><${Grid} caption="Clients" order="-requests" empty="Too few requests in the last seconds." rows=${clients.slice(0, 8)}
+        columns=${[{name: 'client', label: 'Client'}, ...load]} /></section>
+    </div>
+    ${table && html`<section><h2>Shards</h2><${Shards} table=${table} shards=${shards} /></section>
+      <section><h2>Slow requests</h2><${Requests} rows=${slow} /></section>`}`;
 }
 
-export const Shards = ({shards, more = []}) => html`<${Grid} caption="Shards" rows=${shards} columns=${[
-  {name: 'shard', label: 'Shard'}, {name: 'slots', label: 'Slots', show: s => html`<code>${s.slots}</code>`},
+export const Shards = ({table, shards, more = []}) => html`<${Grid} caption="Shards" rows=${shards} columns=${[
+  {name: 'shard', label: 'Shard', show: s => html`<a href=${linkTo(table, s.shard)}>${s.shard}</a>`}, {name: 'slots', label: 'Slots', show: s => html`<code>${s.slots}</code>`},
   {name: 'bytes', label: 'Size', number: true, show: s => bytes(s.bytes)},
-  {name: 'leader', label: 'Leader', show: s => s.leader || html`<strong class="critical">none</strong>`},
-  {name: 'followers', label: 'Followers', show: s => s.followers.join(', ')}, {name: 'state', label: 'State'}, ...more]} />`;
+  {name: 'leader', label: 'Leader', wide: true, show: s => s.leader || html`<strong class="critical">none</strong>`},
+  {name: 'followers', label: 'Followers', wide: true, show: s => s.followers.join(', ')}, {name: 'state', label: 'State'}, ...more]} />`;

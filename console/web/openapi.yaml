@@ -7,7 +7,7 @@ info:
     cluster. Numbers that are not known are null. A refused call answers with another status
     than 200, and {"error": why}.
 servers:
-  - url: /console/api
+  - url: /api/v1
 security: [{}, {basic: []}, {bearer: []}]
 components:
   securitySchemes:
@@ -53,11 +53,65 @@ paths:
                         what: {type: string}
                         evidence: {type: string}
                         next: {type: array, items: {type: object, properties: {text: {type: string}, command: {type: boolean, description: run takes it as a line}}}}
-                  metas: {type: array, items: {type: object}}
+                  metas:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        address: {type: string}
+                        error: {type: string, description: "empty if it answers"}
                   known: {type: boolean, description: the meta servers told of nodes and tables}
-                  nodes: {type: array, items: {type: object}}
-                  tables: {type: array, items: {type: object}}
-                  drains: {type: array, items: {type: object}}
+                  nodes:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        address: {type: string}
+                        state: {type: string, description: "alive, silent or dead"}
+                        error: {type: string}
+                        version: {type: string}
+                        reads_per_sec: {type: [number, "null"]}
+                        writes_per_sec: {type: [number, "null"]}
+                        scans_per_sec: {type: [number, "null"]}
+                        read_p99_ms: {type: [number, "null"], description: "upper bound of its bucket"}
+                        write_p99_ms: {type: [number, "null"]}
+                        failed_per_sec: {type: [number, "null"]}
+                        cpus: {type: [number, "null"], description: "processors in use"}
+                        memory_bytes: {type: [number, "null"]}
+                        free_bytes: {type: integer}
+                        capacity_bytes: {type: integer}
+                        leaders: {type: integer}
+                        replicas: {type: integer}
+                  tables:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        id: {type: integer}
+                        name: {type: string}
+                        model: {type: string, description: "records, ordered or bins"}
+                        partitions: {type: integer}
+                        shards: {type: integer}
+                        whole: {type: integer, description: "shards with all replicas"}
+                        writable: {type: integer, description: "shards with a leader and a majority"}
+                        replicas: {type: integer}
+                        bytes: {type: integer, description: "of one replica"}
+                        reads_per_sec: {type: [number, "null"]}
+                        writes_per_sec: {type: [number, "null"]}
+                        scans_per_sec: {type: [number, "null"]}
+                        read_p99_ms: {type: [number, "null"], description: "upper bound of its bucket"}
+                        write_p99_ms: {type: [number, "null"]}
+                        delayed_per_sec: {type: [number, "null"], description: "by throttling"}
+                        rejected_per_sec: {type: [number, "null"], description: "by throttling"}
+                  drains:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name: {type: string}
+                        state: {type: string}
+                        percent: {type: [number, "null"]}
+                        left: {type: string}
                   user: {type: string, description: "who has logged in; empty where nobody is asked to"}
                   may_change: {type: string, description: "empty, or why the caller may only look"}
   /heat:
@@ -74,6 +128,7 @@ paths:
               schema:
                 type: object
                 properties:
+                  now: {type: integer, description: second since 1970 up to which the last column is counted}
                   maps:
                     type: array
                     items:
@@ -84,6 +139,33 @@ paths:
                         step: {type: integer, description: minutes of a column}
                         reads: {type: array, items: {type: array, items: {type: number}}, description: "requests by row, then by column"}
                         writes: {type: array, items: {type: array, items: {type: number}}}
+  /changes:
+    get:
+      summary: The changes of a table after a cursor, collected for a second.
+      parameters:
+        - {name: table, in: query, required: true, schema: {type: string}}
+        - {name: cursor, in: query, schema: {type: string}, description: "of the last answer; without it, from now on"}
+      responses:
+        "200":
+          description: Those of one key are in their order.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  cursor: {type: string}
+                  more: {type: boolean, description: a limit has ended the call}
+                  changes:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        change: {type: object, description: "as in docs/changes.md"}
+                        bins: {type: object, description: "of a record of bins, decoded"}
+                        key: {description: "of a record of bins, decoded"}
+        "403": {description: "The caller may not read the table, or the cluster hides contents."}
+        "409": {description: The table keeps no changes.}
+        "410": {description: The changes after the cursor are no longer kept.}
   /settings:
     get:
       summary: What can be set for a table.
@@ -94,7 +176,8 @@ paths:
       summary: Run a command of the shell.
       description: >-
         A command that changes the cluster is only planned at first: the answer has plan. It is
-        carried out when the same request comes with confirm.
+        carried out when the same request comes with confirm. Events, slow requests, hot keys, jobs and
+        records are all had this way; docs/reference/commands.md lists the commands.
       requestBody:
         content:
           application/json:
@@ -106,7 +189,7 @@ paths:
                 table: {type: string, description: the table in use}
                 text: {type: boolean, description: answer as the shell does to people}
                 width: {type: integer, description: columns for text}
-                confirm: {type: string, description: the word that the plan asks for, perhaps empty}
+                confirm: {type: string, description: "the word that the plan asks for, perhaps empty"}
             example: {line: get user1 name, table: temp}
       responses:
         "200":

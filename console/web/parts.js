@@ -4,12 +4,12 @@ import {execute, resultOf} from './api.js';
 
 // Grid is a table that can be sorted and searched, and shows the first rows of many. On a
 // phone each row becomes a card. A column is {name, label, number, show, sort}: show gives
-// the cell of a row, and sort what to order it by.
-export function Grid({caption, columns, rows, search, order, empty}) {
+// the cell of a row, and sort what to order it by. In a fixed grid contents do not decide the widths;
+// a live one has its search field before it has many rows.
+export function Grid({caption, columns, rows, search, order, empty, fixed, live, first = 25}) {
   const [by, setBy] = useState(order || '');
   const [wanted, setWanted] = useState('');
   const [all, setAll] = useState(false);
-  const first = 50;
   const column = columns.find(c => c.name === by.replace('-', ''));
   let shown = rows;
   if (wanted) shown = shown.filter(r => String(r[search]).toLowerCase().includes(wanted.toLowerCase()));
@@ -21,19 +21,29 @@ export function Grid({caption, columns, rows, search, order, empty}) {
   const cut = all || shown.length <= first + 5 ? shown : shown.slice(0, first);
   const turn = c => setBy(by === c.name ? '-' + c.name : by === '-' + c.name ? c.name : (c.number ? '-' : '') + c.name);
   return html`
-    ${search && rows.length > 10 && html`<input class="search" type="search" placeholder=${'Search among ' + rows.length} aria-label=${'Search ' + caption}
+    ${search && (live || rows.length > 10) && html`<input class="search" type="search" placeholder=${'Search among ' + rows.length} aria-label=${'Search ' + caption}
         value=${wanted} onInput=${e => setWanted(e.target.value)} />`}
-    <div class="scroll"><table class="grid">
+    <div class="scroll"><table class=${fixed ? 'grid fixed' : 'grid'}>
       <caption class="unseen">${caption}</caption>
-      <thead><tr>${columns.map(c => html`<th class=${c.number ? 'number' : ''} scope="col"
+      <thead><tr>${columns.map(c => html`<th class=${c.number ? 'number' : ''} scope="col" style=${{width: c.width}}
           aria-sort=${by === c.name ? 'ascending' : by === '-' + c.name ? 'descending' : 'none'}>${c.label ?
             html`<button onClick=${() => turn(c)}>${c.label}</button>` : html`<span class="unseen">Action</span>`}</th>`)}</tr></thead>
       <tbody>${cut.map(r => html`<tr key=${r.key || r[columns[0].name]} class=${r.mark || ''}>${columns.map(c => html`
-          <td class=${c.number ? 'number' : ''} data-label=${c.label}>${c.show ? c.show(r) : r[c.name]}</td>`)}</tr>`)}
-      ${shown.length === 0 && html`<tr><td colspan=${columns.length} class="quiet">${wanted ? 'Nothing has this name.' : empty || 'There is nothing.'}</td></tr>`}</tbody>
+          <td class=${c.number ? 'number' : c.wide ? 'wide' : ''} data-label=${c.label}>${c.show ? c.show(r) : r[c.name]}</td>`)}</tr>`)}
+      ${shown.length === 0 && html`<tr><td colspan=${columns.length} class="quiet">${wanted ? 'Nothing matches.' : empty || 'There is nothing.'}</td></tr>`}</tbody>
     </table></div>
     ${cut.length < shown.length && html`<button class="link" onClick=${() => setAll(true)}>Show all ${shown.length}</button>`}`;
 }
+
+export const Tabs = ({label, names, chosen, choose, disabled}) => html`<div class="tabs" role="group" aria-label=${label}>${names.map(name => html`
+  <button type="button" key=${name} aria-pressed=${name === chosen} disabled=${disabled} onClick=${() => choose(name)}>${name}</button>`)}</div>`;
+
+// TableChoice leads to the same page for another table.
+export const TableChoice = ({page, tables, name, children}) => html`<label>Table <select value=${name} onChange=${e => { location.hash = `#/${page}/${encodeURIComponent(e.target.value)}`; }}>
+  ${children}${tables.map(t => html`<option key=${t.name} value=${t.name}>${t.name}</option>`)}</select></label>`;
+
+// Facts shows figures under their names.
+export const Facts = ({of}) => html`<dl class="facts">${Object.entries(of).map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl>`;
 
 export const Problem = ({text}) => text && html`<p class="problem" role="alert">${text}</p>`;
 
@@ -88,7 +98,7 @@ export function Dialogs() {
     }
   };
   if (plan.problem) {
-    return html`<dialog ref=${dialog} onCancel=${e => { e.preventDefault(); leave(null); }}><h2>This cannot be done</h2><p>${plan.problem}</p>
+    return html`<dialog ref=${dialog} aria-label="This cannot be done" onCancel=${e => { e.preventDefault(); leave(null); }}><h2>This cannot be done</h2><p>${plan.problem}</p>
       <p class="buttons"><button class="main" onClick=${() => leave(null)}>Close</button></p></dialog>`;
   }
   return html`<dialog ref=${dialog} aria-labelledby="asked" onCancel=${e => { e.preventDefault(); busy || leave(null); }}>
@@ -96,12 +106,12 @@ export function Dialogs() {
       <h2 id="asked">This will ${plan.would}</h2>
       ${plan.radius && html`<p>${plan.radius}</p>`}
       ${plan.detail}
-      ${plan.confirm && html`<label>Write <code>${plan.confirm}</code> to go on
+      ${plan.confirm && html`<label><span>Type <code>${plan.confirm}</code> to confirm</span>
         <input autofocus autocomplete="off" spellcheck="false" value=${typed} onInput=${e => setTyped(e.target.value)} /></label>`}
       <${Problem} text=${problem} />
       <p class="buttons">
-        <button type="button" disabled=${busy} onClick=${() => leave(null)}>Leave it as it is</button>
-        <button class=${plan.confirm ? 'danger' : 'main'} disabled=${busy || plan.confirm && typed !== plan.confirm}>${busy ? 'At it …' : 'Do it'}</button>
+        <button type="button" disabled=${busy} onClick=${() => leave(null)}>Cancel</button>
+        <button class=${plan.confirm ? 'danger' : 'main'} disabled=${busy || plan.confirm && typed !== plan.confirm}>${busy ? 'Working …' : 'Confirm'}</button>
       </p>
     </form></dialog>`;
 }

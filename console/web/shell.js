@@ -57,7 +57,7 @@ export function Shell({cluster, place: [command = '']}) {
     <p class="quiet">The commands of <code>arion shell</code>; Tab completes, <code>help</code> lists them.
       ${cluster.may_change && html` Here they only read: ${cluster.may_change}.`}</p>
     <form class="terminal" onSubmit=${enter} onClick=${() => String(getSelection()) || input.current.focus()}>
-      <div role="log">${log.map(x => html`<pre><b>${x.prompt}> ${x.line}</b>${'\n' + x.text.trimEnd()}</pre>`)}</div>
+      <div role="log">${log.map(x => html`<pre tabindex="0"><b>${x.prompt}> ${x.line}</b>${'\n' + x.text.trimEnd()}</pre>`)}</div>
       ${fitting.length > 0 && html`<p class="fitting">${fitting.join('  ')}</p>`}
       <label>${table}> <input ref=${input} aria-label="Command" value=${line} readOnly=${busy} autocomplete="off" autocapitalize="off" spellcheck="false"
         onInput=${e => setLine(e.target.value)} onKeyDown=${key} /></label>

@@ -13,8 +13,8 @@ export function Slow() {
 }
 
 export const Requests = ({rows}) => html`<${Grid} caption="Slow requests" search="hash_key" order="-time" empty="No request was slow."
-  rows=${rows.map(r => ({...r, key: r.time + r.shard + r.hash_key}))} columns=${[
+  rows=${rows.map((r, i) => ({...r, key: i + 1}))} columns=${[
     {name: 'time', label: 'Time', show: r => clock(r.time)}, {name: 'took_ms', label: 'Took', number: true, show: r => milliseconds(r.took_ms)},
     {name: 'request', label: 'Request'}, {name: 'hash_key', label: 'Hash key', show: r => html`<code>${r.hash_key}</code>`},
-    {name: 'stages_ms', label: 'Where the time went (ms)'}, {name: 'client', label: 'Client'},
-    {name: 'shard', label: 'Shard'}, {name: 'node', label: 'Node'}]} />`;
+    {name: 'stages_ms', label: 'Where the time went (ms)', wide: true}, {name: 'client', label: 'Client', wide: true},
+    {name: 'shard', label: 'Shard'}, {name: 'node', label: 'Node', wide: true}]} />`;

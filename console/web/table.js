@@ -1,8 +1,10 @@
 // One table: how it is, where it lies, its settings, and what can be done with it.
 import {html, useState} from './lib/preact.js';
 import {get, run, usePoll} from './api.js';
-import {change, Grid, Loading, Problem} from './parts.js';
-import {bytes, count} from './format.js';
+import {change, Facts, Grid, Loading, Problem} from './parts.js';
+import {bytes, count, milliseconds, plural} from './format.js';
+import {Latest} from './events.js';
+import {Traffic} from './traffic.js';
 import {Shards} from './heat.js';
 
 export function Table({cluster, place: [name]}) {
@@ -15,27 +17,30 @@ export function Table({cluster, place: [name]}) {
   const path = encodeURIComponent(name), refusal = cluster.may_change;
   const drop = () => change(['table', 'drop', name]).then(done => { if (done) location.hash = '#/'; });
   return html`
-    <h1>${name}</h1>
-    <p><a class="button" href=${'#/data/' + path}>Records</a> <a class="button" href=${'#/heat/' + path}>Heat map</a></p>
-    <dl class="facts">
-      <div><dt>Reads/s</dt><dd>${count(table.reads_per_sec)}</dd></div><div><dt>Writes/s</dt><dd>${count(table.writes_per_sec)}</dd></div>
-      <div><dt>Size of a replica</dt><dd>${bytes(table.bytes)}</dd></div><div><dt>Replicas</dt><dd>${table.replicas}</dd></div>
-      <div><dt>Partitions</dt><dd>${table.partitions}</dd></div>
-    </dl>
+    <div class="heading"><h1>${name} <small>${table.model} · ${plural(table.replicas, 'replica')} · ${plural(table.partitions, 'partition')}</small></h1>
+      <p><a class="button" href=${'#/data/' + path}>Records</a> <a class="button" href=${'#/changes/' + path}>Changes</a> <a class="button" href=${'#/heat/' + path}>Heat map</a></p></div>
+    <${Facts} of=${{
+      'Reads/s': count(table.reads_per_sec), 'Writes/s': count(table.writes_per_sec), 'Read p99': milliseconds(table.read_p99_ms), 'Write p99': milliseconds(table.write_p99_ms),
+      'Throttled/s': html`<span title=${`${count(table.delayed_per_sec)} delayed, ${count(table.rejected_per_sec)} rejected`}>${count(table.delayed_per_sec === null ? null : table.delayed_per_sec + table.rejected_per_sec)}</span>`,
+      'Data': bytes(table.bytes),
+    }} />
+    <div class="pair"><${Traffic} table=${name} /><${Latest} subject=${name} /></div>
     <${Problem} text=${data && error} />
     ${!data ? html`<${Loading} error=${error} />` : html`
       <section><h2>Shards</h2><p class="quiet">What is stored together, and moves and splits as one.</p>
-        <${Shards} shards=${data.shards} more=${refusal ? [] : [{name: 'act', label: '', show: s => html`<button onClick=${() => change(['shard', 'split', s.shard]).then(refresh)}>Split</button>`}]} /></section>
-      <section><h2>Settings</h2><${Settings} ...${data} name=${name} refusal=${refusal} refresh=${refresh} /></section>`}
-    <section><h2>Drop the table</h2>${refusal ? html`<p class="quiet">${refusal}</p>` : html`<p><button class="danger" onClick=${drop}>Drop …</button></p>`}</section>`;
+        <${Shards} table=${name} shards=${data.shards} more=${refusal ? [] : [{name: 'act', label: '', show: s => html`<button onClick=${() => change(['shard', 'split', s.shard]).then(refresh)}>Split</button>`}]} /></section>
+      <section><h2>Settings</h2><${Settings} ...${data} name=${name} refusal=${refusal} refresh=${refresh} /></section>
+      <section><h2>Drop the table</h2>${refusal ? html`<p class="quiet">${refusal}</p>` : html`<p><button class="danger" onClick=${drop}>Drop …</button></p>`}</section>`}`;
 }
 
-// Settings lists those that are set first.
+const common = ['default_ttl', 'changes.keep', 'replica.read_throttling', 'replica.write_throttling', 'replica.slow_query_threshold', 'replica.max_value_size'];
+
+// Settings lists those that are set first, then those that are most often wanted.
 function Settings({known, set, name, refusal, refresh}) {
-  const rows = known.map(s => ({...s, value: set[s.name], order: (s.name in set ? '0' : '1') + s.name}));
-  return html`<${Grid} caption="Settings" search="name" order="order" rows=${rows} columns=${[
+  const rows = known.map(s => ({...s, value: set[s.name], order: (s.name in set ? '0' : common.includes(s.name) ? '1' : '2') + s.name}));
+  return html`<${Grid} caption="Settings" search="name" order="name" first=${rows.filter(s => s.order < '2').length} rows=${rows} columns=${[
     {name: 'name', label: 'Setting', sort: s => s.order, show: s => html`<code>${s.name}</code><span class="quiet block">${s.meaning}</span>`},
-    {name: 'value', label: 'Value', show: s => (refusal ? s.value ?? html`<span class="quiet">${s.default || 'not set'}</span>` : html`<${Value} ...${s} table=${name} refresh=${refresh} />`)},
+    {name: 'value', label: 'Value', wide: true, show: s => (refusal ? s.value ?? html`<span class="quiet">${s.default || 'not set'}</span>` : html`<${Value} ...${s} table=${name} refresh=${refresh} />`)},
   ]} />`;
 }
 
@@ -65,10 +70,10 @@ export function Create({cluster}) {
   return html`<h1>New table</h1>
     ${cluster.may_change ? html`<p>${cluster.may_change}</p>` : html`<form class="fields" onSubmit=${make}>
       <label>Name <input required autofocus autocomplete="off" value=${name} onInput=${e => setName(e.target.value)} /></label>
-      <label>Records <select value=${model} onChange=${e => setModel(e.target.value)}><option value="records">of Pegasus’s clients</option><option value="ordered">of Oxia’s clients</option><option value="bins">of Aerospike’s clients</option></select></label>
-      <label>Replicas <input type="number" min="1" max="7" value=${replicas} onInput=${e => setReplicas(e.target.value)} /><small>With three the table bears the loss of a node.</small></label>
+      <label>Model <select value=${model} onChange=${e => setModel(e.target.value)}><option value="records">records, for Pegasus clients</option><option value="ordered">ordered, for Oxia clients</option><option value="bins">bins, for Aerospike clients</option></select></label>
+      <label>Replicas <input type="number" min="1" max="5" value=${replicas} onInput=${e => setReplicas(e.target.value)} /><small>With three the table bears the loss of a node.</small></label>
       <p><button class="main">Create …</button></p></form>`}
-    ${dropped.data && dropped.data.rows.length > 0 && html`<section><h2>Dropped tables</h2><${Grid} caption="Dropped tables" rows=${dropped.data.rows.map(t => ({...t, key: t.table_id}))} columns=${[
+    ${dropped.data && html`<section><h2>Dropped tables</h2><${Grid} caption="Dropped tables" empty="No table can be recalled." rows=${dropped.data.rows.map(t => ({...t, key: t.table_id}))} columns=${[
       {name: 'table', label: 'Table', show: t => t.table}, {name: 'table_id', label: 'Number'},
-      {name: 'act', label: '', show: t => !cluster.may_change && html`<button onClick=${() => change(['table', 'recall', t.table_id]).then(dropped.refresh)}>Bring back …</button>`}]} /></section>`}`;
+      {name: 'act', label: '', show: t => !cluster.may_change && html`<button onClick=${() => change(['table', 'recall', t.table_id]).then(dropped.refresh)}>Recall …</button>`}]} /></section>`}`;
 }

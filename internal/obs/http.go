@@ -86,6 +86,7 @@ func (h *HTTP) routeProfiles() {
 // RouteConsole adds the web console, to which browsers are sent from /.
 func (h *HTTP) RouteConsole(console http.Handler) {
 	h.Route("/console/", "the web console", console)
+	h.Route("/api/v1/", "the calls of the web console, described at /api/v1/openapi.yaml", console)
 	h.console.Store(true)
 }
 

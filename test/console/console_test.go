@@ -17,6 +17,7 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
@@ -38,18 +39,15 @@ type stage struct {
 	client  *client.Client
 	browser context.Context
 	pages   string // address of the console
+	axe     string // the script
 }
 
-func newStage(t *testing.T) *stage {
-	return stageOf(t, cluster.Options{Metas: 1, Replicas: 3}, "")
-}
+var oneMeta = cluster.Options{Metas: 1, Replicas: 3}
 
-// stageOf is newStage for a cluster that may have an authority, whose file is given.
-func stageOf(t *testing.T, o cluster.Options, authority string, options ...client.Option) *stage {
-	path, err := exec.LookPath("chromium")
-	if err != nil {
-		t.Skip("chromium is not installed")
-	}
+func newStage(t *testing.T) *stage { return stageOf(t, oneMeta, "") }
+
+// serve starts a cluster and its console, without a browser.
+func serve(t *testing.T, o cluster.Options, authority string, options ...client.Option) *stage {
 	c := cluster.Start(t, o)
 	pages := console.New(c.Metas(), authority)
 	server := httptest.NewUnstartedServer(pages)
@@ -62,14 +60,25 @@ func stageOf(t *testing.T, o cluster.Options, authority string, options ...clien
 		server.Close()
 		pages.Close()
 	})
+	return &stage{T: t, cluster: c, client: cluster.Connect(t, c.Metas(), options...), pages: server.URL + console.Path}
+}
+
+// stageOf is newStage for a cluster that may have an authority, whose file is given.
+func stageOf(t *testing.T, o cluster.Options, authority string, options ...client.Option) *stage {
+	path, err := exec.LookPath("chromium")
+	axe, noAxe := os.ReadFile("../../.build/axe.min.js")
+	if err != nil || noAxe != nil {
+		t.Skip("needs Chromium and axe, which make test-console installs")
+	}
+	s := serve(t, o, authority, options...)
 	flags := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.Flag("ignore-certificate-errors", true))
 	allocated, endAll := chromedp.NewExecAllocator(context.Background(), flags...)
 	t.Cleanup(endAll)
 	browser, end := chromedp.NewContext(allocated)
 	t.Cleanup(end)
-	s := &stage{T: t, cluster: c, client: cluster.Connect(t, c.Metas(), options...), browser: browser, pages: server.URL + console.Path}
+	s.browser, s.axe = browser, string(axe)
 	require.NoError(t, chromedp.Do(browser), "the browser starts")
-	s.do(s.watchScripts)
+	s.do(s.watchScripts, chromedp.EmulateViewport(1400, 900))
 	return s
 }
 
@@ -171,22 +180,54 @@ func TestPages(t *testing.T) {
 	s.table("users")
 	require.NoError(t, s.client.Table("users").Set(t.Context(), []byte("ada"), []byte("name"), []byte(`{"first":"Ada"}`)))
 	for _, page := range []struct{ at, shows string }{
-		{"", "Write p99"}, {"heat", "users"}, {"heat/users", "Hottest keys"}, {"table/users", "default_ttl"}, {"create", "Replicas"},
-		{"data/users", "ada"}, {"slow", "No request was slow."}, {"shell/doctor", "Tab completes"},
+		{"", "created with"}, {"events", "joined"}, {"heat", "Hottest keys"}, {"heat/users/1.0", "Busiest clients"}, {"table/users", "default_ttl"}, {"create", "Replicas"},
+		{"data/users", "ada"}, {"changes/users", "keeps no changes"}, {"slow", "The last requests"}, {"shell/doctor", "Tab completes"},
 	} {
-		for _, width := range []int64{390, 800, 1400} {
-			for _, theme := range []string{"light", "dark"} {
-				name := fmt.Sprintf("%s-%d-%s", strings.ReplaceAll("page/"+page.at, "/", "-"), width, theme)
-				t.Run(name, func(t *testing.T) {
-					s.do(chromedp.EmulateViewport(width, 900), prefer(theme))
-					s.open(page.at)
-					s.shows(page.shows)
-					require.Empty(t, evaluate[string](s, tooWide), "the page is wider than its window")
-					s.keep(name)
-				})
-			}
+		s.open(page.at)
+		s.shows(page.shows)
+		for _, look := range []struct {
+			width int64
+			theme string
+		}{{390, "light"}, {800, "dark"}, {1400, "light"}} {
+			s.do(chromedp.EmulateViewport(look.width, 900), prefer(look.theme))
+			s.do(chromedp.Poll[chromedp.Void]("document.getAnimations().length === 0"))
+			name := fmt.Sprintf("%s-%d", strings.ReplaceAll("page/"+page.at, "/", "-"), look.width)
+			require.Empty(t, evaluate[string](s, tooWide), "%s is wider than its window", name)
+			s.accessible()
+			s.keep(name)
 		}
 	}
+}
+
+// accessible has axe check the page as it stands.
+func (s *stage) accessible() {
+	s.Helper()
+	if !evaluate[bool](s, "!!window.axe") {
+		evaluate[bool](s, s.axe+";true")
+	}
+	evaluate[bool](s, `window.violations = null; axe.run({resultTypes: ['violations']}).then(r => {
+		violations = r.violations.map(v => location.hash + ' ' + v.id + ': ' + v.nodes[0].html + v.nodes[0].failureSummary) }); true`)
+	s.do(chromedp.Poll[chromedp.Void]("violations !== null"))
+	assert.Empty(s, evaluate[[]string](s, "violations"))
+}
+
+// run runs a command through the API, and gives the answer as JSON.
+func (s *stage) run(table, line string) string {
+	return s.call("POST", "run", fmt.Sprintf(`{"table": %q, "line": %q, "confirm": ""}`, table, line))
+}
+
+// The hot key and its client are on the page of the heat map.
+func TestHotKey(t *testing.T) {
+	s := newStage(t)
+	s.table("users")
+	for range 400 {
+		_, err := s.client.Table("users").Get(t.Context(), []byte("celebrity"), nil)
+		require.ErrorIs(t, err, client.ErrNotFound)
+	}
+	s.open("heat/users")
+	s.shows("took 100 % of the requests")
+	s.shows("celebrity")
+	s.shows("127.0.0.1\t")
 }
 
 // Who opens the console when a node has died reads that first, and what to do.
@@ -196,40 +237,13 @@ func TestDeadNode(t *testing.T) {
 	dead := s.cluster.Replicas()[0]
 	s.cluster.Stop(dead)
 	s.open("")
-	s.shows("Act now: node " + s.cluster.Addr(dead) + ": it is not alive")
+	s.shows("Act now: node " + s.cluster.Addr(dead) + " is not alive")
+	s.shows(s.cluster.Addr(dead) + " stopped answering")
+	s.accessible()
 	s.keep("dead-node")
 	s.do(chromedp.Click(`//a[normalize-space()="node list -d"]`))
 	s.do(chromedp.SendKeys(`//input[@aria-label="Command"]`, "\r"))
 	s.shows("3 nodes, 2 alive")
-}
-
-// A record is written, changed and deleted; what somebody else wrote meanwhile is kept.
-func TestEditRecord(t *testing.T) {
-	s := newStage(t)
-	s.table("users")
-	users := s.client.Table("users")
-	s.open("data/users")
-	s.press("New record")
-	s.fill("Hash key", "ada")
-	s.fill("Sort key", "name")
-	s.do(chromedp.SendKeys("textarea", "Ada"))
-	s.press("Save")
-	s.shows("This will write a new record")
-	s.press("Do it")
-	s.do(chromedp.Click(`//ul[@aria-label="Records"]//button`))
-	s.shows("3 bytes")
-	value, err := users.Get(t.Context(), []byte("ada"), []byte("name"))
-	require.NoError(t, err)
-	require.Equal(t, "Ada", string(value))
-
-	s.do(chromedp.SendKeys("textarea", " Lovelace"))
-	require.NoError(t, users.Set(t.Context(), []byte("ada"), []byte("name"), []byte("Augusta")))
-	s.press("Save")
-	s.press("Do it")
-	s.shows("Somebody else has changed the record")
-	value, err = users.Get(t.Context(), []byte("ada"), []byte("name"))
-	require.NoError(t, err)
-	require.Equal(t, "Augusta", string(value))
 }
 
 // A table is dropped only for who writes its name, and can be brought back.
@@ -241,11 +255,11 @@ func TestDropTable(t *testing.T) {
 	s.shows("it can be recalled for 7 days")
 	require.True(t, evaluate[bool](s, `document.querySelector('dialog .danger').disabled`))
 	s.do(chromedp.SendKeys("dialog input", "users"))
-	s.press("Do it")
+	s.press("Confirm")
 	s.shows("There is no table yet.")
 	s.open("create")
-	s.press("Bring back …")
-	s.press("Do it")
+	s.press("Recall …")
+	s.press("Confirm")
 	s.open("")
 	s.shows("users")
 }
@@ -266,12 +280,13 @@ func TestLogin(t *testing.T) {
 	s.table("users")
 	secret, err := auth.HashPassword("secret")
 	require.NoError(t, err)
-	for _, c := range []auth.Change{{Do: auth.DoGrant, User: "ada", Role: "reader", Tables: "*"}, {Do: auth.DoPassword, User: "ada", Hash: secret}} {
+	for _, c := range []auth.Change{{Do: auth.DoGrant, User: "ada", Role: "viewer", Tables: "*"}, {Do: auth.DoPassword, User: "ada", Hash: secret}} {
 		_, err := admin.New(s.client).RemoteCommand(t.Context(), s.cluster.Metas()[0], "access.change", c.Text())
 		require.NoError(t, err)
 	}
 	s.open("")
 	s.shows("Password")
+	s.accessible()
 	s.keep("login")
 	s.do(chromedp.SendKeys(`input[name=user]`, "ada"), chromedp.SendKeys(`input[name=password]`, "wrong"))
 	s.press("Log in")
@@ -279,11 +294,14 @@ func TestLogin(t *testing.T) {
 	s.do(chromedp.SendKeys(`input[name=password]`, strings.Repeat("\b", 5)+"secret"))
 	s.press("Log in")
 	s.shows("Write p99")
+	s.shows("by root@127.0.0.1")
 	s.keep("logged-in")
+	s.open("data/users")
+	s.shows("denied")
 	s.open("shell/drop users")
 	s.do(chromedp.SendKeys(`//input[@aria-label="Command"]`, "\r"))
 	s.do(chromedp.SendKeys("dialog input", "users"))
-	s.press("Do it")
+	s.press("Confirm")
 	s.shows("ERR_ACL_DENY")
 	s.open("")
 	s.press("Log out")

@@ -147,7 +147,7 @@ func TestConsole(t *testing.T) {
 		if body == "" {
 			method = http.MethodGet
 		}
-		r, err := http.NewRequestWithContext(t.Context(), method, server.URL+console.Path+"api/"+path, strings.NewReader(body))
+		r, err := http.NewRequestWithContext(t.Context(), method, server.URL+console.API+path, strings.NewReader(body))
 		require.NoError(t, err)
 		r.Header.Set("Authorization", header)
 		resp, err := c.Do(r)

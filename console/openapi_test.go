@@ -1,0 +1,67 @@
+package console
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/arionkv/arion/ops"
+)
+
+type schema struct {
+	Properties map[string]*schema
+	Items      *schema
+}
+
+type body struct {
+	Content map[string]struct{ Schema *schema }
+}
+
+// The description has every call, and every field of what they take and answer.
+func TestOpenAPI(t *testing.T) {
+	text, err := web.ReadFile("web/openapi.yaml")
+	require.NoError(t, err)
+	var api struct {
+		Paths map[string]map[string]struct {
+			RequestBody body `yaml:"requestBody"`
+			Responses   map[string]body
+		}
+	}
+	require.NoError(t, yaml.Unmarshal(text, &api))
+	calls := New(nil, "").calls()
+	require.Len(t, api.Paths, len(calls))
+	for _, c := range calls {
+		require.Contains(t, api.Paths["/"+c.name], strings.ToLower(c.method), c.name)
+	}
+	for value, described := range map[any]body{
+		&clusterView{}: api.Paths["/cluster"]["get"].Responses["200"],
+		&changesView{}: api.Paths["/changes"]["get"].Responses["200"],
+		&runAnswer{}:   api.Paths["/run"]["post"].Responses["200"],
+		&runRequest{}:  api.Paths["/run"]["post"].RequestBody,
+	} {
+		requireDescribed(t, reflect.TypeOf(value), described.Content["application/json"].Schema)
+	}
+	requireDescribed(t, reflect.TypeFor[[]ops.Heat](), api.Paths["/heat"]["get"].Responses["200"].Content["application/json"].Schema.Properties["maps"])
+}
+
+func requireDescribed(t *testing.T, of reflect.Type, s *schema) {
+	switch of.Kind() {
+	case reflect.Pointer:
+		requireDescribed(t, of.Elem(), s)
+	case reflect.Slice:
+		requireDescribed(t, of.Elem(), s.Items)
+	case reflect.Struct:
+		fields := 0
+		for _, f := range reflect.VisibleFields(of) {
+			if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" {
+				require.Contains(t, s.Properties, name, of.Name())
+				requireDescribed(t, f.Type, s.Properties[name])
+				fields++
+			}
+		}
+		require.Len(t, s.Properties, fields, of.Name())
+	}
+}

@@ -1,0 +1,39 @@
+// The timeline: who failed, what moved and why, who changed what.
+import {html, useState} from './lib/preact.js';
+import {run, usePoll} from './api.js';
+import {Loading, Problem, Tabs} from './parts.js';
+import {clock, day} from './format.js';
+
+const kinds = {All: '', Nodes: 'node', Leaders: 'leader', Shards: 'shard', Tables: 'table', Settings: 'setting', Access: 'access'};
+
+export function Events({place: [subject = '']}) {
+  const [kind, setKind] = useState('All');
+  const [wanted, setWanted] = useState(subject);
+  const {data, error} = usePoll(() => run(['cluster', 'events', '-n', 0]), 3);
+  const fits = e => e.kind.startsWith(kinds[kind]) && `${e.subject} ${e.event} ${e.by}`.toLowerCase().includes(wanted.toLowerCase());
+  return html`<h1>Events</h1>
+    <div class="choices">
+      <input type="search" aria-label="Search events" placeholder="Node, table, user …" value=${wanted} onInput=${e => setWanted(e.target.value)} />
+      <${Tabs} label="Kind of events" names=${Object.keys(kinds)} chosen=${kind} choose=${setKind} />
+    </div>
+    <${Problem} text=${data && error} />
+    <div class="card">${data ? html`<${Timeline} events=${data.rows.filter(fits)} />` : html`<${Loading} error=${error} />`}</div>`;
+}
+
+// Latest is a card of fixed height, so that new events move nothing below it.
+export function Latest({subject = ''}) {
+  const {data, error} = usePoll(() => run(['cluster', 'events', subject, '-n', 12]), 3);
+  return html`<section class="card">
+    <div class="heading"><h2>Latest events</h2><a href=${'#/events/' + encodeURIComponent(subject)}>All events</a></div>
+    <div class="window" tabindex="0" role="group" aria-label="Latest events">${data ? html`<${Timeline} events=${data.rows} />` : html`<${Loading} error=${error} />`}</div>
+  </section>`;
+}
+
+function Timeline({events}) {
+  if (events.length === 0) return html`<p class="quiet">No events.</p>`;
+  const dayBefore = i => day(i === 0 ? Date.now() : events[i - 1].time);
+  return html`<ol class="timeline">${events.map((e, i) => html`
+    ${day(e.time) !== dayBefore(i) && html`<li class="day">${day(e.time)}</li>`}
+    <li class=${e.level}><time datetime=${e.time}>${clock(e.time)}</time>
+      <p>${e.level === 'warning' && html`<span class="unseen">Warning: </span>`}<strong>${e.subject}</strong> ${e.event}${e.by && html` <span class="quiet">by ${e.by}</span>`}</p></li>`)}</ol>`;
+}

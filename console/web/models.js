@@ -1,0 +1,87 @@
+// What differs between the models of tables: how records are searched, named, read and written.
+//
+// A key is a list of byte arrays, one for each of a model's keys. get, put and del give what
+// to do in each language; the page itself runs the one of the shell. old is the record as it
+// was read, null for a new one: every write is on the condition that it is still that.
+import {bytesOf, parseExactly, quote, rawOf, readable, textOf} from './format.js';
+
+const word = text => quote(bytesOf(text));
+const flag = (name, text) => (text ? ` ${name} ${word(text)}` : '');
+const go = raw => `[]byte(${quote(raw)})`;
+const python = raw => 'b' + quote(raw);
+const each = (key, form, comma = ', ') => key.map(form).join(comma);
+const versionOf = old => JSON.stringify(old ? old.version : 0);
+
+const records = {
+  keys: ['Hash key', 'Sort key'],
+  filters: ['Hash key is', 'Hash key contains', 'Sort key begins', 'Value contains'],
+  forms: ['text', 'json', 'hex'], version: 'Version', expires: true,
+  scan: ([is, contains, prefix, value]) =>
+    'scan' + (is ? ' ' + word(is) : flag('--hash_contains', contains)) + flag('--prefix', prefix) + flag('--value_contains', value),
+  record: r => ({...r, key: [r.hash_key, r.sort_key].map(rawOf), name: [r.hash_key, r.sort_key].map(readable)}),
+  get: key => ({
+    Shell: `get ${each(key, quote, ' ')} --detailed`,
+    Go: `record, err := table.GetRecord(ctx, ${each(key, go)})`,
+    Python: `code, value = yield client.get(${each(key, python)})`,
+  }),
+  put: (key, old, value, ttl) => ({
+    Shell: `set ${each([...key, value], quote, ' ')}${ttl ? ' ' + ttl : ''} --if_version ${versionOf(old)}`,
+    Go: txn(key, old, `PutMutation(${go(key[1])}, ${go(value)}, ${ttl}*time.Second)`),
+    Python: `# This client has no condition on the version.\nyield client.set(${each([...key, value], python)}, ${ttl})`,
+  }),
+  del: (key, old) => ({
+    Shell: `del ${each(key, quote, ' ')} --if_version ${versionOf(old)}`,
+    Go: txn(key, old, `DeleteMutation(${go(key[1])})`),
+    Python: `# This client has no condition on the version.\nyield client.remove(${each(key, python)})`,
+  }),
+};
+
+const txn = ([hash, sort], old, mutation) =>
+  `result, err := table.Txn(${go(hash)}).\n\tIf(client.HasVersion(${go(sort)}, ${versionOf(old)})).\n\tThen(client.${mutation}).\n\tCommit(ctx)`;
+
+const ordered = {
+  keys: ['Key'],
+  filters: ['From key', 'Below key', 'By index'],
+  forms: ['text', 'json', 'hex'], version: 'Version',
+  caution: 'Like any write that names none, it takes the record out of its indexes and its session.',
+  scan: ([from, to, index]) => `scan ${word(from)} ${word(to)}` + flag('--index', index),
+  record: r => ({...r, key: [bytesOf(r.key)], name: [r.key]}),
+  get: ([key]) => ({Shell: `get ${quote(key)}`, Go: `record, err := table.Ordered().Get(ctx, ${quote(key)})`}),
+  put: ([key], old, value) => ({
+    Shell: `set ${quote(key)} ${quote(value)} ${old ? '--if_version ' + versionOf(old) : '--new'}`,
+    Go: `version, err := table.Ordered().Put(ctx, ${quote(key)}, ${go(value)}, client.${old ? `IfVersion(${versionOf(old)})` : 'IfNew'})`,
+  }),
+  del: ([key], old) => ({
+    Shell: `del ${quote(key)} --if_version ${versionOf(old)}`,
+    Go: `err = table.Ordered().Delete(ctx, ${quote(key)}, client.IfVersion(${versionOf(old)}))`,
+  }),
+};
+
+const bins = {
+  keys: ['Set', 'Key'],
+  filters: ['Set', 'Key is'],
+  forms: ['json'], version: 'Generation', expires: true,
+  scan: ([set]) => `bins scan ${word(set)}`,
+  lookup: ([set, key]) => key && `bins get ${word(set)} ${word(key)}`,
+  record: r => ({
+    key: [r.set, 'digest:' + r.digest].map(bytesOf), name: [r.set, r.key === null ? r.digest : JSON.stringify(r.key)],
+    value: {utf8: JSON.stringify(r.bins)}, version: r.generation, expires: r.expires,
+  }),
+  get: key => ({Shell: `bins get ${each(key, quote, ' ')}`}),
+  put: (key, old, value, ttl) => ({
+    Shell: `bins operate ${each(key, quote, ' ')} ${operations(old ? old.value.utf8 : '{}', textOf(value))} --ttl ${ttl || 'never'} --if_generation ${versionOf(old)}`,
+  }),
+  del: (key, old) => ({Shell: `bins del ${each(key, quote, ' ')} --if_generation ${versionOf(old)}`}),
+};
+
+// operations touch only the bins that were edited.
+function operations(oldText, newText) {
+  if (!newText.startsWith('{')) throw new Error('Write an object with a member for each bin, such as {"name": "Ada"}.');
+  const [before, after] = [oldText, newText].map(text => new Map(Object.entries(parseExactly(text))));
+  const json = (all, name) => JSON.stringify(all.get(name) ?? null);
+  const edited = [...new Set([...before.keys(), ...after.keys()])].filter(name => json(before, name) !== json(after, name));
+  if (edited.some(name => name.includes('='))) throw new Error('A bin with = in its name cannot be edited here.');
+  return edited.map(name => (json(after, name) === 'null' ? 'remove ' + word(name) : 'write ' + word(name + '=' + json(after, name)))).join(' ') || 'touch';
+}
+
+export const models = {records, ordered, bins};
