@@ -30,8 +30,20 @@ build: setup ## build bin/arion
 	go build -trimpath -o bin/arion ./cmd/arion
 
 .PHONY: package
-package: build ## make a .deb, an .rpm and a container image in bin/packages
+package: setup ## make a static program, a .deb, an .rpm and a container image in bin/packages
 	@scripts/package.sh
+
+.PHONY: test-package
+test-package: package ## install, upgrade under load and remove the .deb in a fresh Debian tree (as root)
+	@scripts/bootstrap.sh mmdebstrap systemd-container
+	test/deploy/package.sh
+
+.PHONY: test-console
+test-console: ## test the console in Chromium, with axe, and the dashboard with Prometheus; screenshots go to bin/screenshots
+	@scripts/bootstrap.sh chromium fonts-inter prometheus $$(command -v npm >/dev/null || echo npm)
+	@scripts/fetch-axe.sh
+	@mkdir -p bin/screenshots
+	go test -tags $(TEST_TAGS) -count=1 -artifacts -outputdir bin/screenshots ./test/console ./test/deploy
 
 .PHONY: wheel
 wheel: build ## make the Python package for IKV's programs in bin/packages

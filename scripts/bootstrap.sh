@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs what a Debian 12 machine lacks for building Arion, and says what is
-# missing on any other. Quick and silent when nothing is.
+# missing on any other. Quick and silent when nothing is. Arguments are further packages.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -18,6 +18,7 @@ rocksdb_wanted=7.8
 # their archives by name, so they are listed. Python is for clients/python-ikv.
 packages=(ca-certificates g++ gcc git libbz2-dev liblua5.4-dev liblz4-dev librocksdb-dev
   libsnappy-dev libzstd-dev make python3 python3-setuptools python3-wheel zlib1g-dev)
+packages+=("$@")
 
 fail() {
   printf 'error: %s\n' "$1" >&2

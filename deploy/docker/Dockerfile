@@ -1,4 +1,4 @@
-# An image with nothing but the program and what it is linked to, the C library.
+# An image with nothing but the program and the authorities by which it knows an S3 server.
 #
 #   docker build -f deploy/docker/Dockerfile -t arion .
 FROM golang:1.26.8-bookworm AS build
@@ -9,11 +9,14 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN make build && mkdir /data
+RUN scripts/build-static.sh && mkdir /data
 
-FROM gcr.io/distroless/base-debian12:nonroot
-COPY --from=build /src/bin/arion /usr/bin/arion
-COPY --from=build --chown=nonroot:nonroot /data /data
+FROM scratch
+COPY --from=build /src/bin/static/arion /usr/bin/arion
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+COPY --from=build --chown=65532:65532 /data /data
+USER 65532
+ENV PATH=/usr/bin
 VOLUME /data
 # Clients speak to 34601 on meta servers and to 34801 on replica servers.
 EXPOSE 34601 34801

@@ -1,10 +1,11 @@
 # Three meta and three replica servers, each with a disk and a name of its own.
 #
 #   kubectl apply -f deploy/kubernetes/arion.yml
-#   kubectl exec meta-0 -- arion shell --meta meta-0.meta:34601
+#   kubectl exec -it meta-0 -- arion shell --meta meta-0.meta:34601
 #
 # Servers know each other by name, so a pod may come back with another address. Clients must
 # reach the pods' addresses: run them in the cluster. More replica servers: raise replicas.
+# Fewer: first arion node drain replica-N.replica:34801 --wait, which moves its data away.
 # To secure it, mount the directories of docs/security.md and set ARION_TLS_CERTS.
 apiVersion: v1
 kind: Service
@@ -31,6 +32,7 @@ spec:
   serviceName: meta
   replicas: 3
   podManagementPolicy: Parallel
+  minReadySeconds: 30 # to catch up before an update takes the next one
   selector: {matchLabels: {app: arion-meta}}
   template:
     metadata: {labels: {app: arion-meta}}
@@ -45,7 +47,7 @@ spec:
               labelSelector: {matchLabels: {app: arion-meta}}
       containers:
         - name: arion
-          image: arion
+          image: arion:0.1.0
           args: [meta]
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
@@ -68,12 +70,13 @@ spec:
   serviceName: replica
   replicas: 3
   podManagementPolicy: Parallel
+  minReadySeconds: 30 # to catch up before an update takes the next one
   selector: {matchLabels: {app: arion-replica}}
   template:
     metadata: {labels: {app: arion-replica}}
     spec:
       enableServiceLinks: false
-      # A server that is asked to stop hands its leaders over first.
+      # On SIGTERM a server drains its leaders before it ends, so no preStop hook is needed.
       terminationGracePeriodSeconds: 60
       securityContext: {runAsNonRoot: true, runAsUser: 65532, fsGroup: 65532}
       affinity:
@@ -83,7 +86,7 @@ spec:
               labelSelector: {matchLabels: {app: arion-replica}}
       containers:
         - name: arion
-          image: arion
+          image: arion:0.1.0
           args: [replica]
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}

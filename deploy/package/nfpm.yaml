@@ -9,12 +9,13 @@ maintainer: Arion <arion@localhost>
 description: |
   Replicated key-value store
   Arion keeps records on several servers, answers while one of them is down, and
-  speaks the protocol of Apache Pegasus. The package has the program, two services,
+  speaks the protocols of Apache Pegasus, Aerospike, Oxia and IKV.
+  The package has the program, two services,
   which are not started by themselves, and their settings in /etc/arion.
 homepage: https://github.com/arionkv/arion
 license: Apache-2.0
 contents:
-  - src: bin/arion
+  - src: bin/static/arion
     dst: /usr/bin/arion
     file_info: {mode: 0755}
   - src: deploy/systemd/arion-meta.service
@@ -47,6 +48,6 @@ scripts:
   postremove: deploy/package/after-remove.sh
 overrides:
   deb:
-    depends: [libc6 (>= 2.36), passwd]
+    depends: [passwd]
   rpm:
-    depends: [glibc >= 2.36, shadow-utils]
+    depends: [shadow-utils]

@@ -55,8 +55,8 @@ func TestMetricsExist(t *testing.T) {
 	}
 }
 
-// measured gives the labels of all that the servers of a cluster in use measure, by name.
-func measured(t *testing.T) map[string]map[string]bool {
+// usedCluster has served reads, writes, a slow request and one that failed.
+func usedCluster(t *testing.T) *cluster.Cluster {
 	certs := filepath.Join(t.TempDir(), "certs")
 	require.NoError(t, cert.Init(certs))
 	authority, err := cert.OpenAuthority(certs)
@@ -75,6 +75,15 @@ func measured(t *testing.T) map[string]map[string]bool {
 	for range 3 {
 		require.NoError(t, conn.Table("users").Set(t.Context(), []byte("ada"), nil, nil))
 	}
+	_, err = conn.Table("users").Get(t.Context(), []byte("ada"), nil)
+	require.NoError(t, err)
+	require.Error(t, conn.Table("users").Set(t.Context(), []byte("ada"), nil, make([]byte, 2<<20)))
+	return c
+}
+
+// measured gives the labels of all that the servers of a cluster in use measure, by name.
+func measured(t *testing.T) map[string]map[string]bool {
+	c := usedCluster(t)
 	known := map[string]map[string]bool{}
 	for _, name := range c.Names() {
 		reply, err := http.Get("http://" + c.Addr(name) + "/metrics")

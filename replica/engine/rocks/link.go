@@ -5,6 +5,6 @@ package rocks
 // with assertions, so NDEBUG stays undefined here too.
 
 // #cgo CXXFLAGS: -std=c++17 -O2 -Wall -Wextra
-// #cgo LDFLAGS: -Wl,-Bstatic -lrocksdb -lsnappy -llz4 -lzstd -lbz2 -lz -Wl,-Bdynamic
+// #cgo LDFLAGS: -l:librocksdb.a -l:libsnappy.a -l:liblz4.a -l:libzstd.a -l:libbz2.a -l:libz.a
 // #cgo LDFLAGS: -static-libstdc++ -static-libgcc -lm -ldl -lpthread
 import "C"
