@@ -45,7 +45,7 @@ func untilSignal() context.Context {
 func newRoot() (root *cobra.Command, explain func(*cobra.Command, []string) error) {
 	root = &cobra.Command{
 		Use:   "arion",
-		Short: "A distributed key-value store that speaks the Apache Pegasus protocol",
+		Short: "A replicated key-value store for clients of Apache Pegasus, Aerospike, Oxia and IKV",
 		Example: "  arion onebox --dir data/onebox\n  arion shell\n  arion --table temp set user1 name Ada\n" +
 			"  arion table list -o json\n  source <(arion completion bash)",
 		Version:       version.Line(),
