@@ -1,10 +1,10 @@
 package console
 
 import (
-	"time"
 	"fmt"
 	"net/http"
 	"strconv"
+	"time"
 
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
