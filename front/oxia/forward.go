@@ -254,7 +254,7 @@ func (s *service) serveRange(req *rpc.Request) {
 	}
 	s.carry(req, c, func() {
 		if arg.Wait && len(resp.Rows) == 0 && s.await(applied) && s.runHere(c) != nil {
-			req.Fail(pegasus.CodeOf(c.err))
+			req.Fail(kvcode.CodeOf(c.err))
 			return
 		}
 		if s.sessions.note(c); c.status != kv.OK {
