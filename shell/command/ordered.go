@@ -62,6 +62,10 @@ func partitionKeyFlag(f *pflag.FlagSet) {
 
 func writeFlags(f *pflag.FlagSet) {
 	partitionKeyFlag(f)
+	versionFlag(f)
+}
+
+func versionFlag(f *pflag.FlagSet) {
 	f.Int64("if_version", -1, "only if the record has this version")
 }
 
