@@ -12,9 +12,9 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// call is a request of a client, and the gate's Caller. It is used again with all that
+// nativeRequest is a request of a client, and the gate's Caller. It is used again with all that
 // belongs to it.
-type call struct {
+type nativeRequest struct {
 	*rpc.Request
 	front *Front
 	pass  gate.Pass
@@ -23,16 +23,16 @@ type call struct {
 }
 
 // End implements gate.Caller.
-func (c *call) End() {
+func (c *nativeRequest) End() {
 	c.Request = nil
 	c.front.calls.Put(c)
 }
 
 // Peer implements gate.Connection; rpc.Request has the rest of it.
-func (c *call) Peer() string { return c.Remote }
+func (c *nativeRequest) Peer() string { return c.Remote }
 
 // Write implements gate.Caller.
-func (c *call) Write() (kv.Write, error) {
+func (c *nativeRequest) Write() (kv.Write, error) {
 	if c.Name == frame.RPCArionWipe {
 		return c.readWipe()
 	}
@@ -47,7 +47,7 @@ func (c *call) Write() (kv.Write, error) {
 	return nil, fmt.Errorf("%w: no txn: %v", kv.ErrInvalid, err)
 }
 
-func (c *call) readWipe() (kv.Write, error) {
+func (c *nativeRequest) readWipe() (kv.Write, error) {
 	arg := arion.NewWipeRequest()
 	err := c.Request.Decode(arg)
 	if err == nil {
@@ -60,7 +60,7 @@ func (c *call) readWipe() (kv.Write, error) {
 }
 
 // Key implements gate.Caller.
-func (c *call) Key() ([]byte, error) {
+func (c *nativeRequest) Key() ([]byte, error) {
 	arg := arion.NewGetRequest()
 	if err := c.Request.Decode(arg); err != nil {
 		return nil, fmt.Errorf("%w: %w", kv.ErrInvalid, err)
@@ -69,13 +69,13 @@ func (c *call) Key() ([]byte, error) {
 }
 
 // Query implements gate.Caller. No call has one.
-func (c *call) Query(key.Slots) (kv.Query, error) { return nil, kv.ErrInvalid }
+func (c *nativeRequest) Query(key.Slots) (kv.Query, error) { return nil, kv.ErrInvalid }
 
 // Rows implements gate.Caller.
-func (c *call) Rows(rows kv.Rows) { rows.Release() }
+func (c *nativeRequest) Rows(rows kv.Rows) { rows.Release() }
 
 // Written implements gate.Caller.
-func (c *call) Written(out kv.Outcome) {
+func (c *nativeRequest) Written(out kv.Outcome) {
 	if c.Name == frame.RPCArionWipe && out.Status == kv.Invalid { // there are too many, until records are deleted
 		c.Refuse(kv.ErrBusy)
 		return
@@ -95,7 +95,7 @@ func (c *call) Written(out kv.Outcome) {
 }
 
 // Found implements gate.Caller.
-func (c *call) Found(s kv.Status, r *kv.Record, _ uint32) {
+func (c *nativeRequest) Found(s kv.Status, r *kv.Record, _ uint32) {
 	resp := &arion.GetResponse{Record: versioned(s == kv.OK, r)}
 	if s != kv.OK && s != kv.NotFound {
 		resp.Status = kvcode.StatusOf(s)
@@ -111,4 +111,4 @@ func versioned(exists bool, r *kv.Record) *arion.VersionedRecord {
 }
 
 // Refuse implements gate.Caller.
-func (c *call) Refuse(err error) { c.Fail(codeOf(err)) }
+func (c *nativeRequest) Refuse(err error) { c.Fail(codeOf(err)) }

@@ -24,14 +24,14 @@ import (
 // Front handles the calls. Make it with New, add it to a mux with Register.
 type Front struct {
 	gate  *gate.Gate
-	calls sync.Pool // of *call
+	calls sync.Pool // of *nativeRequest
 }
 
 // New makes a Front.
 func New(g *gate.Gate) *Front {
 	f := &Front{gate: g}
 	f.calls.New = func() any {
-		c := &call{front: f}
+		c := &nativeRequest{front: f}
 		c.pass.Bind(g, c)
 		return c
 	}
@@ -53,7 +53,7 @@ func (f *Front) enter(op load.Op) rpc.Handler {
 			req.Fail(code.ObjectNotFound) // the client asks a meta server, then repeats it
 			return
 		}
-		c := f.calls.Get().(*call)
+		c := f.calls.Get().(*nativeRequest)
 		c.Request = req
 		c.pass.Enter(gate.Request{
 			Op: op, Table: req.AppID, Partition: req.PartitionIndex, Hash: req.PartitionHash, Keyed: op != load.MultiRemove, Onward: op == load.MultiRemove, Bytes: len(req.Args), Who: req.Who(),

@@ -13,9 +13,9 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// call is a request of a client, and the gate's Caller. It is used again with all that
+// recordRequest is a request of a client, and the gate's Caller. It is used again with all that
 // belongs to it.
-type call struct {
+type recordRequest struct {
 	*rpc.Request
 	records *Records
 	kind    *kind
@@ -29,14 +29,14 @@ type call struct {
 	end    int32     // slot behind those of a scan that goes onward
 }
 
-func (s *Records) newCall(req *rpc.Request, k *kind) *call {
-	c := s.calls.Get().(*call)
+func (s *Records) newCall(req *rpc.Request, k *kind) *recordRequest {
+	c := s.calls.Get().(*recordRequest)
 	c.Request, c.kind = req, k
 	return c
 }
 
 // End implements gate.Caller.
-func (c *call) End() {
+func (c *recordRequest) End() {
 	if c.multi != nil {
 		c.multi.Release()
 		c.multi = nil
@@ -52,7 +52,7 @@ func (c *call) End() {
 const maxIdleKey = 4 << 10
 
 // request is what the header says.
-func (c *call) request() gate.Request {
+func (c *recordRequest) request() gate.Request {
 	return gate.Request{
 		Op: c.kind.op, Table: c.AppID, Partition: c.PartitionIndex, Stale: c.Backup, Bytes: len(c.Args),
 		Hash: c.PartitionHash, Keyed: !c.kind.scan, Onward: c.kind.onward, Who: c.Who(),
@@ -60,7 +60,7 @@ func (c *call) request() gate.Request {
 }
 
 // origin is what replies say of this server.
-func (c *call) origin() Origin {
+func (c *recordRequest) origin() Origin {
 	return Origin{TableID: c.AppID, PartitionIndex: c.PartitionIndex, Server: c.records.server}
 }
 
@@ -73,32 +73,32 @@ func invalid(err error) error {
 }
 
 // Peer implements gate.Connection; rpc.Request has the rest of it.
-func (c *call) Peer() string { return c.Remote }
+func (c *recordRequest) Peer() string { return c.Remote }
 
 // Write implements gate.Caller.
-func (c *call) Write() (kv.Write, error) {
+func (c *recordRequest) Write() (kv.Write, error) {
 	err := c.write.Read(c.kind.write, c.Args)
 	return c.write.Op, invalid(err)
 }
 
 // Key implements gate.Caller.
-func (c *call) Key() ([]byte, error) {
+func (c *recordRequest) Key() ([]byte, error) {
 	err := c.Decode(&c.key)
 	c.stored = key.AppendPlaced(c.stored[:0], c.key.Data)
 	return c.stored, invalid(err)
 }
 
 // Query implements gate.Caller.
-func (c *call) Query(partition key.Slots) (kv.Query, error) {
+func (c *recordRequest) Query(partition key.Slots) (kv.Query, error) {
 	q, err := c.kind.query(c, partition)
 	return q, invalid(err)
 }
 
 // Written implements gate.Caller.
-func (c *call) Written(out kv.Outcome) { c.Reply(c.write.Reply(c.origin(), out)) }
+func (c *recordRequest) Written(out kv.Outcome) { c.Reply(c.write.Reply(c.origin(), out)) }
 
 // Found implements gate.Caller.
-func (c *call) Found(s kv.Status, r *kv.Record, now uint32) {
+func (c *recordRequest) Found(s kv.Status, r *kv.Record, now uint32) {
 	if c.kind.op == load.TTL {
 		c.Reply(TTLReply(c.origin(), s, r, now))
 		return
@@ -107,7 +107,7 @@ func (c *call) Found(s kv.Status, r *kv.Record, now uint32) {
 }
 
 // Rows implements gate.Caller.
-func (c *call) Rows(rows kv.Rows) {
+func (c *recordRequest) Rows(rows kv.Rows) {
 	if c.kind.op == load.SortKeyCount {
 		c.Reply(CountReply(c.origin(), rows))
 		return
@@ -119,7 +119,7 @@ func (c *call) Rows(rows kv.Rows) {
 
 // Refuse implements gate.Caller. What a table denies is not answered: clients go on
 // waiting, which is what their operator wants.
-func (c *call) Refuse(err error) {
+func (c *recordRequest) Refuse(err error) {
 	if errors.Is(err, kv.ErrDenied) {
 		c.Ignore()
 		return

@@ -20,14 +20,14 @@ type Records struct {
 	gate   *gate.Gate
 	server string // ip:port, for replies
 	limits Limits
-	calls  sync.Pool // of *call
+	calls  sync.Pool // of *recordRequest
 }
 
 // NewRecords makes the calls of a server with that address.
 func NewRecords(g *gate.Gate, server string) *Records {
 	s := &Records{gate: g, server: server, limits: DefaultLimits()}
 	s.calls.New = func() any {
-		c := &call{records: s}
+		c := &recordRequest{records: s}
 		c.pass.Bind(g, c)
 		return c
 	}
@@ -40,7 +40,7 @@ type kind struct {
 	write *WriteCall // of a write
 
 	// Of a read of several records.
-	query func(c *call, partition key.Slots) (kv.Query, error)
+	query func(c *recordRequest, partition key.Slots) (kv.Query, error)
 	scan  bool // the answer goes on with a context; the hash may be the partition's index
 	wide  bool // it is about a partition, or records of several hash keys
 	// onward: the scan goes on behind the partition, and its answer says how far.
@@ -124,7 +124,7 @@ func (s *Records) clearScanner(req *rpc.Request) {
 	}
 }
 
-func batchGet(c *call, partition key.Slots) (kv.Query, error) {
+func batchGet(c *recordRequest, partition key.Slots) (kv.Query, error) {
 	req := rrdb.NewBatchGetRequest()
 	if err := c.Decode(req); err != nil {
 		return nil, err
@@ -132,7 +132,7 @@ func batchGet(c *call, partition key.Slots) (kv.Query, error) {
 	return BatchGetQuery(req, c.records.limits, partition), nil
 }
 
-func multiGet(c *call, partition key.Slots) (kv.Query, error) {
+func multiGet(c *recordRequest, partition key.Slots) (kv.Query, error) {
 	c.multi = NewMultiGet()
 	if err := c.Decode(c.multi); err != nil {
 		return nil, err
@@ -140,12 +140,12 @@ func multiGet(c *call, partition key.Slots) (kv.Query, error) {
 	return c.multi.Query(c.records.limits, partition), nil
 }
 
-func sortKeyCount(c *call, partition key.Slots) (kv.Query, error) {
+func sortKeyCount(c *recordRequest, partition key.Slots) (kv.Query, error) {
 	err := c.Decode(&c.key)
 	return SortKeyCountQuery(c.key.Data, partition), err
 }
 
-func getScanner(c *call, partition key.Slots) (kv.Query, error) {
+func getScanner(c *recordRequest, partition key.Slots) (kv.Query, error) {
 	req := rrdb.NewGetScannerRequest()
 	if err := c.Decode(req); err != nil {
 		return nil, err
@@ -157,7 +157,7 @@ func getScanner(c *call, partition key.Slots) (kv.Query, error) {
 	return GetScannerQuery(req, c.records.limits, partition)
 }
 
-func scan(c *call, _ key.Slots) (kv.Query, error) {
+func scan(c *recordRequest, _ key.Slots) (kv.Query, error) {
 	req := rrdb.NewScanRequest()
 	err := c.Decode(req)
 	return kv.Resume(req.ContextID), err

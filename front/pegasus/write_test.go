@@ -35,10 +35,10 @@ func TestRequests(t *testing.T) {
 	}
 	remove := func(k string) kv.Mutation { return kv.Mutation{Kind: kv.KindRemove, SortKey: []byte(k)} }
 	tests := []struct {
-		name string
-		call *WriteCall
-		args frame.Message
-		want kv.Write
+		name          string
+		recordRequest *WriteCall
+		args          frame.Message
+		want          kv.Write
 	}{
 		{"put", Put, &rrdb.UpdateRequest{Key: base.BlobOf(encoded), Value: blob("v"), ExpireTsSeconds: -5},
 			&kv.Put{Key: stored, Value: []byte("v"), Expire: 1<<32 - 5}}, // unsigned: far in the future
@@ -77,7 +77,7 @@ func TestRequests(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			w := read(t, tt.call, tt.args)
+			w := read(t, tt.recordRequest, tt.args)
 			require.Equal(t, tt.want, w.Op)
 			require.True(t, w.Op.Valid())
 			require.Equal(t, "h", string(kv.HashKeyOf(w.Op)))
@@ -103,9 +103,9 @@ func TestRefused(t *testing.T) {
 	long := strings.Repeat("x", 65535)
 	lying := base.BlobOf([]byte{0, 9, 'x'})
 	tests := []struct {
-		name string
-		call *WriteCall
-		args []byte
+		name          string
+		recordRequest *WriteCall
+		args          []byte
 	}{
 		{"put without a key", Put, []byte{0}},
 		{"put, short key", Put, frame.AppendMessage(nil, &rrdb.UpdateRequest{Key: blob("\x00")})},
@@ -128,7 +128,7 @@ func TestRefused(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			var w Write
-			require.NoError(t, w.Read(tt.call, tt.args))
+			require.NoError(t, w.Read(tt.recordRequest, tt.args))
 			require.False(t, w.Op.Valid())
 			reply := w.Reply(Origin{}, kv.Outcome{Status: kv.Invalid}).(interface {
 				GetError() int32
@@ -153,11 +153,11 @@ func TestReplies(t *testing.T) {
 	removal := &rrdb.MultiRemoveRequest{SortKeys: []*base.Blob{blob("a"), blob("a")}}
 	seen := kv.Shown{Asked: true, Exists: true, Value: []byte("v")}
 	tests := []struct {
-		name string
-		call *WriteCall
-		args frame.Message
-		out  kv.Outcome
-		want frame.Message
+		name          string
+		recordRequest *WriteCall
+		args          frame.Message
+		out           kv.Outcome
+		want          frame.Message
 	}{
 		{"put", Put, &rrdb.UpdateRequest{}, kv.Outcome{Version: 9}, &rrdb.UpdateResponse{AppID: 2, PartitionIndex: 3, Decree: 9, Server: "h:1"}},
 		{"multi_remove", MultiRemove, removal, kv.Outcome{Version: 9}, &rrdb.MultiRemoveResponse{Count: 2, AppID: 2, PartitionIndex: 3, Decree: 9, Server: "h:1"}},
@@ -171,7 +171,7 @@ func TestReplies(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			require.Equal(t, tt.want, read(t, tt.call, tt.args).Reply(from, tt.out))
+			require.Equal(t, tt.want, read(t, tt.recordRequest, tt.args).Reply(from, tt.out))
 		})
 	}
 }
@@ -223,9 +223,9 @@ func FuzzWrite(f *testing.F) {
 	f.Add(uint8(2), frame.AppendMessage(nil, &rrdb.MultiPutRequest{HashKey: blob("h"), Kvs: []*rrdb.KeyValue{{Key: blob("a")}}}))
 	f.Add(uint8(5), frame.AppendMessage(nil, &rrdb.CheckAndSetRequest{HashKey: blob("h")}))
 	f.Add(uint8(6), frame.AppendMessage(nil, &rrdb.CheckAndMutateRequest{MutateList: []*rrdb.Mutate{{Operation: 1}}}))
-	f.Fuzz(func(t *testing.T, call uint8, args []byte) {
+	f.Fuzz(func(t *testing.T, recordRequest uint8, args []byte) {
 		var w Write
-		if w.Read(calls[int(call)%len(calls)], args) != nil {
+		if w.Read(calls[int(recordRequest)%len(calls)], args) != nil {
 			return
 		}
 		kv.HashKeyOf(w.Op)
