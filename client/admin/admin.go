@@ -109,8 +109,8 @@ func (a *Admin) Close() error {
 // Client gives the client underneath.
 func (a *Admin) Client() *client.Client { return a.c }
 
-// call describes one meta call.
-type call struct {
+// operation describes one meta call.
+type operation struct {
 	op, target, rpc string
 	repeatable      bool
 	changes         bool // although it is repeatable
@@ -128,22 +128,22 @@ func outcomeOf(e *base.ErrorCode, hint string) error {
 	return &code.Error{Code: c, Hint: hint}
 }
 
-func (a *Admin) meta(ctx context.Context, c call, arg, reply client.Message, outcome func() error) error {
+func (a *Admin) meta(ctx context.Context, c operation, arg, reply client.Message, outcome func() error) error {
 	return c.wrap(a.c.MetaCall(ctx, c.rpc, arg, reply, c.repeatable, outcome))
 }
 
 // Meta runs any call of the meta service, for those without a method here.
 // outcome reads the error of the reply; see client.Client.MetaCall.
 func (a *Admin) Meta(ctx context.Context, rpc string, arg, reply client.Message, repeatable bool, outcome func() error) error {
-	return a.meta(ctx, call{op: rpc, rpc: rpc, repeatable: repeatable}, arg, reply, outcome)
+	return a.meta(ctx, operation{op: rpc, rpc: rpc, repeatable: repeatable}, arg, reply, outcome)
 }
 
 // Node runs any call of a single node.
 func (a *Admin) Node(ctx context.Context, addr, rpc string, arg, reply client.Message) error {
-	return call{op: rpc, target: addr}.wrap(a.c.NodeCall(ctx, addr, rpc, arg, reply))
+	return operation{op: rpc, target: addr}.wrap(a.c.NodeCall(ctx, addr, rpc, arg, reply))
 }
 
-func (c call) wrap(err error) error {
+func (c operation) wrap(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -202,7 +202,7 @@ type Node struct {
 // ListNodes lists the replica servers, the living ones first.
 func (a *Admin) ListNodes(ctx context.Context) ([]Node, error) {
 	reply := wire.NewConfigurationListNodesResponse()
-	err := a.meta(ctx, call{op: "list-nodes", rpc: frame.RPCListNodes, repeatable: true},
+	err := a.meta(ctx, operation{op: "list-nodes", rpc: frame.RPCListNodes, repeatable: true},
 		wire.NewConfigurationListNodesRequest(), reply, func() error { return outcomeOf(reply.Err, "") })
 	if err != nil {
 		return nil, err
@@ -245,7 +245,7 @@ func (f Facts) Get(name string) string {
 // meta_function_level and others.
 func (a *Admin) ClusterInfo(ctx context.Context) (Facts, error) {
 	reply := wire.NewConfigurationClusterInfoResponse()
-	err := a.meta(ctx, call{op: "cluster-info", rpc: frame.RPCClusterInfo, repeatable: true},
+	err := a.meta(ctx, operation{op: "cluster-info", rpc: frame.RPCClusterInfo, repeatable: true},
 		wire.NewConfigurationClusterInfoRequest(), reply, func() error { return outcomeOf(reply.Err, "") })
 	if err != nil {
 		return nil, err
@@ -310,7 +310,7 @@ func (a *Admin) controlMeta(ctx context.Context, op string, l Level) (Level, err
 	arg := wire.NewConfigurationMetaControlRequest()
 	arg.Level = wire.MetaFunctionLevel(l)
 	reply := wire.NewConfigurationMetaControlResponse()
-	err := a.meta(ctx, call{op: op, rpc: frame.RPCControlMeta, repeatable: true, changes: l != levelRead}, arg, reply,
+	err := a.meta(ctx, operation{op: op, rpc: frame.RPCControlMeta, repeatable: true, changes: l != levelRead}, arg, reply,
 		func() error { return outcomeOf(reply.Err, "") })
 	return Level(reply.OldLevel), err
 }
@@ -322,5 +322,5 @@ func (a *Admin) RemoteCommand(ctx context.Context, addr, command string, args ..
 	arg.Cmd, arg.Arguments = command, args
 	var reply base.String
 	err := a.c.NodeCall(ctx, addr, frame.RPCCLICall, arg, &reply)
-	return reply.V, call{op: "remote-command", target: addr}.wrap(err)
+	return reply.V, operation{op: "remote-command", target: addr}.wrap(err)
 }

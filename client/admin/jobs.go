@@ -34,7 +34,7 @@ func (a *Admin) StartCompaction(ctx context.Context, table string, o CompactOpti
 		arg.MaxRunningCount = &n
 	}
 	reply := wire.NewStartAppManualCompactResponse()
-	return a.meta(ctx, call{op: "start-compaction", target: table, rpc: frame.RPCStartManualCompact}, arg, reply,
+	return a.meta(ctx, operation{op: "start-compaction", target: table, rpc: frame.RPCStartManualCompact}, arg, reply,
 		func() error { return outcomeOf(reply.Err, reply.HintMsg) })
 }
 
@@ -44,7 +44,7 @@ func (a *Admin) CompactionProgress(ctx context.Context, table string) (int, erro
 	arg := wire.NewQueryAppManualCompactRequest()
 	arg.AppName = table
 	reply := wire.NewQueryAppManualCompactResponse()
-	err := a.meta(ctx, call{op: "query-compaction", target: table, rpc: frame.RPCQueryManualCompactStatus, repeatable: true},
+	err := a.meta(ctx, operation{op: "query-compaction", target: table, rpc: frame.RPCQueryManualCompactStatus, repeatable: true},
 		arg, reply, func() error { return outcomeOf(reply.Err, reply.HintMsg) })
 	return int(reply.GetProgress()), err
 }
@@ -55,7 +55,7 @@ func (a *Admin) DoublePartitions(ctx context.Context, table string, to int) erro
 	arg := wire.NewStartPartitionSplitRequest()
 	arg.AppName, arg.NewPartitionCount_ = table, saturated(to)
 	reply := wire.NewStartPartitionSplitResponse()
-	return a.meta(ctx, call{op: "double-partitions", target: table, rpc: frame.RPCStartPartitionSplit}, arg, reply,
+	return a.meta(ctx, operation{op: "double-partitions", target: table, rpc: frame.RPCStartPartitionSplit}, arg, reply,
 		func() error { return outcomeOf(reply.Err, reply.HintMsg) })
 }
 
@@ -64,7 +64,7 @@ func (a *Admin) AtomicIdempotent(ctx context.Context, table string) (bool, error
 	arg := wire.NewConfigurationGetAtomicIdempotentRequest()
 	arg.AppName = table
 	reply := wire.NewConfigurationGetAtomicIdempotentResponse()
-	err := a.meta(ctx, call{op: "get-atomic-idempotent", target: table, rpc: frame.RPCGetAtomicIdempotent, repeatable: true},
+	err := a.meta(ctx, operation{op: "get-atomic-idempotent", target: table, rpc: frame.RPCGetAtomicIdempotent, repeatable: true},
 		arg, reply, func() error { return outcomeOf(reply.Err, reply.HintMessage) })
 	return reply.AtomicIdempotent, err
 }
@@ -74,7 +74,7 @@ func (a *Admin) SetAtomicIdempotent(ctx context.Context, table string, on bool) 
 	arg := wire.NewConfigurationSetAtomicIdempotentRequest()
 	arg.AppName, arg.AtomicIdempotent = table, on
 	reply := wire.NewConfigurationSetAtomicIdempotentResponse()
-	return a.meta(ctx, call{op: "set-atomic-idempotent", target: table, rpc: frame.RPCSetAtomicIdempotent, repeatable: true, changes: true},
+	return a.meta(ctx, operation{op: "set-atomic-idempotent", target: table, rpc: frame.RPCSetAtomicIdempotent, repeatable: true, changes: true},
 		arg, reply, func() error { return outcomeOf(reply.Err, reply.HintMessage) })
 }
 
@@ -90,7 +90,7 @@ func (a *Admin) QueryDisks(ctx context.Context, addr, table string) ([]Disk, err
 	arg := wire.NewQueryDiskInfoRequest()
 	arg.AppName, arg.Node1 = table, &base.RPCAddress{}
 	reply := wire.NewQueryDiskInfoResponse()
-	c := call{op: "query-disks", target: addr, repeatable: true}
+	c := operation{op: "query-disks", target: addr, repeatable: true}
 	err := a.c.NodeCall(ctx, addr, frame.RPCQueryDiskInfo, arg, reply)
 	if err == nil {
 		err = outcomeOf(reply.Err, "")

@@ -38,7 +38,7 @@ type Step struct {
 // Propose asks the meta servers to change the replicas of one partition. force
 // sends the steps although others are under way.
 func (a *Admin) Propose(ctx context.Context, p PartitionID, force bool, steps ...Step) error {
-	c := call{op: "propose", rpc: frame.RPCProposeBalancer}
+	c := operation{op: "propose", rpc: frame.RPCProposeBalancer}
 	arg := wire.NewConfigurationBalancerRequest()
 	arg.Gpid, arg.Force = p.gpid(), force
 	for _, s := range steps {
@@ -56,7 +56,7 @@ func (a *Admin) Propose(ctx context.Context, p PartitionID, force bool, steps ..
 	return a.meta(ctx, c, arg, reply, func() error { return outcomeOf(reply.Err, "") })
 }
 
-func (c call) invalid(err error) error {
+func (c operation) invalid(err error) error {
 	return &Error{Op: c.op, Target: c.target, Kind: client.ErrInvalidArgument, Cause: err}
 }
 
@@ -92,7 +92,7 @@ func (a *Admin) DetectHotkey(ctx context.Context, addr string, p PartitionID, wr
 	if err == nil {
 		err = outcomeOf(reply.Err, reply.GetErrHint())
 	}
-	return reply.GetHotkeyResult_(), call{op: "detect-hotkey", target: addr, repeatable: true}.wrap(err)
+	return reply.GetHotkeyResult_(), operation{op: "detect-hotkey", target: addr, repeatable: true}.wrap(err)
 }
 
 // Stuck is a partition that cannot choose a leader by itself.
@@ -108,7 +108,7 @@ func (a *Admin) Diagnose(ctx context.Context) ([]Stuck, error) {
 	arg := wire.NewDddDiagnoseRequest()
 	arg.Pid = PartitionID{-1, -1}.gpid()
 	reply := wire.NewDddDiagnoseResponse()
-	err := a.meta(ctx, call{op: "diagnose", rpc: frame.RPCDDDDiagnose, repeatable: true}, arg, reply,
+	err := a.meta(ctx, operation{op: "diagnose", rpc: frame.RPCDDDDiagnose, repeatable: true}, arg, reply,
 		func() error { return outcomeOf(reply.Err, "") })
 	if err != nil {
 		return nil, err
@@ -142,7 +142,7 @@ func (a *Admin) NodeState(ctx context.Context, addr string) (NodeState, error) {
 		err = outcomeOf(reply.Err, "")
 	}
 	if err != nil {
-		return NodeState{}, call{op: "status", target: addr, repeatable: true}.wrap(err)
+		return NodeState{}, operation{op: "status", target: addr, repeatable: true}.wrap(err)
 	}
 	s := NodeState{Replicas: reply.Replicas}
 	if reply.Node != nil {

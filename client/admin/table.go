@@ -88,7 +88,7 @@ type CreateOptions struct {
 // CreateTable makes a table and gives its id. The servers answer when every
 // partition exists; WaitReady tells when every replica does.
 func (a *Admin) CreateTable(ctx context.Context, name string, o CreateOptions) (int32, error) {
-	c := call{op: "create-table", target: name, rpc: frame.RPCCreateApp, repeatable: !o.FailIfExists, changes: true}
+	c := operation{op: "create-table", target: name, rpc: frame.RPCCreateApp, repeatable: !o.FailIfExists, changes: true}
 	if o.Partitions == 0 {
 		o.Partitions = DefaultPartitions
 	}
@@ -120,7 +120,7 @@ func (a *Admin) CreateTable(ctx context.Context, name string, o CreateOptions) (
 
 // existing explains why a table cannot be made if the reason is that there is one
 // with other options: the answer of the servers has no words.
-func (a *Admin) existing(ctx context.Context, c call, o CreateOptions, refusal error) error {
+func (a *Admin) existing(ctx context.Context, c operation, o CreateOptions, refusal error) error {
 	t, err := a.GetTable(ctx, c.target)
 	if err != nil {
 		return refusal
@@ -151,7 +151,7 @@ func (a *Admin) DropTable(ctx context.Context, name string, o DropOptions) error
 		arg.Options.ReserveSeconds = &s
 	}
 	reply := wire.NewConfigurationDropAppResponse()
-	return a.meta(ctx, call{op: "drop-table", target: name, rpc: frame.RPCDropApp, repeatable: !o.FailIfMissing, changes: true},
+	return a.meta(ctx, operation{op: "drop-table", target: name, rpc: frame.RPCDropApp, repeatable: !o.FailIfMissing, changes: true},
 		arg, reply, func() error { return outcomeOf(reply.Err, "") })
 }
 
@@ -161,7 +161,7 @@ func (a *Admin) RecallTable(ctx context.Context, id int32, newName string) (Tabl
 	arg := wire.NewConfigurationRecallAppRequest()
 	arg.AppID, arg.NewAppName_ = id, newName
 	reply := wire.NewConfigurationRecallAppResponse()
-	err := a.meta(ctx, call{op: "recall-table", target: newName, rpc: frame.RPCRecallApp}, arg, reply,
+	err := a.meta(ctx, operation{op: "recall-table", target: newName, rpc: frame.RPCRecallApp}, arg, reply,
 		func() error { return outcomeOf(reply.Err, "") })
 	if err != nil || reply.Info == nil {
 		return Table{}, err
@@ -174,7 +174,7 @@ func (a *Admin) RenameTable(ctx context.Context, oldName, newName string) error 
 	arg := wire.NewConfigurationRenameAppRequest()
 	arg.OldAppName, arg.NewAppName_ = oldName, newName
 	reply := wire.NewConfigurationRenameAppResponse()
-	return a.meta(ctx, call{op: "rename-table", target: oldName, rpc: frame.RPCRenameApp}, arg, reply,
+	return a.meta(ctx, operation{op: "rename-table", target: oldName, rpc: frame.RPCRenameApp}, arg, reply,
 		func() error { return outcomeOf(reply.Err, reply.HintMessage) })
 }
 
@@ -183,7 +183,7 @@ func (a *Admin) ListTables(ctx context.Context, s Status) ([]Table, error) {
 	arg := wire.NewConfigurationListAppsRequest()
 	arg.Status = wire.AppStatus(s)
 	reply := wire.NewConfigurationListAppsResponse()
-	err := a.meta(ctx, call{op: "list-tables", rpc: frame.RPCListApps, repeatable: true}, arg, reply,
+	err := a.meta(ctx, operation{op: "list-tables", rpc: frame.RPCListApps, repeatable: true}, arg, reply,
 		func() error { return outcomeOf(reply.Err, reply.GetHintMessage()) })
 	if err != nil {
 		return nil, err
@@ -240,7 +240,7 @@ func (r Routing) Healthy() bool {
 func (a *Admin) QueryTable(ctx context.Context, name string) (Routing, error) {
 	q, err := a.c.QueryRouting(ctx, name)
 	if err != nil {
-		return Routing{}, call{op: "query-table", target: name, repeatable: true}.wrap(err)
+		return Routing{}, operation{op: "query-table", target: name, repeatable: true}.wrap(err)
 	}
 	r := Routing{ID: q.AppID, Partitions: make([]Partition, 0, len(q.Partitions))}
 	for _, p := range q.Partitions {
@@ -272,7 +272,7 @@ func (a *Admin) WaitReady(ctx context.Context, name string) error {
 		}
 		select {
 		case <-ctx.Done():
-			return call{op: "wait-ready", target: name, repeatable: true}.wrap(ctx.Err())
+			return operation{op: "wait-ready", target: name, repeatable: true}.wrap(ctx.Err())
 		case <-time.After(every):
 		}
 	}
@@ -310,7 +310,7 @@ func (a *Admin) ClearEnvs(ctx context.Context, table, prefix string) (string, er
 
 func (a *Admin) updateEnvs(ctx context.Context, op string, arg *wire.ConfigurationUpdateAppEnvRequest) (string, error) {
 	reply := wire.NewConfigurationUpdateAppEnvResponse()
-	err := a.meta(ctx, call{op: op, target: arg.AppName, rpc: frame.RPCUpdateAppEnv, repeatable: true, changes: true}, arg, reply,
+	err := a.meta(ctx, operation{op: op, target: arg.AppName, rpc: frame.RPCUpdateAppEnv, repeatable: true, changes: true}, arg, reply,
 		func() error { return outcomeOf(reply.Err, reply.HintMessage) })
 	return reply.HintMessage, err
 }
@@ -320,7 +320,7 @@ func (a *Admin) ReplicaCount(ctx context.Context, table string) (int, error) {
 	arg := wire.NewConfigurationGetMaxReplicaCountRequest()
 	arg.AppName = table
 	reply := wire.NewConfigurationGetMaxReplicaCountResponse()
-	err := a.meta(ctx, call{op: "get-replica-count", target: table, rpc: frame.RPCGetMaxReplicaCount, repeatable: true},
+	err := a.meta(ctx, operation{op: "get-replica-count", target: table, rpc: frame.RPCGetMaxReplicaCount, repeatable: true},
 		arg, reply, func() error { return outcomeOf(reply.Err, reply.HintMessage) })
 	return int(reply.MaxReplicaCount), err
 }
@@ -331,7 +331,7 @@ func (a *Admin) SetReplicaCount(ctx context.Context, table string, n int) (old i
 	arg := wire.NewConfigurationSetMaxReplicaCountRequest()
 	arg.AppName, arg.MaxReplicaCount = table, saturated(n)
 	reply := wire.NewConfigurationSetMaxReplicaCountResponse()
-	err = a.meta(ctx, call{op: "set-replica-count", target: table, rpc: frame.RPCSetMaxReplicaCount, repeatable: true, changes: true},
+	err = a.meta(ctx, operation{op: "set-replica-count", target: table, rpc: frame.RPCSetMaxReplicaCount, repeatable: true, changes: true},
 		arg, reply, func() error { return outcomeOf(reply.Err, reply.HintMessage) })
 	return int(reply.OldMaxReplicaCount), err
 }

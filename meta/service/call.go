@@ -42,8 +42,8 @@ type response[R any] interface {
 	GetErr() *base.ErrorCode
 }
 
-// call is one RPC of the meta service.
-type call[Q, R any] struct {
+// method is one RPC of the meta service.
+type method[Q, R any] struct {
 	name    string
 	timeout time.Duration
 	writes  bool // must not be sent again when its outcome is unknown
@@ -53,13 +53,13 @@ type call[Q, R any] struct {
 }
 
 // register enters c under its name and under the one for requests passed on by other metas.
-func register[Q, R any, PQ request[Q], PR response[R]](s *Service, mux *rpc.Mux, c call[Q, R]) {
+func register[Q, R any, PQ request[Q], PR response[R]](s *Service, mux *rpc.Mux, c method[Q, R]) {
 	mux.Handle(c.name, func(req *rpc.Request) { accept[Q, R, PQ, PR](s, c, req, true) })
 	mux.Handle(c.name+forwarded, func(req *rpc.Request) { accept[Q, R, PQ, PR](s, c, req, false) })
 }
 
 // accept decodes on the connection's goroutine, since the bytes are borrowed, and goes on elsewhere.
-func accept[Q, R any, PQ request[Q], PR response[R]](s *Service, c call[Q, R], req *rpc.Request, mayForward bool) {
+func accept[Q, R any, PQ request[Q], PR response[R]](s *Service, c method[Q, R], req *rpc.Request, mayForward bool) {
 	q := PQ(new(Q))
 	if !req.DecodeOrFail(q) {
 		return
@@ -101,7 +101,7 @@ func accept[Q, R any, PQ request[Q], PR response[R]](s *Service, c call[Q, R], r
 
 // answer gets the leader's answer, or, to a question that may be answered by hearsay, what this server knows itself if the
 // leader takes long.
-func answer[Q, R any, PQ request[Q], PR response[R]](ctx context.Context, s *Service, c call[Q, R], q *Q, mayForward bool) *R {
+func answer[Q, R any, PQ request[Q], PR response[R]](ctx context.Context, s *Service, c method[Q, R], q *Q, mayForward bool) *R {
 	if known := s.hearsay(PQ(q)); known != nil && mayForward {
 		early, cancel := context.WithTimeout(ctx, routeTimeout)
 		defer cancel()
@@ -117,7 +117,7 @@ func answer[Q, R any, PQ request[Q], PR response[R]](ctx context.Context, s *Ser
 }
 
 // run finds the leader, which may be this server, and gets the answer there.
-func run[Q, R any, PQ request[Q], PR response[R]](ctx context.Context, s *Service, c call[Q, R], q *Q, mayForward bool) *R {
+func run[Q, R any, PQ request[Q], PR response[R]](ctx context.Context, s *Service, c method[Q, R], q *Q, mayForward bool) *R {
 	for {
 		changed := s.o.Group.Changed()
 		addr, self := s.leaderAddress()
@@ -148,7 +148,7 @@ func run[Q, R any, PQ request[Q], PR response[R]](ctx context.Context, s *Servic
 
 // forward asks the leader. final is false when it is worth asking again: the request did not get there, or was refused
 // by a server that does not lead.
-func forward[Q, R any, PQ request[Q], PR response[R]](ctx context.Context, s *Service, c call[Q, R], addr string, q *Q) (*R, bool) {
+func forward[Q, R any, PQ request[Q], PR response[R]](ctx context.Context, s *Service, c method[Q, R], addr string, q *Q) (*R, bool) {
 	r := PR(new(R))
 	err := s.o.Caller.Call(ctx, addr, c.name+forwarded, attribute(ctx, PQ(q)), r)
 	switch {
@@ -163,14 +163,14 @@ func forward[Q, R any, PQ request[Q], PR response[R]](ctx context.Context, s *Se
 }
 
 // unserved is the answer when time ran out without a leader that answered.
-func unserved[Q, R any](s *Service, c call[Q, R]) *R {
+func unserved[Q, R any](s *Service, c method[Q, R]) *R {
 	if addr, self := s.leaderAddress(); addr != "" && !self {
 		return c.fail(code.ForwardToOthers, "the leading meta server "+addr+" cannot be reached from here")
 	}
 	return c.fail(code.ServiceNotActive, "no meta server leads")
 }
 
-func failure[Q, R any](s *Service, c call[Q, R], err error) *R {
+func failure[Q, R any](s *Service, c method[Q, R], err error) *R {
 	var known *code.Error
 	switch {
 	case errors.As(err, &known):

@@ -61,7 +61,7 @@ func TestForwarding(t *testing.T) {
 				l.changed.Fire() // or it waits a moment before it asks again
 				return r.err
 			}
-			c := call[admin.ConfigurationDropAppRequest, admin.ConfigurationDropAppResponse]{name: "RPC_X", writes: tc.writes, fail: dropReply,
+			c := method[admin.ConfigurationDropAppRequest, admin.ConfigurationDropAppResponse]{name: "RPC_X", writes: tc.writes, fail: dropReply,
 				serve: func(context.Context, *admin.ConfigurationDropAppRequest) (*admin.ConfigurationDropAppResponse, error) {
 					return dropReply(code.OK, ""), nil
 				}}
@@ -84,7 +84,7 @@ func TestFailure(t *testing.T) {
 		{errors.New("raft says no"), code.Timeout}, // it may have been committed
 	} {
 		l := newLeader(t, 0)
-		c := call[admin.ConfigurationDropAppRequest, admin.ConfigurationDropAppResponse]{fail: dropReply,
+		c := method[admin.ConfigurationDropAppRequest, admin.ConfigurationDropAppResponse]{fail: dropReply,
 			serve: func(context.Context, *admin.ConfigurationDropAppRequest) (*admin.ConfigurationDropAppResponse, error) {
 				return nil, tc.err
 			}}
@@ -95,7 +95,7 @@ func TestFailure(t *testing.T) {
 // A leader that finds out in the middle that it is none any more looks for the new one.
 func TestDeposedWhileServing(t *testing.T) {
 	l := newLeader(t, 0)
-	c := call[admin.ConfigurationDropAppRequest, admin.ConfigurationDropAppResponse]{writes: true, fail: dropReply,
+	c := method[admin.ConfigurationDropAppRequest, admin.ConfigurationDropAppResponse]{writes: true, fail: dropReply,
 		serve: func(context.Context, *admin.ConfigurationDropAppRequest) (*admin.ConfigurationDropAppResponse, error) {
 			l.leads, l.elsewhere = false, 3
 			l.changed.Fire()

@@ -32,7 +32,7 @@ func (g undecided) Propose(context.Context, catalog.Command) (catalog.Result, er
 func TestStopInTheMiddleOfAChange(t *testing.T) {
 	l := newLeader(t, 0)
 	l.o.Group = undecided{l, context.Canceled}
-	c := call[admin.ConfigurationRenameAppRequest, admin.ConfigurationRenameAppResponse]{writes: true, serve: l.renameTable, fail: renameReply}
+	c := method[admin.ConfigurationRenameAppRequest, admin.ConfigurationRenameAppResponse]{writes: true, serve: l.renameTable, fail: renameReply}
 	r := run(t.Context(), l.Service, c, &admin.ConfigurationRenameAppRequest{}, true)
 	require.Equal(t, code.ClassUnknownOutcome, r.Err.Code().Class())
 }

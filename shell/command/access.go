@@ -103,7 +103,7 @@ func accessVerbs() []verb {
 }
 
 // changeAccess sends a change of the rules, once it may.
-func (c *call) changeAccess(ctx context.Context, p plan, made func() (auth.Change, error), then func() error) error {
+func (c *verbRun) changeAccess(ctx context.Context, p plan, made func() (auth.Change, error), then func() error) error {
 	look := func(context.Context, *admin.Admin) (plan, error) { return p, nil }
 	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
 		change, err := made()
@@ -117,7 +117,7 @@ func (c *call) changeAccess(ctx context.Context, p plan, made func() (auth.Chang
 	})
 }
 
-func (c *call) changeRules(ctx context.Context, act string, change auth.Change) error {
+func (c *verbRun) changeRules(ctx context.Context, act string, change auth.Change) error {
 	return c.changeAccess(ctx, plan{act: act}, func() (auth.Change, error) { return change, nil }, c.ok)
 }
 
@@ -125,21 +125,21 @@ func partFlag(f *pflag.FlagSet) {
 	f.String("part", "", "only this hash key, set or key, by the table's model; a star at the end makes it a prefix")
 }
 
-func runGrant(do, word string) func(context.Context, *call) error {
-	return func(ctx context.Context, c *call) error {
+func runGrant(do, word string) func(context.Context, *verbRun) error {
+	return func(ctx context.Context, c *verbRun) error {
 		g := auth.Granted{Role: c.text(1), Tables: c.optional(2, "*"), Part: parse.Text(c.flagText("part"))}
 		return c.changeRules(ctx, fmt.Sprintf("%s %s the role %s", word, c.text(0), g),
 			auth.Change{Do: do, User: c.text(0), Role: g.Role, Tables: g.Tables, Part: g.Part})
 	}
 }
 
-func runOnUser(do, act string) func(context.Context, *call) error {
-	return func(ctx context.Context, c *call) error {
+func runOnUser(do, act string) func(context.Context, *verbRun) error {
+	return func(ctx context.Context, c *verbRun) error {
 		return c.changeRules(ctx, act+" "+c.text(0), auth.Change{Do: do, User: c.text(0)})
 	}
 }
 
-func runSetRole(ctx context.Context, c *call) error {
+func runSetRole(ctx context.Context, c *verbRun) error {
 	rights, err := auth.ParseRights(c.text(1))
 	if err != nil {
 		return usagef(err.Error())
@@ -147,11 +147,11 @@ func runSetRole(ctx context.Context, c *call) error {
 	return c.changeRules(ctx, fmt.Sprintf("let the role %s mean %s", c.text(0), rights), auth.Change{Do: auth.DoSetRole, Role: c.text(0), Rights: rights})
 }
 
-func runDropRole(ctx context.Context, c *call) error {
+func runDropRole(ctx context.Context, c *verbRun) error {
 	return c.changeRules(ctx, "remove the role "+c.text(0), auth.Change{Do: auth.DoDropRole, Role: c.text(0)})
 }
 
-func runFrom(ctx context.Context, c *call) error {
+func runFrom(ctx context.Context, c *verbRun) error {
 	from, err := c.networks()
 	if err != nil {
 		return err
@@ -165,7 +165,7 @@ func runFrom(ctx context.Context, c *call) error {
 const passwordEnv = "ARION_NEW_PASSWORD"
 
 // runPassword sends the hash alone.
-func runPassword(ctx context.Context, c *call) error {
+func runPassword(ctx context.Context, c *verbRun) error {
 	made := func() (auth.Change, error) {
 		password := os.Getenv(passwordEnv)
 		ask := c.session.Secret
@@ -187,7 +187,7 @@ func runPassword(ctx context.Context, c *call) error {
 	return c.changeAccess(ctx, plan{act: "set the password of " + c.text(0)}, made, c.ok)
 }
 
-func runToken(ctx context.Context, c *call) error {
+func runToken(ctx context.Context, c *verbRun) error {
 	var token string
 	made := func() (auth.Change, error) {
 		secret, hash, err := auth.NewToken()
@@ -199,7 +199,7 @@ func runToken(ctx context.Context, c *call) error {
 	})
 }
 
-func runTokens(ctx context.Context, c *call) error {
+func runTokens(ctx context.Context, c *verbRun) error {
 	return c.rules(ctx, func(rules *auth.Rules) error {
 		r := c.open(render.Columns("user", "id"), nil)
 		for _, name := range slices.Sorted(maps.Keys(rules.Users)) {
@@ -213,13 +213,13 @@ func runTokens(ctx context.Context, c *call) error {
 	})
 }
 
-func runDropTokens(ctx context.Context, c *call) error {
+func runDropTokens(ctx context.Context, c *verbRun) error {
 	return c.changeRules(ctx, fmt.Sprintf("drop %s of the tokens of %s", c.optional(1, "all"), c.text(0)),
 		auth.Change{Do: auth.DoDropTokens, User: c.text(0), Token: c.optional(1, "")})
 }
 
 // rules asks for those in force.
-func (c *call) rules(ctx context.Context, f func(*auth.Rules) error) error {
+func (c *verbRun) rules(ctx context.Context, f func(*auth.Rules) error) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		text, err := c.session.cluster(a).MetaCommand(ctx, "access.show")
 		if err != nil {
@@ -233,7 +233,7 @@ func (c *call) rules(ctx context.Context, f func(*auth.Rules) error) error {
 	})
 }
 
-func runUsers(ctx context.Context, c *call) error {
+func runUsers(ctx context.Context, c *verbRun) error {
 	return c.rules(ctx, func(rules *auth.Rules) error {
 		r := c.open(render.Columns("user", "grants", "from", "password", "tokens"), nil)
 		for _, name := range slices.Sorted(maps.Keys(rules.Users)) {
@@ -247,14 +247,14 @@ func runUsers(ctx context.Context, c *call) error {
 }
 
 // question reads the arguments of can, in either form.
-func (c *call) question() (right, table string, ok bool) {
+func (c *verbRun) question() (right, table string, ok bool) {
 	if c.text(1) != "do" {
 		return c.text(1), c.optional(2, ""), len(c.args) <= 3
 	}
 	return c.optional(2, ""), c.optional(4, ""), len(c.args) == 3 || len(c.args) == 5 && c.text(3) == "on"
 }
 
-func runCan(ctx context.Context, c *call) error {
+func runCan(ctx context.Context, c *verbRun) error {
 	right, table, ok := c.question()
 	if !ok {
 		return usagef("that is no question; say `can USER RIGHT [TABLE]` or `can USER do RIGHT [on TABLE]`")
@@ -273,7 +273,7 @@ func runCan(ctx context.Context, c *call) error {
 	})
 }
 
-func runWhoami(ctx context.Context, c *call) error {
+func runWhoami(ctx context.Context, c *verbRun) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		text, err := c.session.cluster(a).MetaCommand(ctx, "whoami")
 		if err != nil {

@@ -47,7 +47,7 @@ type aerospikeCursor struct {
 // maxNamedRefusals are listed; the rest is counted.
 const maxNamedRefusals = 10
 
-func runCopyAerospike(ctx context.Context, c *call) error {
+func runCopyAerospike(ctx context.Context, c *verbRun) error {
 	a, err := c.aerospikeCopy(ctx)
 	if err != nil {
 		return err
@@ -105,7 +105,7 @@ func resumeAerospike(a *transfer.Aerospike, path string) (*aerospikeCursor, erro
 }
 
 // aerospikeCopy reads the arguments, and checks both ends.
-func (c *call) aerospikeCopy(ctx context.Context) (a *transfer.Aerospike, err error) {
+func (c *verbRun) aerospikeCopy(ctx context.Context) (a *transfer.Aerospike, err error) {
 	a = &transfer.Aerospike{Set: c.flagText("set"), PerSecond: c.flagInt("rate")}
 	if a.To, err = c.session.table(ctx); err != nil {
 		return nil, err
@@ -129,7 +129,7 @@ func (c *call) aerospikeCopy(ctx context.Context) (a *transfer.Aerospike, err er
 	})
 }
 
-func (c *call) aerospikeSource(table string) (transfer.AerospikeCluster, error) {
+func (c *verbRun) aerospikeSource(table string) (transfer.AerospikeCluster, error) {
 	from := transfer.AerospikeCluster{Seed: c.text(0), Namespace: c.optional(1, table), User: c.flagText("source_user"), Alternate: c.flagOn("alternate")}
 	if from.User != "" {
 		password, err := os.ReadFile(c.flagText("source_password_file"))

@@ -77,7 +77,7 @@ func orDash[T int | int64](name string, n T) string {
 	return fmt.Sprintf("%s=%d", name, n)
 }
 
-func runBackup(ctx context.Context, c *call) error {
+func runBackup(ctx context.Context, c *verbRun) error {
 	every := time.Duration(0)
 	if text := c.flagText("every"); text != "" {
 		var err error
@@ -133,7 +133,7 @@ func runBackup(ctx context.Context, c *call) error {
 }
 
 // texts are the arguments from one on.
-func (c *call) texts(from int) (all []string) {
+func (c *verbRun) texts(from int) (all []string) {
 	for i := from; i < len(c.args); i++ {
 		all = append(all, c.text(i))
 	}
@@ -144,7 +144,7 @@ func (c *call) texts(from int) (all []string) {
 var errStuck = errors.New("it cannot go on")
 
 // waitFor waits until a job runs no more, and says how far it is.
-func (c *call) waitFor(ctx context.Context, a *admin.Admin, kind, object string) error {
+func (c *verbRun) waitFor(ctx context.Context, a *admin.Admin, kind, object string) error {
 	for said := ""; ; {
 		var left string
 		err := c.brief(ctx, func(ctx context.Context) error {
@@ -169,7 +169,7 @@ func (c *call) waitFor(ctx context.Context, a *admin.Admin, kind, object string)
 	}
 }
 
-func runBackupPlans(ctx context.Context, c *call) error {
+func runBackupPlans(ctx context.Context, c *verbRun) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		plans, err := c.session.cluster(a).BackupPlans(ctx)
 		if err != nil {
@@ -204,14 +204,14 @@ func runBackupPlans(ctx context.Context, c *call) error {
 	})
 }
 
-func runCancelBackup(ctx context.Context, c *call) error {
+func runCancelBackup(ctx context.Context, c *verbRun) error {
 	look := func(context.Context, *admin.Admin) (plan, error) {
 		return plan{act: "make no more backups by plan " + quoted(c.text(0))}, nil
 	}
 	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error { return c.metaSays(ctx, a, "backup.cancel", c.text(0)) })
 }
 
-func runListBackups(ctx context.Context, c *call) error {
+func runListBackups(ctx context.Context, c *verbRun) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		all, err := c.session.cluster(a).Backups(ctx, c.text(0))
 		if err != nil {
@@ -231,7 +231,7 @@ func runListBackups(ctx context.Context, c *call) error {
 	})
 }
 
-func runVerify(ctx context.Context, c *call) error {
+func runVerify(ctx context.Context, c *verbRun) error {
 	key, err := store.ReadKey(c.flagText("key_file"))
 	if err != nil {
 		return err

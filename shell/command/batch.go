@@ -35,14 +35,14 @@ func batchVerbs() []verb {
 }
 
 // pairs reads all arguments as hash key and sort key, by turns.
-func (c *call) pairs(each int) ([][]byte, error) {
+func (c *verbRun) pairs(each int) ([][]byte, error) {
 	if len(c.args)%each != 0 {
 		return nil, &usageError{text: "the last record is not complete", try: "usage: " + Usage(c.verb)}
 	}
 	return c.keys(0)
 }
 
-func runBatchGet(ctx context.Context, c *call) error {
+func runBatchGet(ctx context.Context, c *verbRun) error {
 	words, err := c.pairs(2)
 	if err != nil {
 		return err
@@ -75,7 +75,7 @@ func runBatchGet(ctx context.Context, c *call) error {
 
 func batchSetFlags(f *pflag.FlagSet) { f.String("ttl", "0", "seconds the records live; 0 = for ever") }
 
-func runBatchSet(ctx context.Context, c *call) error {
+func runBatchSet(ctx context.Context, c *verbRun) error {
 	words, err := c.pairs(3)
 	if err != nil {
 		return err
@@ -97,7 +97,7 @@ func runBatchSet(ctx context.Context, c *call) error {
 	})
 }
 
-func runBatchDel(ctx context.Context, c *call) error {
+func runBatchDel(ctx context.Context, c *verbRun) error {
 	words, err := c.pairs(2)
 	if err != nil {
 		return err
@@ -115,7 +115,7 @@ func runBatchDel(ctx context.Context, c *call) error {
 	})
 }
 
-func runExchange(ctx context.Context, c *call) error {
+func runExchange(ctx context.Context, c *verbRun) error {
 	words, err := c.keys(2)
 	if err != nil {
 		return err

@@ -117,7 +117,7 @@ func (l *binLine) record() (*client.BinRecord, error) {
 }
 
 // binKey is the record that the first two arguments name.
-func (c *call) binKey() (*client.BinRecord, error) {
+func (c *verbRun) binKey() (*client.BinRecord, error) {
 	r := &client.BinRecord{Set: c.text(0)}
 	text := c.text(1)
 	if digest, ok := strings.CutPrefix(text, "digest:"); ok {
@@ -146,7 +146,7 @@ func (c *call) binKey() (*client.BinRecord, error) {
 }
 
 // onBins runs f on the current table, within the time of one command.
-func (c *call) onBins(ctx context.Context, f func(context.Context, *client.Bins) error) error {
+func (c *verbRun) onBins(ctx context.Context, f func(context.Context, *client.Bins) error) error {
 	return c.onTable(ctx, func(ctx context.Context, t *client.Table) error {
 		b, err := t.Bins(ctx)
 		if err != nil {
@@ -161,13 +161,13 @@ func (c *call) onBins(ctx context.Context, f func(context.Context, *client.Bins)
 }
 
 // noRecord ends the result of a command whose record is not there.
-func (c *call) noRecord() error {
+func (c *verbRun) noRecord() error {
 	c.exit = ExitNotFound
 	return c.done(render.Summary{Code: codeNotFound, Text: "Not found"})
 }
 
 // openBins begins a result of records, or of values alone.
-func (c *call) openBins() {
+func (c *verbRun) openBins() {
 	shape := render.Shape{Verb: c.verb, Columns: render.Columns("set", "key", "digest", "generation", "expires", "bins"), Alone: 6}
 	shape.Line = func(p *render.Printer, row []any) string {
 		name := p.Text(row[1])
@@ -179,7 +179,7 @@ func (c *call) openBins() {
 	c.result = c.session.Printer.Begin(shape)
 }
 
-func (c *call) binRow(r *client.BinRecord) error {
+func (c *verbRun) binRow(r *client.BinRecord) error {
 	line := lineOf(r)
 	values, err := json.Marshal(line.Bins)
 	if err != nil {
@@ -195,7 +195,7 @@ func (c *call) binRow(r *client.BinRecord) error {
 	return c.result.Row(line.Set, key, line.Digest, line.Generation, expires, json.RawMessage(values))
 }
 
-func runBinsGet(ctx context.Context, c *call) error {
+func runBinsGet(ctx context.Context, c *verbRun) error {
 	key, err := c.binKey()
 	if err != nil {
 		return err
@@ -217,7 +217,7 @@ func runBinsGet(ctx context.Context, c *call) error {
 	})
 }
 
-func runBinsDel(ctx context.Context, c *call) error {
+func runBinsDel(ctx context.Context, c *verbRun) error {
 	key, err := c.binKey()
 	if err != nil {
 		return err
@@ -240,7 +240,7 @@ var binOperations = map[string]byte{
 	"write": bins.OpWrite, "add": bins.OpAdd, "append": bins.OpAppend, "prepend": bins.OpPrepend, "read": bins.OpRead, "remove": bins.OpWrite, "touch": bins.OpTouch,
 }
 
-func (c *call) binOps() (ops []bins.Op, err error) {
+func (c *verbRun) binOps() (ops []bins.Op, err error) {
 	for words := c.args[2:]; len(words) > 0; {
 		word := parse.Text(words[0])
 		code, ok := binOperations[word]
@@ -274,7 +274,7 @@ func binValue(text string) (particle byte, data []byte) {
 	return bins.ParticleString, []byte(text)
 }
 
-func runBinsOperate(ctx context.Context, c *call) error {
+func runBinsOperate(ctx context.Context, c *verbRun) error {
 	key, err := c.binKey()
 	if err != nil {
 		return err
@@ -317,7 +317,7 @@ func runBinsOperate(ctx context.Context, c *call) error {
 }
 
 // scanBins is not bound by the time of one command.
-func (c *call) scanBins(ctx context.Context, set string, limit int, f func(*client.BinRecord) error) error {
+func (c *verbRun) scanBins(ctx context.Context, set string, limit int, f func(*client.BinRecord) error) error {
 	t, err := c.session.table(ctx)
 	if err != nil {
 		return err
@@ -330,7 +330,7 @@ func (c *call) scanBins(ctx context.Context, set string, limit int, f func(*clie
 	return b.Scan(ctx, set, limit, f)
 }
 
-func runBinsScan(ctx context.Context, c *call) error {
+func runBinsScan(ctx context.Context, c *verbRun) error {
 	c.openBins()
 	if err := c.scanBins(ctx, c.optional(0, ""), c.flagInt("limit"), c.binRow); err != nil {
 		return err
@@ -338,7 +338,7 @@ func runBinsScan(ctx context.Context, c *call) error {
 	return c.done(render.Summary{})
 }
 
-func runBinsExport(ctx context.Context, c *call) error {
+func runBinsExport(ctx context.Context, c *verbRun) error {
 	path, out := c.text(0), c.session.Printer.Out
 	if path != stream {
 		file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
@@ -368,7 +368,7 @@ func runBinsExport(ctx context.Context, c *call) error {
 	})
 }
 
-func runBinsImport(ctx context.Context, c *call) error {
+func runBinsImport(ctx context.Context, c *verbRun) error {
 	path, in := c.text(0), c.session.Stdin
 	switch {
 	case path != stream:
@@ -416,7 +416,7 @@ func runBinsImport(ctx context.Context, c *call) error {
 }
 
 // importBins writes a record as it was. It is false if the record has expired.
-func (c *call) importBins(ctx context.Context, b *client.Bins, line *binLine) (bool, error) {
+func (c *verbRun) importBins(ctx context.Context, b *client.Bins, line *binLine) (bool, error) {
 	r, err := line.record()
 	if err != nil {
 		return false, usagef(err.Error())

@@ -51,7 +51,7 @@ func copyFlags(f *pflag.FlagSet) {
 	f.BoolP("no_ttl", "e", false, "let the copies live for ever")
 }
 
-func runCopyData(ctx context.Context, c *call) error {
+func runCopyData(ctx context.Context, c *verbRun) error {
 	if err := c.need("target_app_name"); err != nil {
 		return err
 	}
@@ -91,7 +91,7 @@ func runCopyData(ctx context.Context, c *call) error {
 }
 
 // target is the table to copy to, in this cluster or another.
-func (c *call) target(ctx context.Context) (*client.Table, func(), error) {
+func (c *verbRun) target(ctx context.Context) (*client.Table, func(), error) {
 	name := c.flagText("target_app_name")
 	cluster := c.flagText("target_cluster_name")
 	if cluster == "" {
@@ -138,7 +138,7 @@ func entriesOf(rows []client.Row, now time.Time) (entries []client.Entry, expire
 	return entries, expired
 }
 
-func (c *call) setAll(ctx context.Context, t *client.Table, entries []client.Entry) error {
+func (c *verbRun) setAll(ctx context.Context, t *client.Table, entries []client.Entry) error {
 	ctx, cancel := context.WithTimeout(ctx, c.session.Timeout)
 	defer cancel()
 	if len(entries) == 0 {
@@ -187,7 +187,7 @@ func clearDataFlags(f *pflag.FlagSet) {
 }
 
 // checkPatterns refuses a filter that everything passes: a script's variable was empty, or a flag forgotten.
-func (c *call) checkPatterns() error {
+func (c *verbRun) checkPatterns() error {
 	for _, filter := range []string{"hash_key_filter", "sort_key_filter", "value_filter"} {
 		if c.flags.Changed(filter+"_type") && c.flagText(filter+"_type") != "exact" && c.flagText(filter+"_pattern") == "" {
 			return usagef("--" + filter + "_pattern is empty, which every record matches; to delete them all, give no filter")
@@ -197,7 +197,7 @@ func (c *call) checkPatterns() error {
 }
 
 // clearing says what clear_data deletes. With wipe.All the servers can do it without a scan.
-func (c *call) clearing(ctx context.Context, options client.ScanOptions) (what string, wipe client.Wipe, err error) {
+func (c *verbRun) clearing(ctx context.Context, options client.ScanOptions) (what string, wipe client.Wipe, err error) {
 	what = "the matching records"
 	if wipe.All = !slices.ContainsFunc(scopeFlags, c.flags.Changed) && !c.flags.Changed("resume"); wipe.All {
 		what = "every record"
@@ -216,7 +216,7 @@ func (c *call) clearing(ctx context.Context, options client.ScanOptions) (what s
 	return what, wipe, err
 }
 
-func runClearData(ctx context.Context, c *call) error {
+func runClearData(ctx context.Context, c *verbRun) error {
 	options, err := c.scanOptions()
 	if err = cmp.Or(err, c.checkPatterns()); err != nil {
 		return err
@@ -267,7 +267,7 @@ func wipeAll(ctx context.Context, t *client.Table, model string, w client.Wipe) 
 
 // countMatches counts what clear_data would delete. It keeps no place to go on from:
 // a run that deletes would leave out what was only counted.
-func (c *call) countMatches(ctx context.Context, options client.ScanOptions) (int64, error) {
+func (c *verbRun) countMatches(ctx context.Context, options client.ScanOptions) (int64, error) {
 	w, err := c.newWalk(ctx, options)
 	if err != nil {
 		return 0, err
@@ -277,7 +277,7 @@ func (c *call) countMatches(ctx context.Context, options client.ScanOptions) (in
 	return w.state.Records, err
 }
 
-func (c *call) clearData(ctx context.Context, options client.ScanOptions) error {
+func (c *verbRun) clearData(ctx context.Context, options client.ScanOptions) error {
 	w, err := c.newWalk(ctx, options)
 	if err != nil {
 		return err
@@ -309,7 +309,7 @@ func dataSizeFlags(f *pflag.FlagSet) {
 	f.BoolP("json", "j", false, "the same as -o json")
 }
 
-func runDataSize(ctx context.Context, c *call) error {
+func runDataSize(ctx context.Context, c *verbRun) error {
 	only := c.optional(0, "")
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		now, err := survey.Look(ctx, a, survey.Detail{})
@@ -339,7 +339,7 @@ func runDataSize(ctx context.Context, c *call) error {
 	})
 }
 
-func (c *call) sizeRows(r render.Result, t ops.Table, size ops.TableSize) error {
+func (c *verbRun) sizeRows(r render.Result, t ops.Table, size ops.TableSize) error {
 	if !c.flagOn("detailed") {
 		sum := size.Total()
 		return r.Row(t.Name, len(size), render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Replicas)

@@ -56,14 +56,14 @@ func cancelLoadFlags(f *pflag.FlagSet) {
 }
 
 // loadPlan is the plan of a change to the bulk load of the table that the first argument names.
-func (c *call) loadPlan(act string) func(context.Context, *admin.Admin) (plan, error) {
+func (c *verbRun) loadPlan(act string) func(context.Context, *admin.Admin) (plan, error) {
 	return func(ctx context.Context, a *admin.Admin) (plan, error) {
 		_, err := a.GetTable(ctx, c.text(0))
 		return plan{act: act + " table " + quoted(c.text(0))}, err
 	}
 }
 
-func runStartLoad(ctx context.Context, c *call) error {
+func runStartLoad(ctx context.Context, c *verbRun) error {
 	table := c.text(0)
 	l := setting.BulkLoad{URL: c.text(1), Behind: c.flagOn("behind"), DataVersion: c.flagInt("data_version")}
 	if l.DataVersion != 0 && l.DataVersion != 1 {
@@ -89,7 +89,7 @@ func runStartLoad(ctx context.Context, c *call) error {
 
 // loadJob gives the running load of a table, or nil. It is an error that the last one did not succeed,
 // so that whoever waits for it is told.
-func (c *call) loadJob(ctx context.Context, a *admin.Admin, table string) (*ops.Job, error) {
+func (c *verbRun) loadJob(ctx context.Context, a *admin.Admin, table string) (*ops.Job, error) {
 	all, err := c.session.cluster(a).BulkLoads(ctx)
 	i := slices.IndexFunc(all, func(l ops.TableLoad) bool { return l.Table == table })
 	switch {
@@ -106,7 +106,7 @@ func (c *call) loadJob(ctx context.Context, a *admin.Admin, table string) (*ops.
 	return nil, &refusal{code: "FAILED", what: what, try: "bulk_load start begins anew"}
 }
 
-func runLoadStatus(ctx context.Context, c *call) error {
+func runLoadStatus(ctx context.Context, c *verbRun) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		all, err := c.session.cluster(a).BulkLoads(ctx)
 		if err != nil {
@@ -129,8 +129,8 @@ func runLoadStatus(ctx context.Context, c *call) error {
 	})
 }
 
-func runControlLoad(act string, order admin.LoadOrder) func(context.Context, *call) error {
-	return func(ctx context.Context, c *call) error {
+func runControlLoad(act string, order admin.LoadOrder) func(context.Context, *verbRun) error {
+	return func(ctx context.Context, c *verbRun) error {
 		return c.change(ctx, c.loadPlan(act+" the bulk load of"), func(ctx context.Context, a *admin.Admin) error {
 			if err := a.ControlBulkLoad(ctx, c.text(0), order); err != nil {
 				return err
@@ -140,14 +140,14 @@ func runControlLoad(act string, order admin.LoadOrder) func(context.Context, *ca
 	}
 }
 
-func runCancelLoad(ctx context.Context, c *call) error {
+func runCancelLoad(ctx context.Context, c *verbRun) error {
 	if c.flagOn("forced") {
 		return runControlLoad("cancel", admin.LoadForceCancel)(ctx, c)
 	}
 	return runControlLoad("cancel", admin.LoadCancel)(ctx, c)
 }
 
-func runClearLoad(ctx context.Context, c *call) error {
+func runClearLoad(ctx context.Context, c *verbRun) error {
 	return c.change(ctx, c.loadPlan("forget the last bulk load of"), func(ctx context.Context, a *admin.Admin) error {
 		if err := a.ClearBulkLoad(ctx, c.text(0)); err != nil {
 			return err

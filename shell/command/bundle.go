@@ -34,7 +34,7 @@ var (
 // maxBundledPage bounds what a server may send.
 const maxBundledPage = 64 << 20
 
-func runBundle(ctx context.Context, c *call) error {
+func runBundle(ctx context.Context, c *verbRun) error {
 	path := c.optional(0, "arion-debug-"+time.Now().UTC().Format("20060102-150405")+".tar.gz")
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -56,7 +56,7 @@ func runBundle(ctx context.Context, c *call) error {
 
 // bundle is the archive that is being written.
 type bundle struct {
-	c              *call
+	c              *verbRun
 	out            *tar.Writer
 	began          time.Time
 	files, missing int

@@ -98,18 +98,18 @@ func (i *invocation) answered(s render.Summary) error {
 	return i.done(s)
 }
 
-// call is what a verb works with.
-type call struct {
+// verbRun is what a verb works with.
+type verbRun struct {
 	*invocation
 	args  []string
 	flags *pflag.FlagSet
 }
 
 // text is argument n as plain text, for names and numbers.
-func (c *call) text(n int) string { return parse.Text(c.args[n]) }
+func (c *verbRun) text(n int) string { return parse.Text(c.args[n]) }
 
 // optional is argument n, or fallback when it is not there.
-func (c *call) optional(n int, fallback string) string {
+func (c *verbRun) optional(n int, fallback string) string {
 	if n < len(c.args) {
 		return c.text(n)
 	}
@@ -117,9 +117,9 @@ func (c *call) optional(n int, fallback string) string {
 }
 
 // bytes is argument n as a key or value.
-func (c *call) bytes(n int) ([]byte, error) { return c.decode(c.args[n]) }
+func (c *verbRun) bytes(n int) ([]byte, error) { return c.decode(c.args[n]) }
 
-func (c *call) decode(arg string) ([]byte, error) {
+func (c *verbRun) decode(arg string) ([]byte, error) {
 	if c.session.Allow != nil && strings.HasPrefix(arg, "file:") {
 		return nil, usagef("file: names a file of the server's machine; write the bytes themselves, or quote it when it is meant as it stands")
 	}
@@ -131,7 +131,7 @@ func (c *call) decode(arg string) ([]byte, error) {
 }
 
 // keys reads arguments from n on as keys or values.
-func (c *call) keys(n int) ([][]byte, error) {
+func (c *verbRun) keys(n int) ([][]byte, error) {
 	var all [][]byte
 	for _, arg := range c.args[n:] {
 		b, err := c.decode(arg)
@@ -144,7 +144,7 @@ func (c *call) keys(n int) ([][]byte, error) {
 }
 
 // hashAndSort reads the first two arguments.
-func (c *call) hashAndSort() (hashKey, sortKey []byte, err error) {
+func (c *verbRun) hashAndSort() (hashKey, sortKey []byte, err error) {
 	if hashKey, err = c.bytes(0); err != nil {
 		return nil, nil, err
 	}
@@ -153,7 +153,7 @@ func (c *call) hashAndSort() (hashKey, sortKey []byte, err error) {
 }
 
 // ttl reads argument n, a number of seconds; absent means none.
-func (c *call) ttl(n int) (time.Duration, error) {
+func (c *verbRun) ttl(n int) (time.Duration, error) {
 	if n >= len(c.args) {
 		return 0, nil
 	}
@@ -180,7 +180,7 @@ func seconds(name, text string) (time.Duration, error) {
 }
 
 // moment reads a flag: a time, or how long ago it was.
-func (c *call) moment(name string) (time.Time, error) {
+func (c *verbRun) moment(name string) (time.Time, error) {
 	text := c.flagText(name)
 	if t, err := time.Parse(time.RFC3339, text); err == nil {
 		return t, nil
@@ -193,7 +193,7 @@ func (c *call) moment(name string) (time.Time, error) {
 }
 
 // flagBytes is the value of a flag as bytes; nil when the flag was not given.
-func (c *call) flagBytes(name string) ([]byte, error) {
+func (c *verbRun) flagBytes(name string) ([]byte, error) {
 	if !c.flags.Changed(name) {
 		return nil, nil
 	}
@@ -201,7 +201,7 @@ func (c *call) flagBytes(name string) ([]byte, error) {
 }
 
 // flagText is the value of a flag as text; empty for a verb without the flag.
-func (c *call) flagText(name string) string {
+func (c *verbRun) flagText(name string) string {
 	f := c.flags.Lookup(name)
 	if f == nil {
 		return ""
@@ -211,7 +211,7 @@ func (c *call) flagText(name string) string {
 
 // flagBool reads a flag that takes true or false as its own word, as the
 // Pegasus shell has it (-a false).
-func (c *call) flagBool(name string) (bool, error) {
+func (c *verbRun) flagBool(name string) (bool, error) {
 	text := c.flagText(name)
 	value, err := strconv.ParseBool(text)
 	if err != nil {
@@ -220,12 +220,12 @@ func (c *call) flagBool(name string) (bool, error) {
 	return value, nil
 }
 
-func (c *call) flagInt(name string) int {
+func (c *verbRun) flagInt(name string) int {
 	n, _ := c.flags.GetInt(name) // the flag exists and pflag has parsed it
 	return n
 }
 
-func (c *call) flagOn(name string) bool {
+func (c *verbRun) flagOn(name string) bool {
 	on, _ := c.flags.GetBool(name) // false for a verb without the flag
 	return on
 }

@@ -51,7 +51,7 @@ type sink interface {
 	io.Closer
 }
 
-func runChanges(ctx context.Context, c *call) error {
+func runChanges(ctx context.Context, c *verbRun) error {
 	if len(c.args) > 0 {
 		defer func(used string) { c.session.Table = used }(c.session.Table)
 		c.session.Table = c.text(0)
@@ -92,7 +92,7 @@ func runChanges(ctx context.Context, c *call) error {
 // keepEvery is how often it is written down how far a follower is.
 const keepEvery = time.Second
 
-func (c *call) follow(ctx context.Context, follower *client.Changes, out sink, kept string) error {
+func (c *verbRun) follow(ctx context.Context, follower *client.Changes, out sink, kept string) error {
 	keep := func() error {
 		n, err := out.keep(ctx)
 		if err != nil {
@@ -139,7 +139,7 @@ func replaceFile(path string, text []byte) error {
 	return os.Rename(path+".new", path)
 }
 
-func (c *call) openSink(to string, size int64) (sink, error) {
+func (c *verbRun) openSink(to string, size int64) (sink, error) {
 	if to == stream {
 		return &fileSink{out: bufio.NewWriter(c.session.Printer.Out)}, nil
 	}

@@ -81,7 +81,7 @@ func checkAndSetFlags(f *pflag.FlagSet) {
 }
 
 // check reads the flags that both commands share.
-func (c *call) check() (check client.Check, err error) {
+func (c *verbRun) check() (check client.Check, err error) {
 	for _, name := range []string{"check_sort_key", "check_type"} {
 		if !c.flags.Changed(name) {
 			return check, usagef("--" + name + " is missing; help " + c.verb)
@@ -104,7 +104,7 @@ func (c *call) check() (check client.Check, err error) {
 	return check, err
 }
 
-func runCheckAndSet(ctx context.Context, c *call) error {
+func runCheckAndSet(ctx context.Context, c *verbRun) error {
 	check, err := c.check()
 	if err != nil {
 		return err
@@ -122,7 +122,7 @@ func runCheckAndSet(ctx context.Context, c *call) error {
 	})
 }
 
-func (c *call) putFlags() (put client.Put, err error) {
+func (c *verbRun) putFlags() (put client.Put, err error) {
 	for _, name := range []string{"set_sort_key", "set_value"} {
 		if !c.flags.Changed(name) {
 			return put, usagef("--" + name + " is missing; help " + c.verb)
@@ -138,7 +138,7 @@ func (c *call) putFlags() (put client.Put, err error) {
 	return put, err
 }
 
-func runCheckAndMutate(ctx context.Context, c *call) error {
+func runCheckAndMutate(ctx context.Context, c *verbRun) error {
 	check, err := c.check()
 	if err != nil {
 		return err
@@ -166,7 +166,7 @@ func runCheckAndMutate(ctx context.Context, c *call) error {
 
 // mutations reads `set <sort_key> <value> [ttl]` and `del <sort_key>`, any
 // number of them in a row.
-func (c *call) mutations(args []string) ([]client.Mutation, error) {
+func (c *verbRun) mutations(args []string) ([]client.Mutation, error) {
 	var all []client.Mutation
 	for len(args) > 0 {
 		m, used, err := c.mutation(args)
@@ -179,7 +179,7 @@ func (c *call) mutations(args []string) ([]client.Mutation, error) {
 	return all, nil
 }
 
-func (c *call) mutation(args []string) (m client.Mutation, used int, err error) {
+func (c *verbRun) mutation(args []string) (m client.Mutation, used int, err error) {
 	const form = "a mutation is: set <sort_key> <value> [ttl], or del <sort_key>"
 	switch verb := parse.Text(args[0]); {
 	case verb == "del" && len(args) >= 2:
@@ -206,7 +206,7 @@ func isNumber(arg string) bool {
 }
 
 // askMutations reads lines of mutations up to ok or abort.
-func (c *call) askMutations() ([]client.Mutation, error) {
+func (c *verbRun) askMutations() ([]client.Mutation, error) {
 	var all []client.Mutation
 	for c.session.More != nil {
 		text, err := c.session.More("mutation> ")
@@ -238,7 +238,7 @@ func (c *call) askMutations() ([]client.Mutation, error) {
 }
 
 // checked shows the outcome of a conditional write.
-func (c *call) checked(result client.CheckResult, check client.Check, what string) error {
+func (c *verbRun) checked(result client.CheckResult, check client.Check, what string) error {
 	s := render.Summary{
 		Text:   what + " succeed.",
 		Fields: []render.Field{{Name: "passed", Value: result.Passed}},

@@ -44,7 +44,7 @@ func clusterVerbs() []verb {
 	}
 }
 
-func runClusterInfo(ctx context.Context, c *call) error {
+func runClusterInfo(ctx context.Context, c *verbRun) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		facts, err := a.ClusterInfo(ctx)
 		if err != nil {
@@ -77,7 +77,7 @@ var levelMeanings = map[admin.Level]string{
 	admin.LevelLively:  "repair and balancing: replicas will move",
 }
 
-func runLevel(ctx context.Context, c *call) error {
+func runLevel(ctx context.Context, c *verbRun) error {
 	if len(c.args) == 0 {
 		return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 			l, err := a.Level(ctx)
@@ -115,8 +115,8 @@ func runLevel(ctx context.Context, c *call) error {
 }
 
 // metaVerb shows what the meta servers say to a text command.
-func metaVerb(command string) func(context.Context, *call) error {
-	return func(ctx context.Context, c *call) error {
+func metaVerb(command string) func(context.Context, *verbRun) error {
+	return func(ctx context.Context, c *verbRun) error {
 		return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 			text, err := c.session.cluster(a).MetaCommand(ctx, command)
 			if err != nil {
@@ -127,7 +127,7 @@ func metaVerb(command string) func(context.Context, *call) error {
 	}
 }
 
-func runSettings(ctx context.Context, c *call) error {
+func runSettings(ctx context.Context, c *verbRun) error {
 	var args []string
 	for i := range c.args {
 		args = append(args, c.text(i))

@@ -16,7 +16,7 @@ const wholeTimeout = 3 * time.Second
 
 // create asks for a table and waits until it serves, and for a while until all its replicas are at work, which whole tells.
 // A busy cluster takes longer to make many partitions than a call may last; what counts then is whether the table is on its way.
-func (c *call) create(ctx context.Context, name string, o admin.CreateOptions) (id int32, whole bool, err error) {
+func (c *verbRun) create(ctx context.Context, name string, o admin.CreateOptions) (id int32, whole bool, err error) {
 	err = c.administerFor(ctx, createCalls*c.session.Timeout, func(ctx context.Context, a *admin.Admin) error {
 		id, err = a.CreateTable(ctx, name, o)
 		return err
@@ -41,7 +41,7 @@ func (c *call) create(ctx context.Context, name string, o admin.CreateOptions) (
 }
 
 // underway finds a table that exists or comes into being.
-func (c *call) underway(ctx context.Context, name string) (found *admin.Table) {
+func (c *verbRun) underway(ctx context.Context, name string) (found *admin.Table) {
 	_ = c.administerFor(ctx, c.session.Timeout, func(ctx context.Context, a *admin.Admin) error {
 		tables, err := a.ListTables(ctx, admin.StatusUnknown)
 		for i, t := range tables {
@@ -55,7 +55,7 @@ func (c *call) underway(ctx context.Context, name string) (found *admin.Table) {
 }
 
 // unfinished says what became of a table that was to come up and did not yet.
-func (c *call) unfinished(ctx context.Context, name string, err error) error {
+func (c *verbRun) unfinished(ctx context.Context, name string, err error) error {
 	switch {
 	case errors.Is(err, client.ErrTableNotFound):
 		return &refusal{exit: ExitFailed, code: "GIVEN_UP", what: "create table " + quoted(name),

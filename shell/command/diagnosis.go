@@ -42,7 +42,7 @@ func hotkeyFlags(f *pflag.FlagSet) {
 	f.StringP("address", "d", "", "node to ask; default: the leader of the partition")
 }
 
-func runHotkey(ctx context.Context, c *call) error {
+func runHotkey(ctx context.Context, c *verbRun) error {
 	if err := c.need("app_id", "partition_index"); err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func runHotkey(ctx context.Context, c *call) error {
 	})
 }
 
-func (c *call) hotkeySaid(id admin.PartitionID, kind, action, addr, key string) error {
+func (c *verbRun) hotkeySaid(id admin.PartitionID, kind, action, addr, key string) error {
 	s := render.Summary{Fields: []render.Field{{Name: "partition_id", Value: fmt.Sprintf("%d.%d", id.Table, id.Index)}, {Name: "hotkey_type", Value: kind}}}
 	again := fmt.Sprintf("detect_hotkey -a %d -p %d -t %s -d %s -c ", id.Table, id.Index, kind, addr)
 	switch action {
@@ -90,7 +90,7 @@ func diagnoseFlags(f *pflag.FlagSet) {
 	f.StringP("gpid", "g", "", "only this table or shard, table_id or table_id.number")
 }
 
-func runDiagnose(ctx context.Context, c *call) error {
+func runDiagnose(ctx context.Context, c *verbRun) error {
 	only := c.flagText("gpid")
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		found, err := a.Diagnose(ctx)

@@ -17,7 +17,7 @@ func doctorFlags(f *pflag.FlagSet) {
 	f.Duration("watch_for", time.Second, "how long to watch for hot shards and slow disks; 0 = do not")
 }
 
-func runDoctor(ctx context.Context, c *call) error {
+func runDoctor(ctx context.Context, c *verbRun) error {
 	watch, _ := c.flags.GetDuration("watch_for") // parsed by pflag
 	return c.administerFor(ctx, c.session.Timeout+watch+4*survey.LookTimeout, func(ctx context.Context, a *admin.Admin) error {
 		before, now, err := c.session.cluster(a).LookTwice(ctx, watch)
@@ -28,7 +28,7 @@ func runDoctor(ctx context.Context, c *call) error {
 	})
 }
 
-func (c *call) showFindings(now *ops.Cluster, findings []ops.Finding) error {
+func (c *verbRun) showFindings(now *ops.Cluster, findings []ops.Finding) error {
 	var counts [3]int
 	r := c.open(render.Columns("severity", "subject", "finding", "evidence", "next"), func(p *render.Printer, row []any) string {
 		return fmt.Sprintf("%s: %s: %s\n    evidence: %s\n    next:     %s", p.Text(row[0]), p.Text(row[1]), p.Text(row[2]), p.Text(row[3]), p.Text(row[4]))

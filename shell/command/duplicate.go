@@ -77,7 +77,7 @@ func dupSwitchFlags(f *pflag.FlagSet) {
 const denyWrites = "reconfig*write"
 
 // otherCluster are the meta servers that --to names, and how to get there from here.
-func (c *call) otherCluster() (metas []string, cert string, err error) {
+func (c *verbRun) otherCluster() (metas []string, cert string, err error) {
 	to := parse.Text(c.flagText("to"))
 	if to == "" {
 		return nil, "", usagef("say with --to which cluster")
@@ -107,7 +107,7 @@ func setDuplications(ctx context.Context, a *admin.Admin, table string, all []se
 	return a.SetEnvs(ctx, table, map[string]string{setting.DuplicateTo: setting.DuplicationsText(all)})
 }
 
-func runAddDup(ctx context.Context, c *call) error {
+func runAddDup(ctx context.Context, c *verbRun) error {
 	metas, cert, err := c.otherCluster()
 	if err != nil {
 		return err
@@ -170,7 +170,7 @@ func conflictNote(d *setting.Duplication) string {
 }
 
 // waitBegun waits until all shards note their changes, if no copy will bring what is written before.
-func (c *call) waitBegun(ctx context.Context, a *admin.Admin, d *setting.Duplication) error {
+func (c *verbRun) waitBegun(ctx context.Context, a *admin.Admin, d *setting.Duplication) error {
 	if !d.NoCopy {
 		return nil
 	}
@@ -185,7 +185,7 @@ func (c *call) waitBegun(ctx context.Context, a *admin.Admin, d *setting.Duplica
 }
 
 // openOther connects to the cluster that takes over. Pegasus knows no certificates.
-func (c *call) openOther(ctx context.Context, d *setting.Duplication, cert string) (*client.Client, error) {
+func (c *verbRun) openOther(ctx context.Context, d *setting.Duplication, cert string) (*client.Client, error) {
 	if d.ToPegasus() {
 		cert = ""
 	}
@@ -194,7 +194,7 @@ func (c *call) openOther(ctx context.Context, d *setting.Duplication, cert strin
 
 // makeThere makes the table in the other cluster, like the one here, unless there is one. On Pegasus
 // there must be one.
-func (c *call) makeThere(ctx context.Context, d *setting.Duplication, cert string, like *admin.Table) error {
+func (c *verbRun) makeThere(ctx context.Context, d *setting.Duplication, cert string, like *admin.Table) error {
 	conn, err := c.openOther(ctx, d, cert)
 	if err != nil {
 		return err
@@ -225,7 +225,7 @@ func (c *call) makeThere(ctx context.Context, d *setting.Duplication, cert strin
 }
 
 // duplications asks the leaders of all shards.
-func (c *call) duplications(ctx context.Context, a *admin.Admin) (map[uint64]ops.DuplicationSummary, error) {
+func (c *verbRun) duplications(ctx context.Context, a *admin.Admin) (map[uint64]ops.DuplicationSummary, error) {
 	var all []ops.Duplication
 	err := c.askReplicas(ctx, a, "replica.duplications", func(_ string, text []byte) error {
 		var some []ops.Duplication
@@ -236,7 +236,7 @@ func (c *call) duplications(ctx context.Context, a *admin.Admin) (map[uint64]ops
 	return ops.SumDuplications(all), err
 }
 
-func runListDups(ctx context.Context, c *call) error {
+func runListDups(ctx context.Context, c *verbRun) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		tables, err := a.ListTables(ctx, admin.StatusAvailable)
 		if err != nil {
@@ -273,7 +273,7 @@ func runListDups(ctx context.Context, c *call) error {
 }
 
 // onDuplication changes the duplication of a table that --to names, or the only one.
-func (c *call) onDuplication(ctx context.Context, act string, change func(all []setting.Duplication, i int) []setting.Duplication) error {
+func (c *verbRun) onDuplication(ctx context.Context, act string, change func(all []setting.Duplication, i int) []setting.Duplication) error {
 	table := c.text(0)
 	var all []setting.Duplication
 	at := 0
@@ -292,7 +292,7 @@ func (c *call) onDuplication(ctx context.Context, act string, change func(all []
 	})
 }
 
-func (c *call) findDuplication(ctx context.Context, a *admin.Admin) (all []setting.Duplication, at int, err error) {
+func (c *verbRun) findDuplication(ctx context.Context, a *admin.Admin) (all []setting.Duplication, at int, err error) {
 	t, err := a.GetTable(ctx, c.text(0))
 	if err == nil {
 		all, err = duplicationsOf(&t)
@@ -317,12 +317,12 @@ func (c *call) findDuplication(ctx context.Context, a *admin.Admin) (all []setti
 	return all, at, nil
 }
 
-func runPauseDup(paused bool) func(ctx context.Context, c *call) error {
+func runPauseDup(paused bool) func(ctx context.Context, c *verbRun) error {
 	act := "go on sending"
 	if paused {
 		act = "send no more"
 	}
-	return func(ctx context.Context, c *call) error {
+	return func(ctx context.Context, c *verbRun) error {
 		return c.onDuplication(ctx, act, func(all []setting.Duplication, i int) []setting.Duplication {
 			all[i].Paused = paused
 			return all
@@ -330,7 +330,7 @@ func runPauseDup(paused bool) func(ctx context.Context, c *call) error {
 	}
 }
 
-func runRemoveDup(ctx context.Context, c *call) error {
+func runRemoveDup(ctx context.Context, c *verbRun) error {
 	return c.onDuplication(ctx, "end the sending of", func(all []setting.Duplication, i int) []setting.Duplication { return slices.Delete(all, i, i+1) })
 }
 
@@ -338,7 +338,7 @@ func runRemoveDup(ctx context.Context, c *call) error {
 // denies writes, too.
 const sureAfter = 3 * time.Second
 
-func runSwitchDup(ctx context.Context, c *call) error {
+func runSwitchDup(ctx context.Context, c *verbRun) error {
 	table := c.text(0)
 	var d setting.Duplication
 	look := func(ctx context.Context, a *admin.Admin) (p plan, err error) {
@@ -373,7 +373,7 @@ func runSwitchDup(ctx context.Context, c *call) error {
 }
 
 // reachOther connects to the other cluster and finds the table there.
-func (c *call) reachOther(ctx context.Context, d *setting.Duplication) (conn *client.Client, err error) {
+func (c *verbRun) reachOther(ctx context.Context, d *setting.Duplication) (conn *client.Client, err error) {
 	cert := c.session.Cert
 	if c.flagText("to") != "" {
 		if _, cert, err = c.otherCluster(); err != nil {
@@ -393,7 +393,7 @@ func (c *call) reachOther(ctx context.Context, d *setting.Duplication) (conn *cl
 }
 
 // switchOver has the steps of a switch. Each may be done again.
-func (c *call) switchOver(ctx context.Context, here, there *admin.Admin, d *setting.Duplication) error {
+func (c *verbRun) switchOver(ctx context.Context, here, there *admin.Admin, d *setting.Duplication) error {
 	if err := c.waitCaughtUp(ctx, here, d.ID); err != nil {
 		return err
 	}
@@ -412,7 +412,7 @@ func (c *call) switchOver(ctx context.Context, here, there *admin.Admin, d *sett
 // closeBehind is the lag below which a switch denies writes: clients wait for what is left to send.
 const closeBehind = 5 * time.Second
 
-func (c *call) waitCaughtUp(ctx context.Context, a *admin.Admin, id uint64) error {
+func (c *verbRun) waitCaughtUp(ctx context.Context, a *admin.Admin, id uint64) error {
 	return c.until(ctx, "waiting until the other cluster is close behind; writes go on", func(ctx context.Context) (bool, error) {
 		all, err := c.duplications(ctx, a)
 		sum := all[id]
@@ -421,7 +421,7 @@ func (c *call) waitCaughtUp(ctx context.Context, a *admin.Admin, id uint64) erro
 }
 
 // waitDrainedTo waits until all shards have sent their last write.
-func (c *call) waitDrainedTo(ctx context.Context, a *admin.Admin, id uint64) error {
+func (c *verbRun) waitDrainedTo(ctx context.Context, a *admin.Admin, id uint64) error {
 	var since time.Time
 	return c.until(ctx, "waiting until the last write is sent", func(ctx context.Context) (bool, error) {
 		all, err := c.duplications(ctx, a)
@@ -437,7 +437,7 @@ func (c *call) waitDrainedTo(ctx context.Context, a *admin.Admin, id uint64) err
 }
 
 // takeOver lets the other cluster take writes, and send them here.
-func (c *call) takeOver(ctx context.Context, here, there *admin.Admin, d *setting.Duplication) error {
+func (c *verbRun) takeOver(ctx context.Context, here, there *admin.Admin, d *setting.Duplication) error {
 	t, err := there.GetTable(ctx, d.Table)
 	if err != nil {
 		return err

@@ -43,7 +43,7 @@ func envVerbs() []verb {
 
 func jsonFlag(f *pflag.FlagSet) { f.BoolP("json", "j", false, "the same as -o json") }
 
-func runGetEnvs(ctx context.Context, c *call) error {
+func runGetEnvs(ctx context.Context, c *verbRun) error {
 	table, err := c.tableArgument(0)
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func runGetEnvs(ctx context.Context, c *call) error {
 	})
 }
 
-func runSetEnvs(ctx context.Context, c *call) error {
+func runSetEnvs(ctx context.Context, c *verbRun) error {
 	if len(c.args)%2 != 0 {
 		return usagef(fmt.Sprintf("env %q has no value; usage: envs set <env> <value> ...: the table is that of use or --table", c.text(len(c.args)-1)))
 	}
@@ -89,7 +89,7 @@ func runSetEnvs(ctx context.Context, c *call) error {
 	})
 }
 
-func runDelEnvs(ctx context.Context, c *call) error {
+func runDelEnvs(ctx context.Context, c *verbRun) error {
 	var keys []string
 	for i := range c.args {
 		keys = append(keys, c.text(i))
@@ -105,7 +105,7 @@ func clearFlags(f *pflag.FlagSet) {
 	f.StringP("prefix", "p", "", "those whose key begins with it and a dot")
 }
 
-func runClearEnvs(ctx context.Context, c *call) error {
+func runClearEnvs(ctx context.Context, c *verbRun) error {
 	prefix := c.flagText("prefix")
 	if c.flagOn("all") == (prefix != "") {
 		return usagef("say either --all or --prefix; help clear_app_envs")
@@ -122,7 +122,7 @@ func runClearEnvs(ctx context.Context, c *call) error {
 
 // envsGone shows what the server says it took away. It lists keys on lines of
 // their own.
-func (c *call) envsGone(text, hint string, err error) error {
+func (c *verbRun) envsGone(text, hint string, err error) error {
 	if err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func (c *call) envsGone(text, hint string, err error) error {
 
 // onEnvs changes the settings of the current table by f. naming: a person has to
 // repeat the table.
-func (c *call) onEnvs(ctx context.Context, what string, naming bool, f func(ctx context.Context, a *admin.Admin, table string) error) error {
+func (c *verbRun) onEnvs(ctx context.Context, what string, naming bool, f func(ctx context.Context, a *admin.Admin, table string) error) error {
 	table := c.session.Table
 	if table == "" {
 		return usagef("no table is in use; say: use <table>")

@@ -17,7 +17,7 @@ func eventsFlags(f *pflag.FlagSet) {
 	f.IntP("count", "n", 50, "show so many; 0 = all that are kept")
 }
 
-func runEvents(ctx context.Context, c *call) error {
+func runEvents(ctx context.Context, c *verbRun) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		text, err := c.session.cluster(a).MetaCommand(ctx, "event.list")
 		if err != nil {

@@ -27,7 +27,7 @@ func expiryVerbs() []verb {
 	}
 }
 
-func runExpire(ctx context.Context, c *call) error {
+func runExpire(ctx context.Context, c *verbRun) error {
 	ttl, err := c.ttl(2)
 	if err != nil {
 		return err
@@ -38,9 +38,9 @@ func runExpire(ctx context.Context, c *call) error {
 	return c.expire(ctx, ttl)
 }
 
-func runPersist(ctx context.Context, c *call) error { return c.expire(ctx, 0) }
+func runPersist(ctx context.Context, c *verbRun) error { return c.expire(ctx, 0) }
 
-func (c *call) expire(ctx context.Context, ttl time.Duration) error {
+func (c *verbRun) expire(ctx context.Context, ttl time.Duration) error {
 	return c.onRecord(ctx, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
 		err := t.Expire(ctx, hashKey, sortKey, ttl)
 		if errors.Is(err, client.ErrNotFound) {

@@ -39,7 +39,7 @@ func exportFlags(f *pflag.FlagSet) {
 }
 
 // fileFormat is that of the flag, or else of the name.
-func (c *call) fileFormat(name string) (transfer.Format, error) {
+func (c *verbRun) fileFormat(name string) (transfer.Format, error) {
 	if !c.flags.Changed("format") {
 		return transfer.FormatOf(name), nil
 	}
@@ -67,7 +67,7 @@ type exporter struct {
 // stream is the name of standard input or output.
 const stream = "-"
 
-func runExport(ctx context.Context, c *call) error {
+func runExport(ctx context.Context, c *verbRun) error {
 	path := c.text(0)
 	format, err := c.fileFormat(path)
 	if err != nil {
@@ -106,7 +106,7 @@ func runExport(ctx context.Context, c *call) error {
 
 // exportStream writes to standard output, and nothing but records: what there is to
 // say goes to standard error.
-func (c *call) exportStream(ctx context.Context, format transfer.Format, w *tableWalk) error {
+func (c *verbRun) exportStream(ctx context.Context, format transfer.Format, w *tableWalk) error {
 	if c.flags.Changed("resume") {
 		return usagef("what went to standard output cannot be gone on with; export to a file to resume")
 	}
@@ -125,7 +125,7 @@ func (c *call) exportStream(ctx context.Context, format transfer.Format, w *tabl
 	return nil
 }
 
-func (c *call) openExport(path string, format transfer.Format, w *tableWalk) (*exporter, error) {
+func (c *verbRun) openExport(path string, format transfer.Format, w *tableWalk) (*exporter, error) {
 	resume := c.flags.Changed("resume")
 	mode := os.O_RDWR | os.O_CREATE | os.O_EXCL
 	switch {

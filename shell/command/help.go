@@ -33,7 +33,7 @@ func (v *verb) takesBytes() bool {
 // exitHelp is the same for all verbs: the statuses are a property of the outcome.
 const exitHelp = "exit status: 0 done, 1 failed, 2 usage, 3 not reached, 4 not found, 5 refused, 6 busy, 7 in doubt, 130 interrupted"
 
-func runHelp(ctx context.Context, c *call) error {
+func runHelp(ctx context.Context, c *verbRun) error {
 	var words []string
 	for i := range c.args {
 		words = append(words, c.text(i))
@@ -62,7 +62,7 @@ func runHelp(ctx context.Context, c *call) error {
 }
 
 // helpRows gives the help as data: all verbs, those of a noun, or one.
-func (c *call) helpRows(words []string) error {
+func (c *verbRun) helpRows(words []string) error {
 	exact, n := find(words)
 	whole := exact != nil && n == len(words)
 	if len(words) > 0 && !whole && len(under(words[0])) == 0 {

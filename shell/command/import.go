@@ -35,7 +35,7 @@ func importFlags(f *pflag.FlagSet) {
 // importer writes the records of a file, a batch at a time. After a batch that is
 // written the place in the file is safe to go on from.
 type importer struct {
-	c       *call
+	c       *verbRun
 	t       *client.Table
 	in      transfer.Reader
 	file    *os.File // nil: from standard input
@@ -57,7 +57,7 @@ type importState struct {
 	Expired  int64  `json:"expired"`
 }
 
-func runImport(ctx context.Context, c *call) error {
+func runImport(ctx context.Context, c *verbRun) error {
 	m, err := c.openImport(ctx)
 	if err != nil {
 		return err
@@ -80,7 +80,7 @@ func runImport(ctx context.Context, c *call) error {
 		{Name: "written", Value: s.Written}, {Name: "expired", Value: s.Expired}, {Name: "rejected", Value: s.Rejected}}})
 }
 
-func (c *call) openImport(ctx context.Context) (*importer, error) {
+func (c *verbRun) openImport(ctx context.Context) (*importer, error) {
 	path := c.text(0)
 	format, err := c.fileFormat(path)
 	if err != nil {

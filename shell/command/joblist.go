@@ -54,7 +54,7 @@ func jobName(text string) (kind, object string, err error) {
 }
 
 // findJob gives the job, nil when no such job runs.
-func (c *call) findJob(ctx context.Context, a *admin.Admin, kind, object string) (*ops.Job, error) {
+func (c *verbRun) findJob(ctx context.Context, a *admin.Admin, kind, object string) (*ops.Job, error) {
 	switch kind {
 	case "split":
 		s, err := c.namedShard(ctx, a, object)
@@ -88,12 +88,12 @@ func jobOf(jobs []ops.Job, object string) *ops.Job {
 }
 
 // drains asks for the nodes that are taken out of service, or for one of them.
-func (c *call) drains(ctx context.Context, a *admin.Admin, node string) ([]ops.Job, error) {
+func (c *verbRun) drains(ctx context.Context, a *admin.Admin, node string) ([]ops.Job, error) {
 	drains, err := c.session.cluster(a).Drains(ctx)
 	return slices.DeleteFunc(drains, func(j ops.Job) bool { return node != "" && j.Object != node }), err
 }
 
-func runJobList(ctx context.Context, c *call) error {
+func runJobList(ctx context.Context, c *verbRun) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		jobs, err := c.session.cluster(a).Jobs(ctx)
 		if err != nil {
@@ -113,7 +113,7 @@ func runJobList(ctx context.Context, c *call) error {
 	})
 }
 
-func runJobShow(ctx context.Context, c *call) error {
+func runJobShow(ctx context.Context, c *verbRun) error {
 	kind, object, err := jobName(c.text(0))
 	if err != nil {
 		return err
@@ -135,12 +135,12 @@ func runJobShow(ctx context.Context, c *call) error {
 }
 
 // noJob says that the job does not run: it is done, or never was.
-func (c *call) noJob() error {
+func (c *verbRun) noJob() error {
 	c.exit = ExitNotFound
 	return c.done(render.Summary{Code: codeNotFound, Text: "no job " + c.text(0) + " is running"})
 }
 
-func runJobWait(ctx context.Context, c *call) error {
+func runJobWait(ctx context.Context, c *verbRun) error {
 	kind, object, err := jobName(c.text(0))
 	if err != nil {
 		return err
@@ -171,7 +171,7 @@ func runJobWait(ctx context.Context, c *call) error {
 	})
 }
 
-func runJobCancel(ctx context.Context, c *call) error {
+func runJobCancel(ctx context.Context, c *verbRun) error {
 	kind, object, err := jobName(c.text(0))
 	if err != nil {
 		return err

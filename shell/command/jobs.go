@@ -22,7 +22,7 @@ func doubleFlags(f *pflag.FlagSet) {
 }
 
 // jobTable is the table of a job: argument 0, -a, or the table in use.
-func (c *call) jobTable() (string, error) {
+func (c *verbRun) jobTable() (string, error) {
 	if c.flags.Changed("table_name") {
 		return c.flagText("table_name"), nil
 	}
@@ -30,7 +30,7 @@ func (c *call) jobTable() (string, error) {
 }
 
 // number is argument n as a number, or the flag, or the flag's default.
-func (c *call) number(n int, flag string) (int, error) {
+func (c *verbRun) number(n int, flag string) (int, error) {
 	if n >= len(c.args) {
 		return c.flagInt(flag), nil
 	}
@@ -41,7 +41,7 @@ func (c *call) number(n int, flag string) (int, error) {
 	return value, nil
 }
 
-func runDouble(ctx context.Context, c *call) error {
+func runDouble(ctx context.Context, c *verbRun) error {
 	table, err := c.jobTable()
 	if err != nil {
 		return err
@@ -96,7 +96,7 @@ func compactFlags(f *pflag.FlagSet) {
 	f.BoolP("wait", "w", false, "wait until it is done, showing how far it is")
 }
 
-func runCompact(ctx context.Context, c *call) error {
+func runCompact(ctx context.Context, c *verbRun) error {
 	table, err := c.jobTable()
 	if err != nil {
 		return err
@@ -131,7 +131,7 @@ const jobWait = 24 * time.Hour
 // poll is how often a job is asked about.
 const poll = 500 * time.Millisecond
 
-func (c *call) waitCompacted(ctx context.Context, a *admin.Admin, table string) error {
+func (c *verbRun) waitCompacted(ctx context.Context, a *admin.Admin, table string) error {
 	bar := c.progress("percent")
 	bar.total = 100
 	defer bar.end()
@@ -165,7 +165,7 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-func runCompactStatus(ctx context.Context, c *call) error {
+func runCompactStatus(ctx context.Context, c *verbRun) error {
 	table, err := c.jobTable()
 	if err != nil {
 		return err

@@ -24,7 +24,7 @@ func keyVerbs() []verb {
 	}
 }
 
-func runKeyEncode(_ context.Context, c *call) error {
+func runKeyEncode(_ context.Context, c *verbRun) error {
 	hashKey, sortKey, err := c.hashAndSort()
 	if err != nil {
 		return err
@@ -35,7 +35,7 @@ func runKeyEncode(_ context.Context, c *call) error {
 	return c.value("key", strings.ToUpper(hex.EncodeToString(key.Append(nil, hashKey, sortKey))))
 }
 
-func runKeyDecode(_ context.Context, c *call) error {
+func runKeyDecode(_ context.Context, c *verbRun) error {
 	raw, err := hex.DecodeString(strings.TrimPrefix(strings.TrimPrefix(c.text(0), "hex:"), "0x"))
 	if err != nil {
 		return usagef(quoted(c.text(0)) + " is not hexadecimal")

@@ -11,7 +11,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-func runKnownEnvs(_ context.Context, c *call) error {
+func runKnownEnvs(_ context.Context, c *verbRun) error {
 	list := setting.All
 	if len(c.args) > 0 {
 		s := setting.Find(c.text(0))

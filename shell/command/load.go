@@ -42,7 +42,7 @@ func loadVerbs() []verb {
 
 // askReplicas runs a text command that answers with a JSON list on every living
 // replica server, and hands each answer to f.
-func (c *call) askReplicas(ctx context.Context, a *admin.Admin, command string, f func(node string, text []byte) error) error {
+func (c *verbRun) askReplicas(ctx context.Context, a *admin.Admin, command string, f func(node string, text []byte) error) error {
 	nodes, err := a.ListNodes(ctx)
 	if err != nil {
 		return err
@@ -67,7 +67,7 @@ func (c *call) askReplicas(ctx context.Context, a *admin.Admin, command string, 
 // chosen tells which shards, as 2.7, belong to the first argument: a table or
 // one shard of it. Without an argument all do. Servers would take ids only, and
 // those without a replica would refuse.
-func (c *call) chosen(ctx context.Context, a *admin.Admin) (func(shard string) bool, error) {
+func (c *verbRun) chosen(ctx context.Context, a *admin.Admin) (func(shard string) bool, error) {
 	if len(c.args) == 0 {
 		return func(string) bool { return true }, nil
 	}
@@ -82,7 +82,7 @@ func (c *call) chosen(ctx context.Context, a *admin.Admin) (func(shard string) b
 	return func(shard string) bool { return shard == s.Name }, err
 }
 
-func runRates(ctx context.Context, c *call) error {
+func runRates(ctx context.Context, c *verbRun) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		chosen, err := c.chosen(ctx, a)
 		if err != nil {
@@ -117,7 +117,7 @@ func runRates(ctx context.Context, c *call) error {
 	})
 }
 
-func runHotKeys(ctx context.Context, c *call) error {
+func runHotKeys(ctx context.Context, c *verbRun) error {
 	type hot struct {
 		Shard   string  `json:"shard"`
 		Kind    string  `json:"kind"`
@@ -157,7 +157,7 @@ func runHotKeys(ctx context.Context, c *call) error {
 	})
 }
 
-func runHotClients(ctx context.Context, c *call) error {
+func runHotClients(ctx context.Context, c *verbRun) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		chosen, err := c.chosen(ctx, a)
 		if err != nil {

@@ -38,7 +38,7 @@ func identityFlag(f *pflag.FlagSet) {
 }
 
 // orderedTable is the table in use, which has to be an ordered one.
-func (c *call) orderedTable(ctx context.Context) (*client.Ordered, error) {
+func (c *verbRun) orderedTable(ctx context.Context) (*client.Ordered, error) {
 	t, err := c.session.table(ctx)
 	if err == nil {
 		_, err = c.session.partitionsOf(ctx, t) // tells of a table that is not there
@@ -52,7 +52,7 @@ func (c *call) orderedTable(ctx context.Context) (*client.Ordered, error) {
 	return t.Ordered(), nil
 }
 
-func (c *call) openSession(o *client.Ordered, timeoutFlag string) (*client.Session, error) {
+func (c *verbRun) openSession(o *client.Ordered, timeoutFlag string) (*client.Session, error) {
 	timeout, err := c.flags.GetDuration(timeoutFlag)
 	if err != nil {
 		return nil, err
@@ -65,7 +65,7 @@ func (c *call) openSession(o *client.Ordered, timeoutFlag string) (*client.Sessi
 	return o.Session(identity, timeout)
 }
 
-func runLock(ctx context.Context, c *call) error {
+func runLock(ctx context.Context, c *verbRun) error {
 	o, err := c.orderedTable(ctx)
 	if err != nil {
 		return err
@@ -88,7 +88,7 @@ func runLock(ctx context.Context, c *call) error {
 	return c.done(render.Summary{Text: "released", Fields: []render.Field{{Name: "version", Value: lock.Version}}})
 }
 
-func (c *call) hold(ctx context.Context, lock *client.Lock) error {
+func (c *verbRun) hold(ctx context.Context, lock *client.Lock) error {
 	length, err := c.flags.GetDuration("hold")
 	if err != nil {
 		return err
@@ -109,7 +109,7 @@ func (c *call) hold(ctx context.Context, lock *client.Lock) error {
 	return nil
 }
 
-func runSessionList(ctx context.Context, c *call) error {
+func runSessionList(ctx context.Context, c *verbRun) error {
 	o, err := c.orderedTable(ctx)
 	if err != nil {
 		return err
@@ -126,7 +126,7 @@ func runSessionList(ctx context.Context, c *call) error {
 	return c.done(render.Summary{})
 }
 
-func runSessionEnd(ctx context.Context, c *call) error {
+func runSessionEnd(ctx context.Context, c *verbRun) error {
 	identity := c.text(0)
 	p := plan{act: "end the sessions of " + quoted(identity), radius: "its ephemeral records and locks", object: identity, lost: true}
 	if ok, err := c.proceed(p); !ok {

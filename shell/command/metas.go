@@ -41,15 +41,15 @@ func metaVerbs() []verb {
 	}
 }
 
-func runFinalize(ctx context.Context, c *call) error {
+func runFinalize(ctx context.Context, c *verbRun) error {
 	look := func(context.Context, *admin.Admin) (plan, error) {
 		return plan{act: "finalize the upgrade", radius: "no server can go back to the former release", object: "finalize"}, nil
 	}
 	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error { return c.metaSays(ctx, a, "upgrade.finalize") })
 }
 
-func metaChange(command, act string) func(context.Context, *call) error {
-	return func(ctx context.Context, c *call) error {
+func metaChange(command, act string) func(context.Context, *verbRun) error {
+	return func(ctx context.Context, c *verbRun) error {
 		look := func(context.Context, *admin.Admin) (plan, error) {
 			return plan{act: act + " " + c.text(0), radius: "the majority of the group changes", object: c.text(0)}, nil
 		}
@@ -73,7 +73,7 @@ func metaChange(command, act string) func(context.Context, *call) error {
 
 // runRecover asks the meta servers first what they would do: without yes they only
 // tell.
-func runRecover(ctx context.Context, c *call) error {
+func runRecover(ctx context.Context, c *verbRun) error {
 	look := func(ctx context.Context, a *admin.Admin) (plan, error) {
 		text, err := c.session.cluster(a).MetaCommand(ctx, "shard.recover", c.text(0))
 		if c.flagOn("dry_run") && err != nil {

@@ -49,7 +49,7 @@ func multiVerbs() []verb {
 	}
 }
 
-func runMultiSet(ctx context.Context, c *call) error {
+func runMultiSet(ctx context.Context, c *verbRun) error {
 	if len(c.args)%2 == 0 {
 		return &usageError{text: "the last sort key has no value", try: "usage: " + multiVerbs()[0].use}
 	}
@@ -74,7 +74,7 @@ func runMultiSet(ctx context.Context, c *call) error {
 	})
 }
 
-func runMultiGet(ctx context.Context, c *call) error {
+func runMultiGet(ctx context.Context, c *verbRun) error {
 	sortKeys, err := c.keys(1)
 	if err != nil {
 		return err
@@ -108,7 +108,7 @@ func rangeFlags(f *pflag.FlagSet) {
 	f.StringP("sort_key_filter_pattern", "y", "", "bytes that must occur there")
 }
 
-func runMultiGetRange(ctx context.Context, c *call) error {
+func runMultiGetRange(ctx context.Context, c *verbRun) error {
 	selected, err := c.sortKeyRange()
 	if err != nil {
 		return err
@@ -130,7 +130,7 @@ func runMultiGetRange(ctx context.Context, c *call) error {
 }
 
 // sortKeyRange reads arguments 1 and 2 and the range flags.
-func (c *call) sortKeyRange() (r client.Range, err error) {
+func (c *verbRun) sortKeyRange() (r client.Range, err error) {
 	if r.Start, err = c.bytes(1); err != nil {
 		return r, err
 	}
@@ -157,7 +157,7 @@ var filterTypes = map[string]client.FilterType{
 }
 
 // filter reads the flags prefix_type and prefix_pattern.
-func (c *call) filter(prefix string) (client.Filter, error) {
+func (c *verbRun) filter(prefix string) (client.Filter, error) {
 	name := c.flagText(prefix + "_type")
 	kind, ok := filterTypes[name]
 	if !ok {
@@ -173,7 +173,7 @@ func (c *call) filter(prefix string) (client.Filter, error) {
 	return client.Filter{Type: kind, Pattern: pattern}, nil
 }
 
-func runMultiGetSortKeys(ctx context.Context, c *call) error {
+func runMultiGetSortKeys(ctx context.Context, c *verbRun) error {
 	return c.onHashKey(ctx, func(ctx context.Context, t *client.Table, hashKey []byte) error {
 		got, err := t.GetSortKeys(ctx, hashKey, client.MultiGetOptions{})
 		if err != nil {
@@ -189,7 +189,7 @@ func runMultiGetSortKeys(ctx context.Context, c *call) error {
 	})
 }
 
-func runMultiDel(ctx context.Context, c *call) error {
+func runMultiDel(ctx context.Context, c *verbRun) error {
 	sortKeys, err := c.keys(1)
 	if err != nil {
 		return err
@@ -205,7 +205,7 @@ func runMultiDel(ctx context.Context, c *call) error {
 	})
 }
 
-func runSortKeyCount(ctx context.Context, c *call) error {
+func runSortKeyCount(ctx context.Context, c *verbRun) error {
 	return c.onHashKey(ctx, func(ctx context.Context, t *client.Table, hashKey []byte) error {
 		n, err := t.SortKeyCount(ctx, hashKey)
 		if err != nil {
@@ -218,7 +218,7 @@ func runSortKeyCount(ctx context.Context, c *call) error {
 }
 
 // records shows what a multi-get gave.
-func (c *call) records(hashKey []byte, got client.Records, noValue bool) error {
+func (c *verbRun) records(hashKey []byte, got client.Records, noValue bool) error {
 	r := c.openRecords(noValue)
 	for _, record := range got.Records {
 		if err := r.record(hashKey, record.SortKey, record.Value); err != nil {
@@ -246,7 +246,7 @@ type recordRows struct {
 	noValue bool
 }
 
-func (c *call) openRecords(noValue bool) recordRows {
+func (c *verbRun) openRecords(noValue bool) recordRows {
 	columns := render.Columns("hash_key", "sort_key", "value")
 	line := func(p *render.Printer, row []any) string {
 		return p.Text(row[0]) + " : " + p.Text(row[1]) + " => " + p.Text(row[2])

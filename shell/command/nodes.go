@@ -55,7 +55,7 @@ func nodesFlags(f *pflag.FlagSet) {
 	f.BoolP("resolve_ip", "r", false, "accepted for old scripts: addresses are shown as they are")
 }
 
-func runNodes(ctx context.Context, c *call) error {
+func runNodes(ctx context.Context, c *verbRun) error {
 	status := c.flagText("status")
 	if status != "all" && status != "alive" && status != "unalive" {
 		return usagef(fmt.Sprintf("--status is %q; known are all, alive and unalive", status))
@@ -76,7 +76,7 @@ func runNodes(ctx context.Context, c *call) error {
 	})
 }
 
-func (c *call) showNodes(ctx context.Context, a *admin.Admin, status string) error {
+func (c *verbRun) showNodes(ctx context.Context, a *admin.Admin, status string) error {
 	now, err := survey.Look(ctx, a, survey.Detail{Disks: true})
 	if err != nil {
 		return err
@@ -106,7 +106,7 @@ func errorText(err error) any {
 	return err.Error()
 }
 
-func (c *call) nodeRows(
+func (c *verbRun) nodeRows(
 	ctx context.Context, a *admin.Admin, nodes []*ops.Node, status string, columns []render.Column, more func(*ops.Node) []any,
 ) error {
 	r := c.open(columns, nil)
@@ -145,7 +145,7 @@ func drainFlags(f *pflag.FlagSet) {
 }
 
 // nodeChange runs a text command about a node after saying what it holds.
-func (c *call) nodeChange(ctx context.Context, act string, asking bool, then func(context.Context, *admin.Admin) error) error {
+func (c *verbRun) nodeChange(ctx context.Context, act string, asking bool, then func(context.Context, *admin.Admin) error) error {
 	look := func(ctx context.Context, a *admin.Admin) (plan, error) {
 		p := plan{act: act + " " + c.text(0)}
 		if asking {
@@ -165,7 +165,7 @@ func (c *call) nodeChange(ctx context.Context, act string, asking bool, then fun
 	return c.changeFor(ctx, jobWait, look, then)
 }
 
-func runDrain(ctx context.Context, c *call) error {
+func runDrain(ctx context.Context, c *verbRun) error {
 	args, act := []string{c.text(0)}, "move all replicas off"
 	if c.flagOn("leaders") {
 		args, act = append(args, "leaders"), "move all leaders off"
@@ -190,7 +190,7 @@ func runDrain(ctx context.Context, c *call) error {
 
 // sayStuck tells a person what to do about drains that cannot go on, and whether
 // there are any.
-func (c *call) sayStuck(text string) (found bool) {
+func (c *verbRun) sayStuck(text string) (found bool) {
 	for _, j := range ops.Drains(text) {
 		if j.State == "stuck" {
 			found = true
@@ -205,7 +205,7 @@ func (c *call) sayStuck(text string) (found bool) {
 const stuckAfter = 5 * time.Second
 
 // waitDrained waits until nothing of the node moves any more.
-func (c *call) waitDrained(ctx context.Context, a *admin.Admin) (string, error) {
+func (c *verbRun) waitDrained(ctx context.Context, a *admin.Admin) (string, error) {
 	moving, said := time.Now(), ""
 	for {
 		text, err := c.session.cluster(a).MetaCommand(ctx, "node.drain-status", c.text(0))
@@ -229,25 +229,25 @@ func (c *call) waitDrained(ctx context.Context, a *admin.Admin) (string, error) 
 	}
 }
 
-func runResume(ctx context.Context, c *call) error {
+func runResume(ctx context.Context, c *verbRun) error {
 	return c.nodeChange(ctx, "take back into service", false, func(ctx context.Context, a *admin.Admin) error {
 		return c.metaSays(ctx, a, "node.resume", c.text(0))
 	})
 }
 
-func runReplace(ctx context.Context, c *call) error {
+func runReplace(ctx context.Context, c *verbRun) error {
 	return c.nodeChange(ctx, "give up the disk of the former node at", true, func(ctx context.Context, a *admin.Admin) error {
 		return c.metaSays(ctx, a, "node.replace", c.text(0))
 	})
 }
 
-func runForget(ctx context.Context, c *call) error {
+func runForget(ctx context.Context, c *verbRun) error {
 	return c.nodeChange(ctx, "forget", true, func(ctx context.Context, a *admin.Admin) error {
 		return c.metaSays(ctx, a, "node.forget", c.text(0))
 	})
 }
 
-func (c *call) metaSays(ctx context.Context, a *admin.Admin, command string, args ...string) error {
+func (c *verbRun) metaSays(ctx context.Context, a *admin.Admin, command string, args ...string) error {
 	text, err := c.session.cluster(a).MetaCommand(ctx, command, args...)
 	if err != nil {
 		return err
@@ -255,7 +255,7 @@ func (c *call) metaSays(ctx context.Context, a *admin.Admin, command string, arg
 	return c.done(render.Summary{Text: multiline(inShell.Replace(text)), Fields: []render.Field{{Name: "message", Value: text}}})
 }
 
-func runDrainStatus(ctx context.Context, c *call) error {
+func runDrainStatus(ctx context.Context, c *verbRun) error {
 	var args []string
 	if len(c.args) > 0 {
 		args = []string{c.text(0)}
@@ -274,7 +274,7 @@ func diskFlags(f *pflag.FlagSet) {
 	f.StringP("node", "n", "", "only this node, as admin-cli has it")
 }
 
-func runDisks(ctx context.Context, c *call) error {
+func runDisks(ctx context.Context, c *verbRun) error {
 	only := c.optional(0, c.flagText("node"))
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		nodes, err := a.ListNodes(ctx)

@@ -119,7 +119,7 @@ func (s *Session) isOrdered(ctx context.Context, table string) bool {
 
 // onOrdered is onTable for an ordered one. What a write asked for and did not find is an
 // answer.
-func (c *call) onOrdered(ctx context.Context, f func(context.Context, *client.Ordered) error) error {
+func (c *verbRun) onOrdered(ctx context.Context, f func(context.Context, *client.Ordered) error) error {
 	return c.onTable(ctx, func(ctx context.Context, t *client.Table) error {
 		err := f(ctx, t.Ordered())
 		switch {
@@ -132,7 +132,7 @@ func (c *call) onOrdered(ctx context.Context, f func(context.Context, *client.Or
 	})
 }
 
-func (c *call) writeOptions() (options []client.WriteOption, err error) {
+func (c *verbRun) writeOptions() (options []client.WriteOption, err error) {
 	if c.flags.Changed("partition_key") {
 		options = append(options, client.With(c.flagText("partition_key")))
 	}
@@ -143,7 +143,7 @@ func (c *call) writeOptions() (options []client.WriteOption, err error) {
 	return append(options, client.IfVersion(version)), err
 }
 
-func runOrderedSet(ctx context.Context, c *call) error {
+func runOrderedSet(ctx context.Context, c *verbRun) error {
 	value, err := c.bytes(1)
 	if err != nil {
 		return err
@@ -191,7 +191,7 @@ func runOrderedSet(ctx context.Context, c *call) error {
 }
 
 // orderedRecords prints records: a line for people, all of it for programs.
-func (c *call) orderedRecords(line func(p *render.Printer, row []any) string) (show func(client.OrderedRecord) error) {
+func (c *verbRun) orderedRecords(line func(p *render.Printer, row []any) string) (show func(client.OrderedRecord) error) {
 	c.result = c.session.Printer.Begin(render.Shape{
 		Verb: c.verb, Line: line, Alone: 2,
 		Columns: render.Columns("key", "value", "version", "modifications", "written", "identity", "ephemeral"),
@@ -203,7 +203,7 @@ func (c *call) orderedRecords(line func(p *render.Printer, row []any) string) (s
 
 var comparisons = map[string]client.Comparison{"floor": client.Floor, "ceiling": client.Ceiling, "lower": client.Lower, "higher": client.Higher}
 
-func (c *call) getOrdered(ctx context.Context, o *client.Ordered) (client.OrderedRecord, error) {
+func (c *verbRun) getOrdered(ctx context.Context, o *client.Ordered) (client.OrderedRecord, error) {
 	switch {
 	case c.flags.Changed("nearest"):
 		by, ok := comparisons[c.flagText("nearest")]
@@ -217,7 +217,7 @@ func (c *call) getOrdered(ctx context.Context, o *client.Ordered) (client.Ordere
 	return o.Get(ctx, c.text(0))
 }
 
-func runOrderedCount(ctx context.Context, c *call) error {
+func runOrderedCount(ctx context.Context, c *verbRun) error {
 	o, err := c.orderedTable(ctx)
 	if err != nil {
 		return err
@@ -232,7 +232,7 @@ func runOrderedCount(ctx context.Context, c *call) error {
 	return c.done(render.Summary{Text: strconv.Itoa(n), Fields: []render.Field{{Name: "count", Value: n}}})
 }
 
-func runOrderedGet(ctx context.Context, c *call) error {
+func runOrderedGet(ctx context.Context, c *verbRun) error {
 	return c.onOrdered(ctx, func(ctx context.Context, o *client.Ordered) error {
 		r, err := c.getOrdered(ctx, o)
 		if err != nil {
@@ -251,7 +251,7 @@ func runOrderedGet(ctx context.Context, c *call) error {
 	})
 }
 
-func runOrderedExist(ctx context.Context, c *call) error {
+func runOrderedExist(ctx context.Context, c *verbRun) error {
 	return c.onOrdered(ctx, func(ctx context.Context, o *client.Ordered) error {
 		_, err := c.getOrdered(ctx, o)
 		there := !errors.Is(err, client.ErrNotFound)
@@ -267,7 +267,7 @@ func runOrderedExist(ctx context.Context, c *call) error {
 	})
 }
 
-func runOrderedDel(ctx context.Context, c *call) error {
+func runOrderedDel(ctx context.Context, c *verbRun) error {
 	options, err := c.writeOptions()
 	if err != nil {
 		return err
@@ -288,7 +288,7 @@ func runOrderedDel(ctx context.Context, c *call) error {
 	})
 }
 
-func runOrderedScan(ctx context.Context, c *call) error {
+func runOrderedScan(ctx context.Context, c *verbRun) error {
 	t, err := c.session.table(ctx)
 	if err != nil {
 		return err

@@ -30,7 +30,7 @@ func copyOxiaFlags(f *pflag.FlagSet) {
 	f.String("cursor_file", "", "where it is kept how far this is; one that is there is gone on with")
 }
 
-func runCopyOxia(ctx context.Context, c *call) error {
+func runCopyOxia(ctx context.Context, c *verbRun) error {
 	t, err := c.session.table(ctx)
 	if err != nil {
 		return err

@@ -55,7 +55,7 @@ func ctxFlags(f *pflag.FlagSet) {
 	f.String("client_cert", "", "directory of the certificate to connect with, as `arion cert client` makes it")
 }
 
-func runCtxAdd(_ context.Context, c *call) error {
+func runCtxAdd(_ context.Context, c *verbRun) error {
 	p := &profile.Profile{
 		Name: c.text(0), Metas: strings.Split(c.text(1), ","), Table: parse.Text(c.flagText("default_table")),
 		Timeout: parse.Text(c.flagText("default_timeout")), Output: parse.Text(c.flagText("default_output")),
@@ -82,7 +82,7 @@ func runCtxAdd(_ context.Context, c *call) error {
 	return c.ok()
 }
 
-func runCtxUse(_ context.Context, c *call) error {
+func runCtxUse(_ context.Context, c *verbRun) error {
 	p, err := c.kept(c.text(0))
 	if err != nil {
 		return err
@@ -102,7 +102,7 @@ func absolute(path string) string {
 	return path
 }
 
-func (c *call) kept(name string) (*profile.Profile, error) {
+func (c *verbRun) kept(name string) (*profile.Profile, error) {
 	p, err := c.session.Profiles.Get(name)
 	if errors.Is(err, profile.ErrUnknown) {
 		return nil, usagef(err.Error() + "; ctx list shows them")
@@ -128,7 +128,7 @@ func (s *Session) Adopt(p *profile.Profile) {
 	}
 }
 
-func runSwitch(_ context.Context, c *call) error {
+func runSwitch(_ context.Context, c *verbRun) error {
 	name := c.text(0)
 	if strings.Contains(name, ":") {
 		c.session.Adopt(&profile.Profile{Name: name, Metas: strings.Split(name, ",")})
@@ -143,7 +143,7 @@ func runSwitch(_ context.Context, c *call) error {
 	return c.ok()
 }
 
-func runCtxList(_ context.Context, c *call) error {
+func runCtxList(_ context.Context, c *verbRun) error {
 	all, used, err := c.session.Profiles.List()
 	if err != nil {
 		return err
@@ -157,7 +157,7 @@ func runCtxList(_ context.Context, c *call) error {
 	return c.done(render.Summary{Local: true})
 }
 
-func runCtxRemove(_ context.Context, c *call) error {
+func runCtxRemove(_ context.Context, c *verbRun) error {
 	if _, err := c.kept(c.text(0)); err != nil {
 		return err
 	}
@@ -179,7 +179,7 @@ func (o *Origins) set(name, origin string) {
 
 func configFlags(f *pflag.FlagSet) { f.Bool("origin", false, "show where each setting comes from") }
 
-func runConfigShow(_ context.Context, c *call) error {
+func runConfigShow(_ context.Context, c *verbRun) error {
 	s := c.session
 	name := "-"
 	if s.Profile != nil {

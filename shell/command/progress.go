@@ -11,7 +11,7 @@ import (
 // progress shows how far long work is, on stderr: a bar that redraws itself on a
 // terminal, else a line now and then. Nothing when footers are off.
 type progress struct {
-	c     *call
+	c     *verbRun
 	unit  string
 	begin time.Time
 
@@ -31,7 +31,7 @@ const (
 	lineEvery   = 5 * time.Second
 )
 
-func (c *call) progress(unit string) *progress {
+func (c *verbRun) progress(unit string) *progress {
 	now := time.Now()
 	return &progress{c: c, unit: unit, begin: now, shown: now}
 }

@@ -97,7 +97,7 @@ func placeOfPartition(ctx context.Context, a *admin.Admin, name string) (locatio
 
 // propose sends steps for what find finds. steps gets the present place, and gives what
 // to do, or a usage error.
-func (c *call) propose(ctx context.Context, find func(context.Context, *admin.Admin) (location, error), what string, steps func(location) ([]admin.Step, error)) error {
+func (c *verbRun) propose(ctx context.Context, find func(context.Context, *admin.Admin) (location, error), what string, steps func(location) ([]admin.Step, error)) error {
 	var p location
 	var todo []admin.Step
 	look := func(ctx context.Context, a *admin.Admin) (plan, error) {
@@ -125,7 +125,7 @@ func balanceFlags(f *pflag.FlagSet) {
 	f.StringP("to", "t", "", "node it comes to (required)")
 }
 
-func runBalance(ctx context.Context, c *call) error {
+func runBalance(ctx context.Context, c *verbRun) error {
 	if err := c.need("gpid", "type", "from", "to"); err != nil {
 		return err
 	}
@@ -161,7 +161,7 @@ func runBalance(ctx context.Context, c *call) error {
 }
 
 // need reports required flags that are missing.
-func (c *call) need(names ...string) error {
+func (c *verbRun) need(names ...string) error {
 	for _, name := range names {
 		if !c.flags.Changed(name) {
 			return usagef("--" + name + " is missing; help " + c.verb)
@@ -183,7 +183,7 @@ func proposeFlags(f *pflag.FlagSet) {
 	f.StringP("node", "n", "", "node that it is about (required)")
 }
 
-func runPropose(ctx context.Context, c *call) error {
+func runPropose(ctx context.Context, c *verbRun) error {
 	if err := c.need("gpid", "type", "target", "node"); err != nil {
 		return err
 	}

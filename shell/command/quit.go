@@ -10,7 +10,7 @@ import (
 
 // untilQuit gives a context that ends when q is typed, or Ctrl-C, at a page that
 // redraws itself. Without a terminal only Ctrl-C ends it.
-func (c *call) untilQuit(ctx context.Context) (context.Context, func()) {
+func (c *verbRun) untilQuit(ctx context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	if c.session.Printer.Screen == nil || !c.session.Printer.People() {
 		return ctx, cancel

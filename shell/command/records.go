@@ -47,7 +47,7 @@ func recordVerbs() []verb {
 	}
 }
 
-func runSet(ctx context.Context, c *call) error {
+func runSet(ctx context.Context, c *verbRun) error {
 	hashKey, sortKey, err := c.hashAndSort()
 	if err != nil {
 		return err
@@ -71,7 +71,7 @@ func runSet(ctx context.Context, c *call) error {
 	})
 }
 
-func runGet(ctx context.Context, c *call) error {
+func runGet(ctx context.Context, c *verbRun) error {
 	if c.flagOn("detailed") {
 		return runGetDetailed(ctx, c)
 	}
@@ -93,7 +93,7 @@ func runGet(ctx context.Context, c *call) error {
 	})
 }
 
-func runDel(ctx context.Context, c *call) error {
+func runDel(ctx context.Context, c *verbRun) error {
 	return c.onRecord(ctx, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
 		if c.flags.Changed("if_version") {
 			return c.writeIfVersion(ctx, t, hashKey, sortKey, client.DeleteMutation(sortKey))
@@ -105,7 +105,7 @@ func runDel(ctx context.Context, c *call) error {
 	})
 }
 
-func runExist(ctx context.Context, c *call) error {
+func runExist(ctx context.Context, c *verbRun) error {
 	return c.onRecord(ctx, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
 		there, err := t.Exist(ctx, hashKey, sortKey)
 		switch {
@@ -118,7 +118,7 @@ func runExist(ctx context.Context, c *call) error {
 	})
 }
 
-func runTTL(ctx context.Context, c *call) error {
+func runTTL(ctx context.Context, c *verbRun) error {
 	return c.onRecord(ctx, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
 		ttl, err := t.TTL(ctx, hashKey, sortKey)
 		switch {
@@ -136,7 +136,7 @@ func runTTL(ctx context.Context, c *call) error {
 	})
 }
 
-func runIncr(ctx context.Context, c *call) error {
+func runIncr(ctx context.Context, c *verbRun) error {
 	by, err := strconv.ParseInt(c.optional(2, "1"), 10, 64)
 	if err != nil {
 		return usagef(fmt.Sprintf("increment is %q, not a whole number of 64 bits", c.text(2)))
@@ -153,7 +153,7 @@ func runIncr(ctx context.Context, c *call) error {
 }
 
 // onTable runs f on the current table, within the time of one command.
-func (c *call) onTable(ctx context.Context, f func(context.Context, *client.Table) error) error {
+func (c *verbRun) onTable(ctx context.Context, f func(context.Context, *client.Table) error) error {
 	ctx, cancel := context.WithTimeout(ctx, c.session.Timeout)
 	defer cancel()
 	t, err := c.session.table(ctx)
@@ -164,7 +164,7 @@ func (c *call) onTable(ctx context.Context, f func(context.Context, *client.Tabl
 }
 
 // onRecord is onTable for the record that the first two arguments name.
-func (c *call) onRecord(ctx context.Context, f func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error) error {
+func (c *verbRun) onRecord(ctx context.Context, f func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error) error {
 	hashKey, sortKey, err := c.hashAndSort()
 	if err != nil {
 		return err
@@ -175,7 +175,7 @@ func (c *call) onRecord(ctx context.Context, f func(ctx context.Context, t *clie
 }
 
 // onHashKey is onTable for the hash key that the first argument names.
-func (c *call) onHashKey(ctx context.Context, f func(ctx context.Context, t *client.Table, hashKey []byte) error) error {
+func (c *verbRun) onHashKey(ctx context.Context, f func(ctx context.Context, t *client.Table, hashKey []byte) error) error {
 	hashKey, err := c.bytes(0)
 	if err != nil {
 		return err

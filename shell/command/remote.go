@@ -65,7 +65,7 @@ func flushFlags(f *pflag.FlagSet) {
 type server struct{ role, addr string }
 
 // servers lists those that the flags choose.
-func (c *call) servers(ctx context.Context, a *admin.Admin) ([]server, error) {
+func (c *verbRun) servers(ctx context.Context, a *admin.Admin) ([]server, error) {
 	if text := parse.Text(c.flagText("node_list") + c.flagText("node")); text != "" {
 		var list []server
 		for _, addr := range strings.Split(text, ",") {
@@ -100,11 +100,11 @@ func (c *call) servers(ctx context.Context, a *admin.Admin) ([]server, error) {
 	return list, nil
 }
 
-func remoteOf(command string) func(context.Context, *call) error {
-	return func(ctx context.Context, c *call) error { return c.remote(ctx, command, nil) }
+func remoteOf(command string) func(context.Context, *verbRun) error {
+	return func(ctx context.Context, c *verbRun) error { return c.remote(ctx, command, nil) }
 }
 
-func runRemote(ctx context.Context, c *call) error {
+func runRemote(ctx context.Context, c *verbRun) error {
 	var args []string
 	for i := 1; i < len(c.args); i++ {
 		args = append(args, c.text(i))
@@ -119,7 +119,7 @@ type answer struct {
 	err  error
 }
 
-func (c *call) remote(ctx context.Context, command string, args []string) error {
+func (c *verbRun) remote(ctx context.Context, command string, args []string) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		servers, err := c.servers(ctx, a)
 		if err != nil {
@@ -201,7 +201,7 @@ func (s *Session) cluster(a *admin.Admin) survey.Cluster {
 
 // metaText shows the answer of a meta command: rows where it is a table with a
 // header, else the text.
-func (c *call) metaText(text string, header bool) error {
+func (c *verbRun) metaText(text string, header bool) error {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	if !header || len(lines) < 2 {
 		c.open(render.Columns("message"), func(_ *render.Printer, row []any) string { return multiline(fmt.Sprint(row[0])) })

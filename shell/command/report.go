@@ -10,8 +10,8 @@ import (
 
 // metaReport shows the answer of a meta command that begins with a sentence, with a line for each thing found below it. The
 // last column takes the rest of a line.
-func metaReport(command string, columns ...string) func(context.Context, *call) error {
-	return func(ctx context.Context, c *call) error {
+func metaReport(command string, columns ...string) func(context.Context, *verbRun) error {
+	return func(ctx context.Context, c *verbRun) error {
 		return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 			text, err := c.session.cluster(a).MetaCommand(ctx, command)
 			if err != nil {

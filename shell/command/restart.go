@@ -17,7 +17,7 @@ const restartWait = 30 * time.Minute
 // runRollingRestart takes the nodes one after the other: move the leaders off,
 // wait until somebody has restarted the server, take it back, wait until every
 // shard is whole again.
-func runRollingRestart(ctx context.Context, c *call) error {
+func runRollingRestart(ctx context.Context, c *verbRun) error {
 	var nodes []string
 	look := func(ctx context.Context, a *admin.Admin) (plan, error) {
 		all, err := a.ListNodes(ctx)
@@ -47,7 +47,7 @@ func runRollingRestart(ctx context.Context, c *call) error {
 	})
 }
 
-func (c *call) restartOne(ctx context.Context, a *admin.Admin, node string) error {
+func (c *verbRun) restartOne(ctx context.Context, a *admin.Admin, node string) error {
 	if err := c.waitWhole(ctx, a); err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (c *call) restartOne(ctx context.Context, a *admin.Admin, node string) erro
 
 // relieve has the leaders moved off a node, until resume is called. One that somebody has taken
 // out of service before stays as it is.
-func (c *call) relieve(ctx context.Context, a *admin.Admin, node string) (resume func(), err error) {
+func (c *verbRun) relieve(ctx context.Context, a *admin.Admin, node string) (resume func(), err error) {
 	cluster := c.session.cluster(a)
 	status, err := cluster.MetaCommand(ctx, "node.drain-status", node)
 	if err != nil || jobOf(ops.Drains(status), node) != nil {
@@ -99,7 +99,7 @@ func (c *call) relieve(ctx context.Context, a *admin.Admin, node string) (resume
 }
 
 // waitWhole waits until every shard of every table has all its replicas.
-func (c *call) waitWhole(ctx context.Context, a *admin.Admin) error {
+func (c *verbRun) waitWhole(ctx context.Context, a *admin.Admin) error {
 	told := false
 	return c.until(ctx, "waiting until every shard is whole", func(ctx context.Context) (bool, error) {
 		tables, err := a.ListTables(ctx, admin.StatusAvailable)
@@ -121,7 +121,7 @@ func (c *call) waitWhole(ctx context.Context, a *admin.Admin) error {
 }
 
 // until asks again and again, saying once what it waits for.
-func (c *call) until(ctx context.Context, what string, done func(context.Context) (bool, error)) error {
+func (c *verbRun) until(ctx context.Context, what string, done func(context.Context) (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, restartWait)
 	defer cancel()
 	for said := false; ; said = true {
@@ -141,7 +141,7 @@ func (c *call) until(ctx context.Context, what string, done func(context.Context
 }
 
 // say tells a person what is going on, beside the result.
-func (c *call) say(format string, args ...any) {
+func (c *verbRun) say(format string, args ...any) {
 	if !c.session.Printer.Quiet {
 		fmt.Fprintln(c.session.Printer.Err, render.SafeText(fmt.Sprintf(format, args...)))
 	}

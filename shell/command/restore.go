@@ -17,7 +17,7 @@ import (
 
 // restore is one run of backup restore.
 type restore struct {
-	*call
+	*verbRun
 	from, table, as string
 	latest          bool  // as far as the archive goes
 	untilMS         int64 // 0 = the moment of the backup
@@ -26,8 +26,8 @@ type restore struct {
 	tables []string
 }
 
-func runRestore(ctx context.Context, c *call) error {
-	r := &restore{call: c, from: c.text(0), table: c.text(1), as: c.flagText("as"), latest: c.flagText("until") == "latest"}
+func runRestore(ctx context.Context, c *verbRun) error {
+	r := &restore{verbRun: c, from: c.text(0), table: c.text(1), as: c.flagText("as"), latest: c.flagText("until") == "latest"}
 	switch {
 	case r.table == "all" && r.as != "":
 		return usagef("--as names one table, not all")
@@ -199,7 +199,7 @@ func (r *restore) one(ctx context.Context, a *admin.Admin, table string) error {
 }
 
 // savedUsers asks what users and roles of a backup would come, or lets them.
-func (c *call) savedUsers(ctx context.Context, a *admin.Admin, from, id, do string) (users backups.Users, err error) {
+func (c *verbRun) savedUsers(ctx context.Context, a *admin.Admin, from, id, do string) (users backups.Users, err error) {
 	text, err := c.session.cluster(a).MetaCommand(ctx, "backup.users", from, id, do)
 	if err == nil {
 		err = json.Unmarshal([]byte(text), &users)

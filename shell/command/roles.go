@@ -18,7 +18,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-func runRoles(ctx context.Context, c *call) error {
+func runRoles(ctx context.Context, c *verbRun) error {
 	return c.rules(ctx, func(rules *auth.Rules) error {
 		r := c.open(render.Columns("role", "rights", "privileges", "from", "quota"), nil)
 		for _, name := range rules.RoleNames() {
@@ -40,7 +40,7 @@ func commaList[T fmt.Stringer](all []T) string {
 }
 
 // networks are the arguments behind the first.
-func (c *call) networks() (all []netip.Prefix, err error) {
+func (c *verbRun) networks() (all []netip.Prefix, err error) {
 	for i := 1; i < len(c.args); i++ {
 		p, err := auth.ParseNetwork(c.text(i))
 		if err != nil {
@@ -51,7 +51,7 @@ func (c *call) networks() (all []netip.Prefix, err error) {
 	return all, nil
 }
 
-func runRoleFrom(ctx context.Context, c *call) error {
+func runRoleFrom(ctx context.Context, c *verbRun) error {
 	from, err := c.networks()
 	if err != nil {
 		return err
@@ -67,7 +67,7 @@ func quotaFlags(f *pflag.FlagSet) {
 	f.String("connections", "", "connections at once")
 }
 
-func runQuota(ctx context.Context, c *call) (err error) {
+func runQuota(ctx context.Context, c *verbRun) (err error) {
 	limit := func(flag string) *uint32 {
 		text := parse.Text(c.flagText(flag))
 		if text == "" {
@@ -95,7 +95,7 @@ func providerFlags(f *pflag.FlagSet) {
 	f.String("authority", "", "file:PATH with the certificate to trust for the issuer, if the servers' systems lack it")
 }
 
-func runSetProvider(ctx context.Context, c *call) error {
+func runSetProvider(ctx context.Context, c *verbRun) error {
 	authority, err := c.flagBytes("authority")
 	if err != nil {
 		return err
@@ -109,11 +109,11 @@ func runSetProvider(ctx context.Context, c *call) error {
 	}})
 }
 
-func runDropProvider(ctx context.Context, c *call) error {
+func runDropProvider(ctx context.Context, c *verbRun) error {
 	return c.changeRules(ctx, "accept no provider's tokens", auth.Change{Do: auth.DoProvider})
 }
 
-func runProvider(ctx context.Context, c *call) error {
+func runProvider(ctx context.Context, c *verbRun) error {
 	return c.rules(ctx, func(rules *auth.Rules) error {
 		r := c.open(render.Columns("issuer", "audience", "user_claim", "groups_claim"), nil)
 		if p := rules.OIDC; p.Issuer != "" {

@@ -32,7 +32,7 @@ type plan struct {
 // At the prompt, where slips happen, administration is read-only until enable,
 // and what destroys asks for the name. A script says in writing what it wants: it
 // runs, but for what cannot be undone, which needs --yes.
-func (c *call) proceed(p plan) (bool, error) {
+func (c *verbRun) proceed(p plan) (bool, error) {
 	s := c.session
 	switch {
 	case c.flagOn("dry_run"):
@@ -56,11 +56,11 @@ func (c *call) proceed(p plan) (bool, error) {
 
 // change runs an administering verb in two steps, so that the time a person takes
 // to answer is not that of the servers: look what would be touched, then do it.
-func (c *call) change(ctx context.Context, look func(context.Context, *admin.Admin) (plan, error), act func(context.Context, *admin.Admin) error) error {
+func (c *verbRun) change(ctx context.Context, look func(context.Context, *admin.Admin) (plan, error), act func(context.Context, *admin.Admin) error) error {
 	return c.changeFor(ctx, c.session.Timeout, look, act)
 }
 
-func (c *call) changeFor(ctx context.Context, limit time.Duration, look func(context.Context, *admin.Admin) (plan, error), act func(context.Context, *admin.Admin) error) error {
+func (c *verbRun) changeFor(ctx context.Context, limit time.Duration, look func(context.Context, *admin.Admin) (plan, error), act func(context.Context, *admin.Admin) error) error {
 	var p plan
 	err := c.administer(ctx, func(ctx context.Context, a *admin.Admin) (err error) {
 		p, err = look(ctx, a)
@@ -76,7 +76,7 @@ func (c *call) changeFor(ctx context.Context, limit time.Duration, look func(con
 }
 
 // brief runs one call of a job, whose own time limit is that of the whole job.
-func (c *call) brief(ctx context.Context, f func(context.Context) error) error {
+func (c *verbRun) brief(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, c.session.Timeout)
 	defer cancel()
 	return f(ctx)
@@ -90,7 +90,7 @@ func (p plan) text() string {
 }
 
 // confirm asks for the name of the object.
-func (c *call) confirm(p plan) (bool, error) {
+func (c *verbRun) confirm(p plan) (bool, error) {
 	fmt.Fprintf(c.session.Printer.Err, "This will %s.\n", render.SafeText(p.text()))
 	answer, err := c.session.More("repeat " + render.SafeText(p.object) + " to go on: ")
 	if err != nil && !errors.Is(err, io.EOF) {

@@ -29,7 +29,7 @@ func scanFlags(f *pflag.FlagSet) {
 }
 
 // matchFlags reads prefix, suffix and contains of one part of a record.
-func (c *call) matchFlags(prefix string) (client.Filter, error) {
+func (c *verbRun) matchFlags(prefix string) (client.Filter, error) {
 	var filter client.Filter
 	for name, kind := range map[string]client.FilterType{
 		"prefix": client.MatchPrefix, "suffix": client.MatchPostfix, "contains": client.MatchAnywhere,
@@ -50,7 +50,7 @@ func (c *call) matchFlags(prefix string) (client.Filter, error) {
 }
 
 // valueTest gives a test for values, nil when all pass.
-func (c *call) valueTest() (func([]byte) bool, error) {
+func (c *verbRun) valueTest() (func([]byte) bool, error) {
 	exact, err := c.flagBytes("value_equals")
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func (c *call) valueTest() (func([]byte) bool, error) {
 	return nil, nil
 }
 
-func runScan(ctx context.Context, c *call) error {
+func runScan(ctx context.Context, c *verbRun) error {
 	options := client.ScanOptions{Expiry: c.flagOn("detailed")}
 	var err error
 	if options.SortKeys, err = c.matchFlags(""); err != nil {
@@ -99,7 +99,7 @@ func runScan(ctx context.Context, c *call) error {
 }
 
 // scanOver walks over the hash key of argument 0, or else over the table.
-func (c *call) scanOver(ctx context.Context, options client.ScanOptions) (*client.Scanner, error) {
+func (c *verbRun) scanOver(ctx context.Context, options client.ScanOptions) (*client.Scanner, error) {
 	if len(c.args) == 0 {
 		if c.flags.Changed("from") || c.flags.Changed("to") {
 			return nil, usagef("--from and --to need a hash key; a table is not ordered as a whole")
@@ -134,7 +134,7 @@ func (c *call) scanOver(ctx context.Context, options client.ScanOptions) (*clien
 	return t.Scan(hashKey, r, options), nil
 }
 
-func (c *call) countScan(ctx context.Context, s *client.Scanner, passes func([]byte) bool) error {
+func (c *verbRun) countScan(ctx context.Context, s *client.Scanner, passes func([]byte) bool) error {
 	n := 0
 	err := c.walk(ctx, s, 0, func(row client.Row) error {
 		if passes == nil || passes(row.Value) {
@@ -151,4 +151,4 @@ func (c *call) countScan(ctx context.Context, s *client.Scanner, passes func([]b
 }
 
 // limit is the bound of a scan, under either of its names.
-func (c *call) limit() int { return max(c.flagInt("max_count"), c.flagInt("limit")) }
+func (c *verbRun) limit() int { return max(c.flagInt("max_count"), c.flagInt("limit")) }

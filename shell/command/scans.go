@@ -102,7 +102,7 @@ func countFlags(f *pflag.FlagSet) {
 	walkFlags(f)
 }
 
-func runHashScan(ctx context.Context, c *call) error {
+func runHashScan(ctx context.Context, c *verbRun) error {
 	hashKey, err := c.bytes(0)
 	if err != nil {
 		return err
@@ -124,7 +124,7 @@ func runHashScan(ctx context.Context, c *call) error {
 	return c.show(ctx, s, passes, noValue)
 }
 
-func runFullScan(ctx context.Context, c *call) error {
+func runFullScan(ctx context.Context, c *verbRun) error {
 	options, err := c.scanOptions()
 	if err != nil {
 		return err
@@ -143,7 +143,7 @@ func runFullScan(ctx context.Context, c *call) error {
 }
 
 // scanner walks over the table, or goes on at the cursor of the flag.
-func (c *call) scanner(ctx context.Context, o client.ScanOptions) (*client.Scanner, error) {
+func (c *verbRun) scanner(ctx context.Context, o client.ScanOptions) (*client.Scanner, error) {
 	cursor, err := c.cursor()
 	if err != nil {
 		return nil, err
@@ -163,7 +163,7 @@ func (c *call) scanner(ctx context.Context, o client.ScanOptions) (*client.Scann
 }
 
 // scanOptions reads the key filters of a walk over the table.
-func (c *call) scanOptions() (o client.ScanOptions, err error) {
+func (c *verbRun) scanOptions() (o client.ScanOptions, err error) {
 	if o.HashKeys, err = c.filter("hash_key_filter"); err != nil {
 		return o, err
 	}
@@ -173,7 +173,7 @@ func (c *call) scanOptions() (o client.ScanOptions, err error) {
 
 // scanners gives at most split scanners over the table, or one over the
 // partition that the flag names.
-func (c *call) scanners(ctx context.Context, o client.ScanOptions, split int) ([]*client.Scanner, error) {
+func (c *verbRun) scanners(ctx context.Context, o client.ScanOptions, split int) ([]*client.Scanner, error) {
 	t, err := c.session.table(ctx)
 	if err != nil {
 		return nil, err
@@ -197,7 +197,7 @@ func (c *call) scanners(ctx context.Context, o client.ScanOptions, split int) ([
 }
 
 // valueFilter gives a test for values, nil when all pass.
-func (c *call) valueFilter() (func([]byte) bool, error) {
+func (c *verbRun) valueFilter() (func([]byte) bool, error) {
 	pattern, err := c.flagBytes("value_filter_pattern")
 	if err != nil {
 		return nil, err
@@ -225,7 +225,7 @@ func (c *call) valueFilter() (func([]byte) bool, error) {
 var errEnough = errors.New("enough records")
 
 // show prints the records of a scanner that pass, up to max_count.
-func (c *call) show(ctx context.Context, s *client.Scanner, passes func([]byte) bool, noValue bool) error {
+func (c *verbRun) show(ctx context.Context, s *client.Scanner, passes func([]byte) bool, noValue bool) error {
 	limit, shown := c.limit(), 0
 	rows, err := c.scanRows(ctx, noValue)
 	if err != nil {
@@ -309,13 +309,13 @@ func (e *stopped) shownCursor() string {
 }
 
 // cursor reads the flag; empty without it.
-func (c *call) cursor() (client.Cursor, error) {
+func (c *verbRun) cursor() (client.Cursor, error) {
 	b, err := c.flagBytes("cursor")
 	return client.Cursor(strings.TrimSpace(string(b))), err
 }
 
 // scanRows opens the result and gives what prints a record.
-func (c *call) scanRows(ctx context.Context, noValue bool) (func(client.Row) error, error) {
+func (c *verbRun) scanRows(ctx context.Context, noValue bool) (func(client.Row) error, error) {
 	if !c.flagOn("detailed") {
 		rows := c.openRecords(noValue)
 		return func(row client.Row) error { return rows.record(row.HashKey, row.SortKey, row.Value) }, nil
@@ -343,7 +343,7 @@ func (c *call) scanRows(ctx context.Context, noValue bool) (func(client.Row) err
 
 // walk hands every row of a scanner to f until it gives an error. The session's
 // time limit is that of each page.
-func (c *call) walk(ctx context.Context, s *client.Scanner, limit int, f func(client.Row) error) error {
+func (c *verbRun) walk(ctx context.Context, s *client.Scanner, limit int, f func(client.Row) error) error {
 	defer s.Close()
 	timeout := c.session.Timeout
 	if text := c.flagText("timeout_ms"); text != "" {
@@ -398,7 +398,7 @@ const countLanes = 4
 // totals is what count_data counts.
 type totals struct{ Records, HashKeys, KeyBytes, ValueBytes int64 }
 
-func runCountData(ctx context.Context, c *call) error {
+func runCountData(ctx context.Context, c *verbRun) error {
 	options, err := c.scanOptions()
 	if err != nil {
 		return err
@@ -447,7 +447,7 @@ func (t *totals) count(row client.Row, last map[uint64][]byte, partitions uint64
 	t.ValueBytes += int64(len(row.Value))
 }
 
-func (c *call) showTotals(t totals) error {
+func (c *verbRun) showTotals(t totals) error {
 	p := c.properties()
 	p.add("count", t.Records)
 	if c.flagOn("diff_hash_key") {
@@ -460,7 +460,7 @@ func (c *call) showTotals(t totals) error {
 	return p.done()
 }
 
-func runMultiDelRange(ctx context.Context, c *call) error {
+func runMultiDelRange(ctx context.Context, c *verbRun) error {
 	selected, err := c.sortKeyRange()
 	if err != nil {
 		return err

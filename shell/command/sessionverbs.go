@@ -43,19 +43,19 @@ func sessionVerbs() []verb {
 	}
 }
 
-func runEnable(_ context.Context, c *call) error {
+func runEnable(_ context.Context, c *verbRun) error {
 	c.session.Enabled = true
 	return c.ok()
 }
 
-func runDisable(_ context.Context, c *call) error {
+func runDisable(_ context.Context, c *verbRun) error {
 	c.session.Enabled = false
 	return c.ok()
 }
 
 // runUse does not ask whether the table exists: the first command on it does,
 // and a script may create it in between.
-func runUse(_ context.Context, c *call) error {
+func runUse(_ context.Context, c *verbRun) error {
 	if len(c.args) == 0 {
 		if c.session.Table == "" {
 			return usagef("no table is in use; say: use <table>")
@@ -73,7 +73,7 @@ func runUse(_ context.Context, c *call) error {
 	return c.ok()
 }
 
-func runTimeout(_ context.Context, c *call) error {
+func runTimeout(_ context.Context, c *verbRun) error {
 	if len(c.args) == 0 {
 		return c.value("timeout_ms", c.session.Timeout.Milliseconds())
 	}
@@ -85,7 +85,7 @@ func runTimeout(_ context.Context, c *call) error {
 	return c.ok()
 }
 
-func runEscapeAll(_ context.Context, c *call) error {
+func runEscapeAll(_ context.Context, c *verbRun) error {
 	if len(c.args) == 0 {
 		return c.value("escape_all", c.session.Printer.Bytes == render.EscapeAll)
 	}
@@ -101,7 +101,7 @@ func runEscapeAll(_ context.Context, c *call) error {
 	return c.ok()
 }
 
-func runHash(ctx context.Context, c *call) error {
+func runHash(ctx context.Context, c *verbRun) error {
 	words, err := c.keys(0)
 	if err != nil {
 		return err
@@ -135,20 +135,20 @@ func runHash(ctx context.Context, c *call) error {
 	})
 }
 
-func runVersion(_ context.Context, c *call) error {
+func runVersion(_ context.Context, c *verbRun) error {
 	return c.value("version", c.session.Version)
 }
 
-func runExit(_ context.Context, c *call) error {
+func runExit(_ context.Context, c *verbRun) error {
 	c.session.quit = true
 	return c.done(render.Summary{Local: true})
 }
 
 // ok ends a command of the shell itself that has nothing to show.
-func (c *call) ok() error { return c.done(render.Summary{Text: "OK", Local: true}) }
+func (c *verbRun) ok() error { return c.done(render.Summary{Text: "OK", Local: true}) }
 
 // value ends a command of the shell itself whose result is one named value.
-func (c *call) value(name string, value any) error {
+func (c *verbRun) value(name string, value any) error {
 	c.open(render.Columns(name), oneValue)
 	if err := c.result.Row(value); err != nil {
 		return err
@@ -160,13 +160,13 @@ func oneValue(p *render.Printer, row []any) string { return p.Text(row[0]) }
 
 // properties are name and value pairs: lines for people, one row in JSON.
 type properties struct {
-	c      *call
+	c      *verbRun
 	names  []string
 	values []any
 	local  bool // no server was asked
 }
 
-func (c *call) properties() *properties { return &properties{c: c} }
+func (c *verbRun) properties() *properties { return &properties{c: c} }
 
 func (p *properties) add(name string, value any) {
 	p.names = append(p.names, name)

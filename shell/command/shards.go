@@ -45,7 +45,7 @@ func shardVerbs() []verb {
 	}
 }
 
-func runShards(ctx context.Context, c *call) error {
+func runShards(ctx context.Context, c *verbRun) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		shards, err := c.session.cluster(a).Shards(ctx, c.optional(0, c.session.Table))
 		if err != nil {
@@ -62,7 +62,7 @@ func runShards(ctx context.Context, c *call) error {
 }
 
 // namedShard finds 2.7 or temp.7.
-func (c *call) namedShard(ctx context.Context, a *admin.Admin, name string) (ops.Shard, error) {
+func (c *verbRun) namedShard(ctx context.Context, a *admin.Admin, name string) (ops.Shard, error) {
 	at := strings.LastIndexByte(name, '.')
 	if at <= 0 {
 		return ops.Shard{}, usagef(quoted(name) + " is no shard; it is written table.shard or table_id.shard, such as temp.0 or 2.0")
@@ -80,7 +80,7 @@ func (c *call) namedShard(ctx context.Context, a *admin.Admin, name string) (ops
 }
 
 // placeOfShard names a shard by its first partition, as proposals do.
-func (c *call) placeOfShard(ctx context.Context, a *admin.Admin) (location, error) {
+func (c *verbRun) placeOfShard(ctx context.Context, a *admin.Admin) (location, error) {
 	s, err := c.namedShard(ctx, a, c.text(0))
 	if err != nil {
 		return location{}, err
@@ -101,7 +101,7 @@ func (c *call) placeOfShard(ctx context.Context, a *admin.Admin) (location, erro
 	return location{id, "shard " + s.Name, tables[at].Name, s.Leader, s.Followers}, nil
 }
 
-func runShardSplit(ctx context.Context, c *call) error {
+func runShardSplit(ctx context.Context, c *verbRun) error {
 	look := func(ctx context.Context, a *admin.Admin) (plan, error) {
 		s, err := c.namedShard(ctx, a, c.text(0))
 		return plan{act: "split shard " + s.Name, radius: fmt.Sprintf("%d partitions; writes to it pause for a moment", s.Partitions)}, err
@@ -115,7 +115,7 @@ func runShardSplit(ctx context.Context, c *call) error {
 	})
 }
 
-func runLead(ctx context.Context, c *call) error {
+func runLead(ctx context.Context, c *verbRun) error {
 	node := c.text(1)
 	return c.propose(ctx, c.placeOfShard, "move the leader of %s to "+node, func(p location) ([]admin.Step, error) {
 		switch {
@@ -128,7 +128,7 @@ func runLead(ctx context.Context, c *call) error {
 	})
 }
 
-func runAddReplica(ctx context.Context, c *call) error {
+func runAddReplica(ctx context.Context, c *verbRun) error {
 	node := c.text(1)
 	return c.propose(ctx, c.placeOfShard, "add a replica of %s on "+node, func(p location) ([]admin.Step, error) {
 		if p.leader == node || slices.Contains(p.followers, node) {
@@ -138,7 +138,7 @@ func runAddReplica(ctx context.Context, c *call) error {
 	})
 }
 
-func runRemoveReplica(ctx context.Context, c *call) error {
+func runRemoveReplica(ctx context.Context, c *verbRun) error {
 	node := c.text(1)
 	return c.propose(ctx, c.placeOfShard, "remove the replica of %s on "+node, func(p location) ([]admin.Step, error) {
 		switch {

@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-func runSlowLog(ctx context.Context, c *call) error {
+func runSlowLog(ctx context.Context, c *verbRun) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		chosen, err := c.chosen(ctx, a)
 		if err != nil {

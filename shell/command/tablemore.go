@@ -24,7 +24,7 @@ func radius(ctx context.Context, a *admin.Admin, t admin.Table) string {
 	return text
 }
 
-func runReplicaCount(ctx context.Context, c *call) error {
+func runReplicaCount(ctx context.Context, c *verbRun) error {
 	table := c.text(0)
 	if len(c.args) == 1 {
 		return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
@@ -65,7 +65,7 @@ func runReplicaCount(ctx context.Context, c *call) error {
 	})
 }
 
-func runIdempotent(ctx context.Context, c *call) error {
+func runIdempotent(ctx context.Context, c *verbRun) error {
 	if len(c.args) == 2 {
 		on, err := strconv.ParseBool(c.text(1))
 		if err != nil {
@@ -85,10 +85,10 @@ func runIdempotent(ctx context.Context, c *call) error {
 	})
 }
 
-func runIdempotentOn(ctx context.Context, c *call) error  { return c.setIdempotent(ctx, true) }
-func runIdempotentOff(ctx context.Context, c *call) error { return c.setIdempotent(ctx, false) }
+func runIdempotentOn(ctx context.Context, c *verbRun) error  { return c.setIdempotent(ctx, true) }
+func runIdempotentOff(ctx context.Context, c *verbRun) error { return c.setIdempotent(ctx, false) }
 
-func (c *call) setIdempotent(ctx context.Context, on bool) error {
+func (c *verbRun) setIdempotent(ctx context.Context, on bool) error {
 	act := fmt.Sprintf("set atomic_idempotent of table %s to %t", quoted(c.text(0)), on)
 	if allowed, err := c.proceed(plan{act: act}); !allowed {
 		return err

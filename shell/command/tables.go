@@ -103,7 +103,7 @@ var tableStates = map[string]admin.Status{
 	"dropped":   admin.StatusDropped,
 }
 
-func runLs(ctx context.Context, c *call) error {
+func runLs(ctx context.Context, c *verbRun) error {
 	name := c.flagText("status")
 	if c.flagOn("all") {
 		name = "all"
@@ -141,7 +141,7 @@ func runLs(ctx context.Context, c *call) error {
 }
 
 // nameFilter reads -p and -m.
-func (c *call) nameFilter() (func(string) bool, error) {
+func (c *verbRun) nameFilter() (func(string) bool, error) {
 	pattern := c.flagText("app_name_pattern")
 	switch kind := c.flagText("match_type"); kind {
 	case "all":
@@ -160,7 +160,7 @@ func (c *call) nameFilter() (func(string) bool, error) {
 }
 
 // showHealth counts, for each table, the partitions that miss something.
-func (c *call) showHealth(ctx context.Context, a *admin.Admin, tables []admin.Table) error {
+func (c *verbRun) showHealth(ctx context.Context, a *admin.Admin, tables []admin.Table) error {
 	r := c.open(render.Columns("table_id", "table", "partitions", "fully_healthy", "unhealthy", "write_unhealthy", "read_unhealthy"), nil)
 	sick := 0
 	for _, t := range tables {
@@ -198,7 +198,7 @@ func appFlags(f *pflag.FlagSet) {
 	f.BoolP("detailed", "d", false, "show the partitions: term, leader, followers")
 }
 
-func runApp(ctx context.Context, c *call) error {
+func runApp(ctx context.Context, c *verbRun) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		t, err := a.GetTable(ctx, c.text(0))
 		if err != nil {
@@ -219,7 +219,7 @@ func runApp(ctx context.Context, c *call) error {
 	})
 }
 
-func runPartitions(ctx context.Context, c *call) error {
+func runPartitions(ctx context.Context, c *verbRun) error {
 	table, err := c.tableArgument(0)
 	if err != nil {
 		return err
@@ -228,7 +228,7 @@ func runPartitions(ctx context.Context, c *call) error {
 }
 
 // tableArgument is argument n, or the table in use.
-func (c *call) tableArgument(n int) (string, error) {
+func (c *verbRun) tableArgument(n int) (string, error) {
 	table := c.optional(n, c.session.Table)
 	if table == "" {
 		return "", usagef("no table is in use; say: use <table>, or name one")
@@ -236,7 +236,7 @@ func (c *call) tableArgument(n int) (string, error) {
 	return table, nil
 }
 
-func (c *call) partitions(ctx context.Context, a *admin.Admin, table string) error {
+func (c *verbRun) partitions(ctx context.Context, a *admin.Admin, table string) error {
 	routing, err := a.QueryTable(ctx, table)
 	if err != nil {
 		return err
@@ -277,7 +277,7 @@ func createFlags(f *pflag.FlagSet) {
 	f.StringP("envs", "e", "", "settings of the table, k1=v1,k2=v2")
 }
 
-func runCreate(ctx context.Context, c *call) error {
+func runCreate(ctx context.Context, c *verbRun) error {
 	envs, err := parseEnvs(c.flagText("envs"))
 	if err != nil {
 		return err
@@ -336,7 +336,7 @@ func dropFlags(f *pflag.FlagSet) {
 	f.Int64P("reserve_seconds", "r", 0, "how long it can be recalled; 0 = as the server is set")
 }
 
-func runDrop(ctx context.Context, c *call) error {
+func runDrop(ctx context.Context, c *verbRun) error {
 	reserve, _ := c.flags.GetInt64("reserve_seconds") // parsed by pflag
 	if reserve < 0 || reserve > math.MaxUint32 {
 		return usagef(fmt.Sprintf("--reserve_seconds is not between 0 and %d", uint32(math.MaxUint32)))
@@ -364,7 +364,7 @@ func runDrop(ctx context.Context, c *call) error {
 	})
 }
 
-func runRecall(ctx context.Context, c *call) error {
+func runRecall(ctx context.Context, c *verbRun) error {
 	id, err := c.dropped(ctx)
 	if err != nil {
 		return err
@@ -389,7 +389,7 @@ func runRecall(ctx context.Context, c *call) error {
 
 // dropped gives the id of the dropped table that the first argument names. Several
 // of one name may have been dropped: the person chooses, by the id.
-func (c *call) dropped(ctx context.Context) (int32, error) {
+func (c *verbRun) dropped(ctx context.Context) (int32, error) {
 	name := c.text(0)
 	if id, err := strconv.ParseInt(name, 10, 32); err == nil {
 		return int32(id), nil
@@ -418,7 +418,7 @@ func (c *call) dropped(ctx context.Context) (int32, error) {
 	return id, nil
 }
 
-func runRename(ctx context.Context, c *call) error {
+func runRename(ctx context.Context, c *verbRun) error {
 	act := fmt.Sprintf("rename table %s to %s", quoted(c.text(0)), quoted(c.text(1)))
 	if allowed, err := c.proceed(plan{act: act, radius: "clients that use the old name fail", object: c.text(0)}); !allowed {
 		return err
@@ -432,11 +432,11 @@ func runRename(ctx context.Context, c *call) error {
 }
 
 // administer runs f within the time of one command.
-func (c *call) administer(ctx context.Context, f func(context.Context, *admin.Admin) error) error {
+func (c *verbRun) administer(ctx context.Context, f func(context.Context, *admin.Admin) error) error {
 	return c.administerFor(ctx, c.session.Timeout, f)
 }
 
-func (c *call) administerFor(ctx context.Context, limit time.Duration, f func(context.Context, *admin.Admin) error) error {
+func (c *verbRun) administerFor(ctx context.Context, limit time.Duration, f func(context.Context, *admin.Admin) error) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	conn, err := c.session.connect(ctx)

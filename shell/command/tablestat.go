@@ -31,7 +31,7 @@ func statFlags(f *pflag.FlagSet) {
 	f.BoolP("json", "j", false, "the same as -o json")
 }
 
-func runTableStat(ctx context.Context, c *call) error {
+func runTableStat(ctx context.Context, c *verbRun) error {
 	only := c.optional(0, c.flagText("app_name"))
 	between := time.Duration(max(1, c.flagInt("sample_interval_ms"))) * time.Millisecond
 	return c.administerFor(ctx, c.session.Timeout+between, func(ctx context.Context, a *admin.Admin) error {
@@ -59,7 +59,7 @@ func runTableStat(ctx context.Context, c *call) error {
 	})
 }
 
-func (c *call) tableStats(before, now *ops.Cluster) error {
+func (c *verbRun) tableStats(before, now *ops.Cluster) error {
 	rates, sizes := ops.EntryRates(before, now), ops.Sizes(now.Nodes)
 	r := c.open(render.Columns("table", "shards", "led", "writes", "hottest", "bytes", "all_replicas_bytes", "lag"), nil)
 	for _, t := range now.Tables {
@@ -75,7 +75,7 @@ func (c *call) tableStats(before, now *ops.Cluster) error {
 	return c.done(render.Summary{Text: "writes are log entries per second; an entry holds the writes that came together"})
 }
 
-func (c *call) shardStats(rates ops.Rates, size ops.TableSize) error {
+func (c *verbRun) shardStats(rates ops.Rates, size ops.TableSize) error {
 	r := c.open(render.Columns("shard", "leader", "replicas", "writes", "bytes", "applied", "lag"), nil)
 	for _, i := range slices.Sorted(maps.Keys(size)) {
 		p, lag := size[i], any(nil)

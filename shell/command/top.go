@@ -21,7 +21,7 @@ func topFlags(f *pflag.FlagSet) {
 	f.IntP("times", "n", 0, "end after so many pages; 0 = at q or Ctrl-C")
 }
 
-func runTop(ctx context.Context, c *call) error {
+func runTop(ctx context.Context, c *verbRun) error {
 	every, _ := c.flags.GetDuration("interval") // parsed by pflag
 	if every < 100*time.Millisecond {
 		return usagef("--interval is below 100ms")
@@ -61,12 +61,12 @@ func runTop(ctx context.Context, c *call) error {
 // pages shows one page after the other: to people on a screen, to programs as
 // rows.
 type pages struct {
-	c      *call
+	c      *verbRun
 	screen *screen
 	rows   render.Result // nil for people
 }
 
-func (c *call) pages() *pages {
+func (c *verbRun) pages() *pages {
 	p := &pages{c: c, screen: newScreen(c.session.Printer)}
 	if !c.session.Printer.People() {
 		p.rows = c.open(render.Columns(append([]string{"time"}, loadColumns...)...), nil)
@@ -93,7 +93,7 @@ func (p *pages) page(before, after *ops.Cluster) error {
 	return nil
 }
 
-func (c *call) look(ctx context.Context, a *admin.Admin) (*ops.Cluster, error) {
+func (c *verbRun) look(ctx context.Context, a *admin.Admin) (*ops.Cluster, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.session.Timeout+survey.LookTimeout)
 	defer cancel()
 	return survey.Look(ctx, a, survey.Detail{Metrics: true, Disks: true})

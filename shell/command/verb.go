@@ -19,9 +19,9 @@ type verb struct {
 	min     int // positional arguments
 	max     int // unlimited when below min
 	flags   func(*pflag.FlagSet)
-	run     func(ctx context.Context, c *call) error
+	run     func(ctx context.Context, c *verbRun) error
 	// changes: the verb administers, so it is read-only until enable or --yes and
-	// knows --dry-run; see call.proceed.
+	// knows --dry-run; see verbRun.proceed.
 	changes bool
 	// local verbs ask no server.
 	local bool

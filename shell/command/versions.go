@@ -14,7 +14,7 @@ func detailedFlag(f *pflag.FlagSet) {
 	f.Bool("detailed", false, "also show version, time of the last write and expiry")
 }
 
-func runGetDetailed(ctx context.Context, c *call) error {
+func runGetDetailed(ctx context.Context, c *verbRun) error {
 	return c.onRecord(ctx, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
 		r, err := t.GetRecord(ctx, hashKey, sortKey)
 		if errors.Is(err, client.ErrNotFound) {
@@ -36,7 +36,7 @@ func runGetDetailed(ctx context.Context, c *call) error {
 }
 
 // writeIfVersion applies m if the record has the version of --if_version; 0 means that it does not exist.
-func (c *call) writeIfVersion(ctx context.Context, t *client.Table, hashKey, sortKey []byte, m client.Mutation) error {
+func (c *verbRun) writeIfVersion(ctx context.Context, t *client.Table, hashKey, sortKey []byte, m client.Mutation) error {
 	version, err := c.flags.GetInt64("if_version")
 	if err != nil {
 		return err
@@ -51,7 +51,7 @@ func (c *call) writeIfVersion(ctx context.Context, t *client.Table, hashKey, sor
 	return c.answered(render.Summary{Text: "OK", Fields: []render.Field{{Name: "version", Value: int64(r.Version)}}})
 }
 
-func (c *call) otherVersion() error {
+func (c *verbRun) otherVersion() error {
 	return c.negative(codeNotMet, render.Summary{Text: "The record has another version"})
 }
 
@@ -60,7 +60,7 @@ func generationFlag(f *pflag.FlagSet) {
 }
 
 // generation is that of --if_generation; nil without the flag.
-func (c *call) generation() *uint16 {
+func (c *verbRun) generation() *uint16 {
 	if !c.flags.Changed("if_generation") {
 		return nil
 	}

@@ -21,7 +21,7 @@ import (
 // tableWalk goes over a whole table, several partitions at a time. It can be
 // interrupted: where it stood is kept in a file, and --resume goes on there.
 type tableWalk struct {
-	c      *call
+	c      *verbRun
 	t      *client.Table
 	lanes  int
 	passes func([]byte) bool
@@ -54,13 +54,13 @@ func walkFlags(f *pflag.FlagSet) {
 }
 
 // pace is that of --rate.
-func (c *call) pace() pace {
+func (c *verbRun) pace() pace {
 	rate, _ := c.flags.GetFloat64("rate") // parsed by pflag
 	return pace{rate: rate}
 }
 
 // resumeFile is where the verb keeps how far it is on a table, unless --resume says.
-func (c *call) resumeFile(table string) string {
+func (c *verbRun) resumeFile(table string) string {
 	return filepath.Join(os.TempDir(), fmt.Sprintf("arion-%s-%s-%d.resume", c.verb, table, os.Getpid()))
 }
 
@@ -71,7 +71,7 @@ var scopeFlags = []string{
 }
 
 // scope is the part of a command that must not change when it is resumed.
-func (c *call) scope() string {
+func (c *verbRun) scope() string {
 	words := []string{c.verb}
 	for _, text := range c.texts(0) {
 		words = append(words, asWord(text))
@@ -85,7 +85,7 @@ func (c *call) scope() string {
 }
 
 // checkScope keeps, above all, a clear_data from going on without its filter.
-func (c *call) checkScope(begun string) error {
+func (c *verbRun) checkScope(begun string) error {
 	if begun != c.scope() {
 		return usagef("--resume goes on only with the same filters and target; the run began as: " + begun)
 	}
@@ -93,7 +93,7 @@ func (c *call) checkScope(begun string) error {
 }
 
 // newWalk prepares the walk; nothing is read yet.
-func (c *call) newWalk(ctx context.Context, o client.ScanOptions) (*tableWalk, error) {
+func (c *verbRun) newWalk(ctx context.Context, o client.ScanOptions) (*tableWalk, error) {
 	passes, err := c.valueFilter()
 	if err != nil {
 		return nil, err

@@ -35,7 +35,7 @@ func watchFlags(f *pflag.FlagSet) {
 	f.SetInterspersed(false)
 }
 
-func runWatch(ctx context.Context, c *call) error {
+func runWatch(ctx context.Context, c *verbRun) error {
 	if outer(ctx) != "" {
 		return usagef("watch cannot run inside " + outer(ctx))
 	}
@@ -88,7 +88,7 @@ func watched(args []string) (words []parse.Word, times int, err error) {
 }
 
 // frame runs the command once and shows what it printed.
-func (c *call) frame(ctx context.Context, screen *screen, every time.Duration, words []parse.Word) {
+func (c *verbRun) frame(ctx context.Context, screen *screen, every time.Duration, words []parse.Word) {
 	var out bytes.Buffer
 	printer := *c.session.Printer
 	printer.Out, printer.Err, printer.Terminal = &out, &out, false
@@ -104,7 +104,7 @@ func (c *call) frame(ctx context.Context, screen *screen, every time.Duration, w
 }
 
 // ended closes a live verb. Ctrl-C is how it is meant to end.
-func (c *call) ended(err error) error {
+func (c *verbRun) ended(err error) error {
 	if isCanceled(err) {
 		return c.done(render.Summary{Local: true})
 	}
