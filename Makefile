@@ -45,6 +45,10 @@ test-console: ## test the console in Chromium, with axe, and the dashboard with 
 	@mkdir -p bin/screenshots
 	go test -tags $(TEST_TAGS) -count=1 -artifacts -outputdir bin/screenshots ./test/console ./test/deploy
 
+.PHONY: reference
+reference: setup ## generate docs/reference from the code
+	go test -tags $(TEST_TAGS) ./test/docs -run TestReference -rewrite
+
 .PHONY: wheel
 wheel: build ## make the Python package for IKV's programs in bin/packages
 	@scripts/wheel.sh
