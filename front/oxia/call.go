@@ -30,9 +30,9 @@ func (s shardID) slot() uint16 { return bits.Reverse16(uint16(s)) }
 // valid reports that there can be such a shard.
 func (s shardID) valid() bool { return s > 0 && s>>16 <= 1<<31-1 }
 
-// call is a request on its way through the gate, and the gate's Caller. It asks for one
+// shardRequest is a request on its way through the gate, and the gate's Caller. It asks for one
 // of write, key, query and lookup, and what takes the answer is called during the pass.
-type call struct {
+type shardRequest struct {
 	pass gate.Pass
 	done chan struct{} // has room for one
 	peer string
@@ -55,26 +55,26 @@ type call struct {
 	more      bool          // of a query: a limit has left records behind
 }
 
-func (s *service) newCall(ctx context.Context, shard shardID, op load.Op) *call {
+func (s *service) newCall(ctx context.Context, shard shardID, op load.Op) *shardRequest {
 	c := s.take(shard, op)
 	c.peer, c.request.Who = connectionOf(ctx).peer, callerOf(ctx)
 	return c
 }
 
-func (s *service) take(shard shardID, op load.Op) *call {
-	c := s.calls.Get().(*call)
+func (s *service) take(shard shardID, op load.Op) *shardRequest {
+	c := s.calls.Get().(*shardRequest)
 	c.request = gate.Request{Op: op, Table: shard.table(), Partition: shard.partition(), Model: setting.ModelOrdered}
 	return c
 }
 
-func (s *service) free(c *call) {
+func (s *service) free(c *shardRequest) {
 	clear(c.write.Steps)
-	*c = call{pass: c.pass, done: c.done, write: kv.Update{Steps: c.write.Steps[:0]}}
+	*c = shardRequest{pass: c.pass, done: c.done, write: kv.Update{Steps: c.write.Steps[:0]}}
 	s.calls.Put(c)
 }
 
 // enter begins the request.
-func (c *call) enter() {
+func (c *shardRequest) enter() {
 	c.err, c.status, c.more, c.forwarded = nil, kv.OK, false, false
 	c.request.Unmetered = c.renew // a session must not end because its user is busy
 	c.pass.Enter(c.request, time.Now())
@@ -92,7 +92,7 @@ const (
 
 // update carries out all steps of a write, in several log entries if one of them has more to
 // delete than it may. c.out has the outcome of each then.
-func (s *service) update(ctx context.Context, c *call) error {
+func (s *service) update(ctx context.Context, c *shardRequest) error {
 	steps := c.write.Steps
 	defer func() { c.write.Steps = steps }()
 	var earlier []kv.StepOutcome
@@ -126,7 +126,7 @@ func inDoubt(last error) error {
 
 // run carries the request out, here or at the server that leads the partition. It tries
 // again while that is busy or not known. A write must have a name (kv.Once) for that.
-func (s *service) run(ctx context.Context, c *call) error {
+func (s *service) run(ctx context.Context, c *shardRequest) error {
 	begin, limit, doubt := time.Now(), patience, false
 	for attempt, pause := 0, pauseMin; ; attempt, pause = attempt+1, min(2*pause, pauseMost) {
 		again, err := s.attempt(ctx, c, attempt)
@@ -149,7 +149,7 @@ func (s *service) run(ctx context.Context, c *call) error {
 }
 
 // attempt tries once, and reports whether it is worth trying again.
-func (s *service) attempt(ctx context.Context, c *call, attempt int) (again bool, err error) {
+func (s *service) attempt(ctx context.Context, c *shardRequest, attempt int) (again bool, err error) {
 	if err = s.runHere(c); err != nil && c.restart != nil {
 		c.restart()
 	}
@@ -189,7 +189,7 @@ func (s *service) namespaceFor(ctx context.Context, shard shardID) (namespace, e
 }
 
 // runHere carries the request out if this server can.
-func (s *service) runHere(c *call) error {
+func (s *service) runHere(c *shardRequest) error {
 	c.enter()
 	if <-c.done; c.err == nil {
 		s.sessions.note(c)
@@ -201,16 +201,16 @@ func transient(err error) bool {
 	return elsewhere(err) || errors.Is(err, kv.ErrBusy) || errors.Is(err, kv.ErrTimeout)
 }
 
-func (c *call) shard() shardID { return shardOf(c.request.Table, c.request.Partition) }
+func (c *shardRequest) shard() shardID { return shardOf(c.request.Table, c.request.Partition) }
 
 // Write implements gate.Caller.
-func (c *call) Write() (kv.Write, error) { return &c.write, nil }
+func (c *shardRequest) Write() (kv.Write, error) { return &c.write, nil }
 
 // Key implements gate.Caller.
-func (c *call) Key() ([]byte, error) { return c.key, nil }
+func (c *shardRequest) Key() ([]byte, error) { return c.key, nil }
 
 // Query implements gate.Caller.
-func (c *call) Query(key.Slots) (kv.Query, error) {
+func (c *shardRequest) Query(key.Slots) (kv.Query, error) {
 	if c.request.Op == load.BatchGet {
 		return &c.lookup, nil
 	}
@@ -218,7 +218,7 @@ func (c *call) Query(key.Slots) (kv.Query, error) {
 }
 
 // Written implements gate.Caller.
-func (c *call) Written(out kv.Outcome) {
+func (c *shardRequest) Written(out kv.Outcome) {
 	switch c.out = out; out.Status {
 	case kv.OK:
 		if len(out.Steps) == 0 || len(out.Steps) > len(c.write.Steps) { // it has the name of another write
@@ -232,7 +232,7 @@ func (c *call) Written(out kv.Outcome) {
 }
 
 // Found implements gate.Caller.
-func (c *call) Found(status kv.Status, r *kv.Record, _ uint32) {
+func (c *shardRequest) Found(status kv.Status, r *kv.Record, _ uint32) {
 	c.status = status
 	if status == kv.OK && c.renew && len(r.Value) >= 4 {
 		c.timeout = timeoutOf(r)
@@ -243,7 +243,7 @@ func (c *call) Found(status kv.Status, r *kv.Record, _ uint32) {
 }
 
 // Rows implements gate.Caller.
-func (c *call) Rows(rows kv.Rows) {
+func (c *shardRequest) Rows(rows kv.Rows) {
 	c.status, c.more = rows.Status, rows.Status == kv.Incomplete
 	if c.more {
 		c.status = kv.OK
@@ -252,23 +252,23 @@ func (c *call) Rows(rows kv.Rows) {
 }
 
 // Refuse implements gate.Caller.
-func (c *call) Refuse(err error) { c.err = err }
+func (c *shardRequest) Refuse(err error) { c.err = err }
 
 // End implements gate.Caller.
-func (c *call) End() { c.done <- struct{}{} }
+func (c *shardRequest) End() { c.done <- struct{}{} }
 
 // Peer implements gate.Connection.
-func (c *call) Peer() string { return c.peer }
+func (c *shardRequest) Peer() string { return c.peer }
 
 // Overdrawn implements gate.Connection. grpc bounds what waits for a client: a stream
 // goes on once its last page is on its way.
-func (c *call) Overdrawn() bool { return false }
+func (c *shardRequest) Overdrawn() bool { return false }
 
 // Afford implements gate.Connection.
-func (c *call) Afford(int) bool { return true }
+func (c *shardRequest) Afford(int) bool { return true }
 
 // Queue implements gate.Connection.
-func (c *call) Queue(task func()) { go task() }
+func (c *shardRequest) Queue(task func()) { go task() }
 
 // collect is a kv.Encoder that hands records over and writes nothing. What it is called
 // with is valid during the call.

@@ -37,7 +37,7 @@ func elsewhere(err error) bool {
 }
 
 // forward sends the operation to the server that leads its partition and takes the answer.
-func (s *service) forward(ctx context.Context, leader string, c *call, parts auth.Parts) error {
+func (s *service) forward(ctx context.Context, leader string, c *shardRequest, parts auth.Parts) error {
 	c.forwarded = true
 	if c.request.Op.Write() {
 		ctx, cancel := s.routes.whileLeading(ctx, leader, c.shard())
@@ -63,7 +63,7 @@ func (r *routes) whileLeading(ctx context.Context, server string, shard shardID)
 	return ctx, func() { watch.Stop(); cancel() }
 }
 
-func (s *service) ask(ctx context.Context, leader, name string, c *call, arg, result frame.Message) error {
+func (s *service) ask(ctx context.Context, leader, name string, c *shardRequest, arg, result frame.Message) error {
 	place := frame.Header{Name: name, AppID: c.request.Table, PartitionIndex: c.request.Partition}
 	err := s.pool.CallPartition(ctx, leader, place, arg, result)
 	var refused *code.Error
@@ -82,7 +82,7 @@ func (s *service) ask(ctx context.Context, leader, name string, c *call, arg, re
 	return fmt.Errorf("%w: %w", kv.ErrTimeout, err)
 }
 
-func (s *service) forwardUpdate(ctx context.Context, leader string, c *call) error {
+func (s *service) forwardUpdate(ctx context.Context, leader string, c *shardRequest) error {
 	resp := arion.NewUpdateResponse()
 	if err := s.ask(ctx, leader, frame.RPCArionUpdate, c, &arion.UpdateRequest{Update: c.write.AppendTo(nil)}, resp); err != nil {
 		return err
@@ -97,12 +97,12 @@ func (s *service) forwardUpdate(ctx context.Context, leader string, c *call) err
 }
 
 // onceUntil is the time until which a write may be repeated. The shard judges it by its own clock.
-func (s *service) onceUntil(c *call) uint64 {
+func (s *service) onceUntil(c *shardRequest) uint64 {
 	now := max(s.clock.UnixMS(time.Now()), s.gate.ClockMS(c.request.Table, c.request.Partition))
 	return now + uint64(2*doubtPatience.Milliseconds())
 }
 
-func (s *service) forwardRange(ctx context.Context, leader string, c *call, parts auth.Parts) error {
+func (s *service) forwardRange(ctx context.Context, leader string, c *shardRequest, parts auth.Parts) error {
 	arg := &arion.RangeRequest{Lower: c.key, Upper: []byte{}, Renew: c.renew}
 	as := c.query.As
 	if c.request.Op == load.BatchGet {
@@ -138,7 +138,7 @@ func (s *Server) Register(m *rpc.Mux) {
 	m.Handle(frame.RPCArionRange, s.service.serveRange)
 }
 
-func (s *service) framed(req *rpc.Request, op load.Op) *call {
+func (s *service) framed(req *rpc.Request, op load.Op) *shardRequest {
 	c := s.take(shardOf(req.AppID, req.PartitionIndex), op)
 	c.peer, c.request.Who, c.request.Bytes = req.Remote, req.Who(), len(req.Args)
 	return c
@@ -146,7 +146,7 @@ func (s *service) framed(req *rpc.Request, op load.Op) *call {
 
 // carry begins the request, in the order in which those of a connection come, and calls
 // answer when it has ended well.
-func (s *service) carry(req *rpc.Request, c *call, answer func()) {
+func (s *service) carry(req *rpc.Request, c *shardRequest, answer func()) {
 	c.enter()
 	go func() {
 		<-c.done

@@ -164,7 +164,7 @@ func (r *routes) fetchNamespace(table int32) (namespace, error) {
 func (r *routes) query(name string) (n namespace, err error) {
 	q, resp := admin.NewQueryCfgRequest(), admin.NewQueryCfgResponse()
 	q.AppName = name
-	if err := r.call(frame.RPCQueryConfig, q, resp, func() code.Code { return resp.Err.Code() }); err != nil {
+	if err := r.askMetas(frame.RPCQueryConfig, q, resp, func() code.Code { return resp.Err.Code() }); err != nil {
 		return n, err
 	}
 	n = namespace{name: name, table: resp.AppID, leaders: make([]string, resp.PartitionCount), others: make([][]string, resp.PartitionCount)}
@@ -236,7 +236,7 @@ func firstOf(names map[int32]string, is func(int32, string) bool) (int32, string
 func (r *routes) fetchNames() (map[int32]string, error) {
 	q, resp := admin.NewConfigurationListAppsRequest(), admin.NewConfigurationListAppsResponse()
 	q.Status = admin.AppStatus_AS_AVAILABLE
-	if err := r.call(frame.RPCListApps, q, resp, func() code.Code { return resp.Err.Code() }); err != nil {
+	if err := r.askMetas(frame.RPCListApps, q, resp, func() code.Code { return resp.Err.Code() }); err != nil {
 		return nil, err
 	}
 	out := map[int32]string{}
@@ -248,8 +248,8 @@ func (r *routes) fetchNames() (map[int32]string, error) {
 	return out, nil
 }
 
-// call asks one meta server after the other until one knows, first the one that did last.
-func (r *routes) call(name string, arg, result frame.Message, verdict func() code.Code) error {
+// askMetas asks one meta server after the other until one knows, first the one that did last.
+func (r *routes) askMetas(name string, arg, result frame.Message, verdict func() code.Code) error {
 	var failures []error
 	first := int(r.answering.Load())
 	for i := range r.metas {

@@ -31,7 +31,7 @@ type service struct {
 func newService(o Options) *service {
 	s := &service{gate: o.Gate, routes: newRoutes(o), pool: o.Pool, clock: o.Clock, closing: make(chan struct{})}
 	s.calls.New = func() any {
-		c := &call{done: make(chan struct{}, 1)}
+		c := &shardRequest{done: make(chan struct{}, 1)}
 		c.pass.Bind(o.Gate, c)
 		return c
 	}

@@ -158,7 +158,7 @@ func timeoutOf(session *kv.Record) time.Duration {
 }
 
 // note takes from a request that has been carried out here what it says of sessions.
-func (x *sessions) note(c *call) {
+func (x *sessions) note(c *shardRequest) {
 	shard := c.shard()
 	if c.renew && c.status == kv.OK && !x.renew(shard, int64(numberOf(c.key[key.RowPrefixLen:])), c.timeout) {
 		c.status = kv.NotFound
@@ -224,7 +224,7 @@ func (x *sessions) expire(led gate.Led, silent []int64) {
 	}
 }
 
-func (s *service) newUpdate(ctx context.Context, shard shardID) *call {
+func (s *service) newUpdate(ctx context.Context, shard shardID) *shardRequest {
 	c := s.newCall(ctx, shard, load.MultiPut)
 	c.write.Partition = shard.slot()
 	return c

@@ -43,10 +43,10 @@ func TestRequestsAreNoted(t *testing.T) {
 	x, later := &sessions{}, time.Now().Add(time.Hour)
 	x.follow([]gate.Led{{Table: 1}})
 	done := func(s kv.Step, out kv.StepOutcome) {
-		x.note(&call{request: gate.Request{Op: load.Put, Table: 1}, write: kv.Update{Steps: []kv.Step{s}}, out: kv.Outcome{Steps: []kv.StepOutcome{out}}})
+		x.note(&shardRequest{request: gate.Request{Op: load.Put, Table: 1}, write: kv.Update{Steps: []kv.Step{s}}, out: kv.Outcome{Steps: []kv.StepOutcome{out}}})
 	}
 	heartbeat := func() kv.Status {
-		c := &call{request: gate.Request{Op: load.Get, Table: 1}, renew: true, timeout: time.Minute, key: key.AppendNumbered(nil, 0, key.RowSession, 7)}
+		c := &shardRequest{request: gate.Request{Op: load.Get, Table: 1}, renew: true, timeout: time.Minute, key: key.AppendNumbered(nil, 0, key.RowSession, 7)}
 		x.note(c)
 		return c.status
 	}
