@@ -21,6 +21,7 @@ type delays struct {
 	since   map[uint64]time.Time // begin of the saves under way, by worker
 	longest time.Duration        // of those that ended since at
 	at      time.Time
+	last    time.Time // when a save ended last
 }
 
 func newDelays(now func() time.Time) *delays {
@@ -39,6 +40,7 @@ func (d *delays) end(worker uint64) {
 	now := d.now()
 	took := now.Sub(d.since[worker])
 	delete(d.since, worker)
+	d.last = now
 	if took >= d.longest || now.Sub(d.at) > delayMemory {
 		d.longest, d.at = took, now
 	}
@@ -58,6 +60,13 @@ func (d *delays) pendingLocked() (longest time.Duration) {
 		longest = max(longest, now.Sub(since))
 	}
 	return longest
+}
+
+// pause is how long no save has ended. Each pass of a step worker makes one, if only of nothing.
+func (d *delays) pause() time.Duration {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.now().Sub(d.last)
 }
 
 // worst is the longest that a save took lately, or takes.

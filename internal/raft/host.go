@@ -321,10 +321,10 @@ func (h *Host) SetUnfit(on bool) { h.guard.unfit.Store(on) }
 // Unfit reports what SetUnfit was told.
 func (h *Host) Unfit() bool { return h.guard.unfit.Load() }
 
-// healthy reports whether pulses may speak for the replicas here. While the log hangs they
-// could send no heartbeats, and that the host cannot write is told by heartbeats only.
+// healthy reports whether pulses may speak for the replicas here. While the log or the step
+// worker hangs they could send no heartbeats, and that the host cannot write is told by heartbeats only.
 func (h *Host) healthy() bool {
-	return !h.Unfit() && h.delays.pending() < time.Duration(h.o.HeartbeatTicks)*h.o.Tick
+	return !h.Unfit() && h.delays.pending() < time.Duration(h.o.HeartbeatTicks)*h.o.Tick && h.delays.pause() < 3*h.o.requestTick()
 }
 
 // Asleep is the number of replicas here that sleep.

@@ -21,6 +21,14 @@ func (c *trio) awaitSleep() (leader int) {
 	return leader
 }
 
+func (c *trio) awaitSuccessor(old int, why string) {
+	c.t.Helper()
+	require.Eventually(c.t, func() bool {
+		leader, _, known, _ := c.host((old + 1) % 3).NodeHost().GetLeaderID(forgedShard)
+		return known && int(leader) != old+1
+	}, time.Minute, time.Millisecond, why)
+}
+
 // A sleeping group replaces its leader without anybody asking it for anything.
 func TestSleepingGroupFailsOver(t *testing.T) {
 	var cut atomic.Uint64
@@ -35,10 +43,7 @@ func TestSleepingGroupFailsOver(t *testing.T) {
 		c.write()
 		old := c.awaitSleep()
 		lose(old)
-		require.Eventually(t, func() bool {
-			leader, _, known, _ := c.host((old + 1) % 3).NodeHost().GetLeaderID(forgedShard)
-			return known && int(leader) != old+1
-		}, time.Minute, time.Millisecond, name)
+		c.awaitSuccessor(old, name)
 		require.NoError(t, c.host(old).Close())
 		cut.Store(0)
 		c.start(old)
@@ -59,4 +64,15 @@ func TestHostInTroubleWakesItsGroups(t *testing.T) {
 	leader := c.awaitSleep()
 	c.host(leader).delays.begin(99) // a save that never ends
 	require.Eventually(t, func() bool { return c.host((leader+1)%3).Asleep() == 0 }, time.Minute, time.Millisecond)
+}
+
+func TestSleepingLeaderWhoseWorkerHangsIsReplaced(t *testing.T) {
+	c := newTrio(t, t.TempDir())
+	old, release := c.awaitSleep(), make(chan struct{})
+	defer close(release)
+	_, err := intercept(c.host(old).NodeHost(), forgedShard, func(_ coreState, core handler) handler {
+		return func(m raftpb.Message) error { <-release; return core(m) }
+	})
+	require.NoError(t, err)
+	c.awaitSuccessor(old, "nobody takes over")
 }
