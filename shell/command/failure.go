@@ -129,6 +129,9 @@ func refusedBecause(e *client.Error) string {
 	if e.Op == "incr" {
 		return "the value is no decimal number, or the sum does not fit into 64 bits"
 	}
+	if e.Op == "operate" {
+		return "an operation does not fit the type of its bin, or a name or value is not allowed"
+	}
 	return "the server takes no such arguments"
 }
 
