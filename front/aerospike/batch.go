@@ -2,6 +2,7 @@ package aerospike
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/arionkv/arion/idl/aerospike"
 )
@@ -45,13 +46,37 @@ func (s *session) batch(m *aerospike.Message) error {
 				return aerospike.ErrMessage
 			}
 		}
-		s.run(commands, r.filter, m.Timeout)
+		for rest := commands; len(rest) > 0; {
+			n := independent(rest)
+			s.run(rest[:n], r.filter, m.Timeout)
+			rest = rest[n:]
+		}
 		if err := s.sendRows(commands); err != nil {
 			return err
 		}
 	}
 	s.last(aerospike.OK)
 	return nil
+}
+
+// independent counts the first commands that can be under way together. Reads do not go through the log,
+// so a read and a write of the same record would overtake each other.
+func independent(commands []*command) int {
+	if !slices.ContainsFunc(commands, func(c *command) bool { return c.writes() != commands[0].writes() }) {
+		return len(commands)
+	}
+	writes := map[[aerospike.DigestLen]byte]bool{}
+	for i, c := range commands {
+		if len(c.answer) > 0 { // refused, perhaps before its digest was read
+			continue
+		}
+		digest := [aerospike.DigestLen]byte(c.digest)
+		if earlier, ok := writes[digest]; ok && earlier != c.writes() {
+			return i
+		}
+		writes[digest] = c.writes()
+	}
+	return len(commands)
 }
 
 // sendRows sends the answers and gives the commands back.

@@ -70,9 +70,9 @@ func (f *Front) release(c *command) {
 
 // message answers a request about records.
 func (s *session) message(body []byte) error {
-	m, rest, err := aerospike.ParseMessage(body)
-	if err != nil || len(rest) > 0 {
-		return aerospike.ErrMessage
+	m, err := parseRequest(body)
+	if err != nil {
+		return err
 	}
 	s.forwarded = m.Info4&aerospike.Info4Forwarded != 0
 	s.compress = m.Info1&aerospike.Info1Compress != 0
@@ -318,7 +318,7 @@ func (c *command) Found(s kv.Status, r *kv.Record, now uint32) {
 		ops = nil
 	}
 	out, err := row.Read(r, &row.Request{
-		Key: c.stored, Set: c.set, UserKey: c.userKey, Filter: c.filter, Ops: ops, NowMS: (uint64(now) + key.EpochUnix) * 1000,
+		Key: c.stored, Set: c.set, UserKey: c.userKey, Filter: c.filter, Ops: ops, NowMS: c.readTime(r, now),
 	})
 	if err != nil {
 		c.session.front.throttledError(err, "record cannot be read")
@@ -338,6 +338,16 @@ func (c *command) Found(s kv.Status, r *kv.Record, now uint32) {
 	if c.reply(&out); out.Code == aerospike.OK && c.readsAll() {
 		c.appendAllBins(r.Value)
 	}
+}
+
+// readTime is the present for expressions, in Unix milliseconds. The shard tells only its second, by which
+// the record has not expired. The age of a record is never negative.
+func (c *command) readTime(r *kv.Record, second uint32) uint64 {
+	ms := (uint64(second) + key.EpochUnix) * 1000
+	if c.filter != nil || !c.readsAll() { // a plain get does not pay for the clock
+		ms = min(max(ms, uint64(time.Now().UnixMilli())), ms+999)
+	}
+	return max(ms, r.WriteTimeMS)
 }
 
 // Refuse implements gate.Caller.

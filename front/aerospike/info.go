@@ -13,12 +13,18 @@ import (
 // it what they ask for. From 8.2 on some would send expressions as text, which are not understood.
 const build = "8.1.2.0"
 
+// defaultQuestions are answered when a request has none, as Node's infoAny() without an argument.
+const defaultQuestions = "node\nbuild\nedition\nversion\nfeatures\nstatistics\npartition-generation\n"
+
 // info answers commands in text, one in a line. Clients find an answer by the command in
 // front of it, which is therefore returned byte for byte.
 func (s *session) info(body []byte) {
 	begin := len(s.out)
 	s.out = aerospike.AppendFrameHeader(s.out, aerospike.TypeInfo)
 	v := s.view() // one for all: clients keep the map under the generation beside it
+	if len(bytes.TrimSpace(body)) == 0 {
+		body = []byte(defaultQuestions)
+	}
 	for len(body) > 0 {
 		var line []byte
 		line, body, _ = bytes.Cut(body, []byte{'\n'})
@@ -177,8 +183,10 @@ func (v *view) names() []string {
 
 func namespaceFigures(_ *session, v *view, q *question) string {
 	for i := range v.tables {
-		if v.tables[i].Name == q.namespace() {
-			return fmt.Sprintf("ns_cluster_size=%d;effective_replication_factor=1;strong-consistency=true;nsup-period=1;stop_writes=false", len(v.peers)+1)
+		if t := &v.tables[i]; t.Name == q.namespace() {
+			// Tools divide the sum of the nodes' counts by the effective factor, and nodes count only what they lead.
+			return fmt.Sprintf("ns_cluster_size=%d;effective_replication_factor=1;replication-factor=%d;default-ttl=%d;"+
+				"strong-consistency=true;nsup-period=1;stop_writes=false", len(v.peers)+1, t.Copies, t.DefaultTTL)
 		}
 	}
 	return "type=unknown"

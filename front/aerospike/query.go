@@ -280,7 +280,7 @@ func (q *query) wants(stored []byte, rec *kv.Record) bool {
 	if q.filter == nil && len(q.ops) == 0 {
 		return true
 	}
-	out, err := row.Read(rec, &row.Request{Key: stored, Set: q.row.Set, Filter: q.filter, Ops: q.ops, NowMS: q.nowMS})
+	out, err := row.Read(rec, &row.Request{Key: stored, Set: q.row.Set, Filter: q.filter, Ops: q.ops, NowMS: max(q.nowMS, rec.WriteTimeMS)})
 	q.results = out.Results
 	return err == nil && out.Code == bins.OK && (len(q.ops) == 0 || len(out.Results) > 0)
 }

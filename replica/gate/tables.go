@@ -16,6 +16,8 @@ type Table struct {
 	Led  []key.Slots // by shards that this node leads, in order
 	// Copies is how many replicas its shards are to have.
 	Copies int
+	// DefaultTTL is the life of records that are written without one, in seconds; 0 = for ever.
+	DefaultTTL uint32
 }
 
 // Table finds the id of a table of a model by its name. It is false if this node has nothing
@@ -37,7 +39,7 @@ func (g *Gate) Tables(m setting.Model) []Table {
 			return
 		}
 		if byID[id] == nil {
-			byID[id] = &Table{ID: id, Name: t.Name, Copies: int(t.ReplicaCount)}
+			byID[id] = &Table{ID: id, Name: t.Name, Copies: int(t.ReplicaCount), DefaultTTL: t.Settings.DefaultTTL}
 		}
 		if r.Leading() {
 			byID[id].Led = append(byID[id].Led, r.Slots())
