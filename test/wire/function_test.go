@@ -49,8 +49,8 @@ func queryFields(id uint64) []byte {
 }
 
 const (
-	counters  = 600 // records that jobs write to
-	jobFailed = "ERROR:1:the job may have reached only some"
+	jobRecords = 600 // records that jobs write to
+	jobFailed  = "ERROR:1:the job may have reached only some"
 )
 
 var patientWrite = aerospike.Message{Info2: aerospike.Info2Write, Timeout: 10_000}
@@ -72,7 +72,7 @@ func TestFunctions(t *testing.T) {
 		await(c, conn, "udf-list", "filename=counter.lua,")
 	}
 	f.raceWithPlainWrites()
-	for i := range counters {
+	for i := range jobRecords {
 		f.until(aerospike.OK, func() uint8 { return f.conns[i%3].Add("test", "few", digest(i), 0) })
 	}
 	c.Eventually("a job is done", f.bumpAll)
@@ -151,7 +151,7 @@ func (f *functionTest) bumpAll() (err error) {
 		}
 	}
 	if err == nil {
-		require.Equal(f.t, before+counters, f.sum())
+		require.Equal(f.t, before+jobRecords, f.sum())
 	}
 	return err
 }
