@@ -213,7 +213,10 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 		Host: s.host, Guard: s.node.Guard, Endpoint: endpoint, Commands: commands, Saver: s.saver, Stores: s.node.Stores,
 	}).Register(mux)
 	s.forwards = s.node.Trust.Pool() // of its own, since many requests may wait for a leader
-	ordered := oxia.New(oxia.Options{Gate: s.gate, Pool: s.forwards, Clock: s.clock, Metas: s.cfg.Meta.Servers, Self: endpoint.RPCAddress})
+	ordered := oxia.New(oxia.Options{
+		Gate: s.gate, Pool: s.forwards, Clock: s.clock, Metas: s.cfg.Meta.Servers, Self: endpoint.RPCAddress,
+		MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Log: deps.Log.WithField("component", "oxia"),
+	})
 	ordered.Register(mux)
 	s.rpc = s.node.Port(mux, s.http(deps), s.aerospike(deps, endpoint), ordered)
 	go func() { s.served <- s.rpc.Serve(s.listener) }()

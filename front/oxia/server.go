@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sirupsen/logrus"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/encoding"
@@ -28,6 +29,8 @@ const (
 	olderName = "io.streamnative.oxia.proto.OxiaClient"
 	// readyName is asked for by whoever starts an Oxia server and waits for it.
 	readyName = "oxia-readiness"
+	// maxHeaders bounds the bytes of a call's headers, with room for a long token.
+	maxHeaders = 32 << 10
 	// pingInterval is the shortest at which a client may ping. They do each 10 s.
 	pingInterval = 5 * time.Second
 	// maxRequest is the largest request in bytes. What a table takes is less.
@@ -47,6 +50,9 @@ type Options struct {
 	Clock Clock    // that of the cluster
 	Metas []string // their addresses
 	Self  string   // address of this server, as clients are told
+	// MaxBytes bounds the memory of requests and answers.
+	MaxBytes int64
+	Log      *logrus.Entry
 }
 
 // Clock gives the time that log entries are stamped with.
@@ -59,18 +65,22 @@ type Server struct {
 	conns   *listen.Handed
 	begin   sync.Once
 	served  chan struct{}
+
+	memory *memory
+	log    *logrus.Entry
 }
 
 // New makes the front.
 func New(o Options) *Server {
 	s := &Server{conns: listen.NewHanded(), served: make(chan struct{}), service: newService(o)}
+	s.memory, s.log = newMemory(o.MaxBytes), o.Log
 	s.grpc = grpc.NewServer(
 		grpc.Creds(proven{insecure.NewCredentials()}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: pingInterval, PermitWithoutStream: true}),
 		grpc.MaxRecvMsgSize(maxRequest), grpc.MaxConcurrentStreams(maxStreams),
 		grpc.NumStreamWorkers(workers), grpc.StaticStreamWindowSize(window), grpc.StaticConnWindowSize(window),
 		grpc.ForceServerCodecV2(patientCodec{encoding.GetCodecV2(proto.Name)}),
-		grpc.ChainStreamInterceptor(s.service.identifyStream, refuseMalformedStream),
+		grpc.StreamInterceptor(s.service.identifyStream), grpc.MaxHeaderListSize(maxHeaders),
 	)
 	desc := wire.OxiaClient_ServiceDesc
 	desc.Methods, desc.Streams = nil, slices.Clone(desc.Streams)
@@ -79,11 +89,11 @@ func New(o Options) *Server {
 	}
 	older := desc
 	older.ServiceName = olderName
-	s.grpc.RegisterService(&desc, s.service)
-	s.grpc.RegisterService(&older, s.service)
+	s.grpc.RegisterService(metered(desc), s.service)
+	s.grpc.RegisterService(metered(older), s.service)
 	answers := health.NewServer() // that of the empty name is SERVING from the start
 	answers.SetServingStatus(readyName, grpc_health_v1.HealthCheckResponse_SERVING)
-	grpc_health_v1.RegisterHealthServer(s.grpc, answers)
+	s.grpc.RegisterService(metered(grpc_health_v1.Health_ServiceDesc), answers)
 	return s
 }
 
@@ -103,6 +113,7 @@ func (s *Server) Open(nc net.Conn, first []byte) listen.Session {
 		c.recognize()
 	}
 	c.peer = nc.RemoteAddr().String()
+	c.account, c.arrivals = s.memory.open(c.cutOff), arrivals{left: prefaceLen}
 	c.touch()
 	return c
 }
@@ -144,6 +155,18 @@ type conn struct {
 	received  int           // bytes, counted up to strangerBytes
 	known     chan struct{} // closed once somebody other than a stranger has used it
 	knownOnce sync.Once
+
+	account  *account
+	arrivals arrivals // used by Read only
+}
+
+// LocalAddr leads the calls of the connection to its account, see accountOf.
+func (c *conn) LocalAddr() net.Addr { return accountAddr{c.Conn.LocalAddr(), c.account} }
+
+func (c *conn) cutOff(held int64) {
+	log := c.front.log.WithFields(logrus.Fields{"remote": c.RemoteAddr().String(), "bytes_held": held})
+	c.front.memory.throttle.Log(log, logrus.WarnLevel, "cut", "closing connection: memory is short, and its peer sends too much at once or does not read its replies")
+	go c.Close() // TLS may wait for the peer
 }
 
 func (c *conn) touch() { c.last.Store(time.Now().UnixNano()) }
@@ -151,6 +174,7 @@ func (c *conn) touch() { c.last.Store(time.Now().UnixNano()) }
 func (c *conn) Read(b []byte) (int, error) {
 	n, err := c.Peeked.Read(b)
 	c.touch()
+	c.account.add(c.arrivals.count(b[:n]))
 	if err == nil {
 		err = c.count(n)
 	}
@@ -159,6 +183,7 @@ func (c *conn) Read(b []byte) (int, error) {
 
 func (c *conn) Close() error {
 	err := c.Conn.Close()
+	c.account.close()
 	c.once.Do(func() { close(c.closed) })
 	return err
 }

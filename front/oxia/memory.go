@@ -1,0 +1,186 @@
+package oxia
+
+import (
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/mem"
+
+	"github.com/arionkv/arion/internal/admission"
+	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// grpc bounds the memory of each call, but not that of all: a connection has thousands of
+// calls, each with half a request or an answer that nobody takes. So each connection has an
+// account of what has arrived, what is decoded, and what waits to be sent (metered.go).
+//
+// A connection that holds more than is left waits: its reads, and its streams of writes.
+// One that gives nothing back while others wait is cut off. What arrives cannot be made to
+// wait, so beyond twice the budget the connection that holds most is cut off at once.
+const (
+	// stallTime is well within the timeouts of the clients that wait.
+	stallTime = 3 * time.Second
+	// reclaimEvery is the least time between two searches for stalled connections.
+	reclaimEvery = 100 * time.Millisecond
+	// logInterval is the least time between two lines about connections that are cut off.
+	logInterval = 10 * time.Second
+)
+
+// memory is what the clients make this server hold.
+type memory struct {
+	limit int64
+	bytes *admission.Budget
+	// calls is apart, since many of them last for ever, and rightly.
+	calls *admission.Budget
+
+	throttle *obs.Throttle
+
+	mu        sync.Mutex // before that of an account
+	accounts  map[*account]struct{}
+	reclaimed time.Time
+}
+
+func newMemory(limit int64) *memory {
+	return &memory{
+		limit: limit, bytes: admission.NewBudget(limit), calls: admission.NewBudget(limit),
+		throttle: obs.NewThrottle(logInterval), accounts: map[*account]struct{}{},
+	}
+}
+
+// account is the part of one connection.
+type account struct {
+	of  *memory
+	cut func(held int64) // ends the connection; must not block
+
+	mu          sync.Mutex
+	held, calls int64     // bytes
+	moved       time.Time // when it last gave something back, or held little
+	closed      bool
+}
+
+func (m *memory) open(cut func(held int64)) *account {
+	a := &account{of: m, cut: cut}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.accounts[a] = struct{}{}
+	return a
+}
+
+// close gives back all bytes. It is idempotent.
+func (a *account) close() {
+	a.of.mu.Lock()
+	defer a.of.mu.Unlock()
+	a.of.closeLocked(a)
+}
+
+func (m *memory) closeLocked(a *account) (held int64) {
+	delete(m.accounts, a)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	held, a.held, a.closed = a.held, 0, true
+	m.bytes.Add(-held)
+	return held
+}
+
+// add counts bytes, or gives some back.
+func (a *account) add(n int) {
+	if n == 0 {
+		return
+	}
+	a.mu.Lock()
+	if !a.closed {
+		if a.held+int64(n) > admission.Modest && (n < 0 || a.held <= admission.Modest) {
+			a.moved = time.Now()
+		}
+		a.held += int64(n)
+		a.of.bytes.Add(int64(n))
+	}
+	a.mu.Unlock()
+	if n > 0 && a.of.overrun() {
+		a.of.shed()
+	}
+}
+
+func (a *account) balance() (held int64, moved time.Time, closed bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.held, a.moved, a.closed
+}
+
+// fits reports whether the connection may take n more bytes now.
+func (a *account) fits(n int) bool {
+	held, _, closed := a.balance()
+	if !closed && a.of.bytes.Fits(held, int64(n), true) {
+		return true
+	}
+	a.of.reclaim(time.Now())
+	return false
+}
+
+func (m *memory) overrun() bool { return m.bytes.Used() > 2*max(m.limit, 2*setting.LargestValue) }
+
+// shed cuts off the connections that hold most.
+func (m *memory) shed() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for m.overrun() && len(m.accounts) > 0 {
+		var largest *account
+		var most int64
+		for a := range m.accounts {
+			if held, _, _ := a.balance(); largest == nil || held > most {
+				largest, most = a, held
+			}
+		}
+		largest.cut(m.closeLocked(largest))
+	}
+}
+
+// reclaim cuts off stalled connections while memory is short.
+func (m *memory) reclaim(now time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if now.Sub(m.reclaimed) < reclaimEvery {
+		return
+	}
+	m.reclaimed = now
+	for a := range m.accounts {
+		if held, moved, _ := a.balance(); held > admission.Modest && now.Sub(moved) > stallTime && m.bytes.Tight() {
+			a.cut(m.closeLocked(a))
+		}
+	}
+}
+
+// callBytes is about what a call costs, with its goroutine.
+const callBytes = 12 << 10
+
+// beginCall reports whether there is room for one more call. If so, endCall must follow.
+func (a *account) beginCall() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.of.calls.TryAcquire(a.calls, callBytes, true) {
+		return false
+	}
+	a.calls += callBytes
+	return true
+}
+
+func (a *account) endCall() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.calls -= callBytes
+	a.of.calls.Add(-callBytes)
+}
+
+// Get implements mem.BufferPool, for answers.
+func (a *account) Get(length int) *[]byte {
+	b := mem.DefaultBufferPool().Get(length)
+	a.add(cap(*b))
+	return b
+}
+
+// Put implements mem.BufferPool: the answer is sent, or its call has ended.
+func (a *account) Put(b *[]byte) {
+	a.add(-cap(*b))
+	mem.DefaultBufferPool().Put(b)
+}

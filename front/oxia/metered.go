@@ -1,0 +1,254 @@
+package oxia
+
+import (
+	"context"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/mem"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+)
+
+const (
+	// Lengths of HTTP/2's greeting and frame header, and of what grpc puts before a message.
+	prefaceLen, frameHeaderLen, prefixLen = 24, 9, 5
+	// itemBytes is about the memory of a decoded put, get or index entry, which can be sent
+	// in two bytes.
+	itemBytes = 256
+	// maxItems of a request. Clients send a thousand operations at once.
+	maxItems = 100_000
+)
+
+var (
+	errMalformed = status.Error(codes.InvalidArgument, "the request does not decode; keys must be UTF-8")
+	errManyItems = status.Errorf(codes.InvalidArgument, "the request has more than %d operations and index entries: send fewer at once", maxItems)
+	errNoMemory  = status.Error(codes.Unavailable, "the server has no memory for more calls: end some, or raise its node.memory or rpc.max_in_flight_bytes")
+)
+
+// arrivals finds the bytes of requests in what a connection receives. They count until they
+// are decoded; those of a call that ends before, until the connection does.
+type arrivals struct {
+	header [frameHeaderLen]byte
+	filled int  // of header
+	left   int  // of the frame, or of the greeting
+	data   bool // the frame is of type DATA
+}
+
+func (r *arrivals) count(b []byte) (data int) {
+	for len(b) > 0 {
+		n := min(r.left, len(b))
+		if r.left, b = r.left-n, b[n:]; r.data {
+			data += n
+		}
+		n = copy(r.header[r.filled:], b)
+		if r.filled, b = r.filled+n, b[n:]; r.filled == frameHeaderLen {
+			h := r.header
+			r.filled, r.left, r.data = 0, int(h[0])<<16|int(h[1])<<8|int(h[2]), h[3] == 0
+		}
+	}
+	return data
+}
+
+// accountAddr is the local address of a connection, which grpc shows to its calls.
+type accountAddr struct {
+	net.Addr
+	account *account
+}
+
+func accountOf(ctx context.Context) *account {
+	p, _ := peer.FromContext(ctx)
+	return p.LocalAddr.(accountAddr).account
+}
+
+// parcel takes a message through the codec, which knows nothing of connections.
+type parcel struct {
+	message proto.Message
+	account *account
+	cost    int // of a request: what is to be given back once it is answered
+	// refusal of a request. grpc would call an error of the codec an internal one of the server.
+	refusal error
+}
+
+// patientCodec is for parcels. It fails on no request, see parcel.refusal.
+type patientCodec struct{ encoding.CodecV2 }
+
+func (c patientCodec) Marshal(v any) (mem.BufferSlice, error) {
+	p := v.(*parcel)
+	size, options := proto.Size(p.message), proto.MarshalOptions{UseCachedSize: true}
+	if mem.IsBelowBufferPoolingThreshold(size) { // grpc would not give it back
+		b, err := options.Marshal(p.message)
+		return mem.BufferSlice{mem.SliceBuffer(b)}, err
+	}
+	b := p.account.Get(size)
+	if _, err := options.MarshalAppend((*b)[:0], p.message); err != nil {
+		p.account.Put(b)
+		return nil, err
+	}
+	return mem.BufferSlice{mem.NewBuffer(b, p.account)}, nil
+}
+
+func (c patientCodec) Unmarshal(pieces mem.BufferSlice, v any) error {
+	whole := pieces.MaterializeToBuffer(mem.DefaultBufferPool())
+	defer whole.Free()
+	p := v.(*parcel)
+	p.refusal = p.decode(whole.ReadOnlyData())
+	return nil
+}
+
+func (p *parcel) decode(b []byte) error {
+	p.cost = prefixLen + len(b) // counted as they arrived
+	n := countItems(b, p.message.ProtoReflect().Descriptor())
+	if n > maxItems {
+		return errManyItems
+	}
+	p.cost += n * itemBytes
+	p.account.add(n * itemBytes)
+	if _, _, closed := p.account.balance(); closed {
+		return errNoMemory
+	}
+	if proto.Unmarshal(b, p.message) != nil {
+		return errMalformed
+	}
+	return nil
+}
+
+// countItems counts the messages within one, as far as it decodes. None of the protocol's
+// contains its own kind.
+func countItems(b []byte, of protoreflect.MessageDescriptor) (items int) {
+	for len(b) > 0 && items <= maxItems {
+		number, kind, n := protowire.ConsumeField(b)
+		if n < 0 {
+			break
+		}
+		if f := of.Fields().ByNumber(number); kind == protowire.BytesType && f != nil && f.Message() != nil {
+			_, _, tag := protowire.ConsumeTag(b)
+			inner, _ := protowire.ConsumeBytes(b[tag:])
+			items += 1 + countItems(inner, f.Message())
+		}
+		b = b[n:]
+	}
+	return items
+}
+
+// receive has grpc decode a request into m. The cost is to be given back, also after an error.
+func (a *account) receive(m any, decode func(any) error) (cost int, err error) {
+	p := parcel{message: m.(proto.Message), account: a}
+	if err := decode(&p); err != nil {
+		return p.cost, err
+	}
+	return p.cost, p.refusal
+}
+
+// metered is a service whose messages travel as parcels.
+func metered(desc grpc.ServiceDesc) *grpc.ServiceDesc {
+	desc.Methods, desc.Streams = slices.Clone(desc.Methods), slices.Clone(desc.Streams)
+	for i := range desc.Methods {
+		desc.Methods[i].Handler = meterMethod(desc.Methods[i].Handler)
+	}
+	for i := range desc.Streams {
+		desc.Streams[i].Handler = meterStream(desc.Streams[i])
+	}
+	return &desc
+}
+
+func meterMethod(handle grpc.MethodHandler) grpc.MethodHandler {
+	return func(srv any, ctx context.Context, decode func(any) error, i grpc.UnaryServerInterceptor) (any, error) {
+		a, cost := accountOf(ctx), 0
+		if !a.beginCall() {
+			return nil, errNoMemory
+		}
+		defer a.endCall()
+		answer, err := handle(srv, ctx, func(m any) (err error) {
+			cost, err = a.receive(m, decode)
+			return err
+		}, i)
+		if a.add(-cost); err != nil {
+			return nil, err
+		}
+		return &parcel{message: answer.(proto.Message), account: a}, nil
+	}
+}
+
+func meterStream(desc grpc.StreamDesc) grpc.StreamHandler {
+	return func(srv any, ss grpc.ServerStream) error {
+		s := &meteredStream{ServerStream: ss, account: accountOf(ss.Context()), paired: desc.ClientStreams}
+		if !s.account.beginCall() {
+			return errNoMemory
+		}
+		defer s.end()
+		return desc.Handler(srv, s)
+	}
+}
+
+// meteredStream counts requests until they are answered.
+type meteredStream struct {
+	grpc.ServerStream
+	account *account
+	paired  bool // each request has one answer; else there is one request
+
+	mu    sync.Mutex
+	costs []int // of unanswered requests, oldest first
+	ended bool  // RecvMsg may outlast the handler
+}
+
+func (s *meteredStream) RecvMsg(m any) error {
+	s.awaitRoom()
+	cost, err := s.account.receive(m, s.ServerStream.RecvMsg)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ended || err != nil {
+		s.account.add(-cost)
+	} else {
+		s.costs = append(s.costs, cost)
+	}
+	return err
+}
+
+// awaitRoom holds a call back before it makes more. That ends when memory is given back, or
+// when whoever sits on it is cut off.
+func (s *meteredStream) awaitRoom() {
+	for !s.account.fits(0) && s.Context().Err() == nil && !s.idleWriter() {
+		time.Sleep(reclaimEvery)
+	}
+}
+
+// idleWriter has nothing under way. It must go on, since what it has received counts.
+func (s *meteredStream) idleWriter() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.paired && len(s.costs) == 0
+}
+
+func (s *meteredStream) SendMsg(m any) error {
+	err := s.ServerStream.SendMsg(&parcel{message: m.(proto.Message), account: s.account})
+	if !s.paired {
+		s.awaitRoom()
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.costs) > 0 {
+		s.account.add(-s.costs[0])
+		s.costs = slices.Delete(s.costs, 0, 1)
+	}
+	return err
+}
+
+func (s *meteredStream) end() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, cost := range s.costs {
+		s.account.add(-cost)
+	}
+	s.costs, s.ended = nil, true
+	s.account.endCall()
+}
