@@ -23,6 +23,8 @@ const (
 	// maxWaiting streams of a server wait at the leader, which knows of a commit some 20 ms before
 	// its followers. Further ones read the replica here, and leave the connections to requests.
 	maxWaiting = 128
+	// eventWeight is about how much larger notifications are in memory than in storage.
+	eventWeight = 8
 )
 
 // follow calls look at once, and again whenever something was written, until it fails or
@@ -87,9 +89,11 @@ func (s *service) GetNotifications(q *wire.NotificationsRequest, stream grpc.Ser
 
 // changes gives those behind a position, for ever.
 func (r *reader) changes(after uint64, send func(*wire.NotificationBatch) error) error {
-	rows := kv.Range{Want: kv.Want{MaxRows: messageRecords}}
+	rows := kv.Range{Want: kv.Want{MaxRows: messageRecords, MaxBytes: pageBytes / eventWeight}}
 	rows.Span = kv.Span{Lower: key.AppendNumbered(nil, r.shard.slot(), key.RowChange, after+1), Upper: key.RowEnd(r.shard.slot(), key.RowChange)}
+	r.memory = newReservation(r.ctx, eventWeight)
 	return r.follow(func() error {
+		defer r.memory.release()
 		if r.wait = r.waiting.TryAcquire(1); r.wait {
 			defer r.waiting.Release(1)
 			r.stale = false

@@ -2,6 +2,7 @@ package oxia
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/mem"
@@ -15,7 +16,7 @@ import (
 // calls, each with half a request or an answer that nobody takes. So each connection has an
 // account of what has arrived, what is decoded, and what waits to be sent (metered.go).
 //
-// A connection that holds more than is left waits: its reads, and its streams of writes.
+// A connection that holds more than is left waits: its large reads (reserve.go) and its requests.
 // One that gives nothing back while others wait is cut off. What arrives cannot be made to
 // wait, so beyond twice the budget the connection that holds most is cut off at once.
 const (
@@ -31,6 +32,9 @@ const (
 type memory struct {
 	limit int64
 	bytes *admission.Budget
+	// answers is the part of bytes that is reserved or encoded. Reads wait for this part only:
+	// their requests are given back when they end.
+	answers *admission.Budget
 	// calls is apart, since many of them last for ever, and rightly.
 	calls *admission.Budget
 
@@ -43,7 +47,7 @@ type memory struct {
 
 func newMemory(limit int64) *memory {
 	return &memory{
-		limit: limit, bytes: admission.NewBudget(limit), calls: admission.NewBudget(limit),
+		limit: limit, bytes: admission.NewBudget(limit), answers: admission.NewBudget(limit), calls: admission.NewBudget(limit),
 		throttle: obs.NewThrottle(logInterval), accounts: map[*account]struct{}{},
 	}
 }
@@ -53,8 +57,11 @@ type account struct {
 	of  *memory
 	cut func(held int64) // ends the connection; must not block
 
+	decoded atomic.Int64 // the part of held that is requests under way
+
 	mu          sync.Mutex
 	held, calls int64     // bytes
+	answers     int64     // the part of held that is in memory.answers
 	moved       time.Time // when it last gave something back, or held little
 	closed      bool
 }
@@ -80,6 +87,8 @@ func (m *memory) closeLocked(a *account) (held int64) {
 	defer a.mu.Unlock()
 	held, a.held, a.closed = a.held, 0, true
 	m.bytes.Add(-held)
+	m.answers.Add(-a.answers)
+	a.answers = 0
 	return held
 }
 
@@ -100,6 +109,40 @@ func (a *account) add(n int) {
 	if n > 0 && a.of.overrun() {
 		a.of.shed()
 	}
+}
+
+// tryAnswer takes n bytes for an answer if they are free.
+func (a *account) tryAnswer(n int) bool {
+	a.mu.Lock()
+	ok := !a.closed && a.of.answers.TryAcquire(a.answers, int64(n), true)
+	if ok {
+		a.answers += int64(n)
+	}
+	a.mu.Unlock()
+	if ok {
+		a.add(n)
+	}
+	return ok
+}
+
+// addAnswer is add for the bytes of answers.
+func (a *account) addAnswer(n int) {
+	if n == 0 {
+		return
+	}
+	a.mu.Lock()
+	if !a.closed {
+		a.answers += int64(n)
+		a.of.answers.Add(int64(n))
+	}
+	a.mu.Unlock()
+	a.add(n)
+}
+
+// endRequest gives back the cost of a decoded request.
+func (a *account) endRequest(cost int) {
+	a.decoded.Add(-int64(cost))
+	a.add(-cost)
 }
 
 func (a *account) balance() (held int64, moved time.Time, closed bool) {
@@ -172,15 +215,18 @@ func (a *account) endCall() {
 	a.of.calls.Add(-callBytes)
 }
 
+// buffers has more sizes than the pool of grpc, which takes a megabyte for anything above 32 KB.
+var buffers = mem.NewTieredBufferPool(2<<10, 4<<10, 8<<10, 16<<10, 32<<10, 64<<10, 128<<10, 256<<10, 512<<10, 1<<20, 2<<20)
+
 // Get implements mem.BufferPool, for answers.
 func (a *account) Get(length int) *[]byte {
-	b := mem.DefaultBufferPool().Get(length)
-	a.add(cap(*b))
+	b := buffers.Get(length)
+	a.addAnswer(cap(*b))
 	return b
 }
 
 // Put implements mem.BufferPool: the answer is sent, or its call has ended.
 func (a *account) Put(b *[]byte) {
-	a.add(-cap(*b))
-	mem.DefaultBufferPool().Put(b)
+	a.addAnswer(-cap(*b))
+	buffers.Put(b)
 }

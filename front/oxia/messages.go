@@ -1,11 +1,18 @@
 package oxia
 
-import wire "github.com/arionkv/arion/idl/oxia"
+import (
+	"cmp"
+
+	wire "github.com/arionkv/arion/idl/oxia"
+)
 
 const (
 	// messageBytes is the most that a message of an answer has, unless it is a single item.
 	// Most clients take 4 MiB.
 	messageBytes = 1 << 20
+	// pageBytes of records are read and sent at once. A client that merges the scans of many
+	// shards leaves a few pages of each waiting here.
+	pageBytes = 128 << 10
 	// messageRecords is how many records are read at once.
 	messageRecords = 1000
 	// itemOverhead is more than the protocol adds to the texts and bytes of an item.
@@ -14,8 +21,9 @@ const (
 
 // messages cuts the items of an answer into messages that clients take.
 type messages[T any] struct {
-	size func(T) int
-	send func([]T) error // owns the slice
+	size  func(T) int
+	send  func([]T) error // owns the slice
+	limit int             // bytes of a message; 0 is messageBytes
 
 	items []T
 	bytes int
@@ -24,7 +32,7 @@ type messages[T any] struct {
 func (m *messages[T]) add(items ...T) error {
 	for _, item := range items {
 		size := m.size(item) + itemOverhead
-		if m.bytes+size > messageBytes {
+		if m.bytes+size > cmp.Or(m.limit, messageBytes) {
 			if err := m.flush(); err != nil {
 				return err
 			}

@@ -142,7 +142,9 @@ func countItems(b []byte, of protoreflect.MessageDescriptor) (items int) {
 // receive has grpc decode a request into m. The cost is to be given back, also after an error.
 func (a *account) receive(m any, decode func(any) error) (cost int, err error) {
 	p := parcel{message: m.(proto.Message), account: a}
-	if err := decode(&p); err != nil {
+	err = decode(&p)
+	a.decoded.Add(int64(p.cost))
+	if err != nil {
 		return p.cost, err
 	}
 	return p.cost, p.refusal
@@ -171,7 +173,7 @@ func meterMethod(handle grpc.MethodHandler) grpc.MethodHandler {
 			cost, err = a.receive(m, decode)
 			return err
 		}, i)
-		if a.add(-cost); err != nil {
+		if a.endRequest(cost); err != nil {
 			return nil, err
 		}
 		return &parcel{message: answer.(proto.Message), account: a}, nil
@@ -206,7 +208,7 @@ func (s *meteredStream) RecvMsg(m any) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ended || err != nil {
-		s.account.add(-cost)
+		s.account.endRequest(cost)
 	} else {
 		s.costs = append(s.costs, cost)
 	}
@@ -216,28 +218,24 @@ func (s *meteredStream) RecvMsg(m any) error {
 // awaitRoom holds a call back before it makes more. That ends when memory is given back, or
 // when whoever sits on it is cut off.
 func (s *meteredStream) awaitRoom() {
-	for !s.account.fits(0) && s.Context().Err() == nil && !s.idleWriter() {
+	for !s.account.fits(0) && s.Context().Err() == nil && s.account.busy() {
 		time.Sleep(reclaimEvery)
 	}
 }
 
-// idleWriter has nothing under way. It must go on, since what it has received counts.
-func (s *meteredStream) idleWriter() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.paired && len(s.costs) == 0
-}
+// busy reports that many requests are under way. A connection with few must go on: what it has
+// received counts, and is given back only by being answered.
+func (a *account) busy() bool { return a.decoded.Load() > a.of.limit/16 }
 
 func (s *meteredStream) SendMsg(m any) error {
 	err := s.ServerStream.SendMsg(&parcel{message: m.(proto.Message), account: s.account})
 	if !s.paired {
-		s.awaitRoom()
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.costs) > 0 {
-		s.account.add(-s.costs[0])
+		s.account.endRequest(s.costs[0])
 		s.costs = slices.Delete(s.costs, 0, 1)
 	}
 	return err
@@ -247,7 +245,7 @@ func (s *meteredStream) end() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, cost := range s.costs {
-		s.account.add(-cost)
+		s.account.endRequest(cost)
 	}
 	s.costs, s.ended = nil, true
 	s.account.endCall()

@@ -28,6 +28,32 @@ type reader struct {
 	// caughtUp, if set, is told by follow that it has seen all that was written before a time.
 	caughtUp func(time.Time)
 	singly   bool // no lookups, which need a right on the whole table
+	memory   *reservation
+}
+
+// allParts are the readers of a whole namespace. They share the memory of r.
+func (r *reader) allParts() (parts, error) {
+	p, err := r.parts(r.ctx, r.shard)
+	for _, part := range p {
+		part.memory = r.memory
+	}
+	return p, err
+}
+
+// read runs a request whose rows ask r.memory for admission. If one is refused it waits for the
+// memory. Then it reads again if nothing was taken, and else reports in c.more that rows are left.
+func (r *reader) read(c *shardRequest, tookAny func() bool) error {
+	for {
+		err := r.run(r.ctx, c)
+		refused := r.memory.refused()
+		if r.memory.await(r.ctx) != nil {
+			return kv.ErrBusy
+		}
+		if err != nil || !refused || tookAny() {
+			c.more = c.more || refused
+			return err
+		}
+	}
 }
 
 // shard checks the shard that a request names.
@@ -54,7 +80,9 @@ func (s *service) Read(q *wire.ReadRequest, stream grpc.ServerStreamingServer[wi
 	if err != nil {
 		return err
 	}
-	out := messages[*wire.GetResponse]{size: recordSize, send: func(gets []*wire.GetResponse) error {
+	r.memory = newReservation(r.ctx, 1)
+	defer r.memory.release()
+	out := messages[*wire.GetResponse]{limit: pageBytes, size: recordSize, send: func(gets []*wire.GetResponse) error {
 		return stream.Send(&wire.ReadResponse{Gets: gets})
 	}}
 	for left := q.Gets; len(left) > 0; {
@@ -81,7 +109,7 @@ func (r *reader) getSome(gets []*wire.GetRequest) ([]*wire.GetResponse, error) {
 		n++
 	}
 	if r.shard.whole() {
-		p, err := r.parts(r.ctx, r.shard)
+		p, err := r.allParts()
 		if err != nil {
 			return nil, err
 		}
@@ -109,9 +137,12 @@ func (r *reader) lookup(gets []*wire.GetRequest) (out []*wire.GetResponse, err e
 	defer r.free(c)
 	var broken error
 	out = make([]*wire.GetResponse, 0, len(gets))
-	c.lookup = kv.Lookup{Prefix: key.AppendRow(nil, r.shard.slot(), key.RowRecord), Keys: keys, Want: kv.Want{MaxBytes: messageBytes}}
+	c.lookup = kv.Lookup{Prefix: key.AppendRow(nil, r.shard.slot(), key.RowRecord), Keys: keys, Want: kv.Want{MaxBytes: pageBytes}}
 	c.restart = func() { out = out[:0] }
 	c.lookup.As = collect(func(k []byte, rec *kv.Record) {
+		if !r.memory.admit(len(rec.Value)) {
+			return
+		}
 		for len(out) < len(keys) && !bytes.Equal(keys[len(out)], k) {
 			out = append(out, notFound)
 		}
@@ -120,7 +151,7 @@ func (r *reader) lookup(gets []*wire.GetRequest) (out []*wire.GetResponse, err e
 			out, broken = append(out, found), cmp.Or(broken, err)
 		}
 	})
-	switch err := r.run(r.ctx, c); {
+	switch err := r.read(c, func() bool { return len(out) > 0 }); {
 	case errors.Is(err, kv.ErrForbidden):
 		r.singly = true
 		return nil, nil
@@ -205,9 +236,9 @@ func (r *reader) page(q *kv.Range, take func(k []byte, rec *kv.Record) error) (m
 	var taken error
 	var last []byte
 	c.query, c.query.KeyFrom = *q, key.RowPrefixLen
-	c.query.MaxBytes = messageBytes
+	c.query.MaxBytes = cmp.Or(q.MaxBytes, pageBytes)
 	c.query.As = collect(func(k []byte, rec *kv.Record) {
-		if taken == nil {
+		if taken == nil && r.memory.admit(len(k)+len(rec.Value)) {
 			last, taken = append(last[:0], k...), take(k, rec)
 		}
 	})
@@ -216,7 +247,7 @@ func (r *reader) page(q *kv.Range, take func(k []byte, rec *kv.Record) error) (m
 			taken = r.refusal(r.ctx, r.shard, kv.ErrBusy)
 		}
 	}
-	err = r.run(r.ctx, c)
+	err = r.read(c, func() bool { return last != nil })
 	r.waited = c.wait && c.forwarded
 	switch {
 	case taken != nil:
@@ -246,11 +277,11 @@ func (r *reader) record(k []byte, by *kv.IndexKey) (out *wire.GetResponse, err e
 	c.key = append(key.AppendRow(nil, r.shard.slot(), key.RowRecord), k...)
 	var broken error
 	c.found = func(rec *kv.Record) {
-		if by == nil || isIn(rec.Value, by) {
+		if (by == nil || isIn(rec.Value, by)) && r.memory.admit(len(rec.Value)) {
 			out, broken = response(k, rec)
 		}
 	}
-	switch err := r.run(r.ctx, c); {
+	switch err := r.read(c, func() bool { return false }); {
 	case err != nil:
 		return nil, r.refusal(r.ctx, r.shard, err)
 	case c.status != kv.OK && c.status != kv.NotFound:

@@ -73,6 +73,9 @@ type scan[T any] struct {
 }
 
 func (s scan[T]) run(r *reader) (err error) {
+	r.memory = newReservation(r.ctx, 1)
+	defer r.memory.release()
+	s.out.limit = pageBytes
 	if s.inclusive { // newer clients want to hear of it, also where there is nothing
 		if err := s.out.send(nil); err != nil {
 			return err
@@ -115,10 +118,11 @@ func (s scan[T]) direct(r *reader) (err error) {
 func (s scan[T]) merged(r *reader) (err error) {
 	p := parts{r}
 	if r.shard.whole() {
-		if p, err = r.parts(r.ctx, r.shard); err != nil {
+		if p, err = r.allParts(); err != nil {
 			return err
 		}
 	}
+	r.memory.weight = len(p) // a row of each shard is held
 	return p.merge(s.query, func(r *reader, row storedRow) error {
 		item, ok, err := s.item(r, row)
 		if !ok || err != nil {
@@ -169,7 +173,9 @@ func (p parts) merge(query func(*reader) kv.Range, take func(*reader, storedRow)
 	}
 	var all []*source
 	for _, r := range p {
-		all = append(all, &source{reader: r, q: query(r), more: true})
+		q := query(r)
+		q.MaxBytes = pageBytes / len(p)
+		all = append(all, &source{reader: r, q: q, more: true})
 	}
 	for {
 		var first *source

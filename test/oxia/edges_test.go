@@ -58,6 +58,7 @@ func TestAtFollower(t *testing.T) {
 	t.Parallel()
 	k := startAtFollower(t)
 	t.Run("large values", k.testLargeValues)
+	t.Run("many large batches", k.testManyLargeBatches)
 	t.Run("a put behind a long range delete", k.testLongRangeDelete)
 	t.Run("sequence updates without a shard", k.testSequenceUpdates)
 	t.Run("more subscribers than may wait at the leader", k.testManySubscribers)
