@@ -156,6 +156,8 @@ func showShards(cluster *fakekv.Cluster) {
 			return &base.String{V: shardsOfTemp(cluster)}
 		case "backup.list":
 			return &base.String{V: oneBackup}
+		case "backup.check":
+			return &base.String{V: "{}"}
 		}
 		return nil
 	}})
