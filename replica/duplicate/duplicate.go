@@ -286,6 +286,8 @@ func (s *sending) step(ctx context.Context) error {
 	if err := s.loadCursor(ctx); err != nil {
 		return err
 	}
+	// A time from a clock that was ahead would hide all lag until it has come.
+	s.cursor.UntilMS = min(s.cursor.UntilMS, uint64(s.runner.now().UnixMilli()))
 	to, err := s.runner.connect(ctx, &s.To)
 	if err != nil {
 		return err

@@ -86,6 +86,14 @@ func TestLag(t *testing.T) {
 	})
 }
 
+func TestLagAfterAClockWasAhead(t *testing.T) {
+	inWorld(t, toArion, func(t *testing.T, w *world) {
+		ahead := cursor{Table: w.number, Copying: true, UntilMS: nowMS() + 3_600_000}
+		w.cursor, w.fail = ahead.encode(), cut
+		require.EqualValues(t, 60_000, w.run(time.Minute).BehindMS)
+	})
+}
+
 func TestDrainedOnlyWhenAllIsSent(t *testing.T) {
 	inWorld(t, toArion, func(t *testing.T, w *world) {
 		require.False(t, w.run(time.Minute).Drained)
