@@ -404,3 +404,21 @@ func TestDeleteInTheFirstSecond(t *testing.T) {
 	require.Empty(t, a.records(now, false))
 	require.Empty(t, b.records(now, false))
 }
+
+// The sender must learn that a wipe was not taken over, or the two sides stay different.
+func TestForeignWipeBeyondTheLimit(t *testing.T) {
+	c := newClusters(t, 1, 1)
+	wipe := func(from, to int) kv.Status {
+		d := &kv.Duplicate{Table: 9, Slots: key.AllSlots}
+		for i := from; i < to; i++ {
+			rule := kv.WipeRule{What: kv.WipeName, Name: fmt.Appendf(nil, "%04d", i)}
+			change := feed.Change{Kind: feed.Wipe, Key: rule.AppendTo(nil), TimeMS: c.nowMS, Slots: key.AllSlots}
+			d.Page = change.AppendTo(d.Page, uint64(i+1))
+		}
+		return c.run(c.tables[0], command.KindWrites, nil, d).Status
+	}
+	const limit = 1000
+	require.Equal(t, kv.OK, wipe(0, limit))
+	require.Equal(t, kv.Invalid, wipe(limit, limit+1))
+	require.Equal(t, kv.OK, wipe(0, 1), "a repeat needs no room")
+}
