@@ -88,6 +88,8 @@ type Table struct {
 	Replicas   int    // wanted of each shard
 	Places     []Place
 	PlacesErr  error // why they are not known
+
+	PausedTo []string // meta servers of each cluster to which its duplication is paused
 }
 
 // Place is where a shard lives, or a partition as clients see it.

@@ -58,6 +58,7 @@ func Findings(before, now *Cluster) []Finding {
 		d.drains()
 		d.backups()
 		d.changes()
+		d.pausedDuplications()
 		d.disks()
 		d.files()
 		d.certs()
@@ -228,6 +229,15 @@ func (d *doctor) changes() {
 		if cut := n.Metrics.Sum("arion_replica_changes_cut_short"); cut > 0 {
 			d.find(Warning, "node "+n.Addr, "changes are deleted before their time: whoever follows and is behind has to copy anew", fmt.Sprintf("%.0f shards", cut),
 				"raise changes.max_bytes of the tables, or lower changes.keep")
+		}
+	}
+}
+
+// pausedDuplications have no sender that would report their lag.
+func (d *doctor) pausedDuplications() {
+	for _, t := range d.now.Tables {
+		for _, to := range t.PausedTo {
+			d.find(Warning, "table "+t.Name, "its duplication is paused: the other cluster falls behind", "to "+to, "dup resume "+t.Name+" --to "+to)
 		}
 	}
 }

@@ -36,9 +36,20 @@ func Look(ctx context.Context, a *admin.Admin, want Detail) (*ops.Cluster, error
 	c := &ops.Cluster{At: time.Now(), Nodes: nodes}
 	tables, err := a.ListTables(ctx, admin.StatusAvailable)
 	for _, t := range tables {
-		c.Tables = append(c.Tables, ops.Table{ID: t.ID, Name: t.Name, Model: cmp.Or(t.Envs[setting.ModelName], "records"), Partitions: t.Partitions, Replicas: t.Replicas})
+		c.Tables = append(c.Tables, tableOf(&t))
 	}
 	return c, err
+}
+
+func tableOf(t *admin.Table) ops.Table {
+	out := ops.Table{ID: t.ID, Name: t.Name, Model: cmp.Or(t.Envs[setting.ModelName], "records"), Partitions: t.Partitions, Replicas: t.Replicas}
+	all, _ := setting.ParseDuplications(t.Envs[setting.DuplicateTo]) // most tables have none
+	for _, d := range all {
+		if d.Paused {
+			out.PausedTo = append(out.PausedTo, strings.Join(d.Metas, ","))
+		}
+	}
+	return out
 }
 
 // FindShards adds where the shards of all tables are, as the meta servers say. Those of
