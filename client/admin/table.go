@@ -293,6 +293,20 @@ func (a *Admin) SetEnvs(ctx context.Context, table string, envs map[string]strin
 	return err
 }
 
+// ReplaceEnv sets an env unless somebody has changed it since it was old, which is empty for none.
+func (a *Admin) ReplaceEnv(ctx context.Context, table, key, old, value string) error {
+	arg := wire.NewConfigurationUpdateAppEnvRequest()
+	arg.AppName, arg.Op = table, wire.AppEnvOperation_APP_ENV_OP_SET
+	arg.Keys, arg.Were, arg.Values = []string{key}, []string{old}, []string{value}
+	_, err := a.updateEnvs(ctx, "set-envs", arg)
+	if err != nil { // a repeated request is refused if its first try took effect
+		if t, readErr := a.GetTable(ctx, table); readErr == nil && t.Envs[key] == value {
+			return nil
+		}
+	}
+	return err
+}
+
 // DelEnvs deletes envs of a table; the text says which there were.
 func (a *Admin) DelEnvs(ctx context.Context, table string, keys ...string) (string, error) {
 	arg := wire.NewConfigurationUpdateAppEnvRequest()

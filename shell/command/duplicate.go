@@ -9,6 +9,7 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/survey"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -56,12 +58,12 @@ func duplicateVerbs() []verb {
 }
 
 func dupToFlag(f *pflag.FlagSet) {
-	f.String("to", "", "meta servers of the other cluster, or the name of a profile of `ctx`")
+	f.String("to", "", "meta servers of the other cluster, or the name of a profile of ctx")
+	f.String("as", "", "name of the table there, if it differs")
 }
 
 func dupFlags(f *pflag.FlagSet) {
 	dupToFlag(f)
-	f.String("as", "", "name of the table there; without, the same")
 	f.String("certs", "", "directory in node.dir/certs of the servers that send, with a certificate for the other cluster")
 	f.Int("pegasus_id", 0, "the other cluster is Apache Pegasus, and its [duplication-group] gives this one that id")
 	f.Bool("no_copy", false, "with --pegasus_id: send only the changes from now on, since it has the records")
@@ -99,12 +101,13 @@ func duplicationsOf(t *admin.Table) ([]setting.Duplication, error) {
 	return setting.ParseDuplications(text)
 }
 
-func setDuplications(ctx context.Context, a *admin.Admin, table string, all []setting.Duplication) error {
-	if len(all) == 0 {
-		_, err := a.DelEnvs(ctx, table, setting.DuplicateTo)
-		return err
+// setDuplications fails if those of t have changed since it was read, as while a question was asked.
+func setDuplications(ctx context.Context, a *admin.Admin, t *admin.Table, all []setting.Duplication) error {
+	err := a.ReplaceEnv(ctx, t.Name, setting.DuplicateTo, t.Envs[setting.DuplicateTo], setting.DuplicationsText(all))
+	if err == nil && len(all) == 0 {
+		_, err = a.DelEnvs(ctx, t.Name, setting.DuplicateTo)
 	}
-	return a.SetEnvs(ctx, table, map[string]string{setting.DuplicateTo: setting.DuplicationsText(all)})
+	return err
 }
 
 func runAddDup(ctx context.Context, c *verbRun) error {
@@ -133,13 +136,13 @@ func runAddDup(ctx context.Context, c *verbRun) error {
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(all, func(o setting.Duplication) bool { return o.Table == d.Table && slices.Equal(o.Metas, d.Metas) }) {
+		if slices.ContainsFunc(all, func(o setting.Duplication) bool { return o.Table == d.Table && sameServers(o.Metas, d.Metas) }) {
 			return usagef("the table is sent there already; dup ls shows how far it is")
 		}
-		if err := c.makeThere(ctx, &d, cert, &here); err != nil {
+		if err := c.makeThere(ctx, a, &d, cert, &here); err != nil {
 			return err
 		}
-		if err := setDuplications(ctx, a, table, append(all, d)); err != nil {
+		if err := setDuplications(ctx, a, &here, append(all, d)); err != nil {
 			return err
 		}
 		if err := c.waitBegun(ctx, a, &d); err != nil {
@@ -154,6 +157,9 @@ func runAddDup(ctx context.Context, c *verbRun) error {
 func checkDuplication(d setting.Duplication, t *admin.Table) error {
 	if d.PegasusID < 0 || d.PegasusID > math.MaxInt8 || d.NoCopy && !d.ToPegasus() {
 		return usagef("--pegasus_id is from 1 to 127, and --no_copy needs it")
+	}
+	if d.Certs != "" && !filepath.IsLocal(d.Certs) {
+		return usagef("--certs is the name of a directory in node.dir/certs of the servers, not a path")
 	}
 	v, _ := setting.Parse(t.Envs) // only the model counts here
 	if err := d.Supports(v.Model); err != nil {
@@ -194,10 +200,10 @@ func (c *verbRun) openOther(ctx context.Context, d *setting.Duplication, cert st
 
 // makeThere makes the table in the other cluster, like the one here, unless there is one. On Pegasus
 // there must be one.
-func (c *verbRun) makeThere(ctx context.Context, d *setting.Duplication, cert string, like *admin.Table) error {
+func (c *verbRun) makeThere(ctx context.Context, here *admin.Admin, d *setting.Duplication, cert string, like *admin.Table) error {
 	conn, err := c.openOther(ctx, d, cert)
 	if err != nil {
-		return err
+		return &refusal{code: "UNREACHABLE", what: "the other cluster cannot be reached", cause: err.Error(), try: "check --to: is a meta server running there?", exit: ExitUnreachable}
 	}
 	defer conn.Close()
 	if d.ToPegasus() {
@@ -209,6 +215,8 @@ func (c *verbRun) makeThere(ctx context.Context, d *setting.Duplication, cert st
 	switch {
 	case err == nil && cmp.Or(there.Envs[setting.ModelName], "records") != cmp.Or(like.Envs[setting.ModelName], "records"):
 		return usagef("the table there is for clients of another protocol, see its " + setting.ModelName)
+	case err == nil && there.ID == like.ID && sameServers(metasOf(ctx, here), metasOf(ctx, a)):
+		return usagef("that is this very table; name another cluster with --to, or another table with --as")
 	case !errors.Is(err, client.ErrTableNotFound):
 		return err
 	}
@@ -222,6 +230,11 @@ func (c *verbRun) makeThere(ctx context.Context, d *setting.Duplication, cert st
 	}
 	_, err = a.CreateTable(ctx, d.Table, admin.CreateOptions{Partitions: like.Partitions, Replicas: min(like.Replicas, len(nodes)), Envs: envs})
 	return err
+}
+
+// metasOf are the meta servers as a cluster names them itself, none if it does not tell.
+func metasOf(ctx context.Context, a *admin.Admin) []string {
+	return survey.Cluster{Admin: a}.MetaServers(ctx)
 }
 
 // duplications asks the leaders of all shards.
@@ -239,6 +252,9 @@ func (c *verbRun) duplications(ctx context.Context, a *admin.Admin) (map[uint64]
 func runListDups(ctx context.Context, c *verbRun) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		tables, err := a.ListTables(ctx, admin.StatusAvailable)
+		if name := c.optional(0, ""); err == nil && name != "" {
+			_, err = a.GetTable(ctx, name) // a misspelt name is not a table without duplications
+		}
 		if err != nil {
 			return err
 		}
@@ -272,49 +288,52 @@ func runListDups(ctx context.Context, c *verbRun) error {
 	})
 }
 
-// onDuplication changes the duplication of a table that --to names, or the only one.
+// onDuplication changes the duplication of a table that --to and --as name, or the only one.
 func (c *verbRun) onDuplication(ctx context.Context, act string, change func(all []setting.Duplication, i int) []setting.Duplication) error {
 	table := c.text(0)
 	var all []setting.Duplication
+	var t admin.Table
 	at := 0
 	look := func(ctx context.Context, a *admin.Admin) (p plan, err error) {
-		all, at, err = c.findDuplication(ctx, a)
+		all, at, err = c.findDuplication(ctx, a, &t)
 		if err == nil {
 			p.act = fmt.Sprintf("%s changes of table %s to %s", act, quoted(table), strings.Join(all[at].Metas, ","))
 		}
 		return p, err
 	}
 	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
-		if err := setDuplications(ctx, a, table, change(all, at)); err != nil {
+		if err := setDuplications(ctx, a, &t, change(all, at)); err != nil {
 			return err
 		}
 		return c.ok()
 	})
 }
 
-func (c *verbRun) findDuplication(ctx context.Context, a *admin.Admin) (all []setting.Duplication, at int, err error) {
-	t, err := a.GetTable(ctx, c.text(0))
-	if err == nil {
-		all, err = duplicationsOf(&t)
+// findDuplication reads the table into t, and finds the one among its duplications that the flags name.
+func (c *verbRun) findDuplication(ctx context.Context, a *admin.Admin, t *admin.Table) (all []setting.Duplication, at int, err error) {
+	if *t, err = a.GetTable(ctx, c.text(0)); err == nil {
+		all, err = duplicationsOf(t)
+	}
+	var metas []string
+	if err == nil && c.flagText("to") != "" {
+		metas, _, err = c.otherCluster()
 	}
 	if err != nil {
 		return nil, 0, err
 	}
-	if c.flagText("to") == "" && len(all) == 1 {
-		return all, 0, nil
+	as := parse.Text(c.flagText("as"))
+	named := func(d setting.Duplication) bool {
+		return (metas == nil || slices.Equal(d.Metas, metas)) && (as == "" || d.Table == as)
 	}
-	if len(all) == 0 {
-		return nil, 0, &refusal{code: "NOT_FOUND", what: "table " + quoted(t.Name) + " is sent nowhere", try: "dup add begins it"}
+	switch at = slices.IndexFunc(all, named); {
+	case len(all) == 0:
+		err = &refusal{code: "NOT_FOUND", what: "table " + quoted(t.Name) + " is sent nowhere", try: "dup add begins it"}
+	case at < 0:
+		err = &refusal{code: "NOT_FOUND", what: "table " + quoted(t.Name) + " is not sent there", try: "dup ls shows where it is sent"}
+	case slices.ContainsFunc(all[at+1:], named):
+		err = usagef("the table is sent to several; say which with --to and --as, as dup ls shows them")
 	}
-	metas, _, err := c.otherCluster()
-	if err != nil {
-		return nil, 0, err
-	}
-	at = slices.IndexFunc(all, func(d setting.Duplication) bool { return slices.Equal(d.Metas, metas) })
-	if at < 0 {
-		return nil, 0, &refusal{code: "NOT_FOUND", what: "table " + quoted(t.Name) + " is not sent there", try: "dup ls shows where it is sent"}
-	}
-	return all, at, nil
+	return all, at, err
 }
 
 func runPauseDup(paused bool) func(ctx context.Context, c *verbRun) error {
@@ -341,8 +360,9 @@ const sureAfter = 3 * time.Second
 func runSwitchDup(ctx context.Context, c *verbRun) error {
 	table := c.text(0)
 	var d setting.Duplication
+	var t admin.Table
 	look := func(ctx context.Context, a *admin.Admin) (p plan, err error) {
-		all, at, err := c.findDuplication(ctx, a)
+		all, at, err := c.findDuplication(ctx, a, &t)
 		if err == nil {
 			d = all[at]
 			p = plan{act: fmt.Sprintf("deny writes to table %s, and let %s take over", quoted(table), strings.Join(d.Metas, ",")), object: table}
@@ -352,6 +372,9 @@ func runSwitchDup(ctx context.Context, c *verbRun) error {
 	return c.changeFor(ctx, jobWait, look, func(ctx context.Context, a *admin.Admin) error {
 		if d.Paused {
 			return usagef("it is paused; dup resume goes on")
+		}
+		if l, _ := setting.ParseBulkLoad(t.Envs[setting.BulkLoadName]); l.Running() { // denying writes does not stop it
+			return &refusal{code: "BUSY", what: "a bulk load is running, and would overwrite what clients write there", try: "bulk_load status shows how far it is", exit: ExitBusy}
 		}
 		there, err := c.reachOther(ctx, &d)
 		if err != nil {
@@ -452,7 +475,7 @@ func (c *verbRun) takeOver(ctx context.Context, here, there *admin.Admin, d *set
 	if err != nil || slices.ContainsFunc(all, func(o setting.Duplication) bool { return o.Table == c.text(0) && sameServers(o.Metas, metas) }) {
 		return err
 	}
-	return setDuplications(ctx, there, d.Table, append(all, setting.Duplication{ID: rand.Uint64() | 1, Metas: metas, Table: c.text(0), Certs: c.flagText("certs")}))
+	return setDuplications(ctx, there, &t, append(all, setting.Duplication{ID: rand.Uint64() | 1, Metas: metas, Table: c.text(0), Certs: c.flagText("certs")}))
 }
 
 func sameServers(a, b []string) bool {

@@ -148,6 +148,9 @@ var refusals = []struct {
 	{ops: "remote-command status query-disks detect-hotkey",
 		fits: silent, try: "does the server at TARGET run? node list and cluster metas show who is alive"},
 	{fits: silent, try: "check --meta: do the meta servers run? doctor tells which answer"},
+	{ops: "set-envs", fits: answered(code.VersionOutdated), try: "the same command again", exit: ExitBusy},
+	{ops: "control-bulk-load clear-bulk-load", fits: answered(code.InvalidState), try: "bulk_load status shows how far it is; bulk_load cancel TARGET --forced ends it"},
+	{ops: "control-bulk-load", fits: answered(code.InactiveState), try: "bulk_load status shows how the last one has ended"},
 	{ops: "set-envs", fits: answered(code.InvalidParameters), try: "envs list shows what each env takes"},
 	{ops: "list-tables get-table query-table list-nodes cluster-info create-table", // no meta server is without them
 		fits: answered(code.HandlerNotFound), try: notMeta},

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
 )
 
@@ -66,4 +67,28 @@ func TestSwitchUnderLoad(t *testing.T) {
 	}
 	b.set("new", "", "sent back", 0)
 	require.Len(t, equal(t, a, b), len(there)+1)
+}
+
+func TestMistakesOfAnOperator(t *testing.T) {
+	t.Parallel()
+	a := start(t, 1, 1)
+	says := func(words, want string) {
+		t.Helper()
+		out, _ := arion(t, "--meta "+a.MetaList()+" "+words) // the text tells
+		require.Contains(t, out, want)
+	}
+	to := " t --to " + a.MetaList()
+	says("dup add"+to, "this very table")
+	says("dup add"+to+" --as one --certs /etc/certs", "not a path")
+	says("dup ls misspelt", "TABLE_NOT_FOUND")
+
+	a.shell("dup add" + to + " --as one")
+	a.shell("dup add" + to + " --as two")
+	require.ErrorContains(t, a.admin.ReplaceEnv(t.Context(), table, setting.DuplicateTo, "", "[]"), "somebody else")
+	says("dup rm"+to, "sent to several")
+	a.shell("dup rm t --as two")
+	a.shell("dup pause t --as one")
+	says("doctor", "its duplication is paused")
+	a.shell("dup rm t")
+	says("dup rm t", "sent nowhere")
 }
