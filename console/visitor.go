@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"sync"
 	"time"
@@ -100,7 +101,7 @@ type door struct {
 	authority string // empty: everybody is let in
 
 	mu     sync.Mutex
-	inside map[string]*visitor // by cookie, or by the hash of a header
+	inside map[string]*visitor // by cookie, or by headerKey
 	closed bool
 
 	leaving sync.WaitGroup
@@ -122,16 +123,23 @@ func (d *door) who(r *http.Request) (*visitor, error) {
 	}
 	header := r.Header.Get("Authorization")
 	proof := command.Proof{Cert: d.authority}
-	if user, password, ok := r.BasicAuth(); ok {
+	if user, password, ok := r.BasicAuth(); ok && user != "" { // without one, the server's own address would be the proof
 		proof.User, proof.Password = user, password
 	} else if _, err := fmt.Sscanf(header, "Bearer %s", &proof.Token); err != nil {
 		return nil, errStranger
 	}
-	key := fmt.Sprintf("%x", sha256.Sum256([]byte(header)))
+	key := headerKey(header, r.RemoteAddr)
 	if v := d.find(key); v != nil && d.believes(r.Context(), key, v) {
 		return v, nil
 	}
 	return d.admit(r.Context(), key, proof)
+}
+
+// headerKey is what a program's login is kept under. A hit is neither delayed nor audited, so it must
+// be no way to guess passwords: it holds for one address, and no cookie can contain its semicolon.
+func headerKey(header, remote string) string {
+	host, _, _ := net.SplitHostPort(remote) // empty on a Unix socket
+	return fmt.Sprintf("%s;%x", host, sha256.Sum256([]byte(header)))
 }
 
 func (d *door) find(key string) *visitor {
@@ -236,8 +244,8 @@ func (d *door) login(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, struct{}{})
 }
 
-// maxLogin is the size of a login.
-const maxLogin = 4 << 10
+// maxLogin is the size of a login. An OIDC token with many groups has well over 4 KB.
+const maxLogin = 32 << 10
 
 func (d *door) logout(w http.ResponseWriter, r *http.Request) {
 	if c, err := r.Cookie(cookie); err == nil {

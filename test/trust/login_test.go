@@ -183,7 +183,7 @@ func TestConsole(t *testing.T) {
 	require.Contains(t, text, `"value":{"utf8":"1"}`)
 	_, text = ask(program, "run", `{"line":"count_data --resume /etc/hostname","table":"temp"}`, "Bearer "+token)
 	require.Contains(t, text, "out of reach")
-	for _, header := range []string{"Bearer arion_x", "Basic YWRhOndyb25n", "x"} {
+	for _, header := range []string{"Bearer arion_x", "Basic YWRhOndyb25n", auth.Basic("", "x"), "x"} {
 		status, _ = ask(program, "run", get, header)
 		require.Equal(t, http.StatusUnauthorized, status, header)
 	}
