@@ -26,6 +26,7 @@ func TestPartsAndQuotas(t *testing.T) {
 	w.apply(t, grant("ada", "writer", "temp", "eu:*"), grant("ada", "writer", "test", "carts"), grant("ada", "writer", "default", "/m/*"))
 	t.Run("hash keys", w.hashKeys)
 	t.Run("sets", w.sets)
+	t.Run("transactions and functions", w.transactionsAndFunctions)
 	t.Run("keys", w.keys)
 	t.Run("quotas", w.quotas)
 	t.Run("roles of Aerospike", w.aerospikeRoles)
@@ -97,6 +98,37 @@ func (w *world) sets(t *testing.T) {
 		require.Equal(t, "ok", c.Ask("truncate:namespace=test;set=carts"))
 	}
 	require.Len(t, root.Scan("test", ""), 2)
+}
+
+// Neither leads to a record of another set, by its name or by its digest.
+func (w *world) transactionsAndFunctions(t *testing.T) {
+	root := w.aerospike(t, w.Replicas()[0], cert.Root)
+	w.until("a record is written", func() bool { return root.Add("test", "cards", digest(1), 1) == aerospike.OK })
+	read := aerospike.Message{Info1: aerospike.Info1Read | aerospike.Info1GetAll}
+	read.AddTxn(aerospike.Txn{ID: 7})
+	remove := aerospike.Message{Info2: aerospike.Info2Write | aerospike.Info2Delete}
+	remove.AddTxn(aerospike.Txn{ID: 7, Deadline: 1 << 31})
+	function := aerospike.Message{Info2: aerospike.Info2Write}
+	function.AddField(aerospike.FieldModule, []byte("m"))
+	function.AddField(aerospike.FieldFunction, []byte("f"))
+	for _, server := range w.Replicas() {
+		c := w.aerospike(t, server, "ada")
+		send := func(m aerospike.Message, set string, digest []byte) uint8 {
+			m.AddField(aerospike.FieldNamespace, []byte("test"))
+			m.AddField(aerospike.FieldSet, []byte(set))
+			m.AddField(aerospike.FieldDigest, digest)
+			return c.Call(m, m.Fields, nil)[0].Result
+		}
+		for name, m := range map[string]aerospike.Message{"read": read, "remove": remove, "function": function} {
+			require.Equal(t, aerospike.RoleViolation, send(m, "cards", digest(1)), name)
+			require.Equal(t, aerospike.Parameter, send(m, "carts", digest(1)), name)
+			require.NotEqual(t, aerospike.Parameter, send(m, "carts", digest(9)), "%s is well formed", name)
+		}
+		for _, roll := range []byte{aerospike.Info4RollBack, aerospike.Info4RollForward} {
+			m := aerospike.Message{Info2: aerospike.Info2Write, Info4: roll}
+			require.Equal(t, aerospike.RoleViolation, send(m, aerospike.MonitorSet, aerospike.MonitorDigest(7)))
+		}
+	}
 }
 
 func (w *world) put(t *testing.T, k oxia.OxiaClientClient, keys ...string) codes.Code {
