@@ -116,7 +116,7 @@ func (c *Client) reach(ctx context.Context, metas []string) error {
 			defer c.wg.Done()
 			_, err := c.pool.Connect(ctx, addr)
 			if err != nil {
-				err = fmt.Errorf("meta %s: %w", addr, err)
+				err = fmt.Errorf("meta %s: %w", addr, c.cfg.explainRefusal(ctx, addr, err))
 			}
 			errs <- err
 		}()

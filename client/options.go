@@ -72,6 +72,7 @@ type config struct {
 	tls *tls.Config
 	// certificate is why that of WithCertificate cannot be used.
 	certificate error
+	certs       *cert.Store // of WithCertificate, else nil
 	// prove gives the header that a login takes; nil: the certificate is all.
 	prove func(context.Context) (string, error)
 	dial  func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -180,7 +181,7 @@ func WithCertificate(dir string) Option {
 			c.certificate = err
 			return
 		}
-		c.tls = store.Client()
+		c.tls, c.certs = store.Client(), store
 	}
 }
 

@@ -172,7 +172,7 @@ func (s *Store) Client() *tls.Config {
 			if err != nil {
 				return nil, err
 			}
-			if err := f.valid(s.dir); err != nil {
+			if err := f.valid(s.dir, time.Now(), "the clock here"); err != nil {
 				return nil, err
 			}
 			return &f.pair, nil
@@ -181,17 +181,26 @@ func (s *Store) Client() *tls.Config {
 }
 
 // valid refuses a certificate that the other side would refuse with fewer words.
-func (f *files) valid(dir string) error {
-	now, leaf := time.Now(), f.pair.Leaf
+func (f *files) valid(dir string, now time.Time, clock string) error {
+	leaf := f.pair.Leaf
 	switch {
 	case now.After(leaf.NotAfter):
-		return fmt.Errorf("the certificate in %s ended at %s, and the clock here says %s: renew it with `arion cert`",
-			dir, leaf.NotAfter.Format(time.RFC3339), now.UTC().Format(time.RFC3339))
+		return fmt.Errorf("the certificate in %s ended at %s, and %s says %s: renew it with `arion cert`",
+			dir, leaf.NotAfter.Format(time.RFC3339), clock, now.UTC().Format(time.RFC3339))
 	case now.Before(leaf.NotBefore):
-		return fmt.Errorf("the certificate in %s begins at %s, and the clock here says %s",
-			dir, leaf.NotBefore.Format(time.RFC3339), now.UTC().Format(time.RFC3339))
+		return fmt.Errorf("the certificate in %s begins at %s, and %s says %s",
+			dir, leaf.NotBefore.Format(time.RFC3339), clock, now.UTC().Format(time.RFC3339))
 	}
 	return nil
+}
+
+// ValidForServer says why a server whose clock shows now refuses the certificate's dates, or is nil.
+func (s *Store) ValidForServer(now time.Time) error {
+	f, err := s.current()
+	if err != nil {
+		return err
+	}
+	return f.valid(s.dir, now, "the server's clock")
 }
 
 // Believe connects to nodes with a certificate of the authority in a file, and shows none.
