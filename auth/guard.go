@@ -19,6 +19,8 @@ type Guard struct {
 	Peer   func(net.Conn) cert.Peer                         // who a certificate names
 	Verify func(p Provider, token string) (Identity, error) // nil: a provider's tokens prove nothing
 	Record func(Event)                                      // nil: there is no audit log
+	// AnonymousPort, unless it is 0, is the only local port on which callers without proof have rights.
+	AnonymousPort int
 
 	on    bool
 	rules func() *Rules
@@ -53,9 +55,10 @@ func (g *Guard) Rules() *Rules {
 
 // Caller is who asks. A connection has one for its life.
 type Caller struct {
-	name string // empty: nothing is proven, and the address decides
-	node bool
-	from netip.Addr
+	name   string // empty: nothing is proven, and the address decides
+	node   bool
+	from   netip.Addr
+	barred bool // has proven nothing, on a port that is not for such callers
 
 	token    string    // hash of the token that proved the name, if one did
 	provider *Provider // that vouches for name and groups, if one does
@@ -78,7 +81,15 @@ func (g *Guard) Connected(nc net.Conn) *Caller {
 	if g != nil {
 		p = g.Peer(nc)
 	}
-	return &Caller{name: p.Name, node: p.Node, from: addressOf(nc.RemoteAddr())}
+	return &Caller{name: p.Name, node: p.Node, from: addressOf(nc.RemoteAddr()), barred: p.Name == "" && g.needsProof(nc)}
+}
+
+func (g *Guard) needsProof(nc net.Conn) bool {
+	if g == nil || g.AnonymousPort == 0 {
+		return false
+	}
+	local, ok := nc.LocalAddr().(*net.TCPAddr)
+	return !ok || local.Port != g.AnonymousPort
 }
 
 func addressOf(a net.Addr) netip.Addr {

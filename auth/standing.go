@@ -37,7 +37,7 @@ func (g *Guard) standingOf(c *Caller) *standing {
 
 func (r *Rules) standingOf(c *Caller) *standing {
 	s := &standing{rules: r, name: cmp.Or(c.name, Anonymous)}
-	if r == nil {
+	if r == nil || c.barred {
 		return s
 	}
 	if c.name == "" {

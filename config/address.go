@@ -19,6 +19,16 @@ const (
 // RPCAddress is the address other nodes and clients are told to dial.
 func (c *Config) RPCAddress() string { return cmp.Or(c.RPC.Advertise, c.RPC.Listen) }
 
+// AnonymousListen is what this node binds for callers without proof. The port is 0 if they have none
+// of their own.
+func (c *Config) AnonymousListen() (host string, port int) {
+	host, port, err := splitAddress(c.RPC.Listen)
+	if err != nil || c.TLS.AnonymousPortOffset == 0 {
+		return "", 0
+	}
+	return host, port + c.TLS.AnonymousPortOffset
+}
+
 // RaftListen is the address this node's raft transport binds.
 func (c *Config) RaftListen() string {
 	return cmp.Or(c.Raft.Listen, shift(c.RPC.Listen, raftPortOffset))

@@ -65,6 +65,8 @@ type Gossip struct {
 type TLS struct {
 	Certs string `mapstructure:"certs"` // directory of the node's certificate, see auth/cert; empty = nothing is encrypted or asked
 	Mode  string `mapstructure:"mode"`  // accept, send, require or only
+
+	AnonymousPortOffset int `mapstructure:"anonymous_port_offset"` // from the rpc port to that for callers without proof; 0 = they share it
 }
 
 // The values of TLS.Mode are the steps by which a running cluster is secured. Each node may

@@ -114,6 +114,10 @@ func (c *Config) validateGossip(p *Problems) {
 
 func (c *Config) validateTLS(p *Problems) {
 	p.oneOf("tls.mode", c.TLS.Mode, TLSAccept, TLSSend, TLSRequire, TLSOnly)
+	if offset := c.TLS.AnonymousPortOffset; offset != 0 {
+		_, port := c.AnonymousListen()
+		p.check(port >= 1 && port <= 65535, "tls.anonymous_port_offset", "%d leads from rpc.listen to no port between 1 and 65535", offset)
+	}
 }
 
 func (c *Config) validateMeta(p *Problems) {

@@ -118,6 +118,9 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 	}
 	s.startLoop(deps)
 	s.serve(deps)
+	if err = s.node.ServeAnonymous(s.rpc); err != nil {
+		return nil, err
+	}
 	s.log.WithFields(logrus.Fields{"rpc": s.self.RPCAddress, "node_id": s.id.NodeID.String(), "replica": p.ReplicaID, "joined": p.Joined}).
 		Info("meta server started")
 	return s, nil

@@ -135,6 +135,9 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 		return nil, err
 	}
 	s.serve(deps, endpoint)
+	if err = s.node.ServeAnonymous(s.rpc); err != nil {
+		return nil, err
+	}
 	s.log.WithFields(logrus.Fields{"rpc": endpoint.RPCAddress, "node_id": id.NodeID.String(), "life": fmt.Sprintf("%016x", id.Life())}).
 		Info("replica server started")
 	return s, nil

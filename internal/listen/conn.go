@@ -38,7 +38,7 @@ func (c *conn) current() Session {
 func (c *conn) run() {
 	nc, first, why := c.greet()
 	if why == "" {
-		if f := c.srv.frontOf(first); f != nil {
+		if f := c.frontOf(first); f != nil {
 			c.handOver(f, nc, first)
 			return
 		}
@@ -58,8 +58,22 @@ func (c *conn) handOver(f Front, nc net.Conn, first []byte) {
 	s.Run()
 }
 
-func (s *Server) frontOf(first []byte) Front {
-	for _, f := range s.opts.Fronts {
+// OnPort reports whether a connection was made to this local TCP port.
+func OnPort(nc net.Conn, port int) bool {
+	local, ok := nc.LocalAddr().(*net.TCPAddr)
+	return ok && port != 0 && local.Port == port
+}
+
+func (c *conn) needsTLS() bool {
+	return c.srv.opts.RefusePlain && c.nc.LocalAddr().Network() != "unix" && !OnPort(c.nc, c.srv.opts.PlainPort)
+}
+
+func (c *conn) frontOf(first []byte) Front {
+	fronts := c.srv.opts.Fronts
+	if OnPort(c.nc, c.srv.opts.PlainPort) {
+		fronts = fronts[:1]
+	}
+	for _, f := range fronts {
 		if f.Match(first) {
 			return f
 		}
@@ -70,7 +84,7 @@ func (s *Server) frontOf(first []byte) Front {
 // greet reads the first bytes of the protocol, inside of TLS if there is any.
 func (c *conn) greet() (net.Conn, []byte, Reason) {
 	first, why := firstBytes(c.nc)
-	if why == "" && c.srv.opts.RefusePlain && !IsTLS(first) && c.nc.LocalAddr().Network() != "unix" {
+	if why == "" && !IsTLS(first) && c.needsTLS() {
 		return nil, nil, plain
 	}
 	if why != "" || !IsTLS(first) {

@@ -73,6 +73,7 @@ type Options struct {
 	Fronts      []Front               // the first that matches serves
 	TLS         *tls.Config           // nil: no connection may begin with TLS
 	RefusePlain bool                  // TCP connections must begin with TLS
+	PlainPort   int                   // a local port that is exempt from that, and has the first front only; 0: none
 	MaxConns    int                   // required; a quarter of the descriptors is kept for files whatever it is
 	Nodes       *admission.Nodes      // some connections are kept for them; may be nil
 	Log         *logrus.Entry         // nil discards

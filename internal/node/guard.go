@@ -17,6 +17,7 @@ const strangersInterval = time.Second
 // OpenGuard sets Guard, with its audit log and metrics. See auth.NewGuard for rules.
 func (n *Node) OpenGuard(rules func() *auth.Rules) {
 	n.Guard = auth.NewGuard(n.Trust.Required(), rules)
+	_, n.Guard.AnonymousPort = n.Config.AnonymousListen()
 	if n.Trust.Certs != nil {
 		n.Guard.Peer = n.Trust.Certs.PeerOf
 	}

@@ -139,9 +139,11 @@ func (n *Node) Pool() *rpc.Pool {
 // Port makes what serves the server's port.
 func (n *Node) Port(mux *rpc.Mux, pages http.Handler, fronts ...listen.Front) *listen.Server {
 	r := &n.Config.RPC
+	_, anonymous := n.Config.AnonymousListen()
 	return rpc.NewPort(rpc.Options{
 		Mux: mux, TLS: n.Trust.Listener(), Guard: n.Guard, HTTP: n.guarded(pages), Fronts: fronts, Log: n.log("rpc"), Registerer: n.Registerer(), Nodes: &n.Peers,
 		RefusePlain:   n.Trust.Mode == config.TLSOnly,
+		AnonymousPort: anonymous, AnonymousOffset: n.Config.TLS.AnonymousPortOffset,
 		ThftHostPorts: r.ThftHostPorts, MaxConns: r.MaxConns,
 		MaxInFlightPerConn: r.MaxInFlight, MaxInFlightBytes: int64(r.MaxInFlightBytes),
 	})

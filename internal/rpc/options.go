@@ -83,6 +83,10 @@ type Options struct {
 	// those that show that they know them, see Request.KnowsHostPorts.
 	ThftHostPorts bool
 
+	// AnonymousPort is the local port for callers without proof, 0 if there is none. On every server
+	// it is the rpc port plus AnonymousOffset.
+	AnonymousPort, AnonymousOffset int
+
 	TLS         *tls.Config      // nil: no connection may begin with TLS
 	RefusePlain bool             // see listen.Options
 	Guard       *auth.Guard      // nil: everybody may do everything

@@ -6,6 +6,7 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/listen"
 )
 
 // Request is one call as a handler sees it. It is ended by exactly one of Reply,
@@ -77,6 +78,14 @@ func (r *Request) HostPorts() bool {
 // KnowsHostPorts makes HostPorts true for all that follows on this connection: the
 // request shows that its sender is young enough to read the fields.
 func (r *Request) KnowsHostPorts() { r.conn.hostPorts.Store(true) }
+
+// PortOffset is what to add to the rpc ports of the servers that this peer is sent to.
+func (r *Request) PortOffset() int {
+	if o := &r.conn.srv.opts; o.AnonymousPort != 0 && listen.OnPort(r.conn.nc, o.AnonymousPort) {
+		return o.AnonymousOffset
+	}
+	return 0
+}
 
 // FirstOf is true for the first request of the connection that it is called for with a
 // topic. The connection remembers all of them, so there must not be many.

@@ -61,7 +61,8 @@ func (s *Server) listen() *listen.Server {
 		fronts = append(fronts, listen.NewHTTP(o.HTTP))
 	}
 	return listen.New(listen.Options{
-		Fronts: fronts, TLS: o.TLS, RefusePlain: o.RefusePlain, MaxConns: o.MaxConns, Nodes: o.Nodes, Log: o.Log, Registerer: o.Registerer,
+		Fronts: fronts, TLS: o.TLS, RefusePlain: o.RefusePlain, PlainPort: o.AnonymousPort,
+		MaxConns: o.MaxConns, Nodes: o.Nodes, Log: o.Log, Registerer: o.Registerer,
 	})
 }
 

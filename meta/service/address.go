@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -109,4 +110,37 @@ func stripHostPorts(m frame.Message) {
 
 func stripPartition(p *admin.PartitionConfiguration) {
 	p.HpPrimary, p.HpSecondaries, p.HpLastDrops = nil, nil, nil
+}
+
+// shiftRoutes adds an offset to the ports in routes. It replaces addresses and their lists, since the
+// partitions of a shard share them.
+func shiftRoutes(m frame.Message, offset int) {
+	routes, ok := m.(*admin.QueryCfgResponse)
+	if !ok || offset == 0 {
+		return
+	}
+	packed := func(a *base.RPCAddress) *base.RPCAddress {
+		if a.IsZero() {
+			return a
+		}
+		return new(base.RPCAddressOf(netip.AddrPortFrom(a.AddrPort().Addr(), a.AddrPort().Port()+uint16(offset))))
+	}
+	named := func(h *base.HostPort) *base.HostPort {
+		if h == nil || h.Port == 0 {
+			return h
+		}
+		return &base.HostPort{Host: h.Host, Port: h.Port + uint16(offset), Kind: h.Kind}
+	}
+	for _, p := range routes.Partitions {
+		p.Primary, p.Secondaries = packed(p.Primary), replaced(p.Secondaries, packed)
+		p.HpPrimary, p.HpSecondaries = named(p.HpPrimary), replaced(p.HpSecondaries, named)
+	}
+}
+
+func replaced[T any](list []T, by func(T) T) []T {
+	list = slices.Clone(list)
+	for i := range list {
+		list[i] = by(list[i])
+	}
+	return list
 }

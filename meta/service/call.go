@@ -71,6 +71,7 @@ func accept[Q, R any, PQ request[Q], PR response[R]](s *Service, c method[Q, R],
 		if mayForward {
 			s.audit(req, c.name, q, PR(r).GetErr().Code())
 			s.hideTables(req.Who(), PR(r))
+			shiftRoutes(PR(r), req.PortOffset())
 		}
 		if mayForward && !req.HostPorts() {
 			stripHostPorts(PR(r))
