@@ -69,6 +69,7 @@ func Findings(before, now *Cluster) []Finding {
 		d.logSyncs()
 		d.slowNodes("read")
 		d.slowNodes("write")
+		d.lateNodes()
 		d.versions()
 		d.upgrade()
 	}

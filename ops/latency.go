@@ -86,6 +86,47 @@ func (d *doctor) slowNodes(kind string) {
 	}
 }
 
+// lateFloor is the shortest answer to a status call that counts as late.
+const lateFloor = 100 * time.Millisecond
+
+// lateNodes finds what a node's own timers miss: on a stalled machine or a slow link, requests wait before it reads them.
+// It must stand out in both looks, so that one pause is no finding.
+func (d *doctor) lateNodes() {
+	if d.before == d.now {
+		return
+	}
+	before, _ := late(d.before.Nodes)
+	now, usual := late(d.now.Nodes)
+	for _, n := range d.now.Nodes {
+		if before[n.Addr] > 0 && now[n.Addr] > 0 {
+			d.find(Warning, "node "+n.Addr, "it answers slowly",
+				fmt.Sprintf("two status calls took %d and %d ms, to other nodes %s", before[n.Addr].Milliseconds(), n.Latency.Milliseconds(), usual.Round(10*time.Microsecond)),
+				"look at its processors, swap and network; to spare clients: node drain "+n.Addr+" --leaders")
+		}
+	}
+}
+
+// late gives the latencies that stand out, by address, and the median of all nodes that answered.
+func late(nodes []*Node) (found map[string]time.Duration, usual time.Duration) {
+	var all []time.Duration
+	for _, n := range nodes {
+		if n.Alive && n.Err == nil {
+			all = append(all, n.Latency)
+		}
+	}
+	if len(all) == 0 {
+		return nil, 0
+	}
+	slices.Sort(all)
+	found, usual = map[string]time.Duration{}, all[(len(all)-1)/2]
+	for _, n := range nodes {
+		if n.Err == nil && n.Latency >= max(lateFloor, slowFactor*usual) {
+			found[n.Addr] = n.Latency
+		}
+	}
+	return found, usual
+}
+
 // upTo describes a bucket by its bound.
 func upTo(seconds float64) string {
 	if math.IsInf(seconds, 1) {

@@ -49,3 +49,24 @@ func TestSlowNode(t *testing.T) {
 	require.Empty(t, found(0, 0, 0), "no node stands out")
 	require.Equal(t, []Finding{{Warning, "node 2", "its writes are slow", "the median takes up to 128ms, on other nodes up to 2ms", "slow_log"}}, found(100, 90, 10))
 }
+
+func TestLateNode(t *testing.T) {
+	look := func(milliseconds ...time.Duration) *Cluster {
+		c := &Cluster{}
+		for i, ms := range milliseconds {
+			c.Nodes = append(c.Nodes, &Node{Server: Server{Addr: fmt.Sprint(i)}, Alive: true, Latency: ms * time.Millisecond})
+		}
+		return c
+	}
+	found := func(before, now *Cluster) []Finding {
+		d := doctor{before: before, now: now}
+		d.lateNodes()
+		return d.found
+	}
+	require.Empty(t, found(look(), look(1, 2, 300)), "a first look")
+	require.Empty(t, found(look(300, 2, 1), look(1, 2, 300)), "single pauses")
+	require.Empty(t, found(look(200, 200, 300), look(200, 200, 300)), "all are far away")
+	all := found(look(1, 2, 150), look(1, 2, 300))
+	require.Len(t, all, 1)
+	require.Equal(t, []string{"node 2", "two status calls took 150 and 300 ms, to other nodes 2ms"}, []string{all[0].Subject, all[0].Evidence})
+}
