@@ -27,6 +27,7 @@ func newReplica() *cobra.Command {
 			return server.OpenReplicaAlsoOn(ctx, cfg, log, port)
 		})
 	cmd.Flags().Uint16Var(&port, "also-port", 0, "a second port to serve clients on, such as Oxia's 6648")
+	cmd.AddCommand(newReplicaDrain())
 	return cmd
 }
 

@@ -76,8 +76,7 @@ spec:
     metadata: {labels: {app: arion-replica}}
     spec:
       enableServiceLinks: false
-      # On SIGTERM a server drains its leaders before it ends, so no preStop hook is needed.
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: 100 # up to 40 for the drain, the rest for the stop
       securityContext: {runAsNonRoot: true, runAsUser: 65532, fsGroup: 65532}
       affinity:
         podAntiAffinity:
@@ -88,6 +87,8 @@ spec:
         - name: arion
           image: arion:0.1.0
           args: [replica]
+          # Leaders move away while the server still serves. Should that fail, SIGTERM hands them over.
+          lifecycle: {preStop: {exec: {command: [/usr/bin/arion, replica, drain]}}}
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: ARION_NODE_DIR, value: /data}

@@ -1,0 +1,69 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/internal/node"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/survey"
+)
+
+const (
+	drainTimeout     = 30 * time.Second
+	drainCallTimeout = 10 * time.Second
+	drainPoll        = 200 * time.Millisecond
+)
+
+// Drain moves the leaders off the running replica server with these settings, ahead of its stop,
+// and returns the last status of the drain.
+//
+// It leaves the node's mark in the catalog as it found it. Nobody resumes a restarted pod, so
+// marks left by a rolling update would leave leaders nowhere to go; and a drain that an operator
+// has begun must outlast the restart.
+func Drain(ctx context.Context, cfg *config.Config) (status string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
+	defer cancel()
+	trust, err := node.OpenTrust(cfg.TLS)
+	if err != nil {
+		return "", err
+	}
+	conn, err := client.Open(ctx, cfg.Meta.Servers, client.WithTLS(trust.Dialer()))
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	cluster, addr := survey.Cluster{Admin: admin.New(conn), Metas: cfg.Meta.Servers, Timeout: drainCallTimeout}, cfg.RPCAddress()
+	if status, err = cluster.MetaCommand(ctx, "node.drain-status", addr); err != nil || len(ops.Drains(status)) > 0 {
+		return status, err
+	}
+	defer func() { // also after a failure: the mark may have been set all the same
+		if _, failed := cluster.MetaCommand(context.WithoutCancel(ctx), "node.resume", addr); failed != nil {
+			err = errors.Join(err, fmt.Errorf("the node may get no leaders until `arion node resume %s`: %w", addr, failed))
+		}
+	}()
+	if _, err := cluster.MetaCommand(ctx, "node.drain", addr, "leaders"); err != nil {
+		return "", err
+	}
+	return awaitDrain(ctx, cluster, addr)
+}
+
+// awaitDrain waits until every leader that can move has moved.
+func awaitDrain(ctx context.Context, cluster survey.Cluster, addr string) (string, error) {
+	for {
+		status, err := cluster.MetaCommand(ctx, "node.drain-status", addr)
+		if jobs := ops.Drains(status); err != nil || len(jobs) == 0 || jobs[0].State != "moving" {
+			return status, err
+		}
+		select {
+		case <-ctx.Done():
+			return "", fmt.Errorf("leaders are left (%s): %w", status, ctx.Err())
+		case <-time.After(drainPoll):
+		}
+	}
+}
