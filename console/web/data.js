@@ -60,7 +60,7 @@ function Records({table, model, cluster}) {
       </div>
       <div class="side">
         ${chosen && html`<${Record} key=${chosen} table=${table} model=${model} chosen=${chosen} refusal=${cluster.may_change} written=${written} />`}
-        ${done && html`<${Code} action=${done} table=${table} metas=${cluster.metas.map(m => m.address)} />`}
+        ${done && html`<${Code} action=${done} table=${table} model=${model} cluster=${cluster} />`}
         ${!chosen && !done && found.rows.length > 0 && html`<p class="hint">Choose a record to see and edit it.</p>`}
       </div></div>`}`;
 }
@@ -147,14 +147,12 @@ function read(text, form) {
 }
 
 // Code is how a program does what the page has just done.
-function Code({action, table, metas}) {
-  const [language, setLanguage] = useState('Shell');
-  const name = JSON.stringify(table), list = metas.map(m => `"${m}"`).join(', ');
-  const opening = {
-    Shell: `use ${name}`,
-    Go: `c, err := client.Open(ctx, []string{${list}})\ntable := c.Table(${name})`,
-    Python: `client = Pegasus([${list}], ${name})\nyield client.init()`,
-  };
+function Code({action, table, model, cluster}) {
+  const [wanted, setLanguage] = useState('Shell');
+  const language = wanted in action ? wanted : 'Shell';
+  const name = JSON.stringify(table), metas = cluster.metas.map(m => `"${m.address}"`).join(', ');
+  const node = cluster.nodes.find(n => n.state === 'alive')?.address ?? 'HOST:PORT';
+  const opening = {Shell: `use ${name}`, ...model.open(name, metas, node)};
   return html`<section class="card code">
     <div class="heading"><h2>The same in code</h2><${Tabs} label="Language" names=${Object.keys(action)} chosen=${language} choose=${setLanguage} /></div>
     <pre tabindex="0">${opening[language] + '\n' + action[language]}</pre></section>`;

@@ -3,6 +3,8 @@
 // A key is a list of byte arrays, one for each of a model's keys. get, put and del give what
 // to do in each language; the page itself runs the one of the shell. old is the record as it
 // was read, null for a new one: every write is on the condition that it is still that.
+// open gives the code that comes before these, from the quoted table, the quoted meta servers and one node.
+import * as aerospike from './aerospike.js';
 import {bytesOf, parseExactly, quote, rawOf, readable, textOf} from './format.js';
 
 const word = text => quote(bytesOf(text));
@@ -11,6 +13,8 @@ const go = raw => `[]byte(${quote(raw)})`;
 const python = raw => 'b' + quote(raw);
 const each = (key, form, comma = ', ') => key.map(form).join(comma);
 const versionOf = old => JSON.stringify(old ? old.version : 0);
+const string = raw => JSON.stringify(textOf(raw));
+const openInGo = (table, metas) => `c, err := client.Open(ctx, []string{${metas}})\ntable := c.Table(${table})`;
 
 const records = {
   keys: ['Hash key', 'Sort key'],
@@ -19,6 +23,7 @@ const records = {
   scan: ([is, contains, prefix, value]) =>
     'scan' + (is ? ' ' + word(is) : flag('--hash_contains', contains)) + flag('--prefix', prefix) + flag('--value_contains', value),
   record: r => ({...r, key: [r.hash_key, r.sort_key].map(rawOf), name: [r.hash_key, r.sort_key].map(readable)}),
+  open: (table, metas) => ({Go: openInGo(table, metas), Python: `client = Pegasus([${metas}], ${table})\nyield client.init()`}),
   get: key => ({
     Shell: `get ${each(key, quote, ' ')} --detailed`,
     Go: `record, err := table.GetRecord(ctx, ${each(key, go)})`,
@@ -46,14 +51,21 @@ const ordered = {
   caution: 'Like any write that names none, it takes the record out of its indexes and its session.',
   scan: ([from, to, index]) => `scan ${word(from)} ${word(to)}` + flag('--index', index),
   record: r => ({...r, key: [bytesOf(r.key)], name: [r.key]}),
-  get: ([key]) => ({Shell: `get ${quote(key)}`, Go: `record, err := table.Ordered().Get(ctx, ${quote(key)})`}),
+  open: (table, metas, node) => ({Go: openInGo(table, metas), Python: `client = oxia.Client("${node}", namespace=${table})`}),
+  get: ([key]) => ({
+    Shell: `get ${quote(key)}`,
+    Go: `record, err := table.Ordered().Get(ctx, ${quote(key)})`,
+    Python: `_, value, version = client.get(${string(key)})`,
+  }),
   put: ([key], old, value) => ({
     Shell: `set ${quote(key)} ${quote(value)} ${old ? '--if_version ' + versionOf(old) : '--new'}`,
     Go: `version, err := table.Ordered().Put(ctx, ${quote(key)}, ${go(value)}, client.${old ? `IfVersion(${versionOf(old)})` : 'IfNew'})`,
+    Python: `client.put(${string(key)}, ${python(value)}, expected_version_id=${old ? versionOf(old) : 'oxia.EXPECTED_RECORD_DOES_NOT_EXIST'})`,
   }),
   del: ([key], old) => ({
     Shell: `del ${quote(key)} --if_version ${versionOf(old)}`,
     Go: `err = table.Ordered().Delete(ctx, ${quote(key)}, client.IfVersion(${versionOf(old)}))`,
+    Python: `client.delete(${string(key)}, expected_version_id=${versionOf(old)})`,
   }),
 };
 
@@ -67,21 +79,28 @@ const bins = {
     key: [r.set, 'digest:' + r.digest].map(bytesOf), name: [r.set, r.key === null ? r.digest : JSON.stringify(r.key)],
     value: {utf8: JSON.stringify(r.bins)}, version: r.generation, expires: r.expires,
   }),
-  get: key => ({Shell: `bins get ${each(key, quote, ' ')}`}),
-  put: (key, old, value, ttl) => ({
-    Shell: `bins operate ${each(key, quote, ' ')} ${operations(old ? old.value.utf8 : '{}', textOf(value))} --ttl ${ttl || 'never'} --if_generation ${versionOf(old)}`,
-  }),
-  del: (key, old) => ({Shell: `bins del ${each(key, quote, ' ')} --if_generation ${versionOf(old)}`}),
+  open: (table, _, node) => aerospike.open(table, node),
+  get: key => ({Shell: `bins get ${each(key, quote, ' ')}`, ...aerospike.get(key)}),
+  put(key, old, value, ttl) {
+    const edits = editedBins(old ? old.value.utf8 : '{}', textOf(value));
+    return {
+      Shell: `bins operate ${each(key, quote, ' ')} ${each(edits, operation, ' ') || 'touch'} --ttl ${ttl || 'never'} --if_generation ${versionOf(old)}`,
+      ...aerospike.put(key, versionOf(old), edits, ttl),
+    };
+  },
+  del: (key, old) => ({Shell: `bins del ${each(key, quote, ' ')} --if_generation ${versionOf(old)}`, ...aerospike.del(key, versionOf(old))}),
 };
 
-// operations touch only the bins that were edited.
-function operations(oldText, newText) {
+const operation = ([name, value]) => (value === null ? 'remove ' + word(name) : 'write ' + word(name + '=' + JSON.stringify(value)));
+
+// editedBins gives name and new value of the bins that differ: a write touches no others.
+function editedBins(oldText, newText) {
   if (!newText.startsWith('{')) throw new Error('Write an object with a member for each bin, such as {"name": "Ada"}.');
   const [before, after] = [oldText, newText].map(text => new Map(Object.entries(parseExactly(text))));
   const json = (all, name) => JSON.stringify(all.get(name) ?? null);
   const edited = [...new Set([...before.keys(), ...after.keys()])].filter(name => json(before, name) !== json(after, name));
   if (edited.some(name => name.includes('='))) throw new Error('A bin with = in its name cannot be edited here.');
-  return edited.map(name => (json(after, name) === 'null' ? 'remove ' + word(name) : 'write ' + word(name + '=' + json(after, name)))).join(' ') || 'touch';
+  return edited.map(name => [name, after.get(name) ?? null]);
 }
 
 export const models = {records, ordered, bins};

@@ -1,0 +1,64 @@
+// Code for Aerospike's Go and Python clients. A key is a set and a name as the shell has it;
+// edits are pairs of a bin's name and its value in the shell's JSON, null to remove it.
+import {quote, rawOf, textOf} from './format.js';
+
+const json = JSON.stringify;
+
+// nameOf tells a digest from a key, and gives either as a literal of both languages.
+function nameOf(raw) {
+  const name = textOf(raw);
+  if (name.startsWith('digest:')) return {digest: `"${name.slice('digest:'.length).replace(/../g, '\\x$&')}"`};
+  return {key: /^int:-?\d+$/.test(name) ? name.slice('int:'.length) : json(name)};
+}
+
+// literal writes a value in a language. It throws a RangeError for one that has no plain literal, such as an ordered list.
+function literal(value, forms) {
+  if (value === null || typeof value === 'boolean') return forms[value];
+  if (typeof value !== 'object' || JSON.isRawJSON?.(value)) return json(value);
+  if (Array.isArray(value)) return forms.list(value.map(item => literal(item, forms)).join(', '));
+  if (Object.keys(value).join() === 'b64') return forms.bytes(quote(rawOf(value)));
+  if (['b64', 'float', 'geo', 'hll', 'list', 'map'].some(mark => mark in value)) throw new RangeError('no literal');
+  return forms.map(pairs(Object.entries(value), forms));
+}
+
+const pairs = (entries, forms) => entries.map(([name, value]) => `${json(name)}: ${literal(value, forms)}`).join(', ');
+
+const goForms = {null: 'nil', true: 'true', false: 'false', list: s => `[]any{${s}}`, map: s => `map[string]any{${s}}`, bytes: s => `[]byte(${s})`};
+const pythonForms = {null: 'None', true: 'True', false: 'False', list: s => `[${s}]`, map: s => `{${s}}`, bytes: s => 'b' + s};
+
+// about puts the making of the key before the code of each language.
+function about([set, name], go, python) {
+  const {digest, key} = nameOf(name);
+  return {
+    Go: `key, err := aerospike.${digest ? `NewKeyWithDigest(namespace, ${quote(set)}, nil, []byte(${digest}))` : `NewKey(namespace, ${quote(set)}, ${key})`}\n${go}`,
+    Python: `key = (namespace, ${json(textOf(set))}, ${digest ? `None, bytearray(b${digest})` : key})\n${python}`,
+  };
+}
+
+const goPolicy = (generation, ttl) => `policy := aerospike.NewWritePolicy(${generation}, ${ttl})\npolicy.GenerationPolicy = aerospike.EXPECT_GEN_EQUAL\n`;
+
+export function open(table, node) {
+  const [, host, port] = node.match(/^\[?(.*?)\]?:(\w+)$/);
+  return {
+    Go: `client, err := aerospike.NewClient(${json(host)}, ${port})\nnamespace := ${table}`,
+    Python: `client = aerospike.client({"hosts": [(${json(host)}, ${port})]}).connect()\nnamespace = ${table}`,
+  };
+}
+
+export const get = key => about(key, 'record, err := client.Get(nil, key)', '_, meta, bins = client.get(key)');
+
+export const del = (key, generation) => about(key, goPolicy(generation, 0) + '_, err = client.Delete(policy, key)',
+  `client.remove(key, policy={"gen": aerospike.POLICY_GEN_EQ, "generation": ${generation}})`);
+
+// put gives no code rather than code that writes something else.
+export function put(key, generation, edits, ttl) {
+  const policy = goPolicy(generation, ttl || 'aerospike.TTLDontExpire'), life = ttl || 'aerospike.TTL_NEVER_EXPIRE';
+  const condition = `meta={"gen": ${generation}, "ttl": ${life}}, policy={"gen": aerospike.POLICY_GEN_EQ}`;
+  if (!edits.length) return about(key, policy + 'err = client.Touch(policy, key)', `client.touch(key, ${life}, ${condition})`);
+  try {
+    const bins = edits.map(([name, value]) => `${json(name)}: ${value === null ? 'aerospike.null()' : literal(value, pythonForms)}`);
+    return about(key, policy + `err = client.Put(policy, key, aerospike.BinMap{${pairs(edits, goForms)}})`, `client.put(key, {${bins.join(', ')}}, ${condition})`);
+  } catch {
+    return {};
+  }
+}
