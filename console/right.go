@@ -67,7 +67,9 @@ var (
 		shard split, shard lead, shard add, shard remove, shard recover, balance, compact start, cluster level, cluster settings,
 		node drain, node resume, node replace, node forget, cluster add_meta, cluster remove_meta, cluster finalize, job cancel, detect_hotkey`)
 	// onRecords are refused while contents are hidden. Writes too: their conditions and answers tell values.
-	onRecords = commands(readVerbs + "," + writeVerbs)
+	onRecords = commands(readVerbs + "," + writeVerbs + ", detect_hotkey")
+	// namingKeys still run then, without the keys: these are often names or tokens.
+	namingKeys = commands("hot_keys, slow_log")
 )
 
 const (

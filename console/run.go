@@ -74,6 +74,7 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 	s := v.session()
 	defer v.sessions.put(s)
 	s.Table, s.Allow = req.Table, func(verb string) error { return v.mayRun(r, verb) }
+	s.HideKeys = namingKeys[command.Name(textsOf(words))] && v.maySeeRecords(ctx) != nil
 	if req.Confirm == nil && command.Changes(textsOf(words)) {
 		if p := planOf(ctx, s, words); p != nil {
 			answer(w, http.StatusOK, runAnswer{Table: s.Table, Plan: p})

@@ -149,12 +149,20 @@ func runHotKeys(ctx context.Context, c *verbRun) error {
 		r := c.open(render.Columns("shard", "kind", "hash_key", "share_percent", "requests", "node"), nil)
 		for _, h := range all {
 			// The server has escaped the key already.
-			if err := r.Row(h.Shard, h.Kind, h.HashKey, int(100*h.Share), int64(h.Recent), h.node); err != nil {
+			if err := r.Row(h.Shard, h.Kind, c.shownKey(h.HashKey), int(100*h.Share), int64(h.Recent), h.node); err != nil {
 				return err
 			}
 		}
 		return c.done(render.Summary{})
 	})
+}
+
+// shownKey is a record's key as a report about load may show it.
+func (c *verbRun) shownKey(key string) string {
+	if c.session.HideKeys {
+		return "(hidden)"
+	}
+	return key
 }
 
 func runHotClients(ctx context.Context, c *verbRun) error {

@@ -42,6 +42,8 @@ type Session struct {
 	// Allow is set where the session runs in a server, for somebody elsewhere: it says why
 	// they may not use a verb. The files of the machine are out of reach then.
 	Allow func(verb string) error
+	// HideKeys keeps the keys of records out of hot_keys and slow_log.
+	HideKeys bool
 	// At is the file and line of the script that the command is from.
 	At string
 	// More reads one more line for a command that asks for it. io.EOF ends.

@@ -35,7 +35,7 @@ func runSlowLog(ctx context.Context, c *verbRun) error {
 		slices.SortStableFunc(all, func(x, y ops.SlowRequest) int { return cmp.Compare(y.UnixMS, x.UnixMS) })
 		r := c.open(render.Columns("time", "shard", "partition", "request", "hash_key", "took_ms", "stages_ms", "client", "node"), nil)
 		for _, s := range all {
-			if err := r.Row(time.UnixMilli(s.UnixMS), s.Shard, s.Partition, s.Request, s.HashKey, s.TookMS, s.Stages, s.Client, s.Node); err != nil {
+			if err := r.Row(time.UnixMilli(s.UnixMS), s.Shard, s.Partition, s.Request, c.shownKey(s.HashKey), s.TookMS, s.Stages, s.Client, s.Node); err != nil {
 				return err
 			}
 		}

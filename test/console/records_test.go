@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -58,6 +59,10 @@ func TestEditRecord(t *testing.T) {
 		s.accessible()
 		s.save(`{"name":"Lovelace"}`)
 		s.shows("--if_")
+		s.press("Go")
+		s.shows("err :=")
+		s.press("Python")
+		s.shows("client = ")
 		require.Contains(t, s.run(m.model, m.get), "Lovelace")
 
 		s.openRecord(m.model)
@@ -107,14 +112,30 @@ func TestHiddenContents(t *testing.T) {
 		_, err := admin.New(s.client).RemoteCommand(t.Context(), s.cluster.Metas()[0], "setting", "hide_contents", value)
 		require.NoError(t, err)
 	}
+	s.run("users", "envs set replica.slow_query_threshold 20 replica.write_throttling 1*delay*50")
+	report := func(verb, want string) (text string) {
+		s.cluster.Eventually(verb+" shows "+want, func() error {
+			for range 10 {
+				require.NoError(t, s.client.Table("users").Set(t.Context(), []byte("secret"), nil, nil))
+			}
+			if text = s.run("", verb); !strings.Contains(text, want) {
+				return errors.New(text)
+			}
+			return nil
+		})
+		return text
+	}
 	hide("on")
+	require.NotContains(t, report("HOT-KEYS", "(hidden)"), "secret")
+	require.NotContains(t, report("slow_log", "(hidden)"), "secret")
 	require.Contains(t, s.run("", "cluster settings hide_contents off"), "is not changed in the console")
-	for _, line := range []string{"get ada name", "FULL-SCAN", "compare_exchange ada name a b", "incr ada name 0", "bins scan"} {
+	for _, line := range []string{"get ada name", "FULL-SCAN", "compare_exchange ada name a b", "incr ada name 0", "bins scan", "detect_hotkey"} {
 		require.Contains(t, s.run("users", line), "hides records", line)
 	}
 	require.Contains(t, s.call("GET", "changes?table=users", ""), "hides records")
 	require.Contains(t, s.run("", "cluster events"), "hide_contents set to on")
 	hide("off")
+	report("slow_log", "secret")
 	require.Contains(t, s.run("users", "get ada name"), "Lovelace")
 }
 
