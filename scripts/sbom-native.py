@@ -4,7 +4,7 @@ import json
 import subprocess
 import sys
 
-DEBIAN = "librocksdb-dev libsnappy-dev liblz4-dev libzstd-dev libbz2-dev zlib1g-dev libc6-dev libstdc++-12-dev".split()
+DEBIAN = "librocksdb-dev libsnappy-dev liblz4-dev libzstd-dev libbz2-dev zlib1g-dev liblua5.4-dev libc6-dev libstdc++-12-dev".split()
 NPM = {"htm": "3.1.1", "uplot": "1.6.32"}  # see console/web/lib/LICENSE.txt
 
 

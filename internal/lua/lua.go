@@ -13,7 +13,7 @@
 package lua
 
 // #cgo CFLAGS: -I/usr/include/lua5.4 -O2 -Wall
-// #cgo LDFLAGS: -Wl,-Bstatic -llua5.4 -Wl,-Bdynamic -lm
+// #cgo LDFLAGS: -l:liblua5.4.a -lm
 // #include "state.h"
 import "C"
 
