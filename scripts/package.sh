@@ -27,6 +27,6 @@ authorities=/etc/ssl/certs/ca-certificates.crt
 GOFLAGS= go run -C deploy/image . --name "arion:$VERSION" --out "$PWD/$out/arion_${VERSION}_$ARCH.image.tar" "/usr/bin/arion=$PWD/bin/static/arion" "$authorities=$authorities"
 tar -czf "$out/arion_${VERSION}_linux_$ARCH.tar.gz" LICENSE -C bin/static arion
 # What the program is made of, for those who watch over it.
-CGO_ENABLED=0 GOFLAGS= go run "$cyclonedx" bin -json -output "$out/arion.cdx.json" bin/static/arion
+CGO_ENABLED=0 GOFLAGS= go run "$cyclonedx" bin -version "v$VERSION" -json -output "$out/arion.cdx.json" bin/static/arion
 scripts/sbom-native.py "$out/arion.cdx.json"
 (cd "$out" && sha256sum -- * >SHA256SUMS && cat SHA256SUMS)
