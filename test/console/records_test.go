@@ -115,7 +115,7 @@ func TestHiddenContents(t *testing.T) {
 	s.run("users", "envs set replica.slow_query_threshold 20 replica.write_throttling 1*delay*50")
 	report := func(verb, want string) (text string) {
 		s.cluster.Eventually(verb+" shows "+want, func() error {
-			for range 10 {
+			for range 3 {
 				require.NoError(t, s.client.Table("users").Set(t.Context(), []byte("secret"), nil, nil))
 			}
 			if text = s.run("", verb); !strings.Contains(text, want) {
@@ -124,6 +124,10 @@ func TestHiddenContents(t *testing.T) {
 			return nil
 		})
 		return text
+	}
+	for range 400 {
+		_, err := s.client.Table("users").Exist(t.Context(), []byte("secret"), nil)
+		require.NoError(t, err)
 	}
 	hide("on")
 	require.NotContains(t, report("HOT-KEYS", "(hidden)"), "secret")
