@@ -21,7 +21,8 @@ import (
 
 // Ordered is a handle on a table of the model `ordered`, which Oxia's clients use, too. Its
 // keys are text and lie in order: those with fewer slashes first, so that ["/a/", "/a//") is
-// what lies directly below /a/. Each record has a version, which writes can ask for.
+// what lies directly below /a/; or by their bytes, if the table was created with
+// storage.key_order=natural. Each record has a version, which writes can ask for.
 //
 // No write is done twice, whatever happens to servers and connections.
 type Ordered struct{ t *Table }
@@ -418,7 +419,7 @@ func (o *Ordered) merge(ctx context.Context, lower, upper []byte, take func(plac
 
 // fill reads the next page once the last one is used up.
 func (o *Ordered) fill(ctx context.Context, p *pages, upper []byte) error {
-	for len(p.rows) == 0 && p.next != nil && bytes.Compare(p.next, upper) < 0 {
+	for len(p.rows) == 0 && p.next != nil { // only the server knows which bound is the larger
 		resp, err := o.rows(ctx, p.placement, &arion.RangeRequest{Lower: p.next, Upper: upper, MaxRows: pageRows, MaxBytes: pageBytes})
 		if err != nil {
 			return err

@@ -15,6 +15,7 @@ import (
 
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
 )
 
 const (
@@ -123,6 +124,9 @@ func (a audience) servers(n, told namespace) []string {
 // assignments show the shards of a namespace, or all as one.
 func assignments(name string, n namespace, asOne bool) *wire.ShardAssignments {
 	out := &wire.NamespaceShardsAssignment{ShardKeyRouter: wire.ShardKeyRouter_XXHASH3, KeySorting: wire.KeySorting_KEY_SORTING_HIERARCHICAL}
+	if n.order == setting.Natural {
+		out.KeySorting = wire.KeySorting_KEY_SORTING_NATURAL
+	}
 	if asOne && len(n.leaders) > 1 {
 		out.Assignments = []*wire.ShardAssignment{{
 			Shard: int64(shardOf(n.table, wholePartition)), Leader: n.leaders[0],

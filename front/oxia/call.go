@@ -203,14 +203,42 @@ func transient(err error) bool {
 
 func (c *shardRequest) shard() shardID { return shardOf(c.request.Table, c.request.Partition) }
 
+// natural reports whether the keys of the request must be flattened. Clients and forwarding
+// servers make them for the hierarchical order: only a replica is sure to know the table's.
+func (c *shardRequest) natural() bool { return c.pass.KeyOrder() == setting.Natural }
+
 // Write implements gate.Caller.
-func (c *shardRequest) Write() (kv.Write, error) { return &c.write, nil }
+func (c *shardRequest) Write() (kv.Write, error) {
+	if c.natural() {
+		for i := range c.write.Steps {
+			s := &c.write.Steps[i]
+			key.Flatten(s.Key)
+			key.Flatten(s.End)
+			for _, x := range s.Indexes {
+				key.Flatten(x.Key)
+			}
+		}
+	}
+	return &c.write, nil
+}
 
 // Key implements gate.Caller.
-func (c *shardRequest) Key() ([]byte, error) { return c.key, nil }
+func (c *shardRequest) Key() ([]byte, error) {
+	if c.natural() {
+		key.FlattenRow(c.key)
+	}
+	return c.key, nil
+}
 
 // Query implements gate.Caller.
 func (c *shardRequest) Query(key.Slots) (kv.Query, error) {
+	if c.natural() {
+		key.FlattenRow(c.query.Lower)
+		key.FlattenRow(c.query.Upper)
+		for _, k := range c.lookup.Keys {
+			key.Flatten(k)
+		}
+	}
 	if c.request.Op == load.BatchGet {
 		return &c.lookup, nil
 	}

@@ -14,6 +14,7 @@ import (
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/load"
 )
 
@@ -22,7 +23,8 @@ type reader struct {
 	*service
 	ctx   context.Context
 	shard shardID
-	stale bool // any replica may answer
+	order setting.KeyOrder // set in parts only, whose answers are compared here
+	stale bool             // any replica may answer
 	// wait lets another server that leads hold an empty page back; waited says that one was asked so.
 	wait, waited bool
 	// caughtUp, if set, is told by follow that it has seen all that was written before a time.
@@ -143,7 +145,7 @@ func (r *reader) lookup(gets []*wire.GetRequest) (out []*wire.GetResponse, err e
 		if !r.memory.admit(len(rec.Value)) {
 			return
 		}
-		for len(out) < len(keys) && !bytes.Equal(keys[len(out)], k) {
+		for len(out) < len(keys) && !key.Is(k, gets[len(out)].Key) {
 			out = append(out, notFound)
 		}
 		if len(out) < len(keys) {
@@ -227,9 +229,6 @@ func nearest(c wire.KeyComparisonType, all kv.Span, k, next []byte) kv.Range {
 // not wait: it runs where others want to read. What it is given is valid during the call;
 // the key is what follows the kind of row.
 func (r *reader) page(q *kv.Range, take func(k []byte, rec *kv.Record) error) (more bool, err error) {
-	if q.Empty() {
-		return false, nil
-	}
 	c := r.newCall(r.ctx, r.shard, load.Scan)
 	defer r.free(c)
 	c.request.Stale, c.wait = r.stale, r.wait

@@ -33,6 +33,7 @@ const (
 // namespace is a table as clients must know it.
 type namespace struct {
 	name    string
+	order   setting.KeyOrder
 	table   int32      // 0: there is no such table
 	leaders []string   // of each partition; "" = none known
 	others  [][]string // servers with a further replica of it, that live
@@ -64,7 +65,7 @@ type routes struct {
 	answering atomic.Int32 // the meta server that answered last
 	doubted   atomic.Int64 // when an answer was last found wrong, in Unix nanoseconds
 
-	names cached[map[int32]string] // of all ordered tables
+	names cached[map[int32]gate.Table] // all ordered tables, with ID, Name and KeyOrder
 
 	mu     sync.Mutex
 	tables map[int32]*cached[namespace]
@@ -81,11 +82,11 @@ func newRoutes(o Options) *routes {
 // errNoMeta, or are those of ctx.
 func (r *routes) byName(ctx context.Context, name string, maxAge time.Duration) (namespace, error) {
 	for range 2 { // the name may have passed to another table, which the first try finds out
-		id, _, err := r.lookup(ctx, func(_ int32, n string) bool { return n == name })
+		t, err := r.lookup(ctx, func(_ int32, n string) bool { return n == name })
 		if err != nil {
 			return namespace{}, err
 		}
-		if n, err := r.route(id).fresh(ctx, maxAge); err != nil || n.name == name {
+		if n, err := r.route(t.ID).fresh(ctx, maxAge); err != nil || n.name == name {
 			return n, err
 		}
 		maxAge = 0
@@ -99,7 +100,7 @@ func (r *routes) byShard(ctx context.Context, shard shardID) (namespace, error) 
 	route := r.tables[shard.table()]
 	r.mu.Unlock()
 	if route == nil { // numbers that people make up must not fill the memory
-		if _, err := r.nameOf(ctx, shard.table()); err != nil {
+		if _, err := r.tableOf(ctx, shard.table()); err != nil {
 			return namespace{}, err
 		}
 		route = r.route(shard.table())
@@ -143,10 +144,11 @@ func (r *routes) leader(ctx context.Context, shard shardID) string {
 func (r *routes) fetchNamespace(table int32) (namespace, error) {
 	ctx := context.Background()
 	for range 2 {
-		name, err := r.nameOf(ctx, table)
+		t, err := r.tableOf(ctx, table)
 		var n namespace
 		if err == nil {
-			n, err = r.query(name)
+			n, err = r.query(t.Name)
+			n.order = t.KeyOrder
 		}
 		if n.table == table || errors.Is(err, errNoMeta) {
 			return n, err
@@ -196,53 +198,52 @@ func addressOf(host *base.HostPort, addr *base.RPCAddress) string {
 	return ""
 }
 
-// nameOf is the name of an ordered table.
-func (r *routes) nameOf(ctx context.Context, table int32) (string, error) {
-	_, name, err := r.lookup(ctx, func(id int32, _ string) bool { return id == table })
-	return name, err
+// tableOf finds an ordered table.
+func (r *routes) tableOf(ctx context.Context, table int32) (gate.Table, error) {
+	return r.lookup(ctx, func(id int32, _ string) bool { return id == table })
 }
 
 // lookup looks for an ordered table. It reports errNoNamespace only by an answer that is newer
 // than the call: clients give up on it.
-func (r *routes) lookup(ctx context.Context, is func(id int32, name string) bool) (int32, string, error) {
-	if id, name, ok := firstOf(r.names.last(), is); ok {
-		return id, name, nil
+func (r *routes) lookup(ctx context.Context, is func(id int32, name string) bool) (gate.Table, error) {
+	if t, ok := firstOf(r.names.last(), is); ok {
+		return t, nil
 	}
 	names, err := r.names.fresh(ctx, 0)
-	if id, name, ok := firstOf(names, is); ok {
-		return id, name, nil
+	if t, ok := firstOf(names, is); ok {
+		return t, nil
 	}
 	if err = cmp.Or(err, r.names.failure()); err == nil {
-		return 0, "", errNoNamespace
+		return gate.Table{}, errNoNamespace
 	}
 	for _, t := range r.local() { // meta servers without a majority list no tables, but name leaders
 		if is(t.ID, t.Name) {
-			return t.ID, t.Name, nil
+			return t, nil
 		}
 	}
-	return 0, "", err
+	return gate.Table{}, err
 }
 
-func firstOf(names map[int32]string, is func(int32, string) bool) (int32, string, bool) {
-	for id, name := range names {
-		if is(id, name) {
-			return id, name, true
+func firstOf(names map[int32]gate.Table, is func(int32, string) bool) (gate.Table, bool) {
+	for id, t := range names {
+		if is(id, t.Name) {
+			return t, true
 		}
 	}
-	return 0, "", false
+	return gate.Table{}, false
 }
 
 // fetchNames asks for the names of all ordered tables.
-func (r *routes) fetchNames() (map[int32]string, error) {
+func (r *routes) fetchNames() (map[int32]gate.Table, error) {
 	q, resp := admin.NewConfigurationListAppsRequest(), admin.NewConfigurationListAppsResponse()
 	q.Status = admin.AppStatus_AS_AVAILABLE
 	if err := r.askMetas(frame.RPCListApps, q, resp, func() code.Code { return resp.Err.Code() }); err != nil {
 		return nil, err
 	}
-	out := map[int32]string{}
+	out := map[int32]gate.Table{}
 	for _, t := range resp.Infos {
 		if v, _ := setting.Parse(t.Envs); v.Model == setting.ModelOrdered { // what does not parse keeps its default
-			out[t.AppID] = t.AppName
+			out[t.AppID] = gate.Table{ID: t.AppID, Name: t.AppName, KeyOrder: v.KeyOrder}
 		}
 	}
 	return out, nil

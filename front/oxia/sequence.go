@@ -83,7 +83,7 @@ func (s *service) readable(ctx context.Context) (all parts, err error) {
 	}
 	var forbidden error
 	for _, table := range slices.Sorted(maps.Keys(names)) {
-		if s.gate.Knows(callerOf(ctx), names[table]) != nil {
+		if s.gate.Knows(callerOf(ctx), names[table].Name) != nil {
 			forbidden = kv.ErrForbidden // without the name, which is none of the caller's business
 		} else if p, err := s.parts(ctx, shardOf(table, wholePartition)); err == nil {
 			all = append(all, p...)

@@ -16,6 +16,7 @@ import (
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
 )
 
 // Python's client looks for a key in another shard than the clients for Go, Java and Node do.
@@ -38,7 +39,7 @@ func (s *service) parts(ctx context.Context, whole shardID) (parts, error) {
 	}
 	all := make(parts, len(n.leaders))
 	for i := range all {
-		all[i] = &reader{service: s, ctx: ctx, shard: shardOf(n.table, int32(i))}
+		all[i] = &reader{service: s, ctx: ctx, shard: shardOf(n.table, int32(i)), order: n.order}
 	}
 	return all, nil
 }
@@ -120,14 +121,17 @@ func (p parts) get(g *wire.GetRequest) (best *wire.GetResponse, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if best == nil || best.Status != wire.Status_OK || found.Status == wire.Status_OK && (nearer(found, best) < 0) != largest {
+		if best == nil || best.Status != wire.Status_OK || found.Status == wire.Status_OK && (r.nearer(found, best) < 0) != largest {
 			best = found
 		}
 	}
 	return best, nil
 }
 
-func nearer(a, b *wire.GetResponse) int {
+func (r *reader) nearer(a, b *wire.GetResponse) int {
+	if r.order == setting.Natural {
+		return cmp.Or(cmp.Compare(a.GetSecondaryIndexKey(), b.GetSecondaryIndexKey()), cmp.Compare(a.GetKey(), b.GetKey()))
+	}
 	return cmp.Or(bytes.Compare(ordered(a.GetSecondaryIndexKey()), ordered(b.GetSecondaryIndexKey())), bytes.Compare(ordered(a.GetKey()), ordered(b.GetKey())))
 }
 

@@ -24,3 +24,12 @@ func (m Model) SplitKey(stored []byte) (hashKey, sortKey []byte, err error) {
 	}
 	return stored[key.SlotLen:], nil, nil
 }
+
+// KeyOrder says how an ordered table sorts its keys and those of its indexes.
+type KeyOrder uint8
+
+// The orders.
+const (
+	Hierarchical KeyOrder = iota // see key.AppendOrdered
+	Natural                      // by bytes, see key.Flatten
+)

@@ -107,6 +107,7 @@ func word[T ~uint8](words ...string) func(string) (T, error) {
 
 var (
 	bottom   = word[Bottom]("", "force", "skip")
+	keyOrder = word[KeyOrder]("hierarchical", "natural")
 	model    = word[Model]("records", "ordered", "bins")
 	scenario = word[Scenario]("normal", "prefer_write", "bulk_load")
 )

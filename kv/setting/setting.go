@@ -33,6 +33,7 @@ const (
 	MaxValueSize      = "replica.max_value_size"
 	KeepChanges       = "changes.keep"
 	PrimaryKey        = "ikv.primary_key"
+	KeyOrderName      = "storage.key_order"
 	ModelName         = "storage.model"
 	ArchiveChanges    = "changes.archive"
 	BulkLoadName      = "storage.bulk_load"
@@ -117,6 +118,8 @@ var All = []Setting{
 		into(size[uint64](16<<20, 512<<20), func(v *Values) *uint64 { return &v.Tuning.MemtableBytes })},
 	{BulkLoadName, "JSON object", "", "the bulk load that runs, or the last one; `bulk_load start` sets it",
 		into(ParseBulkLoad, func(v *Values) *BulkLoad { return &v.BulkLoad })},
+	{KeyOrderName, "hierarchical or natural", "hierarchical", "order of the keys of an ordered table, at its creation only: fewer slashes first, or by bytes",
+		into(keyOrder, func(v *Values) *KeyOrder { return &v.KeyOrder })},
 	{ModelName, "records, ordered or bins", "records", "what its records are, at its creation only: those of Pegasus's clients, of Oxia's or of Aerospike's",
 		into(model, func(v *Values) *Model { return &v.Model })},
 	{RestoredFrom, "URL, backup, moment and table", "", "what the table began with; `backup restore` sets it",

@@ -14,6 +14,7 @@ type Values struct {
 	Audit         Audited       // requests of which a line is written
 	IterationTime time.Duration // bound of one range read, 0 = none
 	Model         Model         // what its records are
+	KeyOrder      KeyOrder      // of a table of model ordered
 	Shards        int           // that a new table begins with, 0 = as many as are useful
 	MaxValueSize  int           // bytes of the largest value, or of those of one request
 

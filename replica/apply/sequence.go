@@ -8,7 +8,7 @@ import (
 // extend stores a record under the next key of its sequence.
 func (u *update) extend(s *kv.Step, out *kv.StepOutcome) error {
 	name := string(key.AppendUnordered(nil, s.Key))
-	last, err := u.last(name)
+	last, err := u.last(name, key.Flat(s.Key))
 	if err != nil {
 		return err
 	}
@@ -18,12 +18,19 @@ func (u *update) extend(s *kv.Step, out *kv.StepOutcome) error {
 		return nil
 	}
 	out.Key = key.AppendOrdered(nil, next)
+	if key.Flat(s.Key) { // the order is the natural one, or the same for this name
+		key.Flatten(out.Key)
+	}
 	return u.replace(s, out.Key, out)
 }
 
 // last is the numbers in the last key of a sequence; nil if it has none.
-func (u *update) last(name string) (parts []uint64, err error) {
+func (u *update) last(name string, flat bool) (parts []uint64, err error) {
 	lower, upper := key.Sequence(name)
+	if flat {
+		key.Flatten(lower)
+		key.Flatten(upper)
+	}
 	err = u.walk(u.row(key.RowRecord, lower), u.row(key.RowRecord, upper), true, func(k []byte, _ found) (bool, error) {
 		var ok bool
 		parts, ok = key.SequenceParts(name, string(key.AppendUnordered(nil, k[key.RowPrefixLen:])))

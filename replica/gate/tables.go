@@ -18,6 +18,7 @@ type Table struct {
 	Copies int
 	// DefaultTTL is the life of records that are written without one, in seconds; 0 = for ever.
 	DefaultTTL uint32
+	KeyOrder   setting.KeyOrder
 }
 
 // Table finds the id of a table of a model by its name. It is false if this node has nothing
@@ -39,7 +40,7 @@ func (g *Gate) Tables(m setting.Model) []Table {
 			return
 		}
 		if byID[id] == nil {
-			byID[id] = &Table{ID: id, Name: t.Name, Copies: int(t.ReplicaCount), DefaultTTL: t.Settings.DefaultTTL}
+			byID[id] = &Table{ID: id, Name: t.Name, Copies: int(t.ReplicaCount), DefaultTTL: t.Settings.DefaultTTL, KeyOrder: t.Settings.KeyOrder}
 		}
 		if r.Leading() {
 			byID[id].Led = append(byID[id].Led, r.Slots())
@@ -53,3 +54,6 @@ func (g *Gate) Tables(m setting.Model) []Table {
 	slices.SortFunc(out, func(a, b Table) int { return cmp.Compare(a.Name, b.Name) })
 	return out
 }
+
+// KeyOrder is that of the request's table. A Caller may ask in Write, Key and Query.
+func (p *Pass) KeyOrder() setting.KeyOrder { return p.table.Settings.KeyOrder }

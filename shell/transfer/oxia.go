@@ -31,6 +31,7 @@ type Oxia struct {
 	Token     string   // empty: none
 	Indexes   []string // that records are in: no client can ask for their names
 	To        *client.Ordered
+	Natural   bool                  // its keys are in the natural order, as those of the namespace must be then
 	Count     int                   // of its partitions: 1, or as many as the namespace has shards
 	Copied    func(records int)     // is told of progress
 	Keep      func(OxiaState) error // writes down how far this is
@@ -134,6 +135,9 @@ func (o *Oxia) find(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := o.checkOrder(told.Namespaces[o.Namespace].GetKeySorting()); err != nil {
+		return err
+	}
 	for _, a := range told.Namespaces[o.Namespace].GetAssignments() {
 		leader, err := o.dial(a.Leader)
 		if err != nil {
@@ -147,6 +151,17 @@ func (o *Oxia) find(ctx context.Context) error {
 	}
 	if len(o.shards) == 0 {
 		return errors.New("it has no shards")
+	}
+	return nil
+}
+
+// checkOrder refuses a table in which ranges mean other keys. Older servers do not tell their order.
+func (o *Oxia) checkOrder(told wire.KeySorting) error {
+	switch {
+	case told == wire.KeySorting_KEY_SORTING_NATURAL && !o.Natural:
+		return errors.New("its keys are in the natural order: create the table with --envs storage.key_order=natural")
+	case told == wire.KeySorting_KEY_SORTING_HIERARCHICAL && o.Natural:
+		return errors.New("its keys are in the hierarchical order: create the table without storage.key_order")
 	}
 	return nil
 }

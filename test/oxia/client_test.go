@@ -133,3 +133,25 @@ func TestNewerFields(t *testing.T) {
 	require.Empty(t, list(&wire.ListRequest{StartInclusive: "s", EndExclusive: "s", SecondaryIndexName: &index}))
 	require.Equal(t, []string{"b"}, list(&wire.ListRequest{StartInclusive: "s", EndExclusive: "s", SecondaryIndexName: &index, EndInclusive: true}))
 }
+
+// TestNaturalOrder: the client works on a table in the order of bytes without being told.
+func TestNaturalOrder(t *testing.T) {
+	t.Parallel()
+	o, ctx := connect(t, startInOrder(t, 1, 4, "natural")), bounded(t)
+	for _, k := range []string{"b", "ab/x", "a/x/y", "a/z", "/"} {
+		_, err := o.Put(ctx, k, nil, client.Under("i", k))
+		require.NoError(t, err)
+	}
+	require.Equal(t, "/= a/x/y= a/z= ab/x= b=", text(t, o.Scan(ctx, "", "")))
+	require.Equal(t, "a/x/y= a/z=", text(t, o.Index("i").Scan(ctx, "a/", "a0")))
+	require.NoError(t, o.DeleteRange(ctx, "a/", "a0"))
+	r, err := o.Nearest(ctx, "ab/x", client.Lower)
+	require.NoError(t, err)
+	require.Equal(t, "/", r.Key)
+	for i := range 2 {
+		_, err := o.Append(ctx, "/q/e", nil, nil)
+		require.NoError(t, err)
+		_, err = o.GetWith(ctx, fmt.Sprintf("/q/e-%020d", i+1), "/q/e")
+		require.NoError(t, err)
+	}
+}

@@ -42,6 +42,9 @@ func TestCopyOfNamespace(t *testing.T) {
 		From: c.Addr(c.Replicas()[0]), Namespace: "default", Indexes: []string{"i"}, To: to, Count: 4, State: transfer.OxiaState{},
 		Copied: func(int) {}, Keep: func(transfer.OxiaState) error { return nil },
 	}
+	o.Natural = true
+	require.ErrorContains(t, o.Run(ctx, false), "hierarchical order")
+	o.Natural = false
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan error, 1)
 	go func() { done <- o.Run(ctx, true) }()

@@ -23,6 +23,10 @@ const patience = 30 * time.Second
 
 // start runs a cluster with a namespace of so many shards.
 func start(t *testing.T, replicas, shards int) *cluster.Cluster {
+	return startInOrder(t, replicas, shards, "hierarchical")
+}
+
+func startInOrder(t *testing.T, replicas, shards int, order string) *cluster.Cluster {
 	c := cluster.Start(t, cluster.Options{Replicas: replicas})
 	k, err := client.Open(t.Context(), strings.Split(c.MetaList(), ","))
 	require.NoError(t, err)
@@ -30,7 +34,7 @@ func start(t *testing.T, replicas, shards int) *cluster.Cluster {
 	a := admin.New(k)
 	c.Eventually("namespace", func() error {
 		_, err := a.CreateTable(t.Context(), "default", admin.CreateOptions{
-			Partitions: shards, Replicas: replicas, Envs: map[string]string{setting.ModelName: "ordered"},
+			Partitions: shards, Replicas: replicas, Envs: map[string]string{setting.ModelName: "ordered", setting.KeyOrderName: order},
 		})
 		return err
 	})

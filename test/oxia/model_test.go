@@ -21,14 +21,22 @@ import (
 // shares no code with the server.
 func TestAgainstModel(t *testing.T) {
 	for _, tc := range []struct {
-		agent  string
-		shards int
-	}{{"grpc-node-js/1.13", 1}, {"grpc-python/1.70.0", 4}} {
-		t.Run(tc.agent, func(t *testing.T) {
+		agent   string
+		shards  int
+		order   string
+		compare func(a, b string) int
+	}{
+		{"grpc-node-js/1.13", 1, "hierarchical", compareKeys},
+		{"grpc-python/1.70.0", 4, "hierarchical", compareKeys},
+		{"grpc-node-js/1.13", 1, "natural", strings.Compare},
+		{"grpc-python/1.70.0", 4, "natural", strings.Compare},
+	} {
+		t.Run(tc.agent+"/"+tc.order, func(t *testing.T) {
 			t.Parallel()
-			c := start(t, 3, tc.shards)
+			c := startInOrder(t, 3, tc.shards, tc.order)
 			m := newModel(t, dial(t, c.Addr(c.Replicas()[0]), grpc.WithUserAgent(tc.agent)))
-			steps := []func(){m.put, m.put, m.put, m.put, m.put, m.delete, m.deleteRange, m.get, m.get, m.getByIndex, m.list, m.listByIndex, m.renewSession}
+			m.compare = tc.compare
+			steps := []func(){m.put, m.put, m.put, m.put, m.put, m.delete, m.deleteRange, m.get, m.get, m.getMany, m.getByIndex, m.list, m.listByIndex, m.renewSession}
 			for range 400 {
 				steps[m.random.IntN(len(steps))]()
 			}
@@ -47,6 +55,7 @@ type model struct {
 	server  wire.OxiaClientClient
 	shard   int64
 	session int64
+	compare func(a, b string) int
 	records map[string]modelRecord
 }
 
@@ -153,12 +162,14 @@ func (m *model) delete() {
 	require.Equal(m.t, want, m.write(&wire.WriteRequest{Deletes: []*wire.DeleteRequest{d}}).Deletes[0].Status, "%v", d)
 }
 
-func within(k, start, end string) bool { return compareKeys(start, k) <= 0 && compareKeys(k, end) < 0 }
+func (m *model) within(k, start, end string) bool {
+	return m.compare(start, k) <= 0 && m.compare(k, end) < 0
+}
 
 func (m *model) deleteRange() {
 	start, end := m.key(), m.key()
 	m.write(&wire.WriteRequest{DeleteRanges: []*wire.DeleteRangeRequest{{StartInclusive: start, EndExclusive: end}}})
-	maps.DeleteFunc(m.records, func(k string, _ modelRecord) bool { return within(k, start, end) })
+	maps.DeleteFunc(m.records, func(k string, _ modelRecord) bool { return m.within(k, start, end) })
 }
 
 func (m *model) openSession() {
@@ -178,9 +189,9 @@ func (m *model) renewSession() {
 }
 
 // nearest returns the one of the sorted keys that a get finds.
-func nearest(sorted []string, g *wire.GetRequest) (found string, ok bool) {
+func (m *model) nearest(sorted []string, g *wire.GetRequest) (found string, ok bool) {
 	for _, k := range sorted {
-		switch c, by := compareKeys(k, g.Key), g.ComparisonType; {
+		switch c, by := m.compare(k, g.Key), g.ComparisonType; {
 		case c == 0 && by <= wire.KeyComparisonType_CEILING,
 			c > 0 && (by == wire.KeyComparisonType_CEILING || by == wire.KeyComparisonType_HIGHER):
 			return k, true
@@ -203,11 +214,11 @@ func (m *model) requireRecord(k string, got *wire.GetResponse) {
 	require.True(m.t, proto.Equal(m.records[k].version, got.Version), "%q: %v, want %v", k, got.Version, m.records[k].version)
 }
 
-func (m *model) keys() []string { return slices.SortedFunc(maps.Keys(m.records), compareKeys) }
+func (m *model) keys() []string { return slices.SortedFunc(maps.Keys(m.records), m.compare) }
 
 func (m *model) get() {
 	g, got := m.read(nil)
-	k, ok := nearest(m.keys(), g)
+	k, ok := m.nearest(m.keys(), g)
 	require.Equal(m.t, ok, got.Status == wire.Status_OK, "%v in %q", g, m.keys())
 	if ok {
 		m.requireRecord(k, got)
@@ -217,11 +228,27 @@ func (m *model) get() {
 	}
 }
 
+func (m *model) getMany() {
+	q := &wire.ReadRequest{Shard: &m.shard}
+	for range 8 {
+		q.Gets = append(q.Gets, &wire.GetRequest{Key: m.key(), IncludeValue: true})
+	}
+	s, err := m.server.Read(bounded(m.t), q)
+	got := received(m.t, s, err)[0].Gets
+	for i, g := range q.Gets {
+		if _, exists := m.records[g.Key]; exists {
+			m.requireRecord(g.Key, got[i])
+		} else {
+			require.Equal(m.t, wire.Status_KEY_NOT_FOUND, got[i].Status, "%q", g.Key)
+		}
+	}
+}
+
 // indexed returns the entries of the index i in their order.
 func (m *model) indexed() (secondary, primary []string) {
 	of := func(k string) string { return m.records[k].put.SecondaryIndexes[0].SecondaryKey }
 	primary = slices.DeleteFunc(m.keys(), func(k string) bool { return m.records[k].put.SecondaryIndexes == nil })
-	slices.SortStableFunc(primary, func(a, b string) int { return compareKeys(of(a), of(b)) })
+	slices.SortStableFunc(primary, func(a, b string) int { return m.compare(of(a), of(b)) })
 	for _, k := range primary {
 		secondary = append(secondary, of(k))
 	}
@@ -231,7 +258,7 @@ func (m *model) indexed() (secondary, primary []string) {
 func (m *model) getByIndex() {
 	g, got := m.read(proto.String("i"))
 	secondary, _ := m.indexed()
-	k, ok := nearest(secondary, g)
+	k, ok := m.nearest(secondary, g)
 	require.Equal(m.t, ok, got.Status == wire.Status_OK, "%v in %q", g, secondary)
 	if ok {
 		require.Equal(m.t, &k, got.SecondaryIndexKey, "%v in %q", g, secondary)
@@ -243,7 +270,7 @@ func (m *model) list() {
 	start, end := m.key(), m.key()
 	var want []string
 	for _, k := range m.keys() {
-		if within(k, start, end) || end == "" && compareKeys(start, k) <= 0 {
+		if m.within(k, start, end) || end == "" && m.compare(start, k) <= 0 {
 			want = append(want, k)
 		}
 	}
@@ -255,7 +282,7 @@ func (m *model) listByIndex() {
 	secondary, primary := m.indexed()
 	var want []string
 	for i, k := range secondary {
-		if within(k, start, end) {
+		if m.within(k, start, end) {
 			want = append(want, primary[i])
 		}
 	}
