@@ -93,7 +93,6 @@ type Replica struct {
 	WriteBuffer     Size   `mapstructure:"write_buffer"`     // memtables of all shards together
 	BackgroundJobs  int    `mapstructure:"background_jobs"`  // RocksDB flush and compaction threads of the node
 	ReadConsistency string `mapstructure:"read_consistency"` // lease or read_index
-	MaxScanners     int    `mapstructure:"max_scanners"`     // open scan contexts per shard
 	DiskLowWater    Size   `mapstructure:"disk_low_water"`   // writes are refused while less disk is free
 }
 
@@ -145,7 +144,6 @@ func Default() *Config {
 			WriteBuffer:     64 * MB,
 			BackgroundJobs:  2,
 			ReadConsistency: ReadLease,
-			MaxScanners:     1000,
 			DiskLowWater:    512 * MB,
 		},
 		TLS: TLS{Mode: TLSRequire},

@@ -143,7 +143,6 @@ func (c *Config) validateReplica(p *Problems) {
 	p.check(c.Replica.BackgroundJobs >= 1 && c.Replica.BackgroundJobs <= 64, "replica.background_jobs",
 		"%d is not between 1 and 64", c.Replica.BackgroundJobs)
 	p.oneOf("replica.read_consistency", c.Replica.ReadConsistency, ReadLease, ReadIndex)
-	p.atLeast("replica.max_scanners", c.Replica.MaxScanners, 1)
 	p.sizeAtLeast("replica.disk_low_water", c.Replica.DiskLowWater, 0)
 }
 

@@ -173,7 +173,7 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 	s.host, err = host.Open(host.Options{
 		Dir: s.cfg.Node.Dir, Cluster: s.cfg.Node.Cluster, Endpoint: endpoint, Metas: s.cfg.Meta.Servers,
 		Pool: s.pool, Open: open, Clock: s.clock,
-		Scans:     read.NewContextTable(read.ContextOptions{TTL: scannerTTL, PerShard: s.cfg.Replica.MaxScanners}),
+		Scans:     read.NewContextTable(read.DefaultContextOptions()),
 		RemoveLog: s.removeLog, Members: s.raft.CommittedMembers,
 		Learn: s.learn, Publish: s.gossip.SetReports,
 		LogEnd: func(group, replicaID int64) (shard.LogEnd, error) {
@@ -285,9 +285,6 @@ func (s *Server) Close(ctx context.Context) error {
 	}
 	return errors.Join(errs...)
 }
-
-// scannerTTL is how long a scan may rest before its context is closed.
-const scannerTTL = 5 * time.Minute
 
 // leaveTimeout bounds the good-bye to the gossip cluster.
 const leaveTimeout = 500 * time.Millisecond

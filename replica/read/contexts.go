@@ -23,9 +23,9 @@ type ContextOptions struct {
 }
 
 // DefaultContextOptions has the life time clients know from Pegasus; the counts
-// are far above what the scanners of one table need (one per shard each).
+// are far above what the scanners of one table need (one per partition each).
 func DefaultContextOptions() ContextOptions {
-	return ContextOptions{TTL: 5 * time.Minute, PerShard: 1000, Total: 20000, Bytes: 64 << 20}
+	return ContextOptions{TTL: 5 * time.Minute, PerShard: 10000, Total: 20000, Bytes: 64 << 20}
 }
 
 // ContextTable holds the open scans of all shards of a process.
