@@ -113,8 +113,11 @@ func TestOptions(t *testing.T) {
 				s, _ = s.Apply(s.Index+1, c)
 			}
 			value := "77"
-			if o.Name == "replica_repair_delay" {
+			switch o.Name {
+			case "replica_repair_delay":
 				value = "1m17s"
+			case "hide_contents":
+				value = "on"
 			}
 			set(value)
 			require.Equal(t, value, o.Text(configured.With(s)))
