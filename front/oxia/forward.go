@@ -39,17 +39,15 @@ func elsewhere(err error) bool {
 // forward sends the operation to the server that leads its partition and takes the answer.
 func (s *service) forward(ctx context.Context, leader string, c *shardRequest, parts auth.Parts) error {
 	c.forwarded = true
+	ctx, cancel := s.routes.whileLeading(ctx, leader, c.shard())
+	defer cancel()
 	if c.request.Op.Write() {
-		ctx, cancel := s.routes.whileLeading(ctx, leader, c.shard())
-		defer cancel()
 		return s.forwardUpdate(ctx, leader, c)
 	}
-	ctx, cancel := context.WithTimeout(ctx, tryTimeout)
-	defer cancel()
 	return s.forwardRange(ctx, leader, c, parts)
 }
 
-// whileLeading bounds a forwarded write. It has more than tryTimeout while the server is said to
+// whileLeading bounds a forwarded request. It has more than tryTimeout while the server is said to
 // lead: sent again to a slow leader, it would only queue up behind itself.
 func (r *routes) whileLeading(ctx context.Context, server string, shard shardID) (context.Context, func()) {
 	ctx, cancel := context.WithTimeout(ctx, 2*patience)
