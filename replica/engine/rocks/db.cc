@@ -11,6 +11,8 @@
 #include <string>
 #include <unordered_map>
 
+#include "memtable.h"
+
 using rocksdb::DB;
 using rocksdb::PinnableSlice;
 using rocksdb::Slice;
@@ -52,6 +54,7 @@ arion_result arion_get(arion_db* d, const char* key, size_t key_len, char* buf, 
 
 arion_result arion_apply(arion_db* d, const char* repr, size_t len) {
   rocksdb::WriteBatch batch(std::string(repr, len));
+  arion::Lookahead ahead(batch);
   rocksdb::WriteOptions o;
   o.disableWAL = true;
   return Result(d->db->Write(o, &batch), d->budget->mutable_memtable_memory_usage());

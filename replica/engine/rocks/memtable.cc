@@ -12,6 +12,7 @@
 
 #include <rocksdb/version.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cstring>
 #include <new>
@@ -37,6 +38,8 @@ struct Key {
   explicit Key(const Slice& internal) : user(internal.data(), internal.size() - sizeof sequence) {
     memcpy(&sequence, user.data() + user.size(), sizeof sequence);  // little-endian, as our machines are
   }
+
+  Key(const Slice& user, uint64_t sequence) : user(user), sequence(sequence) {}
 
   // An entry begins with the length of its key, as a varint.
   static Key Of(const char* entry) {
@@ -96,6 +99,11 @@ struct Gap {
   }
 };
 
+constexpr int kAhead = 16;  // searches side by side: about the cache misses that a core can have open
+
+// Of the batch that this thread is writing, if any.
+thread_local Lookahead* lookahead = nullptr;
+
 class SlotTable final : public MemTableRep {
  public:
   using MemTableRep::MemTableRep;
@@ -107,6 +115,10 @@ class SlotTable final : public MemTableRep {
   }
 
   void Insert(rocksdb::KeyHandle handle) override {
+    if (lookahead != nullptr) {
+      const size_t at = lookahead->inserted++, all = lookahead->keys.size();
+      if (at % kAhead == 0 && at < all) Warm(&lookahead->keys[at], std::min<size_t>(kAhead, all - at));
+    }
     const auto node = static_cast<Node>(handle);
     const Key key = Key::Of(node);
     const Gap gap(MakeHead(key.List()), &key);
@@ -162,6 +174,36 @@ class SlotTable final : public MemTableRep {
   }
 
  private:
+  // Brings the nodes on the way to some keys into the cache, and changes nothing. A search
+  // waits for memory at each step; these take their steps in turn, and wait together.
+  void Warm(const Slice* keys, int n) const {
+    struct Search {
+      Slice key;
+      Node at, next;
+      int level;
+    } searches[kAhead];
+    int open = 0;
+    for (int i = 0; i < n; i++) {
+      const Node head = Head(Key(keys[i], 0).List());
+      if (head == nullptr) continue;
+      __builtin_prefetch(&LinkOf(head, 0));
+      __builtin_prefetch(&LinkOf(head, kMaxHeight - 1));
+      searches[open++] = {keys[i], head, nullptr, kMaxHeight - 1};
+    }
+    while (open > 0) {
+      for (int i = open - 1; i >= 0; i--) {
+        Search& s = searches[i];
+        if (s.next != nullptr && Key::Of(s.next).user.compare(s.key) < 0) s.at = s.next;
+        while (s.level >= 0 && (NextOf(s.at, s.level) == nullptr || NextOf(s.at, s.level) == s.next)) s.level--;
+        if (s.level < 0) {
+          s = searches[--open];
+        } else {
+          Prefetch(s.next = NextOf(s.at, s.level));
+        }
+      }
+    }
+  }
+
   Link* Page(int list) const { return pages_[list / kFanout].load(std::memory_order_acquire); }
 
   Node Head(int list) const {
@@ -253,6 +295,15 @@ class Factory final : public rocksdb::MemTableRepFactory {
 };
 
 }  // namespace
+
+Lookahead::Lookahead(const rocksdb::WriteBatch& batch) {
+  if (batch.Count() < 4) return;  // too few to wait together
+  keys.reserve(batch.Count());
+  batch.Iterate(this).PermitUncheckedError();  // it stops at a range delete; the rest goes without
+  lookahead = this;
+}
+
+Lookahead::~Lookahead() { lookahead = nullptr; }
 
 std::shared_ptr<rocksdb::MemTableRepFactory> SlotMemtables() { return std::make_shared<Factory>(); }
 

@@ -1,12 +1,26 @@
 #pragma once
 
 #include <rocksdb/memtablerep.h>
+#include <rocksdb/write_batch.h>
 
 #include <memory>
+#include <vector>
 
 namespace arion {
 
 // Memtables for databases with one writer and keys in bytewise order; quick if they begin with a hash.
 std::shared_ptr<rocksdb::MemTableRepFactory> SlotMemtables();
+
+// While one lives, these memtables know which keys its thread is about to insert, and fetch
+// their surroundings ahead. It is a hint only. The batch must outlive it.
+struct Lookahead final : rocksdb::WriteBatch::Handler {
+  explicit Lookahead(const rocksdb::WriteBatch& batch);
+  ~Lookahead() override;
+  void Put(const rocksdb::Slice& key, const rocksdb::Slice&) override { keys.push_back(key); }
+  void Delete(const rocksdb::Slice& key) override { keys.push_back(key); }
+
+  std::vector<rocksdb::Slice> keys;
+  size_t inserted = 0;
+};
 
 }  // namespace arion

@@ -94,3 +94,29 @@ func TestMemtableIsReadWhileWritten(t *testing.T) {
 		require.True(t, slices.IsSorted(keys))
 	}
 }
+
+// Batches are searched ahead (Lookahead in memtable.h), whatever their length and content.
+func TestMemtableTakesBatches(t *testing.T) {
+	e := open(t, newOpener(t, DefaultConfig()), t.TempDir())
+	r := rand.New(rand.NewPCG(3, 4))
+	model := map[string]bool{}
+	for size := range 100 {
+		var b engine.Batch
+		for range size {
+			k := []byte{byte(r.IntN(3)), byte(r.IntN(8)), byte(r.IntN(64))}[:1+min(r.IntN(9), 2)]
+			switch kind := r.IntN(100); {
+			case kind == 0:
+				b.DeleteRange(k, append(slices.Clone(k), 0xff))
+				maps.DeleteFunc(model, func(m string, _ bool) bool { return bytes.HasPrefix([]byte(m), k) })
+			case kind < 20:
+				b.Delete(k)
+				delete(model, string(k))
+			default:
+				b.Put(k, k)
+				model[string(k)] = true
+			}
+		}
+		require.NoError(t, e.Apply(&b))
+		require.Equal(t, slices.Sorted(maps.Keys(model)), keysOf(t, e, engine.IterOptions{}))
+	}
+}
