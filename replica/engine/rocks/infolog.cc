@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cstdarg>
 #include <cstdio>
 #include <mutex>
@@ -28,8 +29,11 @@ class InfoLog final : public rocksdb::Logger {
   explicit InfoLog(const std::string& dir) : Logger(rocksdb::WARN_LEVEL), path_(dir + "/LOG") {}
   ~InfoLog() override { Shut(); }
 
-  // The settings, at each opening.
-  void LogHeader(const char* format, va_list ap) override { Logv(format, ap); }
+  // One line for each opening, with RocksDB's version. Three hundred follow, with what the
+  // file OPTIONS says too.
+  void LogHeader(const char* format, va_list ap) override {
+    if (!greeted_.exchange(true)) Logv(format, ap);
+  }
 
   using rocksdb::Logger::Logv;
   void Logv(const char* format, va_list ap) override {
@@ -58,10 +62,13 @@ class InfoLog final : public rocksdb::Logger {
 
   // Opens the file at the first line, and puts it aside when it is long.
   bool Ready() {
-    if (fd_ >= 0 && size_ >= kMaxBytes) {
-      Shut();
-      if (rename(path_.c_str(), (path_ + ".old").c_str()) != 0) return false;
-    }
+    if (!Open()) return false;
+    if (size_ < kMaxBytes) return true;
+    Shut();
+    return rename(path_.c_str(), (path_ + ".old").c_str()) == 0 && Open();
+  }
+
+  bool Open() {
     if (fd_ >= 0) return true;
     fd_ = open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
     struct stat s;
@@ -75,6 +82,7 @@ class InfoLog final : public rocksdb::Logger {
   }
 
   const std::string path_;
+  std::atomic<bool> greeted_{false};
   std::mutex mu_;
   int fd_ = -1;
   off_t size_ = 0;
