@@ -302,11 +302,16 @@ func (h *Host) Lease() time.Duration {
 	return time.Duration(h.o.ElectionTicks-leaseMarginTicks) * h.o.Tick
 }
 
-// Silence returns how long ago a member answered a heartbeat of this host, and
+// Silence returns how long ago a member answered a heartbeat or pulse of this host, and
 // whether it said that it can write. It tells something only while this host leads
 // the shard.
 func (h *Host) Silence(shardID, replicaID uint64) (_ time.Duration, fit bool) {
-	return h.guard.silence(shardID, replicaID)
+	silence, fit := h.guard.silence(shardID, replicaID)
+	// Rounded up, so that of a beat and an answer within one tick the answer counts.
+	if ticks, ok := h.sleepers.silence(shardID, replicaID); ok && time.Duration(ticks+1)*h.o.Tick < silence {
+		return time.Duration(ticks) * h.o.Tick, true // a host that cannot write sends no pulses
+	}
+	return silence, fit
 }
 
 // SetCluster tells the random number of the cluster that this host belongs to. From

@@ -33,15 +33,6 @@ func eachBeat(pulse []byte, visit func(beat)) error {
 	return nil
 }
 
-// deliverPulse takes the beats of another host.
-func (t *transport) deliverPulse(body []byte) error {
-	return eachBeat(body, func(b beat) {
-		if t.sleepers.hear(b) {
-			t.guard.hear(b.shardID, b.from, false) // a host that cannot write sends no pulses
-		}
-	})
-}
-
 // pulseLinger is how long a connection is kept without a pulse; less than idleTimeout.
 const pulseLinger = time.Minute
 
@@ -50,6 +41,14 @@ const pulseLinger = time.Minute
 type pulser struct {
 	t     *transport
 	lines map[string]*pulseLine // by address
+	// closed counts the lines that were given up.
+	closed uint64
+}
+
+// pulseRoute remembers the line to a replica, until an address changes or a line is closed.
+type pulseRoute struct {
+	line  *pulseLine
+	epoch uint64
 }
 
 // pulseLine leads to one host.
@@ -61,15 +60,24 @@ type pulseLine struct {
 
 // tick appends the ticks that are due to out and sends the pulses.
 func (p *pulser) tick(ctx context.Context, out []raftpb.Message) []raftpb.Message {
-	out = p.t.sleepers.tick(out, p.t.healthy(), func(b beat) { p.add(ctx, b) })
+	epoch := p.closed + p.t.registry.book.generation.Load()
+	out = p.t.sleepers.tick(out, p.t.healthy(), func(b beat, r *pulseRoute) {
+		if r.line == nil || r.epoch != epoch {
+			*r = pulseRoute{p.lineTo(ctx, b), epoch}
+		}
+		if r.line != nil {
+			r.line.next = b.appendTo(r.line.next)
+		}
+	})
 	p.flush(time.Now())
 	return out
 }
 
-func (p *pulser) add(ctx context.Context, b beat) {
+// lineTo returns nil if the receiver has no known address: its group stays awake.
+func (p *pulser) lineTo(ctx context.Context, b beat) *pulseLine {
 	addr, _, err := p.t.registry.Resolve(b.shardID, b.to)
 	if err != nil {
-		return // the group stays awake
+		return nil
 	}
 	line := p.lines[addr]
 	if line == nil {
@@ -77,7 +85,7 @@ func (p *pulser) add(ctx context.Context, b beat) {
 		p.lines[addr] = line
 		p.t.wg.Go(func() { p.t.sendPulses(ctx, addr, line.pulses) })
 	}
-	line.next = b.appendTo(line.next)
+	return line
 }
 
 func (p *pulser) flush(now time.Time) {
@@ -92,6 +100,7 @@ func (p *pulser) flush(now time.Time) {
 		case now.Sub(line.used) > pulseLinger:
 			close(line.pulses)
 			delete(p.lines, addr)
+			p.closed++
 		}
 	}
 }

@@ -1,7 +1,7 @@
 package raft
 
 import (
-	"slices"
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -25,10 +25,10 @@ type idleState struct {
 }
 
 // sleeper decides which ticks one replica gets.
+//
+// All sleepers are visited several times a second, and none is in a processor's cache by
+// then. So what a visit needs lies in this struct and not behind pointers.
 type sleeper struct {
-	shardID, replicaID uint64
-	ticked             func() // told of each tick that it gets
-
 	// idle is nil while the replica has work. Written by the step worker.
 	idle atomic.Pointer[idleState]
 	// owed counts the ticks withheld from a follower since it last heard of its leader. It
@@ -36,9 +36,53 @@ type sleeper struct {
 	owed atomic.Int32
 
 	// Guarded by sleepers.mu.
-	confirmed *idleState // which state until is about
-	until     []uint64   // for each of its peers, the tick at which the last pulse runs out
-	asleep    bool
+	asleep, leads bool
+	known         *idleState // the last idle state; the fields below are about it
+	until         uint64     // the tick at which the first peer's confirmation runs out
+	term, commit  uint64
+	peers         []idlePeer
+	twoPeers      [2]idlePeer // the memory of peers, unless they are more
+
+	shardID, replicaID uint64
+	ticked             func() // told of each tick that it gets
+}
+
+// idlePeer is a replica that has to confirm an idle state.
+type idlePeer struct {
+	id    uint64
+	until uint64 // the tick at which its last beat runs out; 0 = there was none
+	route pulseRoute
+}
+
+// idleLocked reports whether the replica is idle. A new idle state begins unconfirmed.
+func (s *sleeper) idleLocked() bool {
+	idle := s.idle.Load()
+	if idle != nil && idle != s.known {
+		s.known, s.leads, s.term, s.commit = idle, idle.leader == s.replicaID, idle.term, idle.commit
+		s.peers = s.twoPeers[:0]
+		for _, id := range idle.peers {
+			s.peers = append(s.peers, idlePeer{id: id})
+		}
+		s.renewLocked()
+	}
+	return idle != nil
+}
+
+// renewLocked sets until from the peers. A replica without any needs no confirmation.
+func (s *sleeper) renewLocked() {
+	s.until = math.MaxUint64
+	for i := range s.peers {
+		s.until = min(s.until, s.peers[i].until)
+	}
+}
+
+func (s *sleeper) peerLocked(id uint64) *idlePeer {
+	for i := range s.peers {
+		if s.peers[i].id == id {
+			return &s.peers[i]
+		}
+	}
+	return nil
 }
 
 // watch stands in front of the core. It turns our ticks into raft's, and notices when
@@ -131,70 +175,73 @@ func (a *sleepers) count() int {
 //
 // A host that is not healthy sends no beats. Its leaders wake at once: by the time that
 // they missed the answers, their followers would have begun elections.
-func (a *sleepers) tick(out []raftpb.Message, healthy bool, send func(beat)) []raftpb.Message {
+func (a *sleepers) tick(out []raftpb.Message, healthy bool, send func(beat, *pulseRoute)) []raftpb.Message {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.now++
 	a.asleep = 0
+	pulse := healthy && a.now%a.pulseTicks == 0
 	for _, s := range a.shards {
-		idle := s.idle.Load()
-		if !healthy && idle != nil && idle.leader == s.replicaID {
-			idle = nil
-		}
-		if out = s.tickLocked(out, idle, a.now); s.asleep {
+		idle := s.idleLocked() && (healthy || !s.leads)
+		if out = s.tickLocked(out, idle && a.now < s.until); s.asleep {
 			a.asleep++
 		}
-		if healthy && a.now%a.pulseTicks == 0 && (s.asleep || idle != nil && idle.leader == s.replicaID) {
-			for _, peer := range idle.peers {
-				send(beat{s.shardID, s.replicaID, peer, idle.term, idle.commit})
+		if pulse && (s.asleep || idle && s.leads) {
+			for i := range s.peers {
+				send(beat{s.shardID, s.replicaID, s.peers[i].id, s.term, s.commit}, &s.peers[i].route)
 			}
 		}
 	}
 	return out
 }
 
-func (s *sleeper) tickLocked(out []raftpb.Message, idle *idleState, now uint64) []raftpb.Message {
+func (s *sleeper) tickLocked(out []raftpb.Message, asleep bool) []raftpb.Message {
 	slept := s.asleep
-	s.asleep = idle != nil && (len(idle.peers) == 0 || s.confirmed == idle && now < slices.Min(s.until))
+	s.asleep = asleep
 	switch {
-	case !s.asleep:
+	case !asleep:
 		for range 1 + s.owed.Swap(0) {
 			out = append(out, localMessage(s.shardID, s.replicaID, localTick))
 		}
-	case idle.leader == s.replicaID:
+	case s.leads:
 	case slept:
 		s.owed.Add(1)
 	default:
 		// The beat stands for a heartbeat. Without one the ticks of many short wakings
 		// would add up to an election.
 		out = append(out, raftpb.Message{
-			Type: raftpb.Heartbeat, ShardID: s.shardID, From: idle.leader, To: s.replicaID, Term: idle.term, Commit: idle.commit,
+			Type: raftpb.Heartbeat, ShardID: s.shardID, From: s.known.leader, To: s.replicaID, Term: s.term, Commit: s.commit,
 		})
 	}
 	return out
 }
 
-// hear takes a beat of a peer, and reports whether it confirms a leader here. One that
-// differs in anything from what the replica knows by itself is ignored.
-func (a *sleepers) hear(b beat) (toLeader bool) {
+// hear takes the pulse of another host. A beat that differs in anything from what the
+// replica knows by itself is ignored.
+func (a *sleepers) hear(pulse []byte) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	s := a.shards[b.shardID]
-	if s == nil || s.replicaID != b.to {
-		return false
+	return eachBeat(pulse, func(b beat) {
+		s := a.shards[b.shardID]
+		if s == nil || s.replicaID != b.to || !s.idleLocked() || s.term != b.term || s.commit != b.commit {
+			return
+		}
+		if peer := s.peerLocked(b.from); peer != nil {
+			peer.until = a.now + a.lifeTicks
+			s.renewLocked()
+			s.owed.Store(0)
+		}
+	})
+}
+
+// silence is how many ticks ago a follower last confirmed the sleep of a leader here.
+func (a *sleepers) silence(shardID, follower uint64) (ticks uint64, ever bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if s := a.shards[shardID]; s != nil && s.leads {
+		if peer := s.peerLocked(follower); peer != nil && peer.until != 0 {
+			return a.now + a.lifeTicks - peer.until, true
+		}
 	}
-	idle := s.idle.Load()
-	if idle == nil || idle.term != b.term || idle.commit != b.commit {
-		return false
-	}
-	peer := slices.Index(idle.peers, b.from)
-	if peer < 0 {
-		return false
-	}
-	if s.confirmed != idle {
-		s.confirmed, s.until = idle, make([]uint64, len(idle.peers))
-	}
-	s.until[peer] = a.now + a.lifeTicks
-	s.owed.Store(0)
-	return idle.leader == s.replicaID
+	return 0, false
 }

@@ -53,9 +53,9 @@ func newFakeGroup() (g fakeGroup) {
 func (g fakeGroup) run(ticks int) {
 	for range ticks {
 		for _, c := range g {
-			for _, m := range c.host.tick(nil, !c.unfit, func(b beat) {
+			for _, m := range c.host.tick(nil, !c.unfit, func(b beat, _ *pulseRoute) {
 				if !c.mute {
-					g[b.to-1].host.hear(b)
+					_ = g[b.to-1].host.hear(b.appendTo(nil))
 				}
 			}) {
 				_ = c.handle(m)
@@ -153,12 +153,31 @@ func TestLeaderWithoutPulsesWakesAtOnce(t *testing.T) {
 	require.Equal(t, testElectionTicks, g[0].ticks)
 }
 
+// A leader that is handed over right after a sleep must know who is there.
+func TestBeatsCountAsAnswers(t *testing.T) {
+	g := newFakeGroup()
+	_, ever := g[0].host.silence(7, 2)
+	require.False(t, ever)
+
+	g = sleepingGroup(t)
+	g[2].mute = true
+	g.run(10)
+	require.NoError(t, g[0].handle(raftpb.Message{Type: raftpb.LeaderTransfer}))
+	g.run(1)
+	for follower, want := range map[uint64]uint64{2: 1, 3: 11} {
+		ticks, ever := g[0].host.silence(7, follower)
+		require.True(t, ever)
+		require.Equal(t, want, ticks)
+	}
+}
+
 func FuzzPulse(f *testing.F) {
 	f.Add(beat{7, 1, 2, 2, 9}.appendTo(nil))
 	f.Add([]byte{1})
 	f.Fuzz(func(t *testing.T, pulse []byte) {
 		g, again := sleepingGroup(t), []byte{}
-		if eachBeat(pulse, func(b beat) { g[1].host.hear(b); again = b.appendTo(again) }) == nil {
+		if g[1].host.hear(pulse) == nil {
+			require.NoError(t, eachBeat(pulse, func(b beat) { again = b.appendTo(again) }))
 			require.Equal(t, string(pulse), string(again))
 		}
 	})

@@ -180,7 +180,7 @@ func (t *transport) receive(c net.Conn) error {
 		case kindMessages:
 			err = t.deliverBatch(buf, &batch, c.RemoteAddr())
 		case kindPulses:
-			err = t.deliverPulse(buf)
+			err = t.sleepers.hear(buf)
 		default:
 			err = t.deliverChunk(buf, &snapshot)
 		}

@@ -14,10 +14,10 @@ type Led struct {
 
 // Led returns those of all tables of a model.
 func (g *Gate) Led(m setting.Model) (all []Led) {
-	g.host.Each(func(table, _ int32, r *host.Replica) {
+	g.host.EachOf(m, func(table, _ int32, r *host.Replica) {
 		t := r.Table()
 		_, term, leads := r.Leader()
-		if t == nil || t.Settings.Model != m || !leads {
+		if t == nil || !leads {
 			return
 		}
 		slots, each := r.Slots(), key.SlotCount/uint32(t.PartitionCount)

@@ -5,14 +5,16 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/table"
 )
 
 // serving is the open replicas as requests look them up. It is replaced as a whole.
 type serving struct {
 	replicas map[shardID]*Replica
-	routes   map[int32]*Route        // by each id under which clients know a table
-	names    map[string]*table.Table // but for dropped ones
+	routes   map[int32]*Route             // by each id under which clients know a table
+	names    map[string]*table.Table      // but for dropped ones
+	models   map[setting.Model][]*Replica // the same
 }
 
 // Route is a table as a client knows it, with what this node has of it.
@@ -53,6 +55,13 @@ func (h *Host) Route(id int32) *Route { return h.serving.Load().routes[id] }
 // Named finds a table of which the node has something; nil if there is none.
 func (h *Host) Named(name []byte) *table.Table { return h.serving.Load().names[string(name)] }
 
+// EachOf is Each for the tables of one model; the others cost nothing.
+func (h *Host) EachOf(m setting.Model, f func(tableID, shard int32, r *Replica)) {
+	for _, r := range h.serving.Load().models[m] {
+		f(r.id.table, r.id.shard, r)
+	}
+}
+
 // Partition finds the replica here that holds a partition, as admin tools name it.
 func (h *Host) Partition(tableID, index int32) (*Replica, bool) {
 	r := h.Route(tableID)
@@ -72,7 +81,10 @@ func (h *Host) Lookup(tableID, shard int32) (*Replica, bool) {
 // publishLocked rebuilds what requests read. The replicas of dropped tables are in it,
 // since they are repaired and moved like others; clients do not get at them.
 func (h *Host) publishLocked() {
-	next := &serving{replicas: make(map[shardID]*Replica, len(h.slots)), routes: map[int32]*Route{}, names: map[string]*table.Table{}}
+	next := &serving{
+		replicas: make(map[shardID]*Replica, len(h.slots)), routes: map[int32]*Route{}, names: map[string]*table.Table{},
+		models: map[setting.Model][]*Replica{},
+	}
 	byTable := map[int32][]*Replica{}
 	for _, s := range h.slots {
 		if s.replica != nil && s.wanted {
@@ -88,6 +100,7 @@ func (h *Host) publishLocked() {
 		slices.SortFunc(shards, func(a, b *Replica) int { return cmp.Compare(a.made.From, b.made.From) })
 		if !t.Dropped {
 			next.names[t.Name] = t
+			next.models[t.Settings.Model] = append(next.models[t.Settings.Model], shards...)
 		}
 		for _, r := range t.Routes {
 			next.routes[r.ID] = &Route{Partitions: r.PartitionCount, Stale: r.PartitionCount != t.PartitionCount, shards: shards}
