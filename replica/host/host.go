@@ -124,21 +124,22 @@ type Host struct {
 	rules   atomic.Pointer[auth.Rules]
 	modules atomic.Pointer[map[string]string]
 
-	mu       sync.Mutex
-	slots    map[ref]*slot
-	tasks    []task  // that wait for openQueue
-	demanded []int32 // tables that clients ask for, sorted
-	tables   map[int32]*table.Table
-	obeyed   arion.CatalogPlace // newest that is on the disk
-	version  int64              // of the desired state applied in this life
-	synced   bool               // a meta leader has answered in this life
-	refused  string             // why the last one was not obeyed, or did not want to be; "" = it was
-	notice   string             // why the metas give the node nothing yet
-	expelled bool               // it was because another process has this node's place
-	noted    bool               // that the metas know this life
-	copied   int64              // index of the copy of the catalog that is kept here
-	lastSync time.Time
-	silent   bool // the metas are
+	mu        sync.Mutex
+	slots     map[ref]*slot
+	tasks     []task  // that wait for openQueue
+	demanded  []int32 // tables that clients ask for, sorted
+	tables    map[int32]*table.Table
+	obeyed    arion.CatalogPlace // newest that is on the disk
+	version   int64              // of the desired state applied in this life
+	synced    bool               // a meta leader has answered in this life
+	refused   string             // why the last one was not obeyed, or did not want to be; "" = it was
+	notice    string             // why the metas give the node nothing yet
+	expelled  bool               // it was because another process has this node's place
+	noted     bool               // that the metas know this life
+	copied    int64              // index of the copy of the catalog that is kept here
+	lastSync  time.Time
+	silent    bool      // the metas are
+	lastSplit time.Time // when a replica here was last prepared for a split
 
 	openQueue  chan struct{} // semaphore of maxOpening
 	longQueue  chan struct{} // semaphore of maxRestoring, see aside
@@ -346,8 +347,8 @@ func (h *Host) round() {
 	}
 	if err != nil && h.ctx.Err() == nil {
 		h.complain(err)
+		h.converge()
 	}
-	h.converge()
 	h.noteLife()
 	h.split()
 	h.maintain(time.Now())

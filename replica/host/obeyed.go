@@ -104,6 +104,7 @@ func (h *Host) obey(resp *arion.SyncResponse) error {
 		h.mu.Unlock()
 	}
 	h.accept(resp)
+	h.converge() // requests may be waiting for the child of a split
 	h.keepCopy(resp)
 	return nil
 }

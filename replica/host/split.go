@@ -1,8 +1,11 @@
 package host
 
 import (
+	"time"
+
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/shard"
 )
 
 // What a node does about splits, see docs/design/0002: its leaders propose the
@@ -56,6 +59,7 @@ func (h *Host) proposeSplitLocked(s *slot) {
 // prepareSplitLocked does ahead of the split entry what would prolong its pause.
 func (h *Host) prepareSplitLocked(s *slot, want command.Split) {
 	s.splitting, s.prepared = true, want
+	h.lastSplit = time.Now()
 	r := s.replica
 	h.wg.Go(func() {
 		_ = r.PrepareSplit() // the checkpoint meets the same error, and tells of it
@@ -80,13 +84,12 @@ func (h *Host) purgeLocked(s *slot) {
 	if h.neededLocked(s) {
 		return // a child is about to take its base
 	}
+	if time.Since(h.lastSplit) < shard.HandoverTime {
+		return // compactions would take processors and disk from a child that requests wait for
+	}
 	s.purged = end
 	r := s.replica
-	h.wg.Add(1)
-	go func() {
-		defer h.wg.Done()
-		h.reclaim(s.id, r, end)
-	}()
+	h.wg.Go(func() { h.reclaim(s.id, r, end) })
 }
 
 // reclaim rewrites a replica without its foreign records, one replica at a time:

@@ -89,8 +89,8 @@ type machine struct {
 	indexes     atomic.Pointer[kv.Indexes]
 	bulkLoad    atomic.Pointer[apply.BulkLoad]
 	kept        atomic.Pointer[kept]
-	// changed, if set, is told when a split was applied. It must not block.
-	changed func()
+	// splits and changed, if set, are told before and after a split is applied. They must not block.
+	splits, changed func()
 	// pending tells that the run holds entries which the engine does not.
 	pending bool
 

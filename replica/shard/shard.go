@@ -191,6 +191,7 @@ func newShard(o Options) *Shard {
 		metrics: o.Metrics, log: p.log, proposer: proposerID,
 		answer:  func(seq uint64, outcomes []kv.Outcome, run runTimes) { p.proposer.applied(seq, outcomes, run) },
 		ended:   func() { p.proposer.ended() },
+		splits:  p.announceCommit,
 		changed: func() { notify(p.members.wake) },
 		halt:    func(err error) { o.Raft.Fail(p.shardID, p.replicaID, err) },
 		long:    newLongLog(), compareRate: o.CompareRate, noteDamage: p.NoteDamage,
@@ -243,14 +244,12 @@ func (p *Shard) start(ctx context.Context) error {
 		p.log.WithError(err).Warn("start of the replica is not recorded")
 	}
 	if id := p.machine.place.id; id.Rooted && !id.Join && !p.o.keepLog {
-		p.wg.Add(1)
-		go func() { defer p.wg.Done(); p.root() }()
+		p.wg.Go(p.root)
 	}
-	p.wg.Add(4)
-	go func() { defer p.wg.Done(); p.proposer.run() }()
-	go func() { defer p.wg.Done(); p.reader.run() }()
-	go func() { defer p.wg.Done(); p.watch() }()
-	go func() { defer p.wg.Done(); p.truncateLong() }()
+	p.wg.Go(p.proposer.run)
+	p.wg.Go(p.reader.run)
+	p.wg.Go(p.watch)
+	p.wg.Go(p.truncateLong)
 	return nil
 }
 

@@ -78,6 +78,14 @@ func (p *Shard) Split(s command.Split, done func(error)) {
 	p.propose(command.KindSplit, s.AppendTo(nil), done)
 }
 
+// announceCommit has a leader tell its followers now what is committed, by the heartbeats
+// of a ReadIndex. Otherwise the news waits for the next entry, or 20 ms.
+func (p *Shard) announceCommit() {
+	if p.leadership.get().mine {
+		p.reader.renew()
+	}
+}
+
 // PrepareSplit writes the engine's memory out while the shard serves, so that little is
 // left for the checkpoint, during which it does not.
 func (p *Shard) PrepareSplit() error {
@@ -174,6 +182,9 @@ func (m *machine) beforeSplit(h *Handle, entry command.Entry) error {
 		if err := m.endRun(h); err != nil {
 			return err
 		}
+	}
+	if m.splits != nil {
+		m.splits()
 	}
 	start := time.Now()
 	log := m.log.WithField("at_slot", s.At).WithField("attempt", s.Attempt)
