@@ -37,7 +37,10 @@ func (h *Host) End(shardID, replicaID uint64) (End, error) {
 			return end.read(shardID, replicaID, entries), nil
 		}
 	}
-	return end, nil
+	// A snapshot has taken the place of all entries.
+	snapshot, err := h.wal.Load().GetSnapshot(shardID, replicaID)
+	end.Term = snapshot.Term
+	return end, err
 }
 
 func (e End) read(shardID, replicaID uint64, entries []raftpb.Entry) End {
