@@ -4,6 +4,7 @@ package raft
 
 import (
 	"io"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"net"
@@ -35,20 +36,13 @@ func (f Forger) Torment(addr string, to uint64, r *rand.Rand, random int) error 
 		}
 	}
 	for range random {
-		lies := slices.Concat(f.truths(), slices.Concat(mapValues(f.lies())...))
+		lies := slices.Concat(f.truths(), slices.Concat(slices.Collect(maps.Values(f.lies()))...))
 		m := f.mutate(r, lies[r.IntN(len(lies))])
 		if err := f.tell(addr, f.sign(f.Members[r.IntN(len(f.Members))], to, []raftpb.Message{m})...); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func mapValues[K comparable, V any](m map[K]V) (out []V) {
-	for _, v := range m {
-		out = append(out, v)
-	}
-	return out
 }
 
 // hintSender stands for the sender, which makes a vote one of a hand-over.

@@ -72,11 +72,11 @@ func TestNoVoteAfterAcknowledgement(t *testing.T) {
 }
 
 func TestLeaderPromisesToItself(t *testing.T) {
-	g, c := newTestGuard()
+	g, _ := newTestGuard()
 	require.True(t, g.outgoing(message(raftpb.Heartbeat, 2, 1, 4)))
 	require.True(t, g.outgoing(grant(5)), "a plain heartbeat is no evidence for a lease")
 
-	g, c = newTestGuard()
+	g, c := newTestGuard()
 	require.True(t, g.outgoing(hinted(message(raftpb.Heartbeat, 2, 1, 4), 77)))
 	require.False(t, g.outgoing(grant(5)))
 	c.sleep(hold)

@@ -35,16 +35,28 @@ func (in *inbound) accept(c *raftpb.Chunk) error {
 
 // soundSnapshot judges a snapshot by its first chunk.
 func soundSnapshot(c *raftpb.Chunk) error {
-	m := &c.Membership
-	_, votes := m.Addresses[c.ReplicaID]
-	_, member := m.NonVotings[c.ReplicaID]
 	switch {
 	case c.Term == 0 || c.Index == 0 || c.Index > maxIndex || c.OnDiskIndex > c.Index:
 		return unsound("snapshot of entry %d of term %d, with data up to %d", c.Index, c.Term, c.OnDiskIndex)
-	case m.ConfigChangeId == 0 || !votes && !member || len(m.Addresses) == 0 || len(m.Witnesses) > 0 || m.Removed[c.ReplicaID]:
-		return unsound("snapshot for replica %d, which is no member in it", c.ReplicaID)
 	case filepath.Base(c.Filepath) != snapshotName(c.Index):
 		return unsound("snapshot of entry %d in file %q", c.Index, c.Filepath)
+	}
+	if err := soundMembers(&c.Membership, c.ReplicaID); err != nil {
+		return err
+	}
+	behind := snapshotSumLen
+	if c.ChunkCount == 1 {
+		behind += snapshotTailLen
+	}
+	return soundHeader(c.Data[:max(0, len(c.Data)-behind)])
+}
+
+// soundMembers judges the membership of a snapshot for a replica.
+func soundMembers(m *raftpb.Membership, replicaID uint64) error {
+	_, votes := m.Addresses[replicaID]
+	_, member := m.NonVotings[replicaID]
+	if m.ConfigChangeId == 0 || !votes && !member || len(m.Addresses) == 0 || len(m.Witnesses) > 0 || m.Removed[replicaID] {
+		return unsound("snapshot for replica %d, which is no member in it", replicaID)
 	}
 	for _, members := range []map[uint64]string{m.Addresses, m.NonVotings} {
 		for id, target := range members {
@@ -53,11 +65,7 @@ func soundSnapshot(c *raftpb.Chunk) error {
 			}
 		}
 	}
-	behind := snapshotSumLen
-	if c.ChunkCount == 1 {
-		behind += snapshotTailLen
-	}
-	return soundHeader(c.Data[:max(0, len(c.Data)-behind)])
+	return nil
 }
 
 // The file of a snapshot, as dragonboat writes it:

@@ -104,22 +104,36 @@ func (s *sleeper) watch(c coreState, idleTicks int, next handler) handler {
 			s.owed.Store(0)
 		}
 		err := next(m)
-		term, leader, commit := c.position()
-		switch idle := s.idle.Load(); {
-		case idle != nil && (quiet == 0 || idle.term != term || idle.leader != leader || idle.commit != commit):
-			s.idle.Store(nil)
-			if m.Type != raftpb.RequestPreVote { // says nothing of the leader: its silence goes on
-				s.owed.Store(0)
-			}
-		case idle != nil || !tick || idleTicks == 0 || leader == 0:
-		case leader != s.replicaID: // it is the leader who waits
-			s.idle.Store(&idleState{term, leader, commit, []uint64{leader}})
-		case quiet%idleTicks == 0:
-			if followers, ok := c.settled(); ok {
-				s.idle.Store(&idleState{term, leader, commit, followers})
-			}
+		if idle := s.idle.Load(); idle != nil {
+			s.wakeIfBusy(c, idle, m.Type, quiet == 0)
+		} else if tick && idleTicks > 0 {
+			s.idleIfSettled(c, quiet%idleTicks == 0)
 		}
 		return err
+	}
+}
+
+// wakeIfBusy ends an idle state after a message that brought work or changed the replica.
+func (s *sleeper) wakeIfBusy(c coreState, idle *idleState, by raftpb.MessageType, work bool) {
+	if term, leader, commit := c.position(); !work && idle.term == term && idle.leader == leader && idle.commit == commit {
+		return
+	}
+	s.idle.Store(nil)
+	if by != raftpb.RequestPreVote { // says nothing of the leader: its silence goes on
+		s.owed.Store(0)
+	}
+}
+
+// idleIfSettled begins an idle state. A follower offers it at once: it is the leader who waits until it is due.
+func (s *sleeper) idleIfSettled(c coreState, due bool) {
+	switch term, leader, commit := c.position(); {
+	case leader == 0:
+	case leader != s.replicaID:
+		s.idle.Store(&idleState{term, leader, commit, []uint64{leader}})
+	case due:
+		if followers, ok := c.settled(); ok {
+			s.idle.Store(&idleState{term, leader, commit, followers})
+		}
 	}
 }
 

@@ -60,23 +60,23 @@ func (h *Host) restore(s *slot) error {
 }
 
 func (h *Host) copyFiles(s *slot, from setting.Source, dir string) error {
-	files, got, err := h.sourceOf(from, slotsOf(s.assignment))
+	src, err := h.sourceOf(from, slotsOf(s.assignment))
 	if err != nil {
 		return fmt.Errorf("restore from %s: %w", from, err)
 	}
 	log := h.log.WithField("shard", s.id.String()).WithField("backup", from.Backup)
-	log.WithField("files", len(files)).Info("replica begins with a backup")
+	log.WithField("files", len(src.Files)).Info("replica begins with a backup")
 	tmp := filepath.Join(dir, "restored")
 	if err := os.MkdirAll(tmp, 0o700); err != nil {
 		return err
 	}
 	total := int64(0)
-	for _, f := range files {
+	for _, f := range src.Files {
 		total += f.Size
 	}
 	done := int64(0)
-	for _, f := range files {
-		if err := h.fetch(f, got, filepath.Join(tmp, f.Name)); err != nil {
+	for _, f := range src.Files {
+		if err := h.fetch(f, src.store, filepath.Join(tmp, f.Name)); err != nil {
 			return fmt.Errorf("restore from %s: %w", from, err)
 		}
 		done += f.Size
@@ -97,21 +97,31 @@ func whole(tmp, dir string) error {
 	return durable.SyncDir(dir)
 }
 
-// tableOf finds the table of a backup.
-func (h *Host) tableOf(from setting.Source) (*backup.Table, store.Store, error) {
+// source is the shard of a backup that a replica begins with.
+type source struct {
+	*backup.Shard
+	table *backup.Table
+	store store.Store
+}
+
+func (h *Host) sourceOf(from setting.Source, slots key.Slots) (*source, error) {
 	st, err := h.o.Stores.Open(from.URL)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	m, err := backup.Read(h.ctx, st, from.Backup)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	t := m.Table(from.Table)
 	if t == nil {
-		return nil, nil, fmt.Errorf("backup %s has no table %q", from.Backup, from.Table)
+		return nil, fmt.Errorf("backup %s has no table %q", from.Backup, from.Table)
 	}
-	return t, st, nil
+	held := t.Holding(slots)
+	if held == nil {
+		return nil, fmt.Errorf("no shard of table %q had the slots %v", from.Table, slots)
+	}
+	return &source{held, t, st}, nil
 }
 
 // replay gives the changes between a backup and the moment that its table is restored to.
@@ -124,32 +134,12 @@ func (h *Host) replay(s *slot) shard.Replay {
 	}
 	from, slots := t.Settings.Source, slotsOf(s.assignment)
 	return func(after feed.Position, visit func(uint64, []byte) error) error {
-		table, st, err := h.tableOf(from)
+		src, err := h.sourceOf(from, slots)
 		if err != nil {
 			return err
 		}
-		source := table.Holding(slots)
-		if source == nil {
-			return noShard(from, slots)
-		}
-		return source.Changes(h.ctx, st, table.Number, after, from.UntilMS, visit)
+		return src.Changes(h.ctx, src.store, src.table.Number, after, from.UntilMS, visit)
 	}
-}
-
-func (h *Host) sourceOf(from setting.Source, slots key.Slots) ([]backup.File, store.Store, error) {
-	t, st, err := h.tableOf(from)
-	if err != nil {
-		return nil, nil, err
-	}
-	source := t.Holding(slots)
-	if source == nil {
-		return nil, nil, noShard(from, slots)
-	}
-	return source.Files, st, nil
-}
-
-func noShard(from setting.Source, slots key.Slots) error {
-	return fmt.Errorf("no shard of table %q had the slots %v", from.Table, slots)
 }
 
 // slotsOf are those that a replica was made with.

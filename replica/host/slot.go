@@ -105,18 +105,29 @@ func (h *Host) converge() {
 	}
 	now := time.Now()
 	for _, s := range h.slots {
-		switch {
-		case s.busy || now.Before(s.retryAt):
-		case s.wanted && !s.order.Outdated && s.replica == nil && !h.occupiedLocked(s):
-			h.startLocked(s, h.open)
-		case s.wanted && s.order.Outdated && s.replica != nil:
-			h.startLocked(s, h.close)
-		case !s.wanted && s.gone && (s.replica != nil || !h.neededLocked(s)):
-			h.startLocked(s, h.discard)
-		case s.wanted && s.replica != nil && s.replica.Failure() != nil:
-			h.startLocked(s, h.giveUp)
+		if s.busy || now.Before(s.retryAt) {
+			continue
+		}
+		if work := h.stepLocked(s); work != nil {
+			h.startLocked(s, work)
 		}
 	}
+}
+
+// stepLocked is what has to be done with a slot next, or nil.
+func (h *Host) stepLocked(s *slot) func(*slot) {
+	switch open := s.replica != nil; {
+	case !s.wanted && s.gone && (open || !h.neededLocked(s)):
+		return h.discard
+	case !s.wanted:
+	case !open && !s.order.Outdated && !h.occupiedLocked(s):
+		return h.open
+	case open && s.order.Outdated:
+		return h.close
+	case open && s.replica.Failure() != nil:
+		return h.giveUp
+	}
+	return nil
 }
 
 // occupiedLocked: another replica of the shard is still at work here.
@@ -265,13 +276,11 @@ func (h *Host) closeAll() error {
 	var wg sync.WaitGroup
 	limit := make(chan struct{}, maxOpening)
 	for i, s := range open {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			limit <- struct{}{}
 			errs[i] = h.detach(s)
 			<-limit
-		}()
+		})
 	}
 	wg.Wait()
 	return errors.Join(errs...)

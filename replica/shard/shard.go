@@ -205,7 +205,8 @@ func newShard(o Options) *Shard {
 	return p
 }
 
-func (p *Shard) start(ctx context.Context) error {
+// openData opens directory and engine, and refuses data that does not go with the raft log.
+func (p *Shard) openData() error {
 	a := p.o.Assignment
 	known := p.o.Raft.HasReplica(p.shardID, p.replicaID)
 	var err error
@@ -234,6 +235,13 @@ func (p *Shard) start(ctx context.Context) error {
 	}
 	if err := p.checkLogEnd(); err != nil {
 		return errors.Join(err, p.machine.Close())
+	}
+	return nil
+}
+
+func (p *Shard) start(ctx context.Context) error {
+	if err := p.openData(); err != nil {
+		return err
 	}
 	if err := p.startRaft(ctx); err != nil {
 		p.o.Raft.Unsubscribe(p.shardID, p.replicaID)

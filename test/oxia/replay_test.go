@@ -39,7 +39,6 @@ type exchange struct {
 	req    []byte
 	stream grpc.ClientStream
 	cancel context.CancelFunc
-	ended  bool
 }
 
 // player does what the clients did and expects what the server answered.

@@ -204,27 +204,9 @@ func (w *window) grow(n int) {
 // item returns the payload of the item at off, which holds the entry at index.
 func (w *window) item(seg *segment, off int64, id raftio.NodeInfo, index uint64) ([]byte, error) {
 	w.grow(firstRead)
-	at := func(n int) []byte { // n bytes at off
-		if w.seg == seg && off >= w.off && off+int64(n) <= w.off+int64(len(w.buf)) {
-			return w.buf[off-w.off:][:n]
-		}
-		return nil
-	}
-	load := func(n int) error {
-		w.grow(n)
-		n = int(min(int64(cap(w.buf)), seg.size-off))
-		w.seg, w.off, w.buf = seg, off, w.buf[:max(n, 0)]
-		_, err := seg.file.ReadAt(w.buf, off)
-		return err
-	}
-	h := at(itemLen)
-	if h == nil {
-		if err := load(itemLen); err != nil {
-			return nil, err
-		}
-		if h = at(itemLen); h == nil {
-			return nil, damagedItem(seg, off)
-		}
+	h, err := w.bytes(seg, off, itemLen)
+	if err != nil {
+		return nil, err
 	}
 	it := itemHeader(h)
 	n := int64(payloadLen(h))
@@ -232,19 +214,29 @@ func (w *window) item(seg *segment, off int64, id raftio.NodeInfo, index uint64)
 		index < it.index || index-it.index >= uint64(it.count) || n > seg.size-off-itemLen {
 		return nil, damagedItem(seg, off)
 	}
-	p := at(itemLen + int(n))
-	if p == nil {
-		if err := load(itemLen + int(n)); err != nil {
-			return nil, err
-		}
-		if p = at(itemLen + int(n)); p == nil {
-			return nil, damagedItem(seg, off)
-		}
+	p, err := w.bytes(seg, off, itemLen+int(n))
+	if err != nil {
+		return nil, err
 	}
 	if crc32.Checksum(p[itemLen:], castagnoli) != it.crc {
 		return nil, damagedItem(seg, off)
 	}
 	return p[itemLen:], nil
+}
+
+// bytes returns n bytes at off, valid until the next call. It reads ahead as far as its buffer goes.
+func (w *window) bytes(seg *segment, off int64, n int) ([]byte, error) {
+	if off+int64(n) > seg.size {
+		return nil, damagedItem(seg, off)
+	}
+	if w.seg != seg || off < w.off || off+int64(n) > w.off+int64(len(w.buf)) {
+		w.grow(n)
+		w.seg, w.off, w.buf = seg, off, w.buf[:min(int64(cap(w.buf)), seg.size-off)]
+		if _, err := seg.file.ReadAt(w.buf, off); err != nil {
+			return nil, err
+		}
+	}
+	return w.buf[off-w.off:][:n], nil
 }
 
 func damagedItem(seg *segment, off int64) error {
