@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"runtime"
 	"slices"
 	"sync"
@@ -296,11 +297,7 @@ func (h *Host) Disk() *Disk { return h.o.Disk }
 func (h *Host) Tables() map[int32]*table.Table {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	tables := make(map[int32]*table.Table, len(h.tables))
-	for id, t := range h.tables {
-		tables[id] = t
-	}
-	return tables
+	return maps.Clone(h.tables)
 }
 
 // Each calls f for every open replica but those of dropped tables, whose names others
@@ -414,6 +411,7 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 	h.o.Learn(resp.Place.ClusterID, resp.Nodes)
 	h.acceptTablesLocked(resp.Tables)
 	h.acceptAssignmentsLocked(resp.Replicas)
+	h.publishLocked()
 }
 
 // ReleaseLevel is what every server of the cluster knows; 0 before a meta server has told.
@@ -465,7 +463,6 @@ func (h *Host) acceptTablesLocked(configs []*arion.TableConfig) {
 			s.replica.use(t)
 		}
 	}
-	h.publishLocked()
 }
 
 func (r *Replica) use(t *table.Table) {

@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"net"
 	"os"
 	"path/filepath"
 	"testing"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/obs"
-	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/apply"
@@ -31,16 +29,8 @@ const (
 // TestSurvivorAppliesItsLog: a replica that was killed, with its writes in the raft log
 // only, has them in its engine before the new one begins with that.
 func TestSurvivorAppliesItsLog(t *testing.T) {
-	obs.InstallRaftLogger(obs.Discard())
 	dir := t.TempDir()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	addr := l.Addr().String()
-	require.NoError(t, l.Close())
-	nodeHost, err := raft.Open(raft.Options{Dir: filepath.Join(dir, "raft"), Cluster: "test", NodeID: estateNode, Address: addr,
-		Tick: 40 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20, Log: obs.Discard()})
-	require.NoError(t, err)
-	defer func() { require.NoError(t, nodeHost.Close()) }()
+	nodeHost := openRaft(t, dir)
 	opener, err := rocks.NewOpener(rocks.DefaultConfig())
 	require.NoError(t, err)
 	defer func() { require.NoError(t, opener.Close()) }()
