@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"encoding/json"
 	"os"
 	"os/exec"
@@ -20,6 +21,8 @@ type mutant struct {
 	edits []edit
 	// test is who must notice, and verdict what it must say.
 	test, verdict string
+	// pkg is where the test is, if not here.
+	pkg string
 }
 
 // edit replaces text that occurs exactly once in a file.
@@ -33,7 +36,23 @@ const (
 	disagree  = "replicas disagree"
 )
 
-var brokenBuilds = []mutant{{
+// sleepMutant breaks a rule of sleeping shards. Most cost availability and no data, so the
+// tests beside the code must notice.
+func sleepMutant(name, old, new, test string) mutant {
+	return mutant{name: name, edits: []edit{{"internal/raft/sleep.go", old, new}}, pkg: "./internal/raft", test: test, verdict: "--- FAIL: " + test}
+}
+
+var brokenSleep = []mutant{
+	sleepMutant("sleeps with work under way", "c.settled(); ok", "c.settled(); ok || true", "TestWhatKeepsALeaderAwake"),
+	sleepMutant("sleeps with a follower behind", " || s.commit != b.commit", "", "TestWhatKeepsALeaderAwake"),
+	sleepMutant("sleeps across terms", " || s.term != b.term", "", "TestWhatKeepsALeaderAwake"),
+	sleepMutant("sleeps through a ReadIndex", "raftpb.CheckQuorum:", "raftpb.CheckQuorum, raftpb.ReadIndex:", "TestWorkWakes"),
+	sleepMutant("sleeps on when pulses end", "a.now < s.until", "s.until > 0", "TestSilenceCountsFromTheLastPulse"),
+	sleepMutant("sleeps up an election", "s.renewLocked()\n\t\t\ts.owed.Store(0)", "s.renewLocked()", "TestSilenceCountsFromTheLastPulse"),
+	sleepMutant("sleeps on a full disk", " && (healthy || !s.leads)", "", "TestLeaderWithoutPulsesWakesAtOnce"),
+}
+
+var brokenBuilds = append(brokenSleep, []mutant{{
 	name: "lease margin negative",
 	edits: []edit{{
 		"internal/raft/host.go", "leaseMarginTicks = 3\n", "leaseMarginTicks = -30\n",
@@ -103,7 +122,7 @@ var brokenBuilds = []mutant{{
 		"\tbarred := false && maybe && policy.NoRepeatAfterUnknown\n",
 	}},
 	test: underKills, verdict: notLinear,
-}}
+}}...)
 
 // attempts is how often a mutant may get away: its mistake shows only when a
 // fault comes at the right moment.
@@ -170,7 +189,7 @@ func (m mutant) overlay(t *testing.T) string {
 // buildChecker builds these tests with the mistake in the servers of the process.
 func (m mutant) buildChecker(t *testing.T, overlay string) string {
 	path := filepath.Join(cluster.Root(), ".build", "test", "chaos-mutant.test")
-	cmd := exec.Command("go", "test", "-c", "-trimpath", "-overlay", overlay, "-o", path, "./test/chaos")
+	cmd := exec.Command("go", "test", "-c", "-trimpath", "-overlay", overlay, "-o", path, cmp.Or(m.pkg, "./test/chaos"))
 	cmd.Dir = cluster.Root()
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
@@ -178,7 +197,10 @@ func (m mutant) buildChecker(t *testing.T, overlay string) string {
 }
 
 func (m mutant) caught(t *testing.T, checker, program string) bool {
-	cmd := exec.Command(checker, "-test.run", "^"+m.test+"$", "-test.v", "-test.timeout", "10m", "-chaos.time", "30s")
+	cmd := exec.Command(checker, "-test.run", "^"+m.test+"$", "-test.v", "-test.timeout", "10m")
+	if m.pkg == "" {
+		cmd.Args = append(cmd.Args, "-chaos.time", "30s")
+	}
 	cmd.Env = append(os.Environ(), "ARION_BIN="+program)
 	out, err := cmd.CombinedOutput()
 	if err == nil {
