@@ -59,19 +59,21 @@ run: build ## start a onebox with table `temp` and open the shell on it
 
 .PHONY: test
 test: build lint purego ## run everything that CI runs
-	go test -race -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT) ./...
+	@# lint has vetted; and each test program would sleep for a second before it exits.
+	GORACE=atexit_sleep_ms=0 go test -race -vet=off -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT) ./...
 
 .PHONY: lint
 lint: ## formatting, vet, import rules, golangci-lint where installed
 	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs -r gofmt -l); \
 	  test -z "$$bad" || { echo "not formatted, run gofmt -w on:"; echo "$$bad"; exit 1; }
 	@# stdmethods: Thrift's protocol has a ReadByte of its own.
-	go vet -stdmethods=false -tags $(TEST_TAGS) ./...
+	@# trimpath: as in build, or everything would be compiled once more.
+	go vet -trimpath -stdmethods=false -tags $(TEST_TAGS) ./...
 	@if command -v golangci-lint >/dev/null; then golangci-lint run --build-tags $(TEST_TAGS); fi
 
 .PHONY: purego
 purego: ## check that contract, client and shell need no C compiler
-	CGO_ENABLED=0 go build ./config ./idl/... ./kv/... ./client/... ./shell/... ./meta/...
+	CGO_ENABLED=0 go build -trimpath ./config ./idl/... ./kv/... ./client/... ./shell/... ./meta/...
 
 .PHONY: fuzz
 fuzz: setup ## run each fuzz target for FUZZ_TIME (20s)

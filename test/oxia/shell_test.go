@@ -40,7 +40,7 @@ func TestShell(t *testing.T) {
 
 func TestExample(t *testing.T) {
 	t.Parallel()
-	out, err := exec.CommandContext(t.Context(), "go", "run", "../../client/examples/ordered", "-meta", start(t, 1, 4).Metas()[0]).CombinedOutput()
+	out, err := exec.CommandContext(t.Context(), "go", "run", "-trimpath", "../../client/examples/ordered", "-meta", start(t, 1, 4).Metas()[0]).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Equal(t, `ada has the job: true
 bob has the job: false
