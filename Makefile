@@ -89,6 +89,7 @@ CHAOS_RUN ?= .
 chaos: build ## torment clusters for CHAOS_TIME (10m): kills, pauses, cuts, wrong clocks, lost and full disks, damaged files
 	go test -tags $(TEST_TAGS) -count=1 -timeout 600m -v ./test/chaos -run '$(CHAOS_RUN)' \
 	  -chaos.kills=10 -chaos.time=$(CHAOS_TIME)
+	go test -tags $(TEST_TAGS) -count=1 -timeout 60m -v ./test/split -run '$(CHAOS_RUN)' -split.rounds=6
 
 .PHONY: soak
 soak: setup ## send damaged frames to a cluster for SOAK_TIME (10m)

@@ -3,6 +3,7 @@ package host
 import (
 	"cmp"
 	"slices"
+	"sort"
 
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -37,15 +38,11 @@ func (r *Route) Slots(partition int32) key.Slots {
 // At is the replica here whose shard has a slot, or had it before a split; nil if there is
 // none. It does not lock or allocate.
 func (r *Route) At(slot uint16) *Replica {
-	for i := len(r.shards) - 1; i >= 0; i-- { // few: a node has some tens of one table at most
-		if s := r.shards[i]; s.made.From <= uint32(slot) {
-			if s.made.Has(slot) {
-				return s
-			}
-			return nil
-		}
+	behind := sort.Search(len(r.shards), func(i int) bool { return r.shards[i].made.From > uint32(slot) })
+	if behind == 0 || !r.shards[behind-1].made.Has(slot) {
+		return nil
 	}
-	return nil
+	return r.shards[behind-1]
 }
 
 // Route finds a table by one of its ids, dropped ones included; nil if the node has nothing

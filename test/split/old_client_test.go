@@ -1,6 +1,7 @@
 package split
 
 import (
+	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -120,7 +121,9 @@ func (c *oldClient) incr(name string) (ok, unknown bool) {
 	return false, false
 }
 
-// TestOldClients: clients that only ask again when told so count through two
+var rounds = flag.Int("split.rounds", 2, "how often TestOldClients splits all shards and doubles the partitions; 6 makes 252 splits")
+
+// TestOldClients: clients that only ask again when told so count through
 // splits and doublings, each acknowledged increment once.
 func TestOldClients(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{})
@@ -155,11 +158,11 @@ func TestOldClients(t *testing.T) {
 			t.Logf("client %d asked for routing %d times, at the end for %d partitions", w, old.queries, old.routing.PartitionCount)
 		}()
 	}
-	for i, shards := range []int{8, 16} {
+	for i := range *rounds {
 		f.eventually("increments", func() error { return atLeast(&total, int64(2000*(i+1))) })
 		f.split()
 		require.NoError(t, f.admin.DoublePartitions(f.ctx, "t", partitions<<(i+1)))
-		f.done(shards)
+		f.done(8 << i)
 	}
 	before := total.Load()
 	f.eventually("increments after the splits", func() error { return atLeast(&total, before+2000) })
