@@ -96,8 +96,8 @@ soak: setup ## send damaged frames to a cluster for SOAK_TIME (10m)
 	ARION_SOAK=$(SOAK_TIME) go test -tags $(TEST_TAGS) -count=1 -timeout 60m -v -run TestDamagedFrames ./test/wire
 
 .PHONY: simulate
-simulate: setup ## drive the meta server's planner over 1,000 nodes and 100,000 shards in virtual time (an hour)
-	go test -count=1 -timeout 600m -v -run TestSimulate ./meta/reconcile -sim.nodes=1000 -sim.tables=12500
+simulate: setup ## drive the meta server's planner over 1,000 nodes and 100,000 shards in virtual time (minutes)
+	go test -count=1 -timeout 60m -v -run TestSimulate ./meta/reconcile -sim.nodes=1000 -sim.tables=10000
 
 .PHONY: mutants
 mutants: build ## check that chaos catches deliberately broken builds

@@ -5269,6 +5269,8 @@ func (p *ClockResponse) String() string {
 //   - Log
 //   - Clock
 //   - CatalogCopy
+//   - ReportID
+//   - SinceReport
 type SyncRequest struct {
 	Node         *NodeEndpoint    `thrift:"node,1" db:"node" json:"node"`
 	KnownVersion int64            `thrift:"known_version,2" db:"known_version" json:"known_version"`
@@ -5282,6 +5284,8 @@ type SyncRequest struct {
 	// unused fields # 10 to 19
 	Clock       *ClockReading `thrift:"clock,20" db:"clock" json:"clock,omitempty"`
 	CatalogCopy int64         `thrift:"catalog_copy,21" db:"catalog_copy" json:"catalog_copy"`
+	ReportID    int64         `thrift:"report_id,22" db:"report_id" json:"report_id"`
+	SinceReport int64         `thrift:"since_report,23" db:"since_report" json:"since_report"`
 }
 
 func NewSyncRequest() *SyncRequest {
@@ -5346,6 +5350,14 @@ func (p *SyncRequest) GetClock() *ClockReading {
 
 func (p *SyncRequest) GetCatalogCopy() int64 {
 	return p.CatalogCopy
+}
+
+func (p *SyncRequest) GetReportID() int64 {
+	return p.ReportID
+}
+
+func (p *SyncRequest) GetSinceReport() int64 {
+	return p.SinceReport
 }
 func (p *SyncRequest) IsSetNode() bool {
 	return p.Node != nil
@@ -5470,6 +5482,26 @@ func (p *SyncRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 		case 21:
 			if fieldTypeId == thrift.I64 {
 				if err := p.ReadField21(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 22:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField22(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 23:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField23(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -5602,6 +5634,24 @@ func (p *SyncRequest) ReadField21(ctx context.Context, iprot thrift.TProtocol) e
 	return nil
 }
 
+func (p *SyncRequest) ReadField22(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 22: ", err)
+	} else {
+		p.ReportID = v
+	}
+	return nil
+}
+
+func (p *SyncRequest) ReadField23(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 23: ", err)
+	} else {
+		p.SinceReport = v
+	}
+	return nil
+}
+
 func (p *SyncRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "sync_request"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -5635,6 +5685,12 @@ func (p *SyncRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 			return err
 		}
 		if err := p.writeField21(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField22(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField23(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -5793,6 +5849,32 @@ func (p *SyncRequest) writeField21(ctx context.Context, oprot thrift.TProtocol) 
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 21:catalog_copy: ", p), err)
+	}
+	return err
+}
+
+func (p *SyncRequest) writeField22(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "report_id", thrift.I64, 22); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 22:report_id: ", p), err)
+	}
+	if err := oprot.WriteI64(ctx, int64(p.ReportID)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.report_id (22) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 22:report_id: ", p), err)
+	}
+	return err
+}
+
+func (p *SyncRequest) writeField23(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "since_report", thrift.I64, 23); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 23:since_report: ", p), err)
+	}
+	if err := oprot.WriteI64(ctx, int64(p.SinceReport)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.since_report (23) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 23:since_report: ", p), err)
 	}
 	return err
 }
@@ -7558,13 +7640,19 @@ func (p *PokeResponse) String() string {
 	return fmt.Sprintf("PokeResponse(%+v)", *p)
 }
 
+// Attributes:
+//   - Brief
 type StatusRequest struct {
+	Brief bool `thrift:"brief,1" db:"brief" json:"brief"`
 }
 
 func NewStatusRequest() *StatusRequest {
 	return &StatusRequest{}
 }
 
+func (p *StatusRequest) GetBrief() bool {
+	return p.Brief
+}
 func (p *StatusRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -7578,8 +7666,21 @@ func (p *StatusRequest) Read(ctx context.Context, iprot thrift.TProtocol) error 
 		if fieldTypeId == thrift.STOP {
 			break
 		}
-		if err := iprot.Skip(ctx, fieldTypeId); err != nil {
-			return err
+		switch fieldId {
+		case 1:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField1(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		default:
+			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+				return err
+			}
 		}
 		if err := iprot.ReadFieldEnd(ctx); err != nil {
 			return err
@@ -7591,11 +7692,23 @@ func (p *StatusRequest) Read(ctx context.Context, iprot thrift.TProtocol) error 
 	return nil
 }
 
+func (p *StatusRequest) ReadField1(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 1: ", err)
+	} else {
+		p.Brief = v
+	}
+	return nil
+}
+
 func (p *StatusRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "status_request"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
 	}
 	if p != nil {
+		if err := p.writeField1(ctx, oprot); err != nil {
+			return err
+		}
 	}
 	if err := oprot.WriteFieldStop(ctx); err != nil {
 		return thrift.PrependError("write field stop error: ", err)
@@ -7604,6 +7717,19 @@ func (p *StatusRequest) Write(ctx context.Context, oprot thrift.TProtocol) error
 		return thrift.PrependError("write struct stop error: ", err)
 	}
 	return nil
+}
+
+func (p *StatusRequest) writeField1(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "brief", thrift.BOOL, 1); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 1:brief: ", p), err)
+	}
+	if err := oprot.WriteBool(ctx, bool(p.Brief)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.brief (1) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 1:brief: ", p), err)
+	}
+	return err
 }
 
 func (p *StatusRequest) String() string {

@@ -200,13 +200,15 @@ struct sync_request {
   9: i64 log                    // position up to which the node's raft log is durable
   20: optional clock_reading clock
   21: i64 catalog_copy          // index of the copy of the catalog that the node keeps, 0 = none
+  22: i64 report_id             // random; names the reports of all replicas as they are now
+  23: i64 since_report          // not 0: replicas that serve as in that report are left out; ERR_INCOMPLETE_DATA asks for all
 }
 
 struct sync_response {
   1: dsn.error_code err
   2: string leader_address      // set when another meta server leads
   3: i64 version
-  4: bool unchanged             // version is known_version; what follows is left empty
+  4: bool unchanged             // nothing since known_version concerns the node; what follows is left empty
   5: list<table_config> tables
   6: list<replica_assignment> replicas  // all of them; what becomes of others is in gone
   7: list<node_endpoint> nodes
@@ -259,7 +261,9 @@ struct poke_response {
 }
 
 // RPC_ARION_STATUS, meta to any node; the answer also proves that it lives.
-struct status_request {}
+struct status_request {
+  1: bool brief                 // a replica server leaves its replicas out
+}
 
 struct status_response {
   1: dsn.error_code err

@@ -25,7 +25,7 @@ func (c *ChangeAccess) apply(s *State) Result {
 		return refuse(code.InvalidParameters, "%v", err)
 	}
 	s.rules = rules
-	s.Version = s.Index
+	s.changedForAll()
 	return Result{}
 }
 

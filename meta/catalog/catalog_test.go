@@ -33,7 +33,8 @@ func TestCatalog(t *testing.T) {
 			s, r = s.Apply(s.Index+1, again)
 			restored, err := Restore(s.Snapshot())
 			require.NoError(t, err)
-			require.Equal(t, s, restored)
+			require.Equal(t, s.Draft().State(), restored)
+			checkDerived(t, s)
 			return showResult(r)
 		})
 	})
@@ -357,7 +358,20 @@ func TestDeterminism(t *testing.T) {
 	}
 }
 
+// checkDerived holds what commands have kept up to date against what is derived anew.
+func checkDerived(t *testing.T, s *State) {
+	anew := s.Draft().State()
+	require.Equal(t, anew.names, s.names)
+	require.True(t, slices.Equal(anew.tableIDs, s.tableIDs))
+	require.Equal(t, anew.Nodes(), s.Nodes())
+	for _, n := range s.Nodes() {
+		require.Equal(t, anew.TablesOn(n.ID), s.TablesOn(n.ID))
+		require.Equal(t, s.Version, s.VersionFor(n.ID), "in a small cluster every node is a witness")
+	}
+}
+
 func checkInvariants(t *testing.T, s *State) {
+	checkDerived(t, s)
 	names := map[string]bool{}
 	for _, table := range s.Tables() {
 		require.Less(t, table.ID, s.Settings.NextTableID)

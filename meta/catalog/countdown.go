@@ -39,7 +39,7 @@ func (c *PurgeTables) get(d *decoder) {
 func (c *PurgeTables) apply(s *State) Result {
 	var purged int64
 	for _, p := range c.Passed {
-		t := s.tables[p.TableID]
+		t := s.Table(p.TableID)
 		if t == nil || t.Status != StatusDropped {
 			continue
 		}

@@ -19,10 +19,10 @@ type Draft struct {
 // Draft takes a catalog apart. s stays as it is.
 func (s *State) Draft() *Draft {
 	d := &Draft{Settings: s.Settings, Tables: map[int32]*Table{}, Nodes: map[int64]*Node{}, Seen: s.Index, from: s}
-	for id, t := range s.tables {
+	for _, t := range s.tables {
 		t := *t
 		t.Shards = slices.Clone(t.Shards)
-		d.Tables[id] = &t
+		d.Tables[t.ID] = &t
 	}
 	for id, n := range s.nodes {
 		n := *n
@@ -35,13 +35,8 @@ func (s *State) Draft() *Draft {
 func (d *Draft) State() *State {
 	s := *d.from
 	s.Index = max(s.Index, d.Seen)
-	s.Settings, s.tables, s.nodes = d.Settings, d.Tables, d.Nodes
-	s.names = map[string]int32{}
-	for id, t := range s.tables {
-		if t.Live() {
-			s.names[t.Name] = id
-		}
-	}
+	s.Settings, s.nodes = d.Settings, d.Nodes
+	s.load(d.Tables)
 	return &s
 }
 

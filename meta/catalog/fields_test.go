@@ -92,7 +92,8 @@ func TestEveryFieldIsInTheSnapshot(t *testing.T) {
 		p := &table.Shards[i]
 		p.Slots, p.Parent, p.Child = key.PartitionSlots(i, 2), i, 1-i
 	}
-	s.tables[table.ID], s.nodes[node.ID] = table, node
+	s.nodes[node.ID] = node
+	s.load(map[int32]*Table{table.ID: table})
 	got, err := Restore(s.Snapshot())
 	require.NoError(t, err)
 	require.Equal(t, s, got)

@@ -34,10 +34,10 @@ func (p *Shard) HasRemoved(id int64) bool {
 
 // purge forgets a table but for its numbers.
 func (s *State) purge(t *Table) {
-	delete(s.tables, t.ID)
+	s.deleteTable(t.ID)
 	s.purged = maps.Clone(s.purged)
 	s.purged[t.Number] = t.ID
-	s.Version = s.Index
+	s.notify(t.ID, nodesOf(t.Shards))
 }
 
 // Purged gives the ids of the tables that were purged, or given up before they were there, by number. Another table may have
@@ -49,6 +49,6 @@ func (s *State) Gone(tableID int32, number int64, index int32, replicaID int64) 
 	if id, purged := s.purged[number]; purged {
 		return id == tableID
 	}
-	t, p := s.tables[tableID], s.Shard(tableID, index)
+	t, p := s.Table(tableID), s.Shard(tableID, index)
 	return p != nil && t.Number == number && p.HasRemoved(replicaID)
 }

@@ -14,12 +14,8 @@ import (
 // outdate marks the replicas of a node whose directory was found to be an older copy. They are replaced as lost ones are, or
 // serve again by order of an operator, see ReformShard.
 func (s *State) outdate(nodeID int64) {
-	for _, t := range s.Tables() {
-		held := func(p Shard) bool { _, on := p.On(nodeID); return on }
-		if !slices.ContainsFunc(t.Shards, held) {
-			continue
-		}
-		t = s.editTable(t.ID)
+	for _, id := range s.TablesOn(nodeID) {
+		t := s.editTable(id)
 		for i := range t.Shards {
 			p := &t.Shards[i]
 			p.Replicas = slices.Clone(p.Replicas)
@@ -58,13 +54,15 @@ func (c *NotePlaces) apply(s *State) Result {
 	if len(c.Places) > MaxNodes {
 		return refuse(code.InvalidParameters, "more than %d nodes at once", MaxNodes)
 	}
+	var all []*Node
 	for id, p := range c.Places {
 		if n := s.nodes[id]; n != nil && n.Place.Life == p.Life && n.Place.Log < p.Log {
 			moved := *n
 			moved.Place = p
-			s.nodes[id] = &moved
+			all = append(all, &moved)
 		}
 	}
+	s.setNodes(all...)
 	return Result{}
 }
 

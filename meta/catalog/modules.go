@@ -49,7 +49,7 @@ func (c *PutModule) apply(s *State) Result {
 	if len(s.modules) > maxModules || size > maxModulesBytes {
 		return refuse(code.CapacityExceeded, "a cluster has at most %d modules of %d bytes together: remove one", maxModules, maxModulesBytes)
 	}
-	s.Version = s.Index
+	s.changedForAll()
 	return Result{}
 }
 

@@ -35,7 +35,7 @@ func (c *NameCluster) apply(s *State) Result {
 		return refuse(code.InvalidParameters, "not a cluster name: %q", c.Name)
 	}
 	s.Settings.ClusterName = c.Name
-	s.Version = s.Index
+	s.changedForAll()
 	return Result{}
 }
 
@@ -82,10 +82,10 @@ func (c *RegisterNode) apply(s *State) Result {
 		}
 	}
 	if old == nil || old.State == NodeReplaced || old.RPCAddress != n.RPCAddress || old.RaftAddress != n.RaftAddress || old.GossipAddress != n.GossipAddress {
-		s.Version = s.Index // that a node has started again concerns nobody else
+		s.changedForAll() // that a node has started again concerns nobody else
 	}
 	s.supersede(&n)
-	s.nodes[n.ID] = &n
+	s.setNodes(&n)
 	if c.Outdated {
 		s.outdate(n.ID)
 	}
@@ -108,7 +108,7 @@ func (s *State) supersede(n *Node) {
 		if o.ID != n.ID && o.RPCAddress == n.RPCAddress && o.State != NodeReplaced {
 			gone := *o
 			gone.State, gone.AwaySinceUnixSec = NodeReplaced, n.RegisteredUnixSec
-			s.nodes[o.ID] = &gone
+			s.setNodes(&gone)
 		}
 	}
 }
@@ -145,7 +145,7 @@ func (c *SetNodeState) apply(s *State) Result {
 	}
 	changed := *n
 	changed.State = c.State
-	s.nodes[n.ID] = &changed
+	s.setNodes(&changed)
 	return Result{}
 }
 
@@ -163,7 +163,7 @@ func (c *NoteAway) apply(s *State) Result {
 	}
 	changed := *n
 	changed.AwaySinceUnixSec = c.UnixSec
-	s.nodes[n.ID] = &changed
+	s.setNodes(&changed)
 	return Result{}
 }
 
@@ -180,8 +180,8 @@ func (c *ForgetNode) apply(s *State) Result {
 	if t, i, holds := s.Holding(c.NodeID); holds {
 		return refuse(code.InvalidState, "node %x holds a replica of %d.%d", c.NodeID, t.ID, i)
 	}
-	delete(s.nodes, c.NodeID)
-	s.Version = s.Index
+	s.deleteNode(c.NodeID)
+	s.changedForAll()
 	return Result{}
 }
 

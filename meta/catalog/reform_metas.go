@@ -49,7 +49,8 @@ func (c *ReformMetas) apply(s *State) Result {
 	for _, e := range eras { // begun by the group that is made now
 		s.beginEra(e.Number)
 	}
-	s.base, s.Index, s.Version = base, index, index
+	s.base, s.Index = base, index
+	s.changedForAll()
 	for id, m := range s.metas {
 		m.State = MetaRemoved
 		s.metas[id] = m
@@ -73,12 +74,13 @@ func (c *ReplaceCatalog) apply(s *State) Result {
 	switch {
 	case err != nil:
 		return refuse(code.InvalidParameters, "the catalog to go on with: %v", err)
-	case c.Index != s.before:
+	case c.Index != s.before.Index:
 		return refuse(code.InvalidVersion, "the catalog has changed meanwhile")
 	}
 	raise := max(s.Index, next.Index+1) - s.Index // above what nodes have seen
 	index, base := s.Index+raise, s.base+raise
 	*s = *next
-	s.Index, s.Version, s.base = index, index, base
+	s.base, s.Index = base, index
+	s.changedForAll()
 	return Result{}
 }

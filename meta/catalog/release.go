@@ -18,6 +18,7 @@ func (c *RaiseRelease) apply(s *State) Result {
 			return refuse(code.InvalidState, "node %s runs %s, which knows release level %d: upgrade it first", n.RPCAddress, n.Version, n.ReleaseLevel)
 		}
 	}
-	s.Settings.ReleaseLevel, s.Version = c.Level, s.Index
+	s.Settings.ReleaseLevel = c.Level
+	s.changedForAll()
 	return Result{}
 }

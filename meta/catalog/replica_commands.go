@@ -56,7 +56,7 @@ func (c *AddReplica) apply(s *State) Result {
 	id := p.NextReplicaID
 	p.NextReplicaID++
 	p.Replicas = append(slices.Clone(p.Replicas), Replica{ID: id, NodeID: c.NodeID, Replaces: c.Replaces, Why: c.Why})
-	s.changed(t)
+	s.changedShard(t, c.Shard)
 	return Result{TableID: t.ID, Value: id}
 }
 
@@ -141,7 +141,7 @@ func (c *RemoveReplica) apply(s *State) Result {
 	if !slices.ContainsFunc(p.Replicas, func(r Replica) bool { return r.Voting }) {
 		return refuse(code.NotEnoughMember, "the last voting replica cannot be removed")
 	}
-	s.changed(t)
+	s.changedShard(t, c.Shard)
 	return Result{TableID: t.ID}
 }
 
@@ -251,7 +251,7 @@ func (*ReplicaCountDone) kind() kind       { return kindCountDone }
 func (c *ReplicaCountDone) put(e *encoder) { e.int(int64(c.TableID)) }
 func (c *ReplicaCountDone) get(d *decoder) { c.TableID = d.int32() }
 func (c *ReplicaCountDone) apply(s *State) Result {
-	t := s.tables[c.TableID]
+	t := s.Table(c.TableID)
 	if t == nil || t.Envs[CountEnv] == "" {
 		return refuse(code.InvalidState, "no change of the replica count of table %d is under way", c.TableID)
 	}

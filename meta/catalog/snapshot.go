@@ -85,18 +85,8 @@ func Restore(b []byte) (*State, error) {
 		number := d.Int()
 		s.purged[number] = d.int32()
 	}
-	for n := d.Count(8); n > 0 && d.OK(); n-- {
-		s.restoreTable(&d)
-	}
-	for n := d.Count(12); n > 0 && d.OK(); n-- {
-		node := getNode(&d)
-		node.AwaySinceUnixSec, node.Missing, node.Taken = d.Int(), d.bool(), Place{d.Int(), d.Uint()}
-		s.nodes[node.ID] = node
-	}
-	for n := d.Count(4); n > 0 && d.OK(); n-- {
-		id := d.Uint()
-		s.metas[id] = Meta{NodeID: d.Int(), Address: d.str(), State: MetaState(d.Uint())}
-	}
+	tables := getTables(&d)
+	s.restoreServers(&d)
 	s.Settings.ReleaseLevel, s.events = d.int32(), d.events()
 	s.base = d.Uint()
 	if text := d.str(); text != "" {
@@ -105,29 +95,36 @@ func Restore(b []byte) (*State, error) {
 			d.Fail("rules: " + err.Error())
 		}
 	}
-	if plans := d.text(); len(plans) > 0 {
-		s.plans = plans
-	}
-	maps.Copy(s.modules, d.text())
+	s.plans, s.modules = d.text(), d.text()
 	if err := d.Finish(); err != nil {
 		return nil, err
 	}
+	s.load(tables)
 	return s, nil
 }
 
-func (s *State) restoreTable(d *decoder) {
-	t := getTable(d)
-	if !d.OK() {
-		return
+func (s *State) restoreServers(d *decoder) {
+	for n := d.Count(12); n > 0 && d.OK(); n-- {
+		node := getNode(d)
+		node.AwaySinceUnixSec, node.Missing, node.Taken = d.Int(), d.bool(), Place{d.Int(), d.Uint()}
+		s.nodes[node.ID] = node
 	}
-	if !t.Status.valid() || !t.sound() || s.tables[t.ID] != nil {
-		d.Fail("table")
-		return
+	for n := d.Count(4); n > 0 && d.OK(); n-- {
+		id := d.Uint()
+		s.metas[id] = Meta{NodeID: d.Int(), Address: d.str(), State: MetaState(d.Uint())}
 	}
-	s.tables[t.ID] = t
-	if t.Live() {
-		s.names[t.Name] = t.ID
+}
+
+func getTables(d *decoder) map[int32]*Table {
+	tables := map[int32]*Table{}
+	for n := d.Count(8); n > 0 && d.OK(); n-- {
+		t := getTable(d)
+		if d.OK() && (!t.Status.valid() || !t.sound() || tables[t.ID] != nil) {
+			d.Fail("table")
+		}
+		tables[t.ID] = t
 	}
+	return tables
 }
 
 // sound: every slot is in one shard, and what shards say of each other exists.

@@ -73,7 +73,7 @@ func (*SplitShard) kind() kind       { return kindSplitShard }
 func (c *SplitShard) put(e *encoder) { putReplicaRef(e, c.TableID, c.Shard, int64(c.At)) }
 func (c *SplitShard) get(d *decoder) { c.TableID, c.Shard, c.At = d.int32(), d.int32(), d.int32() }
 func (c *SplitShard) apply(s *State) Result {
-	t, p := s.tables[c.TableID], s.Shard(c.TableID, c.Shard)
+	t, p := s.Table(c.TableID), s.Shard(c.TableID, c.Shard)
 	switch {
 	case p == nil:
 		return refuse(code.ObjectNotFound, "no shard %d.%d", c.TableID, c.Shard)
@@ -244,7 +244,7 @@ func (s *State) waiting(tableID, shard int32) (*Table, Result) {
 	case p.Cut():
 		return nil, refuse(code.ChildRegistered, "shard %d.%d has split or is about to: there is no way back", tableID, shard)
 	}
-	return s.tables[tableID], Result{}
+	return s.Table(tableID), Result{}
 }
 
 // childless finds the table of a shard that is cut, at this attempt, and has no child yet.
@@ -253,7 +253,7 @@ func (s *State) childless(tableID, shard, attempt int32) (*Table, Result) {
 	if p == nil || !p.Cut() || p.Attempt != attempt || p.Child != 0 {
 		return nil, refuse(code.InvalidState, "shard %d.%d is not at this point of a split", tableID, shard)
 	}
-	return s.tables[tableID], Result{}
+	return s.Table(tableID), Result{}
 }
 
 func putParent(e *encoder, tableID, shard int32) {

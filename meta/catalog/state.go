@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -14,26 +15,34 @@ type State struct {
 	// Index of the last applied command.
 	Index uint64
 	// Version is the index of the last command that changed what replica servers must know: assignments, table settings,
-	// addresses. A node that knows this version has nothing to fetch.
+	// addresses. VersionFor tells which of these changes a node needs.
 	Version uint64
 	// Edited is the index of the last command that a copy of the catalog should have: of any but those that note what the next
 	// leader hears again.
 	Edited   uint64
 	Settings Settings
 
-	tables map[int32]*Table
-	names  map[string]int32 // of live tables
-	nodes  map[int64]*Node
-	metas  map[uint64]Meta // by replica id in the metas' own group
-	purged map[int64]int32 // tables that are no more, number to id
+	// States share what follows: a command copies what it changes, and nothing else.
+	tables   []*Table         // in the order of tableIDs
+	tableIDs []int32          // ascending
+	names    map[string]int32 // of live tables
+	nodes    map[int64]*Node
+	metas    map[uint64]Meta // by replica id in the metas' own group
+	purged   map[int64]int32 // tables that are no more, number to id
 
 	history []Era
 	events  []Event
 	rules   *auth.Rules // nil: nobody but root may do anything
 	plans   map[string]string
 	modules map[string]string
-	// before is the Index before the command that is being applied.
-	before uint64
+	// Derived from the above, and not in a snapshot.
+	byAddress []*Node         // all nodes
+	replaced  []*Node         // those in state NodeReplaced
+	shares    map[int64]share // by node id
+	broadcast uint64          // Version of the last change that concerned every node
+
+	// before is the state to which a command is being applied; nil afterwards.
+	before *State
 	// base is added to the raft index, which began anew where the metas' group was formed anew: nodes compare Versions.
 	base uint64
 }
@@ -42,7 +51,7 @@ type State struct {
 func New() *State {
 	return &State{
 		Settings: Settings{Level: LevelSteady, NextTableID: 1, Options: map[string]int64{}},
-		tables:   map[int32]*Table{},
+		shares:   map[int64]share{},
 		names:    map[string]int32{},
 		nodes:    map[int64]*Node{},
 		metas:    map[uint64]Meta{},
@@ -55,13 +64,10 @@ func New() *State {
 // Apply runs the command with raft index index on s and returns the state after it. s stays as it is. A refused command
 // changes nothing but the index.
 func (s *State) Apply(index uint64, c Command) (*State, Result) {
-	next := &State{
-		Index: index + s.base, Version: s.Version, Edited: s.Edited, Settings: s.Settings,
-		tables: maps.Clone(s.tables), names: maps.Clone(s.names), nodes: maps.Clone(s.nodes), metas: s.metas, base: s.base,
-		purged: s.purged, history: s.history, events: s.events, rules: s.rules, plans: s.plans, modules: s.modules, before: s.Index,
-	}
+	next := new(*s)
+	next.Index, next.before = index+s.base, s
 	r := c.apply(next)
-	next.before = 0
+	next.before = nil
 	if r.Code != code.OK {
 		refused := *s
 		refused.Index = index + s.base
@@ -74,7 +80,12 @@ func (s *State) Apply(index uint64, c Command) (*State, Result) {
 }
 
 // Table returns the table with this id, dropped ones included, or nil.
-func (s *State) Table(id int32) *Table { return s.tables[id] }
+func (s *State) Table(id int32) *Table {
+	if at, found := slices.BinarySearch(s.tableIDs, id); found {
+		return s.tables[at]
+	}
+	return nil
+}
 
 // TableNamed returns the live table of this name, or nil. Dropped tables gave their name away.
 func (s *State) TableNamed(name string) *Table {
@@ -82,7 +93,7 @@ func (s *State) TableNamed(name string) *Table {
 	if !ok {
 		return nil
 	}
-	return s.tables[id]
+	return s.Table(id)
 }
 
 // Node returns the node with this id, or nil.
@@ -94,39 +105,17 @@ func (s *State) Meta(replicaID uint64) Meta { return s.metas[replicaID] }
 // Metas returns the recorded meta servers, removed ones included, by replica id. Do not change it.
 func (s *State) Metas() map[uint64]Meta { return s.metas }
 
-// Tables returns all tables in ascending id order.
-func (s *State) Tables() []*Table {
-	out := make([]*Table, 0, len(s.tables))
-	for _, t := range s.tables {
-		out = append(out, t)
-	}
-	slices.SortFunc(out, func(a, b *Table) int { return int(a.ID) - int(b.ID) })
-	return out
-}
+// Tables returns all tables in ascending id order. Do not change the slice.
+func (s *State) Tables() []*Table { return slices.Clip(s.tables) }
 
-// Nodes returns all nodes ordered by rpc address, then id.
-func (s *State) Nodes() []*Node {
-	out := make([]*Node, 0, len(s.nodes))
-	for _, n := range s.nodes {
-		out = append(out, n)
-	}
-	slices.SortFunc(out, func(a, b *Node) int {
-		if c := strings.Compare(a.RPCAddress, b.RPCAddress); c != 0 {
-			return c
-		}
-		if a.ID < b.ID {
-			return -1
-		}
-		return 1
-	})
-	return out
-}
+// Nodes returns all nodes ordered by rpc address, then id. Do not change the slice.
+func (s *State) Nodes() []*Node { return slices.Clip(s.byAddress) }
 
-// ReplacedAt returns the nodes whose address another one has taken, in no order.
+// ReplacedAt returns the nodes whose address another one has taken.
 func (s *State) ReplacedAt(addr string) []*Node {
 	var out []*Node
-	for _, n := range s.nodes {
-		if n.State == NodeReplaced && n.RPCAddress == addr {
+	for _, n := range s.replaced {
+		if n.RPCAddress == addr {
 			out = append(out, n)
 		}
 	}
@@ -135,7 +124,7 @@ func (s *State) ReplacedAt(addr string) []*Node {
 
 // Shard returns a shard of a table, dropped ones included, or nil. Do not change it.
 func (s *State) Shard(tableID, index int32) *Shard {
-	t := s.tables[tableID]
+	t := s.Table(tableID)
 	if t == nil || index < 0 || int(index) >= len(t.Shards) {
 		return nil
 	}
@@ -144,7 +133,8 @@ func (s *State) Shard(tableID, index int32) *Shard {
 
 // Holding returns one of the shards, of dropped tables too, of which the catalog has a replica on a node.
 func (s *State) Holding(nodeID int64) (t *Table, index int, holds bool) {
-	for _, t := range s.Tables() {
+	for _, id := range s.TablesOn(nodeID) {
+		t := s.Table(id)
 		for i := range t.Shards {
 			if _, on := t.Shards[i].On(nodeID); on {
 				return t, i, true
@@ -156,15 +146,85 @@ func (s *State) Holding(nodeID int64) (t *Table, index int, holds bool) {
 
 // editTable puts a private copy of the table into s and returns it. Only Apply's commands call it, on the next state.
 func (s *State) editTable(id int32) *Table {
-	t := *s.tables[id]
+	t := *s.Table(id)
 	t.Envs = maps.Clone(t.Envs)
 	t.Shards = slices.Clone(t.Shards)
-	s.tables[id] = &t
+	s.setTable(&t)
 	return &t
 }
 
-// changed notes that nodes must hear of t.
-func (s *State) changed(t *Table) {
-	t.Version = s.Index
-	s.Version = s.Index
+// ownTables copies the list of tables, once for each command: one may edit thousands.
+func (s *State) ownTables() {
+	if len(s.tables) == 0 || len(s.before.tables) > 0 && &s.tables[0] == &s.before.tables[0] {
+		s.tables = slices.Clone(s.tables)
+	}
+}
+
+// setTable adds a table, or replaces the one with its id.
+func (s *State) setTable(t *Table) {
+	s.ownTables()
+	at, found := slices.BinarySearch(s.tableIDs, t.ID)
+	if found {
+		s.tables[at] = t
+		return
+	}
+	s.tables, s.tableIDs = slices.Insert(s.tables, at, t), slices.Insert(slices.Clip(s.tableIDs), at, t.ID)
+}
+
+func (s *State) deleteTable(id int32) {
+	s.ownTables()
+	at, _ := slices.BinarySearch(s.tableIDs, id)
+	s.tables, s.tableIDs = slices.Delete(s.tables, at, at+1), slices.Delete(slices.Clone(s.tableIDs), at, at+1)
+}
+
+// editNames returns a private copy of the names, as editTable does of a table.
+func (s *State) editNames() map[string]int32 {
+	s.names = maps.Clone(s.names)
+	return s.names
+}
+
+// setNodes adds nodes, or replaces those with their ids.
+func (s *State) setNodes(nodes ...*Node) {
+	s.nodes = maps.Clone(s.nodes)
+	for _, n := range nodes {
+		s.nodes[n.ID] = n
+	}
+	s.sortNodes()
+}
+
+func (s *State) deleteNode(id int64) {
+	s.nodes, s.shares = maps.Clone(s.nodes), maps.Clone(s.shares)
+	delete(s.nodes, id)
+	delete(s.shares, id)
+	s.sortNodes()
+}
+
+func (s *State) sortNodes() {
+	s.byAddress = slices.SortedFunc(maps.Values(s.nodes), func(a, b *Node) int {
+		return cmp.Or(strings.Compare(a.RPCAddress, b.RPCAddress), cmp.Compare(a.ID, b.ID))
+	})
+	s.replaced = nil
+	for _, n := range s.byAddress {
+		if n.State == NodeReplaced {
+			s.replaced = append(s.replaced, n)
+		}
+	}
+}
+
+// load gives its tables to a state that no command has made, and derives what follows from them and from its nodes. Whom
+// the last changes concerned is not known then, so they count for all.
+func (s *State) load(tables map[int32]*Table) {
+	s.tables, s.tableIDs = nil, slices.Sorted(maps.Keys(tables))
+	s.names, s.shares, s.broadcast = map[string]int32{}, map[int64]share{}, s.Version
+	for _, id := range s.tableIDs {
+		t := tables[id]
+		s.tables = append(s.tables, t)
+		if t.Live() {
+			s.names[t.Name] = id
+		}
+		for node := range nodesOf(t.Shards) {
+			s.shares[node] = share{tables: append(s.shares[node].tables, id)}
+		}
+	}
+	s.sortNodes()
 }

@@ -83,8 +83,8 @@ func (c *CreateTable) apply(s *State) Result {
 		t.Shards = append(t.Shards, newShard(groupOf(t.Number, int32(i)), c.slots(i), nodes))
 	}
 	s.Settings.NextTableID = id + 1
-	s.tables[t.ID] = t
-	s.names[t.Name] = t.ID
+	s.setTable(t)
+	s.editNames()[t.Name] = t.ID
 	s.changed(t)
 	return Result{TableID: t.ID}
 }
@@ -219,7 +219,7 @@ func (*TableReady) kind() kind       { return kindTableReady }
 func (c *TableReady) put(e *encoder) { e.int(int64(c.TableID)) }
 func (c *TableReady) get(d *decoder) { c.TableID = d.int32() }
 func (c *TableReady) apply(s *State) Result {
-	t := s.tables[c.TableID]
+	t := s.Table(c.TableID)
 	if t == nil || (t.Status != StatusCreating && t.Status != StatusRecalling) {
 		return refuse(code.InvalidState, "table %d is not being made ready", c.TableID)
 	}
@@ -236,12 +236,12 @@ func (*AbandonTable) kind() kind       { return kindAbandonTable }
 func (c *AbandonTable) put(e *encoder) { e.int(int64(c.TableID)) }
 func (c *AbandonTable) get(d *decoder) { c.TableID = d.int32() }
 func (c *AbandonTable) apply(s *State) Result {
-	t := s.tables[c.TableID]
+	t := s.Table(c.TableID)
 	if t == nil || t.Status != StatusCreating {
 		return refuse(code.InvalidState, "table %d is not being created", c.TableID)
 	}
 	s.purge(t)
-	delete(s.names, t.Name)
+	delete(s.editNames(), t.Name)
 	return Result{TableID: t.ID}
 }
 
@@ -286,7 +286,7 @@ func (c *DropTable) apply(s *State) Result {
 	}
 	t = s.editTable(t.ID)
 	t.Drop(c.NowUnixSec, reserve)
-	delete(s.names, t.Name)
+	delete(s.editNames(), t.Name)
 	s.changed(t)
 	return Result{TableID: t.ID}
 }
@@ -330,7 +330,7 @@ func (c *RecallTable) get(d *decoder) {
 }
 
 func (c *RecallTable) apply(s *State) Result {
-	t := s.tables[c.TableID]
+	t := s.Table(c.TableID)
 	if t == nil {
 		return refuse(code.AppNotExist, "no dropped table with id %d", c.TableID)
 	}
@@ -354,7 +354,7 @@ func (c *RecallTable) apply(s *State) Result {
 	}
 	t = s.editTable(t.ID)
 	t.Name, t.Status = name, StatusRecalling
-	s.names[name] = t.ID
+	s.editNames()[name] = t.ID
 	s.changed(t)
 	return Result{TableID: t.ID}
 }
@@ -382,9 +382,9 @@ func (c *RenameTable) apply(s *State) Result {
 		return refuseName(c.NewName)
 	}
 	t = s.editTable(t.ID)
-	delete(s.names, t.Name)
+	delete(s.editNames(), t.Name)
 	t.Name = c.NewName
-	s.names[t.Name] = t.ID
+	s.editNames()[t.Name] = t.ID
 	s.changed(t)
 	return Result{TableID: t.ID}
 }

@@ -11,8 +11,8 @@ const (
 	MaxPartitions   = 4096    // per table; each is an entry in what clients are told of it
 	MaxShards       = 4096    // that a table ever had; each is a raft group on every one of its nodes
 	MaxReplicas     = 5       // per shard; what the Pegasus admin protocol allows
-	MaxTables       = 4096    // dropped ones included
-	MaxNodes        = 1024    // replica servers ever registered and not forgotten
+	MaxTables       = 16384   // dropped ones included
+	MaxNodes        = 2048    // replica servers ever registered and not forgotten
 	MaxMetas        = 9       // meta servers ever configured; 5 is the most that makes sense
 	MaxEnvs         = 256     // per table
 	MaxEnvKeyLen    = 255     // bytes

@@ -62,17 +62,17 @@ func carryOut(t *testing.T, p Picture, m Move, leader bool) {
 func potential(p Picture) (unwanted, pairs, replicas, leaders int) {
 	b := newBalancer(p)
 	for _, n := range b.nodes {
-		replicas += n.Replicas * n.Replicas
-		if p.NoLeaders[n.ID] {
-			unwanted += n.Leaders
+		replicas += n.replicas() * n.replicas()
+		if p.NoLeaders[n.id] {
+			unwanted += n.leaders
 		} else {
-			leaders += n.Leaders * n.Leaders
+			leaders += n.leaders * n.leaders
 		}
 	}
-	for i := range b.Shards {
-		q := &b.Shards[i]
+	for i := range p.Shards {
+		q := &p.Shards[i]
 		for _, id := range q.Nodes {
-			pairs += b.inZone(q, b.nodes[id].zone(), id)
+			pairs += b.inZone(q, b.nodes[id].zone, id)
 		}
 	}
 	return unwanted, pairs, replicas, leaders
@@ -120,7 +120,7 @@ func restful(t *testing.T, seed int64, p Picture) {
 		}
 		for _, id := range q.Nodes {
 			if q.Leader != 0 && !p.NoLeaders[q.Leader] && !p.NoLeaders[id] {
-				require.Less(t, b.nodes[q.Leader].Leaders-b.nodes[id].Leaders, 2, "seed %d: leaders are uneven", seed)
+				require.Less(t, b.nodes[q.Leader].leaders-b.nodes[id].leaders, 2, "seed %d: leaders are uneven", seed)
 			}
 		}
 	}
@@ -145,8 +145,8 @@ func TestNewNode(t *testing.T) {
 		carryOut(t, p, m, true)
 	}
 	for _, n := range newBalancer(p).nodes {
-		require.Equal(t, 24, n.Replicas)
-		require.Equal(t, 8, n.Leaders)
+		require.Equal(t, 24, n.replicas())
+		require.Equal(t, 8, n.leaders)
 	}
 }
 
@@ -161,11 +161,11 @@ func TestLeadersPassOn(t *testing.T) {
 func TestTarget(t *testing.T) {
 	n := nodes(4, "a", "b")
 	n[0].Replicas, n[1].Replicas, n[2].Replicas, n[3].Replicas = 5, 5, 1, 7
-	got, ok := Target(n, n[:1])
+	got, ok := Target(slices.Values(n), n[:1])
 	require.True(t, ok)
 	require.Equal(t, int64(2), got.ID, "another zone goes before an emptier node")
-	got, _ = Target(n, n[:2])
+	got, _ = Target(slices.Values(n), n[:2])
 	require.Equal(t, int64(3), got.ID)
-	_, ok = Target(n[:2], n[:2])
+	_, ok = Target(slices.Values(n[:2]), n[:2])
 	require.False(t, ok)
 }

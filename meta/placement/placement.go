@@ -17,12 +17,29 @@ type Node struct {
 	Leaders  int    // shards whose leader is wanted there
 }
 
-// zone is the node's zone, or one of its own.
-func (n Node) zone() string {
+// zoneID is the name of a zone, or the node that is one by itself.
+type zoneID struct {
+	name string
+	node int64
+}
+
+func (n Node) zone() zoneID {
 	if n.Zone == "" {
-		return fmt.Sprintf("\x00%x", n.ID)
+		return zoneID{node: n.ID}
 	}
-	return n.Zone
+	return zoneID{name: n.Zone}
+}
+
+// zoneNumbers counts zones from 0, so that inner loops compare and index by number.
+type zoneNumbers map[zoneID]int
+
+func (z zoneNumbers) of(n Node) int {
+	number, known := z[n.zone()]
+	if !known {
+		number = len(z)
+		z[n.zone()] = number
+	}
+	return number
 }
 
 // ErrNotEnoughNodes means that a shard would need two replicas on one node.
@@ -55,7 +72,7 @@ func Table(nodes []Node, shards, replicas int) ([][]int64, error) {
 // candidate is a node under planning: its totals, and what this plan added.
 type candidate struct {
 	Node
-	zone       string // computed once
+	zone       int
 	addedHere  int
 	leadsHere  int
 	tiebreaker uint64
@@ -63,13 +80,14 @@ type candidate struct {
 
 type planner struct {
 	nodes   []*candidate
+	zones   zoneNumbers
 	carried int // replicas on all of them
 }
 
 func newPlanner(nodes []Node) *planner {
-	p := &planner{}
+	p := &planner{zones: zoneNumbers{}}
 	for _, n := range nodes {
-		p.nodes = append(p.nodes, &candidate{Node: n, zone: n.zone()})
+		p.nodes = append(p.nodes, &candidate{Node: n, zone: p.zones.of(n)})
 		p.carried += n.Replicas
 	}
 	slices.SortFunc(p.nodes, func(a, b *candidate) int { return cmp.Compare(a.ID, b.ID) })
@@ -83,7 +101,7 @@ func (p *planner) spread(replicas int) []*candidate {
 		c.tiebreaker = mix(mix(uint64(p.carried)) ^ uint64(c.ID))
 	}
 	p.carried += replicas
-	zones := map[string]int{}
+	zones := make([]int, len(p.zones)) // replicas of the shard in each
 	var chosen []*candidate
 	for len(chosen) < replicas {
 		best := p.emptiest(zones, chosen)
@@ -103,23 +121,26 @@ func mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-func (p *planner) emptiest(zones map[string]int, chosen []*candidate) *candidate {
+func (p *planner) emptiest(zones []int, chosen []*candidate) *candidate {
 	var best *candidate
 	for _, c := range p.nodes {
-		if !slices.Contains(chosen, c) && (best == nil || lighter(c, best, zones) < 0) {
+		if (best == nil || lighter(c, best, zones)) && !slices.Contains(chosen, c) {
 			best = c
 		}
 	}
 	return best
 }
 
-func lighter(a, b *candidate, zones map[string]int) int {
-	return cmp.Or(
-		cmp.Compare(zones[a.zone], zones[b.zone]),
-		cmp.Compare(a.addedHere, b.addedHere),
-		cmp.Compare(a.Replicas, b.Replicas),
-		cmp.Compare(a.tiebreaker, b.tiebreaker),
-	)
+func lighter(a, b *candidate, zones []int) bool {
+	switch {
+	case zones[a.zone] != zones[b.zone]:
+		return zones[a.zone] < zones[b.zone]
+	case a.addedHere != b.addedHere:
+		return a.addedHere < b.addedHere
+	case a.Replicas != b.Replicas:
+		return a.Replicas < b.Replicas
+	}
+	return a.tiebreaker < b.tiebreaker
 }
 
 // lead puts the node that leads least first and counts it.

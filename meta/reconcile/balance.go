@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/arionkv/arion/meta/catalog"
@@ -8,14 +9,14 @@ import (
 )
 
 // maxShifts leaders are asked to move at once. Each is without a leader for some milliseconds, and the others on the node
-// feel the elections.
+// feel the elections. Balancing a large cluster moves more: one for every four nodes.
 const maxShifts = 16
 
 // arrange plans everything that concerns who holds and who leads what, as far as the level allows.
-func (p *Plan) arrange(s *catalog.State, v View, in Input) {
-	pic := newPicture(s, v, in)
+func (p *Plan) arrange(pic *picture, in Input) {
+	s := pic.state
 	p.silence(pic, in)
-	for _, q := range pic.shards {
+	for _, q := range pic.active {
 		for _, id := range q.differing {
 			p.Differ = append(p.Differ, replicaID{shardID{q.table.ID, q.index}, id})
 		}
@@ -26,7 +27,7 @@ func (p *Plan) arrange(s *catalog.State, v View, in Input) {
 	p.members(pic, in)
 	p.counted(pic)
 	sortChanges(p.Changes)
-	p.shift(pic, placement.Evacuation(pic.balanceable(true), maxShifts))
+	p.evacuate(pic)
 	if s.Settings.Level >= catalog.LevelLively && pic.calm() {
 		p.balance(pic, in)
 	} else if s.Settings.Level == catalog.LevelSteady {
@@ -45,26 +46,93 @@ func (pic *picture) calm() bool {
 	return pic.copies == pic.balancing
 }
 
-// balance moves replicas first: it changes where leaders can be.
-func (p *Plan) balance(pic *picture, in Input) {
-	moves := placement.Replicas(pic.balanceable(false), in.Knobs.BalanceMoves)
-	for _, m := range moves {
-		if q := pic.find(m); pic.balancing < in.Knobs.BalanceMoves && q != nil && q.movable() {
-			p.moveReplica(pic, q, m, in)
+// evacuate takes the leaders off nodes that are drained or relieved.
+func (p *Plan) evacuate(pic *picture) {
+	var shards []*shardView
+	for _, q := range pic.active {
+		if n := pic.nodes[q.Leader.NodeID]; q.LeaderUp && n != nil && !n.leads() {
+			shards = append(shards, q)
 		}
 	}
-	if len(moves) == 0 && pic.copies == 0 && in.Resting() {
-		p.shift(pic, placement.Leaders(pic.balanceable(true), maxShifts))
+	if len(shards) > 0 {
+		p.shift(pic, placement.Evacuation(pic.forLeaders(slices.Values(shards)), maxShifts))
 	}
 }
 
-func (pic *picture) find(m placement.Move) *shardView {
-	at := slices.IndexFunc(pic.shards, func(q *shardView) bool { return q.table.ID == m.Table && q.index == m.Index })
-	if at < 0 {
-		return nil
+// balance moves replicas first: it changes where leaders can be. It looks at all shards, so it waits until there is room for
+// half of its moves.
+func (p *Plan) balance(pic *picture, in Input) {
+	if pic.even || 2*pic.balancing > in.Knobs.BalanceMoves {
+		return
 	}
-	return pic.shards[at]
+	moves := placement.Replicas(pic.forReplicas(), in.Knobs.BalanceMoves-pic.balancing)
+	for _, m := range moves {
+		p.moveReplica(pic, pic.find(m), m, in)
+	}
+	if len(moves) == 0 && pic.copies == 0 && in.Resting() {
+		moves = placement.Leaders(pic.forLeaders(pic.all), max(maxShifts, len(pic.nodes)/4))
+		p.shift(pic, moves)
+		pic.even = len(moves) == 0
+	}
 }
+
+// forReplicas is the picture for balancing replicas, among the nodes in service.
+func (pic *picture) forReplicas() placement.Picture {
+	out, shards := placement.Picture{Full: map[int64]bool{}}, 0
+	for id, n := range pic.nodes {
+		if n.leads() {
+			out.Nodes, out.Full[id] = append(out.Nodes, n.asPlacement()), n.full
+		}
+		shards += n.leaders
+	}
+	out.Shards = make([]placement.Shard, 0, shards)
+	for q := range pic.all {
+		if q.table.Live() {
+			out.Shards = append(out.Shards, q.planned)
+		}
+	}
+	return out
+}
+
+// forReplicas counts a move that is under way as done, or more would be planned than are needed.
+func (q *shardView) forReplicas() placement.Shard {
+	out := placement.Shard{Table: q.table.ID, Index: q.index, Nodes: make([]int64, 0, len(q.p.Replicas)), Pinned: !q.movable()}
+	for _, r := range q.p.Replicas {
+		replaced := slices.ContainsFunc(q.p.Replicas, func(o catalog.Replica) bool { return o.Replaces == r.ID && !o.Leaving })
+		if !r.Leaving && !(replaced && out.Pinned) {
+			out.Nodes = append(out.Nodes, r.NodeID)
+		}
+	}
+	return out
+}
+
+// forLeaders is the picture for moving the leaders of some shards: it has the replicas that could lead now.
+func (pic *picture) forLeaders(shards iter.Seq[*shardView]) placement.Picture {
+	out := placement.Picture{NoLeaders: map[int64]bool{}}
+	for id, n := range pic.nodes {
+		if n.State != catalog.NodeReplaced && n.alive {
+			out.Nodes, out.NoLeaders[id] = append(out.Nodes, n.asPlacement()), !n.leads()
+		}
+	}
+	for q := range shards {
+		if !q.LeaderUp || q.table.Status != catalog.StatusAvailable {
+			continue
+		}
+		one := q.planned
+		if one.Leader = q.Leader.NodeID; one.Pinned {
+			one.Nodes = nil
+			for _, r := range q.Replicas {
+				if r.ID == q.Leader.ID || r.Settled() && r.Follows {
+					one.Nodes = append(one.Nodes, r.NodeID)
+				}
+			}
+		}
+		out.Shards = append(out.Shards, one)
+	}
+	return out
+}
+
+func (pic *picture) find(m placement.Move) *shardView { return &pic.table(m.Table).shards[m.Index] }
 
 // movable: nothing happens to the shard, and all of its replicas are at work.
 func (q *shardView) movable() bool {
@@ -98,29 +166,16 @@ func (p *Plan) shift(pic *picture, moves []placement.Move) {
 // to know before.
 func Balance(s *catalog.State, v View) (replicas, leaders []placement.Move) {
 	pic := newPicture(s, v, Input{})
-	p := pic.balanceable(false)
-	replicas = placement.Replicas(p, maxPlanned)
-	p = pic.balanceable(true)
+	replicas = placement.Replicas(pic.forReplicas(), maxPlanned)
 	for _, m := range replicas {
-		carryOut(&p, m)
+		q := pic.find(m)
+		q.planned.Nodes[slices.Index(q.planned.Nodes, m.From)] = m.To
+		if q.Leader.NodeID == m.From {
+			q.Leader.NodeID = m.To
+		}
 	}
-	return replicas, placement.Leaders(p, maxPlanned)
+	return replicas, placement.Leaders(pic.forLeaders(pic.all), maxPlanned)
 }
 
 // maxPlanned bounds a plan that is only shown.
 const maxPlanned = 10000
-
-func carryOut(p *placement.Picture, m placement.Move) {
-	for i := range p.Shards {
-		q := &p.Shards[i]
-		if q.Table != m.Table || q.Index != m.Index {
-			continue
-		}
-		if at := slices.Index(q.Nodes, m.From); at >= 0 {
-			q.Nodes[at] = m.To
-		}
-		if q.Leader == m.From {
-			q.Leader = m.To
-		}
-	}
-}

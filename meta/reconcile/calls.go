@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"time"
 )
@@ -12,6 +13,7 @@ type calls[K comparable] struct {
 	mu      sync.Mutex
 	running map[K]bool
 	last    map[K]time.Time
+	swept   time.Time // when last was cleared of the past
 	done    sync.WaitGroup
 }
 
@@ -35,10 +37,9 @@ func (c *calls[K]) begin(key K, now time.Time) bool {
 	if at, called := c.last[key]; c.running[key] || called && now.Sub(at) < c.pause {
 		return false
 	}
-	for k, at := range c.last { // keys of the past are forgotten once they do not matter
-		if now.Sub(at) >= c.pause {
-			delete(c.last, k)
-		}
+	if now.Sub(c.swept) >= c.pause {
+		c.swept = now
+		maps.DeleteFunc(c.last, func(_ K, at time.Time) bool { return now.Sub(at) >= c.pause })
 	}
 	c.running[key], c.last[key] = true, now
 	c.done.Add(1)

@@ -6,6 +6,8 @@
 package reconcile
 
 import (
+	"cmp"
+
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
@@ -16,14 +18,27 @@ import (
 func Desired(s *catalog.State, nodeID int64) ([]*arion.TableConfig, []*arion.ReplicaAssignment, []*arion.NodeEndpoint) {
 	var tables []*arion.TableConfig
 	var replicas []*arion.ReplicaAssignment
-	for _, t := range s.Tables() {
-		mine := assignments(t, nodeID)
-		if len(mine) > 0 {
-			tables = append(tables, tableConfig(t))
-			replicas = append(replicas, mine...)
-		}
+	for _, id := range s.TablesOn(nodeID) {
+		t := s.Table(id)
+		tables, replicas = append(tables, tableConfig(t)), append(replicas, assignments(t, nodeID)...)
 	}
 	return tables, replicas, endpoints(s)
+}
+
+// Current reports whether a node knows all that concerns it. An earlier version says so only if it is one of this very
+// catalog, which is certain in the present era.
+func Current(s *catalog.State, q *arion.SyncRequest) bool {
+	known, o := uint64(q.KnownVersion), cmp.Or(q.Obeyed, &arion.CatalogPlace{})
+	if q.KnownVersion <= 0 || o.ClusterID != 0 && o.ClusterID != s.Settings.ClusterID {
+		return false
+	}
+	return known == s.Version ||
+		o.Era == s.Place().Era && o.Version == q.KnownVersion && s.VersionFor(q.Node.NodeID) <= known && known < s.Version
+}
+
+// Knows reports whether a node has heard of all changes of a table that concern it.
+func Knows(s *catalog.State, v View, nodeID int64, t *catalog.Table) bool {
+	return v.KnownVersion(nodeID) >= min(t.Version, s.VersionFor(nodeID))
 }
 
 func assignments(t *catalog.Table, nodeID int64) []*arion.ReplicaAssignment {

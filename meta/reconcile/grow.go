@@ -17,6 +17,12 @@ import (
 // sooner than a split pays.
 const busyFor = time.Minute
 
+func (k Knobs) tooLarge(bytes int64) bool { return k.ShardSize > 0 && bytes > k.ShardSize }
+func (k Knobs) tooBusy(writes int64) bool { return k.ShardWrites > 0 && writes >= k.ShardWrites }
+
+// halfBusy is as busy as a half of a shard that was too busy, also an uneven one.
+func (k Knobs) halfBusy(writes int64) bool { return k.tooBusy(3 * writes) }
+
 // outgrown gives the slot at which a shard should split, and why; 0 if it should not.
 func outgrown(t *catalog.Table, shard int32, w track.View, in Input) (at uint32, why string) {
 	p, width := &t.Shards[shard], key.SlotCount/uint32(t.PartitionCount)
@@ -25,7 +31,7 @@ func outgrown(t *catalog.Table, shard int32, w track.View, in Input) (at uint32,
 	}
 	at = p.Slots.From + (p.Slots.To-p.Slots.From)/2
 	switch k := in.Knobs; {
-	case k.ShardSize > 0 && w.SizeBytes > k.ShardSize:
+	case k.tooLarge(w.SizeBytes):
 		why = "size"
 	case k.ShardWrites > 0 && in.Busy != nil && in.Busy(t.ID, shard) >= busyFor:
 		why = "writes"
@@ -46,8 +52,8 @@ func outgrown(t *catalog.Table, shard int32, w track.View, in Input) (at uint32,
 func relief(pic *picture, k Knobs) []placement.Move {
 	var children []*shardView
 	busy := map[int64]int{} // leaders, by node
-	for _, q := range pic.shards {
-		if k.ShardWrites == 0 || !q.LeaderUp || 3*q.Writes < k.ShardWrites { // a half, and not quite an even one
+	for _, q := range pic.active {
+		if !q.LeaderUp || !k.halfBusy(q.Writes) {
 			continue
 		}
 		busy[q.Leader.NodeID]++
@@ -67,16 +73,14 @@ func relief(pic *picture, k Knobs) []placement.Move {
 
 // watchLoad notes since when shards take more writes than one should. Splitting them helps
 // only while there are processors without a busy shard.
-func (l *Loop) watchLoad(s *catalog.State, k Knobs, now time.Time) {
+func (l *Loop) watchLoad(pic *picture, now time.Time) {
 	busy := map[shardID]bool{}
-	for _, t := range s.Tables() {
-		for i := range t.Shards {
-			if w := l.o.Tracker.Shard(t, int32(i)); k.ShardWrites > 0 && w.LeaderUp && w.Writes >= k.ShardWrites {
-				busy[shardID{t.ID, int32(i)}] = true
-			}
+	for _, q := range pic.active {
+		if q.LeaderUp && pic.knobs.tooBusy(q.Writes) {
+			busy[shardID{q.table.ID, q.index}] = true
 		}
 	}
-	if 2*len(busy) >= Processors(s, l.o.Tracker) {
+	if len(busy) > 0 && 2*len(busy) >= Processors(pic.state, l.o.Tracker) {
 		busy = nil
 	}
 	for id := range l.busy {

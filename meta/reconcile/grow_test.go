@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -49,7 +50,8 @@ func TestBusyChildIsLedElsewhere(t *testing.T) {
 	w.create("t", [][]int64{{1, 2, 3}, {1, 2, 3}})
 	w.settle(10, 0)
 	pic, k := newPicture(w.s, w, Input{}), Knobs{ShardWrites: 10}
-	parent, child := pic.shards[0], pic.shards[1]
+	pic.active = slices.Collect(pic.all)
+	parent, child := pic.active[0], pic.active[1]
 	parent.Leader, parent.Writes, child.Writes = child.Leader, 5, 5
 	require.Empty(t, relief(pic, k), "no split has put them together")
 	child.p.Base = 1

@@ -18,7 +18,7 @@ import (
 const (
 	interval       = 500 * time.Millisecond // between rounds when nothing happens
 	restInterval   = 5 * time.Millisecond   // between rounds when much happens: reports come in bursts
-	restShare      = 3                      // and so many times as long as the last round took, which with 100,000 shards is a second
+	restShare      = 3                      // and so many times as long as the last round took
 	confirmEvery   = 2 * time.Second        // leaders move in bursts too, and each command costs a log entry
 	placesEvery    = time.Second            // a copy of a node's directory that is older than this and one sync is recognised, also after a crash of all metas
 	proposeTimeout = 5 * time.Second
@@ -67,6 +67,7 @@ type Options struct {
 type Loop struct {
 	o         Options
 	leading   bool
+	pic       picture
 	creations map[int32]*creation
 	dropped   map[int32]time.Time   // until when the time of dropped tables was counted
 	stages    map[stageID]time.Time // since when parents are at a stage of their split
@@ -159,8 +160,9 @@ func rest(ctx context.Context, d time.Duration) {
 }
 
 func (l *Loop) round(ctx context.Context) {
+	stale := l.o.Tracker.TakeChanged() // before any report is read
 	if !l.o.Group.IsLeader() {
-		l.leading = false
+		l.leading, l.pic = false, picture{}
 		if leader, _ := l.o.Group.Leader(); leader == 0 { // then this server's own knowledge routes clients
 			l.learn(ctx, l.o.Group.State(), l.o.Now())
 		}
@@ -180,8 +182,18 @@ func (l *Loop) round(ctx context.Context) {
 	l.learn(ctx, s, now)
 	l.remember(s, now)
 	l.rememberDropped(s, now)
-	l.watchLoad(s, l.o.Knobs.With(s), now)
-	plan := Make(s, l.o.Tracker, Input{
+	in := l.input(s, now)
+	l.pic.update(s, l.o.Tracker, in, stale)
+	l.watchLoad(&l.pic, now)
+	plan := l.pic.plan(l.o.Tracker, in)
+	l.forgetStages(s)
+	l.tellDiffering(plan.Differ)
+	l.act(ctx, plan, s, now)
+}
+
+// input is what this leader knows by its own clock and memory.
+func (l *Loop) input(s *catalog.State, now time.Time) Input {
+	return Input{
 		NowUnixSec: l.o.Wall().Unix(), Cluster: l.o.Cluster, Confirm: now.Sub(l.confirmed) >= confirmEvery, Metas: l.o.Metas(),
 		NotePlaces: now.Sub(l.noted) >= placesEvery,
 		Refused:    l.o.Tracker.Disobeyed(),
@@ -199,10 +211,7 @@ func (l *Loop) round(ctx context.Context) {
 			return 0
 		},
 		Waited: func(table, parent int32, stage splitStage) time.Duration { return l.waited(table, parent, stage, now) },
-	})
-	l.forgetStages(s)
-	l.tellDiffering(plan.Differ)
-	l.act(ctx, plan, s, now)
+	}
 }
 
 func (l *Loop) act(ctx context.Context, plan Plan, s *catalog.State, now time.Time) {
@@ -217,7 +226,7 @@ func (l *Loop) act(ctx context.Context, plan Plan, s *catalog.State, now time.Ti
 	}
 	l.confirm(ctx, plan.Claims, s, now)
 	for _, n := range plan.Poke {
-		l.poke(ctx, n, s.Version, now)
+		l.poke(ctx, n, s.VersionFor(n.ID), now)
 	}
 	for _, m := range plan.Moves {
 		l.move(ctx, m, now)
@@ -245,7 +254,7 @@ func (l *Loop) remember(s *catalog.State, now time.Time) {
 		if steps := progress(t, l.o.Tracker); steps > c.steps {
 			c.steps, c.moved = steps, now
 		}
-		if c.served.IsZero() && Serving(t, l.o.Tracker) {
+		if c.served.IsZero() && serving(s, t, l.o.Tracker) {
 			c.served = now
 		}
 	}

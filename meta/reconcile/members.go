@@ -32,7 +32,7 @@ type Change struct {
 //	replace: add, then remove, for the place of a replica that may still come back or is still useful
 //	         remove, then add, for one that cannot: it only weakens the quorum, and its node may be the only place
 func (p *Plan) members(pic *picture, in Input) {
-	for _, q := range pic.shards {
+	for _, q := range pic.active {
 		if q.table.Made() && q.LeaderUp && pic.nodes[q.Leader.NodeID] != nil && len(q.Members) > 0 && !q.held() {
 			p.membersOf(pic, q, in)
 		}
@@ -248,15 +248,15 @@ func (p *Plan) place(pic *picture, q *shardView, replaces int64, why catalog.Rea
 // victim picks the replica that should go before anything else happens: one that can never come back, or the least useful
 // one of too many. A last replica never goes.
 func (pic *picture) victim(q *shardView, tooMany bool) (track.Replica, bool) {
+	if len(q.Replicas) < 2 || !tooMany && !slices.ContainsFunc(q.Replicas, pic.lost) {
+		return track.Replica{}, false
+	}
 	best, rank := track.Replica{}, 0
 	for _, r := range q.Replicas {
 		score := pic.uselessness(q, r)
 		if best.ID == 0 || score > rank {
 			best, rank = r, score
 		}
-	}
-	if len(q.Replicas) < 2 || !tooMany && !pic.lost(best) {
-		return track.Replica{}, false
 	}
 	return best, true
 }
@@ -292,14 +292,11 @@ func (q *shardView) othersWork(replicaID int64) bool {
 
 // counted ends changes of replica counts that all shards have followed.
 func (p *Plan) counted(pic *picture) {
-	pending := map[int32]bool{}
-	for _, q := range pic.shards {
-		if q.table.Envs[catalog.CountEnv] != "" {
-			pending[q.table.ID] = pending[q.table.ID] || len(q.p.Replicas) != int(q.table.ReplicaCount) || q.p.Changing()
+	for _, t := range pic.recounted {
+		pending := func(q catalog.Shard) bool {
+			return len(q.Replicas) > 0 && len(q.Replicas) != int(t.ReplicaCount) || q.Changing()
 		}
-	}
-	for _, t := range pic.state.Tables() {
-		if more, found := pending[t.ID]; found && !more {
+		if !slices.ContainsFunc(t.Shards, pending) {
 			p.command(&catalog.ReplicaCountDone{TableID: t.ID})
 		}
 	}
@@ -316,7 +313,7 @@ func (p *Plan) silence(pic *picture, in Input) {
 		case !v.alive && n.AwaySinceUnixSec == 0:
 			p.command(&catalog.NoteAway{NodeID: n.ID, UnixSec: in.NowUnixSec})
 		case !v.alive && away(n, in.NowUnixSec) >= in.Knobs.RepairDelay:
-			if _, _, holds := pic.state.Holding(n.ID); holds {
+			if len(pic.state.TablesOn(n.ID)) > 0 {
 				p.Ask = append(p.Ask, n)
 			}
 		}

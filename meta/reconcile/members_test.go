@@ -53,14 +53,16 @@ func TestDeadNodeIsReplaced(t *testing.T) {
 func TestReturnInTime(t *testing.T) {
 	w := newWorld(t, 1, 4)
 	w.create("t", w.spread(4, 3))
-	before := w.s.Table(1).Shards
 	w.nodes[2].alive = false
 	for range 10 {
 		w.step(0)
 	}
 	w.nodes[2].alive = true
 	w.settle(10, 0)
-	require.Equal(t, before, w.s.Table(1).Shards)
+	for _, p := range w.s.Table(1).Shards {
+		require.Equal(t, p.Initial, p.Replicas)
+		require.Empty(t, p.Removed)
+	}
 }
 
 // TestCalledOff: a node that comes back while its replacement still copies keeps its replicas.

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -10,28 +11,57 @@ import (
 	"github.com/arionkv/arion/meta/track"
 )
 
-// picture is the cluster at one moment, put together once per round: every node with what it carries, every shard with
-// what is known of it.
+// picture is the cluster at one moment: every node with what it carries, every shard with what is known of it. The loop keeps
+// it from round to round, and update looks only at tables with news; so a round costs by what happens, not by what there is.
 type picture struct {
-	state     *catalog.State
+	state   *catalog.State
+	knobs   Knobs
+	tables  []tableView       // in the order of state.Tables
+	carried map[int64]carried // by node: the sums over tables
+	even    bool              // balancing has found nothing to do, and nothing has changed since
+
+	// What follows is made anew by each update, so a plan may count its own steps in.
 	broken    func(table, index int32, replica int64) bool
 	nodes     map[int64]*nodeView
-	shards    []*shardView
-	copies    int // replicas being copied, in all
-	balancing int // of those, for balance
+	active    []*shardView     // those that are not quiet; of dropped tables last, since only so many are copied at once
+	splitting []*catalog.Table // with a shard that splits, or may have to
+	recounted []*catalog.Table // whose replica count is being changed
+	copies    int              // replicas being copied, in all
+	balancing int              // of those, for balance
+}
+
+// tableView is one table. It holds until the table, a report about it, or the condition of one of its nodes changes.
+type tableView struct {
+	id        int32
+	table     *catalog.Table
+	shards    []shardView
+	active    []*shardView
+	splitting bool
+	recounted bool
+	fleeting  bool // it holds for one round only
+}
+
+// carried is what a node has to do.
+type carried struct {
+	replicas int // that the catalog has there, those on their way out excluded
+	leaders  int // that it really leads, without those of dropped tables, which do nothing
 }
 
 // nodeView is one node.
 type nodeView struct {
 	*catalog.Node
-	alive    bool
-	gone     bool // away for longer than the repair delay and confirmed dead, or lost
-	lost     bool // replaced, and nobody waits for its disk any more
-	waits    bool // for the disk of the node that it replaced
-	replicas int  // that the catalog has there, those on their way out excluded
-	leaders  int  // that it really leads, without those of dropped tables, which do nothing
-	copies   int  // to it or from it
-	full     bool // its disk has no room for another replica
+	nodeCondition
+	carried
+	copies int // to it or from it
+}
+
+// nodeCondition is what the views of a node's tables depend on, besides its State.
+type nodeCondition struct {
+	alive bool
+	gone  bool // away for longer than the repair delay and confirmed dead, or lost
+	lost  bool // replaced, and nobody waits for its disk any more
+	waits bool // for the disk of the node that it replaced
+	full  bool // its disk has no room for another replica
 }
 
 // shardView is one shard.
@@ -40,57 +70,190 @@ type shardView struct {
 	index int32
 	p     *catalog.Shard
 	track.View
-	differing []int64 // replicas that do not hold the same records as others
-	unclear   bool    // it is not known which of them are right
+	planned   placement.Shard // as balancing of replicas sees it
+	differing []int64         // replicas that do not hold the same records as others
+	unclear   bool            // it is not known which of them are right
 }
 
 // roomShare of a disk must stay free after a replica has been put there.
 const roomShare = 10 // percent
 
 func newPicture(s *catalog.State, v View, in Input) *picture {
-	pic := &picture{state: s, broken: in.Broken, nodes: map[int64]*nodeView{}}
-	for _, n := range s.Nodes() {
-		disk := v.Disk(n.ID)
-		lost := n.State == catalog.NodeReplaced && givenUp(n, in.Knobs, in.NowUnixSec)
-		pic.nodes[n.ID] = &nodeView{Node: n, alive: v.Alive(n.ID),
-			gone: lost || in.Dead[n.ID], lost: lost, waits: Predecessor(s, n, in.Knobs, in.NowUnixSec) != nil,
-			full: disk.CapacityBytes > 0 && disk.AvailableBytes*100 < disk.CapacityBytes*roomShare}
-	}
-	for _, t := range liveFirst(s) {
-		for i := range t.Shards {
-			if len(t.Shards[i].Replicas) == 0 {
-				continue // a child to be
-			}
-			q := &shardView{table: t, index: int32(i), p: &t.Shards[i], View: v.Shard(t, int32(i))}
-			q.compare()
-			for j := range q.Replicas {
-				pic.judge(q, &q.Replicas[j])
-			}
-			pic.add(q)
-		}
-	}
+	pic := new(picture)
+	pic.update(s, v, in, map[int32]bool{})
 	return pic
 }
 
-// liveFirst lists all tables. Only so many replicas are copied at once, and those of dropped tables can wait.
-func liveFirst(s *catalog.State) []*catalog.Table {
-	tables := s.Tables()
-	slices.SortStableFunc(tables, func(a, b *catalog.Table) int { return b2i(!a.Live()) - b2i(!b.Live()) })
-	return tables
+// update brings the picture to the present. stale has the tables whose reports have changed since the last time; update
+// adds to it.
+func (pic *picture) update(s *catalog.State, v View, in Input, stale map[int32]bool) {
+	if pic.state == nil || pic.knobs != in.Knobs {
+		*pic = picture{knobs: in.Knobs, carried: map[int64]carried{}}
+	}
+	pic.state, pic.broken = s, in.Broken
+	pic.updateNodes(v, in, stale)
+	pic.alignTables()
+	for id := range stale {
+		if tv := pic.table(id); tv != nil {
+			tv.fleeting = true
+		}
+	}
+	for i, t := range s.Tables() {
+		if tv := &pic.tables[i]; tv.table != t || tv.fleeting {
+			pic.count(tv, -1)
+			*tv = pic.viewOf(t, v)
+			pic.count(tv, 1)
+		}
+	}
+	pic.collect()
 }
 
-func (pic *picture) add(q *shardView) {
-	pic.shards = append(pic.shards, q)
-	if n := pic.nodes[q.Leader.NodeID]; n != nil && q.LeaderUp && q.table.Live() {
-		n.leaders++
-	}
-	for _, r := range q.p.Replicas {
-		n := pic.nodes[r.NodeID]
-		if n != nil && !r.Leaving {
-			n.replicas++
+func (pic *picture) updateNodes(v View, in Input, stale map[int32]bool) {
+	s, before := pic.state, pic.nodes
+	views := make([]nodeView, len(s.Nodes()))
+	pic.nodes = make(map[int64]*nodeView, len(views))
+	for i, n := range s.Nodes() {
+		disk := v.Disk(n.ID)
+		lost := n.State == catalog.NodeReplaced && givenUp(n, in.Knobs, in.NowUnixSec)
+		now := nodeCondition{
+			alive: v.Alive(n.ID), gone: lost || in.Dead[n.ID], lost: lost, waits: Predecessor(s, n, in.Knobs, in.NowUnixSec) != nil,
+			full: disk.CapacityBytes > 0 && disk.AvailableBytes*100 < disk.CapacityBytes*roomShare,
 		}
-		if n != nil && !r.Voting && !r.Leaving {
-			pic.copying(q, n, r.Why)
+		views[i] = nodeView{Node: n, nodeCondition: now}
+		pic.nodes[n.ID] = &views[i]
+		if old := before[n.ID]; old == nil || old.nodeCondition != now || old.State != n.State || old.Zone != n.Zone {
+			pic.even = false
+			for _, id := range s.TablesOn(n.ID) {
+				stale[id] = true
+			}
+		}
+	}
+}
+
+// alignTables drops the views of purged tables, and makes empty ones for new tables.
+func (pic *picture) alignTables() {
+	tables := pic.state.Tables()
+	if slices.EqualFunc(pic.tables, tables, func(tv tableView, t *catalog.Table) bool { return tv.table == t || tv.id == t.ID }) {
+		return
+	}
+	for i := range pic.tables {
+		if tv := &pic.tables[i]; pic.state.Table(tv.id) == nil {
+			pic.count(tv, -1)
+		}
+	}
+	aligned := make([]tableView, len(tables))
+	for i, t := range tables {
+		aligned[i] = *cmp.Or(pic.table(t.ID), &tableView{id: t.ID})
+	}
+	pic.tables = aligned
+}
+
+// table returns the view of a table, or nil.
+func (pic *picture) table(id int32) *tableView {
+	if at, found := slices.BinarySearchFunc(pic.tables, id, func(tv tableView, id int32) int { return cmp.Compare(tv.id, id) }); found {
+		return &pic.tables[at]
+	}
+	return nil
+}
+
+// all yields every shard that somebody holds.
+func (pic *picture) all(yield func(*shardView) bool) {
+	for _, tv := range pic.tables {
+		for i := range tv.shards {
+			if q := &tv.shards[i]; len(q.p.Replicas) > 0 && !yield(q) {
+				return
+			}
+		}
+	}
+}
+
+func (pic *picture) viewOf(t *catalog.Table, v View) tableView {
+	tv := tableView{id: t.ID, table: t, shards: make([]shardView, len(t.Shards)), recounted: t.Envs[catalog.CountEnv] != ""}
+	for i := range tv.shards {
+		q := &tv.shards[i]
+		*q = shardView{table: t, index: int32(i), p: &t.Shards[i], View: v.Shard(t, int32(i))}
+		q.compare()
+		for j := range q.Replicas {
+			r := &q.Replicas[j]
+			// A failure becomes a loss by time alone; and the node may have come or gone since updateNodes asked.
+			if n := pic.nodes[r.NodeID]; r.State == arion.ReplicaState_FAILED || n != nil && n.alive != r.NodeUp {
+				tv.fleeting = true
+			}
+			pic.judge(q, r)
+		}
+		q.planned = q.forReplicas()
+		tv.splitting = tv.splitting || q.p.SplitAt != 0 || pic.knobs.tooLarge(q.SizeBytes) || pic.knobs.tooBusy(q.Writes)
+		if !pic.quiet(q) {
+			tv.active = append(tv.active, q)
+		}
+	}
+	return tv
+}
+
+// quiet reports whether no rule but those of splitting and balancing has anything to do for a shard. The others never see it,
+// so a new rule needs its condition here.
+func (pic *picture) quiet(q *shardView) bool {
+	want := int(q.table.ReplicaCount)
+	if !q.LeaderUp || q.unconfirmed() || len(q.differing) > 0 || pic.knobs.halfBusy(q.Writes) || len(q.Replicas) != want || len(q.Members) != want {
+		return false
+	}
+	for i := range q.Replicas {
+		r := &q.Replicas[i]
+		if n := pic.nodes[r.NodeID]; n == nil || !n.leads() || n.gone || !r.Settled() || !r.Follows {
+			return false
+		}
+	}
+	return true
+}
+
+// count adds a table to what its nodes carry, or with -1 takes it off.
+func (pic *picture) count(tv *tableView, by int) {
+	pic.even = false
+	for i := range tv.shards {
+		q := &tv.shards[i]
+		for _, r := range q.p.Replicas {
+			c := pic.carried[r.NodeID]
+			if !r.Leaving {
+				c.replicas += by
+			}
+			if q.LeaderUp && r.ID == q.Leader.ID && q.table.Live() {
+				c.leaders += by
+			}
+			pic.carried[r.NodeID] = c
+		}
+	}
+}
+
+// collect lists what a plan has to look at.
+func (pic *picture) collect() {
+	var dropped []*shardView
+	pic.active, pic.splitting, pic.recounted = make([]*shardView, 0, len(pic.active)), nil, nil
+	for i := range pic.tables {
+		tv := &pic.tables[i]
+		switch {
+		case len(tv.active) == 0:
+		case tv.table.Live():
+			pic.active = append(pic.active, tv.active...)
+		default:
+			dropped = append(dropped, tv.active...)
+		}
+		if tv.splitting {
+			pic.splitting = append(pic.splitting, tv.table)
+		}
+		if tv.recounted {
+			pic.recounted = append(pic.recounted, tv.table)
+		}
+	}
+	pic.active = append(pic.active, dropped...)
+	pic.copies, pic.balancing = 0, 0
+	for id, n := range pic.nodes {
+		n.carried = pic.carried[id]
+	}
+	for _, q := range pic.active {
+		for _, r := range q.p.Replicas {
+			if !r.Voting && !r.Leaving && pic.nodes[r.NodeID] != nil {
+				pic.copying(q, pic.nodes[r.NodeID], r.Why)
+			}
 		}
 	}
 }
@@ -164,58 +327,18 @@ func (pic *picture) target(q *shardView, replaced int64, k Knobs) (int64, bool) 
 	if source := pic.nodes[q.Leader.NodeID]; pic.copies >= k.Copies || source == nil || source.copies >= k.CopiesPerNode {
 		return 0, false
 	}
-	return pic.anyTarget(q, replaced, func(n *nodeView) bool { return n.takes(k) })
-}
-
-func (pic *picture) anyTarget(q *shardView, replaced int64, takes func(*nodeView) bool) (int64, bool) {
-	var candidates, others []placement.Node
-	held := map[int64]bool{}
+	var others []placement.Node
 	for _, r := range q.p.Replicas {
-		held[r.NodeID] = true
 		if n := pic.nodes[r.NodeID]; n != nil && r.ID != replaced {
 			others = append(others, n.asPlacement())
 		}
 	}
-	for id, n := range pic.nodes {
-		if !held[id] && takes(n) {
-			candidates = append(candidates, n.asPlacement())
+	to, ok := placement.Target(func(yield func(placement.Node) bool) {
+		for id, n := range pic.nodes {
+			if _, holds := q.p.On(id); !holds && n.takes(k) && !yield(n.asPlacement()) {
+				return
+			}
 		}
-	}
-	to, ok := placement.Target(candidates, others)
+	}, others)
 	return to.ID, ok
-}
-
-// balanceable is the picture as the balance planner sees it: settled shards that have a leader, and the nodes that
-// may take something.
-func (pic *picture) balanceable(followers bool) placement.Picture {
-	out := placement.Picture{NoLeaders: map[int64]bool{}}
-	for id, n := range pic.nodes {
-		if n.State == catalog.NodeReplaced || !n.alive {
-			continue
-		}
-		if followers || n.State == catalog.NodeActive {
-			out.Nodes = append(out.Nodes, n.asPlacement())
-		}
-		out.NoLeaders[id] = !n.leads()
-	}
-	for _, q := range pic.shards {
-		if q.table.Live() {
-			out.Shards = append(out.Shards, q.asPlacement(followers))
-		}
-	}
-	return out
-}
-
-// asPlacement describes a shard: with followers only those replicas that could lead now, else every settled one.
-func (q *shardView) asPlacement(followers bool) placement.Shard {
-	out := placement.Shard{Table: q.table.ID, Index: q.index}
-	if q.LeaderUp && q.table.Status == catalog.StatusAvailable {
-		out.Leader = q.Leader.NodeID
-	}
-	for _, r := range q.Replicas {
-		if r.Settled() && (!followers || r.Follows) {
-			out.Nodes = append(out.Nodes, r.NodeID)
-		}
-	}
-	return out
 }

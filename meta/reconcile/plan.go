@@ -39,7 +39,7 @@ const maxConfirmed = 4096
 type Plan struct {
 	Commands []catalog.Command
 	Claims   []catalog.LeaderEvent // newer terms than the catalog has, to be recorded if the leaders themselves agree
-	Poke     []*catalog.Node       // live nodes that do not have the current version
+	Poke     []*catalog.Node       // live nodes that have not heard of a change that concerns them
 	Moves    []Move                // of leaders
 	Changes  []Change              // of memberships
 	Ask      []*catalog.Node       // whose death has to be confirmed
@@ -55,7 +55,7 @@ type Move struct {
 	Soon           bool // to be asked again soon if it does not happen
 }
 
-// Input of Make besides the catalog and the view.
+// Input of a plan besides the catalog and the view.
 type Input struct {
 	NowUnixSec int64                             // the time of day
 	Refused    bool                              // a replica server does not obey this catalog
@@ -80,8 +80,9 @@ type Input struct {
 	Waited func(table, parent int32, stage splitStage) time.Duration
 }
 
-// Make plans.
-func Make(s *catalog.State, v View, in Input) Plan {
+// plan decides what should happen next. The picture must be updated before each call.
+func (pic *picture) plan(v View, in Input) Plan {
+	s := pic.state
 	var p Plan
 	if s.Settings.ClusterName == "" && in.Cluster != "" {
 		p.Commands = append(p.Commands, &catalog.NameCluster{Name: in.Cluster})
@@ -99,11 +100,11 @@ func Make(s *catalog.State, v View, in Input) Plan {
 	}
 	p.countDown(s, v, in)
 	if in.Confirm {
-		p.confirm(s, v)
+		p.confirm(pic)
 	}
 	p.places(s, v, in)
-	p.split(s, v, in)
-	p.arrange(s, v, in)
+	p.split(s, pic.splitting, v, in)
+	p.arrange(pic, in)
 	p.poke(s, v)
 	return p
 }
@@ -111,7 +112,7 @@ func Make(s *catalog.State, v View, in Input) Plan {
 func (p *Plan) ready(s *catalog.State, t *catalog.Table, v View, in Input) {
 	creating := t.Status == catalog.StatusCreating
 	switch {
-	case Serving(t, v):
+	case serving(s, t, v):
 		moves := misplaced(s, t, v)
 		if creating && len(moves) > 0 && in.Served(t.ID) < settleAfter {
 			p.Moves = append(p.Moves, moves...)
@@ -140,12 +141,12 @@ func misplaced(s *catalog.State, t *catalog.Table, v View) []Move {
 	return out
 }
 
-// Serving reports whether every shard has a leader at work, on a node that knows the
+// serving reports whether every shard has a leader at work, on a node that knows the
 // table as it is now: one that takes it for dropped turns clients away.
-func Serving(t *catalog.Table, v View) bool {
+func serving(s *catalog.State, t *catalog.Table, v View) bool {
 	for i := range t.Shards {
 		w := v.Shard(t, int32(i))
-		if !w.LeaderUp || v.KnownVersion(w.Leader.NodeID) < t.Version {
+		if !w.LeaderUp || !Knows(s, v, w.Leader.NodeID, t) {
 			return false
 		}
 	}
@@ -166,17 +167,16 @@ func progress(t *catalog.Table, v View) int {
 
 // confirm finds terms that are newer than the recorded ones. They are recorded, so that what routing shows never goes back,
 // not even over a restart of all metas.
-func (p *Plan) confirm(s *catalog.State, v View) {
-	for _, t := range s.Tables() {
-		for i := range t.Shards {
-			w, known := v.Shard(t, int32(i)), &t.Shards[i]
-			newer := w.Term > known.Term || known.Leader == 0 && known.Term > 0
-			if w.LeaderUp && newer && len(p.Claims) < maxConfirmed {
-				p.Claims = append(p.Claims, catalog.LeaderEvent{TableID: t.ID, Shard: int32(i), Term: w.Term, ReplicaID: w.Leader.ID})
-			}
+func (p *Plan) confirm(pic *picture) {
+	for _, q := range pic.active {
+		if q.LeaderUp && q.unconfirmed() && len(p.Claims) < maxConfirmed {
+			p.Claims = append(p.Claims, catalog.LeaderEvent{TableID: q.table.ID, Shard: q.index, Term: q.Term, ReplicaID: q.Leader.ID})
 		}
 	}
 }
+
+// unconfirmed: the catalog does not have the present leader.
+func (q *shardView) unconfirmed() bool { return q.Term > q.p.Term || q.p.Leader == 0 && q.p.Term > 0 }
 
 // places records how far nodes have come, so that an older copy of a node's directory is recognised: now and then those of all
 // nodes, in one command, and that of a node that fell silent at once.
@@ -195,7 +195,7 @@ func (p *Plan) places(s *catalog.State, v View, in Input) {
 
 func (p *Plan) poke(s *catalog.State, v View) {
 	for _, n := range s.Nodes() {
-		if n.State != catalog.NodeReplaced && v.KnownVersion(n.ID) < s.Version && v.Alive(n.ID) {
+		if n.State != catalog.NodeReplaced && v.KnownVersion(n.ID) < s.VersionFor(n.ID) && v.Alive(n.ID) {
 			p.Poke = append(p.Poke, n)
 		}
 	}

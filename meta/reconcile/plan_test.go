@@ -29,6 +29,8 @@ func (v *fakeView) Shard(_ *catalog.Table, index int32) track.View { return v.up
 
 func (v *fakeView) Disk(int64) arion.DiskStat { return arion.DiskStat{} }
 
+func planOnce(s *catalog.State, v View, in Input) Plan { return newPicture(s, v, in).plan(v, in) }
+
 func led(term int64) track.View {
 	return track.View{Term: term, Leader: catalog.Replica{ID: 1, NodeID: 1}, LeaderUp: true}
 }
@@ -64,7 +66,7 @@ func input(age time.Duration) Input {
 func TestPlacesAreNoted(t *testing.T) {
 	v := &fakeView{places: map[int64]identity.Place{1: {Log: 5}, 2: {Log: 7}, 3: {Life: 9, Log: 8}}}
 	noted := func(in Input) map[int64]identity.Place {
-		for _, c := range Make(state(t), v, in).Commands {
+		for _, c := range planOnce(state(t), v, in).Commands {
 			if n, ok := c.(*catalog.NotePlaces); ok {
 				return n.Places
 			}
@@ -102,16 +104,16 @@ func TestPlan(t *testing.T) {
 		{"a dropped table has nothing left", state(t, create(), ready, drop), fakeView{known: told}, 50 * time.Second,
 			[]catalog.Command{&catalog.PurgeTables{NowUnixSec: 100, Passed: []catalog.Passed{{TableID: 1, Sec: 50}}}}},
 	} {
-		require.Equal(t, c.want, Make(c.state, &c.view, input(c.age)).Commands, c.name)
+		require.Equal(t, c.want, planOnce(c.state, &c.view, input(c.age)).Commands, c.name)
 	}
-	require.Equal(t, []catalog.Command{&catalog.NameCluster{Name: "c"}}, Make(catalog.New(), &fakeView{}, input(0)).Commands)
+	require.Equal(t, []catalog.Command{&catalog.NameCluster{Name: "c"}}, planOnce(catalog.New(), &fakeView{}, input(0)).Commands)
 }
 
 // A claim is a reason to ask the leader, whose word is recorded.
 func TestClaims(t *testing.T) {
 	claim := catalog.LeaderEvent{TableID: 1, Term: 4, ReplicaID: 1}
 	s := state(t, create(), &catalog.TableReady{TableID: 1})
-	claims := Make(s, &fakeView{up: map[int32]track.View{0: led(4), 1: led(0)}}, input(0)).Claims
+	claims := planOnce(s, &fakeView{up: map[int32]track.View{0: led(4), 1: led(0)}}, input(0)).Claims
 	require.Equal(t, []catalog.LeaderEvent{claim}, claims)
 	says := func(term, leader int64) []*arion.ReplicaReport {
 		return []*arion.ReplicaReport{{TableID: 1, ReplicaID: 1, Term: term, LeaderReplicaID: leader}, {TableID: 9}}
@@ -123,7 +125,7 @@ func TestClaims(t *testing.T) {
 	require.Empty(t, agreed(claims, nil, s))
 
 	s = state(t, create(), &catalog.TableReady{TableID: 1}, &catalog.ConfirmLeaders{Events: claims})
-	require.Empty(t, Make(s, &fakeView{up: map[int32]track.View{0: led(4)}}, input(0)).Claims, "it is recorded")
+	require.Empty(t, planOnce(s, &fakeView{up: map[int32]track.View{0: led(4)}}, input(0)).Claims, "it is recorded")
 }
 
 // TestSettle: leaders of a new table are asked to go where they are wanted, but nobody waits for ever.
@@ -134,10 +136,10 @@ func TestSettle(t *testing.T) {
 		0: {Leader: second, LeaderUp: true, Followers: []catalog.Replica{first}},
 		1: {Leader: catalog.Replica{ID: 1, NodeID: 2, Voting: true}, LeaderUp: true},
 	}}
-	p := Make(s, v, input(0))
+	p := planOnce(s, v, input(0))
 	require.Empty(t, p.Commands)
 	require.Equal(t, []Move{{TableID: 1, Shard: 0, Group: s.Shard(1, 0).Group, From: s.Node(2), To: first}}, p.Moves)
-	p = Make(s, v, input(2*time.Second))
+	p = planOnce(s, v, input(2*time.Second))
 	require.Equal(t, []catalog.Command{&catalog.TableReady{TableID: 1}}, p.Commands)
 	require.Empty(t, p.Moves)
 }
@@ -158,7 +160,7 @@ func TestProgress(t *testing.T) {
 func TestPoke(t *testing.T) {
 	s := state(t, create())
 	v := &fakeView{dead: map[int64]bool{3: true}, known: map[int64]uint64{1: s.Version, 2: s.Version - 1}}
-	p := Make(s, v, input(0))
+	p := planOnce(s, v, input(0))
 	require.Len(t, p.Poke, 1)
 	require.Equal(t, int64(2), p.Poke[0].ID)
 }

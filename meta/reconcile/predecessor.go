@@ -13,7 +13,7 @@ import (
 // Predecessor is the node whose place n took and which is not given up yet, nil if there is none.
 func Predecessor(s *catalog.State, n *catalog.Node, k Knobs, nowUnixSec int64) *catalog.Node {
 	for _, old := range s.ReplacedAt(n.RPCAddress) {
-		if _, _, holds := s.Holding(old.ID); holds && old.ID != n.ID && !givenUp(old, k, nowUnixSec) {
+		if len(s.TablesOn(old.ID)) > 0 && old.ID != n.ID && !givenUp(old, k, nowUnixSec) {
 			return old
 		}
 	}

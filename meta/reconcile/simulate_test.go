@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -11,169 +12,184 @@ import (
 
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/placement"
-	"github.com/arionkv/arion/meta/track"
 )
 
 var (
 	simNodes  = flag.Int("sim.nodes", 40, "nodes of the simulated cluster, in 20 zones")
-	simTables = flag.Int("sim.tables", 30, "its tables, each of 8 shards with 3 replicas")
-	simCopy   = flag.Duration("sim.copy", 20*time.Second, "how long the copy of a replica takes")
+	simTables = flag.Int("sim.tables", 24, "its tables, of 10 shards on average with 3 replicas")
 )
 
-// TestSimulate drives catalog, placement and planner through what happens to a large cluster, in
-// virtual time, and prints how long it took and what it cost. `make simulate` has 1,000 nodes.
+// TestSimulate takes a fleet through what happens to a large cluster, and prints how long that took and what it cost.
+// `make simulate` has 1,000 nodes; docs/design/0024 explains the figures.
 func TestSimulate(t *testing.T) {
-	s := newSimulation(t)
-	s.phase("at rest", func() {})
-	s.phase("a node dies", func() { s.w.nodes[1].alive = false })
-	s.phase("a zone dies", func() {
-		for id := range s.w.nodes {
-			if id%zones == 2 {
-				s.w.nodes[id].alive = false
-			}
-		}
-	})
-	s.phase("nodes are added", func() {
-		for i := range max(*simNodes/zones, 2) {
-			s.join(int64(*simNodes + i + 1))
-		}
-	})
-	s.rollingRestart()
+	heap := heapBytes()
+	s := simulation{newFleet(t, *simNodes), t}
+	s.populate()
+	s.w.must(&catalog.SetLevel{Level: catalog.LevelLively})
+	s.phase("the metas start", func() int64 { return 0 })
+	s.phase("nothing happens", func() int64 { s.run(60); return 0 })
+	require.Zero(t, s.commands+s.transfers)
+	require.EqualValues(t, s.rounds**simNodes*requestBytes, s.reported, "no replica is reported")
+	s.writeEverywhere()
+	s.phase("a node dies", func() int64 { return s.kill(func(node int64) bool { return node == 1 }) })
+	s.phase("a zone dies", func() int64 { return s.kill(func(node int64) bool { return zoneOf(node) == zoneOf(2) }) })
+	s.phase("nodes are added", func() int64 { return s.grow(*simNodes / fleetZones) })
+	s.phase("a rolling restart", func() int64 { s.restartAll(); return 0 })
+	require.Zero(t, s.copied)
+
+	began := processorTime()
+	snapshot := len(s.w.s.Snapshot())
+	t.Logf("a snapshot of the catalog has %.1f MB and takes %v", megabytes(int64(snapshot)), (processorTime() - began).Round(time.Millisecond))
+	s.servers, s.addresses, s.w.groups, s.w.nodes = nil, nil, nil, nil
+	t.Logf("catalog, tracker and loop keep %.0f MB", megabytes(heapBytes()-heap))
+	runtime.KeepAlive(s.loop)
 }
 
-const zones = 20
+func heapBytes() int64 {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
+}
+
+func megabytes(n int64) float64 { return float64(n) / (1 << 20) }
 
 type simulation struct {
-	t      testing.TB
-	w      *world
-	began  map[replicaID]int64 // copies, by when
-	copied int
-	planned,
-	longest time.Duration
-	rounds int
+	*fleet
+	t *testing.T
 }
 
-func newSimulation(t testing.TB) *simulation {
-	s := &simulation{t: t, w: newWorld(t, 1, 0), began: map[replicaID]int64{}}
-	s.w.knobs = DefaultKnobs(60 * time.Second)
-	s.w.caughtUp = func(q *shardView, r track.Replica) bool {
-		id := replicaID{shardID{q.table.ID, q.index}, r.ID}
-		if _, known := s.began[id]; !known {
-			s.began[id] = s.w.now
-			s.copied++
-		}
-		return s.w.now-s.began[id] >= int64(simCopy.Seconds())
-	}
-	s.w.must(&catalog.SetLevel{Level: catalog.LevelLively})
-	for i := range *simNodes {
-		s.join(int64(i) + 1)
-	}
-	began := time.Now()
+func (s simulation) populate() {
+	began := processorTime()
 	nodes := make([]placement.Node, *simNodes)
 	for i := range nodes {
 		nodes[i] = placement.Node{ID: int64(i) + 1, Zone: zoneOf(int64(i) + 1)}
 	}
 	for i := range *simTables {
-		plan, err := placement.Table(nodes, 8, 3)
-		require.NoError(t, err)
+		plan, err := placement.Table(nodes, []int{8, 8, 8, 16}[i%4], 3)
+		require.NoError(s.t, err)
 		for _, shard := range plan {
 			nodes[shard[0]-1].Leaders++
 			for _, id := range shard {
 				nodes[id-1].Replicas++
 			}
 		}
-		s.w.create(fmt.Sprint("table", i), plan)
+		s.create(fmt.Sprint("table", i), plan)
 	}
-	t.Logf("%d nodes in %d zones, %d shards; made in %v", *simNodes, zones, 8**simTables, time.Since(began).Round(time.Millisecond))
-	return s
+	s.t.Logf("%d nodes in %d zones, %d tables with %d shards; placing and entering a table takes %v",
+		*simNodes, fleetZones, *simTables, len(s.w.groups), ((processorTime() - began) / time.Duration(*simTables)).Round(time.Microsecond))
 }
 
-func (s *simulation) join(id int64) {
-	s.w.apply(&catalog.RegisterNode{Node: catalog.Node{ID: id, Boot: 1, RPCAddress: fmt.Sprintf("node%d", id), Zone: zoneOf(id)}})
-	s.w.nodes[id] = &worldNode{alive: true, lost: map[replicaID]bool{}}
-}
-
-func zoneOf(node int64) string { return fmt.Sprint("zone", node%zones) }
-
-// phase lets something happen, and goes on until the cluster is as it should be.
-func (s *simulation) phase(name string, happens func()) {
-	happens()
-	from, lost, whole := s.w.now, s.lacking(), int64(0)
-	s.copied, s.planned, s.longest, s.rounds = 0, 0, 0, 0
-	for quiet := 0; quiet < 3; {
-		p := s.round()
-		if lost > 0 && whole == 0 && s.lacking() == 0 {
-			whole = s.w.now - from
+// phase lets something happen, which returns the fewest bytes that must be copied for it, and goes on until the cluster rests.
+func (s simulation) phase(name string, happens func() (least int64)) {
+	s.tally, s.lastStep = tally{}, s.w.now
+	began, whole := s.w.now, s.w.now
+	least := happens()
+	s.settle(func() {
+		if slices.ContainsFunc(s.servers, func(n *server) bool { return !n.alive && len(n.reports) > 0 }) {
+			whole = s.w.now + 1
 		}
-		if quiet++; len(p.Commands)+len(p.Changes)+len(p.Moves) > 0 || len(s.w.troubles()) > 0 {
-			quiet = 0
-		}
-		require.Less(s.t, s.w.now-from, int64(1_000_000), s.w.troubles())
-	}
-	fewest, most, leaders := s.spread()
-	var m runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&m)
-	s.t.Logf("%-16s all replicas after %6v, at rest after %7v; %6d copies for %6d lost; replicas per node %d to %d, leaders up to %d; a round takes %v, at most %v; %d MB",
-		name, time.Duration(whole)*time.Second, time.Duration(s.w.now-from)*time.Second, s.copied, lost, fewest, most, leaders,
-		(s.planned / time.Duration(s.rounds)).Round(10*time.Microsecond), s.longest.Round(10*time.Microsecond), m.HeapAlloc>>20)
-}
-
-func (s *simulation) round() Plan {
-	p := s.w.step(0)
-	s.planned, s.longest, s.rounds = s.planned+s.w.planning, max(s.longest, s.w.planning), s.rounds+1
-	return p
-}
-
-// lacking counts replicas on dead nodes.
-func (s *simulation) lacking() (n int) {
-	for _, t := range s.w.s.Tables() {
-		for i := range t.Shards {
-			for _, r := range t.Shards[i].Replicas {
-				if !s.w.Alive(r.NodeID) {
-					n++
-				}
-			}
-		}
-	}
-	return n
-}
-
-func (s *simulation) spread() (fewest, most, leaders int) {
-	fewest = 1 << 30
-	for _, n := range Nodes(s.w.s, s.w) {
+	})
+	var replicas, leaders []int
+	for _, n := range Nodes(s.w.s, s.tracker) {
 		if n.Alive {
-			fewest, most, leaders = min(fewest, n.Replicas), max(most, n.Replicas), max(leaders, n.Leaders)
+			replicas, leaders = append(replicas, n.Replicas), append(leaders, n.Leaders)
 		}
 	}
-	return fewest, most, leaders
+	stored := s.stored()
+	s.t.Logf("%s: all replicas after %v, at rest after %v\ncopied %d GB, least possible %d GB; %d leaders moved\n"+
+		"a node has %d to %d replicas, %d to %d leaders, %d to %d GB\n%s",
+		name, time.Duration(whole-began)*time.Second, time.Duration(s.lastStep-began)*time.Second, s.copied>>30, least>>30, s.transfers,
+		slices.Min(replicas), slices.Max(replicas), slices.Min(leaders), slices.Max(leaders), slices.Min(stored)>>30, slices.Max(stored)>>30, s.costs())
+
+	require.LessOrEqual(s.t, slices.Max(replicas)-slices.Min(replicas), 1)
+	require.LessOrEqual(s.t, slices.Max(leaders)-slices.Min(leaders), 1)
+	if least > 0 {
+		require.Less(s.t, s.copied, least*3/2)
+	}
+	for id, g := range s.w.groups {
+		zones := map[string]bool{}
+		for _, m := range g.members {
+			zones[zoneOf(m.NodeID)] = true
+		}
+		if len(zones) != 3 || len(g.members) != 3 {
+			s.t.Fatalf("shard %v has %d members in %d zones", id, len(g.members), len(zones))
+		}
+	}
 }
 
-// rollingRestart ends nodes one after the other for less than the repair delay: nothing is copied.
-func (s *simulation) rollingRestart() {
-	s.copied = 0
-	for id := range int64(10) {
-		n := s.w.nodes[int64(*simNodes)-id]
+func (s simulation) costs() string {
+	return fmt.Sprintf("%d commands; a round takes %v, at most %v; reports %.2f MB/s, answers %.2f MB/s", s.commands,
+		(s.planning / time.Duration(s.rounds)).Round(10*time.Microsecond), s.longest.Round(10*time.Microsecond),
+		megabytes(s.reported)/float64(s.rounds), megabytes(s.answered)/float64(s.rounds))
+}
+
+func (n *server) stored() (bytes int64) {
+	for id := range n.reports {
+		bytes += sizeOf(id)
+	}
+	return bytes
+}
+
+// stored lists the bytes of each living node.
+func (s simulation) stored() (all []int64) {
+	for _, n := range s.servers {
+		if n.alive {
+			all = append(all, n.stored())
+		}
+	}
+	return all
+}
+
+// writeEverywhere is the worst case for the metas: each replica has news each second.
+func (s simulation) writeEverywhere() {
+	s.tally = tally{}
+	for range 5 {
+		s.applied++
+		s.reportAll()
+		s.run(1)
+	}
+	s.t.Logf("every shard is written to: %s", s.costs())
+}
+
+func (s simulation) kill(dies func(node int64) bool) (lost int64) {
+	for _, n := range s.servers {
+		if id := n.sync.Node.NodeID; dies(id) {
+			lost += n.stored()
+			s.setAlive(id, false)
+		}
+	}
+	return lost
+}
+
+// grow adds nodes and returns their fair share.
+func (s simulation) grow(nodes int) (bytes int64) {
+	for range nodes {
+		s.join()
+	}
+	for _, n := range s.servers {
+		bytes += n.stored()
+	}
+	return bytes * int64(nodes) / int64(len(s.stored()))
+}
+
+// restartAll restarts one node after the other, each relieved of its leaders first, and with balancing off meanwhile.
+func (s simulation) restartAll() {
+	s.w.must(&catalog.SetLevel{Level: catalog.LevelSteady})
+	for _, n := range s.servers {
 		if !n.alive {
 			continue
 		}
-		n.alive = false
-		for range 5 {
-			s.round()
+		id := n.sync.Node.NodeID
+		s.w.must(&catalog.SetNodeState{NodeID: id, State: catalog.NodeRelieved})
+		for began := s.w.now; s.loop.pic.carried[id].leaders > 0; s.run(1) {
+			require.Less(s.t, s.w.now-began, int64(600), "node %d keeps leaders", id)
 		}
-		n.alive = true
-		for range 5 {
-			s.round()
-		}
+		s.setAlive(id, false)
+		s.run(5)
+		s.setAlive(id, true)
+		s.w.must(&catalog.SetNodeState{NodeID: id, State: catalog.NodeActive})
+		s.run(1)
 	}
-	require.Zero(s.t, s.copied)
-}
-
-// BenchmarkRound is a round in which nothing happens.
-func BenchmarkRound(b *testing.B) {
-	s := newSimulation(b)
-	for b.Loop() {
-		s.round()
-	}
-	b.ReportMetric(float64(s.planned.Nanoseconds())/float64(s.rounds), "ns/plan")
+	s.w.must(&catalog.SetLevel{Level: catalog.LevelLively})
 }

@@ -75,13 +75,13 @@ func (l *Loop) tellSplit(c catalog.Command, r catalog.Result) {
 }
 
 // split drives every split to its next step, from what the catalog and the reports say now.
-func (p *Plan) split(s *catalog.State, v View, in Input) {
+func (p *Plan) split(s *catalog.State, tables []*catalog.Table, v View, in Input) {
 	cuts := 0
-	for _, t := range s.Tables() {
+	for _, t := range tables {
 		cuts += cutting(t)
 	}
 	mayCut := s.Settings.Level > catalog.LevelFreezed && !in.Young
-	for _, t := range s.Tables() {
+	for _, t := range tables {
 		if t.Status != catalog.StatusAvailable {
 			continue
 		}

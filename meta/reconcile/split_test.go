@@ -41,7 +41,7 @@ func standing(s *catalog.State, index int32, replicas ...track.Replica) track.Vi
 
 func planSplit(s *catalog.State, v View, waited time.Duration) []catalog.Command {
 	var p Plan
-	p.split(s, v, Input{Waited: func(int32, int32, splitStage) time.Duration { return waited }})
+	p.split(s, s.Tables(), v, Input{Waited: func(int32, int32, splitStage) time.Duration { return waited }})
 	return p.Commands
 }
 
@@ -105,7 +105,7 @@ func TestSplitLimit(t *testing.T) {
 	}
 	require.Len(t, planSplit(s, v, 0), maxCuts-1)
 	var p Plan
-	p.split(s, v, Input{Young: true})
+	p.split(s, s.Tables(), v, Input{Young: true})
 	require.Empty(t, p.Commands, "a young leader decides nothing")
 }
 

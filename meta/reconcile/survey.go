@@ -25,9 +25,9 @@ type NodeStatus struct {
 func Nodes(s *catalog.State, v View) []NodeStatus {
 	pic := newPicture(s, v, Input{})
 	stuck, rooted := map[int64]int{}, map[int64]int{}
-	for _, q := range pic.shards {
+	for q := range pic.all {
 		for _, r := range q.p.Replicas {
-			if n := pic.nodes[r.NodeID]; n != nil && n.State == catalog.NodeDraining && !pic.hasRoom(q, r.ID) {
+			if n := pic.nodes[r.NodeID]; n != nil && n.State == catalog.NodeDraining && !pic.hasRoom(q) {
 				stuck[r.NodeID]++
 			}
 		}
@@ -57,10 +57,14 @@ func (pic *picture) hasSuccessor(q *shardView) bool {
 	return false
 }
 
-// hasRoom: some node could take the place of the replica, were it not busy.
-func (pic *picture) hasRoom(q *shardView, replaced int64) bool {
-	_, ok := pic.anyTarget(q, replaced, func(n *nodeView) bool { return n.leads() && !n.full })
-	return ok || q.p.Changing()
+// hasRoom: some node could take another replica of the shard, were it not busy.
+func (pic *picture) hasRoom(q *shardView) bool {
+	for id, n := range pic.nodes {
+		if _, holds := q.p.On(id); !holds && n.leads() && !n.full {
+			return true
+		}
+	}
+	return q.p.Changing()
 }
 
 // Trouble is a shard that is not as it should be, with what is done about it or what it waits for.
@@ -74,7 +78,7 @@ type Trouble struct {
 func Troubles(s *catalog.State, v View, k Knobs, nowUnixSec int64) []Trouble {
 	pic := newPicture(s, v, Input{Knobs: k, NowUnixSec: nowUnixSec})
 	var out []Trouble
-	for _, q := range pic.shards {
+	for q := range pic.all {
 		if !q.table.Made() {
 			continue
 		}
@@ -112,7 +116,7 @@ func (pic *picture) trouble(q *shardView, k Knobs, now int64) string {
 	}
 	if voters, want := q.voters(), int(q.table.ReplicaCount); voters != want {
 		text := fmt.Sprintf("%d replicas, %d wanted", voters, want)
-		if voters < want && !pic.hasRoom(q, 0) {
+		if voters < want && !pic.hasRoom(q) {
 			text += ": no node can take another one"
 		}
 		return text
@@ -128,7 +132,7 @@ func (pic *picture) missing(q *shardView, r track.Replica, k Knobs, now int64) s
 	case n == nil || n.lost || r.NodeUp:
 	case away(n.Node, now) < k.RepairDelay:
 		return text + fmt.Sprintf(", replaced after %s (%s to go)", k.RepairDelay, (k.RepairDelay-away(n.Node, now)).Round(time.Second))
-	case !pic.hasRoom(q, r.ID):
+	case !pic.hasRoom(q):
 		return text + ", and no other node can take its place"
 	}
 	return text

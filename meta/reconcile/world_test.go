@@ -19,18 +19,15 @@ import (
 // world is a cluster in thought: a catalog, raft groups that obey raft's rules about memberships, nodes that open what the
 // catalog gives them. It answers a planner as the tracker would, and carries out what is planned, or loses it.
 type world struct {
-	t        testing.TB
-	r        *rand.Rand
-	s        *catalog.State
-	nodes    map[int64]*worldNode
-	groups   map[shardID]*group
-	now      int64
-	young    bool
-	behind   bool // the catalog has lost its last changes
-	knobs    Knobs
-	planning time.Duration // real time that the last plan took
-	// caughtUp tells whether a new replica has what its leader has.
-	caughtUp func(q *shardView, r track.Replica) bool
+	t      testing.TB
+	r      *rand.Rand
+	s      *catalog.State
+	nodes  map[int64]*worldNode
+	groups map[shardID]*group
+	now    int64
+	young  bool
+	behind bool // the catalog has lost its last changes
+	knobs  Knobs
 }
 
 type worldNode struct {
@@ -50,7 +47,6 @@ type group struct {
 func newWorld(t testing.TB, seed int64, nodes int, zones ...string) *world {
 	w := &world{t: t, r: rand.New(rand.NewSource(seed)), s: catalog.New(), nodes: map[int64]*worldNode{}, groups: map[shardID]*group{}, now: 1000,
 		knobs: Knobs{RepairDelay: 60e9, CopiesPerNode: 2, Copies: 5, BalanceMoves: 2}}
-	w.caughtUp = func(*shardView, track.Replica) bool { return w.r.Intn(2) == 0 }
 	for i := range nodes {
 		w.join(int64(i)+1, zones...)
 	}
@@ -118,17 +114,15 @@ func (g *group) find(replica int64) *arion.ReplicaMember {
 	return g.members[at]
 }
 
-// elect gives groups with a quorum a leader.
-func (w *world) elect() {
-	for id, g := range w.groups {
-		if m := g.find(g.leader); m != nil && m.Voting && w.works(id, m) && w.quorum(id, g) {
-			continue
-		}
-		g.leader = 0
-		for _, m := range g.members {
-			if m.Voting && w.works(id, m) && w.quorum(id, g) {
-				g.leader, g.term = m.ReplicaID, g.term+1
-			}
+// elect gives a group with a quorum a leader.
+func (w *world) elect(id shardID, g *group) {
+	if m := g.find(g.leader); m != nil && m.Voting && w.works(id, m) && w.quorum(id, g) {
+		return
+	}
+	g.leader = 0
+	for _, m := range g.members {
+		if m.Voting && w.works(id, m) && w.quorum(id, g) {
+			g.leader, g.term = m.ReplicaID, g.term+1
 		}
 	}
 }
@@ -159,7 +153,9 @@ func (w *world) Shard(t *catalog.Table, index int32) track.View {
 
 // step carries out one round; what fraction of the plan gets lost is up to lossy.
 func (w *world) step(lossy float64) Plan {
-	w.elect()
+	for id, g := range w.groups {
+		w.elect(id, g)
+	}
 	w.now += 2
 	dead := map[int64]bool{}
 	for _, n := range w.s.Nodes() {
@@ -167,13 +163,14 @@ func (w *world) step(lossy float64) Plan {
 			dead[n.ID] = away(n, w.now).Seconds() > 60
 		}
 	}
-	began := time.Now()
-	p := Make(w.s, w, Input{
+	p := planOnce(w.s, w, Input{
 		NowUnixSec: w.now, Cluster: "c", Young: w.young, Dropped: func(int32) time.Duration { return 0 }, Knobs: w.knobs.With(w.s), Dead: dead,
-		CaughtUp: w.caughtUp,
-		Resting:  func() bool { return true },
+		Confirm: true, CaughtUp: func(*shardView, track.Replica) bool { return w.r.Intn(2) == 0 },
+		Resting: func() bool { return true },
 	})
-	w.planning = time.Since(began)
+	if len(p.Claims) > 0 { // else no shard would ever be quiet
+		w.apply(&catalog.ConfirmLeaders{Events: p.Claims})
+	}
 	for _, c := range p.Commands {
 		if w.r.Float64() >= lossy {
 			w.apply(c)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/reconcile"
 )
 
 // heedTimeout bounds how long a change of a table waits for the nodes to take note. They are called at once and sync every
@@ -22,8 +23,8 @@ func (s *Service) awaitNodes(ctx context.Context, r catalog.Result) {
 	defer cancel()
 	for {
 		changed := s.o.Tracker.Changed()
-		t := s.o.Group.State().Table(r.TableID)
-		if t == nil || s.allHeed(t) {
+		state := s.o.Group.State()
+		if t := state.Table(r.TableID); t == nil || s.allHeed(state, t) {
 			return
 		}
 		select {
@@ -34,10 +35,10 @@ func (s *Service) awaitNodes(ctx context.Context, r catalog.Result) {
 	}
 }
 
-func (s *Service) allHeed(t *catalog.Table) bool {
+func (s *Service) allHeed(state *catalog.State, t *catalog.Table) bool {
 	for i := range t.Shards {
 		for _, r := range t.Shards[i].Replicas {
-			if s.o.Tracker.KnownVersion(r.NodeID) < t.Version && s.o.Tracker.Alive(r.NodeID) {
+			if !reconcile.Knows(state, s.o.Tracker, r.NodeID, t) && s.o.Tracker.Alive(r.NodeID) {
 				return false
 			}
 		}

@@ -32,11 +32,12 @@ func (s *Service) soleHolder(ctx context.Context, state *catalog.State, n *catal
 	return nil
 }
 
+// runs reports whether a node answers under its id.
 func (s *Service) runs(ctx context.Context, n *catalog.Node) bool {
 	ctx, cancel := context.WithTimeout(ctx, whoTimeout)
 	defer cancel()
 	r := arion.NewStatusResponse()
-	err := s.o.Caller.Call(ctx, n.RPCAddress, frame.RPCArionStatus, arion.NewStatusRequest(), r)
+	err := s.o.Caller.Call(ctx, n.RPCAddress, frame.RPCArionStatus, &arion.StatusRequest{Brief: true}, r)
 	return err == nil && r.Node != nil && r.Node.NodeID == n.ID
 }
 

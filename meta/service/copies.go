@@ -22,50 +22,50 @@ const (
 	maxCopy = 32 << 20
 )
 
+// copies decides who is sent the catalog, and when. Every SYNC asks, so saying no must cost next to nothing.
 type copies struct {
-	mu    sync.Mutex
-	after map[int64]time.Time // by node: when the next one may go
-	of    *catalog.State      // that was rendered last
-	text  []byte
+	mu      sync.Mutex
+	holders []int64
+	chosen  time.Time           // when the holders were chosen,
+	among   int                 // and among how many nodes
+	after   map[int64]time.Time // by node: when the next one may go
 }
 
-// render returns the catalog as it is kept.
-func (c *copies) render(state *catalog.State) []byte {
+// copyDue reports whether a node is a holder, and its pause is over.
+func (s *Service) copyDue(state *catalog.State, node int64) bool {
+	c, now := &s.copies, s.o.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.of != state {
-		c.of, c.text = state, state.Snapshot()
+	// Choosing looks at every node.
+	if nodes := len(state.Nodes()); len(c.holders) < copyHolders || c.among != nodes || now.Sub(c.chosen).Abs() >= copyPause {
+		c.holders, c.chosen, c.among = s.copyHolders(state), now, nodes
 	}
-	return c.text
+	return slices.Contains(c.holders, node) && !now.Before(c.after[node])
 }
 
-// due reports whether a node may be sent n bytes now, and notes that it is.
-func (c *copies) due(node int64, n int, now time.Time) bool {
+// pause notes that a copy of n bytes was made for a node.
+func (c *copies) pause(node int64, n int, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if now.Before(c.after[node]) {
-		return false
-	}
 	if c.after == nil || len(c.after) > catalog.MaxNodes {
 		c.after = map[int64]time.Time{}
 	}
 	c.after[node] = now.Add(max(copyPause, time.Duration(n)*time.Second/copyRate))
-	return true
 }
 
 // copyFor puts a copy of the catalog into the answer to a node that is to keep one and has an older one.
 func (s *Service) copyFor(state *catalog.State, q *arion.SyncRequest, r *arion.SyncResponse) {
-	if q.CatalogCopy >= int64(state.Edited) || !slices.Contains(s.copyHolders(state), q.Node.NodeID) {
+	if q.CatalogCopy >= int64(state.Edited) || !s.copyDue(state, q.Node.NodeID) {
 		return
 	}
-	text := s.copies.render(state)
-	switch {
-	case len(text) > maxCopy:
+	text := state.Snapshot()
+	s.copies.pause(q.Node.NodeID, len(text), s.o.Now())
+	if len(text) > maxCopy {
 		s.throttle.Log(s.log.WithFields(logrus.Fields{"bytes": len(text), "limit": maxCopy}), logrus.WarnLevel, "copy",
 			"the catalog is too large for copies on replica servers")
-	case s.copies.due(q.Node.NodeID, len(text), s.o.Now()):
-		r.Catalog, r.CatalogIndex = text, int64(state.Index)
+		return
 	}
+	r.Catalog, r.CatalogIndex = text, int64(state.Index)
 }
 
 // copyHolders are the nodes that keep copies: living ones, from as many zones as there are.

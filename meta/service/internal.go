@@ -102,7 +102,9 @@ func (s *Service) sync(ctx context.Context, q *arion.SyncRequest, came time.Time
 		return s.syncFailure(err)
 	}
 	s.o.Tracker.Holds(q.Replicas)
-	if d := s.judge(state, q); d != nil {
+	if d := s.judge(state, q); d != nil && partial(q) {
+		return syncRefusal(code.IncompleteData)
+	} else if d != nil {
 		s.awaken(ctx, state, q)
 		s.takeIn(state, q.Node)
 		return s.syncFailure(s.refuse(state, q, d))
@@ -112,7 +114,10 @@ func (s *Service) sync(ctx context.Context, q *arion.SyncRequest, came time.Time
 	}
 	held := q.Replicas
 	q.Replicas = ours(state, held)
-	s.o.Tracker.Synced(q)
+	// A node with news may have been relieved of a replica that it has left out, and is to hear in the same answer that it is gone.
+	if partial(q) && !reconcile.Current(state, q) || !s.o.Tracker.Synced(q) {
+		return syncRefusal(code.IncompleteData)
+	}
 	r := desiredState(state, q)
 	r.Clock = s.o.Clocks.Answer(q.Node.NodeID, q.Clock, came)
 	r.Gone, r.Demanded = gone(state, held), s.demand.among(q.Replicas, came)
@@ -122,6 +127,9 @@ func (s *Service) sync(ctx context.Context, q *arion.SyncRequest, came time.Time
 	s.copyFor(state, q, r)
 	return r
 }
+
+// partial: the node has left out replicas that serve as they did. ERR_INCOMPLETE_DATA makes it report all of them at once.
+func partial(q *arion.SyncRequest) bool { return q.SinceReport != 0 }
 
 func syncRefusal(c code.Code) *arion.SyncResponse {
 	return &arion.SyncResponse{Err: base.ErrorCodeOf(c), Tables: []*arion.TableConfig{},
@@ -147,10 +155,7 @@ func desiredState(state *catalog.State, q *arion.SyncRequest) *arion.SyncRespons
 	r := syncRefusal(code.OK)
 	r.Version, r.ClusterName = int64(state.Version), state.Settings.ClusterName
 	r.Place, r.Judged = &arion.CatalogPlace{ClusterID: state.Settings.ClusterID, Era: state.Place().Era, Version: r.Version}, q.Obeyed
-	if o := q.Obeyed; o != nil && o.ClusterID != 0 && o.ClusterID != state.Settings.ClusterID {
-		q.KnownVersion = 0 // of another catalog
-	}
-	if uint64(q.KnownVersion) == state.Version && q.KnownVersion > 0 {
+	if reconcile.Current(state, q) {
 		r.Unchanged = true
 		return r
 	}

@@ -38,7 +38,7 @@ func (s *Service) judge(state *catalog.State, q *arion.SyncRequest) *doubt {
 	switch {
 	case q.ClusterName != name:
 		return &doubt{text: fmt.Sprintf("this is %s, the node belongs to cluster %q (id %016x) by its node.cluster", ours, q.ClusterName, obeyed.ClusterID)}
-	case len(q.Replicas) == 0 && (obeyed.ClusterID != state.Settings.ClusterID || !holds(state, q.Node.NodeID)):
+	case len(q.Replicas) == 0 && !partial(q) && (obeyed.ClusterID != state.Settings.ClusterID || len(state.TablesOn(q.Node.NodeID)) == 0):
 		return nil // it has nothing to lose, and an older copy gives it nothing to begin anew that goes on elsewhere
 	case obeyed.ClusterID == state.Settings.ClusterID:
 		return judgePlace(state, q.Node.NodeID, catalog.Place{Era: obeyed.Era, Version: uint64(obeyed.Version)})
@@ -63,11 +63,6 @@ func judgePlace(state *catalog.State, node int64, p catalog.Place) *doubt {
 		return &doubt{fmt.Sprintf("this catalog is an older copy: the node has seen version %d of an era in which it got to %d", p.Version, state.EndOf(p.Era)), true}
 	}
 	return &doubt{fmt.Sprintf("this catalog is an older copy: it does not know the era %016x, in which the node has seen version %d", p.Era, p.Version), true}
-}
-
-func holds(state *catalog.State, nodeID int64) bool {
-	_, _, holds := state.Holding(nodeID)
-	return holds
 }
 
 // known: the catalog has or had the table of the replica, and not just one with its id.

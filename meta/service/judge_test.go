@@ -136,3 +136,30 @@ func TestLivesOfANode(t *testing.T) {
 		})
 	}
 }
+
+// What is decided by all replicas of a node is never decided by a report that leaves some out.
+func TestPartialSync(t *testing.T) {
+	l := newLeader(t, 2)
+	table := l.create("a", 1, 2)
+	place := l.sync(t.Context(), syncOf(1, "c", nil), l.now, "").Place
+	report := &arion.ReplicaReport{TableID: table.ID, TableNumber: table.Number, Group: table.Shards[0].Group, ReplicaID: 1}
+	send := func(id, since int64, reports ...*arion.ReplicaReport) *arion.SyncResponse {
+		q := syncOf(1, "c", place)
+		q.KnownVersion, q.ReportID, q.SinceReport, q.Replicas = place.Version, id, since, reports
+		return l.sync(t.Context(), q, l.now, "")
+	}
+	require.Equal(t, code.IncompleteData, send(2, 1).Err.Code())
+	require.True(t, send(2, 0, report).Unchanged)
+	require.True(t, send(3, 2).Unchanged)
+	require.Equal(t, report, l.o.Tracker.Report(1, table.ID, 0, 1))
+
+	l.must(&catalog.RemoveReplica{TableID: table.ID, ReplicaID: 1})
+	require.Equal(t, code.IncompleteData, send(4, 3).Err.Code())
+	r := send(4, 0, report)
+	require.Equal(t, []*arion.ReplicaRef{{Group: report.Group, ReplicaID: 1}}, r.Gone)
+
+	place = r.Place
+	place.Era++ // only a node that holds nothing may come from another history
+	require.Equal(t, code.IncompleteData, send(5, 4).Err.Code())
+	require.Equal(t, code.InconsistentState, send(5, 0, report).Err.Code())
+}

@@ -102,10 +102,10 @@ func tableByText(state *catalog.State, text string) *catalog.Table {
 	if id, err := strconv.ParseInt(text, 10, 32); err == nil {
 		return state.Table(int32(id))
 	}
-	tables := state.Tables()
-	slices.Reverse(tables) // of several, the last one dropped is mostly meant
-	if at := slices.IndexFunc(tables, func(t *catalog.Table) bool { return t.Name == text }); at >= 0 {
-		return tables[at]
+	for _, t := range slices.Backward(state.Tables()) { // of several, the last one dropped is mostly meant
+		if t.Name == text {
+			return t
+		}
 	}
 	return nil
 }

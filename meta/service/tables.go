@@ -100,7 +100,7 @@ func (s *Service) present(ctx context.Context, state *catalog.State, nodes []pla
 	there := make([]bool, len(nodes))
 	var asked sync.WaitGroup
 	for i, n := range nodes {
-		asked.Go(func() { there[i] = s.ask(ctx, state.Node(n.ID)) != nil })
+		asked.Go(func() { there[i] = s.runs(ctx, state.Node(n.ID)) })
 	}
 	asked.Wait()
 	var out []placement.Node

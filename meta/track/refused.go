@@ -15,7 +15,8 @@ import (
 func (t *Tracker) Refused(req *arion.SyncRequest, r Refusal) {
 	t.mu.Lock()
 	n := t.nodeLocked(req.Node.NodeID)
-	n.heard, n.refused, n.replicas = t.now(), true, byKey(req.Replicas)
+	n.heard, n.refused, n.reportID = t.now(), true, 0
+	t.takeLocked(n, req)
 	if len(t.refused) < maxNodes {
 		t.refused[req.Node.RPCAddress] = r
 	}

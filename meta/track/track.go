@@ -6,6 +6,7 @@
 package track
 
 import (
+	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -32,6 +33,7 @@ type Tracker struct {
 	mu    sync.Mutex
 	since time.Time // this server judges nodes by their syncs only from here on
 	nodes map[int64]*node
+	stale map[int32]bool // tables with news since TakeChanged
 
 	refused map[string]Refusal // by rpc address
 	tables  int32              // highest table id that any node has reported
@@ -56,6 +58,7 @@ type node struct {
 	disk     arion.DiskStat
 	rumoured bool      // gossip has news of its replicas
 	asked    time.Time // when it last answered for its replicas, or was given up
+	reportID int64     // of the SYNC whose reports replicas has; 0: of none, so the next must be complete
 	replicas map[replicaKey]*arion.ReplicaReport
 }
 
@@ -74,10 +77,10 @@ type replicaKey struct {
 
 // New makes a tracker that suspects a node after this long without a sync.
 func New(suspectAfter time.Duration, now func() time.Time) *Tracker {
-	return &Tracker{suspectAfter: suspectAfter, now: now, since: now(), nodes: map[int64]*node{}, refused: map[string]Refusal{}}
+	return &Tracker{suspectAfter: suspectAfter, now: now, since: now(), nodes: map[int64]*node{}, stale: map[int32]bool{}, refused: map[string]Refusal{}}
 }
 
-// Changed returns a channel that is closed when anything here changes next.
+// Changed returns a channel that is closed at the next news. A SYNC that repeats the last one is none.
 func (t *Tracker) Changed() <-chan struct{} { return t.changed.Wait() }
 
 // Lead tells that this meta server begins to lead now, or begins anew with another catalog. Nodes sync with the leader only, so their silence until now says
@@ -87,7 +90,7 @@ func (t *Tracker) Lead() {
 	t.since = t.now()
 	clear(t.refused)
 	for _, n := range t.nodes {
-		n.rumoured, n.refused = true, false
+		n.rumoured, n.refused, n.reportID = true, false, 0
 	}
 	t.mu.Unlock()
 	t.changed.Fire()
@@ -104,7 +107,7 @@ func (t *Tracker) nodeLocked(id int64) *node {
 	n := t.nodes[id]
 	if n == nil {
 		if len(t.nodes) >= maxNodes {
-			return &node{} // counted by nobody; the catalog has no room for it either
+			return &node{replicas: map[replicaKey]*arion.ReplicaReport{}} // counted by nobody; the catalog has no room for it either
 		}
 		n = &node{replicas: map[replicaKey]*arion.ReplicaReport{}}
 		t.nodes[id] = n
@@ -183,10 +186,9 @@ func (t *Tracker) Told(id int64, reports []*arion.ReplicaReport) {
 		if old != nil && (old.Term > r.Term || old.Term == r.Term && old.AppliedIndex > r.AppliedIndex) {
 			continue
 		}
-		if n.replicas == nil || old == nil && len(n.replicas) >= maxReplicas {
-			continue
+		if t.putLocked(n, r) {
+			n.reportID = 0 // the replica may go back to what its last SYNC said, and would be left out of the next
 		}
-		n.replicas[keyOf(r)] = keepMembers(old, r)
 	}
 	t.mu.Unlock()
 	t.changed.Fire()
@@ -210,36 +212,78 @@ func keepMembers(old, r *arion.ReplicaReport) *arion.ReplicaReport {
 	return &merged
 }
 
-// Synced takes a SYNC: it comes from the node itself, so it replaces everything.
-func (t *Tracker) Synced(req *arion.SyncRequest) {
-	replicas := byKey(req.Replicas)
+// Synced takes a SYNC: it comes from the node itself, so it replaces everything. A partial one replaces the reports that it
+// has. It is not taken, which gives false, unless it goes on from what this tracker has.
+func (t *Tracker) Synced(req *arion.SyncRequest) bool {
 	t.mu.Lock()
+	defer t.mu.Unlock()
 	n := t.nodeLocked(req.Node.NodeID)
+	if req.SinceReport != 0 && req.SinceReport != n.reportID {
+		return false
+	}
+	news := !t.aliveLocked(n) || n.heard.Before(t.since) || n.version != req.KnownVersion
 	if req.Node.Boot > n.boot {
 		n.boot, n.gossip = req.Node.Boot, unheard // what gossip said was about an earlier life
 	}
-	for key, r := range replicas {
-		replicas[key] = keepMembers(n.replicas[key], r)
-	}
-	n.synced, n.version, n.replicas, n.refused = t.now(), req.KnownVersion, replicas, false
+	n.synced, n.version, n.reportID, n.refused = t.now(), req.KnownVersion, req.ReportID, false
 	n.heard = n.synced
 	delete(t.refused, req.Node.RPCAddress)
 	n.place = identity.Place{Life: req.Node.Life, Log: uint64(req.Log)}
 	if req.Disk != nil {
 		n.disk = *req.Disk
 	}
-	t.mu.Unlock()
-	t.changed.Fire()
+	if t.takeLocked(n, req) || news {
+		t.changed.Fire()
+	}
+	return true
 }
 
-func byKey(reports []*arion.ReplicaReport) map[replicaKey]*arion.ReplicaReport {
-	replicas := make(map[replicaKey]*arion.ReplicaReport, len(reports))
-	for _, r := range reports {
-		if len(replicas) < maxReplicas {
-			replicas[replicaKey{r.TableID, r.Shard, r.ReplicaID}] = r
+// takeLocked stores the reports of a SYNC, and tells whether they differ from those before.
+func (t *Tracker) takeLocked(n *node, req *arion.SyncRequest) (news bool) {
+	if req.SinceReport == 0 {
+		held := make(map[replicaKey]bool, len(n.replicas))
+		for _, r := range req.Replicas {
+			held[keyOf(r)] = true
+		}
+		for key := range n.replicas {
+			if !held[key] {
+				delete(n.replicas, key)
+				t.stale[key.table], news = true, true
+			}
 		}
 	}
-	return replicas
+	for _, r := range req.Replicas {
+		news = t.putLocked(n, r) || news
+	}
+	return news
+}
+
+// putLocked stores one report, and tells whether it is news.
+func (t *Tracker) putLocked(n *node, r *arion.ReplicaReport) bool {
+	old := n.replicas[keyOf(r)]
+	if old == r || old == nil && len(n.replicas) >= maxReplicas {
+		return false
+	}
+	r = keepMembers(old, r)
+	if n.replicas[keyOf(r)] = r; old != nil && sameReport(old, r) {
+		return false
+	}
+	t.stale[r.TableID] = true
+	return true
+}
+
+// sameReport compares by reflection, so that no field can be forgotten, but first what mostly differs.
+func sameReport(a, b *arion.ReplicaReport) bool {
+	return a.AppliedIndex == b.AppliedIndex && a.Term == b.Term && reflect.DeepEqual(a, b)
+}
+
+// TakeChanged returns the ids of the tables of which a report has changed since the last call. The caller owns the map.
+func (t *Tracker) TakeChanged() map[int32]bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	stale := t.stale
+	t.stale = map[int32]bool{}
+	return stale
 }
 
 // Alive reports whether the node seems to live. Gossip and syncs vote: a recent sync proves life whatever gossip says; without
@@ -399,7 +443,7 @@ func (v *View) Member(replicaID int64) *arion.ReplicaMember {
 // Shard puts together what is known of shard index of table t.
 func (t *Tracker) Shard(table *catalog.Table, index int32) View {
 	p := &table.Shards[index]
-	v := View{Term: p.Term}
+	v := View{Term: p.Term, Replicas: make([]Replica, 0, len(p.Replicas))}
 	v.Leader, _ = p.Find(p.Leader)
 	t.mu.Lock()
 	defer t.mu.Unlock()

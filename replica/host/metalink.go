@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"reflect"
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
@@ -15,6 +17,9 @@ import (
 // syncTimeout bounds one SYNC with one meta server. A stalled meta server must
 // not keep the node from asking the next one.
 const syncTimeout = 2 * time.Second
+
+// leastLeftOut reports make a partial SYNC worth the second call that it costs when the node has news to fetch.
+const leastLeftOut = 4
 
 // caller is the part of rpc.Pool that the link needs.
 type caller interface {
@@ -28,6 +33,9 @@ type metaLink struct {
 	servers []string // configured meta servers
 	leader  string   // last one that answered as leader, "" = unknown
 	clock   *clock.Clock
+
+	reportID int64                        // of the last SYNC, if it was taken; else 0
+	reported map[ref]*arion.ReplicaReport // all replicas at that time; reports are never changed
 }
 
 // sync asks the known leader first, then every configured server, following one
@@ -82,7 +90,44 @@ func (l *metaLink) ask(ctx context.Context, addr string, req *arion.SyncRequest)
 	return resp, nil
 }
 
+// call reports to one meta server: only what has changed, if that server can do with it.
 func (l *metaLink) call(ctx context.Context, addr string, req *arion.SyncRequest) (*arion.SyncResponse, error) {
+	req.ReportID = rand.Int64()
+	resp, err := l.send(ctx, addr, l.changes(req))
+	if err == nil && resp.Err.Code() == code.IncompleteData {
+		resp, err = l.send(ctx, addr, req)
+	}
+	l.reportID = 0
+	if err == nil && resp.Err.Code() == code.OK {
+		l.reportID, l.reported = req.ReportID, make(map[ref]*arion.ReplicaReport, len(req.Replicas))
+		for _, r := range req.Replicas {
+			l.reported[ref{r.Group, r.ReplicaID}] = r
+		}
+	}
+	return resp, err
+}
+
+// changes is req without the replicas that serve as they did at the last SYNC. Those that do not serve wait for something in
+// the answer, and that one has vanished only a complete report can say.
+func (l *metaLink) changes(req *arion.SyncRequest) *arion.SyncRequest {
+	partial, known := *req, 0
+	partial.SinceReport, partial.Replicas = l.reportID, nil
+	for _, r := range req.Replicas {
+		old := l.reported[ref{r.Group, r.ReplicaID}]
+		if old != nil {
+			known++
+		}
+		if r.State != arion.ReplicaState_SERVING || !reflect.DeepEqual(old, r) {
+			partial.Replicas = append(partial.Replicas, r)
+		}
+	}
+	if l.reportID == 0 || known < len(l.reported) || len(req.Replicas)-len(partial.Replicas) < leastLeftOut {
+		return req
+	}
+	return &partial
+}
+
+func (l *metaLink) send(ctx context.Context, addr string, req *arion.SyncRequest) (*arion.SyncResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
 	resp := arion.NewSyncResponse()

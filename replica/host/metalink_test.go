@@ -18,9 +18,11 @@ import (
 type metas struct {
 	answers map[string]func(*arion.SyncResponse) error
 	asked   []string
+	got     []arion.SyncRequest
 }
 
-func (m *metas) Call(_ context.Context, addr, _ string, _, result frame.Message) error {
+func (m *metas) Call(_ context.Context, addr, _ string, arg, result frame.Message) error {
+	m.got = append(m.got, *arg.(*arion.SyncRequest))
 	m.asked = append(m.asked, addr)
 	answer, ok := m.answers[addr]
 	if !ok {
@@ -66,5 +68,51 @@ func TestSyncFindsTheLeader(t *testing.T) {
 			require.Equal(t, tc.asked, m.asked)
 			require.Equal(t, tc.leader, l.leader)
 		})
+	}
+}
+
+func TestSyncLeavesOutWhatTheMetasHave(t *testing.T) {
+	m, has, lost := &metas{}, int64(0), error(nil)
+	m.answers = map[string]func(*arion.SyncResponse) error{"a": func(r *arion.SyncResponse) error {
+		if q := m.got[len(m.got)-1]; q.SinceReport != 0 && q.SinceReport != has {
+			r.Err = base.ErrorCodeOf(code.IncompleteData)
+		} else {
+			r.Err, has = base.ErrorCodeOf(code.OK), q.ReportID
+		}
+		return lost
+	}}
+	l := metaLink{pool: m, servers: []string{"a"}, clock: clock.New(clock.Options{})}
+	var held []arion.ReplicaReport
+	for group := range int64(10) {
+		held = append(held, arion.ReplicaReport{Group: group, State: arion.ReplicaState_SERVING})
+	}
+	for _, step := range []struct {
+		name    string
+		happens func()
+		sent    []int // reports in each call
+	}{
+		{"the first", func() {}, []int{10}},
+		{"idle", func() {}, []int{0}},
+		{"an election", func() { held[3].Term++ }, []int{1}},
+		{"one goes and one comes", func() { held[0].Group = 99 }, []int{10}},
+		{"the meta server has restarted", func() { has = 0 }, []int{0, 10}},
+		{"the answer is lost", func() { held[3].LeaseValid, lost = true, errors.New("timeout") }, []int{1}},
+		{"so nobody knows what the metas have", func() { held[3].LeaseValid, lost = false, nil }, []int{10}},
+		{"one is closed", func() { held[5].State = arion.ReplicaState_KEPT }, []int{1}},
+		{"and waits to be given up", func() {}, []int{1}},
+	} {
+		step.happens()
+		req := arion.NewSyncRequest()
+		for _, r := range held {
+			req.Replicas = append(req.Replicas, &r)
+		}
+		m.got = nil
+		_, err := l.sync(t.Context(), req)
+		require.ErrorIs(t, err, lost, step.name)
+		var sent []int
+		for _, q := range m.got {
+			sent = append(sent, len(q.Replicas))
+		}
+		require.Equal(t, step.sent, sent, step.name)
 	}
 }

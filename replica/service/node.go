@@ -45,7 +45,15 @@ func (s *Service) poke(req *rpc.Request) {
 }
 
 func (s *Service) status(req *rpc.Request) {
-	req.Reply(&arion.StatusResponse{Err: base.ErrorCodeOf(code.OK), Node: s.o.Endpoint, Replicas: s.o.Host.Reports(), Log: s.o.Host.LogPosition()})
+	q := arion.NewStatusRequest()
+	if !req.DecodeOrFail(q) {
+		return
+	}
+	r := &arion.StatusResponse{Err: base.ErrorCodeOf(code.OK), Node: s.o.Endpoint, Log: s.o.Host.LogPosition()}
+	if !q.Brief {
+		r.Replicas = s.o.Host.Reports()
+	}
+	req.Reply(r)
 }
 
 // holdings reads a lot, so it gets a goroutine of its own.

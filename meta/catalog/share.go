@@ -1,0 +1,79 @@
+package catalog
+
+import (
+	"maps"
+	"slices"
+)
+
+// A node that hears of a change fetches all that it should hold, and writes that to its disk. A large cluster changes many
+// times a second while it repairs itself, so a node only hears of what concerns it. See docs/design/0024.
+
+// witnesses is how many nodes, at most, hear of changes that do not concern them. They recognise an older copy of the catalog
+// while those that were concerned are away. In a cluster of this size every node hears of everything.
+const witnesses = 16
+
+// share is the part that a node has in the catalog.
+type share struct {
+	tables  []int32 // of which it has a replica, ascending
+	version uint64  // of the last change of a table that it must hear of
+}
+
+// TablesOn returns the ids of the tables that have a replica on a node, ascending. Do not change them.
+func (s *State) TablesOn(nodeID int64) []int32 { return s.shares[nodeID].tables }
+
+// VersionFor is the Version that a node must know, at least, to have nothing to fetch. After a restart of the meta server it
+// may be higher than necessary.
+func (s *State) VersionFor(nodeID int64) uint64 { return max(s.broadcast, s.shares[nodeID].version) }
+
+// changedForAll notes a change that every node must hear of.
+func (s *State) changedForAll() { s.Version, s.broadcast = s.Index, s.Index }
+
+// changed notes a change that all nodes of t must hear of, former ones included.
+func (s *State) changed(t *Table) {
+	nodes := nodesOf(t.Shards)
+	if old := s.before.Table(t.ID); old != nil {
+		maps.Copy(nodes, nodesOf(old.Shards))
+	}
+	t.Version = s.Index
+	s.notify(t.ID, nodes)
+}
+
+// changedShard notes that a replica came or went. The other members have nothing to do for that, but hear of it all the same:
+// they then refuse an older copy of the catalog, which would give the replica's id out again.
+func (s *State) changedShard(t *Table, shard int32) {
+	t.Version = s.Index
+	s.notify(t.ID, nodesOf([]Shard{*s.before.Shard(t.ID, shard), t.Shards[shard]}))
+}
+
+// notify raises the version for the given nodes, among which are all that gained or lost a part in the table, and for the
+// witnesses. It owns the map.
+func (s *State) notify(tableID int32, nodes map[int64]bool) {
+	for i := range min(witnesses, len(s.byAddress)) {
+		nodes[s.byAddress[i*max(witnesses, len(s.byAddress))/witnesses].ID] = true // far apart: neighbours fail together
+	}
+	var holders map[int64]bool
+	if t := s.Table(tableID); t != nil {
+		holders = nodesOf(t.Shards)
+	}
+	s.Version, s.shares = s.Index, maps.Clone(s.shares)
+	for node := range nodes {
+		tables := s.shares[node].tables
+		switch at, had := slices.BinarySearch(tables, tableID); {
+		case holders[node] && !had:
+			tables = slices.Insert(slices.Clip(tables), at, tableID)
+		case !holders[node] && had:
+			tables = slices.Concat(tables[:at], tables[at+1:])
+		}
+		s.shares[node] = share{tables, s.Index}
+	}
+}
+
+func nodesOf(shards []Shard) map[int64]bool {
+	nodes := map[int64]bool{}
+	for i := range shards {
+		for _, r := range shards[i].Replicas {
+			nodes[r.NodeID] = true
+		}
+	}
+	return nodes
+}

@@ -1,0 +1,73 @@
+package catalog
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/code"
+)
+
+// after applies commands that must succeed.
+func after(t *testing.T, s *State, commands ...Command) *State {
+	t.Helper()
+	for _, c := range commands {
+		var r Result
+		s, r = s.Apply(s.Index+1, c)
+		require.Equal(t, code.OK, r.Code, "%T: %s", c, r.Hint)
+	}
+	return s
+}
+
+func withNodes(t *testing.T, count int64) *State {
+	s := New()
+	for id := int64(1); id <= count; id++ {
+		s = after(t, s, &RegisterNode{Node: Node{ID: id, RPCAddress: fmt.Sprintf("node%03d", id)}})
+	}
+	return s
+}
+
+func tableOn(name string, placement ...[]int64) *CreateTable {
+	return &CreateTable{Name: name, Number: DrawNumber(), PartitionCount: 8, ReplicaCount: int32(len(placement[0])), Placement: placement}
+}
+
+func TestWhoHearsOfAChange(t *testing.T) {
+	s := withNodes(t, 2*witnesses) // those with odd ids are witnesses
+	for _, step := range []struct {
+		command   Command
+		concerned []int64
+	}{
+		{tableOn("t", []int64{2, 4}, []int64{6, 8}), []int64{2, 4, 6, 8}},
+		{&AddReplica{TableID: 1, NodeID: 10}, []int64{2, 4, 10}},
+		{&RemoveReplica{TableID: 1, ReplicaID: 1}, []int64{2, 4, 10}},
+		{&ReformShard{TableID: 1, Shard: 1, ReplicaID: 1, Number: DrawNumber()}, []int64{4, 6, 8, 10}},
+		{&AbandonTable{TableID: 1}, []int64{4, 6, 10}},
+	} {
+		s = after(t, s, step.command)
+		restarted, err := Restore(s.Snapshot())
+		require.NoError(t, err)
+		for _, n := range s.Nodes() {
+			require.Equal(t, n.ID%2 == 1 || slices.Contains(step.concerned, n.ID), s.VersionFor(n.ID) == s.Index, "node %d, %T", n.ID, step.command)
+			require.GreaterOrEqual(t, restarted.VersionFor(n.ID), s.VersionFor(n.ID))
+		}
+	}
+}
+
+// The timeline tries commands out, so a state may have several successors. They must share nothing that either changes.
+func TestSuccessorsOfAStateAreIndependent(t *testing.T) {
+	s := withNodes(t, 3)
+	for i := range 6 { // slices have spare room at some of these lengths
+		above := tableOn("other", []int64{1, 2})
+		above.Above = 100
+		next := after(t, s, tableOn(fmt.Sprint("t", i), []int64{1}))
+		image := next.Snapshot()
+		checkInvariants(t, after(t, s, above))
+		checkInvariants(t, after(t, next, &AbandonTable{TableID: 1}))
+		checkInvariants(t, s)
+		checkInvariants(t, next)
+		require.Equal(t, image, next.Snapshot())
+		s = next
+	}
+}

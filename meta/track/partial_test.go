@@ -1,0 +1,65 @@
+package track
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/arion"
+)
+
+func numbered(id, since int64, reports ...*arion.ReplicaReport) *arion.SyncRequest {
+	q := request(11, 1, reports...)
+	q.ReportID, q.SinceReport = id, since
+	return q
+}
+
+func TestPartialSyncNeedsWhatItGoesOnFrom(t *testing.T) {
+	for name, tc := range map[string]struct {
+		between func(*Tracker)
+		taken   bool
+	}{
+		"nothing":                {func(*Tracker) {}, true},
+		"an answer without news": {func(tr *Tracker) { tr.Told(11, []*arion.ReplicaReport{report(1, 5, 1)}) }, true},
+		"an answer with news":    {func(tr *Tracker) { tr.Told(11, []*arion.ReplicaReport{report(1, 5, 0)}) }, false},
+		"a late SYNC":            {func(tr *Tracker) { tr.Synced(numbered(6, 0, report(1, 4, 1))) }, false},
+		"a refusal":              {func(tr *Tracker) { tr.Refused(numbered(7, 0, report(1, 5, 1)), Refusal{}) }, false},
+		"another catalog":        {(*Tracker).Lead, false},
+	} {
+		tr, _ := newTracker()
+		require.False(t, tr.Synced(numbered(7, 6)))
+		require.True(t, tr.Synced(numbered(7, 0, report(1, 5, 1))))
+		tc.between(tr)
+		require.Equal(t, tc.taken, tr.Synced(numbered(8, 7, report(2, 5, 1))), name)
+		require.Equal(t, tc.taken, tr.Report(11, 1, 0, 2) != nil, name)
+		require.NotNil(t, tr.Report(11, 1, 0, 1), name)
+	}
+}
+
+func TestOnlyNewsWakesTheLoop(t *testing.T) {
+	tr, clk := newTracker()
+	expect := func(q *arion.SyncRequest, wakes, stale bool, why string) {
+		changed, woke := tr.Changed(), false
+		require.True(t, tr.Synced(q), why)
+		select {
+		case <-changed:
+			woke = true
+		default:
+		}
+		require.Equal(t, wakes, woke, why)
+		require.Equal(t, stale, tr.TakeChanged()[1], why)
+	}
+	expect(numbered(1, 0, report(1, 5, 1)), true, true, "the first")
+	expect(numbered(2, 0, report(1, 5, 1)), false, false, "the same again")
+	expect(numbered(3, 2), false, false, "left out")
+	ready := report(1, 5, 1)
+	ready.BaseReady = true
+	expect(numbered(4, 3, ready), true, true, "any field counts")
+	clk.pass(time.Minute)
+	expect(numbered(5, 4), true, false, "the node is back")
+	expect(numbered(6, 0), true, true, "the replica has vanished")
+	informed := numbered(7, 6)
+	informed.KnownVersion = 9
+	expect(informed, true, false, "somebody may wait for the node to know")
+}
