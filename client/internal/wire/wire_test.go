@@ -40,7 +40,7 @@ func TestHandWrittenRequests(t *testing.T) {
 		frame.SetRoute(tc.got, route)
 		frame.SetSeq(tc.got, 9)
 		head := frame.Header{AppID: 2, PartitionIndex: 3, TimeoutMS: 1000, ThreadHash: 2*7919 + 3,
-			PartitionHash: route.Hash, Name: tc.rpc, Seq: 9}
+			PartitionHash: route.Hash, Name: tc.rpc, Seq: 9, Reroutes: true}
 		require.Equal(t, hex.Dump(frame.AppendRequest(nil, &head, tc.want)), hex.Dump(tc.got), tc.rpc)
 
 		head.Proto, head.Backup = frame.ProtoTHFT1, true
@@ -48,7 +48,7 @@ func TestHandWrittenRequests(t *testing.T) {
 		frame.SetSeq(backup, 9)
 		got, _, err := frame.ParseRequest(backup)
 		require.NoError(t, err)
-		head.ThreadHash = 0
+		head.ThreadHash, head.Reroutes = 0, false
 		require.Equal(t, head, got)
 	}
 }

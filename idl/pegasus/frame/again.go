@@ -36,8 +36,9 @@ type Route struct {
 	TimeoutMS          int32
 }
 
-// SetRoute fills in the header of a frame of version 0.
+// SetRoute fills in the header of a frame of version 0, and sets Header.Reroutes.
 func SetRoute(b []byte, r Route) {
+	binary.BigEndian.PutUint32(b[12:], reroutesMark)
 	binary.BigEndian.PutUint32(b[24:], uint32(r.TableID))
 	binary.BigEndian.PutUint32(b[28:], uint32(r.Partition))
 	binary.BigEndian.PutUint32(b[32:], uint32(r.TimeoutMS))

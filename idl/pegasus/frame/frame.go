@@ -105,6 +105,10 @@ type Header struct {
 	// answered nevertheless, except for calls that never have a reply.
 	Oneway bool
 
+	// Reroutes tells that the sender of a THFT version 0 request finds a new leader by itself,
+	// and wants a refusal rather than to be forwarded. Arion's clients and servers set it.
+	Reroutes bool
+
 	// Error is the error name of a reply.
 	Error string
 

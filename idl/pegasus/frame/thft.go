@@ -15,6 +15,10 @@ const (
 	thft0Len = 48 // whole header of version 0
 	thft1Len = 16 // header of version 1 before its meta
 
+	// reroutesMark, "ARIO", stands for Header.Reroutes in the header's crc, which clients of
+	// Pegasus leave 0 and its servers ignore.
+	reroutesMark = 0x4152494f
+
 	// minReply is a reply with an empty error name and an empty call name.
 	minReply = 4 + 4 + 12
 )
@@ -97,6 +101,7 @@ func thft0Header(b []byte) Header {
 		TimeoutMS:      int32(binary.BigEndian.Uint32(b[32:])),
 		ThreadHash:     int32(binary.BigEndian.Uint32(b[36:])),
 		PartitionHash:  binary.BigEndian.Uint64(b[40:]),
+		Reroutes:       binary.BigEndian.Uint32(b[12:]) == reroutesMark,
 	}
 }
 
@@ -164,9 +169,12 @@ func writeTHFTRequest(w *binproto.Writer, h *Header, arg Message) {
 
 // writeTHFT0 writes the header after the magic; the body length is set later.
 func (h *Header) writeTHFT0(w *binproto.Writer) {
-	b := w.Buf
+	b, crc := w.Buf, uint32(0)
+	if h.Reroutes {
+		crc = reroutesMark
+	}
 	for _, v := range [...]uint32{
-		0, thft0Len, 0, 0, 0,
+		0, thft0Len, crc, 0, 0,
 		uint32(h.AppID), uint32(h.PartitionIndex), uint32(h.TimeoutMS), uint32(h.ThreadHash),
 	} {
 		b = binary.BigEndian.AppendUint32(b, v)
