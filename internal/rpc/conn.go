@@ -67,14 +67,16 @@ type conn struct {
 	taken      int64              // bytes of output that the peer's side has ever taken
 	hostPorts  atomic.Bool        // see Request.KnowsHostPorts
 	told       map[int32]struct{} // see Request.FirstOf; under mu
-	overdrawn  atomic.Bool        // there was no memory for a reply, and the peer has read nothing since; or closed
+	reminded   map[int32]int64    // see Request.Due; under mu
+	opened     time.Time
+	overdrawn  atomic.Bool // there was no memory for a reply, and the peer has read nothing since; or closed
 }
 
 func newConn(s *Server, nc net.Conn, first []byte) *conn {
 	socket.LimitUnsent(nc, unsentBytes)
 	c := &conn{
 		srv: s, nc: nc, kind: frame.Detect(first), burstSince: s.now(), remote: remoteOf(nc), who: s.opts.Guard.Connected(nc), room: make(chan struct{}, 1),
-		spin: s.spinners.New(nc), direct: socket.NewWriter(nc),
+		spin: s.spinners.New(nc), direct: socket.NewWriter(nc), opened: time.Now(),
 	}
 	c.in.received(copy(c.in.room(0), first))
 	s.metrics.bytesIn.Add(float64(len(first)))

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -101,6 +102,23 @@ func (r *Request) FirstOf(topic int32) bool {
 	r.conn.told[topic] = struct{}{}
 	return true
 }
+
+// Due is FirstOf for what is said again once an interval has passed.
+func (r *Request) Due(topic int32, interval time.Duration) bool {
+	r.conn.mu.Lock()
+	defer r.conn.mu.Unlock()
+	if last, ok := r.conn.reminded[topic]; ok && r.start-last < int64(interval) {
+		return false
+	}
+	if r.conn.reminded == nil {
+		r.conn.reminded = map[int32]int64{}
+	}
+	r.conn.reminded[topic] = r.start
+	return true
+}
+
+// Connected is when the peer sent the first bytes of its connection.
+func (r *Request) Connected() time.Time { return r.conn.opened }
 
 // Afford takes memory for a reply in the making, and more of it as it grows. False
 // means that the server has none to spare for this peer: come to an end. It is given

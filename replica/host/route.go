@@ -16,6 +16,7 @@ type serving struct {
 	routes   map[int32]*Route             // by each id under which clients know a table
 	names    map[string]*table.Table      // but for dropped ones
 	models   map[setting.Model][]*Replica // the same
+	departed []Tenure                     // of replicas that have left
 }
 
 // Route is a table as a client knows it, with what this node has of it.
@@ -103,5 +104,6 @@ func (h *Host) publishLocked() {
 			next.routes[r.ID] = &Route{Partitions: r.PartitionCount, Stale: r.PartitionCount != t.PartitionCount, shards: shards}
 		}
 	}
+	next.departed = h.serving.Load().departures(next)
 	h.serving.Store(next)
 }

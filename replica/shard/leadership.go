@@ -3,14 +3,16 @@ package shard
 import (
 	"math/rand/v2"
 	"sync/atomic"
+	"time"
 )
 
 // standing is who leads, as this replica knows it.
 type standing struct {
-	leader uint64 // replica id, 0 = unknown
-	term   uint64
-	mine   bool          // this replica leads
-	over   chan struct{} // closed when a newer standing is known
+	leader   uint64 // replica id, 0 = unknown
+	term     uint64
+	mine     bool          // this replica leads
+	ledUntil time.Time     // when it last stopped leading; zero if it never has
+	over     chan struct{} // closed when a newer standing is known
 }
 
 // leadership holds the newest standing.
@@ -44,12 +46,28 @@ func (l *leadership) resign() {
 }
 
 func (l *leadership) replace(old, next *standing) bool {
+	if next.ledUntil = old.ledUntil; old.mine {
+		next.ledUntil = time.Now()
+	}
 	if !l.current.CompareAndSwap(old, next) {
 		return false
 	}
 	close(old.over)
 	notify(l.changed)
 	return true
+}
+
+// LedUntil is when this replica last led, or was meant to after a split: the present while it
+// does, and zero if it has not since it was opened.
+func (p *Shard) LedUntil() time.Time {
+	s := p.leadership.get()
+	switch {
+	case s.mine:
+		return time.Now()
+	case s.ledUntil.IsZero() && p.LedFromSplit():
+		return p.born
+	}
+	return s.ledUntil
 }
 
 func notify(c chan struct{}) {
