@@ -21,7 +21,6 @@ import (
 
 // aerospike makes the front for Aerospike's clients.
 func (s *Server) aerospike(deps Deps, endpoint *arion.NodeEndpoint) *aerospike.Front {
-	places := &places{server: s}
 	return aerospike.New(aerospike.Options{
 		Gate: s.gate, Guard: s.node.Guard, NodeID: endpoint.NodeID, Address: endpoint.RPCAddress, Cluster: s.cfg.Node.Cluster,
 		Peers: func() (peers []aerospike.Peer) {
@@ -31,7 +30,7 @@ func (s *Server) aerospike(deps Deps, endpoint *arion.NodeEndpoint) *aerospike.F
 			}
 			return peers
 		},
-		Places: places.of, Change: s.changeAccess, EditIndexes: s.editIndexes, TLS: s.node.Trust.Dialer(),
+		Change: s.changeAccess, EditIndexes: s.editIndexes, TLS: s.node.Trust.Dialer(),
 		Modules: s.host.Modules, PutModule: func(file, source string) error { return s.commandMeta("udf.put", file, source) },
 		Refresh: s.host.Poke, JobsDir: filepath.Join(s.cfg.Node.Dir, "jobs"),
 		Rules:    s.latestRules,

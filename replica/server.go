@@ -203,10 +203,14 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	s.openConsole(deps)
 	commands := s.commands()
 	s.node.OpenGuard(s.host.Rules)
-	s.gate = gate.New(gate.Options{Host: s.host, Tracer: s.tracer, Guard: s.node.Guard, Log: deps.Log.WithField("component", "gate"), Registerer: deps.Registry})
+	s.gate = gate.New(gate.Options{
+		Host: s.host, Node: s.self, Cluster: gossiped{s}, Tracer: s.tracer, Guard: s.node.Guard,
+		Log: deps.Log.WithField("component", "gate"), Registerer: deps.Registry,
+	})
 	commands.Add(s.gate.SlowLog())
 	mux := rpc.NewMux()
-	pegasus.NewRecords(s.gate, endpoint.RPCAddress).Register(mux)
+	s.forwards = s.node.Trust.Pool() // of its own, since many requests may wait for a leader
+	pegasus.NewRecords(s.gate, s.forwards, endpoint.RPCAddress).Register(mux)
 	arionfront.New(s.gate).Register(mux)
 	s.saver = saver.New(saver.Options{
 		Open: s.node.Stores.Open, Key: s.node.Stores.Key, Node: endpoint.RPCAddress,
@@ -215,7 +219,6 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	service.New(service.Options{
 		Host: s.host, Guard: s.node.Guard, Endpoint: endpoint, Commands: commands, Saver: s.saver, Stores: s.node.Stores,
 	}).Register(mux)
-	s.forwards = s.node.Trust.Pool() // of its own, since many requests may wait for a leader
 	ordered := oxia.New(oxia.Options{
 		Gate: s.gate, Pool: s.forwards, Clock: s.clock, Metas: s.cfg.Meta.Servers, Self: endpoint.RPCAddress,
 		MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Log: deps.Log.WithField("component", "oxia"),

@@ -7,6 +7,7 @@ import (
 	"github.com/arionkv/arion/front/aerospike/udf"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/gate"
 )
 
 // aggregate answers a query with what a function makes of this node's share of the records.
@@ -29,7 +30,7 @@ func (s *session) aggregate(m *aerospike.Message) {
 }
 
 func (s *session) stream(m *aerospike.Message, partitions []byte) error {
-	if !s.front.functions.scans.acquire(time.Now().Add(maxPatience)) {
+	if !s.front.functions.scans.acquire(time.Now().Add(gate.Patience)) {
 		return queryError(aerospike.Overload)
 	}
 	defer s.front.functions.scans.release()

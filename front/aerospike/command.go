@@ -2,7 +2,6 @@ package aerospike
 
 import (
 	"encoding/binary"
-	"errors"
 	"slices"
 	"time"
 
@@ -145,13 +144,8 @@ func appendStored(dst, digest []byte) []byte {
 }
 
 const (
-	// maxPatience bounds how long a request waits for its shard to have a leader: a few
-	// elections. Clients give up after a second by default.
-	maxPatience = 5 * time.Second
 	// ownTimeout is that of requests which say none.
 	ownTimeout = time.Second
-	// answerTimeout bounds how long other servers may take for what they carry out.
-	answerTimeout = 10 * time.Second
 	// lookAgain is the pause between two tries.
 	lookAgain = 20 * time.Millisecond
 )
@@ -162,31 +156,25 @@ func patience(timeoutMS uint32) time.Duration {
 	if timeoutMS == 0 {
 		return ownTimeout
 	}
-	return min(maxPatience, time.Duration(timeoutMS)*time.Millisecond*9/10)
+	return min(gate.Patience, time.Duration(timeoutMS)*time.Millisecond*9/10)
 }
 
 // run carries commands out, here or where their shards are led, and returns once each of them
 // has its answer. The filter is for those that have none.
 func (s *session) run(commands []*command, filter []byte, timeoutMS uint32) {
 	began, left := time.Now(), commands
+	retry := gate.Retry{Until: began.Add(patience(timeoutMS))}
 	for now := began; ; now = time.Now() {
 		s.enter(left, now)
 		s.running.Wait()
 		s.renew(left)
-		if left = unanswered(left); len(left) == 0 {
-			return
+		if left = unanswered(left); len(left) > 0 && !s.forwarded {
+			s.forward(left, filter, began.Add(gate.AnswerTimeout))
+			left = unanswered(left)
 		}
-		if s.forwarded {
+		if len(left) == 0 || !s.again(&retry) {
 			break
 		}
-		s.forward(left, filter, began.Add(answerTimeout))
-		if left = unanswered(left); len(left) == 0 {
-			return
-		}
-		if time.Since(began) >= patience(timeoutMS) || s.stopping.Load() {
-			break
-		}
-		time.Sleep(lookAgain)
 	}
 	for _, c := range left {
 		if s.forwarded || s.ofJob { // they need to know that it was not carried out
@@ -203,7 +191,7 @@ func unanswered(commands []*command) (left []*command) {
 	for _, c := range commands {
 		switch {
 		case len(c.answer) > 0:
-		case elsewhere(c.refusal):
+		case gate.Elsewhere(c.refusal):
 			left = append(left, c)
 		default:
 			c.refuse(codeOf(c.refusal))
@@ -237,11 +225,6 @@ func (s *session) enter(commands []*command, now time.Time) {
 	if burst != nil {
 		burst.Answer()
 	}
-}
-
-// elsewhere says that a request was not carried out since this node does not lead the shard.
-func elsewhere(err error) bool {
-	return errors.Is(err, kv.ErrNotLeader) || errors.Is(err, kv.ErrForeign) || errors.Is(err, kv.ErrUnknown)
 }
 
 func (c *command) writes() bool { return c.request.Info2&aerospike.Info2Write != 0 }

@@ -3,7 +3,6 @@ package aerospike
 import (
 	"bytes"
 	"encoding/binary"
-	"time"
 
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
@@ -11,6 +10,7 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
 )
 
 // find is a query by index on its way: a query whose records come in the order of the index, from
@@ -115,35 +115,21 @@ func (s *session) find(m *aerospike.Message) error {
 		s.last(code)
 		return nil
 	}
-	for waiting := time.Now(); f.places.count > 0 && f.left > 0 && f.code == aerospike.OK; {
-		f.part = f.firstShard()
+	for f.places.count > 0 && f.left > 0 && f.code == aerospike.OK {
+		f.part = f.shardAt(f.places.first()).Slots
 		sent, err := f.sendShard()
 		switch {
 		case err != nil:
 			return err
 		case sent:
-			waiting = time.Now()
+			f.retry = gate.Retry{}
 			f.places.forget(f.part)
-		case f.code != aerospike.OK:
-		case s.forwarded || s.stopping.Load() || time.Since(waiting) >= maxPatience:
+		case f.code == aerospike.OK && !f.again():
 			f.tellUnavailable()
-		default:
-			time.Sleep(lookAgain)
 		}
 	}
 	s.last(f.code)
 	return nil
-}
-
-// firstShard is the shard of one of the partitions that are left, as far as it is known.
-func (f *find) firstShard() key.Slots {
-	first := f.places.first()
-	for _, p := range f.session.front.o.Places(f.session.front.table(f.namespace)) {
-		if p.Slots.Has(first) {
-			return p.Slots
-		}
-	}
-	return key.Slots{From: uint32(first), To: uint32(first) + slotsPerPartition}
 }
 
 func (f *find) tellUnavailable() {
@@ -164,9 +150,9 @@ func (f *find) sendShard() (all bool, err error) {
 		f.from.Lower, f.from.Upper = spans[0].Lower, spans[0].Upper
 		f.page()
 		switch {
-		case f.refusal != nil && elsewhere(f.refusal) && !f.session.forwarded:
+		case gate.Elsewhere(f.refusal) && !f.session.forwarded:
 			return f.forward()
-		case f.refusal != nil && elsewhere(f.refusal):
+		case gate.Elsewhere(f.refusal):
 			return false, nil
 		case f.refusal != nil:
 			f.code = codeOf(f.refusal)

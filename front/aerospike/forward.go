@@ -1,33 +1,23 @@
 package aerospike
 
 import (
+	"cmp"
+	"context"
 	"encoding/binary"
 	"sync"
 	"time"
 
 	"github.com/arionkv/arion/idl/aerospike"
-	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/gate"
 )
-
-// Place is a shard, as far as this node knows where it is.
-type Place struct {
-	Slots  key.Slots
-	Leader string // address of the server that leads it; empty: this one, or not known
-	Copy   int    // number of the copy on this node, counted on from the leader's; 0 = leads, or has none
-}
 
 // forwardBytes is about the size of a request to another server.
 const forwardBytes = 4 << 20
 
-// leader is the address of whoever leads a partition; empty: this node, or not known.
-func (f *Front) leader(table int32, partition int) string {
-	slots := slotsOf(partition)
-	for _, p := range f.o.Places(table) {
-		if p.Slots.Has(uint16(slots.From)) {
-			return p.Leader
-		}
-	}
-	return ""
+// again pauses before another attempt to reach a leader, or reports that there is to be none.
+// The server that has forwarded a request does the waiting.
+func (s *session) again(r *gate.Retry) bool {
+	return !s.forwarded && !s.stopping.Load() && r.Wait(context.Background())
 }
 
 // forward passes commands on to whoever leads their shards. Those that get no answer by it
@@ -36,20 +26,19 @@ func (s *session) forward(commands []*command, filter []byte, until time.Time) {
 	byLeader := map[string][]*command{}
 	var strange []*command // of tables that this node has nothing of
 	for _, c := range commands {
-		r := c.gateRequest()
-		address := ""
-		if r.Table != 0 {
-			address = s.front.leader(r.Table, int(r.Partition))
+		hop := gate.Hop{Request: c.gateRequest(), TableName: string(c.request.Fields.Get(aerospike.FieldNamespace)), Peer: s.remote, Key: c.stored}
+		leader := s.front.o.Gate.ShardAt(hop.Table, uint16(hop.Slots.From)).Leader
+		if hop.Table != 0 && leader == "" {
+			c.refusal = cmp.Or(s.front.o.Gate.Knows(s.who, hop.TableName), c.refusal) // a pass calls such a table unknown
+			continue
 		}
-		r.Unmetered = r.Table != 0 && address == "" // it goes nowhere yet
-		switch _, err := s.front.o.Gate.Forward(&r, string(c.request.Fields.Get(aerospike.FieldNamespace)), nil, nil); {
-		case elsewhere(err):
+		switch _, err := s.front.o.Gate.Authorize(&hop); {
 		case err != nil:
-			c.refuse(codeOf(err))
-		case r.Table == 0:
+			c.refusal = err
+		case hop.Table == 0:
 			strange = append(strange, c)
-		case address != "":
-			byLeader[address] = append(byLeader[address], c)
+		default:
+			byLeader[leader] = append(byLeader[leader], c)
 		}
 	}
 	var group sync.WaitGroup
@@ -66,6 +55,9 @@ func (s *session) forward(commands []*command, filter []byte, until time.Time) {
 		})
 	}
 	group.Wait()
+	if len(strange) == 0 {
+		return
+	}
 	for _, p := range s.front.view().peers {
 		if strange = unanswered(strange); len(strange) == 0 {
 			return

@@ -41,8 +41,6 @@ type Options struct {
 	Cluster string
 	// Peers are the other replica servers that seem alive.
 	Peers func() []Peer
-	// Places are those of a table's shards.
-	Places func(table int32) []Place
 	// EditIndexes changes the secondary indexes of a table, which must not keep what it is given.
 	EditIndexes func(table string, edit func([]setting.Index) ([]setting.Index, error)) error
 	// Change changes the rules of who may do what, for whoever may do that.

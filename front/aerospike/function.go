@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/replica/gate"
 )
 
 // A function is applied to a record by its leader in three steps: read it, run the function, write
@@ -126,7 +127,7 @@ func (s *session) inOrder(queue []*command, began time.Time) {
 		case time.Since(began) > callsTimeout || s.stopping.Load():
 			c.refusal = kv.ErrBusy
 		case c.calls:
-			w.call(c, time.Now().Add(maxPatience))
+			w.call(c, time.Now().Add(gate.Patience))
 		default:
 			c.session = w
 			w.runHere(c)
@@ -179,7 +180,7 @@ func (s *session) tryCall(c *command, until time.Time) {
 	s.step(c, aerospike.Message{Info1: aerospike.Info1Read | aerospike.Info1NoBins}, func(read *command) {
 		read.filter, read.copyTo = c.filter, &rec
 	})
-	if c.result() == aerospike.Timeout && !elsewhere(c.refusal) {
+	if c.result() == aerospike.Timeout && !gate.Elsewhere(c.refusal) {
 		c.refuse(aerospike.Overload) // nothing is written yet, so nobody need be in doubt
 	}
 	if code := c.result(); code != aerospike.OK && (code != aerospike.NotFound || modeOf(&c.request)&kv.MustExist != 0) {

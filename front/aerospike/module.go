@@ -1,7 +1,7 @@
 package aerospike
 
 import (
-	"crypto/sha1" // the protocol's name for a version of a module; it protects nothing
+	"crypto/sha1"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/front/aerospike/udf"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/replica/gate"
 )
 
 const (
@@ -76,7 +77,7 @@ func (s *session) putModule(_ *view, q *question) string {
 	if err != nil {
 		return infoError(aerospike.Parameter, err)
 	}
-	if !s.front.functions.interpreters.acquire(time.Now().Add(maxPatience)) {
+	if !s.front.functions.interpreters.acquire(time.Now().Add(gate.Patience)) {
 		return infoError(aerospike.Overload, "all interpreters are busy, try again")
 	}
 	err = udf.Check(file, source)

@@ -20,8 +20,7 @@ func (q *query) forward() (done bool, err error) {
 // passed. It is false if nobody is known to lead it, or if not all came.
 func (q *query) forwardAs(request []byte, passed func(stored []byte, m *aerospike.Message)) (done bool, err error) {
 	s := q.session
-	table := s.front.table(q.namespace)
-	address := s.front.leader(table, int(q.part.From/slotsPerPartition))
+	address := q.shardAt(uint16(q.part.From)).Leader
 	if address == "" {
 		return false, nil
 	}
@@ -31,11 +30,7 @@ func (q *query) forwardAs(request []byte, passed func(stored []byte, m *aerospik
 	}
 	for {
 		_, body, err := l.next(s.afford)
-		if err != nil {
-			l.drop()
-			return false, nil
-		}
-		if !q.admitForwarded(len(body)) {
+		if err != nil || !q.admitForwarded(len(body)) {
 			l.drop()
 			return false, nil
 		}
@@ -60,10 +55,10 @@ func (q *query) admitForwarded(size int) bool {
 	s := q.session
 	r := gate.Request{Op: load.Scan, Model: setting.ModelBins, Who: s.who, Set: q.set, Bytes: size}
 	err := s.withinQuota(func() error {
-		_, err := s.front.o.Gate.Forward(&r, string(q.namespace), nil, nil)
+		_, err := s.front.o.Gate.Authorize(&gate.Hop{Request: r, TableName: string(q.namespace), Peer: s.remote})
 		return err
 	})
-	if err != nil && !elsewhere(err) {
+	if err != nil && !gate.Elsewhere(err) {
 		q.refusal, q.code = err, codeOf(err)
 	}
 	return err == nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/gate"
 )
 
 // plan says which node works on which records of a job or an aggregation. A client sends these to
@@ -99,7 +100,7 @@ func (s *session) agree(fields aerospike.Fields) (plan, uint8) {
 	if !nameable(id.namespace) {
 		return nil, aerospike.UnknownNamespace
 	}
-	for until := time.Now().Add(maxPatience); time.Now().Before(until) && !s.stopping.Load(); time.Sleep(lookAgain) {
+	for until := time.Now().Add(gate.Patience); time.Now().Before(until) && !s.stopping.Load(); time.Sleep(lookAgain) {
 		text := s.front.plans.keep(id, "")
 		if text == "" {
 			p, known := s.survey(id.namespace)

@@ -2,6 +2,7 @@ package aerospike
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"math"
 	"time"
@@ -77,6 +78,7 @@ type query struct {
 
 	rows    kv.Rows
 	refusal error
+	retry   gate.Retry
 	code    uint8 // with which the query ends
 }
 
@@ -140,42 +142,40 @@ func pieces(f aerospike.Fields) (out []piece) {
 // send sends the records of a piece, shard by shard, from wherever these are led.
 func (q *query) send(p piece) error {
 	q.piece, q.last = p.slots, append(q.last[:0], p.after...)
-	waiting := time.Time{}
-	for q.left > 0 && q.piece.Valid() {
-		q.part = q.firstPart()
-		sent, err := q.sendPart()
-		switch {
+	q.retry = gate.Retry{}
+	for q.left > 0 && q.piece.Valid() && q.code == aerospike.OK {
+		if len(q.last) > 0 {
+			q.piece.From = uint32(binary.BigEndian.Uint16(q.last))
+		}
+		q.part = key.Slots{From: q.piece.From, To: min(q.piece.To, q.shardAt(uint16(q.piece.From)).Slots.To)}
+		switch sent, err := q.sendPart(); {
 		case err != nil:
 			return err
 		case sent:
-			q.piece.From, q.last, waiting = endOfPartition(q.part.To), q.last[:0], time.Time{}
-			continue
-		case waiting.IsZero():
-			waiting = time.Now()
-		}
-		if q.refusal != nil && !elsewhere(q.refusal) {
+			q.piece.From, q.last, q.retry = endOfPartition(q.part.To), q.last[:0], gate.Retry{}
+		case q.refusal != nil && !gate.Elsewhere(q.refusal):
 			q.code = codeOf(q.refusal)
-			return nil
-		}
-		if q.session.forwarded || q.session.stopping.Load() || time.Since(waiting) >= maxPatience {
+		case !q.again():
 			return q.unavailable()
 		}
-		time.Sleep(lookAgain)
 	}
 	return nil
 }
 
-// firstPart is what is left of the piece in the first of its shards, as far as these are known.
-func (q *query) firstPart() key.Slots {
-	if len(q.last) > 0 {
-		q.piece.From = uint32(binary.BigEndian.Uint16(q.last))
+// again is session.again, counted from the first failure at the shard at hand.
+func (q *query) again() bool {
+	if q.retry.Until.IsZero() {
+		q.retry.Until = time.Now().Add(gate.Patience)
 	}
-	for _, p := range q.session.front.o.Places(q.session.front.table(q.namespace)) {
-		if p.Slots.Has(uint16(q.piece.From)) {
-			return key.Slots{From: q.piece.From, To: min(q.piece.To, p.Slots.To)}
-		}
-	}
-	return key.Slots{From: q.piece.From, To: min(q.piece.To, q.piece.From+slotsPerPartition)}
+	return q.session.again(&q.retry)
+}
+
+// shardAt is the shard of the partition that begins at a slot; that partition alone if none is known.
+func (q *query) shardAt(slot uint16) gate.Shard {
+	f := q.session.front
+	s := f.o.Gate.ShardAt(f.table(q.namespace), slot)
+	s.Slots = cmp.Or(s.Slots, slotsOf(int(slot/slotsPerPartition)))
+	return s
 }
 
 // endOfPartition is the first slot of the first partition that begins there or later.
@@ -188,7 +188,7 @@ func (q *query) sendPart() (all bool, err error) {
 	for q.left > 0 {
 		q.page()
 		if q.refusal != nil {
-			if elsewhere(q.refusal) && !q.session.forwarded {
+			if gate.Elsewhere(q.refusal) && !q.session.forwarded {
 				return q.forward()
 			}
 			return false, nil

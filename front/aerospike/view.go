@@ -77,7 +77,7 @@ func (f *Front) mapped() (out []mapped) {
 			continue
 		}
 		m := mapped{Table: t, copies: make([][]key.Slots, max(t.Copies, 1)-1)}
-		for _, p := range f.o.Places(t.ID) {
+		for _, p := range f.o.Gate.Shards(t.ID) {
 			if n := p.Copy - 1; n >= 0 && n < len(m.copies) {
 				m.copies[n] = append(m.copies[n], p.Slots)
 			}

@@ -3,7 +3,6 @@ package oxia
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math/bits"
 	"math/rand/v2"
 	"time"
@@ -80,16 +79,6 @@ func (c *shardRequest) enter() {
 	c.pass.Enter(c.request, time.Now())
 }
 
-const (
-	// patience is for how long a request waits here for a leader, which takes a second,
-	// or for room. Some clients never try again.
-	patience = 5 * time.Second
-	// doubtPatience is the same for a write that may have been done: no client can try that again.
-	doubtPatience = 15 * time.Second
-	pauseMin      = 5 * time.Millisecond
-	pauseMost     = 50 * time.Millisecond
-)
-
 // update carries out all steps of a write, in several log entries if one of them has more to
 // delete than it may. c.out has the outcome of each then.
 func (s *service) update(ctx context.Context, c *shardRequest) error {
@@ -100,7 +89,7 @@ func (s *service) update(ctx context.Context, c *shardRequest) error {
 		c.write.Once = kv.Once{ID: [2]uint64{rand.Uint64(), rand.Uint64()}, UntilMS: s.onceUntil(c)}
 		if err := s.run(ctx, c); err != nil {
 			if !first {
-				return inDoubt(err)
+				return gate.InDoubt(err)
 			}
 			return err
 		}
@@ -119,64 +108,36 @@ func (s *service) update(ctx context.Context, c *shardRequest) error {
 	return nil
 }
 
-// inDoubt is the error of a write that may have been done, whatever refused its last attempt.
-func inDoubt(last error) error {
-	return fmt.Errorf("%w: the write may have been done (last attempt: %v)", kv.ErrTimeout, last)
-}
-
 // run carries the request out, here or at the server that leads the partition. It tries
-// again while that is busy or not known. A write must have a name (kv.Once) for that.
+// again while that is busy or not known. A write must have an id (kv.Once) for that.
 func (s *service) run(ctx context.Context, c *shardRequest) error {
-	begin, limit, doubt := time.Now(), patience, false
-	for attempt, pause := 0, pauseMin; ; attempt, pause = attempt+1, min(2*pause, pauseMost) {
-		again, err := s.attempt(ctx, c, attempt)
-		if err == nil {
-			return nil
+	retry := gate.Retry{Until: time.Now().Add(gate.Patience), Stop: s.closing, Write: c.request.Op.Write(), Once: true, Busy: true}
+	for {
+		err := s.attempt(ctx, c)
+		if errors.Is(err, errNoNamespace) {
+			return retry.Outcome(s.gate.Hidden(c.request.Who))
 		}
-		if c.request.Op.Write() && errors.Is(err, kv.ErrTimeout) {
-			limit, doubt = doubtPatience, true
-		}
-		switch {
-		case again && time.Since(begin) < limit && s.pause(ctx, pause):
-		case doubt:
-			return inDoubt(err)
-		case errors.Is(err, kv.ErrTimeout):
-			return fmt.Errorf("%w: %v", kv.ErrBusy, err) // a read, which clients may repeat
-		default:
-			return err
+		if !retry.Again(ctx, err) {
+			return retry.Outcome(err)
 		}
 	}
 }
 
-// attempt tries once, and reports whether it is worth trying again.
-func (s *service) attempt(ctx context.Context, c *shardRequest, attempt int) (again bool, err error) {
-	if err = s.runHere(c); err != nil && c.restart != nil {
+func (s *service) attempt(ctx context.Context, c *shardRequest) error {
+	err := s.runHere(c)
+	if err != nil && c.restart != nil {
 		c.restart()
 	}
-	if !elsewhere(err) {
-		return transient(err), err
+	if !gate.Elsewhere(err) {
+		return err
 	}
-	n, routeErr := s.namespaceFor(ctx, c.shard())
-	switch {
-	case errors.Is(routeErr, errNoNamespace):
-		return false, s.gate.Hidden(c.request.Who)
-	case routeErr != nil:
-		return true, err // nobody knows at present
+	switch n, unknown := s.namespaceFor(ctx, c.shard()); {
+	case unknown == nil:
+		return s.forward(ctx, c, n)
+	case errors.Is(unknown, errNoNamespace):
+		return unknown
 	}
-	if server := n.server(c.request.Partition, attempt); server != "" && server != s.routes.self {
-		parts, refused := s.gate.Forward(&c.request, n.name, &c.write, c.key)
-		if refused == nil && c.request.Op == load.BatchGet && !parts.Whole() {
-			refused = kv.ErrForbidden // its keys were not checked
-		}
-		if refused != nil {
-			return transient(refused), refused
-		}
-		err = s.forward(ctx, server, c, parts)
-	}
-	if transient(err) {
-		s.routes.doubt()
-	}
-	return transient(err), err
+	return err // no meta server answers at present
 }
 
 // namespaceFor is that of a shard. For a caller without a right on it there is none.
@@ -195,10 +156,6 @@ func (s *service) runHere(c *shardRequest) error {
 		s.sessions.note(c)
 	}
 	return c.err
-}
-
-func transient(err error) bool {
-	return elsewhere(err) || errors.Is(err, kv.ErrBusy) || errors.Is(err, kv.ErrTimeout)
 }
 
 func (c *shardRequest) shard() shardID { return shardOf(c.request.Table, c.request.Partition) }

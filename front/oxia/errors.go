@@ -1,6 +1,7 @@
 package oxia
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 
@@ -51,8 +52,8 @@ func (s *service) refusal(ctx context.Context, shard shardID, err error) error {
 	switch class {
 	case kv.ErrNotLeader, kv.ErrUnknown, kv.ErrForeign:
 		about := map[string]string{"shard": strconv.FormatInt(int64(shard), 10)}
-		if _, err := s.namespaceFor(ctx, shard); err == nil {
-			if leader := s.routes.leader(ctx, shard); leader != "" && leader != s.routes.self {
+		if n, err := s.namespaceFor(ctx, shard); err == nil {
+			if leader := cmp.Or(s.gate.ShardAt(n.table, shard.slot()).Leader, s.assigned(n, shard)); leader != "" && !shard.whole() {
 				about["leader"] = leader
 			}
 		}

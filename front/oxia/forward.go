@@ -3,8 +3,6 @@ package oxia
 import (
 	"context"
 	"encoding/binary"
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -17,6 +15,7 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 )
 
@@ -24,60 +23,47 @@ import (
 // goes on when that dies: the client hears nothing of it. A write has a name for it
 // (kv.Once), so that it can be repeated without being done twice.
 
-// tryTimeout is after how long somebody else is asked: the leader may be cut off.
-const tryTimeout = time.Second
-
-// elsewhere says that another server may carry out what failed here.
-func elsewhere(err error) bool {
-	switch kv.Class(err) {
-	case kv.ErrNotLeader, kv.ErrUnknown, kv.ErrForeign:
-		return true
-	}
-	return false
-}
+const (
+	// pollTime is for how long a leader holds back an empty page for a server that waits for changes.
+	pollTime = 500 * time.Millisecond
+	// maxForwardedReads of one client's connection are under way at once. All clients share the
+	// connection to a leader, so more lets one of them hold up the others.
+	maxForwardedReads = 32
+)
 
 // forward sends the operation to the server that leads its partition and takes the answer.
-func (s *service) forward(ctx context.Context, leader string, c *shardRequest, parts auth.Parts) error {
-	c.forwarded = true
-	ctx, cancel := s.routes.whileLeading(ctx, leader, c.shard())
-	defer cancel()
-	if c.request.Op.Write() {
-		return s.forwardUpdate(ctx, leader, c)
+func (s *service) forward(ctx context.Context, c *shardRequest, n namespace) error {
+	if turns := connectionOf(ctx).forwarding; turns != nil && !c.request.Op.Write() && !c.wait && !c.renew {
+		select {
+		case turns <- struct{}{}:
+			defer func() { <-turns }()
+		case <-ctx.Done():
+			return kv.ErrBusy
+		}
 	}
-	return s.forwardRange(ctx, leader, c, parts)
+	hop := gate.Hop{
+		Request: c.request, TableName: n.name, Slot: c.shard().slot(), Peer: c.peer, Write: &c.write, Key: c.key,
+		Narrows: c.request.Op == load.Scan, Fallback: s.assigned(n, c.shard()),
+	}
+	return s.gate.Forward(ctx, &hop, func(ctx context.Context, leader string, parts auth.Parts) error {
+		if c.forwarded = true; c.request.Op.Write() {
+			return s.forwardUpdate(ctx, leader, c)
+		}
+		return s.forwardRange(ctx, leader, c, parts)
+	})
 }
 
-// whileLeading bounds a forwarded request. It has more than tryTimeout while the server is said to
-// lead: sent again to a slow leader, it would only queue up behind itself.
-func (r *routes) whileLeading(ctx context.Context, server string, shard shardID) (context.Context, func()) {
-	ctx, cancel := context.WithTimeout(ctx, 2*patience)
-	watch := time.AfterFunc(tryTimeout, func() {
-		for ctx.Err() == nil && r.leader(ctx, shard) == server {
-			r.doubt()
-			time.Sleep(pauseMost)
-		}
-		cancel()
-	})
-	return ctx, func() { watch.Stop(); cancel() }
+// assigned is the leader of a shard as the meta servers told it last; "" for this server or none.
+func (s *service) assigned(n namespace, shard shardID) string {
+	if shard.whole() || n.leaders[shard.partition()] == s.routes.self {
+		return ""
+	}
+	return n.leaders[shard.partition()]
 }
 
 func (s *service) ask(ctx context.Context, leader, name string, c *shardRequest, arg, result frame.Message) error {
-	place := frame.Header{Name: name, AppID: c.request.Table, PartitionIndex: c.request.Partition}
-	err := s.pool.CallPartition(ctx, leader, place, arg, result)
-	var refused *code.Error
-	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, &refused):
-		if class := kvcode.ErrorOf(refused.Code); class != nil {
-			return fmt.Errorf("%w, says %s", class, leader)
-		}
-		return err
-	}
-	if errors.Is(err, rpc.ErrUnreachable) {
-		return fmt.Errorf("%w: %w", kv.ErrNotLeader, err) // it was not sent
-	}
-	return fmt.Errorf("%w: %w", kv.ErrTimeout, err)
+	header := frame.Header{Name: name, AppID: c.request.Table, PartitionIndex: c.request.Partition}
+	return kvcode.ErrorOfCall(s.pool.CallPartition(ctx, leader, header, arg, result))
 }
 
 func (s *service) forwardUpdate(ctx context.Context, leader string, c *shardRequest) error {
@@ -97,7 +83,7 @@ func (s *service) forwardUpdate(ctx context.Context, leader string, c *shardRequ
 // onceUntil is the time until which a write may be repeated. The shard judges it by its own clock.
 func (s *service) onceUntil(c *shardRequest) uint64 {
 	now := max(s.clock.UnixMS(time.Now()), s.gate.ClockMS(c.request.Table, c.request.Partition))
-	return now + uint64(2*doubtPatience.Milliseconds())
+	return now + uint64(2*gate.DoubtPatience.Milliseconds())
 }
 
 func (s *service) forwardRange(ctx context.Context, leader string, c *shardRequest, parts auth.Parts) error {
@@ -272,7 +258,7 @@ func (s *service) await(applied <-chan struct{}) bool {
 	select {
 	case <-applied:
 		return true
-	case <-time.After(tryTimeout / 2):
+	case <-time.After(pollTime):
 	case <-s.closing:
 	}
 	return false

@@ -44,18 +44,8 @@ var (
 	errNoMeta      = errors.New("no meta server answers")
 )
 
-// server is whom to ask for a partition; "" if nobody is known. It is the leader. A request
-// that fails again and again tries the other replicas in between: the meta servers may be
-// down, or not know of an election yet.
-func (n namespace) server(partition int32, attempt int) string {
-	if others := n.others[partition]; attempt%2 == 1 && len(others) > 0 {
-		return others[attempt/2%len(others)]
-	}
-	return n.leaders[partition]
-}
-
-// routes knows who leads which shard, by asking the meta servers. While none answers it goes
-// by what they said last.
+// routes knows the namespaces and what to tell clients of them, by asking the meta servers. While
+// none answers it goes by what they said last.
 type routes struct {
 	pool  Caller
 	metas []string
@@ -63,7 +53,6 @@ type routes struct {
 	local func() []gate.Table // the ordered tables with a replica here
 
 	answering atomic.Int32 // the meta server that answered last
-	doubted   atomic.Int64 // when an answer was last found wrong, in Unix nanoseconds
 
 	names cached[map[int32]gate.Table] // all ordered tables, with ID, Name and KeyOrder
 
@@ -105,7 +94,7 @@ func (r *routes) byShard(ctx context.Context, shard shardID) (namespace, error) 
 		}
 		route = r.route(shard.table())
 	}
-	n, err := route.recent(ctx, r.life())
+	n, err := route.recent(ctx, routeLife)
 	if err == nil && (n.table == 0 || !shard.whole() && int(shard.partition()) >= len(n.leaders)) {
 		return namespace{}, errNoNamespace
 	}
@@ -119,25 +108,6 @@ func (r *routes) route(table int32) *cached[namespace] {
 		r.tables[table] = &cached[namespace]{fetch: func() (namespace, error) { return r.fetchNamespace(table) }}
 	}
 	return r.tables[table]
-}
-
-// doubt says that a leader did not answer, so that there may be another soon.
-func (r *routes) doubt() { r.doubted.Store(time.Now().UnixNano()) }
-
-func (r *routes) life() time.Duration {
-	if time.Since(time.Unix(0, r.doubted.Load())) < routeLife {
-		return fetchPause
-	}
-	return routeLife
-}
-
-// leader is the address of whoever leads a shard; "" if that is not known.
-func (r *routes) leader(ctx context.Context, shard shardID) string {
-	n, err := r.byShard(ctx, shard)
-	if err != nil || shard.whole() {
-		return ""
-	}
-	return n.leaders[shard.partition()]
 }
 
 // fetchNamespace asks for a table under its name, and again if it was renamed.

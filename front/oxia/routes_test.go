@@ -131,7 +131,7 @@ func TestMadeUpShardsCostLittle(t *testing.T) {
 	withRoutes(t, func(t *testing.T, r *routes, m *fakeMetas) {
 		var wg sync.WaitGroup
 		for i := range int32(100) {
-			wg.Go(func() { r.leader(t.Context(), shardOf(2+i, 0)) })
+			wg.Go(func() { _, _ = r.byShard(t.Context(), shardOf(2+i, 0)) })
 		}
 		wg.Wait()
 		require.Empty(t, r.tables)
@@ -149,26 +149,5 @@ func TestCancelledRequestSpoilsNoOther(t *testing.T) {
 		_, err := r.byName(ctx, "a", routeLife)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		requireTable(t, r, "a", 1)
-	})
-}
-
-func TestRetriesReachEveryReplica(t *testing.T) {
-	n, asked := namespace{leaders: []string{"a"}, others: [][]string{{"b", "c"}}}, ""
-	for attempt := range 6 {
-		asked += n.server(0, attempt)
-	}
-	require.Equal(t, "abacab", asked)
-}
-
-func TestSlowLeaderIsWaitedFor(t *testing.T) {
-	withRoutes(t, func(t *testing.T, r *routes, _ *fakeMetas) {
-		r.route(1).fetch = func() (namespace, error) { return namespace{table: 1, leaders: []string{"slow"}}, nil }
-		for server, want := range map[string]time.Duration{"slow": 2 * patience, "deposed": tryTimeout} {
-			begin := time.Now()
-			ctx, cancel := r.whileLeading(t.Context(), server, shardOf(1, 0))
-			<-ctx.Done()
-			cancel()
-			require.Equal(t, want, time.Since(begin), server)
-		}
 	})
 }

@@ -40,7 +40,7 @@ func (s *service) GetSequenceUpdates(q *wire.GetSequenceUpdatesRequest, stream g
 // findSequence returns the shard of a sequence. Where the request leaves several, it waits until
 // one of them has a key of it.
 func (s *service) findSequence(ctx context.Context, q *wire.GetSequenceUpdatesRequest) (*reader, error) {
-	for pause := pauseMin; ; pause = min(2*pause, searchPause) {
+	for pause := searchPause / 64; ; pause = min(2*pause, searchPause) {
 		p, err := s.candidates(ctx, shardID(q.Shard))
 		if err != nil {
 			return nil, err

@@ -112,7 +112,7 @@ func (s *Server) Open(nc net.Conn, first []byte) listen.Session {
 	if !s.service.gate.Guard().Stranger(c.who) {
 		c.recognize()
 	}
-	c.peer = nc.RemoteAddr().String()
+	c.peer, c.forwarding = nc.RemoteAddr().String(), make(chan struct{}, maxForwardedReads)
 	c.account, c.arrivals = s.memory.open(c.cutOff), arrivals{left: prefaceLen}
 	c.touch()
 	return c
@@ -155,6 +155,8 @@ type conn struct {
 	received  int           // bytes, counted up to strangerBytes
 	known     chan struct{} // closed once somebody other than a stranger has used it
 	knownOnce sync.Once
+
+	forwarding chan struct{} // semaphore of maxForwardedReads
 
 	account  *account
 	arrivals arrivals // used by Read only

@@ -50,7 +50,7 @@ func TestWriteInDoubtIsNotRetried(t *testing.T) {
 	s := &service{gate: &gate.Gate{}}
 	require.NotEmpty(t, status.Convert(s.refusal(t.Context(), 0, kv.ErrBusy)).Details())
 	for _, last := range []error{kv.ErrBusy, kv.ErrNotLeader} {
-		got := status.Convert(s.refusal(t.Context(), 0, inDoubt(last)))
+		got := status.Convert(s.refusal(t.Context(), 0, gate.InDoubt(last)))
 		require.Equal(t, codes.DeadlineExceeded, got.Code())
 		require.Empty(t, got.Details())
 	}

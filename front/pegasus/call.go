@@ -122,7 +122,7 @@ func (c *recordRequest) Rows(rows kv.Rows) {
 func (c *recordRequest) Refuse(err error) {
 	if errors.Is(err, kv.ErrDenied) {
 		c.Ignore()
-		return
+	} else if !c.followLeader(err) {
+		c.Fail(kvcode.CodeOf(err))
 	}
-	c.Fail(kvcode.CodeOf(err))
 }

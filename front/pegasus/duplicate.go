@@ -1,7 +1,6 @@
 package pegasus
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -12,6 +11,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/gate"
 )
 
 // duplicated are the calls that a cluster of Apache Pegasus sends on.
@@ -37,7 +37,7 @@ func (s *Records) duplicate(req *rpc.Request) {
 		switch {
 		case err == nil:
 			req.Reply(duplicateReply(code.StatusOK, nil))
-		case errors.Is(err, kv.ErrNotLeader) || errors.Is(err, kv.ErrUnknown) || errors.Is(err, kv.ErrForeign):
+		case gate.Elsewhere(err):
 			req.Fail(kvcode.CodeOf(err))
 		default:
 			req.Reply(duplicateReply(code.StatusBusy, err))

@@ -18,14 +18,16 @@ import (
 // Records serves the calls that read and write records, through a gate.
 type Records struct {
 	gate   *gate.Gate
+	pool   Pool
+	writes lanes  // that are forwarded
 	server string // ip:port, for replies
 	limits Limits
 	calls  sync.Pool // of *recordRequest
 }
 
 // NewRecords makes the calls of a server with that address.
-func NewRecords(g *gate.Gate, server string) *Records {
-	s := &Records{gate: g, server: server, limits: DefaultLimits()}
+func NewRecords(g *gate.Gate, pool Pool, server string) *Records {
+	s := &Records{gate: g, pool: pool, server: server, limits: DefaultLimits()}
 	s.calls.New = func() any {
 		c := &recordRequest{records: s}
 		c.pass.Bind(g, c)

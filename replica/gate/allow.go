@@ -5,7 +5,6 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/load"
 )
@@ -78,10 +77,7 @@ func (p *Pass) locate() error {
 	if !p.slots.Valid() {
 		return kv.ErrUnknown
 	}
-	p.slot = uint16(p.slots.From)
-	if s := key.SlotOf(p.Hash); p.Keyed && p.slots.Has(s) {
-		p.slot = s
-	}
+	p.slot = p.slotIn(p.slots)
 	if p.replica = route.At(p.slot); p.replica == nil {
 		return kv.ErrUnknown
 	}

@@ -7,6 +7,8 @@
 //	                         └─► read: lease or barrier ─► engine
 //	    ─► accounts, slow requests
 //
+// What is refused because another server leads can be sent there: see Forward.
+//
 // Point reads run on the goroutine that brought them: under a valid lease they touch
 // memory or a cached block. Reads of several records may take as long as their time
 // limit, so they run on a bounded set of workers. Writes wait for raft and are answered
@@ -35,6 +37,8 @@ const slowLogInterval = time.Second
 // everything.
 type Options struct {
 	Host       *host.Host
+	Node       int64 // id of this node
+	Cluster    Cluster
 	Guard      *auth.Guard
 	Tracer     *tracing.Tracer // nil = no traces
 	Log        *logrus.Entry
@@ -43,20 +47,24 @@ type Options struct {
 
 // Gate lets requests in.
 type Gate struct {
-	host    *host.Host
-	guard   *auth.Guard
-	tracer  *tracing.Tracer
-	log     *logrus.Entry
-	ranges  *workers
-	parked  parked
-	metrics *metrics
-	slow    *obs.Throttle
-	slowLog slowLog
+	host      *host.Host
+	guard     *auth.Guard
+	tracer    *tracing.Tracer
+	log       *logrus.Entry
+	ranges    *workers
+	parked    parked
+	directory directory
+	metrics   *metrics
+	slow      *obs.Throttle
+	slowLog   slowLog
 }
 
 // New makes a gate. Close it after the fronts.
 func New(o Options) *Gate {
-	return &Gate{host: o.Host, guard: o.Guard, tracer: o.Tracer, log: o.Log, ranges: newWorkers(), metrics: newMetrics(o), slow: obs.NewThrottle(slowLogInterval)}
+	return &Gate{
+		host: o.Host, guard: o.Guard, tracer: o.Tracer, log: o.Log, ranges: newWorkers(), metrics: newMetrics(o), slow: obs.NewThrottle(slowLogInterval),
+		directory: directory{self: o.Node, cluster: o.Cluster, local: o.Host.Each},
+	}
 }
 
 // Close waits for reads that run, and for requests that wait for a split.

@@ -13,7 +13,8 @@ import (
 )
 
 type metrics struct {
-	slow *prometheus.CounterVec
+	slow      *prometheus.CounterVec
+	forwarded prometheus.Counter
 }
 
 func newMetrics(o Options) *metrics {
@@ -22,6 +23,9 @@ func newMetrics(o Options) *metrics {
 			Name: "arion_replica_slow_requests_total",
 			Help: "Requests that took longer than the table's slow query threshold.",
 		}, []string{"table"}),
+		forwarded: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "arion_replica_forwarded_total", Help: "Attempts to have another server carry out a request, of all protocols.",
+		}),
 	}
 	full := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "arion_replica_disk_full",
@@ -37,7 +41,7 @@ func newMetrics(o Options) *metrics {
 	finalized := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "arion_cluster_release_level", Help: "The release level that the cluster was finalized at.",
 	}, func() float64 { return float64(o.Host.ReleaseLevel()) })
-	o.Registerer.MustRegister(m.slow, full, build, finalized, newLoads(o.Host))
+	o.Registerer.MustRegister(m.slow, m.forwarded, full, build, finalized, newLoads(o.Host))
 	return m
 }
 

@@ -41,6 +41,12 @@ func (f fence) admits(r *Request, w kv.Write, stored []byte) bool {
 	return true // see admitsQuery and shows
 }
 
+// admitsHop refuses a query that neither this server nor the leader would hold to the parts.
+func (f fence) admitsHop(h *Hop) bool {
+	checked := h.Op.Write() || h.Op.Point() || h.Narrows || f.model == setting.ModelBins
+	return checked && f.admits(&h.Request, h.Write, h.Key)
+}
+
 func (f fence) admitsWrite(w kv.Write) bool {
 	switch w := w.(type) {
 	case *kv.Put, *kv.Remove, *kv.Add, *kv.Mutate, *kv.Txn:

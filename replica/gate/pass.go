@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/host"
-	"github.com/arionkv/arion/replica/hotkey"
+	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/replica/table"
 	"github.com/arionkv/arion/replica/throttle"
@@ -118,27 +118,42 @@ func (p *Pass) find() (err error) {
 	if err := p.forbidden(); err != nil {
 		return err
 	}
-	switch {
-	case p.Op.Write():
-		if p.write, err = p.caller.Write(); err == nil {
-			if w, ok := p.write.(*kv.Wipe); ok { // which only now is known to be about this shard
-				w.Slots = p.slots
-				if slices.ContainsFunc(p.table.Settings.Duplicates, setting.Duplication.ToPegasus) {
-					return errNoWipe
-				}
-			}
-			p.hashKey = kv.HashKeyOf(p.write)
-			err = p.released()
-		}
-	case p.Op.Point():
-		if p.key, err = p.caller.Key(); err == nil {
-			p.hashKey, _, _ = p.Model.SplitKey(p.key) // reads refuse what is no key
-		}
-	}
-	if err != nil || !p.gate.guard.On() {
+	if err := p.decode(); err != nil || !p.gate.guard.On() {
 		return err
 	}
 	return p.charge()
+}
+
+// decode asks the front for a write or the key of a get. A query is asked for by its worker.
+func (p *Pass) decode() (err error) {
+	switch {
+	case p.Op.Write():
+		p.write, err = p.caller.Write()
+	case p.Op.Point():
+		p.key, err = p.caller.Key()
+	}
+	if err != nil {
+		return err
+	}
+	if p.hashKey = hashKeyOf(p.Model, p.write, p.key); p.write == nil {
+		return nil
+	}
+	if w, ok := p.write.(*kv.Wipe); ok { // which only now is known to be about this shard
+		w.Slots = p.slots
+		if slices.ContainsFunc(p.table.Settings.Duplicates, setting.Duplication.ToPegasus) {
+			return errNoWipe
+		}
+	}
+	return p.released()
+}
+
+// hashKeyOf is that of a stored key, or else of a write; nil if there is none.
+func hashKeyOf(m setting.Model, w kv.Write, stored []byte) []byte {
+	if len(stored) == 0 {
+		return kv.HashKeyOf(w)
+	}
+	hashKey, _, _ := m.SplitKey(stored) // reads refuse what is no key
+	return hashKey
 }
 
 // charge holds a decoded request to the caller's parts and quota.
@@ -289,19 +304,27 @@ func (p *Pass) account(bytes int, now time.Time) *ops.SlowRequest {
 	return slow
 }
 
-// audit writes down who asked for what, if the table wants it; values never. The key is gone once
-// the request is answered.
+// audit runs before the answer, with which the key is gone.
 func (p *Pass) audit(refused error) {
-	if p.table == nil || p.table.Settings.Audit == setting.AuditNone || p.table.Settings.Audit == setting.AuditWrites && !p.Op.Write() {
+	if !audited(p.table, p.Op) {
 		return
 	}
 	outcome := "done"
 	if refused != nil {
 		outcome = refused.Error()
 	}
-	p.gate.log.WithFields(logrus.Fields{
-		"component": "audit", "user": p.gate.guard.Name(p.Who), "remote": p.caller.Peer(), "request": p.Op.String(),
-		"table": p.table.Name, "hash_key": hotkey.Escape(p.hashKey[:min(len(p.hashKey), slowKeyLen)]), "outcome": outcome,
+	p.gate.audit(p.table, &p.Request, p.caller.Peer(), p.hashKey, outcome)
+}
+
+func audited(t *table.Table, op load.Op) bool {
+	return t != nil && (t.Settings.Audit == setting.AuditAll || t.Settings.Audit == setting.AuditWrites && op.Write())
+}
+
+// audit logs who asked for which key, but never a value.
+func (g *Gate) audit(t *table.Table, r *Request, peer string, hashKey []byte, outcome string) {
+	g.log.WithFields(logrus.Fields{
+		"component": "audit", "user": g.guard.Name(r.Who), "remote": peer, "request": r.Op.String(),
+		"table": t.Name, "hash_key": loggedKey(hashKey), "outcome": outcome,
 	}).Info("request")
 }
 

@@ -40,6 +40,14 @@ type Request struct {
 	Unmetered bool
 }
 
+// slotIn is the slot of the key if the client tells one of its partition, and else the first.
+func (r *Request) slotIn(partition key.Slots) uint16 {
+	if s := key.SlotOf(r.Hash); r.Keyed && partition.Has(s) {
+		return s
+	}
+	return uint16(partition.From)
+}
+
 // Caller is the front's side of a request. It is asked for one operation, by the kind of
 // the request, and gets one answer.
 type Caller interface {

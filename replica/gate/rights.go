@@ -3,7 +3,6 @@ package gate
 import (
 	"fmt"
 	"net"
-	"time"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
@@ -58,28 +57,6 @@ func (g *Gate) AllowsSet(who *auth.Caller, want auth.Rights, table string, set [
 		err = parts.Refusal()
 	}
 	return g.refusal(err)
-}
-
-// Forward does for a request that goes to another server what a Pass does: it checks the rights and
-// charges the quota. The other server sees a node, and asks nothing. w is the write, stored the key
-// of a get; a scan must take the returned parts along.
-func (g *Gate) Forward(r *Request, table string, w kv.Write, stored []byte) (auth.Parts, error) {
-	parts, err := g.guard.Parts(r.Who, r.needs(), table)
-	switch {
-	case err != nil:
-	case !parts.Whole() && !g.fence(r.Who, parts, r.Model).admits(r, w, stored):
-		err = parts.Refusal()
-	case !g.meter(r).Take(r.Op.Write(), r.Bytes, time.Now()):
-		return parts, errQuota
-	}
-	return parts, g.refusal(err)
-}
-
-// Forwarded charges the answer of the other server to the caller's quota.
-func (g *Gate) Forwarded(who *auth.Caller, bytes int) {
-	if m := g.guard.Meter(who); m != nil {
-		m.Answered(bytes, time.Now())
-	}
 }
 
 func (g *Gate) meter(r *Request) *auth.Meter {

@@ -14,6 +14,8 @@ import (
 // slowKeyLen is how much of a hash key the log shows.
 const slowKeyLen = 64
 
+func loggedKey(k []byte) string { return hotkey.Escape(k[:min(len(k), slowKeyLen)]) }
+
 // judge describes a request that took longer than its table's threshold; nil if it did not. It looks at the hash key,
 // which is gone once the request is answered.
 func (p *Pass) judge(now time.Time) *ops.SlowRequest {
@@ -24,7 +26,7 @@ func (p *Pass) judge(now time.Time) *ops.SlowRequest {
 	}
 	r := &ops.SlowRequest{UnixMS: now.UnixMilli(), Partition: p.Partition,
 		Request: p.Op.String(), TookMS: milliseconds(took), Client: p.caller.Peer()}
-	r.HashKey = hotkey.Escape(p.hashKey[:min(len(p.hashKey), slowKeyLen)])
+	r.HashKey = loggedKey(p.hashKey)
 	var stages []string
 	for _, st := range p.stages(now) {
 		if st.took > 0 {

@@ -96,7 +96,11 @@ func (p *player) send(e *Exchange) (got Answer) {
 	request := p.adapt(e)
 	for end := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) {
 		var err error
-		got, err = p.conn(p.target(e)).Send(request, p.patienceFor(e))
+		target := p.target(e)
+		if strings.Contains(e.Name, "secondary") { // if it has led, it forwards for the connections of that time
+			p.drop(target)
+		}
+		got, err = p.conn(target).Send(request, p.patienceFor(e))
 		require.NoError(p.t, err)
 		if got.Error != code.InvalidState.String() || strings.Contains(e.Name, "secondary") || time.Now().After(end) {
 			return got

@@ -1,0 +1,158 @@
+package pegasus
+
+import (
+	"context"
+	"encoding/binary"
+	"io"
+	"net"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/idl/pegasus/rrdb"
+	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/test/gatetest"
+)
+
+// server is the front on a node of its own.
+type server struct {
+	*gatetest.Node
+	t      *testing.T
+	listen func(user string) string
+	hops   atomic.Int32
+	// intercept, if set, stands between the front and the server that it forwards to.
+	intercept atomic.Pointer[func(send func() error) error]
+	pool      *rpc.Pool
+}
+
+func serve(t *testing.T, name string, o gatetest.Options) *server {
+	s := &server{Node: gatetest.Start(t, o), t: t, pool: rpc.NewPool(rpc.PoolOptions{})}
+	t.Cleanup(s.pool.Close)
+	mux := rpc.NewMux()
+	NewRecords(s.Gate, s, name).Register(mux)
+	port := s.Port(mux)
+	s.listen = func(user string) string { return s.Listen(port, user) }
+	return s
+}
+
+func (s *server) CallPartition(ctx context.Context, addr string, h frame.Header, arg, result frame.Message) error {
+	s.hops.Add(1)
+	assert.True(s.t, h.Reroutes, "or it could be forwarded in a circle")
+	send := func() error { return s.pool.CallPartition(ctx, addr, h, arg, result) }
+	if f := s.intercept.Load(); f != nil {
+		return (*f)(send)
+	}
+	return send()
+}
+
+// peer is a client's connection. Its requests go to the first partition unless it is changed.
+type peer struct {
+	frame.Header
+	t  *testing.T
+	nc net.Conn
+}
+
+func (s *server) dial(user string) *peer {
+	nc, err := net.Dial("tcp", s.listen(user))
+	require.NoError(s.t, err)
+	require.NoError(s.t, nc.SetDeadline(time.Now().Add(gatetest.Patience)))
+	s.t.Cleanup(func() { nc.Close() })
+	p := &peer{t: s.t, nc: nc, Header: frame.Header{AppID: gatetest.Table}}
+	p.call(frame.RPCArionPing, bytesOf(""), nil)
+	return p
+}
+
+// send writes requests in one piece.
+func (p *peer) send(name string, args ...frame.Message) {
+	var b []byte
+	for _, arg := range args {
+		p.Name, p.Seq = name, p.Seq+1
+		b = frame.AppendRequest(b, &p.Header, arg)
+	}
+	_, err := p.nc.Write(b)
+	require.NoError(p.t, err)
+}
+
+func (p *peer) receive(result frame.Message) (seq int32, c code.Code) {
+	b := make([]byte, 4)
+	_, err := io.ReadFull(p.nc, b)
+	require.NoError(p.t, err)
+	b = append(b, make([]byte, binary.BigEndian.Uint32(b)-4)...)
+	_, err = io.ReadFull(p.nc, b[4:])
+	require.NoError(p.t, err)
+	h, body, err := frame.ParseReply(p.Proto, b)
+	require.NoError(p.t, err)
+	if c, _ = code.Parse(h.Error); c == code.OK && result != nil {
+		require.NoError(p.t, frame.Decode(body, result))
+	}
+	return h.Seq, c
+}
+
+func (p *peer) call(name string, arg, result frame.Message) code.Code {
+	p.t.Helper()
+	p.send(name, arg)
+	seq, c := p.receive(result)
+	require.Equal(p.t, p.Seq, seq, "an earlier request was answered")
+	return c
+}
+
+// repeat is call as Go's client does it.
+func (p *peer) repeat(name string, arg, result frame.Message) code.Code {
+	if c := p.call(name, arg, result); c != code.ObjectNotFound {
+		return c
+	}
+	return p.call(name, arg, result)
+}
+
+func bytesOf(s string) *base.Blob { return base.BlobOf([]byte(s)) }
+
+func recordKey(hashKey, sortKey string) *base.Blob {
+	return base.BlobOf(key.Append(nil, []byte(hashKey), []byte(sortKey)))
+}
+
+func (p *peer) put(hashKey, sortKey, value string) code.Code {
+	return p.repeat(frame.RPCPut, &rrdb.UpdateRequest{Key: recordKey(hashKey, sortKey), Value: bytesOf(value)}, nil)
+}
+
+// get is "" if there is no such record.
+func (p *peer) get(hashKey, sortKey string) string {
+	p.t.Helper()
+	var got rrdb.ReadResponse
+	require.Equal(p.t, code.OK, p.repeat(frame.RPCGet, recordKey(hashKey, sortKey), &got))
+	return string(got.Value.Bytes())
+}
+
+func everything() *rrdb.GetScannerRequest {
+	return &rrdb.GetScannerRequest{StartKey: bytesOf("\x00\x00"), StartInclusive: true, StopKey: bytesOf("\xff\xff"), BatchSize: 2}
+}
+
+// scan reads all batches, and gives each key as "hash key/sort key".
+func (p *peer) scan(q *rrdb.GetScannerRequest) (keys []string) {
+	p.t.Helper()
+	for name, arg := frame.RPCGetScanner, frame.Message(q); ; {
+		var got rrdb.ScanResponse
+		require.Equal(p.t, code.OK, p.call(name, arg, &got))
+		require.Zero(p.t, got.Error)
+		for _, r := range got.Kvs {
+			hashKey, sortKey, err := key.Decode(r.Key.Bytes())
+			require.NoError(p.t, err)
+			keys = append(keys, string(hashKey)+"/"+string(sortKey))
+		}
+		if got.ContextID < 0 {
+			return keys
+		}
+		name, arg = frame.RPCScan, &rrdb.ScanRequest{ContextID: got.ContextID}
+	}
+}
+
+const testRules = `{"users": {
+	"ada": {"grants": [{"role": "writer", "tables": "t", "part": "a*"}]},
+	"bob": {"grants": [{"role": "reader", "tables": "t"}]},
+	"eve": {"grants": [{"role": "writer", "tables": "other"}]}}}`

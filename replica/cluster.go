@@ -1,0 +1,42 @@
+package replica
+
+import (
+	"maps"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/gate"
+)
+
+// gossiped is the gate's view of the cluster.
+type gossiped struct{ *Server }
+
+// EachReport implements gate.Cluster.
+func (s gossiped) EachReport(f func(gate.Report)) {
+	s.gossip.EachReport(func(node int64, r *arion.ReplicaReport) {
+		if r.State == arion.ReplicaState_SERVING {
+			f(gate.Report{
+				Table: r.TableID, Shard: r.Shard, Node: node, Replica: r.ReplicaID, Leader: r.LeaderReplicaID, Term: r.Term,
+				Slots: key.Slots{From: uint32(r.FirstSlot), To: uint32(r.EndSlot)},
+			})
+		}
+	})
+}
+
+// Address implements gate.Cluster. Only the metas are believed, see learn.
+func (s gossiped) Address(node int64) string { return (*s.addresses.Load())[node] }
+
+// others are the addresses of the other replica servers, by node, but for those that gossip takes
+// for dead.
+func (s *Server) others() map[int64]string {
+	all := maps.Clone(*s.addresses.Load())
+	for _, m := range s.gossip.Members() {
+		if e := m.Endpoint; m.Alive && e.Role == arion.NodeRole_REPLICA {
+			all[e.NodeID] = e.RPCAddress
+		} else {
+			delete(all, e.NodeID)
+		}
+	}
+	delete(all, s.self)
+	return all
+}

@@ -1,0 +1,179 @@
+package gate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/kv"
+)
+
+// A request that this server cannot carry out may go to the leader of its shard. The gate decides
+// where to, whether the caller may, for how long and how often; a front only moves the bytes of
+// its protocol. It marks them as forwarded, and never forwards what is so marked.
+
+const (
+	// Patience is for how long a request waits for a leader at most: a few elections.
+	Patience = 5 * time.Second
+	// DoubtPatience is the same for a write with an id once it may have been done: the
+	// server can still find out, its client cannot.
+	DoubtPatience = 15 * time.Second
+	// AnswerTimeout bounds the wait for the answer of a leader.
+	AnswerTimeout = 10 * time.Second
+	// leaderTimeout does so once another server is said to lead: the first may be cut off.
+	leaderTimeout = time.Second
+	// Pauses between two attempts double from the one to the other.
+	minPause, maxPause = 5 * time.Millisecond, 25 * time.Millisecond
+)
+
+// Elsewhere reports whether a request was not carried out, and another server may do so.
+func Elsewhere(err error) bool {
+	return errors.Is(err, kv.ErrNotLeader) || errors.Is(err, kv.ErrForeign) || errors.Is(err, kv.ErrUnknown)
+}
+
+// Hop is a request that is to go to another server.
+type Hop struct {
+	Request
+	TableName string
+	Slot      uint16
+	Peer      string   // address of the client
+	Write     kv.Write // of a write
+	Key       []byte   // of a get, as it is stored
+	// Narrows says that the front hands a query's parts to the leader, see Request.Within. Else
+	// a query needs the right to the whole table, or set.
+	Narrows bool
+	// Fallback is the address to try while no other server is known to lead; "" for none.
+	Fallback string
+}
+
+// Authorize does for a hop what a Pass does: it checks the rights, charges the quota and writes
+// the audit log. The leader sees a server of the cluster, which may do everything.
+func (g *Gate) Authorize(h *Hop) (auth.Parts, error) {
+	parts, err := g.guard.Parts(h.Who, h.needs(), h.TableName)
+	if err == nil && !parts.Whole() && !g.fence(h.Who, parts, h.Model).admitsHop(h) {
+		err = parts.Refusal()
+	}
+	if err != nil {
+		return parts, g.refusal(err)
+	}
+	if !g.meter(&h.Request).Take(h.Op.Write(), h.Bytes, time.Now()) {
+		return parts, errQuota
+	}
+	if t := g.host.Named([]byte(h.TableName)); audited(t, h.Op) {
+		g.audit(t, &h.Request, h.Peer, hashKeyOf(h.Model, h.Write, h.Key), "forwarded")
+	}
+	g.metrics.forwarded.Inc()
+	return parts, nil
+}
+
+// Forwarded charges the answer of the other server to the caller's quota.
+func (g *Gate) Forwarded(who *auth.Caller, bytes int) { g.guard.Meter(who).Answered(bytes, time.Now()) }
+
+// Forward makes one attempt at the leader. send must return kv.ErrTimeout if the request may
+// have arrived and there is no answer.
+func (g *Gate) Forward(ctx context.Context, h *Hop, send func(ctx context.Context, leader string, within auth.Parts) error) error {
+	table, slot := h.Table, h.Slot
+	known := g.ShardAt(table, slot).Leader
+	if known == "" && h.Fallback == "" {
+		return kv.ErrNotLeader
+	}
+	parts, err := g.Authorize(h)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, AnswerTimeout)
+	defer cancel()
+	leader := cmp.Or(known, h.Fallback)
+	// A leader that is only slow is waited for: sent again, the request would queue up behind itself.
+	watch := time.AfterFunc(leaderTimeout, func() {
+		defer cancel()
+		for ; ctx.Err() == nil; time.Sleep(maxPause) {
+			if now := g.ShardAt(table, slot).Leader; now != known && now != leader {
+				return
+			}
+		}
+	})
+	defer watch.Stop()
+	if err = send(ctx, leader, parts); Elsewhere(err) {
+		g.meter(&h.Request).Refund(h.Op.Write(), h.Bytes)
+	}
+	return err
+}
+
+// Retry paces the attempts of one request, and remembers whether it may have been carried out.
+type Retry struct {
+	Until time.Time       // no attempt begins later
+	Stop  <-chan struct{} // closed when the server closes; may be nil
+	Write bool
+	// Once says that the write has an id (kv.Once), so that it can be repeated when its outcome
+	// is unknown.
+	Once bool
+	// Busy says to wait for room as well as for a leader, for clients that never try again.
+	Busy bool
+
+	pause time.Duration
+	doubt bool
+}
+
+// Again takes the result of an attempt and reports, after a pause, whether to make another.
+func (r *Retry) Again(ctx context.Context, err error) bool {
+	unanswered := errors.Is(err, kv.ErrTimeout)
+	if unanswered && r.Write && !r.doubt {
+		r.doubt, r.Until = true, r.Until.Add(DoubtPatience-Patience)
+	}
+	transient := unanswered || Elsewhere(err) || r.Busy && errors.Is(err, kv.ErrBusy)
+	return transient && (r.Once || !r.doubt) && r.Wait(ctx)
+}
+
+// Wait pauses before the next attempt, or reports that there is to be none.
+func (r *Retry) Wait(ctx context.Context) bool {
+	r.pause = min(max(2*r.pause, minPause), maxPause)
+	if time.Until(r.Until) < r.pause {
+		return false
+	}
+	select {
+	case <-time.After(r.pause):
+		return true
+	case <-ctx.Done():
+	case <-r.Stop:
+	}
+	return false
+}
+
+// Outcome is what to tell the client when err was the result of the last attempt.
+func (r *Retry) Outcome(err error) error {
+	switch {
+	case err != nil && r.doubt:
+		return InDoubt(err)
+	case errors.Is(err, kv.ErrTimeout):
+		return fmt.Errorf("%w: %v", kv.ErrBusy, err) // a read, which clients may repeat
+	}
+	return err
+}
+
+// InDoubt is the error of a write that may have been done, whatever refused its last attempt.
+func InDoubt(last error) error {
+	return fmt.Errorf("%w: the write may have been done (last attempt: %v)", kv.ErrTimeout, last)
+}
+
+// Moved reports whether a request was refused because this server has given up the leadership of
+// its shard, and when it did. The caller completes the hop.
+func (g *Gate) Moved(r Request, refusal error) (h Hop, at time.Time, ok bool) {
+	if !Elsewhere(refusal) {
+		return h, at, false
+	}
+	for _, led := range g.host.Tenures(r.Table) {
+		slots := led.Route.Slots(r.Partition)
+		slot := r.slotIn(slots)
+		if !slots.Valid() || !led.Slots.Has(slot) {
+			continue
+		}
+		meant := led.Table.Settings.Deny.Reconfigure || led.Leading && errors.Is(refusal, kv.ErrForeign) // any leader would say so
+		r.Table = led.Table.ID
+		return Hop{Request: r, TableName: led.Table.Name, Slot: slot}, led.Until, !meant && g.Knows(r.Who, led.Table.Name) == nil
+	}
+	return h, at, false
+}

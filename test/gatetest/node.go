@@ -1,0 +1,302 @@
+// Package gatetest gives the tests of fronts a real gate without a cluster: shards of one replica
+// in memory. The test plays the meta servers and gossip.
+package gatetest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"net"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/sirupsen/logrus"
+	"github.com/sirupsen/logrus/hooks/test"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/clock"
+	"github.com/arionkv/arion/internal/listen"
+	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/archive"
+	"github.com/arionkv/arion/replica/bulkload"
+	"github.com/arionkv/arion/replica/compact"
+	"github.com/arionkv/arion/replica/duplicate"
+	"github.com/arionkv/arion/replica/engine/mem"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/index"
+	"github.com/arionkv/arion/replica/read"
+	"github.com/arionkv/arion/replica/shard"
+	"github.com/arionkv/arion/replica/sweep"
+	"github.com/arionkv/arion/replica/throttle"
+)
+
+// The one table of a Node.
+const (
+	Table     = 1
+	TableName = "t"
+)
+
+// Patience bounds waits for conditions.
+const Patience = time.Minute
+
+// Ids of the node itself, and of the one that leads what it does not.
+const self, other = 1, 2
+
+// Options of a Node. The zero value has one partition of records that everybody may use.
+type Options struct {
+	Envs map[string]string
+	// Shards is also the number of partitions.
+	Shards int32
+	// Follows makes replicas that never lead.
+	Follows bool
+	// Rules, as JSON, turn the guard on.
+	Rules    string
+	DiskFull bool
+}
+
+// Node is a replica server without fronts.
+type Node struct {
+	Gate     *gate.Gate
+	Host     *host.Host
+	Guard    *auth.Guard
+	Clock    *clock.Clock
+	Log      *test.Hook // of the gate
+	Registry *prometheus.Registry
+	Rules    atomic.Pointer[auth.Rules]
+
+	t     testing.TB
+	o     Options
+	users sync.Map // names, by the local address that they dial
+
+	mu     sync.Mutex
+	config arion.TableConfig
+	gone   bool
+	leader string
+}
+
+var silenceRaft = sync.OnceFunc(func() { obs.InstallRaftLogger(obs.Discard()) })
+
+// Start returns a node whose shards are ready. It ends with the test.
+func Start(t testing.TB, o Options) *Node {
+	t.Helper()
+	o.Shards = max(o.Shards, 1)
+	n := &Node{t: t, o: o, Registry: prometheus.NewRegistry(), config: arion.TableConfig{
+		TableID: Table, Number: 1, Name: TableName, PartitionCount: o.Shards, ReplicaCount: 3, Version: 1, Envs: o.Envs,
+		Routes: []*arion.TableRoute{{ID: Table, PartitionCount: o.Shards}},
+	}}
+	rules, err := auth.ParseRules(o.Rules)
+	require.NoError(t, err)
+	n.Rules.Store(rules)
+	n.Guard = auth.NewGuard(o.Rules != "", n.Rules.Load)
+	n.Guard.Peer = n.identify
+	n.openHost(t.TempDir())
+	log, hook := test.NewNullLogger()
+	n.Log, n.Gate = hook, gate.New(gate.Options{Host: n.Host, Node: self, Cluster: n, Guard: n.Guard, Log: logrus.NewEntry(log), Registerer: n.Registry})
+	t.Cleanup(n.Gate.Close)
+	for p := range o.Shards {
+		n.Await("a shard", func() bool {
+			r, ok := n.Host.Partition(Table, p)
+			return ok && (o.Follows || takesWrites(r))
+		})
+	}
+	return n
+}
+
+func takesWrites(r *host.Replica) bool {
+	done := make(chan error, 1)
+	r.PushClock(func(err error) { done <- err })
+	return <-done == nil
+}
+
+func (n *Node) openRaft(dir string) (h *raft.Host) {
+	silenceRaft()
+	l, err := net.Listen("tcp", "127.0.0.1:0") // kept, so that no other node is given the port
+	require.NoError(n.t, err)
+	h, err = raft.Open(raft.Options{
+		Dir: filepath.Join(dir, "raft"), Cluster: "test", NodeID: self, Address: fmt.Sprint("127.0.0.77:", l.Addr().(*net.TCPAddr).Port),
+		Tick: 10 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20, SyncInterval: time.Second, Log: obs.Discard(),
+	})
+	require.NoError(n.t, err)
+	n.t.Cleanup(func() { require.NoError(n.t, errors.Join(h.Close(), l.Close())) })
+	return h
+}
+
+func (n *Node) openHost(dir string) {
+	log, groups, throttles := obs.Discard(), n.openRaft(dir), throttle.NewKeeper()
+	metrics, err := shard.NewMetrics(n.Registry)
+	require.NoError(n.t, err)
+	n.Clock, err = clock.Open(dir, log, n.Registry)
+	require.NoError(n.t, err)
+	var lowWater int64
+	if n.o.DiskFull {
+		lowWater = 1 << 60
+	}
+	n.Host, err = host.Open(host.Options{
+		Dir: dir, Endpoint: &arion.NodeEndpoint{NodeID: self}, Metas: []string{"meta"}, Pool: metas{n}, Clock: n.Clock, Log: log,
+		Open: func(a *arion.ReplicaAssignment, dir string, _ shard.Replay, changed func()) (*shard.Shard, error) {
+			return shard.Open(context.Background(), shard.Options{
+				Assignment: a, Dir: dir, Raft: groups, Opener: mem.Opener{}, Metrics: metrics, Clock: n.Clock, Log: log, Changed: func(*shard.Shard) { changed() },
+			})
+		},
+		Life:  host.Life{Log: groups.LogPosition, Accepted: func() error { return nil }},
+		Learn: func(int64, []*arion.NodeEndpoint) {}, Publish: func([]*arion.ReplicaReport) {},
+		Scans: read.NewContextTable(read.ContextOptions{}), Disk: host.NewDisk(dir, lowWater, log), Throttles: throttles,
+		Compactions: compact.NewRunner(log, time.Now), Sweeps: sweep.NewRunner(log), Indexes: index.NewRunner(log),
+		Archives: archive.New(nil, log), Duplicates: duplicate.New(time.Now, dir, log),
+		BulkLoads: bulkload.New(bulkload.Options{Dir: filepath.Join(dir, "bulk_load"), Log: log}),
+	})
+	require.NoError(n.t, err)
+	n.t.Cleanup(func() {
+		throttles.Close()
+		require.NoError(n.t, n.Host.Close())
+	})
+}
+
+// metas answer the host's SYNC.
+type metas struct{ *Node }
+
+func (n metas) Call(_ context.Context, _, _ string, arg, result frame.Message) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	resp := result.(*arion.SyncResponse)
+	resp.Err, resp.Version, resp.ReleaseLevel = base.ErrorCodeOf(code.OK), n.config.Version, version.Level
+	resp.Place, resp.Judged = &arion.CatalogPlace{}, arg.(*arion.SyncRequest).Obeyed
+	if n.gone {
+		return nil
+	}
+	resp.Tables = []*arion.TableConfig{new(n.config)}
+	members := []*arion.ReplicaMember{{ReplicaID: self, NodeID: self, Voting: true}}
+	if n.o.Follows {
+		members = append(members, &arion.ReplicaMember{ReplicaID: other, NodeID: other, Voting: true})
+	}
+	for p := range n.o.Shards {
+		s := key.PartitionSlots(p, n.o.Shards)
+		resp.Replicas = append(resp.Replicas, &arion.ReplicaAssignment{
+			TableID: Table, TableNumber: 1, Shard: p, ReplicaID: self, Group: int64(100 + p), InitialMembers: members,
+			FirstSlot: int32(s.From), MadeEnd: int32(s.To), EndSlot: int32(s.To), KeepBelow: int32(s.To),
+		})
+	}
+	return nil
+}
+
+// EachReport implements gate.Cluster.
+func (n *Node) EachReport(f func(gate.Report)) {
+	r := gate.Report{Table: Table, Node: self, Replica: self}
+	if n.Address(other) != "" {
+		r.Node, r.Replica, r.Leader, r.Term = other, other, other, math.MaxInt64
+	}
+	for r.Shard = range n.o.Shards {
+		r.Slots = key.PartitionSlots(r.Shard, n.o.Shards)
+		f(r)
+	}
+}
+
+// Address implements gate.Cluster.
+func (n *Node) Address(int64) string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.leader
+}
+
+// Await returns once a condition holds.
+func (n *Node) Await(what string, holds func() bool) {
+	n.t.Helper()
+	for end := time.Now().Add(Patience); !holds(); time.Sleep(2 * time.Millisecond) {
+		require.True(n.t, time.Now().Before(end), "waited in vain for %s", what)
+	}
+}
+
+// SetLeader has gossip say that the server at an address leads all shards.
+func (n *Node) SetLeader(address string) {
+	n.mu.Lock()
+	n.leader = address
+	n.mu.Unlock()
+	n.Await("gossip", func() bool { return n.Gate.ShardAt(Table, 0).Leader == address })
+}
+
+// Change alters the table, and returns once that is in force.
+func (n *Node) Change(change func(*arion.TableConfig)) {
+	n.mu.Lock()
+	n.config.Envs = maps.Collect(maps.All(n.config.Envs))
+	change(&n.config)
+	n.config.Version++
+	want := n.config.Version
+	n.mu.Unlock()
+	n.Host.Poke()
+	n.Await("the change", func() bool { return n.Host.Tables()[Table].Version >= want })
+}
+
+// Set changes a setting of the table; "" removes it.
+func (n *Node) Set(name, value string) {
+	n.Change(func(c *arion.TableConfig) {
+		if c.Envs[name] = value; value == "" {
+			delete(c.Envs, name)
+		}
+	})
+	_, err := setting.Parse(n.Host.Tables()[Table].Envs)
+	require.NoError(n.t, err)
+}
+
+// Drain takes the table away from the node.
+func (n *Node) Drain() {
+	n.mu.Lock()
+	n.gone = true
+	n.mu.Unlock()
+	n.Host.Poke()
+	n.Await("the drain", func() bool { return n.Host.Route(Table) == nil })
+}
+
+// Server is the user that stands for another server of the cluster.
+const Server = "server"
+
+func (n *Node) identify(nc net.Conn) cert.Peer {
+	user, _ := n.users.Load(nc.LocalAddr().String())
+	name, _ := user.(string)
+	return cert.Peer{Name: name, Node: name == Server}
+}
+
+// User is a caller that has proven a name.
+func User(name string) *auth.Caller {
+	g := auth.NewGuard(true, nil)
+	g.Peer = func(net.Conn) cert.Peer { return cert.Peer{Name: name} }
+	nc, _ := net.Pipe()
+	return g.Connected(nc)
+}
+
+// Port makes the port of the node, with calls and further fronts. It closes with the test.
+func (n *Node) Port(mux *rpc.Mux, fronts ...listen.Front) *listen.Server {
+	port := rpc.NewPort(rpc.Options{Mux: mux, Guard: n.Guard, Fronts: fronts})
+	n.t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), Patience)
+		defer cancel()
+		require.NoError(n.t, port.Close(ctx))
+	})
+	return port
+}
+
+// Listen returns a new address of a port. Whoever dials it has proven to be that user.
+func (n *Node) Listen(port *listen.Server, user string) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(n.t, err)
+	n.users.Store(l.Addr().String(), user)
+	go func() { _ = port.Serve(l) }() // until the port closes
+	return l.Addr().String()
+}
