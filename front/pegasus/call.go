@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
@@ -118,11 +119,14 @@ func (c *recordRequest) Rows(rows kv.Rows) {
 }
 
 // Refuse implements gate.Caller. What a table denies is not answered: clients go on
-// waiting, which is what their operator wants.
+// waiting, which is what their operator wants. Only a standby says so.
 func (c *recordRequest) Refuse(err error) {
-	if errors.Is(err, kv.ErrDenied) {
+	switch {
+	case errors.Is(err, gate.ErrStandby):
+		c.Fail(code.OperationDisabled)
+	case errors.Is(err, kv.ErrDenied):
 		c.Ignore()
-	} else if !c.followLeader(err) {
+	case !c.followLeader(err):
 		c.Fail(kvcode.CodeOf(err))
 	}
 }

@@ -125,8 +125,9 @@ func deny(text string) (Deny, error) {
 		Reads:       scope == "all" || scope == "read",
 		Writes:      scope == "all" || scope == "write",
 		Reconfigure: action == "reconfig",
+		Standby:     action == "standby",
 	}
-	if (action != "timeout" && action != "reconfig") || !(d.Reads || d.Writes) {
+	if (action != "timeout" && !d.Reconfigure && !d.Standby) || !(d.Reads || d.Writes) {
 		return Deny{}, errors.New("unknown rule")
 	}
 	return d, nil

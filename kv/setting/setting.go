@@ -91,7 +91,7 @@ var All = []Setting{
 
 	{"replica.backup_request_throttling", throttleForm, "", "limit of reads that may be stale, per second",
 		into(throttle, func(v *Values) *Throttle { return &v.Throttling.Backup })},
-	{DenyClients, "timeout or reconfig, then *, then all, read or write", "", "refuse clients: timeout gives no answer, reconfig sends them to ask who leads",
+	{DenyClients, "timeout, reconfig or standby, then *, then all, read or write", "", "refuse clients: timeout gives no answer, reconfig sends them to ask who leads, standby gives an error",
 		into(deny, func(v *Values) *Deny { return &v.Deny })},
 	{MaxValueSize, "bytes or a size, 1KB to 16MB", "1048576", "largest value, or sum of the values of one request; ordered tables begin with 16MB",
 		into(size(1<<10, LargestValue), func(v *Values) *int { return &v.MaxValueSize })},

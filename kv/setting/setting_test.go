@@ -36,7 +36,8 @@ func TestValuesInForce(t *testing.T) {
 
 		{"replica.backup_request_throttling", "1K*reject*0", func(v *Values) { v.Throttling.Backup.Reject = Limit{1000, 0} }},
 		{"replica.deny_client_request", "timeout*write", func(v *Values) { v.Deny.Writes = true }},
-		{"replica.deny_client_request", "reconfig*all", func(v *Values) { v.Deny = Deny{true, true, true} }},
+		{"replica.deny_client_request", "reconfig*all", func(v *Values) { v.Deny = Deny{Reads: true, Writes: true, Reconfigure: true} }},
+		{DenyClients, "standby*write", func(v *Values) { v.Deny = Deny{Writes: true, Standby: true} }},
 		{"replica.read_throttling", "10000*delay*100,20000*reject*50", func(v *Values) { v.Throttling.Read = Throttle{Limit{10000, 100 * ms}, Limit{20000, 50 * ms}} }},
 		{"replica.read_throttling_by_size", "10M", func(v *Values) { v.Throttling.ReadBytes.Reject = Limit{10 << 20, 0} }},
 		{"replica.read_throttling_by_size", "1M*delay*10,2M*reject*10", func(v *Values) { v.Throttling.ReadBytes = Throttle{Limit{1e6, 10 * ms}, Limit{2e6, 10 * ms}} }},

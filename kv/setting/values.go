@@ -53,8 +53,9 @@ const LargestValue = 16 << 20
 // Deny says which client requests are refused, and how.
 type Deny struct {
 	Reads, Writes bool
-	// Reconfigure sends clients to ask who leads; otherwise they get no answer.
-	Reconfigure bool
+	// Reconfigure sends clients to ask who leads, and Standby answers them with an error that ends
+	// their attempts. With neither they get no answer.
+	Reconfigure, Standby bool
 }
 
 // Throttling limits the requests of a table, all nodes together.

@@ -15,6 +15,9 @@ const keyRoom = 128 << 10
 
 var errModel = fmt.Errorf("%w: the table is for clients of another protocol, see its "+setting.ModelName, kv.ErrInvalid)
 
+// ErrStandby is a denial that clients are to be told of, also where their protocol leaves others unanswered.
+var ErrStandby = fmt.Errorf("%w: it stands by for another cluster, see its "+setting.DenyClients, kv.ErrDenied)
+
 // needs is the right for an operation. Some writes tell what was there.
 func needs(op load.Op) auth.Rights {
 	switch {
@@ -32,12 +35,15 @@ func (p *Pass) forbidden() error {
 	if write && deny.Writes && p.endsTransaction() {
 		deny.Writes = false
 	}
+	denied := write && deny.Writes || !write && deny.Reads
 	switch {
 	case p.Model != p.table.Settings.Model:
 		return errModel
-	case (write && deny.Writes || !write && deny.Reads) && deny.Reconfigure:
+	case denied && deny.Reconfigure:
 		return kv.ErrNotLeader
-	case write && deny.Writes || !write && deny.Reads:
+	case denied && deny.Standby:
+		return ErrStandby
+	case denied:
 		return kv.ErrDenied
 	case write && p.Bytes > p.table.Settings.MaxValueSize+keyRoom:
 		return kv.ErrTooLarge

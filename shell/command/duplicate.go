@@ -74,9 +74,8 @@ func dupSwitchFlags(f *pflag.FlagSet) {
 	f.String("certs", "", "directory in node.dir/certs of the servers there, with a certificate for this cluster")
 }
 
-// denyWrites is how a table stands by: clients ask again who leads, until they are told to go
-// elsewhere.
-const denyWrites = "reconfig*write"
+// denyWrites is how a table stands by: clients that still write to it get an error.
+const denyWrites = "standby*write"
 
 // otherCluster are the meta servers that --to names, and how to get there from here.
 func (c *verbRun) otherCluster() (metas []string, cert string, err error) {

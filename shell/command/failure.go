@@ -44,7 +44,7 @@ var remedies = []struct {
 	{client.ErrOverloaded, ExitBusy, "the same command again in a moment"},
 	{client.ErrDiskFull, ExitBusy, "nodes -d shows the disks; free space or add a node"},
 	{client.ErrDenied, ExitRefused, "whoami shows as whom the cluster sees you; who may grant gives rights"},
-	{client.ErrDisabled, ExitRefused, "get_app_envs shows what is switched off for the table"},
+	{client.ErrDisabled, ExitRefused, "get_app_envs shows what is switched off for the table; after dup switch, write to the other cluster"},
 	{client.ErrTimeout, ExitUnreachable, "nodes shows who is alive; timeout <ms> gives more time"},
 	{client.ErrUnavailable, ExitUnreachable, "nodes shows who is alive; app <table> -d shows who leads"},
 	{client.ErrNotSupported, ExitFailed, "server_info shows the versions: this server does not offer it"},

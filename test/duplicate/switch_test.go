@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
 )
@@ -65,6 +66,7 @@ func TestSwitchUnderLoad(t *testing.T) {
 			require.Equal(t, k, there[fmt.Sprintf(`%q ""`, k)].value)
 		}
 	}
+	require.ErrorIs(t, a.table.Set(t.Context(), []byte("late"), nil, nil), client.ErrDisabled)
 	b.set("new", "", "sent back", 0)
 	require.Len(t, equal(t, a, b), len(there)+1)
 }
