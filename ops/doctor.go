@@ -225,7 +225,7 @@ func (d *doctor) changes() {
 		}
 		if behind := n.Metrics.Sum("arion_replica_duplication_behind_seconds"); behind > lateArchive.Seconds() {
 			d.find(Warning, "node "+n.Addr, "another cluster is behind: it has not taken over what was written here", fmt.Sprintf("the oldest change waits for %.0f s", behind),
-				"dup ls says why")
+				"dup ls says why: the other cluster is away, or waits for the time of a write by a clock that was ahead")
 		}
 		if cut := n.Metrics.Sum("arion_replica_changes_cut_short"); cut > 0 {
 			d.find(Warning, "node "+n.Addr, "changes are deleted before their time: whoever follows and is behind has to copy anew", fmt.Sprintf("%.0f shards", cut),
@@ -234,7 +234,7 @@ func (d *doctor) changes() {
 	}
 }
 
-// pausedDuplications have no sender that would report their lag.
+// pausedDuplications are named at once, before any lag shows.
 func (d *doctor) pausedDuplications() {
 	for _, t := range d.now.Tables {
 		for _, to := range t.PausedTo {

@@ -60,13 +60,14 @@ type Target struct {
 }
 
 type id struct {
-	table uint64
-	shard int32
-	to    uint64
-	of    Source
+	table  uint64
+	shard  int32
+	to     uint64
+	of     Source
+	paused bool
 }
 
-func (t *Target) id() id { return id{t.Number, t.Shard, t.To.ID, t.Source} }
+func (t *Target) id() id { return id{t.Number, t.Shard, t.To.ID, t.Source, t.To.Paused} }
 
 // Runner sends. Make it with New, close it.
 type Runner struct {
@@ -105,9 +106,7 @@ func (r *Runner) Tick(targets []Target) {
 			r.running[i] = s
 			r.done.Go(func() { s.run(ctx) })
 		}
-	}
-	for _, t := range targets {
-		r.running[t.id()].ends(t.Ends)
+		r.running[i].ends(t.Ends)
 	}
 	for i, s := range r.running {
 		if !wanted[i] {
@@ -168,7 +167,7 @@ func (r *Runner) Needs(of Source, clusters int) time.Duration {
 			clusters--
 		}
 	}
-	if clusters > 0 { // paused, or about to begin
+	if clusters > 0 { // about to begin
 		return maxBehind
 	}
 	return min(r.now().Sub(time.UnixMilli(int64(oldest)))+noteMargin, maxBehind)
@@ -288,6 +287,9 @@ func (s *sending) step(ctx context.Context) error {
 	}
 	// A time from a clock that was ahead would hide all lag until it has come.
 	s.cursor.UntilMS = min(s.cursor.UntilMS, uint64(s.runner.now().UnixMilli()))
+	if s.To.Paused {
+		return s.watch(ctx)
+	}
 	to, err := s.runner.connect(ctx, &s.To)
 	if err != nil {
 		return err

@@ -147,7 +147,7 @@ func TestPegasus(t *testing.T) {
 
 		w.fill(strings.Repeat("x", pegasusBytes/5))
 		w.run(time.Second)
-		require.Equal(t, 20/4, w.requests)
+		require.Equal(t, 2*3, w.requests, "two pages of ten records, four in a request")
 
 		w.fill("missed")
 		w.forgotten = uint64(len(w.batches))
@@ -156,5 +156,23 @@ func TestPegasus(t *testing.T) {
 
 		w.note(func(f *feed.Writer) { f.Wipe(nil, key.AllSlots) })
 		require.Equal(t, errWipe.Error(), w.run(time.Second).Error)
+	})
+}
+
+func TestLagWhilePaused(t *testing.T) {
+	inWorld(t, toArion, func(t *testing.T, w *world) {
+		w.run(time.Minute)
+		w.target.To.Paused = true
+		require.LessOrEqual(t, w.run(time.Hour).BehindMS, pause.Milliseconds(), "nothing waits")
+		w.fill("waits")
+		require.EqualValues(t, 60_000, w.run(time.Minute).BehindMS)
+		w.runner.Tick(nil)
+		require.EqualValues(t, 120_000, w.run(time.Minute).BehindMS, "for the next leader")
+		require.Empty(t, w.there)
+		require.Equal(t, maxBehind, w.runner.Needs(w, 1))
+		w.target.To.Paused = false
+		w.run(time.Second)
+		require.Equal(t, w.records, w.there)
+		require.Equal(t, 1, w.copies)
 	})
 }

@@ -92,7 +92,7 @@ func (w *world) fill(value string) {
 
 // The Source.
 
-func (w *world) ChangesAfter(at feed.Position, _ int) (shard.Changes, error) {
+func (w *world) ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error) {
 	defer w.lock()()
 	out := shard.Changes{At: feed.Position{History: 1, Version: uint64(len(w.batches))}, UntilMS: nowMS()}
 	if at.History == 0 {
@@ -103,6 +103,9 @@ func (w *world) ChangesAfter(at feed.Position, _ int) (shard.Changes, error) {
 	}
 	for v := at.Version; v < out.At.Version; v++ {
 		out.Page = feed.AppendBatch(out.Page, v+1, w.batches[v])
+		if len(out.Page) >= maxBytes {
+			out.At.Version, out.UntilMS = v+1, feed.Stamp(w.batches[v])
+		}
 	}
 	return out, nil
 }

@@ -112,6 +112,8 @@ func (s *sending) tell(err error) {
 	switch {
 	case err != nil:
 		s.status.Error = err.Error()
+	case s.To.Paused:
+		s.status.State = ops.DuplicationPaused
 	case s.cursor.Copying:
 		s.status.State = ops.DuplicationCopies
 	default:
@@ -262,6 +264,23 @@ func (s *sending) follow(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 	}
+	return nil
+}
+
+// watch keeps the lag of a paused duplication up to date. It sends nothing, and writes no cursor down.
+func (s *sending) watch(ctx context.Context) error {
+	if s.cursor.Table != 0 && !s.cursor.Copying {
+		now := uint64(s.runner.now().UnixMilli())
+		// After an error, as when the changes are gone, the lag grows from where it was.
+		switch out, err := s.Source.ChangesAfter(s.cursor.At, 1); {
+		case err == nil && len(out.Page) == 0:
+			s.cursor.UntilMS = now
+		case err == nil:
+			s.cursor.UntilMS = out.UntilMS // of the first change
+		}
+	}
+	s.tell(nil)
+	wait.Sleep(ctx, pause)
 	return nil
 }
 

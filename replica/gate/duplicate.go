@@ -52,7 +52,7 @@ func (g *Gate) Duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 	case g.host.Disk().Full():
 		err = kv.ErrNoSpace
 	case w.LatestMS() > now+uint64(maxAhead.Milliseconds()):
-		err = fmt.Errorf("%w: the clock of the cluster that sends is ahead by %v, and more than %v is not taken", kv.ErrBusy, time.Duration(w.LatestMS()-now)*time.Millisecond, maxAhead)
+		err = fmt.Errorf("%w: the clock of the cluster that sends is ahead by %v, and more than %v is not taken; to wait no longer, mend the clock, write its records again, then dup rm and dup add", kv.ErrBusy, time.Duration(w.LatestMS()-now)*time.Millisecond, maxAhead)
 	}
 	if err != nil {
 		done(out, err)

@@ -70,12 +70,10 @@ func (h *Host) maintain(now time.Time) {
 
 func duplicateTargets(id shardID, r *Replica, t *table.Table) (all []duplicate.Target) {
 	for _, d := range t.Settings.Duplicates {
-		if !d.Paused {
-			all = append(all, duplicate.Target{
-				Number: uint64(t.Number), Table: t.Name, Shard: id.shard, Model: t.Settings.Model, To: d,
-				Ends: t.Settings.Deny.Writes && !t.Settings.BulkLoad.Running(), Source: r.Shard,
-			})
-		}
+		all = append(all, duplicate.Target{
+			Number: uint64(t.Number), Table: t.Name, Shard: id.shard, Model: t.Settings.Model, To: d,
+			Ends: t.Settings.Deny.Writes && !t.Settings.BulkLoad.Running(), Source: r.Shard,
+		})
 	}
 	return all
 }
