@@ -93,6 +93,15 @@ type Engine interface {
 	// Flush blocks until everything applied before the call is durable.
 	Flush() error
 
+	// NewTable begins a file for Ingest, in the place of what is at path. The
+	// writer does not depend on the engine, and may outlive it.
+	NewTable(path string) (TableWriter, error)
+
+	// Ingest makes the rows of finished tables visible at once, as a batch would,
+	// and durable with all that was applied before. The tables must not overlap.
+	// It reads none of the rows; after a success the files may be gone.
+	Ingest(paths []string) error
+
 	// Checkpoint writes a consistent copy, holding everything applied before
 	// the call, into dir. dir must not exist, its parent must; unchanging files
 	// are hard links, so it must be on the same file system. The copy can be
@@ -119,6 +128,29 @@ type Engine interface {
 	// bug of the caller, the engine is closed nevertheless. A second Close
 	// returns nil.
 	Close() error
+}
+
+// TableWriter writes a file of sorted rows. It is not for concurrent use.
+type TableWriter interface {
+	// Append adds a batch of puts, whose keys must each be above the last one.
+	Append(b *Batch) error
+	// Finish completes and syncs the file, which must have a row.
+	Finish() error
+	// Close frees the writer, finished or not.
+	Close()
+}
+
+// WriteTable makes a table for e of one batch.
+func WriteTable(e Engine, path string, b *Batch) error {
+	w, err := e.NewTable(path)
+	if err != nil {
+		return err
+	}
+	defer w.Close()
+	if err := w.Append(b); err != nil {
+		return err
+	}
+	return w.Finish()
 }
 
 // IterOptions selects what an iterator shows.

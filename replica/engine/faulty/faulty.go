@@ -189,6 +189,10 @@ func (f *faulty) Apply(b *engine.Batch) error {
 	return f.do(Apply, func() error { return f.Engine.Apply(b) })
 }
 
+func (f *faulty) Ingest(paths []string) error {
+	return f.do(Apply, func() error { return f.Engine.Ingest(paths) })
+}
+
 func (f *faulty) Flush() error { return f.do(Flush, f.Engine.Flush) }
 
 func (f *faulty) Checkpoint(dir string) error {

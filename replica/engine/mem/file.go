@@ -44,14 +44,21 @@ func (e *Engine) save(dir string, view *btree.BTreeG[item]) error {
 }
 
 func (e *Engine) load() error {
-	repr, err := os.ReadFile(filepath.Join(e.dir, dataFile))
+	b, err := readBatch(filepath.Join(e.dir, dataFile))
+	if err == nil {
+		applyTo(e.tree, b)
+	}
+	return err
+}
+
+func readBatch(path string) (*engine.Batch, error) {
+	repr, err := os.ReadFile(path)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	b, err := engine.ParseBatch(repr)
 	if err != nil {
-		return fmt.Errorf("%w: %w", engine.ErrCorruption, err)
+		return nil, fmt.Errorf("%w: %w", engine.ErrCorruption, err)
 	}
-	applyTo(e.tree, b)
-	return nil
+	return b, nil
 }

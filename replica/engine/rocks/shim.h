@@ -18,6 +18,7 @@ typedef struct arion_opener arion_opener;  // what databases share
 typedef struct arion_db arion_db;          // one open database
 typedef struct arion_iter arion_iter;      // one frozen view
 typedef struct arion_values arion_values;  // results of a multi-get held back
+typedef struct arion_table arion_table;    // a table file being written
 typedef struct arion_flag arion_flag;      // cancels one compaction
 
 enum {
@@ -110,6 +111,13 @@ void arion_values_copy(arion_values* held, char* buf, arion_row* rows);
 // written to.
 arion_result arion_apply(arion_db* d, const char* repr, size_t len);
 arion_result arion_flush(arion_db* d, int wait);
+
+// See engine.TableWriter; repr is that of a batch.
+arion_result arion_table_new(const char* path, size_t len, arion_table** out);
+arion_result arion_table_append(arion_table* t, const char* repr, size_t len);
+arion_result arion_table_finish(arion_table* t);
+void arion_table_free(arion_table* t);
+arion_result arion_ingest(arion_db* d, const char* paths, size_t len);  // each path ends with a zero byte
 
 arion_flag* arion_flag_new(void);
 void arion_flag_set(arion_flag* f);

@@ -190,6 +190,14 @@ func (e *cached) Apply(b *engine.Batch) error {
 	return err
 }
 
+// Ingest implements engine.Engine. Any record may change, as by a delete of a range.
+func (e *cached) Ingest(paths []string) error {
+	e.state.Add(writeBegun + 1)
+	defer e.state.Add(^uint64(0))
+	e.newID()
+	return e.Engine.Ingest(paths)
+}
+
 func (e *cached) takeOut(b *engine.Batch) {
 	id := e.id.Load()
 	b.Each(func(kind engine.Kind, key, _ []byte) {

@@ -1,0 +1,60 @@
+// Table files that are written beside a database, and taken into it at once.
+#include <rocksdb/filter_policy.h>
+#include <rocksdb/sst_file_writer.h>
+#include <rocksdb/table.h>
+#include <rocksdb/write_batch.h>
+
+#include <vector>
+
+#include "db.h"
+
+using rocksdb::Slice;
+using rocksdb::Status;
+
+// Such a file may have gigabytes, so its index and filter are cut into pieces that fit the cache.
+static rocksdb::Options TableOptions() {
+  rocksdb::BlockBasedTableOptions t;
+  t.no_block_cache = true;
+  t.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  t.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
+  t.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  t.partition_filters = true;
+  rocksdb::Options o;
+  o.table_factory.reset(rocksdb::NewBlockBasedTableFactory(t));
+  o.prefix_extractor = arion::HashKeyPrefix();
+  o.compression = rocksdb::kLZ4Compression;
+  o.bytes_per_sync = 1 << 20;  // one burst at the end would hold up the syncs of the raft log
+  return o;
+}
+
+struct arion_table final : rocksdb::WriteBatch::Handler {
+  const rocksdb::Options options = TableOptions();
+  rocksdb::SstFileWriter writer{rocksdb::EnvOptions(options), options, nullptr, /*invalidate_page_cache=*/false};
+
+  Status PutCF(uint32_t, const Slice& key, const Slice& value) override { return writer.Put(key, value); }
+  Status DeleteCF(uint32_t, const Slice&) override { return Status::InvalidArgument("a table takes only puts"); }
+};
+
+arion_result arion_table_new(const char* path, size_t len, arion_table** out) {
+  auto t = std::make_unique<arion_table>();
+  const Status s = t->writer.Open(std::string(path, len));
+  if (s.ok()) *out = t.release();
+  return Result(s);
+}
+
+arion_result arion_table_append(arion_table* t, const char* repr, size_t len) {
+  return Result(rocksdb::WriteBatch(std::string(repr, len)).Iterate(t));
+}
+
+arion_result arion_table_finish(arion_table* t) { return Result(t->writer.Finish()); }
+
+void arion_table_free(arion_table* t) { delete t; }
+
+arion_result arion_ingest(arion_db* d, const char* paths, size_t len) {
+  std::vector<std::string> files;
+  for (const char* p = paths; p < paths + len; p += files.back().size() + 1) files.emplace_back(p);
+  rocksdb::IngestExternalFileOptions o;
+  o.move_files = true;
+  o.write_global_seqno = false;  // the files stay as they are, for another attempt after a crash
+  return Result(d->db->IngestExternalFile(files, o));
+}

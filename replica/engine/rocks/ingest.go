@@ -1,0 +1,54 @@
+package rocks
+
+// #include "shim.h"
+import "C"
+
+import (
+	"strings"
+
+	"github.com/arionkv/arion/replica/engine"
+)
+
+// tableWriter implements engine.TableWriter.
+type tableWriter struct {
+	path string
+	c    *C.arion_table
+}
+
+// NewTable implements engine.Engine.
+func (*store) NewTable(path string) (engine.TableWriter, error) {
+	var c *C.arion_table
+	if err := take("create", path, C.arion_table_new(ptr([]byte(path)), C.size_t(len(path)), &c)); err != nil {
+		return nil, err
+	}
+	return &tableWriter{path, c}, nil
+}
+
+func (w *tableWriter) Append(b *engine.Batch) error {
+	repr := b.Repr()
+	return take("write", w.path, C.arion_table_append(w.c, ptr(repr), C.size_t(len(repr))))
+}
+
+func (w *tableWriter) Finish() error { return take("finish", w.path, C.arion_table_finish(w.c)) }
+
+func (w *tableWriter) Close() {
+	C.arion_table_free(w.c)
+	w.c = nil
+}
+
+// Ingest implements engine.Engine.
+func (s *store) Ingest(paths []string) error {
+	if err := s.enter(); err != nil {
+		return err
+	}
+	defer s.leave()
+	// RocksDB flushes only memtables that overlap the files. A crash would lose the others.
+	if err := s.take("flush", C.arion_flush(s.c, 1)); err != nil {
+		return err
+	}
+	if s.hook != 0 { // an empty memtable was not flushed
+		arion_before_flush(C.uintptr_t(s.hook))
+	}
+	list := []byte(strings.Join(paths, "\x00") + "\x00")
+	return s.take("ingest", C.arion_ingest(s.c, ptr(list), C.size_t(len(list))))
+}
