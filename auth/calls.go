@@ -127,7 +127,7 @@ var commands = map[string]Rights{
 	"udf.put":      Metadata,
 	"backup.users": Grant,
 	// A load reads any folder that the servers see, and writes any table.
-	"bulk_load.start": Control | Read | Write, "bulk_load.list": List, "replica.bulk-loads": List,
+	"bulk_load.start": Control | Read | Write, "replica.ingest": Control | Read | Write, "bulk_load.list": List, "replica.bulk-loads": List,
 }
 
 // Command is the right on the cluster that a remote command needs.

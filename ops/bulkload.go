@@ -8,16 +8,16 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// ShardLoad is how far the leader of a shard is with one state of a bulk load.
-type ShardLoad struct {
-	Table int64             `json:"table"` // random number
-	ID    uint64            `json:"id"`
-	State setting.LoadState `json:"state"`
-	Slots key.Slots         `json:"slots"`
-	// Begun says that the first entry of the load is applied, and Done that the state's work is.
-	Begun bool `json:"begun"`
-	Done  bool `json:"done"`
-	// Bytes is the size of the shard's files, and DoneBytes that of those it is through with.
+// ReplicaLoad is how far a replica is with a bulk load.
+type ReplicaLoad struct {
+	ID       uint64    `json:"id"`
+	Group    int64     `json:"group"`
+	Replica  int64     `json:"replica"`
+	Slots    key.Slots `json:"slots"`
+	Leads    bool      `json:"leads"`
+	Staged   Staged    `json:"staged,omitzero"`
+	Ingested bool      `json:"ingested"`
+	// Bytes is the size of the shard's files, and DoneBytes that of those it has read.
 	Bytes     int64 `json:"bytes"`
 	DoneBytes int64 `json:"done_bytes"`
 	// Error is what holds it up. Fatal says that trying again is useless.
@@ -25,41 +25,101 @@ type ShardLoad struct {
 	Fatal bool   `json:"fatal,omitempty"`
 }
 
+// Staged names the files that a replica has ready; the zero Staged is none. Replicas with the same plan
+// must have the same checksum.
+type Staged struct {
+	Plan string `json:"plan"`
+	Sum  uint32 `json:"sum"`
+}
+
+// LoadOrder tells the leader of a shard which replicas are ready to ingest what.
+type LoadOrder struct {
+	Staged   Staged  `json:"staged"`
+	Replicas []int64 `json:"replicas"`
+}
+
+// LoadMember is a replica of a shard that is loaded.
+type LoadMember struct {
+	Node          string // address
+	Alive, Voting bool
+	ReplicaLoad   // zero if it has not reported
+}
+
 // TableLoad is how far the bulk load of a table is.
 type TableLoad struct {
 	Table   string           `json:"table"`
 	Load    setting.BulkLoad `json:"load"`
-	Percent int              `json:"percent"` // of the present state
-	// Begun and Done hold once they do for all slots, Fatal once it does for one.
-	Begun   bool   `json:"begun"`
-	Done    bool   `json:"done"`
-	Fatal   bool   `json:"fatal,omitempty"`
-	Trouble string `json:"trouble,omitempty"`
+	Percent int              `json:"percent"` // of the files that replicas have read
+	Trouble string           `json:"trouble,omitempty"`
+	// Staged and Ingested hold once they do for all slots, Fatal once it does for one.
+	Staged, Ingested, Fatal bool `json:"-"`
+	// Ready are the shards that can ingest now, by the number of their group.
+	Ready map[int64]LoadOrder `json:"-"`
 }
 
-// SumLoad sums up what leaders report about the load of the table with a number. Reports may overlap,
-// as those of a former leader do; those about another load or state do not count.
-func SumLoad(name string, number int64, l setting.BulkLoad, reports []ShardLoad) TableLoad {
-	sum, share := TableLoad{Table: name, Load: l}, 0.0
-	var begun, done []key.Slots
-	for _, r := range reports {
-		if r.Table != number || r.ID != l.ID || r.State != l.State {
-			continue
+// SumLoad sums up what the members of each shard report. It goes by their slots: during a split some
+// are in no shard.
+func SumLoad(name string, l setting.BulkLoad, shards [][]LoadMember) TableLoad {
+	sum, share := TableLoad{Table: name, Load: l, Ready: map[int64]LoadOrder{}}, 0.0
+	var staged, ingested []key.Slots
+	for _, members := range shards {
+		var leader ReplicaLoad
+		if i := slices.IndexFunc(members, func(m LoadMember) bool { return m.Leads }); i >= 0 {
+			leader = members[i].ReplicaLoad
 		}
-		part := float64(r.DoneBytes) / float64(max(r.Bytes, 1))
-		if r.Begun {
-			begun = append(begun, r.Slots)
+		if leader.Ingested { // a follower's word is not enough: reads go to the leader
+			ingested = append(ingested, leader.Slots)
+		} else if order, ok := sum.ready(leader.Staged, members); ok {
+			staged, sum.Ready[leader.Group] = append(staged, leader.Slots), order
 		}
-		if r.Done {
-			done, part = append(done, r.Slots), 1
-		}
-		if r.Error != "" && !sum.Fatal {
-			sum.Trouble, sum.Fatal = r.Error, r.Fatal
-		}
-		share += part * float64(r.Slots.To-r.Slots.From) / key.SlotCount
+		share += readShare(members) / float64(len(shards))
 	}
-	sum.Begun, sum.Done, sum.Percent = coverAll(begun), coverAll(done), min(int(100*share), 100)
+	sum.Staged, sum.Ingested, sum.Percent = coverAll(append(staged, ingested...)), coverAll(ingested), int(100*share)
 	return sum
+}
+
+// ready reports whether a majority of the voters and all living members have staged what the leader
+// has, and notes what is in the way. Whoever is left out needs a snapshot afterwards.
+func (l *TableLoad) ready(want Staged, members []LoadMember) (order LoadOrder, ok bool) {
+	order.Staged, ok = want, true
+	lead := 0
+	for _, m := range members {
+		l.noteTrouble(want, m)
+		vote := -1
+		if m.Staged == want && want != (Staged{}) {
+			vote, order.Replicas = 1, append(order.Replicas, m.Replica)
+		} else if m.Alive {
+			ok = false
+		}
+		if m.Voting {
+			lead += vote
+		}
+	}
+	return order, ok && lead > 0
+}
+
+// noteTrouble keeps the gravest.
+func (l *TableLoad) noteTrouble(want Staged, m LoadMember) {
+	switch {
+	case l.Fatal:
+	case m.Staged.Plan == want.Plan && m.Staged != want:
+		l.Trouble, l.Fatal = "node "+m.Node+" has read other records than the leader of its shard: were the files changed?", true
+	case m.Error != "":
+		l.Trouble, l.Fatal = m.Error+" (node "+m.Node+")", m.Fatal
+	case m.ID == 0 && l.Trouble == "":
+		l.Trouble = "no report from a replica on node " + m.Node
+	}
+}
+
+// readShare is how much of its files the slowest living member has read, from 0 to 1.
+func readShare(members []LoadMember) float64 {
+	share := 1.0
+	for _, m := range members {
+		if m.Alive && !m.Ingested && m.Staged == (Staged{}) {
+			share = min(share, float64(m.DoneBytes)/float64(max(m.Bytes, 1)))
+		}
+	}
+	return share
 }
 
 // coverAll reports whether each slot is in one of the ranges, which it sorts.

@@ -167,7 +167,7 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 	s.throttle = throttle.NewKeeper()
 	disk := host.NewDisk(s.cfg.Node.Dir, int64(s.cfg.Replica.DiskLowWater), log)
 	loads := bulkload.New(bulkload.Options{
-		Dir: filepath.Join(s.cfg.Node.Dir, "bulk_load"), Open: store.Options{Dir: s.node.Stores.Dir}.Open, // Pegasus does not encrypt
+		Open:      store.Options{Dir: s.node.Stores.Dir}.Open, // Pegasus does not encrypt
 		ReadTable: deps.ReadTable, DiskFull: disk.Full, Log: deps.Log.WithField("component", "bulk_load"),
 	})
 	s.host, err = host.Open(host.Options{

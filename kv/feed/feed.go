@@ -55,7 +55,7 @@ const (
 // Change is what became of a record. Expiry is no change: whoever follows judges it.
 type Change struct {
 	Kind Kind
-	// Existed says that there was a record before.
+	// Existed says that there was a record before. Copies and bulk loads never say so.
 	Existed bool
 	// Ends says that an atomic step ends here. All changes of a step, or none, are to be
 	// taken over.
@@ -184,6 +184,13 @@ func Stamp(batch []byte) uint64 {
 		return 0
 	}
 	return binary.BigEndian.Uint64(batch)
+}
+
+// SetStamp changes that of a batch in place.
+func SetStamp(batch []byte, stampMS uint64) {
+	if len(batch) >= stampLen {
+		binary.BigEndian.PutUint64(batch, stampMS)
+	}
 }
 
 // Read calls visit for each change of a batch, which the changes alias. An error is that

@@ -16,19 +16,21 @@ type BulkLoad struct {
 	Dir string `json:"dir,omitempty"`
 	// DataVersion is the form of the values in the files, by the numbers of Pegasus.
 	DataVersion int `json:"data_version,omitempty"`
-	// Behind leaves all records alone that the table has.
-	Behind bool   `json:"behind,omitempty"`
-	Paused bool   `json:"paused,omitempty"`
-	Error  string `json:"error,omitempty"` // why it has failed
+	// StartMS is when it was started, in Unix milliseconds, and DefaultTTL what the table had then:
+	// all replicas must give records the same expiry.
+	StartMS    uint64 `json:"start_ms,omitempty"`
+	DefaultTTL uint32 `json:"default_ttl,omitempty"`
+	Paused     bool   `json:"paused,omitempty"`
+	Error      string `json:"error,omitempty"` // why it has failed
 }
 
 // LoadState is how far a BulkLoad is.
 type LoadState string
 
-// The states. A load is checked, then loaded; it may fail or be cancelled during either.
+// The states. A load is staged, then ingested; it may fail or be cancelled during either.
 const (
-	LoadChecking  LoadState = "checking"
-	LoadLoading   LoadState = "loading"
+	LoadStaging   LoadState = "staging"
+	LoadIngesting LoadState = "ingesting"
 	LoadSucceeded LoadState = "succeeded"
 	LoadFailed    LoadState = "failed"
 	LoadCancelled LoadState = "cancelled"
@@ -36,7 +38,7 @@ const (
 )
 
 // Running reports whether the load has begun and not ended. A paused one has not.
-func (l BulkLoad) Running() bool { return l.State == LoadChecking || l.State == LoadLoading }
+func (l BulkLoad) Running() bool { return l.State == LoadStaging || l.State == LoadIngesting }
 
 // String writes the setting.
 func (l BulkLoad) String() string {
@@ -46,7 +48,7 @@ func (l BulkLoad) String() string {
 
 // ParseBulkLoad reads the setting.
 func ParseBulkLoad(text string) (l BulkLoad, err error) {
-	states := []LoadState{LoadChecking, LoadLoading, LoadSucceeded, LoadFailed, LoadCancelled, LoadCleared}
+	states := []LoadState{LoadStaging, LoadIngesting, LoadSucceeded, LoadFailed, LoadCancelled, LoadCleared}
 	if json.Unmarshal([]byte(text), &l) != nil || l.ID == 0 || !slices.Contains(states, l.State) {
 		return BulkLoad{}, errors.New("not a bulk load with an id and a state")
 	}

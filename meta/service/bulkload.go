@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -21,8 +20,8 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// A bulk load is a setting of its table. Leaders of shards do what its state asks for (replica/bulkload);
-// the leading meta server asks them how far they are, and moves the state on.
+// A bulk load is a setting of its table. Replicas do what its state asks for (replica/bulkload);
+// the leading meta server asks them how far they are, moves the state on, and tells leaders when to ingest.
 
 const (
 	// loadPoll is how often nodes are asked while a load runs, and loadAskTimeout how long one may take.
@@ -33,7 +32,7 @@ const (
 )
 
 func (s *Service) addBulkLoadCommands() {
-	s.addLeaderCommand(leaderCommand{"bulk_load.start", "TABLE JSON", "load the files of pegasus-spark; the object has url, data_version and behind", s.startLoadCommand})
+	s.addLeaderCommand(leaderCommand{"bulk_load.start", "TABLE JSON", "load the files of pegasus-spark; the object has url and data_version", s.startLoadCommand})
 	s.addLeaderCommand(leaderCommand{"bulk_load.list", "", "the last bulk load of each table, as JSON", s.listLoads})
 }
 
@@ -79,7 +78,11 @@ func (s *Service) openLoad(ctx context.Context, t *catalog.Table, l setting.Bulk
 	if loadOf(t).Running() {
 		return nil, &code.Error{Code: code.Busy, Hint: "a bulk load of the table is running: wait for it, or cancel it"}
 	}
-	if v, _ := setting.Parse(t.Envs); v.Model != setting.ModelRecords {
+	v, _ := setting.Parse(t.Envs)
+	if v.Deny.Standby {
+		return nil, &code.Error{Code: code.OperationDisabled, Hint: "the table stands by for another cluster: load it there, and it is duplicated"}
+	}
+	if v.Model != setting.ModelRecords {
 		return nil, invalidParameters("files of Pegasus are loaded into tables of model records only")
 	}
 	at, err := store.Options{Dir: s.o.Stores.Dir}.Open(l.URL) // Pegasus does not encrypt
@@ -98,24 +101,11 @@ func (s *Service) openLoad(ctx context.Context, t *catalog.Table, l setting.Bulk
 	return folder, nil
 }
 
-// beginLoad returns once all shards have the load's first entry: what is written then stands against it.
 func (s *Service) beginLoad(ctx context.Context, t *catalog.Table, l setting.BulkLoad) error {
-	// By the clock, so that ids also grow where a catalog was lost and made anew.
-	l.ID, l.State = max(loadOf(t).ID+1, uint64(s.o.Now().UnixMilli())), setting.LoadChecking
-	if err := s.setLoad(ctx, t, l); err != nil {
-		return err
-	}
-	return s.awaitBegun(ctx, t.ID)
-}
-
-func (s *Service) awaitBegun(ctx context.Context, table int32) error {
-	for ; ctx.Err() == nil; wait.Sleep(ctx, loadPoll) {
-		state := s.o.Group.State()
-		if t := state.Table(table); t == nil || loadOf(t).State != setting.LoadChecking || s.loadProgress(ctx, state, t).Begun {
-			return nil
-		}
-	}
-	return &code.Error{Code: code.Timeout, Hint: "the load is entered and will run, but not all shards have begun it: it may still replace what is written now"}
+	v, _ := setting.Parse(t.Envs)
+	l.State, l.StartMS, l.DefaultTTL = setting.LoadStaging, uint64(s.o.Now().UnixMilli()), v.DefaultTTL
+	l.ID = max(loadOf(t).ID+1, l.StartMS) // by the clock, so that ids also grow where a catalog was made anew
+	return s.setLoad(ctx, t, l)
 }
 
 // startLoadCommand takes files that were made for any table, unlike the call of Pegasus's tools: who
@@ -123,13 +113,13 @@ func (s *Service) awaitBegun(ctx context.Context, table int32) error {
 func (s *Service) startLoadCommand(ctx context.Context, _ *catalog.State, args []string) (string, error) {
 	var q setting.BulkLoad
 	if len(args) != 2 || json.Unmarshal([]byte(args[1]), &q) != nil || q.DataVersion < 0 || q.DataVersion > 1 {
-		return "", errors.New("want a table, and an object with url, behind and a data_version of 0 or 1")
+		return "", errors.New("want a table, and an object with url and a data_version of 0 or 1")
 	}
 	t, err := s.loadTable(ctx, args[0])
 	if err != nil {
 		return "", err
 	}
-	l := setting.BulkLoad{URL: q.URL, DataVersion: q.DataVersion, Behind: q.Behind}
+	l := setting.BulkLoad{URL: q.URL, DataVersion: q.DataVersion}
 	if _, err := s.openLoad(ctx, t, l); err != nil {
 		return "", err
 	}
@@ -147,33 +137,52 @@ func (s *Service) listLoads(ctx context.Context, state *catalog.State, _ []strin
 	return string(text), err
 }
 
-// loadProgress asks the nodes how far the load of a table is. What a silent one leads is not done.
+// loadProgress asks the nodes how far the load of a table is.
 func (s *Service) loadProgress(ctx context.Context, state *catalog.State, t *catalog.Table) ops.TableLoad {
 	l := loadOf(t)
 	if !l.Running() || l.Paused {
 		return ops.TableLoad{Table: t.Name, Load: l, Percent: ops.Unknown, Trouble: l.Error}
 	}
+	reports := map[[2]int64]ops.ReplicaLoad{} // by group and replica
+	for _, answer := range s.tellNodes(ctx, state, "replica.bulk-loads") {
+		var some []ops.ReplicaLoad
+		_ = json.Unmarshal([]byte(answer), &some) // a silent node has none
+		for _, r := range some {
+			if r.ID == l.ID {
+				reports[[2]int64{r.Group, r.Replica}] = r
+			}
+		}
+	}
+	shards := make([][]ops.LoadMember, len(t.Shards))
+	for i, p := range t.Shards {
+		for _, r := range p.Replicas {
+			m := ops.LoadMember{Alive: s.o.Tracker.Alive(r.NodeID), Voting: r.Voting, ReplicaLoad: reports[[2]int64{p.Group, r.ID}]}
+			if n := state.Node(r.NodeID); n != nil {
+				m.Node = n.RPCAddress
+			}
+			shards[i] = append(shards[i], m)
+		}
+	}
+	return ops.SumLoad(t.Name, l, shards)
+}
+
+// tellNodes runs a remote command on all living nodes. The answers of those that fail are empty.
+func (s *Service) tellNodes(ctx context.Context, state *catalog.State, command string, args ...string) []string {
 	ctx, cancel := context.WithTimeout(ctx, loadAskTimeout)
 	defer cancel()
 	nodes := state.Nodes()
-	reports := make([][]ops.ShardLoad, len(nodes))
+	answers := make([]string, len(nodes))
 	var calls sync.WaitGroup
 	for i, n := range nodes {
-		if s.o.Tracker.Alive(n.ID) {
-			calls.Go(func() { reports[i] = s.askLoads(ctx, n.RPCAddress) })
-		}
+		calls.Go(func() {
+			var text base.String
+			if s.o.Tracker.Alive(n.ID) && s.o.Caller.Call(ctx, n.RPCAddress, remoteCommand, &admin.Command{Cmd: command, Arguments: args}, &text) == nil {
+				answers[i] = text.V
+			}
+		})
 	}
 	calls.Wait()
-	return ops.SumLoad(t.Name, t.Number, l, slices.Concat(reports...))
-}
-
-func (s *Service) askLoads(ctx context.Context, addr string) (reports []ops.ShardLoad) {
-	var text base.String
-	err := s.o.Caller.Call(ctx, addr, remoteCommand, &admin.Command{Cmd: "replica.bulk-loads"}, &text)
-	if err != nil || json.Unmarshal([]byte(text.V), &reports) != nil {
-		return nil
-	}
-	return reports
+	return answers
 }
 
 // DriveBulkLoads moves loads from state to state while this server leads, in the background until Close.
@@ -204,16 +213,20 @@ func (s *Service) driveLoad(ctx context.Context, state *catalog.State, t *catalo
 	sum := s.loadProgress(ctx, state, t)
 	l := sum.Load
 	switch {
-	case sum.Fatal && l.State == setting.LoadChecking:
+	case sum.Fatal && l.State == setting.LoadStaging:
 		l.State, l.Error = setting.LoadFailed, fmt.Sprintf("nothing was loaded: %.*s", maxLoadError, sum.Trouble)
 	case sum.Fatal:
-		l.State, l.Error = setting.LoadFailed, fmt.Sprintf("a part may be loaded: %.*s", maxLoadError, sum.Trouble)
-	case !sum.Done:
-		return
-	case l.State == setting.LoadChecking:
-		l.State = setting.LoadLoading
-	default:
+		l.State, l.Error = setting.LoadFailed, fmt.Sprintf("some shards may be loaded: %.*s", maxLoadError, sum.Trouble)
+	case l.State == setting.LoadStaging && sum.Staged:
+		l.State = setting.LoadIngesting
+	case sum.Ingested:
 		l.State = setting.LoadSucceeded
+	case l.State == setting.LoadIngesting && len(sum.Ready) > 0:
+		orders, _ := json.Marshal(sum.Ready) // plain data always encodes
+		s.tellNodes(ctx, state, "replica.ingest", string(orders))
+		return
+	default:
+		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()

@@ -10,20 +10,24 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 )
 
-func TestLoadMovesOnWhenAllSlotsAreDone(t *testing.T) {
+func TestLoadMovesOn(t *testing.T) {
 	l := newLeader(t, 1)
 	table := l.create("t", 1)
-	require.NoError(t, l.setLoad(t.Context(), table, setting.BulkLoad{ID: 2, State: setting.LoadChecking}))
-	half := func(id uint64, state setting.LoadState, index int32) ops.ShardLoad {
-		return ops.ShardLoad{Table: table.Number, ID: id, State: state, Slots: key.PartitionSlots(index, 2), Done: true}
-	}
-	after := func(reports ...ops.ShardLoad) setting.BulkLoad {
-		l.answer = func(_, _ string, _, result frame.Message) error {
+	orders := 0
+	after := func(r ops.ReplicaLoad) setting.BulkLoad {
+		var reports []ops.ReplicaLoad
+		for _, p := range table.Shards {
+			r.Group, r.Replica, r.Slots, r.Leads = p.Group, p.Replicas[0].ID, p.Slots, true
+			reports = append(reports, r)
+		}
+		l.answer = func(_, _ string, arg, result frame.Message) error {
+			if c, ok := arg.(*admin.Command); ok && c.Cmd == "replica.ingest" {
+				orders++
+			}
 			text, err := json.Marshal(reports)
 			result.(*base.String).V = string(text)
 			return err
@@ -31,22 +35,36 @@ func TestLoadMovesOnWhenAllSlotsAreDone(t *testing.T) {
 		l.driveLoad(t.Context(), l.state, l.state.Table(table.ID))
 		return loadOf(l.state.Table(table.ID))
 	}
-	const checking, loading = setting.LoadChecking, setting.LoadLoading
-	require.Equal(t, checking, after(half(2, checking, 0), half(2, checking, 0)).State, "two leaders of one shard")
-	require.Equal(t, checking, after(half(2, checking, 0), half(1, checking, 1)).State, "a former load")
-	require.Equal(t, loading, after(half(2, checking, 1), half(2, checking, 0)).State)
-	require.Equal(t, loading, after(half(2, loading, 0), half(2, checking, 1)).State, "a former state")
-	held := half(2, loading, 1)
-	held.Done, held.Error = false, "gone"
-	require.Equal(t, loading, after(held).State)
-	held.Fatal = true
-	require.Equal(t, setting.BulkLoad{ID: 2, State: setting.LoadFailed, Error: "a part may be loaded: gone"}, after(held))
-	require.Equal(t, code.VersionOutdated, code.Of(l.setLoad(t.Context(), table, setting.BulkLoad{ID: 3})))
+	staged := ops.ReplicaLoad{ID: 2, Staged: ops.Staged{Plan: "p"}}
+	require.NoError(t, l.setLoad(t.Context(), table, setting.BulkLoad{ID: 2, State: setting.LoadStaging}))
+	require.Equal(t, setting.LoadStaging, after(ops.ReplicaLoad{ID: 1, Ingested: true}).State, "a former load")
+	require.Equal(t, setting.LoadIngesting, after(staged).State)
+	require.Equal(t, setting.LoadIngesting, after(ops.ReplicaLoad{ID: 2, Error: "away"}).State)
+	require.Zero(t, orders, "only by the reports of the moment")
+	after(staged)
+	require.Equal(t, 1, orders)
+	require.Equal(t, setting.LoadSucceeded, after(ops.ReplicaLoad{ID: 2, Ingested: true}).State)
+
+	next := setting.BulkLoad{ID: 3, State: setting.LoadIngesting}
+	require.Equal(t, code.VersionOutdated, code.Of(l.setLoad(t.Context(), table, next)))
+	require.NoError(t, l.setLoad(t.Context(), l.state.Table(table.ID), next))
+	require.Contains(t, after(ops.ReplicaLoad{ID: 3, Error: "gone", Fatal: true}).Error, "some shards may be loaded: gone")
+}
+
+func TestLoadsThatAreRefused(t *testing.T) {
+	l := newLeader(t, 1)
+	standby := *l.create("t", 1)
+	standby.Envs = map[string]string{setting.DenyClients: "standby*write"}
+	_, err := l.openLoad(t.Context(), &standby, setting.BulkLoad{})
+	require.Equal(t, code.OperationDisabled, code.Of(err))
+	r, err := l.startBulkLoad(t.Context(), &admin.StartBulkLoadRequest{AppName: "t", IngestBehind: true})
+	require.NoError(t, err)
+	require.Equal(t, code.InconsistentState, r.Err.Code())
 }
 
 func TestControlLoad(t *testing.T) {
-	checking, loading := setting.BulkLoad{State: setting.LoadChecking}, setting.BulkLoad{State: setting.LoadLoading}
-	paused, cancelled := setting.BulkLoad{State: setting.LoadLoading, Paused: true}, setting.BulkLoad{State: setting.LoadCancelled}
+	checking, loading := setting.BulkLoad{State: setting.LoadStaging}, setting.BulkLoad{State: setting.LoadIngesting}
+	paused, cancelled := setting.BulkLoad{State: setting.LoadIngesting, Paused: true}, setting.BulkLoad{State: setting.LoadCancelled}
 	for _, tc := range []struct {
 		from, to setting.BulkLoad
 		order    admin.BulkLoadControlType
@@ -70,7 +88,7 @@ func TestControlLoad(t *testing.T) {
 
 // A load reads folders with the rights of the servers, so the right to set envs must not start one.
 func TestEnvsStartNoLoad(t *testing.T) {
-	load := setting.BulkLoad{ID: 1, State: setting.LoadChecking}.String()
+	load := setting.BulkLoad{ID: 1, State: setting.LoadStaging}.String()
 	require.Contains(t, checkSet([]string{setting.BulkLoadName}, []string{load}), "bulk_load start")
 	c, err := createCommand(&admin.ConfigurationCreateAppRequest{
 		Options: &admin.CreateAppOptions{IsStateful: true, Envs: map[string]string{setting.BulkLoadName: load}},

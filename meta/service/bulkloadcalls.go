@@ -28,7 +28,10 @@ func (s *Service) startBulkLoad(ctx context.Context, q *admin.StartBulkLoadReque
 	if err != nil {
 		return nil, err
 	}
-	l := setting.BulkLoad{Dir: path.Join(q.ClusterName, q.AppName), DataVersion: toldDataVersion, Behind: q.IngestBehind}
+	if q.IngestBehind { // as Pegasus answers for a table without rocksdb.allow_ingest_behind
+		return startBulkLoadReply(code.InconsistentState, "ingest_behind is not supported: load another table, and copy_data --no_overwrite from it"), nil
+	}
+	l := setting.BulkLoad{Dir: path.Join(q.ClusterName, q.AppName), DataVersion: toldDataVersion}
 	if l.URL, err = placeOf(q.FileProviderType, q.RemoteRootPath); err != nil {
 		return nil, err
 	}
@@ -76,8 +79,8 @@ func controlled(l setting.BulkLoad, order admin.BulkLoadControlType) (setting.Bu
 		return l, &code.Error{Code: code.InvalidState, Hint: "the load is not paused"}
 	case pause || resume:
 		l.Paused = pause
-	case order == admin.BulkLoadControlType_BLC_CANCEL && l.State == setting.LoadLoading:
-		return l, &code.Error{Code: code.InvalidState, Hint: "a part of the records is loaded and would stay: only a forced cancel ends it now"}
+	case order == admin.BulkLoadControlType_BLC_CANCEL && l.State == setting.LoadIngesting:
+		return l, &code.Error{Code: code.InvalidState, Hint: "some shards may be loaded and would stay so: only a forced cancel ends it now"}
 	case order == admin.BulkLoadControlType_BLC_CANCEL || order == admin.BulkLoadControlType_BLC_FORCE_CANCEL:
 		l.State, l.Paused = setting.LoadCancelled, false
 	default:
@@ -95,7 +98,7 @@ func queryBulkLoadReply(c code.Code, hint string) *admin.QueryBulkLoadResponse {
 
 // loadStatus has Pegasus's words for the states. The others are BLS_INVALID.
 var loadStatus = map[setting.LoadState]admin.BulkLoadStatus{
-	setting.LoadChecking: admin.BulkLoadStatus_BLS_DOWNLOADING, setting.LoadLoading: admin.BulkLoadStatus_BLS_INGESTING,
+	setting.LoadStaging: admin.BulkLoadStatus_BLS_DOWNLOADING, setting.LoadIngesting: admin.BulkLoadStatus_BLS_INGESTING,
 	setting.LoadSucceeded: admin.BulkLoadStatus_BLS_SUCCEED, setting.LoadFailed: admin.BulkLoadStatus_BLS_FAILED,
 	setting.LoadCancelled: admin.BulkLoadStatus_BLS_CANCELED,
 }
@@ -133,7 +136,7 @@ func (s *Service) queryBulkLoad(ctx context.Context, q *admin.QueryBulkLoadReque
 func replicaLoad(sum ops.TableLoad) *admin.PartitionBulkLoadState {
 	r := &admin.PartitionBulkLoadState{DownloadStatus: base.ErrorCodeOf(code.OK), IsPaused: sum.Load.Paused, IsCleanedUp: !sum.Load.Running()}
 	switch sum.Load.State {
-	case setting.LoadLoading:
+	case setting.LoadIngesting:
 		r.DownloadProgress, r.IngestStatus = 100, admin.IngestionStatus_IS_RUNNING
 	case setting.LoadSucceeded:
 		r.DownloadProgress, r.IngestStatus = 100, admin.IngestionStatus_IS_SUCCEED

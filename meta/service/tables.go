@@ -140,6 +140,9 @@ func createCommand(q *admin.ConfigurationCreateAppRequest, now int64) (*catalog.
 	if o.Envs[setting.RestoredFrom] != "" {
 		return nil, errors.New("a backup is restored by `backup restore`, which needs more rights")
 	}
+	if o.Envs["duplication.master_cluster"] != "" {
+		return nil, errors.New("checkpoints are not fetched from Apache Pegasus: create the table, add_dup without -s, then copy_data --no_overwrite")
+	}
 	if err := setting.CheckAll(o.Envs); err != nil {
 		return nil, err
 	}

@@ -94,7 +94,7 @@ type op struct {
 	batch      *engine.Batch
 	version    uint64 // of what the entry writes
 	follow     bool   // changes are noted
-	marks      bool   // writes are marked for a bulk load
+	previous   uint64 // index of the entry before
 	stampMS    uint64
 	nowSec     uint32 // stampMS in seconds since 2016
 	defaultTTL uint32
@@ -130,9 +130,10 @@ func (a *Applier) Apply(state Storage, e command.Entry, index uint64, batch *eng
 	if !e.Follow || stamp < a.state.ClockMS { // records change unnoticed, or are deleted at once
 		a.facts.forget()
 	}
+	previous := a.state.AppliedIndex
 	a.state.AppliedIndex, a.state.ClockMS = index, stamp
 	o := op{
-		Applier: a, state: state, batch: batch, version: a.state.Version(), follow: e.Follow,
+		Applier: a, state: state, batch: batch, version: a.state.Version(), follow: e.Follow, previous: previous,
 		stampMS: stamp, nowSec: record.SecondsAt(stamp), defaultTTL: e.DefaultTTL,
 	}
 	o.beginChanges()
@@ -151,7 +152,6 @@ func (o *op) apply(e command.Entry, outcomes []kv.Outcome) ([]kv.Outcome, error)
 	var err error
 	switch e.Kind {
 	case command.KindWrites:
-		o.marks = o.Applier.state.BulkLoad.Running()
 		for c := e.Writes(); c.Next(); {
 			out, err := o.write(c.Write)
 			if err != nil {
@@ -171,7 +171,7 @@ func (o *op) apply(e command.Entry, outcomes []kv.Outcome) ([]kv.Outcome, error)
 	case command.KindSent:
 		err = o.sent(e.Body)
 	case command.KindLoad:
-		err = o.bulkLoad(e.Body)
+		o.bulkLoad(e)
 	}
 	return append(outcomes, kv.Outcome{Version: o.version}), err
 }
@@ -189,14 +189,12 @@ func (o *op) put(key, value []byte, expire uint32) {
 // leave stores a record with its header.
 func (o *op) leave(key, value []byte, h record.Header) {
 	o.made += len(value)
-	o.mark(key)
 	o.batch.PutHeader(key, h, value)
 	o.run.add(pending{key: key, value: value, expire: h.Expire, index: h.Index, timeMS: h.WriteTimeMS, origin: h.Origin})
 }
 
 // erase removes a record. key must stay unchanged until the run ends.
 func (o *op) erase(key []byte) {
-	o.mark(key)
 	if o.Applier.state.DeletesFrom > 0 {
 		o.bury(key)
 		return

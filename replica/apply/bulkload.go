@@ -2,157 +2,138 @@ package apply
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
+	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
 )
 
-// The first entry of a bulk load gives it its place among all writes: it replaces what was written
-// before, and leaves alone what is written or deleted after, however late its records arrive. For that,
-// each write leaves a mark until the load ends:
-//
-//	FF FF FF FF "m" │ id of the load u64 BE │ stored key  ─►  a header without a value
-//
-// Steps have their records in order, so one seek finds the marks that concern them. The marks also make
-// it harmless to load a file twice, as a new leader does.
-var (
-	bulkLoadKey = append(bytes.Clone(engine.InternalPrefix), "load"...)
-	markPrefix  = append(bytes.Clone(engine.InternalPrefix), 'm')
+// A bulk load is one write of many records, which were put into files before its entry existed. Their
+// versions are reserved, see State.PlanLoad, and their time is filled in when they are read, see
+// Loads.SetTime. docs/design/0023-bulk-load.md has the whole.
+
+const (
+	// loadVersions is how many versions a load reserves.
+	loadVersions = 1 << 32
+	// maxLoadTimes is ten years of nightly loads. Records of those before show the time of their start.
+	maxLoadTimes = 4096
 )
 
-// BulkLoad is how far a shard is with its last bulk load. The zero BulkLoad is none.
-type BulkLoad struct {
-	ID, Position     uint64 // see command.Load
-	Version, BeganMS uint64 // of its first entry
+// loadsKey holds Loads: the fields of LastLoad, then of each loadTime, big endian.
+var loadsKey = append(bytes.Clone(engine.InternalPrefix), "load"...)
+
+// Loads is what a shard knows of its bulk loads. It never changes; nil is none.
+type Loads struct {
+	LastLoad
+	times []loadTime // ascending by version
 }
 
-// Running reports whether it has begun and not ended.
-func (l BulkLoad) Running() bool { return l.ID != 0 && l.Position != command.LoadEnd }
-
-func (l BulkLoad) appendMark(dst, stored []byte) []byte {
-	return append(binary.BigEndian.AppendUint64(append(dst, markPrefix...), l.ID), stored...)
+// LastLoad is the newest of the Loads.
+type LastLoad struct {
+	// ID is that of the last load that was ingested or given up, and Slots are those for which it was.
+	ID    uint64
+	Slots key.Slots
+	// The rest is of the last entry that ingested: its place in the log, and see command.Load.
+	Index, Version, ChangesBytes uint64
 }
 
-// appendTo stores it as a record with the header of its first entry, and id and position as the value.
-func (l BulkLoad) appendTo(b *engine.Batch) {
-	value := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, l.ID), l.Position)
-	b.PutHeader(bulkLoadKey, record.Header{Index: l.Version, WriteTimeMS: l.BeganMS}, value)
+type loadTime struct{ Version, StampMS uint64 }
+
+// LoadEnded reports whether no entry can ingest the load with this id any more. Slots count because
+// a split that is tried again hands on the state of a parent that may have loaded its own half since.
+func (s State) LoadEnded(id uint64) bool {
+	return s.Loads != nil && (id < s.Loads.ID || id == s.Loads.ID && s.Loads.Slots.Holds(s.Slots))
 }
 
-func readBulkLoad(r Reader) (BulkLoad, error) {
-	stored, found, err := r.Get(bulkLoadKey, nil)
-	if err != nil || !found {
-		return BulkLoad{}, err
-	}
-	h, value, err := record.Decode(stored)
-	if err != nil || len(value) != 16 {
-		return BulkLoad{}, fmt.Errorf("read bulk load %x: %w", stored, engine.ErrCorruption)
-	}
-	return BulkLoad{binary.BigEndian.Uint64(value), binary.BigEndian.Uint64(value[8:]), h.Index, h.WriteTimeMS}, nil
+// PlanLoad says how files are to be staged. It reserves the next whole block of versions, so writes
+// change the plan only once in loadVersions entries.
+func (s State) PlanLoad(id uint64) command.LoadPlan {
+	return command.LoadPlan{ID: id, Version: (s.Version()/loadVersions + 2) * loadVersions, Slots: s.Slots, Follow: s.ChangesFrom > 0}
 }
 
-// ForgetBulkLoad is for a table that begins with the data of another, whose load is not its own.
-func ForgetBulkLoad(b *engine.Batch, st *State) {
-	if st.BulkLoad.ID != 0 {
-		st.BulkLoad = BulkLoad{}
-		b.Delete(bulkLoadKey)
-		deleteMarks(b)
-	}
+// Ingests reports whether the next entry takes staged files in. Then it must be a run of its own, whose
+// batch is ingested with them: it has only puts, in order. Files of another plan are staged anew.
+func (s State) Ingests(e command.Entry) (command.Load, bool) {
+	l, err := command.DecodeLoad(e.Body)
+	return l, err == nil && !s.LoadEnded(l.Plan.ID) && l.Plan == s.PlanLoad(l.Plan.ID) && l.Plan.Follow == e.Follow
 }
 
-func deleteMarks(b *engine.Batch) { b.DeleteRange(markPrefix, key.Successor(markPrefix)) }
-
-// bulkLoad carries out a step.
-func (o *op) bulkLoad(body []byte) error {
-	step, err := command.DecodeLoad(body)
-	if err != nil {
-		return err
-	}
-	l := &o.Applier.state.BulkLoad
-	if step.ID > l.ID {
-		*l = BulkLoad{ID: step.ID, Version: o.version, BeganMS: o.stampMS}
-	}
-	if step.ID < l.ID || step.Position < l.Position {
-		return nil // of a former leader, and overtaken
-	}
-	l.Position = step.Position
-	l.appendTo(o.batch)
-	if !l.Running() {
-		deleteMarks(o.batch)
-		return nil
-	}
-	return o.storeLoaded(step)
-}
-
-func (o *op) storeLoaded(step command.Load) error {
-	marked, err := o.marked(step)
-	if err != nil {
-		return err
-	}
+// bulkLoad does the bookkeeping of an entry.
+func (o *op) bulkLoad(e command.Entry) {
 	st := &o.Applier.state
-	for c := step.Cursor(); c.Next(); {
-		skip := marked[string(c.Key)] || !st.Slots.Owns(c.Key) || st.Drops.Wiped(c.Key, st.BulkLoad.Version, st.BulkLoad.BeganMS)
-		if !skip && step.Behind {
-			if _, skip, err = o.lookup(c.Key); err != nil {
-				return err
-			}
-		}
-		if !skip {
-			o.store(c.Key, c.Value, c.Expire)
-			o.changes.feed.End()
-		}
+	before := *st
+	before.AppliedIndex = o.previous
+	l, ingests := before.Ingests(e)
+	if !ingests && (!l.GivesUp() || st.LoadEnded(l.Plan.ID)) {
+		return
 	}
-	return nil
+	next := *cmp.Or(st.Loads, &Loads{})
+	next.ID, next.Slots = l.Plan.ID, st.Slots
+	if ingests {
+		o.version, st.Base = l.Plan.Version, l.Plan.Version-st.AppliedIndex
+		st.ChangesBytes += l.ChangesBytes
+		next.Index, next.Version, next.ChangesBytes = st.AppliedIndex, o.version, l.ChangesBytes
+		next.times = slices.Concat(next.times[max(0, len(next.times)+1-maxLoadTimes):], []loadTime{{o.version, o.stampMS}})
+		o.facts.forget()
+	}
+	st.Loads = &next
+	next.appendTo(o.batch)
 }
 
-// Marks are read in pages of so many rows and bytes.
-const markRows, markBytes = 1024, 64 << 10
-
-// marked finds which records of a step were written since the load began, and perhaps some others.
-func (o *op) marked(step command.Load) (map[string]bool, error) {
-	c, l := step.Cursor(), o.Applier.state.BulkLoad
-	if !c.Next() {
-		return nil, nil
-	}
-	prefix, first, last := l.appendMark(nil, nil), c.Key, c.Key
-	for c.Next() {
-		last = c.Key
-	}
-	marked := map[string]bool{}
-	for i := range o.run.writes {
-		if stored, ok := bytes.CutPrefix(o.run.writes[i].key, prefix); ok {
-			marked[string(stored)] = true
+// SetTime gives a record or a row of changes that a load has brought the time of the load's entry, in
+// place. With an earlier one it would replace writes here that other clusters keep as the later ones.
+func (l *Loads) SetTime(key, stored []byte) {
+	if version, ok := ChangesVersion(key); ok {
+		if ms, loaded := l.timeOf(version); loaded {
+			feed.SetStamp(stored, ms)
+		}
+	} else if len(stored) >= record.HeaderLen && !bytes.HasPrefix(key, engine.InternalPrefix) {
+		if ms, loaded := l.timeOf(record.IndexOf(stored)); loaded {
+			record.SetWriteTime(stored, ms)
 		}
 	}
-	it, err := o.state.NewIter(engine.IterOptions{Lower: l.appendMark(nil, first), Upper: append(l.appendMark(nil, last), 0), Label: "bulk load"})
-	if err != nil {
+}
+
+func (l *Loads) timeOf(version uint64) (ms uint64, loaded bool) {
+	i, _ := slices.BinarySearchFunc(l.times, version, func(t loadTime, v uint64) int { return cmp.Compare(t.Version, v) })
+	if i == len(l.times) || l.times[i].Version-version >= loadVersions/2 { // the lower half is a margin
+		return 0, false
+	}
+	return l.times[i].StampMS, true
+}
+
+// ForgetBulkLoad is for a table that begins with the data of another, whose loads have other ids.
+func ForgetBulkLoad(b *engine.Batch, st *State) {
+	if st.Loads != nil {
+		st.Loads = &Loads{times: st.Loads.times}
+		st.Loads.appendTo(b)
+	}
+}
+
+func (l *Loads) appendTo(b *engine.Batch) {
+	value, _ := binary.Append(nil, binary.BigEndian, l.LastLoad) // all fields have a fixed size
+	value, _ = binary.Append(value, binary.BigEndian, l.times)
+	b.PutHeader(loadsKey, record.Header{}, value)
+}
+
+func readLoads(r Reader) (*Loads, error) {
+	stored, found, err := r.Get(loadsKey, nil)
+	if err != nil || !found {
 		return nil, err
 	}
-	defer it.Close()
-	var page engine.Page
-	for {
-		if err := it.Next(markRows, markBytes, &page); err != nil || page.Len() == 0 {
-			return marked, err
-		}
-		for i := range page.Len() {
-			marked[string(page.Key(i)[len(prefix):])] = true
-		}
+	_, value, _ := record.Decode(stored) // an error leaves too short a value
+	l, each := new(Loads), binary.Size(loadTime{})
+	n, err := binary.Decode(value, binary.BigEndian, &l.LastLoad)
+	if err != nil || (len(value)-n)%each != 0 {
+		return nil, fmt.Errorf("read bulk loads %.64x: %w", stored, engine.ErrCorruption)
 	}
-}
-
-// mark notes that a client has written a record, if a load is running.
-func (o *op) mark(stored []byte) {
-	if o.marks {
-		o.leaveMark(stored)
-	}
-}
-
-func (o *op) leaveMark(stored []byte) {
-	mark := o.run.keep(func(b []byte) []byte { return o.Applier.state.BulkLoad.appendMark(b, stored) })
-	o.batch.PutHeader(mark, record.Header{Index: o.version, WriteTimeMS: o.stampMS}, nil)
-	o.run.add(pending{key: mark, index: o.version, timeMS: o.stampMS})
+	l.times = make([]loadTime, (len(value)-n)/each)
+	_, err = binary.Decode(value[n:], binary.BigEndian, l.times)
+	return l, err
 }

@@ -5,83 +5,127 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
 )
 
-// loadEntry is a step that gives sort keys of the hash key h the value "loaded".
-func loadEntry(step command.Load, sortKeys ...string) []byte {
-	for _, k := range sortKeys {
-		step.Records = command.AppendLoaded(step.Records, enc("h", k), []byte("loaded"), 0)
-	}
-	return step.AppendTo(command.AppendHeader(nil, command.Header{Kind: command.KindLoad, StampMS: stampAt(now), Follow: true}))
+// ingest applies the entry of a plan at a second, and reports whether it took effect.
+func (r *replica) ingest(sec uint32, p command.LoadPlan) bool {
+	raw := other(command.KindLoad, sec, command.Load{Plan: p}.AppendTo(nil))
+	e, err := command.Decode(raw)
+	require.NoError(r.t, err)
+	_, foretold := r.State().Ingests(e)
+	require.Equal(r.t, foretold, r.run(raw)[0].Version == p.Version, "files are ingested by what was foretold")
+	return foretold
 }
 
-func TestFirstEntryOrdersLoad(t *testing.T) {
-	h := command.Header{StampMS: stampAt(now), Follow: true}
-	log := [][]byte{
-		entry(h, put("h", "before", "client", 0)),
-		loadEntry(command.Load{ID: 1}),
-		entry(h, put("h", "after", "client", 0), remove("h", "removed")),
-		entry(h, &kv.Wipe{Slots: key.AllSlots, WipeRule: kv.WipeRule{What: kv.WipeName, Name: []byte("wiped")}}),
-		sweepEntry(now, command.Sweep{Next: command.Pass{Done: true}, Swept: 100}),
-		loadEntry(command.Load{ID: 1}, "after", "before", "new", "removed", "wiped"),
+// shownTime is what readers see of a record that is stored with a version and the time 1.
+func (r *replica) shownTime(stored []byte, version uint64) uint64 {
+	st, err := Load(r.engine, key.AllSlots)
+	require.NoError(r.t, err)
+	b := record.AppendHeader(nil, record.Header{Index: version, WriteTimeMS: 1})
+	st.Loads.SetTime(stored, b)
+	h, _, err := record.Decode(b)
+	require.NoError(r.t, err)
+	return h.WriteTimeMS
+}
+
+func TestLoadIsAWriteAtItsEntry(t *testing.T) {
+	r, k := newReplica(t), enc("h", "")
+	p := r.State().PlanLoad(5)
+	before := r.at(now+9, put("h", "", "by a clock that is ahead", 0))[0].Version
+	require.True(t, r.ingest(now, p))
+	after := r.do(put("h", "", "after", 0)).Version
+	require.Equal(t, p.Version+1, after)
+	require.False(t, r.ingest(now, p), "proposed twice")
+	require.False(t, r.ingest(now, r.State().PlanLoad(5)), "staged twice")
+	next := r.State().PlanLoad(6)
+	require.True(t, r.ingest(now+20, next))
+	for version, want := range map[uint64]uint64{
+		before: 1, p.Version - 1_000_000: stampAt(now + 9), p.Version: stampAt(now + 9), after: 1, next.Version: stampAt(now + 20), next.Version + 1: 1,
+	} {
+		require.Equal(t, want, r.shownTime(k, version), version)
 	}
-	for cut := range log { // the run ends, and the replica restarts, anywhere
+	require.EqualValues(t, 1, r.shownTime(stateKey, p.Version), "its header has an index, not a version")
+}
+
+func TestOutdatedPlanIsNotIngested(t *testing.T) {
+	for name, happen := range map[string]func(*replica){
+		"split":         func(r *replica) { r.run(other(command.KindSplit, now, command.Split{At: 9, Attempt: 1}.AppendTo(nil))) },
+		"followed":      func(r *replica) { r.run(entry(command.Header{Follow: true}, put("h", "", "", 0))) },
+		"versions used": func(r *replica) { r.state.Base = loadVersions },
+	} {
 		r := newReplica(t)
-		r.run(log[:cut]...)
-		st, err := Load(r.engine, key.AllSlots)
-		require.NoError(t, err)
-		r.Applier = New(r.Identity, st)
-		r.run(log[cut:]...)
-		r.requireStored("h", "before", "loaded", 0)
-		r.requireStored("h", "after", "client", 0)
-		r.requireAbsent("h", "removed")
-		r.requireAbsent("h", "wiped")
-		require.Equal(t, []string{"1 h/before=loaded was |", "1 h/new=loaded |"}, r.changesOf(r.State().Version()))
+		p := r.State().PlanLoad(5)
+		happen(r)
+		require.False(t, r.ingest(now, p), name)
+		require.True(t, r.ingest(now, r.State().PlanLoad(5)), name)
 	}
 }
 
-func TestOvertakenLoadStepsDoNothing(t *testing.T) {
-	r := newReplica(t)
-	r.run(loadEntry(command.Load{ID: 2, Position: 5}))
-	r.run(loadEntry(command.Load{ID: 2, Position: 4}, "a"), loadEntry(command.Load{ID: 1, Position: command.LoadEnd}))
-	require.EqualValues(t, 5, r.State().BulkLoad.Position)
-	r.run(loadEntry(command.Load{ID: 2, Position: command.LoadEnd}), loadEntry(command.Load{ID: 2, Position: 6}, "a"))
-	r.requireAbsent("h", "a")
+func TestLoadThatWouldBeginTheFeed(t *testing.T) {
+	st := State{Slots: key.AllSlots}
+	e := command.Entry{Body: command.Load{Plan: st.PlanLoad(5)}.AppendTo(nil)}
+	e.Follow = true
+	_, ingests := st.Ingests(e)
+	require.False(t, ingests, "followers would miss its records")
 }
 
-func TestMarksEndWithTheirLoad(t *testing.T) {
+func TestLoadAtTheEndOfABlockOfVersions(t *testing.T) {
 	r := newReplica(t)
-	marks := func() int {
-		it, err := r.engine.NewIter(engine.IterOptions{Lower: markPrefix, Upper: key.Successor(markPrefix)})
-		require.NoError(t, err)
-		defer it.Close()
-		var page engine.Page
-		require.NoError(t, it.Next(markRows, markBytes, &page))
-		return page.Len()
+	r.state.Base = loadVersions - 1
+	require.True(t, r.ingest(now, r.State().PlanLoad(5)))
+}
+
+func TestLoadGivenUp(t *testing.T) {
+	r := newReplica(t)
+	r.ingest(now, command.LoadPlan{ID: 5})
+	r.ingest(now, command.LoadPlan{ID: 4}) // by a leader with old settings
+	require.False(t, r.ingest(now, r.State().PlanLoad(5)))
+	require.True(t, r.ingest(now, r.State().PlanLoad(6)))
+}
+
+func TestHalvesOfASplitLoadOnce(t *testing.T) {
+	r, upper := newReplica(t), key.Slots{From: 9, To: key.SlotCount}
+	r.ingest(now, r.State().PlanLoad(5))
+	require.True(t, r.State().Child(upper).LoadEnded(5))
+	r.run(other(command.KindSplit, now, command.Split{At: upper.From, Attempt: 1}.AppendTo(nil)))
+	require.True(t, r.State().LoadEnded(5))
+	require.True(t, r.ingest(now, r.State().PlanLoad(6)))
+	require.False(t, r.State().Child(upper).LoadEnded(6), "the child of a second attempt lacks its records")
+}
+
+func TestRestoredTableKeepsTheTimesOfLoads(t *testing.T) {
+	r := newReplica(t)
+	p := r.State().PlanLoad(5)
+	r.ingest(now, p)
+	var b engine.Batch
+	ForgetBulkLoad(&b, &r.state)
+	require.NoError(t, r.engine.Apply(&b))
+	require.False(t, r.State().LoadEnded(1))
+	require.Equal(t, stampAt(now), r.shownTime(enc("h", ""), p.Version))
+}
+
+func TestTimesOfLoadsAreBounded(t *testing.T) {
+	r := newReplica(t)
+	r.state.Loads = &Loads{times: make([]loadTime, maxLoadTimes)}
+	r.ingest(now, r.State().PlanLoad(5))
+	require.Len(t, r.State().Loads.times, maxLoadTimes)
+	require.Equal(t, stampAt(now), r.shownTime(enc("h", ""), r.State().Version()))
+}
+
+func TestDamagedLoads(t *testing.T) {
+	r := newReplica(t)
+	r.ingest(now, r.State().PlanLoad(5))
+	sound, _, err := r.engine.Get(loadsKey, nil)
+	require.NoError(t, err)
+	for _, n := range []int{0, record.HeaderLen + 1, len(sound) - 1} {
+		var b engine.Batch
+		b.Put(loadsKey, sound[:n])
+		require.NoError(t, r.engine.Apply(&b))
+		_, err = Load(r.engine, key.AllSlots)
+		require.ErrorIs(t, err, engine.ErrCorruption, n)
 	}
-	r.run(loadEntry(command.Load{ID: 1}))
-	r.do(put("h", "a", "client", 0))
-	require.Equal(t, 1, marks())
-	r.run(loadEntry(command.Load{ID: 2}, "a"), loadEntry(command.Load{ID: 2, Position: command.LoadEnd}))
-	r.requireStored("h", "a", "loaded", 0)
-	r.do(put("h", "b", "client", 0))
-	require.Zero(t, marks())
-}
-
-func TestLoadBehind(t *testing.T) {
-	r := newReplica(t)
-	r.do(put("h", "a", "client", 0))
-	r.run(loadEntry(command.Load{ID: 1, Behind: true}, "a", "b"))
-	r.requireStored("h", "a", "client", 0)
-	r.requireStored("h", "b", "loaded", 0)
-}
-
-func TestLoadLeavesOutWhatWasSplitOff(t *testing.T) {
-	r := newReplica(t)
-	r.run(split(1, 1), loadEntry(command.Load{ID: 1}, "a"))
-	r.requireAbsent("h", "a")
 }

@@ -82,7 +82,7 @@ func (o *op) wipe(w *kv.Wipe, out *kv.Outcome) error {
 
 // forgetDrops forgets those up to a version, once a sweep has deleted all that they hide.
 func (o *op) forgetDrops(version uint64) {
-	if st := &o.Applier.state; st.Drops != nil && version > 0 && st.DeletesFrom == 0 && !st.BulkLoad.Running() { // else they tell what comes too late
+	if st := &o.Applier.state; st.Drops != nil && version > 0 && st.DeletesFrom == 0 { // else they tell what comes too late
 		o.setDrops(st.Drops.After(version))
 	}
 }

@@ -57,8 +57,8 @@ type State struct {
 	Drops *kv.Drops
 	// Indexes are those of a table of model bins, written like Drops.
 	Indexes *kv.Indexes
-	// BulkLoad is the last one, written like Drops.
-	BulkLoad BulkLoad
+	// Loads are the bulk loads, written like Drops.
+	Loads *Loads
 }
 
 // stateKey sorts behind the keys of all records.
@@ -101,7 +101,7 @@ func Load(r Reader, made key.Slots) (State, error) {
 		st.Indexes, err = loadIndexes(r)
 	}
 	if err == nil {
-		st.BulkLoad, err = readBulkLoad(r)
+		st.Loads, err = readLoads(r)
 	}
 	return st, err
 }

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -20,11 +19,16 @@ import (
 
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/mem"
+	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/replica/shard"
 )
 
 // row is a record of a file. Files are JSON here; test/duplicate has those of RocksDB.
@@ -51,34 +55,38 @@ func rowsOf(partition uint64) (rows []row) {
 	return rows
 }
 
-// fixture is a folder of four partitions, and the shard that it is loaded into.
+// fixture is a folder of four partitions, and a replica that it is loaded into.
 type fixture struct {
+	engine.Engine
 	t         *testing.T
-	dir       string
+	dir, home string
 	runner    *Runner
-	slots     key.Slots
-	congested atomic.Bool
+	load      setting.BulkLoad
+	state     atomic.Pointer[apply.State]
 
-	mu      sync.Mutex
-	at      apply.BulkLoad
-	puts    map[string]int
-	loseOne uint64 // a step of this position is lost, 0 = none
+	follows, full, losesEntries atomic.Bool
+	reads                       atomic.Int32 // of files
 }
 
 func withFixture(t *testing.T, test func(*testing.T, *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		log := logrus.New()
 		log.SetOutput(io.Discard)
-		f := &fixture{t: t, dir: t.TempDir(), slots: key.AllSlots, puts: map[string]int{}}
-		f.runner = New(Options{Dir: t.TempDir(), Open: store.Options{Dir: f.dir}.Open, ReadTable: readJSON, DiskFull: func() bool { return false }, Log: logrus.NewEntry(log)})
+		e, err := mem.Opener{}.Open(t.TempDir(), engine.Options{})
+		require.NoError(t, err)
+		f := &fixture{Engine: e, t: t, dir: t.TempDir(), home: t.TempDir(), load: setting.BulkLoad{ID: 5, URL: "file:.", DataVersion: 1}}
+		f.state.Store(&apply.State{Slots: key.AllSlots})
+		f.runner = New(Options{Open: store.Options{Dir: f.dir}.Open, DiskFull: f.full.Load, Log: logrus.NewEntry(log),
+			ReadTable: func(path string, visit func(k, v []byte) error) error {
+				f.reads.Add(1)
+				return readJSON(path, visit)
+			}})
 		defer f.runner.Close()
 		f.write("bulk_load_info", `{"partition_count":4}`)
 		for p := range uint64(4) {
 			f.partition(p, rowsOf(p)...)
 		}
 		test(t, f)
-		left, _ := os.ReadDir(f.runner.o.Dir)
-		require.Empty(t, left)
 	})
 }
 
@@ -94,75 +102,173 @@ func (f *fixture) partition(p uint64, rows ...row) {
 	f.write(fmt.Sprint(p, "/bulk_load_metadata"), fmt.Sprintf(`{"files":[{"name":"1.sst","size":%d,"md5":"%x"}]}`, len(b), md5.Sum(b)))
 }
 
-// run leads the shard for some seconds of synctest, while load 5 has a state.
-func (f *fixture) run(state setting.LoadState) []ops.ShardLoad {
-	f.runner.Tick([]Target{{Load: setting.BulkLoad{ID: 5, State: state, URL: "file:.", DataVersion: 1}, MaxValueSize: 100, Shard: f}})
-	time.Sleep(5 * retryPause)
+// run lets the replica work for a while of synctest, with the load in a state.
+func (f *fixture) run(state setting.LoadState) ops.ReplicaLoad {
+	f.load.State = state
+	f.runner.Tick([]Target{{Load: f.load, MaxValueSize: batchBytes, Shard: f}})
+	time.Sleep(2 * maxPause)
 	synctest.Wait()
-	return f.runner.Status()
+	return append(f.runner.Status(), ops.ReplicaLoad{})[0]
 }
 
-func (f *fixture) Congested() bool  { return f.congested.Load() }
-func (f *fixture) Slots() key.Slots { return f.slots }
-
-func (f *fixture) BulkLoad() apply.BulkLoad {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.at
+// order is what the meta servers say. It reports whether the load is ingested then.
+func (f *fixture) order(staged ops.Staged) bool {
+	f.runner.Order(map[int64]ops.LoadOrder{0: {Staged: staged}})
+	return f.run(f.load.State).Ingested
 }
 
-func (f *fixture) ProposeLoad(step command.Load, done func(error)) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.loseOne != 0 && step.Position == f.loseOne {
-		f.loseOne = 0
+func (f *fixture) loadAll() { require.True(f.t, f.order(f.run(setting.LoadIngesting).Staged)) }
+
+func (f *fixture) folders() []string {
+	all, err := filepath.Glob(filepath.Join(f.home, "*"))
+	require.NoError(f.t, err)
+	return all
+}
+
+func (f *fixture) rows(o engine.IterOptions) *engine.Page {
+	it, err := f.NewIter(o)
+	require.NoError(f.t, err)
+	defer it.Close()
+	var p engine.Page
+	require.NoError(f.t, it.Next(1<<20, 1<<30, &p))
+	return &p
+}
+
+func (f *fixture) LoadState() apply.State { return *f.state.Load() }
+func (f *fixture) Staging() shard.Staging { return shard.Staging(f.home) }
+func (f *fixture) Leading() bool          { return !f.follows.Load() }
+
+func (f *fixture) Ingest(l command.Load, _ []int64, done func(error)) {
+	if f.losesEntries.Load() {
 		done(kv.ErrTimeout)
 		return
 	}
-	f.at = apply.BulkLoad{ID: step.ID, Position: max(f.at.Position, step.Position)}
-	for c := step.Cursor(); c.Next(); {
-		f.puts[string(c.Value)]++
-	}
-	_, err := command.Decode(step.AppendTo(command.AppendHeader(nil, command.Header{Kind: command.KindLoad})))
-	done(err)
+	f.GiveUpLoad(l.Plan.ID, func(error) { done(f.Engine.Ingest(f.Staging().Tables(l))) })
 }
 
-func TestCheckThenLoad(t *testing.T) {
+func (f *fixture) GiveUpLoad(id uint64, done func(error)) {
+	st := f.LoadState()
+	st.Loads = &apply.Loads{LastLoad: apply.LastLoad{ID: id, Slots: st.Slots}}
+	f.state.Store(&st)
+	done(nil)
+}
+
+func TestIngestsOnlyWhenOrdered(t *testing.T) {
 	withFixture(t, func(t *testing.T, f *fixture) {
-		require.True(t, f.run(setting.LoadChecking)[0].Done)
-		require.True(t, f.BulkLoad().Running())
-		require.Empty(t, f.puts)
-		f.congested.Store(true)
-		require.False(t, f.run(setting.LoadLoading)[0].Done)
-		require.Zero(t, f.BulkLoad().Position)
-		f.congested.Store(false)
-		require.True(t, f.run(setting.LoadLoading)[0].Done)
-		require.Len(t, f.puts, 4*perPartition)
-		require.Empty(t, f.run(setting.LoadSucceeded))
+		staged := f.run(setting.LoadStaging).Staged
+		require.False(t, f.order(staged), "files of other shards may be damaged")
+		require.NoError(t, os.RemoveAll(f.dir))
+		require.Equal(t, staged, f.run(setting.LoadIngesting).Staged, "the source is not needed again")
+		require.False(t, f.order(ops.Staged{Plan: staged.Plan}), "the others have other records")
+		for _, hindrance := range []*atomic.Bool{&f.follows, &f.losesEntries} {
+			hindrance.Store(true)
+			require.False(t, f.order(staged))
+			hindrance.Store(false)
+		}
+		require.True(t, f.order(staged))
+		require.Equal(t, 4*perPartition, f.rows(engine.IterOptions{}).Len())
+		require.Empty(t, f.folders())
 	})
 }
 
-func TestGoesOnAfterLostStep(t *testing.T) {
+func TestFeedTellsWhatIsStored(t *testing.T) {
 	withFixture(t, func(t *testing.T, f *fixture) {
-		f.loseOne = uint64(key.PartitionSlots(3, 4).From) << 32
-		require.True(t, f.run(setting.LoadLoading)[0].Done)
-		require.Zero(t, f.loseOne)
-		require.Len(t, f.puts, 4*perPartition)
-		require.Equal(t, 1, f.puts[string(rowsOf(0)[0].Value[12:])], "the first file is not loaded again")
+		rows := rowsOf(1)
+		rows[0].Value[3] = 7  // expires
+		rows[1].Value[11] = 1 // is deleted
+		rows[2].Value = make([]byte, batchBytes)
+		f.partition(1, rows...)
+		f.state.Store(&apply.State{Slots: key.AllSlots, ChangesFrom: 1})
+		f.load.StartMS, f.load.DefaultTTL = (record.EpochUnix+100)*1000, 60
+		f.loadAll()
+		changes, expiries := f.rows(engine.IterOptions{Lower: engine.LogPrefix}), map[uint32]int{}
+		require.Equal(t, 2, changes.Len())
+		for i := range changes.Len() {
+			version, _ := apply.ChangesVersion(changes.Key(i))
+			require.Equal(t, f.LoadState().PlanLoad(5).Version-uint64(i), version)
+			require.NoError(t, feed.Read(changes.Value(i), func(c *feed.Change) error {
+				stored, _, err := f.Get(c.Key, nil)
+				require.Equal(t, record.Append(nil, record.Header{Expire: c.Expire, Index: version, WriteTimeMS: c.TimeMS}, c.Value), stored)
+				require.True(t, c.Ends)
+				expiries[c.Expire]++
+				return err
+			}))
+		}
+		require.Equal(t, map[uint32]int{7: 1, 160: 4*perPartition - 2}, expiries)
 	})
 }
 
 func TestShardsSmallerThanPartitions(t *testing.T) {
 	withFixture(t, func(t *testing.T, f *fixture) {
-		for i := range int32(8) {
-			f.runner.Tick(nil)
-			f.slots, f.at = key.PartitionSlots(i, 8), apply.BulkLoad{}
-			require.True(t, f.run(setting.LoadLoading)[0].Done)
+		for from := uint32(0); from < key.SlotCount; from += key.SlotCount / 8 {
+			slots := key.Slots{From: from, To: from + key.SlotCount/8}
+			f.state.Store(&apply.State{Slots: slots})
+			f.loadAll()
+			_, upper := slots.Bounds()
+			require.Zero(t, f.rows(engine.IterOptions{Lower: upper}).Len())
 		}
-		require.Len(t, f.puts, 4*perPartition)
-		for value, n := range f.puts {
-			require.Equal(t, 1, n, value)
-		}
+		require.Equal(t, 4*perPartition, f.rows(engine.IterOptions{}).Len())
+		require.EqualValues(t, 8, f.reads.Load())
+	})
+}
+
+func TestShardWithoutRecords(t *testing.T) {
+	withFixture(t, func(_ *testing.T, f *fixture) {
+		f.write("0/bulk_load_metadata", `{"files":[]}`)
+		f.state.Store(&apply.State{Slots: key.PartitionSlots(0, 4), ChangesFrom: 1})
+		f.loadAll()
+	})
+}
+
+func TestStagesAnew(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		first := f.run(setting.LoadStaging).Staged
+		require.NoError(t, os.Remove(filepath.Join(f.folders()[0], shard.StagedRecords)))
+		require.Zero(t, f.runner.Status()[0].Staged)
+		require.Equal(t, first, f.run(setting.LoadStaging).Staged, "the same source")
+
+		f.partition(0, rowsOf(0)[1:]...)
+		require.NoError(t, os.Truncate(filepath.Join(f.folders()[0], "ENTRY"), 3))
+		changed := f.run(setting.LoadStaging).Staged
+		require.True(t, changed.Plan == first.Plan && changed.Sum != first.Sum, "another source")
+
+		f.state.Store(&apply.State{Slots: key.PartitionSlots(0, 2)})
+		require.Zero(t, f.runner.Status()[0].Staged, "after a split")
+		require.NotZero(t, f.run(setting.LoadStaging).Staged)
+		require.Len(t, f.folders(), 1)
+	})
+}
+
+func TestWaitsWhilePausedOrFull(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		f.load.Paused = true
+		f.run(setting.LoadStaging)
+		f.load.Paused = false
+		f.full.Store(true)
+		require.Equal(t, kv.ErrNoSpace.Error(), f.run(setting.LoadStaging).Error)
+		require.Zero(t, f.reads.Load())
+		require.Empty(t, f.folders())
+		f.full.Store(false)
+		status := f.run(setting.LoadStaging)
+		require.Empty(t, status.Error)
+		require.NotZero(t, status.Staged)
+	})
+}
+
+// A follower may hear that a load is over, or that the next has begun, before it has applied the entry.
+func TestOnlyTheLogRemovesStagedFiles(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		f.follows.Store(true)
+		f.run(setting.LoadStaging)
+		f.run(setting.LoadSucceeded)
+		f.load.ID++
+		f.run(setting.LoadStaging)
+		f.run(setting.LoadCancelled)
+		require.Len(t, f.folders(), 2)
+		f.follows.Store(false)
+		f.run(setting.LoadCancelled)
+		require.Empty(t, f.folders())
+		require.Zero(t, f.rows(engine.IterOptions{}).Len())
 	})
 }
 
@@ -175,39 +281,14 @@ func TestDamagedFiles(t *testing.T) {
 		`key "\xff"`:            func(f *fixture) { f.partition(0, row{[]byte{0xff}, good[0].Value}) },
 		"out of order":          func(f *fixture) { f.partition(1, good[1], good[0]) },
 		"value of 1 bytes":      func(f *fixture) { f.partition(1, row{good[0].Key, []byte{0}}) },
-		setting.MaxValueSize:    func(f *fixture) { f.partition(1, row{good[0].Key, []byte(strings.Repeat("x", 200))}) },
+		setting.MaxValueSize:    func(f *fixture) { f.partition(1, row{good[0].Key, []byte(strings.Repeat("x", batchBytes+13))}) },
 	} {
 		withFixture(t, func(t *testing.T, f *fixture) {
 			damage(f)
-			status := f.run(setting.LoadChecking)[0]
+			status := f.run(setting.LoadStaging)
 			require.Contains(t, status.Error, want)
 			require.True(t, status.Fatal, want)
-			f.run(setting.LoadFailed)
-			require.False(t, f.BulkLoad().Running())
+			require.Empty(t, f.folders())
 		})
 	}
-}
-
-func TestOldSettingsLeaveNewerLoadAlone(t *testing.T) {
-	withFixture(t, func(t *testing.T, f *fixture) {
-		f.at.ID = 6
-		f.run(setting.LoadCancelled)
-		require.Equal(t, apply.BulkLoad{ID: 6}, f.BulkLoad())
-	})
-}
-
-func TestSorter(t *testing.T) {
-	var s sorter
-	s.reset()
-	for _, k := range []string{"02a", "01b", "02c", "00d", "01e"} {
-		s.add([]byte(k), nil, 0)
-	}
-	got := ""
-	for records := range s.steps(20) {
-		for c := (command.Load{Records: records}).Cursor(); c.Next(); {
-			got += string(c.Key) + " "
-		}
-		got += "| "
-	}
-	require.Equal(t, "00d 01b | 01e 02a | 02c | ", got)
 }

@@ -6,61 +6,114 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/pegasus"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/replica/shard"
 )
 
-// file is a table file of RocksDB with records of one partition.
-type file struct {
-	pegasus.File
-	folder    *pegasus.Checkpoint
-	partition int32
-	slots     key.Slots // of the partition
-	// position is the partition's first slot, then the place of the file in its list. It does not
-	// depend on the shard, so it holds after a split.
-	position uint64
+// partition is the files that pegasus-spark has written for one.
+type partition struct {
+	*pegasus.Checkpoint
+	index int32
+	slots key.Slots
 }
 
-// list finds the files that may have records of the shard, in the order of their positions.
-func (j *job) list(ctx context.Context) (files []file, bytes int64, err error) {
+// convert writes the tables of the replica into dir. What they hold depends only on the source, the
+// load and the plan, so it is the same on all replicas.
+func (j *job) convert(ctx context.Context, dir string) (command.Load, error) {
+	partitions, err := j.list(ctx)
+	if err != nil {
+		return command.Load{}, err
+	}
+	scratch, err := os.Create(filepath.Join(dir, "runs"))
+	if err != nil {
+		return command.Load{}, err
+	}
+	defer os.Remove(scratch.Name())
+	defer scratch.Close()
+	out := j.newOutput(ctx, dir)
+	defer out.records.close()
+	defer out.changes.close()
+	s := sorter{scratch: scratch, limit: sortBytes}
+	for _, p := range partitions {
+		for _, f := range p.Files {
+			if err := errors.Join(j.goOn(ctx), s.spill()); err != nil {
+				return command.Load{}, err
+			}
+			if err := j.read(ctx, dir, p, f, s.add); err != nil {
+				return command.Load{}, fmt.Errorf("file %s of partition %d: %w", f.Name, p.index, err)
+			}
+			j.update(func(s *ops.ReplicaLoad) { s.DoneBytes += f.Size })
+		}
+		if err := s.drain(out.add); err != nil {
+			return command.Load{}, err
+		}
+	}
+	return out.finish()
+}
+
+func (j *job) newOutput(ctx context.Context, dir string) *output {
+	h := record.Header{Index: j.plan.Version, WriteTimeMS: j.Load.StartMS}
+	if j.Load.DefaultTTL > 0 {
+		h.Expire = record.SecondsAt(j.Load.StartMS + 1000*uint64(j.Load.DefaultTTL))
+	}
+	return &output{
+		records: table{path: filepath.Join(dir, shard.StagedRecords), shard: j.Shard},
+		changes: table{path: filepath.Join(dir, shard.StagedChanges), shard: j.Shard},
+		header:  h, goOn: func() error { return j.goOn(ctx) }, entry: command.Load{Plan: j.plan},
+	}
+}
+
+// goOn ends an attempt that is no longer wanted, or takes the room that the writes of clients need.
+func (j *job) goOn(ctx context.Context) error {
+	if j.runner.o.DiskFull() {
+		return kv.ErrNoSpace
+	}
+	return ctx.Err()
+}
+
+// list finds the partitions that may have records of the shard, in the order of their slots.
+func (j *job) list(ctx context.Context) (all []partition, err error) {
 	at, err := j.runner.o.Open(j.Load.URL)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	l, err := pegasus.OpenLoad(ctx, at, j.Load.Dir)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	for left := j.Shard.Slots(); left.Valid(); {
+	size := int64(0)
+	for left := j.plan.Slots; left.Valid(); left.From = all[len(all)-1].slots.To {
 		index := key.PartitionAt(uint16(left.From), l.Partitions)
 		folder, err := l.Partition(ctx, index)
 		if err != nil {
-			return nil, 0, err
+			return nil, err
 		}
-		slots := key.PartitionSlots(index, l.Partitions)
-		for i, f := range folder.Files {
-			files, bytes = append(files, file{f, folder, index, slots, uint64(slots.From)<<32 | uint64(i)}), bytes+f.Size
+		for _, f := range folder.Files {
+			size += f.Size
 		}
-		left.From = slots.To
+		all = append(all, partition{folder, index, key.PartitionSlots(index, l.Partitions)})
 	}
-	return files, bytes, nil
+	j.update(func(s *ops.ReplicaLoad) { s.Bytes, s.DoneBytes = size, 0 })
+	return all, nil
 }
 
-// read fetches a file, checks it, and hands its records to visit, which may not keep them.
-func (j *job) read(ctx context.Context, f *file, visit func(stored, value []byte, expire uint32) error) error {
-	if err := os.MkdirAll(j.runner.o.Dir, 0o700); err != nil {
-		return err
-	}
-	local, err := os.CreateTemp(j.runner.o.Dir, "*.sst")
+// read fetches a file into dir, checks it, and hands the shard's records to visit.
+func (j *job) read(ctx context.Context, dir string, p partition, f pegasus.File, visit visitor) error {
+	local, err := os.Create(filepath.Join(dir, "fetched"))
 	if err != nil {
 		return err
 	}
 	defer os.Remove(local.Name())
-	if err := errors.Join(f.folder.Fetch(ctx, f.File, local), local.Close()); err != nil {
+	if err := errors.Join(p.Fetch(ctx, f, local), local.Close()); err != nil {
 		return err
 	}
 	var stored []byte
@@ -73,11 +126,11 @@ func (j *job) read(ctx context.Context, f *file, visit func(stored, value []byte
 		switch {
 		case err != nil:
 			return err
-		case !f.slots.Owns(stored):
+		case !p.slots.Owns(stored):
 			return fmt.Errorf("%w: key %.64q is not of this partition", backup.ErrDamaged, encoded)
 		case len(v.Data) > j.MaxValueSize || len(encoded) > setting.LargestValue:
 			return fmt.Errorf("%w: key %.64q has a value of %d bytes, see %s", kv.ErrTooLarge, encoded, len(v.Data), setting.MaxValueSize)
-		case v.Deleted || ctx.Err() != nil:
+		case v.Deleted || !j.plan.Slots.Owns(stored) || ctx.Err() != nil:
 			return ctx.Err()
 		}
 		return visit(stored, v.Data, v.Expire)

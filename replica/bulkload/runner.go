@@ -1,45 +1,46 @@
-// Package bulkload brings the files that pegasus-spark writes into shards. The leader of a shard reads
-// them twice: to check them, and, once the meta servers have heard that all are sound, to put their
-// records into the log. Whoever leads next goes on with the file that was being loaded, and so do both
-// halves after a split. See docs/design/0023-bulk-load.md.
+// Package bulkload brings the files that pegasus-spark writes into shards. Every replica stages them: it
+// checks and converts them into tables of its engine. When the meta servers have heard that enough have,
+// the leader proposes the one entry by which all ingest theirs. See docs/design/0023-bulk-load.md.
 package bulkload
 
 import (
 	"context"
-	"os"
+	"runtime"
 	"sync"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/backup/store"
-	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/shard"
 )
 
-// Shard is one that this node leads. *shard.Shard is one.
+// Shard is a replica on this node. *host.Replica is one.
 type Shard interface {
-	BulkLoad() apply.BulkLoad
-	ProposeLoad(step command.Load, done func(error))
-	Congested() bool
-	Slots() key.Slots
+	LoadState() apply.State
+	Staging() shard.Staging
+	NewTable(path string) (engine.TableWriter, error)
+	Leading() bool
+	Ingest(l command.Load, staged []int64, done func(error))
+	GiveUpLoad(id uint64, done func(error))
 }
 
-// Target is a shard with the last load of its table.
+// Target is a replica with the last load of its table.
 type Target struct {
-	Table        int64 // random number
-	Load         setting.BulkLoad
-	MaxValueSize int
-	Shard        Shard
+	Group, Replica int64
+	Load           setting.BulkLoad
+	MaxValueSize   int
+	Shard          Shard
 }
 
-// due reports whether there is something to do: to go on with the load, or to end it. A node that has
-// not heard of the shard's newest load yet leaves it alone.
-func (t Target) due() bool {
-	at := t.Shard.BulkLoad()
-	return at.ID <= t.Load.ID && (t.Load.Running() && !t.Load.Paused || !t.Load.Running() && at.Running())
+// task is what a job goes by. Whenever any of it changes, another job takes over.
+type task struct {
+	Target
+	plan command.LoadPlan
 }
 
 // ReadTable hands the records of a table file of RocksDB to visit, in order. visit may not keep them.
@@ -47,71 +48,87 @@ type ReadTable func(path string, visit func(key, value []byte) error) error
 
 // Options of a Runner. All are needed.
 type Options struct {
-	Dir       string // for the files that are being read; it belongs to the Runner
 	Open      func(url string) (store.Store, error)
 	ReadTable ReadTable
 	DiskFull  func() bool
 	Log       *logrus.Entry
 }
 
-// maxReaders bounds the files that a node reads at once. Each takes a processor, its size on the disk,
-// and sortBytes of memory.
-const maxReaders = 2
+// processorsPerTurn bounds the replicas that a node stages at once, so that most processors serve. Each
+// takes one, and a few times sortBytes of memory.
+const processorsPerTurn = 4
 
 // Runner loads. Make it with New, close it.
 type Runner struct {
-	o       Options
-	readers chan struct{} // a token for each file that is being read
-	done    sync.WaitGroup
+	o     Options
+	turns chan struct{} // a token for each replica that is being staged
+	done  sync.WaitGroup
 
-	mu      sync.Mutex
-	running map[Target]*job
+	mu   sync.Mutex
+	jobs map[task]*job
 }
 
-// New makes a Runner, and removes the files that a killed process has left.
+// New makes a Runner.
 func New(o Options) *Runner {
-	if err := os.RemoveAll(o.Dir); err != nil {
-		o.Log.WithError(err).Warn("files of a former bulk load stay")
-	}
-	return &Runner{o: o, readers: make(chan struct{}, maxReaders), running: map[Target]*job{}}
+	return &Runner{o: o, turns: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/processorsPerTurn)), jobs: map[task]*job{}}
 }
 
-// Tick says which shards are led here from now on.
+// Tick says which replicas are here from now on.
 func (r *Runner) Tick(targets []Target) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	wanted := map[Target]bool{}
-	for _, t := range targets {
-		if wanted[t] = t.due(); wanted[t] && r.running[t] == nil {
+	wanted := map[task]bool{}
+	for _, target := range targets {
+		t := task{target, target.Shard.LoadState().PlanLoad(target.Load.ID)}
+		if wanted[t] = true; r.jobs[t] == nil {
 			ctx, cancel := context.WithCancel(context.Background())
-			j := &job{Target: t, runner: r, cancel: cancel, status: ops.ShardLoad{Table: t.Table, ID: t.Load.ID, State: t.Load.State}}
-			r.running[t] = j
+			j := &job{task: t, runner: r, cancel: cancel, orders: make(chan ops.LoadOrder)}
+			r.jobs[t] = j
 			r.done.Go(func() { j.run(ctx) })
 		}
 	}
-	for t, j := range r.running {
+	for t, j := range r.jobs {
 		if !wanted[t] {
 			j.cancel()
-			delete(r.running, t)
+			delete(r.jobs, t)
 		}
 	}
 }
 
-// Status says how far the shards led here are.
-func (r *Runner) Status() []ops.ShardLoad {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	all := make([]ops.ShardLoad, 0, len(r.running))
-	for _, j := range r.running {
-		j.update(func(s *ops.ShardLoad) {
-			s.Slots = j.Shard.Slots() // read last: what a split gave away is not done with this shard
-			all = append(all, *s)
-		})
+// Order has the leaders among the replicas propose their entries. One that is busy misses it; the meta
+// servers say it again.
+func (r *Runner) Order(byGroup map[int64]ops.LoadOrder) {
+	for _, j := range r.running() {
+		if order, ok := byGroup[j.Group]; ok && j.Load.State == setting.LoadIngesting && j.Shard.Leading() {
+			select {
+			case j.orders <- order:
+			default:
+			}
+		}
+	}
+}
+
+// Status says how far the replicas are with running loads.
+func (r *Runner) Status() []ops.ReplicaLoad {
+	all := []ops.ReplicaLoad{}
+	for _, j := range r.running() {
+		all = append(all, j.report())
 	}
 	return all
 }
 
-// Close ends it. What is not loaded yet is the next leader's.
+func (r *Runner) running() (all []*job) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, j := range r.jobs {
+		if j.Load.Running() {
+			all = append(all, j)
+		}
+	}
+	return all
+}
+
+// Close ends it. What is wholly staged stays for the next start.
 func (r *Runner) Close() {
 	r.Tick(nil)
 	r.done.Wait()

@@ -167,7 +167,7 @@ func (e Entry) check() (err error) {
 	case KindSent:
 		_, err = DecodeSent(e.Body)
 	case KindLoad:
-		err = checkLoad(e.Body)
+		_, err = DecodeLoad(e.Body)
 	case KindNoop, KindCompare, KindClockBack:
 		if len(e.Body) > 0 {
 			err = fmt.Errorf("%w: %v with %d bytes", ErrCorrupt, e.Kind, len(e.Body))

@@ -30,7 +30,7 @@ const (
 	// KindSent notes how far the changes have got that another cluster is sent; the body is
 	// that of Sent.AppendTo.
 	KindSent Kind = 8
-	// KindLoad is a step of a bulk load; the body is that of Load.AppendTo.
+	// KindLoad ingests the staged files of a bulk load, or gives it up; the body is that of Load.AppendTo.
 	KindLoad Kind = 9
 )
 

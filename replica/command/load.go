@@ -4,96 +4,52 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"math"
 
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Load is a step of a bulk load. The first step with a higher id than the last begins that load.
-//
-//	0           8                 16          17
-//	┌───────────┬─────────────────┬───────────┬───────────
-//	│ id u64 BE │ position u64 BE │ behind u8 │ records …
-//	└───────────┴─────────────────┴───────────┴───────────
-//	record: key length u32 BE │ stored key │ value length u32 BE │ value │ expire u32 BE
-type Load struct {
-	ID uint64
-	// Position names a file: all before it are loaded, and the records are of this one.
-	Position uint64
-	// Behind leaves all records alone that the shard has.
-	Behind bool
-	// Records are in the order of their keys, see AppendLoaded.
-	Records []byte
+// LoadPlan is what the staged files of a bulk load depend on, beside its source.
+type LoadPlan struct {
+	ID uint64 // see setting.BulkLoad
+	// Version is that of the entry which ingests them. Records have this one and those just below.
+	Version uint64
+	Slots   key.Slots
+	// Follow says that the shard keeps its changes, so that rows of the feed are staged too.
+	Follow bool
 }
 
-// LoadEnd is the position of a load that is over.
-const LoadEnd = math.MaxUint64
+// String tells plans apart, and may be part of a file name.
+func (p LoadPlan) String() string {
+	return fmt.Sprintf("%x-%x-%x-%t", p.ID, p.Slots.To, p.Version, p.Follow)
+}
 
-const (
-	loadHeaderLen = 17
-	expireLen     = 4
-)
+// Load makes every replica ingest the files that it has staged. One with nothing but an ID gives that
+// load up instead. All numbers are big endian:
+//
+//	┌────────┬─────────────┬────────────────┬───────────┬─────────────┬───────────────────┬─────────┐
+//	│ id u64 │ version u64 │ slots, 2 × u32 │ follow u8 │ records u64 │ changes bytes u64 │ sum u32 │
+//	└────────┴─────────────┴────────────────┴───────────┴─────────────┴───────────────────┴─────────┘
+type Load struct {
+	Plan         LoadPlan
+	Records      uint64
+	ChangesBytes uint64 // of the rows of the feed
+	Sum          uint32 // CRC-32C of the records as they are stored
+}
+
+// GivesUp reports whether it ends the load without any record.
+func (l Load) GivesUp() bool { return l == Load{Plan: LoadPlan{ID: l.Plan.ID}} }
 
 // AppendTo appends the payload of a Load.
 func (l Load) AppendTo(dst []byte) []byte {
-	behind := byte(0)
-	if l.Behind {
-		behind = 1
-	}
-	dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, l.ID), l.Position)
-	return append(append(dst, behind), l.Records...)
+	dst, _ = binary.Append(dst, binary.BigEndian, l) // all fields have a fixed size
+	return dst
 }
 
-// AppendLoaded appends a record to those of a Load.
-func AppendLoaded(records, stored, value []byte, expire uint32) []byte {
-	records = append(binary.BigEndian.AppendUint32(records, uint32(len(stored))), stored...)
-	records = append(binary.BigEndian.AppendUint32(records, uint32(len(value))), value...)
-	return binary.BigEndian.AppendUint32(records, expire)
-}
-
-// LoadCursor walks the records of a Load without allocating. They alias it.
-type LoadCursor struct {
-	Key, Value []byte
-	Expire     uint32
-	rest       []byte
-}
-
-// Cursor starts a pass over the records.
-func (l Load) Cursor() LoadCursor { return LoadCursor{rest: l.Records} }
-
-// Next moves to the next record and reports whether there was a whole one.
-func (c *LoadCursor) Next() bool {
-	stored, rest, hasKey := cut(c.rest)
-	value, rest, hasValue := cut(rest)
-	if !hasKey || !hasValue || len(rest) < expireLen {
-		return false
+// DecodeLoad reads the payload of a Load. Errors wrap ErrCorrupt.
+func DecodeLoad(b []byte) (l Load, err error) {
+	_, err = binary.Decode(b, binary.BigEndian, &l)
+	if err != nil || !bytes.Equal(l.AppendTo(nil), b) || l.Plan.ID == 0 || !l.GivesUp() && !l.Plan.Slots.Valid() {
+		return Load{}, fmt.Errorf("%w: load %.64x", ErrCorrupt, b)
 	}
-	*c = LoadCursor{stored, value, binary.BigEndian.Uint32(rest), rest[expireLen:]}
-	return true
-}
-
-// DecodeLoad reads the payload of a Load, which aliases b. Errors wrap ErrCorrupt. Its records were
-// checked with the entry.
-func DecodeLoad(b []byte) (Load, error) {
-	if len(b) < loadHeaderLen || b[loadHeaderLen-1] > 1 || binary.BigEndian.Uint64(b) == 0 {
-		return Load{}, fmt.Errorf("%w: header of a load of %d bytes", ErrCorrupt, len(b))
-	}
-	return Load{ID: binary.BigEndian.Uint64(b), Position: binary.BigEndian.Uint64(b[8:]), Behind: b[loadHeaderLen-1] == 1, Records: b[loadHeaderLen:]}, nil
-}
-
-func checkLoad(b []byte) error {
-	l, err := DecodeLoad(b)
-	if err != nil {
-		return err
-	}
-	c := l.Cursor()
-	for last := c.Key; c.Next(); last = c.Key {
-		if _, _, _, err := key.DecodeStored(c.Key); err != nil || bytes.Compare(last, c.Key) >= 0 {
-			return fmt.Errorf("%w: load of key %x behind %x", ErrCorrupt, c.Key, last)
-		}
-	}
-	if len(c.rest) > 0 {
-		return fmt.Errorf("%w: %d bytes behind the records of a load", ErrCorrupt, len(c.rest))
-	}
-	return nil
+	return l, nil
 }

@@ -8,37 +8,33 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-func loadOf(sortKeys ...string) []byte {
-	l := Load{ID: 1, Position: 2, Behind: true}
-	for _, k := range sortKeys {
-		l.Records = AppendLoaded(l.Records, key.AppendStored(nil, []byte("h"), []byte(k)), []byte("value"), 7)
-	}
-	return l.AppendTo(nil)
+var someLoad = Load{Plan: LoadPlan{ID: 1, Version: 2, Slots: key.Slots{From: 3, To: 4}, Follow: true}, Records: 5, ChangesBytes: 6, Sum: 7}
+
+// The layout follows from the order of the fields, which therefore must not change.
+func TestLoadLayout(t *testing.T) {
+	const u32, u64 = "\x00\x00\x00", "\x00\x00\x00\x00\x00\x00\x00"
+	got, err := DecodeLoad([]byte(u64 + "\x01" + u64 + "\x02" + u32 + "\x03" + u32 + "\x04" + "\x01" + u64 + "\x05" + u64 + "\x06" + u32 + "\x07"))
+	require.NoError(t, err)
+	require.Equal(t, someLoad, got)
 }
 
-func TestCheckLoad(t *testing.T) {
-	good := loadOf("a", "b")
-	require.NoError(t, checkLoad(good))
+func TestDamagedLoad(t *testing.T) {
+	flag := someLoad.AppendTo(nil)
+	flag[24] = 2
 	for name, b := range map[string][]byte{
-		"short": good[:len(good)-1], "unsorted": loadOf("b", "a"), "twice": loadOf("a", "a"), "no id": Load{}.AppendTo(nil),
-		"internal key": AppendLoaded(loadOf(), []byte("\xff\xff\xff\xffstate"), nil, 0),
+		"short": someLoad.AppendTo(nil)[:44], "long": append(someLoad.AppendTo(nil), 0), "flag": flag,
+		"no id": Load{}.AppendTo(nil), "no slots": Load{Plan: LoadPlan{ID: 1}, Records: 1}.AppendTo(nil),
 	} {
-		require.ErrorIs(t, checkLoad(b), ErrCorrupt, name)
+		_, err := Decode(append(AppendHeader(nil, Header{Kind: KindLoad}), b...))
+		require.ErrorIs(t, err, ErrCorrupt, name)
 	}
 }
 
 func FuzzLoad(f *testing.F) {
-	f.Add(loadOf("a", "b"))
+	f.Add(someLoad.AppendTo(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if checkLoad(b) != nil {
-			return
+		if l, err := DecodeLoad(b); err == nil {
+			require.Equal(t, b, l.AppendTo(nil))
 		}
-		l, err := DecodeLoad(b)
-		require.NoError(t, err)
-		c := l.Cursor()
-		for l.Records = nil; c.Next(); {
-			l.Records = AppendLoaded(l.Records, c.Key, c.Value, c.Expire)
-		}
-		require.Equal(t, b, l.AppendTo(nil))
 	})
 }

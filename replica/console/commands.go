@@ -55,8 +55,17 @@ func (c *Console) duplications([]string) (string, error) {
 }
 
 func (c *Console) bulkLoads([]string) (string, error) {
-	text, err := json.Marshal(c.o.Host.BulkLoads())
+	text, err := json.Marshal(c.o.Host.BulkLoads().Status())
 	return string(text), err
+}
+
+func (c *Console) ingest(args []string) (string, error) {
+	var orders map[int64]ops.LoadOrder
+	if len(args) != 1 || json.Unmarshal([]byte(args[0]), &orders) != nil {
+		return "", errors.New("want an object with an order for each group")
+	}
+	c.o.Host.BulkLoads().Order(orders)
+	return "OK", nil
 }
 
 // hotKeysShown per replica and kind.

@@ -35,7 +35,7 @@ func retryDelay(failure error, skipped []int64) time.Duration {
 	switch {
 	case stuck != 0 && slices.Contains(skipped, stuck):
 		return 0
-	case stuck != 0, errors.Is(failure, raft.ErrDisputed):
+	case stuck != 0, errors.Is(failure, raft.ErrDisputed), errors.Is(failure, shard.ErrNotStaged):
 		return lastingDelay
 	}
 	return reopenDelay

@@ -59,7 +59,7 @@ func (h *Host) report(s *slot) *arion.ReplicaReport {
 		r.State = arion.ReplicaState_KEPT
 	case s.order.Outdated:
 		h.reportOutdated(s, r)
-	case errors.Is(s.err, shard.ErrDataLost), errors.Is(s.err, shard.ErrLogLost):
+	case errors.Is(s.err, shard.ErrDataLost), errors.Is(s.err, shard.ErrLogLost), errors.Is(s.err, shard.ErrNotStaged):
 		r.State, r.Error = arion.ReplicaState_LOST, s.err.Error()
 	case s.err != nil:
 		r.State, r.Error, r.StuckIndex = arion.ReplicaState_FAILED, s.err.Error(), shard.StuckIndex(s.err)

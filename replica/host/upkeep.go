@@ -45,8 +45,9 @@ func (h *Host) maintain(now time.Time) {
 		} else if c := t.Settings.Changes; c.Keep > 0 {
 			r.ForgetChanges(c.Keep, c.MaxBytes)
 		}
-		if l := t.Settings.BulkLoad; l.ID != 0 && r.Leading() {
-			loads = append(loads, bulkload.Target{Table: t.Number, Load: l, MaxValueSize: t.Settings.MaxValueSize, Shard: r.Shard})
+		if l := t.Settings.BulkLoad; l.ID != 0 {
+			group, replica := r.Member()
+			loads = append(loads, bulkload.Target{Group: group, Replica: replica, Load: l, MaxValueSize: t.Settings.MaxValueSize, Shard: r})
 		}
 		targets = append(targets, compact.Target{
 			ID: compact.ID{Table: id.table, Shard: id.shard}, Dir: r.dir, Schedule: t.Settings.Compaction, Compact: r.Compact,
@@ -171,8 +172,8 @@ func (h *Host) ArchivedUntilMS() uint64 { return h.o.Archives.Oldest() }
 // Duplications say how far the shards led here are that are sent to other clusters.
 func (h *Host) Duplications() []ops.Duplication { return h.o.Duplicates.Status() }
 
-// BulkLoads say how far the shards led here are with their bulk loads.
-func (h *Host) BulkLoads() []ops.ShardLoad { return h.o.BulkLoads.Status() }
+// BulkLoads is the runner of bulk loads.
+func (h *Host) BulkLoads() *bulkload.Runner { return h.o.BulkLoads }
 
 // Known is the version up to which a table of another cluster has what a replica led here has
 // written, 0 if it is sent nothing.

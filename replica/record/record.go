@@ -120,6 +120,15 @@ func Decode(b []byte) (h Header, value []byte, err error) {
 	return h, value[originLen:], nil
 }
 
+// IndexOf is Header.Index of stored bytes, at least HeaderLen of them.
+func IndexOf(stored []byte) uint64 { return binary.BigEndian.Uint64(stored[indexOffset:]) }
+
+// SetWriteTime changes Header.WriteTimeMS of stored bytes, at least HeaderLen of them, in place.
+func SetWriteTime(stored []byte, ms uint64) {
+	binary.BigEndian.PutUint16(stored[timeOffset:], uint16(ms>>32))
+	binary.BigEndian.PutUint32(stored[timeOffset+2:], uint32(ms))
+}
+
 // ExpiredAt reports whether a reader at nowSec (seconds since EpochUnix) must
 // treat the record as absent. The second of expiry itself counts as expired.
 func (h Header) ExpiredAt(nowSec uint32) bool {

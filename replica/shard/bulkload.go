@@ -1,31 +1,201 @@
 package shard
 
 import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/engine"
 )
 
-// BulkLoad is how far this replica is with the last bulk load.
-func (p *Shard) BulkLoad() apply.BulkLoad { return *p.machine.bulkLoad.Load() }
+// ErrNotStaged stops a replica in front of the entry of a bulk load whose files it lacks. The metas
+// replace it by one that begins with a snapshot.
+var ErrNotStaged = errors.New("replica has not staged the bulk load that the others have ingested, it must be replaced by a new one")
 
-// ProposeLoad puts a step of a bulk load into the log. Its records are copied before the call returns.
-func (p *Shard) ProposeLoad(step command.Load, done func(error)) {
-	p.propose(command.KindLoad, step.AppendTo(nil), done)
-}
+// loadTruncateRetry is the pause between attempts to get the entry of a load out of the log.
+const loadTruncateRetry = time.Second
 
-// Congested reports whether the engine holds writes back until compactions have caught up.
-func (p *Shard) Congested() bool {
+// LoadState is a state of the replica whose PlanLoad and LoadEnded are up to date; the rest may not be.
+func (p *Shard) LoadState() apply.State { return *p.machine.loadState.Load() }
+
+// Member is the number of the raft group, and the id of this replica in it.
+func (p *Shard) Member() (group, replica int64) { return p.Group(), int64(p.replicaID) }
+
+// Staging is where the replica keeps the files of bulk loads.
+func (p *Shard) Staging() Staging { return Staging(p.machine.place.dir) }
+
+// NewTable begins a file that the replica's engine can ingest.
+func (p *Shard) NewTable(path string) (engine.TableWriter, error) {
 	h, err := p.Acquire()
 	if err != nil {
-		return false // the next write is told
+		return nil, err
 	}
 	defer h.Release()
-	s := h.Stats()
-	return s.WriteDelayed || s.WriteStopped
+	return h.NewTable(path)
 }
 
-func (m *machine) publishBulkLoad(l apply.BulkLoad) {
-	if old := m.bulkLoad.Load(); old == nil || *old != l {
-		m.bulkLoad.Store(new(l))
+// Ingest proposes the entry of a load, if the replicas that have staged it are a majority of the voters:
+// the others will stop in front of it. It blocks while the engine is flushed, so that little is left to
+// flush while writes wait. Repeating it does no harm.
+func (p *Shard) Ingest(l command.Load, staged []int64, done func(error)) {
+	switch err := p.machine.flush(); {
+	case err != nil:
+		done(err)
+	case !p.isMajority(staged):
+		done(fmt.Errorf("%w: replicas %v are no majority of the shard", kv.ErrOutdated, staged))
+	default:
+		p.propose(command.KindLoad, l.AppendTo(nil), done)
 	}
+}
+
+// GiveUpLoad proposes that a load is never ingested, unless it has been. Its staged files can go then.
+func (p *Shard) GiveUpLoad(id uint64, done func(error)) {
+	p.propose(command.KindLoad, command.Load{Plan: command.LoadPlan{ID: id}}.AppendTo(nil), done)
+}
+
+func (p *Shard) isMajority(replicas []int64) bool {
+	known := p.members.known.Load()
+	if known == nil {
+		return false
+	}
+	lead := 0
+	for _, m := range known.members {
+		if m.Voting && slices.Contains(replicas, m.ReplicaID) {
+			lead++
+		} else if m.Voting {
+			lead--
+		}
+	}
+	return lead > 0
+}
+
+// beforeLoad ends the run and notes the staged files as those of the next, if entry ingests them.
+func (m *machine) beforeLoad(h *Handle, entry command.Entry) error {
+	if entry.Kind != command.KindLoad {
+		return nil
+	}
+	l, ingests := m.applier.State().Ingests(entry)
+	if !ingests {
+		return nil
+	}
+	if m.pending {
+		if err := m.endRun(h); err != nil {
+			return err
+		}
+	}
+	staged, err := Staging(m.place.dir).Staged(l.Plan)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if staged != l {
+		return ErrNotStaged
+	}
+	m.ingesting = &l
+	return nil
+}
+
+// write gives the run to the engine. That of a load is ingested together with the staged files, so after
+// a crash the records are there if and only if their entry counts as applied.
+func (m *machine) write(h *Handle) error {
+	l, staging := m.ingesting, Staging(m.place.dir)
+	if l == nil {
+		return h.Apply(m.batch)
+	}
+	state := staging.path(l.Plan, stagedState)
+	if err := os.RemoveAll(state); err != nil { // the engine may have a link to that of a failed attempt
+		return err
+	}
+	if err := engine.WriteTable(h, state, m.batch); err != nil {
+		return err
+	}
+	h.loads.Store(m.applier.State().Loads) // before anybody can read the records
+	if err := h.Ingest(append(staging.Tables(*l), state)); err != nil {
+		return err
+	}
+	m.ingesting = nil
+	m.log.WithField("records", l.Records).WithField("duration", time.Since(m.began).String()).Info("bulk load is ingested")
+	return nil
+}
+
+func (m *machine) publishLoads(st apply.State) {
+	if old := m.loadState.Load(); old == nil || old.Loads != st.Loads || old.PlanLoad(0) != st.PlanLoad(0) {
+		m.loadState.Store(new(st))
+		notify(m.long.loaded)
+	}
+}
+
+// loadedChanges is the size of the changes of the last load, if some are kept from a version on. They
+// come at once, so they get room of their own: no follower could be fast enough.
+func (p *Shard) loadedChanges(from uint64) uint64 {
+	if l := p.LoadState().Loads; l != nil && l.Version >= from {
+		return l.ChangesBytes
+	}
+	return 0
+}
+
+// truncateLoad gets the entry of the last load out of the log, so that whoever lacks it is sent a
+// snapshot. It returns when to look again, or nil.
+func (p *Shard) truncateLoad(again bool) <-chan time.Time {
+	st := p.LoadState()
+	if st.Loads == nil || st.Loads.Version <= st.Cut || p.o.keepLog { // below the cut it was in the log of another group
+		return nil
+	}
+	if log, err := p.nodeHost.GetLogReader(p.shardID); err == nil {
+		if first, _ := log.GetRange(); first > st.Loads.Index {
+			return nil
+		}
+	}
+	if again && p.leadership.get().mine {
+		p.PushClock(func(error) {}) // raft takes no second snapshot at one index
+	}
+	p.truncate(0, truncateWait)
+	return time.After(loadTruncateRetry)
+}
+
+// Get implements engine.Engine, with the times of bulk loads filled in.
+func (h *Handle) Get(key, dst []byte) ([]byte, bool, error) {
+	value, found, err := h.Engine.Get(key, dst)
+	if l := h.loads.Load(); l != nil && found {
+		l.SetTime(key, value[len(dst):])
+	}
+	return value, found, err
+}
+
+// MultiGet implements engine.Engine, with the times of bulk loads filled in.
+func (h *Handle) MultiGet(keys [][]byte, p *engine.Page) error {
+	err := h.Engine.MultiGet(keys, p)
+	if l := h.loads.Load(); l != nil && err == nil {
+		for i, key := range keys {
+			l.SetTime(key, p.Value(i))
+		}
+	}
+	return err
+}
+
+// NewIter implements engine.Engine, with the times of bulk loads filled in.
+func (h *Handle) NewIter(o engine.IterOptions) (engine.Iter, error) {
+	it, err := h.Engine.NewIter(o)
+	if l := h.loads.Load(); l != nil && err == nil {
+		return &loadedIter{it, l}, nil
+	}
+	return it, err
+}
+
+type loadedIter struct {
+	engine.Iter
+	loads *apply.Loads
+}
+
+func (it *loadedIter) Next(maxRows, maxBytes int, p *engine.Page) error {
+	err := it.Iter.Next(maxRows, maxBytes, p)
+	for i := 0; err == nil && i < p.Len(); i++ {
+		it.loads.SetTime(p.Key(i), p.Value(i))
+	}
+	return err
 }

@@ -201,9 +201,11 @@ func (p *Shard) ForgetChanges(age time.Duration, maxBytes uint64) {
 	var f command.Forget
 	clock, ms := p.ClockMS(), uint64(age.Milliseconds())
 	before := clock - min(ms, clock)
-	if k.bytes > maxBytes {
+	loaded := p.loadedChanges(k.from)
+	if k.bytes > maxBytes+loaded {
 		maxBytes -= maxBytes / slack
 	}
+	maxBytes += loaded
 	early := false
 	err := p.eachChange(k.from, k.base+p.AppliedIndex(), func(version uint64, batch []byte) bool {
 		if f.Version == 0 && feed.Stamp(batch)+ms/slack >= before && k.bytes <= maxBytes {

@@ -84,7 +84,7 @@ func (m *machine) adoptRestored(replay Replay) error {
 	}
 	return m.beginWith(func(e engine.Engine, st apply.State) (_ apply.State, err error) {
 		if replay != nil {
-			r := replayed{engine: e, state: st, slots: m.place.id.Slots}
+			r := replayed{engine: newHandle(e, "", st.Loads), state: st, slots: m.place.id.Slots}
 			if err = replay(feed.Position{History: st.History, Version: st.Version()}, r.take); err == nil {
 				apply.ForgetIndexes(&r.batch, &r.state) // what was replayed is not in them
 				apply.ForgetTransactions(&r.batch)      // their locks would overwrite it

@@ -27,12 +27,13 @@ func DirOf(parent string, table, shard int32, replica, group int64) string {
 //	db-000001/     an engine; a snapshot from another replica makes the next one
 //	db-000002.tmp/ a snapshot being received
 //	pin-000001/    a checkpoint being streamed to another replica
+//	load-…/        staged files of a bulk load, see Staging
 //	DAMAGED        why the replica must not be opened any more
 //	PURGED         slot from which on records left by splits are gone
 //	base-8000-1/   a checkpoint for the shard that a split at slot 8000 (hex) makes, of
 //	               attempt 1, until that shard's replica takes it away
 //
-// Everything that is neither named by CURRENT, nor a base, nor one of the two
+// Everything that is neither named by CURRENT, nor a base, nor staged, nor one of the two
 // files is left over from a crash and swept when the replica opens.
 const (
 	identityFile   = "replica.json"

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/engine"
 )
 
@@ -20,16 +21,18 @@ var ErrClosed = errors.New("shard closed")
 // the old one.
 type Handle struct {
 	engine.Engine
-	dir string
+	dir   string
+	loads atomic.Pointer[apply.Loads] // that have brought records into the engine
 
 	refs  atomic.Int64 // one for being live, one per Acquire; 0 is final
 	idle  chan struct{}
 	trash bool // the directory goes with the engine
 }
 
-func newHandle(e engine.Engine, dir string) *Handle {
+func newHandle(e engine.Engine, dir string, loads *apply.Loads) *Handle {
 	h := &Handle{Engine: e, dir: dir, idle: make(chan struct{})}
 	h.refs.Store(1)
+	h.loads.Store(loads)
 	return h
 }
 
@@ -84,8 +87,8 @@ func (s *engines) acquire() (*Handle, error) {
 }
 
 // replace makes e live and retires its predecessor with its directory.
-func (s *engines) replace(e engine.Engine, dir string) {
-	old := s.live.Swap(newHandle(e, dir))
+func (s *engines) replace(e engine.Engine, dir string, loads *apply.Loads) {
+	old := s.live.Swap(newHandle(e, dir, loads))
 	if old != nil {
 		old.trash = true
 		s.retire(old)

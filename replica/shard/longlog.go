@@ -13,6 +13,7 @@ import (
 type longLog struct {
 	bytes, entries uint64 // since the last truncation ordered here; of the machine
 	due            chan keepEntries
+	loaded         chan struct{} // see truncateLoad
 }
 
 // keepEntries is how many entries stay in a truncated log, for slow followers.
@@ -27,7 +28,9 @@ const (
 	truncateWait = time.Minute
 )
 
-func newLongLog() longLog { return longLog{due: make(chan keepEntries, 1)} }
+func newLongLog() longLog {
+	return longLog{due: make(chan keepEntries, 1), loaded: make(chan struct{}, 1)}
+}
 
 // add counts what was applied, and orders a truncation when it is time.
 func (l *longLog) add(entries, bytes uint64) {
@@ -46,12 +49,17 @@ func (l *longLog) add(entries, bytes uint64) {
 
 // truncateLong truncates the log whenever it is ordered.
 func (p *Shard) truncateLong() {
+	var retry <-chan time.Time
 	for {
 		select {
 		case <-p.closing:
 			return
 		case <-p.machine.done:
 			return
+		case <-p.machine.long.loaded:
+			retry = p.truncateLoad(false)
+		case <-retry:
+			retry = p.truncateLoad(true)
 		case keep := <-p.machine.long.due:
 			p.truncate(min(uint64(keep), p.o.CompactionOverhead), truncateWait)
 		}

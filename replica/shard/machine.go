@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -87,12 +88,14 @@ type machine struct {
 	owned       atomic.Pointer[owned]
 	drops       atomic.Pointer[kv.Drops]
 	indexes     atomic.Pointer[kv.Indexes]
-	bulkLoad    atomic.Pointer[apply.BulkLoad]
+	loadState   atomic.Pointer[apply.State]
 	kept        atomic.Pointer[kept]
 	// splits and changed, if set, are told before and after a split is applied. They must not block.
 	splits, changed func()
 	// pending tells that the run holds entries which the engine does not.
 	pending bool
+	// ingesting is the entry of the run, if that ingests a bulk load.
+	ingesting *command.Load
 
 	pinMu   sync.Mutex // Save removes pins beside the rest
 	closing sync.Once
@@ -146,7 +149,7 @@ func (m *machine) use(e engine.Engine, dir string, st apply.State) {
 	m.tuneMu.Lock()
 	m.retune(e)
 	m.repurge(e)
-	m.engines.replace(e, dir)
+	m.engines.replace(e, dir, st.Loads)
 	m.tuneMu.Unlock()
 	m.compared.Store(&comparison{opened: st.AppliedIndex, at: time.Now()})
 	m.publish(st)
@@ -197,7 +200,7 @@ func (m *machine) publish(st apply.State) {
 	// In this order: whoever knows of an entry knows what it did to the shard.
 	m.publishOwned(st)
 	m.publishChanges(st)
-	m.publishBulkLoad(st.BulkLoad)
+	m.publishLoads(st)
 	m.applied.Store(st.AppliedIndex)
 	m.clockMS.Store(st.ClockMS)
 }
@@ -241,7 +244,7 @@ func (m *machine) update(entries []statemachine.Entry) (err error) {
 		if err := m.applyEntry(h, entries[i]); err != nil {
 			return err
 		}
-		if m.pending && (m.batch.Size() >= maxRunBytes || i == len(entries)-1 || m.marker != 0) {
+		if m.pending && (m.batch.Size() >= maxRunBytes || i == len(entries)-1 || m.marker != 0 || m.ingesting != nil) {
 			if err := m.endRun(h); err != nil {
 				return err
 			}
@@ -279,7 +282,7 @@ func (m *machine) applyEntry(h *Handle, e statemachine.Entry) error {
 	if err != nil {
 		return m.stuck(h, e, err)
 	}
-	if err := m.beforeSplit(h, entry); err != nil {
+	if err := cmp.Or(m.beforeSplit(h, entry), m.beforeLoad(h, entry)); err != nil {
 		return fmt.Errorf("entry %d: %w", e.Index, err)
 	}
 	back := m.setsClockBack(entry)
@@ -359,7 +362,7 @@ func (m *machine) answerMine(run runTimes) {
 // the shards on healthy disks with it.
 func (m *machine) store(h *Handle) error {
 	for {
-		err := h.Apply(m.batch)
+		err := m.write(h)
 		if err == nil {
 			return nil
 		}

@@ -283,10 +283,10 @@ func TestHandlesOutliveASwitch(t *testing.T) {
 	}
 	_, err := s.acquire()
 	require.ErrorIs(t, err, ErrClosed)
-	s.replace(open(dirs[0]), dirs[0])
+	s.replace(open(dirs[0]), dirs[0], nil)
 	old, err := s.acquire()
 	require.NoError(t, err)
-	s.replace(open(dirs[1]), dirs[1])
+	s.replace(open(dirs[1]), dirs[1], nil)
 	_, _, err = old.Get([]byte("k"), nil)
 	require.NoError(t, err, "still open")
 	old.Release()

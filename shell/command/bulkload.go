@@ -19,7 +19,7 @@ func bulkLoadVerbs() []verb {
 	return []verb{
 		{
 			use: "bulk_load start <table> <from>", short: "load a folder that pegasus-spark has written, while the table serves",
-			example: "bulk_load start temp file:loads/onebox/temp --dry-run\nbulk_load start temp s3://bucket/loads/onebox/temp --behind --wait --dry-run",
+			example: "bulk_load start temp file:loads/onebox/temp --dry-run\nbulk_load start temp s3://bucket/loads/onebox/temp --wait --dry-run",
 			aliases: []string{"start_bulk_load"}, min: 2, max: 2, flags: bulkLoadFlags, run: runStartLoad, changes: true, related: []string{"bulk_load status", "import"},
 		}, {
 			use: "bulk_load status [table]", short: "show how far bulk loads are, or how the last ones ended",
@@ -46,7 +46,6 @@ func bulkLoadVerbs() []verb {
 }
 
 func bulkLoadFlags(f *pflag.FlagSet) {
-	f.Bool("behind", false, "leave all records alone that the table has")
 	f.Int("data_version", 1, "form of the values in the files; 0 for files made for Pegasus 1.x")
 	f.BoolP("wait", "w", false, "wait until it has ended, showing how far it is")
 }
@@ -65,7 +64,7 @@ func (c *verbRun) loadPlan(act string) func(context.Context, *admin.Admin) (plan
 
 func runStartLoad(ctx context.Context, c *verbRun) error {
 	table := c.text(0)
-	l := setting.BulkLoad{URL: c.text(1), Behind: c.flagOn("behind"), DataVersion: c.flagInt("data_version")}
+	l := setting.BulkLoad{URL: c.text(1), DataVersion: c.flagInt("data_version")}
 	if l.DataVersion != 0 && l.DataVersion != 1 {
 		return usagef("--data_version is 0 or 1")
 	}

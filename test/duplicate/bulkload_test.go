@@ -105,13 +105,12 @@ func TestBulkLoad(t *testing.T) {
 	a.set("user0000", "", "before", 0)
 	require.Equal(t, code.OK, a.startLoad())
 	require.Equal(t, code.Busy, a.startLoad())
-	for i := 1; i < 20; i += 2 {
-		written, deleted := fmt.Sprintf("user%04d", i), fmt.Sprintf("user%04d", i+1)
-		a.set(written, "", "after", 0)
-		require.NoError(t, a.table.Del(t.Context(), []byte(deleted), nil))
-		want[fmt.Sprintf(`%q ""`, written)] = record{value: "after"}
-		delete(want, fmt.Sprintf(`%q ""`, deleted))
-	}
+	// The load is later than these, also by the clocks that both clusters judge by.
+	a.set("user0001", "", "meanwhile", 0)
+	require.NoError(t, a.table.Del(t.Context(), []byte("user0000"), nil))
+	b.sendTo(2, a)
+	b.set("user0002", "", "over there", 0)
+	require.Len(t, equal(t, a, b), 2)
 	a.shell("bulk_load pause t")
 	a.awaitLoad(admin.BulkLoadStatus_BLS_PAUSED)
 	a.split()
@@ -125,8 +124,8 @@ func TestBulkLoad(t *testing.T) {
 
 	a.shell("bulk_load clear t")
 	a.awaitLoad(admin.BulkLoadStatus_BLS_INVALID)
-	a.shell("bulk_load start t file:loads/onebox/t --behind --wait")
-	all := equal(t, a, b)
-	require.Len(t, all, records)
-	require.Equal(t, "after", all[`"user0001" ""`].value)
+	a.set("user0001", "", "after", 0)
+	require.Equal(t, "after", equal(t, a, b)[`"user0001" ""`].value)
+	a.shell("bulk_load start t file:loads/onebox/t --wait")
+	require.Equal(t, want, equal(t, a, b))
 }

@@ -1,0 +1,63 @@
+package ops
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// loadMembers are those of a half of a table, a word for each. The first leads.
+func loadMembers(half int32, words string) (all []LoadMember) {
+	for i, word := range strings.Fields(words) {
+		r := map[string]ReplicaLoad{
+			"staged": {Staged: Staged{"a", 1}}, "learner": {Staged: Staged{"a", 1}}, "replanned": {Staged: Staged{"b", 2}}, "differs": {Staged: Staged{"a", 2}},
+			"reads": {Bytes: 10, DoneBytes: 5}, "full": {Error: "no space"}, "damaged": {Error: "bad file", Fatal: true}, "ingested": {Ingested: true},
+		}[word]
+		if word != "dead" && word != "silent" {
+			r.ID, r.Group, r.Replica, r.Slots, r.Leads = 1, int64(half), int64(i), key.PartitionSlots(half, 2), i == 0
+		}
+		all = append(all, LoadMember{Node: fmt.Sprint(i), Alive: word != "dead", Voting: word != "learner", ReplicaLoad: r})
+	}
+	return all
+}
+
+func TestSumLoad(t *testing.T) {
+	for words, want := range map[string]struct {
+		ready           []int64
+		ingested, fatal bool
+		trouble         string
+	}{
+		"staged staged staged":             {ready: []int64{0, 1, 2}},
+		"staged dead staged":               {ready: []int64{0, 2}},
+		"staged dead":                      {trouble: "node 1"},
+		"staged dead dead learner learner": {},
+		"dead staged staged":               {},
+		"staged staged reads":              {},
+		"staged staged replanned":          {},
+		"staged staged silent":             {trouble: "node 2"},
+		"staged full silent":               {trouble: "no space (node 1)"},
+		"reads damaged full":               {fatal: true, trouble: "bad file"},
+		"staged staged differs":            {fatal: true, trouble: "other records"},
+		"staged ingested ingested":         {},
+		"ingested staged damaged":          {ingested: true},
+	} {
+		got := SumLoad("t", setting.BulkLoad{}, [][]LoadMember{loadMembers(0, words), loadMembers(1, "ingested")})
+		require.Equal(t, want.ready, got.Ready[0].Replicas, words)
+		require.Equal(t, []bool{want.ingested || want.ready != nil, want.ingested, want.fatal}, []bool{got.Staged, got.Ingested, got.Fatal}, words)
+		require.Contains(t, got.Trouble, want.trouble, words)
+	}
+}
+
+func TestLoadWaitsForTheChildOfASplit(t *testing.T) {
+	got := SumLoad("t", setting.BulkLoad{}, [][]LoadMember{loadMembers(0, "ingested")})
+	require.False(t, got.Staged || got.Ingested)
+}
+
+func TestLoadIsAsFarAsItsSlowestReplicas(t *testing.T) {
+	require.Equal(t, 75, SumLoad("t", setting.BulkLoad{}, [][]LoadMember{loadMembers(0, "staged reads dead"), loadMembers(1, "staged")}).Percent)
+}

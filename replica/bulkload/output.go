@@ -1,0 +1,104 @@
+package bulkload
+
+import (
+	"cmp"
+	"errors"
+	"hash/crc32"
+
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/replica/apply"
+	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
+)
+
+// batchBytes of records share a version and a row of the feed, like the writes of a large log entry.
+// Replicas must agree on it.
+const batchBytes = 256 << 10
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// output writes sorted records into the tables that a replica ingests.
+type output struct {
+	records, changes table
+	// header has the version of the batch, the time of the load's start, and the default expiry. Versions
+	// count down, since rows of the feed are stored the newest first.
+	header record.Header
+	goOn   func() error // is asked before each batch is written
+
+	entry command.Load
+	batch engine.Batch
+	row   feed.Writer
+}
+
+func (o *output) add(stored, value []byte, expire uint32) error {
+	if o.batch.Len() == 0 {
+		o.row.Reset(o.header.WriteTimeMS)
+	}
+	h := o.header
+	h.Expire = cmp.Or(expire, h.Expire)
+	o.batch.PutHeader(stored, h, value)
+	if o.entry.Plan.Follow {
+		o.row.Put(stored, value, h.Expire, false)
+		o.row.End()
+	}
+	if o.batch.Size() < batchBytes {
+		return nil
+	}
+	return o.flush()
+}
+
+func (o *output) flush() error {
+	if err := o.goOn(); err != nil || o.batch.Len() == 0 {
+		return err
+	}
+	o.entry.Records += uint64(o.batch.Len())
+	o.entry.Sum = crc32.Update(o.entry.Sum, castagnoli, o.batch.Repr())
+	err := o.records.take(&o.batch)
+	if row := o.row.Bytes(); err == nil && row != nil {
+		o.entry.ChangesBytes += uint64(len(row))
+		o.batch.Put(apply.ChangesKey(o.header.Index), row)
+		err = o.changes.take(&o.batch)
+	}
+	o.header.Index--
+	return err
+}
+
+// finish returns the entry that ingests the tables.
+func (o *output) finish() (command.Load, error) {
+	if err := o.flush(); err != nil {
+		return command.Load{}, err
+	}
+	return o.entry, errors.Join(o.records.finish(), o.changes.finish())
+}
+
+// table is made with its first row, since an empty one cannot be.
+type table struct {
+	path  string
+	shard Shard
+	w     engine.TableWriter
+}
+
+// take appends a batch and empties it.
+func (t *table) take(b *engine.Batch) (err error) {
+	defer b.Reset()
+	if t.w == nil {
+		if t.w, err = t.shard.NewTable(t.path); err != nil {
+			return err
+		}
+	}
+	return t.w.Append(b)
+}
+
+func (t *table) finish() error {
+	if t.w == nil {
+		return nil
+	}
+	return t.w.Finish()
+}
+
+func (t *table) close() {
+	if t.w != nil {
+		t.w.Close()
+	}
+}
