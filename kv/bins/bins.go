@@ -5,7 +5,7 @@
 // Everything here is a pure function of the stored record, the operations and Env.
 // Replicas run it when they apply a log entry, so it gives the same bytes on every
 // machine, ends soon and in little memory whatever the input is (see MaxBytes and
-// budget), and never panics.
+// budget.go), and never panics.
 //
 // Where to find what:
 //
@@ -116,21 +116,6 @@ type scope struct {
 	// hand while that is done for each of a list or map.
 	variables []operand
 	element   element
-}
-
-// budget is how much work one request may still make, in nanoseconds or so: of copying,
-// and of looking at elements. All replicas repeat that work, while later writes wait.
-type budget int
-
-const maxWork budget = 1 << 28
-
-// spend reports whether there was enough. Nobody pays where there is no budget.
-func (b *budget) spend(work int) bool {
-	if b == nil {
-		return true
-	}
-	*b -= budget(work)
-	return *b >= 0
 }
 
 func (r *run) all(ops []Op, absent bool) uint8 {

@@ -133,7 +133,6 @@ func TestLimits(t *testing.T) {
 	require.Equal(t, Parameter, code)
 }
 
-// TestFilter knows what a record is besides its bins.
 func TestResultsAreBounded(t *testing.T) {
 	stored := storedRecord(t, map[string]value{"b": {ParticleString, make([]byte, MaxBytes-10)}})
 	for _, read := range []Op{{Code: OpRead, Name: "b"}, {Code: OpRead}} {
@@ -365,7 +364,7 @@ func TestUnsignedNumbersAreKept(t *testing.T) {
 }
 
 func TestClassesOfTheCLibrary(t *testing.T) {
-	re, _ := posix(`^\w+\sb`, 1)
+	re, _ := posix(`^\w+\sb`, 1, nil)
 	require.NotNil(t, re)
 	require.True(t, re.MatchString("aa b"))
 }

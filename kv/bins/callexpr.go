@@ -15,12 +15,12 @@ func callExpression(c *compiler, a *arguments) expression {
 	return expression{is, func(s *scope) operand {
 		o := on.eval(s)
 		request := t.fill(s)
-		if o.is == typeUnknown || request == nil {
+		if o.is == typeUnknown || request == nil || !s.left.spend(perElement+len(o.data)+perArgumentByte*len(request)) {
 			return unknown
 		}
 		after, result, code := call(s, o.value(), request, module&changes != 0)
 		switch {
-		case code != OK:
+		case code != OK, s.left.exhausted(): // a selection may have skipped elements for it
 			return unknown
 		case module&changes != 0:
 			result = after

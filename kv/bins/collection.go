@@ -105,9 +105,6 @@ func (c *collection) ranked() []int {
 	return c.ranks
 }
 
-// perElement is what it costs to sort elements, or to make them, see budget.
-const perElement = 128
-
 // order is inOrder, at the cost of the request.
 func (c *collection) order(values [][]byte, turned bool) []int {
 	c.left.spend(perElement * len(values))

@@ -1,19 +1,20 @@
 package bins
 
-// compile reads an expression. It reports whether it is one.
-func compile(b []byte) (compiled, bool) {
-	c := compiler{}
+// compile reads an expression. It reports whether it is one, and the budget has sufficed.
+func compile(b []byte, left *budget) (compiled, bool) {
+	c := compiler{left: left}
 	e := c.expression(b)
 	return compiled{e, c.variables, len(b), c.metadata}, !c.bad
 }
 
 // compiler reads expressions. Once something is wrong, it is bad.
 type compiler struct {
+	left      *budget
 	bad       bool
 	depth     int
-	visible   []variable
-	variables int
-	metadata  bool
+	visible   []variable // the innermost last
+	variables int        // declared so far
+	metadata  bool       // see compiled
 }
 
 // The codes of functions that tell of a record what is not in its bins.
@@ -32,6 +33,9 @@ func constant(o operand) expression {
 }
 
 func (c *compiler) expression(b []byte) expression {
+	if !c.left.spend(perElement + len(b)) {
+		return c.wrong()
+	}
 	h := next(b)
 	if h.kind != kindList {
 		return c.literal(b)

@@ -72,6 +72,8 @@ func elementPart(_ *compiler, a *arguments) expression {
 			return unpacked(e.key).operand().ifIs(is)
 		case is == typeNil && next(e.value).kind == kindNil:
 			return operand{is: typeNil}
+		case next(e.value).kind == kindGeo && !s.left.spend(len(e.value)): // the only kind that is copied
+			return unknown
 		default:
 			return unpacked(e.value).operand().ifIs(is)
 		}

@@ -7,7 +7,7 @@ type Filter struct{ when compiled }
 // NewFilter compiles an expression, as it comes in a request. The code is Parameter if it
 // is none, or none that is true or false; then the request must be refused.
 func NewFilter(expression []byte) (*Filter, uint8) {
-	c, valid := compile(expression)
+	c, valid := compile(expression, new(maxWork))
 	if !valid || c.is != typeBool && c.is != typeUnknown {
 		return nil, Parameter
 	}
@@ -39,7 +39,7 @@ func (r *run) expRead(op *Op) (value, uint8) {
 func (r *run) evaluate(op *Op) (o operand, flags int64, code uint8) {
 	h := next(op.Value)
 	a := arguments{rest: op.Value[h.size:], left: h.count, bad: h.kind != kindList}
-	c, valid := compile(a.any())
+	c, valid := compile(a.any(), &r.left)
 	flags = a.integerOr(0)
 	if a.bad || !valid {
 		return unknown, 0, Parameter
@@ -68,7 +68,7 @@ func (r *run) expWrite(op *Op) (value, uint8) {
 	case code != OK:
 		return value{}, code
 	}
-	v, code := o.value().checked() // a list that the request has quoted can be anything
+	v, code := r.storable(o)
 	if code == OK && (exists || v.particle != ParticleNone) {
 		r.rec.set(op.Name, v)
 	}

@@ -48,8 +48,8 @@ func init() { // not a literal, since these functions compile their arguments
 			floats:   func(a, b float64) float64 { return a / b },
 			opposite: true, neutral: 1, divides: true,
 		}.compile,
-		24: arithmetic{floats: power, operands: 2}.compile,
-		25: arithmetic{floats: func(a, base float64) float64 { return logarithm(a) / logarithm(base) }, operands: 2}.compile,
+		24: arithmetic{floats: power, operands: 2, price: perPower}.compile,
+		25: arithmetic{floats: func(a, base float64) float64 { return logarithm(a) / logarithm(base) }, operands: 2, price: perPower}.compile,
 		26: arithmetic{integers: func(a, b int64) int64 { return a % b }, operands: 2, divides: true}.compile,
 
 		27: absolute,

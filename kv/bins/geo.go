@@ -11,7 +11,7 @@ func within(c *compiler, a *arguments) expression {
 	x, y := c.next(a, typeGeo), c.next(a, typeGeo)
 	return expression{typeBool, func(s *scope) operand {
 		p, q := x.eval(s), y.eval(s)
-		if p.is != typeGeo || q.is != typeGeo || !s.left.spend(100*(len(p.data)+len(q.data))) {
+		if p.is != typeGeo || q.is != typeGeo || !s.left.spend(perGeoByte*(len(p.data)+len(q.data))) {
 			return unknown
 		}
 		one, other := newPlace(p.data[geoHead:]), newPlace(q.data[geoHead:])

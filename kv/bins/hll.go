@@ -16,7 +16,7 @@ func callHLL(s *scope, v value, b []byte, changes bool) (after, result value, co
 		switch {
 		case v.particle != ParticleNone && (v.particle != ParticleHLL || k == nil):
 			return v, BinType
-		case !s.left.spend(8*len(b) + 1<<maxIndex):
+		case !s.left.spend(8*(len(b)+len(v.data)) + 1<<maxIndex):
 			return v, Parameter
 		}
 		var after *sketch
@@ -105,7 +105,7 @@ func hllUnionCount(k *sketch, a *arguments) (value, uint8) {
 
 func hllIntersectCount(k *sketch, a *arguments) (value, uint8) {
 	common, _, code := intersection(k.with(a))
-	return integer(int64(common)), code
+	return integer(int64(min(common, maxEstimate))), code
 }
 
 func hllSimilarity(k *sketch, a *arguments) (value, uint8) {

@@ -57,7 +57,7 @@ func (x *Index) Check() error {
 }
 
 func (x *Index) checkExpression() error {
-	switch c, valid := compile([]byte(x.Expression)); {
+	switch c, valid := compile([]byte(x.Expression), new(maxWork)); {
 	case !valid:
 		return errors.New("the expression is not valid")
 	case c.metadata:
@@ -130,7 +130,7 @@ func (x *Index) Entries(stored []byte, do func(entry [IndexValueLen]byte, data [
 func (x *Index) source(stored []byte) (found value) {
 	if x.Expression != "" {
 		s := scope{left: maxWork}
-		if c, valid := compile([]byte(x.Expression)); valid && s.rec.decode(stored) {
+		if c, valid := compile([]byte(x.Expression), &s.left); valid && s.rec.decode(stored) {
 			return c.run(&s).value()
 		}
 		return value{}

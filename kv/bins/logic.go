@@ -39,7 +39,7 @@ func contains(c *compiler, a *arguments) expression {
 	v, list := c.next(a, typeUnknown), c.next(a, typeList)
 	return expression{typeBool, func(s *scope) operand {
 		p, q := v.eval(s), list.eval(s)
-		if p.is == typeUnknown || q.is == typeUnknown || !s.left.spend(len(q.data)) {
+		if p.is == typeUnknown || q.is == typeUnknown || !s.left.spend(len(p.data)+len(q.data)) {
 			return unknown
 		}
 		wanted := p.value().packed()
@@ -161,6 +161,7 @@ func let(c *compiler, a *arguments) expression {
 
 func variableValue(c *compiler, a *arguments) expression {
 	name := a.name()
+	c.left.spend(len(c.visible) * (1 + len(name)))
 	for i := len(c.visible) - 1; i >= 0; i-- {
 		if v := c.visible[i]; v.name == name {
 			return expression{v.value.is, func(s *scope) operand { return s.variables[v.at] }}

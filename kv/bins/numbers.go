@@ -13,6 +13,7 @@ type arithmetic struct {
 	opposite bool
 	neutral  int64
 	divides  bool // by an integer, which must not be 0
+	price    int  // see budget
 }
 
 func (f arithmetic) compile(c *compiler, a *arguments) expression {
@@ -28,6 +29,9 @@ func (f arithmetic) compile(c *compiler, a *arguments) expression {
 		es = []expression{constant(number(is, f.neutral)), es[0]}
 	}
 	return expression{is, func(s *scope) operand {
+		if !s.left.spend(f.price) {
+			return unknown
+		}
 		sum := es[0].eval(s)
 		for _, e := range es[1:] {
 			sum = f.join(sum, e.eval(s))

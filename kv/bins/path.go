@@ -152,7 +152,9 @@ func (s *step) add(c *collection, i int, v []byte) uint8 {
 // can be none. It returns v as it is afterwards.
 func (s *scope) within(v value, path []step, changes bool, end func(value) (value, uint8)) (value, uint8) {
 	if len(path) == 0 {
-		return end(v)
+		after, code := end(v)
+		s.left.spend(perNewByte * max(0, len(after.data)-len(v.data)))
+		return after, code
 	}
 	c, code := s.open(v, path[0].in())
 	if code != OK {
@@ -177,10 +179,18 @@ func (s *scope) within(v value, path []step, changes bool, end func(value) (valu
 	if code != OK || !changes || child.particle == ParticleNone {
 		return v, code
 	}
+	return path[0].put(c, i, found, child.packed())
+}
+
+// put returns the collection with an element where find has said.
+func (s *step) put(c *collection, i int, found bool, v []byte) (value, uint8) {
+	if c.left.exhausted() { // each step on the way back could fill a long list
+		return value{}, Parameter
+	}
 	if found {
-		c.values[i] = child.packed()
-	} else if code = path[0].add(c, i, child.packed()); code != OK {
-		return v, code
+		c.values[i] = v
+	} else if code := s.add(c, i, v); code != OK {
+		return value{}, code
 	}
 	if c.kind == kindList {
 		c.sort()

@@ -14,7 +14,7 @@ func matches(c *compiler, a *arguments) expression {
 	if a.bad {
 		return c.wrong()
 	}
-	re, steps := posix(pattern, flags)
+	re, steps := posix(pattern, flags, c.left)
 	if re == nil {
 		return c.wrong()
 	}
@@ -33,7 +33,7 @@ const maxPattern = 1024
 
 // posix compiles a pattern, and returns how many steps a letter can take; nil if it is
 // none.
-func posix(pattern string, flags int64) (re *regexp.Regexp, steps int) {
+func posix(pattern string, flags int64, left *budget) (re *regexp.Regexp, steps int) {
 	const extended, ignoreCase, byLine = 1, 2, 8
 	if len(pattern) > maxPattern {
 		return nil, 0
@@ -48,14 +48,19 @@ func posix(pattern string, flags int64) (re *regexp.Regexp, steps int) {
 	if flags&ignoreCase != 0 {
 		syntaxFlags |= syntax.FoldCase
 	}
-	if re, steps = compileRegexp(pattern, syntaxFlags); re != nil {
+	if re, steps = compileRegexp(pattern, syntaxFlags, left); re != nil {
 		return re, steps
 	}
-	return compileRegexp(pattern, syntaxFlags|syntax.PerlX) // the C library also knows \w, \s and \b
+	return compileRegexp(pattern, syntaxFlags|syntax.PerlX, left) // the C library also knows \w, \s and \b
 }
 
-func compileRegexp(pattern string, flags syntax.Flags) (re *regexp.Regexp, steps int) {
-	if len(pattern) > maxPattern {
+// wideClass finds what can stand for most of Unicode in a pattern. Package syntax looks up the other
+// cases of each such letter, which takes milliseconds.
+var wideClass = regexp.MustCompile(`\[:?\^|\\[DPSWp]|-(\\x\{|[^\x00-\x{7ff}])`)
+
+// compileRegexp returns nil if the pattern is none, or too costly.
+func compileRegexp(pattern string, flags syntax.Flags, left *budget) (re *regexp.Regexp, steps int) {
+	if len(pattern) > maxPattern || !left.spend(perElement*len(pattern)+perWideClass*len(wideClass.FindAllStringIndex(pattern, -1))) {
 		return nil, 0
 	}
 	tree, err := syntax.Parse(pattern, flags)
@@ -65,6 +70,11 @@ func compileRegexp(pattern string, flags syntax.Flags) (re *regexp.Regexp, steps
 	program, err := syntax.Compile(tree.Simplify())
 	if err != nil {
 		return nil, 0
+	}
+	for _, step := range program.Inst {
+		if !left.spend(4*perElement + 4*perNewByte*len(step.Rune)) {
+			return nil, 0
+		}
 	}
 	if re, err = regexp.Compile(tree.String()); err != nil {
 		return nil, 0

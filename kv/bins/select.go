@@ -1,5 +1,9 @@
 package bins
 
+import (
+	"slices"
+)
+
 // A path can also lead to several values at once: [254, path, flags] returns these, and
 // [254, path, flags, expression] gives each of them the value of an expression. Besides
 // the steps of other paths there are some that go to many children.
@@ -46,7 +50,7 @@ func callSelect(s *scope, v value, b []byte, changes bool) (after, result value,
 	x := selection{s: s}
 	valid := x.steps(a.collection(kindList, a.any()).values)
 	if x.flags = a.integer(); x.flags&selectChange != 0 {
-		c, isOne := compile(a.any())
+		c, isOne := compile(a.any(), &s.left)
 		x.change, valid = &c, valid && isOne
 	}
 	if a.bad || !valid || changes != (x.change != nil) {
@@ -75,29 +79,33 @@ func (x *selection) steps(list [][]byte) (valid bool) {
 	if len(list) == 0 || len(list)%2 != 0 || len(list)/2 > maxDepth {
 		return false
 	}
-	for ; len(list) > 0 && next(list[0]).kind == kindInteger; list = list[2:] {
-		b := branch{step: step{int64(next(list[0]).number), list[1]}}
-		switch {
-		case b.kind == stepChildren, b.kind == stepAnd|stepChildren:
-			when, isOne := compile(b.to)
-			if !isOne || when.is != typeBool && when.is != typeUnknown {
-				return false
-			}
-			b.when = &when
-		case !argument(b.to) || b.kind != stepKeys && !b.valid() || b.kind&stepMake != 0:
+	for pair := range slices.Chunk(list, 2) {
+		b, valid := x.branch(next(pair[0]), pair[1])
+		switch last := len(x.path) - 1; {
+		case !valid:
 			return false
-		}
-		if b.kind&stepAnd == 0 {
+		case b.kind&stepAnd == 0:
 			x.path = append(x.path, b)
-			continue
-		}
-		last := len(x.path) - 1
-		if last < 0 || x.path[last].when != nil {
+		case last < 0 || x.path[last].when != nil:
 			return false
+		default:
+			x.path[last].when = b.when
 		}
-		x.path[last].when = b.when
 	}
-	return len(list) == 0
+	return true
+}
+
+func (x *selection) branch(kind head, to []byte) (b branch, valid bool) {
+	b.step = step{int64(kind.number), to}
+	switch {
+	case kind.kind != kindInteger:
+		return b, false
+	case b.kind&^stepAnd == stepChildren:
+		when, valid := compile(to, &x.s.left)
+		b.when = &when
+		return b, valid && (when.is == typeBool || when.is == typeUnknown)
+	}
+	return b, argument(to) && (b.kind == stepKeys || b.valid()) && b.kind&stepMake == 0
 }
 
 // into goes on from v, and returns what remains of it: all, with what has changed, or
@@ -133,6 +141,8 @@ func (x *selection) children(c *collection, b *branch) (at []int, code uint8) {
 		at = places(c, 0, len(c.values))
 	case b.in() != c.kind:
 		return nil, OK
+	case !x.s.left.spend(perArgumentByte * len(b.to)):
+		return nil, Parameter
 	default:
 		pick := byKeys
 		if b.kind != stepKeys {
@@ -197,7 +207,7 @@ func (x *selection) changed(e element) ([]byte, uint8) {
 	case o.is == typeRemoved:
 		return nil, OK
 	case o.is != typeUnknown:
-		v, code := o.value().checked()
+		v, code := x.s.storable(o)
 		return v.packed(), code
 	case x.flags&selectNoFail != 0:
 		return e.value, OK

@@ -213,8 +213,12 @@ func (k *sketch) count() int64 {
 		sum = float64(sum+float64(ranks[rank])) / 2
 	}
 	sum += float64(size * sigma(float64(ranks[0])/size))
-	return int64(math.Round(size * size / (2 * math.Ln2 * sum)))
+	return int64(min(math.Round(size*size/(2*math.Ln2*sum)), maxEstimate))
 }
+
+// maxEstimate is for sketches that a client has made up: processors differ in what they make of a
+// float that no integer holds.
+const maxEstimate = 1 << 60
 
 // sigma is x + x²·1 + x⁴·2 + x⁸·4 + …, for the registers that are empty.
 func sigma(x float64) float64 {

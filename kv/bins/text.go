@@ -15,9 +15,6 @@ import (
 // Operations on text. Positions count code points, negative ones from the end, and are cut to
 // what there is. Those that change text are in textchange.go.
 
-// perTextByte is the cost of the most expensive of them, which look into Unicode's tables.
-const perTextByte = 32
-
 // textCall is one such operation under way. What it returns counts only while code is OK.
 type textCall struct {
 	text string
@@ -227,8 +224,8 @@ func (c *textCall) regexp(pattern string, flags int64) (re *regexp.Regexp, searc
 			options ^= option
 		}
 	}
-	re, steps := compileRegexp(pattern, options)
-	if !c.require(re != nil, Parameter) || !c.spend(perElement*steps) {
+	re, steps := compileRegexp(pattern, options, c.left)
+	if !c.require(re != nil, Parameter) {
 		return nil, 0
 	}
 	return re, (len(c.text) + 1) * steps
