@@ -93,13 +93,14 @@ func (g get) run(remove bool) func(c *collection, a *arguments) (value, uint8) {
 			return value{}, Parameter
 		case code != OK:
 			return value{}, code
-		case returns&returnInverted != 0 && p.one && remove && len(c.values) == 0:
+		case returns&returnInverted == 0:
+		case p.one && remove && len(c.values) == 0:
 			// Nothing to remove is no error.
 		case returns == returnInverted|returnExists && c.kind == kindList && len(c.values) == 0 && p.by == valueOrder:
 			return boolean(true), OK // as recorded
-		case returns&returnInverted != 0 && p.one:
+		case p.one:
 			return value{}, NotApplicable
-		case returns&returnInverted != 0:
+		default:
 			p = c.inverted(p)
 		}
 		v, code := c.returned(p, returns&^returnInverted)

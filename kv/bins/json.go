@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -121,59 +122,37 @@ func appendJSONCollection(dst, b []byte, h head, depth int) ([]byte, bool) {
 		}
 		items = append(items, v)
 	}
-	ok := true
-	item := func(v []byte) {
-		var done bool
-		dst, done = appendJSON(dst, v, depth)
-		ok = ok && done
-	}
-	switch {
-	case h.kind == kindMap && h.flags == 0 && textKeyed(items):
-		dst = append(dst, '{')
-		for i := 0; i < len(items); i += 2 {
-			if i > 0 {
-				dst = append(dst, ',')
-			}
-			item(items[i])
-			dst = append(dst, ':')
-			item(items[i+1])
-		}
-		return append(dst, '}'), ok
-	case h.kind == kindMap:
-		dst = append(dst, `{"map":[`...)
-		for i := 0; i < len(items); i += 2 {
-			if i > 0 {
-				dst = append(dst, ',')
-			}
-			dst = append(dst, '[')
-			item(items[i])
-			dst = append(dst, ',')
-			item(items[i+1])
-			dst = append(dst, ']')
-		}
-		return append(appendFlags(append(dst, ']'), h.flags), '}'), ok
-	}
-	if h.flags != 0 {
-		dst = append(dst, `{"list":`...)
-	}
-	dst = append(dst, '[')
+	begin, between, end := punctuation(h, items)
+	dst = append(dst, begin...)
 	for i, v := range items {
 		if i > 0 {
-			dst = append(dst, ',')
+			dst = append(dst, between[i%2]...)
 		}
-		item(v)
+		var ok bool
+		if dst, ok = appendJSON(dst, v, depth); !ok {
+			return dst, false
+		}
 	}
-	if dst = append(dst, ']'); h.flags != 0 {
-		dst = append(appendFlags(dst, h.flags), '}')
-	}
-	return dst, ok
+	return append(dst, end...), true
 }
 
-func appendFlags(dst []byte, flags byte) []byte {
-	if flags == 0 {
-		return dst
+// punctuation is what stands around the items of a list or map, and in front of the even and the odd
+// ones, which in a map are keys and values.
+func punctuation(h head, items [][]byte) (begin string, between [2]string, end string) {
+	if end = "]}"; h.flags != 0 {
+		end = fmt.Sprintf(`],"flags":%d}`, h.flags)
 	}
-	return strconv.AppendUint(append(dst, `,"flags":`...), uint64(flags), 10)
+	switch {
+	case h.kind == kindList && h.flags == 0:
+		return "[", [2]string{",", ","}, "]"
+	case h.kind == kindList:
+		return `{"list":[`, [2]string{",", ","}, end
+	case h.flags == 0 && textKeyed(items):
+		return "{", [2]string{",", ":"}, "}"
+	case len(items) == 0:
+		return `{"map":[`, between, end
+	}
+	return `{"map":[[`, [2]string{"],[", ","}, "]" + end
 }
 
 // textKeyed says that a map can be an object: keys are text, and none says what an object is.
@@ -194,6 +173,9 @@ func ParseJSON(text []byte) (particle byte, data []byte, err error) {
 	var v any
 	if err := d.Decode(&v); err != nil {
 		return 0, nil, fmt.Errorf("%w: %w", ErrJSON, err)
+	}
+	if rest := bytes.TrimSpace(text[d.InputOffset():]); len(rest) > 0 {
+		return 0, nil, fmt.Errorf("%w: %.20q follows it; text needs quotes", ErrJSON, rest)
 	}
 	packed, err := packJSON(nil, v)
 	if err != nil {
@@ -221,32 +203,23 @@ func packJSON(dst []byte, v any) ([]byte, error) {
 		}
 		return appendFloat(dst, f), nil
 	case []any:
-		return packList(dst, v, 0)
+		return packAll(appendHead(dst, kindList, len(v), 0), v)
 	case map[string]any:
 		for _, name := range special {
 			if _, ok := v[name]; ok {
 				return packSpecial(dst, name, v)
 			}
 		}
-		dst = appendHead(dst, kindMap, len(v), 0)
-		names := make([]string, 0, len(v))
-		for name := range v {
-			names = append(names, name)
+		var items []any
+		for _, name := range slices.Sorted(maps.Keys(v)) {
+			items = append(items, name, v[name])
 		}
-		slices.Sort(names)
-		for _, name := range names {
-			var err error
-			if dst, err = packJSON(appendTyped(dst, ParticleString, []byte(name)), v[name]); err != nil {
-				return nil, err
-			}
-		}
-		return dst, nil
+		return packAll(appendHead(dst, kindMap, len(v), 0), items)
 	}
 	return nil, ErrJSON
 }
 
-func packList(dst []byte, items []any, flags byte) (_ []byte, err error) {
-	dst = appendHead(dst, kindList, len(items), flags)
+func packAll(dst []byte, items []any) (_ []byte, err error) {
 	for _, item := range items {
 		if dst, err = packJSON(dst, item); err != nil {
 			return nil, err
@@ -255,35 +228,27 @@ func packList(dst []byte, items []any, flags byte) (_ []byte, err error) {
 	return dst, nil
 }
 
+func packPairs(dst []byte, pairs []any) ([]byte, error) {
+	var items []any
+	for _, p := range pairs {
+		pair, _ := p.([]any)
+		if len(pair) != 2 {
+			return nil, fmt.Errorf("%w: a map is a list of pairs", ErrJSON)
+		}
+		items = append(items, pair...)
+	}
+	return packAll(dst, items)
+}
+
 // packSpecial reads an object that says by the name of a member what it is.
 func packSpecial(dst []byte, name string, v map[string]any) ([]byte, error) {
-	number := func(name string, usual byte) byte {
-		n, ok := v[name].(json.Number)
-		if i, err := strconv.ParseUint(string(n), 10, 8); ok && err == nil {
-			return byte(i)
-		}
-		return usual
-	}
 	text, isText := v[name].(string)
 	items, isList := v[name].([]any)
 	switch {
 	case name == "list" && isList:
-		return packList(dst, items, number("flags", 0))
+		return packAll(appendHead(dst, kindList, len(items), byteOr(v["flags"], 0)), items)
 	case name == "map" && isList:
-		dst = appendHead(dst, kindMap, len(items), number("flags", 0))
-		for _, item := range items {
-			pair, ok := item.([]any)
-			if !ok || len(pair) != 2 {
-				return nil, fmt.Errorf("%w: a map is a list of pairs", ErrJSON)
-			}
-			for _, part := range pair {
-				var err error
-				if dst, err = packJSON(dst, part); err != nil {
-					return nil, err
-				}
-			}
-		}
-		return dst, nil
+		return packPairs(appendHead(dst, kindMap, len(items), byteOr(v["flags"], 0)), items)
 	case !isText:
 	case name == "geo":
 		return appendTyped(dst, ParticleGeo, []byte(text)), nil
@@ -291,9 +256,9 @@ func packSpecial(dst []byte, name string, v map[string]any) ([]byte, error) {
 		if f, err := strconv.ParseFloat(text, 64); err == nil {
 			return appendFloat(dst, f), nil
 		}
-	default:
+	case name == "b64", name == "hll":
 		data, err := base64.StdEncoding.DecodeString(text)
-		particle := number("type", ParticleBytes)
+		particle := byteOr(v["type"], ParticleBytes)
 		if name == "hll" {
 			particle = ParticleHLL
 		}
@@ -302,4 +267,12 @@ func packSpecial(dst []byte, name string, v map[string]any) ([]byte, error) {
 		}
 	}
 	return nil, fmt.Errorf("%w: %q with %v", ErrJSON, name, v[name])
+}
+
+func byteOr(v any, otherwise byte) byte {
+	n, _ := v.(json.Number)
+	if i, err := strconv.ParseUint(string(n), 10, 8); err == nil {
+		return byte(i)
+	}
+	return otherwise
 }

@@ -42,7 +42,7 @@ func TestJSON(t *testing.T) {
 		require.Equal(t, c.particle, particle, c.want)
 		require.Equal(t, c.data, data, c.want)
 	}
-	for _, bad := range []string{``, `{"b64":1}`, `{"map":[1]}`, `99999999999999999999`, `[`} {
+	for _, bad := range []string{``, `{"b64":1}`, `{"map":[1]}`, `99999999999999999999`, `[`, `1 Main Street`, `2026-12-25`, `[1]]`, `{"list":"AQ=="}`} {
 		_, _, err := ParseJSON([]byte(bad))
 		require.ErrorIs(t, err, ErrJSON, bad)
 	}

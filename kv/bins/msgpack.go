@@ -97,30 +97,32 @@ func nextLong(b []byte) head {
 		return head{}
 	}
 	n, size := bigEndian(b[1:1+width]), 1+width
-	switch {
-	case c == 0xc0:
+	switch c {
+	case 0xc0:
 		return head{kind: kindNil, size: 1}
-	case c == 0xc2:
+	case 0xc2:
 		return head{kind: kindFalse, size: 1}
-	case c == 0xc3:
+	case 0xc3:
 		return head{kind: kindTrue, size: 1}
-	case c == 0xca:
+	case 0xca:
 		return head{kind: kindFloat, size: size, number: math.Float64bits(float64(math.Float32frombits(uint32(n))))}
-	case c == 0xcb:
+	case 0xcb:
 		return head{kind: kindFloat, size: size, number: n}
-	case c >= 0xcc && c <= 0xcf: // beyond 63 bits a number is kept, and counts as negative, as clients read it
+	case 0xcc, 0xcd, 0xce, 0xcf: // beyond 63 bits a number is kept, and counts as negative, as clients read it
 		return head{kind: kindInteger, size: size, number: n}
-	case c >= 0xd0 && c <= 0xd3:
+	case 0xd0, 0xd1, 0xd2, 0xd3:
 		unused := 64 - 8*width
 		return head{kind: kindInteger, size: size, number: uint64(int64(n<<unused) >> unused)}
-	case c >= 0xc4 && c <= 0xc6, c >= 0xd9 && c <= 0xdb:
+	case 0xc4, 0xc5, 0xc6, 0xd9, 0xda, 0xdb:
 		return textHead(b, size, int(n))
-	case c == 0xdc || c == 0xdd:
+	case 0xdc, 0xdd:
 		return collectionHead(kindList, b, size, int(n))
-	case c == 0xde || c == 0xdf:
+	case 0xde, 0xdf:
 		return collectionHead(kindMap, b, size, int(n))
-	case c == 0xd4 && len(b) >= 3 && b[1] == 0xff && b[2] <= 1:
-		return head{kind: kindWildcard - kind(b[2]), size: 3}
+	case 0xd4:
+		if len(b) >= 3 && b[1] == 0xff && b[2] <= 1 {
+			return head{kind: kindWildcard - kind(b[2]), size: 3}
+		}
 	}
 	return head{}
 }
