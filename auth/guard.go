@@ -61,6 +61,7 @@ type Caller struct {
 	barred bool // has proven nothing, on a port that is not for such callers
 
 	token    string    // hash of the token that proved the name, if one did
+	password string    // hash of the password that did
 	provider *Provider // that vouches for name and groups, if one does
 	groups   []string
 	expired  atomic.Bool // the provider's token

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -132,25 +133,31 @@ func (g *Guard) Credential(user, credential string, from net.Addr) (*Caller, err
 // tried compares a credential, one at a time: strangers can make a server do this. Who was wrong a
 // moment ago waits in another queue, which is slow, so that he keeps nobody else out.
 func (g *Guard) tried(user string, from net.Addr, credential func() string) (*Caller, error) {
-	address := addressOf(from)
-	turns, slow := g.turns, g.wrong.recent(address)
-	if slow {
-		turns = g.slowTurns
-	}
+	address, turns := addressOf(from), g.turns
 	turns <- struct{}{}
-	defer func() { <-turns }()
-	hash := nobodysHash
-	if rules := g.rules(); rules != nil && rules.Users[user].Password != "" {
-		hash = rules.Users[user].Password
+	slow := g.wrong.recent(address) // only now: of guesses that came at once, the first has failed meanwhile
+	if slow {
+		<-turns
+		turns = g.slowTurns
+		turns <- struct{}{}
 	}
-	if matches(hash, credential()) {
-		return &Caller{name: user, from: address}, nil
+	defer func() { <-turns }()
+	if hash := cmp.Or(g.rules().passwordOf(user), nobodysHash); matches(hash, credential()) {
+		return &Caller{name: user, from: address, password: hash}, nil
 	}
 	g.wrong.note(address)
 	if slow {
 		time.Sleep(wrongPause)
 	}
 	return nil, ErrUnproven
+}
+
+// passwordOf is the hash of a user's password; empty if there is none.
+func (r *Rules) passwordOf(user string) string {
+	if r == nil {
+		return ""
+	}
+	return r.Users[user].Password
 }
 
 const (

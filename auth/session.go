@@ -6,8 +6,6 @@ import (
 	"encoding/binary"
 	"net"
 	"time"
-
-	"github.com/arionkv/arion/auth/cert"
 )
 
 // SessionLife is how long a session lasts that begins with a password.
@@ -21,34 +19,31 @@ func (g *Guard) NewSession(c *Caller) []byte {
 	if c.byToken() {
 		return end // proves nothing: a session would outlive the token
 	}
-	return append(end, g.seal(end, c.name)...)
+	return append(end, g.seal(end, c)...)
 }
 
-// seal depends on the user's password, so that another one ends his sessions.
-func (g *Guard) seal(end []byte, user string) []byte {
+// seal depends on the password that the caller has shown, not on the one in force: a connection that
+// has outlived its password must not get sessions of the next.
+func (g *Guard) seal(end []byte, c *Caller) []byte {
 	mac := hmac.New(sha256.New, g.secret[:])
 	mac.Write(end) // never fails, as below
-	mac.Write([]byte(user + "\x00"))
-	if rules := g.rules(); rules != nil {
-		mac.Write([]byte(rules.Users[user].Password))
-	}
+	mac.Write([]byte(c.name + "\x00" + c.password))
 	return mac.Sum(nil)
 }
 
-// Session proves a user by a session.
+// Session proves a user by a session that began with a password. A certificate has to be shown on each
+// connection, see Own.
 func (g *Guard) Session(user string, session []byte, from net.Addr) (*Caller, error) {
-	if user == cert.Root || !g.sealed(session, user) { // root shows his certificate each time, see Own
+	c := &Caller{name: user, from: addressOf(from), password: g.rules().passwordOf(user)}
+	if c.password == "" || !g.Own(c, session) {
 		return nil, ErrUnproven
 	}
-	return &Caller{name: user, from: addressOf(from)}, nil
+	return c, nil
 }
 
-// Own reports whether a session is that of a caller who has proved himself already, as those with
-// a certificate do on each connection.
-func (g *Guard) Own(c *Caller, session []byte) bool { return c != nil && g.sealed(session, c.name) }
-
-func (g *Guard) sealed(session []byte, user string) bool {
+// Own reports whether a session is that of a caller who is proven already.
+func (g *Guard) Own(c *Caller, session []byte) bool {
 	const endLen = 8
-	return len(session) >= endLen && hmac.Equal(session[endLen:], g.seal(session[:endLen], user)) &&
+	return c != nil && len(session) >= endLen && hmac.Equal(session[endLen:], g.seal(session[:endLen], c)) &&
 		time.Now().Unix() <= int64(binary.BigEndian.Uint64(session))
 }

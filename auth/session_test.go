@@ -1,0 +1,120 @@
+package auth
+
+import (
+	"bytes"
+	"encoding/base64"
+	"net"
+	"net/netip"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/crypto/argon2"
+)
+
+// cheapHash is a valid hash of a credential that takes no time to check.
+func cheapHash(credential string) string {
+	salt, b64 := []byte("sixteen of salt."), base64.RawStdEncoding.EncodeToString
+	return "$argon2id$v=19$m=8,t=1,p=1$" + b64(salt) + "$" + b64(argon2.IDKey([]byte(credential), salt, 1, 8, 1, argonKeyLen))
+}
+
+func password(user, credential string) Change {
+	return Change{Do: DoPassword, User: user, Hash: cheapHash(credential)}
+}
+
+func at(ip string) net.Addr { return &net.TCPAddr{IP: net.ParseIP(ip), Port: 4711} }
+
+func login(t *testing.T, g *Guard, user, credential string) *Caller {
+	c, err := g.Credential(user, credential, nil)
+	require.NoError(t, err)
+	return c
+}
+
+func opens(g *Guard, user string, session []byte) bool {
+	_, err := g.Session(user, session, nil)
+	return err == nil
+}
+
+func TestSessionIsForOneUserServerAndHour(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := with(t, password("ada", "same"), password("bob", "same"))
+		g := guardOf(&r)
+		session := g.NewSession(login(t, g, "ada", "same"))
+		require.False(t, opens(g, "bob", session))
+		require.False(t, opens(guardOf(&r), "ada", session), "another server")
+		for i := range session {
+			forged := bytes.Clone(session)
+			forged[i] ^= 1
+			require.False(t, opens(g, "ada", forged), "byte %d", i)
+			require.False(t, opens(g, "ada", session[:i]), "%d bytes", i)
+		}
+		time.Sleep(SessionLife)
+		require.True(t, opens(g, "ada", session))
+		time.Sleep(time.Second)
+		require.False(t, opens(g, "ada", session))
+	})
+}
+
+// A new password leaves connections open. They must not be a way to further ones.
+func TestSessionsEndWithTheirPassword(t *testing.T) {
+	for _, c := range []Change{password("ada", "new"), {Do: DoPassword, User: "ada"}, {Do: DoDropUser, User: "ada"}} {
+		r := with(t, password("ada", "stolen"))
+		g := guardOf(&r)
+		thief := login(t, g, "ada", "stolen")
+		session := g.NewSession(thief)
+		second, err := g.Session("ada", session, nil)
+		require.NoError(t, err)
+
+		changed(t, &r, c)
+		require.False(t, opens(g, "ada", session))
+		require.False(t, opens(g, "ada", g.NewSession(thief)))
+		require.False(t, opens(g, "ada", g.NewSession(second)))
+	}
+}
+
+// Or it could be renewed for ever, without the key and beyond the certificate's end.
+func TestSessionDoesNotReplaceACertificate(t *testing.T) {
+	r := with(t, password("ada", "secret"), Change{Do: DoCreateUser, User: "app"})
+	g := guardOf(&r)
+	for _, name := range []string{"app", "ada", "root", ""} {
+		session := g.NewSession(&Caller{name: name})
+		require.True(t, g.Own(&Caller{name: name}, session), name)
+		require.False(t, g.Own(&Caller{name: "other"}, session), name)
+		require.False(t, opens(g, name, session), name)
+	}
+}
+
+func TestSessionKeepsToAddressLists(t *testing.T) {
+	r := with(t, password("ada", "secret"),
+		Change{Do: DoCreateRole, Role: "office", Rights: Read, From: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}},
+		Change{Do: DoGrant, User: "ada", Role: "office", Tables: "*"})
+	g := guardOf(&r)
+	inside, err := g.Credential("ada", "secret", at("10.0.0.1"))
+	require.NoError(t, err)
+	require.NoError(t, g.May(inside, Read, "t"))
+	outside, err := g.Session("ada", g.NewSession(inside), at("192.0.2.1"))
+	require.NoError(t, err)
+	require.ErrorIs(t, g.May(outside, Read, "t"), ErrRefused)
+}
+
+// Guesses that are sent all at once are in the quick queue before the first is found wrong.
+func TestBurstOfGuessesKeepsNobodyOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const guesses, cost = 100, 80 * time.Millisecond
+		r := with(t, password("ada", "secret"))
+		g, began := guardOf(&r), time.Now()
+		var all sync.WaitGroup
+		defer all.Wait()
+		for range guesses {
+			all.Go(func() { _, _ = g.tried("ada", at("192.0.2.1"), func() string { time.Sleep(cost); return "guess" }) })
+		}
+		synctest.Wait()
+		_, err := g.Credential("ada", "secret", at("10.0.0.1"))
+		require.NoError(t, err)
+		require.LessOrEqual(t, time.Since(began), cost)
+		all.Wait()
+		require.GreaterOrEqual(t, time.Since(began), (guesses-1)*wrongPause)
+	})
+}
