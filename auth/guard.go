@@ -26,11 +26,11 @@ type Guard struct {
 	rules func() *Rules
 	// turns is taken while a password is checked, slowTurns by those who were wrong before.
 	turns, slowTurns chan struct{}
-	wrong            wrongdoers
+	wrong            failedLogins
 	// secret seals the sessions that this process has begun.
-	secret   [32]byte
-	believed beliefs
-	usage    usage
+	secret [32]byte
+	logins loginCache
+	usage  usage
 }
 
 // NewGuard makes a guard. rules gives those in force, the same pointer as long as they are;

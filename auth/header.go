@@ -22,13 +22,13 @@ func Basic(user, password string) string {
 // with name and password. The same one is believed without a look at the password for a while.
 func (g *Guard) Authorize(header string, from net.Addr) (*Caller, error) {
 	rules := g.rules() // before the check: a password that changes meanwhile must not be remembered
-	key := belief{sha256.Sum256(append(g.secret[:], header...)), addressOf(from)}
-	if who := g.believed.find(key, rules); who != nil && !g.Lapsed(who) {
+	key := loginKey{sha256.Sum256(append(g.secret[:], header...)), addressOf(from)}
+	if who := g.logins.find(key, rules); who != nil && !g.Lapsed(who) {
 		return who, nil
 	}
 	who, err := g.authorize(header, from)
 	if err == nil {
-		g.believed.add(key, rules, who)
+		g.logins.add(key, rules, who)
 	}
 	return who, err
 }
@@ -47,29 +47,29 @@ func (g *Guard) authorize(header string, from net.Addr) (*Caller, error) {
 }
 
 const (
-	beliefLife = time.Minute
-	maxBeliefs = 1024
+	loginCacheLife  = time.Minute
+	maxCachedLogins = 1024
 )
 
-// beliefs are the headers that were right a moment ago: a password that comes with each request would
+// loginCache has the headers that were right a moment ago: a password that comes with each request would
 // cost 30 ms for each. They end with the rules under which they were checked.
-type beliefs struct {
+type loginCache struct {
 	mu    sync.Mutex
 	rules *Rules
-	known map[belief]believed
+	known map[loginKey]cachedLogin
 }
 
-type belief struct {
+type loginKey struct {
 	header [sha256.Size]byte
 	from   netip.Addr
 }
 
-type believed struct {
+type cachedLogin struct {
 	who   *Caller
 	until time.Time
 }
 
-func (b *beliefs) find(key belief, rules *Rules) *Caller {
+func (b *loginCache) find(key loginKey, rules *Rules) *Caller {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if k := b.known[key]; b.rules == rules && time.Now().Before(k.until) {
@@ -78,11 +78,11 @@ func (b *beliefs) find(key belief, rules *Rules) *Caller {
 	return nil
 }
 
-func (b *beliefs) add(key belief, rules *Rules, who *Caller) {
+func (b *loginCache) add(key loginKey, rules *Rules, who *Caller) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.known == nil || b.rules != rules || len(b.known) >= maxBeliefs {
-		b.rules, b.known = rules, map[belief]believed{}
+	if b.known == nil || b.rules != rules || len(b.known) >= maxCachedLogins {
+		b.rules, b.known = rules, map[loginKey]cachedLogin{}
 	}
-	b.known[key] = believed{who, time.Now().Add(beliefLife)}
+	b.known[key] = cachedLogin{who, time.Now().Add(loginCacheLife)}
 }

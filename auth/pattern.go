@@ -98,6 +98,7 @@ func (p Parts) where(chosen func(part pattern) bool) bool {
 }
 
 // Readable lists the patterns of the parts that may be read, for another server; nil for the whole table.
+// The parts must be those of a read: others may have no such pattern.
 func (p Parts) Readable() (patterns []string) {
 	if p.Whole() {
 		return nil

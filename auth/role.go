@@ -127,9 +127,7 @@ func (r *Role) change(c Change) {
 		r.Quota = c.Quota.applyTo(r.Quota)
 	case DoAddPrivileges:
 		for _, p := range c.Privileges {
-			if !slices.Contains(r.Privileges, p) {
-				r.Privileges = append(slices.Clip(r.Privileges), p)
-			}
+			r.Privileges = including(r.Privileges, p)
 		}
 	case DoDropPrivileges:
 		r.Privileges = slices.DeleteFunc(slices.Clone(r.Privileges), func(p Privilege) bool { return slices.Contains(c.Privileges, p) })

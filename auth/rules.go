@@ -1,7 +1,6 @@
 package auth
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -115,13 +114,16 @@ func ParseRules(text string) (*Rules, error) {
 
 // ParseChange reads what Text writes. A field that this build does not know is an error: half
 // a change is none.
-func ParseChange(text string) (c Change, err error) { return c, strict(text, &c) }
+func ParseChange(text string) (c Change, err error) {
+	err = strict(text, &c)
+	return c, err
+}
 
 func strict(text string, v any) error {
 	if text == "" {
 		return nil
 	}
-	d := json.NewDecoder(bytes.NewReader([]byte(text)))
+	d := json.NewDecoder(strings.NewReader(text))
 	d.DisallowUnknownFields()
 	return d.Decode(v)
 }
@@ -195,13 +197,13 @@ func (r *Rules) apply(c Change) error {
 	return r.changeUser(c)
 }
 
-func (r *Rules) changeUser(c Change) error {
+// checkUser says why a change cannot be about the user that it names.
+func (r *Rules) checkUser(c Change) error {
 	external := externalForm.MatchString(c.User)
 	if !external && !cert.NameForm.MatchString(c.User) {
 		return fmt.Errorf("%q is no name of a user", c.User)
 	}
-	u, known := r.Users[c.User]
-	switch {
+	switch _, known := r.Users[c.User]; {
 	case c.User == cert.Root:
 		return errors.New("root may do everything, with the certificate of that name alone")
 	case !known && (c.Do == DoRevoke || c.Do == DoDropUser || c.Do == DoDropTokens || c.Do == DoNeedUser):
@@ -210,10 +212,19 @@ func (r *Rules) changeUser(c Change) error {
 		return fmt.Errorf("%w %q", ErrUserExists, c.User)
 	case external && (c.Hash != "" || len(c.From) > 0):
 		return fmt.Errorf("%s is proven by the OIDC provider alone", c.User)
-	case c.Do == DoDropUser:
+	}
+	return nil
+}
+
+func (r *Rules) changeUser(c Change) error {
+	if err := r.checkUser(c); err != nil {
+		return err
+	}
+	if c.Do == DoDropUser {
 		delete(r.Users, c.User)
 		return nil
 	}
+	u := r.Users[c.User]
 	if err := r.change(&u, c); err != nil {
 		return err
 	}
@@ -296,35 +307,21 @@ func (r *Rules) Names() (names []string) {
 	return names
 }
 
+// change never writes into the user's slices: older rules share them.
 func (r *Rules) change(u *User, c Change) error {
-	grant := Granted{c.Role, c.Tables, c.Part}
-	if _, known := r.Role(c.Role); !known && (c.Do == DoGrant || c.Do == DoRevoke) {
-		return fmt.Errorf("%w %q; there are %s", ErrNoRole, c.Role, strings.Join(r.RoleNames(), ", "))
+	if len(c.Hash) > hashLength || c.Do == DoAddToken && c.Hash == "" {
+		return errors.New("that is no hash of a password or token")
 	}
 	switch c.Do {
 	case DoCreateUser, DoNeedUser:
-	case DoGrant:
-		switch {
-		case !validPattern(c.Part):
-			return fmt.Errorf("the part %q is neither a name nor a prefix and a star", c.Part)
-		case c.Tables == "" || !validPattern(c.Tables):
-			return fmt.Errorf("%q is neither a table nor the beginning of names and a star", c.Tables)
-		case !slices.Contains(u.Grants, grant):
-			u.Grants = append(slices.Clone(u.Grants), grant)
-		}
-	case DoRevoke:
-		if !c.Force && !slices.Contains(u.Grants, grant) {
-			return fmt.Errorf("%s is not granted %s", c.User, grant)
-		}
-		u.Grants = slices.DeleteFunc(slices.Clone(u.Grants), func(g Granted) bool { return g == grant })
+	case DoGrant, DoRevoke:
+		return r.changeGrant(u, c)
 	case DoFrom:
 		u.From = c.From
 	case DoPassword:
 		u.Password = c.Hash
 	case DoAddToken:
-		if !slices.Contains(u.Tokens, c.Hash) { // else it is sent again
-			u.Tokens = append(slices.Clone(u.Tokens), c.Hash)
-		}
+		u.Tokens = including(u.Tokens, c.Hash)
 	case DoDropTokens:
 		dropped := func(hash string) bool { return c.Token == "" || c.Token == TokenID(hash) }
 		if c.Token != "" && !slices.ContainsFunc(u.Tokens, dropped) {
@@ -334,10 +331,34 @@ func (r *Rules) change(u *User, c Change) error {
 	default:
 		return fmt.Errorf("%q is no change of the rules", c.Do)
 	}
-	if len(c.Hash) > hashLength || c.Do == DoAddToken && c.Hash == "" {
-		return errors.New("that is no hash of a password or token")
+	return nil
+}
+
+func (r *Rules) changeGrant(u *User, c Change) error {
+	grant := Granted{c.Role, c.Tables, c.Part}
+	switch _, known := r.Role(c.Role); {
+	case !known:
+		return fmt.Errorf("%w %q; there are %s", ErrNoRole, c.Role, strings.Join(r.RoleNames(), ", "))
+	case c.Do == DoRevoke && !c.Force && !slices.Contains(u.Grants, grant):
+		return fmt.Errorf("%s is not granted %s", c.User, grant)
+	case c.Do == DoRevoke:
+		u.Grants = slices.DeleteFunc(slices.Clone(u.Grants), func(g Granted) bool { return g == grant })
+	case !validPattern(c.Part):
+		return fmt.Errorf("the part %q is neither a name nor a prefix and a star", c.Part)
+	case c.Tables == "" || !validPattern(c.Tables):
+		return fmt.Errorf("%q is neither a table nor the beginning of names and a star", c.Tables)
+	default:
+		u.Grants = including(u.Grants, grant)
 	}
 	return nil
+}
+
+// including adds to a copy of a list what it lacks, so that a change may be sent again.
+func including[T comparable](list []T, x T) []T {
+	if slices.Contains(list, x) {
+		return list
+	}
+	return append(slices.Clip(list), x)
 }
 
 // owner is the user whose network an address is in, the smallest if there are several.

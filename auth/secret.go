@@ -166,19 +166,19 @@ const (
 	maxWrong   = 4096
 )
 
-// wrongdoers are the addresses from which wrong passwords came.
-type wrongdoers struct {
+// failedLogins has the addresses from which wrong passwords came.
+type failedLogins struct {
 	mu   sync.Mutex
 	last map[netip.Addr]time.Time
 }
 
-func (w *wrongdoers) recent(a netip.Addr) bool {
+func (w *failedLogins) recent(a netip.Addr) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return time.Since(w.last[a]) < wrongLife
 }
 
-func (w *wrongdoers) note(a netip.Addr) {
+func (w *failedLogins) note(a netip.Addr) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.last == nil || len(w.last) >= maxWrong {

@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math/big"
 	"net"
 	"os"
 	"path/filepath"
@@ -52,10 +51,7 @@ func Init(dir string) error {
 	if err != nil {
 		return err
 	}
-	template, err := newTemplate("Arion authority", time.Now().AddDate(authorityYears, 0, 0))
-	if err != nil {
-		return err
-	}
+	template := newTemplate("Arion authority", time.Now().AddDate(authorityYears, 0, 0))
 	template.IsCA, template.BasicConstraintsValid = true, true
 	template.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageCRLSign
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
@@ -124,10 +120,7 @@ func (a *Authority) Issue(dir string, r Request) error {
 	if !r.End.After(time.Now()) {
 		return fmt.Errorf("the certificate would end on %s, before it begins", r.End.Format(time.DateOnly))
 	}
-	template, err := newTemplate(r.Name, r.End)
-	if err != nil {
-		return err
-	}
+	template := newTemplate(r.Name, r.End)
 	template.KeyUsage = x509.KeyUsageDigitalSignature
 	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 	if r.Node {
@@ -175,15 +168,12 @@ func (a *Authority) write(dir string, node bool, der []byte, key *ecdsa.PrivateK
 	return writePEM(filepath.Join(dir, CertFile), 0o644, "CERTIFICATE", der)
 }
 
-func newTemplate(name string, end time.Time) (*x509.Certificate, error) {
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
-	if err != nil {
-		return nil, err
-	}
+// newTemplate leaves the serial number to package x509, which draws one.
+func newTemplate(name string, end time.Time) *x509.Certificate {
 	return &x509.Certificate{
-		SerialNumber: serial, Subject: pkix.Name{Organization: []string{"Arion"}, CommonName: name},
+		Subject:   pkix.Name{Organization: []string{"Arion"}, CommonName: name},
 		NotBefore: time.Now().Add(-clockSlack), NotAfter: end,
-	}, nil
+	}
 }
 
 func writeKey(path string, key *ecdsa.PrivateKey) error {

@@ -30,11 +30,7 @@ func PeerOf(nc net.Conn) Peer { return nodeNames(nil).peer(chainOf(nc)) }
 
 // PeerOf says who is at the other end of a connection. A handshake must be over.
 func (s *Store) PeerOf(nc net.Conn) Peer {
-	f, err := s.current()
-	if err != nil {
-		return Peer{}
-	}
-	return f.nodes.peer(chainOf(nc))
+	return s.current().nodes.peer(chainOf(nc))
 }
 
 func chainOf(nc net.Conn) []*x509.Certificate {

@@ -45,34 +45,28 @@ type files struct {
 // Open reads a directory.
 func Open(dir string) (*Store, error) {
 	s := &Store{dir: dir}
-	if _, err := s.current(); err != nil {
-		return nil, err
+	if s.current() == nil {
+		return nil, s.problem
 	}
 	return s, nil
 }
 
 // current gives what the files say. What cannot be read, perhaps since it is being
-// replaced, leaves the old in use.
-func (s *Store) current() (*files, error) {
+// replaced, leaves the old in use: so it is never nil once Open has succeeded.
+func (s *Store) current() *files {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.files != nil && time.Since(s.looked) < lookEvery {
-		return s.files, nil
+	if time.Since(s.looked) < lookEvery {
+		return s.files
 	}
-	s.looked = time.Now()
-	stamp := s.stampOf()
-	if s.files != nil && stamp == s.stamp {
-		return s.files, nil
+	s.looked, s.problem = time.Now(), nil
+	if stamp := s.stampOf(); s.files == nil || stamp != s.stamp {
+		var f *files
+		if f, s.problem = read(s.dir); s.problem == nil {
+			s.files, s.stamp = f, stamp
+		}
 	}
-	f, err := read(s.dir)
-	s.problem = err
-	if err == nil {
-		s.files, s.stamp = f, stamp
-	}
-	if s.files == nil {
-		return nil, err
-	}
-	return s.files, nil
+	return s.files
 }
 
 func (s *Store) stampOf() string {
@@ -151,11 +145,7 @@ func (s *Store) NodeServer() *tls.Config {
 
 func (s *Store) serving(which func(*files) *tls.Config) *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-		f, err := s.current()
-		if err != nil {
-			return nil, err
-		}
-		return which(f), nil
+		return which(s.current()), nil
 	}}
 }
 
@@ -168,10 +158,7 @@ func (s *Store) Client() *tls.Config {
 		InsecureSkipVerify: true,
 		VerifyConnection:   s.verifyNode,
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			f, err := s.current()
-			if err != nil {
-				return nil, err
-			}
+			f := s.current()
 			if err := f.valid(s.dir, time.Now(), "the clock here"); err != nil {
 				return nil, err
 			}
@@ -196,11 +183,7 @@ func (f *files) valid(dir string, now time.Time, clock string) error {
 
 // ValidForServer says why a server whose clock shows now refuses the certificate's dates, or is nil.
 func (s *Store) ValidForServer(now time.Time) error {
-	f, err := s.current()
-	if err != nil {
-		return err
-	}
-	return f.valid(s.dir, now, "the server's clock")
+	return s.current().valid(s.dir, now, "the server's clock")
 }
 
 // Believe connects to nodes with a certificate of the authority in a file, and shows none.
@@ -224,10 +207,7 @@ func Believe(file string) (*tls.Config, error) {
 }
 
 func (s *Store) verifyNode(cs tls.ConnectionState) error {
-	f, err := s.current()
-	if err != nil {
-		return err
-	}
+	f := s.current()
 	return verifyNode(cs, f.roots, f.nodes)
 }
 
@@ -244,29 +224,19 @@ func verifyNode(cs tls.ConnectionState, roots *x509.CertPool, nodes nodeNames) e
 
 // End is when the certificate in use ends.
 func (s *Store) End() time.Time {
-	f, err := s.current()
-	if err != nil {
-		return time.Time{}
-	}
-	return f.pair.Leaf.NotAfter
+	return s.current().pair.Leaf.NotAfter
 }
 
 // Self is whom the certificate names.
 func (s *Store) Self() Peer {
-	f, err := s.current()
-	if err != nil {
-		return Peer{}
-	}
+	f := s.current()
 	return f.nodes.peer([]*x509.Certificate{f.pair.Leaf})
 }
 
 // Trouble says what an operator should do something about, or is nil: files that cannot be
 // read, an end that is near.
 func (s *Store) Trouble() error {
-	f, err := s.current()
-	if err != nil {
-		return err
-	}
+	f := s.current()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.problem != nil {
@@ -280,10 +250,7 @@ func (s *Store) Trouble() error {
 
 // GossipKeys are the keys of the gossip; the first is the one to send with.
 func (s *Store) GossipKeys() [][]byte {
-	f, err := s.current()
-	if err != nil {
-		return nil
-	}
+	f := s.current()
 	keys := make([][]byte, len(f.gossip))
 	for i, k := range f.gossip {
 		keys[i] = bytes.Clone(k)
