@@ -73,6 +73,10 @@ func (o *op) notePut(key, value []byte, expire uint32) {
 	}
 }
 
+// settle must precede each change of the clock or the drops within an entry. A replica whose cache knew
+// a key has judged it at the put, and those that have to read it must judge alike.
+func (o *op) settle() { o.changes.err = errors.Join(o.changes.err, o.seek()) }
+
 // seek finds out which of the records existed that were put.
 func (o *op) seek() error {
 	c := &o.changes
@@ -137,8 +141,8 @@ func (o *op) stored(key []byte) (live bool) {
 // endChanges stores what the entry has changed. Once a table is followed no more, or is
 // followed again, the old changes go.
 func (o *op) endChanges() error {
-	if err := errors.Join(o.changes.err, o.seek()); err != nil {
-		return err
+	if o.settle(); o.changes.err != nil {
+		return o.changes.err
 	}
 	st := &o.Applier.state
 	if o.follow == (st.ChangesFrom == 0) {

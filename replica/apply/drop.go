@@ -51,6 +51,7 @@ func (o *op) drop(w *kv.Drop, out *kv.Outcome) {
 // advance moves the shard's clock on, so that what follows is written later.
 func (o *op) advance(toMS uint64) {
 	if toMS > o.stampMS {
+		o.settle()
 		o.stampMS, o.nowSec, o.Applier.state.ClockMS = toMS, record.SecondsAt(toMS), toMS
 	}
 }
@@ -88,6 +89,7 @@ func (o *op) forgetDrops(version uint64) {
 }
 
 func (o *op) setDrops(d *kv.Drops) {
+	o.settle()
 	o.Applier.state.Drops = d
 	o.facts.forget()
 	if d == nil {
