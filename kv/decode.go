@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"github.com/arionkv/arion/kv/key"
 )
 
 // ErrMalformed marks bytes that no valid Write has made.
@@ -48,19 +50,20 @@ var ErrMalformed = errors.New("malformed write")
 //	│ 9 wipe │ first slot u32 │ end slot u32 │ what u8  │ before u64 │ name, block │ spare, block │
 //	└────────┴────────────────┴──────────────┴──────────┴────────────┴─────────────┴──────────────┘
 //
-//	┌──────────────┬───────────┬────────────────┬──────────────┐
-//	│ 11 duplicate │ table u64 │ first slot u32 │ end slot u32 │ …
-//	└──────────────┴───────────┴────────────────┴──────────────┘
+//	┌──────────────┬───────────┬───────────┬────────────────┬──────────────┐
+//	│ 11 duplicate │ sender u8 │ table u64 │ first slot u32 │ end slot u32 │ …
+//	└──────────────┴───────────┴───────────┴────────────────┴──────────────┘
 //	┬─────────────┬───────────┬───────────┬───────────┬──────┐
 //	│ from, block │ to, block │ began u64 │ known u64 │ page │
 //	┴─────────────┴───────────┴───────────┴───────────┴──────┘
 //
-//	definition: type u8 │ part u8 │ set, n u8 + │ bin, n u8 +
+//	definition: type u8 │ part u8 │ set, n u8 + │ bin, n u8 + │ context, block │ expression, block
 //	condition: test u8, and unless that is 0:  show u8 │ sort key, block │ operand, block
 //	mutation:  1 put    │ sort key, block │ expire u32 │ value, block
 //	           2 remove │ sort key, block
 //	           6 remove range │ sort key, block │ end, block
 //	           7 get    │ sort key, block
+//	           10 expire │ sort key, block │ expire u32
 //
 // There is one encoding for each write, so that equal bytes are equal writes.
 type Decoder struct {
@@ -218,6 +221,8 @@ func (f *fields) flag() bool {
 	f.bad = f.bad || b > 1
 	return b == 1
 }
+
+func (f *fields) slots() key.Slots { return key.Slots{From: f.u32(), To: f.u32()} }
 
 func (f *fields) block() []byte { return f.take(uint64(f.u32())) }
 

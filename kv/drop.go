@@ -29,13 +29,12 @@ func (d *Drop) Size() int { return 1 + 4 + 4 + 8 + len(d.Set) }
 
 // AppendTo implements Write.
 func (d *Drop) AppendTo(dst []byte) []byte {
-	dst = binary.BigEndian.AppendUint32(append(dst, byte(KindDrop)), d.Slots.From)
-	dst = binary.BigEndian.AppendUint32(dst, d.Slots.To)
+	dst = appendSlots(append(dst, byte(KindDrop)), d.Slots)
 	return append(binary.BigEndian.AppendUint64(dst, d.BeforeMS), d.Set...)
 }
 
 func (f *fields) drop() Drop {
-	return Drop{Slots: key.Slots{From: f.u32(), To: f.u32()}, BeforeMS: f.u64(), Set: f.all()}
+	return Drop{Slots: f.slots(), BeforeMS: f.u64(), Set: f.all()}
 }
 
 // Drops are what a shard has been told to drop. They do not change; nil is none.
@@ -152,12 +151,12 @@ func (d *Drops) AppendTo(dst []byte) []byte {
 	}
 	dst = binary.BigEndian.AppendUint32(dst, uint32(len(d.foreign)))
 	for _, f := range d.foreign {
-		dst = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(f.appendTo(dst), f.slots.From), f.slots.To)
+		dst = appendSlots(f.appendTo(dst), f.slots)
 	}
 	for i := range d.wiped {
 		w := &d.wiped[i]
 		dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, w.version), w.beforeMS)
-		dst = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(dst, w.slots.From), w.slots.To)
+		dst = appendSlots(dst, w.slots)
 		dst = w.AppendTo(dst)
 	}
 	return dst
@@ -181,10 +180,10 @@ func DecodeDrops(b []byte) (*Drops, error) {
 			d = new(Drops)
 		}
 		rule := dropRule{beforeMS: f.u64(), version: f.u64(), set: string(f.take(uint64(f.u8())))}
-		d.foreign = append(d.foreign, foreignDrop{rule, key.Slots{From: f.u32(), To: f.u32()}})
+		d.foreign = append(d.foreign, foreignDrop{rule, f.slots()})
 	}
 	for len(f.rest) > 0 {
-		w := wiped{version: f.u64(), beforeMS: f.u64(), slots: key.Slots{From: f.u32(), To: f.u32()}}
+		w := wiped{version: f.u64(), beforeMS: f.u64(), slots: f.slots()}
 		if w.WipeRule = f.wipeRule(); !w.valid() || !w.slots.Valid() {
 			f.bad = true
 			break

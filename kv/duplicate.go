@@ -116,7 +116,7 @@ func (d *Duplicate) Size() int {
 // AppendTo implements Write.
 func (d *Duplicate) AppendTo(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(append(dst, byte(KindDuplicate), byte(d.Sender)), d.Table)
-	dst = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(dst, d.Slots.From), d.Slots.To)
+	dst = appendSlots(dst, d.Slots)
 	dst = appendBlock(appendBlock(dst, d.Copied.From), d.Copied.To)
 	dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, d.Copied.BeganMS), d.Copied.Known)
 	return append(dst, d.Page...)
@@ -124,7 +124,7 @@ func (d *Duplicate) AppendTo(dst []byte) []byte {
 
 func (f *fields) duplicate() Duplicate {
 	return Duplicate{
-		Sender: Sender(f.u8()), Table: f.u64(), Slots: key.Slots{From: f.u32(), To: f.u32()},
+		Sender: Sender(f.u8()), Table: f.u64(), Slots: f.slots(),
 		Copied: Copied{From: f.block(), To: f.block(), BeganMS: f.u64(), Known: f.u64()}, Page: f.all(),
 	}
 }

@@ -41,8 +41,8 @@ func (x *Index) Size() int { return len(x.AppendTo(nil)) } // they are rare
 
 // AppendTo implements Write.
 func (x *Index) AppendTo(dst []byte) []byte {
-	dst = binary.BigEndian.AppendUint32(append(dst, byte(KindIndex)), x.Slots.From)
-	dst = append(binary.BigEndian.AppendUint32(dst, x.Slots.To), byte(x.Do))
+	dst = appendSlots(append(dst, byte(KindIndex)), x.Slots)
+	dst = append(dst, byte(x.Do))
 	return append(appendBlock(appendIndexDef(dst, &x.Def), x.From), x.To...)
 }
 
@@ -61,7 +61,7 @@ func (f *fields) indexDef() bins.Index {
 }
 
 func (f *fields) index() Index {
-	return Index{Slots: key.Slots{From: f.u32(), To: f.u32()}, Do: IndexStep(f.u8()), Def: f.indexDef(), From: f.block(), To: f.all()}
+	return Index{Slots: f.slots(), Do: IndexStep(f.u8()), Def: f.indexDef(), From: f.block(), To: f.all()}
 }
 
 // IndexState is an index of a shard.

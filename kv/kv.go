@@ -3,5 +3,5 @@
 // speak it, whatever protocol a request came by. A front (front/...) translates
 // between a protocol and kv, and nothing below a front knows a protocol.
 //
-// It imports nothing of ours.
+// Of ours it imports only the packages below it.
 package kv

@@ -3,6 +3,7 @@ package kv
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/arionkv/arion/kv/key"
 )
@@ -167,8 +168,7 @@ func (u *Update) Valid() bool {
 func (s *Step) valid() bool {
 	switch s.Act {
 	case ActPut, ActAppend:
-		return s.If >= IfWhatever && s.Session >= NoSession && s.Version >= Drawn && s.Modifications >= Drawn &&
-			key.Ordered(s.Key) && s.validIndexes() && (s.Act == ActPut) == (len(s.Deltas) == 0) && (s.Act == ActPut || s.Deltas[0] > 0)
+		return s.validRecord() && (s.Act == ActPut) == (len(s.Deltas) == 0) && (s.Act == ActPut || s.Deltas[0] > 0)
 	case ActRemove:
 		return s.If >= IfWhatever && key.Ordered(s.Key)
 	case ActRemoveRange:
@@ -181,13 +181,9 @@ func (s *Step) valid() bool {
 	return false
 }
 
-func (s *Step) validIndexes() bool {
-	for _, x := range s.Indexes {
-		if !key.Ordered(x.Key) {
-			return false
-		}
-	}
-	return true
+func (s *Step) validRecord() bool {
+	return s.If >= IfWhatever && s.Session >= NoSession && s.Version >= Drawn && s.Modifications >= Drawn &&
+		key.Ordered(s.Key) && !slices.ContainsFunc(s.Indexes, func(x IndexKey) bool { return !key.Ordered(x.Key) })
 }
 
 // Size implements Write.
@@ -272,11 +268,11 @@ func (s *Step) appendTo(dst []byte) []byte {
 // readUpdate reads an Update behind its kind; keep says whether the steps are wanted too.
 func (d *Decoder) readUpdate(f *fields, keep bool) (valid bool) {
 	d.update = Update{Partition: f.u16(), Steps: d.update.Steps[:0]}
-	once := f.u8()
-	if once == 1 {
+	once := f.flag()
+	if once {
 		d.update.Once = Once{ID: [2]uint64{f.u64(), f.u64()}, UntilMS: f.u64()}
 	}
-	valid = len(f.rest) > 0 && once == min(once, 1) && (once == 1) == (d.update.Once != (Once{}))
+	valid = len(f.rest) > 0 && once == (d.update.Once != (Once{}))
 	for len(f.rest) > 0 {
 		s := f.step()
 		valid = valid && s.valid()

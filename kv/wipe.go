@@ -100,12 +100,12 @@ func (w *Wipe) Size() int { return 1 + 4 + 4 + w.size() }
 
 // AppendTo implements Write.
 func (w *Wipe) AppendTo(dst []byte) []byte {
-	dst = binary.BigEndian.AppendUint32(append(dst, byte(KindWipe)), w.Slots.From)
-	return w.WipeRule.AppendTo(binary.BigEndian.AppendUint32(dst, w.Slots.To))
+	dst = appendSlots(append(dst, byte(KindWipe)), w.Slots)
+	return w.WipeRule.AppendTo(dst)
 }
 
 func (f *fields) wipe() Wipe {
-	return Wipe{Slots: key.Slots{From: f.u32(), To: f.u32()}, WipeRule: f.wipeRule()}
+	return Wipe{Slots: f.slots(), WipeRule: f.wipeRule()}
 }
 
 // wiped is a rule with what says which records are old enough for it.

@@ -154,6 +154,10 @@ func appendBlock(dst, b []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(dst, uint32(len(b))), b...)
 }
 
+func appendSlots(dst []byte, s key.Slots) []byte {
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(dst, s.From), s.To)
+}
+
 func appendBool(dst []byte, b bool) []byte {
 	if b {
 		return append(dst, 1)

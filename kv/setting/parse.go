@@ -106,6 +106,7 @@ func word[T ~uint8](words ...string) func(string) (T, error) {
 }
 
 var (
+	audited  = word[Audited]("none", "writes", "all")
 	bottom   = word[Bottom]("", "force", "skip")
 	keyOrder = word[KeyOrder]("hierarchical", "natural")
 	model    = word[Model]("records", "ordered", "bins")
@@ -204,14 +205,6 @@ func rate(text string, kilo int64) (float64, error) {
 	}
 	n, err := number(1, maxRate/unit)(digits)
 	return float64(n * unit), err
-}
-
-func audited(text string) (Audited, error) {
-	i := slices.Index([]string{"none", "writes", "all"}, text)
-	if i < 0 {
-		return 0, errors.New("unknown")
-	}
-	return Audited(i), nil
 }
 
 func powerOfTwo(text string) (int, error) {

@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"hash/fnv"
 	"math"
-)
 
-// epochUnix is the unix second from which expiry times count, as kv/key has it.
-const epochUnix = 1451606400
+	"github.com/arionkv/arion/kv/key"
+)
 
 // Rules are the operations of user_specified_compaction in order; the first whose
 // rules all match decides about a record. See docs/design/0003.
@@ -134,7 +133,7 @@ func parseUpdate(kind, params string) (*update, error) {
 	default:
 		return nil, fmt.Errorf("update type %q is unknown", p.Type)
 	}
-	if p.Value < 0 || p.Value > math.MaxUint32 || p.Type == timestamp && p.Value <= epochUnix {
+	if p.Value < 0 || p.Value > math.MaxUint32 || p.Type == timestamp && p.Value <= key.EpochUnix {
 		return nil, fmt.Errorf("value %d of %s is out of range", p.Value, p.Type)
 	}
 	return &update{p.Type, p.Value}, nil
@@ -236,7 +235,7 @@ func (u *update) apply(expire, now uint32) uint32 {
 		}
 		at = int64(expire) + u.value
 	case timestamp:
-		at = u.value - epochUnix
+		at = u.value - key.EpochUnix
 	}
 	return uint32(min(max(at, 1), math.MaxUint32))
 }

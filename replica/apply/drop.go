@@ -1,8 +1,6 @@
 package apply
 
 import (
-	"fmt"
-
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
@@ -10,22 +8,6 @@ import (
 
 // dropsKey holds what was dropped, as kv.Drops has it.
 var dropsKey = append(append([]byte(nil), engine.InternalPrefix...), "drops"...)
-
-func loadDrops(r Reader) (*kv.Drops, error) {
-	stored, found, err := r.Get(dropsKey, nil)
-	if err != nil || !found {
-		return nil, err
-	}
-	_, value, err := record.Decode(stored)
-	if err != nil {
-		return nil, fmt.Errorf("load drops: %w: %w", engine.ErrCorruption, err)
-	}
-	drops, err := kv.DecodeDrops(value)
-	if err != nil {
-		return nil, fmt.Errorf("load drops: %w: %w", engine.ErrCorruption, err)
-	}
-	return drops, nil
-}
 
 // drop hides records by the time of their last write. If that is to be now, the shard's
 // clock moves on by a millisecond, so that records written so far are older and all that

@@ -3,7 +3,6 @@ package apply
 import (
 	"bytes"
 	"encoding/binary"
-	"fmt"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
@@ -15,22 +14,6 @@ import (
 
 // indexesKey holds the definitions, as kv.Indexes has them.
 var indexesKey = append(append([]byte(nil), engine.InternalPrefix...), "indexes"...)
-
-func loadIndexes(r Reader) (*kv.Indexes, error) {
-	stored, found, err := r.Get(indexesKey, nil)
-	if err != nil || !found {
-		return nil, err
-	}
-	_, value, err := record.Decode(stored)
-	if err != nil {
-		return nil, fmt.Errorf("load indexes: %w: %w", engine.ErrCorruption, err)
-	}
-	x, err := kv.DecodeIndexes(value)
-	if err != nil {
-		return nil, fmt.Errorf("load indexes: %w: %w", engine.ErrCorruption, err)
-	}
-	return x, nil
-}
 
 // AppendIndexEntry appends the key of an entry. It has no value, and the expiry of the record.
 //

@@ -97,13 +97,29 @@ func Load(r Reader, made key.Slots) (State, error) {
 	if !st.Slots.Valid() {
 		return State{}, fmt.Errorf("load shard state %x: %w", stored, engine.ErrCorruption)
 	}
-	if st.Drops, err = loadDrops(r); err == nil {
-		st.Indexes, err = loadIndexes(r)
+	if st.Drops, err = loadRow(r, dropsKey, kv.DecodeDrops); err == nil {
+		st.Indexes, err = loadRow(r, indexesKey, kv.DecodeIndexes)
 	}
 	if err == nil {
 		st.Loads, err = readLoads(r)
 	}
 	return st, err
+}
+
+// loadRow reads a part of the bookkeeping that has a row of its own; the zero value if there is none.
+func loadRow[T any](r Reader, k []byte, decode func([]byte) (T, error)) (v T, err error) {
+	stored, found, err := r.Get(k, nil)
+	if err != nil || !found {
+		return v, err
+	}
+	_, value, err := record.Decode(stored)
+	if err == nil {
+		v, err = decode(value)
+	}
+	if err != nil {
+		err = fmt.Errorf("load %s: %w: %w", k[len(engine.InternalPrefix):], engine.ErrCorruption, err)
+	}
+	return v, err
 }
 
 const stateLen = 69

@@ -2,7 +2,6 @@ package apply
 
 import (
 	"bytes"
-	"fmt"
 
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
@@ -13,17 +12,7 @@ import (
 var sweepKey = append(append([]byte(nil), engine.InternalPrefix...), "sweep"...)
 
 // LoadPass reads how far the last sweep of a shard is.
-func LoadPass(r Reader) (command.Pass, error) {
-	stored, found, err := r.Get(sweepKey, nil)
-	if err != nil || !found {
-		return command.Pass{}, err
-	}
-	_, value, err := record.Decode(stored)
-	if err != nil {
-		return command.Pass{}, fmt.Errorf("load sweep: %w: %w", engine.ErrCorruption, err)
-	}
-	return command.DecodePass(value)
-}
+func LoadPass(r Reader) (command.Pass, error) { return loadRow(r, sweepKey, command.DecodePass) }
 
 // sweep carries out a step of a pass: decisions that the leader has made about
 // single versions of records. It judges nothing itself but whether the record

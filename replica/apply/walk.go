@@ -91,29 +91,13 @@ func (o *op) walk(lower, upper []byte, backwards bool, visit func(key []byte, re
 		if err != nil {
 			return fmt.Errorf("iterate: %w", err)
 		}
-		var k []byte
-		if ok {
-			k = below.page.Key(below.row)
-		}
 		written := o.run.next(lower, upper, backwards)
 		if !ok && written == nil {
 			return nil
 		}
-		fromRun := written != nil && (!ok || bytes.Equal(written.key, k) || (bytes.Compare(written.key, k) < 0) != backwards)
-		var rec found
-		live := false
-		if fromRun {
-			if ok && bytes.Equal(written.key, k) {
-				below.row++
-			}
-			k = written.key
-			live = o.live(written)
-			rec = written.found()
-		} else {
-			if rec, live, err = o.judge(k, below.page.Value(below.row)); err != nil {
-				return err
-			}
-			below.row++
+		k, rec, live, err := o.nearer(&below, written, backwards)
+		if err != nil {
+			return err
 		}
 		if backwards {
 			upper = bytes.Clone(k)
@@ -127,4 +111,20 @@ func (o *op) walk(lower, upper []byte, backwards bool, visit func(key []byte, re
 			return err
 		}
 	}
+}
+
+// nearer takes the stored row at hand or a write of the run, whichever the walk meets first. One of
+// them may be missing. Of the same key, the write replaces the row.
+func (o *op) nearer(below *stored, written *pending, backwards bool) (k []byte, rec found, live bool, err error) {
+	if below.row < below.page.Len() {
+		switch k = below.page.Key(below.row); {
+		case written != nil && bytes.Equal(k, written.key):
+			below.row++
+		case written == nil || (bytes.Compare(k, written.key) < 0) != backwards:
+			rec, live, err = o.judge(k, below.page.Value(below.row))
+			below.row++
+			return k, rec, live, err
+		}
+	}
+	return written.key, written.found(), o.live(written), nil
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -159,7 +158,7 @@ func (r *Runner) meetLocked(t Target, now time.Time) {
 		j.state = rest(j.record)
 		r.jobs[t.ID] = j
 	}
-	if !sameTimes(j.target.Schedule.Daily, t.Schedule.Daily) {
+	if !slices.Equal(j.target.Schedule.Daily.Minutes, t.Schedule.Daily.Minutes) {
 		j.since = now
 	}
 	j.target, j.seen = t, true
@@ -167,8 +166,6 @@ func (r *Runner) meetLocked(t Target, now time.Time) {
 		j.cancel()
 	}
 }
-
-func sameTimes(a, b setting.Daily) bool { return fmt.Sprint(a.Minutes) == fmt.Sprint(b.Minutes) }
 
 func rest(rec Record) State {
 	if rec.Finished.IsZero() {
@@ -189,13 +186,11 @@ func (r *Runner) startLocked(j *job, bottom setting.Bottom, now time.Time) {
 	ctx, cancel := context.WithCancel(r.ctx)
 	j.state, j.cancel = Running, cancel
 	target := j.target
-	r.wg.Add(1)
-	go func() {
-		defer r.wg.Done()
+	r.wg.Go(func() {
 		defer cancel()
 		err := target.Compact(ctx, engine.CompactOptions{Bottom: bottom})
 		r.finish(j, target, now, err)
-	}()
+	})
 }
 
 // finish records a compaction. The file is written before anybody is told.

@@ -86,7 +86,7 @@ func (c *Console) hotKeys(args []string) (string, error) {
 		return "", err
 	}
 	lines := []hotKeyLine{}
-	second := c.now().Unix()
+	second := time.Now().Unix()
 	for _, r := range replicas {
 		for _, s := range []struct {
 			kind   string
@@ -108,7 +108,7 @@ func (c *Console) hotClients(args []string) (string, error) {
 	}
 	clients := []ops.HotClient{}
 	for _, r := range replicas {
-		for _, k := range r.Load.Clients.Top(hotKeysShown, c.now().Unix()) {
+		for _, k := range r.Load.Clients.Top(hotKeysShown, time.Now().Unix()) {
 			clients = append(clients, ops.HotClient{Shard: r.Name(), Client: string(k.Key), Share: k.Share, Requests: k.Count * load.ClientSample})
 		}
 	}
@@ -143,7 +143,7 @@ func (c *Console) heat(args []string) (string, error) {
 			continue
 		}
 		if tables[name] == nil {
-			tables[name] = ops.NewHeat(name, c.now().Unix()/60, minutes, ranges)
+			tables[name] = ops.NewHeat(name, time.Now().Unix()/60, minutes, ranges)
 		}
 		r.Load.Heat.Add(tables[name])
 	}
@@ -162,7 +162,7 @@ func (c *Console) rates(args []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	now := c.now()
+	now := time.Now()
 	lines := make([]ops.Traffic, 0, len(replicas))
 	for _, r := range replicas {
 		v := r.Load.Rates(now)

@@ -9,7 +9,6 @@ import (
 	"sort"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/sirupsen/logrus"
@@ -115,12 +114,5 @@ func (c *Console) replicas(selectors []string) ([]shown, error) {
 }
 
 func selected(s shown, selectors []string) bool {
-	for _, want := range selectors {
-		if want == s.Name() || want == strconv.Itoa(int(s.table)) {
-			return true
-		}
-	}
-	return len(selectors) == 0
+	return passes(selectors, s.Name()) || passes(selectors, strconv.Itoa(int(s.table)))
 }
-
-func (c *Console) now() time.Time { return time.Now() }

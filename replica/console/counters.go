@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -27,7 +28,7 @@ const (
 // counters is the command perf-counters… with a way to compare names.
 func (c *Console) counters(match func(name, text string) bool) func([]string) (string, error) {
 	return func(args []string) (string, error) {
-		now := c.now()
+		now := time.Now()
 		reply := struct {
 			Result    string    `json:"result"`
 			Timestamp int64     `json:"timestamp"`
@@ -35,22 +36,13 @@ func (c *Console) counters(match func(name, text string) bool) func([]string) (s
 			Counters  []counter `json:"counters"`
 		}{"OK", now.Unix(), now.Format(time.DateTime), []counter{}}
 		for _, x := range c.allCounters(now) {
-			if len(args) == 0 || anyMatch(match, x.Name, args) {
+			if len(args) == 0 || slices.ContainsFunc(args, func(text string) bool { return match(x.Name, text) }) {
 				reply.Counters = append(reply.Counters, x)
 			}
 		}
 		text, err := json.Marshal(reply)
 		return string(text), err
 	}
-}
-
-func anyMatch(match func(name, text string) bool, name string, texts []string) bool {
-	for _, t := range texts {
-		if match(name, t) {
-			return true
-		}
-	}
-	return false
 }
 
 func (c *Console) allCounters(now time.Time) []counter {

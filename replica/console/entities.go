@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/replica/load"
@@ -91,7 +92,7 @@ func (c *Console) entities(w http.ResponseWriter, r *http.Request) {
 	}
 	obs.WriteJSON(w, http.StatusOK, map[string]any{
 		"cluster": c.o.Config.Node.Cluster, "role": "replica", "host": hostName, "port": number,
-		"timestamp_ns": c.now().UnixNano(), "entities": out,
+		"timestamp_ns": time.Now().UnixNano(), "entities": out,
 	})
 }
 

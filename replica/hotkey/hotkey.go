@@ -10,6 +10,7 @@
 package hotkey
 
 import (
+	"cmp"
 	"hash/maphash"
 	"slices"
 	"sync"
@@ -151,13 +152,7 @@ func (s *Sketch) Top(n int, second int64) []Key {
 		}
 	}
 	slices.SortFunc(keys, func(a, b Key) int {
-		switch {
-		case a.Count > b.Count:
-			return -1
-		case a.Count < b.Count:
-			return 1
-		}
-		return slices.Compare(a.Key, b.Key)
+		return cmp.Or(cmp.Compare(b.Count, a.Count), slices.Compare(a.Key, b.Key))
 	})
 	return keys[:min(n, len(keys))]
 }

@@ -151,9 +151,7 @@ func (r *Runner) Tick(targets []Target, now time.Time) {
 func (r *Runner) startLocked(k id, t Target) {
 	ctx, cancel := context.WithCancel(r.ctx)
 	r.running, r.stop = k, cancel
-	r.wg.Add(1)
-	go func() {
-		defer r.wg.Done()
+	r.wg.Go(func() {
 		defer cancel()
 		next, err := (&pass{Target: t, ctx: ctx}).run()
 		log := r.log.WithFields(logrus.Fields{"table": t.Table, "shard": t.Shard})
@@ -167,7 +165,7 @@ func (r *Runner) startLocked(k id, t Target) {
 		defer r.mu.Unlock()
 		r.running = id{}
 		r.notYet[k] = wait{t.digest(), next}
-	}()
+	})
 }
 
 // pass is one go at a shard.

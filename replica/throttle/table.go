@@ -125,7 +125,7 @@ func (t *Table) Leaders() int { return int(t.leaders.Load()) }
 
 func (t *Table) share(i int) float64 { return math.Float64frombits(t.shares[i].Load()) }
 
-// Update puts rules in force. setting.Throttling that did not change keep their accounts; the
+// Update puts rules in force. Those that did not change keep their accounts; the
 // requests that wait for one that did are let go.
 func (t *Table) Update(r setting.Throttling) {
 	t.keeper.mu.Lock()
