@@ -234,3 +234,21 @@ func (m *Mutation) appendTo(dst []byte) []byte {
 	}
 	return dst
 }
+
+// RepeatedKeyBytes is how many bytes of keys apply builds beyond those in the encoded write. A hash key
+// is sent once and stored with each sort key, and so is an ordered key with each entry of an index:
+// a megabyte can become gigabytes.
+func RepeatedKeyBytes(w Write) (n int) {
+	switch w := w.(type) {
+	case *Mutate:
+		return len(w.HashKey) * len(w.Mutations)
+	case *Txn:
+		return len(w.HashKey) * (len(w.If) + max(len(w.Then), len(w.Else)))
+	case *Update:
+		for i := range w.Steps {
+			s := &w.Steps[i]
+			n += (len(s.Key) + key.SequencePartLen*len(s.Deltas)) * len(s.Indexes)
+		}
+	}
+	return n
+}

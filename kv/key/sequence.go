@@ -12,6 +12,9 @@ import (
 
 const sequenceDigits = 20
 
+// SequencePartLen is how many bytes each number adds to the name.
+const SequencePartLen = 1 + sequenceDigits
+
 // Sequence gives the ordered keys between which those of a sequence lie, the second
 // exclusive. Others may lie there, too.
 func Sequence(name string) (lower, upper []byte) {
@@ -23,14 +26,14 @@ func Sequence(name string) (lower, upper []byte) {
 func SequenceParts(name, k string) (parts []uint64, ok bool) {
 	rest, ok := strings.CutPrefix(k, name)
 	for ok && len(rest) > 0 {
-		if len(rest) < 1+sequenceDigits || rest[0] != '-' || rest[1] == '+' {
+		if len(rest) < SequencePartLen || rest[0] != '-' || rest[1] == '+' {
 			return nil, false
 		}
-		n, err := strconv.ParseUint(rest[1:1+sequenceDigits], 10, 64)
+		n, err := strconv.ParseUint(rest[1:SequencePartLen], 10, 64)
 		if err != nil {
 			return nil, false
 		}
-		parts, rest = append(parts, n), rest[1+sequenceDigits:]
+		parts, rest = append(parts, n), rest[SequencePartLen:]
 	}
 	return parts, len(parts) > 0
 }

@@ -110,7 +110,9 @@ func (o *op) eachEntry(x *bins.Index, stored, value []byte, do func(entry []byte
 	}
 	id := x.ID()
 	x.Entries(r.Bins, func(v [bins.IndexValueLen]byte, _ []byte) bool {
-		do(AppendIndexEntry(nil, id, v[:], stored))
+		entry := AppendIndexEntry(nil, id, v[:], stored)
+		o.made += len(entry)
+		do(entry)
 		return true
 	})
 }

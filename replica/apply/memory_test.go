@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"encoding/binary"
 	"slices"
 	"strings"
 	"testing"
@@ -8,6 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/engine"
 )
 
 var megabyte = strings.Repeat("v", 1<<20)
@@ -38,4 +43,20 @@ func TestTxnThatReadsTooMuchChangesNothing(t *testing.T) {
 		r.requireAbsent("h", "new")
 		require.Len(t, r.do(txnOf(gets[1:5]...)).Got, 4)
 	}
+}
+
+// Touching a record rewrites an entry for each element of an indexed list.
+func TestIndexEntriesCountAsMemory(t *testing.T) {
+	const elements, touch = 10_000, "\x00\x00\x00\x04\x0b\x00\x00\x00"
+	list := append(binary.BigEndian.AppendUint16([]byte("\x02\x14\x00\x01l\xdc"), elements), make([]byte, elements)...)
+	r := newReplica(t)
+	r.at(now, &kv.Operate{Key: []byte(account), Ops: append(binary.BigEndian.AppendUint32(nil, uint32(len(list))), list...)},
+		&kv.Index{Slots: key.AllSlots, Do: kv.IndexAdd, Def: bins.Index{Bin: "l", Type: bins.ParticleInteger, Of: bins.Elements}})
+	e, err := command.Decode(entry(command.Header{}, slices.Repeat([]kv.Write{&kv.Operate{Key: []byte(account), Ops: []byte(touch)}}, 30)...))
+	require.NoError(t, err)
+	var b engine.Batch
+	outs, err := r.Apply(r.engine, e, 2, &b, nil)
+	require.NoError(t, err)
+	require.Less(t, b.Size(), 2*maxMade)
+	require.True(t, outs[len(outs)-1].Postponed)
 }

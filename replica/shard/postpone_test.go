@@ -1,12 +1,14 @@
 package shard
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine/mem"
 )
 
@@ -25,5 +27,27 @@ func TestPostponedWritesAreCarriedOut(t *testing.T) {
 	}
 	for range writes {
 		require.True(t, <-served)
+	}
+}
+
+// Each of these has about 100 KB, and would be stored as 128 MB.
+func TestWritesThatRepeatALongKeyAreRefused(t *testing.T) {
+	c := newCluster(t, mem.Opener{}, 1)
+	c.openAll(0)
+	c.put(0, "k", "v")
+	_, p := c.leader(0)
+	long, many := make([]byte, key.MaxHashKeyLen), slices.Repeat([]kv.Mutation{{Kind: kv.KindRemove}}, 2048)
+	indexes := slices.Repeat([]kv.IndexKey{{Key: []byte{0, 0}}}, 2048)
+	for i, w := range []kv.Write{
+		&kv.Mutate{HashKey: long, Mutations: many},
+		&kv.Txn{HashKey: long, Else: many},
+		&kv.Txn{HashKey: long, If: slices.Repeat([]kv.Condition{{Test: kv.IfAny}}, 2048)},
+		&kv.Update{Steps: []kv.Step{{Act: kv.ActPut, Key: long, Indexes: indexes}}},
+		&kv.Update{Steps: []kv.Step{{Act: kv.ActAppend, Key: long[:2], Deltas: slices.Repeat([]uint64{1}, 3000), Indexes: indexes}}},
+	} {
+		require.True(t, w.Valid(), i)
+		done := make(chan error, 1)
+		p.Write(w, func(_ kv.Outcome, err error) { done <- err })
+		require.ErrorIs(t, <-done, kv.ErrTooLarge, i)
 	}
 }

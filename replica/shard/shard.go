@@ -361,8 +361,19 @@ func (p *Shard) WriteTraced(op kv.Write, t *Trace, done Done) {
 		p.refuse(done, kv.ErrNotLeader)
 		return
 	}
-	p.enqueue(write{kind: command.KindWrites, op: op, size: op.Size(), done: done, trace: t})
+	repeated := kv.RepeatedKeyBytes(op)
+	if repeated > maxRepeatedKeyBytes {
+		p.refuse(done, errLongKeys)
+		return
+	}
+	p.enqueue(write{kind: command.KindWrites, op: op, size: op.Size() + repeated, done: done, trace: t})
 }
+
+// maxRepeatedKeyBytes bounds what one write makes every replica allocate. It leaves room for a
+// thousand records under the longest hash key.
+const maxRepeatedKeyBytes = 64 << 20
+
+var errLongKeys = fmt.Errorf("%w: its keys take over %d MB when stored; write fewer at once", kv.ErrTooLarge, maxRepeatedKeyBytes>>20)
 
 // propose puts an entry of its own into the log.
 func (p *Shard) propose(kind command.Kind, body []byte, done func(error)) {
