@@ -16,3 +16,17 @@ func Each(stored []byte, do func(name []byte, particle byte, value []byte)) bool
 	}
 	return true
 }
+
+// Valid reports whether a record that another cluster has sent is safe to store. Operations trust
+// the size of a record, and that its lists and maps are whole and not too deep.
+func Valid(stored []byte) bool {
+	sound := len(stored) <= MaxBytes
+	whole := sound && Each(stored, func(_ []byte, particle byte, data []byte) {
+		if particle == ParticleList || particle == ParticleMap {
+			c := check{rest: data}
+			// The deepest value can be put into a list at the end of the longest path.
+			sound = sound && c.value(-maxDepth-1) && len(c.rest) == 0 && unpacked(data).particle == particle
+		}
+	})
+	return whole && sound
+}

@@ -94,6 +94,9 @@ func (o *op) duplicate(w *kv.Duplicate, out *kv.Outcome) error {
 		if c.Origin == (feed.Origin{}) {
 			c.Origin = feed.Origin{Table: w.Table, Version: version}
 		}
+		if w.Sender == kv.SenderBins && c.Kind == feed.Put && len(c.Value) == 0 {
+			c.Kind = feed.Remove // a copied tombstone: no row is empty
+		}
 		return o.takeOver(c)
 	})
 	if errors.Is(err, errTooManyRules) {

@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/record"
 )
 
 // Operations on the bin n: add 1 to it, and read it.
@@ -68,4 +69,14 @@ func TestDrop(t *testing.T) {
 	r.do(&kv.Drop{Slots: all})
 	r.counted(t, r.do(addTo("other")), 1, 1)
 	r.counted(t, r.do(addTo("few")), 1, 1)
+}
+
+// A copy tells of a deleted record as of one that is empty and expires at the delete, which may lie
+// ahead by the clock here. Stored as it is, it would be taken for damage.
+func TestCopiedDeleteOfBins(t *testing.T) {
+	r := newReplica(t)
+	r.do(plainAdd())
+	page := AppendCopied(nil, []byte(account), nil, record.Header{Expire: now + 5, Index: 1, WriteTimeMS: stampAt(now + 1)})
+	r.do(&kv.Duplicate{Sender: kv.SenderBins, Table: 9, Slots: key.AllSlots, Page: page})
+	r.counted(t, r.do(plainAdd()), 1, 1)
 }

@@ -40,4 +40,6 @@ func TestDuplicatesMustFitTheModel(t *testing.T) {
 	}
 	require.False(t, takes(setting.ModelRecords, kv.SenderBins))
 	require.Error(t, checkRow(1, &feed.Change{Kind: feed.Put, Value: []byte("no row")}))
+	require.Error(t, checkRow(1, &feed.Change{Kind: feed.Put, Value: []byte("\x01\x00\x01\x00\x00\x01\x01l\x14\x01\x91")}), "half a list")
+	require.NoError(t, checkRow(1, &feed.Change{Kind: feed.Put, Expire: 1}), "a tombstone in a copy")
 }

@@ -101,11 +101,11 @@ func takes(m setting.Model, s kv.Sender) bool {
 
 // checkRow refuses a value that a later write of the record would take for a damaged disk.
 func checkRow(_ uint64, c *feed.Change) error {
-	if c.Kind != feed.Put {
+	if c.Kind != feed.Put || len(c.Value) == 0 { // a copy has deletes as empty puts
 		return nil
 	}
 	r, err := row.Decode(c.Value)
-	if err == nil && !bins.Each(r.Bins, func([]byte, byte, []byte) {}) {
+	if err == nil && !bins.Valid(r.Bins) {
 		err = row.ErrMalformed
 	}
 	return err
