@@ -51,9 +51,6 @@ type Change struct {
 const (
 	passLen       = 13
 	changeTailLen = 20
-	// maxKeyLen bounds the lengths in a sweep. Keys of stored records are shorter
-	// than the largest write.
-	maxKeyLen = 2 << 20
 )
 
 // Equal compares passes.
@@ -133,7 +130,7 @@ func DecodeSweep(b []byte) (s Sweep, err error) {
 // cutBlock takes a length and as many bytes off b.
 func cutBlock(b []byte) (block, rest []byte, err error) {
 	n, w := binary.Uvarint(b)
-	if w <= 0 || (w > 1 && b[w-1] == 0) || n > maxKeyLen || n > uint64(len(b)-w) {
+	if w <= 0 || (w > 1 && b[w-1] == 0) || n > uint64(len(b)-w) {
 		return nil, nil, fmt.Errorf("%w: block in a sweep", ErrCorrupt)
 	}
 	end := w + int(n)

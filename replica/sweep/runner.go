@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -62,12 +63,13 @@ type Target struct {
 const setPrefix = record.HeaderLen + 512
 
 // digest names what the target is swept by.
-func (t *Target) digest() uint64 {
-	d := t.Drops.Digest()
-	if t.Rules != nil {
-		d ^= t.Rules.Digest
+func (t *Target) digest() uint64 { return max(t.Drops.Digest()^t.rulesDigest(), 1) }
+
+func (t *Target) rulesDigest() uint64 {
+	if t.Rules == nil {
+		return 0
 	}
-	return max(d, 1)
+	return t.Rules.Digest
 }
 
 // decide says what becomes of a record; see setting.Rules.Judge. Of the value there is as much
@@ -92,7 +94,8 @@ type Runner struct {
 	wg     sync.WaitGroup
 
 	mu      sync.Mutex
-	running id // zero = none
+	running id     // zero = none
+	rules   uint64 // digest of those that it goes by
 	stop    context.CancelFunc
 	notYet  map[id]wait
 }
@@ -117,7 +120,7 @@ func (r *Runner) Close() {
 }
 
 // Tick starts a pass if one is due and none runs. targets are all shards led
-// by this node whose table has rules; a pass of another shard is cancelled.
+// by this node whose table has rules; a pass of another shard, or by other rules, is cancelled.
 func (r *Runner) Tick(targets []Target, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -131,7 +134,7 @@ func (r *Runner) Tick(targets []Target, now time.Time) {
 		}
 	}
 	if r.running != (id{}) {
-		if _, led := known[r.running]; !led {
+		if !slices.ContainsFunc(targets, func(t Target) bool { return id{t.Table, t.Shard} == r.running && t.rulesDigest() == r.rules }) {
 			r.stop()
 		}
 		return
@@ -150,7 +153,7 @@ func (r *Runner) Tick(targets []Target, now time.Time) {
 
 func (r *Runner) startLocked(k id, t Target) {
 	ctx, cancel := context.WithCancel(r.ctx)
-	r.running, r.stop = k, cancel
+	r.running, r.rules, r.stop = k, t.rulesDigest(), cancel
 	r.wg.Go(func() {
 		defer cancel()
 		next, err := (&pass{Target: t, ctx: ctx}).run()

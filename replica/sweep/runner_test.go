@@ -2,10 +2,12 @@ package sweep
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/sirupsen/logrus"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
@@ -227,4 +229,31 @@ func TestDropsAreForgotten(t *testing.T) {
 	st, err := apply.Load(p.engine, key.AllSlots)
 	require.NoError(t, err)
 	require.Nil(t, st.Drops)
+}
+
+// An operator who corrects a rule does not want the wrong one carried out to the end.
+func TestChangedRulesEndThePass(t *testing.T) {
+	drops, _ := (*kv.Drops)(nil).With([]byte("set"), 1, 1)
+	for rules, want := range map[string]uint32{longer: now + 600, strings.Replace(longer, "100", "200", 1): now + 500, "": now + 500} {
+		p, r := newShard(t, 1), NewRunner(logrus.NewEntry(logrus.New()))
+		old, next, barrier := p.target(longer), p.target(rules), make(chan func(error), 1)
+		old.Barrier = func(done func(error)) { barrier <- done }
+		next.Drops = drops // which alone ends no pass
+		r.Tick([]Target{old}, time.Now())
+		r.Tick([]Target{next}, time.Now())
+		(<-barrier)(nil)
+		r.wg.Wait()
+		r.Close()
+		require.Equal(t, want, p.expiry(0), rules)
+	}
+}
+
+// A table for large values takes sort keys that are as large. An entry that cannot be decoded would
+// stop all replicas.
+func TestSweepOfAVeryLongKey(t *testing.T) {
+	p, long := newShard(t, 0), key.AppendStored(nil, []byte("k"), make([]byte, 3<<20))
+	p.write(command.AppendWrite(command.AppendHeader(nil, command.Header{Kind: command.KindWrites}), &kv.Put{Key: long, Expire: now + 1}))
+	_, err := p.run(p.target(longer))
+	require.NoError(t, err)
+	require.True(t, p.stored().Done)
 }
