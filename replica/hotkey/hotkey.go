@@ -12,6 +12,7 @@ package hotkey
 import (
 	"cmp"
 	"hash/maphash"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -70,7 +71,8 @@ func (s *Sketch) Observe(key []byte, second int64) {
 	}
 	n, weight := s.seen.Add(1), 1.0
 	if n > fullPerSec {
-		if n%sampleEvery != 0 {
+		// Multiples of the golden ratio have no period that a client could fall into step with.
+		if n*0x9e3779b97f4a7c15 > math.MaxUint64/sampleEvery {
 			return
 		}
 		weight = sampleEvery

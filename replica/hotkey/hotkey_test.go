@@ -126,3 +126,14 @@ func BenchmarkObserve(b *testing.B) {
 		})
 	}
 }
+
+// Sampling must not fall into step with a client that goes round a list of keys.
+func TestKeysInTurnHaveEqualShares(t *testing.T) {
+	for _, keys := range []int{2, 10, sampleEvery, 2 * sampleEvery} {
+		var s Sketch
+		for i := range 20_000 {
+			s.Observe([]byte{byte(i % keys)}, 1)
+		}
+		require.InDelta(t, 1/float64(keys), s.Top(1, 1)[0].Share, 0.02, "%d keys", keys)
+	}
+}
