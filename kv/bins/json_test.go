@@ -2,6 +2,7 @@ package bins
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"math"
 	"testing"
 
@@ -47,4 +48,29 @@ func TestJSON(t *testing.T) {
 		require.ErrorIs(t, err, ErrJSON, bad)
 	}
 	require.Equal(t, `{"b64":"/w==","type":20}`, string(AppendJSON(nil, ParticleList, []byte{0xff})))
+}
+
+// An export that is imported again gives the same bytes.
+func TestJSONOfRandomValues(t *testing.T) {
+	d := newDice(13)
+	for range 500 {
+		v := listOf(d.argument('l'), d.argument('m'), d.argument('t'), d.argument('k'), pairs{"a", d.value(2), "b", 1e21})
+		text := AppendJSON(nil, v.particle, v.data)
+		particle, data, err := ParseJSON(text)
+		require.NoError(t, err, "%s", text)
+		require.Equal(t, v, value{particle, data}, "%s", text)
+	}
+}
+
+// Tools show whatever a server has sent.
+func FuzzAppendJSON(f *testing.F) {
+	for _, v := range []any{list(wildcard), list(plain("x")), pairs{nil, 1}, nested(maxJSONDepth+1, 1), raw("\x92\x01"), 1} {
+		for _, particle := range []byte{ParticleList, ParticleInteger, ParticleGeo, 99} {
+			f.Add(particle, pack(v))
+		}
+	}
+	f.Fuzz(func(t *testing.T, particle byte, data []byte) {
+		text := append(AppendJSON([]byte("["), particle, data), ']')
+		require.True(t, json.Valid(text), "%s", text)
+	})
 }

@@ -76,3 +76,57 @@ func TestIndexByContextAndExpression(t *testing.T) {
 		require.ErrorContains(t, x.Check(), want)
 	}
 }
+
+func TestWhatAnIndexTakesOfABin(t *testing.T) {
+	l, m := list(1, "a", list(2), 3, 4.0, value{ParticleJava, []byte{5}}), flagged(pairs{1, "a", "b", 2}, ordered)
+	for i, c := range []struct {
+		bin  any
+		of   Part
+		is   byte
+		want []any
+	}{
+		{7, Whole, ParticleInteger, list(7)},
+		{7.0, Whole, ParticleInteger, nil},
+		{"a", Whole, ParticleBytes, nil},
+		{l, Whole, ParticleInteger, nil},
+		{l, Elements, ParticleInteger, list(1, 3)},
+		{l, Elements, ParticleBytes, list(bytesOf(5))},
+		{l, MapValues, ParticleInteger, nil},
+		{m, Elements, ParticleInteger, nil},
+		{m, MapKeys, ParticleString, list("b")},
+		{m, MapValues, ParticleString, list("a")},
+		{bytesOf(pack(l)...), Elements, ParticleInteger, nil},
+		{list(geoText([]byte("no place"))), Elements, ParticleGeo, nil},
+	} {
+		x, got := Index{Bin: "b", Type: c.is, Of: c.of}, list()
+		x.Entries(storedRecord(t, map[string]value{"b": alone(c.bin), "bb": integer(9)}), func(_ [IndexValueLen]byte, data []byte) bool {
+			got = append(got, value{c.is, data})
+			return true
+		})
+		requireValue(t, c.want, listOf(got...), i)
+	}
+}
+
+func TestRangesOfIntegersKeepTheirSign(t *testing.T) {
+	x, numbers := Index{Bin: "b", Type: ParticleInteger}, []int64{math.MinInt64, -256, -1, 0, 1, 255, math.MaxInt64}
+	for _, from := range numbers {
+		for _, to := range numbers {
+			_, code := x.Search(integer(from).data, integer(to).data)
+			require.Equal(t, from <= to, code == OK, "%d to %d", from, to)
+		}
+	}
+	_, code := x.Search([]byte{1}, []byte{1})
+	require.Equal(t, Parameter, code)
+}
+
+// Indexes with the same id would share their entries.
+func TestIndexesDifferInTheirIDs(t *testing.T) {
+	seen := map[uint64]bool{}
+	for _, x := range []Index{
+		{Set: "ab", Bin: "c"}, {Set: "a", Bin: "bc"}, {Bin: "abc"}, {Bin: "ab", Context: "c"}, {Expression: "abc"},
+		{Bin: "abc", Type: ParticleInteger}, {Bin: "abc", Of: Elements},
+	} {
+		require.NotContains(t, seen, x.ID(), "%+v", x)
+		seen[x.ID()] = true
+	}
+}

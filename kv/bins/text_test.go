@@ -1,6 +1,7 @@
 package bins
 
 import (
+	"math"
 	"strings"
 	"testing"
 	"unicode"
@@ -108,4 +109,38 @@ func TestMakingText(t *testing.T) {
 // different text for the same entry, so the change needs a new version of the log's format.
 func TestUnicodeVersion(t *testing.T) {
 	require.Equal(t, []string{"15.0.0", "15.0.0", "15.0.0"}, []string{unicode.Version, cases.UnicodeVersion, norm.Version})
+}
+
+// Positions count code points, wherever they lie.
+func TestPositionsAgainstRunes(t *testing.T) {
+	const text = "aé€😀z"
+	runes := []rune(text)
+	clamp := func(i int) int {
+		if i < 0 {
+			i += len(runes)
+		}
+		return max(0, min(i, len(runes)))
+	}
+	for i := -7; i <= 7; i++ {
+		for j := -7; j <= 7; j++ {
+			from, to := clamp(i), max(clamp(i), clamp(j))
+			requireExamples(t, OpTextRead, []example{{text, list(1, i, j), string(runes[from:to])}})
+			requireExamples(t, OpTextModify, []example{{text, list(53, i, j), string(runes[:from]) + string(runes[to:])}})
+		}
+		at := clamp(i)
+		requireExamples(t, OpTextModify, []example{{text, list(51, i, "ßy"), string(runes[:at]) + "ßy" + string(runes[clamp(at+2):])}})
+	}
+}
+
+// The size is judged before the text is made.
+func TestTextThatWouldBeHuge(t *testing.T) {
+	long := strings.Repeat("a", 20_000)
+	requireExamples(t, OpTextModify, []example{
+		{long, list(55, list("a", long)), TooBig},
+		{long, list(66, list("a+", strings.Repeat("$0", 1000))), TooBig},
+		{long, list(55, list("", long)), Parameter},
+		{"", list(65, math.MaxInt64), ""},
+		{"a", list(63, 5, ""), Parameter},
+	})
+	requireExamples(t, OpCDTRead, []example{{times(1000, ""), list(numberOfJoin, long), TooBig}})
 }

@@ -1,7 +1,10 @@
 package txn
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
+	"math"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -77,4 +80,42 @@ func FuzzDecode(f *testing.F) {
 			require.Equal(t, b, m.AppendTo(nil))
 		}
 	})
+}
+
+// Clients and servers send their steps in any order, late and twice. Until the monitor is closed, all
+// who learn a decision learn the same, and a committed one keeps the records that are to be rolled.
+func TestDecisionNeverChanges(t *testing.T) {
+	opened, _ := Monitor{}.After(&kv.TxnStep{Do: kv.TxnOpen, ID: 7, Digests: digests(0, 1)}, 0)
+	var explore func(m Monitor, told uint8, depth int)
+	explore = func(m Monitor, told uint8, depth int) {
+		for do := kv.TxnOpen; do < kv.TxnClose && depth > 0; do++ {
+			for _, now := range []uint32{DefaultTimeoutSec, DefaultTimeoutSec + 1} {
+				next, code := m.After(&kv.TxnStep{Do: do, Digests: digests(depth, depth+1)}, now)
+				if do == kv.TxnCommit && code == bins.OK {
+					code = Committed
+				} else if code != Committed && code != Aborted {
+					code = told
+				}
+				require.Equal(t, cmp.Or(told, code), code)
+				require.True(t, next.State != StateCommitted || next.ID == 7 && bytes.Equal(next.Digests, m.Digests))
+				explore(next, code, depth-1)
+			}
+		}
+	}
+	explore(opened, 0, 4)
+}
+
+func TestWhichReadsAllowALock(t *testing.T) {
+	for _, c := range []struct {
+		seen, current uint64
+		may           bool
+	}{
+		{0, Present(5), true}, {Present(5), Present(5), true}, {Absent(0), Absent(9), true},
+		{Present(5), Present(6), false}, {Present(5), Absent(5), false}, {Absent(5), Present(5), false},
+		{Unverifiable, Present(1), false}, {Unverifiable, Absent(1), false},
+		{Present(math.MaxUint64), Present(math.MaxUint64 - 1), false},
+	} {
+		require.Equal(t, c.may, MayLock(c.seen, c.current), "%x", []uint64{c.seen, c.current})
+		require.Less(t, c.current, uint64(1<<56), "the protocol has seven bytes")
+	}
 }
