@@ -10,7 +10,8 @@ type Outcome struct {
 	// Postponed says that the writes before it have used up the memory of their log entry.
 	// Nothing was done here either.
 	Postponed bool
-	// Version is that of the records written. It is higher for each write of a shard.
+	// Version is that of the records written. It is higher for each log entry of a shard, and
+	// for each write of a record that follows a Txn on it.
 	Version uint64
 	// Sum is what an Add arrived at. If that does not fit, the write is Invalid and Sum
 	// the number stored.

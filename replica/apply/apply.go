@@ -100,6 +100,7 @@ type op struct {
 	defaultTTL uint32
 	slot       uint16 // of the hash key of a Mutate or Txn
 	made       int    // bytes of the values written and returned so far, see maxMade
+	told       toldSlots
 }
 
 // Apply carries out e, the log entry at index, adds its writes to batch and appends

@@ -48,13 +48,10 @@ func (o *op) wipe(w *kv.Wipe, out *kv.Outcome) error {
 		out.Status = kv.Invalid
 		return nil
 	}
-	if err := o.endChanges(); err != nil {
+	o.advance(before)
+	if err := o.nextVersion(); err != nil {
 		return err
 	}
-	o.advance(before)
-	st.Base++
-	o.version++
-	o.beginChanges()
 	out.Version = o.version
 	if o.follow {
 		o.changes.feed.Wipe(w.WipeRule.AppendTo(nil), st.Slots)

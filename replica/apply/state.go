@@ -39,7 +39,8 @@ type State struct {
 	// shard that has not been split.
 	SplitAttempt int32
 	// Base is added to the raft index of an entry to give its version: versions grow for
-	// ever, also where a group begins anew, with the index 1.
+	// ever, also where a group begins anew, with the index 1. It also grows when an entry takes
+	// more than one version, see nextVersion.
 	Base uint64
 	// Cut is the version at which the shard was cut off another one, or formed anew.
 	Cut uint64

@@ -30,6 +30,7 @@ func (o *op) txn(w *kv.Txn, out *kv.Outcome) error {
 		return err
 	}
 	for i := range branch {
+		o.told.add(o.slot)
 		if err := o.txnStep(w.HashKey, &branch[i], out); err != nil {
 			return err
 		}

@@ -18,35 +18,45 @@ func (o *op) write(encoded []byte) (out kv.Outcome, err error) {
 	if o.made > maxMade && amplifies(w) {
 		return kv.Outcome{Postponed: true}, nil
 	}
+	if o.told.some && o.outdatesTold(w) {
+		if err := o.nextVersion(); err != nil {
+			return out, err
+		}
+	}
 	out.Version = o.version
+	err = o.dispatch(w, &out)
+	return out, err
+}
+
+func (o *op) dispatch(w kv.Write, out *kv.Outcome) (err error) {
 	switch w := w.(type) {
 	case *kv.Put:
 		o.store(w.Key, w.Value, w.Expire)
 	case *kv.Remove:
 		o.erase(w.Key)
 	case *kv.Add:
-		err = o.add(w, &out)
+		err = o.add(w, out)
 	case *kv.Mutate:
-		err = o.mutate(w, &out)
+		err = o.mutate(w, out)
 	case *kv.Txn:
-		err = o.txn(w, &out)
+		err = o.txn(w, out)
 	case *kv.Operate:
-		err = o.operate(w, &out)
+		err = o.operate(w, out)
 	case *kv.TxnStep:
-		err = o.transact(w, &out)
+		err = o.transact(w, out)
 	case *kv.Update:
-		err = o.update(w, &out)
+		err = o.update(w, out)
 	case *kv.Wipe:
-		err = o.wipe(w, &out)
+		err = o.wipe(w, out)
 	case *kv.Duplicate:
-		err = o.duplicate(w, &out)
+		err = o.duplicate(w, out)
 	case *kv.Drop:
-		o.drop(w, &out)
+		o.drop(w, out)
 		err = o.dropProvisional()
 	case *kv.Index:
-		err = o.index(w, &out)
+		err = o.index(w, out)
 	}
-	return out, err
+	return err
 }
 
 func (o *op) add(w *kv.Add, out *kv.Outcome) error {

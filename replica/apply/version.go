@@ -1,0 +1,45 @@
+package apply
+
+import (
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+)
+
+// The writes of an entry share a version, since readers see only the last of each record. A Txn sees
+// what lies between, and its client may go on by that version with kv.IfVersion. A later write of the
+// same hash key therefore gets the next version.
+
+// toldSlots are the slots of which a Txn has told the present version, and some others: these only
+// cost a version.
+type toldSlots struct {
+	some bool
+	bits [16]uint64
+}
+
+func (t *toldSlots) add(slot uint16) {
+	t.some = true
+	t.bits[int(slot/64)%len(t.bits)] |= 1 << (slot % 64)
+}
+
+func (t *toldSlots) has(slot uint16) bool {
+	return t.bits[int(slot/64)%len(t.bits)]&(1<<(slot%64)) != 0
+}
+
+// outdatesTold reports whether w may change a record whose version was told. A write without a hash key of
+// its own, such as a Duplicate, may change any.
+func (o *op) outdatesTold(w kv.Write) bool {
+	hashKey := kv.HashKeyOf(w)
+	return len(hashKey) == 0 || o.told.has(key.SlotOf(key.Hash(hashKey, nil)))
+}
+
+// nextVersion gives the rest of the entry a version of its own, with its own row of changes.
+func (o *op) nextVersion() error {
+	if err := o.endChanges(); err != nil {
+		return err
+	}
+	o.Applier.state.Base++
+	o.version++
+	o.told = toldSlots{}
+	o.beginChanges()
+	return nil
+}
