@@ -3,6 +3,7 @@ package shard
 import (
 	"time"
 
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
@@ -38,7 +39,14 @@ func (m *machine) deleteExpired(h *Handle) error {
 			return err
 		}
 	}
-	it, err := h.NewIter(engine.IterOptions{Upper: engine.InternalPrefix, ValuePrefix: record.HeaderLen, Bulk: true, Label: "clock"})
+	if err := m.deleteExpiredIn(h, nil, engine.InternalPrefix); err != nil {
+		return err
+	}
+	return m.deleteExpiredIn(h, engine.TxnPrefix, key.Successor(engine.IndexPrefix)) // these two follow each other
+}
+
+func (m *machine) deleteExpiredIn(h *Handle, lower, upper []byte) error {
+	it, err := h.NewIter(engine.IterOptions{Lower: lower, Upper: upper, ValuePrefix: record.HeaderLen, Bulk: true, Label: "clock"})
 	if err != nil {
 		return err
 	}

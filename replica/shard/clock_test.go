@@ -10,8 +10,10 @@ import (
 
 	"github.com/arionkv/arion/internal/clock"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/record"
 )
 
@@ -92,4 +94,30 @@ func testClockGoesBack(t *testing.T, opener engine.Opener) {
 		return sums[0] == sums[1] && sums[1] == sums[2]
 	})
 	require.EqualValues(t, 2, checksums(t, c)[0].Records)
+}
+
+// Monitors of transactions expire too. One that came back would do so only where it was not compacted.
+func TestClockBackRevivesNoMonitor(t *testing.T) {
+	var skew atomic.Int64
+	c := newCluster(t, mem.Opener{}, 1)
+	c.tune = func(o *Options) {
+		o.Clock = clock.New(clock.Options{Skew: func() time.Duration { return time.Duration(skew.Load()) }})
+	}
+	c.openAll(0)
+	c.put(0, "k", "v")
+	_, p := c.leader(0)
+	step := func(a kv.TxnAction) uint8 {
+		out, err := do(p, &kv.TxnStep{Do: a, Key: make([]byte, key.SlotLen+kv.DigestLen), ID: 1})
+		require.NoError(t, err)
+		return out.Operated.Code
+	}
+	step(kv.TxnOpen)
+	require.Equal(t, txn.Aborted, step(kv.TxnFence))
+	skew.Store(int64(24 * time.Hour))
+	require.Equal(t, txn.Expired, step(kv.TxnFence))
+	skew.Store(0)
+	done := make(chan error, 1)
+	p.SetClockBack(func(err error) { done <- err })
+	require.NoError(t, <-done)
+	require.Equal(t, txn.Expired, step(kv.TxnFence))
 }
