@@ -1,7 +1,10 @@
 package auth
 
 import (
+	"net/netip"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -87,4 +90,51 @@ func BenchmarkCheckOfGet(b *testing.B) {
 	run("table", QuotaChange{}, "temp")
 	run("part", QuotaChange{}, "shop")
 	run("quota", ample, "temp")
+}
+
+func TestQuotaHoldsUnderConcurrentRequests(t *testing.T) {
+	g, now := guardOf(new(limited(t, QuotaChange{Reads: new(uint32(100)), Connections: new(uint32(3))}))), time.Now()
+	var connections sync.WaitGroup
+	for range 8 {
+		connections.Go(func() {
+			ada := &Caller{name: "ada"}
+			_ = g.Occupy(new(Slot), ada)
+			for range 50 {
+				g.Meter(ada).Take(false, 0, now)
+			}
+		})
+	}
+	connections.Wait()
+	require.Equal(t, 3, g.Connections("ada"))
+	require.EqualValues(t, 8-3+8*50-100, g.OverQuota())
+}
+
+func TestRequestLargerThanTheQuota(t *testing.T) {
+	r := limited(t, QuotaChange{Writes: new(uint32(1)), Bytes: new(uint32(1000))})
+	g, ada, began := guardOf(&r), &Caller{name: "ada"}, time.Now()
+	passes := func(after time.Duration) bool { return g.Meter(ada).Take(true, 10_000, began.Add(after)) }
+	require.True(t, passes(0), "or it never would")
+	require.False(t, passes(9*time.Second))
+	require.True(t, passes(9*time.Second+1))
+	changed(t, &r, Change{Do: DoQuota, Role: "app", Quota: QuotaChange{Bytes: new(uint32(2000))}})
+	require.True(t, passes(9*time.Second+1), "raising the quota clears the debt")
+}
+
+// `doctor` tells by these whether anonymous access can be taken away.
+func TestUnprovenClientsAreRememberedForAnHour(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := guardOf(new(with(t, Change{Do: DoFrom, User: "office", From: network("10.0.0.0/8")}, grantOf("office", "reader", "*"))))
+		var slot Slot
+		require.NoError(t, g.Occupy(new(Slot), g.Connected(conn{remote: at("192.0.2.1")})), "gets nothing, and is not listed")
+		require.NoError(t, g.Occupy(&slot, g.Connected(conn{remote: at("10.0.0.1")})))
+		office := Origin{netip.MustParseAddr("10.0.0.1"), "office"}
+		time.Sleep(2 * unprovenLife)
+		require.Equal(t, map[Origin]int{office: 1}, g.Unproven())
+		g.Vacate(&slot)
+		g.Vacate(&slot)
+		time.Sleep(unprovenLife)
+		require.Equal(t, map[Origin]int{office: 0}, g.Unproven())
+		time.Sleep(1)
+		require.Empty(t, g.Unproven())
+	})
 }

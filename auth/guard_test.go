@@ -1,0 +1,145 @@
+package auth
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth/cert"
+)
+
+// conn is a connection of which only the addresses count.
+type conn struct {
+	net.Conn
+	remote net.Addr
+	port   int
+}
+
+func (c conn) RemoteAddr() net.Addr { return c.remote }
+func (c conn) LocalAddr() net.Addr  { return &net.TCPAddr{Port: c.port} }
+
+func network(text string) []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix(text)} }
+
+func grantOf(user, role, tables string) Change {
+	return Change{Do: DoGrant, User: user, Role: role, Tables: tables}
+}
+
+func TestWhoAConnectionIs(t *testing.T) {
+	const main, anonymous = 1, 2
+	r := with(t, Change{Do: DoFrom, User: "office", From: network("10.0.0.0/8")}, grantOf("office", "writer", "t"), grantOf(Anonymous, "read", "t"))
+	for name, c := range map[string]struct {
+		conn   conn
+		peer   cert.Peer
+		user   string
+		rights Rights
+	}{
+		"nobody":                  {conn{remote: at("192.0.2.1"), port: anonymous}, cert.Peer{}, Anonymous, Read},
+		"an address":              {conn{remote: at("10.0.0.1"), port: anonymous}, cert.Peer{}, "office", Read | Write | List},
+		"an address, wrong port":  {conn{remote: at("10.0.0.1"), port: main}, cert.Peer{}, Anonymous, 0},
+		"a certificate":           {conn{remote: at("192.0.2.1"), port: main}, cert.Peer{Name: "office"}, "office", Read | Write | List},
+		"a name hides an address": {conn{remote: at("10.0.0.1"), port: anonymous}, cert.Peer{Name: "ada"}, "ada", 0},
+		"a name like root":        {conn{remote: at("10.0.0.1"), port: main}, cert.Peer{Name: "Root"}, "Root", 0},
+		"the server's own name":   {conn{remote: at("10.0.0.1"), port: main}, cert.Peer{Name: "server"}, "server", 0},
+		"a node":                  {conn{remote: at("192.0.2.1"), port: main}, cert.Peer{Name: "n1", Node: true}, "n1", all},
+		"the local socket":        {conn{remote: &net.UnixAddr{}}, cert.Peer{}, cert.Root, all},
+	} {
+		g := guardOf(&r)
+		g.AnonymousPort, g.Peer = anonymous, func(net.Conn) cert.Peer { return c.peer }
+		who := g.Connected(c.conn)
+		require.Equal(t, c.user, g.Name(who), name)
+		require.Equal(t, c.user == Anonymous && c.rights == 0, g.Stranger(who), name)
+		require.Equal(t, c.peer.Node, who.Cert() != "", name)
+		for right := Read; right <= Grant; right <<= 1 {
+			require.Equal(t, c.rights&right != 0, g.May(who, right, "t") == nil, "%s: %v", name, right)
+		}
+	}
+}
+
+// All servers must take a caller for the same user, whatever the order of a map.
+func TestUsersOfTheSameNetwork(t *testing.T) {
+	var r *Rules
+	for _, name := range []string{"c", "a", "d", "b"} {
+		changed(t, &r, Change{Do: DoFrom, User: name, From: network("10.0.0.0/8")})
+	}
+	for range 50 {
+		require.Equal(t, "a", r.owner(netip.MustParseAddr("10.0.0.1")))
+	}
+}
+
+func TestWhatIsNotListedIsForFew(t *testing.T) {
+	r := with(t, grantOf("ada", "admin", "*"))
+	require.ErrorContains(t, guardOf(&r).Enter(&Caller{name: "ada"}, Calls["a new call"]), "only servers")
+	require.Equal(t, Control, Command("a new command"))
+	for _, path := range []string{"", "/new", "/healthz/x", "/consoles", "/api/v2/x", "/metrics"} {
+		require.NotZero(t, Path(path), path)
+	}
+	require.Equal(t, Control, Path("/debug/pprof/heap"), "memory holds records")
+}
+
+func TestRefusalSaysWhatIsMissing(t *testing.T) {
+	r := with(t, Change{Do: DoGrant, User: "ada", Role: "reader", Tables: "shop", Part: "eu*"})
+	g, ada := guardOf(&r), &Caller{name: "ada"}
+	require.ErrorContains(t, g.May(ada, Read, "shop"), "ada lacks the right read on this part of table shop")
+	require.ErrorContains(t, g.May(ada, Write, "shop"), "write on table shop")
+	require.ErrorContains(t, g.May(ada, Control, ""), "control on the cluster")
+	require.ErrorContains(t, g.May(&Caller{}, Read, "shop"), "--cert")
+}
+
+// The model is docs/security.md: a right holds of a key if some grant's patterns match, and those of
+// the role's privilege too.
+func TestGrantsAgainstModel(t *testing.T) {
+	patterns, names := []string{"*", "a*", "ab*", "a", "ab", "b"}, []string{"a", "ab", "abc", "b", "c"}
+	matches := func(pattern, name string) bool { ok, _ := filepath.Match(pattern, name); return ok }
+	rnd := rand.New(rand.NewPCG(1, 1))
+	pattern := func() string { return patterns[rnd.IntN(len(patterns))] }
+	for range 300 {
+		var r *Rules
+		for role := range 1 + rnd.IntN(5) {
+			p := Privilege{[]string{"read", "write", "read-write"}[rnd.IntN(3)], pattern(), pattern()}
+			changed(t, &r, Change{Do: DoCreateRole, Role: fmt.Sprint(role), Privileges: []Privilege{p}})
+			changed(t, &r, Change{Do: DoGrant, User: "ada", Role: fmt.Sprint(role), Tables: pattern(), Part: pattern()})
+		}
+		table, want := names[rnd.IntN(3)], Rights(1+rnd.IntN(3))
+		may := func(name string) bool {
+			var have Rights
+			for _, g := range r.Users["ada"].Grants {
+				if p := r.Roles[g.Role].Privileges[0]; matches(g.Tables, table) && matches(p.Tables, table) && matches(g.Part, name) && matches(p.Part, name) {
+					have |= AerospikeRoles[p.Name]
+				}
+			}
+			return have&want == want
+		}
+		parts, err := guardOf(&r).Parts(&Caller{name: "ada"}, want, table)
+		for _, name := range append(names, "") {
+			about := fmt.Sprintf("%v on %q of %s by %s", want, name, table, r.Text())
+			require.Equal(t, may(name), err == nil && parts.Has([]byte(name)), about)
+			require.Equal(t, may(name+"z"), err == nil && parts.HasAll([]byte(name)), about)
+			require.True(t, !may(name) || parts.HasSome([]byte(name[:len(name)/2])), about)
+			if want == Read && err == nil {
+				require.Equal(t, may(name), ReadableParts(parts.Readable()).Has([]byte(name)), "forwarded: "+about)
+			}
+		}
+	}
+}
+
+// Requests of one connection run at once. None may put what it has worked out of older rules into force.
+func TestRevokeHoldsAgainstConcurrentChecks(t *testing.T) {
+	var rules atomic.Pointer[Rules]
+	g, ada, granted := NewGuard(true, rules.Load), &Caller{name: "ada"}, with(t, grantOf("ada", "reader", "*"))
+	var checks sync.WaitGroup
+	defer checks.Wait()
+	for range 200 {
+		rules.Store(granted)
+		checks.Go(func() { _ = g.May(ada, Read, "t") })
+		require.NoError(t, g.May(ada, Read, "t"))
+		rules.Store(&Rules{})
+		require.ErrorIs(t, g.May(ada, Read, "t"), ErrRefused)
+	}
+}

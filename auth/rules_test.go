@@ -1,0 +1,110 @@
+package auth
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Meta servers apply changes from the log, some to rules that came by a snapshot, while requests are
+// judged by older rules.
+func TestRandomChangesLeaveOlderRulesAlone(t *testing.T) {
+	rnd := rand.New(rand.NewPCG(2, 2))
+	of := func(all ...string) string { return all[rnd.IntN(len(all))] }
+	versions, texts := []*Rules{nil}, []string{""}
+	for range 800 {
+		c := Change{
+			Do:   of(DoGrant, DoGrant, DoGrant, DoRevoke, DoAddToken, DoAddToken, DoDropTokens, DoDropUser, DoCreateRole, DoDropRole, DoAddPrivileges, DoDropPrivileges, DoRoleFrom),
+			User: of("ada", "bob"), Role: of("x", "y", "reader"), Tables: of("a", "b", "*"), Hash: of("1", "2", "3", "4"), Token: TokenID(of("1", "2")),
+			Privileges: []Privilege{{of("read", "write"), of("a", "b"), ""}}, From: network(of("10.0.0.0/8", "fd00::/8")), Force: rnd.IntN(2) == 0,
+		}
+		from := max(0, len(versions)-1-rnd.IntN(2))
+		restored, err := ParseRules(texts[from])
+		require.NoError(t, err)
+		logged, err := ParseChange(c.Text())
+		require.NoError(t, err)
+		next, err := versions[from].With(c)
+		other, otherErr := restored.With(logged)
+		if require.Equal(t, err, otherErr); err != nil {
+			continue
+		}
+		require.Equal(t, next.Text(), other.Text())
+		require.Equal(t, next.Text(), with(t, Change{Do: DoAdd, Rules: next}).Text(), "no grant outlives its role")
+		versions, texts = append(versions, next), append(texts, next.Text())
+	}
+	for i, r := range versions {
+		require.Equal(t, texts[i], r.Text())
+	}
+}
+
+func TestRulesAreBounded(t *testing.T) {
+	for name, c := range map[string]struct {
+		most int
+		step func(name string) Change
+	}{
+		"users":  {MaxUsers, func(n string) Change { return Change{Do: DoCreateUser, User: n} }},
+		"roles":  {MaxRoles - 1, func(n string) Change { return Change{Do: DoCreateRole, Role: n} }},
+		"grants": {maxOfUser, func(n string) Change { return grantOf("ada", "reader", n) }},
+		"tokens": {maxOfUser, func(n string) Change { return Change{Do: DoAddToken, User: "ada", Hash: n} }},
+		"privileges": {maxOfUser, func(n string) Change {
+			return Change{Do: DoAddPrivileges, Role: "app", Privileges: []Privilege{{"read", n, ""}}}
+		}},
+	} {
+		steps := []Change{{Do: DoCreateRole, Role: "app"}}
+		for i := range c.most {
+			steps = append(steps, c.step(fmt.Sprint(i)))
+		}
+		_, err := with(t, Change{Do: DoAll, Steps: steps}).With(c.step("more"))
+		require.ErrorContains(t, err, name)
+	}
+}
+
+// A client that has missed the answer sends these again, and one revoke must still take the right away.
+func TestRepeatedChangesAddNothing(t *testing.T) {
+	once := []Change{
+		{Do: DoSetRole, Role: "app", Rights: List}, {Do: DoAddPrivileges, Role: "app", Privileges: []Privilege{{"read", "*", ""}}},
+		grantOf("ada", "app", "*"), {Do: DoAddToken, User: "ada", Hash: "h"},
+	}
+	require.Equal(t, with(t, once...).Text(), with(t, slices.Repeat(once, 2)...).Text())
+}
+
+func TestChangesThatWouldOpenAHole(t *testing.T) {
+	r := with(t, Change{Do: DoAddToken, User: "ada", Hash: "h"})
+	for _, c := range []struct {
+		want string
+		Change
+	}{
+		{"provider alone", password("group:admins", "secret")},
+		{"provider alone", Change{Do: DoFrom, User: "oidc:ada", From: network("0.0.0.0/0")}},
+		{"root may", Change{Do: DoFrom, User: "root", From: network("0.0.0.0/0")}},
+		{"no name of a user", password("", "secret")},
+		{"no name of a user", password("root\n", "secret")},
+		{"neither a table", grantOf("ada", "reader", "")},
+		{"the part", Change{Do: DoGrant, User: "ada", Role: "reader", Tables: "t", Part: "*.eu"}},
+		{"no privilege", Change{Do: DoCreateRole, Role: "app", Privileges: []Privilege{{"read", "", ""}}}},
+		{"no privilege", Change{Do: DoCreateRole, Role: "app", Privileges: []Privilege{{"admin", "*", ""}}}},
+		{"already a role", Change{Do: DoAdd, Rules: &Rules{Roles: map[string]Role{"viewer": {Rights: all}}}}},
+		{"no token of that id", Change{Do: DoDropTokens, User: "ada", Token: "mistyped"}},
+		{"no https", Change{Do: DoProvider, OIDC: Provider{Issuer: "http://id", Audience: "a", UserClaim: "sub"}}},
+		{"needs an audience", Change{Do: DoProvider, OIDC: Provider{Issuer: "https://id", UserClaim: "sub"}}},
+	} {
+		_, err := r.With(c.Change)
+		require.ErrorContains(t, err, c.want)
+	}
+	require.Zero(t, with(t, Change{Do: DoAdd, Rules: with(t, provider)}).OIDC, "a backup does not choose who vouches for users")
+}
+
+func TestParseNetwork(t *testing.T) {
+	for text, want := range map[string]string{"10.1.2.3": "10.1.2.3/32", "::ffff:10.1.2.3": "10.1.2.3/32", "10.1.2.3/16": "10.1.0.0/16", "fd00::1": "fd00::1/128"} {
+		p, err := ParseNetwork(text)
+		require.NoError(t, err)
+		require.Equal(t, want, p.String())
+	}
+	for _, text := range []string{"", "*", "localhost", "10.1/16", "10.0.0.0/33"} {
+		_, err := ParseNetwork(text)
+		require.ErrorContains(t, err, "is no network")
+	}
+}
