@@ -54,3 +54,21 @@ func TestFilter(t *testing.T) {
 		require.Equal(t, tc.passing == "abc bcd cab ", tc.filter.Trivial())
 	}
 }
+
+// A shard answers for a span only if it has these slots: too few would lose records after a split, too
+// many would refuse the scan of a whole shard.
+func TestSlotsOfASpan(t *testing.T) {
+	bounds := []string{"", "\x00\x00", "\x7f", "\x7f\xff\xff", "\x80\x00", "\x80\x00\x00", "\x80\x00\x01", "\xff\xff", string(key.StoredEnd)}
+	for i, lower := range bounds {
+		for j := i; j < len(bounds); j++ {
+			slots := Span{[]byte(lower), []byte(bounds[j])}.Slots()
+			for _, k := range bounds[i:j] {
+				require.True(t, len(k) < key.SlotLen || slots.Owns([]byte(k)), "%x in %x to %x", k, lower, bounds[j])
+			}
+		}
+	}
+	for _, want := range []key.Slots{lowSlots, highSlots, key.AllSlots, {From: 7, To: 8}} {
+		lower, upper := want.Bounds()
+		require.Equal(t, want, Span{lower, upper}.Slots())
+	}
+}

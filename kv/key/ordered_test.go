@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/hex"
 	"math"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -68,4 +70,29 @@ func TestSequence(t *testing.T) {
 	require.False(t, ok)
 	_, ok = NextInSequence("x", []uint64{math.MaxUint64}, []uint64{1})
 	require.False(t, ok)
+}
+
+// Names and keys may hold the bytes that separate them.
+func TestIndexEntriesSortByTheirParts(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 1))
+	word := func() (s string) {
+		for range r.IntN(3) {
+			s += []string{"\x00", "\x01", "/", "é"}[r.IntN(4)]
+		}
+		return s
+	}
+	entry := func() (parts [][]byte, stored []byte) {
+		parts = [][]byte{[]byte(word()), AppendOrdered(nil, word()), AppendOrdered(nil, word())}
+		return parts, append(AppendIndex(nil, 7, string(parts[0]), parts[1]), parts[2]...)
+	}
+	for range 3000 {
+		a, x := entry()
+		b, y := entry()
+		require.Equal(t, slices.CompareFunc(a, b, bytes.Compare), bytes.Compare(x, y), "%q and %q", a, b)
+		inIndex := bytes.Compare(AppendIndex(nil, 7, string(a[0]), nil), y) <= 0 && bytes.Compare(y, AppendIndexEnd(nil, 7, string(a[0]))) < 0
+		require.Equal(t, bytes.Equal(a[0], b[0]), inIndex, "%q and %q", a, b)
+		secondary, record, err := DecodeIndex(x[RowPrefixLen:])
+		require.NoError(t, err)
+		require.Equal(t, a[1:], [][]byte{secondary, record})
+	}
 }
