@@ -72,7 +72,9 @@ func (u *update) done(o kv.Once, out *kv.Outcome) (bool, error) {
 	case err != nil:
 		return false, err
 	case known:
-		out.Steps, err = kv.CutStepOutcomes(bytes.Clone(rec.value))
+		if out.Steps, err = kv.CutStepOutcomes(bytes.Clone(rec.value)); err != nil {
+			err = fmt.Errorf("outcome of update %x: %w: %w", o.ID, engine.ErrCorruption, err)
+		}
 		return true, err
 	case u.stampMS >= o.UntilMS || o.UntilMS-u.stampMS > maxOnce:
 		out.Status = kv.Late

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"encoding/hex"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -38,4 +39,24 @@ func FuzzDecodeSweep(f *testing.F) {
 		}
 		require.Equal(t, b, s.AppendTo(nil), "one encoding")
 	})
+}
+
+// These bodies are on disk, as the comments on their types draw them.
+func TestBodiesOfHousekeeping(t *testing.T) {
+	const one, two = "0000000000000001", "0000000000000002"
+	sweep := Sweep{Expect: Pass{Rules: 1, From: []byte("a")}, Next: Pass{Rules: 2, Began: 3, Done: true}, Swept: 1, Changes: []Change{{[]byte("k"), 1, 2, 3}}}
+	for kind, c := range map[Kind]struct {
+		body        []byte
+		fixed, rest string
+	}{
+		KindForget: {Forget{Version: 1, Bytes: 2}.AppendTo(nil), one + two, ""},
+		KindSent:   {Sent{Duplication: 1, Cursor: []byte("c")}.AppendTo(nil), one, "63"},
+		KindSweep:  {sweep.AppendTo(nil), "0e" + one + "000000000061" + "0d" + two + "0000000301" + one, "016b" + one + two + "00000003"},
+	} {
+		require.Equal(t, c.fixed+c.rest, hex.EncodeToString(c.body), kind)
+		for n := range len(c.body) + 1 {
+			_, err := Decode(append(AppendHeader(nil, Header{Kind: kind}), c.body[:n]...))
+			require.Equal(t, n == len(c.fixed)/2 || n == len(c.body), err == nil, "%d bytes of %v", n, kind)
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package read
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -73,4 +74,40 @@ func TestFindOverdue(t *testing.T) {
 	require.Equal(t, map[uint64][][]byte{7: {late[key.SlotLen:], finished[key.SlotLen:]}}, got.Locks)
 	require.Len(t, got.Monitors, 1)
 	require.Contains(t, got.Monitors, [kv.DigestLen]byte{'a'})
+}
+
+func TestWhatATransactionReads(t *testing.T) {
+	const me, other, nowSec = 1, 2, 100
+	k := digestKey(0, 1)
+	lock := func(id uint64, row string, expire uint32) []byte {
+		return (&txn.Lock{ID: id, Row: []byte(row), Expire: expire}).AppendTo(nil)
+	}
+	for name, c := range map[string]struct {
+		lock    []byte
+		expire  uint32 // of the record
+		status  kv.Status
+		value   string
+		version uint64
+	}{
+		"no lock":          {nil, 0, kv.OK, "old", txn.Present(7)},
+		"no record":        {nil, nowSec, kv.NotFound, "", txn.Absent(5)},
+		"another's write":  {lock(other, "new", 0), 0, kv.OK, "old", txn.Present(7)},
+		"another's insert": {lock(other, "new", 0), nowSec, kv.NotFound, "", txn.Absent(5)},
+		"its own write":    {lock(me, "new", 0), 0, kv.OK, "new", 0},
+		"its own delete":   {lock(me, "", 0), 0, kv.NotFound, "", 0},
+		"its own, expired": {lock(me, "new", nowSec), 0, kv.NotFound, "", 0},
+		"a damaged lock":   {[]byte{}, 0, kv.Corrupt, "", 0},
+	} {
+		var b engine.Batch
+		b.PutHeader(k, record.Header{Index: 7, Expire: c.expire}, []byte("old"))
+		b.PutHeader(apply.DeletedKey(digestKey(0, 2)), record.Header{Index: 5}, nil)
+		if c.lock != nil {
+			b.PutHeader(apply.LockRow.Key(k), record.Header{Index: 8}, c.lock)
+		}
+		q := &kv.TxnGet{Key: k, ID: me, Blocked: true, Version: 99} // of an earlier try
+		rows, err := new(Reader).Query(View{Engine: engineWith(t, &b), NowSec: nowSec, Slots: key.AllSlots}, q)
+		require.Equal(t, c.status == kv.Corrupt, err != nil, name)
+		require.Equal(t, []any{c.status, c.value, c.version}, []any{rows.Status, string(q.Record.Value), q.Version}, name)
+		require.Equal(t, strings.HasPrefix(name, "another"), q.Blocked, name)
+	}
 }
