@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -98,14 +99,17 @@ func TestWhoIsBelieved(t *testing.T) {
 
 // A certificate that has ended is refused, and its owner is told before he tries. A new one
 // in its place serves without a restart.
-func TestEndAndRenewal(t *testing.T) {
+func TestEndAndRenewal(t *testing.T) { synctest.Test(t, testEndAndRenewal) }
+
+func testEndAndRenewal(t *testing.T) {
 	a := authority(t)
 	node := issue(t, a, Request{Name: "n1", Node: true})
 	ada := issue(t, a, Request{Name: "ada", End: time.Now().Add(time.Second)})
 	require.ErrorContains(t, ada.Trouble(), "renew it")
 	require.NoError(t, node.Trouble())
 	pair := ada.files.pair
-	require.Eventually(t, func() bool { return time.Now().After(ada.End()) }, 10*time.Second, 10*time.Millisecond)
+	require.NoError(t, os.Chtimes(filepath.Join(ada.dir, CertFile), time.Time{}, time.Now())) // files go by the real clock, which hardly moves here
+	time.Sleep(2 * time.Second)
 
 	_, _, dialled := meet(t, node.Server(), ada.Client())
 	require.ErrorContains(t, dialled, "ended at")
@@ -114,18 +118,21 @@ func TestEndAndRenewal(t *testing.T) {
 	require.ErrorContains(t, served, "expired")
 
 	require.NoError(t, a.Issue(ada.dir, Request{Name: "ada", End: time.Now().Add(100 * day)}))
-	require.Eventually(t, func() bool { return ada.Trouble() == nil }, 10*time.Second, 10*time.Millisecond)
+	time.Sleep(lookEvery)
+	require.NoError(t, ada.Trouble())
 	who, served, dialled := meet(t, node.Server(), ada.Client())
 	require.NoError(t, errors.Join(served, dialled))
 	require.Equal(t, "ada", who.Name)
 }
 
 // Files that do not fit together, as while they are replaced, leave the old ones in use.
-func TestHalfAChange(t *testing.T) {
+func TestHalfAChange(t *testing.T) { synctest.Test(t, testHalfAChange) }
+
+func testHalfAChange(t *testing.T) {
 	node := issue(t, authority(t), Request{Name: "n1", Node: true})
 	require.Len(t, node.GossipKeys(), 1)
 	require.NoError(t, os.WriteFile(filepath.Join(node.dir, KeyFile), []byte("half"), 0o600))
-	require.Eventually(t, func() bool { return node.Trouble() != nil }, 10*time.Second, 10*time.Millisecond)
+	time.Sleep(lookEvery)
 	require.ErrorContains(t, node.Trouble(), "the old certificate stays in use")
 	require.Equal(t, Peer{"n1", true}, node.Self())
 }
