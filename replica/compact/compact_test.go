@@ -171,3 +171,44 @@ func TestRunner(t *testing.T) {
 		require.EqualValues(t, 2, reps.peak.Load())
 	})
 }
+
+func TestDailyCompactionsOverSeveralDays(t *testing.T) {
+	now, dir, began := time.Date(2030, 5, 5, 12, 0, 0, 0, time.UTC), t.TempDir(), []string{}
+	r := NewRunner(obs.Discard(), func() time.Time { return now })
+	defer r.Close()
+	pass := func(hours int, times ...int) {
+		for range hours {
+			r.Tick([]Target{{ID: ID{1, 0}, Dir: dir, Schedule: setting.Compaction{MaxRunning: 1, Daily: setting.Daily{Minutes: times}},
+				Compact: func(context.Context, engine.CompactOptions) error {
+					began = append(began, now.Format("2 15h"))
+					return nil
+				}}})
+			r.wg.Wait()
+			now = now.Add(time.Hour)
+		}
+	}
+	pass(24, 3*60)
+	pass(24, 3*60, 10*60) // set at noon: today's ten o'clock is over
+	now = now.Add(-3 * time.Hour)
+	pass(3, 3*60, 10*60) // the clock was set back
+	require.Equal(t, []string{"6 03h", "7 03h", "7 10h"}, began)
+}
+
+// A replica that is made anew has another directory, and is not compacted by the work on the old one.
+func TestReplacedReplicaBeginsAgain(t *testing.T) {
+	old, fresh := t.TempDir(), t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		reps, r := replicas{let: make(chan error)}, NewRunner(obs.Discard(), time.Now)
+		defer r.Close()
+		for _, dir := range []string{old, fresh} {
+			r.Tick([]Target{reps.target(dir, 0, setting.Compaction{MaxRunning: 1, Once: setting.Once{AtUnixSec: 1}})})
+			synctest.Wait()
+			require.Equal(t, Running, r.Status(ID{1, 0}).State)
+			require.EqualValues(t, 1, reps.running.Load())
+		}
+		reps.let <- nil
+		synctest.Wait()
+		require.NoFileExists(t, filepath.Join(old, recordFile))
+		require.FileExists(t, filepath.Join(fresh, recordFile))
+	})
+}

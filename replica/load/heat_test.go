@@ -1,11 +1,13 @@
 package load
 
 import (
+	"math"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/ops"
 )
 
@@ -46,4 +48,38 @@ func TestHeat(t *testing.T) {
 	later := ops.NewHeat("t", minute+heatHours*hour+1, 24*60, 1)
 	l.Heat.Add(later)
 	require.Equal(t, 1.0, later.Requests(), "what is older than a day is gone")
+}
+
+// A busy shard is split there.
+func TestMiddleHalvesRecentWrites(t *testing.T) {
+	const width, start = key.SlotCount / ops.HeatRanges, 1000*hour - 1 // the next minute is in another hour
+	var h Heat
+	require.Zero(t, h.Middle(), "before the first tick")
+	h.tick(start)
+	for range 100 {
+		h.Count(2*width, true)
+		h.Count(5*width, true)
+		h.Count(9*width, true)
+		h.Count(0, false)
+	}
+	require.EqualValues(t, 6*width, h.Middle())
+	h.tick(start + 1)
+	h.Count(0, true)
+	require.EqualValues(t, 6*width, h.Middle(), "the last minute still counts")
+	h.tick(start + 2)
+	require.EqualValues(t, width, h.Middle())
+	h.tick(start + 1 + heatHours*hour)
+	require.Zero(t, h.Middle(), "yesterday's hour in the same place does not")
+}
+
+func TestAnyCountFitsInAByte(t *testing.T) {
+	for n := uint32(math.MaxUint32); n > 0; n = n / 3 * 2 {
+		var h Heat
+		h.tick(100)
+		h.counts[0][0].Store(n)
+		h.tick(101)
+		m := ops.NewHeat("t", 101, 60, 1)
+		h.Add(m)
+		require.InDelta(t, n, m.Requests(), 0.05*float64(n)+0.5)
+	}
 }

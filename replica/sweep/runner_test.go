@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -256,4 +258,42 @@ func TestSweepOfAVeryLongKey(t *testing.T) {
 	_, err := p.run(p.target(longer))
 	require.NoError(t, err)
 	require.True(t, p.stored().Done)
+}
+
+// Only one pass runs on a node.
+func TestSilentShardDoesNotHoldUpOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, r := newShard(t, 1), NewRunner(obs.Discard())
+		defer r.Close()
+		var asked atomic.Int32
+		silent := p.target(longer)
+		silent.Shard, silent.Barrier = 1, func(func(error)) { asked.Add(1) }
+		for range (stepTimeout+retryDelay)/time.Second + 2 {
+			r.Tick([]Target{silent, p.target(longer)}, time.Now())
+			time.Sleep(time.Second)
+			synctest.Wait()
+		}
+		require.EqualValues(t, now+600, p.expiry(0))
+		require.EqualValues(t, 2, asked.Load())
+	})
+}
+
+// A wipe that comes during a pass hides records that the pass has left. Forgetting it would bring them back.
+func TestPassForgetsOnlyTheWipesItWentBy(t *testing.T) {
+	p, hidden := newShard(t, 0), key.AppendStored(nil, []byte("k"), []byte("second"))
+	write := func(w kv.Write) {
+		p.write(command.AppendWrite(command.AppendHeader(nil, command.Header{Kind: command.KindWrites}), w))
+	}
+	wipe := func(name string) {
+		write(&kv.Wipe{Slots: key.AllSlots, WipeRule: kv.WipeRule{What: kv.WipeName, Name: []byte(name)}})
+	}
+	write(&kv.Put{Key: hidden})
+	wipe("first")
+	target := p.target("")
+	target.Drops = p.apply.State().Drops
+	wipe("second")
+	_, err := p.run(target)
+	require.NoError(t, err)
+	require.True(t, p.apply.State().Drops.Wiped(hidden, 1, 0))
+	require.False(t, p.apply.State().Drops.Wiped(key.AppendStored(nil, []byte("k"), []byte("first")), 1, 0))
 }
