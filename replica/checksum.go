@@ -4,7 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"sort"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -36,14 +37,14 @@ func (s *Server) checksum(args []string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), checksumTimeout)
 	defer cancel()
 	lines := make([]checksumLine, 0, len(replicas))
-	for name, r := range replicas {
+	for _, name := range slices.Sorted(maps.Keys(replicas)) {
+		r := replicas[name]
 		line := checksumLine{Shard: name, ReplicaID: r.ReplicaID()}
 		if line.Checksum, err = r.Checksum(ctx); err != nil {
 			line.Error = err.Error()
 		}
 		lines = append(lines, line)
 	}
-	sort.Slice(lines, func(i, j int) bool { return lines[i].Shard < lines[j].Shard })
 	text, err := json.Marshal(lines)
 	return string(text), err
 }
@@ -64,13 +65,11 @@ func (s *Server) compare(args []string) (string, error) {
 	return fmt.Sprintf("%d shards are being compared", begun), nil
 }
 
-// selected gives the open replicas that a command is about, by "table.index".
+// selected gives the open replicas that a command is about, by the names of their shards.
 func (s *Server) selected(args []string) (map[string]*host.Replica, error) {
 	replicas := map[string]*host.Replica{}
 	if len(args) == 0 {
-		s.host.Each(func(table, index int32, r *host.Replica) {
-			replicas[fmt.Sprintf("%d.%d", table, index)] = r
-		})
+		s.host.Each(func(_, _ int32, r *host.Replica) { replicas[r.Name()] = r })
 		return replicas, nil
 	}
 	table, index, ok := parseShard(args[0])

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -65,14 +64,12 @@ func (s *Server) shardClocks(args []string) (string, error) {
 }
 
 func setClockBack(r *host.Replica) error {
-	ctx, cancel := context.WithTimeout(context.Background(), clockBackTimeout)
-	defer cancel()
 	done := make(chan error, 1)
 	r.SetClockBack(func(err error) { done <- err })
 	select {
 	case err := <-done:
 		return err
-	case <-ctx.Done():
+	case <-time.After(clockBackTimeout):
 		return errors.New("under way: it looks at every record; ask again later")
 	}
 }

@@ -22,11 +22,10 @@ func (s *session) batch(m *aerospike.Message) error {
 	if rows == nil {
 		rows = m.Fields.Get(aerospike.FieldBatchWithSet)
 	}
-	if len(rows) < batchHead {
-		s.last(aerospike.Parameter)
-		return nil
+	var left uint32
+	if len(rows) >= batchHead {
+		left = binary.BigEndian.Uint32(rows)
 	}
-	left := binary.BigEndian.Uint32(rows)
 	switch {
 	case left == 0:
 		s.last(aerospike.Parameter)
@@ -82,25 +81,19 @@ func independent(commands []*command) int {
 // sendRows sends the answers and gives the commands back.
 func (s *session) sendRows(commands []*command) error {
 	defer s.front.budget.Add(-s.owed.Swap(0)) // not with the first frame: the other answers wait behind it
-	begin := len(s.out)
-	s.out = aerospike.AppendFrameHeader(s.out, aerospike.TypeMessage)
+	begin := s.beginFrame()
 	for _, c := range commands {
 		s.out = append(s.out, c.answer...)
 		s.front.release(c)
 		if len(s.out)-begin >= frameBytes {
-			aerospike.EndFrame(s.out, begin)
+			s.endFrame(begin)
 			if err := s.flush(); err != nil {
 				return err
 			}
-			begin = 0
-			s.out = aerospike.AppendFrameHeader(s.out, aerospike.TypeMessage)
+			begin = s.beginFrame()
 		}
 	}
-	if len(s.out) == begin+aerospike.FrameHeaderLen {
-		s.out = s.out[:begin]
-		return nil
-	}
-	aerospike.EndFrame(s.out, begin)
+	s.endFrame(begin)
 	return nil
 }
 

@@ -22,7 +22,6 @@ import (
 // its own or a row of a batch, and is used again with all that belongs to it.
 type command struct {
 	anyCaller
-	session *session
 	pass    gate.Pass
 	request aerospike.Message // aliases what the client sent
 	index   uint32            // of a row; answers carry it
@@ -40,8 +39,7 @@ type command struct {
 	copyTo  *kv.Record // if set, gets a copy of what a read finds
 	renewal renewal
 
-	refusal error  // why it was not carried out
-	answer  []byte // one message
+	answer []byte // one message
 }
 
 // maxIdleAnswer bounds what a command keeps for the next one.
@@ -332,18 +330,6 @@ func (c *command) readTime(r *kv.Record, second uint32) uint64 {
 	}
 	return max(ms, r.WriteTimeMS)
 }
-
-// Refuse implements gate.Caller.
-func (c *command) Refuse(err error) { c.refusal = err }
-
-// End implements gate.Caller.
-func (c *command) End() { c.session.running.Done() }
-
-// Peer implements gate.Connection.
-func (c *command) Peer() string { return c.session.remote }
-
-// Afford implements gate.Connection.
-func (c *command) Afford(bytes int) bool { return c.session.afford(bytes) }
 
 func (s *session) afford(bytes int) bool {
 	if !s.front.budget.TryAcquire(s.owed.Load(), int64(bytes), true) {

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/internal/cursor"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
@@ -14,44 +15,26 @@ import (
 )
 
 // find is a query by index on its way: a query whose records come in the order of the index, from
-// all partitions of a shard together. The client has a place in each of them.
+// all partitions of a shard together. The client has a cursor in each of them.
 type find struct {
 	query
 	index      uint64
 	search     bins.Search
 	leftBefore uint64 // what left was when the shard at hand was begun
-	places     places
+	cursors    cursors
 	from       kv.Find
 	value      []byte // of the record at hand
 }
 
 // readIndex reads what a query says of an index.
 func (f *find) readIndex(m *aerospike.Message) (code uint8) {
-	r := m.Fields.Get(aerospike.FieldIndexRange)
+	r := cursor.New(m.Fields.Get(aerospike.FieldIndexRange), aerospike.ErrMessage)
 	// Number of ranges u8, name of the bin n u8 +, type u8, begin and end with their lengths u32.
-	take := func(n int) (b []byte) {
-		if n >= 0 && n <= len(r) {
-			b, r = r[:n:n], r[n:]
-		} else {
-			r = nil
-		}
-		return b
+	bound := func() []byte {
+		return []byte(r.Text(int(binary.BigEndian.Uint32([]byte{r.Byte(), r.Byte(), r.Byte(), r.Byte()}))))
 	}
-	block := func(width int) []byte {
-		if head := take(width); len(head) == width {
-			if width == 1 {
-				return take(int(head[0]))
-			}
-			return take(int(binary.BigEndian.Uint32(head)))
-		}
-		return nil
-	}
-	if one := take(1); len(one) != 1 || one[0] != 1 {
-		return aerospike.Parameter
-	}
-	bin, particle := block(1), take(1)
-	begin, end := block(4), block(4)
-	if len(particle) != 1 || begin == nil || end == nil || len(r) > 0 {
+	ranges, bin, particle, begin, end := r.Byte(), r.Text(int(r.Byte())), r.Byte(), bound(), bound()
+	if r.Finish() != nil || ranges != 1 {
 		return aerospike.Parameter
 	}
 	of := bins.Whole
@@ -59,7 +42,7 @@ func (f *find) readIndex(m *aerospike.Message) (code uint8) {
 		of = bins.Part(t[0])
 	}
 	index := chooseIndex(f.session.front.o.Gate.Indexes(f.session.front.table(f.namespace)), string(m.Fields.Get(aerospike.FieldIndexName)), bins.Index{
-		Set: string(f.set), Bin: string(bin), Type: particle[0], Of: of,
+		Set: string(f.set), Bin: bin, Type: particle, Of: of,
 		Context: string(m.Fields.Get(aerospike.FieldIndexContext)), Expression: string(m.Fields.Get(aerospike.FieldIndexExpression)),
 	})
 	if index == nil {
@@ -83,47 +66,45 @@ func chooseIndex(all []setting.Index, name string, wanted bins.Index) *setting.I
 	return nil
 }
 
-// readPlaces reads which partitions are wanted, and from where on.
-func (f *find) readPlaces(fields aerospike.Fields) uint8 {
+// readCursors reads which partitions are wanted, and from where on.
+func (f *find) readCursors(fields aerospike.Fields) uint8 {
 	for p := fields.Get(aerospike.FieldPartitions); len(p) > 0; p = p[2:] {
-		f.places.set(uint16(slotsOf(int(binary.LittleEndian.Uint16(p))%aerospike.Partitions).From), nil)
+		f.cursors.set(uint16(slotsOf(int(binary.LittleEndian.Uint16(p))%aerospike.Partitions).From), nil)
 	}
 	digests, values := fields.Get(aerospike.FieldDigests), fields.Get(aerospike.FieldResumeValues)
 	if len(digests)/aerospike.DigestLen != len(values)/8 {
 		return aerospike.Parameter
 	}
 	for ; len(digests) > 0; digests, values = digests[aerospike.DigestLen:], values[8:] {
-		stored := appendStored(nil, digests[:aerospike.DigestLen])
-		entry := binary.BigEndian.AppendUint64(nil, binary.LittleEndian.Uint64(values)^1<<63)
-		f.places.set(binary.BigEndian.Uint16(stored), append(entry, stored...))
+		f.resumeAfter(appendStored(nil, digests[:aerospike.DigestLen]), values)
 	}
 	return aerospike.OK
 }
 
 // find answers a query by index.
 func (s *session) find(m *aerospike.Message) error {
-	f := &find{query: query{session: s, request: m, namespace: m.Fields.Get(aerospike.FieldNamespace)}}
+	f := &find{query: query{anyCaller: anyCaller{session: s}, request: m, namespace: m.Fields.Get(aerospike.FieldNamespace)}}
 	f.pass.Bind(s.front.o.Gate, f)
 	code := f.read(m)
 	if code == aerospike.OK {
 		code = f.readIndex(m)
 	}
 	if code == aerospike.OK {
-		code = f.readPlaces(m.Fields)
+		code = f.readCursors(m.Fields)
 	}
 	if code != aerospike.OK {
 		s.last(code)
 		return nil
 	}
-	for f.places.count > 0 && f.left > 0 && f.code == aerospike.OK {
-		f.part = f.shardAt(f.places.first()).Slots
+	for f.cursors.count > 0 && f.left > 0 && f.code == aerospike.OK {
+		f.part = f.shardAt(f.cursors.first()).Slots
 		sent, err := f.sendShard()
 		switch {
 		case err != nil:
 			return err
 		case sent:
 			f.retry = gate.Retry{}
-			f.places.forget(f.part)
+			f.cursors.forget(f.part)
 		case f.code == aerospike.OK && !f.again():
 			f.tellUnavailable()
 		}
@@ -133,10 +114,10 @@ func (s *session) find(m *aerospike.Message) error {
 }
 
 func (f *find) tellUnavailable() {
-	for slot := range f.places.in(f.part) {
+	for slot := range f.cursors.in(f.part) {
 		f.session.reply(&aerospike.Message{Info3: aerospike.Info3PartitionDone, Result: aerospike.Unavailable, Generation: uint32(slot) / slotsPerPartition})
 	}
-	f.places.forget(f.part)
+	f.cursors.forget(f.part)
 }
 
 // sendShard sends what the index of a shard leads to, and says whether that is all.
@@ -182,7 +163,7 @@ func (f *find) Query(key.Slots) (kv.Query, error) {
 
 // wanted leaves out partitions that are not asked for, and what the client has already.
 func (f *find) wanted(value, stored []byte) bool {
-	after, ok := f.places.get(binary.BigEndian.Uint16(stored))
+	after, ok := f.cursors.get(binary.BigEndian.Uint16(stored))
 	if !ok || len(after) == 0 {
 		return ok
 	}
@@ -213,14 +194,14 @@ func (f *find) forward() (all bool, err error) {
 		f.tellUnavailable() // the client knows best what it has got
 		return true, nil
 	}
-	return f.forwardAs(f.rest(), f.passed)
+	return f.forwardRequest(f.rest(), f.passed)
 }
 
 // rest is a request for the partitions of the shard at hand.
 func (f *find) rest() []byte {
 	var partitions, digests, values []byte
-	for slot := range f.places.in(f.part) {
-		switch after, _ := f.places.get(slot); {
+	for slot := range f.cursors.in(f.part) {
+		switch after, _ := f.cursors.get(slot); {
 		case len(after) == 0:
 			partitions = binary.LittleEndian.AppendUint16(partitions, slot/slotsPerPartition)
 		default:
@@ -228,13 +209,19 @@ func (f *find) rest() []byte {
 			values = binary.LittleEndian.AppendUint64(values, binary.BigEndian.Uint64(after)^1<<63)
 		}
 	}
-	return f.ask(partitions, digests, values)
+	return f.narrowed(aerospike.Info4Forwarded, partitions, digests, values)
 }
 
 // passed notes a record that another server has sent.
 func (f *find) passed(stored []byte, m *aerospike.Message) {
 	if v := m.Fields.Get(aerospike.FieldResumeValues); len(v) == 8 {
-		entry := binary.BigEndian.AppendUint64(nil, binary.LittleEndian.Uint64(v)^1<<63)
-		f.places.set(binary.BigEndian.Uint16(stored), append(entry, stored...))
+		f.resumeAfter(stored, v)
 	}
+}
+
+// resumeAfter moves a partition's cursor behind a record. Clients have its value in the index as a
+// signed little-endian number; the index has it so that it sorts by its bytes.
+func (f *find) resumeAfter(stored, value []byte) {
+	entry := binary.BigEndian.AppendUint64(nil, binary.LittleEndian.Uint64(value)^1<<63)
+	f.cursors.set(binary.BigEndian.Uint16(stored), append(entry, stored...))
 }

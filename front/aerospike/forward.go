@@ -24,7 +24,7 @@ func (s *session) again(r *gate.Retry) bool {
 // were not carried out, and stay as they are.
 func (s *session) forward(commands []*command, filter []byte, until time.Time) {
 	byLeader := map[string][]*command{}
-	var strange []*command // of tables that this node has nothing of
+	var unknown []*command // of tables that this node has nothing of
 	for _, c := range commands {
 		hop := gate.Hop{Request: c.gateRequest(), TableName: string(c.request.Fields.Get(aerospike.FieldNamespace)), Peer: s.remote, Key: c.stored}
 		leader := s.front.o.Gate.ShardAt(hop.Table, uint16(hop.Slots.From)).Leader
@@ -36,7 +36,7 @@ func (s *session) forward(commands []*command, filter []byte, until time.Time) {
 		case err != nil:
 			c.refusal = err
 		case hop.Table == 0:
-			strange = append(strange, c)
+			unknown = append(unknown, c)
 		default:
 			byLeader[leader] = append(byLeader[leader], c)
 		}
@@ -55,14 +55,14 @@ func (s *session) forward(commands []*command, filter []byte, until time.Time) {
 		})
 	}
 	group.Wait()
-	if len(strange) == 0 {
+	if len(unknown) == 0 {
 		return
 	}
 	for _, p := range s.front.view().peers {
-		if strange = unanswered(strange); len(strange) == 0 {
+		if unknown = unanswered(unknown); len(unknown) == 0 {
 			return
 		}
-		s.forwardTo(p.Address, strange, filter, until)
+		s.forwardTo(p.Address, unknown, filter, until)
 	}
 }
 

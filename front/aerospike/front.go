@@ -11,7 +11,7 @@
 // passed on to that one, or held while nobody leads it (forward.go, relay.go).
 //
 // A connection has one request at a time. Its goroutine reads it (session.go), lets it or
-// the commands that it is made of through the gate (command.go, batch.go, scan.go), and
+// the commands that it is made of through the gate (command.go, batch.go, query.go), and
 // writes the answer.
 package aerospike
 
@@ -87,7 +87,7 @@ type Front struct {
 // New makes a front.
 func New(o Options) *Front {
 	f := &Front{o: o, budget: admission.NewBudget(o.MaxBytes), throttle: obs.NewThrottle(logInterval)}
-	f.views.init(o.NodeID)
+	f.views.node = nodeName(o.NodeID)
 	f.relay = relay{tls: o.TLS, idle: map[string][]*link{}}
 	f.jobs.dir, f.jobs.log = o.JobsDir, o.Log
 	f.jobs.removeOldMarks()

@@ -43,7 +43,7 @@ type semaphore chan struct{}
 // acquire is false once the time has passed.
 func (s semaphore) acquire(until time.Time) bool {
 	wait := time.Until(until)
-	if wait <= 0 {
+	if wait <= 0 { // else select would choose at random
 		return false
 	}
 	select {

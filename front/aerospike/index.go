@@ -79,7 +79,7 @@ func indexAnswer(err error) string {
 	case errors.Is(err, auth.ErrRefused):
 		code = aerospike.RoleViolation
 	}
-	return fmt.Sprintf("ERROR:%d:%v", code, err)
+	return infoError(code, err)
 }
 
 func (s *session) editIndexes(namespace string, edit func([]setting.Index) ([]setting.Index, error)) error {
@@ -117,7 +117,7 @@ func (s *session) indexStat(v *view, q *question) string {
 	}
 	x, table, ok := s.index(q)
 	if !ok {
-		return fmt.Sprintf("ERROR:%d:no index", aerospike.NoIndex)
+		return infoError(aerospike.NoIndex, "no index")
 	}
 	percent := 0
 	if s.front.o.Gate.Indexed(table, x.ID()) {
@@ -134,15 +134,12 @@ func (s *session) listIndexes(v *view, q *question) string {
 			continue
 		}
 		for _, x := range s.front.o.Gate.Indexes(t.ID) {
-			set, state := x.Set, "RW"
-			if set == "" {
-				set = "NULL"
-			}
+			state := "RW"
 			if !s.front.o.Gate.Indexed(t.ID, x.ID()) {
 				state = "WO"
 			}
 			texts = append(texts, fmt.Sprintf("ns=%s:indexname=%s:set=%s:bin=%s:type=%s:indextype=%s:context=%s:exp=%s:state=%s",
-				t.Name, x.Name, set, cmp.Or(x.Bin, "null"), cmp.Or(x.TypeName(), "null"), x.PartName(),
+				t.Name, x.Name, cmp.Or(x.Set, "NULL"), cmp.Or(x.Bin, "null"), cmp.Or(x.TypeName(), "null"), x.PartName(),
 				cmp.Or(encoded(x.Context), "null"), cmp.Or(encoded(x.Expression), "null"), state))
 		}
 	}

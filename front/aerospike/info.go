@@ -33,7 +33,7 @@ func (s *session) info(body []byte) {
 		}
 		text := s.tell(&v, string(line))
 		if len(s.out) > maxIdleOut && !s.afford(len(line)+len(text)+2) {
-			text, body = fmt.Sprintf("ERROR:%d:no memory for more answers, ask for less at once", aerospike.Overload), nil
+			text, body = infoError(aerospike.Overload, "no memory for more answers, ask for less at once"), nil
 		}
 		s.out = append(append(s.out, line...), '\t')
 		s.out = append(append(s.out, text...), '\n')
@@ -65,27 +65,27 @@ func parseQuestion(text string) question {
 
 // namespace is what the question is about. Clients of different age name it differently.
 func (q *question) namespace() string {
-	switch {
-	case len(q.args) > 0:
+	if len(q.args) > 0 {
 		return q.args[0]
-	case q.keys["namespace"] != "":
-		return q.keys["namespace"]
 	}
-	return q.keys["ns"]
+	return cmp.Or(q.keys["namespace"], q.keys["ns"])
 }
 
 func (s *session) tell(v *view, text string) string {
 	q := parseQuestion(text)
 	if !openQuestions[q.name] && s.front.o.Guard.Stranger(s.who) {
-		return fmt.Sprintf("ERROR:%d:not authenticated", aerospike.NotAuthenticated)
+		return infoError(aerospike.NotAuthenticated, "not authenticated")
 	}
 	if answer, ok := answers[q.name]; ok {
 		said := answer(s, v, &q)
 		s.auditQuestion(&q, said)
 		return said
 	}
-	return "ERROR:4:unrecognized command"
+	return infoError(aerospike.Parameter, "unrecognized command")
 }
+
+// infoError is an error in the form of the info protocol.
+func infoError(code uint8, problem any) string { return fmt.Sprintf("ERROR:%d:%v", code, problem) }
 
 // answer makes the text that answers a question.
 type answer func(s *session, v *view, q *question) string
@@ -98,13 +98,13 @@ func init() { // not a literal, since some lead back here
 	node := func(s *session, _ *view, _ *question) string { return s.front.views.node }
 	address := func(s *session, _ *view, _ *question) string { return withoutPort(s.front.o.Address) }
 	peers := func(_ *session, v *view, _ *question) string { return v.peersText() }
-	paid := fixed(fmt.Sprintf("ERROR:%d:not in this edition", aerospike.PaidOnly))
+	paid := fixed(infoError(aerospike.PaidOnly, "not in this edition"))
 	answers = map[string]answer{
 		"node":                 node,
 		"build":                fixed(build),
 		"cluster-name":         func(s *session, _ *view, _ *question) string { return s.front.o.Cluster },
-		"partition-generation": func(_ *session, v *view, _ *question) string { return fmt.Sprint(v.leads) },
-		"peers-generation":     func(_ *session, v *view, _ *question) string { return fmt.Sprint(v.neighbours) },
+		"partition-generation": func(_ *session, v *view, _ *question) string { return fmt.Sprint(v.partitionGeneration) },
+		"peers-generation":     func(_ *session, v *view, _ *question) string { return fmt.Sprint(v.peersGeneration) },
 		"replicas":             func(_ *session, v *view, _ *question) string { return v.replicas() },
 		"partitions":           fixed(fmt.Sprint(aerospike.Partitions)),
 		"peers-clear-std":      peers,
@@ -129,7 +129,7 @@ func init() { // not a literal, since some lead back here
 		"namespace":            namespaceFigures,
 		"statistics":           statistics,
 		"rack-ids":             rackIDs,
-		"rebalance-generation": func(_ *session, v *view, _ *question) string { return fmt.Sprint(v.leads) },
+		"rebalance-generation": func(_ *session, v *view, _ *question) string { return fmt.Sprint(v.partitionGeneration) },
 		"cluster-stable":       clusterKey,
 		"services":             services,
 		"get-config":           configuration,
@@ -167,7 +167,7 @@ var features = []string{
 // setAgent takes note that the client has introduced itself, which it may once.
 func (s *session) setAgent(_ *view, _ *question) string {
 	if s.agent {
-		return fmt.Sprintf("ERROR:%d:already set", aerospike.Parameter)
+		return infoError(aerospike.Parameter, "already set")
 	}
 	s.agent = true
 	return "ok"

@@ -89,7 +89,7 @@ func (j *job) check() uint8 {
 	case c.calls && !f.callOf(c.request.Fields).Registered():
 		return aerospike.FunctionFailed
 	case j.seen != nil && f.table([]byte(j.id.namespace)) != 0:
-		q := find{query: query{session: j.worker, namespace: []byte(j.id.namespace), set: j.request.Fields.Get(aerospike.FieldSet)}}
+		q := find{query: query{anyCaller: anyCaller{session: j.worker}, namespace: []byte(j.id.namespace), set: j.request.Fields.Get(aerospike.FieldSet)}}
 		return q.readIndex(&j.request)
 	}
 	return aerospike.OK

@@ -84,15 +84,10 @@ func (a *jobs) list() []*job {
 func (a *jobs) find(id uint64) (j *job, lost bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	j = a.findLocked(id)
-	return j, j == nil && a.marked(id)
-}
-
-func (a *jobs) findLocked(id uint64) *job {
 	if i := slices.IndexFunc(a.all, func(j *job) bool { return j.id.query == id }); i >= 0 {
-		return a.all[i]
+		return a.all[i], false
 	}
-	return nil
+	return nil, a.marked(id)
 }
 
 func (a *jobs) close() {

@@ -21,7 +21,7 @@ func sessionWith(budget int64) *session {
 }
 
 func TestRequestsAndAnswersAreCounted(t *testing.T) {
-	c := &command{session: sessionWith(1 << 20), request: aerospike.Message{OpCount: 60000}, ops: make([]bins.Op, 1)}
+	c := &command{anyCaller: anyCaller{session: sessionWith(1 << 20)}, request: aerospike.Message{OpCount: 60000}, ops: make([]bins.Op, 1)}
 	require.EqualValues(t, aerospike.Overload, c.read(make([]byte, aerospike.DigestLen), nil))
 
 	large := kv.Outcome{Operated: &kv.Operated{Results: []bins.Result{{Value: make([]byte, 600<<10)}}}}

@@ -30,9 +30,6 @@ var (
 	compilerLine = regexp.MustCompile(`:(\d+): `)
 )
 
-// infoError is an error in the form of the info protocol.
-func infoError(code uint8, problem any) string { return fmt.Sprintf("ERROR:%d:%v", code, problem) }
-
 func encoded(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
 
 func hashOf(source string) string { return fmt.Sprintf("%x", sha1.Sum([]byte(source))) }

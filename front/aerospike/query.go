@@ -34,7 +34,7 @@ func (s *session) query(m *aerospike.Message) error {
 	case m.Fields.Get(aerospike.FieldIndexRange) != nil:
 		return s.find(m)
 	}
-	q := &query{session: s, request: m, namespace: m.Fields.Get(aerospike.FieldNamespace)}
+	q := &query{anyCaller: anyCaller{session: s}, request: m, namespace: m.Fields.Get(aerospike.FieldNamespace)}
 	q.pass.Bind(s.front.o.Gate, q)
 	if code := q.read(m); code != aerospike.OK {
 		s.last(code)
@@ -55,7 +55,6 @@ func (s *session) query(m *aerospike.Message) error {
 // query is a scan on its way, and the gate's Caller for each page of it.
 type query struct {
 	anyCaller
-	session   *session
 	pass      gate.Pass
 	request   *aerospike.Message
 	namespace []byte
@@ -72,14 +71,12 @@ type query struct {
 	began   time.Time
 	nowMS   uint64
 	row     row.Row // that Where has seen last
-	record  kv.Record
 	results []bins.Result
 	resume  []byte // of a query by index: what goes with the digest when the client goes on
 
-	rows    kv.Rows
-	refusal error
-	retry   gate.Retry
-	code    uint8 // with which the query ends
+	rows  kv.Rows
+	retry gate.Retry
+	code  uint8 // with which the query ends
 }
 
 // piece is partitions that lie together.
@@ -328,15 +325,3 @@ func (q *query) Overhead() int { return 128 }
 
 // Rows implements gate.Caller.
 func (q *query) Rows(rows kv.Rows) { q.rows = rows }
-
-// Refuse implements gate.Caller.
-func (q *query) Refuse(err error) { q.refusal = err }
-
-// End implements gate.Caller.
-func (q *query) End() { q.session.running.Done() }
-
-// Peer implements gate.Connection.
-func (q *query) Peer() string { return q.session.remote }
-
-// Afford implements gate.Connection.
-func (q *query) Afford(bytes int) bool { return q.session.afford(bytes) }

@@ -3,7 +3,6 @@ package aerospike
 import (
 	"bufio"
 	"crypto/tls"
-	"errors"
 	"io"
 	"net"
 	"strings"
@@ -22,9 +21,6 @@ const (
 	// maxIdleTime is how long a connection to another server is kept for nothing.
 	maxIdleTime = 10 * time.Second
 )
-
-// errNotSent marks requests that the other server has not got whole.
-var errNotSent = errors.New("not sent")
 
 // relay keeps connections to the same port of other servers, which proves this one to them by
 // its certificate where there are some.
@@ -45,21 +41,19 @@ type link struct {
 	since   time.Time // when it was put back
 }
 
-// send sends a frame and returns the connection by which the answers come. Errors wrap
-// errNotSent.
+// send sends a frame and returns the connection by which the answers come. After an error the
+// other server has not got all of it, and so has done nothing.
 func (r *relay) send(address string, frame []byte, until time.Time) (*link, error) {
 	l, err := r.take(address)
-	if err == nil {
-		err = l.nc.SetDeadline(until)
+	if err != nil {
+		return nil, err
 	}
-	if err == nil {
+	if err = l.nc.SetDeadline(until); err == nil {
 		_, err = l.nc.Write(frame)
 	}
 	if err != nil {
-		if l != nil {
-			l.drop()
-		}
-		return nil, errors.Join(errNotSent, err)
+		l.drop()
+		return nil, err
 	}
 	return l, nil
 }

@@ -24,7 +24,7 @@ func FuzzRows(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r := rowReader{rest: b}
 		for len(r.rest) > 0 {
-			c := &command{session: sessionWith(1 << 20)}
+			c := &command{anyCaller: anyCaller{session: sessionWith(1 << 20)}}
 			if !r.next(c) {
 				return
 			}
@@ -67,7 +67,7 @@ func TestMap(t *testing.T) {
 	b := bitmap([]key.Slots{{From: slotsPerPartition + 1, To: 3*slotsPerPartition + 1}})
 	require.EqualValues(t, 0x80>>2|0x80>>3, b[0])
 
-	v = view{neighbours: 3, peers: []Peer{{NodeID: -1, Address: "10.0.0.1:34801"}, {NodeID: 10, Address: "10.0.0.2:3000"}}}
+	v = view{peersGeneration: 3, peers: []Peer{{NodeID: -1, Address: "10.0.0.1:34801"}, {NodeID: 10, Address: "10.0.0.2:3000"}}}
 	require.Equal(t, "2,3000,[[FFFFFFFFFFFFFFFF,,[10.0.0.1:34801]],[A,,[10.0.0.2]]]", v.peersText())
 }
 

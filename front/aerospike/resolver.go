@@ -130,7 +130,7 @@ func (r *resolver) send(table string, rolls []roll) (codes []uint8) {
 			codes = append(codes, c.answer[resultAt])
 			f.release(c)
 		}
-		f.budget.Add(-r.worker.owed.Swap(0))
+		r.worker.settle()
 	}
 	return codes
 }

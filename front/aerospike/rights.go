@@ -9,9 +9,6 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth"
-)
-
-import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
 )
@@ -86,7 +83,7 @@ func (s *session) auditQuestion(q *question, answer string) {
 		return
 	}
 	var err error
-	if strings.HasPrefix(answer, fmt.Sprintf("ERROR:%d:", aerospike.RoleViolation)) {
+	if strings.HasPrefix(answer, infoError(aerospike.RoleViolation, "")) {
 		err = auth.ErrRefused
 	} else if strings.HasPrefix(strings.ToUpper(answer), "ERROR") {
 		err = errors.New(answer)

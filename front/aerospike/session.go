@@ -253,6 +253,19 @@ func (s *session) reply(m *aerospike.Message) {
 	aerospike.EndFrame(s.out, begin)
 }
 
+// beginFrame starts a frame of messages in out, and returns its place for endFrame.
+func (s *session) beginFrame() int {
+	s.out = aerospike.AppendFrameHeader(s.out, aerospike.TypeMessage)
+	return len(s.out) - aerospike.FrameHeaderLen
+}
+
+// endFrame completes the frame, or takes it back if it has stayed empty.
+func (s *session) endFrame(begin int) {
+	if aerospike.EndFrame(s.out, begin); len(s.out) == begin+aerospike.FrameHeaderLen {
+		s.out = s.out[:begin]
+	}
+}
+
 // flush sends what is in out.
 func (s *session) flush() error {
 	err := s.send(s.out)

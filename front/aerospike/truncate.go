@@ -1,7 +1,9 @@
 package aerospike
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -27,11 +29,11 @@ const truncateTimeout = 3 * time.Second
 func (s *session) truncate(_ *view, q *question) string {
 	name := q.namespace()
 	if _, err := s.truncateRight(name, q.keys["set"]); err != nil {
-		return fmt.Sprintf("ERROR:%d:%v", codeOf(err), err)
+		return infoError(codeOf(err), err)
 	}
 	before, err := beforeMS(q.keys["lut"], time.Now())
 	if err != nil {
-		return fmt.Sprintf("ERROR:%d:%v", aerospike.Parameter, err)
+		return infoError(aerospike.Parameter, err)
 	}
 	command := fmt.Sprintf("%s:namespace=%s;set=%s;before=%d", truncateHere, name, q.keys["set"], before)
 	done, until := new(covered), time.Now().Add(truncateTimeout)
@@ -48,7 +50,7 @@ func (s *session) truncate(_ *view, q *question) string {
 			return "ok" // of a namespace that is not there a real server says so too
 		}
 	}
-	return fmt.Sprintf("ERROR:%d:not all partitions have a leader, try again", aerospike.Timeout)
+	return infoError(aerospike.Timeout, "not all partitions have a leader, try again")
 }
 
 // askPeers sends a command in text to the other servers and gives the answers, and whether they
@@ -78,9 +80,9 @@ func beforeMS(lut string, now time.Time) (uint64, error) {
 	ns, err := strconv.ParseInt(lut, 10, 64)
 	switch {
 	case err != nil || ns < 0:
-		return 0, fmt.Errorf("lut is no time in nanoseconds")
+		return 0, errors.New("lut is no time in nanoseconds")
 	case ns > now.UnixNano():
-		return 0, fmt.Errorf("would truncate in the future")
+		return 0, errors.New("would truncate in the future")
 	}
 	return uint64(ns/1e6) + 1, nil
 }
@@ -95,7 +97,7 @@ func (s *session) truncateHere(_ *view, q *question) string {
 	}
 	before, err := strconv.ParseUint(q.keys["before"], 10, 64)
 	if err != nil {
-		return fmt.Sprintf("ERROR:%d:%v", aerospike.Parameter, err)
+		return infoError(aerospike.Parameter, err)
 	}
 	return s.truncateShards(q.namespace(), q.keys["set"], before)
 }
@@ -110,15 +112,17 @@ func (s *session) truncateShards(namespace, set string, before uint64) string {
 			if t.ID != id {
 				continue
 			}
-			d := &drop{remote: s.remote, write: kv.Drop{Slots: led, BeforeMS: before, Set: []byte(set)}, done: make(chan struct{})}
+			d := &drop{anyCaller: anyCaller{session: s}, write: kv.Drop{Slots: led, BeforeMS: before, Set: []byte(set)}}
 			d.pass.Bind(s.front.o.Gate, d)
+			s.running.Add(1)
 			d.pass.Enter(gate.Request{Op: load.Remove, Table: id, Model: setting.ModelBins, Slots: led, Who: s.who, Needs: right, Set: d.write.Set}, time.Now())
 			drops = append(drops, d)
 		}
 	}
+	s.running.Wait()
 	var slots []string
 	for _, d := range drops {
-		if <-d.done; d.ok {
+		if d.ok {
 			slots = append(slots, fmt.Sprintf("%d-%d", d.write.Slots.From, d.write.Slots.To))
 		}
 	}
@@ -126,47 +130,28 @@ func (s *session) truncateShards(namespace, set string, before uint64) string {
 }
 
 // covered gathers the slots that are done.
-type covered struct {
-	mu    sync.Mutex
-	slots []bool
-}
+type covered [key.SlotCount]bool
 
 func (c *covered) add(answer string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.slots == nil {
-		c.slots = make([]bool, key.SlotCount)
-	}
 	for _, text := range strings.Split(answer, ",") {
 		var s key.Slots
 		if _, err := fmt.Sscanf(text, "%d-%d", &s.From, &s.To); err != nil || !s.Valid() {
 			continue
 		}
 		for i := s.From; i < s.To; i++ {
-			c.slots[i] = true
+			c[i] = true
 		}
 	}
 }
 
-func (c *covered) all() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, done := range c.slots {
-		if !done {
-			return false
-		}
-	}
-	return len(c.slots) > 0
-}
+func (c *covered) all() bool { return !slices.Contains(c[:], false) }
 
 // drop is a kv.Drop on its way, and the gate's Caller.
 type drop struct {
 	anyCaller
-	pass   gate.Pass
-	remote string
-	write  kv.Drop
-	ok     bool
-	done   chan struct{}
+	pass  gate.Pass
+	write kv.Drop
+	ok    bool
 }
 
 // Write implements gate.Caller.
@@ -174,15 +159,3 @@ func (d *drop) Write() (kv.Write, error) { return &d.write, nil }
 
 // Written implements gate.Caller.
 func (d *drop) Written(out kv.Outcome) { d.ok = out.Status == kv.OK }
-
-// Refuse implements gate.Caller.
-func (d *drop) Refuse(error) {}
-
-// End implements gate.Caller.
-func (d *drop) End() { close(d.done) }
-
-// Peer implements gate.Connection.
-func (d *drop) Peer() string { return d.remote }
-
-// Afford implements gate.Connection.
-func (d *drop) Afford(int) bool { return true }

@@ -29,11 +29,11 @@ func slotsOf(partition int) key.Slots {
 // view is what this node tells of the cluster, at one moment. Clients keep the texts under
 // the generations that they read with them.
 type view struct {
-	tables     []mapped
-	peers      []Peer
-	rules      *auth.Rules
-	leads      int // generation of tables
-	neighbours int // generation of peers
+	tables []mapped
+	peers  []Peer
+	rules  *auth.Rules
+
+	partitionGeneration, peersGeneration int
 }
 
 // mapped is a table with the copies of its shards that are here.
@@ -50,8 +50,6 @@ type views struct {
 	now view
 }
 
-func (v *views) init(nodeID int64) { v.node = nodeName(nodeID) }
-
 // nodeName is what clients call a node.
 func nodeName(id int64) string { return fmt.Sprintf("%X", uint64(id)) }
 
@@ -62,11 +60,11 @@ func (f *Front) view() view {
 	tables := f.mapped()
 	if rules := f.o.Guard.Rules(); !reflect.DeepEqual(tables, v.now.tables) || rules != v.now.rules { // which decide what is shown
 		v.now.tables, v.now.rules = tables, rules
-		v.now.leads++
+		v.now.partitionGeneration++
 	}
 	if peers := f.watches.up(f.o.Peers()); !slices.Equal(peers, v.now.peers) {
 		v.now.peers = peers
-		v.now.neighbours++
+		v.now.peersGeneration++
 	}
 	return v.now
 }
@@ -134,7 +132,7 @@ func (v *view) peersText() string {
 	for i, p := range v.peers {
 		texts[i] = fmt.Sprintf("[%s,,[%s]]", nodeName(p.NodeID), withoutPort(p.Address))
 	}
-	return fmt.Sprintf("%d,%s,[%s]", v.neighbours-1, defaultPort, strings.Join(texts, ","))
+	return fmt.Sprintf("%d,%s,[%s]", v.peersGeneration-1, defaultPort, strings.Join(texts, ","))
 }
 
 // defaultPort is left out of addresses.

@@ -25,7 +25,7 @@ func (s *session) walk(selection *aerospike.Message, partitions []byte, take fun
 		return nil
 	}
 	q := query{request: selection, left: everyRecord}
-	m, _, err := aerospike.ParseMessage(q.askAs(0, partitions, nil, nil)[aerospike.FrameHeaderLen:])
+	m, _, err := aerospike.ParseMessage(q.narrowed(0, partitions, nil, nil)[aerospike.FrameHeaderLen:])
 	if err != nil {
 		return err
 	}

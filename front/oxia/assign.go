@@ -1,6 +1,7 @@
 package oxia
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -30,11 +31,7 @@ const (
 // GetShardAssignments tells where the shards are, at once and after each change. It says
 // nothing twice: Python's client stops listening after the second message.
 func (s *service) GetShardAssignments(q *wire.ShardAssignmentsRequest, stream grpc.ServerStreamingServer[wire.ShardAssignments]) error {
-	name := q.Namespace
-	if name == "" {
-		name = defaultNamespace
-	}
-	ctx := stream.Context()
+	name, ctx := cmp.Or(q.Namespace, defaultNamespace), stream.Context()
 	if err := s.gate.Knows(callerOf(ctx), name); err != nil {
 		return s.refusal(ctx, 0, err)
 	}
@@ -72,8 +69,8 @@ type audience struct {
 	self string // this server
 	// python listens to two messages only.
 	python bool
-	// hasty clients never try again, those for Python and Node.
-	hasty bool
+	// noRetry clients never try again, those for Python and Node.
+	noRetry bool
 	// bound ones were given the address of this server alone: nobody else will tell them
 	// where to go when it dies.
 	bound bool
@@ -84,7 +81,7 @@ func (s *service) audience(ctx context.Context) audience {
 	agent := strings.Join(md.Get("user-agent"), " ")
 	python := strings.Contains(agent, "grpc-python")
 	return audience{
-		self: s.routes.self, python: python, hasty: python || strings.Contains(agent, "grpc-node"),
+		self: s.routes.self, python: python, noRetry: python || strings.Contains(agent, "grpc-node"),
 		bound: namesOneServer(strings.Join(md.Get(":authority"), ""), s.routes.self),
 	}
 }
@@ -102,7 +99,7 @@ func namesOneServer(authority, self string) bool {
 func (a audience) servers(n, told namespace) []string {
 	out := slices.Clone(n.leaders)
 	for i, leader := range n.leaders {
-		if !a.hasty && !(a.bound && leader == a.self) || len(n.others[i]) == 0 {
+		if !a.noRetry && !(a.bound && leader == a.self) || len(n.others[i]) == 0 {
 			continue
 		}
 		before := ""
@@ -110,7 +107,7 @@ func (a audience) servers(n, told namespace) []string {
 			before = told.leaders[i]
 		}
 		switch away := slices.IndexFunc(n.others[i], func(o string) bool { return o != a.self }); {
-		case slices.Contains(n.others[i], before) || a.hasty && before == leader:
+		case slices.Contains(n.others[i], before) || a.noRetry && before == leader:
 			out[i] = before // as long as it lives
 		case away >= 0:
 			out[i] = n.others[i][away]
@@ -144,7 +141,7 @@ func assignments(name string, n namespace, asOne bool) *wire.ShardAssignments {
 		})
 	}
 	slices.SortFunc(out.Assignments, func(a, b *wire.ShardAssignment) int {
-		return int(int64(a.GetInt32HashRange().MinHashInclusive) - int64(b.GetInt32HashRange().MinHashInclusive))
+		return cmp.Compare(a.GetInt32HashRange().MinHashInclusive, b.GetInt32HashRange().MinHashInclusive)
 	})
 	return &wire.ShardAssignments{Namespaces: map[string]*wire.NamespaceShardsAssignment{name: out}}
 }

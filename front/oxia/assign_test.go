@@ -20,11 +20,11 @@ func TestWhereClientsAreSent(t *testing.T) {
 		"the server asked leads":           {audience{self: "a", bound: true}, three, "", "b"},
 		"and another replica was told":     {audience{self: "a", bound: true}, three, "c", "c"},
 		"the server asked follows":         {audience{self: "b", bound: true}, three, "", "a"},
-		"never to the leader":              {audience{self: "a", hasty: true}, three, "", "b"},
-		"nor to the server asked":          {audience{self: "b", hasty: true}, three, "", "c"},
-		"unless it was told before it led": {audience{self: "b", hasty: true}, three, "a", "a"},
-		"the one that was told has died":   {audience{self: "b", hasty: true}, three, "d", "c"},
-		"there is no other":                {audience{self: "a", hasty: true, bound: true}, alone, "", "a"},
+		"never to the leader":              {audience{self: "a", noRetry: true}, three, "", "b"},
+		"nor to the server asked":          {audience{self: "b", noRetry: true}, three, "", "c"},
+		"unless it was told before it led": {audience{self: "b", noRetry: true}, three, "a", "a"},
+		"the one that was told has died":   {audience{self: "b", noRetry: true}, three, "d", "c"},
+		"there is no other":                {audience{self: "a", noRetry: true, bound: true}, alone, "", "a"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			told := namespace{table: 1, leaders: []string{tc.before}}

@@ -50,22 +50,15 @@ type asker struct{}
 // identify finds out who asks. What a request says of that counts more than what its
 // connection has proven.
 func (s *service) identify(ctx context.Context) (context.Context, error) {
-	p, ok := peer.FromContext(ctx)
-	if !ok {
-		return ctx, nil
-	}
-	c, ok := p.AuthInfo.(caller)
-	if !ok {
-		return ctx, nil
-	}
+	c := connectionOf(ctx)
 	guard, who := s.gate.Guard(), c.who
 	if guard.Starting() {
 		return ctx, errStarting
 	}
 	if header := metadata.ValueFromIncomingContext(ctx, "authorization"); guard.On() && len(header) > 0 {
 		var err error
-		if who, err = guard.Authorize(header[0], p.Addr); err != nil {
-			guard.Audit(c.who, auth.Event{Remote: p.Addr.String(), Call: "login", Err: err})
+		if who, err = guard.Authorize(header[0], c.RemoteAddr()); err != nil {
+			guard.Audit(c.who, auth.Event{Remote: c.peer, Call: "login", Err: err})
 			return ctx, status.Error(codes.Unauthenticated, err.Error())
 		}
 	}

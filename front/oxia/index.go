@@ -34,9 +34,9 @@ func (r *reader) entries(q *kv.Range) (out []entry, more bool, err error) {
 	return out, more, err
 }
 
-// lead reads the record that an entry leads to; nil if that has changed since the entry
+// recordOf reads the record that an entry leads to; nil if that has changed since the entry
 // was read.
-func (r *reader) lead(index string, e entry) (*wire.GetResponse, error) {
+func (r *reader) recordOf(index string, e entry) (*wire.GetResponse, error) {
 	return r.record(e.record, &kv.IndexKey{Index: []byte(index), Key: e.secondary})
 }
 
@@ -62,7 +62,7 @@ func (r *reader) getByIndex(g *wire.GetRequest) (*wire.GetResponse, error) {
 		if err != nil || len(found) == 0 {
 			return nil, err
 		}
-		out, err := r.lead(index, found[0])
+		out, err := r.recordOf(index, found[0])
 		if out != nil {
 			out.SecondaryIndexKey = new(string(key.AppendUnordered(nil, found[0].secondary)))
 		}

@@ -46,7 +46,7 @@ func (s *service) RangeScan(q *wire.RangeScanRequest, stream grpc.ServerStreamin
 		want:   kv.Want{MaxRows: messageRecords},
 		record: func(k []byte, rec *kv.Record) (*wire.GetResponse, error) { return trim(response(k, rec)) },
 		indexed: func(r *reader, e entry) (*wire.GetResponse, bool, error) {
-			found, err := trim(r.lead(*q.SecondaryIndexName, e))
+			found, err := trim(r.recordOf(*q.SecondaryIndexName, e))
 			return found, found != nil, err
 		},
 		out: &messages[*wire.GetResponse]{size: recordSize, send: func(records []*wire.GetResponse) error {
@@ -163,14 +163,29 @@ type storedRow struct {
 	kv.Record
 }
 
+// source is one shard in a merge.
+type source struct {
+	*reader
+	q    kv.Range // what is left
+	more bool
+	rows []storedRow // read and not yet taken
+}
+
+// fill leaves rows empty only at the end of the range.
+func (s *source) fill() (err error) {
+	for len(s.rows) == 0 && s.more && err == nil {
+		s.more, err = s.page(&s.q, func(k []byte, rec *kv.Record) error {
+			row := storedRow{bytes.Clone(k), *rec}
+			row.Value = bytes.Clone(rec.Value)
+			s.rows = append(s.rows, row)
+			return nil
+		})
+	}
+	return err
+}
+
 // merge gives the rows of all shards in their order.
 func (p parts) merge(query func(*reader) kv.Range, take func(*reader, storedRow) error) error {
-	type source struct {
-		*reader
-		q    kv.Range
-		more bool
-		rows []storedRow
-	}
 	var all []*source
 	for _, r := range p {
 		q := query(r)
@@ -180,17 +195,8 @@ func (p parts) merge(query func(*reader) kv.Range, take func(*reader, storedRow)
 	for {
 		var first *source
 		for _, s := range all {
-			for len(s.rows) == 0 && s.more {
-				var err error
-				s.more, err = s.page(&s.q, func(k []byte, rec *kv.Record) error {
-					row := storedRow{bytes.Clone(k), *rec}
-					row.Value = bytes.Clone(rec.Value)
-					s.rows = append(s.rows, row)
-					return nil
-				})
-				if err != nil {
-					return err
-				}
+			if err := s.fill(); err != nil {
+				return err
 			}
 			if len(s.rows) > 0 && (first == nil || bytes.Compare(s.rows[0].key, first.rows[0].key) < 0) {
 				first = s

@@ -64,12 +64,12 @@ func duplicatedPage(entries []*rrdb.DuplicateEntry) ([]byte, error) {
 	var changes feed.Writer
 	changes.Reset(0)
 	for i, e := range entries {
-		recordRequest, raw := duplicated[e.Code.String()], e.RawMessage.Bytes()
-		if recordRequest == nil || len(raw) < nativeHeader {
+		call, raw := duplicated[e.Code.String()], e.RawMessage.Bytes()
+		if call == nil || len(raw) < nativeHeader {
 			return nil, fmt.Errorf("entry %d: %q with %d bytes is not taken over", i, e.Code.String(), len(raw))
 		}
 		w := new(Write)
-		if err := w.Read(recordRequest, raw[nativeHeader:]); err != nil || !w.Op.Valid() {
+		if err := w.Read(call, raw[nativeHeader:]); err != nil || !w.Op.Valid() {
 			return nil, fmt.Errorf("entry %d: malformed %s: %v", i, e.Code.String(), err)
 		}
 		if noteWrite(&changes, w.Op); len(changes.Bytes()) > maxDuplicated {

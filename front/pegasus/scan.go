@@ -39,13 +39,6 @@ var matches = [...]kv.Match{
 	rrdb.FilterType_FT_MATCH_POSTFIX:  kv.MatchSuffix,
 }
 
-func optional(b *bool, absent bool) bool {
-	if b == nil {
-		return absent
-	}
-	return *b
-}
-
 // GetScannerQuery is a get_scanner: it opens a scan and returns the first batch. It
 // refuses unknown filters and a start key that claims a hash key it does not hold.
 func GetScannerQuery(req *rrdb.GetScannerRequest, l Limits, partition key.Slots) (kv.Query, error) {
@@ -69,7 +62,7 @@ func GetScannerQuery(req *rrdb.GetScannerRequest, l Limits, partition key.Slots)
 	}
 	if !req.OnlyReturnCount {
 		q.As, q.MaxBytes = keyValues, l.ScanBytes
-		if optional(req.ReturnExpireTs, false) {
+		if req.GetReturnExpireTs() {
 			q.As = keyValuesWithExpiry
 		}
 	}
@@ -117,7 +110,7 @@ var first = []byte{0, 0}
 // confinedTo returns the hash key that the scan stays within: that of the start key,
 // whatever the stop key says; nil if the scan goes over hash keys.
 func confinedTo(req *rrdb.GetScannerRequest, start, stop []byte) (hashKey []byte, ok bool) {
-	if optional(req.FullScan, false) || len(start) < 2 {
+	if req.GetFullScan() || len(start) < 2 {
 		return nil, true
 	}
 	hashKey, _, err := key.Decode(start)

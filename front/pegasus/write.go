@@ -17,7 +17,7 @@ type Write struct {
 	// Op is what the request asks for. It aliases the arguments.
 	Op kv.Write
 
-	recordRequest *WriteCall
+	call *WriteCall
 	// Memory of the small calls, which make no garbage.
 	reader  binproto.Reader
 	put     kv.Put
@@ -46,14 +46,14 @@ var (
 // Read sets Op to what a call with these arguments asks for, which need not be valid.
 // It fails if the arguments are not those of the call.
 func (w *Write) Read(c *WriteCall, args []byte) (err error) {
-	w.recordRequest = c
+	w.call = c
 	w.Op, err = c.read(w, args)
 	return err
 }
 
 // Reply is the answer to the request last read. It is valid until the next one.
 func (w *Write) Reply(from Origin, out kv.Outcome) frame.Message {
-	return w.recordRequest.reply(w, from, out)
+	return w.call.reply(w, from, out)
 }
 
 // decree is the place in the log. A request that never came into it has -1: Pegasus

@@ -32,10 +32,10 @@ func needs(op load.Op) auth.Rights {
 // forbidden makes the checks that cost nothing, in the order that clients know.
 func (p *Pass) forbidden() error {
 	write, deny := p.Op.Write(), p.table.Settings.Deny
-	if write && deny.Writes && p.endsTransaction() {
-		deny.Writes = false
+	denied := deny.Reads
+	if write {
+		denied = deny.Writes && !p.endsTransaction()
 	}
-	denied := write && deny.Writes || !write && deny.Reads
 	switch {
 	case p.Model != p.table.Settings.Model:
 		return errModel

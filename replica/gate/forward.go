@@ -75,8 +75,7 @@ func (g *Gate) Forwarded(who *auth.Caller, bytes int) { g.guard.Meter(who).Answe
 // Forward makes one attempt at the leader. send must return kv.ErrTimeout if the request may
 // have arrived and there is no answer.
 func (g *Gate) Forward(ctx context.Context, h *Hop, send func(ctx context.Context, leader string, within auth.Parts) error) error {
-	table, slot := h.Table, h.Slot
-	known := g.ShardAt(table, slot).Leader
+	known := g.ShardAt(h.Table, h.Slot).Leader
 	if known == "" && h.Fallback == "" {
 		return kv.ErrNotLeader
 	}
@@ -84,23 +83,28 @@ func (g *Gate) Forward(ctx context.Context, h *Hop, send func(ctx context.Contex
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, AnswerTimeout)
-	defer cancel()
 	leader := cmp.Or(known, h.Fallback)
-	// A leader that is only slow is waited for: sent again, the request would queue up behind itself.
-	watch := time.AfterFunc(leaderTimeout, func() {
-		defer cancel()
-		for ; ctx.Err() == nil; time.Sleep(maxPause) {
-			if now := g.ShardAt(table, slot).Leader; now != known && now != leader {
-				return
-			}
-		}
-	})
-	defer watch.Stop()
+	ctx, cancel := g.whileLeading(ctx, h.Table, h.Slot, leader, known)
+	defer cancel()
 	if err = send(ctx, leader, parts); Elsewhere(err) {
 		g.meter(&h.Request).Refund(h.Op.Write(), h.Bytes)
 	}
 	return err
+}
+
+// whileLeading bounds the wait for the server that was asked, which ends early once there is news of
+// another leader. One that is only slow is waited for: sent again, a request would queue up behind itself.
+func (g *Gate) whileLeading(ctx context.Context, table int32, slot uint16, asked, known string) (context.Context, func()) {
+	ctx, cancel := context.WithTimeout(ctx, AnswerTimeout)
+	watch := time.AfterFunc(leaderTimeout, func() {
+		defer cancel()
+		for ; ctx.Err() == nil; time.Sleep(maxPause) {
+			if now := g.ShardAt(table, slot).Leader; now != known && now != asked {
+				return
+			}
+		}
+	})
+	return ctx, func() { watch.Stop(); cancel() }
 }
 
 // Retry paces the attempts of one request, and remembers whether it may have been carried out.

@@ -27,13 +27,11 @@ type workers struct {
 func newWorkers() *workers {
 	w := &workers{tasks: make(chan func(), maxQueued)}
 	for range workersPerProc * runtime.GOMAXPROCS(0) {
-		w.wg.Add(1)
-		go func() {
-			defer w.wg.Done()
+		w.wg.Go(func() {
 			for task := range w.tasks {
 				task()
 			}
-		}()
+		})
 	}
 	return w
 }

@@ -13,12 +13,12 @@ import (
 // forward has the rest of part sent by whoever leads its shard; last says from where to go on if
 // not all came.
 func (q *query) forward() (done bool, err error) {
-	return q.forwardAs(q.rest(), func(stored []byte, _ *aerospike.Message) { q.last = append(q.last[:0], stored...) })
+	return q.forwardRequest(q.rest(), func(stored []byte, _ *aerospike.Message) { q.last = append(q.last[:0], stored...) })
 }
 
-// forwardAs has the answers to a request sent by whoever leads the shard of part, and notes what has
+// forwardRequest has the answers to a request sent by whoever leads the shard of part, and notes what has
 // passed. It is false if nobody is known to lead it, or if not all came.
-func (q *query) forwardAs(request []byte, passed func(stored []byte, m *aerospike.Message)) (done bool, err error) {
+func (q *query) forwardRequest(request []byte, passed func(stored []byte, m *aerospike.Message)) (done bool, err error) {
 	s := q.session
 	address := q.shardAt(uint16(q.part.From)).Leader
 	if address == "" {
@@ -28,26 +28,22 @@ func (q *query) forwardAs(request []byte, passed func(stored []byte, m *aerospik
 	if err != nil {
 		return false, nil // to be tried again
 	}
-	for {
-		_, body, err := l.next(s.afford)
-		if err != nil || !q.admitForwarded(len(body)) {
-			l.drop()
-			return false, nil
+	for more := true; more; more = l.nc.SetDeadline(time.Now().Add(moveTimeout)) == nil {
+		_, body, broken := l.next(s.afford)
+		if broken != nil || !q.admitForwarded(len(body)) {
+			break
 		}
-		end, refused, err := q.passOn(body, passed)
-		if err != nil || refused {
-			l.drop() // more may follow, and nobody waits for it
-			return false, err
+		var refused bool
+		if done, refused, err = q.relayRecords(body, passed); err != nil || refused {
+			break
 		}
-		if end {
+		if done {
 			l.keep()
 			return true, nil
 		}
-		if err := l.nc.SetDeadline(time.Now().Add(moveTimeout)); err != nil {
-			l.drop()
-			return false, nil
-		}
 	}
+	l.drop() // more may follow, and nobody waits for it
+	return false, err
 }
 
 // admitForwarded checks rights and quota for each page that comes from another server.
@@ -64,12 +60,11 @@ func (q *query) admitForwarded(size int) bool {
 	return err == nil
 }
 
-// passOn sends the records in a frame to the client. end says that there are no more, refused
+// relayRecords sends the records in a frame to the client. end says that there are no more, refused
 // that the other server does not lead the shard, or no more.
-func (q *query) passOn(body []byte, passed func(stored []byte, m *aerospike.Message)) (end, refused bool, err error) {
+func (q *query) relayRecords(body []byte, passed func(stored []byte, m *aerospike.Message)) (end, refused bool, err error) {
 	s := q.session
-	begin := len(s.out)
-	s.out = aerospike.AppendFrameHeader(s.out, aerospike.TypeMessage)
+	begin := s.beginFrame()
 	for len(body) > 0 && !end && !refused {
 		m, rest, err := aerospike.ParseMessage(body)
 		if err != nil {
@@ -88,11 +83,7 @@ func (q *query) passOn(body []byte, passed func(stored []byte, m *aerospike.Mess
 		}
 		body = rest
 	}
-	if len(s.out) == begin+aerospike.FrameHeaderLen {
-		s.out = s.out[:begin]
-		return end, refused, nil
-	}
-	aerospike.EndFrame(s.out, begin)
+	s.endFrame(begin)
 	return end, refused, s.flush()
 }
 
@@ -107,24 +98,19 @@ func (q *query) rest() []byte {
 	for ; from*slotsPerPartition < q.part.To; from++ {
 		partitions = binary.LittleEndian.AppendUint16(partitions, uint16(from))
 	}
-	return q.ask(partitions, digest, nil)
+	return q.narrowed(aerospike.Info4Forwarded, partitions, digest, nil)
 }
 
-// ask is the client's request for some of its partitions, from another server.
-func (q *query) ask(partitions, digests, values []byte) []byte {
-	return q.askAs(aerospike.Info4Forwarded, partitions, digests, values)
-}
-
-func (q *query) askAs(info4 byte, partitions, digests, values []byte) []byte {
+// narrowed is the frame of the client's request for only some partitions, and for the records that
+// are still wanted.
+func (q *query) narrowed(info4 byte, partitions, digests, values []byte) []byte {
 	m := aerospike.Message{
 		Info1: q.request.Info1 &^ aerospike.Info1Compress, Info2: q.request.Info2, Info3: q.request.Info3, Info4: info4,
-		OpCount: q.request.OpCount,
+		OpCount: q.request.OpCount, Ops: q.request.Ops,
 	}
-	var fields []byte
 	add := func(t aerospike.FieldType, value []byte) {
 		if len(value) > 0 {
-			fields = aerospike.AppendField(fields, t, value)
-			m.FieldCount++
+			m.AddField(t, value)
 		}
 	}
 	for _, t := range []aerospike.FieldType{
@@ -139,8 +125,5 @@ func (q *query) askAs(info4 byte, partitions, digests, values []byte) []byte {
 	if q.left < everyRecord {
 		add(aerospike.FieldMaxRecords, binary.BigEndian.AppendUint64(nil, q.left))
 	}
-	frame := m.AppendHeader(aerospike.AppendFrameHeader(nil, aerospike.TypeMessage))
-	frame = append(append(frame, fields...), q.request.Ops...)
-	aerospike.EndFrame(frame, 0)
-	return frame
+	return m.Frame()
 }

@@ -7,17 +7,17 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// places are the partitions that a query by index still wants, named by their first slots, and the
+// cursors are the partitions that a query by index still wants, named by their first slots, and the
 // entry after which it goes on in each. Most queries want all from the start: a map of 4096 took a third
 // of a short query's time.
-type places struct {
+type cursors struct {
 	wanted [aerospike.Partitions]bool
 	count  int
 	after  map[uint16][]byte
 }
 
 // set wants a partition behind an entry; nil = from the start.
-func (p *places) set(slot uint16, after []byte) {
+func (p *cursors) set(slot uint16, after []byte) {
 	if wanted := &p.wanted[slot/slotsPerPartition]; !*wanted {
 		*wanted = true
 		p.count++
@@ -31,12 +31,12 @@ func (p *places) set(slot uint16, after []byte) {
 	p.after[slot] = after
 }
 
-func (p *places) get(slot uint16) (after []byte, wanted bool) {
+func (p *cursors) get(slot uint16) (after []byte, wanted bool) {
 	return p.after[slot], p.wanted[slot/slotsPerPartition]
 }
 
 // in lists those among some slots, in order.
-func (p *places) in(s key.Slots) iter.Seq[uint16] {
+func (p *cursors) in(s key.Slots) iter.Seq[uint16] {
 	return func(yield func(uint16) bool) {
 		for slot := endOfPartition(s.From); slot < s.To; slot += slotsPerPartition {
 			if p.wanted[slot/slotsPerPartition] && !yield(uint16(slot)) {
@@ -47,7 +47,7 @@ func (p *places) in(s key.Slots) iter.Seq[uint16] {
 }
 
 // first is the lowest, of at least one.
-func (p *places) first() uint16 {
+func (p *cursors) first() uint16 {
 	for slot := range p.in(key.AllSlots) {
 		return slot
 	}
@@ -55,7 +55,7 @@ func (p *places) first() uint16 {
 }
 
 // forget leaves out those among some slots.
-func (p *places) forget(s key.Slots) {
+func (p *cursors) forget(s key.Slots) {
 	for slot := range p.in(s) {
 		p.wanted[slot/slotsPerPartition] = false
 		p.count--

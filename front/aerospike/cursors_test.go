@@ -9,8 +9,8 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-func TestPlaces(t *testing.T) {
-	var p places
+func TestCursors(t *testing.T) {
+	var p cursors
 	for _, slot := range []uint16{0xfff0, 16, 32, 48} {
 		p.set(slot, nil)
 	}
