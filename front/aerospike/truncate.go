@@ -31,6 +31,9 @@ func (s *session) truncate(_ *view, q *question) string {
 	if _, err := s.truncateRight(name, q.keys["set"]); err != nil {
 		return infoError(codeOf(err), err)
 	}
+	if strings.Contains(name, ";") { // the other servers would read a second name behind it
+		return infoError(aerospike.Parameter, "the name of a namespace has no semicolon")
+	}
 	before, err := beforeMS(q.keys["lut"], time.Now())
 	if err != nil {
 		return infoError(aerospike.Parameter, err)
