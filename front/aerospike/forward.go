@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/replica/gate"
 )
@@ -31,6 +32,9 @@ func (s *session) forward(commands []*command, filter []byte, until time.Time) {
 		if hop.Table != 0 && leader == "" {
 			c.refusal = cmp.Or(s.front.o.Gate.Knows(s.who, hop.TableName), c.refusal) // a pass calls such a table unknown
 			continue
+		}
+		if !c.writes() && c.request.TTL != 0 && s.allows(auth.Write, c.request.Fields) != nil {
+			c.request.TTL = 0 // or the leader would renew the record with this server's rights
 		}
 		switch _, err := s.front.o.Gate.Authorize(&hop); {
 		case err != nil:
