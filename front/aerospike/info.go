@@ -31,7 +31,7 @@ func (s *session) info(body []byte) {
 		if len(line) == 0 {
 			continue
 		}
-		text := s.tell(&v, string(line))
+		text := strings.ReplaceAll(s.tell(&v, string(line)), "\n", ", ") // errors and names of sets may have some
 		if len(s.out) > maxIdleOut && !s.afford(len(line)+len(text)+2) {
 			text, body = infoError(aerospike.Overload, "no memory for more answers, ask for less at once"), nil
 		}

@@ -113,7 +113,7 @@ func (s *session) removeModule(_ *view, q *question) string {
 // replacement they would call the old functions.
 func (s *session) storeModule(file, source string) string {
 	if err := s.front.o.PutModule(file, source); err != nil {
-		return infoError(aerospike.ServerError, strings.ReplaceAll(err.Error(), "\n", ", "))
+		return infoError(aerospike.ServerError, err)
 	}
 	s.awaitEverywhere(moduleHash+":filename="+file, hashOf(source))
 	return "ok"
