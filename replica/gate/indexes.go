@@ -8,9 +8,7 @@ import (
 // Indexes are those that a table of which this node has something is to have.
 func (g *Gate) Indexes(tableID int32) []setting.Index {
 	if r := g.host.Route(tableID); r != nil {
-		if t := g.host.Tables()[tableID]; t != nil {
-			return t.Settings.Indexes
-		}
+		return r.Table.Settings.Indexes
 	}
 	return nil
 }

@@ -41,11 +41,11 @@ func (g *Gate) Allows(who *auth.Caller, op load.Op, tableID int32) error {
 	if !g.guard.On() {
 		return nil
 	}
-	t := g.host.Tables()[tableID]
-	if t == nil {
+	r := g.host.Route(tableID)
+	if r == nil {
 		return g.Hidden(who)
 	}
-	_, err := g.parts(who, needs(op), t.Name)
+	_, err := g.parts(who, needs(op), r.Table.Name)
 	return err
 }
 

@@ -21,6 +21,7 @@ type serving struct {
 
 // Route is a table as a client knows it, with what this node has of it.
 type Route struct {
+	Table *table.Table
 	// Partitions is the count that goes with the id that the client used.
 	Partitions int32
 	// Stale says that the table has another count by now.
@@ -101,7 +102,7 @@ func (h *Host) publishLocked() {
 			next.models[t.Settings.Model] = append(next.models[t.Settings.Model], shards...)
 		}
 		for _, r := range t.Routes {
-			next.routes[r.ID] = &Route{Partitions: r.PartitionCount, Stale: r.PartitionCount != t.PartitionCount, shards: shards}
+			next.routes[r.ID] = &Route{Table: t, Partitions: r.PartitionCount, Stale: r.PartitionCount != t.PartitionCount, shards: shards}
 		}
 	}
 	next.departed = h.serving.Load().departures(next)
