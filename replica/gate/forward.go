@@ -86,7 +86,7 @@ func (g *Gate) Forward(ctx context.Context, h *Hop, send func(ctx context.Contex
 	leader := cmp.Or(known, h.Fallback)
 	ctx, cancel := g.whileLeading(ctx, h.Table, h.Slot, leader, known)
 	defer cancel()
-	if err = send(ctx, leader, parts); Elsewhere(err) {
+	if err = send(ctx, leader, parts); err != nil { // as in a Pass
 		g.meter(&h.Request).Refund(h.Op.Write(), h.Bytes)
 	}
 	return err
