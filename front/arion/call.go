@@ -111,4 +111,4 @@ func versioned(exists bool, r *kv.Record) *arion.VersionedRecord {
 }
 
 // Refuse implements gate.Caller.
-func (c *nativeRequest) Refuse(err error) { c.Fail(codeOf(err)) }
+func (c *nativeRequest) Refuse(err error) { c.Fail(kvcode.CodeOf(err)) }

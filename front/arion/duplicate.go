@@ -7,6 +7,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/gate"
@@ -29,7 +30,7 @@ func (f *Front) duplicate(req *rpc.Request) {
 	f.gate.Duplicate(req.Who(), req.AppID, uint16(arg.Slot), uint64(arg.Table), w, func(d gate.Duplicated, err error) {
 		switch {
 		case errors.Is(err, kv.ErrNotLeader) || errors.Is(err, kv.ErrUnknown):
-			req.Fail(codeOf(err))
+			req.Fail(kvcode.CodeOf(err))
 		case errors.Is(err, kv.ErrForeign):
 			resp := refusedDuplicate(err)
 			resp.Err = base.ErrorCodeOf(code.ChildRegistered)
@@ -46,5 +47,5 @@ func (f *Front) duplicate(req *rpc.Request) {
 }
 
 func refusedDuplicate(err error) *arion.DuplicateResponse {
-	return &arion.DuplicateResponse{Err: base.ErrorCodeOf(codeOf(err)), Hint: err.Error(), CopyNext: []byte{}}
+	return &arion.DuplicateResponse{Err: base.ErrorCodeOf(kvcode.CodeOf(err)), Hint: err.Error(), CopyNext: []byte{}}
 }

@@ -5,7 +5,6 @@ package arion
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 
@@ -15,7 +14,6 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
-	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
@@ -61,15 +59,6 @@ func (f *Front) enter(op load.Op) rpc.Handler {
 	}
 }
 
-// codeOf is the code for an error. Unlike those of Pegasus, our clients are told that a
-// table denies something.
-func codeOf(err error) code.Code {
-	if errors.Is(err, kv.ErrDenied) {
-		return code.OperationDisabled
-	}
-	return kvcode.CodeOf(err)
-}
-
 const (
 	// maxPage bounds the changes of one answer, and maxWait how long one is waited for.
 	maxPage = 4 << 20
@@ -90,7 +79,7 @@ func (f *Front) changes(req *rpc.Request) {
 			After:    feed.Position{History: uint64(arg.History), Version: uint64(arg.Version)},
 			MaxBytes: min(int(arg.MaxBytes), maxPage), Afford: req.Afford, Copy: arg.Copy, From: arg.CopyFrom,
 		})
-		switch c := codeOf(err); {
+		switch c := kvcode.CodeOf(err); {
 		case err == nil:
 			req.Reply(&arion.ChangesResponse{
 				Err: base.ErrorCodeOf(code.OK), Page: got.Page, History: int64(got.At.History), Version: int64(got.At.Version),

@@ -19,6 +19,7 @@ var codes = map[error]code.Code{
 	kv.ErrForeign:   code.ParentPartitionMisused,
 	kv.ErrTooLarge:  code.InvalidData,
 	kv.ErrForbidden: code.ACLDeny,
+	kv.ErrDenied:    code.OperationDisabled,
 	kv.ErrNoSpace:   code.DiskInsufficient,
 	kv.ErrInvalid:   code.InvalidParameters,
 	kv.ErrUnknown:   code.ObjectNotFound,

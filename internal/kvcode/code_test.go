@@ -23,7 +23,7 @@ func TestCodes(t *testing.T) {
 		require.Equal(t, want, CodeOf(fmt.Errorf("why: %w", err)).Class(), err)
 	}
 	for _, class := range kv.Classes {
-		require.True(t, CodeOf(class) != code.Unknown || class == kv.ErrDenied, "%v has no code", class) // that is not answered
+		require.Equal(t, class, ErrorOfCall(&code.Error{Code: CodeOf(class)}), "it must survive a hop")
 	}
 	require.Equal(t, code.OK, CodeOf(nil))
 	require.Equal(t, code.Unknown, CodeOf(errors.New("of no class")))
