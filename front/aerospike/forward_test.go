@@ -1,0 +1,136 @@
+package aerospike
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/gatetest"
+)
+
+var lastFrame = (&aerospike.Message{Info3: aerospike.Info3Last}).Frame()
+
+func TestForwardedCommandsKeepTheirMeaning(t *testing.T) {
+	leader, follower := pair(t)
+	c := follower.dial("root")
+	c.fill(4)
+	expiring := add("s", 1, 10).flags(0, aerospike.Info2GenerationEqual, 0, 0)
+	expiring.Generation, expiring.TTL = 1, 1000
+	c.expect(aerospike.OK, expiring)
+	c.expect(aerospike.WrongGeneration, expiring)
+	require.NotZero(t, c.call(get("s", 1)).TTL)
+	direct := leader.dial("root")
+	for _, m := range []request{get("s", 1), get("s", 9), get("s", 3).below(2), about("s", 1).flags(aerospike.Info1Read, 0, 0, 0).op(bins.OpRead, 0, "", "")} {
+		require.Equal(t, direct.call(m), c.call(m))
+	}
+	filtered := batch(get("s", 0), get("s", 3), get("s", 3).below(4)).below(2)
+	require.Equal(t, []uint8{aerospike.OK, row.FilteredOut, aerospike.OK, aerospike.OK}, results(c.stream(filtered)))
+}
+
+func TestNothingIsForwardedTwice(t *testing.T) {
+	_, follower := pair(t)
+	c := follower.dial(gatetest.Server)
+	c.expect(aerospike.Unavailable, add("s", 1, 1).flags(0, 0, 0, aerospike.Info4Forwarded))
+	follower.Set(setting.IndexesName, indexOfN(t))
+	for _, m := range []request{scan("s"), between(0, 9)} {
+		answers, result := c.stream(m.flags(0, 0, 0, aerospike.Info4Forwarded))
+		require.Zero(t, result)
+		require.Len(t, answers, aerospike.Partitions)
+		for p, m := range answers {
+			require.True(t, m.Result == aerospike.Unavailable && m.Info3 == aerospike.Info3PartitionDone && int(m.Generation) == p, m)
+		}
+	}
+}
+
+func TestLeaderThatFails(t *testing.T) {
+	t.Parallel()
+	s := serve(t, gatetest.Options{Follows: true})
+	c := s.dial("root")
+	done := append((&aerospike.Message{}).Frame(), lastFrame...)
+	for name, first := range map[string][]byte{
+		"hangs up":         nil,
+		"breaks off":       done[:20],
+		"sends no frame":   []byte("HTTP/1.1 400"),
+		"sends no message": framed(aerospike.TypeMessage, []byte{1}),
+		"invents a row":    (&aerospike.Message{Timeout: 1}).Frame(),
+	} {
+		address, frames := impostor(t, func(n int32, _ []byte) []byte {
+			if n < 3 {
+				return first
+			}
+			return done
+		})
+		s.SetLeader(address)
+		c.expect(aerospike.Timeout, add("s", 1, 1), name)
+		require.EqualValues(t, 1, frames.Load(), "%s: a write in doubt is not repeated", name)
+		c.expect(aerospike.OK, get("s", 1), "%s: a read is", name)
+	}
+}
+
+func TestRowsAnsweredBeforeTheLeaderDiedStand(t *testing.T) {
+	t.Parallel()
+	s := serve(t, gatetest.Options{Follows: true})
+	address, _ := impostor(t, func(int32, []byte) []byte { return (&aerospike.Message{Timeout: 1}).Frame() })
+	s.SetLeader(address)
+	answers, last := s.dial("root").stream(batch(add("s", 1, 1), add("s", 2, 1)))
+	require.Equal(t, []uint8{aerospike.Timeout, aerospike.OK, aerospike.OK}, results(answers, last))
+	require.EqualValues(t, 101, answers[1].Timeout, "the client's index")
+}
+
+func TestWriteWaitsForAnElection(t *testing.T) {
+	leader, follower := pair(t)
+	c := follower.dial("root")
+	follower.SetLeader("")
+	hasty := add("s", 1, 100)
+	hasty.Timeout = 30
+	c.expect(aerospike.Timeout, hasty)
+
+	deposed, _ := impostor(t, func(int32, []byte) []byte {
+		follower.SetLeader(leader.self.Address)
+		return append((&aerospike.Message{Result: aerospike.Unavailable}).Frame(), lastFrame...)
+	})
+	follower.SetLeader(deposed)
+	c.expect(aerospike.OK, add("s", 1, 1))
+	require.Equal(t, 1, number(c.call(get("s", 1))))
+}
+
+// The connection to the leader breaks after every few records.
+func TestForwardedQueriesResume(t *testing.T) {
+	leader, follower := pair(t)
+	direct := leader.dial("root")
+	all := direct.fill(30)
+	leader.createIndex()
+	follower.Set(setting.IndexesName, indexOfN(t))
+	address, _ := impostor(t, func(_ int32, body []byte) (out []byte) {
+		m, _, _ := aerospike.ParseMessage(body)
+		records, _ := direct.stream(request{m})
+		for i, r := range records {
+			if out = append(out, r.Frame()...); i == 3 {
+				return out
+			}
+		}
+		return append(out, lastFrame...)
+	})
+	follower.SetLeader(address)
+	c := follower.dial("root")
+	require.ElementsMatch(t, all, c.numbers(scan("s")))
+	require.ElementsMatch(t, all[5:26], c.numbers(between(5, 25)))
+	require.Len(t, c.numbers(scan("s").with(aerospike.FieldMaxRecords, u64(10))), 10)
+}
+
+func TestForwardedReadRenewsOnlyForWhoMayWrite(t *testing.T) {
+	leader, follower := pair(t)
+	c, write, read := leader.dial("root"), add("s", 1, 1), get("s", 1)
+	write.TTL, read.TTL = 1000, 100 // percent: due after a second
+	expiry := int64(c.call(write).TTL) + aerospike.ExpiryEpochUnix
+	leader.Await("the next second", func() bool { return expiry-time.Now().Unix() < 1000 })
+	for i, user := range []string{"bob", "ada"} {
+		follower.dial(user).expect(aerospike.OK, read)
+		require.EqualValues(t, 1+i, c.call(get("s", 1)).Generation, user)
+	}
+}

@@ -1,0 +1,133 @@
+package aerospike
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+func (m request) asJob(id int) request {
+	return m.with(aerospike.FieldQueryID, u64(id)).with(aerospike.FieldFunctionMode, "\x02")
+}
+
+func (s *server) awaitJob(id int) (said string) {
+	c := s.dial("root")
+	s.Await("the end of the job", func() bool {
+		said = c.ask(fmt.Sprint("query-show:id=", id))
+		return !strings.Contains(said, shareActive)
+	})
+	return said
+}
+
+// stallJobs makes writes busy, but for the first.
+func (s *server) stallJobs() { s.Set("replica.write_throttling_by_size", "1*reject*0") }
+
+func TestJobsWriteEachRecordOnce(t *testing.T) {
+	s, c := alone(t)
+	s.register()
+	want := c.fill(jobStep + 10)
+	s.createIndex()
+	for id, tc := range []struct {
+		request
+		reached int // the first records
+	}{
+		{inSet("s").adding(1), len(want)},
+		{inSet("").below(11).adding(1), 10},
+		{inSet("s").with(aerospike.FieldIndexRange, rangeOfN(0, 1000)).adding(1), len(want)}, // moves them ahead in the index
+		{inSet("s").below(6).naming("count"), 3},
+		{inSet("none").adding(1), 0},
+	} {
+		c.expect(aerospike.OK, tc.asJob(-id))
+		require.Contains(t, s.awaitJob(-id), fmt.Sprintf("status=done(ok):job-progress=100.00:recs-succeeded=%d:recs-failed=0", tc.reached))
+		for i := range tc.reached {
+			want[i]++
+		}
+		require.ElementsMatch(t, want, c.numbers(scan("s")))
+	}
+	c.expect(aerospike.OK, inSet("s").below(6).naming("regret").asJob(0), "the id is free again")
+	require.Regexp(t, `done\(ok\).*recs-succeeded=0:recs-failed=2`, s.awaitJob(0))
+}
+
+func TestRefusedJobs(t *testing.T) {
+	s, c := alone(t)
+	sound := inSet("s").adding(1).asJob(1)
+	c.expect(aerospike.Parameter, inSet("s").asJob(1))
+	c.expect(aerospike.Parameter, sound.with(aerospike.FieldFilter, "\x93"))
+	c.expect(aerospike.FunctionFailed, sound.naming("count"))
+	c.expect(aerospike.NoIndex, sound.with(aerospike.FieldIndexRange, rangeOfN(0, 1)))
+	c.expect(aerospike.UnknownNamespace, sound.with(aerospike.FieldNamespace, "none"))
+	c.expect(aerospike.UnknownNamespace, sound.with(aerospike.FieldNamespace, "x;namespace=t"))
+	require.NoError(t, errors.Join(os.Remove(s.jobs.dir), os.WriteFile(s.jobs.dir, nil, 0o600)))
+	c.expect(aerospike.ServerError, sound, "after a crash it would pass for done")
+	require.Empty(t, c.ask("query-show"))
+}
+
+func TestBusyJobsWaitAndCanBeAborted(t *testing.T) {
+	s, c := alone(t)
+	c.fill(3)
+	s.stallJobs()
+	for id := range maxJobs {
+		c.expect(aerospike.OK, inSet("s").adding(1).asJob(id))
+	}
+	c.expect(aerospike.QueryDuplicate, inSet("s").adding(1).asJob(1))
+	c.expect(aerospike.Overload, inSet("s").adding(1).asJob(maxJobs))
+	require.Len(t, strings.Split(s.dial("bob").ask("query-show"), ";"), maxJobs)
+	require.Empty(t, s.dial("eve").ask("query-show"))
+	require.Regexp(t, "^ERROR:2:", s.dial("eve").ask("query-show:trid=1"))
+	require.Regexp(t, "^ERROR:2:", s.dial("bob").ask("query-abort:trid=1"))
+	require.Equal(t, "ok", s.dial("ada").ask("query-abort:trid=1"))
+	require.Contains(t, s.awaitJob(1), shareAborted)
+	s.Set("replica.write_throttling_by_size", "")
+	require.Regexp(t, `done\(ok\).*recs-succeeded=3:`, s.awaitJob(2))
+}
+
+func TestIncompleteJobNeverPassesForDone(t *testing.T) {
+	leader, follower := pair(t)
+	c, other, write := leader.dial("root"), follower.dial("root"), inSet("s").adding(1).asJob(7)
+	c.fill(3)
+	leader.Set(setting.DenyClients, "timeout*write")
+	other.expect(aerospike.OK, write)
+	c.expect(aerospike.OK, write)
+	for _, s := range []*server{leader, follower} {
+		require.Regexp(t, "^ERROR:1:.*only some.*3 writes were not carried out", s.awaitJob(7))
+	}
+	require.Contains(t, c.ask("query-show"), "status=failed")
+
+	leader.jobs.mu.Lock()
+	leader.jobs.all = nil // as after a restart
+	leader.jobs.mu.Unlock()
+	for _, s := range []*server{leader, follower} {
+		require.Regexp(t, "^ERROR:1:.*restarted", s.awaitJob(7))
+	}
+	follower.setPeers()
+	require.Regexp(t, "^ERROR:1:.*does not answer", follower.awaitJob(7))
+}
+
+func TestJobFollowsThePlanThatWasFirst(t *testing.T) {
+	leader, follower := pair(t)
+	all := leader.dial("root").fill(20)
+	leader.plans.keep(planID{"t", 1}, asJSON(plan{ // from before an election
+		{leader.self, []key.Slots{{From: 0, To: 0x8000}}}, {follower.self, []key.Slots{{From: 0x8000, To: key.SlotCount}}},
+	}))
+	for _, s := range []*server{follower, leader} {
+		s.dial("ada").expect(aerospike.OK, inSet("s").adding(1).asJob(1))
+		require.Regexp(t, `done\(ok\).*recs-succeeded=[1-9]`, s.awaitJob(1))
+	}
+	require.ElementsMatch(t, append(all[1:], 20), leader.dial("root").numbers(scan("s")))
+}
+
+func TestOnlyOldMarksAreRemoved(t *testing.T) {
+	a, old := jobs{dir: t.TempDir()}, time.Now().Add(-markLife-time.Hour)
+	require.NoError(t, errors.Join(a.mark(1), a.mark(2), os.Chtimes(a.markOf(1), old, old)))
+	a.removeOldMarks()
+	require.Equal(t, []bool{false, true}, []bool{a.marked(1), a.marked(2)})
+}

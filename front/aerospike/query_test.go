@@ -1,0 +1,167 @@
+package aerospike
+
+import (
+	"encoding/binary"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+const createN = "sindex-create:namespace=t;set=s;indexname=by_n;bin=n;type=numeric"
+
+func indexOfN(t *testing.T) string {
+	x, err := indexDefinition(new(parseQuestion(createN)))
+	require.NoError(t, err)
+	return setting.IndexesText([]setting.Index{x})
+}
+
+func (s *server) createIndex() {
+	s.Set(setting.IndexesName, indexOfN(s.t))
+	c := s.dial("root")
+	s.Await("the index", func() bool {
+		s.Host.Poke()
+		return c.ask("sindex/t/by_n") == "load_pct=100"
+	})
+}
+
+func rangeOfN(from, to int) string {
+	return "\x01\x01n\x01" + "\x00\x00\x00\x08" + u64(from) + "\x00\x00\x00\x08" + u64(to)
+}
+
+func between(from, to int) request {
+	return scan("s").with(aerospike.FieldIndexRange, rangeOfN(from, to))
+}
+
+// paginate asks for a few records at a time, and keeps a cursor for each partition as clients do.
+func (c *client) paginate(m request, size int) (all []int) {
+	last := map[int]aerospike.Fields{}
+	for {
+		var partitions, digests, values []byte
+		for p := range aerospike.Partitions {
+			if f, begun := last[p]; begun {
+				digests, values = append(digests, f.Get(aerospike.FieldDigest)...), append(values, f.Get(aerospike.FieldResumeValues)...)
+			} else {
+				partitions = binary.LittleEndian.AppendUint16(partitions, uint16(p))
+			}
+		}
+		page, result := c.stream(m.with(aerospike.FieldPartitions, string(partitions)).with(aerospike.FieldDigests, string(digests)).
+			with(aerospike.FieldResumeValues, string(values)).with(aerospike.FieldMaxRecords, u64(size)))
+		require.Zero(c.t, result)
+		require.LessOrEqual(c.t, len(page), size)
+		for _, r := range page {
+			require.NotContains(c.t, all, number(r))
+			all, last[aerospike.PartitionOf(r.Fields.Get(aerospike.FieldDigest))] = append(all, number(r)), r.Fields
+		}
+		if len(page) < size {
+			return all
+		}
+	}
+}
+
+func TestPagesHaveEachRecordOnce(t *testing.T) {
+	leader, follower := pair(t)
+	var all []int
+	c := leader.dial("root")
+	for i := range 30 { // crowded into the partitions at the ends of the shards
+		p := binary.LittleEndian.AppendUint16(nil, []uint16{0, 2047, 2048, 4095}[i%4])
+		c.expect(aerospike.OK, add("s", i, i-15).with(aerospike.FieldDigest, string(p)+digestOf("s", i)[2:]))
+		all = append(all, i-15)
+	}
+	c.expect(aerospike.OK, add("other", 0, 0))
+	leader.createIndex()
+	follower.Set(setting.IndexesName, indexOfN(t))
+	for _, c := range []*client{c, follower.dial("root")} {
+		for _, size := range []int{3, 8, 100} {
+			require.ElementsMatch(t, all, c.paginate(scan("s"), size))
+			require.ElementsMatch(t, all[:20], c.paginate(scan("s").below(5), size))
+			require.ElementsMatch(t, all[5:26], c.paginate(between(-10, 10), size))
+			require.ElementsMatch(t, all[5:20], c.paginate(between(-10, 10).below(5), size))
+		}
+	}
+}
+
+func TestLargeRecordsSpanPages(t *testing.T) {
+	s, c := alone(t)
+	all := c.fill(24)
+	for i := range all {
+		c.expect(aerospike.OK, add("s", i, 0).op(bins.OpWrite, bins.ParticleBytes, "pad", strings.Repeat("x", pageBytes/7)))
+	}
+	s.createIndex()
+	for _, free := range []int64{testBudget, pageBytes, pageBytes / 2} { // pages also end for lack of memory
+		s.budget.Add(testBudget - free)
+		scanned, found := c.numbers(scan("s")), c.numbers(between(0, 99))
+		s.budget.Add(free - testBudget)
+		require.ElementsMatch(t, all, scanned, "%d bytes free", free)
+		require.ElementsMatch(t, all, found, "%d bytes free", free)
+	}
+}
+
+func TestScanWithoutMemoryEnds(t *testing.T) {
+	s, c := alone(t)
+	c.expect(aerospike.OK, add("s", 1, 1).op(bins.OpWrite, bins.ParticleBytes, "pad", strings.Repeat("x", pageBytes/2)))
+	s.budget.Add(testBudget)
+	defer s.budget.Add(-testBudget)
+	records, result := c.stream(scan("s"))
+	require.True(t, result == aerospike.Overload || len(records) == 1, "result %d with %d records", result, len(records))
+}
+
+func TestWhatAScanReturnsOfARecord(t *testing.T) {
+	_, c := alone(t)
+	c.expect(aerospike.OK, add("s", 1, 7).op(bins.OpWrite, bins.ParticleString, "name", "ada").with(aerospike.FieldUserKey, "\x01"+u64(1)))
+	for _, tc := range []struct {
+		request
+		want map[string]string
+	}{
+		{scan(""), map[string]string{"n": u64(7), "name": "ada"}},
+		{scan("s").op(bins.OpRead, 0, "name", ""), map[string]string{"name": "ada"}},
+		{scan("s").flags(aerospike.Info1NoBins, 0, 0, 0), map[string]string{}},
+	} {
+		records, _ := c.stream(tc.request)
+		require.Len(t, records, 1)
+		require.Equal(t, tc.want, binsOf(records[0]))
+		require.EqualValues(t, "s", records[0].Fields.Get(aerospike.FieldSet))
+		require.EqualValues(t, "\x01"+u64(1), records[0].Fields.Get(aerospike.FieldUserKey))
+	}
+}
+
+func TestScanKeepsItsRate(t *testing.T) {
+	_, c := alone(t)
+	all, begin := c.fill(20), time.Now()
+	require.ElementsMatch(t, all, c.numbers(scan("s").with(aerospike.FieldRecordsPerSec, "\x00\x00\x00\xc8")))
+	require.GreaterOrEqual(t, time.Since(begin), 20*time.Second/200)
+}
+
+func TestRefusedQueries(t *testing.T) {
+	s, c := alone(t)
+	c.expect(aerospike.NoIndex, between(0, 1))
+	s.createIndex()
+	c.expect(aerospike.NoIndex, between(0, 1).with(aerospike.FieldSet, "other"))
+	c.expect(aerospike.NoIndex, between(0, 1).with(aerospike.FieldIndexName, "by_m"))
+	c.expect(aerospike.NoIndex, between(0, 1).with(aerospike.FieldIndexType, "\x01"))
+	c.expect(aerospike.Unsupported, scan("s").with(aerospike.FieldTransaction, u64(1)))
+	c.expect(aerospike.Overload, scan("s").with(aerospike.FieldFilter, strings.Repeat("x", testBudget/filterFactor+1)))
+	for name, m := range map[string]request{
+		"half a partition":     scan("s").with(aerospike.FieldPartitions, "\x01"),
+		"short digest":         scan("s").with(aerospike.FieldDigests, "short"),
+		"broken filter":        scan("s").with(aerospike.FieldFilter, "\x93"),
+		"write among reads":    scan("s").op(bins.OpAdd, bins.ParticleInteger, "n", u64(1)),
+		"digest without value": between(0, 1).with(aerospike.FieldDigests, digestOf("s", 1)),
+		"two ranges":           scan("s").with(aerospike.FieldIndexRange, "\x02"+rangeOfN(0, 1)[1:]),
+		"bytes behind a range": scan("s").with(aerospike.FieldIndexRange, rangeOfN(0, 1)+"x"),
+		"huge bound":           scan("s").with(aerospike.FieldIndexRange, "\x01\x01n\x01\xff\xff\xff\xff"),
+	} {
+		c.expect(aerospike.Parameter, m, name)
+	}
+	for n := range len(rangeOfN(0, 1)) {
+		c.expect(aerospike.Parameter, scan("s").with(aerospike.FieldIndexRange, rangeOfN(0, 1)[:n]), "range cut at %d", n)
+	}
+	s.Set(setting.DenyClients, "timeout*read")
+	c.expect(aerospike.Forbidden, scan("s"))
+	c.expect(aerospike.Forbidden, between(0, 1))
+}

@@ -1,0 +1,79 @@
+package aerospike
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/test/gatetest"
+)
+
+func TestRightsAreTheSameAtEveryServer(t *testing.T) {
+	leader, follower := pair(t)
+	leader.register()
+	for name, s := range map[string]*server{"leader": leader, "follower": follower} {
+		users := map[string]*client{"ada": s.dial("ada"), "bob": s.dial("bob"), "dan": s.dial("dan"), "eve": s.dial("eve"), "nobody": s.dial("")}
+		for what, tc := range map[string]struct {
+			request
+			allowed string
+		}{
+			"get":               {get("s", 1), "ada bob"},
+			"get, other set":    {get("x", 1), "bob"},
+			"get, no set":       {get("", 1), "bob"},
+			"add":               {add("s", 1, 1), "ada dan"},
+			"add, other set":    {add("x", 1, 1), "dan"},
+			"add and read":      {add("s", 1, 1).flags(aerospike.Info1Read, 0, 0, 0).op(bins.OpRead, 0, "n", ""), "ada"},
+			"add with a filter": {add("s", 1, 1).below(5), "ada"},
+			"delete":            {remove("s", 1), "ada dan"},
+			"delete by filter":  {remove("s", 1).below(5), "ada"},
+			"function":          {about("s", 1).calling("count"), "ada"},
+			"scan":              {scan("s").with(aerospike.FieldPartitions, "\x00\x00"), "ada bob"},
+			"scan of all sets":  {scan("").with(aerospike.FieldPartitions, "\x00\x00"), "bob"},
+			"job on all sets":   {inSet("").adding(1), ""},
+		} {
+			for user, c := range users {
+				got := c.call(tc.request).Result
+				if strings.Contains(tc.allowed, user) {
+					assert.Contains(t, []uint8{aerospike.OK, aerospike.NotFound, row.FilteredOut}, got, "%s: %s by %s", name, what, user)
+				} else {
+					assert.Equal(t, aerospike.RoleViolation, got, "%s: %s by %s", name, what, user)
+				}
+			}
+		}
+	}
+}
+
+func TestDigestOfAnotherSetOpensNothing(t *testing.T) {
+	s, c := alone(t)
+	s.register()
+	c.expect(aerospike.OK, add("secret", 1, 42))
+	ada := s.dial("ada")
+	replace := about("secret", 1).flags(0, aerospike.Info2Write, aerospike.Info3CreateOrReplace, 0).op(bins.OpWrite, bins.ParticleInteger, "n", u64(0))
+	for _, m := range []request{get("secret", 1), add("secret", 1, 1), remove("secret", 1), replace, about("secret", 1).calling("count")} {
+		ada.expect(aerospike.Parameter, m.with(aerospike.FieldSet, "s"))
+	}
+	require.Equal(t, 42, number(c.call(get("secret", 1))))
+}
+
+func TestQuotas(t *testing.T) {
+	t.Parallel()
+	s := serve(t, gatetest.Options{})
+	require.NoError(t, s.changeRules(auth.Change{Do: auth.DoAll, Steps: []auth.Change{
+		{Do: auth.DoCreateRole, Role: "few", Rights: auth.Read, Quota: auth.QuotaChange{Reads: new(uint32(20)), Connections: new(uint32(1))}},
+		{Do: auth.DoGrant, User: "fay", Role: "few", Tables: "t"},
+	}}))
+	all, first, second := s.dial("root").fill(3), s.dial("fay"), s.dial("fay")
+	require.Contains(t, results(first.stream(batch(slices.Repeat([]request{get("s", 1)}, 50)...))), aerospike.QuotaExceeded)
+	require.ElementsMatch(t, all, first.numbers(scan("s")), "a scan is slowed down instead")
+	second.expect(aerospike.QuotaExceeded, get("s", 1))
+	require.Equal(t, "t", second.ask("namespaces"), "the cluster can still be watched")
+	first.Close()
+	s.Await("the place of the first connection", func() bool { return second.call(get("s", 1)).Result == aerospike.OK })
+}
