@@ -1,9 +1,14 @@
 package oxia
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+
+	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/test/gatetest"
 )
 
 // TestWhereClientsAreSent: to the leader, but for those to whom its death would be an error.
@@ -37,4 +42,34 @@ func TestNamesOneServer(t *testing.T) {
 	for authority, want := range map[string]bool{"10.0.0.1:34801": true, "10.0.0.1:6648": true, "localhost:6648": true, "oxia.svc:6648": false, "": false} {
 		require.Equal(t, want, namesOneServer(authority, "10.0.0.1:34801"), authority)
 	}
+}
+
+func (c client) assignments(name string) grpc.ServerStreamingClient[wire.ShardAssignments] {
+	s, err := c.GetShardAssignments(c.ctx, &wire.ShardAssignmentsRequest{Namespace: name})
+	require.NoError(c.t, err)
+	return s
+}
+
+func TestAssignmentsFollowTheMetas(t *testing.T) {
+	t.Parallel()
+	n := serve(t, gatetest.Options{Shards: 4, Follows: true})
+	require.ErrorContains(t, errorOf(n.dial("root").assignments("").Recv()), "table create default")
+	streams := map[int]grpc.ServerStreamingClient[wire.ShardAssignments]{
+		4: n.dial("bob").assignments("t"), 1: n.dial("bob", grpc.WithUserAgent("grpc-python/1")).assignments("t"),
+	}
+	for port := uint32(1); port <= 2; port++ { // nothing is said without a leader, or twice
+		n.assigned.Store(port)
+		for count, s := range streams {
+			shards, next := receive(t, s).Namespaces["t"].Assignments, uint64(0)
+			require.Len(t, shards, count)
+			for _, a := range shards {
+				require.Equal(t, fmt.Sprint("127.0.0.1:", port), a.Leader)
+				require.Equal(t, next, uint64(a.GetInt32HashRange().MinHashInclusive))
+				next = uint64(a.GetInt32HashRange().MaxHashInclusive) + 1
+			}
+			require.Equal(t, uint64(1<<32), next)
+		}
+	}
+	n.dropped.Store(true)
+	require.Equal(t, noNamespace, infoOf(errorOf(streams[4].Recv())).GetReason())
 }

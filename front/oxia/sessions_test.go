@@ -1,15 +1,19 @@
 package oxia
 
 import (
+	"errors"
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/test/gatetest"
 )
 
 func TestExpiry(t *testing.T) {
@@ -57,4 +61,64 @@ func TestRequestsAreNoted(t *testing.T) {
 	require.Equal(t, kv.NotFound, heartbeat())
 	done(kv.Step{Act: kv.ActCloseSession, Session: 7}, kv.StepOutcome{})
 	require.Empty(t, x.silent(later))
+}
+
+func (c client) session() int64 {
+	c.t.Helper()
+	out, err := c.CreateSession(c.ctx, &wire.CreateSessionRequest{Shard: c.shard, SessionTimeoutMs: uint32(longestSession.Milliseconds())})
+	require.NoError(c.t, err)
+	return out.SessionId
+}
+
+func (c client) beat(id int64) error {
+	return errorOf(c.KeepAlive(c.ctx, &wire.SessionHeartbeat{Shard: c.shard, SessionId: id}))
+}
+
+func (c client) end(id int64) error {
+	return errorOf(c.CloseSession(c.ctx, &wire.CloseSessionRequest{Shard: c.shard, SessionId: id}))
+}
+
+func (c client) own(id int64, k string) wire.Status {
+	return c.write(only(&wire.PutRequest{Key: k, SessionId: &id})).Puts[0].Status
+}
+
+func TestOneSessionInAllShards(t *testing.T) {
+	_, other := pair(t, gatetest.Options{Shards: 4})
+	c := other.dial("ada").at(wholePartition)
+	id := c.session()
+	require.Less(t, id, int64(1)<<53, "JavaScript must hold it")
+	for i := range 12 {
+		require.Equal(t, wire.Status_OK, c.own(id, fmt.Sprint("a", i)))
+	}
+	c.write(puts("a3")) // no longer the session's
+	require.NoError(t, errors.Join(c.beat(id), c.end(id)))
+	require.Equal(t, []string{"a3"}, c.list(bounds{}))
+	require.Equal(t, wire.Status_SESSION_DOES_NOT_EXIST, c.own(id, "a"))
+	for _, err := range []error{c.beat(id), c.end(id), c.end(-1)} {
+		require.Equal(t, noSession, infoOf(err).GetReason())
+	}
+	for _, ms := range []uint32{0, 1999, 300_001} {
+		err := errorOf(c.CreateSession(c.ctx, &wire.CreateSessionRequest{Shard: c.shard, SessionTimeoutMs: ms}))
+		require.Equal(t, badSessionTimeout, infoOf(err).GetReason())
+	}
+}
+
+func TestNewLeaderExpiresOnlyTheSilent(t *testing.T) {
+	leader, other := pair(t, gatetest.Options{})
+	c, x := other.dial("root"), leader.service.sessions
+	silent, lively := c.session(), c.session()
+	c.own(silent, "silent")
+	c.own(lively, "lively")
+	x.follow(nil) // it knows them from the shard alone
+	leader.Await("the sessions to be loaded", func() bool {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		return x.led[shardID(c.shard)] != nil && len(x.led[shardID(c.shard)].expiry) == 2
+	})
+	x.expire(gate.Led{Table: gatetest.Table, Term: 0}, []int64{lively}) // the verdict of an earlier term
+	x.renew(shardID(c.shard), silent, -time.Second)
+	x.silent(time.Now())
+	require.Equal(t, noSession, infoOf(c.beat(silent)).GetReason(), "too late, though it may not be closed yet")
+	leader.Await("the expiry", func() bool { return c.own(silent, "silent") != wire.Status_OK })
+	require.Equal(t, []string{"lively"}, c.list(bounds{}))
 }

@@ -1,0 +1,73 @@
+package oxia
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"github.com/arionkv/arion/auth"
+	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/test/gatetest"
+)
+
+func TestPartsHoldAtEveryServer(t *testing.T) {
+	leader, other := pair(t, gatetest.Options{})
+	root, all := leader.dial("root"), puts("0", "a1", "a2", "secret")
+	for _, p := range all.Puts {
+		p.SecondaryIndexes = []*wire.SecondaryIndex{{IndexName: "x", SecondaryKey: "a"}}
+	}
+	root.write(all)
+	foreign := root.session()
+	for _, n := range []*node{leader, other} {
+		ada := n.dial("ada")
+		require.Equal(t, []string{"a1", "a2"}, ada.list(bounds{}))
+		require.Equal(t, []string{"a1", "a2"}, ada.list(bounds{start: "a", end: "b", index: new("x")}))
+		require.Equal(t, []string{"a2", "", "a1"}, ada.values(gets("a2", "a3", "a1")...))
+		require.Equal(t, []string{"a2"}, ada.values(&wire.GetRequest{Key: "z", ComparisonType: wire.KeyComparisonType_FLOOR, IncludeValue: true}))
+		own := ada.session()
+		require.NoError(t, errors.Join(ada.beat(own), ada.end(own)))
+		for what, err := range map[string]error{
+			"get":               errorOf(ada.tryRead(gets("secret")...)),
+			"one of two gets":   errorOf(ada.tryRead(gets("a1", "secret")...)),
+			"one of two puts":   ada.try(puts("a3", "secret")),
+			"wide delete":       ada.try(deletesRange("a", "z")),
+			"foreign heartbeat": ada.beat(foreign),
+			"foreign session":   ada.end(foreign),
+			"put of a reader":   n.dial("bob").try(puts("a3")),
+		} {
+			require.Equal(t, codes.PermissionDenied, status.Code(err), what)
+		}
+		require.Equal(t, []string{"a1", "a2"}, keysOf(receive(t, ada.subscribe(new(int64(-1))))))
+	}
+}
+
+func TestOutsidersLearnNothing(t *testing.T) {
+	leader, other := pair(t, gatetest.Options{})
+	for _, n := range []*node{leader, other} {
+		eve := n.dial("eve")
+		hidden := eve.try(puts("k"))
+		require.NotContains(t, infoOf(hidden).GetMetadata(), "leader")
+		eve.shard = int64(shardOf(7, 0))
+		require.EqualError(t, eve.try(puts("k")), hidden.Error(), "as of a table that does not exist")
+		require.Equal(t, codes.PermissionDenied, status.Code(errorOf(drain(eve.GetShardAssignments(eve.ctx, &wire.ShardAssignmentsRequest{Namespace: "t"})))))
+		require.Equal(t, codes.PermissionDenied, status.Code(errorOf(drain(n.dial("eve").GetSequenceUpdates(eve.ctx, &wire.GetSequenceUpdatesRequest{Key: "q"})))))
+	}
+	require.Equal(t, codes.Unauthenticated, status.Code(leader.dial("").try(puts("k"))))
+	root := leader.dial("root")
+	root.ctx = metadata.AppendToOutgoingContext(root.ctx, "authorization", "Bearer wrong")
+	require.Equal(t, codes.Unauthenticated, status.Code(root.try(puts("k"))), "the header counts more than the certificate")
+	leader.Rules.Store(nil)
+	require.Equal(t, notInitialized, infoOf(root.try(puts("k"))).GetReason())
+}
+
+func TestRevocationEndsASubscription(t *testing.T) {
+	n, c := alone(t)
+	s := n.dial("bob").subscribe(nil)
+	n.Rules.Store(&auth.Rules{})
+	c.write(puts("k"))
+	require.Equal(t, codes.PermissionDenied, status.Code(errorOf(s.Recv())))
+}

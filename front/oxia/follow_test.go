@@ -1,0 +1,111 @@
+package oxia
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/gatetest"
+)
+
+// subscribe takes the empty first message of a stream that begins at the present.
+func (c client) subscribe(after *int64) grpc.ServerStreamingClient[wire.NotificationBatch] {
+	s, err := c.GetNotifications(c.ctx, &wire.NotificationsRequest{Shard: c.shard, StartOffsetExclusive: after})
+	require.NoError(c.t, err)
+	if after == nil {
+		require.Empty(c.t, receive(c.t, s).Notifications)
+	}
+	return s
+}
+
+func keysOf(b *wire.NotificationBatch) (keys []string) {
+	for _, n := range b.Notifications {
+		keys = append(keys, n.GetKey())
+	}
+	return keys
+}
+
+func TestNotificationsResumeAtAnotherServer(t *testing.T) {
+	leader, other := pair(t, gatetest.Options{Envs: map[string]string{setting.KeyOrderName: "natural"}})
+	c, elsewhere := leader.dial("root"), other.dial("bob")
+	c.write(puts("before"))
+	s := elsewhere.subscribe(nil)
+	var told []*wire.NotificationBatch
+	for _, step := range []struct {
+		*wire.WriteRequest
+		want wire.NotificationType
+	}{
+		{puts("/a/b"), wire.NotificationType_KEY_CREATED},
+		{puts("/a/b"), wire.NotificationType_KEY_MODIFIED},
+		{deletes("/a/b"), wire.NotificationType_KEY_DELETED},
+		{deletesRange("/a/b", "c"), wire.NotificationType_KEY_RANGE_DELETED},
+	} {
+		c.write(step.WriteRequest)
+		b := receive(t, s)
+		require.Equal(t, []string{"/a/b"}, keysOf(b))
+		require.Equal(t, step.want, b.Notifications[0].Value.Type)
+		told = append(told, b)
+	}
+	require.Equal(t, "c", told[3].Notifications[0].Value.GetKeyRangeLast())
+	for i := range 3 {
+		require.True(t, proto.Equal(told[i+1], receive(t, c.subscribe(&told[i].Offset))), i)
+	}
+}
+
+func TestWholeSubscriptionMissesNothingAfterABreak(t *testing.T) {
+	t.Parallel()
+	c := serve(t, gatetest.Options{Shards: 4}).dial("root").at(wholePartition)
+	s, missing := c.subscribe(nil), strings.Split("abcdefghijklmnop", "")
+	c.write(puts(missing...))
+	for offset, n := int64(0), 1; len(missing) > 0; n++ {
+		b := receive(t, s)
+		require.Greater(t, b.Offset, offset)
+		require.Equal(t, c.shard, b.Shard)
+		offset, missing = b.Offset, slices.DeleteFunc(missing, func(k string) bool { return slices.Contains(keysOf(b), k) })
+		if n == 5 {
+			s = c.subscribe(&offset)
+		}
+	}
+}
+
+func TestSequenceUpdatesFindTheirShard(t *testing.T) {
+	leader, other := pair(t, gatetest.Options{Shards: 2})
+	writer := leader.dial("root").at(1)
+	writer.write(puts("q-9x", "qq-00000000000000000007")) // near, and not of it
+	var streams []grpc.ServerStreamingClient[wire.GetSequenceUpdatesResponse]
+	for _, shard := range []int64{0, writer.shard, writer.at(wholePartition).shard} {
+		for _, c := range []client{writer, other.dial("bob")} {
+			s, err := c.GetSequenceUpdates(c.ctx, &wire.GetSequenceUpdatesRequest{Shard: shard, Key: "q"})
+			require.NoError(t, err)
+			streams = append(streams, s)
+		}
+	}
+	for range 2 {
+		want := writer.write(nextOf("q")).Puts[0].GetKey()
+		for i, s := range streams {
+			require.Equal(t, want, receive(t, s).HighestSequenceKey, "stream %d", i)
+		}
+	}
+}
+
+func TestCloseSendsEndlessStreamsElsewhere(t *testing.T) {
+	n, c := alone(t)
+	n.assigned.Store(1)
+	changes, writes, shards := c.subscribe(nil), c.writeStream(), c.assignments("t")
+	require.NoError(t, writes.Send(puts("k")))
+	receive(t, writes)
+	receive(t, changes)
+	receive(t, shards)
+	n.service.close()
+	for _, err := range []error{errorOf(changes.Recv()), errorOf(writes.Recv()), errorOf(shards.Recv())} {
+		require.Equal(t, codes.Unavailable, status.Code(err))
+	}
+}

@@ -1,0 +1,98 @@
+package oxia
+
+import (
+	"net"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/arionkv/arion/idl/arion"
+	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/gatetest"
+)
+
+func TestWriteWhoseAnswerIsLostIsDoneOnce(t *testing.T) {
+	leader, other := pair(t, gatetest.Options{})
+	c := other.dial("root")
+	loseAnswer := func(then func()) {
+		other.intercept.Store(new(func(send func() error) error {
+			other.intercept.Store(nil)
+			assert.NoError(t, send())
+			then()
+			return rpc.ErrConnectionLost
+		}))
+	}
+	loseAnswer(func() {})
+	require.Equal(t, "q-00000000000000000001", c.write(nextOf("q")).Puts[0].GetKey())
+	loseAnswer(func() {})
+	require.Equal(t, wire.Status_OK, c.write(deletes("q-00000000000000000001")).Deletes[0].Status)
+	require.Empty(t, c.list(bounds{}))
+
+	loseAnswer(func() { leader.Set(setting.DenyClients, "timeout*write") })
+	err := c.try(puts("k"))
+	require.Equal(t, codes.DeadlineExceeded, status.Code(err), "it is done, though its repetition was denied")
+	require.Nil(t, infoOf(err))
+}
+
+func TestRefusalsAreTheSameAtEveryServer(t *testing.T) {
+	leader, other := pair(t, gatetest.Options{DiskFull: true, Envs: map[string]string{setting.MaxValueSize: "1048576"}})
+	for _, c := range []client{leader.dial("root"), other.dial("root")} {
+		leader.Set(setting.DenyClients, "")
+		require.Equal(t, codes.ResourceExhausted, status.Code(c.try(puts("k"))))
+		require.ErrorContains(t, c.try(only(&wire.PutRequest{Key: "k", Value: make([]byte, 2<<20)})), setting.MaxValueSize)
+		leader.Set(setting.DenyClients, "timeout*all")
+		require.Equal(t, codes.PermissionDenied, status.Code(c.try(puts("k"))))
+		require.Equal(t, codes.PermissionDenied, status.Code(errorOf(c.tryRead(gets("k")...))))
+	}
+}
+
+func TestMetasNameTheLeaderUntilGossipDoes(t *testing.T) {
+	leader, other := pair(t, gatetest.Options{})
+	other.SetLeader("")
+	address, err := net.ResolveTCPAddr("tcp", leader.address)
+	require.NoError(t, err)
+	other.assigned.Store(uint32(address.Port))
+	other.dial("root").write(puts("k"))
+	require.Equal(t, []string{"k"}, leader.dial("root").list(bounds{}))
+}
+
+func TestFloodOfForwardedReadsLeavesRoom(t *testing.T) {
+	_, other := pair(t, gatetest.Options{})
+	flood, release := other.dial("root"), make(chan struct{})
+	defer close(release)
+	id := flood.session()
+	var held atomic.Int32
+	other.intercept.Store(new(func(send func() error) error {
+		if held.Add(1) <= maxForwardedReads {
+			<-release
+		}
+		return send()
+	}))
+	for range 3 * maxForwardedReads {
+		require.NoError(t, errorOf(flood.Read(flood.ctx, &wire.ReadRequest{Shard: &flood.shard, Gets: gets("k")})))
+	}
+	other.Await("the flood", func() bool { return held.Load() >= maxForwardedReads })
+	flood.write(puts("k"))
+	require.NoError(t, flood.beat(id))
+	require.Equal(t, []string{"k"}, other.dial("bob").values(gets("k")...))
+	require.EqualValues(t, maxForwardedReads+3, held.Load())
+}
+
+func TestFramedCallsAreNeitherForwardedNorTrusted(t *testing.T) {
+	leader, other := pair(t, gatetest.Options{})
+	leader.dial("root").write(puts("a", "secret"))
+	h, got := frame.Header{Name: frame.RPCArionRange, AppID: gatetest.Table}, arion.NewRangeResponse()
+	all := &arion.RangeRequest{Lower: key.AppendRow(nil, 0, key.RowRecord), Upper: key.RowEnd(0, key.RowRecord), Within: []string{"*"}}
+	require.Equal(t, code.ObjectNotFound, code.Of(leader.pool.CallPartition(t.Context(), other.address, h, all, got)))
+	require.NoError(t, other.pool.CallPartition(t.Context(), leader.listen("ada"), h, all, got))
+	require.Len(t, got.Rows, 1, "a client cannot widen its part")
+}

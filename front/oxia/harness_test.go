@@ -1,0 +1,237 @@
+package oxia
+
+import (
+	"context"
+	"io"
+	"maps"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
+
+	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/gatetest"
+)
+
+const testRules = `{"users": {
+	"ada": {"grants": [{"role": "writer", "tables": "t", "part": "a*"}]},
+	"bob": {"grants": [{"role": "reader", "tables": "t"}]},
+	"eve": {"grants": [{"role": "writer", "tables": "other"}]}}}`
+
+// node is the front on a gate of its own, with the namespace t.
+type node struct {
+	*gatetest.Node
+	*Server
+	t       *testing.T
+	o       gatetest.Options
+	pool    *rpc.Pool
+	listen  func(user string) string
+	address string // for other servers
+
+	assigned atomic.Uint32 // port of the leader that the meta servers name; 0: none
+	dropped  atomic.Bool
+	// intercept, if set, stands between the front and the server that it forwards to.
+	intercept atomic.Pointer[func(send func() error) error]
+}
+
+func serve(t *testing.T, o gatetest.Options) *node {
+	o.Rules, o.Shards, o.Envs = testRules, max(o.Shards, 1), maps.Collect(maps.All(o.Envs))
+	o.Envs[setting.ModelName] = "ordered"
+	n := &node{Node: gatetest.Start(t, o), t: t, o: o, pool: rpc.NewPool(rpc.PoolOptions{})}
+	t.Cleanup(n.pool.Close)
+	n.Server = New(Options{Gate: n.Gate, Pool: n, Clock: n.Clock, Metas: []string{"meta"}, Self: "self:1", MaxBytes: 64 << 20, Log: obs.Discard()})
+	mux := rpc.NewMux()
+	n.Register(mux)
+	port := n.Port(mux, n.Server)
+	n.listen = func(user string) string { return n.Listen(port, user) }
+	n.address = n.listen(gatetest.Server)
+	return n
+}
+
+func alone(t *testing.T) (*node, client) {
+	t.Parallel()
+	n := serve(t, gatetest.Options{})
+	return n, n.dial("root")
+}
+
+// pair returns a leader, and a server without a replica that forwards to it.
+func pair(t *testing.T, o gatetest.Options) (leader, other *node) {
+	t.Parallel()
+	leader, o.Follows = serve(t, o), true
+	other = serve(t, o)
+	other.Drain()
+	other.SetLeader(leader.address)
+	return leader, other
+}
+
+// Call plays the meta servers.
+func (n *node) Call(_ context.Context, _, _ string, _, result frame.Message) error {
+	switch resp := result.(type) {
+	case *admin.ConfigurationListAppsResponse:
+		if resp.Err = base.ErrorCodeOf(code.OK); !n.dropped.Load() {
+			resp.Infos = []*admin.AppInfo{{AppID: gatetest.Table, AppName: gatetest.TableName, Envs: n.o.Envs}}
+		}
+	case *admin.QueryCfgResponse:
+		if resp.Err, resp.AppID, resp.PartitionCount = base.ErrorCodeOf(code.OK), gatetest.Table, n.o.Shards; n.dropped.Load() {
+			resp.Err = base.ErrorCodeOf(code.ObjectNotFound)
+		}
+		for p, port := int32(0), n.assigned.Load(); p < n.o.Shards && port != 0; p++ {
+			resp.Partitions = append(resp.Partitions, &admin.PartitionConfiguration{
+				Pid: &base.Gpid{PartitionIndex: p}, HpPrimary: &base.HostPort{Host: "127.0.0.1", Port: uint16(port), Kind: 1},
+			})
+		}
+	}
+	return nil
+}
+
+func (n *node) CallPartition(ctx context.Context, addr string, h frame.Header, arg, result frame.Message) error {
+	send := func() error { return n.pool.CallPartition(ctx, addr, h, arg, result) }
+	if f := n.intercept.Load(); f != nil {
+		return (*f)(send)
+	}
+	return send()
+}
+
+// client is a connection whose requests name one shard.
+type client struct {
+	wire.OxiaClientClient
+	t     *testing.T
+	ctx   context.Context
+	shard int64
+}
+
+func (n *node) dial(user string, o ...grpc.DialOption) client {
+	cc, err := grpc.NewClient(n.listen(user), append(o, grpc.WithTransportCredentials(insecure.NewCredentials()))...)
+	require.NoError(n.t, err)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*gatetest.Patience)
+	n.t.Cleanup(func() { cancel(); cc.Close() })
+	return client{wire.NewOxiaClientClient(cc), n.t, ctx, 0}.at(0)
+}
+
+func (c client) at(partition int32) client {
+	c.shard = int64(shardOf(gatetest.Table, partition))
+	return c
+}
+
+func puts(keys ...string) *wire.WriteRequest {
+	q := &wire.WriteRequest{}
+	for _, k := range keys {
+		q.Puts = append(q.Puts, &wire.PutRequest{Key: k, Value: []byte(k)})
+	}
+	return q
+}
+
+func only(p *wire.PutRequest) *wire.WriteRequest {
+	return &wire.WriteRequest{Puts: []*wire.PutRequest{p}}
+}
+
+func nextOf(sequence string) *wire.WriteRequest {
+	return only(&wire.PutRequest{Key: sequence, PartitionKey: &sequence, SequenceKeyDelta: []uint64{1}})
+}
+
+func deletes(k string) *wire.WriteRequest {
+	return &wire.WriteRequest{Deletes: []*wire.DeleteRequest{{Key: k}}}
+}
+
+func deletesRange(from, to string) *wire.WriteRequest {
+	return &wire.WriteRequest{DeleteRanges: []*wire.DeleteRangeRequest{{StartInclusive: from, EndExclusive: to}}}
+}
+
+func (c client) try(q *wire.WriteRequest) error {
+	q.Shard = &c.shard
+	_, err := c.Write(c.ctx, q)
+	return err
+}
+
+func (c client) write(q *wire.WriteRequest) *wire.WriteResponse {
+	c.t.Helper()
+	q.Shard = &c.shard
+	out, err := c.Write(c.ctx, q)
+	require.NoError(c.t, err)
+	return out
+}
+
+func drain[T any](s grpc.ServerStreamingClient[T], err error) (all []*T, _ error) {
+	for err == nil {
+		var m *T
+		if m, err = s.Recv(); err == io.EOF {
+			return all, nil
+		}
+		all = append(all, m)
+	}
+	return nil, err
+}
+
+func errorOf[T any](_ T, err error) error { return err }
+
+func receive[T any](t *testing.T, s interface{ Recv() (*T, error) }) *T {
+	t.Helper()
+	m, err := s.Recv()
+	require.NoError(t, err)
+	return m
+}
+
+func (c client) tryRead(gets ...*wire.GetRequest) (all []*wire.GetResponse, err error) {
+	answers, err := drain(c.Read(c.ctx, &wire.ReadRequest{Shard: &c.shard, Gets: gets}))
+	for _, m := range answers {
+		all = append(all, m.Gets...)
+	}
+	return all, err
+}
+
+// values has "" for what is not found.
+func (c client) values(gets ...*wire.GetRequest) (all []string) {
+	c.t.Helper()
+	found, err := c.tryRead(gets...)
+	require.NoError(c.t, err)
+	for _, r := range found {
+		all = append(all, string(r.Value))
+	}
+	return all
+}
+
+func gets(keys ...string) (all []*wire.GetRequest) {
+	for _, k := range keys {
+		all = append(all, &wire.GetRequest{Key: k, IncludeValue: true})
+	}
+	return all
+}
+
+// list requires that a scan finds the same keys.
+func (c client) list(b bounds) (keys []string) {
+	c.t.Helper()
+	listed, err := drain(c.List(c.ctx, &wire.ListRequest{Shard: &c.shard, StartInclusive: b.start, EndExclusive: b.end, EndInclusive: b.inclusive, SecondaryIndexName: b.index}))
+	require.NoError(c.t, err)
+	for _, m := range listed {
+		keys = append(keys, m.Keys...)
+	}
+	scanned, err := drain(c.RangeScan(c.ctx, &wire.RangeScanRequest{Shard: &c.shard, StartInclusive: b.start, EndExclusive: b.end, EndInclusive: b.inclusive, SecondaryIndexName: b.index}))
+	require.NoError(c.t, err)
+	var same []string
+	for _, m := range scanned {
+		for _, r := range m.Records {
+			same = append(same, r.GetKey())
+		}
+	}
+	require.Equal(c.t, keys, same)
+	return keys
+}
+
+// infoOf is what clients decide by whether to try again; nil: they do not.
+func infoOf(err error) *errdetails.ErrorInfo {
+	for _, d := range status.Convert(err).Details() {
+		return d.(*errdetails.ErrorInfo)
+	}
+	return nil
+}
