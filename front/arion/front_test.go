@@ -1,43 +1,40 @@
-package arion_test
+package arion
 
 import (
 	"context"
 	"math"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/replica/engine/mem"
-	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/gatetest"
 )
 
 // server is one replica server with a table, asked without the checks of the client.
-type server struct {
-	pool  *rpc.Pool
-	addr  string
-	id    int32
-	admin *admin.Admin
-}
-
 var hashKey, sortKey = []byte("h"), []byte("s")
 
+type server struct {
+	*gatetest.Node
+	pool *rpc.Pool
+	addr string
+}
+
 func (s *server) call(t *testing.T, name string, arg, result frame.Message) code.Code {
-	hash := key.Hash(hashKey, nil)
-	h := frame.Header{Name: name, AppID: s.id, PartitionIndex: key.PartitionIndex(hash, 2), PartitionHash: hash}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), gatetest.Patience)
 	defer cancel()
-	return code.Of(s.pool.CallPartition(ctx, s.addr, h, arg, result))
+	return code.Of(s.pool.CallPartition(ctx, s.addr, frame.Header{Name: name, AppID: gatetest.Table}, arg, result))
+}
+
+func (s *server) put(t *testing.T) code.Code {
+	txn := kv.Txn{HashKey: hashKey, Then: []kv.Mutation{{Kind: kv.KindPut, SortKey: sortKey, Value: []byte("v")}}}
+	return s.call(t, frame.RPCArionTxn, &arion.TxnRequest{Txn: txn.AppendTo(nil)}, arion.NewTxnResponse())
 }
 
 func (s *server) get(t *testing.T) *arion.VersionedRecord {
@@ -47,18 +44,19 @@ func (s *server) get(t *testing.T) *arion.VersionedRecord {
 }
 
 func TestFront(t *testing.T) {
-	c := cluster.Start(t, cluster.Options{Metas: 1, Replicas: 1, Opener: func(string) engine.Opener { return mem.Opener{} }})
-	s := &server{pool: rpc.NewPool(rpc.PoolOptions{Log: obs.Discard()}), addr: c.Addr("replica1"), admin: admin.New(cluster.Connect(t, c.Metas()))}
+	s := &server{Node: gatetest.Start(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600"}}), pool: rpc.NewPool(rpc.PoolOptions{})}
 	defer s.pool.Close()
-	var err error
-	s.id, err = s.admin.CreateTable(t.Context(), "t", admin.CreateOptions{Partitions: 2, Replicas: 1, Envs: map[string]string{setting.KeepChanges: "3600"}})
-	require.NoError(t, err)
-	require.NoError(t, s.admin.Client().Table("t").Set(t.Context(), hashKey, sortKey, []byte("v")))
+	mux := rpc.NewMux()
+	New(s.Gate).Register(mux)
+	s.addr = s.Listen(s.Port(mux), "")
+	require.Equal(t, code.OK, s.put(t))
 
 	t.Run("other writes in disguise", s.testDisguise)
 	t.Run("malformed arguments", s.testMalformed)
 	t.Run("limits of changes", s.testLimits)
 	t.Run("failed condition", s.testCondition)
+	t.Run("wipe", s.testWipe)
+	t.Run("refusals", s.testRefusals)
 }
 
 // Rights go by the name of a call, so that it must not carry a write of another kind.
@@ -107,4 +105,26 @@ func (s *server) testCondition(t *testing.T) {
 	require.False(t, r.Held)
 	require.False(t, r.Got[0].Exists)
 	require.Equal(t, s.get(t), r.Got[1])
+}
+
+func (s *server) testWipe(t *testing.T) {
+	before := s.get(t).Version
+	for _, rule := range []kv.WipeRule{{What: kv.WipeName, Name: []byte("other")}, {What: kv.WipeAll}} {
+		r := arion.NewWipeResponse()
+		require.Equal(t, code.OK, s.call(t, frame.RPCArionWipe, &arion.WipeRequest{Rule: rule.AppendTo(nil)}, r))
+		require.EqualValues(t, key.SlotCount, r.EndSlot, "the client goes on from there")
+		require.Equal(t, rule.What != kv.WipeAll, s.get(t).Exists)
+	}
+	s.put(t)
+	require.Greater(t, s.get(t).Version, before)
+}
+
+func (s *server) testRefusals(t *testing.T) {
+	r := arion.NewChangesResponse()
+	require.Equal(t, code.OK, s.call(t, frame.RPCArionChanges, &arion.ChangesRequest{History: -5, Version: 1}, r))
+	require.Equal(t, code.InvalidVersion, r.Err.Code(), "a position of another table")
+	require.NotEmpty(t, r.Hint)
+	s.Change(func(c *arion.TableConfig) { c.PartitionCount, c.Envs[setting.DenyClients] = 2, "timeout*write" })
+	require.Equal(t, code.ObjectNotFound, s.put(t), "once, for the number of partitions")
+	require.Equal(t, code.OperationDisabled, s.put(t), "where Pegasus is silent")
 }
