@@ -160,8 +160,12 @@ func TestThrottleRates(t *testing.T) {
 func TestDeny(t *testing.T) {
 	w := start(t)
 	table, _ := w.create("t", 2, nil)
-	try := func(do func(*client.Table) func(context.Context, int) error) error {
-		ctx, cancel := context.WithTimeout(w.ctx, 300*time.Millisecond)
+	try := func(do func(*client.Table) func(context.Context, int) error, denied bool) error {
+		patience := time.Minute
+		if denied { // it is never answered, or repeated until the end
+			patience = 200 * time.Millisecond
+		}
+		ctx, cancel := context.WithTimeout(w.ctx, patience)
 		defer cancel()
 		return do(table)(ctx, 1)
 	}
@@ -171,8 +175,8 @@ func TestDeny(t *testing.T) {
 		"reconfig*all": {true, true}, "reconfig*write": {true, false}, "reconfig*read": {false, true},
 	} {
 		w.set("t", "replica.deny_client_request", value)
-		require.Equal(t, denied[0], try(setter) != nil, "write under %s", value)
-		require.Equal(t, denied[1], try(getter) != nil, "read under %s", value)
+		require.Equal(t, denied[0], try(setter, denied[0]) != nil, "write under %s", value)
+		require.Equal(t, denied[1], try(getter, denied[1]) != nil, "read under %s", value)
 	}
 	w.del("t", "replica.deny_client_request")
 	require.NoError(t, setter(table)(w.ctx, 1))

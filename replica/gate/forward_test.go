@@ -66,3 +66,19 @@ func TestRetryEnds(t *testing.T) {
 		require.False(t, r.Wait(t.Context()), "the server closes")
 	})
 }
+
+func TestSilentLeaderIsWaitedForUntilItIsDeposed(t *testing.T) {
+	for successor, want := range map[int64]time.Duration{2: AnswerTimeout, 3: leaderTimeout, 1: leaderTimeout} {
+		synctest.Test(t, func(t *testing.T) {
+			h := heard{says(1, 2, 1), says(2, 2, 1), says(3, 2, 1)}
+			g, begin := h.seenBy(10), time.Now()
+			g.ShardAt(0, 0)
+			h[0] = says(1, successor, 2)
+			ctx, cancel := g.whileLeading(t.Context(), 0, 0, "20", "20")
+			defer cancel()
+			<-ctx.Done()
+			require.Equal(t, want, time.Since(begin), successor)
+			time.Sleep(time.Second) // the watch ends
+		})
+	}
+}

@@ -1,0 +1,85 @@
+package gate_test
+
+import (
+	"bytes"
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/test/gatetest"
+)
+
+func follow(user string, after feed.Position) gate.Follow {
+	return gate.Follow{Who: gatetest.User(user), Table: gatetest.Table, After: after, MaxBytes: 1 << 20, Afford: func(int) bool { return true }}
+}
+
+func TestChangesOfAPart(t *testing.T) {
+	n := node(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600"}})
+	present, err := n.Gate.Changes(t.Context(), follow("ada", feed.Position{}))
+	require.NoError(t, err)
+	for _, hashKey := range []string{"secret", "apple"} {
+		var writer sync.WaitGroup
+		writer.Go(func() { put("root", hashKey, "v").at(t, n) })
+		got, err := n.Gate.Changes(t.Context(), follow("ada", present.At))
+		writer.Wait()
+		require.NoError(t, err)
+		require.Greater(t, got.At.Version, present.At.Version, "also past what is hidden")
+		got, err = n.Gate.Changes(t.Context(), follow("ada", present.At))
+		require.NoError(t, err)
+		require.Equal(t, hashKey == "apple", bytes.Contains(got.Page, []byte(hashKey)))
+		present = got
+	}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	f := follow("ada", present.At)
+	got, err := n.Gate.Changes(ended, f)
+	require.NoError(t, err, "to find nothing in time is no error")
+	require.Empty(t, got.Page)
+	f.Afford = func(int) bool { return false }
+	_, err = n.Gate.Changes(ended, f)
+	require.ErrorIs(t, err, kv.ErrBusy)
+}
+
+func TestRefusedChanges(t *testing.T) {
+	leader, follower := node(t, gatetest.Options{}), gatetest.Start(t, gatetest.Options{Follows: true})
+	leader.Gate.Forwarded(gatetest.User("fay"), len(spree))
+	for user, want := range map[string]error{"dan": kv.ErrForbidden, "eve": kv.ErrUnknown, "fay": auth.ErrQuota, "bob": kv.ErrDenied /* none are kept */} {
+		_, err := leader.Gate.Changes(t.Context(), follow(user, feed.Position{}))
+		require.ErrorIs(t, err, want, user)
+	}
+	_, err := follower.Gate.Changes(t.Context(), follow("", feed.Position{}))
+	require.ErrorIs(t, err, kv.ErrNotLeader)
+}
+
+func TestWhatIsTakenFromAnotherCluster(t *testing.T) {
+	n := node(t, gatetest.Options{Envs: map[string]string{setting.DenyClients: "timeout*write"}}) // it stands by
+	for _, tc := range []struct {
+		user   string
+		sender kv.Sender
+		ahead  time.Duration
+		want   error
+	}{
+		{"bob", kv.SenderRecords, 0, kv.ErrForbidden},
+		{"ada", kv.SenderRecords, 0, kv.ErrForbidden},
+		{"dan", kv.SenderBins, 0, kv.ErrInvalid},
+		{"dan", kv.SenderRecords, time.Hour, kv.ErrBusy},
+		{"dan", kv.SenderRecords, 0, nil},
+	} {
+		var changes feed.Writer
+		changes.Reset(uint64(time.Now().Add(tc.ahead).UnixMilli()))
+		changes.Put(stored("apple"), []byte("v"), 0, false)
+		w, done := &kv.Duplicate{Sender: tc.sender, Table: 5, Slots: key.AllSlots, Page: feed.AppendBatch(nil, 1, changes.Bytes())}, make(chan error, 1)
+		n.Gate.Duplicate(gatetest.User(tc.user), gatetest.Table, 0, 5, w, func(_ gate.Duplicated, err error) { done <- err })
+		require.ErrorIs(t, <-done, tc.want, tc)
+		require.Equal(t, tc.want == nil, get("bob", "apple").at(t, n).value == "v", tc)
+	}
+}

@@ -1,0 +1,238 @@
+package gate_test
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/test/gatetest"
+)
+
+const rules = `{
+	"roles": {"few": {"quota": {"bytes": 1}}},
+	"users": {
+		"ada": {"grants": [{"role": "writer", "tables": "t", "part": "a*"}]},
+		"bob": {"grants": [{"role": "reader", "tables": "t"}]},
+		"dan": {"grants": [{"role": "write", "tables": "t"}]},
+		"eve": {"grants": [{"role": "writer", "tables": "other"}]},
+		"fay": {"grants": [{"role": "writer", "tables": "t"}, {"role": "few", "tables": "t"}]}}}`
+
+func node(t *testing.T, o gatetest.Options) *gatetest.Node {
+	t.Parallel()
+	o.Rules = rules
+	return gatetest.Start(t, o)
+}
+
+// probe is a request and the front that brings it.
+type probe struct {
+	gate.Request
+	write            kv.Write
+	key              []byte
+	overdrawn, broke bool
+
+	pass    gate.Pass
+	answers int
+	err     error
+	outcome kv.Status
+	value   string
+	queued  bool
+	ended   chan struct{}
+}
+
+func (p *probe) Write() (kv.Write, error) { return p.write, nil }
+func (p *probe) Key() ([]byte, error)     { return p.key, nil }
+func (p *probe) Written(out kv.Outcome)   { p.answers, p.outcome = p.answers+1, out.Status }
+func (p *probe) Rows(r kv.Rows)           { p.answers, p.value = p.answers+1, fmt.Sprint(r.Count) }
+func (p *probe) Refuse(err error)         { p.answers, p.err = p.answers+1, err }
+func (p *probe) End()                     { close(p.ended) }
+func (p *probe) Peer() string             { return "peer" }
+func (p *probe) Overdrawn() bool          { return p.overdrawn }
+func (p *probe) Afford(int) bool          { return !p.broke }
+func (p *probe) Queue(task func())        { p.queued = true; go task() }
+
+func (p *probe) Found(s kv.Status, r *kv.Record, _ uint32) {
+	p.answers, p.outcome, p.value = p.answers+1, s, string(r.Value)
+}
+
+func (p *probe) Query(slots key.Slots) (kv.Query, error) {
+	q := new(kv.Range)
+	q.Lower, q.Upper = slots.Bounds()
+	return q, nil
+}
+
+func stored(hashKey string) []byte { return key.AppendStored(nil, []byte(hashKey), nil) }
+
+func get(user, hashKey string) *probe {
+	return &probe{key: stored(hashKey), ended: make(chan struct{}), Request: gate.Request{
+		Op: load.Get, Table: gatetest.Table, Slots: key.AllSlots, Keyed: true, Hash: key.Hash([]byte(hashKey), nil), Who: gatetest.User(user),
+	}}
+}
+
+func put(user, hashKey, value string) *probe {
+	return get(user, hashKey).but(func(p *probe) {
+		p.Op, p.Bytes, p.write = load.Put, len(value), &kv.Put{Key: p.key, Value: []byte(value)}
+	})
+}
+
+func count(user string) *probe { return get(user, "").but(func(p *probe) { p.Op = load.Scan }) }
+
+func (p *probe) but(change func(*probe)) *probe {
+	change(p)
+	return p
+}
+
+func (p *probe) at(t *testing.T, n *gatetest.Node) *probe {
+	p.pass.Bind(n.Gate, p)
+	p.pass.Enter(p.Request, time.Now())
+	return p.wait(t)
+}
+
+func (p *probe) wait(t *testing.T) *probe {
+	<-p.ended
+	require.Equal(t, 1, p.answers)
+	return p
+}
+
+func TestRefusalsComeInOrder(t *testing.T) {
+	n := node(t, gatetest.Options{DiskFull: true, Follows: true, Envs: map[string]string{setting.DenyClients: "timeout*write"}})
+	r := gate.Request{Op: load.Incr, Table: gatetest.Table, Model: setting.ModelBins, Bytes: 2 << 20}
+	for i, step := range []struct {
+		mend func()
+		want error
+	}{
+		{func() {}, kv.ErrForbidden},
+		{func() { r.Who = gatetest.User("eve") }, kv.ErrUnknown},
+		{func() { r.Who = gatetest.User("dan") }, kv.ErrForbidden}, // an increment tells what is stored
+		{func() { r.Op = load.Put }, kv.ErrInvalid},
+		{func() { r.Model = setting.ModelRecords }, kv.ErrDenied},
+		{func() { n.Set(setting.DenyClients, "timeout*read") }, kv.ErrTooLarge},
+		{func() { n.Set(setting.MaxValueSize, fmt.Sprint(r.Bytes)) }, kv.ErrNoSpace},
+	} {
+		step.mend()
+		require.ErrorIs(t, put("", "a", "v").but(func(p *probe) { p.Request = r }).at(t, n).err, step.want, "step %d", i)
+	}
+}
+
+func TestWhatIsNotHere(t *testing.T) {
+	n := node(t, gatetest.Options{Follows: true})
+	require.ErrorIs(t, get("bob", "a").at(t, n).err, kv.ErrNotLeader)
+	stale := func(p *probe) { p.Stale = true }
+	require.NoError(t, get("bob", "a").but(stale).at(t, n).err)
+	require.ErrorIs(t, put("root", "a", "v").but(stale).at(t, n).err, kv.ErrNotLeader)
+	for _, partition := range []int32{-1, 1} {
+		require.ErrorIs(t, get("bob", "a").but(func(p *probe) { p.Slots, p.Partition = key.Slots{}, partition }).at(t, n).err, kv.ErrUnknown)
+	}
+	known := n.Rules.Swap(nil)
+	require.ErrorIs(t, get("bob", "a").but(stale).at(t, n).err, kv.ErrUnknown, "no verdict before the rules are known")
+	n.Rules.Store(known)
+	n.Change(func(c *arion.TableConfig) { c.Dropped = true })
+	require.ErrorIs(t, get("root", "a").but(stale).at(t, n).err, kv.ErrUnknown)
+	require.Empty(t, n.Gate.Tables(setting.ModelRecords))
+}
+
+func TestHashThatLiesStoresNothing(t *testing.T) {
+	n := node(t, gatetest.Options{Shards: 2})
+	lie := func(p *probe) { p.Hash ^= 1 }
+	require.ErrorIs(t, put("root", "a", "v").but(lie).at(t, n).err, kv.ErrForeign)
+	require.ErrorIs(t, get("root", "a").but(lie).at(t, n).err, kv.ErrForeign)
+	require.Equal(t, kv.NotFound, get("root", "a").at(t, n).outcome)
+	require.ErrorIs(t, count("root").at(t, n).err, kv.ErrForeign, "never half of a range")
+}
+
+func TestBurstAnswersEachGetWithItsOwn(t *testing.T) {
+	n := node(t, gatetest.Options{Shards: 2})
+	model := map[string]string{}
+	for _, size := range []int{1, 300 << 10, 1} { // large records leave their burst
+		for i := range 8 {
+			k := fmt.Sprint("a", i)
+			model[k] = strings.Repeat(k, 1+i/6*size)
+			require.NoError(t, put("ada", k, model[k]).at(t, n).err)
+			get("ada", k+"x").at(t, n) // renews the lease
+		}
+		burst, all := gate.NewBurst(time.Now()), map[*probe]string{}
+		for _, k := range strings.Fields("a0 a7 secret a1 a9 a1 a2 a6 a3 a8 a4 a5") {
+			p := get("ada", k)
+			p.pass.Bind(n.Gate, p)
+			burst.Enter(&p.pass, p.Request)
+			all[p] = k
+		}
+		burst.Answer()
+		for p, k := range all {
+			require.True(t, p.wait(t).value == model[k], k)
+			require.Equal(t, k == "secret", p.err != nil, k)
+		}
+	}
+}
+
+func TestReadsNeedMemory(t *testing.T) {
+	n := node(t, gatetest.Options{})
+	overdrawn := func(p *probe) { p.overdrawn = true }
+	require.NoError(t, put("root", "a", strings.Repeat("x", 1<<20)).but(overdrawn).at(t, n).err)
+	require.ErrorIs(t, get("root", "a").but(overdrawn).at(t, n).err, kv.ErrBusy)
+	n.Await("the shard to be known for large records", func() bool { return get("root", "a").at(t, n).queued })
+	require.ErrorIs(t, get("root", "a").but(func(p *probe) { p.broke = true }).at(t, n).err, kv.ErrBusy)
+	n.Gate.Close()
+	require.ErrorIs(t, count("root").at(t, n).err, kv.ErrBusy)
+}
+
+// spree uses up fay's quota for hours.
+var spree = strings.Repeat("x", 10_000)
+
+func TestQuotaCountsOnlyWhatIsCarriedOut(t *testing.T) {
+	n := node(t, gatetest.Options{Shards: 2})
+	for range 2 {
+		require.ErrorIs(t, put("fay", "a", spree).but(func(p *probe) { p.Hash ^= 1 }).at(t, n).err, kv.ErrForeign)
+	}
+	put("root", "a", spree).at(t, n)
+	require.Equal(t, spree, get("fay", "a").at(t, n).value)
+	require.ErrorIs(t, put("fay", "a", "v").at(t, n).err, auth.ErrQuota)
+	require.NoError(t, get("fay", "a").but(func(p *probe) { p.Unmetered = true }).at(t, n).err)
+}
+
+// sum adds the series of a metric that have a label with some value.
+func sum(t *testing.T, n *gatetest.Node, name, label string) (total float64) {
+	families, err := n.Registry.Gather()
+	require.NoError(t, err)
+	for _, f := range families {
+		for _, m := range f.Metric {
+			if f.GetName() == "arion_replica_"+name && strings.Contains(m.String(), strconv.Quote(label)) {
+				total += m.GetCounter().GetValue() + float64(m.GetHistogram().GetSampleCount())
+			}
+		}
+	}
+	return total
+}
+
+func TestAccounts(t *testing.T) {
+	n := node(t, gatetest.Options{Shards: 2})
+	for _, k := range strings.Split("abcdefgh", "") {
+		put("root", k, "12345").at(t, n)
+		put("bob", k, "refused").at(t, n)
+	}
+	slow := get("root", "a")
+	slow.pass.Bind(n.Gate, slow)
+	slow.pass.Enter(slow.Request, time.Now().Add(-time.Minute))
+	slow.wait(t)
+	for series, want := range map[[2]string]float64{
+		{"requests_total", "put"}: 8, {"bytes_total", "put"}: 40, {"shard_bytes_total", "read"}: 5,
+		{"shard_requests_total", "write"}: 8, {"request_duration_seconds", "write"}: 8,
+	} {
+		require.Equal(t, want, sum(t, n, series[0], series[1]), series)
+	}
+	kept, err := n.Gate.SlowLog().Run(nil)
+	require.NoError(t, err)
+	require.Contains(t, kept, `"get"`)
+	n.Drain()
+	n.Await("the series to end with their table", func() bool { return sum(t, n, "requests_total", "put") == 0 })
+}
