@@ -161,7 +161,7 @@ func (n *Node) openHost(dir string) {
 		Scans: read.NewContextTable(read.ContextOptions{}), Disk: host.NewDisk(dir, lowWater, log), Throttles: throttles,
 		Compactions: compact.NewRunner(log, time.Now), Sweeps: sweep.NewRunner(log), Indexes: index.NewRunner(log),
 		Archives: archive.New(nil, log), Duplicates: duplicate.New(time.Now, dir, log),
-		BulkLoads: bulkload.New(bulkload.Options{Dir: filepath.Join(dir, "bulk_load"), Log: log}),
+		BulkLoads: bulkload.New(bulkload.Options{Log: log}),
 	})
 	require.NoError(n.t, err)
 	n.t.Cleanup(func() {
