@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/setting"
@@ -107,4 +108,22 @@ func TestResolverAsksTheMonitor(t *testing.T) {
 	require.ElementsMatch(t, []int{0, 11, 2, 3, 4}, c.numbers(scan("s")))
 	require.Equal(t, []uint8{0, 0, 0, txn.Blocked, 0}, results(c.stream(batch(add("s", 1, 1), add("s", 2, 1), add("s", 3, 1), add("s", 4, 1)))))
 	c.expect(txn.Aborted, commit(2))
+}
+
+func TestResolverFinishesWhatMonitorsList(t *testing.T) {
+	leader, follower := pair(t)
+	c := leader.dial("root")
+	c.fill(3)
+	o := gate.Overdue{Table: gatetest.TableName}
+	o.Monitors = map[[kv.DigestLen]byte]txn.Monitor{}
+	for id, state := range map[int]txn.State{1: txn.StateCommitted, 2: txn.StateOpen} {
+		x := c.lock(id)
+		c.expect(aerospike.OK, commit(id)) // the second one after the search has seen it open
+		o.Monitors[[kv.DigestLen]byte(aerospike.MonitorDigest(x.ID))] = txn.Monitor{State: state, ID: x.ID, Digests: []byte(digestOf("s", id))}
+	}
+	follower.resolver.resolveMonitors(o)
+	require.Equal(t, 11, number(c.call(get("s", 1))))
+	o.Locks = map[uint64][][]byte{2: {[]byte(digestOf("s", 2))}}
+	follower.resolver.resolveLocks(o)
+	require.Equal(t, 12, number(c.call(get("s", 2))), "a fence does not undo a commit")
 }

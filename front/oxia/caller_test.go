@@ -2,7 +2,10 @@ package oxia
 
 import (
 	"errors"
+	"net"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
@@ -70,4 +73,21 @@ func TestRevocationEndsASubscription(t *testing.T) {
 	n.Rules.Store(&auth.Rules{})
 	c.write(puts("k"))
 	require.Equal(t, codes.PermissionDenied, status.Code(errorOf(s.Recv())))
+}
+
+func TestStrangerMayNotSendMuch(t *testing.T) {
+	for _, proves := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			c := &conn{known: make(chan struct{}), closed: make(chan struct{}), account: newMemory(1 << 20).open(nil)}
+			c.Conn, _ = net.Pipe()
+			require.NoError(t, c.count(strangerBytes))
+			if proves { // by a header that came with these bytes
+				time.AfterFunc(time.Second, c.recognize)
+				require.NoError(t, errors.Join(c.count(1), c.count(1<<30)))
+			} else {
+				require.ErrorIs(t, c.count(1), auth.ErrUnproven)
+				<-c.closed
+			}
+		})
+	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -46,13 +47,14 @@ type probe struct {
 	err     error
 	outcome kv.Status
 	value   string
+	version uint64
 	queued  bool
 	ended   chan struct{}
 }
 
 func (p *probe) Write() (kv.Write, error) { return p.write, nil }
 func (p *probe) Key() ([]byte, error)     { return p.key, nil }
-func (p *probe) Written(out kv.Outcome)   { p.answers, p.outcome = p.answers+1, out.Status }
+func (p *probe) Written(out kv.Outcome)   { p.answers, p.version = p.answers+1, out.Version }
 func (p *probe) Rows(r kv.Rows)           { p.answers, p.value = p.answers+1, fmt.Sprint(r.Count) }
 func (p *probe) Refuse(err error)         { p.answers, p.err = p.answers+1, err }
 func (p *probe) End()                     { close(p.ended) }
@@ -235,4 +237,51 @@ func TestAccounts(t *testing.T) {
 	require.Contains(t, kept, `"get"`)
 	n.Drain()
 	n.Await("the series to end with their table", func() bool { return sum(t, n, "requests_total", "put") == 0 })
+}
+
+// upper is a hash key that a split moves.
+func upper() (k string) {
+	for i := 0; key.SlotOf(key.Hash([]byte(k), nil)) < gatetest.SplitSlot; i++ {
+		k = fmt.Sprint(i)
+	}
+	return k
+}
+
+func TestWritesKeepTheirOrderThroughASplit(t *testing.T) {
+	n := node(t, gatetest.Options{})
+	begin, last := time.Now(), "before"
+	put("root", upper(), last).at(t, n)
+	n.Split()
+	var all []*probe
+	for i := range 50 {
+		if i == 25 {
+			put("root", "", "v").at(t, n) // of the half that stays: the parent has refused those before it
+			n.OpenChild()
+			n.Await("the child", func() bool { _, open := n.Host.Lookup(gatetest.Table, 1); return open })
+		}
+		p := put("root", upper(), fmt.Sprint(i))
+		p.pass.Bind(n.Gate, p)
+		p.pass.Enter(p.Request, time.Now())
+		all = append(all, p)
+	}
+	var version uint64
+	for i, p := range all {
+		if p.wait(t); time.Since(begin) >= shard.HandoverTime { // nothing is promised beyond it
+			require.True(t, p.err == nil || gate.Elsewhere(p.err), p.err)
+			return
+		}
+		require.NoError(t, p.err)
+		require.GreaterOrEqual(t, p.version, version, "write %d", i)
+		version, last = p.version, fmt.Sprint(i)
+	}
+	require.Equal(t, last, get("root", upper()).at(t, n).value)
+}
+
+func TestParentNeverAnswersForAChildThatDoesNotCome(t *testing.T) {
+	n := node(t, gatetest.Options{})
+	put("root", upper(), "v").at(t, n)
+	n.Split()
+	for _, p := range []*probe{get("root", upper()), put("root", upper(), "w"), count("root")} {
+		require.ErrorIs(t, p.at(t, n).err, kv.ErrForeign)
+	}
 }

@@ -60,6 +60,9 @@ const Patience = time.Minute
 // Ids of the node itself, and of the one that leads what it does not.
 const self, other = 1, 2
 
+// firstGroup is the raft group of shard 0; the others follow.
+const firstGroup = 100
+
 // Options of a Node. The zero value has one partition of records that everybody may use.
 type Options struct {
 	Envs map[string]string
@@ -86,10 +89,11 @@ type Node struct {
 	o     Options
 	users sync.Map // names, by the local address that they dial
 
-	mu     sync.Mutex
-	config arion.TableConfig
-	gone   bool
-	leader string
+	mu           sync.Mutex
+	config       arion.TableConfig
+	gone         bool
+	split, child bool // see Split and OpenChild
+	leader       string
 }
 
 var silenceRaft = sync.OnceFunc(func() { obs.InstallRaftLogger(obs.Discard()) })
@@ -153,7 +157,8 @@ func (n *Node) openHost(dir string) {
 		Dir: dir, Endpoint: &arion.NodeEndpoint{NodeID: self}, Metas: []string{"meta"}, Pool: metas{n}, Clock: n.Clock, Log: log,
 		Open: func(a *arion.ReplicaAssignment, dir string, _ shard.Replay, changed func()) (*shard.Shard, error) {
 			return shard.Open(context.Background(), shard.Options{
-				Assignment: a, Dir: dir, Raft: groups, Opener: mem.Opener{}, Metrics: metrics, Clock: n.Clock, Log: log, Changed: func(*shard.Shard) { changed() },
+				Assignment: a, Dir: dir, ParentDir: shard.DirOf(filepath.Dir(dir), Table, 0, self, firstGroup),
+				Raft: groups, Opener: mem.Opener{}, Metrics: metrics, Clock: n.Clock, Log: log, Changed: func(*shard.Shard) { changed() },
 			})
 		},
 		Life:  host.Life{Log: groups.LogPosition, Accepted: func() error { return nil }},
@@ -190,12 +195,32 @@ func (n metas) Call(_ context.Context, _, _ string, arg, result frame.Message) e
 	for p := range n.o.Shards {
 		s := key.PartitionSlots(p, n.o.Shards)
 		resp.Replicas = append(resp.Replicas, &arion.ReplicaAssignment{
-			TableID: Table, TableNumber: 1, Shard: p, ReplicaID: self, Group: int64(100 + p), InitialMembers: members,
+			TableID: Table, TableNumber: 1, Shard: p, ReplicaID: self, Group: int64(firstGroup + p), InitialMembers: members,
 			FirstSlot: int32(s.From), MadeEnd: int32(s.To), EndSlot: int32(s.To), KeepBelow: int32(s.To),
 		})
 	}
+	if child := *resp.Replicas[0]; n.child {
+		child.Shard, child.Group, child.FirstSlot = 1, firstGroup+1, SplitSlot
+		child.Base = &arion.SplitBase{Attempt: 1, ParentReplicaID: self, ParentGroup: firstGroup}
+		resp.Replicas = append(resp.Replicas, &child)
+	}
+	if n.split {
+		resp.Replicas[0].SplitAt, resp.Replicas[0].SplitAttempt = SplitSlot, 1
+	}
 	return nil
 }
+
+// SplitSlot is the first that Split takes away.
+const SplitSlot = 0x8000
+
+// Split has the node's only shard give up its upper half, which nobody serves until OpenChild.
+func (n *Node) Split() {
+	n.Change(func(*arion.TableConfig) { n.split = true })
+	n.Await("the split", func() bool { return n.Host.Route(Table).At(0).Slots().To == SplitSlot })
+}
+
+// OpenChild assigns the shard that a Split has made. It does not wait for it.
+func (n *Node) OpenChild() { n.Change(func(*arion.TableConfig) { n.child = true }) }
 
 // EachReport implements gate.Cluster.
 func (n *Node) EachReport(f func(gate.Report)) {
