@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
@@ -74,7 +75,7 @@ func (s *sealed) Put(ctx context.Context, name string, size int64, r io.Reader) 
 	if _, err := rand.Read(salt); err != nil {
 		return err
 	}
-	content, err := sio.EncryptReader(io.MultiReader(&once{[]byte{0}}, r), s.config(salt, name))
+	content, err := sio.EncryptReader(io.MultiReader(strings.NewReader("\x00"), r), s.config(salt, name))
 	if err != nil {
 		return err
 	}
@@ -82,19 +83,7 @@ func (s *sealed) Put(ctx context.Context, name string, size int64, r io.Reader) 
 	if err != nil {
 		return err
 	}
-	return s.Store.Put(ctx, name, saltLen+int64(n), io.MultiReader(&once{salt}, content))
-}
-
-// once is a reader of some bytes. A bytes.Reader would tempt the store to seek.
-type once struct{ b []byte }
-
-func (o *once) Read(b []byte) (int, error) {
-	if len(o.b) == 0 {
-		return 0, io.EOF
-	}
-	n := copy(b, o.b)
-	o.b = o.b[n:]
-	return n, nil
+	return s.Store.Put(ctx, name, saltLen+int64(n), io.MultiReader(bytes.NewReader(salt), content))
 }
 
 func (s *sealed) Get(ctx context.Context, name string) (io.ReadCloser, error) {
@@ -102,18 +91,24 @@ func (s *sealed) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
-	salt := make([]byte, saltLen)
-	if _, err = io.ReadFull(r, salt); err == nil {
-		var content io.Reader
-		if content, err = sio.DecryptReader(r, s.config(salt, name)); err == nil {
-			o := &opened{content, r, name}
-			if _, err = io.ReadFull(o, salt[:1]); err == nil {
-				return o, nil
-			}
-		}
+	o := &opened{Closer: r, name: name}
+	if err := s.decrypt(r, o); err != nil {
+		return nil, errors.Join(fmt.Errorf("open %s: %w", name, err), r.Close())
 	}
-	_ = r.Close()
-	return nil, fmt.Errorf("open %s: %w", name, err)
+	return o, nil
+}
+
+// decrypt makes o read the content of r.
+func (s *sealed) decrypt(r io.Reader, o *opened) error {
+	salt, err := io.ReadAll(io.LimitReader(r, saltLen)) // too short a one leaves nothing that would open
+	if err != nil {
+		return err
+	}
+	if o.Reader, err = sio.DecryptReader(r, s.config(salt, o.name)); err != nil {
+		return err
+	}
+	_, err = io.CopyN(io.Discard, o, 1)
+	return err
 }
 
 // ErrSealed: an encrypted object fails its authentication.

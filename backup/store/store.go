@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -199,6 +200,9 @@ func (d dir) Has(_ context.Context, name string) (bool, error) {
 }
 
 func (d dir) List(ctx context.Context, prefix string) (all []Object, err error) {
+	if _, err := d.path(prefix + "x"); err != nil { // any name that begins so
+		return nil, err
+	}
 	// Only the directory of the prefix; with a slash at its end a link is followed.
 	begin := d.root + string(filepath.Separator) + filepath.FromSlash(prefix[:strings.LastIndexByte(prefix, '/')+1])
 	err = filepath.WalkDir(begin, func(path string, e os.DirEntry, err error) error {
@@ -218,9 +222,12 @@ func (d dir) List(ctx context.Context, prefix string) (all []Object, err error) 
 		info, err := e.Info()
 		if err == nil {
 			all = append(all, Object{Name: name, Size: info.Size(), Modified: info.ModTime()})
+		} else if !errors.Is(err, os.ErrNotExist) {
+			return err // the files of a manifest that was left out would count as garbage
 		}
 		return nil
 	})
+	slices.SortFunc(all, func(a, b Object) int { return strings.Compare(a.Name, b.Name) }) // the walk has a/b before a-b
 	return all, err
 }
 

@@ -140,3 +140,79 @@ func TestOpenRefuses(t *testing.T) {
 	require.NoError(t, err)
 	require.Error(t, s.Put(t.Context(), "../x", 1, strings.NewReader("1")))
 }
+
+// Restores tell damage from a store that is away by ErrSealed, and try the latter for ever.
+func TestSealedObjectCutShort(t *testing.T) {
+	root := t.TempDir()
+	s, err := Options{Dir: root, Key: make([]byte, keyLen)}.Open("file:.")
+	require.NoError(t, err)
+	put(t, s, "name", strings.Repeat("x", 100_000))
+	const firstPackage = 16 + 64<<10 + 16 // of DARE: header, content, tag
+	for _, size := range []int64{saltLen + firstPackage + 1, saltLen + firstPackage, saltLen + 1, saltLen, 1, 0} {
+		require.NoError(t, os.Truncate(filepath.Join(root, "name"), size))
+		r, err := s.Get(t.Context(), "name")
+		if err == nil {
+			_, err = io.ReadAll(r)
+			require.NoError(t, r.Close())
+		}
+		require.ErrorIs(t, err, ErrSealed, size)
+	}
+}
+
+func TestDirectoryListsAsS3Does(t *testing.T) {
+	root := t.TempDir()
+	s, err := Options{Dir: root}.Open("file:.")
+	require.NoError(t, err)
+	want := []string{"t-1", "t/a", "t_2/a"}
+	for _, name := range append(want, "u", "t/left by a crash"+partSuffix) {
+		put(t, s, name, "")
+	}
+	all, err := s.List(t.Context(), "t")
+	require.NoError(t, err)
+	var got []string
+	for _, o := range all {
+		got = append(got, o.Name)
+	}
+	require.Equal(t, want, got)
+}
+
+func TestNamesStayInTheDirectory(t *testing.T) {
+	o := Options{Dir: t.TempDir()}
+	outer, _ := o.Open("file:.")
+	inner, _ := o.Open("file:inner")
+	put(t, outer, "secret", "x")
+	put(t, inner, "own", "x")
+	_, errGet := inner.Get(t.Context(), "../secret")
+	_, errHas := inner.Has(t.Context(), "../secret")
+	_, errList := inner.List(t.Context(), "../")
+	for call, err := range []error{errGet, errHas, inner.Remove(t.Context(), "../secret"), errList} {
+		require.ErrorContains(t, err, "object name", call)
+	}
+}
+
+func TestFailedPutKeepsTheOldObject(t *testing.T) {
+	root := t.TempDir()
+	s, err := Options{Dir: root}.Open("file:.")
+	require.NoError(t, err)
+	put(t, s, "head", "old")
+	require.Error(t, s.Put(t.Context(), "head", 1, strings.NewReader("too long")))
+	require.Equal(t, "old", get(t, s, "head"))
+	left, _ := os.ReadDir(root)
+	require.Len(t, left, 1)
+}
+
+func TestReadKey(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "key")
+	_, err := ReadKey(path)
+	require.Error(t, err, "a missing file must not switch encryption off")
+	for text, ok := range map[string]bool{strings.Repeat("ab", 32) + "\n": true, "": false, strings.Repeat("ab", 16): false, strings.Repeat("ab", 31) + "xy": false} {
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+		key, err := ReadKey(path)
+		if ok {
+			require.Equal(t, bytes.Repeat([]byte{0xab}, 32), key)
+			continue
+		}
+		require.ErrorContains(t, err, path)
+		require.NotContains(t, err.Error(), "abab", "errors are logged")
+	}
+}
