@@ -16,7 +16,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"path"
 	"path/filepath"
@@ -174,8 +173,8 @@ func (c *Checkpoint) Fetch(ctx context.Context, f File, to io.Writer) error {
 		return err
 	}
 	defer r.Close()
-	var sum hash.Hash = md5.New() //nolint:gosec // as above
-	n, err := io.Copy(io.MultiWriter(to, sum), r)
+	sum := md5.New() //nolint:gosec // as above
+	n, err := io.Copy(io.MultiWriter(to, sum), io.LimitReader(r, f.Size+1))
 	if err == nil && (n != f.Size || hex.EncodeToString(sum.Sum(nil)) != f.MD5) {
 		err = fmt.Errorf("%w: %s has other content than when it was put there", backup.ErrDamaged, path.Join(c.dir, f.Name))
 	}

@@ -128,3 +128,10 @@ func FuzzValue(f *testing.F) {
 		}
 	})
 }
+
+func TestFetchStopsAtTheAnnouncedSize(t *testing.T) {
+	var got bytes.Buffer
+	s := storeOf(t, oneBackup, files{"c/9/users_7/0/chkpt/1.sst": "abc, and enough to fill a disk"})
+	require.ErrorIs(t, fetchFirst(t, s, &got), backup.ErrDamaged)
+	require.LessOrEqual(t, got.Len(), 4)
+}
