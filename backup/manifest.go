@@ -18,6 +18,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 	"path"
 	"slices"
@@ -214,7 +215,18 @@ func Read(ctx context.Context, s store.Store, id string) (*Manifest, error) {
 	if m.ID != id {
 		return nil, fmt.Errorf("%w: %s is that of backup %s", ErrDamaged, manifestName(id), m.ID)
 	}
+	if err := m.eachFile(func(_ *Table, _ *Shard, f *File) error { return f.check() }); err != nil {
+		return nil, fmt.Errorf("%w: %s: %w", ErrDamaged, manifestName(id), err)
+	}
 	return m, nil
+}
+
+// check refuses what no saver writes: name and hash become parts of paths.
+func (f *File) check() error {
+	if sum, err := hex.DecodeString(f.SHA256); err != nil || len(sum) != sha256.Size || path.Base(f.Name) != f.Name || f.Name[0] == '.' {
+		return fmt.Errorf("file %q with hash %q", f.Name, f.SHA256)
+	}
+	return nil
 }
 
 func readAll(ctx context.Context, s store.Store, name string) ([]byte, error) {
@@ -278,11 +290,8 @@ type checked struct {
 	io.ReadCloser
 	f      *File
 	object string
-	hash   interface {
-		io.Writer
-		Sum([]byte) []byte
-	}
-	size int64
+	hash   hash.Hash
+	size   int64
 }
 
 func (c *checked) Read(b []byte) (int, error) {

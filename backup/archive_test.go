@@ -1,0 +1,82 @@
+package backup
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
+)
+
+// pages archives a change at each version of the ranges (from, to], with half the version as its time.
+func (p *place) pages(s Series, h Head, ranges ...[2]uint64) {
+	for _, r := range ranges {
+		var page []byte
+		for v := r[0] + 1; v <= r[1]; v++ {
+			page = (&feed.Change{Kind: feed.Remove, Key: []byte("key"), TimeMS: v / 2}).AppendTo(page, v)
+		}
+		require.NoError(p, s.Append(p.ctx, p, r[0], r[1], page))
+		h.Page = r[1]
+	}
+	require.NoError(p, s.SetHead(p.ctx, p, h))
+}
+
+func (p *place) versions(after, untilMS uint64) (all []uint64, err error) {
+	s := Shard{Slots: key.AllSlots, At: feed.Position{History: series.History, Version: after}}
+	err = s.Changes(p.ctx, p, series.Table, s.At, untilMS, func(v uint64, _ []byte) error {
+		all = append(all, v)
+		return nil
+	})
+	return all, err
+}
+
+// Two leaders may write pages that overlap, and entries of one millisecond may lie in two pages.
+func TestEachChangeIsReplayedOnce(t *testing.T) {
+	p := newPlace(t)
+	p.pages(series, Head{Slots: key.AllSlots, UntilMS: 100}, [][2]uint64{{0, 2}, {0, 4}, {2, 3}, {3, 8}, {4, 6}, {8, 9}}...)
+	for after := range uint64(10) {
+		for untilMS := range uint64(6) {
+			var want []uint64
+			for v := after + 1; v <= 9 && v/2 <= untilMS; v++ {
+				want = append(want, v)
+			}
+			got, err := p.versions(after, untilMS)
+			require.NoError(t, err)
+			require.Equal(t, want, got, "after %d until %d", after, untilMS)
+		}
+	}
+}
+
+func TestMissingPageAtEitherEnd(t *testing.T) {
+	for _, name := range []string{pageName(0, 2), pageName(2, 4)} {
+		p := newPlace(t)
+		p.pages(series, Head{Slots: key.AllSlots, UntilMS: 100}, [][2]uint64{{0, 2}, {2, 4}}...)
+		require.NoError(t, p.Remove(p.ctx, series.dir()+name))
+		_, err := p.versions(0, 50)
+		require.ErrorIs(t, err, ErrNotArchived)
+		require.ErrorContains(t, err, name)
+	}
+}
+
+func TestChangesOfOthersAreNotReplayed(t *testing.T) {
+	p := newPlace(t)
+	for _, other := range []Series{{Table: series.Table, History: series.History + 1}, {Table: series.Table << 4, History: series.History}} {
+		p.pages(other, Head{Slots: key.AllSlots, UntilMS: 100}, [2]uint64{0, 2})
+	}
+	_, err := p.versions(0, 50)
+	require.ErrorIs(t, err, ErrNotArchived)
+}
+
+// The folder of shard 16 is listed before that of shard 2.
+func TestParentsAreReplayedBeforeTheirChildren(t *testing.T) {
+	p := newPlace(t)
+	p.pages(series, Head{Slots: key.Slots{To: 10}, UntilMS: 100}, [2]uint64{0, 1})
+	p.pages(Series{series.Table, 2, series.History}, Head{Slots: key.Slots{From: 10, To: 20}, From: 1, UntilMS: 60}, [2]uint64{1, 2})
+	p.pages(Series{series.Table, 16, series.History}, Head{Slots: key.Slots{From: 20, To: key.SlotCount}, From: 2, UntilMS: 100}, [2]uint64{2, 3})
+	got, err := p.versions(0, 59)
+	require.NoError(t, err)
+	require.Equal(t, []uint64{1, 2, 3}, got)
+	_, err = p.versions(0, 60)
+	require.ErrorIs(t, err, ErrNotArchived, "the slowest has not got there")
+}

@@ -1,0 +1,104 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/kv/feed"
+)
+
+var errAway = errors.New("the store is away")
+
+// flaky fails one call, after so many others.
+type flaky struct {
+	store.Store
+	left int
+}
+
+func (f *flaky) fails() bool {
+	f.left--
+	return f.left == -1
+}
+
+func (f *flaky) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	if f.fails() {
+		return nil, errAway
+	}
+	return f.Store.Get(ctx, name)
+}
+
+func (f *flaky) List(ctx context.Context, prefix string) ([]store.Object, error) {
+	if f.fails() {
+		return nil, errAway
+	}
+	return f.Store.List(ctx, prefix)
+}
+
+func (f *flaky) Remove(ctx context.Context, name string) error {
+	if f.fails() {
+		return errAway
+	}
+	return f.Store.Remove(ctx, name)
+}
+
+// failEachCall repeats work with a later call failing each time, until it gets through. No failure may be swallowed.
+func failEachCall(p *place, work func(store.Store) error) {
+	for n := 0; ; n++ {
+		s := &flaky{p, n}
+		err := work(s)
+		if s.left >= 0 {
+			require.NoError(p, err)
+			return
+		}
+		require.ErrorIs(p, err, errAway, "call %d", n)
+		require.False(p, TellsOfDamage(err.Error()), "it may heal")
+	}
+}
+
+func TestFailingStoreCostsNoNeededFile(t *testing.T) {
+	p := newPlace(t)
+	p.key = []byte("names are made with it")
+	garbage, needed := p.file("garbage"), p.file("needed")
+	require.NoError(t, Remove(p.ctx, p, nil, p.key, time.Now())) // lists both
+	m := archivedBackup(p)
+	p.backup("a", "p", feed.Position{}, garbage)
+	p.backup("c", "p", feed.Position{}, needed)
+	failEachCall(p, func(s store.Store) error { return Retire(p.ctx, s, "p", 2, nil, p.key, time.Now().Add(2*garbageAge)) })
+	require.True(t, p.has(needed))
+	require.False(t, p.has(garbage))
+	require.NoError(t, replay(p, m, 99))
+}
+
+func TestFailingStoreDoesNotPassForAnEmptyOne(t *testing.T) {
+	p := newPlace(t)
+	m := archivedBackup(p)
+	shard := &m.Tables[0].Shards[0]
+	failEachCall(p, func(s store.Store) error { return Claim(p.ctx, s, "cluster") })
+	failEachCall(p, func(s store.Store) error { return m.Verify(p.ctx, s, nil, nil) })
+	failEachCall(p, func(s store.Store) error { return m.Whole(p.ctx, s, nil) })
+	failEachCall(p, func(s store.Store) error {
+		return shard.Changes(p.ctx, s, series.Table, shard.At, 99, func(uint64, []byte) error { return nil })
+	})
+	failEachCall(p, func(s store.Store) error {
+		_, err := m.Tables[0].Reach(p.ctx, s)
+		return err
+	})
+}
+
+func TestListOfGarbageRemovesOnlyFiles(t *testing.T) {
+	p := newPlace(t)
+	p.backup("b", "p", feed.Position{})
+	list := fmt.Sprintf("[%q]", manifestName("b"))
+	require.NoError(t, p.Put(p.ctx, garbageDir+"20200101-000000.json", int64(len(list)), strings.NewReader(list)))
+	require.NoError(t, Remove(p.ctx, p, nil, nil, time.Now()))
+	_, err := Read(p.ctx, p, "b")
+	require.NoError(t, err)
+}

@@ -1,0 +1,69 @@
+package backup
+
+import (
+	"context"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/kv/feed"
+)
+
+// Whoever may write to the store can make a manifest with the right hash.
+func TestForgedManifest(t *testing.T) {
+	p := newPlace(t)
+	sum := p.file("one").SHA256
+	for _, f := range []File{
+		{Name: "1.sst"}, {Name: "1.sst", SHA256: "../../" + sum[6:]}, {Name: "../1.sst", SHA256: sum}, {Name: "..", SHA256: sum}, {SHA256: sum},
+	} {
+		m := Manifest{ID: "b", Tables: []Table{{Shards: []Shard{{Files: []File{f}}}}}}
+		require.NoError(t, m.Write(p.ctx, p))
+		_, err := Read(p.ctx, p, "b")
+		require.ErrorIs(t, err, ErrDamaged, "%+v", f)
+	}
+}
+
+func TestChangedFileFailsItsLastRead(t *testing.T) {
+	p := newPlace(t)
+	f := p.file("content")
+	for _, content := range []string{"", "conten", "contenT", "content+"} {
+		require.NoError(t, p.Put(p.ctx, ObjectOf(f.SHA256, nil), int64(len(content)), strings.NewReader(content)))
+		r, err := f.Open(p.ctx, p, nil)
+		require.NoError(t, err)
+		_, err = io.ReadAll(r)
+		require.ErrorIs(t, err, ErrDamaged, content)
+		require.NoError(t, r.Close())
+	}
+}
+
+func TestVerifyNamesAllDamageAndReadsFilesOnce(t *testing.T) {
+	p := newPlace(t)
+	one, two, shared := p.file("one"), p.file("two"), p.file("shared")
+	m := p.backup("b", "p", feed.Position{}, one, shared, shared, two)
+	for _, f := range []File{one, two} {
+		require.NoError(t, p.Remove(p.ctx, ObjectOf(f.SHA256, nil)))
+	}
+	read := int64(0)
+	require.Regexp(t, "(?s)one.sst.*two.sst", m.Verify(p.ctx, p, nil, func(n int64) { read += n }).Error())
+	require.Equal(t, one.Size+two.Size+shared.Size, read)
+
+	ctx, cancel := context.WithCancel(p.ctx)
+	defer cancel()
+	require.Equal(t, context.Canceled, m.Verify(ctx, p, nil, func(int64) { cancel() }), "an interruption is no verdict")
+}
+
+func TestEncryptedNamesDoNotTellTheContent(t *testing.T) {
+	sum := strings.Repeat("ab", 32)
+	require.NotContains(t, ObjectOf(sum, []byte("key")), sum)
+	require.NotEqual(t, ObjectOf(sum, []byte("key")), ObjectOf(sum, []byte("other")))
+}
+
+func TestPlaceWithoutBackups(t *testing.T) {
+	p := newPlace(t)
+	require.NoError(t, p.Put(p.ctx, manifestDir+"README", 0, strings.NewReader("")))
+	_, err := Latest(p.ctx, p)
+	require.ErrorIs(t, err, store.ErrNotExist)
+}
