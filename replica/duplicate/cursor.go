@@ -14,6 +14,8 @@ import (
 type cursor struct {
 	Table uint64 // random number of the table that takes over
 	At    feed.Position
+	// Slots are those that the shard had when the cursor was written down. It says nothing of others.
+	Slots key.Slots
 	// UntilMS says that everything was sent that was written before.
 	UntilMS uint64
 	// Copying says that there is more to copy, from a stored key on. At is where the changes begin

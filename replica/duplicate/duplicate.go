@@ -59,15 +59,13 @@ type Target struct {
 	Source Source
 }
 
+// id names a sending. Whenever its setting changes, another one takes over from the cursor.
 type id struct {
-	table  uint64
-	shard  int32
-	to     uint64
-	of     Source
-	paused bool
+	of      Source
+	setting string
 }
 
-func (t *Target) id() id { return id{t.Number, t.Shard, t.To.ID, t.Source, t.To.Paused} }
+func (t *Target) id() id { return id{t.Source, setting.DuplicationsText([]setting.Duplication{t.To})} }
 
 // Runner sends. Make it with New, close it.
 type Runner struct {
@@ -314,11 +312,16 @@ func (s *sending) loadCursor(ctx context.Context) error {
 	}
 	b, err := s.Source.Sent(s.To.ID)
 	s.cursor, s.loaded = decodeCursor(b), err == nil
+	if s.cursor.Table != 0 && !s.cursor.Slots.Holds(s.Source.Slots()) {
+		// A split that was tried again: meanwhile the parent has passed over the changes of this half.
+		return errAnew{"the shard has inherited the cursor of other slots"}
+	}
 	return err
 }
 
 // note writes the cursor down and waits until that is in the log.
 func (s *sending) note(ctx context.Context) error {
+	s.cursor.Slots = s.Source.Slots()
 	err := wait.Callback(ctx, func(done func(error)) { s.Source.NoteSent(s.To.ID, s.cursor.encode(), done) })
 	if err != nil {
 		return fmt.Errorf("note how far it is: %w", err)

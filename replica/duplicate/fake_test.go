@@ -35,11 +35,17 @@ type world struct {
 	cursor    []byte
 	locked    bool
 	copies    int
+	slots     key.Slots
+
+	deposed, refusesNotes bool
 
 	there    map[string]string
 	number   uint64 // of the table there
 	shards   int32
+	history  uint64
 	requests int
+	received []kv.Duplicate
+	changes  []feed.Change
 	fail     func(slot uint16) error
 }
 
@@ -48,6 +54,7 @@ func inWorld(t *testing.T, to setting.Duplication, test func(*testing.T, *world)
 		log := logrus.New()
 		log.SetOutput(io.Discard)
 		w := &world{runner: New(time.Now, "", logrus.NewEntry(log)), records: map[string]string{}, there: map[string]string{}, number: 2, shards: 2}
+		w.slots = key.AllSlots
 		w.target = Target{Number: 7, To: to, Source: w}
 		w.runner.connect = func(context.Context, *setting.Duplication) (remote, error) { return w, nil }
 		defer w.runner.Close()
@@ -85,9 +92,13 @@ func (w *world) note(change func(*feed.Writer)) {
 // fill gives a value to records all over the slots.
 func (w *world) fill(value string) {
 	for n := range 20 {
-		w.records[string(stored(n))] = value
-		w.note(func(f *feed.Writer) { f.Put(stored(n), []byte(value), 0, false) })
+		w.put(n, value)
 	}
+}
+
+func (w *world) put(n int, value string) {
+	w.records[string(stored(n))] = value
+	w.note(func(f *feed.Writer) { f.Put(stored(n), []byte(value), 0, false) })
 }
 
 // The Source.
@@ -129,6 +140,10 @@ func (w *world) Sent(uint64) ([]byte, error) {
 
 func (w *world) NoteSent(_ uint64, cursor []byte, done func(error)) {
 	defer w.lock()()
+	if w.refusesNotes {
+		done(kv.ErrTimeout)
+		return
+	}
 	w.cursor = cursor
 	done(nil)
 }
@@ -138,16 +153,28 @@ func (w *world) Unlocked() bool {
 	return !w.locked
 }
 
-func (*world) Applied() <-chan struct{}     { return nil }
-func (*world) PushClock(done func(error))   { done(nil) }
-func (*world) ReadBarrier(done func(error)) { done(nil) }
-func (*world) Slots() key.Slots             { return key.AllSlots }
+func (*world) Applied() <-chan struct{}   { return nil }
+func (*world) PushClock(done func(error)) { done(nil) }
+
+func (w *world) ReadBarrier(done func(error)) {
+	defer w.lock()()
+	if w.deposed {
+		done(kv.ErrNotLeader)
+		return
+	}
+	done(nil)
+}
+
+func (w *world) Slots() key.Slots {
+	defer w.lock()()
+	return w.slots
+}
 
 // The remote.
 
 func (w *world) Duplicate(_ context.Context, slot uint16, _ uint64, d *kv.Duplicate) (client.Duplicated, error) {
 	defer w.lock()()
-	out := client.Duplicated{Table: w.number, Slots: key.PartitionSlots(key.PartitionAt(slot, w.shards), w.shards)}
+	out := client.Duplicated{Table: w.number, History: w.history, Slots: key.PartitionSlots(key.PartitionAt(slot, w.shards), w.shards)}
 	if w.fail != nil {
 		if err := w.fail(slot); err != nil {
 			return out, err
@@ -162,7 +189,9 @@ func (w *world) Duplicate(_ context.Context, slot uint16, _ uint64, d *kv.Duplic
 		return out, client.ErrShardSplit
 	}
 	w.requests++
+	w.received = append(w.received, *d)
 	return out, d.Each(func(_ uint64, c *feed.Change) error {
+		w.changes = append(w.changes, *c)
 		w.there[string(c.Key)] = string(c.Value)
 		return nil
 	})
@@ -171,6 +200,7 @@ func (w *world) Duplicate(_ context.Context, slot uint16, _ uint64, d *kv.Duplic
 func (w *world) DuplicateToPegasus(_ context.Context, _ int8, changes []feed.Change) error {
 	defer w.lock()()
 	w.requests++
+	w.changes = append(w.changes, changes...)
 	for _, c := range changes {
 		w.there[string(c.Key)] = string(c.Value)
 	}
