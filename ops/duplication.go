@@ -35,6 +35,7 @@ func SumDuplications(shards []Duplication) map[uint64]DuplicationSummary {
 		from uint32
 	}
 	all, told, seen := map[uint64]DuplicationSummary{}, map[uint64]uint32{}, map[place]bool{}
+	ranges := map[uint64][]key.Slots{}
 	for _, d := range shards {
 		sum, known := all[d.ID]
 		if !known {
@@ -44,6 +45,7 @@ func SumDuplications(shards []Duplication) map[uint64]DuplicationSummary {
 		if at := (place{d.ID, d.Slots.From}); !seen[at] {
 			seen[at] = true
 			sum.Shards++
+			ranges[d.ID] = append(ranges[d.ID], d.Slots)
 			told[d.ID] += d.Slots.To - d.Slots.From
 		}
 		sum.Drained = sum.Drained && d.Drained
@@ -53,7 +55,7 @@ func SumDuplications(shards []Duplication) map[uint64]DuplicationSummary {
 		if sum.Error == "" {
 			sum.Error = d.Error
 		}
-		sum.Whole = told[d.ID] == key.SlotCount
+		sum.Whole = told[d.ID] == key.SlotCount && coverAll(ranges[d.ID])
 		all[d.ID] = sum
 	}
 	return all
