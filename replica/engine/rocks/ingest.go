@@ -42,6 +42,9 @@ func (s *store) Ingest(paths []string) error {
 		return err
 	}
 	defer s.leave()
+	if err := checkFiles(paths...); err != nil {
+		return err
+	}
 	// RocksDB flushes only memtables that overlap the files. A crash would lose the others.
 	if err := s.take("flush", C.arion_flush(s.c, 1)); err != nil {
 		return err

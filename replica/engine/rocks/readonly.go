@@ -38,6 +38,9 @@ func (r *ReadOnly) Each(f func(key, value []byte) error) error {
 
 // ReadTable is Each for a single table file that another program has written.
 func ReadTable(path string, f func(key, value []byte) error) error {
+	if err := checkFiles(path); err != nil {
+		return err
+	}
 	var c *C.arion_iter
 	if err := take("open", path, C.arion_iter_of_table(ptr([]byte(path)), C.size_t(len(path)), &c)); err != nil {
 		return err

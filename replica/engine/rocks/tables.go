@@ -34,6 +34,11 @@ func checkTables(dir string) error {
 	if err != nil {
 		return err
 	}
+	return checkFiles(names...)
+}
+
+// checkFiles is checkTables for single ones.
+func checkFiles(names ...string) error {
 	for _, name := range names {
 		hashed, err := propertiesHashed(name)
 		switch {
