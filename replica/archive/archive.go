@@ -48,52 +48,41 @@ type Target struct {
 	Dropped bool
 }
 
-type id struct {
-	table   int64
-	shard   int32
-	url     string
-	of      Source
-	dropped bool
-}
-
-func (t Target) id() id { return id{t.Table, t.Shard, t.URL, t.Source, t.Dropped} }
-
 // Runner archives. Make it with New, close it.
 type Runner struct {
 	open func(url string) (store.Store, error)
 	log  *logrus.Entry
 
-	running map[id]context.CancelFunc // of one goroutine, that of Tick
+	running map[Target]context.CancelFunc // of one goroutine, that of Tick
 	done    sync.WaitGroup
 
 	mu    sync.Mutex
-	until map[id]uint64 // see Oldest
+	until map[Target]uint64 // see Oldest
 }
 
 // New makes a Runner.
 func New(open func(string) (store.Store, error), log *logrus.Entry) *Runner {
-	return &Runner{open: open, log: log, running: map[id]context.CancelFunc{}, until: map[id]uint64{}}
+	return &Runner{open: open, log: log, running: map[Target]context.CancelFunc{}, until: map[Target]uint64{}}
 }
 
 // Tick says what is to be archived from now on.
 func (r *Runner) Tick(targets []Target) {
-	wanted := map[id]bool{}
+	wanted := map[Target]bool{}
 	for _, t := range targets {
-		i := t.id()
-		wanted[i] = true
-		if r.running[i] == nil {
+		wanted[t] = true
+		if r.running[t] == nil {
 			ctx, cancel := context.WithCancel(context.Background())
-			r.running[i] = cancel
+			r.running[t] = cancel
 			r.note(ctx, t, uint64(time.Now().UnixMilli()))
 			r.done.Go(func() { r.run(ctx, t) })
 		}
 	}
-	for i, cancel := range r.running {
-		if !wanted[i] {
+	for t, cancel := range r.running {
+		if !wanted[t] {
 			cancel()
-			delete(r.running, i)
+			delete(r.running, t)
 			r.mu.Lock()
-			delete(r.until, i)
+			delete(r.until, t)
 			r.mu.Unlock()
 		}
 	}
@@ -104,7 +93,7 @@ func (r *Runner) note(ctx context.Context, t Target, untilMS uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if ctx.Err() == nil && !t.Dropped { // else Tick has forgotten it, or it will stand still
-		r.until[t.id()] = untilMS
+		r.until[t] = untilMS
 	}
 }
 
@@ -138,6 +127,7 @@ func (r *Runner) run(ctx context.Context, t Target) {
 	}
 }
 
+// archive extends the series of a shard from its head on, until ctx ends or something fails.
 func (r *Runner) archive(ctx context.Context, t Target) error {
 	at, err := r.open(t.URL)
 	if err != nil {
@@ -158,19 +148,10 @@ func (r *Runner) archive(ctx context.Context, t Target) error {
 			break
 		}
 		if !behind {
-			if err := pushClock(ctx, t.Source); err != nil {
-				return err
-			}
+			// An empty entry shows up to when nothing was written. Without it the rest is archived all the same.
+			_ = wait.Callback(ctx, t.Source.PushClock)
 		}
-		out, err := t.Source.ChangesAfter(feed.Position{History: s.History, Version: head.Version}, pageBytes)
-		if errors.Is(err, kv.ErrOutdated) {
-			if _, begin = t.Source.ChangesBegin(); begin.History == s.History && head.Version < begin.Version {
-				// The changes in between are gone. Only a backup after them can go on from here.
-				r.log.WithField("table_number", t.Table).WithField("shard", t.Shard).Error("changes were deleted before they were archived: make a backup")
-				head.Page, head.Version = begin.Version, begin.Version
-				continue
-			}
-		}
+		out, err := r.next(t, s, &head)
 		if errors.Is(err, kv.ErrDenied) { // they are kept from the next entry on
 			wait.Sleep(ctx, soon)
 			return nil
@@ -195,16 +176,18 @@ func (r *Runner) archive(ctx context.Context, t Target) error {
 	return nil
 }
 
-// pushClock logs an empty entry, so that it is known up to when nothing was written. If that
-// fails, what was written before is archived all the same.
-func pushClock(ctx context.Context, s Source) error {
-	done := make(chan struct{})
-	s.PushClock(func(error) { close(done) })
-	select {
-	case <-done:
-	case <-ctx.Done():
+// next reads the changes behind the head. If some are gone it moves the head over the gap, from which only
+// a later backup can go on.
+func (r *Runner) next(t Target, s backup.Series, head *backup.Head) (shard.Changes, error) {
+	for {
+		out, err := t.Source.ChangesAfter(feed.Position{History: s.History, Version: head.Version}, pageBytes)
+		_, begin := t.Source.ChangesBegin()
+		if !errors.Is(err, kv.ErrOutdated) || begin.History != s.History || head.Version >= begin.Version {
+			return out, err
+		}
+		r.log.WithField("table_number", t.Table).WithField("shard", t.Shard).Error("changes were deleted before they were archived: make a backup")
+		head.Page, head.Version = begin.Version, begin.Version
 	}
-	return ctx.Err()
 }
 
 // extend adds changes to a series, and moves the head behind them.

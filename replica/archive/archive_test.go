@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"context"
 	"errors"
 	"io"
 	"os"
@@ -226,4 +227,85 @@ func TestDroppedTable(t *testing.T) {
 		require.Equal(t, head.Version, s.now)
 		require.Zero(t, r.Oldest(), "no alert says that it is behind")
 	})
+}
+
+// unreliable fails one put. With lands it is only the answer that is lost.
+type unreliable struct {
+	store.Store
+	left  int
+	lands bool
+}
+
+func (u *unreliable) Put(ctx context.Context, name string, size int64, r io.Reader) (err error) {
+	if u.left--; u.left != -1 || u.lands {
+		err = u.Store.Put(ctx, name, size, r)
+	}
+	if u.left == -1 {
+		return errors.New("no answer")
+	}
+	return err
+}
+
+func TestFailedPutLeavesNoGap(t *testing.T) {
+	for n := range 8 { // each of two pages and two heads, in both ways
+		archived(t, func(r *Runner, open func(string) (store.Store, error)) {
+			at, err := open("file:x")
+			require.NoError(t, err)
+			u := &unreliable{at, n / 2, n%2 == 0}
+			r.open = func(string) (store.Store, error) { return u, nil }
+			s, want := &shardOf{slots: whole, from: 1}, []uint64{10, 20, 30, 40}
+			for _, v := range want {
+				s.write(v)
+				r.Tick([]Target{{Table: 5, Source: s}})
+				synctest.Wait()
+				pass(every - time.Millisecond)
+			}
+			pass(every)
+			got, err := versions(t, at, backup.Shard{Slots: whole}, 0, 40)
+			require.NoError(t, err, n)
+			require.Equal(t, want, got, n)
+		})
+	}
+}
+
+func TestLagGrowsWhileTheStoreIsAway(t *testing.T) {
+	archived(t, func(r *Runner, _ func(string) (store.Store, error)) {
+		began, s := time.Now(), &shardOf{slots: whole, from: 1}
+		for range 3 {
+			r.Tick([]Target{{URL: "broken", Source: s}})
+			pass(time.Minute)
+		}
+		require.EqualValues(t, began.UnixMilli(), r.Oldest())
+	})
+}
+
+func TestRecalledTableIsArchivedAgain(t *testing.T) {
+	h := backup.Head{UntilMS: 1}
+	noteDrop(&h, true)
+	h.UntilMS += uint64(2 * afterDrop.Milliseconds())
+	noteDrop(&h, true)
+	require.True(t, complete(&h))
+	noteDrop(&h, false)
+	noteDrop(&h, true)
+	require.False(t, complete(&h))
+	require.Len(t, h.Losses, 2)
+}
+
+func TestLossesAreNamed(t *testing.T) {
+	var w feed.Writer
+	w.Reset(9)
+	w.Remove([]byte("key"))
+	w.Drop(nil, 5, whole)
+	w.Drop([]byte("users"), 5, whole)
+	w.Wipe((&kv.WipeRule{What: kv.WipeAll}).AppendTo(nil), whole)
+	w.Wipe((&kv.WipeRule{What: kv.WipeAll, BeforeMS: 5}).AppendTo(nil), whole)
+	var h backup.Head
+	page := feed.AppendBatch(nil, 1, w.Bytes())
+	require.NoError(t, noteLosses(&h, page))
+	require.Len(t, h.Losses, 4)
+	for i, want := range []string{"^truncate$", "truncate.*users", "^clear_data$", "clear_data.*age"} {
+		require.Regexp(t, want, h.Losses[i].What)
+		require.EqualValues(t, 9, h.Losses[i].UnixMS, "when it was ordered, not up to when it deletes")
+	}
+	require.ErrorIs(t, noteLosses(&h, page[:len(page)-1]), feed.ErrMalformed)
 }

@@ -205,6 +205,7 @@ func (s *sending) begin(ctx context.Context) error {
 	return err
 }
 
+// copy sends the next part of the records.
 func (s *sending) copy(ctx context.Context) error {
 	part, err := s.Source.CopyPart(s.cursor.From, pageBytes)
 	if err != nil {
@@ -223,6 +224,7 @@ func (s *sending) copy(ctx context.Context) error {
 	return nil
 }
 
+// follow sends the next page of changes.
 func (s *sending) follow(ctx context.Context) error {
 	now, applied := uint64(s.runner.now().UnixMilli()), s.Source.Applied()
 	if err := wait.Callback(ctx, s.Source.ReadBarrier); err != nil {
@@ -252,17 +254,23 @@ func (s *sending) follow(ctx context.Context) error {
 			return err
 		}
 	}
-	if caughtUp {
-		if err := s.probe(ctx); err != nil {
-			return err
-		}
-		s.tell(nil)
-		s.finish(ctx)
-		select {
-		case <-applied:
-		case <-time.After(look):
-		case <-ctx.Done():
-		}
+	if !caughtUp {
+		return nil
+	}
+	return s.idle(ctx, applied)
+}
+
+// idle is called when all is sent. It waits for the next entry, or a while.
+func (s *sending) idle(ctx context.Context, applied <-chan struct{}) error {
+	if err := s.probe(ctx); err != nil {
+		return err
+	}
+	s.tell(nil)
+	s.finish(ctx)
+	select {
+	case <-applied:
+	case <-time.After(look):
+	case <-ctx.Done():
 	}
 	return nil
 }
@@ -307,7 +315,9 @@ func (s *sending) send(ctx context.Context, page []byte, part *shard.Part) error
 	if part != nil { // all that it has: what is not in it counts as deleted
 		own = key.AllSlots
 	}
-	err := eachLast(page, func(version uint64, c *feed.Change) error { return s.sort(ctx, requests, own, version, c, part != nil) })
+	err := eachLast(page, func(version uint64, c *feed.Change) error {
+		return s.route(ctx, requests, own, version, c, part != nil)
+	})
 	if err != nil {
 		return err
 	}
@@ -358,9 +368,9 @@ func (s *sending) requests(part *shard.Part) []request {
 	return all
 }
 
-// sort adds a change to the requests of those that it concerns. What came from there is not sent
+// route adds a change to the requests of those that it concerns. What came from there is not sent
 // back, but for a copy.
-func (s *sending) sort(ctx context.Context, requests []request, own key.Slots, version uint64, c *feed.Change, copied bool) error {
+func (s *sending) route(ctx context.Context, requests []request, own key.Slots, version uint64, c *feed.Change, copied bool) error {
 	if c.Origin.Table == s.cursor.Table && !copied {
 		return nil
 	}
@@ -370,18 +380,7 @@ func (s *sending) sort(ctx context.Context, requests []request, own key.Slots, v
 	full := false
 	for i := range requests {
 		r := &requests[i]
-		switch c.Kind {
-		case feed.Wipe, feed.Drop:
-			clipped := *c
-			clipped.Slots = key.Slots{From: max(c.Slots.From, r.Slots.From, own.From), To: min(c.Slots.To, r.Slots.To, own.To)}
-			if clipped.Slots.Valid() {
-				r.Page = clipped.AppendTo(r.Page, version)
-			}
-		case feed.Put, feed.Remove:
-			if own.Owns(c.Key) && r.Slots.Owns(c.Key) {
-				r.Page = c.AppendTo(r.Page, version)
-			}
-		}
+		r.add(own, version, c)
 		full = full || len(r.Page) > requestBytes
 	}
 	if !full || copied { // whose parts are small
@@ -392,6 +391,22 @@ func (s *sending) sort(ctx context.Context, requests []request, own key.Slots, v
 		requests[i].Page = nil
 	}
 	return err
+}
+
+// add appends what of a change lies both in own and in the slots of the request.
+func (r *request) add(own key.Slots, version uint64, c *feed.Change) {
+	switch c.Kind {
+	case feed.Wipe, feed.Drop:
+		clipped := *c
+		clipped.Slots = key.Slots{From: max(c.Slots.From, r.Slots.From, own.From), To: min(c.Slots.To, r.Slots.To, own.To)}
+		if clipped.Slots.Valid() {
+			r.Page = clipped.AppendTo(r.Page, version)
+		}
+	case feed.Put, feed.Remove:
+		if own.Owns(c.Key) && r.Slots.Owns(c.Key) {
+			r.Page = c.AppendTo(r.Page, version)
+		}
+	}
 }
 
 // deliver sends all at once and waits for the answers.
@@ -411,6 +426,7 @@ func (s *sending) deliver(ctx context.Context, requests []request) error {
 	return err
 }
 
+// request sends one, and again as long as the shard has more of a copied range to look through.
 func (s *sending) request(ctx context.Context, r *request) error {
 	for {
 		d, err := s.to.Duplicate(ctx, uint16(r.Slots.From), s.Number, &r.Duplicate)

@@ -189,6 +189,7 @@ func (c *copying) note(change func(*Status)) {
 	c.s.mu.Unlock()
 }
 
+// send puts a file into the store, unless an earlier backup has.
 func (c *copying) send(ctx context.Context, to store.Store, dir string, f backup.File) error {
 	object := backup.ObjectOf(f.SHA256, c.s.o.Key)
 	there, err := to.Has(ctx, object)

@@ -109,3 +109,59 @@ func TestCancelledBackupStopsSending(t *testing.T) {
 		require.Empty(t, s.turns)
 	})
 }
+
+// saving runs a Saver in the time of synctest. save gives the status once nothing more happens.
+func saving(t *testing.T, wait func(int, <-chan struct{}) bool, test func(d *database, save func(id ID, url string) Status)) {
+	synctest.Test(t, func(t *testing.T) {
+		log := logrus.New()
+		log.SetOutput(io.Discard)
+		s := New(Options{Open: store.Options{Dir: t.TempDir()}.Open, Wait: wait, Log: logrus.NewEntry(log)})
+		defer s.Close()
+		d, home := &database{t, t.TempDir()}, t.TempDir()
+		d.write("1.sst", "one")
+		test(d, func(id ID, url string) Status {
+			s.Save(id, url, d, home, 7)
+			synctest.Wait()
+			return s.Save(id, url, d, home, 7)
+		})
+	})
+}
+
+func unlimited(int, <-chan struct{}) bool { return true }
+
+func TestFailedCopyIsBegunAnew(t *testing.T) {
+	saving(t, unlimited, func(d *database, save func(ID, string) Status) {
+		require.Error(d, save(ID{Shard: 3}, "nowhere").Err)
+		time.Sleep(patience / 2)
+		done := save(ID{Shard: 3}, "file:x")
+		require.EqualValues(d, 3, done.Shard.Number)
+		time.Sleep(patience - time.Second)
+		require.Same(d, done.Shard, save(ID{Shard: 3}, "file:x").Shard, "the timer of the failed one leaves it alone")
+	})
+}
+
+// After a snapshot another database has files of the same names.
+func TestReplacedFileIsHashedAgain(t *testing.T) {
+	saving(t, unlimited, func(d *database, save func(ID, string) Status) {
+		first := save(ID{Backup: "a"}, "file:x")
+		d.write("new", "two")
+		require.NoError(d, os.Rename(filepath.Join(d.dir, "new"), filepath.Join(d.dir, "1.sst")))
+		require.NotEqual(d, first.Shard.Files, save(ID{Backup: "b"}, "file:x").Shard.Files)
+	})
+}
+
+func TestCopiesTakeTurns(t *testing.T) {
+	stuck := func(_ int, stop <-chan struct{}) bool {
+		<-stop
+		return false
+	}
+	saving(t, stuck, func(d *database, save func(ID, string) Status) {
+		for i := range int32(atOnce) {
+			require.NotZero(d, save(ID{Shard: i}, "file:x").Total)
+		}
+		time.Sleep(patience / 2)
+		require.Zero(d, save(ID{Shard: atOnce}, "file:x").Total)
+		time.Sleep(patience - time.Second)
+		require.NotZero(d, save(ID{Shard: atOnce}, "file:x").Total, "the others were given up")
+	})
+}
