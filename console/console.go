@@ -28,38 +28,38 @@ const timeout = 3 * time.Second
 
 // Console is the handler of all below Path and API.
 type Console struct {
-	mux  *http.ServeMux
-	door door
+	mux    *http.ServeMux
+	logins logins
 }
 
 // New makes the console of the cluster with these meta servers. It connects to them once
 // somebody opens a page. authority is the file with the certificate of those who made the
 // servers' own, if the cluster asks everybody who he is; otherwise empty.
 func New(metas []string, authority string) *Console {
-	c := &Console{mux: http.NewServeMux(), door: door{metas: metas, authority: authority, inside: map[string]*visitor{}}}
+	c := &Console{mux: http.NewServeMux(), logins: logins{metas: metas, authority: authority, visitors: map[string]*visitor{}}}
 	pages, err := fs.Sub(web, "web")
 	if err != nil {
 		panic(err) // the name is that of the line above
 	}
 	c.mux.Handle("GET "+Path, http.StripPrefix(Path, fresh(http.FileServerFS(pages))))
 	c.mux.Handle("GET "+API+"openapi.yaml", http.StripPrefix(API, fresh(http.FileServerFS(pages))))
-	for _, call := range c.calls() {
-		c.mux.HandleFunc(call.method+" "+API+call.name, call.serve)
+	for _, r := range c.routes() {
+		c.mux.HandleFunc(r.method+" "+API+r.name, r.serve)
 	}
 	return c
 }
 
-// call is one of the API; web/openapi.yaml describes each.
-type call struct {
+// route is one call of the API; web/openapi.yaml describes each.
+type route struct {
 	method, name string
 	serve        http.HandlerFunc
 }
 
-func (c *Console) calls() []call {
-	return []call{
+func (c *Console) routes() []route {
+	return []route{
 		{"GET", "settings", settings},
-		{"POST", "login", c.door.login},
-		{"POST", "logout", c.door.logout},
+		{"POST", "login", c.logins.login},
+		{"POST", "logout", c.logins.logout},
 		{"GET", "cluster", c.asVisitor((*visitor).cluster)},
 		{"GET", "heat", c.asVisitor((*visitor).heat)},
 		{"GET", "changes", c.asVisitor((*visitor).changes)},
@@ -71,9 +71,9 @@ func (c *Console) calls() []call {
 // asVisitor serves a call in the name of who is logged in.
 func (c *Console) asVisitor(serve func(*visitor, http.ResponseWriter, *http.Request)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		v, err := c.door.who(r)
+		v, err := c.logins.who(r)
 		if err != nil {
-			turnAway(w, err)
+			refuseLogin(w, err)
 			return
 		}
 		serve(v, w, r)
@@ -104,7 +104,7 @@ func fresh(h http.Handler) http.Handler {
 }
 
 // Close ends the connections. No request is under way any more.
-func (c *Console) Close() { c.door.close() }
+func (c *Console) Close() { c.logins.close() }
 
 // answer writes v as JSON.
 func answer(w http.ResponseWriter, status int, v any) {

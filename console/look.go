@@ -20,8 +20,7 @@ const (
 
 // looks keeps the last two looks at the cluster. Nothing is asked while nobody watches.
 type looks struct {
-	turn chan struct{} // held by who looks; made by the first
-	once sync.Once
+	turn chan struct{} // of capacity 1: held by who asks the servers
 
 	mu          sync.Mutex
 	before, now *ops.Cluster
@@ -44,17 +43,15 @@ func (l *looks) take(ctx context.Context, c survey.Cluster) (before, now *ops.Cl
 	if before, now, err := l.last(lookEvery); now != nil {
 		return before, now, err
 	}
-	l.once.Do(func() { l.turn = make(chan struct{}, 1) })
 	select {
 	case l.turn <- struct{}{}:
-		defer func() { <-l.turn }()
 	default: // somebody looks: a page that has something to show shows that
 		if before, now, err := l.last(lookFade); now != nil {
 			return before, now, err
 		}
 		l.turn <- struct{}{}
-		defer func() { <-l.turn }()
 	}
+	defer func() { <-l.turn }()
 	if before, now, err := l.last(lookEvery); now != nil {
 		return before, now, err
 	}

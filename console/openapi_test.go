@@ -31,7 +31,7 @@ func TestOpenAPI(t *testing.T) {
 		}
 	}
 	require.NoError(t, yaml.Unmarshal(text, &api))
-	calls := New(nil, "").calls()
+	calls := New(nil, "").routes()
 	require.Len(t, api.Paths, len(calls))
 	for _, c := range calls {
 		require.Contains(t, api.Paths["/"+c.name], strings.ToLower(c.method), c.name)

@@ -18,10 +18,10 @@ import (
 // itself may change things. Elsewhere the servers decide it by the login.
 
 var (
-	errName  = errors.New("open the console by the server's IP address or as localhost: another site may stand behind any other name")
-	errSite  = errors.New("this call comes from another site")
-	errAfar  = errors.New("the console changes things only for a browser on the server's own machine, as this cluster asks nobody who he is: use ssh -L, or the shell")
-	crossing = http.NewCrossOriginProtection()
+	errName   = errors.New("open the console by the server's IP address or as localhost: another site may stand behind any other name")
+	errSite   = errors.New("this call comes from another site")
+	errRemote = errors.New("the console changes things only for a browser on the server's own machine, as this cluster asks nobody who he is: use ssh -L, or the shell")
+	crossing  = http.NewCrossOriginProtection()
 )
 
 // mayRead refuses what a page of another site makes a browser ask. Such a page can have
@@ -32,7 +32,7 @@ func (c *Console) mayRead(r *http.Request) error {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	}
-	if _, err := netip.ParseAddr(strings.Trim(host, "[]")); err != nil && host != "localhost" && c.door.authority == "" {
+	if _, err := netip.ParseAddr(strings.Trim(host, "[]")); err != nil && host != "localhost" && c.logins.authority == "" {
 		return errName
 	}
 	if crossing.Check(r) != nil || strings.Contains(r.URL.Path, "/api/") && r.Header.Get("Sec-Fetch-Site") == "cross-site" {
@@ -49,7 +49,7 @@ func (v *visitor) mayChange(r *http.Request) error {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	forwarded := r.Header.Get("Forwarded") + r.Header.Get("X-Forwarded-For") + r.Header.Get("Via")
 	if err != nil || !from.Addr().Unmap().IsLoopback() || forwarded != "" {
-		return errAfar
+		return errRemote
 	}
 	return nil
 }

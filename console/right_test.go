@@ -108,7 +108,7 @@ func TestWhoMayChange(t *testing.T) {
 
 func TestClosed(t *testing.T) {
 	c := New([]string{"127.0.0.1:1"}, "")
-	v, err := c.door.who(httptest.NewRequest("GET", Path, nil))
+	v, err := c.logins.who(httptest.NewRequest("GET", Path, nil))
 	require.NoError(t, err)
 	c.Close()
 	_, err = v.connect(t.Context())

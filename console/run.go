@@ -65,7 +65,7 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusBadRequest, err)
 		return
 	}
-	if unhides(textsOf(words)) {
+	if unhides(parse.Texts(words)) {
 		refuse(w, http.StatusForbidden, errUnhide)
 		return
 	}
@@ -74,8 +74,8 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 	s := v.session()
 	defer v.sessions.put(s)
 	s.Table, s.Allow = req.Table, func(verb string) error { return v.mayRun(r, verb) }
-	s.HideKeys = namingKeys[command.Name(textsOf(words))] && v.maySeeRecords(ctx) != nil
-	if req.Confirm == nil && command.Changes(textsOf(words)) {
+	s.HideKeys = namingKeys[command.Name(parse.Texts(words))] && v.maySeeRecords(ctx) != nil
+	if req.Confirm == nil && command.Changes(parse.Texts(words)) {
 		if p := planOf(ctx, s, words); p != nil {
 			answer(w, http.StatusOK, runAnswer{Table: s.Table, Plan: p})
 			return
@@ -157,14 +157,6 @@ func (v *visitor) complete(w http.ResponseWriter, r *http.Request) {
 		fitting = append(fitting, s.Complete(words, last)...)
 	}
 	answer(w, http.StatusOK, map[string]any{"last": last, "fitting": fitting})
-}
-
-func textsOf(words []parse.Word) []string {
-	texts := make([]string, len(words))
-	for i, w := range words {
-		texts[i] = w.Text
-	}
-	return texts
 }
 
 // output keeps what a command writes, and stops one that writes too much.

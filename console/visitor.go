@@ -31,12 +31,13 @@ type visitor struct {
 	client *client.Client // made when first needed
 	closed bool
 
-	// Under the lock of the door: when he last asked, and when he last proved himself.
+	// Under the lock of logins: when he last asked, and when he last proved himself.
 	seen, proven time.Time
 }
 
 func newVisitor(metas []string, proof command.Proof) *visitor {
-	return &visitor{metas: metas, proof: proof, sessions: make(sessions, idleSessions), seen: time.Now(), proven: time.Now()}
+	return &visitor{metas: metas, proof: proof, looks: looks{turn: make(chan struct{}, 1)},
+		sessions: make(sessions, idleSessions), seen: time.Now(), proven: time.Now()}
 }
 
 // named says that the servers know who it is.
@@ -93,46 +94,47 @@ const (
 	maxVisitors  = 64
 )
 
-var errStranger = errors.New("log in first")
+var errNoLogin = errors.New("log in first")
 
-// door lets visitors in.
-type door struct {
+// logins has the visitors who are logged in. The console checks no password itself: a login is a
+// connection that the servers have accepted.
+type logins struct {
 	metas     []string
 	authority string // empty: everybody is let in
 
-	mu     sync.Mutex
-	inside map[string]*visitor // by cookie, or by headerKey
-	closed bool
+	mu       sync.Mutex
+	visitors map[string]*visitor // by cookie, or by headerKey
+	closed   bool
 
-	leaving sync.WaitGroup
+	closing sync.WaitGroup // of visitors that were removed; not under mu, as it waits for the network
 }
 
 // who is the visitor behind a request: by his cookie, or for programs by an Authorization header.
-func (d *door) who(r *http.Request) (*visitor, error) {
-	if d.authority == "" {
-		if v := d.find(""); v != nil {
+func (l *logins) who(r *http.Request) (*visitor, error) {
+	if l.authority == "" {
+		if v := l.find(""); v != nil {
 			return v, nil
 		}
-		return d.enter("", newVisitor(d.metas, command.Proof{})), nil
+		return l.enter("", newVisitor(l.metas, command.Proof{})), nil
 	}
 	if c, err := r.Cookie(cookie); err == nil {
-		if v := d.find(c.Value); v != nil && d.believes(r.Context(), c.Value, v) {
+		if v := l.find(c.Value); v != nil && l.stillValid(r.Context(), c.Value, v) {
 			return v, nil
 		}
-		return nil, errStranger
+		return nil, errNoLogin
 	}
 	header := r.Header.Get("Authorization")
-	proof := command.Proof{Cert: d.authority}
+	proof := command.Proof{Cert: l.authority}
 	if user, password, ok := r.BasicAuth(); ok && user != "" { // without one, the server's own address would be the proof
 		proof.User, proof.Password = user, password
 	} else if _, err := fmt.Sscanf(header, "Bearer %s", &proof.Token); err != nil {
-		return nil, errStranger
+		return nil, errNoLogin
 	}
 	key := headerKey(header, r.RemoteAddr)
-	if v := d.find(key); v != nil && d.believes(r.Context(), key, v) {
+	if v := l.find(key); v != nil && l.stillValid(r.Context(), key, v) {
 		return v, nil
 	}
-	return d.admit(r.Context(), key, proof)
+	return l.admit(r.Context(), key, proof)
 }
 
 // headerKey is what a program's login is kept under. A hit is neither delayed nor audited, so it must
@@ -142,10 +144,10 @@ func headerKey(header, remote string) string {
 	return fmt.Sprintf("%s;%x", host, sha256.Sum256([]byte(header)))
 }
 
-func (d *door) find(key string) *visitor {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	v := d.inside[key]
+func (l *logins) find(key string) *visitor {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	v := l.visitors[key]
 	if v == nil || time.Since(v.seen) > visitorLife && v.named() {
 		return nil
 	}
@@ -153,76 +155,76 @@ func (d *door) find(key string) *visitor {
 	return v
 }
 
-// believes has a visitor prove himself again now and then: his password may be another by now.
-func (d *door) believes(ctx context.Context, key string, v *visitor) bool {
-	d.mu.Lock()
+// stillValid has a visitor prove himself again now and then: his password may be another by now.
+func (l *logins) stillValid(ctx context.Context, key string, v *visitor) bool {
+	l.mu.Lock()
 	due := time.Since(v.proven) > proofLife
 	if due {
 		v.proven = time.Now()
 	}
-	d.mu.Unlock()
+	l.mu.Unlock()
 	if !due {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
-	c, err := client.Open(ctx, d.metas, v.proof.Options()...)
+	c, err := client.Open(ctx, l.metas, v.proof.Options()...)
 	if err == nil {
 		_ = c.Close()
 	}
 	if errors.Is(err, client.ErrDenied) {
-		d.leave(key)
+		l.leave(key)
 		return false
 	}
 	return true
 }
 
 // admit lets somebody in whom the servers believe.
-func (d *door) admit(ctx context.Context, key string, proof command.Proof) (*visitor, error) {
-	v := newVisitor(d.metas, proof)
+func (l *logins) admit(ctx context.Context, key string, proof command.Proof) (*visitor, error) {
+	v := newVisitor(l.metas, proof)
 	if _, err := v.connect(ctx); err != nil {
 		return nil, err
 	}
-	return d.enter(key, v), nil
+	return l.enter(key, v), nil
 }
 
 // enter gives the visitor of a key: v, unless another was faster.
-func (d *door) enter(key string, v *visitor) *visitor {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if first := d.inside[key]; first != nil || d.closed {
-		d.leaving.Go(func() { _ = v.close() }) // nothing is lost with connections
+func (l *logins) enter(key string, v *visitor) *visitor {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if first := l.visitors[key]; first != nil || l.closed {
+		l.closing.Go(func() { _ = v.close() }) // nothing is lost with connections
 		return cmp.Or(first, v)
 	}
-	d.makeRoomLocked()
-	d.inside[key] = v
+	l.makeRoomLocked()
+	l.visitors[key] = v
 	return v
 }
 
-func (d *door) makeRoomLocked() {
+func (l *logins) makeRoomLocked() {
 	var oldest string
-	for key, v := range d.inside {
+	for key, v := range l.visitors {
 		if time.Since(v.seen) > visitorLife {
-			d.leaveLocked(key)
-		} else if o := d.inside[oldest]; o == nil || v.seen.Before(o.seen) {
+			l.leaveLocked(key)
+		} else if o := l.visitors[oldest]; o == nil || v.seen.Before(o.seen) {
 			oldest = key
 		}
 	}
-	if len(d.inside) >= maxVisitors {
-		d.leaveLocked(oldest)
+	if len(l.visitors) >= maxVisitors {
+		l.leaveLocked(oldest)
 	}
 }
 
-func (d *door) leaveLocked(key string) {
-	if v := d.inside[key]; v != nil {
-		delete(d.inside, key)
-		d.leaving.Go(func() { _ = v.close() })
+func (l *logins) leaveLocked(key string) {
+	if v := l.visitors[key]; v != nil {
+		delete(l.visitors, key)
+		l.closing.Go(func() { _ = v.close() })
 	}
 }
 
 // login takes a user and a password, or a token, and gives a cookie for them.
-func (d *door) login(w http.ResponseWriter, r *http.Request) {
-	proof := command.Proof{Cert: d.authority}
+func (l *logins) login(w http.ResponseWriter, r *http.Request) {
+	proof := command.Proof{Cert: l.authority}
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxLogin)).Decode(&struct {
 		User     *string `json:"user"`
 		Password *string `json:"password"`
@@ -231,13 +233,13 @@ func (d *door) login(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusBadRequest, errors.New("give user and password, or token"))
 		return
 	}
-	if d.authority == "" {
+	if l.authority == "" {
 		refuse(w, http.StatusBadRequest, errors.New("this cluster asks nobody who he is"))
 		return
 	}
 	key := rand.Text()
-	if _, err := d.admit(r.Context(), key, proof); err != nil {
-		turnAway(w, err)
+	if _, err := l.admit(r.Context(), key, proof); err != nil {
+		refuseLogin(w, err)
 		return
 	}
 	http.SetCookie(w, &http.Cookie{Name: cookie, Value: key, Path: "/", Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode})
@@ -247,34 +249,34 @@ func (d *door) login(w http.ResponseWriter, r *http.Request) {
 // maxLogin is the size of a login. An OIDC token with many groups has well over 4 KB.
 const maxLogin = 32 << 10
 
-func (d *door) logout(w http.ResponseWriter, r *http.Request) {
+func (l *logins) logout(w http.ResponseWriter, r *http.Request) {
 	if c, err := r.Cookie(cookie); err == nil {
-		d.leave(c.Value)
+		l.leave(c.Value)
 	}
 	http.SetCookie(w, &http.Cookie{Name: cookie, Path: "/", Secure: true, HttpOnly: true, MaxAge: -1})
 	answer(w, http.StatusOK, struct{}{})
 }
 
-func (d *door) leave(key string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.leaveLocked(key)
+func (l *logins) leave(key string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.leaveLocked(key)
 }
 
-func (d *door) close() {
-	d.mu.Lock()
-	d.closed = true
-	for key := range d.inside {
-		d.leaveLocked(key)
+func (l *logins) close() {
+	l.mu.Lock()
+	l.closed = true
+	for key := range l.visitors {
+		l.leaveLocked(key)
 	}
-	d.mu.Unlock()
-	d.leaving.Wait()
+	l.mu.Unlock()
+	l.closing.Wait()
 }
 
-// turnAway answers those whom the servers do not believe, or cannot be asked about.
-func turnAway(w http.ResponseWriter, err error) {
+// refuseLogin answers those whom the servers do not believe, or cannot be asked about.
+func refuseLogin(w http.ResponseWriter, err error) {
 	switch {
-	case errors.Is(err, errStranger):
+	case errors.Is(err, errNoLogin):
 		refuse(w, http.StatusUnauthorized, err)
 	case errors.Is(err, client.ErrDenied):
 		refuse(w, http.StatusUnauthorized, errors.New("wrong user, password or token"))

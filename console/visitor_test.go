@@ -18,15 +18,15 @@ func TestKeptLoginConfirmsNoGuess(t *testing.T) {
 		return r
 	}
 	key, ada := headerKey("Bearer x", "10.0.0.1:1"), newVisitor(nil, command.Proof{Token: "x"})
-	d := door{authority: "ca.crt", inside: map[string]*visitor{key: ada}}
-	v, err := d.who(request("10.0.0.1:2", "Authorization", "Bearer x"))
+	l := logins{authority: "ca.crt", visitors: map[string]*visitor{key: ada}}
+	v, err := l.who(request("10.0.0.1:2", "Authorization", "Bearer x"))
 	require.NoError(t, err)
 	require.Same(t, ada, v)
 
-	_, err = d.who(request("10.0.0.2:1", "Authorization", "Bearer x"))
+	_, err = l.who(request("10.0.0.2:1", "Authorization", "Bearer x"))
 	require.Error(t, err, "the servers have to be asked, and there are none")
 	for _, value := range []string{key, `"` + key + `"`} {
-		_, err = d.who(request("10.0.0.1:1", "Cookie", cookie+"="+value))
-		require.ErrorIs(t, err, errStranger)
+		_, err = l.who(request("10.0.0.1:1", "Cookie", cookie+"="+value))
+		require.ErrorIs(t, err, errNoLogin)
 	}
 }

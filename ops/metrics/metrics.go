@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -174,12 +175,7 @@ func Quantile(q float64, before, after Set, name string, pick func(labels map[st
 	if total <= 0 {
 		return math.NaN()
 	}
-	var bounds []float64
-	for bound := range counts {
-		bounds = append(bounds, bound)
-	}
-	slices.Sort(bounds)
-	for _, bound := range bounds {
+	for _, bound := range slices.Sorted(maps.Keys(counts)) {
 		if counts[bound] >= q*total {
 			return bound
 		}

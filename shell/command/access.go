@@ -15,7 +15,6 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -104,13 +103,12 @@ func accessVerbs() []verb {
 
 // changeAccess sends a change of the rules, once it may.
 func (c *verbRun) changeAccess(ctx context.Context, p plan, made func() (auth.Change, error), then func() error) error {
-	look := func(context.Context, *admin.Admin) (plan, error) { return p, nil }
-	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+	return c.change(ctx, p.fixed, func(ctx context.Context, _ *admin.Admin) error {
 		change, err := made()
 		if err != nil {
 			return usagef(err.Error())
 		}
-		if _, err := c.session.cluster(a).MetaCommand(ctx, "access.change", change.Text()); err != nil {
+		if _, err := c.meta(ctx, "access.change", change.Text()); err != nil {
 			return err
 		}
 		return then()
@@ -127,7 +125,7 @@ func partFlag(f *pflag.FlagSet) {
 
 func runGrant(do, word string) func(context.Context, *verbRun) error {
 	return func(ctx context.Context, c *verbRun) error {
-		g := auth.Granted{Role: c.text(1), Tables: c.optional(2, "*"), Part: parse.Text(c.flagText("part"))}
+		g := auth.Granted{Role: c.text(1), Tables: c.optional(2, "*"), Part: c.flagText("part")}
 		return c.changeRules(ctx, fmt.Sprintf("%s %s the role %s", word, c.text(0), g),
 			auth.Change{Do: do, User: c.text(0), Role: g.Role, Tables: g.Tables, Part: g.Part})
 	}
@@ -201,12 +199,10 @@ func runToken(ctx context.Context, c *verbRun) error {
 
 func runTokens(ctx context.Context, c *verbRun) error {
 	return c.rules(ctx, func(rules *auth.Rules) error {
-		r := c.open(render.Columns("user", "id"), nil)
+		c.columns("user", "id")
 		for _, name := range slices.Sorted(maps.Keys(rules.Users)) {
 			for _, id := range rules.Users[name].Tokens { // the oldest first
-				if err := r.Row(name, id); err != nil {
-					return err
-				}
+				c.row(name, id)
 			}
 		}
 		return c.done(render.Summary{})
@@ -220,27 +216,23 @@ func runDropTokens(ctx context.Context, c *verbRun) error {
 
 // rules asks for those in force.
 func (c *verbRun) rules(ctx context.Context, f func(*auth.Rules) error) error {
-	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		text, err := c.session.cluster(a).MetaCommand(ctx, "access.show")
-		if err != nil {
-			return err
-		}
-		rules, err := auth.ParseRules(text)
-		if err != nil {
-			return fmt.Errorf("the rules are not understood, is this shell older than the servers? %w", err)
-		}
-		return f(rules)
-	})
+	text, err := c.meta(ctx, "access.show")
+	if err != nil {
+		return err
+	}
+	rules, err := auth.ParseRules(text)
+	if err != nil {
+		return fmt.Errorf("the rules are not understood, is this shell older than the servers? %w", err)
+	}
+	return f(rules)
 }
 
 func runUsers(ctx context.Context, c *verbRun) error {
 	return c.rules(ctx, func(rules *auth.Rules) error {
-		r := c.open(render.Columns("user", "grants", "from", "password", "tokens"), nil)
+		c.columns("user", "grants", "from", "password", "tokens")
 		for _, name := range slices.Sorted(maps.Keys(rules.Users)) {
 			u := rules.Users[name]
-			if err := r.Row(name, commaList(u.Grants), orNil(commaList(u.From)), u.Password != "", len(u.Tokens)); err != nil {
-				return err
-			}
+			c.row(name, commaList(u.Grants), orNil(commaList(u.From)), u.Password != "", len(u.Tokens))
 		}
 		return c.done(render.Summary{})
 	})
@@ -265,7 +257,7 @@ func runCan(ctx context.Context, c *verbRun) error {
 	}
 	return c.rules(ctx, func(rules *auth.Rules) error {
 		s := render.Summary{Text: "yes", Fields: []render.Field{{Name: "allowed", Value: true}}}
-		if !rules.May(c.text(0), want, table, parse.Text(c.flagText("part"))) {
+		if !rules.May(c.text(0), want, table, c.flagText("part")) {
 			s.Text, s.Fields[0].Value = "no", false
 			return c.negative("NOT_ALLOWED", s)
 		}
@@ -274,23 +266,21 @@ func runCan(ctx context.Context, c *verbRun) error {
 }
 
 func runWhoami(ctx context.Context, c *verbRun) error {
-	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		text, err := c.session.cluster(a).MetaCommand(ctx, "whoami")
-		if err != nil {
-			return err
-		}
-		var me struct {
-			User  string
-			Asked bool
-		}
-		if err := json.Unmarshal([]byte(text), &me); err != nil {
-			return fmt.Errorf("whoami: %w", err)
-		}
-		note := ""
-		if !me.Asked {
-			note = " (this cluster asks nobody for rights)"
-		}
-		return c.done(render.Summary{Text: cmp.Or(me.User, auth.Anonymous) + note,
-			Fields: []render.Field{{Name: "user", Value: me.User}, {Name: "rights_asked", Value: me.Asked}}})
-	})
+	text, err := c.meta(ctx, "whoami")
+	if err != nil {
+		return err
+	}
+	var me struct {
+		User  string
+		Asked bool
+	}
+	if err := json.Unmarshal([]byte(text), &me); err != nil {
+		return fmt.Errorf("whoami: %w", err)
+	}
+	note := ""
+	if !me.Asked {
+		note = " (this cluster asks nobody for rights)"
+	}
+	return c.done(render.Summary{Text: cmp.Or(me.User, auth.Anonymous) + note,
+		Fields: []render.Field{{Name: "user", Value: me.User}, {Name: "rights_asked", Value: me.Asked}}})
 }

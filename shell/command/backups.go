@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/backup"
+	backups "github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/shell/render"
@@ -42,7 +44,7 @@ func backupVerbs() []verb {
 		}, {
 			use: "backup verify <from>", short: "read a backup whole and say what is wrong with it; this program needs to see the store itself",
 			example: "backup verify file:///srv/backups/nightly\nbackup verify s3://bucket/arion --backup 20261217-030000",
-			min:     1, max: 1, flags: verifyFlags, run: runVerify, local: true,
+			min:     1, max: 1, flags: verifyFlags, run: runVerify,
 		},
 	}
 }
@@ -92,20 +94,10 @@ func runBackup(ctx context.Context, c *verbRun) error {
 	if tables = strings.FieldsFunc(strings.Join(tables, ","), func(r rune) bool { return r == ',' }); slices.Equal(tables, []string{"all"}) {
 		tables = nil
 	}
-	what := "all tables"
-	if len(tables) > 0 {
-		what = strings.Join(tables, ", ")
-	}
-	look := func(context.Context, *admin.Admin) (plan, error) {
-		return plan{act: fmt.Sprintf("copy %s to %s", what, to)}, nil
-	}
-	return c.changeFor(ctx, jobWait, look, func(ctx context.Context, a *admin.Admin) error {
+	p := plan{act: fmt.Sprintf("copy %s to %s", cmp.Or(strings.Join(tables, ", "), "all tables"), to)}
+	return c.changeFor(ctx, jobWait, p.fixed, func(ctx context.Context, a *admin.Admin) error {
 		args := append([]string{name, to, orDash("every", int64(every.Seconds())), orDash("keep", c.flagInt("keep"))}, tables...)
-		var id string
-		err := c.brief(ctx, func(ctx context.Context) (err error) {
-			id, err = c.session.cluster(a).MetaCommand(ctx, "backup.create", args...)
-			return err
-		})
+		id, err := c.meta(ctx, "backup.create", args...)
 		if err != nil {
 			return err
 		}
@@ -113,31 +105,32 @@ func runBackup(ctx context.Context, c *verbRun) error {
 		if !c.flagOn("wait") {
 			return c.done(render.Summary{Text: "backup " + id + " is being made; job wait backup:" + name + " waits for it", Fields: fields})
 		}
-		if err := c.waitFor(ctx, a, "backup", name); err != nil {
-			return err
-		}
-		plans, err := c.session.cluster(a).BackupPlans(ctx)
+		made, err := c.waitBackup(ctx, a, name, id)
 		if err != nil {
 			return err
 		}
-		for _, p := range plans {
-			if p.Name == name && p.Last.ID == id && p.Last.Error == "" {
-				return c.done(render.Summary{Text: fmt.Sprintf("backup %s is whole: %d bytes, %d of them sent", id, p.Last.Bytes, p.Last.Sent),
-					Fields: append(fields, render.Field{Name: "bytes", Value: p.Last.Bytes}, render.Field{Name: "sent", Value: p.Last.Sent})})
-			} else if p.Name == name && p.Last.ID == id {
-				return errors.New("the backup failed: " + p.Last.Error)
-			}
-		}
-		return errors.New("the backup was cancelled")
+		return c.done(render.Summary{Text: fmt.Sprintf("backup %s is whole: %d bytes, %d of them sent", id, made.Bytes, made.Sent),
+			Fields: append(fields, render.Field{Name: "bytes", Value: made.Bytes}, render.Field{Name: "sent", Value: made.Sent})})
 	})
 }
 
-// texts are the arguments from one on.
-func (c *verbRun) texts(from int) (all []string) {
-	for i := from; i < len(c.args); i++ {
-		all = append(all, c.text(i))
+// waitBackup waits for one backup of a plan. A job also ends by failing, so the plan has to say that it succeeded.
+func (c *verbRun) waitBackup(ctx context.Context, a *admin.Admin, name, id string) (*backups.Result, error) {
+	if err := c.waitFor(ctx, a, "backup", name); err != nil {
+		return nil, err
 	}
-	return all
+	plans, err := c.session.cluster(a).BackupPlans(ctx)
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(plans, func(p backups.Status) bool { return p.Name == name && p.Last.ID == id })
+	switch {
+	case i < 0:
+		return nil, errors.New("the backup was cancelled")
+	case plans[i].Failed():
+		return nil, errors.New("the backup failed: " + plans[i].Last.Error)
+	}
+	return &plans[i].Last, nil
 }
 
 // errStuck: a job will not end unless somebody does something.
@@ -175,7 +168,7 @@ func runBackupPlans(ctx context.Context, c *verbRun) error {
 		if err != nil {
 			return err
 		}
-		r := c.open(render.Columns("plan", "to", "tables", "every", "keep", "state", "last", "ended", "bytes"), nil)
+		c.columns("plan", "to", "tables", "every", "keep", "state", "last", "ended", "bytes")
 		for _, p := range plans {
 			tables, every, state := "all", any(nil), "waits"
 			if len(p.Tables) > 0 {
@@ -196,19 +189,15 @@ func runBackupPlans(ctx context.Context, c *verbRun) error {
 			if p.Last.UnixSec > 0 {
 				ended = time.Unix(p.Last.UnixSec, 0).UTC().Format(time.RFC3339)
 			}
-			if err := r.Row(p.Name, p.To, tables, every, p.Keep, state, orNil(p.Last.ID), ended, p.Last.Bytes); err != nil {
-				return err
-			}
+			c.row(p.Name, p.To, tables, every, p.Keep, state, orNil(p.Last.ID), ended, p.Last.Bytes)
 		}
 		return c.done(render.Summary{})
 	})
 }
 
 func runCancelBackup(ctx context.Context, c *verbRun) error {
-	look := func(context.Context, *admin.Admin) (plan, error) {
-		return plan{act: "make no more backups by plan " + quoted(c.text(0))}, nil
-	}
-	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error { return c.metaSays(ctx, a, "backup.cancel", c.text(0)) })
+	p := plan{act: "make no more backups by plan " + quoted(c.text(0))}
+	return c.change(ctx, p.fixed, c.tell("backup.cancel", c.text(0)))
 }
 
 func runListBackups(ctx context.Context, c *verbRun) error {
@@ -217,15 +206,13 @@ func runListBackups(ctx context.Context, c *verbRun) error {
 		if err != nil {
 			return err
 		}
-		r := c.open(render.Columns("backup", "plan", "tables", "bytes", "trouble"), nil)
+		c.columns("backup", "plan", "tables", "bytes", "trouble")
 		for _, b := range all {
 			var tables []string
 			for _, t := range b.Tables {
 				tables = append(tables, t.Name)
 			}
-			if err := r.Row(b.ID, orNil(b.Plan), strings.Join(tables, ","), b.Bytes, orNil(b.Trouble)); err != nil {
-				return err
-			}
+			c.row(b.ID, orNil(b.Plan), strings.Join(tables, ","), b.Bytes, orNil(b.Trouble))
 		}
 		return c.done(render.Summary{})
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/pflag"
 
@@ -34,22 +35,27 @@ func batchVerbs() []verb {
 	}
 }
 
-// pairs reads all arguments as hash key and sort key, by turns.
-func (c *verbRun) pairs(each int) ([][]byte, error) {
+// tuples reads all arguments, of which each record has so many.
+func (c *verbRun) tuples(each int) ([][]byte, error) {
 	if len(c.args)%each != 0 {
 		return nil, &usageError{text: "the last record is not complete", try: "usage: " + Usage(c.verb)}
 	}
 	return c.keys(0)
 }
 
+// batchKeys reads all arguments as hash key and sort key, by turns.
+func (c *verbRun) batchKeys() (keys []client.Key, err error) {
+	words, err := c.tuples(2)
+	for pair := range slices.Chunk(words, 2) {
+		keys = append(keys, client.Key{HashKey: pair[0], SortKey: pair[1]})
+	}
+	return keys, err
+}
+
 func runBatchGet(ctx context.Context, c *verbRun) error {
-	words, err := c.pairs(2)
+	keys, err := c.batchKeys()
 	if err != nil {
 		return err
-	}
-	keys := make([]client.Key, 0, len(words)/2)
-	for i := 0; i < len(words); i += 2 {
-		keys = append(keys, client.Key{HashKey: words[i], SortKey: words[i+1]})
 	}
 	return c.onTable(ctx, func(ctx context.Context, t *client.Table) error {
 		got, err := t.BatchGet(ctx, keys)
@@ -76,7 +82,7 @@ func runBatchGet(ctx context.Context, c *verbRun) error {
 func batchSetFlags(f *pflag.FlagSet) { f.String("ttl", "0", "seconds the records live; 0 = for ever") }
 
 func runBatchSet(ctx context.Context, c *verbRun) error {
-	words, err := c.pairs(3)
+	words, err := c.tuples(3)
 	if err != nil {
 		return err
 	}
@@ -98,13 +104,9 @@ func runBatchSet(ctx context.Context, c *verbRun) error {
 }
 
 func runBatchDel(ctx context.Context, c *verbRun) error {
-	words, err := c.pairs(2)
+	keys, err := c.batchKeys()
 	if err != nil {
 		return err
-	}
-	var keys []client.Key
-	for i := 0; i < len(words); i += 2 {
-		keys = append(keys, client.Key{HashKey: words[i], SortKey: words[i+1]})
 	}
 	return c.onTable(ctx, func(ctx context.Context, t *client.Table) error {
 		errs, err := t.BatchDel(ctx, keys)

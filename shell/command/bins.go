@@ -70,18 +70,14 @@ type binLine struct {
 	Key        json.RawMessage            `json:"key,omitempty"`
 	Digest     string                     `json:"digest"`
 	Generation uint16                     `json:"generation,omitempty"`
-	Expires    *time.Time                 `json:"expires,omitempty"`
+	Expires    time.Time                  `json:"expires,omitzero"`
 	Bins       map[string]json.RawMessage `json:"bins"`
 }
 
 func lineOf(r *client.BinRecord) binLine {
-	line := binLine{Set: r.Set, Digest: hex.EncodeToString(r.Digest), Generation: r.Generation, Bins: map[string]json.RawMessage{}}
+	line := binLine{Set: r.Set, Digest: hex.EncodeToString(r.Digest), Generation: r.Generation, Expires: r.Expires.UTC(), Bins: map[string]json.RawMessage{}}
 	if len(r.Key) > 0 {
 		line.Key = bins.AppendJSON(nil, r.Key[0], r.Key[1:])
-	}
-	if !r.Expires.IsZero() {
-		at := r.Expires.UTC()
-		line.Expires = &at
 	}
 	for _, b := range r.Bins {
 		line.Bins[b.Name] = bins.AppendJSON(nil, b.Particle, b.Value)
@@ -153,17 +149,8 @@ func (c *verbRun) onBins(ctx context.Context, f func(context.Context, *client.Bi
 			return err
 		}
 		defer b.Close()
-		if err := f(ctx, b); !errors.Is(err, client.ErrVersion) {
-			return err
-		}
-		return c.otherVersion()
+		return c.unmet(f(ctx, b))
 	})
-}
-
-// noRecord ends the result of a command whose record is not there.
-func (c *verbRun) noRecord() error {
-	c.exit = ExitNotFound
-	return c.done(render.Summary{Code: codeNotFound, Text: "Not found"})
 }
 
 // openBins begins a result of records, or of values alone.
@@ -185,14 +172,11 @@ func (c *verbRun) binRow(r *client.BinRecord) error {
 	if err != nil {
 		return err
 	}
-	var key, expires any
+	var key any
 	if len(line.Key) > 0 {
 		key = line.Key
 	}
-	if line.Expires != nil {
-		expires = *line.Expires
-	}
-	return c.result.Row(line.Set, key, line.Digest, line.Generation, expires, json.RawMessage(values))
+	return c.result.Row(line.Set, key, line.Digest, line.Generation, moment(line.Expires), json.RawMessage(values))
 }
 
 func runBinsGet(ctx context.Context, c *verbRun) error {
@@ -202,9 +186,6 @@ func runBinsGet(ctx context.Context, c *verbRun) error {
 	}
 	return c.onBins(ctx, func(ctx context.Context, b *client.Bins) error {
 		r, err := b.Get(ctx, key.Set, key.Digest)
-		if errors.Is(err, client.ErrNotFound) {
-			return c.noRecord()
-		}
 		if err != nil {
 			return err
 		}
@@ -225,9 +206,6 @@ func runBinsDel(ctx context.Context, c *verbRun) error {
 	return c.onBins(ctx, func(ctx context.Context, b *client.Bins) error {
 		key.Key = nil // it need not be the one that is stored
 		_, err := b.Operate(ctx, key, nil, client.BinWrite{Remove: true, IfGeneration: c.generation()})
-		if errors.Is(err, client.ErrNotFound) {
-			return c.noRecord()
-		}
 		if err != nil {
 			return err
 		}
@@ -284,7 +262,7 @@ func runBinsOperate(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	w := client.BinWrite{IfGeneration: c.generation()}
-	switch text := parse.Text(c.flagText("ttl")); text {
+	switch text := c.flagText("ttl"); text {
 	case "":
 	case "never":
 		w.TTL = -1
@@ -295,9 +273,6 @@ func runBinsOperate(ctx context.Context, c *verbRun) error {
 	}
 	return c.onBins(ctx, func(ctx context.Context, b *client.Bins) error {
 		results, err := b.Operate(ctx, key, ops, w)
-		if errors.Is(err, client.ErrNotFound) {
-			return c.noRecord()
-		}
 		if err != nil {
 			return err
 		}
@@ -308,9 +283,7 @@ func runBinsOperate(ctx context.Context, c *verbRun) error {
 		shape.Line = func(p *render.Printer, row []any) string { return p.Text(row[0]) + " = " + p.Text(row[1]) }
 		c.result = c.session.Printer.Begin(shape)
 		for _, r := range results {
-			if err := c.result.Row(r.Name, json.RawMessage(bins.AppendJSON(nil, r.Particle, r.Value))); err != nil {
-				return err
-			}
+			c.row(r.Name, json.RawMessage(bins.AppendJSON(nil, r.Particle, r.Value)))
 		}
 		return c.done(render.Summary{})
 	})
@@ -422,8 +395,8 @@ func (c *verbRun) importBins(ctx context.Context, b *client.Bins, line *binLine)
 		return false, usagef(err.Error())
 	}
 	w := client.BinWrite{Replace: true, TTL: -1}
-	if line.Expires != nil {
-		if w.TTL = time.Until(*line.Expires); w.TTL < time.Second {
+	if !line.Expires.IsZero() {
+		if w.TTL = time.Until(line.Expires); w.TTL < time.Second {
 			return false, nil
 		}
 	}

@@ -321,16 +321,14 @@ func runDataSize(ctx context.Context, c *verbRun) error {
 		if c.flagOn("detailed") {
 			columns = render.Columns("table", "shard", "leader", "bytes", "all_replicas_bytes", "replicas")
 		}
-		r := c.open(columns, nil)
+		c.open(columns, nil)
 		found := false
 		for _, t := range now.Tables {
 			if only != "" && t.Name != only {
 				continue
 			}
 			found = true
-			if err := c.sizeRows(r, t, sizes[t.ID]); err != nil {
-				return err
-			}
+			c.sizeRows(t, sizes[t.ID])
 		}
 		if !found && only != "" {
 			return &admin.Error{Op: "get-table", Target: only, Kind: client.ErrTableNotFound}
@@ -339,16 +337,14 @@ func runDataSize(ctx context.Context, c *verbRun) error {
 	})
 }
 
-func (c *verbRun) sizeRows(r render.Result, t ops.Table, size ops.TableSize) error {
+func (c *verbRun) sizeRows(t ops.Table, size ops.TableSize) {
 	if !c.flagOn("detailed") {
 		sum := size.Total()
-		return r.Row(t.Name, len(size), render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Replicas)
+		c.row(t.Name, len(size), render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Replicas)
+		return
 	}
 	for _, i := range slices.Sorted(maps.Keys(size)) {
 		p := size[i]
-		if err := r.Row(t.Name, i, orNil(p.Leader), render.Size(p.Bytes), render.Size(p.AllBytes), p.Replicas); err != nil {
-			return err
-		}
+		c.row(t.Name, i, orNil(p.Leader), render.Size(p.Bytes), render.Size(p.AllBytes), p.Replicas)
 	}
-	return nil
 }

@@ -82,10 +82,8 @@ func checkAndSetFlags(f *pflag.FlagSet) {
 
 // check reads the flags that both commands share.
 func (c *verbRun) check() (check client.Check, err error) {
-	for _, name := range []string{"check_sort_key", "check_type"} {
-		if !c.flags.Changed(name) {
-			return check, usagef("--" + name + " is missing; help " + c.verb)
-		}
+	if err := c.need("check_sort_key", "check_type"); err != nil {
+		return check, err
 	}
 	if check.SortKey, err = c.flagBytes("check_sort_key"); err != nil {
 		return check, err
@@ -123,10 +121,8 @@ func runCheckAndSet(ctx context.Context, c *verbRun) error {
 }
 
 func (c *verbRun) putFlags() (put client.Put, err error) {
-	for _, name := range []string{"set_sort_key", "set_value"} {
-		if !c.flags.Changed(name) {
-			return put, usagef("--" + name + " is missing; help " + c.verb)
-		}
+	if err := c.need("set_sort_key", "set_value"); err != nil {
+		return put, err
 	}
 	if put.SortKey, err = c.flagBytes("set_sort_key"); err != nil {
 		return put, err

@@ -117,37 +117,28 @@ func runLevel(ctx context.Context, c *verbRun) error {
 // metaVerb shows what the meta servers say to a text command.
 func metaVerb(command string) func(context.Context, *verbRun) error {
 	return func(ctx context.Context, c *verbRun) error {
-		return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-			text, err := c.session.cluster(a).MetaCommand(ctx, command)
-			if err != nil {
-				return err
-			}
-			return c.metaText(text, true)
-		})
+		text, err := c.meta(ctx, command)
+		if err != nil {
+			return err
+		}
+		return c.metaText(text, true)
 	}
 }
 
 func runSettings(ctx context.Context, c *verbRun) error {
-	var args []string
-	for i := range c.args {
-		args = append(args, c.text(i))
-	}
+	args := c.texts(0)
 	if len(args) < 2 {
-		return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-			text, err := c.session.cluster(a).MetaCommand(ctx, "setting", args...)
-			if err != nil {
-				return err
-			}
-			return c.metaText("setting value meaning\n"+text, true)
-		})
+		text, err := c.meta(ctx, "setting", args...)
+		if err != nil {
+			return err
+		}
+		return c.metaText("setting value meaning\n"+text, true)
 	}
-	look := func(ctx context.Context, a *admin.Admin) (plan, error) {
-		_, err := c.session.cluster(a).MetaCommand(ctx, "setting", args[0])
+	look := func(ctx context.Context, _ *admin.Admin) (plan, error) {
+		_, err := c.meta(ctx, "setting", args[0])
 		return plan{act: fmt.Sprintf("change setting %s to %s", args[0], args[1])}, err
 	}
-	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
-		return c.metaSays(ctx, a, "setting", args...)
-	})
+	return c.change(ctx, look, c.tell("setting", args...))
 }
 
 func restartFlags(f *pflag.FlagSet) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/profile"
 )
 
 // Complete gives what may follow: words are those before, last is the one being
@@ -21,21 +22,14 @@ func (s *Session) Complete(words []string, last string) []string {
 	switch {
 	case v == nil || used < len(words) && isNoun(words) && !v.takesArguments():
 		candidates = nameParts(words, last)
-	case len(words) == 0:
 	default:
 		candidates = s.completeArgument(v, words[used:], last)
 		if used == len(words) { // "table" is a name of its own and a noun as well
 			candidates = append(nameParts(words, last), candidates...)
 		}
 	}
-	var fitting []string
-	for _, c := range candidates {
-		if strings.HasPrefix(c, last) && !slices.Contains(fitting, c) {
-			fitting = append(fitting, c)
-		}
-	}
-	slices.Sort(fitting)
-	return fitting
+	candidates = slices.Compact(slices.Sorted(slices.Values(candidates))) // a copy: some lists are shared
+	return slices.DeleteFunc(candidates, func(c string) bool { return !strings.HasPrefix(c, last) })
 }
 
 func (v *verb) takesArguments() bool { return v.max != 0 }
@@ -177,11 +171,7 @@ func (s *Session) candidates(name, last string) []string {
 	case "node":
 		return s.Known().Nodes
 	case "env":
-		var envs []string
-		for _, s := range setting.All {
-			envs = append(envs, s.Name)
-		}
-		return envs
+		return mapped(setting.All, func(s setting.Setting) string { return s.Name })
 	case "level":
 		return []string{"stopped", "blind", "freezed", "steady", "lively"}
 	case "true|false":
@@ -192,18 +182,10 @@ func (s *Session) candidates(name, last string) []string {
 		return nameParts(nil, last)
 	case "context":
 		profiles, _, _ := s.Profiles.List() // completion has nobody to tell
-		var names []string
-		for _, p := range profiles {
-			names = append(names, p.Name)
-		}
-		return names
+		return mapped(profiles, func(p *profile.Profile) string { return p.Name })
 	}
 	if rest, ok := strings.CutPrefix(last, "file:"); ok {
-		var names []string
-		for _, f := range s.files(rest) {
-			names = append(names, "file:"+f)
-		}
-		return names
+		return mapped(s.files(rest), func(f string) string { return "file:" + f })
 	}
 	return nil
 }
@@ -235,15 +217,9 @@ func (s *Session) files(last string) []string {
 // Hint gives what a person is to type next, in grey behind the line: the rest of
 // the synopsis. blank says that the last word is complete.
 func Hint(words []string, blank bool) string {
-	if len(words) == 0 {
-		return ""
-	}
 	v, used := find(words)
 	if v == nil {
 		return ""
-	}
-	if used == len(words) && !blank {
-		return prefixed(" ", strings.Join(v.arguments(), " "))
 	}
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	v.addFlags(flags)
@@ -256,12 +232,13 @@ func Hint(words []string, blank bool) string {
 	if blank {
 		return rest
 	}
-	return prefixed(" ", rest)
+	return " " + rest
 }
 
-func prefixed(lead, text string) string {
-	if text == "" {
-		return ""
+// mapped gives a text for each item.
+func mapped[T any](items []T, text func(T) string) (all []string) {
+	for _, item := range items {
+		all = append(all, text(item))
 	}
-	return lead + text
+	return all
 }

@@ -98,15 +98,13 @@ func runDiagnose(ctx context.Context, c *verbRun) error {
 			return err
 		}
 		shards, _ := c.session.cluster(a).Shards(ctx, "") // without them partitions count as shards
-		r := c.open(render.Columns("shard", "reason", "nodes"), nil)
+		c.columns("shard", "reason", "nodes")
 		for _, s := range found {
 			id := fmt.Sprintf("%d.%d", s.Partition.Table, survey.ShardOf(shards, s.Partition))
 			if only != "" && !strings.HasPrefix(id+".", only+".") {
 				continue
 			}
-			if err := r.Row(id, s.Reason, s.Dropped); err != nil {
-				return err
-			}
+			c.row(id, s.Reason, s.Dropped)
 		}
 		return c.done(render.Summary{Text: fmt.Sprintf("%d shards are stuck", len(found))})
 	})

@@ -18,7 +18,7 @@ func doctorFlags(f *pflag.FlagSet) {
 }
 
 func runDoctor(ctx context.Context, c *verbRun) error {
-	watch, _ := c.flags.GetDuration("watch_for") // parsed by pflag
+	watch := c.flagDuration("watch_for")
 	return c.administerFor(ctx, c.session.Timeout+watch+4*survey.LookTimeout, func(ctx context.Context, a *admin.Admin) error {
 		before, now, err := c.session.cluster(a).LookTwice(ctx, watch)
 		if err != nil {
@@ -30,14 +30,12 @@ func runDoctor(ctx context.Context, c *verbRun) error {
 
 func (c *verbRun) showFindings(now *ops.Cluster, findings []ops.Finding) error {
 	var counts [3]int
-	r := c.open(render.Columns("severity", "subject", "finding", "evidence", "next"), func(p *render.Printer, row []any) string {
+	c.open(render.Columns("severity", "subject", "finding", "evidence", "next"), func(p *render.Printer, row []any) string {
 		return fmt.Sprintf("%s: %s: %s\n    evidence: %s\n    next:     %s", p.Text(row[0]), p.Text(row[1]), p.Text(row[2]), p.Text(row[3]), p.Text(row[4]))
 	})
 	for _, f := range findings {
 		counts[f.Severity]++
-		if err := r.Row(f.Severity.String(), f.Subject, f.What, f.Evidence, f.Next); err != nil {
-			return err
-		}
+		c.row(f.Severity.String(), f.Subject, f.What, f.Evidence, f.Next)
 	}
 	if counts[ops.Critical] > 0 {
 		c.exit = ExitFailed

@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -36,7 +37,7 @@ func envVerbs() []verb {
 		}, {
 			use: "envs list [env]", short: "list every setting that a table can have, with its meaning",
 			example: "envs list\nenvs list default_ttl\nenvs list --like throttling",
-			max:     1, run: runKnownEnvs, local: true,
+			max:     1, run: runKnownEnvs,
 		},
 	}
 }
@@ -53,18 +54,11 @@ func runGetEnvs(ctx context.Context, c *verbRun) error {
 		if err != nil {
 			return err
 		}
-		var keys []string
-		for k := range t.Envs {
-			keys = append(keys, k)
-		}
-		slices.Sort(keys)
-		r := c.open(render.Columns("key", "value"), func(p *render.Printer, row []any) string {
+		c.open(render.Columns("key", "value"), func(p *render.Printer, row []any) string {
 			return p.Text(row[0]) + " = " + p.Text(row[1])
 		})
-		for _, k := range keys {
-			if err := r.Row(k, t.Envs[k]); err != nil {
-				return err
-			}
+		for _, k := range slices.Sorted(maps.Keys(t.Envs)) {
+			c.row(k, t.Envs[k])
 		}
 		return c.done(render.Summary{})
 	})
@@ -90,10 +84,7 @@ func runSetEnvs(ctx context.Context, c *verbRun) error {
 }
 
 func runDelEnvs(ctx context.Context, c *verbRun) error {
-	var keys []string
-	for i := range c.args {
-		keys = append(keys, c.text(i))
-	}
+	keys := c.texts(0)
 	return c.onEnvs(ctx, "delete "+strings.Join(keys, ", "), false, func(ctx context.Context, a *admin.Admin, table string) error {
 		hint, err := a.DelEnvs(ctx, table, keys...)
 		return c.envsGone("del app envs succeed", hint, err)

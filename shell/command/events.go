@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -18,34 +17,30 @@ func eventsFlags(f *pflag.FlagSet) {
 }
 
 func runEvents(ctx context.Context, c *verbRun) error {
-	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		text, err := c.session.cluster(a).MetaCommand(ctx, "event.list")
-		if err != nil {
-			return err
+	text, err := c.meta(ctx, "event.list")
+	if err != nil {
+		return err
+	}
+	var events []ops.Event
+	if err := json.Unmarshal([]byte(text), &events); err != nil {
+		return err
+	}
+	c.columns("time", "level", "kind", "subject", "event", "by")
+	subject, shown := c.optional(0, ""), 0
+	for _, e := range events {
+		if !concerns(e, subject) {
+			continue
 		}
-		var events []ops.Event
-		if err := json.Unmarshal([]byte(text), &events); err != nil {
-			return err
+		level := "info"
+		if e.Warning {
+			level = "warning"
 		}
-		r := c.open(render.Columns("time", "level", "kind", "subject", "event", "by"), nil)
-		subject, shown := c.optional(0, ""), 0
-		for _, e := range events {
-			if !concerns(e, subject) {
-				continue
-			}
-			level := "info"
-			if e.Warning {
-				level = "warning"
-			}
-			if err := r.Row(time.UnixMilli(e.UnixMS), level, e.Kind, e.Subject, e.Text, e.By); err != nil {
-				return err
-			}
-			if shown++; shown == c.flagInt("count") {
-				break
-			}
+		c.row(time.UnixMilli(e.UnixMS), level, e.Kind, e.Subject, e.Text, e.By)
+		if shown++; shown == c.flagInt("count") {
+			break
 		}
-		return c.done(render.Summary{})
-	})
+	}
+	return c.done(render.Summary{})
 }
 
 // concerns finds an address in the text too: what moved away from a node is an event of the table.

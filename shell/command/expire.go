@@ -2,7 +2,6 @@ package command
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/arionkv/arion/client"
@@ -43,9 +42,6 @@ func runPersist(ctx context.Context, c *verbRun) error { return c.expire(ctx, 0)
 func (c *verbRun) expire(ctx context.Context, ttl time.Duration) error {
 	return c.onRecord(ctx, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
 		err := t.Expire(ctx, hashKey, sortKey, ttl)
-		if errors.Is(err, client.ErrNotFound) {
-			return c.negative(codeNotFound, render.Summary{Text: "Not found"})
-		}
 		if err != nil {
 			return err
 		}

@@ -200,9 +200,5 @@ func (e *exporter) note() error {
 	if err != nil {
 		return fmt.Errorf("export: %w", err)
 	}
-	extra, err := json.Marshal(exported{Bytes: at})
-	e.walk.mu.Lock()
-	e.walk.state.Extra = extra
-	e.walk.mu.Unlock()
-	return err
+	return e.walk.setExtra(exported{Bytes: at})
 }

@@ -17,7 +17,7 @@ func helpVerb() verb {
 	return verb{
 		use: "help [command]", short: "list the commands, or explain one",
 		example: "help\nhelp full_scan\nhelp table",
-		max:     unlimited, local: true, run: runHelp,
+		max:     unlimited, run: runHelp,
 	}
 }
 
@@ -34,10 +34,7 @@ func (v *verb) takesBytes() bool {
 const exitHelp = "exit status: 0 done, 1 failed, 2 usage, 3 not reached, 4 not found, 5 refused, 6 busy, 7 in doubt, 130 interrupted"
 
 func runHelp(ctx context.Context, c *verbRun) error {
-	var words []string
-	for i := range c.args {
-		words = append(words, c.text(i))
-	}
+	words := c.texts(0)
 	out := c.session.Printer.Out
 	if !c.session.Printer.People() {
 		return c.helpRows(words)
@@ -68,16 +65,13 @@ func (c *verbRun) helpRows(words []string) error {
 	if len(words) > 0 && !whole && len(under(words[0])) == 0 {
 		return unknownVerb(words)
 	}
-	r := c.open(render.Columns("command", "group", "usage", "purpose", "also", "changes", "examples", "related"), nil)
+	c.columns("command", "group", "usage", "purpose", "also", "changes", "examples", "related")
 	for _, g := range allGroups() {
 		for _, v := range g.verbs {
 			if len(words) > 0 && v != exact && !(n <= 1 && strings.HasPrefix(v.name(), words[0]+" ")) {
 				continue
 			}
-			err := r.Row(v.name(), g.title, v.use, v.short, v.aliases, v.changes, strings.Split(v.example, "\n"), v.related)
-			if err != nil {
-				return err
-			}
+			c.row(v.name(), g.title, v.use, v.short, v.aliases, v.changes, strings.Split(v.example, "\n"), v.related)
 		}
 	}
 	return c.done(render.Summary{Local: true})
@@ -151,10 +145,7 @@ func helpOf(words []parse.Word) (asked []parse.Word, texts []string) {
 			asked = append(asked, w)
 		}
 	}
-	for _, w := range asked {
-		texts = append(texts, w.Text)
-	}
-	return asked, texts
+	return asked, parse.Texts(asked)
 }
 
 // wantsHelp tells whether the words after a name ask for help by --help.

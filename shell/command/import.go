@@ -35,16 +35,16 @@ func importFlags(f *pflag.FlagSet) {
 // importer writes the records of a file, a batch at a time. After a batch that is
 // written the place in the file is safe to go on from.
 type importer struct {
-	c       *verbRun
-	t       *client.Table
-	in      transfer.Reader
-	file    *os.File // nil: from standard input
-	rejects *os.File
-	pace    pace
-	bar     *progress
-	state   importState
-	path    string // of the file to resume from
-	names   string // of the file of rejects
+	c           *verbRun
+	t           *client.Table
+	in          transfer.Reader
+	file        *os.File // nil: from standard input
+	rejects     *os.File
+	pace        pace
+	bar         *progress
+	state       importState
+	path        string // of the file to resume from
+	rejectsPath string
 }
 
 type importState struct {
@@ -63,17 +63,17 @@ func runImport(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	defer m.close()
-	if err := m.run(ctx); err != nil {
-		return m.settle(err)
+	err = m.run(ctx)
+	if err := checkpoint(m.path, m.state, m.state.Records, err); err != nil {
+		return err
 	}
-	_ = os.Remove(m.path) // there may be none
 	s := m.state
 	text := fmt.Sprintf("%d records imported into %s", s.Written, quoted(c.session.Table))
 	if s.Expired > 0 {
 		text += fmt.Sprintf(", %d had expired", s.Expired)
 	}
 	if s.Rejected > 0 {
-		text += fmt.Sprintf(", %d rejected: see %s", s.Rejected, m.names)
+		text += fmt.Sprintf(", %d rejected: see %s", s.Rejected, m.rejectsPath)
 		c.exit = ExitFailed
 	}
 	return c.done(render.Summary{Text: text, Fields: []render.Field{
@@ -90,15 +90,14 @@ func (c *verbRun) openImport(ctx context.Context) (*importer, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &importer{c: c, t: t, pace: c.pace(), bar: c.progress("records"), names: path + ".rejects"}
+	m := &importer{c: c, t: t, pace: c.pace(), bar: c.progress("records"), path: c.resumeFile(t.Name()), rejectsPath: path + ".rejects"}
 	if path == stream {
-		m.names = "stdin.rejects"
+		m.path, m.rejectsPath = "", "stdin.rejects"
 	}
 	if name := c.flagText("rejects"); name != "" {
-		m.names = name
+		m.rejectsPath = name
 	}
 	m.state = importState{Format: walkFormat, File: path, Table: t.Name()}
-	m.path = c.resumeFile(t.Name())
 	if err := m.open(path, format); err != nil {
 		m.close()
 		return nil, err
@@ -183,7 +182,7 @@ func (m *importer) run(ctx context.Context) error {
 			return nil
 		}
 		if most, _ := m.c.flags.GetInt64("max_errors"); most > 0 && m.state.Rejected >= most {
-			return usagef(fmt.Sprintf("%d records were rejected, see %s; --max_errors allows more", m.state.Rejected, m.names))
+			return usagef(fmt.Sprintf("%d records were rejected, see %s; --max_errors allows more", m.state.Rejected, m.rejectsPath))
 		}
 	}
 }
@@ -292,7 +291,7 @@ func (m *importer) reject(cause error) error {
 	m.bar.add(0, 1)
 	var err error
 	if m.rejects == nil {
-		if m.rejects, err = os.OpenFile(m.names, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600); err != nil {
+		if m.rejects, err = os.OpenFile(m.rejectsPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600); err != nil {
 			return usagef("rejects: " + err.Error())
 		}
 	}
@@ -317,19 +316,4 @@ func (m *importer) reject(cause error) error {
 		return fmt.Errorf("rejects: %w", err)
 	}
 	return nil
-}
-
-// settle keeps the place of an unfinished import.
-func (m *importer) settle(err error) error {
-	if isUsage(err) || m.file == nil {
-		return err
-	}
-	b, e := json.Marshal(m.state)
-	if e == nil {
-		e = os.WriteFile(m.path, b, 0o600)
-	}
-	if e != nil {
-		return err
-	}
-	return &resumable{err: err, path: m.path, records: m.state.Records}
 }

@@ -99,11 +99,9 @@ func runJobList(ctx context.Context, c *verbRun) error {
 		if err != nil {
 			return err
 		}
-		r := c.open(render.Columns(jobColumns...), nil)
+		c.columns(jobColumns...)
 		for _, j := range jobs {
-			if err := r.Row(jobRow(j)...); err != nil {
-				return err
-			}
+			c.row(jobRow(j)...)
 		}
 		s := render.Summary{}
 		if len(jobs) == 0 {
@@ -126,10 +124,8 @@ func runJobShow(ctx context.Context, c *verbRun) error {
 		if j == nil {
 			return c.noJob()
 		}
-		r := c.open(render.Columns(jobColumns...), nil)
-		if err := r.Row(jobRow(*j)...); err != nil {
-			return err
-		}
+		c.columns(jobColumns...)
+		c.row(jobRow(*j)...)
 		return c.done(render.Summary{})
 	})
 }
@@ -182,18 +178,9 @@ func runJobCancel(ctx context.Context, c *verbRun) error {
 	if kind == "compact" {
 		return usagef("a compaction cannot be called off; it ends by itself, and job wait " + c.text(0) + " waits for it")
 	}
-	look := func(context.Context, *admin.Admin) (plan, error) {
-		return plan{act: "cancel " + c.text(0), object: object}, nil
+	act := c.tell("shard.split", object, "cancel")
+	if command, ok := map[string]string{"drain": "node.resume", "backup": "backup.cancel", "restore": "backup.abandon"}[kind]; ok {
+		act = c.tell(command, object)
 	}
-	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
-		switch kind {
-		case "drain":
-			return c.metaSays(ctx, a, "node.resume", object)
-		case "backup":
-			return c.metaSays(ctx, a, "backup.cancel", object)
-		case "restore":
-			return c.metaSays(ctx, a, "backup.abandon", object)
-		}
-		return c.metaSays(ctx, a, "shard.split", object, "cancel")
-	})
+	return c.change(ctx, plan{act: "cancel " + c.text(0), object: object}.fixed, act)
 }

@@ -15,11 +15,11 @@ func keyVerbs() []verb {
 		{
 			use: "key encode <hash_key> <sort_key>", short: "show a key as it is stored, in hexadecimal",
 			example: "key encode user1 name\nrdb_key_str2hex user1 name",
-			aliases: []string{"rdb_key_str2hex"}, min: 2, max: 2, run: runKeyEncode, local: true,
+			aliases: []string{"rdb_key_str2hex"}, min: 2, max: 2, run: runKeyEncode,
 		}, {
 			use: "key decode <hex>", short: "show hash key and sort key of a stored key",
 			example: "key decode 000575736572316E616D65\nrdb_key_hex2str 00016162",
-			aliases: []string{"rdb_key_hex2str"}, min: 1, max: 1, run: runKeyDecode, local: true,
+			aliases: []string{"rdb_key_hex2str"}, min: 1, max: 1, run: runKeyDecode,
 		},
 	}
 }

@@ -20,11 +20,9 @@ func runKnownEnvs(_ context.Context, c *verbRun) error {
 		}
 		list = []setting.Setting{*s}
 	}
-	r := c.open(render.Columns("env", "values", "default", "meaning"), nil)
+	c.columns("env", "values", "default", "meaning")
 	for _, s := range list {
-		if err := r.Row(s.Name, s.Form, s.Default, s.Meaning); err != nil {
-			return err
-		}
+		c.row(s.Name, s.Form, s.Default, s.Meaning)
 	}
 	return c.done(render.Summary{Local: true})
 }

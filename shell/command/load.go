@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
@@ -82,79 +83,64 @@ func (c *verbRun) chosen(ctx context.Context, a *admin.Admin) (func(shard string
 	return func(shard string) bool { return shard == s.Name }, err
 }
 
-func runRates(ctx context.Context, c *verbRun) error {
-	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+// gather asks every living replica server for a JSON list, and joins the items whose shard the
+// first argument chooses. place gives the shard of an item, and may note the node in it.
+func gather[T any](ctx context.Context, c *verbRun, command string, place func(item *T, node string) (shard string)) (all []T, err error) {
+	err = c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		chosen, err := c.chosen(ctx, a)
 		if err != nil {
 			return err
 		}
-		var all []ops.Traffic
-		err = c.askReplicas(ctx, a, "replica.rates", func(node string, text []byte) error {
-			var list []ops.Traffic
+		return c.askReplicas(ctx, a, command, func(node string, text []byte) error {
+			var list []T
 			err := json.Unmarshal(text, &list)
-			for _, r := range list {
-				if r.Node = node; r.Leader && chosen(r.Shard) {
-					all = append(all, r)
+			for _, item := range list {
+				if chosen(place(&item, node)) {
+					all = append(all, item)
 				}
 			}
 			return err
 		})
-		if err != nil {
-			return err
-		}
-		if len(c.args) == 0 {
-			all = ops.ByTable(all)
-		}
-		slices.SortStableFunc(all, func(x, y ops.Traffic) int { return cmp.Compare(y.Reads+y.Writes, x.Reads+x.Writes) })
-		r := c.open(render.Columns("table", "shard", "leader", "reads", "writes", "read_bytes", "write_bytes"), nil)
-		for _, x := range all {
-			err := r.Row(x.Table, orNil(x.Shard), orNil(x.Node), render.Rate(x.Reads), render.Rate(x.Writes), render.Size(x.ReadBytes), render.Size(x.WriteBytes))
-			if err != nil {
-				return err
-			}
-		}
-		return c.done(render.Summary{})
 	})
+	return all, err
+}
+
+func runRates(ctx context.Context, c *verbRun) error {
+	all, err := gather(ctx, c, "replica.rates", func(x *ops.Traffic, node string) string { x.Node = node; return x.Shard })
+	if err != nil {
+		return err
+	}
+	all = slices.DeleteFunc(all, func(x ops.Traffic) bool { return !x.Leader })
+	if len(c.args) == 0 {
+		all = ops.ByTable(all)
+	}
+	slices.SortStableFunc(all, func(x, y ops.Traffic) int { return cmp.Compare(y.Reads+y.Writes, x.Reads+x.Writes) })
+	c.columns("table", "shard", "leader", "reads", "writes", "read_bytes", "write_bytes")
+	for _, x := range all {
+		c.row(x.Table, orNil(x.Shard), orNil(x.Node), render.Rate(x.Reads), render.Rate(x.Writes), render.Size(x.ReadBytes), render.Size(x.WriteBytes))
+	}
+	return c.done(render.Summary{})
 }
 
 func runHotKeys(ctx context.Context, c *verbRun) error {
 	type hot struct {
 		Shard   string  `json:"shard"`
 		Kind    string  `json:"kind"`
-		HashKey string  `json:"hash_key"`
+		HashKey string  `json:"hash_key"` // escaped by the server
 		Share   float64 `json:"share"`
 		Recent  float64 `json:"recent_requests"`
 		node    string
 	}
-	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		chosen, err := c.chosen(ctx, a)
-		if err != nil {
-			return err
-		}
-		var all []hot
-		err = c.askReplicas(ctx, a, "replica.hot-keys", func(node string, text []byte) error {
-			var list []hot
-			err := json.Unmarshal(text, &list)
-			for _, h := range list {
-				if h.node = node; chosen(h.Shard) {
-					all = append(all, h)
-				}
-			}
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		slices.SortStableFunc(all, func(x, y hot) int { return cmp.Compare(y.Recent, x.Recent) })
-		r := c.open(render.Columns("shard", "kind", "hash_key", "share_percent", "requests", "node"), nil)
-		for _, h := range all {
-			// The server has escaped the key already.
-			if err := r.Row(h.Shard, h.Kind, c.shownKey(h.HashKey), int(100*h.Share), int64(h.Recent), h.node); err != nil {
-				return err
-			}
-		}
-		return c.done(render.Summary{})
-	})
+	all, err := gather(ctx, c, "replica.hot-keys", func(h *hot, node string) string { h.node = node; return h.Shard })
+	if err != nil {
+		return err
+	}
+	slices.SortStableFunc(all, func(x, y hot) int { return cmp.Compare(y.Recent, x.Recent) })
+	c.columns("shard", "kind", "hash_key", "share_percent", "requests", "node")
+	for _, h := range all {
+		c.row(h.Shard, h.Kind, c.shownKey(h.HashKey), int(100*h.Share), int64(h.Recent), h.node)
+	}
+	return c.done(render.Summary{})
 }
 
 // shownKey is a record's key as a report about load may show it.
@@ -166,28 +152,27 @@ func (c *verbRun) shownKey(key string) string {
 }
 
 func runHotClients(ctx context.Context, c *verbRun) error {
-	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		chosen, err := c.chosen(ctx, a)
-		if err != nil {
-			return err
-		}
-		var all []ops.HotClient
-		err = c.askReplicas(ctx, a, "replica.hot-clients", func(_ string, text []byte) error {
-			var list []ops.HotClient
-			err := json.Unmarshal(text, &list)
-			all = append(all, slices.DeleteFunc(list, func(h ops.HotClient) bool { return !chosen(h.Shard) })...)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		slices.SortStableFunc(all, func(x, y ops.HotClient) int { return cmp.Compare(y.Requests, x.Requests) })
-		r := c.open(render.Columns("shard", "client", "share_percent", "requests"), nil)
-		for _, h := range all {
-			if err := r.Row(h.Shard, h.Client, int(100*h.Share), int64(h.Requests)); err != nil {
-				return err
-			}
-		}
-		return c.done(render.Summary{})
-	})
+	all, err := gather(ctx, c, "replica.hot-clients", func(h *ops.HotClient, _ string) string { return h.Shard })
+	if err != nil {
+		return err
+	}
+	slices.SortStableFunc(all, func(x, y ops.HotClient) int { return cmp.Compare(y.Requests, x.Requests) })
+	c.columns("shard", "client", "share_percent", "requests")
+	for _, h := range all {
+		c.row(h.Shard, h.Client, int(100*h.Share), int64(h.Requests))
+	}
+	return c.done(render.Summary{})
+}
+
+func runSlowLog(ctx context.Context, c *verbRun) error {
+	all, err := gather(ctx, c, "replica.slow-log", func(s *ops.SlowRequest, node string) string { s.Node = node; return s.Shard })
+	if err != nil {
+		return err
+	}
+	slices.SortStableFunc(all, func(x, y ops.SlowRequest) int { return cmp.Compare(y.UnixMS, x.UnixMS) })
+	c.columns("time", "shard", "partition", "request", "hash_key", "took_ms", "stages_ms", "client", "node")
+	for _, s := range all {
+		c.row(time.UnixMilli(s.UnixMS), s.Shard, s.Partition, s.Request, c.shownKey(s.HashKey), s.TookMS, s.Stages, s.Client, s.Node)
+	}
+	return c.done(render.Summary{})
 }

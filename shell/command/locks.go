@@ -53,16 +53,12 @@ func (c *verbRun) orderedTable(ctx context.Context) (*client.Ordered, error) {
 }
 
 func (c *verbRun) openSession(o *client.Ordered, timeoutFlag string) (*client.Session, error) {
-	timeout, err := c.flags.GetDuration(timeoutFlag)
-	if err != nil {
-		return nil, err
-	}
 	identity := c.flagText("identity")
 	if identity == "" {
 		host, _ := os.Hostname() // the process alone will do
 		identity = fmt.Sprintf("shell-%s-%d", host, os.Getpid())
 	}
-	return o.Session(identity, timeout)
+	return o.Session(identity, c.flagDuration(timeoutFlag))
 }
 
 func runLock(ctx context.Context, c *verbRun) error {
@@ -89,12 +85,8 @@ func runLock(ctx context.Context, c *verbRun) error {
 }
 
 func (c *verbRun) hold(ctx context.Context, lock *client.Lock) error {
-	length, err := c.flags.GetDuration("hold")
-	if err != nil {
-		return err
-	}
 	var over <-chan time.Time
-	if length > 0 {
+	if length := c.flagDuration("hold"); length > 0 {
 		over = time.After(length)
 	}
 	if p := c.session.Printer; p.People() {
@@ -114,14 +106,12 @@ func runSessionList(ctx context.Context, c *verbRun) error {
 	if err != nil {
 		return err
 	}
-	r := c.open(render.Columns("identity", "partition", "session", "timeout"), nil)
+	c.columns("identity", "partition", "session", "timeout")
 	for s, err := range o.Sessions(ctx) {
-		if err == nil {
-			err = r.Row(s.Identity, s.Partition, s.ID, s.Timeout.String())
-		}
 		if err != nil {
 			return err
 		}
+		c.row(s.Identity, s.Partition, s.ID, s.Timeout.String())
 	}
 	return c.done(render.Summary{})
 }
@@ -147,7 +137,7 @@ func runSessionEnd(ctx context.Context, c *verbRun) error {
 		}
 	}
 	if ended == 0 {
-		return c.negative(codeNotFound, render.Summary{Text: "Not found"})
+		return c.notFound()
 	}
 	return c.done(render.Summary{Text: "OK", Fields: []render.Field{{Name: "ended", Value: ended}}})
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/ops/survey"
-	"github.com/arionkv/arion/shell/render"
 )
 
 // metaVerbs ask the meta servers about the cluster, and change their group.
@@ -42,20 +41,16 @@ func metaVerbs() []verb {
 }
 
 func runFinalize(ctx context.Context, c *verbRun) error {
-	look := func(context.Context, *admin.Admin) (plan, error) {
-		return plan{act: "finalize the upgrade", radius: "no server can go back to the former release", object: "finalize"}, nil
-	}
-	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error { return c.metaSays(ctx, a, "upgrade.finalize") })
+	p := plan{act: "finalize the upgrade", radius: "no server can go back to the former release", object: "finalize"}
+	return c.change(ctx, p.fixed, c.tell("upgrade.finalize"))
 }
 
 func metaChange(command, act string) func(context.Context, *verbRun) error {
 	return func(ctx context.Context, c *verbRun) error {
-		look := func(context.Context, *admin.Admin) (plan, error) {
-			return plan{act: act + " " + c.text(0), radius: "the majority of the group changes", object: c.text(0)}, nil
-		}
-		return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+		p := plan{act: act + " " + c.text(0), radius: "the majority of the group changes", object: c.text(0)}
+		return c.change(ctx, p.fixed, func(ctx context.Context, a *admin.Admin) error {
 			before := c.session.cluster(a).VotingMetas(ctx)
-			text, err := c.session.cluster(a).MetaCommand(ctx, command, c.text(0))
+			text, err := c.meta(ctx, command, c.text(0))
 			var refused *survey.Refusal
 			if errors.As(err, &refused) {
 				refused.Try = "cluster metas shows whether another change is under way: there is one at a time"
@@ -66,7 +61,7 @@ func metaChange(command, act string) func(context.Context, *verbRun) error {
 			if command == "meta.add" {
 				text += "\nand with meta.servers = " + strings.Join(append(before, c.text(0)), ",")
 			}
-			return c.done(render.Summary{Text: multiline(inShell.Replace(text)), Fields: []render.Field{{Name: "message", Value: text}}})
+			return c.done(messageOf(text))
 		})
 	}
 }
@@ -74,15 +69,15 @@ func metaChange(command, act string) func(context.Context, *verbRun) error {
 // runRecover asks the meta servers first what they would do: without yes they only
 // tell.
 func runRecover(ctx context.Context, c *verbRun) error {
-	look := func(ctx context.Context, a *admin.Admin) (plan, error) {
-		text, err := c.session.cluster(a).MetaCommand(ctx, "shard.recover", c.text(0))
+	look := func(ctx context.Context, _ *admin.Admin) (plan, error) {
+		text, err := c.meta(ctx, "shard.recover", c.text(0))
 		if c.flagOn("dry_run") && err != nil {
 			text, err = err.Error(), nil
 		}
 		return plan{act: "recover " + c.text(0), radius: strings.Join(strings.Fields(text), " "), object: c.text(0), lost: true}, err
 	}
 	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
-		err := c.metaSays(ctx, a, "shard.recover", c.text(0), "yes")
+		err := c.tell("shard.recover", c.text(0), "yes")(ctx, a)
 		var refused *survey.Refusal
 		if errors.As(err, &refused) { // for each shard on a line of its own
 			refused.Text = strings.Join(strings.Split(strings.TrimSpace(refused.Text), "\n"), "; ")

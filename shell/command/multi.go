@@ -51,7 +51,7 @@ func multiVerbs() []verb {
 
 func runMultiSet(ctx context.Context, c *verbRun) error {
 	if len(c.args)%2 == 0 {
-		return &usageError{text: "the last sort key has no value", try: "usage: " + multiVerbs()[0].use}
+		return &usageError{text: "the last sort key has no value", try: "usage: " + Usage(c.verb)}
 	}
 	fields, err := c.keys(1)
 	if err != nil {
@@ -179,11 +179,9 @@ func runMultiGetSortKeys(ctx context.Context, c *verbRun) error {
 		if err != nil {
 			return err
 		}
-		r := c.open(render.Columns("sort_key"), oneValue)
+		c.open(render.Columns("sort_key"), oneValue)
 		for _, sortKey := range got.SortKeys {
-			if err := r.Row(render.Bytes(sortKey)); err != nil {
-				return err
-			}
+			c.row(render.Bytes(sortKey))
 		}
 		return c.answered(fetched(len(got.SortKeys), "sort keys", got.Complete))
 	})

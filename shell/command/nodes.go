@@ -109,7 +109,7 @@ func errorText(err error) any {
 func (c *verbRun) nodeRows(
 	ctx context.Context, a *admin.Admin, nodes []*ops.Node, status string, columns []render.Column, more func(*ops.Node) []any,
 ) error {
-	r := c.open(columns, nil)
+	c.open(columns, nil)
 	alive := 0
 	for _, n := range nodes {
 		state := "unalive"
@@ -120,9 +120,7 @@ func (c *verbRun) nodeRows(
 		if status != "all" && status != state {
 			continue
 		}
-		if err := r.Row(append([]any{n.Addr, state}, more(n)...)...); err != nil {
-			return err
-		}
+		c.row(append([]any{n.Addr, state}, more(n)...)...)
 	}
 	summary := render.Summary{
 		Text:   fmt.Sprintf("%d nodes, %d alive", len(nodes), alive),
@@ -170,13 +168,13 @@ func runDrain(ctx context.Context, c *verbRun) error {
 	if c.flagOn("leaders") {
 		args, act = append(args, "leaders"), "move all leaders off"
 	}
-	return c.nodeChange(ctx, act, true, func(ctx context.Context, a *admin.Admin) error {
-		text, err := c.session.cluster(a).MetaCommand(ctx, "node.drain", args...)
+	return c.nodeChange(ctx, act, true, func(ctx context.Context, _ *admin.Admin) error {
+		text, err := c.meta(ctx, "node.drain", args...)
 		if err != nil {
 			return err
 		}
 		if c.flagOn("wait") {
-			if text, err = c.waitDrained(ctx, a); err != nil {
+			if text, err = c.waitDrained(ctx); err != nil {
 				return err
 			}
 		}
@@ -205,10 +203,10 @@ func (c *verbRun) sayStuck(text string) (found bool) {
 const stuckAfter = 5 * time.Second
 
 // waitDrained waits until nothing of the node moves any more.
-func (c *verbRun) waitDrained(ctx context.Context, a *admin.Admin) (string, error) {
+func (c *verbRun) waitDrained(ctx context.Context) (string, error) {
 	moving, said := time.Now(), ""
 	for {
-		text, err := c.session.cluster(a).MetaCommand(ctx, "node.drain-status", c.text(0))
+		text, err := c.meta(ctx, "node.drain-status", c.text(0))
 		if err != nil {
 			return "", err
 		}
@@ -230,44 +228,24 @@ func (c *verbRun) waitDrained(ctx context.Context, a *admin.Admin) (string, erro
 }
 
 func runResume(ctx context.Context, c *verbRun) error {
-	return c.nodeChange(ctx, "take back into service", false, func(ctx context.Context, a *admin.Admin) error {
-		return c.metaSays(ctx, a, "node.resume", c.text(0))
-	})
+	return c.nodeChange(ctx, "take back into service", false, c.tell("node.resume", c.text(0)))
 }
 
 func runReplace(ctx context.Context, c *verbRun) error {
-	return c.nodeChange(ctx, "give up the disk of the former node at", true, func(ctx context.Context, a *admin.Admin) error {
-		return c.metaSays(ctx, a, "node.replace", c.text(0))
-	})
+	return c.nodeChange(ctx, "give up the disk of the former node at", true, c.tell("node.replace", c.text(0)))
 }
 
 func runForget(ctx context.Context, c *verbRun) error {
-	return c.nodeChange(ctx, "forget", true, func(ctx context.Context, a *admin.Admin) error {
-		return c.metaSays(ctx, a, "node.forget", c.text(0))
-	})
-}
-
-func (c *verbRun) metaSays(ctx context.Context, a *admin.Admin, command string, args ...string) error {
-	text, err := c.session.cluster(a).MetaCommand(ctx, command, args...)
-	if err != nil {
-		return err
-	}
-	return c.done(render.Summary{Text: multiline(inShell.Replace(text)), Fields: []render.Field{{Name: "message", Value: text}}})
+	return c.nodeChange(ctx, "forget", true, c.tell("node.forget", c.text(0)))
 }
 
 func runDrainStatus(ctx context.Context, c *verbRun) error {
-	var args []string
-	if len(c.args) > 0 {
-		args = []string{c.text(0)}
+	text, err := c.meta(ctx, "node.drain-status", c.texts(0)...)
+	if err != nil {
+		return err
 	}
-	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		text, err := c.session.cluster(a).MetaCommand(ctx, "node.drain-status", args...)
-		if err != nil {
-			return err
-		}
-		c.sayStuck(text)
-		return c.metaText(text, false)
-	})
+	c.sayStuck(text)
+	return c.metaText(text, false)
 }
 
 func diskFlags(f *pflag.FlagSet) {
@@ -292,14 +270,11 @@ func runDisks(ctx context.Context, c *verbRun) error {
 			}
 		}
 		survey.AtOnce(ctx, asked, func(ctx context.Context, n *node) { n.disks, _ = a.QueryDisks(ctx, n.addr, "") }) // absent, as those of the dead
-		r := c.open(render.Columns("node", "disk", "directory", "capacity", "free", "free_percent", "leaders", "followers"), nil)
+		c.columns("node", "disk", "directory", "capacity", "free", "free_percent", "leaders", "followers")
 		for _, n := range asked {
 			for _, d := range n.disks {
 				percent := 100 * d.FreeMB / max(1, d.CapacityMB)
-				err := r.Row(n.addr, d.Tag, d.Dir, render.Size(d.CapacityMB<<20), render.Size(d.FreeMB<<20), percent, d.Leaders, d.Followers)
-				if err != nil {
-					return err
-				}
+				c.row(n.addr, d.Tag, d.Dir, render.Size(d.CapacityMB<<20), render.Size(d.FreeMB<<20), percent, d.Leaders, d.Followers)
 			}
 		}
 		return c.done(render.Summary{})

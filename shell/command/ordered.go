@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
@@ -101,15 +100,10 @@ func (s *Session) isOrdered(ctx context.Context, table string) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(modelTimeout, s.Timeout))
 	defer cancel()
-	c, err := s.connect(ctx)
-	if err != nil {
-		return false
-	}
-	t, err := admin.New(c).GetTable(ctx, table)
+	values, err := s.settingsOf(ctx, table)
 	if err != nil {
 		return false // the verb itself says what is wrong
 	}
-	values, _ := setting.Parse(t.Envs) // what does not parse is not in force
 	if s.ordered == nil {
 		s.ordered = map[string]bool{}
 	}
@@ -117,19 +111,9 @@ func (s *Session) isOrdered(ctx context.Context, table string) bool {
 	return s.ordered[table]
 }
 
-// onOrdered is onTable for an ordered one. What a write asked for and did not find is an
-// answer.
+// onOrdered is onTable for an ordered one.
 func (c *verbRun) onOrdered(ctx context.Context, f func(context.Context, *client.Ordered) error) error {
-	return c.onTable(ctx, func(ctx context.Context, t *client.Table) error {
-		err := f(ctx, t.Ordered())
-		switch {
-		case errors.Is(err, client.ErrNotFound):
-			return c.negative(codeNotFound, render.Summary{Text: "Not found"})
-		case errors.Is(err, client.ErrVersion):
-			return c.otherVersion()
-		}
-		return err
-	})
+	return c.onTable(ctx, func(ctx context.Context, t *client.Table) error { return c.unmet(f(ctx, t.Ordered())) })
 }
 
 func (c *verbRun) writeOptions() (options []client.WriteOption, err error) {
@@ -293,10 +277,6 @@ func runOrderedScan(ctx context.Context, c *verbRun) error {
 	if err != nil {
 		return err
 	}
-	limit, err := c.flags.GetInt("limit")
-	if err != nil {
-		return err
-	}
 	from, to := c.optional(0, ""), c.optional(1, "")
 	records := t.Ordered().Scan(ctx, from, to)
 	if index := c.flagText("index"); index != "" {
@@ -315,7 +295,7 @@ func runOrderedScan(ctx context.Context, c *verbRun) error {
 		if err != nil {
 			return err
 		}
-		if n++; n == limit {
+		if n++; n == c.limit() {
 			break
 		}
 	}

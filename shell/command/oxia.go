@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
@@ -44,7 +43,7 @@ func runCopyOxia(ctx context.Context, c *verbRun) error {
 	if _, err := c.orderedTable(ctx); err != nil {
 		return err
 	}
-	order, err := c.session.keyOrder(ctx, t.Name())
+	settings, err := c.session.settingsOf(ctx, t.Name())
 	if err != nil {
 		return err
 	}
@@ -59,7 +58,7 @@ func runCopyOxia(ctx context.Context, c *verbRun) error {
 	total, p := 0, c.progress("records")
 	o := transfer.Oxia{
 		From: c.text(0), Namespace: c.optional(1, "default"), Token: c.flagText("token"), Indexes: indexes,
-		To: t.Ordered(), Natural: order == setting.Natural, Count: count, State: state,
+		To: t.Ordered(), Natural: settings.KeyOrder == setting.Natural, Count: count, State: state,
 		Copied: func(n int) { total += n; p.add(int64(n), 0) },
 		Keep:   func(s transfer.OxiaState) error { return writeCursor(kept, s) },
 	}
@@ -76,19 +75,6 @@ func runCopyOxia(ctx context.Context, c *verbRun) error {
 	return c.done(render.Summary{
 		Text: fmt.Sprintf("%d records and changes copied to %s", total, quoted(t.Name())), Fields: []render.Field{{Name: "copied", Value: total}},
 	})
-}
-
-func (s *Session) keyOrder(ctx context.Context, table string) (setting.KeyOrder, error) {
-	c, err := s.connect(ctx)
-	if err != nil {
-		return 0, err
-	}
-	t, err := admin.New(c).GetTable(ctx, table)
-	if err != nil {
-		return 0, err
-	}
-	values, _ := setting.Parse(t.Envs) // what does not parse is not in force
-	return values.KeyOrder, nil
 }
 
 // readCursor reads how far an earlier run was. The file may not be there, or have no name.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/profile"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -23,27 +22,27 @@ func profileVerbs() []verb {
 		{
 			use: "ctx add <context> <metas>", short: "keep a cluster under a name",
 			example: "ctx add local 127.0.0.1:34601 --default_table temp\nctx add prod 10.0.0.1:34601,10.0.0.2:34601 --client_cert certs/clients/ada",
-			min:     2, max: 2, flags: ctxFlags, run: runCtxAdd, local: true, related: []string{"ctx use", "ctx list"},
+			min:     2, max: 2, flags: ctxFlags, run: runCtxAdd, related: []string{"ctx use", "ctx list"},
 		}, {
 			use: "ctx use <context>", short: "go over to a kept cluster, here and in later shells",
 			example: "ctx use local\nctx use prod",
-			min:     1, max: 1, run: runCtxUse, local: true,
+			min:     1, max: 1, run: runCtxUse,
 		}, {
 			use: "ctx list", short: "list the kept clusters",
 			example: "ctx list\nctx list -o json",
-			run:     runCtxList, local: true,
+			run:     runCtxList,
 		}, {
 			use: "ctx remove <context>", short: "forget a kept cluster",
 			example: "ctx remove local\nctx remove prod",
-			min:     1, max: 1, run: runCtxRemove, local: true,
+			min:     1, max: 1, run: runCtxRemove,
 		}, {
 			use: "cc <context>", short: "go over to another cluster, by its name or its meta servers, in this shell only",
 			example: "cc local\ncc 127.0.0.1:34601",
-			min:     1, max: 1, run: runSwitch, local: true, related: []string{"ctx use"},
+			min:     1, max: 1, run: runSwitch, related: []string{"ctx use"},
 		}, {
 			use: "config show", short: "show the settings of this shell; --origin tells where each comes from",
 			example: "config show\nconfig show --origin",
-			flags:   configFlags, run: runConfigShow, local: true,
+			flags:   configFlags, run: runConfigShow,
 		},
 	}
 }
@@ -57,9 +56,9 @@ func ctxFlags(f *pflag.FlagSet) {
 
 func runCtxAdd(_ context.Context, c *verbRun) error {
 	p := &profile.Profile{
-		Name: c.text(0), Metas: strings.Split(c.text(1), ","), Table: parse.Text(c.flagText("default_table")),
-		Timeout: parse.Text(c.flagText("default_timeout")), Output: parse.Text(c.flagText("default_output")),
-		Cert: absolute(parse.Text(c.flagText("client_cert"))),
+		Name: c.text(0), Metas: strings.Split(c.text(1), ","), Table: c.flagText("default_table"),
+		Timeout: c.flagText("default_timeout"), Output: c.flagText("default_output"),
+		Cert: absolute(c.flagText("client_cert")),
 	}
 	if p.Timeout != "" {
 		d, err := parseDuration(p.Timeout)
@@ -148,11 +147,9 @@ func runCtxList(_ context.Context, c *verbRun) error {
 	if err != nil {
 		return err
 	}
-	r := c.open(render.Columns("context", "used", "meta", "table", "timeout", "output", "cert"), nil)
+	c.columns("context", "used", "meta", "table", "timeout", "output", "cert")
 	for _, p := range all {
-		if err := r.Row(p.Name, p.Name == used, p.Metas, orNil(p.Table), orNil(p.Timeout), orNil(p.Output), orNil(p.Cert)); err != nil {
-			return err
-		}
+		c.row(p.Name, p.Name == used, p.Metas, orNil(p.Table), orNil(p.Timeout), orNil(p.Output), orNil(p.Cert))
 	}
 	return c.done(render.Summary{Local: true})
 }
@@ -195,15 +192,13 @@ func runConfigShow(_ context.Context, c *verbRun) error {
 	if c.flagOn("origin") {
 		columns = render.Columns("setting", "value", "origin")
 	}
-	r := c.open(columns, nil)
+	c.open(columns, nil)
 	for _, x := range settings {
 		row := []any{x.name, x.value}
 		if c.flagOn("origin") {
 			row = append(row, cmp.Or(s.Origins[x.name], "default"))
 		}
-		if err := r.Row(row...); err != nil {
-			return err
-		}
+		c.row(row...)
 	}
 	return c.done(render.Summary{Local: true})
 }

@@ -98,10 +98,9 @@ func (p *progress) text(took time.Duration) string {
 
 // pace holds work down to a number of records a second.
 type pace struct {
-	rate  float64 // 0 = no limit
-	mu    sync.Mutex
-	due   time.Time
-	begun bool
+	rate float64 // 0 = no limit
+	mu   sync.Mutex
+	due  time.Time
 }
 
 // wait gives how long to sleep before n records more.
@@ -112,8 +111,8 @@ func (p *pace) wait(n int) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	if !p.begun || p.due.Before(now) {
-		p.begun, p.due = true, now
+	if p.due.Before(now) {
+		p.due = now
 	}
 	left := p.due.Sub(now)
 	p.due = p.due.Add(time.Duration(float64(n) / p.rate * float64(time.Second)))

@@ -160,16 +160,6 @@ func runBalance(ctx context.Context, c *verbRun) error {
 	})
 }
 
-// need reports required flags that are missing.
-func (c *verbRun) need(names ...string) error {
-	for _, name := range names {
-		if !c.flags.Changed(name) {
-			return usagef("--" + name + " is missing; help " + c.verb)
-		}
-	}
-	return nil
-}
-
 var stepKinds = map[string]admin.StepKind{
 	"ASSIGN_PRIMARY": admin.StepAssign, "UPGRADE_TO_PRIMARY": admin.StepLead, "DOWNGRADE_TO_SECONDARY": admin.StepUnlead,
 	"ADD_SECONDARY": admin.StepAdd, "ADD_SECONDARY_FOR_LB": admin.StepCopy, "DOWNGRADE_TO_INACTIVE": admin.StepRemove,
@@ -197,10 +187,8 @@ func runPropose(ctx context.Context, c *verbRun) error {
 		return usagef(fmt.Sprintf("--type is %q; help propose lists them", name))
 	}
 	step := admin.Step{Kind: kind, Target: c.flagText("target"), Node: c.flagText("node")}
-	look := func(context.Context, *admin.Admin) (plan, error) {
-		return plan{act: fmt.Sprintf("propose %s of partition %d.%d on %s to %s", name, id.Table, id.Index, step.Node, step.Target)}, nil
-	}
-	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+	p := plan{act: fmt.Sprintf("propose %s of partition %d.%d on %s to %s", name, id.Table, id.Index, step.Node, step.Target)}
+	return c.change(ctx, p.fixed, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.Propose(ctx, id, c.flagOn("force"), step); err != nil {
 			return err
 		}

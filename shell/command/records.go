@@ -2,7 +2,6 @@ package command
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 
@@ -77,18 +76,13 @@ func runGet(ctx context.Context, c *verbRun) error {
 	}
 	return c.onRecord(ctx, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
 		value, err := t.Get(ctx, hashKey, sortKey)
-		if errors.Is(err, client.ErrNotFound) {
-			return c.negative(codeNotFound, render.Summary{Text: "Not found"})
-		}
 		if err != nil {
 			return err
 		}
 		shape := render.Shape{Verb: c.verb, Columns: render.Columns("hash_key", "sort_key", "value"), Alone: 3}
 		shape.Line = func(p *render.Printer, row []any) string { return p.Text(row[2]) }
 		c.result = c.session.Printer.Begin(shape)
-		if err := c.result.Row(render.Bytes(hashKey), render.Bytes(sortKey), render.Bytes(value)); err != nil {
-			return err
-		}
+		c.row(render.Bytes(hashKey), render.Bytes(sortKey), render.Bytes(value))
 		return c.answered(render.Summary{})
 	})
 }
@@ -122,8 +116,6 @@ func runTTL(ctx context.Context, c *verbRun) error {
 	return c.onRecord(ctx, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
 		ttl, err := t.TTL(ctx, hashKey, sortKey)
 		switch {
-		case errors.Is(err, client.ErrNotFound):
-			return c.negative(codeNotFound, render.Summary{Text: "Not found"})
 		case err != nil:
 			return err
 		case ttl == client.NoTTL:
@@ -170,7 +162,7 @@ func (c *verbRun) onRecord(ctx context.Context, f func(ctx context.Context, t *c
 		return err
 	}
 	return c.onTable(ctx, func(ctx context.Context, t *client.Table) error {
-		return f(ctx, t, hashKey, sortKey)
+		return c.unmet(f(ctx, t, hashKey, sortKey))
 	})
 }
 

@@ -104,13 +104,7 @@ func remoteOf(command string) func(context.Context, *verbRun) error {
 	return func(ctx context.Context, c *verbRun) error { return c.remote(ctx, command, nil) }
 }
 
-func runRemote(ctx context.Context, c *verbRun) error {
-	var args []string
-	for i := 1; i < len(c.args); i++ {
-		args = append(args, c.text(i))
-	}
-	return c.remote(ctx, c.text(0), args)
-}
+func runRemote(ctx context.Context, c *verbRun) error { return c.remote(ctx, c.text(0), c.texts(1)) }
 
 // answer of one server to a text command.
 type answer struct {
@@ -126,7 +120,7 @@ func (c *verbRun) remote(ctx context.Context, command string, args []string) err
 			return err
 		}
 		answers := ask(ctx, a, servers, command, args)
-		r := c.open(render.Columns("node", "role", "acked", "message"), func(p *render.Printer, row []any) string {
+		c.open(render.Columns("node", "role", "acked", "message"), func(p *render.Printer, row []any) string {
 			return fmt.Sprintf("[%s %s]\n%s", row[1], row[0], multiline(fmt.Sprint(row[3])))
 		})
 		failed := 0
@@ -138,9 +132,7 @@ func (c *verbRun) remote(ctx context.Context, command string, args []string) err
 			} else if json.Valid([]byte(x.text)) && !c.session.Printer.People() {
 				message = json.RawMessage(x.text)
 			}
-			if err := r.Row(x.addr, x.role, x.err == nil, message); err != nil {
-				return err
-			}
+			c.row(x.addr, x.role, x.err == nil, message)
 		}
 		if failed > 0 {
 			c.exit = ExitFailed
@@ -199,19 +191,42 @@ func (s *Session) cluster(a *admin.Admin) survey.Cluster {
 	return survey.Cluster{Admin: a, Metas: s.Metas, Timeout: s.Timeout}
 }
 
+// meta runs a text command on the meta servers, within the time of one command.
+func (c *verbRun) meta(ctx context.Context, command string, args ...string) (text string, err error) {
+	err = c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		text, err = c.session.cluster(a).MetaCommand(ctx, command, args...)
+		return err
+	})
+	return text, err
+}
+
+// tell is the second step of a change that consists of one text command; it shows the answer.
+func (c *verbRun) tell(command string, args ...string) func(context.Context, *admin.Admin) error {
+	return func(ctx context.Context, _ *admin.Admin) error {
+		text, err := c.meta(ctx, command, args...)
+		if err != nil {
+			return err
+		}
+		return c.done(messageOf(text))
+	}
+}
+
+// messageOf gives people a server's sentence in the words of the shell, and programs the original.
+func messageOf(text string) render.Summary {
+	return render.Summary{Text: multiline(inShell.Replace(text)), Fields: []render.Field{{Name: "message", Value: text}}}
+}
+
 // metaText shows the answer of a meta command: rows where it is a table with a
 // header, else the text.
 func (c *verbRun) metaText(text string, header bool) error {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	if !header || len(lines) < 2 {
 		c.open(render.Columns("message"), func(_ *render.Printer, row []any) string { return multiline(fmt.Sprint(row[0])) })
-		if err := c.result.Row(strings.TrimRight(text, "\n")); err != nil {
-			return err
-		}
+		c.row(strings.TrimRight(text, "\n"))
 		return c.done(render.Summary{})
 	}
 	names := strings.Fields(lines[0])
-	r := c.open(render.Columns(names...), nil)
+	c.columns(names...)
 	for _, line := range lines[1:] {
 		row := make([]any, len(names))
 		for i, cell := range strings.Fields(line) {
@@ -222,9 +237,7 @@ func (c *verbRun) metaText(text string, header bool) error {
 				row[i] = cell
 			}
 		}
-		if err := r.Row(row...); err != nil {
-			return err
-		}
+		c.row(row...)
 	}
 	return c.done(render.Summary{})
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"strings"
 
-	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -12,20 +11,16 @@ import (
 // last column takes the rest of a line.
 func metaReport(command string, columns ...string) func(context.Context, *verbRun) error {
 	return func(ctx context.Context, c *verbRun) error {
-		return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-			text, err := c.session.cluster(a).MetaCommand(ctx, command)
-			if err != nil {
-				return err
-			}
-			sentence, found, _ := strings.Cut(strings.TrimSpace(text), "\n")
-			r := c.open(render.Columns(columns...), nil)
-			for line := range strings.Lines(found) {
-				if err := r.Row(cellsOf(line, len(columns))...); err != nil {
-					return err
-				}
-			}
-			return c.done(render.Summary{Text: sentence, Fields: []render.Field{{Name: "message", Value: sentence}}})
-		})
+		text, err := c.meta(ctx, command)
+		if err != nil {
+			return err
+		}
+		sentence, found, _ := strings.Cut(strings.TrimSpace(text), "\n")
+		c.columns(columns...)
+		for line := range strings.Lines(found) {
+			c.row(cellsOf(line, len(columns))...)
+		}
+		return c.done(render.Summary{Text: sentence, Fields: []render.Field{{Name: "message", Value: sentence}}})
 	}
 }
 

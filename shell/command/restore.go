@@ -96,7 +96,7 @@ func (r *restore) look(ctx context.Context, a *admin.Admin) (plan, error) {
 		p.act += " as " + quoted(r.as)
 	}
 	if r.flagOn("users") {
-		users, err := r.savedUsers(ctx, a, r.from, r.id, "look")
+		users, err := r.savedUsers(ctx, "look")
 		if err != nil {
 			return plan{}, err
 		}
@@ -159,7 +159,7 @@ func (r *restore) run(ctx context.Context, a *admin.Admin) error {
 		}
 	}
 	if r.flagOn("users") {
-		users, err := r.savedUsers(ctx, a, r.from, r.id, "add")
+		users, err := r.savedUsers(ctx, "add")
 		if err != nil {
 			return err
 		}
@@ -173,13 +173,7 @@ func (r *restore) run(ctx context.Context, a *admin.Admin) error {
 
 // one restores a table. With --wait it serves afterwards, or is not there.
 func (r *restore) one(ctx context.Context, a *admin.Admin, table string) error {
-	command := func(name string, args ...string) error {
-		return r.brief(ctx, func(ctx context.Context) error {
-			_, err := r.session.cluster(a).MetaCommand(ctx, name, args...)
-			return err
-		})
-	}
-	if err := command("backup.restore", r.arguments(table)...); err != nil {
+	if _, err := r.meta(ctx, "backup.restore", r.arguments(table)...); err != nil {
 		return err
 	}
 	name := cmp.Or(r.as, table)
@@ -188,7 +182,8 @@ func (r *restore) one(ctx context.Context, a *admin.Admin, table string) error {
 	}
 	switch err := r.waitFor(ctx, a, "restore", name); {
 	case errors.Is(err, errStuck):
-		return errors.Join(err, command("backup.abandon", name))
+		_, abandonErr := r.meta(ctx, "backup.abandon", name)
+		return errors.Join(err, abandonErr)
 	case err != nil:
 		return err
 	}
@@ -199,8 +194,8 @@ func (r *restore) one(ctx context.Context, a *admin.Admin, table string) error {
 }
 
 // savedUsers asks what users and roles of a backup would come, or lets them.
-func (c *verbRun) savedUsers(ctx context.Context, a *admin.Admin, from, id, do string) (users backups.Users, err error) {
-	text, err := c.session.cluster(a).MetaCommand(ctx, "backup.users", from, id, do)
+func (r *restore) savedUsers(ctx context.Context, do string) (users backups.Users, err error) {
+	text, err := r.meta(ctx, "backup.users", r.from, r.id, do)
 	if err == nil {
 		err = json.Unmarshal([]byte(text), &users)
 	}

@@ -14,30 +14,21 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
 
 func runRoles(ctx context.Context, c *verbRun) error {
 	return c.rules(ctx, func(rules *auth.Rules) error {
-		r := c.open(render.Columns("role", "rights", "privileges", "from", "quota"), nil)
+		c.columns("role", "rights", "privileges", "from", "quota")
 		for _, name := range rules.RoleNames() {
 			role, _ := rules.Role(name)
-			if err := r.Row(name, orNil(role.Rights.String()), orNil(commaList(role.Privileges)), orNil(commaList(role.From)), orNil(role.Quota.String())); err != nil {
-				return err
-			}
+			c.row(name, orNil(role.Rights.String()), orNil(commaList(role.Privileges)), orNil(commaList(role.From)), orNil(role.Quota.String()))
 		}
 		return c.done(render.Summary{})
 	})
 }
 
-func commaList[T fmt.Stringer](all []T) string {
-	texts := make([]string, len(all))
-	for i, one := range all {
-		texts[i] = one.String()
-	}
-	return strings.Join(texts, ", ")
-}
+func commaList[T fmt.Stringer](all []T) string { return strings.Join(mapped(all, T.String), ", ") }
 
 // networks are the arguments behind the first.
 func (c *verbRun) networks() (all []netip.Prefix, err error) {
@@ -69,7 +60,7 @@ func quotaFlags(f *pflag.FlagSet) {
 
 func runQuota(ctx context.Context, c *verbRun) (err error) {
 	limit := func(flag string) *uint32 {
-		text := parse.Text(c.flagText(flag))
+		text := c.flagText(flag)
 		if text == "" {
 			return nil
 		}
@@ -105,7 +96,7 @@ func runSetProvider(ctx context.Context, c *verbRun) error {
 	}
 	return c.changeRules(ctx, "accept the tokens of "+c.text(0), auth.Change{Do: auth.DoProvider, OIDC: auth.Provider{
 		Issuer: c.text(0), Audience: c.text(1), Authority: string(authority),
-		UserClaim: parse.Text(c.flagText("user_claim")), GroupsClaim: parse.Text(c.flagText("groups_claim")),
+		UserClaim: c.flagText("user_claim"), GroupsClaim: c.flagText("groups_claim"),
 	}})
 }
 
@@ -115,11 +106,9 @@ func runDropProvider(ctx context.Context, c *verbRun) error {
 
 func runProvider(ctx context.Context, c *verbRun) error {
 	return c.rules(ctx, func(rules *auth.Rules) error {
-		r := c.open(render.Columns("issuer", "audience", "user_claim", "groups_claim"), nil)
+		c.columns("issuer", "audience", "user_claim", "groups_claim")
 		if p := rules.OIDC; p.Issuer != "" {
-			if err := r.Row(p.Issuer, p.Audience, p.UserClaim, p.GroupsClaim); err != nil {
-				return err
-			}
+			c.row(p.Issuer, p.Audience, p.UserClaim, p.GroupsClaim)
 		}
 		return c.done(render.Summary{})
 	})

@@ -82,6 +82,9 @@ func (c *verbRun) brief(ctx context.Context, f func(context.Context) error) erro
 	return f(ctx)
 }
 
+// fixed is the first step of a change whose plan needs no look at the cluster.
+func (p plan) fixed(context.Context, *admin.Admin) (plan, error) { return p, nil }
+
 func (p plan) text() string {
 	if p.radius == "" {
 		return p.act

@@ -19,9 +19,7 @@ func scanFlags(f *pflag.FlagSet) {
 		f.String(part.prefix+"contains", "", part.what+" has it anywhere")
 	}
 	f.String("value_equals", "", "value is it")
-	f.Int("limit", 0, "stop after so many records; 0 = all")
-	f.IntP("max_count", "n", 0, "the same as --limit")
-	f.BoolP("no_value", "i", false, "show keys only")
+	outputFlags(f)
 	f.BoolP("detailed", "d", false, "show partition and expiry of each record")
 	f.Bool("count", false, "only count the records")
 	f.IntP("partition", "p", -1, "only this partition")
@@ -113,7 +111,7 @@ func (c *verbRun) scanOver(ctx context.Context, options client.ScanOptions) (*cl
 	if err != nil {
 		return nil, err
 	}
-	r := client.Range{StopInclusive: true, Filter: options.SortKeys}
+	r := client.Range{Filter: options.SortKeys}
 	if r.Start, err = c.flagBytes("from"); err != nil {
 		return nil, err
 	}
@@ -121,14 +119,19 @@ func (c *verbRun) scanOver(ctx context.Context, options client.ScanOptions) (*cl
 		return nil, err
 	}
 	r.StopInclusive = r.Stop != nil
+	return c.rangeScanner(ctx, hashKey, r, options)
+}
+
+// rangeScanner walks over one hash key, or goes on at the cursor of the flag.
+func (c *verbRun) rangeScanner(ctx context.Context, hashKey []byte, r client.Range, options client.ScanOptions) (*client.Scanner, error) {
 	t, err := c.session.table(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if cursor, err := c.cursor(); err != nil || cursor != "" {
-		if err != nil {
-			return nil, err
-		}
+	switch cursor, err := c.cursor(); {
+	case err != nil:
+		return nil, err
+	case cursor != "":
 		return t.ResumeScan(cursor)
 	}
 	return t.Scan(hashKey, r, options), nil

@@ -178,16 +178,13 @@ func (c *verbRun) scanners(ctx context.Context, o client.ScanOptions, split int)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := c.session.partitionsOf(ctx, t); err != nil {
+	count, err := c.session.partitionsOf(ctx, t)
+	if err != nil {
 		return nil, err
 	}
 	index := c.flagInt("partition")
 	if index < 0 {
 		return t.UnorderedScanners(ctx, split, o)
-	}
-	count, err := c.session.partitionsOf(ctx, t)
-	if err != nil {
-		return nil, err
 	}
 	if index >= count {
 		return nil, usagef(fmt.Sprintf("--partition is %d; the table has %d, counted from 0", index, count))
@@ -196,29 +193,26 @@ func (c *verbRun) scanners(ctx context.Context, o client.ScanOptions, split int)
 	return []*client.Scanner{s}, err
 }
 
+// matchers are the tests of the filters that the shell applies itself, by their names in flags.
+var matchers = map[string]func(b, pattern []byte) bool{
+	"anywhere": bytes.Contains, "prefix": bytes.HasPrefix, "postfix": bytes.HasSuffix, "exact": bytes.Equal,
+}
+
 // valueFilter gives a test for values, nil when all pass.
 func (c *verbRun) valueFilter() (func([]byte) bool, error) {
-	pattern, err := c.flagBytes("value_filter_pattern")
-	if err != nil {
+	kind := c.flagText("value_filter_type")
+	match := matchers[kind]
+	switch pattern, err := c.flagBytes("value_filter_pattern"); {
+	case err != nil:
 		return nil, err
-	}
-	switch kind := c.flagText("value_filter_type"); kind {
-	case "":
-		if pattern != nil {
-			return nil, usagef("--value_filter_pattern is given without --value_filter_type")
-		}
-		return nil, nil
-	case "anywhere":
-		return func(v []byte) bool { return bytes.Contains(v, pattern) }, nil
-	case "prefix":
-		return func(v []byte) bool { return bytes.HasPrefix(v, pattern) }, nil
-	case "postfix":
-		return func(v []byte) bool { return bytes.HasSuffix(v, pattern) }, nil
-	case "exact":
-		return func(v []byte) bool { return bytes.Equal(v, pattern) }, nil
-	default:
+	case match != nil:
+		return func(v []byte) bool { return match(v, pattern) }, nil
+	case kind != "":
 		return nil, usagef(fmt.Sprintf("--value_filter_type is %q; known are anywhere, prefix, postfix and exact", kind))
+	case pattern != nil:
+		return nil, usagef("--value_filter_pattern is given without --value_filter_type")
 	}
+	return nil, nil
 }
 
 // errEnough ends a walk early.
@@ -328,7 +322,7 @@ func (c *verbRun) scanRows(ctx context.Context, noValue bool) (func(client.Row) 
 	if err != nil {
 		return nil, err
 	}
-	r := c.open(render.Columns("partition", "hash_key", "sort_key", "value", "expires"), func(p *render.Printer, row []any) string {
+	out := c.open(render.Columns("partition", "hash_key", "sort_key", "value", "expires"), func(p *render.Printer, row []any) string {
 		return fmt.Sprintf("[%s] %s : %s => %s (expires %s)", p.Text(row[0]), p.Text(row[1]), p.Text(row[2]), p.Text(row[3]), p.Text(row[4]))
 	})
 	return func(row client.Row) error {
@@ -337,7 +331,7 @@ func (c *verbRun) scanRows(ctx context.Context, noValue bool) (func(client.Row) 
 			value = nil
 		}
 		index := key.PartitionIndex(key.Hash(row.HashKey, row.SortKey), int32(count))
-		return r.Row(index, render.Bytes(row.HashKey), render.Bytes(row.SortKey), value, moment(row.Expires))
+		return out.Row(index, render.Bytes(row.HashKey), render.Bytes(row.SortKey), value, moment(row.Expires))
 	}, nil
 }
 
@@ -422,11 +416,7 @@ func runCountData(ctx context.Context, c *verbRun) error {
 		for _, row := range rows {
 			sum.count(row, last, uint64(len(w.state.Cursors)))
 		}
-		extra, err := json.Marshal(sum)
-		w.mu.Lock()
-		w.state.Extra = extra
-		w.mu.Unlock()
-		return err
+		return w.setExtra(sum)
 	})
 	if err != nil {
 		return err

@@ -1,5 +1,3 @@
-// Package command holds the verbs of the shell: one command tree that serves
-// the prompt, scripts and -e alike.
 package command
 
 import (
@@ -14,6 +12,8 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/profile"
 	"github.com/arionkv/arion/shell/render"
@@ -98,13 +98,11 @@ func (s *Session) Close() {
 // Run executes one command and prints its result. It gives the exit status of
 // the command; see Exit… for the meanings.
 func (s *Session) Run(ctx context.Context, words []parse.Word) int {
-	texts := make([]string, len(words))
-	for i, w := range words {
-		texts[i] = w.Text
-	}
+	texts := parse.Texts(words)
 	if s.Printer.Screen != nil {
 		s.Printer.Width, _ = s.Printer.Screen()
 	}
+	s.last.OnCall(client.CallEvent{}) // calls on bins tell no hook: their footer must not show an earlier call
 	inv := &invocation{session: s, begin: time.Now(), verb: texts[0]}
 	v, used := find(texts)
 	if v == nil && wantsHelp(words[1:]) { // of a noun, as of a verb
@@ -220,6 +218,17 @@ func (s *Session) table(ctx context.Context) (*client.Table, error) {
 		return nil, err
 	}
 	return c.Table(s.Table), nil
+}
+
+// settingsOf asks for the settings of a table.
+func (s *Session) settingsOf(ctx context.Context, table string) (values setting.Values, err error) {
+	c, err := s.connect(ctx)
+	if err != nil {
+		return values, err
+	}
+	t, err := admin.New(c).GetTable(ctx, table)
+	values, _ = setting.Parse(t.Envs) // what does not parse is not in force
+	return values, err
 }
 
 // partitionsOf gives the number of partitions, within the time of one command.

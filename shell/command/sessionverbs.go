@@ -17,28 +17,28 @@ func sessionVerbs() []verb {
 		helpVerb(),
 		{
 			use: "use [table]", short: "choose the table that record commands work on, or show it",
-			example: "use temp\nuse", max: 1, run: runUse, local: true,
+			example: "use temp\nuse", max: 1, run: runUse,
 		}, {
 			use: "enable", short: "allow commands that administer, until disable or exit",
-			example: "enable\nenable; disable", run: runEnable, local: true, related: []string{"disable"},
+			example: "enable\nenable; disable", run: runEnable, related: []string{"disable"},
 		}, {
 			use: "disable", short: "make administration read-only again",
-			example: "disable\nenable; disable", run: runDisable, local: true,
+			example: "disable\nenable; disable", run: runDisable,
 		}, {
 			use: "timeout [milliseconds]", short: "set or show how long a command may take",
-			example: "timeout 10000\ntimeout", max: 1, run: runTimeout, local: true,
+			example: "timeout 10000\ntimeout", max: 1, run: runTimeout,
 		}, {
 			use: "escape_all [true|false]", short: "set or show whether every byte is printed as \\xHH",
-			example: "escape_all true\nescape_all false", max: 1, run: runEscapeAll, local: true,
+			example: "escape_all true\nescape_all false", max: 1, run: runEscapeAll,
 		}, {
 			use: "hash <hash_key> [sort_key]", short: "show the hash of a key and the partition it is in",
 			example: "hash user1 name\npartition_index user1", aliases: []string{"partition_index"}, min: 1, max: 2, run: runHash,
 		}, {
 			use: "version", short: "show the version",
-			example: "version\nversion -o json", run: runVersion, local: true,
+			example: "version\nversion -o json", run: runVersion,
 		}, {
 			use: "exit", short: "leave the shell",
-			example: "exit\nquit", aliases: []string{"quit"}, run: runExit, local: true,
+			example: "exit\nquit", aliases: []string{"quit"}, run: runExit,
 		},
 	}
 }
@@ -150,9 +150,7 @@ func (c *verbRun) ok() error { return c.done(render.Summary{Text: "OK", Local: t
 // value ends a command of the shell itself whose result is one named value.
 func (c *verbRun) value(name string, value any) error {
 	c.open(render.Columns(name), oneValue)
-	if err := c.result.Row(value); err != nil {
-		return err
-	}
+	c.row(value)
 	return c.done(render.Summary{Local: true})
 }
 
@@ -185,8 +183,6 @@ func (p *properties) done() error {
 		}
 		return strings.Join(lines, "\n")
 	})
-	if err := p.c.result.Row(p.values...); err != nil {
-		return err
-	}
+	p.c.row(p.values...)
 	return p.c.done(render.Summary{Local: p.local})
 }

@@ -51,11 +51,9 @@ func runShards(ctx context.Context, c *verbRun) error {
 		if err != nil {
 			return err
 		}
-		r := c.open(render.Columns("shard", "slots", "partitions", "bytes", "leader", "followers", "state"), nil)
+		c.columns("shard", "slots", "partitions", "bytes", "leader", "followers", "state")
 		for _, s := range shards {
-			if err := r.Row(s.Name, s.Slots(), s.Partitions, s.Bytes, orNil(s.Leader), s.Followers, s.State); err != nil {
-				return err
-			}
+			c.row(s.Name, s.Slots(), s.Partitions, s.Bytes, orNil(s.Leader), s.Followers, s.State)
 		}
 		return c.done(render.Summary{})
 	})
@@ -106,13 +104,7 @@ func runShardSplit(ctx context.Context, c *verbRun) error {
 		s, err := c.namedShard(ctx, a, c.text(0))
 		return plan{act: "split shard " + s.Name, radius: fmt.Sprintf("%d partitions; writes to it pause for a moment", s.Partitions)}, err
 	}
-	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
-		args := make([]string, len(c.args))
-		for i := range args {
-			args[i] = c.text(i)
-		}
-		return c.metaSays(ctx, a, "shard.split", args...)
-	})
+	return c.change(ctx, look, c.tell("shard.split", c.texts(0)...))
 }
 
 func runLead(ctx context.Context, c *verbRun) error {

@@ -128,13 +128,10 @@ func runLs(ctx context.Context, c *verbRun) error {
 		if c.flagOn("detailed") {
 			return c.showHealth(ctx, a, tables)
 		}
-		r := c.open(render.Columns("table_id", "table", "status", "partitions", "replicas", "envs", "created", "dropped", "+recall_until", "+atomic_idempotent"), nil)
+		c.columns("table_id", "table", "status", "partitions", "replicas", "envs", "created", "dropped", "+recall_until", "+atomic_idempotent")
 		for _, t := range tables {
-			err := r.Row(t.ID, t.Name, t.Status.String(), t.Partitions, t.Replicas, len(t.Envs),
+			c.row(t.ID, t.Name, t.Status.String(), t.Partitions, t.Replicas, len(t.Envs),
 				moment(t.Created), moment(t.Dropped), moment(t.Purged), t.AtomicIdempotent)
-			if err != nil {
-				return err
-			}
 		}
 		return c.done(render.Summary{})
 	})
@@ -142,26 +139,16 @@ func runLs(ctx context.Context, c *verbRun) error {
 
 // nameFilter reads -p and -m.
 func (c *verbRun) nameFilter() (func(string) bool, error) {
-	pattern := c.flagText("app_name_pattern")
-	switch kind := c.flagText("match_type"); kind {
-	case "all":
-		return func(string) bool { return true }, nil
-	case "exact":
-		return func(name string) bool { return name == pattern }, nil
-	case "anywhere":
-		return func(name string) bool { return strings.Contains(name, pattern) }, nil
-	case "prefix":
-		return func(name string) bool { return strings.HasPrefix(name, pattern) }, nil
-	case "postfix":
-		return func(name string) bool { return strings.HasSuffix(name, pattern) }, nil
-	default:
+	kind, pattern := c.flagText("match_type"), []byte(c.flagText("app_name_pattern"))
+	if kind != "all" && matchers[kind] == nil {
 		return nil, usagef(fmt.Sprintf("--match_type is %q; known are all, exact, anywhere, prefix and postfix", kind))
 	}
+	return func(name string) bool { return kind == "all" || matchers[kind]([]byte(name), pattern) }, nil
 }
 
 // showHealth counts, for each table, the partitions that miss something.
 func (c *verbRun) showHealth(ctx context.Context, a *admin.Admin, tables []admin.Table) error {
-	r := c.open(render.Columns("table_id", "table", "partitions", "fully_healthy", "unhealthy", "write_unhealthy", "read_unhealthy"), nil)
+	c.columns("table_id", "table", "partitions", "fully_healthy", "unhealthy", "write_unhealthy", "read_unhealthy")
 	sick := 0
 	for _, t := range tables {
 		if t.Status != admin.StatusAvailable {
@@ -176,9 +163,7 @@ func (c *verbRun) showHealth(ctx context.Context, a *admin.Admin, tables []admin
 		if whole < count {
 			sick++
 		}
-		if err := r.Row(t.ID, t.Name, count, whole, count-whole, count-writable, count-readable); err != nil {
-			return err
-		}
+		c.row(t.ID, t.Name, count, whole, count-whole, count-writable, count-readable)
 	}
 	return c.done(render.Summary{
 		Text:   fmt.Sprintf("%d tables, %d not fully healthy", len(tables), sick),
@@ -241,7 +226,7 @@ func (c *verbRun) partitions(ctx context.Context, a *admin.Admin, table string) 
 	if err != nil {
 		return err
 	}
-	r := c.open(render.Columns("partition", "term", "replicas", "replicas_wanted", "leader", "followers"), nil)
+	c.columns("partition", "term", "replicas", "replicas_wanted", "leader", "followers")
 	complete := 0
 	for _, p := range routing.Partitions {
 		held := len(p.Followers)
@@ -251,9 +236,7 @@ func (c *verbRun) partitions(ctx context.Context, a *admin.Admin, table string) 
 		if p.Leader != "" && held >= p.Replicas {
 			complete++
 		}
-		if err := r.Row(p.Index, p.Term, held, p.Replicas, orNil(p.Leader), p.Followers); err != nil {
-			return err
-		}
+		c.row(p.Index, p.Term, held, p.Replicas, orNil(p.Leader), p.Followers)
 	}
 	return c.done(render.Summary{
 		Text:   fmt.Sprintf("%d of %d partitions fully healthy", complete, len(routing.Partitions)),

@@ -61,30 +61,25 @@ func runTableStat(ctx context.Context, c *verbRun) error {
 
 func (c *verbRun) tableStats(before, now *ops.Cluster) error {
 	rates, sizes := ops.EntryRates(before, now), ops.Sizes(now.Nodes)
-	r := c.open(render.Columns("table", "shards", "led", "writes", "hottest", "bytes", "all_replicas_bytes", "lag"), nil)
+	c.columns("table", "shards", "led", "writes", "hottest", "bytes", "all_replicas_bytes", "lag")
 	for _, t := range now.Tables {
 		sum, hottest := sizes[t.ID].Total(), any(nil)
 		if index, rate := rates[t.ID].Hottest(); rate > 0 {
 			hottest = fmt.Sprintf("%d (%.0f/s)", index, rate)
 		}
-		err := r.Row(t.Name, len(sizes[t.ID]), sum.Led, render.Rate(rates[t.ID].Sum()), hottest, render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Lag)
-		if err != nil {
-			return err
-		}
+		c.row(t.Name, len(sizes[t.ID]), sum.Led, render.Rate(rates[t.ID].Sum()), hottest, render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Lag)
 	}
 	return c.done(render.Summary{Text: "writes are log entries per second; an entry holds the writes that came together"})
 }
 
 func (c *verbRun) shardStats(rates ops.Rates, size ops.TableSize) error {
-	r := c.open(render.Columns("shard", "leader", "replicas", "writes", "bytes", "applied", "lag"), nil)
+	c.columns("shard", "leader", "replicas", "writes", "bytes", "applied", "lag")
 	for _, i := range slices.Sorted(maps.Keys(size)) {
 		p, lag := size[i], any(nil)
 		if p.Leader != "" {
 			lag = p.Lag()
 		}
-		if err := r.Row(i, orNil(p.Leader), p.Replicas, render.Rate(rates[i]), render.Size(p.Bytes), p.Applied, lag); err != nil {
-			return err
-		}
+		c.row(i, orNil(p.Leader), p.Replicas, render.Rate(rates[i]), render.Size(p.Bytes), p.Applied, lag)
 	}
 	return c.done(render.Summary{})
 }

@@ -22,7 +22,7 @@ func topFlags(f *pflag.FlagSet) {
 }
 
 func runTop(ctx context.Context, c *verbRun) error {
-	every, _ := c.flags.GetDuration("interval") // parsed by pflag
+	every := c.flagDuration("interval")
 	if every < 100*time.Millisecond {
 		return usagef("--interval is below 100ms")
 	}

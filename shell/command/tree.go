@@ -166,16 +166,3 @@ var nouns = map[string]string{
 	"key": "keys as they are stored", "job": "work in the background", "backup": "backups", "debug": "finding faults",
 	"bins": "records of named values",
 }
-
-// verbContext carries the verb that runs another one (watch), so that it cannot
-// run itself.
-type verbContext struct{}
-
-func within(ctx context.Context, name string) context.Context {
-	return context.WithValue(ctx, verbContext{}, name)
-}
-
-func outer(ctx context.Context) string {
-	name, _ := ctx.Value(verbContext{}).(string)
-	return name
-}

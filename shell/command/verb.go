@@ -23,8 +23,7 @@ type verb struct {
 	// changes: the verb administers, so it is read-only until enable or --yes and
 	// knows --dry-run; see verbRun.proceed.
 	changes bool
-	// local verbs ask no server.
-	local bool
+
 	// related are the verbs that its help points to.
 	related []string
 }

@@ -17,20 +17,11 @@ func detailedFlag(f *pflag.FlagSet) {
 func runGetDetailed(ctx context.Context, c *verbRun) error {
 	return c.onRecord(ctx, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
 		r, err := t.GetRecord(ctx, hashKey, sortKey)
-		if errors.Is(err, client.ErrNotFound) {
-			return c.negative(codeNotFound, render.Summary{Text: "Not found"})
-		}
 		if err != nil {
 			return err
 		}
-		var expires any
-		if !r.Expires.IsZero() {
-			expires = r.Expires
-		}
-		out := c.open(render.Columns("hash_key", "sort_key", "value", "version", "written", "expires"), nil)
-		if err := out.Row(render.Bytes(hashKey), render.Bytes(sortKey), render.Bytes(r.Value), int64(r.Version), r.Written, expires); err != nil {
-			return err
-		}
+		c.columns("hash_key", "sort_key", "value", "version", "written", "expires")
+		c.row(render.Bytes(hashKey), render.Bytes(sortKey), render.Bytes(r.Value), int64(r.Version), r.Written, moment(r.Expires))
 		return c.answered(render.Summary{})
 	})
 }
@@ -49,6 +40,17 @@ func (c *verbRun) writeIfVersion(ctx context.Context, t *client.Table, hashKey, 
 		return c.otherVersion()
 	}
 	return c.answered(render.Summary{Text: "OK", Fields: []render.Field{{Name: "version", Value: int64(r.Version)}}})
+}
+
+// unmet ends the result with a negative answer if err is one, and otherwise gives err.
+func (c *verbRun) unmet(err error) error {
+	switch {
+	case errors.Is(err, client.ErrNotFound):
+		return c.notFound()
+	case errors.Is(err, client.ErrVersion):
+		return c.otherVersion()
+	}
+	return err
 }
 
 func (c *verbRun) otherVersion() error {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -173,28 +174,28 @@ func (w *tableWalk) run(ctx context.Context, f func(ctx context.Context, rows []
 	if ctx.Err() != nil {
 		err = ctx.Err()
 	}
-	return w.settle(err)
+	return checkpoint(w.path, w.state, w.state.Records, err)
 }
 
-// settle keeps the place of an unfinished walk, or removes what was kept.
-func (w *tableWalk) settle(err error) error {
+// checkpoint writes the state of work that ended with err to path, and adds to err how to go on.
+// It removes the file of work that is complete. Without a path nothing is kept.
+func checkpoint(path string, state any, records int64, err error) error {
 	if err == nil {
-		_ = os.Remove(w.path) // there may be none
+		_ = os.Remove(path) // there may be none
 		return nil
 	}
-	if isUsage(err) || w.path == "" {
+	if isUsage(err) || path == "" || writeCursor(path, state) != nil {
 		return err
 	}
+	return &resumable{err: err, path: path, records: records}
+}
+
+// setExtra keeps the verb's own state beside the cursors.
+func (w *tableWalk) setExtra(v any) (err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	b, e := json.Marshal(w.state)
-	if e == nil {
-		e = os.WriteFile(w.path, b, 0o600)
-	}
-	if e != nil {
-		return err
-	}
-	return &resumable{err: err, path: w.path, records: w.state.Records}
+	w.state.Extra, err = json.Marshal(v)
+	return err
 }
 
 // resumable is an error of work that can go on where it stood.
@@ -246,13 +247,7 @@ func (w *tableWalk) filter(rows []client.Row) []client.Row {
 	if w.passes == nil {
 		return rows
 	}
-	kept := rows[:0]
-	for _, row := range rows {
-		if w.passes(row.Value) {
-			kept = append(kept, row)
-		}
-	}
-	return kept
+	return slices.DeleteFunc(rows, func(row client.Row) bool { return !w.passes(row.Value) })
 }
 
 func (w *tableWalk) advance(i int, at client.Cursor, records int64) {

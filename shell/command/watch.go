@@ -36,9 +36,6 @@ func watchFlags(f *pflag.FlagSet) {
 }
 
 func runWatch(ctx context.Context, c *verbRun) error {
-	if outer(ctx) != "" {
-		return usagef("watch cannot run inside " + outer(ctx))
-	}
 	every, err := parseDuration(c.text(0))
 	if err != nil {
 		return err
@@ -47,10 +44,13 @@ func runWatch(ctx context.Context, c *verbRun) error {
 	if err != nil {
 		return err
 	}
-	if v, _ := find([]string{words[0].Text, second(words)}); v != nil && v.changes {
+	if Name(parse.Texts(words)) == c.verb {
+		return usagef("watch cannot run inside watch")
+	}
+	if v, _ := find(parse.Texts(words)); v != nil && v.changes {
 		return usagef("watch runs only commands that change nothing; " + quoted(v.name()) + " administers")
 	}
-	ctx, stop := c.untilQuit(within(ctx, "watch"))
+	ctx, stop := c.untilQuit(ctx)
 	defer stop()
 	screen := newScreen(c.session.Printer)
 	defer screen.close()
@@ -63,13 +63,6 @@ func runWatch(ctx context.Context, c *verbRun) error {
 			return c.ended(err)
 		}
 	}
-}
-
-func second(words []parse.Word) string {
-	if len(words) > 1 {
-		return words[1].Text
-	}
-	return ""
 }
 
 // watched separates the command from a last -n COUNT, which is watch's own: the
@@ -96,11 +89,7 @@ func (c *verbRun) frame(ctx context.Context, screen *screen, every time.Duration
 	c.session.Printer = &printer
 	c.exit = c.session.Run(ctx, words)
 	c.session.Printer = outerPrinter
-	var names []string
-	for _, w := range words {
-		names = append(names, w.Text)
-	}
-	screen.show(fmt.Sprintf("every %s: %s    %s", every, render.SafeText(strings.Join(names, " ")), time.Now().Format(time.TimeOnly)), out.String())
+	screen.show(fmt.Sprintf("every %s: %s    %s", every, render.SafeText(strings.Join(parse.Texts(words), " ")), time.Now().Format(time.TimeOnly)), out.String())
 }
 
 // ended closes a live verb. Ctrl-C is how it is meant to end.
@@ -143,11 +132,9 @@ func (s *screen) show(title, text string) {
 	}
 	page.WriteString("\x1b[H\x1b[1m" + title + "\x1b[0m\x1b[K\r\n")
 	for i, line := range lines {
-		before := ""
-		if s.begun && i < len(s.last) {
+		before := line
+		if i < len(s.last) {
 			before = s.last[i]
-		} else {
-			before = line
 		}
 		page.WriteString(marked(line, before) + "\x1b[K\r\n")
 	}

@@ -51,7 +51,7 @@ func IsLiteral(arg string) bool { return strings.HasPrefix(arg, literalMark) }
 //	i64:42         eight bytes, big endian
 //	file:path      the content of a file
 //	-              the content of stdin
-func Bytes(arg string, stdin io.Reader) ([]byte, error) {
+func Bytes(arg string, stdin io.Reader) (b []byte, err error) {
 	if IsLiteral(arg) || !HasForm(arg) {
 		return []byte(Text(arg)), nil
 	}
@@ -61,31 +61,28 @@ func Bytes(arg string, stdin io.Reader) ([]byte, error) {
 	form, rest, _ := strings.Cut(arg, ":")
 	switch form {
 	case "hex":
-		return decoded(hex.DecodeString(rest))(arg)
+		b, err = hex.DecodeString(rest)
 	case "b64":
-		return decoded(base64.StdEncoding.DecodeString(rest))(arg)
+		b, err = base64.StdEncoding.DecodeString(rest)
 	case "i64":
-		n, err := strconv.ParseInt(rest, 10, 64)
-		return decoded(binary.BigEndian.AppendUint64(nil, uint64(n)), err)(arg)
+		var n int64
+		n, err = strconv.ParseInt(rest, 10, 64)
+		b = binary.BigEndian.AppendUint64(nil, uint64(n))
 	case "file":
 		return readFile(rest)
+	default: // a dash, and no input to read
+		b = []byte(arg)
 	}
-	return []byte(arg), nil
+	if err != nil {
+		return nil, fmt.Errorf("%q: %w", arg, err)
+	}
+	return b, nil
 }
 
 // HasForm tells whether Bytes gives something else than the text of a plain argument.
 func HasForm(arg string) bool {
 	form, _, has := strings.Cut(arg, ":")
 	return arg == "-" || has && slices.Contains([]string{"hex", "b64", "i64", "file"}, form)
-}
-
-func decoded(b []byte, err error) func(arg string) ([]byte, error) {
-	return func(arg string) ([]byte, error) {
-		if err != nil {
-			return nil, fmt.Errorf("%q: %w", arg, err)
-		}
-		return b, nil
-	}
 }
 
 func readFile(path string) ([]byte, error) {
@@ -108,11 +105,8 @@ func readAll(name string, r io.Reader) ([]byte, error) {
 // Field undoes render.EscapeField, and reads the forms hex: and b64:. A cell of a
 // csv file is no word: quotes and blanks stand for themselves.
 func Field(text string) ([]byte, error) {
-	if rest, ok := strings.CutPrefix(text, "hex:"); ok {
-		return decoded(hex.DecodeString(rest))(text)
-	}
-	if rest, ok := strings.CutPrefix(text, "b64:"); ok {
-		return decoded(base64.StdEncoding.DecodeString(rest))(text)
+	if strings.HasPrefix(text, "hex:") || strings.HasPrefix(text, "b64:") {
+		return Bytes(text, nil)
 	}
 	if !strings.Contains(text, `\`) {
 		return []byte(text), nil

@@ -32,6 +32,15 @@ type Word struct {
 	Start   int // byte offset in the line, for a caret under it
 }
 
+// Texts gives the text of each word.
+func Texts(words []Word) []string {
+	texts := make([]string, len(words))
+	for i, w := range words {
+		texts[i] = w.Text
+	}
+	return texts
+}
+
 // SyntaxError is a mistake at a place of the line.
 type SyntaxError struct {
 	At   int // byte offset

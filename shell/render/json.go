@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"math"
@@ -45,12 +46,8 @@ func (r *jsonResult) open(buf []byte) []byte {
 func (r *jsonResult) Done(s Summary) error { return r.summary(r.closeRows(), s) }
 
 func (r *jsonResult) summary(buf []byte, s Summary) error {
-	code := s.Code
-	if code == "" {
-		code = "OK"
-	}
 	buf = appendMember(buf, "ok", s.Code == "")
-	buf = appendMember(buf, "code", code)
+	buf = appendMember(buf, "code", cmp.Or(s.Code, "OK"))
 	buf = appendElapsed(buf, s.Took)
 	for _, f := range s.Fields {
 		buf = appendMember(buf, f.Name, f.Value)

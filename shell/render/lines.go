@@ -64,7 +64,6 @@ func (r *lineResult) Done(s Summary) error {
 	}
 	if r.p.Format == JSONL && s.Code != "" {
 		closing := &jsonResult{p: &Printer{Out: r.p.Err}, shape: r.shape}
-		closing.count, closing.begun = r.count, true
 		return closing.summary(appendMember([]byte{'{'}, "verb", r.shape.Verb), s)
 	}
 	r.p.footer(r.count, len(r.shape.Columns) > 0, s)

@@ -39,9 +39,6 @@ func ParseFormat(text string) (Format, error) {
 	return "", fmt.Errorf("unknown output format %q; known are %s", text, strings.Join(names, ", "))
 }
 
-// people tells whether a person reads the format.
-func (f Format) people() bool { return f == Table || f == Wide }
-
 // Printer writes the results of commands. Results go to Out; footers and
 // errors go to Err, so that a pipe gets results only.
 type Printer struct {
@@ -149,7 +146,7 @@ type Result interface {
 }
 
 // People tells whether a person reads what is printed.
-func (p *Printer) People() bool { return p.Format.people() }
+func (p *Printer) People() bool { return p.Format == Table || p.Format == Wide }
 
 // Begin starts the result of one command.
 func (p *Printer) Begin(shape Shape) Result {
@@ -157,7 +154,7 @@ func (p *Printer) Begin(shape Shape) Result {
 		if len(p.View.Columns) > 0 {
 			shape.Line = nil // it is written for all of them
 		}
-		return newPicked(p, shape)
+		return &pickedResult{p: p, shape: shape}
 	}
 	return p.begin(shape)
 }

@@ -17,8 +17,6 @@ type pickedResult struct {
 	rows  [][]any
 }
 
-func newPicked(p *Printer, shape Shape) Result { return &pickedResult{p: p, shape: shape} }
-
 func (r *pickedResult) Row(values ...any) error {
 	if like := r.p.View.Like; like != nil {
 		if !slices.ContainsFunc(values, func(v any) bool { return v != nil && like.MatchString(r.searched(v)) }) {

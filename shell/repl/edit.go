@@ -39,18 +39,15 @@ func WordsBefore(text string) (words []string, last string, quoted bool) {
 		return nil, "", true
 	}
 	of := commands[len(commands)-1]
-	for _, w := range of {
-		words = append(words, w.Text)
-	}
+	words = parse.Texts(of)
 	last, marked := strings.CutSuffix(words[len(words)-1], "\x01")
 	return words[:len(words)-1], last, !marked || of[len(of)-1].Literal
 }
 
 // painter shows the hint behind the line, and pasted line ends as a sign.
 type painter struct {
-	width   func() int
-	prompt  *int // columns that the prompt takes
-	session *command.Session
+	width  func() int
+	prompt *int // columns that the prompt takes
 }
 
 // Paint gives what is shown for the line.

@@ -2,7 +2,6 @@ package repl
 
 import (
 	"bufio"
-	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,14 +26,10 @@ func historyFile(profile string) string {
 	if err != nil {
 		return ""
 	}
-	return filepath.Join(home, ".arion_history"+cmp.Or(prefixed(".", filepath.Base(profile), profile), ""))
-}
-
-func prefixed(lead, text, unless string) string {
-	if unless == "" {
-		return ""
+	if profile != "" {
+		profile = "." + filepath.Base(profile)
 	}
-	return lead + text
+	return filepath.Join(home, ".arion_history"+profile)
 }
 
 // tidy drops what the file holds twice, keeping the latest, so that scrolling back

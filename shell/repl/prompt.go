@@ -53,7 +53,7 @@ func (p *prompt) open() (err error) {
 	tidy(path)
 	p.rl, err = readline.NewEx(&readline.Config{
 		HistoryFile: path, HistoryLimit: historyLines, DisableAutoSaveHistory: true, HistorySearchFold: true,
-		AutoComplete: completer{p.s}, Painter: &painter{width: width, prompt: &p.columns, session: p.s},
+		AutoComplete: completer{p.s}, Painter: &painter{width: width, prompt: &p.columns},
 		Stdin:  &pasteReader{in: readline.NewCancelableStdin(os.Stdin)},
 		Stdout: os.Stdout, Stderr: os.Stderr,
 	})
@@ -189,5 +189,3 @@ func (p *prompt) read(plain, shown string) (string, error) {
 	mark(pasteOff)
 	return strings.ReplaceAll(text, string(lineEnd), "\n"), err
 }
-
-func safe(text string) string { return render.SafeText(text) }

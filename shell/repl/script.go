@@ -13,6 +13,7 @@ import (
 
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/parse"
+	"github.com/arionkv/arion/shell/render"
 )
 
 // maxLine bounds one command with its continuation lines: a value of the
@@ -138,7 +139,7 @@ const caretWidth = 60
 func caret(text string, at int) string {
 	start := max(0, at-caretWidth)
 	end := min(len(text), at+caretWidth)
-	before := safe(text[start:min(at, len(text))])
-	shown := before + safe(text[min(at, len(text)):end])
+	before := render.SafeText(text[start:min(at, len(text))])
+	shown := before + render.SafeText(text[min(at, len(text)):end])
 	return shown + "\n" + strings.Repeat(" ", len([]rune(before))) + "^"
 }

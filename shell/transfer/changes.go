@@ -19,7 +19,7 @@ type jsonChange struct {
 	Set     string     `json:"set,omitempty"`
 	UserKey jsonBytes  `json:"user_key,omitempty"`
 	Bins    []jsonBin  `json:"bins,omitempty"`
-	Expires *time.Time `json:"expires,omitempty"`
+	Expires time.Time  `json:"expires,omitzero"`
 	Existed bool       `json:"existed"`
 	Group   string     `json:"group"` // more digits than some readers of JSON keep
 	Version uint64     `json:"version"`
@@ -38,28 +38,11 @@ type jsonChange struct {
 
 // jsonWipe says which records are gone: all, or those with a sort key, or one that begins so.
 type jsonWipe struct {
-	All     bool       `json:"all,omitempty"`
-	SortKey *jsonBytes `json:"sort_key,omitempty"`
-	Prefix  *jsonBytes `json:"prefix,omitempty"`
-	Spare   *jsonBytes `json:"spare,omitempty"`
-	Before  *time.Time `json:"before,omitempty"`
-}
-
-func wipeOf(w *client.Wipe) *jsonWipe {
-	out := &jsonWipe{All: w.All}
-	for _, part := range []struct {
-		from []byte
-		to   **jsonBytes
-	}{{w.SortKey, &out.SortKey}, {w.Prefix, &out.Prefix}, {w.Spare, &out.Spare}} {
-		if len(part.from) > 0 {
-			*part.to = (*jsonBytes)(&part.from)
-		}
-	}
-	if !w.Before.IsZero() {
-		before := w.Before.UTC()
-		out.Before = &before
-	}
-	return out
+	All     bool      `json:"all,omitempty"`
+	SortKey jsonBytes `json:"sort_key,omitempty"`
+	Prefix  jsonBytes `json:"prefix,omitempty"`
+	Spare   jsonBytes `json:"spare,omitempty"`
+	Before  time.Time `json:"before,omitzero"`
 }
 
 // jsonBin is a named value of a table for Aerospike's clients, with the type that their protocol has.
@@ -71,8 +54,8 @@ type jsonBin struct {
 
 // ChangeLine is a change as JSON.
 func ChangeLine(c *client.Change) ([]byte, error) {
-	line := jsonChange{Change: c.Kind.String(), HashKey: c.HashKey, SortKey: c.SortKey, Set: string(c.Set), UserKey: c.UserKey, Existed: c.Existed, Group: strconv.FormatUint(c.Group, 16), Version: c.Version, Place: c.Place,
-		Written: c.Written.UTC(), Ends: c.Ends}
+	line := jsonChange{Change: c.Kind.String(), HashKey: c.HashKey, SortKey: c.SortKey, Set: string(c.Set), UserKey: c.UserKey, Existed: c.Existed,
+		Group: strconv.FormatUint(c.Group, 16), Version: c.Version, Place: c.Place, Written: c.Written.UTC(), Expires: c.Expires.UTC(), Ends: c.Ends}
 	if !c.Stamp.Equal(c.Written) {
 		line.Stamp = c.Stamp.UTC()
 	}
@@ -87,7 +70,7 @@ func ChangeLine(c *client.Change) ([]byte, error) {
 	}
 	switch {
 	case c.Kind == client.ChangeWipe:
-		line.Wipe = wipeOf(&c.Wipe)
+		line.Wipe = &jsonWipe{All: c.Wipe.All, SortKey: c.Wipe.SortKey, Prefix: c.Wipe.Prefix, Spare: c.Wipe.Spare, Before: c.Wipe.Before.UTC()}
 	case c.Kind == client.ChangeDrop:
 		line.Set = string(c.Key)
 	case c.Kind == client.ChangePut && c.Bins == nil:
@@ -95,10 +78,6 @@ func ChangeLine(c *client.Change) ([]byte, error) {
 	}
 	for _, b := range c.Bins {
 		line.Bins = append(line.Bins, jsonBin{b.Name, b.Type, b.Value})
-	}
-	if !c.Expires.IsZero() {
-		at := c.Expires.UTC()
-		line.Expires = &at
 	}
 	return json.Marshal(line)
 }

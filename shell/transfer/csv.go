@@ -66,7 +66,7 @@ type csvReader struct {
 	first             int64      // line at which the last row began
 	held              []textLine // read already, behind a row that was refused
 	header            []string
-	hash, sort, value int
+	hash, sort, value int // positions of columns; -1 = absent
 	expires, ttl      int
 	spread, literal   bool
 	pending           []Record
@@ -217,45 +217,42 @@ func (r *csvReader) parse(text string) ([]string, error) {
 	return cells, nil
 }
 
-// records makes records of a line and puts them into pending.
-func (r *csvReader) records(cells []string) error {
-	at := func(i int) (string, bool) {
-		if i < 0 || i >= len(cells) {
-			return "", false
+// records makes records of a row, which has as many cells as the header, and puts them into pending.
+func (r *csvReader) records(cells []string) (err error) {
+	at := func(column int) string {
+		if column < 0 {
+			return ""
 		}
-		return cells[i], true
+		return cells[column]
 	}
-	var record Record
-	text, ok := at(r.hash)
-	if sortKey, _ := at(r.sort); !ok || text == "" && (r.spread || sortKey == "") {
+	if at(r.hash) == "" && (r.spread || at(r.sort) == "") {
 		return errNoKey
 	}
-	var err error
-	if record.HashKey, err = r.cell(text); err != nil {
+	var record Record
+	if record.HashKey, err = r.cell(at(r.hash)); err != nil {
 		return err
 	}
-	if record.Expires, err = r.expiry(at); err != nil {
+	if record.Expires, err = expiry(at(r.expires), at(r.ttl)); err != nil {
 		return err
 	}
 	if r.spread {
 		return r.spreadOut(record, cells)
 	}
-	if text, ok = at(r.sort); ok {
-		if record.SortKey, err = r.cell(text); err != nil {
-			return err
-		}
+	if record.SortKey, err = r.cell(at(r.sort)); err != nil {
+		return err
 	}
-	if text, ok = at(r.value); ok {
-		if record.Value, err = r.cell(text); err != nil {
-			return err
-		}
+	if record.Value, err = r.cell(at(r.value)); err != nil {
+		return err
 	}
 	r.pending = append(r.pending, record)
 	return nil
 }
 
 func (r *csvReader) cell(text string) ([]byte, error) {
-	if r.literal {
+	if text == "" {
+return nil, nil
+}
+if r.literal {
 		return []byte(text), nil
 	}
 	return parse.Field(text)
@@ -264,7 +261,7 @@ func (r *csvReader) cell(text string) ([]byte, error) {
 func (r *csvReader) spreadOut(record Record, cells []string) error {
 	var all []Record
 	for i, text := range cells {
-		if i == r.hash || i == r.expires || i == r.ttl || i >= len(r.header) {
+		if i == r.hash || i == r.expires || i == r.ttl {
 			continue
 		}
 		value, err := r.cell(text)
@@ -282,15 +279,12 @@ func (r *csvReader) spreadOut(record Record, cells []string) error {
 	return nil
 }
 
-func (r *csvReader) expiry(at func(int) (string, bool)) (time.Time, error) {
-	if text, ok := at(r.expires); ok && text != "" {
-		return time.Parse(time.RFC3339, text)
+// expiry reads the cells expires and ttl_seconds; the first wins. A TTL below 1 is none.
+func expiry(expires, ttl string) (time.Time, error) {
+	if expires != "" {
+		return time.Parse(time.RFC3339, expires)
 	}
-	text, ok := at(r.ttl)
-	if !ok || text == "" {
-		return time.Time{}, nil
-	}
-	seconds, err := strconv.ParseInt(text, 10, 32)
+	seconds, err := strconv.ParseInt(cmp.Or(ttl, "0"), 10, 32)
 	if err != nil || seconds <= 0 {
 		return time.Time{}, err
 	}

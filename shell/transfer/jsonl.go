@@ -31,10 +31,10 @@ func newJSONLWriter(w io.Writer) *jsonlWriter {
 
 // jsonRecord is a line of the file as it is written.
 type jsonRecord struct {
-	HashKey jsonBytes  `json:"hash_key"`
-	SortKey jsonBytes  `json:"sort_key"`
-	Value   jsonBytes  `json:"value"`
-	Expires *time.Time `json:"expires,omitempty"`
+	HashKey jsonBytes `json:"hash_key"`
+	SortKey jsonBytes `json:"sort_key"`
+	Value   jsonBytes `json:"value"`
+	Expires time.Time `json:"expires,omitzero"`
 }
 
 // jsonBytes is {"utf8":"…"}, or {"b64":"…"} when the bytes are no text.
@@ -70,12 +70,7 @@ func parseBytes(text []byte) ([]byte, error) {
 }
 
 func (w *jsonlWriter) Write(r Record) error {
-	line := jsonRecord{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value}
-	if !r.Expires.IsZero() {
-		at := r.Expires.UTC()
-		line.Expires = &at
-	}
-	return w.enc.Encode(line)
+	return w.enc.Encode(jsonRecord{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expires: r.Expires.UTC()})
 }
 
 func (w *jsonlWriter) Flush() error { return w.out.Flush() }

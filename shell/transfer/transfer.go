@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 )
 
@@ -38,7 +39,7 @@ func ParseFormat(text string) (Format, error) {
 // FormatOf guesses the form from the name of a file; jsonl when it says nothing.
 func FormatOf(name string) Format {
 	for ending, f := range map[string]Format{".csv": CSV, ".bin": Binary, ".arion": Binary} {
-		if len(name) > len(ending) && name[len(name)-len(ending):] == ending {
+		if len(name) > len(ending) && strings.HasSuffix(name, ending) {
 			return f
 		}
 	}

@@ -68,70 +68,74 @@ func addCommonFlags(flags *pflag.FlagSet, v *verb) {
 func (i *invocation) override(flags *pflag.FlagSet) (restore func(), err error) {
 	s := i.session
 	printer, table, timeout := s.Printer, s.Table, s.Timeout
-	restore = func() { s.Printer = printer }
+	tableText, hasTable := commonFlag(flags, "table")
+	timeoutText, hasTimeout := commonFlag(flags, "timeout")
+	traced := commonSwitch(flags, "trace")
+	restore = func() { // only what a flag has changed: use and cc change the session for good
+		s.Printer = printer
+		if hasTable {
+			s.Table = table
+		}
+		if hasTimeout {
+			s.Timeout = timeout
+		}
+		if traced {
+			s.trace.to(nil)
+		}
+	}
 	changed := *printer
-	given := func(name string) (string, bool) {
-		f := flags.Lookup(name)
-		if f == nil || !f.Changed {
-			return "", false
-		}
-		_, common := f.Annotations[commonMark]
-		return parse.Text(f.Value.String()), common
-	}
-	if text, ok := given("output"); ok {
-		if changed.Format, err = render.ParseFormat(text); err != nil {
-			return restore, usagef(err.Error())
-		}
-	}
-	if on, _ := flags.GetBool("json"); on {
-		changed.Format = render.JSON
-	}
-	if text, ok := given("timeout"); ok {
-		d, err := parseDuration(text)
-		if err != nil {
-			return restore, err
-		}
-		s.Timeout = d
-		inner := restore
-		restore = func() { inner(); s.Timeout = timeout }
-	}
-	if text, ok := given("table"); ok {
-		s.Table = text
-		inner := restore
-		restore = func() { inner(); s.Table = table }
-	}
-	for name, form := range map[string]render.ByteForm{"hex": render.Hex, "b64": render.Base64, "escape_all": render.EscapeAll} {
-		if _, ok := given(name); ok {
-			changed.Bytes = form
-		}
-	}
-	if _, ok := given("trace"); ok {
-		s.trace.to(&changed)
-		inner := restore
-		restore = func() { inner(); s.trace.to(nil) }
-	}
-	if _, ok := given("quiet"); ok {
-		changed.Quiet = true
-	}
-	if _, ok := given("bytes"); ok {
-		changed.Exact = true
-	}
-	if err := readView(&changed.View, given); err != nil {
+	if err := applyOutputFlags(&changed, flags); err != nil {
 		return restore, err
 	}
 	s.Printer = &changed
-	return restore, nil
+	if hasTable {
+		s.Table = tableText
+	}
+	if hasTimeout {
+		s.Timeout, err = parseDuration(timeoutText)
+	}
+	if traced {
+		s.trace.to(&changed)
+	}
+	return restore, err
 }
 
-func readView(view *render.View, given func(string) (string, bool)) (err error) {
-	if text, ok := given("columns"); ok {
-		view.Columns = strings.Split(text, ",")
+// commonFlag is the value of a common flag, if it was given and the verb has not taken its name.
+func commonFlag(flags *pflag.FlagSet, name string) (text string, given bool) {
+	f := flags.Lookup(name)
+	_, common := f.Annotations[commonMark]
+	return parse.Text(f.Value.String()), common && f.Changed
+}
+
+func commonSwitch(flags *pflag.FlagSet, name string) bool {
+	_, given := commonFlag(flags, name)
+	return given
+}
+
+func applyOutputFlags(p *render.Printer, flags *pflag.FlagSet) (err error) {
+	if text, ok := commonFlag(flags, "output"); ok {
+		if p.Format, err = render.ParseFormat(text); err != nil {
+			return usagef(err.Error())
+		}
 	}
-	if text, ok := given("sort"); ok {
-		view.Sort = text
+	if on, _ := flags.GetBool("json"); on {
+		p.Format = render.JSON
 	}
-	if text, ok := given("like"); ok {
-		if view.Like, err = regexp.Compile(text); err != nil {
+	for _, form := range []render.ByteForm{render.Hex, render.Base64, render.EscapeAll} {
+		if commonSwitch(flags, string(form)) {
+			p.Bytes = form
+		}
+	}
+	p.Quiet = p.Quiet || commonSwitch(flags, "quiet")
+	p.Exact = p.Exact || commonSwitch(flags, "bytes")
+	if text, ok := commonFlag(flags, "columns"); ok {
+		p.View.Columns = strings.Split(text, ",")
+	}
+	if text, ok := commonFlag(flags, "sort"); ok {
+		p.View.Sort = text
+	}
+	if text, ok := commonFlag(flags, "like"); ok {
+		if p.View.Like, err = regexp.Compile(text); err != nil {
 			return usagef("--like: " + err.Error())
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
@@ -25,6 +24,7 @@ type invocation struct {
 	called  string // the name it was called by, which may be another
 	begin   time.Time
 	result  render.Result
+	rowErr  error // the first of row
 	exit    int
 }
 
@@ -35,8 +35,22 @@ func (i *invocation) open(columns []render.Column, line func(*render.Printer, []
 	return i.result
 }
 
+// columns starts a result that people see as an aligned table.
+func (i *invocation) columns(names ...string) { i.open(render.Columns(names...), nil) }
+
+// row adds to a result of bounded length; done reports a failure to write it. Scans call
+// Result.Row themselves, so that they stop at a closed pipe.
+func (i *invocation) row(values ...any) {
+	if i.rowErr == nil {
+		i.rowErr = i.result.Row(values...)
+	}
+}
+
 // done ends the result; without rows none need have been opened.
 func (i *invocation) done(s render.Summary) error {
+	if i.rowErr != nil {
+		return i.rowErr
+	}
 	if i.result == nil {
 		i.open(nil, nil)
 	}
@@ -50,6 +64,10 @@ func (i *invocation) negative(code string, s render.Summary) error {
 	i.exit = ExitNotFound
 	s.Code = code
 	return i.answered(s)
+}
+
+func (i *invocation) notFound() error {
+	return i.negative(codeNotFound, render.Summary{Text: "Not found"})
 }
 
 // The codes of negative answers.
@@ -83,11 +101,10 @@ func (s *Session) adviseOnSize(err error) string {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
 	defer cancel()
-	t, err := admin.New(s.client).GetTable(ctx, refused.Table)
+	limits, err := s.settingsOf(ctx, refused.Table)
 	if err != nil {
 		return split
 	}
-	limits, _ := setting.Parse(t.Envs) // what does not parse is not in force
 	return fmt.Sprintf("the table takes %d bytes; envs set %s <bytes> allows up to %d", limits.MaxValueSize, setting.MaxValueSize, setting.LargestValue)
 }
 
@@ -107,6 +124,14 @@ type verbRun struct {
 
 // text is argument n as plain text, for names and numbers.
 func (c *verbRun) text(n int) string { return parse.Text(c.args[n]) }
+
+// texts are the arguments from n on, as plain text.
+func (c *verbRun) texts(n int) (all []string) {
+	for _, arg := range c.args[n:] {
+		all = append(all, parse.Text(arg))
+	}
+	return all
+}
 
 // optional is argument n, or fallback when it is not there.
 func (c *verbRun) optional(n int, fallback string) string {
@@ -228,4 +253,19 @@ func (c *verbRun) flagInt(name string) int {
 func (c *verbRun) flagOn(name string) bool {
 	on, _ := c.flags.GetBool(name) // false for a verb without the flag
 	return on
+}
+
+func (c *verbRun) flagDuration(name string) time.Duration {
+	d, _ := c.flags.GetDuration(name) // the flag exists and pflag has parsed it
+	return d
+}
+
+// need reports required flags that are missing.
+func (c *verbRun) need(names ...string) error {
+	for _, name := range names {
+		if !c.flags.Changed(name) {
+			return usagef("--" + name + " is missing; help " + c.verb)
+		}
+	}
+	return nil
 }
