@@ -94,7 +94,7 @@ func (b *bundle) output(ctx context.Context, line string) (text []byte, ok bool)
 	var out bytes.Buffer
 	s := &Session{
 		Metas: from.Metas, Proof: from.Proof, Timeout: from.Timeout, Version: from.Version, Profiles: from.Profiles, Origins: from.Origins,
-		Printer: &render.Printer{Out: &out, Err: &out, Format: render.Table},
+		ClientOptions: from.ClientOptions, Printer: &render.Printer{Out: &out, Err: &out, Format: render.Table},
 	}
 	defer s.Close()
 	commands, err := parse.Line(line)

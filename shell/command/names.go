@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 )
 
@@ -49,7 +50,7 @@ func (s *Session) Known() Known {
 	if time.Since(n.fetched) > namesLife && n.fetching == nil {
 		n.fetching = make(chan struct{})
 		// The settings are taken here: the session may change while the fetch runs.
-		go n.fetch(n.fetching, s.Metas, s.Proof)
+		go n.fetch(n.fetching, s.Metas, s.options(s.Proof))
 	}
 	wait := n.fetching
 	n.mu.Unlock()
@@ -65,10 +66,10 @@ func (s *Session) Known() Known {
 }
 
 // fetch has a connection of its own: it runs beside a verb.
-func (n *names) fetch(done chan struct{}, metas []string, proof Proof) {
+func (n *names) fetch(done chan struct{}, metas []string, options []client.Option) {
 	ctx, cancel := context.WithTimeout(context.Background(), namesTimeout)
 	defer cancel()
-	known, err := askNames(ctx, metas, proof)
+	known, err := askNames(ctx, metas, options)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if err != nil {
@@ -81,9 +82,9 @@ func (n *names) fetch(done chan struct{}, metas []string, proof Proof) {
 	}
 }
 
-func askNames(ctx context.Context, metas []string, proof Proof) (Known, error) {
+func askNames(ctx context.Context, metas []string, options []client.Option) (Known, error) {
 	var known Known
-	a, err := admin.Open(ctx, metas, proof.Options()...)
+	a, err := admin.Open(ctx, metas, options...)
 	if err != nil {
 		return known, err
 	}

@@ -122,7 +122,7 @@ const rulesWait = 300 * time.Millisecond
 func (s *Session) knownRules() *auth.Rules {
 	ctx, cancel := context.WithTimeout(context.Background(), rulesWait)
 	defer cancel()
-	a, err := admin.Open(ctx, s.Metas, s.Proof.Options()...)
+	a, err := admin.Open(ctx, s.Metas, s.options(s.Proof)...)
 	if err != nil {
 		return new(auth.Rules)
 	}

@@ -32,6 +32,8 @@ type Session struct {
 	Printer *render.Printer
 	Stdin   io.Reader // what the argument - reads; nil = the terminal is the script
 	Version string
+	// ClientOptions are added to those of every connection, such as a dialer.
+	ClientOptions []client.Option
 	// Interactive: a person types, and administration is read-only until Enabled.
 	Interactive bool
 	Enabled     bool
@@ -174,13 +176,17 @@ func (s *Session) connect(ctx context.Context) (*client.Client, error) {
 
 // open connects to a cluster; the caller closes what it gives.
 func (s *Session) open(ctx context.Context, metas []string, proof Proof) (*client.Client, error) {
-	options := proof.Options()
+	options := s.options(proof)
 	limit := 2 * s.Timeout // the command's own limit is to come first
 	options = append(options, client.WithHooks(&s.last, &s.trace),
 		client.WithTimeouts(client.Timeouts{Read: limit, Write: limit, Scan: limit, Meta: limit}))
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	return client.Open(ctx, metas, options...)
+}
+
+func (s *Session) options(proof Proof) []client.Option {
+	return append(proof.Options(), s.ClientOptions...)
 }
 
 // Proof is how a session shows who it is. The zero Proof connects plainly.
