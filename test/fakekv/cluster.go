@@ -3,6 +3,7 @@ package fakekv
 import (
 	"fmt"
 	"math/bits"
+	"net"
 	"net/http"
 	"sync"
 	"time"
@@ -14,6 +15,8 @@ import (
 type Options struct {
 	Metas int // default 1
 	Nodes int // default 3
+	// Listen takes the place of net.Listen; see test/memnet.
+	Listen func(network, addr string) (net.Listener, error)
 }
 
 // TB is what Start needs of a testing.TB.
@@ -27,6 +30,7 @@ type TB interface {
 // any goroutine.
 type Cluster struct {
 	metas, nodes []*Node
+	listen       func(network, addr string) (net.Listener, error)
 
 	mu      sync.Mutex
 	tables  map[string]*table
@@ -67,7 +71,10 @@ func New(o Options) (*Cluster, error) {
 	if o.Nodes == 0 {
 		o.Nodes = 3
 	}
-	c := &Cluster{tables: map[string]*table{}, byID: map[int32]*table{}, nextID: 1,
+	if o.Listen == nil {
+		o.Listen = net.Listen
+	}
+	c := &Cluster{listen: o.Listen, tables: map[string]*table{}, byID: map[int32]*table{}, nextID: 1,
 		count: map[string]int{}, applied: map[string]int{}, level: 400, bins: map[string]*kv.Record{}}
 	for i := range o.Metas + o.Nodes {
 		n := &Node{c: c, meta: i < o.Metas, scans: map[int64]*scan{}}

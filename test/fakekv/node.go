@@ -43,7 +43,7 @@ func (n *Node) Start() error {
 	if addr == "" {
 		addr = "127.0.0.1:0"
 	}
-	ln, err := net.Listen("tcp", addr)
+	ln, err := n.c.listen("tcp", addr)
 	if err != nil {
 		return fmt.Errorf("start node: %w", err)
 	}
