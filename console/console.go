@@ -7,11 +7,15 @@
 package console
 
 import (
+	"context"
 	"embed"
 	"encoding/json"
 	"io/fs"
 	"net/http"
 	"time"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/shell/command"
 )
 
 //go:embed web
@@ -37,6 +41,9 @@ type Console struct {
 // servers' own, if the cluster asks everybody who he is; otherwise empty.
 func New(metas []string, authority string) *Console {
 	c := &Console{mux: http.NewServeMux(), logins: logins{metas: metas, authority: authority, visitors: map[string]*visitor{}}}
+	c.logins.open = func(ctx context.Context, proof command.Proof) (*client.Client, error) {
+		return client.Open(ctx, metas, proof.Options()...)
+	}
 	pages, err := fs.Sub(web, "web")
 	if err != nil {
 		panic(err) // the name is that of the line above

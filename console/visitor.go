@@ -24,6 +24,7 @@ import (
 type visitor struct {
 	metas    []string
 	proof    command.Proof
+	open     opener
 	looks    looks
 	sessions sessions
 
@@ -35,8 +36,11 @@ type visitor struct {
 	seen, proven time.Time
 }
 
-func newVisitor(metas []string, proof command.Proof) *visitor {
-	return &visitor{metas: metas, proof: proof, looks: looks{turn: make(chan struct{}, 1)},
+// opener connects to the cluster in somebody's name. The servers' no is client.ErrDenied.
+type opener func(context.Context, command.Proof) (*client.Client, error)
+
+func (l *logins) newVisitor(proof command.Proof) *visitor {
+	return &visitor{metas: l.metas, open: l.open, proof: proof, looks: looks{turn: make(chan struct{}, 1)},
 		sessions: make(sessions, idleSessions), seen: time.Now(), proven: time.Now()}
 }
 
@@ -57,7 +61,7 @@ func (v *visitor) connect(ctx context.Context) (*client.Client, error) {
 		}
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		made, err := client.Open(ctx, v.metas, v.proof.Options()...)
+		made, err := v.open(ctx, v.proof)
 		if err != nil {
 			return nil, err
 		}
@@ -101,6 +105,7 @@ var errNoLogin = errors.New("log in first")
 type logins struct {
 	metas     []string
 	authority string // empty: everybody is let in
+	open      opener
 
 	mu       sync.Mutex
 	visitors map[string]*visitor // by cookie, or by headerKey
@@ -115,7 +120,7 @@ func (l *logins) who(r *http.Request) (*visitor, error) {
 		if v := l.find(""); v != nil {
 			return v, nil
 		}
-		return l.enter("", newVisitor(l.metas, command.Proof{})), nil
+		return l.enter("", l.newVisitor(command.Proof{})), nil
 	}
 	if c, err := r.Cookie(cookie); err == nil {
 		if v := l.find(c.Value); v != nil && l.stillValid(r.Context(), c.Value, v) {
@@ -168,7 +173,7 @@ func (l *logins) stillValid(ctx context.Context, key string, v *visitor) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
-	c, err := client.Open(ctx, l.metas, v.proof.Options()...)
+	c, err := l.open(ctx, v.proof)
 	if err == nil {
 		_ = c.Close()
 	}
@@ -181,7 +186,7 @@ func (l *logins) stillValid(ctx context.Context, key string, v *visitor) bool {
 
 // admit lets somebody in whom the servers believe.
 func (l *logins) admit(ctx context.Context, key string, proof command.Proof) (*visitor, error) {
-	v := newVisitor(l.metas, proof)
+	v := l.newVisitor(proof)
 	if _, err := v.connect(ctx); err != nil {
 		return nil, err
 	}

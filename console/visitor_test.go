@@ -17,8 +17,9 @@ func TestKeptLoginConfirmsNoGuess(t *testing.T) {
 		r.Header.Set(header, value)
 		return r
 	}
-	key, ada := headerKey("Bearer x", "10.0.0.1:1"), newVisitor(nil, command.Proof{Token: "x"})
-	l := logins{authority: "ca.crt", visitors: map[string]*visitor{key: ada}}
+	l := &New(nil, "ca.crt").logins
+	key, ada := headerKey("Bearer x", "10.0.0.1:1"), l.newVisitor(command.Proof{Token: "x"})
+	l.visitors[key] = ada
 	v, err := l.who(request("10.0.0.1:2", "Authorization", "Bearer x"))
 	require.NoError(t, err)
 	require.Same(t, ada, v)
