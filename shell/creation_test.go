@@ -12,12 +12,13 @@ import (
 
 // A table that takes longer to come up than a call may last is waited for, or the truth is told.
 func TestSlowCreation(t *testing.T) {
-	st := newStage(t)
-	st.session.Timeout = 100 * time.Millisecond
-	st.cluster.Script(fakekv.Match{RPC: "RPC_CM_CREATE_APP"}, 0, fakekv.Action{Apply: true, Silence: true})
-	require.Zero(t, st.run(t, "create many -p 256"), st.out.String())
-	require.Contains(t, st.out.String(), "succeed")
+	simulated(func(t *testing.T, st *stage) {
+		st.session.Timeout = 100 * time.Millisecond
+		st.cluster.Script(fakekv.Match{RPC: "RPC_CM_CREATE_APP"}, 0, fakekv.Action{Apply: true, Silence: true})
+		require.Zero(t, st.run(t, "create many -p 256"), st.out.String())
+		require.Contains(t, st.out.String(), "succeed")
 
-	st.cluster.Script(fakekv.Match{RPC: "RPC_CM_CREATE_APP"}, 0, fakekv.Action{Silence: true})
-	require.Equal(t, command.ExitInDoubt, st.run(t, "create none -p 256"), st.out.String())
+		st.cluster.Script(fakekv.Match{RPC: "RPC_CM_CREATE_APP"}, 0, fakekv.Action{Silence: true})
+		require.Equal(t, command.ExitInDoubt, st.run(t, "create none -p 256"), st.out.String())
+	})(t)
 }

@@ -90,13 +90,10 @@ func TestDoctorFinds(t *testing.T) {
 			st.cluster.Script(fakekv.Match{RPC: "RPC_ARION_STATUS", Node: st.cluster.Node(1)}, 0, fakekv.Action{Error: "ERR_BUSY"})
 		}, []string{"warning: node <2>: it does not tell about itself", "remote_command -l <2> server-stat"}, 0},
 	} {
-		t.Run(tc.name, func(t *testing.T) {
-			st := newStage(t)
-			w := newWorld(st.cluster)
-			w.set(func(w *world) {
-				delete(w.commands, "shard.list") // as with Pegasus, each partition of the fake cluster is a shard
-				tc.spoil(st, w)
-			})
+		t.Run(tc.name, simulated(func(t *testing.T, st *stage) {
+			w := newWorld(st.cluster)        // not locked: nothing is asked yet, and a case may run a command
+			delete(w.commands, "shard.list") // as with Pegasus, each partition of the fake cluster is a shard
+			tc.spoil(st, w)
 			require.Equal(t, tc.exit, st.run(t, "doctor --watch_for 20ms"), st.out.String())
 			text := strings.ReplaceAll(st.out.String(), st.cluster.Metas()[0], "<m>")
 			for i := range 3 {
@@ -106,7 +103,7 @@ func TestDoctorFinds(t *testing.T) {
 				require.Contains(t, text, want)
 			}
 			nextCommandsExist(t, text)
-		})
+		}))
 	}
 }
 
@@ -125,8 +122,7 @@ func TestDoctorKnowsWhatComesFirst(t *testing.T) {
 		},
 			"warning: cluster: it is not known yet how nodes and shards are", 0},
 	} {
-		t.Run(name, func(t *testing.T) {
-			st := newStage(t)
+		t.Run(name, simulated(func(t *testing.T, st *stage) {
 			w := newWorld(st.cluster)
 			w.set(func(w *world) { w.stuck = "no replica is alive"; tc.spoil(st, w) })
 			st.cluster.SetLeader("temp", 5, -1)
@@ -134,7 +130,7 @@ func TestDoctorKnowsWhatComesFirst(t *testing.T) {
 			require.Contains(t, st.out.String(), tc.shows)
 			require.NotContains(t, st.out.String(), "leader:")
 			nextCommandsExist(t, st.out.String())
-		})
+		}))
 	}
 }
 

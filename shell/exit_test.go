@@ -38,23 +38,14 @@ func TestFailures(t *testing.T) {
 		}, command.ExitUnreachable, []string{"app <table> -d"}},
 		{"no meta", "ls", func(c *fakekv.Cluster) { c.Meta(0).Stop() }, command.ExitUnreachable, []string{"UNREACHABLE", "--meta"}},
 	} {
-		t.Run(tc.name, func(t *testing.T) {
-			t.Parallel() // most wait for the time-out
-			cluster := fakekv.Start(t, fakekv.Options{})
-			cluster.CreateTable("temp", 8)
-			tc.spoil(cluster)
-			var out bytes.Buffer
-			s := &command.Session{
-				Metas: cluster.Metas(), Table: "temp", Timeout: 2 * time.Second,
-				Printer: &render.Printer{Out: &out, Err: &out, Format: render.Table},
-			}
-			defer s.Close()
-			status := repl.Script(context.Background(), s, repl.Options{Name: "t"}, strings.NewReader(tc.script+"\nversion\n"))
-			require.Equal(t, tc.exit, status, out.String())
+		t.Run(tc.name, simulated(func(t *testing.T, st *stage) {
+			tc.spoil(st.cluster)
+			status := repl.Script(t.Context(), st.session, repl.Options{Name: "t"}, strings.NewReader(tc.script+"\nversion\n"))
+			require.Equal(t, tc.exit, status, st.out.String())
 			for _, text := range append(tc.shows, "error: ", "cause: ", "try: ") {
-				require.Contains(t, out.String(), text)
+				require.Contains(t, st.out.String(), text)
 			}
-		})
+		}))
 	}
 }
 

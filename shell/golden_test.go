@@ -19,11 +19,13 @@ import (
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/profile"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/repl"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/memnet"
 )
 
 // TestGolden runs the sessions of testdata against a fake cluster with table
@@ -37,18 +39,25 @@ func TestGolden(t *testing.T) {
 	}
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
-			cluster := fakekv.Start(t, fakekv.Options{})
-			cluster.CreateTable("temp", 8)
-			showShards(cluster)
-			dir := t.TempDir()
-			g := &golden{cluster: cluster, dir: dir, oxia: startEmptyOxia(t), session: &command.Session{
-				Metas: cluster.Metas(), Timeout: 10 * time.Second, Version: "arion test",
-				Profiles: profile.Store{Path: filepath.Join(dir, "profiles.json")},
-			}}
-			defer g.session.Close()
-			datadriven.RunTest(t, file, g.run)
+			if filepath.Base(file) == "every.txt" { // copies from other stores, which takes real sockets
+				replay(t, file, &golden{cluster: startTemp(t, fakekv.Options{}), oxia: startEmptyOxia(t)})
+				return
+			}
+			memnet.Run(t, func(t *testing.T, network *memnet.Network) {
+				replay(t, file, &golden{cluster: startTemp(t, fakekv.Options{Listen: network.Listen}), oxia: "<oxia>"}, client.WithDialer(network.Dial))
+			})
 		})
 	}
+}
+
+func replay(t *testing.T, file string, g *golden, options ...client.Option) {
+	g.dir = t.TempDir()
+	g.session = &command.Session{
+		Metas: g.cluster.Metas(), Timeout: 10 * time.Second, Version: "arion test", ClientOptions: options,
+		Profiles: profile.Store{Path: filepath.Join(g.dir, "profiles.json")},
+	}
+	defer g.session.Close()
+	datadriven.RunTest(t, file, g.run)
 }
 
 type golden struct {

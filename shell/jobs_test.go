@@ -46,14 +46,13 @@ func TestJobs(t *testing.T) {
 		{"cluster settings", "RPC_CLI_CLI_CALL", &base.String{V: "copies  16  replicas copied at once\n"}, 0, []string{"copies   16     replicas copied at once"}},
 		{"remote-command meta x", "RPC_CLI_CLI_CALL", &base.String{V: "{\"a\":1}"}, 0, []string{"meta-server", "1 servers, 0 failed"}},
 	} {
-		t.Run(tc.line, func(t *testing.T) {
-			st := newStage(t)
+		t.Run(tc.line, simulated(func(t *testing.T, st *stage) {
 			st.session.Timeout = 500 * time.Millisecond
 			st.cluster.Script(fakekv.Match{RPC: tc.rpc}, 0, fakekv.Action{Reply: tc.reply})
 			require.Equal(t, tc.exit, st.run(t, st.here(tc.line)), st.out.String())
 			for _, text := range tc.shows {
 				require.Contains(t, st.out.String(), text)
 			}
-		})
+		}))
 	}
 }

@@ -34,8 +34,7 @@ func TestClusterDiesUnderAVerb(t *testing.T) {
 		{"table list", ""}, {"table create x", ""}, {"node list -d", ""}, {"doctor", ""}, {"table stat -i 10", ""}, {"data_size", ""},
 		{"watch 10ms get h1 s -n 3", ""}, {"remote_command server-info", ""}, {"multi_del_range h1 '' ''", ""},
 	} {
-		t.Run(strings.Fields(tc.line)[0]+strings.Fields(tc.line + " x")[1], func(t *testing.T) {
-			st := newStage(t)
+		t.Run(strings.Fields(tc.line)[0]+strings.Fields(tc.line + " x")[1], simulated(func(t *testing.T, st *stage) {
 			st.session.Timeout = 400 * time.Millisecond
 			var script strings.Builder
 			for i := range 50 {
@@ -53,7 +52,7 @@ func TestClusterDiesUnderAVerb(t *testing.T) {
 			require.Contains(t, []int{command.ExitUnreachable, command.ExitInDoubt, command.ExitFailed}, status, st.out.String())
 			require.Contains(t, st.out.String(), "error: ")
 			require.Contains(t, st.out.String(), tc.shows)
-		})
+		}))
 	}
 }
 
@@ -61,36 +60,37 @@ var resumeFile = regexp.MustCompile(`--resume (\S+)`)
 
 // An interrupted export and import go on where they stood: nothing is missing.
 func TestResume(t *testing.T) {
-	st := newStage(t)
-	st.session.Timeout = 500 * time.Millisecond
-	var script strings.Builder
-	for i := range 400 {
-		fmt.Fprintf(&script, "set h%d s v%d\n", i, i)
-	}
-	require.Zero(t, st.run(t, script.String()), st.out.String())
-	busy := st.cluster.Script(fakekv.Match{RPC: "GET_SCANNER", Node: st.cluster.Node(1)}, 0, fakekv.Action{Error: "ERR_BUSY"})
-	require.NotZero(t, st.run(t, "export out.csv --lanes 1"))
-	match := resumeFile.FindStringSubmatch(st.out.String())
-	require.NotNil(t, match, st.out.String())
-	busy.Remove()
-	require.Zero(t, st.run(t, "export out.csv --resume "+match[1]), st.out.String())
-	b, err := os.ReadFile("out.csv")
-	require.NoError(t, err)
-	seen := map[string]bool{}
-	for _, line := range strings.Split(strings.TrimSpace(string(b)), "\n")[1:] {
-		seen[line] = true
-	}
-	require.Len(t, seen, 400)
+	simulated(func(t *testing.T, st *stage) {
+		st.session.Timeout = 500 * time.Millisecond
+		var script strings.Builder
+		for i := range 400 {
+			fmt.Fprintf(&script, "set h%d s v%d\n", i, i)
+		}
+		require.Zero(t, st.run(t, script.String()), st.out.String())
+		busy := st.cluster.Script(fakekv.Match{RPC: "GET_SCANNER", Node: st.cluster.Node(1)}, 0, fakekv.Action{Error: "ERR_BUSY"})
+		require.NotZero(t, st.run(t, "export out.csv --lanes 1"))
+		match := resumeFile.FindStringSubmatch(st.out.String())
+		require.NotNil(t, match, st.out.String())
+		busy.Remove()
+		require.Zero(t, st.run(t, "export out.csv --resume "+match[1]), st.out.String())
+		b, err := os.ReadFile("out.csv")
+		require.NoError(t, err)
+		seen := map[string]bool{}
+		for _, line := range strings.Split(strings.TrimSpace(string(b)), "\n")[1:] {
+			seen[line] = true
+		}
+		require.Len(t, seen, 400)
 
-	require.Zero(t, st.run(t, "create copy -p 8\nuse copy"))
-	busy = st.cluster.Script(fakekv.Match{RPC: "PUT", Node: st.cluster.Node(2)}, 0, fakekv.Action{Error: "ERR_BUSY"})
-	require.NotZero(t, st.run(t, "import out.csv -b 50"))
-	match = resumeFile.FindStringSubmatch(st.out.String())
-	require.NotNil(t, match, st.out.String())
-	busy.Remove()
-	require.Zero(t, st.run(t, "import out.csv -b 50 --resume "+match[1]), st.out.String())
-	require.Zero(t, st.run(t, "count_data -q"))
-	require.Contains(t, st.out.String(), "count : 400")
+		require.Zero(t, st.run(t, "create copy -p 8\nuse copy"))
+		busy = st.cluster.Script(fakekv.Match{RPC: "PUT", Node: st.cluster.Node(2)}, 0, fakekv.Action{Error: "ERR_BUSY"})
+		require.NotZero(t, st.run(t, "import out.csv -b 50"))
+		match = resumeFile.FindStringSubmatch(st.out.String())
+		require.NotNil(t, match, st.out.String())
+		busy.Remove()
+		require.Zero(t, st.run(t, "import out.csv -b 50 --resume "+match[1]), st.out.String())
+		require.Zero(t, st.run(t, "count_data -q"))
+		require.Contains(t, st.out.String(), "count : 400")
+	})(t)
 }
 
 // Ctrl-C ends long work with a place to go on from.

@@ -11,11 +11,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/profile"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/repl"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/memnet"
 )
 
 // a stage is a session on a fake cluster with what the examples work on.
@@ -25,15 +27,29 @@ type stage struct {
 	out     bytes.Buffer
 }
 
-func newStage(t *testing.T) *stage {
-	cluster := fakekv.Start(t, fakekv.Options{})
+func newStage(t *testing.T) *stage { return newStageOn(t, startTemp(t, fakekv.Options{})) }
+
+func startTemp(t *testing.T, o fakekv.Options) *fakekv.Cluster {
+	cluster := fakekv.Start(t, o)
 	cluster.CreateTable("temp", 8)
 	showShards(cluster)
-	return newStageOn(t, cluster)
+	return cluster
+}
+
+// simulated is a test on a stage whose network is in memory, and whose time-outs take no real time.
+func simulated(test func(*testing.T, *stage)) func(*testing.T) {
+	return func(t *testing.T) {
+		memnet.Run(t, func(t *testing.T, network *memnet.Network) {
+			st := newStageOn(t, startTemp(t, fakekv.Options{Listen: network.Listen}))
+			st.session.ClientOptions = []client.Option{client.WithDialer(network.Dial)}
+			test(t, st)
+		})
+	}
 }
 
 func newStageOn(t *testing.T, cluster *fakekv.Cluster) *stage {
 	t.Chdir(t.TempDir())
+	t.Setenv("TMPDIR", t.TempDir())
 	st := &stage{cluster: cluster}
 	st.session = &command.Session{
 		Metas: st.cluster.Metas(), Table: "temp", Timeout: 5 * time.Second, Version: "arion test",
@@ -59,7 +75,8 @@ func (st *stage) here(example string) string {
 	for _, meta := range []string{"127.0.0.1:34601", "10.0.0.5:34601"} {
 		example = strings.ReplaceAll(example, meta, st.cluster.Metas()[0])
 	}
-	return strings.ReplaceAll(example, "/tmp/", "")
+	// What the shell itself would dial must not leave this machine.
+	return strings.NewReplacer("/tmp/", "", "verify s3://", "verify file:///", "10.0.0.5:3000", "127.0.0.1:1").Replace(example)
 }
 
 // scenery is what examples need to be there before.
@@ -98,15 +115,16 @@ func TestExamplesRun(t *testing.T) {
 				if name == "check_and_mutate" && strings.Contains(line, "#") {
 					line += "\nset a b\nok"
 				}
-				st := newStage(t)
-				require.NoError(t, os.WriteFile("people.csv", []byte("id,name\nu1,Ada\n"), 0o600))
-				require.NoError(t, os.WriteFile("ada.jpg", []byte{0xff, 0xd8}, 0o600))
-				if before := scenery[name]; before != "" {
-					require.Zero(t, st.run(t, st.here(before)), st.out.String())
-				}
-				status := st.run(t, st.here(line))
-				require.NotEqual(t, command.ExitUsage, status, "%s\n%s", line, st.out.String())
-				require.NotContains(t, st.out.String(), "panic")
+				simulated(func(t *testing.T, st *stage) {
+					require.NoError(t, os.WriteFile("people.csv", []byte("id,name\nu1,Ada\n"), 0o600))
+					require.NoError(t, os.WriteFile("ada.jpg", []byte{0xff, 0xd8}, 0o600))
+					if before := scenery[name]; before != "" {
+						require.Zero(t, st.run(t, st.here(before)), st.out.String())
+					}
+					status := st.run(t, st.here(line))
+					require.NotEqual(t, command.ExitUsage, status, "%s\n%s", line, st.out.String())
+					require.NotContains(t, st.out.String(), "panic")
+				})(t)
 			}
 		})
 	})

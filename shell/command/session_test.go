@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -18,6 +19,7 @@ import (
 	"github.com/arionkv/arion/shell/profile"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/memnet"
 )
 
 // testShell is a session on a fake cluster with the tables temp, which is in use, and
@@ -26,14 +28,19 @@ type testShell struct {
 	*Session
 	t         *testing.T
 	kv        *fakekv.Cluster
+	ctx       context.Context // of the next command
+	net       *memnet.Network // nil: real sockets
+	texts     *textServer
 	out, errs bytes.Buffer // of the last command
 }
 
-func newShell(t *testing.T) *testShell {
+func newShell(t *testing.T) *testShell { return newShellOn(t, fakekv.Options{}) }
+
+func newShellOn(t *testing.T, o fakekv.Options) *testShell {
 	dir := t.TempDir()
 	t.Chdir(dir)
 	t.Setenv("TMPDIR", dir)
-	s := &testShell{t: t, kv: fakekv.Start(t, fakekv.Options{})}
+	s := &testShell{t: t, ctx: t.Context(), kv: fakekv.Start(t, o)}
 	s.kv.CreateTable("temp", 4)
 	s.kv.CreateTable("other", 2)
 	s.Session = &Session{
@@ -52,7 +59,8 @@ func (s *testShell) run(line string) int {
 	require.Len(s.t, commands, 1)
 	s.out.Reset()
 	s.errs.Reset()
-	return s.Run(s.t.Context(), commands[0])
+	defer func() { s.ctx = s.t.Context() }()
+	return s.Run(s.ctx, commands[0])
 }
 
 // ends requires an exit status, and gives all that was printed.
