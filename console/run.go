@@ -87,7 +87,9 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 		if req.Confirm == nil {
 			return "", io.EOF
 		}
-		return *req.Confirm, nil
+		line := *req.Confirm
+		req.Confirm = nil // check_and_mutate reads on until the end of its input
+		return line, nil
 	}
 	out := &output{}
 	s.Printer = &render.Printer{Out: out, Err: io.Discard, Format: render.JSON, Quiet: true}

@@ -40,7 +40,7 @@ func (c *verbRun) proceed(p plan) (bool, error) {
 			Text: "dry run: would " + p.text(), Local: true,
 			Fields: []render.Field{{Name: "dry_run", Value: true}, {Name: "would", Value: p.act}, {Name: "radius", Value: p.radius}, {Name: "confirm", Value: p.object}},
 		})
-	case s.Yes || c.flagOn("yes") || p.agreed:
+	case s.Allow == nil && (s.Yes || c.flagOn("yes") || p.agreed): // the console always shows the plan first
 		return true, nil
 	case s.Interactive && !s.Enabled:
 		return false, &refusal{code: "READ_ONLY", what: c.verb + ": administration is read-only",

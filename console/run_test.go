@@ -1,0 +1,91 @@
+package console
+
+import (
+	"encoding/json"
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/shell/command"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+// run runs a line on table temp, perhaps with a confirmation.
+func (s *site) run(line string, confirm *string) runAnswer {
+	s.t.Helper()
+	body, err := json.Marshal(runRequest{Line: line, Table: "temp", Confirm: confirm})
+	require.NoError(s.t, err)
+	return fetch[runAnswer](s, "run", string(body))
+}
+
+// check_and_mutate reads lines until one says ok. It must not get the confirmation for ever.
+func TestConfirmationIsReadOnce(t *testing.T) {
+	s := newSite(t, fakekv.Options{}, unsecured)
+	for _, confirm := range []string{"", "set a b"} {
+		require.Equal(t, command.ExitUsage, s.run("check_and_mutate k -c a -t exist", &confirm).Exit)
+	}
+}
+
+func TestNoFlagGetsAroundConfirmation(t *testing.T) {
+	s := newSite(t, fakekv.Options{}, unsecured)
+	for _, flags := range []string{"--yes", "--yes -o csv", "--yes --like", "--yes --", "--dry-run=false"} {
+		s.run("drop temp "+flags, nil)
+		s.run("drop temp "+flags, new("other"))
+		require.Zero(t, s.kv.Count(frame.RPCDropApp), flags)
+	}
+}
+
+func TestHiddenContents(t *testing.T) {
+	for _, setting := range []string{"true", "error: no leader"} {
+		s := newSite(t, fakekv.Options{}, unsecured)
+		s.kv.Put("temp", []byte("k"), []byte("s"), []byte("v"))
+		s.says(map[string]string{"console.hides-contents": setting, "replica.hot-keys": `[{"shard":"1.0","hash_key":"ada"}]`})
+		for _, line := range []string{"get k s", "FULL-SCAN", "count k", "incr k n", "bins scan", "detect_hotkey -a 1 -p 0", "remote replica.hot-keys"} {
+			require.Equal(t, command.ExitRefused, s.run(line, nil).Exit, line)
+		}
+		require.Contains(t, string(s.run("HOT-KEYS", nil).Result), `"hash_key":"(hidden)"`)
+		s.request(API+"changes?table=temp", "")
+		require.Zero(t, s.kv.Count(frame.RPCArionChanges))
+		for _, body := range []string{`{"line":"cluster settings hide\\x5fcontents off"}`, `{"words":["cluster settings","hide_contents","off"]}`} {
+			require.Equal(t, http.StatusForbidden, s.request(API+"run", body).Code, body)
+		}
+	}
+}
+
+func TestRequestsThatAreNoCommand(t *testing.T) {
+	s := &site{Console: New(nil, unsecured)}
+	defer s.Close()
+	for _, body := range []string{"{", "{}", "[]", `{"words":[]}`, `{"line":"# note"}`, `{"line":"ls; drop temp"}`, `{"line":"get 'k"}`} {
+		require.Equal(t, http.StatusBadRequest, s.request(API+"run", body).Code, body)
+	}
+}
+
+func TestOutputIsNeverCutSilently(t *testing.T) {
+	var out output
+	_, err := out.Write(make([]byte, maxOutput-1))
+	require.NoError(t, err)
+	for _, text := range []string{"a row", "}"} { // the second would fit
+		_, err = out.Write([]byte(text))
+		require.Error(t, err)
+	}
+	require.True(t, out.full)
+}
+
+// Without logins all browsers share their sessions.
+func TestRequestsInheritNothing(t *testing.T) {
+	s := newSite(t, fakekv.Options{}, unsecured)
+	require.Equal(t, command.ExitOK, s.run("create second -p 2", new("")).Exit)
+	require.Equal(t, "second", s.run("use second", nil).Table)
+	require.Contains(t, fetch[runAnswer](s, "run", `{"line":"get k s","text":true}`).Text, "no table is in use")
+	require.NotNil(t, s.run("create third", nil).Plan)
+	require.Equal(t, 1, s.kv.Count(frame.RPCCreateApp))
+}
+
+func TestCompletionShowsNoFiles(t *testing.T) {
+	s := newSite(t, fakekv.Options{}, unsecured)
+	for line, want := range map[string][]string{"table ren": {"rename"}, "import /": {}, "get file:/": {}, "get 'tab": {}} {
+		require.Equal(t, want, fetch[struct{ Fitting []string }](s, "complete", `{"line":"`+line+`"}`).Fitting, line)
+	}
+}
