@@ -154,6 +154,7 @@ func (l *logins) find(key string) *visitor {
 	defer l.mu.Unlock()
 	v := l.visitors[key]
 	if v == nil || time.Since(v.seen) > visitorLife && v.named() {
+		l.leaveLocked(key) // a program comes back under the same key
 		return nil
 	}
 	v.seen = time.Now()

@@ -1,9 +1,13 @@
 package console
 
 import (
+	"encoding/base64"
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -30,4 +34,99 @@ func TestKeptLoginConfirmsNoGuess(t *testing.T) {
 		_, err = l.who(request("10.0.0.1:1", "Cookie", cookie+"="+value))
 		require.ErrorIs(t, err, errNoLogin)
 	}
+}
+
+// login gives the header with the cookie.
+func (s *site) login() string {
+	w := s.request(API+"login", `{"user":"ada","password":"right"}`)
+	require.Equal(s.t, http.StatusOK, w.Code)
+	c := w.Result().Cookies()[0]
+	require.True(s.t, c.Secure && c.HttpOnly && c.SameSite == http.SameSiteStrictMode)
+	return "Cookie: " + c.Name + "=" + c.Value
+}
+
+// admits tries a call that asks no server.
+func (s *site) admits(header string) bool {
+	return s.request(API+"heat", "", header).Code == http.StatusBadRequest
+}
+
+func TestNothingWithoutALogin(t *testing.T) {
+	scenario(t, "calls", secured, func(t *testing.T, s *site) {
+		nameless := "Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte(":right"))
+		for _, r := range s.routes() {
+			if slices.Contains([]string{"settings", "login", "logout"}, r.name) {
+				continue
+			}
+			for _, header := range []string{"Accept: */*", "Cookie: " + cookie + "=", "Authorization: Bearer ", "Authorization: Bearer wrong", nameless} {
+				body := map[string]string{"POST": "{}"}[r.method]
+				require.Equal(t, http.StatusUnauthorized, s.request(API+r.name, body, header).Code, "%s with %s", r.name, header)
+			}
+		}
+	})
+	scenario(t, "logins", secured, func(t *testing.T, s *site) {
+		s.kv.Meta(0).Stop()
+		for body, status := range map[string]int{
+			`{"password":"right"}`: http.StatusBadRequest,
+			`{"user":null}`:        http.StatusBadRequest,
+			`{"token":"` + strings.Repeat("x", maxLogin) + `"}`: http.StatusBadRequest,
+			`{"user":"ada","password":"wrong"}`:                 http.StatusUnauthorized,
+			`{"token":"right"}`:                                 http.StatusBadGateway,
+		} {
+			w := s.request(API+"login", body)
+			require.Equal(t, status, w.Code)
+			require.Empty(t, w.Result().Cookies())
+		}
+	})
+}
+
+func TestEndOfALogin(t *testing.T) {
+	scenario(t, "logout", secured, func(t *testing.T, s *site) {
+		here, elsewhere := s.login(), s.login()
+		s.request(API+"logout", "{}", here)
+		require.False(t, s.admits(here))
+		require.True(t, s.admits(elsewhere))
+	})
+	scenario(t, "another password", secured, func(t *testing.T, s *site) {
+		ada := s.login()
+		s.password = "new"
+		time.Sleep(proofLife + 1)
+		require.False(t, s.admits(ada))
+		require.False(t, s.admits(ada), "nor until the next check is due")
+	})
+	scenario(t, "not by an outage, when the console is needed most", secured, func(t *testing.T, s *site) {
+		ada := s.login()
+		s.kv.Meta(0).Stop()
+		time.Sleep(proofLife + 1)
+		require.True(t, s.admits(ada))
+	})
+	scenario(t, "doing nothing", secured, func(t *testing.T, s *site) {
+		idle, busy := s.login(), s.login()
+		s.kv.Meta(0).DropConnections() // spares the test an hour of keep-alives
+		for range 3 {
+			time.Sleep(visitorLife / 2)
+			require.True(t, s.admits(busy))
+		}
+		require.False(t, s.admits(idle))
+	})
+	scenario(t, "too many others", secured, func(t *testing.T, s *site) {
+		first, second := s.login(), s.login()
+		for range maxVisitors - 1 {
+			time.Sleep(time.Millisecond)
+			require.True(t, s.admits(first))
+			s.login()
+		}
+		require.False(t, s.admits(second))
+		require.Len(t, s.logins.visitors, maxVisitors)
+	})
+	// Each check of a password costs the servers a slow hash.
+	scenario(t, "a program that comes back logs in once", secured, func(t *testing.T, s *site) {
+		const header = "Authorization: Bearer right"
+		require.True(t, s.admits(header))
+		s.kv.Meta(0).DropConnections()
+		time.Sleep(visitorLife + 1)
+		for range 3 {
+			require.True(t, s.admits(header))
+		}
+		require.EqualValues(t, 2, s.opened.Load())
+	})
 }
