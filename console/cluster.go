@@ -1,7 +1,6 @@
 package console
 
 import (
-	"fmt"
 	"math"
 	"net/http"
 	"strings"
@@ -14,7 +13,7 @@ import (
 // The answer of the call cluster. Numbers that are not known are null.
 type clusterView struct {
 	At       time.Time     `json:"at"`
-	State    string        `json:"state"` // well, warning or critical
+	State    string        `json:"state"` // well, warning, critical, or limited: the user may not see it
 	Summary  string        `json:"summary"`
 	Findings []findingView `json:"findings"`
 	Metas    []metaView    `json:"metas"`
@@ -104,11 +103,7 @@ func (v *visitor) cluster(w http.ResponseWriter, r *http.Request) {
 		answer(w, http.StatusOK, v.viewOf(now, now, r))
 		return
 	}
-	before, now, err := v.looks.take(r.Context(), asked)
-	if now == nil {
-		refuse(w, http.StatusBadGateway, fmt.Errorf("the cluster does not answer: %w", err))
-		return
-	}
+	before, now := v.looks.take(r.Context(), asked)
 	answer(w, http.StatusOK, v.viewOf(before, now, r))
 }
 
@@ -123,13 +118,16 @@ func (v *visitor) viewOf(before, now *ops.Cluster, r *http.Request) clusterView 
 
 func viewOf(before, now *ops.Cluster) clusterView {
 	found := ops.Findings(before, now)
-	v := clusterView{At: now.At, State: "well", Summary: ops.Summary(now, found), Known: now.Nodes != nil,
+	v := clusterView{At: now.At, State: "well", Summary: ops.Summary(now, found), Known: now.Nodes != nil || now.Limited,
 		Findings: []findingView{}, Metas: []metaView{}, Nodes: nodeViews(before, now), Tables: tableViews(before, now), Drains: []jobView{}}
 	for _, f := range found {
 		v.Findings = append(v.Findings, findingView{f.Severity.String(), f.Subject, f.What, f.Evidence, stepsOf(f.Next)})
 	}
 	if len(found) > 0 && found[0].Severity != ops.Note {
 		v.State = found[0].Severity.String()
+	}
+	if now.Limited {
+		v.State = "limited"
 	}
 	for _, m := range now.Metas {
 		v.Metas = append(v.Metas, metaView{m.Addr, textOf(m.Err)})

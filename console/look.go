@@ -2,9 +2,11 @@ package console
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/survey"
 )
@@ -24,47 +26,57 @@ type looks struct {
 
 	mu          sync.Mutex
 	before, now *ops.Cluster
-	err         error
 }
 
 // last gives the newest look if it is no older than age.
-func (l *looks) last(age time.Duration) (before, now *ops.Cluster, err error) {
+func (l *looks) last(age time.Duration) (before, now *ops.Cluster) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.now == nil || time.Since(l.now.At) > age {
-		return nil, nil, nil
+		return nil, nil
 	}
-	return l.before, l.now, l.err
+	return l.before, l.now
 }
 
 // take gives two looks at the cluster, the newer one of this moment. Without an earlier
-// one before is empty, and nothing is known of rates. now is there even with an error.
-func (l *looks) take(ctx context.Context, c survey.Cluster) (before, now *ops.Cluster, err error) {
-	if before, now, err := l.last(lookEvery); now != nil {
-		return before, now, err
+// one before is empty, and nothing is known of rates.
+func (l *looks) take(ctx context.Context, c survey.Cluster) (before, now *ops.Cluster) {
+	if before, now := l.last(lookEvery); now != nil {
+		return before, now
 	}
 	select {
 	case l.turn <- struct{}{}:
 	default: // somebody looks: a page that has something to show shows that
-		if before, now, err := l.last(lookFade); now != nil {
-			return before, now, err
+		if before, now := l.last(lookFade); now != nil {
+			return before, now
 		}
 		l.turn <- struct{}{}
 	}
 	defer func() { <-l.turn }()
-	if before, now, err := l.last(lookEvery); now != nil {
-		return before, now, err
+	if before, now := l.last(lookEvery); now != nil {
+		return before, now
 	}
 	// The answer is for others, too: it does not end with the one who asked.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookTimeout)
 	defer cancel()
-	now, err = c.LookWhole(ctx)
-	_, before, _ = l.last(lookFade)
+	now = look(ctx, c)
+	_, before = l.last(lookFade)
 	if before == nil {
 		before = &ops.Cluster{}
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.before, l.now, l.err = before, now, err
-	return before, now, err
+	l.before, l.now = before, now
+	return before, now
+}
+
+// look asks for as much as the visitor may see. What went wrong is part of the result.
+func look(ctx context.Context, c survey.Cluster) *ops.Cluster {
+	now, err := c.LookWhole(ctx)
+	if errors.Is(err, client.ErrDenied) {
+		if limited, err := c.LookLimited(ctx); err == nil {
+			return limited
+		}
+	}
+	return now
 }

@@ -17,11 +17,13 @@ import (
 // Cluster is what the servers of a cluster told at one moment. What was not asked for,
 // or not answered, is absent.
 type Cluster struct {
-	At     time.Time
-	Metas  []*Server // those that vote
-	Nodes  []*Node   // nil = not known
-	Tables []Table   // the available ones
-	Shards []Shard   // of all tables, as the meta servers see them; nil = not known
+	At      time.Time
+	Metas   []*Server // those that vote
+	Nodes   []*Node   // nil = not known
+	Err     error     // why Nodes is not known
+	Limited bool      // the caller has rights on single tables only: nothing is known but those
+	Tables  []Table   // the available ones
+	Shards  []Shard   // of all tables, as the meta servers see them; nil = not known
 
 	DroppedTables map[int32]string // names by id
 	NoRepair      string           // the meta level, if it forbids repair

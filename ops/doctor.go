@@ -52,6 +52,9 @@ const (
 func Findings(before, now *Cluster) []Finding {
 	d := &doctor{before: before, now: now}
 	d.metas()
+	if now.Err != nil && !now.QuorumLost() {
+		d.find(Critical, "cluster", "the meta servers do not tell of nodes and tables", now.Err.Error(), "cluster metas; look at their logs")
+	}
 	if now.Nodes != nil {
 		d.refusals()
 		d.nodes()

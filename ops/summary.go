@@ -7,6 +7,9 @@ import (
 
 // Summary says in one sentence how a cluster is, from what was found wrong with it.
 func Summary(now *Cluster, found []Finding) string {
+	if now.Limited {
+		return fmt.Sprintf("You have rights on %s. To see nodes and health you need the role viewer on the cluster.", plural(len(now.Tables), "table"))
+	}
 	var worst []Finding
 	for _, f := range found {
 		if f.Severity == found[0].Severity && f.Severity != Note {

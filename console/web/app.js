@@ -35,7 +35,7 @@ function App() {
     return () => removeEventListener('hashchange', moved);
   }, []);
   const chosen = pages[name] || pages[''];
-  const state = error ? 'critical' : cluster ? cluster.state : '';
+  const state = error ? 'critical' : cluster && cluster.state !== 'limited' ? cluster.state : '';
   useEffect(() => {
     document.title = `${state && state !== 'well' ? '⚠ ' : ''}${rest[0] || chosen.title} · Arion`;
   }, [state, chosen, rest[0]]);

@@ -10,6 +10,7 @@ const signs = {well: '✓', warning: '!', critical: '✕', note: 'i'};
 
 export function Cluster({cluster}) {
   const {nodes, tables, findings, metas} = cluster;
+  if (cluster.state === 'limited') return html`<${OwnTables} ...${cluster} />`;
   return html`
     <section class=${'verdict ' + cluster.state}>
       <span class="sign" aria-hidden="true">${signs[cluster.state]}</span>
@@ -35,6 +36,13 @@ export function Cluster({cluster}) {
     ${metas.length > 0 && html`<section><h2>Meta servers</h2><ul class="plain">${metas.map(m => html`<li key=${m.address}>
       <${State} state=${m.error ? 'dead' : 'alive'} /> ${m.address} <span class="quiet">${m.error}</span></li>`)}</ul></section>`}`;
 }
+
+// OwnTables is the first page of a user with rights on single tables.
+const OwnTables = ({summary, tables}) => html`<h1>Your tables</h1><p>${summary}</p>
+  <${Grid} caption="Tables" search="name" empty="Nobody has granted you a table yet." rows=${tables} columns=${[
+    {name: 'name', label: 'Table', show: t => html`<a href=${'#/data/' + encodeURIComponent(t.name)}>${t.name}</a>`},
+    {name: 'model', label: 'Model'},
+  ]} />`;
 
 const latencies = [
   {name: 'read_p99_ms', label: 'Read p99', number: true, show: x => milliseconds(x.read_p99_ms)},

@@ -41,7 +41,7 @@ paths:
                 type: object
                 properties:
                   at: {type: string, format: date-time}
-                  state: {enum: [well, warning, critical]}
+                  state: {enum: [well, warning, critical, limited], description: "limited: the caller has rights on single tables, and gets only those"}
                   summary: {type: string, description: one sentence}
                   findings:
                     type: array

@@ -59,6 +59,7 @@ func (c Cluster) look(ctx context.Context, want Detail) (*ops.Cluster, error) {
 	case metas.QuorumLost() && answers(metas.Metas):
 		return metas, nil // nothing else can be known
 	}
+	metas.Err = err
 	return metas, err
 }
 

@@ -33,7 +33,15 @@ func Look(ctx context.Context, a *admin.Admin, want Detail) (*ops.Cluster, error
 	if err != nil {
 		return nil, err
 	}
-	c := &ops.Cluster{At: time.Now(), Nodes: nodes}
+	return withTables(ctx, a, &ops.Cluster{At: time.Now(), Nodes: nodes})
+}
+
+// LookLimited is for a caller who may not list nodes: it gives the tables on which he has rights.
+func (c Cluster) LookLimited(ctx context.Context) (*ops.Cluster, error) {
+	return withTables(ctx, c.Admin, &ops.Cluster{At: time.Now(), Limited: true})
+}
+
+func withTables(ctx context.Context, a *admin.Admin, c *ops.Cluster) (*ops.Cluster, error) {
 	tables, err := a.ListTables(ctx, admin.StatusAvailable)
 	for _, t := range tables {
 		c.Tables = append(c.Tables, tableOf(&t))

@@ -280,7 +280,10 @@ func TestLogin(t *testing.T) {
 	s.table("users")
 	secret, err := auth.HashPassword("secret")
 	require.NoError(t, err)
-	for _, c := range []auth.Change{{Do: auth.DoGrant, User: "ada", Role: "viewer", Tables: "*"}, {Do: auth.DoPassword, User: "ada", Hash: secret}} {
+	for _, c := range []auth.Change{
+		{Do: auth.DoGrant, User: "ada", Role: "viewer", Tables: "*"}, {Do: auth.DoPassword, User: "ada", Hash: secret},
+		{Do: auth.DoGrant, User: "bob", Role: "reader", Tables: "users"}, {Do: auth.DoPassword, User: "bob", Hash: secret},
+	} {
 		_, err := admin.New(s.client).RemoteCommand(t.Context(), s.cluster.Metas()[0], "access.change", c.Text())
 		require.NoError(t, err)
 	}
@@ -306,4 +309,13 @@ func TestLogin(t *testing.T) {
 	s.open("")
 	s.press("Log out")
 	s.shows("Password")
+
+	s.do(chromedp.SendKeys(`input[name=user]`, "bob"), chromedp.SendKeys(`input[name=password]`, "secret"))
+	s.press("Log in")
+	s.shows("You have rights on 1 table")
+	s.accessible()
+	s.keep("own-tables")
+	require.NoError(t, s.client.Table("users").Set(t.Context(), []byte("user1"), nil, []byte("Lovelace")))
+	s.do(chromedp.Click(`a[href="#/data/users"]`))
+	s.shows("Lovelace")
 }
