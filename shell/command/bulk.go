@@ -28,7 +28,7 @@ func bulkVerbs() []verb {
 		{
 			use: "copy_data", short: "copy the records of the table to another table, here or in another cluster",
 			example: "copy_data -a copy\ncopy_data -c 10.0.0.5:34601 -a temp -h prefix -x user --rate 5000\ncopy_data -a copy --no_overwrite",
-			flags:   copyFlags, run: runCopyData, related: []string{"export", "count_data"},
+			flags:   copyFlags, run: runCopyData, model: modelRecords, related: []string{"export", "count_data"},
 		}, {
 			use: "clear_data", short: "delete the records of the table, or those that match",
 			example: "clear_data --dry-run\nclear_data -h prefix -x tmp- --dry-run\nclear_data --before 30d -f",
@@ -38,7 +38,7 @@ func bulkVerbs() []verb {
 			example: "data_size\ndata_size temp -d --sort -bytes",
 			aliases: []string{"app_disk", "table disk"}, max: 1, flags: dataSizeFlags, run: runDataSize, related: []string{"table stat", "count_data"},
 		},
-	}, fileVerbs()...)
+	}, onModel(modelRecords, fileVerbs())...)
 }
 
 func copyFlags(f *pflag.FlagSet) {
@@ -255,7 +255,7 @@ func runClearData(ctx context.Context, c *verbRun) error {
 }
 
 func wipeAll(ctx context.Context, t *client.Table, model string, w client.Wipe) error {
-	if model != "bins" {
+	if model != modelBins {
 		return t.Wipe(ctx, w)
 	}
 	b, err := t.Bins(ctx)

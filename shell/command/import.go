@@ -90,6 +90,9 @@ func (c *verbRun) openImport(ctx context.Context) (*importer, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := c.wrongModel(modelRecords, c.session.modelOf(ctx, t.Name()), ExitFailed); err != nil {
+		return nil, err // or each record would be rejected
+	}
 	m := &importer{c: c, t: t, pace: c.pace(), bar: c.progress("records"), path: c.resumeFile(t.Name()), rejectsPath: path + ".rejects"}
 	if path == stream {
 		m.path, m.rejectsPath = "", "stdin.rejects"

@@ -46,7 +46,7 @@ func (c *verbRun) orderedTable(ctx context.Context) (*client.Ordered, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !c.session.isOrdered(ctx, t.Name()) {
+	if c.session.modelOf(ctx, t.Name()) != modelOrdered {
 		return nil, &refusal{code: "NOT_ORDERED", what: c.verb + ": table " + quoted(t.Name()) + " has another model", try: "create <table> --model ordered"}
 	}
 	return t.Ordered(), nil

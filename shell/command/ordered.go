@@ -10,8 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -68,49 +66,6 @@ func versionFlag(f *pflag.FlagSet) {
 	f.Int64("if_version", -1, "only if the record has this version")
 }
 
-// tableNamedIn finds the value of --table, which decides what other flags there are.
-func tableNamedIn(args []string) (table string) {
-	for i, arg := range args {
-		if name, ok := strings.CutPrefix(arg, "--table="); ok {
-			table = name
-		} else if arg == "--table" && i+1 < len(args) {
-			table = parse.Text(args[i+1])
-		}
-	}
-	return table
-}
-
-// formFor is the verb as it is for a table.
-func (s *Session) formFor(ctx context.Context, v *verb, table string) *verb {
-	for _, o := range orderedForms() {
-		if o.name() == v.name() && s.isOrdered(ctx, table) {
-			return &o
-		}
-	}
-	return v
-}
-
-// modelTimeout bounds the question for the model of a table, which is asked once.
-const modelTimeout = time.Second
-
-func (s *Session) isOrdered(ctx context.Context, table string) bool {
-	ordered, known := s.ordered[table]
-	if known || table == "" {
-		return ordered
-	}
-	ctx, cancel := context.WithTimeout(ctx, min(modelTimeout, s.Timeout))
-	defer cancel()
-	values, err := s.settingsOf(ctx, table)
-	if err != nil {
-		return false // the verb itself says what is wrong
-	}
-	if s.ordered == nil {
-		s.ordered = map[string]bool{}
-	}
-	s.ordered[table] = values.Model == setting.ModelOrdered
-	return s.ordered[table]
-}
-
 // onOrdered is onTable for an ordered one.
 func (c *verbRun) onOrdered(ctx context.Context, f func(context.Context, *client.Ordered) error) error {
 	return c.onTable(ctx, func(ctx context.Context, t *client.Table) error { return c.unmet(f(ctx, t.Ordered())) })
@@ -137,6 +92,9 @@ func runOrderedSet(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	if c.flagOn("new") {
+		if c.flags.Changed("if_version") {
+			return usagef("--new and --if_version exclude each other")
+		}
 		options = append(options, client.IfNew)
 	}
 	indexes, err := c.flags.GetStringArray("index")

@@ -53,12 +53,12 @@ type Session struct {
 	// Secret is More without an echo; nil where nobody types.
 	Secret func(prompt string) (string, error)
 
-	client  *client.Client
-	last    lastCall
-	trace   trace
-	names   names
-	ordered map[string]bool // whether a table is of that model, by name
-	quit    bool
+	client *client.Client
+	last   lastCall
+	trace  trace
+	names  names
+	models map[string]knownModel // by table
+	quit   bool
 	// What timeout and escape_all choose. The flags of a command are for the command
 	// alone, so these take effect once it is over.
 	setTimeout time.Duration
@@ -90,7 +90,7 @@ func (s *Session) Quit() bool { return s.quit }
 
 // Close ends the connections.
 func (s *Session) Close() {
-	clear(s.ordered)
+	clear(s.models)
 	if s.client != nil {
 		s.client.Close()
 		s.client = nil
@@ -115,7 +115,7 @@ func (s *Session) Run(ctx context.Context, words []parse.Word) int {
 	case v == nil:
 		return inv.fail(unknownVerb(texts))
 	case wantsHelp(words[used:]):
-		if s.ordered[s.Table] {
+		if s.models[s.Table].name == modelOrdered {
 			v = s.formFor(ctx, v, s.Table)
 		}
 		inv.explain(v)
@@ -131,7 +131,7 @@ func (s *Session) Run(ctx context.Context, words []parse.Word) int {
 	}
 	defer s.settle()
 	if v.changes { // a name may be that of another table afterwards
-		defer clear(s.ordered)
+		defer clear(s.models)
 	}
 	return inv.execute(ctx, v, args)
 }

@@ -272,7 +272,7 @@ func runCreate(ctx context.Context, c *verbRun) error {
 		envs[setting.ModelName] = c.flagText("model")
 	}
 	name, partitions := c.text(0), c.flagInt("partition_count")
-	if envs[setting.ModelName] == "ordered" && !c.flags.Changed("partition_count") {
+	if envs[setting.ModelName] == modelOrdered && !c.flags.Changed("partition_count") {
 		partitions = 1 // clients in Python and in other languages find each other's records only so
 	}
 	act := fmt.Sprintf("create table %s with %d partitions of %d replicas", quoted(name), partitions, c.flagInt("replica_count"))

@@ -27,7 +27,7 @@ func (i *invocation) execute(ctx context.Context, v *verb, args []string) int {
 		err = v.run(ctx, &verbRun{invocation: i, args: flags.Args(), flags: flags})
 	}
 	if err != nil {
-		return i.fail(err)
+		return i.fail(i.blameModel(ctx, v, err))
 	}
 	return i.exit
 }

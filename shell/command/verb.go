@@ -23,6 +23,8 @@ type verb struct {
 	// changes: the verb administers, so it is read-only until enable or --yes and
 	// knows --dry-run; see verbRun.proceed.
 	changes bool
+	// model is that of the tables it works on; empty = any, or it checks by itself.
+	model string
 
 	// related are the verbs that its help points to.
 	related []string
@@ -71,10 +73,10 @@ func fillRegistry() {
 		title string
 		parts [][]verb
 	}{
-		{"Records", [][]verb{recordVerbs(), expiryVerbs(), multiVerbs(), checkVerbs(), batchVerbs()}},
-		{"Scans", [][]verb{scanVerbs()}},
+		{"Records", [][]verb{onModel(modelRecords, recordVerbs(), expiryVerbs(), multiVerbs(), checkVerbs(), batchVerbs())}},
+		{"Scans", [][]verb{onModel(modelRecords, scanVerbs())}},
 		{"Data in bulk", [][]verb{bulkVerbs(), oxiaVerbs(), aerospikeVerbs(), changesVerbs()}},
-		{"Records of named values", [][]verb{binVerbs()}},
+		{"Records of named values", [][]verb{onModel(modelBins, binVerbs())}},
 		{"Ordered tables", [][]verb{lockVerbs()}},
 		{"Backups", [][]verb{backupVerbs()}},
 		{"Other clusters", [][]verb{duplicateVerbs(), bulkLoadVerbs()}},

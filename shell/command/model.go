@@ -1,0 +1,115 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/parse"
+)
+
+// tableNamedIn finds the value of --table, which decides what other flags there are.
+func tableNamedIn(args []string) (table string) {
+	for i, arg := range args {
+		if name, ok := strings.CutPrefix(arg, "--table="); ok {
+			table = name
+		} else if arg == "--table" && i+1 < len(args) {
+			table = parse.Text(args[i+1])
+		}
+	}
+	return table
+}
+
+// formFor is the verb as it is for a table.
+func (s *Session) formFor(ctx context.Context, v *verb, table string) *verb {
+	for _, o := range orderedForms() {
+		if o.name() == v.name() && s.modelOf(ctx, table) == modelOrdered {
+			return &o
+		}
+	}
+	return v
+}
+
+// The models of tables, as the setting storage.model names them.
+const (
+	modelRecords = "records"
+	modelOrdered = "ordered"
+	modelBins    = "bins"
+)
+
+var modelNames = map[setting.Model]string{setting.ModelRecords: modelRecords, setting.ModelOrdered: modelOrdered, setting.ModelBins: modelBins}
+
+// modelAdvice names the commands that work on a table of each model.
+var modelAdvice = map[string]string{
+	modelRecords: "get <hash_key> <sort_key>, set, del, scan or export; create <table> --model bins makes a table of bins",
+	modelOrdered: "get <key>, set, del, exist, scan or count_data",
+	modelBins:    "bins get <set> <key>, bins operate or bins scan; help bins lists them",
+}
+
+// onModel marks verbs that work on tables of one model only.
+func onModel(model string, lists ...[]verb) []verb {
+	verbs := slices.Concat(lists...)
+	for i := range verbs {
+		verbs[i].model = model
+	}
+	return verbs
+}
+
+const (
+	// modelTimeout bounds the question for the model of a table.
+	modelTimeout = time.Second
+	// modelLife is how long the answer is used: somebody else may give the name to another table.
+	modelLife = 10 * time.Second
+)
+
+type knownModel struct {
+	name  string
+	asked time.Time
+}
+
+// modelOf is empty if the meta servers have never told; the verb itself then says what is wrong.
+func (s *Session) modelOf(ctx context.Context, table string) string {
+	known := s.models[table]
+	if table == "" || time.Since(known.asked) < modelLife {
+		return known.name
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(modelTimeout, s.Timeout))
+	defer cancel()
+	if values, err := s.settingsOf(ctx, table); err == nil {
+		known.name = modelNames[values.Model]
+	}
+	if s.models == nil {
+		s.models = map[string]knownModel{}
+	}
+	if known.name != "" {
+		s.models[table] = knownModel{known.name, time.Now()}
+	}
+	return known.name
+}
+
+// blameModel gives the real reason of err if the verb is not for the table in use: servers refuse
+// such a request with a bare code, or wait in vain for a namespace of that name. A usage error asks no server.
+func (i *invocation) blameModel(ctx context.Context, v *verb, err error) error {
+	s := i.session
+	unserved := errors.Is(err, client.ErrTimeout) || errors.Is(err, client.ErrUnavailable)
+	switch {
+	case v.model != "" && errors.Is(err, client.ErrInvalidArgument), v.model == modelBins && unserved:
+		return cmp.Or(i.wrongModel(v.model, s.modelOf(ctx, s.Table), ExitFailed), err)
+	case v.model == modelRecords && isUsage(err):
+		return cmp.Or(i.wrongModel(v.model, s.models[s.Table].name, ExitUsage), err)
+	}
+	return err
+}
+
+func (i *invocation) wrongModel(needed, model string, exit int) error {
+	if model == "" || model == needed {
+		return nil
+	}
+	return &refusal{code: "WRONG_MODEL", exit: exit, what: i.verb + ": table " + quoted(i.session.Table) + " has the model " + model,
+		cause: "this command is for tables of the model " + needed, try: modelAdvice[model]}
+}

@@ -1,0 +1,90 @@
+package command
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+// useOrdered makes an ordered table the one in use, with a record for each key.
+func (s *testShell) useOrdered(keys ...string) *fakekv.Steps {
+	table := s.kv.OrderedSteps("o")
+	s.ok("use o")
+	for _, k := range keys {
+		s.ok("set " + k + " v")
+	}
+	return table
+}
+
+func TestOrderedWrites(t *testing.T) {
+	scenario(t, "under conditions", func(t *testing.T, s *testShell) {
+		s.useOrdered()
+		version := fmt.Sprint(s.object("set /a first --new")["version"])
+		for _, line := range []string{"set /a x --new", "set /a x --if_version 0", "del /a --if_version 99"} {
+			require.Contains(t, s.ends(ExitNotFound, line+" -o json"), codeNotMet)
+		}
+		require.Equal(t, "first", s.ok("get /a -o raw"))
+		require.Equal(t, "True", s.ok("exist /a"))
+		s.ok("del /a --if_version " + version)
+		for _, verb := range []string{"get", "exist", "del"} {
+			require.Contains(t, s.ends(ExitNotFound, verb+" /a -o json"), codeNotFound)
+		}
+	})
+	scenario(t, "into a sequence and indexes", func(t *testing.T, s *testShell) {
+		table := s.useOrdered()
+		s.ok("set /q hex:00 --next --index state=new --index 'by=a=b,c'")
+		step := table.Sent()[0]
+		require.Equal(t, kv.ActAppend, step.Act)
+		require.Equal(t, []byte{0}, step.Value)
+		require.Equal(t, []kv.IndexKey{
+			{Index: []byte("state"), Key: key.AppendOrdered(nil, "new")}, {Index: []byte("by"), Key: key.AppendOrdered(nil, "a=b,c")},
+		}, step.Indexes)
+	})
+	scenario(t, "an ephemeral record outlives its command", func(t *testing.T, s *testShell) {
+		s.useOrdered()
+		s.ok("set /a v --ephemeral 3s --identity me")
+		require.Equal(t, "true,me", s.cells("ephemeral,identity", "get /a"))
+		require.Equal(t, "me,3s", s.cells("identity,timeout", "session list"))
+	})
+	scenario(t, "mistakes", func(t *testing.T, s *testShell) {
+		table := s.useOrdered()
+		s.rejects(map[string]string{
+			"set /a v --index state":                   "INDEX=KEY",
+			"set /a v --ephemeral 1s":                  "2 seconds",
+			"set /a v --new --if_version 3":            "exclude each other",
+			`set "\xff" v`:                             "UTF-8",
+			"del /a /b --partition_key p":              "--partition_key",
+			"get /a --nearest around":                  "floor",
+			"get /a --nearest floor --partition_key p": "--partition_key",
+		})
+		require.Empty(t, table.Sent())
+	})
+}
+
+func TestOrderedReads(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.useOrdered("/j/1", "/j/3", "/j/5", "/j/1/deep", "/k")
+		for line, want := range map[string]string{
+			"scan": "/k /j/1 /j/3 /j/5 /j/1/deep", "scan /j/ /j//": "/j/1 /j/3 /j/5", "scan /j/3 --limit 2": "/j/3 /j/5",
+			"get /j/3 --nearest floor": "/j/3", "get /j/4 --nearest floor": "/j/3", "get /j/3 --nearest lower": "/j/1",
+			"get /j/3 --nearest ceiling": "/j/3", "get /j/2 --nearest ceiling": "/j/3", "get /j/3 --nearest higher": "/j/5",
+		} {
+			assert.Equal(t, want, s.cells("key", line), line)
+		}
+		require.Equal(t, "2", s.ok("count_data /j/1 /j/5"))
+		s.ok("del /j/ /j//")
+		require.Equal(t, "/k\n/j/1/deep", s.ok("scan --no_value"))
+
+		s.refuse(frame.RPCArionRange, "ERR_ACL_DENY")
+		for _, line := range []string{"get /k", "exist /k", "scan", "count_data", "session list", "session end x --yes"} {
+			s.ends(ExitRefused, line)
+		}
+	})
+}
