@@ -79,6 +79,7 @@ const (
 // fail ends the result with an error and gives the exit status.
 func (i *invocation) fail(err error) int {
 	f := failureOf(err, i.verb)
+	i.session.failed = i.verb != "table drop" // scripts drop what may not be there
 	if errors.Is(err, client.ErrTooLarge) {
 		f.Try = i.session.adviseOnSize(err)
 	}

@@ -180,7 +180,7 @@ func runDrain(ctx context.Context, c *verbRun) error {
 		}
 		summary := render.Summary{Text: multiline(text), Fields: []render.Field{{Name: "message", Value: text}}}
 		if c.sayStuck(text) { // who waited must not go on as if the node were empty
-			c.exit, summary.Code = ExitNotFound, codeNotMet
+			c.exit, summary.Code, c.session.failed = ExitNotFound, codeNotMet, true
 		}
 		return c.done(summary)
 	})

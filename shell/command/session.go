@@ -59,6 +59,7 @@ type Session struct {
 	names  names
 	models map[string]knownModel // by table
 	quit   bool
+	failed bool // the last command; see Stops
 	// What timeout and escape_all choose. The flags of a command are for the command
 	// alone, so these take effect once it is over.
 	setTimeout time.Duration
@@ -88,6 +89,12 @@ func (l *lastCall) where() render.Where {
 // Quit tells whether exit was typed.
 func (s *Session) Quit() bool { return s.quit }
 
+// Stops tells whether a script ends after the last command, which gave this status. ExitNotFound
+// is an answer when it is about a record or a condition, and an error when a table is missing.
+func (s *Session) Stops(status int) bool {
+	return status != ExitOK && (status != ExitNotFound || s.failed)
+}
+
 // Close ends the connections.
 func (s *Session) Close() {
 	clear(s.models)
@@ -105,6 +112,7 @@ func (s *Session) Run(ctx context.Context, words []parse.Word) int {
 		s.Printer.Width, _ = s.Printer.Screen()
 	}
 	s.last.OnCall(client.CallEvent{}) // calls on bins tell no hook: their footer must not show an earlier call
+	s.failed = false
 	inv := &invocation{session: s, begin: time.Now(), verb: texts[0]}
 	v, used := find(texts)
 	if v == nil && wantsHelp(words[1:]) { // of a noun, as of a verb

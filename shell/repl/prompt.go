@@ -113,7 +113,7 @@ func (p *prompt) run(ctx context.Context, text string) {
 	}
 	for _, words := range commands {
 		status := p.runOne(ctx, words)
-		if p.s.Quit() || stops(status) {
+		if p.s.Quit() || p.s.Stops(status) {
 			return
 		}
 	}

@@ -31,6 +31,14 @@ type Options struct {
 	KeepGoing bool              // run what comes after an error
 }
 
+// place names a line in errors.
+func (o Options) place(line int) string {
+	if o.Name == inline {
+		return ""
+	}
+	return fmt.Sprintf("%s:%d", o.Name, line)
+}
+
 // Script runs commands from r until the end, exit, or the first error, and gives
 // the exit status. "Not found" and "condition not met" are answers: they do not
 // stop the script, and count as its status when they come last. With KeepGoing
@@ -48,17 +56,15 @@ func Script(ctx context.Context, s *command.Session, o Options, r io.Reader) int
 			return cmp.Or(failed, status)
 		case err != nil:
 			status = syntaxError(s, fmt.Sprintf("%s:%d", o.Name, lines.number), text, err)
-			if !o.KeepGoing {
-				return status
+			if !o.KeepGoing || lines.scanner.Err() != nil {
+				return cmp.Or(failed, status)
 			}
 			failed = cmp.Or(failed, status)
 		}
+		s.At = o.place(first)
 		for _, words := range commands {
-			if o.Name != inline {
-				s.At = fmt.Sprintf("%s:%d", o.Name, first)
-			}
 			status = s.Run(ctx, words)
-			if stops(status) {
+			if s.Stops(status) {
 				if !o.KeepGoing || status == command.ExitInterrupted {
 					return status
 				}
@@ -75,9 +81,6 @@ func Script(ctx context.Context, s *command.Session, o Options, r io.Reader) int
 	return cmp.Or(failed, status)
 }
 
-// stops tells whether a script ends at this status.
-func stops(status int) bool { return status != command.ExitOK && status != command.ExitNotFound }
-
 // lines reads commands that may go on over several lines.
 type lines struct {
 	scanner   *bufio.Scanner
@@ -92,11 +95,9 @@ func newLines(r io.Reader, variables map[string]string) *lines {
 }
 
 func (l *lines) next() (string, error) {
-	if !l.scanner.Scan() {
-		if err := l.scanner.Err(); err != nil {
-			return "", err
-		}
-		return "", io.EOF
+	// After a read error the scanner hands out the half line that it has.
+	if !l.scanner.Scan() || l.scanner.Err() != nil {
+		return "", cmp.Or(l.scanner.Err(), io.EOF)
 	}
 	l.number++
 	return l.scanner.Text(), nil

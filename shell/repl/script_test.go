@@ -1,0 +1,76 @@
+package repl
+
+import (
+	"io"
+	"strings"
+	"testing"
+	"testing/iotest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/shell/command"
+	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+// play runs a script on a fake cluster. It gives the exit status, the number of records afterwards, and the errors shown.
+func play(t *testing.T, o Options, script io.Reader) (exit, records int, errs string) {
+	fake := fakekv.Start(t, fakekv.Options{Nodes: 1})
+	fake.CreateTable("temp", 2)
+	var shown strings.Builder
+	s := &command.Session{Metas: fake.Metas(), Table: "temp", Timeout: time.Minute,
+		Printer: &render.Printer{Out: io.Discard, Err: &shown, Format: render.Table, Quiet: true}}
+	defer s.Close()
+	o.Name = "f"
+	return Script(t.Context(), s, o, script), fake.Len("temp"), shown.String()
+}
+
+// The rules of docs/shell.md, "Errors and exit status".
+func TestWhereAScriptStops(t *testing.T) {
+	for name, tc := range map[string]struct {
+		script        string
+		keepGoing     bool
+		exit, records int
+	}{
+		"error":                   {"set a s v; nonsense; set b s v", false, command.ExitUsage, 1},
+		"answer":                  {"get a s\nset b s v", false, command.ExitOK, 1},
+		"answer at the end":       {"get a s\n\n# note", false, command.ExitNotFound, 0},
+		"exit":                    {"set a s v; exit; set b s v\nset c s v", false, command.ExitOK, 1},
+		"syntax spoils a line":    {"set a s v\nset b s v; get \\q", false, command.ExitUsage, 1},
+		"cut off inside a quote":  {"set a s 'half a val", false, command.ExitUsage, 0},
+		"first error counts":      {"clear_data\nget \\q\nnonsense; set a s v", true, command.ExitRefused, 1},
+		"lines of a command":      {"check_and_mutate k -c s -t not_exist\nset a 1\nok\nset k b 2", false, command.ExitOK, 2},
+		"line ends of Windows":    {"set a s \\\r\nv\r\nget a s\r\n", false, command.ExitOK, 1},
+		"missing table":           {"set a s v; copy_data -a missing; clear_data -f", false, command.ExitNotFound, 1},
+		"missing table, going on": {"set a s v --table missing; set a s v", true, command.ExitNotFound, 1},
+		"nothing to drop":         {"drop missing; set a s v", false, command.ExitOK, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			exit, records, errs := play(t, Options{KeepGoing: tc.keepGoing}, strings.NewReader(tc.script))
+			require.Equal(t, []int{tc.exit, tc.records}, []int{exit, records}, errs)
+		})
+	}
+}
+
+func TestScriptThatCannotBeRead(t *testing.T) {
+	broken := io.MultiReader(strings.NewReader("set a s v\nset b s half"), iotest.ErrReader(io.ErrUnexpectedEOF))
+	exit, records, errs := play(t, Options{KeepGoing: true}, broken)
+	require.Equal(t, command.ExitUsage, exit)
+	require.Equal(t, 1, records, "half a line is no command")
+	require.Equal(t, 1, strings.Count(errs, "error:"))
+}
+
+func TestErrorNamesTheFirstLineOfItsCommand(t *testing.T) {
+	_, _, errs := play(t, Options{}, strings.NewReader("set a s 'two\nlines'\n\nset b \\\ns"))
+	require.Contains(t, errs, "f:4\n")
+}
+
+func TestCaretStandsUnderTheMistake(t *testing.T) {
+	for _, before := range []string{"", "get ", "größe\t", "\x1b[2J", strings.Repeat("€", 100) + "x"} {
+		line, below, _ := strings.Cut(caret(before+"!"+strings.Repeat("y", 500), len(before)), "\n")
+		require.Equal(t, '!', []rune(line)[strings.Index(below, "^")])
+		require.Less(t, len(line), 3*caretWidth)
+		require.NotContains(t, line, "\x1b")
+	}
+}
