@@ -105,7 +105,10 @@ func runBackup(ctx context.Context, c *verbRun) error {
 		if !c.flagOn("wait") {
 			return c.done(render.Summary{Text: "backup " + id + " is being made; job wait backup:" + name + " waits for it", Fields: fields})
 		}
-		made, err := c.waitBackup(ctx, a, name, id)
+		if err := c.waitFor(ctx, a, "backup", name); err != nil {
+			return err
+		}
+		made, err := c.lastBackup(ctx, a, name, id)
 		if err != nil {
 			return err
 		}
@@ -114,16 +117,13 @@ func runBackup(ctx context.Context, c *verbRun) error {
 	})
 }
 
-// waitBackup waits for one backup of a plan. A job also ends by failing, so the plan has to say that it succeeded.
-func (c *verbRun) waitBackup(ctx context.Context, a *admin.Admin, name, id string) (*backups.Result, error) {
-	if err := c.waitFor(ctx, a, "backup", name); err != nil {
-		return nil, err
-	}
+// lastBackup fails unless the last backup of a plan succeeded, and has the id if one is given.
+func (c *verbRun) lastBackup(ctx context.Context, a *admin.Admin, name, id string) (*backups.Result, error) {
 	plans, err := c.session.cluster(a).BackupPlans(ctx)
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(plans, func(p backups.Status) bool { return p.Name == name && p.Last.ID == id })
+	i := slices.IndexFunc(plans, func(p backups.Status) bool { return p.Name == name && (id == "" || p.Last.ID == id) })
 	switch {
 	case i < 0:
 		return nil, errors.New("the backup was cancelled")
@@ -131,35 +131,6 @@ func (c *verbRun) waitBackup(ctx context.Context, a *admin.Admin, name, id strin
 		return nil, errors.New("the backup failed: " + plans[i].Last.Error)
 	}
 	return &plans[i].Last, nil
-}
-
-// errStuck: a job will not end unless somebody does something.
-var errStuck = errors.New("it cannot go on")
-
-// waitFor waits until a job runs no more, and says how far it is.
-func (c *verbRun) waitFor(ctx context.Context, a *admin.Admin, kind, object string) error {
-	for said := ""; ; {
-		var left string
-		err := c.brief(ctx, func(ctx context.Context) error {
-			j, err := c.findJob(ctx, a, kind, object)
-			if j != nil && j.State == "stuck" {
-				return fmt.Errorf("%w: %s", errStuck, j.Left)
-			} else if j != nil {
-				left = j.String()
-			}
-			return err
-		})
-		if err != nil || left == "" {
-			return err
-		}
-		if left != said {
-			said = left
-			c.say("%s", left)
-		}
-		if err := sleep(ctx, poll); err != nil {
-			return err
-		}
-	}
 }
 
 func runBackupPlans(ctx context.Context, c *verbRun) error {

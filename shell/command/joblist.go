@@ -1,9 +1,13 @@
 package command
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/ops"
@@ -142,28 +146,75 @@ func runJobWait(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	return c.administerFor(ctx, jobWait, func(ctx context.Context, a *admin.Admin) error {
-		for said := ""; ; {
-			var j *ops.Job
-			err := c.brief(ctx, func(ctx context.Context) (err error) {
-				j, err = c.findJob(ctx, a, kind, object)
-				return err
-			})
-			switch {
-			case err != nil:
-				return err
-			case j == nil && said == "":
-				return c.noJob()
-			case j == nil || kind == "drain" && j.State != "moving": // a drained node stays so
-				return c.done(render.Summary{Text: c.text(0) + " is done"})
+		switch ran, err := c.followJob(ctx, a, kind, object); {
+		case err != nil:
+			return err
+		case !ran:
+			return c.noJob()
+		}
+		if err := c.checkOutcome(ctx, a, kind, object); err != nil {
+			return err
+		}
+		return c.done(render.Summary{Text: c.text(0) + " is done"})
+	})
+}
+
+var (
+	// errStuck: a job will not end unless somebody does something.
+	errStuck     = errors.New("it cannot go on")
+	errCalledOff = errors.New("the drain was called off: the node is in service")
+)
+
+// waitFor waits until a job runs no more, whether or not it still did.
+func (c *verbRun) waitFor(ctx context.Context, a *admin.Admin, kind, object string) error {
+	_, err := c.followJob(ctx, a, kind, object)
+	return err
+}
+
+// followJob says how far a job is until it runs no more. ran is false if there was none.
+func (c *verbRun) followJob(ctx context.Context, a *admin.Admin, kind, object string) (ran bool, err error) {
+	for said, moved := "", time.Now(); ; ran = true {
+		var j *ops.Job
+		err := c.brief(ctx, func(ctx context.Context) (err error) {
+			j, err = c.findJob(ctx, a, kind, object)
+			return err
+		})
+		switch {
+		case err != nil || j == nil:
+			return ran, err
+		case j.State == "stuck":
+			if kind != "drain" || time.Since(moved) > stuckAfter {
+				return true, fmt.Errorf("%w: %s", errStuck, j.Left)
 			}
-			if now := j.String(); now != said {
-				said = now
-				c.say("%s", now)
-			}
-			if err := sleep(ctx, poll); err != nil {
-				return err
+		case kind == "drain" && j.State != "moving": // a drained node stays on the list
+			return true, nil
+		default:
+			moved = time.Now()
+		}
+		if now := j.String(); now != said {
+			said = now
+			c.say("%s", now)
+		}
+		if err := sleep(ctx, poll); err != nil {
+			return true, err
+		}
+	}
+}
+
+// checkOutcome looks for what a job was to achieve: one that failed or was cancelled has ended, too.
+func (c *verbRun) checkOutcome(ctx context.Context, a *admin.Admin, kind, object string) error {
+	return c.brief(ctx, func(ctx context.Context) (err error) {
+		switch kind {
+		case "backup":
+			_, err = c.lastBackup(ctx, a, object, "")
+		case "restore":
+			_, err = a.GetTable(ctx, object)
+		case "drain":
+			if j, err := c.findJob(ctx, a, kind, object); j == nil {
+				return cmp.Or(err, errCalledOff)
 			}
 		}
+		return err
 	})
 }
 

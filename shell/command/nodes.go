@@ -215,7 +215,9 @@ func (c *verbRun) waitDrained(ctx context.Context) (string, error) {
 			moving = time.Now()
 		}
 		switch {
-		case len(jobs) == 0 || jobs[0].State != "moving" && (jobs[0].State != "stuck" || time.Since(moving) > stuckAfter):
+		case len(jobs) == 0:
+			return "", errCalledOff
+		case jobs[0].State != "moving" && (jobs[0].State != "stuck" || time.Since(moving) > stuckAfter):
 			return text, nil
 		case text != said && !c.session.Printer.Quiet:
 			said = text

@@ -187,10 +187,7 @@ func (r *restore) one(ctx context.Context, a *admin.Admin, table string) error {
 	case err != nil:
 		return err
 	}
-	return r.brief(ctx, func(ctx context.Context) error { // a job that was cancelled has ended, too
-		_, err := a.GetTable(ctx, name)
-		return err
-	})
+	return r.checkOutcome(ctx, a, "restore", name)
 }
 
 // savedUsers asks what users and roles of a backup would come, or lets them.

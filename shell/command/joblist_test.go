@@ -1,0 +1,76 @@
+package command
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+const (
+	drainMoving = node2 + " draining leaders=1 replicas=4 moving"
+	drainStuck  = node2 + " draining leaders=0 replicas=4 stuck"
+	drainDone   = node2 + " draining leaders=0 replicas=0 drained"
+)
+
+// After a wait that ends with 0, a script switches the node off or deletes an older backup.
+func TestJobWait(t *testing.T) {
+	const backingUp = `[{"Name":"n","Run":"b2"}]`
+	for name, tc := range map[string]struct {
+		job, command string
+		answers      []string
+		exit         int
+	}{
+		"drained":            {"drain:" + node2, "node.drain-status", []string{drainMoving, drainDone}, ExitOK},
+		"drained before":     {"drain:" + node2, "node.drain-status", []string{drainDone}, ExitOK},
+		"stuck for a moment": {"drain:" + node2, "node.drain-status", []string{drainStuck, drainMoving, drainDone}, ExitOK},
+		"stuck drain":        {"drain:" + node2, "node.drain-status", []string{drainMoving, drainStuck}, ExitFailed},
+		"drain called off":   {"drain:" + node2, "node.drain-status", []string{drainMoving, "no node is being drained"}, ExitFailed},
+		"drain of another":   {"drain:" + node1, "node.drain-status", []string{drainDone}, ExitNotFound},
+		"split":              {"split:temp.0", "shard.list", []string{strings.Replace(twoShards, "serves", "splits", 1), twoShards}, ExitOK},
+		"backup":             {"backup:n", "backup.plans", []string{backingUp, `[{"Name":"n","Last":{"ID":"b2"}}]`}, ExitOK},
+		"failed backup":      {"backup:n", "backup.plans", []string{backingUp, `[{"Name":"n","Last":{"ID":"b2","Error":"full"}}]`}, ExitFailed},
+		"cancelled backup":   {"backup:n", "backup.plans", []string{backingUp, `[]`}, ExitFailed},
+		"restore":            {"restore:temp", "backup.restores", []string{`[{"Table":"temp"}]`, "[]"}, ExitOK},
+		"damaged restore":    {"restore:c", "backup.restores", []string{`[{"Table":"c","Damage":"bad"}]`}, ExitFailed},
+		"cancelled restore":  {"restore:c", "backup.restores", []string{`[{"Table":"c"}]`, "[]"}, ExitNotFound},
+	} {
+		scenario(t, name, func(t *testing.T, s *testShell) {
+			s.says(tc.command, tc.answers...)
+			s.ctrlCAfter(time.Minute)
+			s.ends(tc.exit, "job wait "+tc.job)
+			require.GreaterOrEqual(t, len(s.asked(tc.command)), len(tc.answers))
+		})
+	}
+}
+
+func TestProgressOfAJobIsSaidOnce(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.Printer.Quiet = false
+		s.says("node.drain-status", drainMoving, drainMoving, drainMoving, drainDone)
+		require.Equal(t, 1, strings.Count(s.ok("job wait drain:"+node2), "4 replicas"))
+	})
+}
+
+func TestJobCancel(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for job, sent := range map[string]string{
+			"drain:" + node2: "node.resume " + node2,
+			"backup:n":       "backup.cancel n",
+			"restore:c":      "backup.abandon c",
+			"split:temp.0":   "shard.split temp.0 cancel",
+		} {
+			command, args, _ := strings.Cut(sent, " ")
+			s.says(command, "OK")
+			s.ok("job cancel " + job)
+			require.Equal(t, []string{args}, s.asked(command))
+		}
+		s.rejects(map[string]string{
+			"job cancel compact:temp":   "ends by itself",
+			"job cancel bulk_load:temp": "bulk_load cancel temp",
+			"job cancel drain:":         "names no job",
+			"job show " + node2:         "names no job",
+		})
+	})
+}
