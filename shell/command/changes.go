@@ -2,11 +2,14 @@ package command
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -31,13 +34,14 @@ func changesFlags(f *pflag.FlagSet) {
 	f.String("cursor_file", "", "where it is kept how far this is; without, beside the file")
 	f.Bool("follow", false, "go on until q or an interrupt, as it does anyway without --count")
 	f.Bool("copy", false, "begin with the records as they are")
-	f.IntP("count", "n", 0, "end after so many changes; 0 = never")
+	f.IntP("count", "n", 0, "end after so many changes, with a cursor file at the end of their page; 0 = never")
 }
 
 // followed is what the cursor file has.
 type followed struct {
 	Cursor client.ChangesCursor
-	Bytes  int64 // of the file for which it holds
+	File   string // last element of --to: no other file is cut back to Bytes
+	Bytes  int64  // of that file
 }
 
 // sink takes the lines of changes.
@@ -70,7 +74,7 @@ func runChanges(ctx context.Context, c *verbRun) error {
 	if err := readCursor(kept, &from); err != nil {
 		return err
 	}
-	out, err := c.openSink(to, from.Bytes)
+	out, err := c.openSink(to, from)
 	if err != nil {
 		return err
 	}
@@ -92,43 +96,52 @@ func runChanges(ctx context.Context, c *verbRun) error {
 // keepEvery is how often it is written down how far a follower is.
 const keepEvery = time.Second
 
+// follow writes the cursor before the first line, and then only between pages: inside one, the
+// follower's cursor is that of the page's beginning, and lines would come twice.
 func (c *verbRun) follow(ctx context.Context, follower *client.Changes, out sink, kept string) error {
-	keep := func() error {
-		n, err := out.keep(ctx)
-		if err != nil {
+	at := followed{File: filepath.Base(c.flagText("to"))}
+	var last time.Time
+	keep := func() (err error) {
+		if at.Bytes, err = out.keep(ctx); err != nil {
 			return err
 		}
-		return writeCursor(kept, followed{follower.Cursor(), n})
+		at.Cursor, last = follower.Cursor(), time.Now()
+		return writeCursor(kept, at)
 	}
-	most, last := c.flagInt("count"), time.Now()
-	for n := 0; most == 0 || n < most; {
+	most, inPage := cmp.Or(c.flagInt("count"), math.MaxInt), false
+	for n := 0; n < most || inPage && kept != ""; {
+		if !inPage && time.Since(last) >= keepEvery {
+			if err := keep(); err != nil {
+				return err
+			}
+		}
 		next, err := follower.Next()
 		if err != nil {
 			return errors.Join(c.ended(err), keep())
 		}
-		if next.Kind != 0 {
-			line, err := transfer.ChangeLine(&next)
-			if err == nil {
-				err = out.put(ctx, &next, line)
-			}
-			if err != nil {
-				return err
-			}
-			n++
-		} else if err := out.flush(); err != nil {
+		if err := deliver(ctx, out, &next); err != nil {
 			return err
 		}
-		if time.Since(last) >= keepEvery {
-			if err := keep(); err != nil {
-				return err
-			}
-			last = time.Now()
+		if inPage = next.Kind != 0; inPage {
+			n++
 		}
 	}
 	if err := keep(); err != nil {
 		return err
 	}
 	return c.done(render.Summary{Local: true})
+}
+
+// deliver passes a change on. One without a kind is the end of a page.
+func deliver(ctx context.Context, out sink, c *client.Change) error {
+	if c.Kind == 0 {
+		return out.flush()
+	}
+	line, err := transfer.ChangeLine(c)
+	if err != nil {
+		return err
+	}
+	return out.put(ctx, c, line)
 }
 
 // replaceFile leaves the old content or the new, whatever happens.
@@ -139,7 +152,7 @@ func replaceFile(path string, text []byte) error {
 	return os.Rename(path+".new", path)
 }
 
-func (c *verbRun) openSink(to string, size int64) (sink, error) {
+func (c *verbRun) openSink(to string, from followed) (sink, error) {
 	if to == stream {
 		return &fileSink{out: bufio.NewWriter(c.session.Printer.Out)}, nil
 	}
@@ -150,10 +163,11 @@ func (c *verbRun) openSink(to string, size int64) (sink, error) {
 	if err != nil {
 		return nil, err
 	}
+	size := from.Bytes
 	info, err := f.Stat()
 	switch {
 	case err != nil:
-	case size == 0 && info.Size() > 0:
+	case from.File != filepath.Base(to) && info.Size() > 0:
 		err = fmt.Errorf("%s exists, and there is no cursor that goes with it", to)
 	case info.Size() < size:
 		err = fmt.Errorf("%s is shorter than its cursor says: %d bytes, not %d", to, info.Size(), size)

@@ -1,0 +1,124 @@
+package command
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+// feedOf has temp keep changes, and answer with these pages in turn. Each letter is a put of that hash key.
+func (s *testShell) feedOf(pages ...string) {
+	s.kv.Script(fakekv.Match{RPC: frame.RPCArionChanges}, 0, fakekv.Action{Delay: 100 * time.Millisecond, Answer: func(_ *fakekv.Node, args []byte) frame.Message {
+		q := arion.NewChangesRequest()
+		assert.NoError(s.t, frame.Decode(args, q))
+		reply := &arion.ChangesResponse{Err: codeOK, History: 1, Version: q.Version, EndSlot: key.SlotCount}
+		if q.History != 0 && int(q.Version) < len(pages) {
+			var w feed.Writer
+			w.Reset(1)
+			for _, letter := range []byte(pages[q.Version]) {
+				w.Put(key.AppendStored(nil, []byte{letter}, nil), nil, 0, false)
+				w.End()
+			}
+			reply.Version++
+			reply.Page = feed.AppendBatch(nil, uint64(reply.Version), w.Bytes())
+		}
+		return reply
+	}})
+}
+
+// changedKeys joins the hash keys of lines of changes.
+func changedKeys(t *testing.T, lines string) (keys string) {
+	for line := range strings.Lines(lines) {
+		var change struct {
+			HashKey struct{ UTF8 string } `json:"hash_key"`
+		}
+		require.NoError(t, json.Unmarshal([]byte(line), &change), line)
+		keys += change.HashKey.UTF8
+	}
+	return keys
+}
+
+// docs/changes.md: a file is gone on with, and has no change twice.
+func TestChangesIntoAFile(t *testing.T) {
+	follow := func(s *testShell) string {
+		s.ctrlCAfter(3 * keepEvery)
+		s.ok("changes --to f")
+		return changedKeys(s.t, s.read("f"))
+	}
+	scenario(t, "after a crash", func(t *testing.T, s *testShell) {
+		s.feedOf("a", "b", "c")
+		s.ok("changes --to f -n 1")
+		s.write("f", s.read("f")+`{"half a li`)
+		require.Equal(t, "abc", follow(s))
+		require.Equal(t, "abc", follow(s))
+	})
+	scenario(t, "after a crash at the first change", func(t *testing.T, s *testShell) {
+		s.feedOf()
+		require.Empty(t, follow(s))
+		s.write("f", `{"half a li`)
+		s.feedOf("a")
+		require.Equal(t, "a", follow(s))
+	})
+	scenario(t, "no line is there before a cursor", func(t *testing.T, s *testShell) {
+		s.feedOf("a")
+		time.AfterFunc(keepEvery/2, func() { assert.FileExists(t, "f.cursor") })
+		follow(s)
+	})
+	scenario(t, "after a count that ends inside a page", func(t *testing.T, s *testShell) {
+		s.feedOf("a", "bcd", "e")
+		s.ok("changes --to f -n 2")
+		require.Equal(t, "abcde", follow(s))
+	})
+	scenario(t, "after a failure", func(t *testing.T, s *testShell) {
+		s.feedOf("ab")
+		time.AfterFunc(keepEvery/2, func() { s.refuse(frame.RPCArionChanges, "ERR_ACL_DENY") })
+		s.ends(ExitRefused, "changes --to f")
+		s.feedOf("ab", "c")
+		require.Equal(t, "abc", follow(s))
+	})
+	scenario(t, "that has lost lines", func(t *testing.T, s *testShell) {
+		s.feedOf("a")
+		follow(s)
+		s.write("f", "")
+		require.Contains(t, s.ends(ExitFailed, "changes --to f"), "shorter")
+	})
+	scenario(t, "that is somebody else's", func(t *testing.T, s *testShell) {
+		s.feedOf("a", "b")
+		s.ok("changes --to f -n 1")
+		precious := strings.Repeat("precious", 100)
+		s.write("other", precious)
+		s.ends(ExitFailed, "changes -n 1 --to other")
+		s.ends(ExitFailed, "changes -n 1 --to other --cursor_file f.cursor")
+		require.Equal(t, precious, s.read("other"))
+	})
+}
+
+func TestCountOfChanges(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.feedOf("abc", "d")
+		require.Equal(t, "ab", changedKeys(t, s.ok("changes -n 2")))
+		require.Equal(t, "abc", changedKeys(t, s.ok("changes -n 2 --cursor_file c")), "a cursor stands only between pages")
+		require.Equal(t, "d", changedKeys(t, s.ok("changes -n 1 --cursor_file c")))
+	})
+}
+
+func TestChangesThatCannotBeFollowed(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.write("c", "{")
+		require.Contains(t, s.ends(ExitFailed, "changes --cursor_file c"), "delete c")
+		s.rejects(map[string]string{"changes --to nats://host:4222": "SUBJECT"})
+		s.refuse(frame.RPCArionChanges, "ERR_OPERATION_DISABLED")
+		require.Contains(t, s.ends(ExitRefused, "changes"), setting.KeepChanges)
+	})
+}
