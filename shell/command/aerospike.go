@@ -41,6 +41,7 @@ func copyAerospikeFlags(f *pflag.FlagSet) {
 type aerospikeCursor struct {
 	Copy  string // what is copied where, so that the file is not taken for that of another copy
 	Began time.Time
+	Since time.Time // what --since meant at the first run: it may be an age
 	Done  []uint16
 }
 
@@ -52,7 +53,7 @@ func runCopyAerospike(ctx context.Context, c *verbRun) error {
 	if err != nil {
 		return err
 	}
-	cursor, err := resumeAerospike(a, c.flagText("cursor_file"))
+	cursor, err := resumeAerospike(a, c.flagText("since"), c.flagText("cursor_file"))
 	if err != nil {
 		return err
 	}
@@ -87,16 +88,16 @@ func runCopyAerospike(ctx context.Context, c *verbRun) error {
 }
 
 // resumeAerospike lets a copy go on from a cursor file, and keep that up to date.
-func resumeAerospike(a *transfer.Aerospike, path string) (*aerospikeCursor, error) {
-	what := fmt.Sprintf("namespace %q, set %q, since %s, to %q", a.From.Namespace, a.Set, a.Since.UTC().Format(time.RFC3339), a.To.Name())
-	cursor := &aerospikeCursor{Copy: what, Began: time.Now()}
+func resumeAerospike(a *transfer.Aerospike, since, path string) (*aerospikeCursor, error) {
+	what := fmt.Sprintf("namespace %q, set %q, since %q, to %q", a.From.Namespace, a.Set, since, a.To.Name())
+	cursor := &aerospikeCursor{Copy: what, Began: time.Now(), Since: a.Since}
 	if err := readCursor(path, cursor); err != nil {
 		return nil, err
 	}
 	if cursor.Copy != what {
-		return nil, usagef(path + " is the cursor of another copy (" + cursor.Copy + "); name another file")
+		return nil, anotherCopy(path, cursor.Copy)
 	}
-	a.Done = cursor.Done
+	a.Done, a.Since = cursor.Done, cursor.Since
 	a.Keep = func(done []uint16) error {
 		cursor.Done = done
 		return writeCursor(path, cursor)

@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -69,24 +69,30 @@ func runCopyData(ctx context.Context, c *verbRun) error {
 	if err != nil {
 		return err
 	}
-	var kept, expired atomic.Int64
+	var mu sync.Mutex
+	var skipped struct{ Kept, Expired int64 } // on the pages that are done
+	if err := w.extra(&skipped); err != nil {
+		return err
+	}
 	err = w.run(ctx, func(ctx context.Context, rows []client.Row) error {
-		entries, gone := entriesOf(rows, time.Now())
-		expired.Add(int64(gone))
-		if c.flagOn("no_overwrite") {
-			n, err := setMissing(ctx, target, entries)
-			kept.Add(n)
+		entries, expired := entriesOf(rows, time.Now())
+		kept, err := c.copyPage(ctx, target, entries)
+		if err != nil {
 			return err
 		}
-		return c.setAll(ctx, target, entries)
+		mu.Lock()
+		defer mu.Unlock()
+		skipped.Kept += kept
+		skipped.Expired += int64(expired)
+		return w.setExtra(skipped)
 	})
 	if err != nil {
 		return err
 	}
-	n := w.state.Records - kept.Load() - expired.Load()
+	n := w.state.Records - skipped.Kept - skipped.Expired
 	return c.done(render.Summary{
-		Text:   fmt.Sprintf("%d records copied from %s to %s, %d left as they were", n, quoted(c.session.Table), quoted(target.Name()), kept.Load()),
-		Fields: []render.Field{{Name: "copied", Value: n}, {Name: "kept", Value: kept.Load()}, {Name: "expired", Value: expired.Load()}},
+		Text:   fmt.Sprintf("%d records copied from %s to %s, %d left as they were", n, quoted(c.session.Table), quoted(target.Name()), skipped.Kept),
+		Fields: []render.Field{{Name: "copied", Value: n}, {Name: "kept", Value: skipped.Kept}, {Name: "expired", Value: skipped.Expired}},
 	})
 }
 
@@ -138,14 +144,12 @@ func entriesOf(rows []client.Row, now time.Time) (entries []client.Entry, expire
 	return entries, expired
 }
 
-func (c *verbRun) setAll(ctx context.Context, t *client.Table, entries []client.Entry) error {
-	ctx, cancel := context.WithTimeout(ctx, c.session.Timeout)
-	defer cancel()
-	if len(entries) == 0 {
-		return nil
+// copyPage writes records, and counts those that --no_overwrite leaves alone.
+func (c *verbRun) copyPage(ctx context.Context, t *client.Table, entries []client.Entry) (kept int64, err error) {
+	if len(entries) == 0 || c.flagOn("no_overwrite") {
+		return setMissing(ctx, t, entries)
 	}
-	errs, err := t.BatchSet(ctx, entries)
-	return firstOf(errs, err)
+	return 0, c.brief(ctx, func(ctx context.Context) error { return firstOf(t.BatchSet(ctx, entries)) })
 }
 
 // firstOf gives an error that says what went wrong with a record rather than that

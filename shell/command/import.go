@@ -143,6 +143,7 @@ func (m *importer) skipDone(path string) error {
 		return usagef("--resume: " + err.Error())
 	}
 	file := m.state.File
+	m.state = importState{} // what the file lacks must not pass for right
 	if err := json.Unmarshal(b, &m.state); err != nil || m.state.Format != walkFormat || m.state.File != file {
 		return usagef("--resume: " + path + " is of no import of " + file)
 	}

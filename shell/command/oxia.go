@@ -31,6 +31,16 @@ func copyOxiaFlags(f *pflag.FlagSet) {
 	f.String("cursor_file", "", "where it is kept how far this is; one that is there is gone on with")
 }
 
+// oxiaCursor is the content of a cursor file.
+type oxiaCursor struct {
+	Copy   string // what is copied where
+	Shards transfer.OxiaState
+}
+
+func anotherCopy(path, what string) error {
+	return usagef(path + " is the cursor of another copy (" + what + "); name another file")
+}
+
 func runCopyOxia(ctx context.Context, c *verbRun) error {
 	t, err := c.session.table(ctx)
 	if err != nil {
@@ -51,16 +61,21 @@ func runCopyOxia(ctx context.Context, c *verbRun) error {
 	if err != nil {
 		return err
 	}
-	kept, state := c.flagText("cursor_file"), transfer.OxiaState{}
-	if err := readCursor(kept, &state); err != nil {
+	namespace := c.optional(1, "default")
+	what := fmt.Sprintf("namespace %q to %q", namespace, t.Name())
+	kept, cursor := c.flagText("cursor_file"), oxiaCursor{Copy: what, Shards: transfer.OxiaState{}}
+	if err := readCursor(kept, &cursor); err != nil {
 		return err
+	}
+	if cursor.Copy != what {
+		return anotherCopy(kept, cursor.Copy)
 	}
 	total, p := 0, c.progress("records")
 	o := transfer.Oxia{
-		From: c.text(0), Namespace: c.optional(1, "default"), Token: c.flagText("token"), Indexes: indexes,
-		To: t.Ordered(), Natural: settings.KeyOrder == setting.Natural, Count: count, State: state,
+		From: c.text(0), Namespace: namespace, Token: c.flagText("token"), Indexes: indexes,
+		To: t.Ordered(), Natural: settings.KeyOrder == setting.Natural, Count: count, State: cursor.Shards,
 		Copied: func(n int) { total += n; p.add(int64(n), 0) },
-		Keep:   func(s transfer.OxiaState) error { return writeCursor(kept, s) },
+		Keep:   func(s transfer.OxiaState) error { return writeCursor(kept, oxiaCursor{what, s}) },
 	}
 	ctx, stop := c.untilQuit(ctx)
 	defer stop()

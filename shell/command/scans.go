@@ -3,7 +3,6 @@ package command
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -403,10 +402,8 @@ func runCountData(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	var sum totals
-	if w.state.Extra != nil { // of the run that this one goes on with
-		if err := json.Unmarshal(w.state.Extra, &sum); err != nil {
-			return usagef("--resume: the file to resume from is of no count")
-		}
+	if err := w.extra(&sum); err != nil {
+		return err
 	}
 	var mu sync.Mutex
 	last := map[uint64][]byte{} // by partition: records of one hash key are neighbours there

@@ -65,10 +65,10 @@ func (c *verbRun) resumeFile(table string) string {
 	return filepath.Join(os.TempDir(), fmt.Sprintf("arion-%s-%s-%d.resume", c.verb, table, os.Getpid()))
 }
 
-// scopeFlags choose records, or where they go.
+// scopeFlags choose records, what is read of them, or where they go.
 var scopeFlags = []string{
 	"hash_key_filter_type", "hash_key_filter_pattern", "sort_key_filter_type", "sort_key_filter_pattern", "value_filter_type", "value_filter_pattern",
-	"partition", "target_cluster_name", "target_app_name", "no_overwrite", "no_ttl", "format",
+	"partition", "target_cluster_name", "target_app_name", "no_overwrite", "no_ttl", "format", "stat_size",
 }
 
 // scope is the part of a command that must not change when it is resumed.
@@ -139,6 +139,7 @@ func (w *tableWalk) load(path string) error {
 		return usagef("--resume: " + err.Error())
 	}
 	verb, table := w.state.Verb, w.state.Table
+	w.state = walkState{} // what the file lacks must not pass for right
 	if err := json.Unmarshal(b, &w.state); err != nil || w.state.Format != walkFormat || len(w.state.Done) != len(w.state.Cursors) {
 		return usagef("--resume: " + path + " is no file to resume from")
 	}
@@ -188,6 +189,14 @@ func checkpoint(path string, state any, records int64, err error) error {
 		return err
 	}
 	return &resumable{err: err, path: path, records: records}
+}
+
+// extra reads the verb's own state, if the walk goes on from an earlier one.
+func (w *tableWalk) extra(into any) error {
+	if w.state.Extra != nil && json.Unmarshal(w.state.Extra, into) != nil {
+		return usagef("--resume: " + w.path + " is no file to resume from")
+	}
+	return nil
 }
 
 // setExtra keeps the verb's own state beside the cursors.

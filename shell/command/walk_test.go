@@ -154,3 +154,72 @@ func TestDetailedScansShowExpiry(t *testing.T) {
 		require.Contains(t, s.ok(scan+" -d"), "(expires 2", scan)
 	}
 }
+
+// The first run read no values, so their sizes would come out too small.
+func TestResumedCountTakesNoSizesUp(t *testing.T) {
+	s := newShell(t)
+	s.fill("k", 50, "v")
+	s.ends(ExitUsage, "count_data -a"+s.interrupt("count_data -l 1"))
+}
+
+func TestResumedCopyRemembersWhatItLeft(t *testing.T) {
+	s := newShell(t)
+	s.fill("k", 50, "v")
+	s.ok("copy_data -a other")
+	result := s.object("copy_data -a other -n" + s.interrupt("copy_data -a other -n -l 1"))
+	require.Equal(t, []any{0.0, 50.0}, []any{result["copied"], result["kept"]})
+}
+
+func TestFileThatIsNoneToResumeFrom(t *testing.T) {
+	s := newShell(t)
+	s.fill("k", 5, "v")
+	s.ok("export x.jsonl")
+	for _, text := range []string{"", "{}", "null", `{"name":"a file of another program"}`, `{"format":2}`, `{"format":1,"cursors":["x"]}`} {
+		s.write("state", text)
+		s.rejects(map[string]string{"copy_data -a other --resume state": "--resume", "import x.jsonl --resume state": "--resume"})
+		require.Equal(t, text, s.read("state"))
+	}
+}
+
+func TestCopy(t *testing.T) {
+	scenario(t, "to another cluster", func(t *testing.T, s *testShell) {
+		there := fakekv.Start(t, fakekv.Options{Listen: s.net.Listen})
+		there.CreateTable("temp", 2)
+		s.fill("k", 9, "v")
+		s.ok("ctx add there " + there.Metas()[0])
+		s.ok("copy_data -c there -a temp")
+		require.Equal(t, 9, there.Len("temp"))
+		s.ends(ExitNotFound, "copy_data -c there -a other")
+		s.rejects(map[string]string{"copy_data -c elsewhere -a temp": "ctx list", "copy_data -a temp": "onto itself"})
+	})
+	scenario(t, "keeps expiry unless told", func(t *testing.T, s *testShell) {
+		s.ok("set k s v 100")
+		for flags, want := range map[string]string{"": "100", "-n": "100", "--no_ttl": "Infinite"} {
+			s.ok("del k s --table other")
+			s.ok("copy_data -a other " + flags)
+			require.Equal(t, want, s.ok("ttl k s --table other"), flags)
+		}
+	})
+	scenario(t, "the rate is that of all lanes together", func(t *testing.T, s *testShell) {
+		s.fill("k", 41, "v")
+		begin := time.Now()
+		s.ok("copy_data -a other -b 1 --rate 10")
+		require.InDelta(t, 4, time.Since(begin).Seconds(), 0.15)
+	})
+	scenario(t, "a page that was not written comes again", func(t *testing.T, s *testShell) {
+		s.fill("k", 40, "v")
+		full := s.kv.Script(fakekv.Match{Table: "other", Partition: 2}, 0, fakekv.Action{Error: "ERR_DISK_INSUFFICIENT"})
+		_, resume, _ := strings.Cut(s.ends(ExitBusy, "copy_data -a other"), "the same with")
+		full.Remove()
+		s.ok("copy_data -a other" + resume)
+		require.Equal(t, s.records("temp"), s.records("other"))
+	})
+}
+
+// Where servers cannot wipe, records are deleted one by one; that cannot heed their age.
+func TestClearByAgeHasNoFallback(t *testing.T) {
+	s := newShell(t)
+	s.fill("k", 5, "v")
+	s.ends(ExitFailed, "clear_data -f --before 30d")
+	require.Equal(t, 5, s.kv.Len("temp"))
+}
