@@ -99,7 +99,10 @@ func (o *Oxia) Run(ctx context.Context, follow bool) error {
 	for _, s := range o.shards {
 		group.Go(func() error { return o.changes(ctx, s, follow) })
 	}
-	return group.Wait()
+	if err := group.Wait(); !follow || !errors.Is(err, context.Canceled) {
+		return err
+	}
+	return nil // the way that following ends
 }
 
 func (o *Oxia) dial(address string) (wire.OxiaClientClient, error) {
@@ -256,6 +259,8 @@ func (o *Oxia) readIndex(ctx context.Context, s oxiaShard, index string) error {
 }
 
 func (s oxiaShard) get(ctx context.Context, q *wire.GetRequest) (*wire.GetResponse, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // frees the stream, which is not read to its end
 	stream, err := s.Read(ctx, &wire.ReadRequest{Shard: &s.id, Gets: []*wire.GetRequest{q}})
 	if err != nil {
 		return nil, err
@@ -270,6 +275,9 @@ func (s oxiaShard) get(ctx context.Context, q *wire.GetRequest) (*wire.GetRespon
 // put writes a record with its version, and an ephemeral one under a session that stands for
 // its own.
 func (o *Oxia) put(ctx context.Context, s oxiaShard, k string, r *wire.GetResponse) error {
+	if r.Version == nil {
+		return errors.New("the source sent no version")
+	}
 	options := append([]client.WriteOption{
 		client.With(s.place), client.Keeping(r.Version.GetVersionId(), r.Version.GetModificationsCount()), client.By(r.Version.GetClientIdentity()),
 	}, o.indexed[k]...)
@@ -295,9 +303,9 @@ func (o *Oxia) changes(ctx context.Context, s oxiaShard, follow bool) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	listening, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := s.GetNotifications(ctx, &wire.NotificationsRequest{Shard: s.id, StartOffsetExclusive: &at.Changes})
+	stream, err := s.GetNotifications(listening, &wire.NotificationsRequest{Shard: s.id, StartOffsetExclusive: &at.Changes})
 	if err != nil {
 		return err
 	}
@@ -309,8 +317,8 @@ func (o *Oxia) changes(ctx context.Context, s oxiaShard, follow bool) error {
 		})
 		batch, err := stream.Recv()
 		idle.Stop()
-		if ctx.Err() != nil {
-			return nil
+		if listening.Err() != nil {
+			return ctx.Err() // nil if the shard only fell quiet
 		}
 		if err != nil {
 			return err
