@@ -96,9 +96,6 @@ func newCSVReader(r io.Reader, columns Columns) (*csvReader, error) {
 		return nil, fmt.Errorf("csv header: %w", err)
 	}
 	c.header = header
-	if len(header) > 0 {
-		header[0] = strings.TrimPrefix(header[0], "\ufeff")
-	}
 	find := func(name, usual string, needed bool) (int, error) {
 		if name == "" {
 			name = usual
@@ -250,9 +247,9 @@ func (r *csvReader) records(cells []string) (err error) {
 
 func (r *csvReader) cell(text string) ([]byte, error) {
 	if text == "" {
-return nil, nil
-}
-if r.literal {
+		return nil, nil
+	}
+	if r.literal {
 		return []byte(text), nil
 	}
 	return parse.Field(text)

@@ -98,7 +98,9 @@ func (r *lineReader) next() ([]byte, error) {
 			return nil, err
 		}
 		r.offset += int64(len(text))
-		r.line++
+		if r.line++; r.line == 1 {
+			text = bytes.TrimPrefix(text, []byte("\ufeff")) // the byte order mark of files from Windows
+		}
 		return bytes.TrimRight(text, "\r\n"), nil
 	}
 }
@@ -127,6 +129,9 @@ func (r *jsonlReader) Next() (Record, error) {
 // parseJSON reads a line. What it does not know or does not find may be a slip of the
 // pen, behind which a value would be lost.
 func parseJSON(text []byte) (Record, error) {
+	if !utf8.Valid(text) { // encoding/json would replace the bytes
+		return Record{}, errors.New(`it is not UTF-8; write other bytes as {"b64":"…"}`)
+	}
 	var fields map[string]json.RawMessage
 	var mistyped *json.UnmarshalTypeError
 	if err := json.Unmarshal(text, &fields); errors.As(err, &mistyped) {
