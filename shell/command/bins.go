@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
@@ -87,7 +88,7 @@ func lineOf(r *client.BinRecord) binLine {
 
 // record is the inverse of lineOf.
 func (l *binLine) record() (*client.BinRecord, error) {
-	r := &client.BinRecord{Set: l.Set}
+	r := &client.BinRecord{Set: l.Set, Expires: l.Expires}
 	if len(l.Key) > 0 {
 		particle, data, err := bins.ParseJSON(l.Key)
 		if err != nil {
@@ -102,6 +103,9 @@ func (l *binLine) record() (*client.BinRecord, error) {
 	if len(r.Digest) == 0 && len(r.Key) > 0 {
 		r.Digest = client.BinDigest(r.Set, r.Key)
 	}
+	if len(r.Digest) != aerospike.DigestLen || len(l.Bins) == 0 {
+		return nil, errors.New("it needs bins, and a key or a digest of 40 hexadecimal digits")
+	}
 	for name, text := range l.Bins {
 		particle, data, err := bins.ParseJSON(text)
 		if err != nil {
@@ -115,10 +119,10 @@ func (l *binLine) record() (*client.BinRecord, error) {
 // binKey is the record that the first two arguments name.
 func (c *verbRun) binKey() (*client.BinRecord, error) {
 	r := &client.BinRecord{Set: c.text(0)}
-	text := c.text(1)
+	text := c.args[1] // with the mark of a quoted word, which is no form
 	if digest, ok := strings.CutPrefix(text, "digest:"); ok {
 		b, err := hex.DecodeString(digest)
-		if err != nil {
+		if err != nil || len(b) != aerospike.DigestLen {
 			return nil, usagef("a digest is 40 hexadecimal digits; bins scan shows them")
 		}
 		r.Digest = b
@@ -141,10 +145,22 @@ func (c *verbRun) binKey() (*client.BinRecord, error) {
 	return r, nil
 }
 
+// connectBins gives a connection for the current table; the caller closes it.
+func (c *verbRun) connectBins(ctx context.Context) (*client.Bins, error) {
+	t, err := c.session.table(ctx)
+	if err == nil {
+		_, err = c.session.partitionsOf(ctx, t) // tells of a table that is not there
+	}
+	if err != nil {
+		return nil, err
+	}
+	return t.Bins(ctx)
+}
+
 // onBins runs f on the current table, within the time of one command.
 func (c *verbRun) onBins(ctx context.Context, f func(context.Context, *client.Bins) error) error {
-	return c.onTable(ctx, func(ctx context.Context, t *client.Table) error {
-		b, err := t.Bins(ctx)
+	return c.brief(ctx, func(ctx context.Context) error {
+		b, err := c.connectBins(ctx)
 		if err != nil {
 			return err
 		}
@@ -246,7 +262,7 @@ func (c *verbRun) binOps() (ops []bins.Op, err error) {
 
 // binValue reads a value as JSON; what is none is text as it stands.
 func binValue(text string) (particle byte, data []byte) {
-	if particle, data, err := bins.ParseJSON([]byte(text)); err == nil && particle != bins.ParticleNone {
+	if particle, data, err := bins.ParseJSON([]byte(text)); err == nil && particle != bins.ParticleNone && json.Valid([]byte(text)) {
 		return particle, data
 	}
 	return bins.ParticleString, []byte(text)
@@ -291,11 +307,7 @@ func runBinsOperate(ctx context.Context, c *verbRun) error {
 
 // scanBins is not bound by the time of one command.
 func (c *verbRun) scanBins(ctx context.Context, set string, limit int, f func(*client.BinRecord) error) error {
-	t, err := c.session.table(ctx)
-	if err != nil {
-		return err
-	}
-	b, err := t.Bins(ctx)
+	b, err := c.connectBins(ctx)
 	if err != nil {
 		return err
 	}
@@ -330,6 +342,9 @@ func runBinsExport(ctx context.Context, c *verbRun) error {
 		return encoder.Encode(lineOf(r))
 	})
 	if err := errors.Join(err, buffered.Flush()); err != nil {
+		if path != stream {
+			_ = os.Remove(path) // a part would look like the whole, and cannot be resumed
+		}
 		return err
 	}
 	if path == stream {
@@ -354,24 +369,20 @@ func runBinsImport(ctx context.Context, c *verbRun) error {
 	case in == nil:
 		return usagef("standard input is the terminal or the script itself; give a file")
 	}
-	t, err := c.session.table(ctx)
-	if err != nil {
-		return err
-	}
-	b, err := t.Bins(ctx)
+	b, err := c.connectBins(ctx)
 	if err != nil {
 		return err
 	}
 	defer b.Close()
 	written, expired := 0, 0
 	for d := json.NewDecoder(bufio.NewReaderSize(in, 1<<20)); ; {
-		var line binLine
-		if err := d.Decode(&line); errors.Is(err, io.EOF) {
+		r, err := readBinLine(d)
+		if errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
 			return usagef(fmt.Sprintf("%s, record %d: %v", path, written+expired+1, err))
 		}
-		done, err := c.importBins(ctx, b, &line)
+		done, err := c.importBins(ctx, b, r)
 		if err != nil {
 			return fmt.Errorf("record %d of %s: %w", written+expired+1, path, err)
 		}
@@ -388,20 +399,24 @@ func runBinsImport(ctx context.Context, c *verbRun) error {
 	return c.done(render.Summary{Text: text, Fields: []render.Field{{Name: "written", Value: written}, {Name: "expired", Value: expired}}})
 }
 
-// importBins writes a record as it was. It is false if the record has expired.
-func (c *verbRun) importBins(ctx context.Context, b *client.Bins, line *binLine) (bool, error) {
-	r, err := line.record()
-	if err != nil {
-		return false, usagef(err.Error())
+func readBinLine(d *json.Decoder) (*client.BinRecord, error) {
+	var line binLine
+	if err := d.Decode(&line); err != nil {
+		return nil, err
 	}
+	return line.record()
+}
+
+// importBins writes a record as it was. It is false if the record has expired.
+func (c *verbRun) importBins(ctx context.Context, b *client.Bins, r *client.BinRecord) (bool, error) {
 	w := client.BinWrite{Replace: true, TTL: -1}
-	if !line.Expires.IsZero() {
-		if w.TTL = time.Until(line.Expires); w.TTL < time.Second {
+	if !r.Expires.IsZero() {
+		if w.TTL = time.Until(r.Expires); w.TTL < time.Second {
 			return false, nil
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.session.Timeout)
 	defer cancel()
-	_, err = b.Operate(ctx, r, r.Bins, w)
+	_, err := b.Operate(ctx, r, r.Bins, w)
 	return true, err
 }

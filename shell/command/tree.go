@@ -44,7 +44,7 @@ func (v *verb) parseArgs(flags *pflag.FlagSet, args []string) error {
 // flagForms say what flags take, by their type.
 var flagForms = map[string]string{
 	"int": "a whole number from 0", "int32": "a whole number from 0", "int64": "a whole number from 0", "float64": "a number from 0",
-	"duration": "a duration such as 500ms, 10s or 1m", "bool": "true or false",
+	"duration": "a duration such as 500ms, 10s or 1m", "bool": "true or false", "uint16": "a whole number from 0 to 65535",
 }
 
 // setFlag takes the value of a flag. A number may be negative only where that is the default.

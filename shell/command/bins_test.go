@@ -1,0 +1,114 @@
+package command
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"math"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/bins"
+)
+
+func TestValuesOfBins(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for typed, want := range map[string]string{
+			`7`: `7`, `-1.5`: `-1.5`, `true`: `true`, `"7"`: `"7"`, `[1, "a"]`: `[1,"a"]`,
+			`Ada`: `"Ada"`, `a=b`: `"a=b"`, ``: `""`, `[1,`: `"[1,"`, `7 days`: `"7 days"`,
+			`null`:             `"null"`,           // as JSON it would delete the bin
+			`9007199254740993`: `9007199254740993`, // no float holds it
+		} {
+			assert.Equal(t, "x = "+want, s.ok("bins operate users ada write 'x="+typed+"' read x"))
+		}
+	})
+}
+
+func TestOperationsRunInOrder(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("create b -p 2 --model bins")
+		s.ok("use b")
+		s.ok("bins operate users ada write s=b append s=c prepend s=a add n=2 add n=-5 write old=1")
+		s.ok("bins operate users ada remove old")
+		require.Equal(t, `"users" "ada" : {"n":-3,"s":"abc"}`, s.ok("bins get users ada"))
+		require.Contains(t, s.ends(ExitFailed, "bins operate users ada add s=1"), "type of its bin")
+		s.ends(ExitNotFound, "bins operate users bob touch")
+	})
+}
+
+func TestKeysOfBins(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		keys := []string{"a 7", "a int:7", "a 'int:7'", "a 'digest:7'", "b 7"}
+		for i, k := range keys {
+			s.ok(fmt.Sprintf("bins operate %s write n=%d", k, i))
+		}
+		for i, k := range keys {
+			require.Contains(t, s.ok("bins get "+k), fmt.Sprintf(`{"n":%d}`, i), k)
+		}
+		s.ok("bins del b digest:" + s.cells("digest", "bins scan b"))
+		s.ends(ExitNotFound, "bins get b 7")
+	})
+}
+
+func TestMistakesAboutBins(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.rejects(map[string]string{
+			"bins get s digest:abcd":             "40 hexadecimal",
+			"bins del s digest:":                 "40 hexadecimal",
+			"bins get s int:1.5":                 "whole number",
+			"bins operate s k put a=1":           "no operation",
+			"bins operate s k write a":           "NAME=VALUE",
+			"bins operate s k remove a=1":        "NAME=VALUE",
+			"bins operate s k write a=1 read":    "name of a bin",
+			"bins operate s k touch --ttl soon":  "soon",
+			"bins del s k --if_generation 65536": "65535",
+			"bins import -":                      "give a file",
+		})
+		require.Empty(t, s.ok("bins scan"))
+	})
+}
+
+func TestFilesOfBins(t *testing.T) {
+	const ada = `{"set":"users","key":"ada","bins":{"n":1}}` + "\n"
+	scenario(t, "a line keeps types and bytes", func(t *testing.T, s *testShell) {
+		for _, bin := range []bins.Op{
+			{Particle: bins.ParticleInteger, Value: []byte{0x80, 0, 0, 0, 0, 0, 0, 1}},
+			{Particle: bins.ParticleFloat, Value: binary.BigEndian.AppendUint64(nil, math.Float64bits(2))},
+			{Particle: bins.ParticleFloat, Value: binary.BigEndian.AppendUint64(nil, math.Float64bits(math.Inf(1)))},
+			{Particle: bins.ParticleString, Value: []byte("<\x00\xff>")},
+			{Particle: bins.ParticleBytes, Value: []byte("text")},
+		} {
+			bin.Code, bin.Name = bins.OpWrite, "x"
+			want := client.BinName("users", "ada")
+			want.Bins = []bins.Op{bin}
+			text, err := json.Marshal(lineOf(want))
+			require.NoError(t, err)
+			var line binLine
+			require.NoError(t, json.Unmarshal(text, &line))
+			got, err := line.record()
+			require.NoError(t, err)
+			require.Equal(t, want, got, "%s", text)
+		}
+	})
+	scenario(t, "what has expired stays away", func(t *testing.T, s *testShell) {
+		s.write("x", ada+`{"set":"users","key":"old","expires":"2020-01-01T00:00:00Z","bins":{"n":1}}`)
+		require.Contains(t, s.ok("bins import x"), "1 had expired")
+		require.Equal(t, `"users" "ada" : {"n":1}`, s.ok("bins scan"))
+	})
+	scenario(t, "a line that is no record is named", func(t *testing.T, s *testShell) {
+		for _, line := range []string{`{"key":`, `{"digest":"xyz","bins":{"n":1}}`, `{"bins":{"n":1}}`, `{"set":"users","key":"ada"}`} {
+			s.write("x", ada+line)
+			s.rejects(map[string]string{"bins import x": "record 2"})
+		}
+	})
+	scenario(t, "an export that failed leaves no file", func(t *testing.T, s *testShell) {
+		s.ends(ExitNotFound, "bins export x --table missing")
+		require.NoFileExists(t, "x")
+		s.write("x", "precious")
+		s.ends(ExitUsage, "bins export x")
+		require.Equal(t, "precious", s.read("x"))
+	})
+}
