@@ -9,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/ops"
 )
 
 // Cluster is who is asked what no typed call tells: the meta servers, in text commands.
@@ -55,8 +56,11 @@ func (c Cluster) MetaCommand(ctx context.Context, command string, args ...string
 		}
 		text, err := Understood(c.Admin.RemoteCommand(one, addr, command, args...))
 		stop()
-		var refused *Refusal
-		if err == nil || errors.As(err, &refused) || ctx.Err() != nil {
+		refusal, refused := errors.AsType[*Refusal](err)
+		if refused && admin.IsUnknownOutcome(last) { // perhaps because the first attempt was carried out
+			refusal.Text += "; an earlier attempt got no answer: " + ops.OutcomeUnknown
+		}
+		if err == nil || refused || ctx.Err() != nil {
 			return text, err
 		}
 		if !admin.IsUnknownOutcome(last) {

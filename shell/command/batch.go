@@ -79,6 +79,16 @@ func runBatchGet(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// batchError adds how many records were written nevertheless.
+func batchError(errs []error, err error) error {
+	err = firstOf(errs, err)
+	done := len(slices.DeleteFunc(errs, func(e error) bool { return e != nil }))
+	if err == nil || done == 0 {
+		return err
+	}
+	return &partial{err: err, records: int64(done)}
+}
+
 func batchSetFlags(f *pflag.FlagSet) { f.String("ttl", "0", "seconds the records live; 0 = for ever") }
 
 func runBatchSet(ctx context.Context, c *verbRun) error {
@@ -95,8 +105,7 @@ func runBatchSet(ctx context.Context, c *verbRun) error {
 		entries = append(entries, client.Entry{HashKey: words[i], SortKey: words[i+1], Value: words[i+2], TTL: ttl})
 	}
 	return c.onTable(ctx, func(ctx context.Context, t *client.Table) error {
-		errs, err := t.BatchSet(ctx, entries)
-		if err = firstOf(errs, err); err != nil {
+		if err := batchError(t.BatchSet(ctx, entries)); err != nil {
 			return err
 		}
 		return c.done(render.Summary{Text: "OK", Fields: []render.Field{{Name: "written", Value: len(entries)}}})
@@ -109,8 +118,7 @@ func runBatchDel(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	return c.onTable(ctx, func(ctx context.Context, t *client.Table) error {
-		errs, err := t.BatchDel(ctx, keys)
-		if err = firstOf(errs, err); err != nil {
+		if err := batchError(t.BatchDel(ctx, keys)); err != nil {
 			return err
 		}
 		return c.done(render.Summary{Text: fmt.Sprintf("%d key-value pairs deleted.", len(keys)), Fields: []render.Field{{Name: "deleted", Value: len(keys)}}})

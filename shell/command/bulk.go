@@ -152,15 +152,13 @@ func (c *verbRun) copyPage(ctx context.Context, t *client.Table, entries []clien
 	return 0, c.brief(ctx, func(ctx context.Context) error { return firstOf(t.BatchSet(ctx, entries)) })
 }
 
-// firstOf gives an error that says what went wrong with a record rather than that
-// something did.
+// firstOf gives the error of one record of a batch, which says more than that of the whole. One
+// with an unknown outcome comes first.
 func firstOf(errs []error, err error) error {
-	for _, e := range errs {
-		if e != nil {
-			return e
-		}
+	if i := slices.IndexFunc(errs, client.IsUnknownOutcome); i >= 0 {
+		return errs[i]
 	}
-	return err
+	return cmp.Or(cmp.Or(errs...), err)
 }
 
 // setMissing writes the records that are not there and counts the others.

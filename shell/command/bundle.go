@@ -85,7 +85,7 @@ func (b *bundle) fill(ctx context.Context, a *admin.Admin) error {
 			}
 		}
 	}
-	return nil
+	return ctx.Err()
 }
 
 // output is what a command prints.

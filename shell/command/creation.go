@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/kv/setting"
 )
 
 // wholeTimeout is how long a table that serves is waited for until all of its replicas are at work. Where one is on a server
@@ -22,7 +24,7 @@ func (c *verbRun) create(ctx context.Context, name string, o admin.CreateOptions
 		return err
 	})
 	if errors.Is(err, client.ErrTimeout) {
-		if t := c.underway(ctx, name); t != nil {
+		if t := c.underway(ctx, name); t != nil && isAsAsked(t, o) {
 			id, err = t.ID, nil
 		}
 	}
@@ -38,6 +40,12 @@ func (c *verbRun) create(ctx context.Context, name string, o admin.CreateOptions
 		err = c.administerFor(ctx, createTimeout, ready)
 	}
 	return id, err == nil, c.unfinished(ctx, name, err)
+}
+
+// isAsAsked tells a table that was asked for from another one of its name.
+func isAsAsked(t *admin.Table, o admin.CreateOptions) bool {
+	return t.Partitions == o.Partitions && t.Replicas == o.Replicas &&
+		cmp.Or(t.Envs[setting.ModelName], modelRecords) == cmp.Or(o.Envs[setting.ModelName], modelRecords)
 }
 
 // underway finds a table that exists or comes into being.

@@ -64,7 +64,7 @@ func failureOf(err error, verb string) render.Failure {
 	var no *refusal
 	var remote *survey.Refusal
 	var column *render.UnknownColumn
-	var rest *resumable
+	var rest *partial
 	var scan *stopped
 	switch {
 	case errors.As(err, &scan):

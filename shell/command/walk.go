@@ -188,7 +188,7 @@ func checkpoint(path string, state any, records int64, err error) error {
 	if isUsage(err) || path == "" || writeCursor(path, state) != nil {
 		return err
 	}
-	return &resumable{err: err, path: path, records: records}
+	return &partial{err: err, path: path, records: records}
 }
 
 // extra reads the verb's own state, if the walk goes on from an earlier one.
@@ -207,17 +207,17 @@ func (w *tableWalk) setExtra(v any) (err error) {
 	return err
 }
 
-// resumable is an error of work that can go on where it stood.
-type resumable struct {
+// partial is an error of work of which a part is done.
+type partial struct {
 	err     error
-	path    string
+	path    string // to resume from; empty = none
 	records int64
 }
 
-func (e *resumable) Error() string { return e.err.Error() }
+func (e *partial) Error() string { return e.err.Error() }
 
 // Unwrap gives the cause.
-func (e *resumable) Unwrap() error { return e.err }
+func (e *partial) Unwrap() error { return e.err }
 
 func (w *tableWalk) partition(ctx context.Context, i int, f func(context.Context, []client.Row) error) error {
 	s, err := w.t.ResumeScan(w.state.Cursors[i])
@@ -282,13 +282,13 @@ func (w *tableWalk) finished(i int) {
 }
 
 // advise adds the way to go on to an error that is shown.
-func (e *resumable) advise(f render.Failure) render.Failure {
+func (e *partial) advise(f render.Failure) render.Failure {
 	note := fmt.Sprintf("%d records were done", e.records)
 	if f.Cause != "" {
 		note = f.Cause + "; " + note
 	}
 	f.Cause = note
-	if worthResuming(f.Exit) {
+	if e.path != "" && worthResuming(f.Exit) {
 		f.Try = "the same with --resume " + e.path
 	}
 	return f

@@ -1,0 +1,71 @@
+package survey
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client/admin"
+	wire "github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+// The leader takes a command, and its answer is lost.
+func TestCommandWithoutAnAnswer(t *testing.T) {
+	send := func(t *testing.T, fake *fakekv.Cluster, c Cluster) (string, error) {
+		fake.Script(fakekv.Match{RPC: frame.RPCCLICall, Node: fake.Meta(0)}, 0, fakekv.Action{Silence: true})
+		return c.MetaCommand(t.Context(), "node.forget", "n:1")
+	}
+	onFake(t, "leaves time for the next server", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		answerText(fake, "forgotten")
+		text, err := send(t, fake, c)
+		require.NoError(t, err)
+		require.Equal(t, "forgotten", text)
+	})
+	onFake(t, "stays in doubt if the others are dead", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		fake.Meta(1).Stop()
+		fake.Meta(2).Stop()
+		_, err := send(t, fake, c)
+		require.True(t, admin.IsUnknownOutcome(err), "%v", err)
+	})
+	onFake(t, "stays in doubt if the repetition is refused", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		answerText(fake, "error: there is no such node")
+		_, err := send(t, fake, c)
+		require.ErrorContains(t, err, "no such node")
+		require.ErrorContains(t, err, ops.OutcomeUnknown)
+	})
+}
+
+func TestJobs(t *testing.T) {
+	compaction := func(fake *fakekv.Cluster, times int, answer code.Code) {
+		fake.Script(fakekv.Match{RPC: frame.RPCQueryManualCompactStatus}, times,
+			fakekv.Action{Reply: &wire.QueryAppManualCompactResponse{Err: base.ErrorCodeOf(answer), Progress: new(int32(40))}})
+	}
+	onFake(t, "a table that is dropped meanwhile is passed over", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		fake.CreateTable("other", 2)
+		answerText(fake, "[]")
+		compaction(fake, 0, code.OK)
+		compaction(fake, 1, code.AppNotExist)
+		jobs, err := c.Jobs(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, []ops.Job{ops.Compaction("other", 40)}, jobs)
+	})
+	for _, command := range []string{"shard.list", "backup.plans", "backup.restores", "bulk_load.list", "node.drain-status"} {
+		onFake(t, "no list without "+command, func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+			compaction(fake, 0, code.InvalidState)
+			fake.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{Answer: func(_ *fakekv.Node, args []byte) frame.Message {
+				if bytes.Contains(args, []byte(command)) {
+					return &base.String{V: "error: no leader"}
+				}
+				return &base.String{V: "[]"}
+			}})
+			_, err := c.Jobs(t.Context())
+			require.EqualError(t, err, "no leader")
+		})
+	}
+}

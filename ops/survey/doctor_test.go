@@ -1,0 +1,79 @@
+package survey
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/memnet"
+)
+
+// onFake runs a subtest on a simulated clock, against a fake cluster with three meta servers and the table temp.
+func onFake(t *testing.T, name string, test func(*testing.T, *fakekv.Cluster, Cluster)) {
+	t.Run(name, func(t *testing.T) {
+		memnet.Run(t, func(t *testing.T, network *memnet.Network) {
+			fake := fakekv.Start(t, fakekv.Options{Metas: 3, Listen: network.Listen})
+			fake.CreateTable("temp", 4)
+			a, err := admin.Open(t.Context(), fake.Metas(), client.WithDialer(network.Dial))
+			require.NoError(t, err)
+			defer a.Close()
+			test(t, fake, Cluster{Admin: a, Metas: fake.Metas(), Timeout: 6 * time.Second})
+		})
+	})
+}
+
+func answerText(fake *fakekv.Cluster, text string) {
+	fake.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{Reply: &base.String{V: text}})
+}
+
+func TestLook(t *testing.T) {
+	onFake(t, "silent nodes cost one time-out together", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		fake.Script(fakekv.Match{RPC: frame.RPCArionStatus}, 0, fakekv.Action{Silence: true})
+		begin := time.Now()
+		now, err := Look(t.Context(), c.Admin, Detail{Disks: true, Metrics: true})
+		require.NoError(t, err)
+		require.Equal(t, LookTimeout, time.Since(begin))
+		require.Equal(t, "silent", now.Nodes[2].State())
+		require.Len(t, now.Tables, 1)
+	})
+	onFake(t, "partitions stand for shards where nobody tells of those", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		fake.SetLeader("temp", 2, -1)
+		now, err := c.LookWhole(t.Context())
+		require.NoError(t, err)
+		whole, _, _ := ops.Health(now.Tables[0].Places)
+		require.Equal(t, 3, whole)
+		require.Empty(t, now.Unreported, "a command that is not known is no reason to hold findings back")
+	})
+	onFake(t, "a minority of metas is a finding, none is an error", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		fake.Meta(1).Stop()
+		fake.Meta(2).Stop()
+		fake.Script(fakekv.Match{RPC: frame.RPCListNodes}, 0, fakekv.Action{Silence: true})
+		_, now, err := c.LookTwice(t.Context(), time.Second)
+		require.NoError(t, err)
+		require.True(t, now.QuorumLost())
+		fake.Meta(0).Stop()
+		_, _, err = c.LookTwice(t.Context(), time.Second)
+		require.Error(t, err)
+	})
+	onFake(t, "a meta server that takes no part gives its reason", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		fake.Script(fakekv.Match{RPC: frame.RPCArionStatus, Node: fake.Meta(1)}, 0, fakekv.Action{Reply: &arion.StatusResponse{
+			Err: base.ErrorCodeOf(code.OK), Node: &arion.NodeEndpoint{}, Replicas: []*arion.ReplicaReport{{State: arion.ReplicaState_FAILED, Error: "short"}}}})
+		require.Equal(t, "short", c.askMetas(t.Context())[1].Idle)
+		fake.ServeHTTP(func(_ *fakekv.Node, w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, "older copy", http.StatusServiceUnavailable)
+		})
+		metas := c.askMetas(t.Context())
+		require.Equal(t, []string{"", "older copy"}, []string{metas[0].Idle, metas[1].Idle})
+		require.Zero(t, metas[1].Metrics.At, "a page of an error is no metrics")
+	})
+}
