@@ -70,6 +70,9 @@ func (i *invocation) override(flags *pflag.FlagSet) (restore func(), err error) 
 	printer, table, timeout := s.Printer, s.Table, s.Timeout
 	tableText, hasTable := commonFlag(flags, "table")
 	timeoutText, hasTimeout := commonFlag(flags, "timeout")
+	if f := flags.Lookup("timeout_ms"); f != nil && f.Changed { // its name in the scans of the Pegasus shell
+		timeoutText, hasTimeout = parse.Text(f.Value.String()), true
+	}
 	traced := commonSwitch(flags, "trace")
 	restore = func() { // only what a flag has changed: use and cc change the session for good
 		s.Printer = printer

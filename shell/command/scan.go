@@ -23,7 +23,6 @@ func scanFlags(f *pflag.FlagSet) {
 	f.BoolP("detailed", "d", false, "show partition and expiry of each record")
 	f.Bool("count", false, "only count the records")
 	f.IntP("partition", "p", -1, "only this partition")
-	f.String("cursor", "", "go on at a cursor that an earlier scan printed, or at that in file:PATH")
 }
 
 // matchFlags reads prefix, suffix and contains of one part of a record.
@@ -53,12 +52,14 @@ func (c *verbRun) valueTest() (func([]byte) bool, error) {
 	if err != nil {
 		return nil, err
 	}
-	if exact != nil {
-		return func(v []byte) bool { return bytes.Equal(v, exact) }, nil
-	}
 	filter, err := c.matchFlags("value_")
-	if err != nil {
+	switch {
+	case err != nil:
 		return nil, err
+	case exact != nil && filter.Type != client.NoFilter:
+		return nil, usagef("only one of --value_equals, --value_prefix, --value_suffix and --value_contains may be given")
+	case exact != nil:
+		return func(v []byte) bool { return bytes.Equal(v, exact) }, nil
 	}
 	switch filter.Type {
 	case client.MatchPrefix:

@@ -61,7 +61,6 @@ func fullScanFlags(f *pflag.FlagSet) {
 	tableFilterFlags(f)
 	outputFlags(f)
 	oldScanFlags(f)
-	f.String("cursor", "", "go on at a cursor that an earlier scan printed, or at that in file:PATH")
 }
 
 // oldScanFlags are of the Pegasus shell.
@@ -89,6 +88,7 @@ func outputFlags(f *pflag.FlagSet) {
 	f.Int("limit", 0, "stop after so many records; 0 = all")
 	f.IntP("max_count", "n", 0, "the same as --limit")
 	f.BoolP("no_value", "i", false, "show keys only")
+	f.String("cursor", "", "go on at a cursor that an earlier scan printed, or at that in file:PATH")
 }
 
 func countFlags(f *pflag.FlagSet) {
@@ -114,12 +114,11 @@ func runHashScan(ctx context.Context, c *verbRun) error {
 	if err != nil {
 		return err
 	}
-	t, err := c.session.table(ctx)
+	noValue := c.flagOn("no_value")
+	s, err := c.rangeScanner(ctx, hashKey, selected, client.ScanOptions{NoValue: noValue && passes == nil, Expiry: c.flagOn("detailed")})
 	if err != nil {
 		return err
 	}
-	noValue := c.flagOn("no_value")
-	s := t.Scan(hashKey, selected, client.ScanOptions{NoValue: noValue && passes == nil, Expiry: c.flagOn("detailed")})
 	return c.show(ctx, s, passes, noValue)
 }
 
@@ -248,7 +247,7 @@ func (c *verbRun) show(ctx context.Context, s *client.Scanner, passes func([]byt
 		Text:   fmt.Sprintf("%d key-value pairs got.", shown),
 		Fields: []render.Field{{Name: "completed", Value: complete}},
 	}
-	if !complete && c.flags.Lookup("cursor") != nil {
+	if !complete {
 		cursor := string(s.Cursor())
 		summary.Fields = append(summary.Fields, render.Field{Name: "cursor", Value: cursor})
 		if len(cursor) > longestCursor {
@@ -277,7 +276,7 @@ func (e *stopped) advise(f render.Failure) render.Failure {
 	if !worthResuming(f.Exit) {
 		return f
 	}
-	f.Try = fmt.Sprintf("go on with %s --cursor %s", e.verb, e.shownCursor())
+	f.Try = "the same with --cursor " + e.shownCursor() // a cursor lacks the filters on values
 	return f
 }
 
@@ -338,16 +337,9 @@ func (c *verbRun) scanRows(ctx context.Context, noValue bool) (func(client.Row) 
 // time limit is that of each page.
 func (c *verbRun) walk(ctx context.Context, s *client.Scanner, limit int, f func(client.Row) error) error {
 	defer s.Close()
-	timeout := c.session.Timeout
-	if text := c.flagText("timeout_ms"); text != "" {
-		var err error
-		if timeout, err = parseDuration(text); err != nil {
-			return err
-		}
-	}
 	for {
 		begin := s.Cursor()
-		pageCtx, cancel := context.WithTimeout(ctx, timeout)
+		pageCtx, cancel := context.WithTimeout(ctx, c.session.Timeout)
 		rows, err := s.NextPageOf(pageCtx, pageLimit(limit))
 		cancel()
 		if errors.Is(err, io.EOF) {

@@ -1,0 +1,58 @@
+package command
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/frame"
+)
+
+// A word that cannot be decoded must never be sent as an empty key, value or filter.
+func TestUndecodableWordsSendNothing(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for _, line := range []string{
+			"set _ _ _ _", "get _ _", "del _ _", "incr _ _ _", "expire _ _ _", "compare_exchange _ _ _ _ _", "hash _ _", "key encode _ _",
+			"multi_set _ _ _", "multi_get _ _", "multi_del _ _", "batch_get _ _", "batch_set _ _ _ --ttl _", "batch_del _ _",
+			"multi_get_range _ _ _", "multi_del_range _ _ _ -a _ -b _ -s prefix -y _", "hash_scan _ _ _ -v exact -z _ -t _",
+			"check_and_set _ -t exist -c _ -o _ -s _ -v _ -l _", "check_and_mutate _ -t exist -c _ set _ _ del _",
+			"scan _ --from _ --to _ --prefix _ --value_equals _", "scan --hash_suffix _ --value_contains _",
+			"full_scan -h prefix -x _ -v exact -z _", "clear_data -f -h prefix -x _ -s prefix -y _ -v exact -z _",
+			"export x -h prefix -x _", "copy_data -a other -v exact -z _", "count_data -s prefix -y _ -t _",
+		} {
+			for i := range strings.Count(line, " _") {
+				spoiled := strings.Replace(strings.Replace(line, " _", " 1", i), " _", " hex:z", 1)
+				s.rejects(map[string]string{strings.ReplaceAll(spoiled, " _", " 1"): "hex:z"})
+			}
+		}
+		require.Zero(t, s.kv.Len("temp"))
+	})
+}
+
+func TestTTLOfWrites(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for _, line := range []string{
+			"set k s v 2m", "batch_set k s v --ttl 2m", "expire k s 2m", "compare_exchange k s v v 2m", "check_and_set k -c s -t exist -s s -v v -l 2m",
+		} {
+			s.ok("set k s v")
+			s.ok(line)
+			require.Equal(t, "120", s.ok("ttl k s"), line)
+		}
+		s.kv.Advance(2 * time.Minute)
+		for _, verb := range []string{"get", "ttl", "persist"} {
+			require.Equal(t, "Not found", s.ends(ExitNotFound, verb+" k s"))
+		}
+	})
+}
+
+func TestValueThatIsTooLarge(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("envs set replica.max_value_size 2KB")
+		s.refuse("PUT", "ERR_INVALID_DATA")
+		require.Contains(t, s.ends(ExitUsage, "set k s v"), "takes 2048 bytes")
+		s.refuse(frame.RPCListApps, "ERR_ACL_DENY")
+		require.Contains(t, s.ends(ExitUsage, "set k s v"), "split the value")
+	})
+}

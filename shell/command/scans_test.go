@@ -1,0 +1,122 @@
+package command
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+// All verbs that filter, in both spellings of the flags, against the functions of package strings.
+func TestFiltersAgainstAModel(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		words := []string{"a", "ab", "ac", "ba", "bab", "c"}
+		var records [][]string
+		for i := range 30 {
+			r := []string{words[i/6], words[i%6], words[i*i%7%6]}
+			records = append(records, r)
+			s.kv.Put("temp", []byte(r[0]), []byte(r[1]), []byte(r[2]))
+		}
+		for _, kind := range []struct {
+			pegic, pegasus string
+			match          func(text, pattern string) bool
+		}{{"prefix", "prefix", strings.HasPrefix}, {"suffix", "postfix", strings.HasSuffix}, {"contains", "anywhere", strings.Contains}} {
+			for part, flags := range [][2]string{{" --hash_%s a", " -h %s -x a"}, {" --%s a", " -s %s -y a"}, {" --value_%s a", " -v %s -z a"}} {
+				var want []string
+				for _, r := range records {
+					if kind.match(r[part], "a") {
+						want = append(want, r[0]+","+r[1])
+					}
+				}
+				pegic, pegasus := fmt.Sprintf(flags[0], kind.pegic), fmt.Sprintf(flags[1], kind.pegasus)
+				for _, line := range []string{"scan -i" + pegic, "full_scan -i" + pegasus} {
+					require.ElementsMatch(t, want, strings.Fields(s.cells("hash_key,sort_key", line)), line)
+				}
+				for _, line := range []string{"scan --count" + pegic, "count_data" + pegasus} {
+					require.Equal(t, strconv.Itoa(len(want)), s.cells("count", line), line)
+				}
+				require.Contains(t, s.ok("clear_data --dry-run"+pegasus), fmt.Sprintf("delete %d records", len(want)))
+			}
+		}
+	})
+}
+
+func TestBoundsOfRanges(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for bounds, want := range map[string]string{
+			"b d": "b c", "b d -a false": "c", "b d -b true": "b c d", "'' c": "a b", "c ''": "c d", "b b": "", "d b": "",
+		} {
+			s.ok("multi_set k a 1 b 2 c 3 d 4")
+			require.Equal(t, want, s.cells("sort_key", "hash_scan k "+bounds), bounds)
+			require.Equal(t, want, s.cells("sort_key", "multi_get_range k "+bounds), bounds)
+			s.ok("multi_del_range k " + bounds)
+			require.ElementsMatch(t, []string{"a", "b", "c", "d"}, strings.Fields(want+" "+s.cells("sort_key", "multi_get k")), bounds)
+		}
+		s.ok("multi_set k a 1 b 2 c 3 d 4")
+		require.Equal(t, "b c", s.cells("sort_key", "scan k --from b --to c"), "pegic includes the end")
+	})
+}
+
+func TestFiltersThatExcludeEachOther(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.rejects(map[string]string{
+			"scan --prefix a --suffix b":             "only one of",
+			"scan --value_equals a --value_prefix b": "only one of",
+			"scan k --hash_prefix a":                 "exclude each other",
+			"scan --to z":                            "need a hash key",
+			"full_scan -h exact -x a":                "exact",
+			"full_scan -v glob -z a":                 "glob",
+		})
+	})
+}
+
+// The advice of a scan that failed has to work as it stands, and keep the shell's own filter.
+func TestFailedScanGoesOn(t *testing.T) {
+	for _, line := range []string{"scan k --value_equals 2", "hash_scan k '' '' -v exact -z 2", "full_scan -v exact -z 2"} {
+		scenario(t, line, func(t *testing.T, s *testShell) {
+			s.ok("multi_set k a 1 b 2")
+			busy := s.refuse("GET_SCANNER", "ERR_DISK_INSUFFICIENT")
+			_, cursor, advised := strings.Cut(s.ends(ExitBusy, line), "the same with")
+			require.True(t, advised, s.errs.String())
+			busy.Remove()
+			require.Equal(t, "b", s.cells("sort_key", line+cursor))
+		})
+	}
+}
+
+type closedPipe struct{ writes int }
+
+func (p *closedPipe) Write([]byte) (int, error) {
+	p.writes++
+	return 0, io.ErrClosedPipe
+}
+
+func TestOutputThatFailsEndsACommand(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.fill("k", 20, "v")
+		for _, line := range []string{"scan", "scan -d", "ls -o jsonl", "get k1 s", "export -"} {
+			pipe := new(closedPipe)
+			s.Printer.Out = pipe
+			s.ends(ExitFailed, line)
+			require.Equal(t, 1, pipe.writes, line)
+		}
+	})
+}
+
+func TestTimeOfAPage(t *testing.T) {
+	for _, line := range []string{"full_scan", "count_data -l 1"} {
+		scenario(t, line, func(t *testing.T, s *testShell) {
+			s.Timeout = 300 * time.Millisecond
+			s.kv.Script(fakekv.Match{RPC: "GET_SCANNER"}, 0, fakekv.Action{Delay: 200 * time.Millisecond})
+			s.fill("k", 20, "v")
+			s.ok(line)
+			s.ends(ExitUnreachable, line+" -t 100")
+		})
+	}
+}
