@@ -210,6 +210,9 @@ func runTokens(ctx context.Context, c *verbRun) error {
 }
 
 func runDropTokens(ctx context.Context, c *verbRun) error {
+	if c.optional(1, "all") == "" {
+		return usagef("the id is empty; to drop all tokens of the user, give none")
+	}
 	return c.changeRules(ctx, fmt.Sprintf("drop %s of the tokens of %s", c.optional(1, "all"), c.text(0)),
 		auth.Change{Do: auth.DoDropTokens, User: c.text(0), Token: c.optional(1, "")})
 }

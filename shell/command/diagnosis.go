@@ -99,13 +99,15 @@ func runDiagnose(ctx context.Context, c *verbRun) error {
 		}
 		shards, _ := c.session.cluster(a).Shards(ctx, "") // without them partitions count as shards
 		c.columns("shard", "reason", "nodes")
+		stuck := 0
 		for _, s := range found {
 			id := fmt.Sprintf("%d.%d", s.Partition.Table, survey.ShardOf(shards, s.Partition))
 			if only != "" && !strings.HasPrefix(id+".", only+".") {
 				continue
 			}
 			c.row(id, s.Reason, s.Dropped)
+			stuck++
 		}
-		return c.done(render.Summary{Text: fmt.Sprintf("%d shards are stuck", len(found))})
+		return c.done(render.Summary{Text: fmt.Sprintf("%d shards are stuck", stuck)})
 	})
 }

@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,5 +46,7 @@ func runEvents(ctx context.Context, c *verbRun) error {
 
 // concerns finds an address in the text too: what moved away from a node is an event of the table.
 func concerns(e ops.Event, subject string) bool {
-	return subject == "" || e.Subject == subject || strings.Contains(subject, ":") && strings.Contains(e.Text, subject)
+	isSubject := func(word string) bool { return strings.Trim(word, "().:;") == subject }
+	words := strings.Fields(strings.ReplaceAll(e.Text, ",", " "))
+	return subject == "" || e.Subject == subject || strings.Contains(subject, ":") && slices.ContainsFunc(words, isSubject)
 }

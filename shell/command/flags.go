@@ -111,8 +111,8 @@ func commonFlag(flags *pflag.FlagSet, name string) (text string, given bool) {
 }
 
 func commonSwitch(flags *pflag.FlagSet, name string) bool {
-	_, given := commonFlag(flags, name)
-	return given
+	text, given := commonFlag(flags, name)
+	return given && text == "true"
 }
 
 func applyOutputFlags(p *render.Printer, flags *pflag.FlagSet) (err error) {

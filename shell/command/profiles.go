@@ -102,6 +102,9 @@ func absolute(path string) string {
 }
 
 func (c *verbRun) kept(name string) (*profile.Profile, error) {
+	if name == "" { // to the store that is the one in use
+		return nil, usagef("the name of the context is empty; ctx list shows them")
+	}
 	p, err := c.session.Profiles.Get(name)
 	if errors.Is(err, profile.ErrUnknown) {
 		return nil, usagef(err.Error() + "; ctx list shows them")

@@ -12,7 +12,6 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/survey"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -66,13 +65,25 @@ type server struct{ role, addr string }
 
 // servers lists those that the flags choose.
 func (c *verbRun) servers(ctx context.Context, a *admin.Admin) ([]server, error) {
-	if text := parse.Text(c.flagText("node_list") + c.flagText("node")); text != "" {
-		var list []server
-		for _, addr := range strings.Split(text, ",") {
-			list = append(list, server{"user-specified", strings.TrimSpace(addr)})
+	var list []server
+	for _, flag := range []string{"node_list", "node"} {
+		if !c.flags.Changed(flag) {
+			continue
 		}
+		for addr := range strings.SplitSeq(c.flagText(flag), ",") {
+			if addr = strings.TrimSpace(addr); addr == "" {
+				return nil, usagef("--" + flag + " has an empty address; to ask all servers, leave the flag out")
+			}
+			list = append(list, server{"user-specified", addr})
+		}
+	}
+	if list != nil {
 		return list, nil
 	}
+	return c.serversByRole(ctx, a)
+}
+
+func (c *verbRun) serversByRole(ctx context.Context, a *admin.Admin) ([]server, error) {
 	kind := c.flagText("node_type")
 	for word, role := range map[string]string{" meta": "meta-server", " replica": "replica-server"} {
 		if strings.HasSuffix(c.called, word) { // as admin-cli has it
@@ -94,7 +105,7 @@ func (c *verbRun) servers(ctx context.Context, a *admin.Admin) ([]server, error)
 			list = append(list, server{"replica-server", n.Addr})
 		}
 	}
-	if list == nil {
+	if list == nil && kind != "replica-server" { // a cluster may have none yet
 		return nil, usagef(fmt.Sprintf("--node_type is %q; known are all, meta-server and replica-server", kind))
 	}
 	return list, nil

@@ -305,12 +305,16 @@ func parseEnvs(text string) (map[string]string, error) {
 	if text == "" {
 		return envs, nil
 	}
-	for _, pair := range strings.Split(text, ",") {
-		name, value, ok := strings.Cut(pair, "=")
-		if !ok || name == "" {
+	last := ""
+	for pair := range strings.SplitSeq(text, ",") {
+		switch name, value, ok := strings.Cut(pair, "="); {
+		case ok && name != "":
+			envs[name], last = value, name
+		case !ok && last != "": // the comma belongs to the value, as in 3:00,21:00
+			envs[last] += "," + pair
+		default:
 			return nil, usagef(fmt.Sprintf("--envs has %q, which is not key=value", pair))
 		}
-		envs[name] = value
 	}
 	return envs, checkEnvs(envs)
 }

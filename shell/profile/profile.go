@@ -70,6 +70,9 @@ func (s Store) load() (*file, error) {
 	if f.Format != fileFormat {
 		return nil, fmt.Errorf("profiles in %s: format %d is unknown", s.Path, f.Format)
 	}
+	if f.Profiles == nil { // the file says null
+		f.Profiles = map[string]*Profile{}
+	}
 	for name, p := range f.Profiles {
 		if p == nil {
 			delete(f.Profiles, name)

@@ -39,3 +39,27 @@ func TestDamagedFileIsAnError(t *testing.T) {
 		require.Error(t, s.Put(&Profile{Name: "x"}), "a file we do not understand is not overwritten")
 	}
 }
+
+func TestFileEditedByHand(t *testing.T) {
+	for text, usable := range map[string]bool{
+		`{"profiles":null}`: true, `{"profiles":{"gone":null}}`: true, `{"format":2}`: false, `{"profiles":[]}`: false,
+	} {
+		s := Store{Path: filepath.Join(t.TempDir(), "profiles.json")}
+		require.NoError(t, os.WriteFile(s.Path, []byte(text), 0o600))
+		err := s.Put(&Profile{Name: "new"})
+		require.Equal(t, usable, err == nil, "%s: %v", text, err)
+		after, err := os.ReadFile(s.Path)
+		require.NoError(t, err)
+		require.Equal(t, usable, string(after) != text, "what is not understood is not overwritten")
+	}
+}
+
+func TestWithoutAHome(t *testing.T) {
+	for _, name := range []string{FileEnv, "HOME", "XDG_CONFIG_HOME"} {
+		t.Setenv(name, "")
+	}
+	p, err := Default().Get("")
+	require.NoError(t, err, "the shell starts, as in a container")
+	require.Nil(t, p)
+	require.ErrorContains(t, Default().Put(&Profile{Name: "a"}), FileEnv)
+}

@@ -1,0 +1,112 @@
+package command
+
+import (
+	"io"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth"
+)
+
+// rulesSent applies the changes that the shell has sent, as the meta servers would.
+func (s *testShell) rulesSent() *auth.Rules {
+	rules := new(auth.Rules)
+	for _, text := range s.asked("access.change") {
+		change, err := auth.ParseChange(text)
+		require.NoError(s.t, err)
+		rules, err = rules.With(change)
+		require.NoError(s.t, err, text)
+	}
+	return rules
+}
+
+// administers runs changes of the rules, and puts them in force.
+func (s *testShell) administers(lines ...string) *auth.Rules {
+	s.says("access.change", "")
+	for _, line := range lines {
+		s.ok(line)
+	}
+	rules := s.rulesSent()
+	s.says("access.show", rules.Text())
+	return rules
+}
+
+func TestGrants(t *testing.T) {
+	scenario(t, "give no more than they name", func(t *testing.T, s *testShell) {
+		s.administers("grant ada reader 'shop*'", "grant ada writer orders --part 'eu:*'", "grant olga operator")
+		for _, question := range []string{"ada read shop2", "ada do write on orders --part eu:7", "olga do control"} {
+			require.Equal(t, "yes", s.ok("can "+question))
+		}
+		for _, question := range []string{"ada write shop2", "ada read", "ada write orders", "ada write orders --part us:7", "olga read shop", "eve list"} {
+			require.Equal(t, "no", s.ends(ExitNotFound, "can "+question))
+		}
+	})
+	scenario(t, "are revoked one by one", func(t *testing.T, s *testShell) {
+		s.administers("grant ada reader a", "grant ada reader b", "revoke ada reader a")
+		s.ends(ExitNotFound, "can ada read a")
+		s.ok("can ada read b")
+		s.administers("user drop ada")
+		s.ends(ExitNotFound, "can ada read b")
+	})
+	scenario(t, "of a newer server are not half understood", func(t *testing.T, s *testShell) {
+		s.says("access.show", `{"denials":{}}`)
+		require.Contains(t, s.ends(ExitFailed, "can ada read"), "older than the servers")
+	})
+}
+
+func TestQuotaChangesOnlyWhatIsNamed(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		rules := s.administers("role set batch read", "role quota batch --reads 5 --writes 6 --bytes 7", "role quota batch --reads 0 --connections 8")
+		role, _ := rules.Role("batch")
+		require.Equal(t, auth.Quota{Writes: 6, Bytes: 7, Connections: 8}, role.Quota)
+	})
+}
+
+func TestNetworksReplaceTheFormerOnes(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.administers("grant shop reader", "user from shop 10.1.0.0/16", "user from shop 10.2.0.7")
+		require.Equal(t, "shop,10.2.0.7/32", s.cells("user,from", "user list"))
+		require.Empty(t, s.administers("user from shop").Users["shop"].From)
+	})
+}
+
+func TestSecretsStayInTheShell(t *testing.T) {
+	scenario(t, "token", func(t *testing.T, s *testShell) {
+		s.says("access.change", "")
+		token := s.ok("token create shop")
+		require.NotContains(t, s.asked("access.change")[0], token)
+		require.Equal(t, []string{auth.HashToken(token)}, s.rulesSent().Users["shop"].Tokens)
+	})
+	scenario(t, "a token that was not stored is not shown", func(t *testing.T, s *testShell) {
+		s.says("access.change", "error: no leader")
+		s.ends(ExitFailed, "token create shop")
+		require.Empty(t, s.out.String())
+	})
+	scenario(t, "a password is asked for without echo, and must not be empty", func(t *testing.T, s *testShell) {
+		t.Setenv(passwordEnv, "")
+		s.types("would be echoed")
+		s.Secret = func(string) (string, error) { return "", io.EOF }
+		s.rejects(map[string]string{"user passwd ada": passwordEnv})
+		require.Empty(t, s.asked("access.change"))
+	})
+}
+
+func TestMistakesChangeNoRights(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.rejects(map[string]string{
+			"role set r read,fly":                      "fly",
+			"role quota r":                             "no limit is given",
+			"role quota r --reads 4294967296":          "--reads",
+			"role quota r --reads x --writes 1":        "--reads",
+			"role from r 10.0.0.0/33":                  "10.0.0.0/33",
+			"user from u 10.0.0.1 somewhere":           "somewhere",
+			"oidc set https://id a --authority ca.crt": "file:PATH",
+			"token drop shop ''":                       "empty",
+			"can ada do read in temp":                  "no question",
+			"can ada read temp other":                  "no question",
+			"can ada fly":                              "fly",
+		})
+		require.Empty(t, s.asked("access.change"))
+	})
+}

@@ -1,0 +1,58 @@
+package command
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+func TestSwitchesCanBeOff(t *testing.T) {
+	s := newShell(t)
+	s.ok("set k s v")
+	require.Equal(t, `"v"`, s.ok("get k s --hex=false --trace=false"))
+}
+
+func TestTimeoutOfOneCommand(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.kv.Script(fakekv.Match{RPC: "GET"}, 0, fakekv.Action{Silence: true})
+		for flag, want := range map[string]time.Duration{"": s.Timeout, "--timeout 50": 50 * time.Millisecond, "--timeout 20s": 20 * time.Second} {
+			begin := time.Now()
+			s.ends(ExitUnreachable, "get k s "+flag)
+			require.InEpsilon(t, want, time.Since(begin), 0.2, flag)
+		}
+	})
+}
+
+func TestTraceShowsRetries(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.kv.Script(fakekv.Match{RPC: "PUT"}, 1, fakekv.Action{Error: "ERR_BUSY"})
+		s.ok("set k s v --trace")
+		require.Regexp(t, `(?s)retry .*ERR_BUSY.*reply .*tries: 2`, s.errs.String())
+		require.Equal(t, "OK\n", s.out.String())
+	})
+}
+
+// Empty variables and slips of a script reach every argument sooner or later. In the console a panic would be a server's.
+func TestNoArgumentMakesAVerbPanic(t *testing.T) {
+	for _, word := range []string{"''", "0", "temp", "-1", "a.b:c", `"\xff%s"`} {
+		scenario(t, word, func(t *testing.T, s *testShell) {
+			s.Timeout = 100 * time.Millisecond
+			for _, g := range allGroups() {
+				for _, v := range g.verbs {
+					if len(v.arguments()) == 0 || v.name() == "copy_aerospike" || v.name() == "debug bundle" {
+						continue // nothing to spoil, a real socket, or all the others once more
+					}
+					line := v.name() + strings.Repeat(" "+word, max(v.min, v.max))
+					s.kv.CreateTable("temp", 2)
+					s.ctrlCAfter(s.Timeout)
+					assert.NotPanics(t, func() { s.run(line) }, line)
+				}
+			}
+		})
+	}
+}

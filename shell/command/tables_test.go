@@ -1,0 +1,92 @@
+package command
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+func TestListOfTables(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("create attempt -p 2")
+		s.ok("drop other")
+		for flags, want := range map[string]string{
+			"": "temp attempt", "-a": "temp other attempt", "--drop": "other", "-s creating": "",
+			"-m exact -p temp": "temp", "-m anywhere -p temp": "temp attempt", "-m prefix -p t": "temp", "-m postfix -p t": "attempt",
+		} {
+			assert.Equal(t, want, s.cells("table", "ls "+flags), flags)
+		}
+		s.kv.SetLeader("temp", 1, -1)
+		require.Equal(t, "temp,3,1,1 attempt,2,0,0", s.cells("table,fully_healthy,write_unhealthy,read_unhealthy", "ls -a -d"))
+		require.EqualValues(t, 3, s.object("table partitions")["fully_healthy"])
+	})
+}
+
+func TestCreate(t *testing.T) {
+	scenario(t, "partitions by model", func(t *testing.T, s *testShell) {
+		for i, flags := range []string{"", "--model bins", "--model ordered", "-e storage.model=ordered", "--model ordered -p 4"} {
+			s.ok(fmt.Sprint("create new", i, " ", flags))
+		}
+		require.Equal(t, "256 256 1 1 4", s.cells("partitions", "ls --like new"))
+	})
+	scenario(t, "values of settings may have commas", func(t *testing.T, s *testShell) {
+		s.ok("create new -p 2 -e manual_compact.periodic.trigger_time=3:00,21:00,default_ttl=2h")
+		require.Equal(t, "default_ttl = 7200\nmanual_compact.periodic.trigger_time = 3:00,21:00", s.ok("envs get new"))
+	})
+	scenario(t, "a table that lacks replicas is said to", func(t *testing.T, s *testShell) {
+		s.kv.SetLeader("temp", 0, -1)
+		require.Contains(t, s.ok("create temp -p 4"), "not at work yet")
+	})
+	scenario(t, "a table that the meta servers give up", func(t *testing.T, s *testShell) {
+		s.kv.SetLeader("temp", 0, -1)
+		time.AfterFunc(time.Second, func() { s.kv.DropTable("temp") })
+		require.Contains(t, s.ends(ExitFailed, "create temp -p 4"), "GIVEN_UP")
+	})
+	scenario(t, "another table of the name is no proof of success", func(t *testing.T, s *testShell) {
+		s.kv.Script(fakekv.Match{RPC: frame.RPCCreateApp}, 0, fakekv.Action{Silence: true})
+		s.ends(ExitInDoubt, "create temp -p 8")
+		s.ends(ExitInDoubt, "create temp -p 4 -r 1")
+		s.ends(ExitInDoubt, "create temp -p 4 --model bins")
+	})
+}
+
+func TestRecallGuessesNoTable(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.fill("k", 3, "v")
+		for _, line := range []string{"drop temp", "create temp -p 2", "drop temp"} {
+			s.ok(line)
+		}
+		s.rejects(map[string]string{"recall temp": "1, 3", "recall other": "has been dropped"})
+		s.ok("recall 1 first")
+		s.ok("recall temp")
+		require.Equal(t, []int{3, 0}, []int{s.kv.Len("first"), s.kv.Len("temp")})
+	})
+}
+
+func TestMistakesAboutTables(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.rejects(map[string]string{
+			"create t --model sql":                      "records",
+			"create t -e default_ttl":                   "key=value",
+			"create t -e default_tll=1":                 "did you mean default_ttl",
+			"envs set default_ttl 5 write_throttling 1": "did you mean replica.write_throttling",
+			"envs set default_ttl 5 changes.keep soon":  "envs list changes.keep",
+			"envs set temp default_ttl 5":               "has no value",
+			"envs clear":                                "--all",
+			"envs clear -p ''":                          "--all",
+			"envs clear -a -p replica":                  "--all",
+			"table replicas temp 0":                     "number of replicas",
+			"table double temp many":                    "many",
+			"table idempotent temp perhaps":             "perhaps",
+			"ls -m glob":                                "glob",
+			"ls -s lost":                                "lost",
+		})
+		require.Zero(t, s.kv.Count(""), "exit status 2 promises that nothing was sent")
+	})
+}
