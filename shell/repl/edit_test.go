@@ -5,9 +5,14 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/shell/command"
 )
 
 // pieces gives its input in reads of the sizes chosen by the test.
@@ -52,8 +57,8 @@ func TestHistoryIsTidied(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "a\nc\nb\n", string(b))
 	tidy(filepath.Join(t.TempDir(), "none"))
-	require.True(t, secret("set x password=1"))
-	require.False(t, secret("get a b"))
+	require.True(t, secrets.MatchString("set x password=1"))
+	require.False(t, secrets.MatchString("get a b"))
 }
 
 func TestWordsBeforeTheCursor(t *testing.T) {
@@ -77,4 +82,35 @@ func TestWordsBeforeTheCursor(t *testing.T) {
 			require.ElementsMatch(t, tc.words, words, tc.text)
 		}
 	}
+}
+
+// A long paste comes in several reads, which end anywhere. If its end were missed, Enter would never run a line again.
+func TestEndOfAPasteInTwoReads(t *testing.T) {
+	for cut := range len(pasteEnd) {
+		in := io.MultiReader(strings.NewReader(pasteBegin+"ls"+pasteEnd[:cut]), strings.NewReader(pasteEnd[cut:]+"\r"))
+		got, err := io.ReadAll(&pasteReader{in: io.NopCloser(in)})
+		require.NoError(t, err)
+		require.Equal(t, "ls\r", string(got), "cut at %d", cut)
+	}
+}
+
+func TestCompletionAtTheCursor(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.Mkdir("übrig", 0o700))
+	for line, want := range map[string]string{"ls; table ren| a b": "ame ", "import ü|": "brig/", "get 'table ren|": "", "# table ren|": ""} {
+		before, after, _ := strings.Cut(line, "|")
+		missing, _ := completer{new(command.Session)}.Do([]rune(before+after), utf8.RuneCountInString(before))
+		require.Equal(t, want, string(slices.Concat(missing...)), line)
+	}
+}
+
+// The cursor is moved back over a hint, which works within one row only.
+func TestHintNeverWraps(t *testing.T) {
+	line := []rune("get 鍵 ") // seven columns
+	paint := func(width, pos int) string {
+		return string((&painter{width: func() int { return width }, prompt: new(5)}).Paint(line, pos))
+	}
+	require.Contains(t, paint(80, len(line)), "<sort_key>\x1b[0m\x1b[10D")
+	require.Equal(t, string(line), paint(5+7+10, len(line)))
+	require.Equal(t, string(line), paint(80, 2))
 }

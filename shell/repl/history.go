@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -80,7 +81,7 @@ type history struct{ last string }
 // holds a secret.
 func (h *history) remember(rl *readline.Instance, text string) {
 	flat := strings.ReplaceAll(text, "\n", string(lineEnd)) // read() turns it back
-	if flat == "" || flat[0] == ' ' || flat == h.last || secret(flat) {
+	if flat == "" || flat[0] == ' ' || flat == h.last || secrets.MatchString(flat) {
 		return
 	}
 	h.last = flat
@@ -88,8 +89,5 @@ func (h *history) remember(rl *readline.Instance, text string) {
 	_ = rl.SaveHistory(flat)
 }
 
-// secret tells lines that name one. A reference to a secret is none.
-func secret(line string) bool {
-	lower := strings.ToLower(line)
-	return strings.Contains(lower, "password") || strings.Contains(lower, "secret=") || strings.Contains(lower, "token=")
-}
+// secrets finds passwords, tokens, and URLs with credentials.
+var secrets = regexp.MustCompile(`(?i)password|secret=|token=|--token\b|://[^/\s]+@`)

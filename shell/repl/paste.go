@@ -43,7 +43,7 @@ func (r *pasteReader) Read(p []byte) (int, error) {
 }
 
 // take sorts new bytes. A lone escape is a key; the beginning of a mark at the end
-// of a read waits for the rest only when it is more than that.
+// of a read waits for the rest only when it is more than that, or within a paste.
 func (r *pasteReader) take(b []byte) {
 	b = append(r.held, b...)
 	r.held = nil
@@ -56,7 +56,7 @@ func (r *pasteReader) take(b []byte) {
 		case bytes.HasPrefix(b, []byte(mark)):
 			r.pasting = !r.pasting
 			b = b[len(mark):]
-		case len(b) > 2 && len(b) < len(mark) && bytes.HasPrefix([]byte(mark), b):
+		case (r.pasting || len(b) > 2) && len(b) < len(mark) && bytes.HasPrefix([]byte(mark), b):
 			r.held = append([]byte(nil), b...)
 			return
 		case r.pasting && (b[0] == '\r' || b[0] == '\n'):

@@ -1,0 +1,32 @@
+package repl
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestSecretsStayOutOfTheHistory(t *testing.T) {
+	for line, want := range map[string]bool{
+		"copy_oxia host:6648 --token abc":          true,
+		"copy_oxia host:6648 --token=abc":          true,
+		"changes --to nats://ada:abc@host/subject": true,
+		"set ada PASSWORD abc":                     true,
+		"token list":                               false,
+		"changes --to nats://host:4222/subject":    false,
+		"grant oidc:ada@example.com reader":        false,
+	} {
+		assert.Equal(t, want, secrets.MatchString(line), line)
+	}
+}
+
+func TestHistoryOfEachProfileIsInTheHome(t *testing.T) {
+	t.Setenv(HistoryEnv, "")
+	t.Setenv("HOME", "/home/ada")
+	for profile, want := range map[string]string{"": "", "prod": ".prod", "../../../etc/x": ".x"} {
+		require.Equal(t, "/home/ada/.arion_history"+want, historyFile(profile))
+	}
+	t.Setenv("HOME", "")
+	require.Empty(t, historyFile("prod"))
+}
