@@ -2,10 +2,13 @@ package render
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/csv"
 	"fmt"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 )
 
 // lineResult writes a row at a time: jsonl, csv, yaml and raw. Results without
@@ -125,7 +128,7 @@ func (p *Printer) cell(value any) string {
 	case nil:
 		return ""
 	case Bytes:
-		if p.Bytes == Quoted || p.Bytes == EscapeAll {
+		if cmp.Or(p.Bytes, Quoted) == Quoted || p.Bytes == EscapeAll {
 			return EscapeField(v, p.Bytes == EscapeAll)
 		}
 		return string(p.Bytes.Append(nil, v))
@@ -141,8 +144,20 @@ func appendYAMLRow(_ *Printer, buf []byte, columns []Column, row []any, _ bool) 
 	lead := "- "
 	for i, value := range row {
 		buf = append(buf, lead+columns[i].Name+": "...)
-		buf = append(appendJSON(buf, jsonValue(value)), '\n') // JSON scalars are YAML
+		buf = append(appendYAML(buf, value), '\n')
 		lead = "  "
+	}
+	return buf
+}
+
+// appendYAML writes JSON, which is YAML once the characters are escaped that only JSON allows.
+func appendYAML(buf []byte, value any) []byte {
+	for _, r := range string(appendJSON(nil, jsonValue(value))) {
+		if unicode.IsControl(r) || r == 0xfeff || r == 0xfffe || r == 0xffff {
+			buf = fmt.Appendf(buf, `\u%04x`, r)
+		} else {
+			buf = utf8.AppendRune(buf, r)
+		}
 	}
 	return buf
 }

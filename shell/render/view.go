@@ -9,12 +9,13 @@ import (
 	"time"
 )
 
-// pickedResult keeps the rows of a table back, and passes on those that the
-// view wants, as it wants them.
+// pickedResult passes on the rows and columns that the view wants.
 type pickedResult struct {
-	p     *Printer
-	shape Shape
-	rows  [][]any
+	p      *Printer
+	shape  Shape
+	rows   [][]any // not passed on yet: only sorting holds them back
+	inner  Result  // of the format; nil before the first pass
+	picked []int   // the columns that it gets
 }
 
 func (r *pickedResult) Row(values ...any) error {
@@ -24,7 +25,10 @@ func (r *pickedResult) Row(values ...any) error {
 		}
 	}
 	r.rows = append(r.rows, values)
-	return nil
+	if r.p.View.Sort != "" {
+		return nil
+	}
+	return r.pass()
 }
 
 // searched is the text of a value for View.Like: keys and values whole, and without quotes.
@@ -36,29 +40,44 @@ func (r *pickedResult) searched(value any) string {
 }
 
 func (r *pickedResult) Done(s Summary) error {
-	inner, err := r.pass()
-	if err != nil {
+	if err := r.pass(); err != nil {
 		return err
 	}
-	return inner.Done(s)
+	return r.inner.Done(s)
 }
 
 func (r *pickedResult) Fail(f Failure, took time.Duration) error {
-	inner, err := r.pass()
-	if err != nil {
-		inner = r.p.begin(r.shape)
+	if r.pass() != nil && r.inner == nil { // the view itself is wrong
+		r.inner = r.p.begin(r.shape)
 	}
-	return inner.Fail(f, took)
+	return r.inner.Fail(f, took)
 }
 
 // pass hands the rows to the result of the format.
-func (r *pickedResult) pass() (Result, error) {
-	if err := r.sort(); err != nil {
-		return nil, err
+func (r *pickedResult) pass() error {
+	defer func() { r.rows = nil }()
+	if err := cmp.Or(r.sort(), r.begin()); err != nil {
+		return err
+	}
+	for _, row := range r.rows {
+		values := make([]any, len(r.picked))
+		for i, column := range r.picked {
+			values[i] = row[column]
+		}
+		if err := r.inner.Row(values...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *pickedResult) begin() error {
+	if r.inner != nil {
+		return nil
 	}
 	picked, err := r.columns()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	shape := r.shape
 	shape.Columns = make([]Column, len(picked))
@@ -70,17 +89,8 @@ func (r *pickedResult) pass() (Result, error) {
 	if len(r.p.View.Columns) > 1 { // more was asked for than that value
 		shape.Alone = 0
 	}
-	inner := r.p.begin(shape)
-	for _, row := range r.rows {
-		values := make([]any, len(picked))
-		for i, column := range picked {
-			values[i] = row[column]
-		}
-		if err := inner.Row(values...); err != nil {
-			return nil, err
-		}
-	}
-	return inner, nil
+	r.inner, r.picked = r.p.begin(shape), picked
+	return nil
 }
 
 func (r *pickedResult) columns() ([]int, error) {
