@@ -163,6 +163,11 @@ func buckets(before, after Set, name string, pick func(labels map[string]string)
 	}
 	collect(after, 1)
 	collect(before, -1)
+	for _, n := range counts {
+		if n < 0 {
+			return nil // the server was restarted in between
+		}
+	}
 	return counts
 }
 
