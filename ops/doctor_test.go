@@ -3,7 +3,9 @@ package ops
 import (
 	"errors"
 	"fmt"
+	"io"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -204,4 +206,25 @@ func TestHotShardIsFound(t *testing.T) {
 		requireFindings(t, []string{"warning|shard 1.3|it takes far more " + kind + "s than the others of table temp|300 " + kind + "s/s, the others 0 on average"}, found)
 		require.Equal(t, "hot_keys temp.3; if there are many, shard split temp.3", found[0].Next)
 	}
+}
+
+func TestMajorityOfAnyNumberOfMetas(t *testing.T) {
+	for all := 1; all <= 6; all++ {
+		for dead := 0; dead <= all; dead++ {
+			c := &Cluster{Metas: slices.Concat(slices.Repeat([]*Server{{}}, all-dead), slices.Repeat([]*Server{{Err: io.EOF}}, dead))}
+			spare := all - dead - (all/2 + 1)
+			require.Equal(t, spare < 0, c.QuorumLost(), "%d of %d dead", dead, all)
+			warned := strings.Contains(fmt.Sprint(Findings(c, c)), "one more meta server")
+			require.Equal(t, spare == 0 && dead > 0, warned, "%d of %d dead", dead, all)
+		}
+	}
+}
+
+func TestUpgradeIsRemindedOfOnceAllNodesHaveIt(t *testing.T) {
+	now := healthy(t, end)
+	for _, n := range now.Nodes {
+		require.Empty(t, Findings(healthy(t, begin), now))
+		n.Metrics = measured(t, end, quiet+"arion_build_release_level 2\narion_cluster_release_level 1\n", 0)
+	}
+	require.Contains(t, fmt.Sprint(Findings(healthy(t, begin), now)), "not finalized")
 }

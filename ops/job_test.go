@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	backups "github.com/arionkv/arion/backup/plan"
 )
 
 func TestJobs(t *testing.T) {
@@ -30,4 +32,28 @@ func TestRefusals(t *testing.T) {
 	require.Equal(t, []Refusal{{"n1:1", "refused, keeps 8 replicas", "the catalog is older: it ends earlier"}, {"n2:1", "waits", "it is empty"}},
 		Refusals("n1:1  refused, keeps 8 replicas: the catalog is older: it ends earlier\nn2:1  waits: it is empty"))
 	require.Empty(t, Refusals("no replica server is refused"))
+}
+
+func TestJobsOfBackups(t *testing.T) {
+	jobs := Backups([]backups.Status{
+		{Plan: backups.Plan{Name: "idle"}},
+		{Plan: backups.Plan{Name: "new", Run: "b1"}, Now: &backups.Progress{Shards: 4}},
+		{Plan: backups.Plan{Name: "slow", Run: "b2"}, Now: &backups.Progress{Shards: 4, Finished: 1, Done: 1, Total: 2, Trouble: "store is full"}},
+	})
+	require.Len(t, jobs, 2)
+	require.Equal(t, Unknown, jobs[0].Percent, "no size is known yet")
+	require.Equal(t, "backup:slow: running, 50 %, left: 3 of 4 shards; store is full", jobs[1].String())
+}
+
+// The console reads these inside a server, from servers of any release.
+func FuzzTextsOfMetaServers(f *testing.F) {
+	for _, text := range []string{"", "\n\n", "=", " : ", "h\n1.0 0000-ffff 4 1 - - serves", "h\nx 1-2 y z , , s", "a:1 draining leaders=2 moving"} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		now := healthy(t, end)
+		now.Shards, now.Drains, now.Refusals = Shards(text), Drains(text), Refusals(text)
+		now.Tables[0].Places = PlacesOf(&now.Tables[0], now.Shards)
+		require.NotEmpty(t, Summary(now, Findings(now, now)))
+	})
 }

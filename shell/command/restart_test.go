@@ -1,9 +1,12 @@
 package command
 
 import (
+	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
@@ -54,4 +57,47 @@ func TestCommandInDoubtIsNotRefused(t *testing.T) {
 	s.answerCommands("error: no answer: " + ops.OutcomeUnknown)
 	require.NotContains(t, s.ends(ExitInDoubt, "backup cancel nightly"), "refused")
 	s.ends(ExitFailed, "cluster status")
+}
+
+func TestRollingRestart(t *testing.T) {
+	const step = 10 * time.Second
+	// Node i is restarted after i+1 steps.
+	prepare := func(s *testShell, replicas ...*arion.ReplicaReport) {
+		s.says("node.drain-status", "no node is being drained")
+		s.says("node.drain", "OK")
+		s.says("node.resume", "OK")
+		s.Printer.Quiet = false
+		begin := time.Now()
+		s.reports(func(node string) (int64, []*arion.ReplicaReport) {
+			due := step * time.Duration(1+slices.Index([]string{node0, node1, node2}, node))
+			return min(1, int64(time.Since(begin)/due)), replicas
+		})
+	}
+	scenario(t, "one node at a time", func(t *testing.T, s *testShell) {
+		prepare(s)
+		time.AfterFunc(step+step/2, func() {
+			assert.Equal(t, []string{node0 + " leaders", node1 + " leaders"}, s.asked("node.drain"))
+			assert.Equal(t, []string{node0}, s.asked("node.resume"))
+		})
+		s.ok("cluster restart")
+		require.Equal(t, []string{node0, node1, node2}, s.asked("node.resume"))
+	})
+	scenario(t, "not while a shard is not whole", func(t *testing.T, s *testShell) {
+		prepare(s)
+		time.AfterFunc(step/2, func() { s.kv.SetLeader("other", 1, -1) })
+		s.ctrlCAfter(2 * step)
+		s.ends(ExitInterrupted, "cluster restart")
+		require.Len(t, s.asked("node.drain"), 1)
+	})
+	scenario(t, "not while the node leads", func(t *testing.T, s *testShell) {
+		prepare(s, &arion.ReplicaReport{ReplicaID: 1, LeaderReplicaID: 1})
+		s.ctrlCAfter(step)
+		require.NotContains(t, s.ends(ExitInterrupted, "cluster restart"), "restart the server")
+		require.Equal(t, []string{node0}, s.asked("node.resume"), "an interrupt takes the node back")
+	})
+	scenario(t, "a node that stays relieved is named", func(t *testing.T, s *testShell) {
+		prepare(s)
+		s.says("node.resume", "error: no leader")
+		require.Contains(t, s.ok("cluster restart --node "+node0), "node resume "+node0)
+	})
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"regexp"
 	"testing"
 	"time"
 
@@ -37,4 +38,87 @@ func TestWhichBackupIsRestored(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, tc.want, b.ID)
 	}
+}
+
+// hasBackup puts a backup b1 of the tables a and b into every store.
+func (s *testShell) hasBackup(previews ...string) {
+	s.says("backup.list", `[{"ID":"b1","Ended":"1970-01-01T00:00:01Z","Tables":[{"Name":"a"},{"Name":"b"}]}]`)
+	s.says("backup.check", previews...)
+	s.says("backup.restore", "7")
+	s.says("backup.abandon", "")
+}
+
+func TestRestoreOfAllTables(t *testing.T) {
+	scenario(t, "latest is one moment for all", func(t *testing.T, s *testShell) {
+		s.hasBackup(`{"UntilMS":9000}`, `{"UntilMS":5000}`)
+		s.ok("backup restore file:x all --until latest -r 1")
+		require.Equal(t, []string{"file:x b1 a a until=5000 replicas=1", "file:x b1 b b until=5000 replicas=1"}, s.asked("backup.restore"))
+	})
+	for second, shows := range map[string]string{
+		`{"UntilMS":5000,"NameTaken":true}`: `"b" already`,
+		`{"UntilMS":5000,"Gap":"a hole"}`:   "a hole",
+		`{}`:                                "no changes",
+		"error: too few nodes":              "too few nodes",
+	} {
+		scenario(t, "none is made: "+shows, func(t *testing.T, s *testShell) {
+			s.hasBackup(`{"UntilMS":9000}`, second)
+			require.Contains(t, s.ends(ExitFailed, "backup restore file:x all --until latest"), shows)
+			require.Empty(t, s.asked("backup.restore"))
+		})
+	}
+	scenario(t, "users come only after all tables", func(t *testing.T, s *testShell) {
+		s.hasBackup("{}")
+		s.says("backup.users", "{}")
+		s.says("backup.restore", "7", "error: frozen")
+		s.ends(ExitFailed, "backup restore file:x all --users")
+		require.Equal(t, []string{"file:x b1 look"}, s.asked("backup.users"))
+	})
+}
+
+func TestAdvisedMomentIsJustBeforeTheLoss(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.hasBackup(`{"UntilMS":9000,"Losses":[{"UnixMS":7250,"What":"clear_data"}]}`)
+		advice := regexp.MustCompile(`--until \S+`).FindString(s.ok("backup restore file:x a --dry-run"))
+		s.ok("backup restore file:x a --as c " + advice)
+		require.Equal(t, []string{"file:x b1 a c until=7249 replicas=-"}, s.asked("backup.restore"))
+	})
+}
+
+func TestWaitingForARestore(t *testing.T) {
+	const line, running = "backup restore file:x a --as c --wait", `[{"Table":"c","Replicas":3}]`
+	scenario(t, "a damaged one is taken away", func(t *testing.T, s *testShell) {
+		s.hasBackup("{}")
+		s.says("backup.restores", running, `[{"Table":"c","Damage":"wrong checksum"}]`)
+		require.Contains(t, s.ends(ExitFailed, line), "wrong checksum")
+		require.Equal(t, []string{"c"}, s.asked("backup.abandon"))
+	})
+	scenario(t, "an interrupt lets it go on", func(t *testing.T, s *testShell) {
+		s.hasBackup("{}")
+		s.says("backup.restores", running)
+		s.ctrlCAfter(time.Second)
+		s.ends(ExitInterrupted, line)
+		require.Empty(t, s.asked("backup.abandon"))
+	})
+	scenario(t, "it is restored only if the table is there", func(t *testing.T, s *testShell) {
+		s.hasBackup("{}")
+		s.says("backup.restores", running, "[]")
+		s.ends(ExitNotFound, line)
+		s.kv.CreateTable("c", 2)
+		require.Equal(t, "restored", s.ok(line))
+	})
+}
+
+func TestMistakesAboutBackups(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.hasBackup("{}")
+		s.rejects(map[string]string{
+			"backup restore file:x all --as c":          "--as",
+			"backup restore file:x a --users":           "--users",
+			"backup restore file:x a --until yesterday": "yesterday",
+			"backup restore file:x z":                   `table "z"`,
+			"backup create file:x --every 59s":          "a minute or more",
+			"backup verify file:x":                      "file:///DIR/x",
+		})
+		require.Empty(t, s.asked("backup.restore"))
+	})
 }

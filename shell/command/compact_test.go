@@ -1,0 +1,41 @@
+package command
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	wire "github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+func TestCompaction(t *testing.T) {
+	progress := func(s *testShell, times int, percent int32) {
+		s.kv.Script(fakekv.Match{RPC: frame.RPCQueryManualCompactStatus}, times, fakekv.Action{Reply: &wire.QueryAppManualCompactResponse{Err: codeOK, Progress: &percent}})
+	}
+	start := func(s *testShell) <-chan *wire.StartAppManualCompactRequest {
+		return capture(s, frame.RPCStartManualCompact, wire.NewStartAppManualCompactRequest, &wire.StartAppManualCompactResponse{Err: codeOK})
+	}
+	scenario(t, "flags reach the servers", func(t *testing.T, s *testShell) {
+		requests := start(s)
+		s.ok("manual-compaction start -a other -c 2 -b")
+		q := <-requests
+		require.Equal(t, []any{"other", int32(2), true}, []any{q.AppName, q.GetMaxRunningCount(), q.GetBottommost()})
+	})
+	scenario(t, "the wait outlasts the time of a command", func(t *testing.T, s *testShell) {
+		start(s)
+		progress(s, 0, 100)
+		progress(s, int(2*s.Timeout/poll), 99)
+		begin := time.Now()
+		require.Contains(t, s.ok("compact start --wait"), "is done")
+		require.Equal(t, 2*s.Timeout, time.Since(begin))
+	})
+	scenario(t, "but one question does not", func(t *testing.T, s *testShell) {
+		start(s)
+		s.kv.Script(fakekv.Match{RPC: frame.RPCQueryManualCompactStatus}, 0, fakekv.Action{Silence: true})
+		s.ctrlCAfter(2 * s.Timeout)
+		s.ends(ExitUnreachable, "compact start --wait")
+	})
+}

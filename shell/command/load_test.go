@@ -1,0 +1,37 @@
+package command
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestReportsOfAllNodesAreJoined(t *testing.T) {
+	scenario(t, "rates count leaders only", func(t *testing.T, s *testShell) {
+		s.says("shard.list", twoShards)
+		s.says("replica.rates@"+node0, `[{"shard":"1.0","table":"temp","leader":true,"reads_per_sec":1},{"shard":"1.1","table":"temp","reads_per_sec":100}]`)
+		s.says("replica.rates@"+node1, `[{"shard":"1.1","table":"temp","leader":true,"reads_per_sec":2}]`)
+		s.says("replica.rates@"+node2, `[{"shard":"11.0","table":"big","leader":true,"reads_per_sec":4}]`)
+		require.Equal(t, "big,4 temp,3", s.cells("table,reads", "table rates"))
+		require.Equal(t, "1.1,"+node1+" 1.0,"+node0, s.cells("shard,leader", "table rates temp"))
+		require.Equal(t, "1.1", s.cells("shard", "table rates temp.1"))
+		s.ends(ExitNotFound, "table rates missing")
+	})
+	for verb, command := range map[string]string{"slow_log": "replica.slow-log", "hot_keys": "replica.hot-keys"} {
+		scenario(t, verb, func(t *testing.T, s *testShell) {
+			s.says(command, "null")
+			s.says(command+"@"+node0, `[{"hash_key":"ada","unix_ms":1,"recent_requests":1}]`)
+			s.says(command+"@"+node2, `[{"hash_key":"bob","unix_ms":2,"recent_requests":2}]`)
+			require.Equal(t, "bob,"+node2+" ada,"+node0, s.cells("hash_key,node", verb))
+			s.HideKeys = true
+			require.NotContains(t, s.ok(verb+" -o json"), "ada")
+			require.Empty(t, s.ok(verb+" --like ada"), "a filter must not confirm a guess")
+		})
+	}
+	scenario(t, "a part is not shown as the whole", func(t *testing.T, s *testShell) {
+		s.says("replica.hot-clients", `[{"shard":"1.0","client":"c"}]`)
+		s.says("replica.hot-clients@"+node2, "<html>")
+		require.Contains(t, s.ends(ExitFailed, "hot_clients"), node2)
+		require.Empty(t, s.out.String())
+	})
+}

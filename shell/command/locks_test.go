@@ -1,0 +1,51 @@
+package command
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestLock(t *testing.T) {
+	scenario(t, "is held beyond the time of a command, and released", func(t *testing.T, s *testShell) {
+		s.useOrdered()
+		begin := time.Now()
+		s.ok("lock /l --hold 20s")
+		require.Equal(t, 20*time.Second, time.Since(begin))
+		s.ends(ExitNotFound, "get /l")
+	})
+	scenario(t, "is released at an interrupt", func(t *testing.T, s *testShell) {
+		s.useOrdered()
+		s.ctrlCAfter(time.Second)
+		require.Contains(t, s.ok("lock /l"), "released")
+		s.ends(ExitNotFound, "get /l")
+	})
+	scenario(t, "waits for its holder", func(t *testing.T, s *testShell) {
+		table := s.useOrdered()
+		s.ok("set /l other --ephemeral 1m")
+		s.ctrlCAfter(time.Second)
+		require.NotContains(t, s.ends(ExitInterrupted, "lock /l"), "locked")
+		time.AfterFunc(time.Second, func() { table.EndSession(1) })
+		require.Contains(t, s.ok("lock /l --hold 1s"), "locked")
+	})
+	scenario(t, "fails when it is lost", func(t *testing.T, s *testShell) {
+		table := s.useOrdered()
+		time.AfterFunc(time.Second, func() { table.EndSession(1) })
+		require.Contains(t, s.ends(ExitFailed, "lock /l --hold 1m"), "the lock is lost")
+	})
+}
+
+func TestSessionEndSparesOthers(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.useOrdered("/lasting")
+		for i, identity := range []string{"host", "host2", "host"} {
+			s.ok(fmt.Sprintf("set /%d v --ephemeral 1m --identity %s", i, identity))
+		}
+		s.ends(ExitRefused, "session end host")
+		require.EqualValues(t, 2, s.object("session end host --yes")["ended"])
+		require.Equal(t, "/1 /lasting", s.cells("key", "scan"))
+		s.ends(ExitNotFound, "session end host --yes")
+	})
+}
