@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/node"
@@ -101,4 +102,44 @@ func TestOlderMetaAtAColdStart(t *testing.T) {
 	r := admin.NewConfigurationListAppsResponse()
 	require.NoError(t, c.call(0, "RPC_CM_LIST_APPS", admin.NewConfigurationListAppsRequest(), r))
 	require.Contains(t, r.GetHintMessage(), "no part in the group", "clients ask the others at once")
+}
+
+// lifeOf is what meta server 2 says of itself; life i began at position 100*i of its log.
+func lifeOf(log int64, lives ...int64) *arion.MetaLifeRequest {
+	q := &arion.MetaLifeRequest{ReplicaID: 2, Log: log, Node: &arion.NodeEndpoint{NodeID: 2, RPCAddress: "two", Life: lives[len(lives)-1]}}
+	for _, l := range lives {
+		q.Lives = append(q.Lives, &arion.NodeLife{Number: l, Log: 100 * l})
+	}
+	return q
+}
+
+func witnessIn(t *testing.T, dir string) *witness {
+	w, err := openWitness(dir)
+	require.NoError(t, err)
+	w.self = &arion.NodeEndpoint{RPCAddress: "one"}
+	return w
+}
+
+func refusalOf(t *testing.T, w *witness, q *arion.MetaLifeRequest) string {
+	refusal, err := w.hear(q)
+	require.NoError(t, err)
+	return refusal
+}
+
+func TestWitnessRemembersOverARestart(t *testing.T) {
+	dir := t.TempDir()
+	w := witnessIn(t, dir)
+	require.Empty(t, refusalOf(t, w, lifeOf(210, 1, 2)))
+	require.Empty(t, refusalOf(t, w, lifeOf(290, 1, 2)))
+	require.NoError(t, w.close())
+
+	w = witnessIn(t, dir)
+	require.Contains(t, refusalOf(t, w, lifeOf(250, 1, 2)), "an older copy")
+	require.Contains(t, refusalOf(t, w, lifeOf(999, 1, 3)), "an older copy")
+	require.Contains(t, refusalOf(t, w, lifeOf(999, 4)), "is new")
+	require.Empty(t, refusalOf(t, w, lifeOf(300, 1, 2, 3)), "those that were refused have changed nothing")
+
+	require.NoError(t, os.Truncate(filepath.Join(dir, witnessFile), 5))
+	_, err := openWitness(dir)
+	require.ErrorContains(t, err, witnessFile)
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -91,38 +92,44 @@ var noon = time.Date(2026, 12, 17, 12, 0, 0, 0, time.UTC)
 
 // TestSameSecond: plans that are due together make a backup each.
 func TestSameSecond(t *testing.T) {
-	due := plan.Plan{To: "file:x", Every: 86400, First: noon.Unix() - 2*86400 - 60, Next: noon.Unix() - 60}
-	a, b := due, due
-	a.Name, b.Name = "a", "b"
-	g := start(t, func() time.Time { return noon }, a, b)
-	require.Equal(t, noon.Unix()+86400-60, g.ended(t, "a").Next, "it stays at its time of day")
-	g.ended(t, "b")
-	ids, err := backup.IDs(t.Context(), g.at)
-	require.NoError(t, err)
-	require.Equal(t, []string{"20261217-120000-a", "20261217-120000-b"}, ids)
+	synctest.Test(t, func(t *testing.T) {
+		due := plan.Plan{To: "file:x", Every: 86400, First: noon.Unix() - 2*86400 - 60, Next: noon.Unix() - 60}
+		a, b := due, due
+		a.Name, b.Name = "a", "b"
+		g := start(t, func() time.Time { return noon }, a, b)
+		require.Equal(t, noon.Unix()+86400-60, g.ended(t, "a").Next, "it stays at its time of day")
+		g.ended(t, "b")
+		ids, err := backup.IDs(t.Context(), g.at)
+		require.NoError(t, err)
+		require.Equal(t, []string{"20261217-120000-a", "20261217-120000-b"}, ids)
+	})
 }
 
 // TestLostEnd: a plan whose end could not be written down goes on.
 func TestLostEnd(t *testing.T) {
-	p := plan.Plan{Name: "a", To: "file:x"}.Begin(noon)
-	g := start(t, func() time.Time { return noon }, p)
-	g.mu.Lock()
-	g.fail = 2
-	g.mu.Unlock()
-	last := g.ended(t, "a").Last
-	require.Empty(t, last.Error)
-	require.Equal(t, noon.Unix(), last.Whole)
+	synctest.Test(t, func(t *testing.T) {
+		p := plan.Plan{Name: "a", To: "file:x"}.Begin(noon)
+		g := start(t, func() time.Time { return noon }, p)
+		g.mu.Lock()
+		g.fail = 2
+		g.mu.Unlock()
+		last := g.ended(t, "a").Last
+		require.Empty(t, last.Error)
+		require.Equal(t, noon.Unix(), last.Whole)
+	})
 }
 
 // TestFailedBackup: the next one does not wait for the next night.
 func TestFailedBackup(t *testing.T) {
-	p := plan.Plan{Name: "a", To: "file:x", Tables: []string{"nosuch"}, Every: 86400, First: noon.Unix()}.Begin(noon)
-	g := start(t, func() time.Time { return noon }, p)
-	p = g.ended(t, "a")
-	require.Contains(t, p.Last.Error, "nosuch")
-	require.Equal(t, []string{"nosuch"}, p.Last.Missing)
-	require.Equal(t, noon.Add(10*time.Minute).Unix(), p.Next)
-	require.Zero(t, p.Last.Whole)
+	synctest.Test(t, func(t *testing.T) {
+		p := plan.Plan{Name: "a", To: "file:x", Tables: []string{"nosuch"}, Every: 86400, First: noon.Unix()}.Begin(noon)
+		g := start(t, func() time.Time { return noon }, p)
+		p = g.ended(t, "a")
+		require.Contains(t, p.Last.Error, "nosuch")
+		require.Equal(t, []string{"nosuch"}, p.Last.Missing)
+		require.Equal(t, noon.Add(10*time.Minute).Unix(), p.Next)
+		require.Zero(t, p.Last.Whole)
+	})
 }
 
 // TestRetiringOutlastsTheBackup: in a remote store it takes longer than a round.

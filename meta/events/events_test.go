@@ -2,6 +2,7 @@ package events
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -64,5 +65,72 @@ func TestTimeline(t *testing.T) {
 			Attach(t.Context(), catalog.New(), step.command, time.Time{})
 			Attach(t.Context(), s, reflect.New(reflect.TypeOf(step.command).Elem()).Interface().(catalog.Command), time.Time{})
 		}, "a command may name what is not there")
+	}
+}
+
+func stateAfter(t *testing.T, commands ...catalog.Command) *catalog.State {
+	s := catalog.New()
+	for id := range int64(3) {
+		s, _ = s.Apply(s.Index+1, &catalog.RegisterNode{Node: catalog.Node{ID: id + 1, RPCAddress: string(rune('a' + id))}})
+	}
+	create := &catalog.CreateTable{Name: "t", Number: catalog.DrawNumber(), PartitionCount: 128, ReplicaCount: 2, Placement: slices.Repeat([][]int64{{1, 2}}, 128)}
+	for _, c := range append([]catalog.Command{create, &catalog.TableReady{TableID: 1}}, commands...) {
+		var r catalog.Result
+		s, r = s.Apply(s.Index+1, c)
+		require.Equal(t, code.OK, r.Code, r.Hint)
+	}
+	return s
+}
+
+func eventsOf(t *testing.T, s *catalog.State, c catalog.Command) []catalog.Event {
+	next, r := s.Apply(s.Index+1, Attach(t.Context(), s, c, time.Unix(1000, 0)))
+	require.Equal(t, code.OK, r.Code, r.Hint)
+	return next.Events()
+}
+
+func TestWhyAReplicaIsCopied(t *testing.T) {
+	s := stateAfter(t, &catalog.RegisterNode{Node: catalog.Node{ID: 9, RPCAddress: "b"}})
+	for want, c := range map[string]catalog.AddReplica{
+		"it has too few":               {Why: catalog.ForRepair},
+		"on a is lost or damaged":      {Why: catalog.ForRepair, Replaces: 1},
+		"b came back without its disk": {Why: catalog.ForRepair, Replaces: 2},
+		"drain: away from a":           {Why: catalog.ForDrain, Replaces: 1},
+		"(operator)":                   {Why: catalog.ForOperator},
+	} {
+		c.TableID, c.NodeID = 1, 3
+		require.Contains(t, eventsOf(t, s, &c)[0].Text, want)
+	}
+}
+
+func TestFailoverOfManyShardsIsOneShortEvent(t *testing.T) {
+	all := func(term, replica int64) *catalog.ConfirmLeaders {
+		c := new(catalog.ConfirmLeaders)
+		for shard := range int32(128) {
+			c.Events = append(c.Events, catalog.LeaderEvent{TableID: 1, Shard: shard, Term: term, ReplicaID: replica})
+		}
+		return c
+	}
+	s := stateAfter(t, all(5, 1))
+	require.Empty(t, eventsOf(t, s, all(4, 2)), "an old term")
+	require.Empty(t, eventsOf(t, s, all(6, 1)), "the same leader")
+	list := eventsOf(t, s, all(6, 2))
+	require.Len(t, list, 1)
+	require.LessOrEqual(t, len(list[0].Text), maxText+len("…"))
+}
+
+func TestWhatMayLoseDataIsAWarning(t *testing.T) {
+	s := stateAfter(t)
+	for c, warns := range map[catalog.Command]bool{
+		&catalog.ReformShard{TableID: 1, ReplicaID: 1, Number: catalog.DrawNumber()}: true,
+		&catalog.SkipEntry{TableID: 1, Index: 7}:                                     true,
+		&catalog.RegisterNode{Node: *s.Node(1), Outdated: true}:                      true,
+		&catalog.ReplaceCatalog{Index: s.Index, Catalog: string(s.Snapshot())}:       true,
+		&catalog.RegisterNode{Node: *s.Node(1)}:                                      false,
+		&catalog.ForgetNode{NodeID: 3}:                                               false,
+		&catalog.DoublePartitions{Name: "t", Count: 256}:                             false,
+	} {
+		list := eventsOf(t, s, c)
+		require.Len(t, list, 1, "%T", c)
+		require.Equal(t, warns, list[0].Warning, "%T", c)
 	}
 }

@@ -169,3 +169,58 @@ func TestTarget(t *testing.T) {
 	_, ok = Target(slices.Values(n[:2]), n[:2])
 	require.False(t, ok)
 }
+
+func TestPinnedShardsAndFullNodesAreLeftOut(t *testing.T) {
+	moved := 0
+	for seed := range int64(100) {
+		r := rand.New(rand.NewSource(seed))
+		p, pinned := draw(r), map[[2]int32]bool{}
+		p.Full = map[int64]bool{p.Nodes[0].ID: true}
+		for i := range p.Shards {
+			q := &p.Shards[i]
+			q.Pinned = r.Intn(3) == 0
+			pinned[[2]int32{q.Table, q.Index}] = q.Pinned
+		}
+		for _, m := range Replicas(p, 1000) {
+			require.False(t, pinned[[2]int32{m.Table, m.Index}] || p.Full[m.To], "seed %d: %v", seed, m)
+			moved++
+		}
+	}
+	require.Greater(t, moved, 100)
+}
+
+// The planner shares its picture from round to round, and lists nodes in the order of a map.
+func TestPlansLeaveThePictureAloneAndIgnoreTheOrderOfNodes(t *testing.T) {
+	for seed := range int64(50) {
+		p := draw(rand.New(rand.NewSource(seed)))
+		for _, plan := range []func(Picture, int) []Move{Replicas, Leaders, Evacuation} {
+			before := fmt.Sprint(p)
+			moves := plan(p, 100)
+			require.Equal(t, before, fmt.Sprint(p))
+			slices.Reverse(p.Nodes)
+			require.Equal(t, moves, plan(p, 100), "seed %d", seed)
+		}
+	}
+}
+
+func TestEvacuationCountsLeadersThatItDoesNotSee(t *testing.T) {
+	p := Picture{Nodes: nodes(3), NoLeaders: map[int64]bool{1: true}, Shards: slices.Repeat([]Shard{{Nodes: []int64{1, 2, 3}, Leader: 1}}, 9)}
+	p.Nodes[1].Leaders = 4
+	got := map[int64]int{}
+	for _, m := range Evacuation(p, 6) {
+		got[m.To]++
+	}
+	require.Equal(t, map[int64]int{2: 1, 3: 5}, got)
+}
+
+func TestNewNodeGetsAPartOfEachTable(t *testing.T) {
+	p := Picture{Nodes: nodes(2)}
+	for i := range int32(12) {
+		p.Shards = append(p.Shards, Shard{Table: i / 4, Index: i % 4, Nodes: []int64{1}})
+	}
+	got := map[int32]int{}
+	for _, m := range Replicas(p, 100) {
+		got[m.Table]++
+	}
+	require.Equal(t, map[int32]int{0: 2, 1: 2, 2: 2}, got)
+}

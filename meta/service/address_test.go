@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
 )
 
 func TestAddressesWithoutIPv4AreToldApart(t *testing.T) {
@@ -42,4 +45,17 @@ func TestResolver(t *testing.T) {
 			time.Sleep(resolvedFor)
 		}
 	})
+}
+
+// The partitions of a shard share their addresses, which must be shifted once, not once for each.
+func TestRoutesForTheAnonymousPort(t *testing.T) {
+	l := newLeader(t, 2)
+	routes := l.config(l.state, l.create("a", 1, 2), &admin.QueryCfgRequest{})
+	routes.Partitions[0].Primary, routes.Partitions[0].HpPrimary = &base.RPCAddress{}, nil
+	shiftRoutes(routes, -1000)
+	require.True(t, routes.Partitions[0].Primary.IsZero(), "no leader stays none")
+	for _, p := range routes.Partitions[1:] {
+		require.Equal(t, []string{"10.0.0.1:8001", "10.0.0.2:8001"}, []string{p.Primary.String(), p.Secondaries[0].String()})
+		require.Equal(t, []uint16{8001, 8001}, []uint16{p.HpPrimary.Port, p.HpSecondaries[0].Port})
+	}
 }

@@ -2,9 +2,11 @@ package service
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -42,6 +44,7 @@ type leader struct {
 	elsewhere uint64 // with this replica id, 0 = nobody
 	changed   notify.Signal
 	proposed  []catalog.Command
+	stalled   bool // new tables do not come up
 
 	answer func(addr, name string, arg, result frame.Message) error
 	mu     sync.Mutex
@@ -54,14 +57,14 @@ func newLeader(t *testing.T, nodes int64) *leader {
 	log := logrus.New()
 	log.SetOutput(io.Discard)
 	clockOf := func() time.Time { return l.now }
-	tracker := track.New(4*time.Second, clockOf)
+	tracker, stores := track.New(4*time.Second, clockOf), store.Options{Dir: t.TempDir()}
 	l.Service = New(Options{
 		Group: l, Tracker: tracker, Clocks: clock.NewBoard(), Caller: l, Cluster: "c", Reserve: time.Hour,
 		Address:  func(id uint64) string { return fmt.Sprintf("10.0.1.%d:9000", id) },
 		Self:     &arion.NodeEndpoint{NodeID: 100, RPCAddress: "10.0.1.1:9000"},
 		Commands: remotecmd.New(), Knobs: reconcile.DefaultKnobs(time.Minute), Log: logrus.NewEntry(log), Now: clockOf,
-		Backups: backups.New(backups.Options{Group: l, Tracker: tracker, Caller: l, Cluster: "c", Log: logrus.NewEntry(log), Now: clockOf}),
-		Stores:  store.Options{},
+		Backups: backups.New(backups.Options{Group: l, Tracker: tracker, Caller: l, Stores: stores, Cluster: "c", Log: logrus.NewEntry(log), Now: clockOf}),
+		Stores:  stores,
 	})
 	t.Cleanup(l.Close)
 	l.must(catalog.NewEra())
@@ -120,6 +123,44 @@ func (l *leader) run(name string, args ...string) (string, error) {
 	return l.onLeader(l.ctx, c, args)
 }
 
+// says runs a command that must succeed; its words are apart by blanks, and so are those of each line of the answer.
+func (l *leader) says(command string) string {
+	l.t.Helper()
+	words := strings.Fields(command)
+	text, err := l.run(words[0], words[1:]...)
+	require.NoError(l.t, err, command)
+	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return r == ' ' }), " ")
+}
+
+// refuses runs a command that must fail for a reason, and change nothing.
+func (l *leader) refuses(command, why string) {
+	l.t.Helper()
+	words, before := strings.Fields(command), l.state.Edited
+	_, err := l.run(words[0], words[1:]...)
+	require.ErrorContains(l.t, err, why, command)
+	require.Equal(l.t, before, l.state.Edited, command)
+}
+
+// silence lets so much time pass that these nodes, which do not sync, are dead.
+func (l *leader) silence(nodes ...int64) {
+	l.now = l.now.Add(10 * time.Second)
+	l.report(nodes...)
+}
+
+// codeOf is the code that a client gets for what a handler returns.
+func codeOf[R interface{ GetErr() *base.ErrorCode }](r R, err error) code.Code {
+	if err != nil {
+		return code.Of(err)
+	}
+	return r.GetErr().Code()
+}
+
+func fromJSON[T any](t *testing.T, text string) (v T) {
+	t.Helper()
+	require.NoError(t, json.Unmarshal([]byte(text), &v))
+	return v
+}
+
 // The Group.
 
 func (l *leader) State() *catalog.State    { return l.state }
@@ -150,7 +191,7 @@ func (l *leader) Propose(_ context.Context, c catalog.Command) (catalog.Result, 
 	l.proposed = append(l.proposed, c)
 	var r catalog.Result
 	l.state, r = l.state.Apply(l.state.Index+1, c)
-	if t := l.state.Table(r.TableID); t != nil && (t.Status == catalog.StatusCreating || t.Status == catalog.StatusRecalling) {
+	if t := l.state.Table(r.TableID); t != nil && !l.stalled && (t.Status == catalog.StatusCreating || t.Status == catalog.StatusRecalling) {
 		l.state, _ = l.state.Apply(l.state.Index+1, &catalog.TableReady{TableID: t.ID})
 	}
 	l.changed.Fire()

@@ -2,10 +2,12 @@ package service
 
 import (
 	"context"
+	"math"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/meta/catalog"
@@ -182,4 +184,58 @@ func TestReplicaCount(t *testing.T) {
 	require.Equal(t, code.OK, r.Err.Code(), r.HintMessage)
 	require.EqualValues(t, 2, r.OldMaxReplicaCount)
 	require.Equal(t, []catalog.Command{&catalog.SetReplicaCount{Name: "a", Count: 3}}, l.proposed)
+}
+
+func TestFirstShardsGoByProcessors(t *testing.T) {
+	for _, tc := range []struct {
+		processors, partitions int32
+		want                   int
+	}{{0, 256, 1}, {3, 256, 1}, {4, 256, 2}, {24, 256, 8}, {24, 4, 4}, {1000, 256, 64}} {
+		l := newLeader(t, 1)
+		l.must(&catalog.RegisterNode{Node: catalog.Node{ID: 2, RPCAddress: "10.0.0.1:9002"}}) // on the same machine
+		for id := int64(1); id <= 2; id++ {
+			l.o.Tracker.Synced(&arion.SyncRequest{Node: &arion.NodeEndpoint{NodeID: id}, Disk: &arion.DiskStat{Processors: tc.processors}})
+		}
+		require.Equal(t, tc.want, l.shardsFor(l.state, &catalog.CreateTable{PartitionCount: tc.partitions}), tc)
+	}
+}
+
+func TestNewTableGoesToTheEmptiestNodeInService(t *testing.T) {
+	l := newLeader(t, 4)
+	l.create("live", 1)
+	for range 2 {
+		l.create("dropped", 2)
+		l.must(&catalog.DropTable{Name: "dropped"})
+	}
+	l.says("node.drain " + address(3))
+	l.silence(4)
+	require.Equal(t, code.OK, codeOf(l.createTable(l.ctx, &admin.ConfigurationCreateAppRequest{AppName: "a", Options: options(1, false)})))
+	require.EqualValues(t, 2, l.state.TableNamed("a").Shards[0].Replicas[0].NodeID)
+}
+
+func TestFalseReportDoesNotUseUpTableIDs(t *testing.T) {
+	l := newLeader(t, 1)
+	l.o.Tracker.Holds(held(math.MaxInt32))
+	r, err := l.createTable(l.ctx, &admin.ConfigurationCreateAppRequest{AppName: "a", Options: options(1, false)})
+	require.NoError(t, err)
+	require.InDelta(t, maxLostTables, r.Appid, 2)
+}
+
+func TestAtomicIdempotentStaysOff(t *testing.T) {
+	l := newLeader(t, 1)
+	get := &admin.ConfigurationGetAtomicIdempotentRequest{AppName: "a"}
+	set := func(on bool) code.Code {
+		return codeOf(l.setIdempotent(l.ctx, &admin.ConfigurationSetAtomicIdempotentRequest{AppName: "a", AtomicIdempotent: on}))
+	}
+	require.Equal(t, code.AppNotExist, set(false))
+	require.Equal(t, code.AppNotExist, codeOf(l.getIdempotent(l.ctx, get)))
+	l.stalled = true
+	l.create("a", 1)
+	require.Equal(t, code.InvalidState, set(false))
+	l.must(&catalog.TableReady{TableID: 1})
+	require.Equal(t, code.OK, set(false))
+	require.Equal(t, code.OperationDisabled, set(true))
+	l.must(&catalog.SetLevel{Level: catalog.LevelFreezed})
+	require.Equal(t, code.StateFreezed, set(false))
+	require.Equal(t, code.OK, codeOf(l.getIdempotent(l.ctx, get)))
 }

@@ -1,0 +1,226 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/backup"
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/track"
+)
+
+// nodes are three replica servers, n1 to n3, with the tables a and b. n1 leads, and copies take no time.
+type nodes struct {
+	*bench
+	t      *testing.T
+	keeper *Keeper
+	// copying sees each request for a copy, and may change the answer. It may be nil.
+	copying func(addr string, q *arion.BackupRequest, r *arion.BackupResponse) error
+	apart   string // a node with a directory of its own, which has the same name as that of the others
+}
+
+const leaderIndex = 77
+
+// withNodes runs a test in virtual time.
+func withNodes(t *testing.T, test func(*testing.T, *nodes)) {
+	synctest.Test(t, func(t *testing.T) {
+		stores := store.Options{Dir: t.TempDir()}
+		at, err := stores.Open("file:x")
+		require.NoError(t, err)
+		n := &nodes{bench: &bench{&group{state: catalog.New()}, at}, t: t}
+		n.keeper = New(Options{Group: n.group, Caller: n, Tracker: track.New(time.Hour, time.Now), Stores: stores, Log: obs.Discard(), Now: time.Now})
+		for id := int64(1); id <= 3; id++ {
+			n.must(&catalog.RegisterNode{Node: catalog.Node{ID: id, RPCAddress: fmt.Sprint("n", id)}})
+		}
+		for i, name := range []string{"a", "b"} {
+			n.must(&catalog.CreateTable{Name: name, Number: catalog.DrawNumber(), PartitionCount: 4, ReplicaCount: 3, Placement: [][]int64{{1, 2, 3}}},
+				&catalog.TableReady{TableID: int32(i + 1)})
+		}
+		test(t, n)
+	})
+}
+
+// must changes the catalog, and has the nodes report all that it has.
+func (n *nodes) must(commands ...catalog.Command) {
+	for _, c := range commands {
+		r, _ := n.Propose(n.t.Context(), c)
+		assert.Equal(n.t, code.OK, r.Code, r.Hint)
+	}
+	for id := int64(1); id <= 3; id++ {
+		q := &arion.SyncRequest{Node: &arion.NodeEndpoint{NodeID: id}}
+		for _, t := range n.State().Tables() {
+			for i := range t.Shards {
+				q.Replicas = append(q.Replicas, &arion.ReplicaReport{TableID: t.ID, Shard: int32(i), ReplicaID: id, Term: 1, LeaderReplicaID: 1, State: arion.ReplicaState_SERVING})
+			}
+		}
+		n.keeper.o.Tracker.Synced(q)
+	}
+}
+
+func (n *nodes) Call(ctx context.Context, addr, _ string, arg, result frame.Message) error {
+	q, r := arg.(*arion.BackupRequest), result.(*arion.BackupResponse)
+	r.Err = base.ErrorCodeOf(code.OK)
+	switch {
+	case q.Probe != "" && addr == n.apart:
+		r.Err, r.Hint = base.ErrorCodeOf(code.ObjectNotFound), "no such file"
+	case q.Probe != "":
+		return n.at.Remove(ctx, q.Probe)
+	case q.Backup == "" && addr == "n1":
+		r.Index = leaderIndex
+	default:
+		assert.EqualValues(n.t, leaderIndex, q.Index, "a copy has all that was acknowledged before it")
+		p := n.State().Shard(q.TableID, q.Shard)
+		r.Manifest, _ = json.Marshal(backup.Shard{Number: q.Shard, Node: addr, Slots: key.Slots{From: p.Slots.From, To: cmp.Or(p.SplitAt, p.Slots.To)}})
+		r.DoneBytes, r.TotalBytes, r.SentBytes = 100, 100, 100
+		if n.copying != nil {
+			return n.copying(addr, q, r)
+		}
+	}
+	return nil
+}
+
+func (n *nodes) backUp(ctx context.Context, tables ...string) (*backup.Manifest, *run, error) {
+	time.Sleep(time.Second) // for an id of its own
+	r := new(run)
+	m, err := n.keeper.make(ctx, plan.Plan{Name: "p", To: "file:x", Tables: tables}.Begin(time.Now()), r)
+	return m, r, err
+}
+
+func (n *nodes) ids() []string {
+	ids, err := backup.IDs(n.t.Context(), n.at)
+	require.NoError(n.t, err)
+	return ids
+}
+
+// failOn makes copies fail on these nodes.
+func (n *nodes) failOn(addrs ...string) {
+	n.copying = func(addr string, _ *arion.BackupRequest, r *arion.BackupResponse) error {
+		if slices.Contains(addrs, addr) {
+			r.Err, r.Hint = base.ErrorCodeOf(code.Corruption), "bad block"
+		}
+		return nil
+	}
+}
+
+func TestBackupThatFailsLeavesNoManifest(t *testing.T) {
+	answer := func(manifest any) func(*nodes) {
+		return func(n *nodes) {
+			n.copying = func(_ string, _ *arion.BackupRequest, r *arion.BackupResponse) (err error) {
+				r.Manifest, err = json.Marshal(manifest)
+				return err
+			}
+		}
+	}
+	for why, spoil := range map[string]func(*nodes){
+		"bad block":           func(n *nodes) { n.failOn("n1", "n2", "n3") },
+		"n2 do not share":     func(n *nodes) { n.apart = "n2" },
+		"it has no leader":    func(n *nodes) { n.keeper.o.Tracker.Synced(&arion.SyncRequest{Node: &arion.NodeEndpoint{NodeID: 1}}) },
+		"cannot unmarshal":    answer("nonsense"),
+		"no shard had slot 0": answer(backup.Shard{Slots: key.Slots{From: 7, To: key.SlotCount}}),
+		"no shard had slot 7": answer(backup.Shard{Slots: key.Slots{To: 7}}),
+		"is not in the store": answer(backup.Shard{Slots: key.Slots{To: key.SlotCount}, Files: []backup.File{{Name: "f", SHA256: strings.Repeat("ab", 32)}}}),
+	} {
+		withNodes(t, func(t *testing.T, n *nodes) {
+			spoil(n)
+			_, _, err := n.backUp(t.Context())
+			require.ErrorContains(t, err, why)
+			require.Empty(t, n.ids())
+			probes, err := n.at.List(t.Context(), probeDir)
+			require.NoError(t, err)
+			require.Empty(t, probes)
+		})
+	}
+}
+
+func TestProgressAfterANodeDiedHalfWay(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		first := ""
+		n.copying = func(addr string, _ *arion.BackupRequest, r *arion.BackupResponse) error {
+			if addr == first {
+				return errors.New("connection refused")
+			}
+			if first == "" {
+				first, r.Manifest, r.DoneBytes, r.SentBytes = addr, nil, 40, 40
+			}
+			return nil
+		}
+		_, r, err := n.backUp(t.Context(), "a")
+		require.NoError(t, err)
+		require.Equal(t, []int64{100, 100, 140}, []int64{r.Done, r.Total, r.Sent})
+		require.Equal(t, r.Shards, r.Finished)
+	})
+}
+
+func TestDroppedTableSpoilsNoOthers(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		n.copying = func(_ string, _ *arion.BackupRequest, _ *arion.BackupResponse) error {
+			n.must(&catalog.DropTable{Name: "a", SuccessIfNotExist: true})
+			return nil
+		}
+		m, r, err := n.backUp(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, []string{"a"}, r.missing)
+		require.Len(t, m.Tables, 1)
+		require.NotNil(t, m.Table("b"))
+	})
+}
+
+// runSlowly begins a backup of a plan whose copies take a minute, and returns in the middle of it.
+func (n *nodes) runSlowly(p plan.Plan) plan.Plan {
+	began := time.Now()
+	n.copying = func(_ string, _ *arion.BackupRequest, r *arion.BackupResponse) error {
+		if time.Since(began) < time.Minute {
+			r.Manifest = nil
+		}
+		return nil
+	}
+	p.Name, p.To = "p", "file:x"
+	p = p.Begin(began)
+	n.must(&catalog.ChangePlan{Name: p.Name, Now: p.Text()})
+	go n.keeper.Run(n.t.Context())
+	time.Sleep(30 * time.Second)
+	return p
+}
+
+func TestCancelledPlanStaysAway(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		n.must(&catalog.ChangePlan{Name: "p", Was: n.runSlowly(plan.Plan{}).Text()})
+		time.Sleep(time.Minute)
+		require.Empty(t, n.State().Plans())
+		require.Empty(t, n.ids())
+	})
+}
+
+func TestBackupThatIsBeingRestoredIsNotRetired(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		first := n.runSlowly(plan.Plan{Every: 100, First: time.Now().Unix(), Keep: 1}).Run
+		from := setting.Source{URL: "file:x", Backup: first, Table: "a"}
+		n.must(&catalog.CreateTable{Name: "c", Number: catalog.DrawNumber(), PartitionCount: 1, ReplicaCount: 1, Placement: [][]int64{{1}},
+			Envs: map[string]string{setting.RestoredFrom: from.String()}})
+		time.Sleep(200 * time.Second)
+		require.Equal(t, []string{first, n.plan(t, "p").Last.ID}, n.ids())
+		n.must(&catalog.TableReady{TableID: 3})
+		time.Sleep(100 * time.Second)
+		require.Equal(t, []string{n.plan(t, "p").Last.ID}, n.ids())
+	})
+}

@@ -1,0 +1,97 @@
+package catalog
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/code"
+)
+
+// refused applies a command that must fail, and leave no trace.
+func refused(t *testing.T, s *State, c Command, want code.Code) {
+	t.Helper()
+	image := s.Snapshot()
+	next, r := s.Apply(s.Index, c)
+	require.Equal(t, want, r.Code, "%T: %s", c, r.Hint)
+	require.Equal(t, image, next.Snapshot())
+}
+
+func TestKnownNodeRestartsInAFullCluster(t *testing.T) {
+	d := New().Draft()
+	for id := int64(1); id <= MaxNodes; id++ {
+		d.Nodes[id] = &Node{ID: id, RPCAddress: fmt.Sprint(id), State: NodeActive}
+	}
+	s, stranger := d.State(), &RegisterNode{Node: Node{ID: MaxNodes + 1, RPCAddress: "new"}}
+	refused(t, s, stranger, code.CapacityExceeded)
+	after(t, s, &RegisterNode{Node: Node{ID: 1, Boot: 2, RPCAddress: "1"}}, &ForgetNode{2}, stranger)
+}
+
+func TestPlanChangesOnlyFromWhatWasRead(t *testing.T) {
+	s := after(t, New(), &ChangePlan{Name: "p", Now: "a"}, &ChangePlan{Name: "p", Was: "a", Now: "b"})
+	for _, stale := range []*ChangePlan{{"p", "a", "c"}, {"p", "", "c"}, {"p", "a", ""}, {"cancelled", "a", "c"}} {
+		refused(t, s, stale, code.TryAgain)
+	}
+	require.Zero(t, s.Version, "plans concern no node")
+}
+
+func TestDoublingUpToTheLimit(t *testing.T) {
+	s := after(t, withNodes(t, 2), tableOn("t", []int64{1}, []int64{2}), &TableReady{1})
+	seen := map[int32]bool{1: true}
+	for count := int32(16); count <= MaxPartitions; count *= 2 {
+		s = after(t, s, &DoublePartitions{"t", count})
+		table := s.Table(1)
+		require.False(t, seen[table.Route().ID])
+		seen[table.Route().ID] = true
+		require.LessOrEqual(t, len(table.Routes), maxRoutes)
+		require.Equal(t, Route{1, 8}, table.Routes[0])
+		require.Equal(t, slices.Repeat([]int32{0, 1}, int(count/2)), table.ByPartition(), "the lowest bit of the hash still decides")
+	}
+	refused(t, s, &DoublePartitions{"t", 2 * MaxPartitions}, code.InvalidParameters)
+	require.False(t, seen[after(t, s, tableOn("next", []int64{1})).TableNamed("next").ID])
+}
+
+func TestRestoreRefusesTablesThatMakeNoSense(t *testing.T) {
+	s := inTheMiddleOfASplit(t)
+	for name, spoil := range map[string]func(*Table){
+		"a gap":             func(t *Table) { t.Shards[0].Slots.To-- },
+		"an overlap":        func(t *Table) { t.Shards[0].Slots.To++ },
+		"no end":            func(t *Table) { t.Shards = t.Shards[:1] },
+		"no such child":     func(t *Table) { t.Shards[0].Child = 2 },
+		"no such parent":    func(t *Table) { t.Shards[0].Parent = -1 },
+		"no route":          func(t *Table) { t.Routes = nil },
+		"no partitions":     func(t *Table) { t.PartitionCount = 0 },
+		"no status":         func(t *Table) { t.Status = 3 },
+		"the id of another": func(t *Table) { t.ID = 2 },
+	} {
+		d := s.Draft()
+		spoil(d.Tables[1])
+		_, err := Restore(d.State().Snapshot())
+		require.ErrorIs(t, err, ErrMalformed, name)
+	}
+	image := s.Snapshot()
+	for n := range image {
+		_, err := Restore(image[:n])
+		require.ErrorIs(t, err, ErrMalformed, "cut at %d", n)
+	}
+	image[0]++
+	_, err := Restore(image)
+	require.ErrorContains(t, err, "newer release")
+}
+
+func TestRemovedIDsAgainstASet(t *testing.T) {
+	var p Shard
+	r, removed := rand.New(rand.NewPCG(1, 1)), map[int64]bool{}
+	for len(removed) < 20 {
+		id := 1 + r.Int64N(20)
+		p.Remove(id)
+		removed[id] = true
+		for id := range int64(22) {
+			require.Equal(t, removed[id], p.HasRemoved(id))
+		}
+	}
+	require.Equal(t, []IDs{{1, 20}}, p.Removed, "years of repairs take no room")
+}

@@ -1,0 +1,75 @@
+package rebuild
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// Two servers were told of a split at any two of its steps, and the copy of the catalog is of any earlier one.
+func TestSplitSeenAtDifferentTimes(t *testing.T) {
+	w := newWorld(t, 2)
+	w.create("t", 1, 1, 2)
+	states, told := []*catalog.State{w.s}, [][]*arion.HoldingsResponse{w.all(nil)}
+	for _, c := range []catalog.Command{
+		&catalog.SplitShard{TableID: 1}, &catalog.CutShard{TableID: 1}, &catalog.RetryCut{TableID: 1, Attempt: 1},
+		&catalog.SpawnChild{TableID: 1, Attempt: 2, Replicas: []int64{1, 2}}, &catalog.ChildReady{TableID: 1},
+	} {
+		w.do(c)
+		states, told = append(states, w.s), append(told, w.all(nil))
+	}
+	for i := range states {
+		for j := range states {
+			for copied := range max(i, j) + 1 {
+				got := Merge(states[copied], []*arion.HoldingsResponse{told[i][0], told[j][1]}, Options{Lost: true}).State
+				require.Equal(t, describe(states[max(i, j)]), describe(got), "servers at %d and %d, copy at %d", i, j, copied)
+			}
+		}
+	}
+}
+
+// In a large cluster a server's last answer is from the last change that concerned it.
+func TestRebuildFromServersThatHeardOnlyWhatConcernsThem(t *testing.T) {
+	w := newWorld(t, 40)
+	states, told := []*catalog.State{w.s}, w.all(nil)
+	for _, c := range []catalog.Command{
+		&catalog.CreateTable{Name: "t", Number: catalog.DrawNumber(), PartitionCount: 4, ReplicaCount: 2, Placement: [][]int64{{11, 13}, {14, 16}}},
+		&catalog.TableReady{TableID: 1},
+		&catalog.ReformShard{TableID: 1, Shard: 1, ReplicaID: 2, Number: catalog.DrawNumber()},
+		&catalog.AddReplica{TableID: 1, NodeID: 18},
+		&catalog.PromoteReplica{TableID: 1, ReplicaID: 3},
+		&catalog.RemoveReplica{TableID: 1, ReplicaID: 1},
+	} {
+		w.do(c)
+		states = append(states, w.s)
+		for i, h := range told {
+			if id := h.Node.NodeID; uint64(h.Obeyed.Version) < w.s.VersionFor(id) {
+				told[i] = w.holds(id, nil)
+			}
+		}
+	}
+	require.Less(t, w.s.VersionFor(16), w.s.Version)
+	for i, copied := range states {
+		require.Equal(t, describe(w.s), describe(Merge(copied, told, Options{Lost: true}).State), "copy at %d", i)
+	}
+}
+
+func TestBaseIsTheNewestCopyOfTheLargerCluster(t *testing.T) {
+	w := newWorld(t, 3)
+	old := w.s
+	w.create("t", 2, 1, 2, 3)
+	stranger, damaged := w.holds(3, nil), w.holds(3, w.s)
+	stranger.Obeyed.ClusterID, damaged.Catalog = 1, damaged.Catalog[:20]
+	from := []*arion.HoldingsResponse{stranger, w.holds(1, old), w.holds(2, w.s), damaged}
+	for range 2 {
+		newest, ours, notes := Base(cluster, nil, from)
+		require.Equal(t, w.s.Snapshot(), newest.Snapshot())
+		require.Len(t, ours, 3)
+		require.ElementsMatch(t, []Kind{Foreign, Unreadable}, kinds(notes))
+		slices.Reverse(from)
+	}
+}

@@ -1,0 +1,93 @@
+package service
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/backup"
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// here is backup.dir itself, which the tools of Pegasus call local_service.
+const here = "file:./"
+
+func (l *leader) plan(name string) plan.Plan {
+	l.t.Helper()
+	p, err := plan.Parse(l.state.Plans()[name])
+	require.NoError(l.t, err)
+	return p
+}
+
+func (l *leader) setPlan(p plan.Plan) {
+	l.must(&catalog.ChangePlan{Name: p.Name, Was: l.state.Plans()[p.Name], Now: p.Text()})
+}
+
+// save writes the manifest of a backup that began now, and returns its id.
+func (l *leader) save(m backup.Manifest) string {
+	at, err := l.o.Stores.Open(here)
+	require.NoError(l.t, err)
+	m.ID, m.Ended = plan.Plan{Name: m.Plan}.ID(l.now), l.now.Add(time.Second)
+	require.NoError(l.t, m.Write(l.ctx, at))
+	return m.ID
+}
+
+// savedTable has two shards of unequal size, without files.
+func savedTable(name string, id int32) []backup.Table {
+	return []backup.Table{{Name: name, ID: id, Partitions: 8, Replicas: 2, Envs: map[string]string{}, Shards: []backup.Shard{
+		{Slots: key.Slots{To: 0x2000}, UntilMS: 5000}, {Number: 1, Slots: key.Slots{From: 0x2000, To: key.SlotCount}, UntilMS: 6000},
+	}}}
+}
+
+func TestLifeOfAPlan(t *testing.T) {
+	l := newLeader(t, 1)
+	l.create("a", 1)
+	id := l.says("backup.create night file:./ every=3600 keep=2 a")
+	want := plan.Plan{Name: "night", To: here, Tables: []string{"a"}, Every: 3600, Keep: 2, First: l.now.Unix(), Next: l.now.Unix() + 3600, Run: id}
+	require.Equal(t, []plan.Status{{Plan: want}}, fromJSON[[]plan.Status](t, l.says("backup.plans")))
+	l.refuses("backup.create night file:./ every=- keep=-", "is making backup "+id)
+
+	last := plan.Result{ID: id, UnixSec: l.now.Unix(), Whole: l.now.Unix()}
+	l.setPlan(want.End(last))
+	l.silence()
+	require.NotEqual(t, id, l.says("backup.create night file:./ every=7200 keep=-"))
+	require.Equal(t, last, l.plan("night").Last, "a changed plan remembers its last good backup")
+
+	l.says("backup.cancel night")
+	require.Equal(t, "[]", l.says("backup.plans"))
+	l.refuses("backup.create ../x file:./ every=- keep=-", "no name for a plan")
+	l.refuses("backup.create x file:///etc every=- keep=-", "backup.dir")
+}
+
+func TestOnlyFinishedSinglePlansAreForgotten(t *testing.T) {
+	l := newLeader(t, 0)
+	old, recent := plan.Result{UnixSec: l.now.Add(-8 * 24 * time.Hour).Unix()}, plan.Result{UnixSec: l.now.Add(-6 * 24 * time.Hour).Unix()}
+	for _, p := range []plan.Plan{{Name: "old", Last: old}, {Name: "recent", Last: recent}, {Name: "monthly", Every: 30 * 86400, Last: old}, {Name: "running", Run: "x"}} {
+		l.setPlan(p)
+	}
+	l.says("backup.create new file:./ every=- keep=-")
+	require.Equal(t, []string{"monthly", "new", "recent", "running"}, slices.Sorted(maps.Keys(l.state.Plans())))
+}
+
+func TestDamagedBackupIsListedBesideOthers(t *testing.T) {
+	l := newLeader(t, 0)
+	bad, good := l.save(backup.Manifest{Plan: "a"}), l.save(backup.Manifest{Plan: "b"})
+	require.NoError(t, filepath.WalkDir(l.o.Stores.Dir, func(path string, d os.DirEntry, err error) error {
+		if err == nil && !d.IsDir() && strings.Contains(path, bad) {
+			return os.Truncate(path, 10)
+		}
+		return err
+	}))
+	list := fromJSON[[]plan.Summary](t, l.says("backup.list file:./"))
+	require.Len(t, list, 2)
+	require.Equal(t, []string{bad, good, ""}, []string{list[0].ID, list[1].ID, list[1].Trouble})
+	require.Contains(t, list[0].Trouble, "damaged")
+}

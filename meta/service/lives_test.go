@@ -1,0 +1,80 @@
+package service
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+func TestCertificateBelongsToOneNode(t *testing.T) {
+	for name, tc := range map[string]struct {
+		node, at  int64
+		cert      string
+		firstRuns bool
+		refusal   string
+	}{
+		"the same":                           {node: 1, at: 1, cert: "one"},
+		"none, while the cluster moves over": {node: 1, at: 1},
+		"another":                            {node: 1, at: 1, cert: "two", refusal: "give it the right one"},
+		"a second node with its own":         {node: 2, at: 2, cert: "two"},
+		"a second node with the same":        {node: 2, at: 2, cert: "one", refusal: "belongs to the server at"},
+		"a new disk at its address":          {node: 2, at: 1, cert: "one"},
+		"one that only claims its address":   {node: 2, at: 1, cert: "one", firstRuns: true, refusal: "belongs to the server at"},
+	} {
+		l := newLeader(t, 0)
+		l.sync(l.ctx, syncOf(1, "c", nil), l.now, "one")
+		if tc.firstRuns {
+			l.answer = statusOf(address(1), 1, 1)
+		}
+		q, before := syncOf(tc.node, "c", nil), l.state.Nodes()
+		q.Node.RPCAddress = address(tc.at)
+		r := l.sync(l.ctx, q, l.now, tc.cert)
+		require.Equal(t, tc.refusal == "", r.Err.Code() == code.OK, name)
+		require.Equal(t, "one", l.state.Node(1).Cert, name)
+		if tc.refusal != "" {
+			require.Contains(t, r.Hint, tc.refusal, name)
+			require.Equal(t, before, l.state.Nodes(), name)
+		}
+	}
+}
+
+// A log that is shorter than last time is a request that was late, or a machine that was put back with its memory.
+func TestOnlyTheNodeCanSayWhyItsLogWentBack(t *testing.T) {
+	for name, tc := range map[string]struct {
+		says     int64 // its log ends here now; 0: no answer
+		want     code.Code
+		outdated bool
+	}{"late": {200, code.OK, false}, "put back": {160, code.OK, true}, "silent": {0, code.Timeout, false}} {
+		l := newLeader(t, 0)
+		at := func(log int64) *arion.SyncResponse {
+			q := syncOf(1, "c", nil)
+			q.Node.Life, q.Log, q.Lives = 5, log, []*arion.NodeLife{{Number: 5}}
+			return l.sync(l.ctx, q, l.now, "")
+		}
+		at(100)
+		l.create("a", 1)
+		at(200)
+		l.answer = func(addr, name string, arg, result frame.Message) error {
+			err := statusOf(addr, 1, min(tc.says, 5))(addr, name, arg, result)
+			result.(*arion.StatusResponse).Log = tc.says
+			return err
+		}
+		require.Equal(t, tc.want, at(150).Err.Code(), name)
+		require.Equal(t, tc.outdated, l.state.Shard(1, 0).Replicas[0].Outdated, name)
+	}
+}
+
+// A meta server that was put back with its memory would reach the node's version in the same era, with other content.
+func TestNodeThatIsAheadStaysRefused(t *testing.T) {
+	l := newLeader(t, 1)
+	l.create("a", 1)
+	q := syncOf(1, "c", &arion.CatalogPlace{ClusterID: l.state.Settings.ClusterID, Era: l.state.Place().Era, Version: int64(l.state.Version) + 1})
+	require.Equal(t, code.InconsistentState, l.sync(l.ctx, q, l.now, "").Err.Code())
+	l.must(&catalog.RenameTable{OldName: "a", NewName: "b"})
+	require.Equal(t, code.InconsistentState, l.sync(l.ctx, q, l.now, "").Err.Code())
+}

@@ -1,0 +1,46 @@
+package service
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// Alerts go by these gauges. A follower hears from no node, and would raise all of them.
+func TestOnlyTheLeaderCountsTrouble(t *testing.T) {
+	l := newLeader(t, 3)
+	l.create("full", 1, 2)
+	l.create("partial", 1, 2, 3)
+	l.create("leaderless", 3)
+	l.create("dropped", 3)
+	l.must(&catalog.DropTable{Name: "dropped"})
+	l.setPlan(plan.Plan{Name: "overdue", Every: 60, First: 1})
+	l.setPlan(plan.Plan{Name: "failed", Last: plan.Result{Error: "full"}})
+	l.silence(3)
+	registry := prometheus.NewPedanticRegistry()
+	registry.MustRegister(l.Collector())
+	gauges := func() map[string]int {
+		families, err := registry.Gather()
+		require.NoError(t, err)
+		out := map[string]int{}
+		for _, f := range families {
+			for _, m := range f.Metric {
+				for _, label := range m.Label {
+					out[strings.TrimPrefix(f.GetName(), "arion_meta_")+" "+label.GetValue()] = int(m.Gauge.GetValue())
+				}
+			}
+		}
+		return out
+	}
+	require.Equal(t, map[string]int{
+		"tables AVAILABLE": 3, "tables DROPPED": 1, "nodes true": 2, "nodes false": 1, "shards full": 1, "shards partial": 1, "shards no_leader": 1,
+		"backup_plans good": 0, "backup_plans failed": 1, "backup_plans overdue": 1,
+	}, gauges())
+	l.leads = false
+	require.Equal(t, map[string]int{"tables AVAILABLE": 3, "tables DROPPED": 1}, gauges())
+}

@@ -1,0 +1,115 @@
+package service
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+type (
+	addPolicyRequest    = admin.ConfigurationAddBackupPolicyRequest
+	modifyPolicyRequest = admin.ConfigurationModifyBackupPolicyRequest
+)
+
+func dailyPolicy() *addPolicyRequest {
+	return &addPolicyRequest{
+		BackupProviderType: localProvider, PolicyName: "daily", AppIds: []int32{1}, BackupIntervalSeconds: 86400, BackupHistoryCountToKeep: 3, StartTime: "3:30",
+	}
+}
+
+// withPolicy has the tables a and b, and a daily policy for the first.
+func withPolicy(t *testing.T) *leader {
+	l := newLeader(t, 2)
+	l.create("a", 1)
+	l.create("b", 1)
+	require.Equal(t, code.OK, codeOf(l.addPolicy(l.ctx, dailyPolicy())))
+	return l
+}
+
+func TestProviderAndPathComeBackAsGiven(t *testing.T) {
+	for _, given := range [][2]string{{localProvider, ""}, {localProvider, "a/b"}, {localProvider, "/mnt/a"}, {s3Provider, "bucket/a"}} {
+		url, err := placeOf(given[0], given[1])
+		require.NoError(t, err)
+		provider, path := providerOf(url)
+		require.Equal(t, given, [2]string{provider, path})
+	}
+	for _, given := range [][2]string{{"hdfs", ""}, {s3Provider, ""}, {"s3://bucket", "more"}} {
+		_, err := placeOf(given[0], given[1])
+		require.Equal(t, code.InvalidParameters, code.Of(err), given)
+	}
+}
+
+func TestStartOf(t *testing.T) {
+	now := time.Date(2030, 12, 31, 12, 0, 0, 0, time.FixedZone("east", 8*3600))
+	for text, wait := range map[string]time.Duration{"12:00": 0, "12:1": time.Minute, "11:59": 24*time.Hour - time.Minute, "08:00": 20 * time.Hour, "24:0": 0} {
+		at, err := startOf(text, now)
+		require.NoError(t, err)
+		require.Equal(t, wait, at.Sub(now), text)
+	}
+	for _, text := range []string{"", "12", "25:00", "-1:00", "12:60", "noon"} {
+		_, err := startOf(text, now)
+		require.Error(t, err, text)
+	}
+}
+
+func TestModifyPolicy(t *testing.T) {
+	same := func(*plan.Plan) {}
+	for name, tc := range map[string]struct {
+		q    modifyPolicyRequest
+		want func(*plan.Plan)
+	}{
+		"pause":                 {modifyPolicyRequest{IsDisable: new(true)}, func(p *plan.Plan) { p.Paused = true }},
+		"weekly":                {modifyPolicyRequest{NewBackupIntervalSec_: new(int64(7 * 86400))}, func(p *plan.Plan) { p.Every *= 7 }},
+		"later":                 {modifyPolicyRequest{StartTime: new("3:31")}, func(p *plan.Plan) { p.First, p.Next = p.First+60, p.Next+60 }},
+		"more tables":           {modifyPolicyRequest{AddAppids: []int32{2, 1}}, func(p *plan.Plan) { p.Tables = []string{"a", "b"} }},
+		"another table":         {modifyPolicyRequest{AddAppids: []int32{2}, RemovalAppids: []int32{1}}, func(p *plan.Plan) { p.Tables = []string{"b"} }},
+		"no table would be all": {modifyPolicyRequest{RemovalAppids: []int32{1}}, same},
+		"a negative count":      {modifyPolicyRequest{BackupHistoryCountToKeep: new(int32(-1))}, same},
+		"one good field among bad ones": {
+			modifyPolicyRequest{BackupHistoryCountToKeep: new(int32(9)), NewBackupIntervalSec_: new(int64(5)), StartTime: new("x"), AddAppids: []int32{9}},
+			func(p *plan.Plan) { p.Keep = 9 },
+		},
+	} {
+		l := withPolicy(t)
+		want := l.plan("daily")
+		tc.want(&want)
+		require.Equal(t, code.InvalidParameters, codeOf(l.modifyPolicy(l.ctx, &tc.q)), "it names no policy")
+		tc.q.PolicyName = "daily"
+		require.Equal(t, code.OK, codeOf(l.modifyPolicy(l.ctx, &tc.q)), name)
+		require.Equal(t, want, l.plan("daily"), name)
+	}
+}
+
+func TestDisablingEndsABackupOnlyByForce(t *testing.T) {
+	l := withPolicy(t)
+	l.setPlan(l.plan("daily").Begin(l.now))
+	q := &modifyPolicyRequest{PolicyName: "daily", IsDisable: new(true)}
+	require.Equal(t, code.Busy, codeOf(l.modifyPolicy(l.ctx, q)))
+	require.False(t, l.plan("daily").Paused)
+	q.ForceDisable = new(true)
+	require.Equal(t, code.OK, codeOf(l.modifyPolicy(l.ctx, q)))
+	require.Empty(t, l.plan("daily").Run)
+}
+
+func TestQueryRestore(t *testing.T) {
+	l, q := newLeader(t, 1), &admin.ConfigurationQueryRestoreRequest{RestoreAppID: 1}
+	progress := func() []int32 {
+		r, err := l.queryRestore(l.ctx, q)
+		require.NoError(t, err)
+		return r.RestoreProgress
+	}
+	require.Equal(t, code.AppNotExist, codeOf(l.queryRestore(l.ctx, q)))
+	l.stalled = true
+	l.create("a", 1)
+	require.Equal(t, []int32{0, 0, 0, 0}, progress())
+	l.must(&catalog.TableReady{TableID: 1})
+	require.Equal(t, []int32{1000, 1000, 1000, 1000}, progress())
+	l.must(&catalog.DropTable{Name: "a"})
+	require.Equal(t, code.AppDropped, codeOf(l.queryRestore(l.ctx, q)))
+}

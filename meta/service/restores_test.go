@@ -1,0 +1,105 @@
+package service
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/backup"
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+func TestRestoredTableIsCutAsItsBackup(t *testing.T) {
+	l := newLeader(t, 3)
+	tables := savedTable("a", 7)
+	tables[0].Envs = map[string]string{"default_ttl": "9", setting.DuplicateTo: "elsewhere", setting.BulkLoadName: "running"}
+	id := l.save(backup.Manifest{Plan: "p", Tables: tables})
+	for name, replicas := range map[string]int{"-": 2, "3": 3} {
+		l.says(fmt.Sprintf("backup.restore file:./ %s a %s until=- replicas=%[2]s", id, name))
+		table := l.state.TableNamed(name)
+		require.Len(t, table.Shards, 2)
+		for i, p := range table.Shards {
+			require.Equal(t, tables[0].Shards[i].Slots, p.Slots)
+			require.Len(t, p.Replicas, replicas)
+		}
+		from := setting.Source{URL: here, Backup: id, Table: "a"}
+		require.Equal(t, map[string]string{"default_ttl": "9", setting.RestoredFrom: from.String()}, table.Envs, "it sends and loads nothing")
+	}
+}
+
+func TestCheckFailsAsRestoreWould(t *testing.T) {
+	l := newLeader(t, 2)
+	l.create("taken", 1)
+	holed := savedTable("holed", 2)
+	holed[0].Shards[1].Files = []backup.File{{Name: "000007.sst", SHA256: strings.Repeat("ab", 32)}}
+	source := " file:./ " + l.save(backup.Manifest{Plan: "p", Tables: append(holed, savedTable("a", 1)...)})
+	for args, why := range map[string]string{
+		" b new until=- replicas=-":     `no table "b"`,
+		"x a new until=- replicas=-":    "-px",
+		" holed new until=- replicas=-": "000007.sst",
+		" a new until=- replicas=3":     "not enough nodes",
+		" a new until=5999 replicas=-":  "choose an older one",
+		" a new until=7000 replicas=-":  "archived",
+		" a new until=noon replicas=-":  "until=N",
+	} {
+		l.refuses("backup.check"+source+args, why)
+		l.refuses("backup.restore"+source+args, why)
+	}
+	l.refuses("backup.restore"+source+" a taken until=- replicas=-", "exists")
+	for name, taken := range map[string]bool{"taken": true, "new": false} {
+		require.Equal(t, taken, fromJSON[plan.Preview](t, l.says("backup.check"+source+" a "+name+" until=- replicas=-")).NameTaken)
+	}
+	require.Len(t, l.state.Tables(), 1)
+}
+
+func TestRestoreUnderWay(t *testing.T) {
+	l := newLeader(t, 2)
+	l.stalled = true
+	command := "backup.restore file:./ " + l.save(backup.Manifest{Plan: "p", Tables: savedTable("a", 7)}) + " a b until=- replicas=-"
+	require.Equal(t, l.says(command), l.says(command), "a command that is sent again makes no second table")
+	l.create("ordinary", 1)
+	r, _ := l.state.Shard(1, 1).On(2)
+	l.o.Tracker.Synced(&arion.SyncRequest{Node: &arion.NodeEndpoint{NodeID: 2}, Replicas: []*arion.ReplicaReport{
+		{TableID: 1, Shard: 1, ReplicaID: r.ID, State: arion.ReplicaState_FAILED, Error: backup.ErrDamaged.Error()},
+	}})
+	list := fromJSON[[]plan.Restore](t, l.says("backup.restores"))
+	require.Len(t, list, 1)
+	require.Equal(t, []int{2, 4}, []int{list[0].Opened, list[0].Replicas})
+	require.Contains(t, list[0].Damage, "shard 1 on "+address(2))
+
+	l.refuses("backup.abandon ordinary", "not being restored")
+	l.says("backup.abandon b")
+	require.Nil(t, l.state.TableNamed("b"))
+	l.stalled = false
+	l.says(command)
+	l.refuses("backup.abandon b", "not being restored") // it may have taken writes
+}
+
+func TestRestoreAddsOnlyMissingModules(t *testing.T) {
+	l := newLeader(t, 2)
+	tables := append(savedTable("bins", 1), savedTable("records", 2)...)
+	tables[0].Envs[setting.ModelName] = "bins"
+	id := l.save(backup.Manifest{Plan: "p", Tables: tables, Modules: map[string]string{"a.lua": "old", "b.lua": "old"}})
+	l.says("udf.put a.lua new")
+	l.says("backup.restore file:./ " + id + " records records until=- replicas=-")
+	require.Len(t, l.state.Modules(), 1)
+	l.says("backup.restore file:./ " + id + " bins bins until=- replicas=-")
+	require.Equal(t, map[string]string{"a.lua": "new", "b.lua": "old"}, l.state.Modules())
+}
+
+func TestRestoreGivesNoRightsBackToExistingUsers(t *testing.T) {
+	l := newLeader(t, 0)
+	l.must(&catalog.ChangeAccess{Change: auth.Change{Do: auth.DoGrant, User: "ann", Role: "reader", Tables: "now"}})
+	id := l.save(backup.Manifest{Plan: "p", Rules: `{"users":{"ann":{"grants":[{"tables":"revoked","role":"owner"}]},"bob":{"grants":[{"tables":"his","role":"owner"}]}}}`})
+	looked := l.says("backup.users file:./ " + id + " look")
+	require.NotContains(t, l.says("access.show"), "bob")
+	require.Equal(t, looked, l.says("backup.users file:./ "+id+" add"))
+	require.Contains(t, l.says("access.show"), "bob")
+	require.NotContains(t, l.says("access.show"), "revoked")
+}
