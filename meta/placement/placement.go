@@ -15,6 +15,7 @@ type Node struct {
 	Zone     string // nodes of one zone fail together; empty: unknown, each such node counts as a zone of its own
 	Replicas int    // replicas assigned, dropped tables excluded
 	Leaders  int    // shards whose leader is wanted there
+	Busy     bool   // it takes no further copy for the moment; only Target asks
 }
 
 // zoneID is the name of a zone, or the node that is one by itself.

@@ -270,10 +270,11 @@ func (pic *picture) copying(q *shardView, target *nodeView, why catalog.Reason) 
 	}
 }
 
-// takes: the node may get another replica now.
-func (n *nodeView) takes(k Knobs) bool {
-	return n.State == catalog.NodeActive && n.alive && !n.full && !n.waits && n.copies < k.CopiesPerNode
-}
+// usable: the node may get further replicas.
+func (n *nodeView) usable() bool { return n.leads() && !n.full && !n.waits }
+
+// takes: it may get one now.
+func (n *nodeView) takes(k Knobs) bool { return n.usable() && n.copies < k.CopiesPerNode }
 
 // leads: the node may get another leader.
 func (n *nodeView) leads() bool { return n.State == catalog.NodeActive && n.alive }
@@ -335,7 +336,9 @@ func (pic *picture) target(q *shardView, replaced int64, k Knobs) (int64, bool) 
 	}
 	to, ok := placement.Target(func(yield func(placement.Node) bool) {
 		for id, n := range pic.nodes {
-			if _, holds := q.p.On(id); !holds && n.takes(k) && !yield(n.asPlacement()) {
+			c := n.asPlacement()
+			c.Busy = !n.takes(k)
+			if _, holds := q.p.On(id); !holds && n.usable() && !yield(c) {
 				return
 			}
 		}

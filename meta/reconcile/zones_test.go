@@ -8,6 +8,16 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
+// The only node left in a zone takes a few copies at a time. The other shards wait for it: at level steady nothing would ever
+// bring them back from a zone that has a replica already.
+func TestRepairKeepsZonesApart(t *testing.T) {
+	w := newWorld(t, 1, 6, "a", "b", "c")
+	w.create("t", w.spread(32, 3))
+	w.nodes[1].alive = false
+	w.settle(1000, 0)
+	require.Equal(t, 32, w.on(4))
+}
+
 func TestZoneIsLostAndComesBack(t *testing.T) {
 	w := newWorld(t, 1, 6, "a", "b", "c")
 	w.create("t", w.spread(8, 3))
