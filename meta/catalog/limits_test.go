@@ -54,6 +54,18 @@ func TestDoublingUpToTheLimit(t *testing.T) {
 	require.False(t, seen[after(t, s, tableOn("next", []int64{1})).TableNamed("next").ID])
 }
 
+// The planner takes no step of a membership between the cut and the end of a split, and the child needs a majority of settled
+// replicas. One that began to leave in between would keep both from ever ending.
+func TestMembershipStandsStillDuringACut(t *testing.T) {
+	s := inTheMiddleOfASplit(t)
+	retire, add := &RetireReplica{TableID: 1, ReplicaID: 2}, &AddReplica{TableID: 1, NodeID: 4}
+	refused(t, s, retire, code.InvalidState)
+	refused(t, s, add, code.InvalidState)
+	s = after(t, s, &SpawnChild{TableID: 1, Attempt: 1, Replicas: []int64{1, 2}}, &ChildReady{TableID: 1})
+	after(t, s, retire)
+	after(t, s, add)
+}
+
 func TestRestoreRefusesTablesThatMakeNoSense(t *testing.T) {
 	s := inTheMiddleOfASplit(t)
 	for name, spoil := range map[string]func(*Table){

@@ -48,6 +48,9 @@ func (c *AddReplica) apply(s *State) Result {
 	if _, there := p.Find(c.Replaces); c.Replaces != 0 && !there {
 		return refuse(code.ObjectNotFound, "shard %d.%d has no replica %d", c.TableID, c.Shard, c.Replaces)
 	}
+	if p.Cut() {
+		return refuse(code.InvalidState, "shard %d.%d is splitting: try again when it has", c.TableID, c.Shard)
+	}
 	if len(p.Replicas) > MaxReplicas || p.Changing() {
 		return refuse(code.InvalidState, "the membership of shard %d.%d is changing already", c.TableID, c.Shard)
 	}
@@ -91,6 +94,9 @@ func (c *RetireReplica) apply(s *State) Result {
 	t, p, at, r := s.editReplica(c.TableID, c.Shard, c.ReplicaID)
 	if r.Code != code.OK {
 		return r
+	}
+	if p.Cut() {
+		return refuse(code.InvalidState, "shard %d.%d is splitting: try again when it has", c.TableID, c.Shard)
 	}
 	for i, o := range p.Replicas {
 		if i != at && !o.Settled() {
