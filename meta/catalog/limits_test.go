@@ -20,6 +20,33 @@ func refused(t *testing.T, s *State, c Command, want code.Code) {
 	require.Equal(t, image, next.Snapshot())
 }
 
+// At a limit nothing more is taken, but what is there can be changed and removed.
+func TestLimitsAreNoDeadEnd(t *testing.T) {
+	setEnv := func(name, value string) Command {
+		return &UpdateEnvs{Name: "t", Op: EnvSet, Keys: []string{name}, Values: []string{value}}
+	}
+	for name, tc := range map[string]struct {
+		limit          int
+		add            func(name string) Command
+		beyond         code.Code
+		change, remove Command // of "0"
+	}{
+		"options": {MaxOptions, func(n string) Command { return &SetOption{n, 1} }, code.InvalidParameters, &SetOption{"0", 2}, &SetOption{"0", -1}},
+		"plans":   {maxPlans, func(n string) Command { return &ChangePlan{n, "", "a"} }, code.CapacityExceeded, &ChangePlan{"0", "a", "b"}, &ChangePlan{"0", "b", ""}},
+		"modules": {maxModules, func(n string) Command { return &PutModule{n, "a", false} }, code.CapacityExceeded, &PutModule{"0", "b", false}, &PutModule{File: "0"}},
+		"envs":    {MaxEnvs, func(n string) Command { return setEnv(n, "a") }, code.InvalidParameters, setEnv("0", "b"), &UpdateEnvs{Name: "t", Op: EnvDel, Keys: []string{"0"}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := after(t, withNodes(t, 1), tableOn("t", []int64{1}))
+			for i := range tc.limit {
+				s = after(t, s, tc.add(fmt.Sprint(i)))
+			}
+			refused(t, s, tc.add("more"), tc.beyond)
+			after(t, s, tc.change, tc.remove, tc.add("more"))
+		})
+	}
+}
+
 func TestKnownNodeRestartsInAFullCluster(t *testing.T) {
 	d := New().Draft()
 	for id := int64(1); id <= MaxNodes; id++ {

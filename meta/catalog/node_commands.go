@@ -196,13 +196,16 @@ func (*SetOption) kind() kind       { return kindSetOption }
 func (c *SetOption) put(e *encoder) { e.str(c.Name); e.int(c.Value) }
 func (c *SetOption) get(d *decoder) { c.Name, c.Value = d.str(), d.Int() }
 func (c *SetOption) apply(s *State) Result {
-	if !validText(c.Name) || len(s.Settings.Options) >= MaxOptions {
+	if !validText(c.Name) {
 		return refuse(code.InvalidParameters, "not the name of a setting: %q", c.Name)
 	}
 	options := maps.Clone(s.Settings.Options)
 	options[c.Name] = c.Value
 	if c.Value < 0 {
 		delete(options, c.Name)
+	}
+	if len(options) > MaxOptions {
+		return refuse(code.InvalidParameters, "at most %d settings differ from their defaults", MaxOptions)
 	}
 	s.Settings.Options = options
 	return Result{}
