@@ -61,7 +61,7 @@ func (m *merger) settle() {
 		}
 	}
 	for _, t := range m.tables() {
-		next = max(next, int64(t.ID)+1+gap)
+		next = max(next, int64(max(t.ID, t.Route().ID))+1+gap)
 		settleSlots(t)
 		if m.o.Lost && t.Live() {
 			t.Revive() // a creation that is not finished would be given up, and data with it

@@ -10,6 +10,17 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
+// Clients name a doubled table by an id from the same counter. A new table with that id would get their writes.
+func TestIDsOfRoutesAreNotGivenOutAgain(t *testing.T) {
+	w := newWorld(t, 1)
+	w.create("t", 1, 1)
+	before := w.s
+	w.do(&catalog.DoublePartitions{Name: "t", Count: 8})
+	merged := Merge(before, w.all(nil), Options{}).State
+	require.Equal(t, w.s.Table(1).Routes, merged.Table(1).Routes)
+	require.Greater(t, merged.Settings.NextTableID, merged.Table(1).Route().ID)
+}
+
 // Two servers were told of a split at any two of its steps, and the copy of the catalog is of any earlier one.
 func TestSplitSeenAtDifferentTimes(t *testing.T) {
 	w := newWorld(t, 2)
