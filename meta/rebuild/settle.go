@@ -92,7 +92,7 @@ func raise(p *catalog.Shard, gap int64) {
 // seen puts the next replica id of a shard above that of a replica which lies somewhere.
 func (m *merger) seen(r *arion.HeldReplica) {
 	t := m.d.Tables[r.TableID]
-	if t != nil && t.Number == r.TableNumber && int(r.Shard) < len(t.Shards) {
+	if t != nil && t.Number == r.TableNumber && r.Shard >= 0 && int(r.Shard) < len(t.Shards) {
 		p := &t.Shards[r.Shard]
 		p.NextReplicaID = max(p.NextReplicaID, r.ReplicaID+1)
 	}

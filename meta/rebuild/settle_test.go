@@ -1,6 +1,8 @@
 package rebuild
 
 import (
+	"math"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -19,6 +21,36 @@ func TestIDsOfRoutesAreNotGivenOutAgain(t *testing.T) {
 	merged := Merge(before, w.all(nil), Options{}).State
 	require.Equal(t, w.s.Table(1).Routes, merged.Table(1).Routes)
 	require.Greater(t, merged.Settings.NextTableID, merged.Table(1).Route().ID)
+}
+
+// Holdings come over the network, also to a meta server that is at work.
+func TestNoHoldingsBreakAMerge(t *testing.T) {
+	w := newWorld(t, 2)
+	before := w.s
+	w.create("t", 2, 1, 2)
+	for _, part := range []func(*arion.HoldingsResponse) any{
+		func(h *arion.HoldingsResponse) any { return h.Node },
+		func(h *arion.HoldingsResponse) any { return h.Obeyed },
+		func(h *arion.HoldingsResponse) any { return h.Tables[0] },
+		func(h *arion.HoldingsResponse) any { return h.Replicas[1] },
+		func(h *arion.HoldingsResponse) any { return h.Held[1] },
+		func(h *arion.HoldingsResponse) any { return h.Held[1].Members[0] },
+	} {
+		for field := range reflect.TypeOf(part(w.holds(1, nil))).Elem().Fields() {
+			for _, n := range []int64{-1, 0, 3, math.MaxInt32} {
+				from := w.all(nil)
+				if v := reflect.ValueOf(part(from[0])).Elem().FieldByIndex(field.Index); v.CanInt() {
+					v.SetInt(n)
+				} else {
+					v.SetZero()
+				}
+				require.NotPanics(t, func() {
+					Merge(before, from, Options{}).State.Snapshot()
+					rebuild(from).State.Snapshot()
+				}, "%s = %d", field.Name, n)
+			}
+		}
+	}
 }
 
 // Two servers were told of a split at any two of its steps, and the copy of the catalog is of any earlier one.

@@ -147,6 +147,8 @@ func (s *Service) holdings(ctx context.Context, state *catalog.State, addr strin
 	switch {
 	case h.Node == nil || h.Obeyed == nil:
 		return nil, errors.New("this is no replica server")
+	case h.Err.Code() != code.OK:
+		return nil, fmt.Errorf("it cannot tell what it holds: %s", h.Err.Code())
 	case h.ClusterName != state.Settings.ClusterName || h.Obeyed.ClusterID != 0 && h.Obeyed.ClusterID != state.Settings.ClusterID:
 		return nil, fmt.Errorf("it belongs to cluster %q with id %016x, this is %q with id %016x, %d tables. %s",
 			h.ClusterName, h.Obeyed.ClusterID, state.Settings.ClusterName, state.Settings.ClusterID, len(state.Tables()), foreignAdvice)

@@ -60,3 +60,17 @@ func TestMergeLosesNoCommandThatCameBetween(t *testing.T) {
 	require.NotNil(t, l.state.TableNamed("lost"))
 	require.Len(t, l.state.Settings.Options, mergeTries+2)
 }
+
+func TestMergeRefusesWhatMakesNoSense(t *testing.T) {
+	for why, spoil := range map[string]func(*arion.HoldingsResponse){
+		"no replica server":         func(h *arion.HoldingsResponse) { h.Node = nil },
+		`cluster "other"`:           func(h *arion.HoldingsResponse) { h.ClusterName = "other" },
+		"id 0000000000000007":       func(h *arion.HoldingsResponse) { h.Obeyed.ClusterID = 7 },
+		"malformed":                 func(h *arion.HoldingsResponse) { h.Tables[0].PartitionCount = 3 },
+		"cannot tell what it holds": func(h *arion.HoldingsResponse) { h.Err = base.ErrorCodeOf(code.Corruption) },
+	} {
+		l, h := withLostTable(t)
+		spoil(h)
+		l.refuses("catalog.merge "+address(1)+" yes", why)
+	}
+}
