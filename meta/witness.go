@@ -140,6 +140,7 @@ func (w *witness) note(id int64, now, last heardOf) error {
 	if now.Life == last.Life && time.Since(w.noted) < noteEvery {
 		return nil
 	}
+	w.noted = time.Time{} // if this write fails, the next request must try again
 	return w.writeLocked()
 }
 

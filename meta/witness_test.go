@@ -143,3 +143,15 @@ func TestWitnessRemembersOverARestart(t *testing.T) {
 	_, err := openWitness(dir)
 	require.ErrorContains(t, err, witnessFile)
 }
+
+func TestWitnessAcceptsALifeOnlyOnceItIsOnDisk(t *testing.T) {
+	dir := t.TempDir()
+	w := witnessIn(t, dir)
+	require.Empty(t, refusalOf(t, w, lifeOf(150, 1)))
+	w.dir = filepath.Join(dir, "missing")
+	_, err := w.hear(lifeOf(200, 1, 2))
+	require.Error(t, err)
+	w.dir = dir
+	require.Empty(t, refusalOf(t, w, lifeOf(200, 1, 2)))
+	require.NotEmpty(t, refusalOf(t, witnessIn(t, dir), lifeOf(300, 1, 3)), "after a crash")
+}
