@@ -2,6 +2,7 @@ package backups
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -183,9 +184,9 @@ func (k *Keeper) note(r *run, change func(*plan.Progress)) {
 // shard has one copied, by another node if one fails.
 func (k *Keeper) shard(ctx context.Context, p plan.Plan, r *run, t *backup.Table, number int32, before string) (*backup.Shard, error) {
 	var last error
-	avoid, moved := "", false
+	failures, moved := map[string]int{}, false // by node
 	for range maxTries {
-		node, index, err := k.choose(ctx, t.ID, number, before, avoid)
+		node, index, err := k.choose(ctx, t.ID, number, before, failures)
 		if errors.Is(err, errDropped) {
 			return nil, err
 		}
@@ -199,7 +200,8 @@ func (k *Keeper) shard(ctx context.Context, p plan.Plan, r *run, t *backup.Table
 				k.note(r, func(p *plan.Progress) { p.Finished++ })
 				return s, nil
 			}
-			avoid, err = node, fmt.Errorf("on %s: %w", node, err)
+			failures[node]++
+			err = fmt.Errorf("on %s: %w", node, err)
 		}
 		last = err
 		k.note(r, func(p *plan.Progress) { p.Trouble = fmt.Sprintf("%s.%d: %v", t.Name, number, err) })
@@ -212,35 +214,15 @@ func (k *Keeper) shard(ctx context.Context, p plan.Plan, r *run, t *backup.Table
 	return nil, last
 }
 
-// choose picks the replica that was copied last time, else one that follows: the leader has
-// more to do. It gives the index of the log that the copy must have.
-func (k *Keeper) choose(ctx context.Context, table, number int32, before, avoid string) (node string, index int64, err error) {
+// choose picks, of the replicas that have failed least, the one that was copied last time, else one that follows: the leader
+// has more to do. It gives the index of the log that the copy must have.
+func (k *Keeper) choose(ctx context.Context, table, number int32, before string, failures map[string]int) (node string, index int64, err error) {
 	state := k.o.Group.State()
 	t := state.Table(table)
 	if t == nil || int(number) >= len(t.Shards) {
 		return "", 0, errDropped
 	}
-	best, leader := "", ""
-	for _, replica := range t.Shards[number].Replicas {
-		n := state.Node(replica.NodeID)
-		report := k.o.Tracker.Report(replica.NodeID, table, number, replica.ID)
-		if n == nil || !k.o.Tracker.Alive(n.ID) || !replica.Settled() || report == nil || report.State != arion.ReplicaState_SERVING {
-			continue
-		}
-		leads := report.LeaderReplicaID == replica.ID
-		if leads {
-			leader = n.RPCAddress
-		}
-		switch {
-		case best == before && best != "":
-		case n.RPCAddress == avoid:
-			if best == "" {
-				best = avoid
-			}
-		case best == "" || best == avoid || !leads || n.RPCAddress == before:
-			best = n.RPCAddress
-		}
-	}
+	serving, leader := k.serving(state, t, number)
 	if leader == "" {
 		return "", 0, errors.New("it has no leader")
 	}
@@ -248,7 +230,25 @@ func (k *Keeper) choose(ctx context.Context, table, number int32, before, avoid 
 	if err != nil {
 		return "", 0, fmt.Errorf("leader %s: %w", leader, err)
 	}
-	return best, resp.Index, nil
+	dislike := map[string]int{leader: 1}
+	dislike[before] = -1
+	return slices.MinFunc(serving, func(a, b string) int { return cmp.Or(failures[a]-failures[b], dislike[a]-dislike[b]) }), resp.Index, nil
+}
+
+// serving gives the addresses of the settled replicas that are at work, and that of their leader, if there is one.
+func (k *Keeper) serving(state *catalog.State, t *catalog.Table, shard int32) (all []string, leader string) {
+	for _, replica := range t.Shards[shard].Replicas {
+		n := state.Node(replica.NodeID)
+		report := k.o.Tracker.Report(replica.NodeID, t.ID, shard, replica.ID)
+		if n == nil || !k.o.Tracker.Alive(n.ID) || !replica.Settled() || report == nil || report.State != arion.ReplicaState_SERVING {
+			continue
+		}
+		all = append(all, n.RPCAddress)
+		if report.LeaderReplicaID == replica.ID {
+			leader = n.RPCAddress
+		}
+	}
+	return all, leader
 }
 
 // copied asks a node until it has copied the shard.
@@ -301,7 +301,7 @@ func (k *Keeper) ask(ctx context.Context, node string, q *arion.BackupRequest) (
 	if err := k.o.Caller.Call(ctx, node, frame.RPCArionBackup, q, resp); err != nil {
 		return nil, err
 	}
-	if resp.Err.Errno != code.OK.String() {
+	if resp.Err.Code() != code.OK {
 		return resp, errors.New(resp.Hint)
 	}
 	return resp, nil
@@ -332,7 +332,7 @@ func (k *Keeper) Check(ctx context.Context, url string) (store.Store, error) {
 		work.Go(func() {
 			if err := k.probe(ctx, at, url, n.RPCAddress); err != nil {
 				mu.Lock()
-				errs = append(errs, fmt.Errorf("%s and server %s do not share %s: %w", "this meta server", n.RPCAddress, url, err))
+				errs = append(errs, fmt.Errorf("this meta server and server %s do not share %s: %w", n.RPCAddress, url, err))
 				mu.Unlock()
 			}
 		})

@@ -122,6 +122,23 @@ func (n *nodes) failOn(addrs ...string) {
 	}
 }
 
+// The files of the replica that was copied last are in the store already, so it is copied again, unless it fails.
+func TestWhichReplicaIsCopied(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		for i, step := range []struct {
+			failing []string
+			want    string
+		}{
+			{nil, "n2|n3"}, {[]string{"n3"}, "n2"}, {nil, "n2"}, {[]string{"n2", "n3"}, "n1"}, {nil, "n1"}, {[]string{"n1"}, "n2|n3"},
+		} {
+			n.failOn(step.failing...)
+			m, _, err := n.backUp(t.Context(), "a")
+			require.NoError(t, err, "step %d", i)
+			require.Regexp(t, step.want, m.Tables[0].Shards[0].Node, "step %d", i)
+		}
+	})
+}
+
 func TestBackupThatFailsLeavesNoManifest(t *testing.T) {
 	answer := func(manifest any) func(*nodes) {
 		return func(n *nodes) {
