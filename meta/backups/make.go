@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/meta/catalog"
 )
@@ -116,7 +117,7 @@ const homesFrom = 8
 
 // table copies all shards of a table, also those that splits make meanwhile.
 func (k *Keeper) table(ctx context.Context, p plan.Plan, r *run, t *backup.Table, homes map[home]string) error {
-	for {
+	for waits := 0; ; {
 		now := k.o.Group.State().Table(t.ID)
 		if now == nil || now.Status != catalog.StatusAvailable {
 			return errDropped
@@ -129,7 +130,12 @@ func (k *Keeper) table(ctx context.Context, p plan.Plan, r *run, t *backup.Table
 		}
 		if len(missing) == 0 {
 			t.Partitions = now.PartitionCount // they may have been doubled, and shards cut finer
-			return covered(t)
+			if err := covered(t); err == nil || !now.Splitting() || waits == maxTries {
+				return err
+			}
+			waits++ // a parent has given slots away, and the catalog does not have the child yet
+			wait.Sleep(ctx, tryPause)
+			continue
 		}
 		var work sync.WaitGroup
 		var mu sync.Mutex

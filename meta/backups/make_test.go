@@ -188,6 +188,36 @@ func TestProgressAfterANodeDiedHalfWay(t *testing.T) {
 	})
 }
 
+func TestSplitDuringABackup(t *testing.T) {
+	split := []catalog.Command{
+		&catalog.SplitShard{TableID: 1}, &catalog.CutShard{TableID: 1},
+		&catalog.SpawnChild{TableID: 1, Attempt: 1, Replicas: []int64{1, 2, 3}}, &catalog.ChildReady{TableID: 1},
+	}
+	for name, arrange := range map[string]func(*nodes){
+		"after the parent was copied": func(n *nodes) {
+			n.copying = func(string, *arion.BackupRequest, *arion.BackupResponse) error {
+				n.copying = nil
+				n.must(split...)
+				return nil
+			}
+		},
+		"before there is a child": func(n *nodes) {
+			n.must(split[:2]...)
+			time.AfterFunc(10*time.Second, func() { n.must(split[2:]...) })
+		},
+	} {
+		withNodes(t, func(t *testing.T, n *nodes) {
+			arrange(n)
+			m, _, err := n.backUp(t.Context(), "a")
+			require.NoError(t, err, name)
+			require.Len(t, m.Tables[0].Shards, 2, name)
+			for i, s := range m.Tables[0].Shards {
+				require.Equal(t, n.State().Shard(1, int32(i)).Slots, s.Slots, name)
+			}
+		})
+	}
+}
+
 func TestDroppedTableSpoilsNoOthers(t *testing.T) {
 	withNodes(t, func(t *testing.T, n *nodes) {
 		n.copying = func(_ string, _ *arion.BackupRequest, _ *arion.BackupResponse) error {
