@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/track"
@@ -148,17 +149,25 @@ func (k *Keeper) start(ctx context.Context, p plan.Plan, work *sync.WaitGroup) {
 			}
 			log.WithFields(logrus.Fields{"bytes": result.Bytes, "sent_bytes": result.Sent}).Info("backup is whole")
 		}
-		for !k.change(ctx, p, p.End(result)) { // until then the plan stands still
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(round):
-			}
-		}
-		if err == nil {
-			k.retire(ctx, p)
+		if now, noted := k.finish(ctx, p.Name, result); noted && err == nil {
+			k.retire(ctx, now)
 		}
 	})
+}
+
+// finish notes a result in its plan, which stands still until then, and returns the plan. It may have been changed since
+// the backup began; false: it has called the backup off.
+func (k *Keeper) finish(ctx context.Context, name string, result plan.Result) (plan.Plan, bool) {
+	for ; ctx.Err() == nil; wait.Sleep(ctx, round) {
+		p, err := plan.Parse(k.o.Group.State().Plans()[name])
+		if err != nil || p.Run != result.ID {
+			return p, p.Last.ID == result.ID // by an earlier try whose outcome was unknown
+		}
+		if k.change(ctx, p, p.End(result)) {
+			return p, true
+		}
+	}
+	return plan.Plan{}, false
 }
 
 // change replaces a plan, and says whether it did.

@@ -249,6 +249,18 @@ func (n *nodes) runSlowly(p plan.Plan) plan.Plan {
 	return p
 }
 
+func TestPlanThatChangesDuringItsBackupEnds(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		was := n.runSlowly(plan.Plan{})
+		now := was
+		now.Keep = 7
+		n.must(&catalog.ChangePlan{Name: "p", Was: was.Text(), Now: now.Text()})
+		time.Sleep(time.Minute)
+		p := n.plan(t, "p")
+		require.Equal(t, []any{"", was.Run, 7}, []any{p.Run, p.Last.ID, p.Keep})
+	})
+}
+
 func TestCancelledPlanStaysAway(t *testing.T) {
 	withNodes(t, func(t *testing.T, n *nodes) {
 		n.must(&catalog.ChangePlan{Name: "p", Was: n.runSlowly(plan.Plan{}).Text()})
