@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,17 +37,20 @@ func (s *Service) addBackupCommands() {
 }
 
 // amount reads name=N; - is 0.
-func amount(text, name string) (int64, error) {
-	value, ok := strings.CutPrefix(text, name+"=")
-	if value == "-" {
+func amount(text, name string, most int64) (int64, error) {
+	value, named := strings.CutPrefix(text, name+"=")
+	if named && value == "-" {
 		return 0, nil
 	}
 	n, err := strconv.ParseInt(value, 10, 64)
-	if !ok || err != nil || n < 1 {
-		return 0, fmt.Errorf("%q is not %s=N", text, name)
+	if !named || err != nil || n < 1 || n > most {
+		return 0, fmt.Errorf("%q is not %s=N, with N from 1 to %d", text, name, most)
 	}
 	return n, nil
 }
+
+// mostEvery is the longest interval of a plan, in seconds: 68 years, and far from where sums of times wrap.
+const mostEvery = math.MaxInt32
 
 // leastEvery is how often a plan may make a backup: each costs a look at all shards.
 const leastEvery = 60
@@ -59,8 +63,8 @@ func (s *Service) createBackup(ctx context.Context, state *catalog.State, args [
 	if !plan.ValidName(p.Name) {
 		return "", fmt.Errorf("%q is no name for a plan: it becomes part of file names, so letters, digits, _ and - will do", p.Name)
 	}
-	every, err := amount(args[2], "every")
-	keep, err2 := amount(args[3], "keep")
+	every, err := amount(args[2], "every", mostEvery)
+	keep, err2 := amount(args[3], "keep", math.MaxInt32)
 	if err := errors.Join(err, err2); err != nil {
 		return "", err
 	}

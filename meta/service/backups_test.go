@@ -77,6 +77,14 @@ func TestOnlyFinishedSinglePlansAreForgotten(t *testing.T) {
 	require.Equal(t, []string{"monthly", "new", "recent", "running"}, slices.Sorted(maps.Keys(l.state.Plans())))
 }
 
+func TestAmountsDoNotWrap(t *testing.T) {
+	l := newLeader(t, 2)
+	id := l.save(backup.Manifest{Plan: "p", Tables: savedTable("a", 1)})
+	l.refuses("backup.restore file:./ "+id+" a b until=- replicas=4294967297", "replicas=N")
+	l.refuses("backup.create x file:./ every=9223372036854775807 keep=-", "every=N")
+	l.refuses("backup.create x file:./ - keep=-", "every=N")
+}
+
 func TestDamagedBackupIsListedBesideOthers(t *testing.T) {
 	l := newLeader(t, 0)
 	bad, good := l.save(backup.Manifest{Plan: "a"}), l.save(backup.Manifest{Plan: "b"})

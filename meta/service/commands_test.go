@@ -32,6 +32,11 @@ func TestNoArgumentsBreakACommand(t *testing.T) {
 	}
 }
 
+// "setting replica_repair_delay 5 m" must not look as if it had been carried out.
+func TestSettingWithAWordTooMany(t *testing.T) {
+	newLeader(t, 0).refuses("setting replica_repair_delay 5 m", "wrong arguments")
+}
+
 func TestDrainEndsWithAWordForScripts(t *testing.T) {
 	for name, tc := range map[string]struct {
 		nodes     []int64 // of the table; the first leads

@@ -206,6 +206,9 @@ func (s *Service) nodeForget(ctx context.Context, state *catalog.State, args []s
 }
 
 func (s *Service) setting(ctx context.Context, state *catalog.State, args []string) (string, error) {
+	if len(args) > 2 {
+		return "", errArguments
+	}
 	if len(args) == 2 {
 		cmd, err := reconcile.SetOption(args[0], args[1])
 		if err != nil {

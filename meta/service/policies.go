@@ -188,6 +188,8 @@ func queryBackupReply(c code.Code, hint string) *admin.QueryBackupStatusResponse
 // leastPolicy is the shortest interval that tools know of.
 const leastPolicy = 86400
 
+func validInterval(seconds int64) bool { return seconds >= leastPolicy && seconds <= mostEvery }
+
 // startOf is the next time of day "hh:mm", by the clock of this server. 24:0 is now.
 func startOf(text string, now time.Time) (time.Time, error) {
 	var hour, minute int
@@ -236,8 +238,8 @@ func (s *Service) addPolicy(ctx context.Context, q *admin.ConfigurationAddBackup
 		return nil, invalidParameters("a policy needs tables")
 	case !plan.ValidName(q.PolicyName) || state.Plans()[q.PolicyName] != "":
 		return nil, invalidParameters("policy %q exists, or has letters that no name has", q.PolicyName)
-	case q.BackupIntervalSeconds < leastPolicy || q.BackupHistoryCountToKeep < 0:
-		return nil, invalidParameters("the interval is %d seconds at least", leastPolicy)
+	case !validInterval(q.BackupIntervalSeconds) || q.BackupHistoryCountToKeep < 0:
+		return nil, invalidParameters("the interval is %d to %d seconds, and the count to keep is not negative", leastPolicy, mostEvery)
 	}
 	p := plan.Plan{Name: q.PolicyName, To: url, Tables: tables, Every: q.BackupIntervalSeconds, Keep: int(q.BackupHistoryCountToKeep), First: first.Unix(), Next: first.Unix()}
 	if _, err := s.enterPlan(ctx, state, p); err != nil {
@@ -335,7 +337,7 @@ func (s *Service) modifyPolicy(ctx context.Context, q *admin.ConfigurationModify
 	if q.BackupHistoryCountToKeep != nil && *q.BackupHistoryCountToKeep >= 0 {
 		p.Keep = int(*q.BackupHistoryCountToKeep)
 	}
-	if q.NewBackupIntervalSec_ != nil && *q.NewBackupIntervalSec_ >= leastPolicy {
+	if validInterval(q.GetNewBackupIntervalSec_()) {
 		p.Every = *q.NewBackupIntervalSec_
 	}
 	if at, err := startOf(q.GetStartTime(), s.o.Now()); err == nil && q.StartTime != nil {

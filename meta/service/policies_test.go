@@ -1,6 +1,7 @@
 package service
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -56,6 +57,28 @@ func TestStartOf(t *testing.T) {
 		_, err := startOf(text, now)
 		require.Error(t, err, text)
 	}
+}
+
+func TestPolicyIsRefused(t *testing.T) {
+	l := withPolicy(t)
+	l.must(&catalog.DropTable{Name: "b"})
+	for name, spoil := range map[string]func(*addPolicyRequest){
+		"it exists":              func(q *addPolicyRequest) { q.PolicyName = "daily" },
+		"a path as its name":     func(q *addPolicyRequest) { q.PolicyName = "a/b" },
+		"no tables":              func(q *addPolicyRequest) { q.AppIds = nil },
+		"an unknown table":       func(q *addPolicyRequest) { q.AppIds = []int32{1, 9} },
+		"a dropped table":        func(q *addPolicyRequest) { q.AppIds = []int32{2} },
+		"too often":              func(q *addPolicyRequest) { q.BackupIntervalSeconds-- },
+		"an interval that wraps": func(q *addPolicyRequest) { q.BackupIntervalSeconds = math.MaxInt64 },
+		"an unknown provider":    func(q *addPolicyRequest) { q.BackupProviderType = "fds" },
+		"no start":               func(q *addPolicyRequest) { q.StartTime = "" },
+	} {
+		q := dailyPolicy()
+		q.PolicyName = "other"
+		spoil(q)
+		require.Equal(t, code.InvalidParameters, codeOf(l.addPolicy(l.ctx, q)), name)
+	}
+	require.Len(t, l.state.Plans(), 1)
 }
 
 func TestModifyPolicy(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"strconv"
 	"time"
 
@@ -110,8 +111,8 @@ func restoreArguments(args []string) (from setting.Source, name string, replicas
 	if len(args) != 6 {
 		return from, "", 0, errArguments
 	}
-	until, err := amount(args[4], "until")
-	count, err2 := amount(args[5], "replicas")
+	until, err := amount(args[4], "until", math.MaxInt64)
+	count, err2 := amount(args[5], "replicas", catalog.MaxReplicas)
 	return setting.Source{URL: args[0], Backup: args[1], Table: args[2], UntilMS: uint64(until)}, args[3], int32(count), errors.Join(err, err2)
 }
 
