@@ -157,11 +157,7 @@ func (s *Service) queryBackup(ctx context.Context, q *admin.QueryBackupStatusReq
 		return nil, err
 	}
 	r := queryBackupReply(code.OK, "")
-	if text := state.Plans()[onceName(q.AppID)]; text != "" {
-		p, err := plan.Parse(text)
-		if err != nil {
-			return nil, err
-		}
+	if p, err := plan.Parse(state.Plans()[onceName(q.AppID)]); err == nil && len(p.Tables) == 1 {
 		all, err := s.made(ctx, p)
 		if err != nil {
 			return nil, entered(err)

@@ -120,6 +120,15 @@ func TestDisablingEndsABackupOnlyByForce(t *testing.T) {
 	require.Empty(t, l.plan("daily").Run)
 }
 
+// Anybody may give a plan of all tables the name that those of one table have.
+func TestQueryOfAPlanWithoutTables(t *testing.T) {
+	l := newLeader(t, 0)
+	l.says("backup.create " + onceName(1) + " file:./ every=- keep=-")
+	require.NotPanics(t, func() {
+		require.Equal(t, code.InvalidParameters, codeOf(l.queryBackup(l.ctx, &admin.QueryBackupStatusRequest{AppID: 1})))
+	})
+}
+
 func TestQueryRestore(t *testing.T) {
 	l, q := newLeader(t, 1), &admin.ConfigurationQueryRestoreRequest{RestoreAppID: 1}
 	progress := func() []int32 {
