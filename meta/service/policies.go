@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -120,7 +121,7 @@ func (s *Service) made(ctx context.Context, p plan.Plan) (all []madeBackup, err 
 		return nil, err
 	}
 	for _, id := range ids {
-		if !strings.HasSuffix(id, "-"+p.Name) {
+		if !madeBy(id, p.Name) {
 			continue
 		}
 		m, err := backup.Read(ctx, at, id)
@@ -139,7 +140,7 @@ func (s *Service) made(ctx context.Context, p plan.Plan) (all []madeBackup, err 
 	if p.Last.Error != "" {
 		all = append(all, madeBackup{began: millisOf(p.Last.ID), ended: p.Last.UnixSec * 1000, failed: true})
 	}
-	if p.Run != "" {
+	if p.Run != "" && !slices.Contains(ids, p.Run) {
 		all = append(all, madeBackup{began: millisOf(p.Run)})
 	}
 	return all, nil
@@ -360,6 +361,25 @@ func modifyPolicyReply(c code.Code, hint string) *admin.ConfigurationModifyBacku
 	return &admin.ConfigurationModifyBackupPolicyResponse{Err: base.ErrorCodeOf(c), HintMessage: hint}
 }
 
+func madeBy(id, name string) bool {
+	return id == plan.Plan{Name: name}.ID(time.UnixMilli(millisOf(id)))
+}
+
+// backupMeant is the backup of ours that a request names, or "". Of several that began in the same second it is that of the
+// policy, or without one that of the table.
+func backupMeant(ids []string, q *admin.ConfigurationRestoreRequest) (meant string) {
+	for _, id := range ids {
+		switch {
+		case millisOf(id) != q.TimeStamp:
+		case madeBy(id, cmp.Or(q.PolicyName, onceName(q.AppID))):
+			return id
+		case q.PolicyName == "":
+			meant = id
+		}
+	}
+	return meant
+}
+
 // startRestore finds a backup of ours by the time when it began, or the folder that Pegasus makes.
 func (s *Service) startRestore(ctx context.Context, q *admin.ConfigurationRestoreRequest) (*admin.ConfigurationCreateAppResponse, error) {
 	url, err := placeOf(q.BackupProviderName, q.GetRestorePath())
@@ -375,12 +395,7 @@ func (s *Service) startRestore(ctx context.Context, q *admin.ConfigurationRestor
 	if err != nil {
 		return nil, entered(err)
 	}
-	for _, id := range ids {
-		if millisOf(id) == q.TimeStamp && (q.PolicyName == "" || strings.HasSuffix(id, "-"+q.PolicyName)) {
-			from.Backup = id
-		}
-	}
-	if from.Backup == "" {
+	if from.Backup = backupMeant(ids, q); from.Backup == "" {
 		parts := []string{q.ClusterName, q.PolicyName, strconv.FormatInt(q.TimeStamp, 10)}
 		from.Backup = strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "/")
 		from.SkipBad = q.SkipBadPartition

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -120,6 +121,61 @@ func TestDisablingEndsABackupOnlyByForce(t *testing.T) {
 	require.Empty(t, l.plan("daily").Run)
 }
 
+func TestQueryPolicies(t *testing.T) {
+	l := withPolicy(t)
+	l.setPlan(plan.Plan{Name: "once", To: here})
+	var began []int64
+	for _, name := range []string{"daily", "daily", "daily", "not-daily"} {
+		l.silence()
+		l.save(backup.Manifest{Plan: name, Tables: savedTable("a", 1)})
+		began = append(began, l.now.UnixMilli())
+	}
+	query := func(count int32, names ...string) *admin.ConfigurationQueryBackupPolicyResponse {
+		r, err := l.queryPolicies(l.ctx, &admin.ConfigurationQueryBackupPolicyRequest{PolicyNames: names, BackupInfoCount: count})
+		require.NoError(t, err)
+		return r
+	}
+	require.Equal(t, []*admin.PolicyEntry{{
+		PolicyName: "daily", BackupProviderType: localProvider, BackupIntervalSeconds: "86400", AppIds: []int32{1}, BackupHistoryCountToKeep: 3, StartTime: "03:30",
+	}}, query(0).Policys)
+	require.Empty(t, query(-1).BackupInfos[0])
+	require.Equal(t, code.InvalidParameters, query(1, "once").Err.Code())
+
+	r := query(2, "daily", "weekly")
+	require.Equal(t, code.OK, r.Err.Code())
+	require.Contains(t, r.GetHintMsg(), "weekly")
+	require.Equal(t, began[1:3], []int64{r.BackupInfos[0][0].BackupID, r.BackupInfos[0][1].BackupID}, "the newest of its own")
+}
+
+func TestBackupOfOneTable(t *testing.T) {
+	l := newLeader(t, 1)
+	start, query := &admin.StartBackupAppRequest{BackupProviderType: localProvider, AppID: 1}, &admin.QueryBackupStatusRequest{AppID: 1}
+	require.Equal(t, code.InvalidState, codeOf(l.startBackup(l.ctx, start)))
+	l.create("a", 1)
+	require.Equal(t, code.InvalidParameters, codeOf(l.queryBackup(l.ctx, query)))
+	started, err := l.startBackup(l.ctx, start)
+	require.NoError(t, err)
+	require.Equal(t, l.now.UnixMilli(), started.GetBackupID())
+	require.Equal(t, code.InvalidState, codeOf(l.startBackup(l.ctx, start)), "one at a time")
+
+	item := func() *admin.BackupItem {
+		r, err := l.queryBackup(l.ctx, query)
+		require.NoError(t, err)
+		require.Len(t, r.BackupItems, 1)
+		return r.BackupItems[0]
+	}
+	require.Zero(t, item().EndTimeMs)
+	p := l.plan(onceName(1))
+	l.setPlan(p.End(plan.Result{ID: p.Run, UnixSec: l.now.Unix(), Error: "disk full"}))
+	require.True(t, item().IsBackupFailed)
+
+	l.setPlan(p)
+	l.save(backup.Manifest{Plan: p.Name})
+	require.Equal(t, l.now.UnixMilli()+1000, item().EndTimeMs, "it is whole, though the plan does not say so yet")
+	query.BackupID = new(int64(1))
+	require.Equal(t, code.InvalidParameters, codeOf(l.queryBackup(l.ctx, query)))
+}
+
 // Anybody may give a plan of all tables the name that those of one table have.
 func TestQueryOfAPlanWithoutTables(t *testing.T) {
 	l := newLeader(t, 0)
@@ -127,6 +183,23 @@ func TestQueryOfAPlanWithoutTables(t *testing.T) {
 	require.NotPanics(t, func() {
 		require.Equal(t, code.InvalidParameters, codeOf(l.queryBackup(l.ctx, &admin.QueryBackupStatusRequest{AppID: 1})))
 	})
+}
+
+// A script that backs up table after table begins several backups in one second, and all have the same id.
+func TestRestoreFindsTheBackupThatHasTheTable(t *testing.T) {
+	l := newLeader(t, 2)
+	l.save(backup.Manifest{Plan: onceName(7), Tables: savedTable("a", 7)})
+	l.save(backup.Manifest{Plan: onceName(8), Tables: savedTable("b", 8)})
+	restore := func(name string, id int32, after int64) code.Code {
+		return codeOf(l.startRestore(l.ctx, &admin.ConfigurationRestoreRequest{
+			BackupProviderName: localProvider, ClusterName: "c", TimeStamp: l.now.UnixMilli() + after, AppName: name, AppID: id, NewAppName_: name,
+		}))
+	}
+	require.Equal(t, code.InvalidParameters, restore("a", 8, 0), "name and id must agree")
+	require.Equal(t, code.InvalidParameters, restore("a", 7, 1000))
+	require.Equal(t, code.OK, restore("a", 7, 0))
+	require.Equal(t, code.OK, restore("b", 8, 0))
+	require.Equal(t, code.InvalidParameters, restore("b", 8, 0), "the name is taken")
 }
 
 func TestQueryRestore(t *testing.T) {
