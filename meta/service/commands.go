@@ -155,6 +155,9 @@ func (s *Service) here(ctx context.Context, c leaderCommand, args []string) (str
 	return c.run(ctx, state, args)
 }
 
+// errOutcomeUnknown marks a command that may have been committed.
+var errOutcomeUnknown = errors.New(ops.OutcomeUnknown)
+
 // commit proposes a command of an operator and turns a refusal into an error.
 func (s *Service) commit(ctx context.Context, c catalog.Command) (catalog.Result, error) {
 	r, err := s.o.Group.Propose(ctx, c)
@@ -162,7 +165,7 @@ func (s *Service) commit(ctx context.Context, c catalog.Command) (catalog.Result
 	case err == nil && r.Code != code.OK:
 		err = fmt.Errorf("%s: %s", r.Code, r.Hint)
 	case err != nil && !errors.Is(err, raft.ErrNotLeader) && !errors.As(err, new(*code.Error)):
-		err = fmt.Errorf("%w: %s", err, ops.OutcomeUnknown)
+		err = fmt.Errorf("%w: %w", err, errOutcomeUnknown)
 	}
 	return r, err
 }

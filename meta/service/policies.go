@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/raft"
 )
 
 // The tools of Pegasus know backups of one table, made once, and policies. Both are plans here.
@@ -69,11 +70,11 @@ func millisOf(id string) int64 {
 	return began.UnixMilli()
 }
 
-// entered maps what enterPlan says.
-func entered(err error) error {
+// backupError gives a code to what went wrong with a plan or its store. Errors of the catalog stay as they are.
+func backupError(err error) error {
 	var known *code.Error
 	switch {
-	case err == nil || errors.As(err, &known):
+	case errors.As(err, &known), errors.Is(err, errOutcomeUnknown), errors.Is(err, raft.ErrNotLeader):
 		return err
 	case errors.Is(err, errPlan):
 		return &code.Error{Code: code.InvalidState, Hint: err.Error()}
@@ -98,7 +99,7 @@ func (s *Service) startBackup(ctx context.Context, q *admin.StartBackupAppReques
 	}
 	id, err := s.enterPlan(ctx, state, plan.Plan{Name: onceName(t.ID), To: url, Tables: []string{t.Name}}.Begin(s.o.Now()))
 	if err != nil {
-		return nil, entered(err)
+		return nil, backupError(err)
 	}
 	r := startBackupReply(code.OK, "backup "+id+" begins")
 	r.BackupID = new(millisOf(id))
@@ -161,7 +162,7 @@ func (s *Service) queryBackup(ctx context.Context, q *admin.QueryBackupStatusReq
 	if p, err := plan.Parse(state.Plans()[onceName(q.AppID)]); err == nil && len(p.Tables) == 1 {
 		all, err := s.made(ctx, p)
 		if err != nil {
-			return nil, entered(err)
+			return nil, backupError(err)
 		}
 		provider, path := providerOf(p.To)
 		for _, b := range all {
@@ -240,7 +241,7 @@ func (s *Service) addPolicy(ctx context.Context, q *admin.ConfigurationAddBackup
 	}
 	p := plan.Plan{Name: q.PolicyName, To: url, Tables: tables, Every: q.BackupIntervalSeconds, Keep: int(q.BackupHistoryCountToKeep), First: first.Unix(), Next: first.Unix()}
 	if _, err := s.enterPlan(ctx, state, p); err != nil {
-		return nil, entered(err)
+		return nil, backupError(err)
 	}
 	return addPolicyReply(code.OK, ""), nil
 }
@@ -273,7 +274,7 @@ func (s *Service) queryPolicies(ctx context.Context, q *admin.ConfigurationQuery
 		unknown = slices.DeleteFunc(unknown, func(name string) bool { return name == p.Name })
 		all, err := s.made(ctx, p)
 		if err != nil {
-			return nil, entered(err)
+			return nil, backupError(err)
 		}
 		var infos []*admin.BackupEntry
 		for _, b := range all[max(0, len(all)-int(max(q.BackupInfoCount, 0))):] {
@@ -393,7 +394,7 @@ func (s *Service) startRestore(ctx context.Context, q *admin.ConfigurationRestor
 	}
 	ids, err := backup.IDs(ctx, at)
 	if err != nil {
-		return nil, entered(err)
+		return nil, backupError(err)
 	}
 	if from.Backup = backupMeant(ids, q); from.Backup == "" {
 		parts := []string{q.ClusterName, q.PolicyName, strconv.FormatInt(q.TimeStamp, 10)}

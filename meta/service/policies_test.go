@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"math"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/raft"
 )
 
 type (
@@ -183,6 +185,19 @@ func TestQueryOfAPlanWithoutTables(t *testing.T) {
 	require.NotPanics(t, func() {
 		require.Equal(t, code.InvalidParameters, codeOf(l.queryBackup(l.ctx, &admin.QueryBackupStatusRequest{AppID: 1})))
 	})
+}
+
+func TestPlanWithoutAnOutcomeIsNoFailureOfTheStore(t *testing.T) {
+	l := newLeader(t, 1)
+	l.create("a", 1)
+	q := dailyPolicy()
+	q.BackupProviderType = "file:///etc"
+	require.Equal(t, code.FileOperationFailed, codeOf(l.addPolicy(l.ctx, q)))
+	for _, why := range []error{context.DeadlineExceeded, raft.ErrNotLeader} {
+		l.o.Group = undecided{l, why}
+		_, err := l.addPolicy(l.ctx, dailyPolicy())
+		require.ErrorIs(t, err, why)
+	}
 }
 
 // A script that backs up table after table begins several backups in one second, and all have the same id.
