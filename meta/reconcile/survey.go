@@ -14,7 +14,7 @@ import (
 type NodeStatus struct {
 	*catalog.Node
 	Alive    bool
-	Replicas int
+	Replicas int // those on their way out included: they may still vote
 	Leaders  int
 	Copies   int // replicas being copied to or from it
 	Stuck    int // while drained: of its replicas, how many have no other node to go to
@@ -24,9 +24,10 @@ type NodeStatus struct {
 // Nodes surveys the replica servers that were not replaced, by address.
 func Nodes(s *catalog.State, v View) []NodeStatus {
 	pic := newPicture(s, v, Input{})
-	stuck, rooted := map[int64]int{}, map[int64]int{}
+	held, stuck, rooted := map[int64]int{}, map[int64]int{}, map[int64]int{}
 	for q := range pic.all {
 		for _, r := range q.p.Replicas {
+			held[r.NodeID]++
 			if n := pic.nodes[r.NodeID]; n != nil && n.State == catalog.NodeDraining && !pic.hasRoom(q) {
 				stuck[r.NodeID]++
 			}
@@ -41,7 +42,7 @@ func Nodes(s *catalog.State, v View) []NodeStatus {
 			continue
 		}
 		v := pic.nodes[n.ID]
-		out = append(out, NodeStatus{Node: n, Alive: v.alive, Replicas: v.replicas, Leaders: v.leaders, Copies: v.copies,
+		out = append(out, NodeStatus{Node: n, Alive: v.alive, Replicas: held[n.ID], Leaders: v.leaders, Copies: v.copies,
 			Stuck: stuck[n.ID], Rooted: rooted[n.ID]})
 	}
 	return out

@@ -58,6 +58,17 @@ func TestDrainEndsWithAWordForScripts(t *testing.T) {
 	}
 }
 
+// An operator stops a node that is drained. A replica on its way out still votes, and with two replicas nothing commits without it.
+func TestNodeIsNotDrainedWhileItVotes(t *testing.T) {
+	l := newLeader(t, 2)
+	l.create("a", 2, 1)
+	l.says("node.drain " + address(1))
+	l.must(&catalog.RetireReplica{TableID: 1, ReplicaID: 2})
+	require.Regexp(t, " moving\n$", l.says("node.drain-status"))
+	l.must(&catalog.RemoveReplica{TableID: 1, ReplicaID: 2})
+	require.Regexp(t, " drained\n$", l.says("node.drain-status"))
+}
+
 func TestNodeComesBackWithoutItsDisk(t *testing.T) {
 	l := newLeader(t, 2)
 	l.create("a", 1, 2)
