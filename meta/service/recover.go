@@ -217,7 +217,7 @@ func (s *Service) survivor(state *catalog.State, v track.View, answering map[int
 			return best, nil, fmt.Errorf("the node of replica %d, %s, answers but does not report to the metas", r.ID, addressOf(state, r.NodeID))
 		case r.NodeUp && r.Outdated && r.Applied > 0:
 			copies = append(copies, s.describeCopy(state, r))
-		case !r.NodeUp || r.Outdated || r.State == arion.ReplicaState_LOST || r.State == arion.ReplicaState_FAILED:
+		case unusable(r):
 			continue
 		case r.State != arion.ReplicaState_SERVING:
 			return best, nil, fmt.Errorf("replica %d on %s is %s, wait for it", r.ID, addressOf(state, r.NodeID), strings.ToLower(r.State.String()))
@@ -235,6 +235,12 @@ func (s *Service) survivor(state *catalog.State, v track.View, answering map[int
 		return best, nil, errors.New("a majority is at work, a leader will be elected")
 	}
 	return best, copies, nil
+}
+
+// unusable: the replica is out of reach, cannot be opened, or is a new one that has received nothing yet.
+func unusable(r track.Replica) bool {
+	empty := !r.Voting && r.State == arion.ReplicaState_SERVING && r.Applied == 0
+	return empty || !r.NodeUp || r.Outdated || r.State == arion.ReplicaState_LOST || r.State == arion.ReplicaState_FAILED
 }
 
 // goesFurther compares what two replicas could go on from. Between two older copies raft's rule decides: the log with the later
