@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"slices"
+
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/kv/key"
 )
@@ -113,6 +115,11 @@ type Route struct{ ID, Partitions int32 }
 
 // Route is what clients are told now.
 func (t *Table) Route() Route { return t.Routes[len(t.Routes)-1] }
+
+// KnownAs reports whether clients may mean this table by an id: its own, or one that routes have carried.
+func (t *Table) KnownAs(id int32) bool {
+	return slices.ContainsFunc(t.Routes, func(r Route) bool { return r.ID == id })
+}
 
 // ByPartition gives the shard of each partition.
 func (t *Table) ByPartition() []int32 {

@@ -35,10 +35,10 @@ func diagnoseReply(c code.Code, _ string) *admin.DddDiagnoseResponse {
 
 // asked: (-1, any) is everything, (id, -1) one table, (id, index) the shard of one partition.
 func asked(pid *base.Gpid, t *catalog.Table, shard int32) bool {
-	if pid == nil || pid.AppID == -1 || pid.AppID == t.ID && pid.PartitionIndex == -1 {
+	if pid == nil || pid.AppID == -1 || t.KnownAs(pid.AppID) && pid.PartitionIndex == -1 {
 		return true
 	}
-	return pid.AppID == t.ID && pid.PartitionIndex >= 0 && pid.PartitionIndex < t.PartitionCount && t.ByPartition()[pid.PartitionIndex] == shard
+	return t.KnownAs(pid.AppID) && pid.PartitionIndex >= 0 && pid.PartitionIndex < t.PartitionCount && t.ByPartition()[pid.PartitionIndex] == shard
 }
 
 func (s *Service) diagnosis(state *catalog.State, t reconcile.Trouble) *admin.DddPartitionInfo {

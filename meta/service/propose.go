@@ -29,7 +29,7 @@ func (s *Service) propose(ctx context.Context, q *admin.ConfigurationBalancerReq
 	if q.Gpid == nil || len(q.ActionList) == 0 {
 		return proposeReply(code.InvalidParameters, ""), nil
 	}
-	t := state.Table(q.Gpid.AppID)
+	t := tableKnownAs(state, q.Gpid.AppID)
 	if t == nil || t.Status != catalog.StatusAvailable || q.Gpid.PartitionIndex < 0 || q.Gpid.PartitionIndex >= t.PartitionCount {
 		return proposeReply(code.InvalidParameters, ""), nil
 	}
@@ -41,6 +41,15 @@ func (s *Service) propose(ctx context.Context, q *admin.ConfigurationBalancerReq
 	}
 	c, err := p.carryOut(ctx)
 	return proposeReply(c, ""), err
+}
+
+func tableKnownAs(state *catalog.State, id int32) *catalog.Table {
+	for _, t := range state.Tables() {
+		if t.KnownAs(id) {
+			return t
+		}
+	}
+	return nil
 }
 
 func proposeReply(c code.Code, _ string) *admin.ConfigurationBalancerResponse {

@@ -36,6 +36,23 @@ func TestDoubling(t *testing.T) {
 	}
 }
 
+// Tools take the id of a partition from the routes.
+func TestToolsNameADoubledTableByItsRoute(t *testing.T) {
+	l := newLeader(t, 2)
+	l.create("a", 1)
+	l.must(&catalog.DoublePartitions{Name: "a", Count: 8})
+	routes, err := l.queryConfig(l.ctx, &admin.QueryCfgRequest{AppName: "a"})
+	require.NoError(t, err)
+	pid := routes.Partitions[7].Pid
+	require.Equal(t, code.OK, codeOf(l.propose(l.ctx, &admin.ConfigurationBalancerRequest{
+		Gpid: pid, ActionList: []*admin.ConfigurationProposalAction{{Target: at(1), Node: at(2), Type: admin.ConfigType_CT_ADD_SECONDARY}},
+	})))
+	l.silence(1)
+	r, err := l.diagnose(l.ctx, &admin.DddDiagnoseRequest{Pid: pid})
+	require.NoError(t, err)
+	require.Len(t, r.Partitions, 1)
+}
+
 func TestShardListFollowsASplit(t *testing.T) {
 	l := newLeader(t, 3)
 	l.create("a", 1, 2, 3)
