@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"strings"
 )
 
 // The other two ports of a node follow from its rpc port, so that one address
@@ -106,6 +107,9 @@ func splitAddress(addr string) (host string, port int, err error) {
 	}
 	if host == "" {
 		return "", 0, fmt.Errorf("%q has no host; 0.0.0.0 listens everywhere", addr)
+	}
+	if strings.Contains(host, " ") {
+		return "", 0, fmt.Errorf("%q has a blank in it", addr)
 	}
 	return host, port, nil
 }

@@ -76,10 +76,7 @@ func (c *Config) validateNode(p *Problems) {
 
 func (c *Config) validateRPC(p *Problems) {
 	p.address("rpc.listen", c.RPC.Listen)
-	p.optionalAddress("rpc.advertise", c.RPC.Advertise)
-	p.check(c.RPC.Advertise != "" || !unspecified(c.RPC.Listen), "rpc.advertise",
-		"is needed because rpc.listen is %s", c.RPC.Listen)
-	p.check(!unspecified(c.RPC.Advertise), "rpc.advertise", "%s is not an address others can dial", c.RPC.Advertise)
+	p.advertised("rpc", c.RPC.Listen, c.RPC.Advertise)
 	p.atLeast("rpc.max_conns", c.RPC.MaxConns, 1)
 	p.atLeast("rpc.max_in_flight", c.RPC.MaxInFlight, 1)
 	// One frame of the largest size must fit, or it could never be served.
@@ -91,7 +88,7 @@ const maxSyncInterval = 10 * time.Second
 
 func (c *Config) validateRaft(p *Problems) {
 	p.optionalAddress("raft.listen", c.Raft.Listen)
-	p.optionalAddress("raft.advertise", c.Raft.Advertise)
+	p.advertised("raft", c.Raft.Listen, c.Raft.Advertise)
 	p.check(c.Raft.Tick >= time.Millisecond && c.Raft.Tick <= time.Second, "raft.tick",
 		"%s is not between 1ms and 1s", c.Raft.Tick)
 	p.check(c.Raft.Tick%time.Millisecond == 0, "raft.tick", "%s is not a whole number of milliseconds", c.Raft.Tick)
@@ -109,7 +106,7 @@ func (c *Config) validateRaft(p *Problems) {
 
 func (c *Config) validateGossip(p *Problems) {
 	p.optionalAddress("gossip.listen", c.Gossip.Listen)
-	p.optionalAddress("gossip.advertise", c.Gossip.Advertise)
+	p.advertised("gossip", c.Gossip.Listen, c.Gossip.Advertise)
 }
 
 func (c *Config) validateTLS(p *Problems) {
@@ -164,6 +161,14 @@ func (p *Problems) optionalAddress(key, addr string) {
 	if addr != "" {
 		p.address(key, addr)
 	}
+}
+
+// advertised checks the address that others are told: advertise, or without one listen.
+func (p *Problems) advertised(section, listen, advertise string) {
+	key := section + ".advertise"
+	p.optionalAddress(key, advertise)
+	p.check(advertise != "" || !unspecified(listen), key, "is needed because %s.listen is %s", section, listen)
+	p.check(!unspecified(advertise), key, "%s is not an address others can dial", advertise)
 }
 
 func (p *Problems) atLeast(key string, got, least int) {

@@ -8,6 +8,65 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// Each bound is tried from both sides, and the error names the setting.
+func TestBounds(t *testing.T) {
+	for _, tc := range []struct {
+		key       string
+		good, bad any
+	}{
+		{"node.memory", "128MB", "127MB"},
+		{"node.cluster", "c", ""},
+		{"rpc.listen", "h:65535", "h:65536"},
+		{"rpc.advertise", "[::1]:1", "[::]:1"},
+		{"rpc.max_conns", 1, 0},
+		{"rpc.max_in_flight", 1, 0},
+		{"rpc.max_in_flight_bytes", "64MB", "63MB"},
+		{"raft.tick", "1ms", "0"},
+		{"raft.tick", "1s", "1001ms"},
+		{"raft.tick", "2ms", "1500us"},
+		{"raft.election_ticks", 5, 4},
+		{"raft.heartbeat_ticks", 1, 0},
+		{"raft.snapshot_entries", 100, 99},
+		{"raft.sync_interval", "1ms", "999us"},
+		{"raft.sync_interval", "10s", "-1s"},
+		{"raft.max_in_mem_log", "1MB", "1023KB"},
+		{"tls.anonymous_port_offset", 65535 - 34801, 65536 - 34801},
+		{"tls.anonymous_port_offset", -34800, -34801},
+		{"meta.servers", "a:1,b:1,c:1", "a:1,b:1,a:1"},
+		{"meta.servers", "a:1,b:1,c:1", "a:1, b:1, c:1"},
+		{"meta.suspect_after", "1s", "999ms"},
+		{"meta.replace_after", "5s", "4s"},
+		{"meta.drop_reserve", "0", "-1s"},
+		{"replica.block_cache", "65MB", "64MB"},
+		{"replica.write_buffer", "4MB", "3MB"},
+		{"replica.background_jobs", 64, 65},
+		{"backup.dir", "/backups", "backups"},
+		{"log.format", "json", "JSON"},
+	} {
+		t.Run(tc.key, func(t *testing.T) {
+			_, err := Load("", map[string]any{tc.key: tc.good})
+			require.NoError(t, err)
+			_, err = Load("", map[string]any{tc.key: tc.bad})
+			var problems Problems
+			require.ErrorAs(t, err, &problems, tc.bad)
+			require.Equal(t, tc.key, problems[0].Key)
+		})
+	}
+}
+
+func TestNoWildcardIsToldToOthers(t *testing.T) {
+	for _, section := range []string{"rpc", "raft", "gossip"} {
+		for advertise, usable := range map[string]bool{"": false, "0.0.0.0:7000": false, "10.0.0.1:7000": true} {
+			_, err := Load("", map[string]any{section + ".listen": "0.0.0.0:7000", section + ".advertise": advertise})
+			if usable {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, section+".advertise")
+			}
+		}
+	}
+}
+
 func TestOnlyAJoiningMetaKnowsAnEvenNumber(t *testing.T) {
 	c := Default()
 	c.Meta.Servers = nil
