@@ -112,11 +112,8 @@ func decodeHook() mapstructure.DecodeHookFunc {
 // otherwise be taken as nanoseconds or bytes.
 func requireUnit(from, to reflect.Type, data any) (any, error) {
 	united := to == reflect.TypeFor[time.Duration]() || to == reflect.TypeFor[Size]()
-	if united && from.Kind() != reflect.String && data != 0 {
+	if united && from.Kind() != reflect.String && fmt.Sprint(data) != "0" { // each format has another type for numbers
 		return nil, fmt.Errorf("%v needs a unit, for example \"100ms\" or \"64MB\"", data)
-	}
-	if to == reflect.TypeFor[time.Duration]() && data == "0" {
-		return "0s", nil
 	}
 	return data, nil
 }

@@ -3,6 +3,8 @@ package config
 import (
 	"fmt"
 	"math"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -76,6 +78,20 @@ func TestOnlyAJoiningMetaKnowsAnEvenNumber(t *testing.T) {
 		c.Meta.Join = true
 		require.Equal(t, n >= 1 && n <= 6, c.Validate() == nil, n)
 		c.Meta.Servers = append(c.Meta.Servers, fmt.Sprintf("meta%d:1", n))
+	}
+}
+
+func TestZeroNeedsNoUnitInAnyFormat(t *testing.T) {
+	for name, text := range map[string]string{
+		"a.toml": "[raft]\nsnapshot_rate = 0\nsync_interval = 0",
+		"a.yaml": "raft: {snapshot_rate: 0, sync_interval: 0}",
+		"a.json": `{"raft": {"snapshot_rate": 0, "sync_interval": 0}}`,
+	} {
+		path := filepath.Join(t.TempDir(), name)
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+		c, err := Load(path, nil)
+		require.NoError(t, err)
+		require.Zero(t, c.Raft.SnapshotRate)
 	}
 }
 
