@@ -27,7 +27,7 @@ type Config struct {
 type Node struct {
 	Dir     string `mapstructure:"dir"`     // data directory, created when missing, owned by one process at a time
 	Name    string `mapstructure:"name"`    // shown to people; empty = the rpc address
-	Zone    string `mapstructure:"zone"`    // replicas of a shard are spread over zones; empty = one zone
+	Zone    string `mapstructure:"zone"`    // replicas of a shard are spread over zones; empty = a zone of its own
 	Cluster string `mapstructure:"cluster"` // servers refuse to join a cluster of another name
 	Memory  Size   `mapstructure:"memory"`  // budget of the server, divided by DivideMemory; 0 = the parts are set one by one
 }

@@ -1,12 +1,12 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
 	"reflect"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -49,11 +49,11 @@ func Load(path string, overrides map[string]any) (*Config, error) {
 	}
 	c := &Config{}
 	if err := v.UnmarshalExact(c, viper.DecodeHook(decodeHook())); err != nil {
-		return nil, fmt.Errorf("config %s: %w", orDefault(path, "(no file)"), mistyped(err, path, overrides))
+		return nil, fmt.Errorf("config %s: %w", cmp.Or(path, "(no file)"), mistyped(err, path, overrides))
 	}
 	c.DivideMemory()
 	if err := c.Validate(); err != nil {
-		return nil, fmt.Errorf("config %s: %w", orDefault(path, "(no file)"), err)
+		return nil, fmt.Errorf("config %s: %w", cmp.Or(path, "(no file)"), err)
 	}
 	return c, nil
 }
@@ -132,7 +132,7 @@ func checkEnvNames(environ []string) error {
 			problems = append(problems, Problem{Key: name, Text: "is not a setting; did you mean " + meant(name, slices.Collect(maps.Keys(known))) + "?"})
 		}
 	}
-	sort.Slice(problems, func(i, j int) bool { return problems[i].Key < problems[j].Key })
+	slices.SortFunc(problems, func(a, b Problem) int { return strings.Compare(a.Key, b.Key) })
 	return problems.orNil()
 }
 
@@ -149,11 +149,4 @@ func envNames() (known, sections map[string]bool) {
 
 func envName(key string) string {
 	return envPrefix + "_" + strings.ToUpper(strings.ReplaceAll(key, ".", "_"))
-}
-
-func orDefault(text, fallback string) string {
-	if text == "" {
-		return fallback
-	}
-	return text
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/clock"
+	"github.com/arionkv/arion/internal/wait"
 )
 
 // compareClocks takes part in the comparison of clocks: where this server leads, with itself. Replica servers do it with
@@ -14,10 +15,7 @@ import (
 func (s *Server) compareClocks(ctx context.Context) {
 	for ctx.Err() == nil {
 		s.compareClock(ctx)
-		select {
-		case <-ctx.Done():
-		case <-time.After(s.clock.Pause()):
-		}
+		wait.Sleep(ctx, s.clock.Pause())
 	}
 }
 

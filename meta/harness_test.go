@@ -130,7 +130,7 @@ func (c *cluster) leader() int {
 				at = i
 			}
 		}
-		return at >= 0 && c.metas[at].AliveNodes() == len(c.nodes)
+		return at >= 0 && c.metas[at].aliveNodes() == len(c.nodes)
 	}, patience, 10*time.Millisecond, "a leader that knows all nodes")
 	return at
 }
@@ -320,4 +320,15 @@ func (n *fakeNode) lookup(f func() bool) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return f()
+}
+
+// aliveNodes counts the replica servers that this server holds alive. Only the leader's count means anything.
+func (s *Server) aliveNodes() int {
+	n := 0
+	for _, node := range s.group.State().Nodes() {
+		if s.tracker.Alive(node.ID) {
+			n++
+		}
+	}
+	return n
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -19,8 +20,8 @@ const (
 	memberTimeout  = 4 * time.Second
 	// closeEnough is how many catalog entries a new meta server may lack when it gets its vote.
 	closeEnough = 10
-	// lonelyAfter is how often a server without a leader asks whether it is still one of them.
-	lonelyAfter = 5 * time.Second
+	// askRemovedEvery is how often a server without a leader asks whether it is still one of them.
+	askRemovedEvery = 5 * time.Second
 )
 
 // keepMembers keeps the address book of the metas, and while this server leads, brings meta servers in and out: one at a time,
@@ -34,44 +35,42 @@ func (s *Server) keepMembers(ctx context.Context) {
 	for ctx.Err() == nil {
 		changed := s.group.Changed()
 		state := s.group.State()
-		if id, _ := s.group.Leader(); id == 0 && !s.group.Removed() && time.Since(asked) > lonelyAfter {
+		if id, _ := s.group.Leader(); id == 0 && !s.group.Removed() && time.Since(asked) > askRemovedEvery {
 			s.askWhetherRemoved(ctx, state)
 			asked = time.Now()
 		}
 		s.learnMetas(state, known)
 		if s.group.IsLeader() && state.MetaChanging() {
-			s.session(ctx, state)
+			s.changeMembers(ctx, state)
 		}
-		timer := time.NewTimer(memberInterval)
+		if state.MetaChanging() {
+			changed = nil // a change that is under way is looked at in the rhythm of the timer
+		}
 		select {
 		case <-ctx.Done():
-		case <-timer.C:
-		case <-waitIf(!state.MetaChanging(), changed):
+		case <-time.After(memberInterval):
+		case <-changed:
 		}
-		timer.Stop()
 	}
-}
-
-// waitIf gives the channel only if it is to be waited for: a change that is under way is looked at in the rhythm of the timer.
-func waitIf(wait bool, c <-chan struct{}) <-chan struct{} {
-	if wait {
-		return c
-	}
-	return nil
 }
 
 // askWhetherRemoved finds out whether nobody leads this server because the others go on without it.
 func (s *Server) askWhetherRemoved(ctx context.Context, state *catalog.State) {
-	addrs := slices.Clone(s.cfg.Meta.Servers)
+	if by := s.removedSays(ctx, s.replicaID, allMetas(s.cfg, state)); by != "" {
+		s.group.NoteRemoved()
+		s.log.WithError(s.removedError(s.replicaID, by)).Error("meta server is not a member any more")
+	}
+}
+
+// allMetas are the addresses of the meta servers in the settings and in the catalog.
+func allMetas(cfg *config.Config, state *catalog.State) []string {
+	addrs := slices.Clone(cfg.Meta.Servers)
 	for _, m := range state.LiveMetas() {
 		if m.Address != "" && !slices.Contains(addrs, m.Address) {
 			addrs = append(addrs, m.Address)
 		}
 	}
-	if by := s.removedSays(ctx, s.replicaID, addrs); by != "" {
-		s.group.NoteRemoved()
-		s.log.WithError(s.removedError(s.replicaID, by)).Error("meta server is not a member any more")
-	}
+	return addrs
 }
 
 // learnMetas enters the addresses of meta servers that the settings may not know.
@@ -93,8 +92,8 @@ func (s *Server) learnMetas(state *catalog.State, known map[uint64]string) {
 	}
 }
 
-// session takes the next step of the one change that is under way.
-func (s *Server) session(ctx context.Context, state *catalog.State) {
+// changeMembers takes the next step of the one change that is under way.
+func (s *Server) changeMembers(ctx context.Context, state *catalog.State) {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
 	members, err := s.group.Membership(ctx)
@@ -108,7 +107,7 @@ func (s *Server) session(ctx context.Context, state *catalog.State) {
 		case catalog.MetaJoining:
 			err = s.bringIn(ctx, id, m, members, state)
 		case catalog.MetaLeaving:
-			err = s.takeOut(ctx, id, members, state)
+			err = s.takeOut(ctx, id, members)
 		default:
 			continue
 		}
@@ -164,7 +163,7 @@ func (s *Server) indexOf(ctx context.Context, addr string, id uint64) (uint64, e
 	return 0, code.Errorf(code.InvalidState, "%s is not replica %d of the metas", addr, id)
 }
 
-func (s *Server) takeOut(ctx context.Context, id uint64, members metaraft.Membership, state *catalog.State) error {
+func (s *Server) takeOut(ctx context.Context, id uint64, members metaraft.Membership) error {
 	if !members.Voting[id] && !members.NonVoting[id] {
 		return s.record(ctx, id, catalog.MetaRemoved)
 	}

@@ -65,13 +65,7 @@ func Recover(ctx context.Context, cfg *config.Config, deps Deps, confirm bool) (
 	if err != nil {
 		return s, err
 	}
-	addrs := slices.Clone(cfg.Meta.Servers)
-	for _, m := range s.State.LiveMetas() {
-		if m.Address != "" && !slices.Contains(addrs, m.Address) {
-			addrs = append(addrs, m.Address)
-		}
-	}
-	s.Metas = slices.DeleteFunc(addrs, func(a string) bool { return a == cfg.RPCAddress() })
+	s.Metas = slices.DeleteFunc(allMetas(cfg, s.State), func(a string) bool { return a == cfg.RPCAddress() })
 	if err := noneAnswers(ctx, trust, s.Metas); err != nil {
 		return s, err
 	}

@@ -22,7 +22,6 @@ import (
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/internal/clock"
 	"github.com/arionkv/arion/internal/gossip"
 	"github.com/arionkv/arion/internal/identity"
@@ -72,7 +71,6 @@ type Server struct {
 	backups   *backups.Keeper
 	rpc       *listen.Server
 	served    chan error
-	nodes     admission.Nodes // of the cluster, by address
 
 	stopLoop context.CancelFunc
 	loop     sync.WaitGroup
@@ -303,17 +301,6 @@ func (s *Server) Ready() error {
 
 // Leading reports whether this server leads the metas, as far as it knows.
 func (s *Server) Leading() bool { return s.group.IsLeader() }
-
-// AliveNodes counts the replica servers that this server holds alive. Only the leader's count means anything.
-func (s *Server) AliveNodes() int {
-	n := 0
-	for _, node := range s.group.State().Nodes() {
-		if s.tracker.Alive(node.ID) {
-			n++
-		}
-	}
-	return n
-}
 
 // Close stops the server. Idempotent, bounded by ctx and the limits of the parts. The order:
 //

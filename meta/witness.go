@@ -20,6 +20,7 @@ import (
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/internal/wait"
 )
 
 // Meta servers remember for each other how far they were, so that an older copy of one's directory is recognised: it has
@@ -224,10 +225,7 @@ func (s *Server) announce(ctx context.Context) {
 		if !admitted {
 			pause = formPoll
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		wait.Sleep(ctx, pause)
 	}
 }
 

@@ -71,98 +71,59 @@ const (
 	kindRaiseRelease     kind = 91
 )
 
+// commands makes an empty command of each kind.
+var commands = map[kind]func() Command{
+	kindCreateTable:      func() Command { return new(CreateTable) },
+	kindTableReady:       func() Command { return new(TableReady) },
+	kindAbandonTable:     func() Command { return new(AbandonTable) },
+	kindDropTable:        func() Command { return new(DropTable) },
+	kindRecallTable:      func() Command { return new(RecallTable) },
+	kindRenameTable:      func() Command { return new(RenameTable) },
+	kindPurgeTables:      func() Command { return new(PurgeTables) },
+	kindUpdateEnvs:       func() Command { return new(UpdateEnvs) },
+	kindSetLevel:         func() Command { return new(SetLevel) },
+	kindNameCluster:      func() Command { return new(NameCluster) },
+	kindRegisterNode:     func() Command { return new(RegisterNode) },
+	kindConfirmLeaders:   func() Command { return new(ConfirmLeaders) },
+	kindAddReplica:       func() Command { return new(AddReplica) },
+	kindPromoteReplica:   func() Command { return new(PromoteReplica) },
+	kindRemoveReplica:    func() Command { return new(RemoveReplica) },
+	kindRecordMeta:       func() Command { return new(RecordMeta) },
+	kindRetireReplica:    func() Command { return new(RetireReplica) },
+	kindSetNodeState:     func() Command { return new(SetNodeState) },
+	kindNoteAway:         func() Command { return new(NoteAway) },
+	kindForgetNode:       func() Command { return new(ForgetNode) },
+	kindSetOption:        func() Command { return new(SetOption) },
+	kindSetCount:         func() Command { return new(SetReplicaCount) },
+	kindCountDone:        func() Command { return new(ReplicaCountDone) },
+	kindRestoreReplica:   func() Command { return new(RestoreReplica) },
+	kindReform:           func() Command { return new(ReformShard) },
+	kindAddMeta:          func() Command { return new(AddMeta) },
+	kindSetMeta:          func() Command { return new(SetMeta) },
+	kindReformMetas:      func() Command { return new(ReformMetas) },
+	kindBeginEra:         func() Command { return new(BeginEra) },
+	kindAdoptReplica:     func() Command { return new(AdoptReplica) },
+	kindReplaceCatalog:   func() Command { return new(ReplaceCatalog) },
+	kindNotePlaces:       func() Command { return new(NotePlaces) },
+	kindDoublePartitions: func() Command { return new(DoublePartitions) },
+	kindSplitShard:       func() Command { return new(SplitShard) },
+	kindCancelSplit:      func() Command { return new(CancelSplit) },
+	kindCutShard:         func() Command { return new(CutShard) },
+	kindRetryCut:         func() Command { return new(RetryCut) },
+	kindSpawnChild:       func() Command { return new(SpawnChild) },
+	kindChildReady:       func() Command { return new(ChildReady) },
+	kindChangeAccess:     func() Command { return new(ChangeAccess) },
+	kindChangePlan:       func() Command { return new(ChangePlan) },
+	kindPutModule:        func() Command { return new(PutModule) },
+	kindSkipEntry:        func() Command { return new(SkipEntry) },
+	kindWithEvents:       func() Command { return new(WithEvents) },
+	kindRaiseRelease:     func() Command { return new(RaiseRelease) },
+}
+
+// newCommand returns nil for a kind that this build does not know.
 func newCommand(k kind) Command {
-	switch k {
-	case kindCreateTable:
-		return &CreateTable{}
-	case kindTableReady:
-		return &TableReady{}
-	case kindAbandonTable:
-		return &AbandonTable{}
-	case kindDropTable:
-		return &DropTable{}
-	case kindRecallTable:
-		return &RecallTable{}
-	case kindRenameTable:
-		return &RenameTable{}
-	case kindPurgeTables:
-		return &PurgeTables{}
-	case kindUpdateEnvs:
-		return &UpdateEnvs{}
-	case kindWithEvents:
-		return &WithEvents{}
-	case kindRaiseRelease:
-		return &RaiseRelease{}
-	case kindSetLevel:
-		return &SetLevel{}
-	case kindNameCluster:
-		return &NameCluster{}
-	case kindRegisterNode:
-		return &RegisterNode{}
-	case kindConfirmLeaders:
-		return &ConfirmLeaders{}
-	case kindAddReplica:
-		return &AddReplica{}
-	case kindPromoteReplica:
-		return &PromoteReplica{}
-	case kindRemoveReplica:
-		return &RemoveReplica{}
-	case kindRecordMeta:
-		return &RecordMeta{}
-	case kindRetireReplica:
-		return &RetireReplica{}
-	case kindSetNodeState:
-		return &SetNodeState{}
-	case kindNoteAway:
-		return &NoteAway{}
-	case kindForgetNode:
-		return &ForgetNode{}
-	case kindSetOption:
-		return &SetOption{}
-	case kindSetCount:
-		return &SetReplicaCount{}
-	case kindCountDone:
-		return &ReplicaCountDone{}
-	case kindRestoreReplica:
-		return &RestoreReplica{}
-	case kindReform:
-		return &ReformShard{}
-	case kindAddMeta:
-		return &AddMeta{}
-	case kindSetMeta:
-		return &SetMeta{}
-	case kindReformMetas:
-		return &ReformMetas{}
-	case kindAdoptReplica:
-		return &AdoptReplica{}
-	case kindBeginEra:
-		return &BeginEra{}
-	case kindReplaceCatalog:
-		return &ReplaceCatalog{}
-	case kindNotePlaces:
-		return &NotePlaces{}
-	case kindDoublePartitions:
-		return &DoublePartitions{}
-	case kindSplitShard:
-		return &SplitShard{}
-	case kindCancelSplit:
-		return &CancelSplit{}
-	case kindCutShard:
-		return &CutShard{}
-	case kindRetryCut:
-		return &RetryCut{}
-	case kindSpawnChild:
-		return &SpawnChild{}
-	case kindChildReady:
-		return &ChildReady{}
-	case kindPutModule:
-		return &PutModule{}
-	case kindChangeAccess:
-		return &ChangeAccess{}
-	case kindChangePlan:
-		return &ChangePlan{}
-	case kindSkipEntry:
-		return &SkipEntry{}
+	if empty := commands[k]; empty != nil {
+		return empty()
 	}
 	return nil
 }
@@ -219,19 +180,13 @@ func EncodeResult(r Result) []byte {
 	e.int(int64(r.TableID))
 	e.int(r.Value)
 	e.str(r.Hint)
-	e.uint(uint64(len(r.Keys)))
-	for _, k := range r.Keys {
-		e.str(k)
-	}
+	e.strings(r.Keys)
 	return e.buf
 }
 
 // DecodeResult reads what EncodeResult wrote.
 func DecodeResult(b []byte) (Result, error) {
 	d := newDecoder(b)
-	r := Result{Code: code.Code(d.Uint()), TableID: d.int32(), Value: d.Int(), Hint: d.str()}
-	for n := d.Count(1); n > 0; n-- {
-		r.Keys = append(r.Keys, d.str())
-	}
+	r := Result{Code: code.Code(d.Uint()), TableID: d.int32(), Value: d.Int(), Hint: d.str(), Keys: d.strings()}
 	return r, d.Finish()
 }

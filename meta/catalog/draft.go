@@ -39,6 +39,3 @@ func (d *Draft) State() *State {
 	s.load(d.Tables)
 	return &s
 }
-
-// Remove notes that a replica id was taken out of a shard for ever.
-func (p *Shard) Remove(id int64) { p.remove(id) }

@@ -49,9 +49,6 @@ func (c *UpdateEnvs) apply(s *State) Result {
 	if t == nil {
 		return refuse(code.AppNotExist, "app cannot be found") // the text that upstream sends; scripts match it
 	}
-	if t.Status == StatusDropping {
-		return refuse(code.BusyDropping, "table %q is being dropped", t.Name)
-	}
 	t = s.editTable(t.ID)
 	r := c.change(t)
 	r.TableID = t.ID

@@ -12,8 +12,8 @@ import (
 // IDs are the replica ids From to To.
 type IDs struct{ From, To int64 }
 
-// remove notes that a replica id was given out and is taken back for ever.
-func (p *Shard) remove(id int64) {
+// Remove notes that a replica id was given out and is taken back for ever.
+func (p *Shard) Remove(id int64) {
 	ids := append(slices.Clone(p.Removed), IDs{id, id})
 	slices.SortFunc(ids, func(a, b IDs) int { return cmp.Compare(a.From, b.From) })
 	merged := ids[:1]

@@ -55,9 +55,8 @@ func (c *RegisterNode) put(e *encoder) {
 }
 
 func (c *RegisterNode) get(d *decoder) { c.Node, c.Former, c.Outdated = *getNode(d), d.Int(), d.bool() }
-func (c *RegisterNode) apply(s *State) Result {
-	n := c.Node
-	old := s.nodes[n.ID]
+func (c *RegisterNode) check(s *State) Result {
+	n, old := c.Node, s.nodes[c.Node.ID]
 	switch {
 	case n.ID == 0 || n.RPCAddress == "" || tooLong(&n):
 		return refuse(code.InvalidParameters, "a node needs an id and addresses of at most %d bytes", MaxAddressLen)
@@ -74,6 +73,14 @@ func (c *RegisterNode) apply(s *State) Result {
 	if holder := s.certHolder(&n); old == nil && holder != nil {
 		return refuse(code.InconsistentState, "the certificate of %q belongs to the server at %s: give this one its own, with `arion cert node`, or `node forget` the other", n.Cert, holder.RPCAddress)
 	}
+	return Result{}
+}
+
+func (c *RegisterNode) apply(s *State) Result {
+	if r := c.check(s); r.Code != code.OK {
+		return r
+	}
+	n, old := c.Node, s.nodes[c.Node.ID]
 	n.State = NodeActive
 	if old != nil {
 		n.Taken = old.Taken
@@ -177,7 +184,7 @@ func (c *ForgetNode) apply(s *State) Result {
 	if s.nodes[c.NodeID] == nil {
 		return refuse(code.ObjectNotFound, "no node %x", c.NodeID)
 	}
-	if t, i, holds := s.Holding(c.NodeID); holds {
+	if t, i, holds := s.holding(c.NodeID); holds {
 		return refuse(code.InvalidState, "node %x holds a replica of %d.%d", c.NodeID, t.ID, i)
 	}
 	s.deleteNode(c.NodeID)

@@ -45,7 +45,7 @@ func (c *ReformShard) apply(s *State) Result {
 	id := p.NextReplicaID
 	p.NextReplicaID++
 	for _, r := range p.Replicas {
-		p.remove(r.ID)
+		p.Remove(r.ID)
 	}
 	p.Initial = []Replica{{ID: id, NodeID: survivor.NodeID, Voting: true}}
 	p.Replicas = []Replica{{ID: id, NodeID: survivor.NodeID, Voting: true}}

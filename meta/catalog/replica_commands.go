@@ -143,7 +143,7 @@ func (c *RemoveReplica) apply(s *State) Result {
 		return r
 	}
 	p.Replicas = slices.Delete(p.Replicas, at, at+1)
-	p.remove(c.ReplicaID)
+	p.Remove(c.ReplicaID)
 	if !slices.ContainsFunc(p.Replicas, func(r Replica) bool { return r.Voting }) {
 		return refuse(code.NotEnoughMember, "the last voting replica cannot be removed")
 	}

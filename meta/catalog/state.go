@@ -131,8 +131,8 @@ func (s *State) Shard(tableID, index int32) *Shard {
 	return &t.Shards[index]
 }
 
-// Holding returns one of the shards, of dropped tables too, of which the catalog has a replica on a node.
-func (s *State) Holding(nodeID int64) (t *Table, index int, holds bool) {
+// holding returns one of the shards, of dropped tables too, of which the catalog has a replica on a node.
+func (s *State) holding(nodeID int64) (t *Table, index int, holds bool) {
 	for _, id := range s.TablesOn(nodeID) {
 		t := s.Table(id)
 		for i := range t.Shards {

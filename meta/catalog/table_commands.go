@@ -1,8 +1,11 @@
 package catalog
 
 import (
+	"cmp"
 	"maps"
 	"slices"
+	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -37,10 +40,7 @@ func (c *CreateTable) put(e *encoder) {
 	e.int(c.NowUnixSec)
 	e.uint(uint64(len(c.Placement)))
 	for _, nodes := range c.Placement {
-		e.uint(uint64(len(nodes)))
-		for _, n := range nodes {
-			e.int(n)
-		}
+		e.ints(nodes)
 	}
 	e.uint(uint64(len(c.FirstSlots)))
 	for _, slot := range c.FirstSlots {
@@ -52,11 +52,7 @@ func (c *CreateTable) get(d *decoder) {
 	c.Name, c.Number, c.Above, c.PartitionCount, c.ReplicaCount = d.str(), d.Int(), d.int32(), d.int32(), d.int32()
 	c.SuccessIfExist, c.Envs, c.NowUnixSec = d.bool(), d.text(), d.Int()
 	for n := d.Count(1); n > 0 && d.OK(); n-- {
-		var nodes []int64
-		for m := d.Count(1); m > 0 && d.OK(); m-- {
-			nodes = append(nodes, d.Int())
-		}
-		c.Placement = append(c.Placement, nodes)
+		c.Placement = append(c.Placement, d.ints())
 	}
 	for n := d.Count(1); n > 0 && d.OK(); n-- {
 		c.FirstSlots = append(c.FirstSlots, d.slot())
@@ -201,15 +197,7 @@ func refuseName(name string) Result {
 // validText reports whether text can be shown: not empty, not too long, and without control characters. Names of tables
 // are no more than that: upstream takes anything, and blanks and signs are in use by somebody.
 func validText(text string) bool {
-	if text == "" || len(text) > MaxNameLen || !utf8.ValidString(text) {
-		return false
-	}
-	for _, r := range text {
-		if r < 0x20 || (r >= 0x7f && r < 0xa0) {
-			return false
-		}
-	}
-	return true
+	return text != "" && len(text) <= MaxNameLen && utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl)
 }
 
 // TableReady ends the creation or recall of a table: every shard serves.
@@ -301,13 +289,10 @@ func (t *Table) Revive() {
 	t.Status, t.DropUnixSec, t.ExpireUnixSec, t.LeftSec = StatusAvailable, 0, 0, 0
 }
 
-// busy refuses on a table that is on its way into or out of existence.
+// busy refuses on a table that is on its way into existence.
 func busy(t *Table) Result {
-	switch t.Status {
-	case StatusCreating, StatusRecalling:
+	if t.Status == StatusCreating || t.Status == StatusRecalling {
 		return refuse(code.BusyCreating, "table %q is being created", t.Name)
-	case StatusDropping:
-		return refuse(code.BusyDropping, "table %q is being dropped", t.Name)
 	}
 	return Result{}
 }
@@ -334,10 +319,7 @@ func (c *RecallTable) apply(s *State) Result {
 	if t == nil {
 		return refuse(code.AppNotExist, "no dropped table with id %d", c.TableID)
 	}
-	name := c.NewName
-	if name == "" {
-		name = t.Name
-	}
+	name := cmp.Or(c.NewName, t.Name)
 	if t.Status == StatusRecalling && name == t.Name {
 		return Result{TableID: t.ID} // asked again, as a create may be
 	}

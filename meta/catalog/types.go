@@ -29,19 +29,19 @@ const (
 // Status of a table. The numbers are those of app_status in the Pegasus protocol.
 type Status uint8
 
-// The states of a table's life. CreateFailed and DropFailed (3, 5) of the protocol are historic and never used.
+// The states of a table's life. The protocol's CreateFailed, Dropping and DropFailed (3 to 5) do not occur: a drop is one
+// command.
 const (
 	StatusInvalid   Status = 0
 	StatusAvailable Status = 1
 	StatusCreating  Status = 2
-	StatusDropping  Status = 4
 	StatusDropped   Status = 6
 	StatusRecalling Status = 7
 )
 
 func (s Status) valid() bool {
 	switch s {
-	case StatusAvailable, StatusCreating, StatusDropping, StatusDropped, StatusRecalling:
+	case StatusAvailable, StatusCreating, StatusDropped, StatusRecalling:
 		return true
 	}
 	return false
@@ -186,12 +186,7 @@ func (p *Shard) On(nodeID int64) (Replica, bool) {
 
 // Initially reports whether the replica is part of the bootstrap membership.
 func (p *Shard) Initially(replicaID int64) bool {
-	for _, r := range p.Initial {
-		if r.ID == replicaID {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.Initial, func(r Replica) bool { return r.ID == replicaID })
 }
 
 // Replica is one copy of a shard on a node.
@@ -210,12 +205,7 @@ func (r Replica) Settled() bool { return r.Voting && !r.Leaving }
 
 // Changing reports whether a change of the shard's membership is under way. There is never more than one.
 func (p *Shard) Changing() bool {
-	for _, r := range p.Replicas {
-		if !r.Settled() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.Replicas, func(r Replica) bool { return !r.Settled() })
 }
 
 // Reason says why a replica was added.

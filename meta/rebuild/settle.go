@@ -154,7 +154,7 @@ func settleSplit(t *catalog.Table, p *catalog.Shard) {
 // names gives each live table a name of its own: the one that changed last keeps it.
 func (m *merger) names() {
 	tables := slices.DeleteFunc(m.tables(), func(t *catalog.Table) bool { return !t.Live() })
-	slices.SortStableFunc(tables, func(a, b *catalog.Table) int { return -compareVersion(a, b) })
+	slices.SortStableFunc(tables, func(a, b *catalog.Table) int { return cmp.Compare(b.Version, a.Version) })
 	taken := map[string]*catalog.Table{}
 	for _, t := range tables {
 		if owner := taken[t.Name]; owner != nil {
@@ -168,16 +168,6 @@ func (m *merger) names() {
 		}
 		taken[t.Name] = t
 	}
-}
-
-func compareVersion(a, b *catalog.Table) int {
-	switch {
-	case a.Version < b.Version:
-		return -1
-	case a.Version > b.Version:
-		return 1
-	}
-	return 0
 }
 
 // tables in order of their ids.

@@ -8,9 +8,9 @@ import (
 	"github.com/arionkv/arion/meta/placement"
 )
 
-// maxShifts leaders are asked to move at once. Each is without a leader for some milliseconds, and the others on the node
+// maxTransfers leaders are asked to move at once. Each is without a leader for some milliseconds, and the others on the node
 // feel the elections. Balancing a large cluster moves more: one for every four nodes.
-const maxShifts = 16
+const maxTransfers = 16
 
 // arrange plans everything that concerns who holds and who leads what, as far as the level allows.
 func (p *Plan) arrange(pic *picture, in Input) {
@@ -26,7 +26,6 @@ func (p *Plan) arrange(pic *picture, in Input) {
 	}
 	p.members(pic, in)
 	p.counted(pic)
-	sortChanges(p.Changes)
 	p.evacuate(pic)
 	if s.Settings.Level >= catalog.LevelLively && pic.calm() {
 		p.balance(pic, in)
@@ -55,7 +54,7 @@ func (p *Plan) evacuate(pic *picture) {
 		}
 	}
 	if len(shards) > 0 {
-		p.shift(pic, placement.Evacuation(pic.forLeaders(slices.Values(shards)), maxShifts))
+		p.shift(pic, placement.Evacuation(pic.forLeaders(slices.Values(shards)), maxTransfers))
 	}
 }
 
@@ -70,7 +69,7 @@ func (p *Plan) balance(pic *picture, in Input) {
 		p.moveReplica(pic, pic.find(m), m, in)
 	}
 	if len(moves) == 0 && pic.copies == 0 && in.Resting() {
-		moves = placement.Leaders(pic.forLeaders(pic.all), max(maxShifts, len(pic.nodes)/4))
+		moves = placement.Leaders(pic.forLeaders(pic.all), max(maxTransfers, len(pic.nodes)/4))
 		p.shift(pic, moves)
 		pic.even = len(moves) == 0
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/track"
 )
@@ -113,7 +114,8 @@ type shardID struct{ table, shard int32 }
 // New makes a loop; Run runs it.
 func New(o Options) *Loop {
 	return &Loop{
-		o: o, creations: map[int32]*creation{}, dropped: map[int32]time.Time{}, stages: map[stageID]time.Time{}, busy: map[shardID]time.Time{}, pokes: newCalls[int64](pokeAgain), poked: map[int64]uint64{}, moves: newCalls[shardID](moveAgain),
+		o: o, creations: map[int32]*creation{}, dropped: map[int32]time.Time{}, stages: map[stageID]time.Time{}, busy: map[shardID]time.Time{},
+		pokes: newCalls[int64](pokeAgain), poked: map[int64]uint64{}, moves: newCalls[shardID](moveAgain),
 		shifts: newCalls[shardID](shiftAgain), changes: newCalls[shardID](changeAgain), asks: newCalls[int64](askAgain),
 		learns: newCalls[int64](learnAgain), claims: newCalls[struct{}](0),
 		dead: map[int64]time.Time{}, goals: map[replicaID]goal{}, since: map[replicaID]time.Time{},
@@ -128,15 +130,13 @@ func (l *Loop) Run(ctx context.Context) {
 		began := time.Now()
 		l.round(ctx)
 		took := time.Since(began)
-		timer := time.NewTimer(interval)
 		select {
 		case <-ctx.Done():
 		case <-state:
 		case <-tracker:
-		case <-timer.C:
+		case <-time.After(interval):
 		}
-		timer.Stop()
-		rest(ctx, max(restInterval, restShare*took))
+		wait.Sleep(ctx, max(restInterval, restShare*took))
 	}
 }
 
@@ -148,15 +148,6 @@ func (l *Loop) wait() {
 	l.asks.wait()
 	l.learns.wait()
 	l.claims.wait()
-}
-
-func rest(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
-	}
 }
 
 func (l *Loop) round(ctx context.Context) {

@@ -1,7 +1,6 @@
 package reconcile
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -318,18 +317,4 @@ func (p *Plan) silence(pic *picture, in Input) {
 			}
 		}
 	}
-}
-
-// sortChanges puts removals first: they end what was begun.
-func sortChanges(list []Change) {
-	slices.SortStableFunc(list, func(a, b Change) int {
-		return -cmp.Compare(b2i(a.Op == arion.MemberOp_REMOVE), b2i(b.Op == arion.MemberOp_REMOVE))
-	})
-}
-
-func b2i(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }

@@ -38,7 +38,7 @@ type tableView struct {
 	active    []*shardView
 	splitting bool
 	recounted bool
-	fleeting  bool // it holds for one round only
+	stale     bool // the next update must make it anew
 }
 
 // carried is what a node has to do.
@@ -95,17 +95,18 @@ func (pic *picture) update(s *catalog.State, v View, in Input, stale map[int32]b
 	pic.alignTables()
 	for id := range stale {
 		if tv := pic.table(id); tv != nil {
-			tv.fleeting = true
+			tv.stale = true
 		}
 	}
 	for i, t := range s.Tables() {
-		if tv := &pic.tables[i]; tv.table != t || tv.fleeting {
+		if tv := &pic.tables[i]; tv.table != t || tv.stale {
 			pic.count(tv, -1)
 			*tv = pic.viewOf(t, v)
 			pic.count(tv, 1)
 		}
 	}
 	pic.collect()
+	pic.countLoad()
 }
 
 func (pic *picture) updateNodes(v View, in Input, stale map[int32]bool) {
@@ -177,7 +178,7 @@ func (pic *picture) viewOf(t *catalog.Table, v View) tableView {
 			r := &q.Replicas[j]
 			// A failure becomes a loss by time alone; and the node may have come or gone since updateNodes asked.
 			if n := pic.nodes[r.NodeID]; r.State == arion.ReplicaState_FAILED || n != nil && n.alive != r.NodeUp {
-				tv.fleeting = true
+				tv.stale = true
 			}
 			pic.judge(q, r)
 		}
@@ -245,6 +246,10 @@ func (pic *picture) collect() {
 		}
 	}
 	pic.active = append(pic.active, dropped...)
+}
+
+// countLoad gives the nodes what they carry and copy.
+func (pic *picture) countLoad() {
 	pic.copies, pic.balancing = 0, 0
 	for id, n := range pic.nodes {
 		n.carried = pic.carried[id]

@@ -80,19 +80,23 @@ func (p *Plan) split(s *catalog.State, tables []*catalog.Table, v View, in Input
 	for _, t := range tables {
 		cuts += cutting(t)
 	}
-	mayCut := s.Settings.Level > catalog.LevelFreezed && !in.Young
+	if s.Settings.Level <= catalog.LevelFreezed || in.Young {
+		cuts = maxCuts // none begins, those under way go on
+	}
 	for _, t := range tables {
 		if t.Status != catalog.StatusAvailable {
 			continue
 		}
+		splitting := t.Splitting()
 		for i := range t.Shards {
 			switch shard := &t.Shards[i]; {
 			case shard.Cut():
 				p.goOnSplitting(t, int32(i), v, in)
-			case shard.SplitAt != 0 && mayCut && cuts < maxCuts && cuttable(t, int32(i), v, in):
+			case cuts >= maxCuts:
+			case shard.SplitAt != 0 && cuttable(t, int32(i), v, in):
 				p.command(&catalog.CutShard{TableID: t.ID, Shard: int32(i)})
 				cuts++
-			case shard.SplitAt == 0 && mayCut && cuts < maxCuts && !t.Splitting():
+			case !splitting:
 				if at, why := outgrown(t, int32(i), v.Shard(t, int32(i)), in); why != "" {
 					p.command(&catalog.SplitShard{TableID: t.ID, Shard: int32(i), At: int32(at)})
 					cuts++

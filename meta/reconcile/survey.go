@@ -13,18 +13,18 @@ import (
 // NodeStatus is a replica server with what it carries.
 type NodeStatus struct {
 	*catalog.Node
-	Alive    bool
-	Replicas int // those on their way out included: they may still vote
-	Leaders  int
-	Copies   int // replicas being copied to or from it
-	Stuck    int // while drained: of its replicas, how many have no other node to go to
-	Rooted   int // of its leaders, how many no other replica can take over from
+	Alive        bool
+	Replicas     int // those on their way out included: they may still vote
+	Leaders      int
+	Copies       int // replicas being copied to or from it
+	Stuck        int // while drained: of its replicas, how many have no other node to go to
+	StuckLeaders int // of its leaders, how many no other replica can take over from
 }
 
 // Nodes surveys the replica servers that were not replaced, by address.
 func Nodes(s *catalog.State, v View) []NodeStatus {
 	pic := newPicture(s, v, Input{})
-	held, stuck, rooted := map[int64]int{}, map[int64]int{}, map[int64]int{}
+	held, stuck, stuckLeaders := map[int64]int{}, map[int64]int{}, map[int64]int{}
 	for q := range pic.all {
 		for _, r := range q.p.Replicas {
 			held[r.NodeID]++
@@ -33,7 +33,7 @@ func Nodes(s *catalog.State, v View) []NodeStatus {
 			}
 		}
 		if q.LeaderUp && q.table.Live() && !pic.hasSuccessor(q) {
-			rooted[q.Leader.NodeID]++
+			stuckLeaders[q.Leader.NodeID]++
 		}
 	}
 	var out []NodeStatus
@@ -43,7 +43,7 @@ func Nodes(s *catalog.State, v View) []NodeStatus {
 		}
 		v := pic.nodes[n.ID]
 		out = append(out, NodeStatus{Node: n, Alive: v.alive, Replicas: held[n.ID], Leaders: v.leaders, Copies: v.copies,
-			Stuck: stuck[n.ID], Rooted: rooted[n.ID]})
+			Stuck: stuck[n.ID], StuckLeaders: stuckLeaders[n.ID]})
 	}
 	return out
 }

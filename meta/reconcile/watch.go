@@ -64,7 +64,7 @@ func (l *Loop) ask(ctx context.Context, n *catalog.Node, now time.Time) {
 		ctx, cancel := context.WithTimeout(ctx, askTimeout)
 		defer cancel()
 		r := arion.NewStatusResponse()
-		err := l.o.Caller.Call(ctx, n.RPCAddress, frame.RPCArionStatus, arion.NewStatusRequest(), r)
+		err := l.o.Caller.Call(ctx, n.RPCAddress, frame.RPCArionStatus, &arion.StatusRequest{Brief: true}, r)
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if err == nil && r.Node != nil && r.Node.NodeID == n.ID {
@@ -72,9 +72,7 @@ func (l *Loop) ask(ctx context.Context, n *catalog.Node, now time.Time) {
 			l.o.Log.WithField("address", n.RPCAddress).Warn("replica server answers but does not report to the metas: nothing is rebuilt")
 			return
 		}
-		if ctx.Err() == nil || err != nil {
-			l.dead[n.ID] = l.o.Now()
-		}
+		l.dead[n.ID] = l.o.Now()
 	})
 }
 

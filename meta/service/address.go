@@ -80,9 +80,9 @@ func hostPort(text string) *base.HostPort {
 	return &base.HostPort{Host: host, Port: uint16(port), Kind: base.HostPortSingle}
 }
 
-// youngPeer reports whether only a client that reads host_port fields sends q. The go clients that cannot (admin-cli and pegic
+// readsHostPorts reports whether only a client that reads host_port fields sends q. The go clients that cannot (admin-cli and pegic
 // are built on them) have no success_if_exist; the present one sets it, and then fails without the fields.
-func youngPeer(q frame.Message) bool {
+func readsHostPorts(q frame.Message) bool {
 	create, ok := q.(*admin.ConfigurationCreateAppRequest)
 	return ok && create.Options != nil && create.Options.SuccessIfExist
 }

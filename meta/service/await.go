@@ -9,9 +9,9 @@ import (
 	"github.com/arionkv/arion/meta/reconcile"
 )
 
-// heedTimeout bounds how long a change of a table waits for the nodes to take note. They are called at once and sync every
+// notifyTimeout bounds how long a change of a table waits for the nodes to take note. They are called at once and sync every
 // second anyway; one that is stuck must not hold up the operator.
-const heedTimeout = 2 * time.Second
+const notifyTimeout = 2 * time.Second
 
 // awaitNodes waits, for a while, until the live nodes of a table know of a change that was just committed, so that its
 // effect is there when the client has its answer. It is a courtesy: the change stands either way.
@@ -19,12 +19,12 @@ func (s *Service) awaitNodes(ctx context.Context, r catalog.Result) {
 	if r.Code != code.OK || r.TableID == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, heedTimeout)
+	ctx, cancel := context.WithTimeout(ctx, notifyTimeout)
 	defer cancel()
 	for {
 		changed := s.o.Tracker.Changed()
 		state := s.o.Group.State()
-		if t := state.Table(r.TableID); t == nil || s.allHeed(state, t) {
+		if t := state.Table(r.TableID); t == nil || s.allKnow(state, t) {
 			return
 		}
 		select {
@@ -35,7 +35,7 @@ func (s *Service) awaitNodes(ctx context.Context, r catalog.Result) {
 	}
 }
 
-func (s *Service) allHeed(state *catalog.State, t *catalog.Table) bool {
+func (s *Service) allKnow(state *catalog.State, t *catalog.Table) bool {
 	for i := range t.Shards {
 		for _, r := range t.Shards[i].Replicas {
 			if !reconcile.Knows(state, s.o.Tracker, r.NodeID, t) && s.o.Tracker.Alive(r.NodeID) {

@@ -20,7 +20,7 @@ func TestChangeWaitsForTheLivingNodesOfItsTable(t *testing.T) {
 		hearsAfter, want time.Duration
 	}{
 		"until it knows":     {behind: 2, hearsAfter: time.Second, want: time.Second},
-		"not for ever":       {behind: 2, hearsAfter: time.Hour, want: heedTimeout},
+		"not for ever":       {behind: 2, hearsAfter: time.Hour, want: notifyTimeout},
 		"not for a dead one": {behind: 2, dead: true, hearsAfter: time.Hour},
 		"not for others":     {behind: 3, hearsAfter: time.Hour},
 	} {

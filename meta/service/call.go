@@ -64,7 +64,7 @@ func accept[Q, R any, PQ request[Q], PR response[R]](s *Service, c method[Q, R],
 	if !req.DecodeOrFail(q) {
 		return
 	}
-	if youngPeer(q) {
+	if readsHostPorts(q) {
 		req.KnowsHostPorts()
 	}
 	reply := func(r *R) {
@@ -187,13 +187,10 @@ func failure[Q, R any](s *Service, c method[Q, R], err error) *R {
 
 // pause waits until something changed or a moment passed. false: the time is up.
 func pause(ctx context.Context, changed <-chan struct{}) bool {
-	timer := time.NewTimer(forwardPause)
-	defer timer.Stop()
 	select {
 	case <-ctx.Done():
-		return false
 	case <-changed:
-	case <-timer.C:
+	case <-time.After(forwardPause):
 	}
 	return ctx.Err() == nil
 }

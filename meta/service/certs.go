@@ -12,6 +12,22 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
+// bindCert enters the name in a node's certificate into its registration, if the node may have it. While a cluster moves over
+// to TLS the name may be empty, which changes nothing.
+func (s *Service) bindCert(ctx context.Context, state *catalog.State, n *catalog.Node, name string) error {
+	n.Cert = name
+	switch old := state.Node(n.ID); {
+	case old == nil && name != "":
+		return s.soleHolder(ctx, state, n)
+	case old == nil:
+	case name == "":
+		n.Cert = old.Cert
+	case old.Cert != "" && old.Cert != name:
+		return code.Errorf(code.InconsistentState, "the node has shown the certificate of %q, and now that of %q: give it the right one", old.Cert, name)
+	}
+	return nil
+}
+
 // soleHolder refuses a new node that shows the certificate of a running server. The catalog refuses
 // that of a node at another address; what is left needs a look at the network.
 func (s *Service) soleHolder(ctx context.Context, state *catalog.State, n *catalog.Node) error {

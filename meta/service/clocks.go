@@ -48,7 +48,7 @@ func (s *Service) clockList(_ context.Context, state *catalog.State, _ []string)
 	clocks := s.o.Clocks.Ahead()
 	var rows [][]string
 	for node, by := range clocks {
-		rows = append(rows, []string{s.addressOf(state, node), by.Round(time.Millisecond).String()})
+		rows = append(rows, []string{addressOf(state, node), by.Round(time.Millisecond).String()})
 	}
 	slices.SortFunc(rows, slices.Compare)
 	text := lines(append([][]string{{"address", "ahead"}}, rows...))
@@ -59,7 +59,7 @@ func (s *Service) clockList(_ context.Context, state *catalog.State, _ []string)
 }
 
 // addressOf names a server of any role.
-func (s *Service) addressOf(state *catalog.State, nodeID int64) string {
+func addressOf(state *catalog.State, nodeID int64) string {
 	if n := state.Node(nodeID); n != nil {
 		return n.RPCAddress
 	}

@@ -90,18 +90,7 @@ func (s *Service) balanceCounts(state *catalog.State) balanceCounts {
 
 // spread counts leaders and replicas per live node.
 func (s *Service) spread(state *catalog.State) (leaders, replicas []float64) {
-	led, held := map[int64]int{}, map[int64]int{}
-	for _, t := range state.Tables() {
-		if !t.Live() {
-			continue
-		}
-		for i := range t.Shards {
-			led[s.o.Tracker.Shard(t, int32(i)).Leader.NodeID]++
-			for _, r := range t.Shards[i].Replicas {
-				held[r.NodeID]++
-			}
-		}
-	}
+	led, held := s.carried(state.Tables())
 	for _, n := range state.Nodes() {
 		if n.State != catalog.NodeReplaced && s.o.Tracker.Alive(n.ID) {
 			leaders, replicas = append(leaders, float64(led[n.ID])), append(replicas, float64(held[n.ID]))

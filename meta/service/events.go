@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"net"
 	"slices"
@@ -22,8 +21,7 @@ func listEvents(_ context.Context, state *catalog.State, _ []string) (string, er
 	for _, e := range slices.Backward(state.Events()) {
 		list = append(list, ops.Event(e))
 	}
-	text, err := json.Marshal(list)
-	return string(text), err
+	return asJSON(list)
 }
 
 const hidesContentsCommand = "console.hides-contents"

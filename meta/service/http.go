@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/internal/obs"
@@ -84,20 +85,15 @@ func (s *Service) partitionRows(state *catalog.State, t *catalog.Table) map[stri
 	out := map[string]row{}
 	for i, shard := range t.ByPartition() {
 		v := s.o.Tracker.Shard(t, shard)
-		primary, secondaries := "-", "["
+		primary, secondaries := "-", []string{}
 		if n := state.Node(v.Leader.NodeID); n != nil {
 			primary = n.RPCAddress
 		}
-		for j, f := range v.Secondaries() {
-			if n := state.Node(f.NodeID); n != nil {
-				if j > 0 {
-					secondaries += ","
-				}
-				secondaries += n.RPCAddress
-			}
+		for _, f := range v.Secondaries() {
+			secondaries = append(secondaries, addressOf(state, f.NodeID))
 		}
 		out[strconv.Itoa(i)] = row{
-			"pidx": strconv.Itoa(i), "ballot": text(max(v.Term, 1)), "primary": primary, "secondaries": secondaries + "]",
+			"pidx": strconv.Itoa(i), "ballot": text(max(v.Term, 1)), "primary": primary, "secondaries": "[" + strings.Join(secondaries, ",") + "]",
 			"replica_count": fmt.Sprintf("%d/%d", living(v), t.ReplicaCount),
 		}
 	}
@@ -172,8 +168,6 @@ func statusText(s catalog.Status) string {
 		return "AVAILABLE"
 	case catalog.StatusCreating:
 		return "CREATING"
-	case catalog.StatusDropping:
-		return "DROPPING"
 	case catalog.StatusDropped:
 		return "DROPPED"
 	case catalog.StatusRecalling:
@@ -196,9 +190,9 @@ func (s *Service) nodesPage(state *catalog.State, r *http.Request) (any, int, st
 		"alive_node_count": strconv.Itoa(alive), "unalive_node_count": strconv.Itoa(all - alive)}}, http.StatusOK, ""
 }
 
-// nodeRows counts what each node carries of the tables.
-func (s *Service) nodeRows(state *catalog.State, tables []*catalog.Table) map[string]row {
-	leads, held := map[int64]int{}, map[int64]int{}
+// carried counts the leaders and the replicas of live tables, by node.
+func (s *Service) carried(tables []*catalog.Table) (leads, held map[int64]int) {
+	leads, held = map[int64]int{}, map[int64]int{}
 	for _, t := range tables {
 		if t.Live() {
 			for i := range t.Shards {
@@ -209,6 +203,11 @@ func (s *Service) nodeRows(state *catalog.State, tables []*catalog.Table) map[st
 			}
 		}
 	}
+	return leads, held
+}
+
+func (s *Service) nodeRows(state *catalog.State, tables []*catalog.Table) map[string]row {
+	leads, held := s.carried(tables)
 	out := map[string]row{}
 	for _, n := range state.Nodes() {
 		if n.State == catalog.NodeReplaced {

@@ -105,7 +105,7 @@ func (s *Service) sync(ctx context.Context, q *arion.SyncRequest, came time.Time
 	if d := s.judge(state, q); d != nil && partial(q) {
 		return syncRefusal(code.IncompleteData)
 	} else if d != nil {
-		s.awaken(ctx, state, q)
+		s.endStaleEra(ctx, state, q)
 		s.takeIn(state, q.Node)
 		return s.syncFailure(s.refuse(state, q, d))
 	}

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -26,14 +27,7 @@ type doubt struct {
 
 // judge returns nil for a node that may obey this catalog.
 func (s *Service) judge(state *catalog.State, q *arion.SyncRequest) *doubt {
-	name := state.Settings.ClusterName
-	if name == "" {
-		name = s.o.Cluster
-	}
-	obeyed := q.GetObeyed()
-	if obeyed == nil {
-		obeyed = &arion.CatalogPlace{}
-	}
+	name, obeyed := cmp.Or(state.Settings.ClusterName, s.o.Cluster), cmp.Or(q.Obeyed, &arion.CatalogPlace{})
 	ours := fmt.Sprintf("cluster %q (id %016x)", name, state.Settings.ClusterID)
 	switch {
 	case q.ClusterName != name:
@@ -84,9 +78,9 @@ func (s *Service) refuse(state *catalog.State, q *arion.SyncRequest, d *doubt) e
 	return code.Errorf(code.InconsistentState, "%s", d.text)
 }
 
-// awaken begins a new era if a node has seen more of the present one than this server: it leads with the memory of a machine
+// endStaleEra begins a new era if a node has seen more of the present one than this server: it leads with the memory of a machine
 // that was put back, and others have led since.
-func (s *Service) awaken(ctx context.Context, state *catalog.State, q *arion.SyncRequest) {
+func (s *Service) endStaleEra(ctx context.Context, state *catalog.State, q *arion.SyncRequest) {
 	p, now := q.GetObeyed(), state.Place()
 	if p != nil && p.Era == now.Era && uint64(p.Version) > now.Version {
 		_, _ = s.o.Group.Propose(ctx, catalog.NewEra()) // the node comes again
@@ -116,9 +110,9 @@ func gone(state *catalog.State, reports []*arion.ReplicaReport) []*arion.Replica
 	return out
 }
 
-// awaitWord holds a creation back until the nodes have had their say, and refuses it while one of them holds tables that this
+// awaitFirstSyncs holds a creation back until the nodes have had their say, and refuses it while one of them holds tables that this
 // catalog may have lost.
-func (s *Service) awaitWord(ctx context.Context) error {
+func (s *Service) awaitFirstSyncs(ctx context.Context) error {
 	for {
 		changed := s.o.Tracker.Changed()
 		for _, r := range s.o.Tracker.Refusals() {

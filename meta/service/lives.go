@@ -24,20 +24,10 @@ func (e secondLife) Unwrap() error { return e.error }
 
 // registered makes sure that the catalog has this life of the node. A directory that has not been where the node was heard of
 // last is an older copy: the node may stay, with its replicas outdated.
-//
-// cert is the name in the node's certificate. While a cluster moves over it may be empty, which changes nothing.
 func (s *Service) registered(ctx context.Context, state *catalog.State, q *arion.SyncRequest, cert string) (*catalog.State, error) {
 	n, old := s.registration(q), state.Node(q.Node.NodeID)
-	if n.Cert = cert; cert == "" && old != nil {
-		n.Cert = old.Cert
-	}
-	if old != nil && old.Cert != "" && old.Cert != n.Cert {
-		return nil, code.Errorf(code.InconsistentState, "the node has shown the certificate of %q, and now that of %q: give it the right one", old.Cert, n.Cert)
-	}
-	if old == nil && cert != "" {
-		if err := s.soleHolder(ctx, state, &n); err != nil {
-			return nil, err
-		}
+	if err := s.bindCert(ctx, state, &n, cert); err != nil {
+		return nil, err
 	}
 	c := &catalog.RegisterNode{Node: n}
 	if old != nil {

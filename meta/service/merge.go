@@ -34,7 +34,7 @@ func (s *Service) merge(_ context.Context, state *catalog.State, args []string) 
 	if really {
 		args = args[:len(args)-1]
 	}
-	if err := s.grownUp(ctx); err != nil {
+	if err := s.awaitWarmUp(ctx); err != nil {
 		return "", err
 	}
 	if len(args) == 0 {
@@ -92,8 +92,8 @@ func (s *Service) takeIn(state *catalog.State, e *arion.NodeEndpoint) {
 	}()
 }
 
-// grownUp waits until this leader has had time to hear from the nodes.
-func (s *Service) grownUp(ctx context.Context) error {
+// awaitWarmUp waits until this leader has had time to hear from the nodes.
+func (s *Service) awaitWarmUp(ctx context.Context) error {
 	for s.o.Tracker.Young() { // nobody tells of the end of that
 		select {
 		case <-ctx.Done():

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,12 +65,7 @@ func (s *Service) nodeList(_ context.Context, state *catalog.State, _ []string) 
 	return lines(rows), nil
 }
 
-func orDash(text string) string {
-	if text == "" {
-		return "-"
-	}
-	return text
-}
+func orDash(text string) string { return cmp.Or(text, "-") }
 
 func (s *Service) nodeDrain(ctx context.Context, state *catalog.State, args []string) (string, error) {
 	to := catalog.NodeDraining
@@ -130,7 +126,7 @@ func (s *Service) drainStatus(_ context.Context, state *catalog.State, args []st
 // stuck counts what has nowhere to go.
 func stuck(n reconcile.NodeStatus) int {
 	if n.State == catalog.NodeRelieved {
-		return n.Rooted
+		return n.StuckLeaders
 	}
 	return n.Stuck
 }
@@ -143,8 +139,8 @@ func progress(n reconcile.NodeStatus) string {
 		return "relieved"
 	case n.State == catalog.NodeDraining && n.Leaders == 0 && n.Replicas == 0:
 		return "drained"
-	case n.State == catalog.NodeRelieved && n.Leaders == n.Rooted,
-		n.State == catalog.NodeDraining && n.Leaders <= n.Rooted && n.Stuck == n.Replicas:
+	case n.State == catalog.NodeRelieved && n.Leaders == n.StuckLeaders,
+		n.State == catalog.NodeDraining && n.Leaders <= n.StuckLeaders && n.Stuck == n.Replicas:
 		return "stuck" // no other node can take what is left
 	}
 	return "moving"
@@ -189,7 +185,7 @@ func (s *Service) nodeForget(ctx context.Context, state *catalog.State, args []s
 	if len(args) != 1 {
 		return "", errArguments
 	}
-	if refused, err := s.o.Tracker.Forgive(args[0]); refused {
+	if refused, err := s.o.Tracker.ForgetRefusal(args[0]); refused {
 		return args[0] + " is forgotten", err
 	}
 	n, err := nodeNamed(state, args[0])

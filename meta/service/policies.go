@@ -312,7 +312,6 @@ func (s *Service) entryOf(state *catalog.State, p plan.Plan) *admin.PolicyEntry 
 	}
 }
 
-// modifyPolicy passes over fields that will not do, as tools expect.
 func (s *Service) modifyPolicy(ctx context.Context, q *admin.ConfigurationModifyBackupPolicyRequest) (*admin.ConfigurationModifyBackupPolicyResponse, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {
@@ -329,6 +328,16 @@ func (s *Service) modifyPolicy(ctx context.Context, q *admin.ConfigurationModify
 		}
 		p.Run = ""
 	}
+	p = s.modified(state, p, q)
+	r, err := s.o.Group.Propose(ctx, &catalog.ChangePlan{Name: p.Name, Was: was, Now: p.Text()})
+	if err != nil {
+		return nil, err
+	}
+	return modifyPolicyReply(r.Code, r.Hint), nil
+}
+
+// modified passes over fields that will not do, as tools expect.
+func (s *Service) modified(state *catalog.State, p plan.Plan, q *admin.ConfigurationModifyBackupPolicyRequest) plan.Plan {
 	if q.IsDisable != nil {
 		p.Paused = *q.IsDisable
 	}
@@ -351,11 +360,7 @@ func (s *Service) modifyPolicy(ctx context.Context, q *admin.ConfigurationModify
 			p.Tables = left // none would mean all
 		}
 	}
-	r, err := s.o.Group.Propose(ctx, &catalog.ChangePlan{Name: p.Name, Was: was, Now: p.Text()})
-	if err != nil {
-		return nil, err
-	}
-	return modifyPolicyReply(r.Code, r.Hint), nil
+	return p
 }
 
 func modifyPolicyReply(c code.Code, hint string) *admin.ConfigurationModifyBackupPolicyResponse {

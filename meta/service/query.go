@@ -76,8 +76,6 @@ func routable(t *catalog.Table) code.Code {
 		return code.OK
 	case catalog.StatusCreating, catalog.StatusRecalling:
 		return code.BusyCreating
-	case catalog.StatusDropping:
-		return code.BusyDropping
 	}
 	return code.ObjectNotFound
 }

@@ -46,21 +46,18 @@ func (s *Service) recover(ctx context.Context, state *catalog.State, args []stri
 func (s *Service) recoverMatching(ctx context.Context, state *catalog.State, match func(*catalog.Table, int32) bool, really bool) (string, error) {
 	answering := s.answering(ctx, state)
 	var rows [][]string
-	possible, did := false, false
+	possible := false
 	for _, t := range state.Tables() {
 		for i := range t.Shards {
-			if !t.Made() || !match(t, int32(i)) {
-				continue
-			}
 			v := s.o.Tracker.Shard(t, int32(i))
-			if v.LeaderUp {
+			if !t.Made() || !match(t, int32(i)) || v.LeaderUp {
 				continue
 			}
 			text, err := s.recoverOne(ctx, state, t, int32(i), v, answering, really)
-			possible = possible || err == nil
-			did = did || really && err == nil && !strings.HasPrefix(text, failed)
 			if err != nil {
 				text = "refused: " + err.Error()
+			} else if !strings.HasPrefix(text, failed) {
+				possible = true
 			}
 			if !t.Live() {
 				text = fmt.Sprintf("of the dropped table %q: %s", t.Name, text)
@@ -71,7 +68,7 @@ func (s *Service) recoverMatching(ctx context.Context, state *catalog.State, mat
 	if len(rows) == 0 {
 		return "no shard of these is without a leader", nil
 	}
-	if really && !did {
+	if really && !possible {
 		return "", errors.New(lines(rows))
 	}
 	if possible && !really {
@@ -263,11 +260,4 @@ func (s *Service) describeCopy(state *catalog.State, r track.Replica) string {
 		written = fmt.Sprintf("written until %s, %s ago", at.UTC().Format(time.DateTime+" UTC"), s.o.Now().Sub(at).Round(time.Second))
 	}
 	return fmt.Sprintf("replica %d on %s (index %d, %s)", r.ID, addressOf(state, r.NodeID), r.Applied, written)
-}
-
-func addressOf(state *catalog.State, nodeID int64) string {
-	if n := state.Node(nodeID); n != nil {
-		return n.RPCAddress
-	}
-	return fmt.Sprintf("%016x", nodeID)
 }

@@ -213,7 +213,7 @@ func (s *Service) restores(_ context.Context, state *catalog.State, _ []string) 
 				case report.State == arion.ReplicaState_SERVING:
 					r.Opened++
 				case report.Error != "":
-					r.Notes = append(r.Notes, fmt.Sprintf("shard %d on %s: %s", i, state.Node(replica.NodeID).RPCAddress, report.Error))
+					r.Notes = append(r.Notes, fmt.Sprintf("shard %d on %s: %s", i, addressOf(state, replica.NodeID), report.Error))
 					if backup.TellsOfDamage(report.Error) {
 						r.Damage = r.Notes[len(r.Notes)-1]
 					}

@@ -71,7 +71,7 @@ func (s *Service) created(ctx context.Context, r catalog.Result) (*admin.Configu
 func (s *Service) place(ctx context.Context, c *catalog.CreateTable) ([][]int64, error) {
 	for {
 		changed := s.o.Tracker.Changed()
-		if err := s.awaitWord(ctx); err != nil {
+		if err := s.awaitFirstSyncs(ctx); err != nil {
 			return nil, err
 		}
 		state := s.o.Group.State()

@@ -45,15 +45,15 @@ func (t *Tracker) HighestTable() int32 {
 	return t.tables
 }
 
-// wordFor is how long a new leader waits for what the nodes have to say before it makes a table: three rounds of syncs.
-const wordFor = 3 * time.Second
+// syncWindow is how long a new leader waits for what the nodes have to say before it makes a table: three rounds of syncs.
+const syncWindow = 3 * time.Second
 
 // Awaited reports whether a node that may be alive, of those given or seen by gossip, has not synced yet since this server
 // leads, and may still do so.
 func (t *Tracker) Awaited(known []*catalog.Node) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.now().Sub(t.since) > wordFor {
+	if t.now().Sub(t.since) > syncWindow {
 		return false
 	}
 	for _, n := range t.nodes {
@@ -67,15 +67,15 @@ func (t *Tracker) Awaited(known []*catalog.Node) bool {
 	})
 }
 
-// Forgive forgets that a node at an address was refused, if it was. It must not run any more: it would be refused again.
-func (t *Tracker) Forgive(addr string) (refused bool, err error) {
+// ForgetRefusal forgets that a node at an address was refused, if it was. It must not run any more: it would be refused again.
+func (t *Tracker) ForgetRefusal(addr string) (refused bool, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r, refused := t.refused[addr]
 	if !refused {
 		return false, nil
 	}
-	if n := t.nodes[r.Node.NodeID]; n != nil && t.now().Sub(n.heard) < wordFor {
+	if n := t.nodes[r.Node.NodeID]; n != nil && t.now().Sub(n.heard) < syncWindow {
 		return true, fmt.Errorf("%s runs: stop it first", addr)
 	}
 	delete(t.refused, addr)

@@ -25,14 +25,14 @@ func TestRefused(t *testing.T) {
 	require.True(t, tr.Disobeyed())
 	require.Len(t, tr.Refusals(), 1)
 
-	refused, err := tr.Forgive("a:1")
+	refused, err := tr.ForgetRefusal("a:1")
 	require.True(t, refused)
 	require.ErrorContains(t, err, "a:1 runs: stop it first")
-	clk.pass(wordFor)
-	refused, err = tr.Forgive("a:1")
+	clk.pass(syncWindow)
+	refused, err = tr.ForgetRefusal("a:1")
 	require.True(t, refused)
 	require.NoError(t, err)
-	refused, _ = tr.Forgive("a:1")
+	refused, _ = tr.ForgetRefusal("a:1")
 	require.False(t, refused)
 	require.False(t, tr.Disobeyed())
 }
@@ -45,7 +45,7 @@ func TestAwaited(t *testing.T) {
 		want bool
 	}{
 		{"not heard of yet", func(*Tracker, *clock) {}, true},
-		{"for long", func(_ *Tracker, c *clock) { c.pass(wordFor + 1) }, false},
+		{"for long", func(_ *Tracker, c *clock) { c.pass(syncWindow + 1) }, false},
 		{"has synced", func(tr *Tracker, _ *clock) { tr.sync(1, 1) }, false},
 		{"has synced with this one when it led before", func(tr *Tracker, c *clock) { tr.sync(1, 1); c.pass(time.Minute); tr.Lead() }, true},
 		{"is dead by gossip", func(tr *Tracker, _ *clock) { tr.Member(1, 1, false) }, false},
