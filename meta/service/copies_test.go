@@ -1,6 +1,8 @@
 package service
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -52,4 +54,26 @@ func TestCopies(t *testing.T) {
 	require.Empty(t, ask(2, r.CatalogIndex).Catalog, "nothing that counts")
 	apply(&catalog.SetLevel{Level: catalog.LevelLively})
 	require.Greater(t, ask(2, r.CatalogIndex).CatalogIndex, r.CatalogIndex)
+}
+
+func TestAnotherNodeTakesOverTheCopyOfADeadOne(t *testing.T) {
+	l := newLeader(t, copyHolders+1)
+	require.Empty(t, l.sync(l.ctx, syncOf(copyHolders+1, "c", nil), l.now, "").Catalog)
+	l.silence(1)
+	require.NotEmpty(t, l.sync(l.ctx, syncOf(copyHolders+1, "c", nil), l.now, "").Catalog)
+}
+
+func TestLargeCatalogIsCopiedLessOften(t *testing.T) {
+	l := newLeader(t, 1)
+	for i := range 5 {
+		l.must(&catalog.ChangePlan{Name: fmt.Sprint(i), Now: strings.Repeat("x", copyRate)})
+	}
+	var sent []int
+	for second := range 13 {
+		if len(l.sync(l.ctx, syncOf(1, "c", nil), l.now, "").Catalog) > 0 {
+			sent = append(sent, second)
+		}
+		l.now = l.now.Add(time.Second)
+	}
+	require.Equal(t, []int{0, 6, 12}, sent)
 }

@@ -1,6 +1,7 @@
 package track
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -171,4 +172,49 @@ func TestConfirmedTermIsAFloor(t *testing.T) {
 	v := tr.Shard(tab, 0)
 	require.Equal(t, int64(8), v.Term)
 	require.Equal(t, int64(2), v.Leader.ID)
+}
+
+// Raft refuses a change that was planned on an old membership, and only leaders report theirs.
+func TestMembershipNeverGoesBack(t *testing.T) {
+	tr, _ := newTracker()
+	for i, step := range []struct{ replica, index, want int64 }{{1, 7, 7}, {1, 0, 7}, {1, 5, 7}, {2, 6, 7}, {2, 9, 9}, {1, 8, 9}} {
+		r := report(step.replica, 3, 1)
+		if r.ConfigIndex = step.index; step.index != 0 {
+			r.Members = []*arion.ReplicaMember{{ReplicaID: step.index}}
+		}
+		tr.Synced(request(10+step.replica, 1, r))
+		v := tr.Shard(table(), 0)
+		require.Equal(t, step.want, v.ConfigIndex, "step %d", i)
+		require.NotNil(t, v.Member(step.want))
+		require.Equal(t, step.index, r.ConfigIndex, "the report is shared with others")
+	}
+}
+
+// The raft terms of a group that was formed anew begin at 1, those that clients see do not.
+func TestTermsCountOnInANewGroup(t *testing.T) {
+	tr, _ := newTracker()
+	tab := table()
+	tab.Shards[0].Term, tab.Shards[0].TermBase = 40, 40
+	require.EqualValues(t, 40, tr.Shard(tab, 0).Term)
+	tr.Synced(request(11, 1, report(1, 2, 1)))
+	tr.Synced(request(12, 1, report(2, 2, 1)))
+	v := tr.Shard(tab, 0)
+	require.EqualValues(t, 42, v.Term)
+	require.True(t, v.LeaderUp)
+	require.Len(t, v.Secondaries(), 1)
+}
+
+func TestStrangersTakeBoundedMemory(t *testing.T) {
+	tr, _ := newTracker()
+	tr.sync(1, 1)
+	for id := int64(2); id < maxNodes+10; id++ {
+		q := request(id, 1, report(1, 1, 1))
+		q.Node.RPCAddress = fmt.Sprint(id)
+		tr.Member(id, 1, true)
+		tr.Told(id, q.Replicas)
+		tr.Refused(q, Refusal{Node: q.Node})
+	}
+	require.Equal(t, []int{maxNodes, maxNodes}, []int{len(tr.nodes), len(tr.refused)})
+	require.True(t, tr.Alive(1))
+	require.True(t, tr.Informed([]*catalog.Node{{ID: -1}}), "routing does not wait for a node that cannot be remembered")
 }
