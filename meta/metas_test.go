@@ -50,6 +50,7 @@ func (c *cluster) awaitMeta(meta int, id uint64, want catalog.MetaState) {
 // TestMetasComeAndGo: a single meta server becomes two, restarts, and the first one goes; the catalog and the place of
 // each survive all of it.
 func TestMetasComeAndGo(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, 1)
 	require.Equal(t, 0, c.leader())
 	_, id := c.create(0, "t", 2, 1, true)
@@ -80,6 +81,7 @@ func TestMetasComeAndGo(t *testing.T) {
 // TestUninvited: a server that is to join does not form a group of its own when nobody has a place for it, and one that is
 // not told to join does not either beside a group that runs without it.
 func TestUninvited(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, 0)
 	require.Eventually(t, c.metas[0].group.IsLeader, patience, 10*time.Millisecond)
 	at, _ := c.joiner()
@@ -95,6 +97,7 @@ func TestUninvited(t *testing.T) {
 }
 
 func TestOperatorCommands(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, 3)
 	follower := (c.leader() + 1) % 3
 	c.create(follower, "t", 4, 2, true)
@@ -128,6 +131,7 @@ func TestOperatorCommands(t *testing.T) {
 // TestRemovedWhileDown: a meta server that was taken out while it did not run is told so by the others, at its start or,
 // if it cannot reach them then, later.
 func TestRemovedWhileDown(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, 0)
 	leader := c.leader()
 	for id := range uint64(3) {
@@ -160,6 +164,7 @@ func TestLogLost(t *testing.T) {
 
 // TestRecover: two of three meta servers are gone, the third goes on alone with the catalog, and others are added to it.
 func TestRecover(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, 3)
 	leader := c.leader()
 	_, id := c.create(leader, "t", 4, 3, true)

@@ -52,6 +52,7 @@ func (c *cluster) loseMetas() {
 // TestRebuild: all meta servers are lost with their disks. One of them goes on with what the replica servers know, which ask it
 // for orders all the time.
 func TestRebuild(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, 3)
 	_, kept := c.create(c.leader(), "kept", 4, 3, true)
 	_, dropped := c.create(c.leader(), "dropped", 2, 2, true)
@@ -93,6 +94,7 @@ func TestRebuild(t *testing.T) {
 // TestMergeIntoACatalogInUse: the directory of a meta server was put back from an old copy. Replica servers refuse it, and an
 // order makes it learn from them what it has forgotten.
 func TestMergeIntoACatalogInUse(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, 3)
 	_, one := c.create(c.leader(), "one", 2, 3, true)
 	c.stop(0, c.metas[0])

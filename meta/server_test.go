@@ -46,6 +46,7 @@ func (c *cluster) query(meta int, name string, indices ...int32) *admin.QueryCfg
 
 // TestCreate walks through the recorded creations of a real server, and where ours answers better.
 func TestCreate(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, 3)
 	c.leader()
 	for _, step := range []struct {

@@ -16,6 +16,7 @@ import (
 
 // Replicas that have stopped in front of an entry go on behind it once an operator says so, who is told what it is.
 func TestStuckPartition(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, 3)
 	c.leader()
 	_, id := c.create(0, "t", 1, 3, true)
@@ -65,6 +66,7 @@ func TestStuckMetas(t *testing.T) {
 
 // What was ordered and could not be done for any shard is a failure.
 func TestNothingRecovered(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, 1)
 	c.leader()
 	_, _ = c.create(0, "t", 1, 1, true)

@@ -58,6 +58,7 @@ func TestOlderMeta(t *testing.T) {
 // TestEmptyMajority: two of three directories are lost, and those servers start first. They must not form a group of their own
 // and give the third one an empty catalog.
 func TestEmptyMajority(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, 1)
 	c.leader()
 	created, _ := c.create(0, "kept", 1, 1, true)
