@@ -91,12 +91,12 @@ func DeleteMutation(sortKey []byte) Mutation {
 // CheckAndSet writes a record if the check passes, in one atomic step. Both are
 // under the same hash key. It is never repeated after an unknown outcome.
 func (t *Table) CheckAndSet(ctx context.Context, hashKey []byte, c Check, p Put) (CheckResult, error) {
-	return waitOrCancel(ctx, t.checkAndSet(&opCheckAndSet, hashKey, c, p).start(ctx, true))
+	return t.checkAndSet(&opCheckAndSet, hashKey, c, p).wait(ctx)
 }
 
 // CheckAndSetAsync is CheckAndSet without waiting.
 func (t *Table) CheckAndSetAsync(ctx context.Context, hashKey []byte, c Check, p Put) *Deferred[CheckResult] {
-	return t.checkAndSet(&opCheckAndSet, hashKey, c, p).start(ctx, false)
+	return t.checkAndSet(&opCheckAndSet, hashKey, c, p).async(ctx)
 }
 
 func (t *Table) checkAndSet(spec *opSpec, hashKey []byte, c Check, p Put) prepared[CheckResult] {
@@ -110,9 +110,7 @@ func (t *Table) checkAndSet(spec *opSpec, hashKey []byte, c Check, p Put) prepar
 		SetDiffSortKey: !bytes.Equal(c.SortKey, p.SortKey), SetSortKey: base.BlobOf(p.SortKey),
 		SetValue: base.BlobOf(p.Value), SetExpireTsSeconds: at, ReturnCheckValue: c.ReturnValue,
 	}
-	o := newOp(t, spec, key.Hash(hashKey, nil), decodeCheck)
-	o.c.frame = wire.AppendRequest(o.into(), frame.RPCCheckAndSet, req)
-	return prepared[CheckResult]{op: o}
+	return prepare(t, spec, key.Hash(hashKey, nil), frame.RPCCheckAndSet, req, decodeCheck)
 }
 
 func (t *Table) checkCheck(spec *opSpec, hashKey []byte, c Check, ttl time.Duration) (int32, error) {
@@ -125,7 +123,7 @@ func (t *Table) checkCheck(spec *opSpec, hashKey []byte, c Check, ttl time.Durat
 	return checkTTL(spec.name, t.name, ttl)
 }
 
-func decodeCheck(c *call, body []byte) (CheckResult, error) {
+func decodeCheck(c *pendingCall, body []byte) (CheckResult, error) {
 	r, err := wire.DecodeCheck(body)
 	if err != nil {
 		return CheckResult{}, c.badDecode(err)
@@ -144,12 +142,12 @@ func decodeCheck(c *call, body []byte) (CheckResult, error) {
 // atomic step. All are under the same hash key. It is never repeated after an
 // unknown outcome.
 func (t *Table) CheckAndMutate(ctx context.Context, hashKey []byte, c Check, mutations []Mutation) (CheckResult, error) {
-	return waitOrCancel(ctx, t.checkAndMutate(hashKey, c, mutations).start(ctx, true))
+	return t.checkAndMutate(hashKey, c, mutations).wait(ctx)
 }
 
 // CheckAndMutateAsync is CheckAndMutate without waiting.
 func (t *Table) CheckAndMutateAsync(ctx context.Context, hashKey []byte, c Check, mutations []Mutation) *Deferred[CheckResult] {
-	return t.checkAndMutate(hashKey, c, mutations).start(ctx, false)
+	return t.checkAndMutate(hashKey, c, mutations).async(ctx)
 }
 
 func (t *Table) checkAndMutate(hashKey []byte, c Check, mutations []Mutation) prepared[CheckResult] {
@@ -179,9 +177,7 @@ func (t *Table) checkAndMutate(hashKey []byte, c Check, mutations []Mutation) pr
 		}
 		req.MutateList = append(req.MutateList, step)
 	}
-	o := newOp(t, spec, key.Hash(hashKey, nil), decodeCheck)
-	o.c.frame = wire.AppendRequest(o.into(), frame.RPCCheckAndMutate, req)
-	return prepared[CheckResult]{op: o}
+	return prepare(t, spec, key.Hash(hashKey, nil), frame.RPCCheckAndMutate, req, decodeCheck)
 }
 
 // ExchangeResult is the outcome of a CompareExchange. If it was not done, Actual
@@ -196,7 +192,7 @@ type ExchangeResult struct {
 // must exist. ttl is of the new value, 0 for none. It is never repeated after an
 // unknown outcome.
 func (t *Table) CompareExchange(ctx context.Context, hashKey, sortKey, expected, desired []byte, ttl time.Duration) (ExchangeResult, error) {
-	r, err := waitOrCancel(ctx, t.compareExchange(hashKey, sortKey, expected, desired, ttl).start(ctx, true))
+	r, err := t.compareExchange(hashKey, sortKey, expected, desired, ttl).wait(ctx)
 	if err != nil {
 		return ExchangeResult{}, err
 	}
@@ -205,7 +201,7 @@ func (t *Table) CompareExchange(ctx context.Context, hashKey, sortKey, expected,
 
 // CompareExchangeAsync is CompareExchange without waiting.
 func (t *Table) CompareExchangeAsync(ctx context.Context, hashKey, sortKey, expected, desired []byte, ttl time.Duration) *Deferred[ExchangeResult] {
-	return Then(t.compareExchange(hashKey, sortKey, expected, desired, ttl).start(ctx, false), exchangeOf)
+	return Then(t.compareExchange(hashKey, sortKey, expected, desired, ttl).async(ctx), exchangeOf)
 }
 
 func (t *Table) compareExchange(hashKey, sortKey, expected, desired []byte, ttl time.Duration) prepared[CheckResult] {

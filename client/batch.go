@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/arionkv/arion/client/internal/route"
@@ -57,7 +58,7 @@ func (e *BatchError) Unwrap() error { return e.First }
 // item failed for another reason than ErrNotFound. The reads are not one atomic
 // step.
 func (t *Table) BatchGet(ctx context.Context, keys []Key) ([]GetResult, error) {
-	return waitBatch(ctx, t.BatchGetAsync(ctx, keys))
+	return waitOrCancel(ctx, t.BatchGetAsync(ctx, keys))
 }
 
 // BatchGetAsync is BatchGet without waiting.
@@ -70,7 +71,7 @@ func (t *Table) BatchGetAsync(ctx context.Context, keys []Key) *Deferred[[]GetRe
 			return r.Err
 		})
 	g := &batchGet{batch: b, keys: keys}
-	b.add(1)
+	b.open.Add(1)
 	all := make([]int, 0, len(keys))
 	for i, k := range keys {
 		if err := checkKey("batch-get", t.name, k.HashKey, false); err != nil {
@@ -95,8 +96,8 @@ type batch[T any] struct {
 	out   []T
 	errOf func(*T) error
 
-	mu   sync.Mutex
-	open int
+	// open counts the parts under way, and one for whoever is still starting them.
+	open atomic.Int64
 }
 
 func newBatch[T any](ctx context.Context, t *Table, op string, out []T, errOf func(*T) error) *batch[T] {
@@ -111,19 +112,9 @@ type stopper context.CancelFunc
 
 func (s stopper) cancel(error) { s() }
 
-func (b *batch[T]) add(n int) {
-	b.mu.Lock()
-	b.open += n
-	b.mu.Unlock()
-}
-
 // end counts a part as done; the last one fires the Deferred.
 func (b *batch[T]) end() {
-	b.mu.Lock()
-	b.open--
-	last := b.open == 0
-	b.mu.Unlock()
-	if !last {
+	if b.open.Add(-1) > 0 {
 		return
 	}
 	b.stop()
@@ -142,17 +133,6 @@ func (b *batch[T]) end() {
 	b.d.fire(b.out, nil)
 }
 
-// waitBatch is waitOrCancel for a batch: its end after a cancel takes the parts'
-// ends, which are immediate.
-func waitBatch[T any](ctx context.Context, d *Deferred[[]T]) ([]T, error) {
-	out, err := d.Wait(ctx)
-	if err != nil && err == ctx.Err() {
-		d.Cancel()
-		return d.Wait(context.Background())
-	}
-	return out, err
-}
-
 type batchGet struct {
 	*batch[GetResult]
 	keys []Key
@@ -165,7 +145,7 @@ func (g *batchGet) send(indexes []int) {
 	}
 	snap := g.t.route.Current()
 	if snap == nil {
-		g.add(1)
+		g.open.Add(1)
 		w := &batchRoute{g: g, indexes: indexes}
 		if !g.t.route.Refresh(nil, w) {
 			w.OnRoute(nil)
@@ -177,11 +157,9 @@ func (g *batchGet) send(indexes []int) {
 		p := key.PartitionIndex(key.Hash(g.keys[i].HashKey, g.keys[i].SortKey), snap.Count)
 		groups[p] = append(groups[p], i)
 	}
-	for p, group := range groups {
-		for len(group) > 0 {
-			n := min(len(group), batchKeys)
-			g.sendGroup(snap, p, group[:n])
-			group = group[n:]
+	for _, group := range groups {
+		for part := range slices.Chunk(group, batchKeys) {
+			g.sendGroup(snap, part)
 		}
 	}
 }
@@ -206,27 +184,25 @@ func (w *batchRoute) OnRoute(err error) {
 
 func (g *batchGet) sendAlone(i int) {
 	k := g.keys[i]
-	o := newOp(g.t, &opBatchGet, key.Hash(k.HashKey, k.SortKey), decodeValue)
-	o.c.frame = wire.AppendKeyRequest(o.into(), frame.RPCGet, k.HashKey, k.SortKey)
-	g.add(1)
-	o.startInner(g.ctx, func(v []byte, err error) {
+	p := prepareByKey(g.t, &opBatchGet, frame.RPCGet, k.HashKey, k.SortKey, decodeValue)
+	g.open.Add(1)
+	p.startPart(g.ctx, byClient, func(v []byte, err error) {
 		g.out[i] = GetResult{v, err}
 		g.end()
 	})
 }
 
-func (g *batchGet) sendGroup(snap *route.Snapshot, partition int32, group []int) {
+func (g *batchGet) sendGroup(snap *route.Snapshot, group []int) {
 	req := &rrdb.BatchGetRequest{Keys: make([]*rrdb.FullKey, len(group))}
 	for n, i := range group {
 		req.Keys[n] = &rrdb.FullKey{HashKey: base.BlobOf(g.keys[i].HashKey), SortKey: base.BlobOf(g.keys[i].SortKey)}
 	}
 	first := g.keys[group[0]]
-	o := newOp(g.t, &opBatchGet, key.Hash(first.HashKey, first.SortKey), decodeFound)
+	p := prepare(g.t, &opBatchGet, key.Hash(first.HashKey, first.SortKey), frame.RPCBatchGet, req, decodeFound)
 	// Keys that share a partition now may not after a split.
-	o.c.sameCount = snap.Count
-	o.c.frame = wire.AppendRequest(o.into(), frame.RPCBatchGet, req)
-	g.add(1)
-	o.startInner(g.ctx, func(found map[string][]byte, err error) {
+	p.op.c.sameCount = snap.Count
+	g.open.Add(1)
+	p.startPart(g.ctx, byClient, func(found map[string][]byte, err error) {
 		defer g.end()
 		if errors.Is(err, errRecount) {
 			g.send(group)
@@ -252,7 +228,7 @@ func (g *batchGet) deliver(group []int, found map[string][]byte, err error) {
 	}
 }
 
-func decodeFound(c *call, body []byte) (map[string][]byte, error) {
+func decodeFound(c *pendingCall, body []byte) (map[string][]byte, error) {
 	status, list, err := wire.DecodeFound(c.keep(body))
 	if err != nil {
 		return nil, c.badDecode(err)
@@ -275,7 +251,7 @@ func decodeFound(c *call, body []byte) (map[string][]byte, error) {
 // is a *BatchError if there is one. Cancelling gives up the parts that wait; the
 // batch ends with what became of each.
 func (t *Table) BatchSet(ctx context.Context, entries []Entry) ([]error, error) {
-	return waitBatch(ctx, t.BatchSetAsync(ctx, entries))
+	return waitOrCancel(ctx, t.BatchSetAsync(ctx, entries))
 }
 
 // BatchSetAsync is BatchSet without waiting.
@@ -291,16 +267,16 @@ func (t *Table) BatchSetAsync(ctx context.Context, entries []Entry) *Deferred[[]
 	for _, indexes := range groups {
 		first := entries[indexes[0]]
 		if len(indexes) == 1 {
-			b.add(1)
-			t.prepareSet(first).startPart(b.ctx, b.done(indexes))
+			b.open.Add(1)
+			t.set(first.HashKey, first.SortKey, first.Value, first.TTL).startPart(b.ctx, byCaller, b.done(indexes))
 			continue
 		}
 		records := make([]Record, len(indexes))
 		for n, i := range indexes {
 			records[n] = Record{entries[i].SortKey, entries[i].Value}
 		}
-		b.add(1)
-		t.multiSet(first.HashKey, records, first.TTL).startPart(b.ctx, b.done(indexes))
+		b.open.Add(1)
+		t.multiSet(first.HashKey, records, first.TTL).startPart(b.ctx, byCaller, b.done(indexes))
 	}
 	b.end()
 	return b.d
@@ -308,7 +284,7 @@ func (t *Table) BatchSetAsync(ctx context.Context, entries []Entry) *Deferred[[]
 
 // BatchDel deletes records of any hash keys, all at the same time; as BatchSet.
 func (t *Table) BatchDel(ctx context.Context, keys []Key) ([]error, error) {
-	return waitBatch(ctx, t.BatchDelAsync(ctx, keys))
+	return waitOrCancel(ctx, t.BatchDelAsync(ctx, keys))
 }
 
 // BatchDelAsync is BatchDel without waiting.
@@ -318,16 +294,16 @@ func (t *Table) BatchDelAsync(ctx context.Context, keys []Key) *Deferred[[]error
 		return string(keys[i].HashKey), len(keys[i].HashKey) > 0
 	})
 	for _, indexes := range groups {
-		b.add(1)
+		b.open.Add(1)
 		if first := keys[indexes[0]]; len(indexes) == 1 {
-			t.prepareDel(first).startPart(b.ctx, b.done(indexes))
+			t.del(first.HashKey, first.SortKey).startPart(b.ctx, byCaller, b.done(indexes))
 			continue
 		}
 		sortKeys := make([][]byte, len(indexes))
 		for n, i := range indexes {
 			sortKeys[n] = keys[i].SortKey
 		}
-		t.multiDel(keys[indexes[0]].HashKey, sortKeys).startPart(b.ctx, b.done(indexes))
+		t.multiDel(keys[indexes[0]].HashKey, sortKeys).startPart(b.ctx, byCaller, b.done(indexes))
 	}
 	b.end()
 	return b.d
@@ -361,7 +337,7 @@ type writeBatch struct{ *batch[error] }
 
 func newWriteBatch(ctx context.Context, t *Table, op string, n int) writeBatch {
 	b := writeBatch{newBatch(ctx, t, op, make([]error, n), func(e *error) error { return *e })}
-	b.add(1)
+	b.open.Add(1)
 	return b
 }
 
@@ -373,26 +349,4 @@ func (b writeBatch) done(indexes []int) func(nothing, error) {
 		}
 		b.end()
 	}
-}
-
-func (t *Table) prepareSet(e Entry) prepared[nothing] {
-	if err := checkKey(opSet.name, t.name, e.HashKey, false); err != nil {
-		return prepared[nothing]{err: err}
-	}
-	at, err := checkTTL(opSet.name, t.name, e.TTL)
-	if err != nil {
-		return prepared[nothing]{err: err}
-	}
-	o := newOp(t, &opSet, key.Hash(e.HashKey, e.SortKey), decodeNothing)
-	o.c.frame = wire.AppendPut(o.into(), e.HashKey, e.SortKey, e.Value, at)
-	return prepared[nothing]{op: o}
-}
-
-func (t *Table) prepareDel(k Key) prepared[nothing] {
-	if err := checkKey(opDel.name, t.name, k.HashKey, false); err != nil {
-		return prepared[nothing]{err: err}
-	}
-	o := newOp(t, &opDel, key.Hash(k.HashKey, k.SortKey), decodeNothing)
-	o.c.frame = wire.AppendKeyRequest(o.into(), frame.RPCRemove, k.HashKey, k.SortKey)
-	return prepared[nothing]{op: o}
 }

@@ -187,8 +187,8 @@ func (b *Bins) ScanPartitions(ctx context.Context, s BinScan, f func(*BinRecord)
 	return err
 }
 
-// scanPatienceMS is how long a server of Aerospike is to wait for a reader that is busy.
-const scanPatienceMS = 120_000
+// scanSocketTimeoutMS is how long a server of Aerospike is to wait for a reader that is busy.
+const scanSocketTimeoutMS = 120_000
 
 func (b *Bins) scanRequest(s BinScan) aerospike.Message {
 	var partitions []byte
@@ -198,7 +198,7 @@ func (b *Bins) scanRequest(s BinScan) aerospike.Message {
 	m := aerospike.Message{Info1: aerospike.Info1Read, Info3: aerospike.Info3PartitionDone}
 	m.AddField(aerospike.FieldNamespace, []byte(b.table))
 	m.AddField(aerospike.FieldPartitions, partitions)
-	m.AddField(aerospike.FieldSocketTimeout, binary.BigEndian.AppendUint32(nil, scanPatienceMS))
+	m.AddField(aerospike.FieldSocketTimeout, binary.BigEndian.AppendUint32(nil, scanSocketTimeoutMS))
 	m.AddField(aerospike.FieldQueryID, binary.BigEndian.AppendUint64(nil, rand.Uint64()))
 	if s.Set != "" {
 		m.AddField(aerospike.FieldSet, []byte(s.Set))
@@ -266,17 +266,14 @@ func (b *Bins) failure(op string, kind, cause error, unknown bool) error {
 	return &Error{Op: op, Table: b.table, Partition: -1, Node: b.addr, Kind: kind, Cause: cause, Unknown: unknown}
 }
 
-// Result codes that only Aerospike's own servers give.
-const (
-	securityOff      = 52
-	notAuthenticated = 80
-)
+// securityOff is what Aerospike's own servers answer to a login that they do not need.
+const securityOff = 52
 
 // binKinds are the sentinels for result codes; the others are ErrInvalidArgument.
 var binKinds = map[uint8]error{
 	aerospike.ServerError: ErrServer, aerospike.NotFound: ErrNotFound, aerospike.OutOfSpace: ErrDiskFull, aerospike.Timeout: ErrTimeout,
 	aerospike.Forbidden: ErrDisabled, aerospike.Unavailable: ErrUnavailable, aerospike.TooBig: ErrTooLarge,
-	aerospike.Overload: ErrBusy, aerospike.RoleViolation: ErrDenied, notAuthenticated: ErrDenied, aerospike.WrongGeneration: ErrVersion,
+	aerospike.Overload: ErrBusy, aerospike.RoleViolation: ErrDenied, aerospike.NotAuthenticated: ErrDenied, aerospike.WrongGeneration: ErrVersion,
 	txn.Blocked: ErrConflict, txn.VersionMismatch: ErrConflict, txn.Expired: ErrTxnExpired, txn.Aborted: ErrTxnExpired, txn.TooManyWrites: ErrTooLarge,
 }
 

@@ -19,7 +19,7 @@ func TestLargeValueIsHandedOver(t *testing.T) {
 	_, inside, err := wire.DecodeValue(r.Body)
 	require.NoError(t, err)
 	for _, own := range []bool{false, true} {
-		var c call
+		var c pendingCall
 		if own {
 			c.own = r.Body
 		}
@@ -33,7 +33,7 @@ func TestLargeValueIsHandedOver(t *testing.T) {
 
 // A write that was not sent because its time was too short has surely not happened.
 func TestRefusedBeforeSending(t *testing.T) {
-	c := call{t: &Table{name: "t"}, op: &opSet, placed: 1}
+	c := pendingCall{t: &Table{name: "t"}, op: &opSet, placed: 1}
 	e := c.errorLocked(mux.ErrSlow)
 	require.ErrorIs(t, e, ErrBusy)
 	require.True(t, IsRetryable(e))

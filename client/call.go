@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
-	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -14,7 +12,6 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/mux"
 	"github.com/arionkv/arion/internal/mux/wheel"
-	"github.com/arionkv/arion/kv/setting"
 )
 
 // opSpec is what is known about a kind of call.
@@ -63,7 +60,7 @@ const (
 const anyPartition = -1
 
 // keep gives the body of the reply, for good; c has ended.
-func (c *call) keep(body []byte) []byte {
+func (c *pendingCall) keep(body []byte) []byte {
 	r := mux.Reply{Reply: frame.Reply{Body: body}, Own: c.own}
 	return r.Keep()
 }
@@ -72,7 +69,7 @@ func (c *call) keep(body []byte) []byte {
 // valid during the call only.
 type finisher interface{ finish(body []byte, err *Error) }
 
-// call is one request on its way: routed, sent, sent again. Its parts are moved
+// pendingCall is one request on its way: routed, sent, sent again. Its parts are moved
 // by five parties that know nothing of each other: the caller, the connection's
 // reader, whoever found a connection broken, the routing refresh, and the timer
 // wheel. Each takes mu, looks at state and attempt, and acts if it is still
@@ -81,9 +78,9 @@ type finisher interface{ finish(body []byte, err *Error) }
 // A step that may end the call is named …AndUnlock: it is entered with mu held and
 // releases it, since fin runs without locks.
 //
-// Lock order: call.mu, then those of conn, wheel and route, none of which calls
+// Lock order: pendingCall.mu, then those of mux, wheel and route, none of which calls
 // back with its lock held.
-type call struct {
+type pendingCall struct {
 	t    *Table
 	op   *opSpec
 	fin  finisher
@@ -100,11 +97,11 @@ type call struct {
 
 	mu     sync.Mutex
 	state  callState
-	maybe  bool   // a try may have taken effect
-	silent uint32 // the attempt whose server has fallen silent
-	asking bool   // for routing, on account of that
-	hedged bool
-	kind   backoffKind
+	maybe  bool        // a try may have taken effect
+	silent uint32      // the attempt whose server has fallen silent
+	asking bool        // for routing, on account of that
+	hedged bool        // the time to ask a follower has passed
+	kind   backoffKind // of the present pause
 	// frame is the whole request; header and sequence number are set per try.
 	frame    []byte
 	buffer   *[]byte // where frame's memory goes back to
@@ -112,14 +109,14 @@ type call struct {
 	attempts uint32
 	primary  flight
 	hedge    flight
-	snap     *route.Snapshot
-	placed   int32 // partition of the last try, -1 before
+	snap     *route.Snapshot // by which the last try was placed
+	placed   int32           // partition of the last try, -1 before
 	node     *mux.Node
 	lastErr  error
 	lastCode code.Code
-	waits    [backoffKinds]uint8
-	stop     func() bool // ends watching the context
-	own      []byte      // the memory of the reply if it may be kept
+	waits    [backoffKinds]uint8 // pauses so far, which double the next
+	stop     func() bool         // ends watching the context
+	own      []byte              // the memory of the reply if it may be kept
 }
 
 // flight is one try under way.
@@ -129,23 +126,15 @@ type flight struct {
 	attempt uint32
 }
 
-type backoffKind uint8
-
-const (
-	backoffBusy backoffKind = iota
-	backoffRoute
-	backoffConnect
-	backoffKinds
-)
-
 var (
 	errNoLeader = errors.New("no leader known")
 	errRecount  = errors.New("number of partitions changed")
 	errUnsent   = errors.New("the request had not left: larger ones than the server answers in time were before it")
 )
 
-// begin admits the call and sends it. force: as an inner step of another call.
-func (c *call) begin(ctx context.Context, watch, force bool) {
+// begin admits the call and sends it. With watch the end of ctx cancels it; with force it
+// is an inner step of another call, and does not wait for room.
+func (c *pendingCall) begin(ctx context.Context, watch, force bool) {
 	cl := c.t.c
 	c.timer.Wake = c
 	c.placed = -1
@@ -178,7 +167,7 @@ func (c *call) begin(ctx context.Context, watch, force bool) {
 }
 
 // admit takes a place among the calls in flight.
-func (c *call) admit(ctx context.Context, force bool) error {
+func (c *pendingCall) admit(ctx context.Context, force bool) error {
 	cl := c.t.c
 	if force {
 		cl.limit.Force(c.size)
@@ -208,7 +197,7 @@ func (c *call) admit(ctx context.Context, force bool) error {
 }
 
 // dispatchAndUnlock sends the call to whoever leads its partition.
-func (c *call) dispatchAndUnlock(now wheel.Time) {
+func (c *pendingCall) dispatchAndUnlock(now wheel.Time) {
 	snap := c.t.route.Current()
 	if snap == nil {
 		c.state = stateRouting
@@ -242,7 +231,7 @@ func (c *call) dispatchAndUnlock(now wheel.Time) {
 	c.mu.Unlock()
 }
 
-func (c *call) sendLocked(now wheel.Time) error {
+func (c *pendingCall) sendLocked(now wheel.Time) error {
 	cn, err := c.node.Conn(c.hash)
 	if err != nil {
 		return err
@@ -263,13 +252,13 @@ func (c *call) sendLocked(now wheel.Time) error {
 	return nil
 }
 
-func (c *call) address(now wheel.Time) frame.Route {
+func (c *pendingCall) address(now wheel.Time) frame.Route {
 	left := max(1, time.Duration(c.deadline-now).Milliseconds())
 	return frame.Route{TableID: c.snap.TableID, Partition: c.placed, Hash: c.hash, TimeoutMS: int32(min(left, 1<<30))}
 }
 
 // nextWake is when a call that was sent needs attention.
-func (c *call) nextWake(now wheel.Time) wheel.Time {
+func (c *pendingCall) nextWake(now wheel.Time) wheel.Time {
 	if after := c.t.c.cfg.hedgeAfter; after > 0 && c.op.hedge && !c.hedged {
 		return min(c.deadline, now+wheel.Time(after))
 	}
@@ -277,7 +266,7 @@ func (c *call) nextWake(now wheel.Time) wheel.Time {
 }
 
 // OnReply takes an answer.
-func (c *call) OnReply(attempt uint32, r mux.Reply) {
+func (c *pendingCall) OnReply(attempt uint32, r mux.Reply) {
 	c.mu.Lock()
 	hedge := c.hedge.conn != nil && attempt == c.hedge.attempt
 	if c.state == stateDone || (!hedge && (c.primary.conn == nil || attempt != c.primary.attempt)) {
@@ -301,28 +290,11 @@ func (c *call) OnReply(attempt uint32, r mux.Reply) {
 	c.refusedAndUnlock(codeError(r.Error))
 }
 
-// refusedAndUnlock acts upon a server's error.
-func (c *call) refusedAndUnlock(e *code.Error) {
-	now := c.t.c.wheel.Now()
-	c.lastCode = e.Code
-	switch e.Code.Class() {
-	case code.ClassRetryHere:
-		c.retryAndUnlock(backoffBusy, e, now)
-	case code.ClassRetryElsewhere:
-		c.retryAndUnlock(backoffRoute, e, now)
-	case code.ClassUnknownOutcome:
-		c.maybe = c.maybe || c.op.write
-		c.retryAndUnlock(backoffBusy, e, now)
-	default:
-		c.failAndUnlock(e)
-	}
-}
-
-// Deadline implements mux.Patient.
-func (c *call) Deadline() wheel.Time { return c.deadline }
+// Deadline implements mux.DeadlineSink.
+func (c *pendingCall) Deadline() wheel.Time { return c.deadline }
 
 // OnLost takes the loss of a connection.
-func (c *call) OnLost(attempt uint32, sent bool, err error) {
+func (c *pendingCall) OnLost(attempt uint32, sent bool, err error) {
 	c.mu.Lock()
 	switch {
 	case c.state == stateDone:
@@ -342,104 +314,8 @@ func (c *call) OnLost(attempt uint32, sent bool, err error) {
 	c.mu.Unlock()
 }
 
-// retryAndUnlock plans another try, or gives up.
-func (c *call) retryAndUnlock(kind backoffKind, err error, now wheel.Time) {
-	c.lastErr = err
-	if c.t.c.closed.Load() {
-		c.failAndUnlock(ErrClosed)
-		return
-	}
-	if !c.repeatableLocked(c.maybe) {
-		c.failAndUnlock(err)
-		return
-	}
-	delay := c.pause(kind)
-	if now+wheel.Time(delay) >= c.deadline {
-		c.failAndUnlock(err)
-		return
-	}
-	for _, h := range c.t.c.cfg.hooks.retry {
-		h.OnRetry(RetryEvent{Op: c.op.name, Table: c.t.name, Partition: c.placed, Node: addrOf(c.node),
-			Code: c.lastCode, Err: err, Attempt: int(c.attempts), Delay: delay})
-	}
-	c.state, c.kind = stateWaiting, kind
-	c.t.c.wheel.Arm(&c.timer, now+wheel.Time(delay))
-	// New routing ends the pause early, if it names another server.
-	if kind != backoffBusy && !c.t.route.Refresh(c.snap, c) && c.movedLocked() {
-		c.dispatchAndUnlock(now)
-		return
-	}
-	c.mu.Unlock()
-}
-
-// repeatableLocked reports whether the call may be tried again; maybe says that a
-// try may have taken effect.
-func (c *call) repeatableLocked(maybe bool) bool {
-	policy := &c.t.c.cfg.retry
-	barred := maybe && (c.op.once || policy.NoRepeatAfterUnknown)
-	return !barred && !c.op.single && (policy.MaxAttempts == 0 || int(c.attempts) < policy.MaxAttempts)
-}
-
-// OnSilent takes that the server of a try says nothing. If the partition has
-// another leader by now, the call goes there without waiting for the keepalive to
-// give the connection up, unless it must not run twice.
-func (c *call) OnSilent(attempt uint32) {
-	c.mu.Lock()
-	if c.state != stateSent || c.primary.conn == nil || c.primary.attempt != attempt || !c.repeatableLocked(c.maybe || c.op.write) {
-		c.mu.Unlock()
-		return
-	}
-	c.silent = attempt
-	if !c.movedLocked() && !c.asking {
-		c.asking = c.t.route.Refresh(c.t.route.Current(), c)
-	}
-	if c.movedLocked() {
-		c.abandonAndUnlock()
-		return
-	}
-	c.mu.Unlock()
-}
-
-// abandonAndUnlock gives up the try under way and tries again. A write
-// takes the connection with it: it might reach the server later, after the
-// repetition and after what was written since.
-func (c *call) abandonAndUnlock() {
-	if c.op.write {
-		cn := c.primary.conn
-		c.mu.Unlock()
-		cn.Abandon() // ends in OnLost
-		return
-	}
-	c.primary.conn.Forget(c.primary.seq)
-	c.primary.conn = nil
-	c.lastCode = code.OK
-	c.retryAndUnlock(backoffConnect, mux.ErrSilent, c.t.c.wheel.Now())
-}
-
-func (c *call) pause(kind backoffKind) time.Duration {
-	p := &c.t.c.cfg.retry
-	b := [backoffKinds]Backoff{p.Busy, p.Route, p.Connect}[kind]
-	d := min(b.Min<<min(c.waits[kind], 20), b.Max)
-	c.waits[kind]++
-	return d - rand.N(d/4+1)
-}
-
-// movedLocked reports whether the present routing sends the call elsewhere than
-// its last try went.
-func (c *call) movedLocked() bool {
-	s := c.t.route.Current()
-	if s == nil || s == c.snap || c.placed < 0 {
-		return s != nil && s != c.snap
-	}
-	if s.TableID != c.snap.TableID || s.Count != c.snap.Count {
-		return true
-	}
-	leader := s.Partitions[c.placed].Leader
-	return leader != nil && leader != c.node
-}
-
 // OnRoute takes the end of a routing refresh.
-func (c *call) OnRoute(err error) {
+func (c *pendingCall) OnRoute(err error) {
 	c.mu.Lock()
 	c.asking = false
 	now := c.t.c.wheel.Now()
@@ -448,7 +324,7 @@ func (c *call) OnRoute(err error) {
 		c.routedAndUnlock(err, now)
 		return
 	case stateWaiting:
-		if code.Of(err) == code.ObjectNotFound {
+		if isNoTable(err) {
 			c.failAndUnlock(errNoTable)
 			return
 		}
@@ -468,11 +344,11 @@ func (c *call) OnRoute(err error) {
 // errNoTable is what the meta servers' ObjectNotFound means for a call.
 var errNoTable = &code.Error{Code: code.AppNotExist}
 
-func (c *call) routedAndUnlock(err error, now wheel.Time) {
+func (c *pendingCall) routedAndUnlock(err error, now wheel.Time) {
 	switch {
 	case err == nil:
 		c.dispatchAndUnlock(now)
-	case code.Of(err) == code.ObjectNotFound:
+	case isNoTable(err):
 		c.failAndUnlock(errNoTable)
 	case kindOfLocal(err) == ErrDenied, code.Of(err) == code.HandlerNotFound:
 		c.failAndUnlock(err)
@@ -482,7 +358,7 @@ func (c *call) routedAndUnlock(err error, now wheel.Time) {
 }
 
 // Wake takes the passing of time.
-func (c *call) Wake(now wheel.Time) {
+func (c *pendingCall) Wake(now wheel.Time) {
 	c.mu.Lock()
 	switch {
 	case c.state == stateDone:
@@ -504,32 +380,8 @@ func (c *call) Wake(now wheel.Time) {
 	c.mu.Unlock()
 }
 
-// hedgeLocked sends a read to a follower as well.
-func (c *call) hedgeLocked(now wheel.Time) {
-	c.hedged = true
-	followers := c.snap.Partitions[c.placed].Followers
-	if len(followers) == 0 || c.primary.conn == nil {
-		return
-	}
-	node := followers[rand.IntN(len(followers))]
-	cn, err := node.Conn(c.hash)
-	if err != nil {
-		return
-	}
-	c.attempts++
-	backup := frame.AppendBackup(make([]byte, 0, len(c.frame)+8), c.frame, c.address(now))
-	seq, err := cn.Send(backup, c, c.attempts, now)
-	if err != nil {
-		return
-	}
-	c.hedge = flight{cn, seq, c.attempts}
-	for _, h := range c.t.c.cfg.hooks.hedge {
-		h.OnHedge(c.t.name, c.placed, node.Addr())
-	}
-}
-
 // cancel gives the call up.
-func (c *call) cancel(cause error) {
+func (c *pendingCall) cancel(cause error) {
 	if cause == nil {
 		cause = ErrCanceled
 	}
@@ -542,7 +394,7 @@ func (c *call) cancel(cause error) {
 }
 
 // failAndUnlock ends the call without a result.
-func (c *call) failAndUnlock(err error) {
+func (c *pendingCall) failAndUnlock(err error) {
 	if c.state == stateDone {
 		c.mu.Unlock()
 		return
@@ -552,7 +404,7 @@ func (c *call) failAndUnlock(err error) {
 }
 
 // forgetLocked gives up the tries under way, noting whether they may have run.
-func (c *call) forgetLocked() {
+func (c *pendingCall) forgetLocked() {
 	if c.primary.conn != nil {
 		sent := c.primary.conn.Forget(c.primary.seq)
 		c.maybe = c.maybe || sent && c.op.write
@@ -568,7 +420,7 @@ func (c *call) forgetLocked() {
 }
 
 // finishAndUnlock ends the call.
-func (c *call) finishAndUnlock(body []byte, err *Error) {
+func (c *pendingCall) finishAndUnlock(body []byte, err *Error) {
 	began := c.state != stateNew
 	c.state = stateDone
 	c.forgetLocked()
@@ -590,7 +442,7 @@ func (c *call) finishAndUnlock(body []byte, err *Error) {
 	c.fin.finish(body, err)
 }
 
-func (c *call) report(body []byte, err *Error) {
+func (c *pendingCall) report(body []byte, err *Error) {
 	hooks := c.t.c.cfg.hooks.call
 	if len(hooks) == 0 && c.span == nil {
 		return
@@ -616,74 +468,6 @@ func addrOf(n *mux.Node) string {
 		return ""
 	}
 	return n.Addr()
-}
-
-// describe starts an Error with what is known about the call. It is called
-// when nobody else moves the call: with mu held, or after the end.
-func (c *call) describe() *Error {
-	e := &Error{Op: c.op.name, Table: c.t.name, Partition: c.placed, Node: addrOf(c.node), Attempts: int(c.attempts)}
-	if c.snap != nil {
-		e.TableID = c.snap.TableID
-	}
-	return e
-}
-
-func (c *call) errorLocked(err error) *Error {
-	e := c.describe()
-	e.Unknown = c.maybe && c.op.write
-	var refused *code.Error
-	switch {
-	case errors.As(err, &refused):
-		e.Code, e.Class, e.Kind = refused.Code, refused.Code.Class(), kindOfCode(refused.Code, c.op.write)
-		if refused == errNoTable {
-			e.Code = code.OK
-		}
-		if refused.Hint != "" {
-			e.Cause = errors.New(refused.Hint)
-		}
-		if e.Kind == ErrTooLarge {
-			e.Cause = fmt.Errorf("the request has %d bytes, and the table's %s is smaller", len(c.frame), setting.MaxValueSize)
-		}
-	case err == ErrOverloaded:
-		e.Kind, e.Class = err, code.ClassRetryHere
-	case err == mux.ErrSlow:
-		e.Kind, e.Class, e.Cause = ErrBusy, code.ClassRetryHere, err
-	case err == ErrClosed || err == ErrCanceled:
-		e.Kind, e.Class = err, code.ClassPermanent
-	default:
-		e.Kind, e.Class, e.Cause = kindOfLocal(err), code.ClassRetryElsewhere, err
-		if e.Kind == ErrTimeout {
-			// What kept it from succeeding says more than that time passed.
-			e.Cause = c.lastErr
-		}
-	}
-	if e.Unknown {
-		e.Class = code.ClassUnknownOutcome
-	}
-	return e
-}
-
-// codeError reads an error name, which comes from outside: an unknown one may
-// mean anything.
-func codeError(name []byte) *code.Error {
-	c, ok := code.Parse(string(name))
-	e := &code.Error{Code: c}
-	if !ok || c == code.OK {
-		e.Code, e.Hint = code.Unknown, "server says "+printable(name)
-	}
-	return e
-}
-
-func printable(b []byte) string {
-	const most = 64
-	out := make([]byte, 0, most)
-	for _, x := range b[:min(len(b), most)] {
-		if x < ' ' || x > '~' {
-			x = '?'
-		}
-		out = append(out, x)
-	}
-	return string(out)
 }
 
 // Frames come from a pool; those that a connection keeps after Send do not return to

@@ -111,15 +111,13 @@ func (c *Client) reach(ctx context.Context, metas []string) error {
 	defer cancel()
 	errs := make(chan error, len(metas))
 	for _, addr := range metas {
-		c.wg.Add(1)
-		go func() {
-			defer c.wg.Done()
+		c.wg.Go(func() {
 			_, err := c.pool.Connect(ctx, addr)
 			if err != nil {
 				err = fmt.Errorf("meta %s: %w", addr, c.cfg.explainRefusal(ctx, addr, err))
 			}
 			errs <- err
-		}()
+		})
 	}
 	var all []error
 	for range metas {

@@ -10,13 +10,7 @@ import (
 // records it found and deleted, also with an error. It reads the keys and deletes
 // them page by page: each page is one atomic step, the whole is not.
 func (t *Table) DelRange(ctx context.Context, hashKey []byte, r Range) (int64, error) {
-	d := t.DelRangeAsync(ctx, hashKey, r)
-	n, err := d.Wait(ctx)
-	if err != nil && err == ctx.Err() {
-		d.Cancel()
-		return d.Wait(context.Background())
-	}
-	return n, err
+	return waitOrCancel(ctx, t.DelRangeAsync(ctx, hashKey, r))
 }
 
 // DelRangeAsync is DelRange without waiting.
@@ -58,12 +52,7 @@ func (w *rangeDeleter) delete(rows []Row) {
 	for i := range rows {
 		keys[i] = rows[i].SortKey
 	}
-	p := w.s.t.multiDel(w.hashKey, keys)
-	if p.err != nil {
-		w.end(p.err)
-		return
-	}
-	p.op.startInner(w.ctx, func(_ nothing, err error) {
+	w.s.t.multiDel(w.hashKey, keys).startPart(w.ctx, byClient, func(_ nothing, err error) {
 		if err != nil {
 			w.end(err)
 			return

@@ -37,12 +37,10 @@ func (t *Table) Duplicate(ctx context.Context, slot uint16, sender uint64, chang
 	if changes != nil {
 		arg.Changes = changes.AppendTo(make([]byte, 0, changes.Size()))
 	}
-	o := newOp(t, &opDuplicate, key.HashIn(slot), decodeDuplicated)
-	o.c.frame = wire.AppendRequest(o.into(), frame.RPCArionDuplicate, arg)
-	return waitOrCancel(ctx, o.start(ctx, true))
+	return prepare(t, &opDuplicate, key.HashIn(slot), frame.RPCArionDuplicate, arg, decodeDuplicated).wait(ctx)
 }
 
-func decodeDuplicated(c *call, body []byte) (Duplicated, error) {
+func decodeDuplicated(c *pendingCall, body []byte) (Duplicated, error) {
 	resp := arion.NewDuplicateResponse()
 	if err := wire.Decode(body, resp); err != nil {
 		return Duplicated{}, c.badDecode(err)
@@ -73,9 +71,7 @@ func (t *Table) DuplicateToPegasus(ctx context.Context, clusterID int8, changes 
 	for i := range changes {
 		arg.Entries[i] = pegasusEntry(clusterID, &changes[i])
 	}
-	o := newOp(t, &opDuplicate, key.Hash(hashKey, sortKey), decodePegasusDuplicated)
-	o.c.frame = wire.AppendRequest(o.into(), frame.RPCDuplicate, arg)
-	_, err = waitOrCancel(ctx, o.start(ctx, true))
+	_, err = prepare(t, &opDuplicate, key.Hash(hashKey, sortKey), frame.RPCDuplicate, arg, decodePegasusDuplicated).wait(ctx)
 	return err
 }
 
@@ -94,7 +90,7 @@ func pegasusEntry(clusterID int8, c *feed.Change) *rrdb.DuplicateEntry {
 	}
 }
 
-func decodePegasusDuplicated(c *call, body []byte) (nothing, error) {
+func decodePegasusDuplicated(c *pendingCall, body []byte) (nothing, error) {
 	resp := rrdb.NewDuplicateResponse()
 	if err := wire.Decode(body, resp); err != nil {
 		return nothing{}, c.badDecode(err)

@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/mux"
+	"github.com/arionkv/arion/kv/setting"
 )
 
 // The decisions a caller can take. Every error of a call is an *Error and
@@ -231,4 +232,72 @@ func kindOfLocal(err error) error {
 		return ErrTimeout
 	}
 	return ErrUnavailable
+}
+
+// describe starts an Error with what is known about the call. It is called
+// when nobody else moves the call: with mu held, or after the end.
+func (c *pendingCall) describe() *Error {
+	e := &Error{Op: c.op.name, Table: c.t.name, Partition: c.placed, Node: addrOf(c.node), Attempts: int(c.attempts)}
+	if c.snap != nil {
+		e.TableID = c.snap.TableID
+	}
+	return e
+}
+
+func (c *pendingCall) errorLocked(err error) *Error {
+	e := c.describe()
+	e.Unknown = c.maybe && c.op.write
+	var refused *code.Error
+	switch {
+	case errors.As(err, &refused):
+		e.Code, e.Class, e.Kind = refused.Code, refused.Code.Class(), kindOfCode(refused.Code, c.op.write)
+		if refused == errNoTable {
+			e.Code = code.OK
+		}
+		if refused.Hint != "" {
+			e.Cause = errors.New(refused.Hint)
+		}
+		if e.Kind == ErrTooLarge {
+			e.Cause = fmt.Errorf("the request has %d bytes, and the table's %s is smaller", len(c.frame), setting.MaxValueSize)
+		}
+	case err == ErrOverloaded:
+		e.Kind, e.Class = err, code.ClassRetryHere
+	case err == mux.ErrSlow:
+		e.Kind, e.Class, e.Cause = ErrBusy, code.ClassRetryHere, err
+	case err == ErrClosed || err == ErrCanceled:
+		e.Kind, e.Class = err, code.ClassPermanent
+	default:
+		e.Kind, e.Class, e.Cause = kindOfLocal(err), code.ClassRetryElsewhere, err
+		if e.Kind == ErrTimeout {
+			// What kept it from succeeding says more than that time passed.
+			e.Cause = c.lastErr
+		}
+	}
+	if e.Unknown {
+		e.Class = code.ClassUnknownOutcome
+	}
+	return e
+}
+
+// codeError reads an error name, which comes from outside: an unknown one may
+// mean anything.
+func codeError(name []byte) *code.Error {
+	c, ok := code.Parse(string(name))
+	e := &code.Error{Code: c}
+	if !ok || c == code.OK {
+		e.Code, e.Hint = code.Unknown, "server says "+printable(name)
+	}
+	return e
+}
+
+func printable(b []byte) string {
+	const most = 64
+	out := make([]byte, 0, most)
+	for _, x := range b[:min(len(b), most)] {
+		if x < ' ' || x > '~' {
+			x = '?'
+		}
+		out = append(out, x)
+	}
+	return string(out)
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -33,7 +32,7 @@ func (s *Scanner) fetch() {
 	}
 	s.mu.Unlock()
 	if s.at.context > 0 {
-		s.goOn()
+		s.fetchNext()
 		return
 	}
 	if !s.ordered {
@@ -59,11 +58,7 @@ func (r routed) OnRoute(err error) {
 		r.s.fetch()
 		return
 	}
-	c := call{t: r.s.t, op: &opOpenScan, placed: -1}
-	if isNoTable(err) {
-		err = errNoTable
-	}
-	r.s.failed(c.errorLocked(err))
+	r.s.failed(r.s.t.routingError(opOpenScan.name, err))
 }
 
 func (s *Scanner) newOp(spec *opSpec) *op[*arrival] {
@@ -92,7 +87,7 @@ type memory struct {
 // maxIdleBytes is the most bytes of a page that are kept with its rows.
 const maxIdleBytes = 1 << 20
 
-var memories = sync.Pool{New: func() any { return new(memory) }}
+var pagePool = sync.Pool{New: func() any { return new(memory) }}
 
 // free gives the memory to other pages.
 func (m *memory) free() {
@@ -104,27 +99,27 @@ func (m *memory) free() {
 		m.frame, m.bytes = nil, nil
 	}
 	if cap(m.bytes) <= maxIdleBytes {
-		memories.Put(m)
+		pagePool.Put(m)
 	}
 }
 
 // keep gives the memory for a page, with its bytes.
-func (s *Scanner) keep(c *call, body []byte) *memory {
+func (s *Scanner) keep(c *pendingCall, body []byte) *memory {
 	switch {
 	case !s.o.Reuse:
 		return &memory{bytes: c.keep(body)}
 	case c.own != nil:
-		m := memories.Get().(*memory)
+		m := pagePool.Get().(*memory)
 		m.frame, m.bytes = c.own, body
 		return m
 	}
-	m := memories.Get().(*memory)
+	m := pagePool.Get().(*memory)
 	m.bytes = append(m.bytes[:0], body...)
 	return m
 }
 
 // decode reads a page in one pass.
-func (s *Scanner) decode(c *call, body []byte) (*arrival, error) {
+func (s *Scanner) decode(c *pendingCall, body []byte) (*arrival, error) {
 	m := s.keep(c, body)
 	in := wire.ReadRows(m.bytes)
 	m.rows = slices.Grow(m.rows[:0], in.Len())
@@ -137,10 +132,7 @@ func (s *Scanner) decode(c *call, body []byte) (*arrival, error) {
 		}
 		m.rows = m.rows[:len(m.rows)+1]
 		row := &m.rows[len(m.rows)-1]
-		row.HashKey, row.SortKey, row.Value, row.Expires = hashKey, sortKey, r.Value, time.Time{}
-		if r.Expire != 0 {
-			row.Expires = time.Unix(key.EpochUnix+int64(r.Expire), 0)
-		}
+		row.HashKey, row.SortKey, row.Value, row.Expires = hashKey, sortKey, r.Value, expiresAt(uint32(r.Expire))
 	}
 	var err error
 	if a.Rows, err = in.End(); err != nil {
@@ -169,7 +161,7 @@ func (s *Scanner) open() {
 		call, req.EndSlot = frame.RPCArionScan, &end
 	}
 	o.c.frame = wire.AppendRequest(o.into(), call, req)
-	o.startInner(context.Background(), func(got *arrival, err error) {
+	prepared[*arrival]{op: o}.startPart(context.Background(), byClient, func(got *arrival, err error) {
 		if onward && errors.Is(err, ErrNotSupported) {
 			s.t.c.pegasus.Store(true)
 			s.fetch()
@@ -190,10 +182,10 @@ func (s *Scanner) open() {
 	})
 }
 
-func (s *Scanner) goOn() {
+func (s *Scanner) fetchNext() {
 	o := s.newOp(&opNextScan)
 	o.c.frame = wire.AppendScan(o.into(), s.at.context)
-	o.startInner(context.Background(), func(got *arrival, err error) {
+	prepared[*arrival]{op: o}.startPart(context.Background(), byClient, func(got *arrival, err error) {
 		s.at.context = 0
 		switch {
 		case err == nil:
@@ -216,7 +208,6 @@ func (s *Scanner) openRequest() (*rrdb.GetScannerRequest, error) {
 	if !s.o.SortKeys.ok() || !s.o.HashKeys.ok() {
 		return nil, invalid(op, s.t.name, "filter type")
 	}
-	yes := true
 	full := !s.ordered
 	req := &rrdb.GetScannerRequest{
 		StartInclusive: true, BatchSize: clamp(s.pageSize()), NoValue: s.o.NoValue,
@@ -225,7 +216,7 @@ func (s *Scanner) openRequest() (*rrdb.GetScannerRequest, error) {
 		ValidatePartitionHash: &full, FullScan: &full,
 	}
 	if s.o.Expiry {
-		req.ReturnExpireTs = &yes
+		req.ReturnExpireTs = new(true)
 	}
 	if s.ordered {
 		s.orderedRange(req)
@@ -257,7 +248,7 @@ func (s *Scanner) pageSize() int {
 }
 
 // arrived takes a page from the server.
-func (s *Scanner) arrived(c *call, got *arrival) {
+func (s *Scanner) arrived(c *pendingCall, got *arrival) {
 	rows := got.rows
 	if got.last != nil {
 		s.at.After = append(s.at.After[:0], got.last...)

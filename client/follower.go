@@ -46,15 +46,13 @@ func (t *Table) changes(ctx context.Context, q changesCall) (changesReply, error
 	ctx, cancel := context.WithTimeout(ctx, q.wait+t.c.cfg.timeouts.Scan)
 	defer cancel()
 	slot := uint16(q.at.Slots.From)
-	o := newOp(t, &opChanges, key.HashIn(slot), decodeChanges)
-	o.c.frame = wire.AppendRequest(o.into(), frame.RPCArionChanges, &arion.ChangesRequest{
+	return prepare(t, &opChanges, key.HashIn(slot), frame.RPCArionChanges, &arion.ChangesRequest{
 		Slot: int32(slot), History: int64(q.at.At.History), Version: int64(q.at.At.Version), MaxBytes: changesPageBytes,
 		WaitMs: int32(q.wait.Milliseconds()), Copy: q.at.Copying, CopyFrom: append([]byte{}, q.at.From...),
-	})
-	return waitOrCancel(ctx, o.start(ctx, true))
+	}, decodeChanges).wait(ctx)
 }
 
-func decodeChanges(c *call, body []byte) (changesReply, error) {
+func decodeChanges(c *pendingCall, body []byte) (changesReply, error) {
 	resp := arion.NewChangesResponse()
 	if err := wire.Decode(body, resp); err != nil {
 		return changesReply{}, c.badDecode(err)
@@ -105,7 +103,7 @@ func (c *Changes) start(f *follower) {
 func (f *follower) step() error {
 	r, err := f.c.t.changes(f.c.ctx, changesCall{at: f.followed, wait: changesWait})
 	if err != nil {
-		if f.c.ctx.Err() != nil || !healing(err) {
+		if f.c.ctx.Err() != nil || !transient(err) {
 			return err
 		}
 		select {
@@ -137,14 +135,14 @@ func (f *follower) step() error {
 			return &Error{Op: opChanges.name, Table: f.c.t.name, Partition: -1, Kind: ErrProtocol, Cause: err}
 		}
 	}
-	f.goOn(&r)
+	f.advance(&r)
 	page.next = f.followed
 	f.send(page)
 	return nil
 }
 
-// goOn moves behind a page.
-func (f *follower) goOn(r *changesReply) {
+// advance moves behind a page.
+func (f *follower) advance(r *changesReply) {
 	if !f.Copying {
 		f.At, f.until = r.at, r.until
 		return
@@ -157,8 +155,8 @@ func (f *follower) goOn(r *changesReply) {
 	f.copied, f.newest = append(f.copied, part), max(f.newest, part.version)
 }
 
-// healing reports whether a call may succeed later.
-func healing(err error) bool {
+// transient reports whether a call may succeed later.
+func transient(err error) bool {
 	return IsRetryable(err) || errors.Is(err, ErrServer) || errors.Is(err, ErrStorage)
 }
 

@@ -90,7 +90,7 @@ func Gather[T any](ds ...*Deferred[T]) *Deferred[[]Outcome[T]] {
 }
 
 // GatherValues fires with all values in the order given, or with the first error
-// as soon as one fails. The others are left running; cancel them, or the result,
+// as soon as one fails. The others are left running; cancel them
 // if they are not wanted.
 func GatherValues[T any](ds ...*Deferred[T]) *Deferred[[]T] {
 	out := make([]T, len(ds))
@@ -123,11 +123,11 @@ func GatherValues[T any](ds ...*Deferred[T]) *Deferred[[]T] {
 // GatherFirst fires with the first value, or, when every one has failed, with
 // all errors joined. The others are left running.
 func GatherFirst[T any](ds ...*Deferred[T]) *Deferred[T] {
-	any := gathered[T, T](ds)
+	first := gathered[T, T](ds)
 	var zero T
 	if len(ds) == 0 {
-		any.fire(zero, errors.New("nothing to gather"))
-		return any
+		first.fire(zero, errors.New("nothing to gather"))
+		return first
 	}
 	var mu sync.Mutex
 	errs := make([]error, len(ds))
@@ -135,7 +135,7 @@ func GatherFirst[T any](ds ...*Deferred[T]) *Deferred[T] {
 	for i, d := range ds {
 		d.AddBoth(func(v T, err error) (T, error) {
 			if err == nil {
-				any.fire(v, nil)
+				first.fire(v, nil)
 				return v, err
 			}
 			mu.Lock()
@@ -144,12 +144,12 @@ func GatherFirst[T any](ds ...*Deferred[T]) *Deferred[T] {
 			last := left == 0
 			mu.Unlock()
 			if last {
-				any.fire(zero, errors.Join(errs...))
+				first.fire(zero, errors.Join(errs...))
 			}
 			return v, err
 		})
 	}
-	return any
+	return first
 }
 
 func gathered[T, U any](ds []*Deferred[T]) *Deferred[U] {

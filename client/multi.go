@@ -12,8 +12,6 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-const ()
-
 var (
 	opMultiGet      = opSpec{name: "multi-get", class: classRead, hedge: true}
 	opMultiGetRange = opSpec{name: "multi-get-range", class: classRead, hedge: true}
@@ -79,54 +77,52 @@ type RangeOptions struct {
 // MultiGet reads several records of a hash key. Those that do not exist are left
 // out; the others come in the order asked for.
 func (t *Table) MultiGet(ctx context.Context, hashKey []byte, sortKeys [][]byte, o MultiGetOptions) (Records, error) {
-	return waitOrCancel(ctx, t.multiGet(ctx, hashKey, sortKeys, o, true))
+	return t.multiGet(hashKey, sortKeys, o).wait(ctx)
 }
 
 // MultiGetAsync is MultiGet without waiting.
 func (t *Table) MultiGetAsync(ctx context.Context, hashKey []byte, sortKeys [][]byte, o MultiGetOptions) *Deferred[Records] {
-	return t.multiGet(ctx, hashKey, sortKeys, o, false)
+	return t.multiGet(hashKey, sortKeys, o).async(ctx)
 }
 
-func (t *Table) multiGet(ctx context.Context, hashKey []byte, sortKeys [][]byte, o MultiGetOptions, sync bool) *Deferred[Records] {
+func (t *Table) multiGet(hashKey []byte, sortKeys [][]byte, o MultiGetOptions) prepared[Records] {
 	if len(sortKeys) == 0 {
 		// To the server no keys would mean all keys.
-		return Fail[Records](invalid(opMultiGet.name, t.name, "no sort keys; use MultiGetRange for all of them"))
+		return prepared[Records]{err: invalid(opMultiGet.name, t.name, "no sort keys; use MultiGetRange for all of them")}
 	}
 	if err := checkKey(opMultiGet.name, t.name, hashKey, true); err != nil {
-		return Fail[Records](err)
+		return prepared[Records]{err: err}
 	}
 	c := newOp(t, &opMultiGet, key.Hash(hashKey, nil), decodeRecords)
 	c.c.frame = wire.AppendMultiGet(c.into(), hashKey, sortKeys,
 		wire.MultiGetLimits{Count: clamp(o.MaxCount), Bytes: clamp(o.MaxBytes), NoValue: o.NoValue})
-	return c.start(ctx, sync)
+	return prepared[Records]{op: c}
 }
 
 // MultiGetRange reads a range of the records of a hash key, in ascending order.
 func (t *Table) MultiGetRange(ctx context.Context, hashKey []byte, o RangeOptions) (Records, error) {
-	return waitOrCancel(ctx, t.multiGetRange(ctx, &opMultiGetRange, hashKey, o, true))
+	return t.multiGetRange(&opMultiGetRange, hashKey, o).wait(ctx)
 }
 
 // MultiGetRangeAsync is MultiGetRange without waiting.
 func (t *Table) MultiGetRangeAsync(ctx context.Context, hashKey []byte, o RangeOptions) *Deferred[Records] {
-	return t.multiGetRange(ctx, &opMultiGetRange, hashKey, o, false)
+	return t.multiGetRange(&opMultiGetRange, hashKey, o).async(ctx)
 }
 
-func (t *Table) multiGetRange(ctx context.Context, spec *opSpec, hashKey []byte, o RangeOptions, sync bool) *Deferred[Records] {
+func (t *Table) multiGetRange(spec *opSpec, hashKey []byte, o RangeOptions) prepared[Records] {
 	if !o.Filter.ok() {
-		return Fail[Records](invalid(spec.name, t.name, "filter type %d", o.Filter.Type))
+		return prepared[Records]{err: invalid(spec.name, t.name, "filter type %d", o.Filter.Type)}
 	}
 	if err := checkKey(spec.name, t.name, hashKey, true); err != nil {
-		return Fail[Records](err)
+		return prepared[Records]{err: err}
 	}
-	c := newOp(t, spec, key.Hash(hashKey, nil), decodeRecords)
-	c.c.frame = wire.AppendRequest(c.into(), frame.RPCMultiGet, &rrdb.MultiGetRequest{
+	return prepare(t, spec, key.Hash(hashKey, nil), frame.RPCMultiGet, &rrdb.MultiGetRequest{
 		HashKey: base.BlobOf(hashKey), MaxKvCount: clamp(o.MaxCount), MaxKvSize: clamp(o.MaxBytes), NoValue: o.NoValue,
 		StartSortkey: base.BlobOf(o.Start), StopSortkey: base.BlobOf(o.Stop),
 		StartInclusive: !o.StartExclusive, StopInclusive: o.StopInclusive,
 		SortKeyFilterType: rrdb.FilterType(o.Filter.Type), SortKeyFilterPattern: base.BlobOf(o.Filter.Pattern),
 		Reverse: o.Reverse,
-	})
-	return c.start(ctx, sync)
+	}, decodeRecords)
 }
 
 // SortKeys is the answer to GetSortKeys; Complete as in Records.
@@ -137,19 +133,19 @@ type SortKeys struct {
 
 // GetSortKeys reads the sort keys of a hash key without the values.
 func (t *Table) GetSortKeys(ctx context.Context, hashKey []byte, o MultiGetOptions) (SortKeys, error) {
-	r, err := waitOrCancel(ctx, t.getSortKeys(ctx, hashKey, o, true))
+	r, err := t.getSortKeys(hashKey, o).wait(ctx)
 	return sortKeysOf(r), err
 }
 
 // GetSortKeysAsync is GetSortKeys without waiting.
 func (t *Table) GetSortKeysAsync(ctx context.Context, hashKey []byte, o MultiGetOptions) *Deferred[SortKeys] {
-	d := t.getSortKeys(ctx, hashKey, o, false)
+	d := t.getSortKeys(hashKey, o).async(ctx)
 	return Then(d, func(r Records) (SortKeys, error) { return sortKeysOf(r), nil })
 }
 
-func (t *Table) getSortKeys(ctx context.Context, hashKey []byte, o MultiGetOptions, sync bool) *Deferred[Records] {
+func (t *Table) getSortKeys(hashKey []byte, o MultiGetOptions) prepared[Records] {
 	o.NoValue = true
-	return t.multiGetRange(ctx, &opGetSortKeys, hashKey, RangeOptions{MultiGetOptions: o}, sync)
+	return t.multiGetRange(&opGetSortKeys, hashKey, RangeOptions{MultiGetOptions: o})
 }
 
 func sortKeysOf(r Records) SortKeys {
@@ -166,7 +162,7 @@ func sortKeysOf(r Records) SortKeys {
 func clamp(n int) int32 { return int32(min(max(n, 0), math.MaxInt32)) }
 
 // decodeRecords makes records that are parts of the body, or of one copy of it.
-func decodeRecords(c *call, body []byte) (Records, error) {
+func decodeRecords(c *pendingCall, body []byte) (Records, error) {
 	in := wire.ReadRows(c.keep(body))
 	var list []Record
 	if in.Len() > 0 {
@@ -193,18 +189,18 @@ func (t *Table) MultiSet(ctx context.Context, hashKey []byte, records []Record) 
 
 // MultiSetTTL is MultiSet with a time to live for all the records; 0 is none.
 func (t *Table) MultiSetTTL(ctx context.Context, hashKey []byte, records []Record, ttl time.Duration) error {
-	_, err := waitOrCancel(ctx, t.multiSet(hashKey, records, ttl).start(ctx, true))
+	_, err := t.multiSet(hashKey, records, ttl).wait(ctx)
 	return err
 }
 
 // MultiSetAsync is MultiSet without waiting.
 func (t *Table) MultiSetAsync(ctx context.Context, hashKey []byte, records []Record) *Deferred[struct{}] {
-	return t.multiSet(hashKey, records, 0).start(ctx, false)
+	return t.multiSet(hashKey, records, 0).async(ctx)
 }
 
 // MultiSetTTLAsync is MultiSetTTL without waiting.
 func (t *Table) MultiSetTTLAsync(ctx context.Context, hashKey []byte, records []Record, ttl time.Duration) *Deferred[struct{}] {
-	return t.multiSet(hashKey, records, ttl).start(ctx, false)
+	return t.multiSet(hashKey, records, ttl).async(ctx)
 }
 
 func (t *Table) multiSet(hashKey []byte, records []Record, ttl time.Duration) prepared[nothing] {
@@ -222,43 +218,19 @@ func (t *Table) multiSet(hashKey []byte, records []Record, ttl time.Duration) pr
 	for i, r := range records {
 		req.Kvs[i] = &rrdb.KeyValue{Key: base.BlobOf(r.SortKey), Value: base.BlobOf(r.Value)}
 	}
-	o := newOp(t, &opMultiSet, key.Hash(hashKey, nil), decodeNothing)
-	o.c.frame = wire.AppendRequest(o.into(), frame.RPCMultiPut, req)
-	return prepared[nothing]{op: o}
-}
-
-// prepared is a call ready to be started, or what is wrong with it.
-type prepared[T any] struct {
-	op  *op[T]
-	err error
-}
-
-func (p prepared[T]) start(ctx context.Context, sync bool) *Deferred[T] {
-	if p.err != nil {
-		return Fail[T](p.err)
-	}
-	return p.op.start(ctx, sync)
-}
-
-func (p prepared[T]) startPart(ctx context.Context, then func(T, error)) {
-	if p.err != nil {
-		var zero T
-		then(zero, p.err)
-		return
-	}
-	p.op.startPart(ctx, then)
+	return prepare(t, &opMultiSet, key.Hash(hashKey, nil), frame.RPCMultiPut, req, decodeNothing)
 }
 
 // MultiDel deletes several records of a hash key in one atomic step; those that
 // do not exist are fine.
 func (t *Table) MultiDel(ctx context.Context, hashKey []byte, sortKeys [][]byte) error {
-	_, err := waitOrCancel(ctx, t.multiDel(hashKey, sortKeys).start(ctx, true))
+	_, err := t.multiDel(hashKey, sortKeys).wait(ctx)
 	return err
 }
 
 // MultiDelAsync is MultiDel without waiting.
 func (t *Table) MultiDelAsync(ctx context.Context, hashKey []byte, sortKeys [][]byte) *Deferred[struct{}] {
-	return t.multiDel(hashKey, sortKeys).start(ctx, false)
+	return t.multiDel(hashKey, sortKeys).async(ctx)
 }
 
 func (t *Table) multiDel(hashKey []byte, sortKeys [][]byte) prepared[nothing] {
@@ -269,9 +241,7 @@ func (t *Table) multiDel(hashKey []byte, sortKeys [][]byte) prepared[nothing] {
 		return prepared[nothing]{err: invalid(opMultiDel.name, t.name, "no sort keys")}
 	}
 	req := &rrdb.MultiRemoveRequest{HashKey: base.BlobOf(hashKey), SortKeys: blobs(sortKeys)}
-	o := newOp(t, &opMultiDel, key.Hash(hashKey, nil), decodeNothing)
-	o.c.frame = wire.AppendRequest(o.into(), frame.RPCMultiRemove, req)
-	return prepared[nothing]{op: o}
+	return prepare(t, &opMultiDel, key.Hash(hashKey, nil), frame.RPCMultiRemove, req, decodeNothing)
 }
 
 func blobs(list [][]byte) []*base.Blob {

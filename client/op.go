@@ -6,15 +6,16 @@ import (
 
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/key"
 )
 
 // op is a call together with the Deferred of its result: one allocation.
 type op[T any] struct {
 	d Deferred[T]
-	c call
-	// decode reads the reply's body, of which it must copy what it keeps, see call.keep.
-	decode func(c *call, body []byte) (T, error)
+	c pendingCall
+	// decode reads the reply's body, of which it must copy what it keeps, see pendingCall.keep.
+	decode func(c *pendingCall, body []byte) (T, error)
 	// then, if set, gets the result in place of the Deferred, on the goroutine that
 	// found it. It is for calls made of several, and must not block.
 	then func(T, error)
@@ -35,8 +36,8 @@ func (o *op[T]) finish(body []byte, failed *Error) {
 	o.d.fire(v, err)
 }
 
-// newOp prepares a call; the caller fills in o.c.frame and calls start.
-func newOp[T any](t *Table, spec *opSpec, hash uint64, decode func(*call, []byte) (T, error)) *op[T] {
+// newOp prepares a call; the caller fills in o.c.frame.
+func newOp[T any](t *Table, spec *opSpec, hash uint64, decode func(*pendingCall, []byte) (T, error)) *op[T] {
 	o := &op[T]{decode: decode}
 	o.d.exec, o.d.cancel = t.c.exec, &o.c
 	o.c.t, o.c.op, o.c.fin, o.c.hash, o.c.fixed = t, spec, o, hash, anyPartition
@@ -47,35 +48,77 @@ func newOp[T any](t *Table, spec *opSpec, hash uint64, decode func(*call, []byte
 // into gives the memory to encode the request in.
 func (o *op[T]) into() []byte { return (*o.c.buffer)[:0] }
 
-// start sends the call. sync says that the caller watches ctx itself.
-func (o *op[T]) start(ctx context.Context, sync bool) *Deferred[T] {
-	o.c.begin(ctx, !sync, false)
-	return &o.d
+// prepared is a call that is encoded and ready to start, or what is wrong with its arguments.
+// Exactly one of its methods is called, once.
+type prepared[T any] struct {
+	op  *op[T]
+	err error
 }
 
-// startPart sends a part of a larger call from the caller's goroutine.
-func (o *op[T]) startPart(ctx context.Context, then func(T, error)) {
-	o.then = then
-	o.c.begin(ctx, true, false)
+// prepare encodes a call whose argument is a generated structure.
+func prepare[T any](t *Table, spec *opSpec, hash uint64, rpc string, arg frame.Message, decode func(*pendingCall, []byte) (T, error)) prepared[T] {
+	o := newOp(t, spec, hash, decode)
+	o.c.frame = wire.AppendRequest(o.into(), rpc, arg)
+	return prepared[T]{op: o}
 }
 
-// startInner sends a step of a larger call that has been admitted: it is not held
-// up for room, since the goroutine may be the one that makes room.
-func (o *op[T]) startInner(ctx context.Context, then func(T, error)) {
-	o.then = then
-	o.c.begin(ctx, true, true)
+// prepareByKey encodes a call whose argument is the key of one record.
+func prepareByKey[T any](t *Table, spec *opSpec, rpc string, hashKey, sortKey []byte, decode func(*pendingCall, []byte) (T, error)) prepared[T] {
+	if err := checkKey(spec.name, t.name, hashKey, false); err != nil {
+		return prepared[T]{err: err}
+	}
+	o := newOp(t, spec, key.Hash(hashKey, sortKey), decode)
+	o.c.frame = wire.AppendKeyRequest(o.into(), rpc, hashKey, sortKey)
+	return prepared[T]{op: o}
+}
+
+// wait runs the call. The waiting goroutine watches ctx, which saves registering with it.
+func (p prepared[T]) wait(ctx context.Context) (v T, err error) {
+	if p.err != nil {
+		return v, p.err
+	}
+	p.op.c.begin(ctx, false, false)
+	return waitOrCancel(ctx, &p.op.d)
+}
+
+// async starts the call; the end of ctx cancels it.
+func (p prepared[T]) async(ctx context.Context) *Deferred[T] {
+	if p.err != nil {
+		return Fail[T](p.err)
+	}
+	p.op.c.begin(ctx, true, false)
+	return &p.op.d
+}
+
+// startedBy says which goroutine starts a part of a larger call.
+type startedBy bool
+
+const (
+	byCaller startedBy = false // who may wait for room
+	byClient startedBy = true  // which must not: it may be the one that makes room
+)
+
+// startPart starts a part of a larger call; see op.then.
+func (p prepared[T]) startPart(ctx context.Context, by startedBy, then func(T, error)) {
+	if p.err != nil {
+		var zero T
+		then(zero, p.err)
+		return
+	}
+	p.op.then = then
+	p.op.c.begin(ctx, true, by == byClient)
 }
 
 // badDecode reports a reply that could not be read. A write has been carried
 // out, as far as the frame says.
-func (c *call) badDecode(err error) error {
+func (c *pendingCall) badDecode(err error) error {
 	e := c.describe()
 	e.Kind, e.Cause, e.Unknown, e.Class = ErrProtocol, err, c.op.write, code.ClassPermanent
 	return e
 }
 
 // badStatus reports a storage status other than success.
-func (c *call) badStatus(status int32) error {
+func (c *pendingCall) badStatus(status int32) error {
 	e := c.describe()
 	e.Status, e.Kind, e.Class = code.Status(status), kindOfStatus(code.Status(status)), code.ClassPermanent
 	if e.Kind == ErrTimeout && c.op.write {
@@ -87,18 +130,12 @@ func (c *call) badStatus(status int32) error {
 // nothing is the value of calls that have none.
 type nothing = struct{}
 
-func decodeNothing(c *call, body []byte) (nothing, error) {
-	status, _, err := wire.DecodeNumber(body)
-	if err != nil {
-		return nothing{}, c.badDecode(err)
-	}
-	if status != 0 {
-		return nothing{}, c.badStatus(status)
-	}
-	return nothing{}, nil
+func decodeNothing(c *pendingCall, body []byte) (nothing, error) {
+	_, err := decodeNumber(c, body)
+	return nothing{}, err
 }
 
-func decodeNumber(c *call, body []byte) (int64, error) {
+func decodeNumber(c *pendingCall, body []byte) (int64, error) {
 	status, n, err := wire.DecodeNumber(body)
 	if err != nil {
 		return 0, c.badDecode(err)

@@ -148,7 +148,7 @@ type placement struct{ index, count int32 }
 
 // partition is that of a key, by the hash that Oxia's clients use.
 func (o *Ordered) partition(ctx context.Context, k string) (placement, error) {
-	s, err := o.t.routing(ctx, nil)
+	s, err := o.t.routing(ctx)
 	if err != nil {
 		return placement{}, err
 	}
@@ -156,44 +156,46 @@ func (o *Ordered) partition(ctx context.Context, k string) (placement, error) {
 }
 
 func (o *Ordered) everywhere(ctx context.Context, do func(placement) error) error {
-	s, err := o.t.routing(ctx, nil)
+	s, err := o.t.routing(ctx)
 	for i := int32(0); err == nil && i < s.Count; i++ {
 		err = do(placement{i, s.Count})
 	}
 	return err
 }
 
-func orderedOp[T any](o *Ordered, spec *opSpec, p placement, decode func(*call, []byte) (T, error)) *op[T] {
-	c := newOp(o.t, spec, key.HashIn(uint16(key.PartitionSlots(p.index, p.count).From)), decode)
-	c.c.fixed, c.c.sameCount = p.index, p.count
-	return c
+// callPartition runs a call at one partition. It fails if the table no longer has p.count of them.
+func callPartition[T any](ctx context.Context, t *Table, spec *opSpec, p placement, rpc string, arg frame.Message, decode func(*pendingCall, []byte) (T, error)) (T, error) {
+	c := prepare(t, spec, key.HashIn(uint16(key.PartitionSlots(p.index, p.count).From)), rpc, arg, decode)
+	c.op.c.fixed, c.op.c.sameCount = p.index, p.count
+	return c.wait(ctx)
 }
 
 var opUpdate = opSpec{name: "update", class: classWrite, write: true}
 
+// update carries out one step. Its random id lets servers recognize a retry.
 func (o *Ordered) update(ctx context.Context, p placement, s kv.Step) (kv.StepOutcome, error) {
 	u := kv.Update{Once: kv.Once{ID: [2]uint64{rand.Uint64(), rand.Uint64()}}, Steps: []kv.Step{s}}
-	c := orderedOp(o, &opUpdate, p, func(c *call, body []byte) (kv.StepOutcome, error) {
-		resp := arion.NewUpdateResponse()
-		if err := wire.Decode(body, resp); err != nil {
-			return kv.StepOutcome{}, c.badDecode(err)
-		}
-		steps, err := kv.CutStepOutcomes(clone(resp.Steps))
-		if err != nil || len(steps) != 1 {
-			return kv.StepOutcome{}, c.badDecode(kv.ErrStamps)
-		}
-		return steps[0], c.unmet(steps[0].Status)
-	})
-	c.c.frame = wire.AppendRequest(c.into(), frame.RPCArionUpdate, &arion.UpdateRequest{Update: u.AppendTo(nil)})
-	out, err := waitOrCancel(ctx, c.start(ctx, true))
+	out, err := callPartition(ctx, o.t, &opUpdate, p, frame.RPCArionUpdate, &arion.UpdateRequest{Update: u.AppendTo(nil)}, decodeStep)
 	if rest, more := s.Rest(&out); more && err == nil {
 		return o.update(ctx, p, rest)
 	}
 	return out, err
 }
 
+func decodeStep(c *pendingCall, body []byte) (kv.StepOutcome, error) {
+	resp := arion.NewUpdateResponse()
+	if err := wire.Decode(body, resp); err != nil {
+		return kv.StepOutcome{}, c.badDecode(err)
+	}
+	steps, err := kv.CutStepOutcomes(clone(resp.Steps))
+	if err != nil || len(steps) != 1 {
+		return kv.StepOutcome{}, c.badDecode(kv.ErrStamps)
+	}
+	return steps[0], c.unmet(steps[0].Status)
+}
+
 // unmet is the error for what kept a step from being carried out.
-func (c *call) unmet(s kv.Status) error {
+func (c *pendingCall) unmet(s kv.Status) error {
 	e := c.describe()
 	switch s {
 	case kv.OK:
@@ -216,23 +218,20 @@ var opRange = opSpec{name: "range", class: classScan}
 // rows asks a partition for stored rows. The bounds begin with a slot, which the server
 // knows better.
 func (o *Ordered) rows(ctx context.Context, p placement, q *arion.RangeRequest) (*arion.RangeResponse, error) {
-	c := orderedOp(o, &opRange, p, func(c *call, body []byte) (*arion.RangeResponse, error) {
-		resp := arion.NewRangeResponse()
-		if err := wire.Decode(c.keep(body), resp); err != nil {
-			return nil, c.badDecode(err)
-		}
-		if s := kv.Status(resp.Status); s != kv.OK && s != kv.NotFound {
-			e := c.describe()
-			e.Kind, e.Cause = ErrStorage, errors.New(s.String())
-			return nil, e
-		}
-		return resp, nil
-	})
-	if q.Upper == nil {
-		q.Upper = []byte{}
+	return callPartition(ctx, o.t, &opRange, p, frame.RPCArionRange, q, decodeRange)
+}
+
+func decodeRange(c *pendingCall, body []byte) (*arion.RangeResponse, error) {
+	resp := arion.NewRangeResponse()
+	if err := wire.Decode(c.keep(body), resp); err != nil {
+		return nil, c.badDecode(err)
 	}
-	c.c.frame = wire.AppendRequest(c.into(), frame.RPCArionRange, q)
-	return waitOrCancel(ctx, c.start(ctx, true))
+	if s := kv.Status(resp.Status); s != kv.OK && s != kv.NotFound {
+		e := c.describe()
+		e.Kind, e.Cause = ErrStorage, errors.New(s.String())
+		return nil, e
+	}
+	return resp, nil
 }
 
 func recordRow(k string) []byte {

@@ -28,12 +28,10 @@ func (t *Table) GetRecord(ctx context.Context, hashKey, sortKey []byte) (Version
 	if err := checkKey(opGetRecord.name, t.name, hashKey, false); err != nil {
 		return Versioned{}, err
 	}
-	o := newOp(t, &opGetRecord, key.Hash(hashKey, sortKey), decodeRecord)
-	o.c.frame = wire.AppendRequest(o.into(), frame.RPCArionGet, &arion.GetRequest{Key: key.Append(nil, hashKey, sortKey)})
-	return waitOrCancel(ctx, o.start(ctx, true))
+	return prepare(t, &opGetRecord, key.Hash(hashKey, sortKey), frame.RPCArionGet, &arion.GetRequest{Key: key.Append(nil, hashKey, sortKey)}, decodeRecord).wait(ctx)
 }
 
-func decodeRecord(c *call, body []byte) (Versioned, error) {
+func decodeRecord(c *pendingCall, body []byte) (Versioned, error) {
 	resp := arion.NewGetResponse()
 	switch err := wire.Decode(body, resp); {
 	case err != nil:

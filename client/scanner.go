@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"slices"
 	"sync"
 	"time"
 
@@ -66,7 +67,7 @@ type Scanner struct {
 	lent      *memory // of the rows delivered last, with Reuse
 	fetching  bool
 	at        position // of the fetching, which is ahead of the delivery
-	queue     []*request
+	queue     []*pageRequest
 	ended     bool
 	closed    bool
 }
@@ -103,8 +104,8 @@ type page struct {
 	last   bool    // of the scan
 }
 
-// request is a caller that waits for rows, at most max of them.
-type request struct {
+// pageRequest is a caller that waits for rows, at most max of them.
+type pageRequest struct {
 	s   *Scanner
 	max int
 	d   *Deferred[[]Row]
@@ -127,7 +128,7 @@ func (t *Table) UnorderedScanners(ctx context.Context, maxSplit int, o ScanOptio
 	if maxSplit < 1 {
 		return nil, invalid("scan", t.name, "%d scanners", maxSplit)
 	}
-	snap, err := t.routing(ctx, nil)
+	snap, err := t.routing(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -143,7 +144,7 @@ func (t *Table) UnorderedScanners(ctx context.Context, maxSplit int, o ScanOptio
 
 // PartitionScanner makes a scanner that delivers what is in a partition now.
 func (t *Table) PartitionScanner(ctx context.Context, index int, o ScanOptions) (*Scanner, error) {
-	snap, err := t.routing(ctx, nil)
+	snap, err := t.routing(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -250,7 +251,7 @@ func (s *Scanner) Close() error {
 }
 
 func (s *Scanner) pageAsync(limit int) *Deferred[[]Row] {
-	r := &request{s: s, max: limit, d: &Deferred[[]Row]{exec: s.t.c.exec}}
+	r := &pageRequest{s: s, max: limit, d: &Deferred[[]Row]{exec: s.t.c.exec}}
 	r.d.cancel = r
 	s.mu.Lock()
 	if s.closed {
@@ -264,17 +265,14 @@ func (s *Scanner) pageAsync(limit int) *Deferred[[]Row] {
 }
 
 // cancel takes a waiting request out of the queue.
-func (r *request) cancel(cause error) {
+func (r *pageRequest) cancel(cause error) {
 	r.s.mu.Lock()
-	found := false
-	for i, q := range r.s.queue {
-		if found = q == r; found {
-			r.s.queue = append(r.s.queue[:i], r.s.queue[i+1:]...)
-			break
-		}
+	i := slices.Index(r.s.queue, r)
+	if i >= 0 {
+		r.s.queue = slices.Delete(r.s.queue, i, i+1)
 	}
 	r.s.mu.Unlock()
-	if found {
+	if i >= 0 {
 		r.d.fire(nil, &Error{Op: "scan", Table: r.s.t.name, Partition: -1, Kind: ErrCanceled, Cause: cause})
 	}
 }
@@ -283,7 +281,7 @@ func (r *request) cancel(cause error) {
 // prefetching is on.
 func (s *Scanner) serveAndUnlock() {
 	type delivery struct {
-		r    *request
+		r    *pageRequest
 		rows []Row
 		err  error
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // Session owns records of an ordered table: they are deleted when it is closed, or when this
-// program has given no sign of life for the session's timeout.
+// program has sent no heartbeat for the session's timeout.
 type Session struct {
 	o        *Ordered
 	identity string
@@ -25,12 +25,12 @@ type Session struct {
 	ended    sync.WaitGroup
 
 	opening sync.Mutex          // held while open changes; before mu
-	mu      sync.Mutex          // never held during a call: signs of life need it
+	mu      sync.Mutex          // never held during a call: heartbeats need it
 	open    map[placement]int64 // its number in each partition where it owns something
 }
 
-// sessionSigns is how many signs of life there are in a session's timeout.
-const sessionSigns = 5
+// heartbeatsPerTimeout is how many heartbeats there are in a session's timeout.
+const heartbeatsPerTimeout = 5
 
 // Session begins one. The identity says in its records who wrote them. A timeout is from 2
 // seconds to 5 minutes.
@@ -40,12 +40,12 @@ func (o *Ordered) Session(identity string, timeout time.Duration) (*Session, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Session{o: o, identity: identity, timeout: timeout, cancel: cancel, done: make(chan struct{}), open: map[placement]int64{}}
-	s.ended.Go(func() { s.live(ctx) })
+	s.ended.Go(func() { s.keepAlive(ctx) })
 	return s, nil
 }
 
-// Done is closed when the session has ended, also if servers could not be told of a sign of
-// life in time. What it owned may be another's then.
+// Done is closed when the session has ended, also if servers did not get a heartbeat
+// in time. What it owned may be another's then.
 func (s *Session) Done() <-chan struct{} { return s.done }
 
 // Close ends the session. Its records are gone when it returns without an error; with one
@@ -65,7 +65,7 @@ func (s *Session) Close(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// Abandon gives no further sign of life: the session ends after its timeout, and until then
+// Abandon sends no further heartbeat: the session ends after its timeout, and until then
 // others can take over what it owns.
 func (s *Session) Abandon() {
 	s.cancel()
@@ -94,10 +94,10 @@ func (s *Session) in(ctx context.Context, p placement) (int64, error) {
 	return out.Session, nil
 }
 
-// live gives signs of life until the session ends.
-func (s *Session) live(ctx context.Context) {
+// keepAlive sends heartbeats until the session ends.
+func (s *Session) keepAlive(ctx context.Context) {
 	defer close(s.done)
-	t := time.NewTicker(s.timeout / sessionSigns)
+	t := time.NewTicker(s.timeout / heartbeatsPerTimeout)
 	defer t.Stop()
 	for heard := time.Now(); ; {
 		select {
@@ -107,7 +107,7 @@ func (s *Session) live(ctx context.Context) {
 		}
 		begun := time.Now()
 		bounded, cancel := context.WithDeadline(ctx, heard.Add(s.timeout))
-		err := s.sign(bounded)
+		err := s.heartbeat(bounded)
 		cancel()
 		switch {
 		case err == nil:
@@ -118,7 +118,7 @@ func (s *Session) live(ctx context.Context) {
 	}
 }
 
-func (s *Session) sign(ctx context.Context) error {
+func (s *Session) heartbeat(ctx context.Context) error {
 	s.mu.Lock()
 	open := maps.Clone(s.open)
 	s.mu.Unlock()
@@ -160,7 +160,7 @@ func (o *Ordered) Sessions(ctx context.Context) iter.Seq2[SessionInfo, error] {
 // EndSession closes a session that Sessions gave, and deletes what it owns. Its client learns of
 // that at its next heartbeat only. One that has ended is ErrNotFound.
 func (o *Ordered) EndSession(ctx context.Context, s SessionInfo) error {
-	routing, err := o.t.routing(ctx, nil)
+	routing, err := o.t.routing(ctx)
 	if err != nil {
 		return err
 	}

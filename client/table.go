@@ -33,45 +33,48 @@ func (t *Table) Name() string { return t.name }
 // Partitions gives the number of partitions, asking a meta server if it is not
 // known yet.
 func (t *Table) Partitions(ctx context.Context) (int, error) {
-	s, err := t.routing(ctx, nil)
+	s, err := t.routing(ctx)
 	if err != nil {
 		return 0, err
 	}
 	return int(s.Count), nil
 }
 
-// routing waits for routing newer than stale.
-func (t *Table) routing(ctx context.Context, stale *route.Snapshot) (*route.Snapshot, error) {
+// routing gives the cached routing, and waits for it if there is none.
+func (t *Table) routing(ctx context.Context) (*route.Snapshot, error) {
+	if s := t.route.Current(); s != nil {
+		return s, nil
+	}
 	ctx, cancel := t.c.metaContext(ctx)
 	defer cancel()
-	fail := func(err error) error {
-		c := call{t: t, op: &opSpec{name: "routing"}, placed: -1}
-		if t.c.closed.Load() {
-			err = ErrClosed
-		}
-		if isNoTable(err) {
-			err = errNoTable
-		}
-		return c.errorLocked(err)
-	}
 	for {
-		if s := t.route.Current(); s != nil && s != stale {
+		var err error
+		if w := make(routeWaiter, 1); t.route.Refresh(nil, w) {
+			select {
+			case err = <-w:
+			case <-ctx.Done():
+				err = ctx.Err()
+			}
+		}
+		if err != nil {
+			return nil, t.routingError("routing", err)
+		}
+		if s := t.route.Current(); s != nil {
 			return s, nil
 		}
-		w := make(routeWaiter, 1)
-		if !t.route.Refresh(stale, w) {
-			stale = nil
-			continue
-		}
-		select {
-		case err := <-w:
-			if err != nil {
-				return nil, fail(err)
-			}
-		case <-ctx.Done():
-			return nil, fail(ctx.Err())
-		}
 	}
+}
+
+// routingError is the error of an operation that could not learn the routing.
+func (t *Table) routingError(op string, err error) error {
+	switch {
+	case t.c.closed.Load():
+		err = ErrClosed
+	case isNoTable(err):
+		err = errNoTable
+	}
+	c := pendingCall{t: t, op: &opSpec{name: op}, placed: -1}
+	return c.errorLocked(err)
 }
 
 type routeWaiter chan error
@@ -91,24 +94,19 @@ var (
 // Get reads a value. A record that does not exist is ErrNotFound; an empty value
 // is an empty, non-nil slice.
 func (t *Table) Get(ctx context.Context, hashKey, sortKey []byte) ([]byte, error) {
-	return waitOrCancel(ctx, t.get(ctx, hashKey, sortKey, true))
+	return t.get(hashKey, sortKey).wait(ctx)
 }
 
 // GetAsync is Get without waiting.
 func (t *Table) GetAsync(ctx context.Context, hashKey, sortKey []byte) *Deferred[[]byte] {
-	return t.get(ctx, hashKey, sortKey, false)
+	return t.get(hashKey, sortKey).async(ctx)
 }
 
-func (t *Table) get(ctx context.Context, hashKey, sortKey []byte, sync bool) *Deferred[[]byte] {
-	if err := checkKey(opGet.name, t.name, hashKey, false); err != nil {
-		return Fail[[]byte](err)
-	}
-	o := newOp(t, &opGet, key.Hash(hashKey, sortKey), decodeValue)
-	o.c.frame = wire.AppendKeyRequest(o.into(), frame.RPCGet, hashKey, sortKey)
-	return o.start(ctx, sync)
+func (t *Table) get(hashKey, sortKey []byte) prepared[[]byte] {
+	return prepareByKey(t, &opGet, frame.RPCGet, hashKey, sortKey, decodeValue)
 }
 
-func decodeValue(c *call, body []byte) ([]byte, error) {
+func decodeValue(c *pendingCall, body []byte) ([]byte, error) {
 	status, value, err := wire.DecodeValue(body)
 	if err != nil {
 		return nil, c.badDecode(err)
@@ -126,24 +124,19 @@ func decodeValue(c *call, body []byte) ([]byte, error) {
 
 // Exist reports whether a record exists.
 func (t *Table) Exist(ctx context.Context, hashKey, sortKey []byte) (bool, error) {
-	return waitOrCancel(ctx, t.exist(ctx, hashKey, sortKey, true))
+	return t.exist(hashKey, sortKey).wait(ctx)
 }
 
 // ExistAsync is Exist without waiting.
 func (t *Table) ExistAsync(ctx context.Context, hashKey, sortKey []byte) *Deferred[bool] {
-	return t.exist(ctx, hashKey, sortKey, false)
+	return t.exist(hashKey, sortKey).async(ctx)
 }
 
-func (t *Table) exist(ctx context.Context, hashKey, sortKey []byte, sync bool) *Deferred[bool] {
-	if err := checkKey(opExist.name, t.name, hashKey, false); err != nil {
-		return Fail[bool](err)
-	}
-	o := newOp(t, &opExist, key.Hash(hashKey, sortKey), decodeExist)
-	o.c.frame = wire.AppendKeyRequest(o.into(), frame.RPCTTL, hashKey, sortKey)
-	return o.start(ctx, sync)
+func (t *Table) exist(hashKey, sortKey []byte) prepared[bool] {
+	return prepareByKey(t, &opExist, frame.RPCTTL, hashKey, sortKey, decodeExist)
 }
 
-func decodeExist(c *call, body []byte) (bool, error) {
+func decodeExist(c *pendingCall, body []byte) (bool, error) {
 	status, _, err := wire.DecodeNumber(body)
 	switch {
 	case err != nil:
@@ -159,24 +152,19 @@ func decodeExist(c *call, body []byte) (bool, error) {
 // TTL gives the time a record has left, in whole seconds, or NoTTL if it never
 // expires. A record that does not exist is ErrNotFound.
 func (t *Table) TTL(ctx context.Context, hashKey, sortKey []byte) (time.Duration, error) {
-	return waitOrCancel(ctx, t.ttl(ctx, hashKey, sortKey, true))
+	return t.ttl(hashKey, sortKey).wait(ctx)
 }
 
 // TTLAsync is TTL without waiting.
 func (t *Table) TTLAsync(ctx context.Context, hashKey, sortKey []byte) *Deferred[time.Duration] {
-	return t.ttl(ctx, hashKey, sortKey, false)
+	return t.ttl(hashKey, sortKey).async(ctx)
 }
 
-func (t *Table) ttl(ctx context.Context, hashKey, sortKey []byte, sync bool) *Deferred[time.Duration] {
-	if err := checkKey(opTTL.name, t.name, hashKey, false); err != nil {
-		return Fail[time.Duration](err)
-	}
-	o := newOp(t, &opTTL, key.Hash(hashKey, sortKey), decodeTTL)
-	o.c.frame = wire.AppendKeyRequest(o.into(), frame.RPCTTL, hashKey, sortKey)
-	return o.start(ctx, sync)
+func (t *Table) ttl(hashKey, sortKey []byte) prepared[time.Duration] {
+	return prepareByKey(t, &opTTL, frame.RPCTTL, hashKey, sortKey, decodeTTL)
 }
 
-func decodeTTL(c *call, body []byte) (time.Duration, error) {
+func decodeTTL(c *pendingCall, body []byte) (time.Duration, error) {
 	n, err := decodeNumber(c, body)
 	if err != nil {
 		return 0, err
@@ -195,51 +183,46 @@ func (t *Table) Set(ctx context.Context, hashKey, sortKey, value []byte) error {
 // SetTTL writes a value that expires after ttl, rounded up to whole seconds; 0
 // means never.
 func (t *Table) SetTTL(ctx context.Context, hashKey, sortKey, value []byte, ttl time.Duration) error {
-	_, err := waitOrCancel(ctx, t.set(ctx, hashKey, sortKey, value, ttl, true))
+	_, err := t.set(hashKey, sortKey, value, ttl).wait(ctx)
 	return err
 }
 
 // SetAsync is Set without waiting.
 func (t *Table) SetAsync(ctx context.Context, hashKey, sortKey, value []byte) *Deferred[struct{}] {
-	return t.set(ctx, hashKey, sortKey, value, 0, false)
+	return t.set(hashKey, sortKey, value, 0).async(ctx)
 }
 
 // SetTTLAsync is SetTTL without waiting.
 func (t *Table) SetTTLAsync(ctx context.Context, hashKey, sortKey, value []byte, ttl time.Duration) *Deferred[struct{}] {
-	return t.set(ctx, hashKey, sortKey, value, ttl, false)
+	return t.set(hashKey, sortKey, value, ttl).async(ctx)
 }
 
-func (t *Table) set(ctx context.Context, hashKey, sortKey, value []byte, ttl time.Duration, sync bool) *Deferred[nothing] {
+func (t *Table) set(hashKey, sortKey, value []byte, ttl time.Duration) prepared[nothing] {
 	if err := checkKey(opSet.name, t.name, hashKey, false); err != nil {
-		return Fail[nothing](err)
+		return prepared[nothing]{err: err}
 	}
 	at, err := checkTTL(opSet.name, t.name, ttl)
 	if err != nil {
-		return Fail[nothing](err)
+		return prepared[nothing]{err: err}
 	}
 	o := newOp(t, &opSet, key.Hash(hashKey, sortKey), decodeNothing)
 	o.c.frame = wire.AppendPut(o.into(), hashKey, sortKey, value, at)
-	return o.start(ctx, sync)
+	return prepared[nothing]{op: o}
 }
 
 // Del deletes a record; one that does not exist is fine.
 func (t *Table) Del(ctx context.Context, hashKey, sortKey []byte) error {
-	_, err := waitOrCancel(ctx, t.del(ctx, hashKey, sortKey, true))
+	_, err := t.del(hashKey, sortKey).wait(ctx)
 	return err
 }
 
 // DelAsync is Del without waiting.
 func (t *Table) DelAsync(ctx context.Context, hashKey, sortKey []byte) *Deferred[struct{}] {
-	return t.del(ctx, hashKey, sortKey, false)
+	return t.del(hashKey, sortKey).async(ctx)
 }
 
-func (t *Table) del(ctx context.Context, hashKey, sortKey []byte, sync bool) *Deferred[nothing] {
-	if err := checkKey(opDel.name, t.name, hashKey, false); err != nil {
-		return Fail[nothing](err)
-	}
-	o := newOp(t, &opDel, key.Hash(hashKey, sortKey), decodeNothing)
-	o.c.frame = wire.AppendKeyRequest(o.into(), frame.RPCRemove, hashKey, sortKey)
-	return o.start(ctx, sync)
+func (t *Table) del(hashKey, sortKey []byte) prepared[nothing] {
+	return prepareByKey(t, &opDel, frame.RPCRemove, hashKey, sortKey, decodeNothing)
 }
 
 // Incr adds by to a record that holds a decimal number, which counts as 0 if it
@@ -254,56 +237,56 @@ func (t *Table) Incr(ctx context.Context, hashKey, sortKey []byte, by int64) (in
 // IncrTTL is Incr that also sets the time to live: 0 keeps what the record has,
 // NoTTL clears it.
 func (t *Table) IncrTTL(ctx context.Context, hashKey, sortKey []byte, by int64, ttl time.Duration) (int64, error) {
-	return waitOrCancel(ctx, t.incr(ctx, hashKey, sortKey, by, ttl, true))
+	return t.incr(hashKey, sortKey, by, ttl).wait(ctx)
 }
 
 // IncrAsync is Incr without waiting.
 func (t *Table) IncrAsync(ctx context.Context, hashKey, sortKey []byte, by int64) *Deferred[int64] {
-	return t.incr(ctx, hashKey, sortKey, by, 0, false)
+	return t.incr(hashKey, sortKey, by, 0).async(ctx)
 }
 
 // IncrTTLAsync is IncrTTL without waiting.
 func (t *Table) IncrTTLAsync(ctx context.Context, hashKey, sortKey []byte, by int64, ttl time.Duration) *Deferred[int64] {
-	return t.incr(ctx, hashKey, sortKey, by, ttl, false)
+	return t.incr(hashKey, sortKey, by, ttl).async(ctx)
 }
 
-func (t *Table) incr(ctx context.Context, hashKey, sortKey []byte, by int64, ttl time.Duration, sync bool) *Deferred[int64] {
+func (t *Table) incr(hashKey, sortKey []byte, by int64, ttl time.Duration) prepared[int64] {
 	if err := checkKey(opIncr.name, t.name, hashKey, true); err != nil {
-		return Fail[int64](err)
+		return prepared[int64]{err: err}
 	}
 	at, err := checkTTL(opIncr.name, t.name, ttl)
 	if err != nil {
-		return Fail[int64](err)
+		return prepared[int64]{err: err}
 	}
 	if ttl == NoTTL {
 		at = -1
 	}
 	o := newOp(t, &opIncr, key.Hash(hashKey, sortKey), decodeNumber)
 	o.c.frame = wire.AppendIncr(o.into(), hashKey, sortKey, by, at)
-	return o.start(ctx, sync)
+	return prepared[int64]{op: o}
 }
 
 // SortKeyCount counts the records of a hash key. If the server ran out of time
 // it is ErrIncomplete.
 func (t *Table) SortKeyCount(ctx context.Context, hashKey []byte) (int64, error) {
-	return waitOrCancel(ctx, t.sortKeyCount(ctx, hashKey, true))
+	return t.sortKeyCount(hashKey).wait(ctx)
 }
 
 // SortKeyCountAsync is SortKeyCount without waiting.
 func (t *Table) SortKeyCountAsync(ctx context.Context, hashKey []byte) *Deferred[int64] {
-	return t.sortKeyCount(ctx, hashKey, false)
+	return t.sortKeyCount(hashKey).async(ctx)
 }
 
-func (t *Table) sortKeyCount(ctx context.Context, hashKey []byte, sync bool) *Deferred[int64] {
+func (t *Table) sortKeyCount(hashKey []byte) prepared[int64] {
 	if err := checkKey(opCount.name, t.name, hashKey, true); err != nil {
-		return Fail[int64](err)
+		return prepared[int64]{err: err}
 	}
 	o := newOp(t, &opCount, key.Hash(hashKey, nil), decodeCount)
 	o.c.frame = wire.AppendBlobRequest(o.into(), frame.RPCSortkeyCount, hashKey)
-	return o.start(ctx, sync)
+	return prepared[int64]{op: o}
 }
 
-func decodeCount(c *call, body []byte) (int64, error) {
+func decodeCount(c *pendingCall, body []byte) (int64, error) {
 	n, err := decodeNumber(c, body)
 	if err == nil && n < 0 {
 		return 0, c.badStatus(statusIncomplete)

@@ -109,25 +109,23 @@ var opTxn = opSpec{name: "txn", class: classWrite, write: true, once: true}
 // Commit carries it out. It is never repeated after an unknown outcome. Servers of Apache
 // Pegasus answer ErrNotSupported.
 func (x *Txn) Commit(ctx context.Context) (TxnResult, error) {
-	return waitOrCancel(ctx, x.start(ctx, true))
+	return x.prepare().wait(ctx)
 }
 
 // CommitAsync is Commit without waiting.
-func (x *Txn) CommitAsync(ctx context.Context) *Deferred[TxnResult] { return x.start(ctx, false) }
+func (x *Txn) CommitAsync(ctx context.Context) *Deferred[TxnResult] { return x.prepare().async(ctx) }
 
-func (x *Txn) start(ctx context.Context, sync bool) *Deferred[TxnResult] {
+func (x *Txn) prepare() prepared[TxnResult] {
 	if len(x.txn.Then)+len(x.txn.Else) == 0 {
 		x.fail("it has nothing to do")
 	}
 	if x.err != nil {
-		return Fail[TxnResult](x.err)
+		return prepared[TxnResult]{err: x.err}
 	}
-	o := newOp(x.t, &opTxn, key.Hash(x.txn.HashKey, nil), decodeTxn)
-	o.c.frame = wire.AppendRequest(o.into(), frame.RPCArionTxn, &arion.TxnRequest{Txn: x.txn.AppendTo(nil)})
-	return o.start(ctx, sync)
+	return prepare(x.t, &opTxn, key.Hash(x.txn.HashKey, nil), frame.RPCArionTxn, &arion.TxnRequest{Txn: x.txn.AppendTo(nil)}, decodeTxn)
 }
 
-func decodeTxn(c *call, body []byte) (TxnResult, error) {
+func decodeTxn(c *pendingCall, body []byte) (TxnResult, error) {
 	resp := arion.NewTxnResponse()
 	if err := wire.Decode(body, resp); err != nil {
 		return TxnResult{}, c.badDecode(err)

@@ -65,9 +65,7 @@ func (t *Table) Wipe(ctx context.Context, w Wipe) error {
 	}
 	arg := &arion.WipeRequest{Rule: rule.AppendTo(nil)}
 	for slot := uint32(0); slot < key.SlotCount; {
-		o := newOp(t, &opWipe, key.HashIn(uint16(slot)), decodeWipe)
-		o.c.frame = wire.AppendRequest(o.into(), frame.RPCArionWipe, arg)
-		end, err := waitOrCancel(ctx, o.start(ctx, true))
+		end, err := prepare(t, &opWipe, key.HashIn(uint16(slot)), frame.RPCArionWipe, arg, decodeWipe).wait(ctx)
 		if err != nil {
 			return err
 		}
@@ -77,7 +75,7 @@ func (t *Table) Wipe(ctx context.Context, w Wipe) error {
 }
 
 // decodeWipe gives the slot to go on with.
-func decodeWipe(c *call, body []byte) (uint32, error) {
+func decodeWipe(c *pendingCall, body []byte) (uint32, error) {
 	resp := arion.NewWipeResponse()
 	if err := wire.Decode(body, resp); err != nil {
 		return 0, c.badDecode(err)

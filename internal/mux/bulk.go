@@ -22,9 +22,9 @@ const (
 	bulkWrite = 256 << 10
 )
 
-// Patient is a Sink whose request is worth sending only if the answer comes before
+// DeadlineSink is a Sink whose request is worth sending only if the answer comes before
 // the deadline, which does not change.
-type Patient interface{ Deadline() wheel.Time }
+type DeadlineSink interface{ Deadline() wheel.Time }
 
 // bulk is a large request frame that waits for its turn, or has had it. Its first
 // bytes, with all that changes from one try to the next, are a copy; the rest is
@@ -56,7 +56,7 @@ type bulks struct {
 func newBulk(request []byte, sink Sink, seq int32) *bulk {
 	n := frame.HeadLen(request)
 	b := &bulk{head: append([]byte(nil), request[:n]...), body: request[n:], size: int64(len(request)), seq: seq}
-	if p, ok := sink.(Patient); ok {
+	if p, ok := sink.(DeadlineSink); ok {
 		b.deadline = p.Deadline()
 	}
 	frame.SetSeq(b.head, seq)

@@ -1,4 +1,4 @@
-// Package conn keeps the connections to servers: one pipelined connection per
+// Package mux keeps the connections to servers: one pipelined connection per
 // server and lane, dialled when first needed, with a reader that hands replies
 // over.
 //
@@ -54,10 +54,10 @@ type Sink interface {
 	OnLost(attempt uint32, sent bool, err error)
 }
 
-// Doubter is a Sink that is also told, each checkEvery, that the server has not
+// SilenceSink is a Sink that is also told, each checkEvery, that the server has not
 // said anything for a while though the request waits. It may Forget the request.
 // Called like the others, and perhaps when the outcome is already known.
-type Doubter interface{ OnSilent(attempt uint32) }
+type SilenceSink interface{ OnSilent(attempt uint32) }
 
 const (
 	readBuffer = 64 << 10
@@ -445,17 +445,17 @@ func (c *Conn) Wake(now wheel.Time) {
 		c.node.pool.wheel.Arm(&c.timer, now+wheel.Time(checkEvery))
 	}
 	c.mu.Unlock()
-	for _, e := range c.doubtful(now) {
-		if d, ok := e.sink.(Doubter); ok {
+	for _, e := range c.stalled(now) {
+		if d, ok := e.sink.(SilenceSink); ok {
 			d.OnSilent(e.attempt)
 		}
 	}
 }
 
-// doubtful gives the requests that wait while the server is silent for longer than
+// stalled gives the requests that wait while the server is silent for longer than
 // three fifths of what it takes to be asked: 300 ms by default, the least time in
 // which another server may have been elected in its place.
-func (c *Conn) doubtful(now wheel.Time) []entry {
+func (c *Conn) stalled(now wheel.Time) []entry {
 	read := wheel.Time(c.lastRead.Load())
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,0 +1,158 @@
+package client
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/mux"
+	"github.com/arionkv/arion/internal/mux/wheel"
+)
+
+type backoffKind uint8
+
+const (
+	backoffBusy backoffKind = iota
+	backoffRoute
+	backoffConnect
+	backoffKinds
+)
+
+// refusedAndUnlock acts upon a server's error.
+func (c *pendingCall) refusedAndUnlock(e *code.Error) {
+	now := c.t.c.wheel.Now()
+	c.lastCode = e.Code
+	switch e.Code.Class() {
+	case code.ClassRetryHere:
+		c.retryAndUnlock(backoffBusy, e, now)
+	case code.ClassRetryElsewhere:
+		c.retryAndUnlock(backoffRoute, e, now)
+	case code.ClassUnknownOutcome:
+		c.maybe = c.maybe || c.op.write
+		c.retryAndUnlock(backoffBusy, e, now)
+	default:
+		c.failAndUnlock(e)
+	}
+}
+
+// retryAndUnlock plans another try, or gives up.
+func (c *pendingCall) retryAndUnlock(kind backoffKind, err error, now wheel.Time) {
+	c.lastErr = err
+	if c.t.c.closed.Load() {
+		c.failAndUnlock(ErrClosed)
+		return
+	}
+	if !c.repeatableLocked(c.maybe) {
+		c.failAndUnlock(err)
+		return
+	}
+	delay := c.pause(kind)
+	if now+wheel.Time(delay) >= c.deadline {
+		c.failAndUnlock(err)
+		return
+	}
+	for _, h := range c.t.c.cfg.hooks.retry {
+		h.OnRetry(RetryEvent{Op: c.op.name, Table: c.t.name, Partition: c.placed, Node: addrOf(c.node),
+			Code: c.lastCode, Err: err, Attempt: int(c.attempts), Delay: delay})
+	}
+	c.state, c.kind = stateWaiting, kind
+	c.t.c.wheel.Arm(&c.timer, now+wheel.Time(delay))
+	// New routing ends the pause early, if it names another server.
+	if kind != backoffBusy && !c.t.route.Refresh(c.snap, c) && c.movedLocked() {
+		c.dispatchAndUnlock(now)
+		return
+	}
+	c.mu.Unlock()
+}
+
+// repeatableLocked reports whether the call may be tried again; maybe says that a
+// try may have taken effect.
+func (c *pendingCall) repeatableLocked(maybe bool) bool {
+	policy := &c.t.c.cfg.retry
+	barred := maybe && (c.op.once || policy.NoRepeatAfterUnknown)
+	return !barred && !c.op.single && (policy.MaxAttempts == 0 || int(c.attempts) < policy.MaxAttempts)
+}
+
+// pause is the next backoff. Its jitter spreads the calls that failed together.
+func (c *pendingCall) pause(kind backoffKind) time.Duration {
+	p := &c.t.c.cfg.retry
+	b := [backoffKinds]Backoff{p.Busy, p.Route, p.Connect}[kind]
+	d := min(b.Min<<min(c.waits[kind], 20), b.Max)
+	c.waits[kind]++
+	return d - rand.N(d/4+1)
+}
+
+// OnSilent takes that the server of a try says nothing. If the partition has
+// another leader by now, the call goes there without waiting for the keepalive to
+// give the connection up, unless it must not run twice.
+func (c *pendingCall) OnSilent(attempt uint32) {
+	c.mu.Lock()
+	if c.state != stateSent || c.primary.conn == nil || c.primary.attempt != attempt || !c.repeatableLocked(c.maybe || c.op.write) {
+		c.mu.Unlock()
+		return
+	}
+	c.silent = attempt
+	if !c.movedLocked() && !c.asking {
+		c.asking = c.t.route.Refresh(c.t.route.Current(), c)
+	}
+	if c.movedLocked() {
+		c.abandonAndUnlock()
+		return
+	}
+	c.mu.Unlock()
+}
+
+// abandonAndUnlock gives up the try under way and tries again. A write
+// takes the connection with it: it might reach the server later, after the
+// repetition and after what was written since.
+func (c *pendingCall) abandonAndUnlock() {
+	if c.op.write {
+		cn := c.primary.conn
+		c.mu.Unlock()
+		cn.Abandon() // ends in OnLost
+		return
+	}
+	c.primary.conn.Forget(c.primary.seq)
+	c.primary.conn = nil
+	c.lastCode = code.OK
+	c.retryAndUnlock(backoffConnect, mux.ErrSilent, c.t.c.wheel.Now())
+}
+
+// movedLocked reports whether the present routing sends the call elsewhere than
+// its last try went.
+func (c *pendingCall) movedLocked() bool {
+	s := c.t.route.Current()
+	if s == nil || s == c.snap || c.placed < 0 {
+		return s != nil && s != c.snap
+	}
+	if s.TableID != c.snap.TableID || s.Count != c.snap.Count {
+		return true
+	}
+	leader := s.Partitions[c.placed].Leader
+	return leader != nil && leader != c.node
+}
+
+// hedgeLocked sends a read to a follower as well.
+func (c *pendingCall) hedgeLocked(now wheel.Time) {
+	c.hedged = true
+	followers := c.snap.Partitions[c.placed].Followers
+	if len(followers) == 0 || c.primary.conn == nil {
+		return
+	}
+	node := followers[rand.IntN(len(followers))]
+	cn, err := node.Conn(c.hash)
+	if err != nil {
+		return
+	}
+	c.attempts++
+	backup := frame.AppendBackup(make([]byte, 0, len(c.frame)+8), c.frame, c.address(now))
+	seq, err := cn.Send(backup, c, c.attempts, now)
+	if err != nil {
+		return
+	}
+	c.hedge = flight{cn, seq, c.attempts}
+	for _, h := range c.t.c.cfg.hooks.hedge {
+		h.OnHedge(c.t.name, c.placed, node.Addr())
+	}
+}
