@@ -38,15 +38,8 @@ type Waiter interface{ OnRoute(err error) }
 
 // Table is the routing of one table.
 type Table struct {
-	name    string
-	metas   *Metas
-	pool    *mux.Pool
-	timeout time.Duration
-	gap     time.Duration
-	ctx     context.Context
-	wg      *sync.WaitGroup
-	// onRefresh, if set, is told about every refresh.
-	onRefresh func(table string, took time.Duration, err error)
+	name string
+	o    Options
 
 	now atomic.Pointer[Snapshot]
 
@@ -63,15 +56,14 @@ type Options struct {
 	Timeout time.Duration // of one refresh
 	// Gap is the least time between two refreshes.
 	Gap       time.Duration
-	Context   context.Context // ends refreshing
-	WaitGroup *sync.WaitGroup // counts refreshing goroutines
-	OnRefresh func(table string, took time.Duration, err error)
+	Context   context.Context                                   // ends refreshing
+	WaitGroup *sync.WaitGroup                                   // counts refreshing goroutines
+	OnRefresh func(table string, took time.Duration, err error) // may be nil
 }
 
 // NewTable makes a table of unknown routing.
 func NewTable(name string, o Options) *Table {
-	return &Table{name: name, metas: o.Metas, pool: o.Pool, timeout: o.Timeout, gap: o.Gap,
-		ctx: o.Context, wg: o.WaitGroup, onRefresh: o.OnRefresh}
+	return &Table{name: name, o: o}
 }
 
 // Current gives what is known, nil before the first answer.
@@ -94,23 +86,21 @@ func (t *Table) Refresh(stale *Snapshot, w Waiter) bool {
 		return true
 	}
 	t.running = true
-	t.wg.Add(1)
-	go t.refresh()
+	t.o.WaitGroup.Go(t.refresh)
 	return true
 }
 
 func (t *Table) refresh() {
-	defer t.wg.Done()
 	start := time.Now()
 	s, err := t.query()
-	if t.onRefresh != nil {
-		t.onRefresh(t.name, time.Since(start), err)
+	if t.o.OnRefresh != nil {
+		t.o.OnRefresh(t.name, time.Since(start), err)
 	}
 	t.mu.Lock()
 	if err == nil {
 		t.now.Store(s)
 	} else if c := code.Of(err); c == code.ObjectNotFound || c == code.ACLDeny {
-		t.now.Store(nil)
+		t.now.Store(nil) // any other failure keeps the old routing: data is served without meta servers
 	}
 	t.running, t.lastAt = false, time.Now()
 	waiters := t.waiters
@@ -122,10 +112,10 @@ func (t *Table) refresh() {
 }
 
 func (t *Table) query() (*Snapshot, error) {
-	ctx, cancel := context.WithTimeout(t.ctx, t.timeout)
+	ctx, cancel := context.WithTimeout(t.o.Context, t.o.Timeout)
 	defer cancel()
 	t.mu.Lock()
-	wait := t.gap - time.Since(t.lastAt)
+	wait := t.o.Gap - time.Since(t.lastAt)
 	t.mu.Unlock()
 	if wait > 0 {
 		select {
@@ -133,7 +123,7 @@ func (t *Table) query() (*Snapshot, error) {
 		case <-ctx.Done():
 		}
 	}
-	q, err := t.metas.Query(ctx, t.name)
+	q, err := t.o.Metas.Query(ctx, t.name)
 	if err != nil {
 		return nil, err
 	}
@@ -151,11 +141,11 @@ func (t *Table) snapshot(q *admin.QueryCfgResponse) (*Snapshot, error) {
 		}
 		at := &s.Partitions[p.Pid.PartitionIndex]
 		if addr := p.Primary.String(); !p.Primary.IsZero() {
-			at.Leader = t.pool.Node(addr)
+			at.Leader = t.o.Pool.Node(addr)
 		}
 		for _, f := range p.Secondaries {
 			if !f.IsZero() {
-				at.Followers = append(at.Followers, t.pool.Node(f.String()))
+				at.Followers = append(at.Followers, t.o.Pool.Node(f.String()))
 			}
 		}
 	}

@@ -1,0 +1,168 @@
+package route
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/mux"
+)
+
+// ErrUnanswered: a server may have acted on the request.
+var ErrUnanswered = errors.New("the request was sent and not answered")
+
+// Unanswered marks the failure of a call unless the request surely stayed here.
+func Unanswered(err error) error {
+	if errors.Is(err, mux.ErrNotSent) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrUnanswered, err)
+}
+
+// inquiry takes one request from meta server to meta server until an answer is final.
+// Only send runs on other goroutines.
+type inquiry struct {
+	metas   *Metas
+	request []byte // never changed: connections copy what they have to
+	once    bool   // it goes on to another server only if the last one surely did nothing
+	hedge   bool   // a slow server does not hold it up: the next is asked as well
+	read    func(body []byte) verdict
+
+	unanswered error // the first failure after which a server may have acted
+}
+
+// verdict is what an answer means. The zero value is success.
+type verdict struct {
+	err      error
+	retry    bool   // ask another server
+	referral string // this one, if set
+}
+
+// answer is what came back from a server.
+type answer struct {
+	addr  string
+	reply mux.Reply
+	err   error
+}
+
+// run makes rounds until one is final or ctx ends.
+func (q *inquiry) run(ctx context.Context) error {
+	for pause := pauseMin; ; pause = min(2*pause, pauseMax) {
+		v := q.round(ctx)
+		if !v.retry {
+			return v.err
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("%w: no meta server answered: %w", ctx.Err(), q.withDoubt(v.err))
+		case <-time.After(pause):
+		}
+	}
+}
+
+// withDoubt keeps a failure from hiding that an earlier try may have taken effect.
+func (q *inquiry) withDoubt(err error) error {
+	if err == nil || q.unanswered == nil || errors.Is(err, ErrUnanswered) {
+		return err
+	}
+	return fmt.Errorf("%w; before: %w", err, q.unanswered)
+}
+
+// round asks every known server at most once, and those they refer to.
+func (q *inquiry) round(ctx context.Context) (last verdict) {
+	ctx, cancel := context.WithCancel(ctx)
+	answers := make(chan answer)
+	todo, asked, open := q.metas.order(), map[string]bool{}, 0
+	askNext := func() {
+		if i := slices.IndexFunc(todo, func(addr string) bool { return !asked[addr] }); i >= 0 {
+			addr := todo[i]
+			asked[addr] = true
+			open++
+			go func() { answers <- q.send(ctx, addr) }()
+		}
+	}
+	defer func() {
+		for cancel(); open > 0; open-- {
+			<-answers
+		}
+	}()
+	known := false // some server may have the call; if none has, asking again would not help
+	for askNext(); open > 0; {
+		var late <-chan time.Time
+		if q.hedge {
+			late = time.After(hedgeAfter)
+		}
+		select {
+		case <-late:
+			askNext()
+		case a := <-answers:
+			open--
+			if last = q.take(a); !last.retry {
+				return last
+			}
+			known = known || code.Of(last.err) != code.HandlerNotFound
+			if last.referral != "" && len(asked) < maxMetas {
+				todo = slices.Insert(todo, 0, last.referral)
+			}
+			if open == 0 || last.referral != "" {
+				askNext()
+			}
+		}
+	}
+	last.retry = known
+	return last
+}
+
+func (q *inquiry) send(ctx context.Context, addr string) answer {
+	a := answer{addr: addr}
+	if !q.once {
+		if a.reply, a.err = q.metas.pool.Call(ctx, addr, q.request); a.err != nil {
+			a.err = Unanswered(a.err)
+		}
+		return a
+	}
+	// A ping goes first, so that a server that is gone costs no unknown outcome.
+	c, err := q.metas.pool.Connect(ctx, addr)
+	if err != nil {
+		a.err = err
+	} else if a.reply, err = c.Call(ctx, q.request); err != nil {
+		a.err = &code.Error{Code: code.NetworkFailure, Hint: err.Error()}
+	}
+	return a
+}
+
+// take judges an answer and notes what outlasts it.
+func (q *inquiry) take(a answer) verdict {
+	v := q.judge(a)
+	if v.err == nil {
+		q.metas.prefer(a.addr)
+		return v
+	}
+	v.err = fmt.Errorf("meta %s: %w", a.addr, v.err)
+	if q.unanswered == nil && errors.Is(v.err, ErrUnanswered) {
+		q.unanswered = v.err
+	}
+	return v
+}
+
+func (q *inquiry) judge(a answer) verdict {
+	if a.err != nil {
+		mayHaveRunOnce := q.once && code.Of(a.err) == code.NetworkFailure
+		return verdict{err: a.err, retry: !mayHaveRunOnce && !errors.Is(a.err, mux.ErrClosed)}
+	}
+	if a.reply.OK() {
+		return q.read(a.reply.Body)
+	}
+	c, _ := code.Parse(string(a.reply.Error))
+	v := verdict{err: &code.Error{Code: c}, retry: notLeading(c) || c == code.HandlerNotFound}
+	if !q.once && c.Class() != code.ClassPermanent {
+		v.retry = true
+	}
+	if c.Class() == code.ClassUnknownOutcome {
+		v.err = Unanswered(v.err)
+	}
+	return v
+}
