@@ -109,6 +109,7 @@ func (f *follower) hopeless(err error) bool {
 	return none && (errors.Is(err, client.ErrTableNotFound) || errors.Is(err, client.ErrDisabled))
 }
 
+// follow applies changes until something fails.
 func (f *follower) follow() error {
 	c, err := client.Open(f.ctx, f.metas, f.o.Client...)
 	if err != nil {
@@ -120,60 +121,65 @@ func (f *follower) follow() error {
 			return err
 		}
 	}
-	began := time.Now()
+	p := progress{target: time.Now(), synced: time.Now()}
 	changes, err := c.Table(f.table).Changes(f.ctx, client.ChangesOptions{Cursor: client.ChangesCursor(f.w.cursor), Copy: f.w.cursor == ""})
 	if err != nil {
 		return err
 	}
 	defer changes.Close()
 	f.wipes = nil // the changes that told of them come again
-	marked, synced := time.Time{}, time.Now()
-	for {
-		next, err := changes.Next()
-		if errors.Is(err, client.ErrChangesLost) {
+	for err == nil {
+		var next client.Change
+		switch next, err = changes.Next(); {
+		case errors.Is(err, client.ErrChangesLost):
 			f.w.cursor = "" // the next round copies anew
-			return err
-		}
-		if err != nil {
-			return err
-		}
-		if next.Kind != 0 {
-			if err := f.take(&next); err != nil {
-				return err
-			}
-			continue
-		}
-		if err := f.wipe(); err != nil {
-			return err
-		}
-		until, now := changes.Until(), time.Now()
-		reached := until.After(began)
-		if now.Sub(marked) < markEvery && !reached {
-			if !until.IsZero() {
-				f.w.reach(string(changes.Cursor()))
-			}
-			continue
-		}
-		if marked = now; until.IsZero() {
-			continue // a copy is under way, which cannot be gone on with
-		}
-		if f.w.removed() {
-			return errRemoved
-		}
-		f.w.show()
-		if err := f.w.mark(string(changes.Cursor()), uint64(until.UnixMilli())); err != nil {
-			return err
-		}
-		if reached {
-			began = now.Add(markEvery)
-			f.once.Do(func() { close(f.caughtUp) })
-		}
-		if now.Sub(synced) >= syncEvery {
-			if synced = now; f.w.sync() != nil {
-				return errors.New("the copy cannot be made durable")
-			}
+		case err != nil:
+		case next.Kind != 0:
+			err = f.take(&next)
+		default:
+			err = f.checkpoint(changes, &p)
 		}
 	}
+	return err
+}
+
+// progress times the checkpoints of one connection.
+type progress struct {
+	target         time.Time // a copy that is newer is marked at once; at first, when following began
+	marked, synced time.Time
+}
+
+// checkpoint runs between pages: it notes the cursor, and now and then marks and syncs the log.
+func (f *follower) checkpoint(changes *client.Changes, p *progress) error {
+	if err := f.wipe(); err != nil {
+		return err
+	}
+	until, now := changes.Until(), time.Now()
+	if until.IsZero() {
+		return nil // a copy is under way, which cannot be resumed
+	}
+	reached := until.After(p.target)
+	if now.Sub(p.marked) < markEvery && !reached {
+		f.w.reach(string(changes.Cursor()))
+		return nil
+	}
+	if f.w.removed() {
+		return errRemoved
+	}
+	p.marked = now
+	f.w.show()
+	if err := f.w.mark(string(changes.Cursor()), uint64(until.UnixMilli())); err != nil {
+		return err
+	}
+	if reached {
+		p.target = now.Add(markEvery)
+		f.once.Do(func() { close(f.caughtUp) })
+	}
+	if now.Sub(p.synced) < syncEvery {
+		return nil
+	}
+	p.synced = now
+	return f.w.sync()
 }
 
 func (f *follower) wipe() error {
