@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -118,76 +120,79 @@ func TestUnknownOutcome(t *testing.T) {
 }
 
 func TestTimeouts(t *testing.T) {
-	c, tab := setup(t)
-	c.Script(fakekv.Match{}, 0, fakekv.Action{Silence: true}).Remove()
-	_, err := tab.Exist(background(t), b("h"), b("s"))
-	require.NoError(t, err)
-	for _, rpc := range []string{"GET", "PUT", "INCR"} {
-		c.Script(fakekv.Match{RPC: rpc}, 0, fakekv.Action{Silence: true, Apply: true})
-	}
-	short := func() context.Context {
-		ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
-		t.Cleanup(cancel)
-		return ctx
-	}
-	start := time.Now()
-	_, err = tab.Get(short(), b("h"), b("s"))
-	require.ErrorIs(t, err, client.ErrTimeout)
-	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.False(t, client.IsUnknownOutcome(err), "a read changes nothing")
-	require.True(t, client.IsRetryable(err))
-	err = tab.Set(short(), b("h"), b("s"), b("v"))
-	require.ErrorIs(t, err, client.ErrTimeout)
-	require.True(t, client.IsUnknownOutcome(err))
-	_, err = tab.IncrAsync(short(), b("h"), b("n"), 1).Wait(context.Background())
-	require.ErrorIs(t, err, client.ErrTimeout)
-	require.True(t, client.IsUnknownOutcome(err))
-	promptly(t, start, 5*time.Second)
+	simulate(t, func(t *testing.T, c *sim) {
+		_, err := c.tab.Exist(background(t), b("h"), b("s"))
+		require.NoError(t, err)
+		for _, rpc := range []string{"GET", "PUT", "INCR"} {
+			c.Script(fakekv.Match{RPC: rpc}, 0, fakekv.Action{Silence: true, Apply: true})
+		}
+		short := func() context.Context {
+			ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
+			t.Cleanup(cancel)
+			return ctx
+		}
+		start := time.Now()
+		_, err = c.tab.Get(short(), b("h"), b("s"))
+		require.ErrorIs(t, err, client.ErrTimeout)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.False(t, client.IsUnknownOutcome(err), "a read changes nothing")
+		require.True(t, client.IsRetryable(err))
+		err = c.tab.Set(short(), b("h"), b("s"), b("v"))
+		require.ErrorIs(t, err, client.ErrTimeout)
+		require.True(t, client.IsUnknownOutcome(err))
+		_, err = c.tab.IncrAsync(short(), b("h"), b("n"), 1).Wait(context.Background())
+		require.ErrorIs(t, err, client.ErrTimeout)
+		require.True(t, client.IsUnknownOutcome(err))
+		require.Less(t, time.Since(start), 200*time.Millisecond)
+	})
 }
 
 func TestLeaderMoves(t *testing.T) {
-	c, tab := setup(t)
-	ctx := background(t)
-	for i := range 20 {
-		require.NoError(t, tab.Set(ctx, b("h"), b("s"), b(fmt.Sprint(i))))
-		for p := range 8 {
-			c.MoveLeader("temp", p)
+	simulate(t, func(t *testing.T, c *sim) {
+		ctx := background(t)
+		for i := range 20 {
+			require.NoError(t, c.tab.Set(ctx, b("h"), b("s"), b(fmt.Sprint(i))))
+			for p := range 8 {
+				c.MoveLeader("temp", p)
+			}
+			v, err := c.tab.Get(ctx, b("h"), b("s"))
+			require.NoError(t, err)
+			require.Equal(t, fmt.Sprint(i), string(v))
 		}
-		v, err := tab.Get(ctx, b("h"), b("s"))
-		require.NoError(t, err)
-		require.Equal(t, fmt.Sprint(i), string(v))
-	}
+	})
 }
 
 // Nobody leads for a while, as in an election; calls wait it out.
 func TestElection(t *testing.T) {
-	c, tab := setup(t)
-	ctx := background(t)
-	_, err := tab.Incr(ctx, b("h"), b("s"), 1)
-	require.NoError(t, err)
-	for p := range 8 {
-		c.SetLeader("temp", p, -1)
-	}
-	d := tab.IncrAsync(ctx, b("h"), b("s"), 1)
-	time.AfterFunc(200*time.Millisecond, func() {
+	simulate(t, func(t *testing.T, c *sim) {
+		ctx := background(t)
+		_, err := c.tab.Incr(ctx, b("h"), b("s"), 1)
+		require.NoError(t, err)
 		for p := range 8 {
-			c.SetLeader("temp", p, 1)
+			c.SetLeader("temp", p, -1)
 		}
+		d := c.tab.IncrAsync(ctx, b("h"), b("s"), 1)
+		time.AfterFunc(200*time.Millisecond, func() {
+			for p := range 8 {
+				c.SetLeader("temp", p, 1)
+			}
+		})
+		n, err := d.Wait(ctx)
+		require.NoError(t, err)
+		require.EqualValues(t, 2, n)
 	})
-	n, err := d.Wait(ctx)
-	require.NoError(t, err)
-	require.EqualValues(t, 2, n)
 }
 
 func TestNoLeaderEndsInUnavailable(t *testing.T) {
-	c, tab := setup(t, client.WithRetry(client.RetryPolicy{MaxAttempts: 3}))
-	for p := range 8 {
-		c.SetLeader("temp", p, -1)
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second) // it waits for a leader that long
-	defer cancel()
-	_, err := tab.Get(ctx, b("h"), b("s"))
-	require.ErrorIs(t, err, client.ErrUnavailable)
+	simulate(t, func(t *testing.T, c *sim) {
+		for p := range 8 {
+			c.SetLeader("temp", p, -1)
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second) // it waits for a leader that long
+		defer cancel()
+		_, err := c.tab.Get(ctx, b("h"), b("s"))
+		require.ErrorIs(t, err, client.ErrUnavailable)
+	}, client.WithRetry(client.RetryPolicy{MaxAttempts: 3}))
 }
 
 func TestSplit(t *testing.T) {
@@ -213,31 +218,32 @@ func TestSplit(t *testing.T) {
 
 // However many calls find the routing stale, the meta servers are asked once.
 func TestRefreshIsSingleFlight(t *testing.T) {
-	c, tab := setup(t)
-	const query = "QUERY_PARTITION_CONFIG_BY_INDEX"
-	ctx := background(t)
-	c.Script(fakekv.Match{RPC: query}, 0, fakekv.Action{Delay: 20 * time.Millisecond})
-	var ds []*client.Deferred[bool]
-	for i := range 1000 {
-		ds = append(ds, tab.ExistAsync(ctx, b(fmt.Sprint(i)), b("s")))
-	}
-	_, err := client.GatherValues(ds...).Wait(ctx)
-	require.NoError(t, err)
-	require.Equal(t, 1, c.Count(query))
-	for p := range 8 {
-		c.MoveLeader("temp", p)
-	}
-	ds = ds[:0]
-	for i := range 1000 {
-		ds = append(ds, tab.ExistAsync(ctx, b(fmt.Sprint(i)), b("s")))
-	}
-	_, err = client.GatherValues(ds...).Wait(ctx)
-	require.NoError(t, err)
-	require.LessOrEqual(t, c.Count(query), 4)
+	simulate(t, func(t *testing.T, c *sim) {
+		const query = "QUERY_PARTITION_CONFIG_BY_INDEX"
+		ctx := background(t)
+		c.Script(fakekv.Match{RPC: query}, 0, fakekv.Action{Delay: 20 * time.Millisecond})
+		var ds []*client.Deferred[bool]
+		for i := range 1000 {
+			ds = append(ds, c.tab.ExistAsync(ctx, b(fmt.Sprint(i)), b("s")))
+		}
+		_, err := client.GatherValues(ds...).Wait(ctx)
+		require.NoError(t, err)
+		require.Equal(t, 1, c.Count(query))
+		for p := range 8 {
+			c.MoveLeader("temp", p)
+		}
+		ds = ds[:0]
+		for i := range 1000 {
+			ds = append(ds, c.tab.ExistAsync(ctx, b(fmt.Sprint(i)), b("s")))
+		}
+		_, err = client.GatherValues(ds...).Wait(ctx)
+		require.NoError(t, err)
+		require.LessOrEqual(t, c.Count(query), 4)
+	})
 }
 
 // The great test: thousands of calls outstanding while servers are killed, paused
-// and restarted. Each is answered exactly once, and afterwards all is well soon.
+// and restarted. Each is answered exactly once, and afterwards all is well.
 func TestManyCallsThroughFaults(t *testing.T) {
 	const calls = 10000
 	c, tab := setup(t, client.WithMaxInFlight(calls, 1<<30, client.Block))
@@ -266,44 +272,43 @@ func TestManyCallsThroughFaults(t *testing.T) {
 	c.Node(0).Stop()
 	c.Node(1).Pause()
 	c.Node(2).DropConnections()
-	time.Sleep(300 * time.Millisecond)
+	eventually(t, func() bool {
+		return tab.Set(within(t, 50*time.Millisecond), b(fmt.Sprint(rand.Int())), nil, nil) != nil
+	}, "the faults are felt")
 	require.NoError(t, c.Node(0).Start())
 	c.Node(1).Resume()
-	recovered := time.Now()
 	wg.Wait()
 	for i := range answers {
 		require.EqualValues(t, 1, answers[i].Load(), "call %d", i)
 	}
-	promptly(t, recovered, 10*time.Second)
 	for i := range 100 {
-		start := time.Now()
 		require.NoError(t, tab.Set(ctx, b(fmt.Sprint(i)), b("s"), b("v")))
-		promptly(t, start, 2*time.Second)
 	}
 	eventually(t, func() bool { n, bytes := tab.Client().InFlight(); return n == 0 && bytes == 0 }, "nothing in flight")
 }
 
 // A server that vanishes without a reset is noticed within 2 s.
 func TestVanishedServerIsNoticed(t *testing.T) {
-	c, tab := setup(t)
-	ctx := background(t)
-	require.NoError(t, tab.Set(ctx, b("h"), b("s"), b("v")))
-	for i := range 3 {
-		c.Node(i).Pause()
-	}
-	start := time.Now()
-	_, err := tab.Incr(ctx, b("h"), b("n"), 1)
-	require.True(t, client.IsUnknownOutcome(err), "%v", err)
-	promptly(t, start, 2*time.Second)
-	// A read finds the server again as soon as it is back.
-	d := tab.GetAsync(ctx, b("h"), b("s"))
-	for i := range 3 {
-		c.Node(i).Resume()
-	}
-	start = time.Now()
-	_, err = d.Wait(ctx)
-	require.NoError(t, err)
-	promptly(t, start, 2*time.Second)
+	simulate(t, func(t *testing.T, c *sim) {
+		ctx := background(t)
+		require.NoError(t, c.tab.Set(ctx, b("h"), b("s"), b("v")))
+		for i := range 3 {
+			c.Node(i).Pause()
+		}
+		start := time.Now()
+		_, err := c.tab.Incr(ctx, b("h"), b("n"), 1)
+		require.True(t, client.IsUnknownOutcome(err), "%v", err)
+		require.Less(t, time.Since(start), 2*time.Second)
+		// A read finds the server again as soon as it is back.
+		d := c.tab.GetAsync(ctx, b("h"), b("s"))
+		for i := range 3 {
+			c.Node(i).Resume()
+		}
+		start = time.Now()
+		_, err = d.Wait(ctx)
+		require.NoError(t, err)
+		require.Less(t, time.Since(start), 2*time.Second)
+	})
 }
 
 // While a server says nothing, calls go to the leader that took its place, without
@@ -336,35 +341,38 @@ func TestSilentServerIsLeft(t *testing.T) {
 
 // A slow call on a living server is not taken for a vanished server.
 func TestSlowCallIsNotADeadServer(t *testing.T) {
-	c, tab := setup(t, client.WithKeepalive(30*time.Millisecond, 60*time.Millisecond))
-	c.Script(fakekv.Match{RPC: "INCR"}, 1, fakekv.Action{Delay: 500 * time.Millisecond})
-	n, err := tab.Incr(background(t), b("h"), b("s"), 1)
-	require.NoError(t, err)
-	require.EqualValues(t, 1, n)
-	require.Positive(t, c.Count("RPC_ARION_PING")+1)
+	simulate(t, func(t *testing.T, c *sim) {
+		pings := c.Script(fakekv.Match{RPC: frame.RPCArionPing}, 0, fakekv.Action{})
+		c.Script(fakekv.Match{RPC: "INCR"}, 1, fakekv.Action{Delay: 500 * time.Millisecond})
+		n, err := c.tab.Incr(background(t), b("h"), b("s"), 1)
+		require.NoError(t, err)
+		require.EqualValues(t, 1, n)
+		require.Positive(t, pings.Hits())
+	}, client.WithKeepalive(30*time.Millisecond, 60*time.Millisecond))
 }
 
 func TestBreaker(t *testing.T) {
 	var h events
-	c, tab := setup(t, client.WithHooks(&h), client.WithBreaker(2, 50*time.Millisecond, 100*time.Millisecond))
-	ctx := background(t)
-	require.NoError(t, tab.Set(ctx, b("h"), b("s"), b("v")))
-	for i := range 3 {
-		c.Node(i).Stop()
-	}
-	ctx2, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
-	defer cancel()
-	_, err := tab.Get(ctx2, b("h"), b("s"))
-	require.Error(t, err)
-	eventually(t, func() bool { return h.opened.Load() > 0 }, "breaker opens")
-	dials := h.dials.Load()
-	require.Less(t, dials, int64(30), "the breaker saves dialling")
-	for i := range 3 {
-		require.NoError(t, c.Node(i).Start())
-	}
-	_, err = tab.Get(ctx, b("h"), b("s"))
-	require.NoError(t, err)
-	eventually(t, func() bool { return h.closed.Load() > 0 }, "breaker closes")
+	simulate(t, func(t *testing.T, c *sim) {
+		ctx := background(t)
+		require.NoError(t, c.tab.Set(ctx, b("h"), b("s"), b("v")))
+		for i := range 3 {
+			c.Node(i).Stop()
+		}
+		ctx2, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
+		defer cancel()
+		_, err := c.tab.Get(ctx2, b("h"), b("s"))
+		require.Error(t, err)
+		eventually(t, func() bool { return h.opened.Load() > 0 }, "breaker opens")
+		dials := h.dials.Load()
+		require.Less(t, dials, int64(30), "the breaker saves dialling")
+		for i := range 3 {
+			require.NoError(t, c.Node(i).Start())
+		}
+		_, err = c.tab.Get(ctx, b("h"), b("s"))
+		require.NoError(t, err)
+		eventually(t, func() bool { return h.closed.Load() > 0 }, "breaker closes")
+	}, client.WithHooks(&h), client.WithBreaker(2, 50*time.Millisecond, 100*time.Millisecond))
 }
 
 type events struct {
@@ -411,35 +419,36 @@ func TestHooks(t *testing.T) {
 
 func TestHedgedReads(t *testing.T) {
 	var h events
-	c, tab := setup(t, client.WithHooks(&h), client.WithHedgedReads(20*time.Millisecond))
-	ctx := background(t)
-	require.NoError(t, tab.Set(ctx, b("h"), b("s"), b("v")))
-	require.Zero(t, h.hedges.Load())
-	var leader int
-	for p := range 8 { // one slow node leads everything
-		c.SetLeader("temp", p, leader)
-	}
-	require.NoError(t, tab.Set(ctx, b("h"), b("s"), b("v")))
-	slow := make(chan struct{})
-	c.Script(fakekv.Match{RPC: "GET", Node: c.Node(leader)}, 0, fakekv.Action{Hold: slow})
-	start := time.Now()
-	v, err := tab.Get(ctx, b("h"), b("s"))
-	require.NoError(t, err)
-	require.Equal(t, "v", string(v))
-	promptly(t, start, 5*time.Second)
-	require.EqualValues(t, 1, h.hedges.Load())
-	// A follower that refuses does not spoil the leader's answer.
-	c.Script(fakekv.Match{RPC: "GET", Node: c.Node(1)}, 0, fakekv.Action{Error: "ERR_INVALID_STATE"})
-	c.Script(fakekv.Match{RPC: "GET", Node: c.Node(2)}, 0, fakekv.Action{Error: "ERR_INVALID_STATE"})
-	d := tab.GetAsync(ctx, b("h"), b("s"))
-	eventually(t, func() bool { return h.hedges.Load() == 2 }, "second hedge")
-	close(slow)
-	_, err = d.Wait(ctx)
-	require.NoError(t, err)
-	// Writes are never hedged.
-	c.Script(fakekv.Match{RPC: "PUT"}, 1, fakekv.Action{Delay: 100 * time.Millisecond})
-	require.NoError(t, tab.Set(ctx, b("h"), b("s"), b("v")))
-	require.EqualValues(t, 2, h.hedges.Load())
+	simulate(t, func(t *testing.T, c *sim) {
+		ctx := background(t)
+		require.NoError(t, c.tab.Set(ctx, b("h"), b("s"), b("v")))
+		require.Zero(t, h.hedges.Load())
+		var leader int
+		for p := range 8 { // one slow node leads everything
+			c.SetLeader("temp", p, leader)
+		}
+		require.NoError(t, c.tab.Set(ctx, b("h"), b("s"), b("v")))
+		slow := make(chan struct{})
+		c.Script(fakekv.Match{RPC: "GET", Node: c.Node(leader)}, 0, fakekv.Action{Hold: slow})
+		start := time.Now()
+		v, err := c.tab.Get(ctx, b("h"), b("s"))
+		require.NoError(t, err)
+		require.Equal(t, "v", string(v))
+		require.Less(t, time.Since(start), 200*time.Millisecond)
+		require.EqualValues(t, 1, h.hedges.Load())
+		// A follower that refuses does not spoil the leader's answer.
+		c.Script(fakekv.Match{RPC: "GET", Node: c.Node(1)}, 0, fakekv.Action{Error: "ERR_INVALID_STATE"})
+		c.Script(fakekv.Match{RPC: "GET", Node: c.Node(2)}, 0, fakekv.Action{Error: "ERR_INVALID_STATE"})
+		d := c.tab.GetAsync(ctx, b("h"), b("s"))
+		eventually(t, func() bool { return h.hedges.Load() == 2 }, "second hedge")
+		close(slow)
+		_, err = d.Wait(ctx)
+		require.NoError(t, err)
+		// Writes are never hedged.
+		c.Script(fakekv.Match{RPC: "PUT"}, 1, fakekv.Action{Delay: 100 * time.Millisecond})
+		require.NoError(t, c.tab.Set(ctx, b("h"), b("s"), b("v")))
+		require.EqualValues(t, 2, h.hedges.Load())
+	}, client.WithHooks(&h), client.WithHedgedReads(20*time.Millisecond))
 }
 
 func TestOverload(t *testing.T) {
@@ -463,37 +472,35 @@ func TestOverload(t *testing.T) {
 }
 
 func TestBlockWhenFull(t *testing.T) {
-	c, tab := setup(t, client.WithMaxInFlight(10, 1<<20, client.Block))
-	ctx := background(t)
-	hold := make(chan struct{})
-	c.Script(fakekv.Match{RPC: "GET"}, 10, fakekv.Action{Hold: hold})
-	for range 10 {
-		tab.GetAsync(ctx, b("h"), b("s"))
-	}
-	short, cancel := context.WithTimeout(ctx, 30*time.Millisecond)
-	defer cancel()
-	err := tab.Set(short, b("h"), b("s"), b("v"))
-	require.Error(t, err)
-	require.False(t, client.IsUnknownOutcome(err))
-	require.Zero(t, c.Count("PUT"))
-	done := make(chan error)
-	go func() { done <- tab.Set(ctx, b("h"), b("s"), b("v")) }()
-	select {
-	case err := <-done:
-		t.Fatalf("went through while full: %v", err)
-	case <-time.After(30 * time.Millisecond):
-	}
-	close(hold)
-	require.NoError(t, <-done)
+	simulate(t, func(t *testing.T, c *sim) {
+		ctx := background(t)
+		hold := make(chan struct{})
+		c.Script(fakekv.Match{RPC: "GET"}, 10, fakekv.Action{Hold: hold})
+		for range 10 {
+			c.tab.GetAsync(ctx, b("h"), b("s"))
+		}
+		short, cancel := context.WithTimeout(ctx, 30*time.Millisecond)
+		defer cancel()
+		err := c.tab.Set(short, b("h"), b("s"), b("v"))
+		require.Error(t, err)
+		require.False(t, client.IsUnknownOutcome(err))
+		require.Zero(t, c.Count("PUT"))
+		done := make(chan error)
+		go func() { done <- c.tab.Set(ctx, b("h"), b("s"), b("v")) }()
+		select {
+		case err := <-done:
+			t.Fatalf("went through while full: %v", err)
+		case <-time.After(30 * time.Millisecond):
+		}
+		close(hold)
+		require.NoError(t, <-done)
+	}, client.WithMaxInFlight(10, 1<<20, client.Block))
 }
 
 // Chains issue calls from callbacks while producers keep the client full.
 func TestCallbacksMakeCallsWhileFull(t *testing.T) {
-	for _, workers := range []int{0, 1, 4} {
+	for _, workers := range []int{1, 4} { // without workers callbacks must not block
 		t.Run(fmt.Sprint(workers), func(t *testing.T) {
-			if workers == 0 {
-				t.Skip("callbacks on the reader must not block, and blocking is what Block does")
-			}
 			_, tab := setup(t, client.WithMaxInFlight(8, 1<<20, client.Block), client.WithCallbackWorkers(workers))
 			ctx := background(t)
 			var wg sync.WaitGroup
@@ -620,20 +627,20 @@ func TestOpen(t *testing.T) {
 }
 
 func TestMetaFailover(t *testing.T) {
-	c := fakekv.Start(t, fakekv.Options{Metas: 3})
-	c.CreateTable("temp", 8)
-	cl := open(t, c)
-	ctx := background(t)
-	for i := range 6 {
-		c.Meta(i % 3).Pause()
-		c.Meta((i + 1) % 3).Stop()
-		start := time.Now()
-		_, err := cl.QueryRouting(ctx, "temp")
-		require.NoError(t, err)
-		promptly(t, start, 3*time.Second)
-		c.Meta(i % 3).Resume()
-		require.NoError(t, c.Meta((i+1)%3).Start())
-	}
+	simulate(t, func(t *testing.T, c *sim) {
+		cl := c.tab.Client()
+		ctx := background(t)
+		for i := range 6 {
+			c.Meta(i % 3).Pause()
+			c.Meta((i + 1) % 3).Stop()
+			start := time.Now()
+			_, err := cl.QueryRouting(ctx, "temp")
+			require.NoError(t, err)
+			require.Less(t, time.Since(start), 3*time.Second)
+			c.Meta(i % 3).Resume()
+			require.NoError(t, c.Meta((i+1)%3).Start())
+		}
+	})
 }
 
 // A burst leaves no memory behind: neither goroutines nor calls.
@@ -707,17 +714,6 @@ func TestHostileRouting(t *testing.T) {
 			require.Error(t, err)
 		})
 	}
-}
-
-// promptly notes how long something took against what is promised. Only a hang
-// fails: a busy machine must not decide a test.
-func promptly(t *testing.T, start time.Time, promise time.Duration) {
-	t.Helper()
-	took := time.Since(start)
-	if took > promise {
-		t.Logf("took %v, promised %v", took, promise)
-	}
-	require.Less(t, took, time.Minute, "hangs")
 }
 
 // A replica server in place of a meta server is told at once; among meta servers

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -107,19 +108,20 @@ func TestScanCloseFreesTheServer(t *testing.T) {
 }
 
 func TestPrefetch(t *testing.T) {
-	c, tab := setup(t)
-	fill(c, "h", 30)
-	s := tab.Scan(b("h"), client.Range{}, client.ScanOptions{PageSize: 10})
-	defer s.Close()
-	_, err := s.Next(background(t))
-	require.NoError(t, err)
-	eventually(t, func() bool { return c.Count("SCAN") == 1 }, "the second page is asked for")
-	s2 := tab.Scan(b("h"), client.Range{}, client.ScanOptions{PageSize: 10, NoPrefetch: true})
-	defer s2.Close()
-	_, err = s2.Next(background(t))
-	require.NoError(t, err)
-	time.Sleep(20 * time.Millisecond)
-	require.Equal(t, 1, c.Count("SCAN"))
+	simulate(t, func(t *testing.T, c *sim) {
+		fill(c.Cluster, "h", 30)
+		s := c.tab.Scan(b("h"), client.Range{}, client.ScanOptions{PageSize: 10})
+		defer s.Close()
+		_, err := s.Next(background(t))
+		require.NoError(t, err)
+		eventually(t, func() bool { return c.Count("SCAN") == 1 }, "the second page is asked for")
+		s2 := c.tab.Scan(b("h"), client.Range{}, client.ScanOptions{PageSize: 10, NoPrefetch: true})
+		defer s2.Close()
+		_, err = s2.Next(background(t))
+		require.NoError(t, err)
+		synctest.Wait()
+		require.Equal(t, 1, c.Count("SCAN"))
+	})
 }
 
 func TestScanAsync(t *testing.T) {
