@@ -14,6 +14,7 @@ package mux
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -96,13 +97,13 @@ type Conn struct {
 	sleeping  bool       // the writer waits for wake
 	delivers  bool       // the reader hands replies over, and flushes afterwards
 	burst     wheel.Time // when it began to
-	busySince wheel.Time
-	usedAt    wheel.Time
-	pingSeq   int32 // 0 = none outstanding
+	busySince wheel.Time // when pending ceased to be empty; silence counts from then
+	usedAt    wheel.Time // when a request other than a ping was last pending
+	pingSeq   int32      // 0 = none outstanding
 	pingAt    wheel.Time
 
-	spare []byte // the last wbuf, of whoever is writing
-	wake  chan struct{}
+	spare []byte        // memory of the buffer written last, which becomes the next wbuf
+	wake  chan struct{} // one token for each time that sleeping is cleared, so sending never blocks
 }
 
 func newConn(n *Node, lane int) *Conn {
@@ -307,7 +308,7 @@ func (c *Conn) up(nc net.Conn) bool {
 	return true
 }
 
-// write is the writer.
+// write sends what neither a caller nor the reader could hand over without waiting.
 func (c *Conn) write(nc net.Conn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -402,9 +403,10 @@ func (c *Conn) fail(err error, weight int) {
 	c.node.pool.wheel.Disarm(&c.timer)
 	if nc != nil {
 		if len(lost) > 0 {
-			discard(nc)
+			abort(nc)
+		} else {
+			nc.Close()
 		}
-		nc.Close()
 		c.node.pool.opts.onDisconnect(c.node.addr, err)
 	}
 	c.node.ended(c, weight)
@@ -416,14 +418,18 @@ func (c *Conn) fail(err error, weight int) {
 	}
 }
 
-// discard makes the close to come throw away what has not reached the server. The
+// abort closes a connection and throws away what has not reached the server. The
 // kernel would go on sending it: to a server that is cut off, perhaps until it is
 // back and leads again, seconds after the same write was repeated elsewhere and
 // overwritten by a later one.
-func discard(nc net.Conn) {
+func abort(nc net.Conn) {
+	if secure, ok := nc.(*tls.Conn); ok {
+		nc = secure.NetConn() // the closing alert of TLS would wait for the server, too
+	}
 	if tcp, ok := nc.(*net.TCPConn); ok {
 		_ = tcp.SetLinger(0) // fails on a connection that is gone
 	}
+	nc.Close()
 }
 
 // Abandon ends the connection: every waiting request is told that it is lost, and
