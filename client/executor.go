@@ -16,7 +16,7 @@ type executor struct {
 	queue   []runner // queue[head:] waits
 	head    int
 	workers int
-	idle    int
+	idle    int // workers that wait and have not been signalled
 	closed  bool
 }
 
@@ -46,6 +46,7 @@ func (e *executor) submit(r runner) {
 	e.backlog.Add(1)
 	switch {
 	case e.idle > 0:
+		e.idle-- // here, or the next callback would count on the same worker
 		e.work.Signal()
 	case e.workers < e.max:
 		e.workers++
@@ -66,7 +67,6 @@ func (e *executor) worker() {
 			}
 			e.idle++
 			e.work.Wait()
-			e.idle--
 		}
 		r := e.queue[e.head]
 		e.queue[e.head] = nil
@@ -96,7 +96,7 @@ func (e *executor) close() {
 		return
 	}
 	e.mu.Lock()
-	e.closed = true
+	e.closed, e.idle = true, 0
 	e.work.Broadcast()
 	e.mu.Unlock()
 }
