@@ -43,7 +43,8 @@ type BatchError struct {
 	Op            string
 	Table         string
 	Failed, Total int
-	First         error
+	// First is the first failure with an unknown outcome, or else the first of all.
+	First error
 }
 
 func (e *BatchError) Error() string {
@@ -70,7 +71,7 @@ func (t *Table) BatchGetAsync(ctx context.Context, keys []Key) *Deferred[[]GetRe
 			}
 			return r.Err
 		})
-	g := &batchGet{batch: b, keys: keys}
+	g := &batchGet{batch: b, keys: cloneKeys(keys)}
 	b.open.Add(1)
 	all := make([]int, 0, len(keys))
 	for i, k := range keys {
@@ -80,9 +81,23 @@ func (t *Table) BatchGetAsync(ctx context.Context, keys []Key) *Deferred[[]GetRe
 		}
 		all = append(all, i)
 	}
-	g.send(all)
+	g.send(all, byCaller)
 	b.end()
 	return b.d
+}
+
+// cloneKeys copies keys into one piece of memory. They are needed again when the answers come.
+func cloneKeys(keys []Key) []Key {
+	size := 0
+	for _, k := range keys {
+		size += len(k.HashKey) + len(k.SortKey)
+	}
+	own, arena := make([]Key, len(keys)), make([]byte, 0, size)
+	for i, k := range keys {
+		arena = append(append(arena[len(arena):], k.HashKey...), k.SortKey...)
+		own[i] = Key{arena[:len(k.HashKey)], arena[len(k.HashKey):]}
+	}
+	return own
 }
 
 // batch waits for the parts of a call made of many. The parts write to distinct
@@ -121,7 +136,7 @@ func (b *batch[T]) end() {
 	failed := BatchError{Op: b.op, Table: b.t.name, Total: len(b.out)}
 	for i := range b.out {
 		if err := b.errOf(&b.out[i]); err != nil {
-			if failed.Failed++; failed.First == nil {
+			if failed.Failed++; failed.First == nil || IsUnknownOutcome(err) && !IsUnknownOutcome(failed.First) {
 				failed.First = err
 			}
 		}
@@ -139,7 +154,7 @@ type batchGet struct {
 }
 
 // send groups the keys of the indexes by partition, once the routing is known.
-func (g *batchGet) send(indexes []int) {
+func (g *batchGet) send(indexes []int, by startedBy) {
 	if len(indexes) == 0 {
 		return
 	}
@@ -159,7 +174,7 @@ func (g *batchGet) send(indexes []int) {
 	}
 	for _, group := range groups {
 		for part := range slices.Chunk(group, batchKeys) {
-			g.sendGroup(snap, part)
+			g.sendGroup(snap, part, by)
 		}
 	}
 }
@@ -173,7 +188,7 @@ type batchRoute struct {
 func (w *batchRoute) OnRoute(err error) {
 	defer w.g.end()
 	if err == nil && w.g.t.route.Current() != nil {
-		w.g.send(w.indexes)
+		w.g.send(w.indexes, byClient)
 		return
 	}
 	// Calls know how to wait for routing, and to say what failed.
@@ -192,20 +207,22 @@ func (g *batchGet) sendAlone(i int) {
 	})
 }
 
-func (g *batchGet) sendGroup(snap *route.Snapshot, group []int) {
+func (g *batchGet) sendGroup(snap *route.Snapshot, group []int, by startedBy) {
 	req := &rrdb.BatchGetRequest{Keys: make([]*rrdb.FullKey, len(group))}
+	full := make([]rrdb.FullKey, len(group))
 	for n, i := range group {
-		req.Keys[n] = &rrdb.FullKey{HashKey: base.BlobOf(g.keys[i].HashKey), SortKey: base.BlobOf(g.keys[i].SortKey)}
+		full[n] = rrdb.FullKey{HashKey: base.BlobOf(g.keys[i].HashKey), SortKey: base.BlobOf(g.keys[i].SortKey)}
+		req.Keys[n] = &full[n]
 	}
 	first := g.keys[group[0]]
 	p := prepare(g.t, &opBatchGet, key.Hash(first.HashKey, first.SortKey), frame.RPCBatchGet, req, decodeFound)
 	// Keys that share a partition now may not after a split.
 	p.op.c.sameCount = snap.Count
 	g.open.Add(1)
-	p.startPart(g.ctx, byClient, func(found map[string][]byte, err error) {
+	p.startPart(g.ctx, by, func(found map[string][]byte, err error) {
 		defer g.end()
 		if errors.Is(err, errRecount) {
-			g.send(group)
+			g.send(group, byClient)
 			return
 		}
 		g.deliver(group, found, err)
@@ -247,7 +264,7 @@ func decodeFound(c *pendingCall, body []byte) (map[string][]byte, error) {
 
 // BatchSet writes records of any hash keys, all at the same time. Records of one
 // hash key with the same TTL go together in one atomic step; nothing else is
-// atomic. The results hold an error per entry, nil for those written; the error
+// atomic or ordered. The results hold an error per entry, nil for those written; the error
 // is a *BatchError if there is one. Cancelling gives up the parts that wait; the
 // batch ends with what became of each.
 func (t *Table) BatchSet(ctx context.Context, entries []Entry) ([]error, error) {

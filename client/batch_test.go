@@ -1,0 +1,113 @@
+package client_test
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+func entriesOf(n, hashKeys int) (entries []client.Entry, keys []client.Key) {
+	for i := range n {
+		k := client.Key{HashKey: b(fmt.Sprint("h", i%hashKeys)), SortKey: b(fmt.Sprint(i))}
+		entries, keys = append(entries, client.Entry{HashKey: k.HashKey, SortKey: k.SortKey, Value: b(fmt.Sprint("v", i))}), append(keys, k)
+	}
+	return entries, keys
+}
+
+func TestBatchGetCopiesItsKeys(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		entries, keys := entriesOf(2, 1)
+		must(s.tab.BatchSet(t.Context(), entries))
+		s.Script(fakekv.Match{RPC: "BATCH_GET"}, 0, fakekv.Action{Delay: time.Millisecond})
+		d := s.tab.BatchGetAsync(t.Context(), keys)
+		keys[0].SortKey[0], keys[1] = '1', client.Key{}
+		require.Equal(t, []client.GetResult{{Value: b("v0")}, {Value: b("v1")}}, must(d.Wait(t.Context())))
+	})
+}
+
+func TestBatchGetCountsAgainstTheLimit(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		must(s.tab.Partitions(t.Context()))
+		s.Script(fakekv.Match{RPC: "BATCH_GET"}, 0, fakekv.Action{Silence: true})
+		_, keys := entriesOf(1, 1)
+		s.tab.BatchGetAsync(t.Context(), keys)
+		require.ErrorIs(t, errOf(s.tab.BatchGet(t.Context(), keys)), client.ErrOverloaded)
+	}, client.WithMaxInFlight(1, 1<<20, client.FailFast))
+}
+
+func TestBatchWithOneUnknownOutcomeIsUnknown(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.refuse("PUT", 0, code.Busy)
+		s.refuse("MULTI_PUT", 0, code.Timeout)
+		entries, _ := entriesOf(4, 2)
+		errs, err := s.tab.BatchSet(t.Context(), append(entries[:2], entries[3]))
+		require.True(t, client.IsRetryable(errs[0]))
+		require.ErrorContains(t, err, "3 of 3 failed")
+		require.True(t, client.IsUnknownOutcome(err))
+		require.False(t, client.IsRetryable(err))
+	})
+}
+
+func TestLargeBatchesAreCut(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		entries, keys := entriesOf(1002, 1)
+		must(s.tab.BatchSet(t.Context(), entries))
+		for i, got := range must(s.tab.BatchGet(t.Context(), keys)) {
+			require.Equal(t, entries[i].Value, got.Value)
+		}
+		must(s.tab.BatchDel(t.Context(), keys))
+		require.Zero(t, must(s.tab.SortKeyCount(t.Context(), b("h0"))))
+		require.Equal(t, []int{3, 3, 3}, []int{s.Count("MULTI_PUT"), s.Count("BATCH_GET"), s.Count("MULTI_REMOVE")})
+	})
+}
+
+// Records without a hash key lie in different partitions, and one call has one TTL.
+func TestBatchSetKeepsApartWhatDiffers(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		entries := []client.Entry{
+			{SortKey: b("a"), TTL: time.Hour}, {SortKey: b("b"), TTL: time.Hour},
+			{HashKey: b("h"), SortKey: b("a"), TTL: time.Hour}, {HashKey: b("h"), SortKey: b("b"), TTL: time.Minute},
+		}
+		must(s.tab.BatchSet(t.Context(), entries))
+		for _, e := range entries {
+			require.Equal(t, e.TTL, must(s.tab.TTL(t.Context(), e.HashKey, e.SortKey)))
+		}
+	})
+}
+
+func TestCancelledBatchTellsWhatBecameOfEachPart(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.Script(fakekv.Match{RPC: "PUT"}, 0, fakekv.Action{Silence: true})
+		entries, _ := entriesOf(3, 2)
+		d := s.tab.BatchSetAsync(t.Context(), entries)
+		synctest.Wait()
+		d.Cancel()
+		errs, err := d.Wait(t.Context())
+		require.ErrorIs(t, err, client.ErrCanceled)
+		require.NoError(t, errors.Join(errs[0], errs[2]))
+		require.True(t, client.IsUnknownOutcome(errs[1]))
+	})
+}
+
+func TestDelRangeCountsWhatWentBeforeAFailure(t *testing.T) {
+	for rpc, failure := range map[string]fakekv.Action{"MULTI_REMOVE": {Error: "ERR_ACL_DENY"}, "SCAN": {Silence: true}} {
+		simulate(t, func(t *testing.T, s *sim) {
+			fill(s.Cluster, "h", 350)
+			s.Script(fakekv.Match{RPC: rpc}, 0, failure)
+			s.Script(fakekv.Match{RPC: rpc}, 1, fakekv.Action{})
+			n, err := s.tab.DelRange(within(t, time.Second), b("h"), client.Range{})
+			require.Error(t, err)
+			require.NotErrorIs(t, err, client.ErrScannerClosed, "the caller knows of no scanner")
+			require.Positive(t, n)
+			require.Equal(t, 350-n, must(s.tab.SortKeyCount(t.Context(), b("h"))))
+		})
+	}
+}
