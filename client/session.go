@@ -76,13 +76,13 @@ func (s *Session) Abandon() {
 func (s *Session) in(ctx context.Context, p placement) (int64, error) {
 	s.opening.Lock()
 	defer s.opening.Unlock()
-	if id, ok := s.open[p]; ok {
-		return id, nil
-	}
 	select {
 	case <-s.done:
 		return 0, ErrSessionEnded
 	default:
+	}
+	if id, ok := s.open[p]; ok {
+		return id, nil
 	}
 	out, err := s.o.update(ctx, p, kv.Step{Act: kv.ActOpenSession, Timeout: uint32(s.timeout.Milliseconds()), Identity: []byte(s.identity)})
 	if err != nil {
@@ -94,7 +94,8 @@ func (s *Session) in(ctx context.Context, p placement) (int64, error) {
 	return out.Session, nil
 }
 
-// keepAlive sends heartbeats until the session ends.
+// keepAlive sends heartbeats until the session ends. The timeout counts from when the last
+// successful one was sent, so it ends here no later than at the servers.
 func (s *Session) keepAlive(ctx context.Context) {
 	defer close(s.done)
 	t := time.NewTicker(s.timeout / heartbeatsPerTimeout)
@@ -102,6 +103,8 @@ func (s *Session) keepAlive(ctx context.Context) {
 	for heard := time.Now(); ; {
 		select {
 		case <-ctx.Done():
+			return
+		case <-time.After(time.Until(heard.Add(s.timeout))): // need not fall on a tick
 			return
 		case <-t.C:
 		}
@@ -185,7 +188,7 @@ type Lock struct {
 const lockPause = 100 * time.Millisecond
 
 // Lock waits until the record is this session's. Its value is for others to read: that of an
-// election is who was elected.
+// election is who was elected. After IsUnknownOutcome the session may own the record: close it.
 func (s *Session) Lock(ctx context.Context, k string, value []byte) (*Lock, error) {
 	t := time.NewTicker(lockPause)
 	defer t.Stop()
