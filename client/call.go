@@ -142,7 +142,7 @@ func (c *pendingCall) begin(ctx context.Context, watch, force bool) {
 		c.span = h.StartSpan(ctx, c.op.name, c.t.name)
 	}
 	c.start = cl.wheel.Now()
-	c.deadline = c.start + wheel.Time(cl.cfg.timeouts.of(c.op.class))
+	c.deadline = c.start + min(wheel.Time(cl.cfg.timeouts.of(c.op.class)), wheel.Never-c.start)
 	if at, ok := ctx.Deadline(); ok {
 		c.deadline = cl.wheel.At(at)
 	}

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 
@@ -41,6 +42,11 @@ func (s *Scanner) fetch() {
 			return
 		} else if snap == nil { // known since a moment ago
 			s.fetch()
+			return
+		}
+		if key.SlotCount%snap.Count != 0 {
+			s.failed(&Error{Op: opOpenScan.name, Table: s.t.name, Partition: -1, Kind: ErrNotSupported,
+				Cause: fmt.Errorf("the table has %d partitions; to be scanned it needs a power of two", snap.Count)})
 			return
 		}
 		s.at.count = snap.Count

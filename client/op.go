@@ -155,14 +155,16 @@ func expiry(ttl time.Duration) (int32, bool) {
 	if ttl <= 0 {
 		return 0, ttl == 0 || ttl == NoTTL
 	}
-	seconds := int64((ttl + time.Second - 1) / time.Second)
-	at := time.Now().Unix() - key.EpochUnix + seconds
-	// The field is an unsigned 32 bit number in signed clothes: 2016 to 2152.
+	at := time.Now().Unix() - key.EpochUnix + wholeSeconds(ttl)
+	// The field is declared signed and read as unsigned: 2016 to 2152.
 	if at > 1<<32-1 {
 		return 0, false
 	}
 	return int32(uint32(at)), true
 }
+
+// wholeSeconds rounds a positive duration up, without overflow.
+func wholeSeconds(d time.Duration) int64 { return int64((d-1)/time.Second) + 1 }
 
 // checkKey tests what would be refused or, worse, misunderstood by servers.
 // whole: the call is about a hash key as a whole, which must not be empty then.

@@ -132,12 +132,12 @@ func (t *Table) UnorderedScanners(ctx context.Context, maxSplit int, o ScanOptio
 	if err != nil {
 		return nil, err
 	}
-	count := uint32(snap.Count)
-	n := min(uint32(maxSplit), count)
+	count := uint64(snap.Count)
+	n := min(uint64(maxSplit), count)
 	scanners := make([]*Scanner, n)
 	for i := range n {
 		const all = key.SlotCount
-		scanners[i] = t.scanSlots(key.Slots{From: i * count / n * (all / count), To: (i + 1) * count / n * (all / count)}, o)
+		scanners[i] = t.scanSlots(key.Slots{From: uint32(i * count / n * (all / count)), To: uint32((i + 1) * count / n * (all / count))}, o)
 	}
 	return scanners, nil
 }

@@ -258,6 +258,9 @@ func (t *Table) incr(hashKey, sortKey []byte, by int64, ttl time.Duration) prepa
 	if err != nil {
 		return prepared[int64]{err: err}
 	}
+	if at < 0 { // servers would take the TTL away
+		return prepared[int64]{err: invalid(opIncr.name, t.name, "time to live %v: that of an increment must end before 2084", ttl)}
+	}
 	if ttl == NoTTL {
 		at = -1
 	}
