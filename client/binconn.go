@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"os"
 	"strings"
 	"time"
 
@@ -60,7 +61,7 @@ func (n AerospikeNode) Bins(ctx context.Context) (*Bins, error) {
 func (b *Bins) dialLeader(ctx context.Context, c *Client) error {
 	routing, err := c.QueryRouting(ctx, b.table)
 	if err != nil {
-		return err
+		return c.Table(b.table).routingError("connect", err)
 	}
 	err = &Error{Op: "connect", Table: b.table, Partition: -1, Class: code.ClassRetryElsewhere, Kind: ErrUnavailable}
 	tried := map[string]bool{}
@@ -226,7 +227,7 @@ func (b *Bins) broken(ctx context.Context, op string, cause error, unknown bool)
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled):
 		return b.failure(op, ErrCanceled, ctx.Err(), unknown)
-	case !time.Now().Before(deadlineOf(ctx)):
+	case ctx.Err() != nil, errors.Is(cause, os.ErrDeadlineExceeded):
 		return b.failure(op, ErrTimeout, cause, unknown)
 	}
 	return b.failure(op, ErrUnavailable, cause, unknown)

@@ -9,6 +9,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"net"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/arionkv/arion/idl/aerospike"
@@ -64,7 +66,7 @@ func (b *Bins) get(ctx context.Context, set string, digest []byte, call binCall)
 
 // BinWrite says how Operate writes.
 type BinWrite struct {
-	TTL     time.Duration // 0 = as the table has it, negative = for ever
+	TTL     time.Duration // rounded up to seconds; 0 = as the table has it, negative = for ever
 	Replace bool          // bins that are not named go
 	Remove  bool          // the record goes
 	// IfGeneration, unless nil, is what the record must have, else ErrVersion; 0 = it must not exist.
@@ -78,14 +80,17 @@ func (b *Bins) Operate(ctx context.Context, r *BinRecord, ops []bins.Op, w BinWr
 	return binRecordOf(&answer).Bins, err
 }
 
+// readOps are the operations that change nothing.
+var readOps = []byte{bins.OpRead, bins.OpCDTRead, bins.OpExpRead, bins.OpBitsRead, bins.OpHLLRead, bins.OpTextRead, bins.OpToText}
+
 func (b *Bins) operation(r *BinRecord, ops []bins.Op, w BinWrite) aerospike.Message {
 	m := b.about(r)
 	for _, op := range ops {
 		m.Ops = aerospike.AppendOp(m.Ops, op.Code, op.Particle, op.Name, op.Value)
 		switch {
-		case op.Code != bins.OpRead:
+		case !slices.Contains(readOps, op.Code):
 			m.Info2 |= aerospike.Info2Write
-		case op.Name == "":
+		case op.Code == bins.OpRead && op.Name == "":
 			m.Info1 |= aerospike.Info1Read | aerospike.Info1GetAll
 		default:
 			m.Info1 |= aerospike.Info1Read
@@ -103,8 +108,8 @@ func (b *Bins) operation(r *BinRecord, ops []bins.Op, w BinWrite) aerospike.Mess
 	}
 	if w.TTL < 0 {
 		m.TTL = kv.TTLNever
-	} else {
-		m.TTL = uint32(min(int64(w.TTL/time.Second), math.MaxInt32))
+	} else if w.TTL > 0 {
+		m.TTL = uint32(min(wholeSeconds(w.TTL), math.MaxInt32))
 	}
 	return m
 }
@@ -117,7 +122,7 @@ func (b *Bins) Restore(ctx context.Context, records []*BinRecord) (refused map[i
 	for i, r := range records {
 		w := BinWrite{Replace: true, TTL: -1}
 		if !r.Expires.IsZero() {
-			if w.TTL = r.Expires.Sub(time.Now().Truncate(time.Second)); w.TTL < time.Second {
+			if w.TTL = r.Expires.Truncate(time.Second).Sub(time.Now().Truncate(time.Second)); w.TTL < time.Second {
 				continue
 			}
 		}
@@ -139,15 +144,23 @@ func (b *Bins) batch(ctx context.Context, op string, rows []aerospike.Row) (refu
 	}
 	m, write := aerospike.Batch(rows), rows[0].Info2 != 0
 	m.Timeout = millisecondsLeft(ctx)
-	refused, answered := map[int]error{}, 0
+	refused, open := map[int]error{}, make(map[uint32]bool, len(rows))
+	for i := range rows {
+		open[rows[i].Index] = true
+	}
 	err = b.stream(ctx, op, m, write, func(answer *aerospike.Message) error {
-		if answered++; answer.Result != aerospike.OK {
-			refused[int(answer.Timeout)] = b.refusal(op, answer.Result, write)
+		index := answer.Timeout // see aerospike.Row
+		if !open[index] {
+			return b.failure(op, ErrProtocol, fmt.Errorf("unexpected answer for record %d", index), write)
+		}
+		delete(open, index)
+		if answer.Result != aerospike.OK {
+			refused[int(index)] = b.refusal(op, answer.Result, write)
 		}
 		return nil
 	})
-	if err == nil && answered != len(rows) {
-		err = b.failure(op, ErrProtocol, fmt.Errorf("%d answers for %d records", answered, len(rows)), write)
+	if err == nil && len(open) > 0 {
+		err = b.failure(op, ErrProtocol, fmt.Errorf("%d answers for %d records", len(rows)-len(open), len(rows)), write)
 	}
 	return refused, err
 }
@@ -218,6 +231,9 @@ func (b *Bins) scanRequest(s BinScan) aerospike.Message {
 // Truncate makes the records of a set vanish, or of all sets if it is empty, that were last written
 // before a time; zero = now.
 func (b *Bins) Truncate(ctx context.Context, set string, before time.Time) error {
+	if strings.ContainsAny(set, ";\n") { // the server would take what stands before it for the set
+		return invalid("truncate", b.table, "set %q: a semicolon or line break cannot be part of its name", set)
+	}
 	command := fmt.Sprintf("truncate:namespace=%s;set=%s", b.table, set)
 	if !before.IsZero() {
 		command += fmt.Sprintf(";lut=%d", before.UnixNano()-1)
@@ -274,6 +290,7 @@ var binKinds = map[uint8]error{
 	aerospike.ServerError: ErrServer, aerospike.NotFound: ErrNotFound, aerospike.OutOfSpace: ErrDiskFull, aerospike.Timeout: ErrTimeout,
 	aerospike.Forbidden: ErrDisabled, aerospike.Unavailable: ErrUnavailable, aerospike.TooBig: ErrTooLarge,
 	aerospike.Overload: ErrBusy, aerospike.RoleViolation: ErrDenied, aerospike.NotAuthenticated: ErrDenied, aerospike.WrongGeneration: ErrVersion,
+	aerospike.KeyBusy: ErrBusy, aerospike.QuotaExceeded: ErrBusy, aerospike.UnknownNamespace: ErrTableNotFound, aerospike.NotAllowListed: ErrDenied,
 	txn.Blocked: ErrConflict, txn.VersionMismatch: ErrConflict, txn.Expired: ErrTxnExpired, txn.Aborted: ErrTxnExpired, txn.TooManyWrites: ErrTooLarge,
 }
 

@@ -69,7 +69,7 @@ func (b *Bins) Transact(ctx context.Context, f func(*BinTxn) error) error {
 		} else {
 			_ = t.Abort(ctx) // fails only if f has ended the transaction itself
 		}
-		if !errors.Is(err, ErrConflict) {
+		if !errors.Is(err, ErrConflict) || IsUnknownOutcome(err) {
 			return err
 		}
 		select {
@@ -131,7 +131,7 @@ func (t *BinTxn) list(ctx context.Context, digest []byte) error {
 	if t.deadline == 0 {
 		ops = append(ops, bins.Op{Code: bins.OpWrite, Particle: bins.ParticleInteger, Name: aerospike.MonitorBinID, Value: binary.BigEndian.AppendUint64(nil, t.id)})
 	}
-	answer, err := t.monitor(ctx, "operate", BinWrite{TTL: t.timeout + time.Second - 1}, ops...)
+	answer, err := t.monitor(ctx, "operate", BinWrite{TTL: max(t.timeout, 0)}, ops...)
 	if told, _ := answer.Fields.Txn(); err == nil {
 		t.deadline = told.Deadline
 	}

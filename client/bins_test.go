@@ -1,0 +1,232 @@
+package client_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"math"
+	"net"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/test/memnet"
+)
+
+type message = aerospike.Message
+
+// binServer speaks Aerospike's protocol on pipes. A test sets its fields between calls.
+type binServer struct {
+	// answer gives the answers to a message; nil ends the connection, an empty list is silence.
+	answer func(message) []message
+	infos  []string
+	dials  int
+}
+
+func withBins(t *testing.T, test func(*testing.T, *binServer, *client.Bins)) {
+	memnet.Run(t, func(t *testing.T, _ *memnet.Network) {
+		s := new(binServer)
+		table := must(client.AerospikeNode{Namespace: "test", Dial: s.dial}.Bins(t.Context()))
+		defer table.Close()
+		test(t, s, table)
+	})
+}
+
+func (s *binServer) always(answers ...message) {
+	synctest.Wait()
+	s.answer = func(message) []message { return answers }
+}
+
+func (s *binServer) dial(context.Context, string) (net.Conn, error) {
+	s.dials++
+	near, far := net.Pipe()
+	go func() {
+		defer far.Close()
+		for buf := make([]byte, 16<<10); ; { // one write to a pipe is one read
+			n, err := far.Read(buf)
+			if err != nil || !s.serve(far, aerospike.Type(buf[1]), bytes.Clone(buf[aerospike.FrameHeaderLen:n])) {
+				return
+			}
+		}
+	}()
+	return near, nil
+}
+
+func (s *binServer) serve(w io.Writer, kind aerospike.Type, body []byte) (more bool) {
+	out := aerospike.AppendFrameHeader(nil, kind)
+	switch kind {
+	case aerospike.TypeMessage:
+		m, _, _ := aerospike.ParseMessage(body)
+		answers := s.answer(m)
+		for _, a := range answers {
+			_, _ = w.Write(a.Frame())
+		}
+		return answers != nil
+	default:
+		s.infos = append(s.infos, string(bytes.TrimSpace(body)))
+		out = fmt.Appendf(out, "%s\tok\n", bytes.TrimSpace(body))
+	}
+	aerospike.EndFrame(out, 0)
+	_, err := w.Write(out)
+	return err == nil
+}
+
+// rowsOf undoes aerospike.Batch.
+func rowsOf(m message) (rows []aerospike.Row) {
+	be := binary.BigEndian
+	for rest := m.Fields.Get(aerospike.FieldBatch)[5:]; len(rest) > 0; {
+		r := aerospike.Row{Index: be.Uint32(rest), Digest: rest[4:24], Message: message{Info3: rest[27], Info4: rest[28], TTL: be.Uint32(rest[31:])}}
+		r.Fields, r.Ops, rest, _ = aerospike.ParseParts(rest[39:], be.Uint16(rest[35:]), be.Uint16(rest[37:]))
+		rows = append(rows, r)
+	}
+	return rows
+}
+
+var (
+	ada, bob   = client.BinName("people", "ada"), client.BinName("people", "bob")
+	addOne     = []bins.Op{client.BinAdd("n", 1)}
+	lastAnswer = message{Info3: aerospike.Info3Last}
+)
+
+func TestBinsFindALivingServer(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		ctx := t.Context()
+		s.Node(0).Stop()
+		s.Node(1).Stop()
+		table := must(s.tab.Bins(ctx))
+		must(table.Operate(ctx, ada, addOne, client.BinWrite{}))
+		s.Node(2).Stop()
+		require.ErrorIs(t, errOf(table.Get(ctx, ada.Set, ada.Digest)), client.ErrUnavailable)
+		require.NoError(t, s.Node(0).Start())
+		n, _ := must(table.Get(ctx, ada.Set, ada.Digest)).Int("n")
+		require.EqualValues(t, 1, n)
+		require.NoError(t, table.Close())
+		require.ErrorIs(t, errOf(table.Get(ctx, ada.Set, ada.Digest)), client.ErrClosed)
+		require.ErrorIs(t, errOf(s.tab.Client().Table("none").Bins(ctx)), client.ErrTableNotFound)
+	})
+}
+
+func TestBinsTTL(t *testing.T) {
+	withBins(t, func(t *testing.T, s *binServer, table *client.Bins) {
+		for ttl, want := range map[time.Duration]uint32{0: 0, -1: kv.TTLNever, time.Millisecond: 1, time.Second: 1, math.MaxInt64: math.MaxInt32} {
+			s.answer = func(m message) []message {
+				assert.Equal(t, want, m.TTL, ttl)
+				return []message{{}}
+			}
+			must(table.Operate(t.Context(), ada, addOne, client.BinWrite{TTL: ttl}))
+		}
+	})
+}
+
+func TestBinsRefusals(t *testing.T) {
+	withBins(t, func(t *testing.T, s *binServer, table *client.Bins) {
+		for result, want := range map[uint8]error{
+			aerospike.WrongGeneration: client.ErrVersion, aerospike.Timeout: client.ErrTimeout, aerospike.BinName: client.ErrInvalidArgument,
+			aerospike.KeyBusy: client.ErrBusy, aerospike.QuotaExceeded: client.ErrBusy,
+			aerospike.UnknownNamespace: client.ErrTableNotFound, aerospike.NotAllowListed: client.ErrDenied,
+		} {
+			s.always(message{Result: result})
+			_, err := table.Operate(t.Context(), ada, addOne, client.BinWrite{})
+			assert.ErrorIs(t, err, want)
+			assert.Equal(t, result == aerospike.Timeout, client.IsUnknownOutcome(err), "%v", err)
+		}
+		require.Equal(t, 1, s.dials, "a refusal keeps the connection")
+	})
+}
+
+func TestBinsWithoutAnAnswer(t *testing.T) {
+	withBins(t, func(t *testing.T, s *binServer, table *client.Bins) {
+		for want, answers := range map[error][]message{client.ErrUnavailable: nil, client.ErrTimeout: {}, client.ErrProtocol: {{FieldCount: 3}}} {
+			s.always(answers...)
+			for op, writes := range map[byte]bool{bins.OpAdd: true, bins.OpRead: false, bins.OpCDTModify: true, bins.OpCDTRead: false} {
+				_, err := table.Operate(t.Context(), ada, []bins.Op{{Code: op, Name: "n"}}, client.BinWrite{})
+				assert.ErrorIs(t, err, want)
+				assert.Equal(t, writes, client.IsUnknownOutcome(err), "operation %d: %v", op, err)
+				synctest.Wait()
+			}
+		}
+	})
+}
+
+func TestBinsCancel(t *testing.T) {
+	withBins(t, func(t *testing.T, s *binServer, table *client.Bins) {
+		s.always([]message{}...)
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, cancel)
+		for _, sent := range []bool{true, false} {
+			_, err := table.Operate(ctx, ada, addOne, client.BinWrite{})
+			require.ErrorIs(t, err, client.ErrCanceled)
+			require.Equal(t, sent, client.IsUnknownOutcome(err))
+		}
+	})
+}
+
+func TestRestOfAScanIsNotTakenForTheNextAnswer(t *testing.T) {
+	withBins(t, func(t *testing.T, s *binServer, table *client.Bins) {
+		s.always(message{Generation: 1}, message{Generation: 2}, lastAnswer)
+		require.ErrorIs(t, table.Scan(t.Context(), "", 0, func(*client.BinRecord) error { return io.ErrShortWrite }), io.ErrShortWrite)
+		s.always(message{Generation: 7, TTL: 60})
+		r := must(table.Get(t.Context(), ada.Set, ada.Digest))
+		require.EqualValues(t, 7, r.Generation)
+		require.Equal(t, time.Date(2010, 1, 1, 0, 1, 0, 0, time.UTC), r.Expires.UTC())
+	})
+}
+
+func TestScanWithAMissingPartitionFails(t *testing.T) {
+	withBins(t, func(t *testing.T, s *binServer, table *client.Bins) {
+		const done = aerospike.Info3PartitionDone
+		s.always(message{Info3: done, Result: aerospike.Unavailable}, message{}, message{Info3: done}, lastAnswer)
+		records := 0
+		require.ErrorIs(t, table.Scan(t.Context(), "people", 5, func(*client.BinRecord) error { records++; return nil }), client.ErrUnavailable)
+		require.Equal(t, 1, records)
+	})
+}
+
+func TestRestore(t *testing.T) {
+	withBins(t, func(t *testing.T, s *binServer, table *client.Bins) {
+		records := []*client.BinRecord{
+			{Digest: ada.Digest, Expires: time.Now(), Bins: addOne},
+			{Digest: ada.Digest, Expires: time.Now().Add(time.Minute), Generation: 9, Bins: addOne},
+			{Digest: bob.Digest, Bins: addOne},
+		}
+		time.Sleep(300 * time.Millisecond)
+		var rows []aerospike.Row
+		s.answer = func(m message) []message {
+			rows = rowsOf(m)
+			return []message{{Timeout: 2, Result: aerospike.TooBig}, {Timeout: 1}, lastAnswer}
+		}
+		refused := must(table.Restore(t.Context(), records))
+		require.Len(t, refused, 1)
+		require.ErrorIs(t, refused[2], client.ErrTooLarge)
+		require.Len(t, rows, 2, "one has expired")
+		require.Equal(t, []uint32{60, kv.TTLNever, 9}, []uint32{rows[0].TTL, rows[1].TTL, rows[0].Fields.Uint32(aerospike.FieldGeneration)})
+
+		// A row without an answer, one with two, and an answer without a row.
+		for _, second := range [][]message{nil, {{Timeout: 1}}, {{Timeout: 99, Result: aerospike.TooBig}}} {
+			s.always(slices.Concat([]message{{Timeout: 1}}, second, []message{lastAnswer})...)
+			_, err := table.Restore(t.Context(), records)
+			require.ErrorIs(t, err, client.ErrProtocol)
+			require.True(t, client.IsUnknownOutcome(err))
+		}
+	})
+}
+
+func TestTruncateNamesExactlyOneSet(t *testing.T) {
+	withBins(t, func(t *testing.T, s *binServer, table *client.Bins) {
+		for _, set := range []string{";", "people;old", "people\nx"} {
+			assert.ErrorIs(t, table.Truncate(t.Context(), set, time.Time{}), client.ErrInvalidArgument)
+		}
+		require.NoError(t, table.Truncate(t.Context(), "people", time.Unix(2, 0)))
+		require.Equal(t, []string{"truncate:namespace=test;set=people;lut=1999999999"}, s.infos)
+	})
+}
