@@ -45,7 +45,10 @@ func decodeDuplicated(c *pendingCall, body []byte) (Duplicated, error) {
 	if err := wire.Decode(body, resp); err != nil {
 		return Duplicated{}, c.badDecode(err)
 	}
-	switch refused, _ := code.Parse(resp.Err.Errno); refused {
+	if resp.Err == nil {
+		return Duplicated{}, c.badDecode(errNoField)
+	}
+	switch refused := resp.Err.Code(); refused {
 	case code.OK:
 		return Duplicated{
 			Table: uint64(resp.Table), Slots: key.Slots{From: uint32(resp.FirstSlot), To: uint32(resp.EndSlot)},

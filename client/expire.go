@@ -8,20 +8,18 @@ import (
 
 // Expire gives a record another TTL and leaves its value as it is, whoever writes at
 // the same time; 0 takes the TTL away, or gives the table's default one. A record that
-// does not exist is ErrNotFound. It is never repeated after an unknown outcome.
+// does not exist is ErrNotFound. It is never repeated after an unknown outcome. The hash key
+// must not be empty.
 //
 // Servers of Apache Pegasus have no call for it: there the value travels to the client and
 // back.
 func (t *Table) Expire(ctx context.Context, hashKey, sortKey []byte, ttl time.Duration) error {
-	if len(hashKey) == 0 { // a Txn has one
-		return t.exchangeTTL(ctx, hashKey, sortKey, ttl)
-	}
 	r, err := t.Txn(hashKey).If(Check{SortKey: sortKey, Type: ValueExist}).Then(ExpireMutation(sortKey, ttl)).Commit(ctx)
 	switch {
 	case errors.Is(err, ErrNotSupported):
 		return t.exchangeTTL(ctx, hashKey, sortKey, ttl)
 	case err == nil && !r.Held:
-		return ErrNotFound
+		return &Error{Op: "expire", Table: t.name, Partition: -1, Kind: ErrNotFound}
 	}
 	return err
 }

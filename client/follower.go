@@ -57,7 +57,10 @@ func decodeChanges(c *pendingCall, body []byte) (changesReply, error) {
 	if err := wire.Decode(body, resp); err != nil {
 		return changesReply{}, c.badDecode(err)
 	}
-	if failed, _ := code.Parse(resp.Err.Errno); failed != code.OK {
+	if resp.Err == nil {
+		return changesReply{}, c.badDecode(errNoField)
+	}
+	if failed := resp.Err.Code(); failed != code.OK {
 		e := c.describe()
 		e.Code, e.Class, e.Kind, e.Cause = failed, code.ClassPermanent, kindOfCode(failed, false), errors.New(resp.Hint)
 		if failed == code.InvalidVersion {
@@ -68,7 +71,7 @@ func decodeChanges(c *pendingCall, body []byte) (changesReply, error) {
 	return changesReply{
 		page: clone(resp.Page), at: feed.Position{History: uint64(resp.History), Version: uint64(resp.Version)},
 		until: time.UnixMilli(resp.UntilMs), end: uint32(resp.EndSlot), next: clone(resp.CopyNext), model: setting.Model(resp.Model),
-	}, nil
+	}, c.checkShardEnd(resp.EndSlot)
 }
 
 // follower reads the changes of some slots, shard by shard where they have been split.

@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/arionkv/arion/client/internal/wire"
@@ -107,6 +109,17 @@ func (p prepared[T]) startPart(ctx context.Context, by startedBy, then func(T, e
 	}
 	p.op.then = then
 	p.op.c.begin(ctx, true, by == byClient)
+}
+
+// errNoField: generated decoders leave a missing structure nil.
+var errNoField = errors.New("a field of the reply is missing")
+
+// checkShardEnd refuses an end slot with which a walk over the shards would never end.
+func (c *pendingCall) checkShardEnd(end int32) error {
+	if slot := int32(key.SlotOf(c.hash)); end <= slot {
+		return c.badDecode(fmt.Errorf("the shard of slot %d ends at %d", slot, end))
+	}
+	return nil
 }
 
 // badDecode reports a reply that could not be read. A write has been carried

@@ -38,6 +38,8 @@ func decodeRecord(c *pendingCall, body []byte) (Versioned, error) {
 		return Versioned{}, c.badDecode(err)
 	case resp.Status != 0:
 		return Versioned{}, c.badStatus(resp.Status)
+	case resp.Record == nil:
+		return Versioned{}, c.badDecode(errNoField)
 	case !resp.Record.Exists:
 		return Versioned{}, c.badStatus(statusNotFound)
 	}

@@ -60,8 +60,8 @@ var opWipe = opSpec{name: "wipe", class: classWrite, write: true}
 // ErrNotSupported.
 func (t *Table) Wipe(ctx context.Context, w Wipe) error {
 	rule := w.rule()
-	if !w.All && len(rule.Name) == 0 || w.All && len(w.Prefix)+len(w.SortKey) > 0 {
-		return invalid(opWipe.name, t.name, "it names nothing, or both all and some")
+	if prefix, name := len(w.Prefix) > 0, len(w.SortKey) > 0; w.All == (prefix || name) || prefix && name {
+		return invalid(opWipe.name, t.name, "it takes exactly one of All, SortKey and Prefix")
 	}
 	arg := &arion.WipeRequest{Rule: rule.AppendTo(nil)}
 	for slot := uint32(0); slot < key.SlotCount; {
@@ -69,7 +69,7 @@ func (t *Table) Wipe(ctx context.Context, w Wipe) error {
 		if err != nil {
 			return err
 		}
-		slot = max(end, slot+1)
+		slot = end
 	}
 	return nil
 }
@@ -83,5 +83,5 @@ func decodeWipe(c *pendingCall, body []byte) (uint32, error) {
 	if resp.Status != 0 {
 		return 0, c.badStatus(resp.Status)
 	}
-	return uint32(resp.EndSlot), nil
+	return uint32(resp.EndSlot), c.checkShardEnd(resp.EndSlot)
 }
