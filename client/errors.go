@@ -57,7 +57,7 @@ var (
 	// ErrTxnExpired: the transaction is past its timeout.
 	ErrTxnExpired = errors.New("transaction expired")
 	// ErrClosed: the client was closed.
-	ErrClosed = errors.New("client closed")
+	ErrClosed = mux.ErrClosed
 )
 
 // Class says what may be done about an error. See docs/client.md.
@@ -220,7 +220,7 @@ func kindOfStatus(s code.Status) error {
 func kindOfLocal(err error) error {
 	var c *code.Error
 	switch {
-	case errors.Is(err, mux.ErrClosed), errors.Is(err, ErrClosed):
+	case errors.Is(err, ErrClosed):
 		return ErrClosed
 	case errors.Is(err, wire.ErrMalformed), errors.Is(err, frame.ErrClose):
 		return ErrProtocol

@@ -30,7 +30,7 @@ import (
 
 // Why a connection ended.
 var (
-	ErrClosed = errors.New("client is closed")
+	ErrClosed = errors.New("client closed")
 	ErrSilent = errors.New("server fell silent")
 	ErrOpen   = fmt.Errorf("%w: server is avoided after repeated failures", ErrNotSent)
 	// ErrNotSent marks what surely did not leave this process.

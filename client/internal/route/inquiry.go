@@ -53,7 +53,7 @@ func (q *inquiry) run(ctx context.Context) error {
 	for pause := pauseMin; ; pause = min(2*pause, pauseMax) {
 		v := q.round(ctx)
 		if !v.retry {
-			return v.err
+			return q.withDoubt(v.err)
 		}
 		select {
 		case <-ctx.Done():

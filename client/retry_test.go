@@ -1,0 +1,202 @@
+package client_test
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+// retries keeps the events of a client.RetryHook.
+type retries chan client.RetryEvent
+
+func (r retries) OnRetry(e client.RetryEvent) { r <- e }
+
+// Each kind of failure has its own pause, which doubles up to its bound, less up to a quarter.
+func TestBackoff(t *testing.T) {
+	const ms = time.Millisecond
+	seen := make(retries, 16)
+	policy := client.RetryPolicy{Busy: client.Backoff{Min: 100 * ms, Max: 300 * ms}, Route: client.Backoff{Min: 20 * ms, Max: time.Second}}
+	simulate(t, func(t *testing.T, s *sim) {
+		s.refuse("PUT", 2, code.InvalidState)
+		s.refuse("PUT", 4, code.Busy)
+		start, paused := time.Now(), time.Duration(0)
+		require.NoError(t, s.tab.Set(t.Context(), b("h"), nil, nil))
+		require.Len(t, seen, 6)
+		for i, want := range []time.Duration{100 * ms, 200 * ms, 300 * ms, 300 * ms, 20 * ms, 40 * ms} {
+			e := <-seen
+			require.Equal(t, i+1, e.Attempt)
+			require.True(t, want*3/4 <= e.Delay && e.Delay <= want, "pause %d is %v", i, e.Delay)
+			paused += e.Delay
+		}
+		require.GreaterOrEqual(t, time.Since(start), paused, "routing that names the same server ends no pause")
+	}, client.WithRetry(policy), client.WithHooks(seen))
+}
+
+func TestNewLeaderEndsThePause(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.leadAll(0)
+		must(s.tab.Partitions(t.Context()))
+		s.leadAll(1)
+		start := time.Now()
+		require.NoError(t, s.tab.Set(t.Context(), b("h"), nil, nil))
+		require.Less(t, time.Since(start), 100*time.Millisecond)
+	}, client.WithRetry(client.RetryPolicy{Route: client.Backoff{Min: time.Second, Max: time.Second}}))
+}
+
+func TestMaxAttempts(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		for _, n := range []int{1, 3} {
+			rule := s.refuse("PUT", 0, code.Busy)
+			err := s.open(t, client.WithRetry(client.RetryPolicy{MaxAttempts: n})).Set(t.Context(), b("h"), nil, nil)
+			require.ErrorIs(t, err, client.ErrBusy)
+			require.True(t, client.IsRetryable(err))
+			require.Equal(t, n, rule.Hits())
+		}
+	})
+}
+
+func TestUnknownOutcomeOutlastsLaterRefusals(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		for _, later := range []code.Code{code.Busy, code.InvalidState, code.ACLDeny, code.DiskInsufficient} {
+			s.refuse("PUT", 0, later)
+			s.refuse("PUT", 1, code.Timeout)
+			err := s.tab.Set(t.Context(), b("h"), nil, nil)
+			require.True(t, client.IsUnknownOutcome(err), "%v", err)
+		}
+	})
+}
+
+func TestTimeoutOfEachClass(t *testing.T) {
+	limits := client.Timeouts{Read: time.Second, Write: 2 * time.Second, Scan: 3 * time.Second, Meta: 4 * time.Second}
+	simulate(t, func(t *testing.T, s *sim) {
+		ctx := t.Context()
+		must(s.tab.Partitions(ctx))
+		s.Script(fakekv.Match{}, 0, fakekv.Action{Silence: true})
+		for want, call := range map[time.Duration]func() error{
+			limits.Read:  func() error { return errOf(s.tab.Get(ctx, b("h"), nil)) },
+			limits.Write: func() error { return s.tab.Del(ctx, b("h"), nil) },
+			limits.Scan:  func() error { return errOf(s.tab.Scan(b("h"), client.Range{}, client.ScanOptions{}).Next(ctx)) },
+			limits.Meta:  func() error { return errOf(s.tab.Client().Table("other").Partitions(ctx)) },
+			// A deadline also lengthens the limit.
+			20 * time.Second: func() error { return errOf(s.tab.Get(within(t, 20*time.Second), b("h"), nil)) },
+		} {
+			start := time.Now()
+			require.ErrorIs(t, call(), client.ErrTimeout, want)
+			require.WithinDuration(t, start.Add(want), time.Now(), 10*time.Millisecond)
+		}
+	}, client.WithTimeouts(limits))
+}
+
+func TestLongestTimeoutDoesNotWrap(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		time.Sleep(time.Second)
+		s.refuse("PUT", 1, code.Busy)
+		require.NoError(t, s.tab.Set(t.Context(), b("h"), nil, nil))
+	}, client.WithTimeouts(client.Timeouts{Write: math.MaxInt64}))
+}
+
+func TestDataIsServedWithoutMetaServers(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		must(s.tab.Partitions(t.Context()))
+		for i := range 3 {
+			s.Meta(i).Stop()
+		}
+		for range 2 { // while the refresh that a refusal starts is running, and after it has failed
+			s.refuse("PUT", 1, code.InvalidState)
+			require.NoError(t, s.tab.Set(t.Context(), b("h"), nil, nil))
+			time.Sleep(10 * time.Second)
+		}
+	})
+}
+
+func TestHandleOutlivesItsTable(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		ctx := t.Context()
+		require.NoError(t, s.tab.Set(ctx, b("h"), nil, b("old")))
+		scanner := must(s.tab.PartitionScanner(ctx, 0, client.ScanOptions{}))
+		s.DropTable("temp")
+		require.ErrorIs(t, errOf(s.tab.Get(ctx, b("h"), nil)), client.ErrTableNotFound)
+		require.ErrorIs(t, errOf(scanner.Next(ctx)), client.ErrTableNotFound)
+		s.CreateTable("temp", 2)
+		require.ErrorIs(t, errOf(s.tab.Get(ctx, b("h"), nil)), client.ErrNotFound)
+		require.Equal(t, 2, must(s.tab.Partitions(ctx)))
+	})
+}
+
+// A read leaves a silent server without taking the connection, and the increment on it, along.
+func TestReadLeavesASilentServerAlone(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		ctx := t.Context()
+		s.leadAll(0)
+		require.NoError(t, s.tab.Set(ctx, b("h"), nil, b("v")))
+		s.Node(0).Pause()
+		s.leadAll(1)
+		incr, start := s.tab.IncrAsync(ctx, b("h"), b("n"), 1), time.Now()
+		require.Equal(t, b("v"), must(s.tab.Get(ctx, b("h"), nil)))
+		require.Less(t, time.Since(start), 500*time.Millisecond)
+		require.ErrorIs(t, errOf(incr.Result()), client.ErrPending)
+		s.Node(0).Resume()
+		require.EqualValues(t, 1, must(incr.Wait(ctx)))
+	})
+}
+
+// Whatever fails, a counter lies between the increments acknowledged and those that may have run.
+func TestIncrementsUnderRandomFaults(t *testing.T) {
+	faults := []fakekv.Action{
+		{Disconnect: true}, {Disconnect: true, Apply: true}, {Silence: true, Apply: true}, {Raw: b("no frame at all"), Apply: true},
+		{Error: "ERR_BUSY"}, {Error: "ERR_TIMEOUT", Apply: true}, {Delay: 700 * time.Millisecond},
+	}
+	simulate(t, func(t *testing.T, s *sim) {
+		rnd, ctx := rand.New(rand.NewPCG(1, 2)), t.Context()
+		var calls []*client.Deferred[int64]
+		for i := range 300 {
+			calls = append(calls, s.tab.IncrAsync(within(t, time.Second), b(fmt.Sprint(i)), nil, 1))
+			switch rnd.IntN(6) {
+			case 0:
+				s.MoveLeader("temp", rnd.IntN(8))
+			case 1:
+				calls[max(0, i-rnd.IntN(3))].Cancel()
+			case 2, 3:
+				s.Script(fakekv.Match{RPC: "INCR"}, 1, faults[rnd.IntN(len(faults))])
+			default:
+				time.Sleep(20 * time.Millisecond)
+			}
+		}
+		time.Sleep(2 * time.Second)
+		for i, d := range calls {
+			possible := []string{""}
+			if _, err := d.Result(); err == nil {
+				possible = []string{"1"}
+			} else if client.IsUnknownOutcome(err) {
+				possible = []string{"", "1"}
+			}
+			got, _ := s.tab.Get(ctx, b(fmt.Sprint(i)), nil)
+			require.Contains(t, possible, string(got), "%v", errOf(d.Result()))
+		}
+		n, size := s.tab.Client().InFlight()
+		require.Zero(t, n+size)
+	})
+}
+
+func TestCloseEndsAdministrativeCalls(t *testing.T) {
+	for _, repeatable := range []bool{false, true} {
+		simulate(t, func(t *testing.T, s *sim) {
+			s.refuse("LIST_NODES", 0, code.ServiceNotActive)
+			c, start := s.tab.Client(), time.Now()
+			time.AfterFunc(time.Second, func() { _ = c.Close() })
+			err := c.MetaCall(t.Context(), frame.RPCListNodes, admin.NewConfigurationListNodesRequest(), nil, repeatable, nil)
+			require.ErrorIs(t, err, client.ErrClosed)
+			require.Less(t, time.Since(start), 2*time.Second)
+		})
+	}
+}
