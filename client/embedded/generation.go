@@ -116,6 +116,12 @@ func (g *generation) find(encoded []byte, hash uint64) (place uint64, slot *uint
 	return g.probe(encoded, hash, tagOf(hash))
 }
 
+// isNewest reports whether the record at a place has not been overwritten or deleted.
+func (g *generation) isNewest(encoded []byte, place uint64) bool {
+	newest, _ := g.find(encoded, hashOf(encoded))
+	return newest == place
+}
+
 // findDocument gives the first record of a hash key's chain.
 func (g *generation) findDocument(prefix []byte, hash uint64) (place uint64, slot *uint64) {
 	return g.probe(prefix, hash, tagOf(hash)|documentBit)

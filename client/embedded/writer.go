@@ -283,7 +283,7 @@ func (w *writer) wipe(gone func(hashKey, sortKey []byte, written time.Time) bool
 		r := readRecord(w.gen.log, at)
 		if !r.position && !r.deleted {
 			prefix := document(r.key)
-			if gone(prefix[2:], r.key[len(prefix):], time.UnixMilli(int64(r.writtenMS))) {
+			if gone(prefix[2:], r.key[len(prefix):], time.UnixMilli(int64(r.writtenMS))) && w.gen.isNewest(r.key, at) {
 				keys = append(keys, bytes.Clone(r.key))
 			}
 		}
@@ -414,11 +414,9 @@ func (w *writer) grow(more uint64) error {
 	now := nowSec()
 	for at := uint64(logHeader); at < w.end; {
 		r := readRecord(w.gen.log, at)
-		if !r.position && r.live(now) { // nobody tells again of those that have expired
-			if newest, _ := w.gen.find(r.key, hashOf(r.key)); newest == at {
-				if err := next.append(&r); err != nil {
-					return err
-				}
+		if !r.position && r.live(now) && w.gen.isNewest(r.key, at) { // nobody tells again of those that have expired
+			if err := next.append(&r); err != nil {
+				return err
 			}
 		}
 		at += r.size
