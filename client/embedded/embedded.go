@@ -102,6 +102,7 @@ func (f *follower) open(ctx context.Context) (*Reader, error) {
 	defer timer.Stop()
 	select {
 	case <-f.caughtUp:
+		r.generation() // maps the copy, so that it can be read even if its files are removed
 		return r, nil
 	case <-f.stopped:
 		return nil, errors.Join(f.lastError(), r.Close())

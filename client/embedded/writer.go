@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -72,7 +73,7 @@ func openWriter(dir string) (w *writer, err error) {
 
 func (w *writer) openCurrent() error {
 	path := filepath.Join(w.dir, "current")
-	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
+	if unwritten(path) {
 		head := make([]byte, currentSize)
 		copy(head, currentMagic)
 		binary.LittleEndian.PutUint64(head[8:], formatNumber)
@@ -136,14 +137,12 @@ func (w *writer) adopt(n uint64) bool {
 func (w *writer) restore() error {
 	n := atomic.LoadUint64(field(w.current, generationAt))
 	w.sweep(n)
-	if n == 0 || n == abandoned {
-		err := w.begin(1, firstLog, firstSlots)
-		if err == nil {
-			w.publish()
-		}
-		return err
-	}
-	if w.adopt(n) {
+	switch {
+	case n == abandoned:
+		return w.startEmpty(1)
+	case unwritten(logPath(w.dir, n)):
+		return w.startEmpty(n + 1)
+	case w.adopt(n):
 		return nil
 	}
 	log, err := mapFile(logPath(w.dir, n), false)
@@ -169,8 +168,35 @@ func (w *writer) restore() error {
 		at += r.size
 	}
 	*w = *next
+	if w.cursor == "" { // the log ends before its first mark
+		atomic.StoreUint64(field(w.current, untilAt), 0)
+	}
 	w.show()
 	return nil
+}
+
+// startEmpty publishes generation n, which is no copy of anything yet.
+func (w *writer) startEmpty(n uint64) error {
+	atomic.StoreUint64(field(w.current, untilAt), 0)
+	atomic.StoreUint64(field(w.current, roomAt), 0)
+	if err := w.begin(n, firstLog, firstSlots); err != nil {
+		return err
+	}
+	w.publish()
+	return nil
+}
+
+// unwritten reports whether a file is missing, or as a power failure leaves one that was not
+// synced: empty, or zeroed.
+func unwritten(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return errors.Is(err, os.ErrNotExist)
+	}
+	defer f.Close()
+	var head [logHeader]byte
+	_, err = f.ReadAt(head[:], 0)
+	return (err == nil || err == io.EOF) && head == [logHeader]byte{}
 }
 
 // take adds a record of another log.

@@ -1,0 +1,190 @@
+//go:build unix
+
+package embedded
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/memnet"
+)
+
+// source is a table that keeps changes, on a simulated clock, and a directory for its copy.
+type source struct {
+	*fakekv.Feed
+	t       *testing.T
+	cluster *fakekv.Cluster
+	net     *memnet.Network
+	dir     string
+}
+
+func withSource(t *testing.T, test func(*testing.T, *source)) {
+	memnet.Run(t, func(t *testing.T, n *memnet.Network) {
+		c := fakekv.Start(t, fakekv.Options{Nodes: 1, Listen: n.Listen})
+		c.CreateTable("temp", 2)
+		s := &source{c.Feed("temp", setting.ModelRecords), t, c, n, filepath.Join(t.TempDir(), "copy")}
+		s.Put("h", "a", "1")
+		test(t, s)
+	})
+}
+
+func (s *source) try(table string, o Options) (*Reader, error) {
+	o.Client = []client.Option{client.WithDialer(s.net.Dial)}
+	r, err := Open(s.t.Context(), s.cluster.Metas(), table, s.dir, o)
+	if err == nil {
+		s.t.Cleanup(func() { require.NoError(s.t, r.Close()) })
+	}
+	return r, err
+}
+
+func (s *source) open(o Options) *Reader {
+	s.t.Helper()
+	r, err := s.try("temp", o)
+	require.NoError(s.t, err)
+	return r
+}
+
+// contents are the records of the hash key "h".
+func contents(r *Reader) string {
+	var all []string
+	for _, rec := range r.Scan([]byte("h"), nil) {
+		all = append(all, fmt.Sprintf("%s=%s", rec.SortKey, rec.Value))
+	}
+	return strings.Join(all, " ")
+}
+
+func TestOpenReturnsWhenCaughtUp(t *testing.T) {
+	withSource(t, func(t *testing.T, s *source) {
+		r := s.open(Options{})
+		require.Equal(t, "a=1", contents(r))
+		require.NoError(t, r.Close())
+		s.Put("h", "b", "2")
+		s.Remove("h", "a")
+		again := s.open(Options{})
+		require.Equal(t, "b=2", contents(again))
+		require.Equal(t, r.gen.Load().number, again.generation().number, "it was not copied anew")
+		time.Sleep(3 * time.Second)
+		require.Less(t, again.Behind(), 1100*time.Millisecond)
+	})
+}
+
+func TestOpenWithoutACluster(t *testing.T) {
+	withSource(t, func(t *testing.T, s *source) {
+		s.cluster.Meta(0).Stop()
+		_, err := s.try("temp", Options{})
+		require.ErrorIs(t, err, client.ErrUnavailable, "there is no copy to serve")
+		require.NoError(t, s.cluster.Meta(0).Start())
+		require.NoError(t, s.open(Options{}).Close())
+
+		s.cluster.Meta(0).Stop()
+		_, err = s.try("temp", Options{NeverStale: true})
+		require.ErrorContains(t, err, "not caught up after 1m")
+		var failures atomic.Int32
+		r := s.open(Options{OnError: func(error) { failures.Add(1) }})
+		require.Equal(t, "a=1", contents(r))
+		require.GreaterOrEqual(t, r.Behind(), 2*time.Minute)
+		require.Positive(t, failures.Load())
+
+		s.Put("h", "a", "2")
+		require.NoError(t, s.cluster.Meta(0).Start())
+		time.Sleep(2 * time.Second)
+		require.Equal(t, "a=2", contents(r))
+	})
+}
+
+func TestOpenFailsAtOnceWhereWaitingIsOfNoUse(t *testing.T) {
+	withSource(t, func(t *testing.T, s *source) {
+		start := time.Now()
+		_, err := s.try("other", Options{})
+		require.ErrorIs(t, err, client.ErrTableNotFound)
+		r := s.open(Options{})
+		_, err = s.try("temp", Options{})
+		require.ErrorIs(t, err, ErrLocked)
+		require.NoError(t, r.Close())
+		_, err = s.try("other", Options{})
+		require.ErrorContains(t, err, `belongs to table "temp"`)
+		require.Less(t, time.Since(start), time.Second)
+	})
+}
+
+func TestSharedReaderTakesOver(t *testing.T) {
+	withSource(t, func(t *testing.T, s *source) {
+		first := s.open(Options{Shared: true})
+		s.Put("h", "a", "2")
+		time.Sleep(time.Millisecond)
+		second := s.open(Options{Shared: true})
+		require.Equal(t, "a=2", contents(second))
+		require.NoError(t, first.Close())
+		s.Put("h", "a", "3")
+		time.Sleep(time.Second)
+		require.Equal(t, "a=3", contents(second))
+	})
+}
+
+func TestReadersNeverSeeHalfOfANewCopy(t *testing.T) {
+	for _, removed := range []bool{false, true} {
+		withSource(t, func(t *testing.T, s *source) {
+			r := s.open(Options{})
+			if removed {
+				require.NoError(t, os.RemoveAll(s.dir))
+			}
+			s.LoseHistory()
+			s.Remove("h", "a")
+			s.Put("h", "b", "2")
+			s.Put("h", "c", "3")
+			var seen []string
+			for range 600 {
+				seen = append(seen, contents(r))
+				time.Sleep(5 * time.Millisecond)
+			}
+			require.Equal(t, []string{"a=1", "b=2 c=3"}, slices.Compact(seen))
+		})
+	}
+}
+
+func TestWipeJudgesTheNewestVersion(t *testing.T) {
+	withSource(t, func(t *testing.T, s *source) {
+		s.Put("h", "b", "old")
+		r := s.open(Options{})
+		s.Put("h", "b", "new")
+		s.Wipe(kv.WipeRule{What: kv.WipeAll, BeforeMS: uint64(time.Now().UnixMilli())})
+		time.Sleep(time.Second)
+		require.Equal(t, "b=new", contents(r))
+	})
+}
+
+// Files are synced only now and then. Whatever a power failure leaves of them, the table is still there.
+func TestOpenAfterPowerFailure(t *testing.T) {
+	for name, damage := range map[string]func(dir string, n uint64) error{
+		"no log":        func(dir string, n uint64) error { return os.Remove(logPath(dir, n)) },
+		"empty log":     func(dir string, n uint64) error { return os.Truncate(logPath(dir, n), 0) },
+		"zeroed log":    func(dir string, n uint64) error { return os.WriteFile(logPath(dir, n), make([]byte, 4096), 0o644) },
+		"no records":    func(dir string, n uint64) error { return os.Truncate(logPath(dir, n), logHeader) },
+		"empty current": func(dir string, _ uint64) error { return os.Truncate(filepath.Join(dir, "current"), 0) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSource(t, func(t *testing.T, s *source) {
+				r := s.open(Options{})
+				require.NoError(t, r.Close())
+				require.NoError(t, damage(s.dir, r.generation().number))
+				s.cluster.Meta(0).Stop()
+				_, err := s.try("temp", Options{StartTimeout: time.Second})
+				require.ErrorContains(t, err, "not caught up", "what is left is no copy to serve")
+				require.NoError(t, s.cluster.Meta(0).Start())
+				require.Equal(t, "a=1", contents(s.open(Options{})))
+			})
+		})
+	}
+}
