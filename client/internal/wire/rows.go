@@ -231,9 +231,6 @@ func DecodeCheck(body []byte) (c Check, err error) {
 	return c, f.err("check response")
 }
 
-// String helps failing tests.
-func (r Row) String() string { return fmt.Sprintf("%q=%q", r.Key, r.Value) }
-
 // DecodeText reads a reply that is bare text.
 func DecodeText(body []byte, to *string) error {
 	d := decoder{b: body, bad: body == nil}

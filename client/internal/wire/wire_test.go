@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/hex"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -303,3 +304,5 @@ func BenchmarkDecodeRows(b *testing.B) {
 		}
 	}
 }
+
+func (r Row) String() string { return fmt.Sprintf("%q=%q", r.Key, r.Value) }
