@@ -501,28 +501,30 @@ func TestBlockWhenFull(t *testing.T) {
 func TestCallbacksMakeCallsWhileFull(t *testing.T) {
 	for _, workers := range []int{1, 4} { // without workers callbacks must not block
 		t.Run(fmt.Sprint(workers), func(t *testing.T) {
-			_, tab := setup(t, client.WithMaxInFlight(8, 1<<20, client.Block), client.WithCallbackWorkers(workers))
-			ctx := background(t)
-			var wg sync.WaitGroup
-			for g := range 16 {
-				wg.Add(1)
-				go func() {
-					defer wg.Done()
-					var ds []*client.Deferred[[]byte]
-					for i := range 50 {
-						key := b(fmt.Sprint(g, ".", i))
-						d := client.ThenAsync(tab.SetAsync(ctx, key, b("s"), key), func(struct{}) *client.Deferred[[]byte] {
-							return tab.GetAsync(ctx, key, b("s"))
-						})
-						ds = append(ds, d)
-					}
-					for _, d := range ds {
-						_, err := d.Wait(ctx)
-						require.NoError(t, err)
-					}
-				}()
-			}
-			wg.Wait()
+			simulate(t, func(t *testing.T, s *sim) {
+				tab := s.tab
+				ctx := background(t)
+				var wg sync.WaitGroup
+				for g := range 16 {
+					wg.Add(1)
+					go func() {
+						defer wg.Done()
+						var ds []*client.Deferred[[]byte]
+						for i := range 50 {
+							key := b(fmt.Sprint(g, ".", i))
+							d := client.ThenAsync(tab.SetAsync(ctx, key, b("s"), key), func(struct{}) *client.Deferred[[]byte] {
+								return tab.GetAsync(ctx, key, b("s"))
+							})
+							ds = append(ds, d)
+						}
+						for _, d := range ds {
+							_, err := d.Wait(ctx)
+							require.NoError(t, err)
+						}
+					}()
+				}
+				wg.Wait()
+			}, client.WithMaxInFlight(8, 1<<20, client.Block), client.WithCallbackWorkers(workers))
 		})
 	}
 }
