@@ -19,12 +19,9 @@ func newReplicaDrain() *cobra.Command {
 		Example: "  arion replica drain --config replica.toml",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			cfg, err := config.Load(file, nil)
-			if err == nil {
-				err = cfg.Validate()
-			}
+			cfg, err := loadConfig(file, (*config.Config).Validate)
 			if err != nil {
-				return usageError{err}
+				return err
 			}
 			status, err := server.Drain(untilSignal(), cfg)
 			if err != nil {

@@ -18,8 +18,8 @@ import (
 	"github.com/arionkv/arion/client/embedded"
 )
 
-// followed is what `arion follow` is told.
-type followed struct {
+// followOptions is what `arion follow` is told.
+type followOptions struct {
 	metas        []string
 	table, dir   string
 	stdin        bool
@@ -28,7 +28,7 @@ type followed struct {
 }
 
 func newFollow() *cobra.Command {
-	var o followed
+	var o followOptions
 	var metas, cert string
 	cmd := &cobra.Command{
 		Use:   "follow --meta HOST:PORT[,…] --table T --dir DIR",
@@ -67,7 +67,7 @@ func newFollow() *cobra.Command {
 	return cmd
 }
 
-func (o *followed) run(ctx context.Context) error {
+func (o *followOptions) run(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	written := make(chan error, 1)
@@ -89,7 +89,7 @@ func (o *followed) run(ctx context.Context) error {
 }
 
 // follow keeps the copy until ctx ends. Programs of one machine share it.
-func (o *followed) follow(ctx context.Context) error {
+func (o *followOptions) follow(ctx context.Context) error {
 	var last string
 	complain := func(err error) {
 		if err.Error() != last {
@@ -122,7 +122,7 @@ type answer struct {
 const orderTimeout = 10 * time.Second
 
 // write carries out orders until the input ends.
-func (o *followed) write(ctx context.Context, in io.Reader, out io.Writer) error {
+func (o *followOptions) write(ctx context.Context, in io.Reader, out io.Writer) error {
 	lines, answers := bufio.NewReader(in), json.NewEncoder(out)
 	var table *documents.Table
 	for {
@@ -146,7 +146,7 @@ func (o *followed) write(ctx context.Context, in io.Reader, out io.Writer) error
 	}
 }
 
-func (o *followed) open(ctx context.Context) (*documents.Table, error) {
+func (o *followOptions) open(ctx context.Context) (*documents.Table, error) {
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
 	c, err := client.Open(ctx, o.metas, o.options...)

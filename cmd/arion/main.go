@@ -15,8 +15,12 @@ import (
 	"github.com/arionkv/arion/internal/version"
 )
 
-func main() {
+func main() { os.Exit(execute(os.Args[1:])) }
+
+// execute runs a command line and gives the exit status.
+func execute(args []string) int {
 	root, explain := newRoot()
+	root.SetArgs(args)
 	// What fails before a command runs is a mistake on the command line.
 	began := false
 	root.PersistentPreRun = func(*cobra.Command, []string) { began = true }
@@ -29,7 +33,7 @@ func main() {
 	case err != nil && !began:
 		err = usageError{err}
 	}
-	os.Exit(exitCode(err))
+	return exitCode(err)
 }
 
 // untilSignal gives a context that ends at the first SIGINT or SIGTERM, or when the

@@ -4,12 +4,10 @@ import (
 	"context"
 	"os"
 
-	"github.com/sirupsen/logrus"
 	"github.com/spf13/cobra"
 
 	"github.com/arionkv/arion/cmd/arion/dirlock"
 	"github.com/arionkv/arion/cmd/arion/onebox"
-	"github.com/arionkv/arion/cmd/arion/server"
 	"github.com/arionkv/arion/config"
 )
 
@@ -74,8 +72,6 @@ func runOnebox(ctx context.Context, o *onebox.Options, given onebox.Flags, file 
 		return usageError{err}
 	}
 	cfg.Meta.Servers = o.MetaList()
-	log := server.NewLogger(cfg.Log)
-	log.WithFields(logrus.Fields(cfg.Effective())).WithField("go_heap_limit", cfg.LimitHeap().String()).Info("settings shared by all servers")
-	addProcs()
+	log := setUpProcess(cfg, "settings shared by all servers")
 	return onebox.Run(ctx, o, cfg, log, os.Stdout)
 }

@@ -52,12 +52,9 @@ func newRescue(cmd *cobra.Command, run func(ctx context.Context, out io.Writer, 
 	var yes bool
 	cmd.Args = cobra.NoArgs
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		cfg, err := config.Load(file, nil)
-		if err == nil {
-			err = cfg.ValidateMeta()
-		}
+		cfg, err := loadConfig(file, (*config.Config).ValidateMeta)
 		if err != nil {
-			return usageError{err}
+			return err
 		}
 		return run(untilSignal(), cmd.OutOrStdout(), cfg, yes)
 	}
@@ -95,7 +92,7 @@ func recoverMeta(ctx context.Context, out io.Writer, cfg *config.Config, yes boo
 		return fmt.Errorf("recover the metas from %s: %w", cfg.Node.Dir, err)
 	}
 	if yes {
-		goOn(out, cfg)
+		printNextSteps(out, cfg)
 		return nil
 	}
 	fmt.Fprintf(out, "This server has the catalog up to index %d itself; what is later comes from replica servers.\n"+
@@ -122,7 +119,7 @@ func rebuildMeta(ctx context.Context, out io.Writer, cfg *config.Config, from []
 		return fmt.Errorf("rebuild the catalog in %s: %w", cfg.Node.Dir, err)
 	}
 	if yes {
-		goOn(out, cfg)
+		printNextSteps(out, cfg)
 		return nil
 	}
 	fmt.Fprintf(out, "Nothing was changed. If a former meta server can be brought back with its directory, do that instead: it knows more.\n"+
@@ -130,8 +127,7 @@ func rebuildMeta(ctx context.Context, out io.Writer, cfg *config.Config, from []
 	return nil
 }
 
-// goOn says what comes next.
-func goOn(out io.Writer, cfg *config.Config) {
+func printNextSteps(out io.Writer, cfg *config.Config) {
 	self := cfg.RPCAddress()
 	fmt.Fprintf(out, "%s is the only meta server now. Next:\n"+
 		"1. Start it as usual, then look at everything: arion --meta %s doctor\n", self, self)

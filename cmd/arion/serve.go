@@ -24,7 +24,7 @@ func newReplica() *cobra.Command {
 	var port uint16
 	cmd := newServe("replica", "Run a replica server", (*config.Config).Validate,
 		func(ctx context.Context, cfg *config.Config, log *logrus.Logger) (server.Server, error) {
-			return server.OpenReplicaAlsoOn(ctx, cfg, log, port)
+			return server.OpenReplica(ctx, cfg, log, port)
 		})
 	cmd.Flags().Uint16Var(&port, "also-port", 0, "a second port to serve clients on, such as Oxia's 6648")
 	cmd.AddCommand(newReplicaDrain())
@@ -46,12 +46,9 @@ func newServe(role, short string, check func(*config.Config) error, open server.
 		Short: short,
 		Args:  cobra.NoArgs,
 		RunE: func(_ *cobra.Command, _ []string) error {
-			cfg, err := config.Load(file, nil)
-			if err == nil {
-				err = check(cfg)
-			}
+			cfg, err := loadConfig(file, check)
 			if err != nil {
-				return usageError{err}
+				return err
 			}
 			return serve(serving(), cfg, role, open)
 		},
@@ -71,9 +68,7 @@ func serve(ctx context.Context, cfg *config.Config, role string, open server.Ope
 		return fmt.Errorf("start %s server: %w", role, err)
 	}
 
-	log := server.NewLogger(cfg.Log)
-	log.WithFields(logrus.Fields(cfg.Effective())).WithField("go_heap_limit", cfg.LimitHeap().String()).Info("settings")
-	addProcs()
+	log := setUpProcess(cfg, "settings")
 	srv, err := open(ctx, cfg, log)
 	if err != nil {
 		return fmt.Errorf("start %s server on %s: %w", role, cfg.RPC.Listen, err)
@@ -85,4 +80,25 @@ func serve(ctx context.Context, cfg *config.Config, role string, open server.Ope
 	closing, cancel := context.WithTimeout(context.Background(), server.CloseTimeout)
 	defer cancel()
 	return srv.Close(closing)
+}
+
+// loadConfig reads the settings of a server. What is wrong with them is a usageError.
+func loadConfig(file string, validate func(*config.Config) error) (*config.Config, error) {
+	cfg, err := config.Load(file, nil)
+	if err == nil {
+		err = validate(cfg)
+	}
+	if err != nil {
+		return nil, usageError{err}
+	}
+	return cfg, nil
+}
+
+// setUpProcess sets what all servers of a process share, once: the log, the heap limit and
+// GOMAXPROCS. It logs the settings with a message.
+func setUpProcess(cfg *config.Config, message string) *logrus.Logger {
+	log := server.NewLogger(cfg.Log)
+	log.WithFields(logrus.Fields(cfg.Effective())).WithField("go_heap_limit", cfg.LimitHeap().String()).Info(message)
+	addProcs()
+	return log
 }

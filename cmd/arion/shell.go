@@ -51,7 +51,7 @@ const certHelp = "`directory` of the certificate to connect with, as arion cert 
 
 const defaultMeta = "127.0.0.1:34601"
 
-// options settles each setting and remembers where it comes from.
+// options resolves each setting and remembers where it comes from.
 func (s *shellFlags) options() (shell.Options, error) {
 	o := shell.Options{Profiles: profile.Default(), Version: version.Line(), Quiet: s.quiet, Yes: s.yes, Origins: command.Origins{}}
 	p, err := s.chosen(&o)
@@ -63,17 +63,17 @@ func (s *shellFlags) options() (shell.Options, error) {
 		o.Origins["meta"] = "profile"
 	} else {
 		p = &profile.Profile{}
-		o.Metas = splitList(s.settle("meta", &s.metas, "", o.Origins))
+		o.Metas = splitList(s.resolve("meta", &s.metas, "", o.Origins))
 	}
 	o.Proof = command.Proof{
-		Cert: s.settle("cert", &s.cert, p.Cert, o.Origins), User: s.settle("user", &s.user, "", o.Origins),
+		Cert: s.resolve("cert", &s.cert, p.Cert, o.Origins), User: s.resolve("user", &s.user, "", o.Origins),
 		Password: os.Getenv(envOf("password")), Token: os.Getenv(envOf("token")),
 	}
-	o.Table = s.settle("table", &s.table, p.Table, o.Origins)
-	if o.Format, err = render.ParseFormat(s.settle("output", &s.output, p.Output, o.Origins)); err != nil {
+	o.Table = s.resolve("table", &s.table, p.Table, o.Origins)
+	if o.Format, err = render.ParseFormat(s.resolve("output", &s.output, p.Output, o.Origins)); err != nil {
 		return o, usageError{err}
 	}
-	text := s.settle("timeout", &s.timeout, p.Timeout, o.Origins)
+	text := s.resolve("timeout", &s.timeout, p.Timeout, o.Origins)
 	if o.Timeout, err = time.ParseDuration(text); err != nil || o.Timeout <= 0 {
 		return o, usageError{fmt.Errorf("--timeout is %q; say 500ms, 10s or 1m", text)}
 	}
@@ -93,7 +93,7 @@ func (s *shellFlags) chosen(o *shell.Options) (*profile.Profile, error) {
 	case meta != byNobody && meta >= ctx:
 		return nil, nil
 	}
-	p, err := o.Profiles.Get(s.settle("ctx", &s.ctx, "", o.Origins))
+	p, err := o.Profiles.Get(s.resolve("ctx", &s.ctx, "", o.Origins))
 	if errors.Is(err, profile.ErrUnknown) {
 		err = fmt.Errorf("%w: arion ctx list shows those there are, arion ctx add keeps one", err)
 	}
@@ -124,8 +124,8 @@ func (s *shellFlags) given(name string) source {
 
 func envOf(name string) string { return "ARION_" + strings.ToUpper(name) }
 
-// settle gives the value of a setting: flag, environment, profile, default.
-func (s *shellFlags) settle(name string, value *string, kept string, origins command.Origins) string {
+// resolve gives the value of a setting: flag, environment, profile, default.
+func (s *shellFlags) resolve(name string, value *string, kept string, origins command.Origins) string {
 	switch by := s.given(name); {
 	case by == byFlag:
 		origins[name] = "flag --" + name

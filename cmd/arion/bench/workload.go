@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 )
@@ -79,14 +80,7 @@ func init() {
 }
 
 // WorkloadNames lists them in order.
-func WorkloadNames() []string {
-	var names []string
-	for name := range Workloads {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
-}
+func WorkloadNames() []string { return slices.Sorted(maps.Keys(Workloads)) }
 
 // Describe says what a workload does.
 func Describe(name string) string { return Workloads[name].text }

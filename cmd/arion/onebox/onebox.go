@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -90,24 +91,14 @@ func (b *box) open(ctx context.Context, nodes []node, open server.Open) ([]serve
 		})
 	}
 	err := group.Wait()
-	return compact(servers), err
+	return slices.DeleteFunc(servers, func(s server.Server) bool { return s == nil }), err
 }
 
 func (b *box) openReplica(ctx context.Context, cfg *config.Config, log *logrus.Logger) (server.Server, error) {
 	if cfg.Node.Name == b.options.replicas()[0].name {
-		return server.OpenReplicaAlsoOn(ctx, cfg, log, b.options.AlsoPort)
+		return server.OpenReplica(ctx, cfg, log, b.options.AlsoPort)
 	}
-	return server.OpenReplica(ctx, cfg, log)
-}
-
-func compact(servers []server.Server) []server.Server {
-	var opened []server.Server
-	for _, s := range servers {
-		if s != nil {
-			opened = append(opened, s)
-		}
-	}
-	return opened
+	return server.OpenReplica(ctx, cfg, log, 0)
 }
 
 // config derives one server's settings from the shared ones. Memory budgets
@@ -129,7 +120,7 @@ func (b *box) config(n node) *config.Config {
 	return &c
 }
 
-// Below these RocksDB works in crumbs: each partition of a node wants a piece of
+// Below these RocksDB flushes tiny files: each shard of a node wants a piece of
 // the buffer. The cache must exceed the buffer, which is charged to it.
 const (
 	smallestCache  = 32 * config.MB
@@ -139,7 +130,7 @@ const (
 // waitReady waits until every server says that it can serve.
 func (b *box) waitReady(ctx context.Context) error {
 	return poll(ctx, func() error {
-		for _, s := range append(b.metas[:len(b.metas):len(b.metas)], b.replicas...) {
+		for _, s := range slices.Concat(b.metas, b.replicas) {
 			if err := s.Ready(); err != nil {
 				return fmt.Errorf("%s is not ready: %w", s.Addr(), err)
 			}

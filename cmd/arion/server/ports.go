@@ -28,8 +28,8 @@ func (p Port) Try() error {
 	return l.Close()
 }
 
-// lent: the kernel may give the port to an outgoing connection.
-func (p Port) lent() bool {
+// ephemeral reports whether the kernel may give the port to an outgoing connection.
+func (p Port) ephemeral() bool {
 	text, err := os.ReadFile("/proc/sys/net/ipv4/ip_local_port_range")
 	if err != nil {
 		return false
@@ -50,7 +50,7 @@ func CheckPorts(c *config.Config) error {
 		err := p.Try()
 		switch {
 		case err == nil:
-		case errors.Is(err, syscall.EADDRINUSE) && p.lent():
+		case errors.Is(err, syscall.EADDRINUSE) && p.ephemeral():
 			return fmt.Errorf("the %s port %s cannot be used: %w, by another server or by an outgoing connection of any program, "+
 				"which ends by itself: Linux gives such ports away unless net.ipv4.ip_local_reserved_ports names them, "+
 				"see docs/operations.md, Ports; another rpc.listen moves all ports", p.Use, p.Address, err)

@@ -25,7 +25,7 @@ func TestPortInUseIsNamed(t *testing.T) {
 		require.NoError(t, CheckPorts(c))
 		set(c)
 		require.ErrorContains(t, CheckPorts(c), "the "+use+" port "+taken)
-		if (Port{Address: taken}).lent() { // as the kernel has just done, on Linux
+		if (Port{Address: taken}).ephemeral() { // as the kernel has just done, on Linux
 			require.ErrorContains(t, CheckPorts(c), "net.ipv4.ip_local_reserved_ports")
 		}
 	}

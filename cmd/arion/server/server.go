@@ -3,6 +3,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,16 +70,11 @@ func newConsole(cfg *config.Config) *console.Console {
 	return console.New(cfg.Meta.Servers, authority)
 }
 
-// OpenReplica starts a replica server on RocksDB.
-func OpenReplica(ctx context.Context, cfg *config.Config, log *logrus.Logger) (Server, error) {
-	return openReplica(ctx, cfg, log, nil)
-}
-
-// OpenReplicaAlsoOn is OpenReplica with a second port on the host of rpc.listen, for clients that
-// expect a well-known one; 0 = none.
-func OpenReplicaAlsoOn(ctx context.Context, cfg *config.Config, log *logrus.Logger, port uint16) (Server, error) {
+// OpenReplica starts a replica server on RocksDB. port is a second one on the host of rpc.listen, for
+// clients that expect a well-known one; 0 = none.
+func OpenReplica(ctx context.Context, cfg *config.Config, log *logrus.Logger, port uint16) (Server, error) {
 	if port == 0 {
-		return OpenReplica(ctx, cfg, log)
+		return openReplica(ctx, cfg, log, nil)
 	}
 	host, _, _ := net.SplitHostPort(cfg.RPC.Listen) // it was validated
 	also, err := net.Listen("tcp", net.JoinHostPort(host, fmt.Sprint(port)))
@@ -156,11 +152,7 @@ func (s *replicaServer) Close(ctx context.Context) error {
 }
 
 func entry(log *logrus.Logger, role string, cfg *config.Config) *logrus.Entry {
-	name := cfg.Node.Name
-	if name == "" {
-		name = cfg.RPCAddress()
-	}
-	return log.WithFields(logrus.Fields{"role": role, "node": name})
+	return log.WithFields(logrus.Fields{"role": role, "node": cmp.Or(cfg.Node.Name, cfg.RPCAddress())})
 }
 
 // NewLogger makes the log of the process, on standard error.
