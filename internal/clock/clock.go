@@ -63,14 +63,14 @@ type Clock struct {
 	// seen is what was told last where it is not held.
 	seen atomic.Pointer[moment]
 
-	mu     sync.Mutex
-	scale  int64         // that ruler measures; see arion.ClockReading
-	ruler  moment        // where this node is on it
-	blur   time.Duration // by how much ruler may be wrong
-	rumour *moment       // a time that was told and is a leap from held
-	sure   bool          // held goes back to Enough clocks
-	told   bool          // that the wall clock is off
-	sleep  sleep
+	mu          sync.Mutex
+	scale       int64         // names the running time of the leading meta server; see arion.ClockReading
+	onScale     moment        // where this node is on it
+	uncertainty time.Duration // by how much onScale may be wrong
+	unconfirmed *moment       // a time that was told and is a leap from held
+	sure        bool          // held goes back to Enough clocks
+	told        bool          // that the wall clock is off
+	sleep       sleep
 }
 
 // moment is what some clock showed, in microseconds, at an instant of running time.
@@ -163,7 +163,7 @@ func (c *Clock) Reading() *arion.ClockReading {
 	if c.scale == 0 {
 		return arion.NewClockReading()
 	}
-	scale := c.ruler.on(now)
+	scale := c.onScale.on(now)
 	return &arion.ClockReading{Scale: c.scale, WallUs: c.wall(now) - scale, HeldUs: c.vote(now) - scale}
 }
 
@@ -182,7 +182,7 @@ func (c *Clock) wakeLocked() {
 	if slept == 0 {
 		return
 	}
-	c.ruler.us += slept
+	c.onScale.us += slept
 	if held := c.held.Load(); held != nil {
 		c.held.Store(&moment{held.at, held.us + slept})
 	}
@@ -199,7 +199,7 @@ func (c *Clock) Learn(sent time.Time, a *arion.ClockAnswer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.measureLocked(sent, now, a)
-	told := &moment{now, c.ruler.on(now) + a.TimeUs}
+	told := &moment{now, c.onScale.on(now) + a.TimeUs}
 	switch enough := a.Clocks >= Enough; {
 	case a.Clocks < 2: // perhaps its own
 	case (enough || c.plausible(told)) && c.believeLocked(told):
@@ -219,11 +219,11 @@ func (c *Clock) plausible(told *moment) bool {
 }
 
 func (c *Clock) measureLocked(sent, now time.Time, a *arion.ClockAnswer) {
-	blur := max(0, now.Sub(sent)-time.Duration(a.TookUs)*time.Microsecond) / 2
-	if a.Scale == c.scale && blur > c.blur+now.Sub(c.ruler.at)/driftShare {
+	uncertainty := max(0, now.Sub(sent)-time.Duration(a.TookUs)*time.Microsecond) / 2
+	if a.Scale == c.scale && uncertainty > c.uncertainty+now.Sub(c.onScale.at)/driftShare {
 		return
 	}
-	c.scale, c.blur, c.ruler = a.Scale, blur, moment{now, a.AtUs + blur.Microseconds()}
+	c.scale, c.uncertainty, c.onScale = a.Scale, uncertainty, moment{now, a.AtUs + uncertainty.Microseconds()}
 }
 
 // believeLocked tells whether to go by a time that was told.
@@ -231,13 +231,13 @@ func (c *Clock) believeLocked(told *moment) bool {
 	held := c.held.Load()
 	switch {
 	case held == nil || !c.sure || told.agrees(held):
-	case !told.agrees(c.rumour):
-		c.rumour = told
+	case !told.agrees(c.unconfirmed):
+		c.unconfirmed = told
 		return false
-	case told.at.Sub(c.rumour.at) < leapFor:
+	case told.at.Sub(c.unconfirmed.at) < leapFor:
 		return false
 	}
-	c.rumour = nil
+	c.unconfirmed = nil
 	return true
 }
 

@@ -179,12 +179,7 @@ func (g *Gossip) config() (*memberlist.Config, error) {
 		return nil, err
 	}
 	if g.opts.AdvertiseAddr != "" && g.opts.AdvertiseAddr != g.opts.BindAddr {
-		host, port, err := hostPort(g.opts.AdvertiseAddr)
-		if err != nil {
-			return nil, err
-		}
-		conf.AdvertisePort = port
-		if conf.AdvertiseAddr, err = resolve(host); err != nil {
+		if conf.AdvertiseAddr, conf.AdvertisePort, err = hostPort(g.opts.AdvertiseAddr); err != nil {
 			return nil, err
 		}
 	}

@@ -53,10 +53,7 @@ func (m *members) room(nodeID int64) bool {
 func (m *members) all() []Member {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	out := make([]Member, 0, len(m.byID))
-	for _, v := range m.byID {
-		out = append(out, v)
-	}
+	out := slices.Collect(maps.Values(m.byID))
 	slices.SortFunc(out, func(a, b Member) int {
 		if a.Alive != b.Alive {
 			if a.Alive {
@@ -71,8 +68,10 @@ func (m *members) all() []Member {
 
 // count is the number of alive members, at least 1.
 func (m *members) count() int {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
 	n := 0
-	for _, v := range m.all() {
+	for _, v := range m.byID {
 		if v.Alive {
 			n++
 		}

@@ -98,11 +98,7 @@ func Open(dir, role, cluster string) (Identity, error) {
 // Begin records a new life of the node; log is the position of the end of its raft
 // log.
 func (id Identity) Begin(dir string, log uint64) (Identity, error) {
-	number, err := newID()
-	if err != nil {
-		return id, err
-	}
-	id.Lives = id.Lives.begin(Life{Number: int64(number), Log: log}, int64(id.Heard))
+	id.Lives = id.Lives.begin(Life{Number: int64(newID()), Log: log}, int64(id.Heard))
 	return id, write(filepath.Join(dir, FileName), id)
 }
 
@@ -151,26 +147,20 @@ func fresh(dir, role, cluster string) (Identity, error) {
 			return Identity{}, fmt.Errorf("%s holds data in %s but no %s: restore that file, or move the data away to join as a new node", dir, sub, FileName)
 		}
 	}
-	id, err := newID()
-	if err != nil {
-		return Identity{}, err
-	}
 	return Identity{
-		Format: Format, NodeID: id, Role: role, Cluster: cluster,
+		Format: Format, NodeID: newID(), Role: role, Cluster: cluster,
 		Created: time.Now().UTC().Format(time.RFC3339),
 	}, nil
 }
 
-func newID() (ID, error) {
-	var b [8]byte
-	for {
-		if _, err := rand.Read(b[:]); err != nil {
-			return 0, fmt.Errorf("random number: %w", err)
-		}
-		if id := ID(binary.BigEndian.Uint64(b[:]) >> 1); id != 0 {
-			return id, nil
-		}
+// newID draws from the kernel, so that clones of one running machine do not draw the same.
+func newID() (id ID) {
+	for id == 0 {
+		var b [8]byte
+		_, _ = rand.Read(b[:]) // never fails
+		id = ID(binary.BigEndian.Uint64(b[:]) >> 1)
 	}
+	return id
 }
 
 func write(path string, id Identity) error {

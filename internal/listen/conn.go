@@ -42,7 +42,7 @@ func (c *conn) run() {
 			c.handOver(f, nc, first)
 			return
 		}
-		why = stranger
+		why = unknownProtocol
 	}
 	c.srv.refuse(c.nc, why)
 }
@@ -117,7 +117,7 @@ func firstBytes(nc net.Conn) ([]byte, Reason) {
 	_ = nc.SetReadDeadline(time.Now().Add(greetTimeout)) // fails on a closed connection only
 	if _, err := io.ReadFull(nc, b[1:]); err != nil {
 		if errors.Is(err, os.ErrDeadlineExceeded) {
-			return nil, hesitant
+			return nil, timedOut
 		}
 		return nil, gone
 	}

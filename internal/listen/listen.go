@@ -13,7 +13,9 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -60,12 +62,12 @@ const (
 	// MadeRoom: it rested, and another one wanted in.
 	MadeRoom Reason = "resting"
 
-	tooMany  Reason = "too_many" // refused at the door
-	stranger Reason = "magic"    // first bytes of no protocol spoken here
-	noTLS    Reason = "tls"      // a TLS hello on a plain port, or a handshake that failed
-	plain    Reason = "plain"    // no TLS, where it is required
-	hesitant Reason = "timeout"  // the first bytes did not arrive in time
-	gone     Reason = "peer"     // closed before it said anything
+	tooMany         Reason = "too_many" // no room, and no idle connection to close
+	unknownProtocol Reason = "magic"    // first bytes of no protocol spoken here
+	noTLS           Reason = "tls"      // a TLS hello on a plain port, or a handshake that failed
+	plain           Reason = "plain"    // no TLS, where it is required
+	timedOut        Reason = "timeout"  // the first bytes did not arrive in time
+	gone            Reason = "peer"     // closed before it said anything
 )
 
 // Options of a Server.
@@ -127,7 +129,7 @@ func (s *Server) Serve(l net.Listener) error {
 			s.start(nc)
 		case s.isClosing():
 			return nil
-		case !passing(err):
+		case !transient(err):
 			return fmt.Errorf("accept on %s: %w", l.Addr(), err)
 		default:
 			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
@@ -137,8 +139,8 @@ func (s *Server) Serve(l net.Listener) error {
 	}
 }
 
-// passing reports whether Accept may work again later: descriptors come back.
-func passing(err error) bool {
+// transient reports whether Accept may work again later: descriptors come back.
+func transient(err error) bool {
 	for _, e := range []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.ECONNABORTED, syscall.EINTR} {
 		if errors.Is(err, e) {
 			return true
@@ -228,11 +230,7 @@ func (s *Server) beginClose() []*conn {
 func (s *Server) snapshot() []*conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	all := make([]*conn, 0, len(s.conns))
-	for c := range s.conns {
-		all = append(all, c)
-	}
-	return all
+	return slices.Collect(maps.Keys(s.conns))
 }
 
 // waitConns reports whether all connections ended before stop.

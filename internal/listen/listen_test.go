@@ -98,7 +98,7 @@ func TestFirstBytesChooseTheFront(t *testing.T) {
 	require.Equal(t, "TWO hello", talk(t, dial(t, addr), "TWO hello"))
 	require.Equal(t, "HTTP/1.1 404", talk(t, dial(t, addr), "GET / HTTP/1.1\r\nHost: x\r\n\r\n")[:12])
 	require.Equal(t, "HTTP/1.1 404", talk(t, dial(t, addr), "HEAD /healthz HTTP/1.1\r\nHost: x\r\n\r\n")[:12], "load balancers ask so")
-	for reason, words := range map[Reason]string{stranger: "SSH-2.0-OpenSSH_9.2", noTLS: "\x16\x03\x01\x02\x00\x01"} {
+	for reason, words := range map[Reason]string{unknownProtocol: "SSH-2.0-OpenSSH_9.2", noTLS: "\x16\x03\x01\x02\x00\x01"} {
 		require.Empty(t, talk(t, dial(t, addr), words))
 		require.Equal(t, 1.0, s.refusals(t, reason), reason)
 	}
@@ -191,7 +191,7 @@ func TestAcceptErrors(t *testing.T) {
 		broken,
 	}}
 	require.ErrorIs(t, s.Serve(l), broken)
-	require.Empty(t, l.errs, "passing errors were passed over")
+	require.Empty(t, l.errs, "transient errors were passed over")
 	require.NoError(t, s.Close(t.Context()))
 	require.NoError(t, s.Serve(inner), "a closed server serves nothing and says nothing")
 }

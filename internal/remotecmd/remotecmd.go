@@ -5,7 +5,8 @@ package remotecmd
 import (
 	"errors"
 	"fmt"
-	"sort"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -71,13 +72,8 @@ func (r *Registry) help(args []string) (string, error) {
 		}
 		return strings.TrimSpace(c.Name+" "+c.Args) + "\n    " + c.Help, nil
 	}
-	names := make([]string, 0, len(r.commands))
-	for name := range r.commands {
-		names = append(names, name)
-	}
-	sort.Strings(names)
 	var b strings.Builder
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(r.commands)) {
 		fmt.Fprintf(&b, "%-40s %s\n", strings.TrimSpace(name+" "+r.commands[name].Args), r.commands[name].Help)
 	}
 	return b.String(), nil

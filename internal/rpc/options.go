@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"crypto/tls"
 	"net/http"
 	"time"
@@ -92,12 +93,18 @@ type Options struct {
 	Guard       *auth.Guard      // nil: everybody may do everything
 	Nodes       *admission.Nodes // some connections are kept for them; may be nil
 
-	MaxConns           int
+	MaxConns int // of all protocols; beyond it idle ones are closed, or new ones refused
+	// MaxInFlightPerConn requests may be unanswered before a connection is no longer read. More
+	// lets one client fill larger batches, and take a larger share of the server.
 	MaxInFlightPerConn int
-	MaxInFlightBytes   int64
-	MaxPendingOut      int
-	FrameTimeout       time.Duration
-	WriteTimeout       time.Duration
+	// MaxInFlightBytes bounds the requests and replies of all connections. With less, large ones
+	// wait or are refused sooner.
+	MaxInFlightBytes int64
+
+	// See their defaults; only tests change them.
+	MaxPendingOut int
+	FrameTimeout  time.Duration
+	WriteTimeout  time.Duration
 }
 
 func (o Options) withDefaults() Options {
@@ -105,17 +112,11 @@ func (o Options) withDefaults() Options {
 		o.Log = obs.Discard()
 	}
 	configured := config.Default().RPC
-	orDefault(&o.MaxConns, configured.MaxConns)
-	orDefault(&o.MaxInFlightPerConn, configured.MaxInFlight)
-	orDefault(&o.MaxInFlightBytes, int64(configured.MaxInFlightBytes))
-	orDefault(&o.MaxPendingOut, DefaultMaxPendingOut)
-	orDefault(&o.FrameTimeout, DefaultFrameTimeout)
-	orDefault(&o.WriteTimeout, DefaultWriteTimeout)
+	o.MaxConns = cmp.Or(o.MaxConns, configured.MaxConns)
+	o.MaxInFlightPerConn = cmp.Or(o.MaxInFlightPerConn, configured.MaxInFlight)
+	o.MaxInFlightBytes = cmp.Or(o.MaxInFlightBytes, int64(configured.MaxInFlightBytes))
+	o.MaxPendingOut = cmp.Or(o.MaxPendingOut, DefaultMaxPendingOut)
+	o.FrameTimeout = cmp.Or(o.FrameTimeout, DefaultFrameTimeout)
+	o.WriteTimeout = cmp.Or(o.WriteTimeout, DefaultWriteTimeout)
 	return o
-}
-
-func orDefault[T int | int64 | time.Duration](v *T, fallback T) {
-	if *v <= 0 {
-		*v = fallback
-	}
 }

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -38,10 +39,10 @@ const (
 	DefaultMaxCalls = 1024
 )
 
-// between is how servers treat each other. A node that comes back is wanted within a
+// peerOptions is how servers treat each other. A node that comes back is wanted within a
 // second; one that is busy may be silent for longer than a client would bear, since a
 // call that is cut off has an unknown outcome.
-var between = mux.Options{
+var peerOptions = mux.Options{
 	Lanes:       1,
 	DialTimeout: 2 * time.Second,
 	PingAfter:   2 * time.Second, PingTimeout: 3 * time.Second,
@@ -66,8 +67,8 @@ func (o PoolOptions) withDefaults() PoolOptions {
 	if o.Log == nil {
 		o.Log = obs.Discard()
 	}
-	orDefault(&o.CallTimeout, DefaultCallTimeout)
-	orDefault(&o.MaxCalls, DefaultMaxCalls)
+	o.CallTimeout = cmp.Or(o.CallTimeout, DefaultCallTimeout)
+	o.MaxCalls = cmp.Or(o.MaxCalls, DefaultMaxCalls)
 	return o
 }
 
@@ -87,7 +88,7 @@ type Pool struct {
 func NewPool(o PoolOptions) *Pool {
 	o = o.withDefaults()
 	p := &Pool{opts: o, metrics: newPoolMetrics(o.Registerer), throttle: obs.NewThrottle(10 * time.Second), wheel: wheel.New()}
-	m := between
+	m := peerOptions
 	m.MaxPending, m.TLS, m.Dial = o.MaxCalls, o.TLS, o.Dial
 	m.OnConnect = p.connected
 	m.OnDisconnect = func(string, error) { p.metrics.connections.Dec() }

@@ -10,8 +10,8 @@ const (
 	// restingAfter is how long nothing must have happened on a connection for it to make
 	// room for another. Clients connect again when they need it.
 	restingAfter = time.Second
-	// doorSample is how many connections are looked at for one that rests.
-	doorSample = 64
+	// evictionSample is how many connections are looked at for one that rests.
+	evictionSample = 64
 )
 
 // enter lets a connection in. When there are too many it takes the place of one that
@@ -38,7 +38,7 @@ func (s *Server) resting(c *conn) (found Session) {
 	longest := restingAfter
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	left := doorSample
+	left := evictionSample
 	for other := range s.conns {
 		if left--; left < 0 {
 			break
