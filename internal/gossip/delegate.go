@@ -53,7 +53,7 @@ func (d *delegate) MergeRemoteState(b []byte, _ bool) {
 	}
 	for _, o := range origins {
 		if g.reports.takeFull(o) && g.opts.OnReport != nil {
-			g.opts.OnReport(o.node, o.reports, true)
+			g.opts.OnReport(o.node, g.reports.of(o.node), true) // with the deltas that have overtaken o
 		}
 	}
 }

@@ -24,8 +24,10 @@ type entry struct {
 
 // life is what one life of a node reported. Sequence numbers grow within a boot; a later boot starts over.
 type life struct {
-	boot    int64
-	full    uint64 // sequence number of the newest whole set seen; 0 before the first
+	boot int64
+	full uint64 // sequence number of the newest whole set seen; 0 before the first
+	// whole is that set, without later deltas. Passed on under its number, they would lose against older ones.
+	whole   []*arion.ReplicaReport
 	entries map[replicaKey]entry
 }
 
@@ -59,7 +61,7 @@ func (s *reports) setOwn(full []*arion.ReplicaReport) ([]*arion.ReplicaReport, u
 		}
 		next[keyOf(r)] = entry{r, own.full}
 	}
-	own.entries = next
+	own.entries, own.whole = next, reportsIn(next)
 	return changed, own.full
 }
 
@@ -104,6 +106,7 @@ func (s *reports) takeFull(o origin) bool {
 	for _, r := range o.reports {
 		next[keyOf(r)] = entry{r, o.seq}
 	}
+	whole := reportsIn(next)
 	for key, e := range l.entries {
 		if e.seq > o.seq {
 			next[key] = e
@@ -113,7 +116,7 @@ func (s *reports) takeFull(o origin) bool {
 		return false
 	}
 	s.others += len(next) - len(l.entries)
-	l.entries, l.full = next, o.seq
+	l.entries, l.full, l.whole = next, o.seq, whole
 	return true
 }
 
@@ -153,6 +156,16 @@ func (s *reports) dropLocked(node int64) {
 	}
 }
 
+// of gives what is known of one node.
+func (s *reports) of(node int64) []*arion.ReplicaReport {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if l := s.lives[node]; l != nil {
+		return reportsIn(l.entries)
+	}
+	return nil
+}
+
 // each calls f for all that nodes report, this one included.
 func (s *reports) each(f func(node int64, r *arion.ReplicaReport)) {
 	s.mu.Lock()
@@ -175,17 +188,19 @@ func (s *reports) state() []origin {
 		if node == s.self || l.full == 0 {
 			continue
 		}
-		if total += len(l.entries); total <= maxStateReports {
+		if total += len(l.whole); total <= maxStateReports {
 			out = append(out, l.origin(node))
 		}
 	}
 	return out
 }
 
-func (l *life) origin(node int64) origin {
-	o := origin{node: node, boot: l.boot, seq: l.full}
-	for _, e := range l.entries {
-		o.reports = append(o.reports, e.report)
+func (l *life) origin(node int64) origin { return origin{node, l.boot, l.full, l.whole} }
+
+func reportsIn(entries map[replicaKey]entry) []*arion.ReplicaReport {
+	all := make([]*arion.ReplicaReport, 0, len(entries))
+	for _, e := range entries {
+		all = append(all, e.report)
 	}
-	return o
+	return all
 }
