@@ -10,11 +10,13 @@ import (
 // Kinds of memberlist's messages, from its net.go.
 const (
 	kindPing       = 0
+	kindAck        = 2
 	kindPushPull   = 6
 	kindCompound   = 7
 	kindCompressed = 9
 	kindEncrypted  = 10
 	kindChecked    = 12
+	kindError      = 13
 	checkedHead    = 1 + 4
 )
 
@@ -63,6 +65,11 @@ func plausible(b []byte) bool {
 	nodes, user := d.pushPullHeader()
 	const minNode = 20 // bytes of a node's state
 	return d.OK() && nodes*minNode+user <= uint64(d.Len())
+}
+
+// plausibleAnswer is plausible for what comes back on a stream that this node has opened.
+func plausibleAnswer(b []byte) bool {
+	return len(b) > 0 && (b[0] == kindAck || b[0] == kindError) || plausible(b)
 }
 
 // pushPullHeader reads {Nodes: int, UserStateLen: int, Join: bool} in MessagePack, as

@@ -201,10 +201,7 @@ func (t *transport) greet(c net.Conn) {
 	defer t.wg.Done()
 	s := t.stream(c, t.nodes != nil && t.nodes.Know(admission.AddressOf(c)))
 	s.entered = true
-	err := s.receive()
-	if err == nil && !t.sealed && !(t.keyed && encrypted(s.in.Bytes())) && !plausible(s.in.Bytes()) {
-		err = errMalformed
-	}
+	err := s.receive(plausible)
 	if err == nil {
 		select {
 		case t.turns <- struct{}{}:
@@ -272,7 +269,8 @@ func (s *stream) flush() error {
 	return err
 }
 
-func (s *stream) receive() error {
+// receive reads the other side's message. One that no key will vouch for must pass check.
+func (s *stream) receive(check func([]byte) bool) error {
 	if err := s.SetReadDeadline(time.Now().Add(streamTimeout)); err != nil {
 		return err
 	}
@@ -285,6 +283,9 @@ func (s *stream) receive() error {
 		return fmt.Errorf("%w: %d bytes", errMalformed, n)
 	}
 	body, err := s.intake.Next(int(n))
+	if err == nil && !s.t.sealed && !(s.t.keyed && encrypted(body)) && !check(body) {
+		body, err = nil, errMalformed
+	}
 	s.in = bytes.NewBuffer(body)
 	return err
 }
@@ -292,7 +293,7 @@ func (s *stream) receive() error {
 // Read gives the other side's message.
 func (s *stream) Read(b []byte) (int, error) {
 	if s.in == nil {
-		if err := errors.Join(s.flush(), s.receive()); err != nil {
+		if err := errors.Join(s.flush(), s.receive(plausibleAnswer)); err != nil {
 			return 0, err
 		}
 	}
