@@ -1,0 +1,103 @@
+package listen
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"io"
+	"net"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/stretchr/testify/require"
+)
+
+// addressed is one end of a pipe that claims to be a socket.
+type addressed struct {
+	net.Conn
+	local, remote net.Addr
+}
+
+func (c addressed) LocalAddr() net.Addr  { return c.local }
+func (c addressed) RemoteAddr() net.Addr { return c.remote }
+
+// simulate runs a server on a simulated clock. Its fronts are "ONE ", whose sessions are never idle,
+// and HTTP.
+func simulate(t *testing.T, o Options, h http.HandlerFunc, test func(*testing.T, *Server)) {
+	synctest.Test(t, func(t *testing.T) {
+		o.Fronts, o.MaxConns, o.Registerer = []Front{echo{"ONE "}, NewHTTP(h)}, cmp.Or(o.MaxConns, 100), prometheus.NewRegistry()
+		s := New(o)
+		test(t, s)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		require.NoError(t, s.Close(ctx))
+		require.Zero(t, s.gate.Open())
+	})
+}
+
+// visitor is a client that has said something and reads all that comes.
+type visitor struct {
+	net.Conn
+	got   bytes.Buffer
+	ended bool
+}
+
+func (s *Server) connect(host byte, to net.Addr) net.Conn {
+	near, far := net.Pipe()
+	s.start(addressed{far, to, &net.TCPAddr{IP: net.IPv4(10, 0, 0, host)}})
+	return near
+}
+
+func (s *Server) visit(host byte, words string) *visitor {
+	return visit(s.connect(host, &net.TCPAddr{Port: 1}), words)
+}
+
+func visit(nc net.Conn, words string) *visitor {
+	v := &visitor{Conn: nc}
+	go func() {
+		_, _ = io.Copy(&v.got, nc)
+		v.ended = true
+	}()
+	_, _ = io.WriteString(nc, words) // it may have been refused
+	synctest.Wait()
+	return v
+}
+
+// pass lets time go by, and all that follows from it happen.
+func pass(d time.Duration) {
+	synctest.Wait()
+	time.Sleep(d)
+	synctest.Wait()
+}
+
+const getRoot = "GET / HTTP/1.1\r\nHost: x\r\n\r\n"
+
+func TestLongestIdleConnectionMakesRoom(t *testing.T) {
+	simulate(t, Options{MaxConns: 6}, http.NotFound, func(t *testing.T, s *Server) {
+		busy, older := s.visit(1, "ONE "), s.visit(1, getRoot)
+		pass(restingAfter / 2)
+		younger := s.visit(1, "")
+		require.True(t, s.visit(1, "ONE ").ended, "one address gets half, and none has been idle for long")
+		pass(2 * restingAfter)
+		require.False(t, s.visit(1, "ONE ").ended)
+		require.Equal(t, []bool{false, true, false}, []bool{busy.ended, older.ended, younger.ended})
+		require.False(t, s.visit(1, "ONE ").ended)
+		require.True(t, s.visit(1, "ONE ").ended, "all are busy")
+		require.Equal(t, 3, s.gate.Open())
+	})
+}
+
+func TestGreedyAddressEvictsNobodyElse(t *testing.T) {
+	simulate(t, Options{MaxConns: 6}, nil, func(t *testing.T, s *Server) {
+		modest := s.visit(1, "")
+		pass(time.Hour)
+		for range 10 {
+			s.visit(2, "ONE ")
+		}
+		require.False(t, modest.ended)
+		require.Equal(t, 7.0, s.refusals(t, tooMany))
+	})
+}
