@@ -75,6 +75,9 @@ func newBench() *cobra.Command {
 
 // fromRoot takes flags that were given before the name of the command.
 func fromRoot(cmd *cobra.Command, names ...string) error {
+	if root := cmd.Root().Flags(); root.Changed("ctx") || root.Changed("user") {
+		return usageError{fmt.Errorf("%s takes neither --ctx nor --user: use --meta and --cert", cmd.Name())}
+	}
 	for _, name := range names {
 		given := cmd.Root().Flags().Lookup(name)
 		if given == nil || !given.Changed || cmd.Flags().Changed(name) {

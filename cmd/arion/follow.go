@@ -53,7 +53,7 @@ func newFollow() *cobra.Command {
 			if cert != "" {
 				o.options = append(o.options, client.WithCertificate(cert))
 			}
-			return o.run(untilSignal())
+			return o.run(untilSignal(), os.Stdin, os.Stdout)
 		},
 	}
 	f := cmd.Flags()
@@ -67,21 +67,27 @@ func newFollow() *cobra.Command {
 	return cmd
 }
 
-func (o *followOptions) run(ctx context.Context) error {
+func (o *followOptions) run(ctx context.Context, in io.Reader, out io.Writer) error {
+	signalled := ctx.Done()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	written := make(chan error, 1)
 	if o.stdin {
 		go func() {
 			defer stop()
-			written <- o.write(ctx, os.Stdin, os.Stdout)
+			written <- o.write(ctx, in, out)
 		}()
 	}
 	if o.dir == "" {
-		fmt.Println("READY to write", o.table)
-		return <-written
+		fmt.Fprintln(out, "READY to write", o.table)
+		select {
+		case err := <-written:
+			return err
+		case <-signalled:
+			return nil
+		}
 	}
-	err := o.follow(ctx)
+	err := o.follow(ctx, out)
 	if ctx.Err() != nil {
 		return nil // was asked to end
 	}
@@ -89,7 +95,7 @@ func (o *followOptions) run(ctx context.Context) error {
 }
 
 // follow keeps the copy until ctx ends. Programs of one machine share it.
-func (o *followOptions) follow(ctx context.Context) error {
+func (o *followOptions) follow(ctx context.Context, out io.Writer) error {
 	var last string
 	complain := func(err error) {
 		if err.Error() != last {
@@ -101,7 +107,7 @@ func (o *followOptions) follow(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("READY %s in %s, complete up to %v ago\n", o.table, o.dir, r.Behind().Round(time.Millisecond))
+	fmt.Fprintf(out, "READY %s in %s, complete up to %v ago\n", o.table, o.dir, r.Behind().Round(time.Millisecond))
 	<-ctx.Done()
 	return r.Close()
 }

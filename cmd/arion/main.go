@@ -23,7 +23,7 @@ func execute(args []string) int {
 	root.SetArgs(args)
 	// What fails before a command runs is a mistake on the command line.
 	began := false
-	root.PersistentPreRun = func(*cobra.Command, []string) { began = true }
+	root.PersistentPreRun = func(cmd *cobra.Command, _ []string) { began = cmd.ValidateFlagGroups() == nil }
 	var unknown error
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) { unknown = explain(cmd, args) })
 	err := root.Execute()
@@ -76,6 +76,9 @@ func newRoot() (root *cobra.Command, explain func(*cobra.Command, []string) erro
 	explain = func(cmd *cobra.Command, _ []string) error {
 		if words := cmd.Flags().Args(); cmd == root && len(words) > 0 {
 			return run(append([]string{"help"}, words...))
+		}
+		if words := cmd.Flags().Args(); !cmd.Runnable() && len(words) > 0 {
+			return usageError{fmt.Errorf("%s has no command %q: --help lists those there are", cmd.CommandPath(), words[0])}
 		}
 		usual(cmd, nil)
 		return nil

@@ -90,6 +90,8 @@ func (s *shellFlags) chosen(o *shell.Options) (*profile.Profile, error) {
 	switch {
 	case meta == byFlag && ctx == byFlag:
 		return nil, errors.New("--meta and --ctx both choose the cluster; give one of them")
+	case ctx == byFlag && s.ctx == "": // as after --ctx $UNSET; the default may be another cluster
+		return nil, errors.New("--ctx needs a value: arion ctx list shows those there are")
 	case meta != byNobody && meta >= ctx:
 		return nil, nil
 	}

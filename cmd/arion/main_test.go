@@ -1,0 +1,117 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/shell/profile"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+// isolate keeps the settings of whoever runs the tests out of them.
+func isolate(t *testing.T) {
+	for _, entry := range os.Environ() {
+		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "ARION_") {
+			t.Setenv(name, "")
+			require.NoError(t, os.Unsetenv(name))
+		}
+	}
+	t.Chdir(t.TempDir())
+	t.Setenv(profile.FileEnv, "profiles.json")
+}
+
+// runLine runs a command line and gives its status, and all that it printed.
+func runLine(t *testing.T, line string) (int, string) {
+	out, err := os.Create("output")
+	require.NoError(t, err)
+	defer out.Close()
+	defer func(stdout, stderr *os.File) { os.Stdout, os.Stderr = stdout, stderr }(os.Stdout, os.Stderr)
+	os.Stdout, os.Stderr = out, out
+	status := execute(strings.Fields(line))
+	text, err := os.ReadFile(out.Name())
+	require.NoError(t, err)
+	return status, string(text)
+}
+
+func expect(t *testing.T, line string, status int, text string) {
+	t.Helper()
+	got, printed := runLine(t, line)
+	assert.Equal(t, status, got, "arion %s: %s", line, printed)
+	assert.Contains(t, printed, text, "arion %s", line)
+}
+
+func TestMistakesAreNamedAndExitWithTwo(t *testing.T) {
+	isolate(t)
+	require.NoError(t, os.WriteFile("typo.toml", []byte("[rpc]\nlisen = 1\n"), 0o600))
+	for line, text := range map[string]string{
+		"--nope":                           "--nope",
+		"frobnicate":                       "frobnicate",
+		"help frobnicate":                  "frobnicate",
+		"frobnicate --help":                "frobnicate",
+		"onebox":                           "--dir is required",
+		"onebox --dir d --table t:3":       "power of two",
+		"onebox --dir d --metas 2":         "1, 3 or 5",
+		"meta --config typo.toml":          "lisen",
+		"meta recover --config none.toml":  "none.toml",
+		"replica drain --config typo.toml": "lisen",
+		"replica --also-port 65536":        "also-port",
+		"offline verify .":                 "no data directory",
+		"offline verfy .":                  "verfy",
+		"cert int":                         `"int"`,
+		"bench --table t -o xml":           "xml",
+		"follow --dir d":                   "--table is missing",
+		"--table t follow":                 "--dir is missing",
+		"shell -e a -f b":                  "execute",
+		"shell --var =1":                   "name=value",
+		"--timeout 0s ls":                  "--timeout",
+		"--hex --raw ls":                   "only one of",
+		"--ctx none ls":                    "arion ctx list",
+		"--ctx c ls --meta m:1":            "give one of them",
+		// These must not go to the default cluster instead.
+		"--timeout 1ms ls --ctx":                        "--ctx needs a value",
+		"--timeout 1ms ls --ctx=":                       "--ctx needs a value",
+		"--ctx test bench --meta 127.0.0.1:1 --table t": "--ctx",
+	} {
+		expect(t, line, statusUsage, text)
+	}
+}
+
+func TestHelpReachesBothKindsOfCommands(t *testing.T) {
+	isolate(t)
+	expect(t, "help meta rebuild", 0, "--from")
+	expect(t, "help multi_get", 0, "multi_get")
+	expect(t, "cert", 0, "arion cert init")
+	expect(t, "__complete help offline v", 0, "verify")
+}
+
+func TestCertificates(t *testing.T) {
+	isolate(t)
+	expect(t, "cert node n1", statusFailed, "cert init")
+	expect(t, "cert init", 0, "ca.key")
+	expect(t, "cert node n1 10.0.0.1", 0, "certs/nodes/n1")
+	expect(t, "cert init", statusFailed, "error:") // a new authority would lock all nodes out
+	expect(t, "cert client ../nodes/n1", statusFailed, "is no name")
+	expect(t, "cert client ada --days 0", statusFailed, "before it begins")
+	expect(t, "cert show certs/nodes/n1", 0, "node n1, until")
+	expect(t, "cert client ada --days 3", 0, "client ada")
+	store, err := cert.Open("certs/clients/ada")
+	require.NoError(t, err)
+	require.False(t, store.Self().Node)
+	require.WithinDuration(t, time.Now().AddDate(0, 0, 3), store.End(), time.Hour)
+}
+
+func TestVerifyingBenchFailsOnForeignValues(t *testing.T) {
+	isolate(t)
+	t.Setenv("GOGC", "100")
+	cluster := fakekv.Start(t, fakekv.Options{})
+	cluster.CreateTable("temp", 2)
+	bench := "--meta " + cluster.Metas()[0] + " --table none -o json bench --table temp --records 5 --operations 5 --workload "
+	expect(t, bench+"load", 0, `"operations":5`)
+	expect(t, bench+"get --verify -o table", statusFailed, "VIOLATION  5")
+}

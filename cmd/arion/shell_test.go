@@ -1,0 +1,53 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/shell/profile"
+)
+
+func parsedFlags(t *testing.T, line string) *shellFlags {
+	s, set := new(shellFlags), pflag.NewFlagSet("", pflag.ContinueOnError)
+	s.add(set)
+	require.NoError(t, set.Parse(strings.Fields(line)))
+	return s
+}
+
+// A flag wins over the environment, that over the profile. A profile lends nothing to another cluster.
+func TestPrecedenceOfSettings(t *testing.T) {
+	isolate(t)
+	for _, name := range []string{"used", "other"} {
+		require.NoError(t, profile.Default().Put(&profile.Profile{Name: name, Metas: []string{name + ":1"}, Table: name, Cert: "/" + name}))
+	}
+	require.NoError(t, profile.Default().Use("used"))
+	for _, tc := range []struct{ env, flags, want string }{
+		{"", "", "[used:1] used /used"},
+		{"ARION_TABLE=env", "", "[used:1] env /used"},
+		{"ARION_TABLE=env", "--table flag", "[used:1] flag /used"},
+		{"ARION_CTX=other", "", "[other:1] other /other"},
+		{"ARION_CTX=other", "--meta a:1,,b:1", "[a:1 b:1]"},
+		{"ARION_META=env:1", "", "[env:1]"},
+		{"ARION_META=env:1", "--ctx other", "[other:1] other /other"},
+	} {
+		t.Run(tc.env+tc.flags, func(t *testing.T) {
+			if name, value, ok := strings.Cut(tc.env, "="); ok {
+				t.Setenv(name, value)
+			}
+			o, err := parsedFlags(t, tc.flags).options()
+			require.NoError(t, err)
+			require.Equal(t, tc.want, strings.TrimSpace(fmt.Sprintln(o.Metas, o.Table, o.Proof.Cert)))
+		})
+	}
+}
+
+func TestClusterFlagsAreTakenFromAnywhereButData(t *testing.T) {
+	s := parsedFlags(t, "")
+	rest := s.take(strings.Fields("set --meta a:1 h --cert=x=y --ttl 5 -- --meta b:1"))
+	require.Equal(t, "set h --ttl 5 -- --meta b:1", strings.Join(rest, " "))
+	require.Equal(t, []string{"a:1", "x=y"}, []string{s.metas, s.cert})
+}
