@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"syscall"
 
+	"github.com/arionkv/arion/cmd/arion/dirlock"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/raft/logread"
 	"github.com/arionkv/arion/kv/setting"
@@ -31,14 +33,14 @@ type Node struct {
 // refused: its files change underneath.
 func Open(dir string) (*Node, error) {
 	if _, err := os.Stat(filepath.Join(dir, identity.FileName)); err != nil {
-		if matches, _ := filepath.Glob(filepath.Join(dir, "*", identity.FileName)); len(matches) > 0 {
+		if matches := glob(dir, "*/"+identity.FileName); len(matches) > 0 {
 			return nil, fmt.Errorf("%s holds several nodes; name one, such as %s", dir, filepath.Dir(matches[len(matches)-1]))
 		}
 		return nil, fmt.Errorf("%s is no data directory of a node: %w", dir, err)
 	}
 	n := &Node{Dir: dir}
 	// A node of a onebox is locked by the lock of the onebox.
-	for _, path := range []string{filepath.Join(dir, "LOCK"), filepath.Join(filepath.Dir(filepath.Clean(dir)), "LOCK")} {
+	for _, path := range []string{filepath.Join(dir, dirlock.FileName), filepath.Join(dir, "..", dirlock.FileName)} {
 		if err := n.lock(path); err != nil {
 			n.Close()
 			return nil, err
@@ -85,12 +87,8 @@ func (n *Node) Close() {
 // replicas lists the replicas of the node, or the one that is named as
 // table_id.shard.
 func (n *Node) replicas(only string) ([]shard.Inspection, error) {
-	dirs, err := filepath.Glob(filepath.Join(n.Dir, "shards", "*", "replica.json"))
-	if err != nil {
-		return nil, err
-	}
 	var found []shard.Inspection
-	for _, file := range dirs {
+	for _, file := range glob(n.Dir, "shards/*/replica.json") {
 		i, err := shard.Inspect(filepath.Dir(file))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", filepath.Dir(file), err)
@@ -125,8 +123,7 @@ func (n *Node) groups(only string) ([]uint64, error) {
 // the trash.
 func (n *Node) groupNames() map[uint64]string {
 	names := map[uint64]string{metaraft.ShardID: "meta"}
-	dirs, _ := filepath.Glob(filepath.Join(n.Dir, "*", "*", "replica.json"))
-	for _, file := range dirs {
+	for _, file := range glob(n.Dir, "*/*/replica.json") {
 		if i, err := shard.Inspect(filepath.Dir(file)); err == nil {
 			names[uint64(i.Group)] = fmt.Sprintf("%d.%d", i.TableID, i.Shard)
 		}
@@ -159,6 +156,15 @@ func (n *Node) eachEntry(only string, from uint64, f func(name string, e logread
 		}
 	}
 	return nil
+}
+
+// glob finds paths below dir, whose own name is not taken for a pattern.
+func glob(dir, pattern string) []string {
+	paths, _ := fs.Glob(os.DirFS(dir), pattern) // fails for a malformed pattern only
+	for i := range paths {
+		paths[i] = filepath.Join(dir, paths[i])
+	}
+	return paths
 }
 
 // errEnough ends a walk.

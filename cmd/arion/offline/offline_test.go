@@ -2,7 +2,9 @@ package offline
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/cmd/arion/dirlock"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
@@ -111,4 +114,48 @@ func TestRunningNodesAreRefused(t *testing.T) {
 	require.ErrorContains(t, err, "several nodes")
 	_, err = Open(t.TempDir())
 	require.ErrorContains(t, err, "no data directory")
+}
+
+func TestDirectoryNameIsNoPattern(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "disk[1]")
+	require.NoError(t, os.Rename(stopped(t, 3), dir))
+	n, err := Open(dir)
+	require.NoError(t, err)
+	defer n.Close()
+	report, err := n.Verify("")
+	require.NoError(t, err)
+	require.EqualValues(t, 3, report.Records)
+}
+
+func TestOneboxAndReaderExcludeEachOther(t *testing.T) {
+	dir := stopped(t, 1)
+	running, err := dirlock.Acquire(filepath.Dir(dir))
+	require.NoError(t, err)
+	t.Chdir(dir)
+	for _, name := range []string{dir, dir + "/", "."} {
+		_, err := Open(name)
+		require.ErrorContains(t, err, "stop it first", name)
+	}
+	running.Release()
+	n, err := Open(".")
+	require.NoError(t, err)
+	defer n.Close()
+	_, err = dirlock.Acquire(filepath.Dir(dir))
+	require.ErrorContains(t, err, "in use")
+}
+
+func TestDumpEndsWhenItsReaderDoes(t *testing.T) {
+	n, err := Open(stopped(t, 3))
+	require.NoError(t, err)
+	defer n.Close()
+	in, out := io.Pipe()
+	done := make(chan error)
+	go func() {
+		done <- n.Records(Options{JSON: true, Out: out, Quote: func(b []byte) string { return fmt.Sprintf("%x", b) }})
+	}()
+	var first map[string]any
+	require.NoError(t, json.NewDecoder(in).Decode(&first))
+	require.Subset(t, first, map[string]any{"shard": "2.7", "sort_key": "7300", "expires": "never"})
+	require.NoError(t, in.Close())
+	require.ErrorIs(t, <-done, io.ErrClosedPipe)
 }
