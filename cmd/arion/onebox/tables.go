@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
 )
 
 // makeTables creates the tables that are missing and waits until each partition
@@ -29,12 +30,12 @@ func (b *box) makeTables(ctx context.Context) error {
 			if err := b.create(ctx, a, t); err != nil {
 				return fmt.Errorf("table %s: %w", t.Name, err)
 			}
-			if t.Model != "" { // its records are not for this client
-				return a.WaitReady(ctx, t.Name)
-			}
 			made, err := a.GetTable(ctx, t.Name)
 			if err != nil {
 				return err
+			}
+			if m := made.Envs[setting.ModelName]; m != "" && m != "records" { // its records are not for this client
+				return a.WaitReady(ctx, t.Name)
 			}
 			return waitServing(ctx, c.Table(t.Name), made.Partitions)
 		})
