@@ -35,6 +35,8 @@ func TestWorkloads(t *testing.T) {
 	}
 	loaded := run(func(o *Options) { o.Workload = "load" })
 	require.Equal(t, int64(500), loaded.Operations)
+	require.Positive(t, loaded.Environment.SyncP50)
+	o.FsyncDir = "" // the probe takes longer than a run
 	for _, name := range WorkloadNames() {
 		r := run(func(o *Options) { o.Workload = name })
 		switch name {
@@ -73,7 +75,6 @@ func requireComplete(t *testing.T, r *Report) {
 	require.Positive(t, back.ClientCPU)
 	e := back.Environment
 	require.Positive(t, e.Processors)
-	require.Positive(t, e.SyncP50)
 	require.Positive(t, e.Loopback)
 	require.Equal(t, 4, e.Partitions)
 	require.NotEmpty(t, e.Durability)

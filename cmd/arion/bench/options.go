@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -77,9 +78,10 @@ func (o *Options) Validate() error {
 	check(o.Batch > 0 && o.Batch <= maxBatch, "--batch must be between 1 and %d", maxBatch)
 	check(o.Connections > 0 && o.Connections <= maxConnections, "--connections must be between 1 and %d", maxConnections)
 	check(o.InFlight >= o.Connections, "--in-flight must be at least --connections")
+	check(!o.verifiesOverwrites() || o.Records >= o.InFlight, "--verify writes a record one call at a time: --records must be at least --in-flight")
 	check(o.Rate >= 0, "--rate must not be negative")
 	check(o.Duration > 0, "--duration must be positive")
-	check(o.Warmup >= 0 && o.TTL >= 0, "--warmup and --ttl must not be negative")
+	check(min(o.Warmup, o.TTL) >= 0, "--warmup and --ttl must not be negative")
 	check(o.Operations >= 0, "--operations must not be negative")
 	check(o.ReadShare >= 0 && o.ReadShare <= 1, "--reads must be between 0 and 1")
 	switch o.Distribution {
@@ -88,6 +90,10 @@ func (o *Options) Validate() error {
 		check(false, "--distribution %q is none of uniform, zipfian, latest", o.Distribution)
 	}
 	return errors.Join(problems...)
+}
+
+func (o *Options) verifiesOverwrites() bool {
+	return o.Verify && slices.ContainsFunc(o.plan().shares, func(s share) bool { return s.op == opSet || s.op == opRMW })
 }
 
 // Sizes is a range of bytes, both ends included. It is a flag: "100" or "64-1024".

@@ -45,17 +45,7 @@ type run struct {
 // Run drives the load until it is done or ctx ends; what was measured until then
 // is reported.
 func Run(ctx context.Context, o Options) (*Report, error) {
-	r := &run{o: o, plan: o.plan(), layout: layout{int64(o.SortKeys)}}
-	if o.Verify {
-		r.ledger = newLedger(time.Now())
-	}
-	r.noise = newNoise(rand.New(rand.NewPCG(o.Seed, 0)))
-	r.next.Store(int64(o.Records))
-	r.total.Store(int64(o.Records))
-	r.chooser = newChooser(r.plan.distribution, &r.total)
-	if o.Workload == "load" {
-		r.next.Store(0)
-	}
+	r := newRun(o)
 	defer r.close()
 	if err := r.connect(ctx); err != nil {
 		return nil, err
@@ -67,21 +57,36 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	return newReport(r, took, used, env), nil
 }
 
+func newRun(o Options) *run {
+	r := &run{o: o, plan: o.plan(), layout: layout{int64(o.SortKeys)}}
+	if o.Verify {
+		r.ledger = newLedger(time.Now())
+	}
+	r.noise = newNoise(rand.New(rand.NewPCG(o.Seed, 0)))
+	r.next.Store(int64(o.Records))
+	r.total.Store(int64(o.Records))
+	r.chooser = newChooser(r.plan.distribution, &r.total)
+	if o.Workload == "load" {
+		r.next.Store(0)
+	}
+	return r
+}
+
 // recordersPerRun bounds how many connections' goroutines meet on one lock.
 const recordersPerRun = 8
 
 // connect opens the clients and splits the calls in flight among them.
-func (r *run) connect(ctx context.Context) error {
+func (r *run) connect(ctx context.Context, options ...client.Option) error {
 	for range min(recordersPerRun, r.o.InFlight) {
 		r.recorders = append(r.recorders, newRecorder())
 	}
 	// A call that waits for room would wait on the goroutine that makes room: there
 	// must be enough, parts of batches included.
 	room := r.o.InFlight * (r.o.Batch + 1)
-	options := []client.Option{
+	options = append(options,
 		client.WithCallbackWorkers(0), // the callbacks never block
 		client.WithMaxInFlight(room, 1<<40, client.FailFast),
-	}
+	)
 	if r.o.Cert != "" {
 		options = append(options, client.WithCertificate(r.o.Cert))
 	}
@@ -158,8 +163,9 @@ func (r *run) openLoop(ctx context.Context, start time.Time) {
 		free <- s
 	}
 	end := make(chan struct{})
-	stop := time.AfterFunc(r.o.Warmup+r.o.Duration, func() { close(end) })
-	defer stop.Stop()
+	if r.o.Workload != "load" {
+		defer time.AfterFunc(r.o.Warmup+r.o.Duration, func() { close(end) }).Stop()
+	}
 	r.pace(ctx, start, free, end)
 	for range r.slots {
 		<-free
@@ -168,12 +174,21 @@ func (r *run) openLoop(ctx context.Context, start time.Time) {
 
 func (r *run) pace(ctx context.Context, start time.Time, free <-chan *slot, end <-chan struct{}) {
 	interval := float64(time.Second) / r.o.Rate
+	due := time.NewTimer(0)
+	defer due.Stop()
 	for n := 0; ; n++ {
 		at := start.Add(time.Duration(float64(n) * interval))
 		if ahead := time.Until(at); ahead > 0 {
-			time.Sleep(ahead)
+			due.Reset(ahead)
+			select {
+			case <-due.C:
+			case <-end:
+				return
+			case <-ctx.Done():
+				return
+			}
 		}
-		if r.stopped.Load() || !r.more() {
+		if !r.more() {
 			return
 		}
 		select {

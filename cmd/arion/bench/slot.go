@@ -20,7 +20,7 @@ type slot struct {
 	table *client.Table
 	rec   *recorder
 	rng   *rand.Rand
-	index int
+	index int          // of the partition to scan next
 	free  chan<- *slot // where it goes when done; nil in the closed loop
 	state atomic.Int32
 
@@ -190,8 +190,8 @@ func (s *slot) counted(v int64, err error) (int64, error) {
 	return v, nil
 }
 
-// scanPage reads the next page of the slot's partition. The end of a partition is
-// its beginning.
+// scanPage reads the next page of the slot's partition. The slots take the partitions
+// in turn, so that fewer slots than partitions still read them all.
 func (s *slot) scanPage() {
 	if s.scanner == nil {
 		all, err := s.table.UnorderedScanners(context.Background(), maxConnections, client.ScanOptions{PageSize: scanPage, Reuse: true})
@@ -200,6 +200,7 @@ func (s *slot) scanPage() {
 			return
 		}
 		s.scanner = all[s.index%len(all)]
+		s.index += len(s.run.slots)
 	}
 	s.scanner.NextPageAsync().AddBoth(func(rows []client.Row, err error) ([]client.Row, error) {
 		s.gotPage(rows, err)

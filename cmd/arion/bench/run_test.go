@@ -1,0 +1,110 @@
+package bench
+
+import (
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/pegasus/rrdb"
+	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/memnet"
+)
+
+// simulate makes a run on a simulated clock, against servers that take 10 ms for a call. prepare
+// may change them and the options. So the figures of the report are known in advance.
+func simulate(t *testing.T, workload string, prepare func(*Options, *fakekv.Cluster)) (report *Report) {
+	memnet.Run(t, func(t *testing.T, n *memnet.Network) {
+		c := fakekv.Start(t, fakekv.Options{Listen: n.Listen})
+		c.CreateTable("temp", 4)
+		c.Script(fakekv.Match{Table: "temp"}, 0, fakekv.Action{Delay: 10 * time.Millisecond})
+		o := Defaults()
+		o.Metas, o.Table, o.Workload, o.Records, o.InFlight, o.Duration = c.Metas(), "temp", workload, 50, 1, 995*time.Millisecond
+		prepare(&o, c)
+		require.NoError(t, o.Validate())
+		r := newRun(o)
+		defer r.close()
+		require.NoError(t, r.connect(t.Context(), client.WithDialer(n.Dial)))
+		report = newReport(r, r.drive(t.Context()), cpuUse{wall: 1}, Environment{})
+	})
+	return report
+}
+
+func TestWarmupIsNotMeasured(t *testing.T) {
+	r := simulate(t, "set", func(o *Options, c *fakekv.Cluster) {
+		o.InFlight, o.Warmup = 3, time.Second
+		c.Script(fakekv.Match{RPC: "PUT"}, 3, fakekv.Action{Delay: 200 * time.Millisecond})
+	})
+	require.Equal(t, 300.0, r.PerSecond)
+	require.InEpsilon(t, 10_000, r.Writes.Max, 0.01)
+}
+
+// In the closed loop one call feels a stall. In the open loop all do that were due meanwhile.
+func TestOnlyTheOpenLoopShowsAStall(t *testing.T) {
+	for rate, p90 := range map[float64]int{0: 10_000, 50: 350_000} {
+		r := simulate(t, "get", func(o *Options, c *fakekv.Cluster) {
+			o.Rate = rate
+			c.Script(fakekv.Match{RPC: "GET"}, 1, fakekv.Action{Delay: 400 * time.Millisecond})
+		})
+		require.InEpsilon(t, p90, r.Reads.P90, 0.05)
+	}
+}
+
+func TestFailuresAreNoThroughput(t *testing.T) {
+	r := simulate(t, "incr", func(o *Options, c *fakekv.Cluster) {
+		o.Operations = 10
+		c.Script(fakekv.Match{RPC: "INCR"}, 2, fakekv.Action{Error: "ERR_TIMEOUT"})
+		c.Script(fakekv.Match{RPC: "INCR"}, 3, fakekv.Action{Error: "ERR_DISK_INSUFFICIENT"})
+	})
+	require.EqualValues(t, 5, r.Operations)
+	require.Equal(t, map[string]int64{"disk full": 3, "timed out (outcome unknown)": 2}, r.Errors)
+}
+
+func TestVerifyFindsWritesThatWereOnlyAcknowledged(t *testing.T) {
+	for kept, want := range map[int]error{0: errLost, 1: errStale} {
+		r := simulate(t, "mixed", func(o *Options, c *fakekv.Cluster) {
+			o.Verify, o.Records = true, 1
+			c.Script(fakekv.Match{RPC: "PUT"}, 0, fakekv.Action{Reply: &rrdb.UpdateResponse{}})
+			if kept > 0 {
+				c.Script(fakekv.Match{RPC: "PUT"}, kept, fakekv.Action{})
+			}
+		})
+		require.Equal(t, []string{want.Error()}, slices.Collect(maps.Keys(r.Violations)))
+	}
+}
+
+func TestPacedLoadWritesEverything(t *testing.T) {
+	require.EqualValues(t, 50, simulate(t, "load", func(o *Options, _ *fakekv.Cluster) { o.Rate = 10 }).Operations)
+}
+
+func TestSlowRateEndsOnTime(t *testing.T) {
+	r := simulate(t, "get", func(o *Options, _ *fakekv.Cluster) { o.Rate = 0.01 })
+	require.LessOrEqual(t, r.Seconds, 1.0)
+	require.Zero(t, r.Late)
+}
+
+func TestFewScannersReadTheWholeTable(t *testing.T) {
+	var partitions []*fakekv.Rule
+	simulate(t, "scan", func(o *Options, c *fakekv.Cluster) {
+		o.InFlight = 2
+		for p := range 4 {
+			partitions = append(partitions, c.Script(fakekv.Match{RPC: "GET_SCANNER", Partition: p + 1}, 0, fakekv.Action{Delay: 100 * time.Millisecond}))
+		}
+	})
+	for _, p := range partitions {
+		require.Positive(t, p.Hits())
+	}
+}
+
+// A verified write looks for a record that nobody else is writing, and would look for ever.
+func TestVerifyNeedsARecordForEachWriter(t *testing.T) {
+	o := Defaults()
+	o.Table, o.Verify, o.Records = "temp", true, o.InFlight-1
+	for name, ok := range map[string]bool{"mixed": false, "ycsb-f": false, "load": true, "get": true} {
+		o.Workload = name
+		require.Equal(t, ok, o.Validate() == nil, name)
+	}
+}
