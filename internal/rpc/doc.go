@@ -20,6 +20,17 @@
 // frame closes it, since there is no way to find the next one; every close is
 // counted by reason.
 //
+// # Output
+//
+//	small replies ─► out ───┬─► sending ─► socket      its memory then waits as idle,
+//	large replies ─► large ─┘                          and is the next out
+//
+// Only who has set conn.writing touches the socket, and does so without conn.mu. That is the
+// reading goroutine at the end of a burst or the answerer of a large reply, each for one write
+// that does not wait; what is left goes to writeLoop, the only one that may wait. Output is
+// never stranded: while there is some, writing or burst is set. Every byte of it counts
+// against the server's budget until the socket has taken it or the connection is closed.
+//
 // # Bounds
 //
 // Everything that grows with what peers do has a limit in options.go. Two
