@@ -2,7 +2,7 @@ package client
 
 import (
 	"errors"
-	"sync"
+	"sync/atomic"
 )
 
 // Then adds a step of another type: the new Deferred fires with what f makes of
@@ -66,26 +66,8 @@ type Outcome[T any] struct {
 // Gather fires when every one has fired, with all outcomes in the order given,
 // and never with an error of its own. Cancelling it cancels them all.
 func Gather[T any](ds ...*Deferred[T]) *Deferred[[]Outcome[T]] {
-	out := make([]Outcome[T], len(ds))
-	if len(ds) == 0 {
-		return Succeed(out)
-	}
-	all := gathered[T, []Outcome[T]](ds)
-	var mu sync.Mutex
-	left := len(ds)
-	for i, d := range ds {
-		d.AddBoth(func(v T, err error) (T, error) {
-			mu.Lock()
-			out[i] = Outcome[T]{v, err}
-			left--
-			last := left == 0
-			mu.Unlock()
-			if last {
-				all.fire(out, nil)
-			}
-			return v, err
-		})
-	}
+	all, out := gathered[T, []Outcome[T]](ds), make([]Outcome[T], len(ds))
+	watch(ds, func(i int, v T, err error) { out[i] = Outcome[T]{v, err} }, func() { all.fire(out, nil) })
 	return all
 }
 
@@ -93,63 +75,47 @@ func Gather[T any](ds ...*Deferred[T]) *Deferred[[]Outcome[T]] {
 // as soon as one fails. The others are left running; cancel them
 // if they are not wanted.
 func GatherValues[T any](ds ...*Deferred[T]) *Deferred[[]T] {
-	out := make([]T, len(ds))
-	if len(ds) == 0 {
-		return Succeed(out)
-	}
-	all := gathered[T, []T](ds)
-	var mu sync.Mutex
-	left := len(ds)
-	for i, d := range ds {
-		d.AddBoth(func(v T, err error) (T, error) {
-			if err != nil {
-				all.fire(nil, err)
-				return v, err
-			}
-			mu.Lock()
-			out[i] = v
-			left--
-			last := left == 0
-			mu.Unlock()
-			if last {
-				all.fire(out, nil)
-			}
-			return v, err
-		})
-	}
+	all, out := gathered[T, []T](ds), make([]T, len(ds))
+	watch(ds, func(i int, v T, err error) {
+		if out[i] = v; err != nil {
+			all.fire(nil, err)
+		}
+	}, func() { all.fire(out, nil) })
 	return all
 }
 
 // GatherFirst fires with the first value, or, when every one has failed, with
 // all errors joined. The others are left running.
 func GatherFirst[T any](ds ...*Deferred[T]) *Deferred[T] {
-	first := gathered[T, T](ds)
-	var zero T
 	if len(ds) == 0 {
-		first.fire(zero, errors.New("nothing to gather"))
-		return first
+		return Fail[T](errors.New("nothing to gather"))
 	}
-	var mu sync.Mutex
-	errs := make([]error, len(ds))
-	left := len(ds)
+	var zero T
+	first, errs := gathered[T, T](ds), make([]error, len(ds))
+	watch(ds, func(i int, v T, err error) {
+		if errs[i] = err; err == nil {
+			first.fire(v, nil)
+		}
+	}, func() { first.fire(zero, errors.Join(errs...)) })
+	return first
+}
+
+// watch calls each with the result of every Deferred, perhaps concurrently, and last when all
+// these calls have returned. Since the first fire of a Deferred counts, each can forestall last.
+func watch[T any](ds []*Deferred[T], each func(i int, v T, err error), last func()) {
+	if len(ds) == 0 {
+		last()
+	}
+	var fired atomic.Int64
 	for i, d := range ds {
 		d.AddBoth(func(v T, err error) (T, error) {
-			if err == nil {
-				first.fire(v, nil)
-				return v, err
-			}
-			mu.Lock()
-			errs[i] = err
-			left--
-			last := left == 0
-			mu.Unlock()
-			if last {
-				first.fire(zero, errors.Join(errs...))
+			each(i, v, err)
+			if fired.Add(1) == int64(len(ds)) {
+				last()
 			}
 			return v, err
 		})
 	}
-	return first
 }
 
 func gathered[T, U any](ds []*Deferred[T]) *Deferred[U] {

@@ -114,23 +114,18 @@ func (h *hooks) add(hook Hook) {
 	if x, ok := hook.(TraceHook); ok {
 		h.trace = x
 	}
-	if x, ok := hook.(CallHook); ok {
-		h.call = append(h.call, x)
-	}
-	if x, ok := hook.(RetryHook); ok {
-		h.retry = append(h.retry, x)
-	}
-	if x, ok := hook.(HedgeHook); ok {
-		h.hedge = append(h.hedge, x)
-	}
-	if x, ok := hook.(ConnHook); ok {
-		h.conn = append(h.conn, x)
-	}
-	if x, ok := hook.(BreakerHook); ok {
-		h.breaker = append(h.breaker, x)
-	}
-	if x, ok := hook.(RouteHook); ok {
-		h.route = append(h.route, x)
+	collect(&h.call, hook)
+	collect(&h.retry, hook)
+	collect(&h.hedge, hook)
+	collect(&h.conn, hook)
+	collect(&h.breaker, hook)
+	collect(&h.route, hook)
+}
+
+// collect adds a hook to a list if it is of that kind.
+func collect[H any](list *[]H, hook Hook) {
+	if h, ok := hook.(H); ok {
+		*list = append(*list, h)
 	}
 }
 

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -101,30 +102,23 @@ func defaults() config {
 	}
 }
 
-func set[T comparable](to *T, v T) {
-	var zero T
-	if v != zero {
-		*to = v
-	}
-}
-
 // WithTimeouts changes the time-outs.
 func WithTimeouts(t Timeouts) Option {
 	return func(c *config) {
-		set(&c.timeouts.Read, t.Read)
-		set(&c.timeouts.Write, t.Write)
-		set(&c.timeouts.Scan, t.Scan)
-		set(&c.timeouts.Meta, t.Meta)
-		set(&c.timeouts.Dial, t.Dial)
+		c.timeouts.Read = cmp.Or(t.Read, c.timeouts.Read)
+		c.timeouts.Write = cmp.Or(t.Write, c.timeouts.Write)
+		c.timeouts.Scan = cmp.Or(t.Scan, c.timeouts.Scan)
+		c.timeouts.Meta = cmp.Or(t.Meta, c.timeouts.Meta)
+		c.timeouts.Dial = cmp.Or(t.Dial, c.timeouts.Dial)
 	}
 }
 
 // WithRetry changes the retry policy.
 func WithRetry(p RetryPolicy) Option {
 	return func(c *config) {
-		set(&c.retry.Busy, p.Busy)
-		set(&c.retry.Route, p.Route)
-		set(&c.retry.Connect, p.Connect)
+		c.retry.Busy = cmp.Or(p.Busy, c.retry.Busy)
+		c.retry.Route = cmp.Or(p.Route, c.retry.Route)
+		c.retry.Connect = cmp.Or(p.Connect, c.retry.Connect)
 		c.retry.MaxAttempts = p.MaxAttempts
 		c.retry.NoRepeatAfterUnknown = p.NoRepeatAfterUnknown
 	}

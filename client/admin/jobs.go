@@ -22,16 +22,13 @@ func (a *Admin) StartCompaction(ctx context.Context, table string, o CompactOpti
 	arg := wire.NewStartAppManualCompactRequest()
 	arg.AppName, arg.Bottommost = table, &o.Bottommost
 	if !o.Trigger.IsZero() {
-		at := o.Trigger.Unix()
-		arg.TriggerTime = &at
+		arg.TriggerTime = new(o.Trigger.Unix())
 	}
 	if o.TargetLevel != 0 {
-		level := int32(o.TargetLevel)
-		arg.TargetLevel = &level
+		arg.TargetLevel = new(saturated(o.TargetLevel))
 	}
 	if o.MaxRunning > 0 {
-		n := int32(o.MaxRunning)
-		arg.MaxRunningCount = &n
+		arg.MaxRunningCount = new(saturated(o.MaxRunning))
 	}
 	reply := wire.NewStartAppManualCompactResponse()
 	return a.meta(ctx, operation{op: "start-compaction", target: table, rpc: frame.RPCStartManualCompact}, arg, reply,

@@ -1,10 +1,13 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"sort"
 	"time"
 
@@ -89,12 +92,7 @@ type CreateOptions struct {
 // partition exists; WaitReady tells when every replica does.
 func (a *Admin) CreateTable(ctx context.Context, name string, o CreateOptions) (int32, error) {
 	c := operation{op: "create-table", target: name, rpc: frame.RPCCreateApp, repeatable: !o.FailIfExists, changes: true}
-	if o.Partitions == 0 {
-		o.Partitions = DefaultPartitions
-	}
-	if o.Replicas == 0 {
-		o.Replicas = 3
-	}
+	o.Partitions, o.Replicas = cmp.Or(o.Partitions, DefaultPartitions), cmp.Or(o.Replicas, 3)
 	// Known clients place keys by bit masks, and the Go client of Pegasus refuses single partitions.
 	least, hint := 2, ", at least 2: the Go client of Pegasus opens no table of one partition"
 	if m := o.Envs[setting.ModelName]; m != "" && m != "records" {
@@ -282,10 +280,7 @@ func (a *Admin) WaitReady(ctx context.Context, name string) error {
 func (a *Admin) SetEnvs(ctx context.Context, table string, envs map[string]string) error {
 	arg := wire.NewConfigurationUpdateAppEnvRequest()
 	arg.AppName, arg.Op = table, wire.AppEnvOperation_APP_ENV_OP_SET
-	for k := range envs {
-		arg.Keys = append(arg.Keys, k)
-	}
-	sort.Strings(arg.Keys)
+	arg.Keys = slices.Sorted(maps.Keys(envs))
 	for _, k := range arg.Keys {
 		arg.Values = append(arg.Values, envs[k])
 	}

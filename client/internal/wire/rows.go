@@ -174,15 +174,7 @@ func DecodeFound(body []byte) (status int32, found []Found, err error) {
 }
 
 func (f *fields) founds() []Found {
-	elem, n := f.u8(), int(f.i32())
-	if n == 0 || f.bad {
-		return nil
-	}
-	if elem != typeStruct || n < 0 || n > len(f.b)/minRow {
-		f.bad = true
-		return nil
-	}
-	all := make([]Found, n)
+	all := make([]Found, f.rows())
 	for i := range all {
 		in := fields{decoder: f.decoder}
 		for in.next() {
@@ -218,9 +210,9 @@ func DecodeCheck(body []byte) (c Check, err error) {
 		switch {
 		case f.id == 1 && f.typ == typeI32:
 			c.Status = f.i32()
-		case f.id == 2 && f.typ == 2:
+		case f.id == 2 && f.typ == typeBool:
 			c.Returned = f.u8() != 0
-		case f.id == 3 && f.typ == 2:
+		case f.id == 3 && f.typ == typeBool:
 			c.Exist = f.u8() != 0
 		case f.id == 4 && f.typ == typeStruct:
 			c.Value = f.blob()
