@@ -78,6 +78,9 @@ func checkHead(b []byte, magic, path string) error {
 	if n := binary.LittleEndian.Uint64(b[8:]); n != formatNumber {
 		return fmt.Errorf("%s has format %d, this build knows %d", path, n, formatNumber)
 	}
+	if magic == currentMagic && len(b) < currentSize || magic == indexMagic && len(b) < indexHeader {
+		return fmt.Errorf("%s is cut short: remove the directory, and the table is copied anew", path)
+	}
 	return nil
 }
 

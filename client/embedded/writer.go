@@ -188,15 +188,18 @@ func (w *writer) startEmpty(n uint64) error {
 
 // unwritten reports whether a file is missing, or as a power failure leaves one that was not
 // synced: empty, or zeroed.
-func unwritten(path string) bool {
+func unwritten(path string) bool { return hasMagic(path, "") }
+
+// hasMagic compares the first eight bytes of a file, less zeros at their end.
+func hasMagic(path, magic string) bool {
 	f, err := os.Open(path)
 	if err != nil {
-		return errors.Is(err, os.ErrNotExist)
+		return magic == "" && errors.Is(err, os.ErrNotExist)
 	}
 	defer f.Close()
-	var head [logHeader]byte
+	var head [8]byte
 	_, err = f.ReadAt(head[:], 0)
-	return (err == nil || err == io.EOF) && head == [logHeader]byte{}
+	return (err == nil || err == io.EOF) && string(bytes.TrimRight(head[:], "\x00")) == magic
 }
 
 // take adds a record of another log.
@@ -210,13 +213,14 @@ func (w *writer) take(r *record) error {
 	return w.append(r)
 }
 
-// sweep removes other generations than the current one.
+// sweep removes other generations than the current one, and no file of anybody else.
 func (w *writer) sweep(keep uint64) {
 	entries, _ := os.ReadDir(w.dir) // what stays takes room only
 	for _, e := range entries {
-		name, _, _ := strings.Cut(e.Name(), ".")
-		if n, err := strconv.ParseUint(name, 10, 64); err == nil && n != keep {
-			_ = os.Remove(filepath.Join(w.dir, e.Name()))
+		name, kind, _ := strings.Cut(e.Name(), ".")
+		path, magic := filepath.Join(w.dir, e.Name()), map[string]string{"log": logMagic, "index": indexMagic}[kind]
+		if n, err := strconv.ParseUint(name, 10, 64); err == nil && n != keep && magic != "" && (hasMagic(path, magic) || unwritten(path)) {
+			_ = os.Remove(path)
 		}
 	}
 }

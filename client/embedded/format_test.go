@@ -1,0 +1,74 @@
+//go:build unix
+
+package embedded
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+var sampleRecords = []record{{key: []byte("\x00\x01hs"), value: []byte("value"), expire: 7}, {key: []byte("\x00\x01h"), deleted: true}, {position: true, value: []byte("cursor")}}
+
+// inLog is a record with the room that a log has behind its last one.
+func inLog(r record) []byte { return append(appendRecord(nil, &r), make([]byte, alignment)...) }
+
+func TestEveryFlippedBitOfARecordIsFound(t *testing.T) {
+	for _, r := range sampleRecords {
+		whole, err := checkRecord(inLog(r), 0)
+		require.NoError(t, err)
+		for bit := range 8 * whole.size {
+			log := inLog(r)
+			log[bit/8] ^= 1 << (bit % 8)
+			_, err := checkRecord(log, 0)
+			require.ErrorIs(t, err, errTorn, "bit %d", bit)
+		}
+	}
+}
+
+func FuzzRecord(f *testing.F) {
+	for _, r := range sampleRecords {
+		f.Add(inLog(r))
+	}
+	f.Fuzz(func(t *testing.T, log []byte) {
+		if r, err := checkRecord(log, 0); err == nil {
+			again, err := checkRecord(inLog(r), 0)
+			require.NoError(t, err)
+			require.Equal(t, r, again)
+		}
+	})
+}
+
+func TestForeignFilesAreRefusedAndKept(t *testing.T) {
+	for content, want := range map[string]string{
+		"the notes of somebody else":                                  "no file of a copy",
+		currentMagic + "\x02" + strings.Repeat("\x00", currentSize-9): "has format 2",
+		currentMagic + "\x01" + strings.Repeat("\x00", 7):             "cut short",
+	} {
+		path := filepath.Join(t.TempDir(), "current")
+		require.NoError(t, os.WriteFile(path, []byte(content), 0o644))
+		_, err := openWriter(filepath.Dir(path))
+		require.ErrorContains(t, err, want)
+		_, err = OpenReadOnly(filepath.Dir(path))
+		require.ErrorContains(t, err, want)
+		kept, _ := os.ReadFile(path)
+		require.Equal(t, content, string(kept))
+	}
+}
+
+func TestOnlyFilesOfGenerationsAreSwept(t *testing.T) {
+	dir := t.TempDir()
+	files := map[string]string{"2024.csv": "sales", "2024": "", "2024.log": "a line of another program", "7.log": logMagic + "\x01", "7.index": ""}
+	for name, content := range files {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o644))
+	}
+	w, _ := openTest(t, dir)
+	require.NoError(t, w.close())
+	for name := range files {
+		_, err := os.Stat(filepath.Join(dir, name))
+		require.Equal(t, strings.HasPrefix(name, "2024"), err == nil, name)
+	}
+}
