@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -199,4 +200,48 @@ func TestCloseEndsAdministrativeCalls(t *testing.T) {
 			require.Less(t, time.Since(start), 2*time.Second)
 		})
 	}
+}
+
+// During an election all calls ask for routing again and again. The meta servers get one question in 10 ms.
+func TestElectionDoesNotFloodTheMetaServers(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.leadAll(-1)
+		for i := range 500 {
+			s.tab.ExistAsync(t.Context(), b(fmt.Sprint(i)), nil)
+			time.Sleep(2 * time.Millisecond)
+		}
+		require.InDelta(t, 75, s.Count(frame.RPCQueryConfig), 26)
+	})
+}
+
+func TestLostHedgeLeavesTheCallAlone(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.leadAll(0)
+		followers := s.Script(fakekv.Match{RPC: "TTL"}, 0, fakekv.Action{Disconnect: true})
+		leader := s.Script(fakekv.Match{RPC: "TTL", Node: s.Node(0)}, 0, fakekv.Action{Delay: time.Second})
+		require.False(t, must(s.tab.Exist(t.Context(), b("h"), nil)))
+		require.Equal(t, []int{1, 1}, []int{leader.Hits(), followers.Hits()})
+	}, client.WithHedgedReads(20*time.Millisecond))
+}
+
+func TestCloseWakesCallersWhoWaitForRoom(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.Script(fakekv.Match{RPC: "PUT"}, 0, fakekv.Action{Silence: true})
+		errs, unknown := make(chan error, 5), 0
+		for range cap(errs) {
+			go func() { errs <- s.tab.Set(t.Context(), b("h"), nil, nil) }()
+		}
+		synctest.Wait()
+		require.NoError(t, s.tab.Client().Close())
+		synctest.Wait()
+		require.Len(t, errs, cap(errs))
+		for range cap(errs) {
+			err := <-errs
+			require.ErrorIs(t, err, client.ErrClosed)
+			if client.IsUnknownOutcome(err) {
+				unknown++
+			}
+		}
+		require.GreaterOrEqual(t, unknown, s.Count("PUT"))
+	}, client.WithMaxInFlight(1, 1<<20, client.Block))
 }

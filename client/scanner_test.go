@@ -16,6 +16,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/rrdb"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -425,4 +429,33 @@ func TestScanErrorIsNotTheEnd(t *testing.T) {
 	r1.Remove()
 	r2.Remove()
 	require.Equal(t, want, append(got, collect(t, s)...))
+}
+
+// A server that runs out of time gives what it has, and no context. That is not the end of the scan.
+func TestScanGoesOnAfterAnIncompletePage(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		require.NoError(t, s.tab.MultiSet(t.Context(), b("h"), []client.Record{{SortKey: b("a")}, {SortKey: b("b")}}))
+		for _, rows := range [][]*rrdb.KeyValue{{{Key: base.BlobOf(key.Append(nil, b("h"), b("a")))}}, nil} {
+			s.Script(fakekv.Match{RPC: "GET_SCANNER"}, 1, fakekv.Action{Reply: &rrdb.ScanResponse{Error: int32(code.StatusIncomplete), Kvs: rows}})
+		}
+		scanner := s.tab.Scan(b("h"), client.Range{}, client.ScanOptions{})
+		require.ErrorIs(t, errOf(scanner.Next(t.Context())), client.ErrIncomplete, "no progress")
+		for _, want := range []string{"a", "b"} {
+			require.Equal(t, b(want), must(scanner.Next(t.Context())).SortKey)
+		}
+		require.Equal(t, io.EOF, errOf(scanner.Next(t.Context())))
+	})
+}
+
+func TestPartitionScannerKeepsItsRecordsThroughADoubling(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		unordered(t, s.Cluster, 100)
+		o := client.ScanOptions{PageSize: 3}
+		before, after := must(s.tab.PartitionScanner(t.Context(), 5, o)), must(s.tab.PartitionScanner(t.Context(), 5, o))
+		require.ErrorIs(t, errOf(s.tab.PartitionScanner(t.Context(), 8, o)), client.ErrInvalidArgument)
+		want := collect(t, before)
+		require.NotEmpty(t, want)
+		s.Split("temp")
+		require.ElementsMatch(t, want, collect(t, after))
+	})
 }

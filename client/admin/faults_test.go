@@ -14,6 +14,7 @@ import (
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/memnet"
 )
@@ -122,4 +123,28 @@ func TestReplaceEnvLooksWhetherItTookEffect(t *testing.T) {
 			require.Equal(t, applied, a.ReplaceEnv(t.Context(), "temp", "default_ttl", "", "5") == nil)
 		}
 	})
+}
+
+// Nodes refuse inside of a successful reply, whose other fields mean nothing then.
+func TestRefusalsOfNodes(t *testing.T) {
+	simulate(t, func(t *testing.T, c *fakekv.Cluster, a *admin.Admin) {
+		ctx, node := t.Context(), c.Node(0).Addr()
+		for name, want := range map[string]error{"ERR_BUSY": admin.ErrBusy, "ERR_ACL_DENY": client.ErrDenied, "ERR_OF_A_LATER_RELEASE": client.ErrUnavailable} {
+			refusal := &base.ErrorCode{Errno: name}
+			c.Script(fakekv.Match{RPC: frame.RPCQueryDiskInfo}, 1, fakekv.Action{Reply: &wire.QueryDiskInfoResponse{Err: refusal}})
+			c.Script(fakekv.Match{RPC: frame.RPCDetectHotkey}, 1, fakekv.Action{Reply: &wire.DetectHotkeyResponse{Err: refusal}})
+			for _, err := range []error{errOf(a.QueryDisks(ctx, node, "")), errOf(a.DetectHotkey(ctx, node, admin.PartitionID{}, true, admin.HotkeyQuery))} {
+				require.ErrorIs(t, err, want)
+				require.Regexp(t, node+".*"+name, err)
+			}
+		}
+	})
+}
+
+func TestHealthyNeedsEveryReplica(t *testing.T) {
+	whole := admin.Partition{Leader: "a", Followers: []string{"b", "c"}, Replicas: 3}
+	require.True(t, admin.Routing{Partitions: []admin.Partition{whole}}.Healthy())
+	for _, partitions := range [][]admin.Partition{nil, {whole, {Leader: "a", Followers: []string{"b"}, Replicas: 3}}, {{Followers: []string{"a"}, Replicas: 1}}} {
+		require.False(t, admin.Routing{Partitions: partitions}.Healthy(), "%v", partitions)
+	}
 }

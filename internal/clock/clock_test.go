@@ -1,12 +1,15 @@
 package clock
 
 import (
+	"bytes"
 	"testing"
 	"time"
 
+	"github.com/sirupsen/logrus"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/obs"
 )
 
 // world is running time, which tests move, and nodes that exchange their clocks with
@@ -237,4 +240,25 @@ func TestZeroClock(t *testing.T) {
 	require.Zero(t, (&Clock{o: Options{Skew: func() time.Duration { return -100 * 365 * 24 * time.Hour }}}).UnixMS(now), "before 1970")
 	New(Options{}).Learn(now, nil)
 	New(Options{}).Learn(now, &arion.ClockAnswer{})
+}
+
+// A clock that hovers around the tolerance must not fill the log.
+func TestWrongClockIsLoggedOnce(t *testing.T) {
+	var out bytes.Buffer
+	w := newWorld(t, 3)
+	w.nodes[0].o.Log = logrus.NewEntry(obs.NewLogger("info", "text", &out))
+	for _, skew := range []time.Duration{0, 600, 400, 600, 400, 0} {
+		w.nodes[0].skew = skew * time.Millisecond
+		w.pass(5 * time.Second)
+	}
+	require.Regexp(t, "^.*is not followed.*\n.*right again.*\n$", out.String())
+}
+
+func TestNodeAsksOftenOnlyAtItsStart(t *testing.T) {
+	for nodes, wait := range map[int]time.Duration{1: hurryFor, 3: 3 * time.Second} {
+		w := newWorld(t, nodes)
+		require.Less(t, w.nodes[0].Pause(), Interval)
+		w.pass(wait)
+		require.Equal(t, Interval, w.nodes[0].Pause(), "%d nodes", nodes)
+	}
 }

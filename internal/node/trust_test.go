@@ -1,6 +1,8 @@
 package node
 
 import (
+	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"testing"
@@ -11,8 +13,11 @@ import (
 
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/gossip"
+	"github.com/arionkv/arion/internal/obs"
 )
 
 // issue makes a directory with the certificates "node", "root" and "ada".
@@ -51,5 +56,34 @@ func TestNodesOfDifferentModes(t *testing.T) {
 			assert.Equal(t, want[to] == '+', err == nil, "%q calls %q: %v", nodes[from].Trust.Mode, n.Trust.Mode, err)
 		}
 		pool.Close()
+	}
+}
+
+func TestGossipBetweenNeighbouringModes(t *testing.T) {
+	trust, err := OpenTrust(config.TLS{Certs: filepath.Join(issue(t), "node")})
+	require.NoError(t, err)
+	open := func(id int64, mode string, metas ...string) *gossip.Gossip {
+		n := &Node{Config: config.Default(), Deps: Deps{Log: obs.Discard()}}
+		n.Config.Gossip.Listen, n.Config.Meta.Servers = "127.0.0.1:0", metas
+		if mode != "" {
+			n.Trust = Trust{Certs: trust.Certs, Mode: mode}
+		}
+		g, err := n.OpenGossip(&arion.NodeEndpoint{NodeID: id}, nil, nil)
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = g.Close() })
+		return g
+	}
+	// Seeds are derived from the rpc ports of the meta servers, and not every port can be one.
+	rpcPort := func(g *gossip.Gossip) int { return int(netip.MustParseAddrPort(g.Addr()).Port()) + 20000 }
+	modes := []string{"", config.TLSAccept, config.TLSSend, config.TLSRequire}
+	for i := range len(modes) - 1 {
+		for _, pair := range [][2]string{{modes[i], modes[i+1]}, {modes[i+1], modes[i]}} {
+			a := open(1, pair[0])
+			for rpcPort(a) > 65535 {
+				a = open(1, pair[0])
+			}
+			b := open(2, pair[1], fmt.Sprint("127.0.0.1:", rpcPort(a)))
+			require.Eventually(t, func() bool { return len(a.Members())+len(b.Members()) == 4 }, 30*time.Second, time.Millisecond, "%q", pair)
+		}
 	}
 }

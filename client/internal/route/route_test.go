@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -279,5 +280,46 @@ func TestMalformedRouting(t *testing.T) {
 			require.ErrorContains(t, <-told, "malformed reply")
 			require.Nil(t, table.Current())
 		})
+	}
+}
+
+func TestReferralsInACircleAskEachServerOnce(t *testing.T) {
+	var first atomic.Value
+	b := startMeta(t, func(int) (code.Code, frame.Message) {
+		return code.OK, routing(code.ForwardToOthers, 1, first.Load().(string))
+	})
+	a := startMeta(t, always(code.OK, routing(code.ForwardToOthers, 1, b.addr)))
+	first.Store(a.addr)
+	leader := startMeta(t, always(code.OK, routing(code.OK, 1, "10.0.0.1:1")))
+	_, err := NewMetas(newPool(t), []string{a.addr, leader.addr}).Query(bounded(t), "x")
+	require.NoError(t, err)
+	require.LessOrEqual(t, max(a.questions(), b.questions()), 1)
+}
+
+// cutShort is a result that ends in the middle of a field.
+var cutShort = &base.Int64{V: 0x0b00637fffffff00}
+
+func TestUndecodableAnswerMayHaveTakenEffect(t *testing.T) {
+	a, b := startMeta(t, always(code.OK, cutShort)), startMeta(t, always(code.Busy, nil))
+	err := NewMetas(newPool(t), []string{a.addr, b.addr}).Call(bounded(t), frame.RPCDropApp,
+		admin.NewConfigurationDropAppRequest(), admin.NewConfigurationDropAppResponse(), false, nil)
+	require.ErrorIs(t, err, ErrUnanswered)
+	require.Zero(t, b.questions())
+}
+
+func TestWhichFailuresKeepTheOldRouting(t *testing.T) {
+	for failure, kept := range map[code.Code]bool{code.OK: true /* without partitions */, code.InvalidParameters: true, code.ACLDeny: false} {
+		table, _ := newTable(t, func(n int) (code.Code, frame.Message) {
+			if n == 1 {
+				return code.OK, routing(code.OK, 2, "10.0.0.1:1")
+			}
+			return code.OK, routing(failure, 0, "")
+		})
+		told := make(waiter, 1)
+		table.Refresh(nil, told)
+		require.NoError(t, <-told)
+		table.Refresh(table.Current(), told)
+		require.Error(t, <-told)
+		require.Equal(t, kept, table.Current() != nil, failure)
 	}
 }

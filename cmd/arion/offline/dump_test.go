@@ -1,0 +1,50 @@
+package offline
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/raft/logread"
+	"github.com/arionkv/arion/internal/raft/logtest"
+)
+
+// withLog is the node of stopped with a raft log. That of its shard has a term that falls and
+// a command that is none; group 0x99 is sound and has no replica here.
+func withLog(t *testing.T) *Node {
+	dir := stopped(t, 1)
+	const group = 0x4000000000001007
+	require.NoError(t, logtest.Write(filepath.Join(dir, "raft", "log"), []logread.Entry{
+		{Shard: 0x99, Replica: 1, Index: 1, Term: 9},
+		{Shard: group, Replica: 1, Index: 1, Term: 3},
+		{Shard: group, Replica: 1, Index: 2, Term: 2},
+		{Shard: group, Replica: 1, Index: 3, Term: 3, Payload: []byte("?")},
+	}))
+	n, err := Open(dir)
+	require.NoError(t, err)
+	t.Cleanup(n.Close)
+	return n
+}
+
+func TestLogIsSelectedByShardAndIndex(t *testing.T) {
+	n := withLog(t)
+	for want, o := range map[string]Options{
+		`group 99 replica 1 index 1 .*\n2.7 replica 1 index 1 .*`: {Limit: 2},
+		`2.7 replica 1 index 3 term 3 command unreadable: .*`:     {From: 3},
+		`{.*"index":1,.*"log":"2.7".*}`:                           {Shard: "2.7", Limit: 1, JSON: true},
+	} {
+		var out strings.Builder
+		o.Out = &out
+		require.NoError(t, n.Log(o))
+		require.Regexp(t, "^"+want+"\n$", out.String())
+	}
+}
+
+func TestVerifyJudgesEachLogByItself(t *testing.T) {
+	report, err := withLog(t).Verify("")
+	require.NoError(t, err)
+	require.EqualValues(t, 4, report.Entries)
+	require.Regexp(t, "^log 2.7: entry 2 has term 2 after term 3\nlog 2.7: entry 3: .*$", strings.Join(report.Problems, "\n"))
+}
