@@ -47,7 +47,8 @@ func TestLivesAreForgotten(t *testing.T) {
 	require.True(t, l.Knows(Place{Life: heard}, 0))
 	require.True(t, l.Knows(Place{Life: 1000}, 0), "its acceptance may have got lost")
 
-	for n := int64(2000); n < 2000+2*maxUnheard; n++ {
+	l = append(l, make(Lives, maxUnheard-len(l)-10)...)
+	for n := int64(2000); n < 2020; n++ {
 		l = l.begin(Life{Number: n}, heard)
 	}
 	require.Len(t, l, maxUnheard)
