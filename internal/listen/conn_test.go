@@ -22,9 +22,9 @@ func TestOnlyWhatIsBegunHasToBeFinished(t *testing.T) {
 		} {
 			v := s.visit(1, words)
 			pass(9 * time.Second)
-			require.False(t, v.ended, "%q", words)
+			require.False(t, v.ended.Load(), "%q", words)
 			pass(2 * time.Second)
-			require.Equal(t, closed, v.ended, "%q", words)
+			require.Equal(t, closed, v.ended.Load(), "%q", words)
 		}
 	})
 }
@@ -67,8 +67,8 @@ func TestCloseWaitsForRequestsUntilItsDeadline(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), limit)
 			defer cancel()
 			require.ErrorIs(t, s.Close(ctx), want)
-			require.True(t, s.visit(1, "ONE ").ended, "it was accepted at the last moment")
-			require.True(t, v.ended)
+			require.True(t, s.visit(1, "ONE ").ended.Load(), "it was accepted at the last moment")
+			require.True(t, v.ended.Load())
 			require.Equal(t, want == nil, v.got.Len() > 0)
 			pass(5 * time.Second)
 		})

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -42,7 +43,7 @@ func simulate(t *testing.T, o Options, h http.HandlerFunc, test func(*testing.T,
 type visitor struct {
 	net.Conn
 	got   bytes.Buffer
-	ended bool
+	ended atomic.Bool
 }
 
 func (s *Server) connect(host byte, to net.Addr) net.Conn {
@@ -59,7 +60,7 @@ func visit(nc net.Conn, words string) *visitor {
 	v := &visitor{Conn: nc}
 	go func() {
 		_, _ = io.Copy(&v.got, nc)
-		v.ended = true
+		v.ended.Store(true)
 	}()
 	_, _ = io.WriteString(nc, words) // it may have been refused
 	synctest.Wait()
@@ -80,12 +81,12 @@ func TestLongestIdleConnectionMakesRoom(t *testing.T) {
 		busy, older := s.visit(1, "ONE "), s.visit(1, getRoot)
 		pass(restingAfter / 2)
 		younger := s.visit(1, "")
-		require.True(t, s.visit(1, "ONE ").ended, "one address gets half, and none has been idle for long")
+		require.True(t, s.visit(1, "ONE ").ended.Load(), "one address gets half, and none has been idle for long")
 		pass(2 * restingAfter)
-		require.False(t, s.visit(1, "ONE ").ended)
-		require.Equal(t, []bool{false, true, false}, []bool{busy.ended, older.ended, younger.ended})
-		require.False(t, s.visit(1, "ONE ").ended)
-		require.True(t, s.visit(1, "ONE ").ended, "all are busy")
+		require.False(t, s.visit(1, "ONE ").ended.Load())
+		require.Equal(t, []bool{false, true, false}, []bool{busy.ended.Load(), older.ended.Load(), younger.ended.Load()})
+		require.False(t, s.visit(1, "ONE ").ended.Load())
+		require.True(t, s.visit(1, "ONE ").ended.Load(), "all are busy")
 		require.Equal(t, 3, s.gate.Open())
 	})
 }
@@ -97,7 +98,7 @@ func TestGreedyAddressEvictsNobodyElse(t *testing.T) {
 		for range 10 {
 			s.visit(2, "ONE ")
 		}
-		require.False(t, modest.ended)
+		require.False(t, modest.ended.Load())
 		require.Equal(t, 7.0, s.refusals(t, tooMany))
 	})
 }

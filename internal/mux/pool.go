@@ -151,7 +151,7 @@ func (p *Pool) dial(addr string) (net.Conn, error) {
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, max(p.opts.DialTimeout, greetTimeout))
 	defer cancel()
-defer context.AfterFunc(p.ctx, func() { nc.Close() })() // Close does not wait for a silent server
+	defer context.AfterFunc(p.ctx, func() { nc.Close() })() // Close does not wait for a silent server
 	if err := p.opts.Greet(ctx, nc); err != nil {
 		nc.Close()
 		return nil, err
