@@ -48,7 +48,7 @@ func (c *pendingCall) retryAndUnlock(kind backoffKind, err error, now wheel.Time
 		return
 	}
 	delay := c.pause(kind)
-	if now+wheel.Time(delay) >= c.deadline {
+	if now+wheel.Time(delay+wheel.Tick) >= c.deadline { // the timer may be a tick late
 		c.failAndUnlock(err)
 		return
 	}
