@@ -176,7 +176,7 @@ func (d *Deferred[T]) run() {
 		}
 		v, err := d.value, d.err
 		d.mu.Unlock()
-		v, err, inner := c.invoke(v, err)
+		v, inner, err := c.invoke(v, err)
 		d.mu.Lock()
 		if inner != nil {
 			d.cancel = inner.asCanceler()
@@ -199,7 +199,7 @@ func (d *Deferred[T]) resume(v T, err error) {
 	d.run()
 }
 
-func (c *callback[T]) invoke(v T, err error) (out T, outErr error, inner *Deferred[T]) {
+func (c *callback[T]) invoke(v T, err error) (out T, inner *Deferred[T], outErr error) {
 	defer func() {
 		if p := recover(); p != nil {
 			var zero T
@@ -220,7 +220,7 @@ func (c *callback[T]) invoke(v T, err error) (out T, outErr error, inner *Deferr
 	default:
 		out, outErr = v, err
 	}
-	return out, outErr, inner
+	return out, inner, outErr
 }
 
 // settleLocked tells everyone who waits.

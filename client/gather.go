@@ -53,7 +53,7 @@ func ThenAsync[T, U any](d *Deferred[T], f func(T) *Deferred[U]) *Deferred[U] {
 
 func guard[T, U any](f func(T) (U, error), v T) (out U, err error) {
 	c := callback[U]{both: func(U, error) (U, error) { return f(v) }}
-	out, err, _ = c.invoke(out, nil)
+	out, _, err = c.invoke(out, nil)
 	return out, err
 }
 
