@@ -328,3 +328,15 @@ func TestTroublesSayWhatIsWaitedFor(t *testing.T) {
 		require.Regexp(t, want, troubles[0].Text)
 	}
 }
+
+// All replicas of the catalog are at work, and only raft's own membership tells that there is something to do.
+func TestMemberLeftOverFromACancelledStepIsRemoved(t *testing.T) {
+	f, id := restingFleet(t, 4, 1), shardID{1, 0}
+	f.w.must(&catalog.AddReplica{TableID: 1, NodeID: 4})
+	f.w.must(&catalog.RemoveReplica{TableID: 1, ReplicaID: 4})
+	f.run(5)
+	f.w.reconfigure(id, f.w.groups[id], Change{Op: arion.MemberOp_ADD_NONVOTING, Replica: catalog.Replica{ID: 4, NodeID: 4}}, nil)
+	f.report(id)
+	f.run(5)
+	require.Nil(t, f.w.groups[id].find(4))
+}
