@@ -15,6 +15,10 @@ const (
 	maxMade = 8 << 20
 	// maxTxnRead bounds the values that one Txn gets or gives a new expiry.
 	maxTxnRead = 2 * setting.LargestValue
+	// maxTxnRemoved bounds the keys in the ranges that one Txn removes, in bytes.
+	maxTxnRemoved = 64 << 20
+	// overhead is about what an item takes beside its bytes.
+	overhead = 64
 )
 
 // amplifies reports whether a write may rewrite or return stored values. All others keep
@@ -31,7 +35,6 @@ func amplifies(w kv.Write) bool {
 
 // returned is about the memory of an outcome.
 func returned(out *kv.Outcome) int {
-	const overhead = 64 // of each item
 	n := len(out.Shown.Value)
 	for i := range out.Got {
 		n += overhead + len(out.Got[i].Value)
@@ -44,9 +47,32 @@ func returned(out *kv.Outcome) int {
 	return n
 }
 
-// fits reports whether a branch of a Txn stays within maxTxnRead. That has to be known
+// fits reports whether a branch of a Txn stays within its bounds. That has to be known
 // before its first step: none can be taken back.
 func (o *op) fits(hashKey []byte, branch []kv.Mutation) (bool, error) {
+	if ok, err := o.readsFit(hashKey, branch); !ok {
+		return false, err
+	}
+	total := 0
+	for i := 0; i < len(branch) && total <= maxTxnRemoved; i++ {
+		m := &branch[i]
+		if m.Kind != kv.KindRemoveRange {
+			continue
+		}
+		total += i * (overhead + len(hashKey)) // it may pass all that the steps before it have written
+		err := o.walk(o.keyOf(hashKey, m.SortKey), o.rangeEnd(hashKey, m), false, func(k []byte, _ found) (bool, error) {
+			total += overhead + len(k)
+			return total <= maxTxnRemoved, nil
+		})
+		if err != nil {
+			return false, err
+		}
+	}
+	o.made += total // also if it is refused: the walk was made
+	return total <= maxTxnRemoved, nil
+}
+
+func (o *op) readsFit(hashKey []byte, branch []kv.Mutation) (bool, error) {
 	reads := 0
 	for i := range branch {
 		if readsValue(&branch[i]) {

@@ -45,6 +45,20 @@ func TestTxnThatReadsTooMuchChangesNothing(t *testing.T) {
 	}
 }
 
+func TestTxnThatRemovesTooMuchChangesNothing(t *testing.T) {
+	all := []kv.Mutation{{Kind: kv.KindRemoveRange}}
+	for sortKey, ranges := range map[string]int{megabyte: maxTxnRemoved >> 20, "short": 2000} {
+		r := newReplica(t)
+		r.do(put("h", sortKey, "v", 0))
+		outs := r.at(now, txnOf(slices.Repeat(all, ranges)...), txnOf(all...))
+		require.Equal(t, kv.Invalid, outs[0].Status)
+		require.True(t, outs[1].Postponed, "the entry has done enough")
+		r.requireStored("h", sortKey, "v", 0)
+		require.Equal(t, kv.OK, r.do(txnOf(all...)).Status)
+		r.requireAbsent("h", sortKey)
+	}
+}
+
 // Touching a record rewrites an entry for each element of an indexed list.
 func TestIndexEntriesCountAsMemory(t *testing.T) {
 	const elements, touch = 10_000, "\x00\x00\x00\x04\x0b\x00\x00\x00"

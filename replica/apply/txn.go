@@ -46,11 +46,7 @@ func (o *op) txnStep(hashKey []byte, m *kv.Mutation, out *kv.Outcome) error {
 	case kv.KindRemove:
 		o.erase(k)
 	case kv.KindRemoveRange:
-		end := o.keyOf(hashKey, m.Value)
-		if len(m.Value) == 0 {
-			end = key.Successor(o.keyOf(hashKey, nil))
-		}
-		return o.walk(k, end, false, func(k []byte, _ found) (bool, error) {
+		return o.walk(k, o.rangeEnd(hashKey, m), false, func(k []byte, _ found) (bool, error) {
 			o.erase(o.run.keep(func(b []byte) []byte { return append(b, k...) }))
 			return true, nil
 		})
@@ -72,4 +68,12 @@ func (o *op) txnStep(hashKey []byte, m *kv.Mutation, out *kv.Outcome) error {
 		out.Got = append(out.Got, got)
 	}
 	return nil
+}
+
+// rangeEnd is the stored key below which a KindRemoveRange removes.
+func (o *op) rangeEnd(hashKey []byte, m *kv.Mutation) []byte {
+	if len(m.Value) == 0 {
+		return key.Successor(o.keyOf(hashKey, nil))
+	}
+	return o.keyOf(hashKey, m.Value)
 }
