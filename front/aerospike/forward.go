@@ -24,27 +24,7 @@ func (s *session) again(r *gate.Retry) bool {
 // forward passes commands on to whoever leads their shards. Those that get no answer by it
 // were not carried out, and stay as they are.
 func (s *session) forward(commands []*command, filter []byte, until time.Time) {
-	byLeader := map[string][]*command{}
-	var unknown []*command // of tables that this node has nothing of
-	for _, c := range commands {
-		hop := gate.Hop{Request: c.gateRequest(), TableName: string(c.request.Fields.Get(aerospike.FieldNamespace)), Peer: s.remote, Key: c.stored}
-		leader := s.front.o.Gate.ShardAt(hop.Table, uint16(hop.Slots.From)).Leader
-		if hop.Table != 0 && leader == "" {
-			c.refusal = cmp.Or(s.front.o.Gate.Knows(s.who, hop.TableName), c.refusal) // a pass calls such a table unknown
-			continue
-		}
-		if !c.writes() && c.request.TTL != 0 && s.allows(auth.Write, c.request.Fields) != nil {
-			c.request.TTL = 0 // or the leader would renew the record with this server's rights
-		}
-		switch _, err := s.front.o.Gate.Authorize(&hop); {
-		case err != nil:
-			c.refusal = err
-		case hop.Table == 0:
-			unknown = append(unknown, c)
-		default:
-			byLeader[leader] = append(byLeader[leader], c)
-		}
-	}
+	byLeader, unknown := s.route(commands)
 	var group sync.WaitGroup
 	for address, commands := range byLeader {
 		group.Go(func() {
@@ -68,6 +48,32 @@ func (s *session) forward(commands []*command, filter []byte, until time.Time) {
 		}
 		s.forwardTo(p.Address, unknown, filter, until)
 	}
+}
+
+// route groups the commands that the caller may send by the address of their leader. unknown are those
+// of tables that this node has nothing of. The others are left with their refusal.
+func (s *session) route(commands []*command) (byLeader map[string][]*command, unknown []*command) {
+	byLeader = map[string][]*command{}
+	for _, c := range commands {
+		hop := gate.Hop{Request: c.gateRequest(), TableName: string(c.request.Fields.Get(aerospike.FieldNamespace)), Peer: s.remote, Key: c.stored}
+		leader := s.front.o.Gate.ShardAt(hop.Table, uint16(hop.Slots.From)).Leader
+		if hop.Table != 0 && leader == "" {
+			c.refusal = cmp.Or(s.front.o.Gate.Knows(s.who, hop.TableName), c.refusal) // a pass calls such a table unknown
+			continue
+		}
+		if !c.writes() && c.request.TTL != 0 && s.allows(auth.Write, c.request.Fields) != nil {
+			c.request.TTL = 0 // or the leader would renew the record with this server's rights
+		}
+		switch _, err := s.front.o.Gate.Authorize(&hop); {
+		case err != nil:
+			c.refusal = err
+		case hop.Table == 0:
+			unknown = append(unknown, c)
+		default:
+			byLeader[leader] = append(byLeader[leader], c)
+		}
+	}
+	return byLeader, unknown
 }
 
 // forwardTo sends commands to a server, as a batch of its own, and takes the answers.
