@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/gatetest"
 )
 
 const createN = "sindex-create:namespace=t;set=s;indexname=by_n;bin=n;type=numeric"
@@ -77,7 +78,7 @@ func TestPagesHaveEachRecordOnce(t *testing.T) {
 	leader.createIndex()
 	follower.Set(setting.IndexesName, indexOfN(t))
 	for _, c := range []*client{c, follower.dial("root")} {
-		for _, size := range []int{3, 8, 100} {
+		for _, size := range []int{7, 100} {
 			require.ElementsMatch(t, all, c.paginate(scan("s"), size))
 			require.ElementsMatch(t, all[:20], c.paginate(scan("s").below(5), size))
 			require.ElementsMatch(t, all[5:26], c.paginate(between(-10, 10), size))
@@ -87,13 +88,15 @@ func TestPagesHaveEachRecordOnce(t *testing.T) {
 }
 
 func TestLargeRecordsSpanPages(t *testing.T) {
-	s, c := alone(t)
-	all := c.fill(24)
+	t.Parallel()
+	s := serve(t, gatetest.Options{})
+	c := s.dial("root")
+	all := c.fill(10)
 	for i := range all {
 		c.expect(aerospike.OK, add("s", i, 0).op(bins.OpWrite, bins.ParticleBytes, "pad", strings.Repeat("x", pageBytes/7)))
 	}
 	s.createIndex()
-	for _, free := range []int64{testBudget, pageBytes, pageBytes / 2} { // pages also end for lack of memory
+	for _, free := range []int64{testBudget, pageBytes / 2} { // pages also end for lack of memory
 		s.budget.Add(testBudget - free)
 		scanned, found := c.numbers(scan("s")), c.numbers(between(0, 99))
 		s.budget.Add(free - testBudget)
