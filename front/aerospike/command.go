@@ -85,7 +85,7 @@ func (s *session) message(body []byte) error {
 			s.last(aerospike.Overload)
 			return nil
 		}
-		return s.query(&m)
+		return s.query(new(m)) // a copy, so that the messages of gets and puts stay off the heap
 	}
 	s.single(&m)
 	return nil
