@@ -40,11 +40,15 @@ func startTemp(t *testing.T, o fakekv.Options) *fakekv.Cluster {
 func simulated(test func(*testing.T, *stage)) func(*testing.T) {
 	return func(t *testing.T) {
 		memnet.Run(t, func(t *testing.T, network *memnet.Network) {
-			st := newStageOn(t, startTemp(t, fakekv.Options{Listen: network.Listen}))
-			st.session.ClientOptions = []client.Option{client.WithDialer(network.Dial)}
-			test(t, st)
+			test(t, stageIn(t, network))
 		})
 	}
+}
+
+func stageIn(t *testing.T, network *memnet.Network) *stage {
+	st := newStageOn(t, startTemp(t, fakekv.Options{Listen: network.Listen}))
+	st.session.ClientOptions = []client.Option{client.WithDialer(network.Dial)}
+	return st
 }
 
 func newStageOn(t *testing.T, cluster *fakekv.Cluster) *stage {
@@ -103,8 +107,8 @@ const duplicated = `envs set duplicate.to '[{"id":7,"metas":["10.0.1.1:34601"],"
 // Every verb has two or three examples, and all of them run: none is a mistake,
 // whatever the fake server makes of it.
 func TestExamplesRun(t *testing.T) {
-	command.Each(func(group, name, use, short, example string) {
-		t.Run(strings.ReplaceAll(name, " ", "_"), func(t *testing.T) {
+	memnet.Run(t, func(t *testing.T, network *memnet.Network) {
+		command.Each(func(_, name, _, short, example string) {
 			lines := strings.Split(example, "\n")
 			require.GreaterOrEqual(t, len(lines), 2, "examples of %s", name)
 			require.NotEmpty(t, short)
@@ -115,16 +119,17 @@ func TestExamplesRun(t *testing.T) {
 				if name == "check_and_mutate" && strings.Contains(line, "#") {
 					line += "\nset a b\nok"
 				}
-				simulated(func(t *testing.T, st *stage) {
-					require.NoError(t, os.WriteFile("people.csv", []byte("id,name\nu1,Ada\n"), 0o600))
-					require.NoError(t, os.WriteFile("ada.jpg", []byte{0xff, 0xd8}, 0o600))
-					if before := scenery[name]; before != "" {
-						require.Zero(t, st.run(t, st.here(before)), st.out.String())
-					}
-					status := st.run(t, st.here(line))
-					require.NotEqual(t, command.ExitUsage, status, "%s\n%s", line, st.out.String())
-					require.NotContains(t, st.out.String(), "panic")
-				})(t)
+				st := stageIn(t, network)
+				require.NoError(t, os.WriteFile("people.csv", []byte("id,name\nu1,Ada\n"), 0o600))
+				require.NoError(t, os.WriteFile("ada.jpg", []byte{0xff, 0xd8}, 0o600))
+				if before := scenery[name]; before != "" {
+					require.Zero(t, st.run(t, st.here(before)), st.out.String())
+				}
+				status := st.run(t, st.here(line))
+				require.NotEqual(t, command.ExitUsage, status, "%s\n%s", line, st.out.String())
+				require.NotContains(t, st.out.String(), "panic", line)
+				st.session.Close()
+				st.cluster.Close()
 			}
 		})
 	})
