@@ -72,7 +72,7 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), runTimeout)
 	defer cancel()
 	s := v.session()
-	defer v.sessions.put(s)
+	defer v.release(s)
 	s.Table, s.Allow = req.Table, func(verb string) error { return v.mayRun(r, verb) }
 	s.HideKeys = namingKeys[command.Name(parse.Texts(words))] && v.maySeeRecords(ctx) != nil
 	if req.Confirm == nil && command.Changes(parse.Texts(words)) {
@@ -96,6 +96,7 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 	if req.Text {
 		s.Printer = &render.Printer{Out: out, Err: out, Format: render.Table, Width: req.Width, Cut: 1 << 10}
 	}
+	s.Printer.MaxSorted = maxOutput
 	a := runAnswer{Exit: s.Run(ctx, words), Table: s.Table}
 	switch {
 	case out.full:
@@ -154,7 +155,7 @@ func (v *visitor) complete(w http.ResponseWriter, r *http.Request) {
 	words, last, quoted := repl.WordsBefore(req.Line)
 	if !quoted {
 		s := v.session()
-		defer v.sessions.put(s)
+		defer v.release(s)
 		s.Table, s.Allow = req.Table, func(verb string) error { return v.mayRun(r, verb) }
 		fitting = append(fitting, s.Complete(words, last)...)
 	}
@@ -186,12 +187,16 @@ func (v *visitor) session() *command.Session {
 	}
 }
 
-func (idle sessions) put(s *command.Session) {
-	s.Table, s.Allow, s.More = "", nil, nil
+// release keeps a session for the next command, unless there are enough or the visitor has gone.
+func (v *visitor) release(s *command.Session) {
+	s.Table, s.Allow, s.More, s.Printer = "", nil, nil, nil
 	select {
-	case idle <- s:
+	case v.sessions <- s:
 	default:
 		s.Close()
+	}
+	if v.closed.Load() {
+		v.sessions.close()
 	}
 }
 

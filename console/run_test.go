@@ -2,6 +2,7 @@ package console
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"testing"
 
@@ -88,4 +89,24 @@ func TestCompletionShowsNoFiles(t *testing.T) {
 	for line, want := range map[string][]string{"table ren": {"rename"}, "import /": {}, "get file:/": {}, "get 'tab": {}} {
 		require.Equal(t, want, fetch[struct{ Fitting []string }](s, "complete", `{"line":"`+line+`"}`).Fitting, line)
 	}
+}
+
+// Sorting holds rows back, where the bound on the output does not see them.
+func TestSortedScanIsBounded(t *testing.T) {
+	s := newSite(t, fakekv.Options{}, unsecured)
+	value := make([]byte, 1<<20)
+	for i := range maxOutput/len(value) + 1 {
+		s.kv.Put("temp", fmt.Append(nil, i), nil, value)
+	}
+	a := s.run("scan --sort hash_key --columns hash_key", nil)
+	require.Equal(t, command.ExitFailed, a.Exit)
+	require.Contains(t, string(a.Result), "too much to sort")
+}
+
+func TestCommandThatOutlivesItsLoginKeepsNoConnection(t *testing.T) {
+	v := New(nil, secured).logins.newVisitor(command.Proof{})
+	s := v.session()
+	require.NoError(t, v.close())
+	v.release(s)
+	require.Empty(t, v.sessions)
 }

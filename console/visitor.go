@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/arionkv/arion/client"
@@ -27,10 +28,10 @@ type visitor struct {
 	open     opener
 	looks    looks
 	sessions sessions
+	closed   atomic.Bool
 
 	mu     sync.Mutex
 	client *client.Client // made when first needed
-	closed bool
 
 	// Under the lock of logins: when he last asked, and when he last proved himself.
 	seen, proven time.Time
@@ -51,7 +52,7 @@ func (v *visitor) named() bool { return v.proof != command.Proof{} }
 func (v *visitor) connect(ctx context.Context) (*client.Client, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.closed {
+	if v.closed.Load() {
 		return nil, client.ErrClosed
 	}
 	if v.client == nil {
@@ -77,10 +78,10 @@ func (v *visitor) ask(ctx context.Context) (survey.Cluster, error) {
 }
 
 func (v *visitor) close() error {
+	v.closed.Store(true)
 	v.sessions.close()
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.closed = true
 	if v.client == nil {
 		return nil
 	}

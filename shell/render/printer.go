@@ -55,6 +55,8 @@ type Printer struct {
 	// Screen measures the terminal, which may change its size; nil = it is none.
 	Screen func() (width, height int)
 	View   View
+	// MaxSorted bounds the bytes of the rows that View.Sort holds in memory; 0 = no bound.
+	MaxSorted int
 }
 
 // View picks from the rows of a table.

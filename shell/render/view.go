@@ -3,6 +3,7 @@ package render
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ type pickedResult struct {
 	shape  Shape
 	rows   [][]any // not passed on yet: only sorting holds them back
 	inner  Result  // of the format; nil before the first pass
+	held   int     // bytes of rows, counted only with MaxSorted
 	picked []int   // the columns that it gets
 }
 
@@ -25,10 +27,30 @@ func (r *pickedResult) Row(values ...any) error {
 		}
 	}
 	r.rows = append(r.rows, values)
-	if r.p.View.Sort != "" {
+	switch {
+	case r.p.View.Sort == "":
+		return r.pass()
+	case r.p.MaxSorted == 0:
 		return nil
 	}
-	return r.pass()
+	if r.held += r.sizeOf(values); r.held > r.p.MaxSorted {
+		r.rows = nil
+		return errors.New("there is too much to sort: ask for less, with --limit")
+	}
+	return nil
+}
+
+// sizeOf estimates the memory of a row.
+func (r *pickedResult) sizeOf(row []any) (size int) {
+	const cellOverhead = 40 // an interface and a slice header
+	for _, value := range row {
+		if b, ok := value.(Bytes); ok {
+			size += len(b)
+		} else {
+			size += len(r.p.Text(value))
+		}
+	}
+	return size + len(row)*cellOverhead
 }
 
 // searched is the text of a value for View.Like: keys and values whole, and without quotes.
