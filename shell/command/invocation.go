@@ -208,7 +208,7 @@ func seconds(name, text string) (time.Duration, error) {
 // moment reads a flag: a time, or how long ago it was.
 func (c *verbRun) moment(name string) (time.Time, error) {
 	text := c.flagText(name)
-	if t, err := time.Parse(time.RFC3339, text); err == nil {
+	if t, err := time.Parse(time.RFC3339, text); err == nil && t.Unix() >= 0 { // the zero time would mean no bound
 		return t, nil
 	}
 	age, err := seconds(name, text)

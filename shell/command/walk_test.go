@@ -11,7 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -222,4 +225,24 @@ func TestClearByAgeHasNoFallback(t *testing.T) {
 	s.fill("k", 5, "v")
 	s.ends(ExitFailed, "clear_data -f --before 30d")
 	require.Equal(t, 5, s.kv.Len("temp"))
+}
+
+func TestWhatIsWiped(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		requests := capture(s, frame.RPCArionWipe, arion.NewWipeRequest, &arion.WipeResponse{EndSlot: key.SlotCount})
+		for flags, beforeMS := range map[string]int64{
+			"":                                   0,
+			"--before 2d":                        time.Now().Add(-48 * time.Hour).UnixMilli(),
+			"--before 1970-01-01T01:00:05+01:00": 5000,
+			"--before 1970-01-01T00:00:00Z":      1, // 0 would spare nothing
+		} {
+			s.ok("clear_data -f " + flags)
+			rule, _ := kv.DecodeWipeRule((<-requests).Rule)
+			require.EqualValues(t, beforeMS, rule.BeforeMS, flags)
+		}
+		// How a Go program prints a time that it forgot to set.
+		s.rejects(map[string]string{"clear_data -f --before 0001-01-01T00:00:00Z": "--before"})
+		s.ok("clear_data -f -p 1")
+		require.Empty(t, requests)
+	})
 }
