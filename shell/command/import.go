@@ -193,11 +193,12 @@ func (m *importer) run(ctx context.Context) error {
 
 // step imports one batch.
 func (m *importer) step(ctx context.Context) (end bool, err error) {
-	batch, read, end, err := m.read()
-	if err != nil {
+	size := max(1, m.c.flagInt("max_batch_count"))
+	if err := sleep(ctx, m.pace.wait(size)); err != nil { // first: reading turns expiries into TTLs
 		return false, err
 	}
-	if err := sleep(ctx, m.pace.wait(read)); err != nil {
+	batch, read, end, err := m.read(size)
+	if err != nil {
 		return false, err
 	}
 	if err := m.write(ctx, batch); err != nil {
@@ -220,9 +221,9 @@ func (m *importer) show(read int) {
 }
 
 // read gives the next batch. What is no record goes to the rejects.
-func (m *importer) read() (batch []client.Entry, read int, end bool, err error) {
+func (m *importer) read(size int) (batch []client.Entry, read int, end bool, err error) {
 	now := time.Now()
-	for read < max(1, m.c.flagInt("max_batch_count")) {
+	for read < size {
 		r, err := m.in.Next()
 		switch {
 		case errors.Is(err, io.EOF):

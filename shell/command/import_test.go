@@ -3,9 +3,11 @@ package command
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -64,4 +66,31 @@ func TestExportSparesAFile(t *testing.T) {
 	s.ends(ExitUsage, "export x")
 	s.ends(ExitNotFound, "export x --overwrite --table missing")
 	require.Equal(t, "precious", s.read("x"))
+}
+
+func TestImportOfForeignFiles(t *testing.T) {
+	scenario(t, "backslashes are escapes only in our own", func(t *testing.T, s *testShell) {
+		s.write("x.txt", "hash_key,value\nk,C:\\new\n")
+		for flags, want := range map[string]string{
+			"": "C:\new", "--literal": `C:\new`, "--value_column value": `C:\new`, "--value_column value --escapes": "C:\new",
+		} {
+			s.ok("import x.txt -F csv " + flags)
+			require.Equal(t, want, s.ok("get k '' -o raw"), flags)
+		}
+	})
+	scenario(t, "a record that the client refuses spoils no other", func(t *testing.T, s *testShell) {
+		s.write("x.csv", "hash_key,value\na,1\n"+strings.Repeat("k", key.MaxHashKeyLen+1)+",2\nb,3\n")
+		require.Contains(t, s.ends(ExitFailed, "import x.csv --rejects bad"), "1 rejected: see bad")
+		require.Equal(t, 2, s.kv.Len("temp"))
+	})
+	scenario(t, "a reject that cannot be kept ends it", func(t *testing.T, s *testShell) {
+		s.write("x.jsonl", "no record\n")
+		s.rejects(map[string]string{"import x.jsonl --rejects nowhere/bad": "nowhere/bad"})
+	})
+	scenario(t, "waiting for the rate prolongs no life", func(t *testing.T, s *testShell) {
+		expires := time.Now().Add(100 * time.Second).UTC().Format(time.RFC3339)
+		s.write("x.csv", "hash_key,value,expires\na,1,"+expires+"\nb,2,"+expires+"\n")
+		s.ok("import x.csv -b 1 --rate 0.1")
+		require.Equal(t, expires+" "+expires, s.cells("expires", "scan -d"))
+	})
 }
