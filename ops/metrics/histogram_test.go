@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -49,4 +50,12 @@ func TestHistogramOfARestartedServer(t *testing.T) {
 	slow := SlowerThan(100*time.Millisecond, before, after, "h", anyLabels)
 	require.Zero(t, slow.Count)
 	require.Zero(t, slow.Of)
+}
+
+func TestLinesThatAreNotUnderstoodSpoilNoOthers(t *testing.T) {
+	for _, line := range []string{`m{a="1"`, `m{a=1} 5`, `m{a="\q"} 5`, `m{a="1"}`, `m five`, `{a="1"} 5`, `m`} {
+		s, err := Parse(time.Time{}, strings.NewReader("m 1\n"+line+"\nm 2\n"))
+		require.NoError(t, err)
+		require.Equal(t, 3.0, s.Sum("m"), line)
+	}
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strconv"
@@ -119,4 +120,35 @@ func TestTimeOfAPage(t *testing.T) {
 			s.ends(ExitUnreachable, line+" -t 100")
 		})
 	}
+}
+
+// writerFunc sees what a command prints as it does.
+type writerFunc func([]byte)
+
+func (f writerFunc) Write(b []byte) (int, error) {
+	f(b)
+	return len(b), nil
+}
+
+func TestScanInterruptedInsideAPageMissesNothing(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("multi_set k a 1 b 2 c 3")
+		ctx, interrupt := context.WithCancel(t.Context())
+		s.ctx, s.Printer.Out = ctx, writerFunc(func([]byte) { interrupt() })
+		_, cursor, advised := strings.Cut(s.ends(ExitInterrupted, "scan k"), "the same with")
+		require.True(t, advised)
+		s.Printer.Out = &s.out
+		require.Contains(t, s.cells("sort_key", "scan k"+cursor), "b c")
+	})
+}
+
+// With more partitions than scanners, and hash keys whose records span pages.
+func TestHashKeysAreCountedOnce(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.kv.CreateTable("wide", 2*walkScanners)
+		for i := range 3000 {
+			s.kv.Put("wide", fmt.Appendf(nil, "%03d", min(i, 199)), fmt.Appendf(nil, "%04d", i), []byte("vv"))
+		}
+		require.Equal(t, "3000,200,21000,6000", s.cells("count,hash_key_count,key_bytes,value_bytes", "count_data -d -a --table wide"))
+	})
 }

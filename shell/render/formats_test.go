@@ -74,3 +74,11 @@ func TestOnlySortingHoldsRowsBack(t *testing.T) {
 	require.NoError(t, r.Row(Bytes("a"), 2))
 	require.Equal(t, "2\n", out.String())
 }
+
+func TestTableThatIsTooWideLosesNothing(t *testing.T) {
+	shape, row := Shape{Columns: Columns("name", "n", "+note")}, []any{"größer", 10, "wide only"}
+	for width, want := range map[int]string{10: "name     n\ngrößer  10\n", 9: "--- row 1\nname : größer\nn    : 10\n"} {
+		out, _ := printed(t, Printer{Format: Table, Width: width}, shape, Summary{}, row)
+		require.Equal(t, want, out)
+	}
+}

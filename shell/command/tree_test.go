@@ -1,0 +1,35 @@
+package command
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// `arion table list -o json` must reach the shell word for word: cobra only finds the verb.
+func TestCommandLinePassesWordsOn(t *testing.T) {
+	var got []string
+	root := &cobra.Command{Use: "arion"}
+	root.AddCommand(Tree(func(words []string) error { got = words; return nil }, nil)...)
+	for _, name := range Names() {
+		words := append(strings.Fields(name), "x y", "-h", "prefix", "--unknown", "-5", "")
+		root.SetArgs(words)
+		require.NoError(t, root.Execute(), name)
+		require.Equal(t, words, got)
+	}
+}
+
+// Help and completion go by the synopsis, the check of a command by min and max.
+func TestSynopsisAgreesWithTheBounds(t *testing.T) {
+	optional, flagged := regexp.MustCompile(`\[.*\]`), regexp.MustCompile(` -\w <\w+>`)
+	for _, name := range Names() {
+		v, _ := find(strings.Fields(name))
+		required := optional.ReplaceAllString(flagged.ReplaceAllString(v.use, ""), "")
+		assert.Equal(t, strings.Count(required, "<"), v.min, v.use)
+		assert.Equal(t, strings.Contains(v.use, "...") || v.name() == "help", v.max < v.min, v.use)
+	}
+}
