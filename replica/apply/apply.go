@@ -183,6 +183,9 @@ func (o *op) store(key, value []byte, expire uint32) { o.put(key, value, o.expir
 
 // put writes a record that expires at expire, 0 = never.
 func (o *op) put(key, value []byte, expire uint32) {
+	if expire > 0 && o.Applier.state.DeletesFrom > 0 {
+		expire = max(expire, o.nowSec) // one that has expired already is remembered as long as a delete
+	}
 	o.notePut(key, value, expire)
 	o.leave(key, value, record.Header{Expire: expire, Index: o.version, WriteTimeMS: o.stampMS})
 }

@@ -207,6 +207,25 @@ func (r *replica) records(sec uint32, exactly bool) map[string]string {
 	}
 }
 
+// Clients of Pegasus compute the expiry by their own clocks, so a put may have expired when it arrives.
+func TestExpiredPutCountsAsDelete(t *testing.T) {
+	c := newClusters(t, 0, 2)
+	for _, s := range c.senders {
+		c.copy(s)
+	}
+	c.run(c.tables[0], command.KindWrites, nil, put("h", "s", "older", 0))
+	c.nowMS += 1000
+	c.run(c.tables[1], command.KindWrites, nil, put("h", "s", "expired", now-60))
+	for _, s := range c.senders {
+		for s.at < s.from.State().Version() {
+			c.step(s)
+		}
+	}
+	for _, r := range c.tables {
+		require.Empty(t, r.records(now+1, false))
+	}
+}
+
 // TestDuplicatesEndEqual: whatever is written where, sent late, again, or not for longer than deletes
 // are kept, all tables have the same records once everything is sent.
 func TestDuplicatesEndEqual(t *testing.T) {

@@ -174,8 +174,9 @@ func TestIngestsOnlyWhenOrdered(t *testing.T) {
 func TestFeedTellsWhatIsStored(t *testing.T) {
 	withFixture(t, func(t *testing.T, f *fixture) {
 		rows := rowsOf(1)
-		rows[0].Value[3] = 7  // expires
-		rows[1].Value[11] = 1 // is deleted
+		rows[0].Value[3] = 107 // expires
+		rows[3].Value[3] = 7   // has expired, which counts as a delete at the start
+		rows[1].Value[11] = 1  // is deleted
 		rows[2].Value = make([]byte, batchBytes)
 		f.partition(1, rows...)
 		f.state.Store(&apply.State{Slots: key.AllSlots, ChangesFrom: 1})
@@ -194,7 +195,7 @@ func TestFeedTellsWhatIsStored(t *testing.T) {
 				return err
 			}))
 		}
-		require.Equal(t, map[uint32]int{7: 1, 160: 4*perPartition - 2}, expiries)
+		require.Equal(t, map[uint32]int{107: 1, 100: 1, 160: 4*perPartition - 3}, expiries)
 	})
 }
 

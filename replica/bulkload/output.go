@@ -37,6 +37,11 @@ func (o *output) add(stored, value []byte, expire uint32) error {
 	}
 	h := o.header
 	h.Expire = cmp.Or(expire, h.Expire)
+	if h.Expire > 0 && o.entry.Plan.Follow {
+		// One that has expired deletes. With its own expiry that might be forgotten at once, and an
+		// older write of another cluster would win here and lose there. See apply.State.Remembers.
+		h.Expire = max(h.Expire, record.SecondsAt(h.WriteTimeMS))
+	}
 	o.batch.PutHeader(stored, h, value)
 	if o.entry.Plan.Follow {
 		o.row.Put(stored, value, h.Expire, false)
