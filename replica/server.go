@@ -168,7 +168,7 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 	disk := host.NewDisk(s.cfg.Node.Dir, int64(s.cfg.Replica.DiskLowWater), log)
 	loads := bulkload.New(bulkload.Options{
 		Open:      store.Options{Dir: s.node.Stores.Dir}.Open, // Pegasus does not encrypt
-		ReadTable: deps.ReadTable, DiskFull: disk.Full, Log: deps.Log.WithField("component", "bulk_load"),
+		ReadTable: deps.ReadTable, DiskLow: disk.Low, Log: deps.Log.WithField("component", "bulk_load"),
 	})
 	s.host, err = host.Open(host.Options{
 		Dir: s.cfg.Node.Dir, Cluster: s.cfg.Node.Cluster, Endpoint: endpoint, Metas: s.cfg.Meta.Servers,

@@ -76,7 +76,7 @@ func withFixture(t *testing.T, test func(*testing.T, *fixture)) {
 		require.NoError(t, err)
 		f := &fixture{Engine: e, t: t, dir: t.TempDir(), home: t.TempDir(), load: setting.BulkLoad{ID: 5, URL: "file:.", DataVersion: 1}}
 		f.state.Store(&apply.State{Slots: key.AllSlots})
-		f.runner = New(Options{Open: store.Options{Dir: f.dir}.Open, DiskFull: f.full.Load, Log: logrus.NewEntry(log),
+		f.runner = New(Options{Open: store.Options{Dir: f.dir}.Open, DiskLow: f.full.Load, Log: logrus.NewEntry(log),
 			ReadTable: func(path string, visit func(k, v []byte) error) error {
 				f.reads.Add(1)
 				return readJSON(path, visit)
@@ -246,13 +246,27 @@ func TestWaitsWhilePausedOrFull(t *testing.T) {
 		f.run(setting.LoadStaging)
 		f.load.Paused = false
 		f.full.Store(true)
-		require.Equal(t, kv.ErrNoSpace.Error(), f.run(setting.LoadStaging).Error)
+		require.Equal(t, errDiskLow.Error(), f.run(setting.LoadStaging).Error)
 		require.Zero(t, f.reads.Load())
 		require.Empty(t, f.folders())
 		f.full.Store(false)
 		status := f.run(setting.LoadStaging)
 		require.Empty(t, status.Error)
 		require.NotZero(t, status.Staged)
+	})
+}
+
+func TestStopsWithinAFileWhenTheDiskIsLow(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		f.partition(0, row{rowsOf(0)[0].Key, make([]byte, batchBytes)})
+		f.runner.o.DiskLow = func() bool {
+			fetched, err := os.Stat(filepath.Join(f.folders()[0], "fetched"))
+			return err == nil && fetched.Size() > batchBytes/2
+		}
+		status := f.run(setting.LoadStaging)
+		require.Contains(t, status.Error, errDiskLow.Error())
+		require.False(t, status.Fatal)
+		require.Zero(t, f.reads.Load())
 	})
 }
 
@@ -279,7 +293,7 @@ func TestDamagedFiles(t *testing.T) {
 		"other content":         func(f *fixture) { f.write("1/1.sst", "[]") },
 		"no such object":        func(f *fixture) { f.write("1/bulk_load_metadata", `{"files":[{"name":"2.sst"}]}`) },
 		"not of this partition": func(f *fixture) { f.partition(1, rowsOf(2)...) },
-		`key "\xff"`:            func(f *fixture) { f.partition(0, row{[]byte{0xff}, good[0].Value}) },
+		`"\xff" is malformed`:   func(f *fixture) { f.partition(0, row{[]byte{0xff}, good[0].Value}) },
 		"out of order":          func(f *fixture) { f.partition(1, good[1], good[0]) },
 		"value of 1 bytes":      func(f *fixture) { f.partition(1, row{good[0].Key, []byte{0}}) },
 		setting.MaxValueSize:    func(f *fixture) { f.partition(1, row{good[0].Key, []byte(strings.Repeat("x", batchBytes+13))}) },

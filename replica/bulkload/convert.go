@@ -2,9 +2,11 @@ package bulkload
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 
@@ -42,10 +44,10 @@ func (j *job) convert(ctx context.Context, dir string) (command.Load, error) {
 	out := j.newOutput(ctx, dir)
 	defer out.records.close()
 	defer out.changes.close()
-	s := sorter{scratch: scratch, limit: sortBytes}
+	s := sorter{scratch: guardedFile{scratch, out.goOn}, limit: sortBytes}
 	for _, p := range partitions {
 		for _, f := range p.Files {
-			if err := errors.Join(j.goOn(ctx), s.spill()); err != nil {
+			if err := cmp.Or(j.goOn(ctx), s.spill()); err != nil {
 				return command.Load{}, err
 			}
 			if err := j.read(ctx, dir, p, f, s.add); err != nil {
@@ -72,12 +74,27 @@ func (j *job) newOutput(ctx context.Context, dir string) *output {
 	}
 }
 
+var errDiskLow = fmt.Errorf("%w: a load leaves twice replica.disk_low_water free", kv.ErrNoSpace)
+
 // goOn ends an attempt that is no longer wanted, or takes the room that the writes of clients need.
 func (j *job) goOn(ctx context.Context) error {
-	if j.runner.o.DiskFull() {
-		return kv.ErrNoSpace
+	if j.runner.o.DiskLow() {
+		return errDiskLow
 	}
 	return ctx.Err()
+}
+
+// guardedFile asks before each WriteAt: a single file of the source may be larger than the room left.
+type guardedFile struct {
+	*os.File
+	goOn func() error
+}
+
+func (f guardedFile) WriteAt(b []byte, offset int64) (int, error) {
+	if err := f.goOn(); err != nil {
+		return 0, err
+	}
+	return f.File.WriteAt(b, offset)
 }
 
 // list finds the partitions that may have records of the shard, in the order of their slots.
@@ -113,7 +130,8 @@ func (j *job) read(ctx context.Context, dir string, p partition, f pegasus.File,
 		return err
 	}
 	defer os.Remove(local.Name())
-	if err := errors.Join(p.Fetch(ctx, f, local), local.Close()); err != nil {
+	to := io.NewOffsetWriter(guardedFile{local, func() error { return j.goOn(ctx) }}, 0)
+	if err := errors.Join(p.Fetch(ctx, f, to), local.Close()); err != nil {
 		return err
 	}
 	var stored []byte
@@ -126,6 +144,8 @@ func (j *job) read(ctx context.Context, dir string, p partition, f pegasus.File,
 		switch {
 		case err != nil:
 			return err
+		case len(stored) == 0:
+			return fmt.Errorf("%w: key %.64q is malformed", backup.ErrDamaged, encoded)
 		case !p.slots.Owns(stored):
 			return fmt.Errorf("%w: key %.64q is not of this partition", backup.ErrDamaged, encoded)
 		case len(v.Data) > j.MaxValueSize || len(encoded) > setting.LargestValue:

@@ -50,7 +50,7 @@ type ReadTable func(path string, visit func(key, value []byte) error) error
 type Options struct {
 	Open      func(url string) (store.Store, error)
 	ReadTable ReadTable
-	DiskFull  func() bool
+	DiskLow   func() bool // is asked before each write, see host.Disk.Low
 	Log       *logrus.Entry
 }
 

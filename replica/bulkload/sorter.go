@@ -8,7 +8,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
-	"os"
 	"slices"
 )
 
@@ -41,8 +40,11 @@ func (i item) handTo(visit visitor) error {
 // same keys with a slot in front, so within a file a stable sort by slot is enough. Sorted runs go to a
 // scratch file, and are merged.
 type sorter struct {
-	scratch *os.File
-	limit   int // bytes of a run
+	scratch interface {
+		io.ReaderAt
+		io.WriterAt
+	}
+	limit int // bytes of a run
 
 	items []byte
 	order []uint64 // slot in the upper half, offset of the item in the lower
@@ -75,7 +77,10 @@ func (s *sorter) spill() error {
 	r := &run{in: bufio.NewReaderSize(io.NewSectionReader(s.scratch, s.end, int64(len(s.items))), runBuffer), number: len(s.runs)}
 	s.runs, s.end = append(s.runs, r), s.end+int64(len(s.items))
 	s.items, s.order = s.items[:0], s.order[:0]
-	return errors.Join(w.Flush(), r.next())
+	if err := w.Flush(); err != nil {
+		return err
+	}
+	return r.next()
 }
 
 func (s *sorter) sorted(visit func(item) error) error {

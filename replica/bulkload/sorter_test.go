@@ -54,7 +54,7 @@ func TestSorterLosesNothingInSilence(t *testing.T) {
 		require.NoError(t, s.add([]byte(k), make([]byte, runBuffer), 0))
 	}
 	require.NoError(t, s.spill())
-	require.NoError(t, s.scratch.Close())
+	require.NoError(t, s.scratch.(*os.File).Close())
 	require.ErrorIs(t, s.drain(func(_, _ []byte, _ uint32) error { return nil }), os.ErrClosed)
 	require.NoError(t, s.add([]byte("00a"), nil, 0))
 	require.ErrorIs(t, s.spill(), os.ErrClosed)

@@ -31,6 +31,13 @@ func NewDisk(dir string, lowWater int64, log *logrus.Entry) *Disk {
 // Full reports whether writes are to be refused.
 func (d *Disk) Full() bool { return d.full.Load() }
 
+// Low measures, and reports whether less than twice the low water is free. Work that can wait stops
+// there, so that it is never the reason why writes are refused.
+func (d *Disk) Low() bool {
+	d.Measure()
+	return d.available.Load()/2 < d.LowWater()
+}
+
 // Trouble is why the node should not lead, or nil.
 func (d *Disk) Trouble() error {
 	if !d.Full() {

@@ -30,3 +30,12 @@ func TestDiskMeasuresARealFileSystem(t *testing.T) {
 	require.Positive(t, capacity)
 	require.LessOrEqual(t, available, capacity)
 }
+
+func TestDiskIsLowBeforeItIsFull(t *testing.T) {
+	d := NewDisk(t.TempDir(), 0, obs.Discard())
+	require.False(t, d.Low())
+	_, available := d.Space()
+	d.SetLowWater(available / 10 * 7)
+	require.True(t, d.Low())
+	require.False(t, d.Full())
+}
