@@ -142,4 +142,24 @@ func TestFullDiskHeals(t *testing.T) {
 	require.Eventually(t, func() bool { return s.Apply(numbered(1)) == nil }, 60*time.Second, 100*time.Millisecond)
 	require.NoError(t, s.Flush())
 	require.NoError(t, s.Stats().BackgroundError)
+
+	// From now on RocksDB does not wait for flushes, and aborts in an ingestion.
+	incompressible(t, s, 8<<20)
+	require.NoError(t, s.Flush())
+	require.Less(t, int(s.Stats().MemtableBytes), 8<<20)
+
+	var last engine.Batch
+	last.Put([]byte("last"), nil)
+	incompressible(t, s, 8<<20)
+	require.NoError(t, s.Apply(&last))
+	require.NoError(t, s.Checkpoint(filepath.Join(dir, "checkpoint")))
+	_, found, err = open(t, s.opener, filepath.Join(dir, "checkpoint")).Get([]byte("last"), nil)
+	require.NoError(t, err)
+	require.True(t, found)
+
+	table := filepath.Join(dir, "table")
+	require.NoError(t, engine.WriteTable(s, table, &last))
+	require.ErrorContains(t, s.Ingest([]string{table}), "opened again")
+	require.NoError(t, s.Close())
+	require.NoError(t, open(t, s.opener, s.dir).Ingest([]string{table}))
 }

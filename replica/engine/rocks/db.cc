@@ -6,9 +6,11 @@
 #include <rocksdb/write_batch.h>
 #include <rocksdb/write_buffer_manager.h>
 
+#include <chrono>
 #include <cstdlib>
 #include <cstring>
 #include <string>
+#include <thread>
 #include <unordered_map>
 
 #include "memtable.h"
@@ -60,13 +62,29 @@ arion_result arion_apply(arion_db* d, const char* repr, size_t len) {
   return Result(d->db->Write(o, &batch), d->budget->mutable_memtable_memory_usage());
 }
 
+static uint64_t IntProperty(DB* db, const std::string& name) {
+  uint64_t v = 0;
+  db->GetIntProperty(name, &v);
+  return v;
+}
+
+// Waits where RocksDB does not, see ErrorKeeper::EverFailed. A memtable counts until its table is in the manifest.
+static Status AwaitFlushes(arion_db* d) {
+  while (IntProperty(d->db, DB::Properties::kNumImmutableMemTable) > 0) {
+    if (Status s = d->errors->Get(); !s.ok()) return s;
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  return Status::OK();
+}
+
 arion_result arion_flush(arion_db* d, int wait) {
   rocksdb::FlushOptions o;
   o.wait = wait != 0;
   // Otherwise a flush first waits until compaction has caught up, and the caller
   // is raft's Sync.
   o.allow_write_stall = true;
-  return Result(d->db->Flush(o));
+  const Status s = d->db->Flush(o);
+  return Result(s.ok() && o.wait && d->errors->EverFailed() ? AwaitFlushes(d) : s);
 }
 
 struct arion_flag {
@@ -101,12 +119,6 @@ arion_result arion_tune(arion_db* d, const char* options, size_t len, int fill_c
   if (s.ok()) s = d->db->SetOptions(map);
   if (s.ok()) d->fill_cache.store(fill_cache != 0, std::memory_order_relaxed);
   return Result(s);
-}
-
-static uint64_t IntProperty(DB* db, const std::string& name) {
-  uint64_t v = 0;
-  db->GetIntProperty(name, &v);
-  return v;
 }
 
 static uint64_t FilesAt(DB* db, int level) {

@@ -19,8 +19,12 @@ class ErrorKeeper final : public rocksdb::EventListener {
   void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* s) override;
   void OnErrorRecoveryEnd(const rocksdb::BackgroundErrorRecoveryInfo& info) override;
   rocksdb::Status Get();
+  // Whether there was an error since the database was opened. RocksDB 7.8 goes on counting one that has
+  // recovered as stopped, with the status OK: calls then skip their work and report success.
+  bool EverFailed() const { return ever_failed_.load(); }
 
  private:
+  std::atomic<bool> ever_failed_{false};
   std::mutex mu_;
   rocksdb::Status status_;
 };

@@ -51,6 +51,8 @@ arion_result arion_table_finish(arion_table* t) { return Result(t->writer.Finish
 void arion_table_free(arion_table* t) { delete t; }
 
 arion_result arion_ingest(arion_db* d, const char* paths, size_t len) {
+  // RocksDB would number the files from 0, and abort.
+  if (d->errors->EverFailed()) return Result(Status::Aborted("after an error of its disk the database must be opened again"));
   std::vector<std::string> files;
   for (const char* p = paths; p < paths + len; p += files.back().size() + 1) files.emplace_back(p);
   rocksdb::IngestExternalFileOptions o;

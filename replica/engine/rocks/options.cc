@@ -27,6 +27,7 @@ struct arion_opener {
 void ErrorKeeper::OnBackgroundError(rocksdb::BackgroundErrorReason, Status* s) {
   std::lock_guard<std::mutex> lock(mu_);
   status_ = *s;
+  ever_failed_.store(true);
 }
 
 void ErrorKeeper::OnErrorRecoveryEnd(const rocksdb::BackgroundErrorRecoveryInfo& info) {
@@ -189,9 +190,11 @@ arion_result arion_get_of_family(const char* dir, size_t len, const char* family
 void arion_close(arion_db* d) { delete d; }
 
 arion_result arion_checkpoint(arion_db* d, const char* dir, size_t len) {
+  // There is no log, and the checkpoint's own flush may not wait, see ErrorKeeper::EverFailed.
+  if (const arion_result r = arion_flush(d, 1); r.code != ARION_OK) return r;
   rocksdb::Checkpoint* c = nullptr;
   Status s = rocksdb::Checkpoint::Create(d->db, &c);
   const std::unique_ptr<rocksdb::Checkpoint> owned(c);
-  if (s.ok()) s = c->CreateCheckpoint(std::string(dir, len));  // flushes first: there is no log
+  if (s.ok()) s = c->CreateCheckpoint(std::string(dir, len));
   return Result(s);
 }
