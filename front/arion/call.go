@@ -91,7 +91,7 @@ func (c *nativeRequest) Written(out kv.Outcome) {
 	for i := range out.Got {
 		resp.Got[i] = versioned(out.Got[i].Exists, &out.Got[i].Record)
 	}
-	c.Reply(resp)
+	c.ReplyWritten(resp)
 }
 
 // Found implements gate.Caller.

@@ -20,7 +20,7 @@ import (
 )
 
 // A server that does not lead a partition sends its operations to the one that does, and
-// goes on when that dies: the client hears nothing of it. A write has a name for it
+// goes on when that dies: the client hears nothing of it. A write has an id for it
 // (kv.Once), so that it can be repeated without being done twice.
 
 const (
@@ -162,7 +162,7 @@ func (s *service) serveUpdate(req *rpc.Request) {
 	}
 	s.carry(req, c, func() {
 		s.sessions.note(c)
-		req.Reply(&arion.UpdateResponse{Steps: kv.AppendStepOutcomes([]byte{}, c.out.Steps)})
+		req.ReplyWritten(&arion.UpdateResponse{Steps: kv.AppendStepOutcomes([]byte{}, c.out.Steps)})
 	})
 }
 

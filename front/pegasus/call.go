@@ -96,7 +96,7 @@ func (c *recordRequest) Query(partition key.Slots) (kv.Query, error) {
 }
 
 // Written implements gate.Caller.
-func (c *recordRequest) Written(out kv.Outcome) { c.Reply(c.write.Reply(c.origin(), out)) }
+func (c *recordRequest) Written(out kv.Outcome) { c.ReplyWritten(c.write.Reply(c.origin(), out)) }
 
 // Found implements gate.Caller.
 func (c *recordRequest) Found(s kv.Status, r *kv.Record, now uint32) {

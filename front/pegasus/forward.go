@@ -62,6 +62,8 @@ func (c *recordRequest) startForward(hop gate.Hop) {
 	task := func() {
 		defer c.End()
 		switch reply, err := c.forward(&hop, &retry); {
+		case err == nil && retry.Write:
+			c.ReplyWritten(&reply)
 		case err == nil:
 			c.records.gate.Forwarded(hop.Who, len(reply))
 			c.Reply(&reply)
@@ -119,7 +121,8 @@ func (p *payload) Write(_ context.Context, to thrift.TProtocol) error {
 // EncodedSize implements frame.Sized.
 func (p *payload) EncodedSize() int { return len(*p) }
 
-// lane is the forwarded writes of one connection to one hash key, which keep their order.
+// lane is the forwarded writes of one connection to one hash key, which keep their order among
+// themselves. One that is refused, or that this server takes as leader again, does not wait for them.
 type lane struct {
 	remote string
 	hash   uint64

@@ -13,7 +13,7 @@ const (
 	// smaller one costs less than a system call for it.
 	largeOut = 32 << 10
 	// shortOut is what a reply may have without being weighed against the memory that
-	// is left: answers to writes, errors, small records.
+	// is left: most answers to writes, errors, small records.
 	shortOut = 1 << 10
 	// mediumOut is as far as an output buffer grows for replies that know their size,
 	// and as much as gathers before it is written by who made it.

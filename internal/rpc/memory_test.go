@@ -9,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/admission"
 )
 
@@ -141,4 +142,22 @@ func heldBy(q *Request) int64 {
 	q.conn.mu.Lock()
 	defer q.conn.mu.Unlock()
 	return q.conn.holds
+}
+
+func TestWriteWithoutMemoryForItsAnswerIsNotRefused(t *testing.T) {
+	large := text(strings.Repeat("x", 1<<20))
+	for _, result := range []frame.Message{large, sizedText{large}} {
+		r := newRig(t, func(o *Options) {
+			o.Mux.Handle("RPC_TEST_READ", func(q *Request) { q.Reply(result) })
+			o.Mux.Handle("RPC_TEST_WRITE", func(q *Request) { q.ReplyWritten(result) })
+		})
+		p := r.dial(t)
+		r.budget.Add(r.opts.MaxInFlightBytes)
+		for name, want := range map[string]code.Code{"RPC_TEST_READ": code.Busy, "RPC_TEST_WRITE": code.Timeout} {
+			p.send(request(name, 1, text("")))
+			h, _ := p.reply()
+			require.Equal(t, want.String(), h.Error, name)
+		}
+		r.budget.Add(-r.opts.MaxInFlightBytes)
+	}
 }

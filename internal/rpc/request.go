@@ -31,6 +31,7 @@ type Request struct {
 	spare int   // of them, for the reply
 	start int64 // nanoseconds of the server's clock
 	ended atomic.Bool
+	wrote bool // see ReplyWritten
 }
 
 // Who is the caller, for questions to the Guard.
@@ -49,11 +50,29 @@ func (r *Request) DecodeOrFail(m frame.Message) bool {
 	return true
 }
 
-// Reply answers with a result. m is encoded before Reply returns.
+// Reply answers with a result. m is encoded before Reply returns. If there is no memory for a
+// large one, the answer is ERR_BUSY.
 func (r *Request) Reply(m frame.Message) {
 	if r.claim() {
 		r.conn.answer(r, code.OK, m)
 	}
+}
+
+// ReplyWritten is Reply for a write that was carried out. Without memory for m the answer is
+// ERR_TIMEOUT, "outcome unknown": clients take ERR_BUSY for a refusal, and would write twice.
+func (r *Request) ReplyWritten(m frame.Message) {
+	if r.claim() {
+		r.wrote = true
+		r.conn.answer(r, code.OK, m)
+	}
+}
+
+// noMemory is the code that replaces a result for which there is none.
+func (r *Request) noMemory() code.Code {
+	if r.wrote {
+		return code.Timeout
+	}
+	return code.Busy
 }
 
 // Fail answers with a frame error and no body. A code that some clients cannot

@@ -13,13 +13,30 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
+// Replies are made on any goroutine, also on the one that applies a shard's log. So answering
+// never waits for the socket: it encodes into memory, and one writer at a time sends that.
+//
+//	answer ─► out (small replies, together) ─┬─► sending ─► socket
+//	      └─► large (a buffer each) ─────────┘      └─► idle, which becomes the next out
+//
+// The writer is whoever has set c.writing: the reading goroutine after a burst (the requests of
+// one read), an answering one, or a writeLoop. Only the last may block, and it exists only while
+// there is output. The writer uses the bytes of sending without c.mu; all else is under c.mu.
+//
+// Invariants:
+//   - While an open connection has output, c.writing or c.burst is set: no reply is left behind.
+//   - Buffers hold whole replies and are sent to their end, so replies never interleave. Small
+//     ones overtake large ones; clients match them by sequence number.
+//   - Output counts against the server's budget from endLocked until the socket has taken it or
+//     the connection is closed.
+
 // answer encodes a reply and ends the request. Small replies gather in the output
 // buffer. A large one is encoded into a buffer of its own, while the connection goes
-// on. Where such replies have become much they are written here, if nobody writes:
-// they gain nothing by company.
+// on. Once mediumOut bytes wait and nobody writes, they are written here: a larger
+// write would save little.
 //
 // A connection that holds its share of the memory already, because its peer reads
-// slower than it asks, is told that the server is busy instead.
+// slower than it asks, gets an error instead (Request.noMemory).
 func (c *conn) answer(r *Request, result code.Code, m frame.Message) {
 	var failure any
 	var large []byte
@@ -28,7 +45,7 @@ func (c *conn) answer(r *Request, result code.Code, m frame.Message) {
 		if r.Afford(size - r.spare) {
 			large, failure = appendReply(newLargeOut(size), &r.Header, result, m)
 		} else {
-			result, m, size = code.Busy, nil, 0
+			result, m, size = r.noMemory(), nil, 0
 		}
 	}
 	c.mu.Lock()
@@ -43,7 +60,7 @@ func (c *conn) answer(r *Request, result code.Code, m frame.Message) {
 		before := len(c.out)
 		c.out, failure = appendReply(c.out, &r.Header, result, m)
 		if grown = len(c.out) - before; grown > shortOut && !c.srv.budget.Fits(c.holds-r.cost, int64(grown), c.taken >= proof) {
-			result = code.Busy
+			result = r.noMemory()
 			c.out, _ = appendReply(c.out[:before], &r.Header, result, nil)
 			c.overdrawn.Store(true) // until at least this has gone
 			grown = len(c.out) - before
@@ -95,12 +112,14 @@ func (c *conn) settle(r *Request, outcome string) {
 	c.release(r)
 }
 
+// endLocked exchanges the request's share of the budget for that of its reply.
 func (c *conn) endLocked(r *Request, outBytes int) {
 	c.inFlight--
 	c.countLocked(int64(outBytes) - r.cost)
 	c.notifyLocked()
 }
 
+// release frees the request's frame. It comes last, since the result may alias it.
 func (c *conn) release(r *Request) {
 	r.route.latency.Observe(float64(c.srv.now()-r.start) / float64(time.Second))
 	r.buf.release()
