@@ -195,8 +195,37 @@ func unanswered(commands []*command) (left []*command) {
 			c.refuse(codeOf(c.refusal))
 		}
 	}
-	return left
+	if len(left) == 0 || len(left) == len(commands) {
+		return left
+	}
+	refuseOvertaken(commands)
+	return slices.DeleteFunc(left, func(c *command) bool { return len(c.answer) > 0 })
 }
+
+// refuseOvertaken refuses the writes without an answer that come before one to the same record
+// which was, or may have been, carried out. That happens when a leader is elected in the middle of
+// a batch; another attempt would reverse their order.
+func refuseOvertaken(commands []*command) {
+	type recordID struct {
+		table  int32
+		stored string
+	}
+	written := map[recordID]bool{}
+	for _, c := range slices.Backward(commands) {
+		if !c.writes() {
+			continue
+		}
+		record := recordID{c.session.front.table(c.request.Fields.Get(aerospike.FieldNamespace)), string(c.stored)}
+		if len(c.answer) > 0 {
+			written[record] = written[record] || slices.Contains(reachedRecord, c.result())
+		} else if written[record] {
+			c.refuse(aerospike.KeyBusy)
+		}
+	}
+}
+
+// reachedRecord are the results of such a write. A delete that found nothing has had its turn, too.
+var reachedRecord = []uint8{aerospike.OK, aerospike.NotFound, aerospike.Timeout}
 
 // enter lets commands through the gate. Reads of several records go together, which costs the
 // engine less.

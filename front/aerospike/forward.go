@@ -25,17 +25,12 @@ func (s *session) again(r *gate.Retry) bool {
 // were not carried out, and stay as they are.
 func (s *session) forward(commands []*command, filter []byte, until time.Time) {
 	byLeader, unknown := s.route(commands)
+	defer s.refund(unknown)
 	var group sync.WaitGroup
 	for address, commands := range byLeader {
 		group.Go(func() {
-			for len(commands) > 0 {
-				n, size := 0, 0
-				for ; n < len(commands) && (n == 0 || size < forwardBytes); n++ {
-					size += len(commands[n].request.Fields) + len(commands[n].request.Ops)
-				}
-				s.forwardTo(address, commands[:n], filter, until)
-				commands = commands[n:]
-			}
+			s.forwardTo(address, commands, filter, until)
+			s.refund(commands)
 		})
 	}
 	group.Wait()
@@ -76,8 +71,30 @@ func (s *session) route(commands []*command) (byLeader map[string][]*command, un
 	return byLeader, unknown
 }
 
-// forwardTo sends commands to a server, as a batch of its own, and takes the answers.
+// refund gives back what route has charged for commands that got no answer: each attempt is charged.
+func (s *session) refund(routed []*command) {
+	for _, c := range routed {
+		if len(c.answer) == 0 {
+			s.front.o.Gate.Refund(new(c.gateRequest()))
+		}
+	}
+}
+
+// forwardTo sends commands to a server in batches of about forwardBytes. All at once they could be
+// hundreds of times what the client sent, since rows that repeat another are written out.
 func (s *session) forwardTo(address string, commands []*command, filter []byte, until time.Time) {
+	for len(commands) > 0 {
+		n := 0
+		for size := 0; n < len(commands) && size < forwardBytes; n++ {
+			size += len(commands[n].request.Fields) + len(commands[n].request.Ops)
+		}
+		s.forwardBatch(address, commands[:n], filter, until)
+		commands = commands[n:]
+	}
+}
+
+// forwardBatch sends one batch and takes the answers.
+func (s *session) forwardBatch(address string, commands []*command, filter []byte, until time.Time) {
 	l, err := s.front.relay.send(address, batchOf(commands, filter, until), until)
 	if err != nil {
 		return

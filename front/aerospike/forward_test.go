@@ -1,11 +1,14 @@
 package aerospike
 
 import (
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
@@ -132,5 +135,68 @@ func TestForwardedReadRenewsOnlyForWhoMayWrite(t *testing.T) {
 	for i, user := range []string{"bob", "ada"} {
 		follower.dial(user).expect(aerospike.OK, read)
 		require.EqualValues(t, 1+i, c.call(get("s", 1)).Generation, user)
+	}
+}
+
+// answering gives the rows of a batch these results.
+func answering(results ...uint8) (frames []byte) {
+	for i, result := range results {
+		frames = append(frames, (&aerospike.Message{Result: result, Timeout: uint32(i)}).Frame()...)
+	}
+	return append(frames, lastFrame...)
+}
+
+// Rows that repeat a large one cost their sender 25 bytes each.
+func TestRepeatedRowsAreForwardedInPieces(t *testing.T) {
+	t.Parallel()
+	s := serve(t, gatetest.Options{})
+	address, frames := impostor(t, func(_ int32, body []byte) []byte {
+		assert.Less(t, len(body), 2*forwardBytes)
+		return nil
+	})
+	s.setPeers(Peer{NodeID: -1, Address: address})
+	m := batch(add("s", 1, 1).with(aerospike.FieldNamespace, "elsewhere").op(bins.OpWrite, bins.ParticleBytes, "b", strings.Repeat("x", 100<<10)))
+	repeated := "\x00\x00\x00\x00" + digestOf("s", 2) + string(rune(rowRepeats))
+	rows := u64(100)[4:] + string(m.Fields.Get(aerospike.FieldBatch)[4:]) + strings.Repeat(repeated, 99)
+	answers, _ := s.dial("root").stream(m.with(aerospike.FieldBatch, rows))
+	require.Len(t, answers, 100)
+	require.Positive(t, frames.Load())
+}
+
+// A server is elected while it takes the rows in: it refuses the first ones only.
+func TestOvertakenWriteIsNotRepeated(t *testing.T) {
+	leader, follower := pair(t)
+	elected, _ := impostor(t, func(int32, []byte) []byte {
+		follower.SetLeader(leader.self.Address)
+		return answering(aerospike.Unavailable, aerospike.Unavailable, aerospike.OK)
+	})
+	follower.SetLeader(elected)
+	c, m := follower.dial("root"), batch(add("s", 1, 1), add("s", 2, 1), remove("s", 1))
+	m.Timeout = 60_000
+	require.Equal(t, []uint8{aerospike.KeyBusy, aerospike.OK, aerospike.OK, aerospike.OK}, results(c.stream(m)))
+	c.expect(aerospike.NotFound, get("s", 1))
+}
+
+func TestAttemptsInVainCostNoQuota(t *testing.T) {
+	t.Parallel()
+	s := serve(t, gatetest.Options{Follows: true})
+	require.NoError(t, s.changeRules(auth.Change{Do: auth.DoAll, Steps: []auth.Change{
+		{Do: auth.DoCreateRole, Role: "few", Rights: auth.Read, Quota: auth.QuotaChange{Reads: new(uint32(1))}},
+		{Do: auth.DoGrant, User: "fay", Role: "few", Tables: "t"},
+	}}))
+	address, _ := impostor(t, func(n int32, _ []byte) []byte {
+		if n < 5 {
+			return nil
+		}
+		return answering(aerospike.OK)
+	})
+	s.SetLeader(address)
+	s.dial("fay").expect(aerospike.OK, get("s", 1))
+}
+
+func TestMarkOfForwardingGivesNoRights(t *testing.T) {
+	s, _ := alone(t)
+	for _, user := range []string{"", "ada", "bob"} {
+		s.dial(user).expect(aerospike.RoleViolation, add("secret", 1, 1).flags(0, 0, 0, aerospike.Info4Forwarded), user)
 	}
 }

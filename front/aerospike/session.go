@@ -48,7 +48,7 @@ type session struct {
 	agent  bool      // the client has said what it is
 	until  time.Time // write deadline
 
-	forwarded bool // the request came from another server, which does not want it passed on
+	forwarded bool // the request is not to be passed on. Anybody may say so: it must never give a right
 	ofJob     bool // the session carries out the writes of a job
 	compress  bool // the request wants its answers compressed
 	// sink takes the answers of a session without a connection, see walk.

@@ -13,7 +13,8 @@ import (
 
 // A request that this server cannot carry out may go to the leader of its shard. The gate decides
 // where to, whether the caller may, for how long and how often; a front only moves the bytes of
-// its protocol. It marks them as forwarded, and never forwards what is so marked.
+// its protocol. It marks them as forwarded, and never forwards what is so marked. The mark gives no
+// rights: the leader knows a server by the certificate of its connection.
 
 const (
 	// Patience is for how long a request waits for a leader at most: a few elections.
@@ -69,6 +70,9 @@ func (g *Gate) Authorize(h *Hop) (auth.Parts, error) {
 	return parts, nil
 }
 
+// Refund gives back what Authorize has charged, after an attempt that failed.
+func (g *Gate) Refund(r *Request) { g.meter(r).Refund(r.Op.Write(), r.Bytes) }
+
 // Forwarded charges the answer of the other server to the caller's quota.
 func (g *Gate) Forwarded(who *auth.Caller, bytes int) { g.guard.Meter(who).Answered(bytes, time.Now()) }
 
@@ -87,7 +91,7 @@ func (g *Gate) Forward(ctx context.Context, h *Hop, send func(ctx context.Contex
 	ctx, cancel := g.whileLeading(ctx, h.Table, h.Slot, leader, known)
 	defer cancel()
 	if err = send(ctx, leader, parts); err != nil { // as in a Pass
-		g.meter(&h.Request).Refund(h.Op.Write(), h.Bytes)
+		g.Refund(&h.Request)
 	}
 	return err
 }
