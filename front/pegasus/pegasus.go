@@ -1,4 +1,4 @@
-// Package pegasus translates between the protocol of Apache Pegasus (idl/rrdb) and
+// Package pegasus translates between the protocol of Apache Pegasus (idl/pegasus/rrdb) and
 // the language of the store (kv): a request becomes an operation, an outcome becomes
 // a reply. What is odd about the protocol ends here.
 package pegasus

@@ -5,7 +5,7 @@
 //
 // Write puts a request into a bounded queue. One goroutine takes what has
 // gathered, stamps it with the leader's clock and proposes it as one log entry,
-// while a few earlier entries are still in flight; it never waits for company.
+// while a few earlier entries are still in flight; a lone writer never waits for others.
 // Every replica applies entries in runs: one engine batch holds the data of a
 // run and the applied index. The replica that proposed an entry recognises it by
 // the envelope around it and answers its writes right after the batch is in the

@@ -17,6 +17,25 @@ import (
 )
 
 // proposer turns queued writes into log entries and sees to their answers.
+//
+// An entry costs a sync and a round trip whatever it holds, so one goroutine (run) packs many
+// writes into each, and keeps at most Options.Window entries in flight. An entry begins with an
+// envelope, the proposer's id and a sequence number, by which the state machine hands the outcomes
+// to applied, on its own goroutine. run only answers what failed.
+//
+//	queue ─► window ─► applied: each write gets its outcome
+//	            ├────► dropped by raft: kv.ErrNotLeader
+//	            ├────► given up by raft: kv.ErrTimeout
+//	            └────► uncertain, when leadership is lost: the next leader may still commit it. It
+//	                   ends as above, or with kv.ErrTimeout after Options.UncertainTimeout
+//
+// Invariants:
+//   - Each write is answered once. run and the state machine race for a flight; claim decides.
+//   - A write is refused only if it has changed nothing and never will, for clients repeat it. In
+//     any doubt the answer is kv.ErrTimeout, and the entry is not proposed again.
+//   - Writes enter the log in the order of the queue; postpone is the one exception.
+//   - A write aliases its request, and must not be read after its answer. A flight is reused only
+//     after raft has reported it applied: until then the state machine may be reading it.
 type proposer struct {
 	p       *Shard
 	id      uint64 // in the envelopes
@@ -25,19 +44,19 @@ type proposer struct {
 	now     func() time.Time
 
 	// Used by run only.
-	window    []*flight // proposed in the present term, oldest first
-	uncertain []*flight // proposed before leadership was lost
-	spent     []*flight // answered, but raft has not let go of them yet
-	free      []*flight // to be used again
-	sequence  uint64
-	ledTerm   uint64 // term of window
-	buf       []byte
-	raft      dragonboat.INodeUser // nil until first used
-	looks     *time.Timer          // the next look at flights that raft may have failed
-	looking   bool                 // looks will fire, within lookIn of its setting
-	lookIn    time.Duration
+	window     []*flight // proposed in the present term, oldest first
+	uncertain  []*flight // proposed before leadership was lost
+	unreleased []*flight // answered, but raft has not let go of them yet
+	free       []*flight // to be used again
+	sequence   uint64
+	ledTerm    uint64 // term of window
+	buf        []byte
+	raft       dragonboat.INodeUser // nil until first used
+	looks      *time.Timer          // the next look at flights that raft may have failed
+	looking    bool                 // looks will fire, within lookIn of its setting
+	lookIn     time.Duration
 
-	company *time.Timer // ends the wait for more writes
+	linger *time.Timer // ends the wait for more writes
 
 	full  atomic.Bool // run waits for room in the window
 	fired atomic.Bool // looks has fired
@@ -87,8 +106,8 @@ const (
 	// longWay is how long entries take where the followers are far away. Waiting then costs
 	// more than entries do.
 	longWay = 10 * time.Millisecond
-	// maxCompany bounds the wait for writes that are likely to come.
-	maxCompany = 4 * time.Millisecond
+	// maxLinger bounds the wait for writes that are likely to come.
+	maxLinger = 4 * time.Millisecond
 	// maxIdleFlight bounds the writes for which a flight that is used again has room.
 	maxIdleFlight = 64
 )
@@ -105,8 +124,8 @@ func newProposer(p *Shard, id uint64) *proposer {
 		r.queue.signal()
 	})
 	r.looks.Stop()
-	r.company = time.AfterFunc(time.Hour, r.queue.signal)
-	r.company.Stop()
+	r.linger = time.AfterFunc(time.Hour, r.queue.signal)
+	r.linger.Stop()
 	return r
 }
 
@@ -116,7 +135,7 @@ func newProposer(p *Shard, id uint64) *proposer {
 // It waits on one channel only: a select of five cost a third of its time.
 func (r *proposer) run() {
 	defer r.looks.Stop()
-	defer r.company.Stop()
+	defer r.linger.Stop()
 	for {
 		r.enterTerm()
 		r.reap()
@@ -214,10 +233,10 @@ func (r *proposer) gathered() bool {
 		return false
 	}
 	callers := min(int(r.callers.Load()), worthwhile)
-	wait := min(2*time.Duration(r.entryTime.Load()), maxCompany)
+	wait := min(2*time.Duration(r.entryTime.Load()), maxLinger)
 	left := wait - r.now().Sub(time.Unix(0, r.answered.Load()))
 	if callers > 1 && left > 0 && r.queue.want(callers) < callers {
-		r.company.Reset(left)
+		r.linger.Reset(left)
 		return false
 	}
 	r.queue.want(1)
@@ -241,7 +260,7 @@ func (r *proposer) room() bool {
 	return r.fewerThan(r.p.o.Window)
 }
 
-// fewerThan reports whether so many entries are not in flight. If they are, run is woken
+// fewerThan reports whether fewer than n entries are in flight. If not, run is woken
 // once entries have been answered.
 func (r *proposer) fewerThan(n int) bool {
 	if len(r.window) < n {
@@ -256,7 +275,7 @@ func (r *proposer) fewerThan(n int) bool {
 	return false
 }
 
-// flight returns an empty one.
+// flight returns an empty flight, a reused one if possible.
 func (r *proposer) flight() *flight {
 	n := len(r.free)
 	if n == 0 {
@@ -277,6 +296,7 @@ func (r *proposer) recycle(f *flight) {
 	r.free = append(r.free, f)
 }
 
+// send proposes the writes of f as one entry, or refuses them all.
 func (r *proposer) send(f *flight) {
 	r.sequence++
 	f.sequence = r.sequence
@@ -417,7 +437,7 @@ func (r *proposer) reap() {
 				r.reapUncertain()
 				return
 			}
-			r.spent = append(r.spent, f)
+			r.unreleased = append(r.unreleased, f)
 		}
 		r.window = r.window[1:]
 	}
@@ -426,8 +446,8 @@ func (r *proposer) reap() {
 
 // release gives back to raft what it has let go of.
 func (r *proposer) release() {
-	kept := r.spent[:0]
-	for _, f := range r.spent {
+	kept := r.unreleased[:0]
+	for _, f := range r.unreleased {
 		select {
 		case res := <-f.state.AppliedC():
 			f.state.Release()
@@ -438,8 +458,8 @@ func (r *proposer) release() {
 			kept = append(kept, f)
 		}
 	}
-	clear(r.spent[len(kept):])
-	r.spent = kept
+	clear(r.unreleased[len(kept):])
+	r.unreleased = kept
 }
 
 func (r *proposer) reapUncertain() {

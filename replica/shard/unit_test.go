@@ -352,12 +352,12 @@ func TestFullWindow(t *testing.T) {
 	r.ended()
 	require.Len(t, r.queue.wake, 1)
 	require.True(t, r.room())
-	require.Equal(t, []*flight{f}, r.spent)
+	require.Equal(t, []*flight{f}, r.unreleased)
 	r.release()
-	require.Len(t, r.spent, 1, "raft has not spoken")
+	require.Len(t, r.unreleased, 1, "raft has not spoken")
 	f.state.CompletedC <- dragonboat.RequestResult{} // it timed out
 	r.release()
-	require.Empty(t, r.spent)
+	require.Empty(t, r.unreleased)
 	require.Empty(t, r.free, "the state machine may be at work on it")
 	require.Empty(t, r.flights)
 

@@ -14,7 +14,7 @@ import (
 // codecs looks at it.
 var background = context.Background()
 
-// Message is an argument or a result: a generated struct or a type of idl/base.
+// Message is an argument or a result: a generated struct or a type of package base.
 type Message interface {
 	Read(context.Context, thrift.TProtocol) error
 	Write(context.Context, thrift.TProtocol) error

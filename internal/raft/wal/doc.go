@@ -18,7 +18,9 @@
 // keeper.go    makes segments ahead and frees old ones; who may do what
 // spare.go     new files and used ones
 // mover.go     empties old segments
-// waiting.go   tells that the disk holds up the log
+// read.go      reads entries back
+// damage.go    the errors of a damaged log
+// whole.go     commits a whole log, to form a group anew from one replica
 // recover.go   reads the log at open and tells a torn end from damage
 // store.go     dragonboat's interface
 package wal

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// The log is a row of segments. Who may do what:
+// The log is a row of segments. Making or removing one takes several syncs, which no append
+// should wait for, so a background goroutine does it ahead of time: the keeper. Who may do what:
 //
 //   - writers (writer.go) append to the segment in use and, when it is full, go on in
 //     the next one. They wait for nobody but the disk, and for a next segment.
@@ -15,6 +16,11 @@ import (
 //     It alone writes the list of segments and makes, renames and removes files.
 //   - the mover (mover.go) is a writer that writes old entries again, so that their
 //     segment has none any more. It never touches segments otherwise.
+//
+// A segment goes from s.next (prepared) to s.cur (appended to), stays in s.segs while it has live
+// entries or readers, and waits in s.gone until the list, the manifest, no longer names it. s.gone
+// is the keeper's own; the others are under s.mu. "Dirty" are the replicas whose state has changed
+// in memory only.
 //
 // Two rules hold on disk at any moment: a segment is listed before anything is written
 // to it, and one that is not listed holds nothing that is needed, nor will it after a
@@ -111,7 +117,7 @@ func (s *Store) attest() error {
 // keeperRoomAndRelock makes sure that what is dirty fits into the segment in use. The
 // keeper cannot wait for itself: it makes the next one.
 func (s *Store) keeperRoomAndRelock() error {
-	return s.roomLocked(0, func() error {
+	return s.roomAndRelock(0, func() error {
 		s.mu.Unlock()
 		defer s.mu.Lock()
 		return s.prepare()
@@ -208,7 +214,7 @@ func (s *Store) prepare() error {
 		s.mu.Unlock()
 		return nil
 	}
-	if s.next != nil { // nobody can use it, see roomLocked
+	if s.next != nil { // nobody can use it, see roomAndRelock
 		s.gone = append(s.gone, s.next)
 		s.next = nil
 	}

@@ -36,7 +36,7 @@ func putOf(shard, first uint64, count, size int) pb.Update {
 func makeRoom(s *Store, u pb.Update) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.roomLocked(updateBound(&u), func() error {
+	return s.roomAndRelock(updateBound(&u), func() error {
 		s.mu.Unlock()
 		defer s.mu.Lock()
 		return s.prepare()

@@ -123,7 +123,7 @@ func (s *Store) move(victim *segment, sp span) (next uint64, err error) {
 	next = ents[len(ents)-1].Index + 1
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.roomLocked(updateBound(&pb.Update{EntriesToSave: ents}), func() error { s.kick(); return errNotNow }); err != nil {
+	if err := s.roomAndRelock(updateBound(&pb.Update{EntriesToSave: ents}), func() error { s.kick(); return errNotNow }); err != nil {
 		return 0, err
 	}
 	r := s.replicas[sp.id]

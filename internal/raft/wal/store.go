@@ -149,7 +149,7 @@ func (s *Store) bootstrapLocked(r *replica, blob []byte) {
 func (s *Store) save(n int, encode func()) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.reserveLocked(n); err != nil {
+	if err := s.reserveAndRelock(n); err != nil {
 		return err
 	}
 	s.beginLocked()
@@ -186,7 +186,7 @@ func (s *Store) SaveRaftState(updates []pb.Update, _ uint64) error {
 			bytes += updateBound(&updates[n])
 			n++
 		}
-		if err := s.reserveLocked(bytes); err != nil {
+		if err := s.reserveAndRelock(bytes); err != nil {
 			return err
 		}
 		s.buf = slices.Grow(s.buf, bytes+recordLen+len(s.dirty)*(itemLen+stateLen))
@@ -319,7 +319,7 @@ func (s *Store) SaveSnapshots(updates []pb.Update) error {
 		if pb.IsEmptySnapshot(u.Snapshot) {
 			continue
 		}
-		if err := s.reserveLocked(2*itemLen + stateLen + 8 + u.Snapshot.Size()); err != nil {
+		if err := s.reserveAndRelock(2*itemLen + stateLen + 8 + u.Snapshot.Size()); err != nil {
 			return err
 		}
 		r := s.replicaLocked(key(u.ShardID, u.ReplicaID))

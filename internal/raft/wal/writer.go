@@ -36,21 +36,21 @@ func updateBound(u *pb.Update) int {
 	return n + payload + min(items, len(u.EntriesToSave))*(itemLen+8)
 }
 
-// reserveLocked makes sure that the record to come, of up to n bytes, fits into
+// reserveAndRelock makes sure that the record to come, of up to n bytes, fits into
 // the segment in use, together with what is dirty. The mutex may be released
 // meanwhile, so nothing may have been encoded yet.
-func (s *Store) reserveLocked(n int) error {
-	return s.roomLocked(n, func() error {
+func (s *Store) reserveAndRelock(n int) error {
+	return s.roomAndRelock(n, func() error {
 		s.kick()
 		s.cond.Wait()
 		return nil
 	})
 }
 
-// roomLocked is reserveLocked; wait is called while there is no next segment. What
+// roomAndRelock is reserveAndRelock; wait is called while there is no next segment. What
 // is too large for the next one goes through it all the same: others can use it
 // while one that is large enough is made.
-func (s *Store) roomLocked(n int, wait func() error) error {
+func (s *Store) roomAndRelock(n int, wait func() error) error {
 	for s.err == nil {
 		need := int64(n) + s.dirtyBytes() + s.truncationBytes()
 		if s.leftLocked() >= need {
