@@ -99,7 +99,7 @@ var rules = []rule{
 		forbids: []string{"replica/engine/rocks"},
 		instead: "only cmd/arion chooses the engine; take an engine.Opener",
 	}, {
-		except:  []string{"internal/raft", "internal/obs", "meta/raft", "replica/shard", "replica/host"},
+		except:  []string{"internal/raft", "internal/obs", "meta/raft", "replica/shard"},
 		forbids: []string{"github.com/lni/dragonboat"}, tests: true,
 		instead: "use replica/shard, or meta/raft in the meta server",
 	}, {
