@@ -455,7 +455,10 @@ func (t *Tracker) Shard(table *catalog.Table, index int32) View {
 		if len(report.Members) > 0 && (report.ConfigIndex > v.ConfigIndex || v.Members == nil) {
 			v.Members, v.ConfigIndex = report.Members, report.ConfigIndex
 		}
-		v.Applied, v.SizeBytes = max(v.Applied, report.AppliedIndex), max(v.SizeBytes, report.SizeBytes)
+		v.Applied = max(v.Applied, report.AppliedIndex)
+		if uint32(report.EndSlot) <= p.Slots.To { // else it is the size before a split
+			v.SizeBytes = max(v.SizeBytes, report.SizeBytes)
+		}
 		leader, member := p.Find(report.LeaderReplicaID)
 		if term := report.Term + p.TermBase; member && report.Term > 0 && (term > v.Term || v.Leader.ID == 0) {
 			v.Term, v.Leader = term, leader

@@ -205,6 +205,12 @@ type Purger interface {
 	Purge(owned key.Slots)
 }
 
+// Sizer is an Engine that can tell which keys take its space.
+type Sizer interface {
+	// SizeOf estimates the part of Stats.SizeBytes from lower on and below upper. It may read indexes.
+	SizeOf(lower, upper []byte) uint64
+}
+
 // Options are the settings of one engine; shared ones belong to the Opener.
 type Options struct {
 	// MustExist refuses to create: a directory that lost its database must not

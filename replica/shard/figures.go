@@ -1,9 +1,12 @@
 package shard
 
 import (
+	"math"
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/engine"
 )
 
@@ -16,14 +19,16 @@ type figures struct {
 	applied uint64
 	asked   time.Time
 	stats   engine.Stats
+	slots   key.Slots
+	own     uint64 // see ownBytes
 }
 
 // restInterval is how old figures of an engine at rest may be.
 const restInterval = 10 * time.Second
 
-// size returns the bytes on disk and those in memory that are not there yet, and lets
+// size returns ownBytes and those in memory that are not there yet, and lets
 // stall see the figures when they are new.
-func (f *figures) size(p *Shard) int64 {
+func (f *figures) size(p *Shard, slots key.Slots) int64 {
 	h, err := p.Acquire()
 	if err != nil {
 		return 0
@@ -32,12 +37,29 @@ func (f *figures) size(p *Shard) int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	applied, now := p.AppliedIndex(), time.Now()
-	if h == f.handle && applied == f.applied && f.resting() && now.Sub(f.asked) < restInterval {
-		return int64(f.stats.SizeBytes + f.stats.MemtableBytes)
+	same := h == f.handle && slots == f.slots
+	if same && applied == f.applied && f.resting() && now.Sub(f.asked) < restInterval {
+		return int64(f.own + f.stats.MemtableBytes)
 	}
-	f.handle, f.applied, f.asked, f.stats = h, applied, now, h.Stats()
+	stats := h.Stats()
+	if !same || stats.SizeBytes != f.stats.SizeBytes {
+		f.own = ownBytes(h.Engine, stats.SizeBytes, slots)
+	}
+	f.handle, f.slots, f.applied, f.asked, f.stats = h, slots, applied, now, stats
 	p.stall.look(p, f.stats)
-	return int64(f.stats.SizeBytes + f.stats.MemtableBytes)
+	return int64(f.own + f.stats.MemtableBytes)
+}
+
+// ownBytes is the size on disk without kept changes and the records of other slots. Both halves of a split
+// begin with all files: if these counted, they would be too large again, and split down to single partitions.
+func ownBytes(e engine.Engine, total uint64, slots key.Slots) uint64 {
+	s, ok := e.(engine.Sizer)
+	if !ok {
+		return total
+	}
+	first, end := key.AllSlots.Bounds()
+	lower, upper := slots.Bounds()
+	return total - min(total, s.SizeOf(first, lower)+s.SizeOf(upper, end)+s.SizeOf(apply.ChangesRange(1, math.MaxUint64)))
 }
 
 // resting reports whether nothing went on in the engine when it was asked.

@@ -95,7 +95,7 @@ func (m *membership) find(replicaID int64) *arion.ReplicaMember {
 	return nil
 }
 
-// Report describes the replica for the meta servers. It does no I/O.
+// Report describes the replica for the meta servers. It does no I/O, but for index blocks of new files.
 func (p *Shard) Report() *arion.ReplicaReport {
 	// Before the leader: whoever applied a split and leads later has no lease from
 	// before it. The metas let the other half begin on the strength of that.
@@ -108,7 +108,7 @@ func (p *Shard) Report() *arion.ReplicaReport {
 		AppliedIndex: int64(p.AppliedIndex()), LeaseValid: p.LeaseValid(),
 		FirstSlot: int32(owned.slots.From), EndSlot: int32(owned.slots.To), SplitAttempt: owned.attempt, BaseReady: owned.base,
 	}
-	r.SizeBytes = p.figures.size(p)
+	r.SizeBytes = p.figures.size(p, owned.slots)
 	p.reportComparison(r)
 	if m := p.members.known.Load(); mine && m != nil && !p.members.stale.Load() {
 		r.Members, r.ConfigIndex = m.members, int64(m.configIndex)

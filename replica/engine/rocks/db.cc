@@ -131,6 +131,12 @@ uint64_t arion_active_memtable_bytes(arion_db* d) {
   return IntProperty(d->db, DB::Properties::kCurSizeActiveMemTable);
 }
 
+uint64_t arion_size_of(arion_db* d, const char* from, size_t from_len, const char* to, size_t to_len) {
+  const rocksdb::Range range(View(from, from_len), View(to, to_len));
+  uint64_t size = 0;
+  return range.start.compare(range.limit) < 0 && d->db->GetApproximateSizes(&range, 1, &size).ok() ? size : 0;
+}
+
 int arion_has_tables(arion_db* d) { return IntProperty(d->db, DB::Properties::kLiveSstFilesSize) > 0; }
 
 void arion_get_stats(arion_db* d, arion_stats* out) {

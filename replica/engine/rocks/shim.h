@@ -95,6 +95,7 @@ void arion_set_owned(arion_db* d, uint32_t from, uint32_t to);  // slots; to 0: 
 arion_result arion_background_error(arion_db* d);  // ARION_ERROR if one stands
 void arion_get_stats(arion_db* d, arion_stats* out);
 uint64_t arion_active_memtable_bytes(arion_db* d);
+uint64_t arion_size_of(arion_db* d, const char* from, size_t from_len, const char* to, size_t to_len);
 int arion_has_tables(arion_db* d);
 
 // n = length of the value, copied to buf if it fits in cap.

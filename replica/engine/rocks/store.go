@@ -128,6 +128,15 @@ func (s *store) Purge(owned key.Slots) {
 	C.arion_set_owned(s.c, C.uint32_t(owned.From), C.uint32_t(owned.To))
 }
 
+// SizeOf implements engine.Sizer.
+func (s *store) SizeOf(lower, upper []byte) uint64 {
+	if s.enter() != nil {
+		return 0
+	}
+	defer s.leave()
+	return uint64(C.arion_size_of(s.c, ptr(lower), C.size_t(len(lower)), ptr(upper), C.size_t(len(upper))))
+}
+
 // Stats implements engine.Engine.
 func (s *store) Stats() engine.Stats {
 	if s.enter() != nil {

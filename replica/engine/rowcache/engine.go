@@ -225,6 +225,14 @@ func (e *cached) Tune(t setting.Tuning) error {
 	return nil
 }
 
+// SizeOf implements engine.Sizer, if the engine does.
+func (e *cached) SizeOf(lower, upper []byte) uint64 {
+	if s, ok := e.Engine.(engine.Sizer); ok {
+		return s.SizeOf(lower, upper)
+	}
+	return 0
+}
+
 // Purge implements engine.Purger, if the engine does.
 func (e *cached) Purge(owned key.Slots) {
 	if p, ok := e.Engine.(engine.Purger); ok {
