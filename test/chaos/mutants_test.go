@@ -117,7 +117,7 @@ var brokenBuilds = append(brokenSleep, []mutant{{
 }, {
 	name: "client repeats increments",
 	edits: []edit{{
-		"client/call.go",
+		"client/retry.go",
 		"\tbarred := maybe && (c.op.once || policy.NoRepeatAfterUnknown)\n",
 		"\tbarred := false && maybe && policy.NoRepeatAfterUnknown\n",
 	}},
