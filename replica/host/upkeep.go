@@ -17,56 +17,81 @@ import (
 	"github.com/arionkv/arion/replica/throttle"
 )
 
+// targets are what the runners of background work are to be busy with. Each is given its
+// whole list in every round, and stops what is not on it any more.
+type targets struct {
+	compactions []compact.Target
+	sweeps      []sweep.Target
+	archives    []archive.Target
+	duplicates  []duplicate.Target
+	loads       []bulkload.Target
+	indexes     []index.Target
+}
+
 // maintain does what open replicas need about once a second: figures, shares of
 // rates, engine settings, compactions and comparisons.
 func (h *Host) maintain(now time.Time) {
 	serving := h.serving.Load().replicas
-	targets := make([]compact.Target, 0, len(serving))
-	var sweeps []sweep.Target
-	var archives []archive.Target
-	var duplicates []duplicate.Target
-	var loads []bulkload.Target
-	var indexes []index.Target
-	for id, r := range serving {
+	all := targets{compactions: make([]compact.Target, 0, len(serving))}
+	for _, r := range serving {
 		r.Load.Tick(now)
 		t := r.Table()
-		if t != nil && t.Settings.Changes.Keep > 0 && t.Settings.Changes.Archive != "" && r.Leading() {
-			archives = append(archives, archive.Target{Table: t.Number, Shard: id.shard, URL: t.Settings.Changes.Archive, Source: r.Shard, Dropped: t.Dropped})
+		if t == nil {
+			continue // heard of with the next answer
 		}
-		if t == nil || t.Dropped {
-			continue // heard of with the next answer, or its records stay as they are
+		if !t.Dropped { // the records of a dropped table stay as they are
+			h.maintainReplica(r, t, &all)
 		}
-		if err := r.Tune(t.Settings.Tuning); err != nil {
-			h.log.WithError(err).WithField("shard", id.String()).Warn("storage settings of the table are not in force")
-		}
-		if n := len(t.Settings.Duplicates); n > 0 && r.Leading() {
-			duplicates = append(duplicates, duplicateTargets(id, r, t)...)
-			r.ForgetChanges(max(t.Settings.Changes.Keep, h.o.Duplicates.Needs(r.Shard, n)), t.Settings.Changes.MaxBytes)
-		} else if c := t.Settings.Changes; c.Keep > 0 {
-			r.ForgetChanges(c.Keep, c.MaxBytes)
-		}
-		if l := t.Settings.BulkLoad; l.ID != 0 {
-			group, replica := r.Member()
-			loads = append(loads, bulkload.Target{Group: group, Replica: replica, Load: l, MaxValueSize: t.Settings.MaxValueSize, Shard: r})
-		}
-		targets = append(targets, compact.Target{
-			ID: compact.ID{Table: id.table, Shard: id.shard}, Dir: r.dir, Schedule: t.Settings.Compaction, Compact: r.Compact,
-		})
-		if t.Settings.Model == setting.ModelBins && r.Leading() {
-			indexes = append(indexes, index.Target{Shard: r.Shard, Want: t.Settings.Indexes})
-		}
-		if (!t.Settings.Rules.None() || r.Drops() != nil) && t.Settings.Model != setting.ModelOrdered && r.Leading() {
-			sweeps = append(sweeps, sweepTarget(id, r, &t.Settings))
+		if r.Leading() {
+			h.maintainLeader(r, t, &all)
 		}
 	}
-	h.o.Compactions.Tick(targets)
-	h.o.Sweeps.Tick(sweeps, now)
-	h.o.Archives.Tick(archives)
-	h.o.Duplicates.Tick(duplicates)
-	h.o.BulkLoads.Tick(loads)
-	h.o.Indexes.Tick(indexes)
+	h.o.Compactions.Tick(all.compactions)
+	h.o.Sweeps.Tick(all.sweeps, now)
+	h.o.Archives.Tick(all.archives)
+	h.o.Duplicates.Tick(all.duplicates)
+	h.o.BulkLoads.Tick(all.loads)
+	h.o.Indexes.Tick(all.indexes)
 	h.share(serving)
 	h.compare(serving, now)
+}
+
+// maintainReplica is the work that each replica does on its own files.
+func (h *Host) maintainReplica(r *Replica, t *table.Table, all *targets) {
+	if err := r.Tune(t.Settings.Tuning); err != nil {
+		h.log.WithError(err).WithField("shard", r.Name()).Warn("storage settings of the table are not in force")
+	}
+	if l := t.Settings.BulkLoad; l.ID != 0 {
+		group, replica := r.Member()
+		all.loads = append(all.loads, bulkload.Target{Group: group, Replica: replica, Load: l, MaxValueSize: t.Settings.MaxValueSize, Shard: r})
+	}
+	all.compactions = append(all.compactions, compact.Target{
+		ID: compact.ID{Table: r.id.table, Shard: r.id.shard}, Dir: r.dir, Schedule: t.Settings.Compaction, Compact: r.Compact,
+	})
+}
+
+// maintainLeader is the work that is done once for a shard: it goes through the log, or
+// out of the cluster.
+func (h *Host) maintainLeader(r *Replica, t *table.Table, all *targets) {
+	changes := t.Settings.Changes
+	if changes.Keep > 0 && changes.Archive != "" { // also the last ones of a dropped table
+		all.archives = append(all.archives, archive.Target{Table: t.Number, Shard: r.id.shard, URL: changes.Archive, Source: r.Shard, Dropped: t.Dropped})
+	}
+	if t.Dropped {
+		return
+	}
+	if n := len(t.Settings.Duplicates); n > 0 {
+		all.duplicates = append(all.duplicates, duplicateTargets(r.id, r, t)...)
+		r.ForgetChanges(max(changes.Keep, h.o.Duplicates.Needs(r.Shard, n)), changes.MaxBytes)
+	} else if changes.Keep > 0 {
+		r.ForgetChanges(changes.Keep, changes.MaxBytes)
+	}
+	if t.Settings.Model == setting.ModelBins {
+		all.indexes = append(all.indexes, index.Target{Shard: r.Shard, Want: t.Settings.Indexes})
+	}
+	if (!t.Settings.Rules.None() || r.Drops() != nil) && t.Settings.Model != setting.ModelOrdered {
+		all.sweeps = append(all.sweeps, sweepTarget(r.id, r, &t.Settings))
+	}
 }
 
 func duplicateTargets(id shardID, r *Replica, t *table.Table) (all []duplicate.Target) {
