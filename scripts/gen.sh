@@ -22,6 +22,11 @@ for file in "$root"/idl/thrift/*.thrift; do
 	thrift -strict -out "$out" -gen "go:package_prefix=$module/idl/pegasus/,skip_remote" "$file"
 done
 
+# The getters that hand-written code names, as GetA|GetB. Who needs another one writes the
+# call and runs this script.
+getters=$(cd "$root" && git ls-files -co --exclude-standard '*.go' | xargs grep -L 'DO NOT EDIT' |
+	xargs grep -ohE '\bGet[A-Z]\w*' | sort -u | paste -sd '|')
+
 for package in rrdb admin arion; do
 	# A container's count comes from the peer and must not size an allocation;
 	# this compiler trusts it, later ones call PreallocSize.
@@ -38,11 +43,17 @@ for package in rrdb admin arion; do
 	rm "$out/$package/GoUnusedProtection__.go" "$out/$package"/*-consts.go
 	sed -i '/GoUnusedProtection__/d' "$out/$package"/*.go
 	gofmt -w "$out/$package"
-	# What nobody calls: comparisons, and enums as columns of a database.
+	# What nobody calls: comparisons, enums as pointers or columns of a database, other getters.
 	sed -i -E \
 		-e '/^func \(p \*?[A-Za-z0-9_]+\) (Equals|Scan|Value)\(/,/^}/d' \
+		-e '/^func \w+Ptr\(v \w+\) .*}$/d' \
+		-e "/^func \(p \*\w+\) ($getters)\(/b" \
+		-e '/^func \(p \*\w+\) Get\w+\(/,/^}/d' \
 		-e '/^[[:space:]]+"database\/sql\/driver"$/d' \
 		"$out/$package"/*.go
+	# And the defaults that only those getters named.
+	cat "$out/$package"/*.go | grep -oE '\w+_DEFAULT\b' | sort | uniq -u | sed 's|.*|/^var & /d|' >"$out/unused"
+	sed -i -f "$out/unused" "$out/$package"/*.go
 	gofmt -w "$out/$package"
 	to=$root/idl/pegasus/$package
 	[ "$package" = arion ] && to=$root/idl/arion

@@ -52,8 +52,6 @@ func NodeRoleFromString(s string) (NodeRole, error) {
 	return NodeRole(0), fmt.Errorf("not a valid NodeRole string")
 }
 
-func NodeRolePtr(v NodeRole) *NodeRole { return &v }
-
 func (p NodeRole) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -119,8 +117,6 @@ func ReplicaStateFromString(s string) (ReplicaState, error) {
 	return ReplicaState(0), fmt.Errorf("not a valid ReplicaState string")
 }
 
-func ReplicaStatePtr(v ReplicaState) *ReplicaState { return &v }
-
 func (p ReplicaState) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -175,8 +171,6 @@ func CompactionStateFromString(s string) (CompactionState, error) {
 	}
 	return CompactionState(0), fmt.Errorf("not a valid CompactionState string")
 }
-
-func CompactionStatePtr(v CompactionState) *CompactionState { return &v }
 
 func (p CompactionState) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
@@ -233,8 +227,6 @@ func MemberOpFromString(s string) (MemberOp, error) {
 	return MemberOp(0), fmt.Errorf("not a valid MemberOp string")
 }
 
-func MemberOpPtr(v MemberOp) *MemberOp { return &v }
-
 func (p MemberOp) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -266,13 +258,6 @@ func (p *CatalogPlace) GetClusterID() int64 {
 	return p.ClusterID
 }
 
-func (p *CatalogPlace) GetEra() int64 {
-	return p.Era
-}
-
-func (p *CatalogPlace) GetVersion() int64 {
-	return p.Version
-}
 func (p *CatalogPlace) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -441,13 +426,6 @@ func NewReplicaRef() *ReplicaRef {
 	return &ReplicaRef{}
 }
 
-func (p *ReplicaRef) GetGroup() int64 {
-	return p.Group
-}
-
-func (p *ReplicaRef) GetReplicaID() int64 {
-	return p.ReplicaID
-}
 func (p *ReplicaRef) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -597,45 +575,6 @@ func NewNodeEndpoint() *NodeEndpoint {
 	return &NodeEndpoint{}
 }
 
-func (p *NodeEndpoint) GetNodeID() int64 {
-	return p.NodeID
-}
-
-func (p *NodeEndpoint) GetRole() NodeRole {
-	return p.Role
-}
-
-func (p *NodeEndpoint) GetBoot() int64 {
-	return p.Boot
-}
-
-func (p *NodeEndpoint) GetRPCAddress() string {
-	return p.RPCAddress
-}
-
-func (p *NodeEndpoint) GetRaftAddress() string {
-	return p.RaftAddress
-}
-
-func (p *NodeEndpoint) GetGossipAddress() string {
-	return p.GossipAddress
-}
-
-func (p *NodeEndpoint) GetVersion() string {
-	return p.Version
-}
-
-func (p *NodeEndpoint) GetZone() string {
-	return p.Zone
-}
-
-func (p *NodeEndpoint) GetLife() int64 {
-	return p.Life
-}
-
-func (p *NodeEndpoint) GetReleaseLevel() int32 {
-	return p.ReleaseLevel
-}
 func (p *NodeEndpoint) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -1050,13 +989,6 @@ func NewNodeLife() *NodeLife {
 	return &NodeLife{}
 }
 
-func (p *NodeLife) GetNumber() int64 {
-	return p.Number
-}
-
-func (p *NodeLife) GetLog() int64 {
-	return p.Log
-}
 func (p *NodeLife) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -1192,17 +1124,6 @@ func NewReplicaMember() *ReplicaMember {
 	return &ReplicaMember{}
 }
 
-func (p *ReplicaMember) GetReplicaID() int64 {
-	return p.ReplicaID
-}
-
-func (p *ReplicaMember) GetNodeID() int64 {
-	return p.NodeID
-}
-
-func (p *ReplicaMember) GetVoting() bool {
-	return p.Voting
-}
 func (p *ReplicaMember) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -1423,117 +1344,14 @@ func NewReplicaReport() *ReplicaReport {
 	}
 }
 
-func (p *ReplicaReport) GetTableID() int32 {
-	return p.TableID
-}
-
-func (p *ReplicaReport) GetShard() int32 {
-	return p.Shard
-}
-
-func (p *ReplicaReport) GetReplicaID() int64 {
-	return p.ReplicaID
-}
-
-func (p *ReplicaReport) GetState() ReplicaState {
-	return p.State
-}
-
-func (p *ReplicaReport) GetTerm() int64 {
-	return p.Term
-}
-
-func (p *ReplicaReport) GetLeaderReplicaID() int64 {
-	return p.LeaderReplicaID
-}
-
-func (p *ReplicaReport) GetAppliedIndex() int64 {
-	return p.AppliedIndex
-}
-
-func (p *ReplicaReport) GetSizeBytes() int64 {
-	return p.SizeBytes
-}
-
-func (p *ReplicaReport) GetMembers() []*ReplicaMember {
-	return p.Members
-}
-
-func (p *ReplicaReport) GetConfigIndex() int64 {
-	return p.ConfigIndex
-}
-
 func (p *ReplicaReport) GetError() string {
 	return p.Error
-}
-
-func (p *ReplicaReport) GetLeaseValid() bool {
-	return p.LeaseValid
-}
-
-var ReplicaReport_CompactionState_DEFAULT CompactionState = 0
-
-func (p *ReplicaReport) GetCompactionState() CompactionState {
-	return p.CompactionState
-}
-
-var ReplicaReport_CompactedUnixSec_DEFAULT int64 = 0
-
-func (p *ReplicaReport) GetCompactedUnixSec() int64 {
-	return p.CompactedUnixSec
 }
 
 func (p *ReplicaReport) GetEndSlot() int32 {
 	return p.EndSlot
 }
 
-func (p *ReplicaReport) GetSplitAttempt() int32 {
-	return p.SplitAttempt
-}
-
-func (p *ReplicaReport) GetBaseReady() bool {
-	return p.BaseReady
-}
-
-func (p *ReplicaReport) GetGroup() int64 {
-	return p.Group
-}
-
-func (p *ReplicaReport) GetTableNumber() int64 {
-	return p.TableNumber
-}
-
-func (p *ReplicaReport) GetWrittenUnixMs() int64 {
-	return p.WrittenUnixMs
-}
-
-func (p *ReplicaReport) GetOpenedIndex() int64 {
-	return p.OpenedIndex
-}
-
-func (p *ReplicaReport) GetMarkerIndex() int64 {
-	return p.MarkerIndex
-}
-
-func (p *ReplicaReport) GetMarkerSum() string {
-	return p.MarkerSum
-}
-
-func (p *ReplicaReport) GetFirstSlot() int32 {
-	return p.FirstSlot
-}
-
-func (p *ReplicaReport) GetWritesPerSec() int32 {
-	return p.WritesPerSec
-}
-
-func (p *ReplicaReport) GetBusySlot() int32 {
-	return p.BusySlot
-}
-
-func (p *ReplicaReport) GetStuckIndex() int64 {
-	return p.StuckIndex
-}
 func (p *ReplicaReport) IsSetCompactionState() bool {
 	return true
 }
@@ -2575,13 +2393,6 @@ func NewTableRoute() *TableRoute {
 	return &TableRoute{}
 }
 
-func (p *TableRoute) GetID() int32 {
-	return p.ID
-}
-
-func (p *TableRoute) GetPartitionCount() int32 {
-	return p.PartitionCount
-}
 func (p *TableRoute) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -2731,45 +2542,10 @@ func NewTableConfig() *TableConfig {
 	return &TableConfig{}
 }
 
-func (p *TableConfig) GetTableID() int32 {
-	return p.TableID
-}
-
 func (p *TableConfig) GetName() string {
 	return p.Name
 }
 
-func (p *TableConfig) GetPartitionCount() int32 {
-	return p.PartitionCount
-}
-
-func (p *TableConfig) GetReplicaCount() int32 {
-	return p.ReplicaCount
-}
-
-func (p *TableConfig) GetEnvs() map[string]string {
-	return p.Envs
-}
-
-func (p *TableConfig) GetVersion() int64 {
-	return p.Version
-}
-
-func (p *TableConfig) GetDropped() bool {
-	return p.Dropped
-}
-
-func (p *TableConfig) GetRoutes() []*TableRoute {
-	return p.Routes
-}
-
-func (p *TableConfig) GetNumber() int64 {
-	return p.Number
-}
-
-func (p *TableConfig) GetCreateUnixSec() int64 {
-	return p.CreateUnixSec
-}
 func (p *TableConfig) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -3236,21 +3012,6 @@ func NewSplitBase() *SplitBase {
 	return &SplitBase{}
 }
 
-func (p *SplitBase) GetParent() int32 {
-	return p.Parent
-}
-
-func (p *SplitBase) GetAttempt() int32 {
-	return p.Attempt
-}
-
-func (p *SplitBase) GetParentReplicaID() int64 {
-	return p.ParentReplicaID
-}
-
-func (p *SplitBase) GetParentGroup() int64 {
-	return p.ParentGroup
-}
 func (p *SplitBase) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -3488,86 +3249,10 @@ func NewReplicaAssignment() *ReplicaAssignment {
 	return &ReplicaAssignment{}
 }
 
-func (p *ReplicaAssignment) GetTableID() int32 {
-	return p.TableID
-}
-
-func (p *ReplicaAssignment) GetShard() int32 {
-	return p.Shard
-}
-
-func (p *ReplicaAssignment) GetReplicaID() int64 {
-	return p.ReplicaID
-}
-
-func (p *ReplicaAssignment) GetInitialMembers() []*ReplicaMember {
-	return p.InitialMembers
-}
-
-func (p *ReplicaAssignment) GetJoin() bool {
-	return p.Join
-}
-
-func (p *ReplicaAssignment) GetSplitAt() int32 {
-	return p.SplitAt
-}
-
-func (p *ReplicaAssignment) GetSplitAttempt() int32 {
-	return p.SplitAttempt
-}
-
-var ReplicaAssignment_Base_DEFAULT *SplitBase
-
-func (p *ReplicaAssignment) GetBase() *SplitBase {
-	if !p.IsSetBase() {
-		return ReplicaAssignment_Base_DEFAULT
-	}
-	return p.Base
-}
-
-func (p *ReplicaAssignment) GetKeepBelow() int32 {
-	return p.KeepBelow
-}
-
-func (p *ReplicaAssignment) GetFormedFrom() int64 {
-	return p.FormedFrom
-}
-
-func (p *ReplicaAssignment) GetFormedFromGroup() int64 {
-	return p.FormedFromGroup
-}
-
-func (p *ReplicaAssignment) GetGroup() int64 {
-	return p.Group
-}
-
-func (p *ReplicaAssignment) GetTableNumber() int64 {
-	return p.TableNumber
-}
-
-func (p *ReplicaAssignment) GetOutdated() bool {
-	return p.Outdated
-}
-
-func (p *ReplicaAssignment) GetFirstSlot() int32 {
-	return p.FirstSlot
-}
-
-func (p *ReplicaAssignment) GetMadeEnd() int32 {
-	return p.MadeEnd
-}
-
 func (p *ReplicaAssignment) GetEndSlot() int32 {
 	return p.EndSlot
 }
 
-func (p *ReplicaAssignment) GetSkipEntries() []int64 {
-	return p.SkipEntries
-}
-
-func (p *ReplicaAssignment) GetRestored() bool {
-	return p.Restored
-}
 func (p *ReplicaAssignment) IsSetBase() bool {
 	return p.Base != nil
 }
@@ -4343,17 +4028,6 @@ func NewDiskStat() *DiskStat {
 	return &DiskStat{}
 }
 
-func (p *DiskStat) GetCapacityBytes() int64 {
-	return p.CapacityBytes
-}
-
-func (p *DiskStat) GetAvailableBytes() int64 {
-	return p.AvailableBytes
-}
-
-func (p *DiskStat) GetProcessors() int32 {
-	return p.Processors
-}
 func (p *DiskStat) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -4524,17 +4198,6 @@ func NewClockReading() *ClockReading {
 	return &ClockReading{}
 }
 
-func (p *ClockReading) GetScale() int64 {
-	return p.Scale
-}
-
-func (p *ClockReading) GetWallUs() int64 {
-	return p.WallUs
-}
-
-func (p *ClockReading) GetHeldUs() int64 {
-	return p.HeldUs
-}
 func (p *ClockReading) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -4709,25 +4372,6 @@ func NewClockAnswer() *ClockAnswer {
 	return &ClockAnswer{}
 }
 
-func (p *ClockAnswer) GetScale() int64 {
-	return p.Scale
-}
-
-func (p *ClockAnswer) GetAtUs() int64 {
-	return p.AtUs
-}
-
-func (p *ClockAnswer) GetTookUs() int64 {
-	return p.TookUs
-}
-
-func (p *ClockAnswer) GetClocks() int32 {
-	return p.Clocks
-}
-
-func (p *ClockAnswer) GetTimeUs() int64 {
-	return p.TimeUs
-}
 func (p *ClockAnswer) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -4966,18 +4610,6 @@ func NewClockRequest() *ClockRequest {
 	return &ClockRequest{}
 }
 
-func (p *ClockRequest) GetNodeID() int64 {
-	return p.NodeID
-}
-
-var ClockRequest_Clock_DEFAULT *ClockReading
-
-func (p *ClockRequest) GetClock() *ClockReading {
-	if !p.IsSetClock() {
-		return ClockRequest_Clock_DEFAULT
-	}
-	return p.Clock
-}
 func (p *ClockRequest) IsSetClock() bool {
 	return p.Clock != nil
 }
@@ -5123,14 +4755,6 @@ func (p *ClockResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-var ClockResponse_Clock_DEFAULT *ClockAnswer
-
-func (p *ClockResponse) GetClock() *ClockAnswer {
-	if !p.IsSetClock() {
-		return ClockResponse_Clock_DEFAULT
-	}
-	return p.Clock
-}
 func (p *ClockResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -5292,32 +4916,6 @@ func NewSyncRequest() *SyncRequest {
 	return &SyncRequest{}
 }
 
-var SyncRequest_Node_DEFAULT *NodeEndpoint
-
-func (p *SyncRequest) GetNode() *NodeEndpoint {
-	if !p.IsSetNode() {
-		return SyncRequest_Node_DEFAULT
-	}
-	return p.Node
-}
-
-func (p *SyncRequest) GetKnownVersion() int64 {
-	return p.KnownVersion
-}
-
-func (p *SyncRequest) GetReplicas() []*ReplicaReport {
-	return p.Replicas
-}
-
-var SyncRequest_Disk_DEFAULT *DiskStat
-
-func (p *SyncRequest) GetDisk() *DiskStat {
-	if !p.IsSetDisk() {
-		return SyncRequest_Disk_DEFAULT
-	}
-	return p.Disk
-}
-
 var SyncRequest_Obeyed_DEFAULT *CatalogPlace
 
 func (p *SyncRequest) GetObeyed() *CatalogPlace {
@@ -5327,38 +4925,6 @@ func (p *SyncRequest) GetObeyed() *CatalogPlace {
 	return p.Obeyed
 }
 
-func (p *SyncRequest) GetClusterName() string {
-	return p.ClusterName
-}
-
-func (p *SyncRequest) GetLives() []*NodeLife {
-	return p.Lives
-}
-
-func (p *SyncRequest) GetLog() int64 {
-	return p.Log
-}
-
-var SyncRequest_Clock_DEFAULT *ClockReading
-
-func (p *SyncRequest) GetClock() *ClockReading {
-	if !p.IsSetClock() {
-		return SyncRequest_Clock_DEFAULT
-	}
-	return p.Clock
-}
-
-func (p *SyncRequest) GetCatalogCopy() int64 {
-	return p.CatalogCopy
-}
-
-func (p *SyncRequest) GetReportID() int64 {
-	return p.ReportID
-}
-
-func (p *SyncRequest) GetSinceReport() int64 {
-	return p.SinceReport
-}
 func (p *SyncRequest) IsSetNode() bool {
 	return p.Node != nil
 }
@@ -5946,98 +5512,10 @@ func (p *SyncResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-func (p *SyncResponse) GetLeaderAddress() string {
-	return p.LeaderAddress
-}
-
-func (p *SyncResponse) GetVersion() int64 {
-	return p.Version
-}
-
-func (p *SyncResponse) GetUnchanged() bool {
-	return p.Unchanged
-}
-
-func (p *SyncResponse) GetTables() []*TableConfig {
-	return p.Tables
-}
-
-func (p *SyncResponse) GetReplicas() []*ReplicaAssignment {
-	return p.Replicas
-}
-
-func (p *SyncResponse) GetNodes() []*NodeEndpoint {
-	return p.Nodes
-}
-
-func (p *SyncResponse) GetClusterName() string {
-	return p.ClusterName
-}
-
-var SyncResponse_Place_DEFAULT *CatalogPlace
-
-func (p *SyncResponse) GetPlace() *CatalogPlace {
-	if !p.IsSetPlace() {
-		return SyncResponse_Place_DEFAULT
-	}
-	return p.Place
-}
-
-var SyncResponse_Judged_DEFAULT *CatalogPlace
-
-func (p *SyncResponse) GetJudged() *CatalogPlace {
-	if !p.IsSetJudged() {
-		return SyncResponse_Judged_DEFAULT
-	}
-	return p.Judged
-}
-
-func (p *SyncResponse) GetGone() []*ReplicaRef {
-	return p.Gone
-}
-
 func (p *SyncResponse) GetHint() string {
 	return p.Hint
 }
 
-func (p *SyncResponse) GetExpelled() bool {
-	return p.Expelled
-}
-
-func (p *SyncResponse) GetDemanded() []int32 {
-	return p.Demanded
-}
-
-var SyncResponse_Clock_DEFAULT *ClockAnswer
-
-func (p *SyncResponse) GetClock() *ClockAnswer {
-	if !p.IsSetClock() {
-		return SyncResponse_Clock_DEFAULT
-	}
-	return p.Clock
-}
-
-func (p *SyncResponse) GetReleaseLevel() int32 {
-	return p.ReleaseLevel
-}
-
-func (p *SyncResponse) GetCatalog() []byte {
-	return p.Catalog
-}
-
-func (p *SyncResponse) GetCatalogIndex() int64 {
-	return p.CatalogIndex
-}
-
-func (p *SyncResponse) GetRules() string {
-	return p.Rules
-}
-
-var SyncResponse_Modules_DEFAULT map[string]string
-
-func (p *SyncResponse) GetModules() map[string]string {
-	return p.Modules
-}
 func (p *SyncResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -6962,33 +6440,6 @@ func NewChangeMemberRequest() *ChangeMemberRequest {
 	return &ChangeMemberRequest{}
 }
 
-func (p *ChangeMemberRequest) GetTableID() int32 {
-	return p.TableID
-}
-
-func (p *ChangeMemberRequest) GetShard() int32 {
-	return p.Shard
-}
-
-func (p *ChangeMemberRequest) GetOp() MemberOp {
-	return p.Op
-}
-
-func (p *ChangeMemberRequest) GetReplicaID() int64 {
-	return p.ReplicaID
-}
-
-func (p *ChangeMemberRequest) GetNodeID() int64 {
-	return p.NodeID
-}
-
-func (p *ChangeMemberRequest) GetConfigIndex() int64 {
-	return p.ConfigIndex
-}
-
-func (p *ChangeMemberRequest) GetGroup() int64 {
-	return p.Group
-}
 func (p *ChangeMemberRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -7444,9 +6895,6 @@ func NewPokeRequest() *PokeRequest {
 	return &PokeRequest{}
 }
 
-func (p *PokeRequest) GetVersion() int64 {
-	return p.Version
-}
 func (p *PokeRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -7650,9 +7098,6 @@ func NewStatusRequest() *StatusRequest {
 	return &StatusRequest{}
 }
 
-func (p *StatusRequest) GetBrief() bool {
-	return p.Brief
-}
 func (p *StatusRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -7764,22 +7209,6 @@ func (p *StatusResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-var StatusResponse_Node_DEFAULT *NodeEndpoint
-
-func (p *StatusResponse) GetNode() *NodeEndpoint {
-	if !p.IsSetNode() {
-		return StatusResponse_Node_DEFAULT
-	}
-	return p.Node
-}
-
-func (p *StatusResponse) GetReplicas() []*ReplicaReport {
-	return p.Replicas
-}
-
-func (p *StatusResponse) GetLog() int64 {
-	return p.Log
-}
 func (p *StatusResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -8071,27 +7500,6 @@ func NewMetaPlace() *MetaPlace {
 	return &MetaPlace{}
 }
 
-func (p *MetaPlace) GetReplicaID() int64 {
-	return p.ReplicaID
-}
-
-func (p *MetaPlace) GetNodeID() int64 {
-	return p.NodeID
-}
-
-func (p *MetaPlace) GetRPCAddress() string {
-	return p.RPCAddress
-}
-
-func (p *MetaPlace) GetJoining() bool {
-	return p.Joining
-}
-
-var MetaPlace_Removed_DEFAULT bool = false
-
-func (p *MetaPlace) GetRemoved() bool {
-	return p.Removed
-}
 func (p *MetaPlace) IsSetRemoved() bool {
 	return true
 }
@@ -8345,9 +7753,6 @@ func (p *MetaListResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-func (p *MetaListResponse) GetMetas() []*MetaPlace {
-	return p.Metas
-}
 func (p *MetaListResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -8507,26 +7912,6 @@ func NewMetaLifeRequest() *MetaLifeRequest {
 	return &MetaLifeRequest{}
 }
 
-var MetaLifeRequest_Node_DEFAULT *NodeEndpoint
-
-func (p *MetaLifeRequest) GetNode() *NodeEndpoint {
-	if !p.IsSetNode() {
-		return MetaLifeRequest_Node_DEFAULT
-	}
-	return p.Node
-}
-
-func (p *MetaLifeRequest) GetLives() []*NodeLife {
-	return p.Lives
-}
-
-func (p *MetaLifeRequest) GetLog() int64 {
-	return p.Log
-}
-
-func (p *MetaLifeRequest) GetReplicaID() int64 {
-	return p.ReplicaID
-}
 func (p *MetaLifeRequest) IsSetNode() bool {
 	return p.Node != nil
 }
@@ -8761,9 +8146,6 @@ func (p *MetaLifeResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-func (p *MetaLifeResponse) GetRefusal() string {
-	return p.Refusal
-}
 func (p *MetaLifeResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -8914,41 +8296,6 @@ func NewHeldReplica() *HeldReplica {
 	return &HeldReplica{}
 }
 
-func (p *HeldReplica) GetTableID() int32 {
-	return p.TableID
-}
-
-func (p *HeldReplica) GetTableNumber() int64 {
-	return p.TableNumber
-}
-
-func (p *HeldReplica) GetShard() int32 {
-	return p.Shard
-}
-
-func (p *HeldReplica) GetGroup() int64 {
-	return p.Group
-}
-
-func (p *HeldReplica) GetReplicaID() int64 {
-	return p.ReplicaID
-}
-
-func (p *HeldReplica) GetSound() bool {
-	return p.Sound
-}
-
-func (p *HeldReplica) GetMembers() []*ReplicaMember {
-	return p.Members
-}
-
-func (p *HeldReplica) GetConfigIndex() int64 {
-	return p.ConfigIndex
-}
-
-func (p *HeldReplica) GetRemoved() []int64 {
-	return p.Removed
-}
 func (p *HeldReplica) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -9445,19 +8792,6 @@ func (p *HoldingsResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-var HoldingsResponse_Node_DEFAULT *NodeEndpoint
-
-func (p *HoldingsResponse) GetNode() *NodeEndpoint {
-	if !p.IsSetNode() {
-		return HoldingsResponse_Node_DEFAULT
-	}
-	return p.Node
-}
-
-func (p *HoldingsResponse) GetClusterName() string {
-	return p.ClusterName
-}
-
 var HoldingsResponse_Obeyed_DEFAULT *CatalogPlace
 
 func (p *HoldingsResponse) GetObeyed() *CatalogPlace {
@@ -9467,25 +8801,6 @@ func (p *HoldingsResponse) GetObeyed() *CatalogPlace {
 	return p.Obeyed
 }
 
-func (p *HoldingsResponse) GetTables() []*TableConfig {
-	return p.Tables
-}
-
-func (p *HoldingsResponse) GetReplicas() []*ReplicaAssignment {
-	return p.Replicas
-}
-
-func (p *HoldingsResponse) GetNodes() []*NodeEndpoint {
-	return p.Nodes
-}
-
-func (p *HoldingsResponse) GetCatalog() []byte {
-	return p.Catalog
-}
-
-func (p *HoldingsResponse) GetHeld() []*HeldReplica {
-	return p.Held
-}
 func (p *HoldingsResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -9957,29 +9272,6 @@ func NewBackupRequest() *BackupRequest {
 	return &BackupRequest{}
 }
 
-func (p *BackupRequest) GetURL() string {
-	return p.URL
-}
-
-func (p *BackupRequest) GetBackup() string {
-	return p.Backup
-}
-
-func (p *BackupRequest) GetTableID() int32 {
-	return p.TableID
-}
-
-func (p *BackupRequest) GetShard() int32 {
-	return p.Shard
-}
-
-func (p *BackupRequest) GetProbe() string {
-	return p.Probe
-}
-
-func (p *BackupRequest) GetIndex() int64 {
-	return p.Index
-}
 func (p *BackupRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -10276,25 +9568,6 @@ func (p *BackupResponse) GetHint() string {
 	return p.Hint
 }
 
-func (p *BackupResponse) GetDoneBytes() int64 {
-	return p.DoneBytes
-}
-
-func (p *BackupResponse) GetTotalBytes() int64 {
-	return p.TotalBytes
-}
-
-func (p *BackupResponse) GetSentBytes() int64 {
-	return p.SentBytes
-}
-
-func (p *BackupResponse) GetManifest() []byte {
-	return p.Manifest
-}
-
-func (p *BackupResponse) GetIndex() int64 {
-	return p.Index
-}
 func (p *BackupResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -10612,25 +9885,10 @@ func NewVersionedRecord() *VersionedRecord {
 	return &VersionedRecord{}
 }
 
-func (p *VersionedRecord) GetExists() bool {
-	return p.Exists
-}
-
 func (p *VersionedRecord) GetValue() []byte {
 	return p.Value
 }
 
-func (p *VersionedRecord) GetVersion() int64 {
-	return p.Version
-}
-
-func (p *VersionedRecord) GetExpire() int32 {
-	return p.Expire
-}
-
-func (p *VersionedRecord) GetWriteTimeMs() int64 {
-	return p.WriteTimeMs
-}
 func (p *VersionedRecord) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -10968,10 +10226,6 @@ func NewGetResponse() *GetResponse {
 	return &GetResponse{}
 }
 
-func (p *GetResponse) GetStatus() int32 {
-	return p.Status
-}
-
 var GetResponse_Record_DEFAULT *VersionedRecord
 
 func (p *GetResponse) GetRecord() *VersionedRecord {
@@ -11114,9 +10368,6 @@ func NewTxnRequest() *TxnRequest {
 	return &TxnRequest{}
 }
 
-func (p *TxnRequest) GetTxn() []byte {
-	return p.Txn
-}
 func (p *TxnRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -11219,21 +10470,6 @@ func NewTxnResponse() *TxnResponse {
 	return &TxnResponse{}
 }
 
-func (p *TxnResponse) GetStatus() int32 {
-	return p.Status
-}
-
-func (p *TxnResponse) GetVersion() int64 {
-	return p.Version
-}
-
-func (p *TxnResponse) GetHeld() bool {
-	return p.Held
-}
-
-func (p *TxnResponse) GetGot() []*VersionedRecord {
-	return p.Got
-}
 func (p *TxnResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -11454,9 +10690,6 @@ func NewWipeRequest() *WipeRequest {
 	return &WipeRequest{}
 }
 
-func (p *WipeRequest) GetRule() []byte {
-	return p.Rule
-}
 func (p *WipeRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -11553,10 +10786,6 @@ type WipeResponse struct {
 
 func NewWipeResponse() *WipeResponse {
 	return &WipeResponse{}
-}
-
-func (p *WipeResponse) GetStatus() int32 {
-	return p.Status
 }
 
 func (p *WipeResponse) GetEndSlot() int32 {
@@ -11705,33 +10934,6 @@ func NewChangesRequest() *ChangesRequest {
 	return &ChangesRequest{}
 }
 
-func (p *ChangesRequest) GetSlot() int32 {
-	return p.Slot
-}
-
-func (p *ChangesRequest) GetHistory() int64 {
-	return p.History
-}
-
-func (p *ChangesRequest) GetVersion() int64 {
-	return p.Version
-}
-
-func (p *ChangesRequest) GetMaxBytes() int32 {
-	return p.MaxBytes
-}
-
-func (p *ChangesRequest) GetWaitMs() int32 {
-	return p.WaitMs
-}
-
-func (p *ChangesRequest) GetCopy() bool {
-	return p.Copy
-}
-
-func (p *ChangesRequest) GetCopyFrom() []byte {
-	return p.CopyFrom
-}
 func (p *ChangesRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -12067,33 +11269,10 @@ func (p *ChangesResponse) GetHint() string {
 	return p.Hint
 }
 
-func (p *ChangesResponse) GetPage() []byte {
-	return p.Page
-}
-
-func (p *ChangesResponse) GetHistory() int64 {
-	return p.History
-}
-
-func (p *ChangesResponse) GetVersion() int64 {
-	return p.Version
-}
-
-func (p *ChangesResponse) GetUntilMs() int64 {
-	return p.UntilMs
-}
-
 func (p *ChangesResponse) GetEndSlot() int32 {
 	return p.EndSlot
 }
 
-func (p *ChangesResponse) GetCopyNext() []byte {
-	return p.CopyNext
-}
-
-func (p *ChangesResponse) GetModel() int32 {
-	return p.Model
-}
 func (p *ChangesResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -12477,17 +11656,10 @@ func NewDuplicateRequest() *DuplicateRequest {
 	return &DuplicateRequest{}
 }
 
-func (p *DuplicateRequest) GetSlot() int32 {
-	return p.Slot
-}
-
 func (p *DuplicateRequest) GetTable() int64 {
 	return p.Table
 }
 
-func (p *DuplicateRequest) GetChanges() []byte {
-	return p.Changes
-}
 func (p *DuplicateRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -12685,25 +11857,10 @@ func (p *DuplicateResponse) GetTable() int64 {
 	return p.Table
 }
 
-func (p *DuplicateResponse) GetFirstSlot() int32 {
-	return p.FirstSlot
-}
-
 func (p *DuplicateResponse) GetEndSlot() int32 {
 	return p.EndSlot
 }
 
-func (p *DuplicateResponse) GetHistory() int64 {
-	return p.History
-}
-
-func (p *DuplicateResponse) GetKnown() int64 {
-	return p.Known
-}
-
-func (p *DuplicateResponse) GetCopyNext() []byte {
-	return p.CopyNext
-}
 func (p *DuplicateResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -13048,9 +12205,6 @@ func NewUpdateRequest() *UpdateRequest {
 	return &UpdateRequest{}
 }
 
-func (p *UpdateRequest) GetUpdate() []byte {
-	return p.Update
-}
 func (p *UpdateRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -13149,13 +12303,6 @@ func NewUpdateResponse() *UpdateResponse {
 	return &UpdateResponse{}
 }
 
-func (p *UpdateResponse) GetStatus() int32 {
-	return p.Status
-}
-
-func (p *UpdateResponse) GetSteps() []byte {
-	return p.Steps
-}
 func (p *UpdateResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -13305,49 +12452,10 @@ func NewRangeRequest() *RangeRequest {
 	return &RangeRequest{}
 }
 
-func (p *RangeRequest) GetLower() []byte {
-	return p.Lower
-}
-
-func (p *RangeRequest) GetUpper() []byte {
-	return p.Upper
-}
-
-func (p *RangeRequest) GetReverse() bool {
-	return p.Reverse
-}
-
-func (p *RangeRequest) GetNoValues() bool {
-	return p.NoValues
-}
-
-func (p *RangeRequest) GetMaxRows() int32 {
-	return p.MaxRows
-}
-
-func (p *RangeRequest) GetMaxBytes() int32 {
-	return p.MaxBytes
-}
-
-func (p *RangeRequest) GetRenew() bool {
-	return p.Renew
-}
-
-var RangeRequest_Within_DEFAULT []string
-
-func (p *RangeRequest) GetWithin() []string {
-	return p.Within
-}
-
-var RangeRequest_Keys_DEFAULT [][]byte
-
 func (p *RangeRequest) GetKeys() [][]byte {
 	return p.Keys
 }
 
-func (p *RangeRequest) GetWait() bool {
-	return p.Wait
-}
 func (p *RangeRequest) IsSetWithin() bool {
 	return p.Within != nil
 }
@@ -13825,9 +12933,6 @@ func (p *RangeRow) GetValue() []byte {
 	return p.Value
 }
 
-func (p *RangeRow) GetWriteTimeMs() int64 {
-	return p.WriteTimeMs
-}
 func (p *RangeRow) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -13998,17 +13103,6 @@ func NewRangeResponse() *RangeResponse {
 	return &RangeResponse{}
 }
 
-func (p *RangeResponse) GetStatus() int32 {
-	return p.Status
-}
-
-func (p *RangeResponse) GetMore() bool {
-	return p.More
-}
-
-func (p *RangeResponse) GetRows() []*RangeRow {
-	return p.Rows
-}
 func (p *RangeResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -14194,9 +13288,6 @@ func NewLoginRequest() *LoginRequest {
 	return &LoginRequest{}
 }
 
-func (p *LoginRequest) GetAuthorization() string {
-	return p.Authorization
-}
 func (p *LoginRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -14293,9 +13384,6 @@ func NewLoginResponse() *LoginResponse {
 	return &LoginResponse{}
 }
 
-func (p *LoginResponse) GetUser() string {
-	return p.User
-}
 func (p *LoginResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)

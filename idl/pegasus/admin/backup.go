@@ -46,36 +46,8 @@ func NewConfigurationRestoreRequest() *ConfigurationRestoreRequest {
 	return &ConfigurationRestoreRequest{}
 }
 
-func (p *ConfigurationRestoreRequest) GetClusterName() string {
-	return p.ClusterName
-}
-
-func (p *ConfigurationRestoreRequest) GetPolicyName() string {
-	return p.PolicyName
-}
-
-func (p *ConfigurationRestoreRequest) GetTimeStamp() int64 {
-	return p.TimeStamp
-}
-
 func (p *ConfigurationRestoreRequest) GetAppName() string {
 	return p.AppName
-}
-
-func (p *ConfigurationRestoreRequest) GetAppID() int32 {
-	return p.AppID
-}
-
-func (p *ConfigurationRestoreRequest) GetNewAppName_() string {
-	return p.NewAppName_
-}
-
-func (p *ConfigurationRestoreRequest) GetBackupProviderName() string {
-	return p.BackupProviderName
-}
-
-func (p *ConfigurationRestoreRequest) GetSkipBadPartition() bool {
-	return p.SkipBadPartition
 }
 
 var ConfigurationRestoreRequest_RestorePath_DEFAULT string
@@ -482,22 +454,6 @@ func NewConfigurationModifyBackupPolicyRequest() *ConfigurationModifyBackupPolic
 	return &ConfigurationModifyBackupPolicyRequest{}
 }
 
-func (p *ConfigurationModifyBackupPolicyRequest) GetPolicyName() string {
-	return p.PolicyName
-}
-
-var ConfigurationModifyBackupPolicyRequest_AddAppids_DEFAULT []int32
-
-func (p *ConfigurationModifyBackupPolicyRequest) GetAddAppids() []int32 {
-	return p.AddAppids
-}
-
-var ConfigurationModifyBackupPolicyRequest_RemovalAppids_DEFAULT []int32
-
-func (p *ConfigurationModifyBackupPolicyRequest) GetRemovalAppids() []int32 {
-	return p.RemovalAppids
-}
-
 var ConfigurationModifyBackupPolicyRequest_NewBackupIntervalSec__DEFAULT int64
 
 func (p *ConfigurationModifyBackupPolicyRequest) GetNewBackupIntervalSec_() int64 {
@@ -505,15 +461,6 @@ func (p *ConfigurationModifyBackupPolicyRequest) GetNewBackupIntervalSec_() int6
 		return ConfigurationModifyBackupPolicyRequest_NewBackupIntervalSec__DEFAULT
 	}
 	return *p.NewBackupIntervalSec_
-}
-
-var ConfigurationModifyBackupPolicyRequest_BackupHistoryCountToKeep_DEFAULT int32
-
-func (p *ConfigurationModifyBackupPolicyRequest) GetBackupHistoryCountToKeep() int32 {
-	if !p.IsSetBackupHistoryCountToKeep() {
-		return ConfigurationModifyBackupPolicyRequest_BackupHistoryCountToKeep_DEFAULT
-	}
-	return *p.BackupHistoryCountToKeep
 }
 
 var ConfigurationModifyBackupPolicyRequest_IsDisable_DEFAULT bool
@@ -1125,26 +1072,6 @@ func NewConfigurationAddBackupPolicyRequest() *ConfigurationAddBackupPolicyReque
 	return &ConfigurationAddBackupPolicyRequest{}
 }
 
-func (p *ConfigurationAddBackupPolicyRequest) GetBackupProviderType() string {
-	return p.BackupProviderType
-}
-
-func (p *ConfigurationAddBackupPolicyRequest) GetPolicyName() string {
-	return p.PolicyName
-}
-
-func (p *ConfigurationAddBackupPolicyRequest) GetAppIds() []int32 {
-	return p.AppIds
-}
-
-func (p *ConfigurationAddBackupPolicyRequest) GetBackupIntervalSeconds() int64 {
-	return p.BackupIntervalSeconds
-}
-
-func (p *ConfigurationAddBackupPolicyRequest) GetBackupHistoryCountToKeep() int32 {
-	return p.BackupHistoryCountToKeep
-}
-
 func (p *ConfigurationAddBackupPolicyRequest) GetStartTime() string {
 	return p.StartTime
 }
@@ -1600,26 +1527,6 @@ func NewPolicyEntry() *PolicyEntry {
 	return &PolicyEntry{}
 }
 
-func (p *PolicyEntry) GetPolicyName() string {
-	return p.PolicyName
-}
-
-func (p *PolicyEntry) GetBackupProviderType() string {
-	return p.BackupProviderType
-}
-
-func (p *PolicyEntry) GetBackupIntervalSeconds() string {
-	return p.BackupIntervalSeconds
-}
-
-func (p *PolicyEntry) GetAppIds() []int32 {
-	return p.AppIds
-}
-
-func (p *PolicyEntry) GetBackupHistoryCountToKeep() int32 {
-	return p.BackupHistoryCountToKeep
-}
-
 func (p *PolicyEntry) GetStartTime() string {
 	return p.StartTime
 }
@@ -1976,17 +1883,6 @@ func (p *BackupEntry) GetBackupID() int64 {
 	return p.BackupID
 }
 
-func (p *BackupEntry) GetStartTimeMs() int64 {
-	return p.StartTimeMs
-}
-
-func (p *BackupEntry) GetEndTimeMs() int64 {
-	return p.EndTimeMs
-}
-
-func (p *BackupEntry) GetAppIds() []int32 {
-	return p.AppIds
-}
 func (p *BackupEntry) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -2223,13 +2119,6 @@ func NewConfigurationQueryBackupPolicyRequest() *ConfigurationQueryBackupPolicyR
 	return &ConfigurationQueryBackupPolicyRequest{}
 }
 
-func (p *ConfigurationQueryBackupPolicyRequest) GetPolicyNames() []string {
-	return p.PolicyNames
-}
-
-func (p *ConfigurationQueryBackupPolicyRequest) GetBackupInfoCount() int32 {
-	return p.BackupInfoCount
-}
 func (p *ConfigurationQueryBackupPolicyRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -2395,14 +2284,6 @@ func (p *ConfigurationQueryBackupPolicyResponse) GetErr() *base.ErrorCode {
 		return ConfigurationQueryBackupPolicyResponse_Err_DEFAULT
 	}
 	return p.Err
-}
-
-func (p *ConfigurationQueryBackupPolicyResponse) GetPolicys() []*PolicyEntry {
-	return p.Policys
-}
-
-func (p *ConfigurationQueryBackupPolicyResponse) GetBackupInfos() [][]*BackupEntry {
-	return p.BackupInfos
 }
 
 var ConfigurationQueryBackupPolicyResponse_HintMsg_DEFAULT string
@@ -2681,9 +2562,6 @@ func NewConfigurationQueryRestoreRequest() *ConfigurationQueryRestoreRequest {
 	return &ConfigurationQueryRestoreRequest{}
 }
 
-func (p *ConfigurationQueryRestoreRequest) GetRestoreAppID() int32 {
-	return p.RestoreAppID
-}
 func (p *ConfigurationQueryRestoreRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -2793,13 +2671,6 @@ func (p *ConfigurationQueryRestoreResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-func (p *ConfigurationQueryRestoreResponse) GetRestoreStatus() []*base.ErrorCode {
-	return p.RestoreStatus
-}
-
-func (p *ConfigurationQueryRestoreResponse) GetRestoreProgress() []int32 {
-	return p.RestoreProgress
-}
 func (p *ConfigurationQueryRestoreResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -3011,14 +2882,6 @@ type StartBackupAppRequest struct {
 
 func NewStartBackupAppRequest() *StartBackupAppRequest {
 	return &StartBackupAppRequest{}
-}
-
-func (p *StartBackupAppRequest) GetBackupProviderType() string {
-	return p.BackupProviderType
-}
-
-func (p *StartBackupAppRequest) GetAppID() int32 {
-	return p.AppID
 }
 
 var StartBackupAppRequest_BackupPath_DEFAULT string
@@ -3421,25 +3284,10 @@ func (p *BackupItem) GetAppName() string {
 	return p.AppName
 }
 
-func (p *BackupItem) GetBackupProviderType() string {
-	return p.BackupProviderType
-}
-
 func (p *BackupItem) GetBackupPath() string {
 	return p.BackupPath
 }
 
-func (p *BackupItem) GetStartTimeMs() int64 {
-	return p.StartTimeMs
-}
-
-func (p *BackupItem) GetEndTimeMs() int64 {
-	return p.EndTimeMs
-}
-
-func (p *BackupItem) GetIsBackupFailed() bool {
-	return p.IsBackupFailed
-}
 func (p *BackupItem) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -3748,10 +3596,6 @@ func NewQueryBackupStatusRequest() *QueryBackupStatusRequest {
 	return &QueryBackupStatusRequest{}
 }
 
-func (p *QueryBackupStatusRequest) GetAppID() int32 {
-	return p.AppID
-}
-
 var QueryBackupStatusRequest_BackupID_DEFAULT int64
 
 func (p *QueryBackupStatusRequest) GetBackupID() int64 {
@@ -3914,11 +3758,6 @@ func (p *QueryBackupStatusResponse) GetHintMessage() string {
 	return p.HintMessage
 }
 
-var QueryBackupStatusResponse_BackupItems_DEFAULT []*BackupItem
-
-func (p *QueryBackupStatusResponse) GetBackupItems() []*BackupItem {
-	return p.BackupItems
-}
 func (p *QueryBackupStatusResponse) IsSetErr() bool {
 	return p.Err != nil
 }

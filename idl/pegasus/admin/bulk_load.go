@@ -82,8 +82,6 @@ func BulkLoadStatusFromString(s string) (BulkLoadStatus, error) {
 	return BulkLoadStatus(0), fmt.Errorf("not a valid BulkLoadStatus string")
 }
 
-func BulkLoadStatusPtr(v BulkLoadStatus) *BulkLoadStatus { return &v }
-
 func (p BulkLoadStatus) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -133,8 +131,6 @@ func IngestionStatusFromString(s string) (IngestionStatus, error) {
 	}
 	return IngestionStatus(0), fmt.Errorf("not a valid IngestionStatus string")
 }
-
-func IngestionStatusPtr(v IngestionStatus) *IngestionStatus { return &v }
 
 func (p IngestionStatus) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
@@ -186,8 +182,6 @@ func BulkLoadControlTypeFromString(s string) (BulkLoadControlType, error) {
 	return BulkLoadControlType(0), fmt.Errorf("not a valid BulkLoadControlType string")
 }
 
-func BulkLoadControlTypePtr(v BulkLoadControlType) *BulkLoadControlType { return &v }
-
 func (p BulkLoadControlType) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -223,21 +217,6 @@ func (p *StartBulkLoadRequest) GetAppName() string {
 	return p.AppName
 }
 
-func (p *StartBulkLoadRequest) GetClusterName() string {
-	return p.ClusterName
-}
-
-func (p *StartBulkLoadRequest) GetFileProviderType() string {
-	return p.FileProviderType
-}
-
-func (p *StartBulkLoadRequest) GetRemoteRootPath() string {
-	return p.RemoteRootPath
-}
-
-func (p *StartBulkLoadRequest) GetIngestBehind() bool {
-	return p.IngestBehind
-}
 func (p *StartBulkLoadRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -632,38 +611,6 @@ func NewPartitionBulkLoadState() *PartitionBulkLoadState {
 	}
 }
 
-var PartitionBulkLoadState_DownloadProgress_DEFAULT int32 = 0
-
-func (p *PartitionBulkLoadState) GetDownloadProgress() int32 {
-	return p.DownloadProgress
-}
-
-var PartitionBulkLoadState_DownloadStatus_DEFAULT *base.ErrorCode
-
-func (p *PartitionBulkLoadState) GetDownloadStatus() *base.ErrorCode {
-	if !p.IsSetDownloadStatus() {
-		return PartitionBulkLoadState_DownloadStatus_DEFAULT
-	}
-	return p.DownloadStatus
-}
-
-var PartitionBulkLoadState_IngestStatus_DEFAULT IngestionStatus = 0
-
-func (p *PartitionBulkLoadState) GetIngestStatus() IngestionStatus {
-	return p.IngestStatus
-}
-
-var PartitionBulkLoadState_IsCleanedUp_DEFAULT bool = false
-
-func (p *PartitionBulkLoadState) GetIsCleanedUp() bool {
-	return p.IsCleanedUp
-}
-
-var PartitionBulkLoadState_IsPaused_DEFAULT bool = false
-
-func (p *PartitionBulkLoadState) GetIsPaused() bool {
-	return p.IsPaused
-}
 func (p *PartitionBulkLoadState) IsSetDownloadProgress() bool {
 	return true
 }
@@ -1358,22 +1305,6 @@ func (p *QueryBulkLoadResponse) GetAppName() string {
 	return p.AppName
 }
 
-func (p *QueryBulkLoadResponse) GetAppStatus() BulkLoadStatus {
-	return p.AppStatus
-}
-
-func (p *QueryBulkLoadResponse) GetPartitionsStatus() []BulkLoadStatus {
-	return p.PartitionsStatus
-}
-
-func (p *QueryBulkLoadResponse) GetMaxReplicaCount() int32 {
-	return p.MaxReplicaCount
-}
-
-func (p *QueryBulkLoadResponse) GetBulkLoadStates() []map[*base.RPCAddress]*PartitionBulkLoadState {
-	return p.BulkLoadStates
-}
-
 var QueryBulkLoadResponse_HintMsg_DEFAULT string
 
 func (p *QueryBulkLoadResponse) GetHintMsg() string {
@@ -1383,20 +1314,6 @@ func (p *QueryBulkLoadResponse) GetHintMsg() string {
 	return *p.HintMsg
 }
 
-var QueryBulkLoadResponse_IsBulkLoading_DEFAULT bool
-
-func (p *QueryBulkLoadResponse) GetIsBulkLoading() bool {
-	if !p.IsSetIsBulkLoading() {
-		return QueryBulkLoadResponse_IsBulkLoading_DEFAULT
-	}
-	return *p.IsBulkLoading
-}
-
-var QueryBulkLoadResponse_HpBulkLoadStates_DEFAULT []map[*base.HostPort]*PartitionBulkLoadState
-
-func (p *QueryBulkLoadResponse) GetHpBulkLoadStates() []map[*base.HostPort]*PartitionBulkLoadState {
-	return p.HpBulkLoadStates
-}
 func (p *QueryBulkLoadResponse) IsSetErr() bool {
 	return p.Err != nil
 }

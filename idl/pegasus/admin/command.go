@@ -31,13 +31,6 @@ func NewCommand() *Command {
 	return &Command{}
 }
 
-func (p *Command) GetCmd() string {
-	return p.Cmd
-}
-
-func (p *Command) GetArguments() []string {
-	return p.Arguments
-}
 func (p *Command) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)

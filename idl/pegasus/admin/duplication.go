@@ -47,8 +47,6 @@ func DuplicationModeFromString(s string) (DuplicationMode, error) {
 	return DuplicationMode(0), fmt.Errorf("not a valid DuplicationMode string")
 }
 
-func DuplicationModePtr(v DuplicationMode) *DuplicationMode { return &v }
-
 func (p DuplicationMode) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -109,8 +107,6 @@ func DuplicationStatusFromString(s string) (DuplicationStatus, error) {
 	return DuplicationStatus(0), fmt.Errorf("not a valid DuplicationStatus string")
 }
 
-func DuplicationStatusPtr(v DuplicationStatus) *DuplicationStatus { return &v }
-
 func (p DuplicationStatus) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -156,8 +152,6 @@ func DuplicationFailModeFromString(s string) (DuplicationFailMode, error) {
 	return DuplicationFailMode(0), fmt.Errorf("not a valid DuplicationFailMode string")
 }
 
-func DuplicationFailModePtr(v DuplicationFailMode) *DuplicationFailMode { return &v }
-
 func (p DuplicationFailMode) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -195,33 +189,6 @@ func (p *DuplicationAddRequest) GetAppName() string {
 	return p.AppName
 }
 
-func (p *DuplicationAddRequest) GetRemoteClusterName() string {
-	return p.RemoteClusterName
-}
-
-var DuplicationAddRequest_IsDuplicatingCheckpoint_DEFAULT bool = true
-
-func (p *DuplicationAddRequest) GetIsDuplicatingCheckpoint() bool {
-	return p.IsDuplicatingCheckpoint
-}
-
-var DuplicationAddRequest_RemoteAppName_DEFAULT string
-
-func (p *DuplicationAddRequest) GetRemoteAppName() string {
-	if !p.IsSetRemoteAppName() {
-		return DuplicationAddRequest_RemoteAppName_DEFAULT
-	}
-	return *p.RemoteAppName
-}
-
-var DuplicationAddRequest_RemoteReplicaCount_DEFAULT int32
-
-func (p *DuplicationAddRequest) GetRemoteReplicaCount() int32 {
-	if !p.IsSetRemoteReplicaCount() {
-		return DuplicationAddRequest_RemoteReplicaCount_DEFAULT
-	}
-	return *p.RemoteReplicaCount
-}
 func (p *DuplicationAddRequest) IsSetIsDuplicatingCheckpoint() bool {
 	return true
 }
@@ -495,14 +462,6 @@ func (p *DuplicationAddResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-func (p *DuplicationAddResponse) GetAppid() int32 {
-	return p.Appid
-}
-
-func (p *DuplicationAddResponse) GetDupid() int32 {
-	return p.Dupid
-}
-
 var DuplicationAddResponse_Hint_DEFAULT string
 
 func (p *DuplicationAddResponse) GetHint() string {
@@ -512,23 +471,6 @@ func (p *DuplicationAddResponse) GetHint() string {
 	return *p.Hint
 }
 
-var DuplicationAddResponse_RemoteAppName_DEFAULT string
-
-func (p *DuplicationAddResponse) GetRemoteAppName() string {
-	if !p.IsSetRemoteAppName() {
-		return DuplicationAddResponse_RemoteAppName_DEFAULT
-	}
-	return *p.RemoteAppName
-}
-
-var DuplicationAddResponse_RemoteReplicaCount_DEFAULT int32
-
-func (p *DuplicationAddResponse) GetRemoteReplicaCount() int32 {
-	if !p.IsSetRemoteReplicaCount() {
-		return DuplicationAddResponse_RemoteReplicaCount_DEFAULT
-	}
-	return *p.RemoteReplicaCount
-}
 func (p *DuplicationAddResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -831,27 +773,6 @@ func (p *DuplicationModifyRequest) GetAppName() string {
 	return p.AppName
 }
 
-func (p *DuplicationModifyRequest) GetDupid() int32 {
-	return p.Dupid
-}
-
-var DuplicationModifyRequest_Status_DEFAULT DuplicationStatus
-
-func (p *DuplicationModifyRequest) GetStatus() DuplicationStatus {
-	if !p.IsSetStatus() {
-		return DuplicationModifyRequest_Status_DEFAULT
-	}
-	return *p.Status
-}
-
-var DuplicationModifyRequest_FailMode_DEFAULT DuplicationFailMode
-
-func (p *DuplicationModifyRequest) GetFailMode() DuplicationFailMode {
-	if !p.IsSetFailMode() {
-		return DuplicationModifyRequest_FailMode_DEFAULT
-	}
-	return *p.FailMode
-}
 func (p *DuplicationModifyRequest) IsSetStatus() bool {
 	return p.Status != nil
 }
@@ -1078,9 +999,6 @@ func (p *DuplicationModifyResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-func (p *DuplicationModifyResponse) GetAppid() int32 {
-	return p.Appid
-}
 func (p *DuplicationModifyResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -1217,13 +1135,6 @@ func NewDuplicationPartitionState() *DuplicationPartitionState {
 	return &DuplicationPartitionState{}
 }
 
-func (p *DuplicationPartitionState) GetConfirmedDecree() int64 {
-	return p.ConfirmedDecree
-}
-
-func (p *DuplicationPartitionState) GetLastCommittedDecree() int64 {
-	return p.LastCommittedDecree
-}
 func (p *DuplicationPartitionState) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -1374,69 +1285,10 @@ func NewDuplicationEntry() *DuplicationEntry {
 	return &DuplicationEntry{}
 }
 
-func (p *DuplicationEntry) GetDupid() int32 {
-	return p.Dupid
-}
-
-func (p *DuplicationEntry) GetStatus() DuplicationStatus {
-	return p.Status
-}
-
-func (p *DuplicationEntry) GetRemote() string {
-	return p.Remote
-}
-
-func (p *DuplicationEntry) GetCreateTs() int64 {
-	return p.CreateTs
-}
-
-var DuplicationEntry_Progress_DEFAULT map[int32]int64
-
 func (p *DuplicationEntry) GetProgress() map[int32]int64 {
 	return p.Progress
 }
 
-var DuplicationEntry_FailMode_DEFAULT DuplicationFailMode
-
-func (p *DuplicationEntry) GetFailMode() DuplicationFailMode {
-	if !p.IsSetFailMode() {
-		return DuplicationEntry_FailMode_DEFAULT
-	}
-	return *p.FailMode
-}
-
-var DuplicationEntry_RemoteAppName_DEFAULT string
-
-func (p *DuplicationEntry) GetRemoteAppName() string {
-	if !p.IsSetRemoteAppName() {
-		return DuplicationEntry_RemoteAppName_DEFAULT
-	}
-	return *p.RemoteAppName
-}
-
-var DuplicationEntry_RemoteReplicaCount_DEFAULT int32
-
-func (p *DuplicationEntry) GetRemoteReplicaCount() int32 {
-	if !p.IsSetRemoteReplicaCount() {
-		return DuplicationEntry_RemoteReplicaCount_DEFAULT
-	}
-	return *p.RemoteReplicaCount
-}
-
-var DuplicationEntry_Mode_DEFAULT DuplicationMode
-
-func (p *DuplicationEntry) GetMode() DuplicationMode {
-	if !p.IsSetMode() {
-		return DuplicationEntry_Mode_DEFAULT
-	}
-	return *p.Mode
-}
-
-var DuplicationEntry_PartitionStates_DEFAULT map[int32]*DuplicationPartitionState
-
-func (p *DuplicationEntry) GetPartitionStates() map[int32]*DuplicationPartitionState {
-	return p.PartitionStates
-}
 func (p *DuplicationEntry) IsSetProgress() bool {
 	return p.Progress != nil
 }
@@ -1951,21 +1803,10 @@ func NewDuplicationAppState() *DuplicationAppState {
 	return &DuplicationAppState{}
 }
 
-func (p *DuplicationAppState) GetAppid() int32 {
-	return p.Appid
-}
-
-func (p *DuplicationAppState) GetDuplications() map[int32]*DuplicationEntry {
-	return p.Duplications
-}
-
 func (p *DuplicationAppState) GetAppName() string {
 	return p.AppName
 }
 
-func (p *DuplicationAppState) GetPartitionCount() int32 {
-	return p.PartitionCount
-}
 func (p *DuplicationAppState) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -2308,13 +2149,6 @@ func (p *DuplicationQueryResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-func (p *DuplicationQueryResponse) GetAppid() int32 {
-	return p.Appid
-}
-
-func (p *DuplicationQueryResponse) GetEntryList() []*DuplicationEntry {
-	return p.EntryList
-}
 func (p *DuplicationQueryResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -2509,9 +2343,6 @@ func (p *DuplicationListRequest) GetAppNamePattern() string {
 	return p.AppNamePattern
 }
 
-func (p *DuplicationListRequest) GetMatchType() PatternMatchType {
-	return p.MatchType
-}
 func (p *DuplicationListRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -2661,9 +2492,6 @@ func (p *DuplicationListResponse) GetHintMessage() string {
 	return p.HintMessage
 }
 
-func (p *DuplicationListResponse) GetAppStates() map[string]*DuplicationAppState {
-	return p.AppStates
-}
 func (p *DuplicationListResponse) IsSetErr() bool {
 	return p.Err != nil
 }

@@ -77,8 +77,6 @@ func AppStatusFromString(s string) (AppStatus, error) {
 	return AppStatus(0), fmt.Errorf("not a valid AppStatus string")
 }
 
-func AppStatusPtr(v AppStatus) *AppStatus { return &v }
-
 func (p AppStatus) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -122,68 +120,6 @@ func NewPartitionConfiguration() *PartitionConfiguration {
 	return &PartitionConfiguration{}
 }
 
-var PartitionConfiguration_Pid_DEFAULT *base.Gpid
-
-func (p *PartitionConfiguration) GetPid() *base.Gpid {
-	if !p.IsSetPid() {
-		return PartitionConfiguration_Pid_DEFAULT
-	}
-	return p.Pid
-}
-
-func (p *PartitionConfiguration) GetBallot() int64 {
-	return p.Ballot
-}
-
-func (p *PartitionConfiguration) GetMaxReplicaCount() int32 {
-	return p.MaxReplicaCount
-}
-
-var PartitionConfiguration_Primary_DEFAULT *base.RPCAddress
-
-func (p *PartitionConfiguration) GetPrimary() *base.RPCAddress {
-	if !p.IsSetPrimary() {
-		return PartitionConfiguration_Primary_DEFAULT
-	}
-	return p.Primary
-}
-
-func (p *PartitionConfiguration) GetSecondaries() []*base.RPCAddress {
-	return p.Secondaries
-}
-
-func (p *PartitionConfiguration) GetLastDrops() []*base.RPCAddress {
-	return p.LastDrops
-}
-
-func (p *PartitionConfiguration) GetLastCommittedDecree() int64 {
-	return p.LastCommittedDecree
-}
-
-func (p *PartitionConfiguration) GetPartitionFlags() int32 {
-	return p.PartitionFlags
-}
-
-var PartitionConfiguration_HpPrimary_DEFAULT *base.HostPort
-
-func (p *PartitionConfiguration) GetHpPrimary() *base.HostPort {
-	if !p.IsSetHpPrimary() {
-		return PartitionConfiguration_HpPrimary_DEFAULT
-	}
-	return p.HpPrimary
-}
-
-var PartitionConfiguration_HpSecondaries_DEFAULT []*base.HostPort
-
-func (p *PartitionConfiguration) GetHpSecondaries() []*base.HostPort {
-	return p.HpSecondaries
-}
-
-var PartitionConfiguration_HpLastDrops_DEFAULT []*base.HostPort
-
-func (p *PartitionConfiguration) GetHpLastDrops() []*base.HostPort {
-	return p.HpLastDrops
-}
 func (p *PartitionConfiguration) IsSetPid() bool {
 	return p.Pid != nil
 }
@@ -735,9 +671,6 @@ func (p *QueryCfgRequest) GetAppName() string {
 	return p.AppName
 }
 
-func (p *QueryCfgRequest) GetPartitionIndices() []int32 {
-	return p.PartitionIndices
-}
 func (p *QueryCfgRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -907,21 +840,6 @@ func (p *QueryCfgResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-func (p *QueryCfgResponse) GetAppID() int32 {
-	return p.AppID
-}
-
-func (p *QueryCfgResponse) GetPartitionCount() int32 {
-	return p.PartitionCount
-}
-
-func (p *QueryCfgResponse) GetIsStateful() bool {
-	return p.IsStateful
-}
-
-func (p *QueryCfgResponse) GetPartitions() []*PartitionConfiguration {
-	return p.Partitions
-}
 func (p *QueryCfgResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -1188,25 +1106,6 @@ func NewRequestMeta() *RequestMeta {
 	return &RequestMeta{}
 }
 
-func (p *RequestMeta) GetAppID() int32 {
-	return p.AppID
-}
-
-func (p *RequestMeta) GetPartitionIndex() int32 {
-	return p.PartitionIndex
-}
-
-func (p *RequestMeta) GetClientTimeout() int32 {
-	return p.ClientTimeout
-}
-
-func (p *RequestMeta) GetPartitionHash() int64 {
-	return p.PartitionHash
-}
-
-func (p *RequestMeta) GetIsBackupRequest() bool {
-	return p.IsBackupRequest
-}
 func (p *RequestMeta) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -1475,71 +1374,10 @@ func NewAppInfo() *AppInfo {
 	}
 }
 
-func (p *AppInfo) GetStatus() AppStatus {
-	return p.Status
-}
-
-func (p *AppInfo) GetAppType() string {
-	return p.AppType
-}
-
 func (p *AppInfo) GetAppName() string {
 	return p.AppName
 }
 
-func (p *AppInfo) GetAppID() int32 {
-	return p.AppID
-}
-
-func (p *AppInfo) GetPartitionCount() int32 {
-	return p.PartitionCount
-}
-
-func (p *AppInfo) GetEnvs() map[string]string {
-	return p.Envs
-}
-
-func (p *AppInfo) GetIsStateful() bool {
-	return p.IsStateful
-}
-
-func (p *AppInfo) GetMaxReplicaCount() int32 {
-	return p.MaxReplicaCount
-}
-
-func (p *AppInfo) GetExpireSecond() int64 {
-	return p.ExpireSecond
-}
-
-func (p *AppInfo) GetCreateSecond() int64 {
-	return p.CreateSecond
-}
-
-func (p *AppInfo) GetDropSecond() int64 {
-	return p.DropSecond
-}
-
-var AppInfo_Duplicating_DEFAULT bool = false
-
-func (p *AppInfo) GetDuplicating() bool {
-	return p.Duplicating
-}
-
-func (p *AppInfo) GetInitPartitionCount() int32 {
-	return p.InitPartitionCount
-}
-
-var AppInfo_IsBulkLoading_DEFAULT bool = false
-
-func (p *AppInfo) GetIsBulkLoading() bool {
-	return p.IsBulkLoading
-}
-
-var AppInfo_AtomicIdempotent_DEFAULT bool = false
-
-func (p *AppInfo) GetAtomicIdempotent() bool {
-	return p.AtomicIdempotent
-}
 func (p *AppInfo) IsSetDuplicating() bool {
 	return true
 }

@@ -97,8 +97,6 @@ func ConfigTypeFromString(s string) (ConfigType, error) {
 	return ConfigType(0), fmt.Errorf("not a valid ConfigType string")
 }
 
-func ConfigTypePtr(v ConfigType) *ConfigType { return &v }
-
 func (p ConfigType) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -143,8 +141,6 @@ func NodeStatusFromString(s string) (NodeStatus, error) {
 	}
 	return NodeStatus(0), fmt.Errorf("not a valid NodeStatus string")
 }
-
-func NodeStatusPtr(v NodeStatus) *NodeStatus { return &v }
 
 func (p NodeStatus) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
@@ -195,8 +191,6 @@ func AppEnvOperationFromString(s string) (AppEnvOperation, error) {
 	}
 	return AppEnvOperation(0), fmt.Errorf("not a valid AppEnvOperation string")
 }
-
-func AppEnvOperationPtr(v AppEnvOperation) *AppEnvOperation { return &v }
 
 func (p AppEnvOperation) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
@@ -258,8 +252,6 @@ func MetaFunctionLevelFromString(s string) (MetaFunctionLevel, error) {
 	return MetaFunctionLevel(0), fmt.Errorf("not a valid MetaFunctionLevel string")
 }
 
-func MetaFunctionLevelPtr(v MetaFunctionLevel) *MetaFunctionLevel { return &v }
-
 func (p MetaFunctionLevel) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -305,8 +297,6 @@ func BalancerRequestTypeFromString(s string) (BalancerRequestType, error) {
 	return BalancerRequestType(0), fmt.Errorf("not a valid BalancerRequestType string")
 }
 
-func BalancerRequestTypePtr(v BalancerRequestType) *BalancerRequestType { return &v }
-
 func (p BalancerRequestType) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -336,23 +326,6 @@ func NewConfigurationRecoveryRequest() *ConfigurationRecoveryRequest {
 	return &ConfigurationRecoveryRequest{}
 }
 
-func (p *ConfigurationRecoveryRequest) GetRecoveryNodes() []*base.RPCAddress {
-	return p.RecoveryNodes
-}
-
-func (p *ConfigurationRecoveryRequest) GetSkipBadNodes() bool {
-	return p.SkipBadNodes
-}
-
-func (p *ConfigurationRecoveryRequest) GetSkipLostPartitions() bool {
-	return p.SkipLostPartitions
-}
-
-var ConfigurationRecoveryRequest_HpRecoveryNodes_DEFAULT []*base.HostPort
-
-func (p *ConfigurationRecoveryRequest) GetHpRecoveryNodes() []*base.HostPort {
-	return p.HpRecoveryNodes
-}
 func (p *ConfigurationRecoveryRequest) IsSetHpRecoveryNodes() bool {
 	return p.HpRecoveryNodes != nil
 }
@@ -758,35 +731,6 @@ func NewCreateAppOptions() *CreateAppOptions {
 	return &CreateAppOptions{}
 }
 
-func (p *CreateAppOptions) GetPartitionCount() int32 {
-	return p.PartitionCount
-}
-
-func (p *CreateAppOptions) GetReplicaCount() int32 {
-	return p.ReplicaCount
-}
-
-func (p *CreateAppOptions) GetSuccessIfExist() bool {
-	return p.SuccessIfExist
-}
-
-func (p *CreateAppOptions) GetAppType() string {
-	return p.AppType
-}
-
-func (p *CreateAppOptions) GetIsStateful() bool {
-	return p.IsStateful
-}
-
-func (p *CreateAppOptions) GetEnvs() map[string]string {
-	return p.Envs
-}
-
-var CreateAppOptions_AtomicIdempotent_DEFAULT bool = false
-
-func (p *CreateAppOptions) GetAtomicIdempotent() bool {
-	return p.AtomicIdempotent
-}
 func (p *CreateAppOptions) IsSetAtomicIdempotent() bool {
 	return true
 }
@@ -1135,14 +1079,6 @@ func (p *ConfigurationCreateAppRequest) GetAppName() string {
 	return p.AppName
 }
 
-var ConfigurationCreateAppRequest_Options_DEFAULT *CreateAppOptions
-
-func (p *ConfigurationCreateAppRequest) GetOptions() *CreateAppOptions {
-	if !p.IsSetOptions() {
-		return ConfigurationCreateAppRequest_Options_DEFAULT
-	}
-	return p.Options
-}
 func (p *ConfigurationCreateAppRequest) IsSetOptions() bool {
 	return p.Options != nil
 }
@@ -1289,10 +1225,6 @@ func (p *ConfigurationCreateAppResponse) GetErr() *base.ErrorCode {
 		return ConfigurationCreateAppResponse_Err_DEFAULT
 	}
 	return p.Err
-}
-
-func (p *ConfigurationCreateAppResponse) GetAppid() int32 {
-	return p.Appid
 }
 
 var ConfigurationCreateAppResponse_HintMessage_DEFAULT string
@@ -1480,10 +1412,6 @@ func NewDropAppOptions() *DropAppOptions {
 	return &DropAppOptions{}
 }
 
-func (p *DropAppOptions) GetSuccessIfNotExist() bool {
-	return p.SuccessIfNotExist
-}
-
 var DropAppOptions_ReserveSeconds_DEFAULT int64
 
 func (p *DropAppOptions) GetReserveSeconds() int64 {
@@ -1635,14 +1563,6 @@ func (p *ConfigurationDropAppRequest) GetAppName() string {
 	return p.AppName
 }
 
-var ConfigurationDropAppRequest_Options_DEFAULT *DropAppOptions
-
-func (p *ConfigurationDropAppRequest) GetOptions() *DropAppOptions {
-	if !p.IsSetOptions() {
-		return ConfigurationDropAppRequest_Options_DEFAULT
-	}
-	return p.Options
-}
 func (p *ConfigurationDropAppRequest) IsSetOptions() bool {
 	return p.Options != nil
 }
@@ -1886,13 +1806,6 @@ func NewConfigurationRenameAppRequest() *ConfigurationRenameAppRequest {
 	return &ConfigurationRenameAppRequest{}
 }
 
-func (p *ConfigurationRenameAppRequest) GetOldAppName() string {
-	return p.OldAppName
-}
-
-func (p *ConfigurationRenameAppRequest) GetNewAppName_() string {
-	return p.NewAppName_
-}
 func (p *ConfigurationRenameAppRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -2174,13 +2087,6 @@ func NewConfigurationRecallAppRequest() *ConfigurationRecallAppRequest {
 	return &ConfigurationRecallAppRequest{}
 }
 
-func (p *ConfigurationRecallAppRequest) GetAppID() int32 {
-	return p.AppID
-}
-
-func (p *ConfigurationRecallAppRequest) GetNewAppName_() string {
-	return p.NewAppName_
-}
 func (p *ConfigurationRecallAppRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -2323,14 +2229,6 @@ func (p *ConfigurationRecallAppResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-var ConfigurationRecallAppResponse_Info_DEFAULT *AppInfo
-
-func (p *ConfigurationRecallAppResponse) GetInfo() *AppInfo {
-	if !p.IsSetInfo() {
-		return ConfigurationRecallAppResponse_Info_DEFAULT
-	}
-	return p.Info
-}
 func (p *ConfigurationRecallAppResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -2478,10 +2376,6 @@ func NewConfigurationListAppsRequest() *ConfigurationListAppsRequest {
 	}
 }
 
-func (p *ConfigurationListAppsRequest) GetStatus() AppStatus {
-	return p.Status
-}
-
 var ConfigurationListAppsRequest_AppNamePattern_DEFAULT string
 
 func (p *ConfigurationListAppsRequest) GetAppNamePattern() string {
@@ -2491,14 +2385,6 @@ func (p *ConfigurationListAppsRequest) GetAppNamePattern() string {
 	return *p.AppNamePattern
 }
 
-var ConfigurationListAppsRequest_MatchType_DEFAULT PatternMatchType
-
-func (p *ConfigurationListAppsRequest) GetMatchType() PatternMatchType {
-	if !p.IsSetMatchType() {
-		return ConfigurationListAppsRequest_MatchType_DEFAULT
-	}
-	return *p.MatchType
-}
 func (p *ConfigurationListAppsRequest) IsSetAppNamePattern() bool {
 	return p.AppNamePattern != nil
 }
@@ -2690,10 +2576,6 @@ func (p *ConfigurationListAppsResponse) GetErr() *base.ErrorCode {
 		return ConfigurationListAppsResponse_Err_DEFAULT
 	}
 	return p.Err
-}
-
-func (p *ConfigurationListAppsResponse) GetInfos() []*AppInfo {
-	return p.Infos
 }
 
 var ConfigurationListAppsResponse_HintMessage_DEFAULT string
@@ -2904,23 +2786,6 @@ func NewQueryAppInfoRequest() *QueryAppInfoRequest {
 	return &QueryAppInfoRequest{}
 }
 
-var QueryAppInfoRequest_MetaServer_DEFAULT *base.RPCAddress
-
-func (p *QueryAppInfoRequest) GetMetaServer() *base.RPCAddress {
-	if !p.IsSetMetaServer() {
-		return QueryAppInfoRequest_MetaServer_DEFAULT
-	}
-	return p.MetaServer
-}
-
-var QueryAppInfoRequest_HpMetaServer_DEFAULT *base.HostPort
-
-func (p *QueryAppInfoRequest) GetHpMetaServer() *base.HostPort {
-	if !p.IsSetHpMetaServer() {
-		return QueryAppInfoRequest_HpMetaServer_DEFAULT
-	}
-	return p.HpMetaServer
-}
 func (p *QueryAppInfoRequest) IsSetMetaServer() bool {
 	return p.MetaServer != nil
 }
@@ -3071,9 +2936,6 @@ func (p *QueryAppInfoResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-func (p *QueryAppInfoResponse) GetApps() []*AppInfo {
-	return p.Apps
-}
 func (p *QueryAppInfoResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -3248,20 +3110,8 @@ func (p *ConfigurationUpdateAppEnvRequest) GetAppName() string {
 	return p.AppName
 }
 
-func (p *ConfigurationUpdateAppEnvRequest) GetOp() AppEnvOperation {
-	return p.Op
-}
-
-var ConfigurationUpdateAppEnvRequest_Keys_DEFAULT []string
-
 func (p *ConfigurationUpdateAppEnvRequest) GetKeys() []string {
 	return p.Keys
-}
-
-var ConfigurationUpdateAppEnvRequest_Values_DEFAULT []string
-
-func (p *ConfigurationUpdateAppEnvRequest) GetValues() []string {
-	return p.Values
 }
 
 var ConfigurationUpdateAppEnvRequest_ClearPrefix_DEFAULT string
@@ -3273,11 +3123,6 @@ func (p *ConfigurationUpdateAppEnvRequest) GetClearPrefix() string {
 	return *p.ClearPrefix
 }
 
-var ConfigurationUpdateAppEnvRequest_Were_DEFAULT []string
-
-func (p *ConfigurationUpdateAppEnvRequest) GetWere() []string {
-	return p.Were
-}
 func (p *ConfigurationUpdateAppEnvRequest) IsSetKeys() bool {
 	return p.Keys != nil
 }
@@ -3795,24 +3640,6 @@ func NewStartAppManualCompactRequest() *StartAppManualCompactRequest {
 
 func (p *StartAppManualCompactRequest) GetAppName() string {
 	return p.AppName
-}
-
-var StartAppManualCompactRequest_TriggerTime_DEFAULT int64
-
-func (p *StartAppManualCompactRequest) GetTriggerTime() int64 {
-	if !p.IsSetTriggerTime() {
-		return StartAppManualCompactRequest_TriggerTime_DEFAULT
-	}
-	return *p.TriggerTime
-}
-
-var StartAppManualCompactRequest_TargetLevel_DEFAULT int32
-
-func (p *StartAppManualCompactRequest) GetTargetLevel() int32 {
-	if !p.IsSetTargetLevel() {
-		return StartAppManualCompactRequest_TargetLevel_DEFAULT
-	}
-	return *p.TargetLevel
 }
 
 var StartAppManualCompactRequest_Bottommost_DEFAULT bool
@@ -4545,27 +4372,6 @@ func NewNodeInfo() *NodeInfo {
 	}
 }
 
-func (p *NodeInfo) GetStatus() NodeStatus {
-	return p.Status
-}
-
-var NodeInfo_Node_DEFAULT *base.RPCAddress
-
-func (p *NodeInfo) GetNode() *base.RPCAddress {
-	if !p.IsSetNode() {
-		return NodeInfo_Node_DEFAULT
-	}
-	return p.Node
-}
-
-var NodeInfo_HpNode_DEFAULT *base.HostPort
-
-func (p *NodeInfo) GetHpNode() *base.HostPort {
-	if !p.IsSetHpNode() {
-		return NodeInfo_HpNode_DEFAULT
-	}
-	return p.HpNode
-}
 func (p *NodeInfo) IsSetNode() bool {
 	return p.Node != nil
 }
@@ -4743,9 +4549,6 @@ func NewConfigurationListNodesRequest() *ConfigurationListNodesRequest {
 	}
 }
 
-func (p *ConfigurationListNodesRequest) GetStatus() NodeStatus {
-	return p.Status
-}
 func (p *ConfigurationListNodesRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -4854,9 +4657,6 @@ func (p *ConfigurationListNodesResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-func (p *ConfigurationListNodesResponse) GetInfos() []*NodeInfo {
-	return p.Infos
-}
 func (p *ConfigurationListNodesResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -5084,9 +4884,6 @@ func (p *ConfigurationClusterInfoResponse) GetKeys() []string {
 	return p.Keys
 }
 
-func (p *ConfigurationClusterInfoResponse) GetValues() []string {
-	return p.Values
-}
 func (p *ConfigurationClusterInfoResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -5409,9 +5206,6 @@ func (p *ConfigurationMetaControlResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-func (p *ConfigurationMetaControlResponse) GetOldLevel() MetaFunctionLevel {
-	return p.OldLevel
-}
 func (p *ConfigurationMetaControlResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -5556,45 +5350,10 @@ func NewConfigurationProposalAction() *ConfigurationProposalAction {
 	return &ConfigurationProposalAction{}
 }
 
-var ConfigurationProposalAction_Target_DEFAULT *base.RPCAddress
-
-func (p *ConfigurationProposalAction) GetTarget() *base.RPCAddress {
-	if !p.IsSetTarget() {
-		return ConfigurationProposalAction_Target_DEFAULT
-	}
-	return p.Target
-}
-
-var ConfigurationProposalAction_Node_DEFAULT *base.RPCAddress
-
-func (p *ConfigurationProposalAction) GetNode() *base.RPCAddress {
-	if !p.IsSetNode() {
-		return ConfigurationProposalAction_Node_DEFAULT
-	}
-	return p.Node
-}
-
 func (p *ConfigurationProposalAction) GetType() ConfigType {
 	return p.Type
 }
 
-var ConfigurationProposalAction_HpTarget_DEFAULT *base.HostPort
-
-func (p *ConfigurationProposalAction) GetHpTarget() *base.HostPort {
-	if !p.IsSetHpTarget() {
-		return ConfigurationProposalAction_HpTarget_DEFAULT
-	}
-	return p.HpTarget
-}
-
-var ConfigurationProposalAction_HpNode_DEFAULT *base.HostPort
-
-func (p *ConfigurationProposalAction) GetHpNode() *base.HostPort {
-	if !p.IsSetHpNode() {
-		return ConfigurationProposalAction_HpNode_DEFAULT
-	}
-	return p.HpNode
-}
 func (p *ConfigurationProposalAction) IsSetTarget() bool {
 	return p.Target != nil
 }
@@ -5854,33 +5613,6 @@ func NewConfigurationBalancerRequest() *ConfigurationBalancerRequest {
 	return &ConfigurationBalancerRequest{}
 }
 
-var ConfigurationBalancerRequest_Gpid_DEFAULT *base.Gpid
-
-func (p *ConfigurationBalancerRequest) GetGpid() *base.Gpid {
-	if !p.IsSetGpid() {
-		return ConfigurationBalancerRequest_Gpid_DEFAULT
-	}
-	return p.Gpid
-}
-
-func (p *ConfigurationBalancerRequest) GetActionList() []*ConfigurationProposalAction {
-	return p.ActionList
-}
-
-var ConfigurationBalancerRequest_Force_DEFAULT bool = false
-
-func (p *ConfigurationBalancerRequest) GetForce() bool {
-	return p.Force
-}
-
-var ConfigurationBalancerRequest_BalanceType_DEFAULT BalancerRequestType
-
-func (p *ConfigurationBalancerRequest) GetBalanceType() BalancerRequestType {
-	if !p.IsSetBalanceType() {
-		return ConfigurationBalancerRequest_BalanceType_DEFAULT
-	}
-	return *p.BalanceType
-}
 func (p *ConfigurationBalancerRequest) IsSetGpid() bool {
 	return p.Gpid != nil
 }
@@ -6224,14 +5956,6 @@ func NewDddDiagnoseRequest() *DddDiagnoseRequest {
 	return &DddDiagnoseRequest{}
 }
 
-var DddDiagnoseRequest_Pid_DEFAULT *base.Gpid
-
-func (p *DddDiagnoseRequest) GetPid() *base.Gpid {
-	if !p.IsSetPid() {
-		return DddDiagnoseRequest_Pid_DEFAULT
-	}
-	return p.Pid
-}
 func (p *DddDiagnoseRequest) IsSetPid() bool {
 	return p.Pid != nil
 }
@@ -6345,47 +6069,6 @@ func NewDddNodeInfo() *DddNodeInfo {
 	return &DddNodeInfo{}
 }
 
-var DddNodeInfo_Node_DEFAULT *base.RPCAddress
-
-func (p *DddNodeInfo) GetNode() *base.RPCAddress {
-	if !p.IsSetNode() {
-		return DddNodeInfo_Node_DEFAULT
-	}
-	return p.Node
-}
-
-func (p *DddNodeInfo) GetDropTimeMs() int64 {
-	return p.DropTimeMs
-}
-
-func (p *DddNodeInfo) GetIsAlive() bool {
-	return p.IsAlive
-}
-
-func (p *DddNodeInfo) GetIsCollected() bool {
-	return p.IsCollected
-}
-
-func (p *DddNodeInfo) GetBallot() int64 {
-	return p.Ballot
-}
-
-func (p *DddNodeInfo) GetLastCommittedDecree() int64 {
-	return p.LastCommittedDecree
-}
-
-func (p *DddNodeInfo) GetLastPreparedDecree() int64 {
-	return p.LastPreparedDecree
-}
-
-var DddNodeInfo_HpNode_DEFAULT *base.HostPort
-
-func (p *DddNodeInfo) GetHpNode() *base.HostPort {
-	if !p.IsSetHpNode() {
-		return DddNodeInfo_HpNode_DEFAULT
-	}
-	return p.HpNode
-}
 func (p *DddNodeInfo) IsSetNode() bool {
 	return p.Node != nil
 }
@@ -6739,19 +6422,6 @@ func NewDddPartitionInfo() *DddPartitionInfo {
 	return &DddPartitionInfo{}
 }
 
-var DddPartitionInfo_Config_DEFAULT *PartitionConfiguration
-
-func (p *DddPartitionInfo) GetConfig() *PartitionConfiguration {
-	if !p.IsSetConfig() {
-		return DddPartitionInfo_Config_DEFAULT
-	}
-	return p.Config
-}
-
-func (p *DddPartitionInfo) GetDropped() []*DddNodeInfo {
-	return p.Dropped
-}
-
 func (p *DddPartitionInfo) GetReason() string {
 	return p.Reason
 }
@@ -6954,9 +6624,6 @@ func (p *DddDiagnoseResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-func (p *DddDiagnoseResponse) GetPartitions() []*DddPartitionInfo {
-	return p.Partitions
-}
 func (p *DddDiagnoseResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -7222,10 +6889,6 @@ func (p *ConfigurationGetMaxReplicaCountResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-func (p *ConfigurationGetMaxReplicaCountResponse) GetMaxReplicaCount() int32 {
-	return p.MaxReplicaCount
-}
-
 func (p *ConfigurationGetMaxReplicaCountResponse) GetHintMessage() string {
 	return p.HintMessage
 }
@@ -7404,9 +7067,6 @@ func (p *ConfigurationSetMaxReplicaCountRequest) GetAppName() string {
 	return p.AppName
 }
 
-func (p *ConfigurationSetMaxReplicaCountRequest) GetMaxReplicaCount() int32 {
-	return p.MaxReplicaCount
-}
 func (p *ConfigurationSetMaxReplicaCountRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -7549,10 +7209,6 @@ func (p *ConfigurationSetMaxReplicaCountResponse) GetErr() *base.ErrorCode {
 		return ConfigurationSetMaxReplicaCountResponse_Err_DEFAULT
 	}
 	return p.Err
-}
-
-func (p *ConfigurationSetMaxReplicaCountResponse) GetOldMaxReplicaCount() int32 {
-	return p.OldMaxReplicaCount
 }
 
 func (p *ConfigurationSetMaxReplicaCountResponse) GetHintMessage() string {
@@ -7839,10 +7495,6 @@ func (p *ConfigurationGetAtomicIdempotentResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-func (p *ConfigurationGetAtomicIdempotentResponse) GetAtomicIdempotent() bool {
-	return p.AtomicIdempotent
-}
-
 func (p *ConfigurationGetAtomicIdempotentResponse) GetHintMessage() string {
 	return p.HintMessage
 }
@@ -8021,9 +7673,6 @@ func (p *ConfigurationSetAtomicIdempotentRequest) GetAppName() string {
 	return p.AppName
 }
 
-func (p *ConfigurationSetAtomicIdempotentRequest) GetAtomicIdempotent() bool {
-	return p.AtomicIdempotent
-}
 func (p *ConfigurationSetAtomicIdempotentRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -8166,10 +7815,6 @@ func (p *ConfigurationSetAtomicIdempotentResponse) GetErr() *base.ErrorCode {
 		return ConfigurationSetAtomicIdempotentResponse_Err_DEFAULT
 	}
 	return p.Err
-}
-
-func (p *ConfigurationSetAtomicIdempotentResponse) GetOldAtomicIdempotent() bool {
-	return p.OldAtomicIdempotent
 }
 
 func (p *ConfigurationSetAtomicIdempotentResponse) GetHintMessage() string {

@@ -72,8 +72,6 @@ func PartitionStatusFromString(s string) (PartitionStatus, error) {
 	return PartitionStatus(0), fmt.Errorf("not a valid PartitionStatus string")
 }
 
-func PartitionStatusPtr(v PartitionStatus) *PartitionStatus { return &v }
-
 func (p PartitionStatus) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -129,8 +127,6 @@ func SplitStatusFromString(s string) (SplitStatus, error) {
 	return SplitStatus(0), fmt.Errorf("not a valid SplitStatus string")
 }
 
-func SplitStatusPtr(v SplitStatus) *SplitStatus { return &v }
-
 func (p SplitStatus) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -181,8 +177,6 @@ func ManualCompactionStatusFromString(s string) (ManualCompactionStatus, error) 
 	return ManualCompactionStatus(0), fmt.Errorf("not a valid ManualCompactionStatus string")
 }
 
-func ManualCompactionStatusPtr(v ManualCompactionStatus) *ManualCompactionStatus { return &v }
-
 func (p ManualCompactionStatus) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -222,51 +216,6 @@ func NewReplicaInfo() *ReplicaInfo {
 	return &ReplicaInfo{}
 }
 
-var ReplicaInfo_Pid_DEFAULT *base.Gpid
-
-func (p *ReplicaInfo) GetPid() *base.Gpid {
-	if !p.IsSetPid() {
-		return ReplicaInfo_Pid_DEFAULT
-	}
-	return p.Pid
-}
-
-func (p *ReplicaInfo) GetBallot() int64 {
-	return p.Ballot
-}
-
-func (p *ReplicaInfo) GetStatus() PartitionStatus {
-	return p.Status
-}
-
-func (p *ReplicaInfo) GetLastCommittedDecree() int64 {
-	return p.LastCommittedDecree
-}
-
-func (p *ReplicaInfo) GetLastPreparedDecree() int64 {
-	return p.LastPreparedDecree
-}
-
-func (p *ReplicaInfo) GetLastDurableDecree() int64 {
-	return p.LastDurableDecree
-}
-
-func (p *ReplicaInfo) GetAppType() string {
-	return p.AppType
-}
-
-func (p *ReplicaInfo) GetDiskTag() string {
-	return p.DiskTag
-}
-
-var ReplicaInfo_ManualCompactStatus_DEFAULT ManualCompactionStatus
-
-func (p *ReplicaInfo) GetManualCompactStatus() ManualCompactionStatus {
-	if !p.IsSetManualCompactStatus() {
-		return ReplicaInfo_ManualCompactStatus_DEFAULT
-	}
-	return *p.ManualCompactStatus
-}
 func (p *ReplicaInfo) IsSetPid() bool {
 	return p.Pid != nil
 }

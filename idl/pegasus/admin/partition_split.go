@@ -52,8 +52,6 @@ func SplitControlTypeFromString(s string) (SplitControlType, error) {
 	return SplitControlType(0), fmt.Errorf("not a valid SplitControlType string")
 }
 
-func SplitControlTypePtr(v SplitControlType) *SplitControlType { return &v }
-
 func (p SplitControlType) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -83,9 +81,6 @@ func (p *StartPartitionSplitRequest) GetAppName() string {
 	return p.AppName
 }
 
-func (p *StartPartitionSplitRequest) GetNewPartitionCount_() int32 {
-	return p.NewPartitionCount_
-}
 func (p *StartPartitionSplitRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -375,22 +370,6 @@ func (p *ControlSplitRequest) GetAppName() string {
 	return p.AppName
 }
 
-func (p *ControlSplitRequest) GetControlType() SplitControlType {
-	return p.ControlType
-}
-
-func (p *ControlSplitRequest) GetParentPidx() int32 {
-	return p.ParentPidx
-}
-
-var ControlSplitRequest_OldPartitionCount_DEFAULT int32
-
-func (p *ControlSplitRequest) GetOldPartitionCount() int32 {
-	if !p.IsSetOldPartitionCount() {
-		return ControlSplitRequest_OldPartitionCount_DEFAULT
-	}
-	return *p.OldPartitionCount
-}
 func (p *ControlSplitRequest) IsSetOldPartitionCount() bool {
 	return p.OldPartitionCount != nil
 }
@@ -870,14 +849,6 @@ func (p *QuerySplitResponse) GetErr() *base.ErrorCode {
 		return QuerySplitResponse_Err_DEFAULT
 	}
 	return p.Err
-}
-
-func (p *QuerySplitResponse) GetNewPartitionCount_() int32 {
-	return p.NewPartitionCount_
-}
-
-func (p *QuerySplitResponse) GetStatus() map[int32]SplitStatus {
-	return p.Status
 }
 
 var QuerySplitResponse_HintMsg_DEFAULT string

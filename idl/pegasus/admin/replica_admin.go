@@ -47,8 +47,6 @@ func HotkeyTypeFromString(s string) (HotkeyType, error) {
 	return HotkeyType(0), fmt.Errorf("not a valid HotkeyType string")
 }
 
-func HotkeyTypePtr(v HotkeyType) *HotkeyType { return &v }
-
 func (p HotkeyType) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -94,8 +92,6 @@ func DetectActionFromString(s string) (DetectAction, error) {
 	return DetectAction(0), fmt.Errorf("not a valid DetectAction string")
 }
 
-func DetectActionPtr(v DetectAction) *DetectAction { return &v }
-
 func (p DetectAction) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -121,23 +117,6 @@ func NewQueryReplicaInfoRequest() *QueryReplicaInfoRequest {
 	return &QueryReplicaInfoRequest{}
 }
 
-var QueryReplicaInfoRequest_Node1_DEFAULT *base.RPCAddress
-
-func (p *QueryReplicaInfoRequest) GetNode1() *base.RPCAddress {
-	if !p.IsSetNode1() {
-		return QueryReplicaInfoRequest_Node1_DEFAULT
-	}
-	return p.Node1
-}
-
-var QueryReplicaInfoRequest_HpNode1_DEFAULT *base.HostPort
-
-func (p *QueryReplicaInfoRequest) GetHpNode1() *base.HostPort {
-	if !p.IsSetHpNode1() {
-		return QueryReplicaInfoRequest_HpNode1_DEFAULT
-	}
-	return p.HpNode1
-}
 func (p *QueryReplicaInfoRequest) IsSetNode1() bool {
 	return p.Node1 != nil
 }
@@ -288,9 +267,6 @@ func (p *QueryReplicaInfoResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-func (p *QueryReplicaInfoResponse) GetReplicas() []*ReplicaInfo {
-	return p.Replicas
-}
 func (p *QueryReplicaInfoResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -454,29 +430,6 @@ func NewDiskInfo() *DiskInfo {
 	return &DiskInfo{}
 }
 
-func (p *DiskInfo) GetTag() string {
-	return p.Tag
-}
-
-func (p *DiskInfo) GetFullDir() string {
-	return p.FullDir
-}
-
-func (p *DiskInfo) GetDiskCapacityMb() int64 {
-	return p.DiskCapacityMb
-}
-
-func (p *DiskInfo) GetDiskAvailableMb() int64 {
-	return p.DiskAvailableMb
-}
-
-func (p *DiskInfo) GetHoldingPrimaryReplicas() map[int32][]*base.Gpid {
-	return p.HoldingPrimaryReplicas
-}
-
-func (p *DiskInfo) GetHoldingSecondaryReplicas() map[int32][]*base.Gpid {
-	return p.HoldingSecondaryReplicas
-}
 func (p *DiskInfo) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -872,27 +825,10 @@ func NewQueryDiskInfoRequest() *QueryDiskInfoRequest {
 	return &QueryDiskInfoRequest{}
 }
 
-var QueryDiskInfoRequest_Node1_DEFAULT *base.RPCAddress
-
-func (p *QueryDiskInfoRequest) GetNode1() *base.RPCAddress {
-	if !p.IsSetNode1() {
-		return QueryDiskInfoRequest_Node1_DEFAULT
-	}
-	return p.Node1
-}
-
 func (p *QueryDiskInfoRequest) GetAppName() string {
 	return p.AppName
 }
 
-var QueryDiskInfoRequest_HpNode1_DEFAULT *base.HostPort
-
-func (p *QueryDiskInfoRequest) GetHpNode1() *base.HostPort {
-	if !p.IsSetHpNode1() {
-		return QueryDiskInfoRequest_HpNode1_DEFAULT
-	}
-	return p.HpNode1
-}
 func (p *QueryDiskInfoRequest) IsSetNode1() bool {
 	return p.Node1 != nil
 }
@@ -1082,17 +1018,6 @@ func (p *QueryDiskInfoResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-func (p *QueryDiskInfoResponse) GetTotalCapacityMb() int64 {
-	return p.TotalCapacityMb
-}
-
-func (p *QueryDiskInfoResponse) GetTotalAvailableMb() int64 {
-	return p.TotalAvailableMb
-}
-
-func (p *QueryDiskInfoResponse) GetDiskInfos() []*DiskInfo {
-	return p.DiskInfos
-}
 func (p *QueryDiskInfoResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -1320,22 +1245,6 @@ func NewReplicaDiskMigrateRequest() *ReplicaDiskMigrateRequest {
 	return &ReplicaDiskMigrateRequest{}
 }
 
-var ReplicaDiskMigrateRequest_Pid_DEFAULT *base.Gpid
-
-func (p *ReplicaDiskMigrateRequest) GetPid() *base.Gpid {
-	if !p.IsSetPid() {
-		return ReplicaDiskMigrateRequest_Pid_DEFAULT
-	}
-	return p.Pid
-}
-
-func (p *ReplicaDiskMigrateRequest) GetOriginDisk() string {
-	return p.OriginDisk
-}
-
-func (p *ReplicaDiskMigrateRequest) GetTargetDisk() string {
-	return p.TargetDisk
-}
 func (p *ReplicaDiskMigrateRequest) IsSetPid() bool {
 	return p.Pid != nil
 }
@@ -1672,18 +1581,6 @@ func (p *DetectHotkeyRequest) GetType() HotkeyType {
 	return p.Type
 }
 
-func (p *DetectHotkeyRequest) GetAction() DetectAction {
-	return p.Action
-}
-
-var DetectHotkeyRequest_Pid_DEFAULT *base.Gpid
-
-func (p *DetectHotkeyRequest) GetPid() *base.Gpid {
-	if !p.IsSetPid() {
-		return DetectHotkeyRequest_Pid_DEFAULT
-	}
-	return p.Pid
-}
 func (p *DetectHotkeyRequest) IsSetPid() bool {
 	return p.Pid != nil
 }
@@ -2066,9 +1963,6 @@ func NewAddNewDiskRequest() *AddNewDiskRequest {
 	return &AddNewDiskRequest{}
 }
 
-func (p *AddNewDiskRequest) GetDiskStr() string {
-	return p.DiskStr
-}
 func (p *AddNewDiskRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)

@@ -92,8 +92,6 @@ func NegotiationStatusFromString(s string) (NegotiationStatus, error) {
 	return NegotiationStatus(0), fmt.Errorf("not a valid NegotiationStatus string")
 }
 
-func NegotiationStatusPtr(v NegotiationStatus) *NegotiationStatus { return &v }
-
 func (p NegotiationStatus) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -117,10 +115,6 @@ type NegotiationRequest struct {
 
 func NewNegotiationRequest() *NegotiationRequest {
 	return &NegotiationRequest{}
-}
-
-func (p *NegotiationRequest) GetStatus() NegotiationStatus {
-	return p.Status
 }
 
 var NegotiationRequest_Msg_DEFAULT *base.Blob
@@ -266,10 +260,6 @@ type NegotiationResponse struct {
 
 func NewNegotiationResponse() *NegotiationResponse {
 	return &NegotiationResponse{}
-}
-
-func (p *NegotiationResponse) GetStatus() NegotiationStatus {
-	return p.Status
 }
 
 var NegotiationResponse_Msg_DEFAULT *base.Blob

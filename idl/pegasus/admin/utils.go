@@ -71,8 +71,6 @@ func PatternMatchTypeFromString(s string) (PatternMatchType, error) {
 	return PatternMatchType(0), fmt.Errorf("not a valid PatternMatchType string")
 }
 
-func PatternMatchTypePtr(v PatternMatchType) *PatternMatchType { return &v }
-
 func (p PatternMatchType) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }

@@ -57,8 +57,6 @@ func FilterTypeFromString(s string) (FilterType, error) {
 	return FilterType(0), fmt.Errorf("not a valid FilterType string")
 }
 
-func FilterTypePtr(v FilterType) *FilterType { return &v }
-
 func (p FilterType) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -179,8 +177,6 @@ func CasCheckTypeFromString(s string) (CasCheckType, error) {
 	return CasCheckType(0), fmt.Errorf("not a valid CasCheckType string")
 }
 
-func CasCheckTypePtr(v CasCheckType) *CasCheckType { return &v }
-
 func (p CasCheckType) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -220,8 +216,6 @@ func MutateOperationFromString(s string) (MutateOperation, error) {
 	}
 	return MutateOperation(0), fmt.Errorf("not a valid MutateOperation string")
 }
-
-func MutateOperationPtr(v MutateOperation) *MutateOperation { return &v }
 
 func (p MutateOperation) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
@@ -278,8 +272,6 @@ func UpdateTypeFromString(s string) (UpdateType, error) {
 	return UpdateType(0), fmt.Errorf("not a valid UpdateType string")
 }
 
-func UpdateTypePtr(v UpdateType) *UpdateType { return &v }
-
 func (p UpdateType) MarshalText() ([]byte, error) {
 	return []byte(p.String()), nil
 }
@@ -333,10 +325,6 @@ func (p *UpdateRequest) GetValue() *base.Blob {
 	return p.Value
 }
 
-func (p *UpdateRequest) GetExpireTsSeconds() int32 {
-	return p.ExpireTsSeconds
-}
-
 var UpdateRequest_Type_DEFAULT UpdateType
 
 func (p *UpdateRequest) GetType() UpdateType {
@@ -346,32 +334,6 @@ func (p *UpdateRequest) GetType() UpdateType {
 	return *p.Type
 }
 
-var UpdateRequest_CheckValueReturned_DEFAULT bool
-
-func (p *UpdateRequest) GetCheckValueReturned() bool {
-	if !p.IsSetCheckValueReturned() {
-		return UpdateRequest_CheckValueReturned_DEFAULT
-	}
-	return *p.CheckValueReturned
-}
-
-var UpdateRequest_CheckValueExist_DEFAULT bool
-
-func (p *UpdateRequest) GetCheckValueExist() bool {
-	if !p.IsSetCheckValueExist() {
-		return UpdateRequest_CheckValueExist_DEFAULT
-	}
-	return *p.CheckValueExist
-}
-
-var UpdateRequest_CheckValue_DEFAULT *base.Blob
-
-func (p *UpdateRequest) GetCheckValue() *base.Blob {
-	if !p.IsSetCheckValue() {
-		return UpdateRequest_CheckValue_DEFAULT
-	}
-	return p.CheckValue
-}
 func (p *UpdateRequest) IsSetKey() bool {
 	return p.Key != nil
 }
@@ -720,21 +682,10 @@ func (p *UpdateResponse) GetError() int32 {
 	return p.Error
 }
 
-func (p *UpdateResponse) GetAppID() int32 {
-	return p.AppID
-}
-
-func (p *UpdateResponse) GetPartitionIndex() int32 {
-	return p.PartitionIndex
-}
-
 func (p *UpdateResponse) GetDecree() int64 {
 	return p.Decree
 }
 
-func (p *UpdateResponse) GetServer() string {
-	return p.Server
-}
 func (p *UpdateResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -993,17 +944,6 @@ func (p *ReadResponse) GetValue() *base.Blob {
 	return p.Value
 }
 
-func (p *ReadResponse) GetAppID() int32 {
-	return p.AppID
-}
-
-func (p *ReadResponse) GetPartitionIndex() int32 {
-	return p.PartitionIndex
-}
-
-func (p *ReadResponse) GetServer() string {
-	return p.Server
-}
 func (p *ReadResponse) IsSetValue() bool {
 	return p.Value != nil
 }
@@ -1256,21 +1196,6 @@ func (p *TTLResponse) GetError() int32 {
 	return p.Error
 }
 
-func (p *TTLResponse) GetTTLSeconds() int32 {
-	return p.TTLSeconds
-}
-
-func (p *TTLResponse) GetAppID() int32 {
-	return p.AppID
-}
-
-func (p *TTLResponse) GetPartitionIndex() int32 {
-	return p.PartitionIndex
-}
-
-func (p *TTLResponse) GetServer() string {
-	return p.Server
-}
 func (p *TTLResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -1520,21 +1445,6 @@ func (p *CountResponse) GetError() int32 {
 	return p.Error
 }
 
-func (p *CountResponse) GetCount() int64 {
-	return p.Count
-}
-
-func (p *CountResponse) GetAppID() int32 {
-	return p.AppID
-}
-
-func (p *CountResponse) GetPartitionIndex() int32 {
-	return p.PartitionIndex
-}
-
-func (p *CountResponse) GetServer() string {
-	return p.Server
-}
 func (p *CountResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -1793,14 +1703,6 @@ func (p *KeyValue) GetValue() *base.Blob {
 	return p.Value
 }
 
-var KeyValue_ExpireTsSeconds_DEFAULT int32
-
-func (p *KeyValue) GetExpireTsSeconds() int32 {
-	if !p.IsSetExpireTsSeconds() {
-		return KeyValue_ExpireTsSeconds_DEFAULT
-	}
-	return *p.ExpireTsSeconds
-}
 func (p *KeyValue) IsSetKey() bool {
 	return p.Key != nil
 }
@@ -1983,22 +1885,6 @@ func NewMultiPutRequest() *MultiPutRequest {
 	return &MultiPutRequest{}
 }
 
-var MultiPutRequest_HashKey_DEFAULT *base.Blob
-
-func (p *MultiPutRequest) GetHashKey() *base.Blob {
-	if !p.IsSetHashKey() {
-		return MultiPutRequest_HashKey_DEFAULT
-	}
-	return p.HashKey
-}
-
-func (p *MultiPutRequest) GetKvs() []*KeyValue {
-	return p.Kvs
-}
-
-func (p *MultiPutRequest) GetExpireTsSeconds() int32 {
-	return p.ExpireTsSeconds
-}
 func (p *MultiPutRequest) IsSetHashKey() bool {
 	return p.HashKey != nil
 }
@@ -2191,22 +2077,10 @@ func NewMultiRemoveRequest() *MultiRemoveRequest {
 	return &MultiRemoveRequest{}
 }
 
-var MultiRemoveRequest_HashKey_DEFAULT *base.Blob
-
-func (p *MultiRemoveRequest) GetHashKey() *base.Blob {
-	if !p.IsSetHashKey() {
-		return MultiRemoveRequest_HashKey_DEFAULT
-	}
-	return p.HashKey
-}
-
 func (p *MultiRemoveRequest) GetSortKeys() []*base.Blob {
 	return p.SortKeys
 }
 
-func (p *MultiRemoveRequest) GetMaxCount() int64 {
-	return p.MaxCount
-}
 func (p *MultiRemoveRequest) IsSetHashKey() bool {
 	return p.HashKey != nil
 }
@@ -2409,25 +2283,10 @@ func (p *MultiRemoveResponse) GetError() int32 {
 	return p.Error
 }
 
-func (p *MultiRemoveResponse) GetCount() int64 {
-	return p.Count
-}
-
-func (p *MultiRemoveResponse) GetAppID() int32 {
-	return p.AppID
-}
-
-func (p *MultiRemoveResponse) GetPartitionIndex() int32 {
-	return p.PartitionIndex
-}
-
 func (p *MultiRemoveResponse) GetDecree() int64 {
 	return p.Decree
 }
 
-func (p *MultiRemoveResponse) GetServer() string {
-	return p.Server
-}
 func (p *MultiRemoveResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -2721,73 +2580,10 @@ func NewMultiGetRequest() *MultiGetRequest {
 	return &MultiGetRequest{}
 }
 
-var MultiGetRequest_HashKey_DEFAULT *base.Blob
-
-func (p *MultiGetRequest) GetHashKey() *base.Blob {
-	if !p.IsSetHashKey() {
-		return MultiGetRequest_HashKey_DEFAULT
-	}
-	return p.HashKey
-}
-
 func (p *MultiGetRequest) GetSortKeys() []*base.Blob {
 	return p.SortKeys
 }
 
-func (p *MultiGetRequest) GetMaxKvCount() int32 {
-	return p.MaxKvCount
-}
-
-func (p *MultiGetRequest) GetMaxKvSize() int32 {
-	return p.MaxKvSize
-}
-
-func (p *MultiGetRequest) GetNoValue() bool {
-	return p.NoValue
-}
-
-var MultiGetRequest_StartSortkey_DEFAULT *base.Blob
-
-func (p *MultiGetRequest) GetStartSortkey() *base.Blob {
-	if !p.IsSetStartSortkey() {
-		return MultiGetRequest_StartSortkey_DEFAULT
-	}
-	return p.StartSortkey
-}
-
-var MultiGetRequest_StopSortkey_DEFAULT *base.Blob
-
-func (p *MultiGetRequest) GetStopSortkey() *base.Blob {
-	if !p.IsSetStopSortkey() {
-		return MultiGetRequest_StopSortkey_DEFAULT
-	}
-	return p.StopSortkey
-}
-
-func (p *MultiGetRequest) GetStartInclusive() bool {
-	return p.StartInclusive
-}
-
-func (p *MultiGetRequest) GetStopInclusive() bool {
-	return p.StopInclusive
-}
-
-func (p *MultiGetRequest) GetSortKeyFilterType() FilterType {
-	return p.SortKeyFilterType
-}
-
-var MultiGetRequest_SortKeyFilterPattern_DEFAULT *base.Blob
-
-func (p *MultiGetRequest) GetSortKeyFilterPattern() *base.Blob {
-	if !p.IsSetSortKeyFilterPattern() {
-		return MultiGetRequest_SortKeyFilterPattern_DEFAULT
-	}
-	return p.SortKeyFilterPattern
-}
-
-func (p *MultiGetRequest) GetReverse() bool {
-	return p.Reverse
-}
 func (p *MultiGetRequest) IsSetHashKey() bool {
 	return p.HashKey != nil
 }
@@ -3314,21 +3110,6 @@ func (p *MultiGetResponse) GetError() int32 {
 	return p.Error
 }
 
-func (p *MultiGetResponse) GetKvs() []*KeyValue {
-	return p.Kvs
-}
-
-func (p *MultiGetResponse) GetAppID() int32 {
-	return p.AppID
-}
-
-func (p *MultiGetResponse) GetPartitionIndex() int32 {
-	return p.PartitionIndex
-}
-
-func (p *MultiGetResponse) GetServer() string {
-	return p.Server
-}
 func (p *MultiGetResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -3586,23 +3367,6 @@ func NewFullKey() *FullKey {
 	return &FullKey{}
 }
 
-var FullKey_HashKey_DEFAULT *base.Blob
-
-func (p *FullKey) GetHashKey() *base.Blob {
-	if !p.IsSetHashKey() {
-		return FullKey_HashKey_DEFAULT
-	}
-	return p.HashKey
-}
-
-var FullKey_SortKey_DEFAULT *base.Blob
-
-func (p *FullKey) GetSortKey() *base.Blob {
-	if !p.IsSetSortKey() {
-		return FullKey_SortKey_DEFAULT
-	}
-	return p.SortKey
-}
 func (p *FullKey) IsSetHashKey() bool {
 	return p.HashKey != nil
 }
@@ -3862,24 +3626,6 @@ func NewFullData() *FullData {
 	return &FullData{}
 }
 
-var FullData_HashKey_DEFAULT *base.Blob
-
-func (p *FullData) GetHashKey() *base.Blob {
-	if !p.IsSetHashKey() {
-		return FullData_HashKey_DEFAULT
-	}
-	return p.HashKey
-}
-
-var FullData_SortKey_DEFAULT *base.Blob
-
-func (p *FullData) GetSortKey() *base.Blob {
-	if !p.IsSetSortKey() {
-		return FullData_SortKey_DEFAULT
-	}
-	return p.SortKey
-}
-
 var FullData_Value_DEFAULT *base.Blob
 
 func (p *FullData) GetValue() *base.Blob {
@@ -4076,21 +3822,6 @@ func (p *BatchGetResponse) GetError() int32 {
 	return p.Error
 }
 
-func (p *BatchGetResponse) GetData() []*FullData {
-	return p.Data
-}
-
-func (p *BatchGetResponse) GetAppID() int32 {
-	return p.AppID
-}
-
-func (p *BatchGetResponse) GetPartitionIndex() int32 {
-	return p.PartitionIndex
-}
-
-func (p *BatchGetResponse) GetServer() string {
-	return p.Server
-}
 func (p *BatchGetResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -4359,13 +4090,6 @@ func (p *IncrRequest) GetKey() *base.Blob {
 	return p.Key
 }
 
-func (p *IncrRequest) GetIncrement() int64 {
-	return p.Increment
-}
-
-func (p *IncrRequest) GetExpireTsSeconds() int32 {
-	return p.ExpireTsSeconds
-}
 func (p *IncrRequest) IsSetKey() bool {
 	return p.Key != nil
 }
@@ -4549,25 +4273,10 @@ func (p *IncrResponse) GetError() int32 {
 	return p.Error
 }
 
-func (p *IncrResponse) GetNewValue_() int64 {
-	return p.NewValue_
-}
-
-func (p *IncrResponse) GetAppID() int32 {
-	return p.AppID
-}
-
-func (p *IncrResponse) GetPartitionIndex() int32 {
-	return p.PartitionIndex
-}
-
 func (p *IncrResponse) GetDecree() int64 {
 	return p.Decree
 }
 
-func (p *IncrResponse) GetServer() string {
-	return p.Server
-}
 func (p *IncrResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -4855,66 +4564,6 @@ func NewCheckAndSetRequest() *CheckAndSetRequest {
 	return &CheckAndSetRequest{}
 }
 
-var CheckAndSetRequest_HashKey_DEFAULT *base.Blob
-
-func (p *CheckAndSetRequest) GetHashKey() *base.Blob {
-	if !p.IsSetHashKey() {
-		return CheckAndSetRequest_HashKey_DEFAULT
-	}
-	return p.HashKey
-}
-
-var CheckAndSetRequest_CheckSortKey_DEFAULT *base.Blob
-
-func (p *CheckAndSetRequest) GetCheckSortKey() *base.Blob {
-	if !p.IsSetCheckSortKey() {
-		return CheckAndSetRequest_CheckSortKey_DEFAULT
-	}
-	return p.CheckSortKey
-}
-
-func (p *CheckAndSetRequest) GetCheckType() CasCheckType {
-	return p.CheckType
-}
-
-var CheckAndSetRequest_CheckOperand_DEFAULT *base.Blob
-
-func (p *CheckAndSetRequest) GetCheckOperand() *base.Blob {
-	if !p.IsSetCheckOperand() {
-		return CheckAndSetRequest_CheckOperand_DEFAULT
-	}
-	return p.CheckOperand
-}
-
-func (p *CheckAndSetRequest) GetSetDiffSortKey() bool {
-	return p.SetDiffSortKey
-}
-
-var CheckAndSetRequest_SetSortKey_DEFAULT *base.Blob
-
-func (p *CheckAndSetRequest) GetSetSortKey() *base.Blob {
-	if !p.IsSetSetSortKey() {
-		return CheckAndSetRequest_SetSortKey_DEFAULT
-	}
-	return p.SetSortKey
-}
-
-var CheckAndSetRequest_SetValue_DEFAULT *base.Blob
-
-func (p *CheckAndSetRequest) GetSetValue() *base.Blob {
-	if !p.IsSetSetValue() {
-		return CheckAndSetRequest_SetValue_DEFAULT
-	}
-	return p.SetValue
-}
-
-func (p *CheckAndSetRequest) GetSetExpireTsSeconds() int32 {
-	return p.SetExpireTsSeconds
-}
-
-func (p *CheckAndSetRequest) GetReturnCheckValue() bool {
-	return p.ReturnCheckValue
-}
 func (p *CheckAndSetRequest) IsSetHashKey() bool {
 	return p.HashKey != nil
 }
@@ -5325,38 +4974,10 @@ func (p *CheckAndSetResponse) GetError() int32 {
 	return p.Error
 }
 
-func (p *CheckAndSetResponse) GetCheckValueReturned() bool {
-	return p.CheckValueReturned
-}
-
-func (p *CheckAndSetResponse) GetCheckValueExist() bool {
-	return p.CheckValueExist
-}
-
-var CheckAndSetResponse_CheckValue_DEFAULT *base.Blob
-
-func (p *CheckAndSetResponse) GetCheckValue() *base.Blob {
-	if !p.IsSetCheckValue() {
-		return CheckAndSetResponse_CheckValue_DEFAULT
-	}
-	return p.CheckValue
-}
-
-func (p *CheckAndSetResponse) GetAppID() int32 {
-	return p.AppID
-}
-
-func (p *CheckAndSetResponse) GetPartitionIndex() int32 {
-	return p.PartitionIndex
-}
-
 func (p *CheckAndSetResponse) GetDecree() int64 {
 	return p.Decree
 }
 
-func (p *CheckAndSetResponse) GetServer() string {
-	return p.Server
-}
 func (p *CheckAndSetResponse) IsSetCheckValue() bool {
 	return p.CheckValue != nil
 }
@@ -5707,19 +5328,6 @@ func NewMutate() *Mutate {
 	return &Mutate{}
 }
 
-func (p *Mutate) GetOperation() MutateOperation {
-	return p.Operation
-}
-
-var Mutate_SortKey_DEFAULT *base.Blob
-
-func (p *Mutate) GetSortKey() *base.Blob {
-	if !p.IsSetSortKey() {
-		return Mutate_SortKey_DEFAULT
-	}
-	return p.SortKey
-}
-
 var Mutate_Value_DEFAULT *base.Blob
 
 func (p *Mutate) GetValue() *base.Blob {
@@ -5729,9 +5337,6 @@ func (p *Mutate) GetValue() *base.Blob {
 	return p.Value
 }
 
-func (p *Mutate) GetSetExpireTsSeconds() int32 {
-	return p.SetExpireTsSeconds
-}
 func (p *Mutate) IsSetSortKey() bool {
 	return p.SortKey != nil
 }
@@ -5950,44 +5555,6 @@ func NewCheckAndMutateRequest() *CheckAndMutateRequest {
 	return &CheckAndMutateRequest{}
 }
 
-var CheckAndMutateRequest_HashKey_DEFAULT *base.Blob
-
-func (p *CheckAndMutateRequest) GetHashKey() *base.Blob {
-	if !p.IsSetHashKey() {
-		return CheckAndMutateRequest_HashKey_DEFAULT
-	}
-	return p.HashKey
-}
-
-var CheckAndMutateRequest_CheckSortKey_DEFAULT *base.Blob
-
-func (p *CheckAndMutateRequest) GetCheckSortKey() *base.Blob {
-	if !p.IsSetCheckSortKey() {
-		return CheckAndMutateRequest_CheckSortKey_DEFAULT
-	}
-	return p.CheckSortKey
-}
-
-func (p *CheckAndMutateRequest) GetCheckType() CasCheckType {
-	return p.CheckType
-}
-
-var CheckAndMutateRequest_CheckOperand_DEFAULT *base.Blob
-
-func (p *CheckAndMutateRequest) GetCheckOperand() *base.Blob {
-	if !p.IsSetCheckOperand() {
-		return CheckAndMutateRequest_CheckOperand_DEFAULT
-	}
-	return p.CheckOperand
-}
-
-func (p *CheckAndMutateRequest) GetMutateList() []*Mutate {
-	return p.MutateList
-}
-
-func (p *CheckAndMutateRequest) GetReturnCheckValue() bool {
-	return p.ReturnCheckValue
-}
 func (p *CheckAndMutateRequest) IsSetHashKey() bool {
 	return p.HashKey != nil
 }
@@ -6306,38 +5873,10 @@ func (p *CheckAndMutateResponse) GetError() int32 {
 	return p.Error
 }
 
-func (p *CheckAndMutateResponse) GetCheckValueReturned() bool {
-	return p.CheckValueReturned
-}
-
-func (p *CheckAndMutateResponse) GetCheckValueExist() bool {
-	return p.CheckValueExist
-}
-
-var CheckAndMutateResponse_CheckValue_DEFAULT *base.Blob
-
-func (p *CheckAndMutateResponse) GetCheckValue() *base.Blob {
-	if !p.IsSetCheckValue() {
-		return CheckAndMutateResponse_CheckValue_DEFAULT
-	}
-	return p.CheckValue
-}
-
-func (p *CheckAndMutateResponse) GetAppID() int32 {
-	return p.AppID
-}
-
-func (p *CheckAndMutateResponse) GetPartitionIndex() int32 {
-	return p.PartitionIndex
-}
-
 func (p *CheckAndMutateResponse) GetDecree() int64 {
 	return p.Decree
 }
 
-func (p *CheckAndMutateResponse) GetServer() string {
-	return p.Server
-}
 func (p *CheckAndMutateResponse) IsSetCheckValue() bool {
 	return p.CheckValue != nil
 }
@@ -6711,75 +6250,6 @@ func NewGetScannerRequest() *GetScannerRequest {
 	return &GetScannerRequest{}
 }
 
-var GetScannerRequest_StartKey_DEFAULT *base.Blob
-
-func (p *GetScannerRequest) GetStartKey() *base.Blob {
-	if !p.IsSetStartKey() {
-		return GetScannerRequest_StartKey_DEFAULT
-	}
-	return p.StartKey
-}
-
-var GetScannerRequest_StopKey_DEFAULT *base.Blob
-
-func (p *GetScannerRequest) GetStopKey() *base.Blob {
-	if !p.IsSetStopKey() {
-		return GetScannerRequest_StopKey_DEFAULT
-	}
-	return p.StopKey
-}
-
-func (p *GetScannerRequest) GetStartInclusive() bool {
-	return p.StartInclusive
-}
-
-func (p *GetScannerRequest) GetStopInclusive() bool {
-	return p.StopInclusive
-}
-
-func (p *GetScannerRequest) GetBatchSize() int32 {
-	return p.BatchSize
-}
-
-func (p *GetScannerRequest) GetNoValue() bool {
-	return p.NoValue
-}
-
-func (p *GetScannerRequest) GetHashKeyFilterType() FilterType {
-	return p.HashKeyFilterType
-}
-
-var GetScannerRequest_HashKeyFilterPattern_DEFAULT *base.Blob
-
-func (p *GetScannerRequest) GetHashKeyFilterPattern() *base.Blob {
-	if !p.IsSetHashKeyFilterPattern() {
-		return GetScannerRequest_HashKeyFilterPattern_DEFAULT
-	}
-	return p.HashKeyFilterPattern
-}
-
-func (p *GetScannerRequest) GetSortKeyFilterType() FilterType {
-	return p.SortKeyFilterType
-}
-
-var GetScannerRequest_SortKeyFilterPattern_DEFAULT *base.Blob
-
-func (p *GetScannerRequest) GetSortKeyFilterPattern() *base.Blob {
-	if !p.IsSetSortKeyFilterPattern() {
-		return GetScannerRequest_SortKeyFilterPattern_DEFAULT
-	}
-	return p.SortKeyFilterPattern
-}
-
-var GetScannerRequest_ValidatePartitionHash_DEFAULT bool
-
-func (p *GetScannerRequest) GetValidatePartitionHash() bool {
-	if !p.IsSetValidatePartitionHash() {
-		return GetScannerRequest_ValidatePartitionHash_DEFAULT
-	}
-	return *p.ValidatePartitionHash
-}
-
 var GetScannerRequest_ReturnExpireTs_DEFAULT bool
 
 func (p *GetScannerRequest) GetReturnExpireTs() bool {
@@ -6796,12 +6266,6 @@ func (p *GetScannerRequest) GetFullScan() bool {
 		return GetScannerRequest_FullScan_DEFAULT
 	}
 	return *p.FullScan
-}
-
-var GetScannerRequest_OnlyReturnCount_DEFAULT bool = false
-
-func (p *GetScannerRequest) GetOnlyReturnCount() bool {
-	return p.OnlyReturnCount
 }
 
 var GetScannerRequest_EndSlot_DEFAULT int32
@@ -7442,9 +6906,6 @@ func NewScanRequest() *ScanRequest {
 	return &ScanRequest{}
 }
 
-func (p *ScanRequest) GetContextID() int64 {
-	return p.ContextID
-}
 func (p *ScanRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -7555,26 +7016,6 @@ func NewScanResponse() *ScanResponse {
 
 func (p *ScanResponse) GetError() int32 {
 	return p.Error
-}
-
-func (p *ScanResponse) GetKvs() []*KeyValue {
-	return p.Kvs
-}
-
-func (p *ScanResponse) GetContextID() int64 {
-	return p.ContextID
-}
-
-func (p *ScanResponse) GetAppID() int32 {
-	return p.AppID
-}
-
-func (p *ScanResponse) GetPartitionIndex() int32 {
-	return p.PartitionIndex
-}
-
-func (p *ScanResponse) GetServer() string {
-	return p.Server
 }
 
 var ScanResponse_KvCount_DEFAULT int32
@@ -7916,11 +7357,6 @@ func NewDuplicateRequest() *DuplicateRequest {
 	return &DuplicateRequest{}
 }
 
-var DuplicateRequest_Entries_DEFAULT []*DuplicateEntry
-
-func (p *DuplicateRequest) GetEntries() []*DuplicateEntry {
-	return p.Entries
-}
 func (p *DuplicateRequest) IsSetEntries() bool {
 	return p.Entries != nil
 }
@@ -8059,24 +7495,6 @@ func (p *DuplicateEntry) GetTimestamp() int64 {
 	return *p.Timestamp
 }
 
-var DuplicateEntry_Code_DEFAULT *base.TaskCode
-
-func (p *DuplicateEntry) GetCode() *base.TaskCode {
-	if !p.IsSetCode() {
-		return DuplicateEntry_Code_DEFAULT
-	}
-	return p.Code
-}
-
-var DuplicateEntry_RawMessage_DEFAULT *base.Blob
-
-func (p *DuplicateEntry) GetRawMessage() *base.Blob {
-	if !p.IsSetRawMessage() {
-		return DuplicateEntry_RawMessage_DEFAULT
-	}
-	return p.RawMessage
-}
-
 var DuplicateEntry_ClusterID_DEFAULT int8
 
 func (p *DuplicateEntry) GetClusterID() int8 {
@@ -8086,14 +7504,6 @@ func (p *DuplicateEntry) GetClusterID() int8 {
 	return *p.ClusterID
 }
 
-var DuplicateEntry_VerifyTimetag_DEFAULT bool
-
-func (p *DuplicateEntry) GetVerifyTimetag() bool {
-	if !p.IsSetVerifyTimetag() {
-		return DuplicateEntry_VerifyTimetag_DEFAULT
-	}
-	return *p.VerifyTimetag
-}
 func (p *DuplicateEntry) IsSetTimestamp() bool {
 	return p.Timestamp != nil
 }
