@@ -18,8 +18,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// accessVerbs say who may do what.
-func accessVerbs() []verb {
+// userVerbs say who the users are and which roles they have.
+func userVerbs() []verb {
 	return []verb{
 		{
 			use: "grant <user> <role> [tables]", short: "give a user a role, on a table, on those whose names begin so, or on everything",
@@ -57,7 +57,14 @@ func accessVerbs() []verb {
 			use: "user drop <user>", short: "take everything from a user: grants, password, tokens, networks",
 			example: "user drop shop --dry-run\nuser drop shop --dry-run -o json",
 			min:     1, max: 1, run: runOnUser(auth.DoDropUser, "drop the user"), changes: true,
-		}, {
+		},
+	}
+}
+
+// roleVerbs say what roles allow, which provider may hand them out, and what comes of it.
+func roleVerbs() []verb {
+	return []verb{
+		{
 			use: "role list", short: "list the roles and their rights",
 			example: "role list\nrole list -o json",
 			run:     runRoles, related: []string{"grant", "role set"},

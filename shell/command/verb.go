@@ -83,7 +83,7 @@ func fillRegistry() {
 		{"Tables", [][]verb{tableVerbs(), envVerbs(), tableStatVerbs(), loadVerbs()}},
 		{"Shards", [][]verb{shardVerbs(), proposalVerbs(), compactVerbs()}},
 		{"Cluster", [][]verb{clusterVerbs(), nodeVerbs(), metaVerbs(), jobVerbs()}},
-		{"Access", [][]verb{accessVerbs()}},
+		{"Access", [][]verb{userVerbs(), roleVerbs()}},
 		{"Diagnosis", [][]verb{diagnosisVerbs(), liveVerbs()}},
 		{"Session", [][]verb{sessionVerbs(), profileVerbs(), keyVerbs()}},
 	}
