@@ -41,8 +41,8 @@ func (s *Server) aerospike(deps Deps, endpoint *arion.NodeEndpoint) *aerospike.F
 // changeTimeout bounds a question to one meta server.
 const changeTimeout = 3 * time.Second
 
-// changeAccess has the metas change the rules. Whoever calls it has asked whether that is allowed:
-// the metas see a server.
+// changeAccess asks the metas to change the access rules. The caller must have checked that its
+// client may do so: the metas see only this server, which is allowed everything.
 func (s *Server) changeAccess(c auth.Change) error { return s.commandMeta("access.change", c.Text()) }
 
 // commandMeta runs a remote command that says nothing unless it fails.
@@ -65,7 +65,9 @@ func (s *Server) latestRules() (rules *auth.Rules, err error) {
 	return rules, err
 }
 
-// callMeta asks one meta server after the other until one has a verdict that is no error.
+// callMeta tries the configured meta servers in order until a call succeeds and verdict, which
+// inspects result, returns nil. A call that timed out may have taken effect, so the request can be
+// carried out more than once.
 func (s *Server) callMeta(name string, arg, result frame.Message, verdict func() error) error {
 	var errs []error
 	for _, meta := range s.cfg.Meta.Servers {
@@ -99,7 +101,8 @@ func (s *Server) editIndexes(name string, edit func([]setting.Index) ([]setting.
 	return errors.New("others keep changing the indexes of the namespace, try again")
 }
 
-// tryIndexes is false if somebody was quicker.
+// tryIndexes makes one attempt at a compare-and-set of the table's index setting. It returns false
+// and no error if the setting changed between the read and the write.
 func (s *Server) tryIndexes(name string, edit func([]setting.Index) ([]setting.Index, error)) (done bool, err error) {
 	tables, list := admin.NewConfigurationListAppsRequest(), admin.NewConfigurationListAppsResponse()
 	tables.Status = admin.AppStatus_AS_AVAILABLE

@@ -1,5 +1,15 @@
 // Package replica is the role that keeps records: it wires identity, raft,
 // gossip, storage, the host of shards and the rpc server together.
+//
+// This package only assembles a Server. The work is done in the packages below it:
+//   - gate admits the requests of all protocols, with throttle for rate limits and load and hotkey
+//     for statistics.
+//   - host opens and closes replicas as the meta servers direct.
+//   - shard runs one replica: raft, leases, snapshots and splits.
+//   - command encodes log entries, apply executes them, and read answers reads.
+//   - engine is the interface to storage, and record the format of stored values.
+//   - compact, sweep, index, bulkload, duplicate, archive and saver work in the background.
+//   - service and console answer meta servers and operators.
 package replica
 
 import (
@@ -199,6 +209,8 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 	return err
 }
 
+// serve creates the gate and the fronts of all protocols, and starts to accept connections. The
+// host must be open.
 func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	s.openConsole(deps)
 	commands := s.commands()

@@ -19,15 +19,17 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// overheadShare of the entries between truncations stay for slow followers.
+// overheadShare sets how much log a truncation leaves for slow followers: 1/overheadShare of the
+// entries between two truncations. A follower further behind needs a snapshot.
 const overheadShare = 5
 
 // compareRate is how many bytes a second a node reads to compare replicas: a terabyte
 // in a day, and little beside what a disk can do.
 const compareRate = 16 << 20
 
-// knownShare of replica.block_cache is taken beside it once a table is followed: at 256 MB
-// it remembers the million records written last.
+// knownShare sizes the apply.Known cache as a fraction of replica.block_cache. The memory comes on
+// top of the block cache, and is allocated only once a table keeps a change feed. With a block
+// cache of 256 MB it has room for a million keys.
 const knownShare = 16
 
 // openTimeout bounds the wait for a former replica of the shard to end.

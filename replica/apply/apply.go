@@ -11,6 +11,18 @@
 // A run is what one engine.Batch holds. Operations see the state below the run
 // through an overlay of what the run wrote so far, so the result does not
 // depend on where runs end.
+//
+// Package shard calls Applier.Apply for each committed entry and Applier.AppendState at the end of
+// each run. write.go dispatches the operations. Those of model records are there and in txn.go,
+// those of model ordered in ordered.go, and those of model bins in operate.go, txnstep.go and
+// index.go. They read through op.lookup and op.walk, and write through op.put and op.erase, which
+// keep the batch, the overlay and the change feed in step.
+//
+// An operation that is rejected, by a failed condition for example, says so in its kv.Outcome. A Go
+// error means that the replica cannot continue. Nothing can be taken out of a batch again, so an
+// operation that has to be atomic makes all its checks before its first write.
+//
+// To "follow" a table means to consume its change feed; it has nothing to do with raft followers.
 package apply
 
 import (
@@ -90,6 +102,8 @@ const maxIdleRecord = 64 << 10
 // op is what the operations of one entry share.
 type op struct {
 	*Applier
+	// state is the engine, without the writes of the current run. It shadows the shard's
+	// bookkeeping, which is therefore spelled o.Applier.state.
 	state      Storage
 	batch      *engine.Batch
 	version    uint64 // of what the entry writes
@@ -190,7 +204,9 @@ func (o *op) put(key, value []byte, expire uint32) {
 	o.leave(key, value, record.Header{Expire: expire, Index: o.version, WriteTimeMS: o.stampMS})
 }
 
-// leave stores a record with its header.
+// leave writes a record with the given header to the batch and the overlay, but not to the change
+// feed. The overlay keeps key and value without copying, so both must stay unchanged until the run
+// ends.
 func (o *op) leave(key, value []byte, h record.Header) {
 	o.made += len(value)
 	o.batch.PutHeader(key, h, value)
@@ -198,6 +214,8 @@ func (o *op) leave(key, value []byte, h record.Header) {
 }
 
 // erase removes a record. key must stay unchanged until the run ends.
+//
+// In a duplicated table it leaves a tombstone; see KeepDeletesMS.
 func (o *op) erase(key []byte) {
 	if o.Applier.state.DeletesFrom > 0 {
 		o.bury(key)
@@ -207,12 +225,14 @@ func (o *op) erase(key []byte) {
 	o.purge(key)
 }
 
-// purge leaves nothing of a record.
+// purge deletes a key from the engine, without a tombstone record or an entry in the change feed.
 func (o *op) purge(key []byte) {
 	o.batch.Delete(key)
 	o.run.add(pending{key: key, gone: true})
 }
 
+// expiry returns expire, or the time given by the table's default TTL if expire is 0. Both are in
+// seconds since 2016.
 func (o *op) expiry(expire uint32) uint32 {
 	if expire > 0 || o.defaultTTL == 0 {
 		return expire
@@ -230,6 +250,9 @@ type found struct {
 }
 
 // lookup returns the record of key if it is live at the entry's time.
+//
+// It sees the earlier writes of the run. The value may alias a buffer that the next lookup
+// overwrites, so it must be copied before it is stored or returned in an outcome.
 func (o *op) lookup(key []byte) (rec found, ok bool, err error) {
 	if rec, ok, err = o.written(key); err != nil || !ok || !o.visible(key, &rec) {
 		return found{}, false, err
@@ -283,6 +306,8 @@ func (o *op) live(p *pending) bool {
 func (p *pending) found() found { return found{p.value, p.expire, p.index, p.timeMS, p.origin} }
 
 // keyOf builds the stored key of a record of a Mutate or Txn. It lives until the run ends.
+//
+// With a non-empty hash key it uses o.slot, which owns has computed for the current write.
 func (o *op) keyOf(hashKey, sortKey []byte) []byte {
 	return o.run.keep(func(b []byte) []byte {
 		if len(hashKey) == 0 {

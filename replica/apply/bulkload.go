@@ -43,6 +43,7 @@ type LastLoad struct {
 	Index, Version, ChangesBytes uint64
 }
 
+// loadTime maps the highest version of a bulk load to the timestamp of the entry that ingested it.
 type loadTime struct{ Version, StampMS uint64 }
 
 // LoadEnded reports whether no entry can ingest the load with this id any more. Slots count because
@@ -64,7 +65,9 @@ func (s State) Ingests(e command.Entry) (command.Load, bool) {
 	return l, err == nil && !s.LoadEnded(l.Plan.ID) && l.Plan == s.PlanLoad(l.Plan.ID) && l.Plan.Follow == e.Follow
 }
 
-// bulkLoad does the bookkeeping of an entry.
+// bulkLoad records in the state that a load was ingested or given up; package shard ingests the
+// files. On ingestion the shard's version jumps to the one that the plan reserved. An entry with an
+// outdated plan is ignored.
 func (o *op) bulkLoad(e command.Entry) {
 	st := &o.Applier.state
 	before := *st
@@ -100,6 +103,7 @@ func (l *Loads) SetTime(key, stored []byte) {
 	}
 }
 
+// timeOf returns the time of the load whose reserved block contains version, if there is one.
 func (l *Loads) timeOf(version uint64) (ms uint64, loaded bool) {
 	i, _ := slices.BinarySearchFunc(l.times, version, func(t loadTime, v uint64) int { return cmp.Compare(t.Version, v) })
 	if i == len(l.times) || l.times[i].Version-version >= loadVersions/2 { // the lower half is a margin

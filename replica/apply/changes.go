@@ -38,7 +38,11 @@ func ChangesVersion(stored []byte) (uint64, bool) {
 	return ^binary.BigEndian.Uint64(stored[n:]), true
 }
 
-// changes gathers those of an entry.
+// changes collects the feed row of the current entry.
+//
+// The feed says of each put whether it replaced a live record, which a plain put would not
+// otherwise have to find out. The answer comes from the Known cache or the overlay where possible.
+// The remaining keys are read with one MultiGet (see seek), and their changes are patched in place.
 type changes struct {
 	feed feed.Writer
 	buf  []byte // stored header of a record that was looked for
@@ -49,6 +53,7 @@ type changes struct {
 	page   engine.Page
 }
 
+// rest drops oversized buffers and references to log entries at the end of a run.
 func (c *changes) rest() {
 	if cap(c.buf) > maxIdleRecord {
 		c.buf = nil
@@ -62,6 +67,8 @@ func (c *changes) rest() {
 
 func (o *op) beginChanges() { o.changes.feed.Reset(o.stampMS) }
 
+// notePut adds a put to the feed. It must run before the put enters the overlay, where it would be
+// mistaken for the previous record.
 func (o *op) notePut(key, value []byte, expire uint32) {
 	if !o.follow {
 		return
@@ -105,6 +112,7 @@ func (o *op) seek() error {
 	return err
 }
 
+// noteRemove adds a delete to the feed, but only if there was a live record.
 func (o *op) noteRemove(key []byte) {
 	if !o.follow {
 		return

@@ -36,6 +36,9 @@ func holds(c *kv.Condition, rec found, exists bool) kv.Status {
 
 // test returns OK if the test holds, Unmet if not, and Invalid if it compares integers
 // and there is other text.
+//
+// The cases rely on the order of the kv.Test constants: matches come first, then comparisons of
+// bytes, then comparisons of integers.
 func test(t kv.Test, value []byte, exists bool, operand []byte) kv.Status {
 	switch {
 	case t == kv.IfAny:

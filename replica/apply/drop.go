@@ -6,6 +6,11 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
+// Drops and wipes delete many records without visiting them. A drop selects records by their set,
+// and a wipe by their sort keys. Each only adds a rule to State.Drops, by which reads and writes
+// treat the older matching records as absent. Package sweep deletes those records later, after
+// which the rule can be forgotten.
+
 // dropsKey holds what was dropped, as kv.Drops has it.
 var dropsKey = append(append([]byte(nil), engine.InternalPrefix...), "drops"...)
 
@@ -67,6 +72,8 @@ func (o *op) forgetDrops(version uint64) {
 	}
 }
 
+// setDrops installs and stores a new set of rules. Pending existence checks are resolved under the
+// old rules first, and the existence cache is invalidated.
 func (o *op) setDrops(d *kv.Drops) {
 	o.settle()
 	o.Applier.state.Drops = d

@@ -17,6 +17,12 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
+// This file is the receiving side of duplication between clusters; package duplicate sends.
+// Conflicts are resolved per record by last-writer-wins (see op.compare). An incoming write keeps
+// its original time and origin, so every cluster ranks it alike and a repeated delivery has no
+// effect. Writes from Apache Pegasus are the exception: they are applied like local ones, in order
+// of arrival.
+
 // KeepDeletesMS is for how long a duplicated table remembers what was deleted or has expired, so
 // that older writes which arrive late from another cluster do not bring it back. Whoever sends
 // changes that are older copies anew.
@@ -35,6 +41,7 @@ func SentKey(duplication uint64) []byte {
 	return binary.BigEndian.AppendUint64(sentPrefix[:len(sentPrefix):len(sentPrefix)], duplication)
 }
 
+// sent stores the cursor of an outgoing duplication, or deletes it if it is empty.
 func (o *op) sent(body []byte) error {
 	s, err := command.DecodeSent(body)
 	if err != nil {
@@ -49,7 +56,9 @@ func (o *op) sent(body []byte) error {
 	return nil
 }
 
-// keepDeletes is called for what shows that the table is duplicated.
+// keepDeletes turns tombstones on, or keeps them on for another KeepDeletesMS. Apply must not read
+// table settings, so it infers that the table is duplicated from the entries that duplication
+// causes.
 func (o *op) keepDeletes() {
 	st := &o.Applier.state
 	if st.DuplicatedMS = st.ClockMS; st.DeletesFrom == 0 {
@@ -69,8 +78,8 @@ func (o *op) endDeletes(k command.Kind) {
 	}
 }
 
-// bury removes a record and remembers that. Where there is none, there is nothing to remember:
-// others are not told either.
+// bury replaces a live record by a tombstone. Deleting an absent record leaves none, because such a
+// delete is not sent to other clusters either.
 func (o *op) bury(key []byte) {
 	p, hit := o.run.find(key)
 	if hit && !o.live(p) || !hit && !o.stored(key) {
@@ -123,6 +132,8 @@ func (o *op) fromPegasus(w *kv.Duplicate) error {
 	})
 }
 
+// takeOver applies one change from another cluster, unless the record has the same or a later write
+// here, or a later wipe or drop covers it. A delete or an already expired put becomes a tombstone.
 func (o *op) takeOver(c *feed.Change) error {
 	switch c.Kind {
 	case feed.Wipe:
@@ -185,7 +196,8 @@ func (o *op) dropped(key []byte, rec *found) bool {
 	return row.Dropped(o.Applier.state.Drops, key, rec.value, rec.index, rec.timeMS)
 }
 
-// compare says which of two writes of a record is the later one.
+// compare orders two writes of a record and is positive if a wins. The later write time wins; ties
+// are broken by the number of the originating table and then by the version there.
 func (o *op) compare(a, b *record.Header) int {
 	from := func(h *record.Header) record.Origin {
 		if h.Origin == (record.Origin{}) {
@@ -197,8 +209,9 @@ func (o *op) compare(a, b *record.Header) int {
 	return cmp.Or(cmp.Compare(a.WriteTimeMS, b.WriteTimeMS), cmp.Compare(x.Table, y.Table), cmp.Compare(x.Version, y.Version))
 }
 
-// last is the header of the last write of a record. It stands also if the record was deleted or has
-// expired, as long as every replica has it.
+// last returns the header of the most recent write of key. exists reports that the record is live.
+// stands reports that the write counts in conflict resolution. Tombstones and expired records count
+// only until a compaction could have removed them, or replicas would decide differently.
 func (o *op) last(key []byte) (h record.Header, stands, exists bool, err error) {
 	if p, hit := o.run.find(key); hit {
 		h = record.Header{Expire: p.expire, Index: p.index, WriteTimeMS: p.timeMS, Origin: p.origin}
@@ -280,8 +293,12 @@ func (o *op) takeRule(c *feed.Change, next *kv.Drops, fits bool) error {
 	return nil
 }
 
-// clear deletes what the sender has deleted while nobody told: records within the part that it has
-// had, and that are not in the copy.
+// clear handles the deletes that a full copy implies. A record in the copied range that is missing
+// from the copy is deleted if the sender is known to have had it: either it came from the sender
+// before the copy began, or its version is at most Copied.Known. Other records have yet to reach
+// the sender, and stay.
+//
+// After maxCleared records it stops and sets out.Next to the key at which to continue.
 func (o *op) clear(w *kv.Duplicate, out *kv.Outcome) error {
 	var copied [][]byte // in order
 	if err := w.Each(func(_ uint64, c *feed.Change) error {

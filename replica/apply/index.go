@@ -34,7 +34,9 @@ func CutIndexEntry(entry []byte) (value, stored []byte, ok bool) {
 	return entry[at : at+bins.IndexValueLen], entry[at+bins.IndexValueLen:], true
 }
 
-// index carries out a step of an index.
+// index applies one step in the life of a secondary index. A build step indexes the existing
+// records of one key range, while reindex covers the writes that happen between steps. A step that
+// does not fit the current state of the index changes nothing and has status Unmet.
 func (o *op) index(w *kv.Index, out *kv.Outcome) error {
 	st := &o.Applier.state
 	next, ok := st.Indexes.After(w)
@@ -100,6 +102,8 @@ func (o *op) enter(x *bins.Index, stored, value []byte, expire uint32) {
 	o.eachEntry(x, stored, value, func(entry []byte) { o.batch.PutHeader(entry, h, nil) })
 }
 
+// eachEntry calls do with the key of every entry that a record has in index x. The keys count
+// towards the log entry's memory budget.
 func (o *op) eachEntry(x *bins.Index, stored, value []byte, do func(entry []byte)) {
 	if value == nil {
 		return

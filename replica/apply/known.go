@@ -7,9 +7,12 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// Known remembers of the keys written last whether there is a record, so that those who
-// follow a table can be told without a read. All shards of a server share one. What it has
-// forgotten is read from storage: the answer is the same.
+// Known is a fixed-size cache of whether recently written keys have a live record. The change feed
+// needs that for every put and delete, and a hit saves a read. All shards of a server share one
+// Known; it is safe for concurrent use.
+//
+// Its content differs between replicas. Apply stays deterministic only because a hit gives the same
+// answer as storage would, so whatever changes records must update or invalidate it.
 type Known struct {
 	begin sync.Once // memory is taken once a table is followed
 	bytes int64
@@ -32,8 +35,9 @@ const (
 // bucket is a cache line of facts, the newest first.
 type bucket [bucketFacts]fact
 
-// fact is about one key. What it has of the key's hash, and where it lies, are more than a
-// hundred bits that nobody outside can foresee: no two keys are taken for one.
+// fact is the cache entry of one key. The key itself is not stored. It is identified by 94 bits of
+// randomly seeded hashes and by the bucket, and the chance of a collision is taken to be
+// negligible.
 type fact struct {
 	high   uint64
 	low    uint32 // its last bits are flags
@@ -58,6 +62,8 @@ func (k *Known) allocate() {
 }
 
 // swap remembers a fact and returns what was known of its key.
+//
+// The fact moves to the front of its bucket. On a miss the least recently used one is evicted.
 func (k *Known) swap(place uint32, f fact) (old fact, ok bool) {
 	k.begin.Do(k.allocate)
 	p := &k.parts[int(place)%len(k.parts)]
@@ -92,7 +98,8 @@ type knowledge struct {
 // Remember makes the Applier use memory that it shares with others.
 func (a *Applier) Remember(k *Known) { a.facts.shared = k }
 
-// forget makes everything unknown: records have changed in another way than by their keys.
+// forget invalidates all facts of this Applier in constant time. The next swap draws new hash
+// seeds, so the old facts no longer match and are eventually evicted.
 func (k *knowledge) forget() { k.begun = false }
 
 // swap remembers whether there is a record from now on, and tells what was known.

@@ -72,6 +72,9 @@ func (o *op) fits(hashKey []byte, branch []kv.Mutation) (bool, error) {
 	return total <= maxTxnRemoved, nil
 }
 
+// readsFit reports whether the values that a branch reads stay within maxTxnRead. A branch with too
+// few reads to exceed it needs no lookup. Otherwise each read counts with the larger of the stored
+// value and one that the branch has put before it.
 func (o *op) readsFit(hashKey []byte, branch []kv.Mutation) (bool, error) {
 	reads := 0
 	for i := range branch {

@@ -10,6 +10,9 @@ import (
 )
 
 // operate carries out the operations of a request on a record of named values.
+//
+// It is a write outside any transaction, and is answered with txn.Blocked if one has locked the
+// record.
 func (o *op) operate(w *kv.Operate, out *kv.Outcome) error {
 	if l, err := o.lock(w.Key); err != nil || l != nil {
 		out.Operated = &kv.Operated{Code: txn.Blocked}

@@ -26,6 +26,9 @@ type update struct {
 	events    []kv.Event
 }
 
+// update applies the steps of w in order. Each step has its own status, and one that fails does not
+// undo or stop the others. Only a removal that hits kv.MaxRemoved ends the update early; out.Steps
+// is then shorter than w.Steps.
 func (o *op) update(w *kv.Update, out *kv.Outcome) error {
 	u := update{op: o, partition: w.Partition}
 	if w.Once != (kv.Once{}) {
@@ -65,7 +68,9 @@ const (
 	maxOnce  = (onceLife - 1) * 1000
 )
 
-// done gives the outcome of an update that was carried out before, or has come too late.
+// done deduplicates an update that has an id, and returns true if it must not be applied. A
+// repetition gets the stored outcome of the first attempt. An unknown id gets kv.Late if its
+// deadline has passed, or is so far away that the stored outcome would expire before it.
 func (u *update) done(o kv.Once, out *kv.Outcome) (bool, error) {
 	rec, known, err := u.lookup(u.once(o))
 	switch {
@@ -100,6 +105,7 @@ func (u *update) row(r key.Row, rest ...[]byte) []byte {
 
 func number(n int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n)) }
 
+// load reads the partition's counters, which are zero before its first update.
 func (u *update) load() error {
 	k := u.row(key.RowCounters)
 	rec, ok, err := u.lookup(k)
@@ -215,7 +221,8 @@ func (u *update) replace(s *kv.Step, k []byte, out *kv.StepOutcome) error {
 	return nil
 }
 
-// tie writes what leads to a record, and untie removes it.
+// tie writes the rows that refer to record k: its secondary index entries and, if it belongs to a
+// session, the row by which closeSession finds it. untie removes them.
 func (u *update) tie(st *kv.Stamps, k []byte) {
 	for _, x := range st.Indexes {
 		u.put(u.indexed(x, k), nil, 0)
@@ -263,6 +270,8 @@ func (u *update) discard(stored []byte, st *kv.Stamps) {
 	u.erase(stored)
 }
 
+// removeRange deletes up to kv.MaxRemoved records in [s.Key, s.End). If more remain, out.Key is the
+// first of them. It emits one event for the whole range.
 func (u *update) removeRange(s *kv.Step, out *kv.StepOutcome) error {
 	n := 0
 	err := u.walk(u.row(key.RowRecord, s.Key), u.row(key.RowRecord, s.End), false, func(k []byte, rec found) (bool, error) {
@@ -283,6 +292,9 @@ func (u *update) removeRange(s *kv.Step, out *kv.StepOutcome) error {
 
 // closeSession ends a session and deletes what it owns: the records whose last put named
 // it.
+//
+// If there are more than kv.MaxRemoved, it sets out.Key and leaves the session open, so that the
+// step can be repeated for the rest.
 func (u *update) closeSession(id int64, out *kv.StepOutcome) error {
 	session := u.row(key.RowSession, number(id))
 	if _, open, err := u.lookup(session); err != nil || !open {

@@ -21,6 +21,8 @@ const (
 type overlay struct {
 	writes  []pending
 	indexed int // writes[:indexed] are in latest
+	// latest maps the hash of a key to the newest write with that hash. Older writes, including
+	// those of colliding keys, are chained through pending.older.
 	latest  map[uint64]int32
 	seed    maphash.Seed
 	arena   []byte                // what was built during the run
@@ -55,6 +57,9 @@ func (v *overlay) reset() {
 }
 
 // keep returns what build appends. It lives until the run ends.
+//
+// build must only append. If the arena is reallocated, earlier results remain valid in the old
+// array.
 func (v *overlay) keep(build func([]byte) []byte) []byte {
 	n := len(v.arena)
 	v.arena = build(v.arena)

@@ -6,8 +6,8 @@ import (
 	"github.com/arionkv/arion/replica/command"
 )
 
-// News reports whether applying the split would change the state; if not, it was
-// applied before or is one of another time.
+// News reports whether applying c would change the state: it either cuts inside the shard's slots,
+// or is a later attempt at the last split. Repeated and outdated split entries have no effect.
 func (s State) News(c command.Split) bool {
 	if c.At == s.Slots.To {
 		return c.Attempt > s.SplitAttempt
@@ -24,8 +24,8 @@ func (s State) Child(slots key.Slots) State {
 	return s
 }
 
-// lostVersions is more than a replica can have been behind those that are lost: none of
-// their versions comes again.
+// lostVersions is how many versions a re-formed group skips. The surviving replica may have lagged
+// behind the lost ones, and versions that clients saw there must not be used again.
 const lostVersions = 1 << 32
 
 // Reformed is the state that a group begins with that was formed anew from one replica.
@@ -52,6 +52,9 @@ func (o *op) split(body []byte) error {
 
 // owns reports whether the records of w belong to the shard. One that does not is
 // enough for w to be refused.
+//
+// The gate has checked this before, but a split may have entered the log ahead of the write since.
+// For a Txn, or a Mutate with a hash key, owns also sets o.slot for keyOf.
 func (o *op) owns(w kv.Write) bool {
 	slots := o.Applier.state.Slots
 	switch w := w.(type) {

@@ -48,6 +48,8 @@ func (o *op) pass() (command.Pass, error) {
 	return command.DecodePass(bytes.Clone(rec.value))
 }
 
+// change deletes one record or sets its expiry, as the leader's sweep decided. It does nothing if
+// the record has been rewritten since the leader read it, or has left the shard in a split.
 func (o *op) change(c command.Change) error {
 	if !o.Applier.state.Slots.Owns(c.Key) {
 		return nil

@@ -7,6 +7,9 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
+// txn applies a transaction within one hash key. If all conditions hold it runs w.Then; otherwise
+// it runs w.Else and the status is Unmet. With status Invalid, for a condition that cannot be
+// evaluated or a branch that is too large, nothing has been written.
 func (o *op) txn(w *kv.Txn, out *kv.Outcome) error {
 	for i := range w.If {
 		rec, exists, err := o.lookup(o.keyOf(w.HashKey, w.If[i].SortKey))
@@ -38,6 +41,8 @@ func (o *op) txn(w *kv.Txn, out *kv.Outcome) error {
 	return nil
 }
 
+// txnStep applies one mutation of a kv.Txn, which sees the effects of those before it. It is
+// unrelated to kv.TxnStep, for which see transact.
 func (o *op) txnStep(hashKey []byte, m *kv.Mutation, out *kv.Outcome) error {
 	k := o.keyOf(hashKey, m.SortKey)
 	switch m.Kind {

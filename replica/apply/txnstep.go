@@ -14,6 +14,12 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
+// This file applies the steps of transactions that span records, and possibly shards, in tables of
+// model bins. A transactional write leaves the record alone and stores the new value, called
+// provisional, in a lock row. The lock blocks other writers. The state of the transaction as a
+// whole is in its monitor row. Once it is decided, each lock is rolled forward or back by a step of
+// its own. Only rolling forward changes the record, its index entries and the change feed.
+
 // TxnRow is a kind of row that transactions over several records keep. Their keys are
 //
 //	engine.TxnPrefix │ kind u8 │ stored key
@@ -52,7 +58,8 @@ func ForgetTransactions(b *engine.Batch) {
 // lockCount saves writes a lookup while a shard has no locks. It is derived from what is stored.
 type lockCount struct {
 	of key.Slots // for which n holds; others after a start or a split
-	n  int
+	// n may be too high, which only costs lookups, but must never be too low.
+	n int
 }
 
 // heldLock is a stored lock. Its row is valid until the next lookup.
@@ -103,6 +110,8 @@ func (o *op) putTxnRow(k, value []byte, expire uint32) {
 	o.leave(k, value, record.Header{Expire: expire, Index: o.version, WriteTimeMS: o.stampMS})
 }
 
+// transact applies one step of a transaction. Conflicts never wait: they are reported in
+// out.Operated.Code. For a write, s.Seconds is the transaction's deadline.
 func (o *op) transact(s *kv.TxnStep, out *kv.Outcome) error {
 	out.Operated = new(kv.Operated)
 	if s.Do.OnMonitor() {
@@ -161,6 +170,8 @@ func (o *op) lockAndWrite(s *kv.TxnStep, out *kv.Outcome) error {
 	return nil
 }
 
+// writeProvisional evaluates the step's write against rec and stores the result in the lock row,
+// where an empty Row stands for a delete. A write that leaves the record as it is stores nothing.
 func (o *op) writeProvisional(s *kv.TxnStep, deadline uint32, rec found, exists bool, out *kv.Outcome) error {
 	after, err := o.evaluate(&s.Write, rec, exists, out)
 	if err != nil || after.Keep {
@@ -174,7 +185,9 @@ func (o *op) writeProvisional(s *kv.TxnStep, deadline uint32, rec found, exists 
 	return nil
 }
 
-// roll releases a lock. Client and servers may all try: whoever is not the first finds nothing to do.
+// roll releases the transaction's lock and, unless the step is a rollback, makes the provisional
+// value the record. It is idempotent, because the client and the servers may all try to finish a
+// transaction.
 func (o *op) roll(s *kv.TxnStep, l *heldLock) error {
 	if l == nil || l.ID != s.ID {
 		return nil

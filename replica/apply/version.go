@@ -9,8 +9,9 @@ import (
 // what lies between, and its client may go on by that version with kv.IfVersion. A later write of the
 // same hash key therefore gets the next version.
 
-// toldSlots are the slots of which a Txn has told the present version, and some others: these only
-// cost a version.
+// toldSlots is the set of slots for which a Txn may have revealed the current version. Slots are
+// folded into 1024 bits. A false positive only uses up a version, and does so on all replicas
+// alike.
 type toldSlots struct {
 	some bool
 	bits [16]uint64

@@ -73,9 +73,11 @@ func (s *stored) fill() (ok bool, err error) {
 	return s.page.Len() > 0, err
 }
 
-// walk calls visit for the live records from lower on and below upper, as the run has
-// them so far, until it returns false. It may write: what it writes behind the record at
-// hand is not seen for sure, all else is. Key and value are valid during the call.
+// walk calls visit for each live record in [lower, upper) until it returns false. It merges the
+// engine's rows with the writes of the run, which take precedence.
+//
+// visit may write. The walk sees writes to keys that it has yet to reach, and never returns to a
+// key that it has passed. Key and value are valid only during the call.
 func (o *op) walk(lower, upper []byte, backwards bool, visit func(key []byte, rec found) (more bool, err error)) error {
 	if bytes.Compare(lower, upper) >= 0 {
 		return nil

@@ -7,6 +7,9 @@ import (
 )
 
 // write carries out one operation on records.
+//
+// Two outcomes mean that it was not attempted: Foreign, if the shard does not own its keys, and
+// Postponed, if the entry has used up its memory budget. The leader queues a postponed write again.
 func (o *op) write(encoded []byte) (out kv.Outcome, err error) {
 	w, err := o.decoder.Decode(encoded)
 	if err != nil {
@@ -59,6 +62,7 @@ func (o *op) dispatch(w kv.Write, out *kv.Outcome) (err error) {
 	return err
 }
 
+// add increments a counter, which is stored as decimal text. An absent or empty record counts as 0.
 func (o *op) add(w *kv.Add, out *kv.Outcome) error {
 	rec, exists, err := o.lookup(w.Key)
 	if err != nil {

@@ -1,5 +1,9 @@
 // Package archive writes the changes of shards into a store as they come, for restores to a
 // point in time. The leader of a shard does it; who leads next goes on where the series ends.
+//
+// Each shard has a goroutine that reads the change feed, uploads a page and then updates the head
+// of the series (see backup.Series). Progress is recorded only in the store. After a crash or a
+// change of leader, pages may overlap; readers skip the versions that they have already seen.
 package archive
 
 import (
@@ -65,7 +69,8 @@ func New(open func(string) (store.Store, error), log *logrus.Entry) *Runner {
 	return &Runner{open: open, log: log, running: map[Target]context.CancelFunc{}, until: map[Target]uint64{}}
 }
 
-// Tick says what is to be archived from now on.
+// Tick sets the shards to archive. It starts a goroutine for each new target, and cancels those of
+// targets that are gone or have changed. Calls of Tick and Close must not overlap.
 func (r *Runner) Tick(targets []Target) {
 	wanted := map[Target]bool{}
 	for _, t := range targets {

@@ -14,6 +14,7 @@ import (
 // of the drop later, and a restore goes no further than the archive that ends first.
 const afterDrop = time.Minute
 
+// complete reports whether the archive of a dropped table extends afterDrop past the drop.
 func complete(h *backup.Head) bool {
 	return h.DroppedMS != 0 && h.UntilMS > h.DroppedMS+uint64(afterDrop.Milliseconds())
 }

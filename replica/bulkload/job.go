@@ -23,7 +23,9 @@ const (
 	maxPause  = 30 * time.Second
 )
 
-// job does a task.
+// job carries one replica through one bulk load. Its progress is read from the staged files and the
+// shard's state at each step, so a new job continues after a restart. Only staging that was
+// interrupted starts over.
 type job struct {
 	task
 	runner *Runner
@@ -65,6 +67,8 @@ func fatal(err error) bool {
 	return errors.Is(err, backup.ErrDamaged) || errors.Is(err, store.ErrNotExist) || errors.Is(err, engine.ErrCorruption) || errors.Is(err, kv.ErrTooLarge)
 }
 
+// step stages the files if that is still to do. Otherwise it waits briefly for the metas' order to
+// ingest, which it follows only if the order names the plan and checksum that are staged here.
 func (j *job) step(ctx context.Context) error {
 	if !j.Load.Running() {
 		return j.giveUp(ctx)

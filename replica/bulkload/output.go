@@ -53,6 +53,8 @@ func (o *output) add(stored, value []byte, expire uint32) error {
 	return o.flush()
 }
 
+// flush writes the batch and its feed row, adds them to the totals of the entry, and moves on to
+// the next lower version.
 func (o *output) flush() error {
 	if err := o.goOn(); err != nil || o.batch.Len() == 0 {
 		return err

@@ -131,6 +131,8 @@ func (r *run) next() error {
 // runs is a heap, by the keys of the heads and then the newest first.
 type runs []*run
 
+// merge visits the items of all runs in key order. Of equal keys only the one from the newest run
+// is visited.
 func (h *runs) merge(visit visitor) error {
 	var last []byte
 	for heap.Init(h); h.Len() > 0; {

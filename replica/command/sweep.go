@@ -15,8 +15,8 @@ import (
 //	block:  length uvarint │ Pass
 //	change: length uvarint │ encoded key │ index u64 BE │ write time u64 BE │ expire u32 BE
 type Sweep struct {
-	// Expect is the pass as stored when the step was planned. If it is another one
-	// by now, the step does nothing. Next is stored then.
+	// Expect is the stored pass from which the step was planned. If it is still stored, the step
+	// takes effect and replaces it by Next. Otherwise the step does nothing.
 	Expect, Next Pass
 	// Swept is set with the last step: what drops up to this version hide has been deleted, so
 	// that they are forgotten.

@@ -144,6 +144,8 @@ func (r *Runner) Tick(targets []Target) {
 	}
 }
 
+// meetLocked creates or updates the job of a target and marks it as seen. A different directory
+// means a new replica of the shard, which does not inherit the old one's job.
 func (r *Runner) meetLocked(t Target, now time.Time) {
 	j := r.jobs[t.ID]
 	if j == nil || j.target.Dir != t.Dir {
@@ -167,6 +169,7 @@ func (r *Runner) meetLocked(t Target, now time.Time) {
 	}
 }
 
+// rest returns the state of a replica that is neither queued nor running.
 func rest(rec Record) State {
 	if rec.Finished.IsZero() {
 		return Idle

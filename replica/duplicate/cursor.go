@@ -57,7 +57,8 @@ func (c *cursor) placeOf(slot uint32) *place {
 	return &c.Places[i]
 }
 
-// fits says that a shard still has what was sent to it.
+// fits reports whether the receiving shard d can be assumed to still hold what it was sent: it
+// belongs to the same table and has not been re-formed since the duplication began.
 func (c *cursor) fits(d *client.Duplicated) bool {
 	p := c.placeOf(d.Slots.From)
 	return d.Table == c.Table && (p == nil || p.History == d.History)

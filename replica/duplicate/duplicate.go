@@ -1,6 +1,17 @@
 // Package duplicate sends the changes of shards to tables of other clusters. The leader of a shard
 // does it; whoever leads next goes on from a cursor in the shard's own log, perhaps a little before
 // the place where the last one was, which does no harm: see kv.Duplicate.
+//
+// There is one goroutine for each shard and destination. Its cursor says which phase it is in:
+//  1. begin records the current position in the change feed and the identity of the other table.
+//  2. copy sends the existing records in key order, unless the duplication is set up without a
+//     copy.
+//  3. follow sends the feed from the recorded position on, which covers all writes made during the
+//     copy.
+//
+// Errors are retried from the cursor. The sender starts over with a full copy (errAnew) if the
+// changes it needs are gone, if it is more than maxBehind behind, or if the other table has been
+// replaced or may have lost data. The receiving side is in packages gate and apply.
 package duplicate
 
 import (
@@ -152,7 +163,9 @@ func (r *Runner) Known(of Source, table uint64) uint64 {
 	return 0
 }
 
-// Needs is how old the changes of a shard are that may still be sent to so many clusters.
+// Needs returns for how long the shard must keep its changes for its duplications, of which it has
+// clusters. That is the age of the oldest cursor stored in the log plus a margin, and at most
+// maxBehind. It is maxBehind as long as some sender has not started.
 func (r *Runner) Needs(of Source, clusters int) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -279,6 +292,8 @@ func (s *sending) run(ctx context.Context) {
 	}
 }
 
+// step does one unit of work in the current phase. The cursor moves past data only after the other
+// cluster has acknowledged it, so a step that fails can be repeated.
 func (s *sending) step(ctx context.Context) error {
 	if err := s.loadCursor(ctx); err != nil {
 		return err

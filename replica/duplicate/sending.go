@@ -17,7 +17,8 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// sending is a shard whose changes are sent. All but the status is of one goroutine.
+// sending duplicates one shard to one destination. The fields above mu belong to the goroutine that
+// runs it; those below are shared with the Runner and guarded by mu.
 type sending struct {
 	Target
 	runner   *Runner
@@ -39,6 +40,7 @@ type sending struct {
 	deniedAt time.Time
 }
 
+// told returns the status for operators, with the lag as of now.
 func (s *sending) told(now time.Time) ops.Duplication {
 	slots := s.Source.Slots()
 	s.mu.Lock()
@@ -49,7 +51,10 @@ func (s *sending) told(now time.Time) ops.Duplication {
 	return d
 }
 
-// The steps by which it is found out that the last write was sent, once the table denies them.
+// end tracks the draining of a table that denies writes, as before a switchover to the other
+// cluster. An empty feed is not enough, because writes admitted earlier may still be on their way
+// into the log. The sender waits for letIn, makes sure that all of them are applied, and reports
+// Drained only after it has then caught up once more.
 type end int
 
 const (
@@ -70,7 +75,8 @@ func (s *sending) ends(on bool) {
 	}
 }
 
-// finish is called when all is sent that was applied.
+// finish advances the draining by at most one state. It is called whenever the sender has caught
+// up.
 func (s *sending) finish(ctx context.Context) {
 	s.mu.Lock()
 	at, since := s.end, s.runner.now().Sub(s.deniedAt)
@@ -101,7 +107,7 @@ func (s *sending) reach(e end) {
 	}
 }
 
-// tell notes how it is going.
+// tell publishes the cursor and the result of the last step for Status and Known.
 func (s *sending) tell(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -300,6 +306,8 @@ type request struct {
 
 // send gives the changes of a page to the shards that take them over. part says that it is that of a
 // copy.
+//
+// After an error some shards may have applied their share. The caller sends the whole page again.
 func (s *sending) send(ctx context.Context, page []byte, part *shard.Part) error {
 	if len(page) == 0 && part == nil {
 		return nil

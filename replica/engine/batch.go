@@ -24,6 +24,8 @@ import (
 //
 // Later records win over earlier ones. The zero Batch is ready; it is not for
 // concurrent use.
+//
+// Its methods copy the keys and values that they are given.
 type Batch struct {
 	repr  []byte
 	count uint32

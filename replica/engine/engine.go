@@ -5,6 +5,18 @@
 // batch visible, Flush makes everything applied so far durable, and what
 // survives a crash is always a prefix of the Apply order. The raft log replays
 // the rest, which is why the applied index belongs into every batch.
+//
+// An engine has a single ordered key space:
+//   - The records come first. Their keys begin with the slot, so a range of slots is a range of
+//     keys.
+//   - Everything else follows under InternalPrefix: the shard's bookkeeping, then the rows of
+//     transactions (TxnPrefix), index entries (IndexPrefix) and the change feed (LogPrefix).
+//
+// Reads return stored bytes as they are, including expired records and those left behind by a
+// split. Hiding them is up to the caller.
+//
+// Package rocks is the implementation that servers use, and rowcache adds a cache in front of it.
+// mem and faulty are for tests, and enginetest checks an implementation against this contract.
 package engine
 
 import (

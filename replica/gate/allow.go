@@ -18,7 +18,8 @@ var errModel = fmt.Errorf("%w: the table is for clients of another protocol, see
 // ErrStandby is a denial that clients are to be told of, also where their protocol leaves others unanswered.
 var ErrStandby = fmt.Errorf("%w: it stands by for another cluster, see its "+setting.DenyClients, kv.ErrDenied)
 
-// needs is the right for an operation. Some writes tell what was there.
+// needs returns the rights that an operation requires. Writes whose result can reveal stored data
+// require the right to read as well.
 func needs(op load.Op) auth.Rights {
 	switch {
 	case op == load.Incr || op == load.CheckAndSet || op == load.CheckAndMutate || op == load.Txn || op == load.Operate:
@@ -29,7 +30,9 @@ func needs(op load.Op) auth.Rights {
 	return auth.Read
 }
 
-// forbidden makes the checks that cost nothing, in the order that clients know.
+// forbidden makes the checks that need no storage access: the table's model and deny settings, the
+// size of the request, free disk space and the connection's memory. The order of the cases decides
+// which error a client sees when several apply.
 func (p *Pass) forbidden() error {
 	write, deny := p.Op.Write(), p.table.Settings.Deny
 	denied := deny.Reads
@@ -66,12 +69,16 @@ func (p *Pass) endsTransaction() bool {
 	return ok && !s.Do.Writes() && s.Do != kv.TxnOpen && s.Do != kv.TxnExtend && s.Do != kv.TxnCommit
 }
 
-// misplaced says that a get looks for a key where the client's partition does not have it,
-// whatever the shard has.
+// misplaced reports whether a get asks for a key outside the partition that the client addressed.
+// The answer is "not found" even if the shard holds the key in another of its partitions, so that
+// results do not depend on how partitions are grouped into shards.
 func (p *Pass) misplaced() bool { return p.Op.Point() && len(p.key) > 0 && !p.slots.Owns(p.key) }
 
 // locate finds the replica that a request is for. A partition lies whole in one shard,
 // unless the client believes in fewer partitions than there are: then the hash tells.
+//
+// It fills in p.slots, p.slot, p.replica and p.table as far as it gets. kv.ErrUnknown means that
+// there is no such replica here, and kv.ErrForeign that a split has moved the slot away.
 func (p *Pass) locate() error {
 	route := p.gate.host.Route(p.Table)
 	if route == nil {

@@ -54,6 +54,7 @@ func (g *Gate) Changes(ctx context.Context, f Follow) (Changes, error) {
 		if err != nil {
 			return Changes{}, err
 		}
+		// Taken before the read, so that a write between the read and the wait is not missed.
 		applied := r.Applied()
 		out, err := f.read(r, g.fence(f.Who, parts, r.Table().Settings.Model))
 		slots := r.Slots() // after it: what a split gave away meanwhile is not all there
@@ -95,8 +96,10 @@ func (f *Follow) read(r source, within fence) (shard.Changes, error) {
 	return out, err
 }
 
-// copy must not tell a hidden key as the place to go on. It names the next slot, or the place behind
-// the last visible record, and reads on until it has one of them.
+// copy reads a page of existing records. For a caller who may see only part of the table, the
+// shard's continuation key could reveal a hidden key. It is replaced by the start of its slot or by
+// the key after the last visible record, whichever is later. If neither is past f.From, copy reads
+// further pages until it can report progress.
 func (f *Follow) copy(r source, within fence) (shard.Changes, error) {
 	for from := f.From; ; {
 		out, err := r.CopyFrom(f.After, from, f.MaxBytes)

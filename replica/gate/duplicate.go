@@ -15,8 +15,9 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// maxAhead is how far the clock of another cluster may be ahead. A write from further ahead would
-// stand against all that follow until its time has come, so it has to wait until then.
+// maxAhead is how far a timestamp from another cluster may be ahead of this node's clock. Conflicts
+// are resolved by last-writer-wins, so a write from the far future would beat all others until that
+// time. It is refused with kv.ErrBusy until the clocks are close enough.
 const maxAhead = 10 * time.Second
 
 // Duplicated is what a shard says to another cluster that sends.

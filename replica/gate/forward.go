@@ -78,6 +78,10 @@ func (g *Gate) Forwarded(who *auth.Caller, bytes int) { g.guard.Meter(who).Answe
 
 // Forward makes one attempt at the leader. send must return kv.ErrTimeout if the request may
 // have arrived and there is no answer.
+//
+// Without a known leader or a fallback it returns kv.ErrNotLeader and does not call send. A failed
+// attempt is refunded to the caller's quota, so that retries are not charged twice. Use Retry to
+// pace further attempts.
 func (g *Gate) Forward(ctx context.Context, h *Hop, send func(ctx context.Context, leader string, within auth.Parts) error) error {
 	known := g.ShardAt(h.Table, h.Slot).Leader
 	if known == "" && h.Fallback == "" {
@@ -112,6 +116,9 @@ func (g *Gate) whileLeading(ctx context.Context, table int32, slot uint16, asked
 }
 
 // Retry paces the attempts of one request, and remembers whether it may have been carried out.
+//
+// Set the exported fields, call Again after each attempt until it returns false, and pass the last
+// error through Outcome. A Retry is not safe for concurrent use.
 type Retry struct {
 	Until time.Time       // no attempt begins later
 	Stop  <-chan struct{} // closed when the server closes; may be nil
@@ -123,10 +130,15 @@ type Retry struct {
 	Busy bool
 
 	pause time.Duration
+	// doubt is set once an attempt at a write went unanswered. Later refusals do not clear it,
+	// because that attempt may still take effect.
 	doubt bool
 }
 
 // Again takes the result of an attempt and reports, after a pause, whether to make another.
+//
+// A request that reached the wrong server is repeated, and so is an unanswered read. An unanswered
+// write is repeated only if it has an id (Once); its deadline is then extended, once.
 func (r *Retry) Again(ctx context.Context, err error) bool {
 	unanswered := errors.Is(err, kv.ErrTimeout)
 	if unanswered && r.Write && !r.doubt {

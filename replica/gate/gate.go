@@ -13,6 +13,12 @@
 // memory or a cached block. Reads of several records may take as long as their time
 // limit, so they run on a bounded set of workers. Writes wait for raft and are answered
 // from its goroutines.
+//
+// A front implements Caller, keeps a Pass in its own request object, and calls Pass.Enter. pass.go
+// drives the request from there. allow.go holds the checks of the table, rights.go and parts.go
+// those of the user, read.go and many.go run reads, and split.go holds requests back during a
+// split. The change feed (changes.go) and writes from other clusters (duplicate.go) have entry
+// points of their own and use no Pass.
 package gate
 
 import (
@@ -45,7 +51,8 @@ type Options struct {
 	Registerer prometheus.Registerer
 }
 
-// Gate lets requests in.
+// Gate admits the requests of all fronts of a replica server and dispatches them to the local
+// replicas. It is safe for concurrent use.
 type Gate struct {
 	host      *host.Host
 	guard     *auth.Guard

@@ -68,6 +68,8 @@ type directory struct {
 	shards  map[int32][]Shard // by table
 }
 
+// of returns the shards of a table, first rebuilding the cache for all tables if it has expired. A
+// rebuild allocates new slices, so results stay valid after the lock is released.
 func (d *directory) of(table int32) []Shard {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -93,6 +95,8 @@ type group struct {
 	replicas, initial map[int64]int64 // node by replica id: of those that report, and of the first members
 }
 
+// groups merges the gossip reports by shard and adds what the local replicas know from raft. A
+// shard for which there is no report is left out.
 func (d *directory) groups() map[shardID]*group {
 	groups := map[shardID]*group{}
 	d.cluster.EachReport(func(r Report) {

@@ -12,6 +12,8 @@ import (
 // Burst is gets that came together: those of one shard are looked up together,
 // which costs the engine less than half of as many single lookups. What cannot be read
 // at once goes the way of a single get.
+//
+// A Burst belongs to one goroutine: call NewBurst, Enter for each get, and then Answer.
 type Burst struct {
 	now    time.Time // one for all: a look at the clock costs a fifth of a cached get
 	passes []*Pass   // nil once answered
@@ -38,7 +40,8 @@ func NewBurst(now time.Time) *Burst {
 	return b
 }
 
-// Enter takes a get on, like that of a Pass.
+// Enter is Pass.Enter for a get. If the get can be read right away it is kept for Answer. One that
+// is throttled or needs a read barrier leaves the burst and is answered on its own.
 func (b *Burst) Enter(p *Pass, r Request) {
 	switch {
 	case !p.admit(r, b.now):
@@ -85,6 +88,7 @@ func (b *Burst) Answer() {
 	bursts.Put(b)
 }
 
+// read answers b.group, whose gets are all for r, with one batched lookup.
 func (b *Burst) read(r *host.Replica) {
 	if len(b.group) == 1 {
 		b.group[0].read()

@@ -14,10 +14,16 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// fence keeps a caller inside the parts of a table that were granted. A request that names something
-// outside is refused; a scan or a feed leaves it out. What is not known here is refused.
+// fence confines a caller to the parts of a table on which it has been granted rights. A part is
+// matched against the hash key in a table of records, the key in an ordered table, and the set in a
+// table of bins.
 //
-// In a table of bins the front names the set (Request.Set) and touches no record of another one.
+// The admits methods check requests that name their keys, which are refused if any key is outside.
+// The shows methods filter the results of scans and feeds. Kinds of write that the fence does not
+// know are refused.
+//
+// In a table of bins the fence relies on the front to name the set (Request.Set) and to touch no
+// record of another one.
 type fence struct {
 	auth.Parts
 	model setting.Model
@@ -96,6 +102,8 @@ func sharedPrefix(from, to []byte) []byte {
 	return key.AppendUnordered(nil, from[:n])
 }
 
+// admitsQuery checks the keys that a query names. Ranges without a hash key and resumed scans are
+// admitted, since shows filters their rows.
 func (f fence) admitsQuery(q kv.Query) bool {
 	switch q := q.(type) {
 	case *kv.Lookup:
@@ -153,6 +161,8 @@ func (f fence) shows(stored []byte, r *kv.Record) bool {
 	return f.model == setting.ModelBins || f.hasKey(stored)
 }
 
+// ownEvents returns the encoded events that the caller may see. The removal of a range is kept if
+// it may overlap the caller's parts.
 func (f fence) ownEvents(events []byte) (own []byte) {
 	for len(events) > 0 {
 		e, rest, err := kv.CutEvent(events)

@@ -20,6 +20,19 @@ import (
 	"github.com/arionkv/arion/replica/throttle"
 )
 
+// A request moves through the methods of its Pass in this order:
+//  1. admit finds the replica, checks rights, table settings and quota, and asks the throttle.
+//  2. If the throttle delays the request, it resumes in accept or is refused by busy.
+//  3. submit hands a write to the shard. A read needs the lease or waits for a read barrier, unless
+//     it accepts stale data, and then goes to dispatch.
+//  4. written, found or query counts the request and gives the result to the Caller. An error goes
+//     to refuse instead, unless the request is parked for a split and submitted again.
+//  5. end resets the Pass and calls Caller.End.
+//
+// The steps may run on different goroutines, but only one owns the Pass at a time, so there is no
+// lock. Handing one of its callbacks to the throttle, the shard or a worker gives up ownership: the
+// Pass may be serving another request by the time that call returns.
+
 // Pass is a request on its way through the gate. It lies within the front's own record
 // of the request: both are used again together, so that a request costs the garbage
 // collector little.
@@ -51,7 +64,7 @@ type Pass struct {
 	buf    []byte // stored bytes of a get
 	record kv.Record
 
-	// Method values, made once.
+	// Callbacks, bound once by Bind because creating a method value per request would allocate.
 	onAccept, onRefuse, onTask func()
 	onBarrier                  func(error)
 	onWritten                  shard.Done
@@ -104,6 +117,9 @@ func (p *Pass) admit(r Request, now time.Time) bool {
 	return true
 }
 
+// find locates the replica and runs all checks that can refuse the request. Rights are checked
+// before an error of locate is reported, so that callers learn nothing about tables on which they
+// have no rights.
 func (p *Pass) find() (err error) {
 	located := p.locate()
 	if p.table == nil || p.table.Dropped {
@@ -198,6 +214,7 @@ func (p *Pass) accept() {
 
 func (p *Pass) busy() { p.refuse(kv.ErrBusy) }
 
+// refuse answers with err, refunds any quota that was charged, and ends the Pass.
 func (p *Pass) refuse(err error) {
 	p.meter.Refund(p.Op.Write(), p.Bytes) // it is tried again, here or elsewhere
 	p.audit(err)
@@ -208,8 +225,9 @@ func (p *Pass) refuse(err error) {
 	p.end()
 }
 
-// goOn does what the request asks for. inline says that the goroutine is the
-// connection's, which may do a point read; another one has more to do.
+// goOn submits a request that has passed the throttle, unless it is a write that must line up
+// behind parked ones. inline is true on the connection's goroutine, which may run a point read
+// itself. It is false on goroutines that other requests are waiting for.
 func (p *Pass) goOn(inline bool) {
 	if !p.Op.Write() || !p.queuesUp() {
 		p.submit(inline)
@@ -238,6 +256,9 @@ func (p *Pass) afterBarrier(err error) {
 	p.dispatch(true)
 }
 
+// dispatch chooses where a read runs. A get that is expected to be large waits in the connection's
+// queue until earlier answers have been read. Other gets run on this goroutine if inline is set.
+// Everything else goes to the workers, and is refused as busy if their queue is full.
 func (p *Pass) dispatch(inline bool) {
 	_, large := p.replica.Reads.Large()
 	switch {
@@ -279,8 +300,11 @@ func (p *Pass) log() *logrus.Entry {
 	return p.gate.log.WithFields(logrus.Fields{"request": p.Op.String(), "table": p.Table, "partition": p.Partition})
 }
 
-// account counts the request and describes it if it was slow. What it aliases is gone
-// once it is answered.
+// account records a completed request in the statistics, the audit log and the trace. The size of a
+// read is only known now and is charged here. It returns a description if the request was slow, and
+// nil otherwise.
+//
+// It must run before the Caller is answered, because the keys alias the front's request buffer.
 func (p *Pass) account(bytes int, now time.Time) *ops.SlowRequest {
 	l := p.replica.Load
 	l.Count(p.Op, bytes)
@@ -336,7 +360,7 @@ func (p *Pass) conclude(slow *ops.SlowRequest) {
 	p.end()
 }
 
-// end gives the Pass back.
+// end resets the Pass for reuse and returns it to the front. p must not be touched afterwards.
 func (p *Pass) end() {
 	c := p.caller
 	*p = Pass{

@@ -29,8 +29,9 @@ func (p *Pass) read() {
 	}
 }
 
-// affords says that there is memory for the answer, as far as one can know. Reading a
-// large record in vain costs others as much as reading it.
+// affords reports whether the connection has memory for the answer. If the replica has been
+// returning large records, the memory for a get is reserved before the read, so that the engine
+// does not fetch a value which then cannot be sent.
 func (p *Pass) affords() bool {
 	if p.caller.Overdrawn() {
 		return false
@@ -64,6 +65,7 @@ func (p *Pass) found(s kv.Status, r *kv.Record, nowSec uint32, now time.Time) {
 	p.conclude(slow)
 }
 
+// query decodes and runs a read of several records. It runs on a worker.
 func (p *Pass) query(v read.View) {
 	p.started = time.Now()
 	if p.asked == nil {
@@ -111,8 +113,12 @@ func (p *Pass) observeQuery(q kv.Query) {
 	p.observe(p.hashKey)
 }
 
-// unreadable deals with what kept a read from its result. It refuses the request and
-// returns true, unless there is a status that tells the client.
+// unreadable handles the error of a read and reports whether it has disposed of the request, in
+// which case the Pass must not be used any more.
+//
+// A read that lost its slots to a split is parked or refused. After corruption the client is sent
+// elsewhere if another replica can take over. For other storage errors unreadable logs and returns
+// false, and the status of the result tells the client.
 func (p *Pass) unreadable(err error) bool {
 	switch {
 	case err == nil:

@@ -50,6 +50,9 @@ func (r *Request) slotIn(partition key.Slots) uint16 {
 
 // Caller is the front's side of a request. It is asked for one operation, by the kind of
 // the request, and gets one answer.
+//
+// Every request gets exactly one call of Written, Found, Rows or Refuse, followed by End. These may
+// come from a goroutine that other requests are waiting for, so they must not block.
 type Caller interface {
 	Connection
 
@@ -74,6 +77,7 @@ type Caller interface {
 
 // Connection is what the gate asks of whoever waits for the answer.
 type Connection interface {
+	// Peer returns the client's address, for logs and statistics.
 	Peer() string
 	// Overdrawn says that there was no memory for an answer, and that the peer has read
 	// nothing since.

@@ -20,8 +20,8 @@ func (g *Gate) Guard() *auth.Guard { return g.guard }
 // Who is at the other end of a front's connection.
 func (g *Gate) Who(nc net.Conn) *auth.Caller { return g.guard.Connected(nc) }
 
-// Knows says whether somebody may hear of a table, that there is none included: he needs any
-// right on it. The error is that of refusal.
+// Knows returns nil if the caller may learn whether the table exists, which takes any right on it.
+// Otherwise it returns kv.ErrForbidden, or kv.ErrUnknown while the access rules are not loaded yet.
 func (g *Gate) Knows(who *auth.Caller, table string) error {
 	return g.refusal(g.guard.May(who, 0, table))
 }
@@ -59,6 +59,7 @@ func (g *Gate) AllowsSet(who *auth.Caller, want auth.Rights, table string, set [
 	return g.refusal(err)
 }
 
+// meter returns the quota to charge for r. A nil Meter admits everything.
 func (g *Gate) meter(r *Request) *auth.Meter {
 	if r.Unmetered {
 		return nil

@@ -39,8 +39,8 @@ func (p *Pass) judge(now time.Time) *ops.SlowRequest {
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()/100) / 10 }
 
-// tell keeps a slow request, and writes a line about it: how long, and where the time went. A line per table and second must
-// do; the others are counted.
+// tell counts a slow request and adds it to the slow log. At most one line per table and
+// slowLogInterval is logged; it includes the number of lines suppressed.
 func (p *Pass) tell(r *ops.SlowRequest) {
 	r.Shard = p.replica.Name()
 	p.replica.Load.Slow.Add(1)

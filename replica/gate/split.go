@@ -35,8 +35,9 @@ type parked struct {
 	closed bool
 }
 
-// park keeps a request if err, by which it has changed nothing, comes of a split that is
-// under way.
+// park holds a request back if err is due to a split in progress: either the parent has just given
+// the slot away, or the child has no leader yet. Both errors guarantee that the request had no
+// effect, so it can be submitted again. If park returns true, the queue owns the Pass.
 func (p *Pass) park(err error) bool {
 	moved := errors.Is(err, kv.ErrForeign) && p.replica.HandsOver(p.slot)
 	early := errors.Is(err, kv.ErrNotLeader) && p.replica.TakesOver()
@@ -48,6 +49,8 @@ func (p *Pass) queuesUp() bool {
 	return p.gate.parked.busy.Load() && p.replica.TakesOver() && p.gate.parked.add(p)
 }
 
+// add parks p and starts the polling goroutine if none runs. It returns false if the queue is full
+// or closed.
 func (q *parked) add(p *Pass) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -62,6 +65,9 @@ func (q *parked) add(p *Pass) bool {
 }
 
 // run lets requests go on in the order of their arrival, until none is left.
+//
+// Once a request has to keep waiting, all later ones for the same table wait too, so that parked
+// writes are not reordered.
 func (q *parked) run() {
 	for waiting := q.takeAll(nil); len(waiting) > 0; waiting = q.takeAll(waiting) {
 		slices.SortStableFunc(waiting, func(a, b *Pass) int { return a.begin.Compare(b.begin) })

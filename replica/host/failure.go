@@ -30,6 +30,8 @@ func (h *Host) giveUp(s *slot) {
 	h.Poke() // the meta leader is to know
 }
 
+// retryDelay returns how long a failed replica stays closed. It reopens at once if an operator has
+// already ordered the entry at which it stopped to be skipped.
 func retryDelay(failure error, skipped []int64) time.Duration {
 	stuck := shard.StuckIndex(failure)
 	switch {

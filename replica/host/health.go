@@ -10,8 +10,8 @@ import (
 // or two; with less, nodes would pass leadership around while they are busy.
 const slowLog = 3 * time.Second
 
-// SlowLog makes a trouble of a log that is slow. delay is the longest wait for it
-// lately.
+// SlowLog returns a check for Options.Troubles that fails while the raft log is slow. delay reports
+// the longest recent wait for the log.
 func SlowLog(delay func() time.Duration) func() error {
 	return func() error {
 		if d := delay(); d >= slowLog {

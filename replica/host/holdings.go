@@ -51,6 +51,8 @@ func (h *Host) held() ([]*arion.HeldReplica, error) {
 	return out, err
 }
 
+// describeHeld describes a replica by its directory and its raft log. It is marked Sound only if it
+// has a database and the membership of its group could be read.
 func (h *Host) describeHeld(i shard.Inspection) *arion.HeldReplica {
 	r := &arion.HeldReplica{TableID: i.TableID, TableNumber: i.TableNumber, Shard: i.Shard, Group: i.Group, ReplicaID: int64(i.ReplicaID)}
 	m, err := h.o.Members(uint64(i.Group), i.ReplicaID)

@@ -4,6 +4,21 @@
 // The node pulls its whole desired state with SYNC, every second and whenever a
 // meta server pokes it. Pulling makes every lost message harmless: the next
 // round carries everything again.
+//
+// One goroutine runs these rounds (Host.round):
+//  1. It checks the disk and the raft log, and collects a report from each replica.
+//  2. It gives the reports to gossip and to the meta leader (metalink.go).
+//  3. It saves the answer to disk before acting on it (obeyed.go).
+//  4. It starts workers that open, close or discard replicas (slot.go).
+//  5. It advances splits (split.go) and tells the background runners, such as compaction and
+//     duplication, which replicas they are to work on (upkeep.go).
+//
+// Requests do not wait for any of this. Package gate finds replicas in an immutable routing table
+// (route.go), which is replaced whenever a replica or a table changes.
+//
+// The host is conservative with data. After a start it opens nothing until a meta leader has
+// answered. A replica that is merely missing from the assignments is kept. Only one that the
+// catalog explicitly declares gone is moved to the trash, and deleted a day later (trash.go).
 package host
 
 import (
@@ -110,6 +125,8 @@ type Options struct {
 }
 
 // Host owns the replicas of a node.
+//
+// Its methods are safe for concurrent use.
 type Host struct {
 	releaseLevel atomic.Int32
 
@@ -117,7 +134,7 @@ type Host struct {
 	log  *logrus.Entry
 	link metaLink
 	poke chan struct{}
-	// unfit: there is trouble; of run.
+	// unfit is the value last passed to Options.SetUnfit. Only the sync loop uses it.
 	unfit bool
 
 	// serving is replaced as a whole; requests read it without a lock.
@@ -125,21 +142,24 @@ type Host struct {
 	rules   atomic.Pointer[auth.Rules]
 	modules atomic.Pointer[map[string]string]
 
-	mu        sync.Mutex
-	slots     map[ref]*slot
-	tasks     []task  // that wait for openQueue
-	demanded  []int32 // tables that clients ask for, sorted
-	tables    map[int32]*table.Table
-	obeyed    arion.CatalogPlace // newest that is on the disk
-	version   int64              // of the desired state applied in this life
-	synced    bool               // a meta leader has answered in this life
-	refused   string             // why the last one was not obeyed, or did not want to be; "" = it was
-	notice    string             // why the metas give the node nothing yet
-	expelled  bool               // it was because another process has this node's place
-	noted     bool               // that the metas know this life
-	copied    int64              // index of the copy of the catalog that is kept here
-	lastSync  time.Time
-	silent    bool      // the metas are
+	// mu guards the fields from slots to lastSplit, and those of every slot. "This life" below
+	// means since the process started.
+	mu       sync.Mutex
+	slots    map[ref]*slot
+	tasks    []task  // that wait for openQueue
+	demanded []int32 // tables that clients ask for, sorted
+	tables   map[int32]*table.Table
+	obeyed   arion.CatalogPlace // newest that is on the disk
+	version  int64              // of the desired state applied in this life
+	synced   bool               // a meta leader has answered in this life
+	refused  string             // why the last one was not obeyed, or did not want to be; "" = it was
+	notice   string             // why the metas give the node nothing yet
+	expelled bool               // it was because another process has this node's place
+	noted    bool               // that the metas know this life
+	copied   int64              // index of the copy of the catalog that is kept here
+	lastSync time.Time
+	// silent is set when the metas have not answered for several rounds.
+	silent    bool
 	lastSplit time.Time // when a replica here was last prepared for a split
 
 	openQueue  chan struct{} // semaphore of maxOpening
@@ -157,6 +177,8 @@ type shardID struct{ table, shard int32 }
 func (g shardID) String() string { return fmt.Sprintf("%d.%d", g.table, g.shard) }
 
 // Replica is an open replica together with the newest view of its table.
+//
+// Holding a Replica does not keep it open. Once the host has closed it, requests are refused.
 type Replica struct {
 	*shard.Shard
 	// Reads answers its reads.
@@ -177,7 +199,8 @@ func (r *Replica) Name() string { return r.id.String() }
 // Dir is where its data lies.
 func (r *Replica) Dir() string { return r.dir }
 
-// Table returns the newest view of the replica's table.
+// Table returns the newest view of the replica's table, or nil if the host had none when the
+// replica was opened and has received none since.
 func (r *Replica) Table() *table.Table { return r.table.Load() }
 
 // Leading reports whether the replica leads its shard, as far as it knows.
@@ -261,9 +284,9 @@ func (h *Host) Ready() error {
 	return nil
 }
 
-// Failed says which replicas cannot be opened or are damaged, and why, and which ones
-// are kept though the metas do not know what to do with them. And that writes are refused:
-// the node is ready all the same, since it can be read from, and others lead where they can.
+// Failed returns notes for operators on problems that do not make the node unready: replicas that
+// are damaged or do not open, replicas that are neither assigned nor given up, silent meta servers
+// and a full disk. With a full disk the node can still be read from.
 func (h *Host) Failed() []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -300,8 +323,8 @@ func (h *Host) Tables() map[int32]*table.Table {
 	return maps.Clone(h.tables)
 }
 
-// Each calls f for every open replica but those of dropped tables, whose names others
-// may have.
+// Each calls f for every open replica, in no particular order and without holding a lock. It skips
+// dropped tables, whose names may have been reused. r.Table() may be nil.
 func (h *Host) Each(f func(tableID, shard int32, r *Replica)) {
 	for id, r := range h.serving.Load().replicas {
 		if t := r.Table(); t == nil || !t.Dropped {
@@ -333,6 +356,9 @@ func (h *Host) rest() time.Duration {
 }
 
 // round reports, asks, and moves towards the answer.
+//
+// If the metas do not answer, the round still works towards the last known assignments, so that a
+// replica which has failed is reopened.
 func (h *Host) round() {
 	h.o.Disk.Measure()
 	h.judge()
@@ -385,6 +411,9 @@ func (h *Host) request(reports []*arion.ReplicaReport) *arion.SyncRequest {
 }
 
 // accept records the desired state of an answer.
+//
+// It opens and closes nothing; converge does. An answer marked Unchanged leaves tables and
+// assignments as they are, but may still declare replicas gone.
 func (h *Host) accept(resp *arion.SyncResponse) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -441,6 +470,8 @@ func (h *Host) Modules() map[string]string {
 	return nil
 }
 
+// acceptTablesLocked replaces the set of known tables and passes their settings on to the throttles
+// and the open replicas. Settings are parsed again only for tables that have changed.
 func (h *Host) acceptTablesLocked(configs []*arion.TableConfig) {
 	tables := make(map[int32]*table.Table, len(configs))
 	for _, c := range configs {
@@ -465,6 +496,8 @@ func (h *Host) acceptTablesLocked(configs []*arion.TableConfig) {
 	}
 }
 
+// use applies the settings that the shard stamps into log entries, and then publishes t.
+// Duplication reads the change feed, so it turns the feed on even without changes.keep.
 func (r *Replica) use(t *table.Table) {
 	r.SetDefaultTTL(t.Settings.DefaultTTL)
 	r.KeepChanges(t.Settings.Changes.Keep > 0 || len(t.Settings.Duplicates) > 0)

@@ -8,8 +8,9 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// Life is by what the metas know that this is the node, and not an older copy of its
-// directory or a second process with it.
+// Life lets the metas tell this node from an older copy of its directory, or from a second process
+// that runs on a copy. Each start of the node is a new life, and every SYNC reports the recent
+// lives together with the position of the raft log.
 type Life struct {
 	Lives identity.Lives
 	// Log is the position up to which the node's raft log is durable.

@@ -69,6 +69,8 @@ func (l *metaLink) order() []string {
 	return order
 }
 
+// ask sends the report to addr and follows at most one redirect to the leader. It returns a
+// *refusal if the metas find the node's state inconsistent with their catalog.
 func (l *metaLink) ask(ctx context.Context, addr string, req *arion.SyncRequest) (*arion.SyncResponse, error) {
 	resp, err := l.call(ctx, addr, req)
 	if err != nil {
@@ -90,7 +92,8 @@ func (l *metaLink) ask(ctx context.Context, addr string, req *arion.SyncRequest)
 	return resp, nil
 }
 
-// call reports to one meta server: only what has changed, if that server can do with it.
+// call reports to one meta server. It tries a partial report first, and sends the full one if the
+// server answers that this is not enough.
 func (l *metaLink) call(ctx context.Context, addr string, req *arion.SyncRequest) (*arion.SyncResponse, error) {
 	req.ReportID = rand.Int64()
 	resp, err := l.send(ctx, addr, l.changes(req))
@@ -107,8 +110,10 @@ func (l *metaLink) call(ctx context.Context, addr string, req *arion.SyncRequest
 	return resp, err
 }
 
-// changes is req without the replicas that serve as they did at the last SYNC. Those that do not serve wait for something in
-// the answer, and that one has vanished only a complete report can say.
+// changes returns a partial report: req without the serving replicas that are unchanged since the
+// last accepted SYNC. Replicas in other states are always included, as they wait for something in
+// the answer. It returns req itself if there is no earlier report to refer to, if too little would
+// be saved, or if a replica has disappeared, which a partial report cannot express.
 func (l *metaLink) changes(req *arion.SyncRequest) *arion.SyncRequest {
 	partial, known := *req, 0
 	partial.SinceReport, partial.Replicas = l.reportID, nil
@@ -127,6 +132,7 @@ func (l *metaLink) changes(req *arion.SyncRequest) *arion.SyncRequest {
 	return &partial
 }
 
+// send makes one SYNC call, which also serves to compare the node's clock with the cluster's.
 func (l *metaLink) send(ctx context.Context, addr string, req *arion.SyncRequest) (*arion.SyncResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()

@@ -83,8 +83,10 @@ func (r *refusal) Error() string { return r.why }
 
 var errKept = errors.New("kept closed: the metas neither assign it to this node nor have given it up")
 
-// obey does what an answer says, once it is on the disk that the node has seen the
-// catalog go so far.
+// obey acts on an answer of the metas. The answer must confirm that they compared their catalog
+// with the newest position that this node has seen; a lost or outdated catalog could otherwise
+// order good data away. A new position is made durable first, so that the check survives a restart.
+// If obey returns an error, nothing in the answer has been acted on.
 func (h *Host) obey(resp *arion.SyncResponse) error {
 	h.mu.Lock()
 	known := h.obeyed

@@ -80,6 +80,8 @@ func holds(slots key.Slots, index, count int32) bool {
 // errUnfit marks a partition of which nothing was taken over.
 var errUnfit = errors.New("partition is not whole")
 
+// conversion holds the state of convert. Partitions are downloaded and read one at a time, so only
+// one of them takes scratch space.
 type conversion struct {
 	h       *Host
 	slots   key.Slots
@@ -110,6 +112,8 @@ func (c *conversion) fetch(t *pegasus.Table, index int32) (*pegasus.Checkpoint, 
 	return point, nil
 }
 
+// partition copies the shard's records out of one partition of the backup. An error that wraps
+// errUnfit arose before any record was copied, so the partition can be skipped cleanly.
 func (c *conversion) partition(t *pegasus.Table, index int32) error {
 	point, err := c.fetch(t, index)
 	if errors.Is(err, backup.ErrDamaged) || errors.Is(err, store.ErrNotExist) {
@@ -137,6 +141,8 @@ func (c *conversion) partition(t *pegasus.Table, index int32) error {
 	return c.apply()
 }
 
+// record converts one Pegasus record, unless it is deleted or belongs to another shard. A value
+// without a write time gets madeMS, the time of the checkpoint.
 func (c *conversion) record(form pegasus.Form, madeMS uint64, k, stored []byte) error {
 	if len(k) == 0 {
 		return c.h.ctx.Err() // it marks a write without data

@@ -54,6 +54,7 @@ func exists(path string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
+// awaitQuiet waits until p has applied nothing for quietFor, or for settleTimeout at most.
 func (h *Host) awaitQuiet(p *shard.Shard) {
 	deadline := time.Now().Add(settleTimeout)
 	last, since := p.AppliedIndex(), time.Now()

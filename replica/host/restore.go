@@ -22,8 +22,8 @@ import (
 // maxRestoring is how many replicas get their files at a time.
 const maxRestoring = 2
 
-// aside does what may take hours in a queue of its own: replicas that are to be opened do not
-// wait for it.
+// aside runs work that may take hours without holding up other replicas. The caller must hold a
+// token of openQueue. aside trades it for one of longQueue, and takes it back before returning.
 func (h *Host) aside(work func() error) error {
 	<-h.openQueue
 	defer func() { h.openQueue <- struct{}{} }()
@@ -59,6 +59,8 @@ func (h *Host) restore(s *slot) error {
 	})
 }
 
+// copyFiles downloads the replica's shard of an Arion backup. The temporary directory survives a
+// failure, so the next attempt fetches only the missing files.
 func (h *Host) copyFiles(s *slot, from setting.Source, dir string) error {
 	src, err := h.sourceOf(from, slotsOf(s.assignment))
 	if err != nil {
@@ -86,7 +88,7 @@ func (h *Host) copyFiles(s *slot, from setting.Source, dir string) error {
 	return whole(tmp, dir)
 }
 
-// whole makes a directory the one that the replica begins with.
+// whole marks a download as complete by durably renaming tmp to the replica's restore directory.
 func whole(tmp, dir string) error {
 	if err := durable.SyncDir(tmp); err != nil {
 		return err
@@ -147,7 +149,8 @@ func slotsOf(a *arion.ReplicaAssignment) key.Slots {
 	return key.Slots{From: uint32(a.FirstSlot), To: uint32(a.MadeEnd)}
 }
 
-// fetch gets a file, unless it is there. One that is there was whole: it has its name since.
+// fetch downloads a file unless path exists with the right size. A file gets its final name only
+// after it was verified and synced, so an existing one need not be checked again.
 func (h *Host) fetch(f backup.File, from store.Store, path string) error {
 	if st, err := os.Stat(path); err == nil && st.Size() == f.Size {
 		return nil
@@ -184,7 +187,8 @@ func (w *whileOpen) Read(b []byte) (int, error) {
 	return w.Reader.Read(b)
 }
 
-// Restoring tells what replicas of a table that begins with a backup are at.
+// restoring adds the progress of a restore to the report of a replica that is still opening. The
+// text travels in the Error field.
 func (s *slot) restoring(r *arion.ReplicaReport) {
 	if p := s.progress.Load(); p != nil && r.State == arion.ReplicaState_OPENING {
 		r.Error = *p

@@ -20,6 +20,9 @@ type serving struct {
 }
 
 // Route is a table as a client knows it, with what this node has of it.
+//
+// A table has one id for each partition count under which clients may know it. The id in a request
+// thus tells how to interpret its partition number. A Route is immutable.
 type Route struct {
 	Table *table.Table
 	// Partitions is the count that goes with the id that the client used.

@@ -16,6 +16,18 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
+// A slot here is the host's record of one replica; it is unrelated to the hash slots of keys. Each
+// round, converge compares every idle slot with the desired state and starts at most one task for
+// it (see stepLocked):
+//   - wanted and closed: open it, unless it is outdated or another replica of the same shard is
+//     still active on this node;
+//   - wanted and open, but outdated: close it;
+//   - wanted and open, but failed: close it, to be reopened after a delay;
+//   - not wanted and declared gone: close it and move it to the trash;
+//   - not wanted otherwise: leave it as it is, open or closed. Requests no longer reach it.
+//
+// Tasks run without Host.mu, up to maxOpening at a time.
+
 // ref names a replica for ever, see arion.ReplicaRef. One shard may have several
 // here: of former groups, or of a table that had the same id in a lost catalog.
 type ref struct{ group, replica int64 }
@@ -25,7 +37,9 @@ func refOf(a *arion.ReplicaAssignment) ref { return ref{a.Group, a.ReplicaID} }
 // slot is one replica that the node holds or should hold. Fields are guarded by
 // Host.mu; busy means that a worker is opening or closing it and owns the move.
 type slot struct {
-	id         shardID
+	id shardID
+	// assignment is what the replica is opened with. It does not change while the slot is busy or
+	// open, so a task may read it without the lock.
 	assignment *arion.ReplicaAssignment
 	order      *arion.ReplicaAssignment // the newest, with what is to be done; see split.go
 	splitting  bool                     // a split is being prepared, or its entry is not answered yet
@@ -45,6 +59,8 @@ func newSlot(a *arion.ReplicaAssignment) *slot {
 	return &slot{id: shardID{a.TableID, a.Shard}, assignment: a, order: a}
 }
 
+// report describes a slot for the metas. LOST means that the replica must be replaced, FAILED that
+// opening it will be tried again. The caller holds h.mu.
 func (h *Host) report(s *slot) *arion.ReplicaReport {
 	if s.replica != nil {
 		return h.describe(s.id, s.replica)
@@ -189,7 +205,8 @@ func (h *Host) dirOf(a *arion.ReplicaAssignment) string {
 	return shard.DirOf(filepath.Join(h.o.Dir, shardsDir), a.TableID, a.Shard, a.ReplicaID, a.Group)
 }
 
-// openShard takes long if changes are to be carried out first.
+// openShard opens the replica. A first opening that has to replay archived changes can take long,
+// and goes through aside.
 func (h *Host) openShard(a *arion.ReplicaAssignment, replay shard.Replay) (p *shard.Shard, err error) {
 	open := func() error {
 		p, err = h.o.Open(a, h.dirOf(a), replay, h.Poke)

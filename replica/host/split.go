@@ -72,6 +72,9 @@ func (h *Host) prepareSplitLocked(s *slot, want command.Split) {
 
 // purgeLocked lets compactions drop foreign records, removes bases that nobody is
 // going to take, and starts the one compaction that gives their space back.
+//
+// Until the metas say through KeepBelow that it may stop, a parent keeps the records that it gave
+// away: another attempt at the split would make a new base from them.
 func (h *Host) purgeLocked(s *slot) {
 	end, allowed := s.replica.Slots().To, uint32(s.order.KeepBelow)
 	if allowed < end || s.order.Base == nil && allowed == s.replica.made.To {

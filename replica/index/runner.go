@@ -115,7 +115,9 @@ func (r *Runner) work(t *Target) error {
 	return nil
 }
 
-// next is the step to make now, nil if there is none. One that builds lacks its end.
+// next returns the step that brings the shard closer to t.Want, or nil. Unwanted indexes are
+// dropped first, then missing ones added, and then unfinished ones built. For a build step the
+// caller still has to set To.
 func (t *Target) next() *kv.Index {
 	have, slots := t.Indexes(), t.Slots()
 	var all []kv.IndexState
@@ -163,6 +165,8 @@ func (t *Target) end(slots key.Slots, from []byte) ([]byte, error) {
 	return append(slices.Clone(page.Key(page.Len()-1)), 0), nil
 }
 
+// do proposes a step and waits until it is applied. The outcome is ignored, because next derives
+// the following step from the shard's state either way.
 func (r *Runner) do(t *Target, step *kv.Index) error {
 	ctx, cancel := context.WithTimeout(r.ctx, stepTimeout)
 	defer cancel()

@@ -10,7 +10,9 @@ import (
 	"github.com/arionkv/arion/replica/hotkey"
 )
 
-// Op is an operation of the rrdb service.
+// Op is the kind of a request. Most names are those of Pegasus's calls, and the fronts of other
+// protocols use them too. The order of the constants matters: Point and Write compare against it,
+// and the gate dispatches by them.
 type Op uint8
 
 // The operations, reads first.
@@ -53,6 +55,8 @@ func (o Op) Point() bool { return o <= TTL }
 const Window = 10 * time.Second
 
 // Load is the account of one replica. The zero Load is ready.
+//
+// It is safe for concurrent use.
 type Load struct {
 	ops [Ops]struct{ requests, bytes atomic.Uint64 }
 	// Backup counts reads that may be stale, of all kinds.

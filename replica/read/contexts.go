@@ -66,6 +66,8 @@ type Contexts struct {
 	idle    list.List // guarded by table.mu
 }
 
+// scanContext is a scan that waits for its client to ask for the next batch. It is on two LRU
+// lists: all is its element in that of the process, and own in that of its shard.
 type scanContext struct {
 	id       kv.Resume
 	owner    *Contexts
@@ -109,7 +111,7 @@ func (t *ContextTable) Stats() ContextStats {
 	return s
 }
 
-// Clear drops all contexts of the shard, as is due when it stops leading.
+// Clear drops all open scans of the shard. The host calls it when it closes the replica.
 func (c *Contexts) Clear() {
 	c.table.mu.Lock()
 	defer c.table.mu.Unlock()
@@ -143,6 +145,8 @@ func (c *Contexts) put(s *scan) kv.Resume {
 
 // take returns a parked scan and forgets its id. An id of another table is as unknown
 // as one that never was. One of another shard is not: scans move with their slots in a split.
+//
+// An id is thus good for one batch, and the caller has the scan to itself.
 func (c *Contexts) take(id kv.Resume) (*scan, bool) {
 	t := c.table
 	t.mu.Lock()

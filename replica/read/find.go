@@ -30,16 +30,23 @@ func (r *Reader) find(v View, q *kv.Find) (kv.Rows, error) {
 	return f.out.answer(more, err)
 }
 
+// finding is a query of a secondary index in progress. Index entries come from an iterator and
+// records from later lookups, so a record may have changed in between. Where is given both the
+// indexed value and the current record.
 type finding struct {
 	*kv.Find
 	now   moment
 	timer timer
 	out   *rows
 
-	entries [][]byte // a value and a stored key each
-	keys    [][]byte // the latter
+	// entries and keys hold the indexed values and the stored keys of the chosen entries, in
+	// parallel. They alias the iterator's page.
+	entries [][]byte
+	keys    [][]byte
 }
 
+// run walks the index from just after f.At. It keeps f.At at the last entry dealt with, so that the
+// caller can continue from there if more is true.
 func (f *finding) run(src Source) (more bool, err error) {
 	lower := apply.AppendIndexEntry(nil, f.Index, f.Lower[:], nil)
 	if len(f.At) > 0 {

@@ -15,7 +15,9 @@ const (
 	maxChunk = 256
 )
 
-// pace is how many keys lookups of a shard take at a time.
+// pace estimates the size of a shard's records in bytes, 0 meaning unknown, and derives from it how
+// many keys to look up at once. Concurrent updates may overwrite each other, which is good enough
+// for an estimate.
 type pace struct{ record atomic.Int64 }
 
 // first keys are as many as fill a page if they are like the records found before:
@@ -29,10 +31,12 @@ func (p *pace) first() int {
 	return min(max(1, pageBytes/record), knownChunk)
 }
 
-// paceFall is how many lookups of smaller records take e (2.7) off the excess.
+// paceFall sets how slowly the estimate decays: each lookup of smaller records closes 1/paceFall of
+// the gap. A larger size is adopted at once.
 const paceFall = 64
 
-// next is told the size of what the last keys had.
+// next records that a lookup of keys keys returned bytes bytes, and returns the number of keys for
+// the next lookup of the same request.
 func (p *pace) next(keys, bytes int) int {
 	average, record := int64(bytes/keys+1), p.record.Load()
 	if now := max(average, record-(record-average)/paceFall); now != record {

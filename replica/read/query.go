@@ -41,7 +41,9 @@ func (r *Reader) readRange(v View, q *kv.Range) (kv.Rows, error) {
 // a split must not be taken for the whole.
 func (v *View) ownsSpan(s kv.Span) bool { return s.Empty() || v.Slots.Holds(s.Slots()) }
 
-// readRows reads a range to its end or to a limit; left is the first key behind a limit.
+// readRows reads a range until its end or a limit. left is the first key not examined if a limit of
+// rows, bytes or memory ended the read. It is nil at the end of the range and also after a timeout,
+// so a scan that runs out of time is not kept open.
 func (r *Reader) readRows(v View, q *kv.Range) (rows kv.Rows, left []byte, err error) {
 	w := walk{
 		Range: q, src: v.Engine, now: v.moment(), timer: r.timer(v.Time),

@@ -7,6 +7,14 @@
 //
 // An error beside a status means that the engine failed. The status tells the
 // client; the error is for the log and the metrics.
+//
+// The exception is kv.ErrForeign, which says that the keys belong to another shard.
+//
+// Package gate is the caller. It has established beforehand that the replica may answer, and passes
+// a View with each request; nothing here knows about raft. Reader.Get and Reader.GetMany serve
+// point reads. Reader.Query serves lists of keys (lookup.go), ranges (walk.go), scans that continue
+// over several requests (scan.go, contexts.go), secondary indexes (find.go) and transactional reads
+// (txn.go). A "crossing" is one call into the engine, which for RocksDB is a cgo call.
 package read
 
 import (
@@ -30,10 +38,12 @@ type Source interface {
 }
 
 // View is the state one request reads.
+//
+// It is not a snapshot: each call into Engine sees what has been applied by then.
 type View struct {
 	Engine Source
-	// NowSec decides expiry, in seconds since 2016. Clients compare TTLs with
-	// what they wrote, so it is the wall clock, not the shard clock.
+	// NowSec decides expiry, in seconds since 2016. It is the later of the node's clock and the
+	// shard clock, so that records also expire in a shard that nobody writes to.
 	NowSec uint32
 	// Time bounds one read of several records, 0 = none.
 	Time time.Duration
@@ -43,8 +53,9 @@ type View struct {
 	// Slots are those that the shard has. Records in others may still be stored since
 	// a split; nobody may see them.
 	Slots key.Slots
-	// Drops are records that are stored and gone. They are not younger than the engine: records
-	// that are stored no more are not among them.
+	// Drops hide records that were deleted in bulk but are still stored. They must be obtained
+	// before the engine is read. In the other order, a sweep could delete a record and forget its
+	// rule in between, and the reader would see the record without the rule.
 	Drops *kv.Drops
 	// Indexes are those of the shard.
 	Indexes *kv.Indexes
@@ -113,8 +124,8 @@ func (r *Reader) check(v *View, stored []byte) (kv.Status, error) {
 	return kv.OK, nil
 }
 
-// judge says what the stored bytes of a key are worth to a client, and takes them
-// apart into rec if they are worth anything.
+// judge decodes the stored value of the key encoded. For a live record it fills rec, whose Value
+// then aliases stored. An expired or dropped record is NotFound, and leaves rec unchanged.
 func judge(encoded, stored []byte, now moment, rec *kv.Record) (kv.Status, error) {
 	h, value, err := decodeRecord(encoded, stored)
 	switch {

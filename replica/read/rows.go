@@ -46,6 +46,8 @@ func (p *rows) Release() {
 }
 
 // full reports that a limit is reached.
+//
+// It is checked before a record is added, so a reply can exceed MaxBytes by one record.
 func (p *rows) full() bool {
 	return reached(p.MaxRows, p.count) || reached(p.MaxBytes, p.bytes) || !p.room.covers(p.bytes)
 }
@@ -77,6 +79,8 @@ func (p *rows) add(key []byte) {
 }
 
 // answer hands the records over; more says that a limit left others behind.
+//
+// It ends the caller's use of p, which is either released here or owned by the result.
 func (p *rows) answer(more bool, err error) (kv.Rows, error) {
 	if err != nil {
 		p.Release()

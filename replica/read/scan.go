@@ -26,6 +26,7 @@ func scanSize(q *kv.Range) int {
 	return size
 }
 
+// newScan copies q, whose byte slices alias a request that the scan will outlive.
 func newScan(q *kv.Range) *scan {
 	s := &scan{*q}
 	for _, b := range []*[]byte{&s.Lower, &s.Upper, &s.HashKeys.Pattern, &s.SortKeys.Pattern, &s.HashKey} {

@@ -92,6 +92,8 @@ func FindOverdue(v View) (Overdue, error) {
 	return o, errors.Join(lockErr, monitorErr)
 }
 
+// eachTxnRow visits the rows of one kind in the view's slots. A positive valuePrefix limits the
+// bytes read of each row, header included. The slices are valid only during the call of visit.
 func eachTxnRow(v View, kind apply.TxnRow, valuePrefix int, visit func(digest, value []byte) (more bool, err error)) error {
 	lower, upper := kind.Bounds(v.Slots)
 	it, err := v.Engine.NewIter(engine.IterOptions{Lower: lower, Upper: upper, ValuePrefix: valuePrefix, Label: "overdue"})

@@ -78,6 +78,7 @@ func (w *walk) run(s *scratch) (ending, error) {
 	}
 }
 
+// options asks the engine for record headers only if neither the reply nor Where needs the values.
 func (w *walk) options() engine.IterOptions {
 	o := engine.IterOptions{Lower: w.Lower, Upper: w.Upper, Reverse: w.Reverse, Label: "read"}
 	if (w.NoValues || w.As == nil) && w.Where == nil {
@@ -87,6 +88,9 @@ func (w *walk) options() engine.IterOptions {
 }
 
 // want sizes the next page: the rows still allowed and one to look ahead.
+//
+// With a filter, the number of rows still wanted says little about how many must be read, so
+// MaxRows does not limit the page.
 func (w *walk) want() (rows, size int) {
 	if w.full() {
 		return 1, pageBytes

@@ -48,7 +48,8 @@ var ErrMalformed = errors.New("malformed record")
 type Header struct {
 	// Expire is in seconds since EpochUnix; 0 means never.
 	Expire uint32
-	// Index is the raft index of the write, which is the record's version.
+	// Index is the record's version: the raft index of the write plus the shard's base (see
+	// apply.State.Base).
 	Index uint64
 	// WriteTimeMS is the leader's clock at the write, in Unix milliseconds. Only
 	// 48 bits are stored (until the year 10889); larger values are clamped.

@@ -1,5 +1,8 @@
 // Package saver copies shards of a node into backups. The leading meta server asks for each
 // shard, again and again until it is there; what nobody asks about any more is given up.
+//
+// A copy takes a checkpoint of the replica, hashes its files, and uploads those that the store does
+// not have yet. The result is a backup.Shard, which the meta server puts into the manifest.
 package saver
 
 import (
@@ -59,8 +62,9 @@ type ID struct {
 // Status is how far a copy is.
 type Status struct {
 	Done, Total, Sent int64 // bytes; of those done, some were there already
-	Shard             *backup.Shard
-	Err               error
+	// Shard is set once the copy is complete, and Err once it has failed.
+	Shard *backup.Shard
+	Err   error
 }
 
 // Saver copies shards. The zero value is not ready, see New.
@@ -73,6 +77,7 @@ type Saver struct {
 	done  sync.WaitGroup
 }
 
+// task is a copy that is queued, running or finished. Saver.mu guards its status.
 type task struct {
 	status  Status
 	unasked *time.Timer // gives it up
@@ -84,8 +89,12 @@ func New(o Options) *Saver {
 	return &Saver{o: o, turns: make(chan struct{}, atOnce), tasks: map[ID]*task{}}
 }
 
-// Save begins to copy a shard, or says how far that is. The copy has the entry of the log with
-// the index. A failed copy is begun anew by the next call.
+// Save starts to copy a shard to the store at url, or returns the progress of the copy with this
+// id. It does not wait. The copy includes the log up to index at least; dir is the replica's
+// directory.
+//
+// The caller must poll more often than patience, or the copy is cancelled. A failure is reported
+// once, and the next call starts again.
 func (s *Saver) Save(id ID, url string, r Source, dir string, index uint64) Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -211,8 +220,9 @@ func (c *copying) send(ctx context.Context, to store.Store, dir string, f backup
 	return nil
 }
 
-// paced reads as fast as it may. It holds back the end of a file that is not what was hashed:
-// under that name nobody would look at it again before a restore.
+// paced rate-limits an upload and hashes it again on the way. If the content does not match sum,
+// the last read fails, so that the object is not created. Later backups trust any object that
+// exists, so wrong content would go unnoticed until it is verified or restored.
 type paced struct {
 	ctx  context.Context
 	r    io.Reader
@@ -238,7 +248,8 @@ func (p *paced) Read(b []byte) (int, error) {
 // sumsFile keeps the hashes of files that do not change, in the directory of the replica.
 const sumsFile = "SUMS"
 
-// files lists a database with the hash of each file. It is computed once.
+// files lists the files of a checkpoint with their hashes. Table files never change, so their
+// hashes are cached in sumsFile from one backup to the next.
 func (c *copying) files(ctx context.Context, dir string) ([]backup.File, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -270,8 +281,8 @@ func (c *copying) files(ctx context.Context, dir string) ([]backup.File, error) 
 	return files, nil
 }
 
-// markOf tells a file from all others that were ever here: the copy has the same one as the
-// database, under another name.
+// markOf returns a file's key in the cache of hashes: inode, size and modification time. A
+// checkpoint hard-links table files, so the key is the same in every checkpoint.
 func markOf(info fs.FileInfo) string {
 	inode := uint64(0)
 	if st, ok := info.Sys().(*syscall.Stat_t); ok {

@@ -19,7 +19,9 @@ import (
 // probeTimeout bounds a look at a store.
 const probeTimeout = 10 * time.Second
 
-// backup copies a shard into a backup, or says how far that is.
+// backup serves three requests of the meta leader. With Probe set, it checks that this node sees
+// the same store. Without a backup's name, it returns the log index that a copy must include.
+// Otherwise it starts the copy of a shard or reports its progress.
 func (s *Service) backup(req *rpc.Request) {
 	arg := arion.NewBackupRequest()
 	if !req.DecodeOrFail(arg) {
@@ -47,6 +49,8 @@ func (s *Service) backup(req *rpc.Request) {
 }
 
 // index is what a copy must have that is to hold everything acknowledged so far.
+//
+// Only the leader can answer, since it takes a read barrier. Any replica can then make the copy.
 func (s *Service) index(arg *arion.BackupRequest) (int64, error) {
 	r, ok := s.o.Host.Lookup(arg.TableID, arg.Shard)
 	if !ok {

@@ -2,10 +2,11 @@ package shard
 
 import "sync/atomic"
 
-// applied wakes all who wait for something to be applied. It costs nothing while nobody
-// does.
+// applied broadcasts that the state machine has stored another run. The first waiter creates the
+// channel, so without waiters a broadcast costs one atomic load.
 type applied struct{ waiting atomic.Pointer[chan struct{}] }
 
+// next returns a channel that the next call of tell closes.
 func (a *applied) next() <-chan struct{} {
 	for {
 		if c := a.waiting.Load(); c != nil {
@@ -27,5 +28,6 @@ func (a *applied) tell() {
 	}
 }
 
-// Applied is closed once reads see something that they may not have seen at the call.
+// Applied returns a channel that is closed when the next run of entries becomes visible to reads.
+// To avoid missing a wakeup, get the channel first and check the awaited condition afterwards.
 func (p *Shard) Applied() <-chan struct{} { return p.machine.told.next() }

@@ -14,6 +14,13 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
+// A bulk load keeps its data out of the raft log. Each replica converts the source into table files
+// of its own (see Staging and package bulkload). The leader then proposes one small entry that
+// describes those files, and applying the entry ingests them.
+//
+// A replica without the files cannot apply that entry. The log is therefore truncated past it as
+// soon as possible (truncateLoad), so that new and lagging replicas receive a snapshot instead.
+
 // ErrNotStaged stops a replica in front of the entry of a bulk load whose files it lacks. The metas
 // replace it by one that begins with a snapshot.
 var ErrNotStaged = errors.New("replica has not staged the bulk load that the others have ingested, it must be replaced by a new one")
@@ -59,6 +66,8 @@ func (p *Shard) GiveUpLoad(id uint64, done func(error)) {
 	p.propose(command.KindLoad, command.Load{Plan: command.LoadPlan{ID: id}}.AppendTo(nil), done)
 }
 
+// isMajority reports whether the given replicas are more than half of the voters in the cached
+// membership. It is false until the membership is known.
 func (p *Shard) isMajority(replicas []int64) bool {
 	known := p.members.known.Load()
 	if known == nil {
@@ -75,7 +84,9 @@ func (p *Shard) isMajority(replicas []int64) bool {
 	return lead > 0
 }
 
-// beforeLoad ends the run and notes the staged files as those of the next, if entry ingests them.
+// beforeLoad prepares for an entry that ingests a bulk load, which must be a run of its own: it
+// stores the pending run and sets m.ingesting. It returns ErrNotStaged unless the local files match
+// the entry in plan, record count and checksum. Other entries pass untouched.
 func (m *machine) beforeLoad(h *Handle, entry command.Entry) error {
 	if entry.Kind != command.KindLoad {
 		return nil
@@ -123,6 +134,8 @@ func (m *machine) write(h *Handle) error {
 	return nil
 }
 
+// publishLoads updates what LoadState returns and wakes truncateLong, if the loads or the plan for
+// the next one have changed.
 func (m *machine) publishLoads(st apply.State) {
 	if old := m.loadState.Load(); old == nil || old.Loads != st.Loads || old.PlanLoad(0) != st.PlanLoad(0) {
 		m.loadState.Store(new(st))

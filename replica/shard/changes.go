@@ -14,6 +14,13 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
+// This file is the read side of the change feed. Package apply stores one row of changes per
+// version. A consumer reads the existing records with CopyFrom and then tails the rows with
+// ChangesAfter; the leader trims them with ForgetChanges.
+//
+// A "follower" in this file is such a consumer, not a raft follower. Its position is a history and
+// a version. Versions of different histories cannot be compared; see apply.State.History.
+
 // kept says which changes a replica has for followers.
 type kept struct {
 	history, base, cut, from uint64 // see apply.State
@@ -50,12 +57,16 @@ func (p *Shard) ChangesBegin() (cut uint64, from feed.Position) {
 	return k.cut, feed.Position{History: k.history, Version: max(k.from-min(k.from, 1), k.cut)}
 }
 
-// ChangesAfter reads the changes behind a position, up to about so many bytes. None may be
-// there yet: then At stays, and Applied tells when there may be. The zero position is
-// answered with the present one. kv.ErrOutdated says that changes behind it are gone,
-// kv.ErrDenied that none are kept.
+// ChangesAfter reads the changes after a position, oldest first. It stops once the page has reached
+// maxBytes, but never in the middle of a version. It does not wait: if there is nothing new, At
+// equals at, and Applied signals when to ask again. The zero position returns the current position
+// and no changes.
+//
+// kv.ErrOutdated means that the consumer cannot continue from at, because the changes have been
+// deleted or the shard has a new history. kv.ErrDenied means that the table keeps no changes.
 func (p *Shard) ChangesAfter(at feed.Position, maxBytes int) (Changes, error) {
-	// In this order: what is applied may go on meanwhile, and the clock with it.
+	// The clock is read before the applied index. Entries may be applied between the two reads, and
+	// UntilMS must not cover changes that lie beyond the returned position.
 	clock, k, applied := p.ClockMS(), p.machine.kept.Load(), p.AppliedIndex()
 	now := feed.Position{History: k.history, Version: k.base + applied}
 	switch {
@@ -86,10 +97,12 @@ func (p *Shard) ChangesAfter(at feed.Position, maxBytes int) (Changes, error) {
 	return out, err
 }
 
-// CopyFrom reads records as they are, each as if it had just been put, from a stored key
-// on. at is a position that the follower has noted before it began: the records are not
-// older. The answer is the position that they have reached, so that of the changes behind
-// at only those are news.
+// CopyFrom reads a page of live records, starting at the stored key from. Each is encoded as a put
+// with the version and time of its last write. Changes.Next is the key to continue at.
+//
+// at is the position that the consumer noted before it began to copy. A replica that has not
+// reached it yet returns kv.ErrBusy. Successive pages do not share a snapshot; each reflects at
+// least all changes up to the returned At.
 func (p *Shard) CopyFrom(at feed.Position, from []byte, maxBytes int) (Changes, error) {
 	k, applied := p.machine.kept.Load(), p.AppliedIndex()
 	out := Changes{At: feed.Position{History: k.history, Version: k.base + applied}, UntilMS: p.ClockMS()}
@@ -142,6 +155,8 @@ func (p *Shard) CopyFrom(at feed.Position, from []byte, maxBytes int) (Changes, 
 	}
 }
 
+// Page sizes for iterating over records (copyRows) and over rows of changes (changesRows).
+// changesBytes bounds both kinds of page.
 const (
 	copyRows     = 1024
 	changesRows  = 256
@@ -187,12 +202,16 @@ func (p *Shard) ChangesCutShort() bool { return p.cutShort.Load() && p.leadershi
 // maxForgotten bounds the changes looked at for one entry that deletes them.
 const maxForgotten = 64 << 20
 
-// slack is the part of what is kept that is kept longer, so that changes are deleted
-// seldom: each time the newest files are rewritten.
+// slack batches the deletion of changes, because each deletion makes the engine rewrite its newest
+// files. Changes may outlive their retention by 1/slack, and a feed that exceeds its size limit is
+// trimmed to 1/slack below it.
 const slack = 8
 
 // ForgetChanges deletes changes older than an age, and the oldest beyond a size. Only the
 // leader does it; others are told by the log.
+//
+// It scans the feed on the calling goroutine but does not wait for the proposal. While one is in
+// flight, further calls do nothing. After a failure the next call simply tries again.
 func (p *Shard) ForgetChanges(age time.Duration, maxBytes uint64) {
 	k := p.machine.kept.Load()
 	if k.from == 0 || !p.leadership.get().mine || !p.forgetting.CompareAndSwap(false, true) {

@@ -118,7 +118,8 @@ func (s *summer) add(page *engine.Page) error {
 	return nil
 }
 
-// load reads the bookkeeping of the view, which has passed by.
+// load decodes the shard's state from the internal rows, once. They sort after all records, so a
+// descending scan has collected them before it meets its first record.
 func (s *summer) load() (err error) {
 	if !s.loaded {
 		s.state, err = apply.Load(s.internal, s.made)

@@ -41,6 +41,9 @@ func (p *Shard) Compare(done func(error)) {
 
 // CompareDue reports whether this replica leads and its shard should be compared
 // now. It is to be asked about once a second.
+//
+// A comparison is due soon after the engine was opened, after a voter has come back from a silence,
+// and otherwise every compareEvery. Calls must not overlap: they update p.absence without a lock.
 func (p *Shard) CompareDue(now time.Time) bool {
 	if !p.leadership.get().mine || p.o.CompareRate == nil {
 		p.absence = time.Time{}
@@ -88,6 +91,9 @@ func (p *Shard) reportComparison(r *arion.ReplicaReport) {
 
 // compare digests what the engine holds now, in the background; a newer marker ends
 // it. A digest that fails says nothing, but for damage.
+//
+// The caller has ended the run at the marker. The iterator is created before compare returns, so it
+// shows the state at exactly that index while later entries are applied.
 func (m *machine) compare(index uint64) {
 	mine := &comparison{opened: m.compared.Load().opened, index: index, at: time.Now(), busy: true}
 	m.compared.Store(mine)
@@ -111,6 +117,7 @@ func (m *machine) compare(index uint64) {
 	})
 }
 
+// endComparison publishes the result of c, unless a newer marker or a new engine has superseded it.
 func (m *machine) endComparison(c *comparison, sum Checksum, err error) {
 	done := *c
 	done.busy, done.sum = false, sum.Sum

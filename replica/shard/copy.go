@@ -31,8 +31,9 @@ type Copy struct {
 // behind is how long a copy waits for a replica to catch up. Another one may be faster.
 const behind = 30 * time.Second
 
-// Copy makes one that has the entry of the log with the index, and waits for it: what was
-// acknowledged may not have reached this replica yet. Release it.
+// Copy waits until this replica has applied the log up to index and then takes a checkpoint. The
+// wait lets a follower serve a backup that must include all acknowledged writes. It fails with
+// kv.ErrTimeout if the replica does not catch up in time. The caller must Release the copy.
 func (p *Shard) Copy(ctx context.Context, index uint64) (*Copy, error) {
 	late := time.After(behind)
 	for applied := p.Applied(); p.AppliedIndex() < index; applied = p.Applied() {
@@ -55,7 +56,8 @@ func (p *Shard) Copy(ctx context.Context, index uint64) (*Copy, error) {
 // Release removes the copy.
 func (c *Copy) Release() { c.m.removePin(c.Dir) }
 
-// checkpoint makes a directory for somebody who removes it.
+// checkpoint writes a checkpoint of the live engine into a new pin directory. The caller removes it
+// with removePin; one left by a crash is removed when the replica next opens.
 func (m *machine) checkpoint() (dir string, err error) {
 	m.pinMu.Lock()
 	dir = m.place.path(m.place.fresh(pinPrefix))
@@ -76,8 +78,9 @@ func (m *machine) checkpoint() (dir string, err error) {
 // it are put before the replica opens for the first time.
 func RestoreDir(dir string) string { return (&place{dir: dir}).path(adoptedDir) }
 
-// adoptRestored begins with what lies in RestoreDir. The table is a new one: its versions go
-// on, and nobody followed it.
+// adoptRestored makes the backup in RestoreDir the replica's first engine. If replay is not nil,
+// archived changes are applied on top of it first. The restored shard starts a new history with an
+// empty change feed, and its versions continue above those of the backup.
 func (m *machine) adoptRestored(replay Replay) error {
 	if _, err := os.Stat(m.place.path(adoptedDir)); errors.Is(err, fs.ErrNotExist) {
 		return ErrBaseLost
@@ -117,6 +120,8 @@ type replayed struct {
 // replayBytes is the size of a batch.
 const replayBytes = 1 << 20
 
+// take applies the archived changes of one version, preserving their version and write times.
+// Unlike package apply it maintains no secondary indexes.
 func (r *replayed) take(version uint64, batch []byte) error {
 	st := &r.state
 	st.AppliedIndex = max(st.AppliedIndex, version-min(version, st.Base))

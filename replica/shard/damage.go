@@ -27,7 +27,8 @@ func (p *Shard) NoteDamage(err error) {
 	notify(p.members.wake)
 }
 
-// Damage is what NoteDamage was told first of the engine, or nil.
+// Damage returns the first corruption error that NoteDamage has seen, or nil. Installing a snapshot
+// clears it.
 func (p *Shard) Damage() error {
 	if err := p.machine.damage.Load(); err != nil {
 		return *err

@@ -66,7 +66,8 @@ type identity struct {
 	Started bool `json:"started,omitempty"`
 }
 
-// place is an open replica directory.
+// place manages the directory of an open replica. It has no lock of its own: once raft runs,
+// callers of fresh hold machine.pinMu.
 type place struct {
 	dir  string
 	id   identity

@@ -38,4 +38,24 @@
 // snapshot files at rest. A replica that is behind the log is streamed a
 // checkpoint of the engine, writes it into a new directory and switches to it
 // by replacing the file CURRENT.
+//
+// # Files and goroutines
+//
+// Package host opens and closes shards, and package gate submits the requests of clients. A write
+// passes through queue.go and proposer.go into raft, and comes back through machine.go, which
+// leaves its meaning to package apply. A read passes through lease.go or reader.go and then borrows
+// the engine from handle.go. dir.go describes the files on disk, and stream.go the format of
+// snapshots.
+//
+// Each Shard runs four goroutines: the proposer, the reader (ReadIndex rounds), watch (leadership
+// and membership) and truncateLong (log truncation). The state machine runs on raft's goroutines.
+//
+// # Terms
+//
+//   - A run is a sequence of consecutive log entries that is stored as one engine batch.
+//   - A life of a replica lasts from Open to Close.
+//   - A base is the checkpoint of its parent from which a shard made by a split starts.
+//   - A rooted shard started with data that is not in its log: a base, a backup, or the engine of
+//     the last surviving replica of an earlier group.
+//   - The shard clock is the largest leader timestamp applied so far; see apply.State.
 package shard

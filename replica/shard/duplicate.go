@@ -56,6 +56,8 @@ func (p *Shard) CopyPart(from []byte, maxBytes int) (Part, error) {
 	return out, nil
 }
 
+// read fills the page from it. If it stops at maxBytes, it lowers To to just after the last key
+// read and clears Last.
 func (p *Part) read(it engine.Iter, st *apply.State, maxBytes int) error {
 	var page engine.Page
 	for {

@@ -16,15 +16,18 @@ import (
 // ErrClosed answers Acquire on a replica that is closed or not open yet.
 var ErrClosed = errors.New("shard closed")
 
-// Handle is a use of the engine, which stays open until Release. Do not Close
-// it. A snapshot may replace the live engine meanwhile; a Handle keeps showing
-// the old one.
+// Handle is a counted reference to an engine. Call Release when done, never Close. If a snapshot
+// replaces the live engine meanwhile, the Handle keeps showing the old one.
+//
+// A reference delays the closing of the engine only for a limited time (see engines.patience).
+// After that, calls fail with engine.ErrClosed.
 type Handle struct {
 	engine.Engine
 	dir   string
 	loads atomic.Pointer[apply.Loads] // that have brought records into the engine
 
-	refs  atomic.Int64 // one for being live, one per Acquire; 0 is final
+	refs atomic.Int64 // one for being live, one per Acquire; 0 is final
+	// idle is closed when refs reaches zero.
 	idle  chan struct{}
 	trash bool // the directory goes with the engine
 }
@@ -43,6 +46,7 @@ func (h *Handle) Release() {
 	}
 }
 
+// acquire adds a reference. It fails once the count has reached zero, as the engine may be closing.
 func (h *Handle) acquire() bool {
 	for {
 		n := h.refs.Load()
@@ -74,6 +78,9 @@ func newEngines(log *logrus.Entry, patience time.Duration) *engines {
 }
 
 // acquire returns the live engine. It takes no lock.
+//
+// An engine is swapped out before it loses its last reference, so after a failed attempt the next
+// one finds its successor, or nil.
 func (s *engines) acquire() (*Handle, error) {
 	for {
 		h := s.live.Load()
@@ -104,6 +111,8 @@ func (s *engines) close() {
 	s.wg.Wait()
 }
 
+// retire closes an engine that is no longer live, in the background, once its users have released
+// it or their time is up.
 func (s *engines) retire(h *Handle) {
 	h.Release() // that of being live
 	s.wg.Add(1)

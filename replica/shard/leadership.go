@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// standing is who leads, as this replica knows it.
+// standing is an immutable record of who leads in which term, as far as this replica knows. Every
+// change allocates a new one, so equal pointers prove that nothing changed in between.
 type standing struct {
 	leader   uint64 // replica id, 0 = unknown
 	term     uint64
@@ -39,7 +40,8 @@ func (l *leadership) set(leader, term uint64) (changed bool) {
 	return l.replace(old, &standing{leader: leader, term: term, mine: leader == l.self, over: make(chan struct{})})
 }
 
-// resign forgets the leader for good: no event is newer.
+// resign permanently clears the leader. It installs the largest possible term, so that set ignores
+// any raft event that is still on its way.
 func (l *leadership) resign() {
 	for !l.replace(l.current.Load(), &standing{term: ^uint64(0), over: make(chan struct{})}) {
 	}
@@ -70,6 +72,8 @@ func (p *Shard) LedUntil() time.Time {
 	return s.ledUntil
 }
 
+// notify wakes the goroutine that receives from c, without blocking. c must have a capacity of one;
+// signals that arrive while one is pending are merged.
 func notify(c chan struct{}) {
 	select {
 	case c <- struct{}{}:

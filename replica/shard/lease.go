@@ -8,6 +8,9 @@ import (
 
 // lease is the right to serve reads without asking anybody. See the package
 // comment for why it is sound.
+//
+// The reader calls start, runs a ReadIndex round, and calls grant if it succeeded. The lease counts
+// from the start of the round, because the followers may have answered at any time after that.
 type lease struct {
 	length time.Duration
 	now    func() time.Time
@@ -53,6 +56,9 @@ func (l *lease) start() (begin time.Time, epoch uint64) {
 }
 
 // grant starts a lease on the evidence of a ReadIndex begun at begin in term.
+//
+// It returns false if the lease has been revoked since start returned epoch, or is barred or
+// closed. The reads that waited for that ReadIndex may be served either way.
 func (l *lease) grant(begin time.Time, epoch, term uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -41,6 +41,8 @@ func (l *Limiter) Wait(n int, stop <-chan struct{}) bool {
 	}
 }
 
+// reserve books n bytes and returns how long to wait before sending them. A caller waits only for
+// the bytes booked before its own, and idle time earns no credit.
 func (l *Limiter) reserve(n int, now time.Time) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()

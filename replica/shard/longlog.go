@@ -33,6 +33,9 @@ func newLongLog() longLog {
 }
 
 // add counts what was applied, and orders a truncation when it is time.
+//
+// Raft takes the amount of log to keep as a number of entries, so maxKeptBytes is converted by the
+// average size of the entries counted.
 func (l *longLog) add(entries, bytes uint64) {
 	l.entries += entries
 	l.bytes += bytes

@@ -23,6 +23,19 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
+// The state machine applies committed entries in runs. For each run it
+//  1. lets the Applier add the writes of every entry to one batch,
+//  2. adds the shard's state, including the applied index, and writes the batch atomically,
+//  3. publishes the new state to other goroutines, and
+//  4. answers the writes that this replica proposed.
+//
+// A run ends with the last entry that raft handed over, at maxRunBytes, and wherever the engine
+// must show the state at one exact index: before a split, after a comparison marker, and on both
+// sides of a bulk load or a ClockBack.
+//
+// A stored run is visible but not yet durable. After a crash the engine is back at its last flush,
+// with the matching applied index, and raft replays the entries that follow.
+
 // maxRunBytes is the size of a batch after which a run ends. A replica that
 // catches up gets thousands of entries at once.
 const maxRunBytes = 4 << 20
@@ -58,10 +71,12 @@ type machine struct {
 	// proposer is the one in the envelopes of this life.
 	proposer uint64
 	// halt makes raft stop the replica for a reason, before it returns.
-	halt   func(error)
+	halt func(error)
+	// halted is set by fail. Update and Sync do nothing from then on.
 	halted bool
 	skip   atomic.Pointer[[]int64] // see Shard.Skip
 
+	// The state of the current run, used only by the calls that raft serialises.
 	applier  *apply.Applier
 	batch    *engine.Batch
 	small    engine.Batch // what batch is, unless the run is large
@@ -73,6 +88,8 @@ type machine struct {
 	clockOf  engine.Engine
 	long     longLog
 
+	// tuneMu is also held while the live engine is replaced, so that the new engine cannot miss a
+	// concurrent change of settings.
 	tuneMu sync.Mutex
 	tuned  setting.Tuning
 	keeps  key.Slots // guarded by tuneMu, see Shard.Purge
@@ -82,14 +99,15 @@ type machine struct {
 	compared    atomic.Pointer[comparison]
 	compareRate *Limiter
 	marker      uint64 // of the run, 0 = none
-	applied     atomic.Uint64
-	clockMS     atomic.Uint64
-	told        applied
-	owned       atomic.Pointer[owned]
-	drops       atomic.Pointer[kv.Drops]
-	indexes     atomic.Pointer[kv.Indexes]
-	loadState   atomic.Pointer[apply.State]
-	kept        atomic.Pointer[kept]
+	// The state as of the last stored run. Any goroutine may read it; see publish.
+	applied   atomic.Uint64
+	clockMS   atomic.Uint64
+	told      applied
+	owned     atomic.Pointer[owned]
+	drops     atomic.Pointer[kv.Drops]
+	indexes   atomic.Pointer[kv.Indexes]
+	loadState atomic.Pointer[apply.State]
+	kept      atomic.Pointer[kept]
 	// splits and changed, if set, are told before and after a split is applied. They must not block.
 	splits, changed func()
 	// pending tells that the run holds entries which the engine does not.
@@ -97,7 +115,8 @@ type machine struct {
 	// ingesting is the entry of the run, if that ingests a bulk load.
 	ingesting *command.Load
 
-	pinMu   sync.Mutex // Save removes pins beside the rest
+	// pinMu guards place.fresh: backups take checkpoints concurrently with raft's calls.
+	pinMu   sync.Mutex
 	closing sync.Once
 	stop    <-chan struct{}
 	done    chan struct{} // closed by Close
@@ -105,6 +124,8 @@ type machine struct {
 	closed func()
 }
 
+// answered holds the outcomes of a locally proposed entry until its run is stored. They alias
+// machine.outcomes.
 type answered struct {
 	sequence uint64
 	outcomes []kv.Outcome
@@ -188,7 +209,8 @@ func (m *machine) tune(t setting.Tuning) error {
 	return nil
 }
 
-// setClock tells the live engine the clock, once a second.
+// setClock tells e before which second compactions may drop expired records. The call is skipped if
+// neither the second nor the engine has changed.
 func (m *machine) setClock(e engine.Engine, st apply.State) {
 	if sec := st.PurgeSec(); sec != m.clockSec || m.clockOf != e {
 		e.SetClock(sec)
@@ -196,6 +218,7 @@ func (m *machine) setClock(e engine.Engine, st apply.State) {
 	}
 }
 
+// publish makes st visible to other goroutines. The engine must already hold the matching data.
 func (m *machine) publish(st apply.State) {
 	// In this order: whoever knows of an entry knows what it did to the shard.
 	m.publishOwned(st)
@@ -223,6 +246,8 @@ func (m *machine) Update(entries []statemachine.Entry) ([]statemachine.Entry, er
 }
 
 // update applies entries in runs.
+//
+// A panic is turned into an error, so that it stops this replica and not the whole server.
 func (m *machine) update(entries []statemachine.Entry) (err error) {
 	h, err := m.engines.acquire()
 	if err != nil {
@@ -274,6 +299,9 @@ func (m *machine) endBatch() {
 	}
 }
 
+// applyEntry adds one entry to the run, ending the run before or after it where its kind requires
+// that. Any error is fatal for the replica. A write that is merely rejected, by a failed condition
+// for example, is an outcome and not an error.
 func (m *machine) applyEntry(h *Handle, e statemachine.Entry) error {
 	env, entry, err := decodeEntry(e.Cmd)
 	if err != nil && m.skips(e.Index) {
@@ -324,6 +352,9 @@ func (m *machine) fail(reason error) {
 }
 
 // endRun gives the batch to the engine, then answers its writes.
+//
+// The answers come last, so that a client which has its acknowledgement finds the write, and the
+// state that goes with it, in any later read.
 func (m *machine) endRun(h *Handle) error {
 	m.applier.AppendState(m.batch)
 	if err := m.store(h); err != nil {
@@ -392,6 +423,7 @@ func (m *machine) Sync() error {
 	return nil
 }
 
+// flush makes the live engine durable. Like store, it retries while the disk is full.
 func (m *machine) flush() error {
 	h, err := m.engines.acquire()
 	if err != nil {
@@ -486,6 +518,8 @@ func (m *machine) RecoverFromSnapshot(r io.Reader, stop <-chan struct{}) error {
 	return nil
 }
 
+// receive writes a snapshot into a temporary directory, renames that once it is complete and
+// synced, and switches to it.
 func (m *machine) receive(r io.Reader, stop <-chan struct{}) error {
 	m.pinMu.Lock()
 	name := m.place.fresh(dbPrefix)
@@ -504,6 +538,8 @@ func (m *machine) receive(r io.Reader, stop <-chan struct{}) error {
 	return m.switchTo(name, dir)
 }
 
+// switchTo makes the database in dir the live engine. CURRENT changes only after the database has
+// been opened and its state read, so an unusable snapshot leaves the old engine in place.
 func (m *machine) switchTo(name, dir string) error {
 	e, err := m.opener.Open(dir, engine.Options{MustExist: true, BeforeFlush: m.syncLog})
 	if err != nil {

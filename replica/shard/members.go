@@ -18,11 +18,16 @@ import (
 // memberCache is the membership as the leader last saw it. Asking raft costs a
 // quorum round trip, so it is asked when something changed.
 type memberCache struct {
+	// stale is set while known may be out of date. Report then leaves the members out.
 	stale atomic.Bool
+	// wake triggers a round of watch. Besides membership changes it signals new leaders, splits,
+	// damage and failures.
 	wake  chan struct{}
 	known atomic.Pointer[membership]
 }
 
+// membership is an immutable list of the group's members, sorted by replica id. configIndex
+// identifies the configuration change that produced it.
 type membership struct {
 	configIndex uint64
 	members     []*arion.ReplicaMember
@@ -35,7 +40,9 @@ const (
 	memberRetry = 100 * time.Millisecond
 )
 
-// watch follows leadership and membership for those who want to know.
+// watch is the goroutine that does the blocking work which raft's event handlers must not do. It
+// refreshes a leader's membership cache, calls Options.Changed, and hands leadership over if the
+// replica is damaged or its node cannot write.
 func (p *Shard) watch() {
 	var again <-chan time.Time // to lead no more
 	for {
@@ -55,6 +62,8 @@ func (p *Shard) watch() {
 	}
 }
 
+// refreshMembers reloads the membership cache and schedules a retry on failure. It clears stale
+// before it asks, so that a change during the request marks the cache stale again.
 func (p *Shard) refreshMembers() {
 	ctx, cancel := context.WithTimeout(context.Background(), memberTimeout)
 	defer cancel()
@@ -136,6 +145,9 @@ func (p *Shard) Report() *arion.ReplicaReport {
 // the report the plan was made from; if the membership has changed since, the
 // answer is kv.ErrOutdated. 0 means whatever it is now. A change that has
 // been made already succeeds.
+//
+// After kv.ErrTimeout the change may or may not take effect, and the call can safely be repeated. A
+// leader refuses to remove itself.
 func (p *Shard) ChangeMember(ctx context.Context, op arion.MemberOp, replicaID, nodeID, configIndex int64) error {
 	if !p.leadership.get().mine {
 		return kv.ErrNotLeader
@@ -207,6 +219,7 @@ func (p *Shard) requestChange(op arion.MemberOp, replicaID uint64, nodeID int64,
 	return nil, fmt.Errorf("member operation %d", op)
 }
 
+// targetOf returns the raft address of a member. A nodeID of 0 is looked up in the membership.
 func (p *Shard) targetOf(replicaID uint64, nodeID int64) (string, error) {
 	if nodeID != 0 {
 		return string(raft.NodeTarget(nodeID)), nil
@@ -255,6 +268,9 @@ func changeError(err error) error {
 // TransferLeader hands leadership to another voting member and waits until it
 // is gone. The lease ends before; should the transfer fail, reads of this term
 // are confirmed by a quorum each.
+//
+// A nil result means that the leader or the term has changed. It does not prove that replicaID won
+// the election.
 func (p *Shard) TransferLeader(ctx context.Context, replicaID int64) error {
 	led := p.leadership.get()
 	if !led.mine {
@@ -293,7 +309,8 @@ func (p *Shard) handOver() {
 	}
 }
 
-// successor is the voter heard of last among the others that can write, or 0.
+// successor picks the voter to hand leadership to: the one heard from most recently, within an
+// election timeout, whose node can write. It returns 0 if there is none.
 func (p *Shard) successor() int64 {
 	m := p.members.known.Load()
 	if m == nil {

@@ -61,7 +61,8 @@ var (
 	errRemoved = fmt.Errorf("%w: it was removed", kv.ErrNotLeader)
 )
 
-// put adds a write or says why not; then done is not kept.
+// put appends a write to the queue. If it returns an error the write was not queued, and the caller
+// must answer it. An empty queue accepts a write of any size.
 func (q *queue) put(w write) error {
 	w.since = q.now()
 	q.mu.Lock()
@@ -109,6 +110,9 @@ func (q *queue) signal() {
 
 // take moves the oldest writes, at most maxOps of them and about maxBytes, to
 // dst.
+//
+// It takes at least one write if there is any, whatever its size. A command of another kind than
+// KindWrites is always taken alone, because a log entry has only one kind.
 func (q *queue) take(dst []write, maxOps, maxBytes int) []write {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -149,6 +153,9 @@ func (q *queue) open() {
 
 // close refuses from now on and answers what is in the queue. A queue closed
 // for another reason than kv.ErrNotLeader stays closed.
+//
+// The queued writes never reached raft, so clients can safely repeat them. Their callbacks run
+// without the lock held.
 func (q *queue) close(reason error) {
 	q.mu.Lock()
 	if q.refusal == nil || q.refusal == kv.ErrNotLeader {

@@ -12,8 +12,9 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// reader answers read barriers that no lease covers: one ReadIndex for all that
-// wait, on one goroutine.
+// reader serves the read barriers that no lease covers. Its goroutine runs one ReadIndex round at a
+// time, on behalf of all reads that were waiting when the round began. A successful round also
+// starts or extends the lease.
 type reader struct {
 	p        *Shard
 	wake     chan struct{}
@@ -107,8 +108,9 @@ func (r *reader) run() {
 	}
 }
 
-// confirm makes a ReadIndex, and a lease of it. If somebody waits it tries for
-// as long as this replica leads and the time allows.
+// confirm runs a ReadIndex round and takes a lease if leadership has not changed meanwhile. With
+// persist, which is set when reads are waiting, it retries for up to Options.ReadTimeout while the
+// leader is not ready. A background renewal gets a single attempt.
 func (r *reader) confirm(persist bool) error {
 	deadline := time.Now().Add(r.p.o.ReadTimeout)
 	for {

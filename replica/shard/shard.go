@@ -127,8 +127,10 @@ var (
 
 // Shard is one open replica. All methods are safe for concurrent use.
 type Shard struct {
-	o         Options
-	id        apply.Identity
+	o  Options
+	id apply.Identity
+	// shardID is dragonboat's name for the number of the raft group. The number of the shard within
+	// its table is id.Shard.
 	shardID   uint64
 	replicaID uint64
 	log       *logrus.Entry
@@ -148,9 +150,12 @@ type Shard struct {
 	forgetting atomic.Bool // old ones are being deleted
 	cutShort   atomic.Bool // see ChangesCutShort
 
-	born      time.Time   // when it took the base of a split; zero if not in this life
-	yielded   time.Time   // leadership, last, of its own accord; of watch
-	absence   time.Time   // when a voter was silent last, while leading; of CompareDue
+	// born is when the replica adopted the base of a split, or zero if that was before this Open.
+	born time.Time
+	// yielded is when yield last tried to hand leadership over. The watch goroutine owns it.
+	yielded time.Time
+	// absence is when CompareDue, which owns it, last found a voter silent.
+	absence   time.Time
 	removed   atomic.Bool // from the group
 	failure   atomic.Pointer[error]
 	closing   chan struct{} // closed: loops end
@@ -161,6 +166,9 @@ type Shard struct {
 
 // Open opens the replica of an assignment and returns when it takes part in its
 // group. ctx bounds the wait for a former replica of the shard on this node.
+//
+// It does not wait for a leader. An error that wraps ErrDataLost or ErrLogLost is permanent: the
+// replica has to be replaced by one with a new id.
 func Open(ctx context.Context, o Options) (*Shard, error) {
 	o = o.withDefaults()
 	p := newShard(o)
@@ -206,6 +214,10 @@ func newShard(o Options) *Shard {
 }
 
 // openData opens directory and engine, and refuses data that does not go with the raft log.
+//
+// The engine and the log are stored separately, so either can be lost without the other. Without
+// its log a replica could vote twice in a term or forget entries that it acknowledged. Without its
+// data it would lack the entries that have been truncated from the log.
 func (p *Shard) openData() error {
 	a := p.o.Assignment
 	known := p.o.Raft.HasReplica(p.shardID, p.replicaID)
@@ -261,9 +273,9 @@ func (p *Shard) start(ctx context.Context) error {
 	return nil
 }
 
-// checkLogEnd refuses a log that ends before what was applied from it: it was cut,
-// or is an old copy. And data that ends before the log begins, which is an old copy
-// itself. dragonboat would stop the process later.
+// checkLogEnd verifies that the engine's applied index lies within the raft log. If the log ends
+// earlier, it was cut short or put back from an old copy. If it begins later, the data is an old
+// copy. dragonboat would stop the whole process on meeting either.
 func (p *Shard) checkLogEnd() error {
 	if needed, applied := p.o.Raft.DataNeeded(p.shardID, p.replicaID), p.machine.applied.Load(); applied < needed {
 		return fmt.Errorf("%w: the log begins behind entry %d, the data ends with %d", ErrDataLost, needed, applied)
@@ -275,7 +287,9 @@ func (p *Shard) checkLogEnd() error {
 	return nil
 }
 
-// adopt gives a replica that begins with a base its engine, if it has none yet.
+// adopt gives a founding member of a rooted shard its first engine: that of a surviving replica, a
+// backup, or the base of a split. It does nothing if there is an engine already, or if the replica
+// joins a running group and will be sent a snapshot.
 func (p *Shard) adopt() error {
 	id, live, base := p.machine.place.id, p.machine.place.live, p.o.Assignment.Base
 	if !id.Rooted || id.Join || live != "" {
@@ -334,7 +348,8 @@ func (p *Shard) onRemoved() {
 	notify(p.members.wake)
 }
 
-// onFailed may be called with the log's consent: raft has let go of the replica.
+// onFailed records why raft has stopped the replica, and ends its lease and leadership. Only the
+// first reason is kept.
 func (p *Shard) onFailed(reason error) {
 	p.lease.close()
 	p.failure.CompareAndSwap(nil, &reason)
@@ -353,6 +368,10 @@ func (p *Shard) Failure() error {
 
 // Write puts an operation into the log. It must be valid and stay unchanged until
 // done is called. A refusal is answered before Write returns.
+//
+// done receives the outcome once this replica has applied the write. kv.ErrTimeout means that the
+// write may or may not take effect. After kv.ErrNotLeader, kv.ErrBusy, kv.ErrTooLarge or
+// kv.ErrForeign it has changed nothing.
 func (p *Shard) Write(op kv.Write, done Done) { p.WriteTraced(op, nil, done) }
 
 // WriteTraced is Write that notes its way through the stages in t.
@@ -399,8 +418,12 @@ func (p *Shard) refuse(done Done, err error) {
 // which is so under a lease. If not, ask ReadBarrier.
 func (p *Shard) TryRead() bool { return p.TryReadAt(p.lease.now()) }
 
-// TryReadAt is TryRead for requests that were here at now, a time of this process: to
-// be as they would have been then is as good for them.
+// TryReadAt is TryRead with a clock reading that several requests can share. now must come from
+// time.Now and be taken after the requests arrived. If the lease was valid then, the engine holds
+// every write that was acknowledged before they were sent.
+//
+// Once half of the lease is used up it starts a renewal in the background, so that a steady stream
+// of reads does not have to wait for a quorum.
 func (p *Shard) TryReadAt(now time.Time) bool {
 	age, ok := p.leaseAge(now)
 	if ok && age > p.lease.length/2 {
@@ -537,6 +560,8 @@ func (p *Shard) pushClock(ctx context.Context) error {
 	}
 }
 
+// awaitClock waits until the shard clock is within clockSlack of the time of the call. After
+// clockWait it gives up and returns nil: the compaction then merely purges less.
 func (p *Shard) awaitClock(ctx context.Context) error {
 	wanted := p.o.Clock.UnixMS(time.Now().Add(-clockSlack))
 	patience := time.NewTimer(clockWait)

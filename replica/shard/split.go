@@ -49,7 +49,8 @@ const (
 // begin with nothing; it has to be replaced.
 var ErrBaseLost = fmt.Errorf("%w: there is no base to begin with", ErrDataLost)
 
-// owned is what a shard has, as far as this replica has applied the log.
+// owned is an immutable record of the slots that the shard holds and of its last split, as far as
+// this replica has applied the log.
 type owned struct {
 	slots   key.Slots
 	attempt int32 // of the last split
@@ -64,8 +65,8 @@ func baseName(s command.Split) string { return fmt.Sprintf("%s%04x-%d", basePref
 // Slots are those of the shard, as far as this replica has applied the log.
 func (p *Shard) Slots() key.Slots { return p.machine.owned.Load().slots }
 
-// Drops are the records that are gone though they are stored, as far as this replica has
-// applied the log.
+// Drops returns the rules that hide records which were deleted in bulk but are still stored. Read
+// them before reading the engine: a rule is forgotten once its records have been swept away.
 func (p *Shard) Drops() *kv.Drops { return p.machine.drops.Load() }
 
 // Indexes are those of the shard, as far as this replica has applied the log.
@@ -147,6 +148,7 @@ func (p *Shard) Purge(end uint32) {
 	m.repurge(h.Engine)
 }
 
+// repurge tells e which slots to keep, if Purge has been called. The caller holds tuneMu.
 func (m *machine) repurge(e engine.Engine) {
 	if p, ok := e.(engine.Purger); ok && m.keeps.Valid() {
 		p.Purge(m.keeps)
@@ -167,6 +169,9 @@ func (p *Shard) Purged(end uint32) error {
 
 // beforeSplit ends the run and makes the base, if entry is a split that has not
 // been applied yet.
+//
+// A failed checkpoint is only logged. The entry is committed, so the parent has to give up the
+// slots on every replica, with or without a base.
 func (m *machine) beforeSplit(h *Handle, entry command.Entry) error {
 	if entry.Kind != command.KindSplit {
 		return nil
@@ -290,6 +295,9 @@ func (m *machine) begin(first func(apply.State) apply.State) error {
 	return m.beginWith(func(_ engine.Engine, st apply.State) (apply.State, error) { return first(st), nil })
 }
 
+// beginWith is begin with a function that may also modify the engine. The new state is flushed
+// before CURRENT names the engine. After a crash between the two steps, first is called again on
+// its own result.
 func (m *machine) beginWith(first func(engine.Engine, apply.State) (apply.State, error)) error {
 	e, err := m.opener.Open(m.place.path(adoptedDir), engine.Options{MustExist: true, BeforeFlush: m.syncLog})
 	if err != nil {
@@ -320,6 +328,7 @@ func (m *machine) beginWith(first func(engine.Engine, apply.State) (apply.State,
 	return nil
 }
 
+// moveBase durably renames a database directory. It returns ErrBaseLost if there is none.
 func moveBase(from, to string) error {
 	err := os.Rename(from, to)
 	if errors.Is(err, fs.ErrNotExist) {

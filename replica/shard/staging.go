@@ -31,7 +31,9 @@ func (s Staging) path(p command.LoadPlan, name string) string {
 	return filepath.Join(string(s), stagedPrefix+p.String(), name)
 }
 
-// Stage has write put synced tables into an empty folder, and keeps it durably, whole or not at all.
+// Stage calls write to fill an empty temporary directory with synced table files, and then renames
+// the directory into place, so that a load is staged completely or not at all. If the same plan is
+// staged already, the existing files are kept and the new ones discarded.
 func (s Staging) Stage(write func(dir string) (command.Load, error)) error {
 	tmp, err := os.MkdirTemp(string(s), "staging-*"+tmpSuffix)
 	if err != nil {

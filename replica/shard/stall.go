@@ -6,9 +6,9 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// stall follows the engine's write stalls, for people. A stopped engine blocks apply
-// until its flushes or compactions have caught up; what this does to clients is up
-// to the queue, since most stalls are over before the next look.
+// stall tracks the engine's write stalls for logs and metrics. It applies no backpressure itself: a
+// stalled engine blocks apply, writes age in the queue, and the queue refuses new ones. Stalls are
+// sampled, so short ones go unnoticed.
 type stall struct{ stopped atomic.Bool }
 
 // look takes the engine's word, once a second with the replica's report.

@@ -37,7 +37,7 @@ const (
 
 	copyBuffer = 256 << 10
 	// spaceRetry is the pause before a write that found the disk full is tried
-	// again. Failing instead would stop the whole process.
+	// again. Failing instead would stop the replica.
 	spaceRetry = time.Second
 )
 
@@ -130,13 +130,17 @@ func writeFile(w io.Writer, path, name string, buf []byte, more throttle) (uint6
 	return size, err
 }
 
-// validName accepts what engines call their files.
+// validName reports whether name fits the one-byte length field and cannot lead out of the
+// directory that receives the snapshot.
 func validName(name string) bool {
 	return name != "" && len(name) <= 255 && !strings.ContainsAny(name, "/\\\x00") && name[0] != '.'
 }
 
 // readStream writes a stream into dir, which it creates, and makes it durable.
 // stopped is asked between pieces.
+//
+// A truncated or corrupt stream gives an error that wraps errStream. After any error dir may be
+// left partly written.
 func readStream(r io.Reader, dir string, stopped func() bool) error {
 	var head [streamHeader]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {

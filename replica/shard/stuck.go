@@ -34,7 +34,7 @@ func StuckIndex(err error) int64 {
 	return 0
 }
 
-// stuck ends the run in front of an entry: all that came before counts.
+// stuck stores the writes that precede an undecodable entry and returns the StuckError for it.
 func (m *machine) stuck(h *Handle, e statemachine.Entry, err error) error {
 	if m.batch.Len() > 0 {
 		if err := m.endRun(h); err != nil {

@@ -1,5 +1,13 @@
 // Package sweep deletes records and changes their expiry by the rules of a
 // table's env user_specified_compaction. See docs/design/0003.
+//
+// It also deletes the records that drops and wipes hide.
+//
+// Replicas compact at different times, so applying the rules in a compaction filter would let them
+// diverge. Instead the leader scans its shard and proposes its decisions as log entries
+// (command.Sweep). Each decision names the version that it was made for, and is ignored if a client
+// has rewritten the record since. The position of the scan is stored by the same entries, so that a
+// new leader continues from there.
 package sweep
 
 import (
@@ -62,7 +70,8 @@ type Target struct {
 // setPrefix is as much of a stored record as its set can need, and its length.
 const setPrefix = record.HeaderLen + 512
 
-// digest names what the target is swept by.
+// digest identifies the target's rules and drops together. A stored pass with another digest is
+// started again. It is never 0, which is the digest of a shard that has not been swept.
 func (t *Target) digest() uint64 { return max(t.Drops.Digest()^t.rulesDigest(), 1) }
 
 func (t *Target) rulesDigest() uint64 {
@@ -74,6 +83,8 @@ func (t *Target) rulesDigest() uint64 {
 
 // decide says what becomes of a record; see setting.Rules.Judge. Of the value there is as much
 // as setPrefix.
+//
+// If change is true, expire is the record's new expiry, with 0 meaning that it is deleted.
 func (t *Target) decide(stored, hashKey, sortKey []byte, h *record.Header, value []byte, now uint32) (expire uint32, change bool) {
 	switch {
 	case row.Dropped(t.Drops, stored, value, h.Index, h.WriteTimeMS):

@@ -49,7 +49,8 @@ type gate struct {
 	rule          setting.Throttle
 	delay, reject account
 	retired       atomic.Bool // what waits for it need not
-	mean          atomic.Uint64
+	// mean holds the float64 bits of the average size of a read; see guess.
+	mean atomic.Uint64
 }
 
 // verdict is what a gate says to one request.
@@ -64,6 +65,12 @@ func cost(l setting.Limit, n, share float64) int64 {
 }
 
 // enter books n units, or refuses and books nothing.
+//
+// A nil gate admits everything. Otherwise the result depends on the limits that the rule sets:
+//   - Over a reject limit, the request is refused, and the refusal is delayed by that limit's
+//     pause.
+//   - Over a delay limit alone, it waits for its turn, or is refused if that takes over MaxHold.
+//   - Over a delay limit but within a reject limit, it waits for the delay's pause at most.
 func (g *gate) enter(n, share float64, now int64) verdict {
 	if g == nil {
 		return verdict{}

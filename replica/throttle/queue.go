@@ -23,8 +23,8 @@ type held struct {
 	run  func()
 }
 
-// queue runs functions when they are due, on one goroutine. It is never empty
-// handed: at close everything is due.
+// queue runs functions when they are due, on one goroutine. Each function that put accepts runs
+// exactly once: close runs those that are still waiting.
 type queue struct {
 	now  func() int64
 	wake chan struct{}

@@ -9,6 +9,10 @@
 // (the "virtual scheduling" form of a leaky bucket). Whoever comes within a small
 // slack of it passes at once. Requests that must wait are parked in a bounded queue,
 // never on the goroutine that brought them.
+//
+// Package gate calls Table.Write or Table.Read for each request, and Pass.Hold unless the result is
+// Free. A "backup" request is Pegasus's term for a read that any replica may answer; it has nothing
+// to do with backups. The quotas of users are separate; see package auth.
 package throttle
 
 import (
@@ -77,7 +81,8 @@ func (k *Keeper) now() int64 { return int64(time.Since(k.born)) }
 // Waiting is the number of requests that wait.
 func (k *Keeper) Waiting() int { return k.queue.len() }
 
-// Close lets go of everything that waits and makes nobody wait any more.
+// Close releases all waiting requests at once. Requests that would have to wait are refused from
+// then on.
 func (k *Keeper) Close() { k.queue.close() }
 
 // Table returns the account of a table, made when missing.
@@ -176,6 +181,9 @@ type Pass struct {
 func (p *Pass) Free() bool { return !p.refused && p.wait == 0 }
 
 // Write admits a write of size bytes.
+//
+// It is charged to the limits on both requests and bytes, and waits for the longer of the two
+// delays. If the second refuses it, the first is refunded.
 func (t *Table) Write(size int) Pass {
 	if !t.active.Load() {
 		return Pass{}
@@ -190,7 +198,8 @@ func (t *Table) Write(size int) Pass {
 	return p
 }
 
-// Read admits a read. Its size is learned from Size.
+// Read admits a read. Its size is not known yet, so the byte limit is charged with the recent
+// average, and Pass.Size corrects that afterwards.
 func (t *Table) Read(backup bool) Pass {
 	if !t.active.Load() {
 		return Pass{}

@@ -38,8 +38,8 @@ func (s *store) Compact(ctx context.Context, o engine.CompactOptions) error {
 	}
 }
 
-// cancelFlag outlives neither the compaction nor a context callback that runs
-// late.
+// cancelFlag wraps the C flag that cancels a compaction. A context callback may still be running
+// when Compact returns, so the mutex keeps set from touching freed memory.
 type cancelFlag struct {
 	mu sync.Mutex
 	c  *C.arion_flag

@@ -8,4 +8,8 @@
 // column family and no write-ahead log, writes go into one memtable at a time,
 // and RocksDB commits flushed memtables to its manifest in the order they were
 // filled, whichever flush ends first. A checkpoint flushes before it links.
+//
+// Results are copied into buffers that Go supplies. If one is too small, the call returns
+// ARION_TOO_SMALL with the size needed, and Go continues with a larger one. Callers therefore never
+// hold memory that belongs to RocksDB.
 package rocks

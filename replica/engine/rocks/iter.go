@@ -15,6 +15,8 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
+// iter implements engine.Iter. It does not take the store's lock. Instead, store.Close frees all
+// iterators before the database, and mu makes that wait for a Next in progress.
 type iter struct {
 	s  *store
 	id uint64
@@ -110,6 +112,7 @@ func (s *store) MultiGet(keys [][]byte, p *engine.Page) error {
 	}
 	packed, lens := p.UnsafePack(keys)
 	buf, rows := p.UnsafeReserve(valueGuess*len(keys), len(keys))
+	// If the buffer is too small, C keeps the values in held, and the lookup is not repeated.
 	var held *C.arion_values
 	r := C.arion_multi_get(s.c, ptr(packed), (*C.uint32_t)(unsafe.SliceData(lens)), C.size_t(len(keys)),
 		ptr(buf), C.size_t(len(buf)), rowPtr(rows), &held)
@@ -129,6 +132,7 @@ func rowPtr(rows []engine.Row) *C.arion_row {
 	return (*C.arion_row)(unsafe.Pointer(unsafe.SliceData(rows)))
 }
 
+// This fails to compile if the two structs differ in size.
 var _ = [1]struct{}{}[unsafe.Sizeof(engine.Row{})-unsafe.Sizeof(C.arion_row{})]
 
 func flag(b bool) C.int {

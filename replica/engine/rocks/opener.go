@@ -176,7 +176,8 @@ func (o *Opener) stores() (all []*store) {
 	return all
 }
 
-// admit lists a database that is about to be opened, so that Close waits for it.
+// admit registers a database that is about to be opened, so that Close refuses to free the shared
+// parts under it.
 func (o *Opener) admit(s *store) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -23,6 +23,8 @@ type cached struct {
 	closed atomic.Bool
 }
 
+// The two counters in cached.state: writeBegun is one unit of the upper, and writers masks the
+// lower. A write adds writeBegun+1 when it starts and subtracts 1 when it ends.
 const (
 	writeBegun = 1 << 16
 	writers    = writeBegun - 1
@@ -50,7 +52,8 @@ func (e *cached) Get(key, dst []byte) ([]byte, bool, error) {
 	return value, found, err
 }
 
-// keep takes in what the engine gave for a read that began at a state.
+// keep offers the cache a value that was read from the engine. state is e.state from before that
+// read. The value is discarded if a write was in progress then or has begun since.
 func (e *cached) keep(s *shard, h uint64, id uint32, key, value []byte, state uint64) {
 	if len(key)+len(value) > maxRecord || state&writers != 0 {
 		return
@@ -125,6 +128,9 @@ func (e *cached) MultiGet(keys [][]byte, p *engine.Page) error {
 }
 
 // find looks every key up.
+//
+// It makes three passes, of which the first two only prefetch, so that the CPU cache misses of
+// different keys overlap.
 func (l *lookup) find(c *cache, id uint32, keys [][]byte) {
 	l.buf, l.rows, l.missed = l.buf[:0], l.rows[:0], l.missed[:0]
 	for _, k := range keys {
@@ -198,6 +204,8 @@ func (e *cached) Ingest(paths []string) error {
 	return e.Engine.Ingest(paths)
 }
 
+// takeOut evicts the keys that b writes. A hash table cannot evict a range, so a range deletion
+// invalidates everything cached for this engine.
 func (e *cached) takeOut(b *engine.Batch) {
 	id := e.id.Load()
 	b.Each(func(kind engine.Kind, key, _ []byte) {

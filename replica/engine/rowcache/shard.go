@@ -53,7 +53,9 @@ func recordBytes(key, value int) int {
 	return (headerBytes + key + value + unitBytes - 1) / unitBytes * unitBytes
 }
 
-// shard is one lock's part of the cache.
+// shard is one independently locked part of the cache, unrelated to the shards of a table. It is a
+// set-associative index (slots) over a ring of chunks (memory) to which records are appended.
+// Removing a record only clears its slot; the bytes are reclaimed when the ring comes round.
 type shard struct {
 	slots  []slot // sets of ways, a power of two of them
 	memory []byte
@@ -158,7 +160,8 @@ func (s *shard) remove(hash uint64, id uint32, key []byte) {
 	}
 }
 
-// put keeps a record that was missed before, if valid, asked under the lock, allows.
+// put adds a record, unless the admission policy (wantedLocked) turns it down or valid returns
+// false. valid is called under the lock, which orders it against a concurrent remove.
 func (s *shard) put(hash uint64, id uint32, key, value []byte, valid func() bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
