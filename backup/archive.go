@@ -58,7 +58,8 @@ func (s Series) dir() string {
 
 func pageName(from, to uint64) string { return fmt.Sprintf("%016x-%016x", from, to) }
 
-// Append adds a page behind from.
+// Append stores the page with the versions in (from, to]. Call SetHead afterwards, so that the head
+// never refers to a page that does not exist.
 func (s Series) Append(ctx context.Context, at store.Store, from, to uint64, page []byte) error {
 	return putSummed(ctx, at, s.dir()+pageName(from, to), page)
 }
@@ -142,9 +143,10 @@ func seriesOf(ctx context.Context, at store.Store, table int64) (all []archived,
 // ErrNotArchived: the changes up to a moment are not all in the store.
 var ErrNotArchived = errors.New("not archived")
 
-// since are the series that go on from a shard, or were cut off it, and the latest moment up to
-// which all of them have everything: with the clocks of several leaders, what one has is not
-// whole before the others have got as far.
+// since selects the series that continue a shard of a backup: its own, and those of the shards
+// split off it later. untilMS is the latest time to which all of them are complete, and hence the
+// latest to which the shard can be restored. The error wraps ErrNotArchived if together they do not
+// cover the shard's slots.
 func (s *Shard) since(all []archived) (line []archived, untilMS uint64, err error) {
 	for _, a := range all {
 		if a.History != s.At.History || a.Shard < s.Number || a.UntilMS == 0 || !s.Slots.Has(uint16(a.Slots.From)) {
@@ -237,7 +239,8 @@ func pageOf(name string) (from, to uint64, err error) {
 	return from, to, nil
 }
 
-// readPage reports whether the moment lies in the page.
+// readPage visits the batches of a page with versions above last. It stops at the first batch
+// stamped after untilMS, and then reports over.
 func readPage(ctx context.Context, at store.Store, name string, last, untilMS uint64, visit func(uint64, []byte) error) (over bool, err error) {
 	page, err := readSummed(ctx, at, name)
 	for err == nil && len(page) > 0 {

@@ -14,6 +14,11 @@ import (
 	"github.com/arionkv/arion/backup/store"
 )
 
+// Backups share files, so deleting a backup removes only its manifest, and the files are collected
+// in two phases. One call of Remove writes the names of unreferenced files to a dated list under
+// garbage/. A call at least garbageAge later deletes those that are still unreferenced, and then
+// the list. If any manifest cannot be read, nothing is collected.
+
 const (
 	garbageDir = "garbage/"
 	// garbageAge is how long files stay that no manifest names: a backup that began before
@@ -21,7 +26,8 @@ const (
 	garbageAge = 24 * time.Hour
 )
 
-// Retire deletes the backups of a plan but for the newest, and those that are in use; see Remove.
+// Retire deletes the backups of a plan except for the newest keep and those named in used; see
+// Remove. A keep of 0 spares none, unlike plan.Plan.Keep, where it means all.
 func Retire(ctx context.Context, s store.Store, plan string, keep int, used []string, key []byte, now time.Time) error {
 	all, err := readAllManifests(ctx, s)
 	if err != nil {
@@ -102,6 +108,9 @@ func readAllManifests(ctx context.Context, s store.Store) (all []*Manifest, err 
 }
 
 // sweep deletes what an old list names, if it is still not needed, and then the list.
+//
+// If the list is younger than garbageAge, sweep only adds its names to listed, so that they are not
+// put on a second list.
 func sweep(ctx context.Context, s store.Store, list string, needed, listed map[string]bool, now time.Time) error {
 	made, err := plan.Began(strings.TrimSuffix(path.Base(list), manifestSuffix))
 	if err != nil {

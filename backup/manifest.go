@@ -7,6 +7,13 @@
 //	files/ab/abcd…                        a file of one or more backups, by the hash of its content
 //	garbage/20261217-030000.json          names of files that no manifest needed any more then
 //	changes/…                             see Series
+//
+// Every manifest lists all files of its backup, so no backup depends on another. Backups are
+// incremental all the same, because a file that is already in the store is not uploaded again. A
+// backup is consistent within each shard, but its shards are copied at different moments.
+//
+// Package replica/saver uploads the files, replica/archive the changes, and replica/host restores
+// from both. Package store gives access to the directory or bucket.
 package backup
 
 import (
@@ -136,7 +143,9 @@ func (t *Table) Holding(slots key.Slots) *Shard {
 	return &t.Shards[i]
 }
 
-// ObjectOf is where a file lies. With a key the name does not tell what is in it.
+// ObjectOf returns the name of the object that holds the file with the hex SHA-256 sum. With an
+// encryption key the name is an HMAC of the sum, so that a listing does not reveal whether the
+// store holds some known file.
 func ObjectOf(sum string, key []byte) string {
 	if len(key) > 0 {
 		h := hmac.New(sha256.New, key)
@@ -261,8 +270,11 @@ func Latest(ctx context.Context, s store.Store) (string, error) {
 	return ids[len(ids)-1], nil
 }
 
-// Claim makes a place that of a cluster, or refuses one of another cluster: its files would
-// be taken for garbage. Names are given twice, so cluster has a number, too.
+// Claim marks a store as belonging to a cluster, or fails if it belongs to another one. Clusters
+// must not share a store, because each could collect the other's files as garbage. Since names need
+// not be unique, cluster should include the cluster's random number.
+//
+// The check and the write are not atomic: Claim guards against mistakes, and is not a lock.
 func Claim(ctx context.Context, s store.Store, cluster string) error {
 	owner, err := readAll(ctx, s, clusterObject)
 	switch {
@@ -286,6 +298,7 @@ func (f *File) Open(ctx context.Context, s store.Store, key []byte) (io.ReadClos
 	return &checked{ReadCloser: r, f: f, object: ObjectOf(f.SHA256, key), hash: sha256.New()}, nil
 }
 
+// checked hashes a file as it is read, and replaces io.EOF by ErrDamaged if size or hash are wrong.
 type checked struct {
 	io.ReadCloser
 	f      *File

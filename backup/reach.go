@@ -27,6 +27,9 @@ func (h *Head) Note(l plan.Loss) {
 
 // Reach says how far archived changes go on from a backup of the table. Pages are looked at by
 // their names only. Errors wrap ErrNotArchived if they lead nowhere.
+//
+// A gap in the archive after at least one usable page is not an error. That page is read, UntilMS
+// is lowered to just before its last change, and Gap says what is missing.
 func (t *Table) Reach(ctx context.Context, at store.Store) (plan.Reach, error) {
 	all, err := seriesOf(ctx, at, t.Number)
 	if err != nil {

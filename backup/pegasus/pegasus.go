@@ -167,6 +167,9 @@ func readFiles(ctx context.Context, s store.Store, dir, list string) (*Checkpoin
 }
 
 // Fetch copies a file, and fails if it is not the one that was put there.
+//
+// Size and MD5 are checked only at the end, so after an error the caller must discard what was
+// written.
 func (c *Checkpoint) Fetch(ctx context.Context, f File, to io.Writer) error {
 	r, err := c.at.Get(ctx, path.Join(c.dir, f.Name))
 	if err != nil {

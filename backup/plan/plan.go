@@ -68,7 +68,7 @@ func (p Plan) Text() string {
 	return string(b)
 }
 
-// Begin says that a backup of the plan begins now.
+// Begin returns the plan with a backup running from now, and the next one scheduled.
 func (p Plan) Begin(now time.Time) Plan {
 	p.Run, p.Next = p.ID(now), 0
 	if p.Every > 0 {
@@ -84,7 +84,8 @@ func (p Plan) after(now time.Time) int64 {
 	return p.First + (missed+1)*p.Every
 }
 
-// End says how it ended.
+// End returns the plan with the result of its running backup. After a failure, a recurring plan is
+// due again within retryAfter seconds.
 func (p Plan) End(r Result) Plan {
 	p.Run, p.Last = "", r
 	if r.Error != "" && p.Every > 0 {

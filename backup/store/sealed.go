@@ -25,6 +25,8 @@ import (
 //
 // with a key of its own, made of the store's, the random bytes and the name: an object
 // that was changed, cut or put under another name does not open.
+//
+// Names are not encrypted, and List reports the sizes of the encrypted objects.
 type sealed struct {
 	Store
 	key []byte

@@ -80,6 +80,8 @@ func (o Options) Open(text string) (Store, error) {
 // dir is a Store of files.
 type dir struct{ root string }
 
+// openDir opens a file: URL, which must lie in or below allowed. The check is on the text of the
+// path and does not resolve symbolic links.
 func openDir(u *url.URL, allowed string) (Store, error) {
 	root := u.Path
 	switch {
@@ -113,6 +115,8 @@ func (d dir) path(name string) (string, error) {
 
 const partSuffix = ".part"
 
+// Put writes and syncs a temporary file and renames it into place. List hides temporary files,
+// including those that a crash has left behind.
 func (d dir) Put(ctx context.Context, name string, size int64, r io.Reader) error {
 	path, err := d.path(name)
 	if err != nil {
