@@ -26,6 +26,9 @@ type Need struct {
 }
 
 // Calls is what every framed call needs. docs/security.md shows the same table.
+//
+// A call that is missing here has the zero Need, which admits only the cluster's own servers and
+// root.
 var Calls = map[string]Need{
 	frame.RPCGet:            {OnTable, Read},
 	frame.RPCMultiGet:       {OnTable, Read},

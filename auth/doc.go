@@ -20,4 +20,14 @@
 // protocol carries a token or a password, go on with the Caller that Guard.Token,
 // Guard.Password or Guard.Credential give. Put the Caller into gate.Request.Who; for what
 // does not pass the gate, ask Guard.May.
+//
+// # How rights are decided
+//
+// A user has grants. Each gives a role on the tables that match a pattern, and optionally on only a
+// part of them. Rights add up over all grants, and there are no deny rules. The cluster's servers
+// and the user root bypass rights and quotas.
+//
+// A Caller records who was authenticated, not what that user may do. Rights are derived from the
+// current Rules (standing.go), so a revoked grant or token also affects open connections. A changed
+// password does not: connections that logged in with the old one keep their user.
 package auth

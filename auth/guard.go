@@ -12,8 +12,9 @@ import (
 	"github.com/arionkv/arion/auth/cert"
 )
 
-// Guard is asked whether a caller may do something. A nil Guard allows everything, as does one
-// that is not on: nobody has to be who he says then.
+// Guard authenticates callers and decides what they may do. It is safe for concurrent use. The
+// checks of a nil Guard, or of one that is not on, allow everything. The methods that log a user in
+// or report usage need a Guard made by NewGuard.
 type Guard struct {
 	// These may be set before the first use.
 	Peer   func(net.Conn) cert.Peer                         // who a certificate names
@@ -53,7 +54,8 @@ func (g *Guard) Rules() *Rules {
 	return g.rules()
 }
 
-// Caller is who asks. A connection has one for its life.
+// Caller is the identity behind a request. It does not change: a login produces a new Caller. It
+// may be shared between goroutines. A nil Caller has no rights while the Guard is on.
 type Caller struct {
 	name   string // empty: nothing is proven, and the address decides
 	node   bool
@@ -66,6 +68,7 @@ type Caller struct {
 	groups   []string
 	expired  atomic.Bool // the provider's token
 
+	// standing caches the caller's rights; see Guard.standingOf.
 	standing atomic.Pointer[standing]
 }
 
@@ -135,6 +138,8 @@ func (g *Guard) May(c *Caller, want Rights, table string) error {
 }
 
 // Parts says where in a table the caller has these rights. If nowhere, the error is a *Refusal.
+//
+// Check the error first: the zero Parts that comes with it stands for the whole table.
 func (g *Guard) Parts(c *Caller, want Rights, table string) (Parts, error) {
 	if !g.On() || c.mayAll() {
 		return Parts{}, nil
@@ -171,7 +176,8 @@ func (g *Guard) Fenced(c *Caller) bool {
 	return c != nil && !g.MayAnywhere(c, 0) && g.standingOf(c).fenced
 }
 
-// Enter is asked before a call runs. It lets in what others ask for later.
+// Enter makes the checks that are possible before a call is decoded, those of the scopes OnServer
+// and ForNodes. For other scopes it returns nil, and the call's handler must check the rights.
 func (g *Guard) Enter(c *Caller, n Need) error {
 	switch {
 	case !g.On() || c.mayAll():

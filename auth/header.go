@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// Bearer and Basic write the headers that Authorize reads.
+// Bearer returns the Authorization header for a token; see Guard.Authorize.
 func Bearer(token string) string { return "Bearer " + token }
 
-// Basic is explained at Bearer.
+// Basic returns the Authorization header for a user name and password; see Guard.Authorize.
 func Basic(user, password string) string {
 	return "Basic " + base64.StdEncoding.EncodeToString([]byte(user+":"+password))
 }
@@ -46,6 +46,8 @@ func (g *Guard) authorize(header string, from net.Addr) (*Caller, error) {
 	return nil, ErrUnproven
 }
 
+// A successful login is cached for loginCacheLife. When the cache is full it is emptied, which only
+// makes clients pay for another check.
 const (
 	loginCacheLife  = time.Minute
 	maxCachedLogins = 1024

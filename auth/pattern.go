@@ -38,6 +38,7 @@ func fits[T string | []byte](p pattern, name T) bool {
 	return string(name) == p.text
 }
 
+// covers reports whether p matches every name that q matches.
 func (p pattern) covers(q pattern) bool { return fits(p, q.text) && (p.prefix || !q.prefix) }
 
 // intersect gives what both match. Two patterns are either nested or disjoint.

@@ -58,6 +58,7 @@ var epoch = time.Now()
 // nanoseconds, at which all that was taken is paid for.
 type bucket struct{ paidAt atomic.Int64 }
 
+// price returns the nanoseconds that n units take at the given rate, which must not be 0.
 func price(n int, perSecond uint32) int64 { return int64(n) * int64(time.Second) / int64(perSecond) }
 
 // take fails if the bucket is empty, unless forced. It may leave a debt, so that a request larger
@@ -88,7 +89,8 @@ type Meter struct {
 	reads, writes, bytes bucket
 }
 
-// Meter is that of a caller.
+// Meter returns the meter that all connections of the caller's user share on this server, or nil if
+// no rate limit applies.
 func (g *Guard) Meter(c *Caller) *Meter {
 	if !g.On() || c == nil || c.mayAll() {
 		return nil

@@ -91,6 +91,7 @@ func ParseNetwork(text string) (netip.Prefix, error) {
 	return p.Masked(), nil
 }
 
+// changeRole applies a change to a custom role. Like apply, it may modify r before it fails.
 func (r *Rules) changeRole(c Change) error {
 	role, known := r.Role(c.Role)
 	switch {
@@ -146,6 +147,8 @@ func (r *Role) validate() error {
 	return nil
 }
 
+// dropRole deletes a role. If users still have it, it revokes their grants or, without revoke,
+// fails.
 func (r *Rules) dropRole(role string, revoke bool) error {
 	grants := func(g Granted) bool { return g.Role == role }
 	for _, name := range slices.Sorted(maps.Keys(r.Users)) {

@@ -167,6 +167,8 @@ func mustText(v any) string {
 }
 
 // With gives the rules after a change, or says why it makes no sense.
+//
+// r is not modified. After an error the returned rules may be half changed and must be discarded.
 func (r *Rules) With(c Change) (*Rules, error) {
 	next := &Rules{Users: map[string]User{}, Roles: map[string]Role{}}
 	if r != nil {
@@ -177,6 +179,8 @@ func (r *Rules) With(c Change) (*Rules, error) {
 	return next, next.apply(c)
 }
 
+// apply modifies r in place, and so must only be called on the private copy that With makes.
+// Discarding that copy after an error is what makes DoAll atomic.
 func (r *Rules) apply(c Change) error {
 	switch c.Do {
 	case DoCreateRole, DoSetRole, DoDropRole, DoRoleFrom, DoQuota, DoAddPrivileges, DoDropPrivileges:
@@ -267,8 +271,8 @@ func (r *Rules) add(others *Rules) error {
 	return nil
 }
 
-// Free are the users and roles of others whose names are free. The names of those that are
-// there, and are not the same, are taken.
+// Free compares others with r. free holds the users and roles whose names r does not use. taken
+// lists those that exist in both with different definitions. Identical ones are in neither.
 func (r *Rules) Free(others *Rules) (free *Rules, taken []string) {
 	free = &Rules{Users: map[string]User{}, Roles: map[string]Role{}}
 	if r == nil {
@@ -361,7 +365,8 @@ func including[T comparable](list []T, x T) []T {
 	return append(slices.Clip(list), x)
 }
 
-// owner is the user whose network an address is in, the smallest if there are several.
+// owner returns the user that an unauthenticated caller from this address counts as. The longest
+// matching prefix wins, and then the first name in sort order. Without a match it is Anonymous.
 func (r *Rules) owner(from netip.Addr) string {
 	owner, bits := Anonymous, -1
 	for name, u := range r.Users {

@@ -19,6 +19,10 @@ import (
 	"golang.org/x/crypto/blowfish"
 )
 
+// A password is hashed twice. Credential applies bcrypt with a fixed salt, because that result is
+// all the server ever sees from an Aerospike client. It is as good as the password and must be kept
+// as secret. HashCredential then applies argon2id with a random salt, and only that hash is stored.
+
 // The cost of argon2id, of OWASP's recommendations: 19 MB, two passes. The hash says it, so
 // it can be raised.
 const (
@@ -92,8 +96,9 @@ func encodeHash(salt, key []byte) string {
 	return fmt.Sprintf("$argon2id$v=%d$m=%d,t=%d,p=1$%s$%s", argon2.Version, argonMemoryKB, argonPasses, b64.EncodeToString(salt), b64.EncodeToString(key))
 }
 
-// matches reports whether the hash is of the credential. A hash that costs more than we ask
-// for is not computed.
+// matches reports whether hash is that of the credential. The cost parameters come from the hash.
+// If one is more than four times the current setting the hash is rejected unchecked, which bounds
+// the time and memory of a login.
 func matches(hash, credential string) bool {
 	var version, memory, passes uint32
 	parts := strings.Split(hash, "$")
@@ -130,8 +135,10 @@ func (g *Guard) Credential(user, credential string, from net.Addr) (*Caller, err
 	return g.tried(user, from, func() string { return credential })
 }
 
-// tried compares a credential, one at a time: strangers can make a server do this. Who was wrong a
-// moment ago waits in another queue, which is slow, so that he keeps nobody else out.
+// tried checks a credential. Hashing is expensive and anybody can trigger it, so checks run one at
+// a time. Addresses with a recent failure use a second queue, in which each further failure adds a
+// pause; guessing therefore does not lock out users at other addresses. credential is a function so
+// that its bcrypt step is also done in turn.
 func (g *Guard) tried(user string, from net.Addr, credential func() string) (*Caller, error) {
 	address, turns := addressOf(from), g.turns
 	turns <- struct{}{}
@@ -160,6 +167,8 @@ func (r *Rules) passwordOf(user string) string {
 	return r.Users[user].Password
 }
 
+// An address uses the slow queue for wrongLife after a failure, and each failure there holds that
+// queue for wrongPause. Once maxWrong addresses are recorded, all are forgotten.
 const (
 	wrongLife  = time.Minute
 	wrongPause = 250 * time.Millisecond

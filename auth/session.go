@@ -14,6 +14,9 @@ const SessionLife = time.Hour
 // NewSession gives a proof for further connections of a caller who has shown his password here, so
 // that they need not. This server alone takes it, until it starts again, the password changes, or
 // SessionLife is over.
+//
+// The server keeps no state for it. A session is its expiry time, 8 bytes of big-endian Unix
+// seconds, followed by an HMAC-SHA256 of that time, the user's name and the password hash.
 func (g *Guard) NewSession(c *Caller) []byte {
 	end := binary.BigEndian.AppendUint64(nil, uint64(time.Now().Add(SessionLife).Unix()))
 	if c.byToken() {

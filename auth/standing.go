@@ -19,11 +19,15 @@ type standing struct {
 	fenced bool   // a role gives nothing, because of the caller's address
 }
 
+// grant is a Granted with its role resolved to rights and its patterns parsed.
 type grant struct {
 	tables, part pattern
 	rights       Rights
 }
 
+// standingOf returns the caller's current rights. The cached result is used until the rules are
+// replaced, which a pointer comparison detects, or the provider's token expires. Concurrent
+// requests may each recompute it, which is harmless.
 func (g *Guard) standingOf(c *Caller) *standing {
 	rules := g.rules()
 	if s := c.standing.Load(); s != nil && s.rules == rules && (s.lapsed || !c.expired.Load()) {
@@ -35,6 +39,8 @@ func (g *Guard) standingOf(c *Caller) *standing {
 	return s
 }
 
+// standingOf collects the grants of the caller's user and groups. A role that is not allowed from
+// the caller's address gives no rights, but its quota still counts.
 func (r *Rules) standingOf(c *Caller) *standing {
 	s := &standing{rules: r, name: cmp.Or(c.name, Anonymous)}
 	if r == nil || c.barred {
@@ -75,6 +81,8 @@ func (r *Rules) standingOfUser(name string) *standing {
 	return s
 }
 
+// add resolves one grant. A privilege of the role applies only where its own patterns overlap those
+// of the grant.
 func (s *standing) add(g Granted, role Role) {
 	tables, part := patternOf(g.Tables), patternOf(g.Part)
 	if role.Rights != 0 {
@@ -107,6 +115,8 @@ func (s *standing) on(table string) (whole, some Rights) {
 // partRights are those that make sense on a part. Drop truncates a set.
 const partRights = Read | Write | Drop
 
+// parts returns where in the table the wanted rights hold, and false if they are certain to hold
+// nowhere. The rights may come from grants on different parts, so Parts.Has has the last word.
 func (s *standing) parts(want Rights, table string) (_ Parts, ok bool) {
 	whole, some := s.on(table)
 	if whole&want == want {

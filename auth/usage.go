@@ -45,6 +45,7 @@ type visits struct {
 	left time.Time
 }
 
+// meter returns the shared Meter of a user, or nil if q limits no rate.
 func (u *usage) meter(user string, q Quota) *Meter {
 	if q.Connections = 0; q == (Quota{}) {
 		return nil

@@ -22,6 +22,10 @@ const lookEvery = time.Second
 const Soon = 30 * 24 * time.Hour
 
 // Store is the directory of one certificate. It reads the files again when they change.
+//
+// It does so when it is used, at most once per lookEvery, and has no goroutine. The TLS
+// configurations that it returns consult it at each handshake, so a renewed certificate needs no
+// restart. It is safe for concurrent use.
 type Store struct {
 	dir string
 
@@ -69,6 +73,7 @@ func (s *Store) current() *files {
 	return s.files
 }
 
+// stampOf summarises the sizes and modification times of the files, to detect a change.
 func (s *Store) stampOf() string {
 	var b strings.Builder
 	for _, name := range []string{AuthorityFile, CertFile, KeyFile, GossipFile, NodesFile} {
@@ -132,13 +137,13 @@ func (f *files) serverConfig() *tls.Config {
 	}
 }
 
-// Server ends TLS for anybody. Who shows a certificate must have one of the authority; who
-// shows none is unknown until something else tells.
+// Server returns the TLS configuration for a port that clients use. A client certificate is
+// optional, but one that is presented must be signed by the authority.
 func (s *Store) Server() *tls.Config {
 	return s.serving(func(f *files) *tls.Config { return f.server })
 }
 
-// NodeServer ends TLS for nodes of the cluster, and nobody else.
+// NodeServer returns a TLS configuration that accepts only peers with a valid node certificate.
 func (s *Store) NodeServer() *tls.Config {
 	return s.serving(func(f *files) *tls.Config { return f.peer })
 }
@@ -149,8 +154,9 @@ func (s *Store) serving(which func(*files) *tls.Config) *tls.Config {
 	}}
 }
 
-// Client connects to nodes of the cluster, and to nobody else. It goes by the authority and
-// the role: what a node is called where it was dialled proves nothing more, and changes.
+// Client returns the TLS configuration for connecting to a node of the cluster. The server's
+// certificate must be signed by the authority and be that of a node. Its host name is not checked:
+// all nodes are trusted alike, and their addresses may change.
 func (s *Store) Client() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
@@ -186,7 +192,8 @@ func (s *Store) ValidForServer(now time.Time) error {
 	return s.current().valid(s.dir, now, "the server's clock")
 }
 
-// Believe connects to nodes with a certificate of the authority in a file, and shows none.
+// Believe is like Store.Client for a client without a certificate of its own. It trusts the
+// authorities in file, which it reads once.
 func Believe(file string) (*tls.Config, error) {
 	ca, err := os.ReadFile(file)
 	roots := x509.NewCertPool()
@@ -211,6 +218,8 @@ func (s *Store) verifyNode(cs tls.ConnectionState) error {
 	return verifyNode(cs, f.roots, f.nodes)
 }
 
+// verifyNode replaces the verification that InsecureSkipVerify turns off. It checks the chain, its
+// dates and the node role, but not the host name.
 func verifyNode(cs tls.ConnectionState, roots *x509.CertPool, nodes nodeNames) error {
 	between := x509.NewCertPool()
 	for _, c := range cs.PeerCertificates[1:] {

@@ -75,6 +75,9 @@ func names(claim any) (all []string) {
 	return all
 }
 
+// discover returns the token verifier for p, and builds a new one every keysLife. If that fails the
+// old one stays in use. The lock is held during the request, so concurrent logins wait for a single
+// discovery.
 func (v *Verifier) discover(p auth.Provider) (*oidc.IDTokenVerifier, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
