@@ -32,8 +32,8 @@ const (
 	holdingsTimeout = 2 * time.Minute
 )
 
-// hear listens in the place of a meta server and returns the addresses of the replica servers that ask it for orders. They get
-// none.
+// hear discovers replica servers when no catalog is left to list them. It listens on the meta
+// server's port, notes the address in every SYNC request, and answers as a non-leader would.
 func hear(ctx context.Context, cfg *config.Config, trust node.Trust, log *logrus.Entry) ([]string, error) {
 	l, err := net.Listen("tcp", cfg.RPC.Listen)
 	if err != nil {
@@ -67,6 +67,8 @@ func hear(ctx context.Context, cfg *config.Config, trust node.Trust, log *logrus
 	return found, err
 }
 
+// gather returns the distinct addresses from heard, sorted, once no new one has arrived for
+// hearQuiet, or none at all for hearFor.
 func gather(ctx context.Context, heard <-chan string) []string {
 	found := map[string]bool{}
 	quiet := time.NewTimer(hearFor)
@@ -86,7 +88,9 @@ func gather(ctx context.Context, heard <-chan string) []string {
 	}
 }
 
-// collect asks replica servers what they hold, and those that they know of.
+// collect asks the replica servers at addrs what they hold, then the servers named in their
+// answers, and so on. It returns one answer per node, ordered by id. Servers that fail to answer
+// are left out without an error.
 func collect(ctx context.Context, trust node.Trust, addrs []string) []*arion.HoldingsResponse {
 	pool := trust.Pool()
 	defer pool.Close()

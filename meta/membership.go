@@ -117,6 +117,9 @@ func (s *Server) changeMembers(ctx context.Context, state *catalog.State) {
 	}
 }
 
+// bringIn takes one step towards making a joining server a voter. The server is promoted only when
+// it has nearly caught up, because it counts towards the quorum from then on. After an error,
+// keepMembers tries again in its next round.
 func (s *Server) bringIn(ctx context.Context, id uint64, m catalog.Meta, members metaraft.Membership, state *catalog.State) error {
 	addr, err := raftAddressOf(m.Address)
 	if err != nil {
@@ -163,6 +166,9 @@ func (s *Server) indexOf(ctx context.Context, addr string, id uint64) (uint64, e
 	return 0, code.Errorf(code.InvalidState, "%s is not replica %d of the metas", addr, id)
 }
 
+// takeOut takes one step towards removing a member. A voter is removed only if a majority of the
+// remaining voters answers. A leader does not remove itself: it transfers leadership, and its
+// successor finds the pending removal in the catalog.
 func (s *Server) takeOut(ctx context.Context, id uint64, members metaraft.Membership) error {
 	if !members.Voting[id] && !members.NonVoting[id] {
 		return s.record(ctx, id, catalog.MetaRemoved)

@@ -19,9 +19,10 @@ import (
 	metaraft "github.com/arionkv/arion/meta/raft"
 )
 
-// place is this server's place in the metas' group. It is decided once: by the order of meta.servers where the group is
-// formed, by the group where a server is added to it. After that the directory knows, and the order of the list matters
-// no more.
+// place is the content of meta.json: this server's replica id in the meta group, and how to start
+// it. A founding member takes its position in meta.servers, counted from 1; a later member is
+// assigned an id by AddMeta. Once the file exists, the order of meta.servers no longer affects the
+// id.
 type place struct {
 	Format    int    `json:"format"`
 	ReplicaID uint64 `json:"replica_id"`
@@ -105,7 +106,9 @@ func (s *Server) findPlace(ctx context.Context) (place, error) {
 	return p, p.write(s.cfg.Node.Dir)
 }
 
-// checkPlace refuses a place that this server had and must not take again.
+// checkPlace returns an error if this server must not resume under its replica id: its log is
+// missing, it was removed from the group, or a peer has seen a later state of its directory.
+// Unreachable peers do not prevent the start.
 func (s *Server) checkPlace(ctx context.Context, p place) error {
 	if p.Started && !s.raft.HasReplica(metaraft.ShardID, p.ReplicaID) {
 		return fmt.Errorf("meta server %s lost its raft log in %s, it must not vote without it: restore the directory, "+
@@ -131,9 +134,9 @@ func (s *Server) removedError(replicaID uint64, by string) error {
 		"to have one here again, run `arion cluster add_meta %s` and start it with meta.join = true", replicaID, by, s.cfg.Node.Dir, s.self.RPCAddress)
 }
 
-// removedSays asks meta servers whether a place was given up; the answer is the one that says so. A server that is removed
-// while it is down hears nothing of it from raft. Whoever is asked may be behind, and then knows nothing; none of them can
-// know it too early.
+// removedSays returns the address of a meta server that knows replicaID to be removed, or "". Raft
+// does not inform a member that was down during its removal. One answer suffices, even from a
+// lagging follower, since removal is permanent.
 func (s *Server) removedSays(ctx context.Context, replicaID uint64, addrs []string) string {
 	says := askMetas(ctx, s.node.Trust, addrs, s.self.RPCAddress, func(ctx context.Context, pool *rpc.Pool, addr string) bool {
 		return saysRemoved(ctx, pool, addr, replicaID)

@@ -184,6 +184,9 @@ func noneAnswers(ctx context.Context, trust node.Trust, addrs []string) error {
 // unheardOf is a replica id that no former meta server had, where nobody knows which they had.
 const unheardOf = 1000
 
+// reform creates a single-member group that holds s.State, under an unused replica id and in a new
+// raft directory. Writing meta.json at the end is the commit point. The old raft directory is left
+// in place.
 func reform(ctx context.Context, cfg *config.Config, deps Deps, p place, id identity.Identity, s Survivor) error {
 	next := place{ReplicaID: max(p.ReplicaID, uint64(len(cfg.Meta.Servers))) + 1, Started: true}
 	for used := range maps.Keys(s.State.Metas()) {

@@ -1,5 +1,19 @@
 // Package meta is the role that knows the cluster: it wires identity, raft, gossip, the catalog's group, the reconciler and
 // the rpc server together.
+//
+// A meta server stores no user records and is not on the path of reads and writes. Its subpackages
+// form a control loop:
+//
+//	catalog    the desired state: tables, shards, nodes; replicated and durable
+//	raft       commits commands to the catalog
+//	track      the observed state: what nodes report; in memory only
+//	reconcile  compares the two on the leader, and takes the next step
+//	placement  chooses nodes for replicas and leaders
+//	service    answers clients, operators and replica servers
+//
+// This package itself looks after the meta servers' own raft group: which replica id a server has
+// (place.go), whether its directory is fit to vote (wiped.go, witness.go), adding and removing
+// members (membership.go), and recovery from the loss of a majority (recover.go, collect.go).
 package meta
 
 import (
@@ -64,13 +78,15 @@ type Server struct {
 	group    *metaraft.Group
 	// replicaID is this server's in the group.
 	replicaID uint64
-	forms     bool // it was never in a group at work, and is not added to one
-	gossip    *gossip.Gossip
-	pool      *rpc.Pool
-	service   *service.Service
-	backups   *backups.Keeper
-	rpc       *listen.Server
-	served    chan error
+	// forms is true while this process takes part in bootstrapping a new group: it was not added to
+	// a running one, and its peers have never accepted it. See enough.
+	forms   bool
+	gossip  *gossip.Gossip
+	pool    *rpc.Pool
+	service *service.Service
+	backups *backups.Keeper
+	rpc     *listen.Server
+	served  chan error
 
 	stopLoop context.CancelFunc
 	loop     sync.WaitGroup
@@ -138,6 +154,10 @@ func (s *Server) configured() (map[uint64]string, error) {
 	return members, nil
 }
 
+// openGroup starts this server's replica of the catalog. The log is opened first, because the
+// checks for a lost or restored directory need its position. The replica starts only after they
+// pass and, unless it is alone, with its votes withheld until announce releases them. Started is
+// recorded last, so that a crash during the first start is not mistaken for a lost log.
 func (s *Server) openGroup(ctx context.Context) (p place, err error) {
 	members, err := s.configured()
 	if err != nil {
@@ -171,6 +191,8 @@ func (s *Server) openGroup(ctx context.Context) (p place, err error) {
 	return p, p.write(s.cfg.Node.Dir)
 }
 
+// beginLife records this start in the identity file and prepares the witness, which reports it to
+// the other meta servers.
 func (s *Server) beginLife() (err error) {
 	if s.id, err = s.id.Begin(s.cfg.Node.Dir, s.raft.LogPosition()); err != nil {
 		return err
@@ -246,7 +268,9 @@ func (s *Server) serve(deps Deps) {
 	}
 }
 
-// Socket is a file in the directory of a meta server. Who can open it needs no proof: he is root.
+// Socket is the name of a Unix socket in the meta server's directory, served when access control is
+// on. Whoever can connect to it is treated as root, which lets an operator back in after losing the
+// credentials.
 const Socket = "admin.sock"
 
 func (s *Server) serveSocket(log *logrus.Entry) {
@@ -314,6 +338,7 @@ func (s *Server) Close(ctx context.Context) error {
 	return s.closeErr
 }
 
+// close also cleans up after a failed Open, so any part may be nil.
 func (s *Server) close(ctx context.Context) error {
 	var errs []error
 	if s.group != nil {

@@ -23,9 +23,13 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 )
 
-// Meta servers remember for each other how far they were, so that an older copy of one's directory is recognised: it has
-// forgotten votes and commands that it acknowledged, and the group could lose what it has promised. A server that starts
-// follows a leader, but takes part in no election before others have said that they know of nothing later.
+// Raft assumes that a member never forgets a vote or an acknowledged entry. A directory restored
+// from a backup breaks that assumption and looks intact from the inside, so the meta servers check
+// each other. Each reports its lives (see internal/identity) and its log position to its peers,
+// which keep the latest in witness.json and object if a report goes backwards.
+//
+// A starting server follows a leader at once, but stays out of elections until enough peers have
+// raised no objection (see enough). A single objection makes it leave the group.
 
 const (
 	witnessFile = "witness.json"
@@ -131,6 +135,8 @@ func (w *witness) runs(last heardOf, nodeID int64) bool {
 	return err == nil && r.Node != nil && r.Node.NodeID == nodeID && r.Node.Life == last.Life
 }
 
+// note replaces last with now, unless a concurrent request got there first. A new life is written
+// to disk before note returns; progress within a life at most every noteEvery.
 func (w *witness) note(id int64, now, last heardOf) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -166,8 +172,9 @@ func (w *witness) close() error {
 	return w.writeLocked()
 }
 
-// tell says to the other meta servers how far this one is, where they do not know, and returns how many do. The error is the
-// word of one that knows better.
+// tell reports this server's log position to the peers that have not yet acknowledged it. known
+// counts the peers in addrs that have accepted any report from this process. refusal is a peer's
+// objection; an unreachable peer is not an error.
 func (w *witness) tell(ctx context.Context, replicaID uint64, addrs []string) (known int, refusal error) {
 	q := &arion.MetaLifeRequest{Node: w.self, Log: int64(w.log()), ReplicaID: int64(replicaID)}
 	for _, l := range w.lives {
@@ -231,6 +238,9 @@ func (s *Server) announce(ctx context.Context) {
 
 // enough tells when this server may take part in elections. Where a group is to be formed, all of the others must have nothing
 // against it: one that is still starting may be the last that has the catalog, and two empty ones would outvote it.
+//
+// In an existing group a majority, counting this server, is enough. So is having waited for
+// objectWithin.
 func (s *Server) enough(known, others int, waited time.Duration) bool {
 	if s.forms {
 		return known >= others

@@ -1,6 +1,13 @@
 // Package backups makes the backups that the catalog has plans for, while this meta server
 // leads. Replica servers copy their shards; the keeper asks them for it, and writes down at
 // last what belongs together.
+//
+// A plan in the catalog names the backup in progress (Plan.Run); all other progress is in memory. A
+// new meta leader therefore runs the backup again under the same id. The manifest is written last,
+// after checking that its files exist, so an interrupted backup never looks complete.
+//
+// Shards are copied independently, and tables one after another. A backup by itself is not a
+// snapshot of a single instant across shards.
 package backups
 
 import (
@@ -50,8 +57,9 @@ type Options struct {
 type Keeper struct {
 	o Options
 
-	// sweeping is held for writing while files are deleted: a backup that begins may count on
-	// them. It is not enough to look at the places, which may have several URLs.
+	// sweeping is held for reading by each running backup, and for writing while old ones are
+	// deleted, because a new backup may reuse their files. It covers all stores, since different
+	// URLs can name the same one.
 	sweeping sync.RWMutex
 
 	mu   sync.Mutex
@@ -118,6 +126,8 @@ func (k *Keeper) endOthers(plans map[string]string) {
 	}
 }
 
+// start runs the backup p.Run in the background, unless the plan already has a run. A cancelled run
+// records no result, which leaves the plan for the next leader.
 func (k *Keeper) start(ctx context.Context, p plan.Plan, work *sync.WaitGroup) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -202,7 +212,8 @@ func (k *Keeper) used() (ids []string) {
 	return ids
 }
 
-// retire deletes what the plan does not keep. It is put off while a backup is made.
+// retire deletes the backups beyond the plan's Keep, except those being restored. If any backup is
+// running it does nothing; the plan's next successful backup tries again.
 func (k *Keeper) retire(ctx context.Context, p plan.Plan) {
 	if p.Keep == 0 || !k.sweeping.TryLock() {
 		return

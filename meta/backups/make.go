@@ -85,13 +85,15 @@ func (k *Keeper) make(ctx context.Context, p plan.Plan, r *run) (*backup.Manifes
 // errDropped: the table is gone.
 var errDropped = errors.New("it was dropped meanwhile")
 
-// home is where a shard was copied from last: its files are in the store, those of other
-// replicas are not.
+// home identifies a shard across backups.
 type home struct {
 	number int64 // of the table
 	shard  int32
 }
 
+// homes returns the node from which each shard was last backed up. Using it again keeps the backup
+// incremental, since replicas do not have the same files. This is only an optimization, so errors
+// are ignored.
 func (k *Keeper) homes(ctx context.Context, at store.Store) map[home]string {
 	out := map[home]string{}
 	ids, err := backup.IDs(ctx, at)
@@ -187,7 +189,8 @@ func (k *Keeper) note(r *run, change func(*plan.Progress)) {
 	k.mu.Unlock()
 }
 
-// shard has one copied, by another node if one fails.
+// shard backs up one shard, making up to maxTries attempts on different replicas. before is the
+// node that was used last time, or "".
 func (k *Keeper) shard(ctx context.Context, p plan.Plan, r *run, t *backup.Table, number int32, before string) (*backup.Shard, error) {
 	var last error
 	failures, moved := map[string]int{}, false // by node
@@ -347,6 +350,8 @@ func (k *Keeper) Check(ctx context.Context, url string) (store.Store, error) {
 	return at, errors.Join(errs...)
 }
 
+// probe writes a file to the store and has a node remove it, which shows that both see the same
+// storage.
 func (k *Keeper) probe(ctx context.Context, at store.Store, url, node string) error {
 	content := []byte(rand.Text())
 	name := probeDir + rand.Text()

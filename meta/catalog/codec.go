@@ -74,7 +74,9 @@ func (e *encoder) numbers(m map[string]int64) {
 	}
 }
 
-// decoder reads what encoder wrote.
+// decoder reads what encoder wrote. Errors are sticky, so callers read all fields and check once,
+// with Finish. The argument of Count is a lower bound on the encoded size of an element; it lets
+// the cursor reject a length that the remaining input cannot hold.
 type decoder struct{ cursor.Cursor }
 
 func newDecoder(b []byte) decoder { return decoder{cursor.New(b, ErrMalformed)} }

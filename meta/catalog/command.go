@@ -11,12 +11,18 @@ import (
 var ErrMalformed = errors.New("catalog: malformed")
 
 // Command is one change of the catalog. The commands of this package are the only ones.
+//
+// A new command needs a kind, an entry in commands, and put and get methods that handle the same
+// fields in the same order. The encoding has no field tags and Decode rejects trailing bytes, so
+// adding a field to an existing command changes the format of the log.
 type Command interface {
 	kind() kind
 	put(*encoder)
 	get(*decoder)
-	// apply changes s, which is private to this command until it returns, or refuses and has then changed nothing that
-	// counts: Apply throws a refused state away.
+	// apply changes s, a shallow copy of the previous state. Readers share every map, slice and
+	// pointer in it, so apply must copy before it writes (see editTable and setNodes). It may
+	// refuse halfway: Apply discards s unless the result is OK. A change that replica servers must
+	// learn of has to be announced with changed, changedShard or changedForAll.
 	apply(s *State) Result
 }
 
@@ -160,7 +166,8 @@ func Decode(b []byte) (Command, error) {
 	return c, nil
 }
 
-// Result is what a command answers.
+// Result is the outcome of an applied command. The zero value means success. Any other Code means
+// that the command was committed to the log but had no effect.
 type Result struct {
 	Code    code.Code
 	TableID int32    // the table concerned, when there is one

@@ -1,12 +1,13 @@
 package catalog
 
-// maxCountSec bounds what one command counts: whatever went wrong with the time of its proposer, a dropped table is not
-// gone at once.
+// maxCountSec is the most that one command subtracts from a table's retention time, so that a
+// single wrong measurement cannot use up a long one.
 const maxCountSec = 120
 
-// PurgeTables takes running time of the leading meta server off what dropped tables have left, and forgets those that have
-// nothing left. No wall clock has a say in it: one that leaps would destroy what an operator may still want back.
-// Result.Value counts the tables forgotten.
+// PurgeTables counts down the retention time of dropped tables (Table.LeftSec) and purges those
+// that reach zero. The meta leader measures elapsed time on its monotonic clock. With a wall-clock
+// deadline, a clock that jumps forward would destroy tables that an operator may still want to
+// recall. Result.Value is the number of tables purged.
 type PurgeTables struct {
 	NowUnixSec int64 // for the time that is shown
 	Passed     []Passed

@@ -7,4 +7,16 @@
 //
 // Time enters only through commands, stamped by the meta leader. What is alive and who leads a shard right now is not
 // here: that is the tracker's business (meta/track). The catalog keeps what must survive: who owns what.
+//
+// The commands are proposed by meta/service, on behalf of clients and nodes, and by meta/reconcile.
+// Package meta/raft commits them and calls Apply. Start with types.go for the data, state.go for
+// Apply and command.go for the list of commands.
+//
+// A proposer decides on a state that may be stale by the time its command commits. Commands
+// therefore check their preconditions when they are applied, and refuse with a Result if these no
+// longer hold. A refusal is an ordinary outcome, the same on every meta server.
+//
+// Two similar mechanisms detect a directory that was restored from an old copy. Eras (history.go)
+// reveal a catalog that is older than what a replica server has seen. Lives (lives.go) reveal a
+// replica server that is older than what the catalog has seen.
 package catalog

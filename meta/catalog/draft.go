@@ -4,8 +4,8 @@ import (
 	"slices"
 )
 
-// Draft is a catalog that is put together outside of the log, from an older one and what nodes know beyond it. It replaces the
-// one in use, or begins a new group of metas, by a command.
+// Draft is a mutable copy of a catalog, used for disaster recovery. Package meta/rebuild adds to it
+// what replica servers know; the result takes effect through ReplaceCatalog or ReformMetas.
 type Draft struct {
 	Settings Settings
 	Tables   map[int32]*Table // may be changed, but for what their slices and maps hold

@@ -26,7 +26,9 @@ type UpdateEnvs struct {
 	Keys   []string // for set and del
 	Values []string // for set, as many as keys
 	Prefix string   // for clear; empty means everything
-	Were   []string // for set: what the keys must have now, as many or none; empty is no such key
+	// Were makes a set conditional. If it is not empty, it holds the expected current value of each
+	// key, "" for an absent one, and a mismatch refuses the command with VersionOutdated.
+	Were []string
 }
 
 func (*UpdateEnvs) kind() kind { return kindUpdateEnvs }
@@ -101,7 +103,8 @@ func underPrefix(key, prefix string) bool {
 	return prefix == "" || (strings.HasPrefix(key, prefix+".") && len(key) > len(prefix)+1)
 }
 
-// madeWith begins the names of settings that say what a table was made as. They stay.
+// madeWith is the prefix of settings that describe a table's stored data, such as the backup it was
+// restored from or its last bulk load. EnvDel and EnvClear skip them silently.
 const madeWith = "storage."
 
 // removeEnvs deletes the keys that match and returns them in order.

@@ -6,13 +6,16 @@ import (
 	"slices"
 )
 
-// Data on a node goes only if the catalog remembers that it may: the table was purged, or the replica taken out of its
-// shard. Both are remembered for ever. That something is missing from a catalog says nothing, it may be an older copy.
+// A node may discard a replica only on positive evidence: the catalog records that the table was
+// purged or that the replica was removed from its shard. These tombstones are kept forever. The
+// mere absence of a replica proves nothing, because the catalog may have been restored from a copy
+// that predates it.
 
-// IDs are the replica ids From to To.
+// IDs is a range of replica ids. Both ends are inclusive.
 type IDs struct{ From, To int64 }
 
-// Remove notes that a replica id was given out and is taken back for ever.
+// Remove records a tombstone for a replica id, keeping p.Removed sorted and its ranges merged. It
+// does not change p.Replicas.
 func (p *Shard) Remove(id int64) {
 	ids := append(slices.Clone(p.Removed), IDs{id, id})
 	slices.SortFunc(ids, func(a, b IDs) int { return cmp.Compare(a.From, b.From) })
@@ -32,7 +35,7 @@ func (p *Shard) HasRemoved(id int64) bool {
 	return slices.ContainsFunc(p.Removed, func(r IDs) bool { return r.From <= id && id <= r.To })
 }
 
-// purge forgets a table but for its numbers.
+// purge deletes a table and leaves a tombstone with its number and id.
 func (s *State) purge(t *Table) {
 	s.deleteTable(t.ID)
 	s.purged = maps.Clone(s.purged)

@@ -6,9 +6,16 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 )
 
-// An older copy of a catalog cannot be told by its version: it grows again, with other content. What tells it is its history.
-// Each meta server that begins to lead begins an era with a random number, and nodes keep the era and the version that they
-// obeyed last. A catalog without that era, or whose era ended at a lower version, does not know what the node has seen.
+// Versions alone cannot reveal a catalog that was restored from an old copy: it goes on applying
+// commands and reaches the same versions again with different contents. Each meta leader therefore
+// begins an era, identified by a random number, and each replica server stores the era and version
+// of the last assignments it accepted ("obeyed").
+//
+//	original:  era A, to version 90 ── era B, to version 120
+//	restored:  era A, to version 70 ── era C, to version 150
+//
+// The restored catalog judges a node at (A, 60) as Followed, one at (A, 80) as Ahead and one at (B,
+// 100) as Unknown, although its own version is higher than all three.
 
 // Era is the time of one leader of the metas.
 type Era struct {
@@ -90,7 +97,8 @@ func (s *State) EndOf(era int64) uint64 {
 	return s.history[at].End
 }
 
-// JudgeNode says how the place that a node has obeyed stands to the catalog.
+// JudgeNode is Judge for a particular node. It also accepts a place outside the catalog's history
+// if a recovery has merged what the node knew up to there (Node.Taken).
 func (s *State) JudgeNode(id int64, p Place) Standing {
 	if n := s.nodes[id]; n != nil && p.Era != 0 && p.Era == n.Taken.Era && p.Version <= n.Taken.Version {
 		return Followed

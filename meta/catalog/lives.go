@@ -8,8 +8,11 @@ import (
 	"github.com/arionkv/arion/internal/identity"
 )
 
-// A node whose directory does not know where the catalog last heard of it runs on an older copy: its replicas have forgotten
-// votes and writes that they acknowledged. The node may stay, they may not.
+// A life is one run of a server on its data directory (see internal/identity). The catalog records
+// each node's current life and the position of its raft log. A node whose directory does not
+// contain that point was restored from an old copy. Its replicas may have forgotten votes and
+// acknowledged writes, so they must not rejoin their groups. The node itself may stay in the
+// cluster and receive new replicas.
 
 // outdate marks the replicas of a node whose directory was found to be an older copy. They are replaced as lost ones are, or
 // serve again by order of an operator, see ReformShard.

@@ -40,6 +40,10 @@ func (c *NameCluster) apply(s *State) Result {
 }
 
 // RegisterNode records a replica server, or its new life and addresses.
+//
+// Former makes the command a compare-and-swap on the node's life: of two processes that start from
+// copies of one directory and register concurrently, only one succeeds. Node.State is ignored; a
+// known node keeps its state unless it had been replaced.
 type RegisterNode struct {
 	Node     Node
 	Former   int64 // life that was recorded when the proposer judged this one; 0: none
@@ -108,8 +112,9 @@ func tooLong(n *Node) bool {
 	return false
 }
 
-// supersede marks other nodes that used n's address: two processes cannot listen there, so those are gone, disk included (a
-// node that came back with its disk would have come back with its id). It may only be missing for a while.
+// supersede marks every other node with n's RPC address as replaced. The node id is stored in the
+// data directory, so a new id at an old address means that the old directory is missing. The disk
+// may only be unmounted: if the old node registers again, it supersedes n in turn.
 func (s *State) supersede(n *Node) {
 	for _, o := range s.Nodes() {
 		if o.ID != n.ID && o.RPCAddress == n.RPCAddress && o.State != NodeReplaced {

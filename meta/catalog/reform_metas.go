@@ -12,8 +12,9 @@ type ReformMetas struct {
 	Address   string
 }
 
-// reformGap is how far the index goes up at once: above what the lost members may have told nodes that the survivor had not
-// heard of. A node that knows a later version than its metas is not served.
+// reformGap is added to the catalog's index when the meta group is re-formed. The lost members may
+// have sent nodes versions that the survivor never applied, and new versions must be higher than
+// those.
 const reformGap = 1 << 20
 
 func (*ReformMetas) kind() kind { return kindReformMetas }

@@ -8,8 +8,9 @@ import (
 // A node that hears of a change fetches all that it should hold, and writes that to its disk. A large cluster changes many
 // times a second while it repairs itself, so a node only hears of what concerns it. See docs/design/0024.
 
-// witnesses is how many nodes, at most, hear of changes that do not concern them. They recognise an older copy of the catalog
-// while those that were concerned are away. In a cluster of this size every node hears of everything.
+// witnesses is the number of nodes that are notified of a change to a table whether or not they
+// hold a part of it. They can detect a rolled-back catalog even if all affected nodes are down. In
+// a cluster no larger than this, every node is notified of every change.
 const witnesses = 16
 
 // share is the part that a node has in the catalog.

@@ -14,6 +14,9 @@ import (
 const snapshotFormat = 1
 
 // Snapshot renders the whole state. Equal states give equal bytes.
+//
+// Fields are written without tags, so Restore must read them in the same order. Lookup structures
+// such as names and shares are left out, and rebuilt by load.
 func (s *State) Snapshot() []byte {
 	e := encoder{buf: []byte{snapshotFormat}}
 	e.uint(s.Index)
@@ -127,7 +130,9 @@ func getTables(d *decoder) map[int32]*Table {
 	return tables
 }
 
-// sound: every slot is in one shard, and what shards say of each other exists.
+// sound reports whether a decoded table is consistent: its shards cover every slot exactly once,
+// parent and child indexes are in range, it has a route, and its partition count is a valid power
+// of two.
 func (t *Table) sound() bool {
 	shards := slices.Clone(t.Shards)
 	slices.SortFunc(shards, func(a, b Shard) int { return cmp.Compare(a.Slots.From, b.Slots.From) })

@@ -8,8 +8,19 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// A shard that has become too much for one group gives its upper slots to a new one, its child. docs/design/0002 tells the whole.
-// Here is decided when a split may no longer be stopped (cut), with which replicas the child begins (spawned), and when it is done.
+// A split moves the upper slots of a shard, the parent, to a new shard, the child. Its progress is
+// kept in three fields of the parent:
+//
+//	after       SplitAt  Attempt  Child
+//	SplitShard  slot     0        0      requested; CancelSplit can still undo it
+//	CutShard    slot     1        0      the parent's leader is to propose the split entry
+//	RetryCut    slot     +1       0      too few replicas have a base; propose it again
+//	SpawnChild  slot     n        index  the child exists and owns the upper slots
+//	ChildReady  0        0        0      the child has a leader
+//
+// A base is the copy of its data that a replica of the parent makes when it applies the split
+// entry. The child's replica on the same node starts from it, which is why the parent's membership
+// is frozen from CutShard to ChildReady. See docs/design/0002.
 
 // Splitting reports whether a shard of the table is to split.
 func (t *Table) Splitting() bool {
@@ -32,7 +43,8 @@ type DoublePartitions struct {
 	Count int32 // the new one
 }
 
-// maxRoutes ids are kept for clients that have not asked for long. The oldest, the table's own, stays.
+// maxRoutes bounds Table.Routes. Earlier routes are kept for clients with a stale routing table. At
+// the limit the second oldest is dropped, because the oldest carries the table's own id.
 const maxRoutes = 8
 
 func (*DoublePartitions) kind() kind       { return kindDoublePartitions }

@@ -17,8 +17,9 @@ type State struct {
 	// Version is the index of the last command that changed what replica servers must know: assignments, table settings,
 	// addresses. VersionFor tells which of these changes a node needs.
 	Version uint64
-	// Edited is the index of the last command that a copy of the catalog should have: of any but those that note what the next
-	// leader hears again.
+	// Edited is the index of the last successful command other than ConfirmLeaders, whose
+	// information any meta leader can gather again. It tells whether a copy of the catalog is out
+	// of date.
 	Edited   uint64
 	Settings Settings
 
@@ -43,7 +44,9 @@ type State struct {
 
 	// before is the state to which a command is being applied; nil afterwards.
 	before *State
-	// base is added to the raft index, which began anew where the metas' group was formed anew: nodes compare Versions.
+	// base is the difference between Index and the raft index. It is zero until a disaster
+	// recovery: a re-formed meta group starts a new log, but the versions that nodes see must keep
+	// rising.
 	base uint64
 }
 
@@ -145,6 +148,10 @@ func (s *State) holding(nodeID int64) (t *Table, index int, holds bool) {
 }
 
 // editTable puts a private copy of the table into s and returns it. Only Apply's commands call it, on the next state.
+//
+// Envs and the elements of Shards may be changed in place. Routes and the slices inside a Shard are
+// still shared and must be cloned first. Pointers to the table or its shards that were taken before
+// the call refer to the old, immutable table.
 func (s *State) editTable(id int32) *Table {
 	t := *s.Table(id)
 	t.Envs = maps.Clone(t.Envs)

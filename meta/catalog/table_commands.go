@@ -12,11 +12,23 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
+// The status of a table changes as follows. TableReady, AbandonTable and PurgeTables are proposed
+// by the reconciler.
+//
+//	CreateTable   (none)               → creating
+//	TableReady    creating, recalling  → available
+//	AbandonTable  creating             → (purged)
+//	DropTable     available            → dropped
+//	RecallTable   dropped              → recalling
+//	PurgeTables   dropped              → (purged)
+
 // CreateTable makes a table in state creating. Placement is decided by the proposer and travels in the command.
 type CreateTable struct {
-	Name           string
-	Number         int64 // random, see DrawNumber
-	Above          int32 // the id is to be higher: nodes hold tables of lost catalogs
+	Name   string
+	Number int64 // random, see DrawNumber
+	// Above is the highest table id that any node has reported. The new id will be higher, so that
+	// it cannot collide with data left by a catalog that was lost.
+	Above          int32
 	PartitionCount int32
 	ReplicaCount   int32
 	SuccessIfExist bool
@@ -279,12 +291,13 @@ func (c *DropTable) apply(s *State) Result {
 	return Result{TableID: t.ID}
 }
 
-// Drop puts a table of one's own into the state dropped.
+// Drop marks t as dropped and recallable for reserveSec. t must be a private copy, not a table of a
+// published State.
 func (t *Table) Drop(nowUnixSec, reserveSec int64) {
 	t.Status, t.DropUnixSec, t.ExpireUnixSec, t.LeftSec = StatusDropped, nowUnixSec, nowUnixSec+reserveSec, reserveSec
 }
 
-// Revive makes a table of one's own available.
+// Revive marks t as available and clears what Drop set. t must be a private copy.
 func (t *Table) Revive() {
 	t.Status, t.DropUnixSec, t.ExpireUnixSec, t.LeftSec = StatusAvailable, 0, 0, 0
 }

@@ -9,13 +9,14 @@ import (
 
 // Limits of the catalog. A command beyond one is refused, so a lie or a typing slip cannot grow the replicated state.
 const (
-	MaxNameLen      = 255     // bytes of a table name: a file name's limit, since names end up in paths and labels
-	MaxPartitions   = 4096    // per table; each is an entry in what clients are told of it
-	MaxShards       = 4096    // that a table ever had; each is a raft group on every one of its nodes
-	MaxReplicas     = 5       // per shard; what the Pegasus admin protocol allows
-	MaxTables       = 16384   // dropped ones included
-	MaxNodes        = 2048    // replica servers ever registered and not forgotten
-	MaxMetas        = 9       // meta servers ever configured; 5 is the most that makes sense
+	MaxNameLen    = 255   // bytes of a table name: a file name's limit, since names end up in paths and labels
+	MaxPartitions = 4096  // per table; each is an entry in what clients are told of it
+	MaxShards     = 4096  // that a table ever had; each is a raft group on every one of its nodes
+	MaxReplicas   = 5     // per shard; what the Pegasus admin protocol allows
+	MaxTables     = 16384 // dropped ones included
+	MaxNodes      = 2048  // replica servers ever registered and not forgotten
+	// MaxMetas counts the meta servers that have not been removed.
+	MaxMetas        = 9
 	MaxEnvs         = 256     // per table
 	MaxEnvKeyLen    = 255     // bytes
 	MaxEnvValueLen  = 1 << 16 // bytes; user_specified_compaction is a JSON text of some KiB
@@ -82,7 +83,9 @@ func (l Level) Valid() bool { return l.String() != "unknown" }
 // Settings are the cluster-wide facts.
 type Settings struct {
 	ClusterName string
-	ClusterID   int64 // random, made once; names are given twice
+	// ClusterID is drawn at random with the first era. It distinguishes clusters with the same
+	// name.
+	ClusterID   int64
 	Level       Level
 	NextTableID int32            // ids grow from 1 and are never reused
 	Options     map[string]int64 // what operators changed at run time; absent: the default of the build or its configuration
@@ -92,8 +95,10 @@ type Settings struct {
 
 // Table is one table. Shared with readers, never changed in place.
 type Table struct {
-	ID                 int32
-	Number             int64 // see DrawNumber
+	ID int32
+	// Number identifies the table at random (see DrawNumber). Unlike ID, it is not handed out again
+	// if the catalog is lost or rolled back.
+	Number             int64
 	Name               string
 	Status             Status
 	PartitionCount     int32
@@ -102,11 +107,12 @@ type Table struct {
 	ReplicaCount       int32 // wanted replicas of each shard
 	Envs               map[string]string
 	CreateUnixSec      int64
-	DropUnixSec        int64  // of the last drop; 0 if never dropped
-	ExpireUnixSec      int64  // when a dropped table will be purged; only shown
-	LeftSec            int64  // until then, in running time of the leading meta server; see PurgeTables
-	Version            uint64 // index of the command that last changed what nodes see of the table
-	Shards             []Shard
+	// DropUnixSec is the time of the drop. It is zero while the table is available.
+	DropUnixSec   int64
+	ExpireUnixSec int64  // when a dropped table will be purged; only shown
+	LeftSec       int64  // until then, in running time of the leading meta server; see PurgeTables
+	Version       uint64 // index of the command that last changed what nodes see of the table
+	Shards        []Shard
 }
 
 // Route is an id under which clients know the table, with the partition count that they were told. The first is the table's own,
@@ -142,9 +148,11 @@ func (t *Table) Made() bool { return t.Status != StatusCreating }
 // Shard is a part of a table that is stored together: a raft group with one database on each of its nodes. Its number is its place
 // in the table, for ever.
 type Shard struct {
-	Slots           key.Slots // whose records it holds; a split takes the upper ones away
-	MadeEnd         uint32    // end of the slots that it was made with
-	Initial         []Replica // bootstrap membership of the raft group; fixed for ever, a replica outside it joins
+	Slots   key.Slots // whose records it holds; a split takes the upper ones away
+	MadeEnd uint32    // end of the slots that it was made with
+	// Initial is the membership that the raft group was bootstrapped with; any other replica joins
+	// the running group. It changes only when the group is re-formed.
+	Initial         []Replica
 	Replicas        []Replica // desired membership; the first is where the leader is wanted
 	NextReplicaID   int64     // replica ids are never reused within a shard
 	Term            int64     // newest term that a leader was confirmed in; 0 before the first
@@ -153,9 +161,14 @@ type Shard struct {
 	Removed         []IDs     // replicas that were taken out, of former groups too
 	FormedFrom      int64     // replica whose data Initial began with when the group was formed anew; 0: it never was
 	FormedFromGroup int64     // number of the group before, which that replica is of
-	Told            uint64    // Version of the table by which a rebuilt catalog knows the shard, until it has had a leader; 0: the table's
-	TermBase        int64     // terms of the groups before, which count on so that what is routed never goes back
-	Skip            []int64   // log entries that nobody can read, passed over by order of an operator
+	// Told is set by a rebuild of the catalog. It is the table version known to the node that this
+	// shard's description came from. Zero stands for Table.Version.
+	Told uint64
+	// TermBase is added to the group's raft terms to give Term and the ballot that clients see. A
+	// re-formed group, or the child of a split, starts its terms from the beginning, but the ballot
+	// of a partition must not decrease.
+	TermBase int64
+	Skip     []int64 // log entries that nobody can read, passed over by order of an operator
 
 	SplitAt uint32 // slot from which on a child is to have the records; 0: no split is wanted
 	Attempt int32  // of the split entry that is wanted in the log; 0: it is not decided yet

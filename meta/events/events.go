@@ -1,5 +1,8 @@
 // Package events puts changes of the catalog into words, for the cluster's timeline: who failed, what moved and why, who
 // changed which setting.
+//
+// The meta server passes each command through Attach just before proposing it. The events are
+// committed in the same log entry, and discarded if the command is refused.
 package events
 
 import (

@@ -1,5 +1,9 @@
 // Package placement plans where replicas go. It looks at a picture of the cluster and returns decisions; it reads no
 // clock, sends nothing and changes nothing.
+//
+// Table places a new table and Target one additional replica. Replicas, Leaders and Evacuation plan
+// moves in a running cluster. All of them go by the number of replicas and leaders on a node, not
+// by their size or traffic.
 package placement
 
 import (
@@ -46,11 +50,11 @@ func (z zoneNumbers) of(n Node) int {
 // ErrNotEnoughNodes means that a shard would need two replicas on one node.
 var ErrNotEnoughNodes = errors.New("not enough nodes")
 
-// Table places a new table: for each shard the nodes of its replicas, the wanted leader first. It keeps replicas and
-// leaders even over nodes (counting what they carry already, ties broken by what this table put there), never puts two
-// replicas of a shard on a node, and spreads a shard over as many zones as there are.
+// Table places a new table. For each shard it returns the nodes of its replicas, which are
+// distinct, with the preferred leader first. In order of priority, it spreads each shard over
+// zones, spreads this table over nodes, and prefers the nodes that carry least overall.
 //
-// The same input gives the same plan, in whatever order the nodes come.
+// The result does not depend on the order of nodes.
 func Table(nodes []Node, shards, replicas int) ([][]int64, error) {
 	if replicas < 1 || shards < 1 {
 		return nil, fmt.Errorf("placement of %d shards with %d replicas", shards, replicas)

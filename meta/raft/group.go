@@ -52,6 +52,13 @@ type Options struct {
 }
 
 // Group is this server's replica of the catalog.
+//
+// It is safe for concurrent use. The state machine publishes each new immutable catalog through an
+// atomic pointer, so State never blocks but may be stale; Barrier gives a linearizable read.
+//
+// Leadership has one more step than in raft. A server that wins an election reports no leader until
+// it has committed BeginEra. Once IsLeader is true, it has therefore also applied everything that
+// earlier leaders committed.
 type Group struct {
 	host    *raft.Host
 	self    uint64
@@ -67,6 +74,8 @@ type Group struct {
 	annotate     func(context.Context, *catalog.State, catalog.Command) catalog.Command
 }
 
+// leadership is replaced as a whole on every change. beginEras compares the pointer to notice that
+// another election took place while it was proposing.
 type leadership struct {
 	replica, term uint64
 	elected       bool // this server is, and has not begun its era yet: nobody leads until then
@@ -139,7 +148,7 @@ func (g *Group) beginEra(ctx context.Context) error {
 	return err
 }
 
-// onRemoved runs there as well, and elsewhere.
+// onRemoved is called on the library's event goroutine and by NoteRemoved. It must not block.
 func (g *Group) onRemoved() {
 	g.removed.Store(true)
 	g.leader.Store(&leadership{})
@@ -161,7 +170,8 @@ func (g *Group) Failure() error {
 	return nil
 }
 
-// NoteRemoved tells that others say that this server was taken out: its own log may never.
+// NoteRemoved marks this server as removed on the word of its peers. The entry that removed it may
+// never reach its own log.
 func (g *Group) NoteRemoved() { g.onRemoved() }
 
 // State is the catalog as applied here: on a follower, or on a leader that was deposed and does not know, it may be old.
@@ -223,6 +233,7 @@ func wait(ctx context.Context, changed <-chan struct{}) error {
 // errMoved: the group changed while waiting, and the question is whether this server still leads.
 var errMoved = errors.New("changed while waiting")
 
+// await waits for a ReadIndex request. It returns errMoved early if this server stops leading.
 func (g *Group) await(ctx context.Context, rs *dragonboat.RequestState, changed <-chan struct{}) error {
 	for {
 		select {
@@ -283,6 +294,8 @@ func remaining(ctx context.Context) time.Duration {
 
 // Propose commits a command and returns its result. ErrNotLeader: nothing was changed. Any other error, but for one of
 // class retry-here, leaves the outcome unknown.
+//
+// A nil error does not mean that the command took effect: a refusal is reported in Result.Code.
 func (g *Group) Propose(ctx context.Context, c catalog.Command) (catalog.Result, error) {
 	if !g.IsLeader() {
 		return catalog.Result{}, ErrNotLeader
@@ -297,6 +310,8 @@ func (g *Group) Propose(ctx context.Context, c catalog.Command) (catalog.Result,
 	return g.propose(ctx, c)
 }
 
+// propose skips the checks of Propose, so that beginEra can use it before IsLeader is true. It uses
+// no client session: a command that is proposed again after a timeout may be applied twice.
 func (g *Group) propose(ctx context.Context, c catalog.Command) (catalog.Result, error) {
 	cmd := catalog.Encode(c)
 	if err := checkCommand(cmd); err != nil { // no member could apply it

@@ -31,6 +31,8 @@ func (m machine) Update(e statemachine.Entry) (statemachine.Result, error) {
 	return statemachine.Result{Value: uint64(r.Code), Data: catalog.EncodeResult(r)}, nil
 }
 
+// apply computes the next state without publishing it. A panic in a command becomes an error, which
+// stops this replica instead of the process.
 func (m machine) apply(e statemachine.Entry) (next *catalog.State, r catalog.Result, err error) {
 	defer func() {
 		if p := recover(); p != nil {

@@ -60,7 +60,8 @@ func clusterID(cluster string, known *catalog.State, from []*arion.HoldingsRespo
 	return best
 }
 
-// newer reports whether a has been where b is, or else, as histories that parted cannot be compared, went further.
+// newer reports whether a is a better base than b, which may be nil. A catalog never beats its own
+// descendant; otherwise the higher index wins.
 func newer(a, b *catalog.State) bool {
 	switch {
 	case b == nil:

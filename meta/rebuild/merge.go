@@ -3,6 +3,9 @@
 // Each server keeps the last answer of the metas that it acted on, some keep a copy of the whole catalog, and the raft logs know
 // who belongs to each group. Merge is a function of all that: it opens nothing, asks nobody, and gives no data up. Where two
 // sources disagree the later one wins; what nobody can tell is left as it is and noted, with what to do next.
+//
+// It is used offline by meta.Recover and meta.Rebuild, and on a running leader by the catalog.merge
+// command.
 package rebuild
 
 import (
@@ -15,8 +18,9 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// idGap is how far ids go up: above those that the lost metas may have given out since the newest copy of the catalog, which is
-// some seconds old, and that only servers know which were not reached.
+// idGap is the number of table and replica ids skipped after the metas were lost. They may have
+// handed out ids that no surviving copy or reachable server knows of, and these must not be used
+// again.
 const idGap = 100
 
 // Options of Merge.
@@ -35,6 +39,16 @@ type Result struct {
 }
 
 // Merge puts what servers hold into base.
+//
+// base is not modified. The steps are:
+//
+//	servers  add the nodes that base does not know
+//	hear     add the tables and assignments of servers that are ahead of base
+//	raft     correct the memberships by what the groups' logs have committed
+//	takeOff  remove replicas that their servers have already given up
+//	settle   make the shards cover all slots, and raise the id counters
+//	names    resolve duplicate table names
+//	missing  note what could not be recovered
 func Merge(base *catalog.State, from []*arion.HoldingsResponse, o Options) Result {
 	m := &merger{o: o, base: base, d: base.Draft(), learned: map[shardID]uint64{}, members: map[int64]*arion.HeldReplica{}}
 	m.from = slices.SortedFunc(slices.Values(from), func(a, b *arion.HoldingsResponse) int {
@@ -129,8 +143,9 @@ func (m *merger) hear(h *arion.HoldingsResponse) {
 	}
 }
 
-// takeOff drops the replicas that a server neither holds nor was told to hold, although it knows as much as whoever says so: it
-// has given them up. It would begin them without a memory.
+// takeOff removes the replicas that the draft places on h's server although the server, with
+// information at least as recent, neither holds them nor is assigned them. Left in, they would be
+// started empty under ids that may already have voted.
 func (m *merger) takeOff(h *arion.HoldingsResponse) {
 	there := map[arion.ReplicaRef]bool{}
 	for _, a := range h.Replicas {
@@ -155,6 +170,8 @@ func (m *merger) takeOff(h *arion.HoldingsResponse) {
 	}
 }
 
+// table merges one server's description of a table. The higher version wins, and a purged table is
+// never brought back.
 func (m *merger) table(c *arion.TableConfig, h *arion.HoldingsResponse) {
 	if _, purged := m.base.Purged()[c.Number]; purged {
 		return
@@ -221,7 +238,9 @@ func (m *merger) assignment(a *arion.ReplicaAssignment, h *arion.HoldingsRespons
 	}
 }
 
-// knowsLess reports whether a shard is known no better than by who heard of the given version of its table.
+// knowsLess reports whether information from the given version may override the draft's view of a
+// shard. It must be at least as recent, and the shard must not have a working leader under the
+// running catalog.
 func (m *merger) knowsLess(id shardID, version uint64) bool {
 	return m.told(id) <= version && (m.o.Led == nil || m.base.Shard(id.table, id.shard) == nil || !m.o.Led(m.base.Table(id.table), id.shard))
 }

@@ -98,8 +98,9 @@ func (m *merger) seen(r *arion.HeldReplica) {
 	}
 }
 
-// settleSlots gives every slot to one shard. What servers were told may be of different times: a shard that another one begins in has
-// split there. Slots of which nobody knows who has them go to a shard that nobody holds.
+// settleSlots makes a table's shards cover every slot exactly once. Their descriptions may date
+// from before and after a split, so a shard that overlaps the next is cut where that one begins. A
+// gap is filled with a placeholder shard without replicas.
 func settleSlots(t *catalog.Table) {
 	var known []int
 	for i := range t.Shards {

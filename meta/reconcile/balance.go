@@ -34,8 +34,9 @@ func (p *Plan) arrange(pic *picture, in Input) {
 	}
 }
 
-// calm: every node that has replicas is there, and nothing but balancing goes on. Evening out a cluster that is short of a node would be undone
-// when the node comes back.
+// calm reports whether balancing may run: every node with replicas is alive, none waits for its
+// predecessor's disk, and all copies in progress are for balancing. Moves made while a node is
+// missing would have to be undone when it returns.
 func (pic *picture) calm() bool {
 	for _, n := range pic.nodes {
 		if n.State != catalog.NodeReplaced && !n.alive && n.replicas > 0 || n.waits {
@@ -139,6 +140,8 @@ func (q *shardView) movable() bool {
 		len(q.p.Replicas) == int(q.table.ReplicaCount) && q.othersWork(0)
 }
 
+// moveReplica starts a planned move if the limits on concurrent copies allow it. It only adds the
+// new replica; the rules in members.go retire the old one once the new one votes.
 func (p *Plan) moveReplica(pic *picture, q *shardView, m placement.Move, in Input) {
 	r, held := q.p.On(m.From)
 	to, source := pic.nodes[m.To], pic.nodes[q.Leader.NodeID]
@@ -161,8 +164,8 @@ func (p *Plan) shift(pic *picture, moves []placement.Move) {
 	}
 }
 
-// Balance plans everything that balancing would do, carried through in thought, whatever the level: for operators who want
-// to know before.
+// Balance is a dry run of balancing, regardless of the meta level. The leader moves assume that the
+// replica moves have been carried out.
 func Balance(s *catalog.State, v View) (replicas, leaders []placement.Move) {
 	pic := newPicture(s, v, Input{})
 	replicas = placement.Replicas(pic.forReplicas(), maxPlanned)

@@ -21,6 +21,8 @@ func newCalls[K comparable](pause time.Duration) *calls[K] {
 	return &calls[K]{pause: pause, running: map[K]bool{}, last: map[K]time.Time{}}
 }
 
+// start runs f on a new goroutine, unless a call for key is running or began less than pause ago. A
+// skipped call is not queued; a later round plans it again if it is still needed.
 func (c *calls[K]) start(ctx context.Context, key K, now time.Time, f func(context.Context)) {
 	if !c.begin(key, now) {
 		return

@@ -10,8 +10,8 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// What a node says of its replicas when it is asked at the address that the catalog has for it. Whoever sends a report or a
-// gossip message may be anybody.
+// Gossip and incoming reports are not trusted to establish who leads a shard. The functions here
+// verify them by calling the node at the address that the catalog has for it.
 
 // learn asks the nodes of which gossip has news. It is as fast as taking gossip at its word, but for one call.
 func (l *Loop) learn(ctx context.Context, s *catalog.State, now time.Time) {
@@ -39,8 +39,9 @@ func (l *Loop) reports(ctx context.Context, n *catalog.Node) []*arion.ReplicaRep
 	return r.Replicas
 }
 
-// confirm records who leads where somebody claims a newer term than the catalog has, by the word of the claimed leader. A
-// term in the catalog stays for ever, and a false one would keep clients from the shard as long.
+// confirm verifies claims in the background by asking the claimed leaders, and records their
+// answers in the catalog. A recorded term never decreases, so one that is too high would hide the
+// shard's real leaders from clients.
 func (l *Loop) confirm(ctx context.Context, claims []catalog.LeaderEvent, s *catalog.State, now time.Time) {
 	if len(claims) == 0 {
 		return

@@ -1,8 +1,20 @@
-// Package reconcile drives the cluster towards its catalog while this meta server leads: it finishes creations and recalls,
-// purges what was dropped long ago, records leaders, and calls nodes that lag behind.
+// Package reconcile drives the cluster towards its catalog while this meta server leads. It
+// completes the creation of tables, replaces lost replicas, drains and balances nodes, splits
+// shards and purges dropped tables.
 //
-// Plan decides, purely; Loop acts. What a plan asks for is found again from the catalog and the reports after any crash or
-// change of the meta leader, so nothing is ever half done for good.
+// Each round of the Loop has three steps:
+//   - Update the picture, which joins the catalog with the nodes' reports (picture.go).
+//   - Derive a Plan from it, without I/O (plan.go; the rules are in members.go, split.go, grow.go,
+//     balance.go and purge.go).
+//   - Act: propose the plan's catalog commands in order, and start its calls to nodes in the
+//     background (loop.go, watch.go).
+//
+// There is no queue of pending operations. Every round derives the next step from the current
+// state, so a failed call needs no retry logic and a new meta leader continues where the old one
+// stopped. In return, every step must be safe to repeat.
+//
+// Package meta/service uses Desired to answer SYNC requests, and survey.go to explain the state of
+// the cluster to operators.
 package reconcile
 
 import (

@@ -65,6 +65,9 @@ type Options struct {
 }
 
 // Loop acts on plans while this server leads.
+//
+// Its state belongs to the goroutine that calls Run. Background calls touch only dead, under mu,
+// and the calls trackers, which have their own locks.
 type Loop struct {
 	o         Options
 	leading   bool
@@ -123,6 +126,9 @@ func New(o Options) *Loop {
 }
 
 // Run works until ctx ends, then waits for the calls it made.
+//
+// A round starts when the catalog or the tracker changes, or after interval. The pause after it
+// batches bursts of reports and limits rounds to a quarter of the elapsed time.
 func (l *Loop) Run(ctx context.Context) {
 	defer l.wait()
 	for ctx.Err() == nil {
@@ -150,6 +156,8 @@ func (l *Loop) wait() {
 	l.claims.wait()
 }
 
+// round plans and acts once. On becoming leader it resets its timers, since it has not watched the
+// cluster in the meantime.
 func (l *Loop) round(ctx context.Context) {
 	stale := l.o.Tracker.TakeChanged() // before any report is read
 	if !l.o.Group.IsLeader() {
@@ -205,6 +213,8 @@ func (l *Loop) input(s *catalog.State, now time.Time) Input {
 	}
 }
 
+// act carries out a plan. Commands are proposed one at a time and block the loop; one that fails
+// does not stop the rest. Calls to nodes run in the background.
 func (l *Loop) act(ctx context.Context, plan Plan, s *catalog.State, now time.Time) {
 	for _, c := range plan.Commands {
 		switch c := c.(type) {

@@ -38,6 +38,9 @@ func (p *Plan) members(pic *picture, in Input) {
 	}
 }
 
+// membersOf plans at most one step for a shard with a working leader. It first resolves
+// disagreements between raft and the catalog, then continues a change in progress, and only then
+// considers a new one.
 func (p *Plan) membersOf(pic *picture, q *shardView, in Input) {
 	if stray := q.stray(); stray != nil {
 		p.removeStray(pic, q, stray)
@@ -144,6 +147,8 @@ func (p *Plan) leadElsewhere(pic *picture, q *shardView, leaving int64) {
 	}
 }
 
+// rankLeader ranks a candidate for leadership; lower is better. An active, live node matters most,
+// then being the replacement of the leaving replica, then leading few shards.
 func (pic *picture) rankLeader(r track.Replica, leaving int64) int {
 	n := pic.nodes[r.NodeID]
 	rank := n.leaders
@@ -175,7 +180,8 @@ func (p *Plan) add(pic *picture, q *shardView, r track.Replica, in Input) {
 // be worth waiting for.
 const absentAfter = 30 * time.Second
 
-// calledOff: the new replica is not wanted any more, and has no vote yet.
+// calledOff reports whether to abandon the addition of r, which does not vote yet: either its node
+// has become unsuitable, or the reason for adding it has disappeared.
 func (pic *picture) calledOff(q *shardView, r track.Replica, in Input) bool {
 	n := pic.nodes[r.NodeID]
 	if pic.gone(r) || n.State == catalog.NodeDraining || !n.alive && away(n.Node, in.NowUnixSec) > absentAfter {
@@ -234,6 +240,8 @@ func (p *Plan) next(pic *picture, q *shardView, in Input) {
 	}
 }
 
+// place adds a replica if a node can take one now. It counts the copy in the picture, so that the
+// following shards of this round respect the limits and spread over other nodes.
 func (p *Plan) place(pic *picture, q *shardView, replaces int64, why catalog.Reason, in Input) {
 	to, ok := pic.target(q, replaces, in.Knobs)
 	if !ok {
@@ -261,6 +269,9 @@ func (pic *picture) victim(q *shardView, tooMany bool) (track.Replica, bool) {
 }
 
 // uselessness ranks the replicas of a shard for removal.
+//
+// The highest score goes first. The conditions are listed from least to most important, and each
+// has a bit of its own, so it outweighs all earlier ones together.
 func (pic *picture) uselessness(q *shardView, r track.Replica) int {
 	n, score := pic.nodes[r.NodeID], 0
 	replaced := slices.ContainsFunc(q.Replicas, func(o track.Replica) bool { return o.Replaces == r.ID })
@@ -284,7 +295,8 @@ func (pic *picture) crowded(q *shardView, r track.Replica) bool {
 	})
 }
 
-// othersWork: every other replica is at work, so that one may go without need.
+// othersWork reports whether all replicas except replicaID serve and know the current leader. It is
+// the precondition for giving up a healthy replica. Pass 0 to check all of them.
 func (q *shardView) othersWork(replicaID int64) bool {
 	return !slices.ContainsFunc(q.Replicas, func(r track.Replica) bool { return r.ID != replicaID && !r.Follows })
 }
@@ -302,6 +314,9 @@ func (p *Plan) counted(pic *picture) {
 }
 
 // silence records which nodes fell silent, and which are back.
+//
+// A node that holds replicas and has been silent for the repair delay is added to p.Ask. Its
+// replicas are replaced only if that direct call fails as well.
 func (p *Plan) silence(pic *picture, in Input) {
 	for _, n := range pic.state.Nodes() {
 		v := pic.nodes[n.ID]

@@ -35,7 +35,7 @@ type Option struct {
 	value      func(Knobs) int64
 }
 
-// maxDelay is where a time becomes a slip of the pen.
+// maxDelay is the longest accepted repair delay. Anything longer is taken for a typing error.
 const maxDelay = 100 * 24 * time.Hour
 
 var options = map[string]Option{
@@ -157,7 +157,8 @@ func OptionText(c *catalog.SetOption) string {
 // Text is the value of a setting that is in force.
 func (o Option) Text(k Knobs) string { return o.text(o.value(k)) }
 
-// fewestCopies at once do not hurt a small cluster: CopiesPerNode bounds them there.
+// fewestCopies is the lower bound of the default for Knobs.Copies. In a small cluster CopiesPerNode
+// is the effective limit.
 const fewestCopies = 16
 
 // With gives the knobs in force under the catalog's options.

@@ -75,7 +75,8 @@ type shardView struct {
 	unclear   bool            // it is not known which of them are right
 }
 
-// roomShare of a disk must stay free after a replica has been put there.
+// roomShare is the percentage of a disk that must be free for its node to receive another replica.
+// The size of that replica is not taken into account.
 const roomShare = 10 // percent
 
 func newPicture(s *catalog.State, v View, in Input) *picture {
@@ -109,6 +110,8 @@ func (pic *picture) update(s *catalog.State, v View, in Input, stale map[int32]b
 	pic.countLoad()
 }
 
+// updateNodes rebuilds the node views. If a node's condition has changed, all tables with a replica
+// on it are added to stale.
 func (pic *picture) updateNodes(v View, in Input, stale map[int32]bool) {
 	s, before := pic.state, pic.nodes
 	views := make([]nodeView, len(s.Nodes()))
@@ -301,8 +304,12 @@ func (q *shardView) compare() {
 	}
 }
 
-// judge turns a failure that has lasted too long into a loss, and so a removal that was called off too late to stop it, data
-// unlike that of the others, and an older copy of the node's directory.
+// judge marks a replica as LOST, in the picture only, if it has to be replaced even though its node
+// may be healthy:
+//   - it has been in state FAILED for longer than the repair delay;
+//   - raft has removed it, because its retirement was withdrawn too late;
+//   - its checksum differs from that of a majority; or
+//   - its node was restored from an old copy.
 func (pic *picture) judge(q *shardView, r *track.Replica) {
 	failed := r.State == arion.ReplicaState_FAILED && pic.broken != nil && pic.broken(q.table.ID, q.index, r.ID)
 	expelled := r.Settled() && len(q.Members) > 0 && q.Member(r.ID) == nil
@@ -311,13 +318,15 @@ func (pic *picture) judge(q *shardView, r *track.Replica) {
 	}
 }
 
-// lost: the replica will never be of use again.
+// lost reports whether the replica can never be used again. Such a replica is removed before its
+// replacement is added.
 func (pic *picture) lost(r track.Replica) bool {
 	n := pic.nodes[r.NodeID]
 	return n == nil || n.lost || r.State == arion.ReplicaState_LOST
 }
 
-// gone: the replica is not expected back in time.
+// gone reports whether the replica should be replaced: it is lost, or its node is confirmed dead.
+// In the latter case it may still return, so it stays a member until its replacement votes.
 func (pic *picture) gone(r track.Replica) bool {
 	n := pic.nodes[r.NodeID]
 	return pic.lost(r) || n.gone

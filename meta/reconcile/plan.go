@@ -109,6 +109,9 @@ func (pic *picture) plan(v View, in Input) Plan {
 	return p
 }
 
+// ready makes a table that is being created or recalled available once all its shards serve. A new
+// table first gets up to settleAfter to spread its leaders. A stalled creation is abandoned; a
+// recall or a restore never is.
 func (p *Plan) ready(s *catalog.State, t *catalog.Table, v View, in Input) {
 	creating := t.Status == catalog.StatusCreating
 	switch {

@@ -11,6 +11,9 @@ import (
 const countEvery = time.Minute
 
 // countDown plans the purge of dropped tables: an entry each minute, or when one of them has nothing left.
+//
+// The countdown pauses while any replica server is down or refuses the catalog (see obeyed), so a
+// table can outlive its retention time.
 func (p *Plan) countDown(s *catalog.State, v View, in Input) {
 	if in.Refused || !obeyed(s, v) {
 		return
@@ -54,7 +57,8 @@ func (l *Loop) rememberDropped(s *catalog.State, now time.Time) {
 	}
 }
 
-// counted begins to count anew. Before the outcome is known: time may be lost, but none counts twice.
+// counted marks the time in c as spent. It is called before c is proposed: if the proposal fails
+// the tables are kept a little longer, but no time is ever subtracted twice.
 func (l *Loop) counted(c *catalog.PurgeTables) {
 	for _, p := range c.Passed {
 		l.dropped[p.TableID] = l.dropped[p.TableID].Add(time.Duration(p.Sec) * time.Second)

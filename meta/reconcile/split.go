@@ -116,7 +116,8 @@ func cutting(t *catalog.Table) int {
 	return n
 }
 
-// cuttable: the shard has a leader and all of its replicas, or a majority and has waited.
+// cuttable reports whether a requested split may begin. It needs a leader, a stable membership and
+// all replicas working; after wholeWait a majority is enough.
 func cuttable(t *catalog.Table, shard int32, v View, in Input) bool {
 	w := v.Shard(t, shard)
 	if !w.LeaderUp || t.Shards[shard].Changing() {
@@ -168,8 +169,9 @@ func (p *Plan) goOnSplitting(t *catalog.Table, shard int32, v View, in Input) {
 	}
 }
 
-// leaderHasSplit: the leader itself has applied the split entry. Before, its lease would let it read what the child may already have
-// changed.
+// leaderHasSplit reports whether the parent's leader has applied the split entry. The child must
+// not start earlier, or that leader could serve lease reads of keys that the child has already
+// overwritten.
 func leaderHasSplit(parent *catalog.Shard, w track.View) bool {
 	for _, r := range w.Replicas {
 		if r.ID == w.Leader.ID {

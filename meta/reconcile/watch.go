@@ -113,7 +113,9 @@ func (l *Loop) caughtUp(q *shardView, r track.Replica, now time.Time) bool {
 	return false
 }
 
-// brokenSince returns the judgement whether a replica has failed since before a moment. Asking starts the watch.
+// brokenSince returns a predicate that reports whether a failed replica was first seen failing
+// before moment. Call it once per round. Only the replicas that the predicate is asked about carry
+// over to the next round, so the timer resets when a replica recovers.
 func (l *Loop) brokenSince(moment time.Time) func(table, index int32, replica int64) bool {
 	seen := map[replicaID]time.Time{}
 	old := l.since

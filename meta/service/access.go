@@ -25,7 +25,7 @@ func (s *Service) addAccessCommands() {
 	}
 }
 
-// showAccess leaves the hashes out: whoever had them could guess in peace.
+// showAccess omits the hashes of credentials, which would allow offline guessing.
 func (s *Service) showAccess(_ context.Context, state *catalog.State, _ []string) (string, error) {
 	return state.Rules().Shown().Text(), nil
 }
@@ -79,6 +79,8 @@ func (s *Service) denial() code.Code {
 	return code.ACLDeny
 }
 
+// refusal returns an error if who may not make request q. A request that names several tables, such
+// as a rename, needs the right on each of them.
 func (s *Service) refusal(who *auth.Caller, need auth.Need, q any) error {
 	if !s.o.Guard.On() {
 		return nil
@@ -101,8 +103,8 @@ func (s *Service) refusal(who *auth.Caller, need auth.Need, q any) error {
 	return nil
 }
 
-// sendsAway reports whether a request has the records of a table sent to a place that the caller
-// names: he might as well read them.
+// sendsAway reports whether a request configures archiving or duplication. Both send a table's
+// records to a destination of the caller's choice, so they also require the right to read.
 func sendsAway(q any) bool {
 	sends := func(env string) bool { return env == setting.ArchiveChanges || env == setting.DuplicateTo }
 	switch q := q.(type) {

@@ -46,6 +46,8 @@ func (r *resolver) address(text string) *base.RPCAddress {
 	return &a
 }
 
+// lookup resolves host through the cache, and may block for resolveTimeout. On failure it returns
+// the last known address, or the zero Addr.
 func (r *resolver) lookup(host string) netip.Addr {
 	r.mu.Lock()
 	known, ok := r.names[host]

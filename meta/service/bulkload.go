@@ -206,6 +206,8 @@ func (s *Service) driveLoads(ctx context.Context) {
 	}
 }
 
+// driveLoad advances a load by one step: from staging to ingesting to succeeded, or to failed. The
+// update is conditional (see setLoad), so it cannot overwrite a concurrent pause or cancellation.
 func (s *Service) driveLoad(ctx context.Context, state *catalog.State, t *catalog.Table) {
 	if !s.o.Group.IsLeader() {
 		return

@@ -14,6 +14,16 @@ import (
 	"github.com/arionkv/arion/meta/raft"
 )
 
+// An admin RPC passes through these functions:
+//
+//	accept   decodes it, checks the caller's rights, and starts a goroutine
+//	answer   lets a routing query fall back to local knowledge
+//	run      retries until a leader has answered or the timeout expires
+//	forward  sends it to the leader, where it enters accept with mayForward false
+//
+// Whatever depends on the client (rights, auditing, hidden tables, the form of addresses) is done
+// by the server that the client called. The leader trusts a forwarded request.
+
 const (
 	// readTimeout bounds a question: half of what the shell waits, and enough for an election.
 	readTimeout = 5 * time.Second
@@ -49,7 +59,8 @@ type method[Q, R any] struct {
 	writes  bool // must not be sent again when its outcome is unknown
 	// serve runs on the leader. raft.ErrNotLeader means that this server turned out not to lead and nothing was changed.
 	serve func(ctx context.Context, q *Q) (*R, error)
-	fail  func(c code.Code, hint string) *R
+	// fail builds the RPC's reply for an error code. Some reply types have no field for the hint.
+	fail func(c code.Code, hint string) *R
 }
 
 // register enters c under its name and under the one for requests passed on by other metas.
@@ -147,8 +158,9 @@ func run[Q, R any, PQ request[Q], PR response[R]](ctx context.Context, s *Servic
 	}
 }
 
-// forward asks the leader. final is false when it is worth asking again: the request did not get there, or was refused
-// by a server that does not lead.
+// forward sends a request to the leader at addr. The boolean is true if the reply is final, and
+// false if the caller may try again. A read can always be retried. A write is retried only if it
+// certainly was not executed; otherwise the client is told that its outcome is unknown.
 func forward[Q, R any, PQ request[Q], PR response[R]](ctx context.Context, s *Service, c method[Q, R], addr string, q *Q) (*R, bool) {
 	r := PR(new(R))
 	err := s.o.Caller.Call(ctx, addr, c.name+forwarded, attribute(ctx, PQ(q)), r)
@@ -171,6 +183,8 @@ func unserved[Q, R any](s *Service, c method[Q, R]) *R {
 	return c.fail(code.ServiceNotActive, "no meta server leads")
 }
 
+// failure turns a handler's error into a reply. Anything that may leave a write's outcome open
+// becomes ERR_TIMEOUT.
 func failure[Q, R any](s *Service, c method[Q, R], err error) *R {
 	var known *code.Error
 	switch {

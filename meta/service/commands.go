@@ -35,6 +35,8 @@ func (s *Service) registerCommands(mux *rpc.Mux) {
 	mux.Handle(remoteCommand+forwarded, s.acceptForwarded)
 }
 
+// acceptCommand serves a text command from a client. The reply is a plain string, in which the
+// prefix "error: " marks a failure.
 func (s *Service) acceptCommand(req *rpc.Request) {
 	q := admin.NewCommand()
 	if !req.DecodeOrFail(q) {
@@ -147,6 +149,7 @@ func unwrap(text string) (string, error) {
 	return text, nil
 }
 
+// here runs c on this server after a read barrier. It returns raft.ErrNotLeader on a follower.
 func (s *Service) here(ctx context.Context, c leaderCommand, args []string) (string, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {
@@ -159,6 +162,8 @@ func (s *Service) here(ctx context.Context, c leaderCommand, args []string) (str
 var errOutcomeUnknown = errors.New(ops.OutcomeUnknown)
 
 // commit proposes a command of an operator and turns a refusal into an error.
+//
+// If the command may have been committed despite the error, the error wraps errOutcomeUnknown.
 func (s *Service) commit(ctx context.Context, c catalog.Command) (catalog.Result, error) {
 	r, err := s.o.Group.Propose(ctx, c)
 	switch {
@@ -171,6 +176,8 @@ func (s *Service) commit(ctx context.Context, c catalog.Command) (catalog.Result
 }
 
 // nodeNamed finds a node by its rpc address or its id in hex.
+//
+// Of several nodes with the same address, it prefers the one that has not been replaced.
 func nodeNamed(state *catalog.State, name string) (*catalog.Node, error) {
 	var found *catalog.Node
 	for _, n := range state.Nodes() {

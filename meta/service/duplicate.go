@@ -21,7 +21,7 @@ import (
 // dupID is the number by which these tools know a duplication.
 func dupID(d *setting.Duplication) int32 { return int32(d.ID & 0x7fffffff) }
 
-// duplications are those of a table; found says whether there is one.
+// duplications returns the table called name, nil if there is none, and its duplications.
 func duplications(state *catalog.State, name string) (t *catalog.Table, all []setting.Duplication, err error) {
 	t = state.TableNamed(name)
 	if t != nil && t.Envs[setting.DuplicateTo] != "" {

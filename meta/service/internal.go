@@ -92,7 +92,17 @@ func (s *Service) background(req *rpc.Request, answer func(context.Context) fram
 	}()
 }
 
-// sync takes a node's report and answers what the node should hold. Only the leader does; others name it.
+// sync serves the request that each replica server sends about once a second: it takes the node's
+// reports and answers with what the node should hold. A follower answers with the leader's address.
+// The order of the steps matters:
+//   - The read barrier keeps a deposed leader from handing out old assignments.
+//   - judge checks that the catalog is not older than the node, before the node is registered in
+//     it.
+//   - registered checks that the node is not older than the catalog, before the tracker overwrites
+//     the last log position heard from it.
+//
+// came is the arrival time of the request, for comparing clocks. cert is the name in the caller's
+// certificate, if any.
 func (s *Service) sync(ctx context.Context, q *arion.SyncRequest, came time.Time, cert string) *arion.SyncResponse {
 	if q.Node == nil || q.Node.NodeID <= 0 || q.Node.Role != arion.NodeRole_REPLICA {
 		return syncRefusal(code.InvalidParameters)
@@ -128,7 +138,8 @@ func (s *Service) sync(ctx context.Context, q *arion.SyncRequest, came time.Time
 	return r
 }
 
-// partial: the node has left out replicas that serve as they did. ERR_INCOMPLETE_DATA makes it report all of them at once.
+// partial reports whether q is an incremental SYNC, which omits unchanged replicas. Answering
+// ERR_INCOMPLETE_DATA makes the node send a full one.
 func partial(q *arion.SyncRequest) bool { return q.SinceReport != 0 }
 
 func syncRefusal(c code.Code) *arion.SyncResponse {
@@ -151,6 +162,8 @@ func (s *Service) syncFailure(err error) *arion.SyncResponse {
 	return syncRefusal(code.Timeout)
 }
 
+// desiredState builds a successful SYNC reply. It is never a delta: it either says Unchanged or
+// carries all of the node's assignments.
 func desiredState(state *catalog.State, q *arion.SyncRequest) *arion.SyncResponse {
 	r := syncRefusal(code.OK)
 	r.Version, r.ClusterName = int64(state.Version), state.Settings.ClusterName

@@ -14,14 +14,17 @@ import (
 	"github.com/arionkv/arion/meta/track"
 )
 
-// What a node holds was given to it by some catalog. If that was not this one, or an older copy of this one speaks, the node
-// is refused: it keeps everything and says so. Why it must not be told to hold what this catalog says is in docs/design/0011.
+// Before a replica server is given assignments, the leader checks that this catalog descends from
+// the one that gave the server its data. It does not if the meta servers were wiped, restored from
+// an old copy, or belong to another cluster. The server is then refused and keeps everything it
+// has. See catalog/history.go and docs/design/0011.
 
 // doubt is why a node is refused.
 type doubt struct {
 	text string
-	// blocks: the node holds tables that belong into this catalog, as far as anybody can tell. Programs that make a table if
-	// it is missing would take their names.
+	// blocks is set if the node seems to hold tables that this catalog has lost. No table may be
+	// created meanwhile: an application that creates its table when it is missing would take the
+	// name and continue with an empty one.
 	blocks bool
 }
 
@@ -78,8 +81,9 @@ func (s *Service) refuse(state *catalog.State, q *arion.SyncRequest, d *doubt) e
 	return code.Errorf(code.InconsistentState, "%s", d.text)
 }
 
-// endStaleEra begins a new era if a node has seen more of the present one than this server: it leads with the memory of a machine
-// that was put back, and others have led since.
+// endStaleEra begins a new era if a node has seen a higher version of the current era than this
+// leader has, as happens when a machine is resumed from a memory snapshot. Without it the catalog
+// would reach that version again with other contents, and the node would be accepted.
 func (s *Service) endStaleEra(ctx context.Context, state *catalog.State, q *arion.SyncRequest) {
 	p, now := q.GetObeyed(), state.Place()
 	if p != nil && p.Era == now.Era && uint64(p.Version) > now.Version {

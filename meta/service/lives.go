@@ -24,6 +24,9 @@ func (e secondLife) Unwrap() error { return e.error }
 
 // registered makes sure that the catalog has this life of the node. A directory that has not been where the node was heard of
 // last is an older copy: the node may stay, with its replicas outdated.
+//
+// It returns the state to continue with. In the usual case, a known life whose log has not gone
+// backwards, it makes no call and no proposal.
 func (s *Service) registered(ctx context.Context, state *catalog.State, q *arion.SyncRequest, cert string) (*catalog.State, error) {
 	n, old := s.registration(q), state.Node(q.Node.NodeID)
 	if err := s.bindCert(ctx, state, &n, cert); err != nil {
@@ -85,8 +88,10 @@ func (s *Service) heard(n *catalog.Node) identity.Place {
 	return n.Place
 }
 
-// soleLife makes sure that the process that syncs is the only one of its node, and returns the end of its raft log. Of two
-// that run, the one that has the node's place keeps it, whichever directory is the copy.
+// soleLife checks for a second process with the same node id by calling the node's registered
+// address. If another life answers there, that one stays and the sender of q gets a secondLife
+// error. Otherwise soleLife returns the sender's log position, taken from the fresh answer where
+// possible, so that a delayed SYNC is not mistaken for a rollback.
 func (s *Service) soleLife(ctx context.Context, old *catalog.Node, q *arion.SyncRequest) (end uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, whoTimeout)
 	defer cancel()

@@ -27,6 +27,9 @@ const (
 )
 
 // merge takes what replica servers know into the catalog in use, which has lost it: they were not there when it was rebuilt.
+//
+// args are addresses of replica servers; without a final "yes" it is a dry run. It ignores the
+// request's context, since reading the servers' logs can outlast a command's timeout.
 func (s *Service) merge(_ context.Context, state *catalog.State, args []string) (string, error) {
 	ctx, cancel := context.WithTimeout(s.ctx, mergeTimeout)
 	defer cancel()
@@ -115,7 +118,8 @@ func (s *Service) forgotten() []string {
 	return out
 }
 
-// mergeOnce is not done if the catalog has changed meanwhile.
+// mergeOnce merges from into the current catalog and, if really is set, commits the result. done is
+// false with a nil error if another command got in between; the caller should try again.
 func (s *Service) mergeOnce(ctx context.Context, from []*arion.HoldingsResponse, really bool) (text string, done bool, err error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {

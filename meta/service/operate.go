@@ -163,6 +163,8 @@ func (s *Service) nodeRefused(_ context.Context, state *catalog.State, _ []strin
 	return lines(rows), nil
 }
 
+// nodeReplace ends the wait for a missing disk by backdating the old node's absence to 1970, so
+// that any repair delay has passed.
 func (s *Service) nodeReplace(ctx context.Context, state *catalog.State, args []string) (string, error) {
 	if len(args) != 1 {
 		return "", errArguments

@@ -36,6 +36,7 @@ const (
 	s3Prefix      = "s3://"
 )
 
+// placeOf translates a Pegasus provider and path into the URL of a backup store.
 func placeOf(provider, path string) (url string, err error) {
 	switch {
 	case (provider == localProvider || provider == "local") && strings.HasPrefix(path, "/"):
@@ -62,6 +63,8 @@ func invalidParameters(format string, args ...any) error {
 	return &code.Error{Code: code.InvalidParameters, Hint: fmt.Sprintf(format, args...)}
 }
 
+// millisOf returns the start time of a backup in Unix milliseconds, which Pegasus tools use as its
+// id. It returns 0 for a malformed id.
 func millisOf(id string) int64 {
 	began, err := plan.Began(id)
 	if err != nil {
@@ -82,6 +85,7 @@ func backupError(err error) error {
 	return &code.Error{Code: code.FileOperationFailed, Hint: err.Error()}
 }
 
+// onceName is the name of the plan that stands for a table's one-off backups.
 func onceName(table int32) string { return fmt.Sprintf("table_%d", table) }
 
 func (s *Service) startBackup(ctx context.Context, q *admin.StartBackupAppRequest) (*admin.StartBackupAppResponse, error) {
@@ -367,6 +371,7 @@ func modifyPolicyReply(c code.Code, hint string) *admin.ConfigurationModifyBacku
 	return &admin.ConfigurationModifyBackupPolicyResponse{Err: base.ErrorCodeOf(c), HintMessage: hint}
 }
 
+// madeBy reports whether the backup id belongs to the plan called name.
 func madeBy(id, name string) bool {
 	return id == plan.Plan{Name: name}.ID(time.UnixMilli(millisOf(id)))
 }

@@ -72,6 +72,8 @@ type proposal struct {
 	resign bool             // the leader is to hand over, to whomever
 }
 
+// read folds the actions into p.to, p.from, p.lead and p.resign, without changing anything in the
+// cluster.
 func (p *proposal) read(actions []*admin.ConfigurationProposalAction) code.Code {
 	if !p.force && p.shard.Changing() {
 		return code.InvalidParameters

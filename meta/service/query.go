@@ -14,6 +14,9 @@ import (
 )
 
 // queryConfig answers where the partitions of a table are.
+//
+// A new meta leader first waits until it has asked the nodes, so that it does not send clients back
+// to leaders that have been replaced.
 func (s *Service) queryConfig(ctx context.Context, q *admin.QueryCfgRequest) (*admin.QueryCfgResponse, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {
@@ -32,8 +35,10 @@ func (s *Service) queryConfig(ctx context.Context, q *admin.QueryCfgRequest) (*a
 	return s.config(state, t, q), nil
 }
 
-// hearsay returns what answers q from this server's copy of the catalog and from gossip; nil if only the leader may. Routes
-// are hints: servers that do not lead say so. That there is no such table is none.
+// hearsay returns a function that answers a routing query from this server's own catalog and
+// tracker, or nil for any other request. It keeps clients working while the metas have no leader. A
+// stale route is harmless, because a replica that does not lead refuses the request. A stale "no
+// such table" is not, so the function returns nil in that case.
 func (s *Service) hearsay(q frame.Message) func() frame.Message {
 	query, ok := q.(*admin.QueryCfgRequest)
 	if !ok {
@@ -49,6 +54,8 @@ func (s *Service) hearsay(q frame.Message) func() frame.Message {
 	}
 }
 
+// config builds a routing table with one entry per partition. Entries of the same shard are shallow
+// copies and share their address lists.
 func (s *Service) config(state *catalog.State, t *catalog.Table, q *admin.QueryCfgRequest) *admin.QueryCfgResponse {
 	r := &admin.QueryCfgResponse{
 		Err: base.ErrorCodeOf(code.OK), AppID: t.Route().ID, PartitionCount: t.PartitionCount, IsStateful: true,

@@ -43,6 +43,8 @@ func (s *Service) recover(ctx context.Context, state *catalog.State, args []stri
 	return s.recoverMatching(ctx, state, match, len(args) == 2)
 }
 
+// recoverMatching handles each matching shard without a leader on its own, and returns a line for
+// each. With really set, it fails only if none of them could be recovered.
 func (s *Service) recoverMatching(ctx context.Context, state *catalog.State, match func(*catalog.Table, int32) bool, really bool) (string, error) {
 	answering := s.answering(ctx, state)
 	var rows [][]string
@@ -107,7 +109,8 @@ func tableByText(state *catalog.State, text string) *catalog.Table {
 	return nil
 }
 
-// answering asks every node that seems dead once more.
+// answering returns the nodes that the tracker considers dead but that answer a direct call. Their
+// replicas must not be given up.
 func (s *Service) answering(ctx context.Context, state *catalog.State) map[int64]bool {
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()

@@ -177,6 +177,8 @@ func (s *Service) restoreAs(ctx context.Context, from setting.Source, name strin
 	return r.TableID, err
 }
 
+// restoreCommand builds the CreateTable for a restore. The new table gets the shard boundaries of
+// the backup, so that each shard can start from the files of one saved shard.
 func (s *Service) restoreCommand(t *backup.Table, from setting.Source, name string, replicas int32) *catalog.CreateTable {
 	c := &catalog.CreateTable{
 		Name: name, Number: catalog.DrawNumber(), PartitionCount: t.Partitions, ReplicaCount: t.Replicas, Envs: maps.Clone(t.Envs), NowUnixSec: s.o.Now().Unix(),

@@ -1,16 +1,23 @@
-// Package service answers the RPCs and the /meta/ HTTP paths of a meta server.
+// Package service answers the RPCs and the /meta/ HTTP paths of a meta server. Requests come in
+// four kinds:
+//   - Pegasus admin RPCs and the routing query, listed in routes.go and run by call.go.
+//   - Text commands such as node.drain, which the shell uses for most of what Pegasus has no RPC
+//     for (commands.go, operate.go).
+//   - Calls from other servers, above all SYNC (internal.go, judge.go, lives.go).
+//   - HTTP pages (http.go, httppost.go).
 //
-// Any meta server answers any client. A follower forwards to the leader over the internal connection pool instead of
-// sending the client there, because only some clients follow a referral (java and go for the routing query alone, python
-// and node never), and because the leader's address may not be reachable for everybody who reaches this one. A forwarded
-// request goes to a second name of the same RPC, which is never forwarded again: two servers that believe each other to
-// be leader cannot play ball. Only when the leader is known and cannot be reached does the routing query fall back to
-// ERR_FORWARD_TO_OTHERS with its address.
+// Handlers mostly validate a request and commit it to the catalog; package reconcile does the
+// long-running work. Reads use a read barrier, so a deposed leader cannot answer from an old
+// catalog. The exception is the routing query, which falls back to local knowledge (see hearsay).
 //
-// Reads run behind a read barrier, so a deposed leader cannot answer from an old catalog. Failures are reported in the
-// reply's err, never in the frame: some clients wait for ever on a frame error of a meta RPC.
+// A follower forwards the first two kinds to the leader instead of redirecting the client. Only
+// some clients follow a redirect (Java and Go for the routing query alone, Python and Node never),
+// and the client may be unable to reach the leader. A forwarded request has an RPC name of its own
+// and is never forwarded again, so it cannot bounce between servers. Only if the leader is known
+// but unreachable does a client get ERR_FORWARD_TO_OTHERS.
 //
-// Files: call.go how one RPC runs; routes.go which RPCs there are; the others what they do.
+// Admin RPCs report failures in the reply's err field and not in the frame, because some clients
+// wait forever after a frame error from a meta server.
 package service
 
 import (
@@ -79,7 +86,8 @@ type Options struct {
 // up, a goroutine each.
 const maxRunning = 4096
 
-// Service holds no state of its own but what is running.
+// Service is safe for concurrent use. It keeps nothing durable, only caches and the count of
+// running requests.
 type Service struct {
 	o        Options
 	log      *logrus.Entry
@@ -130,7 +138,8 @@ func (s *Service) Register(mux *rpc.Mux) {
 	s.registerInternal(mux)
 }
 
-// begin takes a place for a request, or says that there is none.
+// begin admits a request, or returns false if the service is closed or at maxRunning. After true,
+// the caller must call end.
 func (s *Service) begin() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

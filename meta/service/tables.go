@@ -112,8 +112,9 @@ func (s *Service) present(ctx context.Context, state *catalog.State, nodes []pla
 	return out
 }
 
-// shardsFor says how many shards a new table begins with: one for two processors, since each costs a group of its own, and a group
-// alone keeps two busy. More come by splits.
+// shardsFor returns the initial number of shards. A backup's layout or the table's own setting
+// takes precedence. The default is one shard per two processors in the cluster, rounded down to a
+// power of two and limited by the partition count and maxFirstShards.
 func (s *Service) shardsFor(state *catalog.State, c *catalog.CreateTable) int {
 	if len(c.FirstSlots) > 0 {
 		return len(c.FirstSlots)
@@ -132,6 +133,8 @@ func (s *Service) shardsFor(state *catalog.State, c *catalog.CreateTable) int {
 // maxFirstShards is where shards that nobody asked for stop to pay: a table may be small.
 const maxFirstShards = 64
 
+// createCommand validates a request's options and translates it. Placement is left for
+// Service.make.
 func createCommand(q *admin.ConfigurationCreateAppRequest, now int64) (*catalog.CreateTable, error) {
 	o := q.Options
 	if o == nil || (o.AppType != "" && o.AppType != tableType) || !o.IsStateful || o.AtomicIdempotent {

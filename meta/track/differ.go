@@ -6,7 +6,10 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 )
 
-// comparison is what a replica said of the last marker, see arion.ReplicaReport.
+// comparison is a replica's part in a consistency check. A marker is a log entry at which every
+// replica computes a checksum of its data. marker is the index of the last one, and sum its
+// checksum, empty if there is none yet. opened is the applied index at which the replica was
+// opened; it cannot report on markers up to there.
 type comparison struct {
 	applied, opened, marker int64
 	sum                     string

@@ -1,8 +1,17 @@
-// Package track keeps what the nodes said last: who is alive, and which replica leads which shard in which term.
+// Package track holds the observed state of the cluster: which nodes are alive, and what each last
+// reported about its replicas. Nothing here is replicated or stored; a new meta leader collects it
+// again.
 //
-// What counts of a replica is what its node says itself, in SYNC reports and when it is asked; gossip tells when to ask. The
-// catalog decides whom to listen to: a report is looked up only for the replicas that the catalog has on that node, and among the claims for a shard the newest term wins. A dead leader's
-// claim therefore stands until somebody claims a newer term, which raft allows only once the old leader is deposed.
+// Information arrives in three ways:
+//   - Synced takes the SYNC request that each replica server sends to the meta leader.
+//   - Told takes the answer to a status request made by the reconciler.
+//   - Member and Heard take gossip. It counts towards liveness, but what it says about replicas is
+//     only a reason to ask the node.
+//
+// Shard joins these reports with the catalog into a View, which is used for routing and planning.
+// Only replicas that the catalog places on the reporting node count, and the highest term decides
+// who leads. A dead leader thus remains View.Leader, with LeaderUp false, until a successor is
+// reported.
 package track
 
 import (
@@ -47,6 +56,8 @@ type Refusal struct {
 	Blocks   bool // no table may be made while it holds tables that the catalog may lack
 }
 
+// node is what is known about one replica server. It is guarded by Tracker.mu. Stored reports are
+// replaced but never modified, so they can be handed out and read without the lock.
 type node struct {
 	gossip   liveness
 	boot     int64
@@ -103,6 +114,8 @@ func (t *Tracker) Young() bool {
 	return t.now().Sub(t.since) < t.suspectAfter
 }
 
+// nodeLocked returns the entry for id, creating it if necessary. Beyond maxNodes it returns an
+// entry that is not stored, so callers need no error path.
 func (t *Tracker) nodeLocked(id int64) *node {
 	n := t.nodes[id]
 	if n == nil {
@@ -169,7 +182,8 @@ func (t *Tracker) Informed(known []*catalog.Node) bool {
 	})
 }
 
-// Asking tells that the node is being asked for its replicas now.
+// Asking clears the node's Rumoured flag. Call it before sending the status request, so that gossip
+// which arrives in the meantime causes another request.
 func (t *Tracker) Asking(id int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -212,8 +226,10 @@ func keepMembers(old, r *arion.ReplicaReport) *arion.ReplicaReport {
 	return &merged
 }
 
-// Synced takes a SYNC: it comes from the node itself, so it replaces everything. A partial one replaces the reports that it
-// has. It is not taken, which gives false, unless it goes on from what this tracker has.
+// Synced records an accepted SYNC and retains its reports. A full SYNC (SinceReport == 0) replaces
+// all reports of the node. An incremental one carries only those that changed since the SYNC it
+// names. If that is not the one the tracker holds, Synced records nothing and returns false, and
+// the node has to send a full one.
 func (t *Tracker) Synced(req *arion.SyncRequest) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -294,6 +310,14 @@ func (t *Tracker) Alive(id int64) bool {
 	return t.aliveLocked(t.nodes[id])
 }
 
+// aliveLocked allows a node a time without SYNC that depends on what gossip says:
+//
+//	alive    hungFactor * suspectAfter
+//	nothing  suspectAfter
+//	dead     suspectAfter / 2
+//
+// Nodes sync only with the leader, so the time before Lead does not count against them, unless
+// gossip says they are dead.
 func (t *Tracker) aliveLocked(n *node) bool {
 	if n == nil || n.refused {
 		return false
@@ -468,6 +492,8 @@ func (t *Tracker) Shard(table *catalog.Table, index int32) View {
 	return v
 }
 
+// livingLocked fills in the per-replica part of v. v.Term and v.Leader must be final, since each
+// replica is compared with them.
 func (t *Tracker) livingLocked(v *View, table, index int32, p *catalog.Shard) {
 	for _, r := range p.Replicas {
 		report := t.reportLocked(r.NodeID, table, index, r.ID)
