@@ -10,11 +10,13 @@ const (
 	sparedFraction = 4
 )
 
-// Budget counts the bytes that the peers of a port make a server hold.
+// Budget limits the memory that the peers of a port can make the server hold. It is safe for
+// concurrent use and never blocks.
 //
-// A connection may take more as long as what it holds besides is no more than what is
-// left. So one alone gets half of the budget, or all of it for a single large message,
-// and many that take what they can still leave something to whoever holds little.
+// Instead of fixed quotas it has one rule: a connection may acquire more if what it already holds
+// is no more than what would remain free. One greedy connection thus stops at about half of the
+// budget, the next at half of the rest, and so on, while a single large message may use all of it.
+// The limit is soft, since Add and holdings up to Modest bypass it.
 type Budget struct {
 	limit int64
 	used  atomic.Int64
@@ -23,7 +25,9 @@ type Budget struct {
 // NewBudget makes a budget of so many bytes.
 func NewBudget(limit int64) *Budget { return &Budget{limit: limit} }
 
-// TryAcquire takes n bytes for a connection that holds others besides.
+// TryAcquire reserves n bytes and reports whether it could. others is what the connection holds for
+// other messages. Unless proven is set, the last quarter of the budget is not available; each port
+// defines how a peer proves itself. Release the bytes with Add(-n).
 func (b *Budget) TryAcquire(others, n int64, proven bool) bool {
 	if b.allows(others, n, b.used.Add(n), proven) {
 		return true
@@ -51,5 +55,6 @@ func (b *Budget) Add(n int64) { b.used.Add(n) }
 // Used is what is held.
 func (b *Budget) Used() int64 { return b.used.Load() }
 
-// Tight says that somebody may soon get less than he asks for.
+// Tight reports whether more than half of the budget is in use. Callers then stop keeping spare
+// buffers.
 func (b *Budget) Tight() bool { return b.used.Load() > b.limit/2 }

@@ -22,9 +22,9 @@ var Files = sync.OnceValue(func() int {
 	return int(min(limit.Cur, 1<<30))
 })
 
-// spareFile says whether enough descriptors remain for files beside that of nc. The
-// system gives the lowest number that is free: connections below some number leave those
-// above it to others.
+// spareFile reports whether keeping nc leaves enough file descriptors for storage. It need not
+// count open files: the kernel assigns the lowest free descriptor, so refusing connections above a
+// threshold reserves the numbers from there on.
 func spareFile(nc net.Conn, trusted bool) bool {
 	sc, ok := nc.(syscall.Conn)
 	if !ok {

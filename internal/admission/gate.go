@@ -21,8 +21,8 @@ var (
 // from which an operator looks when nothing else works.
 const keptFraction = 16
 
-// Gate counts the connections of a port. An address may have as many as are left: one
-// alone gets half of them, and what many take still leaves something to the next.
+// Gate limits the connections of a port. An IP address may open another one only while it has fewer
+// than remain free, so no single address gets more than about half. It is safe for concurrent use.
 type Gate struct {
 	max   int
 	nodes *Nodes

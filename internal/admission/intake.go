@@ -73,6 +73,7 @@ func (in *Intake) grow(step, n int) error {
 	return nil
 }
 
+// pay acquires more bytes of the budget, polling for up to Step before it returns ErrMemory.
 func (in *Intake) pay(more int64) error {
 	const again = 10 * time.Millisecond
 	for since := time.Now(); !in.Budget.TryAcquire(0, more, in.Proven); time.Sleep(again) {

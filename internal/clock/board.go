@@ -57,8 +57,9 @@ func (b *Board) Answer(node int64, r *arion.ClockReading, came time.Time) *arion
 	}
 }
 
-// medianLocked is the middle vote. Of two it is the earlier: what lives too long can
-// still be deleted.
+// medianLocked drops expired readings and returns the median offset and the number of votes. With
+// an even number it takes the earlier one, since expiring records late is safer than expiring them
+// early.
 func (b *Board) medianLocked(now time.Time) (us int64, clocks int) {
 	var votes []int64
 	for node, r := range b.clocks {

@@ -11,6 +11,14 @@
 // time that passed. The cluster's time then drifts after a leap instead of taking it.
 //
 // Why, and what else was thought of: docs/design/0010-clocks.md.
+//
+// # Terms
+//
+// Running time is a process's monotonic clock. The scale is the running time of the meta leader,
+// identified by a random number. Each node estimates the current value of the scale from its round
+// trips, and expresses its clock as an offset from it. Offsets stay nearly constant, so the Board
+// can compare readings that were taken at different moments. The held time is the last median that
+// a node accepted, advanced by its running time.
 package clock
 
 import (
@@ -124,7 +132,8 @@ func (c *Clock) micro(now time.Time) int64 {
 	return wall
 }
 
-// near gives what lies closest to us and no further than d from middle.
+// near clamps us to within d of middle. It returns us unchanged exactly if the two are at most d
+// apart, which callers use as a test.
 func near(us, middle int64, d time.Duration) int64 {
 	return min(max(us, middle-d.Microseconds()), middle+d.Microseconds())
 }
@@ -167,7 +176,8 @@ func (c *Clock) Reading() *arion.ClockReading {
 	return &arion.ClockReading{Scale: c.scale, WallUs: c.wall(now) - scale, HeldUs: c.vote(now) - scale}
 }
 
-// vote is the time held, on its way to the wall clock.
+// vote is this node's input to the median: the held time, moved towards the wall clock by at most
+// 1/pace of the time since it was accepted.
 func (c *Clock) vote(now time.Time) int64 {
 	wall, held := c.wall(now), c.held.Load()
 	if held == nil {
@@ -218,6 +228,9 @@ func (c *Clock) plausible(told *moment) bool {
 	return near(wall, told.us, Tolerance) == wall || held != nil && told.agrees(held)
 }
 
+// measureLocked updates the estimate of the scale from one round trip. The error is at most half of
+// the time spent on the network. A more precise earlier sample is kept until possible drift has
+// used up its advantage.
 func (c *Clock) measureLocked(sent, now time.Time, a *arion.ClockAnswer) {
 	uncertainty := max(0, now.Sub(sent)-time.Duration(a.TookUs)*time.Microsecond) / 2
 	if a.Scale == c.scale && uncertainty > c.uncertainty+now.Sub(c.onScale.at)/driftShare {
@@ -227,6 +240,9 @@ func (c *Clock) measureLocked(sent, now time.Time, a *arion.ClockAnswer) {
 }
 
 // believeLocked tells whether to go by a time that was told.
+//
+// Once the held time rests on Enough clocks, a jump is accepted only after it has been reported
+// consistently for leapFor.
 func (c *Clock) believeLocked(told *moment) bool {
 	held := c.held.Load()
 	switch {

@@ -14,6 +14,9 @@ const TmpSuffix = ".tmp"
 
 // ReplaceFile gives path new content, making the file if there is none. Nobody but its
 // owner may read it.
+//
+// Calls for the same path must not overlap, as they share a temporary file. After an error, path
+// may have either the old or the new content.
 func ReplaceFile(path string, content []byte) error {
 	tmp := path + TmpSuffix
 	f, err := os.OpenFile(tmp, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)

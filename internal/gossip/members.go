@@ -15,7 +15,8 @@ import (
 // memberName is a node's name in memberlist: one per life of a process.
 func memberName(nodeID, boot int64) string { return fmt.Sprintf("%016x.%d", nodeID, boot) }
 
-// members merges the lives of each node: the newest boot counts, older ones are ghosts.
+// members holds the latest known process of each node. Events about an earlier boot are ignored, so
+// the delayed death of an old process does not mark its successor as dead.
 type members struct {
 	mu   sync.RWMutex
 	byID map[int64]Member

@@ -7,6 +7,10 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
+// Without encryption, anyone who can reach the gossip port can make memberlist allocate far more
+// memory than they sent. The transport screens input with the functions below. They depend on
+// memberlist's private wire format, and need to be reviewed when it is upgraded.
+
 // Kinds of memberlist's messages, from its net.go.
 const (
 	kindPing       = 0

@@ -6,6 +6,13 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 )
 
+// Reports spread in two forms. A delta describes one replica and is broadcast over UDP as soon as
+// something urgent changes. A full set describes all replicas of a node and travels with
+// memberlist's periodic exchange over TCP; only a full set can say that a replica is gone.
+//
+// Both may arrive late, repeatedly and through third parties. They are ordered by the boot counter
+// of the reporting node, and then by a sequence number that it increments with each SetReports.
+
 // replicaKey names one replica of one node.
 type replicaKey struct {
 	table, shard int32
@@ -26,7 +33,9 @@ type entry struct {
 type life struct {
 	boot int64
 	full uint64 // sequence number of the newest whole set seen; 0 before the first
-	// whole is that set, without later deltas. Passed on under its number, they would lose against older ones.
+	// whole is that set as it was received, and is what gets passed on. Later deltas are kept out
+	// of it: relayed under the set's lower sequence number, they could be overwritten by older
+	// deltas.
 	whole   []*arion.ReplicaReport
 	entries map[replicaKey]entry
 }
@@ -93,8 +102,9 @@ func (s *reports) takeDelta(d delta) bool {
 	return true
 }
 
-// takeFull stores the whole set of another node and says whether it was news. Replicas that it does not mention are gone,
-// unless a later delta told of them.
+// takeFull stores the full set of another node, and reports whether it was accepted; a repeat of
+// the current set is. Replicas missing from the set are dropped, unless a later delta mentions
+// them.
 func (s *reports) takeFull(o origin) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

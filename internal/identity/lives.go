@@ -7,11 +7,14 @@ import (
 	"strings"
 )
 
-// A directory may be an older copy of itself: put back from a backup, or started on
-// another machine. A number per start does not tell, since a disk can be copied
-// while its server runs. So the place of a node is a random number for each start
-// and, behind it, how far its raft log goes. Whatever the node promises to anybody
-// it writes there first.
+// A node directory may be restored from a backup or cloned, and its replicas then forget votes and
+// writes that they acknowledged. A counter of starts cannot reveal this, because a disk can be
+// copied while the server runs. So each start begins a life with a random number, and progress
+// within a life is measured by the position of the raft log, where all such promises are written.
+//
+// For example, a disk is copied in life A at position 500, and the metas later hear of (A, 900). A
+// server started from the copy records that life B began at 500. In this directory A never reached
+// 900, so Knows returns false however far the log grows afterwards.
 
 // Life is one run of a node's server.
 type Life struct {

@@ -30,8 +30,9 @@ func (s *Server) enter(c *conn) error {
 	return nil
 }
 
-// resting finds the longest idle among some connections of the same address, and of
-// those that have more.
+// resting picks a connection to evict in favour of c, or returns nil. It takes the longest idle one
+// in a sample, considering only c's own address and addresses with more connections. A flood from
+// one address therefore cannot displace lighter users.
 func (s *Server) resting(c *conn) (found Session) {
 	from := admission.AddressOf(c.nc)
 	least := s.gate.From(from)

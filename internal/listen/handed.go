@@ -5,7 +5,8 @@ import (
 	"sync"
 )
 
-// Handed is a net.Listener for the server of a library, which accepts what is put there.
+// Handed is a net.Listener fed by Put. It lets a library that insists on its own accept loop, such
+// as net/http, serve connections that were accepted on the shared port.
 type Handed struct {
 	conns chan net.Conn
 	done  chan struct{}

@@ -66,7 +66,8 @@ func Scheme(r *http.Request) string {
 	return "http"
 }
 
-// inTurn bounds the requests served at once, but for what a load balancer asks.
+// inTurn limits concurrent requests and answers 503 beyond the limit. Requests with a body have a
+// separate limit, so that slow uploads cannot block the others. Health checks are exempt.
 func inTurn(h http.Handler) http.Handler {
 	// Who sends a body may be slow about it, and then only others like him wait.
 	looks, posts := make(chan struct{}, httpTurns), make(chan struct{}, httpTurns)

@@ -42,6 +42,9 @@ type Front interface {
 }
 
 // Session is a connection in the hands of its front.
+//
+// Resting, Stop and Abort are called from other goroutines, possibly before Run or more than once.
+// Resting is called with the server's mutex held and must not block.
 type Session interface {
 	// Run serves the connection and returns when it is closed.
 	Run()

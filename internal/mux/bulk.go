@@ -99,7 +99,8 @@ func (q *bulks) shift() *bulk {
 	return b
 }
 
-// answered takes a frame out of the account. b may be nil.
+// answered releases a frame's part of the window and samples its round-trip time. b is nil for a
+// small request.
 func (q *bulks) answered(b *bulk, now wheel.Time) {
 	if b != nil {
 		q.took.add(now - b.begun)
@@ -107,7 +108,8 @@ func (q *bulks) answered(b *bulk, now wheel.Time) {
 	}
 }
 
-// forgotten takes a frame out of the account, or out of the queue. b may be nil.
+// forgotten handles a request that its caller gave up. A frame already sent releases its part of
+// the window; one still queued is marked to be skipped. b is nil for a small request.
 func (q *bulks) forgotten(b *bulk, now wheel.Time) {
 	switch {
 	case b == nil:

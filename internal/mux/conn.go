@@ -9,6 +9,11 @@
 //
 // Large requests are not copied. They wait in a queue of their own, and so many of
 // them leave as the server may have unanswered; small ones overtake them.
+//
+// A Pool has one Node per address, and a Node one Conn per lane. The Go client uses the package
+// directly, and servers through rpc.Pool. It never retries a request. Instead, every failure says
+// whether the request may have reached the server, which is what a caller needs to decide whether a
+// write can safely be repeated.
 package mux
 
 import (
@@ -46,6 +51,9 @@ var (
 // connection. Both are called without locks held, from the reader or from
 // whoever found the connection broken, and must not block. A request that was
 // forgotten in time gets neither.
+//
+// attempt is the value that was passed to Send. It lets a sink that is reused for retries recognize
+// the outcome of an earlier try.
 type Sink interface {
 	// OnReply hands over a reply, whose slices are valid during the call only, unless
 	// they are the receiver's own.
@@ -77,6 +85,9 @@ const (
 
 // Conn is one connection, from the decision to dial to its end. Requests may be
 // sent at once; they leave when it is up.
+//
+// It is safe for concurrent use and never reconnects; after a failure the Node makes a new one.
+// Where both locks are held, Node.mu is taken before Conn.mu.
 type Conn struct {
 	node  *Node
 	lane  int
@@ -146,8 +157,10 @@ func (c *Conn) Send(frame []byte, sink Sink, attempt uint32, now wheel.Time) (in
 	return seq, nil
 }
 
-// forwardAndRelock sees to it that what was appended leaves. It reports whether the
-// caller is to wake the writer.
+// forwardAndRelock arranges for wbuf to be written. If a write is in progress, or the reader is
+// about to flush, that goroutine will pick it up. A lone request is written by the caller, which
+// saves a goroutine switch and releases c.mu meanwhile. If the result is true, the caller must send
+// on c.wake.
 func (c *Conn) forwardAndRelock(now wheel.Time) (wake bool) {
 	switch {
 	case c.writing:
@@ -203,6 +216,8 @@ func (c *Conn) recycle(buf []byte) {
 	}
 }
 
+// sendLocked copies a request to wbuf and stamps it with a sequence number. With a nil sink the
+// number is 0, which matches no pending request.
 func (c *Conn) sendLocked(request []byte, sink Sink, attempt uint32) int32 {
 	at := len(c.wbuf)
 	c.wbuf = append(c.wbuf, request...)
@@ -458,9 +473,9 @@ func (c *Conn) Wake(now wheel.Time) {
 	}
 }
 
-// stalled gives the requests that wait while the server is silent for longer than
-// three fifths of what it takes to be asked: 300 ms by default, the least time in
-// which another server may have been elected in its place.
+// stalled returns the pending requests if the server has been silent for three fifths of PingAfter.
+// With the client's defaults that is 300 ms, the earliest that another leader could have been
+// elected.
 func (c *Conn) stalled(now wheel.Time) []entry {
 	read := wheel.Time(c.lastRead.Load())
 	c.mu.Lock()

@@ -35,6 +35,9 @@ type Options struct {
 	IdlePing    time.Duration // silence of an unused connection before asking
 	IdleTimeout time.Duration // an unused connection is closed
 
+	// BreakerFailures is the number of consecutive connection failures that open a server's circuit
+	// breaker; an unanswered ping opens it at once. It stays open for about BreakerPause, doubling
+	// with each failed probe up to BreakerPauseMax.
 	BreakerFailures int
 	BreakerPause    time.Duration
 	BreakerPauseMax time.Duration
@@ -194,8 +197,8 @@ func handshake(ctx context.Context, nc net.Conn, addr string, cfg *tls.Config) (
 	return tc, nil
 }
 
-// Connect waits until addr has answered something on a connection, and gives
-// that connection: a request on it surely has not been sent before.
+// Connect returns a connection on which addr has just answered a ping. It lets a caller find out
+// that a server is unreachable before sending a request that cannot be repeated.
 func (p *Pool) Connect(ctx context.Context, addr string) (*Conn, error) {
 	c, err := p.Node(addr).waitConn(ctx)
 	if err != nil {

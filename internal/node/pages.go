@@ -9,7 +9,8 @@ import (
 	"github.com/arionkv/arion/internal/listen"
 )
 
-// guarded lets those to the pages who may see them.
+// guarded wraps the HTTP handler with access control. Credentials and the console are not served
+// over plain HTTP: a GET of a public path is redirected to HTTPS, and anything else is refused.
 func (n *Node) guarded(pages http.Handler) http.Handler {
 	if !n.Guard.On() {
 		return pages

@@ -10,6 +10,9 @@ import (
 )
 
 // Trust is how a server proves itself to others, and they to it. The zero Trust does neither.
+//
+// The modes allow a running cluster to move to TLS in steps: servers first accept it, then also use
+// it for their own connections, and finally require it.
 type Trust struct {
 	Certs *cert.Store // nil: nothing is encrypted
 	Mode  string      // of config.TLS

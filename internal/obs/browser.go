@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// RouteChange adds a path that changes something, and refuses it to browsers: any page
-// that somebody who can reach the server has open may call it, with a link or an image
-// if a GET is enough. A page that poses as the server's own, by giving its name the
-// server's address, has no Origin, but its browser still says what it is.
+// RouteChange adds a path that changes state, and refuses requests to it from browsers. This
+// prevents cross-site request forgery: any web page could otherwise trigger the change with a link
+// or an image. Checking Origin alone would miss DNS rebinding, so other typical browser headers
+// count as well.
 func (h *HTTP) RouteChange(pattern, help string, handler http.Handler) {
 	h.Route(pattern, help, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if name := browserHeader(r.Header); name != "" {

@@ -64,6 +64,9 @@ func (b *Book) Lookup(t Target) string {
 
 // Set records addresses, replacing what is known of the same targets. The file
 // is written only if something is new.
+//
+// An invalid address rejects the whole call. If only the write fails, the new addresses are in use
+// nevertheless, and reach the file with the next change.
 func (b *Book) Set(addrs map[Target]string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -25,7 +25,8 @@ type commits struct {
 	armed bool
 }
 
-// hold reports whether m is kept here. The connection is locked.
+// hold reports whether it has taken m, an empty Replicate, to send later. Only the latest is kept
+// per shard, and a Replicate with entries supersedes it. c.conn must be held.
 func (c *commits) hold(b *raftpb.MessageBatch, m *raftpb.Message) bool {
 	if m.Type != raftpb.Replicate {
 		return false

@@ -62,7 +62,8 @@ func (d *delays) pendingLocked() (longest time.Duration) {
 	return longest
 }
 
-// pause is how long no save has ended. Each pass of a step worker makes one, if only of nothing.
+// pause is the time since a save last finished. A step worker calls SaveRaftState on every pass,
+// even with no updates, so a long pause means that the workers are stuck.
 func (d *delays) pause() time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()

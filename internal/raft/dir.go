@@ -26,7 +26,7 @@ import (
 //
 // dragonboat names a directory after the machine and refuses to start on a
 // machine of another name. A container that restarts has a new name and its old
-// volume, so both are undone: see linkHostDir and forgetHostName.
+// volume, so both are undone: see linkHostDir and adaptFlags.
 const (
 	settingsFile   = "settings.json"
 	settingsFormat = 1

@@ -37,7 +37,10 @@ type snapshotFS struct {
 	failed *failed
 }
 
-// attempt calls f, which works in dir, until it finds the space that it needs.
+// attempt runs f, an operation on dir, and handles a full disk according to the kind of directory.
+// A snapshot being saved is aborted. For one being received, f is retried until there is space.
+// Elsewhere the error is returned as it is. A failed replica may not save snapshots at all; see
+// Host.Fail.
 func (s snapshotFS) attempt(dir string, f func() error) error {
 	if strings.HasSuffix(dir, savedSuffix) && s.failed.owns(s.PathBase(s.PathDir(dir))) {
 		return fmt.Errorf("%w: the replica has failed", statemachine.ErrSnapshotAborted)

@@ -11,4 +11,27 @@
 //   - A directory that survives a change of the host name, and settings that
 //     must never change recorded at the first start: see dir.go.
 //   - Leader and membership events per shard: see events.go.
+//
+// Replica servers run their shards on a Host, and meta servers the catalog (meta/raft). In this
+// package a shard id is dragonboat's name for the number of a raft group, and the core is
+// dragonboat's raft state machine for one replica.
+//
+// # Path of a message
+//
+// An incoming message passes these stages. The first four run on the connection's goroutine, the
+// others inside dragonboat with the replica's raft mutex held.
+//
+//	wire.go, inlet.go  framing, checksum, limits on memory
+//	gate.go, sound.go  is the replica running here, and is the message well-formed?
+//	guard.go           drops forwarded requests and other unsafe messages
+//	pacer.go           holds ordinary heartbeats until the next tick
+//	sleep.go           tracks whether the group is idle
+//	first.go           speeds up the first election of a new group
+//	fuse.go            confines a panic of the core to one message or replica
+//
+// An outgoing message passes the gate, the guard and commits.go. The filters work by dropping or
+// delaying messages, which raft has to tolerate from any network.
+//
+// Snapshots (inbound.go) and the pulses of sleeping groups (pulse.go) have connections of their
+// own. The log store is package wal.
 package raft

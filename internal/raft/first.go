@@ -37,7 +37,8 @@ func (h *Host) campaign(g Group) {
 	}
 }
 
-// eager makes a replica follow campaign, as long as it has heard of no election.
+// eager wraps a replica's handler and turns the local messages from campaign into election
+// timeouts. It stops doing so at the first sign of an election or a leader.
 func eager(replicaID uint64, next handler) handler {
 	heard := false
 	return func(m raftpb.Message) error {

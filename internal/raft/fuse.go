@@ -8,10 +8,9 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 )
 
-// dragonboat panics where a message or an entry contradicts what a replica knows,
-// on the goroutine that serves all replicas of the process. A fuse stands where it hands
-// each message to its raft core: a panic concerns the message or the replica, and nobody
-// else.
+// dragonboat panics when a message contradicts a replica's state, which would end the process and
+// every other replica in it. The fuse wraps the function that passes messages to the core, and
+// recovers from such panics.
 
 // checksFirst are the messages on which the core panics before it has changed
 // anything, so that it can go on without them.
@@ -19,7 +18,10 @@ func checksFirst(t raftpb.MessageType) bool {
 	return t == raftpb.Heartbeat || t == raftpb.Replicate || t == raftpb.InstallSnapshot
 }
 
-// fused puts one in front of next.
+// fused wraps next in a fuse. If a panic left the core unchanged (see checksFirst), only the
+// message is dropped. Any other panic or error blows the fuse: the replica ignores all further
+// messages and is stopped. Host.Fail runs on its own goroutine, since the handler is called with
+// the replica's raft mutex held.
 func (h *Host) fused(shardID, replicaID uint64, next handler) handler {
 	blown := false
 	var log disputed
@@ -58,6 +60,8 @@ const (
 	disputeCount = 20
 )
 
+// dispute counts a message on which the core panicked. It returns ErrDisputed once Replicate
+// messages have failed at least disputeCount times and for at least disputeTime.
 func (d *disputed) dispute(m *raftpb.Message, err error, now time.Time) error {
 	if m.Type != raftpb.Replicate {
 		return nil

@@ -9,7 +9,9 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 )
 
-// gate lets in what a correct peer may send to the replicas that are at work here.
+// gate validates incoming messages before dragonboat sees them. It has no access to the core, so it
+// learns each local replica's term and last sent index from outgoing messages. The gate protects
+// against faulty peers; the guard, by contrast, restricts correct ones so that leases are safe.
 type gate struct {
 	// end is the index of the last entry in the log of a replica, if known.
 	end func(shardID, replicaID uint64) (uint64, bool)
@@ -37,6 +39,12 @@ type resident struct {
 // does when a newer release leads and writes what the others do not know yet. A
 // leader repeats itself, within balkPause; a stranger's message alone does nothing.
 const (
+	// balkTime is how long a replica keeps answering the heartbeats of a leader whose entries it
+	// rejects, for example because they come from a newer release. If a majority stops answering,
+	// the leader steps down, and a successor without those entries can make progress.
+	//
+	// The replica answers again after balkPause without a rejection. A real leader keeps resending,
+	// whereas a single forged message has no effect.
 	balkTime  = 2 * time.Second
 	balkPause = time.Second
 )

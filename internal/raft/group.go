@@ -82,6 +82,9 @@ func (h *Host) StartInMemory(ctx context.Context, g Group, create statemachine.C
 	})
 }
 
+// startReplica calls start until the shard's previous replica has been unloaded, then admits the
+// new one. isFirst has to be evaluated beforehand, because starting creates the bootstrap record
+// whose absence it tests.
 func (h *Host) startReplica(ctx context.Context, g Group, start func(members map[uint64]string, join bool) error) error {
 	members, join, err := h.bootstrap(g)
 	if err != nil {
@@ -129,6 +132,9 @@ func (h *Host) urge(shardID uint64) (stop func()) {
 }
 
 // admit lets messages and ticks through to a replica that has been started.
+//
+// The handlers are installed before the gate opens, so that no message from a peer reaches the core
+// without a fuse.
 func (h *Host) admit(g Group, first bool) error {
 	s := &sleeper{shardID: g.ShardID, replicaID: g.ReplicaID, ticked: func() { h.workers.lookAt(g.ShardID) }}
 	term, err := intercept(h.NodeHost(), g.ShardID, func(state coreState, core handler) handler {

@@ -218,7 +218,8 @@ func (g *guard) mayVote(shardID uint64) bool {
 	return !g.withheld.Load() && !g.now().Before(g.shardLocked(shardID).until)
 }
 
-// mayAsk is mayVote for votes of others.
+// mayAsk reports whether this host may request pre-votes now. An unfit host waits longer, to give
+// the others the chance to win.
 func (g *guard) mayAsk(shardID uint64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -229,6 +230,8 @@ func (g *guard) mayAsk(shardID uint64) bool {
 	return !g.now().Before(from)
 }
 
+// allowTransfer records that the sender of m is campaigning at its leader's request, so that vote
+// lets the answer through for that candidate and term.
 func (g *guard) allowTransfer(m *raftpb.Message) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -96,6 +96,13 @@ const (
 )
 
 // Host is one dragonboat NodeHost.
+//
+// It is safe for concurrent use. Three durations derive from Options.ElectionTicks, and lease reads
+// depend on their order:
+//
+//	ElectionTicks - 3  a leader's lease (Lease)
+//	ElectionTicks - 2  a follower withholds its vote after an acknowledgement (guard)
+//	ElectionTicks      the shortest election timeout
 type Host struct {
 	o        Options
 	log      *logrus.Entry
@@ -326,8 +333,9 @@ func (h *Host) SetUnfit(on bool) { h.guard.unfit.Store(on) }
 // Unfit reports what SetUnfit was told.
 func (h *Host) Unfit() bool { return h.guard.unfit.Load() }
 
-// healthy reports whether pulses may speak for the replicas here. While the log or the step
-// worker hangs they could send no heartbeats, and that the host cannot write is told by heartbeats only.
+// healthy reports whether this host may send pulses on behalf of its sleeping replicas. It may not
+// if the log or the step workers are stalled, since the replicas could not send heartbeats either.
+// Nor may an unfit host, since only real heartbeat responses carry that flag.
 func (h *Host) healthy() bool {
 	return !h.Unfit() && h.delays.pending() < time.Duration(h.o.HeartbeatTicks)*h.o.Tick && h.delays.pause() < 3*h.o.requestTick()
 }
@@ -394,8 +402,9 @@ func (h *Host) LogPosition() uint64 { return h.wal.Load().Durable() }
 // machine on disk has taken its content.
 const shrunkFile = snapshotHeaderLen + 100
 
-// DataNeeded is the index up to which the data of a replica must go: the log no longer
-// has the entries before it, nor a snapshot. dragonboat would end the process.
+// DataNeeded returns the lowest applied index that a replica's on-disk state machine must have for
+// the replica to start, or 0 if there is no such bound. Neither the log nor a snapshot file can
+// supply what is missing below it, and dragonboat would panic.
 func (h *Host) DataNeeded(shardID, replicaID uint64) uint64 {
 	ss, err := h.wal.Load().GetSnapshot(shardID, replicaID)
 	if err != nil || raftpb.IsEmptySnapshot(ss) {

@@ -64,7 +64,9 @@ const (
 	uncountedFrames = 2 << 10
 )
 
-// crowded finds batches of more messages and entries than their length can be for.
+// crowded rejects an encoded batch with implausibly many messages or entries for its size, before
+// decoding allocates memory for them. The field numbers 1 and 11 are those of MessageBatch.Requests
+// and Message.Entries.
 func crowded(body []byte) error {
 	if len(body) <= uncountedFrames {
 		return nil

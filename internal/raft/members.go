@@ -112,6 +112,8 @@ func clone[V any](m map[uint64]V) map[uint64]V {
 	return maps.Clone(m)
 }
 
+// acceptsChange reports whether a committed membership change takes effect. A change can be
+// committed and still be rejected when it is applied, so these rules must match dragonboat's.
 func acceptsChange(m *pb.Membership, c *pb.ConfigChange) bool {
 	_, votes := m.Addresses[c.ReplicaID]
 	waits, follows := m.NonVotings[c.ReplicaID]

@@ -126,6 +126,8 @@ func (w *workers) lookAt(shardID uint64) {
 	}
 }
 
+// field returns a pointer to an unexported field of an addressable struct. It panics if the field
+// does not exist, but nothing checks that its type is T.
 func field[T any](of reflect.Value, name string) *T {
 	return (*T)(unsafe.Pointer(of.FieldByName(name).UnsafeAddr()))
 }

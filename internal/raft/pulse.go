@@ -88,6 +88,8 @@ func (p *pulser) lineTo(ctx context.Context, b beat) *pulseLine {
 	return line
 }
 
+// flush hands each gathered pulse to its writer without blocking, and closes lines that have been
+// unused for pulseLinger.
 func (p *pulser) flush(now time.Time) {
 	for addr, line := range p.lines {
 		switch {

@@ -21,6 +21,9 @@ import (
 
 // transport carries raft messages and snapshots over TCP. dragonboat has one of
 // its own, but leaves no place in it for the guard.
+//
+// Connections carry data in one direction; a response travels on a connection that the peer has
+// dialled. Each inbound connection has one goroutine. See wire.go for the format.
 type transport struct {
 	listen     string
 	deployment uint64

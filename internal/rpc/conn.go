@@ -23,6 +23,9 @@ import (
 // Its reading goroutine owns in, kind, batch, spin and the fields of its
 // deadline. Whoever holds writing owns the bytes of sending, direct and
 // writeDeadline.
+//
+// A burst is the handling of all complete frames in the input buffer. Times of type int64 are
+// readings of Server.now. Memory accounting is described in memory.go.
 type conn struct {
 	srv    *Server
 	nc     net.Conn
@@ -131,7 +134,8 @@ func (c *conn) handleBuffered() closeReason {
 	}
 }
 
-// nextFrame gives the length of the frame at the front once it is complete.
+// nextFrame returns the length of the first buffered frame, or 0 if it is incomplete. The announced
+// length is checked as soon as the header has arrived, before memory is spent on the body.
 func (c *conn) nextFrame() (int, closeReason) {
 	b := c.in.unread()
 	c.wanted = 0
@@ -155,8 +159,9 @@ func (c *conn) nextFrame() (int, closeReason) {
 	return n, ""
 }
 
-// dispatch runs the handler of the complete, admitted frame at the front. Without
-// memory paid for it only says that the server is busy.
+// dispatch consumes the first buffered frame, of n bytes, and runs its handler. admit must have
+// counted it. paid tells whether the memory budget covered it; if not, the answer is ERR_BUSY. A
+// non-empty result closes the connection.
 func (c *conn) dispatch(n int, paid bool, now int64) closeReason {
 	r := &Request{Remote: c.remote, conn: c, buf: c.takeFrame(n), start: now}
 	if paid {
@@ -255,7 +260,9 @@ func (c *conn) hasRoomLocked(n int64) bool {
 	return c.holds == 0 || c.srv.budget.Fits(c.holds, n, c.taken >= proof)
 }
 
-// enterLocked counts a request. The buffer of a large one becomes its own.
+// enterLocked counts a request as in flight, and reports whether the budget covers its n bytes. A
+// large frame takes the input buffer with it, so what was already charged for that buffer moves
+// from lent to holds, and only the difference is acquired.
 func (c *conn) enterLocked(n int64) (paid bool) {
 	c.inFlight++
 	if size := int64(len(c.in.b)); size > maxReadBuf {
@@ -282,8 +289,9 @@ func (c *conn) stopReason() closeReason {
 	}
 }
 
-// wait blocks the reading goroutine until done, called under the lock, is true,
-// the connection is closed or stopping, or the timer fires.
+// wait blocks the reading goroutine until done returns true, the connection is closed, or timer
+// fires. done is called with c.mu held. Stop ends the wait only if timer is nil, which lets finish
+// wait for replies during a shutdown.
 func (c *conn) wait(done func() bool, timer <-chan time.Time) {
 	for {
 		c.mu.Lock()

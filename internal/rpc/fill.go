@@ -37,8 +37,9 @@ func (c *conn) expectsOne() bool {
 	return c.idleLocked()
 }
 
-// affordRoom pays for the growth of the buffer. Without budget it does without, or
-// waits if that is not possible: memory comes back when requests end.
+// affordRoom charges the budget for growing the input buffer before the next read. Optional growth
+// is skipped if memory is short. If the current frame cannot be received without it, affordRoom
+// retries for up to FrameTimeout and then returns closeMemory.
 func (c *conn) affordRoom() closeReason {
 	growth, needed := c.in.growth(c.wanted)
 	if growth == 0 {
@@ -108,6 +109,9 @@ func (c *conn) setReadDeadline(at int64) {
 	_ = c.nc.SetReadDeadline(deadline) // fails on a closed connection only
 }
 
+// readFailed interprets a read that returned no bytes. An expired deadline need not mean a slow
+// peer: Stop uses one to interrupt the read, and armDeadline leaves old ones in place. The
+// connection times out only if a partial frame has really stalled.
 func (c *conn) readFailed(err error) closeReason {
 	if reason := c.stopReason(); reason != "" {
 		return reason

@@ -68,6 +68,8 @@ func (in *inbuf) room(frameLen int) []byte {
 	return in.b[in.w:]
 }
 
+// nextSize is the buffer size for the next read. Up to maxReadBuf the buffer doubles whenever a
+// read fills it. Beyond that it grows only when a single frame does not fit.
 func (in *inbuf) nextSize(frameLen int) int {
 	unread := in.w - in.r
 	switch {

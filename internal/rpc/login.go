@@ -9,8 +9,9 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 )
 
-// login proves who asks on a connection from now on. Nobody else may be asking there: each
-// request belongs to who the connection is.
+// login authenticates the connection. It must be the only request in flight, because handlers read
+// conn.who without a lock and must not see it change. With access control on, credentials are
+// accepted on encrypted connections only.
 func login(r *Request) {
 	c, guard := r.conn, r.conn.srv.opts.Guard
 	c.mu.Lock()
@@ -41,7 +42,8 @@ func login(r *Request) {
 	r.Reply(&arion.LoginResponse{User: guard.Name(c.who)})
 }
 
-// refuses answers a request that must not reach its handler.
+// refuses applies the access checks that do not depend on the request's arguments. If it returns
+// true, it has answered r. Rights on tables are left to the handler.
 func (c *conn) refuses(r *Request) bool {
 	guard, need := c.srv.opts.Guard, r.route.need
 	if need.Scope == auth.ForAll {

@@ -11,7 +11,14 @@ import (
 	"github.com/arionkv/arion/internal/admission"
 )
 
-// takeLocked takes n bytes of the server's budget for something that has some already.
+// All connections share one admission.Budget. A connection's part of it is the sum of holds, for
+// unanswered requests and unsent replies, and lent, for buffers beyond the minimum. holds shrinks
+// as requests end and output is written; lent is returned when the connection has been idle for
+// FrameTimeout or ends.
+
+// takeLocked tries to acquire n more bytes for a request or reply that has already bytes so far.
+// Those are left out when the connection's share is judged, so that a single large message is not
+// refused on account of itself.
 func (c *conn) takeLocked(n, already int64) bool {
 	if !c.srv.budget.TryAcquire(c.holds-already, n, c.taken >= proof) {
 		return false
@@ -20,7 +27,8 @@ func (c *conn) takeLocked(n, already int64) bool {
 	return true
 }
 
-// countLocked changes what the connection holds, whatever there is.
+// countLocked adds n, which may be negative, to the connection's holdings and the budget without
+// checking any limit.
 func (c *conn) countLocked(n int64) {
 	c.holds += n
 	c.srv.budget.Add(n)

@@ -32,9 +32,8 @@ const (
 )
 
 const (
-	// minMove bytes within a time-out show that a peer is alive. Both time-outs
-	// shrink to hurry for those who hold memory while it is short; then it is slower
-	// than any network over which large requests and replies should travel.
+	// minMove is the progress that a peer must make within FrameTimeout or WriteTimeout. While
+	// memory is short, both timeouts shrink to hurry for connections that hold a notable amount.
 	minMove = 64 << 10
 	hurry   = time.Second
 
@@ -42,8 +41,9 @@ const (
 	// package keep for it until it is answered.
 	requestCost = 1 << 10
 
-	// proof is how much a peer must have taken to have proven that it reads: more than
-	// the systems on both sides take for somebody who does not.
+	// proof is how many bytes must have been written to a peer before it counts as reading its
+	// replies, and may use more of the budget. It exceeds what the socket buffers on both sides
+	// would absorb for a peer that never reads.
 	proof = 16 << 20
 
 	// lookEvery is how often a connection that is waited for and holds memory is

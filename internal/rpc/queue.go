@@ -6,8 +6,8 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 )
 
-// maxQueue is how many requests may queue before the connection is read on. They are
-// answered one after another, so that more of them only wait longer.
+// maxQueue is the number of queued requests at which the connection stops being read. They run one
+// at a time, so a longer queue would only add latency.
 const maxQueue = 64
 
 // queued is work left for a request.
@@ -16,10 +16,10 @@ type queued struct {
 	work func()
 }
 
-// Queue does the rest of a request, which ends it, on a goroutine of the connection:
-// in turn, and only as the peer reads its replies. It is for large replies that are not
-// made on the connection's own goroutine, so that whoever asks for many of them holds
-// up nobody else.
+// Queue schedules work, which must end the request. The queued work of a connection runs in order
+// on one goroutine, and pauses while the peer has too much unread output. Use it for large replies,
+// so that a slow reader delays only itself. work also runs if the connection has closed; it can
+// check Overdrawn to skip building the reply.
 func (r *Request) Queue(work func()) {
 	r.conn.mu.Lock()
 	defer r.conn.mu.Unlock()
@@ -66,6 +66,8 @@ func (c *conn) run(r *Request, work func()) {
 	work()
 }
 
+// rescue recovers from a handler's panic and fails r if it is still unanswered. It must be deferred
+// directly.
 func (c *conn) rescue(r *Request) {
 	if v := recover(); v != nil {
 		c.srv.panicked(r.route.name, caught{v, debug.Stack()})

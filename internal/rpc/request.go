@@ -139,9 +139,9 @@ func (r *Request) Due(topic int32, interval time.Duration) bool {
 // Connected is when the peer sent the first bytes of its connection.
 func (r *Request) Connected() time.Time { return r.conn.opened }
 
-// Afford takes memory for a reply in the making, and more of it as it grows. False
-// means that the server has none to spare for this peer: come to an end. It is given
-// back when the request ends.
+// Afford reserves additional bytes of the server's budget for a reply that is being built. Call it
+// repeatedly as the reply grows. If it returns false, nothing more was reserved, and the handler
+// should send what it has or fail. The reservation ends with the request.
 func (r *Request) Afford(bytes int) bool {
 	if bytes <= 0 {
 		return true
@@ -162,6 +162,7 @@ func (r *Request) Afford(bytes int) bool {
 // others, or at all. Fail with ERR_BUSY rather than make one.
 func (r *Request) Overdrawn() bool { return r.conn.overdrawn.Load() }
 
+// claim reports whether the caller is the first to end the request.
 func (r *Request) claim() bool {
 	if r.ended.CompareAndSwap(false, true) {
 		return true

@@ -1,5 +1,10 @@
 // Package wheel gives very many cheap timers: arming and disarming one costs a
 // short lock and no allocation, which a runtime timer per call would.
+//
+// It is a hashed timing wheel. A timer is linked into the slot given by its due tick modulo the
+// number of slots, and a bitmap of occupied slots tells the goroutine how long it may sleep. Timers
+// are spread at random over several shards, each a full wheel with its own lock. All callbacks
+// share the one goroutine, so a slow one delays the rest.
 package wheel
 
 import (
@@ -248,6 +253,8 @@ func (w *Wheel) first() Time {
 	return first
 }
 
+// first returns the tick of the first occupied slot after seen, or Never. The timers there may
+// belong to a later turn, which only costs a needless wake-up. s.mu must be held.
 func (s *shard) first() Time {
 	from := int(s.seen+1) & mask
 	for i := 0; i <= len(s.taken); i++ {

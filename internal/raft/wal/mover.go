@@ -17,14 +17,14 @@ const (
 	moveShare = 128
 )
 
-// moveAll is what the mover does every second: it writes again what idle replicas need
-// of old segments, as long as there are too many dead bytes and room for what is moved.
-// docs/design/0005-raft-log.md says why they are not truncated instead.
+// moveAll reclaims space held by idle replicas. All replicas share the segments, so a few entries
+// that are never compacted can pin a whole file. While the log holds too many dead bytes, moveAll
+// copies the live entries of the emptiest segment to the end of the log. It runs every second, and
+// returns false if the store failed during a move. docs/design/0005-raft-log.md explains why the
+// entries are not truncated instead.
 //
-// It ends. Nothing is ever added to a full segment, so one that was emptied is dead and
-// one that could not be is marked: neither is taken again. And it is worth it: the
-// victim's share of live bytes is at most that of all, which is below a half, so that the
-// log gets shorter by more than it grows.
+// The loop terminates because each victim ends up empty or marked as stuck, and is not chosen
+// again. It gains space because less than half of a victim is live.
 func (s *Store) moveAll() (more bool) {
 	for victim := s.victim(); victim != nil; victim = s.victim() {
 		err := s.empty(victim)

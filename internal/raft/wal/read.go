@@ -12,6 +12,10 @@ import (
 	pb "github.com/lni/dragonboat/v4/raftpb"
 )
 
+// A read has two phases. lookUp consults the index under the mutex and pins the segments involved,
+// which keeps the keeper from recycling them. The items are then read, verified and decoded without
+// the mutex, so reads do not hold up writers.
+
 const (
 	// firstRead is what is read of an unknown item at first; a small one is whole
 	// then. readAhead is what is read when more than one item is wanted.
@@ -84,6 +88,8 @@ func (s *Store) term(ents []pb.Entry, size, shard, id, index uint64) ([]pb.Entry
 	return ents, size, err
 }
 
+// iterate appends entries to ents and adds their sizes to size. If low is compacted or beyond the
+// end of the log, it appends nothing and returns no error.
 func (s *Store) iterate(ents []pb.Entry, size, shard, id, low, high, maxSize uint64) ([]pb.Entry, uint64, error) {
 	rd := readers.Get().(*reader)
 	defer rd.release()

@@ -116,8 +116,9 @@ func appendEntry(dst []byte, e *pb.Entry) []byte {
 	return dst[:start+4+n]
 }
 
-// parseRecord returns the length of the valid record at the begin of data, which
-// was written to this segment at pos, and its promise. It checks all sums.
+// parseRecord validates the record at the start of data, including all checksums, and returns its
+// total length and its synced position. A record that names another segment or position is a
+// leftover in a recycled file and gives errNoRecord.
 func parseRecord(data []byte, segment, pos uint64) (length int, synced uint64, err error) {
 	if len(data) < recordLen || binary.LittleEndian.Uint32(data) != recordMagic ||
 		binary.LittleEndian.Uint64(data[8:]) != segment || binary.LittleEndian.Uint64(data[16:]) != pos {

@@ -13,6 +13,20 @@ import (
 	"github.com/lni/dragonboat/v4/raftio"
 )
 
+// Recovery replays every segment in the manifest, oldest first, to rebuild the replicas' state and
+// the index of their entries. Its hard part is to decide what an unreadable record means. A write
+// torn by a crash was never synced and may be dropped. Dropping a record that had been synced could
+// lose a vote or a committed entry.
+//
+// The record is taken for corruption, and the log is refused, if there is evidence that it was once
+// durable:
+//   - it lies in a sealed segment, whose end is known from the manifest or from the first position
+//     of the following segment; or
+//   - a valid record after it has a synced position beyond its start.
+//
+// Otherwise the log ends there. Valid records after it prove nothing by their mere presence, since
+// a disk may persist unsynced pages in any order.
+
 // Open opens the log in a directory, or makes one. A damaged log is refused with
 // a *DamageError.
 func Open(o Options) (*Store, error) {
@@ -80,8 +94,9 @@ func (s *Store) Close() (err error) {
 	return err
 }
 
-// finishUp makes everything durable, then says so in a record: whatever is
-// unreadable at the next open is damage.
+// finishUp syncs the log and appends a record that attests to the sync, so that the next Open can
+// recognize corruption even in the last data. That takes two records if the first still has dirty
+// state to carry. If there is no space they are omitted, which is safe. s.mu must be held.
 func (s *Store) finishUp() error {
 	if err := s.syncAndRelock(s.end); err != nil {
 		return err
@@ -171,8 +186,9 @@ func (s *Store) removeUnlisted() error {
 	return nil
 }
 
-// checkNewer makes sure that a file newer than all that are listed is not in use:
-// the list would be an old copy.
+// checkNewer returns a damage error if the unlisted segment n contains a record. A segment is
+// listed before it is used, so the manifest would have to be an old copy, and deleting the file
+// would lose data.
 func (s *Store) checkNewer(n string, seq uint64) error {
 	f, err := s.disk.Open(n)
 	if err != nil {
@@ -205,8 +221,9 @@ func parseName(n string) (seq uint64, ok bool) {
 	return seq, err == nil
 }
 
-// cleanEnd makes durable what was read and not known to be so, and clears what a
-// crash tore behind it: it could seem to belong to a record written there later.
+// cleanEnd zeroes the valid records that follow a torn one; otherwise a later recovery could take
+// them for the continuation of new records. It then syncs the segment, because after a crash of the
+// process the replayed records may be in the page cache only.
 func (s *Store) cleanEnd() error {
 	if s.torn > s.end {
 		if err := fill(s.cur.file, s.cur.offset(s.end), s.cur.offset(s.torn)); err != nil {
@@ -450,6 +467,8 @@ func (s *Store) apply(rec []byte, g *segment, off int) error {
 	return err
 }
 
+// applyItem replays one item. Gaps in a replica's entries are tolerated at this stage, because a
+// later item may compact or supply them. checkReplicas looks for those that remain.
 func (s *Store) applyItem(it item, at place) error {
 	r := s.replicaLocked(key(it.shard, it.replica))
 	switch it.kind {
@@ -507,6 +526,7 @@ func (s *Store) checkReplicas() error {
 	return nil
 }
 
+// losses returns the first gap of each replica that has one.
 func (s *Store) losses() (losses []Loss) {
 	ids := s.ids()
 	for _, id := range ids {

@@ -8,6 +8,14 @@ import (
 	pb "github.com/lni/dragonboat/v4/raftpb"
 )
 
+// The index of entries is kept in memory only. Each replica has a sorted list of pages that do not
+// overlap, and each page locates a range of consecutive entries within one segment.
+//
+// Nothing is erased on disk. Truncation, compaction and moves only edit the pages, so an item may
+// contain entries that are no longer valid, and readers must stop where the page says. Every edit
+// keeps segment.live equal to the sum of the bytes of the pages that point into the segment; it is
+// zero exactly when no entry there is needed.
+
 // replica is what the log says of one. Guarded by the store's mutex.
 type replica struct {
 	id        raftio.NodeInfo
@@ -20,8 +28,9 @@ type replica struct {
 	// needs would keep its segment for ever. See prune.
 	compacted, last uint64
 	pages           []page
-	// asked is the entry whose term was asked for last, zero = none, and cuts how
-	// often the log was shortened at its end.
+	// asked caches the term of the entry last looked up by Store.term; a zero term means empty.
+	// cuts counts truncations and resets, so that a lookup that raced with one does not fill the
+	// cache.
 	asked struct{ index, term uint64 }
 	cuts  uint64
 	// dirty: state or compacted is not in the log yet. See Store.dirty.
@@ -47,7 +56,8 @@ type place struct {
 	bytes int64
 }
 
-// extend adds an item if the page takes it.
+// extend adds an item to the page and reports whether it could. The item must lie in the same
+// segment, continue the page's entries, and start within the 16-bit range of starts.
 func (p *page) extend(first uint64, count uint32, at place) bool {
 	if p.seg != at.seg || p.next != first || len(p.offs) >= pageRuns || first-p.first > 0xffff {
 		return false

@@ -19,7 +19,7 @@ const (
 	bulkyWrite = 256 << 10
 )
 
-// segmentSize grows with the age of the log.
+// segmentSize doubles with each segment up to the maximum, so that a new log starts small.
 func (s *Store) segmentSize(seq uint64) int64 {
 	return min(s.maxSegment(), max(s.maxSegment()*firstSegmentBytes/maxSegmentBytes, 2*headerLen)<<min(seq-1, 16))
 }
@@ -34,6 +34,9 @@ func (s *Store) maxSegment() int64 {
 func roundUp(n int64) int64 { return (n + 4095) &^ 4095 }
 
 // makeSegment returns a new segment, from a spare if there is one of that size.
+//
+// The file gets its final name only after its header is durable. A spare is not zeroed: its old
+// records carry another segment number, which parseRecord rejects.
 func (s *Store) makeSegment(seq uint64, size int64) (*segment, error) {
 	names, err := s.disk.List()
 	if err != nil {

@@ -55,9 +55,9 @@ type Store struct {
 	end, written, synced uint64
 	flushing             bool
 	torn                 uint64 // behind what a crash left there, at open
-	// dirty are replicas whose commit or compacted index is in memory only. Both
-	// may be lost: the commit index is found again by raft, and entries come back
-	// that nobody asks for.
+	// dirty lists the replicas whose commit or compacted index has changed in memory only. Their
+	// state is appended to the next record. Losing it in a crash is harmless: raft learns the
+	// commit index again, and compacted entries merely reappear.
 	dirty []*replica
 	// attested is up to where a record says that the log was durable, dataEnd is
 	// behind the last record that says anything else. See keeper.attest.
@@ -274,6 +274,8 @@ func (s *Store) updateLocked(u *pb.Update) (n need, err error) {
 	return n, err
 }
 
+// needOf decides how durable an update must be before it is acknowledged. fresh means that it
+// carries a new snapshot. It compares u with r.state, so call it before updating that.
 func (s *Store) needOf(r *replica, u *pb.Update, fresh bool) need {
 	voted := !pb.IsEmptyState(u.State) && (u.Term != r.state.Term || u.Vote != r.state.Vote)
 	switch {
@@ -287,8 +289,8 @@ func (s *Store) needOf(r *replica, u *pb.Update, fresh bool) need {
 	return onDisk
 }
 
-// changesMembers: the members are those of the last change committed. Forgetting
-// that it is committed would be allowed, but then an election may be held among
+// changesMembers reports whether entries include a membership change. The commit of such an entry
+// is synced, unlike other commits: a replica that forgot it in a crash could hold an election among
 // the former members.
 func changesMembers(entries []pb.Entry) bool {
 	for i := range entries {

@@ -1,9 +1,9 @@
 package wal
 
-// CommitAll makes everything in the log of a replica count as committed, before the
-// replica is opened to form its group anew from it. There is nobody any more whose
-// log could say otherwise. What else is in there was never refused: its writers do
-// not know what became of it.
+// CommitAll durably marks a replica's whole log as committed. It is used on a closed replica that
+// is about to become the only source of a re-formed group. Entries beyond its commit index may have
+// been acknowledged by the lost majority, and the others have an unknown outcome for their writers,
+// so keeping all of them is safe.
 func (s *Store) CommitAll(shard, id uint64) error {
 	return s.save(itemLen+stateLen+8, func() {
 		r := s.replicaLocked(key(shard, id))

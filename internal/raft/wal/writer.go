@@ -7,6 +7,24 @@ import (
 	pb "github.com/lni/dragonboat/v4/raftpb"
 )
 
+// Every save follows the same steps, with Store.mu held:
+//
+//	reserveLocked   make room for the worst case; may wait or switch segments
+//	beginLocked     start a record in Store.buf
+//	...             append items and update the in-memory state
+//	endLocked       seal the record and advance Store.end
+//	syncAndRelock   wait for the disk (or writeAndRelock)
+//
+// The mutex is not released between begin and end, so the log has the same order as the changes in
+// memory. A record never spans segments. Three positions track its progress:
+//
+//	── durable ──┤── in the file ──┤── in memory only ──┤
+//	           synced           written                end
+//
+// Group commit needs no goroutine of its own. The first waiter sets flushing, takes the buffer and
+// writes it without the mutex. Records that arrive meanwhile collect in a second buffer, and one of
+// their callers flushes them all next.
+
 const (
 	// maxItemBytes ends an item with entries: reading one entry reads its item.
 	maxItemBytes = 64 << 10
@@ -77,12 +95,13 @@ func (s *Store) roomAndRelock(n int, wait func() error) error {
 // leftLocked is what the segment in use still takes.
 func (s *Store) leftLocked() int64 { return s.cur.room() - int64(s.end-s.cur.base) }
 
-// dirtyBytes is what a record takes that says what is dirty, and nothing else.
+// dirtyBytes is the size of a record that holds only the states of the dirty replicas.
 func (s *Store) dirtyBytes() int64 { return int64(recordLen + len(s.dirty)*(itemLen+stateLen)) }
 
-// truncationBytes stay free in a segment for the record without which truncated
-// entries cannot be given up, or a full disk would stay full: the next segment needs
-// the space of a former one. One replica may be new.
+// truncationBytes is the space held back in each segment for one record with the state of every
+// replica, plus one that may be new. It avoids a deadlock on a full disk: an old segment can be
+// freed only after its compaction is logged, and a new segment to log it in can be made only after
+// an old one is freed.
 func (s *Store) truncationBytes() int64 {
 	return int64(recordLen + (len(s.replicas)+1)*(itemLen+stateLen))
 }
@@ -225,6 +244,8 @@ func (s *Store) writeAndRelock(pos uint64) error {
 }
 
 // flushAndRelock writes the buffer, without the mutex, and syncs if asked to.
+//
+// No other flush may be in progress. A failure is reported through s.err.
 func (s *Store) flushAndRelock(sync bool) {
 	buf, seg, at, end := s.buf, s.cur, s.written, s.end
 	s.buf, s.idle = s.idle[:0], nil
@@ -270,9 +291,10 @@ func (s *Store) syncFile(seg *segment) error {
 	return nil
 }
 
-// switchLocked makes the next segment the one in use. It holds the mutex for
-// three syncs, once per segment. What was saved before is durable first, then the
-// checkpoint, alone: an unreadable one with records behind it is damage.
+// switchLocked seals the current segment and starts the next. No flush may be in progress. It holds
+// the mutex across two syncs: one for the old segment, then one for the new segment's checkpoint
+// alone. Recovery relies on this order. It means that only the last segment can have a torn tail,
+// and that an unreadable checkpoint followed by valid records is corruption.
 func (s *Store) switchLocked() error {
 	if err := s.writeOut(s.cur, s.buf, s.written, true); err != nil {
 		return err
@@ -307,6 +329,8 @@ func (s *Store) checkpointLocked() error {
 	return nil
 }
 
+// metaLocked appends one replica's part of a checkpoint. The itemRange must come first, since
+// replaying it clears what the other items then set.
 func (s *Store) metaLocked(r *replica) {
 	shard, id := r.id.ShardID, r.id.ReplicaID
 	off := len(s.buf)
