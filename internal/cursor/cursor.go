@@ -78,7 +78,7 @@ func (c *Cursor) skip(n int) {
 
 // Text reads n bytes.
 func (c *Cursor) Text(n int) string {
-	if n > len(c.buf) {
+	if n < 0 || n > len(c.buf) {
 		c.Fail("text")
 		return ""
 	}

@@ -61,6 +61,7 @@ func TestPlausible(t *testing.T) {
 
 func FuzzStrangers(f *testing.F) {
 	f.Add(claim(1, 2))
+	f.Add([]byte{kindPushPull, 0}) // a name of negative length
 	f.Add([]byte{kindCompound, 2, 0, 3, 0, 2, kindPing, 1, 1, kindCompressed, 1})
 	f.Fuzz(func(_ *testing.T, b []byte) {
 		plausible(b)
