@@ -134,7 +134,10 @@ var commands = map[string]Rights{
 }
 
 // Command is the right on the cluster that a remote command needs.
-func Command(name string) Rights {
+func Command(name string, args ...string) Rights {
+	if name == "replica.clock" && len(args) > 0 {
+		return Control // it sets clocks back, and deletes what had expired
+	}
 	if r := commands[name]; r != 0 {
 		return r
 	}

@@ -77,6 +77,8 @@ func TestWhatIsNotListedIsForFew(t *testing.T) {
 	r := with(t, grantOf("ada", "admin", "*"))
 	require.ErrorContains(t, guardOf(&r).Enter(&Caller{name: "ada"}, Calls["a new call"]), "only servers")
 	require.Equal(t, Control, Command("a new command"))
+	require.Equal(t, List, Command("replica.clock"))
+	require.Equal(t, Control, Command("replica.clock", "all", "yes"))
 	for _, path := range []string{"", "/new", "/healthz/x", "/consoles", "/api/v2/x", "/metrics"} {
 		require.NotZero(t, Path(path), path)
 	}
