@@ -170,3 +170,20 @@ func TestRestoreReplaysOwnSlots(t *testing.T) {
 	_, history := restored.ChangesBegin()
 	require.NotEqual(t, backup.At.History, history.History, "followers of the original begin anew")
 }
+
+// A crash may come between the flush of the new bookkeeping and the switch of CURRENT.
+func TestRestoreBeginsOnce(t *testing.T) {
+	_, p, _, _ := followed(t, 1)
+	backup, err := p.Copy(t.Context(), p.AppliedIndex())
+	require.NoError(t, err)
+	dir := t.TempDir()
+	require.NoError(t, os.Rename(backup.Dir, RestoreDir(dir)))
+	begin := func() kept {
+		m := newShard(p.o).machine
+		defer m.Close()
+		m.place = &place{dir: dir, id: identity{Group: groupOf(1), Slots: key.AllSlots}}
+		require.NoError(t, m.adoptRestored(nil))
+		return *m.kept.Load()
+	}
+	require.Equal(t, begin(), begin())
+}

@@ -86,6 +86,9 @@ func (m *machine) adoptRestored(replay Replay) error {
 		return ErrBaseLost
 	}
 	return m.beginWith(func(e engine.Engine, st apply.State) (_ apply.State, err error) {
+		if st.History == uint64(m.place.id.Group) {
+			return st, nil // all was done before a crash; once more, and its versions would differ from its peers'
+		}
 		if replay != nil {
 			r := replayed{engine: newHandle(e, "", st.Loads), state: st, slots: m.place.id.Slots}
 			if err = replay(feed.Position{History: st.History, Version: st.Version()}, r.take); err == nil {
