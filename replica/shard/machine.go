@@ -226,6 +226,7 @@ func (m *machine) publish(st apply.State) {
 	m.publishLoads(st)
 	m.applied.Store(st.AppliedIndex)
 	m.clockMS.Store(st.ClockMS)
+	m.told.tell()
 }
 
 // Open returns the index of the last entry that the engine held when it was
@@ -368,7 +369,6 @@ func (m *machine) endRun(h *Handle) error {
 	st := m.applier.State()
 	m.setClock(h.Engine, st)
 	m.publish(st)
-	m.told.tell()
 	m.endBatch()
 	m.answerMine(runTimes{began: m.began, stored: time.Now()})
 	return nil
