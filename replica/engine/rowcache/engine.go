@@ -38,7 +38,7 @@ func (e *cached) Get(key, dst []byte) ([]byte, bool, error) {
 	if e.bypass.Load() || e.closed.Load() {
 		return e.Engine.Get(key, dst)
 	}
-	id, state := e.id.Load(), e.state.Load()
+	state, id := e.state.Load(), e.id.Load() // in this order: a new id then shows as a new state
 	h := hash(id, key)
 	s := e.cache.shard(h)
 	if value, ok := s.get(h, id, key, dst); ok {
@@ -100,7 +100,7 @@ func (l *lookup) end() {
 
 // MultiGet implements engine.Engine.
 func (e *cached) MultiGet(keys [][]byte, p *engine.Page) error {
-	id, state := e.id.Load(), e.state.Load()
+	state, id := e.state.Load(), e.id.Load() // in this order: a new id then shows as a new state
 	if len(keys) > mostKeys || state&writers != 0 || e.bypass.Load() || e.closed.Load() {
 		return e.Engine.MultiGet(keys, p)
 	}
