@@ -112,8 +112,8 @@ func sweepTarget(id shardID, r *Replica, by *setting.Values) sweep.Target {
 	}
 }
 
-// held counts a table's replicas on this node.
-type held struct{ leaders, followers int }
+// held counts the partitions of a table that this node leads and follows, and the shards that it leads.
+type held struct{ leaders, followers, ledShards int }
 
 // share tells the throttles which part of each table this node serves. Leaders
 // serve what is not a backup request. Those are sent to followers, of which each
@@ -123,6 +123,7 @@ func (h *Host) share(serving map[shardID]*Replica) {
 	for id, r := range serving {
 		n := count[id.table]
 		if r.Leading() {
+			n.ledShards++
 			n.leaders += r.partitions()
 		} else {
 			n.followers += r.partitions()
@@ -143,7 +144,7 @@ func (h *Host) share(serving map[shardID]*Replica) {
 		}
 		account := h.o.Throttles.Table(id)
 		account.SetShares(float64(n.leaders)/partitions, backups)
-		account.SetLeaders(n.leaders)
+		account.SetLeaders(n.ledShards)
 	}
 }
 

@@ -122,7 +122,7 @@ func (t *Table) SetShares(leaders, backups float64) {
 	}
 }
 
-// SetLeaders tells how many partitions of the table this node leads.
+// SetLeaders tells how many shards of the table this node leads.
 func (t *Table) SetLeaders(n int) { t.leaders.Store(int32(n)) }
 
 // Leaders is what SetLeaders was told.
@@ -174,7 +174,8 @@ type Pass struct {
 	gate    *gate // of the wait
 	outcome *Outcome
 	guess   float64
-	bytes   *gate // to be settled by Size
+	share   float64 // at which guess was charged
+	bytes   *gate   // to be settled by Size
 }
 
 // Free reports that the request may go on at once.
@@ -211,7 +212,7 @@ func (t *Table) Read(backup bool) Pass {
 		p.outcome, share, count = &t.Counts.Backup, t.share(backupShare), t.gates[gateBackup].Load()
 	}
 	if p.through(count, 1, share, now) && bytes != nil {
-		p.guess, p.bytes = bytes.guess(), bytes
+		p.guess, p.bytes, p.share = bytes.guess(), bytes, share
 		if !p.through(bytes, p.guess, share, now) {
 			count.leave(1, share)
 			p.bytes = nil
@@ -247,7 +248,7 @@ func (p *Pass) count() {
 func (p *Pass) Size(n int) {
 	if p.bytes != nil {
 		p.bytes.learn(float64(n))
-		p.bytes.settle(float64(n)-p.guess, p.table.share(leaderShare))
+		p.bytes.settle(float64(n)-p.guess, p.share)
 	}
 }
 
