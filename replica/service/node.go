@@ -122,7 +122,7 @@ func (s *Service) diskInfo(req *rpc.Request) {
 	}
 	leaders, followers := map[int32][]*base.Gpid{}, map[int32][]*base.Gpid{}
 	s.o.Host.Each(func(table, index int32, r *host.Replica) {
-		if arg.AppName != "" && r.Table().Name != arg.AppName {
+		if t := r.Table(); arg.AppName != "" && (t == nil || t.Name != arg.AppName) {
 			return
 		}
 		held := followers

@@ -166,7 +166,8 @@ func (s *Store) GetBootstrapInfo(shard, id uint64) (b pb.Bootstrap, err error) {
 	if r == nil || r.bootstrap == nil {
 		return b, raftio.ErrNoBootstrapInfo
 	}
-	return b, b.Unmarshal(r.bootstrap)
+	err = b.Unmarshal(r.bootstrap)
+	return b, err
 }
 
 // SaveRaftState implements raftio.ILogDB. It does not wait for the disk when
@@ -344,7 +345,8 @@ func (s *Store) GetSnapshot(shard, id uint64) (ss pb.Snapshot, err error) {
 	if r == nil || r.snapshot == nil {
 		return ss, nil
 	}
-	return ss, ss.Unmarshal(r.snapshot)
+	err = ss.Unmarshal(r.snapshot)
+	return ss, err
 }
 
 // ReadRaftState implements raftio.ILogDB. The log is asked for behind lastIndex,
