@@ -26,7 +26,7 @@ type UpdateEnvs struct {
 	Keys   []string // for set and del
 	Values []string // for set, as many as keys
 	Prefix string   // for clear; empty means everything
-	// Were makes a set conditional. If it is not empty, it holds the expected current value of each
+	// Were makes a set or del conditional. If it is not empty, it holds the expected current value of each
 	// key, "" for an absent one, and a mismatch refuses the command with VersionOutdated.
 	Were []string
 }
@@ -59,6 +59,14 @@ func (c *UpdateEnvs) apply(s *State) Result {
 }
 
 func (c *UpdateEnvs) change(t *Table) Result {
+	if len(c.Were) > 0 && len(c.Were) != len(c.Keys) {
+		return refuse(code.InvalidParameters, "%d keys, %d values and %d former ones", len(c.Keys), len(c.Values), len(c.Were))
+	}
+	for i, was := range c.Were {
+		if t.Envs[c.Keys[i]] != was {
+			return refuse(code.VersionOutdated, "somebody else has changed %s", c.Keys[i])
+		}
+	}
 	switch c.Op {
 	case EnvSet:
 		return c.set(t)
@@ -71,13 +79,8 @@ func (c *UpdateEnvs) change(t *Table) Result {
 }
 
 func (c *UpdateEnvs) set(t *Table) Result {
-	if len(c.Keys) == 0 || len(c.Keys) != len(c.Values) || len(c.Were) > 0 && len(c.Were) != len(c.Keys) {
+	if len(c.Keys) == 0 || len(c.Keys) != len(c.Values) {
 		return refuse(code.InvalidParameters, "%d keys, %d values and %d former ones", len(c.Keys), len(c.Values), len(c.Were))
-	}
-	for i, was := range c.Were {
-		if t.Envs[c.Keys[i]] != was {
-			return refuse(code.VersionOutdated, "somebody else has changed %s", c.Keys[i])
-		}
 	}
 	for i, k := range c.Keys {
 		t.Envs[k] = c.Values[i]
