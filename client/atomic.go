@@ -113,6 +113,8 @@ func (t *Table) checkAndSet(spec *opSpec, hashKey []byte, c Check, p Put) prepar
 	return prepare(t, spec, key.Hash(hashKey, nil), frame.RPCCheckAndSet, req, decodeCheck)
 }
 
+// checkCheck validates the arguments common to conditional writes and converts ttl to an expiry
+// time.
 func (t *Table) checkCheck(spec *opSpec, hashKey []byte, c Check, ttl time.Duration) (int32, error) {
 	if err := checkKey(spec.name, t.name, hashKey, true); err != nil {
 		return 0, err
@@ -123,6 +125,8 @@ func (t *Table) checkCheck(spec *opSpec, hashKey []byte, c Check, ttl time.Durat
 	return checkTTL(spec.name, t.name, ttl)
 }
 
+// decodeCheck decodes the reply to a conditional write. The Pegasus protocol reports a failed
+// condition as the status TryAgain, which is therefore a result here and not an error.
 func decodeCheck(c *pendingCall, body []byte) (CheckResult, error) {
 	r, err := wire.DecodeCheck(body)
 	if err != nil {

@@ -16,6 +16,11 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
+// A batch is split into independent calls, its parts, each with its own retries. Reads are grouped
+// by partition and writes by hash key. batch.open is a reference count: it is incremented before a
+// part starts and decremented by end. The code that starts parts holds a reference too, so that an
+// early reply cannot complete a batch that is only half started.
+
 // batchKeys bounds one BATCH_GET call, so that its answer stays a small part of
 // what a server may send.
 const batchKeys = 500
@@ -148,6 +153,7 @@ func (b *batch[T]) end() {
 	b.d.fire(b.out, nil)
 }
 
+// batchGet is a running BatchGet. keys is a private copy, indexed like the results.
 type batchGet struct {
 	*batch[GetResult]
 	keys []Key
@@ -197,6 +203,8 @@ func (w *batchRoute) OnRoute(err error) {
 	}
 }
 
+// sendAlone reads one key with a plain get. It is the fallback when the routing lookup has failed
+// and the keys cannot be grouped.
 func (g *batchGet) sendAlone(i int) {
 	k := g.keys[i]
 	p := prepareByKey(g.t, &opBatchGet, frame.RPCGet, k.HashKey, k.SortKey, decodeValue)
@@ -207,6 +215,8 @@ func (g *batchGet) sendAlone(i int) {
 	})
 }
 
+// sendGroup reads keys that share a partition according to snap. If the partition count changes
+// before the call succeeds, the keys are grouped again.
 func (g *batchGet) sendGroup(snap *route.Snapshot, group []int, by startedBy) {
 	req := &rrdb.BatchGetRequest{Keys: make([]*rrdb.FullKey, len(group))}
 	full := make([]rrdb.FullKey, len(group))
@@ -229,6 +239,8 @@ func (g *batchGet) sendGroup(snap *route.Snapshot, group []int, by startedBy) {
 	})
 }
 
+// deliver stores the results of one group. The server omits missing records from its reply, so a
+// key that is not in found gets ErrNotFound.
 func (g *batchGet) deliver(group []int, found map[string][]byte, err error) {
 	var buf []byte
 	for _, i := range group {
@@ -245,6 +257,7 @@ func (g *batchGet) deliver(group []int, found map[string][]byte, err error) {
 	}
 }
 
+// decodeFound returns the values of a reply, indexed by encoded key (see key.Append).
 func decodeFound(c *pendingCall, body []byte) (map[string][]byte, error) {
 	status, list, err := wire.DecodeFound(c.keep(body))
 	if err != nil {
@@ -267,6 +280,9 @@ func decodeFound(c *pendingCall, body []byte) (map[string][]byte, error) {
 // atomic or ordered. The results hold an error per entry, nil for those written; the error
 // is a *BatchError if there is one. Cancelling gives up the parts that wait; the
 // batch ends with what became of each.
+//
+// At most 500 records form one atomic step; a larger group is split. Records with an empty hash key
+// are written one by one.
 func (t *Table) BatchSet(ctx context.Context, entries []Entry) ([]error, error) {
 	return waitOrCancel(ctx, t.BatchSetAsync(ctx, entries))
 }
@@ -352,6 +368,8 @@ func groupBy[K comparable](n int, of func(int) (k K, together bool)) [][]int {
 
 type writeBatch struct{ *batch[error] }
 
+// newWriteBatch returns a batch with one reference held. The caller must call end after it has
+// started all parts.
 func newWriteBatch(ctx context.Context, t *Table, op string, n int) writeBatch {
 	b := writeBatch{newBatch(ctx, t, op, make([]error, n), func(e *error) error { return *e })}
 	b.open.Add(1)

@@ -17,6 +17,10 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 )
 
+// This file is the transport of Bins: one blocking connection that speaks Aerospike's protocol,
+// with one request outstanding at a time. It needs no routing, because Arion's servers forward such
+// requests to the leader. The Client's retry policy, in-flight limits and call hooks do not apply.
+
 // Bins connects to a table of model bins. Close it.
 func (t *Table) Bins(ctx context.Context) (*Bins, error) {
 	b := &Bins{table: t.name}
@@ -57,7 +61,8 @@ func (n AerospikeNode) Bins(ctx context.Context) (*Bins, error) {
 	return b, b.connected(ctx)
 }
 
-// dialLeader picks a server by chance, so that several Bins spread.
+// dialLeader tries the leaders of the table's partitions in random order until one accepts the
+// connection. The random order spreads the handles of a program over the servers.
 func (b *Bins) dialLeader(ctx context.Context, c *Client) error {
 	routing, err := c.QueryRouting(ctx, b.table)
 	if err != nil {
@@ -105,6 +110,7 @@ func (b *Bins) login(ctx context.Context, proof aerospike.Fields) error {
 	})
 }
 
+// connected dials and logs in unless there is a connection already.
 func (b *Bins) connected(ctx context.Context) error {
 	switch {
 	case b.nc != nil:
@@ -142,7 +148,8 @@ func (b *Bins) info(ctx context.Context, op, command string, write bool) (answer
 	return answer, err
 }
 
-// one is a binCall.
+// one sends a request that has a single reply; it is the binCall used outside transactions. An
+// error code from the server is returned along with the reply and leaves the connection open.
 func (b *Bins) one(ctx context.Context, op string, m aerospike.Message) (answer aerospike.Message, err error) {
 	write := m.Info2 != 0
 	m.Timeout = millisecondsLeft(ctx)
@@ -177,6 +184,10 @@ func (b *Bins) stream(ctx context.Context, op string, m aerospike.Message, write
 
 // exchange sends a frame and gives take the bodies of the answers. Any error ends the connection:
 // what is left of an answer would be taken for the next one.
+//
+// frame must start with a frame header, whose length is filled in here. Each body is newly
+// allocated, so take may retain it. Cancelling ctx closes the socket to interrupt the I/O. If write
+// is set, an I/O error after the whole frame was written is an unknown outcome.
 func (b *Bins) exchange(ctx context.Context, op string, frame []byte, write bool, take func(body []byte) (more bool, err error)) (err error) {
 	if ctx.Err() != nil {
 		return b.broken(ctx, op, ctx.Err(), false)
@@ -233,6 +244,9 @@ func (b *Bins) broken(ctx context.Context, op string, cause error, unknown bool)
 	return b.failure(op, ErrUnavailable, cause, unknown)
 }
 
+// deadlineOf returns the deadline of ctx, or else the default scan timeout from now, regardless of
+// WithTimeouts. It is evaluated for each frame, so without a deadline a scan can run for as long as
+// data keeps arriving.
 func deadlineOf(ctx context.Context) time.Time {
 	if deadline, has := ctx.Deadline(); has {
 		return deadline

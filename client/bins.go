@@ -32,8 +32,10 @@ type Bins struct {
 
 // BinRecord is a record of such a table. Digest names it; BinDigest makes one.
 type BinRecord struct {
-	Set        string
-	Key        []byte // what the record's writer calls it, the type first; empty: he has not said
+	Set string
+	// Key is the user key, prefixed with its type byte. It is empty if the writer sent only the
+	// digest.
+	Key        []byte
 	Digest     []byte
 	Generation uint16
 	Expires    time.Time // zero = never
@@ -83,6 +85,8 @@ func (b *Bins) Operate(ctx context.Context, r *BinRecord, ops []bins.Op, w BinWr
 // readOps are the operations that change nothing.
 var readOps = []byte{bins.OpRead, bins.OpCDTRead, bins.OpExpRead, bins.OpBitsRead, bins.OpHLLRead, bins.OpTextRead, bins.OpToText}
 
+// operation builds the request for Operate. The read and write flags are derived from ops; later
+// steps recognize a write by a nonzero Info2.
 func (b *Bins) operation(r *BinRecord, ops []bins.Op, w BinWrite) aerospike.Message {
 	m := b.about(r)
 	for _, op := range ops {
@@ -250,6 +254,7 @@ func (b *Bins) Info(ctx context.Context, command string) (string, error) {
 	return b.info(ctx, "info", command, false)
 }
 
+// about returns a message with only the fields that identify r. The table is the namespace.
 func (b *Bins) about(r *BinRecord) (m aerospike.Message) {
 	m.AddField(aerospike.FieldNamespace, []byte(b.table))
 	m.AddField(aerospike.FieldSet, []byte(r.Set))
@@ -260,6 +265,8 @@ func (b *Bins) about(r *BinRecord) (m aerospike.Message) {
 	return m
 }
 
+// binRecordOf converts a reply to a record whose slices alias the reply. In a reply the TTL field
+// holds an absolute expiry time, not a duration.
 func binRecordOf(m *aerospike.Message) *BinRecord {
 	r := &BinRecord{
 		Set: string(m.Fields.Get(aerospike.FieldSet)), Key: m.Fields.Get(aerospike.FieldUserKey), Digest: m.Fields.Get(aerospike.FieldDigest),
@@ -294,6 +301,8 @@ var binKinds = map[uint8]error{
 	txn.Blocked: ErrConflict, txn.VersionMismatch: ErrConflict, txn.Expired: ErrTxnExpired, txn.Aborted: ErrTxnExpired, txn.TooManyWrites: ErrTooLarge,
 }
 
+// refusal converts a result code to an error, or nil for OK. Only a timeout leaves the outcome of a
+// write unknown.
 func (b *Bins) refusal(op string, result uint8, write bool) error {
 	if result == aerospike.OK {
 		return nil

@@ -13,6 +13,17 @@ import (
 	"github.com/arionkv/arion/kv/bins/txn"
 )
 
+// The client coordinates a transaction. Its durable state is the monitor, a record derived from the
+// transaction's ID that holds the deadline, the digests written and the commit flag.
+//
+// Before the first write to a record, its digest is added to the monitor (list). This order lets
+// the servers find every lock if the client dies. Reads only remember the version they saw.
+//
+// Commit has three steps. It checks that the records read still have their versions (verify). It
+// sets the flag in the monitor, which is the commit point (decide). Finally it rolls the written
+// records forward and deletes the monitor (end). A read-only transaction has no monitor and needs
+// only the first step.
+
 // BinTxn is a serializable transaction over records of a table of model bins, in any shards. A write
 // locks its record until Commit or Abort. Reads lock nothing: that they fit together is known only
 // once Commit has succeeded.
@@ -91,7 +102,9 @@ func (t *BinTxn) Operate(ctx context.Context, r *BinRecord, ops []bins.Op, w Bin
 	return binRecordOf(&answer).Bins, err
 }
 
-// call is a binCall.
+// call sends a request as part of the transaction and tracks the record's version. A successful
+// write whose reply carries no version clears it: the record is now locked and need not be verified
+// at commit.
 func (t *BinTxn) call(ctx context.Context, op string, m aerospike.Message) (answer aerospike.Message, err error) {
 	digest, write := m.Fields.Get(aerospike.FieldDigest), m.Info2 != 0
 	if t.state != txnOpen {
@@ -166,6 +179,8 @@ func (t *BinTxn) Commit(ctx context.Context) error {
 	return t.decide(ctx)
 }
 
+// decide writes the commit flag. Any result other than a definite commit or abort leaves the
+// transaction in doubt with its locks held, and Commit may be called again.
 func (t *BinTxn) decide(ctx context.Context) error {
 	answer, err := t.monitor(ctx, "commit", BinWrite{}, bins.Op{Code: bins.OpWrite, Particle: bins.ParticleBool, Name: aerospike.MonitorBinCommit, Value: []byte{1}})
 	switch {
@@ -195,6 +210,7 @@ func (t *BinTxn) Abort(ctx context.Context) error {
 	return nil
 }
 
+// verify fails if a record has changed since it was read, or if a write had an unknown outcome.
 func (t *BinTxn) verify(ctx context.Context) error {
 	if t.doomed != nil {
 		return t.doomed

@@ -14,7 +14,27 @@ import (
 	"github.com/arionkv/arion/internal/mux/wheel"
 )
 
-// opSpec is what is known about a kind of call.
+// This file and retry.go implement the life cycle of a request to a replica server. Every attempt
+// starts in dispatchAndUnlock ("dispatch" below), which moves the call to stateRouting if no
+// routing is cached, to stateWaiting if the leader is unknown or unreachable, and otherwise to
+// stateSent.
+//
+//	state         event                                next
+//	stateNew      admitted by the limiter              dispatch
+//	stateRouting  OnRoute, success                     dispatch
+//	              OnRoute, transient error             stateWaiting
+//	stateSent     OnReply, success                     stateDone
+//	              OnReply, retryable error; OnLost     stateWaiting
+//	              Wake, hedging delay has passed       stateSent, with a second flight
+//	stateWaiting  Wake; OnRoute with another leader    dispatch
+//	any           deadline, cancel, permanent error    stateDone
+//
+// A call that may not be retried fails instead of entering stateWaiting. In the three middle states
+// the call's timer is always armed. The client keeps no list of its calls, so Client.Close relies
+// on the timers to reach them.
+
+// opSpec describes how one kind of operation is timed out, retried and hedged. Its values are
+// shared by all calls of that kind and are never modified.
 type opSpec struct {
 	name  string
 	class timeoutClass
@@ -24,10 +44,12 @@ type opSpec struct {
 	once bool
 	// hedge: a follower may answer it.
 	hedge bool
-	// single: never repeated by the call itself (its caller does, differently).
+	// single disables all retries, even of a request that was never sent. Scanners set it when they
+	// continue a scan, because they recover by reopening the scan instead.
 	single bool
 }
 
+// timeoutClass selects the field of Timeouts that applies if the context has no deadline.
 type timeoutClass uint8
 
 const (
@@ -59,7 +81,8 @@ const (
 // anyPartition: the call goes where its hash belongs.
 const anyPartition = -1
 
-// keep gives the body of the reply, for good; c has ended.
+// keep returns the reply body in memory that outlives the decoder. It copies the body unless the
+// connection has handed over its buffer (c.own). The call must have ended.
 func (c *pendingCall) keep(body []byte) []byte {
 	r := mux.Reply{Reply: frame.Reply{Body: body}, Own: c.own}
 	return r.Keep()
@@ -81,13 +104,15 @@ type finisher interface{ finish(body []byte, err *Error) }
 // Lock order: pendingCall.mu, then those of mux, wheel and route, none of which calls
 // back with its lock held.
 type pendingCall struct {
-	t    *Table
-	op   *opSpec
-	fin  finisher
+	t   *Table
+	op  *opSpec
+	fin finisher
+	// hash selects the partition, unless fixed does, and the connection to its leader.
 	hash uint64
 	// fixed is the partition of a call that has no key, or anyPartition.
 	fixed int32
-	// sameCount, if not 0, is the partition count the request was made for.
+	// sameCount, if not 0, is the partition count for which the request was built. If the routing
+	// shows another count, the call fails with errRecount instead of being misrouted.
 	sameCount int32
 
 	start    wheel.Time
@@ -95,17 +120,23 @@ type pendingCall struct {
 	size     int64 // what the limiter was charged
 	span     *Span // nil = not traced
 
-	mu     sync.Mutex
-	state  callState
-	maybe  bool        // a try may have taken effect
+	// mu guards the fields below. Once state is stateDone, the goroutine that set it reads them
+	// without the lock to build the result.
+	mu    sync.Mutex
+	state callState
+	// maybe is set once any attempt of a write may have taken effect. It is never cleared, since
+	// the rejection of a later attempt says nothing about an earlier one.
+	maybe  bool
 	silent uint32      // the attempt whose server has fallen silent
 	asking bool        // for routing, on account of that
 	hedged bool        // the time to ask a follower has passed
 	kind   backoffKind // of the present pause
 	// frame is the whole request; header and sequence number are set per try.
-	frame    []byte
-	buffer   *[]byte // where frame's memory goes back to
-	timer    wheel.Timer
+	frame  []byte
+	buffer *[]byte // where frame's memory goes back to
+	timer  wheel.Timer
+	// attempts counts sends, including a hedged one. Its value also tags each send, so that late
+	// events for an earlier attempt can be recognized and ignored.
 	attempts uint32
 	primary  flight
 	hedge    flight
@@ -119,7 +150,7 @@ type pendingCall struct {
 	own      []byte              // the memory of the reply if it may be kept
 }
 
-// flight is one try under way.
+// flight identifies an attempt that awaits its reply. A nil conn means that there is none.
 type flight struct {
 	conn    *mux.Conn
 	seq     int32
@@ -132,8 +163,11 @@ var (
 	errUnsent   = errors.New("the request had not left: larger ones than the server answers in time were before it")
 )
 
-// begin admits the call and sends it. With watch the end of ctx cancels it; with force it
-// is an inner step of another call, and does not wait for room.
+// begin sets the deadline, admits the call and dispatches it. It may block in admission. All
+// failures are reported through c.fin, possibly before begin returns.
+//
+// If watch is set, the end of ctx cancels the call; otherwise the caller must see to that. If force
+// is set, the call counts against the in-flight limits but never waits for them.
 func (c *pendingCall) begin(ctx context.Context, watch, force bool) {
 	cl := c.t.c
 	c.timer.Wake = c
@@ -166,7 +200,9 @@ func (c *pendingCall) begin(ctx context.Context, watch, force bool) {
 	c.dispatchAndUnlock(c.start)
 }
 
-// admit takes a place among the calls in flight.
+// admit charges the call to the in-flight limiter, waiting for capacity if the overload policy is
+// Block. A deadline that passes during the wait is reported as ErrOverloaded. After an error
+// nothing is charged and nothing has been sent.
 func (c *pendingCall) admit(ctx context.Context, force bool) error {
 	cl := c.t.c
 	if force {
@@ -231,6 +267,8 @@ func (c *pendingCall) dispatchAndUnlock(now wheel.Time) {
 	c.mu.Unlock()
 }
 
+// sendLocked queues one attempt on a connection to c.node. The request was encoded only once; each
+// attempt overwrites the routing fields of its header.
 func (c *pendingCall) sendLocked(now wheel.Time) error {
 	cn, err := c.node.Conn(c.hash)
 	if err != nil {
@@ -252,6 +290,8 @@ func (c *pendingCall) sendLocked(now wheel.Time) error {
 	return nil
 }
 
+// address returns the routing fields for the next attempt. The timeout that the server sees is the
+// time left until the deadline, at least 1 ms.
 func (c *pendingCall) address(now wheel.Time) frame.Route {
 	left := max(1, time.Duration(c.deadline-now).Milliseconds())
 	return frame.Route{TableID: c.snap.TableID, Partition: c.placed, Hash: c.hash, TimeoutMS: int32(min(left, 1<<30))}
@@ -265,7 +305,9 @@ func (c *pendingCall) nextWake(now wheel.Time) wheel.Time {
 	return c.deadline
 }
 
-// OnReply takes an answer.
+// OnReply handles a reply on the connection's reader goroutine. The first successful reply, from
+// the leader or from a hedged follower, ends the call. A follower's error is ignored, and so is a
+// reply to an attempt that was already given up.
 func (c *pendingCall) OnReply(attempt uint32, r mux.Reply) {
 	c.mu.Lock()
 	hedge := c.hedge.conn != nil && attempt == c.hedge.attempt
@@ -293,7 +335,8 @@ func (c *pendingCall) OnReply(attempt uint32, r mux.Reply) {
 // Deadline implements mux.DeadlineSink.
 func (c *pendingCall) Deadline() wheel.Time { return c.deadline }
 
-// OnLost takes the loss of a connection.
+// OnLost handles an attempt that will get no reply. sent reports whether the request may have
+// reached the server; if it cannot have, even a non-idempotent write is safe to retry.
 func (c *pendingCall) OnLost(attempt uint32, sent bool, err error) {
 	c.mu.Lock()
 	switch {
@@ -314,7 +357,9 @@ func (c *pendingCall) OnLost(attempt uint32, sent bool, err error) {
 	c.mu.Unlock()
 }
 
-// OnRoute takes the end of a routing refresh.
+// OnRoute implements route.Waiter. A waiter cannot be unregistered, so the call may be in any state
+// by now. A new leader cuts a backoff short, unless the server was busy, and lets the call leave a
+// server that has stopped responding (see OnSilent).
 func (c *pendingCall) OnRoute(err error) {
 	c.mu.Lock()
 	c.asking = false
@@ -344,6 +389,8 @@ func (c *pendingCall) OnRoute(err error) {
 // errNoTable is what the meta servers' ObjectNotFound means for a call.
 var errNoTable = &code.Error{Code: code.AppNotExist}
 
+// routedAndUnlock continues a call that had no routing at all. It fails at once if the table does
+// not exist, access is denied or the addresses are not those of meta servers.
 func (c *pendingCall) routedAndUnlock(err error, now wheel.Time) {
 	switch {
 	case err == nil:
@@ -357,7 +404,8 @@ func (c *pendingCall) routedAndUnlock(err error, now wheel.Time) {
 	}
 }
 
-// Wake takes the passing of time.
+// Wake is called by the timer wheel. A single timer serves for the deadline, the backoff, the
+// hedging delay and shutdown, so the reason is derived from the time and the state.
 func (c *pendingCall) Wake(now wheel.Time) {
 	c.mu.Lock()
 	switch {
@@ -393,7 +441,8 @@ func (c *pendingCall) cancel(cause error) {
 	c.failAndUnlock(cause)
 }
 
-// failAndUnlock ends the call without a result.
+// failAndUnlock ends the call with an error. The attempts in flight are withdrawn first, because
+// that determines whether the error must report an unknown outcome.
 func (c *pendingCall) failAndUnlock(err error) {
 	if c.state == stateDone {
 		c.mu.Unlock()
@@ -419,7 +468,9 @@ func (c *pendingCall) forgetLocked() {
 	}
 }
 
-// finishAndUnlock ends the call.
+// finishAndUnlock moves the call to stateDone and delivers its result. The limiter is released
+// before the result is delivered: a callback that starts another call could otherwise wait for the
+// capacity that its own call still holds.
 func (c *pendingCall) finishAndUnlock(body []byte, err *Error) {
 	began := c.state != stateNew
 	c.state = stateDone
@@ -442,6 +493,8 @@ func (c *pendingCall) finishAndUnlock(body []byte, err *Error) {
 	c.fin.finish(body, err)
 }
 
+// report notifies the call hooks and ends the span. It runs before the body is decoded, so errors
+// carried inside the body, such as ErrNotFound, count as successes here.
 func (c *pendingCall) report(body []byte, err *Error) {
 	hooks := c.t.c.cfg.hooks.call
 	if len(hooks) == 0 && c.span == nil {
@@ -470,14 +523,16 @@ func addrOf(n *mux.Node) string {
 	return n.Addr()
 }
 
-// Frames come from a pool; those that a connection keeps after Send do not return to
-// it, and none that is large.
+// keepFrame is the largest capacity of a request buffer that is returned to the pool. A connection
+// may keep referring to a larger frame after Send, so those must not be reused.
 const keepFrame = mux.BulkFrame - 1
 
 var frames = sync.Pool{New: func() any { b := make([]byte, 0, 512); return &b }}
 
 func getFrame() *[]byte { return frames.Get().(*[]byte) }
 
+// putFrame recycles a request buffer. It stores frame in b because encoding may have outgrown the
+// slice that b held.
 func putFrame(b *[]byte, frame []byte) {
 	if b == nil || cap(frame) > keepFrame {
 		return

@@ -19,6 +19,14 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
+// The change feed is read by one goroutine per shard (follower.go). Each long-polls its leader and
+// passes pages to Next over an unbuffered channel, so it is at most one page ahead of the consumer.
+// There is no ordering between shards.
+//
+// Positions are tracked twice: a follower knows what it has fetched, and Changes.at records what
+// the consumer has received. Only the latter goes into a cursor. Positions belong to slot ranges
+// and not to shard IDs, which keeps a cursor valid when a shard splits.
+
 // ChangeKind says what became of a record.
 type ChangeKind uint8
 
@@ -103,8 +111,8 @@ type Bin struct {
 	Value []byte
 }
 
-// describe fills in what key and value mean in a table of the model. false: it is one of the
-// servers' own.
+// describe decodes the stored key and value according to the table's model. It returns false for
+// internal rows of an ordered table, such as sessions and index entries.
 func (c *Change) describe(m setting.Model) (shown bool, err error) {
 	if c.HashKey, c.SortKey, err = m.SplitKey(c.Key); err != nil {
 		return false, err
@@ -194,6 +202,8 @@ type changesPage struct {
 	err     error
 }
 
+// changesCursor is the content of a ChangesCursor, which is this structure as JSON in unpadded
+// URL-safe base64.
 type changesCursor struct {
 	Format int
 	Table  string
@@ -249,6 +259,8 @@ func (c *Changes) resume(cursor ChangesCursor) error {
 	return nil
 }
 
+// check verifies that the cursor belongs to table and that its ranges cover all slots in order,
+// without gaps or overlaps.
 func (d *changesCursor) check(table string) error {
 	switch {
 	case d.Format != cursorFormat:
@@ -269,7 +281,9 @@ func (d *changesCursor) check(table string) error {
 	return nil
 }
 
-// Cursor is behind the last change that Next has given.
+// Cursor returns the position from which a later call of Table.Changes can resume. It advances only
+// when Next returns the last change of a page, so a cursor taken within a page replays that page.
+// It is exact whenever Next has just returned a Change with a zero Kind.
 func (c *Changes) Cursor() ChangesCursor {
 	b, err := json.Marshal(changesCursor{Format: cursorFormat, Table: c.t.name, At: c.at})
 	if err != nil {
@@ -321,8 +335,8 @@ func (c *Changes) Next() (Change, error) {
 	return Change{}, c.done
 }
 
-// deliver notes how far a follower is. What it no longer has stays where it was, and is
-// another one's.
+// deliver records that the consumer has received everything up to f. If the range of f has shrunk,
+// its shard was split; the remaining slots get an entry of their own at the old position.
 func (c *Changes) deliver(f followed) {
 	i := slices.IndexFunc(c.at, func(o followed) bool { return o.Slots.From == f.Slots.From })
 	rest := c.at[i]

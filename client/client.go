@@ -42,10 +42,13 @@ type Client struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 	closed atomic.Bool
-	// pegasus: the servers have said that they do not know a call of ours.
+	// pegasus is set once a server has rejected Arion's scan RPC as unsupported. From then on, all
+	// scanners of this client use the RPC of Apache Pegasus.
 	pegasus atomic.Bool
 
-	mu     sync.Mutex
+	mu sync.Mutex
+	// tables caches handles by name, so that their users share one routing cache. Entries are never
+	// removed.
 	tables map[string]*Table
 }
 
@@ -71,7 +74,7 @@ func Open(ctx context.Context, metas []string, opts ...Option) (*Client, error) 
 	return c, nil
 }
 
-// Local begins the address of a meta server that is the path of its socket.
+// Local is the prefix that marks a meta server address as the path of a Unix socket.
 const Local = mux.Local
 
 func checkAddresses(metas []string) error {
@@ -105,7 +108,8 @@ func newClient(cfg config, metas []string) *Client {
 	return c
 }
 
-// reach waits for the first meta server to answer.
+// reach connects to all meta servers in parallel and returns when the first one answers. Rejected
+// credentials end it at once, without waiting for the other servers.
 func (c *Client) reach(ctx context.Context, metas []string) error {
 	ctx, cancel := c.metaContext(ctx)
 	defer cancel()

@@ -16,6 +16,9 @@ type Cursor string
 // cursorFormat begins every cursor; another number is another layout.
 const cursorFormat = 1
 
+// cursorData is the content of a Cursor, which is this structure as JSON in unpadded URL-safe
+// base64. Applications store cursors, so the field names here and in the nested types are a
+// persistent format. No server-side state is referenced.
 type cursorData struct {
 	Format  int
 	Table   string

@@ -48,10 +48,13 @@ type Deferred[T any] struct {
 	fired bool // value and err are set
 	busy  bool // callbacks are queued to run, running, or wait for another Deferred
 
+	// first and more form the queue of callbacks. The head is stored inline so that a single
+	// callback needs no slice.
 	first   callback[T]
 	more    []callback[T]
 	waiters *waiter
-	done    chan struct{}
+	// done is created by the first call of Done. Wait uses the pooled waiters instead.
+	done chan struct{}
 
 	exec   *executor
 	cancel canceler
@@ -122,6 +125,8 @@ func (d *Deferred[T]) Chain(f func(T) *Deferred[T]) *Deferred[T] {
 	return d.add(callback[T]{chain: f})
 }
 
+// add queues a callback. If the result is available and no goroutine is running the chain, the
+// calling goroutine runs it.
 func (d *Deferred[T]) add(c callback[T]) *Deferred[T] {
 	d.mu.Lock()
 	if d.first.empty() && len(d.more) == 0 {
@@ -157,7 +162,9 @@ func (d *Deferred[T]) fire(v T, err error) {
 	d.exec.submit(d)
 }
 
-// run works off the chain. The caller has set busy and owns the chain by that.
+// run executes the queued callbacks without holding mu during any of them. The caller must have set
+// busy, which excludes other runners. If a callback returns another Deferred, run returns with busy
+// still set, and resume continues the chain when that one fires.
 func (d *Deferred[T]) run() {
 	d.mu.Lock()
 	for {
@@ -199,6 +206,8 @@ func (d *Deferred[T]) resume(v T, err error) {
 	d.run()
 }
 
+// invoke runs the callback if it applies to the current result and otherwise passes the result
+// through. A non-nil inner is a Deferred that the chain must wait for.
 func (c *callback[T]) invoke(v T, err error) (out T, inner *Deferred[T], outErr error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -293,7 +302,8 @@ func (d *Deferred[T]) Wait(ctx context.Context) (T, error) {
 	return d.value, d.err
 }
 
-// leave takes w off the list, or takes the token it got meanwhile.
+// leave unregisters a waiter whose context has ended. If it was signalled concurrently, the signal
+// is drained so that the waiter returns to the pool with an empty channel.
 func (d *Deferred[T]) leave(w *waiter) {
 	d.mu.Lock()
 	found := false
@@ -336,7 +346,9 @@ type deferredCanceler[T any] struct{ d *Deferred[T] }
 
 func (c deferredCanceler[T]) cancel(cause error) { c.d.cancelWith(cause) }
 
-// waitOrCancel is the synchronous form of a call: leaving means giving up.
+// waitOrCancel waits for d and cancels it if ctx ends first. It then waits again instead of
+// returning ctx.Err(), because the call may have succeeded in the meantime and only its own error
+// tells whether a write may have taken effect.
 func waitOrCancel[T any](ctx context.Context, d *Deferred[T]) (T, error) {
 	v, err := d.Wait(ctx)
 	if err != nil && err == ctx.Err() {

@@ -18,4 +18,16 @@
 //
 // docs/client.md tells the whole story; DESIGN.md beside this file how it works.
 // Tests of programs that use this package find a fake cluster in test/fakekv.
+//
+// # Structure
+//
+// A [Client] owns the connections, the timers and one [Table] per table name. The methods of Table
+// serve the model "records"; [Table.Ordered] and [Table.Bins] return handles for the other two
+// models. The shell and the web console are built on this package as well.
+//
+// An operation validates and encodes its arguments on the caller's goroutine (table.go, op.go) and
+// then becomes a pendingCall (call.go), which is admitted by internal/limit, routed by
+// internal/route and retried by retry.go. There is no goroutine per call: replies, timers and
+// routing updates drive it until it fires its [Deferred]. The synchronous methods wait for that
+// Deferred. Only Bins takes another path, a blocking connection of its own (binconn.go).
 package client

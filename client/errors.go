@@ -244,6 +244,9 @@ func (c *pendingCall) describe() *Error {
 	return e
 }
 
+// errorLocked builds the error that the caller sees. Kind describes the last failure, while Unknown
+// covers all attempts: an ErrBusy can have an unknown outcome if an earlier attempt lost its
+// connection.
 func (c *pendingCall) errorLocked(err error) *Error {
 	e := c.describe()
 	e.Unknown = c.maybe && c.op.write
@@ -290,6 +293,7 @@ func codeError(name []byte) *code.Error {
 	return e
 }
 
+// printable truncates and sanitizes bytes from a server for use in an error message.
 func printable(b []byte) string {
 	const most = 64
 	out := make([]byte, 0, most)

@@ -7,8 +7,14 @@ import (
 
 // executor runs callbacks on a few goroutines, started when there is something
 // to run. A nil executor runs them where they are submitted.
+//
+// It keeps application code off the connection readers, where a slow callback would delay every
+// other reply. The queue is unbounded so that submitting never waits for a worker;
+// pendingCall.admit applies backpressure instead.
 type executor struct {
-	max     int
+	max int
+	// backlog is the number of queued runners. It is atomic so that admission can read it without
+	// mu.
 	backlog atomic.Int64
 
 	mu      sync.Mutex
@@ -31,6 +37,8 @@ func newExecutor(workers int) *executor {
 	return e
 }
 
+// submit queues r. After close, once the workers have exited, it runs r inline so that no callback
+// is lost.
 func (e *executor) submit(r runner) {
 	if e == nil {
 		r.run()

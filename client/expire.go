@@ -24,7 +24,8 @@ func (t *Table) Expire(ctx context.Context, hashKey, sortKey []byte, ttl time.Du
 	return err
 }
 
-// exchangeTTL writes the value that is there once more.
+// exchangeTTL emulates Expire by a compare-and-exchange of the value with itself. It starts over
+// whenever another writer has changed the value in between.
 func (t *Table) exchangeTTL(ctx context.Context, hashKey, sortKey []byte, ttl time.Duration) error {
 	for {
 		value, err := t.Get(ctx, hashKey, sortKey)

@@ -15,6 +15,14 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
+// This file is the half of Scanner that talks to servers. Opening a scan returns the first page
+// and, if more remains, a context: the ID of the scan's state on that server. Further pages are
+// requested by context. A context is only an optimization. The scanner remembers the last key it
+// fetched, and when continuing fails it opens a new scan after that key.
+//
+// A fetch is a chain of callbacks that ends in arrived or failed. It does not use any caller's
+// context.Context, so a cancelled Next leaves the page for the next call.
+
 var (
 	// Opening reads and may be repeated.
 	opOpenScan = opSpec{name: "scan", class: classScan}
@@ -67,6 +75,8 @@ func (r routed) OnRoute(err error) {
 	r.s.failed(r.s.t.routingError(opOpenScan.name, err))
 }
 
+// newOp prepares a scan request. An ordered scan is routed by its hash key. An unordered one
+// addresses a partition by index, which is valid only for the current partition count.
 func (s *Scanner) newOp(spec *opSpec) *op[*arrival] {
 	o := newOp(s.t, spec, key.Hash(s.hashKey, nil), s.decode)
 	if !s.ordered {
@@ -109,7 +119,8 @@ func (m *memory) free() {
 	}
 }
 
-// keep gives the memory for a page, with its bytes.
+// keep returns memory that holds body beyond the decoder's return. It takes over the connection's
+// buffer if possible and copies otherwise. Only scanners with Reuse use the pool.
 func (s *Scanner) keep(c *pendingCall, body []byte) *memory {
 	switch {
 	case !s.o.Reuse:
@@ -153,7 +164,9 @@ func (s *Scanner) decode(c *pendingCall, body []byte) (*arrival, error) {
 	return a, nil
 }
 
-// open starts the scan of a partition behind the last record.
+// open starts a server-side scan after the last key fetched. Unordered scans prefer Arion's own
+// RPC, which can cover several partitions and reports the slot at which it will stop. They fall
+// back to the Pegasus RPC, one partition at a time, if the server lacks it.
 func (s *Scanner) open() {
 	req, err := s.openRequest()
 	if err != nil {
@@ -253,7 +266,9 @@ func (s *Scanner) pageSize() int {
 	return defaultPage
 }
 
-// arrived takes a page from the server.
+// arrived advances the fetch position and hands the page to the waiting callers. A page that the
+// server cut short without any row is an error, since reopening at the same key would make no
+// progress.
 func (s *Scanner) arrived(c *pendingCall, got *arrival) {
 	rows := got.rows
 	if got.last != nil {
@@ -293,7 +308,8 @@ func (s *Scanner) arrived(c *pendingCall, got *arrival) {
 	s.serveAndUnlock()
 }
 
-// failed reports an error to those who wait. The scan stays where it is.
+// failed ends a fetch and fails all waiting requests. The position is unchanged, so the next
+// request retries. The error of a prefetch that nobody waits for is dropped.
 func (s *Scanner) failed(err error) {
 	s.mu.Lock()
 	s.fetching = false

@@ -75,6 +75,11 @@ func decodeChanges(c *pendingCall, body []byte) (changesReply, error) {
 }
 
 // follower reads the changes of some slots, shard by shard where they have been split.
+//
+// An initial copy is not a snapshot: each of its pages is read at the shard's version of that
+// moment. Afterwards the follower replays the feed from where the copy began, and uses copied to
+// skip the changes that a page already contained. That list is not saved in cursors, so a resumed
+// feed may deliver those changes again.
 type follower struct {
 	c *Changes
 	followed
@@ -163,8 +168,9 @@ func transient(err error) bool {
 	return IsRetryable(err) || errors.Is(err, ErrServer) || errors.Is(err, ErrStorage)
 }
 
-// take adds a change to a page, if the caller is to see it. One that ends a step and is left out
-// leaves that to the one before it.
+// take appends c to the page unless it is filtered out, belongs to other slots or was part of the
+// copy. If a skipped change ends an atomic step, its Ends flag moves to the preceding change of the
+// same version, so that the consumer still sees the boundary.
 func (f *follower) take(page *changesPage, m setting.Model, out Change, c *feed.Change) error {
 	version := out.Version
 	out.Kind, out.Key, out.Value, out.Existed, out.Ends = ChangeKind(c.Kind), c.Key, c.Value, c.Existed, c.Ends
@@ -204,6 +210,8 @@ func has(copied []copied, stored []byte, version uint64) bool {
 	return false
 }
 
+// send blocks until the consumer takes the page or the feed is closed. It also drops the list of
+// copied ranges once the feed has passed all their versions.
 func (f *follower) send(p *changesPage) {
 	if !f.Copying && f.At.Version >= f.newest {
 		f.copied = nil

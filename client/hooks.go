@@ -65,6 +65,8 @@ func (s *Span) parent() *frame.TraceParent {
 }
 
 // RetryHook is told when a call is to be sent again.
+//
+// OnRetry runs with the call's lock held, so it must not cancel that call's Deferred.
 type RetryHook interface{ OnRetry(RetryEvent) }
 
 // RetryEvent describes a retry.

@@ -5,8 +5,9 @@ import (
 	"net/http"
 )
 
-// HTTPGet asks the HTTP side of a server, which is on the port of its calls, for a path. It
-// goes with what proves the client, and through no proxy. Close the body.
+// HTTPGet requests path from the server at addr, which serves HTTP on its RPC port. It uses the
+// client's TLS configuration and credentials and ignores proxy settings. The caller must check the
+// status and close the body.
 func (c *Client) HTTPGet(ctx context.Context, addr, path string) (*http.Response, error) {
 	scheme, transport := "http://", &http.Transport{DisableKeepAlives: true, DialContext: c.cfg.dial}
 	if c.cfg.tls != nil {

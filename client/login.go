@@ -15,14 +15,14 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-// WithAuthority encrypts all connections and believes the servers whose certificates an
-// authority has made, whose own is in file. It proves nothing: add WithToken or WithPassword.
+// WithAuthority enables TLS and trusts the servers whose certificates are signed by the CA
+// certificate in file. It does not authenticate the client; add WithToken or WithPassword for that.
 func WithAuthority(file string) Option {
 	return func(c *config) { c.tls, c.certificate = cert.Believe(file) }
 }
 
-// WithToken proves who this program is by a token, as `arion token create` makes it. It is asked
-// for with each new connection, so that it can be renewed.
+// WithToken authenticates with a bearer token, as issued by `arion token create`. The function is
+// called for each new connection, so it can return a renewed token. TLS is required.
 func WithToken(token func(context.Context) (string, error)) Option {
 	return func(c *config) {
 		c.prove = func(ctx context.Context) (string, error) {
@@ -32,14 +32,14 @@ func WithToken(token func(context.Context) (string, error)) Option {
 	}
 }
 
-// WithPassword proves who this program is by a name and a password.
+// WithPassword authenticates with a user name and a password. TLS is required.
 func WithPassword(user, password string) Option {
 	return func(c *config) {
 		c.prove = func(context.Context) (string, error) { return auth.Basic(user, password), nil }
 	}
 }
 
-// login is the first thing said on a connection.
+// login authenticates a new connection before it carries any other request.
 func (c *config) login(ctx context.Context, nc net.Conn) error {
 	header, err := c.prove(ctx)
 	if err != nil {
@@ -71,6 +71,8 @@ func (c *config) login(ctx context.Context, nc net.Conn) error {
 	return nc.SetDeadline(time.Time{})
 }
 
+// readReply reads exactly one reply frame. It does not buffer, since the connection's regular
+// reader takes over afterwards.
 func readReply(r io.Reader) ([]byte, error) {
 	var b []byte
 	for need := 4; len(b) < need; {

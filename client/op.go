@@ -23,6 +23,7 @@ type op[T any] struct {
 	then func(T, error)
 }
 
+// finish implements finisher. It decodes on the calling goroutine, while body is still valid.
 func (o *op[T]) finish(body []byte, failed *Error) {
 	var v T
 	var err error
@@ -92,7 +93,9 @@ func (p prepared[T]) async(ctx context.Context) *Deferred[T] {
 	return &p.op.d
 }
 
-// startedBy says which goroutine starts a part of a larger call.
+// startedBy says which goroutine starts a part of a compound operation. The application's goroutine
+// may block in admission. One of the client's own must not: it may be the connection reader, which
+// frees capacity by delivering replies.
 type startedBy bool
 
 const (
@@ -100,7 +103,8 @@ const (
 	byClient startedBy = true  // which must not: it may be the one that makes room
 )
 
-// startPart starts a part of a larger call; see op.then.
+// startPart starts one call of a compound operation and passes its result to then, exactly once.
+// then may run before startPart returns and must not block.
 func (p prepared[T]) startPart(ctx context.Context, by startedBy, then func(T, error)) {
 	if p.err != nil {
 		var zero T
@@ -122,8 +126,8 @@ func (c *pendingCall) checkShardEnd(end int32) error {
 	return nil
 }
 
-// badDecode reports a reply that could not be read. A write has been carried
-// out, as far as the frame says.
+// badDecode returns the error for a reply whose header reports success but whose body is malformed.
+// The status is in the body, so the outcome of a write is unknown.
 func (c *pendingCall) badDecode(err error) error {
 	e := c.describe()
 	e.Kind, e.Cause, e.Unknown, e.Class = ErrProtocol, err, c.op.write, code.ClassPermanent
@@ -164,6 +168,10 @@ const NoTTL = time.Duration(-1)
 
 // expiry turns a time to live into the protocol's moment of expiry: seconds
 // since 2016, rounded up, 0 for never.
+//
+// The result is an absolute time taken from this machine's clock when the request is encoded.
+// Retries do not extend it, and clock skew changes the effective TTL. The second result is false
+// for a negative ttl other than NoTTL and for a time that does not fit.
 func expiry(ttl time.Duration) (int32, bool) {
 	if ttl <= 0 {
 		return 0, ttl == 0 || ttl == NoTTL

@@ -165,9 +165,8 @@ func WithBreaker(failures int, minPause, maxPause time.Duration) Option {
 // dialled.
 func WithTLS(t *tls.Config) Option { return func(c *config) { c.tls = t } }
 
-// WithCertificate encrypts all connections, proves who this program is, and believes
-// servers of the same cluster only. dir holds ca.crt, tls.crt and tls.key, as `arion cert
-// client` makes them; files that change are read again.
+// WithCertificate enables mutual TLS and trusts only servers of the same cluster. dir holds ca.crt,
+// tls.crt and tls.key, as written by `arion cert client`. The files are reloaded when they change.
 func WithCertificate(dir string) Option {
 	return func(c *config) {
 		store, err := cert.Open(dir)

@@ -19,6 +19,13 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
+// Keys of an ordered table are spread over its partitions by hash and are sorted only within each
+// one. An operation on one key goes to one partition. Range operations visit all partitions, one
+// after another, and the client merges the results, so their cost grows with the partition count.
+//
+// Records, index entries and sessions are different kinds of rows in the same key space. All reads
+// use one range RPC, and all writes one update RPC.
+
 // Ordered is a handle on a table of the model `ordered`, which Oxia's clients use, too. Its
 // keys are text and lie in order: those with fewer slashes first, so that ["/a/", "/a//") is
 // what lies directly below /a/; or by their bytes, if the table was created with
@@ -69,7 +76,7 @@ func IfNew(w *orderedWrite) { w.step.If = kv.IfNew }
 // IfVersion makes a write fail with ErrVersion unless the record has this version.
 func IfVersion(version int64) WriteOption { return func(w *orderedWrite) { w.step.If = version } }
 
-// Under lets an index find the record by a further key.
+// Under adds the record to a secondary index under the key k.
 func Under(index, k string) WriteOption {
 	return func(w *orderedWrite) {
 		w.step.Indexes = append(w.step.Indexes, kv.IndexKey{Index: []byte(index), Key: key.AppendOrdered(nil, k)})
@@ -84,12 +91,14 @@ func By(identity string) WriteOption {
 	return func(w *orderedWrite) { w.step.Identity = []byte(identity) }
 }
 
-// Keeping gives the record these numbers and not the next ones. It is for copies.
+// Keeping stores the given version and modification count instead of letting the server assign
+// them. It is meant for tools that copy records from another store.
 func Keeping(version, modifications int64) WriteOption {
 	return func(w *orderedWrite) { w.step.Version, w.step.Modifications = version, modifications }
 }
 
-// With puts the record into the partition of another key. Reads must say so, too.
+// With places the record in the partition of partitionKey instead of that of its own key. Read such
+// a record with GetWith, and pass the same option to Delete.
 func With(partitionKey string) WriteOption { return func(w *orderedWrite) { w.place = partitionKey } }
 
 // Put writes a record and gives its version.
@@ -134,7 +143,8 @@ func (o *Ordered) write(ctx context.Context, k string, s kv.Step, options []Writ
 	return o.update(ctx, partition, w.step)
 }
 
-// DeleteRange deletes the records from a key on and below another.
+// DeleteRange deletes the records with keys in [from, to). It is not atomic: after an error, part
+// of the range may have been deleted.
 func (o *Ordered) DeleteRange(ctx context.Context, from, to string) error {
 	step := kv.Step{Act: kv.ActRemoveRange, Key: key.AppendOrdered(nil, from), End: key.AppendOrdered(nil, to)}
 	return o.everywhere(ctx, func(p placement) error {
@@ -143,7 +153,7 @@ func (o *Ordered) DeleteRange(ctx context.Context, from, to string) error {
 	})
 }
 
-// placement is a partition, of so many.
+// placement is a partition index together with the partition count for which it is valid.
 type placement struct{ index, count int32 }
 
 // partition is that of a key, by the hash that Oxia's clients use.
@@ -155,6 +165,7 @@ func (o *Ordered) partition(ctx context.Context, k string) (placement, error) {
 	return placement{key.PartitionAt(uint16(uint32(xxh3.HashString(k))>>16), s.Count), s.Count}, nil
 }
 
+// everywhere calls do for each partition in turn and stops at the first error.
 func (o *Ordered) everywhere(ctx context.Context, do func(placement) error) error {
 	s, err := o.t.routing(ctx)
 	for i := int32(0); err == nil && i < s.Count; i++ {
@@ -173,6 +184,9 @@ func callPartition[T any](ctx context.Context, t *Table, spec *opSpec, p placeme
 var opUpdate = opSpec{name: "update", class: classWrite, write: true}
 
 // update carries out one step. Its random id lets servers recognize a retry.
+//
+// That is why opUpdate may be retried after an unknown outcome. If the server completes only part
+// of the step, the remainder is sent as a new update.
 func (o *Ordered) update(ctx context.Context, p placement, s kv.Step) (kv.StepOutcome, error) {
 	u := kv.Update{Once: kv.Once{ID: [2]uint64{rand.Uint64(), rand.Uint64()}}, Steps: []kv.Step{s}}
 	out, err := callPartition(ctx, o.t, &opUpdate, p, frame.RPCArionUpdate, &arion.UpdateRequest{Update: u.AppendTo(nil)}, decodeStep)
@@ -215,8 +229,8 @@ func (c *pendingCall) unmet(s kv.Status) error {
 
 var opRange = opSpec{name: "range", class: classScan}
 
-// rows asks a partition for stored rows. The bounds begin with a slot, which the server
-// knows better.
+// rows reads stored rows from one partition. The bounds are stored keys whose slot is a
+// placeholder; the server substitutes the right one.
 func (o *Ordered) rows(ctx context.Context, p placement, q *arion.RangeRequest) (*arion.RangeResponse, error) {
 	return callPartition(ctx, o.t, &opRange, p, frame.RPCArionRange, q, decodeRange)
 }
@@ -389,6 +403,9 @@ type pages struct {
 }
 
 // merge gives the rows of all partitions in order, until take returns false.
+//
+// It buffers one page per partition, and so has to read from every partition before it can deliver
+// the first row. fail is called at most once and ends the merge.
 func (o *Ordered) merge(ctx context.Context, lower, upper []byte, take func(placement, *arion.RangeRow) bool, fail func(error)) {
 	var all []*pages
 	if err := o.everywhere(ctx, func(p placement) error {

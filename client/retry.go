@@ -10,6 +10,8 @@ import (
 	"github.com/arionkv/arion/internal/mux/wheel"
 )
 
+// backoffKind is the reason for a retry. Each kind has its own Backoff in RetryPolicy and its own
+// exponent, so a series of busy replies does not delay the reaction to a leader change.
 type backoffKind uint8
 
 const (
@@ -19,7 +21,7 @@ const (
 	backoffKinds
 )
 
-// refusedAndUnlock acts upon a server's error.
+// refusedAndUnlock retries or fails the call according to the class of the server's error code.
 func (c *pendingCall) refusedAndUnlock(e *code.Error) {
 	now := c.t.c.wheel.Now()
 	c.lastCode = e.Code
@@ -36,7 +38,11 @@ func (c *pendingCall) refusedAndUnlock(e *code.Error) {
 	}
 }
 
-// retryAndUnlock plans another try, or gives up.
+// retryAndUnlock schedules another attempt, or fails the call with err if none is allowed. A call
+// whose backoff would reach its deadline fails at once, so callers can see ErrBusy or
+// ErrUnavailable shortly before the deadline instead of ErrTimeout.
+//
+// Every failure other than backoffBusy suggests stale routing and also triggers a refresh.
 func (c *pendingCall) retryAndUnlock(kind backoffKind, err error, now wheel.Time) {
 	c.lastErr = err
 	if c.t.c.closed.Load() {
@@ -83,9 +89,10 @@ func (c *pendingCall) pause(kind backoffKind) time.Duration {
 	return d - rand.N(d/4+1)
 }
 
-// OnSilent takes that the server of a try says nothing. If the partition has
-// another leader by now, the call goes there without waiting for the keepalive to
-// give the connection up, unless it must not run twice.
+// OnSilent is called when the server of an attempt has stopped responding but its connection has
+// not yet been declared dead. It refreshes the routing, and if the partition has another leader the
+// call moves there without waiting for the keepalive timeout. A write that must not run twice keeps
+// waiting, as only the original reply can tell its outcome.
 func (c *pendingCall) OnSilent(attempt uint32) {
 	c.mu.Lock()
 	if c.state != stateSent || c.primary.conn == nil || c.primary.attempt != attempt || !c.repeatableLocked(c.maybe || c.op.write) {
@@ -103,9 +110,9 @@ func (c *pendingCall) OnSilent(attempt uint32) {
 	c.mu.Unlock()
 }
 
-// abandonAndUnlock gives up the try under way and tries again. A write
-// takes the connection with it: it might reach the server later, after the
-// repetition and after what was written since.
+// abandonAndUnlock gives up the attempt at the leader and retries. For a write it drops the whole
+// connection. Otherwise the buffered request could still reach the server after the retry and
+// overwrite newer data. The lock is released first because Abandon leads to OnLost.
 func (c *pendingCall) abandonAndUnlock() {
 	if c.op.write {
 		cn := c.primary.conn
@@ -133,7 +140,8 @@ func (c *pendingCall) movedLocked() bool {
 	return leader != nil && leader != c.node
 }
 
-// hedgeLocked sends a read to a follower as well.
+// hedgeLocked sends a copy of a read to a random follower, at most once per call. Failures are
+// ignored because the attempt at the leader is still in flight.
 func (c *pendingCall) hedgeLocked(now wheel.Time) {
 	c.hedged = true
 	followers := c.snap.Partitions[c.placed].Followers

@@ -14,6 +14,10 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
+// This file is the half of Scanner that delivers rows; fetch.go obtains them. A scanner buffers at
+// most two pages, the one being delivered and a prefetched one. Callers that find no rows wait in a
+// FIFO queue.
+
 // ErrScannerClosed is given by a scanner after Close.
 var ErrScannerClosed = errors.New("scanner closed")
 
@@ -60,16 +64,18 @@ type Scanner struct {
 	// slots are those that an unordered scanner goes through, in order.
 	slots key.Slots
 
-	mu        sync.Mutex
+	mu sync.Mutex
+	// delivered is the position after the last row given to a caller. Cursor saves it.
 	delivered place
 	page      // delivered next
 	next      *page
 	lent      *memory // of the rows delivered last, with Reuse
-	fetching  bool
-	at        position // of the fetching, which is ahead of the delivery
-	queue     []*pageRequest
-	ended     bool
-	closed    bool
+	// fetching is set while a fetch runs. That fetch owns at and accesses it without mu.
+	fetching bool
+	at       position // of the fetching, which is ahead of the delivery
+	queue    []*pageRequest
+	ended    bool
+	closed   bool
 }
 
 // place is where a scan goes on: behind a record, or where a slot begins. The place of a
@@ -344,7 +350,8 @@ func (s *Scanner) takeLocked(limit int) []Row {
 	return rows
 }
 
-// takeBackLocked notes that rows of m are lent now, and those before no more.
+// takeBackLocked records that the caller now borrows rows from m, which may be nil, and recycles
+// the page borrowed before. It does nothing without ScanOptions.Reuse.
 func (s *Scanner) takeBackLocked(m *memory) {
 	if !s.o.Reuse || s.lent == m {
 		return
@@ -353,7 +360,8 @@ func (s *Scanner) takeBackLocked(m *memory) {
 	s.lent = m
 }
 
-// clear frees a context at the server; nobody answers.
+// clear asks the leader to release a scan context. The request is one-way and best effort; a
+// context that is not released expires on the server.
 func (s *Scanner) clear(at position) {
 	snap := s.t.route.Current()
 	if at.context <= 0 || snap == nil {

@@ -14,6 +14,10 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
+// Servers know sessions per partition. A Session opens one lazily in each partition where it writes
+// a record, and a single goroutine renews them all. If any of them has expired, the whole Session
+// ends and the others are left to time out.
+
 // Session owns records of an ordered table: they are deleted when it is closed, or when this
 // program has sent no heartbeat for the session's timeout.
 type Session struct {
@@ -72,7 +76,7 @@ func (s *Session) Abandon() {
 	s.ended.Wait()
 }
 
-// in gives the session's number in a partition, where it begins with its first record.
+// in returns the session's ID in partition p, opening it there on first use.
 func (s *Session) in(ctx context.Context, p placement) (int64, error) {
 	s.opening.Lock()
 	defer s.opening.Unlock()
@@ -121,6 +125,8 @@ func (s *Session) keepAlive(ctx context.Context) {
 	}
 }
 
+// heartbeat renews the session in each of its partitions by reading its row with the Renew flag. A
+// missing row means that the server has already ended it.
 func (s *Session) heartbeat(ctx context.Context) error {
 	s.mu.Lock()
 	open := maps.Clone(s.open)
@@ -178,8 +184,8 @@ func (o *Ordered) EndSession(ctx context.Context, s SessionInfo) error {
 type Lock struct {
 	o *Ordered
 	s *Session
-	// Key names it, and Version grows with each owner: whoever is sent both can refuse those
-	// of an earlier one.
+	// Key names the lock. Version is a fencing token: it grows with each owner, so a resource that
+	// remembers the highest one it has seen can reject requests from earlier owners.
 	Key     string
 	Version int64
 }
@@ -189,6 +195,8 @@ const lockPause = 100 * time.Millisecond
 
 // Lock waits until the record is this session's. Its value is for others to read: that of an
 // election is who was elected. After IsUnknownOutcome the session may own the record: close it.
+//
+// Waiters poll, so the lock is not granted in order of arrival. It is not reentrant.
 func (s *Session) Lock(ctx context.Context, k string, value []byte) (*Lock, error) {
 	t := time.NewTicker(lockPause)
 	defer t.Stop()

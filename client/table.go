@@ -77,6 +77,8 @@ func (t *Table) routingError(op string, err error) error {
 	return c.errorLocked(err)
 }
 
+// routeWaiter adapts a channel to route.Waiter. It needs a buffer of one, because the receiver may
+// have given up and OnRoute must not block.
 type routeWaiter chan error
 
 func (w routeWaiter) OnRoute(err error) { w <- err }
@@ -132,6 +134,7 @@ func (t *Table) ExistAsync(ctx context.Context, hashKey, sortKey []byte) *Deferr
 	return t.exist(hashKey, sortKey).async(ctx)
 }
 
+// exist uses the TTL RPC, which reports whether the record exists without transferring its value.
 func (t *Table) exist(hashKey, sortKey []byte) prepared[bool] {
 	return prepareByKey(t, &opExist, frame.RPCTTL, hashKey, sortKey, decodeExist)
 }
@@ -180,8 +183,8 @@ func (t *Table) Set(ctx context.Context, hashKey, sortKey, value []byte) error {
 	return t.SetTTL(ctx, hashKey, sortKey, value, 0)
 }
 
-// SetTTL writes a value that expires after ttl, rounded up to whole seconds; 0
-// means never.
+// SetTTL writes a value that expires after ttl, rounded up to whole seconds. With a ttl of 0 it is
+// the same as Set.
 func (t *Table) SetTTL(ctx context.Context, hashKey, sortKey, value []byte, ttl time.Duration) error {
 	_, err := t.set(hashKey, sortKey, value, ttl).wait(ctx)
 	return err

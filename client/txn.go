@@ -21,6 +21,9 @@ import (
 //		Commit(ctx)
 //
 // It is made by Table.Txn and used once.
+//
+// The builder methods do not copy the sort keys, operands and values passed to them, which must
+// stay unchanged until Commit. The first invalid argument is reported by Commit.
 type Txn struct {
 	t   *Table
 	txn kv.Txn
@@ -144,6 +147,8 @@ func decodeTxn(c *pendingCall, body []byte) (TxnResult, error) {
 	return r, nil
 }
 
+// tests maps the check types that a Txn accepts to the server's conditions. NoCheck is not among
+// them.
 var tests = map[CheckType]kv.Test{
 	ValueNotExist: kv.IfAbsent, ValueNotExistOrEmpty: kv.IfAbsentOrEmpty, ValueExist: kv.IfExists, ValueNotEmpty: kv.IfNotEmpty,
 	ValueContains: kv.IfContains, ValueHasPrefix: kv.IfHasPrefix, ValueHasPostfix: kv.IfHasSuffix,

@@ -112,8 +112,11 @@ func (a *Admin) Client() *client.Client { return a.c }
 // operation describes one meta call.
 type operation struct {
 	op, target, rpc string
-	repeatable      bool
-	changes         bool // although it is repeatable
+	// repeatable allows the call to be sent again after an attempt that may have been executed.
+	repeatable bool
+	// changes marks a repeatable call that modifies state, so that its error can report an unknown
+	// outcome. Calls that are not repeatable are always assumed to modify state.
+	changes bool
 }
 
 // outcomeOf reads the err field of replies.
@@ -143,6 +146,7 @@ func (a *Admin) Node(ctx context.Context, addr, rpc string, arg, reply client.Me
 	return operation{op: rpc, target: addr}.wrap(a.c.NodeCall(ctx, addr, rpc, arg, reply))
 }
 
+// wrap converts err to an *Error and decides whether the outcome is unknown. It passes nil through.
 func (c operation) wrap(err error) error {
 	if err == nil {
 		return nil

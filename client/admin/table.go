@@ -288,7 +288,8 @@ func (a *Admin) SetEnvs(ctx context.Context, table string, envs map[string]strin
 	return err
 }
 
-// ReplaceEnv sets an env unless somebody has changed it since it was old, which is empty for none.
+// ReplaceEnv is a compare-and-set of one table setting: it stores value only if the setting still
+// equals old, where "" means unset. It also succeeds if the setting already equals value.
 func (a *Admin) ReplaceEnv(ctx context.Context, table, key, old, value string) error {
 	arg := wire.NewConfigurationUpdateAppEnvRequest()
 	arg.AppName, arg.Op = table, wire.AppEnvOperation_APP_ENV_OP_SET
@@ -345,5 +346,6 @@ func (a *Admin) SetReplicaCount(ctx context.Context, table string, n int) (old i
 	return int(reply.OldMaxReplicaCount), err
 }
 
-// saturated keeps a count that is out of range so, for the server to refuse it.
+// saturated clamps n to the range of int32. A plain conversion could wrap an absurd count into one
+// that the server accepts.
 func saturated(n int) int32 { return int32(max(math.MinInt32, min(n, math.MaxInt32))) }

@@ -175,7 +175,9 @@ func openReader(dir string) (*Reader, error) {
 	return r, nil
 }
 
-// generation is the newest one.
+// generation returns the published generation, mapping it first if it has changed. If that fails,
+// it returns the previous one, which is stale but intact. Slices into the mapping do not keep it
+// alive: callers need runtime.KeepAlive until they have copied what they read.
 func (r *Reader) generation() *generation {
 	g := r.gen.Load()
 	if g.number == g.head.load(generationAt) {
@@ -189,6 +191,9 @@ func (r *Reader) generation() *generation {
 
 var errAbandoned = errors.New("the directory was removed, and holds no other copy yet")
 
+// newest maps the generation that the file "current" names and installs it in r.gen. h is used only
+// if r has no generation yet. If the directory was removed and recreated, the reader switches over
+// only once the new copy is complete.
 func (r *Reader) newest(h *head) (g *generation, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -52,6 +52,8 @@ func (f *follower) lastError() error {
 	return f.last
 }
 
+// run follows the table and reconnects after errors, until the Reader is closed or an error is
+// hopeless.
 func (f *follower) run() {
 	for f.ctx.Err() == nil {
 		var err error
@@ -94,8 +96,8 @@ func (f *follower) reopen() error {
 	return old.close()
 }
 
-// hopeless reports whether Open had better fail than wait: after what somebody has to mend,
-// unless there is a copy to go on with.
+// hopeless reports whether err needs an operator's attention, so that Open should fail at once
+// instead of waiting for its timeout. It is always false once the copy has caught up.
 func (f *follower) hopeless(err error) bool {
 	select {
 	case <-f.caughtUp:
@@ -182,6 +184,8 @@ func (f *follower) checkpoint(changes *client.Changes, p *progress) error {
 	return f.w.sync()
 }
 
+// wipe applies all pending wipes in one pass over the log. It must run before a later change is
+// applied and before the cursor is saved.
 func (f *follower) wipe() error {
 	if len(f.wipes) == 0 {
 		return nil

@@ -118,7 +118,8 @@ func appendRecord(dst []byte, r *record) []byte {
 	return dst
 }
 
-// readRecord reads the record at a place. Only what the index leads to may be read so.
+// readRecord decodes the record at offset at without validating it. The offset must be known to
+// hold a complete record; recovery uses checkRecord instead.
 func readRecord(log []byte, at uint64) (r record) {
 	b := log[at:]
 	keyLen, valueLen := binary.LittleEndian.Uint32(b[4:]), binary.LittleEndian.Uint32(b[8:])

@@ -132,6 +132,10 @@ func (g *generation) findDocument(prefix []byte, hash uint64) (place uint64, slo
 
 // probe looks for a record with a key, or with one that begins so if the tag has the
 // documentBit.
+//
+// The index uses linear probing. The loop ends because the writer keeps the load below maxUsed
+// percent. Slots are never freed (a deleted key points to its tombstone), so an empty slot proves
+// that the key is absent.
 func (g *generation) probe(key []byte, hash, tag uint64) (place uint64, slot *uint64) {
 	mask := uint64(len(g.slots) - 1)
 	for i := hash & mask; ; i = (i + 1) & mask {

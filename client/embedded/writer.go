@@ -18,7 +18,19 @@ import (
 	"unsafe"
 )
 
-// writer appends to the newest generation of a directory, of which there is one.
+// Recovery distinguishes two kinds of crash. If only the process died, the page cache still has
+// everything it wrote, and the next writer continues with the files as they are (adopt). If the
+// machine restarted, any unsynced page may be missing, so the log is replayed into a new generation
+// up to its first invalid record (restore). The boot ID in the file "current" tells the cases
+// apart. The writer clears it during updates that take several stores (vouch), so that dying in the
+// middle of one also forces a replay.
+//
+// The feed's cursor is saved in two places for the same reason. mark appends it to the log, after
+// the records that it covers, where a replay finds it. reach stores it more often in "current",
+// where only adopt trusts it.
+
+// writer appends to the newest generation of a directory. An flock on the file "lock" admits one
+// writer per directory. It is not safe for concurrent use.
 type writer struct {
 	dir     string
 	lock    *os.File
@@ -95,8 +107,9 @@ func (w *writer) openCurrent() error {
 // field is a number in current that other processes look at.
 func field(current []byte, at int) *uint64 { return (*uint64)(unsafe.Pointer(&current[at])) }
 
-// adopt goes on with a generation as it is, which is right after the end of a process. After
-// that of the machine, files may lack what was written last, and it is false.
+// adopt tries to continue generation n without rebuilding its index. It returns false if the
+// machine has restarted, the previous writer died in the middle of an update, or the files cannot
+// be used.
 func (w *writer) adopt(n uint64) bool {
 	if w.boot == 0 || atomic.LoadUint64(field(w.current, bootAt)) != w.boot {
 		return false
@@ -290,7 +303,8 @@ func (w *writer) note() {
 	atomic.StoreUint64(field(w.current, positionAt), w.marked)
 }
 
-// vouch says that the index is whole until the machine stops, or with 0 that it may not be.
+// vouch stores the boot ID under which the index can be trusted. Zero marks it as possibly
+// inconsistent.
 func (w *writer) vouch(boot uint64) {
 	if !w.hidden {
 		atomic.StoreUint64(field(w.current, bootAt), boot)
@@ -328,6 +342,10 @@ func (w *writer) wipe(gone func(hashKey, sortKey []byte, written time.Time) bool
 }
 
 // append stores a record, which may come from another log. Readers see it at once.
+//
+// A known key only has its slot redirected. A new key takes a slot of its own and also becomes the
+// head of its hash key's chain, which may take a second slot. append overwrites r.next and may
+// switch to a new generation.
 func (w *writer) append(r *record) error {
 	size := uint64(recordHeader+len(r.key)+len(r.value)+alignment-1) &^ (alignment - 1)
 	if size > maxRecordSize {
@@ -385,8 +403,10 @@ func (w *writer) write(r *record, slot *uint64, tag uint64) error {
 	return nil
 }
 
-// reach notes how far the copy is, for the next process only. It is cheap enough to be done
-// all the time: what comes again after a mark would show readers older values than they had.
+// reach saves the cursor in the file "current", without a system call. Doing so between marks keeps
+// a restarted process from replaying changes, which would show readers older values than they have
+// already seen. The two buffers are used alternately and switched by an atomic store, so a dying
+// process never leaves a torn cursor.
 func (w *writer) reach(cursor string) {
 	w.cursor = cursor
 	if w.hidden {
@@ -413,7 +433,8 @@ func (w *writer) reached() string {
 	return string(room[8:][:min(binary.LittleEndian.Uint64(room), roomSize-8)])
 }
 
-// mark notes how far the copy is, and up to when it is complete.
+// mark appends the cursor to the log, without syncing it. A nonzero untilMS is published as the
+// Unix time in milliseconds up to which the copy is complete.
 func (w *writer) mark(cursor string, untilMS uint64) error {
 	size := uint64(recordHeader + len(cursor) + 2*alignment)
 	if w.end+size > uint64(len(w.gen.log)) {
@@ -431,7 +452,9 @@ func (w *writer) mark(cursor string, untilMS uint64) error {
 	return nil
 }
 
-// grow copies what is live into a new generation with more room.
+// grow compacts the live records into a new generation with room for at least more additional
+// bytes. The log is sized from the live data, so it may also shrink. Readers use the old generation
+// meanwhile, and the disk must hold both.
 func (w *writer) grow(more uint64) error {
 	slots := uint64(firstSlots)
 	for slots < growth*w.used {
@@ -473,7 +496,8 @@ func (w *writer) replace(next *writer) {
 	}
 }
 
-// anew begins with nothing. Readers keep what there is until show.
+// anew starts an empty, hidden generation for a fresh copy of the table. Readers stay on the
+// published generation until show.
 func (w *writer) anew() error {
 	next, err := w.successor(w.gen.number+1, firstLog, firstSlots)
 	if err != nil {

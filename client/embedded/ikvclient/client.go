@@ -188,6 +188,7 @@ func (w *writer) Shutdown() error {
 	return c.Close()
 }
 
+// open connects on first use, since Startup does no I/O. After a failure the next call tries again.
 func (w *writer) open(ctx context.Context) (*documents.Table, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

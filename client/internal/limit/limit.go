@@ -12,7 +12,8 @@ type Limiter struct {
 	maxCalls, maxBytes int64
 
 	calls, bytes atomic.Int64
-	waiting      atomic.Int64
+	// waiting mirrors len(queue), so that TryAcquire and Release need mu only if there are waiters.
+	waiting atomic.Int64
 
 	mu    sync.Mutex
 	queue []*waiter // oldest first
@@ -34,6 +35,8 @@ func (l *Limiter) TryAcquire(n int64) bool {
 	return l.waiting.Load() == 0 && l.take(n)
 }
 
+// take adds the call optimistically and undoes that if a limit is exceeded. The counters can
+// therefore overshoot briefly and make a concurrent take fail.
 func (l *Limiter) take(n int64) bool {
 	calls, bytes := l.calls.Add(1), l.bytes.Add(n)
 	if calls == 1 || (calls <= l.maxCalls && bytes <= l.maxBytes) {
@@ -71,6 +74,8 @@ func (l *Limiter) Acquire(ctx context.Context, n int64) error {
 	}
 }
 
+// abandon removes w from the queue after its context has ended. If w was admitted first, it returns
+// nil, and the caller holds capacity that it must release.
 func (l *Limiter) abandon(ctx context.Context, w *waiter) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -97,6 +102,8 @@ func (l *Limiter) Release(n int64) {
 	}
 }
 
+// admitLocked admits waiters in order and stops at the first that does not fit, so that small calls
+// cannot starve a large one.
 func (l *Limiter) admitLocked() {
 	n := 0
 	for n < len(l.queue) && l.take(l.queue[n].bytes) {

@@ -116,6 +116,8 @@ func (q *inquiry) round(ctx context.Context) (last verdict) {
 	return last
 }
 
+// send makes one attempt. For a request that must not be repeated, a failure after the connection
+// was verified is reported as code.NetworkFailure, which judge treats as final.
 func (q *inquiry) send(ctx context.Context, addr string) answer {
 	a := answer{addr: addr}
 	if !q.once {
@@ -134,7 +136,8 @@ func (q *inquiry) send(ctx context.Context, addr string) answer {
 	return a
 }
 
-// take judges an answer and notes what outlasts it.
+// take judges an answer. It remembers a successful server as the first to ask next time, and the
+// first failure after which the request may have been executed.
 func (q *inquiry) take(a answer) verdict {
 	v := q.judge(a)
 	if v.err == nil {
@@ -148,6 +151,8 @@ func (q *inquiry) take(a answer) verdict {
 	return v
 }
 
+// judge decides whether an answer is final. Transport errors and errors in the reply header are
+// classified here; the body of a successful reply is left to q.read.
 func (q *inquiry) judge(a answer) verdict {
 	if a.err != nil {
 		mayHaveRunOnce := q.once && code.Of(a.err) == code.NetworkFailure

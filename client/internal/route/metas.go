@@ -1,5 +1,9 @@
 // Package route finds out who leads which partition: it asks the meta servers
 // and keeps what they said until an error proves it stale.
+//
+// Table caches the routing of one table as an immutable Snapshot, which calls read without a lock.
+// There is no periodic refresh. Metas sends both routing queries and administrative calls;
+// inquiry.go implements their failover between meta servers.
 package route
 
 import (

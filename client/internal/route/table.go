@@ -90,6 +90,9 @@ func (t *Table) Refresh(stale *Snapshot, w Waiter) bool {
 	return true
 }
 
+// refresh runs one query and notifies the waiters after releasing mu, so they may call Refresh
+// again. Each success installs a new Snapshot even if nothing has changed, which lets Refresh
+// detect staleness by comparing pointers.
 func (t *Table) refresh() {
 	start := time.Now()
 	s, err := t.query()
@@ -130,6 +133,8 @@ func (t *Table) query() (*Snapshot, error) {
 	return t.snapshot(q)
 }
 
+// snapshot validates a meta server's reply and converts it. A partition that the reply omits has no
+// leader.
 func (t *Table) snapshot(q *admin.QueryCfgResponse) (*Snapshot, error) {
 	if q.PartitionCount < 1 || q.PartitionCount > maxPartitions || len(q.Partitions) == 0 {
 		return nil, fmt.Errorf("%w: routing with %d partitions", wire.ErrMalformed, q.PartitionCount)

@@ -1,6 +1,12 @@
 // Package wire encodes the hot calls and reads their replies for the client: by hand,
 // without generated code and without allocation. All others pass through the
 // generated structures of idl.
+//
+// The encoding is Thrift's binary protocol. A struct is a sequence of fields followed by a zero
+// byte, and a field is a type byte, a 16-bit ID and the value, all big-endian. Pegasus deviates in
+// one respect: a blob is tagged as a struct but encoded like a string.
+//
+//	| typeStruct (1) | field ID (2) | length (4) | bytes |
 package wire
 
 import (

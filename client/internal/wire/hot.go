@@ -203,6 +203,8 @@ func (f *fields) next() bool {
 	return !f.bad
 }
 
+// skip discards the value of the current field. The bare numbers are Thrift's types bool (2), byte
+// (3), double (4) and i16 (6).
 func (f *fields) skip() {
 	switch f.typ {
 	case 2, 3:
