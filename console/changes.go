@@ -53,6 +53,8 @@ func (v *visitor) changes(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// follow opens the change feed at cursor and collects changes for at most changesWait. The
+// cancellation that ends the wait is not an error.
 func (v *visitor) follow(ctx context.Context, table string, cursor client.ChangesCursor) (*changesView, error) {
 	if err := v.maySeeRecords(ctx); err != nil {
 		return nil, err

@@ -93,6 +93,8 @@ type jobView struct {
 	Left    string `json:"left"`
 }
 
+// cluster serves the overview. It responds with 200 even if no meta server can be reached, and
+// presents that failure as the state of the cluster.
 func (v *visitor) cluster(w http.ResponseWriter, r *http.Request) {
 	asked, err := v.ask(r.Context())
 	if err != nil {
@@ -138,8 +140,8 @@ func viewOf(before, now *ops.Cluster) clusterView {
 	return v
 }
 
-// stepsOf parts what findings advise: steps behind semicolons, perhaps a command behind
-// the reason for it, as in "if they are lost: shard recover 2.2 --dry-run".
+// stepsOf splits the advice of a finding at semicolons and marks the steps that the console can
+// run. A command may follow a reason, as in "if they are lost: shard recover 2.2 --dry-run".
 func stepsOf(next string) (steps []stepView) {
 	for _, text := range strings.Split(next, "; ") {
 		if reason, last, ok := strings.Cut(text, ": "); ok && offered(last) {

@@ -4,6 +4,17 @@
 // It knows nothing of its own. What is wrong, how busy and how large things are, says
 // package ops; everything else, and every change, is a command of the shell. The pages
 // are plain files in web, and load nothing from elsewhere.
+//
+// # Requests
+//
+// Package cmd/arion/server creates one Console per server. It has no access to that server's
+// internals and reaches the cluster through the ordinary client, with the credentials of the user
+// who logged in.
+//
+// A request first passes the cross-site checks in right.go. Calls that need the cluster are then
+// mapped to a visitor, which holds one login's connections (visitor.go). The overview (cluster.go)
+// is computed from cached surveys (look.go), heat.go and changes.go serve the heat map and the
+// change feed, and run.go executes shell commands from an allowlist.
 package console
 
 import (
@@ -36,9 +47,9 @@ type Console struct {
 	logins logins
 }
 
-// New makes the console of the cluster with these meta servers. It connects to them once
-// somebody opens a page. authority is the file with the certificate of those who made the
-// servers' own, if the cluster asks everybody who he is; otherwise empty.
+// New returns the console for the cluster with the given meta servers. It does no I/O; connections
+// are made on first use. authority is the path of the cluster's CA certificate if the cluster
+// requires authentication. If it is empty, there is no login.
 func New(metas []string, authority string) *Console {
 	c := &Console{mux: http.NewServeMux(), logins: logins{metas: metas, authority: authority, visitors: map[string]*visitor{}}}
 	c.logins.open = func(ctx context.Context, proof command.Proof) (*client.Client, error) {
@@ -75,7 +86,8 @@ func (c *Console) routes() []route {
 	}
 }
 
-// asVisitor serves a call in the name of who is logged in.
+// asVisitor wraps a handler so that it runs on behalf of the request's user. It responds with 401
+// if the credentials are missing or wrong, and with 502 if they cannot be checked.
 func (c *Console) asVisitor(serve func(*visitor, http.ResponseWriter, *http.Request)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		v, err := c.logins.who(r)
@@ -90,6 +102,8 @@ func (c *Console) asVisitor(serve func(*visitor, http.ResponseWriter, *http.Requ
 // policy lets pages load what the server itself gives, and nobody frame them.
 const policy = "default-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
+// ServeHTTP implements http.Handler. The security headers and the cross-site checks apply to the
+// static pages as well as to the API.
 func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Security-Policy", policy)
 	w.Header().Set("X-Content-Type-Options", "nosniff")
@@ -101,8 +115,8 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.mux.ServeHTTP(w, r)
 }
 
-// fresh has browsers ask whether a page has changed: files in the binary have no time,
-// and the next release must not run with the last one's scripts.
+// fresh makes browsers revalidate a file on every use. Embedded files have no modification time,
+// and a cached script from the previous release must not run against an upgraded server.
 func fresh(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-cache")
@@ -110,7 +124,8 @@ func fresh(h http.Handler) http.Handler {
 	})
 }
 
-// Close ends the connections. No request is under way any more.
+// Close closes the connections of all visitors. The HTTP server must have stopped calling the
+// console.
 func (c *Console) Close() { c.logins.close() }
 
 // answer writes v as JSON.

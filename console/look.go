@@ -20,7 +20,9 @@ const (
 	lookTimeout = 10 * time.Second
 )
 
-// looks keeps the last two looks at the cluster. Nothing is asked while nobody watches.
+// looks caches a visitor's two most recent surveys ("looks") of the cluster. Two are needed because
+// rates are computed from the difference between counters. Surveys are triggered by requests only,
+// so a console that nobody has open causes no load.
 type looks struct {
 	turn chan struct{} // of capacity 1: held by who asks the servers
 
@@ -38,8 +40,10 @@ func (l *looks) last(age time.Duration) (before, now *ops.Cluster) {
 	return l.before, l.now
 }
 
-// take gives two looks at the cluster, the newer one of this moment. Without an earlier
-// one before is empty, and nothing is known of rates.
+// take returns the previous and the current survey, running a new one if the latest is older than
+// lookEvery. Only one runs at a time. Concurrent callers get the cached pair if it is younger than
+// lookFade, and wait otherwise. Without a recent predecessor, before is empty and rates are
+// unknown. The results are shared and must not be modified.
 func (l *looks) take(ctx context.Context, c survey.Cluster) (before, now *ops.Cluster) {
 	if before, now := l.last(lookEvery); now != nil {
 		return before, now

@@ -24,9 +24,12 @@ var (
 	crossing  = http.NewCrossOriginProtection()
 )
 
-// mayRead refuses what a page of another site makes a browser ask. Such a page can have
-// its own name lead to the server's address, so that the name is no proof: an address is, and so
-// is a login, which browsers keep for the name it was made with.
+// mayRead rejects requests that another site may have caused the browser to send.
+//
+// The check of the Host header defends against DNS rebinding, in which an attacker points a domain
+// at the server's address to get around the same-origin policy. Without logins, only IP addresses
+// and localhost are therefore accepted. With logins any name is safe, because the browser sends the
+// cookie only to the name that set it.
 func (c *Console) mayRead(r *http.Request) error {
 	host := r.Host
 	if name, _, err := net.SplitHostPort(host); err == nil {
@@ -41,7 +44,9 @@ func (c *Console) mayRead(r *http.Request) error {
 	return nil
 }
 
-// mayChange says why the browser may not change anything; nil if it may.
+// mayChange returns nil if the request may run commands that modify the cluster. The rights of an
+// authenticated user are left to the servers. An anonymous request must come from a loopback
+// address and carry no proxy headers, since a local reverse proxy makes every client look local.
 func (v *visitor) mayChange(r *http.Request) error {
 	if v.named() {
 		return nil
@@ -87,7 +92,9 @@ func commands(names string) map[string]bool {
 	return all
 }
 
-// mayRun says why the browser may not run a command; nil if it may.
+// mayRun implements command.Session.Allow. verb is the canonical name, so aliases need no entries
+// of their own. A command that is on neither list is refused, which keeps new shell commands out of
+// the console until they are added here.
 func (v *visitor) mayRun(r *http.Request, verb string) error {
 	if onRecords[verb] {
 		if err := v.maySeeRecords(r.Context()); err != nil {
@@ -111,7 +118,8 @@ var (
 	errUnhide = errors.New(hideContents + " is not changed in the console: use the shell, arion shell --meta HOST:PORT")
 )
 
-// maySeeRecords asks the meta servers each time, and refuses when they do not tell.
+// maySeeRecords returns nil if the cluster allows the console to show records. The setting is read
+// on every call, and a failure to read it denies access.
 func (v *visitor) maySeeRecords(ctx context.Context) error {
 	cluster, err := v.ask(ctx)
 	if err != nil {

@@ -18,6 +18,13 @@ import (
 	"github.com/arionkv/arion/shell/repl"
 )
 
+// An administrative command takes two requests. The first has no Confirm field and is answered with
+// the plan from a dry run. The second repeats the command with Confirm set, which is fed to the
+// shell's confirmation prompt. The server keeps no state in between, so the plan is computed anew.
+// Writes to records need no confirmation.
+//
+// A command that fails still yields HTTP status 200, with the failure in runAnswer.Exit.
+
 const (
 	// runTimeout ends a command that a page waits for.
 	runTimeout = 30 * time.Second
@@ -132,7 +139,9 @@ func readRun(w http.ResponseWriter, r *http.Request) (req runRequest, words []pa
 	return req, commands[0], nil
 }
 
-// planOf asks the shell what a change would do; nil if it changes nothing, or fails.
+// planOf runs the command with --dry-run and returns its plan, or nil if it produces none. The
+// session is made read-only as well, so nothing is changed even if the appended flag is parsed as
+// an argument.
 func planOf(ctx context.Context, s *command.Session, words []parse.Word) *plan {
 	out := &output{}
 	s.Interactive, s.Enabled, s.Printer = true, false, &render.Printer{Out: out, Err: io.Discard, Format: render.JSON, Quiet: true}
@@ -175,7 +184,8 @@ func (o *output) Write(b []byte) (int, error) {
 	return o.Buffer.Write(b)
 }
 
-// sessions are those of the shell that nobody uses at the moment.
+// sessions is a pool of idle shell sessions. A command.Session runs one command at a time, so each
+// concurrent request needs its own.
 type sessions chan *command.Session
 
 func (v *visitor) session() *command.Session {
@@ -188,6 +198,9 @@ func (v *visitor) session() *command.Session {
 }
 
 // release keeps a session for the next command, unless there are enough or the visitor has gone.
+//
+// closed is checked after the session has been pooled. Checking first could leak a session that
+// arrives just after visitor.close has emptied the pool.
 func (v *visitor) release(s *command.Session) {
 	s.Table, s.Allow, s.More, s.Printer = "", nil, nil, nil
 	select {

@@ -20,8 +20,9 @@ import (
 	"github.com/arionkv/arion/shell/command"
 )
 
-// visitor is who uses the console, and the connections that are made in his name: the servers
-// decide what he may, as with any client. Where nobody is asked who he is, all are one.
+// visitor holds the credentials, connections and cached surveys of one login. Visitors share none
+// of these, so the servers check each user's rights as for any other client. In a cluster without
+// authentication all requests use one anonymous visitor.
 type visitor struct {
 	metas    []string
 	proof    command.Proof
@@ -33,11 +34,13 @@ type visitor struct {
 	mu     sync.Mutex
 	client *client.Client // made when first needed
 
-	// Under the lock of logins: when he last asked, and when he last proved himself.
+	// seen is the time of the last request, and proven that of the last attempt to verify the
+	// credentials. Both are guarded by logins.mu.
 	seen, proven time.Time
 }
 
-// opener connects to the cluster in somebody's name. The servers' no is client.ErrDenied.
+// opener connects to the cluster with the given credentials. It returns client.ErrDenied if the
+// servers reject them.
 type opener func(context.Context, command.Proof) (*client.Client, error)
 
 func (l *logins) newVisitor(proof command.Proof) *visitor {
@@ -45,7 +48,7 @@ func (l *logins) newVisitor(proof command.Proof) *visitor {
 		sessions: make(sessions, idleSessions), seen: time.Now(), proven: time.Now()}
 }
 
-// named says that the servers know who it is.
+// named reports whether the visitor has credentials.
 func (v *visitor) named() bool { return v.proof != command.Proof{} }
 
 // connect gives the client that all pages share.
@@ -71,7 +74,7 @@ func (v *visitor) connect(ctx context.Context) (*client.Client, error) {
 	return v.client, nil
 }
 
-// ask gives who is asked about the cluster.
+// ask returns a survey.Cluster that queries the servers over the visitor's connection.
 func (v *visitor) ask(ctx context.Context) (survey.Cluster, error) {
 	conn, err := v.connect(ctx)
 	return survey.Cluster{Admin: admin.New(conn), Metas: v.metas, Timeout: timeout}, err
@@ -90,19 +93,24 @@ func (v *visitor) close() error {
 
 const (
 	cookie = "__Host-arion" // browsers take it over TLS only, and give it to this server alone
-	// visitorLife is how long somebody may do nothing, and maxVisitors how many have a login at
-	// once: the one who did nothing for longest goes.
+	// visitorLife is the idle time after which a login expires.
 	visitorLife = time.Hour
-	proofLife   = 30 * time.Second
+	// proofLife is how long credentials are trusted before a request verifies them again.
+	proofLife = 30 * time.Second
 	// loginTimeout leaves time for the check of a password, before which others may wait for theirs.
 	loginTimeout = 15 * time.Second
-	maxVisitors  = 64
+	// maxVisitors bounds the logins, and with them the connections, that a console keeps. Beyond it
+	// the least recently used login is evicted.
+	maxVisitors = 64
 )
 
 var errNoLogin = errors.New("log in first")
 
 // logins has the visitors who are logged in. The console checks no password itself: a login is a
 // connection that the servers have accepted.
+//
+// Logins exist only in this process's memory, along with their passwords or tokens, which are
+// needed to reconnect. A cookie is thus valid on one server and until it restarts.
 type logins struct {
 	metas     []string
 	authority string // empty: everybody is let in
@@ -115,7 +123,9 @@ type logins struct {
 	closing sync.WaitGroup // of visitors that were removed; not under mu, as it waits for the network
 }
 
-// who is the visitor behind a request: by his cookie, or for programs by an Authorization header.
+// who returns the visitor for a request. Browsers identify themselves with the session cookie, and
+// programs with an Authorization header, which logs them in implicitly. If a cookie is present, the
+// header is ignored.
 func (l *logins) who(r *http.Request) (*visitor, error) {
 	if l.authority == "" {
 		if v := l.find(""); v != nil {
@@ -143,13 +153,17 @@ func (l *logins) who(r *http.Request) (*visitor, error) {
 	return l.admit(r.Context(), key, proof)
 }
 
-// headerKey is what a program's login is kept under. A hit is neither delayed nor audited, so it must
-// be no way to guess passwords: it holds for one address, and no cookie can contain its semicolon.
+// headerKey returns the cache key for a login by Authorization header. A cache hit bypasses the
+// servers' login delays and audit log, so it must not become a way to test passwords. The key
+// therefore includes the client's IP address, and its semicolon keeps it from being presented as a
+// cookie value.
 func headerKey(header, remote string) string {
 	host, _, _ := net.SplitHostPort(remote) // empty on a Unix socket
 	return fmt.Sprintf("%s;%x", host, sha256.Sum256([]byte(header)))
 }
 
+// find returns the visitor stored under key and resets its idle time. It returns nil if there is
+// none or the login has expired.
 func (l *logins) find(key string) *visitor {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -162,7 +176,9 @@ func (l *logins) find(key string) *visitor {
 	return v
 }
 
-// stillValid has a visitor prove himself again now and then: his password may be another by now.
+// stillValid verifies the visitor's credentials on a new connection, at most once per proofLife, so
+// that a changed password ends the login. Only an explicit rejection counts: users stay logged in
+// while the meta servers are unreachable.
 func (l *logins) stillValid(ctx context.Context, key string, v *visitor) bool {
 	l.mu.Lock()
 	due := time.Since(v.proven) > proofLife
@@ -186,7 +202,7 @@ func (l *logins) stillValid(ctx context.Context, key string, v *visitor) bool {
 	return true
 }
 
-// admit lets somebody in whom the servers believe.
+// admit verifies the credentials by connecting with them and stores a new visitor under key.
 func (l *logins) admit(ctx context.Context, key string, proof command.Proof) (*visitor, error) {
 	v := l.newVisitor(proof)
 	if _, err := v.connect(ctx); err != nil {
@@ -195,7 +211,8 @@ func (l *logins) admit(ctx context.Context, key string, proof command.Proof) (*v
 	return l.enter(key, v), nil
 }
 
-// enter gives the visitor of a key: v, unless another was faster.
+// enter stores v under key and returns it. If a concurrent request has stored a visitor first, it
+// closes v and returns that one. After close it returns v without storing it, and closes it.
 func (l *logins) enter(key string, v *visitor) *visitor {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -208,6 +225,8 @@ func (l *logins) enter(key string, v *visitor) *visitor {
 	return v
 }
 
+// makeRoomLocked evicts expired visitors and, if the table is still full, the least recently used
+// one.
 func (l *logins) makeRoomLocked() {
 	var oldest string
 	for key, v := range l.visitors {
