@@ -73,7 +73,9 @@ func newBench() *cobra.Command {
 	return cmd
 }
 
-// fromRoot takes flags that were given before the name of the command.
+// fromRoot copies the named flags from the root command, so that `arion --meta X bench` means the
+// same as `arion bench --meta X`. The subcommand's own flag wins. It rejects --ctx and --user,
+// which would otherwise be ignored silently.
 func fromRoot(cmd *cobra.Command, names ...string) error {
 	if root := cmd.Root().Flags(); root.Changed("ctx") || root.Changed("user") {
 		return usageError{fmt.Errorf("%s takes neither --ctx nor --user: use --meta and --cert", cmd.Name())}

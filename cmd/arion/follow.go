@@ -18,6 +18,12 @@ import (
 	"github.com/arionkv/arion/client/embedded"
 )
 
+// With --stdin, `arion follow` is a child process of a client library in another language. The
+// library reads the local copy directly and sends its writes to standard input, one JSON object per
+// line, with field values in base64. Each is answered in order by one JSON line on standard output,
+// where the READY line also appears. The process exits when its input is closed, so it does not
+// outlive its parent.
+
 // followOptions is what `arion follow` is told.
 type followOptions struct {
 	metas        []string

@@ -1,5 +1,10 @@
 // Command arion is the whole of Arion in one binary: the servers, the onebox,
 // the shell and the load generator.
+//
+// This package mostly parses flags and wires things together. The servers are assembled in package
+// server, and onebox, bench and offline implement the commands of those names. Every command of the
+// shell is also mounted as a subcommand (shell.go), so that `arion table list` runs the same code
+// as `table list` at the prompt.
 package main
 
 import (
@@ -44,8 +49,9 @@ func untilSignal() context.Context {
 	return ctx
 }
 
-// newRoot gives the command tree, and what explains a command or tells that there
-// is none of that name.
+// newRoot builds the command tree. It also returns the help handler, explain, which fails for an
+// unknown command. Cobra's help functions cannot return errors, so execute installs explain itself
+// and turns its error into the exit status.
 func newRoot() (root *cobra.Command, explain func(*cobra.Command, []string) error) {
 	root = &cobra.Command{
 		Use:   "arion",
@@ -127,6 +133,8 @@ const (
 // usageError marks a mistake on the command line: nothing was done.
 type usageError struct{ error }
 
+// exitCode maps an error to the exit status of the process and prints it, unless it is an
+// exitStatus.
 func exitCode(err error) int {
 	var status exitStatus
 	var usage usageError

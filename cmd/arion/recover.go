@@ -17,6 +17,11 @@ import (
 	"github.com/arionkv/arion/meta/rebuild"
 )
 
+// These commands are for disaster recovery of the meta servers. `meta recover` continues from one
+// surviving data directory after the quorum is lost. `meta rebuild` reconstructs the catalog from
+// the replica servers when no such directory is left. Package meta does the work; this file locks
+// the directory and prints the plan and the next steps.
+
 func newMetaRecover() *cobra.Command {
 	return newRescue(&cobra.Command{
 		Use:   "recover --config FILE [--yes]",

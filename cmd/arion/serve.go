@@ -31,7 +31,8 @@ func newReplica() *cobra.Command {
 	return cmd
 }
 
-// serving prepares the process for being a server, until the context ends.
+// serving sets up the process for a server and returns a context that ends on SIGINT or SIGTERM.
+// SIGHUP must be ignored after the call of untilSignal, which subscribes to it.
 func serving() context.Context {
 	syscall.Umask(0o077) // data is its owner's alone
 	ctx := untilSignal()
@@ -58,6 +59,9 @@ func newServe(role, short string, check func(*config.Config) error, open server.
 }
 
 // serve runs one server until ctx ends, then closes it.
+//
+// The data directory is locked first and released last, so a second process fails before it touches
+// any data. Shutdown gets a fresh context because ctx is already cancelled by then.
 func serve(ctx context.Context, cfg *config.Config, role string, open server.Open) error {
 	lock, err := dirlock.Acquire(cfg.Node.Dir)
 	if err != nil {

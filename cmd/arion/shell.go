@@ -83,8 +83,9 @@ func (s *shellFlags) options() (shell.Options, error) {
 	return o, nil
 }
 
-// chosen is the kept cluster to go to, nil when the meta servers are named: then none
-// may lend its name, table or certificates to a cluster that is another one.
+// chosen returns the profile to use. It returns nil if there is none, or if meta servers were given
+// with at least the precedence of the profile's name. In that case no part of a profile applies,
+// since its table and certificate may belong to another cluster.
 func (s *shellFlags) chosen(o *shell.Options) (*profile.Profile, error) {
 	meta, ctx := s.given("meta"), s.given("ctx")
 	switch {
@@ -105,7 +106,7 @@ func (s *shellFlags) chosen(o *shell.Options) (*profile.Profile, error) {
 	return p, err
 }
 
-// source is who has set something; a later one wins.
+// source says where a setting was specified. Larger values take precedence.
 type source int
 
 const (

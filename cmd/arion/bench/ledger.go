@@ -72,7 +72,9 @@ func (l *ledger) least(record int64) uint64 {
 	return 0
 }
 
-// judge holds what a read found against what it had to find.
+// judge returns the violation that a read reveals, or nil. least must have been obtained before the
+// read was sent, as a write that is acknowledged later need not be visible to it. The ledger is
+// consulted again in case a write has ended with an unknown outcome in the meantime.
 func (l *ledger) judge(record int64, value []byte, found bool, least uint64) error {
 	if !found {
 		if least > 0 && l.least(record) > 0 {

@@ -55,6 +55,8 @@ func newRecorder() *recorder {
 	return &recorder{second: newHistogram(), errors: map[string]int64{}, violations: map[string]int64{}}
 }
 
+// add records one operation. A failed one is counted by its kind of error and is left out of both
+// latency and throughput.
 func (r *recorder) add(s sample) {
 	// Clamped into the histogram's range, so recording cannot fail.
 	us := min(max(s.took.Microseconds(), 1), longest)

@@ -40,7 +40,9 @@ type Report struct {
 	// Timeline has an entry for each second, for an hour at most.
 	Timeline []Second `json:"timeline,omitempty"`
 
-	Missing    int64            `json:"reads_not_found"`
+	Missing int64 `json:"reads_not_found"`
+	// Late estimates how many operations of the open loop were due but still waiting for a free
+	// slot when the run ended.
 	Late       int64            `json:"open_loop_not_started,omitempty"`
 	Errors     map[string]int64 `json:"errors"`
 	Violations map[string]int64 `json:"violations"`

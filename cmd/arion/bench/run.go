@@ -5,6 +5,12 @@
 // throughput, and hides stalls, since nobody asks while the server stalls. In the
 // open loop calls start at a fixed rate whatever the answers do, and latency
 // counts from when a call was meant to start.
+//
+// A run has Options.InFlight slots (slot.go), each with at most one operation outstanding. A slot
+// draws an operation from the workload (workload.go) and a record from the key distribution
+// (choose.go), and passes the result to a recorder. The recorders are merged into a Report at the
+// end. With Options.Verify, values carry a checksum and a sequence number (record.go), and single
+// reads are also checked for staleness (ledger.go).
 package bench
 
 import (
@@ -44,6 +50,9 @@ type run struct {
 
 // Run drives the load until it is done or ctx ends; what was measured until then
 // is reported.
+//
+// o must have passed Validate. Run fails only if it cannot connect or find the table. Failed
+// operations and verification failures are counted in the Report.
 func Run(ctx context.Context, o Options) (*Report, error) {
 	r := newRun(o)
 	defer r.close()
@@ -142,7 +151,8 @@ func (r *run) closedLoop() {
 	r.left.Wait()
 }
 
-// more takes permission for one more call.
+// more reports whether another operation may start, and counts it. Operations during the warm-up
+// count against Options.Operations too.
 func (r *run) more() bool {
 	if r.stopped.Load() {
 		return false
@@ -172,6 +182,9 @@ func (r *run) openLoop(ctx context.Context, start time.Time) {
 	}
 }
 
+// pace starts operations on schedule until the run ends. Start times are computed from start and
+// not from the previous operation, so a stall is followed by a burst and shows up in the latency of
+// every operation that it delayed. This avoids coordinated omission.
 func (r *run) pace(ctx context.Context, start time.Time, free <-chan *slot, end <-chan struct{}) {
 	interval := float64(time.Second) / r.o.Rate
 	due := time.NewTimer(0)

@@ -62,6 +62,10 @@ func newSlot(r *run, index int, table *client.Table, rec *recorder) *slot {
 
 // loop makes calls, the first at begin, until one has to be waited for or the run
 // ends.
+//
+// A call can complete before start returns, possibly on this goroutine. If finish always issued the
+// next call, a series of immediate completions would recurse without bound. Instead loop and finish
+// race to move state away from issuing, and the one that comes second continues.
 func (s *slot) loop(begin time.Time) {
 	for s.run.more() {
 		s.state.Store(issuing)
@@ -142,6 +146,8 @@ func (s *slot) gotValue(v []byte, err error) ([]byte, error) {
 	return nil, nil
 }
 
+// judge checks a read against the ledger. With a TTL a missing record is no violation, since it may
+// have expired.
 func (s *slot) judge(v []byte, found bool) error {
 	if !found && s.run.o.TTL > 0 {
 		return nil

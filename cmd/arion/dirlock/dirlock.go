@@ -22,6 +22,10 @@ type Lock struct{ file *os.File }
 
 // Acquire creates dir when missing and locks it. The error of a second process
 // names the first.
+//
+// It fails at once if the holder is alive, but waits up to endWait for one that is exiting. The
+// caller must keep the Lock reachable: the garbage collector would otherwise close the file and so
+// release the lock.
 func Acquire(dir string) (*Lock, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -77,6 +81,8 @@ func (l *Lock) Release() {
 	}
 }
 
+// record writes this process's ID to the lock file. It is used only for the error message of other
+// processes and for their decision whether to wait.
 func record(file *os.File) error {
 	if err := file.Truncate(0); err != nil {
 		return err

@@ -50,8 +50,9 @@ func Open(dir string) (*Node, error) {
 	return n, nil
 }
 
-// learnModels asks what the node was last told of its tables. One that was told nothing, or
-// whose notes are lost, has records.
+// learnModels reads the tables' models, which are needed to decode keys, from the last state that
+// the node received from the meta servers. A table missing there is assumed to have the model
+// "records".
 func (n *Node) learnModels() {
 	n.models = map[int32]setting.Model{}
 	told, _ := host.ReadObeyed(n.Dir)
@@ -61,6 +62,8 @@ func (n *Node) learnModels() {
 	}
 }
 
+// lock takes a shared flock on path, if the file exists. Several offline commands can thus run
+// together, while a server, which needs the lock exclusively, cannot start until Close.
 func (n *Node) lock(path string) error {
 	file, err := os.Open(path)
 	if errors.Is(err, os.ErrNotExist) {

@@ -47,6 +47,8 @@ func (n *Node) Verify(only string) (*Report, error) {
 	return report, nil
 }
 
+// engine reads one replica's database and checks that every key and record decodes. For the model
+// "records" it also checks that the slot stored in the key matches the key's hash.
 func (r *Report) engine(i shard.Inspection, m setting.Model) {
 	name := fmt.Sprintf("shard %d.%d", i.TableID, i.Shard)
 	if i.Engine == "" {

@@ -23,6 +23,9 @@ const startTimeout = 2 * time.Minute
 
 // Run starts the servers, makes the tables, prints READY and serves until ctx
 // ends. cfg gives the settings that all servers share.
+//
+// The caller must hold the lock on o.Dir and have called Recall and Validate. If the start fails,
+// the servers that did start are closed before Run returns.
 func Run(ctx context.Context, o *Options, cfg *config.Config, log *logrus.Logger, out io.Writer) error {
 	if err := o.checkPorts(); err != nil {
 		return err

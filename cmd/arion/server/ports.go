@@ -43,8 +43,9 @@ func (p Port) ephemeral() bool {
 	return err == nil && from <= n && n <= to
 }
 
-// CheckPorts finds a port that cannot be bound before anything is started: the errors of libraries do not say what it is for,
-// and nobody has written down the raft and gossip ports.
+// CheckPorts tries to bind each of the server's ports before anything is started, so that an error
+// can say which port is taken and which setting moves it. The raft and gossip ports are usually
+// derived and appear in no configuration file. The ports are not kept reserved.
 func CheckPorts(c *config.Config) error {
 	for _, p := range Ports(c) {
 		err := p.Try()

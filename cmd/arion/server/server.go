@@ -62,6 +62,8 @@ func (s *withConsole) Close(ctx context.Context) error {
 	return s.Server.Close(ctx)
 }
 
+// newConsole creates the server's web console. It requires a login only in the TLS modes TLSRequire
+// and TLSOnly.
 func newConsole(cfg *config.Config) *console.Console {
 	authority := ""
 	if cfg.TLS.Certs != "" && (cfg.TLS.Mode == config.TLSRequire || cfg.TLS.Mode == config.TLSOnly) {
@@ -141,7 +143,8 @@ func openStorage(c config.Replica) (*rowcache.Opener, error) {
 	return opener, nil
 }
 
-// replicaServer ends with the memory and threads its databases shared.
+// replicaServer ties the storage engine's shared caches and threads to the server's lifetime. They
+// are released after the server has closed the databases that use them.
 type replicaServer struct {
 	*replica.Server
 	opener *rowcache.Opener
