@@ -1,6 +1,11 @@
 // Package shell is the interactive shell of Arion: package parse reads words,
 // package command runs them, package render prints results, package repl asks
 // for more.
+//
+// This package is the entry point for cmd/arion. It connects a command.Session to the process's
+// standard streams, terminal and signals. Package profile stores named clusters, and package
+// transfer has the file formats and the copiers from other stores. The web console bypasses this
+// package and creates its own sessions.
 package shell
 
 import (
@@ -140,11 +145,13 @@ func RunWords(ctx context.Context, o Options, words []string) int {
 	return s.Run(ctx, wordsOf(words))
 }
 
-// Literal says on a command line that no word stands for anything but itself, as hex: and file:
-// do, and that those behind it are no flags either. Scripts put what they did not write
-// themselves there, or give it as the value of a flag.
+// Literal is the command-line marker for untrusted input. It disables the forms hex:, file: and so
+// on for the whole command, and no word after it is parsed as a flag. It is needed because the
+// system shell removes the quotes that have this effect at the prompt.
 const Literal = "--literal"
 
+// wordsOf converts command-line arguments to words and applies the Literal marker. A --flag=value
+// whose value looks like a form is split in two, because only a whole word can be literal.
 func wordsOf(args []string) []parse.Word {
 	var line []parse.Word
 	at := slices.Index(args, Literal)
@@ -176,6 +183,8 @@ func CompleteWords(o Options, words []string, last string) []string {
 // A script that waits for its next line cannot notice, so the process ends then.
 const interruptGrace = time.Second
 
+// interruptible returns a context that ends on SIGINT or SIGTERM. Unless the returned function is
+// called within interruptGrace after that, the process exits without running deferred calls.
 func interruptible(ctx context.Context) (context.Context, func()) {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	done := make(chan struct{})

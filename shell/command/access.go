@@ -108,7 +108,9 @@ func roleVerbs() []verb {
 	}
 }
 
-// changeAccess sends a change of the rules, once it may.
+// changeAccess applies a change to the access rules. made builds the change only after the plan is
+// approved, so a dry run neither asks for a password nor generates a token. then ends the result
+// after a success.
 func (c *verbRun) changeAccess(ctx context.Context, p plan, made func() (auth.Change, error), then func() error) error {
 	return c.change(ctx, p.fixed, func(ctx context.Context, _ *admin.Admin) error {
 		change, err := made()
@@ -169,7 +171,7 @@ func runFrom(ctx context.Context, c *verbRun) error {
 // everybody on the machine.
 const passwordEnv = "ARION_NEW_PASSWORD"
 
-// runPassword sends the hash alone.
+// runPassword hashes the new password locally and sends only the hash.
 func runPassword(ctx context.Context, c *verbRun) error {
 	made := func() (auth.Change, error) {
 		password := os.Getenv(passwordEnv)
@@ -192,6 +194,8 @@ func runPassword(ctx context.Context, c *verbRun) error {
 	return c.changeAccess(ctx, plan{act: "set the password of " + c.text(0)}, made, c.ok)
 }
 
+// runToken generates a token locally and sends only its hash, which is why the token can be shown
+// just once.
 func runToken(ctx context.Context, c *verbRun) error {
 	var token string
 	made := func() (auth.Change, error) {
@@ -256,6 +260,7 @@ func (c *verbRun) question() (right, table string, ok bool) {
 	return c.optional(2, ""), c.optional(4, ""), len(c.args) == 3 || len(c.args) == 5 && c.text(3) == "on"
 }
 
+// runCan evaluates the question in the shell, on a copy of the rules fetched from the meta servers.
 func runCan(ctx context.Context, c *verbRun) error {
 	right, table, ok := c.question()
 	if !ok {

@@ -71,7 +71,7 @@ func verifyFlags(f *pflag.FlagSet) {
 	f.String("key_file", "", "the servers' backup.key_file, if backups are encrypted")
 }
 
-// orDash is how an absent number is said to a meta server.
+// orDash formats a name=value argument of a text command, writing zero as "-" for unset.
 func orDash[T int | int64](name string, n T) string {
 	if n == 0 {
 		return name + "=-"
@@ -189,6 +189,8 @@ func runListBackups(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// runVerify reads the backup directly from its store. It needs no cluster, but this process must
+// have access to the store and to the encryption key.
 func runVerify(ctx context.Context, c *verbRun) error {
 	key, err := store.ReadKey(c.flagText("key_file"))
 	if err != nil {

@@ -116,7 +116,8 @@ func (l *binLine) record() (*client.BinRecord, error) {
 	return r, nil
 }
 
-// binKey is the record that the first two arguments name.
+// binKey returns the record named by the set and key arguments. The key is digest:HEX, int:N, or
+// otherwise a string. Its type is part of the digest, so 7 and int:7 are different records.
 func (c *verbRun) binKey() (*client.BinRecord, error) {
 	r := &client.BinRecord{Set: c.text(0)}
 	text := c.args[1] // with the mark of a quoted word, which is no form
@@ -407,7 +408,8 @@ func readBinLine(d *json.Decoder) (*client.BinRecord, error) {
 	return line.record()
 }
 
-// importBins writes a record as it was. It is false if the record has expired.
+// importBins replaces a record and keeps its expiry time, but not its generation. It returns false,
+// without writing, if the record has less than a second to live.
 func (c *verbRun) importBins(ctx context.Context, b *client.Bins, r *client.BinRecord) (bool, error) {
 	w := client.BinWrite{Replace: true, TTL: -1}
 	if !r.Expires.IsZero() {

@@ -97,6 +97,9 @@ func runCopyData(ctx context.Context, c *verbRun) error {
 }
 
 // target is the table to copy to, in this cluster or another.
+//
+// It verifies that the table exists. On success the caller must call the returned function when
+// done. The session's password and token are not sent to another cluster.
 func (c *verbRun) target(ctx context.Context) (*client.Table, func(), error) {
 	name := c.flagText("target_app_name")
 	cluster := c.flagText("target_cluster_name")
@@ -218,6 +221,13 @@ func (c *verbRun) clearing(ctx context.Context, options client.ScanOptions) (wha
 	return what, wipe, err
 }
 
+// runClearData deletes records in one of two ways. Without filters the servers wipe the table
+// themselves. With filters, or on servers that cannot wipe, the shell scans the keys and deletes
+// them in batches. Those deletes are unconditional, so a record that is rewritten after the scan
+// has matched it is deleted too.
+//
+// The deletion uses the verb's context and not the one from change, because it may take much longer
+// than one command timeout.
 func runClearData(ctx context.Context, c *verbRun) error {
 	options, err := c.scanOptions()
 	if err = cmp.Or(err, c.checkPatterns()); err != nil {

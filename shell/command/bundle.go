@@ -62,6 +62,8 @@ type bundle struct {
 	files, missing int
 }
 
+// fill writes the contents of the archive. If a command or a server fails, its error text takes the
+// place of the output, so that a bundle can be taken from a cluster that is partly down.
 func (b *bundle) fill(ctx context.Context, a *admin.Admin) error {
 	for _, line := range bundled {
 		text, ok := b.output(ctx, line)

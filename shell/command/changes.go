@@ -21,6 +21,12 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
+// The changes verb copies a table's change feed to a sink and checkpoints its position in a cursor
+// file. The sink is always made durable before the cursor is written, so a restart can repeat
+// changes but not skip any. A file sink is truncated on restart to the length saved with the
+// cursor, and the NATS sink relies on message IDs for deduplication. A consumer of standard output
+// has to tolerate duplicates.
+
 func changesVerbs() []verb {
 	return []verb{{
 		use: "changes [table]", short: "follow what becomes of a table's records, a line of JSON for each; q ends it",
@@ -144,7 +150,8 @@ func deliver(ctx context.Context, out sink, c *client.Change) error {
 	return out.put(ctx, c, line)
 }
 
-// replaceFile leaves the old content or the new, whatever happens.
+// replaceFile replaces the file by a rename, so that a dying process leaves either the old or the
+// new content. It does not sync, so this does not extend to a power failure.
 func replaceFile(path string, text []byte) error {
 	if err := os.WriteFile(path+".new", text, 0o600); err != nil {
 		return err
@@ -152,6 +159,9 @@ func replaceFile(path string, text []byte) error {
 	return os.Rename(path+".new", path)
 }
 
+// openSink opens the destination named by --to. A file is truncated to the length in the
+// checkpoint. It is refused if it is shorter than that, or if it has content and the checkpoint is
+// for another file.
 func (c *verbRun) openSink(to string, from followed) (sink, error) {
 	if to == stream {
 		return &fileSink{out: bufio.NewWriter(c.session.Printer.Out)}, nil

@@ -175,6 +175,8 @@ func (c *verbRun) mutations(args []string) ([]client.Mutation, error) {
 	return all, nil
 }
 
+// mutation parses one mutation from the start of args and returns how many arguments it used. The
+// word after the value of a set is its TTL only if it is an unquoted number.
 func (c *verbRun) mutation(args []string) (m client.Mutation, used int, err error) {
 	const form = "a mutation is: set <sort_key> <value> [ttl], or del <sort_key>"
 	switch verb := parse.Text(args[0]); {

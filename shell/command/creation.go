@@ -16,8 +16,9 @@ import (
 // that has just died that may take long.
 const wholeTimeout = 3 * time.Second
 
-// create asks for a table and waits until it serves, and for a while until all its replicas are at work, which whole tells.
-// A busy cluster takes longer to make many partitions than a call may last; what counts then is whether the table is on its way.
+// create creates a table and waits until it serves requests. whole reports whether all its replicas
+// are running too. On a busy cluster the request may time out while the creation goes on, so after
+// a timeout create looks for a table of the requested shape and keeps waiting if there is one.
 func (c *verbRun) create(ctx context.Context, name string, o admin.CreateOptions) (id int32, whole bool, err error) {
 	err = c.administerFor(ctx, createCalls*c.session.Timeout, func(ctx context.Context, a *admin.Admin) error {
 		id, err = a.CreateTable(ctx, name, o)
@@ -48,7 +49,8 @@ func isAsAsked(t *admin.Table, o admin.CreateOptions) bool {
 		cmp.Or(t.Envs[setting.ModelName], modelRecords) == cmp.Or(o.Envs[setting.ModelName], modelRecords)
 }
 
-// underway finds a table that exists or comes into being.
+// underway returns the table of that name in any state but dropped. It returns nil if there is none
+// or the lookup fails.
 func (c *verbRun) underway(ctx context.Context, name string) (found *admin.Table) {
 	_ = c.administerFor(ctx, c.session.Timeout, func(ctx context.Context, a *admin.Admin) error {
 		tables, err := a.ListTables(ctx, admin.StatusUnknown)

@@ -12,4 +12,17 @@
 //
 // The other files each hold a family of verbs. A new verb needs an entry in one of the lists of
 // fillRegistry, two examples, and transcripts in shell/testdata.
+//
+// # Timeouts
+//
+// The context passed to a verb does not include Session.Timeout, because scans, jobs and
+// confirmation prompts may take much longer. Verbs apply it to each step through helpers: onTable
+// for record operations, administer and meta for administrative calls, and brief for one call
+// within a long job.
+//
+// # Talking to the cluster
+//
+// Record operations use package client, and administration that the Pegasus protocol defines uses
+// client/admin. Other administration, such as drains and backups, is sent to the meta servers as
+// text commands (remote.go). Reports are collected by ops/survey and evaluated by package ops.
 package command

@@ -25,6 +25,11 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
+// Duplication is asynchronous replication to another cluster, carried out by the shard leaders. A
+// table's destinations are a list in its setting setting.DuplicateTo. The verbs here edit that list
+// by compare-and-set and obtain the progress from the replica servers. The shell connects to the
+// other cluster only for dup add and dup switch.
+
 // duplicateVerbs send the changes of tables to other clusters.
 func duplicateVerbs() []verb {
 	return []verb{
@@ -174,7 +179,8 @@ func conflictNote(d *setting.Duplication) string {
 	return "counters and conditional writes are exact only while one of the clusters writes a record; where both do, the later write stands"
 }
 
-// waitBegun waits until all shards note their changes, if no copy will bring what is written before.
+// waitBegun waits, for a duplication without an initial copy, until every shard is sending changes.
+// A write made before that might never reach the other cluster.
 func (c *verbRun) waitBegun(ctx context.Context, a *admin.Admin, d *setting.Duplication) error {
 	if !d.NoCopy {
 		return nil
@@ -352,8 +358,9 @@ func runRemoveDup(ctx context.Context, c *verbRun) error {
 	return c.onDuplication(ctx, "end the sending of", func(all []setting.Duplication, i int) []setting.Duplication { return slices.Delete(all, i, i+1) })
 }
 
-// sureAfter is more than all servers need to hear of a table's settings. Whoever leads after it
-// denies writes, too.
+// sureAfter is how long all shards must report continuously that they are drained. It allows time
+// for the setting that denies writes to reach every server, so that a newly elected leader denies
+// them too.
 const sureAfter = 3 * time.Second
 
 func runSwitchDup(ctx context.Context, c *verbRun) error {
@@ -414,7 +421,13 @@ func (c *verbRun) reachOther(ctx context.Context, d *setting.Duplication) (conn 
 	return conn, err
 }
 
-// switchOver has the steps of a switch. Each may be done again.
+// switchOver performs a planned failover. It waits until the lag is small, denies writes here,
+// waits until the remaining changes have been sent, and only then enables writes on the other side
+// and sets up duplication back. The first wait keeps the write outage short. The last step is
+// skipped for Apache Pegasus.
+//
+// Nothing is rolled back after an error, so the table may be left denying writes. Every step is
+// idempotent, and running the command again completes the switch.
 func (c *verbRun) switchOver(ctx context.Context, here, there *admin.Admin, d *setting.Duplication) error {
 	if err := c.waitCaughtUp(ctx, here, d.ID); err != nil {
 		return err
@@ -477,6 +490,8 @@ func (c *verbRun) takeOver(ctx context.Context, here, there *admin.Admin, d *set
 	return setDuplications(ctx, there, &t, append(all, setting.Duplication{ID: rand.Uint64() | 1, Metas: metas, Table: c.text(0), Certs: c.flagText("certs")}))
 }
 
+// sameServers reports whether two lists of meta servers have an address in common, which is taken
+// to mean that they name the same cluster.
 func sameServers(a, b []string) bool {
 	return slices.ContainsFunc(a, func(addr string) bool { return slices.Contains(b, addr) })
 }

@@ -50,8 +50,8 @@ func (c *verbRun) fileFormat(name string) (transfer.Format, error) {
 	return f, nil
 }
 
-// exported is what an export keeps beside the cursors: how much of the file they
-// answer for.
+// exported is the export's part of the resume file: the length of the output that corresponds to
+// the saved cursors.
 type exported struct {
 	Bytes int64 `json:"bytes"`
 }
@@ -125,6 +125,8 @@ func (c *verbRun) exportStream(ctx context.Context, format transfer.Format, w *t
 	return nil
 }
 
+// openExport creates the output file, or reopens and truncates it for --resume. The header is
+// flushed and its length recorded at once, because a resumed run does not write it again.
 func (c *verbRun) openExport(path string, format transfer.Format, w *tableWalk) (*exporter, error) {
 	resume := c.flags.Changed("resume")
 	mode := os.O_RDWR | os.O_CREATE | os.O_EXCL
@@ -175,6 +177,8 @@ func goOn(file *os.File, extra json.RawMessage) error {
 	return err
 }
 
+// page appends rows to the output. It flushes before it returns, so that the walk's cursor never
+// advances past records that are only in the buffer.
 func (e *exporter) page(_ context.Context, rows []client.Row) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -55,7 +55,9 @@ var remedies = []struct {
 	{admin.ErrState, ExitFailed, "ls -s all shows the state of the tables"},
 }
 
-// failureOf turns an error into what is shown.
+// failureOf converts an error to a message, advice and an exit status. The order of the cases
+// matters, since an error can match several. Wrappers that add resume advice come first, and
+// cancellation precedes the client errors that may carry it.
 func failureOf(err error, verb string) render.Failure {
 	var typed *client.Error
 	var refused *admin.Error
@@ -101,6 +103,8 @@ func interrupted(err error, verb string) render.Failure {
 	return f
 }
 
+// failureOfCall describes a failed record operation. An unknown outcome overrides every other exit
+// status, so that a script does not take the write for one that is safe to repeat.
 func failureOfCall(e *client.Error) render.Failure {
 	f := render.Failure{What: place(e), Code: codeName(e.Code, e.Kind), Cause: e.Kind.Error()}
 	f.Exit, f.Try = remedy(e)
@@ -176,6 +180,9 @@ func unexplained(e *admin.Error) bool { return e.Code == code.InvalidParameters 
 
 // failureOfAdmin shows what a meta server refused, in its own words if it had
 // any.
+//
+// The client cannot tell whether a text command modifies anything, so an unanswered one is reported
+// as in doubt only if the verb is an administrative one.
 func failureOfAdmin(e *admin.Error, verb string) render.Failure {
 	what := strings.TrimSpace(strings.ReplaceAll(e.Op, "-", " ") + " " + e.Target)
 	f := render.Failure{What: what, Code: codeName(e.Code, e.Kind), Cause: causeOf(e)}

@@ -11,8 +11,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// commonFlags are those of every verb. One whose letter or name the verb has for
-// something else keeps what is left of it.
+// commonFlags are added to every verb. A verb's own flags take precedence: a common flag loses its
+// shorthand if that letter is taken, and is omitted if its name is.
 var commonFlags = []struct {
 	name, letter, text string
 	value              bool // takes a value
@@ -65,6 +65,8 @@ func addCommonFlags(flags *pflag.FlagSet, v *verb) {
 
 // override applies the common flags to the session for one invocation. The
 // function it gives puts everything back.
+//
+// That function is valid, and must be called, even if there is an error.
 func (i *invocation) override(flags *pflag.FlagSet) (restore func(), err error) {
 	s := i.session
 	printer, table, timeout := s.Printer, s.Table, s.Timeout

@@ -47,6 +47,9 @@ type importer struct {
 	rejectsPath string
 }
 
+// importState is the content of an import's resume file. The position is a count of records and not
+// a byte offset, so resuming parses the input again from its start. The input must not have changed
+// in between.
 type importState struct {
 	Format   int    `json:"format"`
 	File     string `json:"file"`

@@ -116,9 +116,11 @@ func (i *invocation) answered(s render.Summary) error {
 	return i.done(s)
 }
 
-// verbRun is what a verb works with.
+// verbRun is the argument of a verb's run function: the invocation with its parsed command line.
 type verbRun struct {
 	*invocation
+	// args holds the positional arguments, whose number has been checked against the verb's limits.
+	// Quoted ones still carry the marker of parse.Args; use text or bytes to read them.
 	args  []string
 	flags *pflag.FlagSet
 }
@@ -145,6 +147,8 @@ func (c *verbRun) optional(n int, fallback string) string {
 // bytes is argument n as a key or value.
 func (c *verbRun) bytes(n int) ([]byte, error) { return c.decode(c.args[n]) }
 
+// decode converts an argument to bytes, expanding forms such as hex: and file:. It rejects file: in
+// a remote session, where it would expose the server's files.
 func (c *verbRun) decode(arg string) ([]byte, error) {
 	if c.session.Allow != nil && strings.HasPrefix(arg, "file:") {
 		return nil, usagef("file: names a file of the server's machine; write the bytes themselves, or quote it when it is meant as it stands")

@@ -172,6 +172,9 @@ func (c *verbRun) waitFor(ctx context.Context, a *admin.Admin, kind, object stri
 }
 
 // followJob says how far a job is until it runs no more. ran is false if there was none.
+//
+// A nil error means that the job has ended, not that it has succeeded; see checkOutcome. Cancelling
+// ctx stops the waiting but not the job.
 func (c *verbRun) followJob(ctx context.Context, a *admin.Admin, kind, object string) (ran bool, err error) {
 	for said, moved := "", time.Now(); ; ran = true {
 		var j *ops.Job

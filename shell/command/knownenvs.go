@@ -41,8 +41,8 @@ func unknownEnv(name string) error {
 	return &usageError{text: "there is no env " + quoted(name), try: advice}
 }
 
-// checkEnvs saves a round trip: the servers check the same. A TTL may be written as
-// for expire; servers take seconds only.
+// checkEnvs validates table settings before they are sent. It also modifies envs: a default_ttl
+// with a unit, such as 7d, is converted to the seconds that the servers expect.
 func checkEnvs(envs map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(envs)) {
 		if setting.Find(name) == nil {

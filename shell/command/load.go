@@ -43,6 +43,9 @@ func loadVerbs() []verb {
 
 // askReplicas runs a text command that answers with a JSON list on every living
 // replica server, and hands each answer to f.
+//
+// The servers are queried in parallel, but f is called sequentially. The failure of any one server
+// fails the whole call.
 func (c *verbRun) askReplicas(ctx context.Context, a *admin.Admin, command string, f func(node string, text []byte) error) error {
 	nodes, err := a.ListNodes(ctx)
 	if err != nil {
@@ -65,9 +68,9 @@ func (c *verbRun) askReplicas(ctx context.Context, a *admin.Admin, command strin
 	return nil
 }
 
-// chosen tells which shards, as 2.7, belong to the first argument: a table or
-// one shard of it. Without an argument all do. Servers would take ids only, and
-// those without a replica would refuse.
+// chosen returns a predicate on shard names such as "2.7" that selects the table or shard named by
+// the first argument, or everything if there is none. The shell filters because replica servers
+// accept only IDs and reject those of which they have no replica.
 func (c *verbRun) chosen(ctx context.Context, a *admin.Admin) (func(shard string) bool, error) {
 	if len(c.args) == 0 {
 		return func(string) bool { return true }, nil

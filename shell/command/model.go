@@ -25,7 +25,9 @@ func tableNamedIn(args []string) (table string) {
 	return table
 }
 
-// formFor is the verb as it is for a table.
+// formFor returns the variant of v for ordered tables if there is one and table is ordered, and
+// otherwise v. Variants differ in their arguments and flags, so this must be decided before
+// parsing, and it may take a query to the meta servers.
 func (s *Session) formFor(ctx context.Context, v *verb, table string) *verb {
 	for _, o := range orderedForms() {
 		if o.name() == v.name() && s.modelOf(ctx, table) == modelOrdered {
@@ -72,7 +74,8 @@ type knownModel struct {
 	asked time.Time
 }
 
-// modelOf is empty if the meta servers have never told; the verb itself then says what is wrong.
+// modelOf returns the table's model, cached for modelLife. If the lookup fails it returns the last
+// known value, or "" if there is none, and leaves it to the verb to report the problem.
 func (s *Session) modelOf(ctx context.Context, table string) string {
 	known := s.models[table]
 	if table == "" || time.Since(known.asked) < modelLife {

@@ -65,7 +65,8 @@ func (s *Session) Known() Known {
 	return n.known
 }
 
-// fetch has a connection of its own: it runs beside a verb.
+// fetch refreshes the names in the background. It opens a client of its own, since a command may
+// close the session's client at any time. On failure the old names are kept and marked stale.
 func (n *names) fetch(done chan struct{}, metas []string, options []client.Option) {
 	ctx, cancel := context.WithTimeout(context.Background(), namesTimeout)
 	defer cancel()

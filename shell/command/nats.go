@@ -66,6 +66,8 @@ func (s *natsSink) put(ctx context.Context, c *client.Change, line []byte) error
 
 func (s *natsSink) flush() error { return nil } // each is on its way
 
+// keep waits until JetStream has acknowledged every message published so far. It ignores the
+// cancellation of ctx so that the final checkpoint after Ctrl-C can still be taken.
 func (s *natsSink) keep(ctx context.Context) (int64, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), natsTimeout)
 	defer cancel()

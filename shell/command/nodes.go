@@ -142,7 +142,8 @@ func drainFlags(f *pflag.FlagSet) {
 	f.BoolP("wait", "w", false, "wait until it is done, showing how far it is")
 }
 
-// nodeChange runs a text command about a node after saying what it holds.
+// nodeChange runs a change to the node named by the first argument, with a plan that says how many
+// replicas it holds. If asking is set, an interactive user must confirm by typing the address.
 func (c *verbRun) nodeChange(ctx context.Context, act string, asking bool, then func(context.Context, *admin.Admin) error) error {
 	look := func(ctx context.Context, a *admin.Admin) (plan, error) {
 		p := plan{act: act + " " + c.text(0)}
@@ -202,7 +203,8 @@ func (c *verbRun) sayStuck(text string) (found bool) {
 // its first replicas a moment later.
 const stuckAfter = 5 * time.Second
 
-// waitDrained waits until nothing of the node moves any more.
+// waitDrained polls until the drain has finished or has been stuck for stuckAfter, and returns the
+// last status. A stuck drain is not an error here; the caller must inspect the status.
 func (c *verbRun) waitDrained(ctx context.Context) (string, error) {
 	moving, said := time.Now(), ""
 	for {

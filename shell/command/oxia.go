@@ -92,7 +92,8 @@ func runCopyOxia(ctx context.Context, c *verbRun) error {
 	})
 }
 
-// readCursor reads how far an earlier run was. The file may not be there, or have no name.
+// readCursor decodes a JSON checkpoint into to. If path is empty or the file does not exist, it
+// succeeds and leaves to unchanged.
 func readCursor(path string, to any) error {
 	if path == "" {
 		return nil

@@ -112,8 +112,9 @@ func (c *verbRun) kept(name string) (*profile.Profile, error) {
 	return p, err
 }
 
-// Adopt goes over to the cluster of a profile, where administration is read-only
-// until enable: what was allowed was meant for the cluster before.
+// Adopt switches the session to the cluster of a profile. It drops the connections, the password or
+// token, and the effect of enable, all of which were meant for the previous cluster. Session.Yes
+// stays in force.
 func (s *Session) Adopt(p *profile.Profile) {
 	s.Close()
 	s.Enabled = false

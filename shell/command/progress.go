@@ -103,7 +103,9 @@ type pace struct {
 	due  time.Time
 }
 
-// wait gives how long to sleep before n records more.
+// wait reserves time for n records and returns how long the caller must sleep before it processes
+// them. Each batch delays the next one, so the first starts at once. Idle time earns no credit for
+// a later burst.
 func (p *pace) wait(n int) time.Duration {
 	if p.rate <= 0 {
 		return 0

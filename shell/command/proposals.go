@@ -95,8 +95,9 @@ func placeOfPartition(ctx context.Context, a *admin.Admin, name string) (locatio
 	return location{id, fmt.Sprintf("partition %d.%d", id.Table, id.Index), t.Name, p.Leader, p.Followers}, err
 }
 
-// propose sends steps for what find finds. steps gets the present place, and gives what
-// to do, or a usage error.
+// propose plans and submits a change to a replica set. find locates the partition or shard, and
+// steps derives the proposal from its current placement. what is a format with one %s for its name.
+// The verb does not poll for the completion of the steps.
 func (c *verbRun) propose(ctx context.Context, find func(context.Context, *admin.Admin) (location, error), what string, steps func(location) ([]admin.Step, error)) error {
 	var p location
 	var todo []admin.Step

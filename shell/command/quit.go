@@ -10,6 +10,9 @@ import (
 
 // untilQuit gives a context that ends when q is typed, or Ctrl-C, at a page that
 // redraws itself. Without a terminal only Ctrl-C ends it.
+//
+// The terminal is in raw mode until the returned function is called, so Ctrl-C arrives as a byte
+// and not as a signal.
 func (c *verbRun) untilQuit(ctx context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	if c.session.Printer.Screen == nil || !c.session.Printer.People() {

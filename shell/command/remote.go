@@ -178,7 +178,8 @@ func ask(ctx context.Context, a *admin.Admin, servers []server, command string, 
 	return answers
 }
 
-// inShell gives the verbs for the text commands that servers speak of.
+// inShell rewrites the names of text commands in a server's message to the corresponding verbs. A
+// name must be listed before any other that is a prefix of it.
 var inShell = strings.NewReplacer("meta.list", "cluster metas", "node.list", "node list", "node.drain-status", "node drain_status",
 	"node.drain", "node drain", "node.resume", "node resume", "node.forget", "node forget", "node.replace", "node replace", "repair.status", "cluster status",
 	"shard.recover", "shard recover", "shard.list", "shard list", "shard.split", "shard split", "balance.plan", "cluster plan")
@@ -197,7 +198,7 @@ func failureOfServer(e *survey.Refusal, verb string) render.Failure {
 	return f
 }
 
-// cluster is who is asked what no typed call tells.
+// cluster returns the handle for surveys and for text commands to the meta servers.
 func (s *Session) cluster(a *admin.Admin) survey.Cluster {
 	return survey.Cluster{Admin: a, Metas: s.Metas, Timeout: s.Timeout}
 }

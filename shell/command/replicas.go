@@ -11,7 +11,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// radius says how much a table holds.
+// radius describes the size of a table for a plan. The byte count is omitted if it cannot be
+// obtained, so that this never prevents the command itself.
 func radius(ctx context.Context, a *admin.Admin, t admin.Table) string {
 	text := fmt.Sprintf("%d partitions of %d replicas", t.Partitions, t.Replicas)
 	nodes, err := survey.Nodes(ctx, a, survey.Detail{})

@@ -47,6 +47,9 @@ func runRollingRestart(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// restartOne guides the restart of one node. It first waits until all shards have all their
+// replicas, so that the node is not stopped while another replica is missing. The restart is
+// detected by the node's boot counter, which works even if no poll sees the node down.
 func (c *verbRun) restartOne(ctx context.Context, a *admin.Admin, node string) error {
 	if err := c.waitWhole(ctx, a); err != nil {
 		return err
@@ -120,7 +123,8 @@ func (c *verbRun) waitWhole(ctx context.Context, a *admin.Admin) error {
 	})
 }
 
-// until asks again and again, saying once what it waits for.
+// until polls done until it returns true or an error, for at most restartWait. Each poll has the
+// session's timeout. To ride out a transient failure, done returns false and nil.
 func (c *verbRun) until(ctx context.Context, what string, done func(context.Context) (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, restartWait)
 	defer cancel()

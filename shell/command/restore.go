@@ -45,8 +45,9 @@ func runRestore(ctx context.Context, c *verbRun) error {
 
 func (r *restore) wants(t backups.TableSummary) bool { return r.table == "all" || t.Name == r.table }
 
-// choose finds the backup that id names, or else the newest that will do. It passes over none
-// that is damaged: whoever gets an older one must know.
+// choose returns the backup named by id, or else the newest that has the table and is not later
+// than --until. A damaged candidate is an error and is not skipped, so that older data is never
+// restored without the user's knowledge.
 func (r *restore) choose(all []backups.Summary, id string) (*backups.Summary, error) {
 	for _, b := range slices.Backward(all) {
 		if b.Trouble != "" {
@@ -112,6 +113,9 @@ func (r *restore) look(ctx context.Context, a *admin.Admin) (plan, error) {
 
 // preview tells of each table how far it is archived and when it lost records, a line for each,
 // and finds out what "latest" is.
+//
+// For several tables, "latest" is the earliest of their archives' ends, so that all are restored to
+// the same point in time.
 func (r *restore) preview(ctx context.Context, a *admin.Admin) (notes string, err error) {
 	var ends []int64
 	for _, table := range r.tables {
@@ -152,6 +156,8 @@ func (r *restore) arguments(table string) []string {
 	return []string{r.from, r.id, table, cmp.Or(r.as, table), orDash("until", r.untilMS), orDash("replicas", r.flagInt("replica_count"))}
 }
 
+// run restores the tables in order and stops at the first error. Tables that were already restored
+// are kept.
 func (r *restore) run(ctx context.Context, a *admin.Admin) error {
 	for _, table := range r.tables {
 		if err := r.one(ctx, a, table); err != nil {
@@ -171,7 +177,8 @@ func (r *restore) run(ctx context.Context, a *admin.Admin) error {
 	return r.done(render.Summary{Text: "job list shows how far it is"})
 }
 
-// one restores a table. With --wait it serves afterwards, or is not there.
+// one starts the restore of one table and, with --wait, waits for it. A restore that gets stuck is
+// abandoned. If the wait is merely interrupted, the restore continues on the servers.
 func (r *restore) one(ctx context.Context, a *admin.Admin, table string) error {
 	if _, err := r.meta(ctx, "backup.restore", r.arguments(table)...); err != nil {
 		return err

@@ -20,7 +20,7 @@ type plan struct {
 	// object is what a person at the prompt has to repeat. Empty for what does no
 	// harm.
 	object string
-	// lost: what goes cannot be had back, so that scripts need --yes as well.
+	// lost marks an irreversible action, for which scripts need --yes as well.
 	lost bool
 	// agreed: another flag of the verb says what --yes does.
 	agreed bool
@@ -32,6 +32,8 @@ type plan struct {
 // At the prompt, where slips happen, administration is read-only until enable,
 // and what destroys asks for the name. A script says in writing what it wants: it
 // runs, but for what cannot be undone, which needs --yes.
+//
+// Callers must test the boolean and not the error: a dry run returns false and nil.
 func (c *verbRun) proceed(p plan) (bool, error) {
 	s := c.session
 	switch {
@@ -54,12 +56,16 @@ func (c *verbRun) proceed(p plan) (bool, error) {
 	return true, nil
 }
 
-// change runs an administering verb in two steps, so that the time a person takes
-// to answer is not that of the servers: look what would be touched, then do it.
+// change runs an administrative verb in two steps. look inspects the cluster and returns the plan;
+// it also runs for --dry-run and must not modify anything. act runs once the plan is approved and
+// must end the result. Each step has its own timeout, so time spent at the confirmation prompt does
+// not count. The cluster may change between the two.
 func (c *verbRun) change(ctx context.Context, look func(context.Context, *admin.Admin) (plan, error), act func(context.Context, *admin.Admin) error) error {
 	return c.changeFor(ctx, c.session.Timeout, look, act)
 }
 
+// changeFor is like change but gives act the time limit. Verbs that wait for a job pass jobWait and
+// bound their individual calls with brief.
 func (c *verbRun) changeFor(ctx context.Context, limit time.Duration, look func(context.Context, *admin.Admin) (plan, error), act func(context.Context, *admin.Admin) error) error {
 	var p plan
 	err := c.administer(ctx, func(ctx context.Context, a *admin.Admin) (err error) {
@@ -105,7 +111,8 @@ func (c *verbRun) confirm(p plan) (bool, error) {
 	return true, nil
 }
 
-// refusal is the shell's own no.
+// refusal is an error whose code, advice and exit status the verb has chosen itself. It wraps no
+// cause, so failureOf does not reclassify it.
 type refusal struct {
 	code, what, cause, try string
 	exit                   int // 0 = ExitRefused

@@ -283,8 +283,8 @@ func (e *stopped) advise(f render.Failure) render.Failure {
 // longestCursor is what a person can be asked to copy from a screen.
 const longestCursor = 300
 
-// shownCursor gives the cursor, or the file that it was kept in: that of a whole
-// table knows the place in each partition.
+// shownCursor returns the value to suggest for --cursor. A long cursor is saved to a temporary
+// file, if possible, and given as file:PATH.
 func (e *stopped) shownCursor() string {
 	if e.noFiles || len(e.cursor) <= longestCursor {
 		return string(e.cursor)
@@ -359,7 +359,8 @@ func (c *verbRun) walk(ctx context.Context, s *client.Scanner, limit int, f func
 	}
 }
 
-// midPage ends a walk between two rows of a page that begins at a cursor.
+// midPage is the error of a scan that was interrupted within a page. The scanner's cursor is
+// already past that page, so resuming uses begin, which repeats rows instead of skipping them.
 type midPage struct {
 	error
 	begin client.Cursor
@@ -367,8 +368,9 @@ type midPage struct {
 
 func (m *midPage) Unwrap() error { return m.error }
 
-// pageLimit keeps a scan that stops early from being ahead of its cursor: what was
-// taken counts as delivered.
+// pageLimit returns how many rows to take from the scanner at once, or 0 for all it has. A scan
+// with a limit takes them singly, so that its cursor is exactly after the last row shown. This does
+// not change the size of the pages fetched from the server.
 func pageLimit(limit int) int {
 	if limit > 0 {
 		return 1

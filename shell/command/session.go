@@ -41,8 +41,10 @@ type Session struct {
 	Profile     *profile.Profile
 	Profiles    profile.Store
 	Origins     Origins // where the settings come from
-	// Allow is set where the session runs in a server, for somebody elsewhere: it says why
-	// they may not use a verb. The files of the machine are out of reach then.
+	// Allow is set when the session runs inside a server on behalf of a remote user. It is called
+	// with a verb's canonical name and returns an error to forbid it. A non-nil Allow also disables
+	// file: arguments, resume files and --yes. Verbs that open files themselves, such as export,
+	// must be forbidden by Allow.
 	Allow func(verb string) error
 	// HideKeys keeps the keys of records out of hot_keys and slow_log.
 	HideKeys bool
@@ -95,7 +97,8 @@ func (s *Session) Stops(status int) bool {
 	return status != ExitOK && (status != ExitNotFound || s.failed)
 }
 
-// Close ends the connections.
+// Close closes the client and forgets the cached table models. The session stays usable and
+// reconnects on the next command.
 func (s *Session) Close() {
 	clear(s.models)
 	if s.client != nil {
@@ -106,6 +109,9 @@ func (s *Session) Close() {
 
 // Run executes one command and prints its result. It gives the exit status of
 // the command; see Exit… for the meanings.
+//
+// words must not be empty. Errors are printed, not returned. Run may be re-entered by a verb, as
+// watch does, but must not be called concurrently.
 func (s *Session) Run(ctx context.Context, words []parse.Word) int {
 	texts := parse.Texts(words)
 	if s.Printer.Screen != nil {
@@ -144,7 +150,8 @@ func (s *Session) Run(ctx context.Context, words []parse.Word) int {
 	return inv.execute(ctx, v, args)
 }
 
-// settle applies what a session verb has chosen.
+// settle applies the settings chosen by the verbs timeout and escape_all. It runs after the
+// per-command flags have been undone, which would otherwise revert them.
 func (s *Session) settle() {
 	if s.setTimeout > 0 {
 		s.Timeout, s.setTimeout = s.setTimeout, 0
@@ -197,10 +204,11 @@ func (s *Session) options(proof Proof) []client.Option {
 	return append(proof.Options(), s.ClientOptions...)
 }
 
-// Proof is how a session shows who it is. The zero Proof connects plainly.
+// Proof holds the credentials of a session. The zero value connects without TLS or authentication.
 type Proof struct {
-	// Cert is the directory of a certificate, or the file of the authority's: that proves the
-	// servers, and a token or a password the session.
+	// Cert is either a directory with a client certificate, for mutual TLS, or the file of a CA
+	// certificate. The latter only verifies the servers, and the session then authenticates with
+	// Token or, if that is empty, with User and Password.
 	Cert           string
 	Token          string
 	User, Password string
@@ -260,7 +268,8 @@ type usageError struct {
 
 func (e *usageError) Error() string { return e.text }
 
-// usagef makes a usage error; a part after "; " becomes the advice.
+// usagef returns a usage error. Despite its name it does no formatting. Whatever follows the first
+// "; " in text is shown as advice.
 func usagef(text string) error {
 	what, try, _ := strings.Cut(text, "; ")
 	return &usageError{text: what, try: try}

@@ -201,7 +201,8 @@ var (
 	lessOfTables = []string{"led", "lag", "shards", "scans", "bytes", "hottest"}
 )
 
-// fitting draws a table with as few columns less as its width needs.
+// fitting renders a table repeatedly, dropping one more of the columns in less each time, until it
+// fits in width or none is left to drop. It overwrites p.Out and p.View.Without.
 func fitting(p *render.Printer, width int, less []string, draw func()) string {
 	for gone := 0; ; gone++ {
 		var out bytes.Buffer

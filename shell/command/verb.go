@@ -11,7 +11,10 @@ import (
 // verb describes one command. Its flags follow the Pegasus shell; a dash in a
 // name works for an underscore.
 type verb struct {
-	use     string // "table create <table>": the words that name it, then its arguments
+	// use is the synopsis, such as "table create <table>". It is parsed as well as displayed: the
+	// leading words are the verb's canonical name, and the placeholders select what tab completion
+	// offers (see Session.candidates).
+	use     string
 	short   string
 	example string // two or three lines that work as they stand
 	// aliases are other names, among them those of the Pegasus tools.
@@ -20,8 +23,9 @@ type verb struct {
 	max     int // unlimited when below min
 	flags   func(*pflag.FlagSet)
 	run     func(ctx context.Context, c *verbRun) error
-	// changes: the verb administers, so it is read-only until enable or --yes and
-	// knows --dry-run; see verbRun.proceed.
+	// changes marks an administrative verb and gives it the flags --yes and --dry-run. It does not
+	// enforce anything: run must call verbRun.proceed or verbRun.change before it acts. Verbs such
+	// as set and del, which only write records, do not set it.
 	changes bool
 	// model is that of the tables it works on; empty = any, or it checks by itself.
 	model string

@@ -19,6 +19,14 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
+// This file has the parallel table scan behind export, copy_data, clear_data and count_data. The
+// table is divided among up to walkScanners scanners, of which --lanes run at a time. A scanner's
+// cursor advances only after the verb has processed a page, so a resumed walk processes every page
+// at least once and may repeat one that was interrupted.
+//
+// The resume file is written only when the walk returns an error, which includes Ctrl-C. A process
+// that is killed saves no progress.
+
 // tableWalk goes over a whole table, several partitions at a time. It can be
 // interrupted: where it stood is kept in a file, and --resume goes on there.
 type tableWalk struct {
@@ -154,8 +162,9 @@ func (w *tableWalk) load(path string) error {
 	return nil
 }
 
-// run hands the rows that pass to f, a page at a time, from several goroutines.
-// A page counts as done when f says so; its memory is used again then.
+// run calls f concurrently with the filtered rows of each page, which may be none. The rows are
+// valid only until f returns. The first error stops all scanners, and the state is saved after all
+// of them have returned.
 func (w *tableWalk) run(ctx context.Context, f func(ctx context.Context, rows []client.Row) error) error {
 	defer w.bar.end()
 	group, inner := errgroup.WithContext(ctx)
@@ -219,6 +228,8 @@ func (e *partial) Error() string { return e.err.Error() }
 // Unwrap gives the cause.
 func (e *partial) Unwrap() error { return e.err }
 
+// partition runs scanner i from its saved cursor to its end. Despite the name, a scanner may cover
+// several partitions. The rate limit counts rows before the value filter is applied.
 func (w *tableWalk) partition(ctx context.Context, i int, f func(context.Context, []client.Row) error) error {
 	s, err := w.t.ResumeScan(w.state.Cursors[i])
 	if err != nil {

@@ -100,8 +100,8 @@ func (c *verbRun) ended(err error) error {
 	return err
 }
 
-// screen shows pages: on a terminal in place, with what changed in reverse, else
-// one below the other.
+// screen displays successive pages. On a terminal it redraws the alternate screen in place and
+// highlights changed words in reverse video. Elsewhere it prints one page after another.
 type screen struct {
 	out      io.Writer
 	terminal bool
@@ -166,7 +166,8 @@ func (s *screen) fit(title string, lines []string) (string, []string) {
 	return cut(title), fitted
 }
 
-// close leaves the last page where the prompt goes on.
+// close leaves the alternate screen and prints the last page again, so that it stays visible above
+// the prompt.
 func (s *screen) close() {
 	if s.begun {
 		_, _ = io.WriteString(s.out, "\x1b[?25h\x1b[?1049l"+strings.Join(s.last, "\n")+"\n")

@@ -72,6 +72,8 @@ func Expand(text string, variables map[string]string) ([][]Word, error) {
 	}
 }
 
+// scanner is a position in the input. Its methods start at text[at] and advance past what they
+// consume; those that take out append the decoded bytes to it.
 type scanner struct {
 	text      string
 	at        int
@@ -131,6 +133,9 @@ func (s *scanner) skipComment() {
 	s.at = len(s.text)
 }
 
+// word reads one word, which may combine quoted, escaped and bare parts. A quote after a bare
+// character is an error, except in --flag="value". Otherwise unquoted JSON such as {"a":1} would
+// silently lose its quotes.
 func (s *scanner) word() (Word, error) {
 	first := s.text[s.at]
 	word := Word{Start: s.at, Literal: first == '"' || first == '\'' || first == '\\'}

@@ -28,6 +28,9 @@ type Profile struct {
 }
 
 // Store is the file of profiles.
+//
+// Every method reads the file anew, and changes replace it by a rename. There is no locking, so of
+// two concurrent changes one may be lost.
 type Store struct{ Path string }
 
 // Default is the store of this user: the path in FileEnv, or arion/profiles.json

@@ -1,5 +1,11 @@
 // Package render prints results: bytes, tables and JSON. What it prints as
 // bytes, package parse reads back.
+//
+// A command describes its columns with a Shape, calls Printer.Begin and passes typed values to the
+// Result, without knowing the output format. There are three writers: aligned tables (table.go),
+// one JSON object per command (json.go), and the row-by-row formats (lines.go). Filtering, sorting
+// and column selection wrap any of them (view.go). Types such as Bytes and Size let each writer
+// choose its own representation of a value.
 package render
 
 import (

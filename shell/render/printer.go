@@ -48,7 +48,9 @@ type Printer struct {
 	Cut      int  // longest value shown in full, in bytes; 0 = any
 	Quiet    bool // no footers
 	Exact    bool // sizes in bytes, without units
-	Terminal bool // Out obeys colours and the cursor
+	// Terminal enables colours and cursor movement. It is also false on a real terminal if NO_COLOR
+	// is set or TERM is "dumb"; Screen tells whether Out is a terminal at all.
+	Terminal bool
 	// Width of the terminal in columns. A table that does not fit is turned on its
 	// side, a line per value. 0 = nothing is too wide.
 	Width int
@@ -138,6 +140,9 @@ type Failure struct {
 }
 
 // Result receives the rows of one command. Exactly one of Done and Fail ends it.
+//
+// Aligned tables and sorted views retain the values until the result ends, so the caller must not
+// reuse memory that it has passed to Row.
 type Result interface {
 	// Row adds a row: one value per column of the shape.
 	Row(values ...any) error

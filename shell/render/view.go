@@ -93,6 +93,8 @@ func (r *pickedResult) pass() error {
 	return nil
 }
 
+// begin resolves the selected columns and opens the underlying result, once. A wide column that is
+// requested by name is shown in the normal table format too.
 func (r *pickedResult) begin() error {
 	if r.inner != nil {
 		return nil
@@ -152,6 +154,8 @@ func (r *pickedResult) sort() error {
 	return nil
 }
 
+// compare orders two cells: numbers by value, keys and values bytewise, and anything else by its
+// displayed text.
 func (r *pickedResult) compare(a, b any) int {
 	x, isX := number(a)
 	y, isY := number(b)

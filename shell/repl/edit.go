@@ -33,6 +33,9 @@ func (c completer) Do(line []rune, pos int) ([][]rune, int) {
 
 // WordsBefore gives the words of the command that the cursor is in, and the
 // unfinished one.
+//
+// quoted is true if nothing should be completed, because the cursor is in a quoted word or a
+// comment, or the text does not parse.
 func WordsBefore(text string) (words []string, last string, quoted bool) {
 	commands, err := parse.Line(text + "\x01") // a mark keeps a last blank, and a semicolon, apart
 	if err != nil || len(commands) == 0 {

@@ -42,8 +42,9 @@ func (r *pasteReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// take sorts new bytes. A lone escape is a key; the beginning of a mark at the end
-// of a read waits for the rest only when it is more than that, or within a paste.
+// take appends b to r.out, dropping paste markers and replacing pasted newlines with lineEnd. A
+// marker can be split across reads, so a trailing prefix of one is held back. Outside a paste this
+// applies only from three bytes on, so that the Escape key is not delayed.
 func (r *pasteReader) take(b []byte) {
 	b = append(r.held, b...)
 	r.held = nil

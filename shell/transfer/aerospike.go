@@ -15,6 +15,13 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 )
 
+// The unit of progress is an Aerospike partition. Each round asks the source which node is the
+// master of which partition, scans the pending ones in small groups, and checkpoints a group once
+// all its records are written. A failed group is scanned again from its start, which is safe
+// because each write replaces a whole record.
+//
+// The copy is not a snapshot, and it does not carry over deletions.
+
 // Aerospike copies a namespace of a running cluster into a table of model bins, as a client of both.
 type Aerospike struct {
 	From AerospikeCluster
@@ -33,6 +40,7 @@ type Aerospike struct {
 	Copied  func(records int)
 	Refused func(what string, why error)
 
+	// mu guards pending and Done while scans run, and serializes the callbacks.
 	mu      sync.Mutex
 	pending [aerospike.Partitions]bool
 }
@@ -117,6 +125,8 @@ func (a *Aerospike) plan(masters map[uint16]aerospikePeer) (scans []*partitionSc
 	return scans
 }
 
+// copyPartitions copies one group over its own pair of connections. A partition with a rejected
+// record is finished for this run but is not added to Done, so a resumed run tries it again.
 func (a *Aerospike) copyPartitions(ctx context.Context, s *partitionScan) error {
 	from, err := a.From.connect(ctx, s.node)
 	if err != nil {
@@ -181,6 +191,8 @@ func (w *restorer) add(ctx context.Context, r *client.BinRecord) error {
 	return w.flush(ctx)
 }
 
+// flush writes the buffered records. Those that the table rejects as too large or invalid are
+// reported and skipped. Any other error fails the scan.
 func (w *restorer) flush(ctx context.Context) error {
 	refused, err := w.to.Restore(ctx, w.records)
 	if err != nil {

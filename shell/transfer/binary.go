@@ -76,7 +76,8 @@ func (w *binaryWriter) End() error {
 }
 
 type binaryReader struct {
-	in     *bufio.Reader
+	in *bufio.Reader
+	// sum is the CRC of the current record's header, accumulated by ReadByte.
 	sum    uint32
 	offset int64
 	count  int64
@@ -136,7 +137,8 @@ func (r *binaryReader) end() error {
 	return r.damaged(errors.New("there are bytes behind the end mark"))
 }
 
-// damaged is not of one record: nothing behind it can be found.
+// damaged returns a fatal error for the current position. It never wraps io.EOF, which callers
+// would mistake for the end of a complete file.
 func (r *binaryReader) damaged(cause error) error {
 	if errors.Is(cause, io.EOF) { // callers would take it for the end of a whole file
 		cause = errCut

@@ -83,6 +83,8 @@ type lineReader struct {
 	line   int64
 }
 
+// next returns the next line without its terminator, in memory that the caller may keep. A last
+// line without a newline is accepted, but one cut short by a read error is not.
 func (r *lineReader) next() ([]byte, error) {
 	var text []byte
 	for {
@@ -126,8 +128,8 @@ func (r *jsonlReader) Next() (Record, error) {
 	}
 }
 
-// parseJSON reads a line. What it does not know or does not find may be a slip of the
-// pen, behind which a value would be lost.
+// parseJSON decodes one line. Missing and unknown fields are errors, because a misspelt field name
+// would otherwise lose data silently.
 func parseJSON(text []byte) (Record, error) {
 	if !utf8.Valid(text) { // encoding/json would replace the bytes
 		return Record{}, errors.New(`it is not UTF-8; write other bytes as {"b64":"…"}`)

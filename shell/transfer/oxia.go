@@ -23,6 +23,14 @@ import (
 	wire "github.com/arionkv/arion/idl/oxia"
 )
 
+// The copy has two phases. First, shard by shard, it notes the position of the notification stream
+// and then scans all records. Second, it replays the notifications from the noted positions, which
+// covers whatever was written during the scan. A notification only tells which key to read again
+// from the source, so replaying one twice does no harm.
+//
+// Secondary indexes are read once per run, before a shard's scan. Index entries that change later
+// are not picked up.
+
 // Oxia copies a namespace of a running Oxia into an ordered table, by what its clients can
 // read. What is written meanwhile is copied, too.
 type Oxia struct {
@@ -169,8 +177,9 @@ func (o *Oxia) checkOrder(told wire.KeySorting) error {
 	return nil
 }
 
-// placeIn finds a text whose hash is in the range. Which partition keys records were written
-// with nobody can ask.
+// placeIn returns a partition key whose hash lies in r. Oxia does not reveal the partition key with
+// which a record was written, so this substitute keeps the records of a shard together in the
+// corresponding partition.
 func placeIn(r *wire.Int32HashRange) string {
 	for i := 0; ; i++ {
 		text := strconv.Itoa(i)
@@ -236,7 +245,8 @@ func (s oxiaShard) position(ctx context.Context) (int64, error) {
 	return first.GetOffset(), err
 }
 
-// readIndex remembers what leads to records: their reads do not say.
+// readIndex walks a secondary index and stores in o.indexed which entries point to each record,
+// because reading a record does not return them. The whole index is held in memory.
 func (o *Oxia) readIndex(ctx context.Context, s oxiaShard, index string) error {
 	for from, how := "", wire.KeyComparisonType_CEILING; ; how = wire.KeyComparisonType_HIGHER {
 		found, err := s.get(ctx, &wire.GetRequest{Key: from, ComparisonType: how, SecondaryIndexName: &index})
@@ -296,7 +306,8 @@ func (o *Oxia) put(ctx context.Context, s oxiaShard, k string, r *wire.GetRespon
 	return err
 }
 
-// changes copies what has changed since the records were; all there is, or for ever.
+// changes replays a shard's notifications from the saved position. Without follow it stops at the
+// position that the shard had on entry, or when no notification has arrived for the duration quiet.
 func (o *Oxia) changes(ctx context.Context, s oxiaShard, follow bool) error {
 	at := o.State[s.id]
 	last, err := s.position(ctx)
@@ -343,6 +354,8 @@ func (o *Oxia) copyChanges(ctx context.Context, s oxiaShard, at *OxiaPlace, batc
 	return o.Keep(o.State)
 }
 
+// change applies one notification. A range deletion is not replayed as such. Each key that the
+// target has in the range is checked against the source, where it may have been written again.
 func (o *Oxia) change(ctx context.Context, s oxiaShard, n *wire.NotificationEntry) error {
 	if n.Value.GetType() != wire.NotificationType_KEY_RANGE_DELETED {
 		return o.renew(ctx, s, n.GetKey())
@@ -358,7 +371,8 @@ func (o *Oxia) change(ctx context.Context, s oxiaShard, n *wire.NotificationEntr
 	return nil
 }
 
-// renew makes a record what it is by now. It may be in another shard, too.
+// renew copies the current state of a key from the source. It looks in shard s first and then in
+// all shards, and deletes the key from the target only if none has it.
 func (o *Oxia) renew(ctx context.Context, s oxiaShard, k string) error {
 	for _, in := range append([]oxiaShard{s}, o.shards...) {
 		found, err := in.get(ctx, &wire.GetRequest{Key: k, IncludeValue: true})

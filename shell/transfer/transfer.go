@@ -1,5 +1,9 @@
 // Package transfer writes records to files and reads them back: jsonl, csv and a
 // compact binary form.
+//
+// It also copies data from running Aerospike and Oxia clusters (aerospike.go, oxia.go) and defines
+// the JSON form of the change feed (changes.go). Flags, progress display and the storage of
+// checkpoints are left to package command.
 package transfer
 
 import (
@@ -74,8 +78,12 @@ type Reader interface {
 }
 
 // Malformed is a record that cannot be read.
+//
+// Only the text formats produce it. In a binary file the next record cannot be located after a
+// damaged one, so damage is a fatal error there.
 type Malformed struct {
-	Line  int64  // counted from 1; of records in binary files
+	// Line is the line on which the record starts, counted from 1.
+	Line  int64
 	Text  string // as it stands in the file, shortened
 	Cause error
 }
