@@ -90,7 +90,7 @@ func agreed(claims []catalog.LeaderEvent, reports []*arion.ReplicaReport, s *cat
 			continue
 		}
 		p := s.Shard(r.TableID, r.Shard)
-		if e.Term = r.Term + p.TermBase; e.Term > p.Term {
+		if e.Term = r.Term + p.TermBase; e.Term > p.Term || e.Term == p.Term && p.Leader == 0 && p.Term > 0 {
 			out = append(out, e)
 		}
 	}
