@@ -289,11 +289,14 @@ func (a *Admin) SetEnvs(ctx context.Context, table string, envs map[string]strin
 }
 
 // ReplaceEnv is a compare-and-set of one table setting: it stores value only if the setting still
-// equals old, where "" means unset. It also succeeds if the setting already equals value.
+// equals old, where "" means unset for both. It also succeeds if the setting already equals value.
 func (a *Admin) ReplaceEnv(ctx context.Context, table, key, old, value string) error {
 	arg := wire.NewConfigurationUpdateAppEnvRequest()
 	arg.AppName, arg.Op = table, wire.AppEnvOperation_APP_ENV_OP_SET
 	arg.Keys, arg.Were, arg.Values = []string{key}, []string{old}, []string{value}
+	if value == "" {
+		arg.Op, arg.Values = wire.AppEnvOperation_APP_ENV_OP_DEL, nil
+	}
 	_, err := a.updateEnvs(ctx, "set-envs", arg)
 	if err != nil { // a repeated request is refused if its first try took effect
 		if t, readErr := a.GetTable(ctx, table); readErr == nil && t.Envs[key] == value {

@@ -52,7 +52,7 @@ func envCommand(q *admin.ConfigurationUpdateAppEnvRequest) (cmd *catalog.UpdateE
 		cmd.Op, cmd.Values, cmd.Were = catalog.EnvSet, q.Values, q.Were
 		return cmd, checkSet(q.Keys, q.Values)
 	case admin.AppEnvOperation_APP_ENV_OP_DEL:
-		cmd.Op = catalog.EnvDel
+		cmd.Op, cmd.Were = catalog.EnvDel, q.Were
 		if len(q.Keys) == 0 {
 			return cmd, "no keys given"
 		}

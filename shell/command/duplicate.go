@@ -107,11 +107,11 @@ func duplicationsOf(t *admin.Table) ([]setting.Duplication, error) {
 
 // setDuplications fails if those of t have changed since it was read, as while a question was asked.
 func setDuplications(ctx context.Context, a *admin.Admin, t *admin.Table, all []setting.Duplication) error {
-	err := a.ReplaceEnv(ctx, t.Name, setting.DuplicateTo, t.Envs[setting.DuplicateTo], setting.DuplicationsText(all))
-	if err == nil && len(all) == 0 {
-		_, err = a.DelEnvs(ctx, t.Name, setting.DuplicateTo)
+	text := ""
+	if len(all) > 0 {
+		text = setting.DuplicationsText(all)
 	}
-	return err
+	return a.ReplaceEnv(ctx, t.Name, setting.DuplicateTo, t.Envs[setting.DuplicateTo], text)
 }
 
 func runAddDup(ctx context.Context, c *verbRun) error {

@@ -87,6 +87,7 @@ func TestMistakesOfAnOperator(t *testing.T) {
 	a.shell("dup add" + to + " --as one")
 	a.shell("dup add" + to + " --as two")
 	require.ErrorContains(t, a.admin.ReplaceEnv(t.Context(), table, setting.DuplicateTo, "", "[]"), "somebody else")
+	require.ErrorContains(t, a.admin.ReplaceEnv(t.Context(), table, setting.DuplicateTo, "[]", ""), "somebody else")
 	says("dup rm"+to, "sent to several")
 	a.shell("dup rm t --as two")
 	a.shell("dup pause t --as one")
