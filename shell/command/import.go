@@ -259,9 +259,9 @@ func (m *importer) write(ctx context.Context, batch []client.Entry) error {
 	if len(batch) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, m.c.session.Timeout)
+	call, cancel := context.WithTimeout(ctx, m.c.session.Timeout)
 	defer cancel()
-	errs, err := m.t.BatchSet(ctx, batch)
+	errs, err := m.t.BatchSet(call, batch)
 	if err == nil {
 		m.state.Written += int64(len(batch))
 		return nil
@@ -273,6 +273,10 @@ func (m *importer) write(ctx context.Context, batch []client.Entry) error {
 		switch {
 		case e == nil:
 			m.state.Written++
+		case errors.Is(e, client.ErrTooLarge) && len(batch) > 1: // perhaps only together with others of its hash key
+			if err := m.write(ctx, batch[i:i+1]); err != nil {
+				return err
+			}
 		case errors.Is(e, client.ErrInvalidArgument) || errors.Is(e, client.ErrTooLarge):
 			if err := m.reject(&refused{batch[i], e}); err != nil {
 				return err

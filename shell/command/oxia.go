@@ -81,7 +81,7 @@ func runCopyOxia(ctx context.Context, c *verbRun) error {
 	defer stop()
 	err = o.Run(ctx, c.flagOn("follow"))
 	p.end()
-	if err != nil && (!c.flagOn("follow") || ctx.Err() == nil) {
+	if err != nil {
 		if kept != "" {
 			err = fmt.Errorf("%w; the same command goes on from %s", err, kept)
 		}

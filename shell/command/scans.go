@@ -352,8 +352,10 @@ func (c *verbRun) walk(ctx context.Context, s *client.Scanner, limit int, f func
 			if err := ctx.Err(); err != nil { // pages may come faster than a terminal shows them
 				return &midPage{err, begin}
 			}
-			if err := f(row); err != nil {
+			if err := f(row); errors.Is(err, errEnough) {
 				return err
+			} else if err != nil {
+				return &midPage{err, begin}
 			}
 		}
 	}

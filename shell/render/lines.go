@@ -38,9 +38,12 @@ func (r *lineResult) Row(values ...any) error {
 	return err
 }
 
+// obeysControls reports whether the output is a terminal, with colours or without.
+func (p *Printer) obeysControls() bool { return p.Terminal || p.Screen != nil }
+
 // alone gives the bytes of the one value that -o raw is about.
 func (r *lineResult) alone(values []any) ([]byte, bool) {
-	if r.p.Format != Plain || r.shape.Alone == 0 || r.p.Terminal {
+	if r.p.Format != Plain || r.shape.Alone == 0 || r.p.obeysControls() {
 		return nil, false
 	}
 	b, ok := values[r.shape.Alone-1].(Bytes)
@@ -167,7 +170,7 @@ func appendYAML(buf []byte, value any) []byte {
 func appendPlainRow(p *Printer, buf []byte, _ []Column, row []any, _ bool) []byte {
 	cells := make([]string, len(row))
 	for i, value := range row {
-		if b, ok := value.(Bytes); ok && !p.Terminal {
+		if b, ok := value.(Bytes); ok && !p.obeysControls() {
 			cells[i] = string(b)
 			continue
 		}

@@ -103,11 +103,11 @@ func (o *Oxia) Run(ctx context.Context, follow bool) error {
 			return fmt.Errorf("shard %d of %s: %w", s.id, o.Namespace, err)
 		}
 	}
-	group, ctx := errgroup.WithContext(ctx)
+	group, together := errgroup.WithContext(ctx)
 	for _, s := range o.shards {
-		group.Go(func() error { return o.changes(ctx, s, follow) })
+		group.Go(func() error { return o.changes(together, s, follow) })
 	}
-	if err := group.Wait(); !follow || !errors.Is(err, context.Canceled) {
+	if err := group.Wait(); !follow || ctx.Err() == nil {
 		return err
 	}
 	return nil // the way that following ends
