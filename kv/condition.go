@@ -1,7 +1,7 @@
 package kv
 
-// Condition is what must hold of one record for a Mutate to be done. The zero
-// Condition asks for nothing.
+// Condition is a test on one record of the hash key, which guards a Mutate or selects the branch of
+// a Txn. The record need not be one of those written. The zero Condition always holds.
 type Condition struct {
 	Test    Test
 	SortKey []byte // of the record

@@ -116,14 +116,16 @@ func (d *Decoder) Decode(b []byte) (Write, error) {
 	return &d.mutate, nil
 }
 
-// Check returns the error that Decode would.
+// Check validates an encoded write and returns the error that Decode would return, without building
+// the lists of mutations and steps.
 func Check(b []byte) error {
 	var d Decoder
 	_, err := d.read(b, false)
 	return err
 }
 
-// read fills the field of a kind; keep says whether mutations are wanted too.
+// read decodes b into the field of d that belongs to its kind. If keep is false, the elements of
+// lists are validated but not collected.
 func (d *Decoder) read(b []byte, keep bool) (kind Kind, err error) {
 	f, valid := fields{rest: b}, false
 	switch kind = Kind(f.u8()); kind {
@@ -166,6 +168,7 @@ func (d *Decoder) read(b []byte, keep bool) (kind Kind, err error) {
 	return kind, nil
 }
 
+// mutations reads the rest of f as the mutations of a Mutate, of which there must be at least one.
 func (d *Decoder) mutations(f *fields, keep bool) (valid bool) {
 	valid = len(f.rest) > 0
 	for len(f.rest) > 0 {
@@ -178,13 +181,18 @@ func (d *Decoder) mutations(f *fields, keep bool) (valid bool) {
 	return valid
 }
 
-// fields takes one field after the other off rest. Once one is not there whole, it is
-// bad, and all that follow are empty.
+// fields is a cursor over encoded bytes with a sticky error. After a short read bad is set and all
+// further reads return zero values, so callers check only once, at the end.
+//
+// Decoders call its methods inside composite literals. Go evaluates those calls from left to right,
+// so the order of the fields in such a literal is the byte layout and must not be changed.
 type fields struct {
 	rest []byte
 	bad  bool
 }
 
+// take returns the next n bytes without copying. Their capacity is clipped so that an append by the
+// caller cannot overwrite the following field.
 func (f *fields) take(n uint64) []byte {
 	if n > uint64(len(f.rest)) {
 		f.rest, f.bad = nil, true
@@ -216,6 +224,7 @@ func (f *fields) u64() uint64 {
 	return 0
 }
 
+// flag reads a boolean. Bytes other than 0 and 1 are rejected to keep the encoding canonical.
 func (f *fields) flag() bool {
 	b := f.u8()
 	f.bad = f.bad || b > 1

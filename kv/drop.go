@@ -10,12 +10,14 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Drop makes records of a shard vanish that were written before a time, all at once and
-// however many they are. It is for tables of model bins, whose records lie in sets.
+// Drop truncates one set, or all sets, in a shard of a table of model bins. It adds a rule to the
+// shard's Drops instead of deleting records one by one.
 type Drop struct {
-	// Slots are those of the shard. One that no longer has them all does not do it.
+	// Slots is the shard's range when the write was made. The write is rejected if a split has
+	// taken some of these slots away since.
 	Slots key.Slots
-	// BeforeMS is that time in Unix milliseconds; 0 = now.
+	// BeforeMS is the cutoff in Unix milliseconds: records written before it are dropped. Zero
+	// means now.
 	BeforeMS uint64
 	// Set is whose records go; none = all. It is at most 255 bytes long.
 	Set []byte
@@ -37,15 +39,21 @@ func (f *fields) drop() Drop {
 	return Drop{Slots: f.slots(), BeforeMS: f.u64(), Set: f.all()}
 }
 
-// Drops are what a shard has been told to drop. They do not change; nil is none.
+// Drops holds the bulk deletions that are in effect in a shard. Like range tombstones, they hide
+// records that may still be stored, so whatever reads a record must consult them. There are three
+// kinds of rule: truncated sets (Drop), sets truncated in another cluster (foreigndrop.go), and
+// deletions by sort key (Wipe).
+//
+// A Drops is immutable and can be shared between goroutines; the With methods return a modified
+// copy. A nil *Drops is empty and is a valid receiver for every method except AppendTo.
 type Drops struct {
 	rules   []dropRule // by set; that of all sets is the first, with the empty name
 	wiped   []wiped
 	foreign []foreignDrop // by set
 }
 
-// dropRule is about what was written before a time and a version. The latter counts where clocks
-// were set back.
+// dropRule hides the records of a set that are older than the rule by both time and version. The
+// version protects records that were written after the rule by a clock that had been set back.
 type dropRule struct {
 	set               string
 	beforeMS, version uint64
@@ -75,8 +83,9 @@ func (d *Drops) find(set string) (int, bool) {
 	return slices.BinarySearchFunc(d.rules, set, func(r dropRule, set string) int { return strings.Compare(r.set, set) })
 }
 
-// With returns the drops and one more, for what was written before a time and a version. It
-// takes the place of those that it covers. It is false if there are too many.
+// With returns a copy of d that also hides the records of set written before beforeMS and version.
+// An empty set stands for all sets, and replaces the rules that it makes redundant. The cutoff of
+// an existing rule never moves back. If maxDrops would be exceeded, With returns d and false.
 func (d *Drops) With(set []byte, beforeMS, version uint64) (*Drops, bool) {
 	next := new(Drops)
 	if d != nil {
@@ -114,8 +123,8 @@ func (d *Drops) Newest() (version uint64) {
 	return version
 }
 
-// After are the drops that came after a version: the records that the others hide are stored no
-// more.
+// After returns the rules newer than version, or nil if there are none. The records hidden by the
+// older rules must have been deleted from storage, or they would reappear.
 func (d *Drops) After(version uint64) *Drops {
 	if d == nil {
 		return nil

@@ -10,9 +10,10 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Duplicate takes over what became of records in a table of another cluster. Of two writes of
-// a record the later one stands: by the clock where it was written, then by the number of that
-// table, then by its version there. So it does no harm to do it twice, or late.
+// Duplicate applies changes that are replicated from a table in another cluster. Conflicts are
+// resolved by last-writer-wins: writes are compared by their time at the origin, then by the number
+// of the origin table, then by their version there. A repeated or late delivery is therefore
+// harmless. SenderPegasus is the exception to this rule.
 type Duplicate struct {
 	Sender Sender
 	// Table is the random number of the table that sends; those of Pegasus have none.
@@ -22,7 +23,7 @@ type Duplicate struct {
 	// Page are the changes, see feed.AppendBatch: puts, removes, wipes and drops. There is one of a
 	// record and version at most, see feed.ReadLast.
 	Page []byte
-	// Copied, if there, says that the page is a copy.
+	// Copied is set if the page belongs to a full copy of the table rather than to its change feed.
 	Copied Copied
 }
 
@@ -39,8 +40,9 @@ const (
 	SenderPegasus
 )
 
-// Copied is a part of a copy. Records that the sender had, and which are not in it, were deleted
-// there while nobody told.
+// Copied describes one key range of a full copy. A record in the range that the sender is known to
+// have had, but that is missing from the page, was deleted there without the deletion having been
+// delivered.
 type Copied struct {
 	// From and To are stored keys: the page has all records from From on and below To. An empty
 	// To is no copy.
@@ -95,6 +97,8 @@ func (d *Duplicate) Valid() bool {
 // binsKeyLen is the length of a stored key in a table of model bins: a slot and a digest.
 const binsKeyLen = key.SlotLen + DigestLen
 
+// allows reports whether a change fits the sender's data model and stays within d.Slots. The keys
+// come from another cluster, and must not reach the shard's own state from key.StoredEnd upwards.
 func (d *Duplicate) allows(c *feed.Change) bool {
 	switch {
 	case c.Kind == feed.Wipe:

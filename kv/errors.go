@@ -26,11 +26,12 @@ var (
 	ErrInvalid = errors.New("invalid request")
 	// ErrUnknown: what it is about does not exist.
 	ErrUnknown = errors.New("unknown")
-	// ErrOutdated: what it was decided by has changed since. Decide again.
+	// ErrOutdated: the request is based on state that has changed since. The caller should read
+	// that state again and build a new request.
 	ErrOutdated = errors.New("outdated")
 )
 
-// Classes are all of them.
+// Classes lists the error classes in the order in which Class tests them.
 var Classes = []error{ErrNotLeader, ErrBusy, ErrTimeout, ErrForeign, ErrDenied, ErrForbidden, ErrNoSpace, ErrTooLarge, ErrInvalid, ErrUnknown, ErrOutdated}
 
 // Class returns which of the errors above err is, or nil for none of them.

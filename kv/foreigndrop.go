@@ -17,11 +17,13 @@ type foreignDrop struct {
 // maxForeignDrops bounds them in a shard: a set has one for each shard that sends.
 const maxForeignDrops = 4 * maxDrops
 
+// covers reports whether f makes o redundant.
 func (f foreignDrop) covers(o foreignDrop) bool {
 	return (f.set == "" || f.set == o.set) && f.beforeMS >= o.beforeMS && f.slots.Holds(o.slots)
 }
 
-// WithForeign is With for a drop of another cluster. It returns d itself if the drop is no news.
+// WithForeign is like With for a drop received from another cluster. It returns d itself and true
+// if an existing rule covers the drop, as happens when it is delivered twice.
 func (d *Drops) WithForeign(set []byte, beforeMS, version uint64, slots key.Slots) (*Drops, bool) {
 	rule, next := foreignDrop{dropRule{string(set), beforeMS, version}, slots}, new(Drops)
 	if d != nil {
@@ -56,6 +58,7 @@ func (d *Drops) foreignHides(stored []byte, set string, version, writtenMS uint6
 	return false
 }
 
+// firstForeign returns the position of the first rule for set, or where one would be inserted.
 func (d *Drops) firstForeign(set string) int {
 	i, _ := slices.BinarySearchFunc(d.foreign, set, func(f foreignDrop, set string) int { return strings.Compare(f.set, set) })
 	return i

@@ -10,9 +10,14 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Index changes an index of a shard, of a table of model bins.
+// Index is one step in the life of a secondary index in a shard of a table of model bins.
+//
+// An index is built online. After IndexAdd every write maintains it. A series of IndexBuild steps
+// then backfills the existing records, one key range at a time, and the step that reaches the end
+// makes the index ready. Each step must start exactly where the previous one ended, so one that is
+// repeated has no effect.
 type Index struct {
-	// Slots are those of the shard. One that no longer has them all does not do it.
+	// Slots is the shard's range when the write was made; see Drop.Slots.
 	Slots key.Slots
 	Do    IndexStep
 	Def   bins.Index
@@ -67,12 +72,12 @@ func (f *fields) index() Index {
 // IndexState is an index of a shard.
 type IndexState struct {
 	bins.Index
-	// Next is the stored key from which on older records are not in it yet; Ready, that all are.
+	// Next is the stored key at which the backfill continues. Ready is set once it has finished.
 	Next  []byte
 	Ready bool
 }
 
-// Indexes are those of a shard. They do not change; nil is none.
+// Indexes is the immutable list of a shard's secondary indexes. A nil *Indexes is empty.
 type Indexes struct{ All []IndexState }
 
 // MaxIndexes bounds those of a table.
@@ -152,8 +157,8 @@ func DecodeIndexes(b []byte) (*Indexes, error) {
 	return x, nil
 }
 
-// Find asks for the records to which an index leads from some values, in the order of these and of
-// the stored keys. A record that has several of them comes several times.
+// Find is a Query over a range of values in a secondary index. Results are ordered by indexed value
+// and then by stored key. A record with several values in the range is returned once for each.
 type Find struct {
 	Slots key.Slots
 	Index uint64

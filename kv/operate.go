@@ -83,6 +83,8 @@ func CutOp(b []byte) (op bins.Op, rest []byte, ok bool) {
 
 const opHead = 4 // bytes of an operation between its size and its name
 
+// cutRawOp splits off the first operation, without its length prefix, and checks that the bin name
+// fits in it. Unlike CutOp it does not copy the name.
 func cutRawOp(b []byte) (body, rest []byte, ok bool) {
 	if len(b) < 4+opHead {
 		return nil, b, false
@@ -95,7 +97,8 @@ func cutRawOp(b []byte) (body, rest []byte, ok bool) {
 	return b[4:end:end], b[end:], true
 }
 
-// Valid implements Write.
+// Valid implements Write. A removal must have no operations and any other write at least one. Only
+// the framing of the operations is checked; their contents are checked when they are applied.
 func (o *Operate) Valid() bool {
 	ops, n, ok := o.Ops, 0, true
 	for ; len(ops) > 0 && ok; n++ {
@@ -121,6 +124,8 @@ const (
 	dropsUserKey // nothing follows
 )
 
+// fields returns the presence bits of the optional fields. The decoder compares them with the bits
+// that it has read, which rejects both unknown bits and non-canonical encodings.
 func (o *Operate) fields() (has byte) {
 	if o.TTL != TTLDefault {
 		has |= hasTTL

@@ -18,13 +18,13 @@ type Update struct {
 	Steps     []Step // one or more
 }
 
-// Once names an Update that may reach the log more than once, because somebody repeats it
-// who does not know its fate. It is carried out the first time; after that its outcome is
-// told again. The zero Once is that of an Update that nobody repeats.
+// Once is the idempotency token of an Update. It allows a retry after a lost reply: the first copy
+// in the log is applied, and later copies get the stored outcome of the first. The zero Once turns
+// deduplication off.
 type Once struct {
 	ID [2]uint64 // a random one
-	// UntilMS is the time from which it is refused, in Unix milliseconds: what is known of
-	// it is forgotten later than that.
+	// UntilMS is the Unix millisecond from which the Update is rejected as Late. The stored outcome
+	// is kept beyond that time, so a retry cannot be mistaken for a new write.
 	UntilMS uint64
 }
 
@@ -66,12 +66,16 @@ type Step struct {
 	Indexes                []IndexKey
 }
 
-// What numbers of a Step mean that are none.
+// Sentinel values for the numeric fields of a Step.
 const (
+	// IfWhatever in Step.If makes the step unconditional.
 	IfWhatever int64 = -2
-	IfNew      int64 = -1
-	NoSession  int64 = -1
-	Drawn      int64 = -1
+	// IfNew in Step.If requires that the record does not exist.
+	IfNew int64 = -1
+	// NoSession marks a record that is not ephemeral.
+	NoSession int64 = -1
+	// Drawn in Step.Version or Step.Modifications lets the partition assign the number.
+	Drawn int64 = -1
 )
 
 // IndexKey is a further key under which an index finds a record. The key is an ordered
@@ -93,10 +97,12 @@ type StepOutcome struct {
 	Session int64 // that was opened
 }
 
-// MaxRemoved bounds the records that a step deletes: nothing else is written meanwhile.
+// MaxRemoved is the most records that one step deletes. It bounds how long a range deletion or the
+// end of a session holds up the other writes of the shard.
 const MaxRemoved = 10_000
 
-// Rest is the step to follow one that had more to delete than it may.
+// Rest returns the step that continues s if out shows that s stopped at MaxRemoved. The caller
+// submits it in a new Update, so a deletion of that size is not atomic.
 func (s *Step) Rest(out *StepOutcome) (rest Step, more bool) {
 	if len(out.Key) == 0 || s.Act != ActRemoveRange && s.Act != ActCloseSession {
 		return Step{}, false
@@ -108,7 +114,9 @@ func (s *Step) Rest(out *StepOutcome) (rest Step, more bool) {
 	return rest, true
 }
 
-// Stamps are what an ordered table keeps beside the value of a record.
+// Stamps is the metadata of a record in an ordered table. It is stored as a prefix of Record.Value;
+// see CutStamps. Stamps.Version is the version that clients see, and is distinct from
+// Record.Version.
 type Stamps struct {
 	// Version is drawn from a counter of the partition at each put.
 	Version int64
@@ -285,7 +293,8 @@ func (d *Decoder) readUpdate(f *fields, keep bool) (valid bool) {
 
 func (f *fields) i64() int64 { return int64(f.u64()) }
 
-// count reads how many things of at least so many bytes follow.
+// count reads the length of a list whose elements take at least each bytes. A length that the
+// remaining input cannot hold is rejected, so that it cannot cause a huge allocation.
 func (f *fields) count(each int) int {
 	n := uint64(f.u32())
 	if n*uint64(each) > uint64(len(f.rest)) {
@@ -412,7 +421,7 @@ func CutEvent(stored []byte) (e Event, rest []byte, err error) {
 	return e, c.rest, nil
 }
 
-// cutter takes numbers and texts off rest until one is not there whole.
+// cutter is like fields for the formats that use uvarints.
 type cutter struct {
 	rest []byte
 	bad  bool

@@ -1,11 +1,12 @@
 package kv
 
-// Outcome is what became of a Write that went through the log.
+// Outcome is the result of applying a Write. Most fields belong to one kind of write and are zero
+// for the others.
 type Outcome struct {
-	// Status is OK, Invalid or Unmet.
+	// Status is OK, Invalid or Unmet, or Late for an Update whose Once has expired.
 	Status Status
-	// Foreign says that the records belong to another partition since a split. Nothing
-	// was done, and the rest of the Outcome means nothing.
+	// Foreign is set if a split has moved the records to another shard. Nothing was written, and
+	// the other fields are meaningless.
 	Foreign bool
 	// Postponed says that the writes before it have used up the memory of their log entry.
 	// Nothing was done here either.

@@ -13,16 +13,16 @@ type Record struct {
 	WriteTimeMS uint64
 }
 
-// Query is a read of any number of records of one partition: a *Lookup, a *Range, a
-// *Find, a *TxnGet or a Resume. It may alias the request that it came by, and is not used any more once
-// there is an answer. A nil Query makes no sense and is answered so.
+// Query is a read of any number of records of one shard: a *Lookup, a *Range, a *Find, a *TxnGet or
+// a Resume. It may alias the request buffer and is not used after it has been answered. A front
+// returns a nil Query for a request that is to be answered with the status Invalid.
 type Query interface{ query() }
 
 // Lookup asks for the records of some keys, in that order. Those that do not exist are
 // left out; a key that is there twice is answered twice.
 type Lookup struct {
-	// Keys are the stored keys without Prefix, and are returned so. It may be long, and
-	// they many.
+	// Prefix followed by an element of Keys is a stored key; results carry the key without Prefix.
+	// It is kept separately because a long hash key would otherwise be repeated for every key.
 	Prefix []byte
 	Keys   [][]byte
 	// KeyFrom is where the part of Keys begins that is returned.
@@ -62,14 +62,15 @@ func (s *SortKeys) Has(sortKey []byte) bool {
 	return bytes.Compare(s.From, sortKey) <= 0 && (s.To == nil || bytes.Compare(sortKey, s.To) < 0)
 }
 
-// Resume goes on with a Range that was left open. Its number is used up thereby.
+// Resume is the handle of a server-side cursor left by a Range with Open set. As a Query it reads
+// the next page. A handle is valid once; the answer carries the next one in Rows.Open.
 type Resume int64
 
 func (*Lookup) query() {}
 func (*Range) query()  {}
 func (Resume) query()  {}
 
-// Want is what is wanted of the records that a Query finds, and how much.
+// Want holds the options that queries share: the form of the results and their limits.
 type Want struct {
 	// HashKey, unless empty, is that of every record asked for.
 	HashKey []byte
@@ -93,7 +94,7 @@ type Encoder interface {
 	Overhead() int
 }
 
-// Rows answer a Query. They hold nothing of it.
+// Rows is the answer to a Query and does not alias it. The receiver must call Release.
 type Rows struct {
 	// Status is OK if all was read that was asked for, or what is left can be resumed;
 	// Incomplete if a limit left records behind. Other statuses come without records.

@@ -13,6 +13,9 @@ type Span struct{ Lower, Upper []byte }
 
 // SpanOf is every record of hashKey whose sort key starts with prefix. The hash key
 // is at most key.MaxHashKeyLen long.
+//
+// The hash key must not be empty: records without one are placed by their sort keys and do not form
+// a span. See Range.Unhashed.
 func SpanOf(hashKey, prefix []byte) Span {
 	lower := make([]byte, 0, key.SlotLen+2+len(hashKey)+len(prefix))
 	lower = binary.BigEndian.AppendUint16(lower, key.SlotOf(key.Hash(hashKey, prefix)))

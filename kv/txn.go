@@ -8,6 +8,9 @@ import (
 
 // Txn reads and changes records of one hash key as one step: Then if all conditions hold,
 // else Else. Either may be empty.
+//
+// A Txn is a single write to one shard. It is unrelated to TxnStep, which implements transactions
+// across shards for tables of model bins.
 type Txn struct {
 	HashKey []byte
 	If      []Condition // what they would show is not shown
@@ -81,7 +84,7 @@ func (t *Txn) AppendTo(dst []byte) []byte {
 	return dst
 }
 
-// readTxn fills the field; keep says whether its lists are wanted, too.
+// readTxn decodes a Txn into d.txn, reusing its slices. See read for keep.
 func (d *Decoder) readTxn(f *fields, keep bool) (valid bool) {
 	t := &d.txn
 	*t = Txn{HashKey: f.block(), If: t.If[:0], Then: t.Then[:0], Else: t.Else[:0]}

@@ -11,6 +11,11 @@ const DigestLen = 20
 
 // TxnStep is one step of a transaction over several records of a table of model bins, which may
 // lie in any shards. See docs/design/0021-transactions.md.
+//
+// A transaction has a monitor, which lists the records that it writes and holds the commit
+// decision. Each write locks its record and leaves a provisional version. TxnCommit on the monitor
+// is the commit point; it competes with TxnFence, and the monitor's raft log orders the two. The
+// records are then rolled forward or back one by one.
 type TxnStep struct {
 	Do TxnAction
 	// Key is the stored key of the record, or of the monitor.

@@ -9,10 +9,10 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Wipe makes records of a shard vanish by their sort keys, all at once and however many they
-// are: those that were written before it. It is for tables of model records.
+// Wipe deletes the existing records of a shard whose sort keys match a rule, under all hash keys.
+// Like a Drop it only adds a rule to the shard's Drops. It is for tables of model records.
 type Wipe struct {
-	// Slots are those of the shard. One that no longer has them all does not do it.
+	// Slots is the shard's range when the write was made; see Drop.Slots.
 	Slots key.Slots
 	WipeRule
 }
@@ -56,7 +56,7 @@ func (r *WipeRule) Matches(sortKey []byte, writtenMS uint64) bool {
 	return true
 }
 
-// covers reports whether all that o is about is what r is about.
+// covers reports whether r is certain to match every record that o matches.
 func (r *WipeRule) covers(o *WipeRule) bool {
 	if len(r.Spare) > 0 && !bytes.Equal(r.Spare, o.Spare) || r.BeforeMS > 0 && (o.BeforeMS == 0 || o.BeforeMS > r.BeforeMS) {
 		return false
@@ -108,7 +108,9 @@ func (f *fields) wipe() Wipe {
 	return Wipe{Slots: f.slots(), WipeRule: f.wipeRule()}
 }
 
-// wiped is a rule with what says which records are old enough for it.
+// wiped is a WipeRule in effect. Stored records are compared with it by version (Drops.Wiped).
+// Writes that arrive from other clusters have no comparable version, and are compared by time
+// (Drops.Outdates).
 type wiped struct {
 	WipeRule
 	version  uint64 // from which on records are not concerned
@@ -129,8 +131,9 @@ func (w *wiped) covers(o *wiped) bool {
 // maxWiped bounds the rules of a shard: each read looks at them.
 const maxWiped = 1000
 
-// WithWipe returns the drops and a rule for what was written before a version, and that is
-// before a time. It is false if there are too many.
+// WithWipe returns a copy of d in which r hides the records older than version. beforeMS is the
+// corresponding cutoff for writes from other clusters. The bytes of r are copied. If maxWiped would
+// be exceeded, WithWipe returns d and false.
 func (d *Drops) WithWipe(r WipeRule, version, beforeMS uint64) (*Drops, bool) {
 	return d.withWipe(wiped{r, version, beforeMS, key.AllSlots})
 }

@@ -120,6 +120,8 @@ func HashKeyOf(w Write) []byte {
 	return hashKey
 }
 
+// wellFormed reports whether stored has the layout of a stored key. It does not verify that the
+// slot matches the hash key.
 func wellFormed(stored []byte) bool {
 	_, _, _, err := key.DecodeStored(stored)
 	return err == nil

@@ -1,7 +1,8 @@
 package bins
 
-// arguments takes one argument of an operation after the other. Once one is missing or
-// not what is wanted, it is bad, and all that follow are empty.
+// arguments is a cursor over the MessagePack arguments of an operation; left counts those that
+// remain. Errors are sticky: a missing or mistyped argument sets bad, and later reads return zero
+// values. An operation reads all that it needs and checks bad once.
 type arguments struct {
 	rest []byte
 	left int
@@ -23,14 +24,15 @@ func (a *arguments) any() []byte {
 	return v
 }
 
-// pattern returns a value that others are compared with.
+// pattern returns a validated value for comparisons. Unlike a stored value, it may contain
+// wildcards and infinity.
 func (a *arguments) pattern() []byte {
 	v := a.any()
 	a.bad = a.bad || !argument(v)
 	return v
 }
 
-// stored returns a value as it may be stored.
+// stored returns the next argument validated and normalized for storage.
 func (a *arguments) stored() []byte {
 	v := stored(a.any())
 	a.bad = a.bad || v == nil

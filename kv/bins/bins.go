@@ -21,6 +21,15 @@
 //	index.go, search.go       what of a record is indexed, and what a query finds (cells.go)
 //	expr.go, compile.go       expressions, with their functions (functions.go) and their
 //	filter.go                 use as filters and as operations
+//
+// Some terms are used throughout. A particle is the protocol's type tag of a value. The index of an
+// element is its position in a list, or in key order in a map; its rank is its position in value
+// order. "The original" is the Aerospike server, and "as recorded" refers to its answers in
+// testdata/vectors.jsonl.gz. Failures are the result codes of codes.go rather than errors.
+//
+// Data has three representations: a value is the content of a bin in wire format, an element of a
+// list or map is a []byte of MessagePack, and an operand is a value during the evaluation of an
+// expression. The bytes behind them are shared and never modified.
 package bins
 
 // Op is one operation of a request, as the message has it.
@@ -118,6 +127,8 @@ type scope struct {
 	element   element
 }
 
+// all executes ops in order and stops at the first failure. absent says that the record does not
+// exist, in which case a touch fails even if an earlier operation would have created it.
 func (r *run) all(ops []Op, absent bool) uint8 {
 	for i := range ops {
 		if absent && ops[i].Code == OpTouch {
@@ -138,6 +149,8 @@ func (r *run) all(ops []Op, absent bool) uint8 {
 	return OK
 }
 
+// one executes the operation at position i. It checks the budget afterwards, which also catches
+// overspending by helpers that charge work without looking at the result of spend.
 func (r *run) one(i int, op *Op) uint8 {
 	switch {
 	case int(op.Code) >= len(operations) || operations[op.Code] == nil:
@@ -192,8 +205,9 @@ func init() { // not a literal, since operations inside expressions lead back he
 	}
 }
 
-// caller carries out an operation on a value, as a request has it (see path.go). It
-// returns the value as it is afterwards, and the result.
+// caller is the entry point of a family of operations: lists and maps, bits, sketches or text. It
+// applies an encoded request (see path.go) to v, and changes says whether that is a write. It does
+// not touch the record, so bin operations and expressions can share it.
 type caller func(s *scope, v value, request []byte, changes bool) (after, result value, code uint8)
 
 // onBin makes an operation on the value of a bin.

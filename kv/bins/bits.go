@@ -33,8 +33,8 @@ func callBits(s *scope, v value, b []byte, changes bool) (after, result value, c
 	return after, result, code
 }
 
-// field is some bits that follow each other. Taken out of their bytes, they begin with the
-// first bit of the first byte.
+// field is a range of bits in a blob. Operations extract it into a left-aligned buffer with from,
+// work on that, and write it back with into.
 type field struct{ offset, size int }
 
 func (a *arguments) field() field {
@@ -43,8 +43,8 @@ func (a *arguments) field() field {
 	return f
 }
 
-// in returns the field with its offset from the beginning. Of a partial one, those bits
-// count that there are.
+// in resolves f against a length of there: a negative offset counts from the end. With partial, a
+// field that begins inside but runs past the end is clipped instead of rejected.
 func (f field) in(there int, partial bool) (field, uint8) {
 	if f.offset < 0 {
 		f.offset += there
@@ -106,7 +106,7 @@ func (f field) setNumber(bits []byte, n uint64) {
 	copy(bits, whole[:])
 }
 
-// extended returns a number of as many bits with its sign.
+// extended sign-extends n from f.size bits to 64.
 func (f field) extended(n uint64) int64 { return int64(n<<(64-f.size)) >> (64 - f.size) }
 
 // bitReads has the operations that read a field, by number from firstBitRead on.
@@ -189,10 +189,13 @@ func (a *arguments) isTrue() bool {
 	return k == kindTrue
 }
 
-// bitChange is an operation that changes bytes.
+// bitChange describes an operation that modifies a blob. Parsing is separate from execution because
+// the write flags follow the other arguments but decide whether the operation runs.
 type bitChange struct {
-	flags int64 // that it knows
-	makes bool  // bytes, where there are none
+	// flags are the write flags that the operation accepts.
+	flags int64
+	// makes is set if the operation can create a missing blob.
+	makes bool
 	// read takes the arguments, and returns the flags among them and what is to be done. It
 	// gets bytes that it may write to.
 	read func(a *arguments) (flags int64, do func(b []byte, partial bool) ([]byte, uint8))
@@ -222,6 +225,8 @@ var bitChanges = [...]bitChange{
 	12: {bitsWhole, false, inField(setInteger)},
 }
 
+// changeBits applies a modification to a copy of v. writeNoFail turns any failure but Parameter
+// into a successful no-op.
 func changeBits(v value, q *request) (value, uint8) {
 	if q.number >= int64(len(bitChanges)) {
 		return v, Parameter
@@ -309,6 +314,8 @@ func (a *arguments) bytes() []byte {
 // and what is done to the field's bits.
 type fieldChange func(a *arguments, f field) (flags int64, do func(f field, bits []byte) uint8)
 
+// inField adapts a fieldChange to bitChange.read by adding the bounds check, extraction and
+// write-back.
 func inField(change fieldChange) func(*arguments) (int64, func([]byte, bool) ([]byte, uint8)) {
 	return func(a *arguments) (int64, func([]byte, bool) ([]byte, uint8)) {
 		f := a.field()
@@ -410,8 +417,8 @@ func sum(minus bool) fieldChange {
 	}
 }
 
-// add returns the sum or difference in as many bits as the field has, whether it does not
-// fit, and the greatest or least number that does.
+// add returns a+b or a-b, wrapped to f.size bits. If over reports an overflow, limit is the value
+// at which the result saturates.
 func (f field) add(a, b uint64, minus, signed bool) (n, limit uint64, over bool) {
 	all := ^uint64(0) >> (64 - f.size)
 	b &= all

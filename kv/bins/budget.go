@@ -8,6 +8,8 @@ package bins
 // prices decide outcomes: changing one changes what a log entry means.
 type budget int
 
+// maxWork is the budget of one request. Work is counted rather than timed so that all replicas give
+// up at exactly the same point.
 const maxWork budget = 1 << 28
 
 // The prices. Copying or comparing a byte costs 1.
@@ -22,7 +24,8 @@ const (
 	perWideClass    = 1 << 21 // see wideClass
 )
 
-// spend reports whether there was enough. Nobody pays where there is no budget.
+// spend charges work and reports whether the budget covered it. An overdrawn budget stays
+// overdrawn, so the check can be left to a later call. A nil budget is unlimited.
 func (b *budget) spend(work int) bool {
 	if b == nil {
 		return true

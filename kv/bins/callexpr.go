@@ -41,8 +41,8 @@ var modules = [...]caller{
 	3: callText,
 }
 
-// template is a request of which some arguments are expressions: parts that follow each
-// other.
+// template is an encoded request with holes where its arguments are expressions. fill evaluates
+// them and splices in the results, which gives a request that a caller can execute as usual.
 type template []part
 
 // part is some bytes as they are, and an expression whose value comes next. The last has

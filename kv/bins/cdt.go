@@ -6,7 +6,8 @@ package bins
 type cdtOp struct {
 	on      kind
 	changes bool
-	// makes is set if there is something to do where there is no list or map yet.
+	// makes is set if the operation also runs on a missing collection, which it may create. Other
+	// operations succeed there without a result.
 	makes bool
 	run   func(c *collection, a *arguments) (value, uint8)
 }
@@ -41,8 +42,8 @@ func init() {
 	cdtOps[numberOfLen] = cdtOp{on: kindMap, run: size}
 }
 
-// get is how elements are picked, and the numbers of the operations that return or
-// remove these.
+// get defines a pair of opcodes that select elements in the same way: one reads them and the other
+// removes them.
 type get struct {
 	on          kind
 	get, remove byte
@@ -81,6 +82,8 @@ var gets = []get{
 	{kindMap, 110, 89, byRankFrom, 0},
 }
 
+// run returns the implementation of the reading or the removing opcode. The result is built before
+// the removal, so indexes and ranks refer to the collection as it was.
 func (g get) run(remove bool) func(c *collection, a *arguments) (value, uint8) {
 	return func(c *collection, a *arguments) (value, uint8) {
 		returns := g.returns

@@ -19,6 +19,8 @@ const (
 // cell is a position on each axis, at some level.
 type cell [3]uint64
 
+// cellAt returns the cell that contains v moved by shift on every axis, clamped to the cube from -1
+// to 1. Level 0 is the whole cube, and each further level halves the edges.
 func cellAt(v vector, shift float64, level int) (c cell) {
 	for axis, x := range v {
 		leaf := min(max((x+shift+1)*(1<<(leafLevel-1)), 0), 1<<leafLevel-1)
@@ -27,6 +29,7 @@ func cellAt(v vector, shift float64, level int) (c cell) {
 	return c
 }
 
+// number interleaves the bits of the three coordinates into a Morton code.
 func (c cell) number() (n uint64) {
 	for bit := leafLevel - 1; bit >= 0; bit-- {
 		n = n<<3 | c[0]>>bit&1<<2 | c[1]>>bit&1<<1 | c[2]>>bit&1
@@ -63,6 +66,9 @@ func (p *place) bounds() (center vector, radius float64) {
 }
 
 // cover returns the numbers of cells that cover a region, in order: at most across on each axis.
+//
+// It picks the finest level at which the region's bounding box fits. The cover is conservative, so
+// results must be checked against the exact shape.
 func (p *place) cover(across uint64) (numbers []uint64, level int) {
 	center, radius := p.bounds()
 	var low, high cell

@@ -23,7 +23,8 @@ func argument(b []byte) bool {
 	return c.value(0) && len(c.rest) == 0
 }
 
-// check goes through a value once.
+// check validates a MessagePack value in one pass. It notes whether the value needs normalizing, so
+// that one in stored order is accepted without being rebuilt.
 type check struct {
 	rest     []byte
 	pattern  bool // there is a wildcard, or infinity

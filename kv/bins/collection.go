@@ -20,7 +20,8 @@ type collection struct {
 	left   *budget
 }
 
-// open takes a list or map apart that was checked.
+// open splits a validated list or map into its top-level elements. It charges no budget; see
+// scope.open for the variant that does.
 func open(b []byte) *collection {
 	h := next(b)
 	c := &collection{kind: h.kind, flags: h.flags}
@@ -93,6 +94,8 @@ func (c *collection) only(at []int) *collection {
 
 // ranked returns the indexes of the elements in the order of their values. Of equal
 // ones in a map the first comes first, in a list the last, as mostly in the original.
+//
+// The result is cached in c.ranks and must not be modified.
 func (c *collection) ranked() []int {
 	if c.ranks != nil || len(c.values) == 0 {
 		return c.ranks

@@ -1,13 +1,15 @@
 package bins
 
-// compile reads an expression. It reports whether it is one, and the budget has sufficed.
+// compile type-checks an encoded expression and turns it into a tree of closures, which may alias
+// b. It returns false if the expression is invalid or the budget runs out.
 func compile(b []byte, left *budget) (compiled, bool) {
 	c := compiler{left: left}
 	e := c.expression(b)
 	return compiled{e, c.variables, len(b), c.metadata}, !c.bad
 }
 
-// compiler reads expressions. Once something is wrong, it is bad.
+// compiler is the state of one compilation. An error sets bad and yields the placeholder wrong, so
+// that the individual functions need not propagate it.
 type compiler struct {
 	left      *budget
 	bad       bool

@@ -117,6 +117,8 @@ type compiled struct {
 	metadata  bool // it depends on more than the bins
 }
 
+// run evaluates c with a fresh set of variables. It restores the previous set afterwards, because a
+// path selection inside an expression runs further expressions in the same scope.
 func (c *compiled) run(s *scope) operand {
 	if !s.left.spend(c.work) {
 		return unknown

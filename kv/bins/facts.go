@@ -8,7 +8,7 @@ import (
 
 const nsInMS = 1_000_000
 
-// fact has no arguments.
+// fact defines an expression function without arguments, such as a piece of record metadata.
 func fact(is dataType, f func(*scope) operand) function {
 	return func(*compiler, *arguments) expression { return expression{is, f} }
 }

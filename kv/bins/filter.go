@@ -14,8 +14,8 @@ func NewFilter(expression []byte) (*Filter, uint8) {
 	return &Filter{c}, OK
 }
 
-// Match reports whether a filter lets a stored record through. What it cannot know does
-// not pass.
+// Match reports whether the filter is true for the stored bins. An unknown result or an undecodable
+// record does not match. Each call has a full budget of its own.
 func (f *Filter) Match(stored []byte, env Env) bool {
 	s := scope{env: env, left: maxWork}
 	return s.rec.decode(stored) && f.when.run(&s).isTrue()

@@ -5,6 +5,10 @@ import (
 	"math"
 )
 
+// The results of this file affect replicated state, so they must be identical on all architectures.
+// The float64 conversions around products are not redundant: they forbid the compiler to fuse a
+// multiplication with an addition. sinCos replaces package math for the same purpose.
+
 // within tells whether one of two GeoJSON values lies in the other: a point in a region.
 // The earth is a sphere, and the edges of polygons are the shortest ways on it.
 func within(c *compiler, a *arguments) expression {
@@ -99,6 +103,8 @@ func onEarth(lngLat [2]float64) bool { return math.Abs(lngLat[0]) <= 180 && math
 
 func (p *place) isPoint() bool { return p.radius == 0 && p.polygons == nil }
 
+// has reports whether v lies in one of p's polygons, outside its holes, or in p's circle. A point
+// contains nothing, not even itself.
 func (p *place) has(v vector) bool {
 	for _, rings := range p.polygons {
 		inside := false

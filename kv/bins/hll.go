@@ -167,7 +167,8 @@ func hllInit(k *sketch, a *arguments) (*sketch, value, int64, uint8) {
 	return fresh, value{}, flags, code
 }
 
-// like returns an empty sketch. Bits below 0 are those of k.
+// like returns an empty sketch with the given numbers of bits. A negative number means that of k. k
+// may be nil, in which case index is required and minhash defaults to 0.
 func (k *sketch) like(index, minhash int64) (*sketch, uint8) {
 	wrong := Parameter
 	if k != nil && (index < 0 || minhash < 0) {
@@ -237,7 +238,7 @@ func hllSetUnion(k *sketch, a *arguments) (*sketch, value, int64, uint8) {
 	return all, value{}, flags, OK
 }
 
-// hllRefreshCount returns the estimate, which is never old here.
+// hllRefreshCount only returns the estimate: the stored count is recomputed on every write.
 func hllRefreshCount(k *sketch, _ *arguments) (*sketch, value, int64, uint8) {
 	if k == nil {
 		return nil, value{}, 0, BinNotFound

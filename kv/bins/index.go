@@ -7,8 +7,9 @@ import (
 	"slices"
 )
 
-// Index says what of a record leads to it: values of one type in a bin, somewhere inside
-// one, or in the result of an expression.
+// Index defines a secondary index: which values of a record are indexed. They have one type and
+// come from a bin, from a path inside a bin, or from an expression. Values of other types are
+// ignored.
 type Index struct {
 	Set  string // whose records are in it; empty = all
 	Bin  string
@@ -56,6 +57,8 @@ func (x *Index) Check() error {
 	return nil
 }
 
+// checkExpression validates the expression of an index. Entries are computed from the stored bins
+// alone, so it must not use the time or other metadata.
 func (x *Index) checkExpression() error {
 	switch c, valid := compile([]byte(x.Expression), new(maxWork)); {
 	case !valid:
@@ -81,7 +84,8 @@ const maxIndexSource = 16 << 10
 // maxNameLen is the length of a name of a bin or set that a byte can tell.
 const maxNameLen = 255
 
-// ID tells indexes apart, in all shards and for ever.
+// ID returns a hash of the definition, which identifies the index in all shards. It must remain
+// stable across releases.
 func (x *Index) ID() uint64 {
 	h := fnv.New64a()
 	h.Write([]byte{x.Type, byte(x.Of), byte(len(x.Set)), byte(len(x.Bin))}) // never fails, as below
@@ -93,8 +97,8 @@ func (x *Index) ID() uint64 {
 // IndexValueLen is the length of what stands for a value in an index.
 const IndexValueLen = 8
 
-// IndexValue is what stands for a value in an index. That of an integer keeps their order; for
-// others it may be that of another value, too.
+// IndexValue returns the fixed-size key of a value in an index. Integers keep their order and
+// support ranges. Other values are hashed, so they support only equality and may collide.
 func IndexValue(particle byte, data []byte) (v [IndexValueLen]byte) {
 	if particle == ParticleInteger && len(data) == len(v) {
 		copy(v[:], data)

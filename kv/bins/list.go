@@ -71,7 +71,9 @@ func (c *collection) insert(a *arguments, at int, add [][]byte) (value, uint8) {
 	return size(c, a)
 }
 
-// reach returns an index from the beginning, at which there may be an element.
+// reach resolves the index of a write; a negative one counts from the end. Without listBounded it
+// may lie beyond the end, and the caller pads the list with fill. Each element takes at least a
+// byte, so an index above MaxBytes is rejected before anything is allocated.
 func (c *collection) reach(i int, flags int64) (int, uint8) {
 	if i < 0 {
 		i += len(c.values)

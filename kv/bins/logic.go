@@ -52,7 +52,9 @@ func contains(c *compiler, a *arguments) expression {
 	}}
 }
 
-// junction is "and" or "or": an operand that wins decides, also over unknown ones.
+// junction builds "and" or "or" in three-valued logic. Evaluation stops at the first operand for
+// which wins is true. If there is none, any unknown operand makes the result unknown; the parameter
+// otherwise is the result when all are known.
 func junction(wins func(operand) bool, otherwise bool) function {
 	return func(c *compiler, a *arguments) expression {
 		es, _ := c.all(a, typeBool)
@@ -140,6 +142,9 @@ type variable struct {
 }
 
 // let gives names to values, for use in what follows and in the last argument.
+//
+// Names are resolved at compile time to positions in scope.variables. All bindings are evaluated in
+// order before the body, whether it uses them or not.
 func let(c *compiler, a *arguments) expression {
 	outside := len(c.visible)
 	for a.left > 1 && !c.bad {

@@ -181,6 +181,9 @@ var sizes = func() (s [256]uint8) {
 }()
 
 // cut returns the value that b begins with, and what follows it; nil if there is none.
+//
+// It counts outstanding elements instead of recursing, so it is safe at any depth of nesting. It
+// checks only the framing; see check for validation.
 func cut(b []byte) (v, rest []byte) {
 	size := 0
 	for inside := 1; inside > 0; inside-- {

@@ -59,6 +59,8 @@ func (f arithmetic) join(a, b operand) operand {
 }
 
 // convert makes something else of a number of one type.
+//
+// f is also called once at compile time, with a zero operand, to learn its result type.
 func convert(from dataType, f func(operand) operand) function {
 	return func(c *compiler, a *arguments) expression {
 		e := c.next(a, from)

@@ -8,11 +8,12 @@ import (
 	"slices"
 )
 
-// compare gives the order of two values: below 0 if a is less, 0 if they are equal.
-// Those that differ in kind are ordered by it. A wildcard is equal to everything from
-// its place on, so that [1, *] equals all lists that begin with 1.
+// compare returns a negative number, zero or a positive number as a is less than, equal to or
+// greater than b. Values of different kinds are ordered by kind, so an integer never equals a
+// float. Lists compare lexicographically, and maps by size first. A wildcard matches everything
+// from its position on, so [1, *] equals both [1, 2] and [1, 2, 3].
 //
-// Both must be checked: they nest at most maxDepth deep.
+// Both values must have been validated, which bounds the recursion. Bytes after them are ignored.
 func compare(a, b []byte) int {
 	c := comparison{a: a, b: b}
 	return c.next()
@@ -68,15 +69,16 @@ func compareFloats(a, b uint64) int {
 	return cmp.Compare(math.Float64frombits(a), math.Float64frombits(b))
 }
 
-// sortKey is as much of a value as can be compared at once.
+// sortKey is an order-preserving abbreviation of a value. Sorting decodes the values themselves
+// only when their abbreviations are equal.
 type sortKey struct {
 	kind  kind
 	first uint64 // in the order of the values: all of a number, the beginning of text
 	index int
 }
 
-// inOrder returns the indexes of values in the order of these. Equal ones stay as they
-// are, or are turned around.
+// inOrder returns the indexes of values, sorted by value. Ties are broken by index, descending if
+// turned is set, so the result does not depend on the sorting algorithm.
 func inOrder(values [][]byte, turned bool) []int {
 	keys := make([]sortKey, len(values))
 	for i, v := range values {

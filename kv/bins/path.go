@@ -148,8 +148,9 @@ func (s *step) add(c *collection, i int, v []byte) uint8 {
 	return OK
 }
 
-// within walks down a path from v and lets end do something with the value there, which
-// can be none. It returns v as it is afterwards.
+// within follows path from v, calls end on the value there, and returns the updated v. end gets
+// ParticleNone if the value is yet to be created. With changes set, each enclosing collection is
+// encoded again on the way back up; missing ones are created only if end has produced a value.
 func (s *scope) within(v value, path []step, changes bool, end func(value) (value, uint8)) (value, uint8) {
 	if len(path) == 0 {
 		after, code := end(v)

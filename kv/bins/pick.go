@@ -176,8 +176,8 @@ func byRankFrom(c *collection, a *arguments) (pick, uint8) {
 	return c.asRanks(pick{at: places(c, first, a.count())}), OK
 }
 
-// places returns count places from first on, as far as there are that many. What lies
-// before the beginning counts.
+// places returns the positions in [first, first+count) that exist in c. A negative first uses up
+// part of count.
 func places(c *collection, first, count int) (at []int) {
 	for i := max(first, 0); i < min(first+count, len(c.values)); i++ {
 		at = append(at, i)
@@ -185,7 +185,8 @@ func places(c *collection, first, count int) (at []int) {
 	return at
 }
 
-// asRanks takes places that follow each other for ranks.
+// asRanks reinterprets the consecutive positions in p as ranks and picks the elements that have
+// them.
 func (c *collection) asRanks(p pick) pick {
 	p.by = rankOrder
 	if len(p.at) > 0 {

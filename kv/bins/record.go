@@ -42,7 +42,7 @@ type record struct {
 	live    int // bytes of the values now
 }
 
-// few bins are found faster by looking at each.
+// few is the number of bins up to which find searches linearly instead of building byName.
 const few = 16
 
 // decode reads a stored record; its bins alias b. It reports whether b is one.
@@ -80,7 +80,8 @@ func cutBin(b []byte) (one bin, rest []byte, ok bool) {
 	return one, b[end:], one.sized()
 }
 
-// sized reports whether there are as many bytes as the type wants, which must be one.
+// sized reports whether v has a known particle type and a length that is valid for it. Accessors
+// such as integer rely on this.
 func (v value) sized() bool {
 	return v.fits() && int(v.particle) < len(typeOf) && typeOf[v.particle] != typeNil
 }

@@ -109,7 +109,8 @@ func (c *collection) places(p pick, in order, fromEnd bool) value {
 	return value{ParticleList, dst}
 }
 
-// follow tells places that follow each other: these are returned rising.
+// follow reports whether the positions of p in the given order are to be returned ascending rather
+// than in the order in which the elements were picked.
 func (c *collection) follow(p pick, in order) bool {
 	switch {
 	case p.by == in, c.kind == kindList && c.flags&ordered != 0:

@@ -23,7 +23,7 @@ func (r *run) write(op *Op) (value, uint8) {
 	return value{}, code
 }
 
-// touch is for the record's expiry, which is not here.
+// touch leaves the bins alone. Package row updates the expiry and the generation.
 func (r *run) touch(*Op) (value, uint8) { return value{}, OK }
 
 func (r *run) deleteAll(*Op) (value, uint8) {

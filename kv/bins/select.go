@@ -108,8 +108,9 @@ func (x *selection) branch(kind head, to []byte) (b branch, valid bool) {
 	return b, argument(to) && (b.kind == stepKeys || b.valid()) && b.kind&stepMake == 0
 }
 
-// into goes on from v, and returns what remains of it: all, with what has changed, or
-// only what the path leads to. It leads nowhere from what is no list or map.
+// into applies path to the collection v. A modifying selection returns all of v with the changes; a
+// reading one returns v pruned to the selected elements. If v is not a collection, the result is
+// ParticleNone.
 func (x *selection) into(v value, path []branch) (value, uint8) {
 	h := next(v.data)
 	if v.particle != ParticleList && v.particle != ParticleMap {

@@ -21,7 +21,8 @@ import (
 //	└──────────┴──────────┴────────────┴──────────────┴────────────────────────────────┘
 type sketch struct {
 	index, minhash int
-	// registers has as many bytes more as a register can reach beyond its first.
+	// registers is bit-packed, and padded with spareBytes so that any register can be accessed with
+	// one 64-bit load.
 	registers []byte
 }
 
@@ -93,7 +94,7 @@ func (k *sketch) raise(i int, to uint64) (raised bool) {
 	return true
 }
 
-// place returns the register of a value, and what that has at least if it was added.
+// place hashes v and returns its register, and the value to which adding v raises that register.
 func (k *sketch) place(v []byte) (i int, least uint64) {
 	first, second := murmur3.Sum128(v)
 	rank := min(bits.TrailingZeros64(second)+1, 1<<rankBits-1)
@@ -114,8 +115,9 @@ func (k *sketch) as(index, minhash int) *sketch {
 	return few
 }
 
-// union joins sketches. Nil is returned if they differ in their bits, unless that is the
-// index alone and there are no others.
+// union returns the register-wise maximum of one or more sketches. Sketches without minhash bits
+// are folded to the smallest index size. Others must have identical parameters, or the result is
+// nil.
 func union(ks []*sketch) *sketch {
 	index, minhash := ks[0].index, ks[0].minhash
 	for _, k := range ks {
@@ -163,8 +165,8 @@ func intersection(ks []*sketch) (common, all float64, code uint8) {
 	return max(0, included(ranks)), float64(union(ranks).count()), OK
 }
 
-// same is the part of the registers, of those that any of some sketches has used, which is
-// the same in all.
+// same estimates the Jaccard similarity of ks, whose union is k, as the fraction of the non-empty
+// registers on which they all agree.
 func (k *sketch) same(ks []*sketch) float64 {
 	same, used := 0, 0
 	for i := range k.size() {
@@ -180,8 +182,9 @@ func (k *sketch) same(ks []*sketch) float64 {
 	return float64(same) / float64(used)
 }
 
-// included counts what is common to few sketches by inclusion and exclusion: the sum for
-// all subsets of the size of their union, of those with an even number less.
+// included estimates the size of the intersection by inclusion and exclusion: it adds the union
+// sizes of the odd-sized subsets of ks and subtracts those of the even-sized ones. Estimation
+// errors can make the result negative.
 func included(ks []*sketch) (common float64) {
 	for subset := 1; subset < 1<<len(ks); subset++ {
 		var some []*sketch

@@ -90,7 +90,8 @@ func (a *arguments) separator() string {
 	return a.text()
 }
 
-// require ends the operation with a code unless something holds.
+// require records code as the failure unless holds is true or there is an earlier failure. It
+// returns holds.
 func (c *textCall) require(holds bool, code uint8) bool {
 	if !holds && c.code == OK {
 		c.code = code
@@ -131,7 +132,8 @@ func canonically(test func(text, part string) bool) func(*textCall) value {
 	return func(c *textCall) value { return boolean(test(norm.NFC.String(c.text), norm.NFC.String(c.args.text()))) }
 }
 
-// spelled returns part composed or decomposed, if only so the text has it.
+// spelled returns the form of part that occurs in the text: as given, NFC or NFD. The text itself
+// is not normalized, so positions in it stay valid.
 func (c *textCall) spelled(part string) string {
 	for _, form := range [...]string{part, norm.NFC.String(part), norm.NFD.String(part)} {
 		if strings.Contains(c.text, form) {

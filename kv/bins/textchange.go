@@ -39,6 +39,8 @@ var textChanges = map[int64]textChange{
 	68: {true, func(c *textCall) string { return c.args.text() + c.text }},
 }
 
+// change applies a modification. The new text is computed first, because the write flags follow the
+// operation's own arguments; the flags then decide whether it is kept.
 func (c *textCall) change(v value, q *request) (value, uint8) {
 	op, known := textChanges[q.number]
 	if !known {

@@ -75,13 +75,15 @@ type Change struct {
 	FromPegasus bool
 }
 
-// Origin names a write of another table, mostly in another cluster.
+// Origin identifies a replicated write by the table that first accepted it and its version there.
+// It is zero for a local write.
 type Origin struct{ Table, Version uint64 }
 
 // ErrMalformed marks bytes that are no batch.
 var ErrMalformed = errors.New("malformed changes")
 
-// Writer builds a Batch. The zero Writer is ready.
+// Writer builds the batch of one log entry. Call Reset first, which writes the header; then add
+// changes, with End after each atomic write; then take Bytes. Keys and values are copied.
 type Writer struct {
 	buf  []byte
 	last int // place of the flags of the last change, 0 = none
@@ -101,8 +103,8 @@ func (w *Writer) Reset(stampMS uint64) {
 // From says that the next change was written at a time in another table.
 func (w *Writer) From(o Origin, writtenMS uint64) { w.from, w.fromMS = o, writtenMS }
 
-// Put notes a record that was stored,
-// and gives its place for Existed.
+// Put records that a value was stored. It returns the offset of the change, for a caller that
+// learns only later that the record existed; see Existed.
 func (w *Writer) Put(key, value []byte, expire uint32, existed bool) (place int) {
 	w.change(Put, key, existed)
 	w.buf = binary.BigEndian.AppendUint32(w.buf, expire)
@@ -148,7 +150,7 @@ func (w *Writer) Bytes() []byte {
 	return w.buf
 }
 
-// Shrink gives memory back beyond so many bytes.
+// Shrink discards the buffer, including the current batch, if its capacity exceeds keep bytes.
 func (w *Writer) Shrink(keep int) {
 	if cap(w.buf) > keep {
 		*w = Writer{}
@@ -195,6 +197,10 @@ func SetStamp(batch []byte, stampMS uint64) {
 
 // Read calls visit for each change of a batch, which the changes alias. An error is that
 // of visit or wraps ErrMalformed.
+//
+// Local changes store no time of their own. They get the batch's stamp, raised so that they are
+// later than any replicated change before them and not earlier than the cutoff of a preceding drop.
+// Changes in front of a malformed one have been visited by the time the error is returned.
 func Read(batch []byte, visit func(*Change) error) error {
 	if len(batch) < stampLen {
 		return fmt.Errorf("%w: %d bytes", ErrMalformed, len(batch))
@@ -231,8 +237,8 @@ func Read(batch []byte, visit func(*Change) error) error {
 	return nil
 }
 
-// ReadLast is Read without what later changes of the batch undo: for those who take over the last
-// of several writes that are as old as each other.
+// ReadLast is like Read but visits only the last put or remove of each key. The changes of a batch
+// share a version and usually a time, so last-writer-wins could not order them.
 func ReadLast(batch []byte, visit func(*Change) error) error {
 	last, n := map[string]int{}, 0
 	err := Read(batch, func(c *Change) error {

@@ -5,12 +5,12 @@ import (
 	"fmt"
 )
 
-// Position is how far a follower of some slots is. The zero Position is that of one who
-// has seen nothing.
+// Position is a consumer's cursor in the change feed of a range of slots. The zero Position belongs
+// to a consumer that has seen nothing.
 type Position struct {
-	// History is the number of the group in which the versions began. Where it is another
-	// one, what was followed has been replaced by a former state of itself, and there is no
-	// going on.
+	// History is the number of the raft group in which the sequence of versions began. If it
+	// differs from the shard's, the data was replaced by an earlier state and the cursor is
+	// invalid.
 	History uint64
 	// Version is that of the last entry whose changes were taken over.
 	Version uint64

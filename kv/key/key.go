@@ -8,6 +8,13 @@
 //
 // Encoded keys compare as unsigned bytes, so a shorter hash key comes before a
 // longer one whatever the bytes.
+//
+// The code distinguishes three forms of key:
+//   - An encoded key has the layout above. Pegasus clients send it.
+//   - A stored key is what the storage engine sees. In every data model it begins with a two-byte
+//     slot, so that a shard is one contiguous key range (slot.go).
+//   - An ordered key is a key of an ordered table, transformed so that byte order is the table's
+//     order (ordered.go, natural.go). A row prefix turns it into a stored key.
 package key
 
 import (

@@ -137,6 +137,8 @@ func AppendIndexEnd(dst []byte, partition uint16, index string) []byte {
 	return append(appendEscaped(AppendRow(dst, partition, RowIndex), index), 0, 1)
 }
 
+// appendEscaped appends s with each 00 written as 00 01. The terminator 00 00 then cannot occur
+// inside s and sorts before any continuation, which preserves the order of composite keys.
 func appendEscaped[T string | []byte](dst []byte, s T) []byte {
 	for i := range len(s) {
 		if dst = append(dst, s[i]); s[i] == 0 {

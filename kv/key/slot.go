@@ -34,7 +34,7 @@ var StoredEnd = []byte{0xff, 0xff, 0xff, 0xff}
 // SlotOf gives the slot of a hash.
 func SlotOf(hash uint64) uint16 { return bits.Reverse16(uint16(hash)) }
 
-// HashIn is a hash that has a slot.
+// HashIn returns a hash that SlotOf maps to slot, for addressing a slot where a hash is expected.
 func HashIn(slot uint16) uint64 { return uint64(bits.Reverse16(slot)) }
 
 // AppendStored appends the key that a record is stored under.
@@ -43,8 +43,8 @@ func AppendStored(dst, hashKey, sortKey []byte) []byte {
 	return Append(dst, hashKey, sortKey)
 }
 
-// AppendPlaced appends an encoded key with its slot in front. It appends nothing that is
-// a stored key if encoded is malformed.
+// AppendPlaced converts an encoded key to a stored key and appends it to dst. If encoded is
+// malformed, it returns dst unchanged.
 func AppendPlaced(dst, encoded []byte) []byte {
 	hash, err := HashOf(encoded)
 	if err != nil {
@@ -82,6 +82,7 @@ func PartitionAt(slot uint16, count int32) int32 {
 	return int32(bits.Reverse16(slot)) & (count - 1)
 }
 
+// String formats the range in hexadecimal. Unlike To, the end that it shows is inclusive.
 func (s Slots) String() string { return fmt.Sprintf("%04x-%04x", s.From, s.To-1) }
 
 // Valid reports that there is at least one slot, and none that does not exist.

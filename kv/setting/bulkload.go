@@ -37,7 +37,7 @@ const (
 	LoadCleared   LoadState = "cleared" // it has ended, and how is forgotten
 )
 
-// Running reports whether the load has begun and not ended. A paused one has not.
+// Running reports whether the load has begun and not yet ended. A paused load counts as running.
 func (l BulkLoad) Running() bool { return l.State == LoadStaging || l.State == LoadIngesting }
 
 // String writes the setting.

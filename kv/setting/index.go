@@ -16,7 +16,7 @@ type Index struct {
 	bins.Index
 }
 
-// maxIndexes is kv.MaxIndexes.
+// maxIndexes must equal kv.MaxIndexes.
 const maxIndexes = 256
 
 // The words for types of values and parts of a bin.
@@ -37,7 +37,7 @@ type IndexText struct {
 	Expression []byte `json:"exp,omitempty"`
 }
 
-// TypeName and PartName are the words for what is indexed.
+// TypeName returns the name of the indexed value type, such as "numeric", or "" if there is none.
 func (x *Index) TypeName() string {
 	for name, t := range indexTypes {
 		if t == x.Type {
@@ -47,7 +47,7 @@ func (x *Index) TypeName() string {
 	return ""
 }
 
-// PartName see TypeName.
+// PartName returns the name of the indexed part of the bin, such as "mapkeys".
 func (x *Index) PartName() string { return indexParts[x.Of] }
 
 // Parse makes an index of its words.

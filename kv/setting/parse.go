@@ -23,7 +23,8 @@ const (
 	maxTimes = 24
 )
 
-// into makes the parser of a setting from that of its value and its place.
+// into builds a Setting.parse from a parser for the value and a function that selects its field in
+// Values. The field is left unchanged on an error.
 func into[T any](parse func(string) (T, error), place func(*Values) *T) func(*Values, string) error {
 	return func(v *Values, text string) error {
 		x, err := parse(text)
@@ -93,8 +94,8 @@ func negated(text string) (bool, error) {
 	return !v, err
 }
 
-// word takes one of the words; its place among them is the value. An empty one
-// stands for a value without a word.
+// word returns a parser for an enumeration. The position of a word is its value, so words must be
+// in the order of the constants. An empty word reserves a value that cannot be set.
 func word[T ~uint8](words ...string) func(string) (T, error) {
 	return func(text string) (T, error) {
 		i := slices.Index(words, text)
@@ -113,6 +114,7 @@ var (
 	scenario = word[Scenario]("normal", "prefer_write", "bulk_load")
 )
 
+// level accepts only -1 as the target level of a compaction, and stores nothing.
 func level(_ *Values, text string) error {
 	if text != "-1" {
 		return errors.New("levels are chosen by the size of the data")
@@ -120,6 +122,7 @@ func level(_ *Values, text string) error {
 	return nil
 }
 
+// deny parses ACTION*SCOPE, for example "timeout*write".
 func deny(text string) (Deny, error) {
 	action, scope, _ := strings.Cut(text, "*")
 	d := Deny{

@@ -66,6 +66,8 @@ const (
 	maxPattern = 4 << 10
 )
 
+// rulesJSON is the outer document of the setting. Each Params is a string that contains another
+// JSON document, whose form depends on Type.
 type rulesJSON struct {
 	Ops []struct {
 		Type   string `json:"type"`
@@ -113,6 +115,7 @@ func compactionRules(text string) (*Rules, error) {
 	return r, nil
 }
 
+// parseUpdate parses the action of an operation. It returns nil without an error for a deletion.
 func parseUpdate(kind, params string) (*update, error) {
 	switch kind {
 	case opDelete:

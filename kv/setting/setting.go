@@ -3,6 +3,10 @@
 // parser of its values. Meta servers refuse what does not parse, replica servers
 // act on what the parser returns, and the shell and docs/table-settings.md list
 // the same table.
+//
+// The catalog stores settings as a map of strings, which [Parse] turns into [Values]. A new setting
+// needs a field in Values and an entry in [All]. Defaults are given as text and go through the same
+// parser, so the documented default is always the effective one.
 package setting
 
 import (

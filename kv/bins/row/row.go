@@ -110,8 +110,8 @@ func (r *Row) env(stored []byte, rec *kv.Record, nowMS uint64) bins.Env {
 	return env
 }
 
-// suits says whether a request means this record: that with its set, for which a filter
-// holds, and with its key.
+// suits checks a request against an existing record: its set, then the filter, then the user key if
+// both sides have one. The first failure determines the result code.
 func (r *Row) suits(set, userKey []byte, filter func() bool) uint8 {
 	switch {
 	case !bytes.Equal(set, r.Set):
@@ -124,8 +124,8 @@ func (r *Row) suits(set, userKey []byte, filter func() bool) uint8 {
 	return bins.OK
 }
 
-// Dropped reports whether a stored record, of this model or another, is gone by what was dropped.
-// Of the value its first 260 bytes are enough.
+// Dropped reports whether a stored record of any model is hidden by a wipe or a dropped set. Only
+// the set name is read from value, so its first 260 bytes are enough.
 func Dropped(d *kv.Drops, stored, value []byte, version, writtenMS uint64) bool {
 	return d != nil && (d.Wiped(stored, version, writtenMS) || setDropped(d, stored, value, version, writtenMS))
 }

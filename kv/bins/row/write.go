@@ -34,6 +34,10 @@ type After struct {
 
 // Write carries out w on a record; before is nil if there is none. What it returns may
 // alias w and before. The error means that the record is damaged.
+//
+// Write stores nothing itself. A record hidden by now.Drops counts as absent, but expiry is not
+// checked here: the caller must pass nil for an expired record. Removing the last bin removes the
+// record.
 func Write(w *kv.Operate, before *kv.Record, now Now) (After, kv.Operated, error) {
 	r := writing{Operate: w, exists: before != nil}
 	if r.exists {
@@ -100,6 +104,8 @@ func (w *writing) write(now Now) (After, kv.Operated) {
 }
 
 // check says whether the record is as the request wants it, in the order of the protocol.
+//
+// The filter applies only to an existing record, so it does not prevent a creation.
 func (w *writing) check(now Now) uint8 {
 	switch {
 	case w.IfVersion != nil && *w.IfVersion != w.rec.Version:

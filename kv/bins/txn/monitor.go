@@ -63,6 +63,18 @@ func DecodeMonitor(b []byte) (Monitor, error) {
 func (m Monitor) Finished() bool { return m.State == StateRetired || m.State == StateAborted }
 
 // After returns the monitor after a step, and the step's result code. A decision never changes.
+//
+// The transitions are:
+//
+//	none       TxnOpen                       open
+//	open       TxnExtend by the deadline     open
+//	open       TxnCommit by the deadline     committed
+//	open       TxnFence, or late TxnCommit   aborted
+//	committed  TxnRetire                     retired
+//	any        TxnClose                      none
+//
+// A code other than OK does not imply that the monitor is unchanged: the step that aborts returns
+// Aborted.
 func (m Monitor) After(s *kv.TxnStep, now uint32) (Monitor, uint8) {
 	switch {
 	case s.Do == kv.TxnClose:
@@ -97,6 +109,8 @@ func (m Monitor) afterOpen(s *kv.TxnStep, now uint32) (Monitor, uint8) {
 	return Monitor{Deadline: m.Deadline, State: StateAborted}, Aborted
 }
 
+// extended returns an open monitor with digests added. The list is kept sorted and free of
+// duplicates, so repeating a step is harmless.
 func (m Monitor) extended(digests []byte, id uint64, deadline uint32) (Monitor, uint8) {
 	all := slices.SortedFunc(slices.Chunk(slices.Concat(m.Digests, digests), kv.DigestLen), bytes.Compare)
 	if all = slices.CompactFunc(all, bytes.Equal); len(all) > MaxWrites {
