@@ -9,8 +9,9 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 )
 
-// admin answers whoever logs in or manages users. Where nobody is asked who he is, clients hear that
-// there is no security, and go on without.
+// admin serves a login or a command on users and roles. With access control off it answers
+// NoSecurity, on which clients continue without authenticating. Until the server knows the access
+// rules it answers Timeout instead.
 func (s *session) admin(body []byte) error {
 	m, rest, err := aerospike.CutAdmin(body)
 	if err != nil || len(rest) > 0 {
@@ -58,8 +59,8 @@ func (s *session) administer(m *aerospike.Admin) []aerospike.Admin {
 	return []aerospike.Admin{{Result: s.change(m, user)}}
 }
 
-// login proves a user by his password. The session in the answer is for the client's other
-// connections.
+// login authenticates the connection by password, token or client certificate. The reply carries a
+// session token, which the client presents on its other connections with AdminAuthenticate.
 func (s *session) login(user string, f aerospike.Fields) aerospike.Admin {
 	guard, who, err := s.front.o.Guard, s.who, error(nil)
 	clearText, credential := f.Get(aerospike.AdminClear), f.Get(aerospike.AdminCredential)
@@ -87,7 +88,8 @@ func (s *session) login(user string, f aerospike.Fields) aerospike.Admin {
 	return aerospike.Admin{Fields: aerospike.AppendField(fields, aerospike.AdminSessionLife, life)}
 }
 
-// list tells of users or roles, one or all. Everybody may ask about himself.
+// list answers a query for one or all users or roles. It requires the Grant right, except that
+// users may query themselves.
 func (s *session) list(m *aerospike.Admin, user string) []aerospike.Admin {
 	guard := s.front.o.Guard
 	own := m.Command == aerospike.AdminQueryUsers && user == guard.Name(s.who) && !guard.Stranger(s.who)
@@ -110,7 +112,7 @@ func (s *session) list(m *aerospike.Admin, user string) []aerospike.Admin {
 	return append(out, aerospike.Admin{Result: aerospike.EndOfList})
 }
 
-// change changes the rules for whoever has the right to.
+// change authorizes, translates and commits a change to users or roles. Every attempt is audited.
 func (s *session) change(m *aerospike.Admin, user string) (result uint8) {
 	e := auth.Event{Remote: s.remote, Call: fmt.Sprint("admin command ", m.Command), Want: auth.Grant}
 	defer func() { s.front.o.Guard.Audit(s.who, e) }()
@@ -132,6 +134,8 @@ func (s *session) change(m *aerospike.Admin, user string) (result uint8) {
 	return result
 }
 
+// mayChange requires the Grant right, except for changing one's own password. AdminChangePassword
+// always requires the old password as well.
 func (s *session) mayChange(m *aerospike.Admin, user string) error {
 	guard := s.front.o.Guard
 	if m.Command != aerospike.AdminChangePassword || user != guard.Name(s.who) {
@@ -143,7 +147,8 @@ func (s *session) mayChange(m *aerospike.Admin, user string) error {
 	return err
 }
 
-// commit tries a change out before it sends it: the metas refuse in words, and clients want a code.
+// commit sends a change to the meta servers. It first applies the change to a copy of the rules,
+// because the meta servers report errors as text and the client needs a specific result code.
 func (f *Front) commit(c auth.Change) (uint8, error) {
 	rules, err := f.o.Rules()
 	if err != nil {

@@ -29,6 +29,8 @@ func (s *session) aggregate(m *aerospike.Message) {
 	s.last(uint8(code))
 }
 
+// stream feeds the records of the partitions through a Lua stream function and sends its output. A
+// queryError carries a result code; any other error is reported as a failure of the function.
 func (s *session) stream(m *aerospike.Message, partitions []byte) error {
 	if !s.front.functions.scans.acquire(time.Now().Add(gate.Patience)) {
 		return queryError(aerospike.Overload)
@@ -81,6 +83,7 @@ func (s *session) replyOp(op []byte) {
 	aerospike.EndFrame(s.out, begin)
 }
 
+// recordOf converts a message of a scan to the input of a function. Its values alias m.
 func recordOf(m *aerospike.Message, now time.Time) *udf.Record {
 	r := &udf.Record{
 		Generation: uint16(m.Generation), TTL: secondsLeft(m.TTL, now),

@@ -16,7 +16,9 @@ const (
 	frameBytes = 128 << 10
 )
 
-// batch answers a row of commands, each of which may fail by itself.
+// batch serves a batch request, whose rows succeed or fail independently. Rows are parsed, executed
+// and answered in groups bounded by rowsAtOnce and groupBytes. A malformed row closes the
+// connection, by which time earlier groups have been executed.
 func (s *session) batch(m *aerospike.Message) error {
 	rows := m.Fields.Get(aerospike.FieldBatch)
 	if rows == nil {
@@ -58,8 +60,8 @@ func (s *session) batch(m *aerospike.Message) error {
 	return nil
 }
 
-// independent counts the first commands that can be under way together. Reads do not go through the log,
-// so a read and a write of the same record would overtake each other.
+// independent returns the length of the longest prefix of commands that may run concurrently. Reads
+// bypass the log, so the prefix must not have both a read and a write of the same record.
 func independent(commands []*command) int {
 	if !slices.ContainsFunc(commands, func(c *command) bool { return c.writes() != commands[0].writes() }) {
 		return len(commands)
@@ -121,8 +123,8 @@ const (
 	rowHasTTL        = 0x08 // u32
 )
 
-// next reads a row into a command, which may be one that is refused. It is false if there is
-// none.
+// next parses the next row into c. It returns false if the framing is broken. A row that is well
+// framed but invalid returns true, with its error already in c.answer.
 func (r *rowReader) next(c *command) bool {
 	if len(r.rest) < rowHead {
 		return false

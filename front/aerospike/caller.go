@@ -5,8 +5,8 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// anyCaller is what all gate.Callers here have in common. The gate asks each for one
-// kind of operation; the methods of the others are these.
+// anyCaller is embedded by the gate.Callers of this package. It ties them to their session and
+// supplies defaults for the callbacks that their kind of request does not use.
 type anyCaller struct {
 	session *session
 	refusal error // why the last request was not carried out

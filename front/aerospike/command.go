@@ -18,8 +18,12 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// command is what a client asks of one record, and the gate's Caller. It is a request of
-// its own or a row of a batch, and is used again with all that belongs to it.
+// command is an operation on one record: a request of its own or a row of a batch. It implements
+// gate.Caller and is pooled.
+//
+// A command is finished once answer is not empty. Until then, refusal says why the last attempt
+// failed. Between entering the gate and the return of session.running.Wait, the gate's callbacks
+// may modify the command from other goroutines.
 type command struct {
 	anyCaller
 	pass    gate.Pass
@@ -51,6 +55,8 @@ func (f *Front) newCommand(s *session) *command {
 	return c
 }
 
+// release returns c to the pool. Its answer must have been copied out. A field added to command
+// must be reset here.
 func (f *Front) release(c *command) {
 	clear(c.ops)
 	answer := c.answer[:0]
@@ -65,7 +71,7 @@ func (f *Front) release(c *command) {
 	f.commands.Put(c)
 }
 
-// message answers a request about records.
+// message dispatches a data request. One that is not a batch and has no digest is a query.
 func (s *session) message(body []byte) error {
 	m, err := parseRequest(body)
 	if err != nil {
@@ -106,7 +112,8 @@ func (s *session) single(m *aerospike.Message) {
 	aerospike.EndFrame(s.out, begin)
 }
 
-// read takes the request apart. It returns a result code unless the command can be tried.
+// read parses and validates c.request. It returns OK if the command can be executed. The digest and
+// the filter are passed separately because a batch keeps them outside the row's fields.
 func (c *command) read(digest, filter []byte) uint8 {
 	if !c.session.affordRequest(&c.request, filter) {
 		return aerospike.Overload
@@ -136,6 +143,9 @@ func (c *command) read(digest, filter []byte) uint8 {
 const maxSet = 63
 
 // appendStored appends the key under which a record is stored.
+//
+// The key is the first slot of the record's partition, followed by the digest. All records of a
+// partition thus share one slot and are sorted by digest, which lets a scan resume from a digest.
 func appendStored(dst, digest []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, uint16(aerospike.PartitionOf(digest)*slotsPerPartition))
 	return append(dst, digest...)
@@ -148,8 +158,8 @@ const (
 	lookAgain = 20 * time.Millisecond
 )
 
-// patience is how long a request with a timeout in milliseconds may wait for a leader. Its
-// client is to hear of it before it goes away.
+// patience returns how long a request may wait for a leader. It stays a tenth below the client's
+// timeout so that the client is still there to receive the error.
 func patience(timeoutMS uint32) time.Duration {
 	if timeoutMS == 0 {
 		return ownTimeout
@@ -157,8 +167,12 @@ func patience(timeoutMS uint32) time.Duration {
 	return min(gate.Patience, time.Duration(timeoutMS)*time.Millisecond*9/10)
 }
 
-// run carries commands out, here or where their shards are led, and returns once each of them
-// has its answer. The filter is for those that have none.
+// run executes commands and returns when each has an answer. filter applies to forwarded commands
+// that have none in their own fields.
+//
+// Each round tries the local gate and then forwards the commands that are led elsewhere. Only those
+// that are known not to have been executed go into the next round. A request that was itself
+// forwarded gets a single, local round.
 func (s *session) run(commands []*command, filter []byte, timeoutMS uint32) {
 	began, left := time.Now(), commands
 	retry := gate.Retry{Until: began.Add(patience(timeoutMS))}
@@ -183,8 +197,9 @@ func (s *session) run(commands []*command, filter []byte, timeoutMS uint32) {
 	}
 }
 
-// unanswered are the commands that wait for a leader which is not here. It answers those that
-// were refused for good: to try a write again that may have been carried out would do it twice.
+// unanswered returns the commands that were refused for routing reasons and are safe to retry. It
+// turns every other refusal into the final answer: these writes have no idempotency token, so
+// retrying one with an unknown outcome could apply it twice.
 func unanswered(commands []*command) (left []*command) {
 	for _, c := range commands {
 		switch {
@@ -256,6 +271,8 @@ func (s *session) enter(commands []*command, now time.Time) {
 
 func (c *command) writes() bool { return c.request.Info2&aerospike.Info2Write != 0 }
 
+// gateRequest describes the command to the gate, including the rights that it needs. A write whose
+// result can reveal the contents of bins also needs the right to read.
 func (c *command) gateRequest() gate.Request {
 	partition := aerospike.PartitionOf(c.digest)
 	r := gate.Request{
@@ -282,8 +299,8 @@ func (c *command) gateRequest() gate.Request {
 	return r
 }
 
-// table finds the id of a namespace, and 0 if this node has nothing of it: not yet after a
-// start, or no more. Clients refuse by themselves what no node has.
+// table returns the table id of a namespace, or 0 if this node has no replica of it. Zero does not
+// mean that the namespace does not exist.
 func (f *Front) table(namespace []byte) int32 {
 	id, _ := f.o.Gate.Table(namespace, setting.ModelBins)
 	return id
@@ -317,7 +334,8 @@ func (c *command) Written(out kv.Outcome) {
 	c.reply(out.Operated)
 }
 
-// Found implements gate.Caller: what was asked for is read here, from the record.
+// Found implements gate.Caller. It evaluates the filter and the read operations on the record. A
+// read of all bins bypasses bins.Apply and is encoded straight from the stored value.
 func (c *command) Found(s kv.Status, r *kv.Record, now uint32) {
 	if s != kv.OK {
 		c.refuse(statusCodes[s])
@@ -350,8 +368,9 @@ func (c *command) Found(s kv.Status, r *kv.Record, now uint32) {
 	}
 }
 
-// readTime is the present for expressions, in Unix milliseconds. The shard tells only its second, by which
-// the record has not expired. The age of a record is never negative.
+// readTime returns the current time for expressions, in Unix milliseconds. The shard supplies only
+// the second by which it judged expiry, so the local clock is clamped to that second. The result is
+// never before the record's write time.
 func (c *command) readTime(r *kv.Record, second uint32) uint64 {
 	ms := (uint64(second) + key.EpochUnix) * 1000
 	if c.filter != nil || !c.readsAll() { // a plain get does not pay for the clock
@@ -360,6 +379,8 @@ func (c *command) readTime(r *kv.Record, second uint32) uint64 {
 	return max(ms, r.WriteTimeMS)
 }
 
+// afford reserves bytes of the front's memory budget until the next settle, and reports whether
+// they were available. It does not block and may be called from any goroutine.
 func (s *session) afford(bytes int) bool {
 	if !s.front.budget.TryAcquire(s.owed.Load(), int64(bytes), true) {
 		return false

@@ -22,7 +22,8 @@ var compressors = sync.Pool{New: func() any {
 	return z
 }}
 
-// eachFrame calls do for the frames that this server has put together, each with its header.
+// eachFrame calls do for each frame, header included. It trusts the lengths, so it is only for
+// output that this server has built.
 func eachFrame(frames []byte, do func(frame []byte)) {
 	for len(frames) > 0 {
 		end := aerospike.FrameHeaderLen + int(binary.BigEndian.Uint32(frames[4:]))

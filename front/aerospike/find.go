@@ -14,8 +14,10 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// find is a query by index on its way: a query whose records come in the order of the index, from
-// all partitions of a shard together. The client has a cursor in each of them.
+// find is a secondary index query in progress. A shard has one index for all of its partitions, so
+// their records arrive interleaved, whereas the client keeps a cursor per partition. The query
+// therefore reads each shard's index from the start of the range and skips the entries that a
+// partition's cursor has already passed.
 type find struct {
 	query
 	index      uint64
@@ -113,6 +115,8 @@ func (s *session) find(m *aerospike.Message) error {
 	return nil
 }
 
+// tellUnavailable reports the wanted partitions of the current shard as unavailable and gives them
+// up. In such a message the generation field carries the partition number.
 func (f *find) tellUnavailable() {
 	for slot := range f.cursors.in(f.part) {
 		f.session.reply(&aerospike.Message{Info3: aerospike.Info3PartitionDone, Result: aerospike.Unavailable, Generation: uint32(slot) / slotsPerPartition})
@@ -120,7 +124,8 @@ func (f *find) tellUnavailable() {
 	f.cursors.forget(f.part)
 }
 
-// sendShard sends what the index of a shard leads to, and says whether that is all.
+// sendShard sends the matching records of the shard f.part. If it returns false, the shard may be
+// retried unless f.code is set. An error ends the connection.
 func (f *find) sendShard() (all bool, err error) {
 	f.from = kv.Find{
 		Slots: f.part, Index: f.index, KeyFrom: key.SlotLen, Wants: f.wanted, Where: f.matches,
@@ -171,8 +176,8 @@ func (f *find) wanted(value, stored []byte) bool {
 	return n > 0 || n == 0 && bytes.Compare(stored, after[bins.IndexValueLen:]) > 0
 }
 
-// matches decides about a record that an entry leads to: it may have changed since, and another text
-// may have the same place in the index.
+// matches rechecks the record that an index entry points to. The record may have changed, and
+// entries for strings, blobs and locations are lossy. It also saves the value for AppendRecord.
 func (f *find) matches(value, stored []byte, rec *kv.Record) bool {
 	r, err := row.Decode(rec.Value)
 	if err != nil {
@@ -188,7 +193,9 @@ func (f *find) AppendRecord(dst, digest []byte, rec *kv.Record) []byte {
 	return f.query.AppendRecord(dst, digest, rec)
 }
 
-// forward has the records of the shard sent by whoever leads it.
+// forward continues the current shard at its leader. Records sent from the local replica have not
+// advanced f.cursors, so forwarding after some were sent would duplicate them. In that case the
+// partitions are reported as unavailable and the client resumes from its own cursors.
 func (f *find) forward() (all bool, err error) {
 	if f.left != f.leftBefore {
 		f.tellUnavailable() // the client knows best what it has got

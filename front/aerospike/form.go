@@ -9,8 +9,8 @@ import (
 // maxTTL is ten years in seconds.
 const maxTTL = 10 * 365 * 24 * 3600
 
-// form checks what can be seen without the record, and takes the operations apart; those
-// of a write go into it as they came.
+// form parses the operations into c.ops and does the validation that needs no record. A write keeps
+// its operations in wire format, which is also how they are stored in the log.
 func (c *command) form(filter []byte) uint8 {
 	m, nameless := &c.request, false
 	for rest := m.Ops; len(rest) > 0; {
@@ -94,6 +94,7 @@ var kinds = [256]kind{
 	bins.OpHLLModify:  needsStored,
 }
 
+// writeForm builds c.write from the request. A delete ignores any operations and the TTL.
 func (c *command) writeForm(filter []byte) uint8 {
 	m := &c.request
 	w := kv.Operate{Key: c.stored, Set: c.set, UserKey: c.userKey, TTL: m.TTL, Mode: modeOf(m), Filter: filter}
@@ -114,7 +115,7 @@ func (c *command) writeForm(filter []byte) uint8 {
 	return c.mixForm()
 }
 
-// mixForm checks which operations stand together.
+// mixForm rejects a write whose operations contradict each other or the flags of the message.
 func (c *command) mixForm() uint8 {
 	m := &c.request
 	reads, readsAll := 0, 0
@@ -141,6 +142,7 @@ func (c *command) mixForm() uint8 {
 	return aerospike.OK
 }
 
+// modeOf translates the write policy flags of a message.
 func modeOf(m *aerospike.Message) (mode kv.Mode) {
 	for _, b := range [...]struct {
 		set  bool

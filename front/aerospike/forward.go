@@ -21,8 +21,9 @@ func (s *session) again(r *gate.Retry) bool {
 	return !s.forwarded && !s.stopping.Load() && r.Wait(context.Background())
 }
 
-// forward passes commands on to whoever leads their shards. Those that get no answer by it
-// were not carried out, and stay as they are.
+// forward sends commands to the leaders of their shards, in parallel per server. Commands for a
+// table of which this node has no replica are offered to each peer in turn. A command that is still
+// unanswered afterwards has changed nothing.
 func (s *session) forward(commands []*command, filter []byte, until time.Time) {
 	byLeader, unknown := s.route(commands)
 	defer s.refund(unknown)
@@ -47,6 +48,8 @@ func (s *session) forward(commands []*command, filter []byte, until time.Time) {
 
 // route groups the commands that the caller may send by the address of their leader. unknown are those
 // of tables that this node has nothing of. The others are left with their refusal.
+//
+// The client's rights must be checked here, since the leader sees only this server's identity.
 func (s *session) route(commands []*command) (byLeader map[string][]*command, unknown []*command) {
 	byLeader = map[string][]*command{}
 	for _, c := range commands {
@@ -113,6 +116,9 @@ func (s *session) forwardBatch(address string, commands []*command, filter []byt
 
 // takeAnswers reads answers up to the last. Those of commands that the server did not carry
 // out, since it does not lead their shard either, are left out.
+//
+// The timeout field of each answer holds its position in the forwarded batch. It is overwritten
+// with the row index that the client used.
 func (s *session) takeAnswers(l *link, commands []*command) error {
 	for {
 		_, body, err := l.next(s.afford)

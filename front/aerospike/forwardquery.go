@@ -10,14 +10,15 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// forward has the rest of part sent by whoever leads its shard; last says from where to go on if
-// not all came.
+// forward continues q.part at the leader of its shard. q.last follows the relayed records, so that
+// a retry after a broken connection resumes without duplicates.
 func (q *query) forward() (done bool, err error) {
 	return q.forwardRequest(q.rest(), func(stored []byte, _ *aerospike.Message) { q.last = append(q.last[:0], stored...) })
 }
 
-// forwardRequest has the answers to a request sent by whoever leads the shard of part, and notes what has
-// passed. It is false if nobody is known to lead it, or if not all came.
+// forwardRequest sends request to the leader of q.part, relays the records to the client and calls
+// passed for each. done reports that the leader's answer was complete. An unreachable leader yields
+// false without an error, and the caller may retry.
 func (q *query) forwardRequest(request []byte, passed func(stored []byte, m *aerospike.Message)) (done bool, err error) {
 	s := q.session
 	address := q.shardAt(uint16(q.part.From)).Leader
@@ -87,7 +88,9 @@ func (q *query) relayRecords(body []byte, passed func(stored []byte, m *aerospik
 	return end, refused, s.flush()
 }
 
-// rest is a request for what is left of the part.
+// rest builds a request for the remainder of q.part: a resume digest for the partition in progress,
+// and the partitions after it. The receiver serves digests first (see pieces), so records keep
+// arriving in key order and q.last remains a valid cursor.
 func (q *query) rest() []byte {
 	var digest, partitions []byte
 	from := q.part.From / slotsPerPartition

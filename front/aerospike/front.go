@@ -13,6 +13,23 @@
 // A connection has one request at a time. Its goroutine reads it (session.go), lets it or
 // the commands that it is made of through the gate (command.go, batch.go, query.go), and
 // writes the answer.
+//
+// The type of a frame and the fields of its message decide where it is handled:
+//
+//	one record               command.go, form.go (validation), reply.go
+//	batch                    batch.go, which makes a command of each row
+//	scan, index query        query.go, find.go, forwardquery.go
+//	Lua function             function.go, aggregate.go, package udf
+//	background query         job.go, plan.go, jobstatus.go
+//	transaction              txn.go; resolver.go finishes abandoned ones
+//	info (text) command      info.go, index.go, module.go, sets.go, truncate.go
+//	login, users and roles   admin.go, users.go, roles.go
+//
+// Servers use this same protocol among themselves, with the flag Info4Forwarded and the info
+// commands named "arion-...".
+//
+// Functions that return a uint8 return a result code for the client. An error from a request
+// handler, in contrast, closes the connection.
 package aerospike
 
 import (
@@ -41,9 +58,10 @@ type Options struct {
 	Cluster string
 	// Peers are the other replica servers that seem alive.
 	Peers func() []Peer
-	// EditIndexes changes the secondary indexes of a table, which must not keep what it is given.
+	// EditIndexes replaces the secondary indexes of a table by the result of edit, which must not
+	// retain its argument.
 	EditIndexes func(table string, edit func([]setting.Index) ([]setting.Index, error)) error
-	// Change changes the rules of who may do what, for whoever may do that.
+	// Change applies a change to users or roles. The front has checked the caller's rights.
 	Change func(auth.Change) error
 	// Modules are the sources of user-defined functions by file name, as this node knows them.
 	Modules func() map[string]string
@@ -51,9 +69,10 @@ type Options struct {
 	PutModule func(file, source string) error
 	// Refresh makes this node look for changes of the catalog now. It does not wait.
 	Refresh func()
-	// JobsDir is a directory of this front's own. It is made when it is needed.
+	// JobsDir holds the marker files of background jobs, and is created on demand. It must survive
+	// restarts and contain nothing else, because old files in it are deleted.
 	JobsDir string
-	// Rules asks the metas for the latest ones, without hashes.
+	// Rules fetches the current access rules, without password hashes, from the meta servers.
 	Rules func() (*auth.Rules, error)
 	// TLS is how connections to the others begin; nil: plain.
 	TLS *tls.Config
@@ -68,7 +87,7 @@ type Peer struct {
 	Address string // for clients
 }
 
-// Front is a listen.Front.
+// Front is the listen.Front of the Aerospike protocol. It holds the state that connections share.
 type Front struct {
 	o        Options
 	budget   *admission.Budget
@@ -84,7 +103,7 @@ type Front struct {
 	functions functions
 }
 
-// New makes a front.
+// New returns a Front and starts its transaction resolver, which runs until Close.
 func New(o Options) *Front {
 	f := &Front{o: o, budget: admission.NewBudget(o.MaxBytes), throttle: obs.NewThrottle(logInterval)}
 	f.views.node = nodeName(o.NodeID)
@@ -110,6 +129,8 @@ func (f *Front) Match(first []byte) bool { return aerospike.Detect(first) }
 func (f *Front) Open(nc net.Conn, first []byte) listen.Session { return newSession(f, nc, first) }
 
 // Close implements listen.Front. Connections of clients end by themselves.
+//
+// The relay is closed last, because the resolver and the jobs forward through it.
 func (f *Front) Close(context.Context) error {
 	f.resolver.close()
 	f.jobs.close()

@@ -21,9 +21,11 @@ import (
 // what that has changed if the record still has the version that was read; else begin again. See
 // docs/design/0022-lua.md.
 
-// functions bound what scripts take of a server.
+// functions holds the semaphores that limit Lua execution on a server. A call acquires them in the
+// order records, calls, interpreters.
 type functions struct {
-	// records let calls on one record take turns, instead of spoiling each other's writes.
+	// records is a lock striped by digest. It only saves concurrent calls on a record from
+	// retrying; correctness comes from the version check of the write.
 	records      [1024]semaphore
 	calls        semaphore // that hold a copy of a record
 	interpreters semaphore // of those, the ones that run a script
@@ -117,6 +119,8 @@ func (s *session) enterCalls(commands []*command, now time.Time) (others []*comm
 	return others
 }
 
+// inOrder executes the commands on one record sequentially. It uses a worker session because it
+// runs as a member of s.running and so cannot wait on that group.
 func (s *session) inOrder(queue []*command, began time.Time) {
 	defer s.survive()
 	w := s.worker()
@@ -175,6 +179,9 @@ func (c *command) result() uint8 {
 	return c.answer[resultAt]
 }
 
+// tryCall makes one optimistic attempt: read the record, run the function, and write its changes on
+// condition that the version is unchanged. A conflict leaves row.Outdated as the result. Only the
+// resulting write is replicated, so the function need not be deterministic.
 func (s *session) tryCall(c *command, until time.Time) {
 	var rec kv.Record
 	s.step(c, aerospike.Message{Info1: aerospike.Info1Read | aerospike.Info1NoBins}, func(read *command) {
@@ -268,7 +275,8 @@ func writeOf(call *aerospike.Message, out *udf.Outcome) aerospike.Message {
 	return m
 }
 
-// answerCall completes the answer of the last step, which has no operations.
+// answerCall turns the answer of the last step, which has no operations, into the function's reply.
+// It patches the result code and the operation count in the encoded header and appends op.
 func (c *command) answerCall(code uint8, op []byte) {
 	c.answer[resultAt], c.answer[aerospike.MessageHeaderLen-1] = code, 1
 	c.answer = append(c.answer, op...)

@@ -40,6 +40,8 @@ var (
 	errIndexExists = errors.New("another index has that name")
 )
 
+// createIndex adds an index to the table's settings. Creating an identical index again succeeds. It
+// waits briefly for the other nodes to learn of the index, but not for it to be built.
 func (s *session) createIndex(_ *view, q *question) string {
 	x, err := indexDefinition(q)
 	if err == nil {
@@ -111,6 +113,8 @@ func (s *session) indexExists(_ *view, q *question) string {
 }
 
 // indexStat tells how far an index is. Clients wait for 100 percent on all nodes.
+//
+// Progress is reported as either 0 or 100.
 func (s *session) indexStat(v *view, q *question) string {
 	if len(q.args) == 1 || q.name == "sindex" && len(q.args) == 0 {
 		return s.listIndexes(v, q)

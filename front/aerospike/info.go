@@ -71,6 +71,8 @@ func (q *question) namespace() string {
 	return cmp.Or(q.keys["namespace"], q.keys["ns"])
 }
 
+// tell executes one info command and returns its answer. It only rejects unauthenticated callers;
+// each handler must check any further rights itself.
 func (s *session) tell(v *view, text string) string {
 	q := parseQuestion(text)
 	if !openQuestions[q.name] && s.front.o.Guard.Stranger(s.who) {
@@ -92,6 +94,7 @@ type answer func(s *session, v *view, q *question) string
 
 func fixed(text string) answer { return func(*session, *view, *question) string { return text } }
 
+// answers maps the names of info commands to their handlers. It is read-only after init.
 var answers map[string]answer
 
 func init() { // not a literal, since some lead back here
@@ -196,7 +199,8 @@ func statistics(s *session, v *view, _ *question) string {
 	return fmt.Sprintf("cluster_size=%d;cluster_key=%s;cluster_integrity=true", len(v.peers)+1, clusterKey(s, v, nil))
 }
 
-// clusterKey is the same on nodes that see the same members.
+// clusterKey returns the XOR of the ids of all visible nodes, which is equal on nodes that agree
+// about the membership.
 func clusterKey(s *session, v *view, _ *question) string {
 	key := s.front.o.NodeID
 	for _, p := range v.peers {

@@ -15,9 +15,11 @@ import (
 	"github.com/arionkv/arion/kv/bins/txn"
 )
 
-// job is this node's share of a write to all records that a query finds, which goes on while its
-// client does other things. Nobody takes over the share of a node that ends, since nobody knows which
-// of its last writes were carried out; see jobstatus.go for how clients hear of it.
+// job is this node's share of a background query, which writes to every matching record. If the
+// node fails, no other takes over: it is unknown which writes were applied, and they need not be
+// idempotent. jobstatus.go makes sure that clients learn of such a failure.
+//
+// request and seen belong to the job's goroutine and are released when it ends.
 type job struct {
 	id        planID
 	plan      plan
@@ -49,7 +51,8 @@ const (
 	resultAt = 5
 )
 
-// background begins a job.
+// background validates a job, agrees on a plan with the other nodes and starts this node's share.
+// OK means only that it has started. The request is copied because the job outlives its buffer.
 func (s *session) background(m *aerospike.Message) uint8 {
 	j := &job{request: *m, worker: s.worker(), set: string(m.Fields.Get(aerospike.FieldSet)), kind: "background-ops"}
 	j.worker.ofJob = true
@@ -112,6 +115,8 @@ func (j *job) command(digest, set []byte) *command {
 	return c
 }
 
+// run scans the job's partitions and writes to each record. err is set in advance so that a
+// recovered panic ends the job as a failure.
 func (j *job) run() (err error) {
 	err = errors.New("internal error, see the log of the server")
 	defer j.worker.survive()
@@ -123,6 +128,8 @@ func (j *job) run() (err error) {
 	return err
 }
 
+// take writes to one page of scanned records. Each write evaluates the filter again, since the
+// record may have changed after the scan.
 func (j *job) take(records []aerospike.Message) error {
 	size := min(jobStep, 1+maxCallBytes/len(j.request.Fields)) // each command has a copy of the arguments
 	for step := range slices.Chunk(records, size) {
@@ -156,6 +163,8 @@ func (j *job) firstVisit(digest [aerospike.DigestLen]byte) bool {
 }
 
 // write carries commands out, counts them, and returns those that are to be tried again.
+//
+// Only results that prove that nothing was written are retried. A timeout counts as missed.
 func (j *job) write(commands []*command, until time.Time) (again []*command) {
 	defer j.worker.settle()
 	j.worker.run(commands, j.request.Fields.Get(aerospike.FieldFilter), jobPatience)

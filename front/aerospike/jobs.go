@@ -15,8 +15,12 @@ import (
 	"github.com/arionkv/arion/internal/durable"
 )
 
-// jobs are those of this node. Clients take a job that a node does not know for done. So each has an
-// empty file, its mark, from before its first write until it has ended well.
+// jobs is the registry of this node's background jobs.
+//
+// Clients treat a job that a node does not know as finished, so a restart could pass for success.
+// To prevent that, an empty marker file is synced to disk before a job's first write and removed
+// when the job succeeds or is aborted. A marker without a job in memory means that the job was
+// lost.
 type jobs struct {
 	dir string // of the marks
 	log *logrus.Entry
@@ -37,6 +41,8 @@ const (
 	markLife = 7 * 24 * time.Hour
 )
 
+// begin creates the marker of j and starts it. A full history always has a finished job to evict,
+// because maxJobs is less than maxKnownJobs.
 func (a *jobs) begin(j *job) uint8 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -90,6 +96,7 @@ func (a *jobs) find(id uint64) (j *job, lost bool) {
 	return nil, a.marked(id)
 }
 
+// close stops all jobs and waits for them. Interrupted jobs keep their markers.
 func (a *jobs) close() {
 	a.mu.Lock()
 	a.closed = true

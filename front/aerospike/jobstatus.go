@@ -36,6 +36,8 @@ func (j *job) state() string {
 	}
 }
 
+// tellShare answers askShare. Plans are kept only in memory, so a node that knows neither the job
+// nor its plan may have restarted, and reports its share as lost.
 func (s *session) tellShare(_ *view, q *question) string {
 	id, _ := q.id()
 	switch j, lost := s.front.jobs.find(id); {
@@ -124,6 +126,7 @@ func (j *job) describe(state string) string {
 		j.id.query, j.id.namespace, j.set, state, progress, j.succeeded.Load(), j.failed.Load()+j.missed.Load(), j.kind)
 }
 
+// abortJob asks this node's share of a job to stop. It neither waits nor undoes any writes.
 func (s *session) abortJob(_ *view, q *question) string {
 	id, _ := q.id()
 	j, _ := s.front.jobs.find(id)

@@ -26,7 +26,8 @@ func (s *session) affordRequest(m *aerospike.Message, filter []byte) bool {
 	return n <= freeBytes || s.nc == nil || s.afford(n)
 }
 
-// affordAnswer takes the memory for an answer, of which the gate has taken so much already.
+// affordAnswer reserves memory for the results in o, less the taken bytes that the gate has already
+// charged.
 func (s *session) affordAnswer(o *kv.Operated, taken int) bool {
 	n := -taken
 	for i := range o.Results {

@@ -34,7 +34,7 @@ func encoded(s string) string { return base64.StdEncoding.EncodeToString([]byte(
 
 func hashOf(source string) string { return fmt.Sprintf("%x", sha1.Sum([]byte(source))) }
 
-// modules are those that the caller may see: all, if he may read or manage some table.
+// modules returns all modules if the caller may read or administer any table, and otherwise none.
 func (s *session) modules() map[string]string {
 	if g := s.front.o.Guard; g.On() && !g.MayAnywhere(s.who, auth.Read) && !g.MayAnywhere(s.who, auth.Metadata) {
 		return nil
@@ -126,8 +126,8 @@ const (
 	spreadTimeout = 800 * time.Millisecond
 )
 
-// awaitEverywhere waits, for a short time, until all servers that can be reached give an answer which
-// shows that they know of a change of the catalog. The others learn of it within a second or so.
+// awaitEverywhere prompts all nodes to refresh the catalog, then polls until every reachable node
+// answers command with want. It is best effort and gives up silently after spreadTimeout.
 func (s *session) awaitEverywhere(command, want string) {
 	until := time.Now().Add(spreadTimeout)
 	s.front.o.Refresh()

@@ -23,6 +23,8 @@ import (
 // for an id, and nobody begins before all nodes of the plan have the same.
 type plan []share
 
+// share is the part of a plan that one node works on. It does not follow later changes of
+// leadership; the node forwards instead.
 type share struct {
 	Peer
 	Slots []key.Slots
@@ -94,7 +96,9 @@ func (p *plans) keep(id planID, offered string) string {
 	return offered
 }
 
-// agree finds the plan for a request. It waits for elections.
+// agree returns the plan that all of its nodes have accepted for a request. It retries while the
+// leaders do not cover every slot exactly once, as during an election, or while proposals conflict.
+// After gate.Patience it returns Unavailable.
 func (s *session) agree(fields aerospike.Fields) (plan, uint8) {
 	id := planID{string(fields.Get(aerospike.FieldNamespace)), fields.Uint64(aerospike.FieldQueryID)}
 	if !nameable(id.namespace) {

@@ -52,7 +52,12 @@ func (s *session) query(m *aerospike.Message) error {
 	return nil
 }
 
-// query is a scan on its way, and the gate's Caller for each page of it.
+// query is a scan in progress. It is the gate.Caller and the kv.Encoder of each page.
+//
+// The requested partitions are grouped into contiguous pieces. A piece is cut at shard boundaries
+// into parts, and a part is read in pages, locally or at its leader. No iterator stays open between
+// pages: each starts after the key in last. A scan thus survives splits and changes of leader, but
+// is not a snapshot.
 type query struct {
 	anyCaller
 	pass      gate.Pass
@@ -215,6 +220,7 @@ func (q *query) tryPage() error {
 	return q.refusal
 }
 
+// sendPage sends and releases q.rows, sleeping as needed to keep to the requested rate.
 func (q *query) sendPage() error {
 	s, n := q.session, q.rows.Count
 	defer q.rows.Release()
@@ -263,7 +269,9 @@ func (q *query) maxRows() int {
 	return n
 }
 
-// wants decides about a record, and keeps what AppendRecord needs of it next.
+// wants is the kv.Range.Where of a scan. It advances q.last even for rejected records, so that a
+// page without matches still makes progress. It leaves q.row and q.results for AppendRecord, which
+// must be called before the next record is examined. Undecodable records are logged and skipped.
 func (q *query) wants(stored []byte, rec *kv.Record) bool {
 	q.last = append(q.last[:0], stored...)
 	var err error
@@ -283,6 +291,8 @@ func (q *query) wants(stored []byte, rec *kv.Record) bool {
 }
 
 // AppendRecord implements kv.Encoder: a message for each record.
+//
+// Room for the header is reserved first and filled in at the end, when the counts are known.
 func (q *query) AppendRecord(dst, digest []byte, rec *kv.Record) []byte {
 	head := len(dst)
 	m := aerospike.Message{Generation: uint32(q.row.Generation), TTL: expiryOf(rec.Expire), FieldCount: 2}

@@ -22,8 +22,8 @@ const (
 	maxIdleTime = 10 * time.Second
 )
 
-// relay keeps connections to the same port of other servers, which proves this one to them by
-// its certificate where there are some.
+// relay is a pool of Aerospike-protocol connections to other servers. With TLS, its certificate
+// identifies this server to them. It is safe for concurrent use.
 type relay struct {
 	tls *tls.Config // nil: plain
 
@@ -33,6 +33,8 @@ type relay struct {
 }
 
 // link is a connection to another server, with one request at a time.
+//
+// Its user must finish with keep, if the whole answer has been read, or else with drop.
 type link struct {
 	relay   *relay
 	address string
@@ -58,6 +60,8 @@ func (r *relay) send(address string, frame []byte, until time.Time) (*link, erro
 	return l, nil
 }
 
+// take returns the most recently used idle connection to address, or dials a new one. Expired
+// connections are closed here; there is no background cleanup.
 func (r *relay) take(address string) (*link, error) {
 	r.mu.Lock()
 	links := r.idle[address]

@@ -13,8 +13,9 @@ type renewal struct {
 	version uint64
 }
 
-// renewalOf decides by the percentage of its life that a record may have left, which reads carry in
-// place of a time to live.
+// renewalOf decides whether a read resets the record's TTL. It does if at most percent of the
+// lifetime given by the last write remains. Reads carry that percentage in their TTL field. now is
+// in seconds since key.EpochUnix.
 func renewalOf(r *kv.Record, percent, now uint32) renewal {
 	if percent == 0 || percent > 100 || r.Expire == 0 {
 		return renewal{}

@@ -50,7 +50,8 @@ func codeOf(err error) uint8 {
 	return aerospike.ServerError
 }
 
-// expiryShift is the time between the seconds from which records and answers count.
+// expiryShift converts seconds since the store's epoch (2016) to seconds since the protocol's
+// (2010).
 const expiryShift = key.EpochUnix - aerospike.ExpiryEpochUnix
 
 // expiryOf is what answers say of a record's expiry; 0 = never.
@@ -64,7 +65,7 @@ func expiryOf(expire uint32) uint32 {
 // refuse makes the answer a result code.
 func (c *command) refuse(code uint8) { c.reply(&kv.Operated{Code: code}) }
 
-// reply makes the answer. It runs on goroutines that others wait for.
+// reply encodes o into c.answer. It is called from callbacks of the gate and must not block.
 func (c *command) reply(o *kv.Operated) {
 	m := aerospike.Message{Result: o.Code, Generation: uint32(o.Generation), TTL: expiryOf(o.Expire), Timeout: c.index}
 	if c.txn != nil {
@@ -78,8 +79,8 @@ func (c *command) reply(o *kv.Operated) {
 	c.answer[aerospike.MessageHeaderLen-2], c.answer[aerospike.MessageHeaderLen-1] = byte(n>>8), byte(n)
 }
 
-// appendResults appends an operation for each result; if the client wants one for each
-// operation, also for those without, but for touches.
+// appendResults encodes results, which are in operation order, and returns how many it wrote. With
+// Info2RespondAllOps, every operation without a result gets an empty one, except for touches.
 func (c *command) appendResults(results []bins.Result) (n int) {
 	if c.request.Info2&aerospike.Info2RespondAllOps == 0 {
 		for i := range results {

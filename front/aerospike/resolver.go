@@ -17,8 +17,9 @@ import (
 const (
 	// resolveInterval is the least time between two searches for overdue transactions.
 	resolveInterval = time.Second
-	// searchShare keeps searches to one part in so many of a processor: they step over all locks that
-	// were deleted since the last compaction.
+	// searchShare is the ratio of the pause between searches to the duration of the last one.
+	// Searches can be slow, because they skip the tombstones of all locks since the last
+	// compaction.
 	searchShare = 20
 )
 
@@ -73,7 +74,9 @@ type roll struct {
 	id        uint64 // of the transaction that has the lock; 0 for a monitor
 }
 
-// resolveLocks has the monitors decide, and rolls the locks as they say.
+// resolveLocks releases overdue locks. It first fences each transaction's monitor, which aborts the
+// transaction unless it has committed, and so yields a final decision. A missing monitor counts as
+// aborted. Locks whose monitor gave no decision are left for the next search.
 func (r *resolver) resolveLocks(o gate.Overdue) {
 	var ids []uint64
 	var fences, rolls []roll

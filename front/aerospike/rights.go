@@ -19,7 +19,8 @@ var errLapsed = errors.New("the caller's token is no longer valid")
 // openQuestions are the info commands that a stranger may send.
 var openQuestions = map[string]bool{"status": true, "build": true}
 
-// mayRead says whether a frame of so many bytes is taken from this caller.
+// mayRead checks a frame's length before memory is spent on it. It rejects large frames from
+// unauthenticated callers, and any frame once the caller's token is no longer valid.
 func (s *session) mayRead(length int) error {
 	switch guard := s.front.o.Guard; {
 	case length > auth.StrangerBytes && guard.Stranger(s.who):

@@ -35,7 +35,11 @@ const (
 	logInterval = 10 * time.Second
 )
 
-// session is a connection. Its goroutine owns all fields but the atomic ones.
+// session serves one connection, one request at a time. Its goroutine owns the fields, except for
+// the atomics and running; goroutines that work for the current request only read the others.
+//
+// Jobs, function calls and the resolver use sessions without a connection (nc is nil) to execute
+// commands through the same code; see worker.
 type session struct {
 	front  *Front
 	nc     net.Conn
@@ -154,8 +158,9 @@ func (s *session) serve() error {
 	return s.flush()
 }
 
-// body gives the rest of a frame. So many bytes of in are to be discarded once it is
-// answered.
+// body returns the body of the frame whose header has been peeked. A small body aliases the read
+// buffer, and the caller must discard taken bytes once it is done with it. A large body is read
+// into memory from the budget, and taken is 0.
 func (s *session) body(length int) (body []byte, taken int, err error) {
 	if whole := aerospike.FrameHeaderLen + length; whole <= inBytes {
 		if s.in.Buffered() < whole {
@@ -178,7 +183,8 @@ func (s *session) body(length int) (body []byte, taken int, err error) {
 	return body, 0, err
 }
 
-// patient waits for the next request as long as it takes.
+// patient clears the read deadline. It checks stopping afterwards, because it may just have erased
+// the deadline by which a concurrent Stop interrupts reads.
 func (s *session) patient() {
 	_ = s.nc.SetReadDeadline(time.Time{}) // fails on a closed connection only
 	if s.stopping.Load() {
@@ -208,7 +214,8 @@ func (s *session) answer(kind aerospike.Type, body []byte) error {
 	return s.answer(kind, inner)
 }
 
-// unpack takes a frame out of its compressed form. One in another is refused.
+// unpack decompresses a frame. The declared size is checked and charged before it is allocated.
+// Nested compression is rejected, which bounds the recursion in answer.
 func (s *session) unpack(body []byte) (aerospike.Type, []byte, error) {
 	if len(body) < 8 {
 		return 0, nil, aerospike.ErrFrame
@@ -241,7 +248,7 @@ func (s *session) unpack(body []byte) (aerospike.Type, []byte, error) {
 // refuse answers with a result code alone.
 func (s *session) refuse(code uint8) { s.reply(&aerospike.Message{Result: code}) }
 
-// last ends a row of answers.
+// last appends the message that terminates the answer to a batch or a query.
 func (s *session) last(code uint8) {
 	s.reply(&aerospike.Message{Result: code, Info3: aerospike.Info3Last})
 }
@@ -300,8 +307,9 @@ func (s *session) settle() {
 	}
 }
 
-// abandoned says that nobody waits for the answer any more. Clients send nothing while they wait; one
-// that does loses its connection.
+// abandoned probes the connection with a short read, and reports whether the client has gone or the
+// session is stopping. The probe would consume a byte of a pipelined request, so receiving data
+// also ends the session.
 func (s *session) abandoned() bool {
 	defer s.patient()
 	_ = s.nc.SetReadDeadline(time.Now().Add(time.Millisecond)) // fails on a closed connection only

@@ -26,6 +26,8 @@ const truncateTimeout = 3 * time.Second
 
 // truncate makes the records of a set, or of a namespace, vanish. Each leader of a shard
 // does it for its own, so that all nodes are asked until nothing is left out.
+//
+// Truncation is not atomic across shards. After a timeout some of them may have been truncated.
 func (s *session) truncate(_ *view, q *question) string {
 	name := q.namespace()
 	if _, err := s.truncateRight(name, q.keys["set"]); err != nil {
@@ -74,8 +76,8 @@ func (s *session) askPeers(command string, until time.Time) (out []string, all b
 	return out, len(out) == len(peers)
 }
 
-// beforeMS turns the last update that is to go, in nanoseconds since 1970, into the first
-// millisecond that stays. No text means now, which is 0.
+// beforeMS converts the inclusive last-update time of a truncate command, in Unix nanoseconds, to
+// the exclusive kv.Drop.BeforeMS. An absent time gives 0, which means now.
 func beforeMS(lut string, now time.Time) (uint64, error) {
 	if lut == "" || lut == "0" {
 		return 0, nil

@@ -12,6 +12,11 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
+// The client coordinates its own transaction. It maintains the monitor with what look like ordinary
+// writes to a record in aerospike.MonitorSet, tags its reads and writes with the transaction id,
+// verifies its reads, marks the monitor as committed, and rolls each record forward or back. This
+// file recognizes those requests and translates them to kv.TxnStep and kv.TxnGet.
+
 // txnPart is what a command has to do with a transaction over several records. See
 // docs/design/0021-transactions.md.
 type txnPart struct {
@@ -46,6 +51,8 @@ func (c *command) readTxn() (code uint8, done bool) {
 
 func (c *command) verifies() bool { return c.request.Info4&aerospike.Info4Verify != 0 }
 
+// readRecordStep chooses the action for a transactional write and converts its deadline to the
+// store's epoch. The results are those of readTxn.
 func readRecordStep(step *kv.TxnStep, info4 byte, deadline uint32) (code uint8, done bool) {
 	switch {
 	case info4&aerospike.Info4RollForward != 0:
@@ -79,6 +86,8 @@ func (c *command) readMonitor(step *kv.TxnStep) uint8 {
 	return aerospike.OK
 }
 
+// readMonitorOps infers the action from the bins that are written: the commit bin commits, the id
+// bin opens the monitor, and digests alone extend it.
 func readMonitorOps(step *kv.TxnStep, m *aerospike.Message) uint8 {
 	step.Do = kv.TxnExtend
 	var additions []bins.Op

@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 )
 
+// everywhere is the pattern that matches all tables.
 const everywhere = "*"
 
 // userChange translates a command about a user into one atomic change.

@@ -26,8 +26,9 @@ func slotsOf(partition int) key.Slots {
 	return key.Slots{From: from, To: from + slotsPerPartition}
 }
 
-// view is what this node tells of the cluster, at one moment. Clients keep the texts under
-// the generations that they read with them.
+// view is a snapshot of the cluster as this node presents it to clients. They poll the two
+// generations and fetch the partition map or the peer list again when one changes. The slices are
+// shared between sessions and must not be modified.
 type view struct {
 	tables []mapped
 	peers  []Peer
@@ -36,13 +37,15 @@ type view struct {
 	partitionGeneration, peersGeneration int
 }
 
-// mapped is a table with the copies of its shards that are here.
+// mapped is a table together with this node's follower replicas of it.
 type mapped struct {
 	gate.Table
-	copies [][]key.Slots // by their numbers, from the leader's on; that is not in them
+	// copies[i] lists the slots for which this node is replica i+1. Replica 0 is the leader; its
+	// slots are in Table.Led.
+	copies [][]key.Slots
 }
 
-// views makes them. A generation moves exactly when its part is another one.
+// views holds the latest view, against which the next is compared to advance the generations.
 type views struct {
 	node string
 
@@ -53,6 +56,8 @@ type views struct {
 // nodeName is what clients call a node.
 func nodeName(id int64) string { return fmt.Sprintf("%X", uint64(id)) }
 
+// view builds the current view. A change of the access rules also advances the partition
+// generation, because it may change which tables a client sees. It can block for watchMoment.
 func (f *Front) view() view {
 	v := &f.views
 	v.mu.Lock()
@@ -85,8 +90,7 @@ func (f *Front) mapped() (out []mapped) {
 	return out
 }
 
-// view is that of whoever is at the other end: the tables on which he has no right at all are not
-// in it.
+// view returns the current view without the tables on which the caller has no rights.
 func (s *session) view() view {
 	v := s.front.view()
 	if guard := s.front.o.Guard; guard.On() {
@@ -123,10 +127,10 @@ func bitmap(led []key.Slots) []byte {
 	return b
 }
 
-// peersText lists the other nodes. Its generation is never the one of which clients are told: they
-// drop dead nodes only in a round in which it has changed for them. One that died during a round
-// would be waited for in the next, for as long as a client has patience, and its map would stay as
-// it is.
+// peersText formats the peer list. Its generation is deliberately one less than the answer to
+// peers-generation, so that clients see a change on every poll. They drop dead nodes only in a
+// round with such a change. Otherwise a node that died during one round would stall the next for
+// the client's whole timeout, with its partition map out of date.
 func (v *view) peersText() string {
 	texts := make([]string, len(v.peers))
 	for i, p := range v.peers {

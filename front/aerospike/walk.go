@@ -20,6 +20,9 @@ var errStopped = errors.New("the server is stopping")
 
 // walk runs a query for this server's own use, with the rights of the session, wherever the shards
 // are led. take gets the records page by page, valid until it returns; its error ends the walk.
+//
+// It reuses the client query path: a worker session encodes ordinary reply frames, and its sink
+// parses them again. An unavailable partition is an error, so none is skipped silently.
 func (s *session) walk(selection *aerospike.Message, partitions []byte, take func(records []aerospike.Message) error) error {
 	if len(partitions) == 0 { // the node may know nothing of the namespace
 		return nil

@@ -19,10 +19,9 @@ const (
 	watchIdle = time.Minute
 )
 
-// watches keep a connection to each other server while there are clients. One that ends tells at
-// once that the server has died, which gossip finds out in seconds. Clients look for the dead
-// once a second, and one that misses it waits for them in the next round, for as long as it has
-// patience with servers; its map stays as it is until then.
+// watches is a fast failure detector for the peer list. While clients are polling, it keeps an idle
+// connection to every other server. A server whose connection ends and cannot be reopened is left
+// out at once, whereas gossip takes seconds. See view.peersText for what a dead peer costs clients.
 type watches struct {
 	relay *relay
 
@@ -32,6 +31,7 @@ type watches struct {
 	running sync.WaitGroup
 }
 
+// watch is the state of one watched server. watches.mu guards it.
 type watch struct {
 	asked time.Time // last
 	dead  bool
@@ -39,7 +39,8 @@ type watch struct {
 	tried chan struct{} // closed after the next try
 }
 
-// up leaves those servers out that have died.
+// up removes the servers that are known to be dead from peers, in place, and starts watching new
+// ones. A server that has not been probed yet counts as alive.
 func (w *watches) up(peers []Peer) []Peer {
 	moment, cancel := context.WithTimeout(context.Background(), watchMoment)
 	defer cancel()

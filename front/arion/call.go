@@ -12,8 +12,8 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// nativeRequest is a request of a client, and the gate's Caller. It is used again with all that
-// belongs to it.
+// nativeRequest adapts one RPC to gate.Caller. It is pooled together with its pass and decoder, and
+// must not be used after End.
 type nativeRequest struct {
 	*rpc.Request
 	front *Front
@@ -31,7 +31,8 @@ func (c *nativeRequest) End() {
 // Peer implements gate.Connection; rpc.Request has the rest of it.
 func (c *nativeRequest) Peer() string { return c.Remote }
 
-// Write implements gate.Caller.
+// Write implements gate.Caller. The client supplies an encoded kv.Write, so its kind must be
+// checked: a transaction call may carry nothing but a Txn.
 func (c *nativeRequest) Write() (kv.Write, error) {
 	if c.Name == frame.RPCArionWipe {
 		return c.readWipe()
@@ -47,6 +48,8 @@ func (c *nativeRequest) Write() (kv.Write, error) {
 	return nil, fmt.Errorf("%w: no txn: %v", kv.ErrInvalid, err)
 }
 
+// readWipe decodes the rule of a wipe. The gate fills in the slots, and the reply reports their end
+// so that the client can continue with the next shard.
 func (c *nativeRequest) readWipe() (kv.Write, error) {
 	arg := arion.NewWipeRequest()
 	err := c.Request.Decode(arg)

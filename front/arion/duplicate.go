@@ -13,7 +13,9 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// duplicate takes over changes of another cluster.
+// duplicate applies a page of changes from another Arion cluster. A request without changes only
+// asks for the shard's slots and position. Routing errors fail the RPC; other errors are returned
+// in the response, where there is room for an explanation.
 func (f *Front) duplicate(req *rpc.Request) {
 	arg := arion.NewDuplicateRequest()
 	if !req.DecodeOrFail(arg) {

@@ -1,6 +1,11 @@
 // Package arion serves what Arion's own clients can do beyond the protocol of Pegasus, in
 // the same frames: records with their versions, several operations as one step, and the
 // changes of a table.
+//
+// Gets, transactions and wipes pass through the gate as a nativeRequest (call.go). Writes arrive in
+// the encoding of package kv and need no translation. The change feed and incoming cross-cluster
+// replication (duplicate.go) have entry points of their own in the gate. Nothing is forwarded: a
+// client that reaches a follower refreshes its routes and retries.
 package arion
 
 import (
@@ -45,6 +50,8 @@ func (f *Front) Register(m *rpc.Mux) {
 	m.Handle(frame.RPCArionDuplicate, f.duplicate)
 }
 
+// enter returns the handler that submits requests to the gate as op. load.MultiRemove stands for a
+// wipe, which addresses a range of slots rather than a key.
 func (f *Front) enter(op load.Op) rpc.Handler {
 	return func(req *rpc.Request) {
 		if f.gate.Outdated(req.Who(), req.AppID) && req.FirstOf(req.AppID) {
@@ -65,7 +72,8 @@ const (
 	maxWait = 30 * time.Second
 )
 
-// changes waits for some, so it gets a goroutine of its own.
+// changes serves a long poll of the change feed. It waits on a goroutine of its own so that the
+// connection can go on with other requests.
 func (f *Front) changes(req *rpc.Request) {
 	arg := arion.NewChangesRequest()
 	if !req.DecodeOrFail(arg) {

@@ -23,8 +23,8 @@ const (
 	defaultNamespace = "default"
 	// assignmentsPause is how often a change of leaders is looked for.
 	assignmentsPause = 200 * time.Millisecond
-	// hesitation is before the first message to Python's client, which misses one that
-	// comes before its constructor has returned.
+	// hesitation delays the first message to the Python client, which loses a message that arrives
+	// before its constructor has returned.
 	hesitation = 20 * time.Millisecond
 )
 
@@ -64,7 +64,8 @@ func (s *service) GetShardAssignments(q *wire.ShardAssignmentsRequest, stream gr
 	}
 }
 
-// audience is what a client must be told with care for.
+// audience describes the limitations of a client that affect which servers it is assigned. They are
+// inferred from its user agent and the address that it dialled.
 type audience struct {
 	self string // this server
 	// python listens to two messages only.
@@ -94,8 +95,11 @@ func namesOneServer(authority, self string) bool {
 	return host == own || host == "localhost"
 }
 
-// servers are where the client is sent for each partition: to the leader, unless the death
-// of that would be an error to the client. Any other server passes requests on.
+// servers chooses the address to advertise for each partition; told is the previous assignment.
+//
+// Normally that is the leader. A client that could not recover from the leader's failure is sent to
+// a follower, which forwards its requests and retries across the election. Such a client keeps its
+// server where possible, because it may not act on further assignments.
 func (a audience) servers(n, told namespace) []string {
 	out := slices.Clone(n.leaders)
 	for i, leader := range n.leaders {
@@ -118,7 +122,8 @@ func (a audience) servers(n, told namespace) []string {
 	return out
 }
 
-// assignments show the shards of a namespace, or all as one.
+// assignments builds the message for a namespace, ordered by hash range. With asOne, a namespace of
+// several partitions is presented as a single shard; see wholePartition.
 func assignments(name string, n namespace, asOne bool) *wire.ShardAssignments {
 	out := &wire.NamespaceShardsAssignment{ShardKeyRouter: wire.ShardKeyRouter_XXHASH3, KeySorting: wire.KeySorting_KEY_SORTING_HIERARCHICAL}
 	if n.order == setting.Natural {

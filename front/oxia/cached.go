@@ -9,7 +9,8 @@ import (
 const (
 	// fetchPause is the least time between two fetches of one value, whatever clients ask for.
 	fetchPause = 25 * time.Millisecond
-	// idleAge is after how long without a fetch a value is not used before another was tried.
+	// idleAge is the age beyond which recent waits for a new fetch instead of returning the cached
+	// value, unless the last fetch failed.
 	idleAge = 5 * time.Second
 )
 
@@ -48,8 +49,9 @@ func (c *cached[T]) fresh(ctx context.Context, maxAge time.Duration) (value T, e
 	return c.value, nil
 }
 
-// recent is fresh for requests, which a slow meta server must not hold up: a value that is in
-// use is returned at once, and fetched anew for later calls.
+// recent implements stale-while-revalidate for the request path, which a slow meta server must not
+// hold up. It returns the cached value and starts a background fetch if that is older than maxAge.
+// It blocks only if there is no value yet, or as described at idleAge.
 func (c *cached[T]) recent(ctx context.Context, maxAge time.Duration) (T, error) {
 	c.mu.Lock()
 	age := time.Since(c.ended)
@@ -78,6 +80,8 @@ func (c *cached[T]) failure() error {
 	return c.err
 }
 
+// refreshLocked schedules a fetch unless one is pending, and returns a channel that is closed when
+// it ends. A pending fetch may have begun too early for the caller, which is why fresh loops.
 func (c *cached[T]) refreshLocked() <-chan struct{} {
 	if c.fetching == nil {
 		c.fetching = make(chan struct{})

@@ -29,8 +29,12 @@ func (s shardID) slot() uint16 { return bits.Reverse16(uint16(s)) }
 // valid reports that there can be such a shard.
 func (s shardID) valid() bool { return s > 0 && s>>16 <= 1<<31-1 }
 
-// shardRequest is a request on its way through the gate, and the gate's Caller. It asks for one
-// of write, key, query and lookup, and what takes the answer is called during the pass.
+// shardRequest is one operation on one partition. It implements gate.Caller and turns the gate's
+// callbacks into a blocking call. request.Op selects which of write, key, query and lookup is used.
+//
+// From enter until done is signalled the request belongs to the gate, which may run found and the
+// query's encoder on another goroutine. After that the handler can read the results, enter again to
+// retry, or free the request.
 type shardRequest struct {
 	pass gate.Pass
 	done chan struct{} // has room for one
@@ -54,6 +58,7 @@ type shardRequest struct {
 	more      bool          // of a query: a limit has left records behind
 }
 
+// newCall returns a pooled request on behalf of the client in ctx. Release it with free.
 func (s *service) newCall(ctx context.Context, shard shardID, op load.Op) *shardRequest {
 	c := s.take(shard, op)
 	c.peer, c.request.Who = connectionOf(ctx).peer, callerOf(ctx)
@@ -66,21 +71,25 @@ func (s *service) take(shard shardID, op load.Op) *shardRequest {
 	return c
 }
 
+// free returns c to the pool. The steps are cleared so that the retained slice does not keep the
+// client's keys and values alive.
 func (s *service) free(c *shardRequest) {
 	clear(c.write.Steps)
 	*c = shardRequest{pass: c.pass, done: c.done, write: kv.Update{Steps: c.write.Steps[:0]}}
 	s.calls.Put(c)
 }
 
-// enter begins the request.
+// enter resets the result of any earlier attempt and submits c to the local gate. The caller must
+// then receive from c.done exactly once.
 func (c *shardRequest) enter() {
 	c.err, c.status, c.more, c.forwarded = nil, kv.OK, false, false
 	c.request.Unmetered = c.renew // a session must not end because its user is busy
 	c.pass.Enter(c.request, time.Now())
 }
 
-// update carries out all steps of a write, in several log entries if one of them has more to
-// delete than it may. c.out has the outcome of each then.
+// update executes c.write and leaves one outcome per step in c.out.Steps. If a step stops at
+// kv.MaxRemoved, the remainder is submitted as a further update with a new idempotency token. An
+// error after the first update is reported as in doubt, because part of the write has been applied.
 func (s *service) update(ctx context.Context, c *shardRequest) error {
 	steps := c.write.Steps
 	defer func() { c.write.Steps = steps }()
@@ -123,6 +132,8 @@ func (s *service) run(ctx context.Context, c *shardRequest) error {
 	}
 }
 
+// attempt tries the local gate and, if the partition is led elsewhere, forwards the request once. A
+// request served locally therefore never depends on the meta servers.
 func (s *service) attempt(ctx context.Context, c *shardRequest) error {
 	err := s.runHere(c)
 	if err != nil && c.restart != nil {
@@ -140,7 +151,8 @@ func (s *service) attempt(ctx context.Context, c *shardRequest) error {
 	return err // no meta server answers at present
 }
 
-// namespaceFor is that of a shard. For a caller without a right on it there is none.
+// namespaceFor returns the namespace of a shard. A caller without any right on it gets
+// errNoNamespace, so that errors do not reveal which tables exist.
 func (s *service) namespaceFor(ctx context.Context, shard shardID) (namespace, error) {
 	n, err := s.routes.byShard(ctx, shard)
 	if err == nil && errors.Is(s.gate.Knows(callerOf(ctx), n.name), kv.ErrForbidden) {

@@ -16,7 +16,8 @@ import (
 	"github.com/arionkv/arion/auth"
 )
 
-// proven tells the requests of a connection who has made it. TLS ended before grpc got it.
+// proven is a grpc transport credential that performs no handshake, since TLS is terminated before
+// grpc gets the connection. It only attaches the *conn to each call; see connectionOf.
 type proven struct {
 	credentials.TransportCredentials
 }
@@ -42,13 +43,14 @@ func connectionOf(ctx context.Context) *conn {
 	return &conn{}
 }
 
+// uses remembers the table that the connection last addressed, for service.candidates.
 func (c *conn) uses(table int32) { c.table.Store(table) }
 
-// asker is the key of whoever asks in the context of a request.
+// asker is the context key of the authenticated *auth.Caller.
 type asker struct{}
 
-// identify finds out who asks. What a request says of that counts more than what its
-// connection has proven.
+// identify authenticates a call and returns a context for callerOf. An authorization header takes
+// precedence over the identity of the connection. Errors are gRPC statuses.
 func (s *service) identify(ctx context.Context) (context.Context, error) {
 	c := connectionOf(ctx)
 	guard, who := s.gate.Guard(), c.who
@@ -79,13 +81,15 @@ var (
 	errLapsed = failure(codes.Unavailable, unavailable, "the token of this stream is no longer valid", nil)
 )
 
-// strangerBytes are read from a connection before somebody has to prove himself on it.
+// strangerBytes is how much a connection may send before it has authenticated.
 const strangerBytes = 4 * auth.StrangerBytes
 
+// recognize marks the connection as authenticated, which lifts the limit of strangerBytes.
 func (c *conn) recognize() { c.knownOnce.Do(func() { close(c.known) }) }
 
-// count ends the connection of a stranger who sends too much. It waits first: the proof may have come
-// with these bytes.
+// count enforces strangerBytes. The read that crosses the limit waits up to auth.StrangerTimeout,
+// because a call received earlier may still be authenticating, and closes the connection if none
+// succeeds.
 func (c *conn) count(n int) error {
 	if c.received > strangerBytes {
 		return nil
@@ -114,6 +118,8 @@ func asStream(m grpc.MethodDesc) grpc.StreamDesc {
 	}}
 }
 
+// identifyStream is the authentication interceptor. It covers the service's unary methods too,
+// because they are registered through asStream.
 func (s *service) identifyStream(srv any, ss grpc.ServerStream, _ *grpc.StreamServerInfo, h grpc.StreamHandler) error {
 	if srv != s { // health, which everybody may ask
 		return h(srv, ss)

@@ -7,4 +7,21 @@
 //
 // Clients route by themselves, by the assignments that they are told, and name the shard
 // in each request. Whoever does not lead it passes the operation on, see forward.go.
+//
+// Note that "shard" has Oxia's meaning in this package: a partition, not a raft group.
+//
+// [Server] takes HTTP/2 connections from the shared port and hands them to grpc (server.go). A call
+// is authenticated (caller.go), charged to its connection's memory account (metered.go, memory.go),
+// and handled by a method of service:
+//
+//	assign.go, routes.go        shard assignments, cached from the meta servers
+//	write.go, stream.go         single writes and write streams
+//	read.go, scan.go, index.go  gets, lists and range scans
+//	follow.go, sequence.go      notifications and sequence updates
+//	sessions.go                 sessions, which own ephemeral records
+//	whole.go                    a namespace presented as one shard, for the Python client
+//
+// Handlers reach the store through a shardRequest and service.run (call.go), which tries the local
+// gate, forwards if necessary, and retries. service.refusal (errors.go) converts the resulting kv
+// errors to gRPC statuses.
 package oxia

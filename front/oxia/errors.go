@@ -27,6 +27,7 @@ const (
 	badSessionTimeout = "INVALID_SESSION_TIMEOUT"
 )
 
+// failure builds a gRPC error with the ErrorInfo detail from which Oxia clients read the reason.
 func failure(c codes.Code, reason, text string, about map[string]string) error {
 	s := status.New(c, text)
 	if with, err := s.WithDetails(&errdetails.ErrorInfo{Reason: reason, Domain: domain, Metadata: about}); err == nil {
@@ -46,7 +47,8 @@ var noReason = map[error]codes.Code{
 	kv.ErrInvalid:   codes.InvalidArgument,
 }
 
-// refusal tells a client why the store did not carry its request out.
+// refusal converts an error of the gate to a gRPC status. Routing errors name the leader if it is
+// known. err must not be a status already, or its code is replaced by Unknown.
 func (s *service) refusal(ctx context.Context, shard shardID, err error) error {
 	class := kv.Class(err)
 	switch class {

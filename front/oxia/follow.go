@@ -27,8 +27,11 @@ const (
 	eventWeight = 8
 )
 
-// follow calls look at once, and again whenever something was written, until it fails or
-// the call ends. look may read any replica; now and then it must ask the leader.
+// follow calls look at once, and again whenever the local replica applies a write or a timer fires.
+// It returns when look fails, the call ends or the server closes. Reads may be stale, except that
+// one round per followPause goes to the leader.
+//
+// The wake-up channel is obtained before look runs, so a write applied during look is not missed.
 func (r *reader) follow(look func() error) error {
 	var asked time.Time
 	t := time.NewTimer(0)
@@ -87,7 +90,9 @@ func (s *service) GetNotifications(q *wire.NotificationsRequest, stream grpc.Ser
 	return r.changes(after, stream.Send)
 }
 
-// changes gives those behind a position, for ever.
+// changes streams the stored notification batches that follow position after. It returns only with
+// an error. Each page is collected before it is sent, because the callback of page must not block
+// on the client.
 func (r *reader) changes(after uint64, send func(*wire.NotificationBatch) error) error {
 	rows := kv.Range{Want: kv.Want{MaxRows: messageRecords, MaxBytes: pageBytes / eventWeight}}
 	rows.Span = kv.Span{Lower: key.AppendNumbered(nil, r.shard.slot(), key.RowChange, after+1), Upper: key.RowEnd(r.shard.slot(), key.RowChange)}
@@ -139,6 +144,7 @@ func numberOf(k []byte) uint64 {
 	return binary.BigEndian.Uint64(k)
 }
 
+// batch decodes a key.RowChange row into notifications, sorted by key.
 func (r *reader) batch(k []byte, rec *kv.Record) (*wire.NotificationBatch, error) {
 	out := &wire.NotificationBatch{Shard: int64(r.shard), Timestamp: rec.WriteTimeMS}
 	out.Offset = int64(numberOf(k))

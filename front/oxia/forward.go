@@ -86,6 +86,9 @@ func (s *service) onceUntil(c *shardRequest) uint64 {
 	return now + uint64(2*gate.DoubtPatience.Milliseconds())
 }
 
+// forwardRange performs a read of any kind at the leader and replays the rows into c's callbacks,
+// so that handlers treat local and forwarded reads alike. The leader sees this server as the
+// caller; parts tells it which keys the client may read.
 func (s *service) forwardRange(ctx context.Context, leader string, c *shardRequest, parts auth.Parts) error {
 	arg := &arion.RangeRequest{Lower: c.key, Upper: []byte{}, Renew: c.renew}
 	as := c.query.As
@@ -122,14 +125,16 @@ func (s *Server) Register(m *rpc.Mux) {
 	m.Handle(frame.RPCArionRange, s.service.serveRange)
 }
 
+// framed is newCall for a request that came over Arion's own RPC protocol instead of gRPC.
 func (s *service) framed(req *rpc.Request, op load.Op) *shardRequest {
 	c := s.take(shardOf(req.AppID, req.PartitionIndex), op)
 	c.peer, c.request.Who, c.request.Bytes = req.Remote, req.Who(), len(req.Args)
 	return c
 }
 
-// carry begins the request, in the order in which those of a connection come, and calls
-// answer when it has ended well.
+// carry submits c on the calling goroutine, which preserves the order of a connection's requests,
+// and waits for the result on a new one. It calls answer on success and fails req otherwise, then
+// frees c. It never forwards.
 func (s *service) carry(req *rpc.Request, c *shardRequest, answer func()) {
 	c.enter()
 	go func() {
@@ -143,6 +148,7 @@ func (s *service) carry(req *rpc.Request, c *shardRequest, answer func()) {
 	}()
 }
 
+// serveUpdate is the receiving side of forwardUpdate.
 func (s *service) serveUpdate(req *rpc.Request) {
 	arg, d := arion.NewUpdateRequest(), new(kv.Decoder)
 	if !req.DecodeOrFail(arg) {
@@ -199,6 +205,8 @@ func rangeOp(arg *arion.RangeRequest) (op load.Op, ok bool) {
 	return load.Scan, len(arg.Upper) >= key.RowPrefixLen
 }
 
+// serveRange is the receiving side of forwardRange. With arg.Wait it is a long poll: an empty
+// result is held back for up to pollTime, and the read is repeated if a write is applied meanwhile.
 func (s *service) serveRange(req *rpc.Request) {
 	arg := arion.NewRangeRequest()
 	if !req.DecodeOrFail(arg) {

@@ -40,6 +40,8 @@ func (r *reader) recordOf(index string, e entry) (*wire.GetResponse, error) {
 	return r.record(e.record, &kv.IndexKey{Index: []byte(index), Key: e.secondary})
 }
 
+// isIn reports whether a stored value still lists the index key by. It is also true for undecodable
+// stamps, so that the caller reports the corruption instead of skipping the record.
 func isIn(stored []byte, by *kv.IndexKey) bool {
 	stamps, _, err := kv.CutStamps(stored)
 	return err != nil || slices.ContainsFunc(stamps.Indexes, func(x kv.IndexKey) bool {
@@ -48,6 +50,9 @@ func isIn(stored []byte, by *kv.IndexKey) bool {
 }
 
 // getByIndex finds the nearest secondary key and its record.
+//
+// The entry and the record are read separately, without a snapshot. If the record has left the
+// entry in between, the search starts again. The result is nil if no entry matches.
 func (r *reader) getByIndex(g *wire.GetRequest) (*wire.GetResponse, error) {
 	index := *g.SecondaryIndexName
 	all := kv.Span{

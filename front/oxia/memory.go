@@ -20,7 +20,8 @@ import (
 // One that gives nothing back while others wait is cut off. What arrives cannot be made to
 // wait, so beyond twice the budget the connection that holds most is cut off at once.
 const (
-	// stallTime is well within the timeouts of the clients that wait.
+	// stallTime is how long a connection may hold much memory without releasing any before reclaim
+	// may close it. It is well below the timeouts of the clients that wait for that memory.
 	stallTime = 3 * time.Second
 	// reclaimEvery is the least time between two searches for stalled connections.
 	reclaimEvery = 100 * time.Millisecond
@@ -28,14 +29,16 @@ const (
 	logInterval = 10 * time.Second
 )
 
-// memory is what the clients make this server hold.
+// memory tracks what all Oxia connections of a server hold. Each of its three budgets has the full
+// limit.
 type memory struct {
 	limit int64
 	bytes *admission.Budget
 	// answers is the part of bytes that is reserved or encoded. Reads wait for this part only:
 	// their requests are given back when they end.
 	answers *admission.Budget
-	// calls is apart, since many of them last for ever, and rightly.
+	// calls accounts for the fixed cost of open calls. It is separate because streams legitimately
+	// stay open indefinitely and must not make their connection look stalled.
 	calls *admission.Budget
 
 	throttle *obs.Throttle
@@ -81,6 +84,8 @@ func (a *account) close() {
 	a.of.closeLocked(a)
 }
 
+// closeLocked releases the bytes of a and returns their number. Later changes of its balance are
+// ignored, so calls that are still ending do not release them twice. m.mu must be held.
 func (m *memory) closeLocked(a *account) (held int64) {
 	delete(m.accounts, a)
 	a.mu.Lock()
@@ -92,7 +97,8 @@ func (m *memory) closeLocked(a *account) (held int64) {
 	return held
 }
 
-// add counts bytes, or gives some back.
+// add charges n bytes, or releases them if n is negative. It never refuses, but an overrun closes
+// the largest connections, possibly this one. Neither a.mu nor memory.mu may be held.
 func (a *account) add(n int) {
 	if n == 0 {
 		return
@@ -161,6 +167,8 @@ func (a *account) fits(n int) bool {
 	return false
 }
 
+// overrun reports whether the hard limit is exceeded. However small the budget, that limit leaves
+// room for two requests of the maximum size.
 func (m *memory) overrun() bool { return m.bytes.Used() > 2*max(m.limit, 2*setting.LargestValue) }
 
 // shed cuts off the connections that hold most.

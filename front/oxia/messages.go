@@ -29,6 +29,8 @@ type messages[T any] struct {
 	bytes int
 }
 
+// add buffers items, and sends the buffer whenever the next item would exceed the limit. An
+// oversized item gets a message of its own. The caller must flush at the end.
 func (m *messages[T]) add(items ...T) error {
 	for _, item := range items {
 		size := m.size(item) + itemOverhead

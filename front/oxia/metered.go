@@ -18,6 +18,12 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
+// This file connects grpc to the accounts of memory.go. A request is charged in two stages: its
+// wire bytes when they are read from the socket (arrivals), and an estimate of its decoded size
+// just before it is unmarshalled (parcel.decode). Both are released when it has been answered. A
+// response, unless it is small, is encoded into a buffer from the account, and stays charged until
+// grpc returns that buffer.
+
 const (
 	// Lengths of HTTP/2's greeting and frame header, and of what grpc puts before a message.
 	prefaceLen, frameHeaderLen, prefixLen = 24, 9, 5
@@ -34,8 +40,9 @@ var (
 	errNoMemory  = status.Error(codes.Unavailable, "the server has no memory for more calls: end some, or raise its node.memory or rpc.max_in_flight_bytes")
 )
 
-// arrivals finds the bytes of requests in what a connection receives. They count until they
-// are decoded; those of a call that ends before, until the connection does.
+// arrivals follows the HTTP/2 framing of a connection's input to find the payload of DATA frames.
+// Those bytes stay charged until their request is answered. If a call ends before its request is
+// decoded, they stay charged until the connection closes.
 type arrivals struct {
 	header [frameHeaderLen]byte
 	filled int  // of header
@@ -43,6 +50,8 @@ type arrivals struct {
 	data   bool // the frame is of type DATA
 }
 
+// count consumes the next bytes of the connection and returns how many are DATA payload. b may
+// begin or end anywhere in a frame.
 func (r *arrivals) count(b []byte) (data int) {
 	for len(b) > 0 {
 		n := min(r.left, len(b))
@@ -64,6 +73,8 @@ type accountAddr struct {
 	account *account
 }
 
+// accountOf returns the account of a call's connection. It panics unless ctx is that of a gRPC
+// call.
 func accountOf(ctx context.Context) *account {
 	p, _ := peer.FromContext(ctx)
 	return p.LocalAddr.(accountAddr).account
@@ -104,6 +115,8 @@ func (c patientCodec) Unmarshal(pieces mem.BufferSlice, v any) error {
 	return nil
 }
 
+// decode unmarshals a request. It counts and charges the nested messages first, because a small
+// input can expand into a very large number of structs.
 func (p *parcel) decode(b []byte) error {
 	p.cost = prefixLen + len(b) // counted as they arrived
 	n := countItems(b, p.message.ProtoReflect().Descriptor())
@@ -121,8 +134,8 @@ func (p *parcel) decode(b []byte) error {
 	return nil
 }
 
-// countItems counts the messages within one, as far as it decodes. None of the protocol's
-// contains its own kind.
+// countItems counts the nested messages in b without building them. It stops at malformed input or
+// beyond maxItems. No message type of the protocol is recursive, which bounds the depth.
 func countItems(b []byte, of protoreflect.MessageDescriptor) (items int) {
 	for len(b) > 0 && items <= maxItems {
 		number, kind, n := protowire.ConsumeField(b)
@@ -215,8 +228,8 @@ func (s *meteredStream) RecvMsg(m any) error {
 	return err
 }
 
-// awaitRoom holds a call back before it makes more. That ends when memory is given back, or
-// when whoever sits on it is cut off.
+// awaitRoom applies backpressure: it delays receiving the next request while the connection is over
+// its share of memory and has many requests in progress.
 func (s *meteredStream) awaitRoom() {
 	for !s.account.fits(0) && s.Context().Err() == nil && s.account.busy() {
 		time.Sleep(reclaimEvery)

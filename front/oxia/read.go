@@ -18,14 +18,16 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// reader reads one shard on behalf of one call.
+// reader reads one partition on behalf of one call and is not safe for concurrent use. Each page or
+// record is a separate read of the store, so a long answer is not a consistent snapshot.
 type reader struct {
 	*service
 	ctx   context.Context
 	shard shardID
 	order setting.KeyOrder // set in parts only, whose answers are compared here
 	stale bool             // any replica may answer
-	// wait lets another server that leads hold an empty page back; waited says that one was asked so.
+	// wait asks a remote leader to long-poll instead of returning an empty page. waited reports
+	// that the last page was read that way, so follow need not pause.
 	wait, waited bool
 	// caughtUp, if set, is told by follow that it has seen all that was written before a time.
 	caughtUp func(time.Time)
@@ -125,11 +127,14 @@ func (r *reader) getSome(gets []*wire.GetRequest) ([]*wire.GetResponse, error) {
 	return []*wire.GetResponse{found}, err
 }
 
-// notFound is never changed.
+// notFound is shared by all responses and is compared by pointer. It must not be modified.
 var notFound = &wire.GetResponse{Status: wire.Status_KEY_NOT_FOUND}
 
 // lookup answers exact gets with one read, also if another server leads. A limit of bytes or
 // time may leave the last ones unanswered.
+//
+// The store omits missing keys but keeps the request order, so gaps are filled with notFound. An
+// empty result without an error tells the caller to fall back to single gets.
 func (r *reader) lookup(gets []*wire.GetRequest) (out []*wire.GetResponse, err error) {
 	keys := make([][]byte, len(gets))
 	for i, g := range gets {
@@ -168,6 +173,8 @@ func (r *reader) lookup(gets []*wire.GetRequest) (out []*wire.GetResponse, err e
 	return out, broken
 }
 
+// get answers one get: exact, by nearest key, or through an index. It returns notFound, never nil,
+// if there is no match.
 func (r *reader) get(g *wire.GetRequest) (*wire.GetResponse, error) {
 	var out *wire.GetResponse
 	var err error
@@ -206,7 +213,8 @@ func (r *reader) rows(row key.Row) kv.Span {
 	return kv.Span{Lower: key.AppendRow(nil, r.shard.slot(), row), Upper: key.RowEnd(r.shard.slot(), row)}
 }
 
-// nearest finds the row closest to a key among all; next is above the rows of the key.
+// nearest builds the one-row query for a comparison within all. The rows that count as equal to the
+// key are [k, next); in an index there may be several.
 func nearest(c wire.KeyComparisonType, all kv.Span, k, next []byte) kv.Range {
 	q := kv.Range{Span: all, Want: kv.Want{MaxRows: 1}}
 	switch c {
@@ -224,10 +232,10 @@ func nearest(c wire.KeyComparisonType, all kv.Span, k, next []byte) kv.Range {
 	return q
 }
 
-// page reads the beginning of a range: as many rows as a message has, or as the query
-// wants. It moves the query on behind them and reports whether there are more. take must
-// not wait: it runs where others want to read. What it is given is valid during the call;
-// the key is what follows the kind of row.
+// page reads the next page of q, advances q past it, and reports whether more rows may follow.
+//
+// take is called for each row, with the key stripped of its row prefix. It runs on a shared read
+// worker and must not block or retain its arguments. Errors are those of take, or gRPC statuses.
 func (r *reader) page(q *kv.Range, take func(k []byte, rec *kv.Record) error) (more bool, err error) {
 	c := r.newCall(r.ctx, r.shard, load.Scan)
 	defer r.free(c)
@@ -298,6 +306,7 @@ func response(k []byte, r *kv.Record) (*wire.GetResponse, error) {
 	return out, err
 }
 
+// keyless converts a stored record to a response without a key. The response does not alias r.
 func keyless(r *kv.Record, withValue bool) (*wire.GetResponse, error) {
 	stamps, value, err := kv.CutStamps(r.Value)
 	if err != nil {

@@ -29,6 +29,10 @@ func newReservation(ctx context.Context, weight int) *reservation {
 }
 
 // admit reports whether a row of so many bytes may be copied. It does not block.
+//
+// Only the first acquisition can be refused. A reservation that holds memory grows unconditionally,
+// because calls that waited while holding some could deadlock. After a refusal all rows are refused
+// until await, so that a page has no holes.
 func (r *reservation) admit(size int) bool {
 	if r == nil {
 		return true

@@ -133,6 +133,7 @@ func (r *routes) fetchNamespace(table int32) (namespace, error) {
 	return namespace{}, nil
 }
 
+// query asks the meta servers for the leader and the followers of each partition of a table.
 func (r *routes) query(name string) (n namespace, err error) {
 	q, resp := admin.NewQueryCfgRequest(), admin.NewQueryCfgResponse()
 	q.AppName = name
@@ -173,8 +174,9 @@ func (r *routes) tableOf(ctx context.Context, table int32) (gate.Table, error) {
 	return r.lookup(ctx, func(id int32, _ string) bool { return id == table })
 }
 
-// lookup looks for an ordered table. It reports errNoNamespace only by an answer that is newer
-// than the call: clients give up on it.
+// lookup finds the ordered table for which is returns true. Clients treat errNoNamespace as final,
+// so it is returned only after a successful fetch that began during this call, never from the
+// cache.
 func (r *routes) lookup(ctx context.Context, is func(id int32, name string) bool) (gate.Table, error) {
 	if t, ok := firstOf(r.names.last(), is); ok {
 		return t, nil
@@ -219,7 +221,8 @@ func (r *routes) fetchNames() (map[int32]gate.Table, error) {
 	return out, nil
 }
 
-// askMetas asks one meta server after the other until one knows, first the one that did last.
+// askMetas tries each meta server once, starting with the one that last succeeded. verdict extracts
+// the error code from result after a call.
 func (r *routes) askMetas(name string, arg, result frame.Message, verdict func() code.Code) error {
 	var failures []error
 	first := int(r.answering.Load())

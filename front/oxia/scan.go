@@ -115,6 +115,9 @@ func (s scan[T]) direct(r *reader) (err error) {
 	return err
 }
 
+// merged serves scans of a whole namespace and scans of an index. Unlike direct it copies the rows
+// first: they must wait for their turn in the merge, and resolving an index entry may take another
+// read, which the callback of page must not do.
 func (s scan[T]) merged(r *reader) (err error) {
 	p := parts{r}
 	if r.shard.whole() {
@@ -184,7 +187,8 @@ func (s *source) fill() (err error) {
 	return err
 }
 
-// merge gives the rows of all shards in their order.
+// merge passes the rows of all partitions to take in key order. It buffers one page per partition
+// and divides pageBytes among them.
 func (p parts) merge(query func(*reader) kv.Range, take func(*reader, storedRow) error) error {
 	var all []*source
 	for _, r := range p {

@@ -71,6 +71,9 @@ type Server struct {
 }
 
 // New makes the front.
+//
+// The service is registered under both of its names. Every service, including health, must be
+// wrapped by metered, because the codec accepts only parcels.
 func New(o Options) *Server {
 	s := &Server{conns: listen.NewHanded(), served: make(chan struct{}), service: newService(o)}
 	s.memory, s.log = newMemory(o.MaxBytes), o.Log
@@ -97,7 +100,7 @@ func New(o Options) *Server {
 	return s
 }
 
-// Match implements listen.Front: so begins each connection of HTTP/2.
+// Match implements listen.Front. It recognizes the start of the HTTP/2 connection preface.
 func (s *Server) Match(first []byte) bool { return string(first) == "PRI " }
 
 // Open implements listen.Front.
@@ -118,7 +121,8 @@ func (s *Server) Open(nc net.Conn, first []byte) listen.Session {
 	return c
 }
 
-// Close implements listen.Front.
+// Close implements listen.Front. It first ends the long-lived streams, for which a graceful stop
+// would wait indefinitely. Other calls may finish until ctx ends and are aborted then.
 func (s *Server) Close(ctx context.Context) error {
 	s.begin.Do(func() { close(s.served) }) // it never began, and will not
 	s.service.close()                      // ends the streams that go on for ever
@@ -165,6 +169,8 @@ type conn struct {
 // LocalAddr leads the calls of the connection to its account, see accountOf.
 func (c *conn) LocalAddr() net.Addr { return accountAddr{c.Conn.LocalAddr(), c.account} }
 
+// cutOff closes the connection for holding too much memory. It is called with memory.mu held, which
+// Close acquires too, so Close must run on another goroutine.
 func (c *conn) cutOff(held int64) {
 	log := c.front.log.WithFields(logrus.Fields{"remote": c.RemoteAddr().String(), "bytes_held": held})
 	c.front.memory.throttle.Log(log, logrus.WarnLevel, "cut", "closing connection: memory is short, and its peer sends too much at once or does not read its replies")
@@ -199,8 +205,8 @@ func (c *conn) Run() {
 	c.front.service.gate.Guard().Vacate(&c.slot)
 }
 
-// Resting implements listen.Session. Clients ping each 10 s, so one that is there has
-// rested for less.
+// Resting implements listen.Session. A connection counts as idle only after two ping intervals
+// without input, which does not happen to a live client.
 func (c *conn) Resting() time.Duration {
 	if rest := time.Since(time.Unix(0, c.last.Load())); rest > 2*clientPing {
 		return rest

@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// service is the methods of both names.
+// service implements Oxia's client API. One instance serves all connections.
 type service struct {
 	wire.UnimplementedOxiaClientServer
 	gate    *gate.Gate

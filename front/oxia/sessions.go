@@ -27,9 +27,12 @@ const (
 	maxClosed = 128
 )
 
-// sessions knows when those expire whose partition this node leads. That a session exists
-// is in the log; that its client lives only its leader hears. A new leader gives each of
-// them its whole time again.
+// sessions expires the client sessions of the partitions that this node leads.
+//
+// Opening and closing a session are replicated writes. Heartbeats are not: they only move a
+// deadline in the leader's memory. A new leader loads the sessions from storage and gives each a
+// full timeout, so a failover can delay an expiry but not hasten it. Once a session has been found
+// expired, its heartbeats are rejected even if the closing write is still outstanding.
 type sessions struct {
 	*service
 	ctx    context.Context
@@ -40,7 +43,7 @@ type sessions struct {
 	led map[shardID]*live
 }
 
-// live is the sessions of a partition.
+// live holds the session deadlines of one partition for one raft term. sessions.mu guards it.
 type live struct {
 	term     uint64
 	loaded   bool                // those that were there when this node began to lead are known
@@ -88,6 +91,7 @@ func (x *sessions) close() {
 	<-x.done
 }
 
+// watch is the background loop that tracks leadership and closes expired sessions.
 func (x *sessions) watch() {
 	defer close(x.done)
 	for x.pause(x.ctx, expiryPause) {
@@ -102,8 +106,9 @@ func (x *sessions) watch() {
 	}
 }
 
-// follow forgets what others lead by now, and returns the partitions whose sessions are
-// not known.
+// follow reconciles x.led with the current leaderships and returns the partitions that still need
+// to be loaded. Deadlines from an earlier term are discarded, because another leader may have
+// received heartbeats in between.
 func (x *sessions) follow(led []gate.Led) (unknown []shardID) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -153,11 +158,13 @@ func (x *sessions) load(shard shardID) {
 	l.loaded = true
 }
 
+// timeoutOf reads the timeout from a session row, whose value must have at least four bytes.
 func timeoutOf(session *kv.Record) time.Duration {
 	return time.Duration(binary.BigEndian.Uint32(session.Value)) * time.Millisecond
 }
 
-// note takes from a request that has been carried out here what it says of sessions.
+// note updates the deadlines after c has succeeded on this node. If c is a heartbeat for a session
+// that has already expired, note changes c.status to NotFound.
 func (x *sessions) note(c *shardRequest) {
 	shard := c.shard()
 	if c.renew && c.status == kv.OK && !x.renew(shard, int64(numberOf(c.key[key.RowPrefixLen:])), c.timeout) {

@@ -85,6 +85,8 @@ func shardOfHeader(ctx context.Context) (shardID, error) {
 	return shardID(n), nil
 }
 
+// receive validates incoming requests and queues them in pending, blocking while that is full. It
+// runs on its own goroutine and returns nil when the client closes its side.
 func (w *writeStream) receive() error {
 	ctx := w.stream.Context()
 	for {
@@ -110,6 +112,8 @@ func (w *writeStream) receive() error {
 	}
 }
 
+// weight is the request's share of writeStream.room. It is capped so that a request larger than the
+// whole semaphore can still acquire it.
 func (w *write) weight() int64 { return int64(min(w.bytes, maxPendingBytes)) }
 
 // gather returns first and what waits behind it.
@@ -123,7 +127,9 @@ func (w *writeStream) gather(first write) []write {
 	return all
 }
 
-// answer carries requests out. An error ends the stream.
+// answer executes writes as one update and sends their responses in order. If the combined update
+// is too large or forbidden, nothing was written and the requests are retried one by one. An error
+// ends the stream.
 func (w *writeStream) answer(writes []write) error {
 	ctx := w.stream.Context()
 	switch {

@@ -44,13 +44,14 @@ func (s *service) parts(ctx context.Context, whole shardID) (parts, error) {
 	return all, nil
 }
 
-// of is where a key leads.
+// of returns the partition to which the Go, Java and Node clients would route key k.
 func (p parts) of(k string) *reader {
 	return p[key.PartitionAt(uint16(uint32(xxh3.HashString(k))>>16), int32(len(p)))]
 }
 
-// holder answers an exact get, and is the shard that has the record. That may have been written
-// with a partition key, of which reads know nothing.
+// holder performs an exact get and also returns the partition that holds the record. It tries the
+// key's own partition and then all others, because the record may have been written with a
+// partition key, which a get does not carry. A miss therefore costs one read per partition.
 func (p parts) holder(g *wire.GetRequest) (*reader, *wire.GetResponse, error) {
 	home := p.of(g.Key)
 	for i, r := range append(parts{home}, p...) {
@@ -64,7 +65,8 @@ func (p parts) holder(g *wire.GetRequest) (*reader, *wire.GetResponse, error) {
 	return home, notFound, nil
 }
 
-// writeWhole takes the operations one by one; clients send one at a time.
+// writeWhole routes each operation of a request separately, and range deletions to every partition.
+// It is not atomic: after an error the earlier operations remain applied.
 func (s *service) writeWhole(ctx context.Context, q *wire.WriteRequest) (*wire.WriteResponse, error) {
 	p, err := s.parts(ctx, shardID(*q.Shard))
 	if err != nil {
@@ -128,6 +130,7 @@ func (p parts) get(g *wire.GetRequest) (best *wire.GetResponse, err error) {
 	return best, nil
 }
 
+// nearer compares two results in the table's key order, by secondary key and then by primary key.
 func (r *reader) nearer(a, b *wire.GetResponse) int {
 	if r.order == setting.Natural {
 		return cmp.Or(cmp.Compare(a.GetSecondaryIndexKey(), b.GetSecondaryIndexKey()), cmp.Compare(a.GetKey(), b.GetKey()))
@@ -177,6 +180,8 @@ type watermark struct {
 
 func (w *watermark) advance(shard int, unixMS uint64) { w.sentMS[shard] = max(w.sentMS[shard], unixMS) }
 
+// next returns the offset for the next message. Offsets increase strictly, even while the slowest
+// partition does not advance.
 func (w *watermark) next() int64 {
 	w.offset = max(w.offset+1, int64(slices.Min(w.sentMS))*wholeStep)
 	return w.offset

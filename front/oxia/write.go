@@ -43,6 +43,10 @@ type write struct {
 }
 
 // writeAll carries requests out in their order, as one update, and sets their outcomes.
+//
+// An ActBoundary step separates the requests, so that each gets its own notification batch.
+// Boundaries have outcomes too, which are skipped. An empty request also gets one, because an
+// update without steps is invalid.
 func (s *service) writeAll(ctx context.Context, shard shardID, writes []write) (forwarded bool, err error) {
 	c := s.newUpdate(ctx, shard)
 	defer s.free(c)
@@ -86,7 +90,9 @@ func (w *write) appendSteps(steps []kv.Step) []kv.Step {
 	return steps
 }
 
-// arrange puts the steps into the order in which the client wants them.
+// arrange sorts steps by the client's operation indexes. The message has separate lists for puts,
+// deletes and ranges, so only these indexes say how they interleave. The permutation is kept in
+// w.order for response to undo.
 func (w *write) arrange(steps []kv.Step, places []uint32) {
 	if slices.IsSorted(places) {
 		return
@@ -177,7 +183,8 @@ func putStep(p *wire.PutRequest) kv.Step {
 	return step
 }
 
-// orNone is the number, or what kv takes for none. Negative ones make no sense.
+// orNone converts an optional number. An absent one becomes -1, which is both kv.NoSession and
+// kv.Drawn. A negative one becomes never, so that it is not mistaken for absent.
 func orNone(n *int64) int64 {
 	switch {
 	case n == nil:

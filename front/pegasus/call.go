@@ -14,8 +14,8 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// recordRequest is a request of a client, and the gate's Caller. It is used again with all that
-// belongs to it.
+// recordRequest adapts one RPC to gate.Caller. It is pooled together with its pass and scratch
+// buffers, and must not be used after End.
 type recordRequest struct {
 	*rpc.Request
 	records *Records
@@ -118,8 +118,9 @@ func (c *recordRequest) Rows(rows kv.Rows) {
 	reply.Release()
 }
 
-// Refuse implements gate.Caller. What a table denies is not answered: clients go on
-// waiting, which is what their operator wants. Only a standby says so.
+// Refuse implements gate.Caller. A request that the table's settings deny gets no reply, which is
+// the meaning of the "timeout" action of replica.deny_client_request. Other refusals become error
+// codes unless the request can be forwarded.
 func (c *recordRequest) Refuse(err error) {
 	switch {
 	case errors.Is(err, gate.ErrStandby):

@@ -19,9 +19,9 @@ var duplicated = map[string]*WriteCall{
 	frame.RPCPut: Put, frame.RPCRemove: Remove, frame.RPCMultiPut: MultiPut, frame.RPCMultiRemove: MultiRemove,
 }
 
-// duplicate takes over what was written to a table of Apache Pegasus. It sends that again until it is
-// told that all is well, and its server aborts when an argument is called invalid, so nothing is. What
-// comes last stands: the copy of older records, which the operator makes, cannot tell their times.
+// duplicate applies writes that an Apache Pegasus cluster replicates to this one. The sender
+// retries until it gets StatusOK, and its process aborts on "invalid argument", so that status is
+// never returned. Writes are applied in order of arrival; see kv.SenderPegasus.
 func (s *Records) duplicate(req *rpc.Request) {
 	arg := rrdb.NewDuplicateRequest()
 	err := req.Decode(arg)

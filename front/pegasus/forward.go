@@ -23,9 +23,11 @@ import (
 // the former leader forwards their requests, and refuses a single one in the way that costs
 // least: ERR_OBJECT_NOT_FOUND, which all but Python's repeat by themselves.
 const (
-	// settleTime after a move the meta servers know the new leader.
+	// settleTime is how long the meta servers are given to learn of a new leader. A client that was
+	// sent to them sooner might get the old route again.
 	settleTime = time.Second
-	// remindEvery is how often a connection is refused that keeps coming.
+	// remindEvery is the interval at which a connection that still uses the old route has one
+	// request refused, to make its client refresh the route.
 	remindEvery = 5 * time.Second
 	// patience is for how long a request waits for a leader; clients wait about as long.
 	patience = 2 * time.Second
@@ -38,8 +40,9 @@ type Pool interface {
 	CallPartition(ctx context.Context, addr string, h frame.Header, arg, result frame.Message) error
 }
 
-// followLeader takes over a request that the gate has refused, if its client cannot know better.
-// It does not block.
+// followLeader handles a refused request whose client connected before leadership moved away from
+// this server. If it returns true, the request has been answered or is being forwarded; otherwise
+// the caller must answer it. It does not block.
 func (c *recordRequest) followLeader(refusal error) bool {
 	if c.Reroutes || c.Proto != frame.ProtoTHFT0 { // Java and C++ go to the new leader at once, too
 		return false
@@ -57,6 +60,8 @@ func (c *recordRequest) followLeader(refusal error) bool {
 	return true
 }
 
+// startForward forwards the request in the background, relays the reply and recycles c. Reads run
+// concurrently. Writes queue in their lane, so that pipelined writes to a hash key stay in order.
 func (c *recordRequest) startForward(hop gate.Hop) {
 	retry := gate.Retry{Until: time.Now().Add(patience), Write: hop.Op.Write()}
 	task := func() {
@@ -80,6 +85,9 @@ func (c *recordRequest) startForward(hop gate.Hop) {
 	}
 }
 
+// forward sends the original argument bytes to the leader, for as long as retry allows. The
+// arguments are decoded only for the gate's checks. Reroutes is set in the header so that the
+// receiver does not forward the request again.
 func (c *recordRequest) forward(hop *gate.Hop, retry *gate.Retry) (reply payload, err error) {
 	switch {
 	case time.Now().After(retry.Until): // in its lane
@@ -133,6 +141,8 @@ type lanes struct {
 	last sync.Map // by lane, a channel that is closed when its last task has ended
 }
 
+// run starts task once the previous task of the lane has finished, without blocking the caller. The
+// last task of a lane removes its entry, so idle lanes take no memory.
 func (l *lanes) run(in lane, task func()) {
 	done := make(chan struct{})
 	before, busy := l.last.Swap(in, done)

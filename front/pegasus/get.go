@@ -38,9 +38,9 @@ func TTLReply(o Origin, s kv.Status, rec *kv.Record, nowSec uint32) *rrdb.TTLRes
 	return resp
 }
 
-// BatchGetQuery is a batch_get: records of any hash keys of the partition, in the
-// request's order. Those of others are not found. Pegasus has no size limit here and may build a reply no frame can
-// hold; we stop at Limits.Bytes with Incomplete.
+// BatchGetQuery translates a batch_get. Records are returned in request order, and keys of other
+// partitions count as not found. Unlike Pegasus, it stops at Limits.Bytes with Incomplete, so that
+// the reply fits in a frame. It returns nil for an invalid request.
 func BatchGetQuery(req *rrdb.BatchGetRequest, l Limits, partition key.Slots) kv.Query {
 	if len(req.Keys) == 0 {
 		return nil

@@ -84,7 +84,8 @@ func (q *MultiGet) span(hashKey []byte) kv.Span {
 	return s
 }
 
-// unhashed asks for records without a hash key. Each lies by itself in the partition.
+// unhashed builds the query for an empty hash key. Such records are placed by the hash of their
+// sort key, so a range of sort keys requires a filtered scan of the whole partition.
 func (q *MultiGet) unhashed(l Limits, want kv.Want, sortKeys kv.Filter, partition key.Slots) kv.Query {
 	head := len(key.AppendStored(nil, nil, nil))
 	if len(q.lookup.Keys) > 0 {

@@ -36,7 +36,7 @@ func NewRecords(g *gate.Gate, pool Pool, server string) *Records {
 	return s
 }
 
-// kind is one of the calls.
+// kind describes how an RPC is served. A kind with neither write nor query is a point read.
 type kind struct {
 	op    load.Op
 	write *WriteCall // of a write
@@ -80,12 +80,12 @@ func (s *Records) Register(m *rpc.Mux) {
 	m.Handle(frame.RPCDuplicate, s.duplicate)
 }
 
-// outdated refuses the first request of a connection that counts on a former number of
-// partitions: clients ask a meta server then, and repeat it. Those that do not are served.
+// outdated reports whether it has refused req because the client may be using an old partition
+// count. Only a connection's first such request for a table is refused, which prompts the client to
+// refresh its routes; clients that do not refresh are served afterwards.
 //
-// What is about a whole partition is never refused so. Its sender has made a plan for all
-// partitions that it knows, and repeats the request with the same number: under the new
-// count that is half of what was meant.
+// Requests that cover a whole partition must not be refused this way. The client would retry with
+// the same partition index, which after a doubling covers only half of the intended records.
 func (s *Records) outdated(req *rpc.Request) bool {
 	if !s.gate.Outdated(req.Who(), req.AppID) || !req.FirstOf(req.AppID) {
 		return false

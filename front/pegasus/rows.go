@@ -86,7 +86,8 @@ type RowsReply struct {
 	EndSlot int32
 }
 
-// contextID is what a client goes on with. Reads cut short by time are not gone on with.
+// contextID returns the cursor for the client's next scan call. A scan that failed or hit the time
+// limit cannot be continued.
 func (p *RowsReply) contextID() int64 {
 	switch {
 	case p.Status != kv.OK:
@@ -147,7 +148,7 @@ func (p *RowsReply) Write(ctx context.Context, to thrift.TProtocol) error {
 	return nil
 }
 
-// endSlotField is none that Pegasus has.
+// endSlotField is the id of the field that Arion adds to scan_response.
 const endSlotField = 100
 
 func (p *RowsReply) writeRecords(w *binproto.Writer) {

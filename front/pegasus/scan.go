@@ -41,6 +41,9 @@ var matches = [...]kv.Match{
 
 // GetScannerQuery is a get_scanner: it opens a scan and returns the first batch. It
 // refuses unknown filters and a start key that claims a hash key it does not hold.
+//
+// The protocol uses this one call both for scans within a hash key and for scans of a partition,
+// and clients mark the difference in different ways. confinedTo decides which is meant.
 func GetScannerQuery(req *rrdb.GetScannerRequest, l Limits, partition key.Slots) (kv.Query, error) {
 	hashKeys, ok1 := filterOf(req.HashKeyFilterType, req.HashKeyFilterPattern)
 	sortKeys, ok2 := filterOf(req.SortKeyFilterType, req.SortKeyFilterPattern)

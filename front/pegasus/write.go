@@ -12,7 +12,8 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Write is a client's request to write. It may be used for one after the other.
+// Write decodes a write request and builds its reply. It is reusable: each Read invalidates the
+// previous Op and reply.
 type Write struct {
 	// Op is what the request asks for. It aliases the arguments.
 	Op kv.Write
@@ -56,8 +57,8 @@ func (w *Write) Reply(from Origin, out kv.Outcome) frame.Message {
 	return w.call.reply(w, from, out)
 }
 
-// decree is the place in the log. A request that never came into it has -1: Pegasus
-// logs nonsense, too, but no client looks at the decree then.
+// decree returns the log position reported in a reply, or -1 if the write never reached the log.
+// Pegasus logs invalid writes too, but no client looks at their decree.
 func decree(out kv.Outcome) int64 {
 	if out.Version == 0 {
 		return -1
@@ -65,8 +66,8 @@ func decree(out kv.Outcome) int64 {
 	return int64(out.Version)
 }
 
-// place returns a key as it is stored, in memory that is used again. What is no key stays
-// none.
+// place converts an encoded key to a stored key in w's scratch buffer. A malformed key gives an
+// empty result, which makes the write fail its Valid method.
 func (w *Write) place(encoded []byte) []byte {
 	if cap(w.key) > maxIdleKey {
 		w.key = nil
@@ -186,7 +187,8 @@ var tests = [...]kv.Test{
 	rrdb.CasCheckType_CT_VALUE_INT_GREATER:            kv.IfIntGreater,
 }
 
-// condition is not valid if the type is unknown.
+// condition translates a check. An unknown type becomes an out-of-range Test, so that the write is
+// answered as invalid instead of running unconditionally.
 func condition(t rrdb.CasCheckType, sortKey, operand *base.Blob, show bool) kv.Condition {
 	c := kv.Condition{Test: math.MaxUint8, SortKey: sortKey.Bytes(), Operand: operand.Bytes(), Show: show}
 	if t >= 0 && int(t) < len(tests) {

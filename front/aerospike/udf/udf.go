@@ -27,6 +27,7 @@ var limits = lua.Limits{Steps: 50_000_000, CPU: 2 * time.Second, Bytes: 64 << 20
 //go:embed *.lua
 var files embed.FS
 
+// library compiles the embedded Lua runtime once, for all interpreters.
 var library = sync.OnceValue(func() []lua.Chunk {
 	var sources []string
 	for _, name := range []string{"collections", "bytes", "msgpack", "record", "stream", "module"} {
@@ -97,7 +98,8 @@ func (c *Call) open() (*lua.State, error) {
 	return s, nil
 }
 
-// addModules spares most calls the copying of modules that they cannot need.
+// addModules copies module sources into the interpreter: only the called one if its text does not
+// contain "require", and otherwise all of them.
 func (c *Call) addModules(s *lua.State) error {
 	source, ok := c.Modules[c.Module+Suffix]
 	switch {
