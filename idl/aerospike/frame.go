@@ -37,7 +37,8 @@ const (
 // ErrFrame marks bytes that are no frame. What follows them cannot be understood either.
 var ErrFrame = errors.New("no frame of this protocol")
 
-// Detect reports whether the first four bytes of a connection begin a frame.
+// Detect reports whether first, which must have at least four bytes, begins a frame. Admin frames
+// may have version 0. The top two bytes of the length are zero in any frame within MaxBody.
 func Detect(first []byte) bool {
 	admin := first[0] == 0 && Type(first[1]) == TypeAdmin
 	return (first[0] == version && known(Type(first[1])) || admin) && first[2] == 0 && first[3] == 0
@@ -45,7 +46,7 @@ func Detect(first []byte) bool {
 
 func known(t Type) bool { return t >= TypeInfo && t <= TypeCompressed }
 
-// ParseFrame reads the header of a frame.
+// ParseFrame returns the type and body length of a frame. header must have FrameHeaderLen bytes.
 func ParseFrame(header []byte) (t Type, length int, err error) {
 	if !Detect(header) {
 		return 0, 0, ErrFrame

@@ -139,7 +139,8 @@ func ParseParts(b []byte, fields, ops uint16) (f Fields, o, rest []byte, err err
 	return f, b[:n:n], b[n:], nil
 }
 
-// span is the length of so many parts, each with its length in front. None is empty.
+// span returns the total size of the first parts length-prefixed items of b. It fails if one is
+// truncated or empty, which guarantees that every field has a type byte.
 func span(b []byte, parts uint16) (n int, ok bool) {
 	for ; parts > 0; parts-- {
 		if len(b)-n < 4 {
@@ -154,10 +155,13 @@ func span(b []byte, parts uint16) (n int, ok bool) {
 	return n, true
 }
 
-// Fields are those of a message: a length, which counts the type, a type and a value each.
+// Fields is a sequence of encoded fields: each is a u32 length, a type byte and a value, and the
+// length includes the type byte. The methods trust the lengths and may panic unless the bytes come
+// from a parser of this package or from AppendField.
 type Fields []byte
 
-// Get returns the value of the first field of a type, and nil if there is none.
+// Get returns the value of the first field of type t, which aliases f. The result is nil for an
+// absent field, and empty but not nil for a field without a value.
 func (f Fields) Get(t FieldType) []byte {
 	for len(f) > 0 {
 		end := 4 + int(binary.BigEndian.Uint32(f))
@@ -214,7 +218,8 @@ func AppendField(dst []byte, t FieldType, value []byte) []byte {
 	return append(append(dst, byte(t)), value...)
 }
 
-// AppendOp appends an operation.
+// AppendOp appends an operation in the layout shown at kv.CutOp. particle is the type of the value.
+// The name must not exceed 255 bytes.
 func AppendOp[Name string | []byte](dst []byte, code, particle byte, name Name, value []byte) []byte {
 	dst = binary.BigEndian.AppendUint32(dst, uint32(4+len(name)+len(value)))
 	dst = append(append(dst, code, particle, 0, byte(len(name))), name...)

@@ -89,15 +89,18 @@ func (a *RPCAddress) HostPort() *HostPort {
 	return &HostPort{Host: ap.Addr().String(), Port: ap.Port(), Kind: HostPortSingle}
 }
 
+// Read decodes the address from a bare i64, without validating it.
 func (a *RPCAddress) Read(ctx context.Context, p thrift.TProtocol) (err error) {
 	a.raw, err = p.ReadI64(ctx)
 	return err
 }
 
+// Write encodes the address as a bare i64, which is 0 for nil.
 func (a *RPCAddress) Write(ctx context.Context, p thrift.TProtocol) error {
 	return p.WriteI64(ctx, a.Raw())
 }
 
+// Equals compares two addresses. Nil equals the zero address.
 func (a *RPCAddress) Equals(o *RPCAddress) bool { return a.Raw() == o.Raw() }
 
 // String gives "ip:port", or "" for the zero address.

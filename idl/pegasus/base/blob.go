@@ -30,11 +30,13 @@ func (b *Blob) Bytes() []byte {
 // Len is the number of bytes, 0 for a nil Blob.
 func (b *Blob) Len() int { return len(b.Bytes()) }
 
+// Read decodes the blob. See Blob for the lifetime of Data.
 func (b *Blob) Read(ctx context.Context, p thrift.TProtocol) (err error) {
 	b.Data, err = p.ReadBinary(ctx)
 	return err
 }
 
+// Write encodes the blob. Nil is written as empty.
 func (b *Blob) Write(ctx context.Context, p thrift.TProtocol) error {
 	return p.WriteBinary(ctx, b.Bytes())
 }

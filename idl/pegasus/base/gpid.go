@@ -26,6 +26,7 @@ func (g *Gpid) Raw() int64 {
 	return int64(g.PartitionIndex)<<32 | int64(uint32(g.AppID))
 }
 
+// Read decodes the id from a bare i64.
 func (g *Gpid) Read(ctx context.Context, p thrift.TProtocol) error {
 	v, err := p.ReadI64(ctx)
 	if err != nil {
@@ -35,10 +36,12 @@ func (g *Gpid) Read(ctx context.Context, p thrift.TProtocol) error {
 	return nil
 }
 
+// Write encodes the id as a bare i64, which is 0 for nil.
 func (g *Gpid) Write(ctx context.Context, p thrift.TProtocol) error {
 	return p.WriteI64(ctx, g.Raw())
 }
 
+// Equals compares two ids. Nil equals the zero Gpid.
 func (g *Gpid) Equals(o *Gpid) bool { return g.Raw() == o.Raw() }
 
 // String gives "table.partition", such as "2.7".

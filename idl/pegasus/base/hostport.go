@@ -29,6 +29,7 @@ func NewHostPort() *HostPort { return &HostPort{} }
 // IsZero reports that there is no address.
 func (h *HostPort) IsZero() bool { return h == nil || h.Kind == HostPortNone }
 
+// Read decodes host, port and kind, which have no field headers.
 func (h *HostPort) Read(ctx context.Context, p thrift.TProtocol) (err error) {
 	if h.Host, err = p.ReadString(ctx); err != nil {
 		return err
@@ -42,6 +43,7 @@ func (h *HostPort) Read(ctx context.Context, p thrift.TProtocol) (err error) {
 	return err
 }
 
+// Write encodes the address. Nil is written with kind 0, which peers cannot read.
 func (h *HostPort) Write(ctx context.Context, p thrift.TProtocol) error {
 	v := h.value()
 	if err := p.WriteString(ctx, v.Host); err != nil {

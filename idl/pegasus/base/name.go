@@ -26,6 +26,7 @@ func (e *ErrorCode) Code() code.Code {
 	return c
 }
 
+// Read decodes the name. An unknown one is preserved in Errno.
 func (e *ErrorCode) Read(ctx context.Context, p thrift.TProtocol) error {
 	b, err := p.ReadBinary(ctx)
 	if err != nil {

@@ -12,8 +12,9 @@ import (
 // alias that slice; strings are copies. It is not safe for concurrent use.
 type Reader struct {
 	noWrite
-	buf      []byte
-	pos      int
+	buf []byte
+	pos int
+	// elements counts the container elements announced since Reset; see maxElements.
 	elements int
 }
 
@@ -148,6 +149,8 @@ func (r *Reader) ReadMapBegin(context.Context) (k, v thrift.TType, size int, err
 	return k, v, size, err
 }
 
+// ReadListBegin reads a list header. Generated code allocates by the returned size, so it is first
+// checked against the remaining input and maxElements.
 func (r *Reader) ReadListBegin(context.Context) (elem thrift.TType, size int, err error) {
 	t, err := r.u8()
 	if err != nil {

@@ -80,7 +80,6 @@ func HeadLen(b []byte) int {
 // SetSeq fills in the number by which the reply is known.
 func SetSeq(b []byte, seq int32) { binary.BigEndian.PutUint32(b[HeadLen(b)-4:], uint32(seq)) }
 
-// Spoil turns a request that has not left yet into one no server acts upon: its name
-// becomes unknown, which every server answers with an error that nobody waits for.
-// Cutting it out of a buffer would move all that follows.
+// Spoil cancels a request that is still in a send buffer by corrupting its call name. The server
+// answers it with an error and executes nothing. This avoids moving the frames behind it.
 func Spoil(b []byte) { b[nameAt(b)+4] = '-' }

@@ -16,4 +16,9 @@
 // A frame that breaks the rules of framing is ErrClose: the stream cannot be
 // trusted after it. Nothing here allocates by a length it has not checked, and
 // the payloads handed out alias the frame they were found in.
+//
+// The package does no I/O. A server calls [RequestSize] until it knows a frame's length, then
+// [ParseRequest] and [Decode], and answers with [AppendReply]. A client uses [AppendRequest],
+// [ReplySize] and [ParseReply], or the functions of again.go to encode a request once for all
+// retries.
 package frame

@@ -262,7 +262,8 @@ type Reply struct {
 // OK says that the call was served.
 func (r *Reply) OK() bool { return string(r.Error) == errOK }
 
-// SplitReply takes a whole reply apart, and makes nothing of it: clients get very many.
+// SplitReply parses a THFT reply without copying or interning its names. b must be a whole frame,
+// as measured by ReplySize. Errors wrap ErrClose.
 func SplitReply(b []byte) (Reply, error) {
 	var r binproto.Reader
 	r.Reset(b[4:])

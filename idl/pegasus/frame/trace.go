@@ -7,7 +7,8 @@ type TraceParent [24]byte
 // traceField is its id in request_meta, far from those of Pegasus, whose servers skip it.
 const traceField = 100
 
-// TraceParent is for code that knows no frames; nil if the request is not traced.
+// TraceParent returns h.Trace as a plain array, for interfaces that do not import this package. It
+// is nil if the request is not traced.
 func (h *Header) TraceParent() *[24]byte { return (*[24]byte)(h.Trace) }
 
 // AppendTraced appends b, a request of version 0, as one of version 1 that names its span.
