@@ -32,7 +32,8 @@ type Staged struct {
 	Sum  uint32 `json:"sum"`
 }
 
-// LoadOrder tells the leader of a shard which replicas are ready to ingest what.
+// LoadOrder instructs the leader of a shard to ingest, and lists the replicas that have staged the
+// same files as it has.
 type LoadOrder struct {
 	Staged   Staged  `json:"staged"`
 	Replicas []int64 `json:"replicas"`
@@ -57,8 +58,8 @@ type TableLoad struct {
 	Ready map[int64]LoadOrder `json:"-"`
 }
 
-// SumLoad sums up what the members of each shard report. It goes by their slots: during a split some
-// are in no shard.
+// SumLoad combines the reports of each shard's members. Completion is judged by slot coverage
+// rather than by counting shards, because during a split some slots belong to no reported shard.
 func SumLoad(name string, l setting.BulkLoad, shards [][]LoadMember) TableLoad {
 	sum, share := TableLoad{Table: name, Load: l, Ready: map[int64]LoadOrder{}}, 0.0
 	var staged, ingested []key.Slots
@@ -98,7 +99,8 @@ func (l *TableLoad) ready(want Staged, members []LoadMember) (order LoadOrder, o
 	return order, ok && lead > 0
 }
 
-// noteTrouble keeps the gravest.
+// noteTrouble records m's problem unless a more serious one is known. Fatal errors and checksum
+// mismatches rank first, then other errors, then missing reports.
 func (l *TableLoad) noteTrouble(want Staged, m LoadMember) {
 	switch {
 	case l.Fatal:

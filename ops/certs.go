@@ -32,7 +32,7 @@ func (d *doctor) certs() {
 	}
 }
 
-// unproven lists the clients that a secured cluster serves without a proof.
+// unproven reports the clients that a secured cluster serves without authentication.
 func (d *doctor) unproven() {
 	clients := map[string]bool{}
 	for _, s := range d.now.servers() {

@@ -10,13 +10,14 @@ const (
 	// skewWarning is how far a node's own clock may be from the others' before it goes
 	// by the median of all.
 	skewWarning = 500 * time.Millisecond
-	// clocksNeeded have a median that one wrong clock cannot be.
+	// clocksNeeded is the fewest clocks whose median tolerates one wrong clock.
 	clocksNeeded = 3
 	// aheadWarning is more than the clocks of two servers differ.
 	aheadWarning = 10 * time.Second
 )
 
-// shardClocks finds shards that took a wrong time for the right one.
+// shardClocks reports shards whose clock is ahead of real time. A shard's clock is the largest
+// timestamp that it has applied, so it stays ahead after the clock at fault has been corrected.
 func (d *doctor) shardClocks() {
 	for _, n := range d.now.Nodes {
 		// The greatest lead of the clock of a shard on the server.
@@ -28,6 +29,9 @@ func (d *doctor) shardClocks() {
 }
 
 // clocks names the servers whose clocks are off.
+//
+// If most clocks disagree with the cluster's time, that time is the suspect, and there is one
+// finding for the cluster instead.
 func (d *doctor) clocks() {
 	const metric = "arion_clock_ahead_seconds" // of the cluster's time
 	clocks, wrong := 0, []Finding{}

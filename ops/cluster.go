@@ -1,8 +1,14 @@
-// Package ops says what the reports of a cluster's servers mean: what is wrong, how
-// large and how busy tables are, where it is hot, how far work in the background is.
+// Package ops interprets what the servers of a cluster report: health problems, table sizes,
+// request rates, hot spots and the progress of background jobs. It does no I/O. Package survey
+// collects the reports, and the shell and the web console present the results.
 //
-// Its functions are pure: the caller has asked the servers, once or twice, and shows
-// what comes out of it.
+// A [Cluster] is a snapshot, called a look in this package. Counters and histograms are cumulative,
+// so functions that compute rates or latencies take two snapshots, before and now. [Findings] runs
+// the health checks and [Summary] condenses them to a sentence. Snapshots may be incomplete, since
+// they matter most when servers are down.
+//
+// The package also defines reports that servers send as JSON, such as [Traffic], [Event] and
+// [ReplicaLoad]. Their tags are part of the protocol between servers and tools.
 package ops
 
 import (
@@ -55,7 +61,8 @@ type Node struct {
 	Capacity, Free int64
 }
 
-// State is alive, silent for one that lives and does not tell about itself, or dead.
+// State returns "dead" if the meta servers consider the node dead, "silent" if they do not but a
+// query to it failed, and otherwise "alive".
 func (n *Node) State() string {
 	switch {
 	case !n.Alive:
@@ -76,6 +83,7 @@ func Leaders(replicas []*arion.ReplicaReport) (count int) {
 	return count
 }
 
+// leads reports whether a replica believes that it is the leader. A deposed leader may still do so.
 func leads(r *arion.ReplicaReport) bool {
 	return r.LeaderReplicaID != 0 && r.LeaderReplicaID == r.ReplicaID
 }
@@ -158,8 +166,8 @@ func HeldBy(tables []Table) map[string]Held {
 	return nodes
 }
 
-// Refusal is a replica server that holds data and does not obey the meta servers, or
-// that waits for its disk.
+// Refusal describes a replica server that holds data but does not accept the meta servers' catalog,
+// or that started empty and is given no replicas while its disk may still come back.
 type Refusal struct {
 	Addr string
 	What string // "waits", or how it is refused
@@ -189,7 +197,8 @@ func (c *Cluster) servers() iter.Seq2[string, *Server] {
 	}
 }
 
-// metricsOf gives what the nodes measured, by address.
+// metricsOf returns the nodes' metrics by address. A node that is missing or was not scraped yields
+// a Set whose At is zero.
 func metricsOf(nodes []*Node) map[string]metrics.Set {
 	sets := map[string]metrics.Set{}
 	for _, n := range nodes {

@@ -90,6 +90,8 @@ func Findings(before, now *Cluster) []Finding {
 	return d.found
 }
 
+// doctor is the state of one run of Findings. Each check is a method that appends to found.
+// refusals must run before nodes, which uses refused to avoid reporting a node twice.
 type doctor struct {
 	before, now *Cluster
 	refused     map[string]bool // nodes of the cluster that do not obey
@@ -100,6 +102,8 @@ func (d *doctor) find(s Severity, subject, what, evidence, next string) {
 	d.found = append(d.found, Finding{s, subject, what, evidence, next})
 }
 
+// metas reports meta servers that are down or idle, and a quorum that is lost or at risk. With a
+// quorum it also reports diverged replicas and disabled repair.
 func (d *doctor) metas() {
 	var dead []string
 	lost := d.now.QuorumLost()
@@ -197,6 +201,7 @@ func (d *doctor) drains() {
 	}
 }
 
+// backups reports the most serious problem of each backup plan.
 func (d *doctor) backups() {
 	for _, p := range d.now.Backups {
 		evidence := "none was ever made"
@@ -217,9 +222,11 @@ func (d *doctor) backups() {
 	}
 }
 
-// lateArchive is more than an archive is behind while its store takes what it is sent.
+// lateArchive is the lag beyond which the change archive or a duplication is reported.
 const lateArchive = time.Minute
 
+// changes reports consumers of the change feed that lag, and feeds that their size limit has
+// trimmed before the retention time.
 func (d *doctor) changes() {
 	for _, n := range d.now.Nodes {
 		if behind := n.Metrics.Sum("arion_replica_archive_behind_seconds"); behind > lateArchive.Seconds() {
@@ -278,8 +285,9 @@ func (d *doctor) files() {
 	}
 }
 
-// metaCalls looks at what nodes ask the meta servers, each once a second. While we
-// watch that may be one call, so earlier ones have to agree with it.
+// metaCalls reports nodes whose periodic sync with the meta servers is slow. The interval between
+// the snapshots may contain a single call, so besides most calls in it being slow, there must have
+// been fewSlow slow calls since the node started.
 func (d *doctor) metaCalls() {
 	earlier := metricsOf(d.before.Nodes)
 	syncs := func(l map[string]string) bool { return l["name"] == frame.RPCArionSync }
@@ -301,8 +309,8 @@ func (d *doctor) metaCalls() {
 // syncMetric is how long the raft log of a server takes to reach the disk.
 const syncMetric = "arion_raft_log_sync_seconds"
 
-// logSyncs judges only what was written while we watched: a burst that is over is no
-// reason to act.
+// logSyncs reports servers on which more than one percent of the raft log syncs, and at least
+// fewSlow, were slow. Only syncs between the two snapshots count, so a past burst is not reported.
 func (d *doctor) logSyncs() {
 	earlier := metricsOf(d.before.Nodes)
 	for _, m := range d.before.Metas {
@@ -405,6 +413,7 @@ func (d *doctor) names() {
 	}
 }
 
+// shards checks each table's leaders and replica counts as the meta servers see them.
 func (d *doctor) shards() {
 	for _, t := range d.now.Tables {
 		subject := "table " + t.Name

@@ -24,7 +24,8 @@ type Duplication struct {
 type DuplicationSummary struct {
 	Duplication     // the worst of its shards
 	Shards      int // that told
-	// Whole says that all shards told, and Drained that all are.
+	// Whole is set if the reports cover every slot exactly once. Drained and BehindMS describe only
+	// the shards that reported, so they hold for the table only if Whole is set.
 	Whole bool
 }
 

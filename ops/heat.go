@@ -71,6 +71,9 @@ func requestsOf(s metrics.Set, kinds []string) map[shardOf]float64 {
 
 // EntryRates gives the log entries of each shard, by the id of the table, from
 // what its leader had applied at two looks.
+//
+// An entry can hold many writes, so this is not a request rate. Shards without a leader in both
+// snapshots are omitted.
 func EntryRates(before, now *Cluster) map[int32]Rates {
 	type shard struct{ table, index int32 }
 	type applied struct {

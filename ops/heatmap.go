@@ -16,7 +16,8 @@ type Heat struct {
 	Writes [][]float64 `json:"writes"` // the same
 }
 
-// NewHeat makes an empty map of the minutes up to now, with HeatRanges ranges or one.
+// NewHeat returns an empty map of the given number of minutes up to now, which is in minutes since
+// the Unix epoch. ranges is HeatRanges, or 1 for a single row.
 func NewHeat(table string, now, minutes int64, ranges int) *Heat {
 	step := max(1, (minutes+heatColumns-1)/heatColumns)
 	h := &Heat{Table: table, Step: step, First: (now-minutes)/step*step + step}
@@ -43,6 +44,8 @@ func (h *Heat) add(minute int64, row int, reads, writes float64) {
 }
 
 // Merge adds the map that another server made of the same table.
+//
+// Columns are aligned by time. A map with another step or number of rows is ignored.
 func (h *Heat) Merge(other *Heat) {
 	if other.Step != h.Step || len(other.Reads) != len(h.Reads) {
 		return

@@ -40,6 +40,8 @@ func TableServices(before, now *Cluster) map[string]Service {
 	return all
 }
 
+// groupByTable adds a node's samples of the named metrics to one Set per table. Merging the buckets
+// of all nodes allows quantiles over the whole cluster. A Set takes the time of its first node.
 func groupByTable(tables map[string]metrics.Set, node metrics.Set, names ...string) {
 	for _, name := range names {
 		for _, x := range node.Samples[name] {
@@ -64,6 +66,9 @@ const (
 	slowRequests = 10
 )
 
+// slowNodes reports nodes whose median latency for kind, "read" or "write", stands out. The
+// baseline is the lower median over the nodes, so that of two nodes the faster one is the
+// reference.
 func (d *doctor) slowNodes(kind string) {
 	earlier := metricsOf(d.before.Nodes)
 	medians, all := map[string]float64{}, []float64{}

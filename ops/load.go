@@ -43,6 +43,8 @@ func NodeLoads(before, now *Cluster) []NodeLoad {
 	return all
 }
 
+// nodeLoad prefers the metrics that cover all protocols, and falls back to those of the RPC layer.
+// Failed always comes from the RPC layer, so it omits Oxia and Aerospike clients.
 func nodeLoad(before, now metrics.Set) NodeLoad {
 	const requests = "arion_rpc_requests_total"
 	l := NodeLoad{

@@ -21,6 +21,7 @@ func (p ShardSize) Lag() int64 {
 	return p.Applied - p.lowest
 }
 
+// with returns p with one replica's report added. If several claim to lead, the highest term wins.
 func (p ShardSize) with(node string, r *arion.ReplicaReport) ShardSize {
 	if p.Replicas == 0 || r.AppliedIndex < p.lowest {
 		p.lowest = r.AppliedIndex

@@ -6,6 +6,8 @@ import (
 )
 
 // Summary says in one sentence how a cluster is, from what was found wrong with it.
+//
+// found must be sorted by severity, as Findings returns it. Notes are ignored.
 func Summary(now *Cluster, found []Finding) string {
 	if now.Limited {
 		return fmt.Sprintf("You have rights on %s. To see nodes and health you need the role viewer on the cluster.", plural(len(now.Tables), "table"))

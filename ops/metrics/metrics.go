@@ -20,7 +20,7 @@ type Sample struct {
 	Value  float64
 }
 
-// Set is what one server told at one time, by metric name.
+// Set is one scrape of a server, by metric name. The zero Set stands for a missing scrape.
 type Set struct {
 	At      time.Time
 	Samples map[string][]Sample
@@ -89,6 +89,8 @@ func parseLabels(text string, labels map[string]string) (rest string, ok bool) {
 
 // Sum adds up the samples of a name whose labels agree with want, given as name,
 // value, name, value.
+//
+// A missing metric sums to 0; use Has to tell the difference.
 func (s Set) Sum(name string, want ...string) float64 {
 	var sum float64
 	for _, x := range s.Samples[name] {
@@ -111,8 +113,8 @@ func (x Sample) is(want []string) bool {
 	return true
 }
 
-// Rate is the increase of a counter per second between two sets of one server; a
-// counter that fell was started anew. NaN unless the server told both times.
+// Rate returns the increase of a counter per second between two scrapes of one server. It is NaN if
+// either is missing, and 0 if the counter has decreased, as after a restart.
 func Rate(before, after Set, name string, want ...string) float64 {
 	if before.At.IsZero() || after.At.IsZero() {
 		return math.NaN()
@@ -149,8 +151,9 @@ func SlowerThan(limit time.Duration, before, after Set, name string, pick func(l
 	return Slow{Count: all - counts[nearest], Of: all, Limit: time.Duration(math.Round(nearest * float64(time.Second)))}
 }
 
-// buckets gives the observations between two sets, by the upper bound of what they may
-// have been.
+// buckets returns a histogram's observations between two scrapes by upper bound, summed over the
+// series that pick accepts. The counts are cumulative, so that of +Inf is the total. The result is
+// nil if a count has decreased.
 func buckets(before, after Set, name string, pick func(labels map[string]string) bool) map[float64]float64 {
 	counts := map[float64]float64{}
 	collect := func(s Set, sign float64) {

@@ -12,19 +12,21 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Cluster is who is asked what no typed call tells: the meta servers, in text commands.
+// Cluster is a handle for querying a cluster, by admin calls and by text commands.
 type Cluster struct {
 	Admin   *admin.Admin
 	Metas   []string      // those known at first; the cluster itself names more
 	Timeout time.Duration // of one command
 }
 
-// Refusal is what a server said to a text command that it did not carry out.
+// Refusal is a server's rejection of a text command, as opposed to a failure to reach the server.
+// Try is an optional hint for the user.
 type Refusal struct{ Text, Try string }
 
 func (e *Refusal) Error() string { return e.Text }
 
-// Understood tells a refusal from an answer: text commands have no error of their own.
+// Understood wraps the result of a text command and converts an error reply to a *Refusal. Such
+// commands have no status code, so errors are recognized by their prefix.
 func Understood(text string, err error) (string, error) {
 	if err != nil {
 		return "", err
@@ -41,6 +43,9 @@ func Understood(text string, err error) (string, error) {
 // MetaCommand runs a text command on a meta server, the leader if it is known; any
 // other passes it on. One that does not answer gets only a part of the time while
 // there are others to ask.
+//
+// A command whose reply is lost is sent to the next server and may therefore run twice. If that
+// server refuses it, the error ends with ops.OutcomeUnknown.
 func (c Cluster) MetaCommand(ctx context.Context, command string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout) // that of the caller may be the wait for a job
 	defer cancel()

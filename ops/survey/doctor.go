@@ -10,7 +10,8 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// LookTwice gives two looks at a cluster for ops.Findings, the time to watch between them.
+// LookTwice takes the two snapshots for ops.Findings, pausing for watch in between. If the first
+// cannot list the nodes, it is returned as both.
 func (c Cluster) LookTwice(ctx context.Context, watch time.Duration) (before, now *ops.Cluster, err error) {
 	before, err = c.look(ctx, Detail{Metrics: watch > 0})
 	if err != nil || before.Nodes == nil {
@@ -42,8 +43,8 @@ func (c Cluster) LookWhole(ctx context.Context) (*ops.Cluster, error) {
 	return now, err
 }
 
-// look asks the meta servers, then all others. With an error it gives the meta servers. Without a majority of the first it may
-// wait for answers that never come, so that there is less time.
+// look queries the meta servers and then the nodes. Even with an error, the result describes the
+// meta servers. If they have no quorum, further calls might hang and are limited to LookTimeout.
 func (c Cluster) look(ctx context.Context, want Detail) (*ops.Cluster, error) {
 	metas := &ops.Cluster{At: time.Now(), Metas: c.askMetas(ctx)}
 	if metas.QuorumLost() {

@@ -1,5 +1,9 @@
 // Package survey asks the servers of a cluster for what package ops judges. The shell
 // and the console get all that they know of a cluster from here.
+//
+// Data comes from typed admin calls, from text commands (command.go) and from the servers' /metrics
+// pages. Servers are queried in parallel. The failure of one is recorded in its ops.Server.Err and
+// does not fail the survey.
 package survey
 
 import (
@@ -36,7 +40,8 @@ func Look(ctx context.Context, a *admin.Admin, want Detail) (*ops.Cluster, error
 	return withTables(ctx, a, &ops.Cluster{At: time.Now(), Nodes: nodes})
 }
 
-// LookLimited is for a caller who may not list nodes: it gives the tables on which he has rights.
+// LookLimited returns a snapshot for a caller who may not list nodes. It contains only the tables
+// on which the caller has rights.
 func (c Cluster) LookLimited(ctx context.Context) (*ops.Cluster, error) {
 	return withTables(ctx, c.Admin, &ops.Cluster{At: time.Now(), Limited: true})
 }
@@ -105,6 +110,7 @@ func AtOnce[S any](ctx context.Context, servers []S, f func(context.Context, S))
 	group.Wait()
 }
 
+// look fills in n and keeps the first error in n.Err. Latency covers only the status call.
 func look(ctx context.Context, a *admin.Admin, n *ops.Node, want Detail) {
 	begin := time.Now()
 	state, err := a.NodeState(ctx, n.Addr)
