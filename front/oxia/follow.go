@@ -133,6 +133,9 @@ func (r *reader) position() (last uint64, err error) {
 	if err := r.run(r.ctx, c); err != nil {
 		return 0, r.refusal(r.ctx, r.shard, err)
 	}
+	if c.status != kv.OK && c.status != kv.NotFound {
+		return 0, unreadable(c.status)
+	}
 	return last, nil
 }
 
