@@ -126,6 +126,9 @@ func TestClaims(t *testing.T) {
 
 	s = state(t, create(), &catalog.TableReady{TableID: 1}, &catalog.ConfirmLeaders{Events: claims})
 	require.Empty(t, planOnce(s, &fakeView{up: map[int32]track.View{0: led(4)}}, input(0)).Claims, "it is recorded")
+	require.Empty(t, agreed(claims, says(4, 1), s))
+	s.Shard(1, 0).Leader = 0 // as in a rebuilt catalog
+	require.Equal(t, claims, agreed(claims, says(4, 1), s))
 }
 
 // TestSettle: leaders of a new table are asked to go where they are wanted, but nobody waits for ever.
