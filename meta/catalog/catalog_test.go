@@ -143,7 +143,7 @@ func parse(t *testing.T, d *datadriven.TestData) Command {
 	case "counted":
 		return &ReplicaCountDone{table}
 	case "split":
-		return &SplitShard{table, part, int32(num("at"))}
+		return &SplitShard{table, part, int32(num("at")), ""}
 	case "double":
 		return &DoublePartitions{arg("name"), int32(num("to"))}
 	case "cancel":
@@ -310,7 +310,7 @@ func randomCommand(r *rand.Rand) Command {
 	case kindDoublePartitions:
 		return &DoublePartitions{name, int32(2 << r.Intn(3))}
 	case kindSplitShard:
-		return &SplitShard{id, int32(r.Intn(3)), int32(r.Intn(5)) << 13}
+		return &SplitShard{id, int32(r.Intn(3)), int32(r.Intn(5)) << 13, "too large"}
 	case kindCancelSplit:
 		return &CancelSplit{id, int32(r.Intn(3))}
 	case kindCutShard:

@@ -78,12 +78,15 @@ func (c *DoublePartitions) apply(s *State) Result {
 // SplitShard asks for a split. It begins when the shard is whole.
 type SplitShard struct {
 	TableID, Shard int32
-	At             int32 // first slot of the child, where a partition begins; 0: in the middle
+	At             int32  // first slot of the child, where a partition begins; 0: in the middle
+	Why            string // for the timeline; empty: somebody asked for it
 }
 
 func (*SplitShard) kind() kind       { return kindSplitShard }
-func (c *SplitShard) put(e *encoder) { putReplicaRef(e, c.TableID, c.Shard, int64(c.At)) }
-func (c *SplitShard) get(d *decoder) { c.TableID, c.Shard, c.At = d.int32(), d.int32(), d.int32() }
+func (c *SplitShard) put(e *encoder) { putReplicaRef(e, c.TableID, c.Shard, int64(c.At)); e.str(c.Why) }
+func (c *SplitShard) get(d *decoder) {
+	c.TableID, c.Shard, c.At, c.Why = d.int32(), d.int32(), d.int32(), d.str()
+}
 func (c *SplitShard) apply(s *State) Result {
 	t, p := s.Table(c.TableID), s.Shard(c.TableID, c.Shard)
 	switch {

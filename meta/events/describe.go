@@ -1,6 +1,7 @@
 package events
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -59,7 +60,7 @@ func (d *describer) shards(c catalog.Command) {
 	case *catalog.RemoveReplica:
 		note(c.TableID, c.Shard, "removed the replica on "+d.address(d.holder(c.TableID, c.Shard, c.ReplicaID)))
 	case *catalog.SplitShard:
-		note(c.TableID, c.Shard, "split started")
+		note(c.TableID, c.Shard, "split started ("+cmp.Or(c.Why, "operator")+")")
 	case *catalog.CancelSplit:
 		note(c.TableID, c.Shard, "split cancelled")
 	case *catalog.ChildReady:

@@ -134,3 +134,9 @@ func TestWhatMayLoseDataIsAWarning(t *testing.T) {
 		require.Equal(t, warns, list[0].Warning, "%T", c)
 	}
 }
+
+func TestWhyAShardSplits(t *testing.T) {
+	s := stateAfter(t, &catalog.DoublePartitions{Name: "t", Count: 256})
+	require.Contains(t, eventsOf(t, s, &catalog.SplitShard{TableID: 1})[0].Text, "(operator)")
+	require.Contains(t, eventsOf(t, s, &catalog.SplitShard{TableID: 1, Why: "too large"})[0].Text, "(too large)")
+}

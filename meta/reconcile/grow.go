@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"fmt"
 	"net"
 	"time"
 
@@ -32,9 +33,9 @@ func outgrown(t *catalog.Table, shard int32, w track.View, in Input) (at uint32,
 	at = p.Slots.From + (p.Slots.To-p.Slots.From)/2
 	switch k := in.Knobs; {
 	case k.tooLarge(w.SizeBytes):
-		why = "size"
+		why = fmt.Sprintf("%d MB are more than shard_size", w.SizeBytes>>20)
 	case k.ShardWrites > 0 && in.Busy != nil && in.Busy(t.ID, shard) >= busyFor:
-		why = "writes"
+		why = fmt.Sprintf("%d writes a second reach shard_writes", w.Writes)
 		if w.BusySlot != 0 && p.Slots.Has(uint16(w.BusySlot)) {
 			at = w.BusySlot
 		}
@@ -72,7 +73,7 @@ func relief(pic *picture, k Knobs) []placement.Move {
 }
 
 // watchLoad notes since when shards take more writes than one should. Splitting them helps
-// only while there are processors without a busy shard.
+// only while there are processors to spare: a busy shard uses two.
 func (l *Loop) watchLoad(pic *picture, now time.Time) {
 	busy := map[shardID]bool{}
 	for _, q := range pic.active {

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/track"
 )
 
 func TestShardsSplitByThemselves(t *testing.T) {
@@ -43,6 +44,19 @@ func TestShardsSplitByThemselves(t *testing.T) {
 	w.SizeBytes = 1 << 40
 	_, why := outgrown(one.Table(1), 0, w, Input{Knobs: knobs})
 	require.Empty(t, why, "a partition lies in one shard")
+}
+
+func TestPlanSaysWhyAShardSplits(t *testing.T) {
+	s := splitting(t, &catalog.CancelSplit{TableID: 1}, &catalog.CancelSplit{TableID: 1, Shard: 1})
+	w := standing(s, 0)
+	w.SizeBytes, w.Writes = 3<<20, 70
+	v := &fakeView{up: map[int32]track.View{0: w, 1: {}}}
+	for want, k := range map[string]Knobs{"3 MB.*shard_size": {ShardSize: 1}, "70 writes.*shard_writes": {ShardWrites: 1}} {
+		var p Plan
+		p.split(s, s.Tables(), v, Input{Knobs: k, Busy: func(int32, int32) time.Duration { return busyFor }})
+		require.Len(t, p.Commands, 1)
+		require.Regexp(t, want, p.Commands[0].(*catalog.SplitShard).Why)
+	}
 }
 
 func TestBusyChildIsLedElsewhere(t *testing.T) {

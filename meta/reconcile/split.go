@@ -62,7 +62,7 @@ func (l *Loop) tellSplit(c catalog.Command, r catalog.Result) {
 	}
 	switch c := c.(type) {
 	case *catalog.SplitShard:
-		at(c.TableID, c.Shard).WithField("at_slot", r.Value).Info("shard has become too much for one group, it is to split; see the settings shard_size and shard_writes")
+		at(c.TableID, c.Shard).WithFields(logrus.Fields{"at_slot": r.Value, "why": c.Why}).Info("shard has become too much for one group, it is to split")
 	case *catalog.CutShard:
 		at(c.TableID, c.Shard).Info("shard is to split")
 	case *catalog.RetryCut:
@@ -98,7 +98,7 @@ func (p *Plan) split(s *catalog.State, tables []*catalog.Table, v View, in Input
 				cuts++
 			case !splitting:
 				if at, why := outgrown(t, int32(i), v.Shard(t, int32(i)), in); why != "" {
-					p.command(&catalog.SplitShard{TableID: t.ID, Shard: int32(i), At: int32(at)})
+					p.command(&catalog.SplitShard{TableID: t.ID, Shard: int32(i), At: int32(at), Why: why})
 					cuts++
 				}
 			}
