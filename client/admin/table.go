@@ -259,10 +259,21 @@ func (a *Admin) QueryTable(ctx context.Context, name string) (Routing, error) {
 // WaitReady waits until every partition of a table has a leader and all its
 // replicas.
 func (a *Admin) WaitReady(ctx context.Context, name string) error {
+	return a.waitFor(ctx, name, Routing.Healthy)
+}
+
+// WaitServing waits until every partition of a table has a leader. Replicas may be missing.
+func (a *Admin) WaitServing(ctx context.Context, name string) error {
+	return a.waitFor(ctx, name, func(r Routing) bool {
+		return len(r.Partitions) > 0 && !slices.ContainsFunc(r.Partitions, func(p Partition) bool { return p.Leader == "" })
+	})
+}
+
+func (a *Admin) waitFor(ctx context.Context, name string, done func(Routing) bool) error {
 	const every = 100 * time.Millisecond
 	for {
 		r, err := a.QueryTable(ctx, name)
-		if err == nil && r.Healthy() {
+		if err == nil && done(r) {
 			return nil
 		}
 		if err != nil && !errors.Is(err, ErrBusy) && !errors.Is(err, ErrNotReady) {

@@ -364,7 +364,7 @@ func runRecall(ctx context.Context, c *verbRun) error {
 		if err != nil {
 			return err
 		}
-		if err := a.WaitReady(ctx, t.Name); err != nil {
+		if err := a.WaitServing(ctx, t.Name); err != nil {
 			return err
 		}
 		return c.done(render.Summary{

@@ -8,6 +8,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	wire "github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -88,5 +91,16 @@ func TestMistakesAboutTables(t *testing.T) {
 			"ls -s lost":                                "lost",
 		})
 		require.Zero(t, s.kv.Count(""), "exit status 2 promises that nothing was sent")
+	})
+}
+
+func TestRecallWaitsForNoMissingReplica(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("drop temp")
+		alone := &wire.PartitionConfiguration{Pid: &base.Gpid{AppID: 1}, MaxReplicaCount: 3, Primary: new(base.RPCAddress),
+			HpPrimary: &base.HostPort{Host: "leader", Port: 1, Kind: base.HostPortSingle}}
+		s.kv.Script(fakekv.Match{RPC: "QUERY_PARTITION_CONFIG_BY_INDEX"}, 1000, fakekv.Action{Reply: &wire.QueryCfgResponse{
+			Err: base.ErrorCodeOf(code.OK), AppID: 1, PartitionCount: 1, Partitions: []*wire.PartitionConfiguration{alone}}})
+		s.ok("recall temp")
 	})
 }
