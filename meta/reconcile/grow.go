@@ -77,7 +77,8 @@ func relief(pic *picture, k Knobs) []placement.Move {
 func (l *Loop) watchLoad(pic *picture, now time.Time) {
 	busy := map[shardID]bool{}
 	for _, q := range pic.active {
-		if q.LeaderUp && pic.knobs.tooBusy(q.Writes) {
+		// The time begins anew after a split: the first reports still count the writes of both halves.
+		if q.LeaderUp && q.p.SplitAt == 0 && pic.knobs.tooBusy(q.Writes) {
 			busy[shardID{q.table.ID, q.index}] = true
 		}
 	}

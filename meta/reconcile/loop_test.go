@@ -262,6 +262,16 @@ func TestOnlyLastingLoadSplitsAShard(t *testing.T) {
 	}
 }
 
+func TestLoadBeforeASplitCausesNoSecondOne(t *testing.T) {
+	f := splittable(t)
+	f.rewrite(func(r *arion.ReplicaReport) { r.WritesPerSec = 10000 })
+	f.run(50)
+	require.NotEmpty(t, f.loop.busy)
+	f.run(15)
+	require.True(t, f.w.s.Table(1).Splitting())
+	require.Empty(t, f.loop.busy)
+}
+
 func TestLowerSizeLimitSplitsAnIdleShard(t *testing.T) {
 	f := splittable(t)
 	f.run(5)

@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/meta/catalog"
 )
 
 func numbered(id, since int64, reports ...*arion.ReplicaReport) *arion.SyncRequest {
@@ -35,6 +37,16 @@ func TestPartialSyncNeedsWhatItGoesOnFrom(t *testing.T) {
 		require.Equal(t, tc.taken, tr.Report(11, 1, 0, 2) != nil, name)
 		require.NotNil(t, tr.Report(11, 1, 0, 1), name)
 	}
+}
+
+func TestSizeFromBeforeASplitDoesNotCount(t *testing.T) {
+	tr, _ := newTracker()
+	split, behind := report(1, 5, 1), report(2, 5, 1)
+	split.EndSlot, split.SizeBytes, behind.EndSlot, behind.SizeBytes = 0x4000, 50, 0x8000, 100
+	tr.Synced(request(11, 1, split))
+	tr.Synced(request(12, 1, behind))
+	shard := catalog.Shard{Slots: key.Slots{To: 0x4000}, Replicas: []catalog.Replica{{ID: 1, NodeID: 11}, {ID: 2, NodeID: 12}}}
+	require.EqualValues(t, 50, tr.Shard(&catalog.Table{ID: 1, Shards: []catalog.Shard{shard}}, 0).SizeBytes)
 }
 
 func TestOnlyNewsWakesTheLoop(t *testing.T) {

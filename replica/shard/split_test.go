@@ -2,6 +2,7 @@ package shard
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -19,6 +20,7 @@ import (
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
+	"github.com/arionkv/arion/replica/engine/rocks"
 )
 
 const half = key.SlotCount / 2
@@ -68,6 +70,28 @@ func nameOf(half int32, i int) string {
 		if name := fmt.Sprintf("n%d", n); owner(name) == half {
 			return name
 		}
+	}
+}
+
+// A half that reported the size of the whole would be split again, down to single partitions.
+func TestHalvesReportTheirOwnSizeBeforeAnyCompaction(t *testing.T) {
+	opener, err := rocks.NewOpener(rocks.DefaultConfig())
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, opener.Close()) })
+	c := newCluster(t, opener, 3)
+	c.openAll(0)
+	value := make([]byte, 64<<10)
+	for i := range 12 {
+		_, _ = rand.Read(value)
+		c.put(0, nameOf(int32(i/8), i), string(value))
+	}
+	c.childOf(firstSplit)
+	c.split(firstSplit)
+	c.basesReady(3)
+	c.openAll(1)
+	for shard, records := range []int{8, 4} {
+		_, p := c.leader(int32(shard))
+		require.InEpsilon(t, records*len(value), p.Report().SizeBytes, 0.25)
 	}
 }
 
