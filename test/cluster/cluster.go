@@ -128,6 +128,9 @@ func (c *Cluster) Metas() []string { return c.metas }
 // Addr is the rpc address of a server, running or not.
 func (c *Cluster) Addr(name string) string { return c.nodes[name].cfg.RPC.Listen }
 
+// Dir is the directory of a server.
+func (c *Cluster) Dir(name string) string { return c.nodes[name].cfg.Node.Dir }
+
 // Names lists the servers, metas first.
 func (c *Cluster) Names() []string { return c.order }
 

@@ -6,7 +6,9 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -450,6 +452,19 @@ func TestSpaceComesBack(t *testing.T) {
 			}
 		}
 		return errors.New("no status")
+	})
+	f.eventually("the files hold each record once", func() error {
+		var sum int64
+		err := filepath.Walk(c.Dir("replica1"), func(path string, info fs.FileInfo, err error) error {
+			if err == nil && filepath.Ext(path) == ".sst" {
+				sum += info.Size()
+			}
+			return err
+		})
+		if ratio := float64(sum) / (4 * share); ratio < 0.7 || ratio > 1.3 {
+			return fmt.Errorf("files take %.1f times the records", ratio)
+		}
+		return err
 	})
 	for i := range records {
 		v, err := f.table.Get(f.ctx, fmt.Appendf(nil, "k%d", i), nil)
