@@ -61,6 +61,9 @@ const (
 	// maxOpening bounds replicas opened at once: opening is disk-bound, and a
 	// restart with hundreds of shards must not open them one by one either.
 	maxOpening = 8
+	// maxClosing bounds replicas closed at once when the node stops. It is larger because a leader
+	// mostly waits for its successor, and for a whole second if that one is stopping too.
+	maxClosing = 128
 	// reopenDelay is the pause after a replica failed to open.
 	reopenDelay = 5 * time.Second
 )

@@ -291,7 +291,7 @@ func (h *Host) closeAll() error {
 	h.mu.Unlock()
 	errs := make([]error, len(open))
 	var wg sync.WaitGroup
-	limit := make(chan struct{}, maxOpening)
+	limit := make(chan struct{}, maxClosing)
 	for i, s := range open {
 		wg.Go(func() {
 			limit <- struct{}{}
