@@ -170,7 +170,7 @@ func (t *transport) receive(c net.Conn) error {
 	if err != nil {
 		return err
 	}
-	in := t.inlet.intake(c)
+	in := t.inlet.intake(newBufferedConn(c))
 	defer in.Release()
 	var buf []byte
 	var batch raftpb.MessageBatch

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"bufio"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/internal/admission"
+	"github.com/arionkv/arion/internal/socket"
 )
 
 // The raft connection. The dialling side begins with a hello and then only
@@ -103,6 +105,18 @@ func writeFrame(c net.Conn, body []byte) error {
 	}
 	return nil
 }
+
+// bufferedConn gets header and body of a small frame with one system call.
+type bufferedConn struct {
+	net.Conn
+	in *bufio.Reader
+}
+
+func newBufferedConn(c net.Conn) bufferedConn {
+	return bufferedConn{c, bufio.NewReader(socket.NewReader(c))}
+}
+
+func (c bufferedConn) Read(b []byte) (int, error) { return c.in.Read(b) }
 
 // readFrame reads one frame, whose body is valid until the next. It returns io.EOF if
 // the peer closed between frames.

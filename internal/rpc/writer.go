@@ -163,6 +163,9 @@ func (c *conn) writeLoop() {
 	runtime.Gosched()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if !c.closed && len(c.sending) == 0 && c.tryWriteAndRelock() {
+		return
+	}
 	for !c.closed && c.nextLocked() {
 		b := c.sending[c.sent:]
 		c.mu.Unlock()

@@ -2,12 +2,15 @@
 
 package socket
 
-import "net"
+import (
+	"io"
+	"net"
+)
 
 // Direct needs system calls that this platform lacks: it is never usable.
-type Direct struct{}
+type Direct struct{ io.Reader }
 
-func NewReader(net.Conn) *Direct { return new(Direct) }
+func NewReader(nc net.Conn) *Direct { return &Direct{nc} }
 
 func NewWriter(net.Conn) *Direct { return new(Direct) }
 

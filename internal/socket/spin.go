@@ -28,14 +28,13 @@ type Spinners struct{ last atomic.Pointer[Spinner] }
 // Spinner reads one connection, on one goroutine.
 type Spinner struct {
 	all         *Spinners
-	nc          net.Conn
 	direct      *Direct
 	pause, left int // waits to go without: after the last failure, from now on
 }
 
 // New reads nc.
 func (all *Spinners) New(nc net.Conn) *Spinner {
-	return &Spinner{all: all, nc: nc, direct: NewReader(nc)}
+	return &Spinner{all: all, direct: NewReader(nc)}
 }
 
 // Read is the connection's Read. With hope, which says that bytes are likely to come
@@ -53,7 +52,7 @@ func (s *Spinner) Read(b []byte, hope bool) (int, error) {
 			return n, nil
 		}
 	}
-	return s.nc.Read(b)
+	return s.direct.Read(b)
 }
 
 func (s *Spinner) due() bool {
