@@ -51,6 +51,8 @@ func (t *Table) Reach(ctx context.Context, at store.Store) (plan.Reach, error) {
 			return plan.Reach{}, fmt.Errorf("table %s: %w", t.Name, err)
 		}
 	}
+	// A shard whose archive is behind may have had the same command earlier.
+	r.Losses = slices.DeleteFunc(r.Losses, func(l plan.Loss) bool { return l.UnixMS-1 > r.UntilMS })
 	return r, nil
 }
 
