@@ -37,6 +37,7 @@ func TestDamageMetByGetsThatCameTogether(t *testing.T) {
 	hash, err := key.HashOf(encoded)
 	require.NoError(t, err)
 	get := frame.Header{Proto: frame.ProtoTHFT0, AppID: id, PartitionIndex: key.PartitionIndex(hash, 2), PartitionHash: hash, Name: frame.RPCGet}
+	get.Reroutes = true // or the gets would be forwarded
 	leader := func() string {
 		routing, err := a.QueryTable(t.Context(), "t")
 		require.NoError(t, err)
