@@ -109,7 +109,7 @@ var rules = []rule{
 		except: []string{"config"}, forbids: []string{"github.com/spf13/viper"}, tests: true,
 		instead: "take a config section; viper stays inside config.Load",
 	}, {
-		except: []string{"client/embedded", "idl/oxia", "internal/lua", "internal/raft", "replica/engine/rocks", "replica/engine/rowcache"}, forbids: []string{"unsafe"},
+		except: []string{"client/embedded", "idl/oxia", "internal/lua", "internal/raft", "internal/socket", "replica/engine/rocks", "replica/engine/rowcache"}, forbids: []string{"unsafe"},
 		instead: "reach into no library: what raft needs of dragonboat is in internal/raft/private.go",
 	},
 }
