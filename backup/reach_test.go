@@ -80,3 +80,13 @@ func TestLossesOfShardsAreMerged(t *testing.T) {
 	}
 	require.Equal(t, again, a.Losses[0], "the oldest has made room")
 }
+
+func TestLossesBeyondTheReachAreNotAdvised(t *testing.T) {
+	p := newPlace(t)
+	m := archivedBackup(p)
+	losses := []plan.Loss{{UnixMS: 100, What: "clear"}, {UnixMS: 101, What: "drop"}}
+	require.NoError(t, series.SetHead(p.ctx, p, Head{Slots: key.AllSlots, Begin: 10, Page: 40, Version: 40, UntilMS: 100, Losses: losses}))
+	r, err := m.Tables[0].Reach(p.ctx, p)
+	require.NoError(t, err)
+	require.Equal(t, plan.Reach{UntilMS: 99, Losses: losses[:1]}, r)
+}
