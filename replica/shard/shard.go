@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,19 +79,19 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	orDefault(&o.SnapshotEntries, uint64(config.Default().Raft.SnapshotEntries))
-	orDefault(&o.CompactionOverhead, 10000)
-	orDefault(&o.QueueOps, 4096)
-	orDefault(&o.QueueBytes, 64<<20)
-	orDefault(&o.QueueWait, time.Second)
-	orDefault(&o.QueueReads, 65536)
-	orDefault(&o.Window, 4)
-	orDefault(&o.EntryOps, 1024)
-	orDefault(&o.EntryBytes, 1<<20)
-	orDefault(&o.ProposalTimeout, 10*time.Second)
-	orDefault(&o.UncertainTimeout, 2*time.Second)
-	orDefault(&o.ReadTimeout, 2*time.Second)
-	orDefault(&o.CloseTimeout, 15*time.Second)
+	o.SnapshotEntries = cmp.Or(o.SnapshotEntries, uint64(config.Default().Raft.SnapshotEntries))
+	o.CompactionOverhead = cmp.Or(o.CompactionOverhead, 10000)
+	o.QueueOps = cmp.Or(o.QueueOps, 4096)
+	o.QueueBytes = cmp.Or(o.QueueBytes, 64<<20)
+	o.QueueWait = cmp.Or(o.QueueWait, time.Second)
+	o.QueueReads = cmp.Or(o.QueueReads, 65536)
+	o.Window = cmp.Or(o.Window, 4)
+	o.EntryOps = cmp.Or(o.EntryOps, 1024)
+	o.EntryBytes = cmp.Or(o.EntryBytes, 1<<20)
+	o.ProposalTimeout = cmp.Or(o.ProposalTimeout, 10*time.Second)
+	o.UncertainTimeout = cmp.Or(o.UncertainTimeout, 2*time.Second)
+	o.ReadTimeout = cmp.Or(o.ReadTimeout, 2*time.Second)
+	o.CloseTimeout = cmp.Or(o.CloseTimeout, 15*time.Second)
 	if o.Clock == nil {
 		o.Clock = &clock.Clock{}
 	}
@@ -98,13 +99,6 @@ func (o Options) withDefaults() Options {
 		o.check = checkEntry
 	}
 	return o
-}
-
-func orDefault[T comparable](v *T, d T) {
-	var zero T
-	if *v == zero {
-		*v = d
-	}
 }
 
 const (
