@@ -95,10 +95,8 @@ func (m *machine) beforeLoad(h *Handle, entry command.Entry) error {
 	if !ingests {
 		return nil
 	}
-	if m.pending {
-		if err := m.endRun(h); err != nil {
-			return err
-		}
+	if err := m.endRun(h); err != nil {
+		return err
 	}
 	staged, err := Staging(m.place.dir).Staged(l.Plan)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

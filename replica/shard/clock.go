@@ -34,10 +34,8 @@ func (m *machine) setsClockBack(entry command.Entry) bool {
 // deleteExpired ends the run and deletes what no entry can see any more. If the process
 // dies in between, the entry comes again.
 func (m *machine) deleteExpired(h *Handle) error {
-	if m.pending {
-		if err := m.endRun(h); err != nil {
-			return err
-		}
+	if err := m.endRun(h); err != nil {
+		return err
 	}
 	if err := m.deleteExpiredIn(h, nil, engine.InternalPrefix); err != nil {
 		return err

@@ -270,7 +270,7 @@ func (m *machine) update(entries []statemachine.Entry) (err error) {
 		if err := m.applyEntry(h, entries[i]); err != nil {
 			return err
 		}
-		if m.pending && (m.batch.Size() >= maxRunBytes || i == len(entries)-1 || m.marker != 0 || m.ingesting != nil) {
+		if m.batch.Size() >= maxRunBytes || i == len(entries)-1 || m.marker != 0 || m.ingesting != nil {
 			if err := m.endRun(h); err != nil {
 				return err
 			}
@@ -357,6 +357,9 @@ func (m *machine) fail(reason error) {
 // The answers come last, so that a client which has its acknowledgement finds the write, and the
 // state that goes with it, in any later read.
 func (m *machine) endRun(h *Handle) error {
+	if !m.pending {
+		return nil
+	}
 	m.applier.AppendState(m.batch)
 	if err := m.store(h); err != nil {
 		return err

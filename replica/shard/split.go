@@ -183,10 +183,8 @@ func (m *machine) beforeSplit(h *Handle, entry command.Entry) error {
 	if !m.applier.State().News(s) {
 		return nil
 	}
-	if m.pending {
-		if err := m.endRun(h); err != nil {
-			return err
-		}
+	if err := m.endRun(h); err != nil {
+		return err
 	}
 	if m.splits != nil {
 		m.splits()
