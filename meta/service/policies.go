@@ -282,6 +282,9 @@ func (s *Service) queryPolicies(ctx context.Context, q *admin.ConfigurationQuery
 		}
 		var infos []*admin.BackupEntry
 		for _, b := range all[max(0, len(all)-int(max(q.BackupInfoCount, 0))):] {
+			if p.Run != "" && b.began == millisOf(p.Run) {
+				b.ended = 0 // it may be whole, but modifyPolicy would still say that it is being made
+			}
 			infos = append(infos, &admin.BackupEntry{BackupID: b.began, StartTimeMs: b.began, EndTimeMs: b.ended, AppIds: append([]int32{}, b.tables...)})
 		}
 		r.Policys, r.BackupInfos = append(r.Policys, s.entryOf(state, p)), append(r.BackupInfos, infos)
