@@ -112,7 +112,8 @@ type origin struct {
 }
 
 // encodeState writes the kind, the number of origins, and each: id, boot, seq, number of reports, reports.
-func encodeState(origins []origin) []byte {
+// Then come the number of later deltas, and each as in a packet of one report.
+func encodeState(origins []origin, later ...delta) []byte {
 	b := []byte{kindState}
 	b = binary.AppendUvarint(b, uint64(len(origins)))
 	for _, o := range origins {
@@ -124,13 +125,16 @@ func encodeState(origins []origin) []byte {
 			b = appendReport(b, r)
 		}
 	}
+	b = binary.AppendUvarint(b, uint64(len(later)))
+	for _, n := range later {
+		b = append(b, n.encode()...)
+	}
 	return b
 }
 
-func decodeState(b []byte) ([]origin, error) {
+func decodeState(b []byte) (out []origin, later []delta, err error) {
 	d := newDecoder(b)
 	d.kind(kindState)
-	var out []origin
 	total := 0
 	for n := d.count(4, maxOrigins); n > 0 && d.OK(); n-- {
 		o := origin{node: d.int(), boot: d.int(), seq: d.Uint()}
@@ -143,7 +147,11 @@ func decodeState(b []byte) ([]origin, error) {
 		}
 		out = append(out, o)
 	}
-	return out, d.Finish()
+	for n := d.count(minReportBytes, maxQueuedDeltas); n > 0 && d.OK(); n-- {
+		d.kind(kindDelta)
+		later = append(later, delta{d.int(), d.int(), d.Uint(), d.report()})
+	}
+	return out, later, d.Finish()
 }
 
 // appendReport writes the fields that gossip carries. Members and error texts go with SYNC only.

@@ -40,20 +40,42 @@ func (d *delegate) GetBroadcasts(overhead, limit int) [][]byte {
 	return d.queue.GetBroadcasts(overhead, limit)
 }
 
-// LocalState gives all that this node knows, for an exchange over TCP.
-func (d *delegate) LocalState(bool) []byte { return encodeState((*Gossip)(d).reports.state()) }
+// LocalState gives all that this node knows, for an exchange over TCP. A node that joins has missed
+// the broadcasts so far, and therefore also gets the deltas that are newer than the full sets.
+func (d *delegate) LocalState(join bool) []byte {
+	var later []delta
+	if join {
+		later = d.reports.deltas(func(n delta, full uint64) bool { return n.seq > full })
+	}
+	return encodeState(d.reports.state(), later...)
+}
 
 // MergeRemoteState takes the other side of such an exchange.
-func (d *delegate) MergeRemoteState(b []byte, _ bool) {
+func (d *delegate) MergeRemoteState(b []byte, join bool) {
 	g := (*Gossip)(d)
-	origins, err := decodeState(b)
+	origins, later, err := decodeState(b)
 	if err != nil {
 		g.metrics.malformed.Inc()
 		return
 	}
-	for _, o := range origins {
-		if g.reports.takeFull(o) && g.opts.OnReport != nil {
+	for i, o := range origins {
+		if !g.reports.takeFull(o) {
+			continue
+		}
+		if g.opts.OnReport != nil {
 			g.opts.OnReport(o.node, g.reports.of(o.node), true) // with the deltas that have overtaken o
+		}
+		// The first set is the sender's own. Its deltas will be no news here and so will not be
+		// carried on, although this may be the only node that it knows yet.
+		if join && i == 0 {
+			for _, n := range g.reports.deltas(func(n delta, _ uint64) bool { return n.node == o.node }) {
+				g.broadcast(n)
+			}
+		}
+	}
+	for _, n := range later {
+		if g.reports.takeDelta(n) && g.opts.OnReport != nil {
+			g.opts.OnReport(n.node, []*arion.ReplicaReport{n.report}, false)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 
 	"github.com/hashicorp/memberlist"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
@@ -167,5 +168,41 @@ func TestAnswersAreCheckedLikeRequests(t *testing.T) {
 			require.NoError(t, s.Close())
 			require.Zero(t, s.t.budget.Used())
 		})
+	}
+}
+
+// join exchanges states as memberlist does: each side sends its own before it merges the other's.
+func join(newcomer, seed *Gossip) {
+	sent, answer := (*delegate)(newcomer).LocalState(true), (*delegate)(seed).LocalState(true)
+	(*delegate)(seed).MergeRemoteState(sent, true)
+	(*delegate)(newcomer).MergeRemoteState(answer, true)
+}
+
+// Servers forward requests by these reports, and the periodic exchange comes too late for a client.
+func TestLeaderIsKnownInWhateverOrderNodesJoin(t *testing.T) {
+	// a and b join through the seed; at e, a is elected.
+	for _, order := range []string{"abe", "aeb", "bae", "bea", "eab", "eba"} {
+		seed, _ := offline(1)
+		a, _ := offline(2)
+		b, seenByB := offline(3)
+		a.SetReports([]*arion.ReplicaReport{report(1, 0, 1, 1, 0)})
+		members := []*Gossip{seed}
+		for _, step := range order {
+			if newcomer := map[rune]*Gossip{'a': a, 'b': b}[step]; newcomer != nil {
+				join(newcomer, seed)
+				members = append(members, newcomer)
+			} else {
+				a.SetReports([]*arion.ReplicaReport{report(1, 0, 1, 2, 1)})
+			}
+			// Packets go only by way of the seed, as they do while a and b have not heard of each other.
+			for _, hop := range [][2]*Gossip{{a, seed}, {seed, b}} {
+				for _, packet := range hop[0].packets() {
+					if slices.Contains(members, hop[0]) && slices.Contains(members, hop[1]) {
+						(*delegate)(hop[1]).NotifyMsg(packet)
+					}
+				}
+			}
+		}
+		assert.EqualValues(t, 2, seenByB.term(2, 1, 0, 1), order)
 	}
 }

@@ -45,10 +45,11 @@ const (
 	pushPull        = 7 * time.Second // whole state with one random node; heals what packets lost
 	toTheDead       = 30 * time.Second
 	streamTimeout   = 3 * time.Second
-	rejoinInterval  = 3 * time.Second // seeds that are not members are tried again this often
-	packetSize      = 1400            // fits an Ethernet frame
-	handoffDepth    = 1024            // packets waiting to be handled; beyond, memberlist drops
-	maxQueuedDeltas = 4096            // reports waiting to be broadcast; the oldest go first, push-pull brings them later
+	rejoinInterval  = 3 * time.Second       // seeds that are not members are tried again this often
+	firstRejoin     = 25 * time.Millisecond // and sooner at first, since they often start together with this node
+	packetSize      = 1400                  // fits an Ethernet frame
+	handoffDepth    = 1024                  // packets waiting to be handled; beyond, memberlist drops
+	maxQueuedDeltas = 4096                  // reports waiting to be broadcast; the oldest go first, push-pull brings them later
 )
 
 // Member is a node as gossip sees it.
@@ -245,7 +246,7 @@ func (g *Gossip) joinLoop(ctx context.Context) {
 	defer g.done.Done()
 	wait := time.NewTimer(0)
 	defer wait.Stop()
-	for {
+	for pause := firstRejoin; ; pause = min(2*pause, rejoinInterval) {
 		select {
 		case <-ctx.Done():
 			return
@@ -261,7 +262,7 @@ func (g *Gossip) joinLoop(ctx context.Context) {
 				g.log.WithError(err).WithField("seed", seed).Debug("gossip seed not reached")
 			}
 		}
-		wait.Reset(rejoinInterval)
+		wait.Reset(pause)
 	}
 }
 

@@ -183,7 +183,7 @@ func TestDeltaFitsPacket(t *testing.T) {
 func FuzzDecode(f *testing.F) {
 	f.Add(appendEndpoint(nil, &arion.NodeEndpoint{NodeID: 7, Boot: 3, RPCAddress: "a:1", Zone: "z"}))
 	f.Add(delta{1, 2, 3, report(1, 2, 3, 4, 5)}.encode())
-	f.Add(encodeState([]origin{{1, 2, 3, []*arion.ReplicaReport{report(1, 2, 3, 4, 5)}}, {node: 9}}))
+	f.Add(encodeState([]origin{{1, 2, 3, []*arion.ReplicaReport{report(1, 2, 3, 4, 5)}}, {node: 9}}, delta{1, 2, 4, report(1, 2, 3, 5, 5)}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if e, err := decodeEndpoint(b); err == nil {
 			again, err := decodeEndpoint(appendEndpoint(nil, e))
@@ -194,10 +194,11 @@ func FuzzDecode(f *testing.F) {
 			_, err := decodeDelta(ds[0].encode())
 			require.NoError(t, err)
 		}
-		if os, err := decodeState(b); err == nil {
-			again, err := decodeState(encodeState(os))
+		if os, later, err := decodeState(b); err == nil {
+			again, laterAgain, err := decodeState(encodeState(os, later...))
 			require.NoError(t, err)
 			require.Equal(t, os, again)
+			require.Equal(t, later, laterAgain)
 		}
 	})
 }

@@ -205,6 +205,21 @@ func (s *reports) state() []origin {
 	return out
 }
 
+// deltas returns up to maxQueuedDeltas of the latest reports. wanted chooses them; full is the
+// sequence number of their node's full set.
+func (s *reports) deltas(wanted func(n delta, full uint64) bool) (out []delta) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for node, l := range s.lives {
+		for _, e := range l.entries {
+			if n := (delta{node, l.boot, e.seq, e.report}); len(out) < maxQueuedDeltas && wanted(n, l.full) {
+				out = append(out, n)
+			}
+		}
+	}
+	return out
+}
+
 func (l *life) origin(node int64) origin { return origin{node, l.boot, l.full, l.whole} }
 
 func reportsIn(entries map[replicaKey]entry) []*arion.ReplicaReport {
