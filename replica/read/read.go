@@ -127,9 +127,10 @@ func (r *Reader) check(v *View, stored []byte) (kv.Status, error) {
 // judge decodes the stored value of the key encoded. For a live record it fills rec, whose Value
 // then aliases stored. An expired or dropped record is NotFound, and leaves rec unchanged.
 func judge(encoded, stored []byte, now moment, rec *kv.Record) (kv.Status, error) {
-	h, value, err := decodeRecord(encoded, stored)
+	h, value, err := record.Decode(stored) // directly: passing the header on again costs a scan 5 %
 	switch {
 	case err != nil:
+		err = corrupt(encoded, err)
 		return statusOf(err), err
 	case h.ExpiredAt(now.sec), row.Dropped(now.drops, encoded, value, h.Index, h.WriteTimeMS):
 		return kv.NotFound, nil
@@ -143,9 +144,13 @@ func judge(encoded, stored []byte, now moment, rec *kv.Record) (kv.Status, error
 func decodeRecord(encoded, stored []byte) (record.Header, []byte, error) {
 	h, value, err := record.Decode(stored)
 	if err != nil {
-		return h, nil, fmt.Errorf("record %x: %w: %w", encoded, engine.ErrCorruption, err)
+		return h, nil, corrupt(encoded, err)
 	}
 	return h, value, nil
+}
+
+func corrupt(encoded []byte, err error) error {
+	return fmt.Errorf("record %x: %w: %w", encoded, engine.ErrCorruption, err)
 }
 
 // statusOf says to a client what an engine's error means.

@@ -3,6 +3,7 @@
 #define ARION_ROCKS_DB_H
 
 #include <rocksdb/db.h>
+#include <rocksdb/perf_level.h>
 
 #include <atomic>
 #include <memory>
@@ -52,6 +53,8 @@ struct arion_db {
   std::atomic<bool> fill_cache{true};
 
   rocksdb::ReadOptions Reads() const {
+    // By default each thread counts its comparisons and steps for a profile that nobody reads.
+    rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
     rocksdb::ReadOptions o;
     o.fill_cache = fill_cache.load(std::memory_order_relaxed);
     return o;
