@@ -31,6 +31,7 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/internal/tracing"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -38,6 +39,8 @@ import (
 	"github.com/arionkv/arion/replica/bulkload"
 	"github.com/arionkv/arion/replica/compact"
 	"github.com/arionkv/arion/replica/duplicate"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/host"
@@ -73,6 +76,11 @@ type Options struct {
 	// Rules, as JSON, turn the guard on.
 	Rules    string
 	DiskFull bool
+	// Faults, if set, strike the engines of all shards.
+	Faults *faulty.Plan
+	// Skew, if set, is added to the node's wall clock.
+	Skew   func() time.Duration
+	Tracer *tracing.Tracer
 }
 
 // Node is a replica server without fronts.
@@ -113,7 +121,7 @@ func Start(t testing.TB, o Options) *Node {
 	n.Guard.Peer = n.identify
 	n.openHost(t.TempDir())
 	log, hook := test.NewNullLogger()
-	n.Log, n.Gate = hook, gate.New(gate.Options{Host: n.Host, Node: self, Cluster: n, Guard: n.Guard, Log: logrus.NewEntry(log), Registerer: n.Registry})
+	n.Log, n.Gate = hook, gate.New(gate.Options{Host: n.Host, Node: self, Cluster: n, Guard: n.Guard, Tracer: o.Tracer, Log: logrus.NewEntry(log), Registerer: n.Registry})
 	t.Cleanup(n.Gate.Close)
 	for p := range o.Shards {
 		n.Await("a shard", func() bool {
@@ -147,8 +155,11 @@ func (n *Node) openHost(dir string) {
 	log, groups, throttles := obs.Discard(), n.openRaft(dir), throttle.NewKeeper()
 	metrics, err := shard.NewMetrics(n.Registry)
 	require.NoError(n.t, err)
-	n.Clock, err = clock.Open(dir, log, n.Registry)
-	require.NoError(n.t, err)
+	n.Clock = clock.New(clock.Options{Log: log, Skew: n.o.Skew})
+	var engines engine.Opener = mem.Opener{}
+	if n.o.Faults != nil {
+		engines = faulty.Opener{Base: engines, Plan: n.o.Faults}
+	}
 	var lowWater int64
 	if n.o.DiskFull {
 		lowWater = 1 << 60
@@ -158,11 +169,11 @@ func (n *Node) openHost(dir string) {
 		Open: func(a *arion.ReplicaAssignment, dir string, _ shard.Replay, changed func()) (*shard.Shard, error) {
 			return shard.Open(context.Background(), shard.Options{
 				Assignment: a, Dir: dir, ParentDir: shard.DirOf(filepath.Dir(dir), Table, 0, self, firstGroup),
-				Raft: groups, Opener: mem.Opener{}, Metrics: metrics, Clock: n.Clock, Log: log, Changed: func(*shard.Shard) { changed() },
+				Raft: groups, Opener: engines, Metrics: metrics, Clock: n.Clock, Log: log, Changed: func(*shard.Shard) { changed() },
 			})
 		},
 		Life:  host.Life{Log: groups.LogPosition, Accepted: func() error { return nil }},
-		Learn: func(int64, []*arion.NodeEndpoint) {}, Publish: func([]*arion.ReplicaReport) {},
+		Learn: func(int64, []*arion.NodeEndpoint) {}, Publish: func([]*arion.ReplicaReport) {}, Members: groups.CommittedMembers,
 		Scans: read.NewContextTable(read.ContextOptions{}), Disk: host.NewDisk(dir, lowWater, log), Throttles: throttles,
 		Compactions: compact.NewRunner(log, time.Now), Sweeps: sweep.NewRunner(log), Indexes: index.NewRunner(log),
 		Archives: archive.New(nil, log), Duplicates: duplicate.New(time.Now, dir, log),
