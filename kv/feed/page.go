@@ -74,6 +74,7 @@ func Filter(page []byte, pass func(*Change) bool) ([]byte, error) {
 		w.Reset(Stamp(batch))
 		err = Read(batch, func(c *Change) error {
 			if pass(c) {
+				w.FromPegasus = c.FromPegasus
 				w.add(c)
 			}
 			if c.Ends {

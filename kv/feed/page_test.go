@@ -36,6 +36,8 @@ func TestFilterKeepsStepsAndVersions(t *testing.T) {
 		for range 1 + r.IntN(3) {
 			for range 1 + r.IntN(3) {
 				c := randomChange(r, 1000+version)
+				c.FromPegasus = r.IntN(2) == 0
+				w.FromPegasus = c.FromPegasus
 				if w.add(&c); pass(&c) {
 					want[version] = append(want[version], c)
 				}
