@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -133,16 +134,9 @@ var commands = map[string]Rights{
 	"bulk_load.start": Control | Read | Write, "replica.ingest": Control | Read | Write, "bulk_load.list": List, "replica.bulk-loads": List,
 }
 
-// Command is the right on the cluster that a remote command needs.
-func Command(name string, args ...string) Rights {
-	if name == "replica.clock" && len(args) > 0 {
-		return Control // it sets clocks back, and deletes what had expired
-	}
-	if r := commands[name]; r != 0 {
-		return r
-	}
-	return Control
-}
+// Command is the right on the cluster that a remote command needs. It goes by the name alone, so
+// a command that needs only List must change nothing, whatever its arguments.
+func Command(name string) Rights { return cmp.Or(commands[name], Control) }
 
 // Path is the right on the cluster that an HTTP path needs; 0: none.
 func Path(path string) Rights {

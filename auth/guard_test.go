@@ -78,7 +78,7 @@ func TestWhatIsNotListedIsForFew(t *testing.T) {
 	require.ErrorContains(t, guardOf(&r).Enter(&Caller{name: "ada"}, Calls["a new call"]), "only servers")
 	require.Equal(t, Control, Command("a new command"))
 	require.Equal(t, List, Command("replica.clock"))
-	require.Equal(t, Control, Command("replica.clock", "all", "yes"))
+	require.Equal(t, Control, Command("replica.set-clock-back"))
 	for _, path := range []string{"", "/new", "/healthz/x", "/consoles", "/api/v2/x", "/metrics"} {
 		require.NotZero(t, Path(path), path)
 	}

@@ -22,7 +22,7 @@ func TestCommandsAboutShards(t *testing.T) {
 		require.ErrorContains(t, err, problem)
 	}
 	for _, unconfirmed := range []string{"all", "1.0", "yes", "all no", "all yes please"} { // it deletes records
-		_, err := s.shardClocks(strings.Fields(unconfirmed))
+		_, err := s.setClocksBack(strings.Fields(unconfirmed))
 		require.ErrorContains(t, err, "`all yes`")
 	}
 	for id, want := range map[string]int{"1": http.StatusOK, "2": http.StatusNotFound, "t": http.StatusBadRequest} {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/arionkv/arion/internal/remotecmd"
 	"github.com/arionkv/arion/replica/host"
 )
 
@@ -20,23 +19,35 @@ const (
 	clockBackTimeout = time.Minute
 )
 
-// clockCommand shows shard clocks that are ahead, and sets them back.
-func (s *Server) clockCommand() remotecmd.Command {
-	return remotecmd.Command{
-		Name: "replica.clock", Args: "[all|TABLE.SHARD yes]", Run: s.shardClocks,
-		Help: "shards led here whose clock is ahead, so that records with a TTL end early; with yes it is set back, " +
-			"and what had expired by it is deleted for good",
+// showClocks answers replica.clock.
+func (s *Server) showClocks(args []string) (string, error) {
+	if len(args) > 0 {
+		return "", errors.New("want no arguments; replica.set-clock-back changes clocks")
 	}
+	return s.eachClockAhead(nil, func(r *host.Replica, ahead time.Duration) string {
+		return fmt.Sprintf("%s is %v ahead", r.Name(), ahead)
+	})
 }
 
-func (s *Server) shardClocks(args []string) (string, error) {
-	set := len(args) == 2 && args[1] == "yes"
-	if len(args) > 0 && !set {
-		return "", errors.New("want nothing, or `all yes`, or a shard such as `2.0 yes`")
+// setClocksBack answers replica.set-clock-back. It wants a confirmation because it deletes records.
+func (s *Server) setClocksBack(args []string) (string, error) {
+	if len(args) != 2 || args[1] != "yes" {
+		return "", errors.New("want `all yes`, or a shard such as `2.0 yes`")
 	}
-	if set && args[0] == "all" {
+	if args[0] == "all" {
 		args = nil
 	}
+	return s.eachClockAhead(args, func(r *host.Replica, ahead time.Duration) string {
+		if err := setClockBack(r); err != nil {
+			return fmt.Sprintf("%s: %v", r.Name(), err)
+		}
+		return fmt.Sprintf("%s was %v ahead and is set back", r.Name(), ahead)
+	})
+}
+
+// eachClockAhead calls visit for the selected shards that are led here and whose clock is ahead,
+// and joins the lines that it returns.
+func (s *Server) eachClockAhead(args []string, visit func(*host.Replica, time.Duration) string) (string, error) {
 	replicas, err := s.selected(args)
 	if err != nil {
 		return "", err
@@ -44,18 +55,9 @@ func (s *Server) shardClocks(args []string) (string, error) {
 	var lines []string
 	for _, name := range slices.Sorted(maps.Keys(replicas)) {
 		r := replicas[name]
-		ahead := r.ClockAhead()
-		if !r.Leading() || ahead < aheadNoticed {
-			continue
+		if ahead := r.ClockAhead(); r.Leading() && ahead >= aheadNoticed {
+			lines = append(lines, visit(r, ahead.Round(time.Second)))
 		}
-		line := fmt.Sprintf("%s is %v ahead", name, ahead.Round(time.Second))
-		if set {
-			line = fmt.Sprintf("%s was %v ahead and is set back", name, ahead.Round(time.Second))
-			if err := setClockBack(r); err != nil {
-				line = fmt.Sprintf("%s: %v", name, err)
-			}
-		}
-		lines = append(lines, line)
 	}
 	if len(lines) == 0 {
 		return "no shard led here has a clock that is ahead", nil

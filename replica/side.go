@@ -125,7 +125,14 @@ func (s *Server) commands() *remotecmd.Registry {
 		Name: "replica.checksum", Args: "[table.shard]", Run: s.checksum,
 		Help: "digest of the live records of one replica, or of all: equal on all replicas of a shard at the same applied index",
 	})
-	r.Add(s.clockCommand())
+	r.Add(remotecmd.Command{
+		Name: "replica.clock", Run: s.showClocks,
+		Help: "shards led here whose clock is ahead, so that records with a TTL end early",
+	})
+	r.Add(remotecmd.Command{
+		Name: "replica.set-clock-back", Args: "all|TABLE.SHARD yes", Run: s.setClocksBack,
+		Help: "set the clock of such shards back; what had expired by it is deleted for good",
+	})
 	r.Add(remotecmd.Command{
 		Name: "replica.compare", Args: "[table.shard]", Run: s.compare,
 		Help: "have the shards that this server leads compared now; those that differ are in repair.status of the metas",

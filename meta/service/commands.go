@@ -46,7 +46,7 @@ func (s *Service) acceptCommand(req *rpc.Request) {
 		req.Reply(&base.String{V: s.whoami(req.Who())})
 		return
 	}
-	e := auth.Event{Remote: req.Remote, Call: audited(q), Want: auth.Command(q.Cmd, q.Arguments...)}
+	e := auth.Event{Remote: req.Remote, Call: audited(q), Want: auth.Command(q.Cmd)}
 	e.Err = s.o.Guard.May(req.Who(), e.Want, "")
 	if q.Cmd == hidesContentsCommand && s.o.Guard.MayAnywhere(req.Who(), auth.Read) {
 		e.Err = nil // the console asks for users of single tables, too

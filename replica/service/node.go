@@ -91,7 +91,7 @@ func (s *Service) remoteCommand(req *rpc.Request) {
 	if !req.DecodeOrFail(cmd) {
 		return
 	}
-	e := auth.Event{Remote: req.Remote, Call: cmd.Cmd, Want: auth.Command(cmd.Cmd, cmd.Arguments...)}
+	e := auth.Event{Remote: req.Remote, Call: cmd.Cmd, Want: auth.Command(cmd.Cmd)}
 	if e.Err = s.o.Guard.May(req.Who(), e.Want, ""); e.Err != nil {
 		s.o.Guard.Audit(req.Who(), e)
 		req.Reply(&base.String{V: "error: " + e.Err.Error()})
