@@ -9,6 +9,7 @@
 //	pattern.go patterns of tables, and parts of a table
 //	quota.go   rates; usage.go counts connections
 //	guard.go   the one place that is asked
+//	sweep.go   forgets users and addresses that have gone
 //	calls.go   what each call, remote command and HTTP path needs
 //	secret.go  passwords and tokens, of which only hashes are kept
 //	cert/      certificates

@@ -32,6 +32,7 @@ type Guard struct {
 	secret [32]byte
 	logins loginCache
 	usage  usage
+	swept  atomic.Int64 // time of the last sweep, in nanoseconds since epoch
 }
 
 // NewGuard makes a guard. rules gives those in force, the same pointer as long as they are;

@@ -87,6 +87,9 @@ type Meter struct {
 	quota                Quota
 	refused              *atomic.Uint64
 	reads, writes, bytes bucket
+	// retired is set once the guard has forgotten the meter. Callers then look up their user's next
+	// one, or old and new connections would have a quota each.
+	retired atomic.Bool
 }
 
 // Meter returns the meter that all connections of the caller's user share on this server, or nil if

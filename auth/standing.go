@@ -3,6 +3,7 @@ package auth
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/arionkv/arion/auth/cert"
 )
@@ -26,13 +27,14 @@ type grant struct {
 }
 
 // standingOf returns the caller's current rights. The cached result is used until the rules are
-// replaced, which a pointer comparison detects, or the provider's token expires. Concurrent
-// requests may each recompute it, which is harmless.
+// replaced, which a pointer comparison detects, the provider's token expires, or the meter is
+// retired. Concurrent requests may each recompute it, which is harmless.
 func (g *Guard) standingOf(c *Caller) *standing {
 	rules := g.rules()
-	if s := c.standing.Load(); s != nil && s.rules == rules && (s.lapsed || !c.expired.Load()) {
+	if s := c.standing.Load(); s != nil && s.rules == rules && (s.lapsed || !c.expired.Load()) && !s.meter.isRetired() {
 		return s
 	}
+	g.sweep(time.Now())
 	s := rules.standingOf(c)
 	s.meter = g.usage.meter(s.name, s.quota)
 	c.standing.Store(s)

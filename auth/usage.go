@@ -9,9 +9,6 @@ import (
 )
 
 const (
-	// maxMeters bounds the meters of users and quotas that are long gone. Beyond it all are
-	// forgotten, and new connections begin with new ones.
-	maxMeters = 16 * MaxUsers
 	// maxUnproven addresses are remembered, each for unprovenLife after its last connection. They
 	// are labels of a metric.
 	maxUnproven  = 64
@@ -54,9 +51,6 @@ func (u *usage) meter(user string, q Quota) *Meter {
 	defer u.mu.Unlock()
 	key := meterKey{user, q}
 	if u.meters[key] == nil {
-		if len(u.meters) >= maxMeters {
-			clear(u.meters)
-		}
 		u.meters[key] = &Meter{quota: q, refused: &u.refused}
 	}
 	return u.meters[key]

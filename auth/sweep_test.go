@@ -1,0 +1,54 @@
+package auth
+
+import (
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestSweepForgetsWhoHasGone(t *testing.T) {
+	r := limited(t, ample)
+	changed(t, &r, Change{Do: DoAddToken, User: "ada", Hash: HashToken("arion_1")})
+	g := guardOf(&r)
+	ada, err := g.Authorize(Bearer("arion_1"), at("10.0.0.1"))
+	require.NoError(t, err)
+	now := time.Now().Add(time.Hour)
+	g.Meter(ada).Take(false, 0, now)
+	g.wrong.last = map[netip.Addr]time.Time{ada.from: now}
+	keptAfter := func(d time.Duration) []int {
+		g.sweep(now.Add(d))
+		return []int{len(g.logins.known), len(g.usage.meters), len(g.wrong.last)}
+	}
+	require.Equal(t, []int{0, 1, 1}, keptAfter(50*time.Second))
+	require.Equal(t, []int{0, 1, 1}, keptAfter(100*time.Second), "it is too soon for another sweep")
+	require.Equal(t, []int{0, 0, 0}, keptAfter(110*time.Second))
+}
+
+func TestNewConnectionStartsASweep(t *testing.T) {
+	g := guardOf(new(&Rules{}))
+	g.wrong.last = map[netip.Addr]time.Time{{}: time.Now().Add(-time.Hour)}
+	g.swept.Store(-int64(sweepEvery))
+	g.Stranger(&Caller{})
+	require.Empty(t, g.wrong.last)
+}
+
+func TestSweepGivesNobodyMoreQuota(t *testing.T) {
+	g := guardOf(new(limited(t, QuotaChange{Bytes: new(uint32(1)), Connections: new(uint32(1))})))
+	old, slot, now := &Caller{name: "ada"}, new(Slot), time.Now()
+	require.NoError(t, g.Occupy(slot, old))
+	g.Meter(old).Answered(2*3600, now)
+
+	now = now.Add(time.Hour)
+	g.sweep(now)
+	require.False(t, g.Meter(&Caller{name: "ada"}).Take(false, 1, now), "a debt is kept")
+
+	now = now.Add(2 * time.Hour)
+	g.sweep(now)
+	require.Empty(t, g.usage.meters)
+	require.True(t, g.Meter(&Caller{name: "ada"}).Take(false, 1, now))
+	require.False(t, g.Meter(old).Take(false, 1, now), "the old connection shares the new meter")
+	require.NoError(t, g.Occupy(slot, old))
+	require.Equal(t, 1, g.Connections("ada"))
+}
