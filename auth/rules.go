@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/netip"
 	"slices"
@@ -119,13 +120,20 @@ func ParseChange(text string) (c Change, err error) {
 	return c, err
 }
 
+// strict decodes JSON, and fails rather than ignore any part of it.
 func strict(text string, v any) error {
 	if text == "" {
 		return nil
 	}
 	d := json.NewDecoder(strings.NewReader(text))
 	d.DisallowUnknownFields()
-	return d.Decode(v)
+	if err := d.Decode(v); err != nil {
+		return err
+	}
+	if _, err := d.Token(); err != io.EOF {
+		return errors.New("there is more text behind the JSON object; send one at a time")
+	}
+	return nil
 }
 
 // Text writes the rules. Equal ones give equal texts.

@@ -108,3 +108,13 @@ func TestParseNetwork(t *testing.T) {
 		require.ErrorContains(t, err, "is no network")
 	}
 }
+
+func TestTextBehindAChangeIsNotIgnored(t *testing.T) {
+	first := grantOf("ada", "admin", "*").Text()
+	for _, rest := range []string{Change{Do: DoDropUser, User: "bob"}.Text(), "}", " x"} {
+		_, err := ParseChange(first + rest)
+		require.Error(t, err, rest)
+	}
+	_, err := ParseChange(first + "\n")
+	require.NoError(t, err)
+}
