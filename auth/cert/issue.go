@@ -4,6 +4,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/base64"
@@ -75,27 +76,26 @@ func writeGossipKey(dir string) error {
 	return os.WriteFile(filepath.Join(dir, GossipFile), []byte(base64.StdEncoding.EncodeToString(secret)+"\n"), 0o600)
 }
 
-// OpenAuthority reads what Init has made.
+// OpenAuthority reads what Init has made. While an authority is being replaced its AuthorityFile has
+// several certificates, in any order; the one that matches the key signs.
 func OpenAuthority(dir string) (*Authority, error) {
-	key, err := readPEM(filepath.Join(dir, AuthorityKeyFile))
+	key, err := os.ReadFile(filepath.Join(dir, AuthorityKeyFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s holds no authority: `arion cert init` makes one", dir)
 	}
 	if err != nil {
 		return nil, err
 	}
-	cert, err := readPEM(filepath.Join(dir, AuthorityFile))
+	certs, err := os.ReadFile(filepath.Join(dir, AuthorityFile))
 	if err != nil {
 		return nil, err
 	}
-	a := &Authority{dir: dir}
-	if a.key, err = x509.ParsePKCS8PrivateKey(key); err != nil {
-		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, AuthorityKeyFile), err)
+	for block, rest := pem.Decode(certs); block != nil; block, rest = pem.Decode(rest) {
+		if pair, err := tls.X509KeyPair(pem.EncodeToMemory(block), key); err == nil {
+			return &Authority{dir: dir, cert: pair.Leaf, key: pair.PrivateKey}, nil
+		}
 	}
-	if a.cert, err = x509.ParseCertificate(cert); err != nil {
-		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, AuthorityFile), err)
-	}
-	return a, nil
+	return nil, fmt.Errorf("%s: %s is not the key of any certificate in %s; restore both from a copy", dir, AuthorityKeyFile, AuthorityFile)
 }
 
 // Request says what a certificate is for.
@@ -195,16 +195,4 @@ func replace(path string, b []byte, mode fs.FileMode) error {
 		return err
 	}
 	return os.Rename(temp, path)
-}
-
-func readPEM(path string) ([]byte, error) {
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	block, _ := pem.Decode(b)
-	if block == nil {
-		return nil, fmt.Errorf("%s is no PEM file", path)
-	}
-	return block.Bytes, nil
 }
