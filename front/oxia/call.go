@@ -60,14 +60,14 @@ type shardRequest struct {
 
 // newCall returns a pooled request on behalf of the client in ctx. Release it with free.
 func (s *service) newCall(ctx context.Context, shard shardID, op load.Op) *shardRequest {
-	c := s.take(shard, op)
+	c := s.take(shard.table(), shard.partition(), op)
 	c.peer, c.request.Who = connectionOf(ctx).peer, callerOf(ctx)
 	return c
 }
 
-func (s *service) take(shard shardID, op load.Op) *shardRequest {
+func (s *service) take(table, partition int32, op load.Op) *shardRequest {
 	c := s.calls.Get().(*shardRequest)
-	c.request = gate.Request{Op: op, Table: shard.table(), Partition: shard.partition(), Model: setting.ModelOrdered}
+	c.request = gate.Request{Op: op, Table: table, Partition: partition, Model: setting.ModelOrdered}
 	return c
 }
 

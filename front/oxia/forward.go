@@ -127,7 +127,7 @@ func (s *Server) Register(m *rpc.Mux) {
 
 // framed is newCall for a request that came over Arion's own RPC protocol instead of gRPC.
 func (s *service) framed(req *rpc.Request, op load.Op) *shardRequest {
-	c := s.take(shardOf(req.AppID, req.PartitionIndex), op)
+	c := s.take(req.AppID, req.PartitionIndex, op)
 	c.peer, c.request.Who, c.request.Bytes = req.Remote, req.Who(), len(req.Args)
 	return c
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
@@ -95,4 +96,13 @@ func TestFramedCallsAreNeitherForwardedNorTrusted(t *testing.T) {
 	require.Equal(t, code.ObjectNotFound, code.Of(leader.pool.CallPartition(t.Context(), other.address, h, all, got)))
 	require.NoError(t, other.pool.CallPartition(t.Context(), leader.listen("ada"), h, all, got))
 	require.Len(t, got.Rows, 1, "a client cannot widen its part")
+}
+
+func TestPartitionIndexDoesNotChooseTheTable(t *testing.T) {
+	n, c := alone(t)
+	u := kv.Update{Steps: []kv.Step{putStep(&wire.PutRequest{Key: "k"})}}
+	h := frame.Header{Name: frame.RPCArionUpdate, PartitionIndex: gatetest.Table << 16}
+	err := n.pool.CallPartition(t.Context(), n.address, h, &arion.UpdateRequest{Update: u.AppendTo(nil)}, arion.NewUpdateResponse())
+	require.Equal(t, code.ObjectNotFound, code.Of(err))
+	require.Empty(t, c.list(bounds{}))
 }
