@@ -106,18 +106,6 @@ func (c *conn) count(n int) error {
 	return errors.Join(auth.ErrUnproven, c.Close())
 }
 
-// asStream serves a unary method as a stream, which is the same on the wire. grpc would read all of
-// a unary request before it lets anybody ask who has sent it.
-func asStream(m grpc.MethodDesc) grpc.StreamDesc {
-	return grpc.StreamDesc{StreamName: m.MethodName, ServerStreams: true, Handler: func(srv any, ss grpc.ServerStream) error {
-		reply, err := m.Handler(srv, ss.Context(), ss.RecvMsg, nil)
-		if err != nil {
-			return err
-		}
-		return ss.SendMsg(reply)
-	}}
-}
-
 // identifyStream is the authentication interceptor. It covers the service's unary methods too,
 // because they are registered through asStream.
 func (s *service) identifyStream(srv any, ss grpc.ServerStream, _ *grpc.StreamServerInfo, h grpc.StreamHandler) error {

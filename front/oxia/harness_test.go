@@ -111,12 +111,17 @@ type client struct {
 	shard int64
 }
 
-func (n *node) dial(user string, o ...grpc.DialOption) client {
+func (n *node) connect(user string, o ...grpc.DialOption) *grpc.ClientConn {
 	cc, err := grpc.NewClient(n.listen(user), append(o, grpc.WithTransportCredentials(insecure.NewCredentials()))...)
 	require.NoError(n.t, err)
+	n.t.Cleanup(func() { cc.Close() })
+	return cc
+}
+
+func (n *node) dial(user string, o ...grpc.DialOption) client {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*gatetest.Patience)
-	n.t.Cleanup(func() { cancel(); cc.Close() })
-	return client{wire.NewOxiaClientClient(cc), n.t, ctx, 0}.at(0)
+	n.t.Cleanup(cancel)
+	return client{wire.NewOxiaClientClient(n.connect(user, o...)), n.t, ctx, 0}.at(0)
 }
 
 func (c client) at(partition int32) client {

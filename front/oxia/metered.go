@@ -35,9 +35,10 @@ const (
 )
 
 var (
-	errMalformed = status.Error(codes.InvalidArgument, "the request does not decode; keys must be UTF-8")
-	errManyItems = status.Errorf(codes.InvalidArgument, "the request has more than %d operations and index entries: send fewer at once", maxItems)
-	errNoMemory  = status.Error(codes.Unavailable, "the server has no memory for more calls: end some, or raise its node.memory or rpc.max_in_flight_bytes")
+	errMalformed  = status.Error(codes.InvalidArgument, "the request does not decode; keys must be UTF-8")
+	errCompressed = status.Error(codes.Unimplemented, "compressed requests are not taken: turn compression off in the client")
+	errManyItems  = status.Errorf(codes.InvalidArgument, "the request has more than %d operations and index entries: send fewer at once", maxItems)
+	errNoMemory   = status.Error(codes.Unavailable, "the server has no memory for more calls: end some, or raise its node.memory or rpc.max_in_flight_bytes")
 )
 
 // arrivals follows the HTTP/2 framing of a connection's input to find the payload of DATA frames.
@@ -163,38 +164,44 @@ func (a *account) receive(m any, decode func(any) error) (cost int, err error) {
 	return p.cost, p.refusal
 }
 
-// metered is a service whose messages travel as parcels.
+// metered returns a service whose methods are all streams, and whose messages travel as parcels.
 func metered(desc grpc.ServiceDesc) *grpc.ServiceDesc {
-	desc.Methods, desc.Streams = slices.Clone(desc.Methods), slices.Clone(desc.Streams)
-	for i := range desc.Methods {
-		desc.Methods[i].Handler = meterMethod(desc.Methods[i].Handler)
+	streams := slices.Clone(desc.Streams)
+	for _, m := range desc.Methods {
+		streams = append(streams, asStream(m))
 	}
-	for i := range desc.Streams {
-		desc.Streams[i].Handler = meterStream(desc.Streams[i])
+	for i := range streams {
+		streams[i].Handler = meterStream(streams[i])
 	}
+	desc.Methods, desc.Streams = nil, streams
 	return &desc
 }
 
-func meterMethod(handle grpc.MethodHandler) grpc.MethodHandler {
-	return func(srv any, ctx context.Context, decode func(any) error, i grpc.UnaryServerInterceptor) (any, error) {
-		a, cost := accountOf(ctx), 0
-		if !a.beginCall() {
-			return nil, errNoMemory
-		}
-		defer a.endCall()
-		answer, err := handle(srv, ctx, func(m any) (err error) {
-			cost, err = a.receive(m, decode)
+// asStream serves a unary method as a stream, which is the same on the wire. grpc would read all of
+// a unary request before it lets anybody ask who has sent it.
+func asStream(m grpc.MethodDesc) grpc.StreamDesc {
+	return grpc.StreamDesc{StreamName: m.MethodName, ServerStreams: true, Handler: func(srv any, ss grpc.ServerStream) error {
+		reply, err := m.Handler(srv, ss.Context(), ss.RecvMsg, nil)
+		if err != nil {
 			return err
-		}, i)
-		if a.endRequest(cost); err != nil {
-			return nil, err
 		}
-		return &parcel{message: answer.(proto.Message), account: a}, nil
-	}
+		return ss.SendMsg(reply)
+	}}
+}
+
+// compressed reports whether a call announces compressed requests. No client of Oxia sends them,
+// but the exporter of traces registers gzip for the whole process, and grpc would inflate a request
+// to a thousand times the bytes that were charged for it.
+func compressed(ctx context.Context) bool {
+	s, ok := grpc.ServerTransportStreamFromContext(ctx).(interface{ RecvCompress() string })
+	return ok && s.RecvCompress() != "" && s.RecvCompress() != encoding.Identity
 }
 
 func meterStream(desc grpc.StreamDesc) grpc.StreamHandler {
 	return func(srv any, ss grpc.ServerStream) error {
+		if compressed(ss.Context()) {
+			return errCompressed
+		}
 		s := &meteredStream{ServerStream: ss, account: accountOf(ss.Context()), paired: desc.ClientStreams}
 		if !s.account.beginCall() {
 			return errNoMemory

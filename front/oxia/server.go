@@ -3,7 +3,6 @@ package oxia
 import (
 	"context"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -85,14 +84,9 @@ func New(o Options) *Server {
 		grpc.ForceServerCodecV2(patientCodec{encoding.GetCodecV2(proto.Name)}),
 		grpc.StreamInterceptor(s.service.identifyStream), grpc.MaxHeaderListSize(maxHeaders),
 	)
-	desc := wire.OxiaClient_ServiceDesc
-	desc.Methods, desc.Streams = nil, slices.Clone(desc.Streams)
-	for _, m := range wire.OxiaClient_ServiceDesc.Methods {
-		desc.Streams = append(desc.Streams, asStream(m))
-	}
-	older := desc
+	older := wire.OxiaClient_ServiceDesc
 	older.ServiceName = olderName
-	s.grpc.RegisterService(metered(desc), s.service)
+	s.grpc.RegisterService(metered(wire.OxiaClient_ServiceDesc), s.service)
 	s.grpc.RegisterService(metered(older), s.service)
 	answers := health.NewServer() // that of the empty name is SERVING from the start
 	answers.SetServingStatus(readyName, grpc_health_v1.HealthCheckResponse_SERVING)
