@@ -91,15 +91,16 @@ func withinHashKey(req *rrdb.GetScannerRequest, hashKey []byte) kv.Span {
 // in another partition is of a client that has missed how many there are.
 func overHashKeys(req *rrdb.GetScannerRequest, partition key.Slots) (kv.Span, error) {
 	s := spanOf(partition)
-	if start := req.StartKey.Bytes(); len(start) >= 2 && !(req.StartInclusive && bytes.Equal(start, first)) {
+	if start := req.StartKey.Bytes(); len(start) >= 2 {
 		place := key.AppendPlaced(nil, start)
 		switch {
 		case len(place) == 0:
 			return s, fmt.Errorf("%w: the start key makes no sense", kv.ErrInvalid)
-		case !partition.Owns(place):
+		case partition.Owns(place):
+			s.Lower = from(place, req.StartInclusive)
+		case !bytes.Equal(start, first):
 			return s, kv.ErrForeign
 		}
-		s.Lower = from(place, req.StartInclusive)
 	}
 	if stop := key.AppendPlaced(nil, req.StopKey.Bytes()); len(stop) > 0 {
 		s = s.And(kv.Span{Upper: upTo(stop, req.StopInclusive)})
