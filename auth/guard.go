@@ -115,6 +115,14 @@ func (c *Caller) Cert() string {
 	return c.name
 }
 
+// Address is the caller's IP address, for logs; empty if there is none.
+func (c *Caller) Address() string {
+	if c == nil || !c.from.IsValid() {
+		return ""
+	}
+	return c.from.String()
+}
+
 // Name is the user that the caller counts as.
 func (g *Guard) Name(c *Caller) string {
 	switch {

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -43,6 +44,12 @@ const clockEvery = time.Second
 // Changes gives those behind a position. If there are none it waits for some until ctx is
 // done, which is no error. Only the leader answers: another replica may be behind.
 func (g *Gate) Changes(ctx context.Context, f Follow) (Changes, error) {
+	out, err := g.awaitChanges(ctx, f)
+	g.auditPage(f.Table, f.Who, load.Scan, err)
+	return out, err
+}
+
+func (g *Gate) awaitChanges(ctx context.Context, f Follow) (Changes, error) {
 	meter := g.guard.Meter(f.Who)
 	if !meter.Take(false, 0, time.Now()) {
 		return Changes{}, errQuota

@@ -32,6 +32,15 @@ type Duplicated struct {
 // stand by. w may be nil, to ask where the shard of a slot is. done is called once; w must stay
 // unchanged until then.
 func (g *Gate) Duplicate(who *auth.Caller, table int32, slot uint16, sender uint64, w *kv.Duplicate, done func(Duplicated, error)) {
+	g.duplicate(who, table, slot, sender, w, func(out Duplicated, err error) {
+		if w != nil {
+			g.auditPage(table, who, load.MultiPut, err)
+		}
+		done(out, err)
+	})
+}
+
+func (g *Gate) duplicate(who *auth.Caller, table int32, slot uint16, sender uint64, w *kv.Duplicate, done func(Duplicated, error)) {
 	size := 0
 	if w != nil {
 		size = len(w.Page)
@@ -79,6 +88,7 @@ func (g *Gate) DuplicateFromPegasus(who *auth.Caller, table, partition int32, pa
 	slot := uint16(route.Slots(partition).From)
 	r, _, err := g.leader(who, auth.Write, table, slot)
 	if err != nil {
+		g.auditPage(table, who, load.MultiPut, err)
 		done(err)
 		return
 	}

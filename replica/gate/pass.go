@@ -14,7 +14,6 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/host"
-	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/replica/table"
 	"github.com/arionkv/arion/replica/throttle"
@@ -326,30 +325,6 @@ func (p *Pass) account(bytes int, now time.Time) *ops.SlowRequest {
 		p.export(now, slow != nil, nil)
 	}
 	return slow
-}
-
-// audit runs before the answer, with which the key is gone.
-func (p *Pass) audit(refused error) {
-	if !audited(p.table, p.Op) {
-		return
-	}
-	outcome := "done"
-	if refused != nil {
-		outcome = refused.Error()
-	}
-	p.gate.audit(p.table, &p.Request, p.caller.Peer(), p.hashKey, outcome)
-}
-
-func audited(t *table.Table, op load.Op) bool {
-	return t != nil && (t.Settings.Audit == setting.AuditAll || t.Settings.Audit == setting.AuditWrites && op.Write())
-}
-
-// audit logs who asked for which key, but never a value.
-func (g *Gate) audit(t *table.Table, r *Request, peer string, hashKey []byte, outcome string) {
-	g.log.WithFields(logrus.Fields{
-		"component": "audit", "user": g.guard.Name(r.Who), "remote": peer, "request": r.Op.String(),
-		"table": t.Name, "hash_key": loggedKey(hashKey), "outcome": outcome,
-	}).Info("request")
 }
 
 // conclude ends a request that was answered.

@@ -1,0 +1,64 @@
+package gate_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/gatetest"
+)
+
+// auditLines takes the lines that were logged since the last call, as "user request key: outcome".
+func auditLines(n *gatetest.Node) (lines []string) {
+	defer n.Log.Reset()
+	for _, e := range n.Log.AllEntries() {
+		if d := e.Data; d["component"] == "audit" {
+			outcome, _, _ := strings.Cut(d["outcome"].(string), ":")
+			lines = append(lines, fmt.Sprintf("%s %s %s: %s", d["user"], d["request"], d["hash_key"], outcome))
+		}
+	}
+	return lines
+}
+
+// pageOf has a put of each hash key, written at a time.
+func pageOf(written time.Time, value string, hashKeys ...string) []byte {
+	var w feed.Writer
+	w.Reset(uint64(written.UnixMilli()))
+	for _, k := range hashKeys {
+		w.Put(stored(k), []byte(value), 0, false)
+	}
+	return feed.AppendBatch(nil, 1, w.Bytes())
+}
+
+func fromPegasus(n *gatetest.Node, user string, partition int32, page []byte) error {
+	done := make(chan error, 1)
+	n.Gate.DuplicateFromPegasus(gatetest.User(user), gatetest.Table, partition, page, func(err error) { done <- err })
+	return <-done
+}
+
+// Every reader may follow the changes, and every writer may send what looks like a duplication.
+func TestNoWayToTheRecordsAvoidsTheAuditLog(t *testing.T) {
+	n := node(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600"}})
+	writes := []string{"dan put a: done", "bob put : not allowed", "ada put secret: not allowed", "dan duplicate : done", "ada duplicate : not allowed"}
+	reads := []string{"bob get a: done", "bob scan : done", "bob changes : done", "dan changes : not allowed"}
+	for level, want := range map[string][]string{"": nil, "writes": writes, "all": slices.Concat(writes, reads)} {
+		n.Set("audit", level)
+		put("dan", "a", "v").at(t, n)
+		put("bob", "a", "v").at(t, n)
+		put("ada", "secret", "v").at(t, n)
+		require.NoError(t, fromPegasus(n, "dan", 0, pageOf(time.Now(), "v", "a")))
+		require.Error(t, fromPegasus(n, "ada", 0, pageOf(time.Now(), "v", "a")))
+		get("bob", "a").at(t, n)
+		count("bob").at(t, n)
+		for _, user := range []string{"bob", "dan"} {
+			_, _ = n.Gate.Changes(t.Context(), follow(user, feed.Position{})) // the line has the outcome
+		}
+		require.Equal(t, want, auditLines(n), level)
+	}
+}
