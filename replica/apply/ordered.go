@@ -274,7 +274,7 @@ func (u *update) discard(stored []byte, st *kv.Stamps) {
 // first of them. It emits one event for the whole range.
 func (u *update) removeRange(s *kv.Step, out *kv.StepOutcome) error {
 	n := 0
-	err := u.walk(u.row(key.RowRecord, s.Key), u.row(key.RowRecord, s.End), false, func(k []byte, rec found) (bool, error) {
+	discard := func(k []byte, rec found) (bool, error) {
 		if n++; n > kv.MaxRemoved {
 			out.Key = bytes.Clone(k[key.RowPrefixLen:])
 			return false, nil
@@ -285,9 +285,16 @@ func (u *update) removeRange(s *kv.Step, out *kv.StepOutcome) error {
 		}
 		u.discard(u.run.keep(func(b []byte) []byte { return append(b, k...) }), &st)
 		return true, nil
-	})
+	}
 	u.note(kv.Event{What: kv.RemovedRange, Key: s.Key, End: s.End})
-	return err
+	whole := kv.Span{Lower: u.row(key.RowRecord, s.Key), Upper: u.row(key.RowRecord, s.End)}
+	for _, part := range u.run.cleared.claim(whole, u.run.writes) {
+		if err := u.walk(part.Lower, part.Upper, false, discard); err != nil || out.Key != nil {
+			u.run.cleared.reset()
+			return err
+		}
+	}
+	return nil
 }
 
 // closeSession ends a session and deletes what it owns: the records whose last put named

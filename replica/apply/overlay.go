@@ -28,6 +28,7 @@ type overlay struct {
 	arena   []byte                // what was built during the run
 	ordered *btree.BTreeG[placed] // see order
 	placed  int                   // writes[:placed] are in ordered
+	cleared clearedSpans
 }
 
 // pending is one write of the run. The slices alias the entry or the arena.
@@ -53,6 +54,7 @@ func (v *overlay) reset() {
 	clear(v.writes) // let go of the entries' bytes
 	v.writes, v.arena, v.indexed = v.writes[:0], v.arena[:0], 0
 	v.ordered, v.placed = nil, 0
+	v.cleared.reset()
 	clear(v.latest)
 }
 
