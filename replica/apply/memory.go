@@ -1,6 +1,8 @@
 package apply
 
 import (
+	"bytes"
+
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -47,12 +49,10 @@ func returned(out *kv.Outcome) int {
 	return n
 }
 
-// fits reports whether a branch of a Txn stays within its bounds. That has to be known
-// before its first step: none can be taken back.
-func (o *op) fits(hashKey []byte, branch []kv.Mutation) (bool, error) {
-	if ok, err := o.readsFit(hashKey, branch); !ok {
-		return false, err
-	}
+// keysInRanges lists, by the position of each range delete in a branch of a Txn, the keys of the records
+// that are in its range now. fits is false if they exceed maxTxnRemoved. That has to be known before
+// the first step: none can be taken back.
+func (o *op) keysInRanges(hashKey []byte, branch []kv.Mutation) (keys map[int][][]byte, fits bool, err error) {
 	total := 0
 	for i := 0; i < len(branch) && total <= maxTxnRemoved; i++ {
 		m := &branch[i]
@@ -60,16 +60,22 @@ func (o *op) fits(hashKey []byte, branch []kv.Mutation) (bool, error) {
 			continue
 		}
 		total += i * (overhead + len(hashKey)) // it may pass all that the steps before it have written
-		err := o.walk(o.keyOf(hashKey, m.SortKey), o.rangeEnd(hashKey, m), false, func(k []byte, _ found) (bool, error) {
+		var inRange [][]byte
+		add := func(k []byte, _ found) (more bool, err error) {
 			total += overhead + len(k)
+			inRange = append(inRange, bytes.Clone(k))
 			return total <= maxTxnRemoved, nil
-		})
-		if err != nil {
-			return false, err
 		}
+		if err := o.walk(o.keyOf(hashKey, m.SortKey), o.rangeEnd(hashKey, m), false, add); err != nil {
+			return nil, false, err
+		}
+		if keys == nil {
+			keys = map[int][][]byte{}
+		}
+		keys[i] = inRange
 	}
 	o.made += total // also if it is refused: the walk was made
-	return total <= maxTxnRemoved, nil
+	return keys, total <= maxTxnRemoved, nil
 }
 
 // readsFit reports whether the values that a branch reads stay within maxTxnRead. A branch with too

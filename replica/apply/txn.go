@@ -2,6 +2,7 @@ package apply
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -28,33 +29,51 @@ func (o *op) txn(w *kv.Txn, out *kv.Outcome) error {
 	case kv.Invalid:
 		return nil
 	}
-	if fits, err := o.fits(w.HashKey, branch); !fits {
+	if fits, err := o.readsFit(w.HashKey, branch); !fits {
 		out.Status = kv.Invalid
 		return err
 	}
+	inRanges, fits, err := o.keysInRanges(w.HashKey, branch)
+	if !fits {
+		out.Status = kv.Invalid
+		return err
+	}
+	var written [][]byte
 	for i := range branch {
 		o.told.add(o.slot)
-		if err := o.txnStep(w.HashKey, &branch[i], out); err != nil {
+		m, k := &branch[i], o.keyOf(w.HashKey, branch[i].SortKey)
+		if m.Kind == kv.KindPut && inRanges != nil {
+			written = append(written, k)
+		}
+		if m.Kind == kv.KindRemoveRange {
+			o.eraseAmong(append(inRanges[i], written...), k, o.rangeEnd(w.HashKey, m))
+		} else if err := o.txnStep(k, m, out); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// txnStep applies one mutation of a kv.Txn, which sees the effects of those before it. It is
+// eraseAmong removes the live records in [lower, upper), in order, without reading the range again. keys
+// are those that were live when the Txn began, and those that it has put since.
+func (o *op) eraseAmong(keys [][]byte, lower, upper []byte) {
+	keys = slices.DeleteFunc(keys, func(k []byte) bool { return bytes.Compare(k, lower) < 0 || bytes.Compare(k, upper) >= 0 })
+	slices.SortFunc(keys, bytes.Compare)
+	for _, k := range keys {
+		if p, hit := o.run.find(k); !hit || o.live(p) {
+			o.erase(k)
+		}
+	}
+}
+
+// txnStep applies one mutation of a kv.Txn to the record of k. It sees the effects of those before it, and is
 // unrelated to kv.TxnStep, for which see transact.
-func (o *op) txnStep(hashKey []byte, m *kv.Mutation, out *kv.Outcome) error {
-	k := o.keyOf(hashKey, m.SortKey)
+func (o *op) txnStep(k []byte, m *kv.Mutation, out *kv.Outcome) error {
 	switch m.Kind {
 	case kv.KindPut:
 		o.store(k, m.Value, m.Expire)
 	case kv.KindRemove:
 		o.erase(k)
-	case kv.KindRemoveRange:
-		return o.walk(k, o.rangeEnd(hashKey, m), false, func(k []byte, _ found) (bool, error) {
-			o.erase(o.run.keep(func(b []byte) []byte { return append(b, k...) }))
-			return true, nil
-		})
 	case kv.KindExpire:
 		rec, exists, err := o.lookup(k)
 		if err != nil || !exists {

@@ -53,3 +53,65 @@ func TestOpenRangeEndsWithItsHashKey(t *testing.T) {
 	r.do(txnOf(kv.Mutation{Kind: kv.KindRemoveRange, SortKey: []byte("b")}))
 	require.Equal(t, []string{string(enc("h", "a")), string(neighbour)}, slices.Sorted(maps.Keys(r.rows())))
 }
+
+func removeRange(from, to string) kv.Mutation {
+	return kv.Mutation{Kind: kv.KindRemoveRange, SortKey: []byte(from), Value: []byte(to)}
+}
+
+func get(sortKey string) kv.Mutation { return kv.Mutation{Kind: kv.KindGet, SortKey: []byte(sortKey)} }
+
+func TestTxnReadsARangeOnce(t *testing.T) {
+	r := newReplica(t)
+	r.do(mutate("h", set("a", "", 0), set("b", "", 0), set("c", "", 0), set("d", "", 0)))
+	require.Equal(t, 3, r.rowsReadBy(txnOf(removeRange("a", "d"))))
+}
+
+func TestRangeOfATxnSeesTheStepsBeforeIt(t *testing.T) {
+	r := newReplica(t)
+	r.do(mutate("h", set("c", "old", 0), set("d", "old", 0), set("e", "old", 0)))
+	out := r.followed(now, txnOf(
+		set("a", "1", 0), set("b", "2", 0), set("c", "3", 0), drop("d"), set("f", "4", 0),
+		removeRange("b", "f"), removeRange("b", "f"), removeRange("f", "a"), set("e", "5", 0),
+	))[0]
+	require.Equal(t, []string{
+		"1 h/a=1", "1 h/b=2", "1 h/c=3 was", "2 h/d= was", "1 h/f=4",
+		"2 h/b= was", "2 h/c= was", "2 h/e= was", "1 h/e=5 |",
+	}, r.changesOf(out.Version), "each live record is removed once, in the order of keys")
+	require.Len(t, r.rows(), 3)
+}
+
+func TestFirstFailingConditionDecidesATxn(t *testing.T) {
+	holds, fails, senseless := when(kv.IfExists, "s", "", false), when(kv.IfAbsent, "s", "", false), when(kv.IfIntLess, "s", "1", false)
+	for _, c := range []struct {
+		conditions []kv.Condition
+		status     kv.Status
+		value      string
+	}{
+		{nil, kv.OK, "then"},
+		{[]kv.Condition{holds, holds}, kv.OK, "then"},
+		{[]kv.Condition{holds, fails}, kv.Unmet, "else"},
+		{[]kv.Condition{fails, senseless}, kv.Unmet, "else"},
+		{[]kv.Condition{senseless, fails}, kv.Invalid, "text"},
+	} {
+		r := newReplica(t)
+		r.do(put("h", "s", "text", 0))
+		out := r.do(&kv.Txn{HashKey: []byte("h"), If: c.conditions, Then: []kv.Mutation{set("s", "then", 0)}, Else: []kv.Mutation{set("s", "else", 0)}})
+		require.Equal(t, c.status, out.Status)
+		r.requireStored("h", "s", c.value, 0)
+	}
+}
+
+func TestGetsOfATxnReturnWholeRecordsInOrder(t *testing.T) {
+	r := newReplica(t)
+	r.do(mutate("h", set("a", "first", now+9), set("b", "other", 0), set("expired", "v", now+1)))
+	prolong := func(sortKey string) kv.Mutation {
+		return kv.Mutation{Kind: kv.KindExpire, SortKey: []byte(sortKey), Expire: now + 50}
+	}
+	out := r.at(now+1, txnOf(get("a"), prolong("a"), get("b"), get("a"), prolong("expired"), get("expired")))[0]
+	require.Equal(t, []kv.Got{
+		{Exists: true, Record: kv.Record{Value: []byte("first"), Expire: now + 9, Version: 1, WriteTimeMS: stampAt(now)}},
+		{Exists: true, Record: kv.Record{Value: []byte("other"), Version: 1, WriteTimeMS: stampAt(now)}},
+		{Exists: true, Record: kv.Record{Value: []byte("first"), Expire: now + 50, Version: 2, WriteTimeMS: stampAt(now + 1)}},
+		{},
+	}, out.Got)
+}
