@@ -49,29 +49,21 @@ func (o *op) pass() (command.Pass, error) {
 }
 
 // change deletes one record or sets its expiry, as the leader's sweep decided. It does nothing if
-// the record has been rewritten since the leader read it, or has left the shard in a split.
+// the record has been rewritten since the leader read it.
 func (o *op) change(c command.Change) error {
-	if !o.Applier.state.Slots.Owns(c.Key) {
-		return nil
-	}
 	rec, ok, err := o.written(c.Key)
 	switch {
 	case err != nil || !ok || rec.index != c.Index || rec.timeMS != c.WriteTimeMS:
 		return err
-	case c.Expire == 0: // also what clients do not see
-		// A tombstone for a dropped record would be a new delete to other clusters, and undo what
-		// they have written since the drop.
-		visible := o.visible(c.Key, &rec) && (o.Applier.state.DeletesFrom == 0 || !o.dropped(c.Key, &rec))
-		o.reindex(c.Key, rec.value, nil, 0)
-		if visible {
-			o.erase(c.Key)
-			return nil
+	case !o.Applier.state.Slots.Owns(c.Key):
+		// It has left the shard in a split. If that is tried again, the new shard begins with this
+		// one's rules, which are about to be forgotten.
+		if o.dropped(c.Key, &rec) {
+			o.purge(c.Key)
 		}
-		if o.follow {
-			o.facts.swap(c.Key, true, 0)
-		}
-		o.purge(c.Key)
-	case o.visible(c.Key, &rec):
+	case c.Expire == 0:
+		o.sweepAway(c.Key, &rec)
+	case o.visible(c.Key, &rec) && !o.dropped(c.Key, &rec): // a new version would escape the drop
 		// The looked-up value is the next lookup's memory; the overlay needs it until
 		// the run ends.
 		value := bytes.Clone(rec.value)
@@ -79,4 +71,19 @@ func (o *op) change(c command.Change) error {
 		o.store(c.Key, value, c.Expire)
 	}
 	return nil
+}
+
+// sweepAway deletes a record, whether or not clients can still see it.
+func (o *op) sweepAway(key []byte, rec *found) {
+	o.reindex(key, rec.value, nil, 0)
+	// A tombstone for a dropped record would be a new delete to other clusters, and undo what they have
+	// written since the drop.
+	if o.visible(key, rec) && (o.Applier.state.DeletesFrom == 0 || !o.dropped(key, rec)) {
+		o.erase(key)
+		return
+	}
+	if o.follow {
+		o.facts.swap(key, true, 0)
+	}
+	o.purge(key)
 }

@@ -5,6 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 )
@@ -117,4 +119,54 @@ func TestSweepsAndRuns(t *testing.T) {
 			require.Equal(t, one.dump(), other.dump(), cut)
 		}
 	}
+}
+
+// A pass judges by the drops that it began with, so it goes on prolonging records that were truncated since.
+func TestNewExpiryDoesNotUndoATruncation(t *testing.T) {
+	r := newReplica(t)
+	r.do(plainAdd())
+	r.do(&kv.Drop{Slots: key.AllSlots, Set: []byte("few")})
+	prolong := command.Change{Key: []byte(account), Index: 1, WriteTimeMS: stampAt(now), Expire: now + 100}
+	r.run(sweepEntry(now, command.Sweep{Changes: []command.Change{prolong}}))
+	require.Empty(t, r.records(now, false))
+}
+
+// A split that is tried again hands on the parent's later state, in which the wipe may be forgotten.
+func TestWipedRecordsStayGoneWhenASplitIsRetried(t *testing.T) {
+	r, moved := newReplica(t), hashKeyIn(upper)
+	r.at(now, put(moved, "wiped", "v", 0), put(moved, "live", "v", 0))
+	r.do(&kv.Wipe{Slots: key.AllSlots, WipeRule: kv.WipeRule{What: kv.WipeName, Name: []byte("wiped")}})
+	r.run(split(half, 1))
+
+	s := r.sweepOfDrops()
+	s.Changes = append(s.Changes, r.seen(moved, "live", now+5), r.seen(moved, "live", 0))
+	r.run(sweepEntry(now, s))
+	require.Nil(t, r.State().Drops)
+	r.requireAbsent(moved, "wiped")
+	r.requireStored(moved, "live", "v", 0)
+}
+
+func TestSweepNeedsBothVersionAndTimeToMatch(t *testing.T) {
+	r := newReplica(t)
+	r.do(put("h", "s", "v", 0))
+	otherVersion, otherTime := r.seen("h", "s", 0), r.seen("h", "s", 0)
+	otherVersion.Index++
+	otherTime.WriteTimeMS++
+	r.run(sweepEntry(now, command.Sweep{Changes: []command.Change{otherVersion, otherTime}}))
+	r.requireStored("h", "s", "v", 0)
+}
+
+func TestIndexEntriesFollowASweep(t *testing.T) {
+	r := newReplica(t)
+	brief := plainAdd()
+	brief.TTL = 5
+	r.at(now, &kv.Index{Slots: key.AllSlots, Do: kv.IndexAdd, Def: indexOfN}, brief)
+	change := command.Change{Key: brief.Key, Index: 1, WriteTimeMS: stampAt(now), Expire: now + 100}
+	r.run(sweepEntry(now, command.Sweep{Changes: []command.Change{change}}), other(command.KindNoop, now+50, nil))
+	r.compact()
+	require.Len(t, entriesOf(t, r.engine), 1, "it lives as long as its record")
+
+	change.Index, change.Expire = 2, 0
+	r.run(sweepEntry(now, command.Sweep{Changes: []command.Change{change}}))
+	require.Empty(t, entriesOf(t, r.engine))
 }
