@@ -115,6 +115,9 @@ type op struct {
 	slot       uint16 // of the hash key of a Mutate or Txn
 	made       int    // bytes of the values written and returned so far, see maxMade
 	told       toldSlots
+	// restamp is set once a Duplicate has moved the clock. It may have left no change that shows this, so
+	// the next write begins a new version, whose row in the feed has the new time.
+	restamp bool
 }
 
 // Apply carries out e, the log entry at index, adds its writes to batch and appends

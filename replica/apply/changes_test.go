@@ -2,6 +2,8 @@ package apply
 
 import (
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
 )
 
 // followed carries out writes in one entry whose changes are kept.
@@ -98,4 +101,64 @@ func TestChangesNeedReads(t *testing.T) {
 	require.NoError(t, err)
 	_, err = r.Apply(failing{r.engine}, e, 1, new(engine.Batch), nil)
 	require.ErrorIs(t, err, engine.ErrCorruption)
+}
+
+// Other clusters rank a write by its time in the feed, and this one by the time in its header. If the two
+// differed, the same conflict could have different winners.
+func TestFeedTellsTheStoredTimeOfEachWrite(t *testing.T) {
+	compared := 0
+	for _, write := range []func(*history) kv.Write{(*history).ofRecords, (*history).ofBins} {
+		h, r := &history{Rand: rand.New(rand.NewPCG(2, 2)), ms: stampAt(now)}, newReplica(t)
+		for range 400 {
+			r.run(h.next(r, write))
+			r.eachRow(nil, engine.InternalPrefix, func(k []byte, stored record.Header, value []byte) {
+				batch, found, err := r.engine.Get(ChangesKey(stored.Index), nil)
+				if require.NoError(t, err); !found || len(value) == 0 {
+					return
+				}
+				require.NoError(t, feed.ReadLast(batch, func(c *feed.Change) error {
+					if c.Kind == feed.Put && string(c.Key) == string(k) {
+						require.Equal(t, stored, record.Header{Expire: c.Expire, Index: stored.Index, WriteTimeMS: c.TimeMS, Origin: record.Origin(c.Origin)}, "entry %d", h.index)
+						compared++
+					}
+					return nil
+				}))
+			})
+		}
+	}
+	require.Greater(t, compared, 500)
+}
+
+func TestForgettingChangesStaysWithinWhatIsKept(t *testing.T) {
+	r := newReplica(t)
+	forget := func(f command.Forget) {
+		r.run(f.AppendTo(command.AppendHeader(nil, command.Header{Kind: command.KindForget, Follow: true})))
+	}
+	r.followed(now, put("h", "s", "v", 0))
+	forget(command.Forget{Version: 2})
+	require.NotEmpty(t, r.changesOf(1), "a version that was not there yet is of another history")
+
+	forget(command.Forget{Version: 2, Bytes: 1 << 40})
+	require.Empty(t, r.changesOf(1))
+	require.Zero(t, r.State().ChangesBytes, "the size does not wrap around")
+}
+
+func TestRangesOfChangesHoldTheirVersions(t *testing.T) {
+	versions := []uint64{1, 2, 255, 256, 257, 1 << 32, math.MaxUint64}
+	for _, v := range versions {
+		k := ChangesKey(v)
+		got, ok := ChangesVersion(k)
+		require.True(t, ok)
+		require.Equal(t, v, got)
+		for i, from := range versions {
+			for _, to := range versions[i:] {
+				lower, upper := ChangesRange(from, to)
+				require.Equal(t, from <= v && v < to, string(lower) <= string(k) && string(k) < string(upper), "%d in %d to %d", v, from, to)
+			}
+		}
+	}
+	for _, k := range [][]byte{stateKey, engine.LogPrefix, append(ChangesKey(1), 0), AppendIndexEntry(nil, 1, nil, nil)} {
+		_, ok := ChangesVersion(k)
+		require.False(t, ok, "%q", k)
+	}
 }

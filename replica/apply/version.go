@@ -40,7 +40,7 @@ func (o *op) nextVersion() error {
 	}
 	o.Applier.state.Base++
 	o.version++
-	o.told = toldSlots{}
+	o.told, o.restamp = toldSlots{}, false
 	o.beginChanges()
 	return nil
 }

@@ -21,7 +21,7 @@ func (o *op) write(encoded []byte) (out kv.Outcome, err error) {
 	if o.made > maxMade && amplifies(w) {
 		return kv.Outcome{Postponed: true}, nil
 	}
-	if o.told.some && o.outdatesTold(w) {
+	if o.restamp || o.told.some && o.outdatesTold(w) {
 		if err := o.nextVersion(); err != nil {
 			return out, err
 		}
@@ -52,7 +52,9 @@ func (o *op) dispatch(w kv.Write, out *kv.Outcome) (err error) {
 	case *kv.Wipe:
 		err = o.wipe(w, out)
 	case *kv.Duplicate:
+		before := o.stampMS
 		err = o.duplicate(w, out)
+		o.restamp = o.stampMS > before
 	case *kv.Drop:
 		o.drop(w, out)
 		err = o.dropProvisional()
