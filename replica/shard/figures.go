@@ -59,7 +59,12 @@ func ownBytes(e engine.Engine, total uint64, slots key.Slots) uint64 {
 	}
 	first, end := key.AllSlots.Bounds()
 	lower, upper := slots.Bounds()
-	return total - min(total, s.SizeOf(first, lower)+s.SizeOf(upper, end)+s.SizeOf(apply.ChangesRange(1, math.MaxUint64)))
+	foreign := s.SizeOf(first, lower) + s.SizeOf(upper, end)
+	if foreign > 0 { // index entries are not ordered by slot, so they are shared out like the records
+		share := float64(foreign) / float64(foreign+s.SizeOf(lower, upper))
+		foreign += uint64(share * float64(s.SizeOf(engine.IndexPrefix, key.Successor(engine.IndexPrefix))))
+	}
+	return total - min(total, foreign+s.SizeOf(apply.ChangesRange(1, math.MaxUint64)))
 }
 
 // resting reports whether nothing went on in the engine when it was asked.
