@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/arionkv/arion/kv"
@@ -213,20 +212,9 @@ func (o *op) compare(a, b *record.Header) int {
 // stands reports that the write counts in conflict resolution. Tombstones and expired records count
 // only until a compaction could have removed them, or replicas would decide differently.
 func (o *op) last(key []byte) (h record.Header, stands, exists bool, err error) {
-	if p, hit := o.run.find(key); hit {
-		h = record.Header{Expire: p.expire, Index: p.index, WriteTimeMS: p.timeMS, Origin: p.origin}
-		return h, !p.gone && o.Applier.state.Remembers(h), o.live(p), nil
-	}
-	stored, found, err := o.state.Get(key, o.buf[:0])
-	if err != nil || !found {
-		return h, false, false, err
-	}
-	o.buf = stored
-	if h, _, err = record.Decode(stored); err != nil {
-		return h, false, false, fmt.Errorf("record %x: %w: %w", key, engine.ErrCorruption, err)
-	}
-	exists = !h.ExpiredAt(o.nowSec) && !o.Applier.state.Drops.Wiped(key, h.Index, h.WriteTimeMS)
-	return h, o.Applier.state.Remembers(h), exists, nil
+	rec, ok, err := o.written(key)
+	h = record.Header{Expire: rec.expire, Index: rec.index, WriteTimeMS: rec.timeMS, Origin: rec.origin}
+	return h, ok && o.Applier.state.Remembers(h), ok && o.visible(key, &rec), err
 }
 
 // AppendCopied appends the last write of a stored record to a page of changes, also if the record

@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
 )
 
 // entriesOf are those of an index that lead to live records, as text.
@@ -65,4 +66,46 @@ func TestIndex(t *testing.T) {
 	w.do(&kv.Index{Slots: all, Do: kv.IndexDrop, Def: def})
 	require.Empty(t, entriesOf(t, w.engine))
 	require.Nil(t, w.State().Indexes)
+}
+
+func indexStep(do kv.IndexStep, def bins.Index) *kv.Index {
+	return &kv.Index{Slots: key.AllSlots, Do: do, Def: def}
+}
+
+func TestIndexesOfSetsAreIndependent(t *testing.T) {
+	r, ofA := newReplica(t), bins.Index{Set: "a", Bin: "n", Type: bins.ParticleInteger}
+	entries := func(def bins.Index) (n int) {
+		from := AppendIndexEntry(nil, def.ID(), nil, nil)
+		r.eachRow(from, key.Successor(from), func([]byte, record.Header, []byte) { n++ })
+		return n
+	}
+	r.at(now, indexStep(kv.IndexAdd, ofA), indexStep(kv.IndexAdd, indexOfN), countIn(0, "a"), countIn(0, "ab"), countIn(0, ""))
+	require.Equal(t, []int{1, 3}, []int{entries(ofA), entries(indexOfN)})
+	r.do(indexStep(kv.IndexDrop, indexOfN))
+	require.Equal(t, []int{1, 0}, []int{entries(ofA), entries(indexOfN)})
+	require.Equal(t, kv.Unmet, r.do(indexStep(kv.IndexBuild, indexOfN)).Status, "a late step of the dropped one")
+	require.Zero(t, entries(indexOfN))
+}
+
+// Replicas purge the other half of a split at different times, so a build must not look at it.
+func TestBuildIndexesOnlyTheShardsOwnSlots(t *testing.T) {
+	r, middle := newReplica(t), key.Slots{From: 0x4000, To: 0x8000}
+	r.at(now, countIn(0x3f, "below"), countIn(0x40, "own"), countIn(0x80, "above"), indexStep(kv.IndexAdd, indexOfN))
+	r.Applier = New(r.Identity, r.State().Child(middle))
+	r.do(&kv.Index{Slots: middle, Do: kv.IndexBuild, Def: indexOfN})
+	require.Equal(t, []string{fmt.Sprintf("1 %-20s", "own")}, entriesOf(t, r.engine))
+}
+
+func TestForgetIndexesLeavesItsNeighborsAlone(t *testing.T) {
+	r := newReplica(t)
+	r.followed(now, indexStep(kv.IndexAdd, indexOfN), plainAdd(), inTxn(1, kv.TxnWrite))
+	before, st := len(r.dump()), r.State()
+	var b engine.Batch
+	ForgetIndexes(&b, &st)
+	require.NoError(t, r.engine.Apply(&b))
+	r.restart()
+	require.Equal(t, st, r.State())
+	require.Nil(t, st.Indexes)
+	require.Empty(t, entriesOf(t, r.engine))
+	require.Len(t, r.dump(), before-2, "the definition and one entry; not the lock, nor the feed")
 }

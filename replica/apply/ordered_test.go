@@ -2,6 +2,7 @@ package apply
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"testing"
 
@@ -191,4 +192,59 @@ func TestBoundariesSeparateChanges(t *testing.T) {
 	r, boundary := newReplica(t), kv.Step{Act: kv.ActBoundary}
 	r.at(now, steps(plainStep(kv.ActPut, "a"), boundary, plainStep(kv.ActRemove, "a"), boundary, boundary))
 	require.Equal(t, 3, count(r.rows(), key.RowChange), "two requests and an empty one")
+}
+
+// Migration tools bring the numbers of another server.
+func TestOverriddenNumbersDoNotSetTheCounter(t *testing.T) {
+	r := newReplica(t)
+	copied, next := plainStep(kv.ActPut, "a"), plainStep(kv.ActPut, "a")
+	copied.Version, copied.Modifications, next.If = 500, 40, 500
+	out := r.do(steps(copied, next)).Steps
+	require.Equal(t, []int64{500, 40}, []int64{out[0].Stamps.Version, out[0].Stamps.Modifications})
+	require.EqualValues(t, 41, out[1].Stamps.Modifications)
+	require.Less(t, out[1].Stamps.Version, int64(500))
+}
+
+func TestSessionWithAGivenNumber(t *testing.T) {
+	for _, id := range []int64{1, 255, math.MaxInt64} {
+		r, owned := newReplica(t), plainStep(kv.ActPut, "a")
+		owned.Session = id
+		out := r.do(steps(kv.Step{Act: kv.ActOpenSession, Session: id, Timeout: 0x0102, Identity: []byte("me")}, owned)).Steps
+		require.Equal(t, []int64{id, id}, []int64{out[0].Session, out[1].Stamps.Session})
+		stored := r.rows()[string(key.AppendNumbered(nil, 0, key.RowSession, uint64(id)))]
+		require.Equal(t, "\x00\x00\x01\x02me", stored[record.HeaderLen:], "a new leader reads the timeout from it")
+
+		r.do(steps(kv.Step{Act: kv.ActCloseSession, Session: id}))
+		require.Empty(t, r.oxiaRecords(0))
+	}
+}
+
+// Outcomes expire by whole seconds and deadlines count milliseconds. No moment may lie between the two.
+func TestRetryIsNeverTakenForANewUpdate(t *testing.T) {
+	for _, first := range []uint64{stampAt(now), stampAt(now) + 999} {
+		r := newReplica(t)
+		try := func(atMS, untilMS uint64) kv.Outcome {
+			u := &kv.Update{Once: kv.Once{ID: [2]uint64{1, 2}, UntilMS: untilMS}, Steps: []kv.Step{plainStep(kv.ActPut, "a")}}
+			return r.run(entry(command.Header{StampMS: atMS}, u))[0]
+		}
+		until := first + maxOnce
+		require.Equal(t, kv.Late, try(first, first).Status)
+		require.Equal(t, kv.Late, try(first, until+1).Status)
+		require.Equal(t, kv.OK, try(first, until).Status)
+		require.Equal(t, first, try(until-1, until).Steps[0].WriteTimeMS)
+		for _, late := range []uint64{0, 1, 1000, 5000} {
+			try(until+late, until)
+			r.compact()
+		}
+		require.Zero(t, r.oxiaRecords(0)["a"].modifications)
+		require.Zero(t, count(r.rows(), key.RowOnce), "outcomes do not pile up")
+	}
+}
+
+func TestSequenceInTheNaturalOrder(t *testing.T) {
+	r, s := newReplica(t), plainStep(kv.ActAppend, "/events/")
+	key.Flatten(s.Key)
+	s.Deltas = []uint64{3}
+	r.do(steps(s))
+	require.Equal(t, "\x00\x00/events/-00000000000000000006", string(r.do(steps(s)).Steps[0].Key))
 }

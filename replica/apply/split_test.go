@@ -124,3 +124,29 @@ func TestSplitWithoutHashKey(t *testing.T) {
 	require.True(t, r.do(mutateIf("", when(kv.IfAny, gone, "", false), set(own, "v", 0))).Foreign)
 	require.True(t, r.do(put("", gone, "v", 0)).Foreign)
 }
+
+func TestSplitRefusesTheWritesOfEveryModel(t *testing.T) {
+	r := newReplica(t)
+	r.run(split(half, 1))
+	for _, slots := range []key.Slots{lower, {From: half - 1, To: half + 1}, upper} {
+		last := uint16(slots.To - 1)
+		for _, w := range []kv.Write{
+			&kv.Txn{HashKey: []byte(hashKeyIn(map[bool]key.Slots{true: lower, false: upper}[slots == lower]))},
+			&kv.Update{Partition: last, Steps: []kv.Step{plainStep(kv.ActPut, "a")}},
+			countIn(byte(last>>8), "few"),
+			&kv.Wipe{Slots: slots, WipeRule: kv.WipeRule{What: kv.WipeAll}},
+			&kv.Drop{Slots: slots},
+			&kv.Index{Slots: slots, Do: kv.IndexAdd, Def: indexOfN},
+			&kv.Duplicate{Table: 9, Slots: slots},
+		} {
+			require.Equal(t, slots != lower, r.do(w).Foreign, "%T in %v", w, slots)
+		}
+	}
+}
+
+func TestSplitNeverLeavesAShardEmpty(t *testing.T) {
+	st := State{Slots: key.Slots{From: 10, To: 20}, SplitAttempt: 1}
+	for at, want := range map[uint32]bool{9: false, 10: false, 11: true, 19: true, 20: false, 21: false} {
+		require.Equal(t, want, st.News(command.Split{At: at, Attempt: 1}), at)
+	}
+}

@@ -1,6 +1,8 @@
 package apply
 
 import (
+	"math"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
 )
 
 const account = "\x80\x00a digest of 20 bytes"
@@ -134,4 +137,63 @@ func TestForgetTransactions(t *testing.T) {
 	require.NoError(t, r.engine.Apply(&b))
 	r.answers(txn.Expired, inTxn(1, kv.TxnCommit))
 	r.counted(t, r.do(plainAdd()), 1, 1)
+}
+
+func TestClientCannotStretchTheDeadlineOfALock(t *testing.T) {
+	r, greedy := newReplica(t), inTxn(1, kv.TxnWrite)
+	greedy.Seconds = math.MaxUint32
+	for _, sec := range []uint32{now, now + 60} {
+		require.Equal(t, bins.OK, r.at(sec, greedy)[0].Operated.Code)
+		stored, _, err := r.engine.Get(LockRow.Key(greedy.Key), nil)
+		require.NoError(t, err)
+		l, err := txn.DecodeLock(stored[record.HeaderLen:])
+		require.NoError(t, err)
+		require.EqualValues(t, now+txn.MaxTimeoutSec, l.Deadline)
+	}
+}
+
+// A reader that found no record must notice that a transaction has created and deleted it since.
+func TestOnlyCommittedDeletesChangeTheVersionOfAbsence(t *testing.T) {
+	r, probe, removal := newReplica(t), inTxn(1, kv.TxnWrite), inTxn(2, kv.TxnWrite)
+	probe.Write.Mode = kv.MustExist
+	removal.Write.Mode, removal.Write.Ops = kv.RemoveRecord, nil
+	first := r.do(probe).Seen
+
+	r.at(now, plainAdd(), removal, inTxn(2, kv.TxnRollBack), &removal.Write)
+	require.Equal(t, first, r.do(probe).Seen)
+	r.at(now, plainAdd(), removal, inTxn(2, kv.TxnRollForward))
+	require.NotEqual(t, first, r.do(probe).Seen)
+}
+
+func TestRecordThatVanishedSinceItWasReadCannotBeLocked(t *testing.T) {
+	for name, vanish := range map[string]func(*replica){
+		"expired":   func(r *replica) { r.run(other(command.KindNoop, now+2, nil)) },
+		"truncated": func(r *replica) { r.do(&kv.Drop{Slots: key.AllSlots}) },
+		"deleted":   func(r *replica) { r.do(&kv.Operate{Key: []byte(account), Set: []byte("few"), Mode: kv.RemoveRecord}) },
+	} {
+		r, brief, write := newReplica(t), plainAdd(), inTxn(1, kv.TxnWrite)
+		brief.TTL = 2
+		write.Seen = txn.Present(r.do(brief).Version)
+		vanish(r)
+		require.Equal(t, txn.VersionMismatch, r.do(write).Operated.Code, name)
+		r.answers(bins.OK, plainAdd())
+	}
+}
+
+func TestMonitorKeepsItsDigestsUntilItIsClosed(t *testing.T) {
+	r, a, b := newReplica(t), strings.Repeat("a", kv.DigestLen), strings.Repeat("b", kv.DigestLen)
+	step := func(do kv.TxnAction, digests string) kv.Write {
+		return &kv.TxnStep{Do: do, Key: []byte(account), ID: 7, Seconds: 30, Digests: []byte(digests)}
+	}
+	for i, s := range []kv.Write{step(kv.TxnOpen, b), step(kv.TxnExtend, a), step(kv.TxnCommit, "")} {
+		require.Equal(t, &kv.Operated{Expire: now + 30}, r.at(now+uint32(i), s)[0].Operated)
+	}
+	stored, _, err := r.engine.Get(MonitorRow.Key([]byte(account)), nil)
+	require.NoError(t, err)
+	m, err := txn.DecodeMonitor(stored[record.HeaderLen:])
+	require.NoError(t, err)
+	require.Equal(t, txn.Monitor{Deadline: now + 30, State: txn.StateCommitted, ID: 7, Digests: []byte(a + b)}, m)
+
+	r.do(step(kv.TxnClose, ""))
+	require.Len(t, r.dump(), 1, "only the shard's state is left")
 }

@@ -1,0 +1,72 @@
+package apply
+
+import (
+	"fmt"
+	"math"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/command"
+)
+
+func wipeName(name string) kv.Write {
+	return &kv.Wipe{Slots: key.AllSlots, WipeRule: kv.WipeRule{What: kv.WipeName, Name: []byte(name)}}
+}
+
+func TestTruncationByTimeSparesItsOwnMillisecond(t *testing.T) {
+	for before, left := range map[uint64]int{stampAt(now): 2, stampAt(now) + 1: 1, stampAt(now + 1): 1, stampAt(now+1) + 1: 0} {
+		r := newReplica(t)
+		r.at(now, countIn(0, "few"))
+		r.at(now+1, countIn(1, "few"))
+		r.at(now+2, &kv.Drop{Slots: key.AllSlots, BeforeMS: before})
+		require.Len(t, r.counters(), left, before)
+	}
+}
+
+func TestTruncationCannotReachIntoTheFuture(t *testing.T) {
+	r := newReplica(t)
+	outs := r.at(now, plainAdd(), &kv.Drop{Slots: key.AllSlots, BeforeMS: math.MaxUint64}, plainAdd(), plainAdd())
+	r.counted(t, outs[3], 2, 2)
+	require.Equal(t, stampAt(now)+1, r.State().ClockMS, "records would expire if the clock followed it")
+}
+
+func TestRulesSpareWritesAfterTheClockWasSetBack(t *testing.T) {
+	for rule, write := range map[kv.Write]kv.Write{&kv.Drop{Slots: key.AllSlots}: plainAdd(), wipeName("s"): put("h", "s", "v", 0)} {
+		r := newReplica(t)
+		r.at(now+500, write, rule)
+		r.run(other(command.KindClockBack, now, nil))
+		require.Empty(t, r.records(now, false), "%T", rule)
+		r.do(write)
+		require.Len(t, r.records(now, false), 1, "%T", rule)
+	}
+}
+
+func TestRuleBeyondTheLimitChangesNothing(t *testing.T) {
+	r := newReplica(t)
+	r.followed(now, put("h", "s", "v", 0))
+	for i, fits := 0, true; fits; i++ {
+		r.state.Drops, fits = r.state.Drops.WithWipe(kv.WipeRule{What: kv.WipeName, Name: fmt.Append(nil, i)}, 1, 1)
+	}
+	want := r.State()
+	want.AppliedIndex++
+	require.Equal(t, kv.Invalid, r.followed(now, wipeName("s"))[0].Status)
+	require.True(t, want == r.State(), "neither the clock nor the feed has moved")
+}
+
+func TestDuplicatedTableKeepsSweptRulesForLateWrites(t *testing.T) {
+	r := newReplica(t)
+	r.run(sentEntry(now, 1, "cursor"))
+	r.at(now+5, put("h", "s", "v", 0), wipeName("s"))
+	r.run(sweepEntry(now+6, r.sweepOfDrops()))
+	r.do(foreignPut("as old as the wipe", stampAt(now+5), 9, 1))
+	r.requireAbsent("h", "s")
+	r.do(foreignPut("newer", stampAt(now+5)+1, 9, 2))
+	r.requireStored("h", "s", "newer", 0)
+
+	r.run(sweepEntry(now+2*keepDeletesSec, r.sweepOfDrops()))
+	r.restart()
+	require.Nil(t, r.State().Drops, "duplication has ended")
+}
