@@ -82,30 +82,44 @@ func compileRegexp(pattern string, flags syntax.Flags, left *budget) (re *regexp
 	return re, len(program.Inst)
 }
 
-// basicToExtended rewrites the older syntax, in which an operator but * . [ ^ $ is one
-// only behind a backslash.
+// basicToExtended rewrites the older syntax, in which an operator but * . [ ^ $ is one only behind a
+// backslash. ^ and $ are anchors only at the ends of an alternative, and * does not repeat its start.
 func basicToExtended(pattern string) string {
-	const swapped = "(){}|+?"
 	var b strings.Builder
-	for i := 0; i < len(pattern); i++ {
-		switch ch := pattern[i]; {
-		case ch == '\\' && i+1 < len(pattern):
-			if i++; !strings.ContainsRune(swapped, rune(pattern[i])) {
-				b.WriteByte('\\')
-			}
-			b.WriteByte(pattern[i])
-		case ch == '[':
-			end := i + bracketLen(pattern[i:])
-			b.WriteString(pattern[i:end])
-			i = end - 1
-		case strings.IndexByte(swapped, ch) >= 0, ch == '*' && i == 0:
-			b.WriteByte('\\')
-			b.WriteByte(ch)
-		default:
-			b.WriteByte(ch)
+	last := "(" // as rewritten; the whole pattern is like a group
+	for pattern != "" {
+		n := 1
+		switch pattern[0] {
+		case '\\':
+			n = min(2, len(pattern))
+		case '[':
+			n = bracketLen(pattern)
 		}
+		last, pattern = extendedToken(last, pattern[:n], pattern[n:]), pattern[n:]
+		b.WriteString(last)
 	}
 	return b.String()
+}
+
+// extendedToken rewrites one token, given the rewritten one before it and the rest of the pattern.
+func extendedToken(last, token, rest string) string {
+	starts, literal := last == "(" || last == "|", false
+	switch token {
+	case `\(`, `\)`, `\{`, `\}`, `\|`, `\+`, `\?`:
+		return token[1:]
+	case "(", ")", "{", "}", "|", "+", "?":
+		literal = true
+	case "*":
+		literal = starts || last == "^"
+	case "^":
+		literal = !starts
+	case "$":
+		literal = rest != "" && !strings.HasPrefix(rest, `\)`) && !strings.HasPrefix(rest, `\|`)
+	}
+	if literal {
+		return `\` + token
+	}
+	return token
 }
 
 // bracketLen is the length of the set with which a pattern begins. A bracket closes it
@@ -115,10 +129,10 @@ func bracketLen(pattern string) int {
 	if strings.HasPrefix(pattern[i:], "^") {
 		i++
 	}
-	for i++; i < len(pattern); i++ {
+	for first := i; i < len(pattern); i++ {
 		if class := strings.Index(pattern[i:], ":]"); class > 0 && strings.HasPrefix(pattern[i:], "[:") {
 			i += class + 1
-		} else if pattern[i] == ']' {
+		} else if pattern[i] == ']' && i > first {
 			return i + 1
 		}
 	}

@@ -1,0 +1,38 @@
+package bins
+
+import "testing"
+
+// In a basic expression, which clients send by default, these signs are operators only in some places.
+func TestAnchorsAndStarsOfBasicExpressions(t *testing.T) {
+	for _, c := range [][3]string{
+		{`US$5`, "US$5", "US"},
+		{`2^8`, "2^8", "8"},
+		{`^^a$$`, "^a$", "a"},
+		{`^*a`, "*a", "a"},
+		{`x\(*a\)`, "x*a", "xa"},
+		{`\(^a$\)`, "a", "^a$"},
+		{`^a$\|^b`, "b", "a^b"},
+		{`a^*b`, "a^^b", "a^*b"},
+		{`(^a`, "(^a", "(a"},
+		{`^[[:alpha:]^$]*$`, "a^$", `\`},
+	} {
+		requireExpressions(t, nil, list(exRegex, 0, plain(c[0]), c[1]), true, list(exRegex, 0, plain(c[0]), c[2]), false)
+	}
+}
+
+func TestFlagsOfRegularExpressions(t *testing.T) {
+	const extended, ignoreCase, noPositions, byLine = 1, 2, 4, 8
+	requireExpressions(t, 7,
+		list(exRegex, 0, plain("é"), "É"), false,
+		list(exRegex, ignoreCase, plain("é"), "É"), true,
+		list(exRegex, ignoreCase|byLine, plain("^b$"), "a\nB\nc"), true,
+		list(exRegex, extended|noPositions, plain("(a|b)+c"), "abc"), true,
+		list(exRegex, extended, plain("a[^x]b"), "a\nb"), true,
+		list(exRegex, extended|byLine, plain("a[^x]b"), "a\nb"), false,
+		list(exRegex, 0, plain(""), ""), true,
+		list(exRegex, 0, plain(""), binOf(typeText, "b")), NotApplicable,
+		list(exRegex, 0, plain("7"), binOf(typeInteger, "b")), Parameter,
+		list(exRegex, 0, plain(`\(a\)\1`), "aa"), Parameter, // no back references
+		list(exRegex, extended, plain(`a(?=b)`), "ab"), Parameter, // no look-around
+	)
+}
