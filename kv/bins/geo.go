@@ -3,6 +3,7 @@ package bins
 import (
 	"encoding/json"
 	"math"
+	"slices"
 )
 
 // The results of this file affect replicated state, so they must be identical on all architectures.
@@ -62,44 +63,56 @@ func newPlace(text []byte) *place {
 	if shape.Type == "Feature" {
 		shape.geometry = shape.Geometry
 	}
-	var point [2]float64
-	var polygons [][][][2]float64
-	p := &place{}
+	var point []float64
+	var polygons [][][][]float64
 	read := func(into any) bool { return json.Unmarshal(shape.Coordinates, into) == nil }
-	valid := false
-	switch shape.Type {
-	case "Point":
-		valid = read(&point)
-	case "AeroCircle":
-		valid = read(&[]any{&point, &p.radius})
-	case "Polygon":
-		polygons = make([][][][2]float64, 1)
-		valid = read(&polygons[0])
-	case "MultiPolygon":
-		valid = read(&polygons) && len(polygons) > 0
+	switch radius := -1.0; {
+	case shape.Type == "Point" && read(&point):
+		return newCircle(point, 0)
+	case shape.Type == "AeroCircle" && read(&[]any{&point, &radius}):
+		return newCircle(point, radius)
+	case shape.Type == "Polygon":
+		if polygons = make([][][][]float64, 1); read(&polygons[0]) {
+			return newPolygons(polygons)
+		}
+	case shape.Type == "MultiPolygon" && read(&polygons) && len(polygons) > 0:
+		return newPolygons(polygons)
 	}
-	if !valid || !onEarth(point) || p.radius < 0 {
+	return nil
+}
+
+func newCircle(center []float64, radius float64) *place {
+	if !onEarth(center) || radius < 0 {
 		return nil
 	}
-	p.center = newVector(point)
+	return &place{center: newVector(center), radius: radius}
+}
+
+// newPolygons returns nil unless each polygon has a ring, and each ring three corners.
+func newPolygons(polygons [][][][]float64) *place {
+	p := &place{}
 	for _, polygon := range polygons {
-		var rings [][]vector
-		for _, ring := range polygon {
-			var vs []vector
+		if len(polygon) == 0 || slices.ContainsFunc(polygon, func(ring [][]float64) bool { return len(ring) < 3 }) {
+			return nil
+		}
+		rings := make([][]vector, len(polygon))
+		for i, ring := range polygon {
 			for _, at := range ring {
 				if !onEarth(at) {
 					return nil
 				}
-				vs = append(vs, newVector(at))
+				rings[i] = append(rings[i], newVector(at))
 			}
-			rings = append(rings, vs)
 		}
 		p.polygons = append(p.polygons, rings)
 	}
 	return p
 }
 
-func onEarth(lngLat [2]float64) bool { return math.Abs(lngLat[0]) <= 180 && math.Abs(lngLat[1]) <= 90 }
+// onEarth checks a position. A third number is its altitude, which is ignored.
+func onEarth(lngLat []float64) bool {
+	return len(lngLat) >= 2 && math.Abs(lngLat[0]) <= 180 && math.Abs(lngLat[1]) <= 90
+}
 
 func (p *place) isPoint() bool { return p.radius == 0 && p.polygons == nil }
 
@@ -151,7 +164,7 @@ func surrounds(ring []vector, v vector) bool {
 	return turns != 0 && above > 0
 }
 
-func newVector(lngLat [2]float64) vector {
+func newVector(lngLat []float64) vector {
 	sinLng, cosLng := sinCos(lngLat[0])
 	sinLat, cosLat := sinCos(lngLat[1])
 	return vector{float64(cosLat * cosLng), float64(cosLat * sinLng), float64(sinLat)}
