@@ -55,6 +55,9 @@ type part struct {
 func (c *compiler) template(request []byte) template {
 	a, number := call(request)
 	if number == selectInPath {
+		s := scope{left: *c.left}
+		x, _ := newSelection(&s, request)
+		*c.left, c.metadata = s.left, c.metadata || x.usesMetadata()
 		return template{{fixed: request}} // it has expressions, but these are for each element
 	}
 	if number == inPath {

@@ -130,3 +130,40 @@ func TestIndexesDifferInTheirIDs(t *testing.T) {
 		seen[x.ID()] = true
 	}
 }
+
+// Entries are read before their records, and hashes of text can collide.
+func TestEntryAloneDoesNotMakeAMatch(t *testing.T) {
+	x := Index{Bin: "b", Type: ParticleString, Of: Elements}
+	s, _ := x.Search([]byte("wanted"), nil)
+	matches := func(entry string, elements ...any) bool {
+		v := IndexValue(ParticleString, []byte(entry))
+		return s.Matches(v[:], storedRecord(t, map[string]value{"b": listOf(elements...)}))
+	}
+	require.True(t, matches("wanted", "before", "wanted", "behind"))
+	require.False(t, matches("wanted", "changed since"))
+	require.False(t, matches("colliding", "colliding", "wanted"))
+}
+
+// Both are part of stored keys. The hashes are FNV-1a, whose value for "a" is a published test vector.
+func TestStoredFormOfIndexEntries(t *testing.T) {
+	require.Equal(t, indexNumber(0xaf63dc4c8601ec8c), IndexValue(ParticleString, []byte("a")))
+	require.Equal(t, indexNumber(0x7fffffffffffffff), IndexValue(ParticleInteger, integer(-1).data))
+	x := Index{Set: "users", Bin: "age", Type: ParticleInteger, Of: MapKeys, Context: "ctx"}
+	require.Equal(t, IndexValue(ParticleBytes, []byte("\x01\x02\x05\x03usersagectx")), indexNumber(x.ID()))
+}
+
+// Entries are computed from the bins alone, so such an index would silently hold the wrong ones.
+func TestNoMetadataAnywhereInAnIndexedExpression(t *testing.T) {
+	for _, fact := range []any{list(64, 2), list(65), list(66), list(67), list(68), list(69), list(70), list(71), list(72), list(73), list(74), list(80, 2)} {
+		when := list(exEq, fact, fact)
+		for _, request := range []any{
+			list(22, returnValue, when),
+			list(selectInPath, list(stepChildren, when), selectValues),
+			list(selectInPath, list(stepList, 0, stepAnd|stepChildren, when), selectValues),
+			list(selectInPath, list(stepChildren, true), selectChange, when),
+		} {
+			x := Index{Type: ParticleInteger, Of: Elements, Expression: string(pack(list(exCall, int(typeList), 0, request, binOf(typeList, "b"))))}
+			require.ErrorContains(t, x.Check(), "bins only", "%v", request)
+		}
+	}
+}

@@ -1,8 +1,6 @@
 package bins
 
-import (
-	"slices"
-)
+import "slices"
 
 // A path can also lead to several values at once: [254, path, flags] returns these, and
 // [254, path, flags, expression] gives each of them the value of an expression. Besides
@@ -45,15 +43,27 @@ type element struct {
 	index      int
 }
 
-func callSelect(s *scope, v value, b []byte, changes bool) (after, result value, code uint8) {
-	a, _ := call(b)
-	x := selection{s: s}
-	valid := x.steps(a.collection(kindList, a.any()).values)
+// newSelection reads a request and compiles its expressions.
+func newSelection(s *scope, request []byte) (x selection, valid bool) {
+	a, _ := call(request)
+	x.s = s
+	valid = x.steps(a.collection(kindList, a.any()).values)
 	if x.flags = a.integer(); x.flags&selectChange != 0 {
 		c, isOne := compile(a.any(), &s.left)
 		x.change, valid = &c, valid && isOne
 	}
-	if a.bad || !valid || changes != (x.change != nil) {
+	return x, valid && !a.bad
+}
+
+// usesMetadata reports whether one of its expressions depends on more than the bins.
+func (x *selection) usesMetadata() bool {
+	return x.change != nil && x.change.metadata ||
+		slices.ContainsFunc(x.path, func(b branch) bool { return b.when != nil && b.when.metadata })
+}
+
+func callSelect(s *scope, v value, b []byte, changes bool) (after, result value, code uint8) {
+	x, valid := newSelection(s, b)
+	if !valid || changes != (x.change != nil) {
 		return v, value{}, Parameter
 	}
 	if v.particle == ParticleNone {
