@@ -51,12 +51,18 @@ type Runner struct {
 	wg     sync.WaitGroup
 
 	mu      sync.Mutex
-	running map[Shard]bool
+	running map[Shard]job
+}
+
+// job is the work under way on one shard.
+type job struct {
+	want   []setting.Index
+	cancel context.CancelFunc
 }
 
 // NewRunner makes a Runner. Close ends it.
 func NewRunner(log *logrus.Entry) *Runner {
-	r := &Runner{log: log, running: map[Shard]bool{}}
+	r := &Runner{log: log, running: map[Shard]job{}}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
 }
@@ -67,17 +73,25 @@ func (r *Runner) Close() {
 	r.wg.Wait()
 }
 
-// Tick begins the work on shards that lack something.
+// Tick begins the work on shards that lack something. It cancels the work on those that are not listed
+// or want other indexes now; a later Tick goes on from what was stored.
 func (r *Runner) Tick(targets []Target) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	for s, j := range r.running {
+		if !slices.ContainsFunc(targets, func(t Target) bool { return t.Shard == s && slices.Equal(t.Want, j.want) }) {
+			j.cancel()
+		}
+	}
 	for _, t := range targets {
-		if r.running[t.Shard] || r.ctx.Err() != nil || t.next() == nil {
+		if _, busy := r.running[t.Shard]; busy || r.ctx.Err() != nil || t.next() == nil {
 			continue
 		}
-		r.running[t.Shard] = true
+		ctx, cancel := context.WithCancel(r.ctx)
+		r.running[t.Shard] = job{t.Want, cancel}
 		r.wg.Go(func() {
-			if err := r.work(&t); err != nil {
+			defer cancel()
+			if err := t.work(ctx); err != nil {
 				r.log.WithError(err).WithField("group", t.Group()).Info("an index is not finished yet")
 			}
 			r.mu.Lock()
@@ -92,7 +106,7 @@ func (t *Target) wants(id uint64) bool {
 }
 
 // work goes on until the shard has what it should, or another replica leads it.
-func (r *Runner) work(t *Target) error {
+func (t *Target) work(ctx context.Context) error {
 	for step := t.next(); step != nil; step = t.next() {
 		began := time.Now()
 		if step.Do == kv.IndexBuild {
@@ -101,13 +115,13 @@ func (r *Runner) work(t *Target) error {
 				return err
 			}
 		}
-		if err := r.do(t, step); err != nil {
+		if err := t.do(ctx, step); err != nil {
 			return err
 		}
 		if step.Do == kv.IndexBuild { // writes of clients get half of the time at least
 			select {
-			case <-r.ctx.Done():
-				return r.ctx.Err()
+			case <-ctx.Done():
+				return ctx.Err()
 			case <-time.After(time.Since(began)):
 			}
 		}
@@ -167,8 +181,8 @@ func (t *Target) end(slots key.Slots, from []byte) ([]byte, error) {
 
 // do proposes a step and waits until it is applied. The outcome is ignored, because next derives
 // the following step from the shard's state either way.
-func (r *Runner) do(t *Target, step *kv.Index) error {
-	ctx, cancel := context.WithTimeout(r.ctx, stepTimeout)
+func (t *Target) do(ctx context.Context, step *kv.Index) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	done := make(chan error, 1)
 	t.Write(step, func(_ kv.Outcome, err error) { done <- err })

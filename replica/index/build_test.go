@@ -1,0 +1,103 @@
+package index
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/shard"
+)
+
+// slowShard takes a second for each step.
+type slowShard struct{ *fakeShard }
+
+func (s slowShard) Write(w kv.Write, done shard.Done) {
+	time.Sleep(time.Second)
+	s.fakeShard.Write(w, done)
+}
+
+func TestBuildLeavesHalfOfTheTimeToClients(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, r, began := slowShard{newShard(t, stepRows+1)}, NewRunner(obs.Discard()), time.Now()
+		defer r.Close()
+		r.Tick([]Target{{s, []setting.Index{on("a")}}})
+		r.wg.Wait()
+		require.Equal(t, (1+3*2)*time.Second, time.Since(began), "one step adds the index, and three build it")
+	})
+}
+
+// An operator who drops an index because its build hurts must not have to wait for the end of that build.
+func TestBuildEndsWhenItIsNotWantedAnyMore(t *testing.T) {
+	for name, end := range map[string]func(*Runner, Shard){
+		"index dropped": func(r *Runner, s Shard) { r.Tick([]Target{{s, nil}}) },
+		"table dropped": func(r *Runner, _ Shard) { r.Tick(nil) },
+		"closed":        func(r *Runner, _ Shard) { r.Close() },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, r := slowShard{newShard(t, stepRows+1)}, NewRunner(obs.Discard())
+			defer r.Close()
+			r.Tick([]Target{{s, []setting.Index{on("a")}}})
+			time.Sleep(2500 * time.Millisecond) // into the pause behind the first page
+			end(r, s)
+			r.wg.Wait()
+			require.Equal(t, 2, len(s.steps), name)
+		})
+	}
+}
+
+func TestStepsOverLargeRecordsAreShort(t *testing.T) {
+	s := newShard(t, 0)
+	var b engine.Batch
+	for i := range 3 {
+		b.Put(keyIn(i), make([]byte, stepBytes))
+	}
+	require.NoError(t, s.engine.Apply(&b))
+	s.run(on("a"))
+	for i := range 3 {
+		require.Equal(t, append(keyIn(i), 0), s.steps[1+i].To)
+	}
+}
+
+// unreadable fails when an iterator is opened, or else when it is read.
+type unreadable struct {
+	engine.Engine
+	opening error
+}
+
+func (e unreadable) NewIter(engine.IterOptions) (engine.Iter, error) {
+	return unreadableIter{}, e.opening
+}
+
+type unreadableIter struct{ engine.Iter }
+
+func (unreadableIter) Next(int, int, *engine.Page) error { return engine.ErrCorruption }
+func (unreadableIter) Close()                            {}
+
+// A step without an end would have every replica index the rest of the shard in one entry.
+func TestFailedReadIsNotTheEndOfTheShard(t *testing.T) {
+	for _, opening := range []error{nil, engine.ErrClosed} {
+		s := &fakeShard{engine: unreadable{opening: opening}, slots: key.AllSlots, leadsFor: 100}
+		s.run(on("a"))
+		require.Len(t, s.steps, 1)
+		require.False(t, s.indexes.All[0].Ready)
+	}
+}
+
+func TestSilentShardDoesNotHoldUpOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		silent, s, r := &fakeShard{leadsFor: 100, hangs: true}, newShard(t, 1), NewRunner(obs.Discard())
+		defer r.Close()
+		want := []setting.Index{on("a")}
+		r.Tick([]Target{{silent, want}, {s, want}})
+		time.Sleep(time.Second)
+		synctest.Wait()
+		require.True(t, s.indexes.All[0].Ready)
+	})
+}
