@@ -116,12 +116,12 @@ func (s *Sketch) smallestLocked() int {
 	return at
 }
 
-// decayLocked halves everything once per halfLife.
+// decayLocked halves everything once per halfLife. It stops below one request, which Top does not show.
 func (s *Sketch) decayLocked(second int64) {
 	if s.halved == 0 || second < s.halved {
 		s.halved = second // the first request, or a clock set back
 	}
-	for ; second-s.halved >= halfLife && s.total > 1; s.halved += halfLife {
+	for ; second-s.halved >= halfLife && s.total >= 1; s.halved += halfLife {
 		s.total /= 2
 		for i := range s.used {
 			s.items[i].count /= 2
