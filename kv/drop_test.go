@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/key"
 )
 
 func TestDrops(t *testing.T) {
@@ -80,4 +82,23 @@ func TestWipesTakeTheirPlaces(t *testing.T) {
 		d, ok = d.WithWipe(name(string(rune('a'+i)), 0), uint64(i), 0)
 		require.Equal(t, i < maxWiped, ok)
 	}
+}
+
+// A sweep knows by the digest whether there is new work, and forgets the rules up to the newest.
+func TestEveryKindOfRuleCountsForASweep(t *testing.T) {
+	var stages [4]*Drops
+	stages[1], _ = stages[0].WithWipe(WipeRule{What: WipeAll}, 1, 9)
+	stages[2], _ = stages[1].WithForeign([]byte("a"), 9, 2, key.AllSlots)
+	stages[3], _ = stages[2].With([]byte("b"), 9, 3)
+	digests := map[uint64]bool{}
+	for version, d := range stages {
+		require.EqualValues(t, version, d.Newest())
+		digests[d.Digest()] = true
+
+		left, rules := stages[3].After(d.Newest()), 0
+		left.EachDrop(func(string, uint64, key.Slots) { rules++ })
+		left.EachWipe(func(WipeRule, uint64, key.Slots) { rules++ })
+		require.Equal(t, 3-version, rules)
+	}
+	require.Len(t, digests, len(stages))
 }

@@ -87,3 +87,18 @@ func FuzzStamps(f *testing.F) {
 		_, _ = CutStepOutcomes(b)
 	})
 }
+
+func TestOnlyUnfinishedRemovalsHaveARest(t *testing.T) {
+	stopped := StepOutcome{Key: []byte("m")}
+	for _, c := range []struct{ step, rest Step }{
+		{Step{Act: ActRemoveRange, Key: []byte("a"), End: []byte("z")}, Step{Act: ActRemoveRange, Key: []byte("m"), End: []byte("z")}},
+		{Step{Act: ActCloseSession, Session: 7}, Step{Act: ActCloseSession, Session: 7}},
+		{Step{Act: ActAppend}, Step{}}, // whose outcome has a key as well
+	} {
+		rest, more := c.step.Rest(&stopped)
+		require.Equal(t, c.rest, rest)
+		require.Equal(t, c.rest.Act != 0, more)
+		_, more = c.step.Rest(&StepOutcome{Key: []byte{}})
+		require.False(t, more)
+	}
+}

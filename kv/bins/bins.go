@@ -32,6 +32,8 @@
 // expression. The bytes behind them are shared and never modified.
 package bins
 
+import "slices"
+
 // Op is one operation of a request, as the message has it.
 type Op struct {
 	Code     byte // see the Op… constants
@@ -130,10 +132,8 @@ type scope struct {
 // all executes ops in order and stops at the first failure. absent says that the record does not
 // exist, in which case a touch fails even if an earlier operation would have created it.
 func (r *run) all(ops []Op, absent bool) uint8 {
-	for i := range ops {
-		if absent && ops[i].Code == OpTouch {
-			return NotFound
-		}
+	if absent && slices.ContainsFunc(ops, func(op Op) bool { return op.Code == OpTouch }) {
+		return NotFound
 	}
 	for i := range ops {
 		if code := r.one(i, &ops[i]); code != OK {

@@ -1,6 +1,7 @@
 package bins
 
 import (
+	"slices"
 	"testing"
 )
 
@@ -65,5 +66,67 @@ func TestNestedSelections(t *testing.T) {
 	summary := list(exLet, plain("x"), 100, list(exAdd, list(exCall, int(typeInteger), 0, list(16), odds), x, list(exMul, index, 10)))
 	requireExamples(t, OpCDTModify, []example{
 		{list(list(1, 2, 3), list(5, 4, 6, 8)), list(selectInPath, list(stepChildren, true), selectChange, summary), list(102, 111)},
+	})
+}
+
+// descend draws a path to a list inside v, and returns v with 99 appended to that list. The path is nil if
+// the way ends at something else.
+func (d dice) descend(v any) (path []any, after any) {
+	switch v := v.(type) {
+	case []any:
+		for _, i := range d.Perm(len(v)) {
+			if rest, child := d.descend(v[i]); rest != nil {
+				return append(list(0x10, oneOf(d, i, i-len(v))), rest...), slices.Replace(slices.Clone(v), i, i+1, child)
+			}
+		}
+		return []any{}, append(slices.Clone(v), 99)
+	case pairs:
+		for _, i := range d.Perm(len(v) / 2) {
+			if rest, child := d.descend(v[2*i+1]); rest != nil {
+				return append(oneOf(d, list(0x20, i), list(0x22, v[2*i])), rest...), slices.Replace(slices.Clone(v), 2*i+1, 2*i+2, child)
+			}
+		}
+	}
+	return nil, v
+}
+
+// An operation, a call in an expression and a selection are three ways to make the same change.
+func TestPathChangesItsTargetAndNothingElse(t *testing.T) {
+	d := newDice(25)
+	for range 200 {
+		before := list(d.pairs(8, 4), d.values(8, 4), pairs{1, d.value(2), "k", d.values(5, 3)})
+		path, want := d.descend(before)
+		request := list(inPath, path, list(1, 99))
+		requireExamples(t, OpCDTModify, []example{
+			{before, request, want},
+			{before, list(selectInPath, path, selectChange, list(exCall, int(typeList), 0x40, list(1, 99), elementOf(typeList))), want},
+		})
+		requireExpressions(t, before, list(exCall, int(typeList), 0x40, request, binOf(typeList, "b")), want)
+	}
+}
+
+func TestPathMakesNothingForAnOperationThatAddsNothing(t *testing.T) {
+	absent := list(0x62, "outer", 0x62, "inner")
+	requireExamples(t, OpCDTModify, []example{
+		{pairs{}, list(inPath, absent, list(1, 5)), pairs{"outer", pairs{"inner", list(5)}}},
+		{pairs{}, list(inPath, absent, list(11)), pairs{}},
+		{nil, list(inPath, absent, list(76, returnCount, "k")), nil},
+	})
+}
+
+func TestSelectionsInMaps(t *testing.T) {
+	m := flagged(pairs{1, 30, "a", 10, "b", nil, "c", 20}, ordered)
+	second := list(stepChildren, list(exEq, list(exElement, int(typeInteger), 2), 1))
+	requireExamples(t, OpCDTRead, []example{
+		{m, list(selectInPath, second, selectKeys), list("a")},
+		{m, list(selectInPath, second, selectTree), flagged(pairs{"a", 10}, ordered)},
+		{m, list(selectInPath, list(0x21, -1), selectKeys|selectValues), list(1, 30)},
+		{m, list(selectInPath, list(0x23, 20), selectKeys), list("c")},
+		{m, list(selectInPath, list(stepKeys, list("c", "none", "c")), selectValues), list(20)},
+		{m, list(selectInPath, list(stepChildren, list(exEq, elementOf(typeNil), nil)), selectKeys|selectNoFail), list("b")},
+	})
+	requireExamples(t, OpCDTModify, []example{
+		{m, list(selectInPath, second, selectChange, nil), flagged(pairs{1, 30, "a", nil, "b", nil, "c", 20}, ordered)},
+		{m, list(selectInPath, list(stepChildren, true), selectChange, list(exRemove)), flagged(pairs{}, ordered)},
 	})
 }

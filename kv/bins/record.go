@@ -2,6 +2,8 @@ package bins
 
 import (
 	"encoding/binary"
+	"math/bits"
+	"slices"
 )
 
 // A record is stored as a version and its bins, in the order in which they were made:
@@ -125,21 +127,10 @@ func (r *record) encode() ([]byte, uint8) {
 	return dst, OK
 }
 
-func uvarintLen(n int) int {
-	size := 1
-	for ; n >= 0x80; n >>= 7 {
-		size++
-	}
-	return size
-}
+func uvarintLen(n int) int { return (bits.Len(uint(n)|1) + 6) / 7 }
 
 func (r *record) empty() bool {
-	for i := range r.bins {
-		if r.bins[i].particle != ParticleNone {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(r.bins, func(b bin) bool { return b.particle != ParticleNone })
 }
 
 // get returns a bin's value, of ParticleNone if there is no such bin.

@@ -1,8 +1,6 @@
 package bins
 
-import (
-	"slices"
-)
+import "slices"
 
 // What an operation returns of the elements that it has picked is said by a number in
 // its arguments.
@@ -66,19 +64,13 @@ func (c *collection) list(p pick, of [][]byte) value {
 		}
 		return unpacked(of[p.at[0]])
 	}
-	l := collection{kind: kindList, values: make([][]byte, len(p.at))}
-	for to, from := range p.at {
-		l.values[to] = of[from]
-	}
-	return value{ParticleList, l.pack()}
+	l := collection{kind: kindList, values: rearranged(of, p.at)}
+	return l.value()
 }
 
 // entries returns a map of the entries picked.
 func (c *collection) entries(p pick, flags byte) value {
-	m := collection{kind: kindMap, flags: flags}
-	for _, i := range p.at {
-		m.keys, m.values = append(m.keys, c.keys[i]), append(m.values, c.values[i])
-	}
+	m := collection{kind: kindMap, flags: flags, keys: rearranged(c.keys, p.at), values: rearranged(c.values, p.at)}
 	if flags == ordered {
 		m.sort()
 	}

@@ -3,6 +3,7 @@ package bins
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 )
 
 func (r *run) read(op *Op) (value, uint8) { return r.rec.get(op.Name), OK }
@@ -75,8 +76,7 @@ func (r *run) join(op *Op) (value, uint8) {
 	if op.Code == OpPrepend {
 		first, second = second, first
 	}
-	joined := append(make([]byte, 0, len(first)+len(second)), first...)
-	r.rec.set(op.Name, value{v.particle, append(joined, second...)})
+	r.rec.set(op.Name, value{v.particle, slices.Concat(first, second)})
 	return value{}, OK
 }
 

@@ -144,3 +144,78 @@ func TestTextThatWouldBeHuge(t *testing.T) {
 	})
 	requireExamples(t, OpCDTRead, []example{{times(1000, ""), list(numberOfJoin, long), TooBig}})
 }
+
+func TestSearchingInText(t *testing.T) {
+	const composed, apart = "caf\u00e9", "cafe\u0301"
+	requireExamples(t, OpTextRead, []example{
+		{"€aXaXa", list(3, "a"), 1},
+		{"€aXaXa", list(3, "a", 3), 5},
+		{"€aXaXa", list(3, "a", -3), 1},
+		{"€aXaXa", list(3, "a", -4), -1},
+		{"€aXaXa", list(3, "a", math.MinInt64), -1},
+		{"€aXaXa", list(3, "a", 0), Parameter},
+		{"e\u0301 " + apart, list(3, composed), 3},
+		{"a " + composed, list(3, apart), 2},
+		{composed + "s", list(4, apart), true},
+		{composed + "s", list(6, apart), false},
+		{"le " + apart, list(6, composed), true},
+		{"le " + apart, list(5, composed), false},
+		{apart, list(5, "cafe"), false},
+		{"a\nb", list(16, "a.b"), false},
+		{"a\nb", list(16, "a.b", 4), true},
+		{"a", list(16, "("), Parameter},
+		{"a", list(4, "\xff"), Parameter},
+		{"a", list(4, bytesOf('a')), Parameter},
+	})
+}
+
+func TestNumbersInText(t *testing.T) {
+	no := any(NotApplicable)
+	for text, as := range map[string][2]any{
+		"0": {0, 0.0}, "+7": {7, 7.0}, "010": {10, 10.0}, "-2.50": {no, -2.5}, "1e3": {no, 1000.0},
+		"-9223372036854775808": {math.MinInt64, -0x1p63}, "9223372036854775808": {no, 0x1p63},
+		"": {no, no}, " 1": {no, no}, "1_0": {no, no}, "0x1p2": {no, no}, "NaN": {no, no}, "1e999": {no, no},
+	} {
+		requireExamples(t, OpTextRead, []example{
+			{text, list(7), as[0]},
+			{text, list(8), as[1]},
+			{text, list(10), as[1] != no},
+			{text, list(10, 1), as[0] != no},
+			{text, list(10, 3), Parameter},
+		})
+	}
+}
+
+func TestCaseSpaceAndBytesOfText(t *testing.T) {
+	requireExamples(t, OpTextRead, []example{
+		{"é€", list(9), 5},
+		{"é", list(13), bytesOf(0xc3, 0xa9)},
+		{"Aé", list(11), false},
+		{"aÉ", list(12), false},
+		{"aé", list(12), true},
+		{"not base64", list(15), NotApplicable},
+	})
+	requireExamples(t, OpTextModify, []example{
+		{"ΣΟΦΟΣ", list(57), "σοφος"}, // a final sigma has a form of its own
+		{"Maß ς", list(58), "mass σ"},
+		{"\u2003a b\n", list(61), "\u2003a b"},
+		{"\u2003a b\n", list(62), "a b"},
+		{"é", list(64, 4, "äb"), "éäbä"},
+		{"long", list(64, 2, "x"), "long"},
+		{"ab", list(65, 0), ""},
+		{"e\u0301e\u0301", list(55, list("é", "e")), "ee"},
+		{"John Doe", list(66, list(`(\w+) (\w+)`, "$2, $1")), "Doe, John"},
+		{"a", list(54, list("a")), Parameter},
+		{"a", list(52, list("b", 1)), Parameter},
+		{"a", list(69), Parameter},
+	})
+}
+
+func TestWhatCanBeTurnedIntoText(t *testing.T) {
+	for _, c := range [][2]any{
+		{math.MinInt64, "-9223372036854775808"}, {0.1, "0.1"}, {false, "false"}, {"é", "é"}, {bytesOf('a'), "a"}, {nil, nil},
+		{bytesOf(0xff), NotApplicable}, {list(1), BinType}, {pairs{}, BinType},
+	} {
+		requireExamples(t, OpToText, []example{{c[0], nil, c[1]}})
+	}
+}

@@ -96,3 +96,48 @@ func TestIndexEntriesSortByTheirParts(t *testing.T) {
 		require.Equal(t, a[1:], [][]byte{secondary, record})
 	}
 }
+
+func TestRowsOfAPartitionDoNotMix(t *testing.T) {
+	for _, partition := range []uint16{0, 0x00ff, 0xffff} {
+		previous, end := Slots{uint32(partition), uint32(partition) + 1}.Bounds()
+		for r := RowRecord; r <= RowOnce; r++ {
+			last := AppendNumbered(nil, partition, r, math.MaxUint64)
+			rising := [][]byte{previous, AppendRow(nil, partition, r), AppendNumbered(nil, partition, r, 255), AppendNumbered(nil, partition, r, 256), last, RowEnd(partition, r), end}
+			require.True(t, slices.IsSortedFunc(rising, bytes.Compare), "%x", rising)
+			_, isRecord := RecordOf(last)
+			require.Equal(t, r == RowRecord, isRecord)
+			previous = RowEnd(partition, r)
+		}
+	}
+}
+
+// The count of levels must not wrap around to 0, where slashes are not restored.
+func TestKeysWithVeryManySlashes(t *testing.T) {
+	for slashes, levels := range map[int]string{32766: "\x7f\xfe", 32767: "\x7f\xff", 65536: "\x7f\xff"} {
+		k := strings.Repeat("/", slashes) + "x"
+		ordered := AppendOrdered(nil, k)
+		require.Equal(t, levels, string(ordered[:levelsLen]))
+		require.Equal(t, k, string(AppendUnordered(nil, ordered)))
+	}
+}
+
+func FuzzOrdered(f *testing.F) {
+	for _, k := range []string{"", "/", "//", "a\x00/\x00\x01", "/é//"} {
+		f.Add(k, k)
+	}
+	f.Fuzz(func(t *testing.T, index, k string) {
+		k = strings.ToValidUTF8(k, "")
+		ordered := AppendOrdered(nil, k)
+		for _, convert := range []func([]byte){func([]byte) {}, FlattenRow} {
+			entry := AppendIndex(nil, 0, index, ordered)
+			convert(entry)
+			secondary, record, err := DecodeIndex(append(entry, ordered...)[RowPrefixLen:])
+			require.NoError(t, err)
+			require.Equal(t, ordered, record)
+			require.Equal(t, k, string(AppendUnordered(nil, secondary)))
+			require.True(t, Is(secondary, k))
+			_, _, err = DecodeIndex(entry[RowPrefixLen:])
+			require.ErrorIs(t, err, ErrMalformed, "it names no record")
+		}
+	})
+}

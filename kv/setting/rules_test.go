@@ -2,6 +2,10 @@ package setting
 
 import (
 	"encoding/json"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -80,5 +84,41 @@ func TestBadRules(t *testing.T) {
 	} {
 		_, err := compactionRules(env)
 		require.Error(t, err, env)
+	}
+}
+
+// inTurn joins the operations of several envs.
+func inTurn(envs ...string) string {
+	return strings.ReplaceAll(strings.Join(envs, ""), `]}{"ops":[`, ",")
+}
+
+func TestFirstMatchingOperationDecides(t *testing.T) {
+	const now = 1000
+	r, err := compactionRules(inTurn(
+		text(opUpdateTTL, `{"type":"UTOT_FROM_CURRENT","value":50}`, onHashKey, hashA),
+		text(opDelete, "", onSortKey, sortZ),
+	))
+	require.NoError(t, err)
+	judge := func(hashKey string, expire uint32) string {
+		return fmt.Sprint(r.Judge([]byte(hashKey), []byte("z"), expire, now))
+	}
+	require.Equal(t, "1051 true", judge("a", now+1))
+	require.Equal(t, "0 false", judge("a", 0), "also if it changes nothing")
+	require.Equal(t, "0 true", judge("b", 0))
+	require.Equal(t, "4294967295 true", judge("a", math.MaxUint32-49), "wrapped around, the expiry would delete it")
+}
+
+func TestLimitsOfRules(t *testing.T) {
+	for most, env := range map[int]func(n int) string{
+		64: func(n int) string { return inTurn(slices.Repeat([]string{text(opDelete, "", onTTL, soon)}, n)...) },
+		16: func(n int) string { return text(opDelete, "", slices.Repeat([]string{onTTL, soon}, n)...) },
+		4096: func(n int) string {
+			return text(opDelete, "", onHashKey, strings.Replace(anyMid, "mid", strings.Repeat("p", n), 1))
+		},
+	} {
+		_, err := compactionRules(env(most))
+		require.NoError(t, err)
+		_, err = compactionRules(env(most + 1))
+		require.ErrorContains(t, err, fmt.Sprint("1 to ", most))
 	}
 }

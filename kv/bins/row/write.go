@@ -2,6 +2,7 @@ package row
 
 import (
 	"math"
+	"slices"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
@@ -138,12 +139,7 @@ func (w *writing) env(now Now) bins.Env {
 }
 
 func (w *writing) touches() bool {
-	for i := range w.ops {
-		if w.ops[i].Code == bins.OpTouch {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(w.ops, func(op bins.Op) bool { return op.Code == bins.OpTouch })
 }
 
 // expiry is that of the record after the write, as a kv.Record has it.
