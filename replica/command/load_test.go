@@ -38,3 +38,13 @@ func FuzzLoad(f *testing.F) {
 		}
 	})
 }
+
+// Files that were staged for one plan must never be taken for those of another.
+func TestPlansOfAShardHaveNamesOfTheirOwn(t *testing.T) {
+	names := map[string]bool{}
+	for _, p := range []LoadPlan{{ID: 1}, {ID: 0x11}, {ID: 1, Version: 1}, {ID: 1, Slots: key.Slots{To: 0x10}}, {ID: 1, Follow: true}} {
+		require.NotContains(t, names, p.String())
+		require.Regexp(t, `^[a-z0-9-]+$`, p.String())
+		names[p.String()] = true
+	}
+}

@@ -2,6 +2,7 @@ package command
 
 import (
 	"encoding/hex"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -59,4 +60,29 @@ func TestBodiesOfHousekeeping(t *testing.T) {
 			require.Equal(t, n == len(c.fixed)/2 || n == len(c.body), err == nil, "%d bytes of %v", n, kind)
 		}
 	}
+}
+
+func TestLayoutOfASweep(t *testing.T) {
+	s := Sweep{
+		Expect: Pass{Rules: 1, Began: 2, From: []byte("f")}, Next: Pass{Rules: 3, Began: 4, Done: true}, Swept: 5,
+		Changes: []Change{{Key: []byte("k"), Index: 6, WriteTimeMS: 7, Expire: 8}},
+	}
+	want := strings.Fields(`
+		0e 0000000000000001 00000002 00 66
+		0d 0000000000000003 00000004 01
+		0000000000000005
+		016b 0000000000000006 0000000000000007 00000008`)
+	b := s.AppendTo(nil)
+	require.Equal(t, strings.Join(want, ""), hex.EncodeToString(b))
+	b[passLen] = 2 // neither done nor not
+	_, err := DecodeSweep(b)
+	require.ErrorIs(t, err, ErrCorrupt)
+}
+
+// A late step is recognized by any difference, and an empty position is the same however it was read.
+func TestPassesAreEqualInAllFieldsOrNot(t *testing.T) {
+	for _, p := range []Pass{{Rules: 1}, {Began: 1}, {Done: true}, {From: []byte{0}}} {
+		require.False(t, p.Equal(Pass{}), "%+v", p)
+	}
+	require.True(t, Pass{From: []byte{}}.Equal(Pass{}))
 }

@@ -27,3 +27,31 @@ func TestClientsAreCountedByMachine(t *testing.T) {
 	require.Len(t, top, 1)
 	require.Equal(t, "10.0.0.1", string(top[0].Key))
 }
+
+func TestHistogramOfTwoReplicasAtEveryBound(t *testing.T) {
+	var onTime, over Latency
+	want := map[float64]uint64{}
+	for bound := 125 * time.Microsecond; bound < 5*time.Second; bound *= 2 {
+		onTime.Observe(bound)
+		over.Observe(bound + 1)
+		want[bound.Seconds()] = uint64(2*len(want) + 1)
+	}
+	var h Histogram
+	h.Add(&onTime)
+	h.Add(&over)
+	require.Equal(t, want, h.Buckets)
+	require.EqualValues(t, 2*len(want), h.Count)
+}
+
+func TestSlowAndFastClientsAreSampledAlike(t *testing.T) {
+	var l Latency
+	sampled := map[time.Duration]int{}
+	for range 10 * ClientSample {
+		for _, took := range []time.Duration{time.Millisecond, time.Second} {
+			if l.Observe(took) {
+				sampled[took]++
+			}
+		}
+	}
+	require.Equal(t, map[time.Duration]int{time.Millisecond: 10, time.Second: 10}, sampled)
+}

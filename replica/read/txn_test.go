@@ -1,6 +1,7 @@
 package read
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -109,5 +110,31 @@ func TestWhatATransactionReads(t *testing.T) {
 		require.Equal(t, c.status == kv.Corrupt, err != nil, name)
 		require.Equal(t, []any{c.status, c.value, c.version}, []any{rows.Status, string(q.Record.Value), q.Version}, name)
 		require.Equal(t, strings.HasPrefix(name, "another"), q.Blocked, name)
+	}
+}
+
+func TestTxnGetOfAnotherShardDoesNotAnswerFromAStaleLock(t *testing.T) {
+	k := digestKey(0x80, 'a')
+	var b engine.Batch
+	b.PutHeader(apply.LockRow.Key(k), record.Header{}, (&txn.Lock{ID: 7, Row: []byte("left by a split")}).AppendTo(nil))
+	_, err := new(Reader).Query(View{Engine: engineWith(t, &b), Slots: key.Slots{To: 0x8000}}, &kv.TxnGet{Key: k, ID: 7})
+	require.ErrorIs(t, err, kv.ErrForeign)
+}
+
+func TestOverdueMonitorsAreBoundedAndOwnTheirDigests(t *testing.T) {
+	var b engine.Batch
+	b.Put(apply.LockRow.Key(digestKey(0, 0)), []byte("damaged"))
+	for i := range 5 * (maxOverdueMonitors + 1) { // more than a page, of which one in five is unfinished
+		k, state := fmt.Appendf(nil, "%022d", i), txn.StateRetired
+		if i%5 == 0 {
+			state = txn.StateCommitted
+		}
+		b.PutHeader(apply.MonitorRow.Key(k), record.Header{}, txn.Monitor{State: state, Digests: k[key.SlotLen:]}.AppendTo(nil))
+	}
+	got, err := FindOverdue(View{Engine: engineWith(t, &b), NowSec: 1, Slots: key.AllSlots})
+	require.ErrorIs(t, err, engine.ErrCorruption)
+	require.Len(t, got.Monitors, maxOverdueMonitors, "a damaged lock hides no monitor")
+	for digest, m := range got.Monitors {
+		require.Equal(t, digest[:], m.Digests)
 	}
 }

@@ -330,14 +330,12 @@ func (p *pass) step(next command.Pass, changes []command.Change) error {
 func (p *pass) wait(call func(done func(error))) error {
 	done := make(chan error, 1)
 	call(func(err error) { done <- err })
-	t := time.NewTimer(stepTimeout)
-	defer t.Stop()
 	select {
 	case err := <-done:
 		return err
 	case <-p.ctx.Done():
 		return p.ctx.Err()
-	case <-t.C:
+	case <-time.After(stepTimeout):
 		return errors.New("no answer in time")
 	}
 }

@@ -59,9 +59,10 @@ type verdict struct {
 	wait   time.Duration
 }
 
-// cost is what n units take of a limit, given this node's share of it.
+// cost is what n units take of a limit, given this node's share of it. A negative n is a refund.
 func cost(l setting.Limit, n, share float64) int64 {
-	return int64(min(n/(l.PerSec*share)*float64(time.Second), math.MaxInt64/4))
+	const most = math.MaxInt64 / 4 // so that sums do not overflow
+	return int64(max(-most, min(n/(l.PerSec*share)*float64(time.Second), most)))
 }
 
 // enter books n units, or refuses and books nothing.
@@ -113,18 +114,11 @@ func (g *gate) settle(n, share float64) {
 		return
 	}
 	if l := g.rule.Reject; l.PerSec > 0 {
-		g.reject.add(sign(n) * cost(l, math.Abs(n), share))
+		g.reject.add(cost(l, n, share))
 	}
 	if l := g.rule.Delay; l.PerSec > 0 {
-		g.delay.add(sign(n) * cost(l, math.Abs(n), share))
+		g.delay.add(cost(l, n, share))
 	}
-}
-
-func sign(n float64) int64 {
-	if n < 0 {
-		return -1
-	}
-	return 1
 }
 
 // guess is the size a read will probably have: a running mean. Without it all

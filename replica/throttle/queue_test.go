@@ -53,3 +53,20 @@ func TestUnchangedRuleKeepsItsDebt(t *testing.T) {
 		require.True(t, new(table.Read(false)).Free())
 	})
 }
+
+func TestFullTableLeavesPlacesToOthers(t *testing.T) {
+	q := &queue{now: func() int64 { return 0 }} // without its goroutine
+	fill := func(table *Table) (n int) {
+		for n <= maxHeld && q.put(table, nil, 0, nil) {
+			n++
+		}
+		return n
+	}
+	var tables [maxHeld / maxHeldPerTable]Table
+	for i := range tables {
+		require.Equal(t, maxHeldPerTable, fill(&tables[i]))
+	}
+	require.Zero(t, fill(new(Table)), "the node is full")
+	q.due()
+	require.Equal(t, maxReady, fill(&tables[0]), "places are given back")
+}

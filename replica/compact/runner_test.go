@@ -1,0 +1,113 @@
+package compact
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/engine"
+)
+
+var asked = setting.Compaction{MaxRunning: setting.Unbounded, Once: setting.Once{AtUnixSec: 1, Bottom: setting.BottomForce}}
+
+// A follower's compaction waits for its leader's, so all nodes must choose the same shards first.
+func TestLowestShardsRunWithinBothLimits(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		var reps replicas
+		var targets []Target
+		for _, id := range []ID{{2, 7}, {1, 5}, {2, 0}, {1, 3}, {2, 1}} {
+			target := reps.target(dir, 0, asked)
+			if target.ID = id; id.Table == 1 {
+				target.Schedule.MaxRunning = 1
+			}
+			targets = append(targets, target)
+		}
+		r := NewRunner(obs.Discard(), time.Now)
+		defer r.Close()
+		for limit, want := range [][]ID{nil, {{1, 3}}, {{2, 0}, {1, 3}}, {{2, 0}, {1, 3}, {2, 1}}} {
+			r.SetLimit(limit)
+			r.Tick(targets)
+			var running []ID
+			for _, target := range targets {
+				if r.Status(target.ID).State == Running {
+					running = append(running, target.ID)
+				}
+			}
+			require.Equal(t, want, running)
+		}
+		counts, _ := r.Count(1)
+		require.Equal(t, "map[QUEUING:1 RUNNING:1]", fmt.Sprint(counts))
+	})
+}
+
+// What was deleted after a compaction began may have been missed by it.
+func TestRequestDuringACompactionGetsAnother(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		r, began := NewRunner(obs.Discard(), time.Now), time.Now()
+		defer r.Close()
+		var got []setting.Bottom
+		target := Target{Dir: dir, Schedule: asked, Compact: func(_ context.Context, o engine.CompactOptions) error {
+			got = append(got, o.Bottom)
+			time.Sleep(time.Hour)
+			return nil
+		}}
+		for range 3 {
+			r.Tick([]Target{target})
+			r.wg.Wait()
+			target.Schedule.Once = setting.Once{AtUnixSec: began.Unix() + 1, Bottom: setting.BottomSkip}
+		}
+		require.Equal(t, []setting.Bottom{setting.BottomForce, setting.BottomSkip}, got)
+		require.Equal(t, time.Hour, r.Status(ID{}).Began.Sub(began))
+		require.Equal(t, 2*time.Hour, r.Status(ID{}).Finished.Sub(began))
+	})
+}
+
+func TestUnfinishedCompactionIsTriedAgain(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, recordFile), []byte("damaged: counts as never compacted"), 0o644))
+	for name, c := range map[string]struct {
+		dir   string
+		err   error
+		pause time.Duration
+	}{
+		"stopped":      {dir, context.Canceled, time.Second},
+		"closed":       {dir, engine.ErrClosed, retryDelay},
+		"failed":       {dir, engine.ErrCorruption, retryDelay},
+		"not recorded": {filepath.Join(dir, recordFile, "no directory"), nil, retryDelay},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := NewRunner(obs.Discard(), time.Now)
+			defer r.Close()
+			var tries []time.Time
+			compact := func(context.Context, engine.CompactOptions) error { tries = append(tries, time.Now()); return c.err }
+			for range retryDelay/time.Second + 1 {
+				r.Tick([]Target{{Dir: c.dir, Schedule: asked, Compact: compact}})
+				r.wg.Wait()
+				require.Zero(t, r.Status(ID{}), name)
+				time.Sleep(time.Second)
+			}
+			require.Equal(t, c.pause, tries[1].Sub(tries[0]), name)
+		})
+	}
+}
+
+func TestCloseWaitsAndNothingStartsAfterIt(t *testing.T) {
+	var reps replicas
+	r, targets := NewRunner(obs.Discard(), time.Now), []Target{reps.target(t.TempDir(), 0, asked)}
+	for range 2 {
+		r.Tick(targets)
+		r.Close()
+		require.Zero(t, reps.running.Load())
+		require.EqualValues(t, 1, reps.runs.Load())
+	}
+}
