@@ -2,6 +2,7 @@ package aerospike
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 
 	"github.com/arionkv/arion/idl/aerospike"
@@ -83,20 +84,10 @@ func (f *find) readCursors(fields aerospike.Fields) uint8 {
 	return aerospike.OK
 }
 
-// find answers a query by index.
-func (s *session) find(m *aerospike.Message) error {
-	f := &find{query: query{anyCaller: anyCaller{session: s}, request: m, namespace: m.Fields.Get(aerospike.FieldNamespace)}}
-	f.pass.Bind(s.front.o.Gate, f)
-	code := f.read(m)
-	if code == aerospike.OK {
-		code = f.readIndex(m)
-	}
-	if code == aerospike.OK {
-		code = f.readCursors(m.Fields)
-	}
-	if code != aerospike.OK {
-		s.last(code)
-		return nil
+// run answers a query by index.
+func (f *find) run() error {
+	if f.code = f.read(f.request); f.code == aerospike.OK {
+		f.code = cmp.Or(f.readIndex(f.request), f.readCursors(f.request.Fields))
 	}
 	for f.cursors.count > 0 && f.left > 0 && f.code == aerospike.OK {
 		f.part = f.shardAt(f.cursors.first()).Slots
@@ -111,7 +102,7 @@ func (s *session) find(m *aerospike.Message) error {
 			f.tellUnavailable()
 		}
 	}
-	s.last(f.code)
+	f.session.last(f.code)
 	return nil
 }
 

@@ -32,24 +32,13 @@ func (s *session) query(m *aerospike.Message) error {
 		s.aggregate(m)
 		return nil
 	case m.Fields.Get(aerospike.FieldIndexRange) != nil:
-		return s.find(m)
+		f := new(find)
+		f.bind(s, m, f)
+		return f.run()
 	}
-	q := &query{anyCaller: anyCaller{session: s}, request: m, namespace: m.Fields.Get(aerospike.FieldNamespace)}
-	q.pass.Bind(s.front.o.Gate, q)
-	if code := q.read(m); code != aerospike.OK {
-		s.last(code)
-		return nil
-	}
-	for _, p := range pieces(m.Fields) {
-		if err := q.send(p); err != nil {
-			return err
-		}
-		if q.left == 0 || q.code != aerospike.OK {
-			break
-		}
-	}
-	s.last(q.code)
-	return nil
+	q := new(query)
+	q.bind(s, m, q)
+	return q.run()
 }
 
 // query is a scan in progress. It is the gate.Caller and the kv.Encoder of each page.
@@ -96,6 +85,26 @@ const everyRecord = math.MaxUint64
 // pageBytes are read at a time.
 const pageBytes = 1 << 20
 
+// bind ties the query to a request. The gate calls caller, which is q or what embeds it.
+func (q *query) bind(s *session, m *aerospike.Message, caller gate.Caller) {
+	q.session, q.request, q.namespace = s, m, m.Fields.Get(aerospike.FieldNamespace)
+	q.pass.Bind(s.front.o.Gate, caller)
+}
+
+// run answers a scan.
+func (q *query) run() error {
+	if q.code = q.read(q.request); q.code == aerospike.OK {
+		for _, p := range pieces(q.request.Fields) {
+			if err := q.send(p); err != nil {
+				return err
+			}
+		}
+	}
+	q.session.last(q.code)
+	return nil
+}
+
+// read parses and validates what scans and index queries have in common.
 func (q *query) read(m *aerospike.Message) uint8 {
 	f := m.Fields
 	if len(f.Get(aerospike.FieldPartitions))%2 != 0 || len(f.Get(aerospike.FieldDigests))%aerospike.DigestLen != 0 {
@@ -158,7 +167,8 @@ func (q *query) send(p piece) error {
 		case q.refusal != nil && !gate.Elsewhere(q.refusal):
 			q.code = codeOf(q.refusal)
 		case !q.again():
-			return q.unavailable()
+			q.unavailable()
+			return nil
 		}
 	}
 	return nil
@@ -241,11 +251,10 @@ func (q *query) sendPage() error {
 }
 
 // unavailable tells the client which partitions it must ask another node for.
-func (q *query) unavailable() error {
+func (q *query) unavailable() {
 	for p := q.piece.From / slotsPerPartition; p*slotsPerPartition < q.piece.To; p++ {
 		q.session.reply(&aerospike.Message{Info3: aerospike.Info3PartitionDone, Result: aerospike.Unavailable, Generation: p})
 	}
-	return nil
 }
 
 // Query implements gate.Caller.
