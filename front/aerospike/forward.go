@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"slices"
 	"sync"
 	"time"
 
@@ -86,19 +87,43 @@ func (s *session) refund(routed []*command) {
 // forwardTo sends commands to a server in batches of about forwardBytes. All at once they could be
 // hundreds of times what the client sent, since rows that repeat another are written out.
 func (s *session) forwardTo(address string, commands []*command, filter []byte, until time.Time) {
+	ctx, stop := gate.UntilDeposed(s.front.deposed(address, commands))
+	defer stop()
 	for len(commands) > 0 {
 		n := 0
 		for size := 0; n < len(commands) && size < forwardBytes; n++ {
 			size += len(commands[n].request.Fields) + len(commands[n].request.Ops)
 		}
-		s.forwardBatch(address, commands[:n], filter, until)
+		s.forwardBatch(ctx, address, commands[:n], filter, until)
 		commands = commands[n:]
 	}
 }
 
+// deposed returns a function that reports whether a server leads none of the commands' shards any more.
+// While it leads one it is taken to be slow, since giving up leaves all writes in doubt. The leaders of
+// a table that is not on this node are unknown; then the server counts for as long as it seems alive.
+func (f *Front) deposed(address string, commands []*command) func() bool {
+	type place struct {
+		table int32
+		slot  uint16
+	}
+	places := make([]place, len(commands)) // the function may outlive the commands, which are pooled
+	for i, c := range commands {
+		places[i] = place{f.table(c.request.Fields.Get(aerospike.FieldNamespace)), binary.BigEndian.Uint16(c.stored)}
+	}
+	return func() bool {
+		return !slices.ContainsFunc(places, func(p place) bool {
+			if p.table == 0 {
+				return slices.ContainsFunc(f.o.Peers(), func(peer Peer) bool { return peer.Address == address })
+			}
+			return f.o.Gate.ShardAt(p.table, p.slot).Leader == address
+		})
+	}
+}
+
 // forwardBatch sends one batch and takes the answers.
-func (s *session) forwardBatch(address string, commands []*command, filter []byte, until time.Time) {
-	l, err := s.front.relay.send(address, batchOf(commands, filter, until), until)
+func (s *session) forwardBatch(ctx context.Context, address string, commands []*command, filter []byte, until time.Time) {
+	l, err := s.front.relay.send(ctx, address, batchOf(commands, filter, until), until)
 	if err != nil {
 		return
 	}

@@ -1,6 +1,7 @@
 package aerospike
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -199,4 +200,26 @@ func TestMarkOfForwardingGivesNoRights(t *testing.T) {
 	for _, user := range []string{"", "ada", "bob"} {
 		s.dial(user).expect(aerospike.RoleViolation, add("secret", 1, 1).flags(0, 0, 0, aerospike.Info4Forwarded), user)
 	}
+}
+
+// The deadline is far off, so that only the news of another leader can end the wait.
+func TestFrozenLeaderIsLeftOnceAnotherIsKnown(t *testing.T) {
+	t.Parallel()
+	s := serve(t, gatetest.Options{Shards: 2, Follows: true})
+	s.SetLeader(frozen(t, func([]byte) { s.SetLeader("127.0.0.1:1") }))
+	one, _ := s.detached()
+	commands, until := one.parsed(add("s", 1, 1), get("s", 2)), time.Now().Add(gatetest.Patience)
+	one.forward(commands, nil, until)
+	require.Positive(t, time.Until(until))
+	require.True(t, slices.Equal(commands[1:], unanswered(commands)), "only the read may be repeated")
+	require.Equal(t, aerospike.Timeout, commands[0].result())
+}
+
+func TestFrozenPeerIsLeftOnceGossipGivesItUp(t *testing.T) {
+	s, _ := alone(t)
+	s.setPeers(Peer{-1, frozen(t, func([]byte) { s.setPeers() })})
+	one, _ := s.detached()
+	until := time.Now().Add(gatetest.Patience)
+	one.forward(one.parsed(get("s", 1).with(aerospike.FieldNamespace, "elsewhere")), nil, until)
+	require.Positive(t, time.Until(until))
 }

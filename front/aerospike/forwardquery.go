@@ -21,11 +21,14 @@ func (q *query) forward() (done bool, err error) {
 // false without an error, and the caller may retry.
 func (q *query) forwardRequest(request []byte, passed func(stored []byte, m *aerospike.Message)) (done bool, err error) {
 	s := q.session
-	address := q.shardAt(uint16(q.part.From)).Leader
+	g, table, slot := s.front.o.Gate, s.front.table(q.namespace), uint16(q.part.From)
+	address := g.ShardAt(table, slot).Leader
 	if address == "" {
 		return false, nil
 	}
-	l, err := s.front.relay.send(address, request, time.Now().Add(moveTimeout))
+	ctx, stop := gate.UntilDeposed(func() bool { return g.ShardAt(table, slot).Leader != address })
+	defer stop()
+	l, err := s.front.relay.send(ctx, address, request, time.Now().Add(moveTimeout))
 	if err != nil {
 		return false, nil // to be tried again
 	}

@@ -326,3 +326,52 @@ func impostor(t *testing.T, answer func(n int32, body []byte) []byte) (address s
 	}()
 	return l.Addr().String(), frames
 }
+
+// frozen is a server that reads a frame of each connection, tells the test, and never answers.
+func frozen(t *testing.T, got func(body []byte)) (address string) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	t.Cleanup(func() { l.Close() })
+	go func() {
+		for nc, err := l.Accept(); err == nil; nc, err = l.Accept() {
+			go func() {
+				defer nc.Close()
+				if body, err := readFrame(nc); err == nil {
+					got(body)
+				}
+				_, _ = io.Copy(io.Discard, nc)
+			}()
+		}
+	}()
+	return l.Addr().String()
+}
+
+// detached returns a session without a connection that may do everything, and the messages it has flushed.
+func (s *server) detached() (*session, *[]aerospike.Message) {
+	sent := new([]aerospike.Message)
+	one := &session{front: s.Front, who: auth.Server, sink: func(frames []byte) (err error) {
+		eachFrame(slices.Clone(frames), func(frame []byte) {
+			for body := frame[aerospike.FrameHeaderLen:]; len(body) > 0 && err == nil; {
+				var m aerospike.Message
+				m, body, err = aerospike.ParseMessage(body)
+				*sent = append(*sent, m)
+			}
+		})
+		return err
+	}}
+	s.t.Cleanup(one.settle)
+	return one, sent
+}
+
+// parsed makes commands of requests, as the rows of a batch. Invalid ones have their answer.
+func (s *session) parsed(requests ...request) (commands []*command) {
+	for _, m := range requests {
+		c := s.front.newCommand(s)
+		c.request, c.refusal = m.Message, kv.ErrNotLeader
+		if code := c.read(m.Fields.Get(aerospike.FieldDigest), m.Fields.Get(aerospike.FieldFilter)); code != aerospike.OK {
+			c.refuse(code)
+		}
+		commands = append(commands, c)
+	}
+	return commands
+}

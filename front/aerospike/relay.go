@@ -2,6 +2,7 @@ package aerospike
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"io"
 	"net"
@@ -41,15 +42,21 @@ type link struct {
 	nc      net.Conn
 	in      *bufio.Reader
 	since   time.Time // when it was put back
+	// detach ends the tie to the context of the request. It is false if that has closed the connection.
+	detach func() bool
 }
 
 // send sends a frame and returns the connection by which the answers come. After an error the
-// other server has not got all of it, and so has done nothing.
-func (r *relay) send(address string, frame []byte, until time.Time) (*link, error) {
+// other server has not got all of it, and so has done nothing. The end of ctx closes the connection.
+func (r *relay) send(ctx context.Context, address string, frame []byte, until time.Time) (*link, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
 	l, err := r.take(address)
 	if err != nil {
 		return nil, err
 	}
+	l.detach = context.AfterFunc(ctx, func() { _ = l.nc.Close() })
 	if err = l.nc.SetDeadline(until); err == nil {
 		_, err = l.nc.Write(frame)
 	}
@@ -114,7 +121,7 @@ func (l *link) keep() {
 	l.since = time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if links := r.idle[l.address]; !r.closed && len(links) < maxIdleLinks {
+	if links := r.idle[l.address]; l.detach() && !r.closed && len(links) < maxIdleLinks {
 		r.idle[l.address] = append(links, l)
 		return
 	}
@@ -123,6 +130,7 @@ func (l *link) keep() {
 
 // drop closes the connection, and those to the same server that nobody uses: it may have gone.
 func (l *link) drop() {
+	l.detach()
 	_ = l.nc.Close()
 	r := l.relay
 	r.mu.Lock()
@@ -177,7 +185,7 @@ func asked(command string) []byte {
 
 // ask sends a command in text to another server and returns its answer.
 func (r *relay) ask(address, command string, until time.Time) (string, error) {
-	l, err := r.send(address, asked(command), until)
+	l, err := r.send(context.Background(), address, asked(command), until)
 	if err != nil {
 		return "", err
 	}

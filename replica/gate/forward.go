@@ -100,19 +100,35 @@ func (g *Gate) Forward(ctx context.Context, h *Hop, send func(ctx context.Contex
 	return err
 }
 
-// whileLeading bounds the wait for the server that was asked, which ends early once there is news of
-// another leader. One that is only slow is waited for: sent again, a request would queue up behind itself.
+// whileLeading bounds the wait for the server that was asked, by AnswerTimeout and as UntilDeposed does.
 func (g *Gate) whileLeading(ctx context.Context, table int32, slot uint16, asked, known string) (context.Context, func()) {
 	ctx, cancel := context.WithTimeout(ctx, AnswerTimeout)
+	return ctx, watchLeader(ctx, cancel, func() bool {
+		now := g.ShardAt(table, slot).Leader
+		return now != known && now != asked
+	})
+}
+
+// UntilDeposed is the rule of Forward for requests that span shards or stream their answers. The context
+// ends once the server that was asked has had leaderTimeout and deposed reports that another leads. One
+// that is only slow is waited for: sent again, a request would queue up behind itself.
+//
+// deposed runs on another goroutine, and may still be running when stop has returned.
+func UntilDeposed(deposed func() bool) (ctx context.Context, stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	return ctx, watchLeader(ctx, cancel, deposed)
+}
+
+func watchLeader(ctx context.Context, cancel func(), deposed func() bool) (stop func()) {
 	watch := time.AfterFunc(leaderTimeout, func() {
 		defer cancel()
 		for ; ctx.Err() == nil; time.Sleep(maxPause) {
-			if now := g.ShardAt(table, slot).Leader; now != known && now != asked {
+			if deposed() {
 				return
 			}
 		}
 	})
-	return ctx, func() { watch.Stop(); cancel() }
+	return func() { watch.Stop(); cancel() }
 }
 
 // Retry paces the attempts of one request, and remembers whether it may have been carried out.
