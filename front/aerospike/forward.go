@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/gate"
 )
 
@@ -85,16 +86,25 @@ func (s *session) refund(routed []*command) {
 }
 
 // forwardTo sends commands to a server in batches of about forwardBytes. All at once they could be
-// hundreds of times what the client sent, since rows that repeat another are written out.
+// hundreds of times what the client sent, since rows that repeat another are written out. A batch
+// for which the budget has no room is not sent.
 func (s *session) forwardTo(address string, commands []*command, filter []byte, until time.Time) {
 	ctx, stop := gate.UntilDeposed(s.front.deposed(address, commands))
 	defer stop()
 	for len(commands) > 0 {
-		n := 0
-		for size := 0; n < len(commands) && size < forwardBytes; n++ {
+		n, size := 0, 0
+		for ; n < len(commands) && size < forwardBytes; n++ {
 			size += len(commands[n].request.Fields) + len(commands[n].request.Ops)
 		}
-		s.forwardBatch(ctx, address, commands[:n], filter, until)
+		// The rows are encoded, and then copied into a frame.
+		if cost := int64(2 * (size + len(filter))); s.front.budget.TryAcquire(s.owed.Load(), cost, true) {
+			s.forwardBatch(ctx, address, commands[:n], filter, until)
+			s.front.budget.Add(-cost)
+		} else {
+			for _, c := range commands[:n] {
+				c.refusal = kv.ErrBusy
+			}
+		}
 		commands = commands[n:]
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"io"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -60,4 +61,21 @@ func TestSilentConnectionLeavesTheBudgetToOthers(t *testing.T) {
 	require.NoError(t, err)
 	require.ErrorIs(t, s.serve(), io.EOF)
 	require.Zero(t, s.front.budget.Used())
+}
+
+func TestForwardedBatchIsCounted(t *testing.T) {
+	leader, follower := pair(t)
+	one, _ := follower.detached()
+	large := add("s", 1, 1).op(bins.OpWrite, bins.ParticleBytes, "pad", strings.Repeat("x", 100<<10))
+	forward := func(m request, free int64) uint8 {
+		follower.budget.Add(testBudget - free)
+		defer follower.budget.Add(free - testBudget)
+		commands := one.parsed(m)
+		one.run(commands, nil, 60_000)
+		return commands[0].result()
+	}
+	require.Equal(t, aerospike.Overload, forward(large, 100<<10))
+	require.Equal(t, aerospike.OK, forward(add("s", 1, 10), 0), "a small one always passes")
+	require.Equal(t, aerospike.OK, forward(large, 300<<10))
+	require.Equal(t, 11, number(leader.dial("root").call(get("s", 1))))
 }
