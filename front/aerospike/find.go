@@ -125,19 +125,10 @@ func (f *find) sendShard() (all bool, err error) {
 	f.leftBefore = f.left
 	for spans := f.search.Spans; len(spans) > 0 && f.left > 0; {
 		f.from.Lower, f.from.Upper = spans[0].Lower, spans[0].Upper
-		f.page()
-		switch {
-		case gate.Elsewhere(f.refusal) && !f.session.forwarded:
-			return f.forward()
-		case gate.Elsewhere(f.refusal):
-			return false, nil
-		case f.refusal != nil:
-			f.code = codeOf(f.refusal)
-			return false, nil
-		case f.rows.Status == kv.Invalid, f.rows.Status == kv.Unmet:
-			f.code = aerospike.IndexNotReady // it is wanted, and not there or not whole yet
-			return false, nil
-		case f.rows.Status != kv.OK && f.rows.Status != kv.Incomplete:
+		if !f.page() {
+			if f.forwards() {
+				return f.forward()
+			}
 			return false, nil
 		}
 		if f.rows.Status == kv.OK {
@@ -170,12 +161,12 @@ func (f *find) wanted(value, stored []byte) bool {
 // matches rechecks the record that an index entry points to. The record may have changed, and
 // entries for strings, blobs and locations are lossy. It also saves the value for AppendRecord.
 func (f *find) matches(value, stored []byte, rec *kv.Record) bool {
-	r, err := row.Decode(rec.Value)
-	if err != nil {
-		return f.wants(stored, rec)
+	if r, err := row.Decode(rec.Value); err != nil || !f.search.Matches(value, r.Bins) {
+		f.checkBins(stored, r.Bins)
+		return false
 	}
 	f.value = append(f.value[:0], value...)
-	return f.search.Matches(value, r.Bins) && f.wants(stored, rec)
+	return f.wants(stored, rec)
 }
 
 // AppendRecord implements kv.Encoder: the client comes back with the value when it goes on.

@@ -234,7 +234,7 @@ func (s *session) interpret(c *command, rec *kv.Record, until time.Time) (udf.Ou
 	}
 	defer s.front.functions.interpreters.release()
 	call := s.front.callOf(c.request.Fields)
-	stored, _ := row.Decode(rec.Value) // the read has found it sound
+	stored, _ := row.Decode(rec.Value) // the read has checked all but the bins
 	r := udf.Record{
 		Generation: stored.Generation, TTL: secondsLeft(expiryOf(rec.Expire), call.Now), UpdatedMS: rec.WriteTimeMS,
 		Set: c.set, Digest: c.digest, UserKey: c.userKey,
@@ -242,9 +242,12 @@ func (s *session) interpret(c *command, rec *kv.Record, until time.Time) (udf.Ou
 	if len(stored.UserKey) > 0 {
 		r.UserKey = stored.UserKey
 	}
-	bins.Each(stored.Bins, func(name []byte, particle byte, data []byte) {
+	whole := bins.Each(stored.Bins, func(name []byte, particle byte, data []byte) {
 		r.Bins = append(r.Bins, udf.Bin{Name: string(name), Value: udf.Value{Particle: particle, Data: data}})
 	})
+	if !whole && len(rec.Value) > 0 {
+		return udf.Outcome{}, row.ErrMalformed
+	}
 	out, err := call.Apply(&r)
 	if err == nil && out.TTL != nil && (*out.TTL < -2 || *out.TTL > maxTTL) {
 		err = fmt.Errorf("record.set_ttl: %d is not between -2 and %d seconds", *out.TTL, maxTTL)

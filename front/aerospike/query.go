@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"fmt"
 	"math"
 	"time"
 
@@ -164,9 +165,7 @@ func (q *query) send(p piece) error {
 			return err
 		case sent:
 			q.piece.From, q.last, q.retry = endOfPartition(q.part.To), q.last[:0], gate.Retry{}
-		case q.refusal != nil && !gate.Elsewhere(q.refusal):
-			q.code = codeOf(q.refusal)
-		case !q.again():
+		case q.code == aerospike.OK && !q.again():
 			q.unavailable()
 			return nil
 		}
@@ -198,14 +197,10 @@ func endOfPartition(slot uint32) uint32 {
 // sendPart sends the records of part, and says whether these are all.
 func (q *query) sendPart() (all bool, err error) {
 	for q.left > 0 {
-		q.page()
-		if q.refusal != nil {
-			if gate.Elsewhere(q.refusal) && !q.session.forwarded {
+		if !q.page() {
+			if q.forwards() {
 				return q.forward()
 			}
-			return false, nil
-		}
-		if q.rows.Status != kv.OK && q.rows.Status != kv.Incomplete {
 			return false, nil
 		}
 		more := q.rows.Status == kv.Incomplete
@@ -216,11 +211,31 @@ func (q *query) sendPart() (all bool, err error) {
 	return true, nil
 }
 
-// page reads the next records of the piece into rows.
-func (q *query) page() { q.refusal = q.session.withinQuota(q.tryPage) }
+// page reads the next records into q.rows, and reports whether they are to be sent. If not, the read
+// may be tried again unless q.code is set.
+func (q *query) page() bool {
+	switch q.refusal = q.session.withinQuota(q.tryPage); {
+	case gate.Elsewhere(q.refusal), q.rows.Status == kv.Closing:
+	case q.refusal != nil:
+		q.code = codeOf(q.refusal)
+	case q.rows.Status == kv.Invalid, q.rows.Status == kv.Unmet:
+		q.code = aerospike.IndexNotReady // the table's settings have it, and the shard has not built it yet
+	case q.rows.Status != kv.OK && q.rows.Status != kv.Incomplete:
+		q.code = aerospike.ServerError
+	case q.code == aerospike.OK:
+		return true
+	}
+	q.rows.Release()
+	return false
+}
+
+// forwards reports whether a page that could not be read here is to be asked of the leader.
+func (q *query) forwards() bool {
+	return gate.Elsewhere(q.refusal) && q.code == aerospike.OK && !q.session.forwarded
+}
 
 func (q *query) tryPage() error {
-	q.refusal, q.began = nil, time.Now()
+	q.refusal, q.rows, q.began = nil, kv.Rows{}, time.Now()
 	q.session.running.Add(1)
 	q.pass.Enter(gate.Request{
 		Op: load.Scan, Table: q.session.front.table(q.namespace), Partition: int32(q.part.From / slotsPerPartition), Model: setting.ModelBins, Slots: q.part,
@@ -280,12 +295,12 @@ func (q *query) maxRows() int {
 
 // wants is the kv.Range.Where of a scan. It advances q.last even for rejected records, so that a
 // page without matches still makes progress. It leaves q.row and q.results for AppendRecord, which
-// must be called before the next record is examined. Undecodable records are logged and skipped.
+// must be called before the next record is examined. An undecodable record fails the query.
 func (q *query) wants(stored []byte, rec *kv.Record) bool {
 	q.last = append(q.last[:0], stored...)
 	var err error
 	if q.row, err = row.Decode(rec.Value); err != nil {
-		q.session.front.throttledError(err, "record cannot be read")
+		q.damaged(stored[key.SlotLen:])
 		return false
 	}
 	if q.set != nil && !bytes.Equal(q.set, q.row.Set) {
@@ -296,7 +311,24 @@ func (q *query) wants(stored []byte, rec *kv.Record) bool {
 	}
 	out, err := row.Read(rec, &row.Request{Key: stored, Set: q.row.Set, Filter: q.filter, Ops: q.ops, NowMS: max(q.nowMS, rec.WriteTimeMS)})
 	q.results = out.Results
-	return err == nil && out.Code == bins.OK && (len(q.ops) == 0 || len(out.Results) > 0)
+	if err == nil && out.Code == bins.OK && (len(q.ops) == 0 || len(out.Results) > 0) {
+		return true
+	}
+	q.checkBins(stored, q.row.Bins)
+	return false
+}
+
+// checkBins is for a record that is left out for what its bins hold: damaged bins match nothing.
+func (q *query) checkBins(stored, all []byte) {
+	if !bins.Each(all, func([]byte, byte, []byte) {}) {
+		q.damaged(stored[key.SlotLen:])
+	}
+}
+
+// damaged fails the query, whose answer would otherwise pass for complete.
+func (q *query) damaged(digest []byte) {
+	q.code = aerospike.ServerError
+	q.session.front.throttledError(fmt.Errorf("namespace %s, digest %x: %w", q.namespace, digest, row.ErrMalformed), "record cannot be read")
 }
 
 // AppendRecord implements kv.Encoder: a message for each record.
@@ -329,10 +361,13 @@ func (q *query) AppendRecord(dst, digest []byte, rec *kv.Record) []byte {
 		}
 		m.OpCount = uint16(len(q.results))
 	default:
-		bins.Each(q.row.Bins, func(name []byte, particle byte, value []byte) {
+		whole := bins.Each(q.row.Bins, func(name []byte, particle byte, value []byte) {
 			dst = aerospike.AppendOp(dst, bins.OpRead, particle, name, value)
 			m.OpCount++
 		})
+		if !whole {
+			q.damaged(digest)
+		}
 	}
 	m.AppendHeader(dst[:head])
 	return dst

@@ -9,7 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -167,4 +169,35 @@ func TestRefusedQueries(t *testing.T) {
 	s.Set(setting.DenyClients, "timeout*read")
 	c.expect(aerospike.Forbidden, scan("s"))
 	c.expect(aerospike.Forbidden, between(0, 1))
+}
+
+// damagedDigest also passes for the key of a plain put.
+var damagedDigest = string(make([]byte, aerospike.DigestLen))
+
+// damage replaces the stored value of that record, behind the back of the front.
+func (s *server) damage(value []byte) {
+	stored, done := appendStored(nil, []byte(damagedDigest)), make(chan error, 1)
+	s.Host.Route(gatetest.Table).At(binary.BigEndian.Uint16(stored)).Write(&kv.Put{Key: stored, Value: value}, func(_ kv.Outcome, err error) { done <- err })
+	require.NoError(s.t, <-done)
+}
+
+func TestDamagedRecordFailsWhateverReadsIt(t *testing.T) {
+	leader, follower := pair(t)
+	leader.register()
+	c := leader.dial("root")
+	c.fill(5)
+	for id, value := range [][]byte{[]byte("no row"), (&row.Row{Generation: 1, Set: []byte("s"), Bins: []byte("no bins")}).AppendTo(nil)} {
+		leader.damage(value)
+		for i, m := range []request{scan(""), scan("s"), scan("s").below(9), scan("s").op(bins.OpRead, 0, "n", "")} {
+			for _, c := range []*client{c, follower.dial("root")} {
+				_, result := c.stream(m)
+				require.Equal(t, aerospike.ServerError, result, "scan %d of %q", i, value)
+			}
+		}
+		c.expect(aerospike.ServerError, get("s", 0).with(aerospike.FieldDigest, damagedDigest))
+		c.expect(aerospike.ServerError, scan("s").naming("sum"))
+		require.NotZero(t, c.call(inSet("s").with(aerospike.FieldDigest, damagedDigest).calling("peek")).Result)
+		c.expect(aerospike.OK, inSet("s").below(9).adding(0).asJob(id))
+		require.Regexp(t, "^ERROR:1:.*only some", leader.awaitJob(id))
+	}
 }
