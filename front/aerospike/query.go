@@ -214,6 +214,8 @@ func (q *query) sendPart() (all bool, err error) {
 // page reads the next records into q.rows, and reports whether they are to be sent. If not, the read
 // may be tried again unless q.code is set.
 func (q *query) page() bool {
+	var buf [key.SlotLen + aerospike.DigestLen]byte
+	from := append(buf[:0], q.last...)
 	switch q.refusal = q.session.withinQuota(q.tryPage); {
 	case gate.Elsewhere(q.refusal), q.rows.Status == kv.Closing:
 	case q.refusal != nil:
@@ -226,6 +228,7 @@ func (q *query) page() bool {
 		return true
 	}
 	q.rows.Release()
+	q.last = append(q.last[:0], from...) // wants has moved it past records that are not sent
 	return false
 }
 

@@ -2,6 +2,7 @@ package aerospike
 
 import (
 	"encoding/binary"
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -12,7 +13,9 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -199,5 +202,76 @@ func TestDamagedRecordFailsWhateverReadsIt(t *testing.T) {
 		require.NotZero(t, c.call(inSet("s").with(aerospike.FieldDigest, damagedDigest).calling("peek")).Result)
 		c.expect(aerospike.OK, inSet("s").below(9).adding(0).asJob(id))
 		require.Regexp(t, "^ERROR:1:.*only some", leader.awaitJob(id))
+	}
+}
+
+// failingPage stands between a query and the gate. It cuts pages to three records, and loses one
+// after it was read, as the gate does when the engine fails in the middle of a page.
+type failingPage struct {
+	gate.Caller
+	before int // pages that succeed first
+	fail   func(gate.Caller)
+}
+
+func (f *failingPage) Query(slots key.Slots) (kv.Query, error) {
+	q, err := f.Caller.Query(slots)
+	switch q := q.(type) {
+	case *kv.Range:
+		q.MaxRows = 3
+	case *kv.Find:
+		q.MaxRows = 3
+	}
+	return q, err
+}
+
+func (f *failingPage) Rows(rows kv.Rows) {
+	if f.before--; f.before != -1 {
+		f.Caller.Rows(rows)
+		return
+	}
+	rows.Release()
+	f.fail(f.Caller)
+}
+
+// queryWith runs a scan or an index query, and returns the numbers of its records, the partitions that
+// it calls unavailable, and its result.
+func (s *server) queryWith(fault failingPage, m request) (found, unavailable []int, result uint8) {
+	one, sent := s.detached()
+	f := new(find)
+	run := f.run
+	if fault.Caller = f; m.Fields.Get(aerospike.FieldIndexRange) == nil {
+		fault.Caller, run = &f.query, f.query.run
+	}
+	f.bind(one, &m.Message, &fault)
+	require.NoError(s.t, errors.Join(run(), one.flush()))
+	require.Negative(s.t, fault.before, "the fault was not reached")
+	for _, m := range *sent {
+		switch m.Info3 {
+		case aerospike.Info3Last:
+			result = m.Result
+		case aerospike.Info3PartitionDone:
+			unavailable = append(unavailable, int(m.Generation))
+		default:
+			found = append(found, number(m))
+		}
+	}
+	return found, unavailable, result
+}
+
+var passingFaults = map[string]func(gate.Caller){
+	"the replica yields": func(c gate.Caller) { c.Refuse(kv.ErrNotLeader) },
+	"the engine closes":  func(c gate.Caller) { c.Rows(kv.Rows{Status: kv.Closing}) },
+}
+
+func TestScanReadsALostPageAgain(t *testing.T) {
+	s, c := alone(t)
+	all := c.fill(18)
+	for name, fail := range passingFaults {
+		for page := range 6 {
+			found, unavailable, result := s.queryWith(failingPage{before: page, fail: fail}, scan("s"))
+			require.ElementsMatch(t, all, found, "%s at page %d", name, page)
+			require.Empty(t, unavailable)
+			require.Zero(t, result)
+		}
 	}
 }
