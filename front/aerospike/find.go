@@ -21,12 +21,11 @@ import (
 // partition's cursor has already passed.
 type find struct {
 	query
-	index      uint64
-	search     bins.Search
-	leftBefore uint64 // what left was when the shard at hand was begun
-	cursors    cursors
-	from       kv.Find
-	value      []byte // of the record at hand
+	index   uint64
+	search  bins.Search
+	cursors cursors
+	from    kv.Find
+	value   []byte // of the record at hand
 }
 
 // readIndex reads what a query says of an index.
@@ -122,14 +121,11 @@ func (f *find) sendShard() (all bool, err error) {
 		Slots: f.part, Index: f.index, KeyFrom: key.SlotLen, Wants: f.wanted, Where: f.matches,
 		Want: kv.Want{As: f, MaxBytes: pageBytes},
 	}
-	f.leftBefore = f.left
+	left := f.left
 	for spans := f.search.Spans; len(spans) > 0 && f.left > 0; {
 		f.from.Lower, f.from.Upper = spans[0].Lower, spans[0].Upper
 		if !f.page() {
-			if f.forwards() {
-				return f.forward()
-			}
-			return false, nil
+			return f.interrupted(f.left != left)
 		}
 		if f.rows.Status == kv.OK {
 			spans, f.from.At = spans[1:], nil
@@ -175,15 +171,19 @@ func (f *find) AppendRecord(dst, digest []byte, rec *kv.Record) []byte {
 	return f.query.AppendRecord(dst, digest, rec)
 }
 
-// forward continues the current shard at its leader. Records sent from the local replica have not
-// advanced f.cursors, so forwarding after some were sent would duplicate them. In that case the
-// partitions are reported as unavailable and the client resumes from its own cursors.
-func (f *find) forward() (all bool, err error) {
-	if f.left != f.leftBefore {
-		f.tellUnavailable() // the client knows best what it has got
+// interrupted goes on after a page that could not be read; its results are those of sendShard. Records
+// sent from the local replica have not advanced f.cursors, so once the shard is begun, another attempt
+// would duplicate them. Its partitions are then reported as unavailable, and the client resumes from its
+// own cursors.
+func (f *find) interrupted(begun bool) (all bool, err error) {
+	switch {
+	case begun && f.code == aerospike.OK:
+		f.tellUnavailable()
 		return true, nil
+	case f.forwards():
+		return f.forwardRequest(f.rest(), f.passed)
 	}
-	return f.forwardRequest(f.rest(), f.passed)
+	return false, nil
 }
 
 // rest is a request for the partitions of the shard at hand.
