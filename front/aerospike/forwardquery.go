@@ -83,7 +83,7 @@ func (q *query) relayRecords(body []byte, passed func(stored []byte, m *aerospik
 		default:
 			s.out = append(s.out, body[:len(body)-len(rest)]...)
 			passed(appendStored(nil, digest), &m)
-			q.left--
+			q.left, q.retry = q.left-1, gate.Retry{}
 		}
 		body = rest
 	}

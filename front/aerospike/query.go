@@ -154,7 +154,6 @@ func pieces(f aerospike.Fields) (out []piece) {
 // send sends the records of a piece, shard by shard, from wherever these are led.
 func (q *query) send(p piece) error {
 	q.piece, q.last = p.slots, append(q.last[:0], p.after...)
-	q.retry = gate.Retry{}
 	for q.left > 0 && q.piece.Valid() && q.code == aerospike.OK {
 		if len(q.last) > 0 {
 			q.piece.From = uint32(binary.BigEndian.Uint16(q.last))
@@ -173,7 +172,7 @@ func (q *query) send(p piece) error {
 	return nil
 }
 
-// again is session.again, counted from the first failure at the shard at hand.
+// again is session.again, counted from the first failure since the query last made progress.
 func (q *query) again() bool {
 	if q.retry.Until.IsZero() {
 		q.retry.Until = time.Now().Add(gate.Patience)
@@ -225,6 +224,7 @@ func (q *query) page() bool {
 	case q.rows.Status != kv.OK && q.rows.Status != kv.Incomplete:
 		q.code = aerospike.ServerError
 	case q.code == aerospike.OK:
+		q.retry = gate.Retry{}
 		return true
 	}
 	q.rows.Release()
