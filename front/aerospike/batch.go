@@ -87,7 +87,7 @@ func (s *session) sendRows(commands []*command) error {
 	for _, c := range commands {
 		s.out = append(s.out, c.answer...)
 		s.front.release(c)
-		if len(s.out)-begin >= frameBytes {
+		if len(s.out) >= frameBytes { // with what earlier groups have left there
 			s.endFrame(begin)
 			if err := s.flush(); err != nil {
 				return err

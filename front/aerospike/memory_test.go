@@ -79,3 +79,12 @@ func TestForwardedBatchIsCounted(t *testing.T) {
 	require.Equal(t, aerospike.OK, forward(large, 300<<10))
 	require.Equal(t, 11, number(leader.dial("root").call(get("s", 1))))
 }
+
+func TestSmallAnswersOfALongBatchDoNotPileUp(t *testing.T) {
+	s := sessionWith(1 << 20)
+	s.sink = func([]byte) error { return nil }
+	for range 10 {
+		require.NoError(t, s.sendRows([]*command{{answer: make([]byte, frameBytes/3)}}))
+		require.Less(t, len(s.out), frameBytes)
+	}
+}
