@@ -82,7 +82,7 @@ func independent(commands []*command) int {
 
 // sendRows sends the answers and gives the commands back.
 func (s *session) sendRows(commands []*command) error {
-	defer s.front.budget.Add(-s.owed.Swap(0)) // not with the first frame: the other answers wait behind it
+	defer s.hold()() // the other answers wait behind the first frame
 	begin := s.beginFrame()
 	for _, c := range commands {
 		s.out = append(s.out, c.answer...)

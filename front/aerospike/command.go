@@ -91,6 +91,7 @@ func (s *session) message(body []byte) error {
 			s.last(aerospike.Overload)
 			return nil
 		}
+		defer s.hold()()
 		return s.query(new(m)) // a copy, so that the messages of gets and puts stay off the heap
 	}
 	s.single(&m)

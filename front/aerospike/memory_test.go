@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/aerospike"
@@ -86,5 +87,22 @@ func TestSmallAnswersOfALongBatchDoNotPileUp(t *testing.T) {
 	for range 10 {
 		require.NoError(t, s.sendRows([]*command{{answer: make([]byte, frameBytes/3)}}))
 		require.Less(t, len(s.out), frameBytes)
+	}
+}
+
+func TestRequestIsCountedUntilItsLastPage(t *testing.T) {
+	s, c := alone(t)
+	c.fill(20) // in both shards, so that there are two pages
+	const size = 1 << 20
+	alwaysTrue := "\xdc\x80\x01\x10" + strings.Repeat("\xc3", size/filterFactor)
+	for name, frame := range map[string][]byte{
+		"inflated frame":  deflate(new(scan("s").with(99, strings.Repeat("x", size))).Frame()),
+		"compiled filter": new(scan("s").with(aerospike.FieldFilter, alwaysTrue)).Frame(),
+	} {
+		one, _ := s.detached()
+		var counted []bool
+		one.nc, one.sink = watched{}, func([]byte) error { counted = append(counted, s.budget.Used() >= size); return nil }
+		require.NoError(t, one.answer(aerospike.Type(frame[1]), frame[aerospike.FrameHeaderLen:]))
+		assert.Equal(t, []bool{true, true}, counted, name)
 	}
 }

@@ -211,6 +211,7 @@ func (s *session) answer(kind aerospike.Type, body []byte) error {
 	if err != nil {
 		return err
 	}
+	defer s.hold()()
 	return s.answer(kind, inner)
 }
 
@@ -305,6 +306,13 @@ func (s *session) settle() {
 	if owed := s.owed.Swap(0); owed > 0 {
 		s.front.budget.Add(-owed)
 	}
+}
+
+// hold keeps what the session has taken of the budget so far until release is called. It is for memory
+// that outlives the next flush.
+func (s *session) hold() (release func()) {
+	held := s.owed.Swap(0)
+	return func() { s.front.budget.Add(-held) }
 }
 
 // abandoned probes the connection with a short read, and reports whether the client has gone or the
