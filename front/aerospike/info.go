@@ -16,6 +16,9 @@ const build = "8.1.2.0"
 // defaultQuestions are answered when a request has none, as Node's infoAny() without an argument.
 const defaultQuestions = "node\nbuild\nedition\nversion\nfeatures\nstatistics\npartition-generation\n"
 
+// maxQuestionBytes bounds the memory of a parsed command. The longest carries a module, in base64.
+const maxQuestionBytes = 4 * maxModuleBytes
+
 // info answers commands in text, one in a line. Clients find an answer by the command in
 // front of it, which is therefore returned byte for byte.
 func (s *session) info(body []byte) {
@@ -52,7 +55,7 @@ func parseQuestion(text string) question {
 	q := question{name: strings.TrimSuffix(text, ";")}
 	if name, rest, ok := strings.Cut(q.name, ":"); ok {
 		q.name, q.keys = name, map[string]string{}
-		for _, pair := range strings.Split(rest, ";") {
+		for pair := range strings.SplitSeq(rest, ";") {
 			if k, v, _ := strings.Cut(pair, "="); k != "" {
 				q.keys[k] = v
 			}
@@ -74,6 +77,9 @@ func (q *question) namespace() string {
 // tell executes one info command and returns its answer. It only rejects unauthenticated callers;
 // each handler must check any further rights itself.
 func (s *session) tell(v *view, text string) string {
+	if len(text) > maxQuestionBytes {
+		return infoError(aerospike.Parameter, fmt.Sprintf("a command has at most %d bytes", maxQuestionBytes))
+	}
 	q := parseQuestion(text)
 	if !openQuestions[q.name] && s.front.o.Guard.Stranger(s.who) {
 		return infoError(aerospike.NotAuthenticated, "not authenticated")

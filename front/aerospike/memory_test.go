@@ -106,3 +106,13 @@ func TestRequestIsCountedUntilItsLastPage(t *testing.T) {
 		assert.Equal(t, []bool{true, true}, counted, name)
 	}
 }
+
+// Two bytes of a list of partitions, or one of a command in text, become dozens when they are parsed.
+func TestListsInRequestsAreBounded(t *testing.T) {
+	_, c := alone(t)
+	c.expect(aerospike.OK, scan("s"))
+	c.expect(aerospike.Parameter, scan("s").with(aerospike.FieldDigests, digestOf("s", 1)), "4097 partitions")
+	longest := "status:" + strings.Repeat("x", 1<<20-len("status:"))
+	require.Equal(t, "ok", c.ask(longest))
+	require.Regexp(t, "^ERROR:4:.*at most", c.ask(longest+"x"))
+}

@@ -108,7 +108,8 @@ func (q *query) run() error {
 // read parses and validates what scans and index queries have in common.
 func (q *query) read(m *aerospike.Message) uint8 {
 	f := m.Fields
-	if len(f.Get(aerospike.FieldPartitions))%2 != 0 || len(f.Get(aerospike.FieldDigests))%aerospike.DigestLen != 0 {
+	partitions, digests := len(f.Get(aerospike.FieldPartitions)), len(f.Get(aerospike.FieldDigests))
+	if partitions%2 != 0 || digests%aerospike.DigestLen != 0 || partitions/2+digests/aerospike.DigestLen > aerospike.Partitions {
 		return aerospike.Parameter
 	}
 	if set := f.Get(aerospike.FieldSet); len(set) > 0 {
