@@ -61,7 +61,7 @@ func parseQuestion(text string) question {
 			}
 		}
 	}
-	parts := strings.Split(q.name, "/")
+	parts := strings.SplitN(q.name, "/", 3) // the last is a set or an index, and may have slashes
 	q.name, q.args = parts[0], parts[1:]
 	return q
 }

@@ -195,8 +195,7 @@ func (r *relay) ask(address, command string, until time.Time) (string, error) {
 		return "", err
 	}
 	l.keep()
-	_, answer, _ := strings.Cut(strings.TrimSuffix(string(body), "\n"), "\t")
-	return answer, nil
+	return strings.TrimPrefix(strings.TrimSuffix(string(body), "\n"), command+"\t"), nil
 }
 
 // maxAnswer is more than a server says of all its shards.

@@ -1,0 +1,22 @@
+package aerospike
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/aerospike"
+)
+
+func TestSetsWithSeparatorsInTheirNames(t *testing.T) {
+	leader, follower := pair(t)
+	c := leader.dial("root")
+	for _, set := range []string{"", "a/b", "a\tb", "a:b", "a;b"} {
+		c.expect(aerospike.OK, add(set, 1, 1))
+	}
+	require.Equal(t, "ns=t:set=a/b:objects=1:tombstones=0;", c.ask("sets"), "the others would break the list")
+	assert.Equal(t, "objects=1:tombstones=0;", c.ask("sets/t/a/b"))
+	require.Equal(t, "ok", follower.dial("root").ask("truncate:namespace=t;set=a\tb"))
+	require.Len(t, c.numbers(scan("")), 4)
+}
