@@ -298,6 +298,9 @@ func (s *session) send(frames []byte) error {
 		}
 	}
 	_, err := s.nc.Write(frames)
+	if err != nil {
+		_ = s.nc.Close() // part of a frame may be out, so nothing can follow
+	}
 	return err
 }
 
