@@ -83,7 +83,7 @@ func grantsOf(u auth.User) (names []string) {
 		} else if g.Tables != everywhere {
 			name += "@" + g.Tables
 		}
-		names = append(names, name[:min(len(name), 255)])
+		names = append(names, name)
 	}
 	return names
 }

@@ -1,6 +1,9 @@
 package aerospike
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math"
+)
 
 // Admin is a request about users and roles, or an answer:
 //
@@ -80,11 +83,13 @@ func (a *Admin) AppendTo(dst []byte) []byte {
 	return append(append(dst, make([]byte, adminHeaderLen-4)...), a.Fields...)
 }
 
-// AppendNames makes the value of a field with names.
+// AppendNames makes the value of a field with names. The protocol counts in single bytes, so names
+// beyond the 255th are left out, and longer ones are cut.
 func AppendNames(dst []byte, names []string) []byte {
+	names = names[:min(len(names), math.MaxUint8)]
 	dst = append(dst, byte(len(names)))
 	for _, name := range names {
-		dst = append(append(dst, byte(len(name))), name...)
+		dst = appendName(dst, name)
 	}
 	return dst
 }
@@ -114,13 +119,13 @@ type Privilege struct {
 
 const firstScoped = 10
 
-// AppendPrivileges makes the value of a field with privileges.
+// AppendPrivileges makes the value of a field with privileges, within the limits of AppendNames.
 func AppendPrivileges(dst []byte, all []Privilege) []byte {
+	all = all[:min(len(all), math.MaxUint8)]
 	dst = append(dst, byte(len(all)))
 	for _, p := range all {
 		if dst = append(dst, p.Code); p.Code >= firstScoped {
-			dst = append(append(dst, byte(len(p.Namespace))), p.Namespace...)
-			dst = append(append(dst, byte(len(p.Set))), p.Set...)
+			dst = appendName(appendName(dst, p.Namespace), p.Set)
 		}
 	}
 	return dst
@@ -143,6 +148,11 @@ func ParsePrivileges(b []byte) (all []Privilege, ok bool) {
 		all = append(all, p)
 	}
 	return all, len(all) == n
+}
+
+func appendName(dst []byte, name string) []byte {
+	name = name[:min(len(name), math.MaxUint8)]
+	return append(append(dst, byte(len(name))), name...)
 }
 
 func cutName(b []byte) (name string, rest []byte, ok bool) {

@@ -2,6 +2,8 @@ package aerospike
 
 import (
 	"bytes"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -55,4 +57,14 @@ func FuzzAdmin(f *testing.F) {
 			require.Equal(t, a, again)
 		}
 	})
+}
+
+func TestListsAreCutToWhatAByteCounts(t *testing.T) {
+	for _, n := range []int{1, 255, 256, 300} {
+		name, kept := strings.Repeat("x", n), min(n, 255)
+		names, ok := ParseNames(AppendNames(nil, slices.Repeat([]string{name}, n)))
+		require.True(t, ok && slices.Equal(slices.Repeat([]string{name[:kept]}, kept), names), n)
+		all, ok := ParsePrivileges(AppendPrivileges(nil, slices.Repeat([]Privilege{{10, name, name}}, n)))
+		require.True(t, ok && slices.Equal(slices.Repeat([]Privilege{{10, name[:kept], name[:kept]}}, kept), all), n)
+	}
 }
