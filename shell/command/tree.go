@@ -164,5 +164,6 @@ var nouns = map[string]string{
 	"table": "tables", "envs": "settings of a table", "shard": "what is stored together",
 	"compact": "manual compaction", "cluster": "the cluster", "node": "replica servers", "ctx": "kept clusters", "config": "settings of the shell",
 	"key": "keys as they are stored", "job": "work in the background", "backup": "backups", "debug": "finding faults",
-	"bins": "records of named values",
+	"bins": "records of named values", "bulk_load": "loading prepared files", "dup": "duplication to other clusters",
+	"user": "users", "role": "roles", "token": "access tokens", "oidc": "logins through an identity provider", "session": "sessions of an ordered table",
 }
