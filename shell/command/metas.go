@@ -41,7 +41,7 @@ func metaVerbs() []verb {
 }
 
 func runFinalize(ctx context.Context, c *verbRun) error {
-	p := plan{act: "finalize the upgrade", radius: "no server can go back to the former release", object: "finalize"}
+	p := plan{act: "finalize the upgrade", radius: "no server can go back to the former release", object: "finalize", lost: true}
 	return c.change(ctx, p.fixed, c.tell("upgrade.finalize"))
 }
 
