@@ -44,7 +44,7 @@ var ErrMalformed = errors.New("malformed write")
 //	└──────────┴────────────────┴──────────────┴─────────┴────────────┴─────────────┴────┘
 //
 // The generation is there if mode compares or sets it, and the other fields of an operate as
-// far as has says so, except for the operations.
+// far as has says so, except for the operations. It may also announce IfVersion, a u64 after the filter.
 //
 //	┌────────┬────────────────┬──────────────┬──────────┬────────────┬─────────────┬──────────────┐
 //	│ 9 wipe │ first slot u32 │ end slot u32 │ what u8  │ before u64 │ name, block │ spare, block │
