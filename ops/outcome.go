@@ -3,3 +3,7 @@ package ops
 // OutcomeUnknown ends the error of a text command that may have been carried out nevertheless.
 // Such commands have no codes.
 const OutcomeUnknown = "whether this took effect is unknown"
+
+// Repeatable reports whether a text command of the meta servers may be sent again when its outcome
+// is unknown. A split may be over by then, and the shard would be halved a second time.
+func Repeatable(command string) bool { return command != "shard.split" }

@@ -23,8 +23,8 @@ import (
 // remoteCommand is the RPC that carries a text command; forwarded, it is answered by the leader or not at all.
 const remoteCommand = frame.RPCCLICall
 
-// leaderCommand is a remote command that any meta server takes and the leader carries out. Repeating one must be harmless:
-// a forwarded one that is not answered is sent again.
+// leaderCommand is a remote command that any meta server takes and the leader carries out. A forwarded one that is not
+// answered is sent again, so that must be harmless unless ops.Repeatable excludes the command.
 type leaderCommand struct {
 	name, args, help string
 	run              func(ctx context.Context, state *catalog.State, args []string) (string, error)
@@ -116,29 +116,49 @@ func (s *Service) addLeaderCommand(c leaderCommand) {
 func (s *Service) onLeader(ctx context.Context, c leaderCommand, args []string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	failure := errors.New("no meta server leads")
+	unanswered := false
 	for {
 		changed := s.o.Group.Changed()
-		addr, self := s.leaderAddress()
-		if self {
-			text, err := s.here(ctx, c, args)
-			if !errors.Is(err, raft.ErrNotLeader) {
-				return text, err
-			}
-		} else if addr != "" {
-			answer := &base.String{}
-			err := s.o.Caller.Call(ctx, addr, remoteCommand+forwarded, attribute(ctx, &admin.Command{Cmd: c.name, Arguments: args}), answer)
-			if err == nil {
-				return unwrap(answer.V)
-			}
-			if !errors.Is(err, rpc.ErrUnreachable) && code.Of(err) != code.Busy {
-				failure = errors.New("the leading meta server did not answer: " + ops.OutcomeUnknown)
-			}
+		text, err := s.tryOnLeader(ctx, c, args)
+		switch {
+		case errors.Is(err, errUnanswered) && ops.Repeatable(c.name):
+			unanswered = true
+		case errors.Is(err, raft.ErrNotLeader):
+		case err != nil && unanswered: // perhaps because the earlier attempt was carried out
+			return "", fmt.Errorf("%w; before that, %w", err, errUnanswered)
+		default:
+			return text, err
 		}
 		if !pause(ctx, changed) {
-			return "", failure
+			break
 		}
 	}
+	if unanswered {
+		return "", errUnanswered
+	}
+	return "", errors.New("no meta server leads")
+}
+
+var errUnanswered = errors.New("the leading meta server did not answer: " + ops.OutcomeUnknown)
+
+// tryOnLeader makes one attempt. It returns raft.ErrNotLeader if the command reached no leader, and
+// errUnanswered if it may have.
+func (s *Service) tryOnLeader(ctx context.Context, c leaderCommand, args []string) (string, error) {
+	addr, self := s.leaderAddress()
+	if self {
+		return s.here(ctx, c, args)
+	}
+	if addr == "" {
+		return "", raft.ErrNotLeader
+	}
+	answer := &base.String{}
+	switch err := s.o.Caller.Call(ctx, addr, remoteCommand+forwarded, attribute(ctx, &admin.Command{Cmd: c.name, Arguments: args}), answer); {
+	case err == nil:
+		return unwrap(answer.V)
+	case errors.Is(err, rpc.ErrUnreachable) || code.Of(err) == code.Busy:
+		return "", raft.ErrNotLeader
+	}
+	return "", errUnanswered
 }
 
 // unwrap undoes commandText, so that the text is not marked twice.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/rpc"
@@ -94,4 +95,36 @@ func TestRemovalOfAMetaLeavesAMajority(t *testing.T) {
 			require.Equal(t, !tc.refused, l.state.MetaChanging())
 		})
 	}
+}
+
+// forwardingTo returns a follower whose first forwarded command fails with first, and whose later
+// ones are answered with then.
+func forwardingTo(t *testing.T, first error, then string) *leader {
+	l := newLeader(t, 0)
+	l.leads, l.elsewhere = false, 2
+	l.answer = func(_, _ string, _, result frame.Message) error {
+		if l.changed.Fire(); len(l.calls) == 1 {
+			return first
+		}
+		result.(*base.String).V = then
+		return nil
+	}
+	return l
+}
+
+func TestSplitIsForwardedAgainOnlyIfItWasNotExecuted(t *testing.T) {
+	l := forwardingTo(t, rpc.ErrConnectionLost, "split again")
+	l.refuses("shard.split a.0", ops.OutcomeUnknown)
+	require.Len(t, l.calls, 1)
+
+	forwardingTo(t, rpc.ErrUnreachable, "split").says("shard.split a.0")
+	forwardingTo(t, code.Errorf(code.Busy, "deposed"), "split").says("shard.split a.0")
+}
+
+// The repetition may be refused just because the first attempt has succeeded.
+func TestRefusalAfterALostAnswerStaysInDoubt(t *testing.T) {
+	forwardingTo(t, rpc.ErrConnectionLost, "error: no node").refuses("node.forget n", ops.OutcomeUnknown)
+	forwardingTo(t, rpc.ErrConnectionLost, "forgotten").says("node.forget n")
+	_, err := forwardingTo(t, rpc.ErrUnreachable, "error: no node").run("node.forget", "n")
+	require.EqualError(t, err, "no node")
 }

@@ -44,7 +44,7 @@ func Understood(text string, err error) (string, error) {
 // other passes it on. One that does not answer gets only a part of the time while
 // there are others to ask.
 //
-// A command whose reply is lost is sent to the next server and may therefore run twice. If that
+// If a reply is lost, an ops.Repeatable command is sent to the next server and may run twice. If that
 // server refuses it, the error ends with ops.OutcomeUnknown.
 func (c Cluster) MetaCommand(ctx context.Context, command string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout) // that of the caller may be the wait for a job
@@ -65,11 +65,14 @@ func (c Cluster) MetaCommand(ctx context.Context, command string, args ...string
 		if refused && admin.IsUnknownOutcome(last) { // perhaps because the first attempt was carried out
 			refusal.Text += "; an earlier attempt got no answer: " + ops.OutcomeUnknown
 		}
-		if err == nil || refused || ctx.Err() != nil {
+		if err == nil || refused {
 			return text, err
 		}
 		if !admin.IsUnknownOutcome(last) {
 			last = err
+		}
+		if ctx.Err() != nil || admin.IsUnknownOutcome(err) && !ops.Repeatable(command) {
+			break
 		}
 	}
 	return "", last

@@ -69,3 +69,20 @@ func TestJobs(t *testing.T) {
 		})
 	}
 }
+
+func TestSplitIsSentOnce(t *testing.T) {
+	onFake(t, "its answer is lost", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		answerText(fake, "split again")
+		fake.Script(fakekv.Match{RPC: frame.RPCCLICall, Node: fake.Meta(0)}, 0, fakekv.Action{Silence: true})
+		_, err := c.MetaCommand(t.Context(), "shard.split", "temp.0")
+		require.True(t, admin.IsUnknownOutcome(err), "%v", err)
+	})
+	onFake(t, "a server that was never reached does not count", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		answerText(fake, "split")
+		fake.Script(fakekv.Match{RPC: frame.RPCClusterInfo}, 0, fakekv.Action{Reply: &wire.ConfigurationClusterInfoResponse{
+			Err: base.ErrorCodeOf(code.OK), Keys: []string{"primary_meta_server"}, Values: []string{"127.0.0.9:1"},
+		}})
+		_, err := c.MetaCommand(t.Context(), "shard.split", "temp.0")
+		require.NoError(t, err)
+	})
+}
