@@ -115,7 +115,8 @@ func startBackupReply(c code.Code, hint string) *admin.StartBackupAppResponse {
 }
 
 // made are the backups of a plan, the oldest first: those that are whole, and the one that is
-// being made or has failed.
+// being made or has failed. A backup is being made until its plan says otherwise, even if the
+// manifest is there: so long the plan can neither be disabled nor begin another one.
 func (s *Service) made(ctx context.Context, p plan.Plan) (all []madeBackup, err error) {
 	at, err := s.o.Stores.Open(p.To)
 	if err != nil {
@@ -126,7 +127,7 @@ func (s *Service) made(ctx context.Context, p plan.Plan) (all []madeBackup, err 
 		return nil, err
 	}
 	for _, id := range ids {
-		if !madeBy(id, p.Name) {
+		if !madeBy(id, p.Name) || id == p.Run {
 			continue
 		}
 		m, err := backup.Read(ctx, at, id)
@@ -145,7 +146,7 @@ func (s *Service) made(ctx context.Context, p plan.Plan) (all []madeBackup, err 
 	if p.Last.Error != "" {
 		all = append(all, madeBackup{began: millisOf(p.Last.ID), ended: p.Last.UnixSec * 1000, failed: true})
 	}
-	if p.Run != "" && !slices.Contains(ids, p.Run) {
+	if p.Run != "" {
 		all = append(all, madeBackup{began: millisOf(p.Run)})
 	}
 	return all, nil
@@ -282,9 +283,6 @@ func (s *Service) queryPolicies(ctx context.Context, q *admin.ConfigurationQuery
 		}
 		var infos []*admin.BackupEntry
 		for _, b := range all[max(0, len(all)-int(max(q.BackupInfoCount, 0))):] {
-			if p.Run != "" && b.began == millisOf(p.Run) {
-				b.ended = 0 // it may be whole, but modifyPolicy would still say that it is being made
-			}
 			infos = append(infos, &admin.BackupEntry{BackupID: b.began, StartTimeMs: b.began, EndTimeMs: b.ended, AppIds: append([]int32{}, b.tables...)})
 		}
 		r.Policys, r.BackupInfos = append(r.Policys, s.entryOf(state, p)), append(r.BackupInfos, infos)

@@ -173,7 +173,9 @@ func TestBackupOfOneTable(t *testing.T) {
 
 	l.setPlan(p)
 	l.save(backup.Manifest{Plan: p.Name})
-	require.Equal(t, l.now.UnixMilli()+1000, item().EndTimeMs, "it is whole, though the plan does not say so yet")
+	require.Zero(t, item().EndTimeMs, "it is whole, but the next one would still be refused")
+	l.setPlan(p.End(plan.Result{ID: p.Run}))
+	require.Equal(t, l.now.UnixMilli()+1000, item().EndTimeMs)
 	query.BackupID = new(int64(1))
 	require.Equal(t, code.InvalidParameters, codeOf(l.queryBackup(l.ctx, query)))
 }
@@ -232,4 +234,24 @@ func TestQueryRestore(t *testing.T) {
 	require.Equal(t, []int32{1000, 1000, 1000, 1000}, progress())
 	l.must(&catalog.DropTable{Name: "a"})
 	require.Equal(t, code.AppDropped, codeOf(l.queryRestore(l.ctx, q)))
+}
+
+// The keeper writes the manifest first and updates the plan afterwards. A tool that waits for the
+// end of a backup must not be told in between, or its next request is refused.
+func TestPolicyCanBeDisabledOnceItsBackupHasEnded(t *testing.T) {
+	l := withPolicy(t)
+	running := l.plan("daily").Begin(l.now)
+	for i, step := range []func(){
+		func() { l.setPlan(running) },
+		func() { l.save(backup.Manifest{Plan: "daily"}) },
+		func() { l.setPlan(running.End(plan.Result{ID: running.Run})) },
+	} {
+		step()
+		r, err := l.queryPolicies(l.ctx, &admin.ConfigurationQueryBackupPolicyRequest{BackupInfoCount: 9})
+		require.NoError(t, err)
+		require.Len(t, r.BackupInfos[0], 1)
+		disabled := codeOf(l.modifyPolicy(l.ctx, &modifyPolicyRequest{PolicyName: "daily", IsDisable: new(true)})) == code.OK
+		require.Equal(t, i == 2, disabled)
+		require.Equal(t, disabled, r.BackupInfos[0][0].EndTimeMs != 0, "step %d", i)
+	}
 }
