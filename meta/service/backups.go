@@ -100,7 +100,7 @@ func (s *Service) enterPlan(ctx context.Context, state *catalog.State, p plan.Pl
 	if _, err := s.o.Backups.Check(ctx, p.To); err != nil {
 		return "", err
 	}
-	s.forgetPlans(ctx, state)
+	s.forgetPlans(ctx, state, p.Name)
 	if _, err := s.commit(ctx, &catalog.ChangePlan{Name: p.Name, Was: was, Now: p.Text()}); err != nil {
 		return "", err
 	}
@@ -110,9 +110,9 @@ func (s *Service) enterPlan(ctx context.Context, state *catalog.State, p plan.Pl
 // oldPlan is how long one stays that was made once, for people to see how it ended.
 const oldPlan = 7 * 24 * time.Hour
 
-func (s *Service) forgetPlans(ctx context.Context, state *catalog.State) {
+func (s *Service) forgetPlans(ctx context.Context, state *catalog.State, except string) {
 	for name, text := range state.Plans() {
-		if p, err := plan.Parse(text); err == nil && p.Every == 0 && p.Run == "" && s.o.Now().Sub(time.Unix(p.Last.UnixSec, 0)) > oldPlan {
+		if p, err := plan.Parse(text); err == nil && name != except && p.Every == 0 && p.Run == "" && s.o.Now().Sub(time.Unix(p.Last.UnixSec, 0)) > oldPlan {
 			_, _ = s.commit(ctx, &catalog.ChangePlan{Name: name, Was: text}) // the next one tries again
 		}
 	}

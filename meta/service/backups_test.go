@@ -99,3 +99,10 @@ func TestDamagedBackupIsListedBesideOthers(t *testing.T) {
 	require.Equal(t, []string{bad, good, ""}, []string{list[0].ID, list[1].ID, list[1].Trouble})
 	require.Contains(t, list[0].Trouble, "damaged")
 }
+
+func TestNameOfAnOldPlanCanBeUsedAgain(t *testing.T) {
+	l := newLeader(t, 0)
+	l.setPlan(plan.Plan{Name: "p", Last: plan.Result{UnixSec: l.now.Add(-2 * oldPlan).Unix()}})
+	id := l.says("backup.create p file:./ every=- keep=-")
+	require.Equal(t, id, l.plan("p").Run)
+}
