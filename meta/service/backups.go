@@ -95,7 +95,10 @@ func (s *Service) enterPlan(ctx context.Context, state *catalog.State, p plan.Pl
 		if old.Run != "" {
 			return "", fmt.Errorf("%w: %q is making backup %s now: wait, or cancel it", errPlan, p.Name, old.Run)
 		}
-		p.Last = old.Last
+		if p.Last = old.Last; p.Run != "" && p.Run == p.Last.ID {
+			// Ids count seconds. The keeper looks once a second, so the next one is when it begins.
+			p = p.Begin(s.o.Now().Add(time.Second))
+		}
 	}
 	if _, err := s.o.Backups.Check(ctx, p.To); err != nil {
 		return "", err

@@ -106,3 +106,11 @@ func TestNameOfAnOldPlanCanBeUsedAgain(t *testing.T) {
 	id := l.says("backup.create p file:./ every=- keep=-")
 	require.Equal(t, id, l.plan("p").Run)
 }
+
+// The keeper would take a second backup with the same id for the one that it has finished.
+func TestBackupsWithinOneSecondHaveDifferentIDs(t *testing.T) {
+	l := newLeader(t, 0)
+	first := l.says("backup.create p file:./ every=- keep=-")
+	l.setPlan(l.plan("p").End(plan.Result{ID: first, UnixSec: l.now.Unix()}))
+	require.Greater(t, l.says("backup.create p file:./ every=- keep=-"), first)
+}
