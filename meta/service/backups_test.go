@@ -114,3 +114,10 @@ func TestBackupsWithinOneSecondHaveDifferentIDs(t *testing.T) {
 	l.setPlan(l.plan("p").End(plan.Result{ID: first, UnixSec: l.now.Unix()}))
 	require.Greater(t, l.says("backup.create p file:./ every=- keep=-"), first)
 }
+
+// putFile writes a file below backup.dir.
+func (l *leader) putFile(name, text string) {
+	path := filepath.Join(l.o.Stores.Dir, name)
+	require.NoError(l.t, os.MkdirAll(filepath.Dir(path), 0o700))
+	require.NoError(l.t, os.WriteFile(path, []byte(text), 0o600))
+}

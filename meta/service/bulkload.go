@@ -46,7 +46,7 @@ func loadOf(t *catalog.Table) (l setting.BulkLoad) {
 
 // setLoad replaces the load of a table, unless it has changed since t was read.
 func (s *Service) setLoad(ctx context.Context, t *catalog.Table, l setting.BulkLoad) error {
-	r, err := s.o.Group.Propose(ctx, &catalog.UpdateEnvs{
+	r, err := s.submit(ctx, &catalog.UpdateEnvs{
 		Name: t.Name, Op: catalog.EnvSet, Keys: []string{setting.BulkLoadName}, Values: []string{l.String()}, Were: []string{t.Envs[setting.BulkLoadName]},
 	})
 	if err != nil {

@@ -182,14 +182,19 @@ func (s *Service) here(ctx context.Context, c leaderCommand, args []string) (str
 var errOutcomeUnknown = errors.New(ops.OutcomeUnknown)
 
 // commit proposes a command of an operator and turns a refusal into an error.
-//
-// If the command may have been committed despite the error, the error wraps errOutcomeUnknown.
 func (s *Service) commit(ctx context.Context, c catalog.Command) (catalog.Result, error) {
-	r, err := s.o.Group.Propose(ctx, c)
-	switch {
-	case err == nil && r.Code != code.OK:
+	r, err := s.submit(ctx, c)
+	if err == nil && r.Code != code.OK {
 		err = fmt.Errorf("%s: %s", r.Code, r.Hint)
-	case err != nil && !errors.Is(err, raft.ErrNotLeader) && !errors.As(err, new(*code.Error)):
+	}
+	return r, err
+}
+
+// submit proposes c. If it may have been committed despite an error, the error wraps
+// errOutcomeUnknown: text commands have no code that could say so.
+func (s *Service) submit(ctx context.Context, c catalog.Command) (catalog.Result, error) {
+	r, err := s.o.Group.Propose(ctx, c)
+	if err != nil && !errors.Is(err, raft.ErrNotLeader) && !errors.As(err, new(*code.Error)) {
 		err = fmt.Errorf("%w: %w", err, errOutcomeUnknown)
 	}
 	return r, err

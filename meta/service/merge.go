@@ -131,7 +131,7 @@ func (s *Service) mergeOnce(ctx context.Context, from []*arion.HoldingsResponse,
 	if !really {
 		return text + "\nnothing was changed; with yes it is done", true, nil
 	}
-	result, err := s.o.Group.Propose(ctx, &catalog.ReplaceCatalog{Index: state.Index, Catalog: string(r.State.Snapshot())})
+	result, err := s.submit(ctx, &catalog.ReplaceCatalog{Index: state.Index, Catalog: string(r.State.Snapshot())})
 	switch {
 	case err != nil:
 		return "", false, err

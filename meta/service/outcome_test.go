@@ -7,8 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/backup"
+	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -127,4 +130,32 @@ func TestRefusalAfterALostAnswerStaysInDoubt(t *testing.T) {
 	forwardingTo(t, rpc.ErrConnectionLost, "forgotten").says("node.forget n")
 	_, err := forwardingTo(t, rpc.ErrUnreachable, "error: no node").run("node.forget", "n")
 	require.EqualError(t, err, "no node")
+}
+
+// The shell recognizes an unknown outcome by the end of the error.
+func TestEveryChangeWithoutAnOutcomeSaysSo(t *testing.T) {
+	l := newLeader(t, 4)
+	l.create("a", 1, 2, 3)
+	l.silence(1, 2)
+	l.answer = statusOf(address(3), 3, 1, &arion.ReplicaReport{TableID: 1, ReplicaID: 3})
+	l.setPlan(plan.Plan{Name: "p"})
+	l.putFile("bulk_load_info", `{"partition_count":4}`)
+	id := l.save(backup.Manifest{Plan: "p", Tables: savedTable("a", 1)})
+	lost, _ := withLostTable(t)
+	for command, on := range map[string]*leader{
+		"backup.restore file:./ " + id + " a b until=- replicas=-": l,
+		`bulk_load.start a {"url":"file:./"}`:                      l,
+		"backup.create q file:./ every=- keep=-":                   l,
+		"backup.cancel p":                                          l,
+		"shard.recover a yes":                                      l,
+		"shard.split a.0":                                          l,
+		"setting copies 1":                                         l,
+		"udf.put a.lua x":                                          l,
+		"catalog.merge " + address(1) + " yes":                     lost,
+	} {
+		on.o.Group = undecided{on, context.DeadlineExceeded}
+		words := strings.Fields(command)
+		_, err := on.run(words[0], words[1:]...)
+		assert.Regexp(t, ops.OutcomeUnknown+"$", err, command)
+	}
 }

@@ -71,7 +71,7 @@ func (s *Service) recoverMatching(ctx context.Context, state *catalog.State, mat
 		return "no shard of these is without a leader", nil
 	}
 	if really && !possible {
-		return "", errors.New(lines(rows))
+		return "", errors.New(strings.TrimSpace(lines(rows)))
 	}
 	if possible && !really {
 		rows = append(rows, []string{"nothing was changed; add `yes` to do it"})

@@ -52,7 +52,7 @@ func (s *Service) make(ctx context.Context, c *catalog.CreateTable) (r catalog.R
 	}
 	// Bounded: a false report must not use the ids up.
 	c.Above = min(s.o.Tracker.HighestTable(), s.o.Group.State().Settings.NextTableID+maxLostTables)
-	return s.o.Group.Propose(ctx, c)
+	return s.submit(ctx, c)
 }
 
 // created answers with what came of a create, of this request or of an equal one before it.
