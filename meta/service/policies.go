@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/placement"
 	"github.com/arionkv/arion/meta/raft"
 )
 
@@ -412,7 +413,7 @@ func (s *Service) startRestore(ctx context.Context, q *admin.ConfigurationRestor
 		from.Backup = strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "/")
 		from.SkipBad = q.SkipBadPartition
 	}
-	t, _, err := s.saved(ctx, from)
+	t, _, err := s.source(ctx, from)
 	switch {
 	case errors.Is(err, backup.ErrDamaged):
 		return nil, &code.Error{Code: code.Corruption, Hint: err.Error()}
@@ -423,7 +424,10 @@ func (s *Service) startRestore(ctx context.Context, q *admin.ConfigurationRestor
 	case s.o.Group.State().TableNamed(q.NewAppName_) != nil:
 		return nil, invalidParameters("there is a table %q", q.NewAppName_)
 	}
-	id, err := s.restoreAs(ctx, from, q.NewAppName_, 0)
+	id, err := s.restoreAs(ctx, t, from, q.NewAppName_, 0)
+	if errors.Is(err, placement.ErrNotEnoughNodes) {
+		return nil, invalidParameters("%v", err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"math"
+	"strings"
 	"testing"
 	"time"
 
@@ -253,5 +254,20 @@ func TestPolicyCanBeDisabledOnceItsBackupHasEnded(t *testing.T) {
 		disabled := codeOf(l.modifyPolicy(l.ctx, &modifyPolicyRequest{PolicyName: "daily", IsDisable: new(true)})) == code.OK
 		require.Equal(t, i == 2, disabled)
 		require.Equal(t, disabled, r.BackupInfos[0][0].EndTimeMs != 0, "step %d", i)
+	}
+}
+
+// An error without a code would reach the tool as ERR_TIMEOUT, with an unknown outcome.
+func TestRestoreThatCannotBeginIsRefusedWithACode(t *testing.T) {
+	l := newLeader(t, 1)
+	holed := savedTable("holed", 1)
+	holed[0].Shards[1].Files = []backup.File{{Name: "000007.sst", SHA256: strings.Repeat("ab", 32)}}
+	l.save(backup.Manifest{Plan: "p", Tables: append(holed, savedTable("a", 1)...)})
+	for table, why := range map[string]string{"holed": "000007.sst", "a": "not enough nodes"} {
+		_, err := l.startRestore(l.ctx, &admin.ConfigurationRestoreRequest{
+			BackupProviderName: localProvider, TimeStamp: l.now.UnixMilli(), AppName: table, AppID: 1, NewAppName_: "new",
+		})
+		require.ErrorContains(t, err, why)
+		require.Contains(t, []code.Code{code.InvalidParameters, code.Corruption}, code.Of(err))
 	}
 }

@@ -122,7 +122,11 @@ func (s *Service) restoreTable(ctx context.Context, _ *catalog.State, args []str
 	if err != nil {
 		return "", err
 	}
-	id, err := s.restoreAs(ctx, from, name, replicas)
+	t, _, err := s.source(ctx, from)
+	if err != nil {
+		return "", err
+	}
+	id, err := s.restoreAs(ctx, t, from, name, replicas)
 	return strconv.Itoa(int(id)), err
 }
 
@@ -162,11 +166,7 @@ func (s *Service) source(ctx context.Context, from setting.Source) (*backup.Tabl
 }
 
 // restoreAs makes a table that begins with one of a backup. No replicas means as many as before.
-func (s *Service) restoreAs(ctx context.Context, from setting.Source, name string, replicas int32) (id int32, err error) {
-	t, _, err := s.source(ctx, from)
-	if err != nil {
-		return 0, err
-	}
+func (s *Service) restoreAs(ctx context.Context, t *backup.Table, from setting.Source, name string, replicas int32) (id int32, err error) {
 	r, err := s.make(ctx, s.restoreCommand(t, from, name, replicas))
 	if err == nil && r.Code != code.OK {
 		err = &code.Error{Code: r.Code, Hint: r.Hint}
