@@ -111,7 +111,7 @@ func wanted(asked []int32, count int32) []int32 {
 func (s *Service) shardConfig(state *catalog.State, t *catalog.Table, shard int32) *admin.PartitionConfiguration {
 	v := s.o.Tracker.Shard(t, shard)
 	p := &admin.PartitionConfiguration{
-		Pid: &base.Gpid{AppID: t.ID, PartitionIndex: firstPartition(t, shard)}, Ballot: max(v.Term, 1), MaxReplicaCount: t.ReplicaCount,
+		Pid: &base.Gpid{AppID: t.ID, PartitionIndex: firstPartition(t, shard)}, Ballot: max(v.Term, t.Shards[shard].Term, 1), MaxReplicaCount: t.ReplicaCount,
 		Primary: &base.RPCAddress{}, Secondaries: []*base.RPCAddress{}, LastDrops: []*base.RPCAddress{},
 		HpSecondaries: []*base.HostPort{}, HpLastDrops: []*base.HostPort{},
 		LastCommittedDecree: v.Applied,
