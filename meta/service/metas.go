@@ -104,6 +104,10 @@ func (s *Service) metaAdd(ctx context.Context, state *catalog.State, args []stri
 			return fmt.Sprintf("the place of %s is replica %d; start it with meta.join = true", args[0], id), nil // asked again
 		}
 	}
+	// The new id is above those in the catalog, which may still lack a founding member.
+	if members := s.o.Group.Members(); len(members) > 0 && state.Meta(slices.Max(members)) == (catalog.Meta{}) {
+		return "", fmt.Errorf("meta server %s has not been seen by gossip yet: start it, or open its gossip port, and try again", s.o.Address(slices.Max(members)))
+	}
 	r, err := s.commit(ctx, &catalog.AddMeta{Address: args[0]})
 	if err != nil {
 		return "", err
