@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/arionkv/arion/idl/pegasus/admin"
@@ -23,8 +22,10 @@ func (s *Service) updateEnvs(ctx context.Context, q *admin.ConfigurationUpdateAp
 		return envReply(code.AppNotExist, "app cannot be found"), nil // upstream's words, scripts know them
 	}
 	cmd, hint := envCommand(q)
-	if i := slices.Index(q.Keys, setting.DuplicateTo); hint == "" && cmd.Op == catalog.EnvSet && i >= 0 {
-		hint = checkDuplications(t.Envs[setting.ModelName], q.Values[i])
+	for i, value := range cmd.Values {
+		if hint == "" && cmd.Keys[i] == setting.DuplicateTo {
+			hint = checkDuplications(t.Envs[setting.ModelName], value)
+		}
 	}
 	if hint != "" {
 		return envReply(code.InvalidParameters, hint), nil
