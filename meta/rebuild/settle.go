@@ -104,6 +104,10 @@ func (m *merger) seen(r *arion.HeldReplica) {
 func settleSlots(t *catalog.Table) {
 	var known []int
 	for i := range t.Shards {
+		if t.Shards[i].Group == 0 {
+			// The number of a placeholder is a guess: its slots may have turned up in another shard.
+			t.Shards[i].Slots = key.Slots{}
+		}
 		if t.Shards[i].Slots.Valid() {
 			known = append(known, i)
 		}

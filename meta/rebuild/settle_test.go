@@ -2,6 +2,7 @@ package rebuild
 
 import (
 	"math"
+	"math/rand/v2"
 	"reflect"
 	"slices"
 	"testing"
@@ -114,5 +115,27 @@ func TestBaseIsTheNewestCopyOfTheLargerCluster(t *testing.T) {
 		require.Len(t, ours, 3)
 		require.ElementsMatch(t, []Kind{Foreign, Unreadable}, kinds(notes))
 		slices.Reverse(from)
+	}
+}
+
+// Each shard lies on a server of its own and no copy of the catalog is left, so the slots of missing
+// servers are held by placeholders whose numbers are guessed.
+func TestShardsOfLateServersTakeThePlaceOfPlaceholders(t *testing.T) {
+	w := newWorld(t, 8)
+	w.do(&catalog.CreateTable{Name: "t", Number: catalog.DrawNumber(), PartitionCount: 8, ReplicaCount: 1, Placement: [][]int64{{1}, {2}, {3}, {4}, {5}, {6}, {7}, {8}}})
+	w.do(&catalog.TableReady{TableID: 1})
+	for seed := range uint64(30) {
+		from := w.all(nil)
+		rand.New(rand.NewPCG(seed, 0)).Shuffle(len(from), reflect.Swapper(from))
+		early := 1 + seed%4
+		s := reformed(t, rebuild(from[:early]).State)
+		for _, late := range from[early:] {
+			var err error
+			s, err = catalog.Restore(Merge(s, []*arion.HoldingsResponse{late}, Options{}).State.Snapshot())
+			require.NoError(t, err, "seed %d", seed)
+			shard := late.Replicas[0].Shard
+			require.Equal(t, w.s.Shard(1, shard).Slots, s.Shard(1, shard).Slots, "seed %d", seed)
+		}
+		require.Equal(t, describe(w.s), describe(s), "seed %d", seed)
 	}
 }
