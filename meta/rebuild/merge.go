@@ -232,9 +232,19 @@ func (m *merger) assignment(a *arion.ReplicaAssignment, h *arion.HoldingsRespons
 	if newer {
 		m.learned[id] = max(version, 1)
 		splitOf(t, a)
+		p.Skip = a.SkipEntries
 	}
-	if _, there := p.Find(a.ReplicaID); !there && !p.HasRemoved(a.ReplicaID) {
-		p.Replicas = append(slices.Clone(p.Replicas), catalog.Replica{ID: a.ReplicaID, NodeID: h.Node.NodeID, Voting: !a.Join, Why: catalog.ForRepair})
+	addAssigned(p, a, h.Node.NodeID)
+}
+
+// addAssigned enters the replica of an assignment, unless it was removed since. A replica that was
+// ever outdated stays so, however old the assignment is.
+func addAssigned(p *catalog.Shard, a *arion.ReplicaAssignment, nodeID int64) {
+	p.Replicas = slices.Clone(p.Replicas)
+	if at := slices.IndexFunc(p.Replicas, func(r catalog.Replica) bool { return r.ID == a.ReplicaID }); at >= 0 {
+		p.Replicas[at].Outdated = p.Replicas[at].Outdated || a.Outdated
+	} else if !p.HasRemoved(a.ReplicaID) {
+		p.Replicas = append(p.Replicas, catalog.Replica{ID: a.ReplicaID, NodeID: nodeID, Voting: !a.Join, Outdated: a.Outdated, Why: catalog.ForRepair})
 	}
 }
 

@@ -313,3 +313,18 @@ func TestUnfinishedCreation(t *testing.T) {
 	r := rebuild(w.all(w.s))
 	require.Equal(t, catalog.StatusAvailable, r.State.Table(1).Status)
 }
+
+// A replica from an older copy of a directory has forgotten votes and writes. The loss of the metas
+// must not let it speak again, nor stop a shard once more at an entry that it was told to skip.
+func TestOrdersAboutDamageSurvive(t *testing.T) {
+	w := newWorld(t, 3)
+	w.create("t", 1, 1, 2, 3)
+	before := w.s
+	w.do(&catalog.RegisterNode{Node: *w.s.Node(2), Outdated: true})
+	w.do(&catalog.SkipEntry{TableID: 1, Index: 12})
+	for _, kept := range []*catalog.State{nil, before} {
+		p := rebuild(w.all(kept)).State.Shard(1, 0)
+		require.Equal(t, w.s.Shard(1, 0).Replicas, p.Replicas)
+		require.Equal(t, []int64{12}, p.Skip)
+	}
+}
