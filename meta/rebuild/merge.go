@@ -95,8 +95,9 @@ func (m *merger) servers() {
 		m.d.Seen = max(m.d.Seen, uint64(h.Obeyed.Version))
 	}
 	for _, n := range m.d.Nodes {
-		if m.o.Lost {
-			n.Missing, n.AwaySinceUnixSec = true, 0 // whoever comes back now has the whole repair delay for it
+		n.Missing = n.Missing || m.o.Lost
+		if m.o.Lost && n.State != catalog.NodeReplaced { // nobody would date the absence of a replaced one again
+			n.AwaySinceUnixSec = 0 // whoever comes back now has the whole repair delay for it
 		}
 	}
 	for _, h := range m.from {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -327,4 +328,14 @@ func TestOrdersAboutDamageSurvive(t *testing.T) {
 		require.Equal(t, w.s.Shard(1, 0).Replicas, p.Replicas)
 		require.Equal(t, []int64{12}, p.Skip)
 	}
+}
+
+func TestRebuildDoesNotEndTheRepairDelay(t *testing.T) {
+	w := newWorld(t, 3)
+	w.create("t", 1, 1, 2, 3)
+	w.do(&catalog.NoteAway{NodeID: 2, UnixSec: 5})
+	w.do(&catalog.RegisterNode{Node: catalog.Node{ID: 9, RPCAddress: address(3), RegisteredUnixSec: 990}})
+	s := rebuild([]*arion.HoldingsResponse{w.holds(1, w.s), w.holds(9, nil)}).State
+	require.Zero(t, s.Node(2).AwaySinceUnixSec, "its delay begins anew")
+	require.NotNil(t, reconcile.Predecessor(s, s.Node(9), reconcile.DefaultKnobs(time.Minute), 1000), "the disk of node 3 may only be unmounted")
 }
