@@ -1,11 +1,20 @@
 package meta
 
 import (
+	"context"
+	"net"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/rpc"
 )
 
 // Servers ask again every second, so the wait ends when no new one has come, not when all is silent.
@@ -22,4 +31,29 @@ func TestGatherEndsWhenNobodyNewAsks(t *testing.T) {
 		require.Equal(t, []string{"a", "b"}, gather(t.Context(), heard))
 		require.Equal(t, 2*time.Second+hearQuiet, time.Since(began))
 	})
+}
+
+// answering serves one RPC on loopback with a fixed reply, and returns its address.
+func answering(t *testing.T, name string, reply frame.Message) string {
+	mux := rpc.NewMux()
+	mux.Handle(name, func(req *rpc.Request) { req.Reply(reply) })
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	port := rpc.NewPort(rpc.Options{Mux: mux})
+	var served sync.WaitGroup
+	served.Go(func() { _ = port.Serve(l) })
+	t.Cleanup(func() {
+		require.NoError(t, port.Close(context.Background()))
+		served.Wait()
+	})
+	return l.Addr().String()
+}
+
+// holdingsOf is the answer of an empty replica server that knows of others.
+func holdingsOf(id int64, others ...string) *arion.HoldingsResponse {
+	h := &arion.HoldingsResponse{Err: base.ErrorCodeOf(code.OK), Node: &arion.NodeEndpoint{NodeID: id}, ClusterName: "test", Obeyed: &arion.CatalogPlace{ClusterID: 7}}
+	for _, addr := range others {
+		h.Nodes = append(h.Nodes, &arion.NodeEndpoint{RPCAddress: addr})
+	}
+	return h
 }

@@ -101,7 +101,9 @@ func Rebuild(ctx context.Context, cfg *config.Config, deps Deps, from []string, 
 	if len(held) == 0 {
 		return s, fmt.Errorf("no replica server was found (asked: %v): start them, or name one with --from", from)
 	}
-	s.merge(cfg, nil, held)
+	if s.merge(cfg, nil, held); len(s.State.Nodes()) == 0 {
+		return s, fmt.Errorf("no replica server of cluster %q was found, but one of %q: correct node.cluster, or --from", cfg.Node.Cluster, held[0].ClusterName)
+	}
 	if !confirm {
 		return s, nil
 	}
