@@ -11,6 +11,8 @@ import (
 
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
 func TestAddressesWithoutIPv4AreToldApart(t *testing.T) {
@@ -57,5 +59,22 @@ func TestRoutesForTheAnonymousPort(t *testing.T) {
 	for _, p := range routes.Partitions[1:] {
 		require.Equal(t, []string{"10.0.0.1:8001", "10.0.0.2:8001"}, []string{p.Primary.String(), p.Secondaries[0].String()})
 		require.Equal(t, []uint16{8001, 8001}, []uint16{p.HpPrimary.Port, p.HpSecondaries[0].Port})
+	}
+}
+
+// The older Go client fails on any host_port field. Only these fields carry a host as text.
+func TestNoHostPortIsLeftForOldClients(t *testing.T) {
+	l := newLeader(t, 3)
+	table := l.create("a", 1, 2, 3)
+	l.silence(1, 2)
+	nodes, err := l.listNodes(l.ctx, &admin.ConfigurationListNodesRequest{})
+	require.NoError(t, err)
+	stuck, err := l.diagnose(l.ctx, &admin.DddDiagnoseRequest{})
+	require.NoError(t, err)
+	stuck.Partitions[0].Reason = ""
+	for _, m := range []frame.Message{nodes, stuck, l.config(l.state, table, &admin.QueryCfgRequest{}), l.noConfig(code.ForwardToOthers, "")} {
+		require.Contains(t, string(frame.AppendMessage(nil, m)), "10.0.", "%T", m)
+		stripHostPorts(m)
+		require.NotContains(t, string(frame.AppendMessage(nil, m)), "10.0.", "%T", m)
 	}
 }

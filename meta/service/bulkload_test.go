@@ -2,7 +2,10 @@ package service
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -11,6 +14,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/ops"
 )
 
@@ -95,4 +99,46 @@ func TestEnvsStartNoLoad(t *testing.T) {
 	}, 1)
 	require.NoError(t, err)
 	require.Empty(t, c.Envs)
+}
+
+func TestOnlyTheLeaderDrivesLoadsAndOnlyThoseThatRun(t *testing.T) {
+	for name, tc := range map[string]struct{ follower, paused, dropped, driven bool }{
+		"running": {driven: true}, "on a follower": {follower: true}, "paused": {paused: true}, "dropped": {dropped: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l, _ := withLoadFiles(t)
+			l.putLoad(setting.BulkLoad{ID: 1, State: setting.LoadStaging, Paused: tc.paused})
+			if tc.dropped {
+				l.must(&catalog.DropTable{Name: "a"})
+			}
+			l.leads = !tc.follower
+			l.DriveBulkLoads()
+			time.Sleep(time.Second)
+			l.Close()
+			require.Equal(t, tc.driven, len(l.calls) > 0, name)
+		})
+	}
+}
+
+// A reason that did not fit into the setting would keep the load running for ever.
+func TestLoadFailsHoweverLongTheReasonIs(t *testing.T) {
+	l, _ := withLoadFiles(t)
+	l.putLoad(setting.BulkLoad{ID: 1, State: setting.LoadStaging})
+	report := ops.ReplicaLoad{ID: 1, Group: l.state.Shard(1, 0).Group, Replica: 2, Fatal: true, Error: strings.Repeat("<", catalog.MaxEnvValueLen)}
+	l.answer = func(_, _ string, _, result frame.Message) (err error) {
+		result.(*base.String).V, err = asJSON([]ops.ReplicaLoad{report})
+		return err
+	}
+	l.driveLoad(l.ctx, l.state, l.state.Table(1))
+	require.Equal(t, setting.LoadFailed, l.load().State)
+	require.Contains(t, l.load().Error, "nothing was loaded")
+}
+
+func TestCommandLoadsFilesOfAnyTableButTakesNoState(t *testing.T) {
+	l, _ := withLoadFiles(t)
+	l.putFile(loadInfo, `{"app_id":77,"partition_count":64}`)
+	l.refuses(`bulk_load.start a {"url":"file:root/c/a","data_version":2}`, "data_version of 0 or 1")
+	l.says("bulk_load.start a " + setting.BulkLoad{URL: "file:root/c/a", State: setting.LoadIngesting, Paused: true}.String())
+	require.Equal(t, setting.LoadStaging, l.load().State)
+	require.False(t, l.load().Paused)
 }

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -28,4 +29,84 @@ func TestRepeatedKeyDoesNotBypassTheCheckOfTheModel(t *testing.T) {
 		AppName: "a", Op: admin.AppEnvOperation_APP_ENV_OP_SET, Keys: []string{setting.DuplicateTo, setting.DuplicateTo},
 		Values: []string{`[{"id":1,"metas":["a:1"],"table":"t"}]`, `[{"id":1,"metas":["a:1"],"table":"t","pegasus_id":2}]`},
 	})))
+}
+
+func (l *leader) addDup(table, remote, as string) *admin.DuplicationAddResponse {
+	r, err := l.addDuplication(l.ctx, &admin.DuplicationAddRequest{AppName: table, RemoteClusterName: remote, RemoteAppName: &as})
+	require.NoError(l.t, err)
+	return r
+}
+
+func (l *leader) setDup(table string, id int32, to admin.DuplicationStatus) code.Code {
+	return codeOf(l.modifyDuplication(l.ctx, &admin.DuplicationModifyRequest{AppName: table, Dupid: id, Status: &to}))
+}
+
+func (l *leader) dups(table string) map[int32]admin.DuplicationStatus {
+	r, err := l.queryDuplication(l.ctx, &admin.DuplicationQueryRequest{AppName: table})
+	require.NoError(l.t, err)
+	all := map[int32]admin.DuplicationStatus{}
+	for _, e := range r.EntryList {
+		all[e.Dupid] = e.Status
+	}
+	return all
+}
+
+func TestDuplicationsAgainstAModel(t *testing.T) {
+	const running, paused, removed = admin.DuplicationStatus_DS_LOG, admin.DuplicationStatus_DS_PAUSE, admin.DuplicationStatus_DS_REMOVED
+	l, r := newLeader(t, 1), rand.New(rand.NewPCG(1, 1))
+	l.create("a", 1)
+	ids, want := map[string]int32{}, map[int32]admin.DuplicationStatus{}
+	for range 150 {
+		remote := []string{"x:1", "y:1,y:2", "z:1"}[r.IntN(3)]
+		id, adds, to := ids[remote], r.IntN(3) == 0, []admin.DuplicationStatus{running, paused, removed}[r.IntN(3)]
+		switch _, exists := want[id]; {
+		case adds && exists:
+			again := l.addDup("a", remote, "a")
+			require.Equal(t, []any{code.DupExist, id}, []any{again.Err.Code(), again.Dupid})
+		case adds:
+			added := l.addDup("a", remote, "")
+			require.Positive(t, added.Dupid)
+			ids[remote], want[added.Dupid] = added.Dupid, running
+		case !exists:
+			require.Equal(t, code.ObjectNotFound, l.setDup("a", id, to))
+		default:
+			require.Equal(t, code.OK, l.setDup("a", id, to))
+			if want[id] = to; to == removed {
+				delete(want, id)
+			}
+		}
+		require.Equal(t, want, l.dups("a"))
+		require.Equal(t, len(want) > 0, appInfo(l.state.Table(1)).Duplicating)
+	}
+}
+
+func TestDuplicationRequestsThatAreRefused(t *testing.T) {
+	l := newLeader(t, 1)
+	l.create("a", 1)
+	id := l.addDup("a", "x:1", "").Dupid
+	before := l.state.Edited
+	require.Equal(t, code.AppNotExist, l.addDup("b", "x:1", "").Err.Code())
+	require.Equal(t, code.AppNotExist, l.setDup("b", id, admin.DuplicationStatus_DS_PAUSE))
+	require.Equal(t, code.AppNotExist, codeOf(l.queryDuplication(l.ctx, &admin.DuplicationQueryRequest{AppName: "b"})))
+	require.Equal(t, code.InvalidParameters, l.setDup("a", id, admin.DuplicationStatus_DS_INIT))
+	for _, remote := range []string{"", "onebox2", "x:1,y"} {
+		require.Contains(t, l.addDup("a", remote, "").GetHint(), "named by its meta servers")
+	}
+	require.Equal(t, before, l.state.Edited)
+}
+
+func TestListOfDuplicationsLeavesOutOtherTables(t *testing.T) {
+	l, ids := newLeader(t, 1), map[string]int32{}
+	for _, name := range []string{"a_sends", "a_dropped", "b_sends"} {
+		l.create(name, 1)
+		ids[name] = l.addDup(name, "x:1,x:2", "copy_"+name).Dupid
+	}
+	l.create("a_plain", 1)
+	l.must(&catalog.DropTable{Name: "a_dropped"})
+	r, err := l.listDuplications(l.ctx, &admin.DuplicationListRequest{AppNamePattern: "a_", MatchType: admin.PatternMatchType_PMT_MATCH_PREFIX})
+	require.NoError(t, err)
+	require.Len(t, r.AppStates, 1)
+	e := r.AppStates["a_sends"].Duplications[ids["a_sends"]]
+	require.Equal(t, []string{"x:1,x:2", "copy_a_sends"}, []string{e.Remote, *e.RemoteAppName})
+	require.Equal(t, code.NotImplemented, codeOf(l.listDuplications(l.ctx, &admin.DuplicationListRequest{MatchType: admin.PatternMatchType_PMT_MATCH_REGEX})))
 }

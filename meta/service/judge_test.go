@@ -163,3 +163,28 @@ func TestPartialSync(t *testing.T) {
 	require.Equal(t, code.IncompleteData, send(5, 4).Err.Code())
 	require.Equal(t, code.InconsistentState, send(5, 0, report).Err.Code())
 }
+
+// After a lost catalog, another table may have the same table, shard and replica ids.
+func TestReportOfAnotherGroupCountsForNothing(t *testing.T) {
+	l := newLeader(t, 2)
+	table := l.create("a", 1, 2)
+	q := syncOf(2, "c", l.sync(l.ctx, syncOf(2, "c", nil), l.now, "").Place)
+	q.Replicas = []*arion.ReplicaReport{{TableID: 1, TableNumber: 5, Group: 5, ReplicaID: 2, Term: 99, LeaderReplicaID: 2}}
+	r := l.sync(l.ctx, q, l.now, "")
+	require.Equal(t, code.OK, r.Err.Code())
+	require.Empty(t, r.Gone)
+	require.EqualValues(t, 2, l.o.Tracker.Shard(table, 0).Term)
+}
+
+// Its copy of the right catalog is what a rebuild begins with.
+func TestRefusedNodeGetsNoCatalogAndIsNotRegistered(t *testing.T) {
+	l := newLeader(t, 1)
+	for _, id := range []int64{1, 9} {
+		q := syncOf(id, "c", nil)
+		q.Replicas = held(77)
+		r := l.sync(l.ctx, q, l.now, "")
+		require.Empty(t, r.Catalog)
+		require.Nil(t, r.Place)
+	}
+	require.Empty(t, l.proposed)
+}

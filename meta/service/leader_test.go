@@ -225,3 +225,17 @@ func statusOf(addr string, node, life int64, replicas ...*arion.ReplicaReport) f
 		return nil
 	}
 }
+
+// overtaken is a group in which something happens between a handler's decision and its proposal.
+type overtaken struct {
+	*leader
+	by func()
+}
+
+func (g overtaken) Propose(ctx context.Context, c catalog.Command) (catalog.Result, error) {
+	g.o.Group = g.leader
+	g.by()
+	return g.leader.Propose(ctx, c)
+}
+
+func (l *leader) beforeNextProposal(f func()) { l.o.Group = overtaken{l, f} }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -73,4 +74,54 @@ func TestMergeRefusesWhatMakesNoSense(t *testing.T) {
 		spoil(h)
 		l.refuses("catalog.merge "+address(1)+" yes", why)
 	}
+}
+
+// syncHolding is the SYNC of the server that gave the answer h.
+func syncHolding(h *arion.HoldingsResponse) *arion.SyncRequest {
+	q, r := syncOf(1, "c", h.Obeyed), h.Held[0]
+	q.Replicas = []*arion.ReplicaReport{{TableID: r.TableID, TableNumber: r.TableNumber, Group: r.Group, ReplicaID: r.ReplicaID}}
+	return q
+}
+
+func TestOnlyAServerMissedByTheRebuildIsMergedUnasked(t *testing.T) {
+	for _, missing := range []bool{false, true} {
+		l, h := withLostTable(t)
+		l.state.Node(1).Missing = missing
+		require.Equal(t, code.InconsistentState, l.sync(l.ctx, syncHolding(h), l.now, "").Err.Code())
+		l.done.Wait()
+		r := l.sync(l.ctx, syncHolding(h), l.now, "")
+		require.Equal(t, missing, r.Err.Code() == code.OK)
+		require.Equal(t, missing, len(r.Replicas) == 1)
+		require.Empty(t, r.Gone)
+	}
+}
+
+func TestLateServerIsAskedAgainAfterAFailure(t *testing.T) {
+	l, h := withLostTable(t)
+	l.state.Node(1).Missing = true
+	for _, c := range []code.Code{code.Busy, code.OK} {
+		h.Err = base.ErrorCodeOf(c)
+		l.sync(l.ctx, syncHolding(h), l.now, "")
+		l.done.Wait()
+		require.Equal(t, c == code.OK, l.state.TableNamed("lost") != nil)
+	}
+}
+
+func TestMergeAsksThoseThatKnowMoreAndNoStrangers(t *testing.T) {
+	l, h := withLostTable(t)
+	l.sync(l.ctx, syncOf(9, "another cluster", nil), l.now, "")
+	require.Contains(t, l.says("catalog.merge"), "nothing to take in")
+	l.sync(l.ctx, syncHolding(h), l.now, "")
+	require.Contains(t, l.says("catalog.merge yes"), "table 1 lost comes back, 4 partitions, available")
+	require.Equal(t, []string{address(1) + " " + frame.RPCArionHoldings}, l.calls)
+	require.False(t, l.o.Tracker.Disobeyed(), "tables can be made again")
+}
+
+// A leader that has not heard the nodes yet would say that there is nothing to take in.
+func TestYoungLeaderDoesNotMerge(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, _ := withLostTable(t)
+		l.o.Tracker.Lead()
+		l.refuses("catalog.merge yes", "just begun to lead")
+	})
 }

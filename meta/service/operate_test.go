@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/ops"
 )
 
 // Each command changes what it says, and says why when it does not.
@@ -210,4 +211,25 @@ func TestLevel(t *testing.T) {
 	text, err := l.run("node.drain", address(1))
 	require.NoError(t, err)
 	require.Contains(t, text, "nothing moves before it is steady")
+}
+
+// The shell and the console parse these texts with package ops.
+func TestTextsMeanTheSameToTheirReaders(t *testing.T) {
+	l := newLeader(t, 4)
+	require.Empty(t, ops.Drains(l.says("node.drain-status")))
+	require.Empty(t, ops.Refusals(l.says("node.refused")))
+	l.create("a", 1, 2, 3)
+	l.says("shard.split a.0")
+	require.Equal(t, []ops.Shard{{
+		Name: "1.0", LastSlot: 0xffff, Partitions: 4, Leader: address(1), Followers: []string{address(2), address(3)}, State: "is to split",
+	}}, ops.Shards(l.says("shard.list")))
+
+	l.says("node.drain " + address(2))
+	require.Equal(t, []ops.Job{{Kind: "drain", Object: address(2), State: "moving", Percent: ops.Unknown, Left: "1 replicas"}}, ops.Drains(l.says("node.drain-status")))
+
+	hint := l.sync(l.ctx, syncOf(9, "other", nil), l.now, "").Hint
+	require.Equal(t, []ops.Refusal{{Addr: address(9), What: "refused, keeps 0 replicas", Why: hint}}, ops.Refusals(l.says("node.refused")))
+
+	l.must(&catalog.WithEvents{Command: catalog.NewEra(), Events: []catalog.Event{{Text: "older"}, {Text: "newer", Warning: true}}})
+	require.Equal(t, []ops.Event{{Text: "newer", Warning: true}, {Text: "older"}}, fromJSON[[]ops.Event](t, l.says("event.list")))
 }

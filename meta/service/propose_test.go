@@ -80,3 +80,32 @@ func TestPropose(t *testing.T) {
 		})
 	}
 }
+
+func TestProposalsThatTheStateOfTheShardForbids(t *testing.T) {
+	const add, lead = admin.ConfigType_CT_ADD_SECONDARY, admin.ConfigType_CT_UPGRADE_TO_PRIMARY
+	adding := &catalog.AddReplica{TableID: 1, NodeID: 3}
+	for name, tc := range map[string]struct {
+		before catalog.Command
+		kind   admin.ConfigType
+		node   int64
+		force  bool
+		want   code.Code
+	}{
+		"a change is pending":          {adding, lead, 2, false, code.InvalidParameters},
+		"force makes no second change": {adding, add, 4, true, code.InvalidState},
+		"nor a leader without a vote":  {adding, lead, 3, true, code.InvalidParameters},
+		"the leader does not answer":   {adding, lead, 2, true, code.TryAgain},
+		"frozen":                       {&catalog.SetLevel{Level: catalog.LevelFreezed}, add, 4, true, code.StateFreezed},
+		"dropped":                      {&catalog.DropTable{Name: "a"}, add, 4, true, code.InvalidParameters},
+		"onto a draining node":         {&catalog.SetNodeState{NodeID: 4, State: catalog.NodeDraining}, add, 4, true, code.InvalidState},
+	} {
+		l := newLeader(t, 4)
+		l.create("a", 1, 2)
+		l.must(tc.before)
+		before := l.state.Edited
+		require.Equal(t, tc.want, codeOf(l.propose(l.ctx, &admin.ConfigurationBalancerRequest{
+			Gpid: &base.Gpid{AppID: 1}, Force: tc.force, ActionList: []*admin.ConfigurationProposalAction{{HpNode: hostPort(address(tc.node)), Type: tc.kind}},
+		})), name)
+		require.Equal(t, before, l.state.Edited, name)
+	}
+}

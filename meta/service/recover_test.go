@@ -3,6 +3,7 @@ package service
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -80,4 +81,60 @@ func TestRecoverTouchesOnlyWhatIsNamed(t *testing.T) {
 		}
 		require.Equal(t, want, got, name)
 	}
+}
+
+// reportOf makes r all that a node reports, as the replica of shard 1.0 that has the node's number.
+func (l *leader) reportOf(id int64, r arion.ReplicaReport) {
+	r.TableID, r.ReplicaID = 1, id
+	l.o.Tracker.Synced(&arion.SyncRequest{Node: &arion.NodeEndpoint{NodeID: id}, Replicas: []*arion.ReplicaReport{&r}})
+}
+
+func TestDryRunTellsTheAgeOfEachCopy(t *testing.T) {
+	l := newLeader(t, 3)
+	l.create("a", 1, 2, 3)
+	for i, r := range []arion.ReplicaReport{{AppliedIndex: 1}, {AppliedIndex: 50, Term: 2, WrittenUnixMs: l.now.Add(-9 * time.Hour).UnixMilli()}, {AppliedIndex: 60, Term: 1}} {
+		l.must(&catalog.RegisterNode{Node: *l.state.Node(int64(i + 1)), Outdated: true})
+		r.State = arion.ReplicaState_LOST
+		l.reportOf(int64(i+1), r)
+	}
+	require.Regexp(t, `formed anew from replica 2 .*replica 1 .*its log is lost.*replica 2 .*9h0m0s ago.*replica 3 .*never written`, l.says("shard.recover a"))
+}
+
+func TestRecoverGoesOnAfterAShardThatCannotBeSaved(t *testing.T) {
+	l := newLeader(t, 3)
+	l.create("gone", 1)
+	l.create("unconfirmed", 1, 2, 3)
+	l.create("saved", 1, 2, 3)
+	l.silence(1, 2)
+	l.answer = statusOf(address(3), 3, 1, &arion.ReplicaReport{TableID: 3, ReplicaID: 3})
+	require.Regexp(t, `^1.0 refused: .*\n2.0 failed: .*\n3.0 is formed anew`, l.says("shard.recover all yes"))
+	l.refuses("shard.recover all yes", "wait for it") // sent again, it leaves the new group alone
+}
+
+func TestTermsAddUpOverTwoRecoveries(t *testing.T) {
+	l := newLeader(t, 1)
+	l.create("a", 1)
+	l.must(&catalog.ReformShard{TableID: 1, ReplicaID: 1, Term: 40, Number: catalog.DrawNumber()})
+	survivor, report := l.state.Shard(1, 0).Replicas[0], &arion.ReplicaReport{TableID: 1, ReplicaID: 2, Term: 3}
+	l.answer = statusOf(address(1), 1, 1, report)
+	term, err := l.termOf(l.ctx, l.state, 1, 0, survivor)
+	require.NoError(t, err)
+	require.EqualValues(t, 43, term)
+
+	l.answer = statusOf(address(1), 9, 1, report)
+	_, err = l.termOf(l.ctx, l.state, 1, 0, survivor)
+	require.ErrorContains(t, err, "does not confirm", "another node has the address")
+}
+
+// Forming the group anew from the replica that has not reached the entry would lose writes.
+func TestStoppedShardSkipsTheEntryAndKeepsItsReplicas(t *testing.T) {
+	l := newLeader(t, 3)
+	l.create("a", 1, 2, 3)
+	for id := int64(1); id <= 2; id++ {
+		l.reportOf(id, arion.ReplicaReport{State: arion.ReplicaState_FAILED, StuckIndex: 40})
+	}
+	l.says("shard.recover a")
+	require.Empty(t, l.proposed)
+	l.says("shard.recover a yes")
+	require.Equal(t, []catalog.Command{&catalog.SkipEntry{TableID: 1, Index: 40}}, l.proposed)
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 )
@@ -102,4 +104,35 @@ func TestRestoreGivesNoRightsBackToExistingUsers(t *testing.T) {
 	require.Equal(t, looked, l.says("backup.users file:./ "+id+" add"))
 	require.Contains(t, l.says("access.show"), "bob")
 	require.NotContains(t, l.says("access.show"), "revoked")
+}
+
+// savePegasus writes the metadata of a backup that Apache Pegasus has made of its table a.
+func (l *leader) savePegasus(dir string, partitions int32) {
+	l.putFile(dir+"/backup_info", `{"end_time_ms":1}`)
+	l.putFile(dir+"/a_7/meta/app_metadata", fmt.Sprintf(`{"app_id":7,"app_name":"a","partition_count":%d,"max_replica_count":1}`, partitions))
+}
+
+func TestPartitionsOfPegasusAreRoundedUpToAPowerOfTwo(t *testing.T) {
+	for theirs, ours := range map[int32]int32{1: 2, 2: 2, 3: 4, 8: 8, 4095: 4096} {
+		l := newLeader(t, 1)
+		l.savePegasus("c/17", theirs)
+		l.says("backup.restore file:./ c/17 a b until=- replicas=-")
+		require.Equal(t, ours, l.state.TableNamed("b").PartitionCount)
+	}
+}
+
+func TestToolsRestoreFromTheFolderOfPegasus(t *testing.T) {
+	for policy, dir := range map[string]string{"": "c/17", "daily": "c/daily/17"} {
+		l := newLeader(t, 1)
+		q := &admin.ConfigurationRestoreRequest{
+			BackupProviderName: localProvider, ClusterName: "c", PolicyName: policy, TimeStamp: 17, AppName: "a", AppID: 7, NewAppName_: "b", SkipBadPartition: true,
+		}
+		l.savePegasus(dir, 0)
+		require.Equal(t, code.Corruption, codeOf(l.startRestore(l.ctx, q)))
+		l.savePegasus(dir, 4)
+		l.refuses("backup.restore file:./ "+dir+" a b until=5 replicas=-", "no changes to go on with")
+		require.Equal(t, dir, fromJSON[[]plan.Summary](t, l.says("backup.list file:./"))[0].ID)
+		require.Equal(t, code.OK, codeOf(l.startRestore(l.ctx, q)))
+		require.Equal(t, setting.Source{URL: here, Backup: dir, Table: "a", SkipBad: true}.String(), l.state.TableNamed("b").Envs[setting.RestoredFrom])
+	}
 }

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"math/rand/v2"
@@ -8,6 +9,7 @@ import (
 	"net/netip"
 	"reflect"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -54,7 +56,7 @@ func scramble(v reflect.Value, r *rand.Rand) {
 	}
 }
 
-// handlers are those of the admin protocol, but for duplication and bulk load.
+// handlers are those of the admin protocol.
 var handlers = []any{
 	(*Service).queryConfig, (*Service).createTable, (*Service).dropTable, (*Service).recallTable, (*Service).renameTable,
 	(*Service).listTables, (*Service).updateEnvs, (*Service).startCompaction, (*Service).queryCompaction,
@@ -62,6 +64,8 @@ var handlers = []any{
 	(*Service).listNodes, (*Service).clusterInfo, (*Service).controlMeta, (*Service).propose, (*Service).diagnose,
 	(*Service).startSplit, (*Service).controlSplit, (*Service).querySplit, (*Service).startBackup, (*Service).queryBackup,
 	(*Service).addPolicy, (*Service).queryPolicies, (*Service).modifyPolicy, (*Service).startRestore, (*Service).queryRestore,
+	(*Service).addDuplication, (*Service).queryDuplication, (*Service).modifyDuplication, (*Service).listDuplications,
+	(*Service).startBulkLoad, (*Service).controlBulkLoad, (*Service).queryBulkLoad, (*Service).clearBulkLoad,
 }
 
 // Whatever is asked, there is an answer that can be sent, the catalog can be read again, and a deposed leader says no "OK".
@@ -117,12 +121,12 @@ func TestNoSyncBreaksTheLeader(t *testing.T) {
 
 // listen serves the RPCs of l on loopback.
 func (l *leader) listen() string {
-	l.o.Guard = auth.NewGuard(false, func() *auth.Rules { return new(auth.Rules) })
+	l.o.Guard = cmp.Or(l.o.Guard, auth.NewGuard(false, func() *auth.Rules { return new(auth.Rules) }))
 	mux := rpc.NewMux()
 	l.Register(mux)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(l.t, err)
-	port := rpc.NewPort(rpc.Options{Mux: mux, Log: l.log})
+	port := rpc.NewPort(rpc.Options{Mux: mux, Log: l.log, Guard: l.o.Guard})
 	var served sync.WaitGroup
 	served.Go(func() { _ = port.Serve(listener) })
 	l.t.Cleanup(func() {
@@ -163,4 +167,45 @@ func TestActorSurvivesForwarding(t *testing.T) {
 			require.Regexp(t, "@127.0.0.1$", <-actors)
 		}
 	}
+}
+
+// client returns a function that calls l over loopback. The frame of each reply must be without error.
+func (l *leader) client() func(name string, arg, result frame.Message) {
+	addr, pool := l.listen(), rpc.NewPool(rpc.PoolOptions{})
+	l.t.Cleanup(pool.Close)
+	return func(name string, arg, result frame.Message) {
+		ctx, cancel := context.WithTimeout(l.t.Context(), time.Minute)
+		defer cancel()
+		require.NoError(l.t, pool.Call(ctx, addr, name, arg, result), name)
+	}
+}
+
+// nothing stands for any request with no field set, and for a reply that is not looked at.
+type nothing = admin.ConfigurationClusterInfoRequest
+
+func TestNoChangeIsForwardedTwice(t *testing.T) {
+	l, sent := newLeader(t, 0), new(atomic.Int64)
+	l.leads, l.elsewhere = false, 2
+	l.answer = func(string, string, frame.Message, frame.Message) error {
+		sent.Add(1)
+		return rpc.ErrConnectionLost
+	}
+	call := l.client()
+	for _, name := range []string{
+		frame.RPCCreateApp, frame.RPCDropApp, frame.RPCRecallApp, frame.RPCRenameApp, frame.RPCUpdateAppEnv, frame.RPCStartManualCompact,
+		frame.RPCSetMaxReplicaCount, frame.RPCControlMeta, frame.RPCProposeBalancer, frame.RPCStartPartitionSplit, frame.RPCStartBackupApp,
+		frame.RPCAddBackupPolicy, frame.RPCModifyBackupPolicy, frame.RPCStartRestore, frame.RPCAddDuplication, frame.RPCModifyDuplication,
+		frame.RPCStartBulkLoad, frame.RPCControlBulkLoad, frame.RPCClearBulkLoad,
+	} {
+		call(name, &nothing{}, &nothing{})
+		require.EqualValues(t, 1, sent.Swap(0), name)
+	}
+}
+
+// Some clients wait for ever after an error in the frame.
+func TestClosedServiceSaysBusyInTheReply(t *testing.T) {
+	l, r := newLeader(t, 0), admin.NewConfigurationListAppsResponse()
+	l.Close()
+	l.client()(frame.RPCListApps, &nothing{}, r)
+	require.Equal(t, code.Busy, r.Err.Code())
 }

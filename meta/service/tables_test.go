@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 )
 
@@ -238,4 +239,46 @@ func TestAtomicIdempotentStaysOff(t *testing.T) {
 	l.must(&catalog.SetLevel{Level: catalog.LevelFreezed})
 	require.Equal(t, code.StateFreezed, set(false))
 	require.Equal(t, code.OK, codeOf(l.getIdempotent(l.ctx, get)))
+}
+
+func TestOptionsThatMakeNoTable(t *testing.T) {
+	l := newLeader(t, 1)
+	env := func(name, value string) func(*admin.CreateAppOptions) {
+		return func(o *admin.CreateAppOptions) { o.Envs[name] = value }
+	}
+	for hint, spoil := range map[string]func(*admin.CreateAppOptions){
+		"of type pegasus":           func(o *admin.CreateAppOptions) { o.AppType = "redis" },
+		"only stateful":             func(o *admin.CreateAppOptions) { o.IsStateful = false },
+		"atomic_idempotent":         func(o *admin.CreateAppOptions) { o.AtomicIdempotent = true },
+		"needs more rights":         env(setting.RestoredFrom, "file:x id a"),
+		"add_dup without -s":        env("duplication.master_cluster", "c"),
+		"rocksdb.num_levels":        env("rocksdb.num_levels", "11"),
+		"--model ordered":           env(setting.KeyOrderName, "natural"),
+		"8 shards for 4 partitions": env(setting.Shards, "8"),
+	} {
+		o := options(1, false)
+		spoil(o)
+		r, err := l.createTable(l.ctx, &admin.ConfigurationCreateAppRequest{AppName: "a", Options: o})
+		require.NoError(t, err)
+		require.Equal(t, code.InvalidParameters, r.Err.Code(), hint)
+		require.Contains(t, r.GetHintMessage(), hint)
+	}
+	require.Empty(t, l.state.Tables())
+}
+
+func TestReserveOfADrop(t *testing.T) {
+	for asked, want := range map[int64]int64{-1: 3600, 0: 3600, 1: 1, math.MaxInt64: 100 * 365 * 86400} {
+		l := newLeader(t, 1)
+		l.create("a", 1)
+		require.Equal(t, code.OK, codeOf(l.dropTable(l.ctx, &admin.ConfigurationDropAppRequest{AppName: "a", Options: &admin.DropAppOptions{ReserveSeconds: &asked}})))
+		info := appInfo(l.state.Table(1))
+		require.Equal(t, []int64{l.now.Unix(), l.now.Unix() + want}, []int64{info.DropSecond, info.ExpireSecond})
+	}
+}
+
+func TestReplicaCountCanBeLoweredWhileNodesAreDead(t *testing.T) {
+	l := newLeader(t, 3)
+	l.create("a", 1, 2, 3)
+	l.silence(2, 3)
+	require.Equal(t, code.OK, codeOf(l.setReplicaCount(l.ctx, &admin.ConfigurationSetMaxReplicaCountRequest{AppName: "a", MaxReplicaCount: 2})))
 }

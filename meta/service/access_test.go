@@ -1,0 +1,91 @@
+package service
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// guard turns access control on, and makes all callers from loopback a user with one grant.
+func (l *leader) guard(role, tables string) {
+	rules, err := auth.ParseRules(fmt.Sprintf(`{"users":{"ann":{"grants":[{"tables":%q,"role":%q}],"from":["127.0.0.0/8"]}}}`, tables, role))
+	require.NoError(l.t, err)
+	l.o.Guard = auth.NewGuard(true, func() *auth.Rules { return rules })
+}
+
+// An operator may change settings but not read records, so neither have them sent elsewhere.
+func TestSendingRecordsAwayNeedsTheRightToRead(t *testing.T) {
+	for role, reads := range map[string]bool{"operator": false, "owner": true} {
+		l := newLeader(t, 0)
+		l.guard(role, "*")
+		who, need := l.o.Guard.Connected(from{ip: "127.0.0.1"}), auth.Calls[frame.RPCUpdateAppEnv]
+		for env, allowed := range map[string]bool{"default_ttl": true, setting.ArchiveChanges: reads, setting.DuplicateTo: reads} {
+			for _, q := range []any{
+				&admin.ConfigurationUpdateAppEnvRequest{AppName: "a", Keys: []string{"business.info", env}},
+				&admin.ConfigurationCreateAppRequest{AppName: "a", Options: &admin.CreateAppOptions{Envs: map[string]string{env: "x"}}},
+			} {
+				require.Equal(t, allowed, l.refusal(who, need, q) == nil, "%s sets %s by %T", role, env, q)
+			}
+		}
+	}
+}
+
+func TestRightsOnATableAreNoneOnTheCluster(t *testing.T) {
+	l := newLeader(t, 0)
+	l.guard("admin", "a")
+	who := l.o.Guard.Connected(from{ip: "127.0.0.1"})
+	require.NoError(t, l.refusal(who, auth.Calls[frame.RPCListApps], &admin.ConfigurationListAppsRequest{}))
+	require.Error(t, l.refusal(who, auth.Calls[frame.RPCStartBulkLoad], &admin.StartBulkLoadRequest{AppName: "a"}))
+}
+
+func TestDenialIsFinalOnlyWhileALeaderIsKnown(t *testing.T) {
+	l := newLeader(t, 0)
+	require.Equal(t, code.ACLDeny, l.denial())
+	l.leads, l.elsewhere = false, 2
+	require.Equal(t, code.ACLDeny, l.denial())
+	l.elsewhere = 0
+	require.Equal(t, code.ServiceNotActive, l.denial(), "its rules may be old")
+}
+
+func TestAuditLogHasNoSecretArguments(t *testing.T) {
+	change := auth.Change{Do: auth.DoGrant, User: "bob", Hash: "SECRET"}.Text()
+	require.Contains(t, audited(&admin.Command{Cmd: "access.change", Arguments: []string{change}}), "bob")
+	for _, words := range [][]string{
+		{"access.change", change}, {"access.change", change[1:]}, {"access.change", change, change}, {"backup.list", "s3://key:SECRET@bucket"},
+	} {
+		require.NotContains(t, audited(&admin.Command{Cmd: words[0], Arguments: words[1:]}), "SECRET")
+	}
+}
+
+func TestRefusedCallsAreAuditedAndNotExecuted(t *testing.T) {
+	l, records := newLeader(t, 1), make(chan auth.Event, 9)
+	l.create("a", 1)
+	l.guard("reader", "a")
+	l.o.Guard.Record = func(e auth.Event) { records <- e }
+	call := l.client()
+
+	dropped, text := admin.NewConfigurationDropAppResponse(), new(base.String)
+	call(frame.RPCDropApp, &admin.ConfigurationDropAppRequest{AppName: "a", Options: &admin.DropAppOptions{}}, dropped)
+	require.Equal(t, code.ACLDeny, dropped.Err.Code())
+	call(remoteCommand, &admin.Command{Cmd: "node.drain", Arguments: []string{address(1)}}, text)
+	require.Regexp(t, "^error: ", text.V)
+	call(remoteCommand, &admin.Command{Cmd: hidesContentsCommand}, text)
+	require.Equal(t, "false", text.V, "the console asks for readers of single tables")
+	call(remoteCommand, &admin.Command{Cmd: "whoami"}, text)
+	require.Contains(t, text.V, `"user":"ann"`)
+
+	require.Empty(t, l.proposed)
+	require.Len(t, records, 2)
+	for _, want := range []string{frame.RPCDropApp, "node.drain"} {
+		e := <-records
+		require.Equal(t, []any{want, "ann", true}, []any{e.Call, e.User, e.Refused()})
+	}
+}

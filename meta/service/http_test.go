@@ -1,0 +1,54 @@
+package service
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+func (l *leader) request(method, path, body string) *httptest.ResponseRecorder {
+	h, w := obs.NewHTTP(obs.HTTPOptions{}), httptest.NewRecorder()
+	l.RegisterHTTP(h)
+	h.ServeHTTP(w, httptest.NewRequest(method, path, strings.NewReader(body)))
+	return w
+}
+
+func TestPageOfATableHasARowForEachPartition(t *testing.T) {
+	l := newLeader(t, 3)
+	l.must(&catalog.CreateTable{Name: "a", Number: catalog.DrawNumber(), PartitionCount: 4, ReplicaCount: 2, Placement: [][]int64{{1, 2}, {2, 3}}})
+	l.create("other", 2)
+	l.silence(3)
+	require.JSONEq(t, `{"general":{"app_name":"a","app_id":"1","partition_count":"4","max_replica_count":"2"}}`,
+		l.request(http.MethodGet, "/meta/app?name=a", "").Body.String())
+	page := fromJSON[struct{ Replicas, Nodes map[string]row }](t, l.request(http.MethodGet, "/meta/app?name=a&detail", "").Body.String())
+	require.Len(t, page.Replicas, 4)
+	require.Equal(t, row{"pidx": "2", "ballot": "2", "primary": address(1), "secondaries": "[" + address(2) + "]", "replica_count": "2/2"}, page.Replicas["2"])
+	require.Equal(t, row{"pidx": "3", "ballot": "2", "primary": address(2), "secondaries": "[]", "replica_count": "1/2"}, page.Replicas["3"])
+	require.Equal(t, "2", page.Nodes[address(2)]["replica_count"], "of this table alone")
+}
+
+func TestPost(t *testing.T) {
+	const path, body = "/meta/app/usage_scenario", `{"app_name":"a","scenario":"bulk_load"}`
+	l := newLeader(t, 1)
+	l.create("a", 1)
+	padded := strings.Repeat(" ", maxPost-len(body)) + body
+	require.Equal(t, http.StatusMethodNotAllowed, l.request(http.MethodGet, path, body).Code)
+	require.Equal(t, http.StatusBadRequest, l.request(http.MethodPost, path, " "+padded).Code)
+	require.Contains(t, l.request(http.MethodPost, path, `{"app_name":"a","scenario":7}`).Body.String(), "ERR_INVALID_PARAMETERS")
+	require.Empty(t, l.proposed)
+
+	require.Contains(t, l.request(http.MethodPost, path, padded).Body.String(), "ERR_OK")
+	require.JSONEq(t, `{"rocksdb.usage_scenario":"bulk_load"}`, l.request(http.MethodGet, "/meta/app_envs?name=a", "").Body.String())
+
+	l.o.Group = undecided{l, context.DeadlineExceeded}
+	require.Equal(t, http.StatusServiceUnavailable, l.request(http.MethodPost, path, body).Code)
+	l.leads, l.elsewhere = false, 2
+	require.Equal(t, http.StatusTemporaryRedirect, l.request(http.MethodPost, path, body).Code, "which keeps method and body")
+}
