@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/pegasus/code"
 )
 
@@ -69,5 +70,30 @@ func TestSuccessorsOfAStateAreIndependent(t *testing.T) {
 		checkInvariants(t, next)
 		require.Equal(t, image, next.Snapshot())
 		s = next
+	}
+}
+
+func TestWhichChangesWakeANodeThatHoldsNothing(t *testing.T) {
+	const bystander = 2
+	s := after(t, withNodes(t, 2*witnesses), tableOn("t", []int64{4, 6}), &TableReady{1})
+	restart := func(change func(*Node)) Command {
+		c := &RegisterNode{Node: *s.Node(4)}
+		change(&c.Node)
+		return c
+	}
+	for c, wakes := range map[Command]bool{
+		&ChangeAccess{auth.Change{Do: auth.DoGrant, User: "ann", Role: "reader", Tables: "*"}}: true,
+		restart(func(n *Node) { n.RPCAddress = "new" }):                                        true,
+		restart(func(n *Node) { n.RaftAddress = "new" }):                                       true,
+		restart(func(n *Node) { n.GossipAddress = "new" }):                                     true,
+		restart(func(n *Node) { n.Boot++ }):                                                    false,
+		&SetNodeState{4, NodeDraining}:                                                         false,
+		&NoteAway{4, 1}:                                                                        false,
+		&RenameTable{"t", "u"}:                                                                 false,
+		NewEra():                                                                               false,
+	} {
+		next := after(t, s, c)
+		require.Equal(t, wakes, next.VersionFor(bystander) > s.VersionFor(bystander), "%#v", c)
+		require.Equal(t, next.Index, next.Edited, "copies of the catalog need it in any case")
 	}
 }

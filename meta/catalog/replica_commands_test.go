@@ -1,0 +1,38 @@
+package catalog
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/code"
+)
+
+func TestShardOfFiveReplicasCanStillReplaceOne(t *testing.T) {
+	s := after(t, withNodes(t, 7), tableOn("t", []int64{1, 2, 3, 4, 5}), &AddReplica{TableID: 1, NodeID: 6, Replaces: 1}, &PromoteReplica{1, 0, 6})
+	refused(t, s, &AddReplica{TableID: 1, NodeID: 7}, code.InvalidState)
+	refused(t, s, &AdoptReplica{1, 0, 7, 7, true}, code.InvalidState)
+}
+
+func TestAdoptionBringsNoIDBack(t *testing.T) {
+	s := after(t, withNodes(t, 4), tableOn("t", []int64{1, 2, 3}), &RemoveReplica{1, 0, 3})
+	for _, c := range []*AdoptReplica{{1, 0, 3, 3, true}, {1, 0, 2, 4, true}, {1, 0, 9, 2, true}, {1, 0, 0, 4, true}} {
+		refused(t, s, c, code.InvalidState)
+	}
+	r, _ := after(t, s, &AdoptReplica{1, 0, 9, 4, true}, &AddReplica{TableID: 1, NodeID: 3}).Shard(1, 0).On(3)
+	require.EqualValues(t, 10, r.ID)
+}
+
+// An index of the old log means another entry in the new one, which must not be skipped.
+func TestNewGroupForgetsEntriesToSkipButNotItsTerm(t *testing.T) {
+	s := after(t, withNodes(t, 2), tableOn("t", []int64{1, 2}), &ConfirmLeaders{[]LeaderEvent{{1, 0, 30, 1}}})
+	for i := range int64(maxSkips) {
+		s = after(t, s, &SkipEntry{1, 0, i + 1})
+	}
+	refused(t, s, &SkipEntry{1, 0, 99}, code.InvalidState)
+	reform := &ReformShard{1, 0, 2, 7, DrawNumber()}
+	s = after(t, s, &SkipEntry{1, 0, 1}, reform)
+	require.Empty(t, s.Shard(1, 0).Skip)
+	require.EqualValues(t, 30, s.Shard(1, 0).TermBase, "the survivor was behind")
+	refused(t, s, reform, code.ObjectNotFound)
+}

@@ -1,0 +1,66 @@
+package catalog
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// The model is a list of the shard that owns each slot of 256.
+func TestPartitionsStayWithTheirRecordsThroughSplitsAndDoublings(t *testing.T) {
+	r, s := rand.New(rand.NewPCG(1, 1)), after(t, withNodes(t, 1), tableOn("t", []int64{1}), &TableReady{1})
+	var owner [256]int32
+	for step := 1; step < 120; step++ {
+		if step%20 == 0 {
+			s = after(t, s, &DoublePartitions{"t", 2 * s.Table(1).PartitionCount})
+		}
+		count, child := s.Table(1).PartitionCount, int32(len(s.Table(1).Shards))
+		at := (1 + r.Int32N(count-1)) * (256 / count)
+		parent := owner[at]
+		split := &SplitShard{TableID: 1, Shard: parent, At: at << 8}
+		if owner[at-1] != parent {
+			refused(t, s, split, code.InvalidParameters)
+			continue
+		}
+		s = after(t, s, split, &CutShard{1, parent}, &SpawnChild{1, parent, 1, []int64{1}}, &ChildReady{1, parent})
+		for ; at < 256 && owner[at] == parent; at++ {
+			owner[at] = child
+		}
+		var got [256]int32
+		shards := s.Table(1).ByPartition()
+		for i := range got {
+			got[i] = shards[key.PartitionAt(uint16(i<<8), count)]
+		}
+		require.Equal(t, owner, got, "step %d", step)
+		require.Equal(t, s.Table(1).Number+int64(child), s.Shard(1, child).Group)
+	}
+}
+
+func TestChildNeedsAMajorityOfBases(t *testing.T) {
+	ids := []int64{1, 2, 3, 4, 5}
+	for voters := 1; voters <= len(ids); voters++ {
+		s := after(t, withNodes(t, 5), tableOn("t", ids[:voters]), &TableReady{1}, &SplitShard{TableID: 1}, &CutShard{TableID: 1})
+		refused(t, s, &SpawnChild{1, 0, 1, ids[:voters/2]}, code.NotEnoughMember)
+		after(t, s, &SpawnChild{1, 0, 1, ids[:voters/2+1]})
+	}
+}
+
+func TestCutWaitsForAChangeOfMembers(t *testing.T) {
+	s := after(t, withNodes(t, 2), tableOn("t", []int64{1}), &TableReady{1}, &SplitShard{TableID: 1}, &AddReplica{TableID: 1, NodeID: 2})
+	refused(t, s, &CutShard{TableID: 1}, code.InvalidState)
+	after(t, s, &PromoteReplica{1, 0, 2}, &CutShard{TableID: 1})
+}
+
+func TestOnlyTablesOfRecordsAreDoubled(t *testing.T) {
+	for model, want := range map[string]code.Code{"records": code.OK, "bins": code.InvalidParameters, "ordered": code.InvalidParameters} {
+		create := tableOn("t", []int64{1})
+		create.Envs = map[string]string{setting.ModelName: model}
+		_, r := after(t, withNodes(t, 1), create, &TableReady{1}).Apply(9, &DoublePartitions{"t", 16})
+		require.Equal(t, want, r.Code, model)
+	}
+}
