@@ -14,7 +14,9 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/meta/catalog"
 )
 
 // Servers ask again every second, so the wait ends when no new one has come, not when all is silent.
@@ -56,4 +58,18 @@ func holdingsOf(id int64, others ...string) *arion.HoldingsResponse {
 		h.Nodes = append(h.Nodes, &arion.NodeEndpoint{RPCAddress: addr})
 	}
 	return h
+}
+
+func TestCollectFindsServersThroughOthers(t *testing.T) {
+	serve := func(h *arion.HoldingsResponse) string { return answering(t, frame.RPCArionHoldings, h) }
+	failing, withCopy := holdingsOf(9), holdingsOf(2)
+	failing.Err = base.ErrorCodeOf(code.Corruption)
+	copied, _ := catalog.New().Apply(1, &catalog.RegisterNode{Node: catalog.Node{ID: 1, RPCAddress: serve(holdingsOf(1))}})
+	withCopy.Catalog = copied.Snapshot()
+	first := serve(holdingsOf(3, serve(withCopy), serve(failing), "127.0.0.1:1", serve(holdingsOf(3))))
+	var ids []int64
+	for _, h := range collect(t.Context(), node.Trust{}, []string{first}) {
+		ids = append(ids, h.Node.NodeID)
+	}
+	require.Equal(t, []int64{1, 2, 3}, ids, "each once, also one with two addresses")
 }

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/identity"
+	"github.com/arionkv/arion/meta/catalog"
 )
 
 // loneConfig is that of the only meta server of a cluster, which has never run.
@@ -27,4 +30,49 @@ func TestRebuildWithAMistypedClusterNameMakesNoCatalog(t *testing.T) {
 	_, err := Rebuild(t.Context(), cfg, Deps{Log: testLog(t)}, []string{answering(t, frame.RPCArionHoldings, holdingsOf(1))}, true)
 	require.ErrorContains(t, err, `"test"`)
 	require.NoFileExists(t, filepath.Join(cfg.Node.Dir, placeFile))
+}
+
+func TestRecoverNeedsTheLogOfAMetaServer(t *testing.T) {
+	cfg := loneConfig(t)
+	_, err := Recover(t.Context(), cfg, Deps{Log: testLog(t)}, true)
+	require.ErrorContains(t, err, "no meta server has run here")
+
+	_, err = identity.Open(cfg.Node.Dir, identity.RoleMeta, cfg.Node.Cluster)
+	require.NoError(t, err)
+	require.NoError(t, place{ReplicaID: 1, Started: true}.write(cfg.Node.Dir))
+	_, err = Recover(t.Context(), cfg, Deps{Log: testLog(t)}, true)
+	require.ErrorContains(t, err, "holds no log of the metas")
+}
+
+// Beside a damaged meta.json there may be the only log of the catalog.
+func TestRebuildKeepsOutOfADamagedDirectory(t *testing.T) {
+	cfg := loneConfig(t)
+	require.NoError(t, os.WriteFile(filepath.Join(cfg.Node.Dir, placeFile), []byte("{"), 0o600))
+	_, err := Rebuild(t.Context(), cfg, Deps{Log: testLog(t)}, nil, true)
+	require.ErrorContains(t, err, "is the directory of a meta server")
+}
+
+func TestInterruptedRecoveryChangesNothingAndCanBeRepeated(t *testing.T) {
+	cfg, old := loneConfig(t), place{Format: placeFormat, ReplicaID: 2, Joined: true, Started: true}
+	id, err := identity.Open(cfg.Node.Dir, identity.RoleMeta, cfg.Node.Cluster)
+	require.NoError(t, err)
+	state, _ := catalog.New().Apply(1, &catalog.RecordMeta{ReplicaID: 6, NodeID: 6, Address: "lost:1"})
+	attempt := func(s *catalog.State) (place, error) {
+		require.NoError(t, old.write(cfg.Node.Dir))
+		failure := reform(t.Context(), cfg, Deps{Log: testLog(t)}, old, id, Survivor{State: s})
+		p, err := readPlace(cfg.Node.Dir)
+		require.NoError(t, err)
+		return p, failure
+	}
+	malformed := state.Draft()
+	malformed.Tables[1] = &catalog.Table{ID: 1}
+	p, err := attempt(malformed.State())
+	require.ErrorContains(t, err, "malformed")
+	require.Equal(t, old, p)
+
+	for range 2 { // the second finds a complete log, as after a crash just before meta.json was replaced
+		p, err = attempt(state)
+		require.NoError(t, err)
+		require.Equal(t, place{Format: placeFormat, ReplicaID: 7, Started: true, Raft: "raft-7"}, p)
+	}
 }

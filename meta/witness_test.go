@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -155,4 +156,35 @@ func TestWitnessAcceptsALifeOnlyOnceItIsOnDisk(t *testing.T) {
 	w.dir = dir
 	require.Empty(t, refusalOf(t, w, lifeOf(200, 1, 2)))
 	require.NotEmpty(t, refusalOf(t, witnessIn(t, dir), lifeOf(300, 1, 3)), "after a crash")
+}
+
+func TestWhenAStartingServerMayVote(t *testing.T) {
+	for servers := 1; servers <= 6; servers++ {
+		for agree := range servers {
+			restarted, founder := &Server{}, &Server{forms: true}
+			require.Equal(t, agree+1 >= servers/2+1, restarted.enough(agree, servers-1, objectWithin), "%d of %d", agree, servers)
+			require.True(t, restarted.enough(agree, servers-1, objectWithin+1))
+			require.Equal(t, agree+1 == servers, founder.enough(agree, servers-1, time.Hour), "the silent one may have the catalog")
+		}
+	}
+}
+
+func TestSlowRequestDoesNotTakeTheWitnessBack(t *testing.T) {
+	w := witnessIn(t, t.TempDir())
+	require.Empty(t, refusalOf(t, w, lifeOf(110, 1)))
+	read := w.heard[2]
+	require.Empty(t, refusalOf(t, w, lifeOf(190, 1)))
+	require.NoError(t, w.note(2, heardOf{Life: 1, Log: 120, Address: "two"}, read))
+	require.Contains(t, refusalOf(t, w, lifeOf(150, 1)), "an older copy")
+}
+
+func TestWitnessWritesProgressOnceAMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := witnessIn(t, t.TempDir())
+		for i, onDisk := range []uint64{100, 100, 102, 102, 104} {
+			require.Empty(t, refusalOf(t, w, lifeOf(int64(100+i), 1)))
+			require.Equal(t, onDisk, witnessIn(t, w.dir).heard[2].Log)
+			time.Sleep(30 * time.Second)
+		}
+	})
 }

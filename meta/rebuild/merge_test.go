@@ -339,3 +339,39 @@ func TestRebuildDoesNotEndTheRepairDelay(t *testing.T) {
 	require.Zero(t, s.Node(2).AwaySinceUnixSec, "its delay begins anew")
 	require.NotNil(t, reconcile.Predecessor(s, s.Node(9), reconcile.DefaultKnobs(time.Minute), 1000), "the disk of node 3 may only be unmounted")
 }
+
+func TestLateServerDoesNotReplaceAGroupThatHasALeader(t *testing.T) {
+	w := newWorld(t, 3)
+	w.create("t", 1, 1, 2, 3)
+	before := w.s
+	w.do(&catalog.ReformShard{TableID: 1, ReplicaID: 3, Number: catalog.DrawNumber()})
+	for led, want := range map[bool]*catalog.State{true: before, false: w.s} {
+		r := Merge(before, w.all(nil)[2:], Options{Led: func(*catalog.Table, int32) bool { return led }})
+		require.Equal(t, describe(want), describe(r.State))
+		require.Equal(t, led, slices.Contains(kinds(r.Notes), FormerGroup))
+	}
+}
+
+func TestDroppedTableComesBackWithItsWholeTime(t *testing.T) {
+	w := newWorld(t, 1)
+	w.create("t", 1, 1)
+	w.do(&catalog.DropTable{Name: "t", NowUnixSec: 5, ReserveSec: 1})
+	require.EqualValues(t, 7*86400, rebuild(w.all(nil)).State.Table(1).LeftSec)
+}
+
+func TestNodeKeepsItsMarksAndGetsItsLatestAddress(t *testing.T) {
+	w := newWorld(t, 2)
+	w.do(&catalog.RegisterNode{Node: catalog.Node{ID: 2, Boot: 2, RPCAddress: "old:1", Cert: "two"}})
+	w.do(&catalog.SetNodeState{NodeID: 2, State: catalog.NodeDraining})
+	from := w.all(w.s)
+	from[1].Node.Boot, from[1].Node.RPCAddress = 3, "new:1"
+	n := rebuild(from).State.Node(2)
+	require.Equal(t, []any{"new:1", "two", catalog.NodeDraining}, []any{n.RPCAddress, n.Cert, n.State})
+}
+
+func TestMergeBringsNoForgottenNodeBack(t *testing.T) {
+	w := newWorld(t, 2)
+	from := w.all(nil)[:1]
+	w.do(&catalog.ForgetNode{NodeID: 2})
+	require.Nil(t, Merge(w.s, from, Options{}).State.Node(2))
+}

@@ -139,3 +139,16 @@ func TestShardsOfLateServersTakeThePlaceOfPlaceholders(t *testing.T) {
 		require.Equal(t, describe(w.s), describe(s), "seed %d", seed)
 	}
 }
+
+// The lost metas may have given out ids of which only a missing server knows.
+func TestIDsLeaveAGapAboveAllThatLiesOnDisks(t *testing.T) {
+	w := newWorld(t, 1)
+	w.create("t", 1, 1)
+	from := w.all(nil)
+	from[0].Held = append(from[0].Held, &arion.HeldReplica{TableID: 500}, &arion.HeldReplica{TableID: 1, TableNumber: w.s.Table(1).Number, ReplicaID: 700})
+	for lost, gap := range map[bool]int{true: idGap, false: 0} {
+		s := Merge(w.s, from, Options{Lost: lost}).State
+		require.EqualValues(t, 501+gap, s.Settings.NextTableID)
+		require.EqualValues(t, 701+gap, s.Shard(1, 0).NextReplicaID)
+	}
+}
