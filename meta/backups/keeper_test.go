@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/meta/catalog"
@@ -154,4 +156,72 @@ func TestDeadNodeFailsNoBackup(t *testing.T) {
 	at, err := store.Options{Dir: t.TempDir()}.Open("file:x")
 	require.NoError(t, err)
 	require.NoError(t, New(Options{Caller: deadNodes{}, Log: obs.Discard()}).probe(t.Context(), at, "file:x", "node"))
+}
+
+// deposable is a group whose leadership the test takes away.
+type deposable struct {
+	*group
+	follows atomic.Bool
+}
+
+func (g *deposable) IsLeader() bool { return !g.follows.Load() }
+
+func TestNextLeaderMakesTheBackupUnderTheSameID(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		g := &deposable{group: n.group}
+		n.keeper.o.Group = g
+		p := n.runSlowly(plan.Plan{})
+		progress, _ := n.keeper.Progress("p")
+		require.Equal(t, []int{1, 0}, []int{progress.Shards, progress.Finished})
+
+		g.follows.Store(true)
+		time.Sleep(time.Minute)
+		require.Empty(t, n.ids())
+		require.Equal(t, p, n.plan(t, "p"), "giving up is no failure")
+
+		g.follows.Store(false)
+		require.Empty(t, n.ended(t, "p").Last.Error)
+		require.Equal(t, []string{p.Run}, n.ids())
+	})
+}
+
+func TestOnlyPlansThatAreDueBegin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		daily := func(name string, in int64, paused bool) plan.Plan {
+			return plan.Plan{Name: name, To: "file:x", Every: 86400, First: noon.Unix() + in, Next: noon.Unix() + in, Paused: paused}
+		}
+		g := start(t, func() time.Time { return noon }, daily("due", 0, false), daily("soon", 1, false), daily("paused", 0, true), plan.Plan{Name: "once", To: "file:x"})
+		_, err := g.Propose(t.Context(), &catalog.ChangePlan{Name: "unreadable", Now: "{"})
+		require.NoError(t, err)
+		time.Sleep(10 * time.Second)
+		ids, err := backup.IDs(t.Context(), g.at)
+		require.NoError(t, err)
+		require.Equal(t, []string{"20261217-120000-due"}, ids)
+	})
+}
+
+func TestNothingIsRetiredWhileABackupIsMade(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		retire := func(keep int) { n.keeper.retire(t.Context(), plan.Plan{Name: "p", To: "file:x", Keep: keep}) }
+		n.copying = func(string, *arion.BackupRequest, *arion.BackupResponse) error { retire(1); return nil }
+		for range 3 {
+			_, _, err := n.backUp(t.Context(), "a")
+			require.NoError(t, err)
+		}
+		retire(0) // keeps all
+		all := n.ids()
+		require.Len(t, all, 3)
+		retire(2)
+		require.Equal(t, all[1:], n.ids())
+	})
+}
+
+// Alerts go by the time of the last good backup.
+func TestFailureKeepsTheTimeOfTheLastGoodBackup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := plan.Plan{Name: "a", To: "file:///elsewhere", Last: plan.Result{Whole: 77}}.Begin(noon)
+		last := start(t, func() time.Time { return noon }, p).ended(t, "a").Last
+		require.NotEmpty(t, last.Error)
+		require.EqualValues(t, 77, last.Whole)
+	})
 }

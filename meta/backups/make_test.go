@@ -6,8 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
@@ -281,5 +284,62 @@ func TestBackupThatIsBeingRestoredIsNotRetired(t *testing.T) {
 		n.must(&catalog.TableReady{TableID: 3})
 		time.Sleep(100 * time.Second)
 		require.Equal(t, []string{n.plan(t, "p").Last.ID}, n.ids())
+	})
+}
+
+// lossy loses the answer to one call, after the node has carried it out.
+type lossy struct {
+	*nodes
+	left atomic.Int64 // calls until then
+}
+
+func (l *lossy) Call(ctx context.Context, addr, name string, arg, result frame.Message) error {
+	if err := l.nodes.Call(ctx, addr, name, arg, result); l.left.Add(-1) != 0 {
+		return err
+	}
+	return io.ErrUnexpectedEOF
+}
+
+func TestNoSingleLostAnswerFailsABackup(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		network := &lossy{nodes: n}
+		n.keeper.o.Caller = network
+		for call := int64(1); network.left.Load() <= 0; call++ {
+			network.left.Store(call)
+			m, r, err := n.backUp(t.Context())
+			require.NoError(t, err, "call %d", call)
+			require.Len(t, m.Tables, 2)
+			require.Equal(t, []int64{200, 200, 200}, []int64{r.Done, r.Total, r.Sent}, "call %d", call)
+		}
+	})
+}
+
+func TestUsersAreOnlyInABackupOfAllTables(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		n.must(&catalog.ChangeAccess{Change: auth.Change{Do: auth.DoGrant, User: "ann", Role: "reader", Tables: "*"}})
+		for _, tables := range [][]string{nil, {"a", "b"}} {
+			m, _, err := n.backUp(t.Context(), tables...)
+			require.NoError(t, err)
+			require.Equal(t, tables == nil, strings.Contains(m.Rules, "ann"))
+		}
+	})
+}
+
+func TestPlaceBelongsToOneClusterWhateverItsName(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		for _, id := range []int64{7, 8, 7} {
+			n.state, _ = catalog.New().Apply(1, &catalog.BeginEra{Number: 1, ClusterID: id})
+			_, err := n.keeper.Check(t.Context(), "file:x")
+			require.Equal(t, id == 7, err == nil)
+		}
+	})
+}
+
+func TestReplicaOnItsWayOutIsNotCopied(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		n.must(&catalog.RetireReplica{TableID: 1, ReplicaID: 2})
+		chosen, _, err := n.keeper.choose(t.Context(), 1, 0, "n2", nil)
+		require.NoError(t, err)
+		require.Equal(t, "n3", chosen)
 	})
 }

@@ -1,6 +1,7 @@
 package events
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 )
 
@@ -139,4 +141,44 @@ func TestWhyAShardSplits(t *testing.T) {
 	s := stateAfter(t, &catalog.DoublePartitions{Name: "t", Count: 256})
 	require.Contains(t, eventsOf(t, s, &catalog.SplitShard{TableID: 1})[0].Text, "(operator)")
 	require.Contains(t, eventsOf(t, s, &catalog.SplitShard{TableID: 1, Why: "too large"})[0].Text, "(too large)")
+}
+
+func TestOrdersOfOperatorsAreInTheTimeline(t *testing.T) {
+	s := stateAfter(t, &catalog.RecordMeta{ReplicaID: 1, NodeID: 11, Address: "m1"}, &catalog.RecordMeta{ReplicaID: 2, NodeID: 12, Address: "m2"})
+	for want, c := range map[string]catalog.Command{
+		"node b .*draining":                    &catalog.SetNodeState{NodeID: 2, State: catalog.NodeDraining},
+		"node m3 .*added":                      &catalog.AddMeta{Address: "m3"},
+		"node m2 .*leaving":                    &catalog.SetMeta{ReplicaID: 2, State: catalog.MetaLeaving},
+		"table u .*from t":                     &catalog.RenameTable{OldName: "t", NewName: "u"},
+		"table t .*to 3":                       &catalog.SetReplicaCount{Name: "t", Count: 3},
+		"setting cluster .*lively .was steady": &catalog.SetLevel{Level: catalog.LevelLively},
+		"setting cluster copies .*default":     &catalog.SetOption{Name: "copies", Value: -1},
+		"setting cluster shard_size .*to 2$":   &catalog.SetOption{Name: "shard_size", Value: 2 << 30},
+	} {
+		list := eventsOf(t, s, c)
+		require.Len(t, list, 1, want)
+		require.Regexp(t, want, list[0].Kind+" "+list[0].Subject+" "+list[0].Text)
+	}
+}
+
+func TestRoutineIsNotInTheTimeline(t *testing.T) {
+	s := stateAfter(t, &catalog.NoteAway{NodeID: 1, UnixSec: 5})
+	progress := &catalog.ChangePlan{Name: "p", Now: "x"}
+	for _, c := range []catalog.Command{
+		progress, &catalog.NoteAway{NodeID: 1, UnixSec: 1}, &catalog.CreateTable{Name: "t", PartitionCount: 128, ReplicaCount: 2, SuccessIfExist: true},
+	} {
+		require.Empty(t, eventsOf(t, s, c), "%T", c)
+	}
+	require.IsType(t, &catalog.WithEvents{}, Attach(WithActor(t.Context(), "ada"), s, progress, time.Time{}), "unless somebody has asked for it")
+}
+
+func TestFormerValuesAreHiddenToo(t *testing.T) {
+	set := func(secret string) catalog.Command {
+		return &catalog.UpdateEnvs{Name: "t", Op: catalog.EnvSet, Keys: []string{setting.DuplicateTo, setting.ArchiveChanges}, Values: []string{secret, "s3://" + secret}}
+	}
+	for _, c := range []catalog.Command{set("SECRET2"), &catalog.UpdateEnvs{Name: "t", Op: catalog.EnvClear}} {
+		list := eventsOf(t, stateAfter(t, set("SECRET1")), c)
+		require.Len(t, list, 2)
+		require.NotContains(t, fmt.Sprint(list), "SECRET")
+	}
 }

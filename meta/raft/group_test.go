@@ -3,9 +3,11 @@ package raft
 import (
 	"bytes"
 	"errors"
+	"io"
 	"net"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/lni/dragonboat/v4/statemachine"
@@ -166,4 +168,19 @@ func TestElectedIsNotLeadingYet(t *testing.T) {
 	require.False(t, g.IsLeader(), "it has not begun the era of this term")
 	_, err := g.Propose(t.Context(), &catalog.NameCluster{Name: "one"})
 	require.ErrorIs(t, err, ErrNotLeader)
+}
+
+func TestBarrierOfAnElectedServerWaitsUntilItIsDeposed(t *testing.T) {
+	for name, depose := range map[string]func(*Group){
+		"another leads": func(g *Group) { g.onLeader(2, 3) }, "removed": (*Group).NoteRemoved, "failed": func(g *Group) { g.onFailed(io.EOF) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			g, began := &Group{self: 1}, time.Now()
+			g.leader.Store(&leadership{term: 2, elected: true})
+			time.AfterFunc(time.Second, func() { depose(g) })
+			_, err := g.Barrier(t.Context())
+			require.ErrorIs(t, err, ErrNotLeader, name)
+			require.Equal(t, time.Second, time.Since(began), name)
+		})
+	}
 }

@@ -336,3 +336,71 @@ func (w *world) anyWithoutQuorum() bool {
 	}
 	return false
 }
+
+func TestLeavingReplicaStaysIfTheQuorumNeedsIt(t *testing.T) {
+	w := newWorld(t, 1, 3)
+	w.create("t", [][]int64{{1, 2, 3}})
+	w.must(&catalog.RetireReplica{TableID: 1, ReplicaID: 3})
+	w.nodes[2].alive = false
+	require.Empty(t, w.step(0).Changes)
+	require.Equal(t, w.s.Shard(1, 0).Initial, w.s.Shard(1, 0).Replicas)
+}
+
+func TestDrainWaitsWhileAnotherReplicaIsAway(t *testing.T) {
+	w := newWorld(t, 1, 4)
+	w.create("t", [][]int64{{1, 2, 3}})
+	w.nodes[2].alive = false
+	w.must(&catalog.SetNodeState{NodeID: 3, State: catalog.NodeDraining})
+	for range 10 {
+		w.step(0)
+	}
+	require.Zero(t, w.on(4))
+	w.nodes[2].alive = true
+	w.settle(50, 0)
+	require.Equal(t, []int{0, 1}, []int{w.on(3), w.on(4)})
+}
+
+// Nodes 1 and 4 share a zone, and node 1 leads. Each reason outweighs all before it.
+func TestWhichOfTooManyReplicasGoes(t *testing.T) {
+	w := newWorld(t, 1, 5, "a", "b", "c", "d", "b", "e")
+	w.create("t", [][]int64{{1, 2, 3, 4, 5}})
+	for _, step := range []struct {
+		why     string
+		happens func()
+		want    int64
+	}{
+		{"it shares a zone and does not lead", func() { w.create("load", [][]int64{{1, 2}}) }, 4},
+		{"its node is drained", func() { w.must(&catalog.SetNodeState{NodeID: 2, State: catalog.NodeDraining}) }, 2},
+		{"it does not work", func() { w.nodes[3].alive = false }, 3},
+		{"another was made in its place", func() { w.s.Shard(1, 0).Replicas[3].Replaces = 1 }, 1},
+		{"it is lost", func() { w.nodes[5].lost[replicaID{shardID{1, 0}, 5}] = true }, 5},
+	} {
+		step.happens()
+		pic := newPicture(w.s, w, Input{})
+		victim, _ := pic.victim(&pic.table(1).shards[0], true)
+		require.Equal(t, step.want, victim.ID, step.why)
+	}
+}
+
+func TestYoungLeaderJudgesNobody(t *testing.T) {
+	w := newWorld(t, 1, 4)
+	w.create("t", [][]int64{{1, 2, 3}})
+	w.must(&catalog.NoteAway{NodeID: 2, UnixSec: 1})
+	w.nodes[2].alive, w.nodes[4].alive, w.young = false, false, true
+	p := w.step(0)
+	require.Empty(t, p.Commands)
+	require.Empty(t, p.Ask)
+	w.young = false
+	require.Equal(t, []*catalog.Node{w.s.Node(2)}, w.step(0).Ask)
+}
+
+func TestChangeOfTheReplicaCountEndsWithTheLastShard(t *testing.T) {
+	w := newWorld(t, 1, 3)
+	w.create("t", w.spread(8, 2))
+	w.must(&catalog.SetReplicaCount{Name: "t", Count: 3})
+	for round := 0; w.s.Table(1).Envs[catalog.CountEnv] != ""; round++ {
+		require.Less(t, round, 500)
+		w.step(0)
+	}
+	require.Empty(t, w.troubles())
+}

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/track"
 )
@@ -148,4 +149,25 @@ func TestSplitAssignments(t *testing.T) {
 	a = of(s, 3, 2)
 	require.True(t, a.Join)
 	require.NotNil(t, a.Base, "a replica that joins must know that the log is not all")
+}
+
+// A part of the records is out of service between cut and child.
+func TestFreezeBeginsNoSplitButEndsThoseUnderWay(t *testing.T) {
+	s := splitting(t, &catalog.CutShard{TableID: 1}, &catalog.SetLevel{Level: catalog.LevelFreezed})
+	done := track.Replica{Follows: true, EndSlot: atZero, SplitAttempt: 1, BaseReady: true}
+	parent := standing(s, 0, done, done, done)
+	parent.Leader = parent.Replicas[2].Replica
+	v := &fakeView{up: map[int32]track.View{0: parent, 1: standing(s, 1, done, done, done)}}
+	require.Equal(t, []catalog.Command{&catalog.SpawnChild{TableID: 1, Attempt: 1, Replicas: []int64{3, 1, 2}}}, planSplit(s, v, 0), "the leader comes first")
+
+	parent.Replicas[0].NodeUp, parent.Replicas[1].State = false, arion.ReplicaState_FAILED
+	require.Empty(t, planSplit(s, v, baseWait), "their bases could not elect a leader")
+}
+
+// A child that began from the backup would lack all writes since the restore.
+func TestChildOfARestoredShardBeginsFromItsParent(t *testing.T) {
+	s := splitting(t, &catalog.UpdateEnvs{Name: "t", Op: catalog.EnvSet, Keys: []string{setting.RestoredFrom}, Values: []string{"x"}},
+		&catalog.CutShard{TableID: 1}, &catalog.SpawnChild{TableID: 1, Attempt: 1, Replicas: []int64{1, 2}})
+	_, all, _ := Desired(s, 1)
+	require.Equal(t, []bool{true, true, false}, []bool{all[0].Restored, all[1].Restored, all[2].Restored})
 }

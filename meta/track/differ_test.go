@@ -1,6 +1,7 @@
 package track
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -38,5 +39,29 @@ func TestDiffering(t *testing.T) {
 			require.Equal(t, tc.ids, ids)
 			require.Equal(t, tc.sure, sure)
 		})
+	}
+}
+
+// Every way in which four voters and a replica without a vote can have one of two sums, or none yet.
+// A replica is replaced by this verdict, so it must take a majority of the voters.
+func TestOnlyAMajorityOfVotersCondemnsAReplica(t *testing.T) {
+	for n := range 3 * 3 * 3 * 3 * 3 {
+		v, votes, holders := View{}, map[string]int{}, map[string][]int64{}
+		for id, rest := int64(1), n; id <= 5; id, rest = id+1, rest/3 {
+			sum := []string{"", "a", "b"}[rest%3]
+			v.Replicas = append(v.Replicas, Replica{Replica: catalog.Replica{ID: id, Voting: id < 5}, compared: comparison{9, 0, 5, sum}})
+			if holders[sum] = append(holders[sum], id); id < 5 {
+				votes[sum]++
+			}
+		}
+		var want []int64
+		if votes["a"] >= 3 {
+			want = holders["b"]
+		} else if votes["b"] >= 3 {
+			want = holders["a"]
+		}
+		ids, sure := v.Differing()
+		require.Equal(t, want != nil, sure, holders)
+		require.True(t, !sure || slices.Equal(want, ids), holders)
 	}
 }

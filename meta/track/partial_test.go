@@ -1,6 +1,9 @@
 package track
 
 import (
+	"math/rand/v2"
+	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -74,4 +77,35 @@ func TestOnlyNewsWakesTheLoop(t *testing.T) {
 	informed := numbered(7, 6)
 	informed.KnownVersion = 9
 	expect(informed, true, false, "somebody may wait for the node to know")
+}
+
+// One tracker gets every report in full. The other gets differences, over a network that loses
+// requests and answers, and answers to status calls in between.
+func TestPartialSyncsAddUpToFullOnes(t *testing.T) {
+	full, _ := newTracker()
+	tr, _ := newTracker()
+	r, partials := rand.New(rand.NewPCG(1, 1)), 0
+	now, acked, since := []*arion.ReplicaReport{report(1, 1, 1), report(2, 1, 1), report(3, 1, 1)}, []*arion.ReplicaReport(nil), int64(0)
+	for id := int64(1); id < 1000; id++ {
+		i := r.Int64N(3)
+		now[i] = report(i+1, 1, r.Int64N(2))
+		changed := slices.DeleteFunc(slices.Clone(now), func(x *arion.ReplicaReport) bool { return acked != nil && reflect.DeepEqual(x, acked[x.ReplicaID-1]) })
+		switch r.IntN(6) {
+		case 0: // the request is lost
+		case 1: // the answer is lost
+			tr.Synced(numbered(id, since, changed...))
+		case 2:
+			tr.Told(11, now)
+		default:
+			if tr.Synced(numbered(id, since, changed...)) {
+				partials++
+			} else {
+				tr.Synced(numbered(id, 0, now...))
+			}
+			acked, since = slices.Clone(now), id
+			full.Synced(numbered(id, 0, now...))
+			require.Equal(t, full.nodes[11].replicas, tr.nodes[11].replicas, "report %d", id)
+		}
+	}
+	require.Greater(t, partials, 200)
 }

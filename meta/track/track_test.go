@@ -218,3 +218,41 @@ func TestStrangersTakeBoundedMemory(t *testing.T) {
 	require.True(t, tr.Alive(1))
 	require.True(t, tr.Informed([]*catalog.Node{{ID: -1}}), "routing does not wait for a node that cannot be remembered")
 }
+
+func TestSilenceThatANodeIsAllowed(t *testing.T) {
+	for limit, gossip := range map[time.Duration]func(*Tracker){
+		4 * time.Second:  func(*Tracker) {},
+		24 * time.Second: func(tr *Tracker) { tr.Member(1, 1, true) },
+		2 * time.Second:  func(tr *Tracker) { tr.Member(1, 1, false) },
+	} {
+		tr, clk := newTracker()
+		tr.sync(1, 1)
+		gossip(tr)
+		clk.pass(limit - 1)
+		tr.Told(1, nil) // answering is not syncing
+		require.True(t, tr.Alive(1), limit)
+		clk.pass(1)
+		require.False(t, tr.Alive(1), limit)
+	}
+}
+
+// The planner counts replicas that follow before it takes one away.
+func TestWhatItTakesToFollow(t *testing.T) {
+	opening := report(2, 5, 1)
+	opening.State = arion.ReplicaState_OPENING
+	for r, follows := range map[*arion.ReplicaReport]bool{report(2, 5, 1): true, report(2, 4, 1): false, report(2, 5, 0): false, report(2, 6, 0): false, opening: false} {
+		tr, _ := newTracker()
+		tr.Synced(request(11, 1, report(1, 5, 1)))
+		tr.Synced(request(12, 1, r))
+		require.Equal(t, follows, tr.Shard(table(), 0).Replicas[1].Follows, "%+v", r)
+	}
+}
+
+func TestGossipDuringAQuestionCausesAnother(t *testing.T) {
+	tr, _ := newTracker()
+	tr.Synced(request(11, 1, report(1, 5, 0)))
+	tr.Asking(11)
+	tr.Heard(11, []*arion.ReplicaReport{report(1, 5, 2)})
+	tr.Told(11, []*arion.ReplicaReport{report(1, 5, 0)})
+	require.True(t, tr.Rumoured(11))
+}
