@@ -1,6 +1,8 @@
 package config
 
 import (
+	"math"
+	"runtime/debug"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -37,4 +39,14 @@ func TestLoadDividesMemory(t *testing.T) {
 	c, err := Load("", map[string]any{"node.memory": "1GB"})
 	require.NoError(t, err)
 	require.Equal(t, 1*GB/100*cacheShare, c.Replica.BlockCache)
+}
+
+func TestHeapLimitOfTheEnvironmentWins(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(math.MaxInt64))
+	c := Default()
+	require.Zero(t, c.LimitHeap())
+	c.Node.Memory = 100 * GB
+	require.Equal(t, 45*GB, c.LimitHeap())
+	require.EqualValues(t, 45*GB, debug.SetMemoryLimit(int64(70*GB))) // as GOMEMLIMIT does
+	require.Equal(t, 70*GB, c.LimitHeap())
 }

@@ -112,3 +112,19 @@ func TestEveryRPCPortHasTwoUnprivilegedOthers(t *testing.T) {
 		}
 	}
 }
+
+// The lease gives three ticks away as its margin.
+func TestElectionTimeoutLeavesRoomForALease(t *testing.T) {
+	for ticks, valid := range map[int]bool{3: false, 4: true} {
+		_, err := Load("", map[string]any{"raft.heartbeat_ticks": 1, "raft.election_ticks": ticks})
+		require.Equal(t, valid, err == nil)
+	}
+}
+
+func TestMetaServerHasNoRaftAddressOfItsOwn(t *testing.T) {
+	for _, name := range []string{"raft.listen", "raft.advertise"} {
+		c, err := Load("samples/meta.toml", map[string]any{name: "10.0.0.1:7000"})
+		require.NoError(t, err)
+		require.ErrorContains(t, c.ValidateMeta(), "must stay empty")
+	}
+}

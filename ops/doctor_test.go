@@ -14,6 +14,7 @@ import (
 
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/ops/metrics"
 )
 
 // Each thing that is wrong gives its finding, and no other. {} is what the case is about.
@@ -227,4 +228,29 @@ func TestUpgradeIsRemindedOfOnceAllNodesHaveIt(t *testing.T) {
 		n.Metrics = measured(t, end, quiet+"arion_build_release_level 2\narion_cluster_release_level 1\n", 0)
 	}
 	require.Contains(t, fmt.Sprint(Findings(healthy(t, begin), now)), "not finalized")
+}
+
+func TestServerOfAnotherClusterHidesNoFindingAboutShards(t *testing.T) {
+	for addr, hides := range map[string]bool{"n2": true, "stranger": false} {
+		now := healthy(t, end)
+		now.Refusals, now.Stuck = []Refusal{{addr, "refused", "why"}}, []Stuck{{1, 2, "nobody is left"}}
+		require.Equal(t, !hides, strings.Contains(fmt.Sprint(Findings(now, now)), "shard recover"), addr)
+	}
+}
+
+func TestCountersSinceTheStartAreNotTakenForRecentOnes(t *testing.T) {
+	before, now := healthy(t, begin), healthy(t, end)
+	now.Nodes[0].Metrics = measured(t, end, quiet+`arion_raft_log_sync_seconds_bucket{le="+Inf"} %d
+arion_rpc_client_call_duration_seconds_bucket{name="RPC_ARION_SYNC",le="+Inf"} %d
+arion_replica_shard_requests_total{kind="read",shard="3",table="temp"} %d
+`, 9000)
+	require.Len(t, Findings(before, now), 3)
+	before.Nodes[0].Metrics = metrics.Set{} // it did not answer the first time
+	require.Empty(t, Findings(before, now))
+}
+
+func TestClusterOfWhichNothingIsKnownIsNotWell(t *testing.T) {
+	for want, c := range map[string]*Cluster{"Act now": {Metas: []*Server{{}}, Err: io.EOF}, "you need the role viewer": {Limited: true}} {
+		require.Contains(t, Summary(c, Findings(c, c)), want)
+	}
 }

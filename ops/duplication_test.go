@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,4 +14,28 @@ func TestOverlapDoesNotHideASilentShard(t *testing.T) {
 	const quarter = key.SlotCount / 4
 	parent, child, third := key.Slots{To: 2 * quarter}, key.Slots{From: quarter, To: 2 * quarter}, key.Slots{From: 2 * quarter, To: 3 * quarter}
 	require.False(t, SumDuplications([]Duplication{{Slots: parent}, {Slots: child}, {Slots: third}})[0].Whole)
+}
+
+// A switch of clusters loses writes unless each slot was reported, and every report says drained.
+func TestDuplicationSummaryAgainstItsReports(t *testing.T) {
+	r, whole := rand.New(rand.NewPCG(1, 1)), 0
+	for range 1000 {
+		reports := []Duplication{{ID: 2, Slots: key.AllSlots, BehindMS: 9999, Error: "of another duplication"}}
+		covered, drained, behind := map[uint32]bool{}, true, int64(0)
+		for range 1 + r.IntN(5) {
+			parts := int32(2 << r.IntN(2))
+			d := Duplication{ID: 1, Slots: key.PartitionSlots(r.Int32N(parts), parts), Drained: r.IntN(5) > 0, BehindMS: r.Int64N(100)}
+			for slot := d.Slots.From; slot < d.Slots.To; slot += key.SlotCount / 4 {
+				covered[slot] = true
+			}
+			reports, drained, behind = append(reports, d), drained && d.Drained, max(behind, d.BehindMS)
+		}
+		sum := SumDuplications(reports)[1]
+		require.Equal(t, []any{drained, behind, ""}, []any{sum.Drained, sum.BehindMS, sum.Error})
+		if sum.Whole {
+			whole++
+			require.Len(t, covered, 4, "%v", reports)
+		}
+	}
+	require.Greater(t, whole, 50)
 }

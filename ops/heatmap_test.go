@@ -1,6 +1,8 @@
 package ops
 
 import (
+	"math"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -27,4 +29,18 @@ func TestHeatOfServersAMinuteApart(t *testing.T) {
 	there.Add(1001, 5, 8, 0)
 	here.Merge(there)
 	require.Equal(t, []float64{0, 2, 5}, here.Reads[5])
+}
+
+func TestHeatOfAnotherShapeIsLeftOut(t *testing.T) {
+	row := [][]float64{{1, 1, 1}}
+	for name, other := range map[string]*Heat{
+		"another step":   {First: 998, Step: 2, Reads: row, Writes: row},
+		"more rows":      {First: 998, Step: 1, Reads: slices.Repeat(row, 2), Writes: slices.Repeat(row, 2)},
+		"no writes":      {First: 998, Step: 1, Reads: row},
+		"the far future": {First: math.MaxInt64, Step: 1, Reads: row, Writes: row},
+	} {
+		h := NewHeat("t", 1000, 3, 1)
+		h.Merge(other)
+		require.Zero(t, h.Requests(), name)
+	}
 }

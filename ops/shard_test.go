@@ -16,3 +16,12 @@ func TestShards(t *testing.T) {
 	}, Shards(text))
 	require.Empty(t, Shards("no such table"))
 }
+
+func TestShardAtIncludesBothEndsAndOneTable(t *testing.T) {
+	all := []Shard{{Name: "12.0", LastSlot: 0xffff}, {Name: "1.10", FirstSlot: 0x4000, LastSlot: 0x7fff}, {Name: "1.0", LastSlot: 0x3fff}}
+	for slot, want := range map[uint16]string{0: "1.0", 0x3fff: "1.0", 0x4000: "1.10", 0x7fff: "1.10", 0x8000: ""} {
+		got, found := ShardAt(all, 1, slot)
+		require.Equal(t, want, got.Name)
+		require.Equal(t, want != "", found)
+	}
+}

@@ -1,18 +1,22 @@
 package survey
 
 import (
+	"bytes"
+	"fmt"
 	"net/http"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/memnet"
@@ -76,4 +80,44 @@ func TestLook(t *testing.T) {
 		require.Equal(t, []string{"", "older copy"}, []string{metas[0].Idle, metas[1].Idle})
 		require.Zero(t, metas[1].Metrics.At, "a page of an error is no metrics")
 	})
+}
+
+// answerEach has the servers answer these commands, and all others with an empty list.
+func answerEach(fake *fakekv.Cluster, texts map[string]string) {
+	fake.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{Answer: func(_ *fakekv.Node, args []byte) frame.Message {
+		for command, text := range texts {
+			if bytes.Contains(args, []byte(command)) {
+				return &base.String{V: text}
+			}
+		}
+		return &base.String{V: "[]"}
+	}})
+}
+
+func TestWhatTheLeaderSaysReachesTheFindings(t *testing.T) {
+	for finding, texts := range map[string]map[string]string{
+		"still reporting just begun":           {"repair.status": "error: just begun"},
+		"node n:1 it started empty":            {"node.refused": "n:1 waits: for its disk"},
+		"node n:1 it is out of service":        {"node.drain-status": "n:1 draining stuck=1 stuck"},
+		"backups night the last backup failed": {"backup.plans": "[" + plan.Plan{Name: "night", Last: plan.Result{Error: "full"}}.Text() + "]"},
+		"table temp shards have no leader":     {"shard.list": "header\n1.0 0000-ffff 4 0 - - no leader"},
+	} {
+		onFake(t, finding, func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+			answerEach(fake, texts)
+			before, now, err := c.LookTwice(t.Context(), time.Second)
+			require.NoError(t, err)
+			require.GreaterOrEqual(t, now.At.Sub(before.At), time.Second)
+			require.Contains(t, fmt.Sprint(ops.Findings(before, now)), finding)
+		})
+	}
+}
+
+func TestOnlyPausedDuplicationsAreFindings(t *testing.T) {
+	table := tableOf(&admin.Table{Name: "t", Envs: map[string]string{setting.DuplicateTo: setting.DuplicationsText([]setting.Duplication{
+		{ID: 1, Metas: []string{"runs:1"}, Table: "t"}, {ID: 2, Metas: []string{"a:1", "b:1"}, Table: "t", Paused: true},
+	})}})
+	now := &ops.Cluster{Nodes: []*ops.Node{}, Tables: []ops.Table{table}}
+	found := fmt.Sprint(ops.Findings(now, now))
+	require.Contains(t, found, "dup resume t --to a:1,b:1")
+	require.NotContains(t, found, "runs:1")
 }

@@ -1,0 +1,41 @@
+package config
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func loadText(t *testing.T, name, text string) (*Config, error) {
+	path := filepath.Join(t.TempDir(), name)
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+	return Load(path, nil)
+}
+
+func TestTypoInAnyKeyIsFoundWithItsLine(t *testing.T) {
+	for _, s := range Default().Settings() {
+		section, name, _ := strings.Cut(s.Key, ".")
+		typo := name[1:2] + name[:1] + name[2:]
+		_, err := loadText(t, "a.toml", fmt.Sprintf("[%s]\n# %s = 1\n%[2]s = 1", section, typo))
+		require.ErrorContains(t, err, fmt.Sprintf("%s.%s in line 3 is not a setting; did you mean %s?", section, typo, s.Key))
+	}
+}
+
+func TestAllValuesOfAWrongKindAreNamedAtOnce(t *testing.T) {
+	_, err := loadText(t, "a.toml", "[meta]\njoin = \"perhaps\"\n[node]\ndir = [\"a\"]")
+	require.ErrorContains(t, err, "meta.join in line 2 takes true or false")
+	require.ErrorContains(t, err, "node.dir in line 4 takes a text in quotes")
+}
+
+func TestUnknownKeyIsAnErrorWhereverItIsWritten(t *testing.T) {
+	for name, text := range map[string]string{"a.yaml": "raft: {tikc: 1s}", "a.json": `{"raft": {"tikc": "1s"}}`, "a.toml": `raft = {tikc = "1s"}`} {
+		_, err := loadText(t, name, text)
+		require.ErrorContains(t, err, "raft.tikc is not a setting; did you mean raft.tick?")
+	}
+	_, err := Load("", map[string]any{"raft.tikc": "1s"})
+	require.ErrorContains(t, err, "tikc")
+}
