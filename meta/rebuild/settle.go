@@ -162,7 +162,10 @@ func (m *merger) names() {
 	slices.SortStableFunc(tables, func(a, b *catalog.Table) int { return cmp.Compare(b.Version, a.Version) })
 	taken := map[string]*catalog.Table{}
 	for _, t := range tables {
-		if owner := taken[t.Name]; owner != nil {
+		taken[t.Name] = cmp.Or(taken[t.Name], t)
+	}
+	for _, t := range tables {
+		if owner := taken[t.Name]; owner != t {
 			old := t.Name
 			t.Name = fmt.Sprintf("%.200s-%d", old, t.ID)
 			for taken[t.Name] != nil {

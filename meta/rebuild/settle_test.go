@@ -152,3 +152,15 @@ func TestIDsLeaveAGapAboveAllThatLiesOnDisks(t *testing.T) {
 		require.EqualValues(t, 701+gap, s.Shard(1, 0).NextReplicaID)
 	}
 }
+
+// Clients of the table t-2 must not find the records of another under its name.
+func TestNewNameOfATableIsNeverThatOfAnother(t *testing.T) {
+	w := newWorld(t, 2)
+	w.create("t-2", 1, 1)
+	w.create("t", 1, 2)
+	stopped := w.holds(2, nil)
+	w.do(&catalog.DropTable{Name: "t"})
+	w.create("t", 1, 1)
+	s := rebuild([]*arion.HoldingsResponse{w.holds(1, nil), stopped}).State
+	require.Equal(t, []string{"t-2", "t-2x", "t"}, []string{s.Table(1).Name, s.Table(2).Name, s.Table(3).Name})
+}
