@@ -50,7 +50,7 @@ func compactable(state *catalog.State, name string) (*catalog.Table, code.Code, 
 	case t.Status != catalog.StatusAvailable:
 		return nil, code.AppDropped, "the table is not available"
 	}
-	if disabled, _ := strconv.ParseBool(t.Envs[setting.CompactDisabled]); disabled {
+	if v, _ := setting.Parse(t.Envs); v.Compaction.Disabled {
 		return nil, code.OperationDisabled, "the table's env " + setting.CompactDisabled + " forbids it"
 	}
 	return t, code.OK, ""

@@ -40,3 +40,16 @@ func TestSettingsThatACompactionWrites(t *testing.T) {
 		require.NoError(t, setting.CheckAll(want))
 	}
 }
+
+// A compaction that the meta server accepts and the replica servers refuse stays at 0 % for ever.
+func TestCompactionIsDisabledByEverySpellingOfTrue(t *testing.T) {
+	l := newLeader(t, 1)
+	l.create("a", 1)
+	for _, value := range []string{"true", "TRUE", "tRue", "1"} {
+		if setting.Check(setting.CompactDisabled, value) == nil {
+			l.setEnv("a", setting.CompactDisabled, value)
+			require.Equal(t, code.OperationDisabled, codeOf(l.startCompaction(l.ctx, &admin.StartAppManualCompactRequest{AppName: "a"})), value)
+		}
+	}
+	require.Equal(t, code.InvalidState, codeOf(l.queryCompaction(l.ctx, &admin.QueryAppManualCompactRequest{AppName: "a"})))
+}
