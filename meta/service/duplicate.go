@@ -44,6 +44,9 @@ func (s *Service) setDuplications(ctx context.Context, t *catalog.Table, all []s
 	if err == nil {
 		s.awaitNodes(ctx, r)
 	}
+	if r.Code == code.VersionOutdated { // what tools expect while another change is stored
+		r.Code = code.Busy
+	}
 	return r.Code, r.Hint, err
 }
 

@@ -110,3 +110,12 @@ func TestListOfDuplicationsLeavesOutOtherTables(t *testing.T) {
 	require.Equal(t, []string{"x:1,x:2", "copy_a_sends"}, []string{e.Remote, *e.RemoteAppName})
 	require.Equal(t, code.NotImplemented, codeOf(l.listDuplications(l.ctx, &admin.DuplicationListRequest{MatchType: admin.PatternMatchType_PMT_MATCH_REGEX})))
 }
+
+func TestConcurrentChangeOfDuplicationsIsBusy(t *testing.T) {
+	l := newLeader(t, 1)
+	l.create("a", 1)
+	id := l.addDup("a", "x:1", "").Dupid
+	l.beforeNextProposal(func() { l.addDup("a", "y:1", "") })
+	require.Equal(t, code.Busy, l.setDup("a", id, admin.DuplicationStatus_DS_REMOVED))
+	require.Len(t, l.dups("a"), 2)
+}
