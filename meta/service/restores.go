@@ -30,6 +30,9 @@ func (s *Service) savedByPegasus(ctx context.Context, from setting.Source) (*bac
 	if err != nil {
 		return nil, nil, err
 	}
+	if t.Partitions > catalog.MaxPartitions {
+		return nil, nil, fmt.Errorf("table %s of backup %s has %d partitions; a table can have at most %d", t.Name, from.Backup, t.Partitions, catalog.MaxPartitions)
+	}
 	partitions := int32(2) // the least there is
 	for partitions < t.Partitions {
 		partitions *= 2

@@ -2,6 +2,7 @@ package service
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 
@@ -134,5 +135,13 @@ func TestToolsRestoreFromTheFolderOfPegasus(t *testing.T) {
 		require.Equal(t, dir, fromJSON[[]plan.Summary](t, l.says("backup.list file:./"))[0].ID)
 		require.Equal(t, code.OK, codeOf(l.startRestore(l.ctx, q)))
 		require.Equal(t, setting.Source{URL: here, Backup: dir, Table: "a", SkipBad: true}.String(), l.state.TableNamed("b").Envs[setting.RestoredFrom])
+	}
+}
+
+func TestPartitionCountOfPegasusIsBounded(t *testing.T) {
+	l := newLeader(t, 1)
+	for _, count := range []int32{catalog.MaxPartitions + 1, math.MaxInt32} {
+		l.savePegasus("c/17", count)
+		l.refuses("backup.check file:./ c/17 a b until=- replicas=-", "at most 4096")
 	}
 }
