@@ -1,6 +1,8 @@
 package ops
 
-import "github.com/arionkv/arion/kv/key"
+import (
+	"github.com/arionkv/arion/kv/key"
+)
 
 // Duplication is how far a shard is that sends its changes to another cluster.
 type Duplication struct {
@@ -49,7 +51,7 @@ func SumDuplications(shards []Duplication) map[uint64]DuplicationSummary {
 			ranges[d.ID] = append(ranges[d.ID], d.Slots)
 			told[d.ID] += d.Slots.To - d.Slots.From
 		}
-		sum.Drained = sum.Drained && d.Drained
+		sum.Drained, sum.UntilMS = sum.Drained && d.Drained, min(sum.UntilMS, d.UntilMS)
 		if sum.BehindMS = max(sum.BehindMS, d.BehindMS); d.State != DuplicationFollows {
 			sum.State = d.State
 		}

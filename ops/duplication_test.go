@@ -2,6 +2,7 @@ package ops
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -38,4 +39,16 @@ func TestDuplicationSummaryAgainstItsReports(t *testing.T) {
 		}
 	}
 	require.Greater(t, whole, 50)
+}
+
+func TestDuplicationIsAsFarAsItsWorstShard(t *testing.T) {
+	reports := []Duplication{
+		{Slots: key.PartitionSlots(0, 2), State: DuplicationFollows, UntilMS: 900},
+		{Slots: key.PartitionSlots(1, 2), State: DuplicationCopies, UntilMS: 100, Error: "refused"},
+	}
+	for range 2 {
+		sum := SumDuplications(reports)[0]
+		require.Equal(t, []any{DuplicationCopies, uint64(100), "refused"}, []any{sum.State, sum.UntilMS, sum.Error})
+		slices.Reverse(reports)
+	}
 }
