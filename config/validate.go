@@ -129,7 +129,7 @@ func (c *Config) validateMeta(p *Problems) {
 	p.check(c.Meta.SuspectAfter >= time.Second, "meta.suspect_after", "%s is below 1s", c.Meta.SuspectAfter)
 	p.check(c.Meta.ReplaceAfter >= c.Meta.SuspectAfter, "meta.replace_after",
 		"%s is shorter than meta.suspect_after %s", c.Meta.ReplaceAfter, c.Meta.SuspectAfter)
-	p.notNegative("meta.drop_reserve", c.Meta.DropReserve)
+	p.check(c.Meta.DropReserve >= time.Second, "meta.drop_reserve", "%s is below 1s", c.Meta.DropReserve)
 }
 
 func (c *Config) validateReplica(p *Problems) {
@@ -177,10 +177,6 @@ func (p *Problems) atLeast(key string, got, least int) {
 
 func (p *Problems) sizeAtLeast(key string, got, least Size) {
 	p.check(got >= least, key, "%s is below %s", got, least)
-}
-
-func (p *Problems) notNegative(key string, got time.Duration) {
-	p.check(got >= 0, key, "%s is negative", got)
 }
 
 func (p *Problems) oneOf(key, got string, allowed ...string) {

@@ -38,7 +38,7 @@ func TestBounds(t *testing.T) {
 		{"meta.servers", "a:1,b:1,c:1", "a:1, b:1, c:1"},
 		{"meta.suspect_after", "1s", "999ms"},
 		{"meta.replace_after", "5s", "4s"},
-		{"meta.drop_reserve", "0", "-1s"},
+		{"meta.drop_reserve", "1s", "999ms"},
 		{"replica.block_cache", "65MB", "64MB"},
 		{"replica.write_buffer", "4MB", "3MB"},
 		{"replica.background_jobs", 64, 65},
