@@ -142,7 +142,10 @@ func (s *Service) checkRestore(ctx context.Context, state *catalog.State, args [
 	if err != nil {
 		return "", err
 	}
-	c := s.restoreCommand(t, from, name, replicas)
+	c, old := s.restoreCommand(t, from, name, replicas), state.TableNamed(name)
+	if r := c.Check(state); r.Code != code.OK && old == nil { // a name that is taken is part of the preview
+		return "", &code.Error{Code: r.Code, Hint: r.Hint}
+	}
 	if _, err := s.place(ctx, c); err != nil {
 		return "", fmt.Errorf("table %s: %w; --replica_count asks for fewer replicas", name, err)
 	}
@@ -152,7 +155,6 @@ func (s *Service) checkRestore(ctx context.Context, state *catalog.State, args [
 			reach.Gap = err.Error()
 		}
 	}
-	old := state.TableNamed(name)
 	return asJSON(plan.Preview{Reach: reach, NameTaken: old != nil && old.Status != catalog.StatusCreating})
 }
 

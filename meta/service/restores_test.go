@@ -145,3 +145,11 @@ func TestPartitionCountOfPegasusIsBounded(t *testing.T) {
 		l.refuses("backup.check file:./ c/17 a b until=- replicas=-", "at most 4096")
 	}
 }
+
+func TestCheckKnowsWhatTheCatalogWouldRefuse(t *testing.T) {
+	l := newLeader(t, 2)
+	check := "backup.check file:./ " + l.save(backup.Manifest{Plan: "p", Tables: savedTable("a", 1)}) + " a %s until=- replicas=-"
+	l.refuses(fmt.Sprintf(check, strings.Repeat("x", 256)), "no name for a table")
+	l.must(&catalog.SetLevel{Level: catalog.LevelFreezed})
+	l.refuses(fmt.Sprintf(check, "b"), "freezed")
+}
