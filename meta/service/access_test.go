@@ -89,3 +89,12 @@ func TestRefusedCallsAreAuditedAndNotExecuted(t *testing.T) {
 		require.Equal(t, []any{want, "ann", true}, []any{e.Call, e.User, e.Refused()})
 	}
 }
+
+func TestRecoveryIsDeniedBeforeItIsRefused(t *testing.T) {
+	for role, want := range map[string]code.Code{"reader": code.ACLDeny, "admin": code.ServiceAlreadyRunning} {
+		l, r := newLeader(t, 0), admin.NewConfigurationRecoveryResponse()
+		l.guard(role, "*")
+		l.client()(frame.RPCStartRecovery, &nothing{}, r)
+		require.Equal(t, want, r.Err.Code())
+	}
+}

@@ -140,3 +140,12 @@ func levelReply(c code.Code, old catalog.Level) *admin.ConfigurationMetaControlR
 func levelFailure(c code.Code, _ string) *admin.ConfigurationMetaControlResponse {
 	return levelReply(c, catalog.Level(admin.MetaFunctionLevel_fl_invalid))
 }
+
+// startRecovery always refuses: a catalog is recovered by `arion meta rebuild`.
+func startRecovery(context.Context, *admin.ConfigurationRecoveryRequest) (*admin.ConfigurationRecoveryResponse, error) {
+	return recoveryReply(code.ServiceAlreadyRunning, "the cluster is running: there is nothing to recover"), nil
+}
+
+func recoveryReply(c code.Code, hint string) *admin.ConfigurationRecoveryResponse {
+	return &admin.ConfigurationRecoveryResponse{Err: base.ErrorCodeOf(c), HintMessage: hint}
+}

@@ -1,11 +1,7 @@
 package service
 
 import (
-	"context"
-
 	"github.com/arionkv/arion/idl/pegasus/admin"
-	"github.com/arionkv/arion/idl/pegasus/base"
-	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/rpc"
 )
@@ -50,6 +46,8 @@ func (s *Service) registerCluster(mux *rpc.Mux) {
 		frame.RPCProposeBalancer, writeTimeout, true, s.propose, proposeReply})
 	register(s, mux, method[admin.DddDiagnoseRequest, admin.DddDiagnoseResponse]{
 		frame.RPCDDDDiagnose, readTimeout, false, s.diagnose, diagnoseReply})
+	register(s, mux, method[admin.ConfigurationRecoveryRequest, admin.ConfigurationRecoveryResponse]{
+		frame.RPCStartRecovery, readTimeout, false, startRecovery, recoveryReply})
 }
 
 func (s *Service) registerSplit(mux *rpc.Mux) {
@@ -98,17 +96,4 @@ func (s *Service) registerBulkLoads(mux *rpc.Mux) {
 		frame.RPCQueryBulkLoadStatus, readTimeout, false, s.queryBulkLoad, queryBulkLoadReply})
 	register(s, mux, method[admin.ClearBulkLoadStateRequest, admin.ClearBulkLoadStateResponse]{
 		frame.RPCClearBulkLoad, writeTimeout, true, s.clearBulkLoad, clearBulkLoadReply})
-}
-
-// absent enters an RPC whose service this build does not have: the answer is the same every time and true on every meta.
-func absent[Q, R any, PQ request[Q], PR response[R]](s *Service, mux *rpc.Mux, name string, reply *R) {
-	register[Q, R, PQ, PR](s, mux, method[Q, R]{name: name, timeout: readTimeout,
-		serve: func(context.Context, *Q) (*R, error) { return reply, nil },
-		fail:  func(code.Code, string) *R { return reply }})
-}
-
-// registerAbsent enters what Arion has no use for.
-func (s *Service) registerAbsent(mux *rpc.Mux) {
-	absent[admin.ConfigurationRecoveryRequest](s, mux, frame.RPCStartRecovery,
-		&admin.ConfigurationRecoveryResponse{Err: base.ErrorCodeOf(code.ServiceAlreadyRunning), HintMessage: "the cluster is running: there is nothing to recover"})
 }

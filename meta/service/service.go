@@ -134,7 +134,6 @@ func (s *Service) Register(mux *rpc.Mux) {
 	s.registerBackups(mux)
 	s.registerDuplications(mux)
 	s.registerBulkLoads(mux)
-	s.registerAbsent(mux)
 	s.registerInternal(mux)
 }
 
