@@ -165,8 +165,6 @@ func lastCatalog(ctx context.Context, cfg *config.Config, deps Deps, p place) (_
 func noneAnswers(ctx context.Context, trust node.Trust, addrs []string) error {
 	pool := trust.Pool()
 	defer pool.Close()
-	ctx, cancel := context.WithTimeout(ctx, askTimeout*time.Duration(1+len(addrs)))
-	defer cancel()
 	for _, addr := range addrs {
 		r := arion.NewStatusResponse()
 		ask, done := context.WithTimeout(ctx, askTimeout)

@@ -272,10 +272,8 @@ func (g *Group) again(ctx context.Context, err error) error {
 	case errors.Is(err, context.DeadlineExceeded):
 		return err
 	}
-	timer := time.NewTimer(retryPause)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(retryPause):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

@@ -47,16 +47,14 @@ func (m *merger) missing() {
 		return // the reconciler knows more
 	}
 	sound := map[arion.ReplicaRef]bool{}
-	reached := map[int64]bool{}
 	for _, h := range m.from {
-		reached[h.Node.NodeID] = true
 		for _, r := range h.Held {
 			if r.Sound {
 				sound[arion.ReplicaRef{Group: r.Group, ReplicaID: r.ReplicaID}] = true
 			}
 		}
 	}
-	m.missingServers(reached)
+	m.missingServers()
 	for _, t := range m.tables() {
 		if t.Live() {
 			m.minorities(t, sound)
@@ -88,11 +86,11 @@ func (m *merger) forget() {
 	}
 }
 
-func (m *merger) missingServers(reached map[int64]bool) {
+func (m *merger) missingServers() {
 	held := m.held()
 	nodes := make([]*catalog.Node, 0, len(m.d.Nodes))
 	for _, n := range m.d.Nodes {
-		if held[n.ID] > 0 && !reached[n.ID] {
+		if held[n.ID] > 0 && n.Missing {
 			nodes = append(nodes, n)
 		}
 	}

@@ -180,9 +180,5 @@ func (m *merger) names() {
 
 // tables in order of their ids.
 func (m *merger) tables() []*catalog.Table {
-	out := make([]*catalog.Table, 0, len(m.d.Tables))
-	for _, id := range slices.Sorted(maps.Keys(m.d.Tables)) {
-		out = append(out, m.d.Tables[id])
-	}
-	return out
+	return slices.SortedFunc(maps.Values(m.d.Tables), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
 }

@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"fmt"
+	"maps"
 	"net"
 	"time"
 
@@ -85,11 +86,7 @@ func (l *Loop) watchLoad(pic *picture, now time.Time) {
 	if len(busy) > 0 && 2*len(busy) >= Processors(pic.state, l.o.Tracker) {
 		busy = nil
 	}
-	for id := range l.busy {
-		if !busy[id] {
-			delete(l.busy, id)
-		}
-	}
+	maps.DeleteFunc(l.busy, func(id shardID, _ time.Time) bool { return !busy[id] })
 	for id := range busy {
 		if l.busy[id].IsZero() {
 			l.busy[id] = now

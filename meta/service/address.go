@@ -37,13 +37,11 @@ func (r *resolver) address(text string) *base.RPCAddress {
 	if a, err := base.ParseRPCAddress(text); err == nil {
 		return &a
 	}
-	host, portText, err := net.SplitHostPort(text)
-	port, err2 := strconv.ParseUint(portText, 10, 16)
-	if err != nil || err2 != nil {
+	named := hostPort(text)
+	if named == nil {
 		return &base.RPCAddress{}
 	}
-	a := base.RPCAddressOf(netip.AddrPortFrom(r.lookup(host), uint16(port)))
-	return &a
+	return new(base.RPCAddressOf(netip.AddrPortFrom(r.lookup(named.Host), named.Port)))
 }
 
 // lookup resolves host through the cache, and may block for resolveTimeout. On failure it returns

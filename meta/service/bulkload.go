@@ -133,8 +133,7 @@ func (s *Service) listLoads(ctx context.Context, state *catalog.State, _ []strin
 			all = append(all, s.loadProgress(ctx, state, t))
 		}
 	}
-	text, err := json.Marshal(all)
-	return string(text), err
+	return asJSON(all)
 }
 
 // loadProgress asks the nodes how far the load of a table is.

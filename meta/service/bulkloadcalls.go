@@ -4,13 +4,11 @@ import (
 	"context"
 	"fmt"
 	"path"
-	"slices"
 
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/ops"
 )
 
@@ -39,7 +37,7 @@ func (s *Service) startBulkLoad(ctx context.Context, q *admin.StartBulkLoadReque
 	if err != nil {
 		return nil, err
 	}
-	if folder.Partitions != t.PartitionCount || !slices.ContainsFunc(t.Routes, func(r catalog.Route) bool { return r.ID == folder.TableID }) {
+	if folder.Partitions != t.PartitionCount || !t.KnownAs(folder.TableID) {
 		return startBulkLoadReply(code.InconsistentState, fmt.Sprintf(
 			"the files are for table id %d with %d partitions, not %d with %d; `arion bulk_load start` takes them nevertheless",
 			folder.TableID, folder.Partitions, t.ID, t.PartitionCount)), nil

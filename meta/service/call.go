@@ -208,3 +208,11 @@ func pause(ctx context.Context, changed <-chan struct{}) bool {
 	}
 	return ctx.Err() == nil
 }
+
+// optional leaves an empty hint out of a reply.
+func optional(hint string) *string {
+	if hint == "" {
+		return nil
+	}
+	return &hint
+}

@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
-	"strconv"
 	"sync"
 
 	"github.com/arionkv/arion/idl/arion"
@@ -95,8 +93,7 @@ func (s *Service) metaAdd(ctx context.Context, state *catalog.State, args []stri
 	if len(args) != 1 {
 		return "", errArguments
 	}
-	host, port, err := net.SplitHostPort(args[0])
-	if n, bad := strconv.ParseUint(port, 10, 16); err != nil || bad != nil || host == "" || n == 0 {
+	if named := hostPort(args[0]); named == nil || named.Port == 0 {
 		return "", fmt.Errorf("%q is not host:port", args[0])
 	}
 	for id, m := range state.LiveMetas() {

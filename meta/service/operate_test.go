@@ -71,16 +71,6 @@ func TestOperations(t *testing.T) {
 	}
 }
 
-// Commands that any other meta server gets are carried out by the leader, and their outcome is not dressed up.
-func TestCommandOnAnotherServer(t *testing.T) {
-	text, err := unwrap(commandText("", errArguments))
-	require.Empty(t, text)
-	require.EqualError(t, err, errArguments.Error())
-	text, err = unwrap(commandText("done", nil))
-	require.Equal(t, "done", text)
-	require.NoError(t, err)
-}
-
 // A shard is formed anew only where waiting cannot save all, and only by a clear word.
 func TestRecover(t *testing.T) {
 	for _, tc := range []struct {

@@ -59,11 +59,7 @@ func (s *Service) controlSplit(ctx context.Context, q *admin.ControlSplitRequest
 }
 
 func controlSplitReply(c code.Code, hint string) *admin.ControlSplitResponse {
-	r := &admin.ControlSplitResponse{Err: base.ErrorCodeOf(c)}
-	if hint != "" {
-		r.HintMsg = &hint
-	}
-	return r
+	return &admin.ControlSplitResponse{Err: base.ErrorCodeOf(c), HintMsg: optional(hint)}
 }
 
 func (s *Service) querySplit(ctx context.Context, q *admin.QuerySplitRequest) (*admin.QuerySplitResponse, error) {
@@ -75,11 +71,7 @@ func (s *Service) querySplit(ctx context.Context, q *admin.QuerySplitRequest) (*
 }
 
 func querySplitReply(c code.Code, hint string) *admin.QuerySplitResponse {
-	r := &admin.QuerySplitResponse{Err: base.ErrorCodeOf(c), Status: map[int32]admin.SplitStatus{}}
-	if hint != "" {
-		r.HintMsg = &hint
-	}
-	return r
+	return &admin.QuerySplitResponse{Err: base.ErrorCodeOf(c), Status: map[int32]admin.SplitStatus{}, HintMsg: optional(hint)}
 }
 
 // addShardCommands enters what operators ask and say about shards.

@@ -163,11 +163,7 @@ func createCommand(q *admin.ConfigurationCreateAppRequest, now int64) (*catalog.
 }
 
 func createFailure(c code.Code, hint string) *admin.ConfigurationCreateAppResponse {
-	r := createReply(c, 0)
-	if hint != "" {
-		r.HintMessage = &hint
-	}
-	return r
+	return &admin.ConfigurationCreateAppResponse{Err: base.ErrorCodeOf(c), HintMessage: optional(hint)}
 }
 
 func createReply(c code.Code, id int32) *admin.ConfigurationCreateAppResponse {
@@ -300,11 +296,7 @@ func (s *Service) listTables(ctx context.Context, q *admin.ConfigurationListApps
 }
 
 func listReply(c code.Code, hint string) *admin.ConfigurationListAppsResponse {
-	r := &admin.ConfigurationListAppsResponse{Err: base.ErrorCodeOf(c), Infos: []*admin.AppInfo{}}
-	if hint != "" {
-		r.HintMessage = &hint
-	}
-	return r
+	return &admin.ConfigurationListAppsResponse{Err: base.ErrorCodeOf(c), Infos: []*admin.AppInfo{}, HintMessage: optional(hint)}
 }
 
 // matcher gives the test of a table name that the request asks for.

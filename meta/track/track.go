@@ -119,11 +119,10 @@ func (t *Tracker) Young() bool {
 func (t *Tracker) nodeLocked(id int64) *node {
 	n := t.nodes[id]
 	if n == nil {
-		if len(t.nodes) >= maxNodes {
-			return &node{replicas: map[replicaKey]*arion.ReplicaReport{}} // counted by nobody; the catalog has no room for it either
-		}
 		n = &node{replicas: map[replicaKey]*arion.ReplicaReport{}}
-		t.nodes[id] = n
+		if len(t.nodes) < maxNodes {
+			t.nodes[id] = n
+		}
 	}
 	return n
 }
