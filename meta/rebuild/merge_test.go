@@ -375,3 +375,25 @@ func TestMergeBringsNoForgottenNodeBack(t *testing.T) {
 	w.do(&catalog.ForgetNode{NodeID: 2})
 	require.Nil(t, Merge(w.s, from, Options{}).State.Node(2))
 }
+
+// Once a rebuilt shard has had a leader, raft has told the metas all about it.
+func TestLateServerIsNotAskedAboutAShardThatHasHadALeaderSince(t *testing.T) {
+	w := newWorld(t, 3)
+	w.create("t", 1, 1, 2, 3)
+	now := &world{T: t, s: reformed(t, rebuild(w.all(nil)[:2]).State), index: 10}
+	w.do(&catalog.ReformShard{TableID: 1, ReplicaID: 3, Number: catalog.DrawNumber()})
+	late := w.all(nil)[2:]
+	now.do(&catalog.RenameTable{OldName: "t", NewName: "u"})
+	require.Equal(t, w.s.Shard(1, 0).Group, Merge(now.s, late, Options{}).State.Shard(1, 0).Group)
+	now.do(&catalog.ConfirmLeaders{Events: []catalog.LeaderEvent{{TableID: 1, Term: 2, ReplicaID: 1}}})
+	require.Equal(t, describe(now.s), describe(Merge(now.s, late, Options{}).State))
+}
+
+func TestMergeDoesNotShortenTheReserveOfADroppedTable(t *testing.T) {
+	w := newWorld(t, 2)
+	w.create("t", 1, 1)
+	w.do(&catalog.DropTable{Name: "t", ReserveSec: 30 * 86400})
+	kept := w.s
+	w.do(&catalog.AddReplica{TableID: 1, NodeID: 2})
+	require.EqualValues(t, 30*86400, rebuild(w.all(kept)).State.Table(1).LeftSec)
+}
