@@ -1,11 +1,18 @@
 package aerospike
 
 import (
+	"encoding/base64"
+	"net"
+	"net/netip"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/crypto/argon2"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/test/gatetest"
 )
 
 type fields = map[aerospike.FieldType]string
@@ -107,4 +114,116 @@ func TestLoginByCertificate(t *testing.T) {
 	stranger.expect(aerospike.RoleViolation, get("s", 1))
 	s.Rules.Store(nil)
 	require.Equal(t, aerospike.Timeout, stranger.admin(aerospike.AdminLogin, nil).Result, "no verdict before the rules are known")
+}
+
+// guarded returns a session for admin messages, with testRules and an audit log.
+func guarded(t *testing.T, user string, changes ...auth.Change) (*session, *[]auth.Event) {
+	rules, err := auth.ParseRules(testRules)
+	require.NoError(t, err)
+	s, events := offline(), new([]auth.Event)
+	o := &s.front.o
+	o.Guard = auth.NewGuard(true, func() *auth.Rules { return rules })
+	o.Guard.Record = func(e auth.Event) { *events = append(*events, e) }
+	o.Rules = func() (*auth.Rules, error) { return rules.Shown(), nil }
+	o.Change = func(c auth.Change) (err error) { rules, err = rules.With(c); return err }
+	for _, c := range changes {
+		require.NoError(t, o.Change(c))
+	}
+	s.nc, _ = net.Pipe()
+	s.who = gatetest.User(user)
+	return s, events
+}
+
+func (s *session) adminCall(command uint8, f fields) []aerospike.Admin {
+	m := aerospike.Admin{Command: command}
+	for kind, value := range f {
+		m.Fields = aerospike.AppendField(m.Fields, kind, []byte(value))
+	}
+	return s.administer(&m)
+}
+
+// Credentials have 60 characters.
+var secret, guess = strings.Repeat("s", 60), strings.Repeat("g", 60)
+
+// withCredential gives ada a password that is quick to check.
+func withCredential(credential string) auth.Change {
+	salt, text := make([]byte, 16), base64.RawStdEncoding.EncodeToString
+	hash := "$argon2id$v=19$m=8,t=1,p=1$" + text(salt) + "$" + text(argon2.IDKey([]byte(credential), salt, 1, 8, 1, 32))
+	return auth.Change{Do: auth.DoPassword, User: "ada", Hash: hash}
+}
+
+func TestSessionOfAPassword(t *testing.T) {
+	s, events := guarded(t, "", withCredential(secret))
+	stranger, guard := s.who, s.front.o.Guard
+	require.Equal(t, []aerospike.Admin{{Result: 65}}, s.adminCall(aerospike.AdminLogin, fields{fUser: "ada", aerospike.AdminCredential: guess}))
+	require.Same(t, stranger, s.who)
+	require.True(t, len(*events) == 1 && (*events)[0].Refused())
+
+	login := s.adminCall(aerospike.AdminLogin, fields{fUser: "ada", aerospike.AdminCredential: secret})[0]
+	require.Equal(t, "ada", guard.Name(s.who))
+	require.Greater(t, login.Fields.Uint32(aerospike.AdminSessionLife), uint32(60), "or the Go client complains")
+	present := func(user string) string {
+		s.who = stranger
+		s.adminCall(aerospike.AdminAuthenticate, fields{fUser: user, aerospike.AdminSession: string(login.Fields.Get(aerospike.AdminSession))})
+		return guard.Name(s.who)
+	}
+	require.Equal(t, "ada", present("ada"))
+	require.Equal(t, auth.Anonymous, present("bob"))
+	require.NoError(t, s.front.o.Change(withCredential(guess)))
+	require.Equal(t, auth.Anonymous, present("ada"))
+}
+
+func TestChangeOfAPasswordNeedsTheOldOne(t *testing.T) {
+	for _, tc := range []struct {
+		caller, old string
+		want        error
+	}{
+		{"ada", secret, nil}, {"ada", guess, auth.ErrUnproven},
+		{"root", secret, nil}, {"root", guess, auth.ErrUnproven},
+		{"bob", secret, auth.ErrRefused}, {"", secret, auth.ErrRefused},
+	} {
+		s, _ := guarded(t, tc.caller, withCredential(secret))
+		m := aerospike.Admin{Command: aerospike.AdminChangePassword, Fields: aerospike.AppendField(nil, aerospike.AdminOldPassword, []byte(tc.old))}
+		require.ErrorIs(t, s.mayChange(&m, "ada"), tc.want, tc)
+	}
+}
+
+func TestDroppedTokenEndsItsConnections(t *testing.T) {
+	token, hash, err := auth.NewToken()
+	require.NoError(t, err)
+	s, _ := guarded(t, "", auth.Change{Do: auth.DoAddToken, User: "bob", Hash: hash})
+	require.Zero(t, s.adminCall(aerospike.AdminLogin, fields{aerospike.AdminClear: auth.Bearer(token)})[0].Result)
+	require.NoError(t, s.mayRead(auth.StrangerBytes+1))
+	require.NoError(t, s.front.o.Change(auth.Change{Do: auth.DoDropTokens, User: "bob"}))
+	require.ErrorIs(t, s.mayRead(1), errLapsed)
+}
+
+func TestLoginFailsWhenAllowListsLeaveNoRole(t *testing.T) {
+	for user, want := range map[string]uint8{"fay": 82, "bob": 0} { // who has another role
+		s, _ := guarded(t, user, auth.Change{Do: auth.DoCreateRole, Role: "office", Rights: auth.Read, From: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}},
+			auth.Change{Do: auth.DoGrant, User: user, Role: "office", Tables: "*"})
+		answer := s.adminCall(aerospike.AdminLogin, nil)[0]
+		require.Equal(t, want, answer.Result)
+		require.Equal(t, want == 0, answer.Fields.Get(aerospike.AdminSession) != nil)
+	}
+}
+
+func TestEveryAttemptAtAChangeIsAudited(t *testing.T) {
+	s, events := guarded(t, "root")
+	attempt := func(role string, want uint8) {
+		t.Helper()
+		*events = nil
+		require.Equal(t, want, s.adminCall(aerospike.AdminCreateRole, fields{fRole: role})[0].Result)
+		require.Len(t, *events, 1)
+		require.Equal(t, want == aerospike.OK, (*events)[0].Err == nil)
+	}
+	attempt("clerk", aerospike.OK)
+	require.Contains(t, (*events)[0].Call, "clerk")
+	attempt("clerk", aerospike.RoleExists)
+	attempt("a b", aerospike.InvalidRole)
+	s.front.o.Rules = func() (*auth.Rules, error) { return nil, errMetasDown }
+	attempt("late", aerospike.Timeout)
+	require.Equal(t, []aerospike.Admin{{Result: aerospike.Timeout}}, s.adminCall(aerospike.AdminQueryUsers, nil), "not an empty list")
+	s.who = gatetest.User("bob")
+	attempt("own", aerospike.RoleViolation)
 }

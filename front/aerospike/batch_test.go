@@ -3,6 +3,7 @@ package aerospike
 import (
 	"cmp"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -54,4 +55,65 @@ func TestRefusedBatches(t *testing.T) {
 	c.expect(aerospike.BatchTooLarge, batch().with(aerospike.FieldBatch, "\xff\xff\xff\xff\x00"))
 	mixed := batch(add("s", 1, 1), add("secret", 1, 1), get("s", 2), add("s", 1, 1).op(bins.OpTouch, 0, "a_name_too_long_", ""))
 	require.Equal(t, []uint8{aerospike.OK, aerospike.RoleViolation, aerospike.NotFound, aerospike.BinName, aerospike.OK}, results(s.dial("ada").stream(mixed)))
+}
+
+// rowOfKind writes a row as the protocol describes it, and returns what it says.
+func rowOfKind(kind byte) ([]byte, aerospike.Message) {
+	m := inSet("s").flags(aerospike.Info1Read, 0, 0, 0).op(bins.OpRead, 0, "n", "").Message
+	b := append([]byte("\x01\x02\x03\x04"+digestOf("s", 1)), kind, m.Info1)
+	if m.Timeout = 0; kind&0x02 != 0 {
+		b, m.Info2, m.Info3 = append(b, 0x80, 0x40), 0x80, 0x40
+	}
+	if kind&0x10 != 0 {
+		b, m.Info4 = append(b, 0x20), 0x20
+	}
+	if kind&0x04 != 0 {
+		b, m.Generation = append(b, 5, 6), 0x0506
+	}
+	if kind&0x08 != 0 {
+		b, m.TTL = append(b, 7, 8, 9, 10), 0x0708090a
+	}
+	return slices.Concat(b, []byte{0, 2, 0, 1}, m.Fields, m.Ops), m
+}
+
+func TestEveryKindOfRow(t *testing.T) {
+	_, full := rowOfKind(0x1e)
+	for kind := byte(0); kind < 0x20; kind += 2 {
+		b, want := rowOfKind(kind)
+		r, c := rowReader{rest: b, last: full}, new(command)
+		require.True(t, r.next(c))
+		require.Equal(t, want, c.request, "kind %#x inherits nothing from the row before", kind)
+		require.EqualValues(t, 0x01020304, c.index)
+		require.Empty(t, r.rest)
+		for n := range b {
+			require.False(t, (&rowReader{rest: b[:n]}).next(new(command)), "kind %#x cut at %d", kind, n)
+		}
+	}
+}
+
+func TestFirstRowHasNothingToRepeat(t *testing.T) {
+	r, c := rowReader{rest: append(make([]byte, rowHead-1), rowRepeats)}, new(command)
+	require.True(t, r.next(c))
+	require.Equal(t, aerospike.Parameter, c.result())
+}
+
+func TestMostRowsOfABatch(t *testing.T) {
+	for _, field := range []aerospike.FieldType{aerospike.FieldBatch, aerospike.FieldBatchWithSet} {
+		s := offline()
+		claim := func(rows int) error { return s.batch(new(request{}.with(field, u64(rows)[4:]+"\x00").Message)) }
+		require.ErrorIs(t, claim(1_000_000), aerospike.ErrMessage, "it goes on to read them")
+		require.NoError(t, claim(1_000_001))
+		require.Equal(t, (&aerospike.Message{Info3: 1, Result: 151}).Frame(), s.out)
+	}
+}
+
+// Together the rows' filters take several times the memory that is free.
+func TestCostlyRowsRunInSmallerGroups(t *testing.T) {
+	s, c := alone(t)
+	c.fill(1)
+	const taken = testBudget - 3*groupBytes
+	s.budget.Add(taken)
+	defer s.budget.Add(-taken)
+	alwaysTrue := "\xdc\x10\x01\x10" + strings.Repeat("\xc3", 4096)
+	require.Len(t, c.numbers(batch(slices.Repeat([]request{get("s", 0)}, 50)...).with(aerospike.FieldFilter, alwaysTrue)), 50)
 }

@@ -1,6 +1,7 @@
 package aerospike
 
 import (
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -22,4 +23,14 @@ func TestCompressedAnswers(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, s.out[aerospike.FrameHeaderLen:large], body)
 	require.Equal(t, s.out[large:], frames[1], "a small one stays plain")
+}
+
+func TestWhichFramesAreCompressed(t *testing.T) {
+	for size, want := range map[int]bool{128: false, 129: true, zlibWindow - 1: true, zlibWindow: false, zlibWindow + 1: true, 2 * zlibWindow: false} {
+		got := compressed(framed(aerospike.TypeMessage, make([]byte, size-aerospike.FrameHeaderLen)))
+		require.Equal(t, want, aerospike.Type(got[1]) == aerospike.TypeCompressed, size)
+	}
+	noise := make([]byte, 1000)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
+	require.Equal(t, framed(aerospike.TypeMessage, noise), compressed(framed(aerospike.TypeMessage, noise)), "it would grow")
 }

@@ -223,3 +223,51 @@ func TestFrozenPeerIsLeftOnceGossipGivesItUp(t *testing.T) {
 	one.forward(one.parsed(get("s", 1).with(aerospike.FieldNamespace, "elsewhere")), nil, until)
 	require.Positive(t, time.Until(until))
 }
+
+func TestAnswerOfALeaderCutAtEachByte(t *testing.T) {
+	s, _ := alone(t)
+	one, _ := s.detached()
+	whole := answering(aerospike.OK, aerospike.NotFound, aerospike.WrongGeneration)
+	address, _ := impostor(t, func(n int32, _ []byte) []byte { return whole[:n-1] })
+	for n := range whole {
+		rows := one.parsed(add("s", 1, 1), get("s", 2), remove("s", 3))
+		one.forwardBatch(t.Context(), address, rows, nil, time.Now().Add(gatetest.Patience))
+		for i, result := range []uint8{aerospike.OK, aerospike.NotFound, aerospike.WrongGeneration} {
+			arrived := n >= (i+1)*len(lastFrame)
+			if !arrived {
+				result = aerospike.Timeout
+			}
+			require.Equal(t, result, rows[i].result(), "row %d, %d bytes", i, n)
+			require.Equal(t, !arrived && i == 1, len(unanswered(rows[i:i+1])) == 1, "is row %d repeated after %d bytes", i, n)
+		}
+	}
+}
+
+func TestWriteThatWasNeverSentIsNotInDoubt(t *testing.T) {
+	withPeers(t, func(t *testing.T, p *fakePeers) {
+		rows := offline().parsed(add("s", 1, 1))
+		(&session{front: p.Front}).forwardBatch(t.Context(), "1", rows, nil, time.Now().Add(time.Second))
+		require.Len(t, unanswered(rows), 1)
+	})
+}
+
+func TestSlowLeaderIsNotGivenUp(t *testing.T) {
+	leader, follower := pair(t)
+	one, _ := follower.detached()
+	here, elsewhere := get("s", 1), get("s", 1).with(aerospike.FieldNamespace, "u")
+	deposed := func(rows ...request) bool { return follower.deposed(leader.self.Address, one.parsed(rows...))() }
+	require.False(t, deposed(here))
+	follower.SetLeader("")
+	require.True(t, deposed(here))
+	require.False(t, deposed(here, elsewhere), "it may still answer for one of them")
+}
+
+func TestServerWithoutTheTableOffersAWriteUntilOneTakesIt(t *testing.T) {
+	leader, follower := pair(t)
+	empty := serve(t, gatetest.Options{Follows: true})
+	empty.Drain()
+	empty.setPeers(follower.self, leader.self, leader.self)
+	empty.dial("ada").expect(aerospike.OK, add("s", 1, 1))
+	empty.dial("bob").expect(aerospike.RoleViolation, add("s", 1, 1))
+	require.Equal(t, 1, number(leader.dial("root").call(get("s", 1))))
+}

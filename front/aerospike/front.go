@@ -107,7 +107,7 @@ type Front struct {
 func New(o Options) *Front {
 	f := &Front{o: o, budget: admission.NewBudget(o.MaxBytes), throttle: obs.NewThrottle(logInterval)}
 	f.views.node = nodeName(o.NodeID)
-	f.relay = relay{tls: o.TLS, idle: map[string][]*link{}}
+	f.relay = relay{tls: o.TLS, connect: net.DialTimeout, idle: map[string][]*link{}}
 	f.jobs.dir, f.jobs.log = o.JobsDir, o.Log
 	f.jobs.removeOldMarks()
 	f.plans.texts = map[planID]string{}

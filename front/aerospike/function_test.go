@@ -1,13 +1,16 @@
 package aerospike
 
 import (
+	"encoding/binary"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -133,4 +136,57 @@ func TestModules(t *testing.T) {
 	require.Empty(t, c.ask("udf-list"))
 	s.metasDown.Store(true)
 	require.Regexp(t, "^ERROR:1:.*meta2", c.ask(put))
+}
+
+// A call that gives up holds nothing, and has written nothing.
+func TestCallGivesUpAtEachLimit(t *testing.T) {
+	s, c := alone(t)
+	s.register()
+	one, _ := s.detached()
+	f := &s.functions
+	limits := []semaphore{f.records[int(binary.BigEndian.Uint16([]byte(digestOf("s", 1)[2:])))%len(f.records)], f.calls, f.interpreters}
+	for i, limit := range limits {
+		for range cap(limit) {
+			limit <- struct{}{}
+		}
+		call := one.parsed(about("s", 1).calling("count"))[0]
+		one.call(call, time.Now().Add(20*time.Millisecond))
+		require.Equal(t, aerospike.Overload, call.result(), i)
+		for range cap(limit) {
+			limit.release()
+		}
+		require.Zero(t, len(limits[0])+len(limits[1])+len(limits[2]))
+	}
+	late := one.parsed(about("s", 1).calling("count"), add("s", 1, 1))
+	one.inOrder(late, time.Now().Add(-callsTimeout-time.Second))
+	require.Equal(t, []uint8{aerospike.Overload, aerospike.Overload}, []uint8{late[0].result(), late[1].result()})
+	c.expect(aerospike.NotFound, get("s", 1))
+}
+
+// The record has the same generation afterwards, so only its version can tell.
+func TestFunctionNoticesARecordThatWasMadeAnew(t *testing.T) {
+	s, c := alone(t)
+	s.register()
+	c.fill(2)
+	s.locked(func() { // holds the call between its read and its script
+		_, err := c.Write(new(about("s", 1).calling("count")).Frame())
+		require.NoError(t, err)
+		s.Await("the read", func() bool { return len(s.functions.interpreters) == 1 })
+		s.dial("root").numbers(batch(remove("s", 1), add("s", 1, 10)))
+	})
+	require.Zero(t, c.exchange(nil)[resultAt])
+	require.Equal(t, 11, number(c.call(get("s", 1))))
+}
+
+func TestFunctionInATransaction(t *testing.T) {
+	leader, follower := pair(t)
+	leader.register()
+	c, count := follower.dial("ada"), about("s", 1).calling("count")
+	c.fill(2)
+	x := c.lock(1)
+	require.Equal(t, 12, number(c.call(count.in(x))), "it sees the transaction's own write")
+	require.Equal(t, 1, number(c.call(count.naming("peek"))))
+	c.expect(txn.Blocked, count)
+	c.expect(aerospike.OK, rolling(1, aerospike.Info4RollBack).in(x))
+	require.Equal(t, 2, number(c.call(count)))
 }

@@ -65,6 +65,9 @@ func serve(t *testing.T, o gatetest.Options) *server {
 		Modules:   func() (m map[string]string) { s.locked(func() { m = maps.Clone(s.sources) }); return m },
 		PutModule: s.putModule, Rules: func() (*auth.Rules, error) { return s.Rules.Load().Shown(), nil },
 	})
+	s.relay.connect = func(network, address string, _ time.Duration) (net.Conn, error) {
+		return net.Dial(network, address) // a busy machine must not pass for a dead peer
+	}
 	t.Cleanup(func() { require.Zero(t, s.budget.Used(), "bytes held by a closed server") })
 	port := s.Port(rpc.NewMux(), s.Front)
 	s.listen = func(user string) string { return s.Listen(port, user) }
@@ -374,4 +377,17 @@ func (s *session) parsed(requests ...request) (commands []*command) {
 		commands = append(commands, c)
 	}
 	return commands
+}
+
+func (m request) living(ttl uint32) request {
+	m.TTL = ttl
+	return m
+}
+
+// offline is a session that can parse requests and encode answers. It has no gate.
+func offline() *session {
+	s := sessionWith(testBudget)
+	s.front.o.Log, s.front.throttle = obs.Discard(), obs.NewThrottle(time.Hour)
+	s.front.commands.New = func() any { return new(command) }
+	return s
 }

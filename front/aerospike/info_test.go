@@ -86,3 +86,26 @@ func TestManyQuestionsTakeBoundedMemory(t *testing.T) {
 	require.Less(t, len(got), free)
 	require.Contains(t, string(got[len(got)-100:]), "replicas\tERROR:18:")
 }
+
+func TestFormsOfACommand(t *testing.T) {
+	for _, text := range []string{"c/t", "c/t;", "c/t/s", "c:namespace=t", "c:ns=t;", "c:;x;ns=t;y=a:b/c", "c:ns=u;namespace=t"} {
+		q := parseQuestion(text)
+		require.Equal(t, []string{"c", "t"}, []string{q.name, q.namespace()}, text)
+	}
+	require.Equal(t, "a/b+==", parseQuestion("udf-put:content=a/b+==;").keys["content"])
+}
+
+func TestWhatClientsAskToTendACluster(t *testing.T) {
+	s, c := alone(t)
+	for _, kind := range []string{"clear-std", "clear-alt", "tls-std", "tls-alt"} {
+		require.Equal(t, "10.0.0.1", c.ask("service-"+kind))
+		require.Regexp(t, `^-?\d+,3000,\[\]$`, c.ask("peers-"+kind))
+	}
+	require.Regexp(t, `^\d+$`, c.ask("partition-generation"), "-1 makes clients refuse the node")
+	require.Subset(t, strings.Split(c.ask("features"), ";"), strings.Fields(
+		"peers replicas pscans pquery batch-any query-show truncate-namespace udf geo float cdt-list cdt-map blob-bits batch-index cluster-stable"))
+	for _, c := range []*client{c, s.dial("root")} {
+		require.Equal(t, "ok", c.ask("user-agent-set:value=eA=="))
+		require.Equal(t, "ERROR:4:already set", c.ask("user-agent-set:value=eA=="))
+	}
+}

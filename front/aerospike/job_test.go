@@ -11,8 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/gatetest"
 )
 
 func (m request) asJob(id int) request {
@@ -130,4 +135,66 @@ func TestOnlyOldMarksAreRemoved(t *testing.T) {
 	require.NoError(t, errors.Join(a.mark(1), a.mark(2), os.Chtimes(a.markOf(1), old, old)))
 	a.removeOldMarks()
 	require.Equal(t, []bool{false, true}, []bool{a.marked(1), a.marked(2)})
+}
+
+func TestJobRepeatsOnlyWhatWasNotWritten(t *testing.T) {
+	type tally struct{ succeeded, failed, missed, again int64 }
+	write := func(code uint8, until time.Time) tally {
+		j, c := emptyJob(1), new(command)
+		c.refuse(code)
+		again := j.write([]*command{c}, until)
+		return tally{j.succeeded.Load(), j.failed.Load(), j.missed.Load(), int64(len(again))}
+	}
+	for want, codes := range map[tally][]uint8{
+		{succeeded: 1}: {aerospike.OK},
+		{}:             {aerospike.NotFound, row.FilteredOut},
+		{failed: 1}:    {aerospike.FunctionFailed, aerospike.TooBig, aerospike.Parameter},
+		{missed: 1}:    {aerospike.Timeout, aerospike.ServerError, aerospike.OutOfSpace, aerospike.Forbidden, aerospike.RoleViolation},
+		{again: 1}:     {aerospike.Overload, aerospike.QuotaExceeded, aerospike.KeyBusy, aerospike.Unavailable, txn.Blocked},
+	} {
+		for _, code := range codes {
+			require.Equal(t, want, write(code, time.Now().Add(time.Hour)), code)
+			require.Equal(t, tally{want.succeeded, want.failed, want.missed + want.again, 0}, write(code, time.Time{}), "%d, out of patience", code)
+		}
+	}
+}
+
+// A transaction holds the job up between its scan and its write, and changes the record.
+func TestJobJudgesARecordWhenItWritesIt(t *testing.T) {
+	t.Parallel()
+	s := serve(t, gatetest.Options{})
+	c := s.dial("root")
+	c.fill(4)
+	removed, raised, undone := c.lock(1), c.lock(2), c.lock(3)
+	c.expect(aerospike.OK, remove("s", 1).in(removed))
+	c.expect(aerospike.OK, inSet("s").below(10).adding(100).asJob(1))
+	s.Await("the job's first write", func() bool { return number(c.call(get("s", 0))) == 100 })
+	c.expect(aerospike.OK, rolling(1, aerospike.Info4RollForward).in(removed))
+	c.expect(aerospike.OK, rolling(2, aerospike.Info4RollForward).in(raised))
+	c.expect(aerospike.OK, rolling(3, aerospike.Info4RollBack).in(undone))
+	require.Regexp(t, `done\(ok\).*recs-succeeded=2:recs-failed=0`, s.awaitJob(1))
+	require.ElementsMatch(t, []int{100, 12, 103}, c.numbers(scan("s")))
+}
+
+func TestJobThatPanicsHasFailed(t *testing.T) {
+	j := emptyJob(1)
+	j.worker.front = &Front{o: Options{NodeID: 1, Log: obs.Discard()}, throttle: obs.NewThrottle(time.Hour)} // it lacks a gate
+	j.plan = planOfThree(16)
+	require.ErrorContains(t, j.run(), "internal error")
+}
+
+func TestJobsThatTouchAndDelete(t *testing.T) {
+	s, c := alone(t)
+	c.fill(6)
+	c.expect(aerospike.OK, add("", 1, 1))
+	write := inSet("").flags(0, aerospike.Info2Write, 0, 0)
+	c.expect(aerospike.OK, write.below(3).op(bins.OpDeleteAll, 0, "", "").asJob(1))
+	require.Contains(t, s.awaitJob(1), "recs-succeeded=4:")
+	c.expect(aerospike.OK, write.living(1000).op(bins.OpTouch, 0, "", "").asJob(2))
+	require.Contains(t, s.awaitJob(2), "recs-succeeded=3:")
+	records, _ := c.stream(scan(""))
+	require.Len(t, records, 3)
+	for _, r := range records {
+		require.True(t, r.Generation == 2 && r.TTL != 0 && number(r) >= 3, r)
+	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/bins/row"
 )
 
 func sessionWith(budget int64) *session {
@@ -115,4 +116,20 @@ func TestListsInRequestsAreBounded(t *testing.T) {
 	longest := "status:" + strings.Repeat("x", 1<<20-len("status:"))
 	require.Equal(t, "ok", c.ask(longest))
 	require.Regexp(t, "^ERROR:4:.*at most", c.ask(longest+"x"))
+}
+
+// A short request can read one large bin many times.
+func TestReadWithoutMemoryForItsResultsIsBusy(t *testing.T) {
+	stored, _, _ := bins.Apply(nil, []bins.Op{{Code: bins.OpWrite, Particle: bins.ParticleBytes, Name: "b", Value: make([]byte, 100<<10)}}, bins.Env{})
+	rec := kv.Record{Value: (&row.Row{Generation: 1, Set: []byte("s"), Bins: stored}).AppendTo(nil)}
+	s, once := offline(), about("s", 1).flags(aerospike.Info1Read, 0, 0, 0).op(bins.OpRead, 0, "b", "")
+	s.front.budget.Add(testBudget)
+	reads := s.parsed(once, once.op(bins.OpRead, 0, "b", ""), once.in(aerospike.Txn{ID: 1}))
+	reads[0].Found(kv.OK, &rec, 0)
+	require.Zero(t, reads[0].result(), "the gate has charged for the record")
+	reads[1].Found(kv.OK, &rec, 0)
+	require.Equal(t, aerospike.Overload, reads[1].result())
+	reads[2].txn.get.Record = rec
+	reads[2].Rows(kv.Rows{})
+	require.Equal(t, aerospike.Overload, reads[2].result(), "in a transaction it has not")
 }

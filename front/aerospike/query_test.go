@@ -1,8 +1,10 @@
 package aerospike
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -274,4 +276,73 @@ func TestScanReadsALostPageAgain(t *testing.T) {
 			require.Zero(t, result)
 		}
 	}
+}
+
+func TestFailedPageEndsAQueryWithItsReason(t *testing.T) {
+	s, c := alone(t)
+	c.fill(18)
+	s.createIndex()
+	for want, fail := range map[uint8]func(gate.Caller){
+		aerospike.ServerError:   func(c gate.Caller) { c.Rows(kv.Rows{Status: kv.Corrupt}) },
+		aerospike.IndexNotReady: func(c gate.Caller) { c.Rows(kv.Rows{Status: kv.Unmet}) },
+		aerospike.Overload:      func(c gate.Caller) { c.Refuse(kv.ErrBusy) },
+	} {
+		for _, m := range []request{scan("s"), between(0, 99)} {
+			found, unavailable, result := s.queryWith(failingPage{before: 1, fail: fail}, m)
+			require.Equal(t, want, result)
+			require.Len(t, found, 3)
+			require.Empty(t, unavailable)
+		}
+	}
+}
+
+// Some partitions are wanted whole, some behind a digest that need not exist, and some not at all.
+func TestPartitionsAndCursorsAgainstModel(t *testing.T) {
+	leader, follower := pair(t)
+	random, partitions := rand.New(rand.NewPCG(9, 10)), []uint16{0, 1, 2, 2046, 2047, 2048, 2049, 4095}
+	digest := func(p uint16, rank int) string {
+		return string(append(binary.LittleEndian.AppendUint16(nil, p), bytes.Repeat([]byte{byte(rank)}, 18)...))
+	}
+	var rows []request
+	for _, p := range partitions {
+		for rank := 1; rank < 8; rank += 2 { // all have one value, so the index orders them by digest too
+			rows = append(rows, add("s", 0, -1).with(aerospike.FieldDigest, digest(p, rank)))
+		}
+	}
+	clients := []*client{leader.dial("root"), follower.dial("root")}
+	clients[0].numbers(batch(rows...))
+	leader.createIndex()
+	follower.Set(setting.IndexesName, indexOfN(t))
+	for range 60 {
+		var whole, digests, values string
+		want, got := map[int][]string{}, map[int][]string{}
+		for _, i := range random.Perm(len(partitions))[:random.IntN(len(partitions)+1)] {
+			p, after := partitions[i], oneOf(random, -1, random.IntN(9))
+			if after < 0 {
+				whole += digest(p, 0)[:2]
+			} else {
+				digests, values = digests+digest(p, after), values+u64(-1)
+			}
+			for rank := (after + 1) | 1; rank < 8; rank += 2 {
+				want[int(p)] = append(want[int(p)], digest(p, rank))
+			}
+		}
+		m := oneOf(random, scan("s"), between(-1, -1).with(aerospike.FieldResumeValues, values))
+		records, result := oneOf(random, clients...).stream(m.with(aerospike.FieldPartitions, whole).with(aerospike.FieldDigests, digests))
+		require.Zero(t, result)
+		for _, r := range records {
+			d := r.Fields.Get(aerospike.FieldDigest)
+			got[aerospike.PartitionOf(d)] = append(got[aerospike.PartitionOf(d)], string(d))
+		}
+		require.Equal(t, want, got)
+	}
+}
+
+func TestRecordsWithoutASelectedBinAreLeftOut(t *testing.T) {
+	_, c := alone(t)
+	c.fill(10)
+	c.expect(aerospike.OK, add("s", 7, 0).op(bins.OpWrite, bins.ParticleString, "name", "ada"))
+	records, _ := c.stream(scan("s").op(bins.OpRead, 0, "name", "").with(aerospike.FieldMaxRecords, u64(1)))
+	require.Len(t, records, 1, "nor do they count towards the limit")
+	require.EqualValues(t, digestOf("s", 7), records[0].Fields.Get(aerospike.FieldDigest))
 }

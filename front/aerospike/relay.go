@@ -26,7 +26,8 @@ const (
 // relay is a pool of Aerospike-protocol connections to other servers. With TLS, its certificate
 // identifies this server to them. It is safe for concurrent use.
 type relay struct {
-	tls *tls.Config // nil: plain
+	tls     *tls.Config                                                            // nil: plain
+	connect func(network, address string, timeout time.Duration) (net.Conn, error) // net.DialTimeout, but in tests
 
 	mu     sync.Mutex
 	idle   map[string][]*link // by address, the last used last
@@ -87,7 +88,7 @@ func (r *relay) take(address string) (*link, error) {
 }
 
 func (r *relay) dial(address string) (*link, error) {
-	nc, err := net.DialTimeout("tcp", address, dialTimeout)
+	nc, err := r.connect("tcp", address, dialTimeout)
 	if err != nil {
 		return nil, err
 	}

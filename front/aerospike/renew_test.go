@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 )
@@ -16,4 +17,24 @@ func TestRenewal(t *testing.T) {
 	require.Zero(t, renewalOf(r, 100, 100), "nothing would be gained")
 	require.Zero(t, renewalOf(r, 0, 109))
 	require.Zero(t, renewalOf(r, kv.TTLNever, 109))
+}
+
+func TestRenewalYieldsToAWriteInBetween(t *testing.T) {
+	s, c := alone(t)
+	c.fill(3)
+	one, _ := s.detached()
+	reads := one.parsed(get("s", 0).with(aerospike.FieldUserKey, "\x03ada"), get("s", 1), get("s", 2))
+	for _, read := range reads {
+		read.copyTo = new(kv.Record)
+		one.runHere(read)
+		read.renewal = renewal{1000, read.copyTo.Version}
+	}
+	c.numbers(batch(add("s", 1, 10), remove("s", 2)))
+	one.renew(reads)
+	records, _ := c.stream(scan("s"))
+	require.Len(t, records, 2)
+	for _, r := range records {
+		require.Equal(t, number(r) == 0, r.TTL != 0)
+		require.Nil(t, r.Fields.Get(aerospike.FieldUserKey), "a read stores no key")
+	}
 }

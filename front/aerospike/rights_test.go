@@ -4,12 +4,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/test/gatetest"
@@ -76,4 +79,45 @@ func TestQuotas(t *testing.T) {
 	require.Equal(t, "t", second.ask("namespaces"), "the cluster can still be watched")
 	first.Close()
 	s.Await("the place of the first connection", func() bool { return second.call(get("s", 1)).Result == aerospike.OK })
+}
+
+func TestOnlyPlainWritesAreBlind(t *testing.T) {
+	for code := range 256 {
+		c := command{ops: []bins.Op{{Code: bins.OpWrite}, {Code: byte(code)}}}
+		require.Equal(t, slices.Contains([]int{2, 5, 9, 10, 11, 14}, code), c.blind(), code)
+	}
+}
+
+func TestScanWaitsForItsQuotaOnly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := new(session)
+		waits := func(refusal error) time.Duration {
+			began := time.Now()
+			require.ErrorIs(t, s.withinQuota(func() error { return refusal }), refusal)
+			return time.Since(began)
+		}
+		require.Zero(t, waits(kv.ErrBusy))
+		require.InDelta(t, moveTimeout, waits(auth.ErrQuota), float64(lookAgain))
+		s.stopping.Store(true)
+		require.Zero(t, waits(auth.ErrQuota))
+	})
+}
+
+func TestInfoCommandsThatAdministerAreAudited(t *testing.T) {
+	s, events := guarded(t, "root")
+	for _, name := range Questions() {
+		s.auditQuestion(&question{name: name}, "ok")
+	}
+	var calls []string
+	for _, e := range *events {
+		calls = append(calls, e.Call)
+		require.NoError(t, e.Err)
+	}
+	require.Equal(t, []string{"query-abort", "sindex-create", "sindex-delete", "truncate", "truncate-namespace", "udf-put", "udf-remove"}, calls)
+	for answer, refused := range map[string]bool{"ERROR:81:no": true, "ERROR:8:full": false, "error=compile_error": false} {
+		*events = nil
+		s.auditQuestion(new(parseQuestion("truncate:ns=t")), answer)
+		e := (*events)[0]
+		require.True(t, e.Err != nil && e.Refused() == refused && e.User == "root" && e.Table == "t", e)
+	}
 }

@@ -39,3 +39,31 @@ func TestCertificateUserGetsNoPassword(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, map[string]auth.User{"ada": {}}, rules.Users)
 }
+
+func TestCodesOfPrivileges(t *testing.T) {
+	protocol := map[int]string{
+		0: "user-admin", 1: "sys-admin", 2: "data-admin", 3: "udf-admin", 4: "sindex-admin",
+		10: "read", 11: "read-write", 12: "read-write-udf", 13: "write", 14: "truncate",
+	}
+	for code := range 256 {
+		field := aerospike.AppendPrivileges(nil, []aerospike.Privilege{{Code: uint8(code)}})
+		got, ok := readPrivileges(field)
+		require.Equal(t, protocol[code] != "", ok, code)
+		if ok {
+			require.Equal(t, []auth.Privilege{{Name: protocol[code], Tables: "*"}}, got)
+			require.Equal(t, field, listRoles(nil, protocol[code])[0].Fields.Get(fPrivileges), "the role of that name")
+		}
+	}
+}
+
+func TestOwnRolesShowThePrivilegesTheyInclude(t *testing.T) {
+	for role, want := range map[string][]uint8{"viewer": nil, "reader": {10}, "writer": {10, 11, 12, 13}, "operator": {3, 4}, "admin": {0, 1, 2, 3, 4, 10, 11, 12, 13, 14}} {
+		all, ok := aerospike.ParsePrivileges(listRoles(nil, role)[0].Fields.Get(fPrivileges))
+		require.True(t, ok)
+		var codes []uint8
+		for _, p := range all {
+			codes = append(codes, p.Code)
+		}
+		require.Equal(t, want, codes, role)
+	}
+}

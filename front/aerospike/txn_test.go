@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/aerospike"
@@ -126,4 +127,43 @@ func TestResolverFinishesWhatMonitorsList(t *testing.T) {
 	o.Locks = map[uint64][][]byte{2: {[]byte(digestOf("s", 2))}}
 	follower.resolver.resolveLocks(o)
 	require.Equal(t, 12, number(c.call(get("s", 2))), "a fence does not undo a commit")
+}
+
+func TestRequestsBecomeSteps(t *testing.T) {
+	x := aerospike.Txn{ID: 7, Version: 9, Deadline: 189_302_400 + 50} // the epochs are that far apart
+	digest := []byte(digestOf("s", 1))
+	for name, tc := range map[string]struct {
+		request
+		want kv.TxnStep
+	}{
+		"open":             {openMonitor(7, 1).living(30), kv.TxnStep{Do: kv.TxnOpen, ID: 7, Seconds: 30, Digests: digest}},
+		"extend":           {monitor(7).op(bins.OpCDTModify, bins.ParticleBytes, "keyds", "\x94\x02\x91\xb5\x04"+string(digest)+"\x01\x0d"), kv.TxnStep{Do: kv.TxnExtend, Digests: digest}},
+		"write":            {add("s", 1, 1).in(x), kv.TxnStep{Do: kv.TxnWrite, ID: 7, Seen: 9, Seconds: 50}},
+		"only if it locks": {add("s", 1, 1).flags(0, 0, 0, 0x10).in(x), kv.TxnStep{Do: kv.TxnFirstWrite, ID: 7, Seen: 9, Seconds: 50}},
+		"commit":           {commit(7), kv.TxnStep{Do: kv.TxnCommit}},
+		"roll forward":     {rolling(1, 0x02).in(x), kv.TxnStep{Do: kv.TxnRollForward, ID: 7, Seen: 9}},
+		"roll back":        {rolling(1, 0x04).in(x), kv.TxnStep{Do: kv.TxnRollBack, ID: 7, Seen: 9}},
+		"close":            {remove("<ERO~MRT", 7), kv.TxnStep{Do: kv.TxnClose}},
+	} {
+		c := offline().parsed(tc.request)[0]
+		tc.want.Key = c.stored
+		assert.Empty(t, c.answer, name)
+		assert.Equal(t, tc.want, c.txn.step, name)
+	}
+}
+
+// Absence, and a filter that does not pass, are things that the transaction has read.
+func TestEveryReadOfATransactionCanBeVerified(t *testing.T) {
+	s, c := alone(t)
+	s.register()
+	c.fill(4)
+	x := c.lock(9)
+	for i, m := range []request{get("s", 0), get("s", 1).below(0), about("s", 2).calling("peek"), about("s", 3).calling("regret"), get("s", 4)} {
+		seen, _ := c.call(m.in(aerospike.Txn{ID: 9, Deadline: x.Deadline})).Fields.Txn()
+		verify := about("s", i).flags(aerospike.Info1Read|aerospike.Info1NoBins, 0, 0, aerospike.Info4Verify).in(seen)
+		c.expect(aerospike.OK, verify, i)
+		c.expect(aerospike.OK, add("s", i, 1))
+		c.expect(txn.VersionMismatch, verify, i)
+		c.expect(txn.VersionMismatch, m.in(aerospike.Txn{ID: 9, Deadline: x.Deadline, Version: seen.Version}), i)
+	}
 }

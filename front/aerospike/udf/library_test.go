@@ -10,7 +10,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/bins"
 )
 
 func returned(t *testing.T, r *Record, body string) Value {
@@ -86,4 +89,106 @@ func TestIntegersInBytes(t *testing.T) {
 			require.Equal(t, slices.Concat([]byte{0}, want, want), returned(t, &Record{}, script).Data, script)
 		}
 	}
+}
+
+func TestMapsAgainstModel(t *testing.T) {
+	keys := []string{`-1`, `2`, `10`, `""`, `"10"`, `"2"`, `"b"`, `blob("2")`} // in the order of the protocol
+	random := rand.New(rand.NewPCG(7, 8))
+	for range 100 {
+		script, model := "local function blob(s) local b = bytes() bytes.append_string(b, s) return b end local m = map()", map[int]int{}
+		for v := 1; v < 15; v++ {
+			k, step := random.IntN(len(keys)), ""
+			switch random.IntN(6) {
+			case 0:
+				step, model[k] = "m[k] = v", v
+			case 1:
+				step, model[k] = "map.remove(m, k)", 0
+			case 2:
+				step, model[k] = "m = map.merge(m, map{[k] = v})", v
+			case 3:
+				step, model[k] = "m = map.merge(m, map{[k] = v}, function(a, b) return 2 * a + b end)", 2*model[k]+v
+			case 4:
+				step, model[k] = "m = map.diff(m, map{[k] = v})", v*(1-min(model[k], 1))
+			case 5:
+				step = "map.clone(m)[k] = v"
+			}
+			script += fmt.Sprintf("\nk, v = %s, %d %s", keys[k], v, step)
+		}
+		want := []int{}
+		for k := range keys {
+			if model[k] != 0 {
+				want = append(want, model[k])
+			}
+		}
+		script += " local l = list() for k, v in map.pairs(m) do assert(m[k] == v) list.append(l, v) end assert(#m == #l) return l"
+		require.Equal(t, jsonOf(t, want).String(), returned(t, &Record{}, script).String(), script)
+	}
+}
+
+func TestBytesAgainstModel(t *testing.T) {
+	random := rand.New(rand.NewPCG(9, 10))
+	for range 100 {
+		script, model := "local b = bytes()", []byte{}
+		put := func(at int, data ...byte) {
+			model = append(model, make([]byte, max(at+len(data)-len(model), 0))...)
+			copy(model[at:], data)
+		}
+		for v := range byte(8) {
+			at := random.IntN(len(model) + 3)
+			switch random.IntN(5) {
+			case 0:
+				script += fmt.Sprintf(" b[%d] = %d", at+1, 250-v)
+				put(at, 250-v)
+			case 1:
+				script += fmt.Sprintf(" bytes.set_string(b, %d, 'xyz')", at+1)
+				put(at, 'x', 'y', 'z')
+			case 2:
+				script += fmt.Sprintf(" bytes.set_size(b, %d)", at)
+				put(at)
+				model = model[:at]
+			case 3:
+				script += fmt.Sprintf(" bytes.append_bytes(b, b, %d)", at)
+				model = append(model, model[:min(at, len(model))]...)
+			case 4:
+				script += fmt.Sprintf(" b = bytes.get_bytes(b, %d, 4)", at+1)
+				model = model[min(at, len(model)):min(at+4, len(model))]
+			}
+		}
+		script += " assert(not (b[0] or b[#b + 1] or bytes.get_int16(b, #b) or bytes.set_byte(b, 0, 1))) return b"
+		require.Equal(t, string(model), string(returned(t, &Record{}, script).Data), script)
+	}
+}
+
+func TestOrderedCollectionsStayOrdered(t *testing.T) {
+	r := &Record{Bins: []Bin{
+		{"l", Value{bins.ParticleList, []byte("\x93\xc7\x00\x01\x01\x03")}},
+		{"m", Value{bins.ParticleMap, []byte("\x82\xc7\x00\x01\xc0\xa2\x03b\x01")}},
+	}}
+	assert.Equal(t, "\x94\xc7\x00\x01\x01\x02\x03", string(returned(t, r, "list.append(r.l, #r.l) return r.l").Data))
+	assert.Equal(t, "\x84\xc7\x00\x01\xc0\x07\x01\xa2\x03a\x03\xa2\x03b\x01", string(returned(t, r, "r.m[7] = #r.m r.m.a = 3 return r.m").Data))
+}
+
+func TestOpaqueValuesKeepTheirType(t *testing.T) {
+	const point = `{"type":"Point","coordinates":[1,2]}`
+	place := Value{bins.ParticleGeo, []byte("\x00\x00\x00" + point)}
+	for _, v := range []Value{{bins.ParticleBytes, []byte{0xff}}, {bins.ParticleJava, []byte{1}}, {bins.ParticleErlang, []byte{2}}, place} {
+		assert.Equal(t, v, returned(t, &Record{Bins: []Bin{{"v", v}}}, "return r.v"))
+	}
+	assert.Equal(t, place, returned(t, &Record{}, "return geojson('"+point+"')"))
+	assert.Equal(t, point, string(returned(t, &Record{Bins: []Bin{{"v", place}}}, "return tostring(r.v)").Data))
+}
+
+// Clients read an integer as eight bytes, and a list as MessagePack, without looking.
+func TestBytesCannotPoseAsOtherTypes(t *testing.T) {
+	for _, particle := range []byte{bins.ParticleInteger, bins.ParticleFloat, bins.ParticleBool, bins.ParticleMap, bins.ParticleList} {
+		out, err := callOf(fmt.Sprintf("local b = bytes() bytes.append_string(b, 'abc') bytes.set_type(b, %d) return b", particle)).Apply(&Record{})
+		assert.True(t, err != nil || out.Result.Particle != particle, particle)
+	}
+}
+
+func TestDeepestValue(t *testing.T) {
+	const nest = "local v = 1 for _ = 1, %d do v = list{v} end return v"
+	require.Equal(t, strings.Repeat("\x91", 64)+"\x01", string(returned(t, &Record{}, fmt.Sprintf(nest, 64)).Data))
+	_, err := callOf(fmt.Sprintf(nest, 65)).Apply(&Record{})
+	require.ErrorContains(t, err, "nested too deeply")
 }

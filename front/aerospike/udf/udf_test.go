@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/bins"
@@ -145,4 +146,46 @@ func BenchmarkApply(b *testing.B) {
 		_, err := c.Apply(r)
 		require.NoError(b, err)
 	}
+}
+
+func TestNothingOutlivesACall(t *testing.T) {
+	const body = `assert(not (seen or list.seen or string.seen or require("lib").seen))
+		seen, list.seen, string.seen, require("lib").seen = 1, 1, 1, 1
+		assert(require("lib").seen, "a module is loaded once")
+		return math.random(0)`
+	require.NotEqual(t, returned(t, &Record{}, body), returned(t, &Record{}, body), "nor do random numbers repeat")
+}
+
+func TestScriptsCannotReachOut(t *testing.T) {
+	for _, name := range strings.Fields("io coroutine package load loadfile dofile host os.date os.clock os.execute os.exit os.getenv getmetatable(r).__index") {
+		assert.Equal(t, `"nil"`, returned(t, &Record{}, "return type("+name+")").String(), name)
+	}
+}
+
+func TestWhereAFunctionIsFound(t *testing.T) {
+	for _, tc := range []struct{ function, source, failure string }{
+		{"f", "return {f = function() return 1 end}", ""},
+		{"info", "function info() return 1 end", ""},
+		{"info", "return {info = function() return 1 end}", ""},
+		{"f", "local function f() return 1 end", "function not found"},
+		{"f", "f = 1", "function not found"},
+		{"f", "function f() return 1 end\nerror('on load')", "m.lua:2: on load"},
+		{"f", "\x1bLua", "binary"},
+	} {
+		out, err := (&Call{Module: "m", Function: tc.function, Modules: map[string]string{"m.lua": tc.source}}).Apply(&Record{})
+		if tc.failure != "" {
+			assert.ErrorContains(t, err, tc.failure, tc.source)
+		} else {
+			assert.Equal(t, value(t, "1"), out.Result, "%s: %v", tc.source, err)
+		}
+	}
+}
+
+func TestNilArgumentsKeepTheirPlaces(t *testing.T) {
+	c := Call{Module: "m", Function: "f", Arguments: value(t, "[null,7,null]").Data, Modules: map[string]string{
+		"m.lua": "function f(r, ...) return {select('#', ...), (select(2, ...))} end",
+	}}
+	out, err := c.Apply(&Record{})
+	require.NoError(t, err)
+	require.Equal(t, "[3,7]", out.Result.String())
 }

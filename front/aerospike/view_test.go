@@ -1,0 +1,69 @@
+package aerospike
+
+import (
+	"encoding/binary"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/gatetest"
+)
+
+// However shards are cut, the map, jobs and index queries give a partition to the one that stores its records.
+func TestEachPartitionBelongsToTheShardOfItsRecords(t *testing.T) {
+	random := rand.New(rand.NewPCG(7, 8))
+	var all cursors
+	for p := range aerospike.Partitions {
+		all.set(uint16(p*slotsPerPartition), nil)
+	}
+	for range 40 {
+		from := oneOf(random, 0, random.Uint32N(key.SlotCount), random.Uint32N(aerospike.Partitions)*slotsPerPartition)
+		shard := key.Slots{From: from, To: min(from+1+random.Uint32N(oneOf[uint32](random, 40, key.SlotCount)), key.SlotCount)}
+		bits := make([]byte, 512)
+		var listed []byte
+		var slots []uint16
+		for p := range uint16(aerospike.Partitions) {
+			if stored := appendStored(nil, binary.LittleEndian.AppendUint16(nil, p|0xf000)); shard.Owns(stored) {
+				bits[p>>3] |= 0x80 >> (p & 7)
+				listed, slots = binary.LittleEndian.AppendUint16(listed, p), append(slots, binary.BigEndian.Uint16(stored))
+			}
+		}
+		require.Equal(t, bits, bitmap([]key.Slots{shard}), shard)
+		require.Equal(t, listed, partitionsIn([]key.Slots{shard}), shard)
+		require.Equal(t, slots, slices.Collect(all.in(shard)), shard)
+	}
+}
+
+func TestAddressesAsClientsReadThem(t *testing.T) {
+	for address, want := range map[string]string{"db:3000": "db", "db:30000": "db:30000", "[::1]:3000": "[::1]", "[::3000]:3001": "[::3000]:3001"} {
+		require.Equal(t, want, withoutPort(address))
+	}
+}
+
+// One such name would make the map unreadable for the clients of all namespaces.
+func TestTablesThatClientsCannotNameAreLeftOut(t *testing.T) {
+	t.Parallel()
+	s := serve(t, gatetest.Options{})
+	c := s.dial("root")
+	for name, shown := range map[string]bool{strings.Repeat("n", 31): true, strings.Repeat("n", 32): false, "a:b": false, "a.b-c": true} {
+		s.Change(func(c *arion.TableConfig) { c.Name = name })
+		s.Await("the name", func() bool { return s.Gate.Tables(setting.ModelBins)[0].Name == name })
+		require.Equal(t, shown, c.ask("replicas") != "", name)
+	}
+}
+
+func TestFollowerClaimsCopiesOnly(t *testing.T) {
+	t.Parallel()
+	s := serve(t, gatetest.Options{Shards: 2, Follows: true})
+	c, none, all := s.dial("bob"), encoded(strings.Repeat("\x00", 512)), encoded(strings.Repeat("\xff", 512))
+	require.Empty(t, s.dial("eve").ask("replicas"), "which must not take it from the view of others")
+	require.Equal(t, "t:0,3,"+none+","+all+","+none, c.ask("replicas"))
+	require.Equal(t, "objects=0:tombstones=0;", c.ask("sets/t/s"), "tools add up the counts of all nodes")
+}
