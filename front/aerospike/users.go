@@ -67,8 +67,11 @@ func addRoles(c *auth.Change, do, user string, f aerospike.Fields) uint8 {
 		return aerospike.InvalidRole
 	}
 	for _, name := range roles {
-		role, scope, _ := strings.Cut(name, "@")
-		tables, part, _ := strings.Cut(scope, "/")
+		role, scope, scoped := strings.Cut(name, "@")
+		tables, part, narrowed := strings.Cut(scope, "/")
+		if scoped && tables == "" || narrowed && part == "" { // it would stand for everything
+			return aerospike.InvalidRole
+		}
 		c.Steps = append(c.Steps, auth.Change{Do: do, User: user, Role: role, Tables: cmp.Or(tables, everywhere), Part: part, Force: do == auth.DoRevoke})
 	}
 	return aerospike.OK
