@@ -42,13 +42,15 @@ func (s *session) truncate(_ *view, q *question) string {
 	}
 	command := fmt.Sprintf("%s:namespace=%s;set=%s;before=%d", truncateHere, name, q.keys["set"], before)
 	done, until := new(covered), time.Now().Add(truncateTimeout)
-	for ; time.Now().Before(until); time.Sleep(lookAgain) {
-		done.add(s.truncateShards(name, q.keys["set"], before))
-		known := s.front.table([]byte(name)) != 0
-		answers, all := s.askPeers(command, until)
-		known = known || !all
-		for _, answer := range answers {
-			known = known || answer != nowhere
+	for known := s.front.table([]byte(name)) != 0; time.Now().Before(until); time.Sleep(lookAgain) {
+		own := s.truncateShards(name, q.keys["set"], before)
+		others, all := s.askPeers(command, until)
+		// A server that gossip lists and that has not answered may be the one with the namespace.
+		known = known || !all || len(others) < len(s.front.o.Peers()) || slices.ContainsFunc(others, func(a string) bool { return a != nowhere })
+		for _, answer := range append(others, own) {
+			if strings.HasPrefix(answer, "ERROR:") {
+				return answer
+			}
 			done.add(answer)
 		}
 		if !known || done.all() {
@@ -107,7 +109,8 @@ func (s *session) truncateHere(_ *view, q *question) string {
 	return s.truncateShards(q.namespace(), q.keys["set"], before)
 }
 
-// truncateShards truncates the shards that this node leads, and lists their slots.
+// truncateShards truncates the shards that this node leads, and lists their slots. It returns an info
+// error if one refuses for a reason that waiting does not cure.
 func (s *session) truncateShards(namespace, set string, before uint64) string {
 	id := s.front.table([]byte(namespace))
 	right, _ := s.truncateRight(namespace, set) // the gate asks again
@@ -127,6 +130,9 @@ func (s *session) truncateShards(namespace, set string, before uint64) string {
 	s.running.Wait()
 	var slots []string
 	for _, d := range drops {
+		if errors.Is(d.refusal, kv.ErrDenied) || errors.Is(d.refusal, kv.ErrNoSpace) {
+			return infoError(codeOf(d.refusal), d.refusal)
+		}
 		if d.ok {
 			slots = append(slots, fmt.Sprintf("%d-%d", d.write.Slots.From, d.write.Slots.To))
 		}

@@ -2,12 +2,16 @@ package aerospike
 
 import (
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/setting"
 )
 
 func TestTruncateThroughAFollower(t *testing.T) {
@@ -54,4 +58,80 @@ func TestTruncateIsDoneWhenAllSlotsAre(t *testing.T) {
 	}
 	c.add("32768-32769")
 	require.True(t, c.all())
+}
+
+// The server itself has nothing of the namespace. Each peer gives its answers in turn, and keeps to the last.
+func TestTruncateAsksUntilEveryShardIsDone(t *testing.T) {
+	node, _ := alone(t)
+	const low, high = "0-32768", "32768-65536"
+	for name, tc := range map[string]struct {
+		first, third []string
+		want         string
+	}{
+		"two leaders":          {[]string{low}, []string{high}, "^ok$"},
+		"an election":          {[]string{low, ""}, []string{"", "", high}, "^ok$"},
+		"no such namespace":    {[]string{nowhere}, []string{nowhere}, "^ok$"},
+		"a frozen follower":    {[]string{low + "," + high}, []string{silence}, "^ok$"},
+		"no leader":            {[]string{low}, []string{""}, "^ERROR:9:"},
+		"one half twice":       {[]string{low}, []string{low}, "^ERROR:9:"},
+		"its server is frozen": {[]string{nowhere}, []string{silence}, "^ERROR:9:"},
+		"its server is dead":   {[]string{nowhere}, nil, "^ERROR:9:"},
+		"its server vanishes":  {[]string{low, nowhere}, []string{nowhere}, "^ERROR:9:"},
+	} {
+		withPeers(t, func(t *testing.T, p *fakePeers) {
+			p.o.Gate = node.Gate
+			for address, answers := range map[string][]string{"1": tc.first, "3": tc.third} {
+				if answers == nil {
+					continue
+				}
+				var n atomic.Int32
+				p.restart(address, func(command string) string {
+					if command == "node" {
+						return address
+					}
+					assert.Equal(t, truncateHere+":namespace=u;set=s;before=6", command)
+					return answers[min(int(n.Add(1)), len(answers))-1]
+				})
+			}
+			s, began := &session{front: p.Front, who: auth.Server}, time.Now()
+			assert.Regexp(t, tc.want, s.truncate(nil, new(parseQuestion("truncate:ns=u;set=s;lut=5999999"))), name)
+			assert.LessOrEqual(t, time.Since(began), truncateTimeout+lookAgain)
+		})
+	}
+}
+
+func TestTimeOfATruncationIsInclusive(t *testing.T) {
+	now := time.UnixMilli(9)
+	for lut, want := range map[string]uint64{"": 0, "0": 0, "1": 1, "4999999": 5, "5000000": 6, "9000000": 10} {
+		got, err := beforeMS(lut, now)
+		require.NoError(t, err)
+		require.Equal(t, want, got, lut)
+	}
+	_, err := beforeMS("9000001", now)
+	require.EqualError(t, err, "would truncate in the future")
+}
+
+func TestTruncatedRecordsAreGoneForAllReaders(t *testing.T) {
+	s, c := alone(t)
+	s.register()
+	c.fill(6)
+	s.createIndex()
+	require.NoError(t, s.changeRules(auth.Change{Do: auth.DoGrant, User: "fay", Role: "truncate", Tables: "t", Part: "s"}))
+	require.Equal(t, "ok", s.dial("fay").ask("truncate:namespace=t;set=s"), "without the right to write")
+	require.Equal(t, []uint8{2, 2, 2, 0}, results(c.stream(batch(get("s", 1), get("s", 2).in(aerospike.Txn{ID: 1}), remove("s", 3)))))
+	require.Empty(t, c.numbers(between(0, 9)))
+	require.Empty(t, c.ask("sets"))
+	require.Equal(t, 1, number(c.call(about("s", 4).calling("count"))))
+	require.EqualValues(t, 1, c.call(add("s", 5, 2).flags(0, aerospike.Info2CreateOnly, 0, 0)).Generation)
+	require.ElementsMatch(t, []int{1, 2}, c.numbers(between(0, 9)))
+}
+
+func TestRefusedTruncationSaysWhy(t *testing.T) {
+	leader, follower := pair(t)
+	all := leader.dial("root").fill(3)
+	leader.Set(setting.DenyClients, "timeout*write")
+	for _, s := range []*server{leader, follower} {
+		require.Regexp(t, "^ERROR:10:", s.dial("root").ask("truncate:namespace=t"))
+	}
+	require.ElementsMatch(t, all, leader.dial("root").numbers(scan("s")))
 }
