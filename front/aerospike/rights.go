@@ -31,7 +31,7 @@ func (s *session) mayRead(length int) error {
 	return nil
 }
 
-// frameTimeout is how long the rest of a small frame may take.
+// frameTimeout is how long the rest of a small frame may take, or each megabyte of a large one.
 func (s *session) frameTimeout() time.Duration {
 	if s.front.o.Guard.Stranger(s.who) {
 		return auth.StrangerTimeout

@@ -72,7 +72,7 @@ func newSession(f *Front, nc net.Conn, first []byte) *session {
 		s.remote = a.String()
 	}
 	s.in = bufio.NewReaderSize(&listen.Peeked{Conn: nc, First: first}, inBytes)
-	s.large = admission.Intake{From: source{s}, Budget: f.budget, Step: moveTimeout}
+	s.large = admission.Intake{From: source{s}, Budget: f.budget}
 	s.since.Store(time.Now().UnixNano())
 	return s
 }
@@ -179,6 +179,7 @@ func (s *session) body(length int) (body []byte, taken int, err error) {
 		return nil, 0, err
 	}
 	defer s.patient()
+	s.large.Step = s.frameTimeout()
 	body, err = s.large.Next(length)
 	return body, 0, err
 }

@@ -1,19 +1,26 @@
 package aerospike
 
 import (
+	"bufio"
 	"bytes"
 	"compress/zlib"
+	"errors"
 	"io"
 	"math/rand/v2"
 	"net"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -122,4 +129,94 @@ func TestDamagedRequests(t *testing.T) {
 			one.settle()
 		}
 	}
+}
+
+// piped runs a session for a test on a simulated clock. It can answer what needs no gate, such as
+// emptyBatch. ended waits for its end, and returns how long that took.
+func piped(t *testing.T, who *auth.Caller) (s *session, c *client, ended func() time.Duration) {
+	theirs, ours := net.Pipe()
+	s = offline()
+	rules := new(auth.Rules)
+	s.front.o.Guard = auth.NewGuard(true, func() *auth.Rules { return rules })
+	s.nc, s.who, s.in = ours, who, bufio.NewReaderSize(ours, inBytes)
+	s.large = admission.Intake{From: source{s}, Budget: s.front.budget}
+	var running sync.WaitGroup
+	running.Go(s.Run)
+	t.Cleanup(func() { theirs.Close() })
+	return s, &client{t, theirs}, func() time.Duration {
+		began := time.Now()
+		running.Wait()
+		require.Zero(t, s.front.budget.Used())
+		return time.Since(began)
+	}
+}
+
+// emptyBatch is a frame with a body of the given size.
+func emptyBatch(size int) []byte {
+	return new(batch().with(99, strings.Repeat("x", size-aerospike.MessageHeaderLen-len(batch().with(99, "").Fields)))).Frame()
+}
+
+func TestStalledClientsAreDropped(t *testing.T) {
+	for name, tc := range map[string]struct {
+		who  *auth.Caller
+		sent []byte
+		want time.Duration
+	}{
+		"half a small frame":    {auth.Server, emptyBatch(100)[:50], moveTimeout},
+		"half a large frame":    {auth.Server, emptyBatch(2 * inBytes)[:50], moveTimeout},
+		"takes no answer":       {auth.Server, emptyBatch(100), moveTimeout},
+		"stranger, small frame": {gatetest.User(""), emptyBatch(100)[:50], auth.StrangerTimeout},
+		"stranger, large frame": {gatetest.User(""), emptyBatch(auth.StrangerBytes)[:50], auth.StrangerTimeout},
+		"stranger, too large":   {gatetest.User(""), emptyBatch(auth.StrangerBytes + 1)[:50], 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			_, c, ended := piped(t, tc.who)
+			_, err := c.Write(tc.sent)
+			require.NoError(t, err)
+			assert.Equal(t, tc.want, ended(), name)
+		})
+	}
+}
+
+// Clients keep idle connections without limit, and do not repeat a write that fails on one.
+func TestNoDeadlineOutlivesItsRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, c, ended := piped(t, auth.Server)
+		for _, size := range []int{100, 2 * inBytes, 100} {
+			_, err := c.Write(emptyBatch(size)[:50])
+			require.NoError(t, err)
+			time.Sleep(moveTimeout - 1)
+			require.Zero(t, s.Resting(), "the port may close resting connections")
+			require.Equal(t, aerospike.Parameter, c.exchange(emptyBatch(size)[50:])[resultAt])
+			time.Sleep(100 * time.Hour)
+			require.Equal(t, 100*time.Hour, s.Resting())
+		}
+		s.Stop()
+		require.Zero(t, ended())
+	})
+}
+
+func TestClientMayHangUpAtAnyByte(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		frames := slices.Concat(deflate(emptyBatch(1<<16)), emptyBatch(50), emptyBatch(2 * inBytes)[:20])
+		for n := range frames {
+			_, c, ended := piped(t, auth.Server)
+			go func() { _, _ = io.Copy(io.Discard, c) }()
+			_, err := c.Write(frames[:n+1])
+			synctest.Wait()
+			require.NoError(t, errors.Join(err, c.Close()))
+			require.Zero(t, ended())
+		}
+	})
+}
+
+func TestPanicEndsOnlyItsConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, c, ended := piped(t, auth.Server)
+		_, err := c.Write(deflate(new(get("s", 1)).Frame())) // there is no gate
+		require.NoError(t, err)
+		_, err = readFrame(c)
+		require.ErrorIs(t, err, io.EOF)
+		require.Zero(t, ended())
+	})
 }
