@@ -108,9 +108,9 @@ func (s *session) single(m *aerospike.Message) {
 	}
 	s.one[0] = c
 	s.run(s.one[:], nil, m.Timeout)
-	begin := len(s.out)
-	s.out = append(aerospike.AppendFrameHeader(s.out, aerospike.TypeMessage), c.answer...)
-	aerospike.EndFrame(s.out, begin)
+	begin := s.beginFrame()
+	s.out = append(s.out, c.answer...)
+	s.endFrame(begin)
 }
 
 // read parses and validates c.request. It returns OK if the command can be executed. The digest and
@@ -153,7 +153,7 @@ func appendStored(dst, digest []byte) []byte {
 }
 
 const (
-	// ownTimeout is that of requests which say none.
+	// ownTimeout applies to requests whose timeout is 0, as the protocol prescribes.
 	ownTimeout = time.Second
 	// lookAgain is the pause between two tries.
 	lookAgain = 20 * time.Millisecond

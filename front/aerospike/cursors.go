@@ -16,7 +16,7 @@ type cursors struct {
 	after  map[uint16][]byte
 }
 
-// set wants a partition behind an entry; nil = from the start.
+// set marks a partition as wanted, to be resumed after an index entry, or from the start if that is nil.
 func (p *cursors) set(slot uint16, after []byte) {
 	if wanted := &p.wanted[slot/slotsPerPartition]; !*wanted {
 		*wanted = true
@@ -35,7 +35,7 @@ func (p *cursors) get(slot uint16) (after []byte, wanted bool) {
 	return p.after[slot], p.wanted[slot/slotsPerPartition]
 }
 
-// in lists those among some slots, in order.
+// in yields the first slot of each wanted partition in s, in order.
 func (p *cursors) in(s key.Slots) iter.Seq[uint16] {
 	return func(yield func(uint16) bool) {
 		for slot := endOfPartition(s.From); slot < s.To; slot += slotsPerPartition {
@@ -46,7 +46,7 @@ func (p *cursors) in(s key.Slots) iter.Seq[uint16] {
 	}
 }
 
-// first is the lowest, of at least one.
+// first returns the slot of the lowest wanted partition. There must be one.
 func (p *cursors) first() uint16 {
 	for slot := range p.in(key.AllSlots) {
 		return slot
@@ -54,7 +54,7 @@ func (p *cursors) first() uint16 {
 	return 0
 }
 
-// forget leaves out those among some slots.
+// forget marks the partitions in s as no longer wanted.
 func (p *cursors) forget(s key.Slots) {
 	for slot := range p.in(s) {
 		p.wanted[slot/slotsPerPartition] = false

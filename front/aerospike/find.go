@@ -106,10 +106,10 @@ func (f *find) run() error {
 }
 
 // tellUnavailable reports the wanted partitions of the current shard as unavailable and gives them
-// up. In such a message the generation field carries the partition number.
+// up.
 func (f *find) tellUnavailable() {
 	for slot := range f.cursors.in(f.part) {
-		f.session.reply(&aerospike.Message{Info3: aerospike.Info3PartitionDone, Result: aerospike.Unavailable, Generation: uint32(slot) / slotsPerPartition})
+		f.session.unavailable(uint32(slot) / slotsPerPartition)
 	}
 	f.cursors.forget(f.part)
 }

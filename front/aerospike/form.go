@@ -49,7 +49,7 @@ const (
 	noBin = "\x00"
 )
 
-// readForm: without operations a read wants all bins, or none.
+// readForm validates a read. The flags for all bins and for none replace its operations.
 func (c *command) readForm() uint8 {
 	m := &c.request
 	switch {
@@ -66,7 +66,7 @@ func (c *command) readForm() uint8 {
 	return aerospike.OK
 }
 
-// kind is what the form of a request depends on.
+// kind holds the properties of an operation that decide in which requests it may appear.
 type kind uint8
 
 const (
@@ -74,7 +74,7 @@ const (
 	needsStored                  // makes no sense on a record that is replaced
 )
 
-// kinds has those of the codes of operations that there are.
+// kinds is indexed by operation code. Plain writes and unknown codes have no properties.
 var kinds = [256]kind{
 	bins.OpRead:       isRead,
 	bins.OpCDTRead:    isRead,

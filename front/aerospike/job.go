@@ -105,8 +105,7 @@ func (j *job) command(digest, set []byte) *command {
 	c.request.Fields, c.request.FieldCount = aerospike.AppendField(nil, aerospike.FieldSet, set), 1
 	for _, t := range []aerospike.FieldType{aerospike.FieldNamespace, aerospike.FieldModule, aerospike.FieldFunction, aerospike.FieldArguments} {
 		if value := j.request.Fields.Get(t); value != nil {
-			c.request.Fields = aerospike.AppendField(c.request.Fields, t, value)
-			c.request.FieldCount++
+			c.request.AddField(t, value)
 		}
 	}
 	if code := c.read(digest, j.request.Fields.Get(aerospike.FieldFilter)); code != aerospike.OK {

@@ -166,7 +166,9 @@ func (q *query) send(p piece) error {
 		case sent:
 			q.piece.From, q.last, q.retry = endOfPartition(q.part.To), q.last[:0], gate.Retry{}
 		case q.code == aerospike.OK && !q.again():
-			q.unavailable()
+			for p := q.piece.From / slotsPerPartition; p*slotsPerPartition < q.piece.To; p++ {
+				q.session.unavailable(p)
+			}
 			return nil
 		}
 	}
@@ -269,11 +271,9 @@ func (q *query) sendPage() error {
 	return s.flush()
 }
 
-// unavailable tells the client which partitions it must ask another node for.
-func (q *query) unavailable() {
-	for p := q.piece.From / slotsPerPartition; p*slotsPerPartition < q.piece.To; p++ {
-		q.session.reply(&aerospike.Message{Info3: aerospike.Info3PartitionDone, Result: aerospike.Unavailable, Generation: p})
-	}
+// unavailable hands a partition back to the client. The generation field carries its number.
+func (s *session) unavailable(partition uint32) {
+	s.reply(&aerospike.Message{Info3: aerospike.Info3PartitionDone, Result: aerospike.Unavailable, Generation: partition})
 }
 
 // Query implements gate.Caller.

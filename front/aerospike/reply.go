@@ -76,7 +76,7 @@ func (c *command) reply(o *kv.Operated) {
 		return
 	}
 	n := c.appendResults(o.Results)
-	c.answer[aerospike.MessageHeaderLen-2], c.answer[aerospike.MessageHeaderLen-1] = byte(n>>8), byte(n)
+	binary.BigEndian.PutUint16(c.answer[aerospike.MessageHeaderLen-2:], uint16(n))
 }
 
 // appendResults encodes results, which are in operation order, and returns how many it wrote. With

@@ -58,7 +58,7 @@ type session struct {
 	// sink takes the answers of a session without a connection, see walk.
 	sink func(frames []byte) error
 
-	one     [1]*command    // the commands of a request that is none but one
+	one     [1]*command    // backs the command list of a single-record request, to save an allocation
 	running sync.WaitGroup // commands under way
 
 	stopping atomic.Bool

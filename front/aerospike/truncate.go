@@ -116,10 +116,10 @@ func (s *session) truncateShards(namespace, set string, before uint64) string {
 	right, _ := s.truncateRight(namespace, set) // the gate asks again
 	var drops []*drop
 	for _, t := range s.front.o.Gate.Tables(setting.ModelBins) {
+		if t.ID != id {
+			continue
+		}
 		for _, led := range t.Led {
-			if t.ID != id {
-				continue
-			}
 			d := &drop{anyCaller: anyCaller{session: s}, write: kv.Drop{Slots: led, BeforeMS: before, Set: []byte(set)}}
 			d.pass.Bind(s.front.o.Gate, d)
 			s.running.Add(1)

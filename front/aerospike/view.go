@@ -16,8 +16,8 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// slotsPerPartition: a partition of these clients is a range of slots, so that it lies in
-// one shard however often shards split.
+// slotsPerPartition is the number of slots that a partition stands for. Its records all use the first
+// of them, so they stay in one shard however often shards split.
 const slotsPerPartition = key.SlotCount / aerospike.Partitions
 
 // slotsOf are those of a partition. Its records are all in the first.
@@ -120,7 +120,7 @@ func (v *view) replicas() string {
 func bitmap(led []key.Slots) []byte {
 	b := make([]byte, aerospike.Partitions/8)
 	for _, s := range led {
-		for p := (s.From + slotsPerPartition - 1) / slotsPerPartition; p*slotsPerPartition < s.To; p++ {
+		for p := endOfPartition(s.From) / slotsPerPartition; p*slotsPerPartition < s.To; p++ {
 			b[p/8] |= 0x80 >> (p % 8)
 		}
 	}

@@ -66,7 +66,7 @@ func (w *watches) up(peers []Peer) []Peer {
 	})
 }
 
-// always is closed.
+// always is a closed channel. It stands in for watch.tried while there is no probe to wait for.
 var always = func() chan struct{} { c := make(chan struct{}); close(c); return c }()
 
 // tried is closed once it is known whether a server answers.
