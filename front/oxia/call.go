@@ -218,7 +218,7 @@ func (c *shardRequest) Query(key.Slots) (kv.Query, error) {
 func (c *shardRequest) Written(out kv.Outcome) {
 	switch c.out = out; out.Status {
 	case kv.OK:
-		if len(out.Steps) == 0 || len(out.Steps) > len(c.write.Steps) { // it has the name of another write
+		if !outcomesFit(c.write.Steps, out.Steps) {
 			c.err = kv.ErrInvalid
 		}
 	case kv.Late:
@@ -226,6 +226,22 @@ func (c *shardRequest) Written(out kv.Outcome) {
 	default:
 		c.err = kv.ErrInvalid
 	}
+}
+
+// outcomesFit reports whether outcomes can be those of steps. They need not be: a client that
+// reuses the id of a write (kv.Once) is given the stored outcomes of the other one.
+func outcomesFit(steps []kv.Step, outcomes []kv.StepOutcome) bool {
+	last := len(outcomes) - 1
+	if last < 0 || last >= len(steps) {
+		return false
+	}
+	for i := range outcomes {
+		if steps[i].Act == kv.ActOpenSession && steps[i].Session > 0 && outcomes[i].Session == 0 {
+			return false // sessions.note would change the timeout of session 0, whoever owns it
+		}
+	}
+	_, stopped := steps[last].Rest(&outcomes[last])
+	return stopped || last == len(steps)-1
 }
 
 // Found implements gate.Caller.

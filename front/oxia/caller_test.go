@@ -91,3 +91,55 @@ func TestStrangerMayNotSendMuch(t *testing.T) {
 		})
 	}
 }
+
+func (n *node) changeRules(steps ...auth.Change) {
+	next, err := n.Rules.Load().With(auth.Change{Do: auth.DoAll, Steps: steps})
+	require.NoError(n.t, err)
+	n.Rules.Store(next)
+}
+
+func (n *node) limit(user string, q auth.QuotaChange) {
+	n.changeRules(auth.Change{Do: auth.DoCreateRole, Role: "few", Quota: q}, auth.Change{Do: auth.DoGrant, User: user, Role: "few", Tables: "*"})
+}
+
+func TestTokenHoldsForItsCallOnly(t *testing.T) {
+	n, root := alone(t)
+	n.changeRules(auth.Change{Do: auth.DoAddToken, User: "ada", Hash: auth.HashToken("arion_1")},
+		auth.Change{Do: auth.DoGrant, User: auth.Anonymous, Role: "reader", Tables: "t"})
+	nobody := n.dial("")
+	ada := nobody
+	ada.ctx = metadata.AppendToOutgoingContext(ada.ctx, "authorization", "Bearer arion_1")
+	ada.write(puts("a"))
+	require.Equal(t, codes.Unauthenticated, status.Code(nobody.try(puts("a"))), "a proxy may share the connection")
+	require.Equal(t, []string{"a"}, nobody.list(bounds{}))
+
+	s := ada.subscribe(nil)
+	n.changeRules(auth.Change{Do: auth.DoDropTokens, User: "ada"})
+	root.write(puts("b"))
+	require.Equal(t, unavailable, infoOf(errorOf(drain(s, nil))).GetReason(), "the client is to come back with its next token")
+}
+
+func TestClosedConnectionMakesRoomInTheQuota(t *testing.T) {
+	n, first := alone(t)
+	n.limit("ada", auth.QuotaChange{Connections: new(uint32(1))})
+	cc, second := n.connect("ada"), n.dial("ada")
+	first.OxiaClientClient = wire.NewOxiaClientClient(cc)
+	first.write(puts("a"))
+	require.Equal(t, codes.ResourceExhausted, status.Code(second.try(puts("a"))))
+	require.NoError(t, cc.Close())
+	n.Await("the slot", func() bool { return n.Guard.Connections("ada") == 0 })
+	second.write(puts("a"))
+}
+
+func TestUsedUpQuotaEndsNoSession(t *testing.T) {
+	leader, other := pair(t, gatetest.Options{})
+	leader.dial("root").write(only(&wire.PutRequest{Key: "a", Value: make([]byte, 5_000)}))
+	id := leader.dial("ada").session()
+	for _, n := range []*node{leader, other} {
+		n.limit("ada", auth.QuotaChange{Bytes: new(uint32(1))})
+		c := n.dial("ada")
+		c.values(gets("a")...)
+		require.False(t, n.Guard.Meter(gatetest.User("ada")).Take(false, 0, time.Now()), "the server that was asked counts the answer")
+		require.NoError(t, c.beat(id))
+	}
+}

@@ -207,10 +207,11 @@ func written(q *wire.WriteRequest, steps []kv.StepOutcome) (*wire.WriteResponse,
 	for i := range steps {
 		s := &steps[i]
 		code, ok := statuses[s.Status]
-		if !ok {
-			return nil, status.Errorf(codes.InvalidArgument, "the sequence %q cannot go on: its last key has more numbers than there are deltas, or one would get too large", q.Puts[i].Key)
-		}
 		switch {
+		case !ok && i >= len(q.Puts):
+			return nil, status.Errorf(codes.Internal, "a delete ended with the status %v", s.Status)
+		case !ok:
+			return nil, status.Errorf(codes.InvalidArgument, "the sequence %q cannot go on: its last key has more numbers than there are deltas, or one would get too large", q.Puts[i].Key)
 		case i < len(q.Puts):
 			out.Puts = append(out.Puts, putResponse(code, s))
 		case i < len(q.Puts)+len(q.Deletes):
