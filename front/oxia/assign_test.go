@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/test/gatetest"
@@ -72,4 +73,17 @@ func TestAssignmentsFollowTheMetas(t *testing.T) {
 	}
 	n.dropped.Store(true)
 	require.Equal(t, noNamespace, infoOf(errorOf(streams[4].Recv())).GetReason())
+}
+
+func TestClientsAreToldApartByTheirAgents(t *testing.T) {
+	s := &service{routes: &routes{self: "db:1"}}
+	for agent, want := range map[string]audience{
+		"grpc-go/1.75.0":                      {},
+		"grpc-java-netty/1.72.0":              {},
+		"grpc-node-js/1.13.4":                 {noRetry: true},
+		"shop grpc-python/1.74.0 grpc-c/49.0": {noRetry: true, python: true},
+	} {
+		want.self, want.bound = "db:1", true
+		require.Equal(t, want, s.audience(metadata.NewIncomingContext(t.Context(), metadata.Pairs("user-agent", agent, ":authority", "db:6648"))), agent)
+	}
 }

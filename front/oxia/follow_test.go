@@ -3,7 +3,9 @@ package oxia
 import (
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
@@ -107,5 +109,36 @@ func TestCloseSendsEndlessStreamsElsewhere(t *testing.T) {
 	n.service.close()
 	for _, err := range []error{errorOf(changes.Recv()), errorOf(writes.Recv()), errorOf(shards.Recv())} {
 		require.Equal(t, codes.Unavailable, status.Code(err))
+	}
+}
+
+func TestNotificationsAreKeptForAnHour(t *testing.T) {
+	t.Parallel()
+	var skew atomic.Int64
+	c := serve(t, gatetest.Options{Skew: func() time.Duration { return time.Duration(skew.Load()) }}).dial("root")
+	var last *wire.Version
+	for i, k := range []string{"old", "kept", "new"} {
+		skew.Store(int64(i) * int64(40*time.Minute))
+		last = c.write(puts(k)).Puts[0].Version
+	}
+	require.Equal(t, []string{"kept"}, keysOf(receive(t, c.subscribe(new(int64(-1))))))
+
+	// An offset of a whole namespace is a time, and what was written just before it comes again.
+	offset := (int64(last.ModifiedTimestamp) + overlap.Milliseconds()) * wholeStep
+	got := receive(t, c.at(wholePartition).subscribe(&offset))
+	require.Equal(t, []string{"new"}, keysOf(got))
+	require.Equal(t, last.ModifiedTimestamp, got.Timestamp)
+}
+
+func TestSubscribersBeyondTheWaitingOnesAreServedToo(t *testing.T) {
+	leader, other := pair(t, gatetest.Options{})
+	for _, n := range []*node{leader, other} {
+		require.True(t, n.service.waiting.TryAcquire(maxWaiting))
+		c := n.dial("root")
+		s := c.subscribe(nil)
+		for _, k := range []string{"a", "b"} {
+			c.write(puts(k))
+			require.Equal(t, []string{k}, keysOf(receive(t, s)))
+		}
 	}
 }

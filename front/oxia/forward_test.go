@@ -106,3 +106,49 @@ func TestPartitionIndexDoesNotChooseTheTable(t *testing.T) {
 	require.Equal(t, code.ObjectNotFound, code.Of(err))
 	require.Empty(t, c.list(bounds{}))
 }
+
+func TestFramedCallsThatMakeNoSense(t *testing.T) {
+	n, c := alone(t)
+	call := func(name string, arg, result frame.Message) code.Code {
+		return code.Of(n.pool.CallPartition(t.Context(), n.address, frame.Header{Name: name, AppID: gatetest.Table}, arg, result))
+	}
+	records := key.AppendRow(nil, 0, key.RowRecord)
+	for name, w := range map[string]kv.Write{
+		"a raw row": &kv.Put{Key: key.AppendStored(nil, nil, []byte("k"))},
+		"a wipe":    &kv.Wipe{Slots: key.AllSlots, WipeRule: kv.WipeRule{What: kv.WipeAll}},
+		"no step":   &kv.Update{},
+		"no text":   &kv.Update{Steps: []kv.Step{putStep(&wire.PutRequest{Key: "\xfe"})}},
+	} {
+		require.Equal(t, code.InvalidParameters, call(frame.RPCArionUpdate, &arion.UpdateRequest{Update: w.AppendTo(nil)}, arion.NewUpdateResponse()), name)
+	}
+	for name, q := range map[string]*arion.RangeRequest{
+		"short start":          {Lower: records[1:]},
+		"short end":            {Lower: records, Upper: records[1:]},
+		"record as heartbeat":  {Lower: key.AppendNumbered(nil, 0, key.RowRecord, 1), Renew: true}, // it would be read without quota
+		"heartbeat without id": {Lower: key.AppendRow(nil, 0, key.RowSession), Renew: true},
+	} {
+		require.Equal(t, code.InvalidParameters, call(frame.RPCArionRange, q, arion.NewRangeResponse()), name)
+	}
+	require.Empty(t, c.list(bounds{}))
+}
+
+// Arion's own client knows neither the slot of a partition nor the time of the cluster.
+func TestServerCompletesFramedCalls(t *testing.T) {
+	t.Parallel()
+	n := serve(t, gatetest.Options{Shards: 2})
+	h := frame.Header{Name: frame.RPCArionUpdate, AppID: gatetest.Table, PartitionIndex: 1}
+	update := func(once kv.Once) code.Code {
+		u := kv.Update{Once: once, Steps: []kv.Step{putStep(nextOf("q").Puts[0])}}
+		return code.Of(n.pool.CallPartition(t.Context(), n.address, h, &arion.UpdateRequest{Update: u.AppendTo(nil)}, arion.NewUpdateResponse()))
+	}
+	for range 2 {
+		require.Equal(t, code.OK, update(kv.Once{ID: [2]uint64{1}}))
+	}
+	require.Equal(t, code.Timeout, update(kv.Once{ID: [2]uint64{2}, UntilMS: 1}), "too late to tell whether it is a repetition")
+
+	h.Name = frame.RPCArionRange
+	all, got := &arion.RangeRequest{Lower: key.AppendRow(nil, 0, key.RowRecord), Upper: key.RowEnd(0, key.RowRecord), MaxRows: -1, MaxBytes: -1}, arion.NewRangeResponse()
+	require.NoError(t, n.pool.CallPartition(t.Context(), n.address, h, all, got))
+	require.Len(t, got.Rows, 1)
+	require.Empty(t, n.dial("root").list(bounds{}), "the other partition")
+}

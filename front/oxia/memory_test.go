@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -132,4 +133,35 @@ func TestAccountsComeOutEven(t *testing.T) {
 	require.Eventually(t, func() bool { return m.bytes.Used() > messageBytes }, time.Minute, time.Millisecond, "unread answers count")
 	cancel()
 	require.Eventually(t, func() bool { return m.bytes.Used() == 0 && m.calls.Used() == callBytes }, time.Minute, time.Millisecond)
+}
+
+func TestSlowReaderIsNotTakenForAStalledOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, cut := newMemory(1<<20), false
+		a := m.open(func(int64) { cut = true })
+		time.Sleep(time.Hour) // idle, with nothing held
+		a.add(1 << 20)
+		for range 5 {
+			time.Sleep(stallTime)
+			m.reclaim(time.Now())
+			require.False(t, cut)
+			a.add(-1)
+		}
+		time.Sleep(stallTime + 1)
+		a.add(1) // to send more is no progress
+		m.reclaim(time.Now())
+		require.True(t, cut)
+	})
+}
+
+func TestWaitingReadGetsTheMemoryOfAStalledConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, began := newMemory(1<<20), time.Now()
+		m.open(func(int64) {}).addAnswer(1 << 20)
+		r := &reservation{account: m.open(nil), weight: 1}
+		require.False(t, r.admit(pageBytes))
+		require.NoError(t, r.await(t.Context()))
+		require.WithinRange(t, time.Now(), began.Add(stallTime), began.Add(stallTime+2*reclaimEvery))
+		require.True(t, r.admit(pageBytes))
+	})
 }

@@ -2,6 +2,7 @@ package oxia
 
 import (
 	"context"
+	"net/netip"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -149,5 +150,43 @@ func TestCancelledRequestSpoilsNoOther(t *testing.T) {
 		_, err := r.byName(ctx, "a", routeLife)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		requireTable(t, r, "a", 1)
+	})
+}
+
+// answering is a meta server that always describes a table in the same way.
+type answering struct {
+	Caller
+	config admin.QueryCfgResponse
+}
+
+func (a answering) Call(_ context.Context, _, _ string, _, result frame.Message) error {
+	*result.(*admin.QueryCfgResponse) = a.config
+	return nil
+}
+
+func TestHostNamesArePreferredToNumbers(t *testing.T) {
+	number, name := new(base.RPCAddressOf(netip.MustParseAddrPort("10.0.0.1:1"))), &base.HostPort{Host: "db", Port: 1, Kind: base.HostPortSingle}
+	meta := answering{config: admin.QueryCfgResponse{Err: base.ErrorCodeOf(code.OK), PartitionCount: 3, Partitions: []*admin.PartitionConfiguration{
+		{Pid: &base.Gpid{PartitionIndex: 1}, Primary: number},
+		{Pid: &base.Gpid{}, Primary: number, HpPrimary: name, Secondaries: []*base.RPCAddress{number, number}, HpSecondaries: []*base.HostPort{name}},
+		{Primary: number}, {Pid: &base.Gpid{PartitionIndex: 3}}, {Pid: &base.Gpid{PartitionIndex: -1}}, // these name no partition
+	}}}
+	n, err := newRoutes(Options{Pool: meta, Metas: []string{"m"}}).query("t")
+	require.NoError(t, err)
+	require.Equal(t, []string{"db:1", "10.0.0.1:1", ""}, n.leaders)
+	require.Equal(t, [][]string{{"db:1", "10.0.0.1:1"}, nil, nil}, n.others)
+
+	meta.config.Err = base.ErrorCodeOf(code.BusyCreating)
+	_, err = newRoutes(Options{Pool: meta, Metas: []string{"m"}}).query("t")
+	require.ErrorIs(t, err, errNoMeta, "clients would take errNoNamespace for final")
+}
+
+func TestRouteOfADroppedTableIsForgotten(t *testing.T) {
+	withRoutes(t, func(t *testing.T, r *routes, m *fakeMetas) {
+		requireTable(t, r, "a", 1)
+		m.change(func() { m.tables["a"] = 2 })
+		time.Sleep(idleAge)
+		require.ErrorIs(t, errorOf(r.byShard(t.Context(), shardOf(1, 0))), errNoNamespace, "its heir has other shards")
+		require.Empty(t, r.tables)
 	})
 }

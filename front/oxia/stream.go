@@ -39,6 +39,10 @@ type writeStream struct {
 	led, moved bool // this server has led the shard; and another one has since
 }
 
+func (s *service) newWriteStream(stream grpc.BidiStreamingServer[wire.WriteRequest, wire.WriteResponse], shard shardID) *writeStream {
+	return &writeStream{service: s, stream: stream, shard: shard, pending: make(chan write, maxPending), room: semaphore.NewWeighted(maxPendingBytes)}
+}
+
 // WriteStream answers requests in their order: that is how clients tell the answers apart.
 func (s *service) WriteStream(stream grpc.BidiStreamingServer[wire.WriteRequest, wire.WriteResponse]) error {
 	id, err := shardOfHeader(stream.Context())
@@ -49,7 +53,7 @@ func (s *service) WriteStream(stream grpc.BidiStreamingServer[wire.WriteRequest,
 	if err != nil {
 		return err
 	}
-	w := &writeStream{service: s, stream: stream, shard: shard, pending: make(chan write, maxPending), room: semaphore.NewWeighted(maxPendingBytes)}
+	w := s.newWriteStream(stream, shard)
 	go func() { // ends with the stream's context
 		defer close(w.pending)
 		w.err = w.receive()

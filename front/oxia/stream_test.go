@@ -1,20 +1,24 @@
 package oxia
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -83,5 +87,80 @@ func TestStreamNeedsItsHeaders(t *testing.T) {
 		"header namespace": {"shard-id": {"1"}}, "header shard-id": {"namespace": {"t"}}, "no number": {"namespace": {"t"}, "shard-id": {"x"}},
 	} {
 		require.ErrorContains(t, errorOf(shardOfHeader(metadata.NewIncomingContext(t.Context(), md))), problem)
+	}
+}
+
+// recording is a stream that keeps what is sent on it.
+type recording struct {
+	grpc.BidiStreamingServer[wire.WriteRequest, wire.WriteResponse]
+	ctx      context.Context
+	request  *wire.WriteRequest // what Recv returns, again and again
+	received atomic.Int32
+	sent     []*wire.WriteResponse
+}
+
+func (r *recording) Context() context.Context { return r.ctx }
+
+func (r *recording) Recv() (*wire.WriteRequest, error) {
+	r.received.Add(1)
+	return r.request, nil
+}
+
+func (r *recording) Send(m *wire.WriteResponse) error {
+	r.sent = append(r.sent, m)
+	return nil
+}
+
+// answerTogether handles requests as if they had arrived at once on a stream of the user.
+func (n *node) answerTogether(user string, requests ...*wire.WriteRequest) ([]*wire.WriteResponse, error) {
+	var writes []write
+	for _, q := range requests {
+		writes = append(writes, write{request: q, bytes: proto.Size(q)})
+	}
+	stream := &recording{ctx: context.WithValue(n.t.Context(), asker{}, gatetest.User(user))}
+	err := n.service.newWriteStream(stream, shardOf(gatetest.Table, 0)).answer(writes)
+	return stream.sent, err
+}
+
+func TestGatheredRequestsKeepTheirOwnAnswersAndNotifications(t *testing.T) {
+	n, c := alone(t)
+	s := c.subscribe(nil)
+	got, err := n.answerTogether("root", puts(), puts("b", "a"), deletes("a"), deletes("a"), puts())
+	require.NoError(t, err)
+	require.Len(t, got, 5)
+	require.EqualValues(t, 1, got[1].Puts[1].Version.VersionId)
+	require.Equal(t, wire.Status_OK, got[2].Deletes[0].Status)
+	require.Equal(t, wire.Status_KEY_NOT_FOUND, got[3].Deletes[0].Status)
+	c.write(puts("next"))
+	for _, want := range [][]string{nil, {"a", "b"}, {"a"}, nil, nil, {"next"}} {
+		require.Equal(t, want, keysOf(receive(t, s)))
+	}
+}
+
+func TestGatheredRequestsAreJudgedOneByOne(t *testing.T) {
+	n, c := alone(t)
+	n.Set(setting.MaxValueSize, "1048576")
+	large := func(k string) *wire.WriteRequest { return only(&wire.PutRequest{Key: k, Value: make([]byte, 600<<10)}) }
+	got, err := n.answerTogether("ada", large("a1"), large("a2"))
+	require.NoError(t, err, "only their sum is too large")
+	require.Len(t, got, 2)
+	got, err = n.answerTogether("ada", deletesRange("a1", "a9"), puts("secret"), puts("a3"))
+	require.Equal(t, codes.PermissionDenied, status.Code(err))
+	require.Len(t, got, 1)
+	require.Empty(t, c.list(bounds{}))
+}
+
+func TestStreamReadsOnlySoFarAhead(t *testing.T) {
+	for size, want := range map[int]int{0: maxPending, maxPendingBytes / 4: 3, 2 * maxPendingBytes: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			stream := &recording{ctx: t.Context(), request: only(&wire.PutRequest{Value: make([]byte, size)})}
+			w := new(service).newWriteStream(stream, 0)
+			go w.receive() // until the test ends
+			synctest.Wait()
+			require.EqualValues(t, want+1, stream.received.Load(), "one waits for room")
+			taken := len(w.gather(<-w.pending))
+			synctest.Wait()
+			require.EqualValues(t, taken+want+1, stream.received.Load())
+		})
 	}
 }
