@@ -72,7 +72,7 @@ func (g *Gate) awaitChanges(ctx context.Context, f Follow) (Changes, error) {
 			}
 		} else if err != nil || f.Copy || out.At != f.After || ctx.Err() != nil {
 			if !f.Afford(len(out.Page)) {
-				err = kv.ErrBusy
+				return Changes{}, kv.ErrBusy
 			}
 			meter.Answered(len(out.Page), time.Now())
 			return Changes{out, slots, r.Table().Settings.Model}, err

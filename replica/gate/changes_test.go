@@ -83,3 +83,31 @@ func TestWhatIsTakenFromAnotherCluster(t *testing.T) {
 		require.Equal(t, tc.want == nil, get("bob", "apple").at(t, n).value == "v", tc)
 	}
 }
+
+func TestQuotaCountsOnlyChangesThatAreSent(t *testing.T) {
+	n := node(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600"}})
+	present, err := n.Gate.Changes(t.Context(), follow("bob", feed.Position{}))
+	require.NoError(t, err)
+	put("root", "a", spree).at(t, n)
+	for i, want := range []error{kv.ErrBusy, nil, auth.ErrQuota} {
+		f := follow("fay", present.At)
+		f.Afford = func(int) bool { return i > 0 }
+		_, err := n.Gate.Changes(t.Context(), f)
+		require.ErrorIs(t, err, want, i)
+	}
+}
+
+func TestFollowerOfChangesLearnsOfASplit(t *testing.T) {
+	n := node(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600"}})
+	before, err := n.Gate.Changes(t.Context(), follow("bob", feed.Position{}))
+	require.NoError(t, err)
+	require.Equal(t, key.AllSlots, before.Slots)
+	n.Split()
+	f := follow("bob", before.At)
+	after, err := n.Gate.Changes(t.Context(), f)
+	require.NoError(t, err)
+	require.Equal(t, key.Slots{To: gatetest.SplitSlot}, after.Slots)
+	f.Slot = gatetest.SplitSlot
+	_, err = n.Gate.Changes(t.Context(), f)
+	require.ErrorIs(t, err, kv.ErrForeign)
+}

@@ -65,6 +65,7 @@ func (g *Gate) duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 		err = fmt.Errorf("%w: the clock of the cluster that sends is ahead by %v, and more than %v is not taken; to wait no longer, mend the clock, write its records again, then dup rm and dup add", kv.ErrBusy, time.Duration(w.LatestMS()-now)*time.Millisecond, maxAhead)
 	}
 	if err != nil {
+		g.guard.Meter(who).Refund(true, size) // the sender will try again
 		done(out, err)
 		return
 	}
