@@ -102,8 +102,13 @@ func (c *Console) allEntities() []entity {
 	out := []entity{c.serverEntity(), c.diskEntity()}
 	out = append(out, c.profilerEntities()...)
 	replicas, _ := c.replicas(nil)
+	counted := map[int32]bool{}
 	for _, r := range replicas {
-		out = append(out, replicaEntity(r))
+		e := replicaEntity(r)
+		if r.Leading() && !counted[r.table] {
+			e.Metrics, counted[r.table] = append(e.Metrics, throttled(r)...), true
+		}
+		out = append(out, e)
 	}
 	return out
 }
@@ -164,23 +169,21 @@ func replicaEntity(r shown) entity {
 		add("rdb_memtable_mem_usage_bytes", st.MemtableBytes)
 		add("rdb_index_and_filter_blocks_mem_usage_bytes", st.TableReaderBytes)
 	}
-	if r.Leading() {
-		addThrottled(r, add)
-	}
 	return e
 }
 
-// addThrottled gives the counts of the table on this node, divided among the
-// replicas that lead, so that the tools' sums come out right.
-func addThrottled(r shown, add func(string, any)) {
-	n := max(uint64(r.Throttle.Leaders()), 1)
+// throttled returns the counts of r's whole table on this node. The tools add up the leaders of a
+// table, so only one of them may show these.
+func throttled(r shown) []map[string]any {
 	c := &r.Throttle.Counts
-	add("throttling_delayed_write_requests", c.Write.Delayed.Load()/n)
-	add("throttling_rejected_write_requests", c.Write.Rejected.Load()/n)
-	add("throttling_delayed_read_requests", c.Read.Delayed.Load()/n)
-	add("throttling_rejected_read_requests", c.Read.Rejected.Load()/n)
-	add("throttling_delayed_backup_requests", c.Backup.Delayed.Load()/n)
-	add("throttling_rejected_backup_requests", c.Backup.Rejected.Load()/n)
+	return []map[string]any{
+		value("throttling_delayed_write_requests", c.Write.Delayed.Load()),
+		value("throttling_rejected_write_requests", c.Write.Rejected.Load()),
+		value("throttling_delayed_read_requests", c.Read.Delayed.Load()),
+		value("throttling_rejected_read_requests", c.Read.Rejected.Load()),
+		value("throttling_delayed_backup_requests", c.Backup.Delayed.Load()),
+		value("throttling_rejected_backup_requests", c.Backup.Rejected.Load()),
+	}
 }
 
 // latencyMetric is the histogram of internal/rpc.
