@@ -80,3 +80,93 @@ func TestCopyTellsNoHiddenKey(t *testing.T) {
 	}
 	require.Equal(t, 20, shown)
 }
+
+func TestFenceOfRecordWrites(t *testing.T) {
+	f := fence{auth.ReadableParts([]string{"eu:*", "own"}), setting.ModelRecords, "ada"}
+	for hashKey, want := range map[string]bool{"eu:": true, "eu:7": true, "own": true, "eu": false, "owner": false, "": false} {
+		h := []byte(hashKey)
+		k := key.AppendStored(nil, h, []byte("eu:7")) // a sort key names no part
+		for _, w := range []kv.Write{&kv.Put{Key: k}, &kv.Remove{Key: k}, &kv.Add{Key: k}, &kv.Mutate{HashKey: h}, &kv.Txn{HashKey: h}} {
+			require.Equal(t, want, f.admitsWrite(w), "%T of %q", w, hashKey)
+		}
+		for _, kind := range []feed.Kind{feed.Put, feed.Remove} {
+			require.Equal(t, want, f.showsChange(&feed.Change{Kind: kind, Key: k}), hashKey)
+		}
+	}
+	for _, w := range []kv.Write{&kv.Duplicate{}, &kv.Drop{Set: []byte("own")}, &kv.Put{Key: []byte("own")}, nil} {
+		require.False(t, f.admitsWrite(w), "%T", w)
+	}
+	require.False(t, f.admitsQuery(&kv.Find{}), "nothing would filter its rows")
+	require.True(t, f.showsChange(&feed.Change{Kind: feed.Wipe}), "or a follower would keep what is gone")
+}
+
+// keysUpTo returns all keys of at most n characters out of "/ab".
+func keysUpTo(n int) []string {
+	keys := []string{""}
+	for i := 0; len(keys[i]) < n; i++ {
+		keys = append(keys, keys[i]+"/", keys[i]+"a", keys[i]+"b")
+	}
+	return keys
+}
+
+// No range that is admitted holds a key of others, and none that holds an own key is kept secret.
+func TestFenceOfAllShortRanges(t *testing.T) {
+	for _, natural := range []bool{false, true} {
+		var keys [][]byte
+		for _, k := range keysUpTo(4) {
+			if keys = append(keys, key.AppendOrdered(nil, k)); natural {
+				key.Flatten(keys[len(keys)-1])
+			}
+		}
+		slices.SortFunc(keys, bytes.Compare)
+		for _, prefix := range []string{"a", "/a/", "a//"} {
+			checkRanges(t, keys, prefix)
+		}
+	}
+}
+
+func checkRanges(t *testing.T, sorted [][]byte, prefix string) {
+	f, admitted := fence{auth.ReadableParts([]string{prefix + "*"}), setting.ModelOrdered, "ada"}, 0
+	for i, from := range sorted {
+		own := 0
+		for j := i + 1; j < len(sorted); j++ {
+			if bytes.HasPrefix(key.AppendUnordered(nil, sorted[j-1]), []byte(prefix)) {
+				own++
+			}
+			if f.admitsStep(&kv.Step{Act: kv.ActRemoveRange, Key: from, End: sorted[j]}) {
+				admitted++
+				require.Equal(t, j-i, own, "%q to %q for %s*", from, sorted[j], prefix)
+			}
+			if own > 0 && f.ownEvents(kv.AppendEvent(nil, &kv.Event{What: kv.RemovedRange, Key: from, End: sorted[j]})) == nil {
+				t.Fatalf("%s* is not told of %q to %q", prefix, from, sorted[j])
+			}
+		}
+	}
+	require.Positive(t, admitted, prefix)
+}
+
+// Arion's own client can ask for any row of an ordered table.
+func TestFenceOfOrderedRows(t *testing.T) {
+	f := fence{auth.ReadableParts([]string{"a*"}), setting.ModelOrdered, "ada"}
+	own, other := key.AppendOrdered(nil, "a/1"), key.AppendOrdered(nil, "secret")
+	records := slices.Clip(key.AppendRow(nil, 0, key.RowRecord))
+	for name, c := range map[string]struct {
+		row   []byte
+		shown bool
+	}{
+		"own record":           {append(records, own...), true},
+		"other record":         {append(records, other...), false},
+		"entry of own record":  {append(key.AppendIndex(nil, 0, "x", other), own...), true},
+		"entry of other":       {append(key.AppendIndex(nil, 0, "a", own), other...), false},
+		"own session":          {key.AppendNumbered(nil, 0, key.RowSession, uint64(sessionID("ada", 1))), true},
+		"other session":        {key.AppendNumbered(nil, 0, key.RowSession, uint64(sessionID("bob", 1))), false},
+		"what a session owns":  {append(key.AppendNumbered(nil, 0, key.RowOwned, 1), other...), false},
+		"outcome of any write": {key.AppendNumbered(nil, 0, key.RowOnce, 1), false},
+	} {
+		require.Equal(t, c.shown, f.shows(c.row, &kv.Record{}), name)
+		for n := range c.row {
+			require.True(t, !f.hasKey(c.row[:n]) || c.shown, "%d bytes of %s", n, name)
+		}
+	}
+	require.False(t, f.admitsQuery(&kv.Lookup{Prefix: append(records, own...), Keys: [][]byte{other}}))
+}

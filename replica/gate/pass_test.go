@@ -1,12 +1,16 @@
 package gate_test
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/sirupsen/logrus"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
@@ -14,6 +18,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/shard"
@@ -54,14 +59,18 @@ type probe struct {
 
 func (p *probe) Write() (kv.Write, error) { return p.write, nil }
 func (p *probe) Key() ([]byte, error)     { return p.key, nil }
-func (p *probe) Written(out kv.Outcome)   { p.answers, p.version = p.answers+1, out.Version }
-func (p *probe) Rows(r kv.Rows)           { p.answers, p.value = p.answers+1, fmt.Sprint(r.Count) }
-func (p *probe) Refuse(err error)         { p.answers, p.err = p.answers+1, err }
-func (p *probe) End()                     { close(p.ended) }
-func (p *probe) Peer() string             { return "peer" }
-func (p *probe) Overdrawn() bool          { return p.overdrawn }
-func (p *probe) Afford(int) bool          { return !p.broke }
-func (p *probe) Queue(task func())        { p.queued = true; go task() }
+func (p *probe) Written(out kv.Outcome) {
+	p.answers, p.outcome, p.version = p.answers+1, out.Status, out.Version
+}
+func (p *probe) Rows(r kv.Rows) {
+	p.answers, p.outcome, p.value = p.answers+1, r.Status, fmt.Sprint(r.Count)
+}
+func (p *probe) Refuse(err error)  { p.answers, p.err = p.answers+1, err }
+func (p *probe) End()              { close(p.ended) }
+func (p *probe) Peer() string      { return "peer" }
+func (p *probe) Overdrawn() bool   { return p.overdrawn }
+func (p *probe) Afford(int) bool   { return !p.broke }
+func (p *probe) Queue(task func()) { p.queued = true; go task() }
 
 func (p *probe) Found(s kv.Status, r *kv.Record, _ uint32) {
 	p.answers, p.outcome, p.value = p.answers+1, s, string(r.Value)
@@ -283,5 +292,125 @@ func TestParentNeverAnswersForAChildThatDoesNotCome(t *testing.T) {
 	n.Split()
 	for _, p := range []*probe{get("root", upper()), put("root", upper(), "w"), count("root")} {
 		require.ErrorIs(t, p.at(t, n).err, kv.ErrForeign)
+	}
+}
+
+func TestEachDenialHitsOnlyItsKind(t *testing.T) {
+	n := node(t, gatetest.Options{})
+	for action, want := range map[string]error{"timeout": kv.ErrDenied, "reconfig": kv.ErrNotLeader, "standby": gate.ErrStandby} {
+		for kind, hit := range map[string][2]error{"read": {want, nil}, "write": {nil, want}, "all": {want, want}} {
+			n.Set(setting.DenyClients, action+"*"+kind)
+			require.Equal(t, hit[0], get("root", "a").but(func(p *probe) { p.Stale = true }).at(t, n).err, "%s*%s", action, kind)
+			require.Equal(t, hit[0], count("root").at(t, n).err, "%s*%s", action, kind)
+			require.Equal(t, hit[1], put("root", "a", "v").at(t, n).err, "%s*%s", action, kind)
+		}
+	}
+}
+
+func TestSizeLimitLeavesRoomForKeys(t *testing.T) {
+	const limit = 1<<20 + 128<<10
+	n := node(t, gatetest.Options{})
+	sized := func(bytes int) func(*probe) { return func(p *probe) { p.Bytes = bytes } }
+	require.NoError(t, put("root", "a", "fits").but(sized(limit)).at(t, n).err)
+	require.ErrorIs(t, put("root", "a", "does not").but(sized(limit+1)).at(t, n).err, kv.ErrTooLarge)
+	require.Equal(t, "fits", get("root", "a").but(sized(limit+1)).at(t, n).value, "reads have no such limit")
+}
+
+func TestInvalidWriteNeverReachesTheShard(t *testing.T) {
+	n := node(t, gatetest.Options{Follows: true}) // whose shard would refuse it
+	p := put("root", "a", "v").but(func(p *probe) { p.write = &kv.Mutate{HashKey: []byte("a")} }).at(t, n)
+	require.NoError(t, p.err)
+	require.Equal(t, kv.Invalid, p.outcome)
+}
+
+// Fronts pool their passes among all connections.
+func TestPassKeepsNothingOfItsLastRequest(t *testing.T) {
+	n := node(t, gatetest.Options{})
+	reused := new(probe)
+	reused.pass.Bind(n.Gate, reused)
+	for i, step := range []struct {
+		*probe
+		want    string
+		refused bool
+	}{
+		{put("root", "secret", "s"), "", false},
+		{put("ada", "apple", "a"), "", false},
+		{get("ada", "secret"), "", true},
+		{get("bob", "secret"), "s", false},
+		{get("ada", "absent"), "", false},
+		{count("ada"), "1", false},
+		{count("bob"), "2", false},
+		{count("bob").but(func(p *probe) { p.Slots.To = 1 }), "0", false},
+	} {
+		reused.write, reused.key, reused.ended = step.write, step.key, step.ended
+		reused.answers, reused.err, reused.value = 0, nil, ""
+		reused.pass.Enter(step.Request, time.Now())
+		require.Equal(t, step.want, reused.wait(t).value, "step %d", i)
+		require.Equal(t, step.refused, reused.err != nil, "step %d", i)
+	}
+}
+
+// together sends gets as one burst, and returns them once all are answered.
+func together(t *testing.T, n *gatetest.Node, gets ...*probe) []*probe {
+	b := gate.NewBurst(time.Now())
+	for _, p := range gets {
+		p.pass.Bind(n.Gate, p)
+		b.Enter(&p.pass, p.Request)
+	}
+	b.Answer()
+	for _, p := range gets {
+		p.wait(t)
+	}
+	return gets
+}
+
+func staleGet(hashKey string) *probe {
+	return get("root", hashKey).but(func(p *probe) { p.Stale = true })
+}
+
+func TestStaleGetLendsNothingToItsBurst(t *testing.T) {
+	n := node(t, gatetest.Options{Follows: true})
+	got := together(t, n, staleGet("a"), get("root", "a"), staleGet("b"))
+	require.NoError(t, errors.Join(got[0].err, got[2].err))
+	require.ErrorIs(t, got[1].err, kv.ErrNotLeader)
+	require.EqualValues(t, 2, n.Host.Route(gatetest.Table).At(0).Load.Backup.Load())
+}
+
+func TestDiskErrorIsAStatusAndLeavesTheReplicaInService(t *testing.T) {
+	faults := new(faulty.Plan)
+	n := node(t, gatetest.Options{Faults: faults})
+	put("root", "a", "v").at(t, n)
+	for _, op := range []faulty.Op{faulty.Get, faulty.MultiGet, faulty.NewIter} {
+		faults.Add(faulty.Fault{Op: op, Err: errors.New("input/output error")})
+	}
+	for i, p := range append(together(t, n, staleGet("a"), staleGet("b")), get("root", "a").at(t, n), count("root").at(t, n)) {
+		require.NoError(t, p.err, i)
+		require.Equal(t, kv.Unreadable, p.outcome, i)
+	}
+	require.True(t, slices.ContainsFunc(n.Log.AllEntries(), func(e *logrus.Entry) bool { return e.Level == logrus.ErrorLevel }))
+	faults.Clear()
+	require.Equal(t, "v", get("root", "a").at(t, n).value)
+}
+
+func TestCloseLetsARunningScanFinish(t *testing.T) {
+	faults, release := new(faulty.Plan), make(chan struct{})
+	n := node(t, gatetest.Options{Faults: faults})
+	put("root", "a", "v").at(t, n)
+	faults.Add(faulty.Fault{Op: faulty.NewIter, Hook: func() { <-release }})
+	scan := count("root").but(func(p *probe) { p.Stale = true })
+	scan.pass.Bind(n.Gate, scan)
+	scan.pass.Enter(scan.Request, time.Now())
+	assert.Equal(t, "v", get("root", "a").at(t, n).value, "the connection goes on meanwhile")
+	go close(release)
+	n.Gate.Close()
+	require.Equal(t, "1", scan.value)
+}
+
+func TestNoWipeOfATableThatIsSentToPegasus(t *testing.T) {
+	n := node(t, gatetest.Options{Follows: true})
+	for id, want := range map[int]error{0: kv.ErrNotLeader, 2: kv.ErrInvalid} {
+		n.Set(setting.DuplicateTo, setting.DuplicationsText([]setting.Duplication{{ID: 1, Metas: []string{"127.0.0.1:1"}, Table: "t", PegasusID: id}}))
+		wipe := put("root", "", "").but(func(p *probe) { p.write = &kv.Wipe{WipeRule: kv.WipeRule{What: kv.WipeAll}} })
+		require.ErrorIs(t, wipe.at(t, n).err, want)
 	}
 }

@@ -33,3 +33,14 @@ func TestProspectOfParkedRequests(t *testing.T) {
 		require.Equal(t, [2]bool{c.serves, c.soon}, [2]bool{serves, soon}, name)
 	}
 }
+
+func TestNothingIsParkedBeyondTheLimitOrAfterClose(t *testing.T) {
+	q := &parked{passes: make([]*Pass, maxParked-1)}
+	q.busy.Store(true) // so that nobody looks at them
+	require.True(t, q.add(new(Pass)))
+	require.False(t, q.add(new(Pass)))
+	require.Len(t, q.takeAll(nil), maxParked)
+	require.True(t, q.busy.Load(), "new writes must not overtake those that were taken")
+	q.close()
+	require.False(t, q.add(new(Pass)))
+}

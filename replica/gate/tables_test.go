@@ -1,0 +1,50 @@
+package gate_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/test/gatetest"
+)
+
+func TestFrontsSeeOnlyLiveTablesOfTheirModel(t *testing.T) {
+	n := node(t, gatetest.Options{Shards: 2, Envs: map[string]string{"default_ttl": "60"}})
+	seen := func(name string, m setting.Model) []bool {
+		_, found := n.Gate.Table([]byte(name), m)
+		return []bool{found, len(n.Gate.Tables(m)) > 0, len(n.Gate.Led(m)) > 0}
+	}
+	halves := []key.Slots{{To: 0x8000}, {From: 0x8000, To: 0x10000}}
+	require.Equal(t, []gate.Table{{ID: gatetest.Table, Name: "t", Led: halves, Copies: 3, DefaultTTL: 60}}, n.Gate.Tables(setting.ModelRecords))
+	require.NotContains(t, seen("t", setting.ModelBins), true)
+
+	n.Change(func(c *arion.TableConfig) { c.Name = "other" })
+	require.False(t, seen("t", setting.ModelRecords)[0])
+	require.NotContains(t, seen("other", setting.ModelRecords), false)
+	require.ErrorIs(t, get("bob", "a").at(t, n).err, kv.ErrUnknown, "rights go by the name")
+	require.NoError(t, get("eve", "a").at(t, n).err)
+
+	n.Change(func(c *arion.TableConfig) { c.Dropped = true })
+	require.NotContains(t, seen("other", setting.ModelRecords), true)
+}
+
+// Sessions of a partition that is left out would never expire.
+func TestLedHasEveryPartitionOfAShard(t *testing.T) {
+	n := node(t, gatetest.Options{Shards: 2})
+	n.Change(func(c *arion.TableConfig) { c.PartitionCount = 8 })
+	var partitions []int32
+	for _, led := range n.Gate.Led(setting.ModelRecords) {
+		require.Positive(t, led.Term)
+		partitions = append(partitions, led.Partition)
+	}
+	require.ElementsMatch(t, []int32{0, 1, 2, 3, 4, 5, 6, 7}, partitions)
+
+	follower := gatetest.Start(t, gatetest.Options{Follows: true})
+	require.Empty(t, follower.Gate.Led(setting.ModelRecords))
+	require.Empty(t, follower.Gate.Tables(setting.ModelRecords)[0].Led)
+}
