@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
+	"github.com/arionkv/arion/kv/setting"
 )
 
 func entry(name string, arg frame.Message) *rrdb.DuplicateEntry {
@@ -49,4 +50,21 @@ func TestDuplicatesAreTakenWholeOrNotAtAll(t *testing.T) {
 	require.Equal(t, []string{"h/1", "h/3"}, p.scan(everything()))
 	s.Drain()
 	require.Equal(t, code.ObjectNotFound, p.call(frame.RPCDuplicate, &rrdb.DuplicateRequest{Entries: []*rrdb.DuplicateEntry{put}}, nil))
+}
+
+func TestDuplicatesKeepTheirExpiry(t *testing.T) {
+	s, p := alone(t)
+	s.Set(setting.DenyClients, "standby*write")
+	require.Equal(t, code.StatusOK, p.duplicate(), "nothing at all")
+	require.Equal(t, code.StatusOK, p.duplicate(
+		entry(frame.RPCPut, &rrdb.UpdateRequest{Key: recordKey("h", "1"), ExpireTsSeconds: -1}),
+		entry(frame.RPCMultiPut, &rrdb.MultiPutRequest{HashKey: bytesOf("h"), Kvs: []*rrdb.KeyValue{{Key: bytesOf("2")}, {Key: bytesOf("3")}, {Key: bytesOf("4")}}, ExpireTsSeconds: -2}),
+		entry(frame.RPCPut, &rrdb.UpdateRequest{Key: recordKey("h", "3"), ExpireTsSeconds: 1}), // has expired on its way
+		entry(frame.RPCRemove, recordKey("h", "4")),
+	))
+	q, got := everything(), rrdb.NewScanResponse()
+	q.ReturnExpireTs, q.BatchSize = new(true), 0
+	p.call(frame.RPCGetScanner, q, got)
+	require.Len(t, got.Kvs, 2)
+	require.Equal(t, []int32{-1, -2}, []int32{*got.Kvs[0].ExpireTsSeconds, *got.Kvs[1].ExpireTsSeconds})
 }

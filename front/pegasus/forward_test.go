@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
@@ -137,4 +138,14 @@ func TestLanesKeepTheirOrderAndHoldUpNoOther(t *testing.T) {
 			t.Errorf("lane %v is kept", in)
 		}
 	})
+}
+
+func TestForwardedAnswersCountForTheQuota(t *testing.T) {
+	former, old, direct := moved(t, "bob")
+	rules, err := auth.ParseRules(`{"roles": {"few": {"rights": "read", "quota": {"bytes": 100}}}, "users": {"bob": {"grants": [{"role": "few", "tables": "t"}]}}}`)
+	require.NoError(t, err)
+	former.Rules.Store(rules)
+	direct.put("h", "", strings.Repeat("v", 100_000))
+	require.Len(t, old[0].get("h", ""), 100_000)
+	require.Equal(t, code.Busy, old[0].repeat(frame.RPCGet, recordKey("h", ""), nil))
 }

@@ -1,0 +1,46 @@
+package pegasus
+
+import (
+	"math"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/idl/pegasus/rrdb"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+)
+
+// The numbers are those of Pegasus, on which its clients' paging relies.
+func TestRequestsCanOnlyLowerTheLimits(t *testing.T) {
+	for asked, want := range map[int32]struct{ rows, bytes, batch int }{
+		-1: {3000, 31457280, 1000}, 0: {3000, 31457280, 1000}, 1: {1, 1, 1},
+		1001: {1001, 1001, 1000}, 3001: {3000, 3001, 1000}, math.MaxInt32: {3000, 31457280, 1000},
+	} {
+		m := MultiGet{MultiGetRequest: rrdb.MultiGetRequest{HashKey: bytesOf("h"), MaxKvCount: asked, MaxKvSize: asked}}
+		r := m.Query(DefaultLimits(), key.AllSlots).(*kv.Range)
+		require.Equal(t, []int{want.rows, want.bytes, 3000}, []int{r.MaxRows, r.MaxBytes, r.MaxExamined}, asked)
+
+		q, err := GetScannerQuery(&rrdb.GetScannerRequest{BatchSize: asked}, DefaultLimits(), key.AllSlots)
+		require.NoError(t, err)
+		require.Equal(t, []int{want.batch, 1000}, []int{q.(*kv.Range).MaxRows, q.(*kv.Range).MaxExamined}, asked)
+	}
+}
+
+func TestLongestHashKeyWorksInEveryCall(t *testing.T) {
+	_, p := alone(t)
+	longest := strings.Repeat("\xff", 65534)
+	p.put(longest, "1", "v")
+	p.call(frame.RPCMultiPut, &rrdb.MultiPutRequest{HashKey: bytesOf(longest), Kvs: []*rrdb.KeyValue{{Key: bytesOf("2"), Value: bytesOf("w")}}}, nil)
+	require.Equal(t, "w", p.get(longest, "2"))
+	sortKeys, _ := p.multiGet(&rrdb.MultiGetRequest{HashKey: bytesOf(longest)})
+	require.Equal(t, []string{"1", "2"}, sortKeys)
+
+	count, batch, confined := rrdb.NewCountResponse(), rrdb.NewBatchGetResponse(), everything()
+	p.call(frame.RPCSortkeyCount, bytesOf(longest), count)
+	p.call(frame.RPCBatchGet, &rrdb.BatchGetRequest{Keys: []*rrdb.FullKey{{HashKey: bytesOf(longest), SortKey: bytesOf("1")}}}, batch)
+	confined.StartKey, confined.StopKey = recordKey(longest, ""), recordKey(longest, "2")
+	require.Equal(t, []int{2, 1, 2, 1}, []int{int(count.Count), len(batch.Data), len(p.scan(everything())), len(p.scan(confined))})
+}
