@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"math/rand/v2"
 	"net/netip"
 	"sync"
 	"testing"
@@ -137,4 +138,26 @@ func TestUnprovenClientsAreRememberedForAnHour(t *testing.T) {
 		time.Sleep(1)
 		require.Empty(t, g.Unproven())
 	})
+}
+
+// The model is the bucket of the textbooks, in thousandths: it holds a second's worth, and admits while it is not empty.
+func TestMeterAgainstTokenBucket(t *testing.T) {
+	const requestRate, byteRate = 20, 1000
+	m := guardOf(new(limited(t, QuotaChange{Reads: new(uint32(requestRate)), Bytes: new(uint32(byteRate))}))).Meter(&Caller{name: "ada"})
+	random, now := rand.New(rand.NewPCG(5, 5)), time.Now()
+	requests, volume := requestRate*1000, byteRate*1000
+	for i := range 3000 {
+		ms, size := random.IntN(20<<(i/100%4)), random.IntN(10<<(i/500))
+		now = now.Add(time.Duration(ms) * time.Millisecond)
+		requests, volume = min(requests+ms*requestRate, requestRate*1000), min(volume+ms*byteRate, byteRate*1000)
+		admitted := requests > 0 && volume > 0
+		switch require.Equal(t, admitted, m.Take(false, size, now), i); {
+		case !admitted:
+		case random.IntN(4) == 0:
+			m.Refund(false, size)
+		default:
+			m.Answered(size, now)
+			requests, volume = requests-1000, volume-2*size*1000
+		}
+	}
 }

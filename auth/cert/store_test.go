@@ -1,7 +1,9 @@
 package cert
 
 import (
+	"bytes"
 	"crypto/tls"
+	"encoding/base64"
 	"errors"
 	"os"
 	"path/filepath"
@@ -124,4 +126,48 @@ func TestDatesAndHostsOfACertificate(t *testing.T) {
 	leaf := s.current().pair.Leaf
 	require.NoError(t, errors.Join(leaf.VerifyHostname("db.example"), leaf.VerifyHostname("10.0.0.1")))
 	require.NotEqual(t, a.cert.SerialNumber, leaf.SerialNumber)
+}
+
+// The three steps are those of docs/security.md.
+func TestGossipKeyIsReplacedWithoutARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := issue(t, authority(t), Request{Name: "n1", Node: true})
+		old, next := s.GossipKeys()[0], bytes.Repeat([]byte{7}, GossipKeyLen)
+		for _, keys := range [][][]byte{{old, next}, {next, old}, {next}} {
+			text := ""
+			for _, k := range keys {
+				text += base64.StdEncoding.EncodeToString(k) + "\r\n"
+			}
+			writeFile(t, s.dir, GossipFile, text)
+			require.NoError(t, os.Chtimes(filepath.Join(s.dir, GossipFile), time.Time{}, time.Now())) // the size may be the same
+			time.Sleep(lookEvery)
+			require.Equal(t, keys, s.GossipKeys())
+		}
+	})
+}
+
+func TestWarningComesThirtyDaysBeforeClientsRefuseAServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := authority(t)
+		server, client := issue(t, a, Request{Name: "n1", Node: true, End: time.Now().Add(30 * day)}), issue(t, a, Request{Name: "ada"})
+		require.NoError(t, server.Trouble())
+		time.Sleep(time.Second)
+		require.ErrorContains(t, server.Trouble(), "renew it")
+		require.NoError(t, client.verifyNode(chain(server)))
+		time.Sleep(30 * day)
+		require.ErrorContains(t, client.verifyNode(chain(server)), "expired")
+	})
+}
+
+// Go's clients fill the cache when they read a ticket.
+func TestNoSessionOutlivesItsCertificate(t *testing.T) {
+	s := issue(t, authority(t), Request{Name: "n1", Node: true})
+	for _, server := range []*tls.Config{s.Server(), s.NodeServer()} {
+		client := s.Client()
+		client.ServerName, client.ClientSessionCache = "n1", tls.NewLRUClientSessionCache(1)
+		_, served, dialled := meet(t, server, client)
+		require.NoError(t, errors.Join(served, dialled))
+		_, resumable := client.ClientSessionCache.Get("n1")
+		require.False(t, resumable)
+	}
 }

@@ -1,0 +1,44 @@
+package auth
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// holders are the built-in roles that have some rights on the cluster, if they are granted on tables.
+func holders(t *testing.T, want Rights, tables string) string {
+	var roles []string
+	for _, role := range []string{"viewer", "reader", "writer", "owner", "operator", "admin"} {
+		if guardOf(new(with(t, grantOf("ada", role, tables)))).May(&Caller{name: "ada"}, want, "") == nil {
+			roles = append(roles, role)
+		}
+	}
+	return strings.Join(roles, " ")
+}
+
+// The table is that of docs/security.md.
+func TestRightsOfBuiltInRoles(t *testing.T) {
+	for right, want := range map[Rights]string{
+		List: "viewer reader writer owner operator admin", Read: "reader writer owner admin", Write: "writer owner admin",
+		Create: "owner admin", Drop: "owner admin", Metadata: "owner operator admin", Control: "operator admin", Grant: "admin",
+	} {
+		require.Equal(t, want, holders(t, right, "*"), right)
+		require.Empty(t, holders(t, right, "shop*"), "only a star alone is the cluster")
+	}
+}
+
+func TestWhoMayRunWhatShowsKeysOrMovesRecords(t *testing.T) {
+	for want, names := range map[string][]string{
+		"operator admin": {"replica.hot-keys", "replica.slow-log", "replica.checksum"},
+		"admin":          {"backup.create", "backup.restore", "backup.users", "bulk_load.start", "replica.ingest", "access.show", "access.change"},
+	} {
+		for _, name := range names {
+			require.Equal(t, want, holders(t, Command(name), "*"), name)
+		}
+	}
+	for _, path := range []string{"/updateConfig", "/meta/app/start_compaction", "/meta/app/usage_scenario"} {
+		require.Equal(t, "operator admin", holders(t, Path(path), "*"), path)
+	}
+}
