@@ -78,3 +78,16 @@ func TestStatusString(t *testing.T) {
 	require.Equal(t, "Status(14)", Status(14).String())
 	require.Equal(t, "Status(-1)", Status(-1).String())
 }
+
+// At a name that it does not know, Pegasus's Go client stops reading the connection.
+func TestNamesThatSomeClientLacksAreNotSafe(t *testing.T) {
+	var unsafe []string
+	for c := range Code(count) {
+		if !c.FrameSafe() {
+			unsafe = append(unsafe, strings.TrimPrefix(c.String(), "ERR_"))
+		}
+	}
+	require.ElementsMatch(t, strings.Fields(`LEARNER_NOT_FOUND DIR_NOT_EMPTY FS_INTERNAL IGNORE_BAD_DATA MOCK_INTERNAL
+		RETRY_EXHAUSTED SYNC_RANGER_POLICIES_FAILED RANGER_PARSE_ACL RANGER_POLICIES_NO_NEED_UPDATE RDB_CORRUPTION
+		DISK_IO_ERROR CURL_FAILED DUP_EXIST HTTP_ERROR NOT_MATCHED SESSION_RESET THREAD_INTERRUPTED`), unsafe)
+}

@@ -311,3 +311,64 @@ func BenchmarkDecodeUpdate(b *testing.B) {
 		}
 	}
 }
+
+var forms = []frame.Proto{frame.ProtoTHFT0, frame.ProtoTHFT1, frame.ProtoRDSN}
+
+// A reader that is told to wait for bytes beyond the frame would wait for ever.
+func TestSizeNeverAsksForMoreThanTheFrame(t *testing.T) {
+	check := func(b []byte, size func([]byte) (int, int, error)) {
+		for have := range len(b) + 1 {
+			n, need, err := size(b[:have:have])
+			require.NoError(t, err)
+			require.True(t, n == len(b) || n == 0 && have < need && need <= len(b), "%d of %d bytes: size %d, need %d", have, len(b), n, need)
+		}
+	}
+	for _, form := range forms {
+		h := frame.Header{Proto: form, Context: 0x441}
+		check(frame.AppendRequest(nil, &h, nil), frame.RequestSize)
+		check(frame.AppendReply(nil, &h, "ERR_OK", nil), func(b []byte) (int, int, error) { return frame.ReplySize(form, b) })
+	}
+}
+
+func TestLargestBodyAndLongestNameAreTaken(t *testing.T) {
+	for i, claim := range []struct {
+		at, header int
+		order      binary.ByteOrder
+	}{{16, 48, binary.BigEndian}, {12, 16 + 37, binary.BigEndian}, {16, 192, binary.LittleEndian}} {
+		h := frame.Header{Proto: forms[i], Name: strings.Repeat("N", 47), AppID: 5}
+		b := frame.AppendRequest(nil, &h, base.NewBlob())
+		got, _, err := frame.ParseRequest(b)
+		require.NoError(t, err)
+		require.Equal(t, h.Name, got.Name)
+		reply, _, err := frame.ParseReply(h.Proto, frame.AppendReply(nil, &got, "ERR_HANDLER_NOT_FOUND", nil))
+		require.NoError(t, err, h.Proto)
+		require.Equal(t, "ERR_HANDLER_NOT_FOUND", reply.Error)
+
+		claim.order.PutUint32(b[claim.at:], 64<<20)
+		n, _, err := frame.RequestSize(b)
+		require.NoError(t, err)
+		require.Equal(t, claim.header+64<<20, n)
+	}
+}
+
+// Frames lie one behind the other in the buffer of a connection.
+func TestArgumentEndsWithItsFrame(t *testing.T) {
+	for _, form := range forms {
+		b := frame.AppendRequest(nil, &frame.Header{Proto: form, Name: frame.RPCGet}, raw{0, 0, 0, 9, 'k'})
+		_, args, err := frame.ParseRequest(append(b, "the next frame"...))
+		require.NoError(t, err)
+		require.Error(t, frame.Decode(args, base.NewBlob()), form)
+		require.Equal(t, len(args), cap(args), "an append would overwrite the next")
+	}
+}
+
+func TestChecksumsOfPeersAreIgnored(t *testing.T) {
+	for _, form := range []frame.Proto{frame.ProtoTHFT0, frame.ProtoRDSN} {
+		b := frame.AppendRequest(nil, &frame.Header{Proto: form, Name: frame.RPCGet}, base.NewBlob())
+		for _, crc := range []string{"\x01\x02\x03\x04", "ARIO"} {
+			h, _, err := frame.ParseRequest(change(change(b, 12, []byte(crc)...), 20, 9, 9, 9, 9))
+			require.NoError(t, err)
+			require.Equal(t, form == frame.ProtoTHFT0 && crc == "ARIO", h.Reroutes)
+		}
+	}
+}
