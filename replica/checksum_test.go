@@ -1,12 +1,17 @@
 package replica
 
 import (
+	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -27,5 +32,28 @@ func TestCommandsAboutShards(t *testing.T) {
 	}
 	for id, want := range map[string]int{"1": http.StatusOK, "2": http.StatusNotFound, "t": http.StatusBadRequest} {
 		require.HTTPStatusCode(t, s.dataVersion, "GET", "/", map[string][]string{"app_id": {id}}, want)
+	}
+}
+
+func TestChecksumOfAnUnreadableReplicaIsAnError(t *testing.T) {
+	faults := new(faulty.Plan)
+	n := gatetest.Start(t, gatetest.Options{Shards: 2, Faults: faults})
+	s := &Server{host: n.Host}
+	write(t, n, 1, &kv.Put{Key: key.AppendStored(nil, []byte("abc"), nil)})
+	good := sums(t, s)
+	require.NotEqual(t, good[0].Sum, good[1].Sum)
+	defer faults.Add(faulty.Fault{Op: faulty.Next, Err: errors.New("input/output error")})()
+	bad := sums(t, s)
+	require.Len(t, bad, 2, "the first failure does not hide the other shards")
+	require.Contains(t, bad[1].Error, "input/output error")
+	require.Empty(t, bad[1].Sum, "it would be compared with those of the other replicas")
+}
+
+func TestFollowersBeginNoComparison(t *testing.T) {
+	for follows, led := range map[bool]int{false: 2, true: 0} {
+		s := &Server{host: gatetest.Start(t, gatetest.Options{Shards: 2, Follows: follows}).Host}
+		text, err := s.compare(nil)
+		require.NoError(t, err)
+		require.Equal(t, fmt.Sprint(led, " shards are being compared"), text)
 	}
 }
