@@ -31,7 +31,6 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/internal/rpc"
-	"github.com/arionkv/arion/internal/tracing"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -79,8 +78,7 @@ type Options struct {
 	// Faults, if set, strike the engines of all shards.
 	Faults *faulty.Plan
 	// Skew, if set, is added to the node's wall clock.
-	Skew   func() time.Duration
-	Tracer *tracing.Tracer
+	Skew func() time.Duration
 }
 
 // Node is a replica server without fronts.
@@ -121,7 +119,7 @@ func Start(t testing.TB, o Options) *Node {
 	n.Guard.Peer = n.identify
 	n.openHost(t.TempDir())
 	log, hook := test.NewNullLogger()
-	n.Log, n.Gate = hook, gate.New(gate.Options{Host: n.Host, Node: self, Cluster: n, Guard: n.Guard, Tracer: o.Tracer, Log: logrus.NewEntry(log), Registerer: n.Registry})
+	n.Log, n.Gate = hook, gate.New(gate.Options{Host: n.Host, Node: self, Cluster: n, Guard: n.Guard, Log: logrus.NewEntry(log), Registerer: n.Registry})
 	t.Cleanup(n.Gate.Close)
 	for p := range o.Shards {
 		n.Await("a shard", func() bool {
