@@ -1,13 +1,13 @@
 package console
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"net/http"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 	"time"
@@ -45,18 +45,15 @@ func (c *Console) queryEnvs(args []string) (string, error) {
 	for _, r := range replicas {
 		envs[r.Name()] = r.Table().Envs
 	}
-	text, err := json.MarshalIndent(envs, "", "  ")
-	return string(text), err
+	return asText(json.MarshalIndent(envs, "", "  "))
 }
 
 func (c *Console) duplications([]string) (string, error) {
-	text, err := json.Marshal(c.o.Host.Duplications())
-	return string(text), err
+	return asText(json.Marshal(c.o.Host.Duplications()))
 }
 
 func (c *Console) bulkLoads([]string) (string, error) {
-	text, err := json.Marshal(c.o.Host.BulkLoads().Status())
-	return string(text), err
+	return asText(json.Marshal(c.o.Host.BulkLoads().Status()))
 }
 
 func (c *Console) ingest(args []string) (string, error) {
@@ -97,8 +94,7 @@ func (c *Console) hotKeys(args []string) (string, error) {
 			}
 		}
 	}
-	text, err := json.MarshalIndent(lines, "", "  ")
-	return string(text), err
+	return asText(json.MarshalIndent(lines, "", "  "))
 }
 
 func (c *Console) hotClients(args []string) (string, error) {
@@ -112,8 +108,7 @@ func (c *Console) hotClients(args []string) (string, error) {
 			clients = append(clients, ops.HotClient{Shard: r.Name(), Client: string(k.Key), Share: k.Share, Requests: k.Count * load.ClientSample})
 		}
 	}
-	text, err := json.Marshal(clients)
-	return string(text), err
+	return asText(json.Marshal(clients))
 }
 
 // heatMinutes is the longest time that a heat map may span: a day.
@@ -153,8 +148,7 @@ func (c *Console) heat(args []string) (string, error) {
 			all = append(all, tables[name])
 		}
 	}
-	text, err := json.Marshal(all)
-	return string(text), err
+	return asText(json.Marshal(all))
 }
 
 func (c *Console) rates(args []string) (string, error) {
@@ -172,11 +166,8 @@ func (c *Console) rates(args []string) (string, error) {
 			Reads: v.Reads(), Writes: v.Writes(), ReadBytes: reads, WriteBytes: writes,
 		})
 	}
-	sort.SliceStable(lines, func(i, j int) bool {
-		return lines[i].Reads+lines[i].Writes > lines[j].Reads+lines[j].Writes
-	})
-	text, err := json.MarshalIndent(lines, "", "  ")
-	return string(text), err
+	slices.SortStableFunc(lines, func(a, b ops.Traffic) int { return cmp.Compare(b.Reads+b.Writes, a.Reads+a.Writes) })
+	return asText(json.MarshalIndent(lines, "", "  "))
 }
 
 // tableParameter reads a table id, or answers 400.
@@ -216,3 +207,6 @@ func (c *Console) duplication(w http.ResponseWriter, r *http.Request) {
 		obs.WriteJSON(w, http.StatusOK, struct{}{})
 	}
 }
+
+// asText turns the result of an encoder into that of a command.
+func asText(b []byte, err error) (string, error) { return string(b), err }

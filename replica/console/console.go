@@ -4,9 +4,10 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
-	"sort"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -104,9 +105,7 @@ func (c *Console) replicas(selectors []string) ([]shown, error) {
 			out = append(out, s)
 		}
 	})
-	sort.Slice(out, func(i, j int) bool {
-		return out[i].table < out[j].table || out[i].table == out[j].table && out[i].index < out[j].index
-	})
+	slices.SortFunc(out, func(a, b shown) int { return cmp.Or(cmp.Compare(a.table, b.table), cmp.Compare(a.index, b.index)) })
 	if len(out) == 0 && len(selectors) > 0 {
 		return nil, fmt.Errorf("no replica of %s on this node", strings.Join(selectors, ", "))
 	}

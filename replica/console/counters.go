@@ -40,8 +40,7 @@ func (c *Console) counters(match func(name, text string) bool) func([]string) (s
 				reply.Counters = append(reply.Counters, x)
 			}
 		}
-		text, err := json.Marshal(reply)
-		return string(text), err
+		return asText(json.Marshal(reply))
 	}
 }
 

@@ -37,18 +37,20 @@ type Changes struct {
 	Model setting.Model
 }
 
-// clockEvery is how often the clock of a shard is pushed on that is followed while nobody
-// writes: followers want to know that there is nothing new.
+// clockEvery is how often an empty entry advances the clock of a shard that is followed while nobody
+// writes. By that clock a consumer knows up to what time it has seen everything.
 const clockEvery = time.Second
 
-// Changes gives those behind a position. If there are none it waits for some until ctx is
-// done, which is no error. Only the leader answers: another replica may be behind.
+// Changes returns the changes after a position. If there are none it waits for some until ctx is
+// done, which is no error. Only the leader answers, because another replica may be behind.
 func (g *Gate) Changes(ctx context.Context, f Follow) (Changes, error) {
 	out, err := g.awaitChanges(ctx, f)
 	g.auditPage(f.Table, f.Who, load.Scan, err)
 	return out, err
 }
 
+// awaitChanges checks rights and leadership anew after each wait, so a long poll outlasts neither.
+// The shard learns of changes.keep only with a log entry; if it has not yet, an empty one is made.
 func (g *Gate) awaitChanges(ctx context.Context, f Follow) (Changes, error) {
 	meter := g.guard.Meter(f.Who)
 	if !meter.Take(false, 0, time.Now()) {

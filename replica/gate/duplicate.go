@@ -28,9 +28,9 @@ type Duplicated struct {
 	Next  []byte // see kv.Outcome
 }
 
-// Duplicate takes over changes of another cluster, also for a table that denies writes: so one can
-// stand by. w may be nil, to ask where the shard of a slot is. done is called once; w must stay
-// unchanged until then.
+// Duplicate applies changes of another cluster. It ignores the table's denial of writes, so that a
+// standby can refuse its clients and still be kept up to date. A nil w only asks which shard has the
+// slot. done is called once, perhaps from the shard's goroutine; w must stay unchanged until then.
 func (g *Gate) Duplicate(who *auth.Caller, table int32, slot uint16, sender uint64, w *kv.Duplicate, done func(Duplicated, error)) {
 	g.duplicate(who, table, slot, sender, w, func(out Duplicated, err error) {
 		if w != nil {

@@ -85,7 +85,7 @@ func (p *Pass) Enter(r Request, now time.Time) {
 	switch {
 	case !p.admit(r, now):
 	case p.held.Free():
-		p.goOn(true)
+		p.proceed(true)
 	default:
 		p.held.Hold(p.onAccept, p.onRefuse)
 	}
@@ -159,7 +159,7 @@ func (p *Pass) decode() (err error) {
 			return errNoWipe
 		}
 	}
-	return p.released()
+	return p.checkReleaseLevel()
 }
 
 // hashKeyOf is that of a stored key, or else of a write; nil if there is none.
@@ -186,8 +186,8 @@ func (p *Pass) charge() error {
 
 func (p *Pass) fence() fence { return p.gate.fence(p.Who, p.parts, p.Model) }
 
-// released refuses a kind of write that some replica might not be able to read yet.
-func (p *Pass) released() error {
+// checkReleaseLevel refuses a kind of write that some replica might not be able to read yet.
+func (p *Pass) checkReleaseLevel() error {
 	if err := version.Check(p.write, p.gate.host.ReleaseLevel()); err != nil {
 		return fmt.Errorf("%w: %w", kv.ErrInvalid, err)
 	}
@@ -208,7 +208,7 @@ func (p *Pass) observe(hashKey []byte) {
 // accept goes on with a request that was held back, on the queue's goroutine.
 func (p *Pass) accept() {
 	p.admitted = time.Now()
-	p.goOn(false)
+	p.proceed(false)
 }
 
 func (p *Pass) busy() { p.refuse(kv.ErrBusy) }
@@ -224,11 +224,11 @@ func (p *Pass) refuse(err error) {
 	p.end()
 }
 
-// goOn submits a request that has passed the throttle, unless it is a write that must line up
+// proceed submits a request that has passed the throttle, unless it is a write that must line up
 // behind parked ones. inline is true on the connection's goroutine, which may run a point read
 // itself. It is false on goroutines that other requests are waiting for.
-func (p *Pass) goOn(inline bool) {
-	if !p.Op.Write() || !p.queuesUp() {
+func (p *Pass) proceed(inline bool) {
+	if !p.Op.Write() || !p.parkBehindOthers() {
 		p.submit(inline)
 	}
 }
@@ -320,7 +320,7 @@ func (p *Pass) account(bytes int, now time.Time) *ops.SlowRequest {
 		}
 	}
 	p.audit(nil)
-	slow := p.judge(now)
+	slow := p.describeIfSlow(now)
 	if p.gate.tracer != nil {
 		p.export(now, slow != nil, nil)
 	}
@@ -330,7 +330,7 @@ func (p *Pass) account(bytes int, now time.Time) *ops.SlowRequest {
 // conclude ends a request that was answered.
 func (p *Pass) conclude(slow *ops.SlowRequest) {
 	if slow != nil {
-		p.tell(slow)
+		p.logSlow(slow)
 	}
 	p.end()
 }

@@ -16,9 +16,9 @@ const slowKeyLen = 64
 
 func loggedKey(k []byte) string { return hotkey.Escape(k[:min(len(k), slowKeyLen)]) }
 
-// judge describes a request that took longer than its table's threshold; nil if it did not. It looks at the hash key,
-// which is gone once the request is answered.
-func (p *Pass) judge(now time.Time) *ops.SlowRequest {
+// describeIfSlow returns nil unless the request took as long as its table's threshold. It must run
+// before the Caller is answered, because the hash key aliases its request.
+func (p *Pass) describeIfSlow(now time.Time) *ops.SlowRequest {
 	threshold := p.table.Settings.SlowQuery
 	took := now.Sub(p.begin)
 	if threshold <= 0 || took < threshold {
@@ -39,9 +39,9 @@ func (p *Pass) judge(now time.Time) *ops.SlowRequest {
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()/100) / 10 }
 
-// tell counts a slow request and adds it to the slow log. At most one line per table and
+// logSlow counts a slow request and adds it to the slow log. At most one line per table and
 // slowLogInterval is logged; it includes the number of lines suppressed.
-func (p *Pass) tell(r *ops.SlowRequest) {
+func (p *Pass) logSlow(r *ops.SlowRequest) {
 	r.Shard = p.replica.Name()
 	p.replica.Load.Slow.Add(1)
 	p.gate.metrics.slow.WithLabelValues(p.table.Name).Inc()

@@ -52,11 +52,11 @@ func TestSlowRequest(t *testing.T) {
 		table: &table.Table{}, begin: begin, answered: begin.Add(90 * time.Millisecond),
 	}
 	c.table.Settings.SlowQuery = 100 * time.Millisecond
-	require.Nil(t, c.judge(begin.Add(99*time.Millisecond)))
+	require.Nil(t, c.describeIfSlow(begin.Add(99*time.Millisecond)))
 	require.Equal(t, &ops.SlowRequest{UnixMS: 1000_101, Partition: 3, Request: load.Get.String(), HashKey: `user\x01`, Client: "somebody", TookMS: 101, Stages: "engine 90, reply 11"},
-		c.judge(begin.Add(101*time.Millisecond)))
+		c.describeIfSlow(begin.Add(101*time.Millisecond)))
 	c.hashKey = nil
-	require.Empty(t, c.judge(begin.Add(time.Second)).HashKey)
+	require.Empty(t, c.describeIfSlow(begin.Add(time.Second)).HashKey)
 }
 
 // TestAudit: a line for each request that the table wants one for, without the value.

@@ -44,8 +44,8 @@ func (p *Pass) park(err error) bool {
 	return (moved || early) && p.gate.parked.add(p)
 }
 
-// queuesUp parks a write that would overtake those which have waited for its shard.
-func (p *Pass) queuesUp() bool {
+// parkBehindOthers parks a write that would overtake those which have waited for its shard.
+func (p *Pass) parkBehindOthers() bool {
 	return p.gate.parked.busy.Load() && p.replica.TakesOver() && p.gate.parked.add(p)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/saver"
 )
 
@@ -29,15 +30,7 @@ func (s *Service) backup(req *rpc.Request) {
 	}
 	go func() {
 		resp := &arion.BackupResponse{Err: base.ErrorCodeOf(code.OK), Manifest: []byte{}}
-		err := s.probe(arg)
-		switch {
-		case err != nil || arg.Probe != "":
-		case arg.Backup == "":
-			resp.Index, err = s.index(arg)
-		default:
-			err = s.save(arg, resp)
-		}
-		if err != nil {
+		if err := s.answerBackup(arg, resp); err != nil {
 			c := kvcode.CodeOf(err)
 			if c == code.Unknown || c == code.OK {
 				c = code.FileOperationFailed
@@ -48,25 +41,32 @@ func (s *Service) backup(req *rpc.Request) {
 	}()
 }
 
-// index is what a copy must have that is to hold everything acknowledged so far.
+func (s *Service) answerBackup(arg *arion.BackupRequest, resp *arion.BackupResponse) (err error) {
+	switch r, here := s.o.Host.Lookup(arg.TableID, arg.Shard); {
+	case arg.Probe != "":
+		return s.probe(arg)
+	case !here:
+		return fmt.Errorf("%w: shard %d.%d is not here", kv.ErrUnknown, arg.TableID, arg.Shard)
+	case arg.Backup == "":
+		resp.Index, err = acknowledgedIndex(r)
+		return err
+	default:
+		return s.save(r, arg, resp)
+	}
+}
+
+// acknowledgedIndex returns a log index that covers every write acknowledged so far.
 //
 // Only the leader can answer, since it takes a read barrier. Any replica can then make the copy.
-func (s *Service) index(arg *arion.BackupRequest) (int64, error) {
-	r, ok := s.o.Host.Lookup(arg.TableID, arg.Shard)
-	if !ok {
-		return 0, fmt.Errorf("%w: shard %d.%d is not here", kv.ErrUnknown, arg.TableID, arg.Shard)
-	}
+func acknowledgedIndex(r *host.Replica) (int64, error) {
 	confirmed := make(chan error, 1)
 	r.ReadBarrier(func(err error) { confirmed <- err })
 	err := <-confirmed
 	return int64(r.AppliedIndex()), err
 }
 
-func (s *Service) save(arg *arion.BackupRequest, resp *arion.BackupResponse) error {
-	r, ok := s.o.Host.Lookup(arg.TableID, arg.Shard)
-	if !ok {
-		return fmt.Errorf("%w: shard %d.%d is not here", kv.ErrUnknown, arg.TableID, arg.Shard)
-	}
+// save starts the copy or reports its progress. The manifest stays empty until it is complete.
+func (s *Service) save(r *host.Replica, arg *arion.BackupRequest, resp *arion.BackupResponse) error {
 	status := s.o.Saver.Save(saver.ID{Backup: arg.Backup, Table: arg.TableID, Shard: arg.Shard}, arg.URL, r, r.Dir(), uint64(arg.Index))
 	resp.DoneBytes, resp.TotalBytes, resp.SentBytes = status.Done, status.Total, status.Sent
 	if status.Shard == nil || status.Err != nil {
@@ -77,12 +77,9 @@ func (s *Service) save(arg *arion.BackupRequest, resp *arion.BackupResponse) err
 	return err
 }
 
-// probe reads what the meta server has put into the store, and removes it: both see the same
-// then.
+// probe reads and removes an object that the meta server has put into the store. That shows that
+// both mean the same store, and not two local directories of one name, and that this node may write.
 func (s *Service) probe(arg *arion.BackupRequest) error {
-	if arg.Probe == "" {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 	defer cancel()
 	at, err := s.o.Stores.Open(arg.URL)

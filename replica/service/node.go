@@ -1,9 +1,10 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"path/filepath"
-	"sort"
+	"slices"
 	"time"
 
 	"github.com/arionkv/arion/auth"
@@ -195,6 +196,6 @@ func (s *Service) tableInfo(req *rpc.Request) {
 			})
 		}
 	}
-	sort.Slice(resp.Apps, func(i, j int) bool { return resp.Apps[i].AppID < resp.Apps[j].AppID })
+	slices.SortFunc(resp.Apps, func(a, b *admin.AppInfo) int { return cmp.Compare(a.AppID, b.AppID) })
 	req.Reply(resp)
 }
