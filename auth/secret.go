@@ -84,13 +84,11 @@ func HashPassword(password string) (string, error) {
 // HashCredential is HashPassword for what Credential makes of a password.
 func HashCredential(credential string) (string, error) {
 	salt := make([]byte, saltLen)
-	if _, err := rand.Read(salt); err != nil {
-		return "", err
-	}
+	rand.Read(salt) // never fails
 	return encodeHash(salt, argon2.IDKey([]byte(credential), salt, argonPasses, argonMemoryKB, 1, argonKeyLen)), nil
 }
 
-// encodeHash writes a hash as others do.
+// encodeHash writes a hash in the PHC string format, which names its parameters.
 func encodeHash(salt, key []byte) string {
 	b64 := base64.RawStdEncoding
 	return fmt.Sprintf("$argon2id$v=%d$m=%d,t=%d,p=1$%s$%s", argon2.Version, argonMemoryKB, argonPasses, b64.EncodeToString(salt), b64.EncodeToString(key))
@@ -124,7 +122,7 @@ var nobodysHash = encodeHash(make([]byte, saltLen), make([]byte, argonKeyLen))
 // Password proves a user by his password. It takes some 80 ms, and waits while others do the
 // same: keep the Caller for as long as the connection or session lasts.
 func (g *Guard) Password(user, password string, from net.Addr) (*Caller, error) {
-	return g.tried(user, from, func() string {
+	return g.checkInTurn(user, from, func() string {
 		credential, _ := Credential(password) // empty if it cannot be right
 		return credential
 	})
@@ -132,14 +130,14 @@ func (g *Guard) Password(user, password string, from net.Addr) (*Caller, error) 
 
 // Credential is Password for what Credential makes of one, which Aerospike's clients send.
 func (g *Guard) Credential(user, credential string, from net.Addr) (*Caller, error) {
-	return g.tried(user, from, func() string { return credential })
+	return g.checkInTurn(user, from, func() string { return credential })
 }
 
-// tried checks a credential. Hashing is expensive and anybody can trigger it, so checks run one at
+// checkInTurn checks a credential. Hashing is expensive and anybody can trigger it, so checks run one at
 // a time. Addresses with a recent failure use a second queue, in which each further failure adds a
 // pause; guessing therefore does not lock out users at other addresses. credential is a function so
 // that its bcrypt step is also done in turn.
-func (g *Guard) tried(user string, from net.Addr, credential func() string) (*Caller, error) {
+func (g *Guard) checkInTurn(user string, from net.Addr, credential func() string) (*Caller, error) {
 	address, turns := addressOf(from), g.turns
 	turns <- struct{}{}
 	slow := g.wrong.recent(address) // only now: of guesses that came at once, the first has failed meanwhile
@@ -204,9 +202,7 @@ const (
 // NewToken draws a token, and gives what the rules keep of it.
 func NewToken() (token, hash string, err error) {
 	secret := make([]byte, tokenLen)
-	if _, err := rand.Read(secret); err != nil {
-		return "", "", err
-	}
+	rand.Read(secret) // never fails
 	token = tokenMark + base64.RawURLEncoding.EncodeToString(secret)
 	return token, HashToken(token), nil
 }

@@ -108,7 +108,9 @@ func TestBurstOfGuessesKeepsNobodyOut(t *testing.T) {
 		var all sync.WaitGroup
 		defer all.Wait()
 		for range guesses {
-			all.Go(func() { _, _ = g.tried("ada", at("192.0.2.1"), func() string { time.Sleep(cost); return "guess" }) })
+			all.Go(func() {
+				_, _ = g.checkInTurn("ada", at("192.0.2.1"), func() string { time.Sleep(cost); return "guess" })
+			})
 		}
 		synctest.Wait()
 		_, err := g.Credential("ada", "secret", at("10.0.0.1"))

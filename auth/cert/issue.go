@@ -70,9 +70,7 @@ func Init(dir string) error {
 
 func writeGossipKey(dir string) error {
 	secret := make([]byte, GossipKeyLen)
-	if _, err := rand.Read(secret); err != nil {
-		return err
-	}
+	rand.Read(secret) // never fails
 	return os.WriteFile(filepath.Join(dir, GossipFile), []byte(base64.StdEncoding.EncodeToString(secret)+"\n"), 0o600)
 }
 
