@@ -2,6 +2,8 @@ package oxia
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -72,4 +74,16 @@ func TestConnectionThatPingsIsNotResting(t *testing.T) {
 		time.Sleep(time.Second)
 		require.Equal(t, 2*clientPing+time.Second, c.Resting())
 	})
+}
+
+func TestConnectionThatIsCutOffLeavesNothingBehind(t *testing.T) {
+	n, _ := alone(t)
+	s := n.dial("bob").subscribe(nil)
+	n.memory.mu.Lock()
+	accounts := slices.Collect(maps.Keys(n.memory.accounts))
+	n.memory.mu.Unlock()
+	accounts[0].add(1 << 30)
+	require.Error(t, errorOf(s.Recv()))
+	n.Await("its calls to end", func() bool { return n.memory.calls.Used() == 0 && n.Guard.Connections("bob") == 0 })
+	require.Zero(t, n.memory.bytes.Used())
 }

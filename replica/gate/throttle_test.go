@@ -1,0 +1,39 @@
+package gate_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/test/gatetest"
+)
+
+// At a byte a second, one spree uses up the rate of the table for hours.
+func TestRatesOfATableCountTheBytesOfRequestsAndAnswers(t *testing.T) {
+	n := node(t, gatetest.Options{Envs: map[string]string{
+		"replica.write_throttling_by_size": "1*reject*0", "replica.read_throttling_by_size": "1*reject*0",
+	}})
+	n.Await("a refused write", func() bool { return put("root", "a", spree).at(t, n).err != nil })
+	for range 2 {
+		require.Equal(t, kv.ErrBusy, put("fay", "b", spree).at(t, n).err, "and her own quota is not touched")
+	}
+	require.Equal(t, kv.NotFound, get("root", "b").at(t, n).outcome)
+	require.Equal(t, spree, get("root", "a").at(t, n).value)
+	for _, p := range append(together(t, n, get("root", "a"), get("root", "b")), count("root").at(t, n)) {
+		require.Equal(t, kv.ErrBusy, p.err)
+	}
+	require.EqualValues(t, 6, sum(t, n, "throttled_total", "rejected"))
+}
+
+func TestDelayedRequestsAreCarriedOut(t *testing.T) {
+	const rule = "1*delay*1,100M*reject*0" // each waits for a millisecond
+	n := node(t, gatetest.Options{Envs: map[string]string{"replica.write_throttling_by_size": rule, "replica.read_throttling_by_size": rule}})
+	n.Await("delays of both kinds", func() bool {
+		require.NoError(t, put("root", "a", spree).at(t, n).err)
+		for _, p := range together(t, n, get("root", "a"), get("root", "a")) {
+			require.Equal(t, spree, p.value)
+		}
+		return sum(t, n, "throttled_total", "write") > 0 && sum(t, n, "throttled_total", "read") > 0
+	})
+}
