@@ -19,10 +19,6 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// overheadShare sets how much log a truncation leaves for slow followers: 1/overheadShare of the
-// entries between two truncations. A follower further behind needs a snapshot.
-const overheadShare = 5
-
 // compareRate is how many bytes a second a node reads to compare replicas: a terabyte
 // in a day, and little beside what a disk can do.
 const compareRate = 16 << 20
@@ -57,12 +53,11 @@ func (s *Server) opener(deps Deps) (host.OpenFunc, error) {
 		return shard.Open(ctx, shard.Options{
 			Assignment: a, Dir: dir, ParentDir: parentDir(a, dir), Raft: s.raft, Opener: deps.Opener, Clock: s.clock,
 			Metrics: metrics, Limiter: limiter, CompareRate: comparisons, Known: known,
-			Log:                deps.Log.WithField("component", "shard"),
-			Changed:            func(*shard.Shard) { changed() },
-			Replay:             replay,
-			ReadIndexOnly:      s.cfg.Replica.ReadConsistency == config.ReadIndex,
-			SnapshotEntries:    uint64(s.cfg.Raft.SnapshotEntries),
-			CompactionOverhead: uint64(s.cfg.Raft.SnapshotEntries) / overheadShare,
+			Log:             deps.Log.WithField("component", "shard"),
+			Changed:         func(*shard.Shard) { changed() },
+			Replay:          replay,
+			ReadIndexOnly:   s.cfg.Replica.ReadConsistency == config.ReadIndex,
+			SnapshotEntries: uint64(s.cfg.Raft.SnapshotEntries),
 		})
 	}, nil
 }

@@ -23,7 +23,7 @@ import (
 // once, every acknowledged one counts, and none counts twice.
 func TestAnswersExactlyOnce(t *testing.T) {
 	c := newCluster(t, mem.Opener{}, 3)
-	c.tune = func(o *Options) { o.QueueOps = 1 << 20 }
+	c.tune = func(o *Options) { o.queueOps = 1 << 20 }
 	c.openAll(0)
 	c.put(0, "warm", "1")
 
@@ -97,7 +97,7 @@ func TestAnswersExactlyOnce(t *testing.T) {
 // A full queue answers busy at once, and everything is answered in the end.
 func TestQueueIsBounded(t *testing.T) {
 	c := newCluster(t, mem.Opener{}, 3)
-	c.tune = func(o *Options) { o.QueueOps, o.Window, o.EntryOps = 100, 1, 1 }
+	c.tune = func(o *Options) { o.queueOps, o.window, o.entryOps = 100, 1, 1 }
 	c.openAll(0)
 	c.put(0, "warm", "1")
 	leader, p := c.leader(0)
@@ -135,7 +135,7 @@ func TestQueueIsBounded(t *testing.T) {
 func TestLeasesExcludeEachOther(t *testing.T) {
 	c := newCluster(t, mem.Opener{}, 3)
 	// The writer must not sit out the outcomes that are lost.
-	c.tune = func(o *Options) { o.ProposalTimeout, o.UncertainTimeout = 500*time.Millisecond, 200*time.Millisecond }
+	c.tune = func(o *Options) { o.proposalTimeout, o.uncertainTimeout = 500*time.Millisecond, 200*time.Millisecond }
 	c.openAll(0)
 	c.put(0, "k", "0")
 	stop := make(chan struct{})

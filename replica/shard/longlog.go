@@ -64,7 +64,7 @@ func (p *Shard) truncateLong() {
 		case <-retry:
 			retry = p.truncateLoad(true)
 		case keep := <-p.machine.long.due:
-			p.truncate(min(uint64(keep), p.o.CompactionOverhead), truncateWait)
+			p.truncate(min(uint64(keep), p.o.SnapshotEntries/overheadShare), truncateWait)
 		}
 	}
 }

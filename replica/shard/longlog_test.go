@@ -26,7 +26,6 @@ func TestLongLogIsDue(t *testing.T) {
 // Few large entries truncate the log as many small ones do.
 func TestLargeEntriesTruncateLog(t *testing.T) {
 	c := newCluster(t, mem.Opener{}, 1)
-	c.tune = func(o *Options) { o.EntryBytes = 1 << 20 }
 	c.openAll(0)
 	value := strings.Repeat("v", 900<<10)
 	for range maxLogBytes/len(value) + 1 {

@@ -58,7 +58,7 @@ func TestOldCopyOfLog(t *testing.T) {
 // process.
 func TestOldCopyOfData(t *testing.T) {
 	c := newCluster(t, mem.Opener{}, 3)
-	c.tune = func(o *Options) { o.SnapshotEntries, o.CompactionOverhead = 20, 5 }
+	c.tune = func(o *Options) { o.SnapshotEntries = 20 }
 	c.openAll(0)
 	c.put(0, "k", "v")
 	n := c.nodes[0]

@@ -19,7 +19,7 @@ import (
 // proposer turns queued writes into log entries and sees to their answers.
 //
 // An entry costs a sync and a round trip whatever it holds, so one goroutine (run) packs many
-// writes into each, and keeps at most Options.Window entries in flight. An entry begins with an
+// writes into each, and keeps at most Options.window entries in flight. An entry begins with an
 // envelope, the proposer's id and a sequence number, by which the state machine hands the outcomes
 // to applied, on its own goroutine. run only answers what failed.
 //
@@ -27,7 +27,7 @@ import (
 //	            ├────► dropped by raft: kv.ErrNotLeader
 //	            ├────► given up by raft: kv.ErrTimeout
 //	            └────► uncertain, when leadership is lost: the next leader may still commit it. It
-//	                   ends as above, or with kv.ErrTimeout after Options.UncertainTimeout
+//	                   ends as above, or with kv.ErrTimeout after Options.uncertainTimeout
 //
 // Invariants:
 //   - Each write is answered once. run and the state machine race for a flight; claim decides.
@@ -115,7 +115,7 @@ const (
 func newProposer(p *Shard, id uint64) *proposer {
 	r := &proposer{
 		p: p, id: id, now: time.Now,
-		queue:   newQueue(p.o.QueueOps, p.o.QueueBytes, p.o.QueueWait),
+		queue:   newQueue(p.o.queueOps, maxQueueBytes, p.o.queueWait),
 		session: client.NewNoOPSession(p.shardID, randomSource{}),
 	}
 	r.queue.wake = p.leadership.changed // all that concerns run wakes it through this
@@ -182,7 +182,7 @@ func (r *proposer) enterTerm() {
 		return
 	}
 	r.reap() // raft drops first and tells about leaders then
-	giveUp := r.now().Add(r.p.o.UncertainTimeout)
+	giveUp := r.now().Add(r.p.o.uncertainTimeout)
 	for _, f := range r.window {
 		f.giveUp = giveUp
 	}
@@ -206,7 +206,7 @@ func (r *proposer) enterTerm() {
 func (r *proposer) propose() {
 	for r.ledTerm != 0 && r.room() && r.gathered() {
 		f := r.flight()
-		f.writes = r.queue.take(f.writes, r.p.o.EntryOps, r.p.o.EntryBytes)
+		f.writes = r.queue.take(f.writes, r.p.o.entryOps, entryBytes)
 		if len(f.writes) == 0 {
 			r.free = append(r.free, f)
 			return
@@ -254,10 +254,10 @@ func (r *proposer) note(f *flight) {
 // room reports whether one more entry may be in flight. If not, run is woken once it
 // may.
 func (r *proposer) room() bool {
-	if len(r.window) >= r.p.o.Window {
+	if len(r.window) >= r.p.o.window {
 		r.queue.want(math.MaxInt) // nobody need wake run until there is room
 	}
-	return r.fewerThan(r.p.o.Window)
+	return r.fewerThan(r.p.o.window)
 }
 
 // fewerThan reports whether fewer than n entries are in flight. If not, run is woken
@@ -288,7 +288,7 @@ func (r *proposer) flight() *flight {
 
 // recycle takes a flight back that was applied: the state machine is through with it.
 func (r *proposer) recycle(f *flight) {
-	if len(r.free) >= r.p.o.Window || cap(f.writes) > maxIdleFlight {
+	if len(r.free) >= r.p.o.window || cap(f.writes) > maxIdleFlight {
 		return
 	}
 	clear(f.writes)
@@ -332,7 +332,7 @@ func (r *proposer) submit(cmd []byte) (*dragonboat.RequestState, error) {
 		}
 		r.raft = user
 	}
-	return r.raft.Propose(r.session, cmd, r.p.o.ProposalTimeout)
+	return r.raft.Propose(r.session, cmd, r.p.o.proposalTimeout)
 }
 
 // encode builds the log entry in a buffer that dragonboat copies.
@@ -346,7 +346,7 @@ func (r *proposer) encode(f *flight, now time.Time) []byte {
 	for i := range f.writes {
 		b = command.AppendWrite(b, f.writes[i].op)
 	}
-	if cap(b) <= 2*r.p.o.EntryBytes {
+	if cap(b) <= 2*entryBytes {
 		r.buf = b
 	}
 	return b

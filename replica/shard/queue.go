@@ -101,12 +101,7 @@ func (q *queue) size() int {
 	return len(q.writes)
 }
 
-func (q *queue) signal() {
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
-}
+func (q *queue) signal() { notify(q.wake) }
 
 // take moves the oldest writes, at most maxOps of them and about maxBytes, to
 // dst.

@@ -55,7 +55,7 @@ func (r *reader) put(done func(error)) error {
 	switch {
 	case r.refusal != nil:
 		return r.refusal
-	case len(r.waiting) >= r.p.o.QueueReads:
+	case len(r.waiting) >= maxQueueReads:
 		return errReadBusy
 	}
 	r.waiting = append(r.waiting, done)
@@ -109,10 +109,10 @@ func (r *reader) run() {
 }
 
 // confirm runs a ReadIndex round and takes a lease if leadership has not changed meanwhile. With
-// persist, which is set when reads are waiting, it retries for up to Options.ReadTimeout while the
+// persist, which is set when reads are waiting, it retries for up to readTimeout while the
 // leader is not ready. A background renewal gets a single attempt.
 func (r *reader) confirm(persist bool) error {
-	deadline := time.Now().Add(r.p.o.ReadTimeout)
+	deadline := time.Now().Add(readTimeout)
 	for {
 		led := r.p.leadership.get()
 		if !led.mine {

@@ -28,8 +28,7 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// Options of a Shard. The first block is needed; zero values in the second
-// mean the defaults beside them.
+// Options of a Shard. The first block is required.
 type Options struct {
 	Assignment *arion.ReplicaAssignment
 	Dir        string // of this replica alone; created when missing
@@ -57,22 +56,16 @@ type Options struct {
 	// ReadIndexOnly switches leases off: every read is confirmed by a quorum.
 	ReadIndexOnly bool
 
-	SnapshotEntries    uint64 // as in config: entries between truncations of the log
-	CompactionOverhead uint64 // 10000: entries kept for slow followers
+	// SnapshotEntries is the number of entries between truncations of the log; 0 = as in config.
+	SnapshotEntries uint64
 
-	QueueOps   int           // 4096: writes waiting; beyond it kv.ErrBusy
-	QueueBytes int           // 64 MB: their size; one write always fits
-	QueueWait  time.Duration // 1 s: of the oldest of them; beyond it kv.ErrBusy
-	QueueReads int           // 65536: reads waiting for a ReadIndex; beyond it kv.ErrBusy
-
-	Window     int // 4: entries in flight
-	EntryOps   int // 1024: writes per entry
-	EntryBytes int // 1 MB: size at which an entry is closed
-
-	ProposalTimeout  time.Duration // 10 s: until an entry's outcome is unknown
-	UncertainTimeout time.Duration // 2 s: the same once leadership is lost
-	ReadTimeout      time.Duration // 2 s: of a read barrier while a leader gets ready
-	CloseTimeout     time.Duration // 15 s: of Close
+	// Only tests change the following limits. Their values are in withDefaults.
+	queueOps         int           // writes that may wait; beyond it kv.ErrBusy
+	queueWait        time.Duration // age of the oldest waiting write; beyond it kv.ErrBusy
+	window           int           // entries in flight
+	entryOps         int           // writes per entry
+	proposalTimeout  time.Duration // until an entry's outcome counts as unknown
+	uncertainTimeout time.Duration // the same once leadership is lost
 
 	keepLog bool       // for tests: do not root
 	check   raft.Check // for tests; nil = checkEntry
@@ -80,18 +73,12 @@ type Options struct {
 
 func (o Options) withDefaults() Options {
 	o.SnapshotEntries = cmp.Or(o.SnapshotEntries, uint64(config.Default().Raft.SnapshotEntries))
-	o.CompactionOverhead = cmp.Or(o.CompactionOverhead, 10000)
-	o.QueueOps = cmp.Or(o.QueueOps, 4096)
-	o.QueueBytes = cmp.Or(o.QueueBytes, 64<<20)
-	o.QueueWait = cmp.Or(o.QueueWait, time.Second)
-	o.QueueReads = cmp.Or(o.QueueReads, 65536)
-	o.Window = cmp.Or(o.Window, 4)
-	o.EntryOps = cmp.Or(o.EntryOps, 1024)
-	o.EntryBytes = cmp.Or(o.EntryBytes, 1<<20)
-	o.ProposalTimeout = cmp.Or(o.ProposalTimeout, 10*time.Second)
-	o.UncertainTimeout = cmp.Or(o.UncertainTimeout, 2*time.Second)
-	o.ReadTimeout = cmp.Or(o.ReadTimeout, 2*time.Second)
-	o.CloseTimeout = cmp.Or(o.CloseTimeout, 15*time.Second)
+	o.queueOps = cmp.Or(o.queueOps, 4096)
+	o.queueWait = cmp.Or(o.queueWait, time.Second)
+	o.window = cmp.Or(o.window, 4)
+	o.entryOps = cmp.Or(o.entryOps, 1024)
+	o.proposalTimeout = cmp.Or(o.proposalTimeout, 10*time.Second)
+	o.uncertainTimeout = cmp.Or(o.uncertainTimeout, 2*time.Second)
 	if o.Clock == nil {
 		o.Clock = &clock.Clock{}
 	}
@@ -102,6 +89,19 @@ func (o Options) withDefaults() Options {
 }
 
 const (
+	// overheadShare sets how much log a truncation leaves for slow followers: 1/overheadShare of the
+	// entries between two truncations. A follower further behind needs a snapshot.
+	overheadShare = 5
+	// maxQueueBytes bounds the writes that wait for the log, and maxQueueReads the reads that wait
+	// for a ReadIndex. Beyond them the answer is kv.ErrBusy, but one write always fits.
+	maxQueueBytes = 64 << 20
+	maxQueueReads = 1 << 16
+	// entryBytes is the size at which a log entry takes no further write.
+	entryBytes = 1 << 20
+	// readTimeout bounds a read barrier while a new leader gets ready.
+	readTimeout = 2 * time.Second
+	// closeTimeout bounds how long Close waits for raft to let go of the replica.
+	closeTimeout = 15 * time.Second
 	// enginePatience is how long an engine replaced by a snapshot stays open
 	// for scans that still use it.
 	enginePatience = 10 * time.Minute
@@ -314,7 +314,7 @@ func (p *Shard) startRaft(ctx context.Context) error {
 	}
 	return p.o.Raft.StartOnDisk(ctx, raft.Group{
 		ShardID: p.shardID, ReplicaID: p.replicaID, Members: members, Join: p.machine.place.id.Join, Rooted: p.machine.place.id.Rooted,
-		Check: p.o.check, SnapshotEntries: p.o.SnapshotEntries, CompactionOverhead: p.o.CompactionOverhead,
+		Check: p.o.check, SnapshotEntries: p.o.SnapshotEntries, CompactionOverhead: p.o.SnapshotEntries / overheadShare,
 	}, func(uint64, uint64) statemachine.IOnDiskStateMachine { return p.machine })
 }
 
@@ -575,7 +575,7 @@ func (p *Shard) awaitClock(ctx context.Context) error {
 }
 
 // Close hands leadership over, answers everything and closes the replica. It is
-// idempotent and takes at most CloseTimeout and an election.
+// idempotent and takes at most closeTimeout and an election.
 func (p *Shard) Close() error {
 	p.closeOnce.Do(func() { p.closeErr = p.close() })
 	return p.closeErr
@@ -592,12 +592,12 @@ func (p *Shard) close() error {
 	p.reader.close(errClosing)
 	// 4. raft stops, which ends what is in flight, and closes the engine.
 	err := p.o.Raft.Stop(p.shardID, p.replicaID)
-	t := time.NewTimer(p.o.CloseTimeout)
+	t := time.NewTimer(closeTimeout)
 	defer t.Stop()
 	select {
 	case <-p.machine.done:
 	case <-t.C:
-		return errors.Join(err, fmt.Errorf("close shard %v: raft has not let go of it after %v", p.id, p.o.CloseTimeout))
+		return errors.Join(err, fmt.Errorf("close shard %v: raft has not let go of it after %v", p.id, closeTimeout))
 	}
 	// 5. Nobody calls anymore.
 	p.leadership.resign()

@@ -127,7 +127,7 @@ func TestSnapshotToLaggingReplica(t *testing.T) { onEngines(t, testSnapshotToLag
 
 func testSnapshotToLaggingReplica(t *testing.T, opener engine.Opener) {
 	c := newCluster(t, opener, 3)
-	c.tune = func(o *Options) { o.SnapshotEntries, o.CompactionOverhead = 50, 5 }
+	c.tune = func(o *Options) { o.SnapshotEntries = 50 }
 	c.openAll(0)
 	c.put(0, "first", "1")
 	leader, _ := c.leader(0)
@@ -177,7 +177,7 @@ func TestEightPartitions(t *testing.T) {
 
 func TestMembership(t *testing.T) {
 	c := newCluster(t, mem.Opener{}, 3)
-	c.tune = func(o *Options) { o.SnapshotEntries, o.CompactionOverhead = 20, 5 }
+	c.tune = func(o *Options) { o.SnapshotEntries = 20 }
 	c.openAll(0)
 	for i := range 60 {
 		c.put(0, fmt.Sprintf("k%d", i), "v")

@@ -350,7 +350,7 @@ func (p *Shard) root() {
 		case <-time.After(rootRetry):
 		}
 		if p.machine.applied.Load() > 0 {
-			p.truncate(rootOverhead, p.o.ReadTimeout)
+			p.truncate(rootOverhead, readTimeout)
 			continue
 		}
 		// A snapshot of a machine that has applied nothing is passed over by the

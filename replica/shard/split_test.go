@@ -191,7 +191,7 @@ func TestAdoptedReplicaTakesASnapshot(t *testing.T) {
 	c.split(firstSplit)
 	c.basesReady(3)
 	asChild := c.tune
-	c.tune = func(o *Options) { asChild(o); o.SnapshotEntries, o.CompactionOverhead = 20, 5 }
+	c.tune = func(o *Options) { asChild(o); o.SnapshotEntries = 20 }
 	c.openAll(1)
 	for round := range 2 {
 		leader, _ := c.leader(1)
@@ -236,7 +236,7 @@ func TestJoinerIsNotGivenTheLog(t *testing.T) {
 	}
 	eventually(t, "truncation", func() bool {
 		_, p := c.leader(1)
-		p.truncate(rootOverhead, p.o.ReadTimeout)
+		p.truncate(rootOverhead, readTimeout)
 		return p.truncated()
 	})
 	eventually(t, "snapshot", func() bool { v, _ := peek(joined, based); return v == "base" })
@@ -345,7 +345,7 @@ func TestSplitIsReplayed(t *testing.T) {
 // until a later attempt gives it one.
 func TestSplitSkippedBySnapshot(t *testing.T) {
 	c := newCluster(t, mem.Opener{}, 3)
-	c.tune = func(o *Options) { o.SnapshotEntries, o.CompactionOverhead = 20, 5 }
+	c.tune = func(o *Options) { o.SnapshotEntries = 20 }
 	c.openAll(0)
 	c.put(0, nameOf(0, 0), "1")
 	leader, _ := c.leader(0)

@@ -37,7 +37,7 @@ func (e *stallEngine) Apply(b *engine.Batch) error {
 func TestStalledEnginePushesBack(t *testing.T) {
 	var mu sync.Mutex
 	c := newCluster(t, stalling{&mu}, 1)
-	c.tune = func(o *Options) { o.QueueWait = time.Nanosecond }
+	c.tune = func(o *Options) { o.queueWait = time.Nanosecond }
 	c.openAll(0)
 	_, p := c.leader(0)
 	c.put(0, "a", "1")
@@ -58,7 +58,7 @@ func TestStalledEnginePushesBack(t *testing.T) {
 		return refused > 10
 	})
 	mu.Unlock()
-	require.LessOrEqual(t, taken, p.o.Window+1)
+	require.LessOrEqual(t, taken, p.o.window+1)
 	for range taken {
 		require.NoError(t, <-answers)
 	}

@@ -334,7 +334,7 @@ func TestLeadership(t *testing.T) {
 // A run that answers an entry of a full window wakes the proposer, and raft, which
 // speaks later, is still listened to.
 func TestFullWindow(t *testing.T) {
-	p := &Shard{o: Options{Window: 1}.withDefaults(), leadership: newLeadership(1)}
+	p := &Shard{o: Options{window: 1}.withDefaults(), leadership: newLeadership(1)}
 	r := newProposer(p, 1)
 	var answers []error
 	f := &flight{
