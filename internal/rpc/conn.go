@@ -64,13 +64,12 @@ type conn struct {
 	stopping   bool // read no more: the server closes
 	closed     bool
 	inFlight   int
-	lent       atomic.Int64       // bytes of the server's budget for in and idle beyond what every connection has
-	kept       int                // part of lent: the largest idle
-	holds      int64              // bytes of the server's budget for requests and output
-	taken      int64              // bytes of output that the peer's side has ever taken
-	hostPorts  atomic.Bool        // see Request.KnowsHostPorts
-	told       map[int32]struct{} // see Request.FirstOf; under mu
-	reminded   map[int32]int64    // see Request.Due; under mu
+	lent       atomic.Int64     // bytes of the server's budget for in and idle beyond what every connection has
+	kept       int              // part of lent: the largest idle
+	holds      int64            // bytes of the server's budget for requests and output
+	taken      int64            // bytes of output that the peer's side has ever taken
+	hostPorts  atomic.Bool      // see Request.KnowsHostPorts
+	told       map[notice]int64 // when last, see Request.Due; under mu
 	opened     time.Time
 	overdrawn  atomic.Bool // there was no memory for a reply, and the peer has read nothing since; or closed
 }

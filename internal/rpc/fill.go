@@ -39,7 +39,7 @@ func (c *conn) expectsOne() bool {
 
 // affordRoom charges the budget for growing the input buffer before the next read. Optional growth
 // is skipped if memory is short. If the current frame cannot be received without it, affordRoom
-// retries for up to FrameTimeout and then returns closeMemory.
+// retries for up to frameTimeout and then returns closeMemory.
 func (c *conn) affordRoom() closeReason {
 	growth, needed := c.in.growth(c.wanted)
 	if growth == 0 {
@@ -51,7 +51,7 @@ func (c *conn) affordRoom() closeReason {
 	}
 	since := c.srv.now()
 	for again := 5 * time.Millisecond; !c.lend(growth); again = min(2*again, lookEvery) {
-		if c.srv.now()-since >= int64(c.srv.opts.FrameTimeout) {
+		if c.srv.now()-since >= int64(c.srv.opts.frameTimeout) {
 			return closeMemory
 		}
 		timer := time.NewTimer(again)
@@ -76,7 +76,7 @@ func (c *conn) nextLook() int64 {
 	case c.partialSince != 0:
 		return c.partialSince + int64(c.frameTimeout())
 	case large:
-		return c.srv.now() + int64(c.srv.opts.FrameTimeout)
+		return c.srv.now() + int64(c.srv.opts.frameTimeout)
 	}
 	return 0
 }
@@ -123,7 +123,7 @@ func (c *conn) readFailed(err error) closeReason {
 		return closePeer
 	}
 	if c.partialSince == 0 {
-		if c.Resting() >= c.srv.opts.FrameTimeout {
+		if c.Resting() >= c.srv.opts.frameTimeout {
 			c.forgetBuffers()
 		}
 		c.setReadDeadline(c.nextLook())

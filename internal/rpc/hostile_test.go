@@ -112,7 +112,7 @@ func TestHostileArguments(t *testing.T) {
 func TestHalfFrameTimesOut(t *testing.T) {
 	valid := request(rpcEcho, 1, text("x"))
 	for _, length := range []int{1, 3, 4, 20, 48, len(valid) - 1} {
-		r := newRig(t, func(o *Options) { o.FrameTimeout = 30 * time.Millisecond })
+		r := newRig(t, func(o *Options) { o.frameTimeout = 30 * time.Millisecond })
 		p := r.dial(t)
 		p.send(append(append([]byte(nil), valid...), valid[:length]...))
 		p.reply()
@@ -125,7 +125,7 @@ func TestHalfFrameTimesOut(t *testing.T) {
 // likes, whatever deadlines half frames have left behind.
 func TestIdleConnectionLives(t *testing.T) {
 	const timeout = 20 * time.Millisecond
-	r := newRig(t, func(o *Options) { o.FrameTimeout = timeout })
+	r := newRig(t, func(o *Options) { o.frameTimeout = timeout })
 	p := r.dial(t)
 	valid := request(rpcEcho, 1, text("x"))
 	rest := func() {
@@ -187,7 +187,7 @@ func TestLargeFrameWaitsForMemory(t *testing.T) {
 }
 
 func TestLargeFrameWithoutMemory(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.MaxInFlightBytes, o.FrameTimeout = 1<<20, 50*time.Millisecond })
+	r := newRig(t, func(o *Options) { o.MaxInFlightBytes, o.frameTimeout = 1<<20, 50*time.Millisecond })
 	p := r.dial(t)
 	go func() { _, _ = p.Write(request(rpcEcho, 2, text(strings.Repeat("y", 8<<20)))) }()
 	p.expectClosed()

@@ -69,7 +69,7 @@ func TestLargeRepliesToNobody(t *testing.T) {
 	page := sizedText{text(strings.Repeat("x", 900<<10))}
 	held := make(chan *Request, 40)
 	r := newRig(t, func(o *Options) {
-		o.MaxInFlightBytes, o.WriteTimeout = 8<<20, time.Second
+		o.MaxInFlightBytes, o.writeTimeout = 8<<20, time.Second
 		o.Mux.Handle(rpcPage, func(q *Request) { held <- q })
 	})
 	p := r.dial(t)

@@ -65,7 +65,7 @@ func (c *conn) refuses(r *Request) bool {
 
 func (c *conn) frameTimeout() time.Duration {
 	if c.srv.opts.Guard.Stranger(c.who) {
-		return min(c.srv.opts.FrameTimeout, auth.StrangerTimeout)
+		return min(c.srv.opts.frameTimeout, auth.StrangerTimeout)
 	}
-	return c.srv.opts.FrameTimeout
+	return c.srv.opts.frameTimeout
 }

@@ -14,7 +14,7 @@ import (
 // All connections share one admission.Budget. A connection's part of it is the sum of holds, for
 // unanswered requests and unsent replies, and lent, for buffers beyond the minimum. holds shrinks
 // as requests end and output is written; lent is returned when the connection has been idle for
-// FrameTimeout or ends.
+// frameTimeout or ends.
 
 // takeLocked tries to acquire n more bytes for a request or reply that has already bytes so far.
 // Those are left out when the connection's share is judged, so that a single large message is not

@@ -54,7 +54,7 @@ func TestDeafPeers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, func(o *Options) {
 				o.Mux.Handle(rpcPage, page)
-				o.MaxInFlightBytes, o.WriteTimeout = 8<<20, time.Second
+				o.MaxInFlightBytes, o.writeTimeout = 8<<20, time.Second
 			})
 			one := request(name, 1, &base.Int64{V: testPage})
 			if name == rpcEcho {
@@ -69,7 +69,7 @@ func TestDeafPeers(t *testing.T) {
 // Peers that begin large requests and stop hold memory for a moment only.
 func TestHalfSentRequests(t *testing.T) {
 	const peers = 20
-	r := newRig(t, func(o *Options) { o.MaxInFlightBytes, o.FrameTimeout = 16<<20, time.Second })
+	r := newRig(t, func(o *Options) { o.MaxInFlightBytes, o.frameTimeout = 16<<20, time.Second })
 	b := request(rpcEcho, 1, text(strings.Repeat("x", 4<<20)))
 	r.crowd(t, peers, b[:1<<20])
 	r.within(t, peers, "all are cut off", func() bool {
@@ -83,7 +83,7 @@ func TestHalfSentRequests(t *testing.T) {
 
 // Buffers of connections are paid for, and given up by those that rest.
 func TestRestingBuffers(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.MaxInFlightBytes, o.FrameTimeout = 1<<20, time.Second })
+	r := newRig(t, func(o *Options) { o.MaxInFlightBytes, o.frameTimeout = 1<<20, time.Second })
 	burst := []byte(strings.Repeat(string(request(rpcEcho, 1, text("x"))), 1000))
 	var peers []*peer
 	for range 30 {
@@ -118,7 +118,7 @@ func TestQueuedRepliesKeepPace(t *testing.T) {
 				page(q)
 			})
 		})
-		o.MaxPendingOut = pause
+		o.maxPendingOut = pause
 	})
 	burst := []byte(strings.Repeat(string(request(rpcQueue, 1, &base.Int64{V: testPage})), requests))
 	p := r.dial(t)

@@ -17,22 +17,22 @@ import (
 )
 
 const (
-	// DefaultMaxPendingOut stops the reading of a connection whose peer lets this
+	// defaultMaxPendingOut stops the reading of a connection whose peer lets this
 	// much output wait: some of the largest values, enough to keep any network busy.
-	DefaultMaxPendingOut = 8 << 20
+	defaultMaxPendingOut = 8 << 20
 
-	// DefaultFrameTimeout is how long a frame may take to arrive once its first
+	// defaultFrameTimeout is how long a frame may take to arrive once its first
 	// byte is here, and again for each minMove bytes of it. It never applies between
 	// frames: clients keep idle connections for days. Those only give up their buffers.
-	DefaultFrameTimeout = 30 * time.Second
+	defaultFrameTimeout = 30 * time.Second
 
-	// DefaultWriteTimeout closes a connection that takes less than minMove bytes of
+	// defaultWriteTimeout closes a connection that takes less than minMove bytes of
 	// its replies for so long. Its peer is gone or hung.
-	DefaultWriteTimeout = 30 * time.Second
+	defaultWriteTimeout = 30 * time.Second
 )
 
 const (
-	// minMove is the progress that a peer must make within FrameTimeout or WriteTimeout. While
+	// minMove is the progress that a peer must make within frameTimeout or writeTimeout. While
 	// memory is short, both timeouts shrink to hurry for connections that hold a notable amount.
 	minMove = 64 << 10
 	hurry   = time.Second
@@ -102,9 +102,9 @@ type Options struct {
 	MaxInFlightBytes int64
 
 	// See their defaults; only tests change them.
-	MaxPendingOut int
-	FrameTimeout  time.Duration
-	WriteTimeout  time.Duration
+	maxPendingOut int
+	frameTimeout  time.Duration
+	writeTimeout  time.Duration
 }
 
 func (o Options) withDefaults() Options {
@@ -115,8 +115,8 @@ func (o Options) withDefaults() Options {
 	o.MaxConns = cmp.Or(o.MaxConns, configured.MaxConns)
 	o.MaxInFlightPerConn = cmp.Or(o.MaxInFlightPerConn, configured.MaxInFlight)
 	o.MaxInFlightBytes = cmp.Or(o.MaxInFlightBytes, int64(configured.MaxInFlightBytes))
-	o.MaxPendingOut = cmp.Or(o.MaxPendingOut, DefaultMaxPendingOut)
-	o.FrameTimeout = cmp.Or(o.FrameTimeout, DefaultFrameTimeout)
-	o.WriteTimeout = cmp.Or(o.WriteTimeout, DefaultWriteTimeout)
+	o.maxPendingOut = cmp.Or(o.maxPendingOut, defaultMaxPendingOut)
+	o.frameTimeout = cmp.Or(o.frameTimeout, defaultFrameTimeout)
+	o.writeTimeout = cmp.Or(o.writeTimeout, defaultWriteTimeout)
 	return o
 }

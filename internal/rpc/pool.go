@@ -32,11 +32,11 @@ var (
 )
 
 const (
-	// DefaultCallTimeout bounds calls whose context has no deadline.
-	DefaultCallTimeout = 10 * time.Second
-	// DefaultMaxCalls bounds unanswered calls to one server; more than a few
+	// callTimeout bounds calls whose context has no deadline.
+	callTimeout = 10 * time.Second
+	// defaultMaxCalls bounds unanswered calls to one server; more than a few
 	// hundred between servers means it does not answer.
-	DefaultMaxCalls = 1024
+	defaultMaxCalls = 1024
 )
 
 // peerOptions is how servers treat each other. A node that comes back is wanted within a
@@ -53,10 +53,9 @@ var peerOptions = mux.Options{
 
 // PoolOptions of a Pool. Zero values mean the defaults above.
 type PoolOptions struct {
-	Log         *logrus.Entry
-	Registerer  prometheus.Registerer
-	CallTimeout time.Duration
-	MaxCalls    int // per server
+	Log        *logrus.Entry
+	Registerer prometheus.Registerer
+	maxCalls   int // per server
 
 	TLS *tls.Config // nil: plain
 	// Dial replaces the TCP dialer, for tests.
@@ -67,8 +66,7 @@ func (o PoolOptions) withDefaults() PoolOptions {
 	if o.Log == nil {
 		o.Log = obs.Discard()
 	}
-	o.CallTimeout = cmp.Or(o.CallTimeout, DefaultCallTimeout)
-	o.MaxCalls = cmp.Or(o.MaxCalls, DefaultMaxCalls)
+	o.maxCalls = cmp.Or(o.maxCalls, defaultMaxCalls)
 	return o
 }
 
@@ -89,7 +87,7 @@ func NewPool(o PoolOptions) *Pool {
 	o = o.withDefaults()
 	p := &Pool{opts: o, metrics: newPoolMetrics(o.Registerer), throttle: obs.NewThrottle(10 * time.Second), wheel: wheel.New()}
 	m := peerOptions
-	m.MaxPending, m.TLS, m.Dial = o.MaxCalls, o.TLS, o.Dial
+	m.MaxPending, m.TLS, m.Dial = o.maxCalls, o.TLS, o.Dial
 	m.OnConnect = p.connected
 	m.OnDisconnect = func(string, error) { p.metrics.connections.Dec() }
 	p.conns = mux.NewPool(m, p.wheel)
@@ -144,7 +142,7 @@ func (p *Pool) bounded(ctx context.Context) (context.Context, context.CancelFunc
 	if _, has := ctx.Deadline(); has {
 		return ctx, func() {}
 	}
-	return context.WithTimeout(ctx, p.opts.CallTimeout)
+	return context.WithTimeout(ctx, callTimeout)
 }
 
 func (p *Pool) call(ctx context.Context, addr string, h frame.Header, arg, result frame.Message) error {
@@ -175,7 +173,7 @@ func (p *Pool) unanswered(ctx context.Context, addr string, err error) error {
 	case errors.Is(err, mux.ErrClosed):
 		return ErrPoolClosed
 	case errors.Is(err, mux.ErrBusy):
-		return code.Errorf(code.Busy, "%d calls to %s wait already", p.opts.MaxCalls, addr)
+		return code.Errorf(code.Busy, "%d calls to %s wait already", p.opts.maxCalls, addr)
 	case errors.Is(err, mux.ErrNotSent):
 		return fmt.Errorf("%w: %w", ErrUnreachable, err)
 	case ctx.Err() != nil && errors.Is(err, ctx.Err()):

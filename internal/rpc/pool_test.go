@@ -85,7 +85,7 @@ func TestPoolTimeout(t *testing.T) {
 
 func TestPoolBusy(t *testing.T) {
 	r := newRig(t, nil)
-	p := newTestPool(t, func(o *PoolOptions) { o.MaxCalls = 2 })
+	p := newTestPool(t, func(o *PoolOptions) { o.maxCalls = 2 })
 	var wg sync.WaitGroup
 	for range 2 {
 		wg.Go(func() {

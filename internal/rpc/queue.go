@@ -57,7 +57,7 @@ func (c *conn) workOff() {
 
 // readsLocked says that the peer has read enough of its replies to get more.
 func (c *conn) readsLocked() bool {
-	return c.pendingLocked() < c.srv.opts.MaxPendingOut && !c.overdrawn.Load()
+	return c.pendingLocked() < c.srv.opts.maxPendingOut && !c.overdrawn.Load()
 }
 
 // run does work for r. If it panics before r has ended, r fails.

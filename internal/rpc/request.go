@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -107,33 +108,29 @@ func (r *Request) PortOffset() int {
 	return 0
 }
 
-// FirstOf is true for the first request of the connection that it is called for with a
-// topic. The connection remembers all of them, so there must not be many.
-func (r *Request) FirstOf(topic int32) bool {
-	r.conn.mu.Lock()
-	defer r.conn.mu.Unlock()
-	if _, ok := r.conn.told[topic]; ok {
+// FirstOf is Due for what is said only once on a connection.
+func (r *Request) FirstOf(topic int32) bool { return r.Due(topic, math.MaxInt64) }
+
+// Due reports whether the peer is to be told about a topic: the first time, and again once the
+// interval has passed. Different intervals are counted apart. The connection remembers every
+// topic, so there must not be many.
+func (r *Request) Due(topic int32, interval time.Duration) bool {
+	c, n := r.conn, notice{topic, interval}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if last, ok := c.told[n]; ok && r.start-last < int64(interval) {
 		return false
 	}
-	if r.conn.told == nil {
-		r.conn.told = map[int32]struct{}{}
+	if c.told == nil {
+		c.told = map[notice]int64{}
 	}
-	r.conn.told[topic] = struct{}{}
+	c.told[n] = r.start
 	return true
 }
 
-// Due is FirstOf for what is said again once an interval has passed.
-func (r *Request) Due(topic int32, interval time.Duration) bool {
-	r.conn.mu.Lock()
-	defer r.conn.mu.Unlock()
-	if last, ok := r.conn.reminded[topic]; ok && r.start-last < int64(interval) {
-		return false
-	}
-	if r.conn.reminded == nil {
-		r.conn.reminded = map[int32]int64{}
-	}
-	r.conn.reminded[topic] = r.start
-	return true
+type notice struct {
+	topic    int32
+	interval time.Duration
 }
 
 // Connected is when the peer sent the first bytes of its connection.

@@ -268,7 +268,7 @@ func TestReplyLargerThanSocketBuffers(t *testing.T) {
 
 func TestSlowReader(t *testing.T) {
 	t.Run("paused", func(t *testing.T) {
-		r := newRig(t, func(o *Options) { o.MaxPendingOut = 1 << 20 })
+		r := newRig(t, func(o *Options) { o.maxPendingOut = 1 << 20 })
 		p := r.dial(t)
 		for i := range 8 {
 			if _, err := p.Write(request(rpcBig, int32(i), &base.Int64{V: 6 << 20})); err != nil {
@@ -283,7 +283,7 @@ func TestSlowReader(t *testing.T) {
 		require.Zero(t, r.closed(t, closeSlow))
 	})
 	t.Run("no progress", func(t *testing.T) {
-		r := newRig(t, func(o *Options) { o.WriteTimeout = 50 * time.Millisecond })
+		r := newRig(t, func(o *Options) { o.writeTimeout = 50 * time.Millisecond })
 		p := r.dial(t)
 		p.send(request(rpcBig, 1, &base.Int64{V: 50 << 20}))
 		eventually(t, "closed", func() bool { return r.closed(t, closeSlow) == 1 })

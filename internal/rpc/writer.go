@@ -280,7 +280,7 @@ func (c *conn) writeAll(b []byte) error {
 		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 			return fmt.Errorf("write to %s: %w", c.remote, err)
 		}
-		if err != nil && moved < minMove && c.srv.now()-since >= c.patience(c.srv.opts.WriteTimeout) {
+		if err != nil && moved < minMove && c.srv.now()-since >= c.patience(c.srv.opts.writeTimeout) {
 			c.cutOff(closeSlow, "closing connection: its peer does not read its replies")
 			return err
 		}
