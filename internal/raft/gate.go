@@ -33,11 +33,6 @@ type resident struct {
 	firstBalk, lastBalk time.Time
 }
 
-// balkTime is how long a replica follows a leader whose entries it cannot read. Then
-// it acknowledges that one no more: if a majority does the same the leader steps
-// down, and with the next one, who has not got the entries, the group goes on. So it
-// does when a newer release leads and writes what the others do not know yet. A
-// leader repeats itself, within balkPause; a stranger's message alone does nothing.
 const (
 	// balkTime is how long a replica keeps answering the heartbeats of a leader whose entries it
 	// rejects, for example because they come from a newer release. If a majority stops answering,
