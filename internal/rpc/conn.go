@@ -48,6 +48,8 @@ type conn struct {
 
 	direct        *socket.Direct
 	writeDeadline int64
+	watchdog      *time.Timer  // see writeTLS
+	pieceSince    atomic.Int64 // when its present write began; 0 for none
 
 	mu         sync.Mutex
 	out        []byte   // encoded small replies

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"os"
@@ -269,6 +270,9 @@ func (c *conn) pendingLocked() int { return c.waitingLocked() + len(c.sending) -
 // writeAll writes b. A peer that takes too little for too long is cut off. Only the
 // holder of c.writing may call it.
 func (c *conn) writeAll(b []byte) error {
+	if _, secure := c.nc.(*tls.Conn); secure {
+		return c.writeTLS(b)
+	}
 	since, moved := int64(0), 0 // when the peer had last taken minMove bytes, and what it took from then on
 	for len(b) > 0 {
 		now := c.extendWriteDeadline()
@@ -281,11 +285,42 @@ func (c *conn) writeAll(b []byte) error {
 			return fmt.Errorf("write to %s: %w", c.remote, err)
 		}
 		if err != nil && moved < minMove && c.srv.now()-since >= c.patience(c.srv.opts.writeTimeout) {
-			c.cutOff(closeSlow, "closing connection: its peer does not read its replies")
+			c.cutOff(closeSlow, deafPeer)
 			return err
 		}
 	}
 	return nil
+}
+
+const deafPeer = "closing connection: its peer does not read its replies"
+
+// writeTLS is writeAll without deadlines. After one has expired, every further write to a TLS
+// connection fails, so a timer looks at the peer's progress instead.
+func (c *conn) writeTLS(b []byte) error {
+	if c.watchdog == nil {
+		c.watchdog = time.AfterFunc(time.Hour, c.checkWrite)
+	}
+	defer c.watchdog.Stop()
+	defer c.pieceSince.Store(0)
+	for piece := range slices.Chunk(b, minMove) {
+		c.pieceSince.Store(c.srv.now())
+		c.watchdog.Reset(lookEvery)
+		if _, err := c.nc.Write(piece); err != nil {
+			return fmt.Errorf("write to %s: %w", c.remote, err)
+		}
+	}
+	return nil
+}
+
+// checkWrite ends a write of writeTLS that takes too long, by closing the connection.
+func (c *conn) checkWrite() {
+	switch since := c.pieceSince.Load(); {
+	case since == 0:
+	case c.srv.now()-since < c.patience(c.srv.opts.writeTimeout):
+		c.watchdog.Reset(lookEvery)
+	default:
+		c.cutOff(closeSlow, deafPeer)
+	}
 }
 
 // extendWriteDeadline moves the deadline only when a quarter of it is used up:

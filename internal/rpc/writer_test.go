@@ -1,0 +1,104 @@
+package rpc
+
+import (
+	"crypto/tls"
+	"net"
+	"net/http/httptest"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/internal/listen"
+)
+
+// piped runs a test in simulated time, with and without TLS, on a connection that buffers nothing.
+func piped(t *testing.T, test func(t *testing.T, r *rig, p *peer)) {
+	donor := httptest.NewTLSServer(nil) // has a certificate for tests
+	donor.Close()
+	for _, transport := range []string{"plain", "TLS"} {
+		t.Run(transport, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r, calls := &rig{registry: prometheus.NewRegistry()}, NewMux()
+				calls.Handle(rpcBig, big)
+				calls.Handle(rpcEcho, echo)
+				calls.Handle(rpcHold, r.hold)
+				r.Server = NewServer(Options{Mux: calls, Registerer: r.registry, TLS: &tls.Config{Certificates: donor.TLS.Certificates}})
+				r.port = r.listen()
+				time.Sleep(time.Second) // the time 0 of the server's clock stands for "never"
+				l := listen.NewHanded()
+				go func() { _ = r.port.Serve(l) }()
+				near, far := net.Pipe()
+				l.Put(far)
+				p := &peer{near, t}
+				if transport == "TLS" {
+					p.Conn = tls.Client(near, &tls.Config{InsecureSkipVerify: true})
+				}
+				defer func() {
+					near.Close()
+					r.release()
+					require.NoError(t, r.port.Close(t.Context()))
+					synctest.Wait()
+					require.Zero(t, r.budget.Used())
+				}()
+				test(t, r, p)
+			})
+		})
+	}
+}
+
+// pausing rests before each minMove bytes that it reads.
+type pausing struct {
+	net.Conn
+	pause time.Duration
+	left  int
+}
+
+func (p *pausing) Read(b []byte) (int, error) {
+	if p.left == 0 {
+		time.Sleep(p.pause)
+		p.left = minMove
+	}
+	n, err := p.Conn.Read(b[:min(len(b), p.left)])
+	p.left -= n
+	return n, err
+}
+
+// A TLS connection cannot be written to again once a write has run into its deadline.
+func TestPeerThatPausesGetsItsWholeReply(t *testing.T) {
+	piped(t, func(t *testing.T, _ *rig, p *peer) {
+		p.Conn = &pausing{Conn: p.Conn, pause: defaultWriteTimeout - time.Second}
+		for range 2 {
+			p.send(request(rpcBig, 1, &base.Int64{V: 4 * minMove}))
+			_, got := p.reply()
+			require.Equal(t, 4*minMove, len(got))
+			time.Sleep(time.Hour)
+		}
+	})
+}
+
+func TestDeafPeerIsCutOffAfterTheWriteTimeout(t *testing.T) {
+	piped(t, func(t *testing.T, r *rig, p *peer) {
+		p.send(request(rpcBig, 1, &base.Int64{V: minMove}))
+		time.Sleep(defaultWriteTimeout - time.Second)
+		require.Zero(t, r.closed(t, closeSlow))
+		time.Sleep(2 * time.Second)
+		require.EqualValues(t, 1, r.closed(t, closeSlow))
+	})
+}
+
+func TestShortMemoryCutsOffOnlyDeafPeersThatHoldSome(t *testing.T) {
+	for size, closed := range map[int64]float64{10: 0, minMove: 1} {
+		piped(t, func(t *testing.T, r *rig, p *peer) {
+			p.send(request(rpcBig, 1, &base.Int64{V: size}))
+			time.Sleep(5 * time.Second)
+			r.budget.Add(r.opts.MaxInFlightBytes)
+			defer r.budget.Add(-r.opts.MaxInFlightBytes)
+			time.Sleep(hurry)
+			require.Equal(t, closed, r.closed(t, closeSlow))
+		})
+	}
+}
