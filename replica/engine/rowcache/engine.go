@@ -21,6 +21,7 @@ type cached struct {
 	used   atomic.Bool
 	bypass atomic.Bool // the table asks to leave caches alone
 	closed atomic.Bool
+	clock  atomic.Uint32 // the last of SetClock
 }
 
 // The two counters in cached.state: writeBegun is one unit of the upper, and writers masks the
@@ -216,6 +217,15 @@ func (e *cached) takeOut(b *engine.Batch) {
 		h := hash(id, key)
 		e.cache.shard(h).remove(h, id, key)
 	})
+}
+
+// SetClock implements engine.Engine. Compactions drop expired records without telling the cache.
+// That shows only if the clock goes back, when the cached copies would live again.
+func (e *cached) SetClock(sec uint32) {
+	e.Engine.SetClock(sec)
+	if e.clock.Swap(sec) > sec {
+		e.newID()
+	}
 }
 
 // Close implements engine.Engine. What is cached becomes unreachable.
