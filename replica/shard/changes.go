@@ -35,6 +35,16 @@ func (m *machine) publishChanges(st apply.State) {
 	}
 }
 
+// retractChanges tells followers which changes st no longer has, before they leave the engine. A
+// read in between would otherwise take the missing rows for versions that changed nothing.
+func (m *machine) retractChanges(st apply.State) {
+	if old := m.kept.Load(); old != nil && old.from != 0 && old.from != st.ChangesFrom {
+		less := *old
+		less.from = st.ChangesFrom
+		m.kept.Store(&less)
+	}
+}
+
 // Changes are what a follower is given.
 type Changes struct {
 	Page []byte // see feed.AppendBatch

@@ -13,6 +13,8 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/engine/mem"
 )
 
@@ -186,4 +188,73 @@ func TestRestoreBeginsOnce(t *testing.T) {
 		return *m.kept.Load()
 	}
 	require.Equal(t, begin(), begin())
+}
+
+// Rows vanish from the engine a moment before the state machine publishes its new state.
+func TestChangesDeletedAMomentAgoAreNotPassedOver(t *testing.T) {
+	for keep, want := range map[bool]error{true: kv.ErrOutdated, false: kv.ErrDenied} {
+		s := newSolo(t)
+		s.KeepChanges(true)
+		s.write(putOf("a", "1"), putOf("b", "2"), putOf("c", "3"))
+		_, start := s.ChangesBegin()
+		var err error
+		s.live().Engine = afterApply{s.live().Engine, func() { _, err = s.ChangesAfter(start, math.MaxInt) }}
+		s.KeepChanges(keep)
+		s.update(s.entry(command.KindForget, command.Forget{Version: 2}.AppendTo(nil)))
+		require.ErrorIs(t, err, want)
+	}
+}
+
+func TestChangesDeletedDuringAReadAreNotPassedOver(t *testing.T) {
+	s := newSolo(t)
+	s.KeepChanges(true)
+	s.write(putOf("a", "1"), putOf("b", "2"))
+	_, start := s.ChangesBegin()
+	s.faults.Add(faulty.Fault{Op: faulty.NewIter, Times: 1, Hook: func() {
+		s.update(s.entry(command.KindForget, command.Forget{Version: 1}.AppendTo(nil)))
+	}})
+	_, err := s.ChangesAfter(start, math.MaxInt)
+	require.ErrorIs(t, err, kv.ErrOutdated)
+}
+
+// Changes stay for their retention at least, and are deleted together once the oldest is an eighth older.
+func TestChangesAreForgottenByAge(t *testing.T) {
+	s := newSolo(t)
+	s.KeepChanges(true)
+	for _, second := range []uint64{0, 5, 11} {
+		s.stampMS = soloStartMS + second*1000
+		s.write(putOf("k", fmt.Sprint(second)))
+	}
+	leftAt := func(second uint64) []string {
+		s.stampMS = soloStartMS + second*1000
+		s.update(s.entry(command.KindNoop, nil))
+		s.ForgetChanges(80*time.Second, 1<<30)
+		s.ForgetChanges(80*time.Second, 1<<30)
+		require.LessOrEqual(t, s.proposer.queue.size(), 1, "one proposal at a time")
+		s.commitQueued()
+		_, from := s.ChangesBegin()
+		got, err := s.ChangesAfter(from, math.MaxInt)
+		require.NoError(t, err)
+		return valuesOf(t, got.Page)
+	}
+	s.follows(1, 2)
+	require.Equal(t, []string{"0", "5", "11"}, leftAt(90))
+	require.Equal(t, []string{"11"}, leftAt(91))
+	require.False(t, s.ChangesCutShort())
+	require.Empty(t, leftAt(102))
+}
+
+// A restore to a point in time relies on UntilMS.
+func TestPageVouchesOnlyForTheTimeBeforeItsLastChange(t *testing.T) {
+	s := newSolo(t)
+	s.KeepChanges(true)
+	s.write(putOf("a", "1"), putOf("b", "2"))
+	s.stampMS += 500
+	s.update(s.entry(command.KindNoop, nil))
+	_, start := s.ChangesBegin()
+	for maxBytes, want := range map[int]uint64{1: soloStartMS, 1 << 20: soloStartMS + 500} {
+		got, err := s.ChangesAfter(start, maxBytes)
+		require.NoError(t, err)
+		require.Equal(t, want, got.UntilMS)
+	}
 }

@@ -167,6 +167,7 @@ func (m *machine) use(e engine.Engine, dir string, st apply.State) {
 	m.applier = apply.New(m.id, st)
 	m.applier.Remember(m.known)
 	m.setClock(e, st)
+	m.retractChanges(st)
 	m.tuneMu.Lock()
 	m.retune(e)
 	m.repurge(e)
@@ -361,6 +362,7 @@ func (m *machine) endRun(h *Handle) error {
 		return nil
 	}
 	m.applier.AppendState(m.batch)
+	m.retractChanges(m.applier.State())
 	if err := m.store(h); err != nil {
 		return err
 	}
