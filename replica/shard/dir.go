@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -93,13 +94,8 @@ func openPlace(dir string, want identity) (*place, error) {
 	if p.id.TableID != want.TableID || p.id.Shard != want.Shard || p.id.ReplicaID != want.ReplicaID || p.id.Group != want.Group {
 		return nil, fmt.Errorf("%s belongs to replica %d of %d.%d, group %x", dir, p.id.ReplicaID, p.id.TableID, p.id.Shard, p.id.Group)
 	}
-	raw, err := os.ReadFile(p.path(currentFile))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if p.live, err = readCurrent(dir); err != nil {
 		return nil, err
-	}
-	p.live = strings.TrimSpace(string(raw))
-	if err == nil && !strings.HasPrefix(p.live, dbPrefix) || strings.ContainsRune(p.live, filepath.Separator) {
-		return nil, fmt.Errorf("%s in %s is damaged: %q", currentFile, dir, raw)
 	}
 	return p, p.sweep()
 }
@@ -155,11 +151,12 @@ func (p *place) sweep() error {
 	if p.id.Rooted && !p.id.Join {
 		p.next = 2 // the first is adoptedDir
 	}
+	unsure := p.lostTrack(entries)
 	for _, e := range entries {
 		name := e.Name()
 		p.next = max(p.next, numberOf(name)+1)
 		switch {
-		case name == p.live, name == identityFile, name == currentFile:
+		case unsure, name == p.live:
 			continue
 		case p.live == "" && p.id.Rooted && name == adoptedDir:
 			continue // a base that was moved here, see adopt
@@ -170,6 +167,30 @@ func (p *place) sweep() error {
 		}
 	}
 	return nil
+}
+
+// lostTrack reports whether CURRENT has gone, or names a directory that is not there. No crash does
+// that. What looks like a leftover may then be the only copy of the data, and is kept for an operator.
+func (p *place) lostTrack(entries []os.DirEntry) bool {
+	if p.live == "" {
+		return p.id.Started
+	}
+	return !slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() == p.live })
+}
+
+// readCurrent returns the name of the live engine in dir, or "" if there is none yet.
+func readCurrent(dir string) (string, error) {
+	raw, err := os.ReadFile(filepath.Join(dir, currentFile))
+	live := strings.TrimSpace(string(raw))
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return "", nil
+	case err != nil:
+		return "", err
+	case !strings.HasPrefix(live, dbPrefix) || strings.ContainsRune(live, filepath.Separator):
+		return "", fmt.Errorf("%s in %s is damaged: %q", currentFile, dir, raw)
+	}
+	return live, nil
 }
 
 // numberOf returns the number of a db- or pin- directory, 0 for other names.

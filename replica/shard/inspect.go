@@ -2,10 +2,8 @@ package shard
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/arionkv/arion/kv/key"
 )
@@ -27,19 +25,11 @@ func Inspect(dir string) (Inspection, error) {
 		return Inspection{}, err
 	}
 	i := Inspection{TableID: id.TableID, Shard: id.Shard, ReplicaID: id.ReplicaID, TableNumber: id.TableNumber, Group: id.Group, Slots: id.Slots}
-	raw, err := os.ReadFile(filepath.Join(dir, currentFile))
-	if os.IsNotExist(err) {
-		return i, nil
+	live, err := readCurrent(dir)
+	if live != "" {
+		i.Engine = filepath.Join(dir, live)
 	}
-	if err != nil {
-		return i, err
-	}
-	live := strings.TrimSpace(string(raw))
-	if !strings.HasPrefix(live, dbPrefix) || strings.ContainsRune(live, filepath.Separator) {
-		return i, fmt.Errorf("%s in %s is damaged: %q", currentFile, dir, raw)
-	}
-	i.Engine = filepath.Join(dir, live)
-	return i, nil
+	return i, err
 }
 
 // LoggedCommand gives the command inside a log entry of a shard. It aliases b.
