@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -12,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/record"
@@ -120,4 +122,20 @@ func TestClockBackRevivesNoMonitor(t *testing.T) {
 	p.SetClockBack(func(err error) { done <- err })
 	require.NoError(t, <-done)
 	require.Equal(t, txn.Expired, step(kv.TxnFence))
+}
+
+func TestFollowerCompactsOnceItsLeaderHasPushedTheClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSolo(t)
+		s.write(s.expiring("brief", 1))
+		require.Equal(t, record.SecondsAt(soloStartMS), s.NowSec(), "a node whose clock is behind revives nothing")
+		time.Sleep(time.Until(time.UnixMilli(soloStartMS).Add(time.Hour)))
+		require.NoError(t, s.Compact(t.Context(), engine.CompactOptions{}))
+		require.NotEmpty(t, s.value("brief"), "the node's own clock deletes nothing")
+
+		s.stampMS = s.NowMS()
+		time.AfterFunc(clockWait/2+1, func() { s.update(s.entry(command.KindNoop, nil)) })
+		require.NoError(t, s.Compact(t.Context(), engine.CompactOptions{}))
+		require.Empty(t, s.value("brief"))
+	})
 }

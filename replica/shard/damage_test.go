@@ -10,7 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/engine/mem"
 )
 
@@ -130,4 +132,34 @@ func TestDamageWhileApplyingKeepsShut(t *testing.T) {
 	require.Len(t, marks, 1)
 	require.NoError(t, os.Remove(marks[0]))
 	n.open(0)
+}
+
+// No walk over the engine takes an error for the end of the data, or keeps its view.
+func TestEveryWalkReportsFailureAndDamage(t *testing.T) {
+	start := feed.Position{History: 1}
+	for name, walk := range map[string]func(*solo) (any, error){
+		"changes":  func(s *solo) (any, error) { return s.ChangesAfter(start, 1<<20) },
+		"copy":     func(s *solo) (any, error) { return s.CopyFrom(start, nil, 1<<20) },
+		"part":     func(s *solo) (any, error) { return s.CopyPart(nil, 1<<20) },
+		"checksum": func(s *solo) (any, error) { return s.Checksum(t.Context()) },
+	} {
+		s := newSolo(t)
+		s.KeepChanges(true)
+		s.write(putOf("k", "v"))
+		for _, fault := range []faulty.Fault{
+			{Op: faulty.NewIter, Err: errInjected}, {Op: faulty.Next, Skip: 1, Err: errInjected}, {Op: faulty.Next, Err: engine.ErrCorruption},
+		} {
+			require.NoError(t, s.Damage(), name)
+			undo := s.faults.Add(fault)
+			_, err := walk(s)
+			undo()
+			require.ErrorIs(t, err, fault.Err, name)
+			require.Zero(t, s.live().Stats().OpenIters, name)
+			require.EqualValues(t, 1, s.live().refs.Load(), name)
+		}
+		require.ErrorIs(t, s.Damage(), engine.ErrCorruption, name)
+		s.kill()
+		_, err := walk(s)
+		require.Error(t, err, name)
+	}
 }

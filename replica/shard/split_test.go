@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -19,6 +20,7 @@ import (
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/engine/rocks"
 )
@@ -391,4 +393,56 @@ func TestSplitGoesAlone(t *testing.T) {
 		sizes = append(sizes, len(q.take(nil, 100, 1000)))
 	}
 	require.Equal(t, []int{2, 1, 1, 1}, sizes)
+}
+
+func TestBaseHoldsExactlyWhatPrecedesTheSplitEntry(t *testing.T) {
+	s, moved := newSolo(t), nameOf(1, 1)
+	s.update(s.entryOf(incrOf(moved)), s.entry(command.KindSplit, firstSplit.AppendTo(nil)), s.entryOf(incrOf(moved)))
+	child := closedSolo(t, identity{Group: 2, Slots: key.Slots{From: half, To: key.SlotCount}, Rooted: true})
+	require.ErrorIs(t, child.machine.adopt(s.dir, command.Split{At: half, Attempt: 2}), ErrBaseLost)
+	require.NoError(t, child.machine.adopt(s.dir, firstSplit))
+	child.restart()
+	require.Equal(t, "1", child.value(moved))
+	require.Equal(t, s.Place().History, child.Place().History, "consumers of the feed go on")
+}
+
+// The entry is committed, so the other replicas give the slots up too.
+func TestSlotsAreGivenUpEvenWithoutABase(t *testing.T) {
+	s := newSolo(t)
+	attempt := func(n int32) []string {
+		s.update(s.entry(command.KindSplit, command.Split{At: half, Attempt: n}.AppendTo(nil)))
+		require.NoError(t, s.halted)
+		require.Equal(t, key.Slots{To: half}, s.Slots())
+		bases := s.files(basePrefix + "*")
+		require.Equal(t, len(bases) > 0, s.machine.owned.Load().base)
+		return bases
+	}
+	s.faults.Add(faulty.Fault{Op: faulty.Checkpoint, Times: 1, AfterCall: true, Err: engine.ErrNoSpace})
+	require.Empty(t, attempt(1))
+	require.Equal(t, []string{"base-8000-2"}, attempt(2))
+	require.Equal(t, []string{"base-8000-3"}, attempt(3))
+	require.NoError(t, s.DropBases(half+1))
+	require.Equal(t, []string{"base-8000-3"}, attempt(2), "neither an earlier split nor an earlier attempt removes it")
+}
+
+func TestRequestsWaitForAChildOnlyBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		parent, child := newSolo(t), closedSolo(t, identity{})
+		parent.update(parent.entry(command.KindSplit, firstSplit.AppendTo(nil)))
+		require.False(t, parent.HandsOver(half), "a follower")
+		require.False(t, child.TakesOver(), "made in an earlier life")
+		parent.follows(1, 2)
+		child.born = time.Now()
+		time.Sleep(HandoverTime - 1)
+		require.True(t, parent.HandsOver(half) && child.TakesOver())
+		require.False(t, parent.HandsOver(half-1))
+		time.Sleep(1)
+		require.False(t, parent.HandsOver(half) || child.TakesOver())
+
+		child.born = time.Now()
+		child.follows(2, firstTerm)
+		require.False(t, child.TakesOver(), "another replica leads")
+		child.follows(1, firstTerm+1)
+		require.False(t, child.TakesOver(), "another replica has led")
+	})
 }
