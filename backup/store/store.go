@@ -129,7 +129,7 @@ func (d dir) Put(ctx context.Context, name string, size int64, r io.Reader) erro
 	if err != nil {
 		return err
 	}
-	n, err := io.Copy(Steady(f), &stoppable{ctx, r})
+	n, err := io.Copy(Steady(f), Stoppable(ctx, r))
 	if err == nil && n != size {
 		err = fmt.Errorf("put %s: %d bytes, not %d", name, n, size)
 	}
@@ -146,7 +146,9 @@ func (d dir) Put(ctx context.Context, name string, size int64, r io.Reader) erro
 	return errors.Join(parent.Sync(), parent.Close())
 }
 
-// stoppable ends a copy when its context does.
+// Stoppable returns a reader that fails once ctx has ended, so that a long copy ends with it.
+func Stoppable(ctx context.Context, r io.Reader) io.Reader { return &stoppable{ctx, r} }
+
 type stoppable struct {
 	ctx context.Context
 	r   io.Reader

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
 	pb "github.com/lni/dragonboat/v4/raftpb"
 
@@ -131,10 +132,5 @@ func acceptsChange(m *pb.Membership, c *pb.ConfigChange) bool {
 }
 
 func hasAddress(m map[uint64]string, address string) bool {
-	for _, a := range m {
-		if a == address {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(slices.Collect(maps.Values(m)), address)
 }

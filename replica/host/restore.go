@@ -1,7 +1,6 @@
 package host
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -167,24 +166,11 @@ func (h *Host) fetch(f backup.File, from store.Store, path string) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(store.Steady(out), &whileOpen{h.ctx, r})
+	_, err = io.Copy(store.Steady(out), store.Stoppable(h.ctx, r))
 	if err = errors.Join(err, out.Sync(), out.Close()); err != nil {
 		return err
 	}
 	return os.Rename(out.Name(), path)
-}
-
-// whileOpen ends a copy when the host closes.
-type whileOpen struct {
-	ctx context.Context
-	io.Reader
-}
-
-func (w *whileOpen) Read(b []byte) (int, error) {
-	if err := w.ctx.Err(); err != nil {
-		return 0, err
-	}
-	return w.Reader.Read(b)
 }
 
 // restoring adds the progress of a restore to the report of a replica that is still opening. The

@@ -313,17 +313,7 @@ func hashOf(ctx context.Context, path string) (string, error) {
 		return "", err
 	}
 	defer f.Close()
-	h, buf := sha256.New(), make([]byte, 1<<20)
-	for {
-		n, err := f.Read(buf)
-		h.Write(buf[:n])
-		switch {
-		case errors.Is(err, io.EOF):
-			return hex.EncodeToString(h.Sum(nil)), nil
-		case err != nil:
-			return "", err
-		case ctx.Err() != nil:
-			return "", ctx.Err()
-		}
-	}
+	h := sha256.New()
+	_, err = io.CopyBuffer(h, store.Stoppable(ctx, f), make([]byte, 1<<20))
+	return hex.EncodeToString(h.Sum(nil)), err
 }

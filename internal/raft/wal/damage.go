@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -74,19 +75,6 @@ func (e *DamageError) Unwrap() error { return ErrDamaged }
 
 func sortIDs(ids []raftio.NodeInfo) {
 	slices.SortFunc(ids, func(a, b raftio.NodeInfo) int {
-		if a.ShardID != b.ShardID {
-			return compare(a.ShardID, b.ShardID)
-		}
-		return compare(a.ReplicaID, b.ReplicaID)
+		return cmp.Or(cmp.Compare(a.ShardID, b.ShardID), cmp.Compare(a.ReplicaID, b.ReplicaID))
 	})
-}
-
-func compare(a, b uint64) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
 }

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -24,12 +25,7 @@ func (s *Store) segmentSize(seq uint64) int64 {
 	return min(s.maxSegment(), max(s.maxSegment()*firstSegmentBytes/maxSegmentBytes, 2*headerLen)<<min(seq-1, 16))
 }
 
-func (s *Store) maxSegment() int64 {
-	if s.o.maxSegment != 0 {
-		return s.o.maxSegment
-	}
-	return maxSegmentBytes
-}
+func (s *Store) maxSegment() int64 { return cmp.Or(s.o.maxSegment, maxSegmentBytes) }
 
 func roundUp(n int64) int64 { return (n + 4095) &^ 4095 }
 
