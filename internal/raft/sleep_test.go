@@ -182,3 +182,47 @@ func FuzzPulse(f *testing.F) {
 		}
 	})
 }
+
+// Only ticks make the apply worker look at a snapshot and the entries behind it.
+func TestSnapshotWakesASleepingGroup(t *testing.T) {
+	g := sleepingGroup(t)
+	g[1].ticks = 0
+	g[1].commit += 100
+	require.NoError(t, g[1].handle(*message(raftpb.InstallSnapshot, 1, 2, 2)))
+	g.run(1)
+	require.Equal(t, 1, g[1].ticks, "at once, and none for the time asleep")
+	g.run(testElectionTicks)
+	require.Equal(t, [3]int{0, 0, 1}, g.asleep(), "the leader misses its confirmation")
+
+	for _, report := range []raftpb.MessageType{raftpb.SnapshotStatus, raftpb.SnapshotReceived, raftpb.Unreachable} {
+		g = sleepingGroup(t)
+		require.NoError(t, g[0].handle(raftpb.Message{Type: report, From: 2}))
+		g.run(testIdleTicks - 1)
+		require.Zero(t, g.asleep(), report)
+		g.run(10)
+		require.Equal(t, [3]int{1, 1, 1}, g.asleep(), report)
+	}
+}
+
+// A heartbeat is routine, unless it changes the replica.
+func TestHeartbeatWithNewsWakes(t *testing.T) {
+	for news, change := range map[string]func(*fakeCore){
+		"":       func(*fakeCore) {},
+		"commit": func(c *fakeCore) { c.commit++ },
+		"term":   func(c *fakeCore) { c.term++ },
+		"leader": func(c *fakeCore) { c.leader = 3 },
+	} {
+		g := sleepingGroup(t)
+		change(g[1])
+		require.NoError(t, g[1].handle(*message(raftpb.Heartbeat, 1, 2, 2)))
+		g.run(1)
+		require.Equal(t, news == "", g.asleep()[1] == 1, news)
+	}
+}
+
+func TestLateStopOfAFormerReplicaLeavesItsSuccessorTicking(t *testing.T) {
+	g := newFakeGroup()
+	g[0].host.remove(7, 9)
+	g.run(3)
+	require.Equal(t, 3, g[0].ticks)
+}
