@@ -5,7 +5,10 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -60,4 +63,55 @@ func TestHalfMessages(t *testing.T) {
 		require.LessOrEqual(t, b.Used(), int64(2*size))
 	}
 	require.Zero(t, b.Used())
+}
+
+func TestSlowMessageArrivesAndStalledOneDoesNot(t *testing.T) {
+	for pause, want := range map[time.Duration]error{time.Second - 1: nil, time.Second + 1: os.ErrDeadlineExceeded} {
+		synctest.Test(t, func(t *testing.T) {
+			near, far := net.Pipe()
+			var sender sync.WaitGroup
+			defer sender.Wait()
+			defer near.Close()
+			sender.Go(func() {
+				for range 3 {
+					time.Sleep(pause)
+					_, _ = far.Write(make([]byte, stepBytes))
+				}
+			})
+			_, err := (&Intake{From: near, Budget: NewBudget(1 << 30), Step: time.Second}).Next(3 * stepBytes)
+			require.ErrorIs(t, err, want)
+		})
+	}
+}
+
+func TestMessageWaitsOneStepForMemory(t *testing.T) {
+	for wait, want := range map[time.Duration]error{time.Second / 2: nil, 2 * time.Second: ErrMemory} {
+		synctest.Test(t, func(t *testing.T) {
+			b := NewBudget(stepBytes)
+			b.Add(stepBytes)
+			defer time.AfterFunc(wait, func() { b.Add(-stepBytes) }).Stop()
+			_, err := (&Intake{From: source{bytes.NewReader(make([]byte, keptBytes))}, Budget: b, Step: time.Second}).Next(keptBytes)
+			require.ErrorIs(t, err, want)
+		})
+	}
+}
+
+func TestWhatAnIntakeKeepsBetweenMessages(t *testing.T) {
+	const limit = 1 << 30
+	for _, tc := range []struct{ size, others, afterNext, atRest int64 }{
+		{maxKept, 0, maxKept, maxKept},
+		{maxKept + 1, 0, 1, 1},
+		{keptBytes, limit / 2, keptBytes, 0},
+		{keptBytes + 1, limit / 2, 1, 0},
+	} {
+		in := &Intake{From: source{bytes.NewReader(make([]byte, tc.size+1))}, Budget: NewBudget(limit)}
+		in.Budget.Add(tc.others)
+		for _, n := range []int64{tc.size, 1} {
+			_, err := in.Next(int(n))
+			require.NoError(t, err)
+		}
+		require.Equal(t, tc.afterNext, in.Budget.Used()-tc.others, "%+v", tc)
+		in.Rest()
+		require.Equal(t, tc.atRest, in.Budget.Used()-tc.others, "%+v", tc)
+	}
 }
