@@ -2,12 +2,17 @@ package host
 
 import (
 	"context"
+	"errors"
+	"os"
 	"testing"
 
 	"github.com/sirupsen/logrus/hooks/test"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/replica/table"
 )
@@ -51,4 +56,37 @@ func TestExpelled(t *testing.T) {
 	h.converge()
 	h.wg.Wait()
 	require.EqualError(t, h.Ready(), "meta server m: the node runs at a:1 already")
+}
+
+// Until then the node must remember every life that the metas might ask for.
+func TestLifeIsAcceptedOnceTheMetasHaveAnswered(t *testing.T) {
+	h, _ := returned(t)
+	accepted := 0
+	h.o.Life.Accepted = func() error { accepted++; return nil }
+	h.refuse(&refusal{why: "older catalog"})
+	h.noteLife()
+	require.Zero(t, accepted)
+	h.accept(&arion.SyncResponse{Unchanged: true})
+	h.noteLife()
+	h.noteLife()
+	require.Equal(t, 1, accepted)
+}
+
+func TestDataWithoutALogIsBetterThanNothing(t *testing.T) {
+	h, all := returned(t)
+	h.o.LogEnd = func(int64, int64) (shard.LogEnd, error) { return shard.LogEnd{}, os.ErrNotExist }
+	var with, without arion.ReplicaReport
+	h.reportOutdated(newSlot(all["present"]), &with)
+	h.reportOutdated(newSlot(assigned(9)), &without)
+	require.Greater(t, with.AppliedIndex, without.AppliedIndex)
+}
+
+func TestOpenReplicaClosesWhenAnotherCopySpeaksForIt(t *testing.T) {
+	n := startNode(t)
+	r := n.leader(0)
+	n.tell(func(r *arion.SyncResponse) { r.Err, r.Hint = base.ErrorCodeOf(code.InconsistentState), "refused" })
+	require.Same(t, r, n.leader(0), "a mere refusal leaves it serving")
+	n.tell(func(r *arion.SyncResponse) { r.Expelled = true })
+	n.await("the close", func() bool { return errors.Is(put(r.Shard, 1), kv.ErrNotLeader) && n.Route(1) == nil })
+	require.True(t, shard.HasData(r.Dir()))
 }

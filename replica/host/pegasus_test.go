@@ -1,0 +1,174 @@
+package host
+
+import (
+	"crypto/md5"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/faulty"
+	"github.com/arionkv/arion/replica/engine/mem"
+	"github.com/arionkv/arion/replica/record"
+)
+
+// jsonDatabase stands in for the RocksDB of a Pegasus partition.
+type jsonDatabase struct {
+	Version string
+	Rows    [][2][]byte
+}
+
+func openJSONDatabase(dir string) (engine.Foreign, error) {
+	db := new(jsonDatabase)
+	text, err := os.ReadFile(filepath.Join(dir, "data"))
+	return db, errors.Join(err, json.Unmarshal(text, db))
+}
+
+func (db *jsonDatabase) Each(f func(k, v []byte) error) error {
+	for _, row := range db.Rows {
+		if err := f(row[0], row[1]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (db *jsonDatabase) OfFamily(string, string) ([]byte, error) { return []byte(db.Version), nil }
+func (*jsonDatabase) Close()                                     {}
+
+const pegasusTable, checkpointMS = "c/9/users_7/", 9000
+
+// pegasusRestorer has a backup of the records 0 to 63, and returns those that belong to its replica.
+func pegasusRestorer(t *testing.T, partitions int32) (r *restorer, own [][]byte) {
+	r = newRestorer(t, "c/9", nil)
+	r.o.Engines, r.o.OpenForeign = mem.Opener{}, openJSONDatabase
+	r.o.Stores.Key = make([]byte, 32) // is for our own backups only
+	r.put("c/9/backup_info", "{}")
+	r.put(pegasusTable+"meta/app_metadata", fmt.Sprintf(`{"app_id":7,"app_name":"users","partition_count":%d,"max_replica_count":3}`, partitions))
+	all := make([]jsonDatabase, partitions)
+	for n := range byte(64) {
+		stored := key.AppendStored(nil, []byte{n}, nil)
+		hash, err := key.HashOf(stored[key.SlotLen:])
+		require.NoError(t, err)
+		db := &all[hash%uint64(partitions)]
+		db.Rows = append(db.Rows, [2][]byte{stored[key.SlotLen:], {0, 0, 0, 0, n}})
+		if slotsOf(r.slot.assignment).Owns(stored) {
+			own = append(own, stored)
+		}
+	}
+	for i, db := range all {
+		r.putPartition(i, db)
+	}
+	return r, own
+}
+
+func (r *restorer) putPartition(index int, db jsonDatabase) {
+	data, err := json.Marshal(db)
+	require.NoError(r.t, err)
+	dir := pegasusTable + strconv.Itoa(index)
+	r.put(dir+"/current_checkpoint", "chkpt")
+	r.put(dir+"/chkpt/data", string(data))
+	r.put(dir+"/chkpt/backup_metadata", fmt.Sprintf(`{"checkpoint_timestamp":%d,"files":[{"name":"data","size":%d,"md5":"%x"}]}`, checkpointMS, len(data), md5.Sum(data)))
+}
+
+// converted restores, and reads the result.
+func (r *restorer) converted() (keys, values [][]byte) {
+	require.NoError(r.t, r.try())
+	left, err := os.ReadDir(filepath.Dir(r.restoreDir()))
+	require.NoError(r.t, err)
+	require.Len(r.t, left, 1, "scratch files stay")
+	e, err := mem.Opener{}.Open(r.restoreDir(), engine.Options{MustExist: true})
+	require.NoError(r.t, err)
+	defer e.Close()
+	it, err := e.NewIter(engine.IterOptions{})
+	require.NoError(r.t, err)
+	defer it.Close()
+	var page engine.Page
+	require.NoError(r.t, it.Next(1000, 1<<20, &page))
+	for i := range page.Len() {
+		keys, values = append(keys, page.Key(i)), append(values, page.Value(i))
+	}
+	return keys, values
+}
+
+func TestShardGetsItsRecordsFromAnyNumberOfPartitions(t *testing.T) {
+	for _, partitions := range []int32{1, 2, 3, 8} {
+		r, own := pegasusRestorer(t, partitions)
+		if partitions%2 == 0 { // partition 0 lies in the lower half, and is not fetched
+			require.NoError(t, r.at.Remove(r.ctx, pegasusTable+"0/chkpt/data"))
+		}
+		keys, _ := r.converted()
+		require.ElementsMatch(t, own, keys, "%d partitions", partitions)
+	}
+}
+
+func TestPegasusValuesKeepExpiryAndWriteTime(t *testing.T) {
+	const expire, at2ms = "\x00\x00\x00\x07", "\x00\x00\x00\x00\x00\x07\xd0"
+	for _, tc := range []struct {
+		version, header string
+		writtenMS       uint64 // 0: the record is left out
+	}{
+		{"", expire, checkpointMS},
+		{"1", expire + at2ms + "\x02", 2},
+		{"1", expire + at2ms + "\x03", 0},
+	} {
+		r, own := pegasusRestorer(t, 1)
+		r.putPartition(0, jsonDatabase{tc.version, [][2][]byte{{}, {own[0][key.SlotLen:], []byte(tc.header + "data")}}})
+		_, values := r.converted()
+		if tc.writtenMS == 0 {
+			require.Empty(t, values)
+			continue
+		}
+		require.Len(t, values, 1, "the empty key is no record")
+		h, data, err := record.Decode(values[0])
+		require.NoError(t, err)
+		require.Equal(t, record.Header{Expire: 7, Index: importedVersion, WriteTimeMS: tc.writtenMS}, h)
+		require.Equal(t, "data", string(data))
+	}
+}
+
+// Of four partitions, 1 and 3 make the upper half.
+func TestBadPartitionIsSkippedOnlyOnRequest(t *testing.T) {
+	r, own := pegasusRestorer(t, 4)
+	r.put(pegasusTable+"1/chkpt/data", "damaged")
+	require.ErrorContains(t, r.try(), "partition 1")
+	r.source.SkipBad = true
+	keys, _ := r.converted()
+	require.NotEmpty(t, keys)
+	require.ElementsMatch(t, slices.DeleteFunc(own, key.PartitionSlots(1, 4).Owns), keys)
+}
+
+// Replicas would begin with different records if one skipped what only it cannot read, or half a partition.
+func TestWhatIsNeverSkipped(t *testing.T) {
+	failing := func(op faulty.Op) func(*restorer) {
+		plan := new(faulty.Plan)
+		plan.Add(faulty.Fault{Op: op, Err: engine.ErrNoSpace})
+		return func(r *restorer) { r.o.Engines = faulty.Opener{Base: mem.Opener{}, Plan: plan} }
+	}
+	for name, spoil := range map[string]func(*restorer){
+		"store unmounted meanwhile": func(r *restorer) {
+			r.o.OpenForeign = func(dir string) (engine.Foreign, error) {
+				require.NoError(t, os.RemoveAll(r.o.Stores.Dir))
+				return openJSONDatabase(dir)
+			}
+		},
+		"unknown form": func(r *restorer) { r.putPartition(3, jsonDatabase{Version: "3"}) },
+		"short value":  func(r *restorer) { r.putPartition(3, jsonDatabase{Rows: [][2][]byte{{{0, 1, 1}, {0}}}}) },
+		"short key":    func(r *restorer) { r.putPartition(3, jsonDatabase{Rows: [][2][]byte{{{9}, {0, 0, 0, 0}}}}) },
+		"not written":  failing(faulty.Apply),
+		"not durable":  failing(faulty.Flush),
+	} {
+		r, _ := pegasusRestorer(t, 4)
+		r.source.SkipBad = true
+		spoil(r)
+		require.Error(t, r.try(), name)
+	}
+}
