@@ -130,7 +130,13 @@ func newBatch[T any](ctx context.Context, t *Table, op string, out []T, errOf fu
 // stopper cancels the parts, which then end the whole.
 type stopper context.CancelFunc
 
-func (s stopper) cancel(error) { s() }
+func (s stopper) cancel(cause error) {
+	// A cause is the error of the caller's context, which the parts watch themselves. Cancelling
+	// them here could overtake its deadline, and report a time-out as ErrCanceled.
+	if cause == nil {
+		s()
+	}
+}
 
 // end counts a part as done; the last one fires the Deferred.
 func (b *batch[T]) end() {
@@ -167,10 +173,7 @@ func (g *batchGet) send(indexes []int, by startedBy) {
 	snap := g.t.route.Current()
 	if snap == nil {
 		g.open.Add(1)
-		w := &batchRoute{g: g, indexes: indexes}
-		if !g.t.route.Refresh(nil, w) {
-			w.OnRoute(nil)
-		}
+		go g.sendWhenRouted(indexes)
 		return
 	}
 	groups := map[int32][]int{}
@@ -185,34 +188,21 @@ func (g *batchGet) send(indexes []int, by startedBy) {
 	}
 }
 
-// batchRoute goes on with a batch when the routing has come.
-type batchRoute struct {
-	g       *batchGet
-	indexes []int
-}
-
-func (w *batchRoute) OnRoute(err error) {
-	defer w.g.end()
-	if err == nil && w.g.t.route.Current() != nil {
-		w.g.send(w.indexes, byClient)
+// sendWhenRouted waits for routing, as long as a single read would, and then sends the keys. It
+// releases one reference to the batch.
+func (g *batchGet) sendWhenRouted(indexes []int) {
+	defer g.end()
+	ctx, cancel := withDefaultTimeout(g.ctx, g.t.c.cfg.timeouts.Read)
+	defer cancel()
+	_, err := g.t.routing(ctx)
+	for IsRetryable(err) && ctx.Err() == nil { // routeGap paces the queries
+		_, err = g.t.routing(ctx)
+	}
+	if err != nil {
+		g.deliver(indexes, nil, err)
 		return
 	}
-	// Calls know how to wait for routing, and to say what failed.
-	for _, i := range w.indexes {
-		w.g.sendAlone(i)
-	}
-}
-
-// sendAlone reads one key with a plain get. It is the fallback when the routing lookup has failed
-// and the keys cannot be grouped.
-func (g *batchGet) sendAlone(i int) {
-	k := g.keys[i]
-	p := prepareByKey(g.t, &opBatchGet, frame.RPCGet, k.HashKey, k.SortKey, decodeValue)
-	g.open.Add(1)
-	p.startPart(g.ctx, byClient, func(v []byte, err error) {
-		g.out[i] = GetResult{v, err}
-		g.end()
-	})
+	g.send(indexes, byClient)
 }
 
 // sendGroup reads keys that share a partition according to snap. If the partition count changes

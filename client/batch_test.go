@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -110,4 +111,28 @@ func TestDelRangeCountsWhatWentBeforeAFailure(t *testing.T) {
 			require.Equal(t, 350-n, must(s.tab.SortKeyCount(t.Context(), b("h"))))
 		})
 	}
+}
+
+func TestBatchGetWithoutRoutingEndsOnTime(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		silent := s.Script(fakekv.Match{RPC: frame.RPCQueryConfig}, 0, fakekv.Action{Silence: true})
+		_, keys := entriesOf(3, 3)
+		start := time.Now()
+		results, err := s.tab.BatchGet(within(t, time.Second), keys)
+		require.ErrorContains(t, err, "3 of 3 failed")
+		require.ErrorIs(t, results[2].Err, client.ErrTimeout)
+		require.Equal(t, time.Second, time.Since(start))
+
+		require.ErrorIs(t, errOf(s.tab.BatchGet(t.Context(), keys)), client.ErrTimeout)
+		require.Equal(t, 3*time.Second, time.Since(start), "the time-out of reads")
+
+		d := s.tab.BatchGetAsync(t.Context(), keys)
+		d.Cancel()
+		synctest.Wait()
+		require.ErrorIs(t, errOf(d.Result()), client.ErrCanceled)
+
+		time.AfterFunc(8*time.Second, silent.Remove)
+		require.NoError(t, errOf(s.tab.BatchGet(within(t, time.Minute), keys)), "a deadline outlasts the time-out of one query")
+		require.ErrorIs(t, errOf(s.tab.Client().Table("none").BatchGet(t.Context(), keys)), client.ErrTableNotFound)
+	}, client.WithTimeouts(client.Timeouts{Read: 2 * time.Second}))
 }

@@ -139,10 +139,14 @@ func (c *Client) reach(ctx context.Context, metas []string) error {
 
 // metaContext bounds ctx by the meta time-out if it has no deadline.
 func (c *Client) metaContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	return withDefaultTimeout(ctx, c.cfg.timeouts.Meta)
+}
+
+func withDefaultTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); ok {
 		return context.WithCancel(ctx)
 	}
-	return context.WithTimeout(ctx, c.cfg.timeouts.Meta)
+	return context.WithTimeout(ctx, timeout)
 }
 
 // Close fails every call that is still waiting with ErrClosed and ends all
