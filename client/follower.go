@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -175,15 +176,10 @@ func (f *follower) take(page *changesPage, m setting.Model, out Change, c *feed.
 	version := out.Version
 	out.Kind, out.Key, out.Value, out.Existed, out.Ends = ChangeKind(c.Kind), c.Key, c.Value, c.Existed, c.Ends
 	out.Written, out.Expires, out.Origin = time.UnixMilli(int64(c.TimeMS)), expiresAt(c.Expire), c.Origin.Table
-	shown := c.Kind == feed.Drop || c.Kind == feed.Wipe // it is about many records
-	if shown {
-		out.Slots = f.Slots
-	}
-	if c.Kind == feed.Wipe {
-		rule, _ := kv.DecodeWipeRule(c.Key) // the server has checked it
-		out.Wipe, out.copied = wipeOf(&rule), f.copied
-	}
-	if !shown && f.Slots.Owns(c.Key) && (f.Copying || !has(f.copied, c.Key, version)) {
+	shown := false
+	if c.Kind == feed.Drop || c.Kind == feed.Wipe {
+		shown = f.describeRule(&out, c)
+	} else if f.Slots.Owns(c.Key) && (f.Copying || !has(f.copied, c.Key, version)) {
 		var err error
 		if shown, err = out.describe(m); err != nil {
 			return err
@@ -198,6 +194,21 @@ func (f *follower) take(page *changesPage, m setting.Model, out Change, c *feed.
 		page.changes[last].Ends = true
 	}
 	return nil
+}
+
+// describeRule fills in which records a drop or a wipe is about, and reports whether any of them
+// are this follower's. One from before a split has more slots than the shard. One from another
+// cluster may have fewer, and spares what was written after its time there.
+func (f *follower) describeRule(out *Change, c *feed.Change) bool {
+	out.Slots = key.Slots{From: max(f.Slots.From, c.Slots.From), To: min(f.Slots.To, c.Slots.To)}
+	if c.Kind == feed.Wipe {
+		rule, _ := kv.DecodeWipeRule(c.Key) // the server has checked it
+		if c.Origin.Table != 0 {
+			rule.BeforeMS = min(cmp.Or(rule.BeforeMS, c.TimeMS), c.TimeMS)
+		}
+		out.Wipe, out.copied = wipeOf(&rule), f.copied
+	}
+	return out.Slots.Valid()
 }
 
 // has reports whether a copy holds a change already.
