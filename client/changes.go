@@ -223,7 +223,7 @@ func (t *Table) Changes(ctx context.Context, o ChangesOptions) (*Changes, error)
 	}
 	c.ctx, c.cancel = context.WithCancel(ctx)
 	for _, f := range c.at {
-		c.follow(f)
+		c.start(&follower{c: c, followed: f})
 	}
 	return c, nil
 }

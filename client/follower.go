@@ -95,8 +95,6 @@ type copied struct {
 	version uint64
 }
 
-func (c *Changes) follow(at followed) { c.start(&follower{c: c, followed: at}) }
-
 func (c *Changes) start(f *follower) {
 	c.wg.Go(func() {
 		for c.ctx.Err() == nil {
@@ -121,11 +119,10 @@ func (f *follower) step() error {
 		}
 		return nil
 	}
+	var split *follower
 	if r.end < f.Slots.To { // the rest has a shard of its own
-		rest := f.followed
-		f.Slots.To, rest.Slots.From = r.end, r.end
-		// Behind this page, by which Changes learns that there are two.
-		defer f.c.start(&follower{c: f.c, followed: rest, copied: slices.Clone(f.copied), newest: f.newest})
+		split = &follower{c: f.c, followed: f.followed, copied: slices.Clone(f.copied), newest: f.newest}
+		f.Slots.To, split.Slots.From = r.end, r.end
 	}
 	page := &changesPage{}
 	for rest := r.page; len(rest) > 0; {
@@ -147,6 +144,9 @@ func (f *follower) step() error {
 	f.advance(&r)
 	page.next = f.followed
 	f.send(page)
+	if split != nil { // only now: Changes learns from this page that there are two
+		f.c.start(split)
+	}
 	return nil
 }
 

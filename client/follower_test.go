@@ -4,11 +4,16 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
@@ -37,5 +42,20 @@ func TestDuplicatedWipeSparesWhatTheServerSpares(t *testing.T) {
 				require.Equal(t, drops.Wiped(key.AppendStored(nil, h, nil), 1, uint64(written)), gone, "record %d, offset %d", i, offset)
 			}
 		}
+	})
+}
+
+// The consumer learns of a split from a page. Without that it could not place those of the new shard.
+func TestDamagedPageStartsNoSecondFollower(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.Feed("temp", setting.ModelRecords)
+		first := follow(t, s, client.ChangesOptions{})
+		require.NoError(t, first.Close())
+		synctest.Wait()
+		damaged := s.reply(frame.RPCArionChanges, &arion.ChangesResponse{Err: base.ErrorCodeOf(code.OK), EndSlot: 0x8000, Page: b("\x01\x7f")})
+		c := follow(t, s, client.ChangesOptions{Cursor: first.Cursor()})
+		synctest.Wait()
+		require.ErrorIs(t, errOf(c.Next()), client.ErrProtocol)
+		require.Equal(t, 1, damaged.Hits())
 	})
 }
