@@ -138,7 +138,7 @@ func (c *pendingCall) badDecode(err error) error {
 func (c *pendingCall) badStatus(status int32) error {
 	e := c.describe()
 	e.Status, e.Kind, e.Class = code.Status(status), kindOfStatus(code.Status(status)), code.ClassPermanent
-	if e.Kind == ErrTimeout && c.op.write {
+	if c.maybe || e.Kind == ErrTimeout && c.op.write {
 		e.Unknown, e.Class = true, code.ClassUnknownOutcome
 	}
 	return e

@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -244,4 +245,16 @@ func TestCloseWakesCallersWhoWaitForRoom(t *testing.T) {
 		}
 		require.GreaterOrEqual(t, unknown, s.Count("PUT"))
 	}, client.WithMaxInFlight(1, 1<<20, client.Block))
+}
+
+func TestUnknownOutcomeOutlastsALaterStatus(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.reply("PUT", &rrdb.UpdateResponse{Error: int32(code.StatusBusy)})
+		s.Script(fakekv.Match{RPC: "PUT"}, 1, fakekv.Action{Apply: true, Disconnect: true})
+		for _, unknown := range []bool{true, false} {
+			err := s.tab.Set(t.Context(), b("h"), nil, nil)
+			require.ErrorIs(t, err, client.ErrBusy)
+			require.Equal(t, unknown, client.IsUnknownOutcome(err))
+		}
+	})
 }
