@@ -84,8 +84,11 @@ func (c *pendingCall) repeatableLocked(maybe bool) bool {
 func (c *pendingCall) pause(kind backoffKind) time.Duration {
 	p := &c.t.c.cfg.retry
 	b := [backoffKinds]Backoff{p.Busy, p.Route, p.Connect}[kind]
-	d := min(b.Min<<min(c.waits[kind], 20), b.Max)
-	c.waits[kind]++
+	d := b.Max
+	if n := c.waits[kind]; b.Min <= b.Max>>n { // compared this way round, nothing overflows
+		d = b.Min << n
+		c.waits[kind]++
+	}
 	return d - rand.N(d/4+1)
 }
 

@@ -258,3 +258,16 @@ func TestUnknownOutcomeOutlastsALaterStatus(t *testing.T) {
 		}
 	})
 }
+
+func TestBackoffStaysAtItsBound(t *testing.T) {
+	seen := make(retries, 270)
+	simulate(t, func(t *testing.T, s *sim) {
+		s.refuse("PUT", cap(seen), code.Busy)
+		require.NoError(t, s.tab.Set(within(t, time.Minute), b("h"), nil, nil))
+		for i := range cap(seen) {
+			if e := <-seen; i >= 3 {
+				require.GreaterOrEqual(t, e.Delay, 6*time.Millisecond, "pause %d", i)
+			}
+		}
+	}, client.WithHooks(seen), client.WithRetry(client.RetryPolicy{Busy: client.Backoff{Min: time.Millisecond, Max: 8 * time.Millisecond}}))
+}
