@@ -38,6 +38,12 @@ type ScanOptions struct {
 	Reuse bool
 }
 
+// owned copies the patterns, which are needed again whenever a scan is opened.
+func (o ScanOptions) owned() ScanOptions {
+	o.SortKeys.Pattern, o.HashKeys.Pattern = clone(o.SortKeys.Pattern), clone(o.HashKeys.Pattern)
+	return o
+}
+
 // Row is one record from a scanner. The slices are the caller's to keep, but for
 // ScanOptions.Reuse.
 type Row struct {
@@ -123,7 +129,7 @@ func (t *Table) Scan(hashKey []byte, r Range, o ScanOptions) *Scanner {
 	if o.SortKeys.Type == NoFilter {
 		o.SortKeys = r.Filter
 	}
-	return &Scanner{t: t, o: o, ordered: true, hashKey: clone(hashKey),
+	return &Scanner{t: t, o: o.owned(), ordered: true, hashKey: clone(hashKey),
 		bounds: Range{Start: clone(r.Start), Stop: clone(r.Stop), StartExclusive: r.StartExclusive, StopInclusive: r.StopInclusive}}
 }
 
@@ -161,7 +167,7 @@ func (t *Table) PartitionScanner(ctx context.Context, index int, o ScanOptions) 
 }
 
 func (t *Table) scanSlots(slots key.Slots, o ScanOptions) *Scanner {
-	s := &Scanner{t: t, o: o, slots: slots}
+	s := &Scanner{t: t, o: o.owned(), slots: slots}
 	s.beginAt(place{Slot: slots.From})
 	return s
 }
