@@ -53,7 +53,7 @@ type Deferred[T any] struct {
 	first   callback[T]
 	more    []callback[T]
 	waiters *waiter
-	// done is created by the first call of Done. Wait uses the pooled waiters instead.
+	// done exists from a call of Done until it is closed. Wait uses the pooled waiters instead.
 	done chan struct{}
 
 	exec   *executor
@@ -242,11 +242,8 @@ func (d *Deferred[T]) settleLocked() {
 	}
 	d.waiters = nil
 	if d.done != nil {
-		select {
-		case <-d.done:
-		default:
-			close(d.done)
-		}
+		close(d.done)
+		d.done = nil
 	}
 }
 
@@ -257,14 +254,20 @@ func (d *Deferred[T]) settledLocked() bool { return d.fired && !d.busy }
 func (d *Deferred[T]) Done() <-chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.settledLocked() {
+		return alreadyDone
+	}
 	if d.done == nil {
 		d.done = make(chan struct{})
-		if d.settledLocked() {
-			close(d.done)
-		}
 	}
 	return d.done
 }
+
+var alreadyDone = func() chan struct{} {
+	c := make(chan struct{})
+	close(c)
+	return c
+}()
 
 // Result gives the result, or ErrPending if it is not there or callbacks are
 // still running.

@@ -279,3 +279,25 @@ func TestExpiry(t *testing.T) {
 		require.InDelta(t, tc.want, int64(uint32(got)), 1, "%v", tc.ttl)
 	}
 }
+
+func TestDoneCoversTheCallbacksAddedSoFar(t *testing.T) {
+	closed := func(done <-chan struct{}) bool {
+		select {
+		case <-done:
+			return true
+		default:
+			return false
+		}
+	}
+	d, fire := NewDeferred[int]()
+	for round := range 3 {
+		done := d.Done()
+		require.False(t, closed(done), "round %d", round)
+		fire(round, nil)
+		require.True(t, closed(done) && closed(d.Done()))
+		d.Chain(func(int) (inner *Deferred[int]) {
+			inner, fire = NewDeferred[int]()
+			return inner
+		})
+	}
+}
