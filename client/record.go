@@ -48,7 +48,7 @@ func decodeRecord(c *pendingCall, body []byte) (Versioned, error) {
 
 // recordOf copies what the wire has.
 func recordOf(r *arion.VersionedRecord) Versioned {
-	return Versioned{Value: clone(r.Value), Version: uint64(r.Version), Expires: expiresAt(uint32(r.Expire)), Written: time.UnixMilli(r.WriteTimeMs)}
+	return Versioned{Value: append([]byte{}, r.Value...), Version: uint64(r.Version), Expires: expiresAt(uint32(r.Expire)), Written: time.UnixMilli(r.WriteTimeMs)}
 }
 
 // expiresAt is the time of an expiry as it is stored, zero for never.
