@@ -229,7 +229,12 @@ func (c *Client) NodeCall(ctx context.Context, addr, rpc string, arg, reply Mess
 		return fmt.Errorf("%s on %s: %w", rpc, addr, codeError(r.Error))
 	}
 	if s, ok := reply.(*base.String); ok {
-		return wire.DecodeText(r.Body, &s.V)
+		err = wire.DecodeText(r.Body, &s.V)
+	} else {
+		err = wire.Decode(r.Body, reply)
 	}
-	return wire.Decode(r.Body, reply)
+	if err != nil {
+		return fmt.Errorf("%s on %s: %w", rpc, addr, route.Unanswered(err))
+	}
+	return nil
 }

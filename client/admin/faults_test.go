@@ -148,3 +148,11 @@ func TestHealthyNeedsEveryReplica(t *testing.T) {
 		require.False(t, admin.Routing{Partitions: partitions}.Healthy(), "%v", partitions)
 	}
 }
+
+func TestUnreadableAnswerOfANodeLeavesDoubt(t *testing.T) {
+	simulate(t, func(t *testing.T, c *fakekv.Cluster, a *admin.Admin) {
+		c.Script(fakekv.Match{RPC: frame.RPCCLICall}, 1, fakekv.Action{Error: "ERR_OK"}) // success without a result
+		_, err := a.RemoteCommand(t.Context(), c.Node(0).Addr(), "help")
+		require.True(t, admin.IsUnknownOutcome(err), "%v", err)
+	})
+}
