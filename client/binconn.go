@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -255,5 +256,5 @@ func deadlineOf(ctx context.Context) time.Time {
 }
 
 func millisecondsLeft(ctx context.Context) uint32 {
-	return uint32(max(time.Until(deadlineOf(ctx)).Milliseconds(), 1))
+	return uint32(min(max(time.Until(deadlineOf(ctx)).Milliseconds(), 1), math.MaxInt32))
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"net"
@@ -78,8 +79,28 @@ type BinWrite struct {
 // Operate carries out operations on a record, all or none, and returns what they return. It only
 // reads if all of them do.
 func (b *Bins) Operate(ctx context.Context, r *BinRecord, ops []bins.Op, w BinWrite) ([]bins.Op, error) {
-	answer, err := b.one(ctx, "operate", b.operation(r, ops, w))
+	return b.operate(ctx, r, ops, w, b.one)
+}
+
+func (b *Bins) operate(ctx context.Context, r *BinRecord, ops []bins.Op, w BinWrite, call binCall) ([]bins.Op, error) {
+	if err := b.checkOps("operate", ops); err != nil {
+		return nil, err
+	}
+	answer, err := call(ctx, "operate", b.operation(r, ops, w))
 	return binRecordOf(&answer).Bins, err
+}
+
+// checkOps refuses what the length fields of the protocol cannot express. Servers have lower limits.
+func (b *Bins) checkOps(op string, ops []bins.Op) error {
+	if len(ops) > math.MaxUint16 {
+		return invalid(op, b.table, "%d operations are too many for one request", len(ops))
+	}
+	for i := range ops {
+		if n := len(ops[i].Name); n > math.MaxUint8 {
+			return invalid(op, b.table, "a bin name of %d bytes is too long", n)
+		}
+	}
+	return nil
 }
 
 // readOps are the operations that change nothing.
@@ -123,7 +144,12 @@ func (b *Bins) operation(r *BinRecord, ops []bins.Op, w BinWrite) aerospike.Mess
 // by its place. The call may be repeated.
 func (b *Bins) Restore(ctx context.Context, records []*BinRecord) (refused map[int]error, err error) {
 	var rows []aerospike.Row
+	refused = map[int]error{}
 	for i, r := range records {
+		if err := b.checkOps("restore", r.Bins); err != nil {
+			refused[i] = err
+			continue
+		}
 		w := BinWrite{Replace: true, TTL: -1}
 		if !r.Expires.IsZero() {
 			if w.TTL = r.Expires.Truncate(time.Second).Sub(time.Now().Truncate(time.Second)); w.TTL < time.Second {
@@ -138,7 +164,9 @@ func (b *Bins) Restore(ctx context.Context, records []*BinRecord) (refused map[i
 		m.AddField(aerospike.FieldGeneration, binary.BigEndian.AppendUint32(nil, uint32(r.Generation)))
 		rows = append(rows, aerospike.Row{Index: uint32(i), Digest: r.Digest, Message: m})
 	}
-	return b.batch(ctx, "restore", rows)
+	byServer, err := b.batch(ctx, "restore", rows)
+	maps.Copy(refused, byServer)
+	return refused, err
 }
 
 // batch returns the errors of rows by their indexes. The rows all write, or all read.
@@ -240,7 +268,8 @@ func (b *Bins) Truncate(ctx context.Context, set string, before time.Time) error
 	}
 	command := fmt.Sprintf("truncate:namespace=%s;set=%s", b.table, set)
 	if !before.IsZero() {
-		command += fmt.Sprintf(";lut=%d", before.UnixNano()-1)
+		// The bound is inclusive, and 0 would mean now. Sub saturates where UnixNano would wrap.
+		command += fmt.Sprintf(";lut=%d", max(before.Sub(time.Unix(0, 1)).Nanoseconds(), 1))
 	}
 	answer, err := b.info(ctx, "truncate", command, true)
 	if err == nil && answer != "ok" {

@@ -9,6 +9,7 @@ import (
 	"math"
 	"net"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -228,5 +229,31 @@ func TestTruncateNamesExactlyOneSet(t *testing.T) {
 		}
 		require.NoError(t, table.Truncate(t.Context(), "people", time.Unix(2, 0)))
 		require.Equal(t, []string{"truncate:namespace=test;set=people;lut=1999999999"}, s.infos)
+	})
+}
+
+func TestNumbersOfBinRequestsDoNotWrap(t *testing.T) {
+	withBins(t, func(t *testing.T, s *binServer, table *client.Bins) {
+		var sent []message
+		s.answer = func(m message) []message {
+			sent = append(sent, m)
+			return []message{lastAnswer}
+		}
+		ctx, long := t.Context(), []bins.Op{client.BinAdd(strings.Repeat("n", 256), 1)}
+		assert.ErrorIs(t, errOf(table.Operate(ctx, ada, long, client.BinWrite{})), client.ErrInvalidArgument)
+		assert.ErrorIs(t, errOf(table.Begin(0).Operate(ctx, ada, long, client.BinWrite{})), client.ErrInvalidArgument)
+		refused, _ := table.Restore(ctx, []*client.BinRecord{{Digest: ada.Digest, Bins: long}})
+		require.ErrorIs(t, refused[0], client.ErrInvalidArgument)
+		require.ErrorIs(t, errOf(table.Operate(ctx, ada, make([]bins.Op, 1<<16), client.BinWrite{})), client.ErrInvalidArgument)
+		require.Empty(t, sent)
+
+		must(table.Get(within(t, (1<<32+5)*time.Millisecond), ada.Set, ada.Digest))
+		require.EqualValues(t, math.MaxInt32, sent[0].Timeout)
+
+		// To servers 0 means "now". They refuse a time in the future.
+		for _, before := range []time.Time{time.Unix(0, 1), time.Now().AddDate(-600, 0, 0), time.Now().AddDate(570, 0, 0)} {
+			require.NoError(t, table.Truncate(ctx, "s", before))
+		}
+		require.Regexp(t, `lut=1 .*lut=1 .*lut=9\d{18}$`, strings.Join(s.infos, " "))
 	})
 }

@@ -98,8 +98,7 @@ func (t *BinTxn) Get(ctx context.Context, set string, digest []byte) (*BinRecord
 
 // Operate is Bins.Operate. After a write that got no answer the transaction cannot commit.
 func (t *BinTxn) Operate(ctx context.Context, r *BinRecord, ops []bins.Op, w BinWrite) ([]bins.Op, error) {
-	answer, err := t.call(ctx, "operate", t.b.operation(r, ops, w))
-	return binRecordOf(&answer).Bins, err
+	return t.b.operate(ctx, r, ops, w, t.call)
 }
 
 // call sends a request as part of the transaction and tracks the record's version. A successful
