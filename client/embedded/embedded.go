@@ -4,6 +4,7 @@ package embedded
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,9 +37,10 @@ type Options struct {
 
 // Reader reads a copy. It is safe for concurrent use.
 type Reader struct {
-	dir string
-	gen atomic.Pointer[generation]
-	mu  sync.Mutex // of opening a generation
+	dir   string
+	table string // that the copy must be of; empty = any
+	gen   atomic.Pointer[generation]
+	mu    sync.Mutex // of opening a generation
 
 	follower *follower // nil where another process writes
 	closing  sync.Once
@@ -51,12 +53,10 @@ type Record struct{ SortKey, Value []byte }
 // had been written when it was called. Where waiting is of no use, it fails at once: the
 // directory has a copy of another table, or none, and there is no such table.
 func Open(ctx context.Context, metas []string, table, dir string, o Options) (*Reader, error) {
-	if o.StartTimeout == 0 {
-		o.StartTimeout = time.Minute
-	}
+	o.StartTimeout = cmp.Or(o.StartTimeout, time.Minute)
 	f := &follower{o: o, metas: metas, table: table, caughtUp: make(chan struct{}), stopped: make(chan struct{})}
 	for began := time.Now(); ; {
-		w, err := openWriter(dir)
+		w, err := openWriterOf(dir, table)
 		if err == nil {
 			f.w = w
 			return f.open(ctx)
@@ -65,7 +65,10 @@ func Open(ctx context.Context, metas []string, table, dir string, o Options) (*R
 			return nil, err
 		}
 		late := time.Since(began) > o.StartTimeout
-		r, err := OpenReadOnly(dir)
+		r, err := openComplete(dir, table)
+		if errors.Is(err, client.ErrInvalidArgument) {
+			return nil, err
+		}
 		if err == nil {
 			if !r.UpTo().Before(began) || late && !o.NeverStale {
 				f.standBy(r)
@@ -93,7 +96,7 @@ const (
 
 // open begins to follow, and waits.
 func (f *follower) open(ctx context.Context) (*Reader, error) {
-	r, err := openReader(f.w.dir)
+	r, err := openReader(f.w.dir, f.table)
 	if err != nil {
 		return nil, errors.Join(err, f.w.close())
 	}
@@ -130,7 +133,7 @@ func (f *follower) standBy(r *Reader) {
 			case <-f.ctx.Done():
 				return
 			}
-			if w, err := openWriter(r.dir); err == nil {
+			if w, err := openWriterOf(r.dir, f.table); err == nil {
 				f.w = w
 				f.run()
 				return
@@ -151,15 +154,23 @@ func (f *follower) begin(r *Reader, run func()) {
 
 // OpenReadOnly reads a copy that another process keeps up to date. It fails while the first
 // copy is being made.
-func OpenReadOnly(dir string) (*Reader, error) {
-	r, err := openReader(dir)
-	if err == nil && r.until() == 0 {
-		return nil, errors.Join(fmt.Errorf("%s holds no copy of a table yet: it is being made", dir), r.Close())
+func OpenReadOnly(dir string) (*Reader, error) { return openComplete(dir, "") }
+
+func openComplete(dir, table string) (*Reader, error) {
+	r, err := openReader(dir, table)
+	if err != nil {
+		return nil, err
 	}
-	return r, err
+	if r.until() == 0 {
+		return nil, fmt.Errorf("%s holds no copy of a table yet: it is being made", dir)
+	}
+	if err := r.generation().head.checkTable(dir, table); err != nil { // it may have been completed just now
+		return nil, err
+	}
+	return r, nil
 }
 
-func openReader(dir string) (*Reader, error) {
+func openReader(dir, table string) (*Reader, error) {
 	dir, err := filepath.Abs(dir) // files are opened later, too, when the program may be elsewhere
 	if err != nil {
 		return nil, err
@@ -168,7 +179,7 @@ func openReader(dir string) (*Reader, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s holds no copy of a table: %w", dir, err)
 	}
-	r := &Reader{dir: dir}
+	r := &Reader{dir: dir, table: table}
 	if _, err = r.newest(h); err != nil {
 		return nil, err
 	}
@@ -212,6 +223,9 @@ func (r *Reader) newest(h *head) (g *generation, err error) {
 		}
 		if g != nil && g.head == h && g.number == n {
 			return g, nil
+		}
+		if err := h.checkTable(r.dir, r.table); err != nil {
+			return nil, err
 		}
 		if g, err = openGeneration(r.dir, n, false); err == nil {
 			g.head = h

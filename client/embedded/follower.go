@@ -87,7 +87,7 @@ var errRemoved = errors.New("the directory of the copy was removed: it begins an
 // reopen begins a copy where another one was removed.
 func (f *follower) reopen() error {
 	f.w.abandon()
-	next, err := openWriter(f.w.dir)
+	next, err := openWriterOf(f.w.dir, f.table)
 	if err != nil {
 		return err
 	}

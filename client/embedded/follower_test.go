@@ -188,3 +188,32 @@ func TestOpenAfterPowerFailure(t *testing.T) {
 		})
 	}
 }
+
+func TestCopyOfAnotherTableIsNeverServed(t *testing.T) {
+	withSource(t, func(t *testing.T, s *source) {
+		first := s.open(Options{Shared: true})
+		_, err := s.try("other", Options{Shared: true})
+		require.ErrorContains(t, err, `belongs to table "temp"`)
+		require.NoError(t, first.Close())
+		s.cluster.Meta(0).Stop()
+		_, err = s.try("other", Options{})
+		require.ErrorIs(t, err, client.ErrInvalidArgument)
+		require.Equal(t, "a=1", contents(s.open(Options{StartTimeout: time.Second})), "the refusals have left it alone")
+	})
+}
+
+func TestDirectoryIsGivenToAnotherTable(t *testing.T) {
+	withSource(t, func(t *testing.T, s *source) {
+		s.cluster.CreateTable("other", 2)
+		s.cluster.Feed("other", setting.ModelRecords).Put("h", "a", "foreign")
+		r := s.open(Options{})
+		require.NoError(t, os.RemoveAll(s.dir))
+		other, err := s.try("other", Options{})
+		require.NoError(t, err)
+		time.Sleep(2500 * time.Millisecond)
+		require.NoError(t, other.Close())
+		time.Sleep(1500 * time.Millisecond)
+		require.Equal(t, []string{"a=1", "a=foreign"}, []string{contents(r), contents(other)})
+		require.ErrorContains(t, r.follower.lastError(), `belongs to table "other"`)
+	})
+}

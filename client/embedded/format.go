@@ -3,13 +3,17 @@
 package embedded
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"math"
+	"sync/atomic"
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -20,7 +24,8 @@ import (
 //	current   4 KB, mapped by everybody:
 //	          "ARIONEMB" │ format u64 │ generation u64 │ until u64: Unix ms up to which it is complete
 //	          and for who writes next: boot u64 │ end of the log u64 │ live bytes u64 │ place of the last position u64
-//	          │ which of two rooms has a newer position u64, 0 = none │ 2 × 2008 bytes: length u64, position
+//	          │ which of two rooms has a newer position u64, 0 = none │ 2 × 1880 bytes: length u64, position
+//	          and in the last 256 bytes the name of the table, padded with zeros; valid if until is not 0
 //	N.log     records of generation N, appended; 16 bytes in front: "ARIONLOG" │ format u64
 //	N.index   a hash table over them: "ARIONIDX" │ format u64 │ number of slots u64 │ … 64 bytes │ slots
 //
@@ -60,7 +65,8 @@ const (
 	positionAt    = 56
 	roomAt        = 64
 	roomsAt       = 72
-	roomSize      = 2008
+	roomSize      = 1880
+	tableAt       = currentSize - 256
 	logHeader     = 16
 	indexHeader   = 64
 	recordHeader  = 32
@@ -79,6 +85,17 @@ const (
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 var errTorn = errors.New("record is torn")
+
+// checkTable fails if current is that of a complete copy of another table.
+func checkTable(current []byte, dir, table string) error {
+	if atomic.LoadUint64(field(current, untilAt)) == 0 {
+		return nil
+	}
+	if has := string(bytes.TrimRight(current[tableAt:currentSize], "\x00")); has != "" && has != table {
+		return fmt.Errorf("%w: the copy in %s belongs to table %q: choose another directory, or remove this one", client.ErrInvalidArgument, dir, has)
+	}
+	return nil
+}
 
 // record is one of the log. Its slices alias the log.
 type record struct {

@@ -45,6 +45,15 @@ func (h *head) load(at int) uint64 {
 	return n
 }
 
+// checkTable accepts any table if none is named.
+func (h *head) checkTable(dir, table string) error {
+	if table == "" {
+		return nil
+	}
+	defer runtime.KeepAlive(h)
+	return checkTable(h.current, dir, table)
+}
+
 func logPath(dir string, n uint64) string { return filepath.Join(dir, fmt.Sprintf("%d.log", n)) }
 
 func indexPath(dir string, n uint64) string { return filepath.Join(dir, fmt.Sprintf("%d.index", n)) }

@@ -21,7 +21,7 @@ import (
 func openTest(t testing.TB, dir string) (*writer, *Reader) {
 	w, err := openWriter(dir)
 	require.NoError(t, err)
-	r, err := openReader(dir)
+	r, err := openReader(dir, "")
 	require.NoError(t, err)
 	return w, r
 }

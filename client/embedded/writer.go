@@ -59,6 +59,20 @@ const (
 // ErrLocked: only one process may write a copy.
 var ErrLocked = errors.New("another process writes this directory: open it with the option Shared, read it with OpenReadOnly, or choose another one")
 
+// openWriterOf opens the directory for a table, unless it has a copy of another one.
+func openWriterOf(dir, table string) (*writer, error) {
+	w, err := openWriter(dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkTable(w.current, w.dir, table); err != nil {
+		return nil, errors.Join(err, w.close())
+	}
+	name := w.current[tableAt:currentSize]
+	clear(name[copy(name, table):])
+	return w, nil
+}
+
 // openWriter opens the directory, or begins it.
 func openWriter(dir string) (w *writer, err error) {
 	if dir, err = filepath.Abs(dir); err != nil { // as for readers
