@@ -40,7 +40,8 @@ import (
 //	                                                      this hash key, 0 = none
 //
 // The key is that of Pegasus: the length of the hash key u16 big-endian, hash key, sort key.
-// A record whose key length is FFFFFFFF holds in its value how far the copy is.
+// A record whose key length is FFFFFFFF is a mark: its value is the cursor of the change feed, and
+// written the time up to which the log is complete there.
 //
 // A slot is a u64: 0 = free; the place of a record divided by 8 in the lower 48 bits, 15 bits
 // of the key's hash above them, and the highest bit for the slot of a hash key, which leads to

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -195,9 +196,8 @@ func (w *writer) restore() error {
 		at += r.size
 	}
 	*w = *next
-	if w.cursor == "" { // the log ends before its first mark
-		atomic.StoreUint64(field(w.current, untilAt), 0)
-	}
+	// The page of "current" may have reached the disk before those of the log that it tells of.
+	atomic.StoreUint64(field(w.current, untilAt), w.markedUntil())
 	w.show()
 	return nil
 }
@@ -233,7 +233,7 @@ func hasMagic(path, magic string) bool {
 func (w *writer) take(r *record) error {
 	switch {
 	case r.position:
-		return w.mark(string(r.value), 0)
+		return w.mark(string(r.value), r.writtenMS)
 	case r.deleted:
 		return w.remove(r.key)
 	}
@@ -447,7 +447,7 @@ func (w *writer) reached() string {
 	return string(room[8:][:min(binary.LittleEndian.Uint64(room), roomSize-8)])
 }
 
-// mark appends the cursor to the log, without syncing it. A nonzero untilMS is published as the
+// mark appends the cursor to the log, without syncing it. untilMS is kept with it, and published: the
 // Unix time in milliseconds up to which the copy is complete.
 func (w *writer) mark(cursor string, untilMS uint64) error {
 	size := uint64(recordHeader + len(cursor) + 2*alignment)
@@ -456,14 +456,23 @@ func (w *writer) mark(cursor string, untilMS uint64) error {
 			return err
 		}
 	}
-	if err := w.write(&record{position: true, value: []byte(cursor)}, nil, 0); err != nil {
+	if err := w.write(&record{position: true, value: []byte(cursor), writtenMS: untilMS}, nil, 0); err != nil {
 		return err
 	}
 	w.reach(cursor)
-	if untilMS > 0 {
+	if !w.hidden {
 		atomic.StoreUint64(field(w.current, untilAt), untilMS)
 	}
 	return nil
+}
+
+// markedUntil is the time of the last mark, 0 if the log has none.
+func (w *writer) markedUntil() uint64 {
+	if w.marked == 0 {
+		return 0
+	}
+	defer runtime.KeepAlive(w.gen)
+	return readRecord(w.gen.log, w.marked).writtenMS
 }
 
 // grow compacts the live records into a new generation with room for at least more additional
@@ -489,7 +498,7 @@ func (w *writer) grow(more uint64) error {
 		at += r.size
 	}
 	if w.cursor != "" {
-		if err := next.mark(w.cursor, 0); err != nil {
+		if err := next.mark(w.cursor, w.markedUntil()); err != nil {
 			return err
 		}
 	}

@@ -1,0 +1,38 @@
+//go:build unix
+
+package embedded
+
+import (
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// losePower closes w as if the machine had stopped, with its log on disk up to an offset only.
+func losePower(t *testing.T, w *writer, onDisk uint64) {
+	_, err := w.file.WriteAt(make([]byte, w.end-onDisk), int64(onDisk))
+	require.NoError(t, err)
+	atomic.AddUint64(field(w.current, bootAt), 1)
+	require.NoError(t, w.close())
+}
+
+func TestUpToIsNeverAheadOfWhatSurvived(t *testing.T) {
+	dir := t.TempDir()
+	w, _ := openTest(t, dir)
+	put(t, w, "h", "a", "1", 0)
+	require.NoError(t, w.mark("first", 1000))
+	require.NoError(t, w.close())
+	w, _ = openTest(t, dir)
+	require.NoError(t, w.grow(0)) // the time is carried through a restart and into the next generation
+	onDisk := w.end
+	put(t, w, "h", "a", "2", 0)
+	require.NoError(t, w.mark("second", 2000))
+	for range 2 {
+		losePower(t, w, onDisk)
+		var r *Reader
+		w, r = openTest(t, dir)
+		require.Equal(t, []any{"a=1", "first", int64(1000)}, []any{contents(r), w.cursor, r.UpTo().UnixMilli()})
+	}
+	require.NoError(t, w.close())
+}
