@@ -3,8 +3,10 @@
 package embedded
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -206,15 +208,17 @@ func (f *follower) take(c *client.Change) error {
 	if err := f.wipe(); err != nil {
 		return err
 	}
-	switch c.Kind {
-	case client.ChangePut:
-		expire := uint32(0)
-		if !c.Expires.IsZero() {
-			expire = uint32(c.Expires.Unix() - key.EpochUnix)
-		}
-		return f.w.append(&record{key: c.Key[key.SlotLen:], value: c.Value, expire: expire, writtenMS: uint64(c.Written.UnixMilli())})
-	case client.ChangeDelete:
+	// The keys of other models have no length in front of the hash key.
+	_, hashKey, _, err := key.DecodeStored(c.Key)
+	if err != nil || c.Kind == client.ChangeDrop || !bytes.Equal(hashKey, c.HashKey) {
+		return fmt.Errorf("%w: only tables of model records can be copied", client.ErrInvalidArgument)
+	}
+	if c.Kind == client.ChangeDelete {
 		return f.w.remove(c.Key[key.SlotLen:])
 	}
-	return errors.New("the table is not one of model records")
+	expire := uint32(0)
+	if !c.Expires.IsZero() {
+		expire = uint32(c.Expires.Unix() - key.EpochUnix)
+	}
+	return f.w.append(&record{key: c.Key[key.SlotLen:], value: c.Value, expire: expire, writtenMS: uint64(c.Written.UnixMilli())})
 }

@@ -3,6 +3,7 @@
 package embedded
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -16,6 +17,8 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/memnet"
@@ -216,4 +219,20 @@ func TestDirectoryIsGivenToAnotherTable(t *testing.T) {
 		require.Equal(t, []string{"a=1", "a=foreign"}, []string{contents(r), contents(other)})
 		require.ErrorContains(t, r.follower.lastError(), `belongs to table "other"`)
 	})
+}
+
+func TestTablesOfOtherModelsAreRefused(t *testing.T) {
+	withSource(t, func(t *testing.T, s *source) {
+		s.cluster.CreateTable("ordered", 1)
+		stored := key.AppendOrdered(key.AppendRow(nil, 0, key.RowRecord), "/a/b")
+		s.cluster.Feed("ordered", setting.ModelOrdered).Append(feed.Change{Kind: feed.Put, Key: stored, Value: new(kv.Stamps).AppendTo(nil)})
+		start := time.Now()
+		_, err := s.try("ordered", Options{})
+		require.ErrorContains(t, err, "model records")
+		require.Less(t, time.Since(start), time.Second)
+	})
+	digest := bytes.Repeat([]byte{0xee}, 20)
+	for _, c := range []client.Change{{Kind: client.ChangeDelete, HashKey: digest, Key: append([]byte{0, 0}, digest...)}, {Kind: client.ChangeDrop}} {
+		require.ErrorContains(t, new(follower).take(&c), "model records")
+	}
 }
