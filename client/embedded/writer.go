@@ -373,10 +373,12 @@ func (w *writer) append(r *record) error {
 	hash := hashOf(r.key)
 	old, slot := w.gen.find(r.key, hash)
 	if r.next = 0; old != 0 {
-		if was := readRecord(w.gen.log, old); !was.deleted {
+		err := w.write(r, slot, tagOf(hash))
+		if was := readRecord(w.gen.log, old); err == nil && !was.deleted {
 			w.live -= was.size
+			w.note()
 		}
-		return w.write(r, slot, tagOf(hash))
+		return err
 	}
 	prefix := document(r.key)
 	first := hashOfDocument(prefix)

@@ -36,3 +36,24 @@ func TestUpToIsNeverAheadOfWhatSurvived(t *testing.T) {
 	}
 	require.NoError(t, w.close())
 }
+
+// On a full disk the follower tries the same changes again every second.
+func TestFailedWritesLeaveNoTrace(t *testing.T) {
+	w, r := openTest(t, t.TempDir())
+	put(t, w, "h", "a", "1", 0)
+	require.NoError(t, w.mark("first", 1000))
+	writable, live := w.file, w.live
+	w.file = nil // every write fails
+	for range 3 {
+		require.Error(t, w.append(&record{key: []byte("\x00\x01ha")}))
+		require.Error(t, w.append(&record{key: []byte("\x00\x01hb")}))
+		require.Error(t, w.remove([]byte("\x00\x01ha")))
+		require.Error(t, w.mark("second", 2000))
+	}
+	w.file = writable
+	require.Equal(t, []any{"a=1", "first", int64(1000), live}, []any{contents(r), w.cursor, r.UpTo().UnixMilli(), w.live})
+	require.NoError(t, w.grow(0))
+	put(t, w, "h", "b", "2", 0)
+	require.Equal(t, "a=1 b=2", contents(r))
+	require.NoError(t, w.close())
+}
