@@ -254,6 +254,9 @@ func (w *writer) sweep(keep uint64) {
 
 // successor is a writer of the same directory whose generation, an empty one, nobody reads yet.
 func (w *writer) successor(n, logSize, slots uint64) (*writer, error) {
+	if w.removed() { // the path may lead to the files of another writer by now
+		return nil, errRemoved
+	}
 	next := &writer{dir: w.dir, boot: w.boot, lock: w.lock, current: w.current, hidden: true}
 	return next, next.begin(n, logSize, slots)
 }
@@ -562,6 +565,9 @@ func (w *writer) sync() error { return w.file.Sync() }
 func (w *writer) close() error {
 	var errs []error
 	if w.file != nil {
+		if w.removed() {
+			w.abandon()
+		}
 		errs = append(errs, w.file.Sync(), w.file.Close())
 	}
 	if w.current != nil {

@@ -3,6 +3,8 @@
 package embedded
 
 import (
+	"os"
+	"path/filepath"
 	"sync/atomic"
 	"testing"
 
@@ -56,4 +58,20 @@ func TestFailedWritesLeaveNoTrace(t *testing.T) {
 	put(t, w, "h", "b", "2", 0)
 	require.Equal(t, "a=1 b=2", contents(r))
 	require.NoError(t, w.close())
+}
+
+func TestWriterOfARemovedDirectoryMakesWayForTheNext(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "copy")
+	old, r := openTest(t, dir)
+	put(t, old, "h", "a", "old", 0)
+	require.NoError(t, os.RemoveAll(dir))
+	next, _ := openTest(t, dir)
+	put(t, next, "h", "a", "new", 0)
+	require.NoError(t, next.mark("cursor", 5))
+
+	require.ErrorIs(t, old.grow(0), errRemoved)
+	require.ErrorIs(t, old.anew(), errRemoved)
+	require.NoError(t, old.close())
+	require.Equal(t, "a=new", contents(r))
+	require.NoError(t, next.close())
 }
