@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/memnet"
@@ -107,4 +108,12 @@ func TestVerifyNeedsARecordForEachWriter(t *testing.T) {
 		o.Workload = name
 		require.Equal(t, ok, o.Validate() == nil, name)
 	}
+}
+
+func TestViolationDuringTheWarmupCounts(t *testing.T) {
+	r := simulate(t, "get", func(o *Options, c *fakekv.Cluster) {
+		o.Verify, o.Warmup = true, 100*time.Millisecond
+		c.Script(fakekv.Match{RPC: "GET"}, 1, fakekv.Action{Reply: &rrdb.ReadResponse{Value: base.BlobOf([]byte("wrong"))}})
+	})
+	require.Equal(t, map[string]int64{errForeignValue.Error(): 1}, r.Violations)
 }

@@ -82,7 +82,7 @@ func (s *slot) loop(begin time.Time) {
 func (s *slot) finish(x sample) {
 	now := time.Now()
 	x.op, x.took = s.op, now.Sub(s.begin)
-	if !s.begin.Before(s.run.measured) {
+	if !s.begin.Before(s.run.measured) || x.violation != nil { // a warm-up excuses no wrong value
 		s.rec.add(x)
 	}
 	switch {
