@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
@@ -205,6 +207,10 @@ func (c *conn) take(b []byte) {
 	h, args, err := frame.ParseRequest(b)
 	if err != nil {
 		c.nc.Close()
+		return
+	}
+	if strings.HasPrefix(h.Name, "-") { // taken back by its sender (frame.Spoil): no call to count or to match
+		c.reply(&h, refuse(code.HandlerNotFound))
 		return
 	}
 	cl := c.n.c
