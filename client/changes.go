@@ -167,7 +167,8 @@ var ErrChangesLost = errors.New("changes are lost")
 
 // Changes follows a table whose setting changes.keep says that it keeps changes. Those of
 // one hash key come in their order. After a failure it goes on where it was; a follower
-// that is made from a cursor may see again what came with the last versions before it.
+// that is made from a cursor may see again what came with the last versions before it, or all
+// changes since the copy began if that was still under way.
 //
 // It belongs to one goroutine, but for Close.
 type Changes struct {
@@ -223,7 +224,7 @@ func (t *Table) Changes(ctx context.Context, o ChangesOptions) (*Changes, error)
 	}
 	c.ctx, c.cancel = context.WithCancel(ctx)
 	for _, f := range c.at {
-		c.start(&follower{c: c, followed: f})
+		c.start(&follower{c: c, followed: f, resumed: o.Cursor != ""})
 	}
 	return c, nil
 }

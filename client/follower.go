@@ -86,6 +86,9 @@ type follower struct {
 	followed
 	copied []copied
 	newest uint64 // version in copied
+	// resumed keeps copied empty. The consumer of a resumed copy has records from pages that this
+	// follower knows nothing of, and needs every change since the copy began.
+	resumed bool
 }
 
 // copied says which version the records below a key had at least when they were copied:
@@ -121,7 +124,7 @@ func (f *follower) step() error {
 	}
 	var split *follower
 	if r.end < f.Slots.To { // the rest has a shard of its own
-		split = &follower{c: f.c, followed: f.followed, copied: slices.Clone(f.copied), newest: f.newest}
+		split = &follower{c: f.c, followed: f.followed, copied: slices.Clone(f.copied), newest: f.newest, resumed: f.resumed}
 		f.Slots.To, split.Slots.From = r.end, r.end
 	}
 	page := &changesPage{}
@@ -161,7 +164,9 @@ func (f *follower) advance(r *changesReply) {
 		part.below = nil
 	}
 	f.From = r.next
-	f.copied, f.newest = append(f.copied, part), max(f.newest, part.version)
+	if !f.resumed {
+		f.copied, f.newest = append(f.copied, part), max(f.newest, part.version)
+	}
 }
 
 // transient reports whether a call may succeed later.
