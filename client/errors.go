@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/arionkv/arion/client/internal/wire"
@@ -132,23 +133,21 @@ func (e *Error) Unwrap() []error {
 // effect nevertheless. Reading the record back tells; for a call that can be
 // applied twice without harm, so does calling again.
 func IsUnknownOutcome(err error) bool {
-	for {
-		var e *Error
-		if !errors.As(err, &e) {
-			return false
-		}
-		if e.Unknown {
-			return true
-		}
-		err = e.Cause
+	// errors.As would stop at the first *Error, and a joined error may have several.
+	if e, ok := err.(*Error); ok && e.Unknown {
+		return true
 	}
+	if several, ok := err.(interface{ Unwrap() []error }); ok {
+		return slices.ContainsFunc(several.Unwrap(), IsUnknownOutcome)
+	}
+	return err != nil && IsUnknownOutcome(errors.Unwrap(err))
 }
 
 // IsRetryable reports whether the same call may succeed later, and repeating it
 // cannot apply it twice.
 func IsRetryable(err error) bool {
 	var e *Error
-	if !errors.As(err, &e) || e.Unknown {
+	if !errors.As(err, &e) || IsUnknownOutcome(err) {
 		return false
 	}
 	switch e.Kind {
