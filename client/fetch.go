@@ -195,6 +195,10 @@ func (s *Scanner) open() {
 			return
 		}
 		if got.EndSlot > 0 {
+			if slot := s.at.slot(); got.EndSlot <= int32(slot) { // the scan would come back here for ever
+				s.failed(o.c.badDecode(fmt.Errorf("the scan from slot %d ends at %d", slot, got.EndSlot)))
+				return
+			}
 			s.at.to = uint32(got.EndSlot)
 		}
 		s.arrived(&o.c, got)
