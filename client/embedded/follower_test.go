@@ -5,6 +5,7 @@ package embedded
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +17,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
@@ -235,4 +240,93 @@ func TestTablesOfOtherModelsAreRefused(t *testing.T) {
 	for _, c := range []client.Change{{Kind: client.ChangeDelete, HashKey: digest, Key: append([]byte{0, 0}, digest...)}, {Kind: client.ChangeDrop}} {
 		require.ErrorContains(t, new(follower).take(&c), "model records")
 	}
+}
+
+func TestRecordsExpireByTheLocalClock(t *testing.T) {
+	withSource(t, func(t *testing.T, s *source) {
+		end := time.Now().Add(time.Minute)
+		s.Append(feed.Change{Kind: feed.Put, Key: key.AppendStored(nil, []byte("h"), []byte("a")), Value: []byte("2"), Expire: uint32(end.Unix() - key.EpochUnix)})
+		r := s.open(Options{})
+		require.NoError(t, r.Close())
+		time.Sleep(time.Until(end) - 1)
+		require.Equal(t, "a=2", contents(r))
+		time.Sleep(1)
+		require.Empty(t, contents(r))
+	})
+}
+
+// Wipes are gathered, and must be done before the write that follows them in the same page.
+func TestWriteAfterAWipeStays(t *testing.T) {
+	w, r := openTest(t, t.TempDir())
+	f := &follower{w: w}
+	write := func(sortKey string) client.Change {
+		return client.Change{Kind: client.ChangePut, HashKey: []byte("h"), Key: key.AppendStored(nil, []byte("h"), []byte(sortKey))}
+	}
+	wipe := func(sortKey string) client.Change {
+		return client.Change{Kind: client.ChangeWipe, Slots: key.AllSlots, Wipe: client.Wipe{SortKey: []byte(sortKey)}}
+	}
+	var next client.Change // one variable for all, which a kept wipe must not refer to
+	for _, next = range []client.Change{write("a"), write("b"), write("c"), wipe("a"), wipe("b"), write("b")} {
+		require.NoError(t, f.take(&next))
+	}
+	require.NoError(t, f.wipe())
+	require.Equal(t, "b= c=", contents(r))
+	require.NoError(t, w.close())
+}
+
+// A counter is written while all that can happen to a copy does. A reader in another process never
+// sees it go back, and always has what was written before UpTo.
+func TestCopyNeverGoesBackOrClaimsTooMuch(t *testing.T) {
+	withSource(t, func(t *testing.T, s *source) {
+		rnd, writing := rand.New(rand.NewPCG(2, 2)), s.open(Options{})
+		r, err := OpenReadOnly(s.dir)
+		require.NoError(t, err)
+		var written []time.Time
+		seen := 0
+		for i := range 120 {
+			written = append(written, time.Now())
+			s.Put("h", "n", strings.Repeat("|", len(written)))
+			switch i % 60 {
+			case 5:
+				s.Split(0x8000)
+			case 10:
+				s.cluster.Node(0).DropConnections()
+			case 15:
+				s.LoseHistory()
+			case 25, 50: // while it waits to copy anew, and while it follows
+				require.NoError(t, writing.Close())
+				writing = s.open(Options{})
+			}
+			time.Sleep(time.Duration(rnd.IntN(60)) * time.Millisecond)
+			due, _ := slices.BinarySearchFunc(written, r.UpTo(), time.Time.Compare)
+			value, _ := r.Get([]byte("h"), []byte("n"))
+			require.GreaterOrEqual(t, len(value), max(seen, due), "write %d", i)
+			seen = len(value)
+		}
+		time.Sleep(time.Second)
+		require.Equal(t, "a=1 n="+strings.Repeat("|", 120), contents(r))
+	})
+}
+
+func TestTableThatKeepsNoChanges(t *testing.T) {
+	withSource(t, func(t *testing.T, s *source) {
+		switchOff := func() *fakekv.Rule {
+			refusal := &arion.ChangesResponse{Err: base.ErrorCodeOf(code.OperationDisabled), Hint: "set changes.keep"}
+			return s.cluster.Script(fakekv.Match{RPC: frame.RPCArionChanges}, 0, fakekv.Action{Reply: refusal})
+		}
+		off := switchOff()
+		_, err := s.try("temp", Options{})
+		require.ErrorContains(t, err, "set changes.keep")
+		require.Equal(t, 1, off.Hits(), "without a copy there is nothing to wait for")
+		off.Remove()
+		require.NoError(t, s.open(Options{}).Close())
+
+		off = switchOff()
+		s.Put("h", "a", "2")
+		r := s.open(Options{StartTimeout: 2500 * time.Millisecond})
+		require.Equal(t, "a=1", contents(r))
+		off.Remove()
+		time.Sleep(time.Second)
+		require.Equal(t, "a=2", contents(r))
+	})
 }

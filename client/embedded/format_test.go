@@ -3,6 +3,9 @@
 package embedded
 
 import (
+	"encoding/binary"
+	"encoding/hex"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"strings"
@@ -70,5 +73,18 @@ func TestOnlyFilesOfGenerationsAreSwept(t *testing.T) {
 	for name := range files {
 		_, err := os.Stat(filepath.Join(dir, name))
 		require.Equal(t, strings.HasPrefix(name, "2024"), err == nil, name)
+	}
+}
+
+// The library in C reads the same bytes.
+func TestLayoutOfARecord(t *testing.T) {
+	for want, r := range map[string]record{
+		"04000000 01000000 07000000 1000000000000000 0900000000000000 00016873 76 000000": {key: []byte("\x00\x01hs"), value: []byte("v"), expire: 7, next: 16, writtenMS: 9},
+		"03000000 ffffffff 00000000 0000000000000000 0000000000000000 000168 0000000000":  {key: []byte("\x00\x01h"), deleted: true},
+		"ffffffff 08000000 00000000 0000000000000000 0500000000000000 3132333435363738":   {position: true, value: []byte("12345678"), writtenMS: 5},
+	} {
+		got := appendRecord(nil, &r)
+		require.Equal(t, strings.ReplaceAll(want, " ", ""), hex.EncodeToString(got[4:]))
+		require.Equal(t, crc32.Checksum(got[4:], crc32.MakeTable(crc32.Castagnoli)), binary.LittleEndian.Uint32(got))
 	}
 }

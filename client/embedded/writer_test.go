@@ -3,10 +3,18 @@
 package embedded
 
 import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -74,4 +82,144 @@ func TestWriterOfARemovedDirectoryMakesWayForTheNext(t *testing.T) {
 	require.NoError(t, old.close())
 	require.Equal(t, "a=new", contents(r))
 	require.NoError(t, next.close())
+}
+
+// The log is cut inside and between all records. What is restored is a state that the copy has
+// been in, with the last mark before it.
+func TestPowerLossAtEveryRecord(t *testing.T) {
+	steps := []struct{ sortKey, value, contents, cursor string }{
+		{"a", "1", "a=1", ""},
+		{"", "", "a=1", "c1"},
+		{"b", "2", "a=1 b=2", "c1"},
+		{"a", "", "b=2", "c1"},
+		{"", "", "b=2", "c2"},
+		{"a", "3", "a=3 b=2", "c2"},
+	}
+	for last, want := range steps[:len(steps)-1] {
+		for _, torn := range []uint64{0, recordHeader} {
+			w, _ := openTest(t, t.TempDir())
+			var ends []uint64
+			for _, s := range steps {
+				switch {
+				case s.sortKey == "":
+					require.NoError(t, w.mark(s.cursor, 5))
+				case s.value == "":
+					require.NoError(t, w.remove(encode(nil, []byte("h"), []byte(s.sortKey))))
+				default:
+					put(t, w, "h", s.sortKey, s.value, 0)
+				}
+				ends = append(ends, w.end)
+			}
+			losePower(t, w, ends[last]+torn)
+			w, r := openTest(t, w.dir)
+			require.Equal(t, []string{want.contents, want.cursor}, []string{contents(r), w.cursor}, "after step %d", last)
+			_, err := OpenReadOnly(w.dir)
+			require.Equal(t, want.cursor != "", err == nil, "only a copy with a mark is complete")
+			require.NoError(t, w.close())
+		}
+	}
+}
+
+// The log is the truth: whatever else is wrong is made from it again.
+func TestAllButTheLogCanBeRebuilt(t *testing.T) {
+	set := func(at int, n uint64) func(*writer) error {
+		return func(w *writer) error { atomic.StoreUint64(field(w.current, at), n); return nil }
+	}
+	for name, damage := range map[string]func(*writer) error{
+		"no index":           func(w *writer) error { return os.Remove(indexPath(w.dir, 1)) },
+		"short index":        func(w *writer) error { return os.Truncate(indexPath(w.dir, 1), 4096) },
+		"zeroed index":       func(w *writer) error { clear(w.gen.index); return nil },
+		"end behind the log": set(endAt, 1<<40),
+		"mark at no record":  set(positionAt, 1<<20),
+		"died between two slots": func(w *writer) error {
+			w.vouch(0)
+			_, slot := w.gen.findDocument([]byte("\x00\x01h"), hashOfDocument([]byte("\x00\x01h")))
+			*slot = 0
+			return nil
+		},
+	} {
+		w, _ := openTest(t, t.TempDir())
+		put(t, w, "h", "a", "1", 0)
+		require.NoError(t, errors.Join(w.mark("cursor", 5), damage(w), w.close()))
+		w, r := openTest(t, w.dir)
+		put(t, w, "h", "b", "2", 0)
+		require.Equal(t, []string{"a=1 b=2", "cursor"}, []string{contents(r), w.cursor}, name)
+		require.NoError(t, w.close())
+	}
+}
+
+func TestOldGenerationsLeaveTheDisk(t *testing.T) {
+	w, r := openTest(t, t.TempDir())
+	logs := func() []string {
+		names, err := fs.Glob(os.DirFS(w.dir), "*.log")
+		require.NoError(t, err)
+		return names
+	}
+	put(t, w, "h", "a", "old", 0)
+	require.NoError(t, errors.Join(w.mark("old", 5), w.grow(0)))
+	require.Equal(t, []string{"2.log"}, logs())
+
+	// A new copy is begun, begun again, grows, and its process ends.
+	require.NoError(t, errors.Join(w.anew(), w.anew()))
+	put(t, w, "h", "a", "half", 0)
+	require.NoError(t, w.grow(0))
+	require.Equal(t, []string{"2.log", "5.log"}, logs())
+	require.NoError(t, w.close())
+	w, _ = openTest(t, w.dir)
+	require.Len(t, logs(), 1)
+	require.Equal(t, []string{"a=old", "old"}, []string{contents(r), w.cursor})
+	require.NoError(t, w.close())
+}
+
+// Small generations reach both of their limits all the time: the end of the log and the load of the index.
+func TestCrowdedGenerationsAgainstAMap(t *testing.T) {
+	rnd := rand.New(rand.NewPCG(1, 1))
+	w, r := openTest(t, t.TempDir())
+	for round := range 16 {
+		small, err := w.successor(w.gen.number+1, 4096, 16<<(round%2))
+		require.NoError(t, err)
+		w.replace(small)
+		w.show()
+		want, first := map[string]string{}, w.gen.number
+		for w.gen.number == first {
+			switch s := fmt.Sprintf("%02d", rnd.IntN(16)); rnd.IntN(8) {
+			case 0:
+				require.NoError(t, w.remove(encode(nil, []byte("h"), []byte(s))))
+				delete(want, s)
+			case 1:
+				require.NoError(t, w.wipe(func(_, sortKey []byte, _ time.Time) bool { return string(sortKey) > s }))
+				maps.DeleteFunc(want, func(k, _ string) bool { return k > s })
+			case 2:
+				require.NoError(t, w.mark(strings.Repeat("c", 1+rnd.IntN(200)), 5))
+			default:
+				value := strings.Repeat("v", rnd.IntN(50))
+				put(t, w, "h", s, value, 0)
+				want[s] = s + "=" + value
+			}
+			live := 0
+			for _, text := range want {
+				live += (recordHeader + len("\x00\x01h") + len(text) - len("=") + 7) &^ 7
+			}
+			require.Equal(t, strings.Join(slices.Sorted(maps.Values(want)), " "), contents(r), "round %d", round)
+			require.EqualValues(t, live, w.live)
+		}
+	}
+	require.NoError(t, w.close())
+}
+
+func TestLongestCursorLeavesItsNeighboursAlone(t *testing.T) {
+	w, err := openWriterOf(t.TempDir(), "temp")
+	require.NoError(t, err)
+	require.NoError(t, w.mark("cursor", 5))
+	longest := func(letter string) string { return strings.Repeat(letter, roomSize-8) }
+	w.reach(longest("a"))
+	before := atomic.LoadUint64(field(w.current, roomAt))
+	w.reach(longest("b"))
+	require.Equal(t, longest("b"), w.reached())
+	atomic.StoreUint64(field(w.current, roomAt), before) // as if the process had died just before the switch
+	require.Equal(t, longest("a"), w.reached())
+	w.reach(longest("c") + "c")
+	require.Empty(t, w.reached(), "an older one must not stay")
+	require.NoError(t, checkTable(w.current, w.dir, "temp"))
+	require.NoError(t, w.close())
 }

@@ -3,16 +3,20 @@
 package ikvclient
 
 import (
+	"bytes"
 	"errors"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -87,4 +91,75 @@ func TestWriterStartsBeforeItsTable(t *testing.T) {
 	require.NoError(t, w.Shutdown())
 	require.ErrorIs(t, w.UpsertFields(&d), errNotStarted)
 	require.Equal(t, 1, writes.Hits())
+}
+
+// feedWrites lets the changes of "users" tell what clients write to it. Its documents have these fields at most.
+func feedWrites(t *testing.T, cluster *fakekv.Cluster, fields ...string) {
+	changes := cluster.Feed("users", setting.ModelRecords)
+	cluster.Script(fakekv.Match{RPC: frame.RPCArionTxn}, 0, fakekv.Action{Answer: func(_ *fakekv.Node, args []byte) frame.Message {
+		var q arion.TxnRequest
+		assert.NoError(t, frame.Decode(args, &q))
+		w, _ := new(kv.Decoder).Decode(q.Txn)
+		id := string(w.(*kv.Txn).HashKey)
+		for _, m := range w.(*kv.Txn).Then {
+			for _, name := range fields {
+				if named := name == string(m.SortKey); named && m.Kind == kv.KindPut {
+					changes.Put(id, name, string(m.Value))
+				} else if named || m.Kind == kv.KindRemoveRange {
+					changes.Remove(id, name)
+				}
+			}
+		}
+		return &arion.TxnResponse{Held: true}
+	}})
+	cluster.Script(fakekv.Match{RPC: frame.RPCArionWipe}, 0, fakekv.Action{Answer: func(_ *fakekv.Node, args []byte) frame.Message {
+		var q arion.WipeRequest
+		assert.NoError(t, frame.Decode(args, &q))
+		rule, _ := kv.DecodeWipeRule(q.Rule)
+		changes.Wipe(rule)
+		return &arion.WipeResponse{EndSlot: key.SlotCount}
+	}})
+}
+
+// document is the one of the primary key "ada", with fields given as name=value.
+func document(fields ...string) *IKVDocument {
+	b := NewIKVDocumentBuilder().PutStringField("id", "ada")
+	for _, f := range fields {
+		name, value, _ := strings.Cut(f, "=")
+		b.PutBytesField(name, []byte(value))
+	}
+	d, _ := b.Build()
+	return &d
+}
+
+// The rules of IKV, each from a writer to a reader that starts afterwards.
+func TestWhatReadersSeeOfEachWrite(t *testing.T) {
+	cluster, fields := fakekv.Start(t, fakekv.Options{}), []string{"id", "idea", "ideal"}
+	a, err := admin.Open(t.Context(), cluster.Metas())
+	require.NoError(t, err)
+	defer a.Close()
+	_, err = a.CreateTable(t.Context(), "users", admin.CreateOptions{Partitions: 2, Envs: map[string]string{setting.PrimaryKey: "id"}})
+	require.NoError(t, err)
+	feedWrites(t, cluster, fields...)
+	o, _ := options(t, "overridden:1").WithMetaServers(cluster.Metas()...).WithMountDirectory(t.TempDir()).Build()
+	w, _ := IKVClientFactory{}.CreateNewWriter(&o)
+	r, _ := IKVClientFactory{}.CreateNewReader(&o)
+	require.NoError(t, w.Startup())
+	defer w.Shutdown()
+
+	after := func(write error, want string) {
+		t.Helper()
+		require.NoError(t, errors.Join(write, r.Startup()))
+		values, err := r.MultiGetBytesValues([]any{"ada"}, fields)
+		require.NoError(t, errors.Join(err, r.Shutdown()))
+		require.Equal(t, want, string(bytes.Join(values, []byte(","))))
+	}
+	after(w.UpsertFields(document("idea=1", "ideal=2")), "ada,1,2")
+	after(w.DropFieldsByName([]string{"id", "idea"}), "ada,,2")
+	after(w.UpsertFields(document("idea=3")), "ada,3,2")
+	after(w.DeleteFields(document(), []string{"id"}), ",3,2")
+	after(w.DeleteDocument(document()), ",,")
+	after(w.UpsertFields(document("ideal=4")), "ada,,4")
+	after(w.DropFieldsByNamePrefix([]string{"i"}), "ada,,")
+	after(w.DropAllFields(), ",,")
 }
