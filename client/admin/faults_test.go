@@ -156,3 +156,39 @@ func TestUnreadableAnswerOfANodeLeavesDoubt(t *testing.T) {
 		require.True(t, admin.IsUnknownOutcome(err), "%v", err)
 	})
 }
+
+func TestSentinelOfEachRefusal(t *testing.T) {
+	simulate(t, func(t *testing.T, c *fakekv.Cluster, a *admin.Admin) {
+		for want, refusals := range map[error][]code.Code{
+			client.ErrTableNotFound: {code.AppNotExist, code.AppDropped, code.ObjectNotFound},
+			admin.ErrBusy:           {code.BusyCreating, code.BusyDropping, code.Busy, code.Splitting},
+			admin.ErrFrozen:         {code.StateFreezed},
+			admin.ErrState:          {code.InactiveState, code.ChildRegistered, code.ServiceAlreadyRunning},
+			admin.ErrNotReady:       {code.ServiceNotActive, code.UnderRecovery, code.ForwardToOthers},
+			client.ErrDisabled:      {code.OperationDisabled},
+			client.ErrDenied:        {code.ACLDeny, code.Unauthenticated},
+			client.ErrNotSupported:  {code.NotImplemented},
+			client.ErrServer:        {code.DiskInsufficient},
+		} {
+			for _, refusal := range refusals {
+				asked := c.Script(fakekv.Match{}, 0, fakekv.Action{Reply: &wire.ConfigurationRenameAppResponse{Err: base.ErrorCodeOf(refusal)}})
+				err := a.RenameTable(t.Context(), "temp", "new")
+				require.ErrorIs(t, err, want, refusal)
+				require.False(t, admin.IsUnknownOutcome(err), refusal)
+				require.Equal(t, want == admin.ErrNotReady, asked.Hits() > 1, "only a server that does not lead is passed over: %v", refusal)
+			}
+		}
+	})
+}
+
+func TestAdminClosesOnlyAClientOfItsOwn(t *testing.T) {
+	simulate(t, func(t *testing.T, _ *fakekv.Cluster, owner *admin.Admin) {
+		borrower := admin.New(owner.Client())
+		require.NoError(t, borrower.Close())
+		require.NoError(t, errOf(owner.ListNodes(t.Context())))
+		require.NoError(t, owner.Close())
+		err := borrower.RenameTable(t.Context(), "temp", "new")
+		require.ErrorIs(t, err, client.ErrClosed)
+		require.False(t, admin.IsUnknownOutcome(err))
+	})
+}
