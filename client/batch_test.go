@@ -7,11 +7,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/idl/pegasus/rrdb"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -135,4 +138,60 @@ func TestBatchGetWithoutRoutingEndsOnTime(t *testing.T) {
 		require.NoError(t, errOf(s.tab.BatchGet(within(t, time.Minute), keys)), "a deadline outlasts the time-out of one query")
 		require.ErrorIs(t, errOf(s.tab.Client().Table("none").BatchGet(t.Context(), keys)), client.ErrTableNotFound)
 	}, client.WithTimeouts(client.Timeouts{Read: 2 * time.Second}))
+}
+
+// Keys that shared a partition may no longer. A server would answer "not found" for those of others.
+func TestBatchGetGroupsAgainAfterADoubling(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		entries, keys := entriesOf(100, 100)
+		must(s.tab.BatchSet(t.Context(), entries))
+		s.Split("temp")
+		for p := range 16 {
+			answer(t, s, fakekv.Match{RPC: "BATCH_GET", Table: "temp", Partition: p + 1}, func(q *rrdb.BatchGetRequest) frame.Message {
+				for _, k := range q.Keys {
+					assert.EqualValues(t, p, key.Hash(k.HashKey.Bytes(), nil)%16)
+				}
+				return nil
+			})
+		}
+		for i, got := range must(s.tab.BatchGet(t.Context(), keys)) {
+			require.Equal(t, client.GetResult{Value: entries[i].Value}, got)
+		}
+	})
+}
+
+func TestFailedPartitionFailsOnlyItsItems(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		entries, keys := entriesOf(60, 40)
+		s.Script(fakekv.Match{Table: "temp", Partition: 1 + 3}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})
+		written, setErr := s.tab.BatchSet(t.Context(), entries)
+		read, getErr := s.tab.BatchGet(t.Context(), keys)
+		deleted, delErr := s.tab.BatchDel(t.Context(), keys)
+		failed := 0
+		for i, k := range keys {
+			var want error
+			if key.Hash(k.HashKey, nil)%8 == 3 {
+				want = client.ErrDenied
+				failed++
+			}
+			for _, err := range []error{written[i], read[i].Err, deleted[i]} {
+				require.ErrorIs(t, err, want, "item %d", i)
+			}
+		}
+		for op, err := range map[string]error{"set": setErr, "get": getErr, "del": delErr} {
+			require.ErrorContains(t, err, fmt.Sprintf("batch-%s temp: %d of 60 failed", op, failed))
+		}
+	})
+}
+
+// Later parts are started by the goroutine that reads replies, which must not wait for room.
+func TestCompoundCallsFinishWithRoomForOneCall(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		entries, keys := entriesOf(30, 30)
+		must(s.tab.BatchSet(t.Context(), entries))
+		s.Split("temp")
+		require.NoError(t, errOf(s.tab.BatchGet(t.Context(), keys)))
+		fill(s.Cluster, "h", 250)
+		require.EqualValues(t, 250, must(s.tab.DelRange(t.Context(), b("h"), client.Range{})))
+	}, client.WithMaxInFlight(1, 1, client.Block), client.WithCallbackWorkers(0))
 }

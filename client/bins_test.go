@@ -257,3 +257,57 @@ func TestNumbersOfBinRequestsDoNotWrap(t *testing.T) {
 		require.Regexp(t, `lut=1 .*lut=1 .*lut=9\d{18}$`, strings.Join(s.infos, " "))
 	})
 }
+
+// recording makes the server answer alike, and returns a function that gives the last request.
+func (s *binServer) recording(answers ...message) (last func() message) {
+	var seen message
+	s.answer = func(m message) []message {
+		seen = m
+		return answers
+	}
+	return func() message { return seen }
+}
+
+// The numbers are the bits of Aerospike's message header.
+func TestFlagsOfOperate(t *testing.T) {
+	read, readAll := bins.Op{Code: bins.OpRead, Name: "n"}, bins.Op{Code: bins.OpRead}
+	withBins(t, func(t *testing.T, s *binServer, table *client.Bins) {
+		last := s.recording(message{})
+		for i, tc := range []struct {
+			ops  []bins.Op
+			how  client.BinWrite
+			want [4]int // info 1 to 3, generation
+		}{
+			{[]bins.Op{read}, client.BinWrite{}, [4]int{1, 0, 0, 0}},
+			{[]bins.Op{readAll}, client.BinWrite{}, [4]int{1 | 2, 0, 0, 0}},
+			{[]bins.Op{addOne[0], read}, client.BinWrite{}, [4]int{1, 1, 0, 0}},
+			{addOne, client.BinWrite{Replace: true}, [4]int{0, 1, 16, 0}},
+			{addOne, client.BinWrite{IfGeneration: new(uint16(0))}, [4]int{0, 1 | 4, 0, 0}},
+			{nil, client.BinWrite{Remove: true, IfGeneration: new(uint16(9))}, [4]int{0, 1 | 2 | 4, 0, 9}},
+		} {
+			must(table.Operate(within(t, time.Second), ada, tc.ops, tc.how))
+			m := last()
+			require.Equal(t, tc.want, [4]int{int(m.Info1), int(m.Info2), int(m.Info3), int(m.Generation)}, "case %d", i)
+			require.Equal(t, []int{len(tc.ops), 1000}, []int{int(m.OpCount), int(m.Timeout)})
+			require.Equal(t, b("\x03ada"), m.Fields.Get(aerospike.FieldUserKey))
+		}
+	})
+}
+
+func TestFieldsOfAScanRequest(t *testing.T) {
+	withBins(t, func(t *testing.T, s *binServer, table *client.Bins) {
+		last := s.recording(lastAnswer)
+		require.NoError(t, table.Scan(t.Context(), "", 0, nil))
+		all := last().Fields
+		require.Len(t, all.Get(aerospike.FieldPartitions), 2*4096)
+		require.NoError(t, table.ScanPartitions(t.Context(), client.BinScan{Partitions: []uint16{1, 4095}, Set: "s", Limit: 5, PerSecond: 6, Filter: b("f")}, nil))
+		require.Equal(t, []byte{1, 0, 0xff, 0x0f}, last().Fields.Get(aerospike.FieldPartitions), "little-endian, unlike the others")
+		for field, want := range map[aerospike.FieldType][]byte{
+			aerospike.FieldSet: b("s"), aerospike.FieldMaxRecords: {7: 5}, aerospike.FieldRecordsPerSec: {3: 6}, aerospike.FieldFilter: b("f"),
+		} {
+			require.Equal(t, want, last().Fields.Get(field))
+			require.Nil(t, all.Get(field))
+		}
+		require.NotEqual(t, all.Get(aerospike.FieldQueryID), last().Fields.Get(aerospike.FieldQueryID))
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -155,5 +156,53 @@ func TestReadOnlyTransactionNeedsNoMonitor(t *testing.T) {
 	withTxns(t, nil, func(t *testing.T, s *txnServer, table *client.Bins) {
 		require.NoError(t, table.Transact(t.Context(), func(tx *client.BinTxn) error { return errOf(tx.Get(t.Context(), ada.Set, ada.Digest)) }))
 		require.Equal(t, "read verify", s.history())
+	})
+}
+
+// Serializability rests on these fields: a write names the version that was read, and only what
+// was read and not written since is verified.
+func TestVersionsAndDeadlineOfATransaction(t *testing.T) {
+	withBins(t, func(t *testing.T, s *binServer, table *client.Bins) {
+		steps, sent := new(txnServer), map[string][]message{}
+		s.answer = func(m message) []message {
+			sent[stepOf(m)] = append(sent[stepOf(m)], m)
+			return steps.answer(m)
+		}
+		fields := func(m message) aerospike.Txn {
+			got, _ := m.Fields.Txn()
+			return got
+		}
+		ctx, tx, cy := t.Context(), table.Begin(1500*time.Millisecond), client.BinName("others", "cy")
+		must(tx.Get(ctx, ada.Set, ada.Digest))
+		must(tx.Get(ctx, bob.Set, bob.Digest))
+		must(tx.Operate(ctx, bob, addOne, client.BinWrite{}))
+		must(tx.Operate(ctx, cy, addOne, client.BinWrite{}))
+		require.NoError(t, tx.Commit(ctx))
+
+		id := fields(sent["read"][0]).ID
+		require.Equal(t, aerospike.Txn{ID: id, Version: 5, Deadline: 100}, fields(sent["write"][0]))
+		require.Equal(t, aerospike.Txn{ID: id, Deadline: 100}, fields(sent["write"][1]))
+		require.EqualValues(t, 2, sent["list"][0].TTL, "the timeout, rounded up")
+		for i, written := range []*client.BinRecord{bob, cy} {
+			require.Equal(t, aerospike.MonitorDigest(id), sent["list"][i].Fields.Get(aerospike.FieldDigest))
+			require.True(t, bytes.Contains(sent["list"][i].Ops, written.Digest))
+		}
+		verified, rolled := rowsOf(sent["verify"][0]), rowsOf(sent["forward"][0])
+		require.Equal(t, []int{1, 2}, []int{len(verified), len(rolled)})
+		require.Equal(t, []any{ada.Digest, uint64(5)}, []any{verified[0].Digest, fields(verified[0].Message).Version})
+		require.ElementsMatch(t, [][]byte{bob.Digest, cy.Digest}, [][]byte{rolled[0].Digest, rolled[1].Digest})
+	})
+}
+
+func TestTransactGivesUpWithItsContext(t *testing.T) {
+	withTxns(t, nil, func(t *testing.T, _ *txnServer, table *client.Bins) {
+		start, runs := time.Now(), 0
+		err := table.Transact(within(t, 10*time.Second), func(*client.BinTxn) error {
+			runs++
+			return client.ErrConflict
+		})
+		require.ErrorIs(t, err, client.ErrConflict)
+		require.Equal(t, 10*time.Second, time.Since(start))
+		require.True(t, runs > 40 && runs < 400, "%d runs with pauses that grow to 250 ms", runs)
 	})
 }

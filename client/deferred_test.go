@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -300,4 +302,72 @@ func TestDoneCoversTheCallbacksAddedSoFar(t *testing.T) {
 			return inner
 		})
 	}
+}
+
+// A random chain gives the result of running its steps one after the other, whenever the first
+// result arrives and however long the asynchronous steps take.
+func TestRandomChainsAgainstALoop(t *testing.T) {
+	for seed := range uint64(300) {
+		rnd := rand.New(rand.NewPCG(seed, 0))
+		d, fire := NewDeferred[string]()
+		due := []func(){func() { fire("", nil) }}
+		var want Outcome[string]
+		var ran, wantRan []int
+		for i := range 10 {
+			failure := []error{nil, nil, errTest}[rnd.IntN(3)]
+			step := func(v string) (string, error) {
+				ran = append(ran, i)
+				return fmt.Sprint(v, i), failure
+			}
+			applies, input := want.Err == nil, want.Value
+			switch rnd.IntN(4) {
+			case 0:
+				d.AddCallback(step)
+			case 1:
+				applies, input = !applies, ""
+				d.AddErrback(func(error) (string, error) { return step("") })
+			case 2:
+				applies = true
+				d.AddBoth(func(v string, _ error) (string, error) { return step(v) })
+			case 3:
+				d.Chain(func(v string) *Deferred[string] {
+					inner, fire := NewDeferred[string]()
+					due = append(due, func() { fire(step(v)) })
+					return inner
+				})
+			}
+			if applies {
+				want, wantRan = Outcome[string]{fmt.Sprint(input, i), failure}, append(wantRan, i)
+			}
+			for ; len(due) > 0 && (i == 9 || rnd.IntN(3) == 0); due = due[1:] {
+				require.Equal(t, ErrPending, outcomeOf(d).Err)
+				due[0]()
+			}
+		}
+		require.Equal(t, want, outcomeOf(d), "seed %d", seed)
+		require.Equal(t, wantRan, ran, "seed %d", seed)
+	}
+}
+
+func TestWhichGoroutineRunsACallback(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newExecutor(1)
+		defer e.close()
+		slow := func(v int) (int, error) {
+			time.Sleep(time.Second)
+			return v, nil
+		}
+		blocks := func(f func()) bool {
+			start := time.Now()
+			f()
+			return time.Since(start) > 0
+		}
+		d := (&Deferred[int]{exec: e}).AddCallback(slow)
+		require.False(t, blocks(func() { d.fire(1, nil) }), "added before: a worker")
+		require.False(t, blocks(func() { d.AddCallback(slow) }), "added while others run: behind them")
+		<-d.Done()
+		require.True(t, blocks(func() { d.AddCallback(slow) }), "added afterwards: whoever adds it")
+		inline := (&Deferred[int]{exec: newExecutor(0)}).AddCallback(slow)
+		require.True(t, blocks(func() { inline.fire(1, nil) }), "without workers: whoever brings the result")
+	})
 }

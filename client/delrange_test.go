@@ -25,3 +25,38 @@ func TestDelRangeCopiesItsArguments(t *testing.T) {
 		same(t, want, collect(t, s.tab.Scan(b("h"), client.Range{}, client.ScanOptions{})))
 	})
 }
+
+// afterCalls lets so many calls that match pass, and applies an action to the next one.
+func (s *sim) afterCalls(m fakekv.Match, n int, a fakekv.Action) *fakekv.Rule {
+	rule := s.Script(m, 1, a)
+	if n > 0 {
+		s.Script(m, n, fakekv.Action{})
+	}
+	return rule
+}
+
+func TestDelRangeWithEachAnswerLost(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		for call := range 6 { // three pages, each read and deleted
+			fill(s.Cluster, "h", 210)
+			lost := s.afterCalls(anyDataCall, call, fakekv.Action{Apply: true, Error: "ERR_TIMEOUT"})
+			require.EqualValues(t, 205, must(s.tab.DelRange(t.Context(), b("h"), client.Range{Stop: b("s0205")})), "call %d", call)
+			require.Equal(t, []int{1, 5}, []int{lost.Hits(), s.Len("temp")})
+		}
+	})
+}
+
+func TestCancelledDelRangeStopsAndFreesItsScan(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		fill(s.Cluster, "h", 700)
+		s.afterCalls(fakekv.Match{RPC: "MULTI_REMOVE"}, 1, fakekv.Action{Silence: true})
+		d := s.tab.DelRangeAsync(t.Context(), b("h"), client.Range{})
+		time.Sleep(100 * time.Millisecond)
+		d.Cancel()
+		n, err := d.Wait(t.Context())
+		require.ErrorIs(t, err, client.ErrCanceled)
+		require.True(t, client.IsUnknownOutcome(err))
+		time.Sleep(time.Second)
+		require.Equal(t, []int{100, 600, 0}, []int{int(n), s.Len("temp"), s.OpenScans()})
+	})
+}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -435,4 +436,70 @@ func ExampleIsUnknownOutcome() {
 	_, err = c.Table("temp").Incr(ctx, []byte("h"), []byte("s"), 1)
 	fmt.Println(client.IsUnknownOutcome(err), cluster.Count("INCR"))
 	// Output: true 1
+}
+
+// orderedTable is table for the model ordered.
+func orderedTable() (*client.Ordered, func()) {
+	cluster, err := fakekv.New(fakekv.Options{})
+	check(err)
+	cluster.OrderedSteps("default")
+	c, err := client.Open(context.Background(), cluster.Metas())
+	check(err)
+	return c.Table("default").Ordered(), func() { c.Close(); cluster.Close() }
+}
+
+func ExampleOrdered_Put() {
+	o, done := orderedTable()
+	defer done()
+	ctx := context.Background()
+
+	version, err := o.Put(ctx, "/jobs/7", []byte("waits"), client.IfNew)
+	check(err)
+	for _, worker := range []string{"first", "second"} {
+		_, err := o.Put(ctx, "/jobs/7", []byte("runs"), client.IfVersion(version), client.By(worker))
+		fmt.Println(worker, "came too late:", errors.Is(err, client.ErrVersion))
+	}
+	// Output:
+	// first came too late: false
+	// second came too late: true
+}
+
+func ExampleElection() {
+	o, done := orderedTable()
+	defer done()
+	ctx, election := context.Background(), o.Election("/leader")
+
+	for _, host := range []string{"host-1", "host-2"} {
+		session, err := o.Session(host, time.Minute)
+		check(err)
+		_, err = election.Campaign(ctx, session, nil)
+		check(err)
+		leader, err := election.Leader(ctx)
+		check(err)
+		fmt.Println(leader.Identity, "leads")
+		check(session.Close(ctx)) // makes way for the next
+	}
+	// Output:
+	// host-1 leads
+	// host-2 leads
+}
+
+func ExampleTable_Bins() {
+	t, done := table()
+	defer done()
+	ctx := context.Background()
+
+	accounts, err := t.Bins(ctx)
+	check(err)
+	defer accounts.Close()
+	ada := client.BinName("accounts", "ada")
+	_, err = accounts.Operate(ctx, ada, []bins.Op{client.BinAdd("balance", -10)}, client.BinWrite{})
+	check(err)
+	r, err := accounts.Get(ctx, ada.Set, ada.Digest)
+	check(err)
+	fmt.Println(r.Int("balance"))
+	fmt.Println(r.Int("limit"))
+	// Output:
+	// -10 true
+	// 0 false
 }

@@ -30,10 +30,18 @@ type orderedPartition struct {
 	version int64
 }
 
-func serveOrdered(t *testing.T, s *sim) *client.Ordered {
+func serveOrdered(t *testing.T, s *sim) *client.Ordered { return serveFailing(t, s, new(atomic.Int32)) }
+
+// serveFailing is serveOrdered with a countdown of reads. The one that brings it to zero fails.
+func serveFailing(t *testing.T, s *sim, failIn *atomic.Int32) *client.Ordered {
 	for i := range 8 {
 		p := &orderedPartition{rows: map[string][]byte{}}
-		answer(t, s, fakekv.Match{RPC: frame.RPCArionRange, Partition: i + 1}, p.read)
+		answer(t, s, fakekv.Match{RPC: frame.RPCArionRange, Partition: i + 1}, func(q *arion.RangeRequest) frame.Message {
+			if failIn.Add(-1) == 0 {
+				return &arion.RangeResponse{Status: int32(kv.Corrupt)}
+			}
+			return p.read(q)
+		})
 		answer(t, s, fakekv.Match{RPC: frame.RPCArionUpdate, Partition: i + 1}, func(q *arion.UpdateRequest) frame.Message {
 			return stepReply(p.apply(updateOf(q).Steps[0]))
 		})
@@ -214,5 +222,79 @@ func TestDeleteRangeGoesOnWhereAStepStopped(t *testing.T) {
 		})
 		require.NoError(t, s.tab.Ordered().DeleteRange(t.Context(), "a", "z"))
 		require.EqualValues(t, 8, finished.Load())
+	})
+}
+
+// The hashes are those that Oxia's clients compute; they cut the range of 32 bits into equal parts.
+func TestOrderedKeysLieWhereOxiasClientsLook(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.CreateTable("wide", 256)
+		s.Script(fakekv.Match{Table: "wide"}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})
+		o, ctx := s.tab.Client().Table("wide").Ordered(), t.Context()
+		for k, hash := range map[string]uint32{"": 953390274, "a": 513166879, "bar": 2687685474, "my-key": 4081679149, "/events/": 325533449} {
+			for _, err := range []error{
+				errOf(o.Get(ctx, k)), errOf(o.Put(ctx, k, nil)), errOf(o.Append(ctx, k, nil, nil)),
+				errOf(o.GetWith(ctx, "other", k)), o.Delete(ctx, "other", client.With(k)),
+			} {
+				require.Equal(t, hash>>24, key.PartitionSlots(details(t, err).Partition, 256).From>>8, "%q", k)
+			}
+		}
+	})
+}
+
+func TestScanOfWhatLiesDirectlyBelowAPath(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		o, ctx := serveOrdered(t, s), t.Context()
+		byDepth := []string{"z", "/jobs", "/z", "/jobs/1", "/jobs/2", "/k/1", "/jobs/1/log"}
+		for _, k := range byDepth {
+			must(o.Put(ctx, k, nil))
+		}
+		require.Equal(t, byDepth, keysOf(o.Scan(ctx, "", "")))
+		require.Equal(t, []string{"/jobs/1", "/jobs/2"}, keysOf(o.Scan(ctx, "/jobs/", "/jobs//")))
+	})
+}
+
+// Whichever read fails, a scan gives a correct beginning, then the error, then nothing.
+func TestOrderedScansWithEachReadFailing(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		var failIn atomic.Int32
+		o, ctx, want := serveFailing(t, s, &failIn), t.Context(), strings.Fields("a b c d e f")
+		for i, k := range want {
+			must(o.Put(ctx, k, nil, client.Under("x", k), client.With(fmt.Sprint(i%2))))
+		}
+		for _, scan := range []iter.Seq2[client.OrderedRecord, error]{o.Scan(ctx, "", ""), o.Index("x").Scan(ctx, "", "")} {
+			before := s.Count(frame.RPCArionRange)
+			require.Equal(t, want, keysOf(scan))
+			for failing := range s.Count(frame.RPCArionRange) - before {
+				failIn.Store(int32(failing + 1))
+				got, errs := []string{}, []error(nil)
+				for r, err := range scan {
+					got, errs = append(got, r.Key), append(errs, err)
+				}
+				last := len(got) - 1
+				require.ErrorIs(t, errs[last], client.ErrStorage, "read %d", failing)
+				require.Equal(t, want[:last], got[:last])
+			}
+		}
+	})
+}
+
+func TestOptionsOfOrderedWritesReachTheServer(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		steps := s.OrderedSteps("jobs")
+		o, ctx := s.tab.Client().Table("jobs").Ordered(), t.Context()
+		require.EqualValues(t, 40, must(o.Put(ctx, "copied", nil, client.Keeping(40, 3))))
+		require.EqualValues(t, 3, must(o.Get(ctx, "copied")).Modifications)
+		require.ErrorIs(t, errOf(o.Put(ctx, "copied", nil, client.IfVersion(0))), client.ErrVersion, "0 is a version like any other")
+		must(o.Append(ctx, "/e", nil, nil))
+		must(o.Append(ctx, "/e", nil, []uint64{5, 0}))
+		require.Equal(t, [][]uint64{{1}, {5, 0}}, [][]uint64{steps.Sent()[2].Deltas, steps.Sent()[3].Deltas})
+
+		for status, want := range map[kv.Status]error{kv.NoOwner: client.ErrSessionEnded, kv.Invalid: client.ErrInvalidArgument} {
+			s.reply(frame.RPCArionUpdate, stepReply(kv.StepOutcome{Status: status}))
+			require.ErrorIs(t, errOf(o.Append(ctx, "/e", nil, nil)), want)
+		}
+		s.reply(frame.RPCArionRange, &arion.RangeResponse{Rows: []*arion.RangeRow{{}}})
+		require.ErrorIs(t, errOf(o.Get(ctx, "copied")), client.ErrProtocol)
 	})
 }

@@ -3,16 +3,20 @@ package client_test
 import (
 	"context"
 	"fmt"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -130,5 +134,75 @@ func TestSessionArguments(t *testing.T) {
 		} {
 			require.ErrorIs(t, err, client.ErrInvalidArgument)
 		}
+	})
+}
+
+func TestLockExcludesAndItsVersionFences(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		o := serveOrdered(t, s)
+		var holders, highest, turns atomic.Int64
+		var contenders sync.WaitGroup
+		for i := range 4 {
+			session := newSession(t, o, fmt.Sprint(i))
+			contenders.Go(func() {
+				for range 3 {
+					lock := must(session.Lock(t.Context(), "k", nil))
+					assert.EqualValues(t, 1, holders.Add(1))
+					assert.Greater(t, lock.Version, highest.Swap(lock.Version))
+					time.Sleep(150 * time.Millisecond)
+					holders.Add(-1)
+					turns.Add(1)
+					assert.NoError(t, lock.Unlock(t.Context()))
+				}
+			})
+		}
+		contenders.Wait()
+		require.EqualValues(t, 12, turns.Load())
+	})
+}
+
+func TestHeartbeatsRenewUntilTheSessionIsAbandoned(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		steps := s.OrderedSteps("jobs")
+		o := s.tab.Client().Table("jobs").Ordered()
+		session := newSession(t, o, "ada")
+		must(o.Put(t.Context(), "a", nil, client.OwnedBy(session)))
+		answer(t, s, fakekv.Match{RPC: frame.RPCArionRange}, func(q *arion.RangeRequest) frame.Message {
+			assert.True(t, q.Renew)
+			assert.Equal(t, key.AppendNumbered(nil, 0, key.RowSession, 1), q.Lower)
+			return &arion.RangeResponse{Rows: []*arion.RangeRow{{}}}
+		})
+		time.Sleep(sessionTimeout + time.Second)
+		session.Abandon()
+		time.Sleep(sessionTimeout)
+		require.Equal(t, 5, s.Count(frame.RPCArionRange))
+		require.Len(t, steps.Sent(), 2, "it is left to expire, not closed")
+	})
+}
+
+func TestWaiterForALockLearnsThatItsSessionEnded(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		o := serveOrdered(t, s)
+		must(newSession(t, o, "ada").Lock(t.Context(), "k", nil))
+		waiter := newSession(t, o, "bob")
+		time.AfterFunc(time.Second, waiter.Abandon)
+		require.ErrorIs(t, errOf(waiter.Lock(within(t, time.Minute), "k", nil)), client.ErrSessionEnded)
+	})
+}
+
+func TestSessionWithAPartitionThatFails(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		o, ctx := serveOrdered(t, s), t.Context()
+		session := newSession(t, o, "ada")
+		s.refuse(frame.RPCArionUpdate, 1, code.DiskInsufficient)
+		require.ErrorIs(t, errOf(o.Put(ctx, "a", nil, client.OwnedBy(session))), client.ErrDiskFull)
+		require.Empty(t, keysOf(o.Scan(ctx, "", "")), "a record without its session would stay for ever")
+
+		for _, k := range []string{"a", "bar", "my-key"} { // of three partitions
+			must(o.Put(ctx, k, nil, client.OwnedBy(session)))
+		}
+		s.refuse(frame.RPCArionUpdate, 1, code.DiskInsufficient)
+		require.ErrorIs(t, session.Close(ctx), client.ErrDiskFull)
+		require.Len(t, keysOf(o.Scan(ctx, "", "")), 1, "the others are closed all the same")
 	})
 }

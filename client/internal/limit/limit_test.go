@@ -3,8 +3,10 @@ package limit
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -88,4 +90,45 @@ func TestNobodyIsForgotten(t *testing.T) {
 	require.Zero(t, calls)
 	require.Zero(t, bytes)
 	require.Zero(t, l.waiting.Load())
+}
+
+// After each random arrival, release and departure, exactly those are admitted whom a plain queue admits.
+func TestLimiterAgainstAQueue(t *testing.T) {
+	const maxCalls, maxBytes = 3, 10
+	type call struct {
+		bytes  int64
+		cancel context.CancelFunc
+		result chan error
+	}
+	synctest.Test(t, func(t *testing.T) {
+		rnd, l := rand.New(rand.NewPCG(1, 1)), New(maxCalls, maxBytes)
+		var admitted, queue []call
+		var used int64
+		for range 2000 {
+			switch choice := rnd.IntN(5); {
+			case choice < 2 && len(admitted) > 0:
+				i := rnd.IntN(len(admitted))
+				used -= admitted[i].bytes
+				l.Release(admitted[i].bytes)
+				admitted = slices.Delete(admitted, i, i+1)
+			case choice == 2 && len(queue) > 0:
+				i := rnd.IntN(len(queue))
+				queue[i].cancel()
+				require.ErrorIs(t, <-queue[i].result, context.Canceled)
+				queue = slices.Delete(queue, i, i+1)
+			default:
+				ctx, cancel := context.WithCancel(t.Context())
+				c := call{rnd.Int64N(maxBytes + 3), cancel, make(chan error, 1)}
+				queue = append(queue, c)
+				go func() { c.result <- l.Acquire(ctx, c.bytes) }()
+			}
+			for ; len(queue) > 0 && (len(admitted) == 0 || len(admitted) < maxCalls && used+queue[0].bytes <= maxBytes); queue = queue[1:] {
+				require.NoError(t, <-queue[0].result)
+				admitted, used = append(admitted, queue[0]), used+queue[0].bytes
+			}
+			synctest.Wait()
+			calls, size := l.InFlight()
+			require.Equal(t, []int64{int64(len(admitted)), used}, []int64{calls, size})
+		}
+	})
 }

@@ -1,0 +1,119 @@
+package client_test
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+// scripted is a server that runs serve for the first frame of each connection, and hangs up.
+func scripted(serve func(w io.Writer, body []byte)) client.AerospikeNode {
+	return client.AerospikeNode{Namespace: "test", Dial: func(context.Context, string) (net.Conn, error) {
+		near, far := net.Pipe()
+		go func() {
+			defer far.Close()
+			buf := make([]byte, 16<<10)
+			if n, err := far.Read(buf); err == nil {
+				serve(far, buf[aerospike.FrameHeaderLen:n])
+			}
+		}()
+		return near, nil
+	}}
+}
+
+func writeFrame(w io.Writer, kind aerospike.Type, body []byte) {
+	out := append(aerospike.AppendFrameHeader(nil, kind), body...)
+	aerospike.EndFrame(out, 0)
+	_, _ = w.Write(out) // the client may have hung up
+}
+
+func TestAnswerCutAtEveryByte(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		whole := (&message{OpCount: 1, Ops: aerospike.AppendOp(nil, bins.OpRead, bins.ParticleString, "city", b("Turin"))}).Frame()
+		var length atomic.Int32
+		table := must(scripted(func(w io.Writer, _ []byte) { _, _ = w.Write(whole[:length.Load()]) }).Bins(t.Context()))
+		defer table.Close()
+		for ; int(length.Load()) < len(whole); length.Add(1) {
+			got, err := table.Operate(t.Context(), ada, addOne, client.BinWrite{})
+			require.True(t, client.IsUnknownOutcome(err), "%d bytes: %v", length.Load(), err)
+			require.Empty(t, got)
+		}
+		require.Equal(t, b("Turin"), must(table.Operate(t.Context(), ada, addOne, client.BinWrite{}))[0].Value)
+
+		synctest.Wait()
+		_, err := table.Operate(t.Context(), ada, addOne, client.BinWrite{})
+		require.True(t, client.IsRetryable(err), "a request that could not be written is in no doubt: %v", err)
+	})
+}
+
+func TestScanLastsAsLongAsRecordsArrive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table := must(scripted(func(w io.Writer, _ []byte) {
+			for _, m := range []message{{}, {}, {}, lastAnswer} {
+				time.Sleep(9 * time.Second)
+				_, _ = w.Write(m.Frame())
+			}
+		}).Bins(t.Context()))
+		defer table.Close()
+		records := 0
+		count := func(*client.BinRecord) error { records++; return nil }
+		require.ErrorIs(t, table.Scan(within(t, 20*time.Second), "", 0, count), client.ErrTimeout, "a deadline is for the whole")
+		require.NoError(t, table.Scan(t.Context(), "", 0, count))
+		require.Equal(t, 2+3, records)
+	})
+}
+
+func TestRefusedTruncateIsAnError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table := must(scripted(func(w io.Writer, command []byte) {
+			writeFrame(w, aerospike.TypeInfo, fmt.Appendf(nil, "%s\tERROR:4:no such set\n", bytes.TrimSpace(command)))
+		}).Bins(t.Context()))
+		defer table.Close()
+		e := details(t, table.Truncate(t.Context(), "people", time.Time{}))
+		require.Equal(t, []any{client.ErrServer, "ERROR:4:no such set", false}, []any{e.Kind, e.Cause.Error(), e.Unknown})
+	})
+}
+
+func TestBinsLogInBeforeAnythingElse(t *testing.T) {
+	withTLS(t, func(t *testing.T, s *secured) {
+		s.Script(fakekv.Match{RPC: frame.RPCArionLogin}, 0, fakekv.Action{Reply: base.NewBlob()})
+		tab := must(s.open(t, client.WithPassword("ada", "secret"))).Table("temp")
+		s.Node(0).Stop()
+		ln := tls.NewListener(must(s.net.Listen("tcp", s.Node(0).Addr())), must(cert.Open(s.dir+"/node")).Server())
+		defer ln.Close()
+		const securityOff, wrongPassword = 52, 65
+		for result, want := range map[uint8]error{aerospike.OK: nil, securityOff: nil, wrongPassword: client.ErrDenied} {
+			go func() {
+				nc, buf := must(ln.Accept()), make([]byte, 1024)
+				defer nc.Close()
+				login, _, err := aerospike.CutAdmin(buf[aerospike.FrameHeaderLen:must(nc.Read(buf))])
+				assert.NoError(t, err)
+				assert.Equal(t, "Basic YWRhOnNlY3JldA==", string(login.Fields.Get(aerospike.AdminClear)))
+				writeFrame(nc, aerospike.TypeAdmin, (&aerospike.Admin{Result: result}).AppendTo(nil))
+				_, _ = io.Copy(io.Discard, nc) // the test cannot end unless the client hangs up
+			}()
+			table, err := tab.Bins(t.Context())
+			if require.ErrorIs(t, err, want); err == nil {
+				require.NoError(t, table.Close())
+			}
+		}
+	})
+}
