@@ -1,8 +1,10 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -12,12 +14,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/client/embedded"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/memnet"
 )
 
 // Language packages pair orders and answers by their lines.
@@ -61,5 +66,36 @@ func TestWriterEndsOnASignal(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		require.NoError(t, (&followOptions{stdin: true}).run(ctx, in, io.Discard))
+	})
+}
+
+// Language packages each start one, wait for READY, read the directory, and close the input at their end.
+func TestFollowersShareACopyAndEndWithTheirParents(t *testing.T) {
+	memnet.Run(t, func(t *testing.T, n *memnet.Network) {
+		cluster := fakekv.Start(t, fakekv.Options{Listen: n.Listen})
+		cluster.CreateTable("users", 2)
+		changes := cluster.Feed("users", setting.ModelRecords)
+		o := followOptions{metas: cluster.Metas(), table: "users", dir: t.TempDir(), stdin: true, options: []client.Option{client.WithDialer(n.Dial)}}
+		for _, city := range []string{"Turin", "Oslo"} {
+			changes.Put("ada", "city", city)
+			time.Sleep(time.Millisecond)
+			in, parent := io.Pipe()
+			printed, out := io.Pipe()
+			ended := make(chan error)
+			go func() { ended <- o.run(t.Context(), in, out) }()
+			defer func() { require.NoError(t, errors.Join(parent.Close(), <-ended)) }()
+
+			line, _ := bufio.NewReader(printed).ReadString('\n')
+			require.Regexp(t, "^READY users", line)
+			r, err := embedded.OpenReadOnly(o.dir)
+			require.NoError(t, err)
+			got, _ := r.Get([]byte("ada"), []byte("city"))
+			require.Equal(t, city, string(got))
+		}
+		byHand := o
+		byHand.stdin = false
+		var out bytes.Buffer
+		require.ErrorIs(t, byHand.run(t.Context(), nil, &out), embedded.ErrLocked)
+		require.Zero(t, out.Len())
 	})
 }

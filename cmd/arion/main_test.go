@@ -2,14 +2,21 @@ package main
 
 import (
 	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/cmd/arion/dirlock"
+	"github.com/arionkv/arion/internal/identity"
+	"github.com/arionkv/arion/internal/raft/logread"
+	"github.com/arionkv/arion/internal/raft/logtest"
 	"github.com/arionkv/arion/shell/profile"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -114,4 +121,59 @@ func TestVerifyingBenchFailsOnForeignValues(t *testing.T) {
 	bench := "--meta " + cluster.Metas()[0] + " --table none -o json bench --table temp --records 5 --operations 5 --workload "
 	expect(t, bench+"load", 0, `"operations":5`)
 	expect(t, bench+"get --verify -o table", statusFailed, "VIOLATION  5")
+}
+
+// Examples are what people copy. Those of the binary's own commands must at least parse.
+func TestExamplesInTheHelpParse(t *testing.T) {
+	var examples []string
+	var visit func(*cobra.Command)
+	visit = func(c *cobra.Command) {
+		if c.GroupID == verbGroup {
+			return
+		}
+		examples = append(examples, regexp.MustCompile(`(?m)^  arion [a-z].*`).FindAllString(c.Example, -1)...)
+		for _, sub := range c.Commands() {
+			visit(sub)
+		}
+	}
+	root, _ := newRoot()
+	visit(root)
+	require.Greater(t, len(examples), 15)
+	for _, line := range examples {
+		c, rest, err := root.Find(regexp.MustCompile(`'[^']*'|\S+`).FindAllString(line, -1)[1:])
+		require.NoError(t, err, line)
+		require.NotSame(t, root, c, line)
+		require.NoError(t, c.ParseFlags(rest), line)
+		require.NoError(t, c.ValidateArgs(c.Flags().Args()), line)
+	}
+}
+
+func TestOneboxRefusesBeforeItStartsAnything(t *testing.T) {
+	isolate(t)
+	expect(t, "onebox --dir d --config none.toml", statusUsage, "none.toml")
+	requireUntouched(t, "d")
+	for layout, want := range map[string]string{
+		`{"format":1,"metas":3,"replicas":3,"meta_port":34601,"replica_port":34801}`: "was made with --metas 3, not 1",
+		`{"format":2}`: "the release that wrote it",
+		`{"form`:       "onebox.json is damaged",
+	} {
+		require.NoError(t, os.WriteFile("d/onebox.json", []byte(layout), 0o600))
+		expect(t, "onebox --dir d --metas 1", statusUsage, want)
+	}
+	running, err := dirlock.Acquire("d")
+	require.NoError(t, err)
+	defer running.Release()
+	expect(t, "onebox --dir d", statusFailed, "in use by process")
+}
+
+func TestOfflineVerifyTellsByItsStatus(t *testing.T) {
+	isolate(t)
+	for dir, secondTerm := range map[string]uint64{"sound": 2, "damaged": 1} {
+		require.NoError(t, logtest.Write(dir+"/raft/log", []logread.Entry{{Shard: 9, Replica: 1, Index: 1, Term: 2}, {Shard: 9, Replica: 1, Index: 2, Term: secondTerm}}))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, identity.FileName), []byte("{}"), 0o600))
+	}
+	expect(t, "offline verify sound", 0, "0 replicas, 0 records, 2 log entries, 0 problems")
+	expect(t, "offline verify damaged", statusFailed, "problem: log group 9: entry 2 has term 1")
+	expect(t, "offline verify sound --shard 1.0", statusFailed, "no replica of shard 1.0")
+	expect(t, "offline log sound --from 2 --limit 1 --json", 0, `"index":2`)
 }

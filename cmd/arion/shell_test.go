@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/shell/profile"
+	"github.com/arionkv/arion/test/fakekv"
 )
 
 func parsedFlags(t *testing.T, line string) *shellFlags {
@@ -50,4 +52,36 @@ func TestClusterFlagsAreTakenFromAnywhereButData(t *testing.T) {
 	rest := s.take(strings.Fields("set --meta a:1 h --cert=x=y --ttl 5 -- --meta b:1"))
 	require.Equal(t, "set h --ttl 5 -- --meta b:1", strings.Join(rest, " "))
 	require.Equal(t, []string{"a:1", "x=y"}, []string{s.metas, s.cert})
+}
+
+func TestFlagsAndStatusOfScripts(t *testing.T) {
+	isolate(t)
+	cluster := fakekv.Start(t, fakekv.Options{})
+	cluster.CreateTable("temp", 2)
+	t.Setenv("ARION_META", cluster.Metas()[0])
+	t.Setenv("ARION_TABLE", "temp")
+	require.NoError(t, os.WriteFile("script", []byte("no_such_command\nset h s ${v}\n"), 0o600))
+	const notFound = 4
+
+	expect(t, "shell -f script --var v=a=b", statusUsage, "no_such_command")
+	expect(t, "get h s", notFound, "")
+	expect(t, "shell -f script --var v=a=b --keep-going", statusUsage, "no_such_command")
+	for flag, want := range map[string]string{"": `"a=b"`, "--hex": "hex:613d62", "--b64": "b64:YT1i", "--escape-all": `\x61`} {
+		expect(t, flag+" get h s", 0, want)
+	}
+}
+
+func TestEachSettingKnowsWhereItIsFrom(t *testing.T) {
+	isolate(t)
+	require.NoError(t, profile.Default().Put(&profile.Profile{Name: "prod", Metas: []string{"m:1"}, Timeout: "7s", Output: "csv"}))
+	t.Setenv("ARION_OUTPUT", "json")
+	t.Setenv("ARION_PASSWORD", "secret")
+	o, err := parsedFlags(t, "--ctx prod --user ada").options()
+	require.NoError(t, err)
+	require.Equal(t, "7s json ada secret", fmt.Sprintf("%v %v %v %v", o.Timeout, o.Format, o.Proof.User, o.Proof.Password))
+	for name, want := range map[string]string{
+		"context": "flag --ctx", "meta": "profile", "timeout": "profile", "output": "environment ARION_OUTPUT", "table": "default",
+	} {
+		require.Equal(t, want, o.Origins[name], name)
+	}
 }

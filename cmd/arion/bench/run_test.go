@@ -3,6 +3,7 @@ package bench
 import (
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -116,4 +117,57 @@ func TestViolationDuringTheWarmupCounts(t *testing.T) {
 		c.Script(fakekv.Match{RPC: "GET"}, 1, fakekv.Action{Reply: &rrdb.ReadResponse{Value: base.BlobOf([]byte("wrong"))}})
 	})
 	require.Equal(t, map[string]int64{errForeignValue.Error(): 1}, r.Violations)
+}
+
+// Keys have 15 and 16 bytes, values 100.
+func TestRecordsAndBytesOfEachCall(t *testing.T) {
+	for workload, want := range map[string][3]float64{ // records, bytes read and bytes written per call
+		"get": {1, 131, 0}, "set": {1, 0, 131}, "multi_get": {4, 15 + 4*116, 0}, "batch_set": {4, 0, 4 * 131},
+	} {
+		r := simulate(t, workload, func(o *Options, c *fakekv.Cluster) {
+			o.Operations, o.Batch = 10, 4
+			for n := range int64(o.Records) {
+				hashKey, sortKey := layout{10}.keys(n, nil, nil)
+				c.Put("temp", hashKey, sortKey, make([]byte, 100))
+			}
+		})
+		require.InDeltaSlice(t, want[:], []float64{r.RecordsPerSecond / r.PerSecond, float64(r.BytesRead) / 10, float64(r.BytesWritten) / 10}, 1e-6, workload)
+	}
+}
+
+// A checker that cries wolf is of no use in a fault test.
+func TestVerifyAcceptsWhatACorrectStoreMayDo(t *testing.T) {
+	for name, arrange := range map[string]func(*Options, *fakekv.Cluster){
+		"refused writes": func(_ *Options, c *fakekv.Cluster) {
+			c.Script(fakekv.Match{RPC: "PUT"}, 30, fakekv.Action{Delay: time.Millisecond, Error: "ERR_DISK_INSUFFICIENT"})
+		},
+		"reads that pass a write": func(_ *Options, c *fakekv.Cluster) {
+			c.Script(fakekv.Match{RPC: "PUT"}, 0, fakekv.Action{Delay: 35 * time.Millisecond})
+		},
+		"expiry": func(o *Options, c *fakekv.Cluster) {
+			o.TTL = time.Second
+			c.Advance(time.Hour)
+		},
+	} {
+		r := simulate(t, "mixed", func(o *Options, c *fakekv.Cluster) {
+			o.Verify, o.Records, o.InFlight, o.Operations = true, 4, 4, 120
+			arrange(o, c)
+		})
+		require.Greater(t, r.Reads.Count, int64(20), name)
+		require.Empty(t, r.Violations, name)
+	}
+}
+
+func TestTimelineShowsTheSecondOfAStall(t *testing.T) {
+	var progress strings.Builder
+	r := simulate(t, "get", func(o *Options, c *fakekv.Cluster) {
+		o.Rate, o.Warmup, o.Duration, o.Progress = 10, 1450*time.Millisecond, 3*time.Second, &progress
+		time.AfterFunc(1950*time.Millisecond, func() { c.Script(fakekv.Match{RPC: "GET"}, 1, fakekv.Action{Delay: 1205 * time.Millisecond}) })
+	})
+	var perSecond []int64
+	for _, s := range r.Timeline {
+		perSecond = append(perSecond, s.Operations)
+	}
+	require.Equal(t, []int64{5, 0, 20}, perSecond)
+	require.Equal(t, []int{4, 1}, []int{strings.Count(progress.String(), "\n"), strings.Count(progress.String(), "warm-up")})
 }

@@ -1,11 +1,13 @@
 package dirlock
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -37,4 +39,43 @@ func TestKilledHolderIsWaitedFor(t *testing.T) {
 	require.Eventually(t, func() bool { return ending(pid) }, time.Minute, time.Millisecond, "a zombie holds nothing for long")
 	require.Error(t, cmd.Wait())
 	require.True(t, ending(pid))
+}
+
+// holdAs locks a new directory, with a lock file that names another process.
+func holdAs(t *testing.T, pid string) (string, *Lock) {
+	dir := t.TempDir()
+	held, err := Acquire(dir)
+	require.NoError(t, err)
+	t.Cleanup(held.Release)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, FileName), []byte(pid), 0o644))
+	return dir, held
+}
+
+// noProcess is above the highest id that Linux gives.
+const noProcess = "99999999"
+
+func TestRestartWaitsForTheLockOfAProcessThatIsGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, held := holdAs(t, noProcess)
+		file := held.file
+		time.AfterFunc(endWait-time.Second, func() { file.Close() })
+		next, err := Acquire(dir)
+		require.NoError(t, err)
+		defer next.Release()
+		require.Equal(t, strconv.Itoa(os.Getpid()), holder(filepath.Join(dir, FileName)), "no digit of the longer id is left")
+	})
+}
+
+// The holder may be in another container, or be an offline command, which writes no id.
+func TestLockIsNeverTakenAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for pid, wait := range map[string]time.Duration{noProcess: endWait, "": 0} {
+			dir, _ := holdAs(t, pid)
+			start := time.Now()
+			_, err := Acquire(dir)
+			require.ErrorContains(t, err, "is in use")
+			require.Equal(t, wait, time.Since(start))
+			require.Equal(t, cmp.Or(pid, "(unknown)"), holder(filepath.Join(dir, FileName)))
+		}
+	})
 }

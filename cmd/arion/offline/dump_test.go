@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"bytes"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -9,6 +10,11 @@ import (
 
 	"github.com/arionkv/arion/internal/raft/logread"
 	"github.com/arionkv/arion/internal/raft/logtest"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
 )
 
 // withLog is the node of stopped with a raft log. That of its shard has a term that falls and
@@ -47,4 +53,34 @@ func TestVerifyJudgesEachLogByItself(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 4, report.Entries)
 	require.Regexp(t, "^log 2.7: entry 2 has term 2 after term 3\nlog 2.7: entry 3: .*$", strings.Join(report.Problems, "\n"))
+}
+
+func TestEntriesAreDescribedByWhatTheyDo(t *testing.T) {
+	entry := func(kind command.Kind) []byte {
+		envelope := []byte{0: 1, 16: 0}
+		return command.AppendHeader(envelope, command.Header{Kind: kind, StampMS: 77})
+	}
+	stored := key.AppendStored(nil, []byte("h"), nil)
+	for want, payload := range map[string][]byte{
+		`^put \(\d+ bytes\), remove \(\d+ bytes\)$`: command.AppendWrite(command.AppendWrite(entry(command.KindWrites), &kv.Put{Key: stored}), &kv.Remove{Key: stored}),
+		`^forget \(\d+ bytes\)$`:                    command.Forget{}.AppendTo(entry(command.KindForget)),
+	} {
+		what, stamp := describe(logread.Entry{Shard: 0x99, Kind: "command", Payload: payload})
+		require.Regexp(t, want, what)
+		require.EqualValues(t, 77, stamp)
+		for n := range payload {
+			cut, _ := describe(logread.Entry{Shard: 0x99, Kind: "command", Payload: payload[:n]})
+			require.NotEqual(t, what, cut)
+		}
+	}
+}
+
+func TestDumpShowsExpiredRecordsAndNoBookkeeping(t *testing.T) {
+	n := withRows(t, "bins", func(b *engine.Batch) {
+		b.PutHeader([]byte("\x00\x00digest"), record.Header{Index: 3, Expire: 60, WriteTimeMS: 1500}, []byte("v"))
+		b.Put(append(bytes.Clone(engine.InternalPrefix), "state"...), []byte("?"))
+	})
+	var out strings.Builder
+	require.NoError(t, n.Records(Options{Out: &out, Quote: func(b []byte) string { return "<" + string(b) + ">" }}))
+	require.Equal(t, "2.7 <digest> : <> => <v>  index 3, written 1970-01-01T00:00:01.5Z, expires 2016-01-01T00:01:00Z\n", out.String())
 }

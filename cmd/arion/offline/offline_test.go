@@ -24,6 +24,15 @@ import (
 // stopped makes the directory of a stopped node with one replica of shard 2.7
 // that holds n records.
 func stopped(t *testing.T, n int) string {
+	return stoppedWith(t, func(b *engine.Batch) {
+		for i := range n {
+			k := key.AppendStored(nil, []byte("h"+strconv.Itoa(i)), []byte("s\x00"))
+			b.PutHeader(k, record.Header{Index: uint64(i + 1), WriteTimeMS: 1700000000000}, []byte{0xff, byte(i)})
+		}
+	})
+}
+
+func stoppedWith(t *testing.T, fill func(*engine.Batch)) string {
 	dir := t.TempDir()
 	replica := filepath.Join(dir, "shards", "2.7.1-4000000000001007")
 	require.NoError(t, os.MkdirAll(replica, 0o755))
@@ -37,10 +46,7 @@ func stopped(t *testing.T, n int) string {
 	e, err := o.Open(filepath.Join(replica, "db-000001"), engine.Options{})
 	require.NoError(t, err)
 	var b engine.Batch
-	for i := range n {
-		k := key.AppendStored(nil, []byte("h"+strconv.Itoa(i)), []byte("s\x00"))
-		b.PutHeader(k, record.Header{Index: uint64(i + 1), WriteTimeMS: 1700000000000}, []byte{0xff, byte(i)})
-	}
+	fill(&b)
 	require.NoError(t, e.Apply(&b))
 	require.NoError(t, e.Flush())
 	require.NoError(t, e.Close())

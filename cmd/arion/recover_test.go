@@ -1,0 +1,98 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/cmd/arion/dirlock"
+	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+// lostMetas writes m.toml, the settings of one of three meta servers on ports where nobody listens.
+func lostMetas(t *testing.T) {
+	isolate(t)
+	require.NoError(t, os.WriteFile("m.toml", []byte(`
+node = {dir = "data", cluster = "prod"}
+rpc.listen = "127.0.0.1:2"
+meta.servers = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"]
+`), 0o600))
+}
+
+// holder is the address of a replica server of a cluster that knows of one table.
+func holder(t *testing.T, cluster string, id int64, table string) string {
+	c := fakekv.Start(t, fakekv.Options{Nodes: 1})
+	c.Script(fakekv.Match{RPC: frame.RPCArionHoldings}, 0, fakekv.Action{Reply: &arion.HoldingsResponse{
+		Err: base.ErrorCodeOf(code.OK), ClusterName: cluster, Obeyed: &arion.CatalogPlace{ClusterID: id},
+		Node:   &arion.NodeEndpoint{NodeID: id, RPCAddress: c.Node(0).Addr()},
+		Tables: []*arion.TableConfig{{TableID: 4, Name: table, PartitionCount: 8, ReplicaCount: 1, Number: id}},
+	}})
+	return c.Node(0).Addr()
+}
+
+func requireUntouched(t *testing.T, dir string) {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(dir, "*"))
+	require.NoError(t, err)
+	require.Equal(t, []string{filepath.Join(dir, dirlock.FileName)}, files)
+	require.False(t, locked(dir))
+}
+
+func TestRebuildOnlyShowsWithoutYes(t *testing.T) {
+	lostMetas(t)
+	ours, foreign := holder(t, "prod", 1, "users"), holder(t, "staging", 2, "secrets")
+	// The --yes in front is that of the shell, which an alias may add.
+	status, printed := runLine(t, "--yes meta rebuild --config m.toml --from "+ours+","+foreign)
+	require.Zero(t, status, printed)
+	for _, want := range []string{
+		`cluster "prod"`, "1 replica servers", "! server " + foreign + " belongs to another cluster",
+		"Nothing was changed", "--yes makes 127.0.0.1:2 the only meta server",
+	} {
+		require.Contains(t, printed, want)
+	}
+	require.NotContains(t, printed, "secrets")
+	requireUntouched(t, "data")
+}
+
+func TestRescueRefusesWhereItWouldDoHarm(t *testing.T) {
+	lostMetas(t)
+	const recovery, rebuilding = "meta recover --config m.toml --yes", "meta rebuild --config m.toml --yes --from 127.0.0.1:4"
+	expect(t, recovery, statusFailed, "no meta server has run here")
+	expect(t, rebuilding, statusFailed, "no replica server was found")
+	requireUntouched(t, "data")
+
+	require.NoError(t, os.WriteFile("data/meta.json", []byte("damaged"), 0o600))
+	expect(t, rebuilding, statusFailed, "data is the directory of a meta server")
+	running, err := dirlock.Acquire("data")
+	require.NoError(t, err)
+	defer running.Release()
+	expect(t, recovery, statusFailed, "in use by process")
+	expect(t, rebuilding, statusFailed, "in use by process")
+}
+
+// What an operator is told to type in an emergency must be commands that exist.
+func TestNextStepsAfterARescue(t *testing.T) {
+	isolate(t)
+	cfg := config.Default()
+	cfg.RPC.Listen, cfg.RPC.Advertise, cfg.Meta.Servers = "0.0.0.0:1", "b:1", []string{"a:1", "b:1", "c:1"}
+	var out strings.Builder
+	printNextSteps(&out, cfg)
+	lines := regexp.MustCompile(`--meta .*`).FindAllString(out.String(), -1)
+	require.Equal(t, []string{"--meta b:1 doctor", "--meta b:1 cluster add_meta a:1", "--meta b:1 cluster add_meta c:1"}, lines)
+	expect(t, "help doctor", 0, "doctor")
+	expect(t, "help cluster add_meta", 0, "add_meta")
+
+	out.Reset()
+	cfg.Meta.Servers = cfg.Meta.Servers[1:2]
+	printNextSteps(&out, cfg)
+	require.NotContains(t, out.String(), "2.")
+}

@@ -1,0 +1,58 @@
+package server
+
+import (
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/sirupsen/logrus"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/internal/identity"
+)
+
+// While certificates are being introduced nobody can be asked for rights yet.
+func TestConsoleAsksForALoginOnceTLSIsRequired(t *testing.T) {
+	for mode, login := range map[string]bool{config.TLSAccept: false, config.TLSSend: false, config.TLSRequire: true, config.TLSOnly: true} {
+		cfg := config.Default()
+		cfg.TLS.Certs, cfg.TLS.Mode, cfg.Meta.Servers = "certs", mode, nil
+		pages, answer := newConsole(cfg), httptest.NewRecorder()
+		pages.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "https://127.0.0.1/api/v1/cluster", nil))
+		pages.Close()
+		require.Equal(t, login, answer.Code == http.StatusUnauthorized, "%s: %d %s", mode, answer.Code, answer.Body)
+	}
+}
+
+// The engine has rules of its own for these sizes. What the settings allow must satisfy them.
+func TestStorageOpensWithEveryValidBudget(t *testing.T) {
+	for _, buffer := range []config.Size{4 * config.MB, 32 * config.MB} {
+		for _, cache := range []config.Size{buffer + 1, buffer + config.MB, 4 * buffer} {
+			c := config.Default().Replica
+			c.BlockCache, c.WriteBuffer = cache, buffer
+			opener, err := openStorage(c)
+			require.NoError(t, err, "cache %v, buffer %v", cache, buffer)
+			require.NoError(t, opener.Close())
+		}
+	}
+}
+
+// Callers tell by a nil Server that there is nothing to close.
+func TestFailedStartGivesNoServer(t *testing.T) {
+	cfg, quiet := config.Default(), &logrus.Logger{}
+	cfg.Node.Dir, cfg.RPC.Listen, cfg.Meta.Servers = t.TempDir(), "127.0.0.1:2", []string{"127.0.0.1:2"}
+	require.NoError(t, os.WriteFile(filepath.Join(cfg.Node.Dir, identity.FileName), []byte("damaged"), 0o600))
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer taken.Close()
+	failure := func(srv Server, err error) error {
+		require.True(t, srv == nil)
+		return err
+	}
+	require.ErrorContains(t, failure(OpenMeta(t.Context(), cfg, quiet)), identity.FileName)
+	require.ErrorContains(t, failure(OpenReplica(t.Context(), cfg, quiet, 0)), identity.FileName)
+	require.ErrorContains(t, failure(OpenReplica(t.Context(), cfg, quiet, taken.Addr().(*net.TCPAddr).AddrPort().Port())), "--also-port")
+}
