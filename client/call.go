@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -430,19 +431,12 @@ func (c *pendingCall) Wake(now wheel.Time) {
 
 // cancel gives the call up.
 func (c *pendingCall) cancel(cause error) {
-	if cause == nil {
-		cause = ErrCanceled
-	}
 	c.mu.Lock()
-	if c.state == stateDone {
-		c.mu.Unlock()
-		return
-	}
-	c.failAndUnlock(cause)
+	c.failAndUnlock(cmp.Or(cause, ErrCanceled))
 }
 
-// failAndUnlock ends the call with an error. The attempts in flight are withdrawn first, because
-// that determines whether the error must report an unknown outcome.
+// failAndUnlock ends the call with an error, unless it has ended. The attempts in flight are withdrawn
+// first, because that determines whether the error must report an unknown outcome.
 func (c *pendingCall) failAndUnlock(err error) {
 	if c.state == stateDone {
 		c.mu.Unlock()

@@ -18,7 +18,7 @@ import (
 // WithAuthority enables TLS and trusts the servers whose certificates are signed by the CA
 // certificate in file. It does not authenticate the client; add WithToken or WithPassword for that.
 func WithAuthority(file string) Option {
-	return func(c *config) { c.tls, c.certificate = cert.Believe(file) }
+	return func(c *config) { c.tls, c.certErr = cert.Believe(file) }
 }
 
 // WithToken authenticates with a bearer token, as issued by `arion token create`. The function is

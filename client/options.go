@@ -71,10 +71,10 @@ type config struct {
 	breakerMin, breakerMax time.Duration
 
 	tls *tls.Config
-	// certificate is why that of WithCertificate cannot be used.
-	certificate error
-	certs       *cert.Store // of WithCertificate, else nil
-	// prove gives the header that a login takes; nil: the certificate is all.
+	// certErr is why the files given to WithCertificate or WithAuthority cannot be used.
+	certErr error
+	certs   *cert.Store // of WithCertificate, else nil
+	// prove returns the Authorization header for a login. If it is nil, there is no login.
 	prove func(context.Context) (string, error)
 	dial  func(ctx context.Context, network, addr string) (net.Conn, error)
 	hooks hooks
@@ -171,7 +171,7 @@ func WithCertificate(dir string) Option {
 	return func(c *config) {
 		store, err := cert.Open(dir)
 		if err != nil {
-			c.certificate = err
+			c.certErr = err
 			return
 		}
 		c.tls, c.certs = store.Client(), store
@@ -218,8 +218,8 @@ func (c *config) validate() error {
 	check(c.pingAfter > 0 && c.pingTimeout > 0, "keepalive %v, %v: want positive", c.pingAfter, c.pingTimeout)
 	check(c.breakerFailures >= 1, "breaker failures %d: want at least 1", c.breakerFailures)
 	check(c.breakerMin > 0 && c.breakerMax >= c.breakerMin, "breaker pause %v to %v: want 0 < min <= max", c.breakerMin, c.breakerMax)
-	if c.certificate != nil {
-		errs = append(errs, c.certificate)
+	if c.certErr != nil {
+		errs = append(errs, c.certErr)
 	} else if c.prove != nil && c.tls == nil {
 		errs = append(errs, errPlain)
 	}

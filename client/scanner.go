@@ -207,13 +207,9 @@ func (s *Scanner) NextPage(ctx context.Context) ([]Row, error) {
 
 // NextPageOf is NextPage for at most limit records; 0 is no limit.
 func (s *Scanner) NextPageOf(ctx context.Context, limit int) ([]Row, error) {
-	d := s.pageAsync(limit)
-	rows, err := d.Wait(ctx)
-	if err != nil && err == ctx.Err() {
-		d.cancelWith(err)
-		if rows, err = d.Wait(context.Background()); errors.Is(err, ErrCanceled) {
-			err = ctx.Err()
-		}
+	rows, err := waitOrCancel(ctx, s.pageAsync(limit))
+	if ctx.Err() != nil && errors.Is(err, ErrCanceled) {
+		err = ctx.Err()
 	}
 	return rows, err
 }

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"sort"
 	"time"
 
 	"github.com/arionkv/arion/client"
@@ -145,8 +144,7 @@ func (a *Admin) DropTable(ctx context.Context, name string, o DropOptions) error
 	arg.Options = wire.NewDropAppOptions()
 	arg.Options.SuccessIfNotExist = !o.FailIfMissing
 	if o.Reserve > 0 {
-		s := int64(math.Ceil(o.Reserve.Seconds()))
-		arg.Options.ReserveSeconds = &s
+		arg.Options.ReserveSeconds = new(int64(math.Ceil(o.Reserve.Seconds())))
 	}
 	reply := wire.NewConfigurationDropAppResponse()
 	return a.meta(ctx, operation{op: "drop-table", target: name, rpc: frame.RPCDropApp, repeatable: !o.FailIfMissing, changes: true},
@@ -190,7 +188,7 @@ func (a *Admin) ListTables(ctx context.Context, s Status) ([]Table, error) {
 	for _, i := range reply.Infos {
 		tables = append(tables, tableOf(i))
 	}
-	sort.Slice(tables, func(i, j int) bool { return tables[i].ID < tables[j].ID })
+	slices.SortFunc(tables, func(a, b Table) int { return cmp.Compare(a.ID, b.ID) })
 	return tables, nil
 }
 
@@ -252,7 +250,7 @@ func (a *Admin) QueryTable(ctx context.Context, name string) (Routing, error) {
 		}
 		r.Partitions = append(r.Partitions, out)
 	}
-	sort.Slice(r.Partitions, func(i, j int) bool { return r.Partitions[i].Index < r.Partitions[j].Index })
+	slices.SortFunc(r.Partitions, func(a, b Partition) int { return cmp.Compare(a.Index, b.Index) })
 	return r, nil
 }
 

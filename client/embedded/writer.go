@@ -384,19 +384,19 @@ func (w *writer) append(r *record) error {
 		return err
 	}
 	prefix := document(r.key)
-	first := hashOfDocument(prefix)
-	r.next, _ = w.gen.findDocument(prefix, first)
+	documentHash := hashOfDocument(prefix)
+	r.next, _ = w.gen.findDocument(prefix, documentHash)
 	at := w.end
 	w.vouch(0) // two slots belong together
 	if err := w.write(r, slot, tagOf(hash)); err != nil {
 		return err
 	}
-	head, at2 := w.gen.findDocument(prefix, first) // the slot that was free may have been taken
+	head, headSlot := w.gen.findDocument(prefix, documentHash) // the slot that was free may have been taken
 	if head == 0 {
 		w.used++
 	}
 	w.used++
-	atomic.StoreUint64(at2, at/alignment|tagOf(first)|documentBit)
+	atomic.StoreUint64(headSlot, at/alignment|tagOf(documentHash)|documentBit)
 	w.vouch(w.boot)
 	return nil
 }

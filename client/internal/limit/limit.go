@@ -3,6 +3,7 @@ package limit
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -79,16 +80,14 @@ func (l *Limiter) Acquire(ctx context.Context, n int64) error {
 func (l *Limiter) abandon(ctx context.Context, w *waiter) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for i, q := range l.queue {
-		if q == w {
-			l.queue = append(l.queue[:i], l.queue[i+1:]...)
-			l.waiting.Add(-1)
-			// The one behind may be smaller and fit.
-			l.admitLocked()
-			return ctx.Err()
-		}
+	i := slices.Index(l.queue, w)
+	if i < 0 {
+		return nil // admitted in the same moment
 	}
-	return nil // admitted in the same moment
+	l.queue = slices.Delete(l.queue, i, i+1)
+	l.waiting.Add(-1)
+	l.admitLocked() // the one behind may be smaller and fit
+	return ctx.Err()
 }
 
 // Release gives back what a call of n bytes took.

@@ -8,6 +8,7 @@ package route
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -41,28 +42,23 @@ type Metas struct {
 
 // NewMetas makes the set; addrs must not be empty.
 func NewMetas(pool *mux.Pool, addrs []string) *Metas {
-	return &Metas{pool: pool, addrs: append([]string(nil), addrs...)}
+	return &Metas{pool: pool, addrs: slices.Clone(addrs)}
 }
 
 // order lists the servers, the preferred one first.
 func (m *Metas) order() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	list := append([]string(nil), m.addrs[m.first:]...)
-	return append(list, m.addrs[:m.first]...)
+	return slices.Concat(m.addrs[m.first:], m.addrs[:m.first])
 }
 
 // prefer puts addr first from now on, learning it if it is new.
 func (m *Metas) prefer(addr string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for i, a := range m.addrs {
-		if a == addr {
-			m.first = i
-			return
-		}
-	}
-	if len(m.addrs) < maxMetas {
+	if i := slices.Index(m.addrs, addr); i >= 0 {
+		m.first = i
+	} else if len(m.addrs) < maxMetas {
 		m.addrs = append(m.addrs, addr)
 		m.first = len(m.addrs) - 1
 	}
