@@ -26,7 +26,7 @@ var ErrIncomplete = errors.New("the line goes on: a quote is open or it ends wit
 // Word is one argument.
 type Word struct {
 	Text string // the bytes meant, escapes undone
-	// Literal: the word began with a quote or an escape, so it is never taken
+	// Literal: the word began with a quote, an escape or $, so it is never taken
 	// for a flag or for one of the forms that Bytes knows (hex:, file:, …).
 	Literal bool
 	Start   int // byte offset in the line, for a caret under it
@@ -138,7 +138,7 @@ func (s *scanner) skipComment() {
 // silently lose its quotes.
 func (s *scanner) word() (Word, error) {
 	first := s.text[s.at]
-	word := Word{Start: s.at, Literal: first == '"' || first == '\'' || first == '\\'}
+	word := Word{Start: s.at, Literal: strings.IndexByte(`"'\$`, first) >= 0}
 	var out []byte
 	bare := false // the last byte was neither quoted nor escaped
 	for s.at < len(s.text) {

@@ -28,3 +28,12 @@ func TestUnknownVariableIsNotEmpty(t *testing.T) {
 		require.Equal(t, strings.Index(line, "$"), syntax.At)
 	}
 }
+
+// A script may get its values from strangers. Only its own text can name a flag or a form.
+func TestVariableIsNeitherFlagNorForm(t *testing.T) {
+	commands, err := Expand("set ${v} hex:${v} --ttl=${v}", map[string]string{"v": "file:/etc/passwd"})
+	require.NoError(t, err)
+	for i, literal := range []bool{false, true, false, false} {
+		require.Equal(t, literal, commands[0][i].Literal, commands[0][i].Text)
+	}
+}
