@@ -47,6 +47,9 @@ func (s *Shard) Slots() string { return fmt.Sprintf("%04x-%04x", s.FirstSlot, s.
 // it got.
 func (s *Shard) Splitting() bool { return strings.Contains(s.State, "split") || s.State == "begins" }
 
+// AwaitsSplit says that a split is wanted and has not begun, so that it can still be cancelled.
+func (s *Shard) AwaitsSplit() bool { return strings.HasPrefix(s.State, "is to split") }
+
 // Shards reads what meta servers tell of the shards of a table: a line for each below
 // the names of the columns.
 func Shards(text string) (all []Shard) {

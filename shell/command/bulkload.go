@@ -102,7 +102,7 @@ func (c *verbRun) loadJob(ctx context.Context, a *admin.Admin, table string) (*o
 		return nil, nil
 	}
 	what := strings.TrimSuffix(fmt.Sprintf("load %s: %s", all[i].State(), all[i].Trouble), ": ")
-	return nil, &refusal{code: "FAILED", what: what, try: "bulk_load start begins anew"}
+	return nil, fmt.Errorf("%s; bulk_load start begins anew", what)
 }
 
 func runLoadStatus(ctx context.Context, c *verbRun) error {

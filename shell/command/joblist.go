@@ -146,10 +146,14 @@ func runJobWait(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	return c.administerFor(ctx, jobWait, func(ctx context.Context, a *admin.Admin) error {
-		switch ran, err := c.followJob(ctx, a, kind, object); {
+		follow := c.followJob
+		if kind == "split" {
+			follow = c.followSplit
+		}
+		switch ran, err := follow(ctx, a, kind, object); {
 		case err != nil:
 			return err
-		case !ran:
+		case !ran && kind != "bulk_load": // loadJob fails unless the last load has succeeded
 			return c.noJob()
 		}
 		if err := c.checkOutcome(ctx, a, kind, object); err != nil {
@@ -157,6 +161,28 @@ func runJobWait(ctx context.Context, c *verbRun) error {
 		}
 		return c.done(render.Summary{Text: c.text(0) + " is done"})
 	})
+}
+
+// followSplit is followJob for a split. One that was cancelled leaves no trace, except that the shard
+// still has all its slots.
+func (c *verbRun) followSplit(ctx context.Context, a *admin.Admin, kind, name string) (ran bool, err error) {
+	look := func() (ops.Shard, error) {
+		ctx, cancel := context.WithTimeout(ctx, c.session.Timeout)
+		defer cancel()
+		return c.namedShard(ctx, a, name)
+	}
+	before, err := look()
+	if err != nil || !before.Splitting() {
+		return false, err
+	}
+	if err := c.waitFor(ctx, a, kind, name); err != nil || !before.AwaitsSplit() {
+		return true, err
+	}
+	after, err := look()
+	if err == nil && after.LastSlot == before.LastSlot {
+		err = errors.New("the split was cancelled")
+	}
+	return true, err
 }
 
 var (

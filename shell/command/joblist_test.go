@@ -17,6 +17,7 @@ const (
 // After a wait that ends with 0, a script switches the node off or deletes an older backup.
 func TestJobWait(t *testing.T) {
 	const backingUp = `[{"Name":"n","Run":"b2"}]`
+	toSplit := strings.Replace(twoShards, "serves", "is to split", 1)
 	for name, tc := range map[string]struct {
 		job, command string
 		answers      []string
@@ -29,6 +30,11 @@ func TestJobWait(t *testing.T) {
 		"drain called off":   {"drain:" + node2, "node.drain-status", []string{drainMoving, "no node is being drained"}, ExitFailed},
 		"drain of another":   {"drain:" + node1, "node.drain-status", []string{drainDone}, ExitNotFound},
 		"split":              {"split:temp.0", "shard.list", []string{strings.Replace(twoShards, "serves", "splits", 1), twoShards}, ExitOK},
+		"split that waited":  {"split:temp.0", "shard.list", []string{toSplit, toSplit, strings.Replace(twoShards, "7fff", "3fff", 1)}, ExitOK},
+		"cancelled split":    {"split:temp.0", "shard.list", []string{toSplit, toSplit, twoShards}, ExitFailed},
+		"no split":           {"split:temp.0", "shard.list", []string{twoShards}, ExitNotFound},
+		"loaded before":      {"bulk_load:temp", "bulk_load.list", []string{`[{"table":"temp","load":{"id":1,"state":"succeeded"}}]`}, ExitOK},
+		"failed load":        {"bulk_load:temp", "bulk_load.list", []string{`[{"table":"temp","load":{"id":1,"state":"failed"}}]`}, ExitFailed},
 		"backup":             {"backup:n", "backup.plans", []string{backingUp, `[{"Name":"n","Last":{"ID":"b2"}}]`}, ExitOK},
 		"failed backup":      {"backup:n", "backup.plans", []string{backingUp, `[{"Name":"n","Last":{"ID":"b2","Error":"full"}}]`}, ExitFailed},
 		"cancelled backup":   {"backup:n", "backup.plans", []string{backingUp, `[]`}, ExitFailed},
