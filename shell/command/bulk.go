@@ -47,7 +47,7 @@ func copyFlags(f *pflag.FlagSet) {
 	tableFilterFlags(f)
 	walkFlags(f)
 	f.IntP("max_batch_count", "b", 500, "records of one step")
-	f.BoolP("no_overwrite", "n", false, "leave records that the other table has")
+	f.BoolP("no_overwrite", "n", false, "leave records that the other table has (not atomic for an empty hash key)")
 	f.BoolP("no_ttl", "e", false, "let the copies live for ever")
 }
 
@@ -168,19 +168,33 @@ func firstOf(errs []error, err error) error {
 func setMissing(ctx context.Context, t *client.Table, entries []client.Entry) (kept int64, err error) {
 	pending := make([]*client.Deferred[client.CheckResult], len(entries))
 	for i, e := range entries {
-		pending[i] = t.CheckAndSetAsync(ctx, e.HashKey, client.Check{SortKey: e.SortKey, Type: client.ValueNotExist},
-			client.Put{SortKey: e.SortKey, Value: e.Value, TTL: e.TTL})
-	}
-	for _, d := range pending {
-		r, e := d.Wait(ctx)
-		if e != nil && err == nil {
-			err = e
+		if len(e.HashKey) > 0 {
+			pending[i] = t.CheckAndSetAsync(ctx, e.HashKey, client.Check{SortKey: e.SortKey, Type: client.ValueNotExist},
+				client.Put{SortKey: e.SortKey, Value: e.Value, TTL: e.TTL})
 		}
-		if e == nil && !r.Passed {
+	}
+	for i, d := range pending {
+		var r client.CheckResult
+		var e error
+		if d != nil {
+			r, e = d.Wait(ctx)
+		} else if err == nil {
+			r.Passed, e = lookAndSet(ctx, t, entries[i])
+		}
+		if err = cmp.Or(err, e); err == nil && !r.Passed {
 			kept++
 		}
 	}
 	return kept, err
+}
+
+// lookAndSet writes a record unless it exists. The protocol has no conditional write for records
+// without a hash key, so a write by somebody else between the two steps is overwritten.
+func lookAndSet(ctx context.Context, t *client.Table, e client.Entry) (written bool, err error) {
+	if exists, err := t.Exist(ctx, e.HashKey, e.SortKey); exists || err != nil {
+		return false, err
+	}
+	return true, t.SetTTL(ctx, e.HashKey, e.SortKey, e.Value, e.TTL)
 }
 
 func clearDataFlags(f *pflag.FlagSet) {

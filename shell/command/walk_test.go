@@ -126,6 +126,16 @@ func TestCopyWithoutOverwriting(t *testing.T) {
 	require.Equal(t, `"old"`, s.ok("get k1 s --table other"))
 }
 
+func TestNoOverwriteWithoutHashKeys(t *testing.T) {
+	s := newShell(t)
+	s.ok(`set "" a new`)
+	s.ok(`set "" b new`)
+	s.ok(`set "" a old --table other`)
+	require.Contains(t, s.ok("copy_data -a other -n"), "1 left")
+	require.Equal(t, `"old"`, s.ok(`get "" a --table other`))
+	require.Equal(t, `"new"`, s.ok(`get "" b --table other`))
+}
+
 func TestCopiesNeverLiveLonger(t *testing.T) {
 	now := time.Unix(1000, 0)
 	entries, expired := entriesOf([]client.Row{
