@@ -153,7 +153,13 @@ func deliver(ctx context.Context, out sink, c *client.Change) error {
 // replaceFile replaces the file by a rename, so that a dying process leaves either the old or the
 // new content. It does not sync, so this does not extend to a power failure.
 func replaceFile(path string, text []byte) error {
-	if err := os.WriteFile(path+".new", text, 0o600); err != nil {
+	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(text)
+	// Without the sync a power loss could keep the new name and lose the content.
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
 	return os.Rename(path+".new", path)
