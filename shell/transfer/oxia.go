@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -73,7 +74,7 @@ const (
 	// ownerLess is for how long ephemeral records outlive the copy, for their owners to
 	// come and put them anew.
 	ownerLess = 5 * time.Minute
-	// quiet is after how long without a change a shard has told all of them.
+	// quiet is after how long without a change a shard that answers has told all of them.
 	quiet = time.Second
 )
 
@@ -307,38 +308,57 @@ func (o *Oxia) put(ctx context.Context, s oxiaShard, k string, r *wire.GetRespon
 }
 
 // changes replays a shard's notifications from the saved position. Without follow it stops at the
-// position that the shard had on entry, or when no notification has arrived for the duration quiet.
+// position that the shard had on entry, or when it falls silent: not every position has a notification.
 func (o *Oxia) changes(ctx context.Context, s oxiaShard, follow bool) error {
 	at := o.State[s.id]
 	last, err := s.position(ctx)
 	if err != nil {
 		return err
 	}
-	listening, cancel := context.WithCancel(ctx)
-	defer cancel()
+	listening, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	stream, err := s.GetNotifications(listening, &wire.NotificationsRequest{Shard: s.id, StartOffsetExclusive: &at.Changes})
 	if err != nil {
 		return err
 	}
 	for follow || at.Changes < last {
-		idle := time.AfterFunc(quiet, func() {
-			if !follow {
-				cancel()
-			}
-		})
-		batch, err := stream.Recv()
-		idle.Stop()
-		if listening.Err() != nil {
-			return ctx.Err() // nil if the shard only fell quiet
+		waiting, received := context.WithCancel(listening)
+		if !follow {
+			go s.endOnSilence(waiting, cancel)
 		}
-		if err != nil {
-			return err
+		batch, err := stream.Recv()
+		received()
+		switch cause := context.Cause(listening); {
+		case errors.Is(cause, errSilent):
+			return ctx.Err()
+		case err != nil:
+			return cmp.Or(cause, err)
 		}
 		if err := o.copyChanges(ctx, s, at, batch); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+var errSilent = errors.New("the shard has no more to tell")
+
+// endOnSilence calls end unless ctx is done first. A server that hangs is silent too, so only the
+// silence counts that follows its answer to another request.
+func (s oxiaShard) endOnSilence(ctx context.Context, end func(cause error)) {
+	pause := func() {
+		select {
+		case <-ctx.Done():
+		case <-time.After(quiet):
+		}
+	}
+	if pause(); ctx.Err() != nil {
+		return
+	}
+	_, err := s.position(ctx)
+	if pause(); ctx.Err() == nil {
+		end(cmp.Or(err, errSilent))
+	}
 }
 
 func (o *Oxia) copyChanges(ctx context.Context, s oxiaShard, at *OxiaPlace, batch *wire.NotificationBatch) error {

@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,6 +26,8 @@ type oxiaSource struct {
 	assignment *wire.NamespaceShardsAssignment
 	onFollow   func(ctx context.Context) // runs before changes are sent
 
+	positions atomic.Int64 // how often it will still tell its position
+
 	mu      sync.Mutex
 	records map[string]*wire.GetResponse
 	log     []*wire.NotificationEntry // offset i+1 at i
@@ -36,6 +39,7 @@ func startOxiaCopy(t *testing.T, keys ...string) (*oxiaSource, *Oxia) {
 	require.NoError(t, err)
 	source := &oxiaSource{records: map[string]*wire.GetResponse{}, onFollow: func(context.Context) {},
 		assignment: &wire.NamespaceShardsAssignment{Assignments: []*wire.ShardAssignment{{Leader: l.Addr().String()}}}}
+	source.positions.Store(100)
 	for _, k := range keys {
 		source.put(k, "old")
 	}
@@ -97,6 +101,9 @@ func (s *oxiaSource) Read(q *wire.ReadRequest, out grpc.ServerStreamingServer[wi
 func (s *oxiaSource) GetNotifications(q *wire.NotificationsRequest, out grpc.ServerStreamingServer[wire.NotificationBatch]) (err error) {
 	_, log := s.snapshot()
 	if q.StartOffsetExclusive == nil {
+		if s.positions.Add(-1) < 0 {
+			return io.ErrNoProgress
+		}
 		return out.Send(&wire.NotificationBatch{Offset: int64(len(log))})
 	}
 	s.onFollow(out.Context())
@@ -157,6 +164,16 @@ func TestInterruptedOxiaCopyIsNotComplete(t *testing.T) {
 	source.onFollow = func(stream context.Context) { interrupt(); <-stream.Done() }
 	o.Copied = func(int) { source.put("late", "v") }
 	require.Error(t, o.Run(ctx, false))
+}
+
+func TestSilenceEndsAnOxiaCopyOnlyIfTheSourceAnswers(t *testing.T) {
+	for positions, complete := range map[int64]bool{2: false, 3: true} {
+		source, o := startOxiaCopy(t, "a")
+		source.onFollow = func(stream context.Context) { <-stream.Done() }
+		o.Copied = func(int) { source.put("late", "v") }
+		source.positions.Store(positions) // two are asked for before the silence
+		require.Equal(t, complete, o.Run(t.Context(), false) == nil)
+	}
 }
 
 func TestOxiaSourcesThatDoNotFit(t *testing.T) {
