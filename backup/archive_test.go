@@ -2,6 +2,7 @@ package backup
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -79,4 +80,26 @@ func TestParentsAreReplayedBeforeTheirChildren(t *testing.T) {
 	require.Equal(t, []uint64{1, 2, 3}, got)
 	_, err = p.versions(0, 60)
 	require.ErrorIs(t, err, ErrNotArchived, "the slowest has not got there")
+}
+
+// Shards that share a history count their versions apart after a split, and are backed up at different ones.
+func TestChangesStayForTheEarliestShardOfAnyBackup(t *testing.T) {
+	p := newPlace(t)
+	former, purged := Series{series.Table, 0, series.History + 1}, Series{series.Table + 1, 0, series.History}
+	for _, s := range []Series{series, former, purged} {
+		p.pages(s, Head{Slots: key.AllSlots, UntilMS: 100}, [][2]uint64{{0, 2}, {2, 3}, {3, 4}}...)
+	}
+	at := func(version uint64) Shard { return Shard{At: feed.Position{History: series.History, Version: version}} }
+	require.NoError(t, removeChanges(p.ctx, p, []*Manifest{
+		{Tables: []Table{{Number: series.Table, Shards: []Shard{at(9), at(2)}}}},
+		{Tables: []Table{{Number: series.Table, Shards: []Shard{at(4)}}}},
+	}, time.Now().Add(2*garbageAge)))
+	got, err := p.versions(2, 50)
+	require.NoError(t, err)
+	require.Equal(t, []uint64{3, 4}, got)
+	for s, pages := range map[Series]int{series: 2, former: 0, purged: 0} {
+		left, err := p.List(p.ctx, s.dir())
+		require.NoError(t, err)
+		require.Len(t, left, pages+1, "the head stays, so that the gap is noticed")
+	}
 }

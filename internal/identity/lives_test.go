@@ -1,6 +1,8 @@
 package identity
 
 import (
+	"maps"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -84,4 +86,36 @@ func TestBegin(t *testing.T) {
 	require.EqualValues(t, first.Life(), second.Heard)
 	require.True(t, second.Lives.Knows(Place{first.Life(), 20}, 20))
 	require.False(t, second.Lives.Knows(Place{first.Life(), 21}, 99))
+}
+
+// Directories are written, restarted and copied at random. The model keeps each one's whole history:
+// a directory knows a place exactly if its own history passes through it.
+func TestCopiesKnowOnlyTheirOwnPast(t *testing.T) {
+	type directory struct {
+		lives Lives
+		log   uint64
+		past  map[Place]bool
+	}
+	r, dirs := rand.New(rand.NewPCG(1, 0)), []*directory{{lives: Lives{{Number: 1}}, past: map[Place]bool{}}}
+	var places []Place
+	for step := range int64(300) {
+		d := dirs[r.IntN(len(dirs))]
+		switch r.IntN(10) {
+		case 0:
+			d = &directory{d.lives, d.log, maps.Clone(d.past)}
+			dirs = append(dirs, d)
+			fallthrough
+		case 1:
+			d.lives = d.lives.begin(Life{Number: 2 + step, Log: d.log}, 0)
+		default:
+			d.log++
+		}
+		here := Place{d.lives[len(d.lives)-1].Number, d.log}
+		places, d.past[here] = append(places, here), true
+	}
+	for _, d := range dirs {
+		for _, p := range places {
+			require.Equal(t, d.past[p], d.lives.Knows(p, d.log), "%v at %d, asked for %v", d.lives, d.log, p)
+		}
+	}
 }

@@ -2,8 +2,10 @@ package rpc
 
 import (
 	"crypto/tls"
+	"math/rand/v2"
 	"net"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -101,4 +103,30 @@ func TestShortMemoryCutsOffOnlyDeafPeersThatHoldSome(t *testing.T) {
 			require.Equal(t, closed, r.closed(t, closeSlow))
 		})
 	}
+}
+
+// Replies take different ways by their size, and by who is writing at the moment.
+func TestRepliesOfAllSizesArriveWholeAndOnce(t *testing.T) {
+	sizes := []int{0, shortOut, mediumOut - 1024, mediumOut, largeOut - 1024, largeOut, gatherOut}
+	piped(t, func(t *testing.T, r *rig, p *peer) {
+		rnd, want := rand.New(rand.NewPCG(1, 0)), map[int32]string{}
+		receive := func() {
+			h, got := p.reply()
+			value, due := want[h.Seq]
+			require.True(t, due && got == value, "reply %d has %d bytes for %d", h.Seq, len(got), len(value))
+			delete(want, h.Seq)
+		}
+		for seq := range int32(100) {
+			q, reply := r.kept(p), sizedText{new(base.String)}
+			reply.V = strings.Repeat(string('a'+seq%26), sizes[rnd.IntN(len(sizes))])
+			q.Seq, want[seq] = seq, reply.V
+			q.Reply(reply)
+			for len(want) > 0 && rnd.IntN(5) < 2 {
+				receive()
+			}
+		}
+		for len(want) > 0 {
+			receive()
+		}
+	})
 }

@@ -77,3 +77,23 @@ func TestChecksumIgnoresExpired(t *testing.T) {
 	require.Equal(t, sums[1], sums[2])
 	require.EqualValues(t, 1, sums[0].Records)
 }
+
+func TestEveryPartOfARecordChangesTheChecksum(t *testing.T) {
+	s, seen := newSolo(t), map[string]bool{}
+	for _, tc := range []struct {
+		name, value string
+		header      record.Header
+	}{
+		{"k", "v", record.Header{}}, {"l", "v", record.Header{}}, {"k", "w", record.Header{}},
+		{"k", "v", record.Header{Index: 1}}, {"k", "v", record.Header{WriteTimeMS: 1}}, {"k", "v", record.Header{Expire: 9}},
+	} {
+		var b engine.Batch
+		b.DeleteRange(key.AllSlots.Bounds())
+		b.PutHeader(recordKey(tc.name), tc.header, []byte(tc.value))
+		require.NoError(t, s.live().Apply(&b))
+		sum := s.sum()
+		require.EqualValues(t, 1, sum.Records)
+		require.False(t, seen[sum.Sum], "%+v", tc)
+		seen[sum.Sum] = true
+	}
+}

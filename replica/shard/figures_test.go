@@ -1,0 +1,51 @@
+package shard
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/engine"
+)
+
+// polled is an engine that counts how often it is asked for its figures.
+type polled struct {
+	engine.Engine
+	stats engine.Stats
+	asked int
+}
+
+func (e *polled) Stats() engine.Stats {
+	e.asked++
+	return e.stats
+}
+
+func TestOnlyAnEngineAtWorkIsAskedForEachReport(t *testing.T) {
+	for _, tc := range []struct {
+		stats  engine.Stats
+		writes bool
+		asked  int
+	}{
+		{engine.Stats{}, false, 2},
+		{engine.Stats{}, true, 20},
+		{engine.Stats{RunningCompactions: 1}, false, 20},
+		{engine.Stats{WriteStopped: true}, false, 20},
+		{engine.Stats{BackgroundError: engine.ErrNoSpace}, false, 20},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSolo(t)
+			e := &polled{Engine: s.live().Engine, stats: tc.stats}
+			s.live().Engine, e.stats.SizeBytes, e.stats.MemtableBytes = e, 100, 20
+			for range 20 {
+				require.EqualValues(t, 120, s.figures.size(s.Shard, key.AllSlots))
+				if time.Sleep(time.Second); tc.writes {
+					s.write(incrOf("n"))
+				}
+			}
+			require.Equal(t, tc.asked, e.asked, "%+v", tc)
+		})
+	}
+}
