@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"strconv"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,6 +25,10 @@ import (
 type proposing struct {
 	*solo
 	dragonboat.INodeUser
+
+	// The proposer uses these fields under mu. The test uses them after synctest.Wait, while the
+	// proposer is blocked.
+	mu      sync.Mutex
 	refusal error
 	entries [][]byte
 	states  []*dragonboat.RequestState
@@ -48,6 +53,8 @@ func whileLeading(t *testing.T, test func(*testing.T, *proposing)) {
 }
 
 func (p *proposing) Propose(_ *client.Session, cmd []byte, _ time.Duration) (*dragonboat.RequestState, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if p.refusal != nil {
 		return nil, p.refusal
 	}
@@ -62,7 +69,10 @@ func (p *proposing) elect(leader, term uint64) {
 }
 
 func (p *proposing) pass(d time.Duration) {
-	time.Sleep(d)
+	p.mu.Lock() // a timer that wakes the proposer does not order it after what the test has done
+	timer := time.After(d)
+	p.mu.Unlock()
+	<-timer
 	synctest.Wait()
 }
 
@@ -70,6 +80,8 @@ func (p *proposing) pass(d time.Duration) {
 func (p *proposing) count(names ...string) {
 	for _, name := range names {
 		p.Write(incrOf(name), func(_ kv.Outcome, err error) {
+			p.mu.Lock()
+			defer p.mu.Unlock()
 			_, twice := p.answers[name]
 			assert.False(p.t, twice, "%s is answered twice", name)
 			if p.answers[name] = err; err == nil {
@@ -94,6 +106,7 @@ func (p *proposing) report(i int, is func(*dragonboat.RequestResult) bool) {
 	if state := p.states[i]; state != nil {
 		p.states[i] = nil
 		state.CompletedC <- resultThat(is)
+		synctest.Wait()
 	}
 }
 
