@@ -8,7 +8,7 @@ import (
 // A sync of the raft log and a call into RocksDB hold one of Go's processors until the
 // scheduler notices, after 20 us to 10 ms. With as many as the machine has, two syncs at
 // once on two cores stop everything else: a third of the puts with three replicas, on a
-// quiet machine. An idle server pays 6 to 15 % more for it (docs/performance.md).
+// quiet machine. An idle server pays 6 to 15 % more for it.
 const procsPerCore = 2
 
 // addProcs is called once, when a server begins. The environment variable has the last
