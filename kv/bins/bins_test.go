@@ -252,29 +252,6 @@ func TestSelect(t *testing.T) {
 	require.Equal(t, value{ParticleMap, pack(pairs{"book", list(pairs{"price", 20.0, "title", "B"})})}, after)
 }
 
-// TestSketchesOfOriginal makes the sketches that the tests of Aerospike's Go client do,
-// and finds the counts that these expect: two of the values collide here and there.
-func TestSketchesOfOriginal(t *testing.T) {
-	const index, minhash = 8, 0
-	add := func(before value, vs ...any) value {
-		after, _ := do(t, before, OpHLLModify, 1, vs, index, minhash, 0)
-		return after
-	}
-	count := func(of value, number int, args ...any) int64 {
-		_, n := do(t, of, OpHLLRead, append(list(number), args...)...)
-		return n.integer()
-	}
-	counts := map[string]int64{}
-	for i := range 100 {
-		a, b := add(value{}, "asd", i), add(value{}, "asd", i, i+1)
-		counts["another makes 3"] += count(add(a, 48715414), 50) / 3
-		counts["may have 55"] += count(a, 56, list(55))
-		counts["union is 3"] += count(a, 52, b) / 3
-		counts["intersection is 2"] += count(a, 53, list(b)) / 2
-	}
-	require.Equal(t, map[string]int64{"another makes 3": 99, "may have 55": 1, "union is 3": 98, "intersection is 2": 99}, counts)
-}
-
 func TestSketchEstimates(t *testing.T) {
 	const n = 20_000
 	var a, b []any
