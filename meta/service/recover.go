@@ -74,7 +74,7 @@ func (s *Service) recoverMatching(ctx context.Context, state *catalog.State, mat
 		return "", errors.New(strings.TrimSpace(lines(rows)))
 	}
 	if possible && !really {
-		rows = append(rows, []string{"nothing was changed; add `yes` to do it"})
+		rows = append(rows, []string{"nothing was changed; add `yes` (in the shell, --yes) to do it"})
 	}
 	return lines(rows), nil
 }
@@ -186,7 +186,7 @@ func (s *Service) recoverOne(ctx context.Context, state *catalog.State, t *catal
 	}
 	from := fmt.Sprintf("replica %d on %s (index %d)", best.ID, addressOf(state, best.NodeID), best.Applied)
 	if !really {
-		text := fmt.Sprintf("would be formed anew from %s; the other %d replicas are given up, and with them every write that this one has not applied", from, len(v.Replicas)-1)
+		text := fmt.Sprintf("would be formed anew from %s; the other %d replicas are given up, and with them every write that is not in the log of this one", from, len(v.Replicas)-1)
 		if len(copies) > 0 {
 			text += "; in older copies of their nodes' directories, as they were put back: " + strings.Join(copies, ", ")
 		}

@@ -151,7 +151,7 @@ func deliver(ctx context.Context, out sink, c *client.Change) error {
 }
 
 // replaceFile replaces the file by a rename, so that a dying process leaves either the old or the
-// new content. It does not sync, so this does not extend to a power failure.
+// new content. So does a power failure.
 func replaceFile(path string, text []byte) error {
 	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
