@@ -227,6 +227,9 @@ func (p *Shard) openData() error {
 	if known && p.machine.place.live == "" {
 		return ErrDataLost
 	}
+	if p.machine.place.id.Started && p.machine.place.live == "" {
+		return ErrLogLost // before a new engine is made, beside which the old one would be swept away
+	}
 	if err := p.machine.place.damaged(); err != nil {
 		return err
 	}

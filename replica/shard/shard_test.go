@@ -243,6 +243,13 @@ func TestLostDirectories(t *testing.T) {
 	n.start()
 	_, err = n.tryOpen(0, false)
 	require.ErrorIs(t, err, ErrLogLost)
+
+	require.NoError(t, os.Remove(filepath.Join(dir, currentFile)))
+	for range 2 {
+		_, err = n.tryOpen(0, false)
+		require.ErrorIs(t, err, ErrLogLost)
+	}
+	require.DirExists(t, filepath.Join(dir, "db-000001"), "it may be the last copy")
 }
 
 // A table may have one replica: no messages, same rules.

@@ -180,6 +180,13 @@ func TestCrashAnyTime(t *testing.T) {
 	require.Positive(t, copies)
 }
 
+func TestTablesWithoutCurrentUnderAnOddPath(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "disk[1]")
+	require.NoError(t, os.Mkdir(dir, 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "000007.sst"), nil, 0o644))
+	require.ErrorIs(t, prepare(dir, false), engine.ErrCorruption)
+}
+
 func TestOpenRefusesWhatWasLost(t *testing.T) {
 	o := newOpener(t, DefaultConfig())
 	dir := t.TempDir()

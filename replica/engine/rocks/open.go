@@ -59,7 +59,7 @@ func prepare(dir string, mustExist bool) error {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if tables, _ := filepath.Glob(filepath.Join(dir, "*.sst")); len(tables) > 0 {
+	if len(tablesIn(dir)) > 0 {
 		return fmt.Errorf("%w: tables without a CURRENT file", engine.ErrCorruption)
 	}
 	if mustExist {

@@ -29,12 +29,15 @@ const (
 // properties before it verifies its checksum, and asserts, in Debian's build, that the
 // hash index which a damaged bit announces is there. Properties never have one. All
 // other damage is found by RocksDB.
-func checkTables(dir string) error {
-	names, err := filepath.Glob(filepath.Join(dir, "*.sst"))
-	if err != nil {
-		return err
+func checkTables(dir string) error { return checkFiles(tablesIn(dir)...) }
+
+// tablesIn returns the paths of the tables in dir, whose own name must not be read as a pattern.
+func tablesIn(dir string) []string {
+	paths, _ := fs.Glob(os.DirFS(dir), "*.sst") // fails for a malformed pattern only
+	for i, name := range paths {
+		paths[i] = filepath.Join(dir, name)
 	}
-	return checkFiles(names...)
+	return paths
 }
 
 // checkFiles is checkTables for single ones.
