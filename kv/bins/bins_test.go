@@ -252,6 +252,13 @@ func TestSelect(t *testing.T) {
 	require.Equal(t, value{ParticleMap, pack(pairs{"book", list(pairs{"price", 20.0, "title", "B"})})}, after)
 }
 
+func TestZeroIndexBitsAreThoseOfTheBin(t *testing.T) {
+	sketch, _ := do(t, value{}, OpHLLModify, 1, list("a"), 10, 0)
+	sketch, _ = do(t, sketch, OpHLLModify, 1, list("b"), 0, 0)
+	_, bits := do(t, sketch, OpHLLRead, 55)
+	require.Equal(t, value{ParticleList, pack(list(10, 0))}, bits)
+}
+
 func TestSketchEstimates(t *testing.T) {
 	const n = 20_000
 	var a, b []any

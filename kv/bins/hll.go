@@ -167,15 +167,15 @@ func hllInit(k *sketch, a *arguments) (*sketch, value, int64, uint8) {
 	return fresh, value{}, flags, code
 }
 
-// like returns an empty sketch with the given numbers of bits. A negative number means that of k. k
-// may be nil, in which case index is required and minhash defaults to 0.
+// like returns an empty sketch with the given numbers of bits. A negative number, or an index of 0,
+// means that of k. k may be nil, in which case index is required and minhash defaults to 0.
 func (k *sketch) like(index, minhash int64) (*sketch, uint8) {
 	wrong := Parameter
 	if k != nil && (index < 0 || minhash < 0) {
 		wrong = NotApplicable // it is not only the request's fault
 	}
 	switch {
-	case k != nil && index < 0:
+	case k != nil && index <= 0:
 		index = int64(k.index)
 	case k == nil && minhash < 0:
 		minhash = 0
