@@ -116,6 +116,8 @@ func (d *decoder) strings() []string {
 	return out
 }
 
+// text reads a map of strings. The result is never nil, so that commands can write to a clone of a
+// restored map.
 func (d *decoder) text() map[string]string {
 	n := d.Count(2)
 	m := make(map[string]string, n)
@@ -153,6 +155,8 @@ func (d *decoder) numbers() map[string]int64 {
 	return m
 }
 
+// slot reads a bound of a slot range. key.SlotCount itself is valid, as the exclusive end of the
+// last range.
 func (d *decoder) slot() uint32 {
 	v := d.Uint()
 	if v > key.SlotCount {

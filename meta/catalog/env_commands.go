@@ -18,8 +18,9 @@ const (
 	EnvClear EnvOp = 3
 )
 
-// UpdateEnvs changes the settings of a table. Whether a key and its value make sense was checked by the proposer
-// (kv/setting): builds may differ in what they know, replicas of the catalog must not.
+// UpdateEnvs changes the settings of a table. The proposer validates keys and values with
+// kv/setting. Applying the command checks only their size: during an upgrade, meta servers may know
+// different settings, yet all must reach the same result.
 type UpdateEnvs struct {
 	Name   string
 	Op     EnvOp
@@ -58,6 +59,8 @@ func (c *UpdateEnvs) apply(s *State) Result {
 	return r
 }
 
+// change applies the operation to t, a private copy. It may leave t modified when it refuses; Apply
+// then discards the copy.
 func (c *UpdateEnvs) change(t *Table) Result {
 	if len(c.Were) > 0 && len(c.Were) != len(c.Keys) {
 		return refuse(code.InvalidParameters, "%d keys, %d values and %d former ones", len(c.Keys), len(c.Values), len(c.Were))
@@ -88,7 +91,7 @@ func (c *UpdateEnvs) set(t *Table) Result {
 	return checkEnvs(t.Envs)
 }
 
-// checkEnvs bounds what a table's settings may weigh.
+// checkEnvs enforces the limits on the number and size of a table's settings.
 func checkEnvs(envs map[string]string) Result {
 	if len(envs) > MaxEnvs {
 		return refuse(code.InvalidParameters, "a table has at most %d envs", MaxEnvs)

@@ -7,7 +7,8 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 )
 
-// Meta is one place in the metas' own raft group. Its number, the replica id, is never used again.
+// Meta describes a member of the meta servers' own raft group. It is stored under the member's
+// replica id, which messages call its "place" and which is never reused.
 type Meta struct {
 	NodeID  int64  // 0: never heard of
 	Address string // rpc; empty: not known yet, the configuration has it
@@ -56,8 +57,9 @@ func (s *State) editMeta(id uint64, m Meta) {
 	s.metas[id] = m
 }
 
-// RecordMeta notes which node holds a place in the metas' own raft group. A place belongs to one node for ever: another node
-// there would be the same one without its log, which must not vote under the old replica id.
+// RecordMeta binds a replica id of the meta group to a node id, permanently. A different node id
+// means a different data directory, which lacks the log and the votes of the original member and so
+// must not take part under its replica id.
 type RecordMeta struct {
 	ReplicaID uint64
 	NodeID    int64
@@ -91,7 +93,9 @@ func (c *RecordMeta) apply(s *State) Result {
 // maxMetaID bounds how often meta servers can be replaced.
 const maxMetaID = 1 << 16
 
-// AddMeta makes a place for a new meta server. Result.Value is its replica id.
+// AddMeta allocates a replica id for a new meta server, in state MetaJoining, and returns it in
+// Result.Value. It only records the intent; the leader changes raft's membership afterwards. It is
+// refused while another meta server is joining or leaving.
 type AddMeta struct{ Address string }
 
 func (*AddMeta) kind() kind       { return kindAddMeta }
@@ -118,8 +122,9 @@ func (c *AddMeta) apply(s *State) Result {
 	return Result{Value: int64(next)}
 }
 
-// SetMeta moves a meta server on: from joining to voting, from there to leaving, from there to removed. One that has not
-// got a vote yet may leave as well.
+// SetMeta advances a meta server through the states joining, voting, leaving and removed. Going
+// from joining straight to leaving cancels an addition. A voter may start to leave only if no other
+// change is in progress, and the last voter never may.
 type SetMeta struct {
 	ReplicaID uint64
 	State     MetaState

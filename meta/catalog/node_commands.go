@@ -59,6 +59,9 @@ func (c *RegisterNode) put(e *encoder) {
 }
 
 func (c *RegisterNode) get(d *decoder) { c.Node, c.Former, c.Outdated = *getNode(d), d.Int(), d.bool() }
+
+// check validates a registration without changing s. A node is bound to the first certificate name
+// that it presents, so another server cannot register under its id.
 func (c *RegisterNode) check(s *State) Result {
 	n, old := c.Node, s.nodes[c.Node.ID]
 	switch {
@@ -125,8 +128,9 @@ func (s *State) supersede(n *Node) {
 	}
 }
 
-// certHolder is a node at another address that has the certificate of n. At the same address a
-// certificate passes on to whoever comes with a new disk.
+// certHolder returns a node that uses n's certificate name at a different address, or nil. Nodes at
+// the same address do not count: a server with a replaced disk has a new node id but keeps its
+// certificate.
 func (s *State) certHolder(n *Node) *Node {
 	for _, o := range s.Nodes() {
 		if n.Cert != "" && o.Cert == n.Cert && o.RPCAddress != n.RPCAddress {
@@ -197,8 +201,9 @@ func (c *ForgetNode) apply(s *State) Result {
 	return Result{}
 }
 
-// SetOption changes a cluster setting; a negative value takes the change back. Which names there are is the proposer's
-// business: builds may differ in what they know.
+// SetOption overrides a cluster setting, or removes the override if Value is negative. Only the
+// proposer checks that the setting exists, because applying a command must give the same result in
+// builds that know different settings.
 type SetOption struct {
 	Name  string
 	Value int64
@@ -229,9 +234,9 @@ type LeaderEvent struct {
 	Term, ReplicaID int64
 }
 
-// ConfirmLeaders records leaders that were seen at work, the first of each term. Older terms, and replicas that are not members,
-// are passed over.
-// Result.Value counts what was taken. It changes no ownership and wakes no node: the version stays.
+// ConfirmLeaders records the shard leaders that the meta leader has observed, at most one per term.
+// Events from older terms or about non-members are ignored; Result.Value counts the rest. The
+// catalog's version does not change, since no node's assignments do.
 type ConfirmLeaders struct{ Events []LeaderEvent }
 
 func (*ConfirmLeaders) kind() kind { return kindConfirmLeaders }

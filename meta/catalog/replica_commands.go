@@ -63,7 +63,8 @@ func (c *AddReplica) apply(s *State) Result {
 	return Result{TableID: t.ID, Value: id}
 }
 
-// PromoteReplica records that a replica votes. Nodes need not know: they hear it from raft.
+// PromoteReplica records that raft has made a replica a voter. The change is not announced to the
+// nodes, which learn of it from the shard's own log.
 type PromoteReplica struct {
 	TableID, Shard int32
 	ReplicaID      int64
@@ -81,7 +82,9 @@ func (c *PromoteReplica) apply(s *State) Result {
 	return Result{TableID: t.ID}
 }
 
-// RetireReplica decides that a replica is to go.
+// RetireReplica marks a replica as leaving. It remains assigned to its node until the reconciler
+// has removed it from the raft group and proposed RemoveReplica. Retiring a replica that does not
+// vote yet cancels its addition.
 type RetireReplica struct {
 	TableID, Shard int32
 	ReplicaID      int64
@@ -151,6 +154,8 @@ func (c *RemoveReplica) apply(s *State) Result {
 	return Result{TableID: t.ID}
 }
 
+// editReplica prepares a replica for modification. It returns private copies of its table and shard
+// and its index in the shard's cloned Replicas, or a refusal if there is no such replica.
 func (s *State) editReplica(tableID, index int32, replicaID int64) (*Table, *Shard, int, Result) {
 	p := s.Shard(tableID, index)
 	if p == nil {
@@ -174,7 +179,9 @@ func putReplicaRef(e *encoder, tableID, index int32, replicaID int64) {
 
 func getReplicaRef(d *decoder) (int32, int32, int64) { return d.int32(), d.int32(), d.Int() }
 
-// AdoptReplica records a member that raft has and the catalog does not, since the part of the catalog that made it was lost.
+// AdoptReplica adds a replica to the catalog that is already a member of the shard's raft group.
+// This is needed when a recovered catalog lacks the AddReplica that created it. An id that is
+// recorded as removed cannot be adopted.
 type AdoptReplica struct {
 	TableID, Shard    int32
 	ReplicaID, NodeID int64

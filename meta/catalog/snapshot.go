@@ -106,6 +106,7 @@ func Restore(b []byte) (*State, error) {
 	return s, nil
 }
 
+// restoreServers reads the replica servers and then the meta servers of a snapshot.
 func (s *State) restoreServers(d *decoder) {
 	for n := d.Count(12); n > 0 && d.OK(); n-- {
 		node := getNode(d)
@@ -150,6 +151,9 @@ func (t *Table) sound() bool {
 	return next == key.SlotCount && len(t.Routes) > 0 && n > 0 && n&(n-1) == 0 && n <= MaxPartitions
 }
 
+// putTable writes a table with its routes and shards. A new field of Table or Shard must be added
+// here and in getTable, or a server that restores a snapshot will diverge from one that applied the
+// log.
 func putTable(e *encoder, t *Table) {
 	e.int(int64(t.ID))
 	e.str(t.Name)
@@ -221,6 +225,8 @@ func getTable(d *decoder) *Table {
 	return t
 }
 
+// putNode writes the fields of a node that RegisterNode and snapshots have in common, so changing
+// it changes both formats. Snapshot appends the remaining fields itself.
 func putNode(e *encoder, n *Node) {
 	e.int(n.ID)
 	e.int(n.Boot)

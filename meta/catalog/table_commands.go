@@ -121,6 +121,8 @@ func (c *CreateTable) wholePartitions() bool {
 	return len(c.FirstSlots) == n && c.FirstSlots[0] == 0
 }
 
+// newShard returns a shard with one voting replica on each of nodes, numbered from 1. These
+// replicas bootstrap the raft group.
 func newShard(group int64, slots key.Slots, nodes []int64) Shard {
 	p := Shard{Slots: slots, MadeEnd: slots.To, Group: group, NextReplicaID: int64(len(nodes)) + 1}
 	for i, n := range nodes {
@@ -130,8 +132,9 @@ func newShard(group int64, slots key.Slots, nodes []int64) Shard {
 	return p
 }
 
-// Check says what a create answers on state s before any placement: code OK with a table id means that the table is there
-// already, or being created, and that this is fine; OK without one means that it can be made.
+// Check validates everything but the placement, without changing s, so that a proposer can call it
+// before choosing nodes. OK with a TableID means that a matching table exists or is being created
+// and nothing is left to do. OK without one means that the table can be created.
 func (c *CreateTable) Check(s *State) Result {
 	switch {
 	case s.Settings.Level <= LevelFreezed:
@@ -155,6 +158,8 @@ func (c *CreateTable) Check(s *State) Result {
 	return Result{}
 }
 
+// onExisting decides the result when the name is taken by t. An identical request for a table that
+// is still being created counts as a retry, and succeeds even without SuccessIfExist.
 func (c *CreateTable) onExisting(t *Table) Result {
 	if t.Status == StatusCreating && c.describes(t) {
 		return Result{TableID: t.ID} // clients that wait for a second ask the other metas as well: one answer for all
@@ -206,8 +211,8 @@ func refuseName(name string) Result {
 		name, MaxNameLen)
 }
 
-// validText reports whether text can be shown: not empty, not too long, and without control characters. Names of tables
-// are no more than that: upstream takes anything, and blanks and signs are in use by somebody.
+// validText reports whether text is 1 to MaxNameLen bytes of UTF-8 without control characters.
+// Table names have no further restriction, because Pegasus allows spaces and punctuation in them.
 func validText(text string) bool {
 	return text != "" && len(text) <= MaxNameLen && utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl)
 }

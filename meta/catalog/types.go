@@ -7,7 +7,8 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Limits of the catalog. A command beyond one is refused, so a lie or a typing slip cannot grow the replicated state.
+// Limits of the catalog. Commands that would exceed one are refused, so that a faulty client or a
+// typing error cannot grow the replicated state without bound.
 const (
 	MaxNameLen    = 255   // bytes of a table name: a file name's limit, since names end up in paths and labels
 	MaxPartitions = 4096  // per table; each is an entry in what clients are told of it
@@ -115,8 +116,8 @@ type Table struct {
 	Shards        []Shard
 }
 
-// Route is an id under which clients know the table, with the partition count that they were told. The first is the table's own,
-// the last the present one.
+// Route pairs a table id given to clients with the partition count given along with it. The first
+// route of a table carries Table.ID, and the last is the one that clients receive now.
 type Route struct{ ID, Partitions int32 }
 
 // Route is what clients are told now.
@@ -145,8 +146,8 @@ func (t *Table) Live() bool { return t.Status != StatusDropped }
 // table that nobody repairs could not be recalled.
 func (t *Table) Made() bool { return t.Status != StatusCreating }
 
-// Shard is a part of a table that is stored together: a raft group with one database on each of its nodes. Its number is its place
-// in the table, for ever.
+// Shard is a range of a table's slots, stored by one raft group with one database per replica. It
+// is identified by its index in Table.Shards, which never changes.
 type Shard struct {
 	Slots   key.Slots // whose records it holds; a split takes the upper ones away
 	MadeEnd uint32    // end of the slots that it was made with

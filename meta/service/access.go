@@ -42,7 +42,8 @@ func (s *Service) changeAccess(ctx context.Context, _ *catalog.State, args []str
 	return "", err
 }
 
-// whoami is what the server takes a caller for.
+// whoami returns, as JSON, the caller's user name, whether it is a server of the cluster, and
+// whether access control is on ("asked").
 func (s *Service) whoami(who *auth.Caller) string {
 	b, _ := json.Marshal(map[string]any{"user": s.o.Guard.Name(who), "node": who.Node(), "asked": s.o.Guard.On()}) // cannot fail
 	return string(b)
@@ -70,8 +71,9 @@ func audited(q *admin.Command) string {
 	return q.Cmd
 }
 
-// denial is the code of a refusal. A server that knows no leader may have old rules, as it has just
-// after its start: the client is to ask another one.
+// denial returns the code for a request that failed the rights check. A server that knows no
+// leader, for example just after it started, may have stale rules. It answers ServiceNotActive so
+// that the client tries another server.
 func (s *Service) denial() code.Code {
 	if addr, self := s.leaderAddress(); addr == "" && !self {
 		return code.ServiceNotActive

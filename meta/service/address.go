@@ -80,8 +80,9 @@ func hostPort(text string) *base.HostPort {
 	return &base.HostPort{Host: host, Port: uint16(port), Kind: base.HostPortSingle}
 }
 
-// readsHostPorts reports whether only a client that reads host_port fields sends q. The go clients that cannot (admin-cli and pegic
-// are built on them) have no success_if_exist; the present one sets it, and then fails without the fields.
+// readsHostPorts reports whether q reveals a client that understands host_port fields. Older Go
+// clients, on which admin-cli and pegic are built, cannot decode them and never set
+// success_if_exist. The current Go client sets it, and fails if the fields are missing.
 func readsHostPorts(q frame.Message) bool {
 	create, ok := q.(*admin.ConfigurationCreateAppRequest)
 	return ok && create.Options != nil && create.Options.SuccessIfExist

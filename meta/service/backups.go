@@ -19,7 +19,11 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// addBackupCommands enters those by which backups are made and restored.
+// addBackupCommands registers the text commands for backups and restores.
+//
+// No table data passes through them. A backup is requested by storing a plan in the catalog, which
+// backups.Keeper executes. A restore creates a table with the setting RestoredFrom, whose replicas
+// then fetch their own files (see restores.go).
 func (s *Service) addBackupCommands() {
 	for _, c := range []leaderCommand{
 		{"backup.create", "NAME URL every=SECONDS|- keep=N|- [TABLE...]", "make a backup of tables, or of all, once or again and again", s.createBackup},
@@ -36,7 +40,8 @@ func (s *Service) addBackupCommands() {
 	}
 }
 
-// amount reads name=N; - is 0.
+// amount parses an argument of the form name=N, with N from 1 to most. It returns 0 for name=-,
+// which stands for an omitted value.
 func amount(text, name string, most int64) (int64, error) {
 	value, named := strings.CutPrefix(text, name+"=")
 	if named && value == "-" {
@@ -55,6 +60,8 @@ const mostEvery = math.MaxInt32
 // leastEvery is how often a plan may make a backup: each costs a look at all shards.
 const leastEvery = 60
 
+// createBackup serves backup.create. The first backup starts right away, even for a repeating plan.
+// Its id is returned without waiting for it to finish.
 func (s *Service) createBackup(ctx context.Context, state *catalog.State, args []string) (string, error) {
 	if len(args) < 4 {
 		return "", errArguments
@@ -75,11 +82,13 @@ func (s *Service) createBackup(ctx context.Context, state *catalog.State, args [
 	return s.enterPlan(ctx, state, p.Begin(s.o.Now()))
 }
 
-// errPlan is why a plan is not entered, other than a place that does not do.
+// errPlan marks a plan that was refused because of the catalog's state, as opposed to a problem
+// with the backup store.
 var errPlan = errors.New("plan refused")
 
-// enterPlan makes a plan, or changes one that makes no backup now, and gives the id of the backup
-// that begins.
+// enterPlan checks the tables and the store of p and commits it, replacing an idle plan of the same
+// name. The commit fails if that plan has changed since state was read. It returns the id of the
+// backup that starts now, or "" if p is only scheduled.
 func (s *Service) enterPlan(ctx context.Context, state *catalog.State, p plan.Plan) (string, error) {
 	for _, name := range p.Tables {
 		if t := state.TableNamed(name); t == nil || t.Status != catalog.StatusAvailable {
@@ -110,9 +119,11 @@ func (s *Service) enterPlan(ctx context.Context, state *catalog.State, p plan.Pl
 	return p.Run, nil
 }
 
-// oldPlan is how long one stays that was made once, for people to see how it ended.
+// oldPlan is how long a finished one-off plan is kept so that operators can see its result.
 const oldPlan = 7 * 24 * time.Hour
 
+// forgetPlans deletes one-off plans that ended more than oldPlan ago, but not their backups. It
+// skips the plan named except, whose text the caller is about to compare and swap.
 func (s *Service) forgetPlans(ctx context.Context, state *catalog.State, except string) {
 	for name, text := range state.Plans() {
 		if p, err := plan.Parse(text); err == nil && name != except && p.Every == 0 && p.Run == "" && s.o.Now().Sub(time.Unix(p.Last.UnixSec, 0)) > oldPlan {
@@ -154,6 +165,8 @@ func (s *Service) cancelBackup(ctx context.Context, state *catalog.State, args [
 	return fmt.Sprintf("plan %q is ended; what it made stays", args[0]), err
 }
 
+// listBackups serves backup.list. An unreadable manifest is listed with its error instead of
+// failing the command. Pegasus backups are looked for only if the store has none of Arion's.
 func (s *Service) listBackups(ctx context.Context, _ *catalog.State, args []string) (string, error) {
 	if len(args) != 1 {
 		return "", errArguments

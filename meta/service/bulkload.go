@@ -73,7 +73,8 @@ func (s *Service) loadTable(ctx context.Context, name string) (*catalog.Table, e
 	return t, nil
 }
 
-// openLoad finds the folder of a load, if the table can take one now.
+// openLoad checks that t can accept a bulk load now and opens the directory with its files. It
+// changes nothing, and all its errors are of type *code.Error.
 func (s *Service) openLoad(ctx context.Context, t *catalog.Table, l setting.BulkLoad) (*pegasus.Load, error) {
 	if loadOf(t).Running() {
 		return nil, &code.Error{Code: code.Busy, Hint: "a bulk load of the table is running: wait for it, or cancel it"}
@@ -101,6 +102,8 @@ func (s *Service) openLoad(ctx context.Context, t *catalog.Table, l setting.Bulk
 	return folder, nil
 }
 
+// beginLoad commits l in the staging state. The start time and the table's current default TTL are
+// stored with it, so that all replicas work with the same values.
 func (s *Service) beginLoad(ctx context.Context, t *catalog.Table, l setting.BulkLoad) error {
 	v, _ := setting.Parse(t.Envs)
 	l.State, l.StartMS, l.DefaultTTL = setting.LoadStaging, uint64(s.o.Now().UnixMilli()), v.DefaultTTL
@@ -108,8 +111,8 @@ func (s *Service) beginLoad(ctx context.Context, t *catalog.Table, l setting.Bul
 	return s.setLoad(ctx, t, l)
 }
 
-// startLoadCommand takes files that were made for any table, unlike the call of Pegasus's tools: who
-// moves in has files with the id and the partition count of the old cluster.
+// startLoadCommand serves bulk_load.start. Unlike startBulkLoad, it accepts files generated for a
+// different table id or partition count, as they are in a migration from another cluster.
 func (s *Service) startLoadCommand(ctx context.Context, _ *catalog.State, args []string) (string, error) {
 	var q setting.BulkLoad
 	if len(args) != 2 || json.Unmarshal([]byte(args[1]), &q) != nil || q.DataVersion < 0 || q.DataVersion > 1 {
@@ -187,6 +190,8 @@ func (s *Service) tellNodes(ctx context.Context, state *catalog.State, command s
 // DriveBulkLoads moves loads from state to state while this server leads, in the background until Close.
 func (s *Service) DriveBulkLoads() { s.done.Go(func() { s.driveLoads(s.ctx) }) }
 
+// driveLoads polls while any load is active and otherwise sleeps until the catalog changes. It
+// keeps no state of its own, so a new leader continues where the old one stopped.
 func (s *Service) driveLoads(ctx context.Context) {
 	for ; ctx.Err() == nil; wait.Sleep(ctx, loadPoll) {
 		changed, state, idle := s.o.Group.Changed(), s.o.Group.State(), true

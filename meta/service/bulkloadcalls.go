@@ -49,6 +49,8 @@ func controlBulkLoadReply(c code.Code, hint string) *admin.ControlBulkLoadRespon
 	return &admin.ControlBulkLoadResponse{Err: base.ErrorCodeOf(c), HintMsg: &hint}
 }
 
+// controlBulkLoad pauses, resumes or cancels a load. It races with driveLoad for the same setting;
+// if it loses, it evaluates the request again against the new state.
 func (s *Service) controlBulkLoad(ctx context.Context, q *admin.ControlBulkLoadRequest) (*admin.ControlBulkLoadResponse, error) {
 	for {
 		t, err := s.loadTable(ctx, q.AppName)
@@ -148,7 +150,8 @@ func clearBulkLoadReply(c code.Code, hint string) *admin.ClearBulkLoadStateRespo
 	return &admin.ClearBulkLoadStateResponse{Err: base.ErrorCodeOf(c), HintMsg: hint}
 }
 
-// clearBulkLoad keeps the id: by it a shard that was away learns that its load is over.
+// clearBulkLoad erases the result of a finished load. The id is kept, because it tells a shard that
+// was offline that the load is over.
 func (s *Service) clearBulkLoad(ctx context.Context, q *admin.ClearBulkLoadStateRequest) (*admin.ClearBulkLoadStateResponse, error) {
 	t, err := s.loadTable(ctx, q.AppName)
 	if err != nil {

@@ -25,10 +25,12 @@ import (
 // by the server that the client called. The leader trusts a forwarded request.
 
 const (
-	// readTimeout bounds a question: half of what the shell waits, and enough for an election.
+	// readTimeout bounds a read-only request. It is half of the shell's timeout and leaves time for
+	// an election.
 	readTimeout = 5 * time.Second
-	// routeTimeout is how long a client that asks for routes waits for the leader's answer. Clients send requests to where
-	// nobody leads meanwhile, and some ask again only after another five timeouts.
+	// routeTimeout is how long a routing query waits for the leader before it is answered from
+	// local state. It is short because the client keeps using its stale routes meanwhile, and some
+	// clients query again only after five more timeouts.
 	routeTimeout = 500 * time.Millisecond
 	// writeTimeout bounds a change that is done once it is committed and the nodes know.
 	writeTimeout = 8 * time.Second
@@ -69,7 +71,9 @@ func register[Q, R any, PQ request[Q], PR response[R]](s *Service, mux *rpc.Mux,
 	mux.Handle(c.name+forwarded, func(req *rpc.Request) { accept[Q, R, PQ, PR](s, c, req, false) })
 }
 
-// accept decodes on the connection's goroutine, since the bytes are borrowed, and goes on elsewhere.
+// accept admits a request and serves it on a new goroutine. It decodes first, on the connection's
+// goroutine, because the request's bytes are only borrowed. mayForward is true for a request from a
+// client and false for one forwarded by another meta server.
 func accept[Q, R any, PQ request[Q], PR response[R]](s *Service, c method[Q, R], req *rpc.Request, mayForward bool) {
 	q := PQ(new(Q))
 	if !req.DecodeOrFail(q) {
@@ -111,8 +115,8 @@ func accept[Q, R any, PQ request[Q], PR response[R]](s *Service, c method[Q, R],
 	}()
 }
 
-// answer gets the leader's answer, or, to a question that may be answered by hearsay, what this server knows itself if the
-// leader takes long.
+// answer returns the leader's reply. A routing query that gets none within routeTimeout is answered
+// from local state if possible (see hearsay), and otherwise keeps waiting.
 func answer[Q, R any, PQ request[Q], PR response[R]](ctx context.Context, s *Service, c method[Q, R], q *Q, mayForward bool) *R {
 	if known := s.hearsay(PQ(q)); known != nil && mayForward {
 		early, cancel := context.WithTimeout(ctx, routeTimeout)

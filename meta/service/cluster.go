@@ -74,8 +74,9 @@ func (s *Service) clusterFacts(state *catalog.State) [][2]string {
 	}
 }
 
-// balanceCounts are how many steps level lively would take. Copying a leader's replica is not one of ours: it is moved like
-// any other, after its leadership.
+// balanceCounts counts the moves that the balancer would make at level lively, in Pegasus's
+// categories. CopyPri is always zero: leadership is transferred first, and the replica then moves
+// as a follower.
 type balanceCounts struct {
 	MovePri int `json:"move_pri"`
 	CopyPri int `json:"copy_pri"`
@@ -113,7 +114,8 @@ func deviation(v []float64) float64 {
 	return math.Sqrt(max(squares/float64(len(v))-mean*mean, 0))
 }
 
-// controlMeta reads or sets the level.
+// controlMeta sets the meta level and returns the previous one. The level fl_invalid makes the
+// request a query.
 func (s *Service) controlMeta(ctx context.Context, q *admin.ConfigurationMetaControlRequest) (*admin.ConfigurationMetaControlResponse, error) {
 	if q.Level == admin.MetaFunctionLevel_fl_invalid {
 		state, err := s.o.Group.Barrier(ctx)

@@ -72,7 +72,9 @@ func (s *Service) callAs(actor string, q *admin.Command) string {
 	return s.o.Commands.Call(q.Cmd, q.Arguments)
 }
 
-// acceptForwarded answers with an error in the frame if this server does not lead: the asker looks for the leader again.
+// acceptForwarded serves a text command forwarded by another meta server, which has checked the
+// client's rights. The frame error Busy means that the command was not executed, and makes the
+// sender look for the leader again.
 func (s *Service) acceptForwarded(req *rpc.Request) {
 	q := admin.NewCommand()
 	if !req.DecodeOrFail(q) {
@@ -112,7 +114,9 @@ func (s *Service) addLeaderCommand(c leaderCommand) {
 	}})
 }
 
-// onLeader finds the leader, which may be this server, and has the command carried out there.
+// onLeader finds the leader, which may be this server, and has the command carried out there. After
+// a lost reply it retries only commands that ops.Repeatable allows. If a later attempt fails too,
+// the error wraps errUnanswered, because the earlier one may have taken effect.
 func (s *Service) onLeader(ctx context.Context, c leaderCommand, args []string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()

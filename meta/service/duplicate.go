@@ -18,7 +18,7 @@ import (
 // The calls of Pegasus's tools for duplications. What they change is the setting duplicate.to, as the
 // shell does.
 
-// dupID is the number by which these tools know a duplication.
+// dupID truncates a duplication's 64-bit id to the non-negative int32 that Pegasus tools use.
 func dupID(d *setting.Duplication) int32 { return int32(d.ID & 0x7fffffff) }
 
 // duplications returns the table called name, nil if there is none, and its duplications.
@@ -30,6 +30,9 @@ func duplications(state *catalog.State, name string) (t *catalog.Table, all []se
 	return t, all, err
 }
 
+// setDuplications replaces the duplications of t and waits for the nodes to learn of it. All of
+// them share one setting, so the update is a compare-and-swap against the value in t; a concurrent
+// change gives code.Busy. The code and hint are meaningful only if the error is nil.
 func (s *Service) setDuplications(ctx context.Context, t *catalog.Table, all []setting.Duplication) (code.Code, string, error) {
 	cmd := &catalog.UpdateEnvs{
 		Name: t.Name, Op: catalog.EnvSet, Keys: []string{setting.DuplicateTo}, Values: []string{setting.DuplicationsText(all)},
@@ -65,6 +68,9 @@ func addDuplicationReply(c code.Code, hint string) *admin.DuplicationAddResponse
 	return &admin.DuplicationAddResponse{Err: base.ErrorCodeOf(c), Hint: &hint}
 }
 
+// addDuplication starts duplicating a table. The remote cluster's name must be a comma-separated
+// list of its meta servers, which are not contacted here. If the destination is already configured,
+// the reply is DupExist with the existing id.
 func (s *Service) addDuplication(ctx context.Context, q *admin.DuplicationAddRequest) (*admin.DuplicationAddResponse, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {
@@ -155,6 +161,8 @@ func modifyDuplicationReply(c code.Code, _ string) *admin.DuplicationModifyRespo
 	return &admin.DuplicationModifyResponse{Err: base.ErrorCodeOf(c)}
 }
 
+// modifyDuplication pauses, resumes or removes a duplication. A request to change the fail mode
+// succeeds but has no effect.
 func (s *Service) modifyDuplication(ctx context.Context, q *admin.DuplicationModifyRequest) (*admin.DuplicationModifyResponse, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {

@@ -69,6 +69,7 @@ func envCommand(q *admin.ConfigurationUpdateAppEnvRequest) (cmd *catalog.UpdateE
 	return cmd, "unknown operation"
 }
 
+// checkSet returns why a client may not set these settings on an existing table, or "" if it may.
 func checkSet(keys, values []string) string {
 	if len(keys) == 0 || len(keys) != len(values) {
 		return "as many values as keys are needed, and at least one"

@@ -26,7 +26,9 @@ func (s *Service) RegisterHTTP(h *obs.HTTP) {
 
 type row map[string]string
 
-// page serves one path: on the leader behind a read barrier, on others as a redirect there.
+// page wraps body in a handler that runs it on the leader after a read barrier; followers redirect
+// to the leader. body returns a value to send as JSON, an HTTP status, and an error text that is
+// sent instead of the value if it is not empty.
 func (s *Service) page(body func(state *catalog.State, r *http.Request) (any, int, string)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
@@ -45,6 +47,8 @@ func (s *Service) page(body func(state *catalog.State, r *http.Request) (any, in
 	})
 }
 
+// redirect sends the client to the leader, whose RPC port also serves HTTP. Status 307 makes the
+// client keep the method and body of a POST.
 func (s *Service) redirect(w http.ResponseWriter, r *http.Request) {
 	leader, self := s.leaderAddress()
 	if leader == "" || self {
@@ -139,10 +143,13 @@ func (s *Service) appsPage(state *catalog.State, r *http.Request) (any, int, str
 	return out, http.StatusOK, ""
 }
 
-// tableHealth counts shards: with all replicas, with a leader but fewer, without a leader; and those with replicas that hold other
-// records than others.
+// tableHealth counts the shards that have all their replicas (full), a leader but too few replicas
+// (partial), or no leader (dead). Independently of these, differing counts the shards whose
+// replicas disagree about their data.
 type tableHealth struct{ full, partial, dead, differing int }
 
+// health classifies the shards of t. Each counts weight times, which lets callers report partitions
+// instead of shards.
 func (s *Service) health(t *catalog.Table, weight func(*catalog.Shard) int) tableHealth {
 	var h tableHealth
 	for i := range t.Shards {

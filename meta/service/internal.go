@@ -58,7 +58,9 @@ func (s *Service) catalogReport() *arion.ReplicaReport {
 	return r
 }
 
-// listMetas answers a server that looks for its place among the metas, or that wonders whether it still has it.
+// listMetas returns all members of the meta group, including removed ones, so that a meta server
+// can find its replica id or learn of its removal. It reads the local catalog without a barrier and
+// so works without a leader.
 func (s *Service) listMetas(req *rpc.Request) {
 	r := &arion.MetaListResponse{Err: base.ErrorCodeOf(code.OK), Metas: []*arion.MetaPlace{}}
 	metas := s.o.Group.State().Metas()
@@ -78,7 +80,8 @@ func (s *Service) acceptSync(req *rpc.Request) {
 	s.background(req, func(ctx context.Context) frame.Message { return s.sync(ctx, q, came, req.Who().Cert()) })
 }
 
-// background answers from a goroutine of its own, or with busy in the frame: the peers of these RPCs are ours.
+// background runs answer on a new goroutine and sends its result. Unlike the admin RPCs, it reports
+// overload as a frame error.
 func (s *Service) background(req *rpc.Request, answer func(context.Context) frame.Message) {
 	if !s.begin() {
 		req.Fail(code.Busy)

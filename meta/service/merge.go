@@ -22,7 +22,8 @@ const (
 	youngPoll = 100 * time.Millisecond
 	// mergeTimeout bounds a merge: servers read their raft logs for it.
 	mergeTimeout = 2 * time.Minute
-	// mergeTries: the catalog changes every few seconds at most while nobody works on it.
+	// mergeTries bounds the attempts to commit a merge. An attempt fails if the catalog changes
+	// meanwhile, which in an idle cluster happens at most every few seconds.
 	mergeTries = 5
 )
 
@@ -63,8 +64,8 @@ func (s *Service) merge(_ context.Context, state *catalog.State, args []string) 
 	return "", errors.New("the catalog changes all the time: try again")
 }
 
-// mergeAsked is merge by order of an operator, who looks at the outcome at once. What was heard of the servers before was judged by
-// the former catalog, so they are heard anew.
+// mergeAsked serves catalog.merge. After a committed merge it resets the tracker, whose reports
+// were evaluated against the old catalog and would mislead an operator who checks the result.
 func (s *Service) mergeAsked(ctx context.Context, state *catalog.State, args []string) (string, error) {
 	text, err := s.merge(ctx, state, args)
 	if err == nil && len(args) > 0 && args[len(args)-1] == "yes" {
@@ -73,8 +74,9 @@ func (s *Service) mergeAsked(ctx context.Context, state *catalog.State, args []s
 	return text, err
 }
 
-// takeIn merges a server that was missing when the catalog was rebuilt, once it comes: the order was given then. Its next SYNC is
-// judged by the new catalog.
+// takeIn starts a background merge for a server that was missing when the catalog was rebuilt. No
+// confirmation is needed, since the operator ordered the rebuild. Only one such merge runs at a
+// time; a server that is skipped triggers it again with its next SYNC.
 func (s *Service) takeIn(state *catalog.State, e *arion.NodeEndpoint) {
 	if n := state.Node(e.NodeID); n == nil || !n.Missing || !s.merging.CompareAndSwap(false, true) {
 		return
@@ -143,6 +145,8 @@ func (s *Service) mergeOnce(ctx context.Context, from []*arion.HoldingsResponse,
 	return text + "\ndone", true, nil
 }
 
+// holdings asks the replica server at addr what it has on disk. It fails if the server belongs to
+// another cluster, by name or by id.
 func (s *Service) holdings(ctx context.Context, state *catalog.State, addr string) (*arion.HoldingsResponse, error) {
 	h := arion.NewHoldingsResponse()
 	if err := s.o.Caller.Call(ctx, addr, frame.RPCArionHoldings, arion.NewHoldingsRequest(), h); err != nil {

@@ -61,7 +61,8 @@ func (s *Service) metaList(ctx context.Context, state *catalog.State, _ []string
 	return lines(rows), nil
 }
 
-// idleMetas says of the voting meta servers that do not follow how they do not.
+// idleMetas probes the voting followers in parallel. It maps each replica id to a short description
+// of the problem, or to "" if the server is healthy.
 func (s *Service) idleMetas(ctx context.Context, state *catalog.State, leader uint64) map[uint64]string {
 	ctx, cancel := context.WithTimeout(ctx, presentTimeout)
 	defer cancel()
@@ -134,8 +135,9 @@ func (s *Service) metaRemove(ctx context.Context, state *catalog.State, args []s
 	return "", fmt.Errorf("no meta server has the address or replica id %q; meta.list shows them", args[0])
 }
 
-// checkMajorityWithout refuses a removal that could not be carried out. It would wait, and keep the dead servers from being
-// removed or replaced.
+// checkMajorityWithout refuses to remove a healthy meta server if the rest would lack a working
+// majority. Such a removal would stay pending, and since only one change is allowed at a time, it
+// would block the replacement of the dead servers.
 func (s *Service) checkMajorityWithout(ctx context.Context, state *catalog.State, leaving uint64) error {
 	leader, _ := s.o.Group.Leader()
 	idle := s.idleMetas(ctx, state, leader)

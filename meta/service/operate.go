@@ -85,6 +85,8 @@ func (s *Service) nodeResume(ctx context.Context, state *catalog.State, args []s
 	return s.setNodeState(ctx, state, args[0], catalog.NodeActive)
 }
 
+// setNodeState commits a node's new state and returns without waiting for anything to move. The
+// reconciler does the moving, and drainStatus reports its progress.
 func (s *Service) setNodeState(ctx context.Context, state *catalog.State, name string, to catalog.NodeState) (string, error) {
 	n, err := nodeNamed(state, name)
 	if err != nil {
@@ -146,7 +148,8 @@ func progress(n reconcile.NodeStatus) string {
 	return "moving"
 }
 
-// nodeRefused begins each line with the address.
+// nodeRefused lists the servers whose SYNC is rejected, and those that started with an empty
+// directory and wait in case the old disk returns. Each line begins with the address.
 func (s *Service) nodeRefused(_ context.Context, state *catalog.State, _ []string) (string, error) {
 	var rows [][]string
 	for _, r := range s.o.Tracker.Refusals() {
@@ -183,6 +186,8 @@ func (s *Service) nodeReplace(ctx context.Context, state *catalog.State, args []
 	return fmt.Sprintf("node %016x is given up, %s takes its place", old.ID, n.RPCAddress), nil
 }
 
+// nodeForget removes a refused server from the tracker, or else a dead node from the catalog. The
+// catalog refuses while the node is still assigned a replica.
 func (s *Service) nodeForget(ctx context.Context, state *catalog.State, args []string) (string, error) {
 	if len(args) != 1 {
 		return "", errArguments

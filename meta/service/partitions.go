@@ -30,8 +30,8 @@ func getCountReply(c code.Code, hint string) *admin.ConfigurationGetMaxReplicaCo
 	return &admin.ConfigurationGetMaxReplicaCountResponse{Err: base.ErrorCodeOf(c), HintMessage: hint}
 }
 
-// setReplicaCount changes how many replicas each shard of a table should have. The answer comes as soon as it is
-// decided; the shards follow one by one, and the env max_replica_count.update tells until when.
+// setReplicaCount changes the desired number of replicas per shard. It replies without waiting for
+// the reconciler to adjust the shards; the table carries catalog.CountEnv until that is done.
 func (s *Service) setReplicaCount(ctx context.Context, q *admin.ConfigurationSetMaxReplicaCountRequest) (*admin.ConfigurationSetMaxReplicaCountResponse, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {

@@ -52,6 +52,7 @@ func placeOf(provider, path string) (url string, err error) {
 	return "", invalidParameters("provider %q with path %q: there are %s, %s with BUCKET/PREFIX, and URLs as for backup create", provider, path, localProvider, s3Provider)
 }
 
+// providerOf translates a store URL back into a Pegasus provider and path; see placeOf.
 func providerOf(url string) (provider, path string) {
 	if path, ok := strings.CutPrefix(url, s3Prefix); ok {
 		return s3Provider, path
@@ -115,9 +116,9 @@ func startBackupReply(c code.Code, hint string) *admin.StartBackupAppResponse {
 	return &admin.StartBackupAppResponse{Err: base.ErrorCodeOf(c), HintMessage: hint}
 }
 
-// made are the backups of a plan, the oldest first: those that are whole, and the one that is
-// being made or has failed. A backup is being made until its plan says otherwise, even if the
-// manifest is there: so long the plan can neither be disabled nor begin another one.
+// made lists a plan's completed backups, oldest first, followed by the last attempt if it failed
+// and by the running one. A backup counts as running until the plan says otherwise, even if its
+// manifest exists, because until then the plan can neither be disabled nor start another.
 func (s *Service) made(ctx context.Context, p plan.Plan) (all []madeBackup, err error) {
 	at, err := s.o.Stores.Open(p.To)
 	if err != nil {
@@ -159,6 +160,8 @@ type madeBackup struct {
 	tables       []int32
 }
 
+// queryBackup lists the one-off backups of a table. Each startBackup overwrites the table's plan,
+// so only backups in the most recently used store are found.
 func (s *Service) queryBackup(ctx context.Context, q *admin.QueryBackupStatusRequest) (*admin.QueryBackupStatusResponse, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {
@@ -221,6 +224,8 @@ func namesOf(state *catalog.State, ids []int32) (names []string, err error) {
 	return names, nil
 }
 
+// addPolicy creates a repeating plan whose first backup runs at the given time of day. The request
+// names tables by id, but the plan stores their names.
 func (s *Service) addPolicy(ctx context.Context, q *admin.ConfigurationAddBackupPolicyRequest) (*admin.ConfigurationAddBackupPolicyResponse, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {
@@ -342,7 +347,8 @@ func (s *Service) modifyPolicy(ctx context.Context, q *admin.ConfigurationModify
 	return modifyPolicyReply(r.Code, r.Hint), nil
 }
 
-// modified passes over fields that will not do, as tools expect.
+// modified returns p with the changes that q asks for. Invalid fields are silently ignored, as
+// Pegasus tools expect.
 func (s *Service) modified(state *catalog.State, p plan.Plan, q *admin.ConfigurationModifyBackupPolicyRequest) plan.Plan {
 	if q.IsDisable != nil {
 		p.Paused = *q.IsDisable
@@ -378,8 +384,9 @@ func madeBy(id, name string) bool {
 	return id == plan.Plan{Name: name}.ID(time.UnixMilli(millisOf(id)))
 }
 
-// backupMeant is the backup of ours that a request names, or "". Of several that began in the same second it is that of the
-// policy, or without one that of the table.
+// backupMeant returns the id of the Arion backup that a restore request refers to, or "". Requests
+// identify a backup by its start time, which several plans may share. If q names a policy, only
+// that plan's backups match; otherwise the table's one-off plan is preferred.
 func backupMeant(ids []string, q *admin.ConfigurationRestoreRequest) (meant string) {
 	for _, id := range ids {
 		switch {
@@ -393,7 +400,8 @@ func backupMeant(ids []string, q *admin.ConfigurationRestoreRequest) (meant stri
 	return meant
 }
 
-// startRestore finds a backup of ours by the time when it began, or the folder that Pegasus makes.
+// startRestore creates a table from a backup without waiting for its data. If no Arion backup has
+// the requested start time, it looks for a Pegasus backup under CLUSTER/POLICY/TIMESTAMP.
 func (s *Service) startRestore(ctx context.Context, q *admin.ConfigurationRestoreRequest) (*admin.ConfigurationCreateAppResponse, error) {
 	url, err := placeOf(q.BackupProviderName, q.GetRestorePath())
 	if err != nil {
@@ -437,6 +445,8 @@ func (s *Service) startRestore(ctx context.Context, q *admin.ConfigurationRestor
 // partDone is how far a partition is that serves, per mille.
 const partDone = 1000
 
+// queryRestore reports no intermediate progress: all partitions are at 0 until the table is
+// available, and at partDone afterwards.
 func (s *Service) queryRestore(ctx context.Context, q *admin.ConfigurationQueryRestoreRequest) (*admin.ConfigurationQueryRestoreResponse, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {

@@ -56,7 +56,8 @@ func proposeReply(c code.Code, _ string) *admin.ConfigurationBalancerResponse {
 	return &admin.ConfigurationBalancerResponse{Err: base.ErrorCodeOf(c)}
 }
 
-// proposal is what a list of steps comes down to.
+// proposal is the net effect of a list of Pegasus balancer actions. The request names a partition,
+// but the effect is on the whole shard that stores it.
 type proposal struct {
 	s     *Service
 	state *catalog.State
@@ -122,6 +123,8 @@ func (p *proposal) step(a *admin.ConfigurationProposalAction) code.Code {
 	return code.OK
 }
 
+// carryOut executes the proposal. A membership change takes precedence: if there is one, lead and
+// resign are ignored.
 func (p *proposal) carryOut(ctx context.Context) (code.Code, error) {
 	switch {
 	case p.to != nil || p.from != nil:
@@ -154,7 +157,8 @@ func (p *proposal) changeMembers(ctx context.Context) (code.Code, error) {
 	return r.Code, err
 }
 
-// safe: without the replica, more than half of the others are at work.
+// safe reports whether a majority of the remaining voters would be working if the replica were
+// removed.
 func (p *proposal) safe(replicaID int64) bool {
 	others, working := 0, 0
 	for _, r := range p.view.Replicas {

@@ -106,8 +106,9 @@ func wanted(asked []int32, count int32) []int32 {
 	return out
 }
 
-// shardConfig describes where a shard is, as its partitions are: the leader in the newest term heard of, and the other replicas that
-// really exist and serve. Nothing is invented: no leader known is address 0.
+// shardConfig builds the routing entry that the partitions of a shard share. The primary is the
+// leader of the newest known term, or the zero address if there is none. Only serving replicas are
+// listed as secondaries.
 func (s *Service) shardConfig(state *catalog.State, t *catalog.Table, shard int32) *admin.PartitionConfiguration {
 	v := s.o.Tracker.Shard(t, shard)
 	p := &admin.PartitionConfiguration{
@@ -141,7 +142,8 @@ func (s *Service) addFollowers(p *admin.PartitionConfiguration, state *catalog.S
 	}
 }
 
-// noConfig is the reply without partitions, but for the leader's address in a referral.
+// noConfig builds the error reply to a routing query. For ERR_FORWARD_TO_OTHERS, the protocol
+// carries the meta leader's address as the primary of a single dummy partition.
 func (s *Service) noConfig(c code.Code, _ string) *admin.QueryCfgResponse {
 	r := &admin.QueryCfgResponse{Err: base.ErrorCodeOf(c), Partitions: []*admin.PartitionConfiguration{}}
 	if c == code.ForwardToOthers {

@@ -26,9 +26,12 @@ const failed = "failed: "
 
 var errYoung = errors.New("this meta server has just begun to lead and does not know all nodes yet: try again in some seconds")
 
-// recover forms shards anew that have lost their majority. Without `yes` it only tells what it would do and what that
-// may cost. It refuses wherever waiting could still save everything: a shard with a leader or a majority, or with a
-// missing replica whose node answers.
+// recover serves shard.recover, which restarts a shard that has lost its quorum as a new raft group
+// based on one surviving replica. Acknowledged writes that this replica lacks are lost, so without
+// `yes` it is a dry run.
+//
+// It leaves a shard alone if waiting could still save all data: if the shard has a leader or a
+// majority, or if the node of a missing replica answers.
 func (s *Service) recover(ctx context.Context, state *catalog.State, args []string) (string, error) {
 	if len(args) < 1 || len(args) > 2 || len(args) == 2 && args[1] != "yes" {
 		return "", errArguments
@@ -133,7 +136,8 @@ func (s *Service) answering(ctx context.Context, state *catalog.State) map[int64
 	return out
 }
 
-// passOver lets a shard go on behind an entry that nobody can read.
+// passOver orders the replicas of a shard to skip a log entry that none of them can read. The raft
+// group and all other entries are kept.
 func (s *Service) passOver(ctx context.Context, t *catalog.Table, index int32, entry int64, why string, really bool) (string, error) {
 	if !really {
 		return fmt.Sprintf("would go on behind entry %d, which then counts for nothing; all others stay: %s", entry, why), nil
@@ -156,8 +160,9 @@ func (s *Service) ask(ctx context.Context, n *catalog.Node) *arion.StatusRespons
 	return r
 }
 
-// termOf asks the node of a replica for the newest term that it knows. The terms of the new group count on from there, so a
-// report that anybody may have sent is not enough.
+// termOf asks a replica's node for its current term and adds the shard's TermBase. The terms of the
+// new group continue from this value, so it is fetched directly instead of being trusted from a
+// report.
 func (s *Service) termOf(ctx context.Context, state *catalog.State, table, index int32, replica catalog.Replica) (int64, error) {
 	n := state.Node(replica.NodeID)
 	if n == nil {
@@ -175,7 +180,9 @@ func (s *Service) termOf(ctx context.Context, state *catalog.State, table, index
 	return 0, fmt.Errorf("%s does not confirm that it holds replica %d", n.RPCAddress, replica.ID)
 }
 
-// recoverOne says what it did, or would do; an error says why that must not be.
+// recoverOne recovers one shard, or describes the recovery if really is false. An error means that
+// recovery is not allowed. An attempt that was allowed but went wrong returns a nil error and a
+// text with the prefix failed.
 func (s *Service) recoverOne(ctx context.Context, state *catalog.State, t *catalog.Table, index int32, v track.View, answering map[int64]bool, really bool) (string, error) {
 	if entry, why := v.Stopped(); entry != 0 {
 		return s.passOver(ctx, t, index, entry, why, really)
@@ -204,8 +211,9 @@ func (s *Service) recoverOne(ctx context.Context, state *catalog.State, t *catal
 	return "is formed anew from " + from, nil
 }
 
-// survivor chooses the replica that a shard goes on from, and describes the older copies that there are. An error says why
-// none may be chosen.
+// survivor chooses the most advanced replica to re-form a shard from. Replicas in directories
+// restored from an old copy are candidates too, but do not count towards a majority; copies
+// describes them for the operator. An error explains why the shard must not be re-formed now.
 func (s *Service) survivor(state *catalog.State, v track.View, answering map[int64]bool) (best track.Replica, copies []string, err error) {
 	there, voters := 0, 0
 	for _, r := range v.Replicas {
@@ -243,8 +251,9 @@ func unusable(r track.Replica) bool {
 	return empty || !r.NodeUp || r.Outdated || r.State == arion.ReplicaState_LOST || r.State == arion.ReplicaState_FAILED
 }
 
-// goesFurther compares what two replicas could go on from. Between two older copies raft's rule decides: the log with the later
-// term, then the longer one. A replica at work has applied only what counts.
+// goesFurther reports whether a is a better base for recovery than b. Two outdated copies are
+// compared like logs in a raft election, by last term and then by length. Otherwise the higher
+// index wins, and a tie goes to the replica that is not outdated.
 func goesFurther(a, b track.Replica) bool {
 	if a.Outdated && b.Outdated && a.LogTerm != b.LogTerm {
 		return a.LogTerm > b.LogTerm

@@ -20,7 +20,8 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// savedByPegasus finds a table of a backup of Apache Pegasus. It has no shards.
+// savedByPegasus describes a table of an Apache Pegasus backup, with its partition count rounded up
+// to a power of two. The result has no Shards, which is how callers tell it from an Arion backup.
 func (s *Service) savedByPegasus(ctx context.Context, from setting.Source) (*backup.Table, store.Store, error) {
 	at, err := store.Options{Dir: s.o.Stores.Dir}.Open(from.URL)
 	if err != nil {
@@ -60,7 +61,8 @@ func (s *Service) saved(ctx context.Context, from setting.Source) (*backup.Table
 	return t, at, nil
 }
 
-// restorable checks that the moment lies between the backup and what is archived.
+// restorable checks the target time of a point-in-time restore. Changes can only be replayed
+// forwards, so no saved shard may be newer than from.UntilMS, and the archive must reach that far.
 func restorable(ctx context.Context, at store.Store, t *backup.Table, from setting.Source) error {
 	if len(t.Shards) == 0 {
 		return fmt.Errorf("backup %s has no changes to go on with", from.Backup)
@@ -133,6 +135,8 @@ func (s *Service) restoreTable(ctx context.Context, _ *catalog.State, args []str
 	return strconv.Itoa(int(id)), err
 }
 
+// checkRestore is the dry run of restoreTable. It verifies the backup and the placement and returns
+// a plan.Preview as JSON.
 func (s *Service) checkRestore(ctx context.Context, state *catalog.State, args []string) (string, error) {
 	from, name, replicas, err := restoreArguments(args)
 	if err != nil {
@@ -170,7 +174,9 @@ func (s *Service) source(ctx context.Context, from setting.Source) (*backup.Tabl
 	return t, at, err
 }
 
-// restoreAs makes a table that begins with one of a backup. No replicas means as many as before.
+// restoreAs creates the table name from the saved table t, then restores its modules. If replicas
+// is 0, the saved count is used. The two steps are not atomic: the table may exist even if an error
+// is returned.
 func (s *Service) restoreAs(ctx context.Context, t *backup.Table, from setting.Source, name string, replicas int32) (id int32, err error) {
 	r, err := s.make(ctx, s.restoreCommand(t, from, name, replicas))
 	if err == nil && r.Code != code.OK {
@@ -203,6 +209,8 @@ func (s *Service) restoreCommand(t *backup.Table, from setting.Source, name stri
 	return c
 }
 
+// restores reports the progress of running restores. There is no separate job record: a restore is
+// a table that has the setting RestoredFrom and is still being created.
 func (s *Service) restores(_ context.Context, state *catalog.State, _ []string) (string, error) {
 	out := []plan.Restore{}
 	for _, t := range state.Tables() {

@@ -6,6 +6,11 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 )
 
+// registerTables registers the routing query and the RPCs that manage tables.
+//
+// Each entry in this file gives the RPC's name, its timeout, whether it writes, its handler, and
+// the constructor of its error reply (see method). The rights that an RPC requires are in
+// auth.Calls.
 func (s *Service) registerTables(mux *rpc.Mux) {
 	register(s, mux, method[admin.QueryCfgRequest, admin.QueryCfgResponse]{
 		frame.RPCQueryConfig, readTimeout, false, s.queryConfig, s.noConfig})
@@ -59,6 +64,8 @@ func (s *Service) registerSplit(mux *rpc.Mux) {
 		frame.RPCQueryPartitionSplit, readTimeout, false, s.querySplit, querySplitReply})
 }
 
+// registerBackups registers the backup RPCs. Those that access the backup store get the long
+// createTimeout, even if they only read.
 func (s *Service) registerBackups(mux *rpc.Mux) {
 	register(s, mux, method[admin.StartBackupAppRequest, admin.StartBackupAppResponse]{
 		frame.RPCStartBackupApp, createTimeout, true, s.startBackup, startBackupReply})

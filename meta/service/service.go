@@ -47,11 +47,18 @@ import (
 
 // Group is the catalog's raft group as the service needs it.
 type Group interface {
+	// State returns this server's copy of the catalog, which may be stale.
 	State() *catalog.State
+	// Changed returns a channel that is closed at the next change. Call it before reading the
+	// state, or a change in between is missed.
 	Changed() <-chan struct{}
 	IsLeader() bool
 	Leader() (replicaID, term uint64)
+	// Barrier returns a state that includes everything committed before the call. On a follower it
+	// returns raft.ErrNotLeader.
 	Barrier(ctx context.Context) (*catalog.State, error)
+	// Propose commits and applies c. A refusal by the catalog is in the Result, not in the error.
+	// After raft.ErrNotLeader nothing has changed; after a timeout c may still commit.
 	Propose(ctx context.Context, c catalog.Command) (catalog.Result, error)
 	Members() []uint64 // replica ids in the metas' group, as far as this server has applied its log
 	Removed() bool     // this server has no part in the group any more
@@ -82,8 +89,8 @@ type Options struct {
 	Now      func() time.Time // the time of day
 }
 
-// maxRunning requests are worked on at a time; beyond, the answer is busy. Most wait for the network or for a table to come
-// up, a goroutine each.
+// maxRunning bounds concurrent requests; further ones are answered with Busy. Most cost only a
+// goroutine that waits for the network or for a table to come up.
 const maxRunning = 4096
 
 // Service is safe for concurrent use. It keeps nothing durable, only caches and the count of

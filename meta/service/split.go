@@ -15,7 +15,9 @@ import (
 	"github.com/arionkv/arion/meta/reconcile"
 )
 
-// startSplit doubles a table's partition count, which moves nothing and is done at once.
+// startSplit serves Pegasus's partition split. Doubling the partition count changes only the
+// routing table, so it completes immediately. Data is divided by splitting shards instead; see
+// shardSplit.
 func (s *Service) startSplit(ctx context.Context, q *admin.StartPartitionSplitRequest) (*admin.StartPartitionSplitResponse, error) {
 	r, err := s.o.Group.Propose(ctx, &catalog.DoublePartitions{Name: q.AppName, Count: q.NewPartitionCount_})
 	if err != nil {
@@ -31,7 +33,8 @@ func startSplitReply(c code.Code, hint string) *admin.StartPartitionSplitRespons
 
 const notSplitting = "the table is not splitting: a new partition count is in force at once"
 
-// tableToSplit answers for a table that split requests are about.
+// tableToSplit returns the code and hint for a request about a running partition split. There never
+// is one, so even a healthy table gives InvalidState.
 func (s *Service) tableToSplit(ctx context.Context, name string) (code.Code, string, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {
@@ -139,6 +142,9 @@ func partitionsIn(t *catalog.Table, slots key.Slots) uint32 {
 	return (slots.To - slots.From) / (key.SlotCount / uint32(t.PartitionCount))
 }
 
+// shardState returns the state column of shard.list. "is to split" means that a split is requested
+// and can still be cancelled, "splits" that it is decided, and "begins" that the shard is the child
+// of an unfinished split.
 func (s *Service) shardState(t *catalog.Table, shard int32) string {
 	switch p := &t.Shards[shard]; {
 	case t.Unborn(shard):
@@ -156,6 +162,8 @@ func (s *Service) shardState(t *catalog.Table, shard int32) string {
 	return "serves"
 }
 
+// shardSplit records or cancels a request to split a shard, at a slot given in hexadecimal or by
+// default in the middle. The reconciler performs the split later.
 func (s *Service) shardSplit(ctx context.Context, state *catalog.State, args []string) (string, error) {
 	if len(args) < 1 || len(args) > 2 {
 		return "", errArguments
