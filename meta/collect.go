@@ -136,7 +136,8 @@ func askHoldings(ctx context.Context, pool *rpc.Pool, addrs []string) []*arion.H
 	return slices.DeleteFunc(answers, func(h *arion.HoldingsResponse) bool { return h == nil })
 }
 
-// knownTo are the addresses of the replica servers that one knows of.
+// knownTo returns the addresses of the replica servers that h mentions, directly or in its copy of
+// the catalog. There may be duplicates.
 func knownTo(h *arion.HoldingsResponse) []string {
 	var out []string
 	for _, n := range h.Nodes {

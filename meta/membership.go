@@ -54,7 +54,8 @@ func (s *Server) keepMembers(ctx context.Context) {
 	}
 }
 
-// askWhetherRemoved finds out whether nobody leads this server because the others go on without it.
+// askWhetherRemoved asks the other meta servers whether this one was removed. To a member that
+// missed its own removal, the group merely appears to have no leader.
 func (s *Server) askWhetherRemoved(ctx context.Context, state *catalog.State) {
 	if by := s.removedSays(ctx, s.replicaID, allMetas(s.cfg, state)); by != "" {
 		s.group.NoteRemoved()
@@ -73,7 +74,9 @@ func allMetas(cfg *config.Config, state *catalog.State) []string {
 	return addrs
 }
 
-// learnMetas enters the addresses of meta servers that the settings may not know.
+// learnMetas passes the cluster id and the members' addresses from the catalog to the raft
+// transport, since members added later need not be in the configuration. known caches the addresses
+// already passed on.
 func (s *Server) learnMetas(state *catalog.State, known map[uint64]string) {
 	s.raft.SetCluster(state.Settings.ClusterID)
 	for id, m := range state.LiveMetas() {

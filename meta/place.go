@@ -42,6 +42,8 @@ const (
 	placePause = time.Second
 )
 
+// readPlace reads meta.json from dir. Only an error that matches fs.ErrNotExist means a first
+// start; a damaged file must not be treated as one.
 func readPlace(dir string) (place, error) {
 	raw, err := os.ReadFile(filepath.Join(dir, placeFile))
 	if err != nil {
@@ -85,7 +87,9 @@ func (p place) write(dir string) error {
 	return durable.ReplaceFile(filepath.Join(dir, placeFile), append(raw, '\n'))
 }
 
-// findPlace tells this server's place, and records it before raft starts in it.
+// findPlace determines this server's replica id. After a restart it comes from meta.json. At the
+// first start it comes from the running group if meta.join is set, and otherwise from the position
+// in meta.servers; it is written to disk before raft uses it.
 func (s *Server) findPlace(ctx context.Context) (place, error) {
 	p, err := readPlace(s.cfg.Node.Dir)
 	if err == nil {

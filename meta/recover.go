@@ -38,12 +38,13 @@ const (
 	electionsToWait = 6
 )
 
-// Recover forms the metas' group anew from this stopped server alone, when the majority of its members is lost for good. The
-// catalog stays, as far as this server had applied it. Without confirm it only tells what would be done.
+// Recover turns this stopped meta server into a new single-member group after the majority has been
+// lost for good. It keeps the catalog as far as this server had applied it, merged with what the
+// replica servers know. Without confirm it is a dry run.
 //
-// The new group has a log of its own, in a directory beside the old one, and begins with the catalog in one command; the
-// survivor has a new replica id in it. Naming that directory in meta.json is the step that counts: a crash before it leaves
-// everything as it was. Former members that return hear from the survivor that they were removed.
+// The new group has its own raft directory beside the old one, and the survivor has a new replica
+// id. Naming that directory in meta.json is the commit point: a crash before it changes nothing.
+// Former members that return learn from the survivor that they were removed.
 func Recover(ctx context.Context, cfg *config.Config, deps Deps, confirm bool) (Survivor, error) {
 	p, err := readPlace(cfg.Node.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -121,7 +122,9 @@ func (s *Survivor) merge(cfg *config.Config, known *catalog.State, from []*arion
 	s.State, s.Notes = r.State, append(notes, r.Notes...)
 }
 
-// lastCatalog opens the server's replica of the old group and reads the catalog when the log is replayed.
+// lastCatalog opens the server's replica of the old group and reads the catalog when the log is
+// replayed. Replay counts as finished when the applied index has stood still for several election
+// timeouts. If a leader appears in that time, the group still has a quorum and recovery is refused.
 func lastCatalog(ctx context.Context, cfg *config.Config, deps Deps, p place) (_ *catalog.State, err error) {
 	n, err := node.New(cfg, deps)
 	if err != nil {
@@ -160,8 +163,9 @@ func lastCatalog(ctx context.Context, cfg *config.Config, deps Deps, p place) (_
 	return group.State(), nil
 }
 
-// noneAnswers refuses while another meta server runs: together they may be a majority, or it may know more. One that was put
-// out of the group, as an older copy for instance, does not count.
+// noneAnswers returns an error if another meta server is serving the catalog: the two might form a
+// majority, or the other might have a longer log. It cannot detect a server behind a network
+// partition.
 func noneAnswers(ctx context.Context, trust node.Trust, addrs []string) error {
 	pool := trust.Pool()
 	defer pool.Close()
@@ -181,7 +185,8 @@ func noneAnswers(ctx context.Context, trust node.Trust, addrs []string) error {
 	return nil
 }
 
-// unheardOf is a replica id that no former meta server had, where nobody knows which they had.
+// unheardOf is the replica id used when the former members' ids are unknown. Ids are handed out
+// from 1, so this one is unlikely to have been used.
 const unheardOf = 1000
 
 // reform creates a single-member group that holds s.State, under an unused replica id and in a new

@@ -35,10 +35,11 @@ func askMetas[T any](ctx context.Context, trust node.Trust, addrs []string, self
 	return answers
 }
 
-// refuseWiped refuses to start with an empty raft log in a place of the group that another node id held before: that was
-// this server with its directory. Its votes and acknowledgements are gone with it, and speaking under the same replica id
-// again could undo what the group has promised. At the first start of a cluster nobody remembers anything, and whoever
-// cannot be reached cannot object.
+// refuseWiped keeps a server with an empty raft log from taking a replica id that its peers know
+// under another node id. Such a server has lost its directory and with it its votes and
+// acknowledged entries, so it could vote twice in a term or let committed entries be overwritten.
+//
+// The check is best effort. Unreachable peers cannot object, or a new cluster could never start.
 func (s *Server) refuseWiped(replicaID uint64) error {
 	if s.raft.HasReplica(metaraft.ShardID, replicaID) || len(s.cfg.Meta.Servers) == 1 {
 		return nil
@@ -73,8 +74,8 @@ const (
 	formPoll    = 50 * time.Millisecond
 )
 
-// stranger is the answer of a running group without the place that was asked for. A server that took the place all the same
-// could form a second group, with others like it.
+// stranger is what holder returns if the peer's group has no member with the requested replica id.
+// Servers that started regardless could together form a second group.
 const stranger = -1
 
 // holder asks a meta server which node holds a place in the group; 0: it does not know or does not answer.

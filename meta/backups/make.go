@@ -33,7 +33,12 @@ const (
 	tryPause = 5 * time.Second
 )
 
-// make makes the backup of a plan.
+// make runs one backup of plan p, a table at a time. Shards are copied independently, so the result
+// is not a snapshot of a single instant. Tables that have disappeared are noted in r.missing and
+// fail the backup only if none is left.
+//
+// The manifest is written last, after checking that its files are in the store. Until then nothing
+// refers to the new files, so k.sweeping is held to keep garbage collection away.
 func (k *Keeper) make(ctx context.Context, p plan.Plan, r *run) (*backup.Manifest, error) {
 	k.sweeping.RLock()
 	defer k.sweeping.RUnlock()
@@ -114,7 +119,8 @@ func (k *Keeper) homes(ctx context.Context, at store.Store) map[home]string {
 	return out
 }
 
-// homesFrom is in how many backups shards are looked for: plans may take turns.
+// homesFrom is how many recent backups homes reads. The last one is not enough, because plans for
+// different tables may share a store.
 const homesFrom = 8
 
 // table copies all shards of a table, also those that splits make meanwhile.
@@ -162,8 +168,9 @@ func (k *Keeper) table(ctx context.Context, p plan.Plan, r *run, t *backup.Table
 	}
 }
 
-// covered orders the shards and checks that no slot is missing. One that two shards had, each
-// at its time, is the later one's: a split gave it away in between.
+// covered sorts the saved shards and checks that they cover all slots. A parent saved before a
+// split overlaps the child saved after it; the parent's range is then trimmed, since the child has
+// the newer data.
 func covered(t *backup.Table) error {
 	slices.SortFunc(t.Shards, func(a, b backup.Shard) int { return int(a.Slots.From) - int(b.Slots.From) })
 	next := uint32(0)
@@ -223,8 +230,10 @@ func (k *Keeper) shard(ctx context.Context, p plan.Plan, r *run, t *backup.Table
 	return nil, last
 }
 
-// choose picks, of the replicas that have failed least, the one that was copied last time, else one that follows: the leader
-// has more to do. It gives the index of the log that the copy must have.
+// choose picks the node to copy a shard from. Among those with the fewest failures it prefers
+// before, which keeps the backup incremental, and then a follower. It also returns the log index,
+// obtained from the leader, that the copy must include, so that a lagging follower does not produce
+// a stale backup.
 func (k *Keeper) choose(ctx context.Context, table, number int32, before string, failures map[string]int) (node string, index int64, err error) {
 	state := k.o.Group.State()
 	t := state.Table(table)
@@ -260,7 +269,9 @@ func (k *Keeper) serving(state *catalog.State, t *catalog.Table, shard int32) (a
 	return all, leader
 }
 
-// copied asks a node until it has copied the shard.
+// copied starts a shard's upload on node and polls by repeating the request until the reply carries
+// the shard's manifest. It gives up at once on an error reply, and after four unanswered calls in a
+// row.
 func (k *Keeper) copied(ctx context.Context, r *run, node string, q *arion.BackupRequest) (*backup.Shard, error) {
 	told := arion.BackupResponse{}
 	failures := 0
@@ -301,8 +312,8 @@ func (k *Keeper) told(r *run, before, now *arion.BackupResponse) {
 	*before = *now
 }
 
-// ask gives the answer of a node. With an answer an error is what it says; without, there was
-// none.
+// ask sends one backup request. An error with a non-nil response was reported by the node; with a
+// nil response, the call itself failed.
 func (k *Keeper) ask(ctx context.Context, node string, q *arion.BackupRequest) (*arion.BackupResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -318,9 +329,9 @@ func (k *Keeper) ask(ctx context.Context, node string, q *arion.BackupRequest) (
 
 const probeDir = "probe/"
 
-// Check opens a place for backups, makes it this cluster's, and has each node read what this
-// server has put there: local directories that happen to have the same name would each get a
-// part, and nobody would notice before a restore.
+// Check opens a backup store, claims it for this cluster, and probes that the live nodes see the
+// same storage. Otherwise a path that is not a shared mount would scatter a backup over the nodes'
+// local disks.
 func (k *Keeper) Check(ctx context.Context, url string) (store.Store, error) {
 	at, err := k.o.Stores.Open(url)
 	if err != nil {

@@ -12,6 +12,9 @@ import (
 	"github.com/arionkv/arion/meta/reconcile"
 )
 
+// nodes records the events for commands about servers. Like shards, tables and settings, it ignores
+// all other commands. d.state is the catalog before c is applied, so old values and removed objects
+// can still be looked up.
 func (d *describer) nodes(c catalog.Command) {
 	switch c := c.(type) {
 	case *catalog.RegisterNode:
@@ -152,7 +155,8 @@ func (d *describer) settings(c catalog.Command) {
 	}
 }
 
-// envs tries the command out, and so tells only of what really changes.
+// envs records an event for each setting that c really changes. It finds them by applying c and
+// discarding the result, which is safe because states are immutable.
 func (d *describer) envs(c *catalog.UpdateEnvs) {
 	t := d.state.TableNamed(c.Name)
 	if t == nil {

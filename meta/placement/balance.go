@@ -44,8 +44,9 @@ func Replicas(p Picture, limit int) []Move {
 	return b.moves
 }
 
-// balancer is a picture that planned steps are carried out on. Making it takes one pass over the shards; a step only looks at
-// the nodes, and at the shards of a few of them.
+// balancer simulates moves on a copy of a Picture, so that each move takes the earlier ones into
+// account. Building it takes one pass over the shards; a move then examines only the nodes and the
+// shards of a few of them.
 type balancer struct {
 	nodes   map[int64]*member
 	order   []*member // all of them, as the last step has sorted them
@@ -149,7 +150,9 @@ func (b *balancer) inZone(q *Shard, zone int, except int64) int {
 	return n
 }
 
-// evenReplicas moves a replica from a node with many to one with at least two fewer, without making any zone worse.
+// evenReplicas moves a replica from a node with many to one with at least two fewer, without making
+// any zone worse. With a difference of one, the move would only swap the two counts and balancing
+// would never end. It returns false if no move is possible.
 func (b *balancer) evenReplicas() bool {
 	nodes := b.sortBy((*member).replicas)
 	for _, from := range nodes {

@@ -20,7 +20,8 @@ type Membership struct {
 	NonVoting map[uint64]bool
 }
 
-// Membership asks raft, which takes a quorum. Only the leader does.
+// Membership returns the committed membership. It is a linearizable read and needs a quorum;
+// Members is the local alternative.
 func (g *Group) Membership(ctx context.Context) (Membership, error) {
 	m, err := g.host.NodeHost().SyncGetShardMembership(ctx, ShardID)
 	if err != nil {
@@ -88,6 +89,8 @@ func (g *Group) Transfer(to uint64) error {
 // Removed reports whether this server was taken out of the group.
 func (g *Group) Removed() bool { return g.removed.Load() }
 
+// change submits a membership change and waits for its result. dragonboat.ErrRejected means that it
+// was not applied. If ctx ends first, it may still take effect.
 func (g *Group) change(ctx context.Context, ask func(*dragonboat.NodeHost) (*dragonboat.RequestState, error)) error {
 	rs, err := ask(g.host.NodeHost())
 	if err != nil {

@@ -75,7 +75,9 @@ func (m *merger) held() map[int64]int {
 	return count
 }
 
-// forget leaves servers out that were only heard of and hold nothing: they were forgotten, or come again.
+// forget removes nodes that the merge added only because another server mentioned them and that
+// hold no replica. An operator may have removed them on purpose; if they still run, they register
+// again.
 func (m *merger) forget() {
 	held := m.held()
 	for id := range m.d.Nodes {

@@ -11,8 +11,9 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// raft gives each shard the members that its group committed last, whoever has a directory. Members that the group took
-// out are gone for ever; what the catalog knows and the group does not is left to the reconciler, which hears from the leader.
+// raft corrects each shard's replicas with the latest raft membership found on any server's disk.
+// When merging into a live catalog, it touches only shards that the merge has learned about.
+// Replicas that the catalog has and raft does not mention are left to the reconciler.
 func (m *merger) raft() {
 	for _, t := range m.tables() {
 		for i := range t.Shards {
@@ -25,6 +26,9 @@ func (m *merger) raft() {
 	}
 }
 
+// membersOf merges the raft membership in held with p.Replicas and returns the result. It also
+// records held's removals in p. A removal known to either side wins, since replica ids are never
+// reused.
 func membersOf(p *catalog.Shard, held *arion.HeldReplica) []catalog.Replica {
 	for _, id := range held.Removed {
 		p.Remove(id)
@@ -44,7 +48,9 @@ func membersOf(p *catalog.Shard, held *arion.HeldReplica) []catalog.Replica {
 	return out
 }
 
-// settle makes the tables whole: states that nobody works on any more, splits, ids above all that were seen.
+// settle restores the catalog's invariants after a merge: shards cover all slots, and the next
+// table and replica ids exceed all that were seen. If the catalog was lost, ids skip a further
+// idGap, because unreachable servers may hold higher ones.
 func (m *merger) settle() {
 	gap := int64(0)
 	if m.o.Lost {
@@ -135,7 +141,8 @@ func settleSlots(t *catalog.Table) {
 	}
 }
 
-// addUnheld puts a shard that nobody reached knows of in a number that is free.
+// addUnheld adds a placeholder shard for slots that no reachable server accounts for, at the first
+// unused shard number.
 func addUnheld(t *catalog.Table, slots key.Slots) {
 	at := slices.IndexFunc(t.Shards, func(s catalog.Shard) bool { return !s.Slots.Valid() })
 	if at < 0 {
@@ -145,7 +152,9 @@ func addUnheld(t *catalog.Table, slots key.Slots) {
 	t.Shards[at].Slots, t.Shards[at].MadeEnd = slots, slots.To
 }
 
-// settleSplit finds out whether a split is still under way. A shard whose child has begun is past the point of return.
+// settleSplit makes p's split fields agree with the merged slot ranges. If p still owns the split
+// point, the split is pending and stays. If a child begins exactly there, p is linked to it.
+// Otherwise the fields are stale and are cleared.
 func settleSplit(t *catalog.Table, p *catalog.Shard) {
 	if p.SplitAt == 0 || p.Slots.From < p.SplitAt && p.SplitAt < p.Slots.To {
 		return

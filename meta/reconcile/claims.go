@@ -13,7 +13,8 @@ import (
 // Gossip and incoming reports are not trusted to establish who leads a shard. The functions here
 // verify them by calling the node at the address that the catalog has for it.
 
-// learn asks the nodes of which gossip has news. It is as fast as taking gossip at its word, but for one call.
+// learn fetches, in the background, the reports of each node about which gossip has news. Compared
+// with trusting gossip, this delays a routing update by one round trip.
 func (l *Loop) learn(ctx context.Context, s *catalog.State, now time.Time) {
 	for _, n := range s.Nodes() {
 		if n.State == catalog.NodeReplaced || !l.o.Tracker.Rumoured(n.ID) {
@@ -54,6 +55,8 @@ func (l *Loop) confirm(ctx context.Context, claims []catalog.LeaderEvent, s *cat
 	})
 }
 
+// confirmedBy returns the claims that the claimed leaders confirm. It calls each node once, in
+// parallel; claims about a node that does not answer are dropped.
 func (l *Loop) confirmedBy(ctx context.Context, claims []catalog.LeaderEvent, s *catalog.State) []catalog.LeaderEvent {
 	byNode := map[int64][]catalog.LeaderEvent{}
 	for _, c := range claims {
@@ -76,7 +79,8 @@ func (l *Loop) confirmedBy(ctx context.Context, claims []catalog.LeaderEvent, s 
 	return events
 }
 
-// agreed is what the leaders' node says about the claims: who leads there, and in which term. That counts, whatever was claimed.
+// agreed returns an event for each claimed replica that reports itself as leader, if that is news
+// to the catalog. The term is taken from the report, not from the claim.
 func agreed(claims []catalog.LeaderEvent, reports []*arion.ReplicaReport, s *catalog.State) []catalog.LeaderEvent {
 	claimed := map[catalog.LeaderEvent]bool{}
 	for _, c := range claims {

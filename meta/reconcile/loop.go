@@ -16,6 +16,9 @@ import (
 	"github.com/arionkv/arion/meta/track"
 )
 
+// Timing of the loop. Each constant named …Again is the minimum interval between two calls of one
+// kind for the same node or shard. Every round plans a call again until its effect is visible, so
+// these also set the rate of retries.
 const (
 	interval       = 500 * time.Millisecond // between rounds when nothing happens
 	restInterval   = 5 * time.Millisecond   // between rounds when much happens: reports come in bursts
@@ -240,8 +243,9 @@ func (l *Loop) act(ctx context.Context, plan Plan, s *catalog.State, now time.Ti
 	}
 }
 
-// remember dates the tables in creation by this leader's own clock: another leader's may differ, and a creation must not
-// be given up because clocks disagree.
+// remember tracks the progress of tables that are being created. It uses this leader's clock rather
+// than the creation time in the catalog, so that clock skew between meta servers cannot get a table
+// abandoned.
 func (l *Loop) remember(s *catalog.State, now time.Time) {
 	for _, t := range s.Tables() {
 		if t.Status != catalog.StatusCreating {
@@ -266,6 +270,8 @@ func (l *Loop) remember(s *catalog.State, now time.Time) {
 	}
 }
 
+// propose commits c and only logs a failure. If the command is still needed, a later round derives
+// it again from the state.
 func (l *Loop) propose(ctx context.Context, c catalog.Command) {
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
@@ -346,6 +352,8 @@ func (l *Loop) move(ctx context.Context, m Move, now time.Time) {
 	})
 }
 
+// call makes an RPC to n and only logs a failure. Callers that need the outcome check whether
+// result was filled in.
 func (l *Loop) call(ctx context.Context, n *catalog.Node, name string, timeout time.Duration, arg, result frame.Message) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

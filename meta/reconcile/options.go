@@ -26,7 +26,9 @@ func DefaultKnobs(repairDelay time.Duration) Knobs {
 	return Knobs{RepairDelay: repairDelay, CopiesPerNode: 4, ShardSize: 16 << 30, ShardWrites: 10000}
 }
 
-// Option is one such setting by its name.
+// Option describes one cluster setting. The catalog stores every setting as a non-negative int64;
+// parse and text convert that from and to what operators type, and use and value write and read the
+// matching field of Knobs.
 type Option struct {
 	Name, Help string
 	parse      func(string) (int64, error)
@@ -161,7 +163,8 @@ func (o Option) Text(k Knobs) string { return o.text(o.value(k)) }
 // is the effective limit.
 const fewestCopies = 16
 
-// With gives the knobs in force under the catalog's options.
+// With returns k with the catalog's overrides applied and the automatic limits computed from the
+// size of the cluster. Overrides that this build does not know are ignored.
 func (k Knobs) With(s *catalog.State) Knobs {
 	for name, v := range s.Settings.Options {
 		if o, known := options[name]; known {
@@ -169,7 +172,8 @@ func (k Knobs) With(s *catalog.State) Knobs {
 		}
 	}
 	if k.Copies == 0 {
-		// Each has a node that gives and one that takes, and most should do neither.
+		// A copy occupies two nodes, so in a large cluster this leaves at least half of them
+		// undisturbed.
 		k.Copies = max(fewestCopies, len(s.Nodes())/4)
 	}
 	if k.BalanceMoves == 0 {

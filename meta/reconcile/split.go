@@ -12,20 +12,22 @@ import (
 )
 
 const (
-	// maxCuts shards split at a time, in all tables: each is without a part of its records for an election, and opens engines on all
-	// of its nodes.
+	// maxCuts limits concurrent splits across all tables. Each makes the child's records
+	// unavailable until it has elected a leader, and opens a database on each of its nodes.
 	maxCuts = 4
 	// wholeWait is how long a shard waits for its missing replicas before it splits without them. Their part of the child is then
 	// copied to them.
 	wholeWait = 30 * time.Second
-	// baseWait is the same for bases, once the leader has applied the split: followers are some milliseconds behind, and the child's
-	// records are refused meanwhile.
+	// baseWait is how long to wait for the remaining bases if a majority has one, counted from when
+	// the leader is seen to have applied the split. It is short because the child's records are
+	// unavailable meanwhile.
 	baseWait = 1500 * time.Millisecond
-	// retryWait is how long too few bases are waited for before they are made again.
+	// retryWait is how long to wait for a majority of bases before starting a new attempt.
 	retryWait = 10 * time.Second
 )
 
-// splitStage is what a shard waits for.
+// splitStage identifies a waiting period within a split. A change of any field starts a new timer;
+// see Loop.waited.
 type splitStage struct {
 	at      uint32
 	attempt int32
@@ -74,7 +76,13 @@ func (l *Loop) tellSplit(c catalog.Command, r catalog.Result) {
 	}
 }
 
-// split drives every split to its next step, from what the catalog and the reports say now.
+// split plans the next step of every split. A split takes four catalog commands. SplitShard records
+// the request. CutShard has the parent put a split entry in its log, at which each replica saves a
+// base, the data that its replica of the child starts from. SpawnChild creates the child on the
+// nodes that have a base. ChildReady ends the split once the child has a leader.
+//
+// A shard that has outgrown its limits is split automatically, but only while its table has no
+// other split pending.
 func (p *Plan) split(s *catalog.State, tables []*catalog.Table, v View, in Input) {
 	cuts := 0
 	for _, t := range tables {
@@ -133,7 +141,9 @@ func cuttable(t *catalog.Table, shard int32, v View, in Input) bool {
 	return follow == len(w.Replicas) && follow >= int(t.ReplicaCount) || waited && 2*follow > len(w.Replicas)
 }
 
-// goOnSplitting takes a shard that is cut further: to a child, and to one that serves.
+// goOnSplitting advances a split after CutShard. The child is spawned as soon as all voters have a
+// base, or after baseWait if a majority has. Without a majority, the cut is repeated after
+// retryWait.
 func (p *Plan) goOnSplitting(t *catalog.Table, shard int32, v View, in Input) {
 	parent := &t.Shards[shard]
 	if parent.Child != 0 {
@@ -189,8 +199,8 @@ func hasBase(parent *catalog.Shard, r track.Replica) bool {
 	return hasSplit(parent, r) && r.BaseReady && r.NodeUp && r.State == arion.ReplicaState_SERVING
 }
 
-// held: the membership of a shard stays as it is from the cut until its child serves, since its directories hold what the child
-// begins with.
+// held reports whether a split has frozen the shard's membership. From the cut until the child
+// serves, the parent's replicas hold the child's initial data and must not be removed.
 func (q *shardView) held() bool { return q.p.Cut() }
 
 // orderSplit adds to an assignment what a node has to know about the slots and splits of the shard.

@@ -48,7 +48,7 @@ func Nodes(s *catalog.State, v View) []NodeStatus {
 	return out
 }
 
-// hasSuccessor: another replica could lead the shard.
+// hasSuccessor reports whether the shard has another settled replica on a node that may lead.
 func (pic *picture) hasSuccessor(q *shardView) bool {
 	for _, r := range q.Replicas {
 		if n := pic.nodes[r.NodeID]; r.ID != q.Leader.ID && r.Settled() && n != nil && n.leads() {
@@ -58,7 +58,9 @@ func (pic *picture) hasSuccessor(q *shardView) bool {
 	return false
 }
 
-// hasRoom: some node could take another replica of the shard, were it not busy.
+// hasRoom reports whether some node could take a further replica of the shard, ignoring the limits
+// on concurrent copies. A shard whose membership is changing also counts, so that a drain is not
+// reported as stuck while it uses the last free node.
 func (pic *picture) hasRoom(q *shardView) bool {
 	for id, n := range pic.nodes {
 		if _, holds := q.p.On(id); !holds && n.leads() && !n.full {
@@ -75,7 +77,8 @@ type Trouble struct {
 	Text           string
 }
 
-// Troubles surveys all tables but those that are being made.
+// Troubles lists the unhealthy shards of all tables that have finished creation, dropped ones
+// included. It works on a picture of its own and may run concurrently with the loop.
 func Troubles(s *catalog.State, v View, k Knobs, nowUnixSec int64) []Trouble {
 	pic := newPicture(s, v, Input{Knobs: k, NowUnixSec: nowUnixSec})
 	var out []Trouble
@@ -93,6 +96,7 @@ func Troubles(s *catalog.State, v View, k Knobs, nowUnixSec int64) []Trouble {
 	return out
 }
 
+// trouble describes the most important problem of a shard, or returns "" if it is healthy.
 func (pic *picture) trouble(q *shardView, k Knobs, now int64) string {
 	if !q.LeaderUp {
 		return pic.leaderless(q)

@@ -39,7 +39,9 @@ func (l *Loop) tellAway(c *catalog.NoteAway) {
 	log.Warn("replica server is silent; its replicas are rebuilt elsewhere if it stays away")
 }
 
-// change carries out one step of a membership change, and records it when it is done and there is something to record.
+// change sends one step of a membership change to a node, in the background, and on success
+// proposes c.Done if there is one. Raft thus changes before the catalog records it; if the reply is
+// lost, later reports show what happened.
 func (l *Loop) change(ctx context.Context, c Change, now time.Time) {
 	l.changes.start(ctx, shardID{c.TableID, c.Shard}, now, func(ctx context.Context) {
 		answer := arion.NewChangeMemberResponse()
@@ -58,7 +60,8 @@ func (l *Loop) change(ctx context.Context, c Change, now time.Time) {
 	})
 }
 
-// ask finds out whether a silent node is dead. Only one that does not answer under its own id is.
+// ask probes a silent node in the background and marks it dead unless it answers with its own id. A
+// node that runs but cannot deliver its reports therefore keeps its replicas.
 func (l *Loop) ask(ctx context.Context, n *catalog.Node, now time.Time) {
 	l.asks.start(ctx, n.ID, now, func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, askTimeout)
@@ -91,8 +94,10 @@ func (l *Loop) confirmedDead(now time.Time) map[int64]bool {
 	return out
 }
 
-// caughtUp judges a new replica in rounds: it has to reach what the leader had at the start of the round, and is close
-// enough once a round was short. That ends under any load that the replica can follow at all.
+// caughtUp reports whether a new replica is close enough to the leader to get a vote. Under
+// constant writes it may never be exactly level, so progress is measured in rounds. A round ends
+// when the replica reaches the index that the leader had at its start, and one that takes at most
+// roundGoal is good enough.
 func (l *Loop) caughtUp(q *shardView, r track.Replica, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -18,7 +18,8 @@ import (
 
 const (
 	tableType = "pegasus" // app_type, the same for every table
-	// maxLostTables is how many more tables than this catalog a lost one is taken to have made.
+	// maxLostTables bounds how far a table id reported by a node may push the next id ahead; see
+	// CreateTable.Above.
 	maxLostTables = 1 << 16
 )
 
@@ -55,7 +56,8 @@ func (s *Service) make(ctx context.Context, c *catalog.CreateTable) (r catalog.R
 	return s.submit(ctx, c)
 }
 
-// created answers with what came of a create, of this request or of an equal one before it.
+// created turns the result of CreateTable into a reply, waiting until the table is available. A
+// timeout here does not cancel the creation.
 func (s *Service) created(ctx context.Context, r catalog.Result) (*admin.ConfigurationCreateAppResponse, error) {
 	if r.Code != code.OK {
 		return createFailure(r.Code, r.Hint), nil
@@ -66,8 +68,9 @@ func (s *Service) created(ctx context.Context, r catalog.Result) (*admin.Configu
 	return createReply(code.OK, r.TableID), nil
 }
 
-// place plans over the live nodes. A server that has just begun to lead waits for nodes it has not heard of yet: "too few
-// nodes" is an answer that clients take for final.
+// place chooses the nodes for each shard of a new table. It prefers nodes that answer a probe, and
+// falls back to all that count as alive. A newly elected leader that finds too few nodes waits for
+// more to report, because clients do not retry after that error.
 func (s *Service) place(ctx context.Context, c *catalog.CreateTable) ([][]int64, error) {
 	for {
 		changed := s.o.Tracker.Changed()
@@ -92,8 +95,8 @@ func (s *Service) place(ctx context.Context, c *catalog.CreateTable) ([][]int64,
 // presentTimeout bounds the question to nodes whether they are there. One that hangs holds a new table up for so long.
 const presentTimeout = 500 * time.Millisecond
 
-// present asks nodes that may get replicas whether they are there. One that has just died counts as alive for some seconds, and a
-// table with its only replica there would never come up.
+// present returns those of nodes that answer a probe. The tracker takes some seconds to notice a
+// crash, and a table with its only replica on a dead node would never become available.
 func (s *Service) present(ctx context.Context, state *catalog.State, nodes []placement.Node) []placement.Node {
 	ctx, cancel := context.WithTimeout(ctx, presentTimeout)
 	defer cancel()
@@ -130,7 +133,8 @@ func (s *Service) shardsFor(state *catalog.State, c *catalog.CreateTable) int {
 	return shards
 }
 
-// maxFirstShards is where shards that nobody asked for stop to pay: a table may be small.
+// maxFirstShards caps the default number of shards. Each costs a raft group and a database per
+// replica, which is wasted if the table stays small.
 const maxFirstShards = 64
 
 // createCommand validates a request's options and translates it. Placement is left for
@@ -225,8 +229,8 @@ func (s *Service) dropTable(ctx context.Context, q *admin.ConfigurationDropAppRe
 			cmd.ReserveSec = *o.ReserveSeconds
 		}
 	}
-	// Clients that wait for a second ask the other meta servers, too. All that ask while a table is
-	// dropped are told the same.
+	// Some clients repeat a request on the other meta servers after a second. Concurrent drops of
+	// one name share a result, so that the repetition does not fail with "no such table".
 	c, err, _ := s.drops.Do(cmd.Name, func() (any, error) {
 		r, err := s.o.Group.Propose(ctx, cmd)
 		if err == nil {

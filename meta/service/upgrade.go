@@ -49,7 +49,8 @@ func (s *Service) metaBuild(ctx context.Context, address string) build {
 	return build{address, "meta", r.Node.Version, r.Node.ReleaseLevel, true}
 }
 
-// target is the highest level that any server knows. The error names those that keep the cluster from it.
+// target returns the highest release level that any server supports. If some servers are
+// unreachable or support less, it also returns an error that names them.
 func target(all []build) (level int32, err error) {
 	for _, b := range all {
 		level = max(level, b.level)
@@ -81,6 +82,8 @@ func (s *Service) upgradeStatus(ctx context.Context, state *catalog.State, _ []s
 	return lines(rows), nil
 }
 
+// finalizeUpgrade raises the cluster's release level, provided that every server is up and supports
+// the new one. This is irreversible: older builds can no longer register afterwards.
 func (s *Service) finalizeUpgrade(ctx context.Context, state *catalog.State, _ []string) (string, error) {
 	level, err := target(s.builds(ctx, state))
 	if level <= state.Settings.ReleaseLevel {
