@@ -111,8 +111,11 @@ func (f field) extended(n uint64) int64 { return int64(n<<(64-f.size)) >> (64 - 
 
 // bitReads has the operations that read a field, by number from firstBitRead on.
 var bitReads = [...]func(f field, bits []byte, a *arguments) value{
+	// Get the bits as a blob.
 	func(_ field, bits []byte, _ *arguments) value { return value{ParticleBytes, bits} },
+	// Count the set bits.
 	func(_ field, bits []byte, _ *arguments) value { return integer(int64(ones(bits))) },
+	// Find the first, and in the next entry the last, bit with a given value.
 	func(f field, bits []byte, a *arguments) value {
 		return integer(int64(find(f, bits, a.isTrue(), false)))
 	},
@@ -125,6 +128,7 @@ const (
 	numberOfBase64 = 55
 )
 
+// readBits executes a read operation on a blob. A missing bin gives no result rather than an error.
 func readBits(v value, q *request) (value, uint8) {
 	number, a := q.number-firstBitRead, &q.args
 	if number < 0 || q.number > numberOfBase64 {
@@ -252,6 +256,8 @@ func changeBits(v value, q *request) (value, uint8) {
 	return v, code
 }
 
+// resize sets the length of a blob in bytes, by truncating or by padding with zeros at the end or
+// the front. The arguments are the size, the write flags and the resize flags.
 func resize(a *arguments) (int64, func([]byte, bool) ([]byte, uint8)) {
 	const fromFront, growOnly, shrinkOnly = 1, 2, 4
 	size, flags, how := a.place(), a.integerOr(0), a.integerOr(0)
@@ -273,7 +279,8 @@ func resize(a *arguments) (int64, func([]byte, bool) ([]byte, uint8)) {
 	}
 }
 
-// insertBytes fills a gap behind the end with 0.
+// insertBytes inserts bytes at a byte offset, which counts from the end if negative. An offset
+// beyond the end first extends the blob with zeros.
 func insertBytes(a *arguments) (int64, func([]byte, bool) ([]byte, uint8)) {
 	at, add, flags := a.place(), a.bytes(), a.integerOr(0)
 	return flags, func(b []byte, _ bool) ([]byte, uint8) {
@@ -292,6 +299,7 @@ func insertBytes(a *arguments) (int64, func([]byte, bool) ([]byte, uint8)) {
 	}
 }
 
+// removeBytes deletes a range from a blob. Here the field is measured in bytes, not bits.
 func removeBytes(a *arguments) (int64, func([]byte, bool) ([]byte, uint8)) {
 	f, flags := a.field(), a.integerOr(0)
 	return flags, func(b []byte, partial bool) ([]byte, uint8) {
@@ -334,7 +342,8 @@ func inField(change fieldChange) func(*arguments) (int64, func([]byte, bool) ([]
 	}
 }
 
-// combine joins each byte with one of an argument.
+// combine builds the operations set, or, xor and and. The argument blob is aligned with the start
+// of the field and must be at least as long.
 func combine(join func(old, by byte) byte) fieldChange {
 	return func(a *arguments, f field) (int64, func(field, []byte) uint8) {
 		by, flags := a.bytes(), a.integerOr(0)
@@ -397,7 +406,8 @@ func setInteger(a *arguments, f field) (int64, func(field, []byte) uint8) {
 	}
 }
 
-// sum adds to an integer, or subtracts from it.
+// sum builds the operation that adds to, or subtracts from, a field of up to 64 bits. Overflow
+// fails with NotApplicable unless the request asks to saturate or to wrap.
 func sum(minus bool) fieldChange {
 	const signed, saturate, wrap = 1, 2, 4
 	return func(a *arguments, f field) (int64, func(field, []byte) uint8) {
@@ -432,6 +442,8 @@ func (f field) add(a, b uint64, minus, signed bool) (n, limit uint64, over bool)
 		if x {
 			limit++ // the least
 		}
+		// A signed sum overflows if the operands have the same sign (opposite signs, in a
+		// subtraction) and the sign of the result differs from that of a.
 		return n, limit, x == (y != minus) && z != x
 	}
 	if minus {

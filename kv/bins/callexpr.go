@@ -1,8 +1,11 @@
 package bins
 
-// callExpression calls an operation on a list, a map, bytes or a sketch. Its arguments
-// are the type of the result, the module, [number, argument, …] as in an operation of its
-// own, and what it works on. Arguments that are lists are expressions themselves.
+// callExpression compiles an expression that runs a list, map, bit, HyperLogLog or text operation
+// on a value. Its arguments are the result type, the module, the request [opcode, argument, …], and
+// the expression for the value. Lists among the request's arguments are expressions themselves.
+//
+// A modifying operation evaluates to the modified value and leaves the record alone. Any failure
+// evaluates to unknown.
 func callExpression(c *compiler, a *arguments) expression {
 	const changes = 0x40 // the result is not what the operation returns, but what it has made of its value
 	is, module, request := a.dataType(), a.integer(), a.any()
@@ -32,8 +35,7 @@ func callExpression(c *compiler, a *arguments) expression {
 	}}
 }
 
-// modules have what carries an operation out on a value, and returns what it is
-// afterwards, and the result.
+// modules maps the protocol's module number to that family of operations.
 var modules = [...]caller{
 	0: callCDT,
 	1: callBits,
@@ -52,6 +54,9 @@ type part struct {
 	then  *expression
 }
 
+// template splits request at the arguments that are expressions, and compiles these. Offsets are
+// computed from the end of the request, which is why nothing may follow the inner operation of a
+// request with a path.
 func (c *compiler) template(request []byte) template {
 	a, number := call(request)
 	if number == selectInPath {

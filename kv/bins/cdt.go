@@ -20,7 +20,7 @@ const (
 	numberOfLen  = 96
 )
 
-// cdtOps has them by number.
+// cdtOps is indexed by opcode. An entry with a nil run is not supported.
 var cdtOps [maxCDT]cdtOp
 
 func init() {
@@ -51,8 +51,8 @@ type get struct {
 	returns     int64 // what is returned, if no argument says it
 }
 
-// gets has all operations that pick elements. The first are older and say nothing about
-// what they return.
+// gets lists the operations that select elements. The first two rows are older opcodes without a
+// return type argument; they always return values.
 var gets = []get{
 	{kindList, 17, 5, byIndex, returnValue},
 	{kindList, 18, 6, byIndexRange, returnValue},
@@ -118,7 +118,9 @@ func size(c *collection, _ *arguments) (value, uint8) {
 	return integer(int64(len(c.values))), OK
 }
 
-// callCDT carries an operation out on a list or map.
+// callCDT is the caller for lists and maps. It follows the request's path into v, decodes the
+// collection there, runs the operation, and encodes the collection again if it was a write. A
+// modifying opcode in a read request, or the reverse, fails with Parameter.
 func callCDT(s *scope, v value, b []byte, changes bool) (after, result value, code uint8) {
 	q := parse(b)
 	if q.number == selectInPath {

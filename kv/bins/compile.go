@@ -19,10 +19,10 @@ type compiler struct {
 	metadata  bool       // see compiled
 }
 
-// The codes of functions that tell of a record what is not in its bins.
+// Functions with opcodes in this inclusive range read a record's metadata rather than its bins.
 const firstMetadata, lastMetadata = 64, 80
 
-// wrong is what stands for an expression that is none.
+// wrong always evaluates to unknown. It takes the place of an expression that failed to compile.
 var wrong = expression{is: typeUnknown, eval: func(*scope) operand { return unknown }}
 
 func (c *compiler) wrong() expression {
@@ -34,6 +34,9 @@ func constant(o operand) expression {
 	return expression{is: o.is, eval: func(*scope) operand { return o }}
 }
 
+// expression compiles one encoded expression. A list is a call, [opcode, argument, …], and anything
+// else is a literal. Nesting is limited to maxDepth, which also bounds the recursion when the
+// result is evaluated.
 func (c *compiler) expression(b []byte) expression {
 	if !c.left.spend(perElement + len(b)) {
 		return c.wrong()

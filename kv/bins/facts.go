@@ -13,6 +13,7 @@ func fact(is dataType, f func(*scope) operand) function {
 	return func(*compiler, *arguments) expression { return expression{is, f} }
 }
 
+// expiresNS returns the record's expiry time in Unix nanoseconds, or -1 if it never expires.
 func expiresNS(s *scope) operand {
 	if s.env.ExpiresMS == 0 {
 		return integerOperand(-1)
@@ -20,6 +21,7 @@ func expiresNS(s *scope) operand {
 	return integerOperand(int64(s.env.ExpiresMS) * nsInMS)
 }
 
+// secondsLeft returns the record's remaining TTL, rounded down, or -1 if it never expires.
 func secondsLeft(s *scope) operand {
 	if s.env.ExpiresMS == 0 {
 		return integerOperand(-1)
@@ -27,8 +29,8 @@ func secondsLeft(s *scope) operand {
 	return integerOperand((int64(s.env.ExpiresMS) - int64(s.env.NowMS)) / 1000)
 }
 
-// digestModulo is for taking a part of all records: of their digests, the last four bytes
-// are as good as random.
+// digestModulo compiles the remainder of the digest's last four bytes, read as a little-endian
+// number, divided by an argument. Digests are hashes, so filters can use it to sample records.
 func digestModulo(c *compiler, a *arguments) expression {
 	e := c.next(a, typeInteger)
 	return expression{typeInteger, func(s *scope) operand {
@@ -40,6 +42,8 @@ func digestModulo(c *compiler, a *arguments) expression {
 	}}
 }
 
+// userKey compiles an access to the record's key. Records are addressed by digest, so the result is
+// unknown unless the client had the key stored, and with the requested type.
 func userKey(_ *compiler, a *arguments) expression {
 	is := a.dataType()
 	return expression{is, func(s *scope) operand {
@@ -54,6 +58,8 @@ func userKey(_ *compiler, a *arguments) expression {
 	}}
 }
 
+// binValue compiles an access to a bin. The expression declares the type that it expects, which
+// allows type checking without a schema. A missing bin or another type evaluates to unknown.
 func binValue(_ *compiler, a *arguments) expression {
 	is, name := a.dataType(), a.name()
 	return expression{is, func(s *scope) operand { return s.rec.get(name).operand().ifIs(is) }}

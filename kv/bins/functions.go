@@ -5,16 +5,18 @@ import (
 	"math/bits"
 )
 
-// function compiles an operation of expressions. It takes all its arguments.
+// function compiles one operator of the expression language. The opcode has been read already; the
+// function must consume all remaining arguments, or the expression is rejected.
 type function func(*compiler, *arguments) expression
 
-// functions has them by the code with which a list begins.
+// functions is indexed by the protocol's opcode. A nil entry is not supported.
 var functions [128]function
 
 func init() { // not a literal, since these functions compile their arguments
 	functions = [...]function{
 		0: func(*compiler, *arguments) expression { return wrong }, // unknown, said outright
 
+		// Comparisons.
 		1: relation(func(order int) bool { return order == 0 }),
 		2: relation(func(order int) bool { return order != 0 }),
 		3: relation(func(order int) bool { return order > 0 }),
@@ -25,11 +27,13 @@ func init() { // not a literal, since these functions compile their arguments
 		8: within,
 		9: contains,
 
+		// Boolean logic, in which an operand may also be unknown.
 		16: junction(operand.isFalse, true), // and
 		17: junction(operand.isTrue, false), // or
 		18: not,
 		19: exactlyOne,
 
+		// Arithmetic. Integers wrap around, and are never converted to floats implicitly.
 		20: arithmetic{
 			integers: func(a, b int64) int64 { return a + b },
 			floats:   func(a, b float64) float64 { return a + b },
@@ -58,11 +62,12 @@ func init() { // not a literal, since these functions compile their arguments
 		30: convert(typeFloat, func(o operand) operand { return integerOperand(truncated(o.float())) }),
 		31: convert(typeInteger, func(o operand) operand { return floatOperand(float64(o.number)) }),
 
+		// Bitwise operations on integers.
 		32: arithmetic{integers: func(a, b int64) int64 { return a & b }}.compile,
 		33: arithmetic{integers: func(a, b int64) int64 { return a | b }}.compile,
 		34: arithmetic{integers: func(a, b int64) int64 { return a ^ b }}.compile,
 		35: convert(typeInteger, func(o operand) operand { return integerOperand(^o.number) }),
-		// A machine looks at six bits of how far to shift.
+		// Shift counts are taken modulo 64, so a negative one cannot panic.
 		36: arithmetic{integers: func(a, by int64) int64 { return a << (by & 63) }, operands: 2}.compile,
 		37: arithmetic{integers: func(a, by int64) int64 { return int64(uint64(a) >> (by & 63)) }, operands: 2}.compile,
 		38: arithmetic{integers: func(a, by int64) int64 { return a >> (by & 63) }, operands: 2}.compile,
@@ -79,21 +84,23 @@ func init() { // not a literal, since these functions compile their arguments
 			floats:   func(a, b float64) float64 { return max(a, b) },
 		}.compile,
 
-		64:  digestModulo,
-		65:  fact(typeInteger, func(*scope) operand { return integerOperand(0) }), // sizes on a device and in memory,
-		73:  fact(typeInteger, func(*scope) operand { return integerOperand(0) }), // as the original has them in memory
-		66:  fact(typeInteger, func(s *scope) operand { return integerOperand(int64(s.env.UpdatedMS) * nsInMS) }),
-		67:  fact(typeInteger, func(s *scope) operand { return integerOperand(int64(s.env.NowMS - s.env.UpdatedMS)) }),
-		68:  fact(typeInteger, expiresNS),
-		69:  fact(typeInteger, secondsLeft),
-		70:  fact(typeText, func(s *scope) operand { return operand{is: typeText, data: []byte(s.env.Set)} }),
-		71:  fact(typeBool, func(s *scope) operand { return boolOperand(len(s.env.Key) > 0) }),
-		72:  fact(typeBool, func(*scope) operand { return boolOperand(false) }), // a tombstone is no record here
-		74:  fact(typeInteger, func(s *scope) operand { return integerOperand(int64(s.rec.size)) }),
-		80:  userKey,
-		81:  binValue,
-		82:  binParticle,
-		99:  toTextExpression,
+		// Record metadata. These opcodes must lie between firstMetadata and lastMetadata.
+		64: digestModulo,
+		65: fact(typeInteger, func(*scope) operand { return integerOperand(0) }), // sizes on a device and in memory,
+		73: fact(typeInteger, func(*scope) operand { return integerOperand(0) }), // as the original has them in memory
+		66: fact(typeInteger, func(s *scope) operand { return integerOperand(int64(s.env.UpdatedMS) * nsInMS) }),
+		67: fact(typeInteger, func(s *scope) operand { return integerOperand(int64(s.env.NowMS - s.env.UpdatedMS)) }),
+		68: fact(typeInteger, expiresNS),
+		69: fact(typeInteger, secondsLeft),
+		70: fact(typeText, func(s *scope) operand { return operand{is: typeText, data: []byte(s.env.Set)} }),
+		71: fact(typeBool, func(s *scope) operand { return boolOperand(len(s.env.Key) > 0) }),
+		72: fact(typeBool, func(*scope) operand { return boolOperand(false) }), // a tombstone is no record here
+		74: fact(typeInteger, func(s *scope) operand { return integerOperand(int64(s.rec.size)) }),
+		80: userKey,
+		81: binValue,
+		82: binParticle,
+		99: toTextExpression,
+		// The marker with which a modifying selection removes an element; see selection.changed.
 		100: fact(typeUnknown, func(*scope) operand { return operand{is: typeRemoved} }),
 		101: partsOfMap(func(m *collection) [][]byte { return m.keys }),
 		102: partsOfMap(func(m *collection) [][]byte { return m.values }),

@@ -27,7 +27,8 @@ func within(c *compiler, a *arguments) expression {
 	}}
 }
 
-// meets reports whether one of two places is a point in the other.
+// meets reports whether one of the two is a point and lies inside the other. Two regions never
+// meet, even if they overlap.
 func (p *place) meets(other *place) bool {
 	if p.isPoint() {
 		return other.has(p.center)
@@ -35,10 +36,11 @@ func (p *place) meets(other *place) bool {
 	return other.isPoint() && p.has(other.center)
 }
 
-// vector is a place on the sphere, as seen from its centre.
+// vector is a point on the unit sphere. The z axis goes through the north pole, and the x axis
+// through longitude 0.
 type vector [3]float64
 
-// place is a point, a circle or some polygons.
+// place is a parsed GeoJSON shape: a point, a circle with a radius in meters, or a set of polygons.
 type place struct {
 	center   vector // of a point or circle
 	radius   float64
@@ -132,14 +134,17 @@ func (p *place) has(v vector) bool {
 			return true
 		}
 	}
-	// Half the way through the earth is as long as the sine of half the angle.
+	// Compare chords instead of arcs, which avoids an inverse trigonometric function. On the unit
+	// sphere, the chord of an angle is twice the sine of half that angle.
 	half, _ := sinCos(min(p.radius/earthRadiusMeters/2*180/math.Pi, 90))
 	d := vector{v[0] - p.center[0], v[1] - p.center[1], v[2] - p.center[2]}
 	return p.radius > 0 && dot(d, d) <= 4*half*half
 }
 
-// surrounds tells whether a ring goes around v, on its side of the earth. Seen from above
-// v, with x to the east and y to the north, it counts where edges cross the way north.
+// surrounds reports whether v lies inside ring, whichever way the ring is oriented. It projects the
+// ring onto the tangent plane at v and computes the winding number from the edges that cross the
+// ray going north. A ring around the antipode of v winds too, so the vertices must also lie in v's
+// hemisphere on average.
 func surrounds(ring []vector, v vector) bool {
 	across := math.Sqrt(float64(v[0]*v[0]) + float64(v[1]*v[1]))
 	east := vector{0, 1, 0}
@@ -175,8 +180,8 @@ func dot(a, b vector) float64 {
 	return float64(float64(a[0]*b[0])+float64(a[1]*b[1])) + float64(a[2]*b[2])
 }
 
-// sinCos returns both for an angle in degrees, by their series for the nearest quarter of
-// the circle: at most 45° are left, for which few terms are enough.
+// sinCos returns the sine and cosine of an angle in degrees. It subtracts the nearest multiple of
+// 90° and evaluates the Taylor series of the remainder, which is at most 45°.
 func sinCos(degrees float64) (sin, cos float64) {
 	quarters := math.Round(degrees / 90)
 	x := (degrees - float64(quarters*90)) * (math.Pi / 180)

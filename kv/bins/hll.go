@@ -2,7 +2,8 @@ package bins
 
 // Operations on HyperLogLog sketches.
 
-// hllFold allows, besides the write… flags, to reduce the index bits of what is there.
+// hllFold is a write flag that lets a union lower the precision (index bits) of the stored sketch
+// to that of a coarser argument.
 const hllFold = 8
 
 // callHLL carries out an operation on a sketch.
@@ -62,7 +63,8 @@ func readHLL(k *sketch, q *request) (value, uint8) {
 	return v, code
 }
 
-// sketches takes a list of sketches, or one.
+// sketches reads an argument that is a sketch or a list of sketches. If it sets a.bad, the result
+// may contain nil entries.
 func (a *arguments) sketches() (ks []*sketch) {
 	v := a.pattern()
 	list := [][]byte{v}
@@ -78,7 +80,8 @@ func (a *arguments) sketches() (ks []*sketch) {
 	return ks
 }
 
-// with returns a sketch and those of the arguments.
+// with returns k followed by the sketches of the next argument. If that is malformed it returns k
+// alone, so that callers can proceed safely and leave the error to readHLL.
 func (k *sketch) with(a *arguments) []*sketch {
 	ks := append([]*sketch{k}, a.sketches()...)
 	if a.bad {
@@ -108,11 +111,14 @@ func hllIntersectCount(k *sketch, a *arguments) (value, uint8) {
 	return integer(int64(min(common, maxEstimate))), code
 }
 
+// hllSimilarity estimates the Jaccard index: the size of the intersection divided by that of the
+// union.
 func hllSimilarity(k *sketch, a *arguments) (value, uint8) {
 	common, all, code := intersection(k.with(a))
 	return float(common / all), code
 }
 
+// hllDescribe returns the list [index bits, minhash bits].
 func hllDescribe(k *sketch, _ *arguments) (value, uint8) {
 	list := appendHead(nil, kindList, 2, 0)
 	return value{ParticleList, appendInteger(appendInteger(list, int64(k.index)), int64(k.minhash))}, OK
@@ -138,6 +144,8 @@ var hllChanges = [...]func(k *sketch, a *arguments) (after *sketch, result value
 	hllReduce,
 }
 
+// changeHLL executes a modifying operation; k is nil if the bin is missing. A nil after means that
+// nothing is to be stored. writeNoFail suppresses every failure but Parameter.
 func changeHLL(k *sketch, q *request) (after *sketch, result value, code uint8) {
 	if q.number >= int64(len(hllChanges)) {
 		return nil, value{}, Parameter

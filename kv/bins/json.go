@@ -24,7 +24,8 @@ import (
 //	a float that JSON does not know       {"float":"NaN"}
 //	ordered list, any other map           {"list":[…],"flags":1}, {"map":[[key,value],…],"flags":1}
 
-// special are the keys that say what an object is. A map that has one is written as pairs.
+// special lists the member names that mark a JSON object as one of the tagged forms above. A map
+// with such a key is written as pairs, to avoid ambiguity.
 var special = []string{"b64", "float", "geo", "hll", "list", "map"}
 
 // maxJSONDepth bounds how deep values lie in each other.
@@ -33,7 +34,8 @@ const maxJSONDepth = 128
 // ErrJSON marks JSON that is no value.
 var ErrJSON = errors.New("no value of a bin")
 
-// AppendJSON appends a value as JSON. What is no value, or too deep, is appended as bytes.
+// AppendJSON appends the value of a bin as JSON. It never fails: a malformed or too deeply nested
+// value is written in the "b64" form with its particle type.
 func AppendJSON(dst []byte, particle byte, data []byte) []byte {
 	v := value{particle, data}
 	if !v.sound() {
@@ -71,6 +73,8 @@ func appendText(dst []byte, text []byte) []byte {
 	return append(dst, bytes.TrimSpace(b.Bytes())...)
 }
 
+// appendJSON converts the MessagePack value b, descending at most depth levels. If it returns
+// false, the output is incomplete and must be discarded.
 func appendJSON(dst, b []byte, depth int) ([]byte, bool) {
 	h := next(b)
 	switch h.kind {
@@ -102,6 +106,7 @@ func appendJSON(dst, b []byte, depth int) ([]byte, bool) {
 	return dst, false
 }
 
+// appendJSONFloat writes f so that it is read back as a float, even if it is a whole number.
 func appendJSONFloat(dst []byte, f float64) []byte {
 	if math.IsNaN(f) || math.IsInf(f, 0) {
 		return append(strconv.AppendFloat(append(dst, `{"float":"`...), f, 'g', -1, 64), `"}`...)
@@ -136,8 +141,8 @@ func appendJSONCollection(dst, b []byte, h head, depth int) ([]byte, bool) {
 	return append(dst, end...), true
 }
 
-// punctuation is what stands around the items of a list or map, and in front of the even and the odd
-// ones, which in a map are keys and values.
+// punctuation chooses the JSON form of a collection. It returns the opening text, the separators
+// that precede even and odd items (a map's keys and values), and the closing text.
 func punctuation(h head, items [][]byte) (begin string, between [2]string, end string) {
 	if end = "]}"; h.flags != 0 {
 		end = fmt.Sprintf(`],"flags":%d}`, h.flags)
@@ -185,6 +190,8 @@ func ParseJSON(text []byte) (particle byte, data []byte, err error) {
 	return out.particle, out.data, nil
 }
 
+// packJSON appends a decoded JSON value as MessagePack. v must have been decoded with UseNumber,
+// which preserves 64-bit integers and the difference between 1 and 1.0.
 func packJSON(dst []byte, v any) ([]byte, error) {
 	switch v := v.(type) {
 	case nil:

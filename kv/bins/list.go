@@ -4,7 +4,7 @@ import (
 	"slices"
 )
 
-// What clients may say to operations that write to a list.
+// Write flags of list operations, as numbered by the protocol.
 const (
 	listUnique  = 1 // no element twice
 	listBounded = 2 // no gap behind the end
@@ -12,24 +12,26 @@ const (
 	listPartial = 8 // with listNoFail: leave out only the elements that are not allowed
 )
 
-// listChanges has the operations that change lists, but for those that remove elements
-// and return what an argument says: these are among gets.
+// listChanges maps opcodes to the operations that modify a list. Removals that take a return type
+// are in gets instead.
 var listChanges = map[byte]func(*collection, *arguments) (value, uint8){
-	0:  setOrder,
-	1:  func(c *collection, a *arguments) (value, uint8) { return c.addAll(a, [][]byte{a.stored()}) },
-	2:  func(c *collection, a *arguments) (value, uint8) { return c.addAll(a, a.of(kindList).values) },
-	3:  func(c *collection, a *arguments) (value, uint8) { return c.insert(a, a.place(), [][]byte{a.stored()}) },
-	4:  func(c *collection, a *arguments) (value, uint8) { return c.insert(a, a.place(), a.of(kindList).values) },
-	7:  get{pick: byIndex, returns: returnCount}.run(true),
-	8:  get{pick: byIndexRange, returns: returnCount}.run(true),
-	9:  setElement,
+	0: setOrder,
+	1: func(c *collection, a *arguments) (value, uint8) { return c.addAll(a, [][]byte{a.stored()}) },
+	2: func(c *collection, a *arguments) (value, uint8) { return c.addAll(a, a.of(kindList).values) },
+	3: func(c *collection, a *arguments) (value, uint8) { return c.insert(a, a.place(), [][]byte{a.stored()}) },
+	4: func(c *collection, a *arguments) (value, uint8) { return c.insert(a, a.place(), a.of(kindList).values) },
+	7: get{pick: byIndex, returns: returnCount}.run(true),
+	8: get{pick: byIndexRange, returns: returnCount}.run(true),
+	9: setElement,
+	// Trim: remove everything outside a range.
 	10: get{pick: byIndexRange, returns: returnCount | returnInverted}.run(true),
 	11: clearAll,
 	12: incrementElement,
 	13: sortList,
 }
 
-// addAll adds elements at the end, or where their order wants them.
+// addAll appends elements, or sorts them in if the list is ordered, and returns the new length. The
+// order argument matters only if the list has to be created.
 func (c *collection) addAll(a *arguments, add [][]byte) (value, uint8) {
 	order, flags := a.integerOr(0), a.integerOr(0)
 	if a.bad {
@@ -98,6 +100,8 @@ func (c *collection) fill(to int) {
 
 var packedNil = []byte{0xc0}
 
+// setElement overwrites the element at an index, padding with nil if that lies beyond the end. Like
+// insert, it is refused on an ordered list, where values determine positions.
 func setElement(c *collection, a *arguments) (value, uint8) {
 	i, v, flags := a.place(), a.stored(), a.integerOr(0)
 	switch {
@@ -118,8 +122,9 @@ func setElement(c *collection, a *arguments) (value, uint8) {
 	return value{}, code
 }
 
-// admitted returns the elements that may be added to a list: with listUnique, only those
-// that it does not have.
+// admitted applies listUnique to the elements to be added. A duplicate fails the operation with
+// ElementExists. With listNoFail nothing is added instead, and with listPartial as well, only the
+// duplicates are left out.
 func (c *collection) admitted(add [][]byte, flags int64) ([][]byte, uint8) {
 	if flags&listUnique == 0 || len(add) == 0 {
 		return add, OK
@@ -136,7 +141,8 @@ func (c *collection) admitted(add [][]byte, flags int64) ([][]byte, uint8) {
 	return fresh, OK
 }
 
-// fresh returns those of some values that the list does not have, each once.
+// fresh returns the values of add that are not yet in the list, without duplicates and in their
+// original order. It sorts both together to avoid comparing every pair. add must not be empty.
 func (c *collection) fresh(add [][]byte) (fresh [][]byte) {
 	all := collection{kind: kindList, left: c.left, values: slices.Concat(c.values, add)}
 	ranked := all.ranked()
@@ -152,6 +158,8 @@ func (c *collection) fresh(add [][]byte) (fresh [][]byte) {
 	return fresh
 }
 
+// incrementElement adds a number, 1 by default, to the element at an index and returns the sum. In
+// an ordered list the element may move as a result.
 func incrementElement(c *collection, a *arguments) (value, uint8) {
 	i, by := a.place(), packedOne
 	if a.left > 0 {
@@ -178,6 +186,8 @@ func incrementElement(c *collection, a *arguments) (value, uint8) {
 	return unpacked(sum), OK
 }
 
+// sortList sorts a list once, without marking it as ordered. A list that is marked is left
+// unchanged, even if dropping duplicates was requested.
 func sortList(c *collection, a *arguments) (value, uint8) {
 	const descending, dropDuplicates = 1, 2
 	flags := a.integerOr(0)

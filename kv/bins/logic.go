@@ -85,7 +85,8 @@ func not(c *compiler, a *arguments) expression {
 	}}
 }
 
-// exactlyOne ends at the second that is true, or at one that is unknown.
+// exactlyOne compiles the test that exactly one operand is true. Evaluation stops with false at the
+// second true operand, or with unknown at the first unknown one.
 func exactlyOne(c *compiler, a *arguments) expression {
 	es, _ := c.all(a, typeBool)
 	return expression{typeBool, func(s *scope) operand {
@@ -105,7 +106,9 @@ func exactlyOne(c *compiler, a *arguments) expression {
 	}}
 }
 
-// conditions has pairs of a condition and a result, and then the result if none holds.
+// conditions compiles an if-else chain: pairs of a condition and a result, then a default. All
+// results must have the same type, and only the chosen one is evaluated. An unknown condition does
+// not fall through, but makes the whole expression unknown.
 func conditions(c *compiler, a *arguments) expression {
 	var when, then []expression
 	is := typeUnknown
@@ -164,6 +167,8 @@ func let(c *compiler, a *arguments) expression {
 	}}
 }
 
+// variableValue compiles a reference to the innermost variable of a name. The search is linear, and
+// is therefore charged to the budget.
 func variableValue(c *compiler, a *arguments) expression {
 	name := a.name()
 	c.left.spend(len(c.visible) * (1 + len(name)))

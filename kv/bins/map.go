@@ -1,9 +1,11 @@
 package bins
 
-// mapPartial says, besides writeNoFail, to leave out only the entries that are not allowed.
+// mapPartial is a write flag. Together with writeNoFail, it skips only the rejected entries instead
+// of the whole operation.
 const mapPartial = 8
 
-// mapChanges has the operations that change maps, but for those among gets.
+// mapChanges maps opcodes to the operations that modify a map, except for the removals in gets.
+// Opcodes 65 to 70 are add, put and replace, each for one entry and for several.
 var mapChanges = map[byte]func(*collection, *arguments) (value, uint8){
 	64: setOrder,
 	65: func(c *collection, a *arguments) (value, uint8) { return c.putAll(a, a.entry(), writeCreateOnly) },
@@ -24,7 +26,8 @@ func (a *arguments) entry() *collection {
 	return &collection{kind: kindMap, keys: [][]byte{key}, values: [][]byte{v}}
 }
 
-// putAll adds or changes entries. Both maps are in the order of their keys.
+// putAll writes the entries of add and returns the new size of the map. flags are the write flags
+// implied by the opcode; the request may add more. Both maps must be sorted by key.
 func (c *collection) putAll(a *arguments, add *collection, flags int64) (value, uint8) {
 	order := a.integerOr(0)
 	flags |= a.integerOr(0)
@@ -40,7 +43,8 @@ func (c *collection) putAll(a *arguments, add *collection, flags int64) (value, 
 	return size(c, a)
 }
 
-// allowed returns those entries that the flags let in.
+// allowed applies writeCreateOnly and writeUpdateOnly to each key of add, and returns the entries
+// to write. It may modify add, but not c.
 func (c *collection) allowed(add *collection, flags int64) (*collection, uint8) {
 	if flags&(writeCreateOnly|writeUpdateOnly) == 0 {
 		return add, OK
@@ -66,7 +70,7 @@ func (c *collection) allowed(add *collection, flags int64) (*collection, uint8) 
 	return add, OK
 }
 
-// merge puts all entries of another map into this one.
+// merge merges add into c, both sorted by key. For a key in both, the value from add wins.
 func (c *collection) merge(add *collection) {
 	if len(add.keys) == 1 {
 		c.put(add.keys[0], add.values[0])
@@ -94,6 +98,8 @@ func (c *collection) merge(add *collection) {
 	c.keys, c.values, c.ranks = all.keys, all.values, nil
 }
 
+// increment adds to or subtracts from the value of a key, creating the entry and the map if
+// necessary, and returns the new value.
 func (c *collection) increment(a *arguments, minus bool) (value, uint8) {
 	key, by, order := a.stored(), a.any(), a.integerOr(0)
 	if a.bad || !isKey(next(key).kind) {

@@ -9,7 +9,8 @@ import (
 // read where they lie: a []byte that "is a value" begins with one and, unless said
 // otherwise, ends with it.
 
-// kind is what a value is. The numbers are the order of values that differ in kind.
+// kind is the type of a MessagePack value. Values of different kinds sort in the order of these
+// constants, so reordering them would invalidate stored maps and ordered lists.
 type kind uint8
 
 const (
@@ -30,8 +31,9 @@ const (
 	kindPlain    // a string without a type, as are names inside expressions
 )
 
-// The order of a list or map is an element of its own in front of the others, an
-// extension without content, whose type is these flags. In a map its value is nil.
+// Order flags of a collection. They are encoded as an extra first element: an empty MessagePack
+// extension whose type byte holds the flags (c7 00 flags). In a map, that element is a key with a
+// nil value. The length on the wire includes it, but head.count does not.
 const (
 	ordered   = 1 // a list by value, a map by key
 	byValue   = 2 // of maps, besides ordered
@@ -48,7 +50,9 @@ type head struct {
 	text   []byte // content of text and bytes, without the type that stands before it
 }
 
-// The types that stand in the first byte of a MessagePack string are particle types.
+// textKinds maps a particle type to its kind. Text, blobs, sketches and GeoJSON are all encoded as
+// MessagePack strings whose first byte is the particle type. Types 7 to 12 are blobs serialized by
+// a client's language.
 var textKinds = [...]kind{
 	ParticleString: kindText,
 	ParticleBytes:  kindBytes,
@@ -57,8 +61,8 @@ var textKinds = [...]kind{
 	ParticleGeo: kindGeo,
 }
 
-// next reads the head of the value that b begins with. It is invalid if there is none,
-// or one that cannot be in a record or an argument.
+// next decodes the head of the first value in b. It is safe on arbitrary bytes: truncated or
+// unsupported input gives the zero head, whose kind is invalid. head.text aliases b.
 func next(b []byte) head {
 	if len(b) == 0 {
 		return head{}
@@ -90,6 +94,8 @@ var widths = [0x20]int{
 	0x1e: 2, 4, // maps
 }
 
+// nextLong handles the first bytes 0xc0 to 0xdf, which name a format instead of embedding a value
+// or length.
 func nextLong(b []byte) head {
 	c := b[0]
 	width := widths[c-0xc0]
@@ -120,6 +126,7 @@ func nextLong(b []byte) head {
 	case 0xde, 0xdf:
 		return collectionHead(kindMap, b, size, int(n))
 	case 0xd4:
+		// A one-byte extension of type 0xff: content 0 is the wildcard and 1 is infinity.
 		if len(b) >= 3 && b[1] == 0xff && b[2] <= 1 {
 			return head{kind: kindWildcard - kind(b[2]), size: 3}
 		}
@@ -134,6 +141,7 @@ func bigEndian(b []byte) (n uint64) {
 	return n
 }
 
+// textHead decodes a string of n bytes that follows a header of size bytes.
 func textHead(b []byte, size, n int) head {
 	switch {
 	case n > len(b)-size:
@@ -144,7 +152,9 @@ func textHead(b []byte, size, n int) head {
 	return head{kind: textKinds[b[size]], size: size + n, text: b[size+1 : size+n]}
 }
 
-// collectionHead reads on after the number of elements: the flags belong to the head.
+// collectionHead completes the head of a collection whose header has size bytes and announces n
+// entries, consuming the order flags if present. It rejects a count that b cannot hold, so callers
+// may size allocations by it.
 func collectionHead(k kind, b []byte, size, n int) head {
 	h := head{kind: k, size: size, count: n}
 	if n > 0 && len(b) >= size+3 && b[size] == 0xc7 && b[size+1] == 0 {
@@ -292,7 +302,8 @@ func appendHead(dst []byte, k kind, n int, flags byte) []byte {
 	return dst
 }
 
-// unpacked turns a value from inside a list or map into one that stands alone.
+// unpacked converts a collection element to the value of a bin. The result may alias b. Nil, and
+// anything that a bin cannot hold, gives ParticleNone.
 func unpacked(b []byte) value {
 	h := next(b)
 	switch h.kind {
@@ -314,7 +325,8 @@ func unpacked(b []byte) value {
 	return value{}
 }
 
-// packed turns a value that stands alone into one for inside a list or map.
+// packed converts the value of a bin to a collection element. v.data must have a valid length for
+// its type; Pack checks that. For a list or map the result aliases it.
 func (v value) packed() []byte {
 	switch v.particle {
 	case ParticleNone:
@@ -341,8 +353,8 @@ func Pack(particle byte, data []byte) []byte {
 	return value{}.packed()
 }
 
-// Unpack is the reverse, for bytes from anywhere. It is false if they cannot be stored. The result
-// may alias them.
+// Unpack is the inverse of Pack, and validates its input. ok is false if the value may not be
+// stored. data may alias packed.
 func Unpack(packed []byte) (particle byte, data []byte, ok bool) {
 	packed = stored(packed)
 	v := unpacked(packed)

@@ -4,7 +4,8 @@ import (
 	"math"
 )
 
-// arithmetic joins integers or floats, from the left to the right.
+// arithmetic describes a numeric operator that folds its operands from left to right. They must be
+// all integers or all floats.
 type arithmetic struct {
 	integers func(a, b int64) int64 // nil if there is none for integers
 	floats   func(a, b float64) float64
@@ -48,6 +49,8 @@ func number(is dataType, n int64) operand {
 	return integerOperand(n)
 }
 
+// join applies the operator to two operands. An unknown operand or an integer division by zero
+// gives unknown.
 func (f arithmetic) join(a, b operand) operand {
 	switch {
 	case a.is == typeInteger && b.is == typeInteger && (b.number != 0 || !f.divides):
@@ -91,8 +94,9 @@ func absolute(c *compiler, a *arguments) expression {
 	}}
 }
 
-// firstBit finds the first bit, counted from the highest, that is as wanted; -1 if there
-// is none.
+// firstBit builds a scan of an integer for a 0 or 1 bit. ofOnes locates the leftmost or rightmost
+// set bit, with the most significant bit at position 0; to find a zero, the integer is inverted
+// first. The result is -1 if there is no such bit.
 func firstBit(ofOnes func(uint64) int) function {
 	return func(c *compiler, a *arguments) expression {
 		e, wanted := c.next(a, typeInteger), c.next(a, typeBool)

@@ -19,6 +19,7 @@ func compare(a, b []byte) int {
 	return c.next()
 }
 
+// comparison walks two encoded values in step, without allocating.
 type comparison struct {
 	a, b     []byte // what is left
 	wildcard bool   // was met: the rest is equal
@@ -105,6 +106,9 @@ func inOrder(values [][]byte, turned bool) []int {
 	return indexes
 }
 
+// newSortKey abbreviates v to a number whose unsigned order agrees with compare. Integers have
+// their sign bit flipped. Negative floats have all bits flipped and the others the sign bit set,
+// which also makes -0 equal to 0. Strings use their first eight bytes, and lists always tie.
 func newSortKey(v []byte, i int) sortKey {
 	const sign = 1 << 63
 	h := next(v)

@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// matches tells whether text matches a regular expression of POSIX. Go's need time in
-// proportion to the text, whatever the pattern.
+// matches compiles a match against a POSIX regular expression. Package regexp takes time
+// proportional to the length of the text times the size of the program, so the worst case can be
+// charged to the budget before matching.
 func matches(c *compiler, a *arguments) expression {
 	flags, pattern := a.integer(), a.name()
 	text := c.next(a, typeText)
@@ -31,8 +32,8 @@ func matches(c *compiler, a *arguments) expression {
 // compiled to many more steps than it has letters.
 const maxPattern = 1024
 
-// posix compiles a pattern, and returns how many steps a letter can take; nil if it is
-// none.
+// posix compiles a pattern with regcomp-style flags. steps is the size of the program, which bounds
+// the work per byte of text. re is nil if the pattern is invalid or too costly.
 func posix(pattern string, flags int64, left *budget) (re *regexp.Regexp, steps int) {
 	const extended, ignoreCase, byLine = 1, 2, 8
 	if len(pattern) > maxPattern {
@@ -54,11 +55,13 @@ func posix(pattern string, flags int64, left *budget) (re *regexp.Regexp, steps 
 	return compileRegexp(pattern, syntaxFlags|syntax.PerlX, left) // the C library also knows \w, \s and \b
 }
 
-// wideClass finds what can stand for most of Unicode in a pattern. Package syntax looks up the other
-// cases of each such letter, which takes milliseconds.
+// wideClass finds character classes that may cover much of Unicode. They are charged extra, because
+// case folding such a class in package syntax takes milliseconds.
 var wideClass = regexp.MustCompile(`\[:?\^|\\[DPSWp]|-(\\x\{|[^\x00-\x{7ff}])`)
 
-// compileRegexp returns nil if the pattern is none, or too costly.
+// compileRegexp compiles a pattern and charges the work to left. It goes through package syntax
+// first, since package regexp neither accepts parser flags nor reveals the size of the program. re
+// is nil if the pattern is invalid or the budget runs out.
 func compileRegexp(pattern string, flags syntax.Flags, left *budget) (re *regexp.Regexp, steps int) {
 	if len(pattern) > maxPattern || !left.spend(perElement*len(pattern)+perWideClass*len(wideClass.FindAllStringIndex(pattern, -1))) {
 		return nil, 0
@@ -82,8 +85,9 @@ func compileRegexp(pattern string, flags syntax.Flags, left *budget) (re *regexp
 	return re, len(program.Inst)
 }
 
-// basicToExtended rewrites the older syntax, in which an operator but * . [ ^ $ is one only behind a
-// backslash. ^ and $ are anchors only at the ends of an alternative, and * does not repeat its start.
+// basicToExtended translates a POSIX basic regular expression to extended syntax. In basic syntax,
+// ( ) { } | + ? are operators only after a backslash, ^ and $ are anchors only at the ends of an
+// alternative, and a leading * is literal.
 func basicToExtended(pattern string) string {
 	var b strings.Builder
 	last := "(" // as rewritten; the whole pattern is like a group

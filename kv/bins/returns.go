@@ -2,8 +2,8 @@ package bins
 
 import "slices"
 
-// What an operation returns of the elements that it has picked is said by a number in
-// its arguments.
+// Return types, with which a request chooses what it gets back about the selected elements.
+// returnInverted is a flag that complements the selection, also for a removal.
 const (
 	returnNothing      = 0
 	returnIndex        = 1
@@ -56,7 +56,8 @@ func (c *collection) returned(p pick, what int64) (value, uint8) {
 	return value{}, Parameter
 }
 
-// list returns what lies at the places picked, in a list unless there can be but one.
+// list returns the selected items from of, which is c.keys or c.values. A selector for a single
+// element gives that element itself; any other gives a list, even of one.
 func (c *collection) list(p pick, of [][]byte) value {
 	if p.one {
 		if len(p.at) == 0 {
@@ -113,6 +114,8 @@ func (c *collection) follow(p pick, in order) bool {
 	return false
 }
 
+// placesIn returns the indexes or ranks of the selected elements, in a new slice that the caller
+// may modify.
 func (c *collection) placesIn(p pick, in order) []int {
 	// Equal elements of a list that were picked by index have the same rank, the lowest.
 	same := p.by == indexOrder && c.kind == kindList
@@ -133,7 +136,8 @@ func (c *collection) placesIn(p pick, in order) []int {
 	return ranks
 }
 
-// rankOf returns the rank of each element. Equal ones can have the same, the lowest.
+// rankOf returns the rank of each element by index. If same is set, equal elements share the lowest
+// of their ranks.
 func (c *collection) rankOf(same bool) []int {
 	ranked, rankOf := c.ranked(), make([]int, len(c.values))
 	for rank, i := range ranked {

@@ -16,6 +16,8 @@ func (r *run) readAll(op int) {
 	}
 }
 
+// write replaces a bin. Writing ParticleNone deletes it, and does not count as a change if it was
+// already missing.
 func (r *run) write(op *Op) (value, uint8) {
 	v, code := value{op.Particle, op.Value}.checked()
 	if code == OK && (v.particle != ParticleNone || r.rec.get(op.Name).particle != ParticleNone) {
@@ -32,8 +34,8 @@ func (r *run) deleteAll(*Op) (value, uint8) {
 	return value{}, OK
 }
 
-// add adds a number to one of the same type. Integers wrap around. Where there is none, it
-// is a write, of whatever value.
+// add increments an integer or float bin by a value of the same type. Integers wrap around. A
+// missing bin is set to the value, even if that is not a number.
 func (r *run) add(op *Op) (value, uint8) {
 	by, code := value{op.Particle, op.Value}.checked()
 	if code != OK {
@@ -86,7 +88,8 @@ func (v value) isBytes() bool {
 	return v.particle == ParticleBytes || v.particle >= ParticleJava && v.particle <= ParticleErlang
 }
 
-// checked returns a value that came from outside in the form in which it is stored.
+// checked validates a value from a client and converts it to its stored form. Other code relies on
+// this, for example when it reads an integer without checking its length.
 func (v value) checked() (value, uint8) {
 	valid := false
 	switch v.particle {
@@ -117,7 +120,9 @@ func (v value) checked() (value, uint8) {
 	return v, OK
 }
 
-// geoHead is the length of what stands before the cells.
+// geoHead is the header size of a GeoJSON particle: one byte that is ignored here and a big-endian
+// 16-bit count of cells. The cells, 8 bytes each, and the JSON text follow. Stored values have no
+// cells.
 const geoHead = 3
 
 // geo drops the cells that a client may have sent with its GeoJSON, since they can be
@@ -145,7 +150,8 @@ func float(f float64) value {
 	return value{ParticleFloat, binary.BigEndian.AppendUint64(nil, floatBits(f))}
 }
 
-// floatBits are those to store. Machines differ in the bits of a NaN, records must not.
+// floatBits returns the bits of f, with one canonical NaN. Processors produce different NaN bit
+// patterns, which would make replicas diverge.
 func floatBits(f float64) uint64 {
 	if math.IsNaN(f) {
 		return 0x7ff8000000000000

@@ -28,7 +28,8 @@ type branch struct {
 	when *compiled
 }
 
-// selection is one operation with such a path.
+// selection is the state of one selectInPath operation. found collects the keys and values at the
+// end of the path, in the order visited.
 type selection struct {
 	s      *scope
 	path   []branch
@@ -61,6 +62,8 @@ func (x *selection) usesMetadata() bool {
 		slices.ContainsFunc(x.path, func(b branch) bool { return b.when != nil && b.when.metadata })
 }
 
+// callSelect is the caller for selectInPath. The expressions of a selection may contain further
+// selections, so it restores the enclosing one's current element when it returns.
 func callSelect(s *scope, v value, b []byte, changes bool) (after, result value, code uint8) {
 	x, valid := newSelection(s, b)
 	if !valid || changes != (x.change != nil) {
@@ -84,7 +87,8 @@ func callSelect(s *scope, v value, b []byte, changes bool) (after, result value,
 	return v, list.value(), OK
 }
 
-// steps reads the path.
+// steps parses a path, given as a flat list of step kinds and their arguments. A stepAnd attaches
+// its filter to the preceding step, which must not have one yet.
 func (x *selection) steps(list [][]byte) (valid bool) {
 	if len(list) == 0 || len(list)%2 != 0 || len(list)/2 > maxDepth {
 		return false
@@ -105,6 +109,7 @@ func (x *selection) steps(list [][]byte) (valid bool) {
 	return true
 }
 
+// branch parses one step. Steps that create missing collections are not allowed in a selection.
 func (x *selection) branch(kind head, to []byte) (b branch, valid bool) {
 	b.step = step{int64(kind.number), to}
 	switch {
@@ -186,7 +191,9 @@ func (x *selection) accepted(c *collection, at []int, when *compiled) (accepted 
 	return accepted, OK
 }
 
-// child returns what remains of a child; nil if nothing does.
+// child processes element i, which path[0] has selected, and returns its replacement or nil to drop
+// it. A scalar in the middle of the path is a dead end: a read omits it from the result, and a
+// modification keeps it unchanged.
 func (x *selection) child(c *collection, i int, path []branch) ([]byte, uint8) {
 	child := c.values[i]
 	switch {

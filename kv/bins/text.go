@@ -15,7 +15,8 @@ import (
 // Operations on text. Positions count code points, negative ones from the end, and are cut to
 // what there is. Those that change text are in textchange.go.
 
-// textCall is one such operation under way. What it returns counts only while code is OK.
+// textCall is the state of one text operation. The first failure sticks in code (see require), and
+// the operation's return value is then ignored.
 type textCall struct {
 	text string
 	args *arguments
@@ -53,6 +54,7 @@ func callText(s *scope, v value, b []byte, changes bool) (after, result value, c
 	return after, result, code
 }
 
+// textReads holds the operations that read text, indexed by opcode.
 var textReads = [...]func(c *textCall) value{
 	0:  func(c *textCall) value { return integer(int64(utf8.RuneCountInString(c.text))) },
 	1:  func(c *textCall) value { from, to := c.span(); return textValue(c.text[from:to]) },
@@ -101,6 +103,8 @@ func (c *textCall) require(holds bool, code uint8) bool {
 
 func (c *textCall) spend(work int) bool { return c.require(c.left.spend(work), Parameter) }
 
+// firstRunes returns the first n code points of s: all of s if it is shorter, and "" if n is
+// negative.
 func firstRunes(s string, n int) string {
 	for at := range s {
 		if n--; n < 0 {
@@ -119,7 +123,8 @@ func (c *textCall) position() int {
 	return len(firstRunes(c.text, n))
 }
 
-// span reads a position and, if there is one, an end, which is outside.
+// span reads a start position and an optional exclusive end, and returns them as byte offsets with
+// from <= to.
 func (c *textCall) span() (from, to int) {
 	if from = c.position(); c.args.left == 0 {
 		return from, len(c.text)
@@ -175,12 +180,15 @@ func (c *textCall) toFloat() value {
 	return float(f)
 }
 
-// parseDecimal does not take Go's words for infinity, or its hexadecimal numbers.
+// parseDecimal parses a float in decimal notation. It rejects the other forms that strconv accepts,
+// such as "Inf", "NaN" and hexadecimal.
 func parseDecimal(s string) (float64, bool) {
 	f, err := strconv.ParseFloat(s, 64)
 	return f, err == nil && strings.Trim(s, "0123456789+-.eE") == ""
 }
 
+// isNumeric tests whether the text is a number of the requested class. To count as a float it needs
+// a digit after a decimal point, so "1e5" does not.
 func (c *textCall) isNumeric() value {
 	const anyNumber, onlyInteger, onlyFloat = 0, 1, 2
 	_, is := parseDecimal(c.text)
@@ -197,6 +205,8 @@ func (c *textCall) isNumeric() value {
 	return boolean(is)
 }
 
+// split returns the list of the parts between separators, or of the single code points if no
+// separator is given.
 func (c *textCall) split() value {
 	parts := strings.Split(c.text, c.args.separator())
 	packed := appendHead(nil, kindList, len(parts), 0)
@@ -221,6 +231,8 @@ func (c *textCall) matches() value {
 // the text can cost. It returns nil if the operation has failed.
 func (c *textCall) regexp(pattern string, flags int64) (re *regexp.Regexp, search int) {
 	options := syntax.Perl
+	// Bits 0 to 2 select case-insensitive, multi-line and dot-matches-newline mode. They are
+	// toggled because syntax.Perl includes OneLine, which multi-line mode must clear.
 	for bit, option := range [...]syntax.Flags{syntax.FoldCase, syntax.OneLine, syntax.DotNL} {
 		if flags&(1<<bit) != 0 {
 			options ^= option

@@ -17,6 +17,7 @@ type textChange struct {
 	run   func(c *textCall) string
 }
 
+// textChanges holds the operations that modify text, by opcode.
 var textChanges = map[int64]textChange{
 	50: {true, func(c *textCall) string { at := c.position(); return c.text[:at] + c.args.text() + c.text[at:] }},
 	51: {true, (*textCall).overwrite},
@@ -60,7 +61,8 @@ func (c *textCall) change(v value, q *request) (value, uint8) {
 	return textValue(text), c.code
 }
 
-// fits is asked before text of a size is made.
+// fits checks that a result of size bytes is allowed and charges it to the budget. Operations that
+// can multiply their input call it before they allocate.
 func (c *textCall) fits(size int) bool { return c.require(size <= MaxBytes, TooBig) && c.spend(size) }
 
 // texts returns the next argument, a list of texts.
@@ -81,6 +83,7 @@ func (a *arguments) textPair() (first, second string) {
 	return both[0], both[1]
 }
 
+// overwrite replaces as many code points as its argument has, extending the text if necessary.
 func (c *textCall) overwrite() string {
 	at, with := c.position(), c.args.text()
 	covered := firstRunes(c.text[at:], utf8.RuneCountInString(with))
@@ -104,6 +107,8 @@ func (c *textCall) repeated(s string, n int) string {
 	return strings.Repeat(s, n)
 }
 
+// padding returns the filler that brings the text to a requested length in code points. The last
+// repetition of the pad string may be cut short.
 func (c *textCall) padding() string {
 	length, with := c.args.place(), c.args.text()
 	missing := length - utf8.RuneCountInString(c.text)
@@ -113,7 +118,8 @@ func (c *textCall) padding() string {
 	return firstRunes(c.repeated(with, 1+missing/utf8.RuneCountInString(with)), missing)
 }
 
-// replaceMatches pays for a whole search at each match, which is what the worst pattern takes.
+// replaceMatches replaces the first or every match of a regular expression. Finding each match may
+// scan the rest of the text, so each is charged as a full search.
 func (c *textCall) replaceMatches() string {
 	const everyMatch = 16
 	pattern, with := c.args.textPair()
@@ -124,6 +130,8 @@ func (c *textCall) replaceMatches() string {
 	}
 	most, each := 1, search+len(with)
 	if flags&everyMatch != 0 {
+		// Ask for one match more than the budget covers, so that too many matches fail the
+		// operation instead of being left unreplaced.
 		most += int(*c.left) / each
 	}
 	var out []byte
@@ -139,7 +147,8 @@ func (c *textCall) replaceMatches() string {
 
 var templateParts = regexp.MustCompile(`\\.|\$\d+`)
 
-// goTemplate rewrites a replacement in which $1x is group 1 and an x, and a backslash quotes.
+// goTemplate converts a client's replacement string for Regexp.Expand. Clients mean $1x as group 1
+// followed by x, which Go would read as a group named "1x", and they escape with a backslash.
 func goTemplate(with string) string {
 	return templateParts.ReplaceAllStringFunc(with, func(part string) string {
 		if part[0] == '$' {

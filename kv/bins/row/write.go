@@ -70,6 +70,8 @@ type writing struct {
 	ops    []bins.Op
 }
 
+// write checks the preconditions, runs the operations and builds the new row. The After is
+// meaningless unless the code is OK.
 func (w *writing) write(now Now) (After, kv.Operated) {
 	for rest := w.Ops; len(rest) > 0; {
 		op, tail, _ := kv.CutOp(rest) // Valid has looked at them
@@ -142,7 +144,8 @@ func (w *writing) touches() bool {
 	return slices.ContainsFunc(w.ops, func(op bins.Op) bool { return op.Code == bins.OpTouch })
 }
 
-// expiry is that of the record after the write, as a kv.Record has it.
+// expiry returns the record's new expiry on the scale of now.Sec, or 0 for never. TTLKeep on a new
+// record falls back to the table's default, and a time that does not fit saturates.
 func (w *writing) expiry(now Now) uint32 {
 	life := w.TTL
 	switch {
