@@ -25,7 +25,8 @@ var (
 	indexParts = []string{bins.Whole: "default", bins.Elements: "list", bins.MapKeys: "mapkeys", bins.MapValues: "mapvalues", bins.Members: "set"}
 )
 
-// IndexText is an index in words, as clients and the setting have it.
+// IndexText is the JSON form of an index, with its type and part given by name. A table's indexes
+// are stored in one setting, as a list of these.
 type IndexText struct {
 	Name string `json:"name"`
 	Set  string `json:"set,omitempty"`
@@ -74,6 +75,7 @@ func IndexesText(all []Index) string {
 	return string(b)
 }
 
+// indexes parses what IndexesText wrote. One invalid or duplicate entry rejects the whole list.
 func indexes(text string) (all []Index, err error) {
 	var texts []IndexText
 	if err := json.Unmarshal([]byte(text), &texts); err != nil {

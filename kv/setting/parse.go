@@ -35,7 +35,8 @@ func into[T any](parse func(string) (T, error), place func(*Values) *T) func(*Va
 	}
 }
 
-// number takes digits: no sign, no space.
+// number returns a parser for a decimal number from low to high, inclusive. Signs and spaces are
+// not accepted, and low must not be negative.
 func number[T int | int64 | uint32 | uint64](low, high T) func(string) (T, error) {
 	return func(text string) (T, error) {
 		n, err := strconv.ParseUint(text, 10, 63)
@@ -46,7 +47,8 @@ func number[T int | int64 | uint32 | uint64](low, high T) func(string) (T, error
 	}
 }
 
-// size takes a number of bytes, or one with a unit: 512KB, 4MB, 1G.
+// size returns a parser for a byte count with an optional binary unit, such as 512KB, 4MB or 1G.
+// The digits are parsed with correspondingly fewer bits, so applying the unit cannot overflow.
 func size[T int | uint64](low, high T) func(string) (T, error) {
 	return func(text string) (T, error) {
 		digits, shift := strings.TrimSuffix(strings.ToUpper(text), "B"), 0
@@ -157,7 +159,8 @@ func timesOfDay(text string) ([]int, error) {
 	return minutes, nil
 }
 
-// throttle takes N*delay*MS and N*reject*MS, each at most once.
+// throttle parses a comma-separated list of N*delay*MS and N*reject*MS, each at most once. N is a
+// rate per second (see rate) and MS the pause in milliseconds.
 func throttle(text string) (t Throttle, err error) {
 	for _, part := range strings.Split(text, ",") {
 		f := strings.Split(part, "*")
@@ -183,8 +186,9 @@ func throttle(text string) (t Throttle, err error) {
 	return t, nil
 }
 
-// throttleOfReadBytes takes a plain rate too, short for refusing what is over it.
-// A list must have such a part: the size of a read is known too late to delay it.
+// throttleOfReadBytes is like throttle, but also accepts a bare rate, which means rejecting
+// everything above it. A list must have a reject part, since the size of a read is known too late
+// to delay it.
 func throttleOfReadBytes(text string) (Throttle, error) {
 	if n, err := rate(text, 1<<10); err == nil {
 		return Throttle{Reject: Limit{PerSec: n}}, nil
@@ -196,9 +200,9 @@ func throttleOfReadBytes(text string) (Throttle, error) {
 	return t, err
 }
 
-// rate takes N, NK or NM. K is kilo, its square M: 1000 in lists and 1024 in the
-// plain rate, as Pegasus has it. Zero is refused: whoever wants no limit deletes
-// the setting, and whoever wants no requests has replica.deny_client_request.
+// rate parses N, NK or NM, where K multiplies by kilo and M by its square. As in Pegasus, kilo is
+// 1000 in a list and 1024 in a bare rate. Zero is rejected as ambiguous: delete the setting for no
+// limit, or use replica.deny_client_request to block all requests.
 func rate(text string, kilo int64) (float64, error) {
 	digits, unit := text, int64(1)
 	if n, ok := strings.CutSuffix(text, "K"); ok {

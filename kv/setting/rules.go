@@ -21,12 +21,14 @@ type Rules struct {
 // None reports that there is nothing to do.
 func (r *Rules) None() bool { return r == nil || len(r.ops) == 0 }
 
+// operation deletes a record or changes its expiry, if all of its rules match.
 type operation struct {
 	update *update // nil deletes
 	rules  []rule
 }
 
-// update computes a new expiry.
+// update computes a new expiry. value is a number of seconds for the kinds fromNow and fromCurrent,
+// and a Unix time for timestamp.
 type update struct {
 	kind  string
 	value int64
@@ -59,7 +61,7 @@ const (
 	postfix  = "SMT_MATCH_POSTFIX"
 )
 
-// Bounds: every rule is asked about every record.
+// Limits on the size of the setting, which bound the work per record.
 const (
 	maxOps     = 64
 	maxRules   = 16
@@ -79,7 +81,8 @@ type rulesJSON struct {
 	} `json:"ops"`
 }
 
-// compactionRules takes the empty text as no rules.
+// compactionRules parses the setting user_specified_compaction; "" means no rules. An operation
+// without conditions, which would match every record, is rejected.
 func compactionRules(text string) (*Rules, error) {
 	if text == "" {
 		return &Rules{}, nil
@@ -215,8 +218,8 @@ func (x *rule) matches(b []byte) bool {
 	return bytes.Contains(b, x.pattern)
 }
 
-// holds: the range 0 to 0 means records without expiry; others have a time to
-// live within the range.
+// holds reports whether a record's remaining TTL lies in the rule's inclusive range. A record that
+// never expires matches only the range 0 to 0.
 func (x *rule) holds(expire, now uint32) bool {
 	if expire == 0 {
 		return x.start == 0 && x.stop == 0
