@@ -43,8 +43,9 @@ func Retire(ctx context.Context, s store.Store, plan string, keep int, used []st
 	return Remove(ctx, s, old, key, now)
 }
 
-// Remove deletes backups, and files that none has needed for a day. The caller knows that no
-// backup is being made here.
+// Remove deletes the manifests of the backups ids and runs one pass of garbage collection. The
+// caller must ensure that no backup to s is running. key must be the one that the backups were made
+// with, since object names depend on it.
 func Remove(ctx context.Context, s store.Store, ids []string, key []byte, now time.Time) error {
 	for _, id := range ids {
 		if err := s.Remove(ctx, manifestName(id)); err != nil {

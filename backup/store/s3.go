@@ -21,6 +21,11 @@ type bucket struct {
 
 const amazon = "https://s3.amazonaws.com"
 
+// openS3 opens s3://BUCKET/PREFIX, with the optional query parameters endpoint and region. It sends
+// no request, so a wrong bucket shows only at first use.
+//
+// Credentials are not part of the URL. Each server looks for its own: in the AWS and then the MinIO
+// environment variables, in the AWS credentials file, and finally in its IAM role.
 func openS3(u *url.URL) (Store, error) {
 	q := u.Query()
 	for name := range q {
@@ -55,7 +60,8 @@ func openS3(u *url.URL) (Store, error) {
 	return b, nil
 }
 
-// failed says what it was about; the server's text often does not.
+// failed adds the object's URL to err, since S3's messages often lack it, and translates a missing
+// key to ErrNotExist. It returns nil for nil.
 func (b *bucket) failed(name string, err error) error {
 	if err == nil {
 		return nil
