@@ -7,7 +7,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-// Scope is on what a call needs its rights, and who asks for them.
+// Scope says what the rights of a call must be held on, and which layer checks them.
 type Scope uint8
 
 // The scopes. The zero one is for what is not in the table: nobody but nodes.
@@ -116,8 +116,8 @@ var Calls = map[string]Need{
 	frame.RPCArionBackup:       {ForNodes, 0},
 }
 
-// commands are the remote commands that need something else than Control on the cluster:
-// those that show no records and change nothing, and those of the rules.
+// commands lists the remote commands that require something other than the default, Control on the
+// cluster.
 var commands = map[string]Rights{
 	"help": List, "server-info": List, "server-stat": List, "config-dump": List, "meta.live_percentage": List,
 	"perf-counters": List, "perf-counters-by-substr": List, "perf-counters-by-prefix": List, "perf-counters-by-postfix": List,

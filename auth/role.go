@@ -10,7 +10,8 @@ import (
 	"github.com/arionkv/arion/auth/cert"
 )
 
-// Role is what a grant gives.
+// Role is a set of rights that can be granted to users, optionally restricted to some networks and
+// limited by a quota.
 type Role struct {
 	// Rights hold on whatever the role is granted on.
 	Rights Rights `json:"rights,omitempty"`

@@ -20,7 +20,7 @@ const (
 	maxOfUser = 64 // grants, networks and tokens of a user, of each kind
 )
 
-// Anonymous is the user of whoever has proven nothing and comes from nobody's network.
+// Anonymous is the user name of an unauthenticated caller whose address is in no user's networks.
 const Anonymous = "anonymous"
 
 // Rules say what users may do. They are never changed in place; nil are rules that grant
@@ -40,8 +40,8 @@ type User struct {
 	Tokens   []string       `json:"tokens,omitempty"`   // see HashToken
 }
 
-// Granted is a role on the tables whose names match: a name, or the beginning of names and a
-// star. A star alone is everything, the cluster too.
+// Granted gives a role on the tables that match a pattern: an exact name, or a prefix followed by
+// "*". The pattern "*" alone also covers the cluster itself.
 type Granted struct {
 	Role   string `json:"role"`
 	Tables string `json:"tables"`
@@ -73,7 +73,8 @@ type Change struct {
 	Quota      QuotaChange `json:"quota,omitzero"`
 	OIDC       Provider    `json:"oidc,omitzero"`
 	Steps      []Change    `json:"steps,omitempty"`
-	// Force drops a role that users have, and takes revoking what is not granted for done.
+	// Force lets DoDropRole revoke the role from its users, and lets DoRevoke succeed if the grant
+	// does not exist.
 	Force bool `json:"force,omitempty"`
 }
 
@@ -113,8 +114,8 @@ func ParseRules(text string) (*Rules, error) {
 	return r, strict(text, r)
 }
 
-// ParseChange reads what Text writes. A field that this build does not know is an error: half
-// a change is none.
+// ParseChange reads what Text writes. Unknown fields are an error, because ignoring one, such as a
+// restriction added by a newer release, would apply a different change.
 func ParseChange(text string) (c Change, err error) {
 	err = strict(text, &c)
 	return c, err
@@ -144,7 +145,8 @@ func (r *Rules) Text() string {
 	return mustText(r)
 }
 
-// Shown are the rules without what proves anybody: "set" stands for a password, its id for a token.
+// Shown returns a copy for display, in which a password hash is replaced by "set" and each token
+// hash by the token's id.
 func (r *Rules) Shown() *Rules {
 	if r == nil {
 		return nil
@@ -228,6 +230,8 @@ func (r *Rules) checkUser(c Change) error {
 	return nil
 }
 
+// changeUser applies a change to one user. A missing user is created implicitly, unless checkUser
+// requires it to exist.
 func (r *Rules) changeUser(c Change) error {
 	if err := r.checkUser(c); err != nil {
 		return err
@@ -249,8 +253,9 @@ func (r *Rules) changeUser(c Change) error {
 	return nil
 }
 
-// add makes the roles and users of others whose names are free, by the changes that a person
-// would make.
+// add imports the roles and users of others whose names are unused. It replays them as ordinary
+// changes, so that they are validated, and adds the roles first because grants refer to them. If a
+// role's name is taken, imported users get the existing role.
 func (r *Rules) add(others *Rules) error {
 	free, _ := r.Free(others)
 	for _, name := range slices.Sorted(maps.Keys(free.Roles)) {
@@ -365,7 +370,8 @@ func (r *Rules) changeGrant(u *User, c Change) error {
 	return nil
 }
 
-// including adds to a copy of a list what it lacks, so that a change may be sent again.
+// including returns list with x appended if it is missing, which makes changes idempotent. It never
+// writes to the array behind list.
 func including[T comparable](list []T, x T) []T {
 	if slices.Contains(list, x) {
 		return list

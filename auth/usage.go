@@ -9,13 +9,14 @@ import (
 )
 
 const (
-	// maxUnproven addresses are remembered, each for unprovenLife after its last connection. They
-	// are labels of a metric.
+	// At most maxUnproven origins of unauthenticated connections are tracked, because each becomes
+	// a label of a metric. One is forgotten unprovenLife after its last connection has closed.
 	maxUnproven  = 64
 	unprovenLife = time.Hour
 )
 
-// usage is what the users take of this server. It outlives changes of the rules.
+// usage tracks each user's consumption on this server; quotas are enforced per server. It is kept
+// apart from the rules so that changing them does not reset it.
 type usage struct {
 	refused atomic.Uint64
 
@@ -31,12 +32,13 @@ type meterKey struct {
 	quota Quota
 }
 
-// Origin is where callers that prove nothing come from, and whom they count as.
+// Origin is the address of an unauthenticated caller and the user that it is treated as.
 type Origin struct {
 	Address netip.Addr
 	User    string
 }
 
+// visits holds the number of open connections from an Origin and the time when one last closed.
 type visits struct {
 	open int
 	left time.Time
@@ -63,8 +65,9 @@ type Slot struct {
 	closed bool
 }
 
-// Occupy counts a connection for a caller, or returns ErrQuota. Call it for each request: it is
-// cheap unless the caller or the rules have changed. A connection keeps a slot that it has.
+// Occupy counts a connection against its caller's quota, or returns ErrQuota. Call it for every
+// request, since a login can change the user; it is cheap if nothing has changed. Lowering a quota
+// does not evict connections that already hold a slot.
 func (g *Guard) Occupy(slot *Slot, c *Caller) error {
 	if !g.On() || c == nil || c.mayAll() {
 		return nil
@@ -93,7 +96,8 @@ func (g *Guard) Occupy(slot *Slot, c *Caller) error {
 	return nil
 }
 
-// Vacate is called when the connection has ended.
+// Vacate releases the slot of a closed connection. Later calls of Occupy, from requests that are
+// still running, do not take it again.
 func (g *Guard) Vacate(slot *Slot) {
 	if !g.On() {
 		return
@@ -115,6 +119,8 @@ func (u *usage) vacateLocked(slot *Slot) {
 	}
 }
 
+// visitLocked counts a new connection from o. It returns nil, leaving the connection untracked, if
+// there is no room for another origin.
 func (u *usage) visitLocked(o Origin) *visits {
 	if u.unproven[o] == nil {
 		if u.forgetLocked(); len(u.unproven) >= maxUnproven {

@@ -20,10 +20,10 @@ import (
 )
 
 const (
-	// authorityYears is longer than most clusters live. To replace an authority, both lie
-	// in ca.crt for a while.
+	// authorityYears is the validity of the CA certificate, chosen to outlast most clusters. To
+	// rotate the CA, keep the old and the new certificate in ca.crt for a while.
 	authorityYears = 10
-	// clockSlack is how far behind a clock may be for which a new certificate is valid.
+	// clockSlack backdates new certificates, so that machines with a slow clock accept them.
 	clockSlack = time.Hour
 	// GossipKeyLen makes gossip AES-256.
 	GossipKeyLen = 32
@@ -40,7 +40,8 @@ type Authority struct {
 	key  any
 }
 
-// Init makes an authority, and the first key of the gossip, in a directory that has none.
+// Init creates a certificate authority and a gossip key in dir. It refuses to overwrite an existing
+// authority. The CA key is written last, so an Init that failed earlier can be repeated.
 func Init(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, AuthorityKeyFile)); !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%s has an authority already; what it signed would be worth nothing with another one", dir)
@@ -106,8 +107,9 @@ type Request struct {
 	End   time.Time
 }
 
-// Issue writes a certificate with all that belongs to it into a directory. One that is there
-// is renewed: servers read it anew.
+// Issue writes a new key and certificate to dir, along with the CA certificate and, for a node, the
+// gossip key. Existing files are replaced, and running servers reload them. The validity is cut to
+// that of the CA.
 func (a *Authority) Issue(dir string, r Request) error {
 	if !NameForm.MatchString(r.Name) {
 		return fmt.Errorf("%q is no name: 1 to 64 letters, digits and . _ @ - it takes", r.Name)
@@ -143,6 +145,8 @@ func (a *Authority) Issue(dir string, r Request) error {
 	return a.write(dir, r.Node, der, key)
 }
 
+// write replaces the files in dir one at a time. Each replacement is atomic, but a reader may
+// briefly see the new key with the old certificate.
 func (a *Authority) write(dir string, node bool, der []byte, key *ecdsa.PrivateKey) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err

@@ -99,6 +99,8 @@ func (v *Verifier) discover(p auth.Provider) (*oidc.IDTokenVerifier, error) {
 	return v.tokens, nil
 }
 
+// newClient returns the HTTP client for a provider. If authority is not empty, its PEM certificates
+// are trusted instead of the system's.
 func newClient(authority string) *http.Client {
 	t := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
 	if authority != "" {
@@ -108,7 +110,8 @@ func newClient(authority string) *http.Client {
 	return &http.Client{Timeout: fetchTimeout, Transport: spaced{t, rate.NewLimiter(rate.Every(fetchEvery), fetchBurst)}}
 }
 
-// spaced sends few requests, and only encrypted ones.
+// spaced is a transport that rate-limits requests and permits only HTTPS. Checking here also covers
+// redirects and the key URL named by the discovery document.
 type spaced struct {
 	next  http.RoundTripper
 	limit *rate.Limiter
