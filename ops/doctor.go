@@ -34,8 +34,7 @@ const (
 
 func (s Severity) String() string { return [...]string{"critical", "warning", "note"}[s] }
 
-// What is held against a cluster. The limits are those at which a person still has
-// time to act.
+// Thresholds of the checks, set so that an operator still has time to act.
 const (
 	slowSync        = 100 * time.Millisecond // a meta server is asked every second
 	slowFsync       = 60 * time.Millisecond  // writes wait for it
@@ -47,8 +46,9 @@ const (
 	lagEntries      = 10000 // log entries a follower is behind; beyond, the log may be cut
 )
 
-// Findings says what is wrong with a cluster, the worst first. before is an earlier
-// look at it, which shows what moves.
+// Findings diagnoses a cluster and returns its problems, most severe first. before is an earlier
+// snapshot, needed to turn counters into rates; it may be the same as now, but not nil. Findings
+// does no I/O: package survey takes the snapshots.
 func Findings(before, now *Cluster) []Finding {
 	d := &doctor{before: before, now: now}
 	d.metas()
@@ -76,8 +76,8 @@ func Findings(before, now *Cluster) []Finding {
 		d.versions()
 		d.upgrade()
 	}
-	// As long as nodes do not obey, or have yet to report, shards seem worse than
-	// they are.
+	// While nodes are refused or have yet to report, the meta servers' view of the shards is
+	// incomplete and these checks would raise false alarms.
 	if now.Nodes != nil && len(d.refused) == 0 && now.Unreported == "" {
 		d.stuck()
 		d.names()
@@ -153,9 +153,9 @@ func (c *Cluster) QuorumLost() bool {
 	return 2*dead >= len(c.Metas) && len(c.Metas) > 0
 }
 
-// refusals names the servers that hold data and do not obey these meta servers, or wait
-// for a disk. Only those of this cluster keep the meta servers from knowing how
-// shards are.
+// refusals reports replica servers that the meta servers reject, or that started empty and wait for
+// their disk. Only rejected servers that are nodes of this cluster go into d.refused, so a stray
+// server from elsewhere does not suppress the shard checks.
 func (d *doctor) refusals() {
 	d.refused = map[string]bool{}
 	for _, r := range d.now.Refusals {
@@ -358,8 +358,8 @@ func (d *doctor) versions() {
 	d.find(Note, "cluster", "the nodes run different versions", strings.Join(parts, ", "), "server_info")
 }
 
-// stuck names the shards that cannot choose a leader. Routing goes on naming the
-// last one.
+// stuck reports the shards that cannot elect a leader. The check in shards may miss these, because
+// the routing table keeps naming their last leader.
 func (d *doctor) stuck() {
 	if err := d.now.StuckErr; err != nil {
 		d.find(Warning, "cluster", "the meta servers do not say which shards are stuck", err.Error(), "ddd_diagnose")
@@ -446,8 +446,8 @@ func (d *doctor) shards() {
 	}
 }
 
-// failed names the replicas that do not work, once for each node and reason. Those of
-// shards without a leader are named there.
+// failed reports broken replicas, grouped by node and cause. They are critical if the table has no
+// other replica. Those of leaderless shards are left to stuck.
 func (d *doctor) failed() {
 	single := map[int32]bool{}
 	for _, t := range d.now.Tables {

@@ -15,8 +15,7 @@ var (
 	scans  = []string{"get_scanner", "scan"}
 )
 
-// Load is what a node or a table was asked between two looks, in requests a second.
-// NaN stands for what is not known.
+// Load is the request rate of a node or table between two snapshots, per second. NaN means unknown.
 type Load struct{ Reads, Writes, Scans float64 }
 
 func loadOf(rate func(operations []string) float64) Load {
@@ -54,7 +53,7 @@ func nodeLoad(before, now metrics.Set) NodeLoad {
 			}
 			return sum
 		}),
-		// The calls without a name are those by which clients see that the server lives.
+		// Calls with an unknown name are clients' liveness probes and do not count as failures.
 		Failed: max(0, metrics.Rate(before, now, requests)-metrics.Rate(before, now, requests, "code", "ERR_OK")-
 			metrics.Rate(before, now, requests, "name", "unknown", "code", "ERR_HANDLER_NOT_FOUND")),
 		ReadP99: p99(before, now, reads), WriteP99: p99(before, now, writes),
@@ -85,7 +84,9 @@ func p99(before, now metrics.Set, operations []string) float64 {
 	})
 }
 
-// TableLoads gives the load of each table of now, by name, from what all nodes counted.
+// TableLoads gives the load of each table of now, by name, from what all nodes counted. Nodes that
+// are missing from either snapshot are left out, and a counter that a restart has lowered
+// contributes zero.
 func TableLoads(before, now *Cluster) map[string]Load {
 	earlier, known := metricsOf(before.Nodes), false
 	rates := map[operationOf]float64{}
@@ -127,8 +128,8 @@ func operationsOf(s metrics.Set) map[operationOf]float64 {
 	return counts
 }
 
-// Traffic is what a replica was asked a second, as its server measures all the time
-// and tells as JSON.
+// Traffic holds the request and byte rates of one replica. The server computes them itself, so
+// unlike Load they do not need two snapshots.
 type Traffic struct {
 	Shard      string  `json:"shard"` // 2.7: table id and index; empty in the sum of a table
 	Table      string  `json:"table"`

@@ -26,8 +26,8 @@ func (c Cluster) LookTwice(ctx context.Context, watch time.Duration) (before, no
 	return before, now, err
 }
 
-// LookWhole asks for all that ops.Findings judges at one moment. Of a cluster whose meta
-// servers have no majority there may be nothing but these, and so with an error.
+// LookWhole takes one snapshot with everything that ops.Findings examines. The result is never nil,
+// but after an error or without a meta quorum it may describe only the meta servers.
 func (c Cluster) LookWhole(ctx context.Context) (*ops.Cluster, error) {
 	now, err := c.look(ctx, Detail{Disks: true, Metrics: true})
 	if err != nil || now.Nodes == nil {
@@ -90,8 +90,8 @@ func (c Cluster) askMetas(ctx context.Context) []*ops.Server {
 	return metas
 }
 
-// askLeader asks for what only the leading meta server knows. What an older one does
-// not know is absent.
+// askLeader adds what only the meta leader knows to now. Most failures just leave a field empty,
+// since an older server may not have the command.
 func (c Cluster) askLeader(ctx context.Context, now *ops.Cluster) {
 	if text, err := c.MetaCommand(ctx, "node.refused"); err == nil {
 		now.Refusals = ops.Refusals(text)

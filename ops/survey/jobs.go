@@ -12,7 +12,8 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Jobs lists all that the cluster does in the background.
+// Jobs lists the splits, compactions, bulk loads, backups, restores and drains in progress. The
+// cluster has no job registry, so each kind is queried separately, and compactions once per table.
 func (c Cluster) Jobs(ctx context.Context) ([]ops.Job, error) {
 	tables, err := c.Admin.ListTables(ctx, admin.StatusAvailable)
 	if err != nil {
