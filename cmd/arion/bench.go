@@ -92,10 +92,9 @@ func fromRoot(cmd *cobra.Command, names ...string) error {
 	return nil
 }
 
-// garbagePercent is GOGC of the load generator, unless the environment says
-// otherwise. What lives in it is a MB, and Go would collect at every 4 MB, which are
-// 7,000 gets: an eighth of their cost, which programs with a heap of their own do not
-// have.
+// garbagePercent is the load generator's default GOGC. Its live heap is about 1 MB, so Go would
+// otherwise collect every 4 MB, or 7,000 gets. That is an eighth of their cost, which an
+// application with a larger heap would not pay.
 const garbagePercent = 400
 
 func runBench(o bench.Options, format string) error {

@@ -73,6 +73,9 @@ func newFollow() *cobra.Command {
 	return cmd
 }
 
+// run follows the table, serves writes from in, or both. Without a directory it keeps no copy and
+// only writes. The goroutine that reads in is not waited for after a signal, since that read cannot
+// be interrupted.
 func (o *followOptions) run(ctx context.Context, in io.Reader, out io.Writer) error {
 	signalled := ctx.Done()
 	ctx, stop := context.WithCancel(ctx)
@@ -100,7 +103,8 @@ func (o *followOptions) run(ctx context.Context, in io.Reader, out io.Writer) er
 	return err
 }
 
-// follow keeps the copy until ctx ends. Programs of one machine share it.
+// follow maintains the local copy until ctx ends. With --stdin the directory may be shared with
+// other processes. An error that repeats is printed only once.
 func (o *followOptions) follow(ctx context.Context, out io.Writer) error {
 	var last string
 	complain := func(err error) {
@@ -130,10 +134,12 @@ type answer struct {
 	Error string `json:"error,omitempty"`
 }
 
-// orderTimeout is for one of them.
+// orderTimeout bounds the execution of one order, and separately the connection attempt before it.
 const orderTimeout = 10 * time.Second
 
-// write carries out orders until the input ends.
+// write carries out orders until the input ends. It connects at the first order, and again at the
+// next if that failed, so the process can start while the cluster is down. A failed order is
+// reported in its answer and does not end the loop.
 func (o *followOptions) write(ctx context.Context, in io.Reader, out io.Writer) error {
 	lines, answers := bufio.NewReader(in), json.NewEncoder(out)
 	var table *documents.Table

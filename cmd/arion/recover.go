@@ -107,6 +107,8 @@ func recoverMeta(ctx context.Context, out io.Writer, cfg *config.Config, yes boo
 	return nil
 }
 
+// rebuildMeta runs `arion meta rebuild`. If a meta server is running, it asks that server to merge
+// the replica servers' knowledge into the live catalog instead of creating a second group.
 func rebuildMeta(ctx context.Context, out io.Writer, cfg *config.Config, from []string, yes bool) error {
 	trust, err := node.OpenTrust(cfg.TLS)
 	if err != nil {

@@ -221,8 +221,9 @@ func status(exit int) error {
 	return nil
 }
 
-// addVerbs makes every command of the shell a command of the binary, but for names
-// that the binary has for something else. run is what they do.
+// addVerbs registers each shell command as a subcommand of root, so that `arion get …` works
+// without a prompt. Existing subcommands keep their names, so it must be called after they are
+// added. The returned function executes one command line.
 func addVerbs(root *cobra.Command, s *shellFlags) (run func(words []string) error) {
 	taken := map[string]bool{"help": true}
 	for _, c := range root.Commands() {
@@ -254,8 +255,8 @@ func addVerbs(root *cobra.Command, s *shellFlags) (run func(words []string) erro
 	return run
 }
 
-// take picks --meta, --ctx and --cert from anywhere on the line: they choose the cluster and
-// how to connect, which is no matter of the command.
+// take removes --meta, --ctx and --cert from words and applies them, so that they may also follow
+// the command. It stops at "--" or shell.Literal, after which words are data.
 func (s *shellFlags) take(words []string) []string {
 	var rest []string
 	for i := 0; i < len(words); i++ {
@@ -278,7 +279,8 @@ func (s *shellFlags) take(words []string) []string {
 
 const verbGroup = "shell"
 
-// promptOnly are commands that make sense only where others follow.
+// promptOnly lists commands that are hidden from the binary's help, mostly because they only affect
+// later commands of the same shell.
 var promptOnly = map[string]bool{
 	"use": true, "enable": true, "disable": true, "timeout": true, "escape_all": true, "exit": true, "cc": true,
 	"enable_atomic_idempotent": true, "disable_atomic_idempotent": true,

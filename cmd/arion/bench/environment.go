@@ -33,6 +33,9 @@ type Environment struct {
 	Loopback   float64 `json:"loopback_p50_us"` // of a byte there and back
 }
 
+// newEnvironment collects what is needed to compare runs. Hardware and probes describe the machine
+// of the load generator, not the servers. Anything that cannot be determined is left as zero or
+// "unknown".
 func newEnvironment(ctx context.Context, r *run) Environment {
 	e := Environment{
 		Processors: runtime.NumCPU(),
@@ -65,7 +68,8 @@ func newEnvironment(ctx context.Context, r *run) Environment {
 	return e
 }
 
-// durability is what the server says that an acknowledged write means.
+// durability describes what an acknowledged write guarantees, judging by raft.sync_interval on the
+// server at addr.
 func durability(ctx context.Context, c *client.Client, addr string) string {
 	var setting struct{ Value string }
 	if ask(ctx, c, addr, "/config?name=raft.sync_interval", &setting) != nil {

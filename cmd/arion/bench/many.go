@@ -10,7 +10,8 @@ import (
 	"github.com/arionkv/arion/client"
 )
 
-// startMany makes a call on several records.
+// startMany starts an asynchronous call on several records. Its callback ends with s.finish, and
+// the whole call counts as one operation.
 func (s *slot) startMany() {
 	ctx := context.Background()
 	switch s.op {
@@ -56,7 +57,9 @@ func (s *slot) gotRecords(rs client.Records, err error) (client.Records, error) 
 	return client.Records{}, nil
 }
 
-// checkSibling checks a record of the chosen hash key for damage.
+// checkSibling verifies the value of a record under the chosen hash key, deriving its record number
+// from the sort key. It does not consult the ledger, so it detects corruption but not a stale
+// value.
 func (s *slot) checkSibling(r client.Record) error {
 	i, err := strconv.ParseInt(string(bytes.TrimPrefix(r.SortKey, []byte("field-"))), 10, 64)
 	if err != nil {
@@ -67,7 +70,8 @@ func (s *slot) checkSibling(r client.Record) error {
 	return err
 }
 
-// randomKeys chooses a batch of records and their keys.
+// randomKeys picks the keys of a batch, possibly with repeats. It keeps their record numbers in
+// s.many for gotBatch to verify the values.
 func (s *slot) randomKeys() []client.Key {
 	keys := make([]client.Key, s.run.o.Batch)
 	s.many = s.many[:0]
@@ -114,6 +118,8 @@ func (s *slot) randomEntries() []client.Entry {
 	return entries
 }
 
+// wroteBatch completes a batch write. failures has an entry for each record, successful or not. The
+// bytes written are estimated from the mean value size.
 func (s *slot) wroteBatch(failures []error, err error) ([]error, error) {
 	x := sample{err: err}
 	if err == nil {

@@ -22,10 +22,11 @@ type Options struct {
 	Value        Sizes  // bytes of a value
 	Distribution string // which records are chosen; empty = what the workload asks for
 	Batch        int    // records of one multi_get, batch_get, batch_set or YCSB scan
-	ReadShare    float64
-	TTL          time.Duration
-	Seed         uint64
-	Verify       bool // values carry checksum and sequence, reads are checked
+	// ReadShare is the fraction of reads, from 0 to 1, in the workload "mixed".
+	ReadShare float64
+	TTL       time.Duration
+	Seed      uint64
+	Verify    bool // values carry checksum and sequence, reads are checked
 
 	Connections int           // to each server; the calls in flight are split among them
 	InFlight    int           // calls waiting for an answer at once
@@ -92,6 +93,9 @@ func (o *Options) Validate() error {
 	return errors.Join(problems...)
 }
 
+// verifiesOverwrites reports whether the run verifies a workload that overwrites single records.
+// Such a run allows one write per record at a time, and so needs at least as many records as calls
+// in flight.
 func (o *Options) verifiesOverwrites() bool {
 	return o.Verify && slices.ContainsFunc(o.plan().shares, func(s share) bool { return s.op == opSet || s.op == opRMW })
 }

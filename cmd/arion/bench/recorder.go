@@ -10,7 +10,7 @@ import (
 	"github.com/arionkv/arion/client"
 )
 
-// Latencies are kept in microseconds to a minute with three digits.
+// Histograms record microseconds, up to one minute, with three significant digits.
 const (
 	longest   = int64(time.Minute / time.Microsecond)
 	precision = 3

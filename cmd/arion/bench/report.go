@@ -74,6 +74,8 @@ type Second struct {
 	Failed     int64   `json:"failed"` // since the start
 }
 
+// newReport merges the recorders of a finished run. took is the measured period. Operations and the
+// rates derived from it count only successful operations.
 func newReport(r *run, took time.Duration, used cpuUse, env Environment) *Report {
 	total, reads, writes := newRecorder(), newHistogram(), newHistogram()
 	for _, rec := range r.recorders {

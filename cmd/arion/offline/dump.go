@@ -18,7 +18,9 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// Records prints the stored records: what was flushed when the node stopped.
+// Records prints the records in the node's databases. It shows raw storage: writes that were not
+// flushed exist only in the raft log and are missing, and expired records appear until they are
+// compacted away.
 func (n *Node) Records(o Options) error {
 	replicas, err := n.replicas(o.Shard)
 	if err != nil {
@@ -103,7 +105,8 @@ func (o Options) entry(name string, e logread.Entry) error {
 	return err
 }
 
-// describe names the writes of an entry, or what else it does.
+// describe summarizes a log entry by the kinds and sizes of its writes, without keys or values. For
+// raft's own entries and those of the catalog it gives only the size, and stampMS is 0.
 func describe(e logread.Entry) (what string, stampMS uint64) {
 	if e.Kind != "command" || e.Shard == metaraft.ShardID {
 		return fmt.Sprintf("%d bytes", len(e.Payload)), 0
@@ -122,6 +125,7 @@ func describe(e logread.Entry) (what string, stampMS uint64) {
 	return strings.Join(writes, ", "), entry.StampMS
 }
 
+// openEntry unwraps the payload of a shard's raft entry and decodes the command in it.
 func openEntry(payload []byte) (command.Entry, error) {
 	logged, err := shard.LoggedCommand(payload)
 	if err != nil {

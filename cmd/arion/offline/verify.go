@@ -31,8 +31,9 @@ func (r *Report) problem(format string, args ...any) {
 	}
 }
 
-// Verify reads everything there is, with its checksums, and reports what cannot be
-// read, or does not belong where it lies. An error is of the directory itself.
+// Verify reads all databases and raft logs of the node, or only those of the named shard, checking
+// their checksums and consistency. Damage is listed in the Report. An error means that the replicas
+// could not even be listed.
 func (n *Node) Verify(only string) (*Report, error) {
 	replicas, err := n.replicas(only)
 	if err != nil {

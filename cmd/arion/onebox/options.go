@@ -44,7 +44,7 @@ const (
 	smallestUserPort = 1024
 )
 
-// nameForm is what meta servers accept as a table name.
+// nameForm matches the table names that --table accepts. It is stricter than the catalog.
 var nameForm = regexp.MustCompile(`^[A-Za-z0-9_.:#-]{1,128}$`)
 
 // ParseTable reads name[:partitions[:replicas]]. Names may hold colons, so the

@@ -58,8 +58,9 @@ func (b *box) create(ctx context.Context, a *admin.Admin, t Table) error {
 	})
 }
 
-// exists looks for a table; one of another shape is an error, not a reason to
-// go on with something else than was asked for.
+// exists reports whether t was created by an earlier run, and fails if its partition or replica
+// count contradicts the flag. A multiple of the partition count is accepted, since it may have been
+// doubled since.
 func exists(ctx context.Context, a *admin.Admin, t Table) (bool, error) {
 	found, err := a.GetTable(ctx, t.Name)
 	switch {
@@ -92,8 +93,7 @@ func waitServing(ctx context.Context, t *client.Table, partitions int) error {
 	return group.Wait()
 }
 
-// keyIn finds a hash key that belongs to a partition; a handful of tries per
-// partition do.
+// keyIn finds a hash key in the given partition by trial, which takes count attempts on average.
 func keyIn(index, count int32) []byte {
 	for n := 0; ; n++ {
 		hashKey := strconv.AppendInt([]byte("onebox-probe-"), int64(n), 10)
