@@ -226,6 +226,8 @@ func (s *Server) heardMember(m gossip.Member) {
 	}
 }
 
+// startLoop starts the background goroutines, which run until stopLoop is called. They run on
+// followers too; those that need leadership check for it themselves.
 func (s *Server) startLoop(deps Deps) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s.stopLoop = cancel

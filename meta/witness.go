@@ -35,8 +35,9 @@ const (
 	witnessFile = "witness.json"
 	// noteEvery is how old the file may be while a server writes its log on; a new life is noted before it is answered.
 	noteEvery = time.Minute
-	// objectWithin is how long a server waits for the others if they answer raft and not this. Without a majority of them
-	// there is no election anyway.
+	// objectWithin is how long a restarted server withholds its votes if too few peers answer its
+	// report. The limit matters only if they are reachable by raft but not by RPC; otherwise there
+	// is no majority for an election anyway.
 	objectWithin = 10 * time.Second
 )
 
@@ -101,7 +102,9 @@ func (w *witness) accept(req *rpc.Request) {
 // maxPlace is the highest that the catalog gives to a meta server.
 const maxPlace = 1 << 16
 
-// hear compares what a server says of itself with what was heard of it last, and remembers it.
+// hear checks a peer's report against the last one and records it. A non-empty refusal means that
+// the peer's directory was rolled back, wiped or cloned. An error means only that witness.json
+// could not be written, and the peer should report again.
 func (w *witness) hear(q *arion.MetaLifeRequest) (refusal string, err error) {
 	w.mu.Lock()
 	last := w.heard[q.ReplicaID]
@@ -262,7 +265,8 @@ func (s *Server) otherMetas() []string {
 	return slices.DeleteFunc(addrs, func(a string) bool { return a == s.self.RPCAddress })
 }
 
-// stepOut ends this server's part in the group. It goes on to say why.
+// stepOut stops this server's raft replica after a peer's objection. The process keeps running so
+// that Ready can report the reason.
 func (s *Server) stepOut(refusal error) {
 	err := s.olderCopy(refusal)
 	s.refusal.Store(&err)

@@ -113,8 +113,9 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 }
 
-// endOthers gives up backups that are no longer planned, or are another leader's. One that has
-// ended goes on to retire old ones until the next begins.
+// endOthers cancels the runs that plans no longer asks for. On a follower plans is empty, which
+// cancels all. A finished run is left alone until the plan's next backup starts, because it may
+// still be deleting old backups.
 func (k *Keeper) endOthers(plans map[string]string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -165,8 +166,9 @@ func (k *Keeper) start(ctx context.Context, p plan.Plan, work *sync.WaitGroup) {
 	})
 }
 
-// finish notes a result in its plan, which stands still until then, and returns the plan. It may have been changed since
-// the backup began; false: it has called the backup off.
+// finish records a result in its plan, retrying until that succeeds, since no further backup can
+// start before. It reads the plan anew each time to preserve an operator's changes. It returns
+// false if the backup was cancelled or ctx has ended.
 func (k *Keeper) finish(ctx context.Context, name string, result plan.Result) (plan.Plan, bool) {
 	for ; ctx.Err() == nil; wait.Sleep(ctx, round) {
 		p, err := plan.Parse(k.o.Group.State().Plans()[name])

@@ -33,12 +33,8 @@ const (
 	tryPause = 5 * time.Second
 )
 
-// make runs one backup of plan p, a table at a time. Shards are copied independently, so the result
-// is not a snapshot of a single instant. Tables that have disappeared are noted in r.missing and
-// fail the backup only if none is left.
-//
-// The manifest is written last, after checking that its files are in the store. Until then nothing
-// refers to the new files, so k.sweeping is held to keep garbage collection away.
+// make runs one backup of plan p and writes its manifest. Tables that have disappeared are noted in
+// r.missing, and fail the backup only if none is left.
 func (k *Keeper) make(ctx context.Context, p plan.Plan, r *run) (*backup.Manifest, error) {
 	k.sweeping.RLock()
 	defer k.sweeping.RUnlock()

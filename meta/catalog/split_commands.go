@@ -36,8 +36,8 @@ func (t *Table) Unborn(shard int32) bool {
 // Cut reports whether a split of the shard is decided: the entry may be in its log.
 func (s *Shard) Cut() bool { return s.Attempt != 0 }
 
-// DoublePartitions gives a table twice as many partitions. Nothing moves: a partition is a range of slots. Clients hear of it
-// since the table gets another id for them.
+// DoublePartitions doubles a table's partition count. No data moves, since a partition is only a
+// range of slots. The table gets a new Route with a fresh id, by which clients notice the change.
 type DoublePartitions struct {
 	Name  string
 	Count int32 // the new one
@@ -75,7 +75,8 @@ func (c *DoublePartitions) apply(s *State) Result {
 	return Result{TableID: t.ID}
 }
 
-// SplitShard asks for a split. It begins when the shard is whole.
+// SplitShard requests a split and returns the chosen slot in Result.Value. Nodes are not told yet:
+// the reconciler proposes CutShard once the shard is healthy enough.
 type SplitShard struct {
 	TableID, Shard int32
 	At             int32  // first slot of the child, where a partition begins; 0: in the middle
@@ -170,8 +171,10 @@ func (c *RetryCut) apply(s *State) Result {
 	return Result{TableID: t.ID}
 }
 
-// SpawnChild makes the child: with replicas beside those of its parent that have a base for it, each on the same node. They must
-// be a majority of the parent's, so that nothing acknowledged is missing from them for want of copies.
+// SpawnChild creates the child shard and transfers the upper slots to it. The child gets a replica
+// on the node of each listed replica of the parent. These must have a base and be a majority of the
+// parent's voters, so that acknowledged writes stay on a majority of the nodes. Result.Value is the
+// child's index.
 type SpawnChild struct {
 	TableID, Shard int32   // of the parent
 	Attempt        int32   // of the bases
@@ -262,7 +265,8 @@ func (s *State) waiting(tableID, shard int32) (*Table, Result) {
 	return s.Table(tableID), Result{}
 }
 
-// childless finds the table of a shard that is cut, at this attempt, and has no child yet.
+// childless returns the table if the shard is cut, is at the given attempt, and has no child yet.
+// Comparing the attempt rejects a command that was planned before a RetryCut.
 func (s *State) childless(tableID, shard, attempt int32) (*Table, Result) {
 	p := s.Shard(tableID, shard)
 	if p == nil || !p.Cut() || p.Attempt != attempt || p.Child != 0 {

@@ -5,9 +5,10 @@ import (
 	"slices"
 )
 
-// Leaders plans about limit moves of leaders that even them out: a chain of moves is not cut. Each step lowers the sum of
-// squares of the leaders per node, or takes a leader from a node that should have none, so a cluster that carries out the steps
-// comes to rest: then no node leads two more than another that could take one of its leaders, directly or by passing one on.
+// Leaders plans transfers that even out the number of leaders per node. It may exceed limit in
+// order to finish a chain of transfers. Each step empties a node that should not lead or lowers the
+// sum of squares of the leader counts, so balancing terminates. At that point no node leads two
+// shards more than any node that it can reach by a chain.
 func Leaders(p Picture, limit int) []Move {
 	b := newBalancer(p)
 	b.evacuate(limit)
@@ -64,11 +65,13 @@ func (b *balancer) evacuate(limit int) {
 	}
 }
 
-// evenLeaders finds the shortest way from a node with many leaders to one with at least two fewer, over nodes that take a
-// leader and pass another one on, and moves the leaders along it.
+// evenLeaders shifts one leader from a node with many to one with at least two fewer. The two may
+// share no shard, so it looks for an augmenting path: every node in between gains one leader and
+// gives up another. It returns false if there is no such path.
 func (b *balancer) evenLeaders() bool {
 	nodes := b.sortBy((*member).led)
-	// All searches share it: what was of no use to one node is of none to those that lead fewer.
+	// The searches share their visited set. They start from nodes with ever fewer leaders, so a
+	// node that was useless to one is useless to the later ones.
 	via := map[*member]*Shard{}
 	for _, from := range nodes {
 		if from.leaders-nodes[len(nodes)-1].leaders < 2 {

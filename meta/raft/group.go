@@ -121,8 +121,9 @@ func (g *Group) onLeader(replica, term uint64) {
 	g.changed.Fire()
 }
 
-// beginEras makes this server the leader whenever it is elected. Before, it has to begin an era: what it says from then on
-// is told from what any copy of the catalog says.
+// beginEras commits BeginEra after each election that this server wins, and only then publishes it
+// as the leader. The new era distinguishes everything that it hands out from what a restored copy
+// of the catalog would; see catalog/history.go.
 func (g *Group) beginEras(ctx context.Context) {
 	for ctx.Err() == nil {
 		changed := g.changed.Wait()
@@ -262,7 +263,8 @@ func outcome(r dragonboat.RequestResult) error {
 	return ErrNotLeader // dropped before it was tried: the leader is changing
 }
 
-// again waits a moment before a repeat, or says why there is none.
+// again decides whether a failed ReadIndex is retried. If so, it pauses and returns nil; otherwise
+// it returns the error for the caller.
 func (g *Group) again(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:

@@ -81,7 +81,9 @@ type merger struct {
 	notes   []Note
 }
 
-// servers enters the nodes that the base has not heard of, and notes whose knowledge is in the draft.
+// servers adds unknown nodes to the draft and takes each node's addresses from its latest start.
+// For a server that is ahead of the base it sets Node.Taken, so that its next SYNC is accepted.
+// After a loss, the nodes that did not answer are marked Missing.
 func (m *merger) servers() {
 	for _, h := range m.from {
 		for _, e := range append([]*arion.NodeEndpoint{h.Node}, h.Nodes...) {
@@ -124,7 +126,8 @@ func (m *merger) nodeOf(e *arion.NodeEndpoint, old *catalog.Node) *catalog.Node 
 	return &n
 }
 
-// hear takes what one server was told by the metas after the base.
+// hear notes the newest raft membership of each group on one server. If the server has seen a later
+// catalog than the base, it also merges the server's tables and assignments.
 func (m *merger) hear(h *arion.HoldingsResponse) {
 	for _, r := range h.Held {
 		if best := m.members[r.Group]; len(r.Members) > 0 && (best == nil || best.ConfigIndex < r.ConfigIndex) {
@@ -270,7 +273,8 @@ func (m *merger) told(id shardID) uint64 {
 	return m.base.Table(id.table).Version
 }
 
-// anew is a shard whose group the catalog does not know: it is new, or was formed anew.
+// anew builds a shard from an assignment whose raft group the draft does not know, because the
+// shard is new to it or was re-formed. The replicas of the previous group are recorded as removed.
 func anew(old *catalog.Shard, a *arion.ReplicaAssignment) catalog.Shard {
 	p := catalog.Shard{
 		Group: a.Group, FormedFrom: a.FormedFrom, FormedFromGroup: a.FormedFromGroup, NextReplicaID: old.NextReplicaID, Removed: old.Removed,

@@ -8,11 +8,14 @@ import (
 	"github.com/arionkv/arion/meta/placement"
 )
 
-// maxTransfers leaders are asked to move at once. Each is without a leader for some milliseconds, and the others on the node
-// feel the elections. Balancing a large cluster moves more: one for every four nodes.
+// maxTransfers limits the leadership transfers planned at once, since each leaves its shard without
+// a leader for some milliseconds. In a large cluster, balancing raises the limit to one per four
+// nodes.
 const maxTransfers = 16
 
-// arrange plans everything that concerns who holds and who leads what, as far as the level allows.
+// arrange plans changes of membership and leadership. At level freezed or below, and while this
+// leader is still waiting for reports, it only observes. Repairs and drains are planned before
+// balancing, so they get the limited copy slots first.
 func (p *Plan) arrange(pic *picture, in Input) {
 	s := pic.state
 	p.silence(pic, in)
@@ -59,8 +62,9 @@ func (p *Plan) evacuate(pic *picture) {
 	}
 }
 
-// balance moves replicas first: it changes where leaders can be. It looks at all shards, so it waits until there is room for
-// half of its moves.
+// balance evens out replicas, and leaders only after all copies have finished, since the placement
+// of replicas determines where leaders can go. Planning visits every shard, so it is skipped until
+// at least half of the allowed moves are free.
 func (p *Plan) balance(pic *picture, in Input) {
 	if pic.even || 2*pic.balancing > in.Knobs.BalanceMoves {
 		return
@@ -94,7 +98,8 @@ func (pic *picture) forReplicas() placement.Picture {
 	return out
 }
 
-// forReplicas counts a move that is under way as done, or more would be planned than are needed.
+// forReplicas returns the shard as the balancer should see it. A move in progress counts as
+// finished; otherwise each round would correct the same imbalance again.
 func (q *shardView) forReplicas() placement.Shard {
 	out := placement.Shard{Table: q.table.ID, Index: q.index, Nodes: make([]int64, 0, len(q.p.Replicas)), Pinned: !q.movable()}
 	for _, r := range q.p.Replicas {
@@ -134,7 +139,8 @@ func (pic *picture) forLeaders(shards iter.Seq[*shardView]) placement.Picture {
 
 func (pic *picture) find(m placement.Move) *shardView { return &pic.table(m.Table).shards[m.Index] }
 
-// movable: nothing happens to the shard, and all of its replicas are at work.
+// movable reports whether the balancer may touch the shard: it has the desired number of replicas,
+// all are working, and no split or membership change is in progress.
 func (q *shardView) movable() bool {
 	return q.table.Status == catalog.StatusAvailable && q.LeaderUp && !q.held() && !q.p.Changing() && q.stray() == nil &&
 		len(q.p.Replicas) == int(q.table.ReplicaCount) && q.othersWork(0)

@@ -15,17 +15,20 @@ import (
 // Shards split by themselves when they have become too much for one group: too large to be
 // copied soon, or so busy that processors of the cluster idle beside them.
 
-// busyFor is how long a shard takes many writes before it splits for them: a burst is over
-// sooner than a split pays.
+// busyFor is how long a shard's write rate must stay at or above the limit before it is split, so
+// that a short burst does not cause a split.
 const busyFor = time.Minute
 
 func (k Knobs) tooLarge(bytes int64) bool { return k.ShardSize > 0 && bytes > k.ShardSize }
 func (k Knobs) tooBusy(writes int64) bool { return k.ShardWrites > 0 && writes >= k.ShardWrites }
 
-// halfBusy is as busy as a half of a shard that was too busy, also an uneven one.
+// halfBusy reports whether writes is at least a third of the limit. That recognizes both halves of
+// a shard that was split for its load, even if the split was uneven.
 func (k Knobs) halfBusy(writes int64) bool { return k.tooBusy(3 * writes) }
 
-// outgrown gives the slot at which a shard should split, and why; 0 if it should not.
+// outgrown gives the slot at which a shard should split, and why; 0 if it should not. A large shard
+// is split in the middle of its slots, and a busy one where its writes are halved, if the leader
+// has reported that slot.
 func outgrown(t *catalog.Table, shard int32, w track.View, in Input) (at uint32, why string) {
 	p, width := &t.Shards[shard], key.SlotCount/uint32(t.PartitionCount)
 	if p.Slots.To-p.Slots.From <= width || len(t.Shards) >= catalog.MaxShards || t.Unborn(shard) || !w.LeaderUp {
@@ -48,9 +51,9 @@ func outgrown(t *catalog.Table, shard int32, w track.View, in Input) (at uint32,
 	return at, why
 }
 
-// relief moves the leader of one busy child of a split to a node with less to do. A child
-// begins where its parent is led, which helps nothing if they were split for their load.
-// Others stay there: clients notice when a leader moves.
+// relief plans at most one leadership transfer, of a busy child of a split to a node with fewer
+// busy leaders. A child starts with its leader on the same node as its parent's, so without this a
+// split would not spread the load at level steady, where general balancing is off.
 func relief(pic *picture, k Knobs) []placement.Move {
 	var children []*shardView
 	busy := map[int64]int{} // leaders, by node
@@ -94,8 +97,8 @@ func (l *Loop) watchLoad(pic *picture, now time.Time) {
 	}
 }
 
-// Processors are those of all machines with a live node. A machine may have several nodes,
-// which all report it.
+// Processors sums the processors of the machines that run a live, active node. Nodes with the same
+// host in their address are taken to share a machine, which is counted once.
 func Processors(s *catalog.State, v View) (sum int) {
 	machines := map[string]int{}
 	for _, n := range s.Nodes() {

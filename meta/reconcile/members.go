@@ -70,8 +70,8 @@ func (p *Plan) change(pic *picture, q *shardView, op arion.MemberOp, r catalog.R
 
 func (p *Plan) command(c catalog.Command) { p.Commands = append(p.Commands, c) }
 
-// stray is a member that raft has and the catalog has given up, or nil. It is left over from a step that was called off while
-// on its way.
+// stray returns a raft member that the catalog has already removed, or nil. This happens when an
+// addition is cancelled while its raft request is in flight.
 func (q *shardView) stray() *arion.ReplicaMember {
 	for _, m := range q.Members {
 		if q.p.HasRemoved(m.ReplicaID) {
@@ -81,7 +81,8 @@ func (q *shardView) stray() *arion.ReplicaMember {
 	return nil
 }
 
-// unknown is a member that the catalog has never heard of, or nil: its last part was lost with the metas that had it.
+// unknown returns a raft member that the catalog does not know and could adopt now, or nil. See
+// catalog.AdoptReplica.
 func (pic *picture) unknown(q *shardView) *arion.ReplicaMember {
 	for _, m := range q.Members {
 		_, there := q.p.Find(m.ReplicaID)
@@ -99,15 +100,17 @@ func (p *Plan) removeStray(pic *picture, q *shardView, m *arion.ReplicaMember) {
 	}
 }
 
-// remove takes a retired replica out of raft. The leader says so itself when the replica is no member any more: what was
-// reported may be older than the last step.
+// remove plans the next step for a leaving replica: move leadership away from it, then remove it
+// from raft. The request is sent even if reports show that it is no member, since they may be
+// stale; only the leader's reply triggers RemoveReplica.
 func (p *Plan) remove(pic *picture, q *shardView, r track.Replica) {
 	if r.ID == q.Leader.ID {
 		p.leadElsewhere(pic, q, r.ID)
 		return
 	}
 	if m := q.Member(r.ID); m != nil && m.Voting && !pic.quorumWithout(q, r.ID) {
-		// Too few of the others are left to go on without it, and nothing else can happen while it is leaving.
+		// Removing it would cost the quorum, and a leaving replica blocks all other changes,
+		// including repair. Withdraw the retirement.
 		p.command(&catalog.RestoreReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: r.ID})
 		return
 	}
@@ -161,7 +164,8 @@ func (pic *picture) rankLeader(r track.Replica, leaving int64) int {
 	return rank
 }
 
-// add brings a new replica on, or calls it off.
+// add plans the next step for a replica that is not yet a voter in the catalog. A promotion that
+// raft has already committed is recorded before cancellation is considered.
 func (p *Plan) add(pic *picture, q *shardView, r track.Replica, in Input) {
 	m := q.Member(r.ID)
 	switch {
@@ -212,7 +216,9 @@ func (q *shardView) voters() int {
 	return n
 }
 
-// next decides what a settled shard needs.
+// next starts a membership change for a shard that has none in progress. In order of priority it
+// retires a lost or surplus replica, adds a missing one, or starts replacing one on a dead or
+// draining node.
 func (p *Plan) next(pic *picture, q *shardView, in Input) {
 	voters, want := q.voters(), int(q.table.ReplicaCount)
 	if victim, ok := pic.victim(q, voters > want); ok {

@@ -11,8 +11,9 @@ import (
 	"github.com/arionkv/arion/meta/track"
 )
 
-// picture is the cluster at one moment: every node with what it carries, every shard with what is known of it. The loop keeps
-// it from round to round, and update looks only at tables with news; so a round costs by what happens, not by what there is.
+// picture joins the catalog with the nodes' reports, as the input of planning. The loop keeps it
+// between rounds, and update rebuilds only the tables that have changed, so a round in a large,
+// quiet cluster need not visit every shard.
 type picture struct {
 	state   *catalog.State
 	knobs   Knobs
@@ -171,6 +172,8 @@ func (pic *picture) all(yield func(*shardView) bool) {
 	}
 }
 
+// viewOf builds the view of a table and selects its active shards. The node views must be up to
+// date.
 func (pic *picture) viewOf(t *catalog.Table, v View) tableView {
 	tv := tableView{id: t.ID, table: t, shards: make([]shardView, len(t.Shards)), recounted: t.Envs[catalog.CountEnv] != ""}
 	for i := range tv.shards {
@@ -179,7 +182,8 @@ func (pic *picture) viewOf(t *catalog.Table, v View) tableView {
 		q.compare()
 		for j := range q.Replicas {
 			r := &q.Replicas[j]
-			// A failure becomes a loss by time alone; and the node may have come or gone since updateNodes asked.
+			// Look at the table again next round even without news: a failed replica becomes lost
+			// by the passage of time, and a node's liveness may have changed since updateNodes.
 			if n := pic.nodes[r.NodeID]; r.State == arion.ReplicaState_FAILED || n != nil && n.alive != r.NodeUp {
 				tv.stale = true
 			}
@@ -194,8 +198,8 @@ func (pic *picture) viewOf(t *catalog.Table, v View) tableView {
 	return tv
 }
 
-// quiet reports whether no rule but those of splitting and balancing has anything to do for a shard. The others never see it,
-// so a new rule needs its condition here.
+// quiet reports whether a shard needs no attention. Quiet shards are left out of picture.active and
+// are seen only by splitting and balancing, so the trigger of any new rule must be added here.
 func (pic *picture) quiet(q *shardView) bool {
 	want := int(q.table.ReplicaCount)
 	if !q.LeaderUp || q.unconfirmed() || len(q.differing) > 0 || pic.knobs.halfBusy(q.Writes) || len(q.Replicas) != want || len(q.Members) != want {
@@ -278,13 +282,13 @@ func (pic *picture) copying(q *shardView, target *nodeView, why catalog.Reason) 
 	}
 }
 
-// usable: the node may get further replicas.
+// usable reports whether the node is eligible for new replicas, ignoring running copies.
 func (n *nodeView) usable() bool { return n.leads() && !n.full && !n.waits }
 
-// takes: it may get one now.
+// takes reports whether a copy to the node may start now.
 func (n *nodeView) takes(k Knobs) bool { return n.usable() && n.copies < k.CopiesPerNode }
 
-// leads: the node may get another leader.
+// leads reports whether the node may be given leaders, not whether it has any.
 func (n *nodeView) leads() bool { return n.State == catalog.NodeActive && n.alive }
 
 // away is how long the catalog has known the node to be silent.
@@ -337,7 +341,8 @@ func (n *nodeView) asPlacement() placement.Node {
 	return placement.Node{ID: n.ID, Zone: n.Zone, Replicas: n.replicas, Leaders: n.leaders}
 }
 
-// target picks a node for a replica of q that joins, or takes the place of the replica replaced.
+// target picks the node for a new replica of q, or returns false if no copy can start now. The
+// replica being replaced, if any, is ignored when spreading over zones, since it is going to leave.
 func (pic *picture) target(q *shardView, replaced int64, k Knobs) (int64, bool) {
 	if source := pic.nodes[q.Leader.NodeID]; pic.copies >= k.Copies || source == nil || source.copies >= k.CopiesPerNode {
 		return 0, false

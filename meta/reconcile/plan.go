@@ -156,7 +156,8 @@ func serving(s *catalog.State, t *catalog.Table, v View) bool {
 	return true
 }
 
-// progress counts the replicas of a new table that are at work, and leaders once more.
+// progress returns a score that grows as a new table comes up: one point per serving follower and
+// two per leader. A creation counts as stalled while the score does not rise.
 func progress(t *catalog.Table, v View) int {
 	steps := 0
 	for i := range t.Shards {

@@ -76,13 +76,9 @@ func (l *Loop) tellSplit(c catalog.Command, r catalog.Result) {
 	}
 }
 
-// split plans the next step of every split. A split takes four catalog commands. SplitShard records
-// the request. CutShard has the parent put a split entry in its log, at which each replica saves a
-// base, the data that its replica of the child starts from. SpawnChild creates the child on the
-// nodes that have a base. ChildReady ends the split once the child has a leader.
-//
-// A shard that has outgrown its limits is split automatically, but only while its table has no
-// other split pending.
+// split plans the next step of every split; catalog/split_commands.go describes the steps. It also
+// requests a split for a shard that has outgrown its limits, but only if its table has no other
+// split pending.
 func (p *Plan) split(s *catalog.State, tables []*catalog.Table, v View, in Input) {
 	cuts := 0
 	for _, t := range tables {

@@ -28,7 +28,9 @@ type doubt struct {
 	blocks bool
 }
 
-// judge returns nil for a node that may obey this catalog.
+// judge returns why a node must be refused, or nil if it may take assignments from this catalog. A
+// node that names this cluster's id is judged by the last catalog version that it acted on. One
+// that names no cluster id is accepted only if the catalog knows all its tables.
 func (s *Service) judge(state *catalog.State, q *arion.SyncRequest) *doubt {
 	name, obeyed := cmp.Or(state.Settings.ClusterName, s.o.Cluster), cmp.Or(q.Obeyed, &arion.CatalogPlace{})
 	ours := fmt.Sprintf("cluster %q (id %016x)", name, state.Settings.ClusterID)
@@ -62,7 +64,8 @@ func judgePlace(state *catalog.State, node int64, p catalog.Place) *doubt {
 	return &doubt{fmt.Sprintf("this catalog is an older copy: it does not know the era %016x, in which the node has seen version %d", p.Era, p.Version), true}
 }
 
-// known: the catalog has or had the table of the replica, and not just one with its id.
+// known reports whether the replica's table is in the catalog or was purged from it. It compares
+// the random table number, since a different catalog may have used the same id.
 func known(state *catalog.State, r *arion.ReplicaReport) bool {
 	if t := state.Table(r.TableID); t != nil && t.Number == r.TableNumber {
 		return true
@@ -91,8 +94,8 @@ func (s *Service) endStaleEra(ctx context.Context, state *catalog.State, q *ario
 	}
 }
 
-// ours are the reports about groups that the catalog knows: another group may have had the same table id, index and replica
-// ids.
+// ours keeps the reports whose raft group number matches the catalog. Table id, shard index and
+// replica id are not enough, since a group from a lost catalog may share all three.
 func ours(state *catalog.State, reports []*arion.ReplicaReport) []*arion.ReplicaReport {
 	out := make([]*arion.ReplicaReport, 0, len(reports))
 	for _, r := range reports {
@@ -103,7 +106,8 @@ func ours(state *catalog.State, reports []*arion.ReplicaReport) []*arion.Replica
 	return out
 }
 
-// gone lists the replicas whose data may go.
+// gone lists the reported replicas that the catalog records as removed or purged. A replica that is
+// merely unknown is not listed, so that an incomplete catalog cannot cause data to be deleted.
 func gone(state *catalog.State, reports []*arion.ReplicaReport) []*arion.ReplicaRef {
 	var out []*arion.ReplicaRef
 	for _, r := range reports {

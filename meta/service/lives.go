@@ -17,7 +17,8 @@ import (
 // whoTimeout bounds the question who has the address of a node. Whoever it concerns syncs again.
 const whoTimeout = time.Second
 
-// secondLife refuses a process that has the directory of a node, or a copy of it, while another one has its place.
+// secondLife is the error for a process that uses the node id of another running process, because
+// it was started on a copy of that one's directory.
 type secondLife struct{ error }
 
 func (e secondLife) Unwrap() error { return e.error }
@@ -79,8 +80,8 @@ func livesOf(q *arion.SyncRequest) identity.Lives {
 	return lives
 }
 
-// heard is how far the node was when it was heard of last. The catalog knows it to a second or two, this server better if it has led
-// for so long.
+// heard returns the latest known log position of a node. The catalog's value lags by a second or
+// two, so the tracker's is used if it is newer and from the same life.
 func (s *Service) heard(n *catalog.Node) identity.Place {
 	if last := s.o.Tracker.Place(n.ID); last.Life == n.Place.Life && last.Log > n.Place.Log {
 		return last

@@ -29,8 +29,8 @@ import (
 // maxNodes bounds what strangers on the gossip network can make us remember. Twice the nodes that a catalog holds.
 const maxNodes = 2 * catalog.MaxNodes
 
-// hungFactor: a node whose gossip answers but which has not synced for this many suspect times is not alive: its gossip
-// goroutines run, its server does not.
+// hungFactor is the multiple of suspectAfter for which gossip alone keeps a node alive. Beyond it,
+// a node that gossips but sends no SYNC is considered hung.
 const hungFactor = 6
 
 // Tracker is safe for concurrent use.
@@ -94,8 +94,9 @@ func New(suspectAfter time.Duration, now func() time.Time) *Tracker {
 // Changed returns a channel that is closed at the next news. A SYNC that repeats the last one is none.
 func (t *Tracker) Changed() <-chan struct{} { return t.changed.Wait() }
 
-// Lead tells that this meta server begins to lead now, or begins anew with another catalog. Nodes sync with the leader only, so their silence until now says
-// nothing about them, and they are to be asked.
+// Lead resets the tracker when this server becomes leader or its catalog is replaced. Nodes sync
+// only with the leader, so their earlier silence is not held against them. Each node will be
+// queried, and its next SYNC must be a full one.
 func (t *Tracker) Lead() {
 	t.mu.Lock()
 	t.since = t.now()
@@ -107,7 +108,8 @@ func (t *Tracker) Lead() {
 	t.changed.Fire()
 }
 
-// Young reports whether this server leads (or runs) for so short a time that a node it has not heard of may be well.
+// Young reports whether less than suspectAfter has passed since New or Lead. Until then, a node's
+// silence does not mean that it is down.
 func (t *Tracker) Young() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -142,8 +144,9 @@ func (t *Tracker) Member(id, boot int64, isAlive bool) {
 	t.changed.Fire()
 }
 
-// Heard takes what gossip says of the replicas of a node. Anybody can say that, and a term that nobody lives in would hide
-// all real ones, so it is only a reason to ask the node itself.
+// Heard takes gossip about a node's replicas. The reports are not stored, because one false term
+// that is too high would hide all real leaders. A new replica, term or leader only sets the node's
+// Rumoured flag.
 func (t *Tracker) Heard(id int64, reports []*arion.ReplicaReport) {
 	t.mu.Lock()
 	n := t.nodeLocked(id)
@@ -170,8 +173,8 @@ func (t *Tracker) Rumoured(id int64) bool {
 	return n == nil || n.rumoured || n.asked.IsZero() && n.heard.IsZero()
 }
 
-// Informed reports whether all nodes that may be alive were asked since this server leads. Until then it may know only leaders of
-// the past, where others have named newer ones already.
+// Informed reports whether every node that may be alive has synced or been queried since Lead.
+// Before that, the tracker may name older shard leaders than the previous meta leader did.
 func (t *Tracker) Informed(known []*catalog.Node) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -189,7 +192,8 @@ func (t *Tracker) Asking(id int64) {
 	t.nodeLocked(id).rumoured = false
 }
 
-// Told takes the answer, nil for none. A SYNC may have overtaken it, so it never lowers a term and never takes a replica away.
+// Told records a node's answer to a status request; reports is nil if there was none. A newer SYNC
+// may have arrived meanwhile, so Told never lowers a term or removes a replica.
 func (t *Tracker) Told(id int64, reports []*arion.ReplicaReport) {
 	t.mu.Lock()
 	n := t.nodeLocked(id)
@@ -386,8 +390,8 @@ type View struct {
 	ConfigIndex int64                  // of Members
 }
 
-// Secondaries are the other replicas as clients and operators are told of them. While there is a leader at work, one that has
-// not heard of it is not as good as the others: it may never catch up.
+// Secondaries returns the followers to show to clients and operators. If the leader is up, it omits
+// those that do not know it, since they may be cut off and never catch up.
 func (v *View) Secondaries() []catalog.Replica {
 	if !v.LeaderUp {
 		return v.Followers
@@ -435,8 +439,8 @@ type Replica struct {
 	Differs  bool // a majority of the others agrees against it; judged by the planner
 }
 
-// Stopped is the log entry in front of which most of a shard's replicas have stopped, and what they say of it; 0: they
-// have not. Those that have not got there yet will stop there too.
+// Stopped returns the index of the log entry at which a majority of the voters have stopped
+// applying, and the error that one of them reports. index is 0 if there is no such entry.
 func (v *View) Stopped() (index int64, text string) {
 	count, voters := map[int64]int{}, 0
 	for _, r := range v.Replicas {
@@ -463,7 +467,9 @@ func (v *View) Member(replicaID int64) *arion.ReplicaMember {
 	return nil
 }
 
-// Shard puts together what is known of shard index of table t.
+// Shard puts together what is known of shard index of table t. It starts from the leader recorded
+// in the catalog, and lets a report with a higher term override it. The View is a snapshot; its
+// Members are shared and must not be modified.
 func (t *Tracker) Shard(table *catalog.Table, index int32) View {
 	p := &table.Shards[index]
 	v := View{Term: p.Term, Replicas: make([]Replica, 0, len(p.Replicas))}
