@@ -113,8 +113,8 @@ func (o *Operate) hasGeneration() bool {
 	return o.Mode&(GenerationEqual|GenerationGreater|SetGeneration) != 0
 }
 
-// Which fields follow, each only where it says something: most requests have a set, and
-// nothing else.
+// Presence bits of the optional fields of an encoded Operate. They are stored in the raft log and
+// must not be renumbered.
 const (
 	hasTTL = 1 << iota
 	hasSet

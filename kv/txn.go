@@ -103,6 +103,8 @@ func (d *Decoder) readTxn(f *fields, keep bool) (valid bool) {
 	return valid
 }
 
+// branch decodes mutations until f is exhausted. Neither branch of a Txn has a count: Then is a
+// length-prefixed block, and Else takes the rest of the write.
 func (f *fields) branch(into *[]Mutation, keep bool) (valid bool) {
 	valid = true
 	for len(f.rest) > 0 {

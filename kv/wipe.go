@@ -138,7 +138,9 @@ func (d *Drops) WithWipe(r WipeRule, version, beforeMS uint64) (*Drops, bool) {
 	return d.withWipe(wiped{r, version, beforeMS, key.AllSlots})
 }
 
-// WithForeignWipe is WithWipe for a rule of another cluster, where some slots were wiped.
+// WithForeignWipe is WithWipe for a rule duplicated from another cluster. It applies only to the
+// given slots and to records written before beforeMS, so later local writes survive. A rule that is
+// delivered again changes nothing.
 func (d *Drops) WithForeignWipe(r WipeRule, version, beforeMS uint64, slots key.Slots) (*Drops, bool) {
 	if r.BeforeMS == 0 || r.BeforeMS > beforeMS {
 		r.BeforeMS = beforeMS
@@ -150,6 +152,7 @@ func (d *Drops) WithForeignWipe(r WipeRule, version, beforeMS uint64, slots key.
 	return d.withWipe(next)
 }
 
+// withWipe returns a copy of d with w added and the rules that w supersedes removed.
 func (d *Drops) withWipe(w wiped) (*Drops, bool) {
 	next := new(Drops)
 	if d != nil {
@@ -178,8 +181,8 @@ func (d *Drops) Wiped(stored []byte, version, writtenMS uint64) bool {
 	return false
 }
 
-// Outdates reports whether a write of another cluster comes too late: the record was wiped by
-// what was written after it.
+// Outdates reports whether a write duplicated from another cluster predates a wipe that covers its
+// record. Applying it would bring the wiped record back.
 func (d *Drops) Outdates(stored []byte, writtenMS uint64) bool {
 	if d == nil {
 		return false

@@ -37,7 +37,8 @@ func (c cell) number() (n uint64) {
 	return n
 }
 
-// regionEntry tells the level by its highest bit below the mark.
+// regionEntry returns the index value for a cell that covers a region. A sentinel bit above the
+// Morton code encodes the level, which keeps equal codes of different levels apart.
 func regionEntry(number uint64, level int) uint64 { return regionMark | 1<<(3*level) | number }
 
 // bounds is a ball that holds a region. The globe has radius 1.
@@ -101,7 +102,9 @@ func (p *place) entries() []uint64 {
 	return numbers
 }
 
-// spans hold the entries of the regions around a point, or of the points in a region.
+// spans returns the index ranges to scan for a query. For a point these are its enclosing cells,
+// one per level, under which regions are entered. For a region they are the ranges of the points in
+// its cover, with adjacent cells merged.
 func (p *place) spans() (all []Span) {
 	if p.isPoint() {
 		for level := range leafLevel {

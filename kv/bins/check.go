@@ -3,9 +3,9 @@ package bins
 // maxDepth is how deep lists and maps may lie inside each other.
 const maxDepth = 64
 
-// stored returns a value that came from outside as it may be stored: its maps are in the
-// order of their keys, its ordered lists in that of their elements, and it has no
-// wildcard. It returns nil if that is impossible. An orderly value is returned as it is.
+// stored validates and normalizes a value from a client: maps are sorted by key and ordered lists
+// by value. It returns b itself if that is normalized already, and nil if b is malformed or
+// contains a wildcard, infinity or a duplicate map key.
 func stored(b []byte) []byte {
 	c := check{rest: b}
 	switch valid := c.value(0); {
@@ -102,8 +102,8 @@ func arranged(b []byte) []byte {
 	return c.pack()
 }
 
-// orderFlags leaves of a client's flags what is stored. Others say how a server keeps
-// indexes, which is none of a client's business here.
+// orderFlags keeps the flags that determine a collection's order. The others ask for index
+// structures that this implementation does not have.
 func orderFlags(k kind, flags int64) byte {
 	if flags&ordered == 0 {
 		return 0

@@ -76,8 +76,8 @@ func (c *collection) element(i int) element {
 	return e
 }
 
-// only returns a collection like this one with some of its elements, but for those whose
-// value is nil.
+// only returns a new collection of the same kind with the elements at the given indexes. It skips
+// those set to a nil slice, which is how a selection marks a removal.
 func (c *collection) only(at []int) *collection {
 	few := &collection{kind: c.kind, flags: c.flags}
 	for _, i := range at {
@@ -108,7 +108,7 @@ func (c *collection) ranked() []int {
 	return c.ranks
 }
 
-// order is inOrder, at the cost of the request.
+// order calls inOrder and charges the sort to the request's budget.
 func (c *collection) order(values [][]byte, turned bool) []int {
 	c.left.spend(perElement * len(values))
 	return inOrder(values, turned)

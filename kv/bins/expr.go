@@ -28,8 +28,8 @@ const (
 	typeHLL
 	endOfTypes
 
-	// typeUnknown is that of an operand that is not known. An expression has it if it
-	// can be nothing else, and so stands where any type is wanted.
+	// typeUnknown is the type of the unknown operand. As the static type of an expression it is
+	// compatible with every other type.
 	typeUnknown
 	typeRemoved // says that an element is to be removed, see select.go
 )
@@ -103,7 +103,8 @@ func (o operand) value() value {
 	return value{particleOf[o.is], o.data}
 }
 
-// expression is a compiled one.
+// expression is a compiled expression: its static type and a closure that evaluates it. Whatever
+// the type, eval may return unknown.
 type expression struct {
 	is   dataType
 	eval func(*scope) operand

@@ -115,8 +115,8 @@ func indexNumber(n uint64) (v [IndexValueLen]byte) {
 	return v
 }
 
-// Entries calls do for each entry that a record has in the index, with the value that it stands for,
-// until it returns false. An entry may come twice.
+// Entries calls do with each index entry of a record and the value that it came from, until do
+// returns false. Repeated elements give repeated entries, and a GeoJSON region gives several.
 func (x *Index) Entries(stored []byte, do func(entry [IndexValueLen]byte, data []byte) (more bool)) {
 	if x.Of == Members {
 		return

@@ -17,7 +17,8 @@ type request struct {
 
 const inPath = 255
 
-// parse reads a request. Its arguments are bad if it is none.
+// parse decodes a request. It reports a malformed one by setting q.args.bad. Otherwise q.number is
+// not negative, so callers need to check only its upper bound.
 func parse(b []byte) (q request) {
 	q.args, q.number = call(b)
 	if q.number == inPath {
@@ -45,8 +46,9 @@ type step struct {
 	to   []byte
 }
 
-// The lowest bits of a step's kind say how the element is found; then comes in what, and
-// how that is made if it is absent.
+// A step's kind is a bit field. Bits 0 to 3 choose the selector (see stepHows), bits 4 and 5 say
+// whether it applies to a list or a map, and bits 6 and 7 whether and how to create what is
+// missing.
 const (
 	stepHow     = 0x0f
 	stepList    = 0x10
@@ -106,7 +108,9 @@ func (s *step) order() int64 {
 // where returns the argument that says where to go.
 func (s *step) where() *arguments { return &arguments{rest: s.to, left: 1} }
 
-// find returns the index of the element, or that where one is to be made.
+// find returns the index of the element that the step selects. If it is missing but may be created,
+// found is false, code is OK, and i is where it belongs. Only a map key, or a list index at or
+// beyond the end, can be created.
 func (s *step) find(c *collection) (i int, found bool, code uint8) {
 	a := s.where()
 	p, code := stepHows[s.kind&stepHow](c, a)
@@ -199,7 +203,8 @@ func (s *step) put(c *collection, i int, found bool, v []byte) (value, uint8) {
 	return c.value(), OK
 }
 
-// open takes a list or map apart. If there is none, it is an empty one.
+// open decodes v as a collection of kind k and charges the work. A missing value gives an empty
+// collection marked absent, and a value of another type BinType.
 func (s *scope) open(v value, k kind) (*collection, uint8) {
 	h := next(v.data)
 	switch {

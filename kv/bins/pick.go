@@ -30,7 +30,9 @@ const (
 	askedOrder       // by keys that were asked for one by one
 )
 
-// picker picks elements as its arguments say.
+// picker reads a selector's arguments and selects elements of c. The caller must check a.bad
+// afterwards. A single index or rank that is out of range gives NotApplicable, whereas a missing
+// key or value just selects nothing, and ranges are clipped.
 type picker func(c *collection, a *arguments) (pick, uint8)
 
 func onlyOne(i int) pick { return pick{at: []int{i}, one: true, by: indexOrder} }
@@ -84,8 +86,8 @@ func byKeyInterval(c *collection, a *arguments) (pick, uint8) {
 	return pick{at: where(c.keys, interval(a)), by: indexOrder}, OK
 }
 
-// interval takes its begin and, if there is one, its end, which is outside. Nil as the
-// begin is less than all others, so that it needs no special case.
+// interval reads a half-open range of values and returns a test for it. The end may be omitted. Nil
+// sorts before everything else, so it serves as an open start.
 func interval(a *arguments) func([]byte) bool {
 	from := a.pattern()
 	if a.left == 0 {
@@ -104,8 +106,9 @@ func where(all [][]byte, holds func([]byte) bool) (at []int) {
 	return at
 }
 
-// byValues picks all elements that equal one of a list. Those that equal a pattern are
-// neighbours by rank, so that two searches find them, however many they are.
+// byValues selects the elements that match any of a list of patterns. The matches of one pattern
+// have consecutive ranks, so two binary searches find them. The ranges are combined in a difference
+// array, which avoids marking overlapping ones repeatedly.
 func byValues(c *collection, a *arguments) (pick, uint8) {
 	ranked := c.ranked()
 	begins := make([]int, len(ranked)+1) // how many patterns begin to fit at a rank, less those that end
@@ -141,7 +144,7 @@ func byKeys(c *collection, a *arguments) (pick, uint8) {
 	return pick{at: marked(taken, true), by: askedOrder, asked: asked}, OK
 }
 
-// marked returns the indexes at which there is a mark, or none.
+// marked returns the indexes at which marks equals mark.
 func marked(marks []bool, mark bool) (at []int) {
 	for i := range marks {
 		if marks[i] == mark {

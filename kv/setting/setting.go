@@ -143,8 +143,8 @@ func Find(name string) *Setting {
 	return &All[i]
 }
 
-// Check reports why a value cannot be taken; the text is for whoever sets it. What
-// it takes is in force, since Parse reads it with the same function.
+// Check returns an error, worded for the user, if the setting is unknown or the value invalid. It
+// uses the same parser as Parse, so an accepted value is also understood there.
 func Check(name, value string) error {
 	s := Find(name)
 	if s == nil {
@@ -170,9 +170,9 @@ func CheckAll(envs map[string]string) error {
 	return nil
 }
 
-// Parse reads the settings of a table and ignores names that it does not know. A
-// value that does not parse leaves the default in force and is named by the error:
-// a newer meta server has taken it, or the catalog was made by hand.
+// Parse converts a table's settings to Values, ignoring unknown names. The result is usable even
+// with an error: an invalid value, which a newer meta server may have accepted, is reported and
+// leaves its default in effect.
 func Parse(envs map[string]string) (Values, error) {
 	v := defaults
 	var bad []error
