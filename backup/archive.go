@@ -166,10 +166,10 @@ func (s *Shard) since(all []archived) (line []archived, untilMS uint64, err erro
 	return line, untilMS, nil
 }
 
-// Changes calls visit for the changes of a shard behind what a backup has of it, written up to
-// a moment, in an order in which they can be carried out. An entry is there whole or not at
-// all. Among them are some of slots that the shard had given away. Errors wrap ErrNotArchived
-// if some are missing.
+// Changes calls visit with each archived batch that follows the position after and was written no
+// later than untilMS, in an order fit for replay. Batches may include records of slots that the
+// shard no longer owns. If changes are missing the error wraps ErrNotArchived, and some batches may
+// have been visited already.
 func (s *Shard) Changes(ctx context.Context, at store.Store, table int64, after feed.Position, untilMS uint64, visit func(version uint64, batch []byte) error) error {
 	all, err := seriesOf(ctx, at, table)
 	if err != nil {
@@ -185,8 +185,9 @@ func (s *Shard) Changes(ctx context.Context, at store.Store, table int64, after 
 	return err
 }
 
-// read visits what a series has behind a version, written up to a moment. Without visit it
-// only looks whether a page is missing.
+// read visits the batches of a series with versions above after, up to untilMS. Pages may overlap
+// after a change of leader, but each version is visited once; missing versions give a *gap. If
+// visit is nil, read only checks the page names for gaps.
 func (s archived) read(ctx context.Context, at store.Store, after, untilMS uint64, visit func(uint64, []byte) error) error {
 	objects, err := at.List(ctx, s.dir())
 	if err != nil {
@@ -265,8 +266,8 @@ type history struct {
 	number uint64
 }
 
-// removeChanges deletes pages that lie before all backups, once they are a day old: one that
-// is being made may begin with them.
+// removeChanges deletes the archived pages that no remaining backup can be rolled forward with.
+// Pages younger than garbageAge are kept, since a backup in progress may need them.
 func removeChanges(ctx context.Context, at store.Store, backups []*Manifest, now time.Time) error {
 	oldest := map[history]uint64{}
 	for _, m := range backups {

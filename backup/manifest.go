@@ -49,8 +49,8 @@ const (
 // ErrDamaged: what lies in the store is not what was put there.
 var ErrDamaged = errors.New("backup is damaged")
 
-// TellsOfDamage reports whether an error of a restore will stay until somebody mends the backup.
-// It goes by the text, which is all that reports of replicas have of errors.
+// TellsOfDamage reports whether a restore error is permanent until the backup is repaired. It has
+// to match text, because replica reports carry errors only as strings.
 func TellsOfDamage(text string) bool {
 	return slices.ContainsFunc([]error{ErrDamaged, ErrNotArchived, store.ErrNotExist, store.ErrSealed}, func(err error) bool {
 		return strings.Contains(text, err.Error())
@@ -169,7 +169,8 @@ func (m *Manifest) Write(ctx context.Context, s store.Store) error {
 	return s.Put(ctx, manifestName(m.ID), int64(len(text)), bytes.NewReader(text))
 }
 
-// Whole checks that all files are there: what a backup relies on may have gone since it looked.
+// Whole checks that every file of the manifest is in the store; if not, the error wraps ErrDamaged.
+// It compares only names. Verify also reads the contents.
 func (m *Manifest) Whole(ctx context.Context, s store.Store, key []byte) error {
 	objects, err := s.List(ctx, filesDir)
 	if err != nil {
@@ -230,7 +231,8 @@ func Read(ctx context.Context, s store.Store, id string) (*Manifest, error) {
 	return m, nil
 }
 
-// check refuses what no saver writes: name and hash become parts of paths.
+// check validates a file entry from a manifest. Its name and hash are used in paths, so a crafted
+// entry could otherwise escape the directory being restored.
 func (f *File) check() error {
 	if sum, err := hex.DecodeString(f.SHA256); err != nil || len(sum) != sha256.Size || path.Base(f.Name) != f.Name || f.Name[0] == '.' {
 		return fmt.Errorf("file %q with hash %q", f.Name, f.SHA256)

@@ -16,7 +16,8 @@ import (
 const (
 	// maxLosses bounds a head, which is written every few seconds.
 	maxLosses = 32
-	// sameLossMS is how far apart shards may tell of one command.
+	// sameLossMS is the window within which equal losses in different shards are attributed to one
+	// command.
 	sameLossMS = 5000
 )
 
@@ -64,8 +65,8 @@ func lastStamp(ctx context.Context, at store.Store, page string) (ms uint64, err
 	return ms, err
 }
 
-// lossesOf are those of all shards. What several have of one command is told once, with the
-// earliest time.
+// lossesOf merges the losses of all series in order of time. A command that affected several shards
+// is listed once, with its earliest time.
 func lossesOf(all []archived) (out []plan.Loss) {
 	for _, a := range all {
 		out = append(out, a.Losses...)

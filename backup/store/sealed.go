@@ -37,7 +37,8 @@ const (
 	saltLen = 32
 )
 
-// ReadKey reads a key from a file that has it in hex; no file is no key.
+// ReadKey reads a key in hex from a file. An empty path gives a nil key, which means no encryption;
+// a missing file is an error.
 func ReadKey(path string) ([]byte, error) {
 	if path == "" {
 		return nil, nil
@@ -100,7 +101,8 @@ func (s *sealed) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	return o, nil
 }
 
-// decrypt makes o read the content of r.
+// decrypt sets o up to read the plaintext of r. It consumes the leading zero byte, so a wrong key
+// is detected when the object is opened.
 func (s *sealed) decrypt(r io.Reader, o *opened) error {
 	salt, err := io.ReadAll(io.LimitReader(r, saltLen)) // too short a one leaves nothing that would open
 	if err != nil {

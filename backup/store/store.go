@@ -161,8 +161,8 @@ func (s *stoppable) Read(b []byte) (int, error) {
 	return s.r.Read(b)
 }
 
-// Steady writes a file to the disk as it grows. Hundreds of megabytes that are synced at once
-// would hold up the logs of a server on the same disk.
+// Steady returns a writer that syncs f every steadyBytes. Syncing hundreds of megabytes at once
+// would stall the raft log on the same disk. The caller must still sync at the end.
 func Steady(f *os.File) io.Writer { return &steady{f: f} }
 
 type steady struct {
