@@ -98,8 +98,9 @@ func (p Parts) where(chosen func(part pattern) bool) bool {
 	return have&p.want == p.want
 }
 
-// Readable lists the patterns of the parts that may be read, for another server; nil for the whole table.
-// The parts must be those of a read: others may have no such pattern.
+// Readable returns the patterns of the readable parts, to be passed to another server; nil means
+// the whole table. p must have been obtained for a read. Otherwise it may have no readable pattern,
+// and the nil result would be mistaken for full access.
 func (p Parts) Readable() (patterns []string) {
 	if p.Whole() {
 		return nil

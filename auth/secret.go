@@ -116,11 +116,12 @@ func matches(hash, credential string) bool {
 	return subtle.ConstantTimeCompare(got, want) == 1
 }
 
-// nobodysHash is compared with where there is no password, so that the time does not tell.
+// nobodysHash is checked in place of a missing password hash, so that the duration of a login does
+// not reveal whether the user exists.
 var nobodysHash = encodeHash(make([]byte, saltLen), make([]byte, argonKeyLen))
 
-// Password proves a user by his password. It takes some 80 ms, and waits while others do the
-// same: keep the Caller for as long as the connection or session lasts.
+// Password authenticates a user by password. It takes some 80 ms and queues behind other logins, so
+// keep the Caller for the life of the connection or session.
 func (g *Guard) Password(user, password string, from net.Addr) (*Caller, error) {
 	return g.checkInTurn(user, from, func() string {
 		credential, _ := Credential(password) // empty if it cannot be right
@@ -207,14 +208,15 @@ func NewToken() (token, hash string, err error) {
 	return token, HashToken(token), nil
 }
 
-// HashToken needs no salt and no cost: a token is random.
+// HashToken returns the hash under which a token is stored. Tokens have 256 random bits, so unlike
+// passwords they need neither a salt nor a slow hash.
 func HashToken(token string) string {
 	sum := sha256.Sum256([]byte(token))
 	return base64.RawURLEncoding.EncodeToString(sum[:])
 }
 
-// Token proves a user by a token, ours or the provider's. It costs a walk over the users, or the
-// check of a signature.
+// Token authenticates a caller by a token. One with the prefix tokenMark is looked up by scanning
+// all users; any other is verified as an OIDC token.
 func (g *Guard) Token(token string, from net.Addr) (*Caller, error) {
 	rules := g.rules()
 	if rules == nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/arionkv/arion/auth/cert"
 )
 
-// standing is what one version of the rules says of a caller, worked out once so that a check is
-// a walk over a short list.
+// standing is a caller's effective rights and quota under one version of the rules. It is cached in
+// the Caller, so that a check only scans a short list.
 type standing struct {
 	rules  *Rules
 	name   string

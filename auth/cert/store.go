@@ -55,8 +55,9 @@ func Open(dir string) (*Store, error) {
 	return s, nil
 }
 
-// current gives what the files say. What cannot be read, perhaps since it is being
-// replaced, leaves the old in use: so it is never nil once Open has succeeded.
+// current returns the loaded files, reloading them if they have changed. If that fails, for example
+// halfway through a renewal, the previous ones stay in use and the error is kept for Trouble. The
+// result is never nil once Open has succeeded.
 func (s *Store) current() *files {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -173,7 +174,8 @@ func (s *Store) Client() *tls.Config {
 	}
 }
 
-// valid refuses a certificate that the other side would refuse with fewer words.
+// valid checks the dates of our own certificate, which gives a clearer error than the peer's TLS
+// alert would. clock names the source of now in the message.
 func (f *files) valid(dir string, now time.Time, clock string) error {
 	leaf := f.pair.Leaf
 	switch {
