@@ -88,8 +88,8 @@ func Restores(tables []plan.Restore) (jobs []Job) {
 	return jobs
 }
 
-// Drains reads what meta servers tell of nodes that are taken out of service, a line
-// for each: ADDRESS draining leaders=2 replicas=8 … STATE.
+// Drains parses the output of node.drain-status, whose lines have the form "ADDRESS draining
+// leaders=2 replicas=8 … STATE". It must be kept in step with meta/service.
 func Drains(text string) (jobs []Job) {
 	for line := range strings.Lines(text) {
 		fields := strings.Fields(line)
@@ -108,8 +108,8 @@ func Drains(text string) (jobs []Job) {
 	return jobs
 }
 
-// Refusals reads what meta servers tell of replica servers that they turn away or give
-// nothing yet, a line for each: ADDRESS waits: why, or ADDRESS refused …: why.
+// Refusals parses the output of node.refused, whose lines have the form "ADDRESS waits: why" or
+// "ADDRESS refused …: why".
 func Refusals(text string) (all []Refusal) {
 	for line := range strings.Lines(text) {
 		addr, rest, _ := strings.Cut(strings.TrimSpace(line), " ")

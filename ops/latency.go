@@ -58,8 +58,9 @@ func quantileOf(q float64, before, now metrics.Set, kind string) float64 {
 	return metrics.Quantile(q, before, now, durations, func(l map[string]string) bool { return l["kind"] == kind })
 }
 
-// A node is slow when its median request takes slowFactor times as long as on the median of the others, and at least slowFloor
-// seconds. Medians, and slowRequests of them, so that one pause is no finding.
+// A node is slow if its median latency is at least slowFactor times that of a typical node, and at
+// least slowFloor seconds. It must have served slowRequests requests, so that a single pause is not
+// reported.
 const (
 	slowFactor   = 8
 	slowFloor    = 0.05
@@ -94,8 +95,8 @@ func (d *doctor) slowNodes(kind string) {
 // lateFloor is the shortest answer to a status call that counts as late.
 const lateFloor = 100 * time.Millisecond
 
-// lateNodes finds what a node's own timers miss: on a stalled machine or a slow link, requests wait before it reads them.
-// It must stand out in both looks, so that one pause is no finding.
+// lateNodes reports nodes that were slow to answer the status call in both snapshots. This catches
+// a stalled machine or a slow link, where requests wait before the node's own timers start.
 func (d *doctor) lateNodes() {
 	if d.before == d.now {
 		return

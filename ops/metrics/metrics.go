@@ -136,8 +136,8 @@ func (s Slow) String() string {
 	return fmt.Sprintf("%.0f of %.0f took longer than %s", s.Count, s.Of, s.Limit)
 }
 
-// SlowerThan counts the observations of a histogram between two sets that were above a
-// limit, or above the bound of a bucket just below it. An empty before means since the
+// SlowerThan counts a histogram's observations between two scrapes that exceeded limit. The limit
+// is rounded down to a bucket bound, which is returned in Slow.Limit. A zero before counts from the
 // start of the server.
 func SlowerThan(limit time.Duration, before, after Set, name string, pick func(labels map[string]string) bool) Slow {
 	counts := buckets(before, after, name, pick)
