@@ -89,8 +89,8 @@ func (r *run) connect(ctx context.Context, options ...client.Option) error {
 	for range min(recordersPerRun, r.o.InFlight) {
 		r.recorders = append(r.recorders, newRecorder())
 	}
-	// A call that waits for room would wait on the goroutine that makes room: there
-	// must be enough, parts of batches included.
+	// Callbacks issue the next call, so blocking on the client's in-flight limit would deadlock.
+	// Make the limit large enough for every slot, including the parts of its batch.
 	room := r.o.InFlight * (r.o.Batch + 1)
 	options = append(options,
 		client.WithCallbackWorkers(0), // the callbacks never block

@@ -11,10 +11,9 @@ import (
 	"github.com/arionkv/arion/client"
 )
 
-// slot is one call outstanding at a time. In the closed loop the goroutine that
-// brings an answer issues the slot's next call: the generator shares the machine
-// with what it measures, and handing each call to another goroutine costs more
-// than making it.
+// slot runs one operation at a time. In the closed loop it has no goroutine of its own: the
+// completion callback issues the next call. A hand-off would cost more than the call, on a machine
+// that may also run the servers being measured.
 type slot struct {
 	run   *run
 	table *client.Table
@@ -161,8 +160,8 @@ func (s *slot) set() {
 	s.table.SetTTLAsync(context.Background(), s.hash, s.sort, value, s.run.o.TTL).AddBoth(s.onWrite)
 }
 
-// payload makes the value to write. In a verifying run it moves on to the next
-// record nobody is writing.
+// payload returns the value to write. A verifying run allows one write per record at a time, so
+// payload may advance s.record and its keys to the next record that is free.
 func (s *slot) payload() []byte {
 	if s.run.ledger == nil {
 		return s.run.noise.value(s.rng, s.run.o.Value)
