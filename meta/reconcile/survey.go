@@ -148,7 +148,7 @@ func (pic *picture) condition(r track.Replica) string {
 	n := pic.nodes[r.NodeID]
 	switch {
 	case n == nil || n.lost:
-		return "gone: its node's disk is"
+		return "gone with its node's disk"
 	case n.State == catalog.NodeReplaced:
 		return "missing (the server there started empty: is its disk mounted?)"
 	case !r.NodeUp:
