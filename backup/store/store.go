@@ -139,11 +139,22 @@ func (d dir) Put(ctx context.Context, name string, size int64, r io.Reader) erro
 	if err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
 	}
-	parent, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
+	return d.syncParents(name)
+}
+
+// syncParents makes the whole path of an object durable: any directory on it may be new.
+func (d dir) syncParents(name string) error {
+	for name != "." {
+		name = filepath.Dir(name)
+		parent, err := os.Open(filepath.Join(d.root, name))
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(parent.Sync(), parent.Close()); err != nil {
+			return err
+		}
 	}
-	return errors.Join(parent.Sync(), parent.Close())
+	return nil
 }
 
 // Stoppable returns a reader that fails once ctx has ended, so that a long copy ends with it.
