@@ -144,3 +144,14 @@ func inTheMiddleOfASplit(t *testing.T) *State {
 	}
 	return s
 }
+
+// A split cannot be undone once it has cut, so the number for its child must be free from the start.
+func TestPendingSplitsCountTowardsTheLimitOfShards(t *testing.T) {
+	for shards, want := range map[int]bool{MaxShards - 2: true, MaxShards - 1: false} {
+		s := inTheMiddleOfASplit(t)
+		table := s.Table(1)
+		table.Shards = append(table.Shards, make([]Shard, shards-len(table.Shards))...)
+		_, r := s.Apply(s.Index+1, &SplitShard{TableID: 1, Shard: 1})
+		require.Equal(t, want, r.Code == code.OK, r.Hint)
+	}
+}

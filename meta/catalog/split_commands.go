@@ -33,6 +33,16 @@ func (t *Table) Unborn(shard int32) bool {
 	return s.Base != 0 && t.Shards[s.Parent].Child == shard
 }
 
+// pendingChildren counts the splits that will still add a shard to the table.
+func (t *Table) pendingChildren() (n int) {
+	for i := range t.Shards {
+		if t.Shards[i].SplitAt != 0 && t.Shards[i].Child == 0 {
+			n++
+		}
+	}
+	return n
+}
+
 // Cut reports whether a split of the shard is decided: the entry may be in its log.
 func (s *Shard) Cut() bool { return s.Attempt != 0 }
 
@@ -97,8 +107,8 @@ func (c *SplitShard) apply(s *State) Result {
 		return refuse(code.AppDropped, "table %q is not available", t.Name)
 	case p.SplitAt != 0 || t.Unborn(c.Shard):
 		return refuse(code.Busy, "shard %d.%d is splitting already", t.ID, c.Shard)
-	case len(t.Shards) >= MaxShards:
-		return refuse(code.CapacityExceeded, "table %q has had %d shards: that is the limit", t.Name, len(t.Shards))
+	case len(t.Shards)+t.pendingChildren() >= MaxShards:
+		return refuse(code.CapacityExceeded, "table %q has had %d shards: that is the limit", t.Name, MaxShards)
 	}
 	at, width := uint32(c.At), key.SlotCount/uint32(t.PartitionCount)
 	if at == 0 {
