@@ -2,6 +2,7 @@ package command
 
 import (
 	"encoding/json"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -120,5 +121,33 @@ func TestChangesThatCannotBeFollowed(t *testing.T) {
 		s.rejects(map[string]string{"changes --to nats://host:4222": "SUBJECT"})
 		s.refuse(frame.RPCArionChanges, "ERR_OPERATION_DISABLED")
 		require.Contains(t, s.ends(ExitRefused, "changes"), setting.KeepChanges)
+	})
+}
+
+func TestCursorStaysBeforeChangesThatWereNotPrinted(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.feedOf("ab", "c")
+		s.Printer.Out = new(closedPipe)
+		s.ends(ExitFailed, "changes -n 3 --cursor_file c")
+		s.Printer.Out = &s.out
+		require.Equal(t, "a", changedKeys(t, s.ok("changes -n 1 --cursor_file c"))[:1])
+	})
+}
+
+func TestChangesNeedAWritableCursor(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.feedOf("a")
+		require.Contains(t, s.ends(ExitFailed, "changes -n 1 --to f --cursor_file missing/c"), "missing/c")
+		require.Empty(t, s.read("f"))
+	})
+}
+
+func TestCheckpointIsReplacedWholeOrNotAtAll(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.write("c.new", "left behind by a crash")
+		require.NoError(t, replaceFile("c", []byte("first")))
+		require.NoError(t, os.Mkdir("c.new", 0o700))
+		require.Error(t, replaceFile("c", []byte("second")))
+		require.Equal(t, "first", s.read("c"))
 	})
 }

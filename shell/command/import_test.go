@@ -1,6 +1,7 @@
 package command
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -92,5 +93,107 @@ func TestImportOfForeignFiles(t *testing.T) {
 		s.write("x.csv", "hash_key,value,expires\na,1,"+expires+"\nb,2,"+expires+"\n")
 		s.ok("import x.csv -b 1 --rate 0.1")
 		require.Equal(t, expires+" "+expires, s.cells("expires", "scan -d"))
+	})
+}
+
+// Records of one hash key are sent in one request, which can be too large although most of them fit.
+func TestImportRetriesOversizedRequestsRecordByRecord(t *testing.T) {
+	prepare := func(s *testShell) {
+		s.write("x.csv", "hash_key,sort_key,value\nk,a,1\nk,b,2\nk,c,3\n")
+		s.refuse("MULTI_PUT", "ERR_INVALID_DATA")
+	}
+	scenario(t, "all fit alone", func(t *testing.T, s *testShell) {
+		prepare(s)
+		require.EqualValues(t, 3, s.object("import x.csv")["written"])
+		require.Equal(t, "a,1 b,2 c,3", s.cells("sort_key,value", "scan k"))
+		require.NoFileExists(t, "x.csv.rejects")
+	})
+	scenario(t, "one is too large alone", func(t *testing.T, s *testShell) {
+		prepare(s)
+		s.kv.Script(fakekv.Match{RPC: "PUT"}, 1, fakekv.Action{Error: "ERR_INVALID_DATA"})
+		require.Contains(t, s.ends(ExitFailed, "import x.csv"), `2 records imported into "temp", 1 rejected`)
+		require.Equal(t, "b c", s.cells("sort_key", "scan k"))
+		s.ok("import x.csv.rejects --table other")
+		require.Equal(t, "a", s.cells("sort_key", "scan k --table other"))
+	})
+	scenario(t, "another failure rejects nothing", func(t *testing.T, s *testShell) {
+		prepare(s)
+		full := s.refuse("PUT", "ERR_DISK_INSUFFICIENT")
+		s.kv.Script(fakekv.Match{RPC: "PUT"}, 1, fakekv.Action{})
+		resume := s.advisedFlags(ExitBusy, "import x.csv")
+		full.Remove()
+		require.EqualValues(t, 3, s.object("import x.csv" + resume)["written"])
+		require.NoFileExists(t, "x.csv.rejects")
+	})
+	scenario(t, "each retry has its own time limit", func(t *testing.T, s *testShell) {
+		prepare(s)
+		s.kv.Script(fakekv.Match{RPC: "PUT"}, 0, fakekv.Action{Delay: 200 * time.Millisecond})
+		require.EqualValues(t, 3, s.object("import x.csv --timeout 300ms")["written"])
+	})
+}
+
+// Only the failed write is repeated, also if it is in the middle of a spread row or follows a rejected line.
+func TestImportResumesAtEveryRecord(t *testing.T) {
+	const line, records = "import x.csv --hash_key_column id --spread -b 1", 6
+	for done := range records {
+		scenario(t, fmt.Sprint("after ", done), func(t *testing.T, s *testShell) {
+			s.write("x.csv", "id,a,b\nk,1,2\nbroken\nl,3,4\nm,5,6\n")
+			s.failCallAfter("PUT", done)
+			resume := s.advisedFlags(ExitBusy, line)
+			require.Equal(t, done, s.kv.Len("temp"))
+
+			require.Contains(t, s.ends(ExitFailed, line+resume), `6 records imported into "temp", 1 rejected`)
+			require.Equal(t, "k,a,1 k,b,2 l,a,3 l,b,4 m,a,5 m,b,6", s.cells("hash_key,sort_key,value", "scan --sort value"))
+			require.Equal(t, records, s.kv.Applied("PUT"))
+			require.Equal(t, 1, strings.Count(s.read("x.csv.rejects"), "\n"))
+			require.NoFileExists(t, strings.Fields(resume)[1])
+		})
+	}
+}
+
+func TestResumedImportNeedsItsInput(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		const file = "hash_key,value\na,1\nb,2\nc,3\n"
+		s.write("x.csv", file)
+		s.failCallAfter("PUT", 2)
+		resume := s.advisedFlags(ExitBusy, "import x.csv -b 1")
+		s.write("x.csv", "hash_key,value\na,1\n")
+		s.write("y.csv", file)
+		s.Stdin = strings.NewReader(file)
+		s.rejects(map[string]string{
+			"import x.csv" + resume:         "shorter than it was",
+			"import y.csv" + resume:         "no import of y.csv",
+			"import - -F csv" + resume:      "standard input",
+			"import y.csv --resume missing": "missing",
+		})
+		require.Equal(t, 2, s.kv.Len("temp"))
+	})
+}
+
+func TestUnansweredImportIsInDoubt(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.write("x.csv", "hash_key,value\nk,v\n")
+		silent := s.kv.Script(fakekv.Match{RPC: "PUT"}, 0, fakekv.Action{Silence: true})
+		resume := s.advisedFlags(ExitInDoubt, "import x.csv")
+		silent.Remove()
+		s.ok("import x.csv" + resume)
+		require.Equal(t, 1, s.kv.Len("temp"))
+	})
+}
+
+// A remainder below one second must not be rounded to a TTL of 0, which means no expiry.
+func TestImportCloseToExpiry(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		file := "hash_key,value,expires\n"
+		for _, left := range []time.Duration{-time.Hour, 0, 999 * time.Millisecond, time.Second} {
+			file += fmt.Sprintf("%s,v,%s\n", left, time.Now().Add(left).Format(time.RFC3339Nano))
+		}
+		s.write("x.csv", file)
+		require.Equal(t, "1\t3\t0", s.ok("import x.csv -o raw"))
+		require.Equal(t, "1s", s.cells("hash_key", "scan"))
+
+		require.Equal(t, "4\t0\t0", s.ok("import x.csv --no_ttl -o raw"))
+		s.kv.Advance(time.Hour)
+		require.Equal(t, "4", s.cells("count", "count_data"))
 	})
 }

@@ -1,0 +1,84 @@
+package command
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestExportKeepsTheMomentOfExpiry(t *testing.T) {
+	for _, format := range []string{"jsonl", "csv", "binary"} {
+		scenario(t, format, func(t *testing.T, s *testShell) {
+			s.ok("set k brief v 10")
+			s.ok("set k long v 100")
+			s.ok("set k lasting v")
+			s.ok("export x -F " + format)
+			time.Sleep(10 * time.Second) // on the simulated clock
+			require.EqualValues(t, 1, s.object("import x --table other -F " + format)["expired"])
+			require.Equal(t, "90", s.ok("ttl k long --table other"))
+			require.Equal(t, "Infinite", s.ok("ttl k lasting --table other"))
+		})
+	}
+}
+
+// The header must be written exactly once, even if the first run exported nothing.
+func TestExportInterruptedAtEveryPartition(t *testing.T) {
+	for _, file := range []string{"x.jsonl", "x.csv", "x.bin"} {
+		scenario(t, file, func(t *testing.T, s *testShell) {
+			s.fill("k", 20, "v")
+			line, resume := "export -l 1 --overwrite "+file, ""
+			for _, passing := range []int{0, 1, 1, 1} {
+				s.failCallAfter("GET_SCANNER", passing)
+				resume = s.advisedFlags(ExitBusy, line+resume)
+			}
+			result := s.object(line + resume)
+			require.EqualValues(t, 20, result["records"])
+			require.EqualValues(t, len(s.read(file)), result["bytes"])
+			require.EqualValues(t, 20, s.object("import --table other " + file)["written"])
+			require.Equal(t, s.records("temp"), s.records("other"))
+		})
+	}
+}
+
+func TestUnfinishedBinaryExportIsRecognized(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.fill("k", 20, "v")
+		s.interrupt("export -l 1 x.bin")
+		require.Contains(t, s.ends(ExitFailed, "import x.bin"), "cut off")
+
+		s.failCallAfter("GET_SCANNER", 2)
+		require.NotContains(t, s.ends(ExitBusy, "export - -l 1 -F binary"), "--resume")
+		s.Stdin = strings.NewReader(s.out.String())
+		text := s.ends(ExitFailed, "import - -F binary")
+		require.Contains(t, text, "cut off")
+		require.NotContains(t, text, "--resume")
+	})
+}
+
+func TestOverwrittenExportHoldsOnlyTheSelection(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("batch_set k a 1 k ab 2 k b 1 l a 1")
+		s.ok("export x.csv")
+		s.ok("export x.csv --overwrite -h prefix -x k -s prefix -y a -v exact -z 1")
+		require.Equal(t, "hash_key,sort_key,value,expires\nk,a,1,\n", s.read("x.csv"))
+	})
+}
+
+func TestFilesWithKeysOrValuesArePrivate(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		resume := strings.Fields(s.interrupt("export records"))[1]
+		s.ok("bins export bins")
+		s.feedOf("a")
+		s.ok("changes --to changes -n 1")
+		s.write("bad", "no record")
+		s.ends(ExitFailed, "import bad")
+		for _, path := range []string{"records", resume, "bins", "changes", "changes.cursor", "bad.rejects"} {
+			info, err := os.Stat(path)
+			require.NoError(t, err)
+			require.Zero(t, info.Mode()&0o077, path)
+		}
+	})
+}
