@@ -2,7 +2,10 @@ package render
 
 import (
 	"bytes"
+	"fmt"
+	"io"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -82,5 +85,50 @@ func TestNegativeAnswersStayOutOfPipes(t *testing.T) {
 		out, errs := printed(t, Printer{Format: format}, Shape{}, Summary{Code: "NOT_FOUND", Text: "Not found"})
 		require.Empty(t, out, format)
 		require.Regexp(t, "Not found|NOT_FOUND", errs, format)
+	}
+}
+
+// The console sorts inside a server, whose memory a user must not be able to exhaust.
+func TestSortingIsBounded(t *testing.T) {
+	large := strings.Repeat("v", 1000)
+	for name, tc := range map[string]struct {
+		View
+		value any
+		rows  int
+		fits  bool
+	}{
+		"below the bound": {View{Sort: "v"}, Bytes(large), 4, true},
+		"bytes":           {View{Sort: "v"}, Bytes(large), 5, false},
+		"text":            {View{Sort: "v"}, large, 5, false},
+		"empty values":    {View{Sort: "v"}, Bytes(nil), 500, false},
+		"filtered out":    {View{Sort: "v", Like: regexp.MustCompile("x")}, large, 5, true},
+		"not sorted":      {View{Columns: []string{"v"}}, large, 5, true},
+	} {
+		r := (&Printer{Out: io.Discard, Format: JSON, Cut: 1, MaxSorted: 4500, View: tc.View}).Begin(Shape{Columns: Columns("v")})
+		var err error
+		for i := 0; i < tc.rows && err == nil; i++ {
+			err = r.Row(tc.value)
+		}
+		require.Equal(t, tc.fits, err == nil, name)
+	}
+}
+
+func TestSortKeepsTheOrderOfEqualRows(t *testing.T) {
+	var rows [][]any
+	var want [2]string
+	for i := range 40 {
+		rows = append(rows, []any{i, Size(900 << (i % 2))}) // as text, 1.8 KB comes before 900 B
+		want[i%2] += fmt.Sprintln(i)
+	}
+	for by, want := range map[string]string{"size": want[0] + want[1], "-size": want[1] + want[0]} {
+		out, _ := printed(t, Printer{Format: Plain, View: View{Sort: by, Columns: []string{"i"}}}, Shape{Columns: Columns("i", "size")}, Summary{}, rows...)
+		require.Equal(t, want, out, by)
+	}
+}
+
+func TestWideColumnIsShownOnlyWhenNamed(t *testing.T) {
+	for want, view := range map[string]View{"note\nb\n": {Columns: []string{"note"}}, "name\na\n": {Sort: "note"}} {
+		out, _ := printed(t, Printer{Format: Table, View: view}, Shape{Columns: Columns("name", "+note")}, Summary{}, []any{"a", "b"})
+		require.Equal(t, want, out)
 	}
 }

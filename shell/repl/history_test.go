@@ -1,6 +1,8 @@
 package repl
 
 import (
+	"os"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -29,4 +31,16 @@ func TestHistoryOfEachProfileIsInTheHome(t *testing.T) {
 	}
 	t.Setenv("HOME", "")
 	require.Empty(t, historyFile("prod"))
+}
+
+func TestHistoryThatCannotBeTidiedIsKept(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.Mkdir("unwritable.tmp", 0o700))
+	for path, text := range map[string]string{"unwritable": "a\na\n", "long": "a\na\n" + strings.Repeat("x", 1<<20) + "\nb\n"} {
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+		tidy(path)
+		kept, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.True(t, text == string(kept), path)
+	}
 }

@@ -2,7 +2,9 @@ package transfer
 
 import (
 	"errors"
+	"fmt"
 	"io"
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -104,5 +106,36 @@ func TestCSVColumns(t *testing.T) {
 			}
 			require.ErrorIs(t, err, io.EOF)
 		})
+	}
+}
+
+func TestSpreadRowIsTakenWholeOrNotAtAll(t *testing.T) {
+	const file = "hash_key,a,expires,ttl_seconds,b\nbad,1,,,\\q\ngood,1,2030-01-31T12:00:00Z,5,2\n"
+	r, err := NewReader(CSV, strings.NewReader(file), Columns{Spread: true})
+	require.NoError(t, err)
+	_, err = r.Next()
+	require.ErrorAs(t, err, new(*Malformed))
+	for _, want := range []string{"good a 1", "good b 2"} {
+		got, err := r.Next()
+		require.NoError(t, err)
+		require.Equal(t, want, fmt.Sprintf("%s %s %s", got.HashKey, got.SortKey, got.Value))
+		require.Equal(t, time.Date(2030, 1, 31, 12, 0, 0, 0, time.UTC), got.Expires, "expires takes precedence over ttl_seconds")
+	}
+	_, err = r.Next()
+	require.Equal(t, io.EOF, err)
+}
+
+// Other stores write 0 or -1 for a record without expiry, which must not be skipped as expired.
+func TestBoundsOfTTLSeconds(t *testing.T) {
+	for format, file := range map[Format]string{
+		CSV: "hash_key,value,ttl_seconds\nk,v,%d", JSONL: `{"hash_key":"k","sort_key":"","value":"v","ttl_seconds":%d}`,
+	} {
+		for _, ttl := range []int{-1, 0, 1, math.MaxInt32} {
+			got, err := firstOf(format, fmt.Sprintf(file, ttl))
+			require.NoError(t, err)
+			require.Equal(t, ttl < 1, got.Expires.IsZero(), "%s: %d", format, ttl)
+		}
+		_, err := firstOf(format, fmt.Sprintf(file, int64(math.MaxInt32+1)))
+		require.ErrorAs(t, err, new(*Malformed))
 	}
 }

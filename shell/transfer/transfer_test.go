@@ -2,10 +2,14 @@ package transfer
 
 import (
 	"bytes"
+	"encoding/binary"
+	"hash/crc32"
 	"io"
 	"testing"
+	"testing/iotest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -55,5 +59,72 @@ func TestEndMarkInsideAFile(t *testing.T) {
 	for _, file := range [][]byte{flipped, append(whole, whole...)} {
 		_, err := readAll(file)
 		require.ErrorContains(t, err, "behind the end mark")
+	}
+}
+
+// Exports outlive the program that wrote them, and a round trip would not notice a change of layout.
+func TestDocumentedLayouts(t *testing.T) {
+	record := Record{HashKey: []byte("h"), SortKey: []byte("s,"), Value: []byte{0xff}, Expires: time.Unix(300, 0).In(time.FixedZone("", 3600))}
+	body := []byte("\x01" + "\x01\x02\x01" + "\xac\x02" + "hs,\xff")
+	body = binary.LittleEndian.AppendUint32(body, crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)))
+	for format, want := range map[Format]string{
+		JSONL:  `{"hash_key":{"utf8":"h"},"sort_key":{"utf8":"s,"},"value":{"b64":"/w=="},"expires":"1970-01-01T00:05:00Z"}` + "\n",
+		CSV:    "hash_key,sort_key,value,expires\n" + `h,"s,",\xFF,1970-01-01T00:05:00Z` + "\n",
+		Binary: "ARIONEXP\x01\x00" + string(body) + "\x00" + "\x01\x00\x00\x00\x00\x00\x00\x00",
+	} {
+		require.Equal(t, want, string(exportOf(t, format, record)))
+	}
+}
+
+// An import collects a batch before it writes, so a record must not alias the reader's buffer.
+func TestRecordsStayValidWhileTheReaderAdvances(t *testing.T) {
+	var want []Record
+	for i, size := range []int{5, 1<<20 + 1, 5} { // the second is larger than the buffer
+		want = append(want, Record{HashKey: []byte{byte(i)}, SortKey: []byte("s"), Value: bytes.Repeat([]byte{'a' + byte(i)}, size)})
+	}
+	for _, format := range []Format{JSONL, CSV, Binary} {
+		r, err := NewReader(format, bytes.NewReader(exportOf(t, format, want...)), Columns{})
+		require.NoError(t, err)
+		got := make([]Record, len(want))
+		for i := range got {
+			got[i], err = r.Next()
+			require.NoError(t, err)
+		}
+		require.True(t, assert.ObjectsAreEqual(want, got), format)
+	}
+}
+
+// The checkpoint of an export is the length of the file after Flush.
+func TestFlushEndsAtARecordBoundary(t *testing.T) {
+	for _, format := range []Format{JSONL, CSV, Binary} {
+		var file bytes.Buffer
+		w, err := NewWriter(format, &file, false)
+		require.NoError(t, err)
+		var ends []int
+		for _, value := range []string{"", "two\nlines", "größe"} {
+			require.NoError(t, w.Write(Record{HashKey: []byte("k"), Value: []byte(value)}))
+			require.NoError(t, w.Flush())
+			ends = append(ends, file.Len())
+		}
+		r, err := NewReader(format, iotest.OneByteReader(&file), Columns{})
+		require.NoError(t, err)
+		for _, end := range ends {
+			_, err := r.Next()
+			require.NoError(t, err)
+			require.EqualValues(t, end, r.Offset(), format)
+		}
+	}
+}
+
+func TestBufferingHidesNoWriteError(t *testing.T) {
+	_, closed := io.Pipe()
+	require.NoError(t, closed.Close())
+	for _, format := range []Format{JSONL, CSV, Binary} {
+		for _, finish := range []func(Writer) error{Writer.Flush, Writer.End} {
+			w, err := NewWriter(format, closed, false)
+			require.NoError(t, err)
+			require.NoError(t, w.Write(Record{HashKey: []byte("k")}))
+			require.ErrorIs(t, finish(w), io.ErrClosedPipe, format)
+		}
 	}
 }

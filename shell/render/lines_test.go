@@ -1,0 +1,37 @@
+package render
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// NO_COLOR switches Terminal off, but the screen still obeys control bytes in a value.
+func TestRawOutputIsEscapedOnEveryTerminal(t *testing.T) {
+	screen := func() (int, int) { return 80, 24 }
+	for name, tc := range map[string]struct {
+		Printer
+		row, alone string
+	}{
+		"pipe":     {Printer{Format: Plain}, "k\t\x1b[2J\n", "\x1b[2J"},
+		"terminal": {Printer{Format: Plain, Screen: screen, Terminal: true}, "k\t\\x1B[2J\n", "k\t\\x1B[2J\n"},
+		"NO_COLOR": {Printer{Format: Plain, Screen: screen}, "k\t\\x1B[2J\n", "k\t\\x1B[2J\n"},
+	} {
+		for alone, want := range map[int]string{0: tc.row, 2: tc.alone} {
+			out, _ := printed(t, tc.Printer, Shape{Columns: Columns("key", "value"), Alone: alone}, Summary{}, []any{Bytes("k"), Bytes("\x1b[2J")})
+			require.Equal(t, want, out, name)
+		}
+	}
+}
+
+func TestResultsWithoutRows(t *testing.T) {
+	for format, want := range map[Format]struct{ emptyList, fields string }{
+		CSV: {"key\n", "n\n7\n"}, JSONL: {"", `{"n":7}` + "\n"}, YAML: {"", "- n: 7\n"}, Plain: {"", "7\n"},
+	} {
+		end := Summary{Text: "for people", Fields: []Field{{"n", 7}}}
+		out, _ := printed(t, Printer{Format: format}, Shape{Columns: Columns("key")}, end)
+		require.Equal(t, want.emptyList, out, format)
+		out, _ = printed(t, Printer{Format: format}, Shape{}, end)
+		require.Equal(t, want.fields, out, format)
+	}
+}
