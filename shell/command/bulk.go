@@ -205,14 +205,15 @@ func clearDataFlags(f *pflag.FlagSet) {
 	f.BoolP("force", "f", false, "the same as --yes, as the Pegasus shell has it")
 }
 
-// checkPatterns refuses a filter that everything passes: a script's variable was empty, or a flag forgotten.
-func (c *verbRun) checkPatterns() error {
-	for _, filter := range []string{"hash_key_filter", "sort_key_filter", "value_filter"} {
-		if c.flags.Changed(filter+"_type") && c.flagText(filter+"_type") != "exact" && c.flagText(filter+"_pattern") == "" {
-			return usagef("--" + filter + "_pattern is empty, which every record matches; to delete them all, give no filter")
-		}
+// pattern decodes the pattern of a filter. For clear_data it refuses one that every record matches,
+// which usually means that a script's variable or file was empty, or that a flag was forgotten.
+func (c *verbRun) pattern(filter string) ([]byte, error) {
+	pattern, err := c.flagBytes(filter + "_pattern")
+	matchesAll := len(pattern) == 0 && c.flags.Changed(filter+"_type") && c.flagText(filter+"_type") != "exact"
+	if err == nil && matchesAll && c.verb == "clear_data" {
+		return nil, usagef("--" + filter + "_pattern is empty, which every record matches; to delete them all, give no filter")
 	}
-	return nil
+	return pattern, err
 }
 
 // clearing says what clear_data deletes. With wipe.All the servers can do it without a scan.
@@ -244,7 +245,7 @@ func (c *verbRun) clearing(ctx context.Context, options client.ScanOptions) (wha
 // than one command timeout.
 func runClearData(ctx context.Context, c *verbRun) error {
 	options, err := c.scanOptions()
-	if err = cmp.Or(err, c.checkPatterns()); err != nil {
+	if err != nil {
 		return err
 	}
 	options.PageSize = c.flagInt("max_batch_count")

@@ -163,7 +163,7 @@ func (c *verbRun) filter(prefix string) (client.Filter, error) {
 	if !ok {
 		return client.Filter{}, usagef(fmt.Sprintf("--%s_type is %q; known are anywhere, prefix and postfix", prefix, name))
 	}
-	pattern, err := c.flagBytes(prefix + "_pattern")
+	pattern, err := c.pattern(prefix)
 	if err != nil {
 		return client.Filter{}, err
 	}

@@ -200,7 +200,7 @@ var matchers = map[string]func(b, pattern []byte) bool{
 func (c *verbRun) valueFilter() (func([]byte) bool, error) {
 	kind := c.flagText("value_filter_type")
 	match := matchers[kind]
-	switch pattern, err := c.flagBytes("value_filter_pattern"); {
+	switch pattern, err := c.pattern("value_filter"); {
 	case err != nil:
 		return nil, err
 	case match != nil:

@@ -1,0 +1,91 @@
+package command
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+// hex:${prefix} with an empty variable, or an empty file, must not select the whole table.
+func TestPatternThatDecodesToNothingClearsNothing(t *testing.T) {
+	for _, filter := range []string{"-h prefix -x ", "-s postfix -y ", "-v anywhere -z "} {
+		scenario(t, filter, func(t *testing.T, s *testShell) {
+			s.ok("batch_set a a a b b b")
+			s.write("empty", "")
+			s.Stdin = strings.NewReader("")
+			for _, pattern := range []string{"hex:", "b64:", "file:empty", "-"} {
+				require.Contains(t, s.ends(ExitUsage, "clear_data -f "+filter+pattern), "is empty")
+			}
+			s.Stdin = strings.NewReader("a") // which can be read only once
+			s.ok("clear_data -f " + filter + "-")
+			require.Equal(t, "b", s.cells("hash_key", "scan"))
+		})
+	}
+}
+
+func TestClearResumesAtEveryDelete(t *testing.T) {
+	const line, matching = "clear_data -f -l 1 -b 1 -v exact -z old", 6
+	for done := range matching {
+		scenario(t, fmt.Sprint("after ", done), func(t *testing.T, s *testShell) {
+			s.fill("a", matching, "old")
+			s.fill("b", 3, "new")
+			s.failCallAfter("REMOVE", done)
+			resume := s.advisedFlags(ExitBusy, line)
+			require.Contains(t, s.errs.String(), fmt.Sprint(done, " records were done"))
+			s.ok(line + " --dry-run" + resume) // must neither advance nor remove the checkpoint
+			require.EqualValues(t, matching, s.object(line + resume)["deleted"])
+			require.Equal(t, "new new new", s.cells("value", "scan"))
+		})
+	}
+}
+
+func TestFailedCheckDoesNotCountAsAnExistingCopy(t *testing.T) {
+	for rpc, hashKey := range map[string]string{"CHECK_AND_SET": "k", "TTL": "''", "PUT": "''"} {
+		scenario(t, rpc, func(t *testing.T, s *testShell) {
+			s.ok("set " + hashKey + " s v 100")
+			s.failCallAfter(rpc, 0)
+			resume := s.advisedFlags(ExitBusy, "copy_data -a other -n")
+			require.Zero(t, s.kv.Len("other"))
+			require.Equal(t, "1\t0\t0", s.ok("copy_data -a other -n -o raw"+resume))
+			require.Equal(t, "100", s.ok("ttl "+hashKey+" s --table other"))
+		})
+	}
+}
+
+func TestCopyResumesAfterPartitionsDouble(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		const line = "copy_data -a other -l 1 -b 1"
+		s.fill("k", 24, "v")
+		s.failCallAfter("PUT", 9)
+		resume := s.advisedFlags(ExitBusy, line)
+		s.kv.Split("temp")
+		s.Close()
+		s.ok(line + resume)
+		require.Equal(t, s.records("temp"), s.records("other"))
+	})
+}
+
+func TestLanesBoundConcurrentScans(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		const page = 100 * time.Millisecond
+		s.kv.Script(fakekv.Match{RPC: "GET_SCANNER"}, 0, fakekv.Action{Delay: page})
+		for lanes, rounds := range map[int]time.Duration{0: 4, 1: 4, 2: 2, 3: 2, 4: 1} { // for four partitions
+			begin := time.Now()
+			s.ok(fmt.Sprint("count_data -l ", lanes))
+			require.Equal(t, rounds*page, time.Since(begin), "%d lanes", lanes)
+		}
+	})
+}
+
+func TestUnsavedCheckpointIsNotSuggested(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		t.Setenv("TMPDIR", "missing")
+		s.failCallAfter("GET_SCANNER", 0)
+		require.NotContains(t, s.ends(ExitBusy, "count_data"), "--resume")
+	})
+}
