@@ -132,10 +132,11 @@ func runOrderedSet(ctx context.Context, c *verbRun) error {
 	})
 }
 
-// orderedRecords prints records: a line for people, all of it for programs.
-func (c *verbRun) orderedRecords(line func(p *render.Printer, row []any) string) (show func(client.OrderedRecord) error) {
+// orderedRecords prints records: a line for people, all of it for programs. See render.Shape
+// for alone and line.
+func (c *verbRun) orderedRecords(alone int, line func(p *render.Printer, row []any) string) (show func(client.OrderedRecord) error) {
 	c.result = c.session.Printer.Begin(render.Shape{
-		Verb: c.verb, Line: line, Alone: 2,
+		Verb: c.verb, Line: line, Alone: alone,
 		Columns: render.Columns("key", "value", "version", "modifications", "written", "identity", "ephemeral"),
 	})
 	return func(r client.OrderedRecord) error {
@@ -180,7 +181,7 @@ func runOrderedGet(ctx context.Context, c *verbRun) error {
 		if err != nil {
 			return err
 		}
-		show := c.orderedRecords(func(p *render.Printer, row []any) string {
+		show := c.orderedRecords(2, func(p *render.Printer, row []any) string {
 			if c.flags.Changed("nearest") {
 				return p.Text(row[0]) + " => " + p.Text(row[1])
 			}
@@ -240,7 +241,7 @@ func runOrderedScan(ctx context.Context, c *verbRun) error {
 	if index := c.flagText("index"); index != "" {
 		records = t.Ordered().Index(index).Scan(ctx, from, to)
 	}
-	show, n := c.orderedRecords(func(p *render.Printer, row []any) string {
+	show, n := c.orderedRecords(0, func(p *render.Printer, row []any) string {
 		if c.flagOn("no_value") {
 			return p.Text(row[0])
 		}

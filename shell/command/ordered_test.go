@@ -88,3 +88,14 @@ func TestOrderedReads(t *testing.T) {
 		}
 	})
 }
+
+// docs/shell.md: raw output is tab-separated, and only get prints the value alone.
+func TestRawOrderedScanSeparatesItsRecords(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.useOrdered("/a", "/b")
+		require.Regexp(t, "^/a\tv\t.*\n/b\tv\t.*$", s.ok("scan -o raw"))
+		require.Equal(t, "v\nv", s.ok("scan -o raw --columns value"))
+		s.ok("get /a -o raw")
+		require.Equal(t, "v", s.out.String())
+	})
+}
