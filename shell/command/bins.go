@@ -402,6 +402,7 @@ func runBinsImport(ctx context.Context, c *verbRun) error {
 
 func readBinLine(d *json.Decoder) (*client.BinRecord, error) {
 	var line binLine
+	d.DisallowUnknownFields() // a misspelt expires would make the record permanent
 	if err := d.Decode(&line); err != nil {
 		return nil, err
 	}

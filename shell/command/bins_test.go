@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -110,5 +111,33 @@ func TestFilesOfBins(t *testing.T) {
 		s.write("x", "precious")
 		s.ends(ExitUsage, "bins export x")
 		require.Equal(t, "precious", s.read("x"))
+	})
+}
+
+func TestBinsSurviveAPipe(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		keys := []string{"users 7", "users int:7", "'' hex:ff00", "users digest:" + strings.Repeat("ab", 20)}
+		for _, k := range keys {
+			s.ok("bins operate " + k + ` write f=2.0 write n=9007199254740993 write 'z=[1,{"a":"<b>"}]'`)
+		}
+		want := s.ok("bins scan")
+		s.Stdin = strings.NewReader(s.ok("bins export -"))
+		for _, k := range keys {
+			s.ok("bins del " + k)
+		}
+		require.EqualValues(t, len(keys), s.object("bins import -")["written"])
+		require.Equal(t, want, s.ok("bins scan"))
+
+		s.Printer.Out = new(closedPipe)
+		s.ends(ExitFailed, "bins export -")
+	})
+}
+
+// A misspelt expires would make the record permanent, and a misspelt set would give it another digest.
+func TestBinsImportRefusesUnknownFields(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.write("x", `{"key":"ada","expiers":"2020-01-01T00:00:00Z","bins":{"n":1}}`)
+		s.rejects(map[string]string{"bins import x": "expiers"})
+		require.Empty(t, s.ok("bins scan"))
 	})
 }
