@@ -248,6 +248,9 @@ func (s *scanner) escape(out []byte) ([]byte, error) {
 		return append(out, byte(n)), err
 	case 'u':
 		n, err := s.hexDigits(start, 4)
+		if !utf8.ValidRune(rune(n)) {
+			return nil, &SyntaxError{At: start, Text: "a surrogate is not a character; write the character itself, or its bytes as \\xHH"}
+		}
 		return utf8.AppendRune(out, rune(n)), err
 	default:
 		plain, ok := simpleEscapes[c]
