@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -203,10 +204,12 @@ func isNumber(arg string) bool {
 	return err == nil
 }
 
-// askMutations reads lines of mutations up to ok or abort.
+// askMutations reads lines of mutations up to ok or abort. In a script it does so even after a
+// mistake, because --keep-going would run the remaining lines as unconditional commands.
 func (c *verbRun) askMutations() ([]client.Mutation, error) {
 	var all []client.Mutation
-	for c.session.More != nil {
+	var mistake error
+	for c.session.More != nil && (mistake == nil || !c.session.Interactive) {
 		text, err := c.session.More("mutation> ")
 		if errors.Is(err, io.EOF) {
 			break
@@ -214,25 +217,20 @@ func (c *verbRun) askMutations() ([]client.Mutation, error) {
 		if err != nil {
 			return nil, err
 		}
-		commands, err := parse.Line(text)
-		if err != nil {
-			return nil, err
-		}
+		commands, err := parse.Expand(text, c.session.Variables)
+		mistake = cmp.Or(mistake, err)
 		for _, words := range commands {
 			switch words[0].Text {
 			case "ok":
-				return all, nil
+				return all, mistake
 			case "abort":
-				return nil, nil
+				return nil, mistake
 			}
 			more, err := c.mutations(parse.Args(words))
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, more...)
+			all, mistake = append(all, more...), cmp.Or(mistake, err)
 		}
 	}
-	return nil, usagef("no mutations; give them on the line, or on lines of their own that end with ok")
+	return nil, cmp.Or(mistake, usagef("no mutations; give them on the line, or on lines of their own that end with ok"))
 }
 
 // checked shows the outcome of a conditional write.

@@ -50,6 +50,8 @@ type Session struct {
 	HideKeys bool
 	// At is the file and line of the script that the command is from.
 	At string
+	// Variables are those of the running script, for commands that parse further lines of it.
+	Variables map[string]string
 	// More reads one more line for a command that asks for it. io.EOF ends.
 	More func(prompt string) (string, error)
 	// Secret is More without an echo; nil where nobody types.

@@ -46,7 +46,8 @@ func (o Options) place(line int) string {
 func Script(ctx context.Context, s *command.Session, o Options, r io.Reader) int {
 	lines := newLines(r, o.Variables)
 	s.More = func(string) (string, error) { return lines.next() }
-	defer func() { s.At = "" }()
+	s.Variables = o.Variables
+	defer func() { s.At, s.Variables = "", nil }()
 	status, failed := command.ExitOK, command.ExitOK
 	for !s.Quit() && ctx.Err() == nil {
 		first := lines.number + 1

@@ -74,3 +74,23 @@ func TestCaretStandsUnderTheMistake(t *testing.T) {
 		require.NotContains(t, line, "\x1b")
 	}
 }
+
+func TestVariablesInLinesOfMutations(t *testing.T) {
+	o := Options{Variables: map[string]string{"name": "Ada"}}
+	const check = "check_and_mutate k -c s -t not_exist\n"
+	exit, _, errs := play(t, o, strings.NewReader(check+"set s ${name}\nok\ncompare_exchange k s Ada Bob"))
+	require.Equal(t, command.ExitOK, exit, errs)
+
+	exit, records, _ := play(t, o, strings.NewReader(check+"set s ${unknown}\nok"))
+	require.Equal(t, []int{command.ExitUsage, 0}, []int{exit, records})
+}
+
+// With --keep-going the remaining lines would otherwise run as commands, in which
+// "set b 2 60" writes the value 60 under the hash key b.
+func TestLinesAfterABadMutationAreNotCommands(t *testing.T) {
+	for _, bad := range []string{"set a hex:z", `set a \q`} {
+		script := "check_and_mutate k -c s -t not_exist\n" + bad + "\nset b 2 60\nok\nset after s v"
+		exit, records, errs := play(t, Options{KeepGoing: true}, strings.NewReader(script))
+		require.Equal(t, []int{command.ExitUsage, 1}, []int{exit, records}, errs)
+	}
+}
