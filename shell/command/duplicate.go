@@ -328,7 +328,7 @@ func (c *verbRun) findDuplication(ctx context.Context, a *admin.Admin, t *admin.
 	}
 	as := parse.Text(c.flagText("as"))
 	named := func(d setting.Duplication) bool {
-		return (metas == nil || slices.Equal(d.Metas, metas)) && (as == "" || d.Table == as)
+		return (metas == nil || sameServers(d.Metas, metas)) && (as == "" || d.Table == as)
 	}
 	switch at = slices.IndexFunc(all, named); {
 	case len(all) == 0:
