@@ -162,12 +162,17 @@ func checkDuplication(d setting.Duplication, t *admin.Table) error {
 	if d.PegasusID < 0 || d.PegasusID > math.MaxInt8 || d.NoCopy && !d.ToPegasus() {
 		return usagef("--pegasus_id is from 1 to 127, and --no_copy needs it")
 	}
-	if d.Certs != "" && !filepath.IsLocal(d.Certs) {
-		return usagef("--certs is the name of a directory in node.dir/certs of the servers, not a path")
-	}
 	v, _ := setting.Parse(t.Envs) // only the model counts here
 	if err := d.Supports(v.Model); err != nil {
 		return usagef(err.Error())
+	}
+	return checkCerts(d.Certs)
+}
+
+// checkCerts refuses a value of --certs that the sending servers could not use.
+func checkCerts(name string) error {
+	if name != "" && !filepath.IsLocal(name) {
+		return usagef("--certs is the name of a directory in node.dir/certs of the servers, not a path")
 	}
 	return nil
 }
@@ -364,6 +369,9 @@ func runRemoveDup(ctx context.Context, c *verbRun) error {
 const sureAfter = 3 * time.Second
 
 func runSwitchDup(ctx context.Context, c *verbRun) error {
+	if err := checkCerts(c.flagText("certs")); err != nil {
+		return err
+	}
 	table := c.text(0)
 	var d setting.Duplication
 	var t admin.Table
