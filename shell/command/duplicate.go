@@ -398,7 +398,7 @@ func runSwitchDup(ctx context.Context, c *verbRun) error {
 		if err := c.switchOver(ctx, a, admin.New(there), &d); err != nil {
 			return &refusal{
 				code: "UNAVAILABLE", what: fmt.Sprintf("the switch is not finished, and table %s may deny writes: %v", quoted(table), err),
-				try: "dup switch again goes on; envs del " + setting.DenyClients + " gives it up",
+				try: "dup switch again goes on; envs del " + setting.DenyClients + " --table " + asWord(table) + " gives it up",
 			}
 		}
 		back := ", and sends changes back"
