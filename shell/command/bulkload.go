@@ -95,7 +95,7 @@ func (c *verbRun) loadJob(ctx context.Context, a *admin.Admin, table string) (*o
 	case err != nil:
 		return nil, err
 	case i < 0:
-		return nil, &refusal{code: "NOT_FOUND", what: "table " + quoted(table) + " has no bulk load", try: "bulk_load status lists them"}
+		return nil, &refusal{code: "NOT_FOUND", what: "table " + quoted(table) + " has no bulk load", try: "bulk_load status lists them", exit: ExitNotFound}
 	case all[i].Load.Running():
 		return new(all[i].Job()), nil
 	case all[i].Load.State == setting.LoadSucceeded:

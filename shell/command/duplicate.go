@@ -195,7 +195,7 @@ func (c *verbRun) waitBegun(ctx context.Context, a *admin.Admin, d *setting.Dupl
 		return err == nil && all[d.ID].Whole && all[d.ID].State == ops.DuplicationFollows, nil
 	})
 	if err != nil {
-		return &refusal{code: "TIMEOUT", what: "the duplication is added, but not all shards send yet", try: "dup ls says why; let no client write here before it says follows"}
+		return &refusal{code: "TIMEOUT", what: "the duplication is added, but not all shards send yet", try: "dup ls says why; let no client write here before it says follows", exit: exitHalfDone(err)}
 	}
 	return nil
 }
@@ -337,9 +337,9 @@ func (c *verbRun) findDuplication(ctx context.Context, a *admin.Admin, t *admin.
 	}
 	switch at = slices.IndexFunc(all, named); {
 	case len(all) == 0:
-		err = &refusal{code: "NOT_FOUND", what: "table " + quoted(t.Name) + " is sent nowhere", try: "dup add begins it"}
+		err = &refusal{code: "NOT_FOUND", what: "table " + quoted(t.Name) + " is sent nowhere", try: "dup add begins it", exit: ExitNotFound}
 	case at < 0:
-		err = &refusal{code: "NOT_FOUND", what: "table " + quoted(t.Name) + " is not sent there", try: "dup ls shows where it is sent"}
+		err = &refusal{code: "NOT_FOUND", what: "table " + quoted(t.Name) + " is not sent there", try: "dup ls shows where it is sent", exit: ExitNotFound}
 	case slices.ContainsFunc(all[at+1:], named):
 		err = usagef("the table is sent to several; say which with --to and --as, as dup ls shows them")
 	}
@@ -392,13 +392,16 @@ func runSwitchDup(ctx context.Context, c *verbRun) error {
 		}
 		there, err := c.reachOther(ctx, &d)
 		if err != nil {
-			return &refusal{code: "UNAVAILABLE", what: "the other cluster cannot take over, and nothing was changed: " + err.Error(), try: "dup ls shows how far it is behind"}
+			return &refusal{
+				code: "UNAVAILABLE", what: "the other cluster cannot take over, and nothing was changed: " + err.Error(),
+				try: "dup ls shows how far it is behind", exit: failureOf(err, c.verb).Exit,
+			}
 		}
 		defer there.Close()
 		if err := c.switchOver(ctx, a, admin.New(there), &d); err != nil {
 			return &refusal{
 				code: "UNAVAILABLE", what: fmt.Sprintf("the switch is not finished, and table %s may deny writes: %v", quoted(table), err),
-				try: "dup switch again goes on; envs del " + setting.DenyClients + " --table " + asWord(table) + " gives it up",
+				try: "dup switch again goes on; envs del " + setting.DenyClients + " --table " + asWord(table) + " gives it up", exit: exitHalfDone(err),
 			}
 		}
 		back := ", and sends changes back"
@@ -407,6 +410,14 @@ func runSwitchDup(ctx context.Context, c *verbRun) error {
 		}
 		return c.done(render.Summary{Text: fmt.Sprintf("table %s of %s has all writes and takes over%s; let the clients go there", quoted(d.Table), strings.Join(d.Metas, ","), back)})
 	})
+}
+
+// exitHalfDone is the exit status of a command that err has stopped after it may have changed something.
+func exitHalfDone(err error) int {
+	if isCanceled(err) {
+		return ExitInterrupted
+	}
+	return ExitInDoubt
 }
 
 // reachOther connects to the other cluster and finds the table there.
