@@ -1,0 +1,40 @@
+package command
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	wire "github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+func TestTableThatIsSlowToComeUp(t *testing.T) {
+	creating := func(s *testShell) {
+		s.kv.SetLeader("temp", 0, -1)
+		s.kv.Script(fakekv.Match{RPC: frame.RPCListApps}, 0, fakekv.Action{Reply: &wire.ConfigurationListAppsResponse{Err: codeOK,
+			Infos: []*wire.AppInfo{{AppName: "temp", AppID: 1, Status: wire.AppStatus_AS_CREATING, PartitionCount: 4, MaxReplicaCount: 3}}}})
+	}
+	scenario(t, "is waited for beyond the timeout of a command", func(t *testing.T, s *testShell) {
+		creating(s)
+		time.AfterFunc(4*s.Timeout, func() { s.kv.SetLeader("temp", 0, 0) })
+		require.NotContains(t, s.ok("create temp -p 4"), "not at work")
+	})
+	scenario(t, "is in doubt when the wait is over", func(t *testing.T, s *testShell) {
+		creating(s)
+		require.Contains(t, s.ends(ExitInDoubt, "create temp -p 4"), "it is creating")
+	})
+	scenario(t, "is left alone at Ctrl-C", func(t *testing.T, s *testShell) {
+		creating(s)
+		s.ctrlCAfter(2 * wholeTimeout)
+		s.ends(ExitInterrupted, "create temp -p 4")
+		require.Zero(t, s.kv.Count(frame.RPCDropApp))
+	})
+	scenario(t, "is not mistaken for a dropped one of the same shape", func(t *testing.T, s *testShell) {
+		s.ok("drop temp")
+		s.kv.Script(fakekv.Match{RPC: frame.RPCCreateApp}, 0, fakekv.Action{Silence: true})
+		s.ends(ExitInDoubt, "create temp -p 4")
+	})
+}

@@ -1,0 +1,32 @@
+package command
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestChangesOfTheMetaGroup(t *testing.T) {
+	scenario(t, "a new server is told the voters and itself, once", func(t *testing.T, s *testShell) {
+		s.says("meta.list", "a:1 1 100 voting leads\nb:1 2 200 leaving -\nc:1 3 300 voting follows\nnew:1 4 0 joining -")
+		s.says("meta.add", "start it")
+		require.Regexp(t, `meta.servers = a:1,c:1,new:1$`, s.ok("cluster add_meta new:1"))
+		require.Equal(t, []string{"new:1"}, s.asked("meta.add"))
+	})
+	scenario(t, "a refusal points to the change under way", func(t *testing.T, s *testShell) {
+		s.says("meta.remove", "error: changing already", "it leaves")
+		require.Regexp(t, `(?s)changing already.*cluster metas`, s.ends(ExitFailed, "cluster remove_meta b:1"))
+		require.Equal(t, "it leaves", s.ok("cluster remove_meta b:1"))
+	})
+}
+
+func TestScriptFinalizesAnUpgradeOnlyWithYes(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("upgrade.finalize", "level 2")
+		require.Contains(t, s.ends(ExitRefused, "cluster finalize"), "cannot be undone")
+		s.ok("cluster finalize --yes --dry-run")
+		require.Empty(t, s.asked("upgrade.finalize"))
+		s.ok("cluster finalize --yes")
+		require.Len(t, s.asked("upgrade.finalize"), 1)
+	})
+}

@@ -1,0 +1,42 @@
+package command
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestHashNamesWhereAWriteGoes(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for i := range 8 {
+			for _, keys := range []string{fmt.Sprintf("k%d s", i), fmt.Sprintf("'' s%d", i), fmt.Sprintf("hex:ff0%d ''", i)} {
+				partition, leader, _ := strings.Cut(s.cells("partition,leader", "hash "+keys), ",")
+				assert.Contains(t, s.ok("set "+keys+" v --trace"), "temp/"+partition+" on "+leader, keys)
+			}
+		}
+	})
+}
+
+func TestSessionVerbsNeedNoCluster(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.Table = ""
+		s.rejects(map[string]string{"use": "no table is in use"})
+		for _, line := range []string{"hash k", "use created_later", "enable", "disable", "timeout 7", "escape_all false", "version", "exit"} {
+			s.ok(line)
+		}
+		require.Zero(t, s.kv.Count(""))
+	})
+}
+
+func TestRefusedValueLeavesTheSessionAsItWas(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("timeout 1500")
+		s.ok("escape_all true")
+		s.rejects(map[string]string{"timeout 0": "no duration", "timeout ''": "no duration", "escape_all never": "never"})
+		require.Equal(t, "1500", s.ok("timeout"))
+		require.Equal(t, "true", s.ok("escape_all"))
+	})
+}
