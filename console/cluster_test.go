@@ -1,11 +1,19 @@
 package console
 
 import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metrics"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -45,4 +53,43 @@ func TestClusterThatIsNotSeenWhole(t *testing.T) {
 		require.NoError(t, s.kv.Meta(0).Start())
 		require.True(t, fetch[clusterView](s, "cluster", "").Known)
 	})
+}
+
+func TestFiguresOfTheOverview(t *testing.T) {
+	// Each second the node serves 50 reads and 5 writes.
+	lookAt := func(second int64) *ops.Cluster {
+		at := time.Unix(1e9+second, 0)
+		counted, err := metrics.Parse(at, strings.NewReader(fmt.Sprintf(`arion_replica_requests_total{operation="get",table="temp"} %d
+arion_replica_requests_total{operation="put",table="temp"} %d
+arion_replica_request_duration_seconds_count{kind="read",table="temp"} %[1]d
+`, 50*second, 5*second)))
+		require.NoError(t, err)
+		return &ops.Cluster{At: at, Nodes: []*ops.Node{
+			{Server: ops.Server{Addr: "a", Metrics: counted}, Alive: true, Replicas: []*arion.ReplicaReport{{TableID: 1, ReplicaID: 1, LeaderReplicaID: 1, SizeBytes: 700}}},
+			{Server: ops.Server{Addr: "b", Err: errors.New("no metrics")}, Alive: true, Replicas: []*arion.ReplicaReport{{TableID: 1, ReplicaID: 2, LeaderReplicaID: 1, SizeBytes: 600}}},
+		}, Tables: []ops.Table{{ID: 1, Name: "temp", Replicas: 3, Places: []ops.Place{
+			{Index: 0, Leader: "a", Followers: []string{"b", "c"}, Replicas: 3},
+			{Index: 1, Leader: "a", Followers: []string{"b"}, Replicas: 3},
+			{Index: 2, Leader: "a", Replicas: 3},
+		}}}}
+	}
+	view := viewOf(lookAt(1), lookAt(3))
+	table, serving, silent := view.Tables[0], view.Nodes[0], view.Nodes[1]
+	require.Equal(t, []int{3, 2, 1}, []int{table.Shards, table.Writable, table.Whole})
+	require.EqualValues(t, 700, table.Bytes, "of one replica")
+	require.Equal(t, loadView{Reads: new(50.0), Writes: new(5.0), Scans: new(0.0)}, serving.loadView)
+	require.Equal(t, serving.loadView, table.loadView)
+	require.Equal(t, nodeView{Address: "b", State: "silent", Error: "no metrics", Replicas: 1}, silent, "its figures are unknown, not 0")
+
+	first := viewOf(&ops.Cluster{}, lookAt(1))
+	require.Nil(t, first.Nodes[0].Reads, "a rate needs two looks")
+	_, err := json.Marshal(first)
+	require.NoError(t, err)
+}
+
+// The pages iterate over the lists without a check.
+func TestEmptyListsAreNotNull(t *testing.T) {
+	text, err := json.Marshal(viewOf(&ops.Cluster{}, &ops.Cluster{}))
+	require.NoError(t, err)
+	require.NotContains(t, string(text), "null")
 }
