@@ -14,9 +14,9 @@ import (
 	"github.com/sirupsen/logrus"
 )
 
-// greetTimeout is how long the first bytes may take once one of them is here, and a
-// handshake. Before the first one a peer may be silent for days: it makes room when
-// others want in.
+// greetTimeout bounds a TLS handshake, and the wait for the rest of the identifying bytes once the
+// first has arrived. The first byte has no deadline; silent connections are evicted when room is
+// needed instead.
 const greetTimeout = 10 * time.Second
 
 // conn is a connection of any protocol.
@@ -47,6 +47,8 @@ func (c *conn) run() {
 	c.srv.refuse(c.nc, why)
 }
 
+// handOver replaces the greeting with the front's session and runs it to its end. A shutdown during
+// the swap may have stopped only the greeting, so it is checked for afterwards.
 func (c *conn) handOver(f Front, nc net.Conn, first []byte) {
 	s := f.Open(nc, first)
 	c.mu.Lock()
@@ -64,10 +66,14 @@ func OnPort(nc net.Conn, port int) bool {
 	return ok && port != 0 && local.Port == port
 }
 
+// needsTLS reports whether plaintext must be refused. Unix sockets and Options.PlainPort are
+// exempt.
 func (c *conn) needsTLS() bool {
 	return c.srv.opts.RefusePlain && c.nc.LocalAddr().Network() != "unix" && !OnPort(c.nc, c.srv.opts.PlainPort)
 }
 
+// frontOf returns the first front that recognizes the bytes, or nil. Options.PlainPort serves only
+// the first configured front.
 func (c *conn) frontOf(first []byte) Front {
 	fronts := c.srv.opts.Fronts
 	if OnPort(c.nc, c.srv.opts.PlainPort) {
@@ -81,7 +87,9 @@ func (c *conn) frontOf(first []byte) Front {
 	return nil
 }
 
-// greet reads the first bytes of the protocol, inside of TLS if there is any.
+// greet performs the TLS handshake if the client starts one, and reads the bytes that identify the
+// protocol. It returns the connection to use from then on. A non-empty Reason means that the
+// connection must be refused.
 func (c *conn) greet() (net.Conn, []byte, Reason) {
 	first, why := firstBytes(c.nc)
 	if why == "" && !IsTLS(first) && c.needsTLS() {
@@ -106,7 +114,7 @@ func (c *conn) greet() (net.Conn, []byte, Reason) {
 	return secure, first, why
 }
 
-// IsTLS tells a handshake record, of any version.
+// IsTLS reports whether first, which must have at least two bytes, begins a TLS handshake record.
 func IsTLS(first []byte) bool { return first[0] == 0x16 && first[1] == 0x03 }
 
 func firstBytes(nc net.Conn) ([]byte, Reason) {
@@ -125,8 +133,8 @@ func firstBytes(nc net.Conn) ([]byte, Reason) {
 	return b, ""
 }
 
-// greeting is a connection that has not said yet what it speaks. Nothing is lost when
-// it is closed.
+// greeting is the placeholder Session of a connection whose protocol is not known yet. It lets
+// shutdown and eviction treat such a connection like any other idle one.
 type greeting struct {
 	nc     net.Conn
 	since  time.Time

@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/internal/socket"
 )
 
-// Local begins an address that is the path of a socket, where nothing is encrypted.
+// Local is the prefix of an address that names a Unix socket. Such connections never use TLS.
 const Local = "unix:"
 
 // Options of a Pool; every field must be set except the hooks, TLS, Dial, Greet, MaxPending
@@ -65,7 +65,8 @@ func (o *Options) onBreaker(addr string, open bool) {
 	}
 }
 
-// Pool is all servers a client talks to.
+// Pool holds a client's connections, grouped into one Node per server address. It is safe for
+// concurrent use.
 type Pool struct {
 	opts  Options
 	wheel *wheel.Wheel
@@ -90,7 +91,7 @@ func NewPool(o Options, w *wheel.Wheel) *Pool {
 	return p
 }
 
-// Node gives the server at addr.
+// Node returns the Node for addr, creating it on first use.
 func (p *Pool) Node(addr string) *Node {
 	if n, ok := p.nodes.Load(addr); ok {
 		return n.(*Node)
@@ -144,7 +145,8 @@ func (p *Pool) Close() {
 	p.wg.Wait()
 }
 
-// greetTimeout leaves time for the check of a password, before which others may wait for theirs.
+// greetTimeout is the least time allowed for Options.Greet. A login may have to queue behind the
+// password checks of other clients.
 const greetTimeout = 10 * time.Second
 
 func (p *Pool) dial(addr string) (net.Conn, error) {
@@ -162,7 +164,8 @@ func (p *Pool) dial(addr string) (net.Conn, error) {
 	return nc, nil
 }
 
-// Dial makes a connection like those of the pool, which does not know of it. Nobody greets.
+// Dial opens a connection with the pool's dialer and TLS settings, without calling Options.Greet.
+// The caller owns it; closing the pool does not close it.
 func (p *Pool) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.opts.DialTimeout)
 	defer cancel()
@@ -180,6 +183,8 @@ func (p *Pool) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return handshake(ctx, nc, addr, p.opts.TLS)
 }
 
+// handshake starts TLS on nc and closes nc on failure. The server name defaults to the host in
+// addr.
 func handshake(ctx context.Context, nc net.Conn, addr string, cfg *tls.Config) (net.Conn, error) {
 	if cfg.ServerName == "" {
 		host, _, err := net.SplitHostPort(addr)

@@ -14,8 +14,8 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 )
 
-// Forger says to raft ports what no member of a cluster would. Test builds have it,
-// others do not.
+// Forger sends malformed and impossible raft messages, to test that a host survives them. It is
+// built only with the invariants tag.
 type Forger struct {
 	Cluster string // of the hosts that it speaks to
 	// What it knows of a group: the members, who leads in which term, and the index
@@ -25,8 +25,9 @@ type Forger struct {
 	Leader, Term, Last uint64
 }
 
-// Torment tells a member all lies, each in the name of every member, and then some
-// random ones. No process may end of it. Random lies may spoil the group.
+// Torment sends replica to at addr every message of lies, once in the name of each member, and then
+// the given number of randomly mutated messages. The receiver must not crash. The random messages
+// can be plausible enough to corrupt the group.
 func (f Forger) Torment(addr string, to uint64, r *rand.Rand, random int) error {
 	for _, from := range f.Members {
 		for _, messages := range f.lies() {
@@ -45,7 +46,8 @@ func (f Forger) Torment(addr string, to uint64, r *rand.Rand, random int) error 
 	return nil
 }
 
-// hintSender stands for the sender, which makes a vote one of a hand-over.
+// hintSender is a placeholder that sign replaces with the sender's id. A vote request with that
+// hint claims to be part of a leadership transfer.
 const hintSender = 9
 
 func (f Forger) sign(from, to uint64, messages []raftpb.Message) []raftpb.Message {
@@ -93,7 +95,8 @@ func (f Forger) append(entries ...raftpb.Entry) []raftpb.Message {
 		Commit: f.Last + uint64(len(entries)), Entries: entries}}
 }
 
-// lies are messages of which most once ended a process, some for good.
+// lies returns messages that no correct member sends, by description. Most of them once crashed the
+// receiver, some at every restart.
 func (f Forger) lies() map[string][]raftpb.Message {
 	cmd, next := make([]byte, 8), f.Last+1
 	strange := proposal(next, f.Term, cmd)
@@ -126,7 +129,8 @@ func (f Forger) truths() []raftpb.Message {
 	}
 }
 
-// number is one that may mean something in the place of v.
+// number picks a replacement for v, favouring boundary values and those near the current index or
+// term.
 func (f Forger) number(r *rand.Rand, v uint64) uint64 {
 	return []uint64{0, v + 1, v - 1, f.Last + uint64(r.IntN(5)), f.Term + uint64(r.IntN(3)), r.Uint64(),
 		math.MaxUint64 - uint64(r.IntN(2)), uint64(r.IntN(4))}[r.IntN(8)]

@@ -11,9 +11,9 @@ import (
 	"github.com/arionkv/arion/internal/raft/wal"
 )
 
-// Members of a group.
+// Members is the membership of a raft group.
 type Members struct {
-	// Index is that of the log entry that made them so.
+	// Index is the log index of the last membership change that took effect.
 	Index             uint64
 	Voting, NonVoting map[uint64]Target // by replica id
 	Removed           map[uint64]bool   // replica ids that never come back
@@ -39,6 +39,8 @@ func (h *Host) CommittedMembers(shardID, replicaID uint64) (m Members, err error
 	return m, err
 }
 
+// committedMembers starts from the membership in the latest snapshot and replays the changes up to
+// the stored commit index. The log may be compacted between these reads, which yields errTruncated.
 func committedMembers(s *wal.Store, shardID, replicaID uint64) (m Members, err error) {
 	snapshot, err := s.GetSnapshot(shardID, replicaID)
 	if err != nil {
@@ -106,6 +108,7 @@ func changeMembers(m *pb.Membership, e *pb.Entry) error {
 	return nil
 }
 
+// clone is maps.Clone, except that the result is never nil and can be written to.
 func clone[V any](m map[uint64]V) map[uint64]V {
 	if m == nil {
 		return map[uint64]V{}

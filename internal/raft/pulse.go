@@ -45,7 +45,9 @@ type pulser struct {
 	closed uint64
 }
 
-// pulseRoute remembers the line to a replica, until an address changes or a line is closed.
+// pulseRoute caches the line to a replica's host, which saves resolving its address for every beat.
+// epoch is the sum of two counters, of address changes and of closed lines, so either event
+// invalidates all routes.
 type pulseRoute struct {
 	line  *pulseLine
 	epoch uint64
@@ -107,8 +109,8 @@ func (p *pulser) flush(now time.Time) {
 	}
 }
 
-// sendPulses writes to one host until pulses is closed or ctx ends. A pulse that fails is
-// not repeated: the next one says all again.
+// sendPulses writes pulses to one host, dialling as needed, until the channel is closed or ctx
+// ends. A failed pulse is not retried, because the next one carries the full state again.
 func (t *transport) sendPulses(ctx context.Context, addr string, pulses <-chan []byte) {
 	var conn net.Conn
 	hangUp := func() {
@@ -139,7 +141,8 @@ func (t *transport) sendPulses(ctx context.Context, addr string, pulses <-chan [
 	}
 }
 
-// onPulse leaves the beats that the fault would let through as heartbeats.
+// onPulse applies a test's fault injection to a pulse, presenting each beat as a heartbeat. It
+// filters in place.
 func (f Fault) onPulse(to string, pulse []byte) []byte {
 	if f == nil {
 		return pulse

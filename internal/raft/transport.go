@@ -141,6 +141,8 @@ func (t *transport) accept(l net.Listener) {
 	}
 }
 
+// serve runs one inbound connection. Only protocol violations, panics and memory refusals are
+// reported; an ordinary I/O error ends it silently.
 func (t *transport) serve(c net.Conn) {
 	defer t.wg.Done()
 	defer func() {
@@ -157,7 +159,8 @@ func (t *transport) serve(c net.Conn) {
 	}
 }
 
-// receive handles frames until the connection ends.
+// receive checks the peer's hello and then handles frames until an error occurs. The hello fixes
+// what the connection carries: message batches, pulses or snapshot chunks.
 func (t *transport) receive(c net.Conn) error {
 	if err := c.SetReadDeadline(time.Now().Add(ioTimeout)); err != nil {
 		return err
@@ -197,8 +200,9 @@ func (t *transport) receive(c net.Conn) error {
 	}
 }
 
-// deliverBatch hands over what body holds. It parses into batch, whose memory is
-// used again: dragonboat copies the messages.
+// deliverBatch decodes a frame and passes its messages through the gate, the guard and the pacer to
+// dragonboat. A rejected message is dropped alone; only an undecodable frame is an error. batch is
+// scratch space, which can be reused because dragonboat copies the messages.
 func (t *transport) deliverBatch(body []byte, batch *raftpb.MessageBatch, peer net.Addr) error {
 	if err := decodeBatch(body, batch); err != nil {
 		return err
@@ -246,12 +250,15 @@ func decodeChunk(body []byte) (chunk raftpb.Chunk, err error) {
 	return chunk, nil
 }
 
+// recoverAs turns a panic into an errWire in *err. It must be deferred directly.
 func recoverAs(err *error) {
 	if r := recover(); r != nil {
 		*err = fmt.Errorf("%w: %v", errWire, r)
 	}
 }
 
+// dial connects to a peer and sends the hello for the given kind of traffic. The hello is not
+// acknowledged, so success does not mean that the peer has accepted it.
 func (t *transport) dial(ctx context.Context, addr string, kind byte) (net.Conn, error) {
 	d := net.Dialer{Timeout: dialTimeout, KeepAlive: 10 * time.Second}
 	c, err := d.DialContext(ctx, "tcp", addr)
@@ -350,7 +357,9 @@ func (c *messageConn) Close() {
 	c.conn.Close()
 }
 
-// SendMessageBatch sends what the guard lets through.
+// SendMessageBatch implements raftio.IConnection. Messages that the gate or the guard withholds are
+// dropped without an error, which to raft looks like loss in the network. Those that c.commits
+// holds back are left out of this batch.
 func (c *messageConn) SendMessageBatch(batch raftpb.MessageBatch) error {
 	c.mu.Lock() // no commit may overtake the entry that it follows
 	defer c.mu.Unlock()
@@ -386,6 +395,8 @@ func (c *messageConn) write(batch raftpb.MessageBatch) error {
 	return frames(batch, c.sendFrame)
 }
 
+// sendFrame writes batch as one frame, redialling first if the peer has closed the connection. c.mu
+// must be held.
 func (c *messageConn) sendFrame(batch raftpb.MessageBatch) error {
 	if n := batch.SizeUpperLimit(); cap(c.buf) < n {
 		c.buf = make([]byte, n)

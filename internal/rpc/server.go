@@ -50,8 +50,8 @@ func NewServer(o Options) *Server {
 	return s
 }
 
-// NewPort makes what listens for a meta or replica server: framed calls, and HTTP if
-// there is a handler for it.
+// NewPort returns the listener of a meta or replica server. It tries framed RPC first, then
+// o.Fronts, and last HTTP if o.HTTP is set.
 func NewPort(o Options) *listen.Server {
 	return NewServer(o).listen()
 }
@@ -96,6 +96,8 @@ func (s *Server) forget(c *conn) {
 	delete(s.conns, c)
 }
 
+// resolveRoutes builds the dispatch table when the first connection opens. The table is then read
+// without a lock, and handlers added to the Mux later are not seen.
 func (s *Server) resolveRoutes() {
 	s.routes = map[string]*route{}
 	for name, h := range s.opts.Mux.handlers {

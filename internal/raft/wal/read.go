@@ -17,8 +17,8 @@ import (
 // the mutex, so reads do not hold up writers.
 
 const (
-	// firstRead is what is read of an unknown item at first; a small one is whole
-	// then. readAhead is what is read when more than one item is wanted.
+	// firstRead is the minimum size of the read buffer, enough to get a small item and its header
+	// in one read. readAhead is the minimum when several items are wanted.
 	firstRead = 4 << 10
 	readAhead = 256 << 10
 	// maxRuns bounds the items looked up at once, with the mutex held.
@@ -28,7 +28,7 @@ const (
 // errUnreadable marks an item that is not what the index says.
 var errUnreadable = errors.New("damaged")
 
-// run is an item with wanted entries.
+// run locates an item that holds requested entries. Only those below next are taken from it.
 type run struct {
 	seg  *segment
 	off  int64
@@ -42,7 +42,7 @@ type window struct {
 	buf []byte
 }
 
-// reader is what a call to IterateEntries needs.
+// reader is the pooled scratch state of one call to IterateEntries.
 type reader struct {
 	win  window
 	runs []run
@@ -64,9 +64,12 @@ func (s *Store) IterateEntries(ents []pb.Entry, size, shard, id, low, high, maxS
 	return s.iterate(ents, size, shard, id, low, high, maxSize)
 }
 
-// term returns the entry at index, without its command if it is asked for again. A
-// busy server that reads a last entry of 16 MB at every election falls so far
-// behind that no election ends.
+// term serves a request for the term of one entry. The last answer is cached per replica, and a hit
+// returns an entry with only Index and Term. Without the cache, a busy server that rereads a 16 MB
+// entry at every election can fall so far behind that no election completes.
+//
+// The read happens without the mutex, so its result is cached only if r.cuts shows that the log was
+// not truncated meanwhile.
 func (s *Store) term(ents []pb.Entry, size, shard, id, index uint64) ([]pb.Entry, uint64, error) {
 	s.mu.Lock()
 	r := s.replicas[key(shard, id)]
@@ -115,7 +118,9 @@ func (s *Store) iterate(ents []pb.Entry, size, shard, id, low, high, maxSize uin
 	return ents, size, nil
 }
 
-// lookUp finds the items of the entries from low on, and pins their segments.
+// lookUp fills rd.runs with up to maxRuns items that hold the entries from low on, and pins their
+// segments until unpin. If an item is still in the write buffer, it is written out first, since
+// reads go to the file.
 func (s *Store) lookUp(rd *reader, id raftio.NodeInfo, low, high uint64) error {
 	rd.runs = rd.runs[:0]
 	rd.win.seg = nil // it may hold bytes from before they were written
@@ -155,6 +160,8 @@ func (s *Store) unpin(rd *reader) {
 	s.unpinLocked(rd)
 }
 
+// unpinLocked releases rd's segments, and wakes the keeper if one has neither readers nor live data
+// left.
 func (s *Store) unpinLocked(rd *reader) {
 	for _, g := range rd.pins {
 		if g.refs--; g.refs == 0 && g.live == 0 {
@@ -249,8 +256,7 @@ func damagedItem(seg *segment, off int64) error {
 	return fmt.Errorf("%s at byte %d: %w", segmentName(seg.seq), off, errUnreadable)
 }
 
-// Holds reports whether dir is that of a log: that has segments, whatever else is
-// missing.
+// Holds reports whether dir contains a segment or a manifest. The log need not be intact.
 func Holds(dir string) bool {
 	entries, err := os.ReadDir(dir)
 	return err == nil && slices.ContainsFunc(entries, func(e os.DirEntry) bool {

@@ -147,8 +147,8 @@ func (s *Store) open() error {
 	return s.cleanEnd()
 }
 
-// create makes the first segment. A crash before the list of segments exists
-// leaves nothing behind that counts.
+// create initializes an empty log. The manifest is written last, so after a crash before that point
+// the next Open starts over.
 func (s *Store) create() error {
 	s.end = 8 // 0 means no position
 	s.written, s.synced = s.end, s.end
@@ -264,7 +264,8 @@ func (s *Store) recover() error {
 	return s.checkReplicas()
 }
 
-// noManifest tells an empty directory from one that has lost its list.
+// noManifest decides what a missing manifest means. It returns err unchanged if a new log may be
+// created, and a damage error if a log must have existed.
 func (s *Store) noManifest(err error) error {
 	names, e := s.disk.List()
 	if e != nil && !errors.Is(e, fs.ErrNotExist) {
@@ -282,6 +283,8 @@ func (s *Store) noManifest(err error) error {
 	return err
 }
 
+// openSegments opens the listed segments and checks their sizes and headers. Files join s.segs as
+// soon as they are open, so that closeFiles covers them after an error.
 func (s *Store) openSegments(m manifest) error {
 	for _, l := range m.Segments {
 		n := segmentName(l.Seq)
@@ -340,9 +343,11 @@ func (s *Store) scanAll() error {
 	return nil
 }
 
-// findLast finds out which segment was written last: the list of segments says of
-// all but the last two where they end. The last may have been prepared only.
-// It returns a buffer for the largest segment.
+// findLast determines which segment was being written. A segment is listed before it is used, so
+// the last one may be empty; it then becomes s.next. If it does have records, its first position
+// supplies the end of its predecessor, which the manifest may still lack.
+//
+// The returned buffer is only for reuse by readSegment.
 func (s *Store) findLast() ([]byte, error) {
 	n := len(s.segs) - 1
 	g := s.segs[n]
@@ -392,8 +397,9 @@ func firstPos(data []byte, seq uint64) uint64 {
 	return pos
 }
 
-// nextRecord is the offset of the first valid record from off on. base is the
-// position of the segment's first record, 0 = unknown.
+// nextRecord searches from off, in steps of the 8-byte alignment, for a valid record and returns
+// its offset, or -1. If base, the position of the segment's first record, is not 0, the record's
+// position must also match its offset.
 func nextRecord(data []byte, seq uint64, off int, base uint64) int {
 	for ; off+recordLen <= len(data); off += 8 {
 		if binary.LittleEndian.Uint32(data[off:]) != recordMagic {
@@ -410,9 +416,9 @@ func nextRecord(data []byte, seq uint64, off int, base uint64) int {
 	return -1
 }
 
-// scan applies the records of a segment up to its end. Where that is not known,
-// the log ends with the last record that can be read, unless one behind it proves
-// that there was another.
+// scan replays one segment. A sealed segment must be readable up to g.end. In the last segment the
+// first unreadable record ends the log, unless a later record proves that it had been synced.
+// s.torn is set to the end of any such later records, for cleanEnd to erase.
 func (s *Store) scan(g *segment, data []byte) error {
 	pos, off := g.base, headerLen
 	for g.end == 0 || pos < g.end {
@@ -443,7 +449,8 @@ func (s *Store) scan(g *segment, data []byte) error {
 	return nil
 }
 
-// apply repeats what a record says; it is at off in the segment.
+// apply replays the record at offset off of g. A checkpoint lists all replicas that existed when it
+// was written, so replicas missing from it are dropped.
 func (s *Store) apply(rec []byte, g *segment, off int) error {
 	var listed map[raftio.NodeInfo]bool // by a checkpoint
 	err := eachItem(rec, func(it item) error {
@@ -510,7 +517,8 @@ func (s *Store) applyItem(it item, at place) error {
 	return nil
 }
 
-// checkReplicas makes sure that all entries which are needed are there.
+// checkReplicas verifies after replay that no replica has a gap in its entries or a commit index
+// beyond its log and snapshot.
 func (s *Store) checkReplicas() error {
 	losses := s.losses()
 	if len(losses) > 0 {
@@ -546,8 +554,9 @@ func (s *Store) ids() []raftio.NodeInfo {
 	return ids
 }
 
-// survey completes the error of a damaged log with what is lost: all records that
-// can be read are applied, and the gaps are counted.
+// survey adds a list of the lost entries to a DamageError, by replaying every readable record and
+// looking for gaps. This overwrites the Store's state, which must not be used afterwards. Other
+// errors pass through.
 func (s *Store) survey(err error) error {
 	var e *DamageError
 	if !errors.As(err, &e) {
