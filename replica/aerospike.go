@@ -45,7 +45,8 @@ const changeTimeout = 3 * time.Second
 // client may do so: the metas see only this server, which is allowed everything.
 func (s *Server) changeAccess(c auth.Change) error { return s.commandMeta("access.change", c.Text()) }
 
-// commandMeta runs a remote command that says nothing unless it fails.
+// commandMeta runs a remote command on the meta servers. The command must print nothing on success,
+// because any output is returned as an error.
 func (s *Server) commandMeta(name string, args ...string) error {
 	var refused base.String
 	err := s.callMeta(frame.RPCCLICall, &admin.Command{Cmd: name, Arguments: args}, &refused, func() error { return nil })
@@ -55,7 +56,8 @@ func (s *Server) commandMeta(name string, args ...string) error {
 	return err
 }
 
-// latestRules has every change in it that was acknowledged, through whichever server.
+// latestRules fetches the access rules from the meta servers. Unlike this node's copy, they include
+// every acknowledged change.
 func (s *Server) latestRules() (rules *auth.Rules, err error) {
 	var text base.String
 	err = s.callMeta(frame.RPCCLICall, &admin.Command{Cmd: "access.show"}, &text, func() (err error) {
@@ -85,11 +87,12 @@ func (s *Server) callMeta(name string, arg, result frame.Message, verdict func()
 	return errors.Join(errs...)
 }
 
-// editTries bounds how often another server may be quicker in changing the indexes of a table.
+// editTries bounds the compare-and-set attempts of editIndexes.
 const editTries = 100
 
-// editIndexes changes the setting of a table that has its secondary indexes. Two changes at once
-// must not undo each other.
+// editIndexes applies edit to a table's secondary indexes. They are all stored in one setting, so
+// concurrent edits are serialized: by a mutex within this server, and by compare-and-set between
+// servers. edit may be called more than once.
 func (s *Server) editIndexes(name string, edit func([]setting.Index) ([]setting.Index, error)) error {
 	s.editing.Lock() // so that only those of other servers meet
 	defer s.editing.Unlock()

@@ -61,8 +61,9 @@ func (o *op) update(w *kv.Update, out *kv.Outcome) error {
 	return nil
 }
 
-// onceLife is for how many seconds the outcome of a kv.Once is kept, and maxOnce the most
-// milliseconds that one may be repeated for: less, so that none is carried out twice.
+// onceLife is how many seconds the outcome of a kv.Once is stored. maxOnce is the longest retry
+// window, in milliseconds. It is shorter, so that a retry cannot arrive after the outcome has
+// expired and be applied a second time.
 const (
 	onceLife = 60
 	maxOnce  = (onceLife - 1) * 1000
@@ -116,7 +117,8 @@ func (u *update) load() error {
 	return nil
 }
 
-// writeChange writes the events so far as one change, also if there are none.
+// writeChange stores the pending events as one notification batch at the next position, even if
+// there are none. Of several events with the same key only the last is kept.
 func (u *update) writeChange() {
 	u.position++
 	change := u.run.keep(func(b []byte) []byte {
@@ -138,6 +140,8 @@ func (u *update) writeChange() {
 // note keeps an event for the change. Its keys must live until the run ends.
 func (u *update) note(e kv.Event) { u.events = append(u.events, e) }
 
+// step applies one step. A failed condition is reported in out.Status; an error means that storage
+// failed or is corrupt.
 func (u *update) step(s *kv.Step, out *kv.StepOutcome) error {
 	switch s.Act {
 	case kv.ActPut:
@@ -160,7 +164,8 @@ func (u *update) step(s *kv.Step, out *kv.StepOutcome) error {
 	return nil
 }
 
-// draw takes the next number of the partition.
+// draw allocates the next value of the partition's counter, which record versions and session ids
+// share.
 func (u *update) draw() int64 {
 	u.version++
 	return int64(u.version - 1)
@@ -183,7 +188,9 @@ func expected(want int64, st *kv.Stamps, exists bool) bool {
 	return want == kv.IfWhatever || want == kv.IfNew && !exists || exists && want == st.Version
 }
 
-// replace stores the record of a put under an ordered key.
+// replace creates or overwrites record k. It changes nothing if the step's session does not exist
+// (NoOwner) or its version condition fails (Unmet). An overwrite keeps the creation time, but
+// replaces the index entries and the owning session.
 func (u *update) replace(s *kv.Step, k []byte, out *kv.StepOutcome) error {
 	if s.Session != kv.NoSession {
 		if _, open, err := u.lookup(u.row(key.RowSession, number(s.Session))); err != nil || !open {
@@ -247,6 +254,8 @@ func (u *update) indexed(x kv.IndexKey, k []byte) []byte {
 	})
 }
 
+// remove deletes one record. A missing record gives Unmet if the step expects a particular version,
+// and NotFound otherwise.
 func (u *update) remove(s *kv.Step, out *kv.StepOutcome) error {
 	stored := u.row(key.RowRecord, s.Key)
 	st, exists, err := u.stamped(stored)
@@ -264,7 +273,7 @@ func (u *update) remove(s *kv.Step, out *kv.StepOutcome) error {
 	return nil
 }
 
-// discard deletes a record with all that leads to it.
+// discard deletes a record together with its index entries and ownership row. It emits no event.
 func (u *update) discard(stored []byte, st *kv.Stamps) {
 	u.untie(st, stored[key.RowPrefixLen:])
 	u.erase(stored)

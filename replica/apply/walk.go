@@ -9,7 +9,7 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// placed is a write of the run in the order of keys.
+// placed is an entry in the overlay's sorted index of writes.
 type placed struct {
 	key   []byte
 	write int32 // the last one of the key
@@ -17,8 +17,8 @@ type placed struct {
 
 const placedDegree = 16 // of the tree; as good as any near it
 
-// order brings the writes of the run into the order of keys. Few operations read ranges,
-// so that the first of a run does it.
+// order brings the sorted index up to date with v.writes. It is built lazily, so runs without range
+// reads do not pay for it.
 func (v *overlay) order() {
 	if v.ordered == nil {
 		v.ordered = btree.NewG(placedDegree, func(a, b placed) bool { return bytes.Compare(a.key, b.key) < 0 })
@@ -28,7 +28,8 @@ func (v *overlay) order() {
 	}
 }
 
-// next is the first write from lower on and below upper; or, backwards, the last.
+// next returns the latest write to the lowest key in [lower, upper), or to the highest key if
+// backwards. It returns nil if the run has written nothing there.
 func (v *overlay) next(lower, upper []byte, backwards bool) *pending {
 	v.order()
 	var out *pending
@@ -54,7 +55,8 @@ const (
 	walkBytes = 1 << 20
 )
 
-// stored goes through what the engine has of a range.
+// stored is a cursor over the engine's rows in a range. Most walks stop early, so pages start small
+// and double up to walkRows.
 type stored struct {
 	iter engine.Iter
 	page engine.Page
@@ -62,7 +64,7 @@ type stored struct {
 	rows int // of the next page: few walks go far
 }
 
-// fill makes the row at hand one that exists, or reports that there is none.
+// fill loads the next page if the current one is used up. It returns false at the end of the range.
 func (s *stored) fill() (ok bool, err error) {
 	if s.row < s.page.Len() {
 		return true, nil

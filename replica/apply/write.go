@@ -82,8 +82,8 @@ func (o *op) add(w *kv.Add, out *kv.Outcome) error {
 	return nil
 }
 
-// add returns the sum; or Invalid, with 0 if what is stored is no number and the
-// number if the sum does not fit.
+// add adds delta to a stored number. The status is Invalid if the value is not an integer, with
+// result 0, or if the sum overflows, with the old number as the result.
 func add(stored []byte, delta int64) (int64, kv.Status) {
 	if len(stored) == 0 {
 		return delta, kv.OK
@@ -99,6 +99,8 @@ func add(stored []byte, delta int64) (int64, kv.Status) {
 	return sum, kv.OK
 }
 
+// mutate applies the puts and removes of w in order, or none of them if its condition does not
+// hold.
 func (o *op) mutate(w *kv.Mutate, out *kv.Outcome) error {
 	if w.If.Test != kv.NoTest {
 		if err := o.check(w, out); err != nil || out.Status != kv.OK {

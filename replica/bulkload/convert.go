@@ -21,15 +21,18 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// partition is the files that pegasus-spark has written for one.
+// partition is one partition of the source, with the files that pegasus-spark wrote for it.
 type partition struct {
 	*pegasus.Checkpoint
 	index int32
 	slots key.Slots
 }
 
-// convert writes the tables of the replica into dir. What they hold depends only on the source, the
-// load and the plan, so it is the same on all replicas.
+// convert downloads the source files and rewrites them as table files in dir, ready for ingestion.
+// The contents depend only on the source, the load and the plan, so all replicas produce the same.
+//
+// Partitions are processed in slot order, so each can be sorted on its own. Every file starts a new
+// sort run, because the sorter relies on the key order within a file.
 func (j *job) convert(ctx context.Context, dir string) (command.Load, error) {
 	partitions, err := j.list(ctx)
 	if err != nil {
@@ -62,6 +65,8 @@ func (j *job) convert(ctx context.Context, dir string) (command.Load, error) {
 	return out.finish()
 }
 
+// newOutput prepares the output tables. Write time and default expiry derive from the start of the
+// load and not from the local clock, which would differ between replicas.
 func (j *job) newOutput(ctx context.Context, dir string) *output {
 	h := record.Header{Index: j.plan.Version, WriteTimeMS: j.Load.StartMS}
 	if j.Load.DefaultTTL > 0 {
@@ -76,7 +81,8 @@ func (j *job) newOutput(ctx context.Context, dir string) *output {
 
 var errDiskLow = fmt.Errorf("%w: a load leaves twice replica.disk_low_water free", kv.ErrNoSpace)
 
-// goOn ends an attempt that is no longer wanted, or takes the room that the writes of clients need.
+// goOn returns an error if the conversion must stop, because it was cancelled or is using up disk
+// space that client writes need.
 func (j *job) goOn(ctx context.Context) error {
 	if j.runner.o.DiskLow() {
 		return errDiskLow
@@ -84,7 +90,8 @@ func (j *job) goOn(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// guardedFile asks before each WriteAt: a single file of the source may be larger than the room left.
+// guardedFile calls goOn before each WriteAt. Checking between files would not do, as one source
+// file may exceed the free space.
 type guardedFile struct {
 	*os.File
 	goOn func() error

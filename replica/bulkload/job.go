@@ -16,8 +16,8 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// lookEvery is how often a job that waits looks again, and the first pause after an error. Pauses
-// double up to maxPause: each attempt may fetch everything anew.
+// lookEvery is the polling interval of a waiting job and the first backoff after an error. The
+// backoff doubles up to maxPause, because each attempt may download all files again.
 const (
 	lookEvery = time.Second
 	maxPause  = 30 * time.Second
@@ -62,7 +62,7 @@ func (j *job) run(ctx context.Context) {
 	}
 }
 
-// fatal reports whether an error lies in the files.
+// fatal reports whether err is a defect of the source files, which a retry cannot cure.
 func fatal(err error) bool {
 	return errors.Is(err, backup.ErrDamaged) || errors.Is(err, store.ErrNotExist) || errors.Is(err, engine.ErrCorruption) || errors.Is(err, kv.ErrTooLarge)
 }
@@ -93,7 +93,8 @@ func (j *job) step(ctx context.Context) error {
 
 func digest(l command.Load) ops.Staged { return ops.Staged{Plan: l.Plan.String(), Sum: l.Sum} }
 
-// giveUp ends a load in the shard's log that has failed or was cancelled.
+// giveUp records in the shard's log that a failed or cancelled load has ended. Only the leader
+// proposes this; followers wait for the entry.
 func (j *job) giveUp(ctx context.Context) error {
 	if !j.Shard.Leading() {
 		wait.Sleep(ctx, lookEvery)
@@ -102,6 +103,8 @@ func (j *job) giveUp(ctx context.Context) error {
 	return wait.Callback(ctx, func(done func(error)) { j.Shard.GiveUpLoad(j.Load.ID, done) })
 }
 
+// stage converts the source files once it gets one of the runner's turns, which limit the
+// concurrent conversions on a node.
 func (j *job) stage(ctx context.Context) error {
 	select {
 	case j.runner.turns <- struct{}{}:
@@ -118,7 +121,8 @@ func (j *job) prune() {
 	}
 }
 
-// report looks at the disk: the entry must not count on files that somebody has removed.
+// report returns the replica's progress. It checks the staged files on disk each time, so that
+// ingestion is not ordered on the strength of files that have since been removed.
 func (j *job) report() ops.ReplicaLoad {
 	j.mu.Lock()
 	r := j.status

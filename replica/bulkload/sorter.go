@@ -18,7 +18,7 @@ const (
 	runBuffer = 32 << 10
 )
 
-// visitor is handed records, and may not keep them.
+// visitor receives records. The slices are valid only during the call.
 type visitor func(stored, value []byte, expire uint32) error
 
 // item is a record while it is sorted:
@@ -64,7 +64,7 @@ func (s *sorter) add(stored, value []byte, expire uint32) error {
 	return s.spill()
 }
 
-// spill ends a run.
+// spill sorts the buffered records and appends them to the scratch file as a new run.
 func (s *sorter) spill() error {
 	if len(s.order) == 0 {
 		return nil
@@ -83,6 +83,8 @@ func (s *sorter) spill() error {
 	return r.next()
 }
 
+// sorted visits the buffered items by slot. The offset in the low half of each sort key preserves
+// the input order within a slot.
 func (s *sorter) sorted(visit func(item) error) error {
 	slices.Sort(s.order)
 	for _, at := range s.order {

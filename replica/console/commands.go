@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
+// queryCompact prints one line per selected replica with the state of its manual compaction.
 func (c *Console) queryCompact(args []string) (string, error) {
 	replicas, err := c.replicas(args)
 	if err != nil {
@@ -56,6 +57,8 @@ func (c *Console) bulkLoads([]string) (string, error) {
 	return asText(json.Marshal(c.o.Host.BulkLoads().Status()))
 }
 
+// ingest passes orders to ingest staged files to the bulk load runner. Its argument is a JSON
+// object keyed by raft group. "OK" does not mean that anything has been ingested.
 func (c *Console) ingest(args []string) (string, error) {
 	var orders map[int64]ops.LoadOrder
 	if len(args) != 1 || json.Unmarshal([]byte(args[0]), &orders) != nil {
@@ -77,6 +80,8 @@ type hotKeyLine struct {
 	Requests float64 `json:"recent_requests"`
 }
 
+// hotKeys lists the most requested hash keys of each selected replica, for reads and writes
+// separately. The counts are estimates from a sketch.
 func (c *Console) hotKeys(args []string) (string, error) {
 	replicas, err := c.replicas(args)
 	if err != nil {
@@ -97,6 +102,8 @@ func (c *Console) hotKeys(args []string) (string, error) {
 	return asText(json.MarshalIndent(lines, "", "  "))
 }
 
+// hotClients lists the busiest clients of each selected replica. Clients are sampled, so the counts
+// are scaled up by load.ClientSample.
 func (c *Console) hotClients(args []string) (string, error) {
 	replicas, err := c.replicas(args)
 	if err != nil {
@@ -114,8 +121,9 @@ func (c *Console) hotClients(args []string) (string, error) {
 // heatMinutes is the longest time that a heat map may span: a day.
 const heatMinutes = 24 * 60
 
-// heat tells of all tables with a single range each, or of one with all ranges. Tables
-// without requests are left out.
+// heat returns request counts for the last args[0] minutes. With a table name in args[1] they are
+// broken down into ops.HeatRanges slot ranges; otherwise each table has a single range. Tables
+// without requests are omitted.
 func (c *Console) heat(args []string) (string, error) {
 	if len(args) == 0 || len(args) > 2 {
 		return "", errors.New("say how many minutes, and perhaps a table")
@@ -151,6 +159,7 @@ func (c *Console) heat(args []string) (string, error) {
 	return asText(json.Marshal(all))
 }
 
+// rates lists the request and byte rates of the selected replicas, busiest first.
 func (c *Console) rates(args []string) (string, error) {
 	replicas, err := c.replicas(args)
 	if err != nil {
@@ -180,6 +189,7 @@ func tableParameter(w http.ResponseWriter, r *http.Request, name string) (int32,
 	return int32(id), true
 }
 
+// manualCompaction counts the local replicas of a table by the state of their manual compaction.
 func (c *Console) manualCompaction(w http.ResponseWriter, r *http.Request) {
 	id, ok := tableParameter(w, r, "app_id")
 	if !ok {
@@ -197,7 +207,9 @@ func (c *Console) manualCompaction(w http.ResponseWriter, r *http.Request) {
 	obs.WriteJSON(w, http.StatusOK, map[string]any{"status": status})
 }
 
-// duplication is empty: Pegasus counts in log entries of partitions, replica.duplications in seconds.
+// duplication serves Pegasus's duplication status endpoint with an empty object. Pegasus measures
+// progress in log entries per partition, which has no equivalent here; the command
+// replica.duplications reports the lag as a time.
 func (c *Console) duplication(w http.ResponseWriter, r *http.Request) {
 	if id, ok := tableParameter(w, r, "appid"); ok {
 		if _, err := c.replicas([]string{strconv.Itoa(int(id))}); err != nil {

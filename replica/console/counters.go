@@ -25,7 +25,8 @@ const (
 	megabyte   = 1 << 20
 )
 
-// counters is the command perf-counters… with a way to compare names.
+// counters returns the handler for one of the perf-counters commands, which differ only in how an
+// argument is matched against counter names. Without arguments all counters are listed.
 func (c *Console) counters(match func(name, text string) bool) func([]string) (string, error) {
 	return func(args []string) (string, error) {
 		now := time.Now()
@@ -74,6 +75,8 @@ func (c *Console) nodeCounters() []counter {
 	}
 }
 
+// shared returns the bytes of block cache and memtables across the node's engines, or zeros if
+// unknown.
 func (c *Console) shared() (cache, memtables uint64) {
 	if c.o.Memory == nil {
 		return 0, 0
@@ -95,8 +98,8 @@ func processMemory() (virtual, resident int64) {
 	return pages(f[0]), pages(f[1])
 }
 
-// replicaCounters are those that the tools add up per table and node. scan_qps
-// is of both scan operations.
+// replicaCounters returns the counters that Pegasus's tools sum per table and node. The tools know
+// only partitions, so a shard's figures appear under its first partition.
 func replicaCounters(r shown, now time.Time) (out []counter) {
 	rates := r.Load.Rates(now)
 	partition := fmt.Sprintf("%d.%d", r.table, r.FirstPartition()) // tools look for its leader

@@ -15,7 +15,8 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// entity is a thing with metrics, as the C++ shell reads them.
+// entity is a server, disk, replica or RPC with its metrics, in the JSON form that Pegasus's C++
+// shell reads.
 type entity struct {
 	Type       string            `json:"type"`
 	ID         string            `json:"id"`
@@ -30,7 +31,7 @@ func wantsEntities(q url.Values) bool {
 	return slices.ContainsFunc(entityParameters, q.Has)
 }
 
-// filters are the comma-separated lists of a question; an empty one lets all pass.
+// filters holds the query parameters of a metrics request. An empty list matches everything.
 type filters struct {
 	types, ids, metrics, fields []string
 	attributes                  [][2]string // one of them must hold
@@ -76,6 +77,8 @@ func (f filters) apply(e *entity) bool {
 	return len(e.Metrics) > 0
 }
 
+// entities serves the metrics in Pegasus's JSON format. All entities are collected and then
+// filtered, so a narrow query costs as much as a full one.
 func (c *Console) entities(w http.ResponseWriter, r *http.Request) {
 	f, err := readFilters(r.URL.Query())
 	if err != nil {
@@ -113,6 +116,8 @@ func (c *Console) allEntities() []entity {
 	return out
 }
 
+// serverEntity reports memory use and replica counts. Every replica that is held but not open
+// counts as opening; Pegasus's other transitional states are always 0.
 func (c *Console) serverEntity() entity {
 	virtual, resident := processMemory()
 	cache, memtables := c.shared()
@@ -142,6 +147,8 @@ func (c *Console) diskEntity() entity {
 	}}
 }
 
+// replicaEntity reports the cumulative counts of a shard under the index of its first partition.
+// Storage figures are omitted if the engine is not open.
 func replicaEntity(r shown) entity {
 	t := r.Load.Totals()
 	id := strconv.Itoa(int(r.table))

@@ -64,7 +64,8 @@ const (
 	endSent
 )
 
-// ends says whether the table denies writes.
+// ends starts the draining when the table begins to deny writes, and resets it when writes are
+// allowed again.
 func (s *sending) ends(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -89,8 +90,9 @@ func (s *sending) finish(ctx context.Context) {
 	}
 }
 
-// settled reports whether all writes are in the feed that were proposed so far, those of transactions
-// included, which appear when their locks go.
+// settled reports whether all writes proposed so far have reached the change feed. It pushes an
+// entry through the log as a barrier, and also requires that no locks are held, because a
+// transaction's writes appear only when its locks are released.
 func (s *sending) settled(ctx context.Context) bool {
 	if wait.Callback(ctx, s.Source.PushClock) != nil || !s.Source.Unlocked() {
 		wait.Sleep(ctx, look) // or the entry itself would wake the sender at once
@@ -99,6 +101,7 @@ func (s *sending) settled(ctx context.Context) bool {
 	return wait.Callback(ctx, s.Source.PushClock) == nil
 }
 
+// reach advances the draining to e, unless ends has reset it in the meantime.
 func (s *sending) reach(e end) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -127,6 +130,8 @@ func (s *sending) tell(err error) {
 	}
 }
 
+// known returns the version up to which changes have been delivered to the destination table with
+// that number. It is 0 for any other table and during the initial copy.
 func (s *sending) known(table uint64) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -136,7 +141,8 @@ func (s *sending) known(table uint64) uint64 {
 	return s.at.At.Version
 }
 
-// ask finds the shards that take over the slots of this one.
+// ask discovers which destination shards cover the slots of this shard, unless s.places has them
+// cached. The two tables may be split differently.
 func (s *sending) ask(ctx context.Context) error {
 	if len(s.places) > 0 {
 		return nil
@@ -158,8 +164,9 @@ func (s *sending) ask(ctx context.Context) error {
 	return nil
 }
 
-// probe notices, while nothing is sent, that the other table is away or was replaced. Before a
-// switch it asks each time.
+// probe checks that the destination is reachable and has not been replaced, which an idle sender
+// would not otherwise notice. It does so every probeEvery, and always before the last step of
+// draining. Pegasus destinations are not probed.
 func (s *sending) probe(ctx context.Context) error {
 	s.mu.Lock()
 	last := s.end == endApplied
@@ -182,8 +189,11 @@ func (s *sending) probe(ctx context.Context) error {
 
 var errReplaced = errAnew{"the table there is another one, or was recovered from a replica that lacked some"}
 
-// begin notes where changes begin that are not in the copy. From the first note on deletes are
-// remembered.
+// begin starts a duplication by recording the feed position from which changes are sent after the
+// copy.
+//
+// The cursor is stored twice. The first write makes the shard retain deletes, and comes before the
+// position is read. The second makes the position known to future leaders.
 func (s *sending) begin(ctx context.Context) error {
 	if err := s.note(ctx); err != nil {
 		return err
@@ -211,7 +221,8 @@ func (s *sending) begin(ctx context.Context) error {
 	return err
 }
 
-// copy sends the next part of the records.
+// copy sends the next part of the initial copy. Progress is stored only every noteEvery and at the
+// end, so a new leader may send some parts again.
 func (s *sending) copy(ctx context.Context) error {
 	part, err := s.Source.CopyPart(s.cursor.From, pageBytes)
 	if err != nil {
@@ -230,7 +241,11 @@ func (s *sending) copy(ctx context.Context) error {
 	return nil
 }
 
-// follow sends the next page of changes.
+// follow sends the next page of the change feed, or waits if there is none. It returns an errAnew
+// if the destination is too far behind to catch up from the feed.
+//
+// The time is taken before the read barrier, so an empty page proves that everything written until
+// then has been sent.
 func (s *sending) follow(ctx context.Context) error {
 	now, applied := uint64(s.runner.now().UnixMilli()), s.Source.Applied()
 	if err := wait.Callback(ctx, s.Source.ReadBarrier); err != nil {
@@ -347,7 +362,8 @@ func eachLast(page []byte, visit func(version uint64, c *feed.Change) error) err
 	return nil
 }
 
-// requests makes an empty one for each shard.
+// requests prepares an empty request for each destination shard. During a copy, each also gets the
+// intersection of the part's key range with that shard's.
 func (s *sending) requests(part *shard.Part) []request {
 	all := make([]request, len(s.places))
 	for i, d := range s.places {
@@ -376,8 +392,10 @@ func (s *sending) requests(part *shard.Part) []request {
 	return all
 }
 
-// route adds a change to the requests of those that it concerns. What came from there is not sent
-// back, but for a copy.
+// route adds a change to the requests of the shards that it affects, and delivers them early if one
+// exceeds requestBytes. Changes that originated in the destination table are skipped, so that
+// two-way duplication does not loop. A copy includes them, since a record missing from it counts as
+// deleted.
 func (s *sending) route(ctx context.Context, requests []request, own key.Slots, version uint64, c *feed.Change, copied bool) error {
 	if c.Origin.Table == s.cursor.Table && !copied {
 		return nil
@@ -417,7 +435,8 @@ func (r *request) add(own key.Slots, version uint64, c *feed.Change) {
 	}
 }
 
-// deliver sends all at once and waits for the answers.
+// deliver sends the non-empty requests concurrently and waits for all of them. If a destination
+// shard has split, the cached places are dropped for the next attempt.
 func (s *sending) deliver(ctx context.Context, requests []request) error {
 	errs := make([]error, len(requests))
 	var all sync.WaitGroup

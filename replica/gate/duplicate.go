@@ -20,7 +20,7 @@ import (
 // time. It is refused with kv.ErrBusy until the clocks are close enough.
 const maxAhead = 10 * time.Second
 
-// Duplicated is what a shard says to another cluster that sends.
+// Duplicated is a shard's reply to a cluster that duplicates into it.
 type Duplicated struct {
 	shard.Place
 	// Known is the version up to which the table that sends has taken over what was written here.
@@ -79,7 +79,8 @@ func (g *Gate) duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 	})
 }
 
-// DuplicateFromPegasus takes over a page of puts and removes for a partition, all or none.
+// DuplicateFromPegasus atomically applies a page of puts and removes sent by Apache Pegasus. It
+// fails with kv.ErrInvalid unless all keys belong to the shard that holds the partition.
 func (g *Gate) DuplicateFromPegasus(who *auth.Caller, table, partition int32, page []byte, done func(error)) {
 	route := g.host.Route(table)
 	if route == nil || !route.Slots(partition).Valid() {
@@ -111,7 +112,8 @@ func takes(m setting.Model, s kv.Sender) bool {
 	return m != setting.ModelOrdered && (m == setting.ModelBins) == (s == kv.SenderBins)
 }
 
-// checkRow refuses a value that a later write of the record would take for a damaged disk.
+// checkRow rejects a malformed record of the bins model. Once stored, it would look like disk
+// corruption to the next write of that record.
 func checkRow(_ uint64, c *feed.Change) error {
 	if c.Kind != feed.Put || len(c.Value) == 0 { // a copy has deletes as empty puts
 		return nil
@@ -123,8 +125,8 @@ func checkRow(_ uint64, c *feed.Change) error {
 	return err
 }
 
-// receiver is the leader that takes so many bytes from another cluster, whose user must be allowed to
-// write the whole table.
+// receiver returns the local leader for a slot and charges size bytes to the sender's quota. The
+// sender needs the Write right on the whole table.
 func (g *Gate) receiver(who *auth.Caller, table int32, slot uint16, size int) (*host.Replica, error) {
 	r, parts, err := g.leader(who, auth.Write, table, slot)
 	switch {

@@ -40,7 +40,8 @@ func (p *Pass) affords() bool {
 	return !p.Op.Point() || !large || p.caller.Afford(size)
 }
 
-// view is that of a read, but for the engine, which is opened last: see read.View.
+// view captures the replica's state for a read. The caller must acquire the engine afterwards and
+// fill it in; read.View explains the order.
 func (p *Pass) view() read.View {
 	v := read.View{NowSec: p.replica.NowSec(), Time: p.table.Settings.IterationTime, Slots: p.replica.Slots(), Drops: p.replica.Drops(), Indexes: p.replica.Indexes()}
 	if !p.Op.Point() {
@@ -98,6 +99,7 @@ func (p *Pass) query(v read.View) {
 	p.conclude(slow)
 }
 
+// observeQuery feeds the hash keys of a query to hot key detection.
 func (p *Pass) observeQuery(q kv.Query) {
 	switch q := q.(type) {
 	case *kv.Range:

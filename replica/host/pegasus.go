@@ -22,8 +22,9 @@ const importedVersion = 1
 // convertBytes is the size of a batch.
 const convertBytes = 1 << 20
 
-// convert makes the database that a replica begins with of a backup of Apache Pegasus. Keys are
-// the same; values have another header. All replicas of a shard get the same records.
+// convert builds a replica's initial database from an Apache Pegasus backup, prefixing keys with
+// their slot and replacing the value headers. Every replica of the shard does this on its own and
+// gets the same records. An interrupted conversion starts over.
 func (h *Host) convert(s *slot, from setting.Source, dir string) error {
 	plain := store.Options{Dir: h.o.Stores.Dir} // Pegasus does not encrypt
 	at, err := plain.Open(from.URL)
@@ -67,8 +68,8 @@ func (h *Host) convert(s *slot, from setting.Source, dir string) error {
 	return whole(tmp, dir)
 }
 
-// holds reports whether records of a partition may have one of the slots. Only powers of two
-// make ranges of them.
+// holds reports whether partition index of count may contain records in slots. A partition is a
+// contiguous slot range only if count is a power of two; otherwise all partitions must be read.
 func holds(slots key.Slots, index, count int32) bool {
 	if count&(count-1) != 0 || count > key.SlotCount {
 		return true
@@ -77,7 +78,7 @@ func holds(slots key.Slots, index, count int32) bool {
 	return p.From < slots.To && slots.From < p.To
 }
 
-// errUnfit marks a partition of which nothing was taken over.
+// errUnfit marks a partition of the backup whose files are missing or damaged.
 var errUnfit = errors.New("partition is not whole")
 
 // conversion holds the state of convert. Partitions are downloaded and read one at a time, so only
@@ -91,7 +92,7 @@ type conversion struct {
 	records int
 }
 
-// fetch gets the files of a partition, each as it was put there.
+// fetch downloads the files of a partition into c.fetched, replacing those of the previous one.
 func (c *conversion) fetch(t *pegasus.Table, index int32) (*pegasus.Checkpoint, error) {
 	point, err := t.Partition(c.h.ctx, index)
 	if err != nil {

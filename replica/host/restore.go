@@ -18,7 +18,7 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// maxRestoring is how many replicas get their files at a time.
+// maxRestoring limits the concurrent restores on a node.
 const maxRestoring = 2
 
 // aside runs work that may take hours without holding up other replicas. The caller must hold a
@@ -35,8 +35,9 @@ func (h *Host) aside(work func() error) error {
 	return work()
 }
 
-// restore gets the files of a backup that a replica begins with, unless it has begun. It goes
-// on with what an earlier try has got.
+// restore downloads the initial data of a replica whose table is created from a backup. It does
+// nothing if the replica joins an existing group, is formed from another one, or already has data
+// or a complete download.
 func (h *Host) restore(s *slot) error {
 	a := s.assignment
 	dir := h.dirOf(a)
@@ -125,7 +126,8 @@ func (h *Host) sourceOf(from setting.Source, slots key.Slots) (*source, error) {
 	return &source{held, t, st}, nil
 }
 
-// replay gives the changes between a backup and the moment that its table is restored to.
+// replay returns the source of archived changes for a point-in-time restore, or nil if the replica
+// needs none.
 func (h *Host) replay(s *slot) shard.Replay {
 	h.mu.Lock()
 	t := h.tables[s.assignment.TableID]
@@ -143,7 +145,7 @@ func (h *Host) replay(s *slot) shard.Replay {
 	}
 }
 
-// slotsOf are those that a replica was made with.
+// slotsOf returns the slots that a replica had when it was created, before any later split.
 func slotsOf(a *arion.ReplicaAssignment) key.Slots {
 	return key.Slots{From: uint32(a.FirstSlot), To: uint32(a.MadeEnd)}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// lookup answers a kv.Lookup. A limit counts only once one more existing record is
-// behind it.
+// lookup answers a kv.Lookup. Reaching a row or byte limit makes the result incomplete only if
+// another of the requested records exists.
 func (r *Reader) lookup(v View, q *kv.Lookup) (kv.Rows, error) {
 	if !v.ownsAll(q) {
 		return kv.Rows{}, kv.ErrForeign
@@ -34,8 +34,8 @@ func (v *View) ownsAll(q *kv.Lookup) bool {
 	return !slices.ContainsFunc(q.Keys, func(k []byte) bool { return !v.Slots.Owns(k) })
 }
 
-// lookup finds keys in chunks, one crossing each. Chunks shrink and grow with
-// the size of what is found, to about pageBytes.
+// lookup is a kv.Lookup in progress. Keys are fetched in chunks, with one call into the engine
+// each. The chunk size adapts to the values found, aiming at pageBytes per call.
 type lookup struct {
 	*kv.Lookup
 	src   Source
@@ -73,8 +73,8 @@ func (l *lookup) run(s *scratch) (more bool, err error) {
 	return false, nil
 }
 
-// encode puts the prefix before the keys of one chunk. That of all keys would take
-// memory without bound.
+// encode prepends the prefix to the keys of one chunk. The result is valid until the next call.
+// Encoding all keys at once would multiply a long prefix by the number of keys.
 func (l *lookup) encode(s *scratch, keys [][]byte) [][]byte {
 	if len(l.Prefix) == 0 {
 		return keys
@@ -88,7 +88,8 @@ func (l *lookup) encode(s *scratch, keys [][]byte) [][]byte {
 	return s.keys
 }
 
-// examine takes the live records of a page, which has those of the keys.
+// examine adds the live records of p, whose rows correspond to keys, to the result. more reports
+// that one did not fit.
 func (l *lookup) examine(keys, encoded [][]byte, p *engine.Page) (more bool, err error) {
 	for i, k := range keys {
 		if !p.Found(i) {

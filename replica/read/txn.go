@@ -70,7 +70,8 @@ const (
 	maxOverdueMonitors = 256
 )
 
-// FindOverdue lists what is overdue in a view.
+// FindOverdue lists the locks and unfinished monitors whose deadline has passed, up to the limits
+// above. On an error it still returns what it has found.
 func FindOverdue(v View) (Overdue, error) {
 	o, locks := Overdue{Locks: map[uint64][][]byte{}, Monitors: map[[kv.DigestLen]byte]txn.Monitor{}}, 0
 	lockErr := eachTxnRow(v, apply.LockRow, record.HeaderLen+txn.LockHeadLen, func(digest, value []byte) (bool, error) {

@@ -40,6 +40,7 @@ func (s *Service) Register(m *rpc.Mux) {
 	m.Handle(frame.RPCQueryAppInfo, s.tableInfo)
 }
 
+// poke prompts the host to sync with the meta servers. The reply does not wait for the sync.
 func (s *Service) poke(req *rpc.Request) {
 	s.o.Host.Poke()
 	req.Reply(&arion.PokeResponse{Err: base.ErrorCodeOf(code.OK)})
@@ -86,7 +87,9 @@ func (s *Service) changeMember(req *rpc.Request) {
 	}()
 }
 
-// remoteCommand runs apart from the connection: a command may take its time.
+// remoteCommand authorizes, runs and audits an operator's command. It runs on its own goroutine, so
+// that a slow command does not block the connection. Errors, including refusals, are returned as
+// text in a successful reply.
 func (s *Service) remoteCommand(req *rpc.Request) {
 	cmd := admin.NewCommand()
 	if !req.DecodeOrFail(cmd) {
@@ -116,6 +119,8 @@ const megabyte = 1 << 20
 // diskTag names the only disk of a node in the admin tools.
 const diskTag = "data"
 
+// diskInfo presents the data directory as a single disk to Pegasus's admin tools. Each shard is
+// listed under its first partition.
 func (s *Service) diskInfo(req *rpc.Request) {
 	arg := admin.NewQueryDiskInfoRequest()
 	if !req.DecodeOrFail(arg) {
@@ -162,6 +167,8 @@ func (s *Service) addDisk(req *rpc.Request) {
 	req.Reply(&admin.AddNewDiskResponse{Err: base.ErrorCodeOf(code.InvalidParameters), ErrHint: &hint})
 }
 
+// replicaInfo lists the local replicas in Pegasus's terms. The ballot is the raft term, and the
+// applied index stands in for all three decrees.
 func (s *Service) replicaInfo(req *rpc.Request) {
 	resp := &admin.QueryReplicaInfoResponse{Err: base.ErrorCodeOf(code.OK)}
 	tables := s.o.Host.Tables()

@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// Part is a part of a copy for another cluster.
+// Part is one key range of the initial copy that duplication sends to another cluster.
 type Part struct {
 	Page []byte // see feed.AppendBatch
 	// From and To are stored keys: the page has all records from From on and below To.
@@ -81,7 +81,8 @@ func (p *Part) read(it engine.Iter, st *apply.State, maxBytes int) error {
 	}
 }
 
-// Sent is how far a duplication is, as NoteSent was told; nil if it has not begun.
+// Sent returns the cursor that NoteSent last stored for a duplication, or nil if there is none. It
+// reads the local replica without a read barrier.
 func (p *Shard) Sent(duplication uint64) ([]byte, error) {
 	h, err := p.Acquire()
 	if err != nil {
@@ -92,8 +93,8 @@ func (p *Shard) Sent(duplication uint64) ([]byte, error) {
 	return cursor, err
 }
 
-// NoteSent notes how far a duplication is, for whoever leads next. From then on deletes are
-// remembered.
+// NoteSent stores a duplication's cursor through the raft log, so that the next leader can resume
+// from it. From then on the shard retains deletes.
 func (p *Shard) NoteSent(duplication uint64, cursor []byte, done func(error)) {
 	p.propose(command.KindSent, command.Sent{Duplication: duplication, Cursor: cursor}.AppendTo(nil), done)
 }

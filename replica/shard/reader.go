@@ -48,7 +48,8 @@ func (r *reader) renew() {
 	}
 }
 
-// put adds a read that waits for the next ReadIndex.
+// put queues a read for the next ReadIndex round. If it returns an error, done is never called.
+// Otherwise done is called once, and must not block the other reads of its round.
 func (r *reader) put(done func(error)) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -65,7 +66,7 @@ func (r *reader) put(done func(error)) error {
 	return nil
 }
 
-// close refuses from now on and answers what waits.
+// close fails the waiting reads with reason. Later reads are refused with the first reason given.
 func (r *reader) close(reason error) {
 	r.mu.Lock()
 	if r.refusal == nil {

@@ -9,6 +9,8 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
+// iter iterates over a snapshot of the tree. The tree offers callbacks but no cursor, so each page
+// seeks again to the last key returned and skips it.
 type iter struct {
 	e  *Engine
 	o  engine.IterOptions
@@ -69,6 +71,8 @@ func (it *iter) walk(fn func(item) bool) {
 	})
 }
 
+// walkDown is walk in reverse. The tree's descent includes its starting key, so the exclusive upper
+// bound has to be skipped explicitly.
 func (it *iter) walkDown(fn func(item) bool) {
 	visit := func(row item) bool {
 		if bytes.Compare(row.key, it.o.Lower) < 0 {
@@ -102,6 +106,8 @@ func (it *iter) Close() {
 	it.e.iters.Remove(it.id)
 }
 
+// free drops the snapshot, after which Next returns engine.ErrClosed. It is also registered with
+// the engine's set of open iterators.
 func (it *iter) free() {
 	it.mu.Lock()
 	defer it.mu.Unlock()
