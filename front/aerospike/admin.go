@@ -37,6 +37,8 @@ func (s *session) admin(body []byte) error {
 	return nil
 }
 
+// administer executes one admin command while access control is on. A successful login or
+// authentication changes the identity of the connection; a failed one leaves it as it was.
 func (s *session) administer(m *aerospike.Admin) []aerospike.Admin {
 	user := string(m.Fields.Get(aerospike.AdminUser))
 	switch m.Command {
@@ -173,6 +175,7 @@ var adminCodes = map[error]uint8{
 	auth.ErrRoleExists: aerospike.RoleExists,
 }
 
+// adminCode maps an error of package auth to a result code. Unlisted errors become InvalidField.
 func adminCode(err error) uint8 {
 	for known, code := range adminCodes {
 		if errors.Is(err, known) {

@@ -8,9 +8,11 @@ import (
 )
 
 const (
-	// maxRows is the most commands in a batch. It costs time, not memory.
+	// maxRows limits the commands in one batch. Rows are executed in groups, so a larger batch
+	// takes longer but needs no more memory for commands and answers.
 	maxRows = 1_000_000
-	// rowsAtOnce are under way together. What they answer is in memory until it is sent.
+	// rowsAtOnce is the most rows in flight together. Their answers stay in memory until the whole
+	// group has finished.
 	rowsAtOnce = 500
 	// frameBytes is about the size of a frame with several answers.
 	frameBytes = 128 << 10
@@ -80,7 +82,8 @@ func independent(commands []*command) int {
 	return len(commands)
 }
 
-// sendRows sends the answers and gives the commands back.
+// sendRows appends the answers to the output, flushing about every frameBytes, and releases the
+// commands. The last frame stays buffered.
 func (s *session) sendRows(commands []*command) error {
 	defer s.hold()() // the other answers wait behind the first frame
 	begin := s.beginFrame()
@@ -146,7 +149,8 @@ func (r *rowReader) next(c *command) bool {
 	return true
 }
 
-// message reads what a row has beside index and digest.
+// message parses the part of a row after its kind byte into r.last, where later rows with
+// rowRepeats find it. It returns false if the row is truncated or malformed.
 func (r *rowReader) message(kind byte) bool {
 	size := 1
 	for _, part := range [...]struct{ bit, bytes byte }{{rowHasInfos, 2}, {rowHasInfo4, 1}, {rowHasGeneration, 2}, {rowHasTTL, 4}} {

@@ -64,8 +64,9 @@ func (q *query) admitForwarded(size int) bool {
 	return err == nil
 }
 
-// relayRecords sends the records in a frame to the client. end says that there are no more, refused
-// that the other server does not lead the shard, or no more.
+// relayRecords copies the records of one frame to the client. end reports the final message, whose
+// result is stored in q.code. refused reports that the other server handed a partition back because
+// it does not lead the shard.
 func (q *query) relayRecords(body []byte, passed func(stored []byte, m *aerospike.Message)) (end, refused bool, err error) {
 	s := q.session
 	begin := s.beginFrame()
@@ -107,8 +108,9 @@ func (q *query) rest() []byte {
 	return q.narrowed(aerospike.Info4Forwarded, partitions, digest, nil)
 }
 
-// narrowed is the frame of the client's request for only some partitions, and for the records that
-// are still wanted.
+// narrowed re-encodes the client's request for a subset of its partitions, with the record limit
+// reduced to what is still wanted. The compression flag is cleared, since this server parses the
+// answer.
 func (q *query) narrowed(info4 byte, partitions, digests, values []byte) []byte {
 	m := aerospike.Message{
 		Info1: q.request.Info1 &^ aerospike.Info1Compress, Info2: q.request.Info2, Info3: q.request.Info3, Info4: info4,

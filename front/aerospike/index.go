@@ -14,9 +14,8 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// indexDefinition reads that of a command. Clients of different age write it differently:
-//
-//	indexdata=BIN,TYPE    or    bin=BIN;type=TYPE
+// indexDefinition parses the index that a sindex-create command describes. Depending on their
+// version, clients send either "indexdata=BIN,TYPE" or "bin=BIN;type=TYPE".
 func indexDefinition(q *question) (setting.Index, error) {
 	bin, kind := q.keys["bin"], q.keys["type"]
 	if data := q.keys["indexdata"]; data != "" {
@@ -63,6 +62,7 @@ func (s *session) createIndex(_ *view, q *question) string {
 	return indexAnswer(err)
 }
 
+// deleteIndex removes an index from the table's settings. A missing index is not an error.
 func (s *session) deleteIndex(_ *view, q *question) string {
 	return indexAnswer(s.editIndexes(q.namespace(), func(all []setting.Index) ([]setting.Index, error) {
 		return slices.DeleteFunc(all, func(x setting.Index) bool { return x.Name == q.keys["indexname"] }), nil
@@ -84,6 +84,8 @@ func indexAnswer(err error) string {
 	return infoError(code, err)
 }
 
+// editIndexes requires the Metadata right and applies edit to the namespace's list of indexes. edit
+// is called again if another server changed the list concurrently.
 func (s *session) editIndexes(namespace string, edit func([]setting.Index) ([]setting.Index, error)) error {
 	if err := s.front.o.Guard.May(s.who, auth.Metadata, namespace); err != nil {
 		return err
@@ -91,7 +93,8 @@ func (s *session) editIndexes(namespace string, edit func([]setting.Index) ([]se
 	return s.front.o.EditIndexes(namespace, edit)
 }
 
-// index finds one by the name in a command.
+// index finds the index that a command names. A namespace that the caller may not see is treated as
+// having none.
 func (s *session) index(q *question) (x setting.Index, table int32, ok bool) {
 	name := q.keys["indexname"]
 	if len(q.args) > 1 {
@@ -130,6 +133,8 @@ func (s *session) indexStat(v *view, q *question) string {
 	return fmt.Sprintf("load_pct=%d", percent)
 }
 
+// listIndexes describes the indexes of one namespace, or of all. The state is WO (write-only) while
+// an index is being built and RW once it can be queried.
 func (s *session) listIndexes(v *view, q *question) string {
 	var texts []string
 	for i := range v.tables {

@@ -9,8 +9,8 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 )
 
-// build is the release of Aerospike whose clients' requests are understood. They choose by
-// it what they ask for. From 8.2 on some would send expressions as text, which are not understood.
+// build is the Aerospike release that the server claims to be. Clients select features by it. From
+// 8.2 on, some would send expressions as text, which is not supported.
 const build = "8.1.2.0"
 
 // defaultQuestions are answered when a request has none, as Node's infoAny() without an argument.
@@ -19,8 +19,9 @@ const defaultQuestions = "node\nbuild\nedition\nversion\nfeatures\nstatistics\np
 // maxQuestionBytes bounds the memory of a parsed command. The longest carries a module, in base64.
 const maxQuestionBytes = 4 * maxModuleBytes
 
-// info answers commands in text, one in a line. Clients find an answer by the command in
-// front of it, which is therefore returned byte for byte.
+// info serves the text protocol. A request has one command per line, and each line of the reply is
+// the command, a tab and the answer. Clients look answers up by the command, so it is echoed byte
+// for byte.
 func (s *session) info(body []byte) {
 	begin := len(s.out)
 	s.out = aerospike.AppendFrameHeader(s.out, aerospike.TypeInfo)
@@ -66,7 +67,8 @@ func parseQuestion(text string) question {
 	return q
 }
 
-// namespace is what the question is about. Clients of different age name it differently.
+// namespace returns the namespace that the command refers to, in any of the three spellings that
+// client versions use.
 func (q *question) namespace() string {
 	if len(q.args) > 0 {
 		return q.args[0]
@@ -167,7 +169,7 @@ func init() { // not a literal, since some lead back here
 	}
 }
 
-// features are for clients that do not judge by build.
+// features lists capabilities for clients that do not derive them from the build number.
 var features = []string{
 	"peers", "replicas", "pscans", "pquery", "truncate-namespace", "batch-any", "batch-index", "query-show", "float", "geo", "blob-bits", "cdt-list", "cdt-map", "cdt-index",
 	"udf", "sindex-exists", "cluster-stable",
@@ -190,6 +192,8 @@ func (v *view) names() []string {
 	return names
 }
 
+// namespaceFigures describes a namespace. Only the cluster size, the replica count and the default
+// TTL vary; the other values are constants.
 func namespaceFigures(_ *session, v *view, q *question) string {
 	for i := range v.tables {
 		if t := &v.tables[i]; t.Name == q.namespace() {

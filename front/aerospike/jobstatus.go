@@ -23,6 +23,8 @@ const (
 	shareLost    = "the server was restarted, or has forgotten the job"
 )
 
+// state returns the state of this node's share of the job: one of the constants above, or the text
+// of the error that ended it.
 func (j *job) state() string {
 	switch err := j.done.Load(); {
 	case err == nil:
@@ -49,7 +51,9 @@ func (s *session) tellShare(_ *view, q *question) string {
 	return shareLost
 }
 
-// wholeState is the state of the first share that is not done, with the address of its node.
+// wholeState returns the state of the first share that is not done, and the address of its node.
+// Other nodes are asked only once the local share is done, and a node that has reported completion
+// is not asked again. An unreachable node counts as a failure.
 func (j *job) wholeState() (state, address string) {
 	f := j.worker.front
 	if state = j.state(); state != shareDone {
@@ -79,6 +83,9 @@ func (s *session) mayKnow(j *job) bool {
 	return j != nil && s.front.o.Gate.Knows(s.who, j.id.namespace) == nil
 }
 
+// showJob answers query-show. With an id it reports the state of the job across the cluster, and
+// without one it lists the local shares. A job in a namespace that the caller may not see is
+// reported as not found.
 func (s *session) showJob(_ *view, q *question) string {
 	id, ok := q.id()
 	if !ok {
@@ -117,6 +124,8 @@ func (s *session) listJobs() string {
 	return strings.Join(texts, ";")
 }
 
+// describe formats a job for query-show. The record counts cover this node only, and progress is
+// either 0 or 100.
 func (j *job) describe(state string) string {
 	progress := 0
 	if state == shareDone {

@@ -66,6 +66,8 @@ func (s *session) moduleHash(_ *view, q *question) string {
 // whoever calls it, on any namespace.
 func (s *session) mayChangeModules() error { return s.front.o.Guard.May(s.who, auth.Metadata, "") }
 
+// putModule answers udf-put. The source is checked in an interpreter before it is stored, so a
+// module that does not compile never replaces a working one.
 func (s *session) putModule(_ *view, q *question) string {
 	if err := s.mayChangeModules(); err != nil {
 		return infoError(aerospike.RoleViolation, err)
@@ -109,8 +111,9 @@ func (s *session) removeModule(_ *view, q *question) string {
 	return s.storeModule(q.keys["filename"], "")
 }
 
-// storeModule waits for the other servers, since clients wait only for the name to appear: after a
-// replacement they would call the old functions.
+// storeModule stores a module in the catalog, or removes it if source is empty. It then waits
+// briefly for the other servers to have the same version. Clients only wait for the file name to
+// appear, so after a replacement they could otherwise call the old functions.
 func (s *session) storeModule(file, source string) string {
 	if err := s.front.o.PutModule(file, source); err != nil {
 		return infoError(aerospike.ServerError, err)
@@ -140,7 +143,7 @@ func (s *session) awaitEverywhere(command, want string) {
 	}
 }
 
-// forServers refuses a command to clients.
+// forServers wraps a handler so that only nodes of the cluster may call it.
 func forServers(a answer) answer {
 	return func(s *session, v *view, q *question) string {
 		if err := s.front.o.Guard.Enter(s.who, auth.Need{Scope: auth.ForNodes}); err != nil {

@@ -19,7 +19,8 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// query answers a request for the records of some partitions.
+// query dispatches a multi-record request: a background job, an aggregation, an index query or a
+// plain scan. All of them require the Read right.
 func (s *session) query(m *aerospike.Message) error {
 	if err := s.allows(auth.Read, m.Fields); err != nil {
 		s.last(codeOf(err))
@@ -74,7 +75,7 @@ type query struct {
 	code  uint8 // with which the query ends
 }
 
-// piece is partitions that lie together.
+// piece is a run of consecutive partitions, or a single partition that the client resumes.
 type piece struct {
 	slots key.Slots
 	after []byte // stored key of the last record that the client has; nil = none
@@ -152,7 +153,9 @@ func pieces(f aerospike.Fields) (out []piece) {
 	return out
 }
 
-// send sends the records of a piece, shard by shard, from wherever these are led.
+// send streams the records of a piece shard by shard, locally or through each shard's leader. If a
+// shard stays unreachable, all remaining partitions of the piece are reported as unavailable, for
+// the client to retry. Other failures of the read are left in q.code.
 func (q *query) send(p piece) error {
 	q.piece, q.last = p.slots, append(q.last[:0], p.after...)
 	for q.left > 0 && q.piece.Valid() && q.code == aerospike.OK {
@@ -196,7 +199,8 @@ func endOfPartition(slot uint32) uint32 {
 	return (slot + slotsPerPartition - 1) / slotsPerPartition * slotsPerPartition
 }
 
-// sendPart sends the records of part, and says whether these are all.
+// sendPart streams q.part. all is true if the part is exhausted or the record limit is reached.
+// Otherwise the caller may retry from q.last, unless q.code is set.
 func (q *query) sendPart() (all bool, err error) {
 	for q.left > 0 {
 		if !q.page() {
@@ -240,6 +244,7 @@ func (q *query) forwards() bool {
 	return gate.Elsewhere(q.refusal) && q.code == aerospike.OK && !q.session.forwarded
 }
 
+// tryPage submits one read to the gate and blocks until it has been answered or refused.
 func (q *query) tryPage() error {
 	q.refusal, q.rows, q.began = nil, kv.Rows{}, time.Now()
 	q.session.running.Add(1)
@@ -288,7 +293,7 @@ func (q *query) Query(slots key.Slots) (kv.Query, error) {
 	return r, nil
 }
 
-// maxRows is how many records may come at once.
+// maxRows limits a page to the records still wanted and, under a rate limit, to one second's worth.
 func (q *query) maxRows() int {
 	n := int(min(q.left, math.MaxInt32))
 	if q.perSec > 0 {
@@ -322,7 +327,8 @@ func (q *query) wants(stored []byte, rec *kv.Record) bool {
 	return false
 }
 
-// checkBins is for a record that is left out for what its bins hold: damaged bins match nothing.
+// checkBins fails the query if the bins of a rejected record are malformed. Such bins match no
+// filter, so the damage would otherwise go unnoticed.
 func (q *query) checkBins(stored, all []byte) {
 	if !bins.Each(all, func([]byte, byte, []byte) {}) {
 		q.damaged(stored[key.SlotLen:])

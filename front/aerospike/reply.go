@@ -25,8 +25,8 @@ var statusCodes = [...]uint8{
 	kv.Closing:    aerospike.Timeout,
 }
 
-// refusalCodes is the same for what keeps requests from being carried out. Clients repeat
-// a command after Timeout and Overload, by the map that they have by then.
+// refusalCodes maps the classes of kv errors to result codes. Routing errors become Timeout:
+// clients retry after Timeout and Overload, using their latest partition map.
 var refusalCodes = map[error]uint8{
 	kv.ErrNotLeader: aerospike.Timeout,
 	kv.ErrForeign:   aerospike.Timeout,
@@ -54,7 +54,7 @@ func codeOf(err error) uint8 {
 // (2010).
 const expiryShift = key.EpochUnix - aerospike.ExpiryEpochUnix
 
-// expiryOf is what answers say of a record's expiry; 0 = never.
+// expiryOf converts a stored expiry to the protocol's epoch. In both, 0 means never.
 func expiryOf(expire uint32) uint32 {
 	if expire == 0 {
 		return 0
@@ -62,7 +62,7 @@ func expiryOf(expire uint32) uint32 {
 	return expire + expiryShift
 }
 
-// refuse makes the answer a result code.
+// refuse sets the answer to a result code without any bins.
 func (c *command) refuse(code uint8) { c.reply(&kv.Operated{Code: code}) }
 
 // reply encodes o into c.answer. It is called from callbacks of the gate and must not block.

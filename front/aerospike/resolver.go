@@ -44,6 +44,8 @@ func (r *resolver) close() {
 	r.running.Wait()
 }
 
+// run searches for overdue transactions until ctx ends. The pause grows with the cost of a search,
+// up to the default transaction timeout.
 func (r *resolver) run(ctx context.Context) {
 	f := r.worker.front
 	for pause := resolveInterval; ; {
@@ -138,6 +140,8 @@ func (r *resolver) send(table string, rolls []roll) (codes []uint8) {
 	return codes
 }
 
+// command builds the command for a roll. During shutdown it is refused in advance, so that close
+// does not wait for the remaining rolls to be executed.
 func (r *resolver) command(table string, what roll) *command {
 	c := r.worker.front.newCommand(r.worker)
 	c.request = aerospike.Message{Info2: aerospike.Info2Write, Info4: what.direction}

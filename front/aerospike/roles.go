@@ -19,6 +19,8 @@ var privilegeNames = []string{
 	10: "read", 11: "read-write", 12: "read-write-udf", 13: "write", 14: "truncate",
 }
 
+// roleCommands maps the admin commands that modify a role to the actions of auth.Change.
+// session.change treats any other command as one about a user.
 var roleCommands = map[uint8]string{
 	aerospike.AdminCreateRole:       auth.DoCreateRole,
 	aerospike.AdminDropRole:         auth.DoDropRole,
@@ -51,6 +53,8 @@ func roleChange(m *aerospike.Admin) (c auth.Change, result uint8) {
 	return c, aerospike.OK
 }
 
+// readPrivileges translates a list of privileges. One without a namespace applies to all tables. An
+// unknown code, or a set without a namespace, invalidates the whole list.
 func readPrivileges(field []byte) (all []auth.Privilege, ok bool) {
 	sent, ok := aerospike.ParsePrivileges(field)
 	for _, p := range sent {
@@ -64,6 +68,7 @@ func readPrivileges(field []byte) (all []auth.Privilege, ok bool) {
 	return all, ok
 }
 
+// readAllowList parses a comma-separated list of client addresses and networks.
 func readAllowList(text string) (all []netip.Prefix, ok bool) {
 	if text == "" {
 		return nil, true
@@ -78,7 +83,8 @@ func readAllowList(text string) (all []netip.Prefix, ok bool) {
 	return all, true
 }
 
-// readQuota gives nil for a field that is absent. To clients the number is a signed one.
+// readQuota parses a quota field, and returns nil if it is absent. Clients treat the number as
+// signed, so a value with the top bit set is rejected.
 func readQuota(field []byte) (perSecond *uint32, ok bool) {
 	if len(field) != 4 {
 		return nil, len(field) == 0
@@ -87,6 +93,8 @@ func readQuota(field []byte) (perSecond *uint32, ok bool) {
 	return &n, int32(n) >= 0
 }
 
+// listRoles returns one message per role, Aerospike's predefined roles first. A non-empty wanted
+// selects a single role.
 func listRoles(rules *auth.Rules, wanted string) (out []aerospike.Admin) {
 	for _, name := range append(slices.Sorted(maps.Keys(auth.AerospikeRoles)), rules.RoleNames()...) {
 		if role, _ := rules.Role(name); wanted == "" || wanted == name {
@@ -114,7 +122,9 @@ func roleFields(name string, role auth.Role) []byte {
 	return aerospike.AppendField(fields, aerospike.AdminWriteQuota, binary.BigEndian.AppendUint32(nil, role.Quota.Writes))
 }
 
-// privilegesOf shows the rights of one of Arion's roles as all the privileges that they include.
+// privilegesOf expresses a role in Aerospike's terms. A predefined role is the privilege of the
+// same name. Any other gets each privilege that its rights fully cover, followed by the privileges
+// that were granted to it explicitly.
 func privilegesOf(name string, role auth.Role) (all []aerospike.Privilege) {
 	if code := slices.Index(privilegeNames, name); code >= 0 {
 		return []aerospike.Privilege{{Code: uint8(code)}}

@@ -47,6 +47,8 @@ var noPassword = sync.OnceValue(func() string {
 	return credential
 })
 
+// addPassword appends the step that sets a user's password. The credential sent by the client is
+// hashed here, so that only the hash goes to the meta servers. noPassword yields an empty hash.
 func addPassword(c *auth.Change, user string, f aerospike.Fields) uint8 {
 	credential, hash := string(f.Get(aerospike.AdminPassword)), ""
 	if credential != noPassword() {
@@ -107,7 +109,8 @@ func (s *session) listUsers(rules *auth.Rules, wanted string) (out []aerospike.A
 	return out
 }
 
-// userFigures are a quota and three current rates. These are not measured by user, and are 0.
+// userFigures encodes a user's statistics: a count byte, the quota and three usage figures. Usage
+// is not measured per user and is sent as 0.
 func userFigures(quota uint32) []byte {
 	return append(binary.BigEndian.AppendUint32([]byte{4}, quota), make([]byte, 3*4)...)
 }

@@ -24,14 +24,17 @@ import (
 // (kv.Once), so that it can be repeated without being done twice.
 
 const (
-	// pollTime is for how long a leader holds back an empty page for a server that waits for changes.
+	// pollTime is how long a leader delays an empty result when another server long-polls for
+	// changes.
 	pollTime = 500 * time.Millisecond
-	// maxForwardedReads of one client's connection are under way at once. All clients share the
-	// connection to a leader, so more lets one of them hold up the others.
+	// maxForwardedReads limits the concurrent forwarded reads of one client connection. All clients
+	// share the connection to a leader, so a higher limit lets one of them delay the others.
 	maxForwardedReads = 32
 )
 
-// forward sends the operation to the server that leads its partition and takes the answer.
+// forward executes c at the leader of its partition and stores the result in c. Ordinary reads
+// first wait for one of the connection's maxForwardedReads slots; writes, long polls and session
+// heartbeats are exempt.
 func (s *service) forward(ctx context.Context, c *shardRequest, n namespace) error {
 	if turns := connectionOf(ctx).forwarding; turns != nil && !c.request.Op.Write() && !c.wait && !c.renew {
 		select {
@@ -66,6 +69,8 @@ func (s *service) ask(ctx context.Context, leader, name string, c *shardRequest,
 	return kvcode.ErrorOfCall(s.pool.CallPartition(ctx, leader, header, arg, result))
 }
 
+// forwardUpdate sends c.write to leader and delivers the outcome through c.Written, as if it were
+// local. After a transport error the write may or may not have been applied.
 func (s *service) forwardUpdate(ctx context.Context, leader string, c *shardRequest) error {
 	resp := arion.NewUpdateResponse()
 	if err := s.ask(ctx, leader, frame.RPCArionUpdate, c, &arion.UpdateRequest{Update: c.write.AppendTo(nil)}, resp); err != nil {
@@ -190,7 +195,8 @@ func isText(u *kv.Update) bool {
 	return true
 }
 
-// rangeOp is the kind of read that a request asks for; ok is false if it makes no sense.
+// rangeOp infers the kind of read from the fields that are set: a session heartbeat, a lookup of
+// several keys, a get (no upper bound) or a scan. ok is false for a malformed request.
 func rangeOp(arg *arion.RangeRequest) (op load.Op, ok bool) {
 	switch {
 	case len(arg.Lower) < key.RowPrefixLen:
@@ -261,7 +267,8 @@ func isSession(stored []byte) bool {
 	return len(stored) == key.RowPrefixLen+8 && key.Row(stored[key.RowPrefixLen-1]) == key.RowSession
 }
 
-// await reports whether something was written before the server that asks gives up.
+// await waits up to pollTime for applied and reports whether it fired. Shutdown ends the wait
+// early.
 func (s *service) await(applied <-chan struct{}) bool {
 	select {
 	case <-applied:

@@ -106,7 +106,8 @@ func exact(g *wire.GetRequest) bool {
 	return g.ComparisonType == wire.KeyComparisonType_EQUAL && g.SecondaryIndexName == nil
 }
 
-// getSome answers the first of the gets, and as many behind it as one lookup can.
+// getSome answers a non-empty prefix of gets. Consecutive exact gets on one partition share a
+// lookup; anything else is answered one at a time.
 func (r *reader) getSome(gets []*wire.GetRequest) ([]*wire.GetResponse, error) {
 	get, n := r.get, 0
 	for n < len(gets) && exact(gets[n]) {
@@ -208,7 +209,7 @@ func (r *reader) get(g *wire.GetRequest) (*wire.GetResponse, error) {
 	return out, nil
 }
 
-// rows is all that lies in the shard of one kind.
+// rows returns the key span of all rows of one kind in the partition.
 func (r *reader) rows(row key.Row) kv.Span {
 	return kv.Span{Lower: key.AppendRow(nil, r.shard.slot(), row), Upper: key.RowEnd(r.shard.slot(), row)}
 }
@@ -276,8 +277,9 @@ func (r *reader) page(q *kv.Range, take func(k []byte, rec *kv.Record) error) (m
 	return c.more, nil
 }
 
-// record reads the record of an ordered key; nil if there is none. It must be in the
-// index entry that led to it, if there is one: it may have changed since.
+// record reads the record with the order-encoded key k, and returns nil if there is none. If the
+// key came from an index, by is that entry. Index and record are read separately, so a record that
+// no longer has the entry is treated as missing.
 func (r *reader) record(k []byte, by *kv.IndexKey) (out *wire.GetResponse, err error) {
 	c := r.newCall(r.ctx, r.shard, load.Get)
 	defer r.free(c)
@@ -297,7 +299,7 @@ func (r *reader) record(k []byte, by *kv.IndexKey) (out *wire.GetResponse, err e
 	return out, broken
 }
 
-// response is a record as clients have it. The key is an ordered one.
+// response converts a stored record and its order-encoded key to the wire format, copying both.
 func response(k []byte, r *kv.Record) (*wire.GetResponse, error) {
 	out, err := keyless(r, true)
 	if err == nil {

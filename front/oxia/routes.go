@@ -24,7 +24,7 @@ type Caller interface {
 }
 
 const (
-	// routeLife is for how long an answer of the meta servers serves all who ask.
+	// routeLife is how long a cached route counts as current.
 	routeLife = 250 * time.Millisecond
 	// metaTimeout bounds one question to one meta server.
 	metaTimeout = time.Second
@@ -44,8 +44,8 @@ var (
 	errNoMeta      = errors.New("no meta server answers")
 )
 
-// routes knows the namespaces and what to tell clients of them, by asking the meta servers. While
-// none answers it goes by what they said last.
+// routes caches the routing information of namespaces, which it fetches from the meta servers.
+// While none of them answers, their last answer stays in use. It is safe for concurrent use.
 type routes struct {
 	pool  Caller
 	metas []string
@@ -101,6 +101,8 @@ func (r *routes) byShard(ctx context.Context, shard shardID) (namespace, error) 
 	return n, err
 }
 
+// route returns the cache entry of a table, creating it if needed. Callers must first check that
+// the table exists, or arbitrary ids from clients would grow the map.
 func (r *routes) route(table int32) *cached[namespace] {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -110,7 +112,9 @@ func (r *routes) route(table int32) *cached[namespace] {
 	return r.tables[table]
 }
 
-// fetchNamespace asks for a table under its name, and again if it was renamed.
+// fetchNamespace fetches the routes of a table. The meta servers are queried by name, so if the
+// answer has another table id, the names are refreshed and the query is repeated once. For a table
+// that is gone it drops the cache entry and returns a zero namespace without an error.
 func (r *routes) fetchNamespace(table int32) (namespace, error) {
 	ctx := context.Background()
 	for range 2 {
@@ -158,7 +162,7 @@ func (r *routes) query(name string) (n namespace, err error) {
 	return n, nil
 }
 
-// addressOf is that of a server: its host if it is told; "" for none.
+// addressOf prefers a server's host name to its IP address. It returns "" if both are unset.
 func addressOf(host *base.HostPort, addr *base.RPCAddress) string {
 	switch {
 	case !host.IsZero():

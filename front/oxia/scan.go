@@ -10,7 +10,8 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// List sends keys.
+// List streams the keys in a range. If the request names a secondary index, the range is one of
+// secondary keys and the primary keys are returned in index order.
 func (s *service) List(q *wire.ListRequest, stream grpc.ServerStreamingServer[wire.ListResponse]) error {
 	r, err := s.reader(stream.Context(), q.Shard)
 	if err != nil {
@@ -29,7 +30,8 @@ func (s *service) List(q *wire.ListRequest, stream grpc.ServerStreamingServer[wi
 	}.run(r)
 }
 
-// RangeScan sends records.
+// RangeScan streams the records in a range of primary or secondary keys. Through an index, each
+// entry takes a separate read of its record.
 func (s *service) RangeScan(q *wire.RangeScanRequest, stream grpc.ServerStreamingServer[wire.RangeScanResponse]) error {
 	r, err := s.reader(stream.Context(), q.Shard)
 	if err != nil {
@@ -72,6 +74,8 @@ type scan[T any] struct {
 	out     *messages[T]
 }
 
+// run streams the whole result. For an inclusive end it first sends an empty message, which
+// confirms to the client that the flag was understood even if the range has no records.
 func (s scan[T]) run(r *reader) (err error) {
 	r.memory = newReservation(r.ctx, 1)
 	defer r.memory.release()
@@ -99,7 +103,8 @@ func (s scan[T]) query(r *reader) kv.Range {
 	return kv.Range{Span: r.between(s.start, s.end, s.inclusive), Want: s.want}
 }
 
-// direct makes the items of one shard straight from the storage engine's page.
+// direct scans the records of a single partition. Rows are converted inside the read callback, but
+// sent only after the page is complete, because the callback must not block.
 func (s scan[T]) direct(r *reader) (err error) {
 	var items []T
 	for rows, more := s.query(r), true; more && err == nil; items = items[:0] {
@@ -147,7 +152,9 @@ func (s scan[T]) item(r *reader, row storedRow) (item T, ok bool, err error) {
 	return s.indexed(r, e)
 }
 
-// between is the span of a request's bounds. Without an end it goes to the last record.
+// between converts a request's bounds to a half-open span of stored keys. An empty exclusive end
+// means no upper limit. An inclusive end is extended by a zero byte, which gives the next possible
+// key.
 func (r *reader) between(start, end string, inclusive bool) kv.Span {
 	s := r.rows(key.RowRecord)
 	if end != "" || inclusive {
@@ -160,7 +167,8 @@ func (r *reader) between(start, end string, inclusive bool) kv.Span {
 	return s
 }
 
-// storedRow is a row with memory of its own. The key is what follows the kind of row.
+// storedRow is a copy of a row that outlives the read callback. Its key lacks the row prefix, so
+// keys from different partitions can be compared.
 type storedRow struct {
 	key []byte
 	kv.Record

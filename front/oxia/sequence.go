@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// searchPause is how often, at least, shards are searched for the first key of a sequence.
+// searchPause caps the backoff between searches for the partition that holds a sequence.
 const searchPause = 250 * time.Millisecond
 
 // GetSequenceUpdates sends the last key of a sequence, at once and whenever it has changed.
@@ -60,8 +60,9 @@ func (s *service) findSequence(ctx context.Context, q *wire.GetSequenceUpdatesRe
 	}
 }
 
-// candidates are the shards that a request for a sequence may mean. Go's client names neither
-// shard nor namespace: it means the one that its connection is used for, or else any.
+// candidates returns the partitions that may hold a sequence. The Go client names neither shard nor
+// namespace. For it, the namespace in use on its connection is assumed or, failing that, every
+// namespace that it may see.
 func (s *service) candidates(ctx context.Context, shard shardID) (parts, error) {
 	switch used := connectionOf(ctx).table.Load(); {
 	case shard.whole():
@@ -95,7 +96,8 @@ func (s *service) readable(ctx context.Context) (all parts, err error) {
 	return all, nil
 }
 
-// lastOf is the last key of a sequence, "" if it has none.
+// lastOf returns the highest key of a sequence, or "" if it has none. It reads backwards and skips
+// keys that sort into the sequence's range without being part of it.
 func (r *reader) lastOf(name string) (last string, err error) {
 	lower, upper := key.Sequence(name)
 	prefix := key.AppendRow(nil, r.shard.slot(), key.RowRecord)

@@ -51,7 +51,8 @@ type live struct {
 	earliest time.Time           // none expires before
 }
 
-// renew moves the end of a session, unless that has expired: it is being closed.
+// renew sets the deadline of a session. It returns false if the session is already marked as
+// expired.
 func (l *live) renew(id int64, until time.Time) bool {
 	if at, known := l.expiry[id]; known && at.IsZero() {
 		return false
@@ -62,7 +63,8 @@ func (l *live) renew(id int64, until time.Time) bool {
 	return true
 }
 
-// expired returns the sessions whose time is up, again and again until they are forgotten.
+// expired marks and returns the sessions whose deadline has passed. They are returned by every call
+// until forget removes them, which is how a failed close gets retried.
 func (l *live) expired(now time.Time) (ids []int64) {
 	if now.Before(l.earliest) {
 		return nil
@@ -127,7 +129,8 @@ func (x *sessions) follow(led []gate.Led) (unknown []shardID) {
 	return unknown
 }
 
-// load reads the sessions of a partition. If it fails it is repeated.
+// load reads the stored sessions of a partition and gives a full timeout to those that have no
+// deadline yet. After an error the partition stays unloaded, and watch tries again.
 func (x *sessions) load(shard shardID) {
 	r := &reader{service: x.service, ctx: x.ctx, shard: shard}
 	rows := kv.Range{Span: r.rows(key.RowSession)}
@@ -214,9 +217,10 @@ func (x *sessions) silent(now time.Time) map[gate.Led][]int64 {
 	return out
 }
 
-// expire closes silent sessions; those that are left are still silent the next time. It holds
-// only for the term in which they were silent, and is never forwarded: a leader that was paused
-// finds all sessions silent, since their heartbeats went to its successor.
+// expire closes the given sessions, provided that this node still leads in the term in which they
+// timed out. The write is never forwarded: to a leader that was paused and replaced, all sessions
+// look dead because their heartbeats went to its successor. Sessions left over after an error are
+// retried in the next round.
 func (x *sessions) expire(led gate.Led, silent []int64) {
 	c := x.newUpdate(x.ctx, shardOf(led.Table, led.Partition))
 	defer x.free(c)
@@ -252,7 +256,7 @@ func (s *service) CreateSession(ctx context.Context, q *wire.CreateSessionReques
 	return s.openSession(ctx, q, 0)
 }
 
-// openSession begins a session with a number, or with the next one for 0.
+// openSession creates a session in one partition. With id 0 the partition assigns the id.
 func (s *service) openSession(ctx context.Context, q *wire.CreateSessionRequest, id int64) (*wire.CreateSessionResponse, error) {
 	shard := shardID(q.Shard)
 	c := s.newUpdate(ctx, shard)
@@ -264,8 +268,8 @@ func (s *service) openSession(ctx context.Context, q *wire.CreateSessionRequest,
 	return &wire.CreateSessionResponse{SessionId: c.out.Steps[0].Session}, nil
 }
 
-// KeepAlive is a sign of life. It reads the session, so that only a leader that still is
-// one answers.
+// KeepAlive handles a heartbeat. It writes nothing, but reads the session's row, so that a deposed
+// leader cannot acknowledge it. sessions.note then extends the deadline.
 func (s *service) KeepAlive(ctx context.Context, q *wire.SessionHeartbeat) (*wire.KeepAliveResponse, error) {
 	shard := shardID(q.Shard)
 	switch {

@@ -17,8 +17,8 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// So many requests of a stream wait at most, and so many bytes of them, or a single larger
-// request. No more are read then.
+// Limits on the queued requests of one write stream. When either is reached the server stops
+// reading from the stream. A request larger than maxPendingBytes is queued alone.
 const (
 	maxPending      = 1024
 	maxPendingBytes = 512 << 10
@@ -73,6 +73,8 @@ func (s *service) WriteStream(stream grpc.BidiStreamingServer[wire.WriteRequest,
 	}
 }
 
+// shardOfHeader reads the shard id from a stream's gRPC metadata. The namespace header must be
+// present, but its value is unused: the shard id already identifies the table.
 func shardOfHeader(ctx context.Context) (shardID, error) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	if len(md.Get("namespace")) == 0 {
@@ -120,7 +122,8 @@ func (w *writeStream) receive() error {
 // whole semaphore can still acquire it.
 func (w *write) weight() int64 { return int64(min(w.bytes, maxPendingBytes)) }
 
-// gather returns first and what waits behind it.
+// gather returns first and all requests queued behind it, without blocking. Their room is released
+// at once, so the next batch can accumulate while this one is written.
 func (w *writeStream) gather(first write) []write {
 	all, weight := []write{first}, first.weight()
 	for range len(w.pending) {
@@ -158,6 +161,7 @@ func (w *writeStream) answer(writes []write) error {
 	return nil
 }
 
+// answerEach executes and answers the requests one at a time, stopping at the first error.
 func (w *writeStream) answerEach(writes []write) error {
 	for _, one := range writes {
 		one.request.Shard = new(int64(w.shard))

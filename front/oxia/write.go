@@ -135,7 +135,7 @@ func checkWrite(q *wire.WriteRequest) error {
 	return nil
 }
 
-// opOf is how the accounts name a request.
+// opOf classifies an update as one of the operations that the gate accounts for.
 func opOf(steps []kv.Step) load.Op {
 	removes := !slices.ContainsFunc(steps, func(s kv.Step) bool { return s.Act != kv.ActRemove && s.Act != kv.ActRemoveRange })
 	switch {
@@ -149,10 +149,11 @@ func opOf(steps []kv.Step) load.Op {
 	return load.MultiPut
 }
 
+// ordered encodes a client's key in the form in which keys are stored and compared.
 func ordered(k string) []byte { return key.AppendOrdered(make([]byte, 0, len(k)+2), k) }
 
-// expected is the condition of a put or a delete. Versions are not negative, so that any
-// other number is that of no record.
+// expected converts an optional expected version to a kv.Step.If. Values below kv.IfNew become a
+// condition that always fails, so that none is mistaken for kv.IfWhatever.
 func expected(version *int64) int64 {
 	switch {
 	case version == nil:
@@ -201,7 +202,9 @@ var statuses = map[kv.Status]wire.Status{
 	kv.NoOwner: wire.Status_SESSION_DOES_NOT_EXIST,
 }
 
-// written answers a request. The steps are its puts, its deletes and its ranges.
+// written builds the response from the outcomes of the request's puts, deletes and range deletes,
+// in that order. A status that the protocol cannot express fails the whole call, although the other
+// steps have been applied.
 func written(q *wire.WriteRequest, steps []kv.StepOutcome) (*wire.WriteResponse, error) {
 	out := &wire.WriteResponse{Puts: make([]*wire.PutResponse, 0, len(q.Puts))}
 	for i := range steps {

@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// duplicated are the calls that a cluster of Apache Pegasus sends on.
+// duplicated lists the write calls that may appear in a duplication request from Apache Pegasus.
 var duplicated = map[string]*WriteCall{
 	frame.RPCPut: Put, frame.RPCRemove: Remove, frame.RPCMultiPut: MultiPut, frame.RPCMultiRemove: MultiRemove,
 }
@@ -56,7 +56,8 @@ func duplicateReply(s code.Status, err error) *rrdb.DuplicateResponse {
 // nativeHeader is what a native message has in front of its argument: type and id of a field.
 const nativeHeader = 3
 
-// maxDuplicated bounds the changes of a request, in which each record repeats its hash key.
+// maxDuplicated limits the size of a request after conversion to changes. A multi-put names its
+// hash key once but every change repeats it, so a small request can expand greatly.
 const maxDuplicated = 32 << 20
 
 // duplicatedPage turns requests into a page of changes, see feed.AppendBatch.
@@ -82,7 +83,8 @@ func duplicatedPage(entries []*rrdb.DuplicateEntry) ([]byte, error) {
 	return feed.AppendBatch(nil, 0, changes.Bytes()), nil
 }
 
-// noteWrite adds what a write does. It stops beyond maxDuplicated.
+// noteWrite appends the puts and removes of w to changes. It stops early once maxDuplicated is
+// exceeded, which the caller must check.
 func noteWrite(changes *feed.Writer, w kv.Write) {
 	switch w := w.(type) {
 	case *kv.Put:

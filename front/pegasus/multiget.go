@@ -13,9 +13,8 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// MultiGet is a multi_get request for reuse. Its sort keys are read into the lookup that
-// they are for: with a structure for each of them made anew, a request costs as much as
-// a third of the answer.
+// MultiGet is a pooled multi_get request. Its sort keys are decoded straight into a kv.Lookup and
+// alias the request's frame, which avoids the generated decoder's allocation per key.
 type MultiGet struct {
 	rrdb.MultiGetRequest // without SortKeys
 	lookup               kv.Lookup
@@ -44,9 +43,11 @@ func (q *MultiGet) reset() {
 	*q = MultiGet{lookup: kv.Lookup{Keys: q.lookup.Keys[:0]}}
 }
 
-// Query is the request in words of the store: records of one hash key, by their sort
-// keys or by a range. The reply is Incomplete if a limit left records of the request
-// unexamined, and only then; a client pages on exactly as long as it sees that.
+// Query translates the request into a lookup, if it lists sort keys, or else a range within the
+// hash key. It returns nil for an invalid filter or an oversized hash key.
+//
+// Clients keep paging as long as the status is Incomplete, so the reply must have that status
+// exactly when a limit left records unexamined.
 func (q *MultiGet) Query(l Limits, partition key.Slots) kv.Query {
 	hashKey := q.HashKey.Bytes()
 	sortKeys, ok := filterOf(q.SortKeyFilterType, q.SortKeyFilterPattern)
@@ -148,6 +149,8 @@ func (q *MultiGet) Read(ctx context.Context, p thrift.TProtocol) error {
 	}
 }
 
+// readSortKeys decodes the list of sort keys. The declared count is checked against the remaining
+// bytes first, so that a forged one cannot cause a huge allocation.
 func (q *MultiGet) readSortKeys(ctx context.Context, r *binproto.Reader) error {
 	const least = 4 // bytes of a blob
 	_, n, err := r.ReadListBegin(ctx)

@@ -94,7 +94,8 @@ func (s *Records) outdated(req *rpc.Request) bool {
 	return true
 }
 
-// gets serves those that came in one burst of a connection.
+// gets serves the gets that were read from a connection together. They pass the gate individually,
+// but a gate.Burst batches their lookups.
 func (s *Records) gets(reqs []*rpc.Request) {
 	now := time.Now()
 	if len(reqs) == 1 {
@@ -116,8 +117,8 @@ func (s *Records) gets(reqs []*rpc.Request) {
 
 var get = kind{op: load.Get}
 
-// clearScanner drops a context. It is never answered, not even with an error:
-// clients break on an answer they do not know.
+// clearScanner releases the server's state of a scan. The call is one-way: clients break on a reply
+// that they do not expect, so not even errors are answered.
 func (s *Records) clearScanner(req *rpc.Request) {
 	defer req.Ignore()
 	var id base.Int64

@@ -155,7 +155,8 @@ func readCheckAndMutate(_ *Write, args []byte) (kv.Write, error) {
 	return op, nil
 }
 
-// mutation has no kind if m has none that is known.
+// mutation translates one operation of a check_and_mutate. An unknown operation yields the zero
+// Mutation, which makes the write invalid.
 func mutation(m *rrdb.Mutate) kv.Mutation {
 	switch m.Operation {
 	case rrdb.MutateOperation_MO_PUT:
@@ -204,8 +205,8 @@ func replyUpdated(w *Write, from Origin, out kv.Outcome) frame.Message {
 	return &w.updated
 }
 
-// replyRemoved counts what was asked for, not what was there: clients compare the
-// count with their request.
+// replyRemoved reports the number of sort keys in the request, whether or not they existed. Clients
+// compare the count with their request.
 func replyRemoved(w *Write, from Origin, out kv.Outcome) frame.Message {
 	r := &rrdb.MultiRemoveResponse{
 		Error: kvcode.StatusOf(out.Status), AppID: from.TableID, PartitionIndex: from.PartitionIndex, Decree: decree(out), Server: from.Server,
