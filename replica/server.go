@@ -153,9 +153,9 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 	return s, nil
 }
 
-// learn keeps the number of the cluster, and the raft addresses of the other nodes.
-// Only the metas are believed: gossip also tells of a copy of a node's directory that
-// was started elsewhere, and the node would be cut off.
+// learn stores the cluster id and the node addresses sent by the meta servers. Addresses from
+// gossip are not trusted: a process started on a copy of a node's directory would announce the same
+// id and divert that node's traffic.
 func (s *Server) learn(clusterID int64, nodes []*arion.NodeEndpoint) {
 	s.raft.SetCluster(clusterID)
 	addresses, ports := make(map[int64]string, len(nodes)), make(map[int64]string, len(nodes))

@@ -19,8 +19,8 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// compareRate is how many bytes a second a node reads to compare replicas: a terabyte
-// in a day, and little beside what a disk can do.
+// compareRate limits the bytes per second that a node reads to compare replicas. It covers a little
+// over a terabyte per day.
 const compareRate = 16 << 20
 
 // knownShare sizes the apply.Known cache as a fraction of replica.block_cache. The memory comes on
@@ -31,10 +31,11 @@ const knownShare = 16
 // openTimeout bounds the wait for a former replica of the shard to end.
 const openTimeout = 30 * time.Second
 
-// replayTimeout is the same where archived changes are carried out before.
+// replayTimeout replaces openTimeout for a replica that may have to replay archived changes.
 const replayTimeout = 24 * time.Hour
 
-// opener gives the host what it needs to open replicas.
+// opener returns the function with which the host opens replicas. The rate limiters and the
+// apply.Known cache are created once here, so their limits apply to the node as a whole.
 func (s *Server) opener(deps Deps) (host.OpenFunc, error) {
 	metrics, err := shard.NewMetrics(deps.Registry)
 	if err != nil {

@@ -16,8 +16,9 @@ const (
 	maxIdleArena  = 64 << 10
 )
 
-// overlay remembers what a run wrote. Most runs hold plain puts and removes and
-// never read, so writes are only listed; the first lookup builds the index.
+// overlay holds the writes of the current run, which the engine does not have yet, so that later
+// operations of the run can read them. Most runs never read, so writes are only appended to a list
+// and indexed by the first lookup.
 type overlay struct {
 	writes  []pending
 	indexed int // writes[:indexed] are in latest
@@ -70,8 +71,8 @@ func (v *overlay) keep(build func([]byte) []byte) []byte {
 
 func (v *overlay) add(p pending) { v.writes = append(v.writes, p) }
 
-// find returns the last write of key in this run. The hash seed is random, but
-// only equality of keys decides.
+// find returns the latest write to key in this run, which may be a delete. The random hash seed
+// cannot make replicas diverge, because keys are compared in full.
 func (v *overlay) find(key []byte) (*pending, bool) {
 	if len(v.writes) == 0 {
 		return nil, false

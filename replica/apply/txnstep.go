@@ -68,7 +68,8 @@ type heldLock struct {
 	index, timeMS uint64 // of the last write under it
 }
 
-// lock returns that of a record, nil if there is none.
+// lock returns the lock on a record, or nil. The first call after a start or a split counts the
+// shard's locks, so that later calls can skip the lookup while there are none.
 func (o *op) lock(stored []byte) (*heldLock, error) {
 	if slots := o.Applier.state.Slots; o.locks.of != slots {
 		o.locks = lockCount{of: slots}
@@ -105,7 +106,7 @@ func (o *op) eachLock(visit func(rowKey []byte, l *heldLock)) error {
 	})
 }
 
-// putTxnRow stores a row of which the feed is not told.
+// putTxnRow stores a row of transaction state without adding it to the change feed.
 func (o *op) putTxnRow(k, value []byte, expire uint32) {
 	o.leave(k, value, record.Header{Expire: expire, Index: o.version, WriteTimeMS: o.stampMS})
 }
@@ -224,7 +225,9 @@ func (o *op) dropProvisional() error {
 	})
 }
 
-// monitorStep answers with the deadline in place of an expiry.
+// monitorStep applies a step to a transaction's monitor and returns its deadline in out.Expire. An
+// unfinished monitor never expires. A finished one, unless the step removes it, is kept for
+// txn.KeepDecisionSec so that late requests still find the decision.
 func (o *op) monitorStep(s *kv.TxnStep, out *kv.Operated) error {
 	k := MonitorRow.Key(s.Key)
 	rec, exists, err := o.lookup(k)

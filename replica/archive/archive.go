@@ -24,13 +24,14 @@ import (
 )
 
 const (
-	// pageBytes is about the size of an object, and every how old changes get before they are
-	// sent: what is lost if all nodes are, and how far behind now a restore may go.
+	// pageBytes is the approximate size of an archived object. every is the pause between uploads
+	// when there is no backlog, and so roughly the span of writes that is lost if the whole cluster
+	// is.
 	pageBytes = 4 << 20
 	every     = 5 * time.Second
 	// pause follows an error.
 	pause = 10 * time.Second
-	// soon is when the changes of a table are kept that has just been told to.
+	// soon is the pause while a shard has not yet begun to keep its changes.
 	soon = time.Second
 )
 
@@ -48,11 +49,12 @@ type Target struct {
 	Shard  int32
 	URL    string
 	Source Source
-	// Dropped: the table is. The archive goes on to a little behind that moment, and ends.
+	// Dropped is set if the table has been dropped. Archiving continues until shortly after the
+	// time of the drop.
 	Dropped bool
 }
 
-// Runner archives. Make it with New, close it.
+// Runner archives the shards that a node leads. Create it with New and stop it with Close.
 type Runner struct {
 	open func(url string) (store.Store, error)
 	log  *logrus.Entry
@@ -115,7 +117,7 @@ func (r *Runner) Oldest() (ms uint64) {
 	return ms
 }
 
-// Close ends it. What was not sent yet is the next leader's.
+// Close stops all archiving and waits for it. Remaining changes are left to the next leader.
 func (r *Runner) Close() {
 	r.Tick(nil)
 	r.done.Wait()
@@ -195,7 +197,8 @@ func (r *Runner) next(t Target, s backup.Series, head *backup.Head) (shard.Chang
 	}
 }
 
-// extend adds changes to a series, and moves the head behind them.
+// extend uploads a page and advances head in memory, for the caller to store. Each page starts at
+// the version where the previous one ended, so that a restore can detect a missing page.
 func extend(ctx context.Context, at store.Store, s backup.Series, head *backup.Head, out shard.Changes) error {
 	head.Version, head.UntilMS = out.At.Version, out.UntilMS
 	if len(out.Page) == 0 {

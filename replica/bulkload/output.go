@@ -31,6 +31,8 @@ type output struct {
 	row   feed.Writer
 }
 
+// add appends a record, which must sort after the previous one. A record without an expiry gets the
+// load's default.
 func (o *output) add(stored, value []byte, expire uint32) error {
 	if o.batch.Len() == 0 {
 		o.row.Reset(o.header.WriteTimeMS)
@@ -79,7 +81,7 @@ func (o *output) finish() (command.Load, error) {
 	return o.entry, errors.Join(o.records.finish(), o.changes.finish())
 }
 
-// table is made with its first row, since an empty one cannot be.
+// table is an output file. It is created with its first row, because a table file cannot be empty.
 type table struct {
 	path  string
 	shard Shard

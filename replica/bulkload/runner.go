@@ -37,7 +37,8 @@ type Target struct {
 	Shard          Shard
 }
 
-// task is what a job goes by. Whenever any of it changes, another job takes over.
+// task holds the parameters of a job and is its map key. If any of them changes, the job is
+// cancelled and a new one started.
 type task struct {
 	Target
 	plan command.LoadPlan
@@ -58,7 +59,8 @@ type Options struct {
 // takes one, and a few times sortBytes of memory.
 const processorsPerTurn = 4
 
-// Runner loads. Make it with New, close it.
+// Runner runs the bulk load jobs of a node, one per replica. Create it with New and stop it with
+// Close.
 type Runner struct {
 	o     Options
 	turns chan struct{} // a token for each replica that is being staged
@@ -73,7 +75,8 @@ func New(o Options) *Runner {
 	return &Runner{o: o, turns: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/processorsPerTurn)), jobs: map[task]*job{}}
 }
 
-// Tick says which replicas are here from now on.
+// Tick sets the complete list of replicas that have a load. It starts the missing jobs and cancels
+// the others, without waiting for them.
 func (r *Runner) Tick(targets []Target) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -95,8 +98,8 @@ func (r *Runner) Tick(targets []Target) {
 	}
 }
 
-// Order has the leaders among the replicas propose their entries. One that is busy misses it; the meta
-// servers say it again.
+// Order tells the local leaders of the given groups to propose ingestion. It does not block: a busy
+// job misses the order, and the meta servers repeat it.
 func (r *Runner) Order(byGroup map[int64]ops.LoadOrder) {
 	for _, j := range r.running() {
 		if order, ok := byGroup[j.Group]; ok && j.Load.State == setting.LoadIngesting && j.Shard.Leading() {
@@ -128,7 +131,7 @@ func (r *Runner) running() (all []*job) {
 	return all
 }
 
-// Close ends it. What is wholly staged stays for the next start.
+// Close cancels all jobs and waits for them. Completely staged files are kept for the next start.
 func (r *Runner) Close() {
 	r.Tick(nil)
 	r.done.Wait()

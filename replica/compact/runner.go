@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// State is how far a replica is with what its table asks for.
+// State is the progress of a replica's manual compaction.
 type State uint8
 
 // The states.
@@ -77,8 +77,8 @@ const DefaultLimit = 2
 // retryDelay is the pause after a compaction that failed.
 const retryDelay = time.Minute
 
-// NewRunner makes a Runner. It does nothing between Ticks but what they began. now is
-// the time of day.
+// NewRunner returns a Runner that starts compactions only from Tick. now supplies the wall-clock
+// time for schedules.
 func NewRunner(log *logrus.Entry, now func() time.Time) *Runner {
 	r := &Runner{log: log, now: now, jobs: map[ID]*job{}}
 	r.limit.Store(DefaultLimit)
@@ -196,7 +196,8 @@ func (r *Runner) startLocked(j *job, bottom setting.Bottom, now time.Time) {
 	})
 }
 
-// finish records a compaction. The file is written before anybody is told.
+// finish records the result of a compaction. A success is saved to disk before Status shows it.
+// After a failure the replica waits for retryDelay, but not after a cancellation.
 func (r *Runner) finish(j *job, t Target, began time.Time, err error) {
 	rec := Record{Began: began, Finished: r.now()}
 	if err == nil {

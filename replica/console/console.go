@@ -35,7 +35,7 @@ type Options struct {
 	Memory   Memory // nil = unknown
 }
 
-// Console answers questions.
+// Console implements the remote commands and HTTP endpoints of a replica server.
 type Console struct{ o Options }
 
 // New makes a Console.
@@ -64,8 +64,9 @@ func (c *Console) Register(r *remotecmd.Registry) {
 	}
 }
 
-// HTTP adds the paths and returns the handler to serve: it is h but for
-// /metrics, which speaks JSON to those who ask in the way of the C++ shell.
+// HTTP registers the console's paths with h and returns the handler to serve. That handler
+// delegates to h, except for /metrics requests with the parameters of Pegasus's C++ shell, which
+// get JSON.
 func (c *Console) HTTP(h *obs.HTTP) http.Handler {
 	settings.New(settings.OfReplicas, c.o.Config, c.o.Log, c.liveSettings()...).Register(h)
 	h.Route("/replica/manual_compaction", "manual compactions of a table's replicas here: ?app_id=N", http.HandlerFunc(c.manualCompaction))

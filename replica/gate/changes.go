@@ -94,6 +94,8 @@ type source interface {
 	CopyFrom(at feed.Position, from []byte, maxBytes int) (shard.Changes, error)
 }
 
+// read returns one page of changes or copied records, reduced to what the caller may see. The
+// position advances past hidden changes too, so the page can be empty although there is progress.
 func (f *Follow) read(r source, within fence) (shard.Changes, error) {
 	if f.Copy {
 		return f.copy(r, within)
@@ -135,8 +137,8 @@ func (f *Follow) copy(r source, within fence) (shard.Changes, error) {
 	}
 }
 
-// leader is the replica of the shard that has a slot, if it leads, with the parts of it on which
-// somebody has these rights.
+// leader returns the local replica that leads the shard of a slot, and the parts of the table on
+// which who has the wanted rights. It does not confirm leadership by a lease or a quorum.
 func (g *Gate) leader(who *auth.Caller, want auth.Rights, table int32, slot uint16) (r *host.Replica, parts auth.Parts, err error) {
 	if route := g.host.Route(table); route != nil {
 		r = route.At(slot)

@@ -54,7 +54,8 @@ func (b *Burst) Enter(p *Pass, r Request) {
 	}
 }
 
-// take keeps a get for Answer. Large records gain nothing by company.
+// take keeps a get for Answer. If the replica has been returning large records, batching saves
+// nothing and the get is queued on its connection instead.
 func (b *Burst) take(p *Pass) {
 	if _, large := p.replica.Reads.Large(); large {
 		p.caller.Queue(p.onTask)
@@ -63,10 +64,11 @@ func (b *Burst) take(p *Pass) {
 	b.passes = append(b.passes, p)
 }
 
-// leave is for a get whose record is large, as it turned out.
+// leave queues the i-th get of the group on its own, after its record has turned out to be large.
 func (b *Burst) leave(i int) { b.group[i].caller.Queue(b.group[i].onTask) }
 
-// Answer reads what has entered, replica by replica, and must be the last use.
+// Answer performs the collected gets, grouped by replica. It returns b to a pool, so b must not be
+// used afterwards.
 func (b *Burst) Answer() {
 	for i, p := range b.passes {
 		if p == nil {

@@ -18,7 +18,8 @@ import (
 // not keep the node from asking the next one.
 const syncTimeout = 2 * time.Second
 
-// leastLeftOut reports make a partial SYNC worth the second call that it costs when the node has news to fetch.
+// leastLeftOut is the fewest replica reports that a partial SYNC must save. It costs a second call
+// whenever the metas have news for the node.
 const leastLeftOut = 4
 
 // caller is the part of rpc.Pool that the link needs.

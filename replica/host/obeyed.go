@@ -22,9 +22,9 @@ const (
 	minReserve  = 64 << 10
 )
 
-// Obeyed is the last answer of the metas that a node has acted on. It lies beside
-// the data, so that the node recognises a catalog that knows less than it does, and
-// tells what there was when the metas are lost with their disks.
+// Obeyed is the last answer of the meta servers that the node acted on. It is stored with the data
+// for two purposes: to detect a catalog that is older than what the node has seen, and to rebuild
+// the catalog if all meta servers are lost.
 type Obeyed struct {
 	Format      int                        `json:"format"`
 	ClusterName string                     `json:"cluster_name"`
@@ -55,7 +55,8 @@ func ReadObeyed(dir string) (Obeyed, error) {
 	return o, nil
 }
 
-// write makes o durable. It must be so before anything is done by the answer.
+// write stores o durably, which must happen before the answer is acted on. If the disk is full, it
+// deletes the reserve file and tries again.
 func (o Obeyed) write(dir string) error {
 	o.Format = obeyedFormat
 	raw, err := json.Marshal(o)
@@ -73,7 +74,8 @@ func (o Obeyed) write(dir string) error {
 	return err
 }
 
-// refusal is the answer of metas that this node must not obey.
+// refusal is the error for an answer that the node must not act on, because the catalog and the
+// node's state could not be shown to agree.
 type refusal struct {
 	why      string
 	expelled bool // another process has the place of this one: nothing may stay open
@@ -111,7 +113,8 @@ func (h *Host) obey(resp *arion.SyncResponse) error {
 	return nil
 }
 
-// refuse keeps everything as it is: what is open serves on, what is closed stays so.
+// refuse records a refusal and logs it if the reason is new. Replicas stay open or closed as they
+// are, unless the node was expelled, which converge acts on.
 func (h *Host) refuse(r *refusal) {
 	h.mu.Lock()
 	news := h.refused != r.why

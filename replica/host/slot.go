@@ -84,7 +84,8 @@ func (h *Host) report(s *slot) *arion.ReplicaReport {
 	return r
 }
 
-// acceptAssignmentsLocked marks what is wanted.
+// acceptAssignmentsLocked takes the complete list of the node's assignments and marks all other
+// slots as unwanted. Opening and closing are left to converge.
 func (h *Host) acceptAssignmentsLocked(assignments []*arion.ReplicaAssignment) {
 	for _, s := range h.slots {
 		s.wanted = false
@@ -146,7 +147,8 @@ func (h *Host) stepLocked(s *slot) func(*slot) {
 	return nil
 }
 
-// occupiedLocked: another replica of the shard is still at work here.
+// occupiedLocked reports whether another replica of the same shard is open, opening or closing on
+// this node.
 func (h *Host) occupiedLocked(s *slot) bool {
 	for _, o := range h.slots {
 		if o != s && o.id == s.id && (o.replica != nil || o.busy) {
@@ -220,7 +222,9 @@ func (h *Host) openShard(a *arion.ReplicaAssignment, replay shard.Replay) (p *sh
 	return p, err
 }
 
-// open starts the replica and begins to serve it.
+// open restores the replica from a backup if needed, opens it and adds it to the routes. An error
+// is kept in s.err for the next report, and converge retries after reopenDelay. h.mu must not be
+// held.
 func (h *Host) open(s *slot) {
 	h.prepareSource(s.assignment)
 	if err := h.restore(s); err != nil {

@@ -25,8 +25,9 @@ func (h *Host) split() {
 	}
 }
 
-// proposeSplitLocked puts the split entry into the log, as often as it takes. That
-// it is there twice does no harm.
+// proposeSplitLocked advances an ordered split by one step. Every replica prepares for it, and then
+// the leader proposes the entry. The proposal is repeated until it takes effect; a duplicate entry
+// is harmless.
 func (h *Host) proposeSplitLocked(s *slot) {
 	want := command.Split{At: uint32(s.order.SplitAt), Attempt: s.order.SplitAttempt}
 	if want.At == 0 || s.splitting || !s.replica.Wants(want) {
@@ -56,7 +57,8 @@ func (h *Host) proposeSplitLocked(s *slot) {
 	})
 }
 
-// prepareSplitLocked does ahead of the split entry what would prolong its pause.
+// prepareSplitLocked runs PrepareSplit in the background, to shorten the pause while the split
+// entry is applied.
 func (h *Host) prepareSplitLocked(s *slot, want command.Split) {
 	s.splitting, s.prepared = true, want
 	h.lastSplit = time.Now()
@@ -95,8 +97,8 @@ func (h *Host) purgeLocked(s *slot) {
 	h.wg.Go(func() { h.reclaim(s.id, r, end) })
 }
 
-// reclaim rewrites a replica without its foreign records, one replica at a time:
-// nobody waits for it.
+// reclaim compacts a replica to free the space of the records that it lost in a split. This is not
+// urgent, so a node does it for one replica at a time.
 func (h *Host) reclaim(id shardID, r *Replica, end uint32) {
 	log := h.log.WithField("shard", id.String())
 	if err := r.DropBases(end); err != nil {

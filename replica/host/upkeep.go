@@ -115,9 +115,10 @@ func sweepTarget(id shardID, r *Replica, by *setting.Values) sweep.Target {
 // held counts the partitions of a table that this node leads and follows, and the shards that it leads.
 type held struct{ leaders, followers, ledShards int }
 
-// share tells the throttles which part of each table this node serves. Leaders
-// serve what is not a backup request. Those are sent to followers, of which each
-// shard has one less than replicas; a lone leader serves them itself.
+// share tells each table's throttle what fraction of the table's traffic this node should expect.
+// For ordinary requests that is the fraction of partitions led here. Backup requests go to
+// followers, so theirs is the fraction of all followers held here, unless the table has only one
+// replica.
 func (h *Host) share(serving map[shardID]*Replica) {
 	count := map[int32]held{}
 	for id, r := range serving {
@@ -158,7 +159,8 @@ func (r *Replica) partitions() int {
 	return max(1, int(uint64(s.To-s.From)*uint64(t.PartitionCount)/key.SlotCount))
 }
 
-// FirstPartition stands for the shard where tools know partitions only.
+// FirstPartition returns the partition of the shard's first slot. It represents the shard to tools
+// that know only partitions.
 func (r *Replica) FirstPartition() int32 {
 	t := r.Table()
 	if t == nil {
@@ -195,14 +197,14 @@ func (h *Host) Throttles() *throttle.Keeper { return h.o.Throttles }
 // archive.Runner.Oldest.
 func (h *Host) ArchivedUntilMS() uint64 { return h.o.Archives.Oldest() }
 
-// Duplications say how far the shards led here are that are sent to other clusters.
+// Duplications returns the progress of duplication for the shards led here.
 func (h *Host) Duplications() []ops.Duplication { return h.o.Duplicates.Status() }
 
 // BulkLoads is the runner of bulk loads.
 func (h *Host) BulkLoads() *bulkload.Runner { return h.o.BulkLoads }
 
-// Known is the version up to which a table of another cluster has what a replica led here has
-// written, 0 if it is sent nothing.
+// Known returns the version up to which r's writes have been duplicated to the remote table with
+// that number, or 0 if unknown.
 func (h *Host) Known(r *Replica, table uint64) uint64 { return h.o.Duplicates.Known(r.Shard, table) }
 
 // Compactions is the runner of manual compactions.

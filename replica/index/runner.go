@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// A step takes so many records, and about so many bytes of them: all replicas read them while
-	// writes wait.
+	// stepRows and stepBytes limit the records indexed by one build step. Every replica reads them
+	// while applying the step, which delays the writes behind it.
 	stepRows  = 512
 	stepBytes = 1 << 20
 	// stepTimeout bounds one step; the next Tick goes on from what was stored.
@@ -105,7 +105,8 @@ func (t *Target) wants(id uint64) bool {
 	return slices.ContainsFunc(t.Want, func(x setting.Index) bool { return x.ID() == id })
 }
 
-// work goes on until the shard has what it should, or another replica leads it.
+// work proposes steps until the shard's indexes match t.Want or a step fails. After each build step
+// it sleeps as long as the step took.
 func (t *Target) work(ctx context.Context) error {
 	for step := t.next(); step != nil; step = t.next() {
 		began := time.Now()
@@ -156,7 +157,8 @@ func (t *Target) next() *kv.Index {
 	return nil
 }
 
-// end is the stored key up to which a step goes that begins at from; nil is the end.
+// end returns the exclusive upper key of the build step that starts at from, or nil if no records
+// remain. The leader puts it in the entry, so that all replicas index the same range.
 func (t *Target) end(slots key.Slots, from []byte) ([]byte, error) {
 	h, err := t.Acquire()
 	if err != nil {

@@ -18,9 +18,9 @@ const (
 	heatBase = 1.1
 )
 
-// Heat is what a replica was asked in each minute of the last day, by ranges of slots.
-// Hours without requests take no memory; a replica that holds a whole table and never
-// rests takes 96 KB. The zero Heat is ready.
+// Heat counts a replica's requests per minute and slot range over the last day. Hours without
+// requests take no memory, and a full history takes about 96 KB. The zero value is ready, and it is
+// safe for concurrent use.
 type Heat struct {
 	// The present minute, reads before writes.
 	counts [2][ops.HeatRanges]atomic.Uint32
@@ -62,8 +62,8 @@ func (h *Heat) tick(minute int64) {
 	h.minute = minute
 }
 
-// Middle is the slot that halves the writes of the present and the last minute, as far as
-// ranges of slots tell; 0 if there were none.
+// Middle estimates the median slot of the writes in this and the previous minute, rounded up to the
+// end of a slot range. It returns 0 if there were none.
 func (h *Heat) Middle() uint32 {
 	var counts [ops.HeatRanges]float64
 	sum := 0.0
@@ -86,6 +86,7 @@ func (h *Heat) Middle() uint32 {
 	return 0
 }
 
+// hourLocked returns the counts of an hour. h.hours is a ring, so this may replace an older hour.
 func (h *Heat) hourLocked(at int64) *heatHour {
 	place := &h.hours[at%heatHours]
 	if *place == nil || (*place).at != at {
@@ -94,7 +95,7 @@ func (h *Heat) hourLocked(at int64) *heatHour {
 	return *place
 }
 
-// Add adds what is known to a map of the same table.
+// Add adds the replica's history, including the current minute, to the heat map of its table.
 func (h *Heat) Add(to *ops.Heat) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -88,7 +88,9 @@ func (f *finding) choose(page *engine.Page) {
 	}
 }
 
-// examine reads the records of some entries, fewer at once where they are large.
+// examine looks up the records of index entries and adds those that match. It halves the batch if
+// the engine finds it too large. When the result is full, f.At stays before the record that did not
+// fit.
 func (f *finding) examine(src Source, values, keys [][]byte, p *engine.Page) (more bool, err error) {
 	if len(keys) == 0 {
 		return false, nil

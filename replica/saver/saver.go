@@ -33,7 +33,7 @@ import (
 const (
 	// atOnce is how many shards a node copies at a time: enough to keep a disk or a line busy.
 	atOnce = 2
-	// patience is how long a copy goes on, or stays known, that nobody asks about.
+	// patience is how long a copy, running or finished, is kept without being polled.
 	patience = 20 * time.Second
 )
 
@@ -114,6 +114,7 @@ func (s *Saver) Save(id ID, url string, r Source, dir string, index uint64) Stat
 	return status
 }
 
+// giveUp cancels a task that is no longer polled. A newer task with the same id is left alone.
 func (s *Saver) giveUp(id ID, t *task) {
 	t.cancel()
 	s.mu.Lock()
@@ -291,6 +292,8 @@ func markOf(info fs.FileInfo) string {
 	return fmt.Sprintf("%d-%d-%d", inode, info.Size(), info.ModTime().UnixNano())
 }
 
+// sums loads the cache of hashes. A missing or corrupt file only means that everything is hashed
+// again.
 func (c *copying) sums() map[string]string {
 	known := map[string]string{}
 	if text, err := os.ReadFile(filepath.Join(c.dir, sumsFile)); err == nil && json.Unmarshal(text, &known) != nil {

@@ -65,8 +65,8 @@ func (p *Shard) checksum(ctx context.Context) (Checksum, error) {
 
 var errGivenUp = errors.New("given up")
 
-// digest reads a whole view, backwards. goOn is asked after each page, with its
-// size in bytes.
+// digest computes the checksum from it, which must iterate over the whole engine in reverse. goOn
+// is called with the size of each page and may block to limit the rate; false yields errGivenUp.
 func (m *machine) digest(it engine.Iter, goOn func(bytes int) bool) (Checksum, error) {
 	sum := summer{digest: sha256.New(), made: m.place.id.Slots}
 	var page engine.Page
@@ -98,6 +98,8 @@ type summer struct {
 	buf      []byte
 }
 
+// add processes one page. Only records are hashed: rows of the change feed are skipped, and other
+// internal rows are collected for load.
 func (s *summer) add(page *engine.Page) error {
 	for i := range page.Len() {
 		k, v := page.Key(i), page.Value(i)
@@ -128,8 +130,9 @@ func (s *summer) load() (err error) {
 	return err
 }
 
-// addRecord takes the stored bytes whole: version and write time of a record must
-// agree too.
+// addRecord hashes a record including its header, so versions and write times must agree too.
+// Expired records and those given away by a split are skipped, because replicas compact them away
+// at different times.
 func (s *summer) addRecord(k, stored []byte) error {
 	h, _, err := record.Decode(stored)
 	if err != nil {

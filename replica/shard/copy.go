@@ -108,8 +108,8 @@ func (m *machine) adoptRestored(replay Replay) error {
 	})
 }
 
-// Replay calls visit for changes behind a position, so that a replica goes on from a backup to
-// a later moment. All replicas of the shard are given the same.
+// Replay calls visit for the archived changes after a position, up to the target time of a restore.
+// It must yield the same changes on every replica of the shard.
 type Replay func(after feed.Position, visit func(version uint64, batch []byte) error) error
 
 // replayed carries changes out.
@@ -147,8 +147,9 @@ func (r *replayed) take(version uint64, batch []byte) error {
 	return r.end()
 }
 
-// clear deletes what a drop or wipe concerns. Shards hide such records by times and versions, but
-// those of several shards may come together here.
+// clear replays a drop or wipe by deleting the affected records at once. A live shard would only
+// hide them by time and version, but the versions replayed here may come from several shards. The
+// pending batch is applied first, so that the scan sees it.
 func (r *replayed) clear(c *feed.Change) error {
 	var gone func(k, value []byte, h record.Header) bool
 	if c.Kind == feed.Drop {

@@ -116,7 +116,8 @@ func (p *Shard) Unlocked() bool {
 	return it.Next(1, 1, &page) == nil && page.Len() == 0
 }
 
-// Place is where a shard is, for those who send to it.
+// Place identifies a shard to a cluster that duplicates into it. The sender uses it to route
+// changes and to detect that the destination was replaced.
 type Place struct {
 	Table   uint64 // random number
 	Slots   key.Slots

@@ -77,6 +77,7 @@ func (p *Shard) refreshMembers() {
 	time.AfterFunc(memberRetry, func() { notify(p.members.wake) })
 }
 
+// askMembers reads the current membership from raft, which takes a round trip to a quorum.
 func (p *Shard) askMembers(ctx context.Context) (*membership, error) {
 	m, err := p.nodeHost.SyncGetShardMembership(ctx, p.shardID)
 	if err != nil {
@@ -178,8 +179,8 @@ func (p *Shard) ChangeMember(ctx context.Context, op arion.MemberOp, replicaID, 
 	return p.awaitChange(ctx, state)
 }
 
-// checkChange refuses what raft would accept to nobody's good, and recognises
-// what has been done already.
+// checkChange validates a change against the current membership. done reports that it is already in
+// effect, which makes ChangeMember idempotent.
 func checkChange(now *membership, op arion.MemberOp, replicaID, nodeID, self int64) (done bool, err error) {
 	m := now.find(replicaID)
 	switch op {

@@ -48,11 +48,12 @@ var (
 
 var crcTable = crc32.MakeTable(crc32.Castagnoli)
 
-// throttle is what a copy asks before each piece: it waits as the rate limit
-// wants and reports whether to go on.
+// throttle is called before each piece of a transfer. It blocks as the rate limit requires, and
+// returns false to abort.
 type throttle func(bytes int) bool
 
-// writeStream sends the files of dir.
+// writeStream encodes the files of dir in name order. dir must contain only regular files, which
+// must not change meanwhile. It returns errStopped if more aborts the transfer.
 func writeStream(w io.Writer, dir string, more throttle) error {
 	names, err := plainFiles(dir)
 	if err != nil {
@@ -167,6 +168,8 @@ func readStream(r io.Reader, dir string, stopped func() bool) error {
 	}
 }
 
+// streamReader is the state of readStream. It counts files and bytes for comparison with the end
+// record, which detects a missing file where the per-file checksums cannot.
 type streamReader struct {
 	r       io.Reader
 	dir     string
@@ -203,6 +206,8 @@ func (s *streamReader) end() error {
 	return nil
 }
 
+// file receives and syncs one file, whose mark has been consumed. The checksum follows the content,
+// so a corrupt file is already on disk when it is detected. A repeated name is an error.
 func (s *streamReader) file() error {
 	head := make([]byte, fileHeadLen, fileHeadLen+255)
 	head[0] = fileMark
@@ -255,7 +260,8 @@ func (s *streamReader) content(f *os.File, size uint64, sum uint32) (uint32, err
 	return sum, nil
 }
 
-// write waits out a full disk.
+// write writes all of b. If the disk is full, it retries until there is space or the transfer is
+// stopped.
 func (s *streamReader) write(f *os.File, b []byte) error {
 	for {
 		n, err := f.Write(b)

@@ -31,8 +31,8 @@ import (
 )
 
 const (
-	// again is the age at which a finished pass of the same rules is repeated:
-	// records come under a rule by being written and by ageing.
+	// again is the interval between passes with unchanged rules. They must be repeated because new
+	// and ageing records come to match the rules.
 	again = 24 * time.Hour
 	// A step is proposed when it holds so much, so that writes of clients do not
 	// wait long behind it.
@@ -67,7 +67,7 @@ type Target struct {
 	NowSec  func() uint32
 }
 
-// setPrefix is as much of a stored record as its set can need, and its length.
+// setPrefix is how many bytes of a stored value are read to find the name of its set.
 const setPrefix = record.HeaderLen + 512
 
 // digest identifies the target's rules and drops together. A stored pass with another digest is
@@ -190,7 +190,7 @@ type pass struct {
 	at     []byte // where to read on: at or behind stored.From
 }
 
-// errOvertaken is a step that another leader was quicker with.
+// errOvertaken means that a step had no effect because another leader had advanced the pass.
 var errOvertaken = errors.New("another leader sweeps the shard")
 
 // run goes through the shard from where the stored pass is, and returns when
@@ -239,9 +239,8 @@ func (p *pass) load() error {
 	return err
 }
 
-// page judges the next records and proposes what is to be done. A page on which
-// nothing is to be done costs no entry: whoever goes on from the stored position
-// finds the same.
+// page examines the next page of records and proposes the resulting changes. A page without changes
+// advances only the position in memory; a new leader would merely read it again.
 func (p *pass) page() error {
 	changes, from, err := p.judge()
 	if err != nil {
@@ -305,7 +304,8 @@ func (p *pass) judge() (changes []command.Change, from []byte, err error) {
 	return changes, append(bytes.Clone(page.Key(page.Len()-1)), 0), nil
 }
 
-// step proposes one entry and makes sure that it counted.
+// step proposes changes together with the next state of the pass, conditional on the stored state
+// being p.stored. It reads the state back to learn whether the condition held.
 func (p *pass) step(next command.Pass, changes []command.Change) error {
 	if err := p.ctx.Err(); err != nil {
 		return err

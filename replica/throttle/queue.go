@@ -42,7 +42,8 @@ func newQueue(now func() int64) *queue {
 	return q
 }
 
-// put parks run for wait. false: there is no place.
+// put schedules run after wait, or sooner if g is retired. It returns false, and never calls run,
+// if the queue is full or closed. All functions share one goroutine, so run must not block.
 func (q *queue) put(t *Table, g *gate, wait time.Duration, run func()) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -66,7 +67,8 @@ func (q *queue) notify() {
 	}
 }
 
-// refresh makes what waits for a retired gate due.
+// refresh releases the requests that wait at a retired gate. They all get the same due time and so
+// run in order of arrival.
 func (q *queue) refresh() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -119,7 +121,8 @@ func (q *queue) loop() {
 // maxReady bounds one round, so that new arrivals are looked at in between.
 const maxReady = 256
 
-// due takes what is due and tells when to look again.
+// due removes up to maxReady due items, or all items once the queue is closed, and returns the time
+// until the next one. The caller runs them without the mutex.
 func (q *queue) due() (ready []held, next time.Duration, closed bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

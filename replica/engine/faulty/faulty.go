@@ -87,7 +87,8 @@ func (p *Plan) Calls(op Op) int {
 	return p.calls[op]
 }
 
-// strike counts a call and picks its fault; a copy, since Add's may change.
+// strike counts a call and returns the first fault that applies to it, or the zero Fault. It
+// returns a copy, because the counters of the original change under the mutex.
 func (p *Plan) strike(op Op, dir string) Fault {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -189,6 +190,7 @@ func (f *faulty) Apply(b *engine.Batch) error {
 	return f.do(Apply, func() error { return f.Engine.Apply(b) })
 }
 
+// Ingest has no Op of its own and is subject to the faults for Apply.
 func (f *faulty) Ingest(paths []string) error {
 	return f.do(Apply, func() error { return f.Engine.Ingest(paths) })
 }

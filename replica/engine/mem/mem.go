@@ -128,7 +128,8 @@ func applyTo(t *btree.BTreeG[item], b *engine.Batch) {
 	})
 }
 
-// deleteRange removes what drop chooses; nil to is no bound.
+// deleteRange deletes the items in [from, to) for which drop returns true, and counts them. A nil
+// to is unbounded. Items are collected first, as the tree must not change during iteration.
 func deleteRange(t *btree.BTreeG[item], from, to []byte, drop func(item) bool) (n uint64) {
 	var dead []item
 	t.AscendGreaterOrEqual(item{key: from}, func(it item) bool {
