@@ -35,13 +35,14 @@ func newNode(p *Pool, addr string) *Node {
 // Addr is the server's address, "host:port".
 func (n *Node) Addr() string { return n.addr }
 
-// Conn gives a connection for requests of the same hint; it may still be
-// dialling. An error means that the server is being avoided or the pool closed.
+// Conn returns the connection of the lane that hint selects, so equal hints share a connection. It
+// does not wait for the dial. The error is ErrOpen while the breaker is open, or ErrClosed.
 func (n *Node) Conn(hint uint64) (*Conn, error) {
 	return n.conn(hint, false)
 }
 
-// conn is Conn for callers that may also take the connection that is being tried.
+// conn implements Conn. With try, an open breaker yields its probe connection, if there is one,
+// instead of ErrOpen.
 func (n *Node) conn(hint uint64, try bool) (*Conn, error) {
 	lane := int(hint % uint64(len(n.lanes)))
 	if c := n.lanes[lane].Load(); c != nil && !c.dead.Load() {
@@ -86,7 +87,8 @@ func (n *Node) probeLocked() {
 	}
 }
 
-// proven notes a reply on a fresh connection: the server is well.
+// proven is called for the first reply on a connection, and closes the breaker. A successful probe
+// becomes the connection of its lane if that has none.
 func (n *Node) proven(c *Conn) {
 	n.mu.Lock()
 	wasOpen := n.failures >= n.pool.opts.BreakerFailures
@@ -103,7 +105,9 @@ func (n *Node) proven(c *Conn) {
 	}
 }
 
-// ended notes the end of a connection; weight 0 is not held against the server.
+// ended removes a closed connection and adds weight to the failure count. A new pause starts only
+// when the threshold is first reached or a probe fails, so the other lanes of a dead server do not
+// prolong it.
 func (n *Node) ended(c *Conn, weight int) {
 	n.mu.Lock()
 	n.lanes[c.lane].CompareAndSwap(c, nil)

@@ -8,7 +8,7 @@ import (
 	"github.com/arionkv/arion/internal/mux/wheel"
 )
 
-// maxDelivery is how many replies are taken off the pending requests at once.
+// maxDelivery limits the replies matched per acquisition of the connection's mutex.
 const maxDelivery = 64
 
 // delivery is a reply and who waits for it.
@@ -17,7 +17,9 @@ type delivery struct {
 	reply Reply
 }
 
-// read takes frames off the connection until it ends.
+// read is the connection's receive loop. Replies are matched to requests under the mutex, and their
+// callbacks then run without it, on this goroutine. A reply aliases the read buffer unless it has
+// memory of its own.
 func (c *Conn) read(nc net.Conn) {
 	in := input{buf: make([]byte, readBuffer)}
 	batch := make([]delivery, 0, maxDelivery)
@@ -54,10 +56,9 @@ func (c *Conn) read(nc net.Conn) {
 	}
 }
 
-// match takes whole frames off the input, and the requests they answer off the
-// pending ones; more says that it stopped for another reason than the end of the
-// input. A frame that nobody waits for is dropped. With an error, what was
-// matched before it is still to be delivered.
+// match pairs complete frames with their pending requests and appends them to batch. Replies that
+// nobody waits for are dropped. more reports that it stopped at maxDelivery. Even after an error
+// the returned batch must be delivered, as its requests are no longer pending.
 func (c *Conn) match(in *input, batch []delivery, now wheel.Time) (_ []delivery, more bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -80,8 +81,8 @@ func (c *Conn) match(in *input, batch []delivery, now wheel.Time) (_ []delivery,
 	return batch, true, nil
 }
 
-// flush ends a burst of replies: it sends what their receivers asked for. It gives the
-// number of requests that wait.
+// flush ends a burst of replies by sending the requests that were queued during it. It returns the
+// number of pending requests.
 func (c *Conn) flush() (waiting int) {
 	wake := false
 	c.mu.Lock()
@@ -112,8 +113,8 @@ type input struct {
 	wants int    // length of the frame at start, 0 = not known
 }
 
-// maxLead is how many times the bytes that arrived a large frame gets at once: 1 MB
-// when the usual buffer is full.
+// maxLead is the largest factor by which the buffer of a large frame grows in one step. It bounds
+// the memory allocated ahead of the bytes actually received.
 const maxLead = readBuffer / (4 << 10)
 
 // room gives the free space at the end, making some if there is none.
@@ -143,8 +144,9 @@ func (in *input) room() []byte {
 	return in.buf[in.end:]
 }
 
-// frame takes the next whole frame, nil if it has not arrived entirely. own is its
-// memory if that is not used again here.
+// frame consumes the next complete frame, or returns nil. If the frame fills a dedicated buffer,
+// own is that buffer and the receiver may keep it. Otherwise b is valid until the next call of
+// room.
 func (in *input) frame() (b, own []byte, err error) {
 	have := in.buf[in.start:in.end]
 	n, _, err := frame.ReplySize(frame.ProtoTHFT0, have)

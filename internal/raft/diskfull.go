@@ -24,13 +24,10 @@ const (
 	receivedSuffix = ".receiving"
 )
 
-// snapshotFS lets a process live through a full disk. dragonboat panics when it
-// cannot write a snapshot, be it the few hundred bytes that stand for one of a
-// shard, every snapshot_entries of entries. With this, a snapshot of our own is
-// put off until as many more entries have come, and one that arrives waits.
-//
-// Only files of snapshots are treated so, and no failed sync: what was written
-// before it may be lost.
+// snapshotFS wraps dragonboat's file system so that a full disk does not crash the process.
+// dragonboat panics if it cannot write a snapshot, even the small placeholder that a shard saves
+// every snapshot_entries entries. Here a local snapshot is aborted instead, to be tried at the next
+// interval, and an incoming one waits for space.
 type snapshotFS struct {
 	config.IFS
 	log    *logrus.Entry
@@ -106,7 +103,8 @@ func (f snapshotFile) WriteAt(b []byte, at int64) (n int, err error) {
 	return n, err
 }
 
-// Sync does not repeat what failed.
+// Sync is never retried, because a failed sync may have discarded the written data. On a full disk
+// it aborts a snapshot that is being saved.
 func (f snapshotFile) Sync() error {
 	err := f.File.Sync()
 	if strings.HasSuffix(f.dir, savedSuffix) {

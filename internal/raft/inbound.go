@@ -9,14 +9,15 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 )
 
-// inbound is the one snapshot that a connection carries, in chunks. dragonboat
-// writes them to a file as they say, and panics on a file that it cannot read.
+// inbound tracks the single snapshot that a connection carries. dragonboat writes chunks to a file
+// unchecked and panics if it cannot read the result, so they are validated first.
 type inbound struct {
 	first raftpb.Chunk // without its data
 	next  uint64       // id of the next chunk
 }
 
-// accept returns what is wrong with the next chunk, or nil.
+// accept checks that c is the next chunk of the same snapshot. After an error the connection must
+// be closed.
 func (in *inbound) accept(c *raftpb.Chunk) error {
 	if c.HasFileInfo || c.Witness || c.FileChunkId != c.ChunkId || c.ChunkId != in.next {
 		return unsound("chunk %d of a snapshot where %d is due", c.ChunkId, in.next)
@@ -51,7 +52,8 @@ func soundSnapshot(c *raftpb.Chunk) error {
 	return soundHeader(c.Data[:max(0, len(c.Data)-behind)])
 }
 
-// soundMembers judges the membership of a snapshot for a replica.
+// soundMembers checks that a snapshot's membership includes the receiving replica, has a voter and
+// no witnesses, and contains only valid addresses.
 func soundMembers(m *raftpb.Membership, replicaID uint64) error {
 	_, votes := m.Addresses[replicaID]
 	_, member := m.NonVotings[replicaID]
@@ -88,6 +90,8 @@ const (
 // snapshotName is the name under which dragonboat looks for the file.
 func snapshotName(index uint64) string { return fmt.Sprintf("snapshot-%016X.gbsnap", index) }
 
+// soundHeader checks that a snapshot file starts as those of this program do: the expected version
+// and checksum type, no compression and no client sessions.
 func soundHeader(b []byte) error {
 	if len(b) <= snapshotHeaderLen+snapshotSessionsLen {
 		return unsound("snapshot that begins with %d bytes", len(b))

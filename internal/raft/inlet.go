@@ -23,8 +23,8 @@ const (
 	maxArriving = maxFrame + maxFrame/2
 )
 
-// inlet bounds what the peers of the raft port make this process hold. Only the name of
-// the cluster tells them from strangers.
+// inlet limits the connections and the memory that peers of the raft port can take up. Without TLS,
+// anybody who knows the cluster's name passes for a peer.
 type inlet struct {
 	gate   *admission.Gate
 	budget *admission.Budget
@@ -40,7 +40,7 @@ func (i inlet) intake(c admission.Reader) *admission.Intake {
 	return &admission.Intake{From: c, Budget: i.budget, Step: ioTimeout}
 }
 
-// refuse says why a connection is closed, seldom enough for a storm of them.
+// refuse logs why a connection is closed, rate-limited per kind of error.
 func (i inlet) refuse(log *logrus.Entry, c net.Conn, err error) {
 	log = log.WithError(err).WithFields(logrus.Fields{"peer": c.RemoteAddr().String(), "open": i.gate.Open()})
 	i.quiet.Log(log, logrus.WarnLevel, errorKind(err), "raft connection refused")
@@ -82,8 +82,9 @@ func crowded(body []byte) error {
 	return nil
 }
 
-// eachField calls visit for each value of a field of a protobuf message that has a
-// length. It ends at what is no message; the parser says what is wrong.
+// eachField calls visit for each length-delimited occurrence of a field in a protobuf message,
+// without allocating. It stops silently at malformed input and leaves the error to the real
+// decoder.
 func eachField(b []byte, field uint64, visit func(value []byte)) {
 	const varint, fixed64, bytes, fixed32 = 0, 1, 2, 5
 	for len(b) > 0 {
@@ -119,7 +120,8 @@ func eachField(b []byte, field uint64, visit func(value []byte)) {
 	}
 }
 
-// frames divides a batch into such that fit into a frame each.
+// frames splits a batch into batches of at most fullFrame bytes and maxMessages messages, and sends
+// them in order. A larger message is sent alone.
 func frames(batch raftpb.MessageBatch, send func(raftpb.MessageBatch) error) error {
 	for left := batch.Requests; len(left) > 0; left = left[len(batch.Requests):] {
 		n, size := 1, left[0].SizeUpperLimit()

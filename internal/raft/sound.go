@@ -20,7 +20,8 @@ func unsound(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", errUnsound, fmt.Sprintf(format, args...))
 }
 
-// A Check tells what is wrong with a command, as it was proposed, or nil.
+// Check validates a proposed command, without dragonboat's encoding byte. If it returns an error,
+// the whole message that carries the command is rejected.
 type Check func(cmd []byte) error
 
 // sound returns what is wrong with a message, or nil. check judges the commands.
@@ -75,8 +76,8 @@ const maxIndex = 1 << 62
 // version 0, not compressed, without a session.
 const encodedPlain = 0
 
-// soundEntry accepts what a leader writes when it begins to lead, changes of the
-// members, and proposals. There are no client sessions here.
+// soundEntry accepts the three kinds of entry that occur here: a new leader's empty entry, a
+// membership change, and a proposal without a client session.
 func soundEntry(e *raftpb.Entry, check Check) error {
 	proposed := e.ClientID != client.NotSessionManagedClientID
 	switch {

@@ -194,7 +194,8 @@ func (c *conn) dispatch(n int, paid bool, now int64) closeReason {
 	return ""
 }
 
-// takeFrame moves the frame at the front into memory of its own.
+// takeFrame consumes the first n buffered bytes and returns them in memory that the request owns. A
+// large frame takes over the input buffer; a small one is copied.
 func (c *conn) takeFrame(n int) *frameBuf {
 	c.partialSince = 0
 	if b := c.in.take(n); b != nil {
@@ -226,9 +227,9 @@ func (c *conn) beginBurst() {
 	c.mu.Unlock()
 }
 
-// admit counts one more request in flight, of n bytes, and takes the memory for it.
-// It waits while there are too many or their replies are not read, and flushes what
-// has gathered for too long: the first replies of a burst do not wait for the last.
+// admit counts a request as in flight and charges n bytes for it. It provides backpressure by
+// blocking while hasRoomLocked is false. It also flushes replies that have reached flushBytes or
+// flushAfter, so that the first replies of a long burst do not wait for the last.
 func (c *conn) admit(n, now int64) (paid bool, reason closeReason) {
 	c.mu.Lock()
 	due := c.waitingLocked() >= flushBytes || now-c.burstSince > int64(flushAfter)
@@ -250,9 +251,9 @@ func (c *conn) admit(n, now int64) (paid bool, reason closeReason) {
 	return c.enterLocked(n), ""
 }
 
-// hasRoomLocked says that a request of n bytes may be taken on. A connection that
-// holds its share of the memory waits for its own requests to end and its own replies
-// to be read; what does not fit though it holds nothing is refused later.
+// hasRoomLocked reports whether the connection may start a request of n bytes. A connection that
+// holds memory waits until enough is available. One that holds none has nothing of its own to wait
+// for, so its request proceeds and is answered with ERR_BUSY if it does not fit.
 func (c *conn) hasRoomLocked(n int64) bool {
 	o := &c.srv.opts
 	if c.inFlight >= o.MaxInFlightPerConn || len(c.queue) >= maxQueue || !c.readsLocked() {
@@ -321,9 +322,9 @@ func (c *conn) notifyLocked() {
 	}
 }
 
-// finish ends the connection after its reading goroutine stopped. A peer that
-// merely stopped sending, and a server that closes, still get the replies of
-// requests in flight; a peer that sends rubbish gets those that are ready.
+// finish closes the connection after reading has stopped. How long it waits for replies depends on
+// the reason: up to lingerTimeout if the peer stopped sending, until aborted during a shutdown, and
+// otherwise up to a second for output already being written.
 func (c *conn) finish(reason closeReason) {
 	switch reason {
 	case closePeer:

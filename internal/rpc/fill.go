@@ -6,7 +6,9 @@ import (
 	"time"
 )
 
-// fill reads once. An empty reason means: look at the buffer again.
+// fill performs one read into the input buffer. An empty reason means that the connection goes on,
+// even if nothing was read. A partial frame's timeout restarts only when it has grown by minMove,
+// so a trickle of bytes cannot keep it alive.
 func (c *conn) fill() closeReason {
 	if n := c.in.w - c.in.r; n == 0 {
 		c.partialSince = 0
@@ -66,8 +68,8 @@ func (c *conn) affordRoom() closeReason {
 	return ""
 }
 
-// nextLook is when to look whether the frame at the front still grows, or the
-// connection rests with more memory than it needs. 0 is never.
+// nextLook returns when a blocked read should wake up, to check a partial frame for progress or to
+// release the enlarged buffers of an idle connection. 0 means never.
 func (c *conn) nextLook() int64 {
 	large := c.lent.Load() > 0
 	switch {
@@ -81,9 +83,9 @@ func (c *conn) nextLook() int64 {
 	return 0
 }
 
-// armDeadline sets a read deadline for a half frame, or for a rest. It stays set when
-// there is more to read, and readFailed sorts out what it meant: two system-wide timer
-// operations for each read of a busy connection would show.
+// armDeadline sets the read deadline from nextLook unless one is set already. Updating the timer
+// for every read would be noticeable on a busy connection, so stale deadlines are allowed to fire,
+// and readFailed decides what they mean.
 func (c *conn) armDeadline() {
 	if c.armed {
 		return

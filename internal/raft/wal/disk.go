@@ -9,8 +9,8 @@ import (
 	"github.com/arionkv/arion/internal/durable"
 )
 
-// disk is a directory. Names made, changed or removed are durable after SyncDir,
-// content is after file.Sync.
+// disk abstracts the log's directory, so that tests can simulate crashes. Creating, renaming or
+// removing a file is durable only after SyncDir, and its content only after file.Sync.
 type disk interface {
 	Create(name string) (file, error) // an existing one is emptied
 	Open(name string) (file, error)
@@ -19,7 +19,7 @@ type disk interface {
 	List() ([]string, error)
 	SyncDir() error
 	ReadFile(name string) ([]byte, error)
-	// ReplaceFile leaves the old content or the new, and durably the new.
+	// ReplaceFile replaces a file atomically. The new content is durable once it returns nil.
 	ReplaceFile(name string, content []byte) error
 }
 
@@ -89,15 +89,15 @@ func (f osFile) Size() (int64, error) {
 	return st.Size(), nil
 }
 
-// Sync makes the content durable, but not times nobody asks for. The length of a
-// segment never changes once it is in use.
+// Sync makes the content durable, but not necessarily the timestamps. A segment's length never
+// changes once it is in use.
 func (f osFile) Sync() error { return syncData(f.File) }
 
 // Reserve implements file.
 func (f osFile) Reserve(size int64) error { return reserve(f.File, size) }
 
-// fill writes zeros to [from, to) and syncs, each MB for itself: 64 MB at once held up
-// the syncs of the log, and everybody's writes with them, for 50 to 300 ms.
+// fill zeroes [from, to), syncing after every megabyte. Syncing 64 MB at once stalled the log's own
+// syncs, and thus all writes, for 50 to 300 ms.
 func fill(f file, from, to int64) error {
 	zeros := make([]byte, min(to-from, 1<<20))
 	for from < to {

@@ -74,7 +74,8 @@ func endRecord(buf []byte, start int, segment, pos, synced uint64) {
 	binary.LittleEndian.PutUint32(rec[32:], recordSum(rec))
 }
 
-// recordSum is the crc of a record whose lengths are right.
+// recordSum computes a record's checksum over its header and the item headers. Payloads are covered
+// indirectly, by the checksums in those. The item lengths must already have been validated.
 func recordSum(rec []byte) uint32 {
 	sum := crc32.Update(0, castagnoli, rec[:32])
 	for off := recordLen; off < len(rec); {
@@ -192,8 +193,9 @@ func eachItem(rec []byte, f func(item) error) error {
 	return nil
 }
 
-// eachEntry decodes the entries of a payload. The sum was right, so an error is a
-// bug in what was written; the parser of the library may panic on such bytes.
+// eachEntry decodes the entries of a payload until f returns false. raw is an entry's encoding with
+// its length prefix. The payload has passed its checksum, so an error means that it was written
+// wrongly. A panic of dragonboat's decoder is returned as an error.
 func eachEntry(payload []byte, f func(e *pb.Entry, raw []byte) bool) (err error) {
 	defer func() {
 		if r := recover(); r != nil {

@@ -12,11 +12,9 @@ const (
 	// maxSpares is how many freed segments are kept for reuse.
 	maxSpares   = 2
 	sparePrefix = "spare-"
-	// bulkyWrite is what the writes to the log must bring on average for it to be
-	// bulky: a segment is then reserved and not filled with zeros. Filling makes syncs
-	// of small writes faster, since they need not record in the file system what is in
-	// use; with large ones that does not show, and the zeros take as much of the disk
-	// as the log.
+	// bulkyWrite is the mean write size from which new segments are only reserved and not zeroed.
+	// Zeroing speeds up the syncs of small writes, which then need no file system metadata update.
+	// With large writes that gain is negligible, and zeroing doubles the bytes written.
 	bulkyWrite = 256 << 10
 )
 
@@ -71,8 +69,8 @@ func (s *Store) makeSegment(seq uint64, size int64) (*segment, error) {
 	return &segment{file: f, seq: seq, size: size}, nil
 }
 
-// provide gives a new segment its space. It is reserved first: zeros would fill the
-// disk to the last byte, for everybody, before they show that there is too little.
+// provide allocates the space of a new segment. Reserving comes first because it fails early,
+// whereas writing zeros would fill the disk completely before finding it too small.
 func (s *Store) provide(f file, size int64) error {
 	err := f.Reserve(size)
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
@@ -100,7 +98,8 @@ func (s *Store) openSized(name string, size int64) (file, error) {
 	return nil, errors.Join(closeFile(f, err), s.disk.Remove(name), fs.ErrNotExist)
 }
 
-// recycle renames a segment that is not listed any more to a spare, or removes it.
+// recycle disposes of a segment that the manifest no longer lists. Up to maxSpares full-size
+// segments are kept for reuse, and others are deleted.
 func (s *Store) recycle(g *segment) error {
 	names, err := s.disk.List()
 	if err != nil {
