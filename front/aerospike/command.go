@@ -46,7 +46,7 @@ type command struct {
 	answer []byte // one message
 }
 
-// maxIdleAnswer bounds what a command keeps for the next one.
+// maxIdleAnswer is the largest answer buffer that a pooled command retains.
 const maxIdleAnswer = 16 << 10
 
 func (f *Front) newCommand(s *session) *command {
@@ -240,11 +240,12 @@ func refuseOvertaken(commands []*command) {
 	}
 }
 
-// reachedRecord are the results of such a write. A delete that found nothing has had its turn, too.
+// reachedRecord lists the results after which refuseOvertaken assumes that a write was executed.
+// NotFound counts, since a delete that found nothing must not be overtaken either.
 var reachedRecord = []uint8{aerospike.OK, aerospike.NotFound, aerospike.Timeout}
 
-// enter lets commands through the gate. Reads of several records go together, which costs the
-// engine less.
+// enter submits the unanswered commands to the local gate; the caller must then wait on s.running.
+// Plain reads share a gate.Burst, and function calls are diverted to enterCalls.
 func (s *session) enter(commands []*command, now time.Time) {
 	if slices.ContainsFunc(commands, func(c *command) bool { return c.calls }) {
 		commands = s.enterCalls(commands, now)

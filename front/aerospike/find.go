@@ -28,7 +28,8 @@ type find struct {
 	value   []byte // of the record at hand
 }
 
-// readIndex reads what a query says of an index.
+// readIndex parses the query's index condition, selects the index and prepares f.search. Exactly
+// one range is supported.
 func (f *find) readIndex(m *aerospike.Message) (code uint8) {
 	r := cursor.New(m.Fields.Get(aerospike.FieldIndexRange), aerospike.ErrMessage)
 	// Number of ranges u8, name of the bin n u8 +, type u8, begin and end with their lengths u32.
@@ -68,7 +69,8 @@ func chooseIndex(all []setting.Index, name string, wanted bins.Index) *setting.I
 	return nil
 }
 
-// readCursors reads which partitions are wanted, and from where on.
+// readCursors parses the requested partitions. Those listed by number start at the beginning. Those
+// listed by digest resume after that record, and each needs a matching index value.
 func (f *find) readCursors(fields aerospike.Fields) uint8 {
 	for p := fields.Get(aerospike.FieldPartitions); len(p) > 0; p = p[2:] {
 		f.cursors.set(uint16(slotsOf(int(binary.LittleEndian.Uint16(p))%aerospike.Partitions).From), nil)
@@ -144,7 +146,8 @@ func (f *find) Query(key.Slots) (kv.Query, error) {
 	return &f.from, nil
 }
 
-// wanted leaves out partitions that are not asked for, and what the client has already.
+// wanted filters index entries before their records are read. It rejects partitions that were not
+// requested, and entries at or before their partition's cursor.
 func (f *find) wanted(value, stored []byte) bool {
 	after, ok := f.cursors.get(binary.BigEndian.Uint16(stored))
 	if !ok || len(after) == 0 {
@@ -165,7 +168,8 @@ func (f *find) matches(value, stored []byte, rec *kv.Record) bool {
 	return f.wants(stored, rec)
 }
 
-// AppendRecord implements kv.Encoder: the client comes back with the value when it goes on.
+// AppendRecord implements kv.Encoder. Each record carries its index value, which the client needs
+// along with the digest to resume the query.
 func (f *find) AppendRecord(dst, digest []byte, rec *kv.Record) []byte {
 	f.resume = binary.LittleEndian.AppendUint64(f.resume[:0], binary.BigEndian.Uint64(f.value)^1<<63)
 	return f.query.AppendRecord(dst, digest, rec)
@@ -201,7 +205,7 @@ func (f *find) rest() []byte {
 	return f.narrowed(aerospike.Info4Forwarded, partitions, digests, values)
 }
 
-// passed notes a record that another server has sent.
+// passed advances a partition's cursor past a relayed record, so that a retry does not repeat it.
 func (f *find) passed(stored []byte, m *aerospike.Message) {
 	if v := m.Fields.Get(aerospike.FieldResumeValues); len(v) == 8 {
 		f.resumeAfter(stored, v)

@@ -42,7 +42,7 @@ func (f *functions) init() {
 
 type semaphore chan struct{}
 
-// acquire is false once the time has passed.
+// acquire takes a token and reports whether it got one before the deadline.
 func (s semaphore) acquire(until time.Time) bool {
 	wait := time.Until(until)
 	if wait <= 0 { // else select would choose at random
@@ -80,7 +80,8 @@ func (c *command) callForm() uint8 {
 }
 
 const (
-	// callsAtOnce of one batch are under way together: enough to share syncs, and others get their turn.
+	// callsAtOnce limits the concurrent function calls of one batch. It lets their writes share log
+	// syncs without using up functions.calls.
 	callsAtOnce = 32
 	// callsTimeout is when the rest of a batch of slow functions is refused.
 	callsTimeout = 30 * time.Second
@@ -88,8 +89,9 @@ const (
 	maxCallBytes = 2 * bins.MaxBytes
 )
 
-// enterCalls starts the commands that apply functions, and returns the others. Commands on the same
-// record as one of them keep their order.
+// enterCalls starts the function calls among commands, and returns the commands that the caller
+// still has to submit. All commands on a record that has a call, plain ones included, are put in
+// one queue and run in request order.
 func (s *session) enterCalls(commands []*command, now time.Time) (others []*command) {
 	byRecord := map[string][]*command{}
 	for _, c := range commands {
@@ -212,7 +214,8 @@ func (s *session) tryCall(c *command, until time.Time) {
 	}
 }
 
-// step carries out a plain request on the record of c, with the fields of c, which gets its answer.
+// step executes the plain read or write m on c's record and copies its answer or refusal to c.
+// adjust sets options on the parsed command that the wire format cannot express.
 func (s *session) step(c *command, m aerospike.Message, adjust func(*command)) {
 	plain := s.front.newCommand(s)
 	defer s.front.release(plain)
@@ -227,7 +230,8 @@ func (s *session) step(c *command, m aerospike.Message, adjust func(*command)) {
 	c.answer, c.refusal = append(c.answer[:0], plain.answer...), plain.refusal
 }
 
-// interpret runs the function on a record, which has no value if there is none.
+// interpret runs c's function on rec, whose Value is empty if the record does not exist. It stores
+// nothing. The error is kv.ErrBusy if no interpreter becomes free in time.
 func (s *session) interpret(c *command, rec *kv.Record, until time.Time) (udf.Outcome, error) {
 	if !s.front.functions.interpreters.acquire(until) {
 		return udf.Outcome{}, kv.ErrBusy
@@ -255,7 +259,8 @@ func (s *session) interpret(c *command, rec *kv.Record, until time.Time) (udf.Ou
 	return out, err
 }
 
-// secondsLeft is the time to an expiry as answers have it; 0 = never.
+// secondsLeft converts an expiry in the protocol's epoch to a TTL. Since 0 means never, a record
+// that expires gets at least 1.
 func secondsLeft(expiry uint32, now time.Time) uint32 {
 	if expiry == 0 {
 		return 0
@@ -263,7 +268,7 @@ func secondsLeft(expiry uint32, now time.Time) uint32 {
 	return uint32(max(int64(expiry)+aerospike.ExpiryEpochUnix-now.Unix(), 1))
 }
 
-// writeOf is the request that stores what a function has changed.
+// writeOf builds the write that stores a function's changes. If no bin changed, it is a touch.
 func writeOf(call *aerospike.Message, out *udf.Outcome) aerospike.Message {
 	m := aerospike.Message{Info2: call.Info2 &^ (aerospike.Info2Delete | aerospike.Info2RespondAllOps), Info4: call.Info4, Generation: call.Generation, TTL: call.TTL}
 	if out.TTL != nil {

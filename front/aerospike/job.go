@@ -78,7 +78,9 @@ func (s *session) background(m *aerospike.Message) uint8 {
 	return s.front.jobs.begin(j)
 }
 
-// check refuses a job that would fail for every record.
+// check rejects a job that would fail for every record, by checking the caller's rights and parsing
+// its write for a dummy digest. The function and the index must exist, too; the index is checked
+// only if this node holds part of the table.
 func (j *job) check() uint8 {
 	f := j.worker.front
 	if err := j.worker.allows(auth.Read|auth.Write, j.request.Fields); err != nil {
@@ -153,6 +155,8 @@ func (j *job) take(records []aerospike.Message) error {
 	return nil
 }
 
+// firstVisit records a digest and reports whether it is new. It is always true in a scan, which
+// meets no record twice.
 func (j *job) firstVisit(digest [aerospike.DigestLen]byte) bool {
 	_, again := j.seen[digest]
 	if j.seen != nil {

@@ -67,6 +67,7 @@ func (a *jobs) begin(j *job) uint8 {
 	return aerospike.OK
 }
 
+// end records a job's result and frees its memory. The marker of a failed job stays on disk.
 func (a *jobs) end(j *job, err error) {
 	if err == nil || j.aborted.Load() {
 		_ = os.Remove(a.markOf(j.id.query)) // one that stays errs on the safe side
@@ -86,7 +87,8 @@ func (a *jobs) list() []*job {
 	return slices.Clone(a.all)
 }
 
-// find returns a job, or nil and whether it was lost before it had ended well.
+// find returns the job with that id. If there is none in memory, lost reports that its marker still
+// exists, so it did not complete.
 func (a *jobs) find(id uint64) (j *job, lost bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -114,11 +116,13 @@ func (a *jobs) marked(id uint64) bool {
 	return err == nil
 }
 
+// mark durably creates a job's marker. The parent directory is synced too, because a.dir may be
+// new.
 func (a *jobs) mark(id uint64) error {
 	return errors.Join(os.MkdirAll(a.dir, 0o700), os.WriteFile(a.markOf(id), nil, 0o600), durable.SyncDir(a.dir), durable.SyncDir(filepath.Dir(a.dir)))
 }
 
-// removeOldMarks is for the start of the server. What it fails to remove does no harm.
+// removeOldMarks deletes markers older than markLife at startup. Errors are ignored.
 func (a *jobs) removeOldMarks() {
 	marks, _ := os.ReadDir(a.dir)
 	for _, m := range marks {

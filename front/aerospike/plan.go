@@ -62,7 +62,7 @@ func (p plan) partitionsOf(node int64) []byte {
 	return nil
 }
 
-// plans are the last ones that this node has heard of, as JSON.
+// plans remembers the most recent plans, in memory only. They are kept and compared as JSON text.
 type plans struct {
 	mu    sync.Mutex
 	texts map[planID]string
@@ -75,13 +75,14 @@ type planID struct {
 }
 
 const (
-	// maxPlans are remembered: those of far more than the moment in which a client asks all nodes.
+	// maxPlans bounds the remembered plans. The oldest is evicted first.
 	maxPlans = 4096
 	// maxPlanBytes is enough for a thousand shards.
 	maxPlanBytes = 64 << 10
 )
 
-// keep returns the plan of an id, which is the one offered if there was none. An empty offer only asks.
+// keep stores offered unless the id already has a plan, and returns the plan in force. An empty
+// offer is a pure lookup.
 func (p *plans) keep(id planID, offered string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -150,8 +151,9 @@ func (s *session) tellLed(v *view, q *question) string {
 	return asJSON(own)
 }
 
-// propose returns the plan if all its nodes have it. If one has another, that one is kept here for the
-// next try, unless this node is bound already.
+// propose offers a plan to its nodes in order and returns it if all accept, or else nil. If a node
+// already has a different plan, this node adopts that one for the next attempt, unless it has
+// accepted one itself.
 func (s *session) propose(id planID, text string) (p plan) {
 	if json.Unmarshal([]byte(text), &p) != nil || !p.complete() {
 		return nil
@@ -186,6 +188,8 @@ func (f *Front) askNode(node int64, command string) (answer string, ok bool) {
 	return "", false
 }
 
+// takePlan answers offerPlan with the plan in force. The strings are cloned so that the stored plan
+// does not retain the whole command.
 func (s *session) takePlan(_ *view, q *question) string {
 	id, ok := q.id()
 	if !ok || !nameable(q.namespace()) || len(q.keys["plan"]) > maxPlanBytes {

@@ -15,9 +15,10 @@ import (
 )
 
 const (
-	// dialTimeout is short: a server that is there answers at once, and another may lead soon.
+	// dialTimeout is short because a live server accepts at once, and a dead leader may soon be
+	// replaced.
 	dialTimeout = 500 * time.Millisecond
-	// maxIdleLinks are kept to each server. More at once are made when needed.
+	// maxIdleLinks limits the idle connections per server. Connections in use are not limited.
 	maxIdleLinks = 128
 	// maxIdleTime is how long a connection to another server is kept for nothing.
 	maxIdleTime = 10 * time.Second
@@ -116,7 +117,8 @@ func (l *link) next(afford func(bytes int) bool) (aerospike.Type, []byte, error)
 	return kind, body, err
 }
 
-// keep gives the connection back once its answer is read.
+// keep returns the connection to the pool. It is closed instead if the request's context has ended,
+// or the pool is full or closed.
 func (l *link) keep() {
 	r := l.relay
 	l.since = time.Now()
@@ -129,7 +131,8 @@ func (l *link) keep() {
 	_ = l.nc.Close()
 }
 
-// drop closes the connection, and those to the same server that nobody uses: it may have gone.
+// drop closes the connection. The server may have died, so all idle connections to it are closed as
+// well.
 func (l *link) drop() {
 	l.detach()
 	_ = l.nc.Close()
@@ -154,8 +157,8 @@ func (r *relay) close() {
 	clear(r.idle)
 }
 
-// hello makes a connection over which the server has answered, for whoever wants to know when it
-// ends. Reads on it end after watchIdle at the latest.
+// hello opens an unpooled connection for watches and verifies it with an info command. Its deadline
+// is left at watchIdle. The caller closes l.nc directly and must not call keep or drop.
 func (r *relay) hello(address string) (*link, error) {
 	l, err := r.dial(address)
 	if err != nil {
@@ -177,7 +180,7 @@ func (r *relay) hello(address string) (*link, error) {
 	return l, nil
 }
 
-// asked is the frame of a command in text.
+// asked encodes an info command as a frame.
 func asked(command string) []byte {
 	frame := append(aerospike.AppendFrameHeader(nil, aerospike.TypeInfo), command+"\n"...)
 	aerospike.EndFrame(frame, 0)
@@ -199,5 +202,5 @@ func (r *relay) ask(address, command string, until time.Time) (string, error) {
 	return strings.TrimPrefix(strings.TrimSuffix(string(body), "\n"), command+"\t"), nil
 }
 
-// maxAnswer is more than a server says of all its shards.
+// maxAnswer limits the size of another server's answer to an info command.
 const maxAnswer = 1 << 20

@@ -100,8 +100,8 @@ func (s *session) Run() {
 	}
 }
 
-// survive is deferred by each goroutine of a session: one request must not end a process that serves
-// others.
+// survive recovers and logs a panic, so that one request cannot crash the server. Each goroutine of
+// a session must defer it directly.
 func (s *session) survive() {
 	if v := recover(); v != nil {
 		log := s.log().WithFields(logrus.Fields{"panic": fmt.Sprint(v), "stack": string(debug.Stack())})
@@ -275,7 +275,7 @@ func (s *session) endFrame(begin int) {
 	}
 }
 
-// flush sends what is in out.
+// flush sends s.out and releases the memory charged for it, even if sending fails.
 func (s *session) flush() error {
 	err := s.send(s.out)
 	if s.out = s.out[:0]; cap(s.out) > maxIdleOut {
@@ -285,6 +285,8 @@ func (s *session) flush() error {
 	return err
 }
 
+// send writes frames to the connection, or to the sink. The write deadline is renewed only when
+// half of it has passed, so a write gets between half and all of moveTimeout.
 func (s *session) send(frames []byte) error {
 	if s.sink != nil {
 		return s.sink(frames)
@@ -305,7 +307,7 @@ func (s *session) send(frames []byte) error {
 	return err
 }
 
-// settle gives back what the answer in the making has taken of the budget.
+// settle returns the memory reserved by afford to the budget, except for what hold has taken over.
 func (s *session) settle() {
 	if owed := s.owed.Swap(0); owed > 0 {
 		s.front.budget.Add(-owed)

@@ -21,7 +21,7 @@ import (
 // They answer with the slots for which it is done.
 const truncateHere = "arion-truncate"
 
-// truncateTimeout bounds a truncation: an election and a little.
+// truncateTimeout bounds a truncation. It leaves time for one leader election.
 const truncateTimeout = 3 * time.Second
 
 // truncate makes the records of a set, or of a namespace, vanish. Each leader of a shard
@@ -60,8 +60,8 @@ func (s *session) truncate(_ *view, q *question) string {
 	return infoError(aerospike.Timeout, "not all partitions have a leader, try again")
 }
 
-// askPeers sends a command in text to the other servers and gives the answers, and whether they
-// are those of all.
+// askPeers sends an info command to the other live servers concurrently. It returns the answers
+// that arrived, and whether every server answered.
 func (s *session) askPeers(command string, until time.Time) (out []string, all bool) {
 	peers := s.front.view().peers
 	answers, errs := make([]string, len(peers)), make([]error, len(peers))
@@ -97,7 +97,8 @@ func beforeMS(lut string, now time.Time) (uint64, error) {
 // nowhere is the answer of a server that has nothing of a namespace.
 const nowhere = "nowhere"
 
-// truncateHere does it for another server, which has looked at the rights of who wants it.
+// truncateHere truncates the locally led shards on behalf of another server, which has checked the
+// client's rights.
 func (s *session) truncateHere(_ *view, q *question) string {
 	if s.front.table([]byte(q.namespace())) == 0 {
 		return nowhere
@@ -140,9 +141,10 @@ func (s *session) truncateShards(namespace, set string, before uint64) string {
 	return strings.Join(slots, ",")
 }
 
-// covered gathers the slots that are done.
+// covered is the set of slots that have been truncated.
 type covered [key.SlotCount]bool
 
+// add marks the ranges in an answer of the form "FROM-TO,FROM-TO". Any other text is ignored.
 func (c *covered) add(answer string) {
 	for _, text := range strings.Split(answer, ",") {
 		var s key.Slots

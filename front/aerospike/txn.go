@@ -121,7 +121,8 @@ func readMonitorOps(step *kv.TxnStep, m *aerospike.Message) uint8 {
 	return code
 }
 
-// written notes what the client has to learn from a step.
+// written saves what the reply must tell the client: the record version that the step saw and, for
+// a monitor, the transaction's deadline.
 func (t *txnPart) written(out *kv.Outcome) {
 	t.told.Version = out.Seen
 	if t.step.Do.OnMonitor() && out.Operated.Code == aerospike.OK {

@@ -101,7 +101,8 @@ func (w *watches) run(address string, one *watch) {
 	}
 }
 
-// note keeps what a try has shown, and says whether to go on.
+// note records the result of a probe, with l nil for a failure, and wakes those waiting for it. It
+// returns false if the watch should end.
 func (w *watches) note(address string, one *watch, l *link) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

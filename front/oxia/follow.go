@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// followPause is how often a stream asks the leader while nothing is written: this
-	// server may be cut off from the others.
+	// followPause is how often a stream checks with the leader even though nothing is applied
+	// locally, in case this server is cut off.
 	followPause = time.Second
-	// distantPause is the same where there is no replica that tells of writes.
+	// distantPause is the polling interval when there is no local replica to signal writes.
 	distantPause = 20 * time.Millisecond
 	// maxWaiting streams of a server wait at the leader, which knows of a commit some 20 ms before
 	// its followers. Further ones read the replica here, and leave the connections to requests.
@@ -65,8 +65,9 @@ func (r *reader) follow(look func() error) error {
 	}
 }
 
-// GetNotifications sends what becomes of records: one message for each write request, in
-// their order. Positions are those of the log's result and the same on every replica.
+// GetNotifications streams one batch of change notifications per write request, in order. Offsets
+// are assigned when the log is applied and are equal on all replicas, so a client can resume at any
+// server. Without a start offset the stream begins at the current position.
 func (s *service) GetNotifications(q *wire.NotificationsRequest, stream grpc.ServerStreamingServer[wire.NotificationBatch]) error {
 	r, err := s.reader(stream.Context(), &q.Shard)
 	if err != nil {
@@ -124,7 +125,8 @@ func (r *reader) changes(after uint64, send func(*wire.NotificationBatch) error)
 	})
 }
 
-// position is that of the last change.
+// position returns the offset of the partition's latest notification batch, or 0 if it was never
+// written.
 func (r *reader) position() (last uint64, err error) {
 	c := r.newCall(r.ctx, r.shard, load.Get)
 	defer r.free(c)

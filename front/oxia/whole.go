@@ -19,9 +19,9 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// Python's client looks for a key in another shard than the clients for Go, Java and Node do.
-// So it is shown a namespace of several shards as one, whose number has wholePartition in it,
-// and the server looks for the keys.
+// wholePartition is the partition number of a virtual shard that stands for an entire namespace.
+// The Python client routes keys differently from the Go, Java and Node clients, so it would not
+// find their records. It is therefore shown this one shard, and the server does the routing.
 const wholePartition = 1<<16 - 1
 
 func (s shardID) whole() bool { return s.valid() && s.partition() == wholePartition }
@@ -138,7 +138,8 @@ func (r *reader) nearer(a, b *wire.GetResponse) int {
 	return cmp.Or(bytes.Compare(ordered(a.GetSecondaryIndexKey()), ordered(b.GetSecondaryIndexKey())), bytes.Compare(ordered(a.GetKey()), ordered(b.GetKey())))
 }
 
-// createWhole opens a session of one number in every shard.
+// createWhole opens a session with the same id in every partition. After a partial failure, the
+// sessions already opened are left to time out.
 func (s *service) createWhole(ctx context.Context, q *wire.CreateSessionRequest) (*wire.CreateSessionResponse, error) {
 	id := s.gate.SessionID(callerOf(ctx))
 	return &wire.CreateSessionResponse{SessionId: id}, s.everywhere(ctx, shardID(q.Shard), func(shard int64) error {
@@ -147,8 +148,9 @@ func (s *service) createWhole(ctx context.Context, q *wire.CreateSessionRequest)
 	})
 }
 
-// everywhere does something in each shard and gives the first error. It does so side by side: a
-// shard without a leader must not hold up the heartbeats for the others.
+// everywhere calls do for every partition of a namespace, waits for all calls and returns the first
+// error. They run concurrently, so that a partition without a leader does not delay the heartbeats
+// of the others.
 func (s *service) everywhere(ctx context.Context, whole shardID, do func(shard int64) error) error {
 	p, err := s.parts(ctx, whole)
 	var group errgroup.Group
@@ -162,11 +164,11 @@ func (s *service) everywhere(ctx context.Context, whole shardID, do func(shard i
 const (
 	// maxFanOut bounds the shards that one request works on at once.
 	maxFanOut = 64
-	// wholeStep is how many positions of changes there are in a millisecond. Positions of all
-	// shards together are times, since each shard counts by itself.
+	// wholeStep is the number of offsets per millisecond in a merged notification stream. Each
+	// partition counts its own positions, so the merged stream uses time instead.
 	wholeStep = 1 << 10
-	// overlap is by how much clocks may differ: so much is told again to a client that comes
-	// back, rather than left out.
+	// overlap is the allowance for clock skew. A resumed stream starts this much earlier, repeating
+	// notifications rather than losing them.
 	overlap = time.Second
 )
 
@@ -187,7 +189,8 @@ func (w *watermark) next() int64 {
 	return w.offset
 }
 
-// notifyWhole sends what becomes of records in all shards.
+// notifyWhole merges the notifications of all partitions into one stream. Order is preserved only
+// within a partition, and a client that resumes may see notifications twice.
 func (s *service) notifyWhole(q *wire.NotificationsRequest, stream grpc.ServerStreamingServer[wire.NotificationBatch]) error {
 	group, ctx := errgroup.WithContext(stream.Context())
 	p, err := s.parts(ctx, shardID(q.Shard))
@@ -239,7 +242,8 @@ func (p parts) positions(offset *int64) (after []uint64, err error) {
 	return after, err
 }
 
-// positionAt is that of the last change which is surely older than a time.
+// positionAt returns the position of the last batch written more than overlap before unixMS, or 0
+// if none is stored.
 func (r *reader) positionAt(unixMS uint64) (position uint64, err error) {
 	q := kv.Range{Span: r.rows(key.RowChange), Reverse: true, Want: kv.Want{MaxRows: messageRecords}}
 	for more := unixMS > 0; more && position == 0; {

@@ -65,7 +65,8 @@ func (c *recordRequest) origin() Origin {
 	return Origin{TableID: c.AppID, PartitionIndex: c.PartitionIndex, Server: c.records.server}
 }
 
-// invalid marks arguments that do not decode.
+// invalid wraps a decoding error in kv.ErrInvalid. nil and errors that already have a kv class pass
+// through.
 func invalid(err error) error {
 	if err == nil || kv.Class(err) != nil {
 		return err
