@@ -76,7 +76,8 @@ func (s *session) route(commands []*command) (byLeader map[string][]*command, un
 	return byLeader, unknown
 }
 
-// refund gives back what route has charged for commands that got no answer: each attempt is charged.
+// refund returns the quota that route charged for commands that remain unanswered, since the next
+// attempt charges them again.
 func (s *session) refund(routed []*command) {
 	for _, c := range routed {
 		if len(c.answer) == 0 {
@@ -131,7 +132,9 @@ func (f *Front) deposed(address string, commands []*command) func() bool {
 	}
 }
 
-// forwardBatch sends one batch and takes the answers.
+// forwardBatch sends commands to another server and stores its answers in them. If sending fails,
+// all can be retried. If receiving fails, only reads can: unanswered writes may have been applied,
+// and get Timeout.
 func (s *session) forwardBatch(ctx context.Context, address string, commands []*command, filter []byte, until time.Time) {
 	l, err := s.front.relay.send(ctx, address, batchOf(commands, filter, until), until)
 	if err != nil {
@@ -198,5 +201,6 @@ func batchOf(commands []*command, filter []byte, until time.Time) []byte {
 	return m.Frame()
 }
 
-// millisecondsTo is a timeout as requests have it, where 0 has another meaning.
+// millisecondsTo converts a deadline to a request timeout. The minimum is 1, because 0 selects the
+// server's default.
 func millisecondsTo(t time.Time) uint32 { return uint32(max(time.Until(t).Milliseconds(), 1)) }

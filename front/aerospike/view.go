@@ -99,7 +99,8 @@ func (s *session) view() view {
 	return v
 }
 
-// nameable says that clients can read the map with a table of that name in it.
+// nameable reports whether a table can be shown as a namespace. A name that is too long or contains
+// a separator of the info protocol would make the partition map unreadable to clients.
 func nameable(name string) bool { return len(name) < 32 && !strings.ContainsAny(name, ":;,\t\n") }
 
 // replicas tells which partitions of each namespace this node leads, and of which it has a copy.
@@ -116,7 +117,8 @@ func (v *view) replicas() string {
 	return strings.Join(texts, ";")
 }
 
-// bitmap has a bit for each partition that lies in some slots, the first one highest.
+// bitmap sets the bit of each partition whose first slot lies in one of the ranges. Partition 0 is
+// the most significant bit of the first byte.
 func bitmap(led []key.Slots) []byte {
 	b := make([]byte, aerospike.Partitions/8)
 	for _, s := range led {

@@ -28,8 +28,9 @@ const (
 	hesitation = 20 * time.Millisecond
 )
 
-// GetShardAssignments tells where the shards are, at once and after each change. It says
-// nothing twice: Python's client stops listening after the second message.
+// GetShardAssignments streams the servers of a namespace's shards, initially and after each change.
+// Nothing is sent while a partition has no leader. An unchanged assignment is never repeated,
+// because the Python client stops listening after its second message.
 func (s *service) GetShardAssignments(q *wire.ShardAssignmentsRequest, stream grpc.ServerStreamingServer[wire.ShardAssignments]) error {
 	name, ctx := cmp.Or(q.Namespace, defaultNamespace), stream.Context()
 	if err := s.gate.Knows(callerOf(ctx), name); err != nil {

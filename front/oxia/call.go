@@ -14,8 +14,9 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// shardID names a partition among those of all tables. It is never 0, since tables count
-// from 1, and fits in a number of JavaScript.
+// shardID is what Oxia calls a shard: the table id shifted left by 16 bits, plus the partition
+// index. It is never 0, since table ids start at 1, and is exactly representable as a JavaScript
+// number.
 type shardID int64
 
 func shardOf(table, partition int32) shardID { return shardID(table)<<16 | shardID(partition) }
@@ -23,7 +24,8 @@ func shardOf(table, partition int32) shardID { return shardID(table)<<16 | shard
 func (s shardID) table() int32     { return int32(s >> 16) }
 func (s shardID) partition() int32 { return int32(uint16(s)) }
 
-// slot is the first one of the partition, however many there are.
+// slot returns the first slot of the partition. That is the index with its bits reversed, which
+// does not depend on the partition count.
 func (s shardID) slot() uint16 { return bits.Reverse16(uint16(s)) }
 
 // valid reports that there can be such a shard.
@@ -161,7 +163,8 @@ func (s *service) namespaceFor(ctx context.Context, shard shardID) (namespace, e
 	return n, err
 }
 
-// runHere carries the request out if this server can.
+// runHere makes one attempt on the local gate and waits for it. On success it updates the session
+// deadlines.
 func (s *service) runHere(c *shardRequest) error {
 	c.enter()
 	if <-c.done; c.err == nil {
@@ -283,8 +286,8 @@ func (c *shardRequest) Afford(int) bool { return true }
 // Queue implements gate.Connection.
 func (c *shardRequest) Queue(task func()) { go task() }
 
-// collect is a kv.Encoder that hands records over and writes nothing. What it is called
-// with is valid during the call.
+// collect adapts a callback to kv.Encoder, without encoding anything. Its arguments are valid only
+// during the call.
 type collect func(k []byte, r *kv.Record)
 
 // AppendRecord implements kv.Encoder.

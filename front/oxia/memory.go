@@ -157,7 +157,8 @@ func (a *account) balance() (held int64, moved time.Time, closed bool) {
 	return a.held, a.moved, a.closed
 }
 
-// fits reports whether the connection may take n more bytes now.
+// fits reports whether the connection may take n more bytes, without reserving them. If not, it
+// also triggers the search for stalled connections.
 func (a *account) fits(n int) bool {
 	held, _, closed := a.balance()
 	if !closed && a.of.bytes.Fits(held, int64(n), true) {
@@ -171,7 +172,8 @@ func (a *account) fits(n int) bool {
 // room for two requests of the maximum size.
 func (m *memory) overrun() bool { return m.bytes.Used() > 2*max(m.limit, 2*setting.LargestValue) }
 
-// shed cuts off the connections that hold most.
+// shed closes the connections that hold the most memory, largest first, until usage is within the
+// hard limit.
 func (m *memory) shed() {
 	m.mu.Lock()
 	defer m.mu.Unlock()

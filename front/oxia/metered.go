@@ -81,7 +81,8 @@ func accountOf(ctx context.Context) *account {
 	return p.LocalAddr.(accountAddr).account
 }
 
-// parcel takes a message through the codec, which knows nothing of connections.
+// parcel wraps a message together with its connection's account, because grpc gives a codec no
+// other context.
 type parcel struct {
 	message proto.Message
 	account *account
@@ -211,7 +212,8 @@ func meterStream(desc grpc.StreamDesc) grpc.StreamHandler {
 	}
 }
 
-// meteredStream counts requests until they are answered.
+// meteredStream keeps requests charged to the account until they are answered. On a paired stream
+// each response releases the oldest request; all others are released when the call ends.
 type meteredStream struct {
 	grpc.ServerStream
 	account *account
@@ -243,8 +245,9 @@ func (s *meteredStream) awaitRoom() {
 	}
 }
 
-// busy reports that many requests are under way. A connection with few must go on: what it has
-// received counts, and is given back only by being answered.
+// busy reports whether decoded requests in progress take more than a sixteenth of the limit. Below
+// that, receiving must continue even when memory is short: bytes that have arrived are released
+// only by answering them.
 func (a *account) busy() bool { return a.decoded.Load() > a.of.limit/16 }
 
 func (s *meteredStream) SendMsg(m any) error {

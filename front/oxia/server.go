@@ -38,7 +38,8 @@ const (
 	maxStreams = 4096
 	// workers are goroutines that are kept for calls, whose stacks have grown. More are started on demand.
 	workers = 64
-	// window is that of HTTP/2 in bytes. To size it by itself grpc would send a ping for every small request.
+	// window is the HTTP/2 flow control window in bytes. It is fixed because grpc's dynamic sizing
+	// would send a ping for every small request.
 	window = 1 << 20
 )
 

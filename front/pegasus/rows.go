@@ -98,7 +98,7 @@ func (p *RowsReply) contextID() int64 {
 	return int64(p.Open)
 }
 
-// EncodedSize is about the room that Write takes, and not less.
+// EncodedSize returns an upper bound on the bytes that Write produces.
 func (p *RowsReply) EncodedSize() int {
 	const fields = 64
 	size := fields + len(p.Server)

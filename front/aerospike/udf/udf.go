@@ -135,8 +135,8 @@ func appendBlock[T string | []byte](dst []byte, b T) []byte {
 	return append(binary.BigEndian.AppendUint32(dst, uint32(len(b))), b...)
 }
 
-// callForBlocks calls a function that returns blocks. A script can change what the library is
-// built on, so that nothing it returns is trusted.
+// callForBlocks calls a function of the Lua runtime and splits its result into blocks. User code
+// can tamper with the runtime, so the result is validated like any untrusted input.
 func callForBlocks(s *lua.State, name string, input []byte) (blocks [][]byte, err error) {
 	b, err := s.Call(name, input)
 	for len(b) > 0 {
