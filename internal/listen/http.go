@@ -25,7 +25,8 @@ const (
 	httpTurns = 8
 )
 
-// HTTP is the front of a handler.
+// HTTP is the Front that serves an http.Handler. It feeds its connections to a net/http server,
+// which is started with the first of them.
 type HTTP struct {
 	server *http.Server
 	conns  *Handed
@@ -52,7 +53,8 @@ func NewHTTP(h http.Handler) *HTTP {
 
 type connKey struct{}
 
-// ConnOf is the connection that a request came by: what TLS has proven is known there.
+// ConnOf returns the connection of a request, or nil if the request did not come through an HTTP
+// front. Use it instead of r.TLS: TLS is terminated before net/http gets the connection.
 func ConnOf(r *http.Request) net.Conn {
 	nc, _ := r.Context().Value(connKey{}).(net.Conn)
 	return nc
@@ -174,7 +176,8 @@ func (c *httpConn) SetWriteDeadline(t time.Time) error {
 	return c.Conn.SetWriteDeadline(t)
 }
 
-// Write gives up earlier on a peer that takes nothing.
+// Write gives each write at most httpMoveTimeout, so that a client that stops reading does not
+// occupy a turn for all of httpWriteTimeout.
 func (c *httpConn) Write(b []byte) (int, error) {
 	if soon := time.Now().Add(httpMoveTimeout); c.until.IsZero() || soon.Before(c.until) {
 		if err := c.Conn.SetWriteDeadline(soon); err != nil {

@@ -48,7 +48,8 @@ type Front interface {
 type Session interface {
 	// Run serves the connection and returns when it is closed.
 	Run()
-	// Resting is for how long nothing has happened; 0 if something is under way.
+	// Resting returns how long the connection has been idle, or 0 while it is in use. Idle
+	// connections may be closed to admit new ones.
 	Resting() time.Duration
 	// Stop reads no more requests. The session ends when those it has are answered.
 	Stop()
@@ -62,7 +63,7 @@ type Reason string
 const (
 	// Shutdown: the server closes.
 	Shutdown Reason = "shutdown"
-	// MadeRoom: it rested, and another one wanted in.
+	// MadeRoom: the connection was idle and was closed to admit a new one.
 	MadeRoom Reason = "resting"
 
 	tooMany         Reason = "too_many" // no room, and no idle connection to close
@@ -142,7 +143,8 @@ func (s *Server) Serve(l net.Listener) error {
 	}
 }
 
-// transient reports whether Accept may work again later: descriptors come back.
+// transient reports whether an error of Accept is worth a retry, such as running out of file
+// descriptors.
 func transient(err error) bool {
 	for _, e := range []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.ECONNABORTED, syscall.EINTR} {
 		if errors.Is(err, e) {

@@ -201,7 +201,8 @@ func (c *Conn) handOverAndRelock() (wake bool) {
 	return c.wakeLocked()
 }
 
-// takeLocked makes the caller the one that is writing.
+// takeLocked takes over wbuf and sets c.writing, which the caller must clear. From here on the
+// requests in the buffer count as possibly sent.
 func (c *Conn) takeLocked() []byte {
 	buf := c.wbuf
 	c.writing, c.wbuf, c.spare = true, c.spare[:0], nil
@@ -263,9 +264,10 @@ func (c *Conn) SendOneway(frame []byte) {
 	}
 }
 
-// Forget gives up a request: its reply will be dropped. It reports whether the
-// request may have reached the server; one still in the buffer is made harmless
-// there, a large one will not be sent.
+// Forget cancels a pending request and reports whether it may have reached the server. A small
+// request still in the buffer is overwritten so that the server will not execute it, and a large
+// one that has not begun is not sent. If the request is no longer pending, the result is true and
+// its sink has been or will be called.
 func (c *Conn) Forget(seq int32) (sent bool) {
 	c.mu.Lock()
 	e, ok := c.pending.take(seq)
@@ -323,7 +325,8 @@ func (c *Conn) up(nc net.Conn) bool {
 	return true
 }
 
-// write sends what neither a caller nor the reader could hand over without waiting.
+// write is the writer goroutine, the only one that may block on the socket. Before a small write it
+// yields once, so that other runnable callers can add their requests.
 func (c *Conn) write(nc net.Conn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -365,8 +368,9 @@ func (c *Conn) write(nc net.Conn) {
 	}
 }
 
-// takeBulksLocked appends the large frames that are to leave, and gives the requests
-// that are not worth it any more.
+// takeBulksLocked appends the large frames that may be sent now to bufs. It also removes and
+// returns the requests that could not be answered in time; the caller must fail them after
+// unlocking.
 func (c *Conn) takeBulksLocked(bufs net.Buffers) (_ net.Buffers, refused []entry) {
 	if !c.bulks.ready() {
 		return bufs, nil
@@ -433,10 +437,9 @@ func (c *Conn) fail(err error, weight int) {
 	}
 }
 
-// abort closes a connection and throws away what has not reached the server. The
-// kernel would go on sending it: to a server that is cut off, perhaps until it is
-// back and leads again, seconds after the same write was repeated elsewhere and
-// overwritten by a later one.
+// abort resets a connection, discarding data that the kernel has not delivered. After a normal
+// close the kernel keeps retransmitting. A partitioned server could then receive a write seconds
+// late, after it had been retried elsewhere and overwritten by a newer one.
 func abort(nc net.Conn) {
 	if secure, ok := nc.(*tls.Conn); ok {
 		nc = secure.NetConn() // the closing alert of TLS would wait for the server, too
@@ -451,7 +454,9 @@ func abort(nc net.Conn) {
 // what has not reached the server will not.
 func (c *Conn) Abandon() { c.fail(ErrSilent, 1) }
 
-// Wake checks the connection's health.
+// Wake implements wheel.Waker and checks the connection every checkEvery. An unanswered ping opens
+// the server's circuit breaker at once, whereas closing an idle connection is not counted as a
+// failure.
 func (c *Conn) Wake(now wheel.Time) {
 	if err := c.check(now); err != nil {
 		weight := c.node.pool.opts.BreakerFailures
@@ -486,8 +491,9 @@ func (c *Conn) stalled(now wheel.Time) []entry {
 	return c.pending.all()
 }
 
-// check judges by traffic: any bytes from the server prove it alive. Without
-// them, and with requests waiting, it asks; without an answer it gives up.
+// check sends a ping if the server has been silent for PingAfter with requests pending, or for
+// IdlePing without. Any received bytes count as a sign of life. It returns an error if the
+// connection should close, after PingTimeout or IdleTimeout.
 func (c *Conn) check(now wheel.Time) error {
 	o := &c.node.pool.opts
 	read := wheel.Time(c.lastRead.Load())

@@ -100,7 +100,8 @@ func prepareDir(dir string, workers int) (started bool, err error) {
 	return s.Started, errors.Join(adaptFlags(dir, uint64(workers)), linkHostDir(dir))
 }
 
-// checkOwner refuses the directory of another host, as dragonboat would, but says whose it is.
+// checkOwner returns an error if dir belongs to another host. dragonboat would refuse it too, but
+// without naming the owner's address.
 func checkOwner(dir string, self Target, book *Book) error {
 	id, err := readFlag(filepath.Join(dir, hostIDFile))
 	if err != nil || len(id) != 16 {
@@ -152,10 +153,9 @@ func flagSum(body []byte) []byte {
 	return sum[8:]
 }
 
-// adaptFlags changes what dragonboat recorded and may change: the host name is
-// blanked, an empty one is not checked; and the number of step workers, which
-// share one log, is the one asked for. The file is replaced atomically,
-// so a crash changes nothing.
+// adaptFlags rewrites dragonboat's flag file so that its startup checks pass. It blanks the host
+// name, which disables that check, and stores the new number of step workers, which may change
+// because they share one log. The file is replaced atomically.
 func adaptFlags(dir string, workers uint64) error {
 	path := filepath.Join(dir, flagFile)
 	body, err := readFlag(path)

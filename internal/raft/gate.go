@@ -20,7 +20,7 @@ type gate struct {
 	here map[raftio.NodeInfo]*resident
 }
 
-// resident is a replica at work.
+// resident is the gate's state for one running local replica.
 type resident struct {
 	check Check
 
@@ -28,8 +28,8 @@ type resident struct {
 	term uint64 // the newest that it has lived in
 	// sent is the highest index of an entry that it sent as leader, in sentTerm.
 	sent, sentTerm uint64
-	// firstBalk and lastBalk are when it refused entries since it took some; zero:
-	// it has not.
+	// firstBalk and lastBalk are the times of the first and the latest rejection of entries since
+	// some were last accepted. firstBalk is zero if there was none.
 	firstBalk, lastBalk time.Time
 }
 
@@ -44,9 +44,8 @@ const (
 	balkPause = time.Second
 )
 
-// maxTermStep is how far a term may be ahead of that of the replica. A term is an
-// election, and elections that fail do not count (pre-votes), so 2^32 of them never
-// come together; a term near 2^64 would be followed by term 0.
+// maxTermStep is how far a message's term may exceed the replica's. With pre-voting, terms grow too
+// slowly for a real gap of this size. A forged term near 2^64 would soon wrap around to 0.
 const maxTermStep = 1 << 32
 
 // errNotHere: a peer may be late to hear that a replica has gone.
@@ -54,6 +53,8 @@ var errNotHere = errors.New("replica is not at work here")
 
 func newGate() *gate { return &gate{here: map[raftio.NodeInfo]*resident{}} }
 
+// enter registers a replica, whose messages are dropped until then. A nil check accepts all
+// commands.
 func (g *gate) enter(shardID, replicaID, term uint64, check Check) {
 	if check == nil {
 		check = func([]byte) error { return nil }
@@ -75,7 +76,9 @@ func (g *gate) find(shardID, replicaID uint64) *resident {
 	return g.here[raftio.GetNodeInfo(shardID, replicaID)]
 }
 
-// admit returns why m must not reach the replica, or nil.
+// admit returns nil if m may be delivered. Besides the checks of sound, it rejects implausible
+// terms and acknowledgements of entries that do not exist. A leader may send entries before storing
+// them, so an index is valid if it was either sent or stored.
 func (g *gate) admit(m *raftpb.Message) error {
 	r := g.find(m.ShardID, m.To)
 	if r == nil {
@@ -96,7 +99,8 @@ func (g *gate) admit(m *raftpb.Message) error {
 	return err
 }
 
-// farFrom returns the term of the replica if another one is too far ahead of it.
+// farFrom returns the replica's term if term exceeds it by more than maxTermStep, and otherwise 0.
+// A new replica, whose term is 0, thus accepts any term.
 func (r *resident) farFrom(term uint64) uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -132,7 +136,8 @@ func (r *resident) follows(now time.Time) bool {
 	return r.firstBalk.IsZero() || r.lastBalk.Sub(r.firstBalk) < balkTime || now.Sub(r.lastBalk) > balkPause
 }
 
-// outgoing follows a replica by what it sends, and reports whether m may leave.
+// outgoing records the term and last index of an outgoing message, and reports whether it may be
+// sent. Only heartbeat responses are ever withheld; see balkTime.
 func (g *gate) outgoing(m *raftpb.Message) bool {
 	r := g.find(m.ShardID, m.From)
 	switch {

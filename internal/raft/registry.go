@@ -49,9 +49,9 @@ func (r *registry) Create(string, uint64, config.TargetValidator) (raftio.INodeR
 	return r, nil
 }
 
-// Add records a target. Unlike dragonboat's own registry it does not panic on a
-// contradiction, since half of the calls come from the network: a target that
-// leads nowhere never replaces one that does.
+// Add records the target of a replica. Some calls stem from network messages, so unlike
+// dragonboat's registry it does not panic on a conflict. The new target replaces the old one only
+// if its address is known.
 func (r *registry) Add(shardID, replicaID uint64, target string) {
 	key := raftio.GetNodeInfo(shardID, replicaID)
 	t := Target(target)

@@ -85,8 +85,10 @@ func (s *sleeper) peerLocked(id uint64) *idlePeer {
 	return nil
 }
 
-// watch stands in front of the core. It turns our ticks into raft's, and notices when
-// the replica has been without work for so many of them; 0 = never.
+// watch wraps the raft core's message handler and runs on the step worker. It drops dragonboat's
+// own ticks and converts ours into raft ticks, which is how ticks can be withheld. It also
+// maintains s.idle. A leader tries to become idle after every idleTicks ticks without work; 0
+// disables sleeping.
 func (s *sleeper) watch(c coreState, idleTicks int, next handler) handler {
 	quiet := 0
 	return func(m raftpb.Message) error {
@@ -124,7 +126,9 @@ func (s *sleeper) wakeIfBusy(c coreState, idle *idleState, by raftpb.MessageType
 	}
 }
 
-// idleIfSettled begins an idle state. A follower offers it at once: it is the leader who waits until it is due.
+// idleIfSettled marks the replica as idle if it can be. A follower only needs to know its leader,
+// because it does not sleep until the leader's beats arrive. A leader must be due and its group
+// settled.
 func (s *sleeper) idleIfSettled(c coreState, due bool) {
 	switch term, leader, commit := c.position(); {
 	case leader == 0:
@@ -209,6 +213,9 @@ func (a *sleepers) tick(out []raftpb.Message, healthy bool, send func(beat, *pul
 	return out
 }
 
+// tickLocked appends the replica's messages for this tick. An awake replica gets a tick plus those
+// that it is owed. A follower gets a synthetic heartbeat when it falls asleep, and then accumulates
+// owed ticks. A sleeping leader gets nothing.
 func (s *sleeper) tickLocked(out []raftpb.Message, asleep bool) []raftpb.Message {
 	slept := s.asleep
 	s.asleep = asleep
@@ -230,8 +237,8 @@ func (s *sleeper) tickLocked(out []raftpb.Message, asleep bool) []raftpb.Message
 	return out
 }
 
-// hear takes the pulse of another host. A beat that differs in anything from what the
-// replica knows by itself is ignored.
+// hear processes a pulse from another host. A beat that matches the local replica's idle term and
+// commit index confirms that state for lifeTicks. All others are ignored.
 func (a *sleepers) hear(pulse []byte) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()

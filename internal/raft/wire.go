@@ -34,7 +34,7 @@ const (
 )
 
 const (
-	// fullFrame closes a frame: heartbeats behind it do not wait long.
+	// fullFrame is the size at which a batch is split into another frame.
 	fullFrame = 4 << 20
 	// maxFrame bounds a frame in bytes. One message may go beyond fullFrame: it has
 	// up to sendBytes of entries, or one that is larger.
@@ -61,6 +61,8 @@ func appendHello(dst []byte, kind byte, deployment, cluster uint64) []byte {
 	return binary.BigEndian.AppendUint64(dst, cluster)
 }
 
+// parseHello validates a peer's hello and returns the kind of connection. The deployment must
+// match. Cluster ids are compared only if both sides know theirs.
 func parseHello(b []byte, deployment, cluster uint64) (kind byte, err error) {
 	switch {
 	case len(b) != helloLen || string(b[:4]) != wireMagic:

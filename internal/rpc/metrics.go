@@ -85,6 +85,8 @@ func (m *metrics) route(name string, h Handler) *route {
 	return &route{handler: h, name: name, need: auth.Calls[name], latency: m.latency.WithLabelValues(name), counts: m.requests}
 }
 
+// count counts a request that ended with c. Counters are created on first use, so codes that never
+// occur have no series. Racing callers obtain the same counter, which makes a lock unnecessary.
 func (t *route) count(c code.Code) {
 	if int(c) >= maxCodes {
 		t.countOutcome(c.String())

@@ -39,9 +39,9 @@ const (
 	defaultMaxCalls = 1024
 )
 
-// peerOptions is how servers treat each other. A node that comes back is wanted within a
-// second; one that is busy may be silent for longer than a client would bear, since a
-// call that is cut off has an unknown outcome.
+// peerOptions configures connections between servers. Breaker pauses are short, so that a restarted
+// node is used again within a second. Ping timeouts are longer than a client's, because cutting off
+// a busy server leaves the outcome of its calls unknown.
 var peerOptions = mux.Options{
 	Lanes:       1,
 	DialTimeout: 2 * time.Second,
@@ -167,7 +167,8 @@ func timeoutMS(ctx context.Context) int32 {
 	return int32(min(max(ms, 1), math.MaxInt32))
 }
 
-// unanswered says what became of a call without a reply.
+// unanswered translates an error of package mux to those documented at Call, preserving whether the
+// request may have been sent.
 func (p *Pool) unanswered(ctx context.Context, addr string, err error) error {
 	switch {
 	case errors.Is(err, mux.ErrClosed):

@@ -140,7 +140,7 @@ func (w *Wheel) Arm(t *Timer, when Time) {
 	}
 }
 
-// Disarm keeps t from firing, but for a call that has begun.
+// Disarm cancels t. It does not wait, so Wake may still be called if the timer was already due.
 func (w *Wheel) Disarm(t *Timer) {
 	if t.shard == 0 {
 		return

@@ -13,7 +13,8 @@ const (
 	// The log may hold as many dead bytes as live ones, and deadSegments full
 	// segments of them. Beyond, the emptiest segment is emptied.
 	deadSegments = 2
-	// moveShare of a segment is moved per record, 512 KB: it delays writers once.
+	// moveShare limits the entries moved per record to this fraction of a full segment, 512 KB,
+	// which bounds the delay for writers.
 	moveShare = 128
 )
 
@@ -47,7 +48,8 @@ func (s *Store) moveAll() (more bool) {
 	return true
 }
 
-// victim is the segment to empty, nil = none needs to be.
+// victim returns the sealed segment with the lowest share of live bytes, or nil if the log's dead
+// bytes are within bounds.
 func (s *Store) victim() (victim *segment) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -110,8 +112,9 @@ func (s *Store) empty(victim *segment) error {
 	return nil
 }
 
-// move moves the first entries of a span and returns the index behind them. They are
-// read like any others, while writers go on.
+// move copies the first entries of sp to the end of the log and returns the index at which to
+// continue. They are read without the mutex, so only those that the index still locates in victim
+// afterwards are written.
 func (s *Store) move(victim *segment, sp span) (next uint64, err error) {
 	ents, _, err := s.IterateEntries(nil, 0, sp.id.ShardID, sp.id.ReplicaID, sp.first, sp.next, uint64(s.maxSegment()/moveShare))
 	if err != nil {

@@ -82,7 +82,7 @@ func (p *page) runEnd(i int) uint64 {
 	return p.next
 }
 
-// search returns the first page that ends behind index.
+// search returns the position of the first page that holds index or a later entry, or len(r.pages).
 func (r *replica) search(index uint64) int {
 	return sort.Search(len(r.pages), func(i int) bool { return r.pages[i].next > index })
 }
@@ -95,7 +95,8 @@ func (r *replica) holder(index uint64) *segment {
 	return nil
 }
 
-// append notes entries [first, first+count) as the end of the log.
+// append records entries [first, first+count) as the end of the log. Existing entries from first on
+// are dropped, as when a new leader overwrites them.
 func (r *replica) append(first uint64, count uint32, at place) {
 	r.truncate(first)
 	r.last = first + uint64(count) - 1
@@ -150,8 +151,8 @@ func (r *replica) split(i int, index uint64) {
 	r.pages = slices.Insert(r.pages, i+1, right)
 }
 
-// share is what n items of the page take on average, rounded up: a segment with a
-// page in it must never seem empty.
+// share estimates the bytes of n of the page's items, whose individual sizes are not kept. It
+// rounds up, so that a segment with a live page never appears empty.
 func (p *page) share(n int) int64 {
 	all := int64(len(p.offs))
 	return (p.bytes*int64(n) + all - 1) / all
@@ -225,7 +226,8 @@ func (r *replica) cut() {
 	r.cuts++
 }
 
-// gap returns entries that should be there and are not.
+// gap returns the first range of entries, with inclusive bounds, that is missing between compacted
+// and last.
 func (r *replica) gap() (from, to uint64, missing bool) {
 	want := r.compacted + 1
 	for i := range r.pages {

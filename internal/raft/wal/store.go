@@ -22,10 +22,9 @@ type Options struct {
 	Dir string
 	// MustExist refuses an empty directory: there was a log.
 	MustExist bool
-	// SyncInterval, if not 0, lets entries be acknowledged once they are written
-	// and syncs them so often: a crash of the machine may lose those younger than
-	// that, a crash of the process none. Terms, votes, members and snapshots are
-	// synced before they are acknowledged, as ever.
+	// SyncInterval, if not 0, acknowledges entries once they are written to the file and syncs at
+	// this interval. A machine crash can then lose the latest entries; a process crash cannot.
+	// Terms, votes, membership changes and snapshots are always synced first.
 	SyncInterval time.Duration
 	// OnSync is told how long each sync took; may be nil.
 	OnSync func(time.Duration)
@@ -145,7 +144,8 @@ func (s *Store) bootstrapLocked(r *replica, blob []byte) {
 	s.buf = appendBlob(s.buf, itemBootstrap, 0, r.id.ShardID, r.id.ReplicaID, 0, blob)
 }
 
-// save writes one record of up to n bytes, made by encode, and syncs it.
+// save appends and syncs one record. encode is called with s.mu held and must append at most n
+// bytes of items to s.buf.
 func (s *Store) save(n int, encode func()) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -228,7 +228,8 @@ const (
 	onDisk               // it must outlive the machine's crash
 )
 
-// recordLocked saves updates in one record, if there is something to be saved.
+// recordLocked encodes updates as one record and returns the strictest durability that any of them
+// needs. If none needs to be written, the record is discarded.
 func (s *Store) recordLocked(updates []pb.Update) (need, error) {
 	s.beginLocked()
 	most := inMemory
@@ -349,8 +350,9 @@ func (s *Store) GetSnapshot(shard, id uint64) (ss pb.Snapshot, err error) {
 	return ss, err
 }
 
-// ReadRaftState implements raftio.ILogDB. The log is asked for behind lastIndex,
-// which is that of the snapshot.
+// ReadRaftState implements raftio.ILogDB. It returns the hard state and the range of entries after
+// lastIndex, the index of the replica's snapshot. It fails if some of those entries have been
+// compacted.
 func (s *Store) ReadRaftState(shard, id, lastIndex uint64) (raftio.RaftState, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 	"syscall"
 )
 
+// syncData uses fdatasync, which skips metadata that is not needed to read the data back.
 func syncData(f *os.File) error {
 	for {
 		err := syscall.Fdatasync(int(f.Fd()))
@@ -15,6 +16,7 @@ func syncData(f *os.File) error {
 	}
 }
 
+// reserve allocates size bytes for f and extends it to that length. They read as zeros.
 func reserve(f *os.File, size int64) error {
 	for {
 		err := syscall.Fallocate(int(f.Fd()), 0, 0, size)
