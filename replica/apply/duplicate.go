@@ -30,12 +30,12 @@ import (
 // hide it and compactions drop it as they do with all that expires, but later, see PurgeSec.
 const KeepDeletesMS = 24 * 60 * 60 * 1000
 
-// maxCleared bounds what one entry looks at for a part of a copy.
+// maxCleared limits the records that one call of clear examines.
 const maxCleared = 10_000
 
 var sentPrefix = append(append([]byte(nil), engine.InternalPrefix...), "sent"...)
 
-// SentKey is where it is stored how far a duplication is.
+// SentKey returns the internal key under which a duplication's cursor is stored.
 func SentKey(duplication uint64) []byte {
 	return binary.BigEndian.AppendUint64(sentPrefix[:len(sentPrefix):len(sentPrefix)], duplication)
 }
@@ -65,7 +65,8 @@ func (o *op) keepDeletes() {
 	}
 }
 
-// endDeletes forgets what was deleted once the table has not been duplicated for long.
+// endDeletes turns tombstones off once no duplication has been seen for KeepDeletesMS. When the
+// shard's clock is set back, it lowers the two timestamps with it.
 func (o *op) endDeletes(k command.Kind) {
 	st := &o.Applier.state
 	switch {
@@ -91,8 +92,9 @@ func (o *op) bury(key []byte) {
 	o.leave(key, nil, record.Header{Expire: o.nowSec, Index: o.version, WriteTimeMS: o.stampMS})
 }
 
-// duplicate takes over changes of another cluster. The shard's clock gets ahead of them, so that
-// what is written here later is later by the clocks, too.
+// duplicate applies changes from another cluster. The shard's clock is advanced past each accepted
+// change, so that a later local write wins against it. Status Invalid means that a wipe or drop did
+// not fit; the changes before it remain applied.
 func (o *op) duplicate(w *kv.Duplicate, out *kv.Outcome) error {
 	if w.Sender == kv.SenderPegasus {
 		return o.fromPegasus(w)
@@ -257,10 +259,12 @@ func (o *op) takeDrop(c *feed.Change) error {
 	return o.takeRule(c, next, ok)
 }
 
-// errTooManyRules ends a Duplicate, not the entry: the sender is told, and waits.
+// errTooManyRules means that the shard cannot hold another wipe or drop. It becomes a status for
+// the sender, which retries, and does not fail the replica.
 var errTooManyRules = errors.New("too many wipes and drops")
 
-// takeRule puts the drops in force that a change has led to, if it did fit in.
+// takeRule installs next, the rules that result from the wipe or drop c, and adds c to the feed. A
+// rule that changes nothing is not passed on.
 func (o *op) takeRule(c *feed.Change, next *kv.Drops, fits bool) error {
 	if !fits {
 		return errTooManyRules

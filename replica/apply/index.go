@@ -70,7 +70,8 @@ func (o *op) index(w *kv.Index, out *kv.Outcome) error {
 	return nil
 }
 
-// ForgetIndexes takes all indexes away. They are made anew where they are wanted.
+// ForgetIndexes deletes all secondary indexes and their definitions. Package index rebuilds those
+// that the table's settings list.
 func ForgetIndexes(b *engine.Batch, st *State) {
 	if st.Indexes != nil {
 		st.Indexes = nil
@@ -79,7 +80,8 @@ func ForgetIndexes(b *engine.Batch, st *State) {
 	}
 }
 
-// maxEntryKey is more than an entry's key has behind the index.
+// maxEntryKey exceeds the length of an entry's key after the index id, so that many 0xff bytes form
+// an upper bound.
 const maxEntryKey = bins.IndexValueLen + key.SlotLen + 256
 
 // reindex keeps the indexes right while a record changes: before and after are its stored values,

@@ -51,7 +51,7 @@ type Source interface {
 	Unlocked() bool
 }
 
-// remote is the table that takes over. *client.Table is one.
+// remote is the destination table. *client.Table implements it.
 type remote interface {
 	Duplicate(ctx context.Context, slot uint16, sender uint64, changes *kv.Duplicate) (client.Duplicated, error)
 	DuplicateToPegasus(ctx context.Context, clusterID int8, changes []feed.Change) error
@@ -78,7 +78,7 @@ type id struct {
 
 func (t *Target) id() id { return id{t.Source, setting.DuplicationsText([]setting.Duplication{t.To})} }
 
-// Runner sends. Make it with New, close it.
+// Runner duplicates the shards that a node leads. Create it with New and stop it with Close.
 type Runner struct {
 	certs   string
 	now     func() time.Time
@@ -98,7 +98,8 @@ func New(now func() time.Time, certs string, log *logrus.Entry) *Runner {
 	return r
 }
 
-// Tick says what is to be sent from now on.
+// Tick sets the complete list of shards and destinations. It starts the missing senders, cancels
+// the others, and closes the clients of clusters that are no longer needed.
 func (r *Runner) Tick(targets []Target) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -131,7 +132,7 @@ func (r *Runner) Tick(targets []Target) {
 	}
 }
 
-// Close ends it. What was not sent yet is the next leader's.
+// Close stops all senders and waits for them. The next leader resumes from the stored cursors.
 func (r *Runner) Close() {
 	r.Tick(nil)
 	r.done.Wait()
@@ -186,8 +187,9 @@ func (r *Runner) Needs(of Source, clusters int) time.Duration {
 
 func cluster(d *setting.Duplication) string { return strings.Join(d.Metas, ",") + " " + d.Certs }
 
-// certificate finds the one that a table's setting names. If that could be any path, the owner of a
-// table could write everywhere with the server's own certificate.
+// certificate resolves the certificate name in a table's setting to a directory under below. Paths
+// that lead elsewhere and server certificates are refused, or a table's owner could write to other
+// tables with a server's rights.
 func certificate(below, name string) (dir string, err error) {
 	if !filepath.IsLocal(name) {
 		return "", fmt.Errorf("the certificate %q must be the name of a directory in %s", name, below)
@@ -200,7 +202,8 @@ func certificate(below, name string) (dir string, err error) {
 	return dir, err
 }
 
-// table finds the table that takes over. All shards share a client.
+// table returns the destination table, connecting on first use. All senders to one cluster with the
+// same certificate share a client.
 func (r *Runner) table(ctx context.Context, d *setting.Duplication) (remote, error) {
 	name := cluster(d)
 	r.mu.Lock()
@@ -241,8 +244,8 @@ const (
 	sendTimeout  = 10 * time.Second
 	// pause follows an error.
 	pause = time.Second
-	// noteEvery is how often a cursor is written down while it moves: what is sent again by the
-	// next leader. idleNote is the same while nothing is written.
+	// noteEvery is how often a moving cursor is stored, which bounds what a new leader sends twice.
+	// idleNote is the interval while there are no changes.
 	noteEvery = 5 * time.Second
 	idleNote  = 10 * time.Minute
 	// noteMargin is more than a cursor may be behind what is written down of it.
@@ -250,7 +253,8 @@ const (
 	// maxBehind is how old changes may be. It is half of the time for which deletes are remembered,
 	// since they may come by way of a third cluster. Whoever is behind further is sent a copy.
 	maxBehind = apply.KeepDeletesMS / 2 * time.Millisecond
-	// letIn is more than a write takes from the check whether the table denies it to the log.
+	// letIn is the assumed upper bound on the time between a write's admission by the gate and its
+	// proposal to the log.
 	letIn = time.Second
 	// probeEvery is how often an idle sender checks that the other table is still the same one.
 	probeEvery = 10 * time.Second
@@ -260,7 +264,7 @@ const (
 
 var errItself = errors.New("it is the same table")
 
-// errAnew says that a copy is needed.
+// errAnew makes the sender discard its cursor and start over with a full copy.
 type errAnew struct{ why string }
 
 func (e errAnew) Error() string { return "the table is copied anew: " + e.why }
@@ -317,7 +321,8 @@ func (s *sending) step(ctx context.Context) error {
 	return s.follow(ctx)
 }
 
-// loadCursor reads where the last leader was, once this one has applied all of its log.
+// loadCursor reads the stored cursor on first use. A read barrier first ensures that the previous
+// leader's entries are applied.
 func (s *sending) loadCursor(ctx context.Context) error {
 	if s.loaded {
 		return nil

@@ -27,7 +27,8 @@ type Report struct {
 	Slots         key.Slots
 }
 
-// Shard says where a shard is. It is a hint: a server that is asked in vain refuses.
+// Shard describes a shard's slots and leader. It may be out of date, in which case the named server
+// refuses the request.
 type Shard struct {
 	Slots  key.Slots
 	Leader string // address; "" if that is this server, or not known
@@ -50,9 +51,10 @@ func (g *Gate) ShardAt(table int32, slot uint16) Shard {
 }
 
 const (
-	// directoryLife is for how long one reading of the reports serves all who ask.
+	// directoryLife is the minimum time for which the directory is cached.
 	directoryLife = 20 * time.Millisecond
-	// directoryRest stretches that to so many times what the reading took, for large clusters.
+	// directoryRest extends that time to a multiple of what the rebuild took, which bounds its CPU
+	// share in a large cluster.
 	directoryRest = 10
 )
 

@@ -45,9 +45,9 @@ func newMetrics(o Options) *metrics {
 	return m
 }
 
-// loads shows the load of the replicas that are open when asked, so that a
-// series ends with its replica. Operations are told apart by table only: 14
-// series for each of a thousand shards would be too many.
+// loads is a Prometheus collector that reads the counters of the open replicas at scrape time, so a
+// shard's series disappear with its replica. The sums per table drop when a replica closes. To
+// limit the number of series, individual operations are reported only per table.
 type loads struct {
 	host                                      *host.Host
 	requests, bytes, byOp, bytesByOp, waiting *prometheus.Desc
@@ -107,7 +107,7 @@ func (l *loads) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// latencies leaves out histograms without requests, as those of most followers are.
+// latencies emits the read and write latency histograms of each table, omitting empty ones.
 func (l *loads) latencies(out chan<- prometheus.Metric) {
 	sums := map[[2]string]load.Histogram{}
 	add := func(labels [2]string, latency *load.Latency) {
@@ -128,6 +128,7 @@ func (l *loads) latencies(out chan<- prometheus.Metric) {
 	}
 }
 
+// shard emits the read and write series of one replica and adds its counts per operation to sum.
 func (l *loads) shard(out chan<- prometheus.Metric, r *host.Replica, table, index string, sum *load.Totals) {
 	t := r.Load.Totals()
 	var requests, bytes [2]uint64

@@ -47,7 +47,9 @@ func (f fence) admits(r *Request, w kv.Write, stored []byte) bool {
 	return true // see admitsQuery and shows
 }
 
-// admitsHop refuses a query that neither this server nor the leader would hold to the parts.
+// admitsHop checks a request that is about to be forwarded. The leader sees only this server's
+// rights, so a query is refused unless its front passes the restriction on (Hop.Narrows) or it is
+// confined by its set.
 func (f fence) admitsHop(h *Hop) bool {
 	checked := h.Op.Write() || h.Op.Point() || h.Narrows || f.model == setting.ModelBins
 	return checked && f.admits(&h.Request, h.Write, h.Key)
@@ -68,7 +70,8 @@ func (f fence) admitsWrite(w kv.Write) bool {
 	return false
 }
 
-// admitsStep also gives a new session its number, see SessionID.
+// admitsStep checks one step of an update. It may modify s: a new session without an id gets one
+// that identifies its owner; see SessionID.
 func (f fence) admitsStep(s *kv.Step) bool {
 	mine := s.Session == kv.NoSession || f.ownsSession(s.Session)
 	switch s.Act {
@@ -93,7 +96,8 @@ func (f fence) admitsStep(s *kv.Step) bool {
 	return false
 }
 
-// sharedPrefix begins every key between two ordered keys. It is empty if they differ in level.
+// sharedPrefix returns the decoded prefix that all keys between two order-encoded keys have in
+// common. It is empty if the two are at different levels of the hierarchy.
 func sharedPrefix(from, to []byte) []byte {
 	n := 0
 	for n < min(len(from), len(to)) && from[n] == to[n] {
@@ -119,7 +123,8 @@ func (f fence) admitsQuery(q kv.Query) bool {
 	return f.model == setting.ModelBins
 }
 
-// hasKey judges a stored key of the models in which it tells the part.
+// hasKey reports whether the caller may access a stored key in a table of records or an ordered
+// table. An index entry is judged by the record that it points to.
 func (f fence) hasKey(stored []byte) bool {
 	if f.model == setting.ModelRecords {
 		_, hashKey, _, err := key.DecodeStored(stored)

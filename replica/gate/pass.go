@@ -32,9 +32,8 @@ import (
 // lock. Handing one of its callbacks to the throttle, the shard or a worker gives up ownership: the
 // Pass may be serving another request by the time that call returns.
 
-// Pass is a request on its way through the gate. It lies within the front's own record
-// of the request: both are used again together, so that a request costs the garbage
-// collector little.
+// Pass holds the gate's state for one request. Fronts embed it in their own pooled request structs,
+// so that it needs no allocation. Call Bind once, and Enter for each request.
 type Pass struct {
 	Request
 	gate    *Gate
@@ -79,8 +78,8 @@ func (p *Pass) Bind(g *Gate, c Caller) {
 	p.onBarrier, p.onWritten = p.afterBarrier, p.written
 }
 
-// Enter takes the request on: its Caller gets an answer and then End, perhaps before
-// Enter returns.
+// Enter starts a request. The Caller receives one result or refusal and then End, possibly on
+// another goroutine and possibly before Enter returns.
 func (p *Pass) Enter(r Request, now time.Time) {
 	switch {
 	case !p.admit(r, now):
@@ -91,8 +90,8 @@ func (p *Pass) Enter(r Request, now time.Time) {
 	}
 }
 
-// admit finds the replica and refuses what may not be. It answers the request itself
-// when it returns false.
+// admit runs the checks that precede execution and asks the throttle. If it returns false, the
+// request has been answered and p must not be used.
 func (p *Pass) admit(r Request, now time.Time) bool {
 	p.Request, p.begin = r, now
 	if err := p.find(); err != nil {
@@ -171,7 +170,8 @@ func hashKeyOf(m setting.Model, w kv.Write, stored []byte) []byte {
 	return hashKey
 }
 
-// charge holds a decoded request to the caller's parts and quota.
+// charge checks that a decoded request stays within the caller's parts of the table, and charges it
+// to the caller's quota.
 func (p *Pass) charge() error {
 	if !p.parts.Whole() && !p.fence().admits(&p.Request, p.write, p.key) {
 		return p.gate.refusal(p.parts.Refusal())
@@ -281,7 +281,8 @@ func (p *Pass) written(out kv.Outcome, err error) {
 	p.conclude(slow)
 }
 
-// failed refuses a request for an error of the shard.
+// failed handles an error from the shard. The request is parked if it only has to wait for a split,
+// and refused otherwise.
 func (p *Pass) failed(err error) {
 	if p.park(err) {
 		return

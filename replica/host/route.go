@@ -10,7 +10,8 @@ import (
 	"github.com/arionkv/arion/replica/table"
 )
 
-// serving is the open replicas as requests look them up. It is replaced as a whole.
+// serving is an immutable snapshot of the open replicas. publishLocked replaces it atomically, so
+// requests need no lock.
 type serving struct {
 	replicas map[shardID]*Replica
 	routes   map[int32]*Route             // by each id under which clients know a table
@@ -54,7 +55,8 @@ func (r *Route) At(slot uint16) *Replica {
 // of it.
 func (h *Host) Route(id int32) *Route { return h.serving.Load().routes[id] }
 
-// Named finds a table of which the node has something; nil if there is none.
+// Named returns the table with that name if it is not dropped and has an open replica here, and
+// otherwise nil.
 func (h *Host) Named(name []byte) *table.Table { return h.serving.Load().names[string(name)] }
 
 // EachOf is Each for the tables of one model; the others cost nothing.

@@ -14,8 +14,8 @@ const (
 	// look-ahead fits into one page, and at some hundred nanoseconds a row a page
 	// is far shorter than any time limit, which is checked between pages.
 	pageRows = 1024
-	// pageBytes ends a page early. The cost of a crossing is long lost in that
-	// of copying so much, and pages are kept for reuse.
+	// pageBytes limits the size of a page. Beyond it the cost of a call into the engine is
+	// negligible next to the copying, and pooled pages would only hold more memory.
 	pageBytes = 1 << 20
 	// pageSlack is room for headers, key prefixes and the look-ahead row when
 	// little of a request's byte limit is left.
@@ -102,7 +102,7 @@ func (w *walk) want() (rows, size int) {
 	return rows + 1, within(w.MaxBytes, w.out.bytes-pageSlack, pageBytes)
 }
 
-// within is what a limit leaves of most when so much is used; limit 0 is none.
+// within returns what is left of limit after used, capped at most. A limit of 0 or less means none.
 func within(limit, used, most int) int {
 	if limit <= 0 {
 		return most
@@ -114,8 +114,8 @@ func (w *walk) full() bool { return w.late || w.atLimit() }
 
 func (w *walk) atLimit() bool { return reached(w.MaxExamined, w.examined) || w.out.full() }
 
-// examine takes the rows of a page that live and pass, and reports whether a row
-// was left because the walk is full.
+// examine adds the rows of a page that are live and pass all filters. If the walk is full while a
+// row remains, it saves that key in w.next and returns true.
 func (w *walk) examine(p *engine.Page) (more bool, err error) {
 	w.out.reserve(p)
 	for i := range p.Len() {
@@ -137,8 +137,8 @@ func (w *walk) examine(p *engine.Page) (more bool, err error) {
 	return false, nil
 }
 
-// stopped says why a full walk is full. A walk that got what it wanted and ran
-// late only while looking ahead is not late.
+// stopped classifies a walk that ended early. Reaching a limit takes precedence over running out of
+// time.
 func (w *walk) stopped() ending {
 	if w.atLimit() {
 		return limited

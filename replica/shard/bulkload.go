@@ -28,7 +28,8 @@ var ErrNotStaged = errors.New("replica has not staged the bulk load that the oth
 // loadTruncateRetry is the pause between attempts to get the entry of a load out of the log.
 const loadTruncateRetry = time.Second
 
-// LoadState is a state of the replica whose PlanLoad and LoadEnded are up to date; the rest may not be.
+// LoadState returns a cached state for use with PlanLoad and LoadEnded. It is refreshed only when
+// their results change, so its other fields may be stale.
 func (p *Shard) LoadState() apply.State { return *p.machine.loadState.Load() }
 
 // Member is the number of the raft group, and the id of this replica in it.
@@ -141,8 +142,9 @@ func (m *machine) publishLoads(st apply.State) {
 	}
 }
 
-// loadedChanges is the size of the changes of the last load, if some are kept from a version on. They
-// come at once, so they get room of their own: no follower could be fast enough.
+// loadedChanges returns the size of the last bulk load's feed rows, or 0 if the load is older than
+// version from. They get an allowance of their own in the feed's size limit, since they appear all
+// at once and no consumer could keep up.
 func (p *Shard) loadedChanges(from uint64) uint64 {
 	if l := p.LoadState().Loads; l != nil && l.Version >= from {
 		return l.ChangesBytes

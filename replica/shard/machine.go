@@ -40,8 +40,8 @@ import (
 // catches up gets thousands of entries at once.
 const maxRunBytes = 4 << 20
 
-// maxIdleBatch bounds the memory a shard keeps for its next run. Larger batches
-// go from one shard to another.
+// maxIdleBatch is the largest batch that a shard keeps between runs. Runs that start with a larger
+// entry borrow a batch from largeBatches.
 const maxIdleBatch = 256 << 10
 
 // maxIdleOutcomes is the same for outcomes; it is the most writes of an entry.
@@ -230,14 +230,15 @@ func (m *machine) publish(st apply.State) {
 	m.told.tell()
 }
 
-// Open returns the index of the last entry that the engine held when it was
-// opened. It was read from disk, since there is no log beside the raft log.
+// Open returns the applied index stored in the engine, after which raft resumes. The engine has no
+// write-ahead log, so after a crash this is the index of its last flush.
 func (m *machine) Open(stop <-chan struct{}) (uint64, error) {
 	m.stop = stop
 	return m.applier.State().AppliedIndex, nil
 }
 
-// Update applies entries.
+// Update applies committed entries. It always reports success to raft: a failure halts this
+// replica, and outcomes go to the proposer through m.answer.
 func (m *machine) Update(entries []statemachine.Entry) ([]statemachine.Entry, error) {
 	if !m.halted {
 		if err := m.update(entries); err != nil {
@@ -341,8 +342,8 @@ func (m *machine) applyEntry(h *Handle, e statemachine.Entry) error {
 	return nil
 }
 
-// fail ends the replica with its reason. One whose data is damaged is not opened
-// again: the same entry would meet the same damage.
+// fail halts the replica. Corruption is also recorded on disk, so that the replica is not reopened
+// only to fail on the same entry.
 func (m *machine) fail(reason error) {
 	m.halted = true
 	if errors.Is(reason, engine.ErrCorruption) {
@@ -394,8 +395,8 @@ func (m *machine) answerMine(run runTimes) {
 	}
 }
 
-// store waits out a full disk: it may heal, and stopping the process would take
-// the shards on healthy disks with it.
+// store writes the run to the engine. While the disk is full it retries, and so blocks the shard,
+// until there is space or raft stops.
 func (m *machine) store(h *Handle) error {
 	for {
 		err := m.write(h)

@@ -82,7 +82,7 @@ type flight struct {
 	giveUp time.Time
 }
 
-// claim decides who answers the flight's writes.
+// claim returns true for exactly one caller, who must then answer the flight's writes.
 func (f *flight) claim() bool { return f.answered.CompareAndSwap(false, true) }
 
 func (f *flight) fail(err error) {
@@ -95,16 +95,16 @@ func (f *flight) fail(err error) {
 }
 
 const (
-	// lookAgain is how often flights are looked at that raft may have dropped or given
-	// up. Those that are applied need no look, see applied, and a change of leadership
-	// is one.
+	// lookAgain is the interval at which run polls for flights that raft has dropped or timed out.
+	// Applied entries and changes of leadership are noticed without polling.
 	lookAgain = 200 * time.Millisecond
 	// uncertainPoll is the same once leadership is lost.
 	uncertainPoll = 50 * time.Millisecond
 	// worthwhile is how many writes make the cost of an entry small beside their own.
 	worthwhile = 64
-	// longWay is how long entries take where the followers are far away. Waiting then costs
-	// more than entries do.
+	// longWay is the mean entry latency above which followers are assumed to be distant. Small
+	// entries are then pipelined, since waiting for the previous one would cost more than batching
+	// saves.
 	longWay = 10 * time.Millisecond
 	// maxLinger bounds the wait for writes that are likely to come.
 	maxLinger = 4 * time.Millisecond
@@ -156,7 +156,7 @@ func (r *proposer) run() {
 	}
 }
 
-// lookLater sees to it that run looks at what is in flight.
+// lookLater arms the polling timer if any flights are outstanding.
 func (r *proposer) lookLater() {
 	if r.fired.Swap(false) {
 		r.looking = false
@@ -215,12 +215,13 @@ func (r *proposer) propose() {
 	}
 }
 
-// gathered reports whether the next entry should leave now. If not, run is woken when
-// it should.
+// gathered reports whether the next entry should be proposed now. If not, it arranges for run to be
+// woken.
 //
-// An entry costs the same whatever it holds, so one of fewer than worthwhile writes goes
-// alone, and waits for the callers that were answered last: most ask again at once. It
-// waits for no longer than two entries take, and not at all for a lone caller.
+// With worthwhile writes queued, or a latency above longWay, the entry goes at once. Otherwise it
+// waits until no other entry is in flight, and then for the callers that were just answered, as
+// most will write again immediately. That second wait ends after twice the mean entry latency or
+// maxLinger, whichever is less, and is skipped for a single caller.
 func (r *proposer) gathered() bool {
 	if r.queue.want(worthwhile) >= worthwhile {
 		return true
@@ -243,7 +244,8 @@ func (r *proposer) gathered() bool {
 	return true
 }
 
-// note keeps what gathered wants to know, before f is answered.
+// note updates the estimates that gathered uses. It must run before f's writes are answered, or
+// callers that return at once would be counted twice.
 func (r *proposer) note(f *flight) {
 	now, mean := r.now(), r.entryTime.Load()
 	r.callers.Store(int64(len(f.writes) + r.queue.size()))
@@ -392,16 +394,16 @@ func (r *proposer) applied(sequence uint64, outcomes []kv.Outcome, run runTimes)
 	}
 }
 
-// postpone queues a write again that its entry had no memory for; later ones may have
-// overtaken it. The first write of an entry is always carried out, so this ends.
+// postpone requeues a write that was skipped because its entry exceeded the memory budget. Later
+// writes may overtake it. The first write of an entry is never skipped, which guarantees progress.
 func (r *proposer) postpone(w write) {
 	if err := r.queue.put(w); err != nil {
 		w.done(kv.Outcome{}, err)
 	}
 }
 
-// ended tells that the entries of a run have been answered. All at once, since what
-// waits for room is then proposed as one entry and not as several.
+// ended wakes run if it is waiting for room in the window. The state machine calls it once per run
+// of entries, so that the waiting writes go into one entry instead of several.
 func (r *proposer) ended() {
 	if r.full.Load() && r.full.CompareAndSwap(true, false) {
 		r.queue.signal()
@@ -423,8 +425,8 @@ func (r *proposer) take(sequence uint64) *flight {
 
 func (r *proposer) forget(f *flight) { r.take(f.sequence) }
 
-// reap takes flights out of the window that have been answered or of which raft has
-// told something.
+// reap removes finished flights from the front of the window, without blocking. One that is
+// answered but has no result from raft yet moves to unreleased, which frees its place early.
 func (r *proposer) reap() {
 	r.release()
 	for len(r.window) > 0 {
@@ -444,7 +446,7 @@ func (r *proposer) reap() {
 	r.reapUncertain()
 }
 
-// release gives back to raft what it has let go of.
+// release frees the unreleased flights for which raft has delivered a result by now.
 func (r *proposer) release() {
 	kept := r.unreleased[:0]
 	for _, f := range r.unreleased {
@@ -462,6 +464,8 @@ func (r *proposer) release() {
 	r.unreleased = kept
 }
 
+// reapUncertain settles the flights of earlier terms that have a result, and fails those past their
+// deadline with kv.ErrTimeout.
 func (r *proposer) reapUncertain() {
 	kept := r.uncertain[:0]
 	for _, f := range r.uncertain {
@@ -481,8 +485,8 @@ func (r *proposer) reapUncertain() {
 	r.uncertain = kept
 }
 
-// settle ends a flight that raft has spoken about. An applied one was answered
-// by the state machine before.
+// settle ends a flight with raft's result. Only a dropped entry is certain not to commit and may be
+// refused; any other failure leaves the outcome unknown.
 func (r *proposer) settle(f *flight, res dragonboat.RequestResult) {
 	f.state.Release()
 	if res.Completed() && f.answered.Load() {

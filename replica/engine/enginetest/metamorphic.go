@@ -20,9 +20,10 @@ import (
 
 var seedFlag = flag.Uint64("engine.seed", 0, "seed of the random engine run; 0 takes a new one")
 
-// Disturb says what a random run does to the engine between operations.
+// Disturb sets how often a random run performs maintenance on the engine under test. None of it may
+// change what reads return, and the model is never subjected to it.
 type Disturb struct {
-	// Weights against operations of weight 100 together.
+	// Relative frequencies. The ordinary operations have a total weight of 100.
 	Flush, Compact, Reopen, Checkpoint int
 }
 
@@ -49,6 +50,9 @@ func Metamorphic(t *testing.T, o engine.Opener, d Disturb, steps int) {
 	require.NoError(t, r.model.Close())
 }
 
+// run is the state of a random run. sut is the system under test, and model the in-memory engine
+// that defines the expected results. Only sut compacts, so comparisons ignore the rows that a
+// compaction is allowed to drop at the current clock.
 type run struct {
 	t          *testing.T
 	o          engine.Opener
@@ -68,6 +72,7 @@ type pair struct {
 	sut, model engine.Iter
 }
 
+// menu lists each step as many times as its weight, for a uniform random pick.
 func (r *run) menu(d Disturb) (menu []func()) {
 	for _, c := range []struct {
 		weight int
@@ -104,7 +109,7 @@ func (r *run) write() {
 	require.NoError(r.t, r.model.Apply(&b))
 }
 
-// repeats is how often a key is read in a row: an engine may keep what is read often.
+// repeats is how often get reads a key, so that a caching engine also answers from its cache.
 const repeats = 3
 
 func (r *run) get() {
@@ -163,7 +168,8 @@ func (r *run) newIter() {
 	}
 }
 
-// advanceIter finishes an older view, after whatever happened in between.
+// advanceIter drains and compares a pair of iterators opened earlier. This checks that an iterator
+// keeps its snapshot across the writes, flushes and compactions since.
 func (r *run) advanceIter() {
 	if len(r.iters) == 0 {
 		return
@@ -203,6 +209,7 @@ func (r *run) compare(p pair) {
 	require.Equal(r.t, want, got, "scan [%q, %q) reverse %v", p.o.Lower, p.o.Upper, p.o.Reverse)
 }
 
+// drain reads an iterator to its end with random page limits, which must not affect the result.
 func (r *run) drain(it engine.Iter) (out []string) {
 	var p engine.Page
 	for {
@@ -239,7 +246,7 @@ func (r *run) reopen() {
 	r.checkAll()
 }
 
-// checkpoint goes on in the copy.
+// checkpoint takes a checkpoint and continues the run on it in place of the original.
 func (r *run) checkpoint() {
 	dir := r.nextDir()
 	require.NoError(r.t, r.sut.Checkpoint(dir))
@@ -281,6 +288,8 @@ func (r *run) dropIters() {
 	r.iters = nil
 }
 
+// hashKeys is small so that operations often collide. It includes the empty key, a key that is a
+// prefix of another, and keys ending in 0xff, whose successor needs a carry.
 var hashKeys = []string{"", "a", "ab", "b", "user", "zz\xff", "\xff", "\xff\xff"}
 
 func (r *run) hashPrefix() []byte {

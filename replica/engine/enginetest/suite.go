@@ -21,7 +21,8 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// Run runs the fixed part of the suite.
+// Run runs the deterministic conformance tests as subtests of t. Each opens its own engines with o,
+// in temporary directories.
 func Run(t *testing.T, o engine.Opener) {
 	for _, c := range []struct {
 		name string
@@ -243,6 +244,8 @@ func testIterate(t *testing.T, o engine.Opener) {
 	}
 }
 
+// testIteratePaging checks the limits of Iter.Next. A page has at least one row whatever the
+// limits, and may exceed the byte limit only by its last row.
 func testIteratePaging(t *testing.T, o engine.Opener) {
 	e := open(t, o, t.TempDir())
 	const n = 1000
@@ -285,6 +288,8 @@ func testIteratePaging(t *testing.T, o engine.Opener) {
 	}
 }
 
+// testIterateFrozen checks that an open iterator still sees rows that were deleted and compacted
+// away, and no newer ones.
 func testIterateFrozen(t *testing.T, o engine.Opener) {
 	e := open(t, o, t.TempDir())
 	put(t, e, "a", "1", "b", "1", "c", "1")
@@ -360,7 +365,8 @@ func testMustExist(t *testing.T, o engine.Opener) {
 	require.NoError(t, e.Close())
 }
 
-// testBeforeFlush makes writes durable in every way there is: each asks first.
+// testBeforeFlush checks that Flush, Checkpoint and Close all call Options.BeforeFlush. Shards use
+// the hook to sync the raft log before the engine's data becomes durable.
 func testBeforeFlush(t *testing.T, o engine.Opener) {
 	base := t.TempDir()
 	var asked atomic.Int64
@@ -381,6 +387,8 @@ func testBeforeFlush(t *testing.T, o engine.Opener) {
 	}
 }
 
+// testCheckpoint checks that a checkpoint includes unflushed writes, survives a rename, and is
+// independent of its source in both directions.
 func testCheckpoint(t *testing.T, o engine.Opener) {
 	base := t.TempDir()
 	e := open(t, o, filepath.Join(base, "db"))
@@ -404,6 +412,8 @@ func testCheckpoint(t *testing.T, o engine.Opener) {
 	require.Equal(t, []string{"a=later", "b=not flushed", "c=later"}, all(t, e, engine.IterOptions{}))
 }
 
+// testCompactDropsExpired checks that compaction drops only records that expired strictly before
+// the engine's clock. Internal rows and values of unknown format must survive.
 func testCompactDropsExpired(t *testing.T, o engine.Opener) {
 	e := open(t, o, t.TempDir())
 	internal := append(bytes.Clone(engine.InternalPrefix), "state"...)
@@ -459,6 +469,8 @@ func testUseAfterClose(t *testing.T, o engine.Opener) {
 	require.Equal(t, engine.Stats{}, e.Stats())
 }
 
+// testCloseNamesIterators checks that Close reports leaked iterators by their labels, and still
+// closes the engine cleanly.
 func testCloseNamesIterators(t *testing.T, o engine.Opener) {
 	dir := t.TempDir()
 	e := open(t, o, dir)

@@ -28,9 +28,9 @@ type iter struct {
 	roomBytes, roomRows int
 }
 
-// The first page's room fits a typical hash key, and as many rows as anybody asks for
-// at once: they take 12 bytes each. The largest keeps one crossing under about a
-// millisecond.
+// The buffer that an iterator offers to C starts at the first sizes, enough for a typical hash key,
+// and grows by roomGrowth per page. The maximums keep one cgo call under about a millisecond. A row
+// descriptor takes 12 bytes.
 const (
 	firstRoomBytes, maxRoomBytes = 4 << 10, 1 << 20
 	firstRoomRows, maxRoomRows   = 1024, 8192

@@ -121,8 +121,8 @@ func (s *store) startFlush() error {
 	return s.take("flush", C.arion_flush(s.c, 0))
 }
 
-// reconsider ignores errors: the next round tries again. It writes a small file,
-// which a database without tables is spared.
+// reconsider makes RocksDB check for files that are due for periodic compaction. That writes a
+// small file, so databases without table files are skipped. Errors are left to the next round.
 func (s *store) reconsider(period time.Duration) {
 	if s.enter() != nil {
 		return

@@ -54,8 +54,8 @@ func (s *store) enter() error {
 
 func (s *store) leave() { s.mu.RUnlock() }
 
-// getRoom is the free space Get makes sure of before it crosses: most values fit
-// and need no second lookup.
+// getRoom is how much Get grows a nearly full buffer before calling into C. A value that does not
+// fit costs a second lookup.
 const getRoom = 512
 
 // Get implements engine.Engine.

@@ -65,9 +65,8 @@ func (e *cached) keep(s *shard, h uint64, id uint32, key, value []byte, state ui
 	s.put(h, id, key, value, func() bool { return e.state.Load() == state })
 }
 
-// mostKeys is the largest MultiGet that looks here. Those of more keys ask for
-// neighbours, which the engine walks over about as fast, and would turn the cache
-// over.
+// mostKeys is the largest MultiGet that uses the cache. Larger ones tend to ask for adjacent keys,
+// which the engine reads about as fast, and would evict much else.
 const mostKeys = 64
 
 // lookup is a MultiGet in progress.
@@ -100,6 +99,9 @@ func (l *lookup) end() {
 }
 
 // MultiGet implements engine.Engine.
+//
+// All rows must come from one state of the engine. If a write began while cached and stored rows
+// were being combined, the whole lookup is repeated in the engine.
 func (e *cached) MultiGet(keys [][]byte, p *engine.Page) error {
 	state, id := e.state.Load(), e.id.Load() // in this order: a new id then shows as a new state
 	if len(keys) > mostKeys || state&writers != 0 || e.bypass.Load() || e.closed.Load() {
@@ -187,6 +189,9 @@ func (e *cached) keepMissed(l *lookup, id uint32, keys [][]byte, p *engine.Page,
 }
 
 // Apply implements engine.Engine.
+//
+// The write is announced in e.state before its keys are evicted, so that a concurrent read cannot
+// put an old value back.
 func (e *cached) Apply(b *engine.Batch) error {
 	e.state.Add(writeBegun + 1)
 	if e.used.Load() {
