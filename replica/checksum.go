@@ -49,7 +49,8 @@ func (s *Server) checksum(args []string) (string, error) {
 	return string(text), err
 }
 
-// compare answers replica.compare.
+// compare starts a comparison of each selected shard that this node leads. It does not wait; the
+// replicas report their digests to the meta servers.
 func (s *Server) compare(args []string) (string, error) {
 	replicas, err := s.selected(args)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// aheadNoticed is a lead of a shard's clock that no difference between nodes
-	// explains.
+	// aheadNoticed is how far a shard's clock must be ahead to be reported. Less could be ordinary
+	// skew between nodes.
 	aheadNoticed = 10 * time.Second
 	// clockBackTimeout bounds the wait for one shard; it goes on beyond it.
 	clockBackTimeout = time.Minute

@@ -21,7 +21,8 @@ import (
 const (
 	// loadVersions is how many versions a load reserves.
 	loadVersions = 1 << 32
-	// maxLoadTimes is ten years of nightly loads. Records of those before show the time of their start.
+	// maxLoadTimes bounds the ingestion times that are kept, enough for ten years of nightly loads.
+	// Records of older loads report the time at which their load started.
 	maxLoadTimes = 4096
 )
 
@@ -89,8 +90,9 @@ func (o *op) bulkLoad(e command.Entry) {
 	next.appendTo(o.batch)
 }
 
-// SetTime gives a record or a row of changes that a load has brought the time of the load's entry, in
-// place. With an earlier one it would replace writes here that other clusters keep as the later ones.
+// SetTime patches a bulk-loaded record or feed row in place with the time of the entry that
+// ingested it. The files carry the earlier start time of the load. With that time, a loaded record
+// would overwrite a newer write here but lose against it in a duplicated cluster.
 func (l *Loads) SetTime(key, stored []byte) {
 	if version, ok := ChangesVersion(key); ok {
 		if ms, loaded := l.timeOf(version); loaded {

@@ -80,8 +80,9 @@ func (o *op) notePut(key, value []byte, expire uint32) {
 	}
 }
 
-// settle must precede each change of the clock or the drops within an entry. A replica whose cache knew
-// a key has judged it at the put, and those that have to read it must judge alike.
+// settle resolves the pending lookups. It must precede any change of the clock or the drops within
+// an entry. A replica with a cache hit decided at the time of the put whether the old record was
+// live, and one that reads storage must decide under the same conditions.
 func (o *op) settle() { o.changes.err = errors.Join(o.changes.err, o.seek()) }
 
 // seek finds out which of the records existed that were put.
@@ -122,8 +123,8 @@ func (o *op) noteRemove(key []byte) {
 	}
 }
 
-// known remembers what becomes of a record, and tells whether there was a live one if that
-// needs no read.
+// known records the new state of key in the Known cache, and returns whether it had a live record
+// before. known is false if only a read of the engine can tell.
 func (o *op) known(key []byte, gone bool, expire uint32) (existed, known bool) {
 	if old, ok := o.facts.swap(key, gone, expire); ok {
 		return old.live(o.nowSec), true
@@ -132,8 +133,8 @@ func (o *op) known(key []byte, gone bool, expire uint32) (existed, known bool) {
 	return hit && o.live(p), hit
 }
 
-// stored tells whether there was a live record before the run. Unlike lookup it leaves what
-// was found before alone.
+// stored reports whether the engine has a live record for key, ignoring the run's writes. It has
+// its own buffer, so the result of an earlier lookup stays valid. An error is saved for endChanges.
 func (o *op) stored(key []byte) (live bool) {
 	stored, found, err := o.state.Get(key, o.changes.buf[:0])
 	if err == nil && found {
@@ -146,8 +147,8 @@ func (o *op) stored(key []byte) (live bool) {
 	return live
 }
 
-// endChanges stores what the entry has changed. Once a table is followed no more, or is
-// followed again, the old changes go.
+// endChanges adds the entry's feed row to the batch. If the feed was just turned on or off, it
+// deletes all older rows.
 func (o *op) endChanges() error {
 	if o.settle(); o.changes.err != nil {
 		return o.changes.err

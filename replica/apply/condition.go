@@ -8,8 +8,8 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// check looks at the record of the condition. What is shown of it is what was there
-// before the write, also if the test fails.
+// check evaluates the condition of a Mutate into out.Status. If requested, it also returns the
+// checked value from before the write, whether or not the condition holds.
 func (o *op) check(w *kv.Mutate, out *kv.Outcome) error {
 	rec, exists, err := o.lookup(o.keyOf(w.HashKey, w.If.SortKey))
 	if err != nil {
@@ -22,7 +22,7 @@ func (o *op) check(w *kv.Mutate, out *kv.Outcome) error {
 	return nil
 }
 
-// holds is test for a record as it was found.
+// holds evaluates a condition on a record. For kv.IfVersion, an absent record has version 0.
 func holds(c *kv.Condition, rec found, exists bool) kv.Status {
 	if c.Test == kv.IfVersion {
 		version := uint64(0)

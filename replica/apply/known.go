@@ -87,8 +87,8 @@ func (f fact) live(nowSec uint32) bool {
 	return f.low&factGone == 0 && !(record.Header{Expire: f.expire}).ExpiredAt(nowSec)
 }
 
-// knowledge is the part of one Applier in a Known. What another one has left there, before
-// a snapshot or a restart, has other hashes.
+// knowledge is one Applier's view of the shared Known. Each has its own hash seeds, so it never
+// matches the facts of other shards, or of its own shard before a snapshot or a reopening.
 type knowledge struct {
 	shared *Known
 	seeds  [2]maphash.Seed

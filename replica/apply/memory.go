@@ -23,8 +23,8 @@ const (
 	overhead = 64
 )
 
-// amplifies reports whether a write may rewrite or return stored values. All others keep
-// their place in the log.
+// amplifies reports whether a small write can rewrite or return large stored values. Only such
+// writes are ever postponed.
 func amplifies(w kv.Write) bool {
 	switch w := w.(type) {
 	case *kv.Operate, *kv.TxnStep, *kv.Txn:

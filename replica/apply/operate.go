@@ -53,7 +53,8 @@ func (o *op) evaluate(w *kv.Operate, rec found, exists bool, out *kv.Outcome) (r
 	return after, nil
 }
 
-// own gives the results memory of their own: they alias the entry and the record.
+// own copies the result values into one new buffer. They alias the log entry and the record, which
+// the outcome outlives.
 func own(o kv.Operated) *kv.Operated {
 	size := 0
 	for i := range o.Results {

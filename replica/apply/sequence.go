@@ -5,7 +5,9 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// extend stores a record under the next key of its sequence.
+// extend stores a record under the next key of a sequence and returns that key in out.Key. There is
+// no counter: the key is derived from the highest existing one, so deleting that record lets its
+// number be used again.
 func (u *update) extend(s *kv.Step, out *kv.StepOutcome) error {
 	name := string(key.AppendUnordered(nil, s.Key))
 	last, err := u.last(name, key.Flat(s.Key))

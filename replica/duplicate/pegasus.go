@@ -54,7 +54,8 @@ func (s *sending) sendToPegasus(ctx context.Context, page []byte, copied bool) e
 	return err
 }
 
-// byPartition groups what is to be sent of a page. The changes alias it.
+// byPartition groups a page's changes by destination partition, keeping their order. It skips
+// changes that came from Pegasus and turns expired puts into removes. The result aliases page.
 func (s *sending) byPartition(page []byte, count int32, copied bool) (map[int32][]feed.Change, error) {
 	partitions, own := map[int32][]feed.Change{}, s.Source.Slots()
 	nowSec := record.SecondsAt(uint64(s.runner.now().UnixMilli()))

@@ -9,13 +9,13 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// keyRoom is what a write may have beyond the values that the table's setting counts:
-// keys, and what the protocol adds.
+// keyRoom is the allowance for keys and protocol overhead on top of the table's maximum value size.
 const keyRoom = 128 << 10
 
 var errModel = fmt.Errorf("%w: the table is for clients of another protocol, see its "+setting.ModelName, kv.ErrInvalid)
 
-// ErrStandby is a denial that clients are to be told of, also where their protocol leaves others unanswered.
+// ErrStandby denies a request because the table is a standby for another cluster. Fronts answer it
+// with an error even if they leave other denied requests unanswered.
 var ErrStandby = fmt.Errorf("%w: it stands by for another cluster, see its "+setting.DenyClients, kv.ErrDenied)
 
 // needs returns the rights that an operation requires. Writes whose result can reveal stored data

@@ -12,7 +12,7 @@ type Led struct {
 	Term             uint64
 }
 
-// Led returns those of all tables of a model.
+// Led returns the partitions that this node leads in all tables of a model.
 func (g *Gate) Led(m setting.Model) (all []Led) {
 	g.host.EachOf(m, func(table, _ int32, r *host.Replica) {
 		t := r.Table()
@@ -37,8 +37,8 @@ func (g *Gate) Applied(table, partition int32) <-chan struct{} {
 	return nil
 }
 
-// ClockMS is the time of a partition's replica here, in Unix milliseconds of whole seconds; 0
-// if there is none. It is ahead of the server's after a leader has stamped entries too late a time.
+// ClockMS returns the later of the node's clock and the shard's, in Unix milliseconds rounded down
+// to a second, or 0 if the partition has no replica here.
 func (g *Gate) ClockMS(table, partition int32) uint64 {
 	if r, ok := g.host.Partition(table, partition); ok {
 		return (uint64(r.NowSec()) + key.EpochUnix) * 1000

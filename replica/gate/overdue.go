@@ -15,8 +15,9 @@ type Overdue struct {
 	read.Overdue
 }
 
-// Overdue looks through the shards that this node leads. It asks for no lease, which would keep idle
-// shards busy: the result may be old. An error is about some shards; the others are returned.
+// Overdue lists the expired locks and monitors in the shards that this node leads. It takes no read
+// barrier, which would keep idle shards awake, so the result may be stale. An error concerns
+// individual shards; the findings of the others are still returned.
 func (g *Gate) Overdue() (all []Overdue, err error) {
 	led := map[*host.Replica]string{}
 	g.host.Each(func(_, _ int32, r *host.Replica) {

@@ -26,8 +26,9 @@ func (g *Gate) Knows(who *auth.Caller, table string) error {
 	return g.refusal(g.guard.May(who, 0, table))
 }
 
-// Hidden is the answer for the number of a table that does not exist, or that the caller may not
-// know of: the same for both. A client with rights elsewhere then asks the metas, by name.
+// Hidden returns the error for a table id that does not exist or that the caller may not see. The
+// two cases must look the same. A caller with rights on some table gets kv.ErrUnknown, which makes
+// it refresh its routes, and any other kv.ErrForbidden.
 func (g *Gate) Hidden(who *auth.Caller) error {
 	if g.guard.MayAnywhere(who, 0) || g.guard.Starting() {
 		return kv.ErrUnknown
@@ -49,8 +50,9 @@ func (g *Gate) Allows(who *auth.Caller, op load.Op, tableID int32) error {
 	return err
 }
 
-// AllowsSet says whether somebody has rights on a set of a table, which this node may not have heard
-// of. No set is the whole table. The error is that of refusal.
+// AllowsSet checks rights on a set of a table, or on the whole table if set is empty. The table
+// need not have a replica here. The error is kv.ErrForbidden, or kv.ErrUnknown while the rules are
+// not loaded.
 func (g *Gate) AllowsSet(who *auth.Caller, want auth.Rights, table string, set []byte) error {
 	parts, err := g.guard.Parts(who, want, table)
 	if err == nil && !parts.Has(set) {
@@ -67,7 +69,8 @@ func (g *Gate) meter(r *Request) *auth.Meter {
 	return g.guard.Meter(r.Who)
 }
 
-// parts is where somebody has rights in a table that was asked for by number.
+// parts returns the parts of a table on which who has the wanted rights. A caller without any right
+// on it gets the error of Hidden, which does not reveal the table's name.
 func (g *Gate) parts(who *auth.Caller, want auth.Rights, table string) (auth.Parts, error) {
 	parts, err := g.guard.Parts(who, want, table)
 	if err != nil && g.guard.May(who, 0, table) != nil {

@@ -61,7 +61,8 @@ type stage struct {
 	took time.Duration
 }
 
-// stages splits the time of the request. A stage that was skipped has none.
+// stages divides the request's duration at the timestamps that it collected. A stage without a
+// timestamp gets 0, and its time counts towards the next one.
 func (p *Pass) stages(now time.Time) []stage {
 	last := p.begin
 	until := func(name string, t time.Time) stage {

@@ -6,12 +6,10 @@ import (
 )
 
 const (
-	// workersPerProc: a range read waits for disk now and then, and each holds an
-	// OS thread inside cgo, so a few per core keep it busy without a crowd. A server
-	// has two of Go's processors per core.
+	// workersPerProc is the number of workers per GOMAXPROCS. More than one keeps the CPUs busy
+	// while some wait for the disk, but each occupies an OS thread inside cgo.
 	workersPerProc = 2
-	// maxQueued is what may wait for a worker; beyond it clients are told to
-	// come back, which is sooner than a second of waiting in line.
+	// maxQueued limits the reads waiting for a worker. Further ones are refused as busy.
 	maxQueued = 1024
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// trashHours is how long data moved aside stays on disk. They are hours that the
-// server ran: a wall clock that leaps must not empty the trash.
+// trashHours is how long discarded replicas stay on disk. It counts hours of uptime, so that a jump
+// of the wall clock cannot empty the trash.
 const trashHours = 24
 
 // keepTrash makes what is in the trash older while the server runs.

@@ -15,8 +15,8 @@ import (
 // somebody gives an order.
 const lastingDelay = time.Hour
 
-// giveUp closes a replica that has stopped by itself. It is opened again: what it met
-// may be over.
+// giveUp closes a replica that has failed and schedules its reopening, since the cause may be
+// temporary.
 func (h *Host) giveUp(s *slot) {
 	h.mu.Lock()
 	failure := s.replica.Failure()
@@ -43,7 +43,8 @@ func retryDelay(failure error, skipped []int64) time.Duration {
 	return reopenDelay
 }
 
-// orderLocked takes the newest order for a replica.
+// orderLocked stores the latest assignment. A change in the entries to skip cancels the retry
+// delay, so that a stuck replica reopens at once.
 func (s *slot) orderLocked(a *arion.ReplicaAssignment) {
 	if !slices.Equal(s.order.SkipEntries, a.SkipEntries) {
 		s.retryAt = time.Time{}

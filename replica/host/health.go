@@ -31,8 +31,8 @@ func (h *Host) trouble() error {
 	return nil
 }
 
-// judge decides whether the node should lead shards that others can lead. Each
-// replica sees to its own.
+// judge updates whether the node is unfit to lead. While it is, every round prompts the replicas to
+// hand over their leadership.
 func (h *Host) judge() {
 	reason := h.trouble()
 	if unfit := reason != nil; unfit != h.unfit {

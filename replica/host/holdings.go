@@ -13,9 +13,8 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// Holdings tells all that a catalog can be put together from when the metas are lost.
-// It reads files and logs, and opens nothing: no replica may run before a meta server
-// has said so.
+// Holdings returns what this node can contribute to rebuilding a lost catalog: its last
+// assignments, its copy of the catalog and the replicas on its disk. It opens no replica.
 func (h *Host) Holdings() (*arion.HoldingsResponse, error) {
 	obeyed, err := ReadObeyed(h.o.Dir)
 	if err != nil {

@@ -350,8 +350,9 @@ func (h *Host) run() {
 	}
 }
 
-// rest is the least pause between two rounds. Each replica that opens asks for one, and each
-// reports all replicas: while many wait, rounds would take the time that opening needs.
+// rest returns the minimum pause between rounds, which grows with the queued tasks. Every replica
+// that opens triggers a round and every round reports all replicas, so without it a start with many
+// shards would spend its time reporting.
 func (h *Host) rest() time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -449,7 +450,7 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 // ReleaseLevel is what every server of the cluster knows; 0 before a meta server has told.
 func (h *Host) ReleaseLevel() int32 { return h.releaseLevel.Load() }
 
-// acceptRules goes over to other rules. Some that cannot be read leave those before.
+// acceptRules installs new access rules. If they cannot be parsed, the previous ones stay in force.
 func (h *Host) acceptRules(text string) {
 	if old := h.rules.Load(); old != nil && text == old.Text() {
 		return // callers keep what the same ones say

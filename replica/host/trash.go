@@ -36,8 +36,8 @@ func (h *Host) discard(s *slot) {
 	h.Poke()
 }
 
-// neededLocked: a replica that is assigned to this node is to begin with the data of
-// s, or with a base in its directory, and has not done so yet.
+// neededLocked reports whether another assigned replica still has to take its initial data from s's
+// directory, as the child of a split or as the founder of a re-formed group.
 func (h *Host) neededLocked(s *slot) bool {
 	for _, o := range h.slots {
 		a := o.assignment
@@ -66,8 +66,8 @@ func (h *Host) toTrash(a *arion.ReplicaAssignment) error {
 	return err
 }
 
-// deleteReplica deletes a replica for good. Its log goes first: only the directory
-// tells which it is.
+// deleteReplica permanently deletes a replica. The raft log is removed first, because only the
+// directory says which log belongs to it.
 func deleteReplica(dir string, removeLog func(group, replicaID int64) error) error {
 	if i, err := shard.Inspect(dir); err == nil && i.Group != 0 {
 		if err := removeLog(i.Group, int64(i.ReplicaID)); err != nil {

@@ -86,6 +86,8 @@ func (s *Sketch) Observe(key []byte, second int64) {
 	s.addLocked(hash, key, weight)
 }
 
+// addLocked counts a key, identified by its hash alone. If all counters are taken, it replaces the
+// smallest and records the inherited count as excess.
 func (s *Sketch) addLocked(hash uint64, key []byte, weight float64) {
 	s.total += weight
 	for i := range s.used {
@@ -159,7 +161,7 @@ func (s *Sketch) Top(n int, second int64) []Key {
 	return keys[:min(n, len(keys))]
 }
 
-// Hot returns the hottest key if it deserves the name.
+// Hot returns the hottest key if it reaches both hotShare and hotCount.
 func (s *Sketch) Hot(second int64) (Key, bool) {
 	top := s.Top(1, second)
 	if len(top) == 0 || top[0].Share < hotShare || top[0].Count < hotCount {

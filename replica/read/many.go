@@ -7,12 +7,11 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// GetMany answers several gets with one crossing into the engine for many of
-// them. It calls answer once for each key, in any order, with what Get would have
-// returned, and rec filled likewise; its value is valid during the call only.
+// GetMany performs several gets with batched calls into the engine. For each key it calls either
+// answer or large, once and in no particular order.
 //
-// If the records are large it leaves the rest, for which large is called: each of them
-// is to be read by itself, when there is a use for it.
+// answer gets what Get would have returned, with rec valid only during the call. large is called
+// for the keys left when the records turn out to be large; the caller must read those individually.
 func (r *Reader) GetMany(v View, keys [][]byte, rec *kv.Record, answer func(i int, s kv.Status, err error), large func(i int)) {
 	s := getScratch()
 	defer putScratch(s)
@@ -40,9 +39,9 @@ func (r *Reader) GetMany(v View, keys [][]byte, rec *kv.Record, answer func(i in
 	}
 }
 
-// getChunk answers the gets of the keys picked, unless that is too much at once. If the
-// engine fails for any of them, each is read by itself: the others are none the worse
-// for it.
+// getChunk answers the picked keys with one MultiGet. If the values are too large for that, it
+// answers none and returns false. After any other error it reads the keys one by one, so that a
+// damaged record fails only its own get.
 func (r *Reader) getChunk(v View, s *scratch, keys [][]byte, picked []int, rec *kv.Record, answer func(i int, s kv.Status, err error)) bool {
 	s.keys = s.keys[:0]
 	for _, i := range picked {

@@ -11,9 +11,8 @@ import (
 	"github.com/arionkv/arion/replica/hotkey"
 )
 
-// detectHotkey answers the admin tools, which know a detection that is started,
-// asked about and stopped. Here detection never rests: starting and stopping
-// only keep the tools' order, and a question is answered from what is known.
+// detectHotkey emulates the start, query and stop actions of Pegasus's hot key detection. Detection
+// is always on here, so start and stop only toggle a flag, and a query works without them.
 func (s *Service) detectHotkey(req *rpc.Request) {
 	arg := admin.NewDetectHotkeyRequest()
 	if !req.DecodeOrFail(arg) {

@@ -60,8 +60,8 @@ type Changes struct {
 // KeepChanges says whether changes are written down from now on.
 func (p *Shard) KeepChanges(on bool) { p.follow.Store(on) }
 
-// ChangesBegin is the first position behind which all changes are kept, and the version at
-// which the shard was cut off another one. Those from before do not concern it.
+// ChangesBegin returns the version at which the shard began as a child or a re-formed group, and
+// the earliest position from which its own changes can still be read.
 func (p *Shard) ChangesBegin() (cut uint64, from feed.Position) {
 	k := p.machine.kept.Load()
 	return k.cut, feed.Position{History: k.history, Version: max(k.from-min(k.from, 1), k.cut)}
@@ -205,8 +205,8 @@ func (p *Shard) eachChange(from, to uint64, visit func(version uint64, batch []b
 	}
 }
 
-// ChangesCutShort reports whether changes were deleted for lack of room before their time, when
-// some were last deleted here.
+// ChangesCutShort reports whether this replica leads and its last trimming of the feed had to
+// delete changes within their retention time to meet the size limit.
 func (p *Shard) ChangesCutShort() bool { return p.cutShort.Load() && p.leadership.get().mine }
 
 // maxForgotten bounds the changes looked at for one entry that deletes them.

@@ -31,8 +31,9 @@ func (m *machine) setsClockBack(entry command.Entry) bool {
 	return entry.Kind == command.KindClockBack && entry.StampMS < m.applier.State().ClockMS
 }
 
-// deleteExpired ends the run and deletes what no entry can see any more. If the process
-// dies in between, the entry comes again.
+// deleteExpired ends the run and deletes all records, transaction rows and index entries that have
+// expired by the shard's clock. It takes several batches but does not advance the applied index, so
+// after a crash the entry is applied again and finishes the work.
 func (m *machine) deleteExpired(h *Handle) error {
 	if err := m.endRun(h); err != nil {
 		return err

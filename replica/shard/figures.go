@@ -26,8 +26,8 @@ type figures struct {
 // restInterval is how old figures of an engine at rest may be.
 const restInterval = 10 * time.Second
 
-// size returns ownBytes and those in memory that are not there yet, and lets
-// stall see the figures when they are new.
+// size returns the shard's own bytes on disk plus its memtables, or 0 if the engine is closed.
+// Whenever it refreshes the statistics, it also checks them for write stalls.
 func (f *figures) size(p *Shard, slots key.Slots) int64 {
 	h, err := p.Acquire()
 	if err != nil {

@@ -38,8 +38,8 @@ func LoggedCommand(b []byte) ([]byte, error) {
 	return command, err
 }
 
-// HasData reports whether a replica has a database in its directory. In doubt it has:
-// nothing may be made in its place.
+// HasData reports whether a replica's directory has a live database. If that cannot be determined
+// it returns true, so that callers do not create one in its place.
 func HasData(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, currentFile))
 	return !errors.Is(err, os.ErrNotExist)

@@ -87,8 +87,8 @@ func (p *Shard) announceCommit() {
 	}
 }
 
-// PrepareSplit writes the engine's memory out while the shard serves, so that little is
-// left for the checkpoint, during which it does not.
+// PrepareSplit flushes the engine while the shard keeps serving. That shortens the checkpoint at
+// the split entry, during which writes wait.
 func (p *Shard) PrepareSplit() error {
 	h, err := p.Acquire()
 	if err != nil {
@@ -112,8 +112,8 @@ func (p *Shard) TakesOver() bool {
 	return l.term <= firstTerm && (l.mine || l.leader == 0) && time.Since(p.born) < HandoverTime && !isClosed(p.closing)
 }
 
-// LedFromSplit reports whether a split in this life has made this replica, as the first
-// member of its group: the one that leads first.
+// LedFromSplit reports whether this replica was created by a split when it was opened, as the
+// member that is meant to lead first.
 func (p *Shard) LedFromSplit() bool { return !p.born.IsZero() && p.replicaID == 1 }
 
 // Wants reports whether the split is still to be applied here.

@@ -84,8 +84,9 @@ func (s Staging) Tables(l command.Load) (paths []string) {
 	return paths
 }
 
-// Prune removes what no entry after a state can ingest: the load has ended, or the shard was split.
-// The table's setting must not decide that, since the replica may be behind the entry.
+// Prune removes staged files that no entry after st can ingest, because the load has ended or the
+// shard has split. The table's setting cannot decide this: a lagging replica still needs the files
+// of a load that has finished elsewhere.
 func (s Staging) Prune(st apply.State) error {
 	entries, err := os.ReadDir(string(s))
 	for _, e := range entries {

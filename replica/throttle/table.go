@@ -252,10 +252,9 @@ func (p *Pass) Size(n int) {
 	}
 }
 
-// Hold calls one of the two for a request that is not Free: accept when its turn
-// has come, or refuse when it is over the limit or too many wait. It does not
-// block; the call comes at once or from the queue's goroutine, which both must
-// not block either.
+// Hold handles a request that is not Free, without blocking. It calls accept after the delay, or
+// refuse if the request is over the limit or the queue is full. Exactly one is called, either
+// immediately or on the queue's goroutine, and it must not block.
 func (p *Pass) Hold(accept, refuse func()) {
 	then := accept
 	if p.refused {

@@ -26,6 +26,8 @@ func (e *Engine) saveView(dir string) error {
 	return e.save(dir, view)
 }
 
+// save writes view to dir as one batch and renames it into place. Nothing is synced, since this
+// engine only has to survive simulated crashes.
 func (e *Engine) save(dir string, view *btree.BTreeG[item]) error {
 	var b engine.Batch
 	view.Ascend(func(it item) bool {

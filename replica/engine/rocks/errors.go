@@ -30,7 +30,8 @@ var marks = map[int32]error{
 	C.ARION_CLOSED:     engine.ErrClosed,
 }
 
-// overQuota is libc's text for EDQUOT. RocksDB tells a full disk by a code, and not this.
+// overQuota is libc's message for EDQUOT. RocksDB has a status code for a full disk but none for an
+// exceeded quota, which must be recognized by its text.
 const overQuota = "Disk quota exceeded"
 
 func markOf(code int32, text string) error {

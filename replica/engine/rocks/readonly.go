@@ -67,8 +67,8 @@ func each(it engine.Iter, f func(key, value []byte) error) error {
 // maxOfFamily bounds what OfFamily reads.
 const maxOfFamily = 4 << 10
 
-// OfFamily reads a short value of another column family, which others than Arion have; nil if
-// there is none.
+// OfFamily reads a small value from a named column family, or returns nil if there is none. It is
+// for Pegasus's databases; Arion's have only the default family.
 func (r *ReadOnly) OfFamily(family, key string) ([]byte, error) {
 	dir, buf := []byte(r.s.dir), make([]byte, maxOfFamily)
 	res := C.arion_get_of_family(ptr(dir), C.size_t(len(dir)), ptr([]byte(family)), C.size_t(len(family)),

@@ -27,7 +27,8 @@ const (
 	SmallestBytes = shardChunks * chunkBytes
 )
 
-// newCache reserves the memory; what is not used takes none.
+// newCache maps the cache's memory outside the Go heap. Pages take physical memory only once they
+// are used.
 func newCache(bytes int64) (*cache, error) {
 	n := 1
 	for n < maxShards && int64(2*n*shardChunks*chunkBytes) <= bytes {
@@ -52,8 +53,8 @@ func newCache(bytes int64) (*cache, error) {
 	return c, nil
 }
 
-// close gives the memory back. Reads that come later, or are still here, find
-// nothing; the addresses stay valid as long as anybody might use them.
+// close empties the cache and returns its pages to the system. The mapping remains until c is
+// garbage collected, because prefetches read it without a lock.
 func (c *cache) close() error {
 	for i := range c.shards {
 		c.shards[i].close()
@@ -61,8 +62,8 @@ func (c *cache) close() error {
 	return syscall.Madvise(c.memory, syscall.MADV_DONTNEED)
 }
 
-// touch reads a word and forgets it, so that it is near when it is needed. Somebody
-// may be writing it: nothing is made of it.
+// touch prefetches a word into the CPU cache by loading it. The value is unused, so a concurrent
+// write is harmless.
 func touch(memory []byte, at int) {
 	atomic.LoadUint64((*uint64)(unsafe.Pointer(&memory[at])))
 }

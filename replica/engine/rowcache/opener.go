@@ -42,7 +42,7 @@ func (o *Opener) Open(dir string, options engine.Options) (engine.Engine, error)
 	return e, nil
 }
 
-// SharedBytes is that of the base, whose block cache counts this one in.
+// SharedBytes returns the base's memory use, with the row cache added to the block cache.
 func (o *Opener) SharedBytes() (blockCache, memtables uint64) {
 	blockCache, memtables = o.base.SharedBytes()
 	return blockCache + o.cache.stats().Bytes, memtables

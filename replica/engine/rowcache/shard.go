@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// chunkBytes is what is taken again at once. It holds some hundred records.
+	// chunkBytes is the unit in which memory is reclaimed.
 	chunkBytes = 64 << 10
 	// ways is how many slots a hash may use; together they are a cache line.
 	ways = 8
@@ -87,9 +87,8 @@ func (s *shard) init(memory []byte) {
 	s.doubts, s.ends = make([]byte, 2*n), make([]int, len(memory)/chunkBytes)
 }
 
-// fetchSet begins to bring what get looks at first into the processor's cache. A
-// lookup is little but two misses there, which take as long for many keys as for one
-// when they overlap; the lock keeps them apart.
+// fetchSet prefetches the set of a hash without the lock. A lookup costs little more than two CPU
+// cache misses, and prefetching lets those of several keys overlap.
 func (s *shard) fetchSet(hash uint64) { s.set(hash)[0].load() }
 
 // fetchRecord goes on with what get looks at next.
@@ -188,8 +187,8 @@ func (s *shard) put(hash uint64, id uint32, key, value []byte, valid func() bool
 	s.records++
 }
 
-// wantedLocked reports whether a record is to be kept: while there is free memory
-// each, later those that missed before, which it notes.
+// wantedLocked is the admission policy. While unused memory remains, every record is admitted.
+// After that a key must miss twice, so that keys read only once do not evict others.
 func (s *shard) wantedLocked(hash uint64) bool {
 	if s.chunks < len(s.ends) {
 		return true
@@ -201,8 +200,8 @@ func (s *shard) wantedLocked(hash uint64) bool {
 	return wanted
 }
 
-// vacateLocked gives a slot for a hash: a free one, or one whose record was not read
-// since it came.
+// vacateLocked returns a slot in the set of hash. It prefers an empty one, then one whose record
+// has had no hit, and otherwise evicts a pseudo-random one.
 func (s *shard) vacateLocked(hash uint64) *slot {
 	set := s.set(hash)
 	victim := int(hash>>40) % ways // a record that was read, if all were
@@ -219,9 +218,9 @@ func (s *shard) vacateLocked(hash uint64) *slot {
 	return &set[victim]
 }
 
-// nextChunkLocked begins the next chunk, with room for n bytes. Of a chunk that is
-// full of records, those that were read since it was begun move to its front, up to
-// half of it.
+// nextChunkLocked advances the ring to the next chunk. Records in it that have had a hit get a
+// second chance: they move to its front, up to half of the chunk, and lose their read bit. All
+// others are evicted.
 func (s *shard) nextChunkLocked(n int) {
 	s.chunk = (s.chunk + 1) % len(s.ends)
 	s.fill = 0
