@@ -10,7 +10,9 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// aggregate answers a query with what a function makes of this node's share of the records.
+// aggregate runs a Lua stream function over this node's share of the records. Unless the request
+// lists partitions, the share comes from a plan agreed with the other nodes. Combining the nodes'
+// results is left to the client.
 func (s *session) aggregate(m *aerospike.Message) {
 	partitions := m.Fields.Get(aerospike.FieldPartitions)
 	if partitions == nil {

@@ -45,6 +45,8 @@ func compressed(frames []byte) (out []byte) {
 	return out
 }
 
+// deflate wraps a whole frame in a compressed one: a frame header, the original length as a
+// big-endian u64, and the zlib stream.
 func deflate(frame []byte) []byte {
 	b := bytes.NewBuffer(binary.BigEndian.AppendUint64(aerospike.AppendFrameHeader(nil, aerospike.TypeCompressed), uint64(len(frame))))
 	z := compressors.Get().(*zlib.Writer)

@@ -7,9 +7,9 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// cursors are the partitions that a query by index still wants, named by their first slots, and the
-// entry after which it goes on in each. Most queries want all from the start: a map of 4096 took a third
-// of a short query's time.
+// cursors tracks the partitions that an index query still has to serve, identified by their first
+// slots, and where to resume in each. Most queries want all 4096 from the start, so only resume
+// positions are kept in a map; a map of all partitions took a third of a short query's time.
 type cursors struct {
 	wanted [aerospike.Partitions]bool
 	count  int

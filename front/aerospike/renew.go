@@ -27,8 +27,9 @@ func renewalOf(r *kv.Record, percent, now uint32) renewal {
 	return renewal{uint32(life), r.Version}
 }
 
-// renew touches the records that reads have found due, unless they were written since. The reads are
-// answered whatever comes of it.
+// renew resets the TTL of the records that the reads found close to expiry. Each touch is
+// conditional on the version that was read. It is tried once, and its result does not affect the
+// read's answer.
 func (s *session) renew(reads []*command) {
 	var touches []*command
 	for _, c := range reads {

@@ -56,7 +56,8 @@ func (c *command) blind() bool {
 	return len(c.ops) > 0 && c.filter == nil && c.request.Fields.Get(aerospike.FieldModule) == nil
 }
 
-// truncateRight is the one by which the caller may truncate a set, or all sets.
+// truncateRight returns the right under which the caller may truncate: Drop if it has that, and
+// otherwise Write. The error is set if it has neither.
 func (s *session) truncateRight(namespace, set string) (auth.Rights, error) {
 	if s.front.o.Gate.AllowsSet(s.who, auth.Drop, namespace, []byte(set)) == nil {
 		return auth.Drop, nil

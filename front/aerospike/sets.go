@@ -12,8 +12,8 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 )
 
-// countTimeout bounds the answer to one question about sets. No counts are kept, so the records are
-// read, and tools ask again and again.
+// countTimeout bounds a sets command. No counters are maintained, so each one scans the records,
+// and monitoring tools send it repeatedly.
 const countTimeout = 2 * time.Second
 
 var errTooManyToCount = errors.New("the records cannot be counted in time, use a scan")
@@ -45,6 +45,8 @@ func (s *session) listSets(v *view, q *question) string {
 	return b.String()
 }
 
+// countSets counts the records per set by scanning the locally led partitions of t. After an error
+// the counts are incomplete.
 func (s *session) countSets(t *mapped, until time.Time) (map[string]int, error) {
 	if !s.front.functions.scans.acquire(until) {
 		return nil, errTooManyToCount

@@ -38,7 +38,8 @@ func failure(c codes.Code, reason, text string, about map[string]string) error {
 
 var errClosing = failure(codes.Unavailable, unavailable, "the server is closing", nil)
 
-// noReason is the code of errors that clients must not answer by the same request.
+// noReason maps the errors that clients must not retry to gRPC codes. They are sent without an
+// ErrorInfo reason, so clients pass them to the application.
 var noReason = map[error]codes.Code{
 	kv.ErrTimeout:   codes.DeadlineExceeded, // a write may have been done, so that nobody may repeat it unasked
 	kv.ErrDenied:    codes.PermissionDenied,

@@ -9,7 +9,8 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// indexed is the entries of an index between two secondary keys.
+// indexed returns the span of an index's entries between two secondary keys. Unlike in between, an
+// empty end does not mean unbounded.
 func (r *reader) indexed(index, start, end string, inclusive bool) kv.Span {
 	s := kv.Span{
 		Lower: key.AppendIndex(nil, r.shard.slot(), index, ordered(start)),
@@ -21,7 +22,8 @@ func (r *reader) indexed(index, start, end string, inclusive bool) kv.Span {
 	return s
 }
 
-// entry is one of an index. Both keys are ordered ones.
+// entry is a secondary index entry: the secondary key and the record's primary key, both
+// order-encoded.
 type entry struct{ secondary, record []byte }
 
 // entries reads a page of them, see reader.page.

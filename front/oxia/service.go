@@ -45,7 +45,7 @@ func (s *service) close() {
 	s.sessions.close()
 }
 
-// pause returns false when the call or the server ends.
+// pause sleeps for d. It returns false early if the call ends or the server closes.
 func (s *service) pause(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -58,7 +58,8 @@ func (s *service) pause(ctx context.Context, d time.Duration) bool {
 	return false
 }
 
-// ended says why a stream that goes on for ever has ended.
+// ended returns the status for a long-lived stream that was interrupted: that of its context, or
+// else errClosing.
 func (s *service) ended(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return status.FromContextError(ctx.Err()).Err()

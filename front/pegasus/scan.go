@@ -85,10 +85,10 @@ func withinHashKey(req *rrdb.GetScannerRequest, hashKey []byte) kv.Span {
 	return kv.Span{Lower: slices.Concat(slot, s.Lower), Upper: slices.Concat(slot, s.Upper)}
 }
 
-// overHashKeys is what the bounds of a request select of a partition. A start of 00 00 or
-// less means its begin, a stop that is no key, such as ff ff, its end. Any other is the
-// place of a key in the order of storage, which a client knows from a former scan. A start
-// in another partition is of a client that has missed how many there are.
+// overHashKeys returns the span of a partition scan. A start key of 00 00 or less means the
+// beginning, and a stop key that is not a valid key, such as ff ff, the end. Other keys are
+// positions in storage order, as when a client resumes a scan. A start key in another partition
+// gives kv.ErrForeign, since the client's partition count must be outdated.
 func overHashKeys(req *rrdb.GetScannerRequest, partition key.Slots) (kv.Span, error) {
 	s := spanOf(partition)
 	if start := req.StartKey.Bytes(); len(start) >= 2 {
