@@ -7,15 +7,14 @@ import (
 )
 
 const (
-	// restingAfter is how long nothing must have happened on a connection for it to make
-	// room for another. Clients connect again when they need it.
+	// restingAfter is how long a connection must have been idle before it may be evicted.
 	restingAfter = time.Second
 	// evictionSample is how many connections are looked at for one that rests.
 	evictionSample = 64
 )
 
-// enter lets a connection in. When there are too many it takes the place of one that
-// rests: thousands of idle ones must not keep an operator out.
+// enter admits a connection. At the connection limit it evicts an idle one if it can, so that idle
+// clients cannot lock an operator out.
 func (s *Server) enter(c *conn) error {
 	err := s.gate.Enter(c.nc)
 	if err == nil {

@@ -26,9 +26,8 @@ const (
 // the deadline, which does not change.
 type DeadlineSink interface{ Deadline() wheel.Time }
 
-// bulk is a large request frame that waits for its turn, or has had it. Its first
-// bytes, with all that changes from one try to the next, are a copy; the rest is
-// memory of whoever sent it, and must stay as it is.
+// bulk is a large request frame, queued or sent. head is a copy of the header, which differs
+// between attempts. body aliases the sender's memory, which must not change.
 type bulk struct {
 	head, body []byte
 	size       int64
@@ -63,7 +62,8 @@ func newBulk(request []byte, sink Sink, seq int32) *bulk {
 	return b
 }
 
-// ready reports whether a frame may leave.
+// ready discards cancelled frames at the front and reports whether the next one fits in the window.
+// With nothing outstanding, a frame of any size does.
 func (q *bulks) ready() bool {
 	for len(q.waiting) > 0 && q.waiting[0].dropped {
 		q.shift()
@@ -71,9 +71,9 @@ func (q *bulks) ready() bool {
 	return len(q.waiting) > 0 && (q.out == 0 || q.out+q.waiting[0].size <= bulkWindow)
 }
 
-// take appends to bufs the frames that leave, up to about bulkWrite bytes, and to
-// refused those that would be answered too late. One always leaves if none is under
-// way: its answer may be faster.
+// take appends the frames to be sent to bufs, up to about bulkWrite bytes. Frames that would
+// probably miss their deadline go to q.refused instead. With nothing outstanding a frame is always
+// sent, so that a pessimistic estimate can recover.
 func (q *bulks) take(bufs net.Buffers, now wheel.Time) net.Buffers {
 	for n := int64(0); n < bulkWrite && q.ready(); {
 		b := q.shift()
@@ -134,7 +134,8 @@ func (e *estimate) add(took wheel.Time) {
 	e.deviation += (max(off, -off) - e.deviation) / 4
 }
 
-// atLeast takes that an answer was not there after so long.
+// atLeast records a request that was abandoned after took. That is only a lower bound, so it counts
+// only if it exceeds the mean.
 func (e *estimate) atLeast(took wheel.Time) {
 	if took > e.mean {
 		e.add(took)

@@ -11,9 +11,9 @@ type entry struct {
 	bulk    *bulk // the frame, if it was not copied
 }
 
-// ring finds entries by sequence number without hashing: numbers count up, and
-// the slot is the number modulo the size. A slot still taken by a slow request
-// costs its number, not a search. The size stays at least twice the load.
+// ring maps sequence numbers to pending requests without hashing: the slot is the number modulo the
+// size, a power of two. If a slow request still occupies a slot, add skips that number, so lookups
+// never collide. The ring is kept at most half full. Conn.mu guards it.
 type ring struct {
 	slots []entry
 	n     int

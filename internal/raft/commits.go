@@ -46,7 +46,7 @@ func (c *commits) hold(b *raftpb.MessageBatch, m *raftpb.Message) bool {
 	return true
 }
 
-// release sends what no entry has overtaken.
+// release sends the held messages when commitDelay has passed. It runs on a timer's goroutine.
 func (c *commits) release() {
 	c.conn.Lock()
 	defer c.conn.Unlock()

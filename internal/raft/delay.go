@@ -46,8 +46,7 @@ func (d *delays) end(worker uint64) {
 	}
 }
 
-// pending is for how long by now the eldest of the saves under way has taken, 0 = there
-// is none.
+// pending returns the age of the oldest save in progress, or 0 if there is none.
 func (d *delays) pending() time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()

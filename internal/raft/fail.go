@@ -13,11 +13,10 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 )
 
-// Fail ends a replica that cannot go on, with its reason; the others of the host go
-// on. A state machine calls it where an error to dragonboat would stop the process.
-// Once Fail has returned, nothing comes of what the state machine answers: no entry
-// is applied any more and no snapshot saved, on the strength of which the log would
-// be truncated.
+// Fail stops one replica while the rest of the host keeps running. A state machine calls it instead
+// of returning an error, on which dragonboat would stop the process. After Fail returns, no further
+// entry is applied and no snapshot is saved, so the log cannot be truncated past what the replica
+// really has.
 func (h *Host) Fail(shardID, replicaID uint64, reason error) {
 	h.failed.add(shardID, replicaID)
 	log := h.log.WithFields(logrus.Fields{"group": fmt.Sprintf("%x", shardID), "replica": replicaID})

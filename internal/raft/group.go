@@ -115,7 +115,7 @@ func (h *Host) startReplica(ctx context.Context, g Group, start func(members map
 // urgePause is how long the start of a replica may lie unnoticed.
 const urgePause = 10 * time.Millisecond
 
-// urge keeps the apply worker looking at a replica that starts, until stop is called.
+// urge wakes the apply worker for a starting replica every urgePause, until stop is called.
 func (h *Host) urge(shardID uint64) (stop func()) {
 	done := make(chan struct{})
 	go func() {
@@ -151,8 +151,8 @@ func (h *Host) admit(g Group, first bool) error {
 	return nil
 }
 
-// bootstrap returns what dragonboat wants to hear about the members: all of
-// them at the first start, nothing later.
+// bootstrap returns the members and the join flag to start a replica with. Only a founding member's
+// first start passes members, and only a joining replica's first start sets the flag.
 func (h *Host) bootstrap(g Group) (map[uint64]string, bool, error) {
 	members, err := h.Targets(g.Members)
 	if err != nil {
@@ -170,8 +170,8 @@ func (h *Host) bootstrap(g Group) (map[uint64]string, bool, error) {
 	return members, false, nil
 }
 
-// Stop stops a replica. What is still running of it ends soon after; its state
-// machine's Close tells when.
+// Stop stops a replica without waiting for it to be unloaded, which its state machine's Close
+// signals. A replica that is not running is no error.
 func (h *Host) Stop(shardID, replicaID uint64) error {
 	h.gate.leave(shardID, replicaID)
 	h.sleepers.remove(shardID, replicaID)

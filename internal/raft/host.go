@@ -325,9 +325,9 @@ func (h *Host) Silence(shardID, replicaID uint64) (_ time.Duration, fit bool) {
 // then on hosts of another one are refused, also if it has the same name.
 func (h *Host) SetCluster(id int64) { h.transport.cluster.Store(uint64(id)) }
 
-// SetUnfit tells that this host cannot write, or can again. While it cannot, its
-// replicas do not take over leadership, unless nobody else does for a while. Those
-// that lead are to be handed over by their owner.
+// SetUnfit marks this host as unable to write, or clears the mark. Replicas on an unfit host take
+// over leadership only if no other does for a while. Existing leaders are not affected; their owner
+// has to transfer leadership.
 func (h *Host) SetUnfit(on bool) { h.guard.unfit.Store(on) }
 
 // Unfit reports what SetUnfit was told.
@@ -394,12 +394,12 @@ func (h *Host) LogEnd(shardID, replicaID uint64) (index uint64, known bool) {
 	return h.wal.Load().LastIndex(shardID, replicaID)
 }
 
-// LogPosition is up to where the log is durable, in bytes of all that was ever
-// written to it. It never goes back, but with an older copy of the directory.
+// LogPosition returns the durable position of the log, counted in bytes since its creation. It
+// decreases only if the directory is replaced by an older copy.
 func (h *Host) LogPosition() uint64 { return h.wal.Load().Durable() }
 
-// shrunkFile is more than dragonboat leaves of the file of a snapshot once a state
-// machine on disk has taken its content.
+// shrunkFile is an upper bound on the size of a snapshot file after dragonboat has shrunk it, which
+// it does once an on-disk state machine has restored from it.
 const shrunkFile = snapshotHeaderLen + 100
 
 // DataNeeded returns the lowest applied index that a replica's on-disk state machine must have for

@@ -108,7 +108,7 @@ func (r *Request) PortOffset() int {
 	return 0
 }
 
-// FirstOf is Due for what is said only once on a connection.
+// FirstOf returns true only for the first call with this topic on the request's connection.
 func (r *Request) FirstOf(topic int32) bool { return r.Due(topic, math.MaxInt64) }
 
 // Due reports whether the peer is to be told about a topic: the first time, and again once the
@@ -155,8 +155,8 @@ func (r *Request) Afford(bytes int) bool {
 	return true
 }
 
-// Overdrawn says that no large reply can be sent to this peer before it has read
-// others, or at all. Fail with ERR_BUSY rather than make one.
+// Overdrawn reports that the connection has no memory for a large reply until its peer reads
+// earlier ones, or is closed. Handlers should then fail with ERR_BUSY before doing the work.
 func (r *Request) Overdrawn() bool { return r.conn.overdrawn.Load() }
 
 // claim reports whether the caller is the first to end the request.
@@ -168,8 +168,8 @@ func (r *Request) claim() bool {
 	return false
 }
 
-// readable replaces a code that breaks clients by one that makes them do the
-// same: look again elsewhere, pause, or give up.
+// readable replaces a code that some clients cannot parse in a frame by one with the same retry
+// behaviour.
 func (r *Request) readable(c code.Code) code.Code {
 	if r.Proto == frame.ProtoRDSN || c.FrameSafe() {
 		return c

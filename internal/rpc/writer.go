@@ -221,8 +221,8 @@ func (c *conn) tryWriteAndRelock() bool {
 	return true
 }
 
-// nextLocked sees to it that sending has something to write; false if there is
-// nothing.
+// nextLocked selects the next buffer for c.sending: the rest of the current one, then the small
+// replies, then the oldest large one. It returns false if there is no output.
 func (c *conn) nextLocked() bool {
 	switch {
 	case len(c.sending) > 0: // what a write that did not wait has left
@@ -238,8 +238,8 @@ func (c *conn) nextLocked() bool {
 	return true
 }
 
-// freeLocked gives n more bytes of sending back, which the socket has taken or
-// nobody will.
+// freeLocked releases the budget for n bytes of c.sending that were written or discarded. When the
+// whole buffer is done, it recycles it and wakes those waiting for room.
 func (c *conn) freeLocked(n int) {
 	c.sent += n
 	c.taken += int64(n)

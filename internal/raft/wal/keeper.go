@@ -87,6 +87,7 @@ func (s *Store) warn(err error) {
 	s.o.Log.WithError(err).WithField("dir", s.o.Dir).Warn("raft log cannot prepare or free a segment, tried again")
 }
 
+// kick wakes the keeper. It never blocks and may be called with or without s.mu.
 func (s *Store) kick() {
 	select {
 	case s.wake <- struct{}{}:
@@ -94,9 +95,9 @@ func (s *Store) kick() {
 	}
 }
 
-// attest writes what is only in memory, and lets a record say that the last one
-// was durable: until then, damage to that one looks like a write torn by a crash.
-// Nothing is synced.
+// attest writes a record with the dirty states and the current synced position, if either is new.
+// Without it, corruption of the last record of an idle log could not be told from a torn write. It
+// does not sync, and returns an error only if the store has failed.
 func (s *Store) attest() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -134,12 +135,12 @@ func (s *Store) fillLocked() {
 	}
 }
 
-// tidy is a round of the keeper. To free comes first: the space of a former segment
-// may be the only one there is for the next.
+// tidy runs one round of the keeper. It frees before it prepares, because on a full disk the next
+// segment needs the space of an old one.
 func (s *Store) tidy() error { return errors.Join(s.free(), s.release(), s.prepare()) }
 
-// free takes segments out of the log in which nothing is needed. What made them
-// so must be durable first: a log with a hole is refused.
+// free moves segments without live entries or readers to s.gone. It first syncs the compactions and
+// moves that emptied them; otherwise recovery after a crash would find entries missing.
 func (s *Store) free() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -179,9 +180,8 @@ func (s *Store) liveLocked() (live int64) {
 	return live
 }
 
-// release gives back the files of segments that are not part of the log any more,
-// once the list does not name them. What fails is tried again: a file that is
-// forgotten takes its space until the next start.
+// release writes a manifest without the segments in s.gone, and only then recycles their files.
+// Segments that it fails to recycle stay there for the next round.
 func (s *Store) release() error {
 	if len(s.gone) == 0 {
 		return nil

@@ -9,11 +9,11 @@ import (
 
 // Every save follows the same steps, with Store.mu held:
 //
-//	reserveLocked   make room for the worst case; may wait or switch segments
-//	beginLocked     start a record in Store.buf
-//	...             append items and update the in-memory state
-//	endLocked       seal the record and advance Store.end
-//	syncAndRelock   wait for the disk (or writeAndRelock)
+//	reserveAndRelock  make room for the worst case; may wait or switch segments
+//	beginLocked       start a record in Store.buf
+//	...               append items and update the in-memory state
+//	endLocked         seal the record and advance Store.end
+//	syncAndRelock     wait for the disk (or writeAndRelock)
 //
 // The mutex is not released between begin and end, so the log has the same order as the changes in
 // memory. A record never spans segments. Three positions track its progress:
@@ -65,9 +65,9 @@ func (s *Store) reserveAndRelock(n int) error {
 	})
 }
 
-// roomAndRelock is reserveAndRelock; wait is called while there is no next segment. What
-// is too large for the next one goes through it all the same: others can use it
-// while one that is large enough is made.
+// roomAndRelock implements reserveAndRelock. It switches segments until the record fits, and calls
+// wait, with s.mu held, whenever no next segment is ready. It switches even to a segment that is
+// too small for this record, so that other writers can use it while a larger one is made.
 func (s *Store) roomAndRelock(n int, wait func() error) error {
 	for s.err == nil {
 		need := int64(n) + s.dirtyBytes() + s.truncationBytes()
@@ -156,8 +156,8 @@ func (s *Store) markLocked(r *replica) {
 	}
 }
 
-// entriesLocked appends entries in items and notes where they are. They are new ones,
-// itemEntries, or there already, itemMoved.
+// entriesLocked encodes entries as items of the current record and updates r's index. kind is
+// itemEntries for new entries and itemMoved for copies. It refuses entries that would leave a gap.
 func (s *Store) entriesLocked(r *replica, entries []pb.Entry, kind uint16) error {
 	if first := entries[0].Index; first > r.last+1 {
 		return fmt.Errorf("entries of %s begin at %d, the log ends at %d", name(r.id), first, r.last)
@@ -354,8 +354,9 @@ func (s *Store) checkpointBound() int64 {
 	return int64(n)
 }
 
-// fail makes err the end of the store: what is not known to be durable must not
-// be acknowledged, and a sync that failed once tells nothing when it is repeated.
+// fail puts the store into a permanent error state and wakes all waiters. A failed sync cannot be
+// retried, because a later success would not prove that the data reached the disk. s.mu must be
+// held.
 func (s *Store) fail(err error) error {
 	if s.err == nil {
 		s.err = fmt.Errorf("raft log in %s: %w: what was saved last may not be on disk, so the process must stop; check the disk before the next start", s.o.Dir, err)
