@@ -82,3 +82,12 @@ func TestWritesThatAreNotIdempotentAreSentOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestEmptyPatternDeletesNoRange(t *testing.T) {
+	s := newShell(t)
+	s.ok("set k a v")
+	s.ends(ExitUsage, "multi_del_range k '' '' --sort_key_filter_type prefix --sort_key_filter_pattern hex:")
+	s.ok("get k a")
+	s.ok("multi_del_range k '' '' --sort_key_filter_type prefix --sort_key_filter_pattern a")
+	s.ends(ExitNotFound, "get k a")
+}

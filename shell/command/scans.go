@@ -448,6 +448,9 @@ func runMultiDelRange(ctx context.Context, c *verbRun) error {
 	if err != nil {
 		return err
 	}
+	if selected.Filter.Type != client.NoFilter && len(selected.Filter.Pattern) == 0 {
+		return usagef("--sort_key_filter_pattern is empty, which every record matches; to delete the whole range, give no filter")
+	}
 	hashKey, err := c.bytes(0)
 	if err != nil {
 		return err
