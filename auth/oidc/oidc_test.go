@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
@@ -19,10 +20,13 @@ func TestVerify(t *testing.T) {
 	withdrawn := p.Token(nil)
 	for range 2 {
 		p.Rotate()
-		id, err := v.Verify(p.Provider, p.Token(nil))
-		require.NoError(t, err)
-		require.Equal(t, "ada@example.com", id.User)
-		require.Equal(t, []string{"dev"}, id.Groups)
+		// Logins share a fetch of the keys, so the first may get one that began before the rotation.
+		require.EventuallyWithT(t, func(t *assert.CollectT) {
+			id, err := v.Verify(p.Provider, p.Token(nil))
+			require.NoError(t, err)
+			require.Equal(t, "ada@example.com", id.User)
+			require.Equal(t, []string{"dev"}, id.Groups)
+		}, 30*time.Second, time.Millisecond)
 	}
 	for name, token := range map[string]string{
 		"other key":          withdrawn,
