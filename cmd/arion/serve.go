@@ -24,7 +24,7 @@ func newReplica() *cobra.Command {
 	var port uint16
 	cmd := newServe("replica", "Run a replica server", (*config.Config).Validate,
 		func(ctx context.Context, cfg *config.Config, log *logrus.Logger) (server.Server, error) {
-			return server.OpenReplica(ctx, cfg, log, port)
+			return server.OpenReplica(ctx, cfg, log, server.ReplicaOptions{AlsoPort: port})
 		})
 	cmd.Flags().Uint16Var(&port, "also-port", 0, "a second port to serve clients on, such as Oxia's 6648")
 	cmd.AddCommand(newReplicaDrain())

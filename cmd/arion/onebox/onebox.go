@@ -15,6 +15,7 @@ import (
 
 	"github.com/arionkv/arion/cmd/arion/server"
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/replica/engine/rowcache"
 )
 
 // startTimeout bounds the time from the first server to the last table. A
@@ -34,7 +35,11 @@ func Run(ctx context.Context, o *Options, cfg *config.Config, log *logrus.Logger
 		return err
 	}
 	b := &box{options: o, shared: cfg, log: log}
-	err := b.start(ctx)
+	var err error
+	if b.storage, err = server.OpenStorage(b.pooled()); err != nil {
+		return fmt.Errorf("storage engine: %w", err)
+	}
+	err = b.start(ctx)
 	if err == nil {
 		fmt.Fprintf(out, "READY %s\n", strings.Join(o.MetaList(), ","))
 		<-ctx.Done()
@@ -43,7 +48,7 @@ func Run(ctx context.Context, o *Options, cfg *config.Config, log *logrus.Logger
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		err = nil // asked to stop while starting
 	}
-	return errors.Join(err, b.close())
+	return errors.Join(err, b.close(), b.storage.Close())
 }
 
 // box is a running onebox.
@@ -51,6 +56,10 @@ type box struct {
 	options *Options
 	shared  *config.Config
 	log     *logrus.Logger
+
+	// storage holds the caches and memtables of all replica servers, so that a table with one shard
+	// can use the whole budget. Each server reports their figures, as it does those of the Go heap.
+	storage *rowcache.Opener
 
 	metas, replicas []server.Server
 }
@@ -98,10 +107,19 @@ func (b *box) open(ctx context.Context, nodes []node, open server.Open) ([]serve
 }
 
 func (b *box) openReplica(ctx context.Context, cfg *config.Config, log *logrus.Logger) (server.Server, error) {
+	o := server.ReplicaOptions{Storage: b.storage}
 	if cfg.Node.Name == b.options.replicas()[0].name {
-		return server.OpenReplica(ctx, cfg, log, b.options.AlsoPort)
+		o.AlsoPort = b.options.AlsoPort
 	}
-	return server.OpenReplica(ctx, cfg, log, 0)
+	return server.OpenReplica(ctx, cfg, log, o)
+}
+
+// pooled returns the settings of the shared storage: the budgets of all replica servers together.
+func (b *box) pooled() config.Replica {
+	c := b.config(b.options.replicas()[0]).Replica
+	c.BlockCache *= config.Size(b.options.Replicas)
+	c.WriteBuffer *= config.Size(b.options.Replicas)
+	return c
 }
 
 // config derives one server's settings from the shared ones. Memory budgets

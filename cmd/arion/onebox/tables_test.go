@@ -57,6 +57,7 @@ func TestServersShareMemoryAndNothingElse(t *testing.T) {
 	shared.Replica.BlockCache, shared.Raft.Listen, shared.RPC.Advertise = 1024*config.MB, "10.0.0.1:1", "db:1"
 	for _, replicas := range []int{1, 3, maxReplicas} {
 		b := &box{shared: shared, options: &Options{Dir: "d", Metas: 3, MetaPort: 34601, Replicas: replicas, ReplicaPort: 34801}}
+		require.InDelta(t, int64(shared.Replica.BlockCache), int64(b.pooled().BlockCache), maxReplicas, "the whole budget, but for rounding")
 		var taken []string
 		for _, n := range b.options.nodes() {
 			c := b.config(n)

@@ -72,61 +72,74 @@ func newConsole(cfg *config.Config) *console.Console {
 	return console.New(cfg.Meta.Servers, authority)
 }
 
-// OpenReplica starts a replica server on RocksDB. port is a second one on the host of rpc.listen, for
-// clients that expect a well-known one; 0 = none.
-func OpenReplica(ctx context.Context, cfg *config.Config, log *logrus.Logger, port uint16) (Server, error) {
-	if port == 0 {
-		return openReplica(ctx, cfg, log, nil)
-	}
-	host, _, _ := net.SplitHostPort(cfg.RPC.Listen) // it was validated
-	also, err := net.Listen("tcp", net.JoinHostPort(host, fmt.Sprint(port)))
-	if err != nil {
-		return nil, fmt.Errorf("--also-port: %w", err)
-	}
-	srv, err := openReplica(ctx, cfg, log, also)
-	if err != nil {
-		return nil, errors.Join(err, also.Close())
-	}
-	return srv, nil
+// ReplicaOptions is what a process adds to the settings of a replica server.
+type ReplicaOptions struct {
+	// AlsoPort is a second port on the host of rpc.listen, for clients that expect a well-known
+	// one; 0 = none.
+	AlsoPort uint16
+	// Storage is shared with other servers of the process, and the caller closes it after the last
+	// of them. If it is nil, the server opens its own.
+	Storage *rowcache.Opener
 }
 
-func openReplica(ctx context.Context, cfg *config.Config, log *logrus.Logger, also net.Listener) (Server, error) {
+// OpenReplica starts a replica server on RocksDB.
+func OpenReplica(ctx context.Context, cfg *config.Config, log *logrus.Logger, o ReplicaOptions) (_ Server, err error) {
+	deps := replica.Deps{Deps: node.Deps{Log: entry(log, "replica", cfg), Registry: obs.NewRegistry()}}
+	if o.AlsoPort != 0 {
+		host, _, _ := net.SplitHostPort(cfg.RPC.Listen) // it was validated
+		if deps.Also, err = net.Listen("tcp", net.JoinHostPort(host, fmt.Sprint(o.AlsoPort))); err != nil {
+			return nil, fmt.Errorf("--also-port: %w", err)
+		}
+	}
 	pages := newConsole(cfg)
-	srv, err := OpenReplicaWith(ctx, cfg, replica.Deps{Also: also, Deps: node.Deps{Log: entry(log, "replica", cfg), Registry: obs.NewRegistry(), Console: pages}})
+	deps.Console = pages
+	var srv Server
+	if o.Storage != nil {
+		srv, err = openReplicaOn(ctx, cfg, deps, o.Storage)
+	} else {
+		srv, err = OpenReplicaWith(ctx, cfg, deps)
+	}
 	if err != nil {
 		pages.Close()
+		if deps.Also != nil {
+			err = errors.Join(err, deps.Also.Close())
+		}
 		return nil, err
 	}
 	return &withConsole{srv, pages}, nil
 }
 
-// OpenReplicaWith is OpenReplica for tests, which bring more than a log and a
-// registry.
+// OpenReplicaWith starts a replica server with storage of its own. Tests call it to bring more than
+// a log and a registry.
 func OpenReplicaWith(ctx context.Context, cfg *config.Config, deps replica.Deps) (Server, error) {
-	opener, err := openStorage(cfg.Replica)
+	storage, err := OpenStorage(cfg.Replica)
 	if err != nil {
 		return nil, fmt.Errorf("storage engine: %w", err)
 	}
-	if err := deps.Registry.Register(opener); err != nil {
-		return nil, errors.Join(err, opener.Close())
+	srv, err := openReplicaOn(ctx, cfg, deps, storage)
+	if err != nil {
+		return nil, errors.Join(err, storage.Close())
 	}
-	deps.Opener = opener
+	return &replicaServer{Server: srv, opener: storage}, nil
+}
+
+func openReplicaOn(ctx context.Context, cfg *config.Config, deps replica.Deps, storage *rowcache.Opener) (*replica.Server, error) {
+	if err := deps.Registry.Register(storage); err != nil {
+		return nil, err
+	}
+	deps.Opener = storage
 	deps.ReadTable = rocks.ReadTable
 	deps.OpenForeign = func(dir string) (engine.Foreign, error) { return rocks.OpenReadOnly(dir) }
-	srv, err := replica.Open(ctx, cfg, deps)
-	if err != nil {
-		return nil, errors.Join(err, opener.Close())
-	}
-	return &replicaServer{Server: srv, opener: opener}, nil
+	return replica.Open(ctx, cfg, deps)
 }
 
 // rowCacheShare is the part of replica.block_cache that holds single records. A
 // record in it takes less room than its block, and a quarter of the time.
 const rowCacheShare = 4
 
-// openStorage divides replica.block_cache between blocks and rows. The memtables
+// OpenStorage divides replica.block_cache between blocks and rows. The memtables
 // are charged to the blocks' part, which must exceed them.
-func openStorage(c config.Replica) (*rowcache.Opener, error) {
+func OpenStorage(c config.Replica) (*rowcache.Opener, error) {
 	rows := max(min(c.BlockCache/rowCacheShare, (c.BlockCache-c.WriteBuffer)/2), rowcache.SmallestBytes)
 	e := rocks.DefaultConfig()
 	e.BlockCacheBytes = uint64(max(c.BlockCache-rows, c.WriteBuffer+1))

@@ -33,7 +33,7 @@ func TestStorageOpensWithEveryValidBudget(t *testing.T) {
 		for _, cache := range []config.Size{buffer + 1, buffer + config.MB, 4 * buffer} {
 			c := config.Default().Replica
 			c.BlockCache, c.WriteBuffer = cache, buffer
-			opener, err := openStorage(c)
+			opener, err := OpenStorage(c)
 			require.NoError(t, err, "cache %v, buffer %v", cache, buffer)
 			require.NoError(t, opener.Close())
 		}
@@ -53,6 +53,6 @@ func TestFailedStartGivesNoServer(t *testing.T) {
 		return err
 	}
 	require.ErrorContains(t, failure(OpenMeta(t.Context(), cfg, quiet)), identity.FileName)
-	require.ErrorContains(t, failure(OpenReplica(t.Context(), cfg, quiet, 0)), identity.FileName)
-	require.ErrorContains(t, failure(OpenReplica(t.Context(), cfg, quiet, taken.Addr().(*net.TCPAddr).AddrPort().Port())), "--also-port")
+	require.ErrorContains(t, failure(OpenReplica(t.Context(), cfg, quiet, ReplicaOptions{})), identity.FileName)
+	require.ErrorContains(t, failure(OpenReplica(t.Context(), cfg, quiet, ReplicaOptions{AlsoPort: taken.Addr().(*net.TCPAddr).AddrPort().Port()})), "--also-port")
 }
