@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/arionkv/arion/auth"
@@ -41,6 +42,11 @@ type Changes struct {
 // writes. By that clock a consumer knows up to what time it has seen everything.
 const clockEvery = time.Second
 
+// errFeedDenied makes a consumer try again, so that it resumes when the denial is lifted. kv.ErrDenied
+// would tell it that the table keeps no changes. Duplication and archives are not affected: they read
+// their shard directly.
+var errFeedDenied = fmt.Errorf("%w: the table denies reads, see its "+setting.DenyClients, kv.ErrBusy)
+
 // Changes returns the changes after a position. If there are none it waits for some until ctx is
 // done, which is no error. Only the leader answers, because another replica may be behind.
 func (g *Gate) Changes(ctx context.Context, f Follow) (Changes, error) {
@@ -62,6 +68,9 @@ func (g *Gate) awaitChanges(ctx context.Context, f Follow) (Changes, error) {
 		r, parts, err := g.leader(f.Who, auth.Read, f.Table, f.Slot)
 		if err != nil {
 			return Changes{}, err
+		}
+		if r.Table().Settings.Deny.Reads {
+			return Changes{}, errFeedDenied
 		}
 		// Taken before the read, so that a write between the read and the wait is not missed.
 		applied := r.Applied()

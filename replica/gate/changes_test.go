@@ -111,3 +111,25 @@ func TestFollowerOfChangesLearnsOfASplit(t *testing.T) {
 	_, err = n.Gate.Changes(t.Context(), f)
 	require.ErrorIs(t, err, kv.ErrForeign)
 }
+
+// The answer must not be kv.ErrDenied, from which an embedded reader concludes that the table is empty.
+func TestDenialOfReadsPausesTheFeed(t *testing.T) {
+	n := node(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600"}})
+	before, err := n.Gate.Changes(t.Context(), follow("bob", feed.Position{}))
+	require.NoError(t, err)
+	put("root", "apple", "v").at(t, n)
+	for _, deny := range []string{"timeout*read", "reconfig*all", "standby*all", "standby*write", ""} {
+		n.Set(setting.DenyClients, deny)
+		f := follow("bob", before.At)
+		for _, f.Copy = range []bool{false, true} {
+			got, err := n.Gate.Changes(t.Context(), f)
+			if deny == "" || deny == "standby*write" {
+				require.NoError(t, err)
+				require.Contains(t, string(got.Page), "apple")
+			} else {
+				require.Equal(t, kv.ErrBusy, kv.Class(err), deny)
+				require.Empty(t, got.Page)
+			}
+		}
+	}
+}
