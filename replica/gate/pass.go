@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -216,6 +217,9 @@ func (p *Pass) busy() { p.refuse(kv.ErrBusy) }
 // refuse answers with err, refunds any quota that was charged, and ends the Pass.
 func (p *Pass) refuse(err error) {
 	p.meter.Refund(p.Op.Write(), p.Bytes) // it is tried again, here or elsewhere
+	if errors.Is(err, kv.ErrBusy) {
+		p.held.Refund()
+	}
 	p.audit(err)
 	if p.gate.tracer != nil {
 		p.export(time.Now(), false, err)

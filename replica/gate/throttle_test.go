@@ -37,3 +37,13 @@ func TestDelayedRequestsAreCarriedOut(t *testing.T) {
 		return sum(t, n, "throttled_total", "write") > 0 && sum(t, n, "throttled_total", "read") > 0
 	})
 }
+
+func TestRequestRefusedAsBusyCostsTheTableNothing(t *testing.T) {
+	n := node(t, gatetest.Options{Envs: map[string]string{"replica.read_throttling": "1*reject*0"}})
+	n.Gate.Close() // its workers take no more scans, as if their queue were full
+	for range 10 {
+		require.Equal(t, kv.ErrBusy, count("root").at(t, n).err)
+	}
+	require.NoError(t, get("root", "a").at(t, n).err)
+	require.Zero(t, sum(t, n, "throttled_total", "rejected"))
+}

@@ -173,9 +173,9 @@ type Pass struct {
 	wait    time.Duration
 	gate    *gate // of the wait
 	outcome *Outcome
-	guess   float64
-	share   float64 // at which guess was charged
-	bytes   *gate   // to be settled by Size
+	// What was charged at share: one request, and size bytes, which for a read is a guess.
+	requests, bytes *gate
+	size, share     float64
 }
 
 // Free reports that the request may go on at once.
@@ -195,6 +195,7 @@ func (t *Table) Write(size int) Pass {
 	if p.through(count, 1, share, now) && !p.through(bytes, float64(size), share, now) {
 		count.leave(1, share)
 	}
+	p.requests, p.bytes, p.size, p.share = count, bytes, float64(size), share
 	p.count()
 	return p
 }
@@ -211,9 +212,10 @@ func (t *Table) Read(backup bool) Pass {
 	if backup {
 		p.outcome, share, count = &t.Counts.Backup, t.share(backupShare), t.gates[gateBackup].Load()
 	}
+	p.requests, p.share = count, share
 	if p.through(count, 1, share, now) && bytes != nil {
-		p.guess, p.bytes, p.share = bytes.guess(), bytes, share
-		if !p.through(bytes, p.guess, share, now) {
+		p.size, p.bytes = bytes.guess(), bytes
+		if !p.through(bytes, p.size, share, now) {
 			count.leave(1, share)
 			p.bytes = nil
 		}
@@ -248,7 +250,16 @@ func (p *Pass) count() {
 func (p *Pass) Size(n int) {
 	if p.bytes != nil {
 		p.bytes.learn(float64(n))
-		p.bytes.settle(float64(n)-p.guess, p.share)
+		p.bytes.settle(float64(n)-p.size, p.share)
+	}
+}
+
+// Refund takes back the charge for a request that was admitted but then found a queue full. Call it
+// at most once, and not after Size.
+func (p *Pass) Refund() {
+	if !p.refused {
+		p.requests.leave(1, p.share)
+		p.bytes.leave(p.size, p.share)
 	}
 }
 
