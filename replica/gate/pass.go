@@ -56,8 +56,7 @@ type Pass struct {
 	begin    time.Time
 	admitted time.Time // no more held back
 	barrier  time.Time // known to be linearizable
-	started  time.Time // taken by a worker
-	answered time.Time // result known
+	started  time.Time // taken from a queue
 	trace    shard.Trace
 
 	buf    []byte // stored bytes of a get
@@ -75,7 +74,7 @@ const maxIdleBuf = 64 << 10
 // Bind makes a new Pass ready: once, before the first request.
 func (p *Pass) Bind(g *Gate, c Caller) {
 	p.gate, p.caller = g, c
-	p.onAccept, p.onRefuse, p.onTask = p.accept, p.busy, p.read
+	p.onAccept, p.onRefuse, p.onTask = p.accept, p.busy, p.readQueued
 	p.onBarrier, p.onWritten = p.afterBarrier, p.written
 }
 

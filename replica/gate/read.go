@@ -9,6 +9,12 @@ import (
 	"github.com/arionkv/arion/replica/read"
 )
 
+// readQueued is read for a request that has waited for a worker, or for its connection.
+func (p *Pass) readQueued() {
+	p.started = time.Now()
+	p.read()
+}
+
 // read runs a read on the replica's engine and answers.
 func (p *Pass) read() {
 	if !p.affords() {
@@ -68,7 +74,6 @@ func (p *Pass) found(s kv.Status, r *kv.Record, nowSec uint32, now time.Time) {
 
 // query decodes and runs a read of several records. It runs on a worker.
 func (p *Pass) query(v read.View) {
-	p.started = time.Now()
 	if p.asked == nil {
 		q, err := p.caller.Query(p.slots)
 		if err != nil {
@@ -93,8 +98,7 @@ func (p *Pass) query(v read.View) {
 		rows.Release()
 		return
 	}
-	p.answered = time.Now()
-	slow := p.account(rows.Bytes, p.answered)
+	slow := p.account(rows.Bytes, time.Now())
 	p.caller.Rows(rows)
 	p.conclude(slow)
 }

@@ -81,9 +81,5 @@ func (p *Pass) stages(now time.Time) []stage {
 			until("apply", p.trace.Stored), until("reply", now),
 		}
 	}
-	return []stage{
-		held,
-		until("barrier", p.barrier), until("queue", p.started),
-		until("engine", p.answered), until("reply", now),
-	}
+	return []stage{held, until("barrier", p.barrier), until("queue", p.started), until("engine", now)}
 }

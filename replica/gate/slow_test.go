@@ -35,9 +35,9 @@ func TestStages(t *testing.T) {
 		"held": 5, "queue": 10, "raft": 30, "apply": 45, "reply": 10}, names(write))
 	refused := &Pass{Request: Request{Op: load.Put}, begin: begin}
 	require.Equal(t, map[string]time.Duration{"reply": 100}, names(refused), "answered without the log")
-	scan := &Pass{Request: Request{Op: load.Scan}, begin: begin, barrier: at(20), started: at(30), answered: at(80)}
+	scan := &Pass{Request: Request{Op: load.Scan}, begin: begin, barrier: at(20), started: at(30)}
 	require.Equal(t, map[string]time.Duration{
-		"barrier": 20, "queue": 10, "engine": 50, "reply": 20}, names(scan))
+		"barrier": 20, "queue": 10, "engine": 70}, names(scan))
 }
 
 // silent is a caller that only tells who it is.
@@ -49,11 +49,11 @@ func TestSlowRequest(t *testing.T) {
 	begin := time.Unix(1000, 0)
 	c := &Pass{
 		Request: Request{Op: load.Get, Table: 2, Partition: 3}, caller: silent{}, hashKey: []byte("user\x01"),
-		table: &table.Table{}, begin: begin, answered: begin.Add(90 * time.Millisecond),
+		table: &table.Table{}, begin: begin,
 	}
 	c.table.Settings.SlowQuery = 100 * time.Millisecond
 	require.Nil(t, c.describeIfSlow(begin.Add(99*time.Millisecond)))
-	require.Equal(t, &ops.SlowRequest{UnixMS: 1000_101, Partition: 3, Request: load.Get.String(), HashKey: `user\x01`, Client: "somebody", TookMS: 101, Stages: "engine 90, reply 11"},
+	require.Equal(t, &ops.SlowRequest{UnixMS: 1000_101, Partition: 3, Request: load.Get.String(), HashKey: `user\x01`, Client: "somebody", TookMS: 101, Stages: "engine 101"},
 		c.describeIfSlow(begin.Add(101*time.Millisecond)))
 	c.hashKey = nil
 	require.Empty(t, c.describeIfSlow(begin.Add(time.Second)).HashKey)
