@@ -40,7 +40,8 @@ const (
 	ActOpenSession  Act = 5
 	ActCloseSession Act = 6 // and deletes the records that it owns
 	// ActBoundary changes no record. It separates requests that share an Update: the events
-	// of the steps behind it go into a change of their own.
+	// of the steps behind it go into a change of their own. If a step before it was Invalid, they
+	// are not carried out: that ends a stream of requests, and its client sends them again.
 	ActBoundary Act = 7
 )
 

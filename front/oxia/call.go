@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/bits"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/arionkv/arion/kv"
@@ -244,7 +245,8 @@ func outcomesFit(steps []kv.Step, outcomes []kv.StepOutcome) bool {
 		}
 	}
 	_, stopped := steps[last].Rest(&outcomes[last])
-	return stopped || last == len(steps)-1
+	invalid := slices.ContainsFunc(outcomes, func(o kv.StepOutcome) bool { return o.Status == kv.Invalid })
+	return stopped || invalid && steps[last].Act == kv.ActBoundary || last == len(steps)-1
 }
 
 // Found implements gate.Caller.

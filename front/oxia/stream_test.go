@@ -164,3 +164,17 @@ func TestStreamReadsOnlySoFarAhead(t *testing.T) {
 		})
 	}
 }
+
+// The Java client sends the requests behind a failed one again, so they must not have been applied.
+func TestNothingIsAppliedBehindASequenceThatFails(t *testing.T) {
+	leader, other := pair(t, gatetest.Options{})
+	c := leader.dial("root")
+	first := c.write(only(&wire.PutRequest{Key: "q", PartitionKey: new("q"), SequenceKeyDelta: []uint64{1, 1}})).Puts[0].GetKey()
+	for _, n := range []*node{leader, other} {
+		got, err := n.answerTogether("root", puts("before"), nextOf("q"), puts(), nextOf("behind"))
+		require.Equal(t, codes.InvalidArgument, status.Code(err))
+		require.ErrorContains(t, err, `sequence "q"`)
+		require.Len(t, got, 1)
+		require.Equal(t, []string{"before", first}, c.list(bounds{}))
+	}
+}

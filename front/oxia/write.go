@@ -46,7 +46,7 @@ type write struct {
 //
 // An ActBoundary step separates the requests, so that each gets its own notification batch.
 // Boundaries have outcomes too, which are skipped. An empty request also gets one, because an
-// update without steps is invalid.
+// update without steps is invalid. Requests behind one whose response is an error may get no outcomes.
 func (s *service) writeAll(ctx context.Context, shard shardID, writes []write) (forwarded bool, err error) {
 	c := s.newUpdate(ctx, shard)
 	defer s.free(c)
@@ -61,7 +61,7 @@ func (s *service) writeAll(ctx context.Context, shard shardID, writes []write) (
 	if err := s.update(ctx, c); err != nil {
 		return false, err
 	}
-	for i, at := 0, 0; i < len(writes); i++ {
+	for i, at := 0, 0; at < len(c.out.Steps); i++ {
 		writes[i].outcomes = c.out.Steps[at : at+writes[i].steps()]
 		at += writes[i].steps() + 1
 	}

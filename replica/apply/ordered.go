@@ -27,8 +27,8 @@ type update struct {
 }
 
 // update applies the steps of w in order. Each step has its own status, and one that fails does not
-// undo or stop the others. Only a removal that hits kv.MaxRemoved ends the update early; out.Steps
-// is then shorter than w.Steps.
+// undo or stop the others. The update ends early, with out.Steps shorter than w.Steps, at a removal
+// that hits kv.MaxRemoved and at the first kv.ActBoundary behind an invalid step.
 func (o *op) update(w *kv.Update, out *kv.Outcome) error {
 	u := update{op: o, partition: w.Partition}
 	if w.Once != (kv.Once{}) {
@@ -40,12 +40,14 @@ func (o *op) update(w *kv.Update, out *kv.Outcome) error {
 		return err
 	}
 	out.Steps = make([]kv.StepOutcome, len(w.Steps))
+	invalid := false
 	for i := range w.Steps {
 		if err := u.step(&w.Steps[i], &out.Steps[i]); err != nil {
 			return err
 		}
-		if _, more := w.Steps[i].Rest(&out.Steps[i]); more {
-			out.Steps = out.Steps[:i+1] // else the rest would delete what later steps put
+		invalid = invalid || out.Steps[i].Status == kv.Invalid
+		if _, more := w.Steps[i].Rest(&out.Steps[i]); more || invalid && w.Steps[i].Act == kv.ActBoundary {
+			out.Steps = out.Steps[:i+1] // else the rest of a removal would delete what later steps put
 			break
 		}
 		if w.Steps[i].Act == kv.ActBoundary && i < len(w.Steps)-1 {
