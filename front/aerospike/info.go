@@ -116,7 +116,7 @@ func init() { // not a literal, since some lead back here
 		"cluster-name":         func(s *session, _ *view, _ *question) string { return s.front.o.Cluster },
 		"partition-generation": func(_ *session, v *view, _ *question) string { return fmt.Sprint(v.partitionGeneration) },
 		"peers-generation":     func(_ *session, v *view, _ *question) string { return fmt.Sprint(v.peersGeneration) },
-		"replicas":             func(_ *session, v *view, _ *question) string { return v.replicas() },
+		"replicas":             replicas,
 		"partitions":           fixed(fmt.Sprint(aerospike.Partitions)),
 		"peers-clear-std":      peers,
 		"peers-clear-alt":      peers,

@@ -57,7 +57,7 @@ func TestMap(t *testing.T) {
 	v := view{tables: []mapped{
 		{Table: gate.Table{Name: "all", Led: all}}, {Table: gate.Table{Name: "none"}}, {Table: gate.Table{Name: "copy"}, copies: [][]key.Slots{nil, all}},
 	}}
-	texts := strings.Split(v.replicas(), ";")
+	texts := strings.Split(replicas(nil, &v, &question{}), ";")
 	require.Equal(t, "all:0,1,"+strings.Repeat("/", 682)+"8=", texts[0], "as a real server says")
 	none := base64.StdEncoding.EncodeToString(make([]byte, 512))
 	require.Equal(t, "none:0,1,"+none, texts[1])

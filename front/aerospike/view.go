@@ -6,6 +6,7 @@ import (
 	"net"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -105,10 +106,13 @@ func nameable(name string) bool { return len(name) < 32 && !strings.ContainsAny(
 
 // replicas tells which partitions of each namespace this node leads, and of which it has a copy.
 // Clients turn to the copies when a leader does not answer, and are passed on from there.
-func (v *view) replicas() string {
+func replicas(_ *session, v *view, q *question) string {
+	columns, _ := strconv.Atoi(q.keys["max"]) // with that of the leaders; 0 is all
 	texts := make([]string, len(v.tables))
-	for i := range v.tables {
-		t := &v.tables[i]
+	for i, t := range v.tables {
+		if columns > 0 {
+			t.copies = t.copies[:min(len(t.copies), columns-1)]
+		}
 		texts[i] = fmt.Sprintf("%s:0,%d,%s", t.Name, 1+len(t.copies), base64.StdEncoding.EncodeToString(bitmap(t.Led)))
 		for _, slots := range t.copies {
 			texts[i] += "," + base64.StdEncoding.EncodeToString(bitmap(slots))

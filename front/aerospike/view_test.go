@@ -2,6 +2,7 @@ package aerospike
 
 import (
 	"encoding/binary"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -66,4 +68,13 @@ func TestFollowerClaimsCopiesOnly(t *testing.T) {
 	require.Empty(t, s.dial("eve").ask("replicas"), "which must not take it from the view of others")
 	require.Equal(t, "t:0,3,"+none+","+all+","+none, c.ask("replicas"))
 	require.Equal(t, "objects=0:tombstones=0;", c.ask("sets/t/s"), "tools add up the counts of all nodes")
+}
+
+func TestClientMayLimitTheColumnsOfTheMap(t *testing.T) {
+	v := view{tables: []mapped{{Table: gate.Table{Name: "t", Led: []key.Slots{key.AllSlots}}, copies: make([][]key.Slots, 2)}}}
+	none, all := encoded(strings.Repeat("\x00", 512)), encoded(strings.Repeat("\xff", 512))
+	for limit, columns := range map[string]int{"1": 1, "2": 2, "3": 3, "4": 3, "0": 3, "-1": 3, "many": 3} {
+		want := fmt.Sprintf("t:0,%d,%s%s", columns, all, strings.Repeat(","+none, columns-1))
+		require.Equal(t, want, offline().tell(&v, "replicas:max="+limit), limit)
+	}
 }
