@@ -40,11 +40,11 @@ func (s *session) truncate(_ *view, q *question) string {
 	if err != nil {
 		return infoError(aerospike.Parameter, err)
 	}
-	command := fmt.Sprintf("%s:namespace=%s;set=%s;before=%d", truncateHere, name, q.keys["set"], before)
+	command := fmt.Sprintf("%s:namespace=%s;set=%s;before=%d;done=", truncateHere, name, q.keys["set"], before)
 	done, until := new(covered), time.Now().Add(truncateTimeout)
 	for known := s.front.table([]byte(name)) != 0; time.Now().Before(until); time.Sleep(lookAgain) {
-		own := s.truncateShards(name, q.keys["set"], before)
-		others, all := s.askPeers(command, until)
+		own := s.truncateShards(name, q.keys["set"], before, done)
+		others, all := s.askPeers(command+done.String(), until)
 		// A server that gossip lists and that has not answered may be the one with the namespace.
 		known = known || !all || len(others) < len(s.front.o.Peers()) || slices.ContainsFunc(others, func(a string) bool { return a != nowhere })
 		for _, answer := range append(others, own) {
@@ -53,7 +53,7 @@ func (s *session) truncate(_ *view, q *question) string {
 			}
 			done.add(answer)
 		}
-		if !known || done.all() {
+		if !known || done.has(key.AllSlots) {
 			return "ok" // of a namespace that is not there a real server says so too
 		}
 	}
@@ -107,12 +107,15 @@ func (s *session) truncateHere(_ *view, q *question) string {
 	if err != nil {
 		return infoError(aerospike.Parameter, err)
 	}
-	return s.truncateShards(q.namespace(), q.keys["set"], before)
+	done := new(covered)
+	done.add(q.keys["done"])
+	return s.truncateShards(q.namespace(), q.keys["set"], before, done)
 }
 
 // truncateShards truncates the shards that this node leads, and lists their slots. It returns an info
-// error if one refuses for a reason that waiting does not cure.
-func (s *session) truncateShards(namespace, set string, before uint64) string {
+// error if one refuses for a reason that waiting does not cure. Shards that are done are skipped,
+// or each further round would delete what has been written to them since.
+func (s *session) truncateShards(namespace, set string, before uint64, done *covered) string {
 	id := s.front.table([]byte(namespace))
 	right, _ := s.truncateRight(namespace, set) // the gate asks again
 	var drops []*drop
@@ -121,6 +124,9 @@ func (s *session) truncateShards(namespace, set string, before uint64) string {
 			continue
 		}
 		for _, led := range t.Led {
+			if done.has(led) {
+				continue
+			}
 			d := &drop{anyCaller: anyCaller{session: s}, write: kv.Drop{Slots: led, BeforeMS: before, Set: []byte(set)}}
 			d.pass.Bind(s.front.o.Gate, d)
 			s.running.Add(1)
@@ -129,16 +135,16 @@ func (s *session) truncateShards(namespace, set string, before uint64) string {
 		}
 	}
 	s.running.Wait()
-	var slots []string
+	var slots covered
 	for _, d := range drops {
 		if errors.Is(d.refusal, kv.ErrDenied) || errors.Is(d.refusal, kv.ErrNoSpace) {
 			return infoError(codeOf(d.refusal), d.refusal)
 		}
 		if d.ok {
-			slots = append(slots, fmt.Sprintf("%d-%d", d.write.Slots.From, d.write.Slots.To))
+			slots.mark(d.write.Slots)
 		}
 	}
-	return strings.Join(slots, ",")
+	return slots.String()
 }
 
 // covered is the set of slots that have been truncated.
@@ -148,16 +154,34 @@ type covered [key.SlotCount]bool
 func (c *covered) add(answer string) {
 	for _, text := range strings.Split(answer, ",") {
 		var s key.Slots
-		if _, err := fmt.Sscanf(text, "%d-%d", &s.From, &s.To); err != nil || !s.Valid() {
-			continue
-		}
-		for i := s.From; i < s.To; i++ {
-			c[i] = true
+		if _, err := fmt.Sscanf(text, "%d-%d", &s.From, &s.To); err == nil && s.Valid() {
+			c.mark(s)
 		}
 	}
 }
 
-func (c *covered) all() bool { return !slices.Contains(c[:], false) }
+func (c *covered) mark(s key.Slots) {
+	for i := s.From; i < s.To; i++ {
+		c[i] = true
+	}
+}
+
+func (c *covered) has(s key.Slots) bool { return !slices.Contains(c[s.From:s.To], false) }
+
+// String writes what add reads.
+func (c *covered) String() string {
+	var ranges []string
+	for to := 0; to < len(c); to++ {
+		from := to
+		for to < len(c) && c[to] {
+			to++
+		}
+		if from < to {
+			ranges = append(ranges, fmt.Sprintf("%d-%d", from, to))
+		}
+	}
+	return strings.Join(ranges, ",")
+}
 
 // drop is a kv.Drop on its way, and the gate's Caller.
 type drop struct {

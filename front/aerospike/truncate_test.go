@@ -2,6 +2,7 @@ package aerospike
 
 import (
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -11,7 +12,9 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/gatetest"
 )
 
 func TestTruncateThroughAFollower(t *testing.T) {
@@ -54,10 +57,11 @@ func TestTruncateIsDoneWhenAllSlotsAre(t *testing.T) {
 	var c covered
 	for _, answer := range []string{"", nowhere, "ERROR:4:x", "0-65537", "9-3", "0-100,50-32768", "32769-65536"} {
 		c.add(answer)
-		require.False(t, c.all(), answer)
+		require.False(t, c.has(key.AllSlots), answer)
 	}
+	require.Equal(t, "0-32768,32769-65536", c.String())
 	c.add("32768-32769")
-	require.True(t, c.all())
+	require.True(t, c.has(key.AllSlots))
 }
 
 // The server itself has nothing of the namespace. Each peer gives its answers in turn, and keeps to the last.
@@ -89,7 +93,10 @@ func TestTruncateAsksUntilEveryShardIsDone(t *testing.T) {
 					if command == "node" {
 						return address
 					}
-					assert.Equal(t, truncateHere+":namespace=u;set=s;before=6", command)
+					assert.Regexp(t, "^"+truncateHere+":namespace=u;set=s;before=6;done=", command)
+					if name == "an election" && n.Load() > 0 {
+						assert.Equal(t, low, parseQuestion(command).keys["done"])
+					}
 					return answers[min(int(n.Add(1)), len(answers))-1]
 				})
 			}
@@ -134,4 +141,14 @@ func TestRefusedTruncationSaysWhy(t *testing.T) {
 		require.Regexp(t, "^ERROR:10:", s.dial("root").ask("truncate:namespace=t"))
 	}
 	require.ElementsMatch(t, all, leader.dial("root").numbers(scan("s")))
+}
+
+// Another round, for a shard that had no leader, must spare what was written to the others meanwhile.
+func TestTruncationIsNotRepeatedWhereItIsDone(t *testing.T) {
+	s, c := alone(t)
+	kept := slices.DeleteFunc(c.fill(20), func(i int) bool {
+		return aerospike.PartitionOf([]byte(digestOf("s", i))) >= aerospike.Partitions/2
+	})
+	require.Equal(t, "32768-65536", s.dial(gatetest.Server).ask(truncateHere+":namespace=t;set=s;before=0;done=0-16384,16384-40000"))
+	require.ElementsMatch(t, kept, c.numbers(scan("s")))
 }
