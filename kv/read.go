@@ -101,6 +101,8 @@ type Rows struct {
 	Status Status
 	// Open is the number for a Resume, 0 if there is nothing to go on with.
 	Open Resume
+	// Next is the first stored key that an Incomplete Range has not examined.
+	Next []byte
 	// Count is the number of records.
 	Count int
 	// CountOnly says that nobody asked for the records themselves.

@@ -64,6 +64,7 @@ type query struct {
 	piece   key.Slots // what is left of it
 	part    key.Slots // of the piece, in one shard
 	last    []byte    // stored key of the last record looked at; empty = none
+	next    []byte    // where the next local page of the part begins; nil = behind last
 	began   time.Time
 	nowMS   uint64
 	row     row.Row // that Where has seen last
@@ -202,7 +203,7 @@ func endOfPartition(slot uint32) uint32 {
 // sendPart streams q.part. all is true if the part is exhausted or the record limit is reached.
 // Otherwise the caller may retry from q.last, unless q.code is set.
 func (q *query) sendPart() (all bool, err error) {
-	for q.left > 0 {
+	for q.next = nil; q.left > 0; {
 		if !q.page() {
 			if q.forwards() {
 				return q.forward()
@@ -210,6 +211,7 @@ func (q *query) sendPart() (all bool, err error) {
 			return false, nil
 		}
 		more := q.rows.Status == kv.Incomplete
+		q.next = q.rows.Next // wants sees no expired records, so q.last may not have moved
 		if err := q.sendPage(); err != nil || !more {
 			return true, err
 		}
@@ -285,7 +287,9 @@ func (s *session) unavailable(partition uint32) {
 func (q *query) Query(slots key.Slots) (kv.Query, error) {
 	r := &kv.Range{KeyFrom: key.SlotLen, Where: q.wants, Want: kv.Want{As: q, MaxBytes: pageBytes}}
 	r.Lower, r.Upper = slots.Bounds()
-	if len(q.last) > 0 {
+	if q.next != nil {
+		r.Lower = q.next
+	} else if len(q.last) > 0 {
 		r.Lower = append(bytes.Clone(q.last), 0)
 	}
 	r.MaxRows = q.maxRows()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -345,4 +347,36 @@ func TestRecordsWithoutASelectedBinAreLeftOut(t *testing.T) {
 	records, _ := c.stream(scan("s").op(bins.OpRead, 0, "name", "").with(aerospike.FieldMaxRecords, u64(1)))
 	require.Len(t, records, 1, "nor do they count towards the limit")
 	require.EqualValues(t, digestOf("s", 7), records[0].Fields.Get(aerospike.FieldDigest))
+}
+
+// Every page runs out of time after its first thousand rows, none of which is alive.
+func TestScanGetsPastPagesOfDeadRecords(t *testing.T) {
+	t.Parallel()
+	faults, ahead := new(faulty.Plan), new(atomic.Int64)
+	s := serve(t, gatetest.Options{Faults: faults, Skew: func() time.Duration { return time.Duration(ahead.Load()) }})
+	c := s.dial("root")
+	var rows []request
+	for i := range 1200 {
+		rows = append(rows, add("old", i, i).living(100))
+	}
+	c.numbers(batch(rows...))
+	ahead.Store(int64(200 * time.Second))
+	last := 0
+	for aerospike.PartitionOf([]byte(digestOf("s", last))) < aerospike.Partitions-50 {
+		last++
+	}
+	c.expect(aerospike.OK, add("s", last, 7))
+	s.Set("replica.rocksdb_iteration_threshold_time_ms", "1")
+	faults.Add(faulty.Fault{Op: faulty.Next, Delay: 2 * time.Millisecond})
+
+	reader, sent := s.detached()
+	take, pages := reader.sink, 0
+	reader.sink = func(frames []byte) error {
+		pages++
+		require.Less(t, pages, 10, "the scan reads the same page again and again")
+		return take(frames)
+	}
+	require.NoError(t, reader.query(new(scan("").Message)))
+	require.Len(t, *sent, 1)
+	require.Equal(t, 7, number((*sent)[0]))
 }

@@ -56,6 +56,7 @@ func (r *Reader) readRows(v View, q *kv.Range) (rows kv.Rows, left []byte, err e
 		left = w.next
 	}
 	rows, err = w.out.answer(end != complete, err)
+	rows.Next = w.next
 	return rows, left, err
 }
 
