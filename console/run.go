@@ -1,7 +1,6 @@
 package console
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -109,12 +108,10 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 	case out.full:
 		refuse(w, http.StatusRequestEntityTooLarge, fmt.Errorf("the answer is larger than %d MB: ask for less, with --limit", maxOutput>>20))
 		return
-	case req.Text:
-		a.Text = out.String()
-	case json.Valid(out.Bytes()):
-		a.Result = out.Bytes()
+	case !req.Text && json.Valid(out.written):
+		a.Result = out.written
 	default:
-		a.Text = out.String() // help and the like
+		a.Text = string(out.written) // help is text even if JSON was asked for
 	}
 	answer(w, http.StatusOK, a)
 }
@@ -147,7 +144,7 @@ func planOf(ctx context.Context, s *command.Session, words []parse.Word) *plan {
 	s.Interactive, s.Enabled, s.Printer = true, false, &render.Printer{Out: out, Err: io.Discard, Format: render.JSON, Quiet: true}
 	s.Run(ctx, append(slices.Clone(words), parse.Word{Text: "--dry-run"}))
 	var p plan
-	if json.Unmarshal(out.Bytes(), &p) != nil || p.Would == "" {
+	if json.Unmarshal(out.written, &p) != nil || p.Would == "" {
 		return nil
 	}
 	return &p
@@ -173,15 +170,16 @@ func (v *visitor) complete(w http.ResponseWriter, r *http.Request) {
 
 // output keeps what a command writes, and stops one that writes too much.
 type output struct {
-	bytes.Buffer
-	full bool
+	written []byte
+	full    bool
 }
 
 func (o *output) Write(b []byte) (int, error) {
-	if o.full = o.full || o.Len()+len(b) > maxOutput; o.full {
+	if o.full = o.full || len(o.written)+len(b) > maxOutput; o.full {
 		return 0, errors.New("too much output")
 	}
-	return o.Buffer.Write(b)
+	o.written = append(o.written, b...)
+	return len(b), nil
 }
 
 // sessions is a pool of idle shell sessions. A command.Session runs one command at a time, so each

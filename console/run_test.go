@@ -3,7 +3,9 @@ package console
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -109,4 +111,12 @@ func TestCommandThatOutlivesItsLoginKeepsNoConnection(t *testing.T) {
 	require.NoError(t, v.close())
 	v.release(s)
 	require.Empty(t, v.sessions)
+}
+
+func TestNoWayOfWritingGetsAroundTheBoundOnOutput(t *testing.T) {
+	text := strings.Repeat("x", maxOutput+1)
+	_, err := io.WriteString(new(output), text)
+	require.Error(t, err)
+	_, err = io.Copy(new(output), io.LimitReader(strings.NewReader(text), maxOutput+1))
+	require.Error(t, err)
 }
