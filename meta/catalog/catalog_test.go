@@ -20,7 +20,7 @@ import (
 
 // TestCatalog runs the scripts of testdata: one command per directive, the state's picture after it.
 func TestCatalog(t *testing.T) {
-	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
+	datadriven.Walk(t, "testdata/scripts", func(t *testing.T, path string) {
 		s := New()
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			if d.Cmd == "show" {
