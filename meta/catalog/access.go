@@ -8,15 +8,8 @@ import (
 // ChangeAccess changes who may do what.
 type ChangeAccess struct{ Change auth.Change }
 
-func (*ChangeAccess) kind() kind { return kindChangeAccess }
-
-func (c *ChangeAccess) put(e *encoder) { e.str(c.Change.Text()) }
-
-func (c *ChangeAccess) get(d *decoder) {
-	var err error
-	if c.Change, err = auth.ParseChange(d.str()); err != nil {
-		d.Fail("change of the rules: " + err.Error())
-	}
+func (c *ChangeAccess) fields(f *codec) {
+	embedded(f, &c.Change, auth.Change.Text, auth.ParseChange)
 }
 
 func (c *ChangeAccess) apply(s *State) Result {

@@ -247,79 +247,79 @@ func show(s *State) string {
 func randomCommand(r *rand.Rand) Command {
 	name := fmt.Sprintf("t%d", r.Intn(4))
 	id, now := int32(r.Intn(6)), int64(r.Intn(1000))
-	switch kind(1 + r.Intn(46)) {
-	case kindCreateTable:
+	switch commands[kind(1+r.Intn(46))].(type) {
+	case *CreateTable:
 		return &CreateTable{Name: name, Number: numberBit | r.Int63n(1<<40)<<12, PartitionCount: 2, ReplicaCount: 2, SuccessIfExist: r.Intn(2) == 0,
 			Envs: map[string]string{"a": "1", "b": "2"}, NowUnixSec: now, Placement: [][]int64{{1, 2}, {2, int64(r.Intn(4))}}}
-	case kindTableReady:
+	case *TableReady:
 		return &TableReady{id}
-	case kindAbandonTable:
+	case *AbandonTable:
 		return &AbandonTable{id}
-	case kindDropTable:
+	case *DropTable:
 		return &DropTable{name, r.Intn(2) == 0, now, int64(r.Intn(100))}
-	case kindRecallTable:
+	case *RecallTable:
 		return &RecallTable{id, []string{"", "t9"}[r.Intn(2)]}
-	case kindRenameTable:
+	case *RenameTable:
 		return &RenameTable{name, fmt.Sprintf("t%d", r.Intn(6))}
-	case kindPurgeTables:
+	case *PurgeTables:
 		return &PurgeTables{now, []Passed{{id, int64(r.Intn(200))}}}
-	case kindUpdateEnvs:
+	case *UpdateEnvs:
 		return &UpdateEnvs{name, EnvOp(r.Intn(4)), []string{"a", "c.d"}, []string{"1", "2"}, "c", nil}
-	case kindSetLevel:
+	case *SetLevel:
 		return &SetLevel{Level(100 * (1 + r.Intn(6)))}
-	case kindNameCluster:
+	case *NameCluster:
 		return &NameCluster{"one"}
-	case kindConfirmLeaders:
+	case *ConfirmLeaders:
 		return &ConfirmLeaders{[]LeaderEvent{{id, 0, now, 1}, {id, 1, now, 2}}}
-	case kindAddReplica:
+	case *AddReplica:
 		return &AddReplica{id, int32(r.Intn(3)), int64(r.Intn(5)), int64(r.Intn(3)), Reason(r.Intn(5))}
-	case kindPromoteReplica:
+	case *PromoteReplica:
 		return &PromoteReplica{id, int32(r.Intn(3)), int64(r.Intn(5))}
-	case kindRemoveReplica:
+	case *RemoveReplica:
 		return &RemoveReplica{id, int32(r.Intn(3)), int64(r.Intn(5))}
-	case kindRetireReplica:
+	case *RetireReplica:
 		return &RetireReplica{id, int32(r.Intn(3)), int64(r.Intn(5))}
-	case kindRestoreReplica:
+	case *RestoreReplica:
 		return &RestoreReplica{id, int32(r.Intn(3)), int64(r.Intn(5))}
-	case kindReform:
+	case *ReformShard:
 		return &ReformShard{id, int32(r.Intn(3)), int64(r.Intn(5)), now, numberBit | r.Int63n(9)<<12}
-	case kindBeginEra:
+	case *BeginEra:
 		return &BeginEra{now, now + 1}
-	case kindAdoptReplica:
+	case *AdoptReplica:
 		return &AdoptReplica{id, int32(r.Intn(3)), int64(r.Intn(8)), int64(r.Intn(5)), r.Intn(2) == 0}
-	case kindSkipEntry:
+	case *SkipEntry:
 		return &SkipEntry{id, int32(r.Intn(3)), int64(r.Intn(4))}
-	case kindNotePlaces:
+	case *NotePlaces:
 		return &NotePlaces{map[int64]identity.Place{int64(id): {Log: uint64(now)}}}
-	case kindAddMeta:
+	case *AddMeta:
 		return &AddMeta{name}
-	case kindSetMeta:
+	case *SetMeta:
 		return &SetMeta{uint64(r.Intn(4)), MetaState(r.Intn(5))}
-	case kindSetNodeState:
+	case *SetNodeState:
 		return &SetNodeState{int64(r.Intn(5)), NodeState(r.Intn(6))}
-	case kindNoteAway:
+	case *NoteAway:
 		return &NoteAway{int64(r.Intn(5)), now}
-	case kindForgetNode:
+	case *ForgetNode:
 		return &ForgetNode{int64(r.Intn(5))}
-	case kindSetOption:
+	case *SetOption:
 		return &SetOption{name, now - 100}
-	case kindSetCount:
+	case *SetReplicaCount:
 		return &SetReplicaCount{name, int32(r.Intn(7))}
-	case kindCountDone:
+	case *ReplicaCountDone:
 		return &ReplicaCountDone{id}
-	case kindDoublePartitions:
+	case *DoublePartitions:
 		return &DoublePartitions{name, int32(2 << r.Intn(3))}
-	case kindSplitShard:
+	case *SplitShard:
 		return &SplitShard{id, int32(r.Intn(3)), int32(r.Intn(5)) << 13, "too large"}
-	case kindCancelSplit:
+	case *CancelSplit:
 		return &CancelSplit{id, int32(r.Intn(3))}
-	case kindCutShard:
+	case *CutShard:
 		return &CutShard{id, int32(r.Intn(3))}
-	case kindRetryCut:
+	case *RetryCut:
 		return &RetryCut{id, int32(r.Intn(3)), int32(r.Intn(3))}
-	case kindSpawnChild:
+	case *SpawnChild:
 		return &SpawnChild{id, int32(r.Intn(3)), int32(r.Intn(3)), []int64{1, int64(r.Intn(4))}}
-	case kindChildReady:
+	case *ChildReady:
 		return &ChildReady{id, int32(r.Intn(3))}
 	}
 	if r.Intn(3) == 0 {

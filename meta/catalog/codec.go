@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"encoding/binary"
 	"maps"
 	"math"
@@ -10,158 +11,175 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// encoder appends values: numbers as varints (signed ones in zigzag form), text as length and bytes.
-type encoder struct{ buf []byte }
-
-func (e *encoder) uint(v uint64) { e.buf = binary.AppendUvarint(e.buf, v) }
-func (e *encoder) int(v int64)   { e.buf = binary.AppendVarint(e.buf, v) }
-
-func (e *encoder) bool(v bool) {
-	b := byte(0)
-	if v {
-		b = 1
-	}
-	e.buf = append(e.buf, b)
+// codec encodes or decodes commands and snapshots. Each stored type has one function that passes
+// pointers to its fields to a codec, so the two directions cannot disagree about the order.
+//
+//	number  varint, in zigzag form if its type is signed
+//	bool    one byte, 0 or 1
+//	string  length, bytes
+//	slice   length, elements
+//	map     length, then key and value of each entry, in ascending order of keys
+//
+// Encoding never writes through the pointers, because published states are read without a lock.
+// Decoding expects zero values behind them. Its first error is kept, and reported by decode.
+type codec struct {
+	decoding bool
+	in       cursor.Cursor
+	out      []byte
 }
 
-func (e *encoder) str(s string) {
-	e.uint(uint64(len(s)))
-	e.buf = append(e.buf, s...)
+// encode appends the fields to header.
+func encode(header []byte, fields func(*codec)) []byte {
+	f := codec{out: header}
+	fields(&f)
+	return f.out
 }
 
-func (e *encoder) ints(list []int64) {
-	e.uint(uint64(len(list)))
-	for _, v := range list {
-		e.int(v)
+// decode fills the fields from b, which must hold nothing else. They do not alias b. An error wraps
+// ErrMalformed.
+func decode(b []byte, fields func(*codec)) error {
+	f := codec{decoding: true, in: cursor.New(b, ErrMalformed)}
+	fields(&f)
+	return f.in.Finish()
+}
+
+// values codes what the pointers refer to. A pointer to an enumeration must be converted to one to
+// its underlying type. The tests encode every field, so the panic shows there.
+func (f *codec) values(pointers ...any) {
+	for _, p := range pointers {
+		switch p := p.(type) {
+		case *int64:
+			signed(f, p)
+		case *int32:
+			signed(f, p)
+		case *uint64:
+			unsigned(f, p, math.MaxUint64)
+		case *uint32: // only slots have this type; SlotCount is the exclusive end of the last range
+			unsigned(f, p, key.SlotCount)
+		case *uint8:
+			unsigned(f, p, math.MaxUint8)
+		case *Reason:
+			unsigned(f, p, ForOperator)
+		case *bool:
+			f.bool(p)
+		case *string:
+			f.string(p)
+		case *[]int64:
+			list(f, p, 1, plain)
+		case *[]string:
+			list(f, p, 1, plain)
+		case *map[string]string:
+			pairs(f, p, 2, plain)
+		default:
+			panic("catalog: a field has a type that the codec does not know")
+		}
 	}
 }
 
-func (e *encoder) strings(list []string) {
-	e.uint(uint64(len(list)))
-	for _, s := range list {
-		e.str(s)
+// plain is the element function of list and pairs for the types that values knows.
+func plain[T any](p *T, f *codec) { f.values(p) }
+
+// signed rejects a number that does not fit into T. Truncated, it would name another table or shard.
+func signed[T int32 | int64](f *codec, p *T) {
+	if !f.decoding {
+		f.out = binary.AppendVarint(f.out, int64(*p))
+	} else if v := f.in.Int(); int64(T(v)) == v {
+		*p = T(v)
+	} else {
+		f.in.Fail("number out of range")
 	}
 }
 
-// text writes a map in key order, so that equal maps give equal bytes.
-func (e *encoder) text(m map[string]string) {
-	e.uint(uint64(len(m)))
-	for _, k := range slices.Sorted(maps.Keys(m)) {
-		e.str(k)
-		e.str(m[k])
+// unsigned rejects a number above limit, but only when it decodes.
+func unsigned[T ~uint8 | ~uint16 | ~uint32 | ~uint64](f *codec, p *T, limit T) {
+	if !f.decoding {
+		f.out = binary.AppendUvarint(f.out, uint64(*p))
+	} else if v := f.in.Uint(); v <= uint64(limit) {
+		*p = T(v)
+	} else {
+		f.in.Fail("number out of range")
 	}
 }
 
-func (e *encoder) replicas(list []Replica) {
-	e.uint(uint64(len(list)))
-	for _, r := range list {
-		e.int(r.ID)
-		e.int(r.NodeID)
-		e.bool(r.Voting)
-		e.bool(r.Leaving)
-		e.bool(r.Outdated)
-		e.int(r.Replaces)
-		e.uint(uint64(r.Why))
+func (f *codec) bool(p *bool) {
+	switch {
+	case f.decoding:
+		b := f.in.Byte()
+		if b > 1 {
+			f.in.Fail("bool")
+		}
+		*p = b == 1
+	case *p:
+		f.out = append(f.out, 1)
+	default:
+		f.out = append(f.out, 0)
 	}
 }
 
-// numbers writes a map in key order, as text does.
-func (e *encoder) numbers(m map[string]int64) {
-	e.uint(uint64(len(m)))
-	for _, k := range slices.Sorted(maps.Keys(m)) {
-		e.str(k)
-		e.int(m[k])
+func (f *codec) string(p *string) {
+	if n := f.length(len(*p), 1); f.decoding {
+		*p = f.in.Text(n)
+	} else {
+		f.out = append(f.out, *p...)
 	}
 }
 
-// decoder reads what encoder wrote. Errors are sticky, so callers read all fields and check once,
-// with Finish. The argument of Count is a lower bound on the encoded size of an element; it lets
-// the cursor reject a length that the remaining input cannot hold.
-type decoder struct{ cursor.Cursor }
-
-func newDecoder(b []byte) decoder { return decoder{cursor.New(b, ErrMalformed)} }
-
-func (d *decoder) int32() int32 {
-	v := d.Int()
-	if v < math.MinInt32 || v > math.MaxInt32 {
-		d.Fail("number out of range")
-		return 0
+// length writes and returns n, or returns the length that it reads. minBytes is a lower bound on
+// the encoded size of an element, by which a length is rejected that the input cannot hold.
+func (f *codec) length(n, minBytes int) int {
+	if f.decoding {
+		return f.in.Count(minBytes)
 	}
-	return int32(v)
+	f.out = binary.AppendUvarint(f.out, uint64(n))
+	return n
 }
 
-func (d *decoder) bool() bool {
-	v := d.Byte()
-	if v > 1 {
-		d.Fail("bool")
+// list codes a slice. An empty one is decoded as nil.
+func list[T any](f *codec, p *[]T, minBytes int, element func(*T, *codec)) {
+	for i, n := 0, f.length(len(*p), minBytes); i < n && f.in.OK(); i++ {
+		if f.decoding {
+			*p = append(*p, *new(T))
+		}
+		element(&(*p)[i], f)
 	}
-	return v == 1
 }
 
-func (d *decoder) str() string { return d.Text(d.Count(1)) }
-
-func (d *decoder) ints() []int64 {
-	var out []int64
-	for n := d.Count(1); n > 0 && d.OK(); n-- {
-		out = append(out, d.Int())
-	}
-	return out
+// pointers is list for a slice of pointers, none of them nil.
+func pointers[T any](f *codec, p *[]*T, minBytes int, element func(*T, *codec)) {
+	list(f, p, minBytes, func(p **T, f *codec) {
+		if f.decoding {
+			*p = new(T)
+		}
+		element(*p, f)
+	})
 }
 
-func (d *decoder) strings() []string {
-	var out []string
-	for n := d.Count(1); n > 0 && d.OK(); n-- {
-		out = append(out, d.str())
+// pairs codes a map. A decoded one is never nil, so that commands can write to a clone of it.
+func pairs[K cmp.Ordered, V any](f *codec, p *map[K]V, minBytes int, value func(*V, *codec)) {
+	n := f.length(len(*p), minBytes)
+	if !f.decoding {
+		for _, k := range slices.Sorted(maps.Keys(*p)) {
+			f.values(&k)
+			value(new((*p)[k]), f)
+		}
+		return
 	}
-	return out
+	for *p = map[K]V{}; n > 0 && f.in.OK(); n-- {
+		k, v := new(K), new(V)
+		f.values(k)
+		value(v, f)
+		(*p)[*k] = *v
+	}
 }
 
-// text reads a map of strings. The result is never nil, so that commands can write to a clone of a
-// restored map.
-func (d *decoder) text() map[string]string {
-	n := d.Count(2)
-	m := make(map[string]string, n)
-	for ; n > 0 && d.OK(); n-- {
-		k := d.str()
-		m[k] = d.str()
+// embedded codes a value of another package as a string in that package's format.
+func embedded[T any](f *codec, p *T, format func(T) string, parse func(string) (T, error)) {
+	if !f.decoding {
+		f.string(new(format(*p)))
+		return
 	}
-	return m
-}
-
-func (d *decoder) replicas() []Replica {
-	var out []Replica
-	for n := d.Count(7); n > 0 && d.OK(); n-- {
-		out = append(out, Replica{ID: d.Int(), NodeID: d.Int(), Voting: d.bool(), Leaving: d.bool(), Outdated: d.bool(), Replaces: d.Int(), Why: d.reason()})
+	var err error
+	if *p, err = parse(f.in.Text(f.in.Count(1))); err != nil {
+		f.in.Fail(err.Error())
 	}
-	return out
-}
-
-func (d *decoder) reason() Reason {
-	v := d.Uint()
-	if v > uint64(ForOperator) {
-		d.Fail("reason")
-		return 0
-	}
-	return Reason(v)
-}
-
-func (d *decoder) numbers() map[string]int64 {
-	n := d.Count(2)
-	m := make(map[string]int64, n)
-	for ; n > 0 && d.OK(); n-- {
-		k := d.str()
-		m[k] = d.Int()
-	}
-	return m
-}
-
-// slot reads a bound of a slot range. key.SlotCount itself is valid, as the exclusive end of the
-// last range.
-func (d *decoder) slot() uint32 {
-	v := d.Uint()
-	if v > key.SlotCount {
-		d.Fail("slot")
-		return 0
-	}
-	return uint32(v)
 }

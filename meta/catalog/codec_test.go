@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"encoding/binary"
 	"math"
 	"testing"
 
@@ -12,11 +13,9 @@ import (
 // A value that was silently cut to fit would name another table or slot.
 func TestValuesOutOfRangeAreMalformed(t *testing.T) {
 	withID := func(id int64) []byte {
-		e := encoder{buf: []byte{commandFormat, byte(kindAbandonTable)}}
-		e.int(id)
-		return e.buf
+		return binary.AppendVarint([]byte{commandFormat, byte(kindOf(new(AbandonTable)))}, id)
 	}
-	withBool := func(b byte) []byte { return []byte{commandFormat, byte(kindPutModule), 0, 0, b} }
+	withBool := func(b byte) []byte { return []byte{commandFormat, byte(kindOf(new(PutModule))), 0, 0, b} }
 	for name, pair := range map[string][2][]byte{
 		"high id":       {withID(math.MaxInt32), withID(math.MaxInt32 + 1)},
 		"low id":        {withID(math.MinInt32), withID(math.MinInt32 - 1)},
@@ -33,7 +32,7 @@ func TestValuesOutOfRangeAreMalformed(t *testing.T) {
 }
 
 func TestCommandOfANewerReleaseSaysWhatToDo(t *testing.T) {
-	for _, b := range [][]byte{{commandFormat + 1, byte(kindAbandonTable), 2}, {commandFormat, 255}} {
+	for _, b := range [][]byte{{commandFormat + 1, byte(kindOf(new(AbandonTable))), 2}, {commandFormat, 255}} {
 		_, err := Decode(b)
 		require.ErrorContains(t, err, "start it with the newer release")
 	}

@@ -3,6 +3,7 @@ package catalog
 import (
 	"errors"
 	"fmt"
+	"reflect"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
 )
@@ -12,13 +13,12 @@ var ErrMalformed = errors.New("catalog: malformed")
 
 // Command is one change of the catalog. The commands of this package are the only ones.
 //
-// A new command needs a kind, an entry in commands, and put and get methods that handle the same
-// fields in the same order. The encoding has no field tags and Decode rejects trailing bytes, so
-// adding a field to an existing command changes the format of the log.
+// A new command needs these two methods and an entry in commands. The encoding has no field tags
+// and Decode rejects trailing bytes, so adding a field to an existing command changes the format of
+// the log.
 type Command interface {
-	kind() kind
-	put(*encoder)
-	get(*decoder)
+	// fields passes the command's fields to the codec, in the order in which they are stored.
+	fields(*codec)
 	// apply changes s, a shallow copy of the previous state. Readers share every map, slice and
 	// pointer in it, so apply must copy before it writes (see editTable and setNodes). It may
 	// refuse halfway: Apply discards s unless the result is OK. A change that replica servers must
@@ -29,107 +29,71 @@ type Command interface {
 // kind is the number of a command in the raft log. Never renumber; a retired one stays as a comment.
 type kind uint8
 
-const (
-	kindCreateTable      kind = 1
-	kindTableReady       kind = 2
-	kindAbandonTable     kind = 3
-	kindDropTable        kind = 4
-	kindRecallTable      kind = 5
-	kindRenameTable      kind = 6
-	kindPurgeTables      kind = 7
-	kindUpdateEnvs       kind = 8
-	kindSetLevel         kind = 9
-	kindNameCluster      kind = 10
-	kindRegisterNode     kind = 11
-	kindConfirmLeaders   kind = 12
-	kindAddReplica       kind = 13
-	kindPromoteReplica   kind = 14
-	kindRemoveReplica    kind = 15
-	kindRecordMeta       kind = 16
-	kindRetireReplica    kind = 17
-	kindSetNodeState     kind = 18
-	kindNoteAway         kind = 19
-	kindForgetNode       kind = 20
-	kindSetOption        kind = 21
-	kindSetCount         kind = 22
-	kindCountDone        kind = 23
-	kindRestoreReplica   kind = 24
-	kindReform           kind = 25
-	kindAddMeta          kind = 26
-	kindSetMeta          kind = 27
-	kindReformMetas      kind = 28
-	kindBeginEra         kind = 29
-	kindAdoptReplica     kind = 30
-	kindReplaceCatalog   kind = 32
-	kindNotePlaces       kind = 34
-	kindDoublePartitions kind = 40
-	kindSplitShard       kind = 41
-	kindCancelSplit      kind = 42
-	kindCutShard         kind = 43
-	kindRetryCut         kind = 44
-	kindSpawnChild       kind = 45
-	kindChildReady       kind = 46
-	kindChangeAccess     kind = 50
-	kindChangePlan       kind = 51
-	kindPutModule        kind = 55
-	kindSkipEntry        kind = 60
-	kindWithEvents       kind = 90
-	kindRaiseRelease     kind = 91
-)
-
-// commands makes an empty command of each kind.
-var commands = map[kind]func() Command{
-	kindCreateTable:      func() Command { return new(CreateTable) },
-	kindTableReady:       func() Command { return new(TableReady) },
-	kindAbandonTable:     func() Command { return new(AbandonTable) },
-	kindDropTable:        func() Command { return new(DropTable) },
-	kindRecallTable:      func() Command { return new(RecallTable) },
-	kindRenameTable:      func() Command { return new(RenameTable) },
-	kindPurgeTables:      func() Command { return new(PurgeTables) },
-	kindUpdateEnvs:       func() Command { return new(UpdateEnvs) },
-	kindSetLevel:         func() Command { return new(SetLevel) },
-	kindNameCluster:      func() Command { return new(NameCluster) },
-	kindRegisterNode:     func() Command { return new(RegisterNode) },
-	kindConfirmLeaders:   func() Command { return new(ConfirmLeaders) },
-	kindAddReplica:       func() Command { return new(AddReplica) },
-	kindPromoteReplica:   func() Command { return new(PromoteReplica) },
-	kindRemoveReplica:    func() Command { return new(RemoveReplica) },
-	kindRecordMeta:       func() Command { return new(RecordMeta) },
-	kindRetireReplica:    func() Command { return new(RetireReplica) },
-	kindSetNodeState:     func() Command { return new(SetNodeState) },
-	kindNoteAway:         func() Command { return new(NoteAway) },
-	kindForgetNode:       func() Command { return new(ForgetNode) },
-	kindSetOption:        func() Command { return new(SetOption) },
-	kindSetCount:         func() Command { return new(SetReplicaCount) },
-	kindCountDone:        func() Command { return new(ReplicaCountDone) },
-	kindRestoreReplica:   func() Command { return new(RestoreReplica) },
-	kindReform:           func() Command { return new(ReformShard) },
-	kindAddMeta:          func() Command { return new(AddMeta) },
-	kindSetMeta:          func() Command { return new(SetMeta) },
-	kindReformMetas:      func() Command { return new(ReformMetas) },
-	kindBeginEra:         func() Command { return new(BeginEra) },
-	kindAdoptReplica:     func() Command { return new(AdoptReplica) },
-	kindReplaceCatalog:   func() Command { return new(ReplaceCatalog) },
-	kindNotePlaces:       func() Command { return new(NotePlaces) },
-	kindDoublePartitions: func() Command { return new(DoublePartitions) },
-	kindSplitShard:       func() Command { return new(SplitShard) },
-	kindCancelSplit:      func() Command { return new(CancelSplit) },
-	kindCutShard:         func() Command { return new(CutShard) },
-	kindRetryCut:         func() Command { return new(RetryCut) },
-	kindSpawnChild:       func() Command { return new(SpawnChild) },
-	kindChildReady:       func() Command { return new(ChildReady) },
-	kindChangeAccess:     func() Command { return new(ChangeAccess) },
-	kindChangePlan:       func() Command { return new(ChangePlan) },
-	kindPutModule:        func() Command { return new(PutModule) },
-	kindSkipEntry:        func() Command { return new(SkipEntry) },
-	kindWithEvents:       func() Command { return new(WithEvents) },
-	kindRaiseRelease:     func() Command { return new(RaiseRelease) },
+// commands lists the type of each kind.
+var commands = map[kind]Command{
+	1:  new(CreateTable),
+	2:  new(TableReady),
+	3:  new(AbandonTable),
+	4:  new(DropTable),
+	5:  new(RecallTable),
+	6:  new(RenameTable),
+	7:  new(PurgeTables),
+	8:  new(UpdateEnvs),
+	9:  new(SetLevel),
+	10: new(NameCluster),
+	11: new(RegisterNode),
+	12: new(ConfirmLeaders),
+	13: new(AddReplica),
+	14: new(PromoteReplica),
+	15: new(RemoveReplica),
+	16: new(RecordMeta),
+	17: new(RetireReplica),
+	18: new(SetNodeState),
+	19: new(NoteAway),
+	20: new(ForgetNode),
+	21: new(SetOption),
+	22: new(SetReplicaCount),
+	23: new(ReplicaCountDone),
+	24: new(RestoreReplica),
+	25: new(ReformShard),
+	26: new(AddMeta),
+	27: new(SetMeta),
+	28: new(ReformMetas),
+	29: new(BeginEra),
+	30: new(AdoptReplica),
+	32: new(ReplaceCatalog),
+	34: new(NotePlaces),
+	40: new(DoublePartitions),
+	41: new(SplitShard),
+	42: new(CancelSplit),
+	43: new(CutShard),
+	44: new(RetryCut),
+	45: new(SpawnChild),
+	46: new(ChildReady),
+	50: new(ChangeAccess),
+	51: new(ChangePlan),
+	55: new(PutModule),
+	60: new(SkipEntry),
+	90: new(WithEvents),
+	91: new(RaiseRelease),
 }
+
+// kinds is the inverse of commands.
+var kinds = map[reflect.Type]kind{}
+
+func init() {
+	for k, c := range commands {
+		kinds[reflect.TypeOf(c)] = k
+	}
+}
+
+// kindOf returns 0, which Decode rejects, for a type that is missing from commands.
+func kindOf(c Command) kind { return kinds[reflect.TypeOf(c)] }
 
 // newCommand returns nil for a kind that this build does not know.
 func newCommand(k kind) Command {
-	if empty := commands[k]; empty != nil {
-		return empty()
+	if c := commands[k]; c != nil {
+		return reflect.New(reflect.TypeOf(c).Elem()).Interface().(Command)
 	}
 	return nil
 }
@@ -142,11 +106,7 @@ const commandFormat = 1
 //	┌────────┬────────┬────────────────┐
 //	│ fmt u8 │ kind u8│ body of kind   │
 //	└────────┴────────┴────────────────┘
-func Encode(c Command) []byte {
-	e := encoder{buf: []byte{commandFormat, byte(c.kind())}}
-	c.put(&e)
-	return e.buf
-}
+func Encode(c Command) []byte { return encode([]byte{commandFormat, byte(kindOf(c))}, c.fields) }
 
 // Decode reads what Encode wrote. Any other bytes give ErrMalformed.
 func Decode(b []byte) (Command, error) {
@@ -158,9 +118,7 @@ func Decode(b []byte) (Command, error) {
 		return nil, fmt.Errorf("%w: command of format %d and kind %d, this build knows format %d: start it with the newer release",
 			ErrMalformed, b[0], b[1], commandFormat)
 	}
-	d := newDecoder(b[2:])
-	c.get(&d)
-	if err := d.Finish(); err != nil {
+	if err := decode(b[2:], c.fields); err != nil {
 		return nil, fmt.Errorf("command kind %d: %w", b[1], err)
 	}
 	return c, nil
@@ -181,19 +139,15 @@ func refuse(c code.Code, format string, args ...any) Result {
 }
 
 // EncodeResult renders a result as it travels from the state machine to the proposer within one process.
-func EncodeResult(r Result) []byte {
-	e := encoder{}
-	e.uint(uint64(r.Code))
-	e.int(int64(r.TableID))
-	e.int(r.Value)
-	e.str(r.Hint)
-	e.strings(r.Keys)
-	return e.buf
-}
+func EncodeResult(r Result) []byte { return encode(nil, r.fields) }
 
 // DecodeResult reads what EncodeResult wrote.
-func DecodeResult(b []byte) (Result, error) {
-	d := newDecoder(b)
-	r := Result{Code: code.Code(d.Uint()), TableID: d.int32(), Value: d.Int(), Hint: d.str(), Keys: d.strings()}
-	return r, d.Finish()
+func DecodeResult(b []byte) (r Result, err error) {
+	err = decode(b, r.fields)
+	return r, err
+}
+
+func (r *Result) fields(f *codec) {
+	unsigned(f, &r.Code, ^code.Code(0))
+	f.values(&r.TableID, &r.Value, &r.Hint, &r.Keys)
 }

@@ -19,22 +19,9 @@ type Passed struct {
 	Sec     int64
 }
 
-func (*PurgeTables) kind() kind { return kindPurgeTables }
-
-func (c *PurgeTables) put(e *encoder) {
-	e.int(c.NowUnixSec)
-	e.uint(uint64(len(c.Passed)))
-	for _, p := range c.Passed {
-		e.int(int64(p.TableID))
-		e.int(p.Sec)
-	}
-}
-
-func (c *PurgeTables) get(d *decoder) {
-	c.NowUnixSec = d.Int()
-	for n := d.Count(2); n > 0 && d.OK(); n-- {
-		c.Passed = append(c.Passed, Passed{d.int32(), d.Int()})
-	}
+func (c *PurgeTables) fields(f *codec) {
+	f.values(&c.NowUnixSec)
+	list(f, &c.Passed, 2, func(p *Passed, f *codec) { f.values(&p.TableID, &p.Sec) })
 }
 
 func (c *PurgeTables) apply(s *State) Result {

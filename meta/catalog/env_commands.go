@@ -32,19 +32,8 @@ type UpdateEnvs struct {
 	Were []string
 }
 
-func (*UpdateEnvs) kind() kind { return kindUpdateEnvs }
-
-func (c *UpdateEnvs) put(e *encoder) {
-	e.str(c.Name)
-	e.uint(uint64(c.Op))
-	e.strings(c.Keys)
-	e.strings(c.Values)
-	e.str(c.Prefix)
-	e.strings(c.Were)
-}
-
-func (c *UpdateEnvs) get(d *decoder) {
-	c.Name, c.Op, c.Keys, c.Values, c.Prefix, c.Were = d.str(), EnvOp(d.Uint()), d.strings(), d.strings(), d.str(), d.strings()
+func (c *UpdateEnvs) fields(f *codec) {
+	f.values(&c.Name, (*uint8)(&c.Op), &c.Keys, &c.Values, &c.Prefix, &c.Were)
 }
 
 func (c *UpdateEnvs) apply(s *State) Result {

@@ -1,6 +1,8 @@
 package catalog
 
-import "slices"
+import (
+	"slices"
+)
 
 // EventsPerKind are kept. The limit is by kind so that a thousand moved replicas do not push out the failure that caused them.
 const EventsPerKind = 200
@@ -23,22 +25,15 @@ type WithEvents struct {
 	Events  []Event
 }
 
-func (*WithEvents) kind() kind { return kindWithEvents }
-
-func (c *WithEvents) put(e *encoder) {
-	e.events(c.Events)
-	e.buf = append(e.buf, byte(c.Command.kind()))
-	c.Command.put(e)
-}
-
-func (c *WithEvents) get(d *decoder) {
-	c.Events = d.events()
-	k := kind(d.Byte())
-	if c.Command = newCommand(k); c.Command == nil || k == kindWithEvents {
-		d.Fail("kind of the command with events")
+func (c *WithEvents) fields(f *codec) {
+	list(f, &c.Events, 6, (*Event).fields)
+	if !f.decoding {
+		f.out = append(f.out, byte(kindOf(c.Command)))
+	} else if c.Command = newCommand(kind(f.in.Byte())); c.Command == nil || kindOf(c.Command) == kindOf(c) {
+		f.in.Fail("kind of the command with events")
 		return
 	}
-	c.Command.get(d)
+	c.Command.fields(f)
 }
 
 func (c *WithEvents) apply(s *State) Result {
@@ -74,21 +69,6 @@ func newest(all []Event) []Event {
 // Events returns the timeline in the order of the log. Do not change it.
 func (s *State) Events() []Event { return s.events }
 
-func (e *encoder) events(list []Event) {
-	e.uint(uint64(len(list)))
-	for _, v := range list {
-		e.int(v.UnixMS)
-		e.str(v.Kind)
-		e.bool(v.Warning)
-		e.str(v.Subject)
-		e.str(v.Text)
-		e.str(v.By)
-	}
-}
-
-func (d *decoder) events() (list []Event) {
-	for n := d.Count(6); n > 0 && d.OK(); n-- {
-		list = append(list, Event{UnixMS: d.Int(), Kind: d.str(), Warning: d.bool(), Subject: d.str(), Text: d.str(), By: d.str()})
-	}
-	return list
+func (e *Event) fields(f *codec) {
+	f.values(&e.UnixMS, &e.Kind, &e.Warning, &e.Subject, &e.Text, &e.By)
 }

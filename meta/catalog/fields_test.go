@@ -115,7 +115,7 @@ func TestNoCommandBreaksTheCatalog(t *testing.T) {
 				}
 				var result Result
 				if s, result = s.Apply(s.Index+1, decoded); result.Code == code.OK {
-					taken[c.kind()] = true
+					taken[kindOf(c)] = true
 				}
 			}
 			checkInvariants(t, s)

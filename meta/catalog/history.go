@@ -35,9 +35,7 @@ type BeginEra struct {
 // NewEra draws the numbers of an era. For proposers.
 func NewEra() *BeginEra { return &BeginEra{Number: DrawNumber(), ClusterID: DrawNumber()} }
 
-func (*BeginEra) kind() kind       { return kindBeginEra }
-func (c *BeginEra) put(e *encoder) { e.int(c.Number); e.int(c.ClusterID) }
-func (c *BeginEra) get(d *decoder) { c.Number, c.ClusterID = d.Int(), d.Int() }
+func (c *BeginEra) fields(f *codec) { f.values(&c.Number, &c.ClusterID) }
 func (c *BeginEra) apply(s *State) Result {
 	if c.Number <= 0 || c.ClusterID <= 0 {
 		return refuse(code.InvalidParameters, "an era needs random numbers above 0")

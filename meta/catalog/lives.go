@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -35,22 +34,8 @@ func (s *State) outdate(nodeID int64) {
 // of it: the version stays.
 type NotePlaces struct{ Places map[int64]identity.Place }
 
-func (*NotePlaces) kind() kind { return kindNotePlaces }
-
-func (c *NotePlaces) put(e *encoder) {
-	e.uint(uint64(len(c.Places)))
-	for _, id := range slices.Sorted(maps.Keys(c.Places)) {
-		e.int(id)
-		e.place(c.Places[id])
-	}
-}
-
-func (c *NotePlaces) get(d *decoder) {
-	c.Places = map[int64]identity.Place{}
-	for n := d.Count(3); n > 0 && d.OK(); n-- {
-		id := d.Int()
-		c.Places[id] = d.place()
-	}
+func (c *NotePlaces) fields(f *codec) {
+	pairs(f, &c.Places, 3, func(p *identity.Place, f *codec) { f.values(&p.Life, &p.Log) })
 }
 
 func (c *NotePlaces) apply(s *State) Result {
@@ -68,6 +53,3 @@ func (c *NotePlaces) apply(s *State) Result {
 	s.setNodes(all...)
 	return Result{}
 }
-
-func (e *encoder) place(p identity.Place) { e.int(p.Life); e.uint(p.Log) }
-func (d *decoder) place() identity.Place  { return identity.Place{Life: d.Int(), Log: d.Uint()} }

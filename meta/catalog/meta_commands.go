@@ -66,13 +66,7 @@ type RecordMeta struct {
 	Address   string
 }
 
-func (*RecordMeta) kind() kind { return kindRecordMeta }
-
-func (c *RecordMeta) put(e *encoder) { e.uint(c.ReplicaID); e.int(c.NodeID); e.str(c.Address) }
-
-func (c *RecordMeta) get(d *decoder) {
-	c.ReplicaID, c.NodeID, c.Address = d.Uint(), d.Int(), d.str()
-}
+func (c *RecordMeta) fields(f *codec) { f.values(&c.ReplicaID, &c.NodeID, &c.Address) }
 
 func (c *RecordMeta) apply(s *State) Result {
 	old, known := s.metas[c.ReplicaID]
@@ -98,9 +92,7 @@ const maxMetaID = 1 << 16
 // refused while another meta server is joining or leaving.
 type AddMeta struct{ Address string }
 
-func (*AddMeta) kind() kind       { return kindAddMeta }
-func (c *AddMeta) put(e *encoder) { e.str(c.Address) }
-func (c *AddMeta) get(d *decoder) { c.Address = d.str() }
+func (c *AddMeta) fields(f *codec) { f.values(&c.Address) }
 func (c *AddMeta) apply(s *State) Result {
 	next := uint64(1)
 	for _, id := range slices.Sorted(maps.Keys(s.metas)) {
@@ -130,9 +122,7 @@ type SetMeta struct {
 	State     MetaState
 }
 
-func (*SetMeta) kind() kind       { return kindSetMeta }
-func (c *SetMeta) put(e *encoder) { e.uint(c.ReplicaID); e.uint(uint64(c.State)) }
-func (c *SetMeta) get(d *decoder) { c.ReplicaID, c.State = d.Uint(), MetaState(d.Uint()) }
+func (c *SetMeta) fields(f *codec) { f.values(&c.ReplicaID, (*uint8)(&c.State)) }
 func (c *SetMeta) apply(s *State) Result {
 	m, known := s.metas[c.ReplicaID]
 	if !known {

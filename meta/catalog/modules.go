@@ -21,15 +21,7 @@ type PutModule struct {
 	IfAbsent bool
 }
 
-func (*PutModule) kind() kind { return kindPutModule }
-
-func (c *PutModule) put(e *encoder) {
-	e.str(c.File)
-	e.str(c.Source)
-	e.bool(c.IfAbsent)
-}
-
-func (c *PutModule) get(d *decoder) { c.File, c.Source, c.IfAbsent = d.str(), d.str(), d.bool() }
+func (c *PutModule) fields(f *codec) { f.values(&c.File, &c.Source, &c.IfAbsent) }
 
 func (c *PutModule) apply(s *State) Result {
 	if !validText(c.File) {

@@ -9,9 +9,7 @@ import (
 // SetLevel changes what the meta server may do by itself. Result.Value is the level before.
 type SetLevel struct{ Level Level }
 
-func (*SetLevel) kind() kind       { return kindSetLevel }
-func (c *SetLevel) put(e *encoder) { e.int(int64(c.Level)) }
-func (c *SetLevel) get(d *decoder) { c.Level = Level(d.int32()) }
+func (c *SetLevel) fields(f *codec) { f.values((*int32)(&c.Level)) }
 func (c *SetLevel) apply(s *State) Result {
 	old := s.Settings.Level
 	if !c.Level.Valid() {
@@ -24,9 +22,7 @@ func (c *SetLevel) apply(s *State) Result {
 // NameCluster records the cluster's name, once.
 type NameCluster struct{ Name string }
 
-func (*NameCluster) kind() kind       { return kindNameCluster }
-func (c *NameCluster) put(e *encoder) { e.str(c.Name) }
-func (c *NameCluster) get(d *decoder) { c.Name = d.str() }
+func (c *NameCluster) fields(f *codec) { f.values(&c.Name) }
 func (c *NameCluster) apply(s *State) Result {
 	if s.Settings.ClusterName != "" && s.Settings.ClusterName != c.Name {
 		return refuse(code.InvalidState, "the cluster is called %q", s.Settings.ClusterName)
@@ -50,15 +46,10 @@ type RegisterNode struct {
 	Outdated bool  // the node runs on an older copy of its directory
 }
 
-func (*RegisterNode) kind() kind { return kindRegisterNode }
-
-func (c *RegisterNode) put(e *encoder) {
-	putNode(e, &c.Node)
-	e.int(c.Former)
-	e.bool(c.Outdated)
+func (c *RegisterNode) fields(f *codec) {
+	c.Node.registration(f)
+	f.values(&c.Former, &c.Outdated)
 }
-
-func (c *RegisterNode) get(d *decoder) { c.Node, c.Former, c.Outdated = *getNode(d), d.Int(), d.bool() }
 
 // check validates a registration without changing s. A node is bound to the first certificate name
 // that it presents, so another server cannot register under its id.
@@ -146,9 +137,7 @@ type SetNodeState struct {
 	State  NodeState
 }
 
-func (*SetNodeState) kind() kind       { return kindSetNodeState }
-func (c *SetNodeState) put(e *encoder) { e.int(c.NodeID); e.uint(uint64(c.State)) }
-func (c *SetNodeState) get(d *decoder) { c.NodeID, c.State = d.Int(), NodeState(d.Uint()) }
+func (c *SetNodeState) fields(f *codec) { f.values(&c.NodeID, (*uint8)(&c.State)) }
 func (c *SetNodeState) apply(s *State) Result {
 	n := s.nodes[c.NodeID]
 	switch {
@@ -169,9 +158,7 @@ func (c *SetNodeState) apply(s *State) Result {
 // meta leader. 0: it is back.
 type NoteAway struct{ NodeID, UnixSec int64 }
 
-func (*NoteAway) kind() kind       { return kindNoteAway }
-func (c *NoteAway) put(e *encoder) { e.int(c.NodeID); e.int(c.UnixSec) }
-func (c *NoteAway) get(d *decoder) { c.NodeID, c.UnixSec = d.Int(), d.Int() }
+func (c *NoteAway) fields(f *codec) { f.values(&c.NodeID, &c.UnixSec) }
 func (c *NoteAway) apply(s *State) Result {
 	n := s.nodes[c.NodeID]
 	if n == nil || c.UnixSec < 0 {
@@ -186,9 +173,7 @@ func (c *NoteAway) apply(s *State) Result {
 // ForgetNode removes a node that holds nothing. Should it live and come back, it registers anew.
 type ForgetNode struct{ NodeID int64 }
 
-func (*ForgetNode) kind() kind       { return kindForgetNode }
-func (c *ForgetNode) put(e *encoder) { e.int(c.NodeID) }
-func (c *ForgetNode) get(d *decoder) { c.NodeID = d.Int() }
+func (c *ForgetNode) fields(f *codec) { f.values(&c.NodeID) }
 func (c *ForgetNode) apply(s *State) Result {
 	if s.nodes[c.NodeID] == nil {
 		return refuse(code.ObjectNotFound, "no node %x", c.NodeID)
@@ -209,9 +194,7 @@ type SetOption struct {
 	Value int64
 }
 
-func (*SetOption) kind() kind       { return kindSetOption }
-func (c *SetOption) put(e *encoder) { e.str(c.Name); e.int(c.Value) }
-func (c *SetOption) get(d *decoder) { c.Name, c.Value = d.str(), d.Int() }
+func (c *SetOption) fields(f *codec) { f.values(&c.Name, &c.Value) }
 func (c *SetOption) apply(s *State) Result {
 	if !validText(c.Name) {
 		return refuse(code.InvalidParameters, "not the name of a setting: %q", c.Name)
@@ -239,22 +222,8 @@ type LeaderEvent struct {
 // catalog's version does not change, since no node's assignments do.
 type ConfirmLeaders struct{ Events []LeaderEvent }
 
-func (*ConfirmLeaders) kind() kind { return kindConfirmLeaders }
-
-func (c *ConfirmLeaders) put(e *encoder) {
-	e.uint(uint64(len(c.Events)))
-	for _, v := range c.Events {
-		e.int(int64(v.TableID))
-		e.int(int64(v.Shard))
-		e.int(v.Term)
-		e.int(v.ReplicaID)
-	}
-}
-
-func (c *ConfirmLeaders) get(d *decoder) {
-	for n := d.Count(4); n > 0 && d.OK(); n-- {
-		c.Events = append(c.Events, LeaderEvent{d.int32(), d.int32(), d.Int(), d.Int()})
-	}
+func (c *ConfirmLeaders) fields(f *codec) {
+	list(f, &c.Events, 4, func(e *LeaderEvent, f *codec) { f.values(&e.TableID, &e.Shard, &e.Term, &e.ReplicaID) })
 }
 
 func (c *ConfirmLeaders) apply(s *State) Result {

@@ -21,15 +21,7 @@ type ChangePlan struct {
 	Was, Now string
 }
 
-func (*ChangePlan) kind() kind { return kindChangePlan }
-
-func (c *ChangePlan) put(e *encoder) {
-	e.str(c.Name)
-	e.str(c.Was)
-	e.str(c.Now)
-}
-
-func (c *ChangePlan) get(d *decoder) { c.Name, c.Was, c.Now = d.str(), d.str(), d.str() }
+func (c *ChangePlan) fields(f *codec) { f.values(&c.Name, &c.Was, &c.Now) }
 
 func (c *ChangePlan) apply(s *State) Result {
 	switch {

@@ -1,6 +1,8 @@
 package catalog
 
-import "github.com/arionkv/arion/idl/pegasus/code"
+import (
+	"github.com/arionkv/arion/idl/pegasus/code"
+)
 
 // ReformShard forms a shard's group anew from one of its replicas, when the majority is lost for good. The new
 // group has one member under a new id, on the node of the survivor; whoever belonged to the old group is a stranger to it.
@@ -15,17 +17,8 @@ type ReformShard struct {
 	Number         int64 // random, for the new group
 }
 
-func (*ReformShard) kind() kind { return kindReform }
-
-func (c *ReformShard) put(e *encoder) {
-	putReplicaRef(e, c.TableID, c.Shard, c.ReplicaID)
-	e.int(c.Term)
-	e.int(c.Number)
-}
-
-func (c *ReformShard) get(d *decoder) {
-	c.TableID, c.Shard, c.ReplicaID = getReplicaRef(d)
-	c.Term, c.Number = d.Int(), d.Int()
+func (c *ReformShard) fields(f *codec) {
+	f.values(&c.TableID, &c.Shard, &c.ReplicaID, &c.Term, &c.Number)
 }
 
 func (c *ReformShard) apply(s *State) Result {

@@ -1,6 +1,8 @@
 package catalog
 
-import "github.com/arionkv/arion/idl/pegasus/code"
+import (
+	"github.com/arionkv/arion/idl/pegasus/code"
+)
 
 // ReformMetas is the first command of a group of metas that is formed anew by one of them, when the majority is lost for
 // good: the catalog as the survivor had applied it. All former members are removed, the survivor has a new place. It is
@@ -17,18 +19,7 @@ type ReformMetas struct {
 // those.
 const reformGap = 1 << 20
 
-func (*ReformMetas) kind() kind { return kindReformMetas }
-
-func (c *ReformMetas) put(e *encoder) {
-	e.str(c.Catalog)
-	e.uint(c.ReplicaID)
-	e.int(c.NodeID)
-	e.str(c.Address)
-}
-
-func (c *ReformMetas) get(d *decoder) {
-	c.Catalog, c.ReplicaID, c.NodeID, c.Address = d.str(), d.Uint(), d.Int(), d.str()
-}
+func (c *ReformMetas) fields(f *codec) { f.values(&c.Catalog, &c.ReplicaID, &c.NodeID, &c.Address) }
 
 func (c *ReformMetas) apply(s *State) Result {
 	old, err := Restore([]byte(c.Catalog))
@@ -67,9 +58,7 @@ type ReplaceCatalog struct {
 	Catalog string // snapshot
 }
 
-func (*ReplaceCatalog) kind() kind       { return kindReplaceCatalog }
-func (c *ReplaceCatalog) put(e *encoder) { e.uint(c.Index); e.str(c.Catalog) }
-func (c *ReplaceCatalog) get(d *decoder) { c.Index, c.Catalog = d.Uint(), d.str() }
+func (c *ReplaceCatalog) fields(f *codec) { f.values(&c.Index, &c.Catalog) }
 func (c *ReplaceCatalog) apply(s *State) Result {
 	next, err := Restore([]byte(c.Catalog))
 	switch {

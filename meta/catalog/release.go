@@ -1,14 +1,14 @@
 package catalog
 
-import "github.com/arionkv/arion/idl/pegasus/code"
+import (
+	"github.com/arionkv/arion/idl/pegasus/code"
+)
 
 // RaiseRelease finalizes an upgrade: from now on the cluster may write what older builds cannot read. The replica servers are
 // checked here, in the order of the log, so that none can go back between check and decision. The proposer checks the metas.
 type RaiseRelease struct{ Level int32 }
 
-func (*RaiseRelease) kind() kind       { return kindRaiseRelease }
-func (c *RaiseRelease) put(e *encoder) { e.int(int64(c.Level)) }
-func (c *RaiseRelease) get(d *decoder) { c.Level = d.int32() }
+func (c *RaiseRelease) fields(f *codec) { f.values(&c.Level) }
 func (c *RaiseRelease) apply(s *State) Result {
 	if c.Level <= s.Settings.ReleaseLevel {
 		return refuse(code.InvalidState, "the release level is %d, and only rises", s.Settings.ReleaseLevel)

@@ -19,19 +19,7 @@ type AddReplica struct {
 	Why            Reason
 }
 
-func (*AddReplica) kind() kind { return kindAddReplica }
-
-func (c *AddReplica) put(e *encoder) {
-	e.int(int64(c.TableID))
-	e.int(int64(c.Shard))
-	e.int(c.NodeID)
-	e.int(c.Replaces)
-	e.uint(uint64(c.Why))
-}
-
-func (c *AddReplica) get(d *decoder) {
-	c.TableID, c.Shard, c.NodeID, c.Replaces, c.Why = d.int32(), d.int32(), d.Int(), d.Int(), d.reason()
-}
+func (c *AddReplica) fields(f *codec) { f.values(&c.TableID, &c.Shard, &c.NodeID, &c.Replaces, &c.Why) }
 
 func (c *AddReplica) apply(s *State) Result {
 	p := s.Shard(c.TableID, c.Shard)
@@ -70,9 +58,7 @@ type PromoteReplica struct {
 	ReplicaID      int64
 }
 
-func (*PromoteReplica) kind() kind       { return kindPromoteReplica }
-func (c *PromoteReplica) put(e *encoder) { putReplicaRef(e, c.TableID, c.Shard, c.ReplicaID) }
-func (c *PromoteReplica) get(d *decoder) { c.TableID, c.Shard, c.ReplicaID = getReplicaRef(d) }
+func (c *PromoteReplica) fields(f *codec) { f.values(&c.TableID, &c.Shard, &c.ReplicaID) }
 func (c *PromoteReplica) apply(s *State) Result {
 	t, p, at, r := s.editReplica(c.TableID, c.Shard, c.ReplicaID)
 	if r.Code != code.OK {
@@ -90,9 +76,7 @@ type RetireReplica struct {
 	ReplicaID      int64
 }
 
-func (*RetireReplica) kind() kind       { return kindRetireReplica }
-func (c *RetireReplica) put(e *encoder) { putReplicaRef(e, c.TableID, c.Shard, c.ReplicaID) }
-func (c *RetireReplica) get(d *decoder) { c.TableID, c.Shard, c.ReplicaID = getReplicaRef(d) }
+func (c *RetireReplica) fields(f *codec) { f.values(&c.TableID, &c.Shard, &c.ReplicaID) }
 func (c *RetireReplica) apply(s *State) Result {
 	t, p, at, r := s.editReplica(c.TableID, c.Shard, c.ReplicaID)
 	if r.Code != code.OK {
@@ -119,9 +103,7 @@ type RestoreReplica struct {
 	ReplicaID      int64
 }
 
-func (*RestoreReplica) kind() kind       { return kindRestoreReplica }
-func (c *RestoreReplica) put(e *encoder) { putReplicaRef(e, c.TableID, c.Shard, c.ReplicaID) }
-func (c *RestoreReplica) get(d *decoder) { c.TableID, c.Shard, c.ReplicaID = getReplicaRef(d) }
+func (c *RestoreReplica) fields(f *codec) { f.values(&c.TableID, &c.Shard, &c.ReplicaID) }
 func (c *RestoreReplica) apply(s *State) Result {
 	t, p, at, r := s.editReplica(c.TableID, c.Shard, c.ReplicaID)
 	if r.Code != code.OK {
@@ -137,9 +119,7 @@ type RemoveReplica struct {
 	ReplicaID      int64
 }
 
-func (*RemoveReplica) kind() kind       { return kindRemoveReplica }
-func (c *RemoveReplica) put(e *encoder) { putReplicaRef(e, c.TableID, c.Shard, c.ReplicaID) }
-func (c *RemoveReplica) get(d *decoder) { c.TableID, c.Shard, c.ReplicaID = getReplicaRef(d) }
+func (c *RemoveReplica) fields(f *codec) { f.values(&c.TableID, &c.Shard, &c.ReplicaID) }
 func (c *RemoveReplica) apply(s *State) Result {
 	t, p, at, r := s.editReplica(c.TableID, c.Shard, c.ReplicaID)
 	if r.Code != code.OK {
@@ -171,14 +151,6 @@ func (s *State) editReplica(tableID, index int32, replicaID int64) (*Table, *Sha
 	return t, p, at, Result{}
 }
 
-func putReplicaRef(e *encoder, tableID, index int32, replicaID int64) {
-	e.int(int64(tableID))
-	e.int(int64(index))
-	e.int(replicaID)
-}
-
-func getReplicaRef(d *decoder) (int32, int32, int64) { return d.int32(), d.int32(), d.Int() }
-
 // AdoptReplica adds a replica to the catalog that is already a member of the shard's raft group.
 // This is needed when a recovered catalog lacks the AddReplica that created it. An id that is
 // recorded as removed cannot be adopted.
@@ -188,17 +160,8 @@ type AdoptReplica struct {
 	Voting            bool
 }
 
-func (*AdoptReplica) kind() kind { return kindAdoptReplica }
-
-func (c *AdoptReplica) put(e *encoder) {
-	putReplicaRef(e, c.TableID, c.Shard, c.ReplicaID)
-	e.int(c.NodeID)
-	e.bool(c.Voting)
-}
-
-func (c *AdoptReplica) get(d *decoder) {
-	c.TableID, c.Shard, c.ReplicaID = getReplicaRef(d)
-	c.NodeID, c.Voting = d.Int(), d.bool()
+func (c *AdoptReplica) fields(f *codec) {
+	f.values(&c.TableID, &c.Shard, &c.ReplicaID, &c.NodeID, &c.Voting)
 }
 
 func (c *AdoptReplica) apply(s *State) Result {
@@ -229,9 +192,7 @@ type SetReplicaCount struct {
 	Count int32
 }
 
-func (*SetReplicaCount) kind() kind       { return kindSetCount }
-func (c *SetReplicaCount) put(e *encoder) { e.str(c.Name); e.int(int64(c.Count)) }
-func (c *SetReplicaCount) get(d *decoder) { c.Name, c.Count = d.str(), d.int32() }
+func (c *SetReplicaCount) fields(f *codec) { f.values(&c.Name, &c.Count) }
 func (c *SetReplicaCount) apply(s *State) Result {
 	t := s.TableNamed(c.Name)
 	switch {
@@ -260,9 +221,7 @@ func (c *SetReplicaCount) apply(s *State) Result {
 // ReplicaCountDone records that every shard of a table has as many replicas as wanted.
 type ReplicaCountDone struct{ TableID int32 }
 
-func (*ReplicaCountDone) kind() kind       { return kindCountDone }
-func (c *ReplicaCountDone) put(e *encoder) { e.int(int64(c.TableID)) }
-func (c *ReplicaCountDone) get(d *decoder) { c.TableID = d.int32() }
+func (c *ReplicaCountDone) fields(f *codec) { f.values(&c.TableID) }
 func (c *ReplicaCountDone) apply(s *State) Result {
 	t := s.Table(c.TableID)
 	if t == nil || t.Envs[CountEnv] == "" {

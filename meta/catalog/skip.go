@@ -16,9 +16,7 @@ type SkipEntry struct {
 // maxSkips of one shard. Whoever needs more has another trouble.
 const maxSkips = 64
 
-func (*SkipEntry) kind() kind       { return kindSkipEntry }
-func (c *SkipEntry) put(e *encoder) { putReplicaRef(e, c.TableID, c.Shard, c.Index) }
-func (c *SkipEntry) get(d *decoder) { c.TableID, c.Shard, c.Index = getReplicaRef(d) }
+func (c *SkipEntry) fields(f *codec) { f.values(&c.TableID, &c.Shard, &c.Index) }
 func (c *SkipEntry) apply(s *State) Result {
 	p := s.Shard(c.TableID, c.Shard)
 	switch {

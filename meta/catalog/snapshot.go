@@ -3,7 +3,6 @@ package catalog
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/arionkv/arion/auth"
@@ -13,61 +12,9 @@ import (
 // snapshotFormat is the first byte of a snapshot.
 const snapshotFormat = 1
 
-// Snapshot renders the whole state. Equal states give equal bytes.
-//
-// Fields are written without tags, so Restore must read them in the same order. Lookup structures
-// such as names and shares are left out, and rebuilt by load.
-func (s *State) Snapshot() []byte {
-	e := encoder{buf: []byte{snapshotFormat}}
-	e.uint(s.Index)
-	e.uint(s.Version)
-	e.uint(s.Edited)
-	e.str(s.Settings.ClusterName)
-	e.int(int64(s.Settings.Level))
-	e.int(int64(s.Settings.NextTableID))
-	e.numbers(s.Settings.Options)
-	e.int(s.Settings.ClusterID)
-	e.uint(uint64(len(s.history)))
-	for _, era := range s.history {
-		e.int(era.Number)
-		e.uint(era.End)
-	}
-	e.uint(uint64(len(s.purged)))
-	for _, number := range slices.Sorted(maps.Keys(s.purged)) {
-		e.int(number)
-		e.int(int64(s.purged[number]))
-	}
-	tables := s.Tables()
-	e.uint(uint64(len(tables)))
-	for _, t := range tables {
-		putTable(&e, t)
-	}
-	nodes := s.Nodes()
-	e.uint(uint64(len(nodes)))
-	for _, n := range nodes {
-		putNode(&e, n)
-		e.int(n.AwaySinceUnixSec)
-		e.bool(n.Missing)
-		e.int(n.Taken.Era)
-		e.uint(n.Taken.Version)
-	}
-	ids := slices.Sorted(maps.Keys(s.metas))
-	e.uint(uint64(len(ids)))
-	for _, id := range ids {
-		e.uint(id)
-		m := s.metas[id]
-		e.int(m.NodeID)
-		e.str(m.Address)
-		e.uint(uint64(m.State))
-	}
-	e.int(int64(s.Settings.ReleaseLevel))
-	e.events(s.events)
-	e.uint(s.base)
-	e.str(s.rules.Text())
-	e.text(s.plans)
-	e.text(s.modules)
-	return e.buf
-}
+// Snapshot encodes the whole state. Equal states give equal bytes. Lookup structures such as names
+// and shares are left out, and rebuilt by load.
+func (s *State) Snapshot() []byte { return encode([]byte{snapshotFormat}, s.fields) }
 
 // Restore reads what Snapshot wrote. Bytes of a newer format, and damaged ones, give ErrMalformed.
 func Restore(b []byte) (*State, error) {
@@ -77,58 +24,21 @@ func Restore(b []byte) (*State, error) {
 	case b[0] > snapshotFormat:
 		return nil, fmt.Errorf("%w: snapshot of format %d, this build knows up to %d: start it with the newer release", ErrMalformed, b[0], snapshotFormat)
 	}
-	d := newDecoder(b[1:])
-	s := New()
-	s.Index, s.Version, s.Edited = d.Uint(), d.Uint(), d.Uint()
-	s.Settings = Settings{ClusterName: d.str(), Level: Level(d.int32()), NextTableID: d.int32(), Options: d.numbers(), ClusterID: d.Int()}
-	for n := d.Count(2); n > 0 && d.OK(); n-- {
-		s.history = append(s.history, Era{Number: d.Int(), End: d.Uint()})
-	}
-	for n := d.Count(2); n > 0 && d.OK(); n-- {
-		number := d.Int()
-		s.purged[number] = d.int32()
-	}
-	tables := getTables(&d)
-	s.restoreServers(&d)
-	s.Settings.ReleaseLevel, s.events = d.int32(), d.events()
-	s.base = d.Uint()
-	if text := d.str(); text != "" {
-		var err error
-		if s.rules, err = auth.ParseRules(text); err != nil {
-			d.Fail("rules: " + err.Error())
-		}
-	}
-	s.plans, s.modules = d.text(), d.text()
-	if err := d.Finish(); err != nil {
+	s, tables := New(), map[int32]*Table{}
+	if err := decode(b[1:], s.fields); err != nil {
 		return nil, err
 	}
-	s.load(tables)
-	return s, nil
-}
-
-// restoreServers reads the replica servers and then the meta servers of a snapshot.
-func (s *State) restoreServers(d *decoder) {
-	for n := d.Count(12); n > 0 && d.OK(); n-- {
-		node := getNode(d)
-		node.AwaySinceUnixSec, node.Missing, node.Taken = d.Int(), d.bool(), Place{d.Int(), d.Uint()}
-		s.nodes[node.ID] = node
-	}
-	for n := d.Count(4); n > 0 && d.OK(); n-- {
-		id := d.Uint()
-		s.metas[id] = Meta{NodeID: d.Int(), Address: d.str(), State: MetaState(d.Uint())}
-	}
-}
-
-func getTables(d *decoder) map[int32]*Table {
-	tables := map[int32]*Table{}
-	for n := d.Count(8); n > 0 && d.OK(); n-- {
-		t := getTable(d)
-		if d.OK() && (!t.Status.valid() || !t.sound() || tables[t.ID] != nil) {
-			d.Fail("table")
+	for _, t := range s.tables {
+		if !t.Status.valid() || !t.sound() || tables[t.ID] != nil {
+			return nil, fmt.Errorf("%w: table %d", ErrMalformed, t.ID)
 		}
 		tables[t.ID] = t
 	}
-	return tables
+	for _, n := range s.byAddress {
+		s.nodes[n.ID] = n
+	}
+	s.load(tables)
+	return s, nil
 }
 
 // sound reports whether a decoded table is consistent: its shards cover every slot exactly once,
@@ -151,101 +61,62 @@ func (t *Table) sound() bool {
 	return next == key.SlotCount && len(t.Routes) > 0 && n > 0 && n&(n-1) == 0 && n <= MaxPartitions
 }
 
-// putTable writes a table with its routes and shards. A new field of Table or Shard must be added
-// here and in getTable, or a server that restores a snapshot will diverge from one that applied the
-// log.
-func putTable(e *encoder, t *Table) {
-	e.int(int64(t.ID))
-	e.str(t.Name)
-	e.uint(uint64(t.Status))
-	e.int(int64(t.PartitionCount))
-	e.int(int64(t.InitPartitionCount))
-	e.int(int64(t.ReplicaCount))
-	e.text(t.Envs)
-	e.int(t.CreateUnixSec)
-	e.int(t.DropUnixSec)
-	e.int(t.ExpireUnixSec)
-	e.int(t.LeftSec)
-	e.uint(t.Version)
-	e.int(t.Number)
-	e.uint(uint64(len(t.Routes)))
-	for _, r := range t.Routes {
-		e.int(int64(r.ID))
-		e.int(int64(r.Partitions))
-	}
-	e.uint(uint64(len(t.Shards)))
-	for i := range t.Shards {
-		p := &t.Shards[i]
-		e.replicas(p.Initial)
-		e.replicas(p.Replicas)
-		e.int(p.NextReplicaID)
-		e.int(p.Term)
-		e.int(p.Leader)
-		e.int(p.FormedFrom)
-		e.int(p.TermBase)
-		for _, slot := range []uint32{p.Slots.From, p.Slots.To, p.MadeEnd, p.SplitAt} {
-			e.uint(uint64(slot))
-		}
-		for _, n := range []int32{p.Attempt, p.Child, p.Parent, p.Base} {
-			e.int(int64(n))
-		}
-		e.int(p.Group)
-		e.int(p.FormedFromGroup)
-		e.uint(p.Told)
-		e.uint(uint64(len(p.Removed)))
-		for _, ids := range p.Removed {
-			e.int(ids.From)
-			e.int(ids.To)
-		}
-		e.ints(p.Skip)
-	}
+// fields is the layout of a snapshot. Every field that commands read must appear here or in the
+// methods below, or a server that restores a snapshot will diverge from one that applied the log.
+func (s *State) fields(f *codec) {
+	settings := &s.Settings
+	f.values(&s.Index, &s.Version, &s.Edited, &settings.ClusterName, (*int32)(&settings.Level), &settings.NextTableID)
+	pairs(f, &settings.Options, 2, plain)
+	f.values(&settings.ClusterID)
+	list(f, &s.history, 2, func(e *Era, f *codec) { f.values(&e.Number, &e.End) })
+	pairs(f, &s.purged, 2, plain)
+	pointers(f, &s.tables, 8, (*Table).fields)
+	pointers(f, &s.byAddress, 12, (*Node).fields)
+	pairs(f, &s.metas, 4, func(m *Meta, f *codec) { f.values(&m.NodeID, &m.Address, (*uint8)(&m.State)) })
+	f.values(&settings.ReleaseLevel)
+	list(f, &s.events, 6, (*Event).fields)
+	f.values(&s.base)
+	embedded(f, &s.rules, (*auth.Rules).Text, parseRules)
+	f.values(&s.plans, &s.modules)
 }
 
-func getTable(d *decoder) *Table {
-	t := &Table{
-		ID: d.int32(), Name: d.str(), Status: Status(d.Uint()),
-		PartitionCount: d.int32(), InitPartitionCount: d.int32(), ReplicaCount: d.int32(),
-		Envs: d.text(), CreateUnixSec: d.Int(), DropUnixSec: d.Int(), ExpireUnixSec: d.Int(), LeftSec: d.Int(), Version: d.Uint(),
-		Number: d.Int(),
+// parseRules keeps the rules of a catalog that never had any nil, as they are in New.
+func parseRules(text string) (*auth.Rules, error) {
+	if text == "" {
+		return nil, nil
 	}
-	for n := d.Count(2); n > 0 && d.OK(); n-- {
-		t.Routes = append(t.Routes, Route{d.int32(), d.int32()})
-	}
-	for n := d.Count(19); n > 0 && d.OK(); n-- {
-		p := Shard{Initial: d.replicas(), Replicas: d.replicas(), NextReplicaID: d.Int(), Term: d.Int(), Leader: d.Int(),
-			FormedFrom: d.Int(), TermBase: d.Int(),
-			Slots: key.Slots{From: d.slot(), To: d.slot()}, MadeEnd: d.slot(), SplitAt: d.slot(),
-			Attempt: d.int32(), Child: d.int32(), Parent: d.int32(), Base: d.int32(), Group: d.Int(), FormedFromGroup: d.Int(), Told: d.Uint()}
-		for n := d.Count(2); n > 0 && d.OK(); n-- {
-			p.Removed = append(p.Removed, IDs{d.Int(), d.Int()})
-		}
-		p.Skip = d.ints()
-		t.Shards = append(t.Shards, p)
-	}
-	return t
+	return auth.ParseRules(text)
 }
 
-// putNode writes the fields of a node that RegisterNode and snapshots have in common, so changing
-// it changes both formats. Snapshot appends the remaining fields itself.
-func putNode(e *encoder, n *Node) {
-	e.int(n.ID)
-	e.int(n.Boot)
-	e.str(n.RPCAddress)
-	e.str(n.RaftAddress)
-	e.str(n.GossipAddress)
-	e.str(n.Version)
-	e.str(n.Zone)
-	e.uint(uint64(n.State))
-	e.int(n.RegisteredUnixSec)
-	e.place(n.Place)
-	e.str(n.Cert)
-	e.int(int64(n.ReleaseLevel))
+func (t *Table) fields(f *codec) {
+	f.values(&t.ID, &t.Name, (*uint8)(&t.Status), &t.PartitionCount, &t.InitPartitionCount, &t.ReplicaCount, &t.Envs)
+	f.values(&t.CreateUnixSec, &t.DropUnixSec, &t.ExpireUnixSec, &t.LeftSec, &t.Version, &t.Number)
+	list(f, &t.Routes, 2, func(r *Route, f *codec) { f.values(&r.ID, &r.Partitions) })
+	list(f, &t.Shards, 19, (*Shard).fields)
 }
 
-func getNode(d *decoder) *Node {
-	return &Node{
-		ID: d.Int(), Boot: d.Int(), RPCAddress: d.str(), RaftAddress: d.str(), GossipAddress: d.str(),
-		Version: d.str(), Zone: d.str(), State: NodeState(d.Uint()), RegisteredUnixSec: d.Int(), Place: d.place(), Cert: d.str(),
-		ReleaseLevel: d.int32(),
-	}
+func (p *Shard) fields(f *codec) {
+	list(f, &p.Initial, 7, (*Replica).fields)
+	list(f, &p.Replicas, 7, (*Replica).fields)
+	f.values(&p.NextReplicaID, &p.Term, &p.Leader, &p.FormedFrom, &p.TermBase)
+	f.values(&p.Slots.From, &p.Slots.To, &p.MadeEnd, &p.SplitAt, &p.Attempt, &p.Child, &p.Parent, &p.Base)
+	f.values(&p.Group, &p.FormedFromGroup, &p.Told)
+	list(f, &p.Removed, 2, func(ids *IDs, f *codec) { f.values(&ids.From, &ids.To) })
+	f.values(&p.Skip)
+}
+
+func (r *Replica) fields(f *codec) {
+	f.values(&r.ID, &r.NodeID, &r.Voting, &r.Leaving, &r.Outdated, &r.Replaces, &r.Why)
+}
+
+func (n *Node) fields(f *codec) {
+	n.registration(f)
+	f.values(&n.AwaySinceUnixSec, &n.Missing, &n.Taken.Era, &n.Taken.Version)
+}
+
+// registration codes the fields that RegisterNode and snapshots have in common, so changing it
+// changes both formats.
+func (n *Node) registration(f *codec) {
+	f.values(&n.ID, &n.Boot, &n.RPCAddress, &n.RaftAddress, &n.GossipAddress, &n.Version, &n.Zone)
+	f.values((*uint8)(&n.State), &n.RegisteredUnixSec, &n.Place.Life, &n.Place.Log, &n.Cert, &n.ReleaseLevel)
 }

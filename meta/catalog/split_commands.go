@@ -57,9 +57,7 @@ type DoublePartitions struct {
 // the limit the second oldest is dropped, because the oldest carries the table's own id.
 const maxRoutes = 8
 
-func (*DoublePartitions) kind() kind       { return kindDoublePartitions }
-func (c *DoublePartitions) put(e *encoder) { e.str(c.Name); e.int(int64(c.Count)) }
-func (c *DoublePartitions) get(d *decoder) { c.Name, c.Count = d.str(), d.int32() }
+func (c *DoublePartitions) fields(f *codec) { f.values(&c.Name, &c.Count) }
 func (c *DoublePartitions) apply(s *State) Result {
 	t := s.TableNamed(c.Name)
 	switch {
@@ -93,11 +91,7 @@ type SplitShard struct {
 	Why            string // for the timeline; empty: somebody asked for it
 }
 
-func (*SplitShard) kind() kind       { return kindSplitShard }
-func (c *SplitShard) put(e *encoder) { putReplicaRef(e, c.TableID, c.Shard, int64(c.At)); e.str(c.Why) }
-func (c *SplitShard) get(d *decoder) {
-	c.TableID, c.Shard, c.At, c.Why = d.int32(), d.int32(), d.int32(), d.str()
-}
+func (c *SplitShard) fields(f *codec) { f.values(&c.TableID, &c.Shard, &c.At, &c.Why) }
 func (c *SplitShard) apply(s *State) Result {
 	t, p := s.Table(c.TableID), s.Shard(c.TableID, c.Shard)
 	switch {
@@ -128,9 +122,7 @@ func (c *SplitShard) apply(s *State) Result {
 // CancelSplit takes a split back that is not decided yet.
 type CancelSplit struct{ TableID, Shard int32 }
 
-func (*CancelSplit) kind() kind       { return kindCancelSplit }
-func (c *CancelSplit) put(e *encoder) { putParent(e, c.TableID, c.Shard) }
-func (c *CancelSplit) get(d *decoder) { c.TableID, c.Shard = d.int32(), d.int32() }
+func (c *CancelSplit) fields(f *codec) { f.values(&c.TableID, &c.Shard) }
 func (c *CancelSplit) apply(s *State) Result {
 	t, r := s.waiting(c.TableID, c.Shard)
 	if r.Code != code.OK {
@@ -144,9 +136,7 @@ func (c *CancelSplit) apply(s *State) Result {
 // CutShard decides that a shard splits now. From here on there is no way back for it.
 type CutShard struct{ TableID, Shard int32 }
 
-func (*CutShard) kind() kind       { return kindCutShard }
-func (c *CutShard) put(e *encoder) { putParent(e, c.TableID, c.Shard) }
-func (c *CutShard) get(d *decoder) { c.TableID, c.Shard = d.int32(), d.int32() }
+func (c *CutShard) fields(f *codec) { f.values(&c.TableID, &c.Shard) }
 func (c *CutShard) apply(s *State) Result {
 	t, r := s.waiting(c.TableID, c.Shard)
 	if r.Code != code.OK {
@@ -167,9 +157,7 @@ type RetryCut struct {
 	Attempt        int32 // the one that did not work
 }
 
-func (*RetryCut) kind() kind       { return kindRetryCut }
-func (c *RetryCut) put(e *encoder) { putParent(e, c.TableID, c.Shard); e.int(int64(c.Attempt)) }
-func (c *RetryCut) get(d *decoder) { c.TableID, c.Shard, c.Attempt = d.int32(), d.int32(), d.int32() }
+func (c *RetryCut) fields(f *codec) { f.values(&c.TableID, &c.Shard, &c.Attempt) }
 func (c *RetryCut) apply(s *State) Result {
 	t, r := s.childless(c.TableID, c.Shard, c.Attempt)
 	if r.Code != code.OK {
@@ -191,17 +179,7 @@ type SpawnChild struct {
 	Replicas       []int64 // of the parent
 }
 
-func (*SpawnChild) kind() kind { return kindSpawnChild }
-
-func (c *SpawnChild) put(e *encoder) {
-	putParent(e, c.TableID, c.Shard)
-	e.int(int64(c.Attempt))
-	e.ints(c.Replicas)
-}
-
-func (c *SpawnChild) get(d *decoder) {
-	c.TableID, c.Shard, c.Attempt, c.Replicas = d.int32(), d.int32(), d.int32(), d.ints()
-}
+func (c *SpawnChild) fields(f *codec) { f.values(&c.TableID, &c.Shard, &c.Attempt, &c.Replicas) }
 
 func (c *SpawnChild) apply(s *State) Result {
 	t, r := s.childless(c.TableID, c.Shard, c.Attempt)
@@ -248,9 +226,7 @@ func (s *Shard) voters() int {
 // ChildReady records that the child of a shard has a leader: the split is done.
 type ChildReady struct{ TableID, Shard int32 } // of the parent
 
-func (*ChildReady) kind() kind       { return kindChildReady }
-func (c *ChildReady) put(e *encoder) { putParent(e, c.TableID, c.Shard) }
-func (c *ChildReady) get(d *decoder) { c.TableID, c.Shard = d.int32(), d.int32() }
+func (c *ChildReady) fields(f *codec) { f.values(&c.TableID, &c.Shard) }
 func (c *ChildReady) apply(s *State) Result {
 	p := s.Shard(c.TableID, c.Shard)
 	if p == nil || p.Child == 0 {
@@ -283,9 +259,4 @@ func (s *State) childless(tableID, shard, attempt int32) (*Table, Result) {
 		return nil, refuse(code.InvalidState, "shard %d.%d is not at this point of a split", tableID, shard)
 	}
 	return s.Table(tableID), Result{}
-}
-
-func putParent(e *encoder, tableID, shard int32) {
-	e.int(int64(tableID))
-	e.int(int64(shard))
 }

@@ -76,7 +76,7 @@ func (s *State) Apply(index uint64, c Command) (*State, Result) {
 		refused.Index = index + s.base
 		return &refused, r
 	}
-	if unwrap(c).kind() != kindConfirmLeaders {
+	if _, observed := unwrap(c).(*ConfirmLeaders); !observed {
 		next.Edited = next.Index
 	}
 	return next, r

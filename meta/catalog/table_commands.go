@@ -39,36 +39,10 @@ type CreateTable struct {
 	FirstSlots []uint32
 }
 
-func (*CreateTable) kind() kind { return kindCreateTable }
-
-func (c *CreateTable) put(e *encoder) {
-	e.str(c.Name)
-	e.int(c.Number)
-	e.int(int64(c.Above))
-	e.int(int64(c.PartitionCount))
-	e.int(int64(c.ReplicaCount))
-	e.bool(c.SuccessIfExist)
-	e.text(c.Envs)
-	e.int(c.NowUnixSec)
-	e.uint(uint64(len(c.Placement)))
-	for _, nodes := range c.Placement {
-		e.ints(nodes)
-	}
-	e.uint(uint64(len(c.FirstSlots)))
-	for _, slot := range c.FirstSlots {
-		e.uint(uint64(slot))
-	}
-}
-
-func (c *CreateTable) get(d *decoder) {
-	c.Name, c.Number, c.Above, c.PartitionCount, c.ReplicaCount = d.str(), d.Int(), d.int32(), d.int32(), d.int32()
-	c.SuccessIfExist, c.Envs, c.NowUnixSec = d.bool(), d.text(), d.Int()
-	for n := d.Count(1); n > 0 && d.OK(); n-- {
-		c.Placement = append(c.Placement, d.ints())
-	}
-	for n := d.Count(1); n > 0 && d.OK(); n-- {
-		c.FirstSlots = append(c.FirstSlots, d.slot())
-	}
+func (c *CreateTable) fields(f *codec) {
+	f.values(&c.Name, &c.Number, &c.Above, &c.PartitionCount, &c.ReplicaCount, &c.SuccessIfExist, &c.Envs, &c.NowUnixSec)
+	list(f, &c.Placement, 1, plain)
+	list(f, &c.FirstSlots, 1, plain)
 }
 
 func (c *CreateTable) apply(s *State) Result {
@@ -220,9 +194,7 @@ func validText(text string) bool {
 // TableReady ends the creation or recall of a table: every shard serves.
 type TableReady struct{ TableID int32 }
 
-func (*TableReady) kind() kind       { return kindTableReady }
-func (c *TableReady) put(e *encoder) { e.int(int64(c.TableID)) }
-func (c *TableReady) get(d *decoder) { c.TableID = d.int32() }
+func (c *TableReady) fields(f *codec) { f.values(&c.TableID) }
 func (c *TableReady) apply(s *State) Result {
 	t := s.Table(c.TableID)
 	if t == nil || (t.Status != StatusCreating && t.Status != StatusRecalling) {
@@ -237,9 +209,7 @@ func (c *TableReady) apply(s *State) Result {
 // AbandonTable takes a table away that could not be created. Nobody was told that it exists, so nothing is lost.
 type AbandonTable struct{ TableID int32 }
 
-func (*AbandonTable) kind() kind       { return kindAbandonTable }
-func (c *AbandonTable) put(e *encoder) { e.int(int64(c.TableID)) }
-func (c *AbandonTable) get(d *decoder) { c.TableID = d.int32() }
+func (c *AbandonTable) fields(f *codec) { f.values(&c.TableID) }
 func (c *AbandonTable) apply(s *State) Result {
 	t := s.Table(c.TableID)
 	if t == nil || t.Status != StatusCreating {
@@ -258,17 +228,8 @@ type DropTable struct {
 	ReserveSec        int64 // <= 0: DefaultReserve
 }
 
-func (*DropTable) kind() kind { return kindDropTable }
-
-func (c *DropTable) put(e *encoder) {
-	e.str(c.Name)
-	e.bool(c.SuccessIfNotExist)
-	e.int(c.NowUnixSec)
-	e.int(c.ReserveSec)
-}
-
-func (c *DropTable) get(d *decoder) {
-	c.Name, c.SuccessIfNotExist, c.NowUnixSec, c.ReserveSec = d.str(), d.bool(), d.Int(), d.Int()
+func (c *DropTable) fields(f *codec) {
+	f.values(&c.Name, &c.SuccessIfNotExist, &c.NowUnixSec, &c.ReserveSec)
 }
 
 func (c *DropTable) apply(s *State) Result {
@@ -321,16 +282,7 @@ type RecallTable struct {
 	NewName string // empty: the old one
 }
 
-func (*RecallTable) kind() kind { return kindRecallTable }
-
-func (c *RecallTable) put(e *encoder) {
-	e.int(int64(c.TableID))
-	e.str(c.NewName)
-}
-
-func (c *RecallTable) get(d *decoder) {
-	c.TableID, c.NewName = d.int32(), d.str()
-}
+func (c *RecallTable) fields(f *codec) { f.values(&c.TableID, &c.NewName) }
 
 func (c *RecallTable) apply(s *State) Result {
 	t := s.Table(c.TableID)
@@ -362,10 +314,7 @@ func (c *RecallTable) apply(s *State) Result {
 // RenameTable gives a table another name; id and data stay.
 type RenameTable struct{ OldName, NewName string }
 
-func (*RenameTable) kind() kind { return kindRenameTable }
-
-func (c *RenameTable) put(e *encoder) { e.str(c.OldName); e.str(c.NewName) }
-func (c *RenameTable) get(d *decoder) { c.OldName, c.NewName = d.str(), d.str() }
+func (c *RenameTable) fields(f *codec) { f.values(&c.OldName, &c.NewName) }
 
 func (c *RenameTable) apply(s *State) Result {
 	t := s.TableNamed(c.OldName)
