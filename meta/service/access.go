@@ -15,16 +15,6 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// addAccessCommands enters those by which users get their rights.
-func (s *Service) addAccessCommands() {
-	for _, c := range []leaderCommand{
-		{"access.show", "", "users, roles and grants, as JSON", s.showAccess},
-		{"access.change", "CHANGE", "change users, roles or grants; the shell writes the change", s.changeAccess},
-	} {
-		s.addLeaderCommand(c)
-	}
-}
-
 // showAccess omits the hashes of credentials, which would allow offline guessing.
 func (s *Service) showAccess(_ context.Context, state *catalog.State, _ []string) (string, error) {
 	return state.Rules().Shown().Text(), nil

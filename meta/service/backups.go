@@ -19,26 +19,9 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// addBackupCommands registers the text commands for backups and restores.
-//
-// No table data passes through them. A backup is requested by storing a plan in the catalog, which
-// backups.Keeper executes. A restore creates a table with the setting RestoredFrom, whose replicas
-// then fetch their own files (see restores.go).
-func (s *Service) addBackupCommands() {
-	for _, c := range []leaderCommand{
-		{"backup.create", "NAME URL every=SECONDS|- keep=N|- [TABLE...]", "make a backup of tables, or of all, once or again and again", s.createBackup},
-		{"backup.plans", "", "backups that are made, as JSON", s.backupPlans},
-		{"backup.cancel", "NAME", "end a plan of backups, with the one under way; what is made stays", s.cancelBackup},
-		{"backup.list", "URL", "backups that lie in a place, as JSON", s.listBackups},
-		{"backup.restore", "URL BACKUP TABLE NEW_NAME until=MS|- replicas=N|-", "make a table that begins with one of a backup, and goes on with the changes up to a moment", s.restoreTable},
-		{"backup.check", "URL BACKUP TABLE NEW_NAME until=MS|- replicas=N|-", "fail as backup.restore would, or tell as JSON how far the changes of the table are archived", s.checkRestore},
-		{"backup.users", "URL BACKUP look|add", "users and roles of a backup of all tables, as JSON; add makes those whose names are free", s.restoreUsers},
-		{"backup.restores", "", "tables that are being restored, as JSON", s.restores},
-		{"backup.abandon", "TABLE", "give up a table that is being restored", s.abandonRestore},
-	} {
-		s.addLeaderCommand(c)
-	}
-}
+// No table data passes through the commands for backups and restores. A backup is requested by
+// storing a plan in the catalog, which backups.Keeper executes. A restore creates a table with the
+// setting RestoredFrom, whose replicas then fetch their own files (see restores.go).
 
 // amount parses an argument of the form name=N, with N from 1 to most. It returns 0 for name=-,
 // which stands for an omitted value.

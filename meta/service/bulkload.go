@@ -31,11 +31,6 @@ const (
 	maxLoadError = 500
 )
 
-func (s *Service) addBulkLoadCommands() {
-	s.addLeaderCommand(leaderCommand{"bulk_load.start", "TABLE JSON", "load the files of pegasus-spark; the object has url and data_version", s.startLoadCommand})
-	s.addLeaderCommand(leaderCommand{"bulk_load.list", "", "the last bulk load of each table, as JSON", s.listLoads})
-}
-
 // loadOf is the last load of a table, the zero one if there was none.
 func loadOf(t *catalog.Table) (l setting.BulkLoad) {
 	if text := t.Envs[setting.BulkLoadName]; text != "" {

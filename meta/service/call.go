@@ -65,8 +65,11 @@ type method[Q, R any] struct {
 	fail func(c code.Code, hint string) *R
 }
 
-// register enters c under its name and under the one for requests passed on by other metas.
-func register[Q, R any, PQ request[Q], PR response[R]](s *Service, mux *rpc.Mux, c method[Q, R]) {
+// register enters an RPC under its name and under the one for requests passed on by other metas.
+func register[Q, R any, PQ request[Q], PR response[R]](s *Service, mux *rpc.Mux, name string, timeout time.Duration, writes bool,
+	serve func(context.Context, *Q) (*R, error), fail func(code.Code, string) *R,
+) {
+	c := method[Q, R]{name, timeout, writes, serve, fail}
 	mux.Handle(c.name, func(req *rpc.Request) { accept[Q, R, PQ, PR](s, c, req, true) })
 	mux.Handle(c.name+forwarded, func(req *rpc.Request) { accept[Q, R, PQ, PR](s, c, req, false) })
 }

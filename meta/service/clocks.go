@@ -38,12 +38,6 @@ func isMeta(state *catalog.State, nodeID int64) bool {
 	return false
 }
 
-// addClockCommands enters what operators ask and say about clocks.
-func (s *Service) addClockCommands() {
-	s.addLeaderCommand(leaderCommand{"clock.list", "", "how far the clock of each server is ahead of the cluster's time", s.clockList})
-	s.addLeaderCommand(leaderCommand{"clock.follow", "", "all clocks have leapt and are right: the cluster's time follows them at once", s.clockFollow})
-}
-
 func (s *Service) clockList(_ context.Context, state *catalog.State, _ []string) (string, error) {
 	clocks := s.o.Clocks.Ahead()
 	var rows [][]string

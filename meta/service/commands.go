@@ -30,11 +30,6 @@ type leaderCommand struct {
 	run              func(ctx context.Context, state *catalog.State, args []string) (string, error)
 }
 
-func (s *Service) registerCommands(mux *rpc.Mux) {
-	mux.Handle(remoteCommand, s.acceptCommand)
-	mux.Handle(remoteCommand+forwarded, s.acceptForwarded)
-}
-
 // acceptCommand serves a text command from a client. The reply is a plain string, in which the
 // prefix "error: " marks a failure.
 func (s *Service) acceptCommand(req *rpc.Request) {

@@ -33,7 +33,8 @@ func (s *Service) registerInternal(mux *rpc.Mux) {
 	mux.Handle(frame.RPCNegotiation, func(req *rpc.Request) {
 		req.Reply(&admin.NegotiationResponse{Status: admin.NegotiationStatus_SASL_AUTH_DISABLE, Msg: base.NewBlob()})
 	})
-	s.registerCommands(mux)
+	mux.Handle(remoteCommand, s.acceptCommand)
+	mux.Handle(remoteCommand+forwarded, s.acceptForwarded)
 }
 
 // catalogReport describes this server's replica of the catalog, as table 0, with the members that the catalog has recorded.

@@ -12,17 +12,8 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// addMetaCommands enters the commands that change the metas' own group. They only decide; the leader carries it out, see
-// meta/membership.go.
-func (s *Service) addMetaCommands() {
-	for _, c := range []leaderCommand{
-		{"meta.list", "", "meta servers, and which one leads", s.metaList},
-		{"meta.add", "ADDR", "make a place for a new meta server; start it with meta.join then", s.metaAdd},
-		{"meta.remove", "ADDR|REPLICA-ID", "take a meta server out of the group, alive or dead", s.metaRemove},
-	} {
-		s.addLeaderCommand(c)
-	}
-}
+// The commands that change the meta servers' own group only record the decision in the catalog.
+// The leader then changes raft's membership step by step; see meta/membership.go.
 
 // metaServers are the addresses of the metas in the order of their places.
 func (s *Service) metaServers() []string {

@@ -9,10 +9,6 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-func (s *Service) addModuleCommands() {
-	s.addLeaderCommand(leaderCommand{"udf.put", "FILE SOURCE", "store a Lua module, or remove it by an empty source; replica servers call it", s.putModule})
-}
-
 func (s *Service) putModule(ctx context.Context, _ *catalog.State, args []string) (string, error) {
 	if len(args) != 2 {
 		return "", errArguments

@@ -13,32 +13,6 @@ import (
 	"github.com/arionkv/arion/meta/reconcile"
 )
 
-// addOperations enters the commands by which operators run the cluster: docs/operations.md tells when to use which.
-func (s *Service) addOperations() {
-	for _, c := range []leaderCommand{
-		{"node.list", "", "replica servers with what they carry", s.nodeList},
-		{"node.drain", "ADDR [leaders]", "move everything off a node before it goes, or with `leaders` only its leaders before it restarts", s.nodeDrain},
-		{"node.resume", "ADDR", "take a drained node back into service", s.nodeResume},
-		{"node.drain-status", "[ADDR]", "how far drains are", s.drainStatus},
-		{"node.refused", "", "replica servers that are turned away or given nothing yet, and why", s.nodeRefused},
-		{"node.replace", "ADDR", "give up the lost disk of a server that started empty, and rebuild what it held", s.nodeReplace},
-		{"node.forget", "ADDR|ID", "forget a node that is gone for good and holds nothing", s.nodeForget},
-		{"setting", "[NAME [VALUE|default]]", "show or change cluster settings", s.setting},
-		{"repair.status", "", "shards that are not as they should be, and what is done about it", s.repairStatus},
-		{"catalog.merge", "[ADDR...] [yes]", "take what replica servers know into the catalog, which has lost it; without an address those that are refused", s.mergeAsked},
-		{"shard.recover", "all|TABLE|TABLE.SHARD [yes]", "form shards anew that lost their majority for good, from the best replica left; may lose writes", s.recover},
-		{"event.list", "", "the cluster's timeline as JSON, newest first", listEvents},
-		{"upgrade.status", "", "version and release level of every server", s.upgradeStatus},
-		{"upgrade.finalize", "", "raise the release level to what all servers know; none can go back afterwards", s.finalizeUpgrade},
-		{hidesContentsCommand, "", "whether the setting hide_contents is on", s.hidesContents},
-		{"balance.plan", "", "what level lively would move, without moving it", s.balancePlan},
-	} {
-		s.addLeaderCommand(c)
-	}
-	s.addMetaCommands()
-	s.addShardCommands()
-}
-
 var errArguments = errors.New("wrong arguments, see help")
 
 // lines formats rows in columns.

@@ -38,7 +38,6 @@ import (
 	"github.com/arionkv/arion/internal/clock"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/remotecmd"
-	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/meta/backups"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/reconcile"
@@ -121,28 +120,14 @@ func New(o Options) *Service {
 	s.resolver.dns = net.DefaultResolver.LookupNetIP
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.addCommands()
-	s.addOperations()
-	s.addClockCommands()
-	s.addAccessCommands()
-	s.addModuleCommands()
-	s.addBackupCommands()
-	s.addBulkLoadCommands()
+	for _, c := range s.commandTable() {
+		s.addLeaderCommand(c)
+	}
 	return s
 }
 
 // throttleInterval spaces repeats of one warning.
 const throttleInterval = 10 * time.Second
-
-// Register enters all RPCs of the meta role.
-func (s *Service) Register(mux *rpc.Mux) {
-	s.registerTables(mux)
-	s.registerCluster(mux)
-	s.registerSplit(mux)
-	s.registerBackups(mux)
-	s.registerDuplications(mux)
-	s.registerBulkLoads(mux)
-	s.registerInternal(mux)
-}
 
 // begin admits a request, or returns false if the service is closed or at maxRunning. After true,
 // the caller must call end.

@@ -77,16 +77,6 @@ func querySplitReply(c code.Code, hint string) *admin.QuerySplitResponse {
 	return &admin.QuerySplitResponse{Err: base.ErrorCodeOf(c), Status: map[int32]admin.SplitStatus{}, HintMsg: optional(hint)}
 }
 
-// addShardCommands enters what operators ask and say about shards.
-func (s *Service) addShardCommands() {
-	for _, c := range []leaderCommand{
-		{"shard.list", "[TABLE]", "what is stored together: slots, size, leader and replicas of each shard, dropped tables included", s.shardList},
-		{"shard.split", "TABLE.SHARD [SLOT|cancel]", "give the upper half of a shard, or its slots from one on, to a new shard", s.shardSplit},
-	} {
-		s.addLeaderCommand(c)
-	}
-}
-
 // shardNamed reads a table's name or id with the number of a shard.
 func shardNamed(state *catalog.State, name string) (*catalog.Table, int32, error) {
 	at := strings.LastIndexByte(name, '.')
