@@ -20,6 +20,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/meta/catalog"
 )
 
@@ -127,7 +128,7 @@ func askHoldings(ctx context.Context, pool *rpc.Pool, addrs []string) []*arion.H
 		wait.Go(func() {
 			r := arion.NewHoldingsResponse()
 			err := pool.Call(ctx, addr, frame.RPCArionHoldings, arion.NewHoldingsRequest(), r)
-			if err == nil && r.Node != nil && r.Obeyed != nil && r.Err != nil && r.Err.Errno == code.OK.String() {
+			if err == nil && r.Node != nil && r.Obeyed != nil && r.Err.Code() == code.OK {
 				answers[i] = r
 			}
 		})

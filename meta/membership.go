@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -83,7 +84,7 @@ func (s *Server) learnMetas(state *catalog.State, known map[uint64]string) {
 		if m.Address == "" || known[id] == m.Address {
 			continue
 		}
-		addr, err := raftAddressOf(m.Address)
+		addr, err := config.RaftAddressOf(m.Address)
 		if err == nil {
 			err = s.group.Know(id, addr)
 		}
@@ -124,7 +125,7 @@ func (s *Server) changeMembers(ctx context.Context, state *catalog.State) {
 // it has nearly caught up, because it counts towards the quorum from then on. After an error,
 // keepMembers tries again in its next round.
 func (s *Server) bringIn(ctx context.Context, id uint64, m catalog.Meta, members metaraft.Membership, state *catalog.State) error {
-	addr, err := raftAddressOf(m.Address)
+	addr, err := config.RaftAddressOf(m.Address)
 	if err != nil {
 		return err
 	}
@@ -146,10 +147,7 @@ func (s *Server) bringIn(ctx context.Context, id uint64, m catalog.Meta, members
 
 func (s *Server) record(ctx context.Context, id uint64, to catalog.MetaState) error {
 	r, err := s.group.Propose(ctx, &catalog.SetMeta{ReplicaID: id, State: to})
-	if err == nil && r.Code != code.OK {
-		err = code.Errorf(r.Code, "%s", r.Hint)
-	}
-	if err == nil {
+	if err = cmp.Or(err, r.Err()); err == nil {
 		s.log.WithFields(logrus.Fields{"replica": id, "state": to.String()}).Info("metas changed")
 	}
 	return err

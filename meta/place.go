@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,11 +12,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/internal/wait"
 	metaraft "github.com/arionkv/arion/meta/raft"
 )
 
@@ -71,12 +72,7 @@ func RaftDir(dir string) (string, error) {
 	return p.raftDir(dir), nil
 }
 
-func (p place) raftDir(dir string) string {
-	if p.Raft == "" {
-		return filepath.Join(dir, usualRaft)
-	}
-	return filepath.Join(dir, p.Raft)
-}
+func (p place) raftDir(dir string) string { return filepath.Join(dir, cmp.Or(p.Raft, usualRaft)) }
 
 func (p place) write(dir string) error {
 	p.Format = placeFormat
@@ -172,10 +168,8 @@ func (s *Server) joinPlace(ctx context.Context) (place, error) {
 				return place{ReplicaID: id, Joined: true}, nil
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, placePause); ctx.Err() != nil {
 			return place{}, ctx.Err()
-		case <-time.After(placePause):
 		}
 	}
 	return place{}, fmt.Errorf("none of the meta servers %v has a place for this one: run `arion cluster add_meta %s` first", s.cfg.Meta.Servers, s.self.RPCAddress)
@@ -195,13 +189,4 @@ func placeMadeFor(ctx context.Context, pool *rpc.Pool, addr, self string) uint64
 		}
 	}
 	return 0
-}
-
-// raftAddressOf derives where a meta server listens for raft.
-func raftAddressOf(rpcAddress string) (string, error) {
-	addr, err := config.RaftAddressOf(rpcAddress)
-	if err != nil {
-		return "", fmt.Errorf("meta server %q: %w", rpcAddress, err)
-	}
-	return addr, nil
 }

@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,6 @@ import (
 
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/node"
@@ -214,7 +214,7 @@ func reform(ctx context.Context, cfg *config.Config, deps Deps, p place, id iden
 
 // firstCommand makes a group of one and runs a command in it.
 func firstCommand(ctx context.Context, cfg *config.Config, deps Deps, p place, c catalog.Command) (err error) {
-	address, err := raftAddressOf(cfg.RPCAddress())
+	address, err := config.RaftAddressOf(cfg.RPCAddress())
 	if err != nil {
 		return err
 	}
@@ -235,11 +235,8 @@ func firstCommand(ctx context.Context, cfg *config.Config, deps Deps, p place, c
 	for {
 		changed := group.Changed()
 		r, err := group.Propose(ctx, c)
-		if err == nil && r.Code != code.OK {
-			return code.Errorf(r.Code, "%s", r.Hint)
-		}
 		if !errors.Is(err, metaraft.ErrNotLeader) {
-			return err
+			return cmp.Or(err, r.Err())
 		}
 		select {
 		case <-changed:

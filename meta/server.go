@@ -145,7 +145,7 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 func (s *Server) configured() (map[uint64]string, error) {
 	members := map[uint64]string{}
 	for i, addr := range s.cfg.Meta.Servers {
-		raftAddr, err := raftAddressOf(addr)
+		raftAddr, err := config.RaftAddressOf(addr)
 		if err != nil {
 			return nil, err
 		}
@@ -209,7 +209,7 @@ func (s *Server) beginLife() (err error) {
 // openRaft opens a raft directory of this meta server. Others find it by its address: the
 // settings name it so.
 func openRaft(n *node.Node, dir string) (*raft.Host, error) {
-	address, err := raftAddressOf(n.Config.RPCAddress())
+	address, err := config.RaftAddressOf(n.Config.RPCAddress())
 	if err != nil {
 		return nil, err
 	}

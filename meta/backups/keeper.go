@@ -11,8 +11,8 @@
 package backups
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -22,7 +22,6 @@ import (
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
-	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/setting"
@@ -185,10 +184,7 @@ func (k *Keeper) finish(ctx context.Context, name string, result plan.Result) (p
 // change replaces a plan, and says whether it did.
 func (k *Keeper) change(ctx context.Context, was, now plan.Plan) bool {
 	r, err := k.o.Group.Propose(ctx, &catalog.ChangePlan{Name: was.Name, Was: was.Text(), Now: now.Text()})
-	if err == nil && r.Code != code.OK {
-		err = fmt.Errorf("%s", r.Hint)
-	}
-	if err != nil && ctx.Err() == nil {
+	if err = cmp.Or(err, r.Err()); err != nil && ctx.Err() == nil {
 		k.o.Log.WithError(err).WithField("plan", was.Name).Warn("plan of backups is not changed yet")
 	}
 	return err == nil

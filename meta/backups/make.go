@@ -217,10 +217,8 @@ func (k *Keeper) shard(ctx context.Context, p plan.Plan, r *run, t *backup.Table
 		}
 		last = err
 		k.note(r, func(p *plan.Progress) { p.Trouble = fmt.Sprintf("%s.%d: %v", t.Name, number, err) })
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, tryPause); ctx.Err() != nil {
 			return nil, ctx.Err()
-		case <-time.After(tryPause):
 		}
 	}
 	return nil, last
@@ -290,10 +288,8 @@ func (k *Keeper) copied(ctx context.Context, r *run, node string, q *arion.Backu
 			failures = 0
 			k.told(r, &told, resp)
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, askEvery); ctx.Err() != nil {
 			return nil, ctx.Err()
-		case <-time.After(askEvery):
 		}
 	}
 }

@@ -134,6 +134,14 @@ type Result struct {
 	Keys    []string // env keys that were removed
 }
 
+// Err returns a refusal as a *code.Error, and nil for success.
+func (r Result) Err() error {
+	if r.Code == code.OK {
+		return nil
+	}
+	return &code.Error{Code: r.Code, Hint: r.Hint}
+}
+
 func refuse(c code.Code, format string, args ...any) Result {
 	return Result{Code: c, Hint: fmt.Sprintf(format, args...)}
 }

@@ -42,11 +42,7 @@ const (
 )
 
 func (s Status) valid() bool {
-	switch s {
-	case StatusAvailable, StatusCreating, StatusDropped, StatusRecalling:
-		return true
-	}
-	return false
+	return s == StatusAvailable || s == StatusCreating || s == StatusDropped || s == StatusRecalling
 }
 
 // Level is how much the meta server may do by itself. The numbers are those of meta_function_level.

@@ -86,7 +86,7 @@ func Open(o Options) (*Group, error) {
 	g := &Group{host: o.Host, self: o.ReplicaID, releaseLevel: o.ReleaseLevel, annotate: o.Annotate}
 	g.state.Store(catalog.New())
 	g.leader.Store(&leadership{})
-	o.Host.Subscribe(ShardID, o.ReplicaID, raft.Events{Leader: g.onLeader, Removed: g.onRemoved, Failed: g.onFailed})
+	o.Host.Subscribe(ShardID, o.ReplicaID, raft.Events{Leader: g.onLeader, Removed: g.NoteRemoved, Failed: g.onFailed})
 	ctx, cancel := context.WithTimeout(context.Background(), openTimeout)
 	defer cancel()
 	err := o.Host.StartInMemory(ctx, raft.Group{
@@ -149,8 +149,10 @@ func (g *Group) beginEra(ctx context.Context) error {
 	return err
 }
 
-// onRemoved is called on the library's event goroutine and by NoteRemoved. It must not block.
-func (g *Group) onRemoved() {
+// NoteRemoved marks this server as removed. The library calls it on its event goroutine, so it must
+// not block. The server calls it on the word of its peers, because the entry that removed it may
+// never reach its own log.
+func (g *Group) NoteRemoved() {
 	g.removed.Store(true)
 	g.leader.Store(&leadership{})
 	g.changed.Fire()
@@ -170,10 +172,6 @@ func (g *Group) Failure() error {
 	}
 	return nil
 }
-
-// NoteRemoved marks this server as removed on the word of its peers. The entry that removed it may
-// never reach its own log.
-func (g *Group) NoteRemoved() { g.onRemoved() }
 
 // State is the catalog as applied here: on a follower, or on a leader that was deposed and does not know, it may be old.
 func (g *Group) State() *catalog.State { return g.state.Load() }

@@ -2,6 +2,8 @@ package raft
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/lni/dragonboat/v4"
@@ -46,9 +48,7 @@ func (g *Group) Members() []uint64 {
 	}
 	for _, shard := range info.ShardInfoList {
 		if shard.ShardID == ShardID && shard.StateMachineType == statemachine.RegularStateMachine {
-			for id := range shard.Replicas {
-				out = append(out, id)
-			}
+			out = slices.AppendSeq(out, maps.Keys(shard.Replicas))
 		}
 	}
 	return out
@@ -62,23 +62,20 @@ func (g *Group) Know(replicaID uint64, addr string) error {
 
 // AddNonVoting adds a member that gets the log and has no vote. index is that of the membership it was decided on.
 func (g *Group) AddNonVoting(ctx context.Context, id uint64, addr string, index uint64) error {
-	return g.change(ctx, func(nh *dragonboat.NodeHost) (*dragonboat.RequestState, error) {
-		return nh.RequestAddNonVoting(ShardID, id, string(raft.AddressTarget(addr)), index, memberTimeout)
-	})
+	rs, err := g.host.NodeHost().RequestAddNonVoting(ShardID, id, string(raft.AddressTarget(addr)), index, memberTimeout)
+	return awaitChange(ctx, rs, err)
 }
 
 // Promote gives a member a vote.
 func (g *Group) Promote(ctx context.Context, id uint64, addr string, index uint64) error {
-	return g.change(ctx, func(nh *dragonboat.NodeHost) (*dragonboat.RequestState, error) {
-		return nh.RequestAddReplica(ShardID, id, string(raft.AddressTarget(addr)), index, memberTimeout)
-	})
+	rs, err := g.host.NodeHost().RequestAddReplica(ShardID, id, string(raft.AddressTarget(addr)), index, memberTimeout)
+	return awaitChange(ctx, rs, err)
 }
 
 // Remove takes a member out for good.
 func (g *Group) Remove(ctx context.Context, id, index uint64) error {
-	return g.change(ctx, func(nh *dragonboat.NodeHost) (*dragonboat.RequestState, error) {
-		return nh.RequestDeleteReplica(ShardID, id, index, memberTimeout)
-	})
+	rs, err := g.host.NodeHost().RequestDeleteReplica(ShardID, id, index, memberTimeout)
+	return awaitChange(ctx, rs, err)
 }
 
 // Transfer asks for a hand-over of leadership.
@@ -89,10 +86,9 @@ func (g *Group) Transfer(to uint64) error {
 // Removed reports whether this server was taken out of the group.
 func (g *Group) Removed() bool { return g.removed.Load() }
 
-// change submits a membership change and waits for its result. dragonboat.ErrRejected means that it
-// was not applied. If ctx ends first, it may still take effect.
-func (g *Group) change(ctx context.Context, ask func(*dragonboat.NodeHost) (*dragonboat.RequestState, error)) error {
-	rs, err := ask(g.host.NodeHost())
+// awaitChange takes what the library returned for a membership change and waits for the result.
+// dragonboat.ErrRejected means that it was not applied. If ctx ends first, it may still take effect.
+func awaitChange(ctx context.Context, rs *dragonboat.RequestState, err error) error {
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -44,11 +45,8 @@ func (s *Service) setLoad(ctx context.Context, t *catalog.Table, l setting.BulkL
 	r, err := s.submit(ctx, &catalog.UpdateEnvs{
 		Name: t.Name, Op: catalog.EnvSet, Keys: []string{setting.BulkLoadName}, Values: []string{l.String()}, Were: []string{t.Envs[setting.BulkLoadName]},
 	})
-	if err != nil {
+	if err := cmp.Or(err, r.Err()); err != nil {
 		return err
-	}
-	if r.Code != code.OK {
-		return &code.Error{Code: r.Code, Hint: r.Hint}
 	}
 	s.log.WithField("table", t.Name).WithField("load", l.String()).Info("bulk load changes its state")
 	s.awaitNodes(ctx, r)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/meta/catalog"
@@ -169,18 +170,9 @@ func (s *Service) health(t *catalog.Table, weight func(*catalog.Shard) int) tabl
 	return h
 }
 
+// statusText is the protocol's name of a status without its prefix, such as AVAILABLE.
 func statusText(s catalog.Status) string {
-	switch s {
-	case catalog.StatusAvailable:
-		return "AVAILABLE"
-	case catalog.StatusCreating:
-		return "CREATING"
-	case catalog.StatusDropped:
-		return "DROPPED"
-	case catalog.StatusRecalling:
-		return "RECALLING"
-	}
-	return "INVALID"
+	return strings.TrimPrefix(admin.AppStatus(s).String(), "AS_")
 }
 
 func (s *Service) nodesPage(state *catalog.State, r *http.Request) (any, int, string) {

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -50,11 +51,8 @@ func (s *Service) registered(ctx context.Context, state *catalog.State, q *arion
 		}
 	}
 	r, err := s.o.Group.Propose(ctx, c)
-	if err != nil {
+	if err := cmp.Or(err, r.Err()); err != nil {
 		return nil, err
-	}
-	if r.Code != code.OK {
-		return nil, code.Errorf(r.Code, "%s", r.Hint)
 	}
 	log := s.log.WithFields(logrus.Fields{"node": fmt.Sprintf("%016x", n.ID), "address": n.RPCAddress, "life": fmt.Sprintf("%016x", n.Place.Life)})
 	log.Info("node registered")

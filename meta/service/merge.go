@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/rebuild"
 )
@@ -100,10 +101,8 @@ func (s *Service) takeIn(state *catalog.State, e *arion.NodeEndpoint) {
 // awaitWarmUp waits until this leader has had time to hear from the nodes.
 func (s *Service) awaitWarmUp(ctx context.Context) error {
 	for s.o.Tracker.Young() { // nobody tells of the end of that
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, youngPoll); ctx.Err() != nil {
 			return errYoung
-		case <-time.After(youngPoll):
 		}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -148,7 +149,7 @@ func (s *Service) checkRestore(ctx context.Context, state *catalog.State, args [
 	}
 	c, old := s.restoreCommand(t, from, name, replicas), state.TableNamed(name)
 	if r := c.Check(state); r.Code != code.OK && old == nil { // a name that is taken is part of the preview
-		return "", &code.Error{Code: r.Code, Hint: r.Hint}
+		return "", r.Err()
 	}
 	if _, err := s.place(ctx, c); err != nil {
 		return "", fmt.Errorf("table %s: %w; --replica_count asks for fewer replicas", name, err)
@@ -179,10 +180,7 @@ func (s *Service) source(ctx context.Context, from setting.Source) (*backup.Tabl
 // is returned.
 func (s *Service) restoreAs(ctx context.Context, t *backup.Table, from setting.Source, name string, replicas int32) (id int32, err error) {
 	r, err := s.make(ctx, s.restoreCommand(t, from, name, replicas))
-	if err == nil && r.Code != code.OK {
-		err = &code.Error{Code: r.Code, Hint: r.Hint}
-	}
-	if err == nil {
+	if err = cmp.Or(err, r.Err()); err == nil {
 		err = s.restoreModules(ctx, from, t)
 	}
 	return r.TableID, err

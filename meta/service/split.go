@@ -55,10 +55,7 @@ func (s *Service) controlSplit(ctx context.Context, q *admin.ControlSplitRequest
 		return controlSplitReply(code.InvalidParameters, "no such control"), nil
 	}
 	c, hint, err := s.tableToSplit(ctx, q.AppName)
-	if err != nil {
-		return nil, err
-	}
-	return controlSplitReply(c, hint), nil
+	return controlSplitReply(c, hint), err
 }
 
 func controlSplitReply(c code.Code, hint string) *admin.ControlSplitResponse {
@@ -67,10 +64,7 @@ func controlSplitReply(c code.Code, hint string) *admin.ControlSplitResponse {
 
 func (s *Service) querySplit(ctx context.Context, q *admin.QuerySplitRequest) (*admin.QuerySplitResponse, error) {
 	c, hint, err := s.tableToSplit(ctx, q.AppName)
-	if err != nil {
-		return nil, err
-	}
-	return querySplitReply(c, hint), nil
+	return querySplitReply(c, hint), err
 }
 
 func querySplitReply(c code.Code, hint string) *admin.QuerySplitResponse {
