@@ -1,13 +1,13 @@
 package meta
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"net"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -20,8 +20,8 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/internal/rpc"
-	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/service"
 )
 
 const (
@@ -93,12 +93,10 @@ func gather(ctx context.Context, heard <-chan string) []string {
 // answers, and so on. It returns one answer per node, ordered by id. Servers that fail to answer
 // are left out without an error.
 func collect(ctx context.Context, trust node.Trust, addrs []string) []*arion.HoldingsResponse {
-	pool := trust.Pool()
-	defer pool.Close()
 	asked := map[string]bool{}
 	byNode := map[int64]*arion.HoldingsResponse{}
 	for len(addrs) > 0 && ctx.Err() == nil {
-		answers := askHoldings(ctx, pool, addrs)
+		answers := askHoldings(ctx, dialer{trust}, addrs)
 		for _, addr := range addrs {
 			asked[addr] = true
 		}
@@ -119,22 +117,12 @@ func collect(ctx context.Context, trust node.Trust, addrs []string) []*arion.Hol
 	return out
 }
 
-func askHoldings(ctx context.Context, pool *rpc.Pool, addrs []string) []*arion.HoldingsResponse {
-	ctx, cancel := context.WithTimeout(ctx, holdingsTimeout)
-	defer cancel()
-	answers := make([]*arion.HoldingsResponse, len(addrs))
-	var wait sync.WaitGroup
-	for i, addr := range addrs {
-		wait.Go(func() {
-			r := arion.NewHoldingsResponse()
-			err := pool.Call(ctx, addr, frame.RPCArionHoldings, arion.NewHoldingsRequest(), r)
-			if err == nil && r.Node != nil && r.Obeyed != nil && r.Err.Code() == code.OK {
-				answers[i] = r
-			}
-		})
-	}
-	wait.Wait()
-	return slices.DeleteFunc(answers, func(h *arion.HoldingsResponse) bool { return h == nil })
+// askHoldings returns the usable answers of the replica servers at addrs.
+func askHoldings(ctx context.Context, c service.Caller, addrs []string) []*arion.HoldingsResponse {
+	answers := askAll[arion.HoldingsResponse](ctx, c, holdingsTimeout, addrs, frame.RPCArionHoldings, arion.NewHoldingsRequest())
+	return slices.DeleteFunc(answers, func(h *arion.HoldingsResponse) bool {
+		return h == nil || h.Node == nil || h.Obeyed == nil || h.Err.Code() != code.OK
+	})
 }
 
 // knownTo returns the addresses of the replica servers that h mentions, directly or in its copy of
@@ -162,35 +150,31 @@ func nodesOf(s *catalog.State) []string {
 
 // Running is the address of a meta server that runs, if possible of the one that leads; "" if none answers.
 func Running(ctx context.Context, cfg *config.Config, trust node.Trust) string {
-	const silent, runs, leads = 0, 1, 2
-	answers := askMetas(ctx, trust, cfg.Meta.Servers, "", func(ctx context.Context, pool *rpc.Pool, addr string) int {
-		r := arion.NewStatusResponse()
-		if pool.Call(ctx, addr, frame.RPCArionStatus, arion.NewStatusRequest(), r) != nil {
-			return silent
+	return running(ctx, dialer{trust}, cfg.Meta.Servers)
+}
+
+func running(ctx context.Context, c service.Caller, addrs []string) (addr string) {
+	for i, r := range catalogReports(ctx, c, addrs...) {
+		if r.ReplicaID != 0 && r.ReplicaID == r.LeaderReplicaID {
+			return addrs[i]
 		}
-		if slices.ContainsFunc(r.Replicas, func(r *arion.ReplicaReport) bool { return r.ReplicaID != 0 && r.ReplicaID == r.LeaderReplicaID }) {
-			return leads
+		if r.State != arion.ReplicaState_UNKNOWN {
+			addr = cmp.Or(addr, addrs[i])
 		}
-		return runs
-	})
-	if best := slices.Max(answers); best != silent {
-		return cfg.Meta.Servers[slices.Index(answers, best)]
 	}
-	return ""
+	return addr
 }
 
 // Merge lets a running meta server take what replica servers know into the catalog in use. It returns what is, or would be,
 // changed.
 func Merge(ctx context.Context, trust node.Trust, running string, from []string, confirm bool) (string, error) {
-	pool := trust.Pool()
-	defer pool.Close()
 	if confirm {
 		from = append(slices.Clone(from), "yes")
 	}
 	var text base.String
 	ctx, cancel := context.WithTimeout(ctx, holdingsTimeout)
 	defer cancel()
-	err := pool.Call(ctx, running, frame.RPCCLICall, &admin.Command{Cmd: "catalog.merge", Arguments: from}, &text)
+	err := dialer{trust}.Call(ctx, running, frame.RPCCLICall, &admin.Command{Cmd: "catalog.merge", Arguments: from}, &text)
 	if failure, failed := strings.CutPrefix(text.V, "error: "); failed {
 		return "", fmt.Errorf("meta server %s: %s", running, failure)
 	}

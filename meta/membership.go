@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/gossip"
 	"github.com/arionkv/arion/meta/catalog"
 	metaraft "github.com/arionkv/arion/meta/raft"
 )
@@ -209,14 +210,33 @@ func (s *Server) metaAddress(id uint64) string {
 }
 
 // successor is the meta server that should lead when this one stops: one that gossip sees, 0 if there is none.
-func (s *Server) successor() uint64 {
-	if s.gossip == nil {
-		return 0
-	}
-	for id, m := range s.metasHeard() {
+func (s *Server) successor(heard []gossip.Member) uint64 {
+	for id, m := range s.metasHeard(heard) {
 		if m.NodeID != s.self.NodeID && s.group.State().Meta(id).State == catalog.MetaVoting {
 			return id
 		}
 	}
 	return 0
+}
+
+// metasHeard are the meta servers that gossip sees, this one included, by their place in the group.
+func (s *Server) metasHeard(heard []gossip.Member) map[uint64]catalog.Meta {
+	at := map[string]uint64{}
+	for i, addr := range s.cfg.Meta.Servers {
+		if _, taken := s.group.State().Metas()[uint64(i)+1]; !taken {
+			at[addr] = uint64(i) + 1 // of the first start, before anything is recorded
+		}
+	}
+	for id, m := range s.group.State().LiveMetas() {
+		if addr := s.metaAddress(id); addr != "" && m.State != catalog.MetaLeaving {
+			at[addr] = id
+		}
+	}
+	out := map[uint64]catalog.Meta{}
+	for _, m := range heard {
+		if id := at[m.Endpoint.RPCAddress]; m.Alive && m.Endpoint.Role == arion.NodeRole_META && id != 0 {
+			out[id] = catalog.Meta{NodeID: m.Endpoint.NodeID, Address: m.Endpoint.RPCAddress}
+		}
+	}
+	return out
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/meta/catalog"
 )
 
@@ -184,7 +183,7 @@ func TestRecover(t *testing.T) {
 	// it finds the other at work.
 	require.Error(t, err)
 	require.Regexp(t, "nothing to recover|runs \\(catalog index", err.Error())
-	require.ErrorContains(t, noneAnswers(context.Background(), node.Trust{}, []string{c.confs[returns].RPC.Listen}), "runs (catalog index")
+	require.ErrorContains(t, noneAnswers(context.Background(), dialer{}, []string{c.confs[returns].RPC.Listen}), "runs (catalog index")
 	before := c.metas[returns].group.State().Version
 	c.stop(returns, c.metas[returns])
 

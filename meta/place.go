@@ -13,9 +13,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/durable"
-	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/internal/wait"
 	metaraft "github.com/arionkv/arion/meta/raft"
 )
@@ -138,55 +136,20 @@ func (s *Server) removedError(replicaID uint64, by string) error {
 // does not inform a member that was down during its removal. One answer suffices, even from a
 // lagging follower, since removal is permanent.
 func (s *Server) removedSays(ctx context.Context, replicaID uint64, addrs []string) string {
-	says := askMetas(ctx, s.node.Trust, addrs, s.self.RPCAddress, func(ctx context.Context, pool *rpc.Pool, addr string) bool {
-		return saysRemoved(ctx, pool, addr, replicaID)
-	})
-	if at := slices.Index(says, true); at >= 0 {
-		return addrs[at]
-	}
-	return ""
-}
-
-func saysRemoved(ctx context.Context, pool *rpc.Pool, addr string, replicaID uint64) bool {
-	r := arion.NewMetaListResponse()
-	if err := pool.Call(ctx, addr, frame.RPCArionMetaList, arion.NewMetaListRequest(), r); err != nil {
-		return false
-	}
-	return slices.ContainsFunc(r.Metas, func(m *arion.MetaPlace) bool { return m.ReplicaID == int64(replicaID) && m.Removed })
+	_, by := s.findMember(ctx, addrs, func(m *arion.MetaPlace) bool { return m.ReplicaID == int64(replicaID) && m.Removed })
+	return by
 }
 
 // joinPlace asks the running metas for the place that was made for this server.
 func (s *Server) joinPlace(ctx context.Context) (place, error) {
-	pool := s.node.Trust.Pool()
-	defer pool.Close()
+	mine := func(m *arion.MetaPlace) bool { return m.RPCAddress == s.self.RPCAddress && m.Joining }
 	for range placeTries {
-		for _, addr := range s.cfg.Meta.Servers {
-			if addr == s.self.RPCAddress {
-				continue
-			}
-			if id := placeMadeFor(ctx, pool, addr, s.self.RPCAddress); id != 0 {
-				return place{ReplicaID: id, Joined: true}, nil
-			}
+		if m, _ := s.findMember(ctx, s.cfg.Meta.Servers, mine); m != nil {
+			return place{ReplicaID: uint64(m.ReplicaID), Joined: true}, nil
 		}
 		if wait.Sleep(ctx, placePause); ctx.Err() != nil {
 			return place{}, ctx.Err()
 		}
 	}
 	return place{}, fmt.Errorf("none of the meta servers %v has a place for this one: run `arion cluster add_meta %s` first", s.cfg.Meta.Servers, s.self.RPCAddress)
-}
-
-// placeMadeFor asks one meta server which place waits for a server at an address; 0: none, or no answer.
-func placeMadeFor(ctx context.Context, pool *rpc.Pool, addr, self string) uint64 {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	r := arion.NewMetaListResponse()
-	if err := pool.Call(ctx, addr, frame.RPCArionMetaList, arion.NewMetaListRequest(), r); err != nil {
-		return 0
-	}
-	for _, m := range r.Metas {
-		if m.RPCAddress == self && m.Joining {
-			return uint64(m.ReplicaID)
-		}
-	}
-	return 0
 }

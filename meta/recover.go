@@ -8,18 +8,17 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/meta/catalog"
 	metaraft "github.com/arionkv/arion/meta/raft"
 	"github.com/arionkv/arion/meta/rebuild"
+	"github.com/arionkv/arion/meta/service"
 )
 
 // Survivor is the catalog that a meta server would go on with alone.
@@ -66,8 +65,8 @@ func Recover(ctx context.Context, cfg *config.Config, deps Deps, confirm bool) (
 	if err != nil {
 		return s, err
 	}
-	s.Metas = slices.DeleteFunc(allMetas(cfg, s.State), func(a string) bool { return a == cfg.RPCAddress() })
-	if err := noneAnswers(ctx, trust, s.Metas); err != nil {
+	s.Metas = without(allMetas(cfg, s.State), cfg.RPCAddress())
+	if err := noneAnswers(ctx, dialer{trust}, s.Metas); err != nil {
 		return s, err
 	}
 	s.merge(cfg, s.State, collect(ctx, trust, nodesOf(s.State)))
@@ -81,7 +80,7 @@ func Recover(ctx context.Context, cfg *config.Config, deps Deps, confirm bool) (
 // metas with this server as its only member. Without confirm it only tells what would be done. The replica servers are those at
 // the given addresses and all that they know of; without any, those that ask this server for orders.
 func Rebuild(ctx context.Context, cfg *config.Config, deps Deps, from []string, confirm bool) (Survivor, error) {
-	s := Survivor{Metas: slices.DeleteFunc(slices.Clone(cfg.Meta.Servers), func(a string) bool { return a == cfg.RPCAddress() })}
+	s := Survivor{Metas: without(cfg.Meta.Servers, cfg.RPCAddress())}
 	if _, err := readPlace(cfg.Node.Dir); !errors.Is(err, fs.ErrNotExist) {
 		return s, fmt.Errorf("%s is the directory of a meta server: start it, or use `arion meta recover`, if it holds the catalog; "+
 			"if it was made after the loss, move it away first", cfg.Node.Dir)
@@ -90,7 +89,7 @@ func Rebuild(ctx context.Context, cfg *config.Config, deps Deps, from []string, 
 	if err != nil {
 		return s, err
 	}
-	if err := noneAnswers(ctx, trust, s.Metas); err != nil {
+	if err := noneAnswers(ctx, dialer{trust}, s.Metas); err != nil {
 		return s, err
 	}
 	if len(from) == 0 {
@@ -166,21 +165,12 @@ func lastCatalog(ctx context.Context, cfg *config.Config, deps Deps, p place) (_
 // noneAnswers returns an error if another meta server is serving the catalog: the two might form a
 // majority, or the other might have a longer log. It cannot detect a server behind a network
 // partition.
-func noneAnswers(ctx context.Context, trust node.Trust, addrs []string) error {
-	pool := trust.Pool()
-	defer pool.Close()
-	for _, addr := range addrs {
-		r := arion.NewStatusResponse()
-		ask, done := context.WithTimeout(ctx, askTimeout)
-		err := pool.Call(ask, addr, frame.RPCArionStatus, arion.NewStatusRequest(), r)
-		done()
-		at := slices.IndexFunc(r.Replicas, func(r *arion.ReplicaReport) bool { return r.State == arion.ReplicaState_SERVING })
-		if err != nil || at < 0 {
-			continue
+func noneAnswers(ctx context.Context, c service.Caller, addrs []string) error {
+	for i, r := range catalogReports(ctx, c, addrs...) {
+		if r.State == arion.ReplicaState_SERVING {
+			return fmt.Errorf("meta server %s runs (catalog index %d): start this one instead if they are a majority; "+
+				"if not, stop it, and recover from the one with the highest index", addrs[i], r.AppliedIndex)
 		}
-		index := r.Replicas[at].AppliedIndex
-		return fmt.Errorf("meta server %s runs (catalog index %d): start this one instead if they are a majority; "+
-			"if not, stop it, and recover from the one with the highest index", addr, index)
 	}
 	return nil
 }

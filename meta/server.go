@@ -74,15 +74,16 @@ type Server struct {
 	tracker  *track.Tracker
 	clock    *clock.Clock
 	clocks   *clock.Board // of all servers, while this one leads
-	raft     *raft.Host
-	group    *metaraft.Group
+	raft     raftHost
+	group    catalogGroup
 	// replicaID is this server's in the group.
 	replicaID uint64
 	// forms is true while this process takes part in bootstrapping a new group: it was not added to
 	// a running one, and its peers have never accepted it. See enough.
 	forms   bool
 	gossip  *gossip.Gossip
-	pool    *rpc.Pool
+	pool    connections
+	peers   service.Caller // for questions to other meta servers; see peers.go
 	service *service.Service
 	backups *backups.Keeper
 	rpc     *listen.Server
@@ -92,6 +93,37 @@ type Server struct {
 	loop     sync.WaitGroup
 	closing  sync.Once
 	closeErr error
+}
+
+// raftHost is the part of *raft.Host that the server uses once it is open.
+type raftHost interface {
+	HasReplica(shardID, replicaID uint64) bool
+	LogPosition() uint64
+	LogStuck() error
+	SetCluster(id int64)
+	WithholdVotes(on bool)
+	Close() error
+}
+
+// catalogGroup is implemented, and documented, by *metaraft.Group.
+type catalogGroup interface {
+	service.Group
+	Membership(ctx context.Context) (metaraft.Membership, error)
+	Know(id uint64, addr string) error
+	AddNonVoting(ctx context.Context, id uint64, addr string, index uint64) error
+	Promote(ctx context.Context, id uint64, addr string, index uint64) error
+	Remove(ctx context.Context, id, index uint64) error
+	Transfer(to uint64) error
+	Resign(ctx context.Context, to uint64)
+	NoteRemoved()
+	Failure() error
+	Close() error
+}
+
+// connections is implemented by *rpc.Pool.
+type connections interface {
+	service.Caller
+	Close()
 }
 
 // Open starts a meta server and returns once it listens. It need not have found the others by then; Ready tells.
@@ -122,7 +154,7 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 	}
 	s.clocks = clock.NewBoard()
 	s.tracker = track.New(cfg.Meta.SuspectAfter, time.Now)
-	s.pool = s.node.Pool()
+	s.pool, s.peers = s.node.Pool(), dialer{n.Trust}
 	p, err := s.openGroup(ctx)
 	if err != nil {
 		return nil, err
@@ -167,9 +199,11 @@ func (s *Server) openGroup(ctx context.Context) (p place, err error) {
 	if err != nil {
 		return p, err
 	}
-	if s.raft, err = openRaft(s.node, dir); err != nil {
+	host, err := openRaft(s.node, dir)
+	if err != nil {
 		return p, err
 	}
+	s.raft = host
 	if err := s.beginLife(); err != nil {
 		return p, err
 	}
@@ -178,14 +212,18 @@ func (s *Server) openGroup(ctx context.Context) (p place, err error) {
 	}
 	s.raft.WithholdVotes(len(s.cfg.Meta.Servers) > 1)
 	s.replicaID, s.forms = p.ReplicaID, !p.Joined && s.id.Heard == 0
-	s.group, err = metaraft.Open(metaraft.Options{
-		Host: s.raft, ReplicaID: p.ReplicaID, Members: members, Join: p.Joined, ReleaseLevel: s.self.ReleaseLevel,
+	group, err := metaraft.Open(metaraft.Options{
+		Host: host, ReplicaID: p.ReplicaID, Members: members, Join: p.Joined, ReleaseLevel: s.self.ReleaseLevel,
 		Annotate: func(ctx context.Context, state *catalog.State, c catalog.Command) catalog.Command {
 			return events.Attach(ctx, state, c, s.clock.Now())
 		},
 	})
-	if err != nil || p.Started {
+	if err != nil {
 		return p, err
+	}
+	s.group = group
+	if p.Started {
+		return p, nil
 	}
 	p.Started = true
 	return p, p.write(s.cfg.Node.Dir)
@@ -201,8 +239,7 @@ func (s *Server) beginLife() (err error) {
 		return err
 	}
 	s.self.Life = s.id.Life()
-	s.witness.self, s.witness.lives, s.witness.log, s.witness.pool = s.self, s.id.Lives, s.raft.LogPosition, s.pool
-	s.witness.trust = s.node.Trust
+	s.witness.self, s.witness.lives, s.witness.log, s.witness.peers = s.self, s.id.Lives, s.raft.LogPosition, s.peers
 	return nil
 }
 
@@ -232,7 +269,8 @@ func (s *Server) startLoop(deps Deps) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s.stopLoop = cancel
 	loop := reconcile.New(reconcile.Options{
-		Group: s.group, Tracker: s.tracker, Caller: s.pool, Cluster: s.cfg.Node.Cluster, Metas: s.metasHeard,
+		Group: s.group, Tracker: s.tracker, Caller: s.pool, Cluster: s.cfg.Node.Cluster,
+		Metas: func() map[uint64]catalog.Meta { return s.metasHeard(s.gossip.Members()) },
 		Knobs: reconcile.DefaultKnobs(s.cfg.Meta.ReplaceAfter),
 		Log:   deps.Log.WithField("component", "reconcile"), Now: time.Now, Wall: s.clock.Now,
 	})
@@ -343,8 +381,8 @@ func (s *Server) Close(ctx context.Context) error {
 // close also cleans up after a failed Open, so any part may be nil.
 func (s *Server) close(ctx context.Context) error {
 	var errs []error
-	if s.group != nil {
-		s.group.Resign(ctx, s.successor())
+	if s.gossip != nil { // opened after the group
+		s.group.Resign(ctx, s.successor(s.gossip.Members()))
 	}
 	if s.service != nil {
 		s.service.Close()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/meta/catalog"
 	metaraft "github.com/arionkv/arion/meta/raft"
 )
@@ -47,7 +48,7 @@ func TestStuckMetas(t *testing.T) {
 	c.leader()
 	_, id := c.create(0, "t", 1, 1, true)
 	group := c.metas[0].group
-	nh := c.metas[0].raft.NodeHost()
+	nh := c.metas[0].raft.(*raft.Host).NodeHost()
 	_, _ = nh.Propose(nh.GetNoOPSession(metaraft.ShardID), []byte("nonsense"), patience)
 	require.Eventually(t, func() bool { return group.Failure() != nil }, patience, time.Millisecond)
 	require.ErrorContains(t, c.metas[0].Ready(), "meta recover")

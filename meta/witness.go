@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync"
 	"time"
 
@@ -18,9 +17,9 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/identity"
-	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/internal/wait"
+	"github.com/arionkv/arion/meta/service"
 )
 
 // Raft assumes that a member never forgets a vote or an acknowledged entry. A directory restored
@@ -47,8 +46,7 @@ type witness struct {
 	self  *arion.NodeEndpoint
 	lives identity.Lives
 	log   func() uint64 // position
-	pool  *rpc.Pool
-	trust node.Trust
+	peers service.Caller
 
 	// told is, by address, the position that the server there has heard of. Of one goroutine at a time.
 	told map[string]uint64
@@ -134,7 +132,7 @@ func (w *witness) runs(last heardOf, nodeID int64) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
 	defer cancel()
 	r := arion.NewStatusResponse()
-	err := w.pool.Call(ctx, last.Address, frame.RPCArionStatus, arion.NewStatusRequest(), r)
+	err := w.peers.Call(ctx, last.Address, frame.RPCArionStatus, arion.NewStatusRequest(), r)
 	return err == nil && r.Node != nil && r.Node.NodeID == nodeID && r.Node.Life == last.Life
 }
 
@@ -190,16 +188,9 @@ func (w *witness) tell(ctx context.Context, replicaID uint64, addrs []string) (k
 		}
 		news = append(news, addr)
 	}
-	answers := askMetas(ctx, w.trust, news, w.self.RPCAddress, func(ctx context.Context, pool *rpc.Pool, addr string) *arion.MetaLifeResponse {
-		r := arion.NewMetaLifeResponse()
-		if err := pool.Call(ctx, addr, frame.RPCArionMetaLife, q, r); err != nil || r.Err.Code() != code.OK {
-			return nil
-		}
-		return r
-	})
-	for i, r := range answers {
+	for i, r := range askAll[arion.MetaLifeResponse](ctx, w.peers, askTimeout, news, frame.RPCArionMetaLife, q) {
 		switch {
-		case r == nil:
+		case r == nil || r.Err.Code() != code.OK:
 		case r.Refusal != "":
 			refusal = errors.New(r.Refusal)
 		default:
@@ -260,9 +251,9 @@ func (s *Server) otherMetas() []string {
 		}
 	}
 	if len(addrs) == 0 {
-		addrs = slices.Clone(s.cfg.Meta.Servers)
+		addrs = s.cfg.Meta.Servers
 	}
-	return slices.DeleteFunc(addrs, func(a string) bool { return a == s.self.RPCAddress })
+	return without(addrs, s.self.RPCAddress)
 }
 
 // stepOut stops this server's raft replica after a peer's objection. The process keeps running so

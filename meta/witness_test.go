@@ -13,7 +13,6 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/internal/node"
 )
 
 // putBack replaces the directory of a stopped meta server.
@@ -100,7 +99,7 @@ func TestOlderMetaAtAColdStart(t *testing.T) {
 	require.ErrorContains(t, c.metas[0].Ready(), "older copy")
 	require.Eventually(t, func() bool { return c.metas[1].Leading() || c.metas[2].Leading() }, patience, 10*time.Millisecond)
 	require.NotNil(t, c.metas[1].group.State().TableNamed("later"))
-	require.NoError(t, noneAnswers(context.Background(), node.Trust{}, []string{c.confs[0].RPC.Listen}), "it does not count")
+	require.NoError(t, noneAnswers(context.Background(), dialer{}, []string{c.confs[0].RPC.Listen}), "it does not count")
 	r := admin.NewConfigurationListAppsResponse()
 	require.NoError(t, c.call(0, "RPC_CM_LIST_APPS", admin.NewConfigurationListAppsRequest(), r))
 	require.Contains(t, r.GetHintMessage(), "no part in the group", "clients ask the others at once")
