@@ -73,3 +73,15 @@ func TestCollectFindsServersThroughOthers(t *testing.T) {
 	}
 	require.Equal(t, []int64{1, 2, 3}, ids, "each once, also one with two addresses")
 }
+
+func TestRunningPrefersTheLeader(t *testing.T) {
+	withMetas(t, 3, func(t *testing.T, c *scene) {
+		c.peer(1).report.ReplicaID = 0 // knows neither itself nor a leader
+		c.peer(2).report.LeaderReplicaID, c.peer(3).report.LeaderReplicaID = 3, 3
+		for _, id := range []uint64{3, 1, 2} {
+			require.Equal(t, metaAt(id), running(t.Context(), c, c.s.cfg.Meta.Servers))
+			c.stop(id)
+		}
+		require.Empty(t, running(t.Context(), c, c.s.cfg.Meta.Servers))
+	})
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/meta/catalog"
@@ -75,4 +76,13 @@ func TestInterruptedRecoveryChangesNothingAndCanBeRepeated(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, place{Format: placeFormat, ReplicaID: 7, Started: true, Raft: "raft-7"}, p)
 	}
+}
+
+func TestOneServingPeerForbidsARecovery(t *testing.T) {
+	withMetas(t, 3, func(t *testing.T, c *scene) {
+		c.peer(1).hangs, c.peer(2).report.State = true, arion.ReplicaState_CLOSING
+		require.ErrorContains(t, noneAnswers(t.Context(), c, c.s.cfg.Meta.Servers), metaAt(3)+" runs (catalog index 1000)")
+		c.stop(3)
+		require.NoError(t, noneAnswers(t.Context(), c, c.s.cfg.Meta.Servers))
+	})
 }

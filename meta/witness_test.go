@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,7 +13,10 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/identity"
+	"github.com/arionkv/arion/meta/catalog"
 )
 
 // putBack replaces the directory of a stopped meta server.
@@ -186,4 +190,87 @@ func TestWitnessWritesProgressOnceAMinute(t *testing.T) {
 			time.Sleep(30 * time.Second)
 		}
 	})
+}
+
+func TestPeerIsToldEachPositionUntilItHasAcceptedIt(t *testing.T) {
+	withMetas(t, 3, func(t *testing.T, c *scene) {
+		c.peer(3).life.Err = base.ErrorCodeOf(code.TryAgain) // its disk is full
+		for _, c.log = range []uint64{0, 0, 5, 5} {
+			known, refusal := c.s.witness.tell(t.Context(), 1, c.s.cfg.Meta.Servers)
+			require.NoError(t, refusal)
+			require.Equal(t, 1, known)
+		}
+		require.Equal(t, [][]int64{nil, {0, 5}, {0, 0, 5, 5}}, [][]int64{c.peer(1).told, c.peer(2).told, c.peer(3).told})
+
+		known, _ := c.s.witness.tell(t.Context(), 1, []string{metaAt(3)})
+		require.Zero(t, known, "the consent of a former member does not count")
+	})
+}
+
+func TestFounderVotesWhenTheLastPeerHasAnswered(t *testing.T) {
+	withMetas(t, 3, func(t *testing.T, c *scene) {
+		c.state, c.s.forms = catalog.New(), true
+		c.stop(3)
+		accepted := filepath.Join(c.s.cfg.Node.Dir, identity.FileName)
+		go c.s.announce(t.Context())
+		c.pass(2 * objectWithin)
+		require.False(t, c.votes)
+		require.NoFileExists(t, accepted, "after a restart it must still wait for all")
+
+		c.start(3)
+		c.pass(formPoll)
+		require.True(t, c.votes)
+		require.FileExists(t, accepted)
+	})
+}
+
+func TestLateObjectionEndsAMemberThatAlreadyVotes(t *testing.T) {
+	withMetas(t, 3, func(t *testing.T, c *scene) {
+		late := c.peer(3)
+		late.life.Refusal = "its directory is an older copy"
+		c.stop(3)
+		go c.s.announce(t.Context())
+		c.pass(time.Minute)
+		require.True(t, c.votes)
+		require.NoError(t, c.s.Ready())
+
+		c.set(func() { c.peers[metaAt(3)] = late })
+		c.pass(memberInterval)
+		require.True(t, c.closed && c.removed)
+		require.ErrorContains(t, c.s.Ready(), "older copy")
+	})
+}
+
+func TestObjectionCountsBeforeAMajorityOfConsents(t *testing.T) {
+	withMetas(t, 5, func(t *testing.T, c *scene) {
+		c.peer(3).life.Refusal = "its directory is new"
+		c.s.announce(t.Context())
+		require.False(t, c.votes)
+	})
+}
+
+func TestRemovedServerIsNoWitnessThoughTheSettingsNameIt(t *testing.T) {
+	withMetas(t, 3, func(t *testing.T, c *scene) {
+		c.must(leave(2), gone(2), &catalog.AddMeta{Address: metaAt(4)})
+		require.ElementsMatch(t, []string{metaAt(3), metaAt(4)}, c.s.otherMetas())
+	})
+}
+
+func TestDirectoryMayMoveButNotRunTwice(t *testing.T) {
+	for name, tc := range map[string]struct {
+		atOldAddress *peer
+		refused      bool
+	}{
+		"the original":                      {&peer{node: arion.NodeEndpoint{NodeID: 2, Life: 1}}, true},
+		"nobody":                            {},
+		"another node":                      {&peer{node: arion.NodeEndpoint{NodeID: 9, Life: 1}}, false},
+		"the same process, by another name": {&peer{node: arion.NodeEndpoint{NodeID: 2, Life: 2}}, false},
+	} {
+		withMetas(t, 1, func(t *testing.T, c *scene) {
+			c.peers["two"], c.s.witness.heard[2] = tc.atOldAddress, heardOf{Life: 1, Log: 150, Address: "two"}
+			moved := lifeOf(200, 1, 2)
+			moved.Node.RPCAddress = "elsewhere"
+			require.Equal(t, tc.refused, strings.Contains(refusalOf(t, c.s.witness, moved), "a copy of that of two"), name)
+		})
+	}
 }
