@@ -3,6 +3,7 @@ package meta
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -11,7 +12,6 @@ import (
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/gossip"
 	"github.com/arionkv/arion/meta/catalog"
 	metaraft "github.com/arionkv/arion/meta/raft"
@@ -136,11 +136,11 @@ func (s *Server) bringIn(ctx context.Context, id uint64, m catalog.Meta, members
 	case !members.NonVoting[id]:
 		return s.group.AddNonVoting(ctx, id, addr, members.Index)
 	}
-	index, err := s.indexOf(ctx, m.Address, id)
-	if err != nil {
-		return err
+	r := &catalogReports(ctx, s.pool, m.Address)[0]
+	if !serves(r, id) {
+		return code.Errorf(code.InvalidState, "%s does not answer as replica %d of the metas", m.Address, id)
 	}
-	if index+closeEnough < state.Index {
+	if index := uint64(r.AppliedIndex); index+closeEnough < state.Index {
 		return code.Errorf(code.TryAgain, "it has %d of %d entries", index, state.Index)
 	}
 	return s.group.Promote(ctx, id, addr, members.Index)
@@ -154,18 +154,25 @@ func (s *Server) record(ctx context.Context, id uint64, to catalog.MetaState) er
 	return err
 }
 
-// indexOf asks a meta server how far its catalog is.
-func (s *Server) indexOf(ctx context.Context, addr string, id uint64) (uint64, error) {
-	r := arion.NewStatusResponse()
-	if err := s.pool.Call(ctx, addr, frame.RPCArionStatus, arion.NewStatusRequest(), r); err != nil {
-		return 0, err
+// serves reports whether r comes from a running replica with this id. An answer alone does not show
+// it: a server that has stepped out of the group, or failed in it, keeps its port open.
+func serves(r *arion.ReplicaReport, id uint64) bool {
+	return r.ReplicaID == int64(id) && r.State == arion.ReplicaState_SERVING
+}
+
+// working returns those of the members ids that are running. They are asked at once, so that some
+// of memberTimeout is left if several hang.
+func (s *Server) working(ctx context.Context, ids []uint64) (running []uint64) {
+	addrs := make([]string, len(ids))
+	for i, id := range ids {
+		addrs[i] = s.metaAddress(id)
 	}
-	for _, report := range r.Replicas {
-		if report.TableID == 0 && report.ReplicaID == int64(id) {
-			return uint64(report.AppliedIndex), nil
+	for i, r := range catalogReports(ctx, s.pool, addrs...) {
+		if serves(&r, ids[i]) {
+			running = append(running, ids[i])
 		}
 	}
-	return 0, code.Errorf(code.InvalidState, "%s is not replica %d of the metas", addr, id)
+	return running
 }
 
 // takeOut takes one step towards removing a member. A voter is removed only if a majority of the
@@ -175,23 +182,16 @@ func (s *Server) takeOut(ctx context.Context, id uint64, members metaraft.Member
 	if !members.Voting[id] && !members.NonVoting[id] {
 		return s.record(ctx, id, catalog.MetaRemoved)
 	}
-	working := 0
-	others := 0
-	var next uint64
-	for other := range members.Voting {
-		if other == id {
-			continue
-		}
-		others++
-		if _, err := s.indexOf(ctx, s.metaAddress(other), other); err == nil {
-			working++
-			next = other
-		}
+	if !members.Voting[id] {
+		return s.group.Remove(ctx, id, members.Index) // the quorum does not change
 	}
-	if members.Voting[id] && 2*working <= others {
-		return code.Errorf(code.NotEnoughMember, "%d of the other %d meta servers answer: too few to go on without it", working, others)
+	others := slices.DeleteFunc(slices.Collect(maps.Keys(members.Voting)), func(other uint64) bool { return other == id })
+	working := s.working(ctx, others)
+	if 2*len(working) <= len(others) {
+		return code.Errorf(code.NotEnoughMember, "%d of the other %d meta servers answer: too few to go on without it", len(working), len(others))
 	}
 	if leader, _ := s.group.Leader(); leader == id {
+		next := working[0] // in map order, so a transfer that fails is not always tried on the same server
 		s.log.WithField("to", next).Info("leadership of the metas is handed over")
 		return s.group.Transfer(next)
 	}

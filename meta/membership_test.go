@@ -193,3 +193,20 @@ func TestSuccessorIsAnotherLivingVoter(t *testing.T) {
 		require.EqualValues(t, 3, c.s.successor(c.gossipOf(1, 3, 4)))
 	})
 }
+
+func TestServerThatHangsDoesNotHoldUpARemoval(t *testing.T) {
+	withMetas(t, 5, func(t *testing.T, c *scene) {
+		c.peer(4).hangs, c.peer(5).hangs = true, true
+		c.must(leave(5))
+		require.Equal(t, []string{"remove 5", "removed 5"}, c.keep(time.Minute))
+	})
+}
+
+// Without server 3, the group would consist of the leader and one that never votes again.
+func TestServerThatHasSteppedOutIsNoPartOfAMajority(t *testing.T) {
+	withMetas(t, 3, func(t *testing.T, c *scene) {
+		c.must(leave(3))
+		c.peer(2).report.State = arion.ReplicaState_CLOSING
+		require.Empty(t, c.keep(time.Minute))
+	})
+}
