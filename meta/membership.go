@@ -223,7 +223,7 @@ func (s *Server) successor(heard []gossip.Member) uint64 {
 func (s *Server) metasHeard(heard []gossip.Member) map[uint64]catalog.Meta {
 	at := map[string]uint64{}
 	for i, addr := range s.cfg.Meta.Servers {
-		if _, taken := s.group.State().Metas()[uint64(i)+1]; !taken {
+		if _, taken := s.group.State().Metas()[uint64(i)+1]; !taken && slices.Contains(s.group.Members(), uint64(i)+1) {
 			at[addr] = uint64(i) + 1 // of the first start, before anything is recorded
 		}
 	}

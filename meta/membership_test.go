@@ -210,3 +210,11 @@ func TestServerThatHasSteppedOutIsNoPartOfAMajority(t *testing.T) {
 		require.Empty(t, c.keep(time.Minute))
 	})
 }
+
+func TestSettingsMakeNoFoundersInARebuiltGroup(t *testing.T) {
+	withMetas(t, 3, func(t *testing.T, c *scene) {
+		c.state, c.members.Voting = catalog.New(), map[uint64]bool{unheardOf: true}
+		c.must(&catalog.RecordMeta{ReplicaID: unheardOf, NodeID: 101, Address: metaAt(1)}, &catalog.AddMeta{Address: metaAt(2)}, leave(unheardOf+1))
+		require.Empty(t, c.s.metasHeard(c.gossipOf(2, 3)))
+	})
+}
