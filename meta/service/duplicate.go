@@ -90,6 +90,10 @@ func (s *Service) addDuplication(ctx context.Context, q *admin.DuplicationAddReq
 	if q.RemoteAppName != nil && *q.RemoteAppName != "" {
 		d.Table = *q.RemoteAppName
 	}
+	// Under another spelling of the addresses, only the sending replicas notice this mistake.
+	if d.Table == t.Name && slices.ContainsFunc(s.metaServers(), func(own string) bool { return slices.Contains(metas, own) }) {
+		return addDuplicationReply(code.InvalidParameters, "that is this very table: name another cluster, or another remote table"), nil
+	}
 	i := slices.IndexFunc(all, func(o setting.Duplication) bool { return o.Table == d.Table && slices.Equal(o.Metas, d.Metas) })
 	result := code.OK
 	if i >= 0 {

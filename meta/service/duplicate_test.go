@@ -119,3 +119,13 @@ func TestConcurrentChangeOfDuplicationsIsBusy(t *testing.T) {
 	require.Equal(t, code.Busy, l.setDup("a", id, admin.DuplicationStatus_DS_REMOVED))
 	require.Len(t, l.dups("a"), 2)
 }
+
+func TestTableIsNotDuplicatedToItself(t *testing.T) {
+	l := newLeader(t, 1)
+	l.create("a", 1)
+	for _, as := range []string{"", "a"} {
+		require.Contains(t, l.addDup("a", "x:1,"+l.o.Address(1), as).GetHint(), "this very table")
+	}
+	require.Empty(t, l.proposed)
+	require.Equal(t, code.OK, l.addDup("a", l.o.Address(1), "b").Err.Code())
+}
