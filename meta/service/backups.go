@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -87,10 +88,10 @@ func (s *Service) enterPlan(ctx context.Context, state *catalog.State, p plan.Pl
 		if old.Run != "" {
 			return "", fmt.Errorf("%w: %q is making backup %s now: wait, or cancel it", errPlan, p.Name, old.Run)
 		}
-		if p.Last = old.Last; p.Run != "" && p.Run == p.Last.ID {
-			// Ids count seconds. The keeper looks once a second, so the next one is when it begins.
-			p = p.Begin(s.o.Now().Add(time.Second))
-		}
+		p.Last = old.Last
+	}
+	if p.Run != "" {
+		p = p.Begin(s.unusedSecond(p.Last.ID))
 	}
 	if _, err := s.o.Backups.Check(ctx, p.To); err != nil {
 		return "", err
@@ -100,6 +101,21 @@ func (s *Service) enterPlan(ctx context.Context, state *catalog.State, p plan.Pl
 		return "", err
 	}
 	return p.Run, nil
+}
+
+// maxIDLead is how far the time in a backup's id may be ahead of the clock.
+const maxIDLead = time.Minute
+
+// unusedSecond returns the time for the id of a backup that begins now. Ids count whole seconds, and
+// the keeper and the replica servers know a backup by its id alone. The time is therefore moved
+// past that of the plan's last backup and of the latest cancelled one, whose plan is gone.
+func (s *Service) unusedSecond(lastID string) time.Time {
+	now := s.o.Now()
+	next := time.UnixMilli(max(millisOf(lastID), s.cancelledMS.Load())).Add(time.Second)
+	if next.After(now) && next.Sub(now) <= maxIDLead {
+		return next
+	}
+	return now
 }
 
 // oldPlan is how long a finished one-off plan is kept so that operators can see its result.
@@ -143,6 +159,10 @@ func (s *Service) cancelBackup(ctx context.Context, state *catalog.State, args [
 	was := state.Plans()[args[0]]
 	if was == "" {
 		return "", fmt.Errorf("there is no plan %q", args[0])
+	}
+	p, _ := plan.Parse(was) // an unreadable plan can be cancelled too
+	if began := millisOf(cmp.Or(p.Run, p.Last.ID)); began >= s.unusedSecond("").Unix()*1000 {
+		s.cancelledMS.Store(began)
 	}
 	_, err := s.commit(ctx, &catalog.ChangePlan{Name: args[0], Was: was})
 	return fmt.Sprintf("plan %q is ended; what it made stays", args[0]), err

@@ -121,3 +121,18 @@ func (l *leader) putFile(name, text string) {
 	require.NoError(l.t, os.MkdirAll(filepath.Dir(path), 0o700))
 	require.NoError(l.t, os.WriteFile(path, []byte(text), 0o600))
 }
+
+// The keeper and the replica servers tell backups apart by their ids alone.
+func TestPlanThatIsMadeAgainAtOnceHasANewID(t *testing.T) {
+	l, last := newLeader(t, 0), ""
+	for _, finished := range []bool{false, true, false, false} {
+		id := l.says("backup.create p file:./ every=- keep=-")
+		require.Greater(t, id, last)
+		if last = id; finished {
+			l.setPlan(l.plan("p").End(plan.Result{ID: id, UnixSec: l.now.Unix()}))
+		}
+		l.says("backup.cancel p")
+	}
+	l.now = l.now.Add(-time.Hour)
+	require.Equal(t, plan.Stamp(l.now)+"-p", l.says("backup.create p file:./ every=- keep=-"), "a clock that was ahead has no lasting effect")
+}

@@ -104,7 +104,9 @@ type Service struct {
 	drops    singleflight.Group // by table
 	merging  atomic.Bool        // a server that came late is being taken in
 
-	leaderCommands map[string]leaderCommand
+	cancelledMS atomic.Int64 // Unix time in the id of the latest cancelled backup; see unusedSecond
+
+	leaderCommands map[string]leaderCommand // by name; not changed after New
 
 	ctx     context.Context // of all requests; ends with Close
 	cancel  context.CancelFunc
