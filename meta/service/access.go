@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -90,6 +91,22 @@ func (s *Service) refusal(who *auth.Caller, need auth.Need, q any) error {
 	for _, t := range tables {
 		if err := s.o.Guard.May(who, need.Want, t); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// commandRefusal is refusal for text commands, which need rights on the cluster as a whole.
+func (s *Service) commandRefusal(who *auth.Caller, q *admin.Command) error {
+	if q.Cmd == hidesContentsCommand && s.o.Guard.MayAnywhere(who, auth.Read) {
+		return nil // the console asks for users of single tables, too
+	}
+	if err := s.o.Guard.May(who, auth.Command(q.Cmd), ""); err != nil {
+		return err
+	}
+	if q.Cmd == "backup.create" && len(q.Arguments) == planArguments {
+		if err := s.o.Guard.May(who, auth.Grant, ""); err != nil {
+			return fmt.Errorf("%w; a backup of all tables holds the hashes of passwords: name the tables to leave them out", err)
 		}
 	}
 	return nil

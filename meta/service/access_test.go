@@ -2,6 +2,7 @@ package service
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -96,5 +97,25 @@ func TestRecoveryIsDeniedBeforeItIsRefused(t *testing.T) {
 		l.guard(role, "*")
 		l.client()(frame.RPCStartRecovery, &nothing{}, r)
 		require.Equal(t, want, r.Err.Code())
+	}
+}
+
+func TestOnlyWhoMayGrantBacksUpTheUsers(t *testing.T) {
+	for _, tc := range []struct {
+		rights       auth.Rights
+		tables, want string
+	}{
+		{auth.Control | auth.Read, "a", `^\d+-\d+-p$`},
+		{auth.Control | auth.Read, "", `^error: .*name the tables`},
+		{auth.Control | auth.Read | auth.Grant, "", `^\d+-\d+-p$`},
+		{auth.Control | auth.Grant, "", `^error: `},
+	} {
+		l, text := newLeader(t, 1), new(base.String)
+		l.create("a", 1)
+		rules, err := auth.ParseRules(fmt.Sprintf(`{"roles":{"keeper":{"rights":%q}},"users":{"ann":{"grants":[{"tables":"*","role":"keeper"}],"from":["127.0.0.0/8"]}}}`, tc.rights))
+		require.NoError(t, err)
+		l.o.Guard = auth.NewGuard(true, func() *auth.Rules { return rules })
+		l.client()(remoteCommand, &admin.Command{Cmd: "backup.create", Arguments: strings.Fields("p file:./ every=- keep=- " + tc.tables)}, text)
+		require.Regexp(t, tc.want, text.V, "%v", tc)
 	}
 }

@@ -44,13 +44,16 @@ const mostEvery = math.MaxInt32
 // leastEvery is how often a plan may make a backup: each costs a look at all shards.
 const leastEvery = 60
 
+// planArguments is the number of arguments of backup.create that come before the tables.
+const planArguments = 4
+
 // createBackup serves backup.create. The first backup starts right away, even for a repeating plan.
 // Its id is returned without waiting for it to finish.
 func (s *Service) createBackup(ctx context.Context, state *catalog.State, args []string) (string, error) {
-	if len(args) < 4 {
+	if len(args) < planArguments {
 		return "", errArguments
 	}
-	p := plan.Plan{Name: args[0], To: args[1], Tables: args[4:]}
+	p := plan.Plan{Name: args[0], To: args[1], Tables: args[planArguments:]}
 	if !plan.ValidName(p.Name) {
 		return "", fmt.Errorf("%q is no name for a plan: it becomes part of file names, so letters, digits, _ and - will do", p.Name)
 	}

@@ -42,11 +42,7 @@ func (s *Service) acceptCommand(req *rpc.Request) {
 		return
 	}
 	e := auth.Event{Remote: req.Remote, Call: audited(q), Want: auth.Command(q.Cmd)}
-	e.Err = s.o.Guard.May(req.Who(), e.Want, "")
-	if q.Cmd == hidesContentsCommand && s.o.Guard.MayAnywhere(req.Who(), auth.Read) {
-		e.Err = nil // the console asks for users of single tables, too
-	}
-	if e.Err != nil {
+	if e.Err = s.commandRefusal(req.Who(), q); e.Err != nil {
 		s.o.Guard.Audit(req.Who(), e)
 		req.Reply(&base.String{V: "error: " + e.Err.Error()})
 		return
