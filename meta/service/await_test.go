@@ -60,3 +60,22 @@ func TestCreateAnswersWhatBecomesOfTheTable(t *testing.T) {
 		})
 	}
 }
+
+func TestDropIsSharedWithARepetitionButNotWithALaterDrop(t *testing.T) {
+	for recalled, drops := range map[bool]int{false: 0, true: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			l, first := newLeader(t, 1), make(chan code.Code, 1)
+			l.create("a", 1)
+			l.o.Tracker.Synced(&arion.SyncRequest{Node: &arion.NodeEndpoint{NodeID: 1}, KnownVersion: 1}) // and stays there
+			drop := func() code.Code { return codeOf(l.dropTable(l.ctx, &admin.ConfigurationDropAppRequest{AppName: "a"})) }
+			go func() { first <- drop() }()
+			if synctest.Wait(); recalled {
+				l.must(&catalog.RecallTable{TableID: 1})
+			}
+			l.proposed = nil
+			require.Equal(t, []code.Code{code.OK, code.OK}, []code.Code{drop(), <-first})
+			require.Len(t, l.proposed, drops)
+			require.Nil(t, l.state.TableNamed("a"))
+		})
+	}
+}

@@ -229,19 +229,33 @@ func (s *Service) dropTable(ctx context.Context, q *admin.ConfigurationDropAppRe
 			cmd.ReserveSec = *o.ReserveSeconds
 		}
 	}
-	// Some clients repeat a request on the other meta servers after a second. Concurrent drops of
-	// one name share a result, so that the repetition does not fail with "no such table".
-	c, err, _ := s.drops.Do(cmd.Name, func() (any, error) {
-		r, err := s.o.Group.Propose(ctx, cmd)
-		if err == nil {
-			s.awaitNodes(ctx, r)
-		}
-		return r.Code, err
-	})
-	if err != nil {
-		return nil, err
+	c, err := s.dropOnce(ctx, cmd)
+	return dropReply(c, ""), err
+}
+
+// dropOnce commits cmd and waits for the nodes. Some clients repeat a request on the other meta
+// servers after a second, so concurrent drops of one name share a result; the repetition would fail
+// with "no such table". A request that finds a table under the name after that drop was committed
+// is no repetition, and gets a turn of its own.
+func (s *Service) dropOnce(ctx context.Context, cmd *catalog.DropTable) (code.Code, error) {
+	type outcome struct {
+		code  code.Code
+		index uint64 // of the catalog after the drop
 	}
-	return dropReply(c.(code.Code), ""), nil
+	found := s.o.Group.State()
+	for {
+		shared, err, _ := s.drops.Do(cmd.Name, func() (any, error) {
+			r, err := s.o.Group.Propose(ctx, cmd)
+			o := outcome{r.Code, s.o.Group.State().Index}
+			if err == nil {
+				s.awaitNodes(ctx, r)
+			}
+			return o, err
+		})
+		if o := shared.(outcome); err != nil || o.code != code.OK || found.Index < o.index || found.TableNamed(cmd.Name) == nil {
+			return o.code, err
+		}
+	}
 }
 
 func dropReply(c code.Code, _ string) *admin.ConfigurationDropAppResponse {
