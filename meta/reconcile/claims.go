@@ -37,7 +37,7 @@ func (l *Loop) reports(ctx context.Context, n *catalog.Node) []*arion.ReplicaRep
 	if r.Node == nil || r.Node.NodeID != n.ID {
 		return nil
 	}
-	return r.Replicas
+	return Ours(l.o.Group.State(), r.Replicas)
 }
 
 // confirm verifies claims in the background by asking the claimed leaders, and records their
@@ -96,6 +96,18 @@ func agreed(claims []catalog.LeaderEvent, reports []*arion.ReplicaReport, s *cat
 		p := s.Shard(r.TableID, r.Shard)
 		if e.Term = r.Term + p.TermBase; e.Term > p.Term || e.Term == p.Term && p.Leader == 0 && p.Term > 0 {
 			out = append(out, e)
+		}
+	}
+	return out
+}
+
+// Ours keeps the reports whose raft group number matches the catalog. Table id, shard index and
+// replica id are not enough, since a group from a lost catalog may share all three.
+func Ours(state *catalog.State, reports []*arion.ReplicaReport) []*arion.ReplicaReport {
+	out := make([]*arion.ReplicaReport, 0, len(reports))
+	for _, r := range reports {
+		if p := state.Shard(r.TableID, r.Shard); p != nil && p.Group == r.Group {
+			out = append(out, r)
 		}
 	}
 	return out

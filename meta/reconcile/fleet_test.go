@@ -118,6 +118,7 @@ func (f *fleet) report(id shardID) {
 	f.w.elect(id, g)
 	for _, replica := range f.w.s.Shard(id.table, id.shard).Replicas {
 		r := &arion.ReplicaReport{TableID: id.table, Shard: id.shard, ReplicaID: replica.ID, State: arion.ReplicaState_SERVING}
+		r.Group = f.w.s.Shard(id.table, id.shard).Group
 		if g.find(replica.ID) != nil && f.copying[replicaID{id, replica.ID}] == 0 {
 			r.Term, r.LeaderReplicaID, r.AppliedIndex, r.SizeBytes = g.term, g.leader, f.applied, sizeOf(id)
 		}

@@ -127,7 +127,7 @@ func (s *Service) sync(ctx context.Context, q *arion.SyncRequest, came time.Time
 		return s.syncFailure(err)
 	}
 	held := q.Replicas
-	q.Replicas = ours(state, held)
+	q.Replicas = reconcile.Ours(state, held)
 	// A node with news may have been relieved of a replica that it has left out, and is to hear in the same answer that it is gone.
 	if partial(q) && !reconcile.Current(state, q) || !s.o.Tracker.Synced(q) {
 		return syncRefusal(code.IncompleteData)

@@ -77,7 +77,7 @@ func known(state *catalog.State, r *arion.ReplicaReport) bool {
 // refuse turns a node away, and remembers it.
 func (s *Service) refuse(state *catalog.State, q *arion.SyncRequest, d *doubt) error {
 	held := q.Replicas
-	q.Replicas = ours(state, held)
+	q.Replicas = reconcile.Ours(state, held)
 	s.o.Tracker.Refused(q, track.Refusal{Node: q.Node, Replicas: len(held), Why: d.text, Blocks: d.blocks})
 	s.throttle.Log(s.log.WithFields(logrus.Fields{"node": q.Node.RPCAddress, "node_id": fmt.Sprintf("%016x", q.Node.NodeID), "replicas": len(held)}),
 		logrus.ErrorLevel, "refused "+q.Node.RPCAddress, "replica server is refused and keeps what it has: "+d.text)
@@ -92,18 +92,6 @@ func (s *Service) endStaleEra(ctx context.Context, state *catalog.State, q *ario
 	if p != nil && p.Era == now.Era && uint64(p.Version) > now.Version {
 		_, _ = s.o.Group.Propose(ctx, catalog.NewEra()) // the node comes again
 	}
-}
-
-// ours keeps the reports whose raft group number matches the catalog. Table id, shard index and
-// replica id are not enough, since a group from a lost catalog may share all three.
-func ours(state *catalog.State, reports []*arion.ReplicaReport) []*arion.ReplicaReport {
-	out := make([]*arion.ReplicaReport, 0, len(reports))
-	for _, r := range reports {
-		if p := state.Shard(r.TableID, r.Shard); p != nil && p.Group == r.Group {
-			out = append(out, r)
-		}
-	}
-	return out
 }
 
 // gone lists the reported replicas that the catalog records as removed or purged. A replica that is

@@ -97,7 +97,7 @@ func TestRecover(t *testing.T) {
 			case tc.answers != 0:
 				l.answer = statusOf(address(tc.answers), tc.answers, 1)
 			case !tc.silent:
-				l.answer = statusOf(address(3), 3, 1, &arion.ReplicaReport{TableID: table.ID, ReplicaID: 3, Term: 8})
+				l.answer = statusOf(address(3), 3, 1, &arion.ReplicaReport{TableID: table.ID, Group: table.Shards[0].Group, ReplicaID: 3, Term: 8})
 				if len(tc.dead) == 3 {
 					l.answer = nil
 				}

@@ -137,7 +137,7 @@ func TestEveryChangeWithoutAnOutcomeSaysSo(t *testing.T) {
 	l := newLeader(t, 4)
 	l.create("a", 1, 2, 3)
 	l.silence(1, 2)
-	l.answer = statusOf(address(3), 3, 1, &arion.ReplicaReport{TableID: 1, ReplicaID: 3})
+	l.answer = statusOf(address(3), 3, 1, &arion.ReplicaReport{TableID: 1, Group: l.state.Shard(1, 0).Group, ReplicaID: 3})
 	l.setPlan(plan.Plan{Name: "p"})
 	l.putFile("bulk_load_info", `{"partition_count":4}`)
 	id := l.save(backup.Manifest{Plan: "p", Tables: savedTable("a", 1)})

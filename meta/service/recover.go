@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/reconcile"
 	"github.com/arionkv/arion/meta/track"
 )
 
@@ -171,7 +172,7 @@ func (s *Service) termOf(ctx context.Context, state *catalog.State, table, index
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 	if status := s.ask(ctx, n); status != nil {
-		for _, r := range status.Replicas {
+		for _, r := range reconcile.Ours(state, status.Replicas) {
 			if r.TableID == table && r.Shard == index && r.ReplicaID == replica.ID {
 				return r.Term + state.Shard(table, index).TermBase, nil
 			}

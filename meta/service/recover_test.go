@@ -67,7 +67,8 @@ func TestRecoverTouchesOnlyWhatIsNamed(t *testing.T) {
 		l := newLeader(t, 3)
 		var reports []*arion.ReplicaReport
 		for _, table := range []string{"a", "a", "a.0", "2"} { // a name goes before an id, and before a shard's number
-			reports = append(reports, &arion.ReplicaReport{TableID: l.create(table, 1, 2, 3).ID, ReplicaID: 3})
+			made := l.create(table, 1, 2, 3)
+			reports = append(reports, &arion.ReplicaReport{TableID: made.ID, Group: made.Shards[0].Group, ReplicaID: 3})
 			l.must(&catalog.DropTable{Name: "a", SuccessIfNotExist: true})
 		}
 		l.silence(1, 2)
@@ -106,7 +107,8 @@ func TestRecoverGoesOnAfterAShardThatCannotBeSaved(t *testing.T) {
 	l.create("unconfirmed", 1, 2, 3)
 	l.create("saved", 1, 2, 3)
 	l.silence(1, 2)
-	l.answer = statusOf(address(3), 3, 1, &arion.ReplicaReport{TableID: 3, ReplicaID: 3})
+	l.answer = statusOf(address(3), 3, 1, &arion.ReplicaReport{TableID: 2, Group: 7, ReplicaID: 3},
+		&arion.ReplicaReport{TableID: 3, Group: l.state.Shard(3, 0).Group, ReplicaID: 3})
 	require.Regexp(t, `^1.0 refused: .*\n2.0 failed: .*\n3.0 is formed anew`, l.says("shard.recover all yes"))
 	l.refuses("shard.recover all yes", "wait for it") // sent again, it leaves the new group alone
 }
@@ -115,7 +117,7 @@ func TestTermsAddUpOverTwoRecoveries(t *testing.T) {
 	l := newLeader(t, 1)
 	l.create("a", 1)
 	l.must(&catalog.ReformShard{TableID: 1, ReplicaID: 1, Term: 40, Number: catalog.DrawNumber()})
-	survivor, report := l.state.Shard(1, 0).Replicas[0], &arion.ReplicaReport{TableID: 1, ReplicaID: 2, Term: 3}
+	survivor, report := l.state.Shard(1, 0).Replicas[0], &arion.ReplicaReport{TableID: 1, Group: l.state.Shard(1, 0).Group, ReplicaID: 2, Term: 3}
 	l.answer = statusOf(address(1), 1, 1, report)
 	term, err := l.termOf(l.ctx, l.state, 1, 0, survivor)
 	require.NoError(t, err)
