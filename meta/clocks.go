@@ -10,8 +10,10 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 )
 
-// compareClocks takes part in the comparison of clocks: where this server leads, with itself. Replica servers do it with
-// their reports.
+// compareClocks keeps this server's clock in step with the cluster's time until ctx ends. The meta
+// leader collects the readings of all servers and answers each with the median (see
+// internal/clock). Replica servers send theirs with SYNC; meta servers do not sync, and need this
+// loop instead.
 func (s *Server) compareClocks(ctx context.Context) {
 	for ctx.Err() == nil {
 		s.compareClock(ctx)
@@ -19,6 +21,8 @@ func (s *Server) compareClocks(ctx context.Context) {
 	}
 }
 
+// compareClock makes one exchange with the leader, which may be this server. If it fails, the clock
+// runs on from the last time that it was told.
 func (s *Server) compareClock(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, clock.Interval)
 	defer cancel()

@@ -24,6 +24,10 @@ import (
 	"github.com/arionkv/arion/meta/service"
 )
 
+// Recovery (recover.go) runs in a command-line process, not in a server. The functions here find
+// the replica servers for it and fetch their holdings: the replicas on their disks and, on some, a
+// copy of the catalog. Package rebuild turns these into a catalog.
+
 const (
 	// Replica servers ask the metas every second, each of them in turn, and wait two seconds for one that is cut off.
 	// hearQuiet without a new one means that all have asked; hearFor bounds the wait for the first.
@@ -148,7 +152,8 @@ func nodesOf(s *catalog.State) []string {
 	return out
 }
 
-// Running is the address of a meta server that runs, if possible of the one that leads; "" if none answers.
+// Running returns the address of a meta server that answers, preferably the leader, or "" if none
+// does.
 func Running(ctx context.Context, cfg *config.Config, trust node.Trust) string {
 	return running(ctx, dialer{trust}, cfg.Meta.Servers)
 }
@@ -165,8 +170,9 @@ func running(ctx context.Context, c service.Caller, addrs []string) (addr string
 	return addr
 }
 
-// Merge lets a running meta server take what replica servers know into the catalog in use. It returns what is, or would be,
-// changed.
+// Merge runs catalog.merge on the meta server at running, which adds what the replica servers in
+// from know to the catalog in use. It returns a description of the changes. Without confirm it is a
+// dry run.
 func Merge(ctx context.Context, trust node.Trust, running string, from []string, confirm bool) (string, error) {
 	if confirm {
 		from = append(slices.Clone(from), "yes")

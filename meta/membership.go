@@ -18,8 +18,11 @@ import (
 )
 
 const (
+	// memberInterval spaces the steps of a membership change, and the reports to the witnesses.
 	memberInterval = time.Second
-	memberTimeout  = 4 * time.Second
+	// memberTimeout bounds one step: reading the membership, probing the peers, and the change
+	// itself.
+	memberTimeout = 4 * time.Second
 	// closeEnough is how many catalog entries a new meta server may lack when it gets its vote.
 	closeEnough = 10
 	// askRemovedEvery is how often a server without a leader asks whether it is still one of them.
@@ -65,7 +68,8 @@ func (s *Server) askWhetherRemoved(ctx context.Context, state *catalog.State) {
 	}
 }
 
-// allMetas are the addresses of the meta servers in the settings and in the catalog.
+// allMetas returns the addresses from the settings followed by those that only the catalog has.
+// Either source may be out of date, so a server that looks for its peers tries both.
 func allMetas(cfg *config.Config, state *catalog.State) []string {
 	addrs := slices.Clone(cfg.Meta.Servers)
 	for _, m := range state.LiveMetas() {
@@ -97,7 +101,9 @@ func (s *Server) learnMetas(state *catalog.State, known map[uint64]string) {
 	}
 }
 
-// changeMembers takes the next step of the one change that is under way.
+// changeMembers takes the next step of the change that is in progress. Each request to raft carries
+// the index of the membership that was read here, so raft rejects it if another leader has changed
+// the membership in between.
 func (s *Server) changeMembers(ctx context.Context, state *catalog.State) {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
@@ -146,6 +152,8 @@ func (s *Server) bringIn(ctx context.Context, id uint64, m catalog.Meta, members
 	return s.group.Promote(ctx, id, addr, members.Index)
 }
 
+// record commits a member's new state. It is the last step of a change, taken once raft's own
+// membership shows the result, so a failure before it only causes a repetition.
 func (s *Server) record(ctx context.Context, id uint64, to catalog.MetaState) error {
 	r, err := s.group.Propose(ctx, &catalog.SetMeta{ReplicaID: id, State: to})
 	if err = cmp.Or(err, r.Err()); err == nil {
@@ -198,7 +206,8 @@ func (s *Server) takeOut(ctx context.Context, id uint64, members metaraft.Member
 	return s.group.Remove(ctx, id, members.Index)
 }
 
-// metaAddress is the rpc address of a meta server, "" if it is not known.
+// metaAddress returns the RPC address of a member, or "". The settings are consulted only for a
+// founding member that the catalog has not recorded yet.
 func (s *Server) metaAddress(id uint64) string {
 	if m := s.group.State().Meta(id); m.Address != "" {
 		return m.Address
@@ -219,7 +228,9 @@ func (s *Server) successor(heard []gossip.Member) uint64 {
 	return 0
 }
 
-// metasHeard are the meta servers that gossip sees, this one included, by their place in the group.
+// metasHeard returns the live meta servers among the members of gossip, this one included, by
+// replica id. Gossip does not carry replica ids, so they are found by address. The reconciler
+// records the node ids in the catalog, which is what refuseWiped relies on later.
 func (s *Server) metasHeard(heard []gossip.Member) map[uint64]catalog.Meta {
 	at := map[string]uint64{}
 	for i, addr := range s.cfg.Meta.Servers {

@@ -25,10 +25,12 @@ import (
 type place struct {
 	Format    int    `json:"format"`
 	ReplicaID uint64 `json:"replica_id"`
-	Joined    bool   `json:"joined"` // raft must be told the same at every start
-	// Started: raft has run here. It must not begin with an empty log after that.
+	// Joined is set if the server was added to a running group.
+	Joined bool `json:"joined"` // raft must be told the same at every start
+	// Started is set once raft has run here. An empty log after that is a lost one.
 	Started bool `json:"started,omitempty"`
-	// Raft is the raft directory, empty = the usual one. See Recover.
+	// Raft is the name of the raft directory if it is not the usual one. Recover switches to a new
+	// log by changing it.
 	Raft string `json:"raft,omitempty"`
 }
 
@@ -61,7 +63,8 @@ func readPlace(dir string) (place, error) {
 	return p, nil
 }
 
-// RaftDir is the raft directory of a meta server's directory, or of any other node's.
+// RaftDir returns where a node keeps its raft log, given its data directory. It works for replica
+// servers too, which have no meta.json.
 func RaftDir(dir string) (string, error) {
 	p, err := readPlace(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -72,6 +75,7 @@ func RaftDir(dir string) (string, error) {
 
 func (p place) raftDir(dir string) string { return filepath.Join(dir, cmp.Or(p.Raft, usualRaft)) }
 
+// write replaces meta.json atomically and durably.
 func (p place) write(dir string) error {
 	p.Format = placeFormat
 	raw, err := json.Marshal(p)
@@ -140,7 +144,9 @@ func (s *Server) removedSays(ctx context.Context, replicaID uint64, addrs []stri
 	return by
 }
 
-// joinPlace asks the running metas for the place that was made for this server.
+// joinPlace asks the running meta servers for the replica id that add_meta has allocated for this
+// address. Only an id in state joining is taken: one that already votes belongs to a directory that
+// this server does not have. It retries, because the catalog of a follower may lag behind.
 func (s *Server) joinPlace(ctx context.Context) (place, error) {
 	mine := func(m *arion.MetaPlace) bool { return m.RPCAddress == s.self.RPCAddress && m.Joining }
 	for range placeTries {

@@ -21,7 +21,8 @@ import (
 	"github.com/arionkv/arion/meta/service"
 )
 
-// Survivor is the catalog that a meta server would go on with alone.
+// Survivor is the result of Recover or Rebuild: the catalog that the new group starts with, and
+// what the operator should know before confirming it.
 type Survivor struct {
 	ReplicaID uint64
 	Own       uint64         // index up to which this server has the catalog itself
@@ -202,7 +203,8 @@ func reform(ctx context.Context, cfg *config.Config, deps Deps, p place, id iden
 	return next.write(cfg.Node.Dir)
 }
 
-// firstCommand makes a group of one and runs a command in it.
+// firstCommand bootstraps a group with p as its only member, waits until that has elected itself,
+// commits c, and stops the group again.
 func firstCommand(ctx context.Context, cfg *config.Config, deps Deps, p place, c catalog.Command) (err error) {
 	address, err := config.RaftAddressOf(cfg.RPCAddress())
 	if err != nil {

@@ -63,12 +63,13 @@ type Deps = node.Deps
 
 // Server is a running meta server.
 type Server struct {
-	node     *node.Node
-	cfg      *config.Config
-	log      *logrus.Entry
-	id       identity.Identity
-	self     *arion.NodeEndpoint
-	witness  *witness
+	node    *node.Node
+	cfg     *config.Config
+	log     *logrus.Entry
+	id      identity.Identity
+	self    *arion.NodeEndpoint
+	witness *witness
+	// refusal is set by stepOut, and read by Ready on other goroutines.
 	refusal  atomic.Pointer[error] // why this server is out of the group, though nobody removed it
 	listener net.Listener
 	tracker  *track.Tracker
@@ -172,8 +173,8 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 	return s, nil
 }
 
-// configured are the raft addresses of the metas in the settings. Where the group is formed the place in this list is the
-// replica id, so it must be the same on all of them; later it only says where to look.
+// configured maps replica ids to raft addresses by the order of meta.servers. This is the initial
+// membership of a new group, so all founders must have the same list.
 func (s *Server) configured() (map[uint64]string, error) {
 	members := map[uint64]string{}
 	for i, addr := range s.cfg.Meta.Servers {
@@ -257,6 +258,8 @@ func (s *Server) heardReport(node int64, reports []*arion.ReplicaReport, _ bool)
 	s.tracker.Heard(node, reports)
 }
 
+// heardMember passes liveness from gossip to the tracker. Meta servers are left out, because a new
+// leader waits for a SYNC from every node that the tracker believes alive.
 func (s *Server) heardMember(m gossip.Member) {
 	if m.Endpoint.Role == arion.NodeRole_REPLICA {
 		s.tracker.Member(m.Endpoint.NodeID, m.Endpoint.Boot, m.Alive)
@@ -285,6 +288,9 @@ func (s *Server) startLoop(deps Deps) {
 	s.loop.Go(func() { s.backups.Run(ctx) })
 }
 
+// serve starts answering on the port, which has been bound since the beginning of Open. It must
+// follow startLoop, which makes the backup keeper. The guard reads the rules from the local
+// catalog, so a follower enforces a change of rights once it has applied it.
 func (s *Server) serve(deps Deps) {
 	none := new(auth.Rules)
 	s.node.OpenGuard(func() *auth.Rules { return cmp.Or(s.group.State().Rules(), none) })
@@ -313,6 +319,8 @@ func (s *Server) serve(deps Deps) {
 // credentials.
 const Socket = "admin.sock"
 
+// serveSocket serves the same RPCs on Socket. A failure is only logged, since the cluster works
+// without it.
 func (s *Server) serveSocket(log *logrus.Entry) {
 	path := filepath.Join(s.cfg.Node.Dir, Socket)
 	_ = os.Remove(path) // of a process that was killed
@@ -342,8 +350,9 @@ func (s *Server) http(deps Deps) http.Handler {
 // Addr is the address that clients are told to dial.
 func (s *Server) Addr() string { return s.cfg.RPCAddress() }
 
-// Ready is nil once a leader of the metas is known, this one or another, and while this one can write: requests can be answered
-// then.
+// Ready returns nil if this server can answer requests: it is a member, knows a leader, and can
+// write its log. The checks go from cause to effect, so that a removed server does not merely
+// report that there is no leader.
 func (s *Server) Ready() error {
 	if err := s.refusal.Load(); err != nil {
 		return *err

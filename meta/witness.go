@@ -40,7 +40,8 @@ const (
 	objectWithin = 10 * time.Second
 )
 
-// witness is what a meta server knows of the lives of all of them.
+// witness plays both parts of the check: it reports this server's history to the peers (tell), and
+// verifies theirs (hear).
 type witness struct {
 	dir   string
 	self  *arion.NodeEndpoint
@@ -48,7 +49,8 @@ type witness struct {
 	log   func() uint64 // position
 	peers service.Caller
 
-	// told is, by address, the position that the server there has heard of. Of one goroutine at a time.
+	// told is the last log position that each address has accepted. It needs no lock: Open uses it
+	// first, and then only the goroutine of announce.
 	told map[string]uint64
 
 	mu    sync.Mutex
@@ -63,6 +65,8 @@ type heardOf struct {
 	Address string `json:"address"`
 }
 
+// openWitness loads witness.json. An unreadable file is an error, because starting without it would
+// silently admit a peer that was rolled back.
 func openWitness(dir string) (*witness, error) {
 	w := &witness{dir: dir, told: map[string]uint64{}, heard: map[int64]heardOf{}}
 	path := filepath.Join(dir, witnessFile)
@@ -79,7 +83,8 @@ func openWitness(dir string) (*witness, error) {
 	return w, nil
 }
 
-// accept answers RPC_ARION_META_LIFE.
+// accept serves RPC_ARION_META_LIFE. The check may call another server and sync a file, so it
+// leaves the connection's goroutine.
 func (w *witness) accept(req *rpc.Request) {
 	q := arion.NewMetaLifeRequest()
 	if !req.DecodeOrFail(q) {
@@ -97,7 +102,7 @@ func (w *witness) accept(req *rpc.Request) {
 	}()
 }
 
-// maxPlace is the highest that the catalog gives to a meta server.
+// maxPlace is the highest replica id that the catalog allocates. It bounds witness.json.
 const maxPlace = 1 << 16
 
 // hear checks a peer's report against the last one and records it. A non-empty refusal means that
@@ -163,7 +168,7 @@ func (w *witness) writeLocked() error {
 	return err
 }
 
-// close writes down what is not yet.
+// close saves the log positions that note has kept only in memory.
 func (w *witness) close() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -205,7 +210,9 @@ func (w *witness) tell(ctx context.Context, replicaID uint64, addrs []string) (k
 	return known, refusal
 }
 
-// announce keeps the others informed, and lets this server take part in elections once enough of them have nothing against it.
+// announce reports to the peers until ctx ends, and releases this server's votes once enough of
+// them have accepted a report. It goes on afterwards, because a rollback can be detected only
+// behind a position that some peer has heard of.
 func (s *Server) announce(ctx context.Context) {
 	admitted, began := false, time.Now()
 	for ctx.Err() == nil {

@@ -181,7 +181,8 @@ func (k *Keeper) finish(ctx context.Context, name string, result plan.Result) (p
 	return plan.Plan{}, false
 }
 
-// change replaces a plan, and says whether it did.
+// change replaces a plan by compare-and-swap. After false it may still have been replaced, if the
+// outcome was unknown, so callers read the plan again.
 func (k *Keeper) change(ctx context.Context, was, now plan.Plan) bool {
 	r, err := k.o.Group.Propose(ctx, &catalog.ChangePlan{Name: was.Name, Was: was.Text(), Now: now.Text()})
 	if err = cmp.Or(err, r.Err()); err != nil && ctx.Err() == nil {

@@ -5,7 +5,9 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 )
 
-// ChangeAccess changes who may do what.
+// ChangeAccess edits users, roles or grants. The log carries the edit and not the resulting rules,
+// so concurrent edits do not overwrite each other. Every node is notified, because each checks
+// rights by its own copy.
 type ChangeAccess struct{ Change auth.Change }
 
 func (c *ChangeAccess) fields(f *codec) {

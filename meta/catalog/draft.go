@@ -16,7 +16,7 @@ type Draft struct {
 	from *State
 }
 
-// Draft takes a catalog apart. s stays as it is.
+// Draft returns a mutable copy of the tables, nodes and settings of s.
 func (s *State) Draft() *Draft {
 	d := &Draft{Settings: s.Settings, Tables: map[int32]*Table{}, Nodes: map[int64]*Node{}, Seen: s.Index, from: s}
 	for _, t := range s.tables {
@@ -31,7 +31,9 @@ func (s *State) Draft() *Draft {
 	return d
 }
 
-// State puts the draft together. No two live tables may have the same name.
+// State builds a catalog from the draft, which must not be changed afterwards. Whatever a Draft
+// does not expose, such as history and rules, comes from the original. No two live tables may have
+// the same name.
 func (d *Draft) State() *State {
 	s := *d.from
 	s.Index = max(s.Index, d.Seen)

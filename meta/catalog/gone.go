@@ -47,7 +47,9 @@ func (s *State) purge(t *Table) {
 // got the id, if a catalog was lost. Do not change it.
 func (s *State) Purged() map[int64]int32 { return s.purged }
 
-// Gone reports whether the data of a replica may go, wherever it lies.
+// Gone reports whether a tombstone covers the replica, so that its data may be deleted. The table's
+// random number must match as well as its id, which another catalog may have given to another
+// table.
 func (s *State) Gone(tableID int32, number int64, index int32, replicaID int64) bool {
 	if id, purged := s.purged[number]; purged {
 		return id == tableID

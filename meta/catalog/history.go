@@ -17,7 +17,7 @@ import (
 // The restored catalog judges a node at (A, 60) as Followed, one at (A, 80) as Ahead and one at (B,
 // 100) as Unknown, although its own version is higher than all three.
 
-// Era is the time of one leader of the metas.
+// Era is the stretch of the catalog's history under one meta leader.
 type Era struct {
 	Number int64
 	End    uint64 // Version when the next one began; 0 in the last, which goes on
@@ -26,7 +26,8 @@ type Era struct {
 // maxEras bounds the history, at some bytes each: a new leader every hour for seven years. The oldest go.
 const maxEras = 1 << 16
 
-// BeginEra is the first thing that a meta server commits when it begins to lead. Nodes need not hear of it by itself.
+// BeginEra is the first command of every meta leader. It does not raise the version, since no
+// assignment changes. The very first one also fixes the cluster's id.
 type BeginEra struct {
 	Number    int64 // random
 	ClusterID int64 // random; taken if the cluster has none yet
@@ -47,6 +48,7 @@ func (c *BeginEra) apply(s *State) Result {
 	return Result{}
 }
 
+// beginEra closes the current era at the current version and opens the next.
 func (s *State) beginEra(number int64) {
 	history := slices.Clone(s.history)
 	if n := len(history); n > 0 {
@@ -73,7 +75,8 @@ func (s *State) Place() Place {
 	return Place{s.history[len(s.history)-1].Number, s.Version}
 }
 
-// Standing is how a place that a node has obeyed stands to a catalog.
+// Standing tells whether a catalog descends from the one that a node last obeyed. Only Followed
+// permits giving the node assignments.
 type Standing uint8
 
 const (

@@ -30,8 +30,9 @@ func (s *State) outdate(nodeID int64) {
 	}
 }
 
-// NotePlaces records how far nodes have come, by node id. What is older than the record is passed over. Nodes need not hear
-// of it: the version stays.
+// NotePlaces records the log positions that nodes have reported, by node id. A position from
+// another life, or below the recorded one, is ignored. The version does not change, or every SYNC
+// would cause another.
 type NotePlaces struct{ Places map[int64]identity.Place }
 
 func (c *NotePlaces) fields(f *codec) {
@@ -43,6 +44,7 @@ func (c *NotePlaces) apply(s *State) Result {
 		return refuse(code.InvalidParameters, "more than %d nodes at once", MaxNodes)
 	}
 	var all []*Node
+	// Map order does not matter here: the nodes are independent, and setNodes sorts them.
 	for id, p := range c.Places {
 		if n := s.nodes[id]; n != nil && n.Place.Life == p.Life && n.Place.Log < p.Log {
 			moved := *n

@@ -31,7 +31,8 @@ func (m MetaState) String() string {
 	return [...]string{"voting", "joining", "leaving", "removed"}[min(m, MetaRemoved)]
 }
 
-// LiveMetas are the meta servers that are not removed: replica id to place.
+// LiveMetas returns the members that are not removed, by replica id, whether or not they run. The
+// caller owns the map.
 func (s *State) LiveMetas() map[uint64]Meta {
 	out := map[uint64]Meta{}
 	for id, m := range s.metas {

@@ -131,7 +131,8 @@ func (s *State) certHolder(n *Node) *Node {
 	return nil
 }
 
-// SetNodeState drains a node, relieves it of its leaders, or takes it back into service.
+// SetNodeState records that a node is to be drained, relieved of its leaders, or used again. It
+// moves nothing itself; the reconciler does. Only RegisterNode enters and leaves NodeReplaced.
 type SetNodeState struct {
 	NodeID int64
 	State  NodeState

@@ -19,6 +19,8 @@ func DrawNumber() int64 {
 	return int64(binary.BigEndian.Uint64(b[:])>>2|numberBit) &^ indexMask
 }
 
+// validNumber reports whether n has the form that DrawNumber gives it, with the low bits free for a
+// shard's index.
 func validNumber(n int64) bool { return n > 0 && n&numberBit != 0 && n&indexMask == 0 }
 
 // groupOf is the number of a shard's group, given that of its table or the one drawn for the group alone.

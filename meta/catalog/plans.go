@@ -12,12 +12,11 @@ const (
 	maxPlanLen = 1 << 20
 )
 
-// ChangePlan makes, changes or deletes a plan of backups. Its text means nothing to the
-// catalog.
+// ChangePlan creates, replaces or deletes a backup plan by compare-and-swap, since operators and
+// the backup keeper both update plans. The text is opaque here; see package backup/plan.
 type ChangePlan struct {
 	Name string
-	// Was is the text that it was decided by; another one refuses the command. Empty texts
-	// stand for no plan.
+	// Was is the expected text and Now the new one. "" stands for no plan.
 	Was, Now string
 }
 

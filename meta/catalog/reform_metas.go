@@ -4,9 +4,9 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 )
 
-// ReformMetas is the first command of a group of metas that is formed anew by one of them, when the majority is lost for
-// good: the catalog as the survivor had applied it. All former members are removed, the survivor has a new place. It is
-// refused by a catalog that is in use.
+// ReformMetas loads a recovered catalog into a newly bootstrapped meta group. All former members
+// are marked as removed, and the survivor is entered under a new replica id. A catalog that has any
+// member, node or table refuses it, so it cannot overwrite one that is in use.
 type ReformMetas struct {
 	Catalog   string // snapshot
 	ReplicaID uint64 // of the survivor from now on
@@ -43,6 +43,7 @@ func (c *ReformMetas) apply(s *State) Result {
 	}
 	s.base, s.Index = base, index
 	s.changedForAll()
+	// The map was just decoded and has no readers, so it can be changed in place.
 	for id, m := range s.metas {
 		m.State = MetaRemoved
 		s.metas[id] = m
@@ -51,8 +52,9 @@ func (c *ReformMetas) apply(s *State) Result {
 	return Result{}
 }
 
-// ReplaceCatalog puts another catalog in the place of the one in use, which it was made from: with what servers knew that were
-// not there when the metas were lost. It is refused if anything has changed meanwhile.
+// ReplaceCatalog installs the result of a merge (see meta/rebuild) in a running group. It is a
+// compare-and-swap on Index: any command in between, which the replacement would undo, makes it
+// fail with InvalidVersion.
 type ReplaceCatalog struct {
 	Index   uint64 // of the catalog that the new one was made from
 	Catalog string // snapshot

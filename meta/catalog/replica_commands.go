@@ -39,6 +39,8 @@ func (c *AddReplica) apply(s *State) Result {
 	if p.Cut() {
 		return refuse(code.InvalidState, "shard %d.%d is splitting: try again when it has", c.TableID, c.Shard)
 	}
+	// A shard may exceed MaxReplicas by one, because a replacement is added before the old replica
+	// leaves.
 	if len(p.Replicas) > MaxReplicas || p.Changing() {
 		return refuse(code.InvalidState, "the membership of shard %d.%d is changing already", c.TableID, c.Shard)
 	}
@@ -113,7 +115,8 @@ func (c *RestoreReplica) apply(s *State) Result {
 	return Result{TableID: t.ID}
 }
 
-// RemoveReplica takes a replica out of a shard. The last voting one stays: raft cannot live without it.
+// RemoveReplica deletes a replica from its shard and leaves a tombstone, which permits its node to
+// discard the data. Raft must have removed the member before. The last voter is never removed.
 type RemoveReplica struct {
 	TableID, Shard int32
 	ReplicaID      int64

@@ -13,7 +13,7 @@ import (
 // a cluster no larger than this, every node is notified of every change.
 const witnesses = 16
 
-// share is the part that a node has in the catalog.
+// share indexes the catalog by node, so that a SYNC is answered without looking at all tables.
 type share struct {
 	tables  []int32 // of which it has a replica, ascending
 	version uint64  // of the last change of a table that it must hear of
@@ -29,7 +29,8 @@ func (s *State) VersionFor(nodeID int64) uint64 { return max(s.broadcast, s.shar
 // changedForAll notes a change that every node must hear of.
 func (s *State) changedForAll() { s.Version, s.broadcast = s.Index, s.Index }
 
-// changed notes a change that all nodes of t must hear of, former ones included.
+// changed announces a change of t to the nodes that hold a part of it now or did before this
+// command. t must be the private copy, with all edits made.
 func (s *State) changed(t *Table) {
 	nodes := nodesOf(t.Shards)
 	if old := s.before.Table(t.ID); old != nil {

@@ -6,14 +6,15 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 )
 
-// SkipEntry lets the replicas of a shard pass over a log entry in front of which they have all stopped, since this release
-// cannot read it. The order stays: a replica that is added later may get the same log.
+// SkipEntry orders the replicas of a shard to skip a log entry that they cannot apply. It goes
+// through the catalog so that all of them skip the same entry, and it stays there because a replica
+// that is added later may receive the same log.
 type SkipEntry struct {
 	TableID, Shard int32
 	Index          int64
 }
 
-// maxSkips of one shard. Whoever needs more has another trouble.
+// maxSkips bounds Shard.Skip.
 const maxSkips = 64
 
 func (c *SkipEntry) fields(f *codec) { f.values(&c.TableID, &c.Shard, &c.Index) }

@@ -133,7 +133,8 @@ func (c *CancelSplit) apply(s *State) Result {
 	return Result{TableID: t.ID}
 }
 
-// CutShard decides that a shard splits now. From here on there is no way back for it.
+// CutShard commits the cluster to a requested split. From here on the split entry may be in the
+// shard's own log, where the catalog cannot take it back, so CancelSplit is refused.
 type CutShard struct{ TableID, Shard int32 }
 
 func (c *CutShard) fields(f *codec) { f.values(&c.TableID, &c.Shard) }

@@ -160,7 +160,8 @@ func (s *State) editTable(id int32) *Table {
 	return &t
 }
 
-// ownTables copies the list of tables, once for each command: one may edit thousands.
+// ownTables makes s.tables private to the command being applied. It copies only while the array is
+// still that of the previous state, since one command may edit thousands of tables.
 func (s *State) ownTables() {
 	if len(s.tables) == 0 || len(s.before.tables) > 0 && &s.tables[0] == &s.before.tables[0] {
 		s.tables = slices.Clone(s.tables)
@@ -206,6 +207,8 @@ func (s *State) deleteNode(id int64) {
 	s.sortNodes()
 }
 
+// sortNodes rebuilds the lists that are derived from s.nodes, in new arrays, since earlier states
+// share the old ones.
 func (s *State) sortNodes() {
 	s.byAddress = slices.SortedFunc(maps.Values(s.nodes), func(a, b *Node) int {
 		return cmp.Or(strings.Compare(a.RPCAddress, b.RPCAddress), cmp.Compare(a.ID, b.ID))
@@ -218,8 +221,9 @@ func (s *State) sortNodes() {
 	}
 }
 
-// load gives its tables to a state that no command has made, and derives what follows from them and from its nodes. Whom
-// the last changes concerned is not known then, so they count for all.
+// load installs the tables of a state that comes from a snapshot or a Draft, and builds the lookup
+// structures. Which nodes the latest changes concerned is not stored, so every node has to catch up
+// to s.Version.
 func (s *State) load(tables map[int32]*Table) {
 	s.tables, s.tableIDs = nil, slices.Sorted(maps.Keys(tables))
 	s.names, s.shares, s.broadcast = map[string]int32{}, map[int64]share{}, s.Version

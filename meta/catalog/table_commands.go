@@ -71,6 +71,8 @@ func (c *CreateTable) apply(s *State) Result {
 	return Result{TableID: t.ID}
 }
 
+// slots returns the range of a new shard: an equal part, or from its entry in FirstSlots to the
+// next.
 func (c *CreateTable) slots(shard int) key.Slots {
 	switch len(c.FirstSlots) {
 	case 0:
@@ -150,6 +152,8 @@ func (c *CreateTable) onExisting(t *Table) Result {
 	return Result{TableID: t.ID}
 }
 
+// describes reports whether t has the options that c asks for. Number and Placement are ignored,
+// since they are chosen anew for every attempt.
 func (c *CreateTable) describes(t *Table) bool {
 	return t.PartitionCount == c.PartitionCount && t.ReplicaCount == c.ReplicaCount && maps.Equal(t.Envs, c.Envs)
 }
@@ -220,7 +224,9 @@ func (c *AbandonTable) apply(s *State) Result {
 	return Result{TableID: t.ID}
 }
 
-// DropTable drops a table; its data stays recallable for a while.
+// DropTable frees a table's name and starts its retention time. The replicas stay assigned until
+// PurgeTables ends it, so that RecallTable finds the data. A table with an unfinished split is
+// refused.
 type DropTable struct {
 	Name              string
 	SuccessIfNotExist bool
@@ -276,7 +282,8 @@ func busy(t *Table) Result {
 	return Result{}
 }
 
-// RecallTable brings a dropped table back.
+// RecallTable gives a dropped table a name again and stops its countdown. Clients are routed to it
+// only after TableReady. Repeating the command before that succeeds.
 type RecallTable struct {
 	TableID int32
 	NewName string // empty: the old one

@@ -102,13 +102,15 @@ func Open(o Options) (*Group, error) {
 	return g, nil
 }
 
-// checkCommand tells what is wrong with a command from another member, or nil.
+// checkCommand returns an error for an entry that could not be applied. It guards both this
+// server's proposals and the entries that other members send.
 func checkCommand(cmd []byte) error {
 	_, err := catalog.Decode(cmd)
 	return err
 }
 
-// onLeader runs on the library's event goroutine and must not wait.
+// onLeader records the result of an election. It runs on the library's event goroutine and must not
+// block. If this server has won, no leader is published yet; see beginEras.
 func (g *Group) onLeader(replica, term uint64) {
 	next := &leadership{replica: replica, term: term}
 	if replica == g.self {
@@ -158,7 +160,8 @@ func (g *Group) NoteRemoved() {
 	g.changed.Fire()
 }
 
-// onFailed may run on the goroutine that applies the log.
+// onFailed records why the replica has stopped. The first reason is kept, since later ones tend to
+// follow from it. It may run on the goroutine that applies the log.
 func (g *Group) onFailed(reason error) {
 	g.failure.CompareAndSwap(nil, &reason)
 	g.leader.Store(&leadership{})
@@ -229,7 +232,7 @@ func wait(ctx context.Context, changed <-chan struct{}) error {
 	}
 }
 
-// errMoved: the group changed while waiting, and the question is whether this server still leads.
+// errMoved ends the wait for a ReadIndex request when this server has stopped leading.
 var errMoved = errors.New("changed while waiting")
 
 // await waits for a ReadIndex request. It returns errMoved early if this server stops leading.
@@ -249,6 +252,8 @@ func (g *Group) await(ctx context.Context, rs *dragonboat.RequestState, changed 
 	}
 }
 
+// outcome translates the result of a request. After a timeout or a shutdown, a proposal may still
+// commit. Only one that raft dropped certainly does not, and is reported as ErrNotLeader.
 func outcome(r dragonboat.RequestResult) error {
 	switch {
 	case r.Completed():
@@ -332,7 +337,8 @@ func (g *Group) propose(ctx context.Context, c catalog.Command) (catalog.Result,
 	}
 }
 
-// refused maps what the library says before it takes a proposal.
+// refused translates an error with which the library declined a proposal. The command is not in the
+// log, so the caller may send it again, here or to another server.
 func (g *Group) refused(err error) error {
 	switch {
 	case errors.Is(err, dragonboat.ErrSystemBusy):

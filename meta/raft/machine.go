@@ -13,7 +13,8 @@ import (
 // practice, and far below what would hurt.
 const maxSnapshot = 1 << 30
 
-// machine is the library's view of the group's state. Its calls are serial.
+// machine is the state machine that the library drives. It holds nothing of its own and nothing on
+// disk: after a restart, the catalog is rebuilt from the latest snapshot and the log behind it.
 type machine struct{ g *Group }
 
 func (g *Group) newMachine(uint64, uint64) statemachine.IStateMachine { return machine{g} }
@@ -67,7 +68,8 @@ func (m machine) SaveSnapshot(w io.Writer, _ statemachine.ISnapshotFileCollectio
 	return err
 }
 
-// RecoverFromSnapshot replaces the state.
+// RecoverFromSnapshot replaces the state, at a restart or when this member has fallen behind the
+// leader's log. An unusable snapshot stops the replica and leaves the old state in place.
 func (m machine) RecoverFromSnapshot(r io.Reader, _ []statemachine.SnapshotFile, _ <-chan struct{}) error {
 	b, err := io.ReadAll(io.LimitReader(r, maxSnapshot))
 	var s *catalog.State

@@ -39,7 +39,8 @@ func (g *Group) Membership(ctx context.Context) (Membership, error) {
 	return out, nil
 }
 
-// Members are the replica ids that this server's log has in the group, as far as it has applied it.
+// Members returns the replica ids of the voters, in no order, as far as this server has applied its
+// log. It is empty once the replica has stopped.
 func (g *Group) Members() []uint64 {
 	var out []uint64
 	info := g.host.NodeHost().GetNodeHostInfo(dragonboat.NodeHostInfoOption{SkipLogInfo: true})
@@ -54,13 +55,15 @@ func (g *Group) Members() []uint64 {
 	return out
 }
 
-// Know enters the raft address of a meta server into the address book.
+// Know tells the transport where a member listens. It does not change the membership.
 func (g *Group) Know(replicaID uint64, addr string) error {
 	_, err := g.host.Targets(map[uint64]string{replicaID: addr})
 	return err
 }
 
-// AddNonVoting adds a member that gets the log and has no vote. index is that of the membership it was decided on.
+// AddNonVoting adds a member that receives the log but does not count towards the quorum. Here, as
+// in Promote and Remove, index is the Membership.Index on which the decision was based, and the
+// change is rejected if that is no longer current.
 func (g *Group) AddNonVoting(ctx context.Context, id uint64, addr string, index uint64) error {
 	rs, err := g.host.NodeHost().RequestAddNonVoting(ShardID, id, string(raft.AddressTarget(addr)), index, memberTimeout)
 	return awaitChange(ctx, rs, err)
@@ -72,13 +75,14 @@ func (g *Group) Promote(ctx context.Context, id uint64, addr string, index uint6
 	return awaitChange(ctx, rs, err)
 }
 
-// Remove takes a member out for good.
+// Remove takes a member out. Raft never admits its replica id again.
 func (g *Group) Remove(ctx context.Context, id, index uint64) error {
 	rs, err := g.host.NodeHost().RequestDeleteReplica(ShardID, id, index, memberTimeout)
 	return awaitChange(ctx, rs, err)
 }
 
-// Transfer asks for a hand-over of leadership.
+// Transfer asks for a transfer of leadership and does not wait for it. A nil error does not mean
+// that it will happen.
 func (g *Group) Transfer(to uint64) error {
 	return g.host.NodeHost().RequestLeaderTransfer(ShardID, to)
 }

@@ -27,7 +27,8 @@ func (l *Loop) learn(ctx context.Context, s *catalog.State, now time.Time) {
 	}
 }
 
-// reports asks a node for its replicas; nil: it does not answer, or is another one.
+// reports asks a node about its replicas and returns those that belong to the catalog's raft
+// groups. It returns nil if there is no answer, or another node has the address.
 func (l *Loop) reports(ctx context.Context, n *catalog.Node) []*arion.ReplicaReport {
 	if n == nil {
 		return nil

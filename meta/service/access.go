@@ -21,6 +21,8 @@ func (s *Service) showAccess(_ context.Context, state *catalog.State, _ []string
 	return state.Rules().Shown().Text(), nil
 }
 
+// changeAccess serves access.change. It returns at the commit and does not wait for the replica
+// servers, which receive the new rules with their next SYNC.
 func (s *Service) changeAccess(ctx context.Context, _ *catalog.State, args []string) (string, error) {
 	if len(args) != 1 {
 		return "", errArguments
@@ -125,7 +127,8 @@ func sendsAway(q any) bool {
 	return false
 }
 
-// tablesOf are the names of the tables that a request is about; "" is the cluster.
+// tablesOf returns the names of the tables on which a request needs rights. A request that names no
+// table, or recalls an unknown id, gives "", which requires the right on the whole cluster.
 func tablesOf(state *catalog.State, q any) []string {
 	switch q := q.(type) {
 	case *admin.ConfigurationRenameAppRequest:

@@ -35,6 +35,8 @@ func (s *Service) awaitNodes(ctx context.Context, r catalog.Result) {
 	}
 }
 
+// allKnow reports whether every live node with a replica of t has acted on the table's latest
+// version. Dead nodes are not waited for.
 func (s *Service) allKnow(state *catalog.State, t *catalog.Table) bool {
 	for i := range t.Shards {
 		for _, r := range t.Shards[i].Replicas {

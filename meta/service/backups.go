@@ -134,6 +134,8 @@ func (s *Service) forgetPlans(ctx context.Context, state *catalog.State, except 
 	}
 }
 
+// backupPlans serves backup.plans. The plans come from the catalog, but the progress of a running
+// backup from this leader's memory, so it starts over after an election.
 func (s *Service) backupPlans(_ context.Context, state *catalog.State, _ []string) (string, error) {
 	out := []plan.Status{}
 	for _, name := range slices.Sorted(maps.Keys(state.Plans())) {
@@ -155,6 +157,8 @@ func asJSON(v any) (string, error) {
 	return string(b), err
 }
 
+// cancelBackup deletes a plan. The keeper notices in its next round and stops a running backup.
+// Nothing is deleted from the store.
 func (s *Service) cancelBackup(ctx context.Context, state *catalog.State, args []string) (string, error) {
 	if len(args) != 1 {
 		return "", errArguments

@@ -53,7 +53,7 @@ func (s *Service) setLoad(ctx context.Context, t *catalog.Table, l setting.BulkL
 	return nil
 }
 
-// loadTable finds a table that serves.
+// loadTable returns the available table with this name, after a read barrier.
 func (s *Service) loadTable(ctx context.Context, name string) (*catalog.Table, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {
@@ -132,7 +132,9 @@ func (s *Service) listLoads(ctx context.Context, state *catalog.State, _ []strin
 	return asJSON(all)
 }
 
-// loadProgress asks the nodes how far the load of a table is.
+// loadProgress asks all live nodes about the load of t and sums up their answers. Reports are
+// matched by load id and raft group, so that leftovers of an earlier load do not count. A load that
+// is paused or over is described from the catalog alone.
 func (s *Service) loadProgress(ctx context.Context, state *catalog.State, t *catalog.Table) ops.TableLoad {
 	l := loadOf(t)
 	if !l.Running() || l.Paused {

@@ -21,6 +21,9 @@ func startBulkLoadReply(c code.Code, hint string) *admin.StartBulkLoadResponse {
 	return &admin.StartBulkLoadResponse{Err: base.ErrorCodeOf(c), HintMsg: hint}
 }
 
+// startBulkLoad begins a load from ROOT/CLUSTER/TABLE. As in Pegasus, the files must have been
+// generated for this table's id and partition count. It returns once the load is recorded;
+// driveLoads does the rest.
 func (s *Service) startBulkLoad(ctx context.Context, q *admin.StartBulkLoadRequest) (*admin.StartBulkLoadResponse, error) {
 	t, err := s.loadTable(ctx, q.AppName)
 	if err != nil {
@@ -67,7 +70,8 @@ func (s *Service) controlBulkLoad(ctx context.Context, q *admin.ControlBulkLoadR
 	}
 }
 
-// controlled is a load after an order of the operator.
+// controlled returns l as it is after an operator's order, or a *code.Error if the order does not
+// fit its state.
 func controlled(l setting.BulkLoad, order admin.BulkLoadControlType) (setting.BulkLoad, error) {
 	pause, resume := order == admin.BulkLoadControlType_BLC_PAUSE, order == admin.BulkLoadControlType_BLC_RESTART
 	switch {

@@ -135,7 +135,9 @@ func answer[Q, R any, PQ request[Q], PR response[R]](ctx context.Context, s *Ser
 	return run[Q, R, PQ, PR](ctx, s, c, q, mayForward)
 }
 
-// run finds the leader, which may be this server, and gets the answer there.
+// run serves a request here if this server leads, and forwards it otherwise. It tries again when
+// leadership changes, but only after an attempt that is known to have changed nothing. It always
+// returns a reply.
 func run[Q, R any, PQ request[Q], PR response[R]](ctx context.Context, s *Service, c method[Q, R], q *Q, mayForward bool) *R {
 	for {
 		changed := s.o.Group.Changed()
@@ -206,7 +208,7 @@ func failure[Q, R any](s *Service, c method[Q, R], err error) *R {
 	return c.fail(code.Timeout, "the catalog did not answer: whether this took effect is unknown")
 }
 
-// pause waits until something changed or a moment passed. false: the time is up.
+// pause waits for changed, for at most forwardPause. It returns false if ctx has ended.
 func pause(ctx context.Context, changed <-chan struct{}) bool {
 	select {
 	case <-ctx.Done():

@@ -12,8 +12,12 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// bindCert enters the name in a node's certificate into its registration, if the node may have it. While a cluster moves over
-// to TLS the name may be empty, which changes nothing.
+// Node ids are not secret, so a valid server certificate alone would let one server speak for
+// another. The catalog therefore binds each node to the name in the first certificate that it
+// presents. See docs/design/0016.
+
+// bindCert sets n.Cert from the name in the caller's certificate, or refuses the node. While a
+// cluster is being switched to TLS the name may be empty, which keeps an existing binding.
 func (s *Service) bindCert(ctx context.Context, state *catalog.State, n *catalog.Node, name string) error {
 	n.Cert = name
 	switch old := state.Node(n.ID); {

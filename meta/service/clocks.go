@@ -14,7 +14,9 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// compareClock answers another meta server. Who is none has no vote.
+// compareClock takes another meta server's clock reading and answers with the cluster's time. Only
+// recorded members are accepted, since every reading can move the median. The arrival time is taken
+// first, so that the caller can tell processing time from network delay.
 func (s *Service) compareClock(req *rpc.Request) {
 	came, q := time.Now(), arion.NewClockRequest()
 	if !req.DecodeOrFail(q) {
@@ -65,6 +67,7 @@ func addressOf(state *catalog.State, nodeID int64) string {
 	return fmt.Sprintf("%016x", nodeID)
 }
 
+// clockFollow serves clock.follow. It acts on this leader's memory and commits nothing.
 func (s *Service) clockFollow(context.Context, *catalog.State, []string) (string, error) {
 	s.o.Clocks.Follow()
 	return "the cluster's time goes to the median of the clocks within seconds", nil

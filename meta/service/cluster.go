@@ -57,6 +57,8 @@ func clusterReply(c code.Code, _ string) *admin.ConfigurationClusterInfoResponse
 	return &admin.ConfigurationClusterInfoResponse{Err: base.ErrorCodeOf(c), Keys: []string{}, Values: []string{}}
 }
 
+// clusterFacts returns the keys and values of cluster_info and /meta/cluster, in the order that
+// Pegasus tools expect.
 func (s *Service) clusterFacts(state *catalog.State) [][2]string {
 	leader, _ := s.leaderAddress()
 	leaders, replicas := s.spread(state)
@@ -125,6 +127,7 @@ func (s *Service) controlMeta(ctx context.Context, q *admin.ConfigurationMetaCon
 		return levelReply(code.OK, state.Settings.Level), nil
 	}
 	level := catalog.Level(q.Level)
+	// A number that was truncated by the conversion must not pass for a valid level.
 	if int64(level) != int64(q.Level) {
 		level = 0
 	}

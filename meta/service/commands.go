@@ -55,7 +55,8 @@ func (s *Service) acceptCommand(req *rpc.Request) {
 	})
 }
 
-// callAs runs a command in somebody's name.
+// callAs runs a command and attributes its catalog changes to actor in the timeline. Commands that
+// are not in commandTable, such as server-stat, concern this process and are never forwarded.
 func (s *Service) callAs(actor string, q *admin.Command) string {
 	if c, known := s.leaderCommands[q.Cmd]; known {
 		return commandText(s.onLeader(events.WithActor(s.ctx, actor), c, q.Arguments))
@@ -176,7 +177,8 @@ func (s *Service) here(ctx context.Context, c leaderCommand, args []string) (str
 // errOutcomeUnknown marks a command that may have been committed.
 var errOutcomeUnknown = errors.New(ops.OutcomeUnknown)
 
-// commit proposes a command of an operator and turns a refusal into an error.
+// commit proposes c and turns a refusal by the catalog into a plain error, for text commands. See
+// submit for unknown outcomes.
 func (s *Service) commit(ctx context.Context, c catalog.Command) (catalog.Result, error) {
 	r, err := s.submit(ctx, c)
 	if err == nil && r.Code != code.OK {

@@ -43,7 +43,8 @@ func (s *Service) copyDue(state *catalog.State, node int64) bool {
 	return slices.Contains(c.holders, node) && !now.Before(c.after[node])
 }
 
-// pause notes that a copy of n bytes was made for a node.
+// pause delays a node's next copy in proportion to the n bytes of this one, which keeps the average
+// below copyRate.
 func (c *copies) pause(node int64, n int, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -68,7 +69,9 @@ func (s *Service) copyFor(state *catalog.State, q *arion.SyncRequest, r *arion.S
 	r.Catalog, r.CatalogIndex = text, int64(state.Index)
 }
 
-// copyHolders are the nodes that keep copies: living ones, from as many zones as there are.
+// copyHolders chooses the nodes that keep copies: the first live node of every zone, then the
+// second of every zone, and so on. The order is by address, so the choice is stable while the same
+// nodes are alive, also across meta leaders.
 func (s *Service) copyHolders(state *catalog.State) []int64 {
 	type candidate struct {
 		node int64

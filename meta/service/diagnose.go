@@ -33,7 +33,8 @@ func diagnoseReply(c code.Code, _ string) *admin.DddDiagnoseResponse {
 	return &admin.DddDiagnoseResponse{Err: base.ErrorCodeOf(c), Partitions: []*admin.DddPartitionInfo{}}
 }
 
-// asked: (-1, any) is everything, (id, -1) one table, (id, index) the shard of one partition.
+// asked reports whether pid selects the shard. Table id -1 selects all, partition index -1 a whole
+// table, and any other index the shard that stores this partition.
 func asked(pid *base.Gpid, t *catalog.Table, shard int32) bool {
 	if pid == nil || pid.AppID == -1 || t.KnownAs(pid.AppID) && pid.PartitionIndex == -1 {
 		return true
@@ -41,6 +42,8 @@ func asked(pid *base.Gpid, t *catalog.Table, shard int32) bool {
 	return t.KnownAs(pid.AppID) && pid.PartitionIndex >= 0 && pid.PartitionIndex < t.PartitionCount && t.ByPartition()[pid.PartitionIndex] == shard
 }
 
+// diagnosis describes a shard without a leader in the terms of Pegasus. Its dropped nodes are those
+// that are not alive; -1 stands for a term or index that this leader has not heard.
 func (s *Service) diagnosis(state *catalog.State, t reconcile.Trouble) *admin.DddPartitionInfo {
 	table := state.Table(t.TableID)
 	info := &admin.DddPartitionInfo{Config: s.shardConfig(state, table, t.Shard), Dropped: []*admin.DddNodeInfo{}, Reason: t.Text}

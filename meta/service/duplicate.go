@@ -127,6 +127,8 @@ func (s *Service) queryDuplication(ctx context.Context, q *admin.DuplicationQuer
 	return r, nil
 }
 
+// duplicationEntry describes a duplication from the table's setting alone. The meta server does not
+// know its progress, so one that is not paused shows as DS_LOG even during its initial copy.
 func duplicationEntry(d setting.Duplication) *admin.DuplicationEntry {
 	status := admin.DuplicationStatus_DS_LOG
 	if d.Paused {

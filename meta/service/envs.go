@@ -11,7 +11,9 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// updateEnvs sets, deletes or clears settings of a table.
+// updateEnvs sets, deletes or clears settings of a table, all or none. Values are validated here
+// and not by the catalog, whose commands must give the same result in every build. The reply waits
+// briefly for the table's nodes (see awaitNodes).
 func (s *Service) updateEnvs(ctx context.Context, q *admin.ConfigurationUpdateAppEnvRequest) (*admin.ConfigurationUpdateAppEnvResponse, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {

@@ -16,6 +16,10 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
+// The timeline names the actor of each change, as user@host. Only the server that the client called
+// knows it, but the leader writes the event, so the actor travels with a forwarded request. The
+// request types are those of Pegasus and have no field for it; attributed adds one on the wire.
+
 func listEvents(_ context.Context, state *catalog.State, _ []string) (string, error) {
 	list := []ops.Event{}
 	for _, e := range slices.Backward(state.Events()) {
@@ -58,13 +62,16 @@ func attribute(ctx context.Context, request frame.Message) frame.Message {
 	return request
 }
 
-// forwardedActor is only for calls that nobody but a meta server may make: a client could name anybody.
+// forwardedActor returns the actor that attribute has added. Use it only for RPCs that are
+// restricted to servers, since a client could name anybody.
 func forwardedActor(req *rpc.Request) string {
 	var a attributed
 	_ = req.Decode(&a) // without the field there is no actor
 	return a.actor
 }
 
+// Write puts the actor in front of the request's own fields. This works because the binary protocol
+// writes nothing at the beginning of a struct.
 func (a *attributed) Write(ctx context.Context, p thrift.TProtocol) error {
 	return errors.Join(p.WriteFieldBegin(ctx, "actor", thrift.STRING, actorField), p.WriteString(ctx, a.actor), a.request.Write(ctx, p))
 }

@@ -25,6 +25,7 @@ func (s *Service) RegisterHTTP(h *obs.HTTP) {
 	h.RouteChange("/meta/app/usage_scenario", "POST: what a table is mostly used for, {app_name, scenario}", s.post(s.scenarioPage))
 }
 
+// row is one line of a table, by column name.
 type row map[string]string
 
 // page wraps body in a handler that runs it on the leader after a read barrier; followers redirect
@@ -114,6 +115,8 @@ func living(v track.View) int {
 	return n
 }
 
+// appsPage serves /meta/apps. Health is counted in partitions. Reads and writes both need a leader,
+// so read_unhealthy and write_unhealthy are always equal.
 func (s *Service) appsPage(state *catalog.State, r *http.Request) (any, int, string) {
 	general, health := map[string]row{}, map[string]row{}
 	healthy := 0
@@ -205,6 +208,8 @@ func (s *Service) carried(tables []*catalog.Table) (leads, held map[int64]int) {
 	return leads, held
 }
 
+// nodeRows describes every node that was not replaced, by address. The counts are of shards, and of
+// the given tables only.
 func (s *Service) nodeRows(state *catalog.State, tables []*catalog.Table) map[string]row {
 	leads, held := s.carried(tables)
 	out := map[string]row{}

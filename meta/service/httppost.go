@@ -21,6 +21,8 @@ func (s *Service) post(do func(ctx context.Context, body map[string]any) (code.C
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.servePost(w, r, do) })
 }
 
+// servePost answers a refusal by do with status 200 and the code in the body. A follower redirects
+// to the leader. Status 503 does not tell whether the change was committed.
 func (s *Service) servePost(w http.ResponseWriter, r *http.Request, do func(context.Context, map[string]any) (code.Code, string, error)) {
 	if r.Method != http.MethodPost {
 		http.Error(w, "POST a JSON object", http.StatusMethodNotAllowed)

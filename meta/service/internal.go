@@ -23,6 +23,8 @@ import (
 // syncTimeout bounds one SYNC; the node asks again every second.
 const syncTimeout = 3 * time.Second
 
+// registerInternal enters the RPCs that do not go through call.go. Status and the list of members
+// are answered from local state, because peers need them most when there is no leader.
 func (s *Service) registerInternal(mux *rpc.Mux) {
 	mux.Handle(frame.RPCArionSync, s.acceptSync)
 	mux.Handle(frame.RPCArionStatus, func(req *rpc.Request) {
@@ -37,7 +39,9 @@ func (s *Service) registerInternal(mux *rpc.Mux) {
 	mux.Handle(remoteCommand+forwarded, s.acceptForwarded)
 }
 
-// catalogReport describes this server's replica of the catalog, as table 0, with the members that the catalog has recorded.
+// catalogReport describes this server's replica of the catalog, as table 0. The members are raft's
+// voters, with the node ids that the catalog has recorded for them. ReplicaID is 0 until the
+// catalog knows this server, and State is CLOSING if the replica does not run.
 func (s *Service) catalogReport() *arion.ReplicaReport {
 	state := s.o.Group.State()
 	leader, term := s.o.Group.Leader()
@@ -151,6 +155,8 @@ func syncRefusal(c code.Code) *arion.SyncResponse {
 		Replicas: []*arion.ReplicaAssignment{}, Nodes: []*arion.NodeEndpoint{}}
 }
 
+// syncFailure turns an error into a SYNC reply, which never carries assignments. A follower names
+// the leader. Expelled is set only for a second process with a running node's id.
 func (s *Service) syncFailure(err error) *arion.SyncResponse {
 	var known *code.Error
 	switch {

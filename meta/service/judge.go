@@ -52,6 +52,8 @@ func (s *Service) judge(state *catalog.State, q *arion.SyncRequest) *doubt {
 	return nil
 }
 
+// judgePlace explains a node's catalog.Standing. A node that is merely too old to judge does not
+// block the creation of tables, since it is no evidence of a lost catalog.
 func judgePlace(state *catalog.State, node int64, p catalog.Place) *doubt {
 	switch state.JudgeNode(node, p) {
 	case catalog.Followed:
@@ -74,7 +76,8 @@ func known(state *catalog.State, r *arion.ReplicaReport) bool {
 	return purged
 }
 
-// refuse turns a node away, and remembers it.
+// refuse records a refusal in the tracker, for node.refused and awaitFirstSyncs, and returns the
+// error for the node. The reports that match this catalog are still used for routing.
 func (s *Service) refuse(state *catalog.State, q *arion.SyncRequest, d *doubt) error {
 	held := q.Replicas
 	q.Replicas = reconcile.Ours(state, held)

@@ -181,6 +181,7 @@ func replicasBack(old, merged *catalog.State, from []*arion.HoldingsResponse) []
 	return out
 }
 
+// knows reports whether s has r as a member of the same raft group.
 func knows(s *catalog.State, r *arion.HeldReplica) bool {
 	p := s.Shard(r.TableID, r.Shard)
 	if p == nil || p.Group != r.Group {

@@ -15,7 +15,8 @@ import (
 // The commands that change the meta servers' own group only record the decision in the catalog.
 // The leader then changes raft's membership step by step; see meta/membership.go.
 
-// metaServers are the addresses of the metas in the order of their places.
+// metaServers returns the addresses of the members in the order of their replica ids, including
+// founders that raft knows and the catalog has not recorded yet.
 func (s *Service) metaServers() []string {
 	metas := s.o.Group.State().LiveMetas()
 	for _, id := range s.o.Group.Members() {
@@ -81,6 +82,8 @@ func (s *Service) idleMetas(ctx context.Context, state *catalog.State, leader ui
 	return idle
 }
 
+// metaAdd allocates a replica id for a server that need not run yet. Repeating it while that server
+// is joining returns the same id, so it is safe after a lost reply.
 func (s *Service) metaAdd(ctx context.Context, state *catalog.State, args []string) (string, error) {
 	if len(args) != 1 {
 		return "", errArguments
@@ -104,6 +107,8 @@ func (s *Service) metaAdd(ctx context.Context, state *catalog.State, args []stri
 	return fmt.Sprintf("the place of %s is replica %d; start it with meta.join = true", args[0], r.Value), nil
 }
 
+// metaRemove marks a member as leaving and returns without waiting. For one that is still joining,
+// this cancels the addition.
 func (s *Service) metaRemove(ctx context.Context, state *catalog.State, args []string) (string, error) {
 	if len(args) != 1 {
 		return "", errArguments

@@ -76,6 +76,8 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
+// plans counts the backup plans by state. All three states are always present, so that an alert
+// sees 0 and not a missing series. An unreadable plan counts as failed.
 func (c collector) plans(state *catalog.State) map[string]int {
 	count := map[string]int{"good": 0, "failed": 0, "overdue": 0}
 	for _, text := range state.Plans() {

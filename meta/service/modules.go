@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
+// putModule serves udf.put. The source is stored without being compiled here.
 func (s *Service) putModule(ctx context.Context, _ *catalog.State, args []string) (string, error) {
 	if len(args) != 2 {
 		return "", errArguments

@@ -41,6 +41,8 @@ func (s *Service) nodeList(_ context.Context, state *catalog.State, _ []string) 
 
 func orDash(text string) string { return cmp.Or(text, "-") }
 
+// nodeDrain serves node.drain. With "leaders" the node keeps its replicas, which avoids copying
+// data for a short absence such as a restart.
 func (s *Service) nodeDrain(ctx context.Context, state *catalog.State, args []string) (string, error) {
 	to := catalog.NodeDraining
 	switch {
@@ -107,6 +109,8 @@ func stuck(n reconcile.NodeStatus) int {
 	return n.Stuck
 }
 
+// progress sums a drain up in one word. It is "stuck" only when nothing that is left on the node
+// can move, so a script may stop waiting at any word but "moving".
 func progress(n reconcile.NodeStatus) string {
 	switch {
 	case n.State == catalog.NodeActive:
@@ -182,6 +186,8 @@ func (s *Service) nodeForget(ctx context.Context, state *catalog.State, args []s
 	return n.RPCAddress + " is forgotten", nil
 }
 
+// setting shows all cluster settings or one, after changing it if a value is given. It shows the
+// values in force, with defaults filled in.
 func (s *Service) setting(ctx context.Context, state *catalog.State, args []string) (string, error) {
 	if len(args) > 2 {
 		return "", errArguments
@@ -208,6 +214,8 @@ func (s *Service) setting(ctx context.Context, state *catalog.State, args []stri
 	return lines(rows), nil
 }
 
+// repairStatus lists the unhealthy shards. A new leader refuses, because it would list every shard
+// whose nodes have not reported to it yet.
 func (s *Service) repairStatus(_ context.Context, state *catalog.State, _ []string) (string, error) {
 	if s.o.Tracker.Young() {
 		return "", errYoung

@@ -77,6 +77,7 @@ func getIdempotentReply(c code.Code, hint string) *admin.ConfigurationGetAtomicI
 	return &admin.ConfigurationGetAtomicIdempotentResponse{Err: base.ErrorCodeOf(c), HintMessage: hint}
 }
 
+// setIdempotent accepts only switching the option off, which changes nothing; see getIdempotent.
 func (s *Service) setIdempotent(ctx context.Context, q *admin.ConfigurationSetAtomicIdempotentRequest) (*admin.ConfigurationSetAtomicIdempotentResponse, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {

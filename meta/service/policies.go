@@ -90,6 +90,8 @@ func backupError(err error) error {
 // onceName is the name of the plan that stands for a table's one-off backups.
 func onceName(table int32) string { return fmt.Sprintf("table_%d", table) }
 
+// startBackup begins a single backup of one table and returns its id without waiting. All such
+// backups of a table share a plan, so only one can run at a time.
 func (s *Service) startBackup(ctx context.Context, q *admin.StartBackupAppRequest) (*admin.StartBackupAppResponse, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {
@@ -272,6 +274,8 @@ func policies(state *catalog.State) (all []plan.Plan) {
 	return all
 }
 
+// queryPolicies describes the named repeating plans, or all, each with its newest BackupInfoCount
+// backups. Unknown names are an error only if none of the names is known.
 func (s *Service) queryPolicies(ctx context.Context, q *admin.ConfigurationQueryBackupPolicyRequest) (*admin.ConfigurationQueryBackupPolicyResponse, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {
@@ -306,6 +310,8 @@ func policiesReply(c code.Code, hint string) *admin.ConfigurationQueryBackupPoli
 	return &admin.ConfigurationQueryBackupPolicyResponse{Err: base.ErrorCodeOf(c), Policys: []*admin.PolicyEntry{}, BackupInfos: [][]*admin.BackupEntry{}, HintMsg: &hint}
 }
 
+// entryOf describes a plan as a Pegasus policy. A policy has no path, so a store that needs one is
+// shown as a URL in place of the provider.
 func (s *Service) entryOf(state *catalog.State, p plan.Plan) *admin.PolicyEntry {
 	ids := []int32{}
 	for _, t := range state.Tables() {
@@ -323,6 +329,9 @@ func (s *Service) entryOf(state *catalog.State, p plan.Plan) *admin.PolicyEntry 
 	}
 }
 
+// modifyPolicy updates a repeating plan by compare-and-swap, and answers TryAgain if the keeper
+// changed it meanwhile. Disabling by force clears Run, which makes the keeper stop the running
+// backup.
 func (s *Service) modifyPolicy(ctx context.Context, q *admin.ConfigurationModifyBackupPolicyRequest) (*admin.ConfigurationModifyBackupPolicyResponse, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {

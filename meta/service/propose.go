@@ -43,6 +43,7 @@ func (s *Service) propose(ctx context.Context, q *admin.ConfigurationBalancerReq
 	return proposeReply(c, ""), err
 }
 
+// tableKnownAs finds a table by any id that routing replies have carried for it; see catalog.Route.
 func tableKnownAs(state *catalog.State, id int32) *catalog.Table {
 	for _, t := range state.Tables() {
 		if t.KnownAs(id) {
@@ -90,6 +91,8 @@ func (p *proposal) read(actions []*admin.ConfigurationProposalAction) code.Code 
 	return code.OK
 }
 
+// step folds one action into the proposal. It is checked against the shard as it is now, not as the
+// earlier actions would leave it, except for making a node primary that has just been added.
 func (p *proposal) step(a *admin.ConfigurationProposalAction) code.Code {
 	node := p.s.nodeAt(p.state, nodeText(a))
 	if node == nil {
@@ -137,6 +140,9 @@ func (p *proposal) carryOut(ctx context.Context) (code.Code, error) {
 	return code.InvalidParameters, nil
 }
 
+// changeMembers records the first step of a membership change. A move adds the new replica first,
+// and the reconciler retires the old one later. A plain removal is refused if it would leave no
+// working majority, even with force.
 func (p *proposal) changeMembers(ctx context.Context) (code.Code, error) {
 	if p.state.Settings.Level <= catalog.LevelFreezed {
 		return code.StateFreezed, nil
@@ -223,6 +229,8 @@ func (s *Service) nodeAt(state *catalog.State, addr string) *catalog.Node {
 	return nil
 }
 
+// sameAddress compares two addresses after resolving names. Nodes may advertise a name, while tools
+// send the IPv4 address that they were given.
 func (s *Service) sameAddress(a, b string) bool {
 	packed := s.resolver.address(a)
 	return a == b || !packed.IsZero() && packed.Equals(s.resolver.address(b))

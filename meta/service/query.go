@@ -74,6 +74,8 @@ func (s *Service) config(state *catalog.State, t *catalog.Table, q *admin.QueryC
 	return r
 }
 
+// routable returns OK if clients may be routed to t, which may be nil, and otherwise the code for
+// them.
 func routable(t *catalog.Table) code.Code {
 	if t == nil {
 		return code.ObjectNotFound
@@ -129,6 +131,8 @@ func firstPartition(t *catalog.Table, shard int32) int32 {
 	return key.PartitionAt(uint16(t.Shards[shard].Slots.From), t.PartitionCount)
 }
 
+// addFollowers lists the secondaries. One without an IPv4 address is left out of both lists, so
+// that they stay parallel.
 func (s *Service) addFollowers(p *admin.PartitionConfiguration, state *catalog.State, v track.View) {
 	for _, f := range v.Secondaries() {
 		n := state.Node(f.NodeID)

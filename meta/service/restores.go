@@ -86,7 +86,9 @@ func restorable(ctx context.Context, at store.Store, t *backup.Table, from setti
 
 func moment(ms uint64) string { return time.UnixMilli(int64(ms)).UTC().Format(time.RFC3339Nano) }
 
-// restoreUsers never changes a user or a role that is there.
+// restoreUsers lists the users and roles of a backup, and with "add" creates those whose names are
+// free. Existing ones are never changed, so a right that was taken from one of them does not come
+// back.
 func (s *Service) restoreUsers(ctx context.Context, state *catalog.State, args []string) (string, error) {
 	if len(args) != 3 || args[2] != "look" && args[2] != "add" {
 		return "", errArguments
@@ -238,6 +240,8 @@ func (s *Service) restores(_ context.Context, state *catalog.State, _ []string) 
 	return asJSON(out)
 }
 
+// abandonRestore purges a table whose restore has not finished. No client was ever routed to it, so
+// there is no retention time.
 func (s *Service) abandonRestore(ctx context.Context, state *catalog.State, args []string) (string, error) {
 	if len(args) != 1 {
 		return "", errArguments

@@ -149,7 +149,8 @@ func (s *Service) end() {
 	s.done.Done()
 }
 
-// Close fails what is running and waits for it.
+// Close cancels the running requests and waits until each has been answered. Later ones get Busy. A
+// write that was already proposed may still commit.
 func (s *Service) Close() {
 	s.mu.Lock()
 	s.closed = true

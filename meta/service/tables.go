@@ -23,7 +23,9 @@ const (
 	maxLostTables = 1 << 16
 )
 
-// createTable makes a table and answers once every shard has a leader at work.
+// createTable creates a table and answers once it is available. The catalog's checks are run before
+// placement, so that a repeated or invalid request neither probes the nodes nor fails for lack of
+// them.
 func (s *Service) createTable(ctx context.Context, q *admin.ConfigurationCreateAppRequest) (*admin.ConfigurationCreateAppResponse, error) {
 	cmd, err := createCommand(q, s.o.Now().Unix())
 	if err != nil {
@@ -174,7 +176,9 @@ func createReply(c code.Code, id int32) *admin.ConfigurationCreateAppResponse {
 	return &admin.ConfigurationCreateAppResponse{Err: base.ErrorCodeOf(c), Appid: id}
 }
 
-// candidates are the nodes that may take replicas now, with what they carry.
+// candidates returns the nodes that may take new replicas, with their load. Leaders are counted by
+// the first replica of each shard, where the leader is wanted, so tables that have not elected
+// theirs yet count too. A node that waits for its old disk is left out.
 func (s *Service) candidates(state *catalog.State) []placement.Node {
 	held, leads := map[int64]int{}, map[int64]int{}
 	for _, t := range state.Tables() {
@@ -262,6 +266,8 @@ func dropReply(c code.Code, _ string) *admin.ConfigurationDropAppResponse {
 	return &admin.ConfigurationDropAppResponse{Err: base.ErrorCodeOf(c)}
 }
 
+// recallTable brings a dropped table back and waits until it is available. A timeout does not
+// cancel the recall.
 func (s *Service) recallTable(ctx context.Context, q *admin.ConfigurationRecallAppRequest) (*admin.ConfigurationRecallAppResponse, error) {
 	r, err := s.o.Group.Propose(ctx, &catalog.RecallTable{TableID: q.AppID, NewName: q.NewAppName_})
 	if err != nil {
@@ -295,6 +301,8 @@ func renameReply(c code.Code, hint string) *admin.ConfigurationRenameAppResponse
 	return &admin.ConfigurationRenameAppResponse{Err: base.ErrorCodeOf(c), HintMessage: hint}
 }
 
+// listTables lists the tables that match, in the order of their ids. Status AS_INVALID selects all,
+// dropped ones included. Those that the caller may not see are removed later, by hideTables.
 func (s *Service) listTables(ctx context.Context, q *admin.ConfigurationListAppsRequest) (*admin.ConfigurationListAppsResponse, error) {
 	match, c := matcher(q)
 	if c != code.OK {
