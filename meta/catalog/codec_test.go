@@ -37,3 +37,35 @@ func TestCommandOfANewerReleaseSaysWhatToDo(t *testing.T) {
 		require.ErrorContains(t, err, "start it with the newer release")
 	}
 }
+
+func TestLengthsAndEnumerationsAreNotTakenOnTrust(t *testing.T) {
+	body := func(c Command, numbers ...uint64) []byte {
+		b := []byte{commandFormat, byte(kindOf(c))}
+		for _, n := range numbers {
+			b = binary.AppendUvarint(b, n)
+		}
+		return b
+	}
+	for name, b := range map[string][]byte{
+		"string":                  body(new(NameCluster), 1<<62),
+		"list":                    body(new(ConfirmLeaders), 1<<62),
+		"map":                     body(new(NotePlaces), math.MaxUint64),
+		"state that would wrap":   body(new(SetMeta), 1, 256+uint64(MetaRemoved)),
+		"text of another package": body(new(ChangeAccess), 1, '{'),
+		"unknown inner command":   body(new(WithEvents), 0, 127),
+	} {
+		_, err := Decode(b)
+		require.ErrorIs(t, err, ErrMalformed, name)
+	}
+}
+
+// What a command carries stays in the catalog, while the entry belongs to the raft library.
+func TestCommandDoesNotAliasItsEntry(t *testing.T) {
+	for _, c := range filledCommands(counting()) {
+		b := Encode(c)
+		decoded, err := Decode(b)
+		require.NoError(t, err)
+		clear(b)
+		require.Equal(t, Encode(c), Encode(decoded), "%T", c)
+	}
+}

@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -91,4 +93,33 @@ func TestGone(t *testing.T) {
 	run(&PurgeTables{NowUnixSec: 9, Passed: []Passed{{7, 1}}})
 	require.True(t, gone(5))
 	require.False(t, s.Gone(7, DrawNumber(), 1, 5))
+}
+
+// Catalogs are copied and continued at random. Each must accept exactly the places that it has
+// passed through itself, although the copies reach the same versions.
+func TestCatalogRecognizesItsAncestorsAndNoOthers(t *testing.T) {
+	type branch struct {
+		*State
+		passed []Place
+	}
+	r, first := rand.New(rand.NewPCG(1, 1)), after(t, New(), NewEra())
+	branches := []*branch{{first, []Place{first.Place()}}}
+	var all []Place
+	for range 150 {
+		b, c := branches[r.IntN(len(branches))], Command(NewEra())
+		switch n := r.IntN(10); {
+		case n == 0: // a copy begins with an election
+			b = &branch{b.State, slices.Clone(b.passed)}
+			branches = append(branches, b)
+		case n > 2:
+			c = &NameCluster{Name: "c"}
+		}
+		b.State = after(t, b.State, c)
+		b.passed, all = append(b.passed, b.Place()), append(all, b.Place())
+	}
+	for _, b := range branches {
+		for _, p := range all {
+			require.Equal(t, slices.Contains(b.passed, p), b.Judge(p) == Followed, "%v in %v", p, b.History())
+		}
+	}
 }

@@ -32,3 +32,11 @@ func TestUnusableSnapshotLeavesTheCatalogAsItWas(t *testing.T) {
 	}
 	require.ErrorContains(t, m.Failure(), "release level 1", "the first reason is kept")
 }
+
+func TestPanicInACommandBecomesAnError(t *testing.T) {
+	var g Group
+	g.state.Store(new(catalog.State)) // its maps are nil
+	_, _, err := machine{&g}.apply(statemachine.Entry{Index: 1, Cmd: catalog.Encode(&catalog.SetOption{Name: "a"})})
+	require.ErrorContains(t, err, "nil map")
+	require.Zero(t, g.State().Index)
+}

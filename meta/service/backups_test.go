@@ -136,3 +136,20 @@ func TestPlanThatIsMadeAgainAtOnceHasANewID(t *testing.T) {
 	l.now = l.now.Add(-time.Hour)
 	require.Equal(t, plan.Stamp(l.now)+"-p", l.says("backup.create p file:./ every=- keep=-"), "a clock that was ahead has no lasting effect")
 }
+
+func TestUnreadablePlanRaisesAnAlertAndCanBeCancelled(t *testing.T) {
+	l := newLeader(t, 0)
+	l.must(&catalog.ChangePlan{Name: "p", Now: "{"})
+	require.Equal(t, map[string]int{"good": 0, "failed": 1, "overdue": 0}, collector{l.Service}.plans(l.state))
+	l.refuses("backup.create p file:./ every=- keep=-", "plan of backups")
+	l.says("backup.cancel p")
+	require.Equal(t, "[]", l.says("backup.plans"))
+}
+
+func TestOfTwoPlansWithOneNameTheFirstStays(t *testing.T) {
+	l := newLeader(t, 0)
+	l.beforeNextProposal(func() { l.says("backup.create p file:./ every=- keep=1") })
+	_, err := l.run("backup.create", "p", here, "every=-", "keep=2")
+	require.ErrorContains(t, err, "changed meanwhile")
+	require.Equal(t, 1, l.plan("p").Keep)
+}

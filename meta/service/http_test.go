@@ -52,3 +52,24 @@ func TestPost(t *testing.T) {
 	l.leads, l.elsewhere = false, 2
 	require.Equal(t, http.StatusTemporaryRedirect, l.request(http.MethodPost, path, body).Code, "which keeps method and body")
 }
+
+func TestStatusOfTablesInTheWordsOfPegasus(t *testing.T) {
+	l := newLeader(t, 1)
+	for _, name := range []string{"AVAILABLE", "DROPPED", "RECALLING"} {
+		l.create(name, 1)
+	}
+	l.stalled = true
+	l.create("CREATING", 1)
+	l.must(&catalog.DropTable{Name: "DROPPED"})
+	l.must(&catalog.DropTable{Name: "RECALLING"})
+	l.must(&catalog.RecallTable{TableID: 3})
+	page := fromJSON[struct {
+		General map[string]row `json:"general_info"`
+		Healthy map[string]row `json:"healthy_info"`
+	}](t, l.request(http.MethodGet, "/meta/apps?detail", "").Body.String())
+	require.Len(t, page.General, 4)
+	for _, r := range page.General {
+		require.Equal(t, r["app_name"], r["status"])
+	}
+	require.Len(t, page.Healthy, 1, "only a table that should serve can be unhealthy")
+}

@@ -153,3 +153,20 @@ func TestCheckKnowsWhatTheCatalogWouldRefuse(t *testing.T) {
 	l.must(&catalog.SetLevel{Level: catalog.LevelFreezed})
 	l.refuses(fmt.Sprintf(check, "b"), "freezed")
 }
+
+func TestRestoreSaysThatTheTableExistsIfAModuleIsRefused(t *testing.T) {
+	l, tables := newLeader(t, 2), savedTable("a", 1)
+	tables[0].Envs[setting.ModelName] = "bins"
+	id := l.save(backup.Manifest{Plan: "p", Tables: tables, Modules: map[string]string{"bad\nname": "x"}})
+	_, err := l.run("backup.restore", here, id, "a", "a", "until=-", "replicas=-")
+	require.ErrorContains(t, err, "the table is being restored, but not the Lua module")
+	require.NotNil(t, l.state.TableNamed("a"))
+}
+
+func TestUsersOfABackupAreCheckedLikeAnyOthers(t *testing.T) {
+	l := newLeader(t, 0)
+	for rules, why := range map[string]string{"{": "users of backup", `{"users":{"root":{"grants":[{"tables":"a","role":"reader"}]}}}`: "root"} {
+		l.silence()
+		l.refuses("backup.users file:./ "+l.save(backup.Manifest{Plan: "p", Rules: rules})+" add", why)
+	}
+}
