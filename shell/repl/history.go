@@ -7,8 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/chzyer/readline"
 )
 
 // HistoryEnv names the variable with the path of the history file.
@@ -31,6 +29,11 @@ func historyFile(profile string) string {
 		profile = "." + filepath.Base(profile)
 	}
 	return filepath.Join(home, ".arion_history"+profile)
+}
+
+// protect makes the history file private, since commands contain keys and values.
+func protect(path string) {
+	_ = os.Chmod(path, 0o600)
 }
 
 // tidy drops what the file holds twice, keeping the latest, so that scrolling back
@@ -79,7 +82,7 @@ type history struct{ last string }
 
 // remember keeps a line unless it begins with a blank, repeats the last one, or
 // holds a secret.
-func (h *history) remember(rl *readline.Instance, text string) {
+func (h *history) remember(rl editor, text string) {
 	flat := strings.ReplaceAll(text, "\n", string(lineEnd)) // read() turns it back
 	if flat == "" || flat[0] == ' ' || flat == h.last || secrets.MatchString(flat) {
 		return

@@ -18,18 +18,34 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// prompt is a person at a terminal.
+// editor is the part of the line editor that the prompt uses.
+type editor interface {
+	SetPrompt(string)
+	// Readline returns io.EOF for Ctrl-D on an empty line. For Ctrl-C it returns
+	// readline.ErrInterrupt together with what had been typed.
+	Readline() (string, error)
+	SaveHistory(string) error
+	Close() error
+}
+
+// prompt is an interactive session. It alternates between reading a line and running it. While it
+// reads, the terminal is in raw mode and Ctrl-C is a key; while a command runs, Ctrl-C is a signal.
 type prompt struct {
 	s       *command.Session
-	rl      *readline.Instance
+	rl      editor
+	keys    pasteReader // the input of rl
 	history history
-	columns int // that the prompt takes
+	columns int // width of the current prompt text, which the painter needs to place hints
+	// interruptible derives a context that Ctrl-C cancels.
+	interruptible func(context.Context) (context.Context, context.CancelFunc)
 }
 
 // Prompt talks to a person until exit or the end of input. Errors are shown and
 // the next line is asked for.
 func Prompt(ctx context.Context, s *command.Session) error {
-	p := &prompt{s: s}
+	p := &prompt{s: s, interruptible: func(ctx context.Context) (context.Context, context.CancelFunc) {
+		return signal.NotifyContext(ctx, os.Interrupt)
+	}}
 	if err := p.open(); err != nil {
 		return fmt.Errorf("prompt: %w", err)
 	}
@@ -51,15 +67,13 @@ func (p *prompt) open() (err error) {
 	}
 	path := historyFile(profile)
 	tidy(path)
+	p.keys.in = readline.NewCancelableStdin(os.Stdin)
 	p.rl, err = readline.NewEx(&readline.Config{
 		HistoryFile: path, HistoryLimit: historyLines, DisableAutoSaveHistory: true, HistorySearchFold: true,
 		AutoComplete: completer{p.s}, Painter: &painter{width: width, prompt: &p.columns},
-		Stdin:  &pasteReader{in: readline.NewCancelableStdin(os.Stdin)},
-		Stdout: os.Stdout, Stderr: os.Stderr,
+		Stdin: &p.keys, Stdout: os.Stdout, Stderr: os.Stderr,
 	})
-	if err == nil && path != "" {
-		_ = os.Chmod(path, 0o600) // keys are nobody else's business
-	}
+	protect(path)
 	return err
 }
 
@@ -122,7 +136,7 @@ func (p *prompt) run(ctx context.Context, text string) {
 // runOne runs one command. Ctrl-C asks it to stop. The shell stays, however often it
 // comes: what is typed next must not reach another program.
 func (p *prompt) runOne(ctx context.Context, words []parse.Word) int {
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
+	ctx, stop := p.interruptible(ctx)
 	defer stop()
 	return p.s.Run(ctx, words)
 }

@@ -1,0 +1,178 @@
+package repl
+
+import (
+	"context"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chzyer/readline"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/shell/command"
+	"github.com/arionkv/arion/shell/profile"
+	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/memnet"
+)
+
+// typist plays the line editor, and the person who uses it. Each of lines is one result of
+// Readline. The suffix ^C stands for Ctrl-C in place of Enter, and the prefix … for a pause.
+type typist struct {
+	*prompt
+	t              *testing.T
+	kv             *fakekv.Cluster
+	lines          []string
+	prompts, saved []string
+	shown          strings.Builder
+}
+
+func (y *typist) SetPrompt(text string) { y.prompts = append(y.prompts, text) }
+func (y *typist) Close() error          { return nil }
+
+// SaveHistory fails, which must not disturb the session.
+func (y *typist) SaveHistory(line string) error {
+	y.saved = append(y.saved, line)
+	return io.ErrShortWrite
+}
+
+func (y *typist) Readline() (string, error) {
+	if len(y.lines) == 0 {
+		return "", io.EOF
+	}
+	line, pauses := strings.CutPrefix(y.lines[0], "…")
+	y.lines = y.lines[1:]
+	if pauses {
+		time.Sleep(10 * time.Second)
+	}
+	if line, interrupted := strings.CutSuffix(line, "^C"); interrupted {
+		return line, readline.ErrInterrupt
+	}
+	return line, nil
+}
+
+func (y *typist) types(lines ...string) {
+	y.lines = lines
+	require.NoError(y.t, y.loop(y.t.Context()))
+}
+
+// atPrompt runs a subtest on a simulated clock, with a fake cluster whose table temp is in use.
+func atPrompt(t *testing.T, name string, test func(*testing.T, *typist)) {
+	t.Run(name, func(t *testing.T) {
+		t.Setenv("TERM", "dumb")
+		memnet.Run(t, func(t *testing.T, network *memnet.Network) {
+			y := &typist{t: t, kv: fakekv.Start(t, fakekv.Options{Nodes: 1, Listen: network.Listen})}
+			y.kv.CreateTable("temp", 2)
+			y.prompt = &prompt{rl: y, interruptible: context.WithCancel, s: &command.Session{
+				Metas: y.kv.Metas(), Table: "temp", Timeout: time.Second, Interactive: true,
+				ClientOptions: []client.Option{client.WithDialer(network.Dial)},
+				Printer:       &render.Printer{Out: &y.shown, Err: &y.shown, Format: render.Table, Quiet: true},
+			}}
+			y.s.More = y.ask
+			defer y.s.Close()
+			defer time.Sleep(time.Minute) // lets a lookup of names time out
+			test(t, y)
+		})
+	})
+}
+
+// pasted is what the line editor receives when text is pasted.
+func pasted(text string) string {
+	b, _ := io.ReadAll(&pasteReader{in: io.NopCloser(strings.NewReader(pasteBegin + text + pasteEnd))})
+	return string(b)
+}
+
+func TestWhatEndsThePrompt(t *testing.T) {
+	for keys, leaves := range map[string]bool{
+		"exit":               true,
+		"quit; set k s v":    true,
+		"^C|^C":              true,
+		"ls|…^C|^C":          true,
+		"^C":                 false,
+		"half^C|^C":          false,
+		"^C|half^C|^C":       false,
+		"^C|ls|…^C":          false,
+		"ls|^C|^C|^C":        false, // these were meant for ls
+		"get 'open|^C|^C":    false,
+		"nonsense":           false,
+		`get \q`:             false,
+		"table show missing": false,
+	} {
+		atPrompt(t, keys, func(t *testing.T, y *typist) {
+			y.types(append(strings.Split(keys, "|"), "set k s v")...)
+			require.Equal(t, leaves, y.kv.Len("temp") == 0)
+		})
+	}
+}
+
+func TestHowMuchOfALineRuns(t *testing.T) {
+	for line, written := range map[string]int{
+		"set a s v; set b s v":           2,
+		"set a s v; nonsense; set b s v": 1,
+		"get a s; set b s v":             1,
+		"table show missing; set b s v":  0,
+		"drop temp; set b s v":           0,
+		`set a s v; get \q`:              0,
+		"set a s v^C":                    0,
+		"set a s 'never closed":          0,
+		pasted("set a s v\nset b s v"):   2,
+		pasted("nonsense\nset b s v"):    0,
+		pasted("# note\nset b s v"):      1,
+	} {
+		atPrompt(t, line, func(t *testing.T, y *typist) {
+			y.types(line)
+			require.Equal(t, written, y.kv.Len("temp"))
+		})
+	}
+}
+
+func TestContinuationLines(t *testing.T) {
+	atPrompt(t, "are aligned, and recalled as one command", func(t *testing.T, y *typist) {
+		y.types(`set k \`, "s 'one", "", "two'")
+		require.Equal(t, []string{"fakekv/temp> ", "...........> "}, y.prompts[:2])
+		require.Len(t, y.saved, 1)
+		require.NotContains(t, y.saved[0], "\n", "the history file has one command per line")
+		y.types("del k s", y.saved[0])
+		value, _ := y.kv.Value("temp", []byte("k"), []byte("s"))
+		require.Equal(t, "one\n\ntwo", string(value))
+	})
+}
+
+func TestWhatIsRemembered(t *testing.T) {
+	for keys, want := range map[string][]string{
+		"ls|ls|use|ls":                {"ls", "use", "ls"},
+		"| ls|use^C":                  nil,
+		`get \q|nonsense`:             {`get \q`, "nonsense"}, // to be corrected
+		"set k s 'my|password'":       nil,
+		"enable|drop temp|the answer": {"enable", "drop temp"},
+	} {
+		atPrompt(t, keys, func(t *testing.T, y *typist) {
+			y.types(strings.Split(keys, "|")...)
+			require.Equal(t, want, y.saved)
+		})
+	}
+}
+
+func TestTextOfThePrompt(t *testing.T) {
+	atPrompt(t, "follows the session", func(t *testing.T, y *typist) {
+		y.types("enable", "disable", `use "\x1b[2J"`)
+		require.Equal(t, []string{"fakekv/temp> ", "fakekv/temp! ", "fakekv/temp> ", `fakekv/\x1B[2J> `}, y.prompts)
+	})
+	atPrompt(t, "warns of --yes in a colour that takes no columns", func(t *testing.T, y *typist) {
+		y.s.Yes, y.s.Printer.Terminal, y.s.Profile = true, true, &profile.Profile{Name: "köln"}
+		y.types()
+		require.Equal(t, []string{"\x1b[31mköln/temp!\x1b[0m "}, y.prompts)
+		require.Equal(t, 11, y.columns)
+	})
+	atPrompt(t, "is stale only while the meta servers are silent", func(t *testing.T, y *typist) {
+		y.types()
+		outage := y.kv.Script(fakekv.Match{}, 0, fakekv.Action{Silence: true})
+		y.types("…", "…")
+		require.Equal(t, "fakekv/temp (stale)> ", y.prompts[len(y.prompts)-1])
+		outage.Remove()
+		y.types("…", "…")
+		require.Equal(t, "fakekv/temp> ", y.prompts[len(y.prompts)-1])
+	})
+}
