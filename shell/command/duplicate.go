@@ -140,7 +140,7 @@ func runAddDup(ctx context.Context, c *verbRun) error {
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(all, func(o setting.Duplication) bool { return o.Table == d.Table && sameServers(o.Metas, d.Metas) }) {
+		if indexOfDestination(all, d) >= 0 {
 			return usagef("the table is sent there already; dup ls shows how far it is")
 		}
 		if err := c.makeThere(ctx, a, &d, cert, &here); err != nil {
@@ -380,17 +380,12 @@ func runSwitchDup(ctx context.Context, c *verbRun) error {
 		if err == nil {
 			d = all[at]
 			p = plan{act: fmt.Sprintf("deny writes to table %s, and let %s take over", quoted(table), strings.Join(d.Metas, ",")), object: table}
+			err = checkHandOver(&t, &d)
 		}
 		return p, err
 	}
 	return c.changeFor(ctx, jobWait, look, func(ctx context.Context, a *admin.Admin) error {
-		if d.Paused {
-			return usagef("it is paused; dup resume goes on")
-		}
-		if l, _ := setting.ParseBulkLoad(t.Envs[setting.BulkLoadName]); l.Running() { // denying writes does not stop it
-			return &refusal{code: "BUSY", what: "a bulk load is running, and would overwrite what clients write there", try: "bulk_load status shows how far it is", exit: ExitBusy}
-		}
-		there, err := c.reachOther(ctx, &d)
+		there, err := c.reachOther(ctx, a, &d)
 		if err != nil {
 			return &refusal{
 				code: "UNAVAILABLE", what: "the other cluster cannot take over, and nothing was changed: " + err.Error(),
@@ -412,6 +407,22 @@ func runSwitchDup(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// checkHandOver returns what keeps the local table t from becoming the standby of d.
+func checkHandOver(t *admin.Table, d *setting.Duplication) error {
+	if d.Paused {
+		return usagef("it is paused; dup resume goes on")
+	}
+	if l, _ := setting.ParseBulkLoad(t.Envs[setting.BulkLoadName]); l.Running() { // denying writes does not stop it
+		return &refusal{code: "BUSY", what: "a bulk load is running, and would overwrite what clients write there", try: "bulk_load status shows how far it is", exit: ExitBusy}
+	}
+	// A table has one rule of denial. Replacing an operator's could let clients read again.
+	if rule := t.Envs[setting.DenyClients]; rule != "" && rule != denyWrites {
+		return &refusal{code: "DENIAL_SET", what: "the table denies clients by the rule " + rule + ", which a switch would replace",
+			try: "envs set " + setting.DenyClients + " " + denyWrites + " --table " + asWord(t.Name) + ", then dup switch again", exit: ExitFailed}
+	}
+	return nil
+}
+
 // exitHalfDone is the exit status of a command that err has stopped after it may have changed something.
 func exitHalfDone(err error) int {
 	if isCanceled(err) {
@@ -420,8 +431,9 @@ func exitHalfDone(err error) int {
 	return ExitInDoubt
 }
 
-// reachOther connects to the other cluster and finds the table there.
-func (c *verbRun) reachOther(ctx context.Context, d *setting.Duplication) (conn *client.Client, err error) {
+// reachOther connects to the other cluster and checks that its table can take over. Unless there
+// is an error, the caller closes conn.
+func (c *verbRun) reachOther(ctx context.Context, here *admin.Admin, d *setting.Duplication) (conn *client.Client, err error) {
 	cert := c.session.Cert
 	if c.flagText("to") != "" {
 		if _, cert, err = c.otherCluster(); err != nil {
@@ -432,7 +444,12 @@ func (c *verbRun) reachOther(ctx context.Context, d *setting.Duplication) (conn 
 		if conn, err = c.openOther(ctx, d, cert); err != nil {
 			return err
 		}
-		if _, err := conn.Table(d.Table).Partitions(ctx); err != nil {
+		if d.ToPegasus() {
+			_, err = conn.Table(d.Table).Partitions(ctx)
+		} else {
+			_, _, err = c.planTakeOver(ctx, here, admin.New(conn), d)
+		}
+		if err != nil {
 			return errors.Join(err, conn.Close())
 		}
 		return nil
@@ -452,7 +469,11 @@ func (c *verbRun) switchOver(ctx context.Context, here, there *admin.Admin, d *s
 		return err
 	}
 	err := c.brief(ctx, func(ctx context.Context) error {
-		return here.SetEnvs(ctx, c.text(0), map[string]string{setting.DenyClients: denyWrites})
+		t, err := here.GetTable(ctx, c.text(0)) // the wait may have been long
+		if err := cmp.Or(err, checkHandOver(&t, d)); err != nil {
+			return err
+		}
+		return here.SetEnvs(ctx, t.Name, map[string]string{setting.DenyClients: denyWrites})
 	})
 	if err == nil {
 		err = c.waitDrainedTo(ctx, here, d.ID)
@@ -490,23 +511,44 @@ func (c *verbRun) waitDrainedTo(ctx context.Context, a *admin.Admin, id uint64) 
 	})
 }
 
-// takeOver lets the other cluster take writes, and send them here.
-func (c *verbRun) takeOver(ctx context.Context, here, there *admin.Admin, d *setting.Duplication) error {
-	t, err := there.GetTable(ctx, d.Table)
+// planTakeOver reads the table in the other cluster, and returns it with the duplications that it
+// is to have after the switch. An existing duplication back to this table is kept, because a new
+// one would begin with a full copy. It fails if an operator has paused that one or denied writes.
+func (c *verbRun) planTakeOver(ctx context.Context, here, there *admin.Admin, d *setting.Duplication) (t admin.Table, all []setting.Duplication, err error) {
+	if t, err = there.GetTable(ctx, d.Table); err == nil {
+		all, err = duplicationsOf(&t)
+	}
 	if err != nil {
+		return t, nil, err
+	}
+	if v, _ := setting.Parse(t.Envs); v.Deny.Writes && t.Envs[setting.DenyClients] != denyWrites {
+		return t, nil, fmt.Errorf("the table there denies writes by the rule %s; run envs del %s there", t.Envs[setting.DenyClients], setting.DenyClients)
+	}
+	back := setting.Duplication{ID: rand.Uint64() | 1, Metas: c.session.cluster(here).MetaServers(ctx), Table: c.text(0), Certs: c.flagText("certs")}
+	switch i := indexOfDestination(all, back); {
+	case i < 0:
+		all = append(all, back)
+	case all[i].Paused:
+		err = errors.New("the duplication back to this cluster is paused; run dup resume there")
+	}
+	return t, all, err
+}
+
+// takeOver lets the other cluster accept writes and send them here.
+func (c *verbRun) takeOver(ctx context.Context, here, there *admin.Admin, d *setting.Duplication) error {
+	t, all, err := c.planTakeOver(ctx, here, there, d)
+	if err == nil && t.Envs[setting.DenyClients] == denyWrites {
+		_, err = there.DelEnvs(ctx, d.Table, setting.DenyClients)
+	}
+	if err != nil || setting.DuplicationsText(all) == t.Envs[setting.DuplicateTo] {
 		return err
 	}
-	if t.Envs[setting.DenyClients] == denyWrites {
-		if _, err := there.DelEnvs(ctx, d.Table, setting.DenyClients); err != nil {
-			return err
-		}
-	}
-	metas := c.session.cluster(here).MetaServers(ctx)
-	all, err := duplicationsOf(&t)
-	if err != nil || slices.ContainsFunc(all, func(o setting.Duplication) bool { return o.Table == c.text(0) && sameServers(o.Metas, metas) }) {
-		return err
-	}
-	return setDuplications(ctx, there, &t, append(all, setting.Duplication{ID: rand.Uint64() | 1, Metas: metas, Table: c.text(0), Certs: c.flagText("certs")}))
+	return setDuplications(ctx, there, &t, all)
+}
+
+// indexOfDestination finds the duplication that goes to the same cluster and table as d, or is -1.
+func indexOfDestination(all []setting.Duplication, d setting.Duplication) int {
+	return slices.IndexFunc(all, func(o setting.Duplication) bool { return o.Table == d.Table && sameServers(o.Metas, d.Metas) })
 }
 
 // sameServers reports whether two lists of meta servers have an address in common, which is taken

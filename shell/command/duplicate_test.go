@@ -341,3 +341,33 @@ func TestFailedSwitchIsFinishedByTheNext(t *testing.T) {
 		})
 	}
 }
+
+// A pause or a denial is an operator's decision. A switch neither undoes nor ignores it.
+func TestSwitchRespectsOperators(t *testing.T) {
+	paused := setting.DuplicationsText([]setting.Duplication{{ID: 3, Metas: []string{meta0}, Table: "temp", Paused: true}})
+	for cause, decide := range map[string]func(*twoSites){
+		"paused":        func(s *twoSites) { s.set(s.there, setting.DuplicateTo, paused) },
+		"timeout*write": func(s *twoSites) { s.set(s.there, setting.DenyClients, "timeout*write") },
+		"reconfig*all":  func(s *twoSites) { s.set(s.here, setting.DenyClients, "reconfig*all") },
+	} {
+		onTwoSites(t, cause+" before", func(t *testing.T, s *twoSites) {
+			s.readyToSwitch()
+			decide(s)
+			here, there := s.temp(s.here).Envs, s.temp(s.there).Envs
+			require.Contains(t, s.ends(ExitFailed, "dup switch temp"), cause)
+			require.Equal(t, here, s.temp(s.here).Envs)
+			require.Equal(t, there, s.temp(s.there).Envs)
+		})
+		onTwoSites(t, cause+" during the wait", func(t *testing.T, s *twoSites) {
+			s.readyToSwitch()
+			s.leaderReports("[]", drainedShard(""))
+			time.AfterFunc(poll/2, func() { decide(s) })
+			require.Contains(t, s.ends(ExitInDoubt, "dup switch temp"), cause)
+		})
+	}
+	onTwoSites(t, "a dry run finds an obstacle here", func(t *testing.T, s *twoSites) {
+		s.readyToSwitch()
+		s.ok("dup pause temp")
+		s.rejects(map[string]string{"dup switch temp --dry-run": "dup resume"})
+	})
+}
