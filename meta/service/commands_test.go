@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/track"
 )
 
 // Commands run on goroutines of their own, where a panic ends the server.
@@ -169,4 +170,16 @@ func TestUpgradeIsFinalOnlyWhenAllKnowIt(t *testing.T) {
 	l.says("upgrade.finalize")
 	require.EqualValues(t, 2, l.state.Settings.ReleaseLevel)
 	require.Contains(t, l.sync(l.ctx, syncOf(9, "c", nil), l.now, "").Hint, "start it with the newer release")
+}
+
+// The shell shows the first line as the summary, and each further one as a shard.
+func TestRefusedServersAreInTheSummaryOfTheStatus(t *testing.T) {
+	l := newLeader(t, 3)
+	l.create("a", 1, 2, 3)
+	l.silence(1, 2)
+	stranger := &arion.NodeEndpoint{NodeID: 9, RPCAddress: address(9)}
+	l.o.Tracker.Refused(&arion.SyncRequest{Node: stranger}, track.Refusal{Node: stranger})
+	text, err := l.run("repair.status")
+	require.NoError(t, err)
+	require.Regexp(t, `^1 shards .* 1 replica servers do not obey.*\n1\.0 `, text)
 }

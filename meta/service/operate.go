@@ -226,7 +226,7 @@ func (s *Service) repairStatus(_ context.Context, state *catalog.State, _ []stri
 	}
 	rows := [][]string{{fmt.Sprintf("%d shards are not as they should be; the meta level is %s", len(troubles), state.Settings.Level)}}
 	if refused := s.o.Tracker.Refusals(); len(refused) > 0 {
-		rows = append(rows, []string{fmt.Sprintf("%d replica servers do not obey these metas, which comes first: `doctor` says why, and what to do", len(refused))})
+		rows[0][0] += fmt.Sprintf("; %d replica servers do not obey these metas, which comes first: `doctor` says why, and what to do", len(refused))
 	}
 	for _, t := range troubles[:min(len(troubles), maxShown)] {
 		rows = append(rows, []string{fmt.Sprintf("%d.%d", t.TableID, t.Shard), t.Text})
