@@ -108,6 +108,9 @@ func (c *verbRun) loadJob(ctx context.Context, a *admin.Admin, table string) (*o
 func runLoadStatus(ctx context.Context, c *verbRun) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		all, err := c.session.cluster(a).BulkLoads(ctx)
+		if err == nil && len(c.args) > 0 {
+			_, err = a.GetTable(ctx, c.text(0)) // a misspelt name is not a table without a load
+		}
 		if err != nil {
 			return err
 		}

@@ -92,3 +92,11 @@ func TestOrdersForABulkLoad(t *testing.T) {
 		require.Contains(t, s.ends(ExitFailed, "bulk_load cancel other"), "bulk_load cancel other --forced")
 	})
 }
+
+func TestMisspeltTableIsNotOneWithoutALoad(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("bulk_load.list", "[]")
+		s.ok("bulk_load status temp")
+		s.ends(ExitNotFound, "bulk_load status tmep")
+	})
+}
