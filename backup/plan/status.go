@@ -59,6 +59,8 @@ type Restore struct {
 type Preview struct {
 	Reach
 	NameTaken bool `json:",omitempty"`
+	// Duplicated is set if the saved table was sent to other clusters. The restored one is not.
+	Duplicated bool `json:",omitempty"`
 }
 
 // Reach is how far archived changes go on from a backup of a table.

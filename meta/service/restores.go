@@ -162,7 +162,7 @@ func (s *Service) checkRestore(ctx context.Context, state *catalog.State, args [
 			reach.Gap = err.Error()
 		}
 	}
-	return asJSON(plan.Preview{Reach: reach, NameTaken: old != nil && old.Status != catalog.StatusCreating})
+	return asJSON(plan.Preview{Reach: reach, NameTaken: old != nil && old.Status != catalog.StatusCreating, Duplicated: t.Envs[setting.DuplicateTo] != ""})
 }
 
 // source finds a table of a backup, and checks that all is there that its restore needs.

@@ -23,6 +23,7 @@ func TestRestoredTableIsCutAsItsBackup(t *testing.T) {
 	tables := savedTable("a", 7)
 	tables[0].Envs = map[string]string{"default_ttl": "9", setting.DuplicateTo: "elsewhere", setting.BulkLoadName: "running"}
 	id := l.save(backup.Manifest{Plan: "p", Tables: tables})
+	require.True(t, fromJSON[plan.Preview](t, l.says("backup.check file:./ "+id+" a b until=- replicas=-")).Duplicated)
 	for name, replicas := range map[string]int{"-": 2, "3": 3} {
 		l.says(fmt.Sprintf("backup.restore file:./ %s a %s until=- replicas=%[2]s", id, name))
 		table := l.state.TableNamed(name)

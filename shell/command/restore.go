@@ -24,6 +24,8 @@ type restore struct {
 
 	id     string // of the backup; it and the tables are chosen by look
 	tables []string
+	// warnings are part of the plan, and are repeated by run because only a dry run shows that.
+	warnings []string
 }
 
 func runRestore(ctx context.Context, c *verbRun) error {
@@ -131,6 +133,10 @@ func (r *restore) preview(ctx context.Context, a *admin.Admin) (notes string, er
 		case p.NameTaken:
 			notes += "\nit would be refused, " + taken
 		}
+		if p.Duplicated {
+			warning := "the duplications of " + table + " are not restored; dup add sets them up again"
+			r.warnings, notes = append(r.warnings, warning), notes+"\n"+warning
+		}
 		ends, notes = append(ends, p.UntilMS), notes+describeReach(table, p.Reach)
 	}
 	if r.latest {
@@ -159,6 +165,9 @@ func (r *restore) arguments(table string) []string {
 // run restores the tables in order and stops at the first error. Tables that were already restored
 // are kept.
 func (r *restore) run(ctx context.Context, a *admin.Admin) error {
+	for _, warning := range r.warnings {
+		r.say("%s", warning)
+	}
 	for _, table := range r.tables {
 		if err := r.one(ctx, a, table); err != nil {
 			return fmt.Errorf("table %s: %w", table, err)

@@ -122,3 +122,15 @@ func TestMistakesAboutBackups(t *testing.T) {
 		require.Empty(t, s.asked("backup.restore"))
 	})
 }
+
+func TestRestoreAnnouncesDroppedDuplications(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.Printer.Quiet = false
+		for _, line := range []string{"backup restore file:x all --dry-run", "backup restore file:x all"} {
+			s.hasBackup("{}", `{"Duplicated":true}`)
+			require.Contains(t, s.ok(line), "duplications of b are not restored")
+			s.hasBackup("{}")
+			require.NotContains(t, s.ok(line), "duplications")
+		}
+	})
+}
