@@ -125,8 +125,8 @@ func (c *verbRun) lastBackup(ctx context.Context, a *admin.Admin, name, id strin
 	}
 	i := slices.IndexFunc(plans, func(p backups.Status) bool { return p.Name == name && (id == "" || p.Last.ID == id) })
 	switch {
-	case i < 0:
-		return nil, errors.New("the backup was cancelled")
+	case i < 0 || plans[i].Last.ID == "":
+		return nil, errNoBackup
 	case plans[i].Failed():
 		return nil, errors.New("the backup failed: " + plans[i].Last.Error)
 	}

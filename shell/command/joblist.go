@@ -146,39 +146,49 @@ func runJobWait(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	return c.administerFor(ctx, jobWait, func(ctx context.Context, a *admin.Admin) error {
-		follow := c.followJob
-		if kind == "split" {
-			follow = c.followSplit
-		}
-		switch ran, err := follow(ctx, a, kind, object); {
+		switch found, err := c.awaitOutcome(ctx, a, kind, object); {
 		case err != nil:
 			return err
-		case !ran && kind != "bulk_load": // loadJob fails unless the last load has succeeded
+		case !found:
 			return c.noJob()
-		}
-		if err := c.checkOutcome(ctx, a, kind, object); err != nil {
-			return err
 		}
 		return c.done(render.Summary{Text: c.text(0) + " is done"})
 	})
 }
 
-// followSplit is followJob for a split. One that was cancelled leaves no trace, except that the shard
-// still has all its slots.
-func (c *verbRun) followSplit(ctx context.Context, a *admin.Admin, kind, name string) (ran bool, err error) {
-	look := func() (ops.Shard, error) {
-		ctx, cancel := context.WithTimeout(ctx, c.session.Timeout)
-		defer cancel()
-		return c.namedShard(ctx, a, name)
+// awaitOutcome waits for a job and fails unless it has succeeded. The meta servers keep the result
+// of the last backup, bulk load and drain, so those are found even after their end. Other jobs are
+// found only while they run.
+func (c *verbRun) awaitOutcome(ctx context.Context, a *admin.Admin, kind, object string) (found bool, err error) {
+	if kind == "split" {
+		return c.followSplit(ctx, a, object)
 	}
-	before, err := look()
+	ran, err := c.followJob(ctx, a, kind, object)
+	switch {
+	case err != nil, kind == "bulk_load": // loadJob has checked the result
+		return true, err
+	case kind == "backup":
+		if _, err = c.lastBackup(ctx, a, object, ""); !ran && errors.Is(err, errNoBackup) {
+			return false, nil
+		}
+		return true, err
+	case !ran:
+		return false, nil
+	}
+	return true, c.checkOutcome(ctx, a, kind, object)
+}
+
+// followSplit is awaitOutcome for a split. A cancelled split leaves no trace, except that the shard
+// still has all its slots, so the shard is compared before and after.
+func (c *verbRun) followSplit(ctx context.Context, a *admin.Admin, name string) (found bool, err error) {
+	before, err := c.namedShard(ctx, a, name)
 	if err != nil || !before.Splitting() {
 		return false, err
 	}
-	if err := c.waitFor(ctx, a, kind, name); err != nil || !before.AwaitsSplit() {
+	if err := c.waitFor(ctx, a, "split", name); err != nil || !before.AwaitsSplit() {
 		return true, err
 	}
-	after, err := look()
+	after, err := c.namedShard(ctx, a, name)
 	if err == nil && after.LastSlot == before.LastSlot {
 		err = errors.New("the split was cancelled")
 	}
@@ -188,6 +198,7 @@ func (c *verbRun) followSplit(ctx context.Context, a *admin.Admin, kind, name st
 var (
 	// errStuck: a job will not end unless somebody does something.
 	errStuck     = errors.New("it cannot go on")
+	errNoBackup  = errors.New("the backup was cancelled")
 	errCalledOff = errors.New("the drain was called off: the node is in service")
 )
 
@@ -199,7 +210,7 @@ func (c *verbRun) waitFor(ctx context.Context, a *admin.Admin, kind, object stri
 
 // followJob says how far a job is until it runs no more. ran is false if there was none.
 //
-// A nil error means that the job has ended, not that it has succeeded; see checkOutcome. Cancelling
+// A nil error means that the job has ended, not that it has succeeded; see awaitOutcome. Cancelling
 // ctx stops the waiting but not the job.
 func (c *verbRun) followJob(ctx context.Context, a *admin.Admin, kind, object string) (ran bool, err error) {
 	for said, moved := "", time.Now(); ; ran = true {
@@ -234,8 +245,6 @@ func (c *verbRun) followJob(ctx context.Context, a *admin.Admin, kind, object st
 func (c *verbRun) checkOutcome(ctx context.Context, a *admin.Admin, kind, object string) error {
 	return c.brief(ctx, func(ctx context.Context) (err error) {
 		switch kind {
-		case "backup":
-			_, err = c.lastBackup(ctx, a, object, "")
 		case "restore":
 			_, err = a.GetTable(ctx, object)
 		case "drain":

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -78,5 +79,20 @@ func TestJobCancel(t *testing.T) {
 			"job cancel drain:":         "names no job",
 			"job show " + node2:         "names no job",
 		})
+	})
+}
+
+// Whether a script goes on must not depend on whether the backup ends before or during the wait.
+func TestWaitForABackupThatHasEnded(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for plans, exit := range map[string]int{
+			`[{"Name":"n","Last":{"ID":"b1"}}]`:                ExitOK,
+			`[{"Name":"n","Last":{"ID":"b1","Error":"full"}}]`: ExitFailed,
+			`[{"Name":"n"}]`:                        ExitNotFound,
+			`[{"Name":"other","Last":{"ID":"b1"}}]`: ExitNotFound,
+		} {
+			s.says("backup.plans", plans)
+			assert.Equal(t, exit, s.run("job wait backup:n"), plans)
+		}
 	})
 }
