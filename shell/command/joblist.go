@@ -261,15 +261,19 @@ func runJobCancel(ctx context.Context, c *verbRun) error {
 	if err != nil {
 		return err
 	}
-	if kind == "bulk_load" {
+	p := plan{act: "cancel " + c.text(0), object: object}
+	switch kind {
+	case "split":
+		return c.change(ctx, p.fixed, c.tell("shard.split", object, "cancel"))
+	case "drain":
+		return c.change(ctx, p.fixed, c.tell("node.resume", object))
+	case "restore":
+		return c.change(ctx, p.fixed, c.tell("backup.abandon", object))
+	case "backup":
+		p.radius = "its plan ends too, and makes no further backups"
+		return c.change(ctx, p.fixed, c.tell("backup.cancel", object))
+	case "bulk_load":
 		return usagef("bulk_load cancel " + object + " ends it")
 	}
-	if kind == "compact" {
-		return usagef("a compaction cannot be called off; it ends by itself, and job wait " + c.text(0) + " waits for it")
-	}
-	act := c.tell("shard.split", object, "cancel")
-	if command, ok := map[string]string{"drain": "node.resume", "backup": "backup.cancel", "restore": "backup.abandon"}[kind]; ok {
-		act = c.tell(command, object)
-	}
-	return c.change(ctx, plan{act: "cancel " + c.text(0), object: object}.fixed, act)
+	return usagef("a compaction cannot be called off; it ends by itself, and job wait " + c.text(0) + " waits for it")
 }

@@ -96,3 +96,9 @@ func TestWaitForABackupThatHasEnded(t *testing.T) {
 		}
 	})
 }
+
+func TestCancellingABackupWarnsOfItsSchedule(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		require.Contains(t, s.ok("job cancel backup:nightly --dry-run"), "no further backups")
+	})
+}
