@@ -112,7 +112,8 @@ func roleVerbs() []verb {
 // approved, so a dry run neither asks for a password nor generates a token. then ends the result
 // after a success.
 func (c *verbRun) changeAccess(ctx context.Context, p plan, made func() (auth.Change, error), then func() error) error {
-	return c.change(ctx, p.fixed, func(ctx context.Context, _ *admin.Admin) error {
+	return c.change(ctx, p.fixed, func(context.Context, *admin.Admin) error {
+		// The context of this step is not used: it would expire while a password is typed.
 		change, err := made()
 		if err != nil {
 			return usagef(err.Error())

@@ -3,6 +3,7 @@ package command
 import (
 	"io"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -108,5 +109,21 @@ func TestMistakesChangeNoRights(t *testing.T) {
 			"can ada fly":                              "fly",
 		})
 		require.Empty(t, s.asked("access.change"))
+	})
+}
+
+func TestTypingAPasswordHasNoTimeLimit(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		t.Setenv(passwordEnv, "")
+		asked := 0
+		s.Secret = func(string) (string, error) {
+			asked++
+			time.Sleep(2 * s.Timeout)
+			return "correct horse", nil
+		}
+		rules := s.administers("user passwd ada --dry-run", "user passwd ada")
+		require.Equal(t, 1, asked)
+		require.NotEmpty(t, rules.Users["ada"].Password)
+		require.NotContains(t, s.asked("access.change")[0], "horse")
 	})
 }
