@@ -136,6 +136,9 @@ func partFlag(f *pflag.FlagSet) {
 func runGrant(do, word string) func(context.Context, *verbRun) error {
 	return func(ctx context.Context, c *verbRun) error {
 		g := auth.Granted{Role: c.text(1), Tables: c.optional(2, "*"), Part: c.flagText("part")}
+		if g.Part == "" && c.flags.Changed("part") {
+			return usagef("--part is empty; for whole tables, leave the flag out")
+		}
 		return c.changeRules(ctx, fmt.Sprintf("%s %s the role %s", word, c.text(0), g),
 			auth.Change{Do: do, User: c.text(0), Role: g.Role, Tables: g.Tables, Part: g.Part})
 	}

@@ -127,3 +127,12 @@ func TestTypingAPasswordHasNoTimeLimit(t *testing.T) {
 		require.NotContains(t, s.asked("access.change")[0], "horse")
 	})
 }
+
+// An unset variable in a script must not widen a grant to the whole table.
+func TestEmptyPartGrantsNothing(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("access.change", "")
+		s.rejects(map[string]string{"grant ada writer temp --part ''": "empty", "revoke ada writer temp --part=": "empty"})
+		require.Empty(t, s.asked("access.change"))
+	})
+}
