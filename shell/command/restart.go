@@ -24,9 +24,8 @@ func runRollingRestart(ctx context.Context, c *verbRun) error {
 		if err != nil {
 			return plan{}, err
 		}
-		only := c.flagText("node")
 		for _, n := range all {
-			if n.Alive && (only == "" || only == n.Addr) {
+			if n.Alive && (!c.flags.Changed("node") || c.flagText("node") == n.Addr) {
 				nodes = append(nodes, n.Addr)
 			}
 		}

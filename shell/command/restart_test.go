@@ -101,3 +101,9 @@ func TestRollingRestart(t *testing.T) {
 		require.Contains(t, s.ok("cluster restart --node "+node0), "node resume "+node0)
 	})
 }
+
+func TestEmptyAddressRestartsNoNode(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.rejects(map[string]string{"cluster restart --node '' --dry-run": "no such node"})
+	})
+}
