@@ -62,10 +62,10 @@ func (c *verbRun) restartOne(ctx context.Context, a *admin.Admin, node string) e
 		return err
 	}
 	resume, err := c.relieve(ctx, a, node)
+	defer resume() // also after an error: the drain may have been carried out
 	if err != nil {
 		return err
 	}
-	defer resume()
 	err = c.until(ctx, "leaders move off "+node, func(ctx context.Context) (bool, error) {
 		now, err := a.NodeState(ctx, node)
 		return err == nil && ops.Leaders(now.Replicas) == 0, nil
@@ -95,7 +95,7 @@ func (c *verbRun) relieve(ctx context.Context, a *admin.Admin, node string) (res
 	_, err = cluster.MetaCommand(ctx, "node.drain", node, "leaders")
 	return func() {
 		if _, err := cluster.MetaCommand(context.WithoutCancel(ctx), "node.resume", node); err != nil {
-			c.say("%s is still relieved: node resume %s", node, node)
+			c.say("%s may still be relieved: node resume %s", node, node)
 		}
 	}, err
 }

@@ -107,3 +107,13 @@ func TestEmptyAddressRestartsNoNode(t *testing.T) {
 		s.rejects(map[string]string{"cluster restart --node '' --dry-run": "no such node"})
 	})
 }
+
+func TestRestartUndoesADrainInDoubt(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.oneShard()
+		s.says("node.drain-status", "no node is being drained")
+		s.says("node.drain", "error: "+ops.OutcomeUnknown)
+		s.ends(ExitInDoubt, "cluster restart")
+		require.Equal(t, []string{node0}, s.asked("node.resume"))
+	})
+}
