@@ -266,6 +266,7 @@ func runDisks(ctx context.Context, c *verbRun) error {
 		type node struct {
 			addr  string
 			disks []admin.Disk
+			err   error
 		}
 		var asked []*node
 		for _, n := range nodes {
@@ -273,7 +274,14 @@ func runDisks(ctx context.Context, c *verbRun) error {
 				asked = append(asked, &node{addr: n.Addr})
 			}
 		}
-		survey.AtOnce(ctx, asked, func(ctx context.Context, n *node) { n.disks, _ = a.QueryDisks(ctx, n.addr, "") }) // absent, as those of the dead
+		survey.AtOnce(ctx, asked, func(ctx context.Context, n *node) { n.disks, n.err = a.QueryDisks(ctx, n.addr, "") })
+		switch {
+		case only == "": // a node that does not answer is left out, like a dead one
+		case len(asked) == 0:
+			return usagef("no node " + quoted(only) + " is alive; node list shows them")
+		case asked[0].err != nil:
+			return asked[0].err
+		}
 		c.columns("node", "disk", "directory", "capacity", "free", "free_percent", "leaders", "followers")
 		for _, n := range asked {
 			for _, d := range n.disks {

@@ -80,3 +80,11 @@ func TestSizesAndRatesOfTables(t *testing.T) {
 		s.ends(ExitNotFound, "data_size missing")
 	})
 }
+
+func TestDisksOfANamedNodeAreShownOrAnError(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.rejects(map[string]string{"node disk typo:1": "typo:1"})
+		s.kv.Node(1).Pause()
+		s.ends(ExitUnreachable, "node disk "+node1)
+	})
+}
