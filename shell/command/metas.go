@@ -71,7 +71,7 @@ func metaChange(command, act string) func(context.Context, *verbRun) error {
 func runRecover(ctx context.Context, c *verbRun) error {
 	look := func(ctx context.Context, _ *admin.Admin) (plan, error) {
 		text, err := c.meta(ctx, "shard.recover", c.text(0))
-		if c.flagOn("dry_run") && err != nil {
+		if _, refused := errors.AsType[*survey.Refusal](err); refused && c.flagOn("dry_run") {
 			text, err = err.Error(), nil
 		}
 		return plan{act: "recover " + c.text(0), radius: strings.Join(strings.Fields(text), " "), object: c.text(0), lost: true}, err

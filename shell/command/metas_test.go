@@ -30,3 +30,12 @@ func TestScriptFinalizesAnUpgradeOnlyWithYes(t *testing.T) {
 		require.Len(t, s.asked("upgrade.finalize"), 1)
 	})
 }
+
+func TestDryRunOfARecoveryNeedsAnAnswer(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("shard.recover", "error: its nodes answer")
+		require.Contains(t, s.ok("shard recover all --dry-run"), "its nodes answer")
+		s.kv.Meta(0).Stop()
+		require.NotEqual(t, ExitOK, s.run("shard recover all --dry-run"))
+	})
+}
