@@ -365,7 +365,8 @@ func runRecall(ctx context.Context, c *verbRun) error {
 			return err
 		}
 		if err := a.WaitServing(ctx, t.Name); err != nil {
-			return err
+			return &refusal{code: "UNFINISHED", what: "table " + quoted(t.Name) + " is recalled, but was not seen to serve", cause: err.Error(),
+				try: "doctor tells what it waits for", exit: exitHalfDone(err)}
 		}
 		return c.done(render.Summary{
 			Text:   fmt.Sprintf("recall table %d succeed, it is %s", id, quoted(t.Name)),

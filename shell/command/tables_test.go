@@ -104,3 +104,12 @@ func TestRecallWaitsForNoMissingReplica(t *testing.T) {
 		s.ok("recall temp")
 	})
 }
+
+// Status 3 would promise that the table is still dropped.
+func TestRecalledTableWithoutALeader(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.kv.SetLeader("temp", 0, -1)
+		s.ok("drop temp")
+		require.Contains(t, s.ends(ExitInDoubt, "recall temp"), "is recalled")
+	})
+}
