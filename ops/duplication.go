@@ -34,8 +34,8 @@ type DuplicationSummary struct {
 // SumDuplications sums up what the leaders of shards tell, by the id of the duplication.
 func SumDuplications(shards []Duplication) map[uint64]DuplicationSummary {
 	type place struct {
-		id   uint64
-		from uint32
+		id    uint64
+		slots key.Slots
 	}
 	all, told, seen := map[uint64]DuplicationSummary{}, map[uint64]uint32{}, map[place]bool{}
 	ranges := map[uint64][]key.Slots{}
@@ -45,7 +45,7 @@ func SumDuplications(shards []Duplication) map[uint64]DuplicationSummary {
 			sum.Duplication = d
 		}
 		// A former leader may not know yet that it is one. Its shard counts once, with the worse of both.
-		if at := (place{d.ID, d.Slots.From}); !seen[at] {
+		if at := (place{d.ID, d.Slots}); !seen[at] {
 			seen[at] = true
 			sum.Shards++
 			ranges[d.ID] = append(ranges[d.ID], d.Slots)

@@ -52,3 +52,10 @@ func TestDuplicationIsAsFarAsItsWorstShard(t *testing.T) {
 		slices.Reverse(reports)
 	}
 }
+
+func TestFormerLeaderDoesNotSpeakForTheChildOfASplit(t *testing.T) {
+	former, present := Duplication{Slots: key.AllSlots}, Duplication{Slots: key.PartitionSlots(0, 2)}
+	for _, reports := range [][]Duplication{{former, present}, {present, former}} {
+		require.False(t, SumDuplications(reports)[0].Whole, "%v", reports)
+	}
+}
