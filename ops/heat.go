@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/arionkv/arion/ops/metrics"
 )
@@ -75,30 +74,17 @@ func requestsOf(s metrics.Set, kinds []string) map[shardOf]float64 {
 // An entry can hold many writes, so this is not a request rate. Shards without a leader in both
 // snapshots are omitted.
 func EntryRates(before, now *Cluster) map[int32]Rates {
-	type shard struct{ table, index int32 }
-	type applied struct {
-		index int64
-		at    time.Time
-	}
-	earlier := map[shard]applied{}
-	for _, n := range before.Nodes {
-		for _, r := range n.Replicas {
-			if leads(r) {
-				earlier[shard{r.TableID, r.Shard}] = applied{r.AppliedIndex, n.At}
-			}
-		}
-	}
-	tables := map[int32]Rates{}
-	for _, n := range now.Nodes {
-		for _, r := range n.Replicas {
-			was, ok := earlier[shard{r.TableID, r.Shard}]
-			if !leads(r) || !ok || !n.At.After(was.at) {
+	earlier, tables := Sizes(before.Nodes), map[int32]Rates{}
+	for id, shards := range Sizes(now.Nodes) {
+		for index, is := range shards {
+			was := earlier[id][index]
+			if was.Leader == "" || !is.at.After(was.at) {
 				continue
 			}
-			if tables[r.TableID] == nil {
-				tables[r.TableID] = Rates{}
+			if tables[id] == nil {
+				tables[id] = Rates{}
 			}
-			tables[r.TableID][int(r.Shard)] = max(0, float64(r.AppliedIndex-was.index)) / n.At.Sub(was.at).Seconds()
+			tables[id][index] = max(0, float64(is.Applied-was.Applied)) / is.at.Sub(was.at).Seconds()
 		}
 	}
 	return tables

@@ -35,3 +35,13 @@ func TestFormerLeaderDoesNotDrainADuplication(t *testing.T) {
 		require.True(t, sum.Whole)
 	}
 }
+
+func TestEntryRatesBelieveTheLaterTerm(t *testing.T) {
+	before, now := healthy(t, begin), healthy(t, end)
+	for _, c := range []*Cluster{before, now} {
+		c.Nodes[0].Replicas[0].Term = 2
+		c.Nodes[2].Replicas[0].LeaderReplicaID = 3
+	}
+	now.Nodes[0].Replicas[0].AppliedIndex += 20
+	require.Equal(t, 10.0, EntryRates(before, now)[1][0])
+}

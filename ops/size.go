@@ -1,16 +1,21 @@
 package ops
 
-import "github.com/arionkv/arion/idl/arion"
+import (
+	"time"
+
+	"github.com/arionkv/arion/idl/arion"
+)
 
 // ShardSize is what the replicas of a shard take, as their nodes report it.
 type ShardSize struct {
 	Leader   string // its node; empty = none reports to lead
 	Replicas int
-	Bytes    int64 // of the leader
-	AllBytes int64 // of all replicas
-	Applied  int64 // index in the raft log that the leader has applied
-	lowest   int64 // the same of the last replica
-	term     int64 // of the leader: a former one may not know yet that it is
+	Bytes    int64     // of the leader
+	AllBytes int64     // of all replicas
+	Applied  int64     // index in the raft log that the leader has applied
+	lowest   int64     // the same of the last replica
+	term     int64     // of the leader: a former one may not know yet that it is
+	at       time.Time // of the leader's report; zero without a leader
 }
 
 // Lag is how many log entries the last follower is behind its leader.
@@ -22,14 +27,14 @@ func (p ShardSize) Lag() int64 {
 }
 
 // with returns p with one replica's report added. If several claim to lead, the highest term wins.
-func (p ShardSize) with(node string, r *arion.ReplicaReport) ShardSize {
+func (p ShardSize) with(n *Node, r *arion.ReplicaReport) ShardSize {
 	if p.Replicas == 0 || r.AppliedIndex < p.lowest {
 		p.lowest = r.AppliedIndex
 	}
 	p.Replicas++
 	p.AllBytes += r.SizeBytes
 	if leads(r) && r.Term >= p.term {
-		p.Leader, p.Bytes, p.Applied, p.term = node, r.SizeBytes, r.AppliedIndex, r.Term
+		p.Leader, p.Bytes, p.Applied, p.term, p.at = n.Addr, r.SizeBytes, r.AppliedIndex, r.Term, n.At
 	}
 	return p
 }
@@ -68,7 +73,7 @@ func Sizes(nodes []*Node) map[int32]TableSize {
 				tables[r.TableID] = TableSize{}
 			}
 			index := int(r.Shard)
-			tables[r.TableID][index] = tables[r.TableID][index].with(n.Addr, r)
+			tables[r.TableID][index] = tables[r.TableID][index].with(n, r)
 		}
 	}
 	return tables
