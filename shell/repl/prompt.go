@@ -179,11 +179,12 @@ func (p *prompt) text() (plain, shown string) {
 	return plain, "\x1b[31m" + strings.TrimSuffix(plain, " ") + "\x1b[0m "
 }
 
-// ask reads one line for a command.
+// ask reads one line for a running command. After Ctrl-C it discards what was typed, which might
+// otherwise count as a confirmation.
 func (p *prompt) ask(prompt string) (string, error) {
 	text, err := p.read(prompt, prompt)
 	if errors.Is(err, readline.ErrInterrupt) {
-		err = io.EOF
+		return "", io.EOF
 	}
 	return text, err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/profile"
 	"github.com/arionkv/arion/shell/render"
@@ -175,4 +176,14 @@ func TestTextOfThePrompt(t *testing.T) {
 		y.types("…", "…")
 		require.Equal(t, "fakekv/temp> ", y.prompts[len(y.prompts)-1])
 	})
+}
+
+func TestOnlyEnterConfirms(t *testing.T) {
+	for answer, drops := range map[string]int{"temp": 1, "temp^C": 0, "^C": 0, "": 0} {
+		atPrompt(t, answer, func(t *testing.T, y *typist) {
+			y.types("enable", "drop temp", answer, "version")
+			require.Equal(t, drops, y.kv.Count(frame.RPCDropApp))
+			require.Empty(t, y.lines, "the shell stays")
+		})
+	}
 }
