@@ -118,27 +118,22 @@ func (p *prompt) loop(ctx context.Context) error {
 const lateInterrupt = time.Second
 
 // run runs the commands of one line. Ctrl-C stops the command, not the shell, and
-// drops the rest of the line.
+// drops the rest of the line. The shell stays however often the signal comes, so that what is typed
+// next does not reach another program.
 func (p *prompt) run(ctx context.Context, text string) {
 	commands, err := parse.Line(text)
 	if err != nil {
 		syntaxError(p.s, "syntax", text, err)
 		return
 	}
+	ctx, stop := p.interruptible(ctx)
+	defer stop()
 	for _, words := range commands {
-		status := p.runOne(ctx, words)
-		if p.s.Quit() || p.s.Stops(status) {
+		status := p.s.Run(ctx, words)
+		if p.s.Quit() || p.s.Stops(status) || ctx.Err() != nil {
 			return
 		}
 	}
-}
-
-// runOne runs one command. Ctrl-C asks it to stop. The shell stays, however often it
-// comes: what is typed next must not reach another program.
-func (p *prompt) runOne(ctx context.Context, words []parse.Word) int {
-	ctx, stop := p.interruptible(ctx)
-	defer stop()
-	return p.s.Run(ctx, words)
 }
 
 // command reads a line and as many more as its quotes ask for.

@@ -187,3 +187,16 @@ func TestOnlyEnterConfirms(t *testing.T) {
 		})
 	}
 }
+
+// watch ends with status 0 at Ctrl-C, so the status alone does not stop the line.
+func TestInterruptDropsTheRestOfTheLine(t *testing.T) {
+	atPrompt(t, "after watch", func(t *testing.T, y *typist) {
+		y.interruptible = func(ctx context.Context) (context.Context, context.CancelFunc) {
+			ctx, cancel := context.WithCancel(ctx)
+			time.AfterFunc(time.Second, cancel)
+			return ctx, cancel
+		}
+		y.types("watch 1m version; set a s v", "set b s v")
+		require.Equal(t, 1, y.kv.Len("temp"))
+	})
+}
