@@ -59,6 +59,8 @@ func (p *painter) Paint(line []rune, pos int) []rune {
 	for i, r := range line {
 		if r == lineEnd {
 			r = '⏎'
+		} else if control := undisguised(r); control != r {
+			r = '␀' + control // its symbol, such as ␉
 		}
 		shown[i] = r
 	}

@@ -83,7 +83,7 @@ type history struct{ last string }
 // remember keeps a line unless it begins with a blank, repeats the last one, or
 // holds a secret.
 func (h *history) remember(rl editor, text string) {
-	flat := strings.ReplaceAll(text, "\n", string(lineEnd)) // read() turns it back
+	flat := strings.Map(disguised, text) // read() turns it back
 	if flat == "" || flat[0] == ' ' || flat == h.last || secrets.MatchString(flat) {
 		return
 	}

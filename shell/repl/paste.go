@@ -3,6 +3,7 @@ package repl
 import (
 	"bytes"
 	"io"
+	"unicode/utf8"
 )
 
 // A terminal in bracketed paste mode marks what is pasted. Line ends inside become
@@ -13,10 +14,31 @@ const (
 	pasteOff   = "\x1b[?2004l"
 	pasteBegin = "\x1b[200~"
 	pasteEnd   = "\x1b[201~"
-	// lineEnd stands for a line end in pasted text: of the private use area, so
-	// that no text that means anything has it.
-	lineEnd = '\ue00a'
 )
+
+// The line editor takes control characters for keys, so pasted ones pass through it in disguise:
+// byte b becomes firstControl+b. These 32 code points are Unicode noncharacters, reserved for
+// internal use.
+const (
+	firstControl = '\ufdd0'
+	lineEnd      = firstControl + '\n'
+)
+
+// disguised returns the stand-in for r if it is a control character, or else r.
+func disguised(r rune) rune {
+	if r < ' ' {
+		return firstControl + r
+	}
+	return r
+}
+
+// undisguised returns the control character that r stands for, or else r.
+func undisguised(r rune) rune {
+	if firstControl <= r && r < firstControl+' ' {
+		return r - firstControl
+	}
+	return r
+}
 
 // pasteReader takes the marks out of what a terminal sends.
 type pasteReader struct {
@@ -24,6 +46,7 @@ type pasteReader struct {
 	held    []byte // the beginning of what may become a mark
 	out     []byte
 	pasting bool
+	last    byte // the previous byte, so that CR LF becomes one line end
 	buf     [4096]byte
 }
 
@@ -42,33 +65,30 @@ func (r *pasteReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// take appends b to r.out, dropping paste markers and replacing pasted newlines with lineEnd. A
-// marker can be split across reads, so a trailing prefix of one is held back. Outside a paste this
-// applies only from three bytes on, so that the Escape key is not delayed.
+// take appends b to r.out, dropping paste markers and disguising pasted control characters. A marker
+// can be split across reads, so a trailing prefix of one is held back. That delays no key, because
+// the line editor also waits for the rest of an escape sequence.
 func (r *pasteReader) take(b []byte) {
 	b = append(r.held, b...)
 	r.held = nil
 	for len(b) > 0 {
-		mark := pasteBegin
+		mark, used := pasteBegin, 1
 		if r.pasting {
 			mark = pasteEnd
 		}
 		switch {
 		case bytes.HasPrefix(b, []byte(mark)):
-			r.pasting = !r.pasting
-			b = b[len(mark):]
-		case (r.pasting || len(b) > 2) && len(b) < len(mark) && bytes.HasPrefix([]byte(mark), b):
-			r.held = append([]byte(nil), b...)
+			r.pasting, used = !r.pasting, len(mark)
+		case bytes.HasPrefix([]byte(mark), b):
+			r.held = b
 			return
-		case r.pasting && (b[0] == '\r' || b[0] == '\n'):
-			r.out = append(r.out, string(lineEnd)...)
-			if len(b) > 1 && b[0] == '\r' && b[1] == '\n' {
-				b = b[1:]
-			}
-			b = b[1:]
-		default:
+		case !r.pasting || b[0] >= ' ':
 			r.out = append(r.out, b[0])
-			b = b[1:]
+		case b[0] == '\r':
+			r.out = utf8.AppendRune(r.out, lineEnd)
+		case b[0] != '\n' || r.last != '\r':
+			r.out = utf8.AppendRune(r.out, disguised(rune(b[0])))
 		}
+		r.last, b = b[0], b[used:]
 	}
 }

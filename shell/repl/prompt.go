@@ -197,5 +197,5 @@ func (p *prompt) read(plain, shown string) (string, error) {
 	mark(pasteOn)
 	text, err := p.rl.Readline()
 	mark(pasteOff)
-	return strings.ReplaceAll(text, string(lineEnd), "\n"), err
+	return strings.Map(undisguised, text), err
 }
