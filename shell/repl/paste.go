@@ -3,6 +3,7 @@ package repl
 import (
 	"bytes"
 	"io"
+	"sync/atomic"
 	"unicode/utf8"
 )
 
@@ -48,6 +49,7 @@ type pasteReader struct {
 	pasting bool
 	last    byte // the previous byte, so that CR LF becomes one line end
 	buf     [4096]byte
+	ended   atomic.Bool // in has failed, as after a hangup
 }
 
 func (r *pasteReader) Close() error { return r.in.Close() }
@@ -57,6 +59,7 @@ func (r *pasteReader) Read(p []byte) (int, error) {
 		n, err := r.in.Read(r.buf[:])
 		r.take(r.buf[:n])
 		if err != nil && len(r.out) == 0 {
+			r.ended.Store(true)
 			return 0, err
 		}
 	}
@@ -82,6 +85,7 @@ func (r *pasteReader) take(b []byte) {
 		case bytes.HasPrefix([]byte(mark), b):
 			r.held = b
 			return
+		case !r.pasting && b[0] == 0: // Ctrl-Space, which the line editor takes for Enter
 		case !r.pasting || b[0] >= ' ':
 			r.out = append(r.out, b[0])
 		case b[0] == '\r':

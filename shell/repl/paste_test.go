@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -33,4 +34,16 @@ func TestPasteDoesNotDependOnHowItIsRead(t *testing.T) {
 			require.Equal(t, want, string(got), "cut at %d and %d", i, k)
 		}
 	}
+}
+
+// The line editor takes both NUL and the end of its input for Enter.
+func TestHalfTypedLineDoesNotRun(t *testing.T) {
+	atPrompt(t, "after Ctrl-Space or a hangup", func(t *testing.T, y *typist) {
+		y.keys.in = &pieces{[]string{"set k s ha\x00"}}
+		half, err := io.ReadAll(&y.keys)
+		require.NoError(t, err)
+		assert.Equal(t, "set k s ha", string(half))
+		y.types(string(half))
+		require.Zero(t, y.kv.Len("temp"))
+	})
 }

@@ -197,5 +197,8 @@ func (p *prompt) read(plain, shown string) (string, error) {
 	mark(pasteOn)
 	text, err := p.rl.Readline()
 	mark(pasteOff)
+	if p.keys.ended.Load() { // the editor hands over a half-typed line as if it had been entered
+		return "", io.EOF
+	}
 	return strings.Map(undisguised, text), err
 }
