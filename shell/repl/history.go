@@ -31,9 +31,12 @@ func historyFile(profile string) string {
 	return filepath.Join(home, ".arion_history"+profile)
 }
 
-// protect makes the history file private, since commands contain keys and values.
+// protect makes the history file private, since commands contain keys and values. Anything but a
+// regular file is left alone: people name /dev/null to have no history.
 func protect(path string) {
-	_ = os.Chmod(path, 0o600)
+	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+		_ = os.Chmod(path, 0o600) // it may belong to somebody else
+	}
 }
 
 // tidy drops what the file holds twice, keeping the latest, so that scrolling back

@@ -44,3 +44,16 @@ func TestHistoryThatCannotBeTidiedIsKept(t *testing.T) {
 		require.True(t, text == string(kept), path)
 	}
 }
+
+func TestOnlyARegularHistoryFileIsMadePrivate(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.WriteFile("file", nil, 0o600))
+	require.NoError(t, os.Mkdir("directory", 0o700))
+	for path, want := range map[string]os.FileMode{"file": 0o600, "directory": 0o755} {
+		require.NoError(t, os.Chmod(path, 0o755))
+		protect(path)
+		info, err := os.Stat(path)
+		require.NoError(t, err)
+		require.Equal(t, want, info.Mode().Perm(), path)
+	}
+}
