@@ -51,6 +51,7 @@ func WordsBefore(text string) (words []string, last string, quoted bool) {
 type painter struct {
 	width  func() int
 	prompt *int // columns that the prompt takes
+	plain  bool // colours are off, so a hint could not be told from what was typed
 }
 
 // Paint gives what is shown for the line.
@@ -73,7 +74,7 @@ func (p *painter) Paint(line []rune, pos int) []rune {
 
 // hint is nothing unless the cursor stands at the end and the line has room.
 func (p *painter) hint(line []rune, pos int) string {
-	if len(line) == 0 || pos != len(line) || line[len(line)-1] == '\n' {
+	if p.plain || len(line) == 0 || pos != len(line) || line[len(line)-1] == '\n' {
 		return ""
 	}
 	words, last, quoted := WordsBefore(string(line))

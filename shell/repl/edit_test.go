@@ -114,3 +114,8 @@ func TestHintNeverWraps(t *testing.T) {
 	require.Equal(t, string(line), paint(5+7+10, len(line)))
 	require.Equal(t, string(line), paint(80, 2))
 }
+
+func TestNoHintWithoutColours(t *testing.T) {
+	p := &painter{width: func() int { return 80 }, prompt: new(5), plain: true}
+	require.Equal(t, "get ", string(p.Paint([]rune("get "), 4)))
+}

@@ -70,7 +70,7 @@ func (p *prompt) open() (err error) {
 	p.keys.in = readline.NewCancelableStdin(os.Stdin)
 	p.rl, err = readline.NewEx(&readline.Config{
 		HistoryFile: path, HistoryLimit: historyLines, DisableAutoSaveHistory: true, HistorySearchFold: true,
-		AutoComplete: completer{p.s}, Painter: &painter{width: width, prompt: &p.columns},
+		AutoComplete: completer{p.s}, Painter: &painter{width: width, prompt: &p.columns, plain: !p.s.Printer.Terminal},
 		Stdin: &p.keys, Stdout: os.Stdout, Stderr: os.Stderr,
 	})
 	protect(path)
