@@ -28,7 +28,7 @@ func backupVerbs() []verb {
 		}, {
 			use: "backup plans", short: "list the backups that are made, with how the last one ended",
 			example: "backup plans\nbackup plans -o json",
-			run:     runBackupPlans,
+			run:     inspect(runBackupPlans),
 		}, {
 			use: "backup cancel <plan>", short: "end a plan of backups, with the one under way; what is made stays",
 			example: "backup cancel nightly --dry-run\nbackup cancel once --dry-run",
@@ -36,7 +36,7 @@ func backupVerbs() []verb {
 		}, {
 			use: "backup list <from>", short: "list the backups in a store",
 			example: "backup list file:nightly\nbackup list file:nightly -o json",
-			min:     1, max: 1, run: runListBackups, related: []string{"backup restore", "backup verify"},
+			min:     1, max: 1, run: inspect(runListBackups), related: []string{"backup restore", "backup verify"},
 		}, {
 			use: "backup restore <from> <table|all>", short: "make tables that begin with those of a backup",
 			example: "backup restore file:nightly temp --as temp2 --dry-run\nbackup restore file:nightly all --dry-run",
@@ -133,37 +133,35 @@ func (c *verbRun) lastBackup(ctx context.Context, a *admin.Admin, name, id strin
 	return &plans[i].Last, nil
 }
 
-func runBackupPlans(ctx context.Context, c *verbRun) error {
-	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		plans, err := c.session.cluster(a).BackupPlans(ctx)
-		if err != nil {
-			return err
+func runBackupPlans(ctx context.Context, c *verbRun, a *admin.Admin) error {
+	plans, err := c.session.cluster(a).BackupPlans(ctx)
+	if err != nil {
+		return err
+	}
+	c.columns("plan", "to", "tables", "every", "keep", "state", "last", "ended", "bytes")
+	for _, p := range plans {
+		tables, every, state := "all", any(nil), "waits"
+		if len(p.Tables) > 0 {
+			tables = strings.Join(p.Tables, ",")
 		}
-		c.columns("plan", "to", "tables", "every", "keep", "state", "last", "ended", "bytes")
-		for _, p := range plans {
-			tables, every, state := "all", any(nil), "waits"
-			if len(p.Tables) > 0 {
-				tables = strings.Join(p.Tables, ",")
-			}
-			if p.Every > 0 {
-				every = strings.Replace((time.Duration(p.Every) * time.Second).String(), "h0m0s", "h", 1)
-			}
-			switch {
-			case p.Run != "":
-				state = "makes " + p.Run
-			case p.Last.Error != "":
-				state = "failed: " + p.Last.Error
-			case p.Every == 0:
-				state = "done"
-			}
-			ended := any(nil)
-			if p.Last.UnixSec > 0 {
-				ended = time.Unix(p.Last.UnixSec, 0).UTC().Format(time.RFC3339)
-			}
-			c.row(p.Name, p.To, tables, every, p.Keep, state, orNil(p.Last.ID), ended, p.Last.Bytes)
+		if p.Every > 0 {
+			every = strings.Replace((time.Duration(p.Every) * time.Second).String(), "h0m0s", "h", 1)
 		}
-		return c.done(render.Summary{})
-	})
+		switch {
+		case p.Run != "":
+			state = "makes " + p.Run
+		case p.Last.Error != "":
+			state = "failed: " + p.Last.Error
+		case p.Every == 0:
+			state = "done"
+		}
+		ended := any(nil)
+		if p.Last.UnixSec > 0 {
+			ended = time.Unix(p.Last.UnixSec, 0).UTC().Format(time.RFC3339)
+		}
+		c.row(p.Name, p.To, tables, every, p.Keep, state, orNil(p.Last.ID), ended, p.Last.Bytes)
+	}
+	return c.done(render.Summary{})
 }
 
 func runCancelBackup(ctx context.Context, c *verbRun) error {
@@ -171,22 +169,20 @@ func runCancelBackup(ctx context.Context, c *verbRun) error {
 	return c.change(ctx, p.fixed, c.tell("backup.cancel", c.text(0)))
 }
 
-func runListBackups(ctx context.Context, c *verbRun) error {
-	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		all, err := c.session.cluster(a).Backups(ctx, c.text(0))
-		if err != nil {
-			return err
+func runListBackups(ctx context.Context, c *verbRun, a *admin.Admin) error {
+	all, err := c.session.cluster(a).Backups(ctx, c.text(0))
+	if err != nil {
+		return err
+	}
+	c.columns("backup", "plan", "tables", "bytes", "trouble")
+	for _, b := range all {
+		var tables []string
+		for _, t := range b.Tables {
+			tables = append(tables, t.Name)
 		}
-		c.columns("backup", "plan", "tables", "bytes", "trouble")
-		for _, b := range all {
-			var tables []string
-			for _, t := range b.Tables {
-				tables = append(tables, t.Name)
-			}
-			c.row(b.ID, orNil(b.Plan), strings.Join(tables, ","), b.Bytes, orNil(b.Trouble))
-		}
-		return c.done(render.Summary{})
-	})
+		c.row(b.ID, orNil(b.Plan), strings.Join(tables, ","), b.Bytes, orNil(b.Trouble))
+	}
+	return c.done(render.Summary{})
 }
 
 // runVerify reads the backup directly from its store. It needs no cluster, but this process must

@@ -24,7 +24,7 @@ func bulkLoadVerbs() []verb {
 		}, {
 			use: "bulk_load status [table]", short: "show how far bulk loads are, or how the last ones ended",
 			example: "bulk_load status\nbulk_load status temp -o json",
-			aliases: []string{"query_bulk_load_status", "bulk_load query"}, max: 1, run: runLoadStatus,
+			aliases: []string{"query_bulk_load_status", "bulk_load query"}, max: 1, run: inspect(runLoadStatus),
 		}, {
 			use: "bulk_load pause <table>", short: "load no more records for now",
 			example: "bulk_load pause temp --dry-run\nbulk_load pause temp --dry-run -o json",
@@ -69,11 +69,7 @@ func runStartLoad(ctx context.Context, c *verbRun) error {
 		return usagef("--data_version is 0 or 1")
 	}
 	return c.changeFor(ctx, jobWait, c.loadPlan("load "+l.URL+" into"), func(ctx context.Context, a *admin.Admin) error {
-		err := c.brief(ctx, func(ctx context.Context) error {
-			_, err := c.session.cluster(a).MetaCommand(ctx, "bulk_load.start", table, l.String())
-			return err
-		})
-		if err != nil {
+		if _, err := c.meta(ctx, "bulk_load.start", table, l.String()); err != nil {
 			return err
 		}
 		if !c.flagOn("wait") {
@@ -105,30 +101,22 @@ func (c *verbRun) loadJob(ctx context.Context, a *admin.Admin, table string) (*o
 	return nil, fmt.Errorf("%s; bulk_load start begins anew", what)
 }
 
-func runLoadStatus(ctx context.Context, c *verbRun) error {
-	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		all, err := c.session.cluster(a).BulkLoads(ctx)
-		if err == nil && len(c.args) > 0 {
-			_, err = a.GetTable(ctx, c.text(0)) // a misspelt name is not a table without a load
+func runLoadStatus(ctx context.Context, c *verbRun, a *admin.Admin) error {
+	all, err := c.session.cluster(a).BulkLoads(ctx)
+	if err == nil && len(c.args) > 0 {
+		_, err = a.GetTable(ctx, c.text(0)) // a misspelt name is not a table without a load
+	}
+	if err != nil {
+		return err
+	}
+	c.columns("table", "from", "state", "percent", "trouble")
+	for _, l := range all {
+		if l.Table != c.optional(0, l.Table) {
+			continue
 		}
-		if err != nil {
-			return err
-		}
-		r := c.open(render.Columns("table", "from", "state", "percent", "trouble"), nil)
-		for _, l := range all {
-			if l.Table != c.optional(0, l.Table) {
-				continue
-			}
-			percent := any(l.Percent)
-			if l.Percent == ops.Unknown {
-				percent = nil
-			}
-			if err := r.Row(l.Table, strings.TrimSuffix(l.Load.URL+"/"+l.Load.Dir, "/"), l.State(), percent, orNil(l.Trouble)); err != nil {
-				return err
-			}
-		}
-		return c.done(render.Summary{})
-	})
+		c.row(l.Table, strings.TrimSuffix(l.Load.URL+"/"+l.Load.Dir, "/"), l.State(), percentCell(l.Percent), orNil(l.Trouble))
+	}
+	return c.done(render.Summary{})
 }
 
 func runControlLoad(act string, order admin.LoadOrder) func(context.Context, *verbRun) error {

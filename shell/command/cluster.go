@@ -19,7 +19,7 @@ func clusterVerbs() []verb {
 		{
 			use: "cluster info", short: "show the cluster's name, metas and state",
 			example: "cluster info\ncluster_info -o json",
-			aliases: []string{"cluster_info"}, flags: jsonFlag, run: runClusterInfo,
+			aliases: []string{"cluster_info"}, flags: jsonFlag, run: inspect(runClusterInfo),
 		}, {
 			use: "cluster level [level]", short: "show or change what the meta servers may do by themselves",
 			example: "cluster level\nset_meta_level lively --dry-run\nget_meta_level",
@@ -44,22 +44,20 @@ func clusterVerbs() []verb {
 	}
 }
 
-func runClusterInfo(ctx context.Context, c *verbRun) error {
-	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		facts, err := a.ClusterInfo(ctx)
-		if err != nil {
-			return err
+func runClusterInfo(ctx context.Context, c *verbRun, a *admin.Admin) error {
+	facts, err := a.ClusterInfo(ctx)
+	if err != nil {
+		return err
+	}
+	p := c.properties()
+	for _, f := range facts {
+		value := any(f.Value)
+		if strings.HasPrefix(f.Value, "{") && json.Valid([]byte(f.Value)) {
+			value = json.RawMessage(compactJSON(f.Value))
 		}
-		p := c.properties()
-		for _, f := range facts {
-			value := any(f.Value)
-			if strings.HasPrefix(f.Value, "{") && json.Valid([]byte(f.Value)) {
-				value = json.RawMessage(compactJSON(f.Value))
-			}
-			p.add(f.Name, value)
-		}
-		return p.done()
-	})
+		p.add(f.Name, value)
+	}
+	return p.done()
 }
 
 // compactJSON puts valid JSON on one line.

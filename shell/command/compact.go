@@ -116,7 +116,7 @@ func runCompact(ctx context.Context, c *verbRun) error {
 			return err
 		}
 		if c.flagOn("wait") {
-			if err := c.waitCompacted(ctx, a, table); err != nil {
+			if err := c.waitFor(ctx, a, "compact", table); err != nil {
 				return err
 			}
 			return c.done(render.Summary{Text: "compaction of " + quoted(table) + " is done"})
@@ -131,36 +131,11 @@ const jobWait = 24 * time.Hour
 // poll is how often a job is asked about.
 const poll = 500 * time.Millisecond
 
-func (c *verbRun) waitCompacted(ctx context.Context, a *admin.Admin, table string) error {
-	bar := c.progress("percent")
-	bar.total = 100
-	defer bar.end()
-	for {
-		var n int
-		err := c.brief(ctx, func(ctx context.Context) (err error) {
-			n, err = a.CompactionProgress(ctx, table)
-			return err
-		})
-		if errors.Is(err, admin.ErrState) || err == nil && n >= 100 {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		bar.set(int64(n))
-		if err := sleep(ctx, poll); err != nil {
-			return err
-		}
-	}
-}
-
 func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-timer.C:
+	case <-time.After(d):
 		return nil
 	}
 }

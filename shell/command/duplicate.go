@@ -41,7 +41,7 @@ func duplicateVerbs() []verb {
 		}, {
 			use: "dup ls [table]", short: "list what is sent to other clusters, with how far it is behind",
 			example: "dup ls\ndup ls temp -o json",
-			aliases: []string{"query_dup", "dups", "dup list", "duplication list", "duplication query"}, max: 1, run: runListDups,
+			aliases: []string{"query_dup", "dups", "dup list", "duplication list", "duplication query"}, max: 1, run: inspect(runListDups),
 		}, {
 			use: "dup pause <table>", short: "send no more changes of a table for now; after half a day it is copied anew",
 			example: "dup pause temp --dry-run\ndup pause temp --to 10.0.1.1:34601 --dry-run",
@@ -259,43 +259,39 @@ func (c *verbRun) duplications(ctx context.Context, a *admin.Admin) (map[uint64]
 	return ops.SumDuplications(all), err
 }
 
-func runListDups(ctx context.Context, c *verbRun) error {
-	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		tables, err := a.ListTables(ctx, admin.StatusAvailable)
-		if name := c.optional(0, ""); err == nil && name != "" {
-			_, err = a.GetTable(ctx, name) // a misspelt name is not a table without duplications
+func runListDups(ctx context.Context, c *verbRun, a *admin.Admin) error {
+	tables, err := a.ListTables(ctx, admin.StatusAvailable)
+	if name := c.optional(0, ""); err == nil && name != "" {
+		_, err = a.GetTable(ctx, name) // a misspelt name is not a table without duplications
+	}
+	if err != nil {
+		return err
+	}
+	far, err := c.duplications(ctx, a)
+	if err != nil {
+		return err
+	}
+	c.columns("table", "to", "as", "state", "behind_seconds", "shards", "trouble")
+	for _, t := range tables {
+		if t.Name != c.optional(0, t.Name) {
+			continue
 		}
+		all, err := duplicationsOf(&t)
 		if err != nil {
 			return err
 		}
-		far, err := c.duplications(ctx, a)
-		if err != nil {
-			return err
+		for _, d := range all {
+			sum, state, behind := far[d.ID], ops.DuplicationStarts, any(nil)
+			if sum.Shards > 0 {
+				state, behind = sum.State, float64(sum.BehindMS/100)/10
+			}
+			if d.Paused {
+				state = ops.DuplicationPaused
+			}
+			c.row(t.Name, strings.Join(d.Metas, ","), d.Table, string(state), behind, sum.Shards, orNil(sum.Error))
 		}
-		r := c.open(render.Columns("table", "to", "as", "state", "behind_seconds", "shards", "trouble"), nil)
-		for _, t := range tables {
-			if t.Name != c.optional(0, t.Name) {
-				continue
-			}
-			all, err := duplicationsOf(&t)
-			if err != nil {
-				return err
-			}
-			for _, d := range all {
-				sum, state, behind := far[d.ID], ops.DuplicationStarts, any(nil)
-				if sum.Shards > 0 {
-					state, behind = sum.State, float64(sum.BehindMS/100)/10
-				}
-				if d.Paused {
-					state = ops.DuplicationPaused
-				}
-				if err := r.Row(t.Name, strings.Join(d.Metas, ","), d.Table, string(state), behind, sum.Shards, orNil(sum.Error)); err != nil {
-					return err
-				}
-			}
-		}
-		return c.done(render.Summary{})
-	})
+	}
+	return c.done(render.Summary{})
 }
 
 // onDuplication changes the duplication of a table that --to and --as name, or the only one.

@@ -21,7 +21,7 @@ func jobVerbs() []verb {
 		{
 			use: "job list", short: "list what runs in the background: splits, compactions, drains, backups, restores",
 			example: "job list\njob list -o json",
-			run:     runJobList, related: []string{"job wait", "job cancel", "cluster status"},
+			run:     inspect(runJobList), related: []string{"job wait", "job cancel", "cluster status"},
 		}, {
 			use: "job show <job>", short: "show one job, named as job list names it",
 			example: "job show split:temp.0\njob show drain:127.0.0.1:34803 -o json",
@@ -38,14 +38,23 @@ func jobVerbs() []verb {
 	}
 }
 
-var jobColumns = []string{"job", "state", "percent", "left"}
-
-func jobRow(j ops.Job) []any {
-	percent := any(j.Percent)
-	if j.Percent == ops.Unknown {
-		percent = nil
+// percentCell leaves the cell empty for a job that does not measure its progress.
+func percentCell(percent int) any {
+	if percent == ops.Unknown {
+		return nil
 	}
-	return []any{j.Name(), j.State, percent, orNil(j.Left)}
+	return percent
+}
+
+func (c *verbRun) showJobs(jobs ...ops.Job) error {
+	c.columns("job", "state", "percent", "left")
+	for _, j := range jobs {
+		c.row(j.Name(), j.State, percentCell(j.Percent), orNil(j.Left))
+	}
+	if len(jobs) == 0 {
+		return c.done(render.Summary{Text: "nothing runs in the background"})
+	}
+	return c.done(render.Summary{})
 }
 
 // jobName reads kind:object.
@@ -62,10 +71,7 @@ func (c *verbRun) findJob(ctx context.Context, a *admin.Admin, kind, object stri
 	switch kind {
 	case "split":
 		s, err := c.namedShard(ctx, a, object)
-		if jobs := ops.Splits([]ops.Shard{s}); err == nil && len(jobs) > 0 {
-			return &jobs[0], nil
-		}
-		return nil, err
+		return jobOf(ops.Splits([]ops.Shard{s}), s.Name), err
 	case "compact":
 		return c.session.cluster(a).Compaction(ctx, object)
 	case "backup":
@@ -77,11 +83,8 @@ func (c *verbRun) findJob(ctx context.Context, a *admin.Admin, kind, object stri
 		tables, err := c.session.cluster(a).Restores(ctx)
 		return jobOf(ops.Restores(tables), object), err
 	}
-	drains, err := c.drains(ctx, a, object)
-	if err != nil || len(drains) == 0 {
-		return nil, err
-	}
-	return &drains[0], nil
+	drains, err := c.session.cluster(a).Drains(ctx)
+	return jobOf(drains, object), err
 }
 
 func jobOf(jobs []ops.Job, object string) *ops.Job {
@@ -91,28 +94,12 @@ func jobOf(jobs []ops.Job, object string) *ops.Job {
 	return nil
 }
 
-// drains asks for the nodes that are taken out of service, or for one of them.
-func (c *verbRun) drains(ctx context.Context, a *admin.Admin, node string) ([]ops.Job, error) {
-	drains, err := c.session.cluster(a).Drains(ctx)
-	return slices.DeleteFunc(drains, func(j ops.Job) bool { return node != "" && j.Object != node }), err
-}
-
-func runJobList(ctx context.Context, c *verbRun) error {
-	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		jobs, err := c.session.cluster(a).Jobs(ctx)
-		if err != nil {
-			return err
-		}
-		c.columns(jobColumns...)
-		for _, j := range jobs {
-			c.row(jobRow(j)...)
-		}
-		s := render.Summary{}
-		if len(jobs) == 0 {
-			s.Text = "nothing runs in the background"
-		}
-		return c.done(s)
-	})
+func runJobList(ctx context.Context, c *verbRun, a *admin.Admin) error {
+	jobs, err := c.session.cluster(a).Jobs(ctx)
+	if err != nil {
+		return err
+	}
+	return c.showJobs(jobs...)
 }
 
 func runJobShow(ctx context.Context, c *verbRun) error {
@@ -128,9 +115,7 @@ func runJobShow(ctx context.Context, c *verbRun) error {
 		if j == nil {
 			return c.noJob()
 		}
-		c.columns(jobColumns...)
-		c.row(jobRow(*j)...)
-		return c.done(render.Summary{})
+		return c.showJobs(*j)
 	})
 }
 

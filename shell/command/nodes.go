@@ -126,7 +126,7 @@ func (c *verbRun) nodeRows(
 		Text:   fmt.Sprintf("%d nodes, %d alive", len(nodes), alive),
 		Fields: []render.Field{{Name: "total", Value: len(nodes)}, {Name: "alive", Value: alive}},
 	}
-	if drains, err := c.drains(ctx, a, ""); err == nil && len(drains) > 0 { // servers that do not know the question drain nothing
+	if drains, err := c.session.cluster(a).Drains(ctx); err == nil && len(drains) > 0 { // servers that do not know the question drain nothing
 		states := map[string]string{}
 		for _, d := range drains {
 			summary.Text += fmt.Sprintf(", drain of %s: %s", d.Object, d.State)

@@ -86,10 +86,8 @@ func (p *progress) text(took time.Duration) string {
 		full := int(part * barWidth)
 		parts = append(parts, "["+strings.Repeat("#", full)+strings.Repeat(" ", barWidth-full)+"] "+strconv.Itoa(int(100*part))+" %")
 	}
-	if p.unit != "percent" {
-		rate := float64(p.done-p.resumed) / max(took.Seconds(), 1e-3)
-		parts = append(parts, fmt.Sprintf("%d %s", p.done, p.unit), fmt.Sprintf("%.0f/s", rate))
-	}
+	rate := float64(p.done-p.resumed) / max(took.Seconds(), 1e-3)
+	parts = append(parts, fmt.Sprintf("%d %s", p.done, p.unit), fmt.Sprintf("%.0f/s", rate))
 	if part > 0 && part < 1 {
 		parts = append(parts, "ETA "+time.Duration(float64(took)*(1-part)/part).Round(time.Second).String())
 	}

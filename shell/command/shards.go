@@ -20,7 +20,7 @@ func shardVerbs() []verb {
 		{
 			use: "shard list [table]", short: "list the shards of a table, or of all: what is stored together, and where",
 			example: "shard list temp\nshard list temp -o json",
-			max:     1, run: runShards, related: []string{"table partitions", "shard split"},
+			max:     1, run: inspect(runShards), related: []string{"table partitions", "shard split"},
 		}, {
 			use: "shard split <table.shard> [slot]", short: "give the upper half of a shard, or its slots from one on, to a new shard",
 			example: "shard split temp.0 --dry-run\nshard split temp.0 4000 --dry-run",
@@ -45,18 +45,16 @@ func shardVerbs() []verb {
 	}
 }
 
-func runShards(ctx context.Context, c *verbRun) error {
-	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		shards, err := c.session.cluster(a).Shards(ctx, c.optional(0, c.session.Table))
-		if err != nil {
-			return err
-		}
-		c.columns("shard", "slots", "partitions", "bytes", "leader", "followers", "state")
-		for _, s := range shards {
-			c.row(s.Name, s.Slots(), s.Partitions, s.Bytes, orNil(s.Leader), s.Followers, s.State)
-		}
-		return c.done(render.Summary{})
-	})
+func runShards(ctx context.Context, c *verbRun, a *admin.Admin) error {
+	shards, err := c.session.cluster(a).Shards(ctx, c.optional(0, c.session.Table))
+	if err != nil {
+		return err
+	}
+	c.columns("shard", "slots", "partitions", "bytes", "leader", "followers", "state")
+	for _, s := range shards {
+		c.row(s.Name, s.Slots(), s.Partitions, s.Bytes, orNil(s.Leader), s.Followers, s.State)
+	}
+	return c.done(render.Summary{})
 }
 
 // namedShard finds 2.7 or temp.7.

@@ -37,7 +37,7 @@ func tableVerbs() []verb {
 		}, {
 			use: "table show <table>", short: "show a table; -d with its partitions",
 			example: "table show temp\napp temp -d",
-			aliases: []string{"app"}, min: 1, max: 1, flags: appFlags, run: runApp,
+			aliases: []string{"app"}, min: 1, max: 1, flags: appFlags, run: inspect(runApp),
 			related: []string{"table partitions", "envs get"},
 		}, {
 			use: "table partitions [table]", short: "show the partitions of a table: leader, followers, term",
@@ -183,25 +183,23 @@ func appFlags(f *pflag.FlagSet) {
 	f.BoolP("detailed", "d", false, "show the partitions: term, leader, followers")
 }
 
-func runApp(ctx context.Context, c *verbRun) error {
-	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		t, err := a.GetTable(ctx, c.text(0))
-		if err != nil {
-			return err
-		}
-		if c.flagOn("detailed") {
-			return c.partitions(ctx, a, t.Name)
-		}
-		p := c.properties()
-		p.add("table", t.Name)
-		p.add("table_id", t.ID)
-		p.add("status", t.Status.String())
-		p.add("partitions", t.Partitions)
-		p.add("replicas", t.Replicas)
-		p.add("envs", len(t.Envs))
-		p.add("created", moment(t.Created))
-		return p.done()
-	})
+func runApp(ctx context.Context, c *verbRun, a *admin.Admin) error {
+	t, err := a.GetTable(ctx, c.text(0))
+	if err != nil {
+		return err
+	}
+	if c.flagOn("detailed") {
+		return c.partitions(ctx, a, t.Name)
+	}
+	p := c.properties()
+	p.add("table", t.Name)
+	p.add("table_id", t.ID)
+	p.add("status", t.Status.String())
+	p.add("partitions", t.Partitions)
+	p.add("replicas", t.Replicas)
+	p.add("envs", len(t.Envs))
+	p.add("created", moment(t.Created))
+	return p.done()
 }
 
 func runPartitions(ctx context.Context, c *verbRun) error {
@@ -417,6 +415,13 @@ func runRename(ctx context.Context, c *verbRun) error {
 		}
 		return c.done(render.Summary{Text: fmt.Sprintf("rename table %s to %s succeed", quoted(c.text(0)), quoted(c.text(1)))})
 	})
+}
+
+// inspect makes the run function of a verb that only queries the cluster, within one timeout.
+func inspect(f func(context.Context, *verbRun, *admin.Admin) error) func(context.Context, *verbRun) error {
+	return func(ctx context.Context, c *verbRun) error {
+		return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error { return f(ctx, c, a) })
+	}
 }
 
 // administer runs f within the time of one command.
