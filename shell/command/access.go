@@ -56,7 +56,7 @@ func userVerbs() []verb {
 		}, {
 			use: "user drop <user>", short: "take everything from a user: grants, password, tokens, networks",
 			example: "user drop shop --dry-run\nuser drop shop --dry-run -o json",
-			min:     1, max: 1, run: runOnUser(auth.DoDropUser, "drop the user"), changes: true,
+			min:     1, max: 1, run: runDropUser, changes: true,
 		},
 	}
 }
@@ -144,10 +144,8 @@ func runGrant(do, word string) func(context.Context, *verbRun) error {
 	}
 }
 
-func runOnUser(do, act string) func(context.Context, *verbRun) error {
-	return func(ctx context.Context, c *verbRun) error {
-		return c.changeRules(ctx, act+" "+c.text(0), auth.Change{Do: do, User: c.text(0)})
-	}
+func runDropUser(ctx context.Context, c *verbRun) error {
+	return c.changeRules(ctx, "drop the user "+c.text(0), auth.Change{Do: auth.DoDropUser, User: c.text(0)})
 }
 
 func runSetRole(ctx context.Context, c *verbRun) error {

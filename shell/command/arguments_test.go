@@ -79,7 +79,6 @@ func TestJSONOfServersStaysReadable(t *testing.T) {
 	for _, format := range []string{"table", "wide", "json"} {
 		require.Contains(t, s.ok("server_stat -t replica-server -o "+format), `{"a":"b c"}`)
 	}
-	require.Equal(t, `{"a":"b c"}`, compactJSON("{\n \"a\": \"b c\"\n}"))
 }
 
 func TestPace(t *testing.T) {

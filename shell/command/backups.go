@@ -140,10 +140,7 @@ func runBackupPlans(ctx context.Context, c *verbRun, a *admin.Admin) error {
 	}
 	c.columns("plan", "to", "tables", "every", "keep", "state", "last", "ended", "bytes")
 	for _, p := range plans {
-		tables, every, state := "all", any(nil), "waits"
-		if len(p.Tables) > 0 {
-			tables = strings.Join(p.Tables, ",")
-		}
+		tables, every, state := cmp.Or(strings.Join(p.Tables, ","), "all"), any(nil), "waits"
 		if p.Every > 0 {
 			every = strings.Replace((time.Duration(p.Every) * time.Second).String(), "h0m0s", "h", 1)
 		}

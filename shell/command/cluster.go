@@ -51,20 +51,13 @@ func runClusterInfo(ctx context.Context, c *verbRun, a *admin.Admin) error {
 	}
 	p := c.properties()
 	for _, f := range facts {
-		value := any(f.Value)
-		if strings.HasPrefix(f.Value, "{") && json.Valid([]byte(f.Value)) {
-			value = json.RawMessage(compactJSON(f.Value))
+		value, line := any(f.Value), new(bytes.Buffer)
+		if strings.HasPrefix(f.Value, "{") && json.Compact(line, []byte(f.Value)) == nil {
+			value = json.RawMessage(line.Bytes())
 		}
 		p.add(f.Name, value)
 	}
 	return p.done()
-}
-
-// compactJSON puts valid JSON on one line.
-func compactJSON(text string) string {
-	var line bytes.Buffer
-	_ = json.Compact(&line, []byte(text))
-	return line.String()
 }
 
 var levelMeanings = map[admin.Level]string{

@@ -21,7 +21,6 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/survey"
-	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -45,11 +44,11 @@ func duplicateVerbs() []verb {
 		}, {
 			use: "dup pause <table>", short: "send no more changes of a table for now; after half a day it is copied anew",
 			example: "dup pause temp --dry-run\ndup pause temp --to 10.0.1.1:34601 --dry-run",
-			aliases: []string{"pause_dup", "duplication pause"}, min: 1, max: 1, flags: dupToFlag, run: runPauseDup(true), changes: true,
+			aliases: []string{"pause_dup", "duplication pause"}, min: 1, max: 1, flags: dupToFlag, run: runPauseDup("send no more", true), changes: true,
 		}, {
 			use: "dup resume <table>", short: "go on sending changes of a table",
 			example: "dup resume temp --dry-run\ndup resume temp --to 10.0.1.1:34601 --dry-run",
-			aliases: []string{"start_dup", "duplication start"}, min: 1, max: 1, flags: dupToFlag, run: runPauseDup(false), changes: true,
+			aliases: []string{"start_dup", "duplication start"}, min: 1, max: 1, flags: dupToFlag, run: runPauseDup("go on sending", false), changes: true,
 		}, {
 			use: "dup rm <table>", short: "send no more changes of a table; what the other cluster has stays there",
 			example: "dup rm temp --dry-run\ndup rm temp --to 10.0.1.1:34601 --dry-run",
@@ -84,7 +83,7 @@ const denyWrites = "standby*write"
 
 // otherCluster are the meta servers that --to names, and how to get there from here.
 func (c *verbRun) otherCluster() (metas []string, cert string, err error) {
-	to := parse.Text(c.flagText("to"))
+	to := c.flagText("to")
 	if to == "" {
 		return nil, "", usagef("say with --to which cluster")
 	}
@@ -121,11 +120,8 @@ func runAddDup(ctx context.Context, c *verbRun) error {
 	}
 	table := c.text(0)
 	d := setting.Duplication{
-		ID: rand.Uint64() | 1, Metas: metas, Table: parse.Text(c.flagText("as")), Certs: c.flagText("certs"),
+		ID: rand.Uint64() | 1, Metas: metas, Table: cmp.Or(c.flagText("as"), table), Certs: c.flagText("certs"),
 		PegasusID: c.flagInt("pegasus_id"), NoCopy: c.flagOn("no_copy"),
-	}
-	if d.Table == "" {
-		d.Table = table
 	}
 	var here admin.Table
 	look := func(ctx context.Context, a *admin.Admin) (p plan, err error) {
@@ -190,9 +186,9 @@ func (c *verbRun) waitBegun(ctx context.Context, a *admin.Admin, d *setting.Dupl
 	if !d.NoCopy {
 		return nil
 	}
-	err := c.until(ctx, "waiting until all shards send", func(ctx context.Context) (bool, error) {
+	err := c.until(ctx, "waiting until all shards send", func(ctx context.Context) bool {
 		all, err := c.duplications(ctx, a)
-		return err == nil && all[d.ID].Whole && all[d.ID].State == ops.DuplicationFollows, nil
+		return err == nil && all[d.ID].Whole && all[d.ID].State == ops.DuplicationFollows
 	})
 	if err != nil {
 		return &refusal{code: "TIMEOUT", what: "the duplication is added, but not all shards send yet", try: "dup ls says why; let no client write here before it says follows", exit: exitHalfDone(err)}
@@ -327,7 +323,7 @@ func (c *verbRun) findDuplication(ctx context.Context, a *admin.Admin, t *admin.
 	if err != nil {
 		return nil, 0, err
 	}
-	as := parse.Text(c.flagText("as"))
+	as := c.flagText("as")
 	named := func(d setting.Duplication) bool {
 		return (metas == nil || sameServers(d.Metas, metas)) && (as == "" || d.Table == as)
 	}
@@ -342,11 +338,7 @@ func (c *verbRun) findDuplication(ctx context.Context, a *admin.Admin, t *admin.
 	return all, at, err
 }
 
-func runPauseDup(paused bool) func(ctx context.Context, c *verbRun) error {
-	act := "go on sending"
-	if paused {
-		act = "send no more"
-	}
+func runPauseDup(act string, paused bool) func(context.Context, *verbRun) error {
 	return func(ctx context.Context, c *verbRun) error {
 		return c.onDuplication(ctx, act, func(all []setting.Duplication, i int) []setting.Duplication {
 			all[i].Paused = paused
@@ -484,26 +476,26 @@ func (c *verbRun) switchOver(ctx context.Context, here, there *admin.Admin, d *s
 const closeBehind = 5 * time.Second
 
 func (c *verbRun) waitCaughtUp(ctx context.Context, a *admin.Admin, id uint64) error {
-	return c.until(ctx, "waiting until the other cluster is close behind; writes go on", func(ctx context.Context) (bool, error) {
+	return c.until(ctx, "waiting until the other cluster is close behind; writes go on", func(ctx context.Context) bool {
 		all, err := c.duplications(ctx, a)
 		sum := all[id]
-		return err == nil && sum.Whole && sum.State == ops.DuplicationFollows && sum.Error == "" && sum.BehindMS < closeBehind.Milliseconds(), nil
+		return err == nil && sum.Whole && sum.State == ops.DuplicationFollows && sum.Error == "" && sum.BehindMS < closeBehind.Milliseconds()
 	})
 }
 
 // waitDrainedTo waits until all shards have sent their last write.
 func (c *verbRun) waitDrainedTo(ctx context.Context, a *admin.Admin, id uint64) error {
 	var since time.Time
-	return c.until(ctx, "waiting until the last write is sent", func(ctx context.Context) (bool, error) {
+	return c.until(ctx, "waiting until the last write is sent", func(ctx context.Context) bool {
 		all, err := c.duplications(ctx, a)
 		if sum := all[id]; err != nil || !sum.Whole || !sum.Drained {
 			since = time.Time{}
-			return false, nil // a node may be restarting
+			return false // a node may be restarting
 		}
 		if since.IsZero() {
 			since = time.Now()
 		}
-		return time.Since(since) > sureAfter, nil
+		return time.Since(since) > sureAfter
 	})
 }
 

@@ -39,23 +39,21 @@ func runHelp(ctx context.Context, c *verbRun) error {
 	if !c.session.Printer.People() {
 		return c.helpRows(words)
 	}
-	if len(words) == 0 {
+	switch v, n := find(words); {
+	case len(words) == 0:
 		listVerbs(out, "")
 		fmt.Fprintln(out, "\nhelp <command> tells more. "+bytesHelp)
-		return c.done(render.Summary{Local: true})
-	}
-	if v, n := find(words); v != nil && n == len(words) {
+	case v != nil && n == len(words):
 		c.explain(c.session.formFor(ctx, v, c.session.Table))
-		if len(under(words[0])) > 0 && n == 1 {
+		if n == 1 { // a word such as envs is both a verb and a noun
 			listVerbs(out, words[0])
 		}
-		return c.done(render.Summary{Local: true})
-	}
-	if len(under(words[0])) > 0 {
+	case len(under(words[0])) > 0:
 		listVerbs(out, words[0])
-		return c.done(render.Summary{Local: true})
+	default:
+		return unknownVerb(words)
 	}
-	return unknownVerb(words)
+	return c.done(render.Summary{Local: true})
 }
 
 // helpRows gives the help as data: all verbs, those of a noun, or one.

@@ -51,8 +51,7 @@ func metaChange(command, act string) func(context.Context, *verbRun) error {
 		return c.change(ctx, p.fixed, func(ctx context.Context, a *admin.Admin) error {
 			before := c.session.cluster(a).VotingMetas(ctx)
 			text, err := c.meta(ctx, command, c.text(0))
-			var refused *survey.Refusal
-			if errors.As(err, &refused) {
+			if refused, ok := errors.AsType[*survey.Refusal](err); ok {
 				refused.Try = "cluster metas shows whether another change is under way: there is one at a time"
 			}
 			if err != nil {
@@ -78,9 +77,8 @@ func runRecover(ctx context.Context, c *verbRun) error {
 	}
 	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
 		err := c.tell("shard.recover", c.text(0), "yes")(ctx, a)
-		var refused *survey.Refusal
-		if errors.As(err, &refused) { // for each shard on a line of its own
-			refused.Text = strings.Join(strings.Split(strings.TrimSpace(refused.Text), "\n"), "; ")
+		if refused, ok := errors.AsType[*survey.Refusal](err); ok { // for each shard on a line of its own
+			refused.Text = strings.ReplaceAll(strings.TrimSpace(refused.Text), "\n", "; ")
 			refused.Try = "doctor tells what each waits for"
 		}
 		return err

@@ -50,7 +50,7 @@ func nodeVerbs() []verb {
 func nodesFlags(f *pflag.FlagSet) {
 	f.StringP("status", "s", "all", "all, alive or unalive")
 	f.BoolP("detailed", "d", false, "show replicas, leaders, disk, latency of a call, version")
-	f.BoolP("json", "j", false, "the same as -o json")
+	jsonFlag(f)
 	f.BoolP("resource_usage", "u", false, "the same as -d")
 	f.BoolP("resolve_ip", "r", false, "accepted for old scripts: addresses are shown as they are")
 }

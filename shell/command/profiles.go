@@ -192,17 +192,14 @@ func runConfigShow(_ context.Context, c *verbRun) error {
 		{"yes", fmt.Sprint(s.Yes)}, {"enabled", fmt.Sprint(s.Enabled)}, {"profiles", cmp.Or(s.Profiles.Path, "-")},
 		{"history", cmp.Or(os.Getenv("ARION_HISTORY"), "-")},
 	}
-	columns := render.Columns("setting", "value")
+	columns := []string{"setting", "value"}
 	if c.flagOn("origin") {
-		columns = render.Columns("setting", "value", "origin")
+		columns = append(columns, "origin")
 	}
-	c.open(columns, nil)
+	c.columns(columns...)
 	for _, x := range settings {
-		row := []any{x.name, x.value}
-		if c.flagOn("origin") {
-			row = append(row, cmp.Or(s.Origins[x.name], "default"))
-		}
-		c.row(row...)
+		row := []any{x.name, x.value, cmp.Or(s.Origins[x.name], "default")}
+		c.row(row[:len(columns)]...)
 	}
 	return c.done(render.Summary{Local: true})
 }

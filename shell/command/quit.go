@@ -26,10 +26,7 @@ func (c *verbRun) untilQuit(ctx context.Context) (context.Context, func()) {
 		defer cancel()
 		var key [1]byte
 		for {
-			if _, err := keys.tty.Read(key[:]); err != nil {
-				return
-			}
-			if key[0] == 'q' || key[0] == 'Q' || key[0] == ctrlC {
+			if _, err := keys.tty.Read(key[:]); err != nil || key[0] == 'q' || key[0] == 'Q' || key[0] == ctrlC {
 				return
 			}
 		}

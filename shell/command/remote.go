@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -57,7 +58,6 @@ func flushFlags(f *pflag.FlagSet) {
 	remoteFlags(f)
 	f.Lookup("node_type").DefValue = "replica-server"
 	_ = f.Set("node_type", "replica-server") // a text takes any value
-	f.Lookup("node_type").Changed = false
 }
 
 // server is an address with its role.
@@ -191,9 +191,7 @@ func failureOfServer(e *survey.Refusal, verb string) render.Failure {
 	f := render.Failure{What: verb + ": the server refused", Code: "REFUSED_BY_SERVER", Cause: e.Text, Try: e.Try, Exit: ExitFailed}
 	if verb != "remote_command" {
 		f.Cause = inShell.Replace(f.Cause)
-		if f.Try == "" {
-			f.Try = "help " + verb + " shows what it takes"
-		}
+		f.Try = cmp.Or(f.Try, "help "+verb+" shows what it takes")
 	}
 	return f
 }

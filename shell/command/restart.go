@@ -66,17 +66,17 @@ func (c *verbRun) restartOne(ctx context.Context, a *admin.Admin, node string) e
 	if err != nil {
 		return err
 	}
-	err = c.until(ctx, "leaders move off "+node, func(ctx context.Context) (bool, error) {
+	err = c.until(ctx, "leaders move off "+node, func(ctx context.Context) bool {
 		now, err := a.NodeState(ctx, node)
-		return err == nil && ops.Leaders(now.Replicas) == 0, nil
+		return err == nil && ops.Leaders(now.Replicas) == 0
 	})
 	if err != nil {
 		return err
 	}
 	c.say("restart the server of %s now", node)
-	err = c.until(ctx, "waiting for the restart", func(ctx context.Context) (bool, error) {
+	err = c.until(ctx, "waiting for the restart", func(ctx context.Context) bool {
 		now, err := a.NodeState(ctx, node)
-		return err == nil && now.Boot > before.Boot, nil
+		return err == nil && now.Boot > before.Boot
 	})
 	if err != nil {
 		return err
@@ -103,36 +103,37 @@ func (c *verbRun) relieve(ctx context.Context, a *admin.Admin, node string) (res
 // waitWhole waits until every shard of every table has all its replicas.
 func (c *verbRun) waitWhole(ctx context.Context, a *admin.Admin) error {
 	told := false
-	return c.until(ctx, "waiting until every shard is whole", func(ctx context.Context) (bool, error) {
+	return c.until(ctx, "waiting until every shard is whole", func(ctx context.Context) bool {
 		tables, err := a.ListTables(ctx, admin.StatusAvailable)
 		if err != nil {
 			if !told {
 				c.say("the meta servers do not answer: %v", err)
 				told = true
 			}
-			return false, nil
+			return false
 		}
 		for _, t := range tables {
 			r, err := a.QueryTable(ctx, t.Name)
 			if err != nil || !r.Healthy() {
-				return false, nil
+				return false
 			}
 		}
-		return true, nil
+		return true
 	})
 }
 
-// until polls done until it returns true or an error, for at most restartWait. Each poll has the
-// session's timeout. To ride out a transient failure, done returns false and nil.
-func (c *verbRun) until(ctx context.Context, what string, done func(context.Context) (bool, error)) error {
+// until polls done until it returns true, for at most restartWait. Each poll has the
+// session's timeout. A poll that fails counts as false, since servers restart during these waits.
+// what is shown once, if there is any waiting.
+func (c *verbRun) until(ctx context.Context, what string, done func(context.Context) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, restartWait)
 	defer cancel()
 	for said := false; ; said = true {
 		one, stop := context.WithTimeout(ctx, c.session.Timeout)
-		ok, err := done(one)
+		ok := done(one)
 		stop()
-		if ok || err != nil {
-			return err
+		if ok {
+			return nil
 		}
 		if !said {
 			c.say("%s", what)

@@ -215,9 +215,4 @@ func (r *restore) savedUsers(ctx context.Context, do string) (users backups.User
 	return users, err
 }
 
-func orNothing(names []string) string {
-	if len(names) == 0 {
-		return "no users or roles"
-	}
-	return strings.Join(names, ", ")
-}
+func orNothing(names []string) string { return cmp.Or(strings.Join(names, ", "), "no users or roles") }

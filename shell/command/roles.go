@@ -32,8 +32,8 @@ func commaList[T fmt.Stringer](all []T) string { return strings.Join(mapped(all,
 
 // networks are the arguments behind the first.
 func (c *verbRun) networks() (all []netip.Prefix, err error) {
-	for i := 1; i < len(c.args); i++ {
-		p, err := auth.ParseNetwork(c.text(i))
+	for _, text := range c.texts(1) {
+		p, err := auth.ParseNetwork(text)
 		if err != nil {
 			return nil, usagef(err.Error())
 		}

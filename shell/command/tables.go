@@ -92,7 +92,7 @@ func lsFlags(f *pflag.FlagSet) {
 	f.BoolP("detailed", "d", false, "count the partitions that are not whole")
 	f.StringP("app_name_pattern", "p", "", "tables whose name matches")
 	f.StringP("match_type", "m", "all", "all, exact, anywhere, prefix or postfix")
-	f.BoolP("json", "j", false, "the same as -o json")
+	jsonFlag(f)
 }
 
 var tableStates = map[string]admin.Status{
@@ -225,14 +225,11 @@ func (c *verbRun) partitions(ctx context.Context, a *admin.Admin, table string) 
 		return err
 	}
 	c.columns("partition", "term", "replicas", "replicas_wanted", "leader", "followers")
-	complete := 0
+	complete, _, _ := ops.Health(survey.Places(routing))
 	for _, p := range routing.Partitions {
 		held := len(p.Followers)
 		if p.Leader != "" {
 			held++
-		}
-		if p.Leader != "" && held >= p.Replicas {
-			complete++
 		}
 		c.row(p.Index, p.Term, held, p.Replicas, orNil(p.Leader), p.Followers)
 	}

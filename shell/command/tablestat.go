@@ -28,7 +28,7 @@ func tableStatVerbs() []verb {
 func statFlags(f *pflag.FlagSet) {
 	f.StringP("app_name", "a", "", "show the shards of this table")
 	f.IntP("sample_interval_ms", "i", 1000, "time between the two looks that rates come from")
-	f.BoolP("json", "j", false, "the same as -o json")
+	jsonFlag(f)
 }
 
 func runTableStat(ctx context.Context, c *verbRun) error {

@@ -26,29 +26,27 @@ func runTop(ctx context.Context, c *verbRun) error {
 	if every < 100*time.Millisecond {
 		return usagef("--interval is below 100ms")
 	}
-	conn, err := c.session.connect(ctx)
-	if err != nil {
-		return err
-	}
-	a := admin.New(conn)
-	before, err := c.look(ctx, a)
+	before, err := c.look(ctx)
 	if err != nil {
 		return err
 	}
 	times := c.flagInt("times")
 	ctx, stop := c.untilQuit(ctx)
 	defer stop()
-	show := c.pages()
-	defer show.close()
+	screen := newScreen(c.session.Printer)
+	defer screen.close()
+	if screen.data {
+		c.columns(append([]string{"time"}, loadColumns...)...)
+	}
 	for n := 1; ; n++ {
 		if err := sleep(ctx, every); err != nil {
 			return c.ended(err)
 		}
-		after, err := c.look(ctx, a)
+		after, err := c.look(ctx)
 		if err != nil {
 			return c.ended(err)
 		}
-		if err := show.page(before, after); err != nil {
+		if err := c.showLoad(screen, before, after); err != nil {
 			return err
 		}
 		if n == times {
@@ -58,45 +56,29 @@ func runTop(ctx context.Context, c *verbRun) error {
 	}
 }
 
-// pages shows one page after the other: to people on a screen, to programs as
-// rows.
-type pages struct {
-	c      *verbRun
-	screen *screen
-	rows   render.Result // nil for people
-}
-
-func (c *verbRun) pages() *pages {
-	p := &pages{c: c, screen: newScreen(c.session.Printer)}
-	if !c.session.Printer.People() {
-		p.rows = c.open(render.Columns(append([]string{"time"}, loadColumns...)...), nil)
-	}
-	return p
-}
-
-func (p *pages) close() { p.screen.close() }
-
-func (p *pages) page(before, after *ops.Cluster) error {
-	if p.rows == nil {
-		printer := *p.c.session.Printer
-		if printer.Screen != nil {
+// showLoad shows one interval: to people as a page on the screen, to programs as rows of the result.
+func (c *verbRun) showLoad(screen *screen, before, after *ops.Cluster) error {
+	if printer := *c.session.Printer; printer.People() {
+		if printer.Screen != nil { // the window may have been resized
 			printer.Width, _ = printer.Screen()
 		}
-		p.screen.show(pageOf(printer, before, after))
+		screen.show(pageOf(printer, before, after))
 		return nil
 	}
 	for _, l := range append(nodeLoads(before, after), tableLoads(before, after)...) {
-		if err := p.rows.Row(append([]any{after.At.UTC().Truncate(time.Second)}, l.all()...)...); err != nil {
+		if err := c.result.Row(append([]any{after.At.UTC().Truncate(time.Second)}, l.all()...)...); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c *verbRun) look(ctx context.Context, a *admin.Admin) (*ops.Cluster, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.session.Timeout+survey.LookTimeout)
-	defer cancel()
-	return survey.Look(ctx, a, survey.Detail{Metrics: true, Disks: true})
+func (c *verbRun) look(ctx context.Context) (now *ops.Cluster, err error) {
+	err = c.administerFor(ctx, c.session.Timeout+survey.LookTimeout, func(ctx context.Context, a *admin.Admin) error {
+		now, err = survey.Look(ctx, a, survey.Detail{Metrics: true, Disks: true})
+		return err
+	})
+	return now, err
 }
 
 // pageOf makes a page of two looks.

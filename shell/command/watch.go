@@ -159,11 +159,7 @@ func (s *screen) fit(title string, lines []string) (string, []string) {
 		}
 		return line
 	}
-	fitted := make([]string, len(lines))
-	for i, line := range lines {
-		fitted[i] = cut(line)
-	}
-	return cut(title), fitted
+	return cut(title), mapped(lines, cut)
 }
 
 // close leaves the alternate screen and prints the last page again, so that it stays visible above
