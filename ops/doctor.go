@@ -290,15 +290,14 @@ func (d *doctor) files() {
 // been fewSlow slow calls since the node started.
 func (d *doctor) metaCalls() {
 	earlier := metricsOf(d.before.Nodes)
-	syncs := func(l map[string]string) bool { return l["name"] == frame.RPCArionSync }
 	const calls = "arion_rpc_client_call_duration_seconds"
 	for _, n := range d.now.Nodes {
 		before := earlier[n.Addr]
 		if before.At.IsZero() {
 			continue
 		}
-		lately := metrics.SlowerThan(slowSync, before, n.Metrics, calls, syncs)
-		ever := metrics.SlowerThan(slowSync, metrics.Set{}, n.Metrics, calls, syncs)
+		lately := metrics.SlowerThan(slowSync, before, n.Metrics, calls, "name", frame.RPCArionSync)
+		ever := metrics.SlowerThan(slowSync, metrics.Set{}, n.Metrics, calls, "name", frame.RPCArionSync)
 		if 2*lately.Count > lately.Of && ever.Count >= fewSlow {
 			d.find(Warning, "node "+n.Addr, "it reaches the meta servers slowly",
 				fmt.Sprintf("of its calls %s while watched; %.0f since its start", lately, ever.Count), "server_stat -t meta-server")
@@ -329,7 +328,7 @@ func (d *doctor) logSyncs() {
 		if before.At.IsZero() {
 			continue
 		}
-		slow := metrics.SlowerThan(slowFsync, before, s.Metrics, syncMetric, func(map[string]string) bool { return true })
+		slow := metrics.SlowerThan(slowFsync, before, s.Metrics, syncMetric)
 		if slow.Count >= fewSlow && 100*slow.Count > slow.Of {
 			d.find(Warning, subject, "its disk syncs slowly; every write waits for it",
 				fmt.Sprintf("of its syncs %s while watched", slow), "look at the disk; arion bench --sync-dir measures it")

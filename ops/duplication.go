@@ -1,6 +1,8 @@
 package ops
 
 import (
+	"cmp"
+
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -55,9 +57,7 @@ func SumDuplications(shards []Duplication) map[uint64]DuplicationSummary {
 		if sum.BehindMS = max(sum.BehindMS, d.BehindMS); d.State != DuplicationFollows {
 			sum.State = d.State
 		}
-		if sum.Error == "" {
-			sum.Error = d.Error
-		}
+		sum.Error = cmp.Or(sum.Error, d.Error)
 		sum.Whole = told[d.ID] == key.SlotCount && coverAll(ranges[d.ID])
 		all[d.ID] = sum
 	}

@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-
-	"github.com/arionkv/arion/ops/metrics"
 )
 
 // Rates are a number a second for each shard of a table, by index.
@@ -32,21 +30,16 @@ func (r Rates) Hottest() (index int, rate float64) {
 // RequestRates gives the requests of some kinds, read or write, by the name of the
 // table, from what the nodes measured at two looks.
 func RequestRates(before, now *Cluster, kinds ...string) map[string]Rates {
-	earlier := metricsOf(before.Nodes)
+	rates, _ := ratesBy(before, now, "arion_replica_shard_requests_total", func(l map[string]string) (shardOf, bool) {
+		index, err := strconv.Atoi(l["shard"])
+		return shardOf{l["table"], index}, err == nil && slices.Contains(kinds, l["kind"])
+	})
 	tables := map[string]Rates{}
-	for _, n := range now.Nodes {
-		was := earlier[n.Addr]
-		seconds := n.Metrics.At.Sub(was.At).Seconds()
-		if was.At.IsZero() || seconds <= 0 {
-			continue
+	for shard, rate := range rates {
+		if tables[shard.table] == nil {
+			tables[shard.table] = Rates{}
 		}
-		counted := requestsOf(was, kinds)
-		for p, count := range requestsOf(n.Metrics, kinds) {
-			if tables[p.table] == nil {
-				tables[p.table] = Rates{}
-			}
-			tables[p.table][p.index] += max(0, count-counted[p]) / seconds
-		}
+		tables[shard.table][shard.index] = rate
 	}
 	return tables
 }
@@ -54,18 +47,6 @@ func RequestRates(before, now *Cluster, kinds ...string) map[string]Rates {
 type shardOf struct {
 	table string
 	index int
-}
-
-// requestsOf adds up the requests of some kinds since the start of the server.
-func requestsOf(s metrics.Set, kinds []string) map[shardOf]float64 {
-	counts := map[shardOf]float64{}
-	for _, x := range s.Samples["arion_replica_shard_requests_total"] {
-		index, err := strconv.Atoi(x.Labels["shard"])
-		if err == nil && slices.Contains(kinds, x.Labels["kind"]) {
-			counts[shardOf{x.Labels["table"], index}] += x.Value
-		}
-	}
-	return counts
 }
 
 // EntryRates gives the log entries of each shard, by the id of the table, from

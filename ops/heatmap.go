@@ -1,5 +1,9 @@
 package ops
 
+import (
+	"slices"
+)
+
 // HeatRanges are the parts of a table that servers tell apart: equal ranges of its slots.
 const HeatRanges = 32
 
@@ -59,11 +63,9 @@ func (h *Heat) Merge(other *Heat) {
 
 // Requests counts all.
 func (h *Heat) Requests() (sum float64) {
-	for _, kind := range [][][]float64{h.Reads, h.Writes} {
-		for _, row := range kind {
-			for _, n := range row {
-				sum += n
-			}
+	for _, row := range slices.Concat(h.Reads, h.Writes) {
+		for _, n := range row {
+			sum += n
 		}
 	}
 	return sum

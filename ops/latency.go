@@ -55,7 +55,7 @@ func groupByTable(tables map[string]metrics.Set, node metrics.Set, names ...stri
 }
 
 func quantileOf(q float64, before, now metrics.Set, kind string) float64 {
-	return metrics.Quantile(q, before, now, durations, func(l map[string]string) bool { return l["kind"] == kind })
+	return metrics.Quantile(q, before, now, durations, "kind", kind)
 }
 
 // A node is slow if its median latency is at least slowFactor times that of a typical node, and at

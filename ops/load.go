@@ -3,12 +3,14 @@ package ops
 import (
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/arionkv/arion/ops/metrics"
 )
 
-// The operations on records, as servers count them.
+// requests is the counter of requests on records, by table and operation.
+const requests = "arion_replica_requests_total"
+
+// The values of its label operation. They must agree with the names in replica/load.
 var (
 	reads  = []string{"get", "multi_get", "batch_get", "sortkey_count", "ttl"}
 	writes = []string{"put", "multi_put", "remove", "multi_remove", "incr", "check_and_set", "check_and_mutate", "txn", "operate"}
@@ -18,8 +20,15 @@ var (
 // Load is the request rate of a node or table between two snapshots, per second. NaN means unknown.
 type Load struct{ Reads, Writes, Scans float64 }
 
-func loadOf(rate func(operations []string) float64) Load {
-	return Load{Reads: rate(reads), Writes: rate(writes), Scans: rate(scans)}
+// loadOf adds up the rates of single operations by class.
+func loadOf(rate func(operation string) float64) Load {
+	total := func(operations []string) (sum float64) {
+		for _, op := range operations {
+			sum += rate(op)
+		}
+		return sum
+	}
+	return Load{Reads: total(reads), Writes: total(writes), Scans: total(scans)}
 }
 
 // NodeLoad is what a replica server did between two looks. NaN stands for what is not
@@ -42,32 +51,18 @@ func NodeLoads(before, now *Cluster) []NodeLoad {
 	return all
 }
 
-// nodeLoad prefers the metrics that cover all protocols, and falls back to those of the RPC layer.
-// Failed always comes from the RPC layer, so it omits Oxia and Aerospike clients.
+// nodeLoad compares two scrapes of one node. Rates and latencies cover all protocols, but Failed
+// comes from the RPC layer, so it omits Oxia and Aerospike clients.
 func nodeLoad(before, now metrics.Set) NodeLoad {
-	const requests = "arion_rpc_requests_total"
+	const calls = "arion_rpc_requests_total"
 	l := NodeLoad{
-		Load: loadOf(func(operations []string) (sum float64) {
-			for _, op := range operations {
-				sum += metrics.Rate(before, now, requests, "name", callOf(op))
-			}
-			return sum
-		}),
+		Load: loadOf(func(op string) float64 { return metrics.Rate(before, now, requests, "operation", op) }),
 		// Calls with an unknown name are clients' liveness probes and do not count as failures.
-		Failed: max(0, metrics.Rate(before, now, requests)-metrics.Rate(before, now, requests, "code", "ERR_OK")-
-			metrics.Rate(before, now, requests, "name", "unknown", "code", "ERR_HANDLER_NOT_FOUND")),
-		ReadP99: p99(before, now, reads), WriteP99: p99(before, now, writes),
+		Failed: max(0, metrics.Rate(before, now, calls)-metrics.Rate(before, now, calls, "code", "ERR_OK")-
+			metrics.Rate(before, now, calls, "name", "unknown", "code", "ERR_HANDLER_NOT_FOUND")),
+		ReadP99: quantileOf(0.99, before, now, "read"), WriteP99: quantileOf(0.99, before, now, "write"),
 		CPU:    metrics.Rate(before, now, "process_cpu_seconds_total"),
 		Memory: math.NaN(),
-	}
-	if now.Has(durations + "_count") { // the calls above are only those of Pegasus's protocol
-		l.Load = loadOf(func(operations []string) (sum float64) {
-			for _, op := range operations {
-				sum += metrics.Rate(before, now, "arion_replica_requests_total", "operation", op)
-			}
-			return sum
-		})
-		l.ReadP99, l.WriteP99 = quantileOf(0.99, before, now, "read"), quantileOf(0.99, before, now, "write")
 	}
 	if !now.At.IsZero() {
 		l.Memory = now.Sum("process_resident_memory_bytes")
@@ -75,21 +70,41 @@ func nodeLoad(before, now metrics.Set) NodeLoad {
 	return l
 }
 
-// callOf is the name of the call that asks for an operation.
-func callOf(operation string) string { return "RPC_RRDB_RRDB_" + strings.ToUpper(operation) }
-
-func p99(before, now metrics.Set, operations []string) float64 {
-	return metrics.Quantile(0.99, before, now, "arion_rpc_request_duration_seconds", func(l map[string]string) bool {
-		return slices.ContainsFunc(operations, func(op string) bool { return l["name"] == callOf(op) })
-	})
-}
-
 // TableLoads gives the load of each table of now, by name, from what all nodes counted. Nodes that
 // are missing from either snapshot are left out, and a counter that a restart has lowered
 // contributes zero.
 func TableLoads(before, now *Cluster) map[string]Load {
-	earlier, known := metricsOf(before.Nodes), false
-	rates := map[operationOf]float64{}
+	type series struct{ table, operation string }
+	rates, known := ratesBy(before, now, requests, func(l map[string]string) (series, bool) {
+		return series{l["table"], l["operation"]}, true
+	})
+	loads := make(map[string]Load, len(now.Tables))
+	for _, t := range now.Tables {
+		loads[t.Name] = loadOf(func(op string) float64 {
+			if !known {
+				return math.NaN()
+			}
+			return rates[series{t.Name, op}]
+		})
+	}
+	return loads
+}
+
+// ratesBy returns the increase of a counter per second, summed over the nodes and grouped by keyOf,
+// which may also reject a sample. Each node is measured by the times of its own scrapes and never
+// contributes less than zero, so a restart of one does not cancel the traffic of the others. known
+// is false if no node was scraped twice.
+func ratesBy[K comparable](before, now *Cluster, counter string, keyOf func(labels map[string]string) (K, bool)) (rates map[K]float64, known bool) {
+	totals := func(s metrics.Set) map[K]float64 {
+		sums := map[K]float64{}
+		for _, x := range s.Samples[counter] {
+			if k, ok := keyOf(x.Labels); ok {
+				sums[k] += x.Value
+			}
+		}
+		return sums
+	}
+	earlier, rates := metricsOf(before.Nodes), map[K]float64{}
 	for _, n := range now.Nodes {
 		was := earlier[n.Addr]
 		seconds := n.Metrics.At.Sub(was.At).Seconds()
@@ -97,35 +112,12 @@ func TableLoads(before, now *Cluster) map[string]Load {
 			continue
 		}
 		known = true
-		counted := operationsOf(was)
-		for x, count := range operationsOf(n.Metrics) {
-			rates[x] += max(0, count-counted[x]) / seconds
+		counted := totals(was)
+		for k, count := range totals(n.Metrics) {
+			rates[k] += max(0, count-counted[k]) / seconds
 		}
 	}
-	loads := make(map[string]Load, len(now.Tables))
-	for _, t := range now.Tables {
-		loads[t.Name] = loadOf(func(operations []string) (sum float64) {
-			if !known {
-				return math.NaN()
-			}
-			for _, op := range operations {
-				sum += rates[operationOf{t.Name, op}]
-			}
-			return sum
-		})
-	}
-	return loads
-}
-
-type operationOf struct{ table, operation string }
-
-// operationsOf counts the requests since the start of the server.
-func operationsOf(s metrics.Set) map[operationOf]float64 {
-	counts := map[operationOf]float64{}
-	for _, x := range s.Samples["arion_replica_requests_total"] {
-		counts[operationOf{x.Labels["table"], x.Labels["operation"]}] += x.Value
-	}
-	return counts
+	return rates, known
 }
 
 // Traffic holds the request and byte rates of one replica. The server computes them itself, so

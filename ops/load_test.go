@@ -13,10 +13,13 @@ func TestNodeLoads(t *testing.T) {
 	const text = `process_cpu_seconds_total %d
 process_resident_memory_bytes 5000
 arion_rpc_requests_total{name="RPC_RRDB_RRDB_GET",code="ERR_OK"} %d
-arion_rpc_requests_total{name="RPC_RRDB_RRDB_TTL",code="ERR_OK"} %d
+arion_rpc_requests_total{name="unknown",code="ERR_HANDLER_NOT_FOUND"} %d
+arion_replica_requests_total{operation="get"} %d
+arion_replica_requests_total{operation="ttl"} %d
+arion_replica_requests_total{operation="put"} %d
 arion_rpc_requests_total{name="RPC_RRDB_RRDB_PUT",code="ERR_BUSY"} %d
-arion_rpc_request_duration_seconds_bucket{name="RPC_RRDB_RRDB_GET",le="0.001"} %d
-arion_rpc_request_duration_seconds_bucket{name="RPC_RRDB_RRDB_GET",le="+Inf"} %d
+arion_replica_request_duration_seconds_bucket{kind="read",le="0.001"} %d
+arion_replica_request_duration_seconds_bucket{kind="read",le="+Inf"} %d
 `
 	before, now := healthy(t, begin), healthy(t, end)
 	before.Nodes[1].Metrics, now.Nodes[1].Metrics = measured(t, begin, text, 1), measured(t, end, text, 5)

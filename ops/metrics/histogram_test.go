@@ -24,8 +24,6 @@ func observed(seconds ...float64) Set {
 	return s
 }
 
-func anyLabels(map[string]string) bool { return true }
-
 func TestHistogramAgainstItsObservations(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	for range 100 {
@@ -36,18 +34,18 @@ func TestHistogramAgainstItsObservations(t *testing.T) {
 		before, after, since := observed(all[:10]...), observed(all...), slices.Sorted(slices.Values(all[10:]))
 		for _, q := range []float64{0.5, 0.99} {
 			bucket, _ := slices.BinarySearch(bounds, since[int(math.Ceil(q*float64(len(since))))-1])
-			require.Equal(t, bounds[bucket], Quantile(q, before, after, "h", anyLabels))
+			require.Equal(t, bounds[bucket], Quantile(q, before, after, "h"))
 		}
 		quick, _ := slices.BinarySearch(since, 0.1)
 		want := Slow{Count: float64(len(since) - quick), Of: float64(len(since)), Limit: 100 * time.Millisecond}
-		require.Equal(t, want, SlowerThan(150*time.Millisecond, before, after, "h", anyLabels))
+		require.Equal(t, want, SlowerThan(150*time.Millisecond, before, after, "h"))
 	}
 }
 
 // Counts from before a restart say nothing when subtracted from those after it.
 func TestHistogramOfARestartedServer(t *testing.T) {
 	before, after := observed(0, 0, 0, 0, 0), observed(0, 0.5)
-	slow := SlowerThan(100*time.Millisecond, before, after, "h", anyLabels)
+	slow := SlowerThan(100*time.Millisecond, before, after, "h")
 	require.Zero(t, slow.Count)
 	require.Zero(t, slow.Of)
 }

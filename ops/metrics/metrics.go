@@ -79,10 +79,7 @@ func parseLabels(text string, labels map[string]string) (rest string, ok bool) {
 		if !found || err != nil {
 			return "", false
 		}
-		value, err := strconv.Unquote(quoted)
-		if err != nil {
-			return "", false
-		}
+		value, _ := strconv.Unquote(quoted) // QuotedPrefix has checked it
 		labels[name], text = value, after[len(quoted):]
 	}
 }
@@ -139,8 +136,8 @@ func (s Slow) String() string {
 // SlowerThan counts a histogram's observations between two scrapes that exceeded limit. The limit
 // is rounded down to a bucket bound, which is returned in Slow.Limit. A zero before counts from the
 // start of the server.
-func SlowerThan(limit time.Duration, before, after Set, name string, pick func(labels map[string]string) bool) Slow {
-	counts := buckets(before, after, name, pick)
+func SlowerThan(limit time.Duration, before, after Set, name string, want ...string) Slow {
+	counts := buckets(before, after, name, want...)
 	var nearest float64
 	for bound := range counts {
 		if bound <= limit.Seconds() {
@@ -152,14 +149,14 @@ func SlowerThan(limit time.Duration, before, after Set, name string, pick func(l
 }
 
 // buckets returns a histogram's observations between two scrapes by upper bound, summed over the
-// series that pick accepts. The counts are cumulative, so that of +Inf is the total. The result is
+// series with the labels want. The counts are cumulative, so that of +Inf is the total. The result is
 // nil if a count has decreased.
-func buckets(before, after Set, name string, pick func(labels map[string]string) bool) map[float64]float64 {
+func buckets(before, after Set, name string, want ...string) map[float64]float64 {
 	counts := map[float64]float64{}
 	collect := func(s Set, sign float64) {
 		for _, x := range s.Samples[name+"_bucket"] {
 			bound, err := strconv.ParseFloat(x.Labels["le"], 64)
-			if err == nil && pick(x.Labels) {
+			if err == nil && x.is(want) {
 				counts[bound] += sign * x.Value
 			}
 		}
@@ -177,8 +174,8 @@ func buckets(before, after Set, name string, pick func(labels map[string]string)
 // Quantile estimates a quantile of the observations of a histogram between two
 // sets, as the upper bound of its bucket. NaN without observations. An empty
 // before means since the start of the server.
-func Quantile(q float64, before, after Set, name string, pick func(labels map[string]string) bool) float64 {
-	counts := buckets(before, after, name, pick)
+func Quantile(q float64, before, after Set, name string, want ...string) float64 {
+	counts := buckets(before, after, name, want...)
 	total := counts[math.Inf(1)]
 	if total <= 0 {
 		return math.NaN()

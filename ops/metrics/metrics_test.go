@@ -30,11 +30,10 @@ func TestParse(t *testing.T) {
 	require.Equal(t, 12.0, s.Sum("process_open_fds"))
 	require.Equal(t, "q\"\\\n", s.Samples["escaped"][0].Labels["a"])
 	require.False(t, s.Has("broken"))
-	all := func(map[string]string) bool { return true }
-	require.Equal(t, 0.1, Quantile(0.9, Set{}, s, "took", all))
-	require.Equal(t, 1.0, Quantile(0.99, Set{}, s, "took", all))
-	require.True(t, math.IsInf(Quantile(1, Set{}, s, "took", all), 1))
-	require.True(t, math.IsNaN(Quantile(0.5, s, s, "took", all)), "nothing between two equal looks")
+	require.Equal(t, 0.1, Quantile(0.9, Set{}, s, "took"))
+	require.Equal(t, 1.0, Quantile(0.99, Set{}, s, "took"))
+	require.True(t, math.IsInf(Quantile(1, Set{}, s, "took"), 1))
+	require.True(t, math.IsNaN(Quantile(0.5, s, s, "took")), "nothing between two equal looks")
 }
 
 func TestRate(t *testing.T) {

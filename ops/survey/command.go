@@ -83,25 +83,15 @@ func (c Cluster) metasByUse(ctx context.Context) ([]string, error) {
 	if len(c.Metas) == 1 && strings.HasPrefix(c.Metas[0], client.Local) {
 		return c.Metas, nil // who has nothing but the socket is a stranger to the others
 	}
-	var servers []string
-	add := func(addr string) {
-		if addr = strings.TrimSpace(addr); addr != "" && !slices.Contains(servers, addr) {
-			servers = append(servers, addr)
-		}
-	}
 	facts, err := c.Admin.ClusterInfo(ctx)
 	if errors.Is(err, client.ErrNotSupported) {
 		return nil, err // these are no meta servers
 	}
-	if err == nil {
-		add(facts.Get("primary_meta_server"))
-	}
-	for _, addr := range c.Metas {
-		add(addr)
-	}
-	if err == nil {
-		for _, addr := range strings.Split(facts.Get("meta_servers"), ",") {
-			add(addr)
+	// After any other error there are no facts, which leaves the servers known at first.
+	var servers []string
+	for _, addr := range slices.Concat([]string{facts.Get("primary_meta_server")}, c.Metas, strings.Split(facts.Get("meta_servers"), ",")) {
+		if addr = strings.TrimSpace(addr); addr != "" && !slices.Contains(servers, addr) {
+			servers = append(servers, addr)
 		}
 	}
 	return servers, nil

@@ -79,9 +79,7 @@ func (c Cluster) askMetas(ctx context.Context) []*ops.Server {
 		metas[i] = &ops.Server{Addr: addr}
 	}
 	AtOnce(ctx, metas, func(ctx context.Context, m *ops.Server) {
-		var refused *Refusal
-		if _, err := Understood(c.Admin.RemoteCommand(ctx, m.Addr, "server-info")); err != nil && !errors.As(err, &refused) {
-			m.Err = err
+		if _, m.Err = c.Admin.RemoteCommand(ctx, m.Addr, "server-info"); m.Err != nil {
 			return
 		}
 		m.Metrics, _ = fetchMetrics(ctx, c.Admin.Client(), m.Addr) // absent is told where it matters

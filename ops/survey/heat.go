@@ -31,9 +31,9 @@ func (c Cluster) Heat(ctx context.Context, minutes int, table string) ([]*ops.He
 			asked = append(asked, &told{addr: n.Addr})
 		}
 	}
-	args := []string{strconv.Itoa(minutes)}
+	args, ranges := []string{strconv.Itoa(minutes)}, 1
 	if table != "" {
-		args = append(args, table)
+		args, ranges = append(args, table), ops.HeatRanges
 	}
 	AtOnce(ctx, asked, func(ctx context.Context, n *told) {
 		text, err := Understood(c.Admin.RemoteCommand(ctx, n.addr, "replica.heat", args...))
@@ -41,10 +41,7 @@ func (c Cluster) Heat(ctx context.Context, minutes int, table string) ([]*ops.He
 			n.err = json.Unmarshal([]byte(text), &n.maps)
 		}
 	})
-	sums, ranges := map[string]*ops.Heat{}, 1
-	if table != "" {
-		ranges = ops.HeatRanges
-	}
+	sums := map[string]*ops.Heat{}
 	var all []*ops.Heat
 	now := time.Now().Unix() / 60
 	for _, n := range asked {

@@ -98,8 +98,7 @@ func (c Cluster) Compaction(ctx context.Context, table string) (*ops.Job, error)
 	case err != nil:
 		return nil, err
 	}
-	j := ops.Compaction(table, n)
-	return &j, nil
+	return new(ops.Compaction(table, n)), nil
 }
 
 // Drains lists the nodes that are taken out of service.

@@ -24,11 +24,11 @@ process_resident_memory_bytes 6.7e+07
 arion_rpc_requests_total{name="RPC_RRDB_RRDB_GET",code="ERR_OK"} %[1]d
 arion_rpc_requests_total{name="RPC_RRDB_RRDB_PUT",code="ERR_OK"} %[2]d
 arion_rpc_requests_total{name="RPC_RRDB_RRDB_PUT",code="ERR_BUSY"} %[3]d
-arion_rpc_request_duration_seconds_bucket{name="RPC_RRDB_RRDB_GET",le="0.001"} %[1]d
-arion_rpc_request_duration_seconds_bucket{name="RPC_RRDB_RRDB_GET",le="+Inf"} %[1]d
-arion_rpc_request_duration_seconds_bucket{name="RPC_RRDB_RRDB_PUT",le="0.001"} 0
-arion_rpc_request_duration_seconds_bucket{name="RPC_RRDB_RRDB_PUT",le="0.005"} %[2]d
-arion_rpc_request_duration_seconds_bucket{name="RPC_RRDB_RRDB_PUT",le="+Inf"} %[2]d
+arion_replica_request_duration_seconds_bucket{kind="read",le="0.001"} %[1]d
+arion_replica_request_duration_seconds_bucket{kind="read",le="+Inf"} %[1]d
+arion_replica_request_duration_seconds_bucket{kind="write",le="0.001"} 0
+arion_replica_request_duration_seconds_bucket{kind="write",le="0.005"} %[2]d
+arion_replica_request_duration_seconds_bucket{kind="write",le="+Inf"} %[2]d
 arion_replica_requests_total{operation="get",table="temp"} %[1]d
 arion_replica_requests_total{operation="put",table="temp"} %[2]d
 arion_replica_requests_total{operation="scan",table="temp"} 0

@@ -70,7 +70,7 @@ func (p *prompt) open() (err error) {
 	p.keys.in = readline.NewCancelableStdin(os.Stdin)
 	p.rl, err = readline.NewEx(&readline.Config{
 		HistoryFile: path, HistoryLimit: historyLines, DisableAutoSaveHistory: true, HistorySearchFold: true,
-		AutoComplete: completer{p.s}, Painter: &painter{width: width, prompt: &p.columns, plain: !p.s.Printer.Terminal},
+		AutoComplete: completer{p.s}, Painter: &painter{width: readline.GetScreenWidth, prompt: &p.columns, plain: !p.s.Printer.Terminal},
 		Stdin: &p.keys, Stdout: os.Stdout, Stderr: os.Stderr,
 	})
 	protect(path)
@@ -81,8 +81,6 @@ func (p *prompt) close() {
 	mark(pasteOff)
 	p.rl.Close()
 }
-
-func width() int { return readline.GetScreenWidth() }
 
 // loop asks for lines and runs them. Two Ctrl-C in a row at an empty line leave.
 func (p *prompt) loop(ctx context.Context) error {
