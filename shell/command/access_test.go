@@ -2,9 +2,11 @@ package command
 
 import (
 	"io"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
@@ -134,5 +136,38 @@ func TestEmptyPartGrantsNothing(t *testing.T) {
 		s.says("access.change", "")
 		s.rejects(map[string]string{"grant ada writer temp --part ''": "empty", "revoke ada writer temp --part=": "empty"})
 		require.Empty(t, s.asked("access.change"))
+	})
+}
+
+// A token is shown once. A format that left it out would make it useless.
+func TestNewTokenIsPrintedInEveryFormat(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("access.change", "")
+		for i, format := range []string{"table", "wide", "json", "jsonl", "csv", "yaml", "raw"} {
+			s.ok("token create shop -o " + format)
+			words := strings.Fields(strings.ReplaceAll(s.out.String(), `"`, " "))
+			assert.Contains(t, mapped(words, auth.HashToken), s.rulesSent().Users["shop"].Tokens[i], format)
+		}
+	})
+}
+
+func TestWhichTokensAreDropped(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("access.change", "")
+		for i, id := range []string{"5e3a91c0", ""} {
+			s.ok("token drop shop " + id)
+			change, err := auth.ParseChange(s.asked("access.change")[i])
+			require.NoError(t, err)
+			require.Equal(t, auth.Change{Do: auth.DoDropTokens, User: "shop", Token: id}, change)
+		}
+	})
+}
+
+func TestWhoamiWarnsOfAnOpenCluster(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("whoami", `{"user":"ada","asked":true}`, `{"asked":true}`, `{"user":"ada"}`)
+		require.Equal(t, "ada", s.ok("whoami"))
+		require.Equal(t, auth.Anonymous, s.ok("whoami"))
+		require.Contains(t, s.ok("whoami"), "asks nobody for rights")
 	})
 }

@@ -78,3 +78,10 @@ func TestVerifyReadsEveryByte(t *testing.T) {
 		}
 	})
 }
+
+func TestDamagedBackupIsListedAmongTheOthers(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("backup.list", `[{"ID":"b1","Trouble":"cut"},{"ID":"b2","Tables":[{"Name":"a"},{"Name":"b"}]}]`)
+		require.Equal(t, `b1,,cut b2,"a,b",`, s.cells("backup,tables,trouble", "backup list file:x"))
+	})
+}

@@ -1,12 +1,16 @@
 package command
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -37,5 +41,38 @@ func TestCompaction(t *testing.T) {
 		s.kv.Script(fakekv.Match{RPC: frame.RPCQueryManualCompactStatus}, 0, fakekv.Action{Silence: true})
 		s.ctrlCAfter(2 * s.Timeout)
 		s.ends(ExitUnreachable, "compact start --wait")
+	})
+}
+
+func TestWhichTableIsDoubled(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		requests := capture(s, frame.RPCStartPartitionSplit, wire.NewStartPartitionSplitRequest, &wire.StartPartitionSplitResponse{Err: codeOK})
+		for line, want := range map[string]string{
+			"table double":                         "temp 8",
+			"table double other":                   "other 4",
+			"table double other 2":                 "other 2", // a script that runs again must not double again
+			"partition-split start -a other -p 16": "other 16",
+		} {
+			s.ok(line)
+			q := <-requests
+			assert.Equal(t, want, fmt.Sprint(q.AppName, " ", q.NewPartitionCount_), line)
+		}
+		s.Table = ""
+		s.rejects(map[string]string{"table double": "no table", "compact start": "no table", "compact status": "no table"})
+	})
+}
+
+func TestStatusAndJobAgreeOnACompaction(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for reply, running := range map[*wire.QueryAppManualCompactResponse]bool{
+			{Err: codeOK, Progress: new(int32(0))}:     true,
+			{Err: codeOK, Progress: new(int32(99))}:    true,
+			{Err: codeOK, Progress: new(int32(100))}:   false,
+			{Err: base.ErrorCodeOf(code.InvalidState)}: false,
+		} {
+			s.kv.Script(fakekv.Match{RPC: frame.RPCQueryManualCompactStatus}, 0, fakekv.Action{Reply: reply})
+			assert.Equal(t, running, s.object("compact status")["running"])
+			assert.Equal(t, running, s.run("job show compact:temp") == ExitOK)
+		}
 	})
 }

@@ -7,6 +7,11 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	wire "github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/fakekv"
 )
 
 const (
@@ -100,5 +105,38 @@ func TestWaitForABackupThatHasEnded(t *testing.T) {
 func TestCancellingABackupWarnsOfItsSchedule(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		require.Contains(t, s.ok("job cancel backup:nightly --dry-run"), "no further backups")
+	})
+}
+
+func TestEveryListedJobCanBeShownAndAwaited(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.kv.Script(fakekv.Match{RPC: frame.RPCQueryManualCompactStatus}, 0, fakekv.Action{Reply: &wire.QueryAppManualCompactResponse{Err: codeOK, Progress: new(int32(0))}})
+		s.says("shard.list", strings.Replace(twoShards, "serves", "splits", 1))
+		s.says("backup.plans", `[{"Name":"n","Run":"b2"}]`)
+		s.says("backup.restores", `[{"Table":"a:b"}]`)
+		s.says("bulk_load.list", bulkLoadsWith(setting.LoadStaging, ""))
+		s.says("node.drain-status", drainMoving)
+		rows := strings.Fields(s.cells("job,percent", "job list"))
+		require.ElementsMatch(t, []string{"split:1.0,", "compact:temp,0", "compact:other,0", "backup:n,", "restore:a:b,", "bulk_load:temp,", "drain:" + node2 + ","}, rows)
+		for _, row := range rows {
+			name, _, _ := strings.Cut(row, ",")
+			require.Equal(t, row, s.cells("job,percent", "job show "+name))
+			s.ctrlCAfter(s.Timeout + poll/2)
+			s.ends(ExitInterrupted, "job wait "+name)
+		}
+		for _, cancel := range []string{"shard.split", "node.resume", "backup.cancel", "backup.abandon"} {
+			require.Empty(t, s.asked(cancel), "an interrupt ends only the wait")
+		}
+	})
+}
+
+func TestNoWaitHangsOnASilentServer(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("ls")
+		s.kv.Script(fakekv.Match{}, 0, fakekv.Action{Silence: true})
+		for _, job := range []string{"split:temp.0", "compact:temp", "backup:n", "restore:c", "bulk_load:temp", "drain:n:1"} {
+			s.ctrlCAfter(s.Timeout + time.Second)
+			s.ends(ExitUnreachable, "job wait "+job)
+		}
 	})
 }

@@ -35,3 +35,16 @@ func TestReportsOfAllNodesAreJoined(t *testing.T) {
 		require.Empty(t, s.out.String())
 	})
 }
+
+func TestHotClientsOfATableWithADotInItsName(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("shard.list", twoShards)
+		s.says("replica.hot-clients", "[]")
+		s.says("replica.hot-clients@"+node0, `[{"shard":"1.1","client":"a","share":0.25,"recent_requests":1},{"shard":"3.0","client":"b","share":1,"recent_requests":2}]`)
+		require.Equal(t, "b,100 a,25", s.cells("client,share_percent", "hot_clients"))
+		require.Equal(t, "a", s.cells("client", "hot_clients temp.1"))
+		s.kv.CreateTable("temp.1", 2)
+		require.Equal(t, "b", s.cells("client", "hot_clients temp.1"), "the table wins")
+		require.Equal(t, "a", s.cells("client", "hot_clients 1.1"))
+	})
+}

@@ -1,13 +1,16 @@
 package command
 
 import (
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -87,4 +90,67 @@ func TestDisksOfANamedNodeAreShownOrAnError(t *testing.T) {
 		s.kv.Node(1).Pause()
 		s.ends(ExitUnreachable, "node disk "+node1)
 	})
+}
+
+// declaresNode1Dead has the meta servers list node1 as dead, although it would answer.
+func (s *testShell) declaresNode1Dead() {
+	reply := &wire.ConfigurationListNodesResponse{Err: codeOK}
+	for _, node := range []string{node0, node1, node2} {
+		addr, err := base.ParseRPCAddress(node)
+		require.NoError(s.t, err)
+		reply.Infos = append(reply.Infos, &wire.NodeInfo{Status: wire.NodeStatus_NS_ALIVE, Node: &addr})
+	}
+	reply.Infos[1].Status = wire.NodeStatus_NS_UNALIVE
+	s.kv.Script(fakekv.Match{RPC: frame.RPCListNodes}, 0, fakekv.Action{Reply: reply})
+}
+
+func TestNodeThatIsDead(t *testing.T) {
+	scenario(t, "is counted whatever the filter shows", func(t *testing.T, s *testShell) {
+		s.declaresNode1Dead()
+		s.says("node.drain-status", drainStuck)
+		for _, line := range []string{"nodes", "nodes -d"} {
+			require.Equal(t, node1, s.cells("node", line+" -s unalive"))
+			require.Equal(t, node0+" "+node2, s.cells("node", line+" -s alive"))
+			require.Contains(t, s.ok(line+" -s alive"), "3 nodes, 2 alive, drain of "+node2+": stuck")
+		}
+		s.rejects(map[string]string{"nodes -s dead": "unalive"})
+	})
+	scenario(t, "is asked for no report", func(t *testing.T, s *testShell) {
+		s.declaresNode1Dead()
+		s.says("replica.slow-log", "[]")
+		s.says("replica.duplications", "[]")
+		asked := s.kv.Script(fakekv.Match{Node: s.kv.Node(1)}, 0, fakekv.Action{Silence: true})
+		for _, line := range []string{"nodes -d", "node disk", "slow_log", "dup ls", "table stat", "drop temp --dry-run"} {
+			s.ok(line)
+			require.Zero(t, asked.Hits(), line)
+		}
+	})
+	scenario(t, "is no part of a rolling restart", func(t *testing.T, s *testShell) {
+		s.declaresNode1Dead()
+		require.Contains(t, s.ok("cluster restart --dry-run"), "2 nodes")
+		s.rejects(map[string]string{"cluster restart --node " + node1: "no such node"})
+	})
+}
+
+func TestPlanOfADrainCountsTheNamedNode(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.oneShard()
+		for node, want := range map[string]string{node0: "1 replicas, 1 of them leaders", node2: "1 replicas, 0 of them leaders", "unknown:1": ""} {
+			assert.Equal(t, want, s.object("node drain --dry-run " + node)["radius"])
+		}
+	})
+}
+
+// The grace period begins anew whenever the drain has moved.
+func TestHowLongADrainMayBeStuck(t *testing.T) {
+	for _, line := range []string{"node drain --wait " + node2, "job wait drain:" + node2} {
+		scenario(t, line, func(t *testing.T, s *testShell) {
+			s.says("node.drain", "OK")
+			stall := append([]string{drainMoving}, slices.Repeat([]string{drainStuck}, int(stuckAfter/poll))...)
+			s.says("node.drain-status", slices.Concat(stall, stall, []string{drainDone})...)
+			s.ok(line)
+			s.says("node.drain-status", append(stall, drainStuck, drainDone)...)
+			require.True(t, s.Stops(s.run(line)), "a script must not switch the node off")
+		})
+	}
 }

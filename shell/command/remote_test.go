@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/ops"
 )
 
 func TestWhichServersAreAsked(t *testing.T) {
@@ -51,5 +53,74 @@ func TestAdviceOfServersNamesVerbs(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.says("node.forget", "error: node.drain it, then see node.drain-status")
 		require.Contains(t, s.ends(ExitFailed, "node forget n:1"), "node drain it, then see node drain_status")
+	})
+}
+
+// Each of these verbs is one text command. All follow the same rules for when it is sent, and for
+// what its failure means to a script.
+func TestChangesByTextCommand(t *testing.T) {
+	for line, sent := range map[string]string{
+		"node drain n:1":              "node.drain n:1",
+		"node resume n:1":             "node.resume n:1",
+		"node replace n:1":            "node.replace n:1",
+		"node forget n:1":             "node.forget n:1",
+		"cluster add_meta m:1":        "meta.add m:1",
+		"cluster remove_meta m:1":     "meta.remove m:1",
+		"cluster finalize":            "upgrade.finalize",
+		"shard split temp.1":          "shard.split temp.1",
+		"job cancel restore:c":        "backup.abandon c",
+		"backup cancel n":             "backup.cancel n",
+		"backup create file:x":        "backup.create once",
+		"backup restore file:x a":     "backup.restore file:x b1 a",
+		"bulk_load start temp file:x": "bulk_load.start temp",
+		"role drop r":                 "access.change {",
+		"token create u":              "access.change {",
+	} {
+		scenario(t, line, func(t *testing.T, s *testShell) {
+			name, args, _ := strings.Cut(sent, " ")
+			s.hasBackup("{}")
+			s.says("shard.list", twoShards)
+			s.says(name, "OK", "error: not now", "error: "+ops.OutcomeUnknown)
+			s.Interactive = true
+			s.ends(ExitRefused, line)
+			s.Yes = true
+			s.ok(line + " --dry-run")
+			require.Empty(t, s.asked(name))
+
+			s.ok(line)
+			require.Contains(t, s.ends(ExitFailed, line), "not now")
+			s.ends(ExitInDoubt, line)
+			require.Len(t, s.asked(name), 3, "the shell repeats nothing that was answered")
+			require.True(t, strings.HasPrefix(s.asked(name)[0], args), s.asked(name)[0])
+		})
+	}
+}
+
+func TestRewrittenAdviceNamesRealVerbs(t *testing.T) {
+	for name := range strings.FieldsSeq(`meta.list node.list node.drain node.drain-status node.resume node.forget node.replace
+repair.status shard.recover shard.list shard.split balance.plan`) {
+		verb := inShell.Replace(name)
+		assert.Equal(t, verb, Name(strings.Fields(verb)), name)
+	}
+}
+
+// One line per row is what programs that read JSON Lines rely on.
+func TestJSONOfAServerIsNestedOnOneLine(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("config-dump", "{\n \"a\": 1\n}\n")
+		require.Regexp(t, `^\{.*"message":\{"a":1\}\}$`, s.ok("server_config -t meta-server -o jsonl"))
+	})
+}
+
+func TestUnreadableReportIsNotAnEmptyOne(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for line, name := range map[string]string{
+			"backup plans": "backup.plans", "backup list file:x": "backup.list", "bulk_load status": "bulk_load.list",
+			"job show restore:c": "backup.restores", "job wait backup:n": "backup.plans", "dup ls": "replica.duplications",
+			"user list": "access.show", "whoami": "whoami", "table rates": "replica.rates",
+		} {
+			s.says(name, `[{"cut":`)
+			assert.Equal(t, ExitFailed, s.run(line), line)
+		}
 	})
 }

@@ -2,6 +2,7 @@ package command
 
 import (
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -115,5 +116,36 @@ func TestRestartUndoesADrainInDoubt(t *testing.T) {
 		s.says("node.drain", "error: "+ops.OutcomeUnknown)
 		s.ends(ExitInDoubt, "cluster restart")
 		require.Equal(t, []string{node0}, s.asked("node.resume"))
+	})
+}
+
+func TestRestartRidesOutFailures(t *testing.T) {
+	prepare := func(s *testShell) (boot *atomic.Int64) {
+		boot = new(atomic.Int64)
+		s.says("node.drain-status", "no node is being drained")
+		s.says("node.drain", "OK")
+		s.says("node.resume", "OK")
+		s.reports(func(string) (int64, []*arion.ReplicaReport) { return 7 + boot.Load(), nil })
+		s.Printer.Quiet = false
+		return boot
+	}
+	scenario(t, "of the meta servers, and says so once", func(t *testing.T, s *testShell) {
+		boot := prepare(s)
+		time.AfterFunc(3*time.Second, s.refuse(frame.RPCListApps, "ERR_ACL_DENY").Remove)
+		time.AfterFunc(6*time.Second, func() { boot.Add(1) })
+		require.Equal(t, 1, strings.Count(s.ok("cluster restart --node "+node0), "do not answer"))
+	})
+	scenario(t, "of the node, which are no restart", func(t *testing.T, s *testShell) {
+		prepare(s)
+		time.AfterFunc(time.Second, s.kv.Node(0).Pause)
+		time.AfterFunc(2*s.Timeout, s.kv.Node(0).Resume)
+		s.ctrlCAfter(3*s.Timeout + poll/2)
+		s.ends(ExitInterrupted, "cluster restart --node "+node0)
+	})
+	scenario(t, "but needs the boot count to begin", func(t *testing.T, s *testShell) {
+		prepare(s)
+		s.kv.Node(0).Pause()
+		s.ends(ExitUnreachable, "cluster restart")
+		require.Empty(t, s.asked("node.drain"))
 	})
 }

@@ -134,3 +134,31 @@ func TestRestoreAnnouncesDroppedDuplications(t *testing.T) {
 		}
 	})
 }
+
+func TestRestoreOfUsers(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.hasBackup("{}")
+		s.says("backup.users", `{"Free":["ada"],"Taken":["root"]}`)
+		s.ok("backup restore file:x all")
+		require.Empty(t, s.asked("backup.users"), "old passwords come back only on request")
+		require.Regexp(t, `and ada.*left as they are: root`, s.ok("backup restore file:x all --users --dry-run"))
+		s.ok("backup restore file:x all --users")
+		require.Equal(t, []string{"file:x b1 look", "file:x b1 look", "file:x b1 add"}, s.asked("backup.users"))
+	})
+}
+
+// After a mistaken clear_data the table still exists, and the dry run is how one finds the moment.
+func TestDryRunShowsTheArchiveOfATakenName(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.hasBackup(`{"NameTaken":true,"UntilMS":9000,"Gap":"a hole"}`)
+		require.Regexp(t, `(?s)would be refused.*up to 1970-01-01T00:00:09Z; a hole`, s.ok("backup restore file:x a --dry-run"))
+	})
+}
+
+func TestBackupMustHaveEndedByTheMoment(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.hasBackup("{}")
+		s.ok("backup restore file:x a --until 1970-01-01T00:00:01Z")
+		s.rejects(map[string]string{"backup restore file:x a --until 1970-01-01T00:00:00.999Z": "no backup from before"})
+	})
+}

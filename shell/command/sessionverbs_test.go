@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -38,5 +39,17 @@ func TestRefusedValueLeavesTheSessionAsItWas(t *testing.T) {
 		s.rejects(map[string]string{"timeout 0": "no duration", "timeout ''": "no duration", "escape_all never": "never"})
 		require.Equal(t, "1500", s.ok("timeout"))
 		require.Equal(t, "true", s.ok("escape_all"))
+	})
+}
+
+func TestUseWarnsOnlyOfATableKnownToBeMissing(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.Interactive, s.Printer.Quiet = true, false
+		require.NotContains(t, s.ok("use other"), "no table")
+		require.Contains(t, s.ok("use tmep"), `no table "tmep"`)
+		require.Equal(t, "tmep", s.Table)
+		s.refuse("", "ERR_ACL_DENY")
+		time.Sleep(2 * namesLife)
+		require.NotContains(t, s.ok("use newer"), "no table")
 	})
 }

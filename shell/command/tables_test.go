@@ -2,6 +2,7 @@ package command
 
 import (
 	"fmt"
+	"math"
 	"testing"
 	"time"
 
@@ -111,5 +112,51 @@ func TestRecalledTableWithoutALeader(t *testing.T) {
 		s.kv.SetLeader("temp", 0, -1)
 		s.ok("drop temp")
 		require.Contains(t, s.ends(ExitInDoubt, "recall temp"), "is recalled")
+	})
+}
+
+// The change is carried out, and its answer is lost. Any status but "in doubt" would mislead.
+func TestLostAnswerToAChangeOfATable(t *testing.T) {
+	for line, rpc := range map[string]string{
+		"drop temp":                  frame.RPCDropApp,
+		"rename temp t2":             frame.RPCRenameApp,
+		"recall other":               frame.RPCRecallApp,
+		"table double temp":          frame.RPCStartPartitionSplit,
+		"table replicas temp 1":      frame.RPCSetMaxReplicaCount,
+		"envs set default_ttl 5":     frame.RPCUpdateAppEnv,
+		"envs clear -a":              frame.RPCUpdateAppEnv,
+		"compact start":              frame.RPCStartManualCompact,
+		"bulk_load pause temp":       frame.RPCControlBulkLoad,
+		"bulk_load clear temp":       frame.RPCClearBulkLoad,
+		"shard lead temp.0 " + node1: frame.RPCProposeBalancer,
+	} {
+		scenario(t, line, func(t *testing.T, s *testShell) {
+			s.ok("drop other")
+			s.says("shard.list", twoShards)
+			s.kv.Script(fakekv.Match{RPC: rpc}, 0, fakekv.Action{Apply: true, Silence: true})
+			s.ends(ExitInDoubt, line)
+		})
+	}
+}
+
+func TestReserveOfADrop(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		requests := capture(s, frame.RPCDropApp, wire.NewConfigurationDropAppRequest, &wire.ConfigurationDropAppResponse{Err: codeOK})
+		s.rejects(map[string]string{"drop temp -r 4294967296": "reserve_seconds", "drop temp -r=-1": "reserve_seconds"})
+		require.Contains(t, s.ok("drop temp -r 90 --dry-run"), "recalled for 1m30s")
+		for _, seconds := range []int64{0, 1, math.MaxUint32} {
+			s.ok(fmt.Sprint("drop temp -r ", seconds))
+			require.Equal(t, seconds, (<-requests).Options.GetReserveSeconds())
+		}
+	})
+}
+
+func TestCreatingATableThatExists(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.fill("k", 2, "v")
+		require.Contains(t, s.ok("create temp -p 4 --dry-run"), `leave table "temp" as it is`)
+		require.EqualValues(t, 1, s.object("create temp -p 4")["table_id"])
+		s.ends(ExitFailed, "create temp -p 4 --fail_if_exist")
+		require.Equal(t, 2, s.kv.Len("temp"))
 	})
 }

@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -11,9 +12,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	wire "github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/metrics"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/test/fakekv"
 )
 
 // lookAt makes a look at a cluster of two nodes, one of which is dead, and a table
@@ -76,5 +80,38 @@ func TestTopFrame(t *testing.T) {
 		}
 		d.Fatalf(t, "unknown command %s", d.Cmd)
 		return ""
+	})
+}
+
+// servesGets has each node count 100 gets a second on temp, for two seconds.
+func (s *testShell) servesGets() {
+	s.oneShard()
+	s.kv.Script(fakekv.Match{RPC: frame.RPCQueryDiskInfo}, 0, fakekv.Action{Reply: &wire.QueryDiskInfoResponse{Err: codeOK}})
+	begin := time.Now()
+	s.kv.ServeHTTP(func(_ *fakekv.Node, w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `arion_replica_requests_total{operation="get",table="temp"} %d`, min(200, time.Since(begin).Milliseconds()/10))
+	})
+}
+
+func TestTopMeasuresEachInterval(t *testing.T) {
+	scenario(t, "by itself, not since the start", func(t *testing.T, s *testShell) {
+		s.servesGets()
+		require.Equal(t, "300 300 0", s.cells("reads", "top -i 1s -n 3 --like ^temp$"))
+	})
+	scenario(t, "a node that fails has no rate, and the others go on", func(t *testing.T, s *testShell) {
+		s.servesGets()
+		time.AfterFunc(time.Second/2, s.kv.Node(1).Stop)
+		require.Equal(t, "alive,100 silent, alive,100", s.cells("state,reads", "top -i 1s -n 1 --like ^node$"))
+	})
+	scenario(t, "Ctrl-C is the normal end", func(t *testing.T, s *testShell) {
+		s.servesGets()
+		s.ctrlCAfter(5 * time.Second)
+		require.Equal(t, 2, strings.Count(s.ok("top"), "3 of 3 nodes alive"))
+	})
+	scenario(t, "an error gives the terminal back", func(t *testing.T, s *testShell) {
+		s.servesGets()
+		s.Printer.Terminal = true
+		time.AfterFunc(3*time.Second, func() { s.refuse(frame.RPCListNodes, "ERR_ACL_DENY") })
+		require.Contains(t, s.ends(ExitRefused, "top"), "\x1b[?25h\x1b[?1049l")
 	})
 }

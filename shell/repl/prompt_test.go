@@ -200,3 +200,12 @@ func TestInterruptDropsTheRestOfTheLine(t *testing.T) {
 		require.Equal(t, 1, y.kv.Len("temp"))
 	})
 }
+
+func TestMutationsAreSentOnlyAfterOK(t *testing.T) {
+	for last, written := range map[string]int{"ok": 1, "ok^C": 0, "^C": 0} {
+		atPrompt(t, last, func(t *testing.T, y *typist) {
+			y.types("check_and_mutate k -c s -t not_exist", "set a 1", last)
+			require.Equal(t, written, y.kv.Len("temp"))
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"context"
 	"io"
 	"strings"
 	"testing"
@@ -92,5 +93,18 @@ func TestLinesAfterABadMutationAreNotCommands(t *testing.T) {
 		script := "check_and_mutate k -c s -t not_exist\n" + bad + "\nset b 2 60\nok\nset after s v"
 		exit, records, errs := play(t, Options{KeepGoing: true}, strings.NewReader(script))
 		require.Equal(t, []int{command.ExitUsage, 1}, []int{exit, records}, errs)
+	}
+}
+
+func TestInterruptEndsAScriptThatKeepsGoing(t *testing.T) {
+	for _, slow := range []string{"get k s", "watch 1m version"} {
+		atPrompt(t, slow, func(t *testing.T, y *typist) {
+			y.kv.Script(fakekv.Match{RPC: "GET"}, 0, fakekv.Action{Silence: true})
+			ctx, cancel := context.WithCancel(t.Context())
+			time.AfterFunc(time.Millisecond, cancel)
+			script := strings.NewReader("nonsense\n" + slow + "\nuse other")
+			require.Equal(t, command.ExitInterrupted, Script(ctx, y.s, Options{KeepGoing: true}, script))
+			require.Equal(t, "temp", y.s.Table)
+		})
 	}
 }
