@@ -61,3 +61,24 @@ func TestLoadWaitsForTheChildOfASplit(t *testing.T) {
 func TestLoadIsAsFarAsItsSlowestReplicas(t *testing.T) {
 	require.Equal(t, 75, SumLoad("t", setting.BulkLoad{}, [][]LoadMember{loadMembers(0, "staged reads dead"), loadMembers(1, "staged")}).Percent)
 }
+
+// Every combination of states of four followers, against the rule in plain words: all living
+// members, and more than half of the voters, have staged what the leader has.
+func TestReadinessOfEveryGroup(t *testing.T) {
+	states := []string{"", "staged", "dead", "learner", "reads"}
+	for n := range 5 * 5 * 5 * 5 {
+		words := strings.Join([]string{"staged", states[n%5], states[n/5%5], states[n/25%5], states[n/125]}, " ")
+		want := !strings.Contains(words, "reads") && strings.Count(words, "staged") > strings.Count(words, "dead")
+		got := SumLoad("t", setting.BulkLoad{}, [][]LoadMember{loadMembers(0, words), loadMembers(1, "staged")})
+		require.Equal(t, want, got.Staged, words)
+		require.Contains(t, got.Ready, int64(1), "shards are judged one by one")
+	}
+}
+
+func TestCoverageMissesNoSingleSlot(t *testing.T) {
+	const last = key.SlotCount
+	require.True(t, coverAll([]key.Slots{{From: 9, To: last}, {From: 2, To: 3}, {To: 9}}))
+	for _, holed := range [][]key.Slots{nil, {{From: 1, To: last}}, {{To: last - 1}}, {{To: 8}, {From: 9, To: last}}} {
+		require.False(t, coverAll(holed), "%v", holed)
+	}
+}

@@ -59,3 +59,14 @@ func healthy(t testing.TB, at time.Time) *Cluster {
 	}
 	return c
 }
+
+func TestHalfOfTheReplicasIsNoMajority(t *testing.T) {
+	for replicas, majority := range map[int]int{1: 1, 2: 2, 3: 2, 4: 3, 5: 3} {
+		for held := 1; held <= replicas+1; held++ { // one more while a replica moves
+			p := Place{Leader: "a", Followers: make([]string, held-1), Replicas: replicas}
+			require.Equal(t, []bool{held >= majority, held >= replicas}, []bool{p.Writable(), p.Whole()}, "%d of %d", held, replicas)
+			p.Leader = ""
+			require.False(t, p.Writable() || p.Whole())
+		}
+	}
+}

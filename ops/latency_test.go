@@ -70,3 +70,41 @@ func TestLateNode(t *testing.T) {
 	require.Len(t, all, 1)
 	require.Equal(t, []string{"node 2", "two status calls took 150 and 300 ms, to other nodes 2ms"}, []string{all[0].Subject, all[0].Evidence})
 }
+
+func TestLimitsOfASlowNode(t *testing.T) {
+	slow := func(requests int, medians ...float64) (found int) {
+		d := doctor{before: healthy(t, begin), now: healthy(t, end)}
+		for i, median := range medians {
+			d.now.Nodes[i].Metrics = measured(t, end, fmt.Sprintf(`%[1]s_bucket{kind="read",le="%[2]v"} %%d
+%[1]s_bucket{kind="read",le="+Inf"} %%d
+%[1]s_count{kind="read"} %%d`, durations, median), requests)
+		}
+		d.slowNodes("read")
+		return len(d.found)
+	}
+	require.Equal(t, 1, slow(10, 0.001, 0.05))
+	require.Zero(t, slow(9, 0.001, 0.05))
+	require.Zero(t, slow(10, 0.001, 0.049))
+	require.Equal(t, 1, slow(10, 0.125, 1))
+	require.Zero(t, slow(10, 0.126, 1))
+	require.Zero(t, slow(10, 5), "idle nodes are no baseline")
+	require.Zero(t, slow(10, 0.001, 1, 1), "nor is a single quick one")
+}
+
+func TestLimitsOfALateNode(t *testing.T) {
+	for ms, want := range map[[2]time.Duration]int{{1, 99}: 0, {1, 100}: 1, {20, 159}: 0, {20, 160}: 1} {
+		before, now := healthy(t, begin), healthy(t, end)
+		for _, c := range []*Cluster{before, now} {
+			for i, n := range c.Nodes {
+				n.Latency = ms[i/2] * time.Millisecond
+			}
+		}
+		require.Len(t, Findings(before, now), want, "%d", ms)
+		require.Empty(t, Findings(now, now), "one snapshot is one call")
+	}
+}
+
+func TestNodeScrapedOnceIsLeftOutOfServices(t *testing.T) {
+	s := TableServices(timed(t, 1, 100), timed(t, 2, 100, 0))["users"]
+	require.Equal(t, []float64{0.002, 1}, []float64{s.WriteP99, s.Delayed})
+}

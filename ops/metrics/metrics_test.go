@@ -1,9 +1,11 @@
 package metrics
 
 import (
+	"io"
 	"math"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -50,4 +52,19 @@ func TestRate(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	f.Add(text)
 	f.Fuzz(func(_ *testing.T, in string) { _, _ = Parse(time.Time{}, strings.NewReader(in)) })
+}
+
+func TestScrapeThatBreaksOffIsAnError(t *testing.T) {
+	_, err := Parse(time.Time{}, io.MultiReader(strings.NewReader("m 1"), iotest.ErrReader(io.ErrUnexpectedEOF)))
+	require.ErrorIs(t, err, io.ErrUnexpectedEOF)
+}
+
+// Users choose the names in labels. None may pass for another label or for the value.
+func TestLabelsMayContainTheSyntax(t *testing.T) {
+	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
+	for _, name := range []string{"", `a",kind="x`, `"} 9`, `\`, "a\nm 9", "# ü\t{=}"} {
+		s, err := Parse(time.Time{}, strings.NewReader(`m{kind="read",user="`+escape.Replace(name)+`"} 2 1700000000`))
+		require.NoError(t, err)
+		require.Equal(t, []Sample{{map[string]string{"kind": "read", "user": name}, 2}}, s.Samples["m"])
+	}
 }

@@ -2,6 +2,7 @@ package survey
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"net/http"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/arion"
+	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -120,4 +122,52 @@ func TestOnlyPausedDuplicationsAreFindings(t *testing.T) {
 	found := fmt.Sprint(ops.Findings(now, now))
 	require.Contains(t, found, "dup resume t --to a:1,b:1")
 	require.NotContains(t, found, "runs:1")
+}
+
+func TestWhatASnapshotHolds(t *testing.T) {
+	onFake(t, "the meta level only if it forbids repair", func(t *testing.T, _ *fakekv.Cluster, c Cluster) {
+		for level, want := range map[admin.Level]string{admin.LevelBlind: "blind", admin.LevelFrozen: "freezed", admin.LevelSteady: "", admin.LevelLively: ""} {
+			_, err := c.Admin.SetLevel(t.Context(), level)
+			require.NoError(t, err)
+			now, err := c.LookWhole(t.Context())
+			require.NoError(t, err)
+			require.Equal(t, want, now.NoRepair)
+		}
+	})
+	onFake(t, "a stuck partition as its shard, also of a dropped table", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		require.NoError(t, c.Admin.DropTable(t.Context(), "temp", admin.DropOptions{}))
+		answerEach(fake, map[string]string{"shard.list": "header\n1.7 0000-ffff 4 0 - - no leader"})
+		fake.Script(fakekv.Match{RPC: frame.RPCDDDDiagnose}, 0, fakekv.Action{Reply: &wire.DddDiagnoseResponse{Err: base.ErrorCodeOf(code.OK),
+			Partitions: []*wire.DddPartitionInfo{{Config: &wire.PartitionConfiguration{Pid: &base.Gpid{AppID: 1}, Primary: &base.RPCAddress{}}}}}})
+		now, err := c.LookWhole(t.Context())
+		require.NoError(t, err)
+		require.Contains(t, fmt.Sprint(ops.Findings(now, now)), `shard 1.7 it has no leader: the dropped table "temp"`)
+	})
+	onFake(t, "the sum of a node's disks, although its other calls fail", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		fake.Script(fakekv.Match{RPC: frame.RPCArionStatus}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})
+		fake.Script(fakekv.Match{RPC: frame.RPCQueryDiskInfo}, 0, fakekv.Action{Delay: time.Second, Reply: &wire.QueryDiskInfoResponse{Err: base.ErrorCodeOf(code.OK),
+			DiskInfos: []*wire.DiskInfo{{DiskCapacityMb: 8, DiskAvailableMb: 1}, {DiskCapacityMb: 4, DiskAvailableMb: 2}}}})
+		nodes, err := Nodes(t.Context(), c.Admin, Detail{Disks: true})
+		require.NoError(t, err)
+		require.Equal(t, []int64{12 << 20, 3 << 20}, []int64{nodes[0].Capacity, nodes[0].Free})
+		require.ErrorIs(t, nodes[0].Err, client.ErrDenied)
+		require.Zero(t, nodes[0].Latency, "only the status call counts")
+	})
+	onFake(t, "tables for a caller who may not list nodes", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		fake.Script(fakekv.Match{RPC: frame.RPCListNodes}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})
+		now, err := c.LookWhole(t.Context())
+		require.ErrorIs(t, err, client.ErrDenied)
+		require.Equal(t, err, now.Err)
+		now, err = c.LookLimited(t.Context())
+		require.NoError(t, err)
+		require.True(t, now.Limited)
+		require.Equal(t, []ops.Table{{ID: 1, Name: "temp", Model: "records", Partitions: 4, Replicas: 3}}, now.Tables)
+	})
+	onFake(t, "an interrupt is not blamed on the nodes", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		fake.Node(0).Pause()
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(LookTimeout/2, cancel)
+		_, err := Look(ctx, c.Admin, Detail{})
+		require.ErrorIs(t, err, context.Canceled)
+	})
 }
