@@ -110,7 +110,7 @@ type Place struct {
 	Replicas  int // wanted
 }
 
-// PlacesOf gives those of the shards of a table.
+// PlacesOf picks the shards of t from those of all tables and returns their placement.
 func PlacesOf(t *Table, shards []Shard) (places []Place) {
 	for _, s := range shards {
 		if s.Of(t.ID) {
@@ -180,8 +180,7 @@ type Stuck struct {
 	Reason       string
 }
 
-// servers gives all servers that were asked, each under the name that findings have
-// for it.
+// servers yields every node and meta server with its Finding.Subject.
 func (c *Cluster) servers() iter.Seq2[string, *Server] {
 	return func(yield func(string, *Server) bool) {
 		for _, n := range c.Nodes {

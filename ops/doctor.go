@@ -253,6 +253,8 @@ func (d *doctor) pausedDuplications() {
 	}
 }
 
+// disks reports little free space. A node refuses writes at a threshold of its own, which is
+// critical whatever the percentage. A capacity of zero means that the disks were not reported.
 func (d *doctor) disks() {
 	for _, n := range d.now.Nodes {
 		if n.Capacity == 0 {
@@ -340,6 +342,7 @@ func (d *doctor) logSyncs() {
 	}
 }
 
+// versions notes a mix of releases, which is normal during a rolling upgrade.
 func (d *doctor) versions() {
 	nodes := map[string]int{}
 	for _, n := range d.now.Nodes {
@@ -480,6 +483,7 @@ func (d *doctor) isStuck(r *arion.ReplicaReport) bool {
 	return slices.ContainsFunc(d.now.Stuck, func(s Stuck) bool { return s.Table == r.TableID && s.Shard == r.Shard })
 }
 
+// lags reports shards whose slowest replica is more than lagEntries behind the leader.
 func (d *doctor) lags() {
 	sizes := Sizes(d.now.Nodes)
 	for _, t := range d.now.Tables {

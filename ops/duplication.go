@@ -33,7 +33,9 @@ type DuplicationSummary struct {
 	Whole bool
 }
 
-// SumDuplications sums up what the leaders of shards tell, by the id of the duplication.
+// SumDuplications combines the reports of shard leaders, by the id of the duplication. A planned
+// failover relies on the result, so it is pessimistic: every figure is that of the worst report,
+// and Whole is false if slots are missing or if ranges from before and after a split overlap.
 func SumDuplications(shards []Duplication) map[uint64]DuplicationSummary {
 	type place struct {
 		id    uint64

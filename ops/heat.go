@@ -27,8 +27,8 @@ func (r Rates) Hottest() (index int, rate float64) {
 	return index, rate
 }
 
-// RequestRates gives the requests of some kinds, read or write, by the name of the
-// table, from what the nodes measured at two looks.
+// RequestRates returns the requests per second of each shard, by table name. kinds selects "read",
+// "write" or both. All nodes are added up, so a shard whose leader has moved is counted in full.
 func RequestRates(before, now *Cluster, kinds ...string) map[string]Rates {
 	rates, _ := ratesBy(before, now, "arion_replica_shard_requests_total", func(l map[string]string) (shardOf, bool) {
 		index, err := strconv.Atoi(l["shard"])
@@ -87,7 +87,8 @@ type Hot struct {
 	Others float64 // the same of the others, on average
 }
 
-// HotShards compares what the shards were asked between two looks.
+// HotShards returns the shards that were hot between two snapshots. Reads and writes are judged
+// separately, idle shards count towards the average, and a table's only shard is never hot.
 func HotShards(before, now *Cluster) (found []Hot) {
 	sizes := Sizes(now.Nodes)
 	for _, kind := range []string{"read", "write"} {

@@ -72,7 +72,8 @@ func Backups(plans []plan.Status) (jobs []Job) {
 	return jobs
 }
 
-// Restores are the jobs that bring tables back.
+// Restores returns a job for each table that is being restored. One whose backup is damaged is
+// "stuck", since trying again cannot help.
 func Restores(tables []plan.Restore) (jobs []Job) {
 	for _, r := range tables {
 		left := fmt.Sprintf("%d of %d replicas", r.Replicas-r.Opened, r.Replicas)

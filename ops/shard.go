@@ -43,15 +43,19 @@ func ShardAt(all []Shard, table int32, slot uint16) (Shard, bool) {
 // Slots are those of the shard, as people write them.
 func (s *Shard) Slots() string { return fmt.Sprintf("%04x-%04x", s.FirstSlot, s.LastSlot) }
 
-// Splitting says that the shard is to give up slots, or has not begun yet with those
-// it got.
+// Splitting reports whether the shard is the parent of a wanted or running split, or a child that
+// does not serve yet. It depends on the wording of the states in shard.list.
 func (s *Shard) Splitting() bool { return strings.Contains(s.State, "split") || s.State == "begins" }
 
 // AwaitsSplit says that a split is wanted and has not begun, so that it can still be cancelled.
 func (s *Shard) AwaitsSplit() bool { return strings.HasPrefix(s.State, "is to split") }
 
-// Shards reads what meta servers tell of the shards of a table: a line for each below
-// the names of the columns.
+// Shards parses the output of shard.list, and must be kept in step with meta/service. It skips the
+// header and any line that it does not understand. Both ends of a slot range are included.
+//
+//	shard  slots      partitions  bytes  leader  followers  state
+//	1.0    0000-7fff  128         4096   a:1     b:1,c:1    serves
+//	1.1    8000-ffff  128         0      -       -          begins
 func Shards(text string) (all []Shard) {
 	_, rows, _ := strings.Cut(text, "\n")
 	for line := range strings.Lines(rows) {

@@ -64,7 +64,8 @@ func (t TableSize) Total() (sum Total) {
 	return sum
 }
 
-// Sizes gives the size of each table, by id.
+// Sizes groups the nodes' replica reports by table id and shard. Replicas on silent nodes are
+// missing, and the reports are not from exactly the same moment, so a small lag means nothing.
 func Sizes(nodes []*Node) map[int32]TableSize {
 	tables := map[int32]TableSize{}
 	for _, n := range nodes {

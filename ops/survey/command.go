@@ -78,7 +78,8 @@ func (c Cluster) MetaCommand(ctx context.Context, command string, args ...string
 	return "", last
 }
 
-// metasByUse lists the meta servers, the leader first.
+// metasByUse lists the meta servers in the order in which to try them: the leader, those known at
+// first, and the rest. Each appears once.
 func (c Cluster) metasByUse(ctx context.Context) ([]string, error) {
 	if len(c.Metas) == 1 && strings.HasPrefix(c.Metas[0], client.Local) {
 		return c.Metas, nil // who has nothing but the socket is a stranger to the others

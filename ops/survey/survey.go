@@ -31,7 +31,8 @@ const LookTimeout = 2 * time.Second
 // Detail is what to ask for beside tables, nodes and their replicas.
 type Detail struct{ Disks, Metrics bool }
 
-// Look asks for the tables, and all nodes about themselves.
+// Look takes a snapshot of the nodes and the available tables. It has no placement of shards, which
+// Cluster.FindShards adds, and nothing about the meta servers.
 func Look(ctx context.Context, a *admin.Admin, want Detail) (*ops.Cluster, error) {
 	nodes, err := Nodes(ctx, a, want)
 	if err != nil {
@@ -81,7 +82,8 @@ func (c Cluster) FindShards(ctx context.Context, now *ops.Cluster) {
 	}
 }
 
-// Nodes asks all nodes at once.
+// Nodes lists the replica servers and queries the living ones in parallel. A node's failure goes
+// into its Err. If ctx ends, that is returned as an error, so that the nodes are not blamed for it.
 func Nodes(ctx context.Context, a *admin.Admin, want Detail) ([]*ops.Node, error) {
 	list, err := a.ListNodes(ctx)
 	if err != nil {
@@ -99,7 +101,8 @@ func Nodes(ctx context.Context, a *admin.Admin, want Detail) ([]*ops.Node, error
 	return nodes, ctx.Err()
 }
 
-// AtOnce runs f for all servers at the same time, for LookTimeout at most.
+// AtOnce calls f for all servers in parallel and waits for every call. Their context ends after
+// LookTimeout. f needs no lock as long as it writes only to its own server.
 func AtOnce[S any](ctx context.Context, servers []S, f func(context.Context, S)) {
 	ctx, cancel := context.WithTimeout(ctx, LookTimeout)
 	defer cancel()

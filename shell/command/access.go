@@ -18,6 +18,13 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
+// Users, roles and grants form one document, auth.Rules, which the meta servers keep. A verb that
+// changes it sends a single auth.Change, and the servers validate and apply that. Two
+// administrators therefore never overwrite each other's unrelated changes. A verb that shows
+// something fetches the whole document.
+//
+// New passwords and tokens never leave the shell; only their hashes are sent.
+
 // userVerbs say who the users are and which roles they have.
 func userVerbs() []verb {
 	return []verb{
@@ -125,6 +132,7 @@ func (c *verbRun) changeAccess(ctx context.Context, p plan, made func() (auth.Ch
 	})
 }
 
+// changeRules is changeAccess for a change that involves no secret. act describes it in the plan.
 func (c *verbRun) changeRules(ctx context.Context, act string, change auth.Change) error {
 	return c.changeAccess(ctx, plan{act: act}, func() (auth.Change, error) { return change, nil }, c.ok)
 }
@@ -133,6 +141,8 @@ func partFlag(f *pflag.FlagSet) {
 	f.String("part", "", "only this hash key, set or key, by the table's model; a star at the end makes it a prefix")
 }
 
+// runGrant makes the run function of grant or revoke. do is the kind of auth.Change, and word its
+// name in the plan. Without a pattern of tables, the role applies to everything.
 func runGrant(do, word string) func(context.Context, *verbRun) error {
 	return func(ctx context.Context, c *verbRun) error {
 		g := auth.Granted{Role: c.text(1), Tables: c.optional(2, "*"), Part: c.flagText("part")}
@@ -160,6 +170,8 @@ func runDropRole(ctx context.Context, c *verbRun) error {
 	return c.changeRules(ctx, "remove the role "+c.text(0), auth.Change{Do: auth.DoDropRole, Role: c.text(0)})
 }
 
+// runFrom replaces the networks whose unauthenticated clients are treated as the user. It exists
+// for client libraries that cannot authenticate.
 func runFrom(ctx context.Context, c *verbRun) error {
 	from, err := c.networks()
 	if err != nil {
@@ -222,6 +234,8 @@ func runTokens(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// runDropTokens drops one token or all. An empty id means "all" to the servers, so one that is
+// given but empty, as from an unset variable, is refused.
 func runDropTokens(ctx context.Context, c *verbRun) error {
 	if c.optional(1, "all") == "" {
 		return usagef("the id is empty; to drop all tokens of the user, give none")
@@ -230,7 +244,8 @@ func runDropTokens(ctx context.Context, c *verbRun) error {
 		auth.Change{Do: auth.DoDropTokens, User: c.text(0), Token: c.optional(1, "")})
 }
 
-// rules asks for those in force.
+// rules fetches the access rules and passes them to f. Rules with unknown fields are an error,
+// since ignoring a field could give a wrong answer about somebody's rights.
 func (c *verbRun) rules(ctx context.Context, f func(*auth.Rules) error) error {
 	text, err := c.meta(ctx, "access.show")
 	if err != nil {
@@ -282,6 +297,8 @@ func runCan(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// runWhoami asks the servers, because the identity may come from a certificate, a token, a password
+// or the client's network, and only they know which one counted.
 func runWhoami(ctx context.Context, c *verbRun) error {
 	text, err := c.meta(ctx, "whoami")
 	if err != nil {

@@ -18,6 +18,13 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
+// The servers make backups; the shell only registers a named plan with the meta servers and polls
+// it. A single backup is a plan without an interval, called "once" by default. A plan shows the
+// backup that is running and the result of the last one.
+//
+// The URL of a store is resolved by the servers, with their credentials and their backup.dir. The
+// exception is backup verify.
+
 // backupVerbs copy tables into a store that all servers see, and bring them back.
 func backupVerbs() []verb {
 	return []verb{
@@ -79,6 +86,8 @@ func orDash[T int | int64](name string, n T) string {
 	return fmt.Sprintf("%s=%d", name, n)
 }
 
+// runBackup registers a plan. An empty list of tables means all of them. With --wait it succeeds
+// only if the very backup that it started has succeeded.
 func runBackup(ctx context.Context, c *verbRun) error {
 	every := time.Duration(0)
 	if text := c.flagText("every"); text != "" {
@@ -117,7 +126,8 @@ func runBackup(ctx context.Context, c *verbRun) error {
 	})
 }
 
-// lastBackup fails unless the last backup of a plan succeeded, and has the id if one is given.
+// lastBackup returns the result of a plan's last backup, or an error if that failed. The error is
+// errNoBackup if the plan is gone, has no result, or id is given and the result has another.
 func (c *verbRun) lastBackup(ctx context.Context, a *admin.Admin, name, id string) (*backups.Result, error) {
 	plans, err := c.session.cluster(a).BackupPlans(ctx)
 	if err != nil {

@@ -14,6 +14,11 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
+// A table has at most one bulk load, recorded in its setting setting.BulkLoadName. The replicas
+// first stage the files and then ingest them; ops.SumLoad says when each phase is complete. The
+// record outlives the load, until bulk_load clear or the next start, so that its result can still
+// be shown.
+
 // bulkLoadVerbs bring the files that pegasus-spark writes into tables.
 func bulkLoadVerbs() []verb {
 	return []verb{
@@ -119,6 +124,8 @@ func runLoadStatus(ctx context.Context, c *verbRun, a *admin.Admin) error {
 	return c.done(render.Summary{})
 }
 
+// runControlLoad makes the run function of a verb that sends one order. The meta servers decide
+// whether the state of the load allows it.
 func runControlLoad(act string, order admin.LoadOrder) func(context.Context, *verbRun) error {
 	return func(ctx context.Context, c *verbRun) error {
 		return c.change(ctx, c.loadPlan(act+" the bulk load of"), func(ctx context.Context, a *admin.Admin) error {

@@ -34,6 +34,9 @@ var (
 // maxBundledPage bounds what a server may send.
 const maxBundledPage = 64 << 20
 
+// runBundle writes a support archive that only its owner can read. It never overwrites a file, and
+// removes an archive that it could not finish. There is no overall timeout: each command and page
+// has its own.
 func runBundle(ctx context.Context, c *verbRun) error {
 	path := c.optional(0, "arion-debug-"+time.Now().UTC().Format("20060102-150405")+".tar.gz")
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
@@ -90,7 +93,8 @@ func (b *bundle) fill(ctx context.Context, a *admin.Admin) error {
 	return ctx.Err()
 }
 
-// output is what a command prints.
+// output runs a command in a session of its own and returns what it printed. The user's output
+// format and current table thus have no effect on the bundle.
 func (b *bundle) output(ctx context.Context, line string) (text []byte, ok bool) {
 	from := b.c.session
 	var out bytes.Buffer
@@ -122,6 +126,7 @@ func (b *bundle) page(ctx context.Context, a *admin.Admin, addr, path string) ([
 	return body, err
 }
 
+// add writes one file. If ok is false, body explains a failure and the file counts as missing.
 func (b *bundle) add(name string, body []byte, ok bool) error {
 	if b.files++; !ok {
 		b.missing++

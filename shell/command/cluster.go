@@ -44,6 +44,8 @@ func clusterVerbs() []verb {
 	}
 }
 
+// runClusterInfo shows the cluster's properties. The protocol has only strings, so a value that is
+// a JSON object is embedded as one rather than quoted.
 func runClusterInfo(ctx context.Context, c *verbRun, a *admin.Admin) error {
 	facts, err := a.ClusterInfo(ctx)
 	if err != nil {
@@ -68,6 +70,8 @@ var levelMeanings = map[admin.Level]string{
 	admin.LevelLively:  "repair and balancing: replicas will move",
 }
 
+// runLevel shows or sets the meta level. The prefix fl_ is that of the Pegasus shell. Levels below
+// steady switch repair off, so they must be confirmed at the prompt.
 func runLevel(ctx context.Context, c *verbRun) error {
 	if len(c.args) == 0 {
 		return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
@@ -116,6 +120,8 @@ func metaVerb(command string) func(context.Context, *verbRun) error {
 	}
 }
 
+// runSettings shows or changes the cluster-wide settings, which live in the catalog and not in the
+// servers' files. A dry run checks the name but not the value.
 func runSettings(ctx context.Context, c *verbRun) error {
 	args := c.texts(0)
 	if len(args) < 2 {

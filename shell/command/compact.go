@@ -41,6 +41,9 @@ func (c *verbRun) number(n int, flag string) (int, error) {
 	return value, nil
 }
 
+// runDouble doubles the partitions of a table. That changes only the routing table: the shards and
+// their data stay as they are. The request carries the new count rather than a factor, so repeating
+// it cannot double twice.
 func runDouble(ctx context.Context, c *verbRun) error {
 	table, err := c.jobTable()
 	if err != nil {
@@ -96,6 +99,7 @@ func compactFlags(f *pflag.FlagSet) {
 	f.BoolP("wait", "w", false, "wait until it is done, showing how far it is")
 }
 
+// runCompact asks for a manual compaction, which goes on whether or not the shell waits for it.
 func runCompact(ctx context.Context, c *verbRun) error {
 	table, err := c.jobTable()
 	if err != nil {

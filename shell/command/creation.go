@@ -64,7 +64,8 @@ func (c *verbRun) underway(ctx context.Context, name string) (found *admin.Table
 	return found
 }
 
-// unfinished says what became of a table that was to come up and did not yet.
+// unfinished translates an error from waiting for a new table. The creation was accepted by then,
+// so "not found" means that the meta servers gave it up, and a timeout that it is still going on.
 func (c *verbRun) unfinished(ctx context.Context, name string, err error) error {
 	switch {
 	case errors.Is(err, client.ErrTableNotFound):

@@ -42,6 +42,8 @@ func hotkeyFlags(f *pflag.FlagSet) {
 	f.StringP("address", "d", "", "node to ask; default: the leader of the partition")
 }
 
+// runHotkey drives Pegasus's hot key detection: start, query, stop. The verb hot_keys needs no such
+// steps.
 func runHotkey(ctx context.Context, c *verbRun) error {
 	if err := c.need("app_id", "partition_index"); err != nil {
 		return err
@@ -71,6 +73,8 @@ func runHotkey(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// hotkeySaid prints the result with the next command to run. That command names the node, because a
+// detection stays where it was started even if the leader moves.
 func (c *verbRun) hotkeySaid(id admin.PartitionID, kind, action, addr, key string) error {
 	s := render.Summary{Fields: []render.Field{{Name: "partition_id", Value: fmt.Sprintf("%d.%d", id.Table, id.Index)}, {Name: "hotkey_type", Value: kind}}}
 	again := fmt.Sprintf("detect_hotkey -a %d -p %d -t %s -d %s -c ", id.Table, id.Index, kind, addr)
@@ -90,6 +94,8 @@ func diagnoseFlags(f *pflag.FlagSet) {
 	f.StringP("gpid", "g", "", "only this table or shard, table_id or table_id.number")
 }
 
+// runDiagnose lists the shards that cannot elect a leader. The call is Pegasus's and names
+// partitions, which are translated to shards here.
 func runDiagnose(ctx context.Context, c *verbRun) error {
 	only := c.flagText("gpid")
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {

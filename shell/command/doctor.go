@@ -17,6 +17,8 @@ func doctorFlags(f *pflag.FlagSet) {
 	f.Duration("watch_for", time.Second, "how long to watch for hot shards and slow disks; 0 = do not")
 }
 
+// runDoctor takes two snapshots and shows their findings. Each snapshot may wait survey.LookTimeout
+// for a silent meta server and again for a silent node, so four of those are added to the timeout.
 func runDoctor(ctx context.Context, c *verbRun) error {
 	watch := c.flagDuration("watch_for")
 	return c.administerFor(ctx, c.session.Timeout+watch+4*survey.LookTimeout, func(ctx context.Context, a *admin.Admin) error {
@@ -28,6 +30,8 @@ func runDoctor(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// showFindings ends the result. Only a critical finding changes the exit status, so that monitoring
+// can page on it.
 func (c *verbRun) showFindings(now *ops.Cluster, findings []ops.Finding) error {
 	var counts [3]int
 	c.open(render.Columns("severity", "subject", "finding", "evidence", "next"), func(p *render.Printer, row []any) string {

@@ -81,7 +81,9 @@ func dupSwitchFlags(f *pflag.FlagSet) {
 // denyWrites is how a table stands by: clients that still write to it get an error.
 const denyWrites = "standby*write"
 
-// otherCluster are the meta servers that --to names, and how to get there from here.
+// otherCluster resolves --to, a profile or a list of meta servers. cert is what the shell presents
+// there: the profile's certificate, or else the session's. It is unrelated to --certs, which names
+// the certificate of the sending servers.
 func (c *verbRun) otherCluster() (metas []string, cert string, err error) {
 	to := c.flagText("to")
 	if to == "" {
@@ -104,7 +106,8 @@ func duplicationsOf(t *admin.Table) ([]setting.Duplication, error) {
 	return setting.ParseDuplications(text)
 }
 
-// setDuplications fails if those of t have changed since it was read, as while a question was asked.
+// setDuplications replaces the list of t by compare-and-set. It fails if the list has changed since
+// t was read, so that concurrent commands do not undo each other.
 func setDuplications(ctx context.Context, a *admin.Admin, t *admin.Table, all []setting.Duplication) error {
 	text := ""
 	if len(all) > 0 {
@@ -113,6 +116,9 @@ func setDuplications(ctx context.Context, a *admin.Admin, t *admin.Table, all []
 	return a.ReplaceEnv(ctx, t.Name, setting.DuplicateTo, t.Envs[setting.DuplicateTo], text)
 }
 
+// runAddDup creates the table in the other cluster if necessary, and then adds the duplication
+// here. If the second step fails, an empty table stays there and the next attempt uses it. The id
+// is random and never zero: a new id is what makes the shards begin with a full copy.
 func runAddDup(ctx context.Context, c *verbRun) error {
 	metas, cert, err := c.otherCluster()
 	if err != nil {
@@ -204,8 +210,9 @@ func (c *verbRun) openOther(ctx context.Context, d *setting.Duplication, cert st
 	return c.session.open(ctx, d.Metas, Proof{Cert: cert})
 }
 
-// makeThere makes the table in the other cluster, like the one here, unless there is one. On Pegasus
-// there must be one.
+// makeThere ensures that the other cluster has a table of the same model. A new one gets the local
+// settings, except those that describe this site, and no more replicas than there are nodes. On
+// Apache Pegasus the table must exist already.
 func (c *verbRun) makeThere(ctx context.Context, here *admin.Admin, d *setting.Duplication, cert string, like *admin.Table) error {
 	conn, err := c.openOther(ctx, d, cert)
 	if err != nil {
@@ -243,7 +250,8 @@ func metasOf(ctx context.Context, a *admin.Admin) []string {
 	return survey.Cluster{Admin: a}.MetaServers(ctx)
 }
 
-// duplications asks the leaders of all shards.
+// duplications collects the progress of all duplications from the shard leaders, by id. After an
+// error the result may be partial.
 func (c *verbRun) duplications(ctx context.Context, a *admin.Admin) (map[uint64]ops.DuplicationSummary, error) {
 	var all []ops.Duplication
 	err := c.askReplicas(ctx, a, "replica.duplications", func(_ string, text []byte) error {
@@ -356,6 +364,8 @@ func runRemoveDup(ctx context.Context, c *verbRun) error {
 // them too.
 const sureAfter = 3 * time.Second
 
+// runSwitchDup checks both clusters before it changes either, because a switch that stops halfway
+// leaves clients with nowhere to write. A dry run checks only the local one.
 func runSwitchDup(ctx context.Context, c *verbRun) error {
 	if err := checkCerts(c.flagText("certs")); err != nil {
 		return err

@@ -84,7 +84,7 @@ var elsewhere = []struct{ words, here, reason string }{
 	{words: "convert", reason: "key encode and key decode turn keys into bytes and back"},
 }
 
-// adviceFor a word of another tool; empty when it is none.
+// adviceFor returns what to use instead of another tool's command, or "" for an unknown word.
 func adviceFor(word string) string {
 	word = strings.ReplaceAll(strings.ToLower(word), "-", "_")
 	for _, e := range elsewhere {

@@ -64,6 +64,8 @@ func runGetEnvs(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// runSetEnvs validates all pairs and sends them in one request, so that either all take effect or
+// none.
 func runSetEnvs(ctx context.Context, c *verbRun) error {
 	if len(c.args)%2 != 0 {
 		return usagef(fmt.Sprintf("env %q has no value; usage: envs set <env> <value> ...: the table is that of use or --table", c.text(len(c.args)-1)))
@@ -123,8 +125,8 @@ func (c *verbRun) envsGone(text, hint string, err error) error {
 	return c.done(render.Summary{Text: text})
 }
 
-// onEnvs changes the settings of the current table by f. naming: a person has to
-// repeat the table.
+// onEnvs runs f as a change to the settings of the current table. what begins the sentence of the
+// plan. If naming is set, an interactive user must confirm by typing the table's name.
 func (c *verbRun) onEnvs(ctx context.Context, what string, naming bool, f func(ctx context.Context, a *admin.Admin, table string) error) error {
 	table := c.session.Table
 	if table == "" {

@@ -17,6 +17,7 @@ func eventsFlags(f *pflag.FlagSet) {
 	f.IntP("count", "n", 50, "show so many; 0 = all that are kept")
 }
 
+// runEvents fetches the whole event log and filters it here. --count applies after the filter.
 func runEvents(ctx context.Context, c *verbRun) error {
 	text, err := c.meta(ctx, "event.list")
 	if err != nil {
@@ -44,7 +45,8 @@ func runEvents(ctx context.Context, c *verbRun) error {
 	return c.done(render.Summary{})
 }
 
-// concerns finds an address in the text too: what moved away from a node is an event of the table.
+// concerns reports whether an event is about subject. An address is also looked for in the text, as
+// a whole word, because a replica that leaves a node is logged as an event of its table.
 func concerns(e ops.Event, subject string) bool {
 	isSubject := func(word string) bool { return strings.Trim(word, "().:;") == subject }
 	words := strings.Fields(strings.ReplaceAll(e.Text, ",", " "))

@@ -33,6 +33,8 @@ func (v *verb) takesBytes() bool {
 // exitHelp is the same for all verbs: the statuses are a property of the outcome.
 const exitHelp = "exit status: 0 done, 1 failed, 2 usage, 3 not reached, 4 not found, 5 refused, 6 busy, 7 in doubt, 130 interrupted"
 
+// runHelp explains a verb, lists the verbs of a noun, or lists all. Everything comes from the
+// registry, so it works while the cluster is down.
 func runHelp(ctx context.Context, c *verbRun) error {
 	words := c.texts(0)
 	out := c.session.Printer.Out
@@ -90,7 +92,8 @@ func listVerbs(out io.Writer, noun string) {
 	}
 }
 
-// explain prints the help of one verb. It ends the invocation: nothing ran.
+// explain prints the help of one verb. Its own flags are described in full, and the common ones
+// only named.
 func (i *invocation) explain(v *verb) {
 	out := i.session.Printer.Out
 	fmt.Fprintf(out, "usage: %s\n  %s\n", v.use, v.short)

@@ -14,6 +14,12 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
+// The cluster has no registry of jobs. A job is a view of other state: a shard that is splitting, a
+// plan with a running backup, a node that is out of service. Most jobs simply vanish when they end,
+// whether they succeeded, failed or were cancelled. Waiting therefore has two parts: followJob
+// polls until the job is gone, and awaitOutcome then looks for its effect. Scripts rely on the
+// second, for example before they switch off a drained node.
+
 // jobVerbs show all that the cluster works at in the background, of whatever kind.
 // A job is named by its kind and its object: there is one of a kind at a time.
 func jobVerbs() []verb {
@@ -57,7 +63,7 @@ func (c *verbRun) showJobs(jobs ...ops.Job) error {
 	return c.done(render.Summary{})
 }
 
-// jobName reads kind:object.
+// jobName splits kind:object at the first colon, since the object may be host:port.
 func jobName(text string) (kind, object string, err error) {
 	kind, object, ok := strings.Cut(text, ":")
 	if !ok || object == "" || !slices.Contains([]string{"split", "compact", "drain", "backup", "restore", "bulk_load"}, kind) {
@@ -66,7 +72,8 @@ func jobName(text string) (kind, object string, err error) {
 	return kind, object, nil
 }
 
-// findJob gives the job, nil when no such job runs.
+// findJob returns the running job, or nil. There are two exceptions: a finished drain is returned
+// until the node is resumed, and a bulk load that failed or never existed is an error.
 func (c *verbRun) findJob(ctx context.Context, a *admin.Admin, kind, object string) (*ops.Job, error) {
 	switch kind {
 	case "split":
@@ -187,7 +194,8 @@ var (
 	errCalledOff = errors.New("the drain was called off: the node is in service")
 )
 
-// waitFor waits until a job runs no more, whether or not it still did.
+// waitFor is followJob for a verb that has just started the job, which may be over before the first
+// poll.
 func (c *verbRun) waitFor(ctx context.Context, a *admin.Admin, kind, object string) error {
 	_, err := c.followJob(ctx, a, kind, object)
 	return err
@@ -226,7 +234,8 @@ func (c *verbRun) followJob(ctx context.Context, a *admin.Admin, kind, object st
 	}
 }
 
-// checkOutcome looks for what a job was to achieve: one that failed or was cancelled has ended, too.
+// checkOutcome verifies the effect of a restore or drain that has ended: the table must exist, and
+// the node must still be out of service. Compactions have no result to check.
 func (c *verbRun) checkOutcome(ctx context.Context, a *admin.Admin, kind, object string) error {
 	return c.brief(ctx, func(ctx context.Context) (err error) {
 		switch kind {

@@ -27,6 +27,8 @@ func runKnownEnvs(_ context.Context, c *verbRun) error {
 	return c.done(render.Summary{Local: true})
 }
 
+// unknownEnv makes the error for a misspelt setting. It suggests a name that is at most three edits
+// away, or one whose prefix, such as "replica.", was left out.
 func unknownEnv(name string) error {
 	best, distance := "", 4
 	for _, s := range setting.All {

@@ -108,6 +108,8 @@ func gather[T any](ctx context.Context, c *verbRun, command string, place func(i
 	return all, err
 }
 
+// runRates shows the busiest tables or shards first. Only leaders count, so that a shard has one
+// row and not one for each replica.
 func runRates(ctx context.Context, c *verbRun) error {
 	all, err := gather(ctx, c, "replica.rates", func(x *ops.Traffic, node string) string { x.Node = node; return x.Shard })
 	if err != nil {
@@ -146,7 +148,8 @@ func runHotKeys(ctx context.Context, c *verbRun) error {
 	return c.done(render.Summary{})
 }
 
-// shownKey is a record's key as a report about load may show it.
+// shownKey hides a key if the session may not see records. That happens before the row is built, so
+// that --like and --sort cannot reveal it either.
 func (c *verbRun) shownKey(key string) string {
 	if c.session.HideKeys {
 		return "(hidden)"

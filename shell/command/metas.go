@@ -45,6 +45,8 @@ func runFinalize(ctx context.Context, c *verbRun) error {
 	return c.change(ctx, p.fixed, c.tell("upgrade.finalize"))
 }
 
+// metaChange makes the run function that adds or removes a meta server. After an addition it prints
+// the meta.servers that the new one must be started with: the present voters and itself.
 func metaChange(command, act string) func(context.Context, *verbRun) error {
 	return func(ctx context.Context, c *verbRun) error {
 		p := plan{act: act + " " + c.text(0), radius: "the majority of the group changes", object: c.text(0)}
@@ -65,8 +67,8 @@ func metaChange(command, act string) func(context.Context, *verbRun) error {
 	}
 }
 
-// runRecover asks the meta servers first what they would do: without yes they only
-// tell.
+// runRecover sends shard.recover twice. Without the argument "yes" the meta servers only describe
+// what they would do, and that becomes the plan. In a dry run their refusal is shown as the answer.
 func runRecover(ctx context.Context, c *verbRun) error {
 	look := func(ctx context.Context, _ *admin.Admin) (plan, error) {
 		text, err := c.meta(ctx, "shard.recover", c.text(0))

@@ -13,6 +13,15 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
+// A drain is a state of the node in the catalog, which the meta servers then work towards. It lasts
+// until node resume, whatever becomes of the shell. node.drain-status ends each line with one of:
+//
+//	moving    leaders or replicas are still leaving
+//	stuck     no other node can take what is left
+//	relieved  it leads nothing, as --leaders asked
+//	drained   it holds nothing
+//	active    it is in service
+
 func nodeVerbs() []verb {
 	return []verb{
 		{
@@ -55,6 +64,8 @@ func nodesFlags(f *pflag.FlagSet) {
 	f.BoolP("resolve_ip", "r", false, "accepted for old scripts: addresses are shown as they are")
 }
 
+// runNodes asks only the meta servers unless details are wanted, so a hanging node does not delay
+// it.
 func runNodes(ctx context.Context, c *verbRun) error {
 	status := c.flagText("status")
 	if status != "all" && status != "alive" && status != "unalive" {
@@ -76,6 +87,8 @@ func runNodes(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// showNodes adds what each node reports about itself. For a dead or silent node the replica counts
+// come from the meta servers, and the other cells stay empty.
 func (c *verbRun) showNodes(ctx context.Context, a *admin.Admin, status string) error {
 	now, err := survey.Look(ctx, a, survey.Detail{Disks: true})
 	if err != nil {
@@ -106,6 +119,8 @@ func errorText(err error) any {
 	return err.Error()
 }
 
+// nodeRows lists the nodes that have the status; more supplies the cells after address and status.
+// The summary counts all nodes, whatever the filter.
 func (c *verbRun) nodeRows(
 	ctx context.Context, a *admin.Admin, nodes []*ops.Node, status string, columns []render.Column, more func(*ops.Node) []any,
 ) error {
@@ -164,6 +179,8 @@ func (c *verbRun) nodeChange(ctx context.Context, act string, asking bool, then 
 	return c.changeFor(ctx, jobWait, look, then)
 }
 
+// runDrain takes a node out of service. With --wait a stuck drain has status ExitNotFound and,
+// unlike other unmet conditions, stops a script.
 func runDrain(ctx context.Context, c *verbRun) error {
 	args, act := []string{c.text(0)}, "move all replicas off"
 	if c.flagOn("leaders") {

@@ -54,6 +54,8 @@ func ctxFlags(f *pflag.FlagSet) {
 	f.String("client_cert", "", "directory of the certificate to connect with, as `arion cert client` makes it")
 }
 
+// runCtxAdd saves or replaces a profile without contacting its cluster. Its timeout and format are
+// validated now, since later shells will start with them.
 func runCtxAdd(_ context.Context, c *verbRun) error {
 	p := &profile.Profile{
 		Name: c.text(0), Metas: strings.Split(c.text(1), ","), Table: c.flagText("default_table"),
@@ -101,6 +103,7 @@ func absolute(path string) string {
 	return path
 }
 
+// kept returns the saved profile of that name. An unknown name is a usage error.
 func (c *verbRun) kept(name string) (*profile.Profile, error) {
 	if name == "" { // to the store that is the one in use
 		return nil, usagef("the name of the context is empty; ctx list shows them")
@@ -131,6 +134,8 @@ func (s *Session) Adopt(p *profile.Profile) {
 	}
 }
 
+// runSwitch changes the cluster of this session only. An argument with a colon is a list of
+// addresses, which is used without credentials.
 func runSwitch(_ context.Context, c *verbRun) error {
 	name := c.text(0)
 	if strings.Contains(name, ":") {

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// progress shows how far long work is, on stderr: a bar that redraws itself on a
-// terminal, else a line now and then. Nothing when footers are off.
+// progress reports on long work to standard error: a bar that redraws itself on a terminal, and
+// otherwise an occasional line. It is silent with --quiet. It has no goroutine and draws only when
+// it is updated, which workers may do concurrently.
 type progress struct {
 	c     *verbRun
 	unit  string

@@ -13,6 +13,10 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
+// A proposal is Pegasus's way to change a replica set: a list of steps for one partition. Arion
+// stores partitions in shards, so a proposal moves the whole shard that holds the partition.
+// Success means that the meta servers have accepted it, not that the move is complete.
+
 // proposalVerbs are the Pegasus shell's words for changing where partitions live. The
 // meta servers carry a proposal out; at level lively the balancer may undo it.
 func proposalVerbs() []verb {
@@ -126,6 +130,9 @@ func balanceFlags(f *pflag.FlagSet) {
 	f.StringP("to", "t", "", "node it comes to (required)")
 }
 
+// runBalance expands the three moves of the Pegasus shell into steps. move_pri passes the
+// leadership to a follower, copy_pri does so to a new replica, and copy_sec moves a follower,
+// adding the new replica before it removes the old.
 func runBalance(ctx context.Context, c *verbRun) error {
 	if err := c.need("gpid", "type", "from", "to"); err != nil {
 		return err
@@ -174,6 +181,8 @@ func proposeFlags(f *pflag.FlagSet) {
 	f.StringP("node", "n", "", "node that it is about (required)")
 }
 
+// runPropose sends one step as it is given. Unlike runBalance it does not check the placement
+// first.
 func runPropose(ctx context.Context, c *verbRun) error {
 	if err := c.need("gpid", "type", "target", "node"); err != nil {
 		return err

@@ -16,6 +16,13 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
+// A text command is a name with string arguments, answered by a string: a sentence, a table or
+// JSON. It travels in Pegasus's remote command call and is used in two ways:
+//
+//   - verbRun.remote sends it to many servers and shows each answer. The shell does not know what
+//     the command does, so there is no plan or confirmation; the servers check rights.
+//   - verbRun.meta sends it to the meta leader, and the calling verb interprets the answer.
+
 // remoteVerbs run text commands on servers.
 func remoteVerbs() []verb {
 	return []verb{
@@ -83,6 +90,7 @@ func (c *verbRun) servers(ctx context.Context, a *admin.Admin) ([]server, error)
 	return c.serversByRole(ctx, a)
 }
 
+// serversByRole includes dead nodes, so that a command for all servers is seen to have missed them.
 func (c *verbRun) serversByRole(ctx context.Context, a *admin.Admin) ([]server, error) {
 	kind := c.flagText("node_type")
 	for word, role := range map[string]string{" meta": "meta-server", " replica": "replica-server"} {
@@ -124,6 +132,8 @@ type answer struct {
 	err  error
 }
 
+// remote prints one row for each chosen server. If any of them fails, the other answers are still
+// shown and the status is ExitFailed.
 func (c *verbRun) remote(ctx context.Context, command string, args []string) error {
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		servers, err := c.servers(ctx, a)
@@ -155,7 +165,7 @@ func (c *verbRun) remote(ctx context.Context, command string, args []string) err
 	})
 }
 
-// multiline makes text of a server fit for a terminal, keeping its lines.
+// multiline escapes the control characters in a server's text, except for its line ends.
 func multiline(text string) string {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	for i, line := range lines {
@@ -164,7 +174,7 @@ func multiline(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// ask runs a command on many servers at once.
+// ask runs a text command on all servers in parallel, and returns the answers in the same order.
 func ask(ctx context.Context, a *admin.Admin, servers []server, command string, args []string) []answer {
 	answers := make([]answer, len(servers))
 	var group sync.WaitGroup
@@ -184,6 +194,9 @@ var inShell = strings.NewReplacer("meta.list", "cluster metas", "node.list", "no
 	"node.drain", "node drain", "node.resume", "node resume", "node.forget", "node forget", "node.replace", "node replace", "repair.status", "cluster status",
 	"shard.recover", "shard recover", "shard.list", "shard list", "shard.split", "shard split", "balance.plan", "cluster plan")
 
+// failureOfServer describes the error reply to a text command. An unknown outcome matters only for
+// a verb that changes something. Users of remote_command get the server's own words, since they
+// type text commands and not verbs.
 func failureOfServer(e *survey.Refusal, verb string) render.Failure {
 	if strings.HasSuffix(e.Text, ops.OutcomeUnknown) && Changes(strings.Fields(verb)) {
 		return render.Failure{What: verb + ": no outcome", Code: "IN_DOUBT", Cause: e.Text, Try: "look whether it happened before repeating", Exit: ExitInDoubt}
@@ -226,8 +239,9 @@ func messageOf(text string) render.Summary {
 	return render.Summary{Text: multiline(inShell.Replace(text)), Fields: []render.Field{{Name: "message", Value: text}}}
 }
 
-// metaText shows the answer of a meta command: rows where it is a table with a
-// header, else the text.
+// metaText shows the answer to a text command. If header is set and there are several lines, the
+// first names the columns. Cells are separated by blanks, "-" is an empty one, and only the last
+// may contain blanks. Any other answer becomes a single message.
 func (c *verbRun) metaText(text string, header bool) error {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	if !header || len(lines) < 2 {

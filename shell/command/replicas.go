@@ -25,6 +25,8 @@ func radius(ctx context.Context, a *admin.Admin, t admin.Table) string {
 	return text
 }
 
+// runReplicaCount shows or sets the wanted number of replicas; the meta servers add or remove them
+// afterwards. Only a reduction must be confirmed at the prompt.
 func runReplicaCount(ctx context.Context, c *verbRun) error {
 	table := c.text(0)
 	if len(c.args) == 1 {

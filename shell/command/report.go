@@ -24,7 +24,8 @@ func metaReport(command string, columns ...string) func(context.Context, *verbRu
 	}
 }
 
-// cellsOf divides a line at its blanks.
+// cellsOf splits a line into count cells at its blanks, dropping the arrow in "from -> to". The
+// last cell takes the rest, and missing cells are empty.
 func cellsOf(line string, count int) []any {
 	cells := make([]any, count)
 	rest := strings.TrimSpace(strings.Replace(line, " -> ", " ", 1))

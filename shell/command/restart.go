@@ -84,8 +84,9 @@ func (c *verbRun) restartOne(ctx context.Context, a *admin.Admin, node string) e
 	return c.waitWhole(ctx, a)
 }
 
-// relieve has the leaders moved off a node, until resume is called. One that somebody has taken
-// out of service before stays as it is.
+// relieve starts moving the leaders off a node. resume takes it back into service; it is never nil,
+// and works even after ctx is cancelled. A node that an operator had taken out of service before is
+// left as it is by both.
 func (c *verbRun) relieve(ctx context.Context, a *admin.Admin, node string) (resume func(), err error) {
 	cluster := c.session.cluster(a)
 	status, err := cluster.MetaCommand(ctx, "node.drain-status", node)
@@ -144,7 +145,7 @@ func (c *verbRun) until(ctx context.Context, what string, done func(context.Cont
 	}
 }
 
-// say tells a person what is going on, beside the result.
+// say prints a remark to standard error, where it does not disturb the result. --quiet omits it.
 func (c *verbRun) say(format string, args ...any) {
 	if !c.session.Printer.Quiet {
 		fmt.Fprintln(c.session.Printer.Err, render.SafeText(fmt.Sprintf(format, args...)))

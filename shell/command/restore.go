@@ -15,7 +15,9 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// restore is one run of backup restore.
+// restore is the state of one backup restore command. A restore always creates a new table and
+// never overwrites one. look picks the backup and has the meta servers check every table, and run
+// then starts the restores. The replica servers fetch the files themselves.
 type restore struct {
 	*verbRun
 	from, table, as string
@@ -75,9 +77,11 @@ func (r *restore) choose(all []backups.Summary, id string) (*backups.Summary, er
 	return nil, usagef("there is no " + what + " in " + r.from + "; backup list shows them")
 }
 
+// momentText keeps the milliseconds, so that its result can be passed to --until.
 func momentText(unixMS int64) string { return time.UnixMilli(unixMS).UTC().Format(time.RFC3339Nano) }
 
-// look checks all tables before the first one is made.
+// look chooses the backup and checks all tables before the first is created, so that a foreseeable
+// failure does not leave half of them restored.
 func (r *restore) look(ctx context.Context, a *admin.Admin) (plan, error) {
 	all, err := r.session.cluster(a).Backups(ctx, r.from)
 	if err != nil {
@@ -145,6 +149,8 @@ func (r *restore) preview(ctx context.Context, a *admin.Admin) (notes string, er
 	return notes, nil
 }
 
+// describeReach lists the end of a table's change archive and the mass deletions in it, each line
+// beginning with a newline. For each deletion it offers the millisecond before as --until.
 func describeReach(table string, r backups.Reach) (lines string) {
 	if r.UntilMS == 0 {
 		return ""
@@ -158,6 +164,8 @@ func describeReach(table string, r backups.Reach) (lines string) {
 	return lines
 }
 
+// arguments are shared by the text commands backup.check and backup.restore, so that the check
+// covers the same request.
 func (r *restore) arguments(table string) []string {
 	return []string{r.from, r.id, table, cmp.Or(r.as, table), orDash("until", r.untilMS), orDash("replicas", r.flagInt("replica_count"))}
 }
@@ -206,7 +214,8 @@ func (r *restore) one(ctx context.Context, a *admin.Admin, table string) error {
 	return r.checkOutcome(ctx, a, "restore", name)
 }
 
-// savedUsers asks what users and roles of a backup would come, or lets them.
+// savedUsers divides the users and roles of the backup by whether their names are free in this
+// cluster. If do is "add" rather than "look", it also creates the free ones.
 func (r *restore) savedUsers(ctx context.Context, do string) (users backups.Users, err error) {
 	text, err := r.meta(ctx, "backup.users", r.from, r.id, do)
 	if err == nil {

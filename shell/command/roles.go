@@ -58,6 +58,8 @@ func quotaFlags(f *pflag.FlagSet) {
 	f.String("connections", "", "connections at once")
 }
 
+// runQuota changes only the limits that are named. In auth.QuotaChange nil keeps a limit and 0
+// lifts it, which is why the flags are strings with an empty default.
 func runQuota(ctx context.Context, c *verbRun) (err error) {
 	limit := func(flag string) *uint32 {
 		text := c.flagText(flag)
@@ -86,6 +88,8 @@ func providerFlags(f *pflag.FlagSet) {
 	f.String("authority", "", "file:PATH with the certificate to trust for the issuer, if the servers' systems lack it")
 }
 
+// runSetProvider replaces the cluster's one OpenID Connect provider. The content of --authority is
+// stored with the rules, so the servers need no such file.
 func runSetProvider(ctx context.Context, c *verbRun) error {
 	authority, err := c.flagBytes("authority")
 	if err != nil {
@@ -100,6 +104,7 @@ func runSetProvider(ctx context.Context, c *verbRun) error {
 	}})
 }
 
+// runDropProvider sets the zero provider, which means none.
 func runDropProvider(ctx context.Context, c *verbRun) error {
 	return c.changeRules(ctx, "accept no provider's tokens", auth.Change{Do: auth.DoProvider})
 }

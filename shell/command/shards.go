@@ -57,7 +57,8 @@ func runShards(ctx context.Context, c *verbRun, a *admin.Admin) error {
 	return c.done(render.Summary{})
 }
 
-// namedShard finds 2.7 or temp.7.
+// namedShard looks up a shard written as 2.7 or temp.7, within the session's timeout. Table names
+// may contain dots, so the last one separates the number.
 func (c *verbRun) namedShard(ctx context.Context, a *admin.Admin, name string) (ops.Shard, error) {
 	at := strings.LastIndexByte(name, '.')
 	if at <= 0 {
@@ -75,7 +76,9 @@ func (c *verbRun) namedShard(ctx context.Context, a *admin.Admin, name string) (
 	return ops.Shard{}, usagef(fmt.Sprintf("table %s has no shard %s; shard list %s shows them", quoted(name[:at]), name[at+1:], name[:at]))
 }
 
-// placeOfShard names a shard by its first partition, as proposals do.
+// placeOfShard locates the shard of the first argument. Proposals address partitions, so it is
+// represented by the partition at its first slot. The table is found by id, since its name may have
+// passed to a new table.
 func (c *verbRun) placeOfShard(ctx context.Context, a *admin.Admin) (location, error) {
 	s, err := c.namedShard(ctx, a, c.text(0))
 	if err != nil {
@@ -97,6 +100,8 @@ func (c *verbRun) placeOfShard(ctx context.Context, a *admin.Admin) (location, e
 	return location{id, "shard " + s.Name, tables[at].Name, s.Leader, s.Followers}, nil
 }
 
+// runShardSplit requests a split and does not wait for it. If the answer is lost, the request is
+// not repeated; see ops.Repeatable.
 func runShardSplit(ctx context.Context, c *verbRun) error {
 	look := func(ctx context.Context, a *admin.Admin) (plan, error) {
 		s, err := c.namedShard(ctx, a, c.text(0))

@@ -95,6 +95,7 @@ func lsFlags(f *pflag.FlagSet) {
 	jsonFlag(f)
 }
 
+// tableStates are the values of --status. To the meta servers StatusUnknown means no filter.
 var tableStates = map[string]admin.Status{
 	"all":       admin.StatusUnknown,
 	"available": admin.StatusAvailable,
@@ -137,7 +138,8 @@ func runLs(ctx context.Context, c *verbRun) error {
 	})
 }
 
-// nameFilter reads -p and -m.
+// nameFilter returns the filter of -p and -m. The pattern has no effect with the default type
+// "all".
 func (c *verbRun) nameFilter() (func(string) bool, error) {
 	kind, pattern := c.flagText("match_type"), []byte(c.flagText("app_name_pattern"))
 	if kind != "all" && matchers[kind] == nil {
@@ -146,7 +148,8 @@ func (c *verbRun) nameFilter() (func(string) bool, error) {
 	return func(name string) bool { return kind == "all" || matchers[kind]([]byte(name), pattern) }, nil
 }
 
-// showHealth counts, for each table, the partitions that miss something.
+// showHealth counts the partitions of each available table that lack a replica (unhealthy), a
+// leader with a majority (write_unhealthy), or a leader (read_unhealthy).
 func (c *verbRun) showHealth(ctx context.Context, a *admin.Admin, tables []admin.Table) error {
 	c.columns("table_id", "table", "partitions", "fully_healthy", "unhealthy", "write_unhealthy", "read_unhealthy")
 	sick := 0
@@ -255,6 +258,8 @@ func createFlags(f *pflag.FlagSet) {
 	f.StringP("envs", "e", "", "settings of the table, k1=v1,k2=v2")
 }
 
+// runCreate creates a table. An existing one of the same shape is a success unless --fail_if_exist
+// is given, so that a setup script can run again.
 func runCreate(ctx context.Context, c *verbRun) error {
 	envs, err := parseEnvs(c.flagText("envs"))
 	if err != nil {
@@ -295,6 +300,8 @@ func runCreate(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// parseEnvs reads and validates k1=v1,k2=v2. A value may contain commas, as long as the text after
+// them has no equals sign.
 func parseEnvs(text string) (map[string]string, error) {
 	envs := make(map[string]string)
 	if text == "" {
@@ -318,6 +325,8 @@ func dropFlags(f *pflag.FlagSet) {
 	f.Int64P("reserve_seconds", "r", 0, "how long it can be recalled; 0 = as the server is set")
 }
 
+// runDrop drops a table. Its data is kept for the reserve time, so the drop does not count as
+// irreversible, and scripts need no --yes.
 func runDrop(ctx context.Context, c *verbRun) error {
 	reserve, _ := c.flags.GetInt64("reserve_seconds") // parsed by pflag
 	if reserve < 0 || reserve > math.MaxUint32 {
@@ -346,6 +355,8 @@ func runDrop(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// runRecall brings a dropped table back and waits until every partition has a leader. It does not
+// wait for all replicas, since a node may have died since the drop.
 func runRecall(ctx context.Context, c *verbRun) error {
 	id, err := c.dropped(ctx)
 	if err != nil {
@@ -426,6 +437,8 @@ func (c *verbRun) administer(ctx context.Context, f func(context.Context, *admin
 	return c.administerFor(ctx, c.session.Timeout, f)
 }
 
+// administerFor connects if necessary and runs f, both within limit. The Admin borrows the
+// session's client, so f must not close it.
 func (c *verbRun) administerFor(ctx context.Context, limit time.Duration, f func(context.Context, *admin.Admin) error) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

@@ -31,6 +31,8 @@ func statFlags(f *pflag.FlagSet) {
 	jsonFlag(f)
 }
 
+// runTableStat compares two snapshots of the replicas' reports. Its write rates come from the
+// applied index of each leader, so they count log entries and not requests.
 func runTableStat(ctx context.Context, c *verbRun) error {
 	only := c.optional(0, c.flagText("app_name"))
 	between := time.Duration(max(1, c.flagInt("sample_interval_ms"))) * time.Millisecond

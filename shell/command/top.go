@@ -21,6 +21,9 @@ func topFlags(f *pflag.FlagSet) {
 	f.IntP("times", "n", 0, "end after so many pages; 0 = at q or Ctrl-C")
 }
 
+// runTop takes a snapshot after every interval and shows the difference from the one before, so the
+// first page appears only after one interval. A failing node is shown as such; failing meta servers
+// end the command.
 func runTop(ctx context.Context, c *verbRun) error {
 	every := c.flagDuration("interval")
 	if every < 100*time.Millisecond {
@@ -81,7 +84,8 @@ func (c *verbRun) look(ctx context.Context) (now *ops.Cluster, err error) {
 	return now, err
 }
 
-// pageOf makes a page of two looks.
+// pageOf renders the tables of nodes and of tables to a string. printer is a copy of the session's,
+// and is redirected to memory.
 func pageOf(printer render.Printer, before, after *ops.Cluster) (title, text string) {
 	var out bytes.Buffer
 	printer.Out, printer.Err, printer.Terminal, printer.Quiet, printer.View = &out, &out, false, true, render.View{}
@@ -204,7 +208,7 @@ func widest(text string) int {
 	return most
 }
 
-// Rows and ends of tables that go to memory cannot fail.
+// nodeTable and tableTable write to memory, which cannot fail.
 func nodeTable(p *render.Printer, before, after *ops.Cluster) {
 	r := p.Begin(render.Shape{Columns: render.Columns("node", "state", "leaders", "replicas", "reads", "writes", "scans", "failed", "read_p99_ms", "write_p99_ms", "cpu_percent", "memory", "disk_free")})
 	for _, l := range nodeLoads(before, after) {

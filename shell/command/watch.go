@@ -35,6 +35,8 @@ func watchFlags(f *pflag.FlagSet) {
 	f.SetInterspersed(false)
 }
 
+// runWatch repeats a command, pausing for the interval after each run. A failure is shown like any
+// other output, and the exit status is that of the last run.
 func runWatch(ctx context.Context, c *verbRun) error {
 	every, err := parseDuration(c.text(0))
 	if err != nil {
@@ -170,8 +172,8 @@ func (s *screen) close() {
 	}
 }
 
-// marked shows the words of a line that were not at the same place before in
-// reverse.
+// marked highlights the words of line that differ from those of before. If the number of blanks has
+// changed, the words cannot be paired and none is highlighted.
 func marked(line, before string) string {
 	now, was := strings.SplitAfter(line, " "), strings.SplitAfter(before, " ")
 	if line == before || len(now) != len(was) {

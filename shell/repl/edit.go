@@ -14,7 +14,8 @@ import (
 // completer completes the word under the cursor.
 type completer struct{ s *command.Session }
 
-// Do gives, for each candidate, what is missing of it.
+// Do returns the missing suffix of each candidate, and the length in runes of what is typed. A
+// directory gets no trailing blank, so that the path can be continued.
 func (c completer) Do(line []rune, pos int) ([][]rune, int) {
 	words, last, quoted := WordsBefore(string(line[:pos]))
 	if quoted {
@@ -54,7 +55,8 @@ type painter struct {
 	plain  bool // colours are off, so a hint could not be told from what was typed
 }
 
-// Paint gives what is shown for the line.
+// Paint returns the line as it is displayed. The editor positions the cursor by the unpainted line,
+// so each rune is replaced by exactly one, and the cursor is moved back over the hint.
 func (p *painter) Paint(line []rune, pos int) []rune {
 	shown := make([]rune, len(line))
 	for i, r := range line {
@@ -72,7 +74,8 @@ func (p *painter) Paint(line []rune, pos int) []rune {
 	return append(shown, []rune("\x1b[90m"+hint+"\x1b[0m\x1b["+strconv.Itoa(utf8.RuneCountInString(hint))+"D")...)
 }
 
-// hint is nothing unless the cursor stands at the end and the line has room.
+// hint returns the arguments that are still expected. It is empty unless the cursor is at the end
+// and everything fits in one row, because moving the cursor left does not cross rows.
 func (p *painter) hint(line []rune, pos int) string {
 	if p.plain || len(line) == 0 || pos != len(line) || line[len(line)-1] == '\n' {
 		return ""

@@ -60,6 +60,9 @@ func Prompt(ctx context.Context, s *command.Session) error {
 	return p.loop(ctx)
 }
 
+// open starts the line editor. The history is that of the profile at this moment, even if the
+// session later switches to another. Automatic saving is off, since history.remember decides what
+// is kept.
 func (p *prompt) open() (err error) {
 	profile := ""
 	if p.s.Profile != nil {
@@ -182,13 +185,16 @@ func (p *prompt) ask(prompt string) (string, error) {
 	return text, err
 }
 
-// mark tells the terminal something, if it understands.
+// mark sends a control sequence to the terminal, unless that is a dumb one.
 func mark(sequence string) {
 	if os.Getenv("TERM") != "dumb" {
 		fmt.Fprint(os.Stdout, sequence)
 	}
 }
 
+// read reads one line. shown is the prompt, and plain the same without colour, for its width.
+// Bracketed paste is on only during the read, so that no other reader of the terminal gets its
+// markers.
 func (p *prompt) read(plain, shown string) (string, error) {
 	p.columns = len([]rune(plain))
 	p.rl.SetPrompt(shown)

@@ -138,6 +138,8 @@ func syntaxError(s *command.Session, where, text string, err error) int {
 // caretWidth is how much of a long line is shown around the mistake.
 const caretWidth = 60
 
+// caret returns the text around the byte offset at, and a second line that points to it. The column
+// is counted after escaping, which can lengthen the text.
 func caret(text string, at int) string {
 	start := max(0, at-caretWidth)
 	end := min(len(text), at+caretWidth)
