@@ -50,8 +50,8 @@ func TestDryRunFindsAMisspeltClusterSetting(t *testing.T) {
 func TestClusterInfoNestsOnlyValidObjects(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.kv.Script(fakekv.Match{RPC: frame.RPCClusterInfo}, 0, fakekv.Action{Reply: &wire.ConfigurationClusterInfoResponse{
-			Err: codeOK, Keys: []string{"object", "cut", "name"}, Values: []string{"{\n \"a\": 1\n}", `{"a":`, "7"}}})
+			Err: codeOK, Keys: []string{"object", "cut", "name"}, Values: []string{"{\n \"a\": \"b c\"\n}", `{"a":`, "7"}}})
 		line, _, _ := strings.Cut(s.ok("cluster info -o jsonl"), "\n")
-		require.JSONEq(t, `{"object":{"a":1},"cut":"{\"a\":","name":"7"}`, line)
+		require.JSONEq(t, `{"object":{"a":"b c"},"cut":"{\"a\":","name":"7"}`, line)
 	})
 }
