@@ -1,6 +1,7 @@
 package command
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -8,6 +9,8 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/shell/parse"
 )
 
 func TestMomentsAndAges(t *testing.T) {
@@ -33,4 +36,38 @@ func TestMomentsAndAges(t *testing.T) {
 		_, err := read(text)
 		assert.ErrorContains(t, err, "--before", text)
 	}
+}
+
+// runExpanded runs a line of a script in which ${v} has the given value.
+func (s *testShell) runExpanded(line, value string) {
+	s.t.Helper()
+	commands, err := parse.Expand(line, map[string]string{"v": value})
+	require.NoError(s.t, err)
+	require.Equal(s.t, ExitOK, s.Run(s.ctx, commands[0]), "%s: %s", line, &s.errs)
+}
+
+func TestVariableNeverSelectsAForm(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.write("secret", "leaked")
+		s.Stdin = strings.NewReader("leaked")
+		stored := func(flag, value string) string {
+			s.runExpanded("check_and_set k -c none -t not_exist -s s "+flag, value)
+			got, _ := s.kv.Value("temp", []byte("k"), []byte("s"))
+			return string(got)
+		}
+		for _, flag := range []string{"--set_value ${v}", "--set_value=${v}", `--set-value="${v}"`, "-v=${v}", "-v${v}", "-rv${v}"} {
+			for _, value := range []string{"file:secret", "-", "hex:41", "\x00a", "=a", "--help", ""} {
+				require.Equal(t, value, stored(flag, value), flag)
+			}
+		}
+		for _, flag := range []string{"-v ", "--set_value="} {
+			require.Equal(t, "file:secret", stored(flag+"f${v}", "ile:secret"))
+			require.Equal(t, "-", stored(flag+"-${v}", ""))
+			require.Equal(t, "--a=b", stored(flag+"--a=${v}", "b"))
+			require.Equal(t, "A", stored(flag+"hex:${v}", "41"))
+		}
+		s.kv.OrderedSteps("o")
+		s.runExpanded("set /k v --table=${v}", "o")
+		s.runExpanded("scan --limit=${v} -n${v}", "1")
+	})
 }

@@ -17,7 +17,7 @@ import (
 func tableNamedIn(args []string) (table string) {
 	for i, arg := range args {
 		if name, ok := strings.CutPrefix(arg, "--table="); ok {
-			table = name
+			table = parse.Text(name)
 		} else if arg == "--table" && i+1 < len(args) {
 			table = parse.Text(args[i+1])
 		}

@@ -77,7 +77,7 @@ func watched(args []string) (words []parse.Word, times int, err error) {
 		args = args[:n-2]
 	}
 	for _, arg := range args {
-		words = append(words, parse.Word{Text: parse.Text(arg), Literal: parse.IsLiteral(arg)})
+		words = append(words, parse.WordOf(arg))
 	}
 	return words, times, nil
 }

@@ -16,8 +16,9 @@ import (
 // below a frame of 64 MB.
 const MaxFile = 64 << 20
 
-// literalMark in front of an argument says that it must be taken as it
-// stands. No flag begins with it, so a quoted "-x" is never taken for one.
+// literalMark is inserted into an argument where its literal part begins. No flag and no form has
+// it in its name, so a quoted "-x" or "hex:00" is taken for neither. It stays with the value when
+// the flag parser splits --flag=value. Only the first NUL of an argument is the mark.
 const literalMark = "\x00"
 
 // Args prepares words for a flag parser that knows strings only: literal
@@ -25,9 +26,15 @@ const literalMark = "\x00"
 func Args(words []Word) []string {
 	args := make([]string, len(words))
 	for i, w := range words {
-		args[i] = w.Text
-		if w.Literal || negativeNumber(w.Text) {
-			args[i] = literalMark + w.Text
+		at := strings.Index(w.Text, literalMark) // a NUL of the text itself must not be the first
+		switch {
+		case w.Literal || negativeNumber(w.Text):
+			at = 0
+		case w.literalFrom > 0 && (at < 0 || at > w.literalFrom):
+			at = w.literalFrom
+		}
+		if args[i] = w.Text; at >= 0 {
+			args[i] = w.Text[:at] + literalMark + w.Text[at:]
 		}
 	}
 	return args
@@ -38,10 +45,13 @@ func negativeNumber(text string) bool {
 }
 
 // Text takes the mark of Args away: the argument as plain text.
-func Text(arg string) string { return strings.TrimPrefix(arg, literalMark) }
+func Text(arg string) string { return strings.Replace(arg, literalMark, "", 1) }
 
-// IsLiteral tells whether the argument was quoted or escaped at its start.
-func IsLiteral(arg string) bool { return strings.HasPrefix(arg, literalMark) }
+// WordOf undoes Args, for a command that runs its arguments as another command.
+func WordOf(arg string) Word {
+	at := strings.Index(arg, literalMark)
+	return Word{Text: Text(arg), Literal: at == 0, literalFrom: max(at, 0)}
+}
 
 // Bytes gives the bytes an argument stands for. Unless it was quoted, these
 // forms are known:
@@ -52,12 +62,13 @@ func IsLiteral(arg string) bool { return strings.HasPrefix(arg, literalMark) }
 //	file:path      the content of a file
 //	-              the content of stdin
 func Bytes(arg string, stdin io.Reader) (b []byte, err error) {
-	if IsLiteral(arg) || !HasForm(arg) {
+	if !HasForm(arg) {
 		return []byte(Text(arg)), nil
 	}
 	if arg == "-" && stdin != nil {
 		return readAll("standard input", stdin)
 	}
+	arg = Text(arg)
 	form, rest, _ := strings.Cut(arg, ":")
 	switch form {
 	case "hex":

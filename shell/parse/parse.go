@@ -12,6 +12,7 @@
 package parse
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -26,10 +27,23 @@ var ErrIncomplete = errors.New("the line goes on: a quote is open or it ends wit
 // Word is one argument.
 type Word struct {
 	Text string // the bytes meant, escapes undone
-	// Literal: the word began with a quote, an escape or $, so it is never taken
-	// for a flag or for one of the forms that Bytes knows (hex:, file:, …).
+	// Literal is set for a word with quotes, escapes or variables (see protect). It is never taken
+	// for a flag or for one of the forms that Bytes knows.
 	Literal bool
 	Start   int // byte offset in the line, for a caret under it
+	// literalFrom is the offset in Text from which a flag is literal, as in --flag=${name}, or 0.
+	literalFrom int
+}
+
+// protect makes a word literal, or the rest of it if it begins like a flag. typed is the text
+// before its first quote, escape or variable. A colon there keeps a form, as in hex:${name}: only
+// the text of a script may select one, never the value of a variable.
+func (w *Word) protect(typed string) {
+	if len(typed) > 1 && typed[0] == '-' {
+		w.literalFrom = len(typed)
+	} else {
+		w.Literal = !strings.Contains(typed, ":")
+	}
 }
 
 // Texts gives the text of each word.
@@ -80,18 +94,20 @@ type scanner struct {
 	variables map[string]string
 }
 
-// variable replaces a ${name} at the present place; ok is false when there is none.
-func (s *scanner) variable(out []byte) (_ []byte, ok bool, err error) {
-	if s.variables == nil || !strings.HasPrefix(s.text[s.at:], "${") {
-		return out, false, nil
-	}
+func (s *scanner) atVariable() bool {
+	return s.variables != nil && strings.HasPrefix(s.text[s.at:], "${")
+}
+
+// variable reads ${name}. An unknown name is an error, since an empty key or bound in its place
+// could select far more records than were meant. The value is not scanned again.
+func (s *scanner) variable(out []byte) ([]byte, error) {
 	name, _, closed := strings.Cut(s.text[s.at+2:], "}")
 	value, known := s.variables[name]
 	if !closed || !known {
-		return out, false, &SyntaxError{At: s.at, Text: "there is no such variable; --var NAME=VALUE sets one"}
+		return nil, &SyntaxError{At: s.at, Text: "there is no such variable; --var NAME=VALUE sets one"}
 	}
 	s.at += len(name) + len("${}")
-	return append(out, value...), true, nil
+	return append(out, value...), nil
 }
 
 // command reads words up to a semicolon, a line end or the end of the text.
@@ -137,71 +153,72 @@ func (s *scanner) skipComment() {
 // character is an error, except in --flag="value". Otherwise unquoted JSON such as {"a":1} would
 // silently lose its quotes.
 func (s *scanner) word() (Word, error) {
-	first := s.text[s.at]
-	word := Word{Start: s.at, Literal: strings.IndexByte(`"'\$`, first) >= 0}
+	word := Word{Start: s.at}
 	var out []byte
-	bare := false // the last byte was neither quoted nor escaped
-	for s.at < len(s.text) {
-		var err error
-		c := s.text[s.at]
-		if bare && (c == '"' || c == '\'') && !(first == '-' && out[len(out)-1] == '=') {
-			return Word{}, &SyntaxError{At: s.at, Text: "a quote inside a word; quote the whole word, as in '{\"a\":1}', or put a \\ before the quote"}
-		}
-		bare = false
-		switch c {
-		case ' ', '\t', '\r', '\n', ';':
+	for protected := false; ; {
+		typed := s.bare()
+		out = append(out, typed...)
+		if s.at == len(s.text) || strings.IndexByte(wordEnds, s.text[s.at]) >= 0 {
 			word.Text = string(out)
 			return word, nil
-		case '"':
-			out, err = s.double(out)
-		case '\'':
-			out, err = s.single(out)
-		case '\\':
-			out, err = s.bareEscape(out)
-		default:
-			var replaced bool
-			if out, replaced, err = s.variable(out); !replaced {
-				out = append(out, c)
-				s.at++
-				bare = true
-			}
 		}
-		if err != nil {
+		quote := s.text[s.at] == '"' || s.text[s.at] == '\''
+		if quote && typed != "" && !(s.text[word.Start] == '-' && strings.HasSuffix(typed, "=")) {
+			return Word{}, &SyntaxError{At: s.at, Text: "a quote inside a word; quote the whole word, as in '{\"a\":1}', or put a \\ before the quote"}
+		}
+		if !protected && !strings.HasPrefix(s.text[s.at:], "\\\n") {
+			word.protect(string(out))
+			protected = true
+		}
+		var err error
+		if out, err = s.special(out); err != nil {
 			return Word{}, err
 		}
 	}
-	word.Text = string(out)
-	return word, nil
 }
 
-func (s *scanner) double(out []byte) ([]byte, error) {
-	for s.at++; s.at < len(s.text); {
-		switch c := s.text[s.at]; c {
-		case '"':
+const wordEnds = " \t\r\n;"
+
+// bare reads the characters that stand for themselves outside quotes, which may be none.
+func (s *scanner) bare() string {
+	start := s.at
+	for s.at < len(s.text) && strings.IndexByte(wordEnds+`"'\`, s.text[s.at]) < 0 && !s.atVariable() {
+		s.at++
+	}
+	return s.text[start:s.at]
+}
+
+// special reads one quoted string, escape or variable.
+func (s *scanner) special(out []byte) ([]byte, error) {
+	switch s.text[s.at] {
+	case '"':
+		return s.double(out)
+	case '\'':
+		return s.single(out)
+	case '\\':
+		return s.bareEscape(out)
+	}
+	return s.variable(out)
+}
+
+func (s *scanner) double(out []byte) (_ []byte, err error) {
+	for s.at++; s.at < len(s.text) && err == nil; {
+		switch c := s.text[s.at]; {
+		case c == '"':
 			s.at++
 			return out, nil
-		case '\\':
-			if strings.HasPrefix(s.text[s.at:], "\\\n") {
-				s.at += 2 // the line goes on
-				continue
-			}
-			var err error
-			if out, err = s.escape(out); err != nil {
-				return nil, err
-			}
+		case strings.HasPrefix(s.text[s.at:], "\\\n"):
+			s.at += 2 // the line goes on
+		case c == '\\':
+			out, err = s.escape(out)
+		case s.atVariable():
+			out, err = s.variable(out)
 		default:
-			var replaced bool
-			var err error
-			if out, replaced, err = s.variable(out); err != nil {
-				return nil, err
-			}
-			if !replaced {
-				out = append(out, c)
-				s.at++
-			}
+			out = append(out, c)
+			s.at++
 		}
 	}
-	return nil, ErrIncomplete
+	return nil, cmp.Or(err, ErrIncomplete)
 }
 
 func (s *scanner) single(out []byte) ([]byte, error) {
