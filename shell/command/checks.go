@@ -177,7 +177,7 @@ func (c *verbRun) mutations(args []string) ([]client.Mutation, error) {
 }
 
 // mutation parses one mutation from the start of args and returns how many arguments it used. The
-// word after the value of a set is its TTL only if it is an unquoted number.
+// word after the value of a set is its TTL only if it is a number.
 func (c *verbRun) mutation(args []string) (m client.Mutation, used int, err error) {
 	const form = "a mutation is: set <sort_key> <value> [ttl], or del <sort_key>"
 	switch verb := parse.Text(args[0]); {
@@ -190,10 +190,10 @@ func (c *verbRun) mutation(args []string) (m client.Mutation, used int, err erro
 			return m, 0, err
 		}
 		value, err := c.decode(args[2])
-		if err != nil || len(args) == 3 || !isNumber(args[3]) {
+		if err != nil || len(args) == 3 || !isNumber(parse.Text(args[3])) {
 			return client.PutMutation(sortKey, value, 0), 3, err
 		}
-		ttl, err := seconds("ttl", args[3])
+		ttl, err := seconds("ttl", parse.Text(args[3]))
 		return client.PutMutation(sortKey, value, ttl), 4, err
 	}
 	return m, 0, usagef(form)

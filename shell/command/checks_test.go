@@ -58,3 +58,10 @@ func TestMutations(t *testing.T) {
 		})
 	}
 }
+
+func TestTTLOfAMutationMayBeAVariable(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.runExpanded("check_and_mutate k -c s -t not_exist set s v ${v} del t", "60")
+		require.Equal(t, "60", s.ok("ttl k s"))
+	})
+}
