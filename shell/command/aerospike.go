@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -75,11 +76,11 @@ func runCopyAerospike(ctx context.Context, c *verbRun) error {
 	}
 	if p.end(); err != nil {
 		// Not wrapped: the shell would explain a failure of Aerospike as one of its own cluster.
-		return &refusal{code: "COPY_FAILED", what: c.verb + ": " + err.Error(), try: "the same command again; with --cursor_file it resumes"}
+		return cmp.Or[error](ctx.Err(), &refusal{code: "COPY_FAILED", exit: ExitFailed, what: c.verb + ": " + err.Error(), try: "the same command again; with --cursor_file it resumes"})
 	}
 	text := fmt.Sprintf("%d records, %d indexes and %d scripts copied to %s", records, indexes, scripts, quoted(a.To.Name()))
 	if refused > 0 {
-		return &refusal{code: "COPY_INCOMPLETE", what: fmt.Sprintf("%s: %s, but %d refused", c.verb, text, refused), cause: strings.Join(reasons, "\n")}
+		return &refusal{code: "COPY_INCOMPLETE", exit: ExitFailed, what: fmt.Sprintf("%s: %s, but %d refused", c.verb, text, refused), cause: strings.Join(reasons, "; ")}
 	}
 	began := cursor.Began.UTC().Format(time.RFC3339)
 	return c.done(render.Summary{Text: text + "; began at " + began, Fields: []render.Field{
@@ -120,13 +121,13 @@ func (c *verbRun) aerospikeCopy(ctx context.Context) (a *transfer.Aerospike, err
 		return nil, usagef(err.Error())
 	}
 	if err := a.From.Check(ctx); err != nil {
-		return nil, &refusal{code: "NO_SOURCE", what: c.verb + ": Aerospike cannot be read", cause: err.Error(), try: "help copy_aerospike"}
+		return nil, cmp.Or[error](ctx.Err(), &refusal{code: "NO_SOURCE", exit: ExitFailed, what: c.verb + ": Aerospike cannot be read", cause: err.Error(), try: "help copy_aerospike"})
 	}
 	return a, c.onBins(ctx, func(ctx context.Context, b *client.Bins) error {
 		if answer, err := b.Info(ctx, "namespace/"+a.To.Name()); answer != "type=unknown" {
 			return err
 		}
-		return &refusal{code: "NOT_BINS", what: c.verb + ": table " + quoted(a.To.Name()) + " has another model", try: "create <table> --model bins"}
+		return &refusal{code: "NOT_BINS", exit: ExitFailed, what: c.verb + ": table " + quoted(a.To.Name()) + " has another model", try: "create <table> --model bins"}
 	})
 }
 

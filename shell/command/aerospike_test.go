@@ -1,6 +1,8 @@
 package command
 
 import (
+	"context"
+	"net"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -26,4 +28,31 @@ func TestCursorOfAnotherCopyFromOxia(t *testing.T) {
 	s.useOrdered()
 	s.write("c", `{"Copy":"namespace \"default\" to \"first\"","Shards":{"0":{"Copied":true}}}`)
 	s.rejects(map[string]string{"copy_oxia 127.0.0.1:1 --cursor_file c": "another copy"})
+}
+
+// docs/shell.md reserves status 5 for access, privilege and confirmation.
+func TestStatusOfAFailedCopyFromAerospike(t *testing.T) {
+	s := newShell(t)
+	line := "copy_aerospike " + s.kv.Node(0).Addr()
+	require.Contains(t, s.ends(ExitFailed, line+" missing"), "NO_SOURCE")
+	require.Contains(t, s.ends(ExitFailed, line+" test --cursor_file missing/c"), "COPY_FAILED")
+}
+
+func TestCopyIsInterruptedWhileItsSourceIsSilent(t *testing.T) {
+	for _, verb := range []string{"copy_aerospike ", "copy_oxia "} {
+		s := newShell(t)
+		s.useOrdered()
+		source, err := net.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		defer source.Close()
+		ctx, interrupt := context.WithCancel(t.Context())
+		go func() {
+			conn, err := source.Accept()
+			if interrupt(); err == nil {
+				conn.Close()
+			}
+		}()
+		s.ctx = ctx
+		s.ends(ExitInterrupted, verb+source.Addr().String())
+	}
 }

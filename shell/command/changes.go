@@ -89,7 +89,7 @@ func runChanges(ctx context.Context, c *verbRun) error {
 	defer stop()
 	follower, err := t.Changes(ctx, client.ChangesOptions{Cursor: from.Cursor, Copy: c.flagOn("copy") && from.Cursor == ""})
 	if errors.Is(err, client.ErrDisabled) {
-		return &refusal{code: "NOT_FOLLOWED", what: c.verb + ": table " + quoted(t.Name()) + " keeps no changes",
+		return &refusal{code: "NOT_FOLLOWED", exit: ExitFailed, what: c.verb + ": table " + quoted(t.Name()) + " keeps no changes",
 			try: "set_app_envs " + setting.KeepChanges + " 86400, which keeps them for a day"}
 	}
 	if err != nil {

@@ -120,7 +120,7 @@ func TestChangesThatCannotBeFollowed(t *testing.T) {
 		require.Contains(t, s.ends(ExitFailed, "changes --cursor_file c"), "delete c")
 		s.rejects(map[string]string{"changes --to nats://host:4222": "SUBJECT"})
 		s.refuse(frame.RPCArionChanges, "ERR_OPERATION_DISABLED")
-		require.Contains(t, s.ends(ExitRefused, "changes"), setting.KeepChanges)
+		require.Contains(t, s.ends(ExitFailed, "changes"), setting.KeepChanges)
 	})
 }
 

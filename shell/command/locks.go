@@ -47,7 +47,7 @@ func (c *verbRun) orderedTable(ctx context.Context) (*client.Ordered, error) {
 		return nil, err
 	}
 	if c.session.modelOf(ctx, t.Name()) != modelOrdered {
-		return nil, &refusal{code: "NOT_ORDERED", what: c.verb + ": table " + quoted(t.Name()) + " has another model", try: "create <table> --model ordered"}
+		return nil, &refusal{code: "NOT_ORDERED", exit: ExitFailed, what: c.verb + ": table " + quoted(t.Name()) + " has another model", try: "create <table> --model ordered"}
 	}
 	return t.Ordered(), nil
 }

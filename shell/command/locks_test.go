@@ -49,3 +49,12 @@ func TestSessionEndSparesOthers(t *testing.T) {
 		s.ends(ExitNotFound, "session end host --yes")
 	})
 }
+
+func TestSessionVerbsNeedAnOrderedTable(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for _, line := range []string{"lock /l", "session list", "session end x --yes", "copy_oxia 127.0.0.1:1"} {
+			require.Contains(t, s.ends(ExitFailed, line), "--model ordered")
+			s.ends(ExitNotFound, line+" --table missing")
+		}
+	})
+}

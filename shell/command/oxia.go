@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -82,6 +83,7 @@ func runCopyOxia(ctx context.Context, c *verbRun) error {
 	err = o.Run(ctx, c.flagOn("follow"))
 	p.end()
 	if err != nil {
+		err = cmp.Or(ctx.Err(), err) // gRPC has an error of its own for a cancellation
 		if kept != "" {
 			err = fmt.Errorf("%w; the same command goes on from %s", err, kept)
 		}
