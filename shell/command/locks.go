@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -46,7 +47,7 @@ func (c *verbRun) orderedTable(ctx context.Context) (*client.Ordered, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.session.modelOf(ctx, t.Name()) != modelOrdered {
+	if model := c.session.modelOf(ctx, t.Name()); model != "" && model != modelOrdered {
 		return nil, &refusal{code: "NOT_ORDERED", exit: ExitFailed, what: c.verb + ": table " + quoted(t.Name()) + " has another model", try: "create <table> --model ordered"}
 	}
 	return t.Ordered(), nil
@@ -62,6 +63,10 @@ func (c *verbRun) openSession(o *client.Ordered, timeoutFlag string) (*client.Se
 }
 
 func runLock(ctx context.Context, c *verbRun) error {
+	value, err := c.keys(1) // one or none
+	if err != nil {
+		return err
+	}
 	o, err := c.orderedTable(ctx)
 	if err != nil {
 		return err
@@ -72,7 +77,7 @@ func runLock(ctx context.Context, c *verbRun) error {
 	}
 	ctx, stop := c.untilQuit(ctx)
 	defer stop()
-	lock, err := session.Lock(ctx, c.text(0), []byte(c.optional(1, "")))
+	lock, err := session.Lock(ctx, c.text(0), slices.Concat(value...))
 	if err == nil {
 		err = c.hold(ctx, lock)
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
 func TestLock(t *testing.T) {
@@ -56,5 +58,22 @@ func TestSessionVerbsNeedAnOrderedTable(t *testing.T) {
 			require.Contains(t, s.ends(ExitFailed, line), "--model ordered")
 			s.ends(ExitNotFound, line+" --table missing")
 		}
+	})
+}
+
+func TestValueOfALockMayHaveAForm(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		table := s.useOrdered()
+		s.ok("lock /l hex:00ff --hold 1s")
+		require.Equal(t, []byte{0, 0xff}, table.Sent()[1].Value) // the first step opens the session
+		s.ends(ExitUsage, "lock /l hex:z --hold 1s")
+	})
+}
+
+func TestLockWorksIfTheModelCannotBeLookedUp(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.kv.OrderedSteps("o")
+		s.refuse(frame.RPCListApps, "ERR_ACL_DENY")
+		s.ok("lock /l --hold 1s --table o")
 	})
 }
