@@ -140,7 +140,11 @@ func (c *verbRun) orderedRecords(alone int, line func(p *render.Printer, row []a
 		Columns: render.Columns("key", "value", "version", "modifications", "written", "identity", "ephemeral"),
 	})
 	return func(r client.OrderedRecord) error {
-		return c.result.Row(r.Key, render.Bytes(r.Value), r.Version, r.Modifications, r.Written.UTC().Format(time.RFC3339Nano), r.Identity, r.Ephemeral)
+		value := any(render.Bytes(r.Value))
+		if c.flagOn("no_value") {
+			value = nil
+		}
+		return c.result.Row(r.Key, value, r.Version, r.Modifications, r.Written.UTC().Format(time.RFC3339Nano), r.Identity, r.Ephemeral)
 	}
 }
 

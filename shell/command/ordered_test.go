@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -97,5 +98,18 @@ func TestRawOrderedScanSeparatesItsRecords(t *testing.T) {
 		require.Equal(t, "v\nv", s.ok("scan -o raw --columns value"))
 		s.ok("get /a -o raw")
 		require.Equal(t, "v", s.out.String())
+	})
+}
+
+func TestOrderedScanWithoutValuesInEveryFormat(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.useOrdered()
+		s.ok("set /key secret")
+		for _, format := range render.Formats {
+			line := "scan -o " + string(format)
+			require.Contains(t, s.ok(line), "secret")
+			require.Contains(t, s.ok(line+" --no_value"), "/key")
+			require.NotContains(t, s.out.String(), "secret")
+		}
 	})
 }
