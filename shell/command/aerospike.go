@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -149,6 +150,8 @@ func (c *verbRun) aerospikeSource(table string) (transfer.AerospikeCluster, erro
 		if !from.TLS.RootCAs.AppendCertsFromPEM(pem) {
 			return from, fmt.Errorf("%s has no certificate in PEM form", path)
 		}
+	} else if c.flags.Changed("source_tls_name") {
+		return from, errors.New("--source_tls_name needs --source_ca, without which there is no TLS")
 	}
 	return from, nil
 }

@@ -19,6 +19,7 @@ func TestCursorOfACopyFromAerospike(t *testing.T) {
 	s.rejects(map[string]string{
 		line + " --table other": "another copy", line + " --set users": "another copy", line + " --since 3h": "another copy",
 		line + " --source_user ada": "--source_password_file", line + " --source_ca c": "no certificate",
+		line + " --source_tls_name db": "--source_ca",
 	})
 }
 

@@ -219,6 +219,9 @@ func runOrderedDel(ctx context.Context, c *verbRun) error {
 	if err != nil {
 		return err
 	}
+	if len(c.args) == 2 && c.text(1) == "" {
+		return usagef("the end of the range is empty, so nothing would be deleted; name the first key that is to stay")
+	}
 	if len(c.args) == 2 && len(options) > 0 {
 		return usagef("--if_version is about one record; a range is deleted whatever its versions are, and whatever its --partition_key")
 	}

@@ -62,6 +62,7 @@ func TestOrderedWrites(t *testing.T) {
 			"set /a v --new --if_version 3":            "exclude each other",
 			`set "\xff" v`:                             "UTF-8",
 			"del /a /b --partition_key p":              "--partition_key",
+			"del /a ''":                                "is empty",
 			"get /a --nearest around":                  "floor",
 			"get /a --nearest floor --partition_key p": "--partition_key",
 		})

@@ -105,8 +105,8 @@ func (c *verbRun) scanOver(ctx context.Context, options client.ScanOptions) (*cl
 		}
 		return c.scanner(ctx, options)
 	}
-	if options.HashKeys.Type != client.NoFilter {
-		return nil, usagef("a hash key and a filter on hash keys exclude each other")
+	if options.HashKeys.Type != client.NoFilter || c.flagInt("partition") >= 0 {
+		return nil, usagef("a hash key and a filter on hash keys or partitions exclude each other")
 	}
 	hashKey, err := c.bytes(0)
 	if err != nil {

@@ -70,6 +70,7 @@ func TestFiltersThatExcludeEachOther(t *testing.T) {
 			"scan --prefix a --suffix b":             "only one of",
 			"scan --value_equals a --value_prefix b": "only one of",
 			"scan k --hash_prefix a":                 "exclude each other",
+			"scan k -p 1":                            "exclude each other",
 			"scan --to z":                            "need a hash key",
 			"full_scan -h exact -x a":                "exact",
 			"full_scan -v glob -z a":                 "glob",
