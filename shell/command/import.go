@@ -22,7 +22,7 @@ func importFlags(f *pflag.FlagSet) {
 	f.String("sort_key_column", "", "csv: column of the sort key; default sort_key, empty when there is none")
 	f.String("value_column", "", "csv: column of the value; default value")
 	f.Bool("spread", false, "csv: make a record of each other column, with the column's name as sort key")
-	f.Bool("literal", false, "csv: take cells as they stand; the default when columns are named")
+	f.Bool("no_escapes", false, "csv: take cells as they stand; the default when columns are named")
 	f.Bool("escapes", false, "csv: undo \\xHH and hex:, as export writes them; the default otherwise")
 	f.IntP("max_batch_count", "b", 2000, "records of one step")
 	f.Float64("rate", 0, "most records a second; 0 = no limit")
@@ -129,7 +129,7 @@ func (m *importer) open(path string, format transfer.Format) (err error) {
 		Value: m.c.flagText("value_column"), Spread: m.c.flagOn("spread"),
 	}
 	foreign := columns.Spread || columns.HashKey+columns.SortKey+columns.Value != ""
-	columns.Literal = m.c.flagOn("literal") || foreign && !m.c.flagOn("escapes")
+	columns.Literal = m.c.flagOn("no_escapes") || foreign && !m.c.flagOn("escapes")
 	if m.in, err = transfer.NewReader(format, in, columns); err != nil {
 		return usagef(path + ": " + err.Error())
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -31,5 +32,15 @@ func TestSynopsisAgreesWithTheBounds(t *testing.T) {
 		required := optional.ReplaceAllString(flagged.ReplaceAllString(v.use, ""), "")
 		assert.Equal(t, strings.Count(required, "<"), v.min, v.use)
 		assert.Equal(t, strings.Contains(v.use, "...") || v.name() == "help", v.max < v.min, v.use)
+	}
+}
+
+// On the command line, package shell removes --literal before a verb sees it.
+func TestNoVerbHasAFlagNamedLiteral(t *testing.T) {
+	for _, name := range Names() {
+		v, _ := find(strings.Fields(name))
+		flags := pflag.NewFlagSet(name, pflag.ContinueOnError)
+		v.addFlags(flags)
+		assert.Nil(t, flags.Lookup("literal"), name)
 	}
 }
