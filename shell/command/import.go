@@ -54,6 +54,7 @@ type importState struct {
 	Format   int    `json:"format"`
 	File     string `json:"file"`
 	Table    string `json:"table"`
+	Scope    string `json:"scope"`
 	Records  int64  `json:"records"` // read from the file, rejects included
 	Written  int64  `json:"written"`
 	Rejected int64  `json:"rejected"`
@@ -103,7 +104,7 @@ func (c *verbRun) openImport(ctx context.Context) (*importer, error) {
 	if name := c.flagText("rejects"); name != "" {
 		m.rejectsPath = name
 	}
-	m.state = importState{Format: walkFormat, File: path, Table: t.Name()}
+	m.state = importState{Format: walkFormat, File: path, Table: t.Name(), Scope: c.scope()}
 	if err := m.open(path, format); err != nil {
 		m.close()
 		return nil, err
@@ -152,6 +153,9 @@ func (m *importer) skipDone(path string) error {
 	}
 	if m.state.Table != m.t.Name() {
 		return usagef("--resume: that import went into table " + quoted(m.state.Table))
+	}
+	if err := m.c.checkScope(m.state.Scope); err != nil {
+		return err
 	}
 	m.path = path
 	m.bar.done, m.bar.resumed = m.state.Records, m.state.Records

@@ -197,3 +197,17 @@ func TestImportCloseToExpiry(t *testing.T) {
 		require.Equal(t, "4", s.cells("count", "count_data"))
 	})
 }
+
+// The position counts records, and these flags decide what the records of a file are.
+func TestResumedImportKeepsItsFlags(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.write("x.csv", "hash_key,value,x\na,1,p\nb,2,q\n")
+		s.failCallAfter("PUT", 1)
+		line := "import x.csv" + s.advisedFlags(ExitBusy, "import x.csv -b 1")
+		for _, flag := range []string{"--spread", "--hash_key_column x", "--sort_key_column x", "--value_column x", "--no_escapes", "--no_ttl", "-F jsonl"} {
+			require.Contains(t, s.ends(ExitUsage, line+" "+flag), "began as: import x.csv")
+		}
+		s.ok(line + " -b 7 --rate 100 --max_errors 3")
+		require.Equal(t, "a,1 b,2", s.cells("hash_key,value", "scan --sort value"))
+	})
+}

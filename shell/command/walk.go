@@ -77,6 +77,7 @@ func (c *verbRun) resumeFile(table string) string {
 var scopeFlags = []string{
 	"hash_key_filter_type", "hash_key_filter_pattern", "sort_key_filter_type", "sort_key_filter_pattern", "value_filter_type", "value_filter_pattern",
 	"partition", "target_cluster_name", "target_app_name", "no_overwrite", "no_ttl", "format", "stat_size",
+	"hash_key_column", "sort_key_column", "value_column", "spread", "escapes", "no_escapes",
 }
 
 // scope is the part of a command that must not change when it is resumed.
