@@ -83,10 +83,7 @@ func runBatchGet(ctx context.Context, c *verbRun) error {
 func batchError(errs []error, err error) error {
 	err = firstOf(errs, err)
 	done := len(slices.DeleteFunc(errs, func(e error) bool { return e != nil }))
-	if err == nil || done == 0 {
-		return err
-	}
-	return &partial{err: err, records: int64(done)}
+	return afterRecords(int64(done), err)
 }
 
 func batchSetFlags(f *pflag.FlagSet) { f.String("ttl", "0", "seconds the records live; 0 = for ever") }

@@ -381,11 +381,11 @@ func runBinsImport(ctx context.Context, c *verbRun) error {
 		if errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
-			return usagef(fmt.Sprintf("%s, record %d: %v", path, written+expired+1, err))
+			return afterRecords(int64(written), fmt.Errorf("%s, record %d: %w", path, written+expired+1, err))
 		}
 		done, err := c.importBins(ctx, b, r)
 		if err != nil {
-			return fmt.Errorf("record %d of %s: %w", written+expired+1, path, err)
+			return afterRecords(int64(written), fmt.Errorf("%s, record %d: %w", path, written+expired+1, err))
 		}
 		if done {
 			written++

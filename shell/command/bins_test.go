@@ -102,7 +102,7 @@ func TestFilesOfBins(t *testing.T) {
 	scenario(t, "a line that is no record is named", func(t *testing.T, s *testShell) {
 		for _, line := range []string{`{"key":`, `{"digest":"xyz","bins":{"n":1}}`, `{"bins":{"n":1}}`, `{"set":"users","key":"ada"}`} {
 			s.write("x", ada+line)
-			s.rejects(map[string]string{"bins import x": "record 2"})
+			require.Regexp(t, "record 2.*1 records were done", s.ends(ExitFailed, "bins import x"))
 		}
 	})
 	scenario(t, "an export that failed leaves no file", func(t *testing.T, s *testShell) {
@@ -137,7 +137,7 @@ func TestBinsSurviveAPipe(t *testing.T) {
 func TestBinsImportRefusesUnknownFields(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.write("x", `{"key":"ada","expiers":"2020-01-01T00:00:00Z","bins":{"n":1}}`)
-		s.rejects(map[string]string{"bins import x": "expiers"})
+		require.Contains(t, s.ends(ExitFailed, "bins import x"), "expiers")
 		require.Empty(t, s.ok("bins scan"))
 	})
 }

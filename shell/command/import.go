@@ -193,7 +193,7 @@ func (m *importer) run(ctx context.Context) error {
 			return nil
 		}
 		if most, _ := m.c.flags.GetInt64("max_errors"); most > 0 && m.state.Rejected >= most {
-			return usagef(fmt.Sprintf("%d records were rejected, see %s; --max_errors allows more", m.state.Rejected, m.rejectsPath))
+			return fmt.Errorf("%d records were rejected, see %s; --max_errors allows more", m.state.Rejected, m.rejectsPath)
 		}
 	}
 }

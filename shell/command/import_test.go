@@ -57,7 +57,7 @@ func TestRejectsCanBeImportedLater(t *testing.T) {
 func TestImportGivesUp(t *testing.T) {
 	s := newShell(t)
 	s.write("x.csv", "hash_key,value\n"+strings.Repeat("bad\n", 3)+"k,v\n")
-	require.Contains(t, s.ends(ExitUsage, "import x.csv -b 1 --max_errors 2"), "2 records were rejected")
+	require.Contains(t, s.ends(ExitFailed, "import x.csv -b 1 --max_errors 2"), "2 records were rejected")
 	require.Zero(t, s.kv.Len("temp"))
 }
 

@@ -91,3 +91,15 @@ func TestEmptyPatternDeletesNoRange(t *testing.T) {
 	s.ok("multi_del_range k '' '' --sort_key_filter_type prefix --sort_key_filter_pattern a")
 	s.ends(ExitNotFound, "get k a")
 }
+
+func TestFailedRangeDeletionSaysWhatIsGone(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		const records = 150 // more than one page
+		for i := range records {
+			s.kv.Put("temp", []byte("k"), fmt.Append(nil, i), nil)
+		}
+		s.failCallAfter("MULTI_REMOVE", 1)
+		text := s.ends(ExitBusy, "multi_del_range k '' ''")
+		require.Contains(t, text, fmt.Sprint(records-s.kv.Len("temp"), " records were done"))
+	})
+}

@@ -461,7 +461,7 @@ func runMultiDelRange(ctx context.Context, c *verbRun) error {
 	}
 	n, err := t.DelRange(ctx, hashKey, selected)
 	if err != nil {
-		return err
+		return afterRecords(n, err)
 	}
 	return c.done(render.Summary{
 		Text:   fmt.Sprintf("OK, %d sort keys deleted.", n),

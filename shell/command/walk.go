@@ -224,6 +224,14 @@ type partial struct {
 	records int64
 }
 
+// afterRecords adds to err, which may be nil, how many records were changed in spite of it.
+func afterRecords(done int64, err error) error {
+	if err == nil || done == 0 {
+		return err
+	}
+	return &partial{err: err, records: done}
+}
+
 func (e *partial) Error() string { return e.err.Error() }
 
 // Unwrap gives the cause.
