@@ -228,7 +228,7 @@ func (c *verbRun) clearing(ctx context.Context, options client.ScanOptions) (wha
 	case c.flags.Changed("before"): // which is not counted: it would take long, and this does not
 		wipe.Before, err = c.moment("before")
 		what += " last written before " + wipe.Before.UTC().Format(time.RFC3339)
-	case c.flagOn("dry_run"):
+	case c.flagOn("dry_run") && cmp.Or(c.session.modelOf(ctx, c.session.Table), modelRecords) == modelRecords: // no other can be scanned so
 		var n int64
 		n, err = c.countMatches(ctx, options)
 		what = fmt.Sprintf("%d records", n)

@@ -89,3 +89,11 @@ func TestUnsavedCheckpointIsNotSuggested(t *testing.T) {
 		require.NotContains(t, s.ends(ExitBusy, "count_data"), "--resume")
 	})
 }
+
+func TestDryRunOfClearingATableOfBins(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("create b -p 2 --model bins")
+		s.refuse("GET_SCANNER", "ERR_INVALID_PARAMETERS") // as servers answer for such a table
+		require.Contains(t, s.ok("clear_data --dry-run --table b"), "would delete every record")
+	})
+}
