@@ -385,7 +385,12 @@ func pageLimit(limit int) int {
 const countLanes = 4
 
 // totals is what count_data counts.
-type totals struct{ Records, HashKeys, KeyBytes, ValueBytes int64 }
+type totals struct {
+	Records, HashKeys, KeyBytes, ValueBytes int64
+	// Last is the latest hash key of each scanner. It is saved too, because a run can end amid the
+	// records of one hash key.
+	Last map[uint64][]byte
+}
 
 func runCountData(ctx context.Context, c *verbRun) error {
 	options, err := c.scanOptions()
@@ -397,17 +402,16 @@ func runCountData(ctx context.Context, c *verbRun) error {
 	if err != nil {
 		return err
 	}
-	var sum totals
+	sum := totals{Last: map[uint64][]byte{}}
 	if err := w.extra(&sum); err != nil {
 		return err
 	}
 	var mu sync.Mutex
-	last := map[uint64][]byte{} // by partition: records of one hash key are neighbours there
 	err = w.run(ctx, func(_ context.Context, rows []client.Row) error {
 		mu.Lock()
 		defer mu.Unlock()
 		for _, row := range rows {
-			sum.count(row, last, uint64(len(w.state.Cursors)))
+			sum.count(row, uint64(len(w.state.Cursors)))
 		}
 		return w.setExtra(sum)
 	})
@@ -417,13 +421,16 @@ func runCountData(ctx context.Context, c *verbRun) error {
 	return c.showTotals(sum)
 }
 
-// count adds a record. A hash key is new when the last one of its partition was
-// another.
-func (t *totals) count(row client.Row, last map[uint64][]byte, partitions uint64) {
-	partition := key.Hash(row.HashKey, nil) % max(1, partitions)
-	if before, ok := last[partition]; !ok || !bytes.Equal(before, row.HashKey) {
+// count adds a record. A scanner delivers the records of a hash key in a row, so a hash key is new
+// if it differs from that scanner's last one, and no set of all keys is needed.
+func (t *totals) count(row client.Row, scanners uint64) {
+	scanner := key.Hash(row.HashKey, nil) % scanners
+	if len(row.HashKey) == 0 { // placed by their sort keys, these come from every scanner
+		scanner = scanners
+	}
+	if before, ok := t.Last[scanner]; !ok || !bytes.Equal(before, row.HashKey) {
 		t.HashKeys++
-		last[partition] = append(before[:0], row.HashKey...)
+		t.Last[scanner] = append(before[:0], row.HashKey...)
 	}
 	t.Records++
 	t.KeyBytes += int64(len(row.HashKey) + len(row.SortKey))

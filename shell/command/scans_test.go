@@ -153,3 +153,22 @@ func TestHashKeysAreCountedOnce(t *testing.T) {
 		require.Equal(t, "3000,200,21000,6000", s.cells("count,hash_key_count,key_bytes,value_bytes", "count_data -d -a --table wide"))
 	})
 }
+
+func TestHashKeyIsNotCountedAgain(t *testing.T) {
+	scenario(t, "if it is empty", func(t *testing.T, s *testShell) {
+		s.fill("k", 30, "v")
+		for i := range 30 {
+			s.kv.Put("temp", nil, fmt.Append(nil, i), nil)
+		}
+		require.Equal(t, "60,31", s.cells("count,hash_key_count", "count_data -d -l 1"))
+	})
+	scenario(t, "by a resumed run", func(t *testing.T, s *testShell) {
+		for i := range 2500 {
+			s.kv.Put("temp", []byte("k"), fmt.Append(nil, i), nil)
+		}
+		s.ctrlCAfter(time.Second)
+		resume := s.advisedFlags(ExitInterrupted, "count_data -d --rate 1") // the second page has to wait
+		require.Regexp(t, `[1-9]\d* records were done`, s.errs.String())
+		require.Equal(t, "2500,1", s.cells("count,hash_key_count", "count_data -d"+resume))
+	})
+}
