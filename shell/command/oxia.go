@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -8,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 
 	"github.com/spf13/pflag"
 
@@ -63,7 +65,8 @@ func runCopyOxia(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	namespace := c.optional(1, "default")
-	what := fmt.Sprintf("namespace %q to %q", namespace, t.Name())
+	indexes = slices.Compact(slices.Sorted(slices.Values(indexes)))
+	what := fmt.Sprintf("namespace %q, indexes %q, to %q", namespace, indexes, t.Name())
 	kept, cursor := c.flagText("cursor_file"), oxiaCursor{Copy: what, Shards: transfer.OxiaState{}}
 	if err := readCursor(kept, &cursor); err != nil {
 		return err
@@ -105,10 +108,12 @@ func readCursor(path string, to any) error {
 		return nil
 	}
 	if err == nil {
-		err = json.Unmarshal(text, to)
+		d := json.NewDecoder(bytes.NewReader(text))
+		d.DisallowUnknownFields() // or any JSON file would pass for a new cursor, and be overwritten
+		err = d.Decode(to)
 	}
 	if err != nil {
-		return fmt.Errorf("cursor of an earlier run: %w; delete %s to begin anew", err, path)
+		return fmt.Errorf("cursor of an earlier run: %w; name another file, or delete %s to begin anew", err, path)
 	}
 	return nil
 }
