@@ -123,7 +123,10 @@ func (c *verbRun) follow(ctx context.Context, follower *client.Changes, out sink
 		}
 		next, err := follower.Next()
 		if err != nil {
-			return errors.Join(c.ended(err), keep())
+			if unsaved := keep(); unsaved != nil {
+				return unsaved
+			}
+			return c.ended(err)
 		}
 		if err := deliver(ctx, out, &next); err != nil {
 			return err

@@ -151,3 +151,15 @@ func TestCheckpointIsReplacedWholeOrNotAtAll(t *testing.T) {
 		require.Equal(t, "first", s.read("c"))
 	})
 }
+
+func TestInterruptHidesNoUnsavedCursor(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.feedOf("a")
+		require.NoError(t, os.Mkdir("d", 0o700))
+		time.AfterFunc(keepEvery/2, func() { assert.NoError(t, os.RemoveAll("d")) })
+		s.ctrlCAfter(keepEvery * 3 / 4)
+		text := s.ends(ExitFailed, "changes --to f --cursor_file d/c -o json")
+		require.True(t, json.Valid([]byte(text)), text)
+		require.NotContains(t, text, `"ok":true`)
+	})
+}
