@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -46,5 +47,19 @@ func TestReadErrorIsNeitherTheEndNorARejectedLine(t *testing.T) {
 		_, err = r.Next()
 		require.ErrorIs(t, err, iotest.ErrTimeout, f)
 		require.NotErrorAs(t, err, new(*Malformed))
+	}
+}
+
+// Python writes undecodable bytes as unpaired surrogates.
+func TestSurrogatesInJSON(t *testing.T) {
+	const line = `{"hash_key":%s,"sort_key":"","value":""}`
+	for _, k := range []string{`"M\udcfcller"`, `{"utf8":"\ud800"}`, `"\ufffd\udfff"`} {
+		_, err := firstOf(JSONL, fmt.Sprintf(line, k))
+		require.ErrorContains(t, err, "surrogate", k)
+	}
+	for k, want := range map[string]string{`"\ud83d\ude00"`: "\U0001f600", `"\uFFFD"`: "\ufffd", `{"utf8":"\udcfc","b64":"/A=="}`: "\xfc"} {
+		r, err := firstOf(JSONL, fmt.Sprintf(line, k))
+		require.NoError(t, err)
+		require.Equal(t, want, string(r.HashKey))
 	}
 }

@@ -52,7 +52,7 @@ func (b jsonBytes) MarshalJSON() ([]byte, error) {
 func parseBytes(text []byte) ([]byte, error) {
 	var plain string
 	if json.Unmarshal(text, &plain) == nil && text[0] == '"' {
-		return []byte(plain), nil
+		return unaltered(plain, text)
 	}
 	var object struct {
 		UTF8 *string `json:"utf8"`
@@ -63,10 +63,20 @@ func parseBytes(text []byte) ([]byte, error) {
 		case object.B64 != nil:
 			return base64.StdEncoding.DecodeString(*object.B64)
 		case object.UTF8 != nil:
-			return []byte(*object.UTF8), nil
+			return unaltered(*object.UTF8, text)
 		}
 	}
 	return nil, errors.New(`it is neither a string nor {"utf8":"…"} nor {"b64":"…"}`)
+}
+
+// unaltered returns a decoded string unless it has more replacement characters than its source.
+// encoding/json puts one for an unpaired surrogate, which would make different keys equal.
+func unaltered(decoded string, source []byte) ([]byte, error) {
+	n := strings.Count(decoded, "\ufffd")
+	if n > 0 && n > bytes.Count(source, []byte("\ufffd"))+bytes.Count(bytes.ToLower(source), []byte(`\ufffd`)) {
+		return nil, errors.New(`it has an unpaired surrogate; write bytes that are no text as {"b64":"…"}`)
+	}
+	return []byte(decoded), nil
 }
 
 func (w *jsonlWriter) Write(r Record) error {
