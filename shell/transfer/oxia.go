@@ -22,6 +22,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/kv/key"
 )
 
 // The copy has two phases. First, shard by shard, it notes the position of the notification stream
@@ -49,7 +50,6 @@ type Oxia struct {
 	mu       sync.Mutex // held while changes of one shard are copied
 	conns    map[string]*grpc.ClientConn
 	shards   []oxiaShard
-	indexed  map[string][]client.WriteOption
 	sessions map[[2]int64]*client.Session
 }
 
@@ -65,8 +65,9 @@ type OxiaPlace struct {
 
 type oxiaShard struct {
 	wire.OxiaClientClient
-	id    int64
-	place string // a partition key that leads to it
+	id      int64
+	place   string                          // a partition key that leads to it
+	indexed map[string][]client.WriteOption // the index entries of its records, by key
 }
 
 const (
@@ -81,7 +82,7 @@ const (
 // Run copies all records, then the changes since it began. With follow it goes on with
 // changes until ctx is done.
 func (o *Oxia) Run(ctx context.Context, follow bool) error {
-	o.conns, o.indexed, o.sessions = map[string]*grpc.ClientConn{}, map[string][]client.WriteOption{}, map[[2]int64]*client.Session{}
+	o.shards, o.conns, o.sessions = nil, map[string]*grpc.ClientConn{}, map[[2]int64]*client.Session{}
 	defer func() {
 		for _, s := range o.sessions {
 			s.Abandon()
@@ -95,9 +96,6 @@ func (o *Oxia) Run(ctx context.Context, follow bool) error {
 	}
 	if err := o.find(ctx); err != nil {
 		return fmt.Errorf("namespace %s at %s: %w", o.Namespace, o.From, err)
-	}
-	if o.Count != 1 && o.Count != len(o.shards) {
-		return fmt.Errorf("namespace %s has %d shards: the table needs as many partitions, or one; it has %d", o.Namespace, len(o.shards), o.Count)
 	}
 	for _, s := range o.shards {
 		if err := o.copyShard(ctx, s); err != nil {
@@ -150,19 +148,32 @@ func (o *Oxia) find(ctx context.Context) error {
 	if err := o.checkOrder(told.Namespaces[o.Namespace].GetKeySorting()); err != nil {
 		return err
 	}
-	for _, a := range told.Namespaces[o.Namespace].GetAssignments() {
+	return o.assign(told.Namespaces[o.Namespace].GetAssignments())
+}
+
+// assign connects to the leader of each shard. With several partitions, each shard must correspond
+// to one of them: a record's hash is unknown, so a shard cannot be divided.
+func (o *Oxia) assign(shards []*wire.ShardAssignment) error {
+	if len(shards) == 0 {
+		return errors.New("it has no shards")
+	}
+	if o.Count != 1 && o.Count != len(shards) {
+		return fmt.Errorf("it has %d shards: the table needs as many partitions, or one; it has %d", len(shards), o.Count)
+	}
+	partition := func(hash uint32) int32 { return key.PartitionAt(uint16(hash>>16), int32(o.Count)) }
+	for _, a := range shards {
+		hashes := cmp.Or(a.GetInt32HashRange(), &wire.Int32HashRange{MaxHashInclusive: math.MaxUint32})
+		if hashes.MinHashInclusive > hashes.MaxHashInclusive { // placeIn would search for ever
+			return fmt.Errorf("shard %d has no hashes", a.Shard)
+		}
+		if partition(hashes.MinHashInclusive) != partition(hashes.MaxHashInclusive) {
+			return errors.New("its shards differ in size: create the table with one partition")
+		}
 		leader, err := o.dial(a.Leader)
 		if err != nil {
 			return err
 		}
-		hashes := a.GetInt32HashRange()
-		if hashes == nil {
-			hashes = &wire.Int32HashRange{MaxHashInclusive: math.MaxUint32}
-		}
-		o.shards = append(o.shards, oxiaShard{leader, a.Shard, placeIn(hashes)})
-	}
-	if len(o.shards) == 0 {
-		return errors.New("it has no shards")
+		o.shards = append(o.shards, oxiaShard{leader, a.Shard, placeIn(hashes), map[string][]client.WriteOption{}})
 	}
 	return nil
 }
@@ -246,7 +257,7 @@ func (s oxiaShard) position(ctx context.Context) (int64, error) {
 	return first.GetOffset(), err
 }
 
-// readIndex walks a secondary index and stores in o.indexed which entries point to each record,
+// readIndex walks a secondary index and stores in s.indexed which entries point to each record,
 // because reading a record does not return them. The whole index is held in memory.
 func (o *Oxia) readIndex(ctx context.Context, s oxiaShard, index string) error {
 	for from, how := "", wire.KeyComparisonType_CEILING; ; how = wire.KeyComparisonType_HIGHER {
@@ -260,7 +271,7 @@ func (o *Oxia) readIndex(ctx context.Context, s oxiaShard, index string) error {
 			var page *wire.ListResponse
 			page, err = stream.Recv()
 			for _, k := range page.GetKeys() {
-				o.indexed[k] = append(o.indexed[k], client.Under(index, from))
+				s.indexed[k] = append(s.indexed[k], client.Under(index, from))
 			}
 		}
 		if err != io.EOF {
@@ -291,7 +302,7 @@ func (o *Oxia) put(ctx context.Context, s oxiaShard, k string, r *wire.GetRespon
 	}
 	options := append([]client.WriteOption{
 		client.With(s.place), client.Keeping(r.Version.GetVersionId(), r.Version.GetModificationsCount()), client.By(r.Version.GetClientIdentity()),
-	}, o.indexed[k]...)
+	}, s.indexed[k]...)
 	if r.Version.SessionId != nil {
 		owner := [2]int64{s.id, *r.Version.SessionId}
 		if o.sessions[owner] == nil {
@@ -391,10 +402,14 @@ func (o *Oxia) change(ctx context.Context, s oxiaShard, n *wire.NotificationEntr
 	return nil
 }
 
-// renew copies the current state of a key from the source. It looks in shard s first and then in
-// all shards, and deletes the key from the target only if none has it.
+// renew copies the current state of a key from shard s to its partition. If all shards share one
+// partition, the record there may stem from any of them, and is deleted only if none has the key.
 func (o *Oxia) renew(ctx context.Context, s oxiaShard, k string) error {
-	for _, in := range append([]oxiaShard{s}, o.shards...) {
+	sources := []oxiaShard{s}
+	if o.Count == 1 {
+		sources = append(sources, o.shards...)
+	}
+	for _, in := range sources {
 		found, err := in.get(ctx, &wire.GetRequest{Key: k, IncludeValue: true})
 		if err != nil {
 			return err

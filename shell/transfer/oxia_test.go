@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
@@ -20,11 +21,13 @@ import (
 	"github.com/arionkv/arion/test/fakekv"
 )
 
-// oxiaSource is a namespace of one shard. Its keys have no slashes, so that both orders agree.
+// oxiaSource is the server of one shard. Its keys have no slashes, so that both orders agree.
 type oxiaSource struct {
 	wire.UnimplementedOxiaClientServer
 	assignment *wire.NamespaceShardsAssignment
-	onFollow   func(ctx context.Context) // runs before changes are sent
+	onFollow   func(ctx context.Context)       // runs before changes are sent
+	onCall     func(ctx context.Context) error // runs before each call, which fails with its error
+	index      map[string][]string             // primary keys by secondary key, of the index "i"
 
 	positions atomic.Int64 // how often it will still tell its position
 
@@ -35,26 +38,81 @@ type oxiaSource struct {
 
 // startOxiaCopy prepares a copy of a source with these keys, whose values are "old".
 func startOxiaCopy(t *testing.T, keys ...string) (*oxiaSource, *Oxia) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	source := &oxiaSource{records: map[string]*wire.GetResponse{}, onFollow: func(context.Context) {},
-		assignment: &wire.NamespaceShardsAssignment{Assignments: []*wire.ShardAssignment{{Leader: l.Addr().String()}}}}
-	source.positions.Store(100)
+	sources, _, o := startShardedCopy(t, 1, 1)
 	for _, k := range keys {
-		source.put(k, "old")
+		sources[0].put(k, "old")
 	}
-	server := grpc.NewServer()
-	wire.RegisterOxiaClientServer(server, source)
-	go func() { _ = server.Serve(l) }()
-	t.Cleanup(server.Stop)
+	return sources[0], o
+}
 
-	fake := fakekv.Start(t, fakekv.Options{Nodes: 1})
-	fake.OrderedSteps("to")
-	c, err := client.Open(t.Context(), fake.Metas())
+// startShardedCopy prepares a copy of an empty namespace whose shards have a server each.
+func startShardedCopy(t *testing.T, shards, partitions int) (sources []*oxiaSource, target *fakekv.Cluster, o *Oxia) {
+	namespace, width := new(wire.NamespaceShardsAssignment), 1<<32/int64(shards)
+	var listeners []net.Listener
+	for i := range int64(shards) {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		listeners = append(listeners, l)
+		hashes := &wire.Int32HashRange{MinHashInclusive: uint32(i * width), MaxHashInclusive: uint32((i+1)*width - 1)}
+		namespace.Assignments = append(namespace.Assignments, &wire.ShardAssignment{
+			Shard: i, Leader: l.Addr().String(), ShardBoundaries: &wire.ShardAssignment_Int32HashRange{Int32HashRange: hashes},
+		})
+	}
+	for _, l := range listeners {
+		sources = append(sources, serveOxia(t, l, namespace))
+	}
+	target = fakekv.Start(t, fakekv.Options{Nodes: 1})
+	target.OrderedPartitions("to", partitions)
+	c, err := client.Open(t.Context(), target.Metas(), client.WithTimeouts(client.Timeouts{Read: time.Minute, Write: time.Minute, Scan: time.Minute, Meta: time.Minute}))
 	require.NoError(t, err)
 	t.Cleanup(func() { c.Close() })
-	return source, &Oxia{From: l.Addr().String(), Namespace: "default", To: c.Table("to").Ordered(), Count: 1,
+	return sources, target, &Oxia{From: listeners[0].Addr().String(), Namespace: "default", To: c.Table("to").Ordered(), Count: partitions,
 		State: OxiaState{}, Copied: func(int) {}, Keep: func(OxiaState) error { return nil }}
+}
+
+func serveOxia(t *testing.T, l net.Listener, namespace *wire.NamespaceShardsAssignment) *oxiaSource {
+	s := &oxiaSource{assignment: namespace, records: map[string]*wire.GetResponse{},
+		onFollow: func(context.Context) {}, onCall: func(context.Context) error { return nil }}
+	s.positions.Store(100)
+	server := grpc.NewServer(grpc.StreamInterceptor(func(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+		if err := s.onCall(stream.Context()); err != nil {
+			return err
+		}
+		return handle(srv, stream)
+	}))
+	wire.RegisterOxiaClientServer(server, s)
+	go func() { _ = server.Serve(l) }()
+	t.Cleanup(server.Stop)
+	return s
+}
+
+func (s *oxiaSource) delete(k string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.log = append(s.log, &wire.NotificationEntry{Key: &k, Value: &wire.Notification{Type: wire.NotificationType_KEY_DELETED}})
+	delete(s.records, k)
+}
+
+// nextInIndex answers a get with the comparison CEILING or HIGHER.
+func (s *oxiaSource) nextInIndex(q *wire.GetRequest) *wire.GetResponse {
+	for _, k := range slices.Sorted(maps.Keys(s.index)) {
+		if q.GetSecondaryIndexName() == "i" && (k > q.Key || k == q.Key && q.ComparisonType == wire.KeyComparisonType_CEILING) {
+			return &wire.GetResponse{SecondaryIndexKey: &k}
+		}
+	}
+	return &wire.GetResponse{Status: wire.Status_KEY_NOT_FOUND}
+}
+
+// List answers from the index, with a page for each key.
+func (s *oxiaSource) List(q *wire.ListRequest, out grpc.ServerStreamingServer[wire.ListResponse]) (err error) {
+	for _, k := range slices.Sorted(maps.Keys(s.index)) {
+		for page := range slices.Chunk(s.index[k], 1) {
+			if q.StartInclusive <= k && k < q.EndExclusive && err == nil {
+				err = out.Send(&wire.ListResponse{Keys: page})
+			}
+		}
+	}
+	return err
 }
 
 func (s *oxiaSource) put(k, value string) *wire.GetResponse {
@@ -93,6 +151,9 @@ func (s *oxiaSource) RangeScan(q *wire.RangeScanRequest, out grpc.ServerStreamin
 }
 
 func (s *oxiaSource) Read(q *wire.ReadRequest, out grpc.ServerStreamingServer[wire.ReadResponse]) error {
+	if q.Gets[0].SecondaryIndexName != nil {
+		return out.Send(&wire.ReadResponse{Gets: []*wire.GetResponse{s.nextInIndex(q.Gets[0])}})
+	}
 	records, _ := s.snapshot()
 	return out.Send(&wire.ReadResponse{Gets: []*wire.GetResponse{cmp.Or(records[q.Gets[0].Key], &wire.GetResponse{Status: wire.Status_KEY_NOT_FOUND})}})
 }

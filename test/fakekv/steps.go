@@ -24,14 +24,24 @@ type Steps struct {
 }
 
 // OrderedSteps creates such a table.
-func (c *Cluster) OrderedSteps(table string) *Steps {
+func (c *Cluster) OrderedSteps(table string) *Steps { return c.OrderedPartitions(table, 1)[0] }
+
+// OrderedPartitions creates an ordered table in which each partition has Steps of its own.
+func (c *Cluster) OrderedPartitions(table string, count int) (all []*Steps) {
 	c.mu.Lock()
-	c.createLocked(table, 1, int32(len(c.nodes)), map[string]string{setting.ModelName: "ordered"})
+	c.createLocked(table, count, int32(len(c.nodes)), map[string]string{setting.ModelName: "ordered"})
 	c.mu.Unlock()
-	s := &Steps{rows: map[string][]byte{}}
-	c.Script(Match{RPC: frame.RPCArionUpdate, Table: table}, 0, Action{Answer: s.update})
-	c.Script(Match{RPC: frame.RPCArionRange, Table: table}, 0, Action{Answer: s.read})
-	return s
+	for i := range count {
+		s := &Steps{rows: map[string][]byte{}}
+		partition := i + 1
+		if count == 1 { // any, for a client that still knows an earlier table of that name
+			partition = 0
+		}
+		c.Script(Match{RPC: frame.RPCArionUpdate, Table: table, Partition: partition}, 0, Action{Answer: s.update})
+		c.Script(Match{RPC: frame.RPCArionRange, Table: table, Partition: partition}, 0, Action{Answer: s.read})
+		all = append(all, s)
+	}
+	return all
 }
 
 // Sent gives the writes so far. The n-th, from 1, draws n as its version or session.
