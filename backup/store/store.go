@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/arionkv/arion/internal/durable"
 )
 
 // ErrNotExist: there is no object of that name.
@@ -146,11 +148,7 @@ func (d dir) Put(ctx context.Context, name string, size int64, r io.Reader) erro
 func (d dir) syncParents(name string) error {
 	for name != "." {
 		name = filepath.Dir(name)
-		parent, err := os.Open(filepath.Join(d.root, name))
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(parent.Sync(), parent.Close()); err != nil {
+		if err := durable.SyncDir(filepath.Join(d.root, name)); err != nil {
 			return err
 		}
 	}

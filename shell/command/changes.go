@@ -153,21 +153,6 @@ func deliver(ctx context.Context, out sink, c *client.Change) error {
 	return out.put(ctx, c, line)
 }
 
-// replaceFile replaces the file by a rename, so that a dying process leaves either the old or the
-// new content. So does a power failure.
-func replaceFile(path string, text []byte) error {
-	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(text)
-	// Without the sync a power loss could keep the new name and lose the content.
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(path+".new", path)
-}
-
 // openSink opens the destination named by --to. A file is truncated to the length in the
 // checkpoint. It is refused if it is shorter than that, or if it has content and the checkpoint is
 // for another file.

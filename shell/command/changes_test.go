@@ -142,16 +142,6 @@ func TestChangesNeedAWritableCursor(t *testing.T) {
 	})
 }
 
-func TestCheckpointIsReplacedWholeOrNotAtAll(t *testing.T) {
-	simulate(t, func(t *testing.T, s *testShell) {
-		s.write("c.new", "left behind by a crash")
-		require.NoError(t, replaceFile("c", []byte("first")))
-		require.NoError(t, os.Mkdir("c.new", 0o700))
-		require.Error(t, replaceFile("c", []byte("second")))
-		require.Equal(t, "first", s.read("c"))
-	})
-}
-
 func TestInterruptHidesNoUnsavedCursor(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.feedOf("a")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
@@ -126,5 +127,5 @@ func writeCursor(path string, v any) error {
 	if err != nil {
 		return err
 	}
-	return replaceFile(path, text)
+	return durable.ReplaceFile(path, text)
 }

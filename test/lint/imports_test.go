@@ -45,7 +45,7 @@ var rules = []rule{
 		in: []string{"auth"}, forbids: []string{ours}, allows: []string{"auth", "idl"},
 		instead: "auth says who may do what, for servers and clients alike; hand in what is needed as plain values",
 	}, {
-		in: []string{"backup"}, forbids: []string{ours}, allows: []string{"backup", "kv"},
+		in: []string{"backup"}, forbids: []string{ours}, allows: []string{"backup", "kv", "internal/durable"},
 		instead: "backup has the form of backups, for servers and people alike; hand in what is needed as plain values",
 	}, {
 		in: []string{"front"}, forbids: []string{ours}, allows: []string{"auth", "idl", "internal", "kv", "replica/gate", "replica/load"},
@@ -63,7 +63,7 @@ var rules = []rule{
 		in: []string{"client"}, forbids: []string{ours}, allows: []string{"auth", "client", "idl", "kv", "internal/mux", "internal/socket"},
 		instead: "client may use auth, idl, kv, internal/mux and internal/socket only, so that users can import it without the servers",
 	}, {
-		in: []string{"shell"}, forbids: []string{ours}, allows: []string{"auth", "backup", "shell", "client", "config", "idl", "kv", "ops"},
+		in: []string{"shell"}, forbids: []string{ours}, allows: []string{"auth", "backup", "shell", "client", "config", "idl", "kv", "ops", "internal/durable"},
 		instead: "shell speaks to servers through client only",
 	}, {
 		in: []string{"ops"}, except: []string{"ops/survey"}, forbids: []string{ours, "net", "os"}, allows: []string{"ops", "backup/plan", "idl/arion", "idl/pegasus/frame", "kv"},
