@@ -32,7 +32,7 @@ func bulkVerbs() []verb {
 		}, {
 			use: "clear_data", short: "delete the records of the table, or those that match",
 			example: "clear_data --dry-run\nclear_data -h prefix -x tmp- --dry-run\nclear_data --before 30d -f",
-			flags:   clearDataFlags, run: runClearData, changes: true,
+			flags:   clearDataFlags, run: runClearData, changes: true, deletes: true,
 		}, {
 			use: "data_size [table]", short: "show how much room tables take, by partition with -d",
 			example: "data_size\ndata_size temp -d --sort -bytes",
@@ -60,12 +60,12 @@ func runCopyData(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	defer closeTarget()
-	options, err := c.scanOptions()
+	selected, err := readSelection(c.pegasusFilter)
 	if err != nil {
 		return err
 	}
-	options.Expiry, options.PageSize = !c.flagOn("no_ttl"), c.flagInt("max_batch_count")
-	w, err := c.newWalk(ctx, options)
+	selected.Expiry, selected.PageSize = !c.flagOn("no_ttl"), c.flagInt("max_batch_count")
+	w, err := c.newWalk(ctx, selected)
 	if err != nil {
 		return err
 	}
@@ -205,19 +205,8 @@ func clearDataFlags(f *pflag.FlagSet) {
 	f.BoolP("force", "f", false, "the same as --yes, as the Pegasus shell has it")
 }
 
-// pattern decodes the pattern of a filter. For clear_data it refuses one that every record matches,
-// which usually means that a script's variable or file was empty, or that a flag was forgotten.
-func (c *verbRun) pattern(filter string) ([]byte, error) {
-	pattern, err := c.flagBytes(filter + "_pattern")
-	matchesAll := len(pattern) == 0 && c.flags.Changed(filter+"_type") && c.flagText(filter+"_type") != "exact"
-	if err == nil && matchesAll && c.verb == "clear_data" {
-		return nil, usagef("--" + filter + "_pattern is empty, which every record matches; to delete them all, give no filter")
-	}
-	return pattern, err
-}
-
 // clearing says what clear_data deletes. With wipe.All the servers can do it without a scan.
-func (c *verbRun) clearing(ctx context.Context, options client.ScanOptions) (what string, wipe client.Wipe, err error) {
+func (c *verbRun) clearing(ctx context.Context, selected selection) (what string, wipe client.Wipe, err error) {
 	what = "the matching records"
 	if wipe.All = !slices.ContainsFunc(scopeFlags, c.flags.Changed) && !c.flags.Changed("resume"); wipe.All {
 		what = "every record"
@@ -230,7 +219,7 @@ func (c *verbRun) clearing(ctx context.Context, options client.ScanOptions) (wha
 		what += " last written before " + wipe.Before.UTC().Format(time.RFC3339)
 	case c.flagOn("dry_run") && cmp.Or(c.session.modelOf(ctx, c.session.Table), modelRecords) == modelRecords: // no other can be scanned so
 		var n int64
-		n, err = c.countMatches(ctx, options)
+		n, err = c.countMatches(ctx, selected)
 		what = fmt.Sprintf("%d records", n)
 	}
 	return what, wipe, err
@@ -244,17 +233,17 @@ func (c *verbRun) clearing(ctx context.Context, options client.ScanOptions) (wha
 // The deletion uses the verb's context and not the one from change, because it may take much longer
 // than one command timeout.
 func runClearData(ctx context.Context, c *verbRun) error {
-	options, err := c.scanOptions()
+	selected, err := readSelection(c.pegasusFilter)
 	if err != nil {
 		return err
 	}
-	options.PageSize = c.flagInt("max_batch_count")
-	options.NoValue = !c.flags.Changed("value_filter_type")
+	selected.PageSize = c.flagInt("max_batch_count")
+	selected.NoValue = true
 	table := c.session.Table
 	if table == "" {
 		return usagef("no table is in use; say: use <table>")
 	}
-	what, wipe, err := c.clearing(ctx, options)
+	what, wipe, err := c.clearing(ctx, selected)
 	if err != nil {
 		return err
 	}
@@ -277,7 +266,7 @@ func runClearData(ctx context.Context, c *verbRun) error {
 				return err
 			}
 		}
-		return c.clearData(ctx, options)
+		return c.clearData(ctx, selected)
 	})
 }
 
@@ -294,8 +283,8 @@ func wipeAll(ctx context.Context, t *client.Table, model string, w client.Wipe) 
 
 // countMatches counts what clear_data would delete. It keeps no place to go on from:
 // a run that deletes would leave out what was only counted.
-func (c *verbRun) countMatches(ctx context.Context, options client.ScanOptions) (int64, error) {
-	w, err := c.newWalk(ctx, options)
+func (c *verbRun) countMatches(ctx context.Context, selected selection) (int64, error) {
+	w, err := c.newWalk(ctx, selected)
 	if err != nil {
 		return 0, err
 	}
@@ -304,8 +293,8 @@ func (c *verbRun) countMatches(ctx context.Context, options client.ScanOptions) 
 	return w.state.Records, err
 }
 
-func (c *verbRun) clearData(ctx context.Context, options client.ScanOptions) error {
-	w, err := c.newWalk(ctx, options)
+func (c *verbRun) clearData(ctx context.Context, selected selection) error {
+	w, err := c.newWalk(ctx, selected)
 	if err != nil {
 		return err
 	}

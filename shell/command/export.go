@@ -73,12 +73,12 @@ func runExport(ctx context.Context, c *verbRun) error {
 	if err != nil {
 		return err
 	}
-	options, err := c.scanOptions()
+	selected, err := readSelection(c.pegasusFilter)
 	if err != nil {
 		return err
 	}
-	options.Expiry = true
-	w, err := c.newWalk(ctx, options)
+	selected.Expiry = true
+	w, err := c.newWalk(ctx, selected)
 	if err != nil {
 		return err
 	}

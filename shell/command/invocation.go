@@ -121,8 +121,9 @@ type verbRun struct {
 	*invocation
 	// args holds the positional arguments, whose number has been checked against the verb's limits.
 	// Quoted ones still carry the marker of parse.Args; use text or bytes to read them.
-	args  []string
-	flags *pflag.FlagSet
+	args    []string
+	flags   *pflag.FlagSet
+	deletes bool // as in verb
 }
 
 // text is argument n as plain text, for names and numbers.
@@ -173,13 +174,12 @@ func (c *verbRun) keys(n int) ([][]byte, error) {
 	return all, nil
 }
 
-// hashAndSort reads the first two arguments.
-func (c *verbRun) hashAndSort() (hashKey, sortKey []byte, err error) {
-	if hashKey, err = c.bytes(0); err != nil {
-		return nil, nil, err
+// decodeArgs reads the first arguments as keys or values, one for each destination.
+func (c *verbRun) decodeArgs(to ...*[]byte) (err error) {
+	for i := 0; i < len(to) && err == nil; i++ {
+		*to[i], err = c.bytes(i)
 	}
-	sortKey, err = c.bytes(1)
-	return hashKey, sortKey, err
+	return err
 }
 
 // ttl reads argument n, a number of seconds; absent means none.

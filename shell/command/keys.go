@@ -25,8 +25,8 @@ func keyVerbs() []verb {
 }
 
 func runKeyEncode(_ context.Context, c *verbRun) error {
-	hashKey, sortKey, err := c.hashAndSort()
-	if err != nil {
+	var hashKey, sortKey []byte
+	if err := c.decodeArgs(&hashKey, &sortKey); err != nil {
 		return err
 	}
 	if len(hashKey) > key.MaxHashKeyLen {

@@ -109,68 +109,24 @@ func rangeFlags(f *pflag.FlagSet) {
 }
 
 func runMultiGetRange(ctx context.Context, c *verbRun) error {
-	selected, err := c.sortKeyRange()
+	selected, err := c.rangeSelection()
 	if err != nil {
 		return err
 	}
 	options := client.RangeOptions{
-		Range: selected,
+		Range: *selected.within,
 		MultiGetOptions: client.MultiGetOptions{
 			MaxCount: c.flagInt("max_count"), NoValue: c.flagOn("no_value"),
 		},
 		Reverse: c.flagOn("reverse"),
 	}
-	return c.onHashKey(ctx, func(ctx context.Context, t *client.Table, hashKey []byte) error {
-		got, err := t.MultiGetRange(ctx, hashKey, options)
+	return c.onTable(ctx, func(ctx context.Context, t *client.Table) error {
+		got, err := t.MultiGetRange(ctx, selected.hashKey, options)
 		if err != nil {
 			return err
 		}
-		return c.records(hashKey, got, options.NoValue)
+		return c.records(selected.hashKey, got, options.NoValue)
 	})
-}
-
-// sortKeyRange reads arguments 1 and 2 and the range flags.
-func (c *verbRun) sortKeyRange() (r client.Range, err error) {
-	if r.Start, err = c.bytes(1); err != nil {
-		return r, err
-	}
-	if r.Stop, err = c.bytes(2); err != nil {
-		return r, err
-	}
-	startInclusive, err := c.flagBool("start_inclusive")
-	if err != nil {
-		return r, err
-	}
-	r.StartExclusive = !startInclusive
-	if r.StopInclusive, err = c.flagBool("stop_inclusive"); err != nil {
-		return r, err
-	}
-	r.Filter, err = c.filter("sort_key_filter")
-	return r, err
-}
-
-var filterTypes = map[string]client.FilterType{
-	"":         client.NoFilter,
-	"anywhere": client.MatchAnywhere,
-	"prefix":   client.MatchPrefix,
-	"postfix":  client.MatchPostfix,
-}
-
-// filter reads the flags prefix_type and prefix_pattern.
-func (c *verbRun) filter(prefix string) (client.Filter, error) {
-	name := c.flagText(prefix + "_type")
-	kind, ok := filterTypes[name]
-	if !ok {
-		return client.Filter{}, usagef(fmt.Sprintf("--%s_type is %q; known are anywhere, prefix and postfix", prefix, name))
-	}
-	pattern, err := c.pattern(prefix)
-	if err != nil {
-		return client.Filter{}, err
-	}
-	if kind == client.NoFilter && pattern != nil {
-		return client.Filter{}, usagef(fmt.Sprintf("--%s_pattern is given without --%s_type", prefix, prefix))
-	}
-	return client.Filter{Type: kind, Pattern: pattern}, nil
 }
 
 func runMultiGetSortKeys(ctx context.Context, c *verbRun) error {

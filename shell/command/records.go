@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -47,16 +48,9 @@ func recordVerbs() []verb {
 }
 
 func runSet(ctx context.Context, c *verbRun) error {
-	hashKey, sortKey, err := c.hashAndSort()
-	if err != nil {
-		return err
-	}
-	value, err := c.bytes(2)
-	if err != nil {
-		return err
-	}
+	var hashKey, sortKey, value []byte
 	ttl, err := c.ttl(3)
-	if err != nil {
+	if err := cmp.Or(c.decodeArgs(&hashKey, &sortKey, &value), err); err != nil {
 		return err
 	}
 	return c.onTable(ctx, func(ctx context.Context, t *client.Table) error {
@@ -157,8 +151,8 @@ func (c *verbRun) onTable(ctx context.Context, f func(context.Context, *client.T
 
 // onRecord is onTable for the record that the first two arguments name.
 func (c *verbRun) onRecord(ctx context.Context, f func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error) error {
-	hashKey, sortKey, err := c.hashAndSort()
-	if err != nil {
+	var hashKey, sortKey []byte
+	if err := c.decodeArgs(&hashKey, &sortKey); err != nil {
 		return err
 	}
 	return c.onTable(ctx, func(ctx context.Context, t *client.Table) error {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 	"sync"
 
 	"github.com/spf13/pflag"
@@ -45,7 +44,7 @@ func scanVerbs() []verb {
 			use:     "multi_del_range <hash_key> <start_sort_key> <stop_sort_key>",
 			short:   "delete a range of the records of one hash key, in steps",
 			example: "multi_del_range log 2023 2024\nmulti_del_range log '' '' -s prefix -y tmp-",
-			min:     3, max: 3, flags: rangeFlags, run: runMultiDelRange,
+			min:     3, max: 3, flags: rangeFlags, run: runMultiDelRange, deletes: true,
 		},
 	}
 }
@@ -102,71 +101,19 @@ func countFlags(f *pflag.FlagSet) {
 }
 
 func runHashScan(ctx context.Context, c *verbRun) error {
-	hashKey, err := c.bytes(0)
+	selected, err := c.rangeSelection()
 	if err != nil {
 		return err
 	}
-	selected, err := c.sortKeyRange()
-	if err != nil {
-		return err
-	}
-	passes, err := c.valueFilter()
-	if err != nil {
-		return err
-	}
-	noValue := c.flagOn("no_value")
-	s, err := c.rangeScanner(ctx, hashKey, selected, client.ScanOptions{NoValue: noValue && passes == nil, Expiry: c.flagOn("detailed")})
-	if err != nil {
-		return err
-	}
-	return c.show(ctx, s, passes, noValue)
+	return c.scan(ctx, selected)
 }
 
 func runFullScan(ctx context.Context, c *verbRun) error {
-	options, err := c.scanOptions()
+	selected, err := readSelection(c.pegasusFilter)
 	if err != nil {
 		return err
 	}
-	passes, err := c.valueFilter()
-	if err != nil {
-		return err
-	}
-	noValue := c.flagOn("no_value")
-	options.NoValue, options.Expiry = noValue && passes == nil, c.flagOn("detailed")
-	s, err := c.scanner(ctx, options)
-	if err != nil {
-		return err
-	}
-	return c.show(ctx, s, passes, noValue)
-}
-
-// scanner walks over the table, or goes on at the cursor of the flag.
-func (c *verbRun) scanner(ctx context.Context, o client.ScanOptions) (*client.Scanner, error) {
-	cursor, err := c.cursor()
-	if err != nil {
-		return nil, err
-	}
-	if cursor != "" {
-		t, err := c.session.table(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return t.ResumeScan(cursor)
-	}
-	scanners, err := c.scanners(ctx, o, 1)
-	if err != nil {
-		return nil, err
-	}
-	return scanners[0], nil
-}
-
-// scanOptions reads the key filters of a walk over the table.
-func (c *verbRun) scanOptions() (o client.ScanOptions, err error) {
-	if o.HashKeys, err = c.filter("hash_key_filter"); err != nil {
-		return o, err
-	}
-	o.SortKeys, err = c.filter("sort_key_filter")
-	return o, err
+	return c.scan(ctx, selected)
 }
 
 // scanners gives at most split scanners over the table, or one over the
@@ -191,40 +138,18 @@ func (c *verbRun) scanners(ctx context.Context, o client.ScanOptions, split int)
 	return []*client.Scanner{s}, err
 }
 
-// matchers are the tests of the filters that the shell applies itself, by their names in flags.
-var matchers = map[string]func(b, pattern []byte) bool{
-	"anywhere": bytes.Contains, "prefix": bytes.HasPrefix, "postfix": bytes.HasSuffix, "exact": bytes.Equal,
-}
-
-// valueFilter gives a test for values, nil when all pass.
-func (c *verbRun) valueFilter() (func([]byte) bool, error) {
-	kind := c.flagText("value_filter_type")
-	match := matchers[kind]
-	switch pattern, err := c.pattern("value_filter"); {
-	case err != nil:
-		return nil, err
-	case match != nil:
-		return func(v []byte) bool { return match(v, pattern) }, nil
-	case kind != "":
-		return nil, usagef(fmt.Sprintf("--value_filter_type is %q; known are anywhere, prefix, postfix and exact", kind))
-	case pattern != nil:
-		return nil, usagef("--value_filter_pattern is given without --value_filter_type")
-	}
-	return nil, nil
-}
-
 // errEnough ends a walk early.
 var errEnough = errors.New("enough records")
 
 // show prints the records of a scanner that pass, up to max_count.
-func (c *verbRun) show(ctx context.Context, s *client.Scanner, passes func([]byte) bool, noValue bool) error {
+func (c *verbRun) show(ctx context.Context, s *client.Scanner, selected selection) error {
 	limit, shown := c.limit(), 0
-	rows, err := c.scanRows(ctx, noValue)
+	rows, err := c.scanRows(ctx, selected.NoValue)
 	if err != nil {
 		return err
 	}
 	err = c.walk(ctx, s, limit, func(row client.Row) error {
-		if passes != nil && !passes(row.Value) {
+		if !selected.passes(row) {
 			return nil
 		}
 		if err := rows(row); err != nil {
@@ -298,12 +223,6 @@ func (e *stopped) shownCursor() string {
 		return string(e.cursor)
 	}
 	return "file:" + f.Name()
-}
-
-// cursor reads the flag; empty without it.
-func (c *verbRun) cursor() (client.Cursor, error) {
-	b, err := c.flagBytes("cursor")
-	return client.Cursor(strings.TrimSpace(string(b))), err
 }
 
 // scanRows opens the result and gives what prints a record.
@@ -393,12 +312,12 @@ type totals struct {
 }
 
 func runCountData(ctx context.Context, c *verbRun) error {
-	options, err := c.scanOptions()
+	selected, err := readSelection(c.pegasusFilter)
 	if err != nil {
 		return err
 	}
-	options.NoValue = !c.flags.Changed("value_filter_type") && !c.flagOn("stat_size")
-	w, err := c.newWalk(ctx, options)
+	selected.NoValue = !c.flagOn("stat_size")
+	w, err := c.newWalk(ctx, selected)
 	if err != nil {
 		return err
 	}
@@ -451,14 +370,7 @@ func (c *verbRun) showTotals(t totals) error {
 }
 
 func runMultiDelRange(ctx context.Context, c *verbRun) error {
-	selected, err := c.sortKeyRange()
-	if err != nil {
-		return err
-	}
-	if selected.Filter.Type != client.NoFilter && len(selected.Filter.Pattern) == 0 {
-		return usagef("--sort_key_filter_pattern is empty, which every record matches; to delete the whole range, give no filter")
-	}
-	hashKey, err := c.bytes(0)
+	selected, err := c.rangeSelection()
 	if err != nil {
 		return err
 	}
@@ -466,7 +378,7 @@ func runMultiDelRange(ctx context.Context, c *verbRun) error {
 	if err != nil {
 		return err
 	}
-	n, err := t.DelRange(ctx, hashKey, selected)
+	n, err := t.DelRange(ctx, selected.hashKey, *selected.within)
 	if err != nil {
 		return afterRecords(n, err)
 	}

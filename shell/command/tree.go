@@ -24,7 +24,7 @@ func (i *invocation) execute(ctx context.Context, v *verb, args []string) int {
 	restore, err := i.override(flags) // for a failure as well: who asks for JSON gets it
 	defer restore()
 	if err = cmp.Or(misuse, err); err == nil {
-		err = v.run(ctx, &verbRun{invocation: i, args: flags.Args(), flags: flags})
+		err = v.run(ctx, &verbRun{invocation: i, args: flags.Args(), flags: flags, deletes: v.deletes})
 	}
 	if err != nil {
 		return i.fail(i.blameModel(ctx, v, err))

@@ -27,6 +27,8 @@ type verb struct {
 	// enforce anything: run must call verbRun.proceed or verbRun.change before it acts. Verbs such
 	// as set and del, which only write records, do not set it.
 	changes bool
+	// deletes marks a verb that deletes what its filters select. See pegasusFilter.
+	deletes bool
 	// model is that of the tables it works on; empty = any, or it checks by itself.
 	model string
 

@@ -30,12 +30,12 @@ import (
 // tableWalk goes over a whole table, several partitions at a time. It can be
 // interrupted: where it stood is kept in a file, and --resume goes on there.
 type tableWalk struct {
-	c      *verbRun
-	t      *client.Table
-	lanes  int
-	passes func([]byte) bool
-	pace   pace
-	bar    *progress
+	c        *verbRun
+	t        *client.Table
+	lanes    int
+	selected selection
+	pace     pace
+	bar      *progress
 
 	mu    sync.Mutex
 	state walkState
@@ -103,16 +103,12 @@ func (c *verbRun) checkScope(begun string) error {
 }
 
 // newWalk prepares the walk; nothing is read yet.
-func (c *verbRun) newWalk(ctx context.Context, o client.ScanOptions) (*tableWalk, error) {
-	passes, err := c.valueFilter()
-	if err != nil {
-		return nil, err
-	}
+func (c *verbRun) newWalk(ctx context.Context, selected selection) (*tableWalk, error) {
 	t, err := c.session.table(ctx)
 	if err != nil {
 		return nil, err
 	}
-	w := &tableWalk{c: c, t: t, lanes: max(1, c.flagInt("lanes")), passes: passes, pace: c.pace(), bar: c.progress("records")}
+	w := &tableWalk{c: c, t: t, lanes: max(1, c.flagInt("lanes")), selected: selected, pace: c.pace(), bar: c.progress("records")}
 	w.state = walkState{Format: walkFormat, Verb: c.verb, Table: t.Name(), Scope: c.scope()}
 	path := c.flagText("resume")
 	switch {
@@ -123,7 +119,7 @@ func (c *verbRun) newWalk(ctx context.Context, o client.ScanOptions) (*tableWalk
 	case c.session.Allow == nil:
 		w.path = c.resumeFile(t.Name())
 	}
-	return w, w.start(ctx, o)
+	return w, w.start(ctx, selected.options())
 }
 
 // walkScanners are as many as may be useful: each has its place when the walk resumes.
@@ -255,7 +251,7 @@ func (w *tableWalk) partition(ctx context.Context, i int, f func(context.Context
 			return err
 		}
 		seen := len(rows)
-		rows = w.filter(rows)
+		rows = slices.DeleteFunc(rows, func(row client.Row) bool { return !w.selected.passes(row) })
 		if err := sleep(ctx, w.pace.wait(seen)); err != nil {
 			return err
 		}
@@ -270,13 +266,6 @@ func (w *tableWalk) page(ctx context.Context, s *client.Scanner) ([]client.Row, 
 	ctx, cancel := context.WithTimeout(ctx, w.c.session.Timeout)
 	defer cancel()
 	return s.NextPage(ctx)
-}
-
-func (w *tableWalk) filter(rows []client.Row) []client.Row {
-	if w.passes == nil {
-		return rows
-	}
-	return slices.DeleteFunc(rows, func(row client.Row) bool { return !w.passes(row.Value) })
 }
 
 func (w *tableWalk) advance(i int, at client.Cursor, records int64) {
