@@ -65,13 +65,10 @@ func runCopyData(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	selected.Expiry, selected.PageSize = !c.flagOn("no_ttl"), c.flagInt("max_batch_count")
-	w, err := c.newWalk(ctx, selected)
-	if err != nil {
-		return err
-	}
 	var mu sync.Mutex
 	var skipped struct{ Kept, Expired int64 } // on the pages that are done
-	if err := w.extra(&skipped); err != nil {
+	w, err := c.newWalk(ctx, selected, &skipped)
+	if err != nil {
 		return err
 	}
 	err = w.run(ctx, func(ctx context.Context, rows []client.Row) error {
@@ -84,7 +81,7 @@ func runCopyData(ctx context.Context, c *verbRun) error {
 		defer mu.Unlock()
 		skipped.Kept += kept
 		skipped.Expired += int64(expired)
-		return w.setExtra(skipped)
+		return nil
 	})
 	if err != nil {
 		return err
@@ -284,7 +281,7 @@ func wipeAll(ctx context.Context, t *client.Table, model string, w client.Wipe) 
 // countMatches counts what clear_data would delete. It keeps no place to go on from:
 // a run that deletes would leave out what was only counted.
 func (c *verbRun) countMatches(ctx context.Context, selected selection) (int64, error) {
-	w, err := c.newWalk(ctx, selected)
+	w, err := c.newWalk(ctx, selected, nil)
 	if err != nil {
 		return 0, err
 	}
@@ -294,7 +291,7 @@ func (c *verbRun) countMatches(ctx context.Context, selected selection) (int64, 
 }
 
 func (c *verbRun) clearData(ctx context.Context, selected selection) error {
-	w, err := c.newWalk(ctx, selected)
+	w, err := c.newWalk(ctx, selected, nil)
 	if err != nil {
 		return err
 	}

@@ -66,9 +66,7 @@ func runChanges(ctx context.Context, c *verbRun) error {
 		defer func(used string) { c.session.Table = used }(c.session.Table)
 		c.session.Table = c.text(0)
 	}
-	short, cancel := context.WithTimeout(ctx, c.session.Timeout)
-	defer cancel()
-	t, err := c.session.table(short)
+	t, err := c.session.table(ctx)
 	if err != nil {
 		return err
 	}
@@ -87,7 +85,7 @@ func runChanges(ctx context.Context, c *verbRun) error {
 	defer out.Close()
 	ctx, stop := c.untilQuit(ctx)
 	defer stop()
-	follower, err := t.Changes(ctx, client.ChangesOptions{Cursor: from.Cursor, Copy: c.flagOn("copy") && from.Cursor == ""})
+	follower, err := t.Changes(ctx, client.ChangesOptions{Cursor: from.Cursor, Copy: c.flagOn("copy")})
 	if errors.Is(err, client.ErrDisabled) {
 		return &refusal{code: "NOT_FOLLOWED", exit: ExitFailed, what: c.verb + ": table " + quoted(t.Name()) + " keeps no changes",
 			try: "set_app_envs " + setting.KeepChanges + " 86400, which keeps them for a day"}
@@ -163,28 +161,14 @@ func (c *verbRun) openSink(to string, from followed) (sink, error) {
 	if strings.HasPrefix(to, "nats://") {
 		return openNATS(to)
 	}
-	f, err := os.OpenFile(to, os.O_CREATE|os.O_RDWR, 0o600)
+	if info, err := os.Stat(to); err == nil && info.Size() > 0 && from.File != filepath.Base(to) {
+		return nil, fmt.Errorf("%s exists, and there is no cursor that goes with it", to)
+	}
+	f, err := reopenAt(to, os.O_CREATE, from.Bytes)
 	if err != nil {
 		return nil, err
 	}
-	size := from.Bytes
-	info, err := f.Stat()
-	switch {
-	case err != nil:
-	case from.File != filepath.Base(to) && info.Size() > 0:
-		err = fmt.Errorf("%s exists, and there is no cursor that goes with it", to)
-	case info.Size() < size:
-		err = fmt.Errorf("%s is shorter than its cursor says: %d bytes, not %d", to, info.Size(), size)
-	default:
-		err = f.Truncate(size) // what came after the cursor was kept comes again
-	}
-	if err == nil {
-		_, err = f.Seek(size, io.SeekStart)
-	}
-	if err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return &fileSink{out: bufio.NewWriter(f), file: f, size: size}, nil
+	return &fileSink{out: bufio.NewWriter(f), file: f, size: from.Bytes}, nil
 }
 
 // fileSink writes lines to a file, or to standard output.

@@ -1,8 +1,8 @@
 package command
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -50,18 +50,15 @@ func (c *verbRun) fileFormat(name string) (transfer.Format, error) {
 	return f, nil
 }
 
-// exported is the export's part of the resume file: the length of the output that corresponds to
-// the saved cursors.
-type exported struct {
-	Bytes int64 `json:"bytes"`
-}
-
-// exporter writes pages of several goroutines to one file.
+// exporter writes the pages of all scanners to one output, in the order in which they arrive. It
+// is also the export's part of the resume file.
 type exporter struct {
 	mu   sync.Mutex
 	file *os.File // nil: to standard output
 	out  transfer.Writer
-	walk *tableWalk
+	// Bytes is the length of the file after the last complete page. A resumed export truncates the
+	// file to it, which removes what was written of a page that failed.
+	Bytes int64 `json:"bytes"`
 }
 
 // stream is the name of standard input or output.
@@ -78,24 +75,20 @@ func runExport(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	selected.Expiry = true
-	w, err := c.newWalk(ctx, selected)
+	e := &exporter{Bytes: -1} // so that a resume file without a length truncates nothing
+	w, err := c.newWalk(ctx, selected, e)
 	if err != nil {
 		return err
 	}
 	if path == stream {
-		return c.exportStream(ctx, format, w)
+		return c.exportStream(ctx, format, w, e)
 	}
-	e, err := c.openExport(path, format, w)
-	if err != nil {
+	if e.file, err = c.openExport(path, e.Bytes); err != nil {
 		return err
 	}
 	defer e.file.Close()
-	err = w.run(ctx, e.page)
-	if err != nil {
+	if err := cmp.Or(e.run(ctx, w, format, e.file), e.file.Sync()); err != nil {
 		return err
-	}
-	if err := errors.Join(e.out.End(), e.file.Sync()); err != nil {
-		return fmt.Errorf("export: %w", err)
 	}
 	size, _ := e.file.Seek(0, io.SeekCurrent)
 	return c.done(render.Summary{
@@ -104,77 +97,72 @@ func runExport(ctx context.Context, c *verbRun) error {
 	})
 }
 
-// exportStream writes to standard output, and nothing but records: what there is to
-// say goes to standard error.
-func (c *verbRun) exportStream(ctx context.Context, format transfer.Format, w *tableWalk) error {
+// exportStream writes nothing but records to standard output. The summary goes to standard error.
+func (c *verbRun) exportStream(ctx context.Context, format transfer.Format, w *tableWalk, e *exporter) error {
 	if c.flags.Changed("resume") {
 		return usagef("what went to standard output cannot be gone on with; export to a file to resume")
 	}
-	out, err := transfer.NewWriter(format, c.session.Printer.Out, false)
-	if err != nil {
-		return fmt.Errorf("export: %w", err)
-	}
 	w.path = "" // nothing to resume from
-	if err := w.run(ctx, (&exporter{out: out, walk: w}).page); err != nil {
+	if err := e.run(ctx, w, format, c.session.Printer.Out); err != nil {
 		return err
-	}
-	if err := out.End(); err != nil {
-		return fmt.Errorf("export: %w", err)
 	}
 	c.say("%d records of %s exported", w.state.Records, quoted(c.session.Table))
 	return nil
 }
 
-// openExport creates the output file, or reopens and truncates it for --resume. The header is
-// flushed and its length recorded at once, because a resumed run does not write it again.
-func (c *verbRun) openExport(path string, format transfer.Format, w *tableWalk) (*exporter, error) {
-	resume := c.flags.Changed("resume")
-	mode := os.O_RDWR | os.O_CREATE | os.O_EXCL
+// openExport creates the output file, or with --resume reopens it at the saved length.
+func (c *verbRun) openExport(path string, saved int64) (file *os.File, err error) {
 	switch {
-	case resume:
-		mode = os.O_RDWR
+	case c.flags.Changed("resume"):
+		file, err = reopenAt(path, 0, saved)
 	case c.flagOn("overwrite"):
-		mode = os.O_RDWR | os.O_CREATE | os.O_TRUNC
+		file, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+	default:
+		file, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	}
-	file, err := os.OpenFile(path, mode, 0o600)
 	if errors.Is(err, os.ErrExist) {
 		return nil, usagef(path + " exists; --overwrite replaces it")
 	}
 	if err != nil {
 		return nil, usagef(err.Error())
 	}
-	if resume {
-		if err := goOn(file, w.state.Extra); err != nil {
-			file.Close()
-			return nil, err
-		}
-	}
-	out, err := transfer.NewWriter(format, file, resume)
-	if err == nil {
-		err = out.Flush()
-	}
-	if err != nil {
-		file.Close()
-		return nil, fmt.Errorf("export: %w", err)
-	}
-	e := &exporter{file: file, out: out, walk: w}
-	return e, e.note()
+	return file, nil
 }
 
-// goOn cuts off what was written after the cursors were taken.
-func goOn(file *os.File, extra json.RawMessage) error {
-	var was exported
-	if err := json.Unmarshal(extra, &was); err != nil {
-		return usagef("--resume: the file to resume from is of no export")
+// reopenAt opens a file to write behind its first size bytes, and discards the rest. It refuses a
+// shorter file, which has lost data that a checkpoint counts as written.
+func reopenAt(path string, flag int, size int64) (*os.File, error) {
+	f, err := os.OpenFile(path, os.O_RDWR|flag, 0o600)
+	if err != nil {
+		return nil, err
 	}
-	if info, err := file.Stat(); err == nil && info.Size() < was.Bytes {
-		return usagef("--resume: " + file.Name() + " is shorter than it was; export anew, with --overwrite")
+	end, err := f.Seek(0, io.SeekEnd)
+	if err == nil && end < size {
+		err = fmt.Errorf("%s is shorter than it was: %d bytes, not %d; begin anew with another file", path, end, size)
 	}
-	if err := file.Truncate(was.Bytes); err != nil {
-		return fmt.Errorf("export: %w", err)
+	if err == nil {
+		_, err = f.Seek(size, io.SeekStart)
+		err = cmp.Or(err, f.Truncate(size))
 	}
-	_, err := file.Seek(was.Bytes, io.SeekStart)
-	return err
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// run writes the records of a walk. The header is flushed and its length noted before the first
+// page, because a resumed run does not write it again. Only a complete export gets an end mark.
+func (e *exporter) run(ctx context.Context, w *tableWalk, format transfer.Format, to io.Writer) (err error) {
+	if e.out, err = transfer.NewWriter(format, to, w.c.flags.Changed("resume")); err != nil {
+		return err
+	}
+	if err := e.page(ctx, nil); err != nil {
+		return err
+	}
+	if err := w.run(ctx, e.page); err != nil {
+		return err
+	}
+	return e.out.End()
 }
 
 // page appends rows to the output. It flushes before it returns, so that the walk's cursor never
@@ -185,24 +173,15 @@ func (e *exporter) page(_ context.Context, rows []client.Row) error {
 	for _, row := range rows {
 		err := e.out.Write(transfer.Record{HashKey: row.HashKey, SortKey: row.SortKey, Value: row.Value, Expires: row.Expires})
 		if err != nil {
-			return fmt.Errorf("export: %w", err)
+			return err
 		}
 	}
-	if err := e.out.Flush(); err != nil {
-		return fmt.Errorf("export: %w", err)
-	}
-	return e.note()
-}
-
-// note puts the length of the file into the walk's state. A page written and not
-// yet counted as done comes twice after a resume, which does a table no harm.
-func (e *exporter) note() error {
-	if e.file == nil {
-		return nil
+	if err := e.out.Flush(); err != nil || e.file == nil {
+		return err
 	}
 	at, err := e.file.Seek(0, io.SeekCurrent)
-	if err != nil {
-		return fmt.Errorf("export: %w", err)
+	if err == nil {
+		e.Bytes = at
 	}
-	return e.walk.setExtra(exported{Bytes: at})
+	return err
 }

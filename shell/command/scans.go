@@ -317,12 +317,9 @@ func runCountData(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	selected.NoValue = !c.flagOn("stat_size")
-	w, err := c.newWalk(ctx, selected)
-	if err != nil {
-		return err
-	}
 	sum := totals{Last: map[uint64][]byte{}}
-	if err := w.extra(&sum); err != nil {
+	w, err := c.newWalk(ctx, selected, &sum)
+	if err != nil {
 		return err
 	}
 	var mu sync.Mutex
@@ -332,7 +329,7 @@ func runCountData(ctx context.Context, c *verbRun) error {
 		for _, row := range rows {
 			sum.count(row, uint64(len(w.state.Cursors)))
 		}
-		return w.setExtra(sum)
+		return nil
 	})
 	if err != nil {
 		return err

@@ -51,7 +51,8 @@ type walkState struct {
 	Cursors []client.Cursor `json:"cursors"`
 	Done    []bool          `json:"done"`
 	Records int64           `json:"records"`
-	Extra   json.RawMessage `json:"extra,omitempty"` // the verb's own, such as a file's length
+	// Extra points to the verb's own state. Decoding a resume file fills in what it points to.
+	Extra any `json:"extra,omitempty"`
 }
 
 const walkFormat = 1
@@ -103,13 +104,13 @@ func (c *verbRun) checkScope(begun string) error {
 }
 
 // newWalk prepares the walk; nothing is read yet.
-func (c *verbRun) newWalk(ctx context.Context, selected selection) (*tableWalk, error) {
+func (c *verbRun) newWalk(ctx context.Context, selected selection, extra any) (*tableWalk, error) {
 	t, err := c.session.table(ctx)
 	if err != nil {
 		return nil, err
 	}
 	w := &tableWalk{c: c, t: t, lanes: max(1, c.flagInt("lanes")), selected: selected, pace: c.pace(), bar: c.progress("records")}
-	w.state = walkState{Format: walkFormat, Verb: c.verb, Table: t.Name(), Scope: c.scope()}
+	w.state = walkState{Format: walkFormat, Verb: c.verb, Table: t.Name(), Scope: c.scope(), Extra: extra}
 	path := c.flagText("resume")
 	switch {
 	case c.session.Allow != nil && path != "":
@@ -144,7 +145,7 @@ func (w *tableWalk) load(path string) error {
 		return usagef("--resume: " + err.Error())
 	}
 	verb, table := w.state.Verb, w.state.Table
-	w.state = walkState{} // what the file lacks must not pass for right
+	w.state = walkState{Extra: w.state.Extra} // what the file lacks must not pass for right
 	if err := json.Unmarshal(b, &w.state); err != nil || w.state.Format != walkFormat || len(w.state.Done) != len(w.state.Cursors) {
 		return usagef("--resume: " + path + " is no file to resume from")
 	}
@@ -167,11 +168,8 @@ func (w *tableWalk) run(ctx context.Context, f func(ctx context.Context, rows []
 	group, inner := errgroup.WithContext(ctx)
 	group.SetLimit(w.lanes)
 	for i := range w.state.Cursors {
-		if w.state.Done[i] {
-			continue
-		}
 		group.Go(func() error {
-			if inner.Err() != nil {
+			if w.state.Done[i] || inner.Err() != nil {
 				return inner.Err()
 			}
 			return w.partition(inner, i, f)
@@ -195,22 +193,6 @@ func checkpoint(path string, state any, records int64, err error) error {
 		return err
 	}
 	return &partial{err: err, path: path, records: records}
-}
-
-// extra reads the verb's own state, if the walk goes on from an earlier one.
-func (w *tableWalk) extra(into any) error {
-	if w.state.Extra != nil && json.Unmarshal(w.state.Extra, into) != nil {
-		return usagef("--resume: " + w.path + " is no file to resume from")
-	}
-	return nil
-}
-
-// setExtra keeps the verb's own state beside the cursors.
-func (w *tableWalk) setExtra(v any) (err error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.state.Extra, err = json.Marshal(v)
-	return err
 }
 
 // partial is an error of work of which a part is done.
