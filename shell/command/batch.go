@@ -62,20 +62,17 @@ func runBatchGet(ctx context.Context, c *verbRun) error {
 		if err != nil {
 			return err
 		}
-		rows, found := c.openRecords(false), 0
+		show, found := c.openRecords(false), 0
 		for i, r := range got {
 			if errors.Is(r.Err, client.ErrNotFound) {
 				continue
 			}
 			found++
-			if err := rows.record(keys[i].HashKey, keys[i].SortKey, r.Value); err != nil {
+			if err := show(client.Row{HashKey: keys[i].HashKey, SortKey: keys[i].SortKey, Value: r.Value}); err != nil {
 				return err
 			}
 		}
-		return c.done(render.Summary{
-			Text:   fmt.Sprintf("%d key-value pairs got, %d not found.", found, len(keys)-found),
-			Fields: []render.Field{{Name: "not_found", Value: len(keys) - found}},
-		})
+		return c.done(summaryWith(fmt.Sprintf("%d key-value pairs got, %d not found.", found, len(keys)-found), "not_found", len(keys)-found))
 	})
 }
 
@@ -105,7 +102,7 @@ func runBatchSet(ctx context.Context, c *verbRun) error {
 		if err := batchError(t.BatchSet(ctx, entries)); err != nil {
 			return err
 		}
-		return c.done(render.Summary{Text: "OK", Fields: []render.Field{{Name: "written", Value: len(entries)}}})
+		return c.done(summaryWith("OK", "written", len(entries)))
 	})
 }
 
@@ -118,7 +115,7 @@ func runBatchDel(ctx context.Context, c *verbRun) error {
 		if err := batchError(t.BatchDel(ctx, keys)); err != nil {
 			return err
 		}
-		return c.done(render.Summary{Text: fmt.Sprintf("%d key-value pairs deleted.", len(keys)), Fields: []render.Field{{Name: "deleted", Value: len(keys)}}})
+		return c.done(summaryWith(fmt.Sprintf("%d key-value pairs deleted.", len(keys)), "deleted", len(keys)))
 	})
 }
 
@@ -136,7 +133,7 @@ func runExchange(ctx context.Context, c *verbRun) error {
 		if err != nil {
 			return err
 		}
-		s := render.Summary{Text: "Exchanged.", Fields: []render.Field{{Name: "exchanged", Value: r.Exchanged}}}
+		s := summaryWith("Exchanged.", "exchanged", r.Exchanged)
 		if r.Exchanged {
 			return c.answered(s)
 		}

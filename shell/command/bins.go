@@ -148,10 +148,7 @@ func (c *verbRun) binKey() (*client.BinRecord, error) {
 
 // connectBins gives a connection for the current table; the caller closes it.
 func (c *verbRun) connectBins(ctx context.Context) (*client.Bins, error) {
-	t, err := c.session.table(ctx)
-	if err == nil {
-		_, err = c.session.partitionsOf(ctx, t) // tells of a table that is not there
-	}
+	t, _, err := c.session.existingTable(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -146,7 +146,7 @@ func entriesOf(rows []client.Row, now time.Time) (entries []client.Entry, expire
 
 // copyPage writes records, and counts those that --no_overwrite leaves alone.
 func (c *verbRun) copyPage(ctx context.Context, t *client.Table, entries []client.Entry) (kept int64, err error) {
-	if len(entries) == 0 || c.flagOn("no_overwrite") {
+	if c.flagOn("no_overwrite") {
 		return setMissing(ctx, t, entries)
 	}
 	return 0, c.brief(ctx, func(ctx context.Context) error { return firstOf(t.BatchSet(ctx, entries)) })
@@ -302,19 +302,12 @@ func (c *verbRun) clearData(ctx context.Context, selected selection) error {
 		for i, row := range rows {
 			keys[i] = client.Key{HashKey: row.HashKey, SortKey: row.SortKey}
 		}
-		if len(keys) == 0 {
-			return nil
-		}
-		errs, err := w.t.BatchDel(ctx, keys)
-		return firstOf(errs, err)
+		return firstOf(w.t.BatchDel(ctx, keys))
 	})
 	if err != nil {
 		return err
 	}
-	return c.done(render.Summary{
-		Text:   fmt.Sprintf("%d records of %s deleted", w.state.Records, quoted(c.session.Table)),
-		Fields: []render.Field{{Name: "deleted", Value: w.state.Records}},
-	})
+	return c.done(summaryWith(fmt.Sprintf("%d records of %s deleted", w.state.Records, quoted(c.session.Table)), "deleted", w.state.Records))
 }
 
 func dataSizeFlags(f *pflag.FlagSet) {

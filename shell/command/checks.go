@@ -121,18 +121,11 @@ func runCheckAndSet(ctx context.Context, c *verbRun) error {
 	})
 }
 
-func (c *verbRun) putFlags() (put client.Put, err error) {
-	if err := c.need("set_sort_key", "set_value"); err != nil {
-		return put, err
-	}
-	if put.SortKey, err = c.flagBytes("set_sort_key"); err != nil {
-		return put, err
-	}
-	if put.Value, err = c.flagBytes("set_value"); err != nil {
-		return put, err
-	}
-	put.TTL, err = seconds("--set_value_ttl_seconds", c.flagText("set_value_ttl_seconds"))
-	return put, err
+func (c *verbRun) putFlags() (client.Put, error) {
+	sortKey, keyErr := c.flagBytes("set_sort_key")
+	value, valueErr := c.flagBytes("set_value")
+	ttl, ttlErr := seconds("--set_value_ttl_seconds", c.flagText("set_value_ttl_seconds"))
+	return client.Put{SortKey: sortKey, Value: value, TTL: ttl}, cmp.Or(c.need("set_sort_key", "set_value"), keyErr, valueErr, ttlErr)
 }
 
 func runCheckAndMutate(ctx context.Context, c *verbRun) error {
@@ -235,10 +228,7 @@ func (c *verbRun) askMutations() ([]client.Mutation, error) {
 
 // checked shows the outcome of a conditional write.
 func (c *verbRun) checked(result client.CheckResult, check client.Check, what string) error {
-	s := render.Summary{
-		Text:   what + " succeed.",
-		Fields: []render.Field{{Name: "passed", Value: result.Passed}},
-	}
+	s := summaryWith(what+" succeed.", "passed", result.Passed)
 	if !result.Passed {
 		s.Text = what + " failed, because check not passed."
 	}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/shell/render"
 )
 
 // expiryVerbs change the TTL of a record and not its value.
@@ -41,10 +40,6 @@ func runPersist(ctx context.Context, c *verbRun) error { return c.expire(ctx, 0)
 
 func (c *verbRun) expire(ctx context.Context, ttl time.Duration) error {
 	return c.onRecord(ctx, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
-		err := t.Expire(ctx, hashKey, sortKey, ttl)
-		if err != nil {
-			return err
-		}
-		return c.answered(render.Summary{Text: "OK"})
+		return c.acknowledge(t.Expire(ctx, hashKey, sortKey, ttl))
 	})
 }

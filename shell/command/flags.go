@@ -31,20 +31,13 @@ var commonFlags = []struct {
 	{"like", "", "rows with a cell that matches a regular expression", true},
 }
 
-// changeFlags are those of verbs that administer.
-var changeFlags = []struct{ name, text string }{
-	{"yes", "do it without asking"},
-	{"dry_run", "say what would be done"},
-}
-
 // commonMark tells the flags above from the verb's own in the help.
 const commonMark = "common"
 
 func addCommonFlags(flags *pflag.FlagSet, v *verb) {
 	if v.changes {
-		for _, f := range changeFlags {
-			flags.Bool(f.name, false, f.text)
-		}
+		flags.Bool("yes", false, "do it without asking")
+		flags.Bool("dry_run", false, "say what would be done")
 	}
 	for _, f := range commonFlags {
 		if flags.Lookup(f.name) != nil {

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -101,9 +102,7 @@ func (c *verbRun) openImport(ctx context.Context) (*importer, error) {
 	if path == stream {
 		m.path, m.rejectsPath = "", "stdin.rejects"
 	}
-	if name := c.flagText("rejects"); name != "" {
-		m.rejectsPath = name
-	}
+	m.rejectsPath = cmp.Or(c.flagText("rejects"), m.rejectsPath)
 	m.state = importState{Format: walkFormat, File: path, Table: t.Name(), Scope: c.scope()}
 	if err := m.open(path, format); err != nil {
 		m.close()
@@ -160,24 +159,16 @@ func (m *importer) skipDone(path string) error {
 	m.path = path
 	m.bar.done, m.bar.resumed = m.state.Records, m.state.Records
 	for range m.state.Records {
-		if _, err := m.in.Next(); err != nil && !isMalformed(err) {
+		if _, err := m.in.Next(); err != nil && !errors.As(err, new(*transfer.Malformed)) {
 			return usagef("--resume: " + file + " is shorter than it was")
 		}
 	}
 	return nil
 }
 
-func isMalformed(err error) bool {
-	var bad *transfer.Malformed
-	return errors.As(err, &bad)
-}
-
 func (m *importer) close() {
-	for _, f := range []*os.File{m.file, m.rejects} {
-		if f != nil {
-			f.Close()
-		}
-	}
+	m.file.Close() // does nothing to a nil file
+	m.rejects.Close()
 }
 
 func (m *importer) run(ctx context.Context) error {
@@ -204,16 +195,19 @@ func (m *importer) step(ctx context.Context) (end bool, err error) {
 	if err := sleep(ctx, m.pace.wait(size)); err != nil { // first: reading turns expiries into TTLs
 		return false, err
 	}
-	batch, read, end, err := m.read(size)
+	now := time.Now() // before reading, or a ttl_seconds of 1 would be rounded down to nothing
+	rows, read, err := m.read(size)
 	if err != nil {
 		return false, err
 	}
+	batch, expired := entriesOf(rows, now)
+	m.state.Expired += int64(expired)
 	if err := m.write(ctx, batch); err != nil {
 		return false, err
 	}
 	m.state.Records += int64(read)
 	m.show(read)
-	return end, nil
+	return read < size, nil
 }
 
 func (m *importer) show(read int) {
@@ -227,42 +221,33 @@ func (m *importer) show(read int) {
 	}
 }
 
-// read gives the next batch. What is no record goes to the rejects.
-func (m *importer) read(size int) (batch []client.Entry, read int, end bool, err error) {
-	now := time.Now()
-	for read < size {
+// read consumes up to size records of the input, and returns those that are well formed. The
+// others go to the rejects file, but count in read, as they will when a resumed run skips them.
+func (m *importer) read(size int) (rows []client.Row, read int, err error) {
+	noTTL := m.c.flagOn("no_ttl")
+	for ; read < size; read++ {
 		r, err := m.in.Next()
-		switch {
+		if noTTL {
+			r.Expires = time.Time{}
+		}
+		switch bad, malformed := errors.AsType[*transfer.Malformed](err); {
 		case errors.Is(err, io.EOF):
-			return batch, read, true, nil
-		case isMalformed(err):
-			read++
-			if err := m.reject(err); err != nil {
-				return nil, 0, false, err
-			}
-			continue
-		case err != nil:
-			return nil, 0, false, fmt.Errorf("import: %w", err)
+			return rows, read, nil
+		case malformed:
+			err = m.reject(bad, map[string]any{"line": bad.Line, "text": bad.Text})
+		case err == nil:
+			rows = append(rows, client.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expires: r.Expires})
 		}
-		read++
-		e := client.Entry{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value}
-		if !r.Expires.IsZero() && !m.c.flagOn("no_ttl") {
-			if e.TTL = r.Expires.Sub(now).Truncate(time.Second); e.TTL <= 0 {
-				m.state.Expired++
-				continue
-			}
+		if err != nil {
+			return nil, 0, err
 		}
-		batch = append(batch, e)
 	}
-	return batch, read, false, nil
+	return rows, read, nil
 }
 
 // write sends a batch. A record that no repetition would help is rejected; any
 // other failure ends the import where it stands.
 func (m *importer) write(ctx context.Context, batch []client.Entry) error {
-	if len(batch) == 0 {
-		return nil
-	}
 	call, cancel := context.WithTimeout(ctx, m.c.session.Timeout)
 	defer cancel()
 	errs, err := m.t.BatchSet(call, batch)
@@ -282,7 +267,7 @@ func (m *importer) write(ctx context.Context, batch []client.Entry) error {
 				return err
 			}
 		case errors.Is(e, client.ErrInvalidArgument) || errors.Is(e, client.ErrTooLarge):
-			if err := m.reject(&refused{batch[i], e}); err != nil {
+			if err := m.reject(e, refusedLine(batch[i])); err != nil {
 				return err
 			}
 		default:
@@ -292,43 +277,28 @@ func (m *importer) write(ctx context.Context, batch []client.Entry) error {
 	return nil
 }
 
-// refused is a record that the server, or the client, does not take.
-type refused struct {
-	entry client.Entry
-	cause error
+// refusedLine returns a record as the members of a JSONL line, so that it can be imported from the
+// rejects file once the cause is mended.
+func refusedLine(e client.Entry) map[string]any {
+	line := map[string]any{"hash_key": render.JSONBytes(e.HashKey), "sort_key": render.JSONBytes(e.SortKey), "value": render.JSONBytes(e.Value)}
+	if e.TTL > 0 {
+		line["expires"] = time.Now().Add(e.TTL).UTC().Format(time.RFC3339)
+	}
+	return line
 }
-
-func (e *refused) Error() string { return e.cause.Error() }
 
 // reject keeps what could not be imported, one object a line. A refused record is
 // a line that import reads.
-func (m *importer) reject(cause error) error {
+func (m *importer) reject(cause error, line map[string]any) (err error) {
 	m.state.Rejected++
 	m.bar.add(0, 1)
-	var err error
 	if m.rejects == nil {
 		if m.rejects, err = os.OpenFile(m.rejectsPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600); err != nil {
 			return usagef("rejects: " + err.Error())
 		}
 	}
-	line := map[string]any{"error": cause.Error()}
-	var bad *transfer.Malformed
-	var no *refused
-	switch {
-	case errors.As(cause, &bad):
-		line["line"], line["text"] = bad.Line, bad.Text
-	case errors.As(cause, &no):
-		line["hash_key"], line["sort_key"] = render.JSONBytes(no.entry.HashKey), render.JSONBytes(no.entry.SortKey)
-		line["value"] = render.JSONBytes(no.entry.Value)
-		if no.entry.TTL > 0 {
-			line["expires"] = time.Now().Add(no.entry.TTL).UTC().Format(time.RFC3339)
-		}
-	}
-	b, err := json.Marshal(line)
-	if err == nil {
-		_, err = m.rejects.Write(append(b, '\n'))
-	}
-	if err != nil {
+	line["error"] = cause.Error()
+	if err := json.NewEncoder(m.rejects).Encode(line); err != nil {
 		return fmt.Errorf("rejects: %w", err)
 	}
 	return nil

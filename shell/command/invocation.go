@@ -116,6 +116,19 @@ func (i *invocation) answered(s render.Summary) error {
 	return i.done(s)
 }
 
+// summaryWith is a summary with a text for people and one named value for programs.
+func summaryWith(text, name string, value any) render.Summary {
+	return render.Summary{Text: text, Fields: []render.Field{{Name: name, Value: value}}}
+}
+
+// acknowledge ends a write that has nothing to show, unless err says that it failed.
+func (i *invocation) acknowledge(err error) error {
+	if err != nil {
+		return err
+	}
+	return i.answered(render.Summary{Text: "OK"})
+}
+
 // verbRun is the argument of a verb's run function: the invocation with its parsed command line.
 type verbRun struct {
 	*invocation

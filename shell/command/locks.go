@@ -40,10 +40,7 @@ func identityFlag(f *pflag.FlagSet) {
 
 // orderedTable is the table in use, which has to be an ordered one.
 func (c *verbRun) orderedTable(ctx context.Context) (*client.Ordered, error) {
-	t, err := c.session.table(ctx)
-	if err == nil {
-		_, err = c.session.partitionsOf(ctx, t) // tells of a table that is not there
-	}
+	t, _, err := c.session.existingTable(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +83,7 @@ func runLock(ctx context.Context, c *verbRun) error {
 	if err := errors.Join(err, session.Close(closing)); err != nil {
 		return err
 	}
-	return c.done(render.Summary{Text: "released", Fields: []render.Field{{Name: "version", Value: lock.Version}}})
+	return c.done(summaryWith("released", "version", lock.Version))
 }
 
 func (c *verbRun) hold(ctx context.Context, lock *client.Lock) error {
@@ -144,5 +141,5 @@ func runSessionEnd(ctx context.Context, c *verbRun) error {
 	if ended == 0 {
 		return c.notFound()
 	}
-	return c.done(render.Summary{Text: "OK", Fields: []render.Field{{Name: "ended", Value: ended}}})
+	return c.done(summaryWith("OK", "ended", ended))
 }

@@ -61,7 +61,7 @@ func runMultiSet(ctx context.Context, c *verbRun) error {
 	seen := make(map[string]bool)
 	for i := 0; i < len(fields); i += 2 {
 		if seen[string(fields[i])] {
-			return usagef("sort key " + string(render.AppendQuoted(nil, fields[i])) + " is given twice")
+			return usagef("sort key " + quoted(string(fields[i])) + " is given twice")
 		}
 		seen[string(fields[i])] = true
 		records = append(records, client.Record{SortKey: fields[i], Value: fields[i+1]})
@@ -70,7 +70,7 @@ func runMultiSet(ctx context.Context, c *verbRun) error {
 		if err := t.MultiSet(ctx, hashKey, records); err != nil {
 			return err
 		}
-		return c.answered(render.Summary{Text: "OK", Fields: []render.Field{{Name: "written", Value: len(records)}}})
+		return c.answered(summaryWith("OK", "written", len(records)))
 	})
 }
 
@@ -152,10 +152,7 @@ func runMultiDel(ctx context.Context, c *verbRun) error {
 		if err := t.MultiDel(ctx, hashKey, sortKeys); err != nil {
 			return err
 		}
-		return c.answered(render.Summary{
-			Text:   fmt.Sprintf("%d key-value pairs deleted.", len(sortKeys)),
-			Fields: []render.Field{{Name: "deleted", Value: len(sortKeys)}},
-		})
+		return c.answered(summaryWith(fmt.Sprintf("%d key-value pairs deleted.", len(sortKeys)), "deleted", len(sortKeys)))
 	})
 }
 
@@ -165,17 +162,15 @@ func runSortKeyCount(ctx context.Context, c *verbRun) error {
 		if err != nil {
 			return err
 		}
-		return c.answered(render.Summary{
-			Text: strconv.FormatInt(n, 10), Fields: []render.Field{{Name: "count", Value: n}},
-		})
+		return c.answered(summaryWith(strconv.FormatInt(n, 10), "count", n))
 	})
 }
 
 // records shows what a multi-get gave.
 func (c *verbRun) records(hashKey []byte, got client.Records, noValue bool) error {
-	r := c.openRecords(noValue)
+	show := c.openRecords(noValue)
 	for _, record := range got.Records {
-		if err := r.record(hashKey, record.SortKey, record.Value); err != nil {
+		if err := show(client.Row{HashKey: hashKey, SortKey: record.SortKey, Value: record.Value}); err != nil {
 			return err
 		}
 	}
@@ -188,19 +183,12 @@ func fetched(n int, noun string, complete bool) render.Summary {
 	if !complete {
 		ending = "fetch not completed."
 	}
-	return render.Summary{
-		Text:   fmt.Sprintf("%d %s got, %s", n, noun, ending),
-		Fields: []render.Field{{Name: "completed", Value: complete}},
-	}
+	return summaryWith(fmt.Sprintf("%d %s got, %s", n, noun, ending), "completed", complete)
 }
 
-// recordRows shows records as `"hash" : "sort" => "value"`.
-type recordRows struct {
-	result  render.Result
-	noValue bool
-}
-
-func (c *verbRun) openRecords(noValue bool) recordRows {
+// openRecords starts a result that people see as `"hash" : "sort" => "value"`, and returns the
+// function that adds a record to it.
+func (c *verbRun) openRecords(noValue bool) func(client.Row) error {
 	columns := render.Columns("hash_key", "sort_key", "value")
 	line := func(p *render.Printer, row []any) string {
 		return p.Text(row[0]) + " : " + p.Text(row[1]) + " => " + p.Text(row[2])
@@ -209,12 +197,9 @@ func (c *verbRun) openRecords(noValue bool) recordRows {
 		columns = columns[:2]
 		line = func(p *render.Printer, row []any) string { return p.Text(row[0]) + " : " + p.Text(row[1]) }
 	}
-	return recordRows{c.open(columns, line), noValue}
-}
-
-func (r recordRows) record(hashKey, sortKey, value []byte) error {
-	if r.noValue {
-		return r.result.Row(render.Bytes(hashKey), render.Bytes(sortKey))
+	result := c.open(columns, line)
+	return func(r client.Row) error {
+		row := []any{render.Bytes(r.HashKey), render.Bytes(r.SortKey), render.Bytes(r.Value)}
+		return result.Row(row[:len(columns)]...)
 	}
-	return r.result.Row(render.Bytes(hashKey), render.Bytes(sortKey), render.Bytes(value))
 }

@@ -71,15 +71,14 @@ func (c *verbRun) onOrdered(ctx context.Context, f func(context.Context, *client
 	return c.onTable(ctx, func(ctx context.Context, t *client.Table) error { return c.unmet(f(ctx, t.Ordered())) })
 }
 
-func (c *verbRun) writeOptions() (options []client.WriteOption, err error) {
+func (c *verbRun) writeOptions() (options []client.WriteOption) {
 	if c.flags.Changed("partition_key") {
 		options = append(options, client.With(c.flagText("partition_key")))
 	}
-	if !c.flags.Changed("if_version") {
-		return options, nil
+	if c.flags.Changed("if_version") {
+		options = append(options, client.IfVersion(c.ifVersion()))
 	}
-	version, err := c.flags.GetInt64("if_version")
-	return append(options, client.IfVersion(version)), err
+	return options
 }
 
 func runOrderedSet(ctx context.Context, c *verbRun) error {
@@ -87,20 +86,14 @@ func runOrderedSet(ctx context.Context, c *verbRun) error {
 	if err != nil {
 		return err
 	}
-	options, err := c.writeOptions()
-	if err != nil {
-		return err
-	}
+	options := c.writeOptions()
 	if c.flagOn("new") {
 		if c.flags.Changed("if_version") {
 			return usagef("--new and --if_version exclude each other")
 		}
 		options = append(options, client.IfNew)
 	}
-	indexes, err := c.flags.GetStringArray("index")
-	if err != nil {
-		return err
-	}
+	indexes, _ := c.flags.GetStringArray("index") // pflag has parsed it
 	for _, x := range indexes {
 		name, k, ok := strings.Cut(x, "=")
 		if !ok {
@@ -122,13 +115,13 @@ func runOrderedSet(ctx context.Context, c *verbRun) error {
 			if err != nil {
 				return err
 			}
-			return c.answered(render.Summary{Text: k, Fields: []render.Field{{Name: "key", Value: k}}})
+			return c.answered(summaryWith(k, "key", k))
 		}
 		version, err := o.Put(ctx, c.text(0), value, options...)
 		if err != nil {
 			return err
 		}
-		return c.answered(render.Summary{Text: "OK", Fields: []render.Field{{Name: "version", Value: version}}})
+		return c.answered(summaryWith("OK", "version", version))
 	})
 }
 
@@ -176,7 +169,7 @@ func runOrderedCount(ctx context.Context, c *verbRun) error {
 		}
 		n++
 	}
-	return c.done(render.Summary{Text: strconv.Itoa(n), Fields: []render.Field{{Name: "count", Value: n}}})
+	return c.done(summaryWith(strconv.Itoa(n), "count", n))
 }
 
 func runOrderedGet(ctx context.Context, c *verbRun) error {
@@ -201,24 +194,15 @@ func runOrderedGet(ctx context.Context, c *verbRun) error {
 func runOrderedExist(ctx context.Context, c *verbRun) error {
 	return c.onOrdered(ctx, func(ctx context.Context, o *client.Ordered) error {
 		_, err := c.getOrdered(ctx, o)
-		there := !errors.Is(err, client.ErrNotFound)
-		summary := render.Summary{Text: "True", Fields: []render.Field{{Name: "exist", Value: there}}}
-		switch {
-		case !there:
-			summary.Text = "False"
-			return c.negative(codeNotFound, summary)
-		case err != nil:
+		if err != nil && !errors.Is(err, client.ErrNotFound) {
 			return err
 		}
-		return c.answered(summary)
+		return c.existence(err == nil)
 	})
 }
 
 func runOrderedDel(ctx context.Context, c *verbRun) error {
-	options, err := c.writeOptions()
-	if err != nil {
-		return err
-	}
+	options := c.writeOptions()
 	if len(c.args) == 2 && c.text(1) == "" {
 		return usagef("the end of the range is empty, so nothing would be deleted; name the first key that is to stay")
 	}
@@ -227,14 +211,9 @@ func runOrderedDel(ctx context.Context, c *verbRun) error {
 	}
 	return c.onOrdered(ctx, func(ctx context.Context, o *client.Ordered) error {
 		if len(c.args) == 2 {
-			err = o.DeleteRange(ctx, c.text(0), c.text(1))
-		} else {
-			err = o.Delete(ctx, c.text(0), options...)
+			return c.acknowledge(o.DeleteRange(ctx, c.text(0), c.text(1)))
 		}
-		if err != nil {
-			return err
-		}
-		return c.answered(render.Summary{Text: "OK"})
+		return c.acknowledge(o.Delete(ctx, c.text(0), options...))
 	})
 }
 

@@ -15,7 +15,6 @@ import (
 
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
 )
 
@@ -46,11 +45,7 @@ func anotherCopy(path, what string) error {
 }
 
 func runCopyOxia(ctx context.Context, c *verbRun) error {
-	t, err := c.session.table(ctx)
-	if err != nil {
-		return err
-	}
-	count, err := c.session.partitionsOf(ctx, t)
+	t, count, err := c.session.existingTable(ctx)
 	if err != nil {
 		return err
 	}
@@ -61,10 +56,7 @@ func runCopyOxia(ctx context.Context, c *verbRun) error {
 	if err != nil {
 		return err
 	}
-	indexes, err := c.flags.GetStringArray("index")
-	if err != nil {
-		return err
-	}
+	indexes, _ := c.flags.GetStringArray("index") // pflag has parsed it
 	namespace := c.optional(1, "default")
 	indexes = slices.Compact(slices.Sorted(slices.Values(indexes)))
 	what := fmt.Sprintf("namespace %q, indexes %q, to %q", namespace, indexes, t.Name())
@@ -93,9 +85,7 @@ func runCopyOxia(ctx context.Context, c *verbRun) error {
 		}
 		return err
 	}
-	return c.done(render.Summary{
-		Text: fmt.Sprintf("%d records and changes copied to %s", total, quoted(t.Name())), Fields: []render.Field{{Name: "copied", Value: total}},
-	})
+	return c.done(summaryWith(fmt.Sprintf("%d records and changes copied to %s", total, quoted(t.Name())), "copied", total))
 }
 
 // readCursor decodes a JSON checkpoint into to. If path is empty or the file does not exist, it

@@ -57,10 +57,7 @@ func runSet(ctx context.Context, c *verbRun) error {
 		if c.flags.Changed("if_version") {
 			return c.writeIfVersion(ctx, t, hashKey, sortKey, client.PutMutation(sortKey, value, ttl))
 		}
-		if err := t.SetTTL(ctx, hashKey, sortKey, value, ttl); err != nil {
-			return err
-		}
-		return c.answered(render.Summary{Text: "OK"})
+		return c.acknowledge(t.SetTTL(ctx, hashKey, sortKey, value, ttl))
 	})
 }
 
@@ -86,24 +83,26 @@ func runDel(ctx context.Context, c *verbRun) error {
 		if c.flags.Changed("if_version") {
 			return c.writeIfVersion(ctx, t, hashKey, sortKey, client.DeleteMutation(sortKey))
 		}
-		if err := t.Del(ctx, hashKey, sortKey); err != nil {
-			return err
-		}
-		return c.answered(render.Summary{Text: "OK"})
+		return c.acknowledge(t.Del(ctx, hashKey, sortKey))
 	})
 }
 
 func runExist(ctx context.Context, c *verbRun) error {
 	return c.onRecord(ctx, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
 		there, err := t.Exist(ctx, hashKey, sortKey)
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
-		case !there:
-			return c.negative(codeNotFound, render.Summary{Text: "False", Fields: []render.Field{{Name: "exist", Value: false}}})
 		}
-		return c.answered(render.Summary{Text: "True", Fields: []render.Field{{Name: "exist", Value: true}}})
+		return c.existence(there)
 	})
+}
+
+// existence ends the result of exist. False has the status of "not found", for scripts to test.
+func (c *verbRun) existence(there bool) error {
+	if !there {
+		return c.negative(codeNotFound, summaryWith("False", "exist", false))
+	}
+	return c.answered(summaryWith("True", "exist", true))
 }
 
 func runTTL(ctx context.Context, c *verbRun) error {
@@ -113,12 +112,10 @@ func runTTL(ctx context.Context, c *verbRun) error {
 		case err != nil:
 			return err
 		case ttl == client.NoTTL:
-			return c.answered(render.Summary{Text: "Infinite", Fields: []render.Field{{Name: "ttl_seconds", Value: nil}}})
+			return c.answered(summaryWith("Infinite", "ttl_seconds", nil))
 		}
 		left := int64(ttl.Seconds())
-		return c.answered(render.Summary{
-			Text: strconv.FormatInt(left, 10), Fields: []render.Field{{Name: "ttl_seconds", Value: left}},
-		})
+		return c.answered(summaryWith(strconv.FormatInt(left, 10), "ttl_seconds", left))
 	})
 }
 
@@ -132,9 +129,7 @@ func runIncr(ctx context.Context, c *verbRun) error {
 		if err != nil {
 			return err
 		}
-		return c.answered(render.Summary{
-			Text: strconv.FormatInt(sum, 10), Fields: []render.Field{{Name: "value", Value: sum}},
-		})
+		return c.answered(summaryWith(strconv.FormatInt(sum, 10), "value", sum))
 	})
 }
 

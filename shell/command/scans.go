@@ -119,11 +119,7 @@ func runFullScan(ctx context.Context, c *verbRun) error {
 // scanners gives at most split scanners over the table, or one over the
 // partition that the flag names.
 func (c *verbRun) scanners(ctx context.Context, o client.ScanOptions, split int) ([]*client.Scanner, error) {
-	t, err := c.session.table(ctx)
-	if err != nil {
-		return nil, err
-	}
-	count, err := c.session.partitionsOf(ctx, t)
+	t, count, err := c.session.existingTable(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -168,10 +164,7 @@ func (c *verbRun) show(ctx context.Context, s *client.Scanner, selected selectio
 		}
 		return &stopped{err: err, cursor: cursor, verb: c.verb, noFiles: c.session.Allow != nil}
 	}
-	summary := render.Summary{
-		Text:   fmt.Sprintf("%d key-value pairs got.", shown),
-		Fields: []render.Field{{Name: "completed", Value: complete}},
-	}
+	summary := summaryWith(fmt.Sprintf("%d key-value pairs got.", shown), "completed", complete)
 	if !complete {
 		cursor := string(s.Cursor())
 		summary.Fields = append(summary.Fields, render.Field{Name: "cursor", Value: cursor})
@@ -228,14 +221,9 @@ func (e *stopped) shownCursor() string {
 // scanRows opens the result and gives what prints a record.
 func (c *verbRun) scanRows(ctx context.Context, noValue bool) (func(client.Row) error, error) {
 	if !c.flagOn("detailed") {
-		rows := c.openRecords(noValue)
-		return func(row client.Row) error { return rows.record(row.HashKey, row.SortKey, row.Value) }, nil
+		return c.openRecords(noValue), nil
 	}
-	t, err := c.session.table(ctx)
-	if err != nil {
-		return nil, err
-	}
-	count, err := c.session.partitionsOf(ctx, t)
+	_, count, err := c.session.existingTable(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -259,7 +247,7 @@ func (c *verbRun) walk(ctx context.Context, s *client.Scanner, limit int, f func
 	for {
 		begin := s.Cursor()
 		pageCtx, cancel := context.WithTimeout(ctx, c.session.Timeout)
-		rows, err := s.NextPageOf(pageCtx, pageLimit(limit))
+		rows, err := s.NextPageOf(pageCtx, min(limit, 1))
 		cancel()
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -288,16 +276,6 @@ type midPage struct {
 }
 
 func (m *midPage) Unwrap() error { return m.error }
-
-// pageLimit returns how many rows to take from the scanner at once, or 0 for all it has. A scan
-// with a limit takes them singly, so that its cursor is exactly after the last row shown. This does
-// not change the size of the pages fetched from the server.
-func pageLimit(limit int) int {
-	if limit > 0 {
-		return 1
-	}
-	return 0
-}
 
 // countLanes is how many parts of a table are walked side by side: enough to keep a
 // small cluster busy, few enough to leave it room for others.
@@ -379,8 +357,5 @@ func runMultiDelRange(ctx context.Context, c *verbRun) error {
 	if err != nil {
 		return afterRecords(n, err)
 	}
-	return c.done(render.Summary{
-		Text:   fmt.Sprintf("OK, %d sort keys deleted.", n),
-		Fields: []render.Field{{Name: "deleted", Value: n}},
-	})
+	return c.done(summaryWith(fmt.Sprintf("OK, %d sort keys deleted.", n), "deleted", n))
 }

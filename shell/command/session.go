@@ -244,6 +244,15 @@ func (s *Session) table(ctx context.Context) (*client.Table, error) {
 	return c.Table(s.Table), nil
 }
 
+// existingTable is like table, but asks the meta servers for its partition count. That reports a
+// missing table before a long job begins.
+func (s *Session) existingTable(ctx context.Context) (t *client.Table, partitions int, err error) {
+	if t, err = s.table(ctx); err == nil {
+		partitions, err = s.partitionsOf(ctx, t)
+	}
+	return t, partitions, err
+}
+
 // settingsOf asks for the settings of a table.
 func (s *Session) settingsOf(ctx context.Context, table string) (values setting.Values, err error) {
 	c, err := s.connect(ctx)

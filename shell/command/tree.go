@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -103,21 +104,15 @@ func Tree(run func(words []string) error, complete func(words []string, last str
 	var roots []*cobra.Command
 	byPath := map[string]*cobra.Command{}
 	add := func(path string, v *verb, hidden bool) {
-		parent, name := "", path
-		if i := strings.LastIndexByte(path, ' '); i >= 0 {
-			parent, name = path[:i], path[i+1:]
-		}
-		cmd := byPath[path]
-		if cmd == nil {
-			cmd = &cobra.Command{Use: name}
-			byPath[path] = cmd
-			if parent == "" {
-				roots = append(roots, cmd)
+		if blank := strings.LastIndexByte(path, ' '); byPath[path] == nil {
+			byPath[path] = &cobra.Command{Use: path[blank+1:]}
+			if blank < 0 {
+				roots = append(roots, byPath[path])
 			} else {
-				byPath[parent].AddCommand(cmd)
+				byPath[path[:blank]].AddCommand(byPath[path])
 			}
 		}
-		attach(cmd, path, v, hidden, run, complete)
+		attach(byPath[path], path, v, hidden, run, complete)
 	}
 	for _, g := range allGroups() {
 		for _, v := range g.verbs {
@@ -140,10 +135,10 @@ func attach(cmd *cobra.Command, path string, v *verb, hidden bool, run func([]st
 	cmd.DisableFlagParsing = true
 	words := strings.Fields(path)
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		return run(append(words[:len(words):len(words)], args...))
+		return run(slices.Concat(words, args))
 	}
 	cmd.ValidArgsFunction = func(_ *cobra.Command, args []string, last string) ([]string, cobra.ShellCompDirective) {
-		return complete(append(words[:len(words):len(words)], args...), last), cobra.ShellCompDirectiveNoFileComp
+		return complete(slices.Concat(words, args), last), cobra.ShellCompDirectiveNoFileComp
 	}
 	cmd.SetHelpFunc(func(*cobra.Command, []string) { _ = run(append([]string{"help"}, words...)) })
 	switch {

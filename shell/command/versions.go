@@ -26,20 +26,21 @@ func runGetDetailed(ctx context.Context, c *verbRun) error {
 	})
 }
 
+func (c *verbRun) ifVersion() int64 {
+	version, _ := c.flags.GetInt64("if_version") // pflag has parsed it
+	return version
+}
+
 // writeIfVersion applies m if the record has the version of --if_version; 0 means that it does not exist.
 func (c *verbRun) writeIfVersion(ctx context.Context, t *client.Table, hashKey, sortKey []byte, m client.Mutation) error {
-	version, err := c.flags.GetInt64("if_version")
-	if err != nil {
-		return err
-	}
-	r, err := t.Txn(hashKey).If(client.HasVersion(sortKey, uint64(version))).Then(m).Commit(ctx)
+	r, err := t.Txn(hashKey).If(client.HasVersion(sortKey, uint64(c.ifVersion()))).Then(m).Commit(ctx)
 	if err != nil {
 		return err
 	}
 	if !r.Held {
 		return c.otherVersion()
 	}
-	return c.answered(render.Summary{Text: "OK", Fields: []render.Field{{Name: "version", Value: int64(r.Version)}}})
+	return c.answered(summaryWith("OK", "version", int64(r.Version)))
 }
 
 // unmet ends the result with a negative answer if err is one, and otherwise gives err.
