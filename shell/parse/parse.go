@@ -30,7 +30,6 @@ type Word struct {
 	// Literal is set for a word with quotes, escapes or variables (see protect). It is never taken
 	// for a flag or for one of the forms that Bytes knows.
 	Literal bool
-	Start   int // byte offset in the line, for a caret under it
 	// literalFrom is the offset in Text from which a flag is literal, as in --flag=${name}, or 0.
 	literalFrom int
 }
@@ -134,26 +133,19 @@ func (s *scanner) skipBlanks() {
 		case strings.HasPrefix(s.text[s.at:], "\\\n"):
 			s.at += 2
 		case c == '#':
-			s.skipComment()
+			comment, _, _ := strings.Cut(s.text[s.at:], "\n")
+			s.at += len(comment)
 		default:
 			return
 		}
 	}
 }
 
-func (s *scanner) skipComment() {
-	if end := strings.IndexByte(s.text[s.at:], '\n'); end >= 0 {
-		s.at += end
-		return
-	}
-	s.at = len(s.text)
-}
-
 // word reads one word, which may combine quoted, escaped and bare parts. A quote after a bare
 // character is an error, except in --flag="value". Otherwise unquoted JSON such as {"a":1} would
 // silently lose its quotes.
 func (s *scanner) word() (Word, error) {
-	word := Word{Start: s.at}
+	word, flag := Word{}, s.text[s.at] == '-'
 	var out []byte
 	for protected := false; ; {
 		typed := s.bare()
@@ -163,7 +155,7 @@ func (s *scanner) word() (Word, error) {
 			return word, nil
 		}
 		quote := s.text[s.at] == '"' || s.text[s.at] == '\''
-		if quote && typed != "" && !(s.text[word.Start] == '-' && strings.HasSuffix(typed, "=")) {
+		if quote && typed != "" && !(flag && strings.HasSuffix(typed, "=")) {
 			return Word{}, &SyntaxError{At: s.at, Text: "a quote inside a word; quote the whole word, as in '{\"a\":1}', or put a \\ before the quote"}
 		}
 		if !protected && !strings.HasPrefix(s.text[s.at:], "\\\n") {

@@ -2,14 +2,16 @@ package parse_test
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
-	"github.com/stretchr/testify/require"
 )
 
 func TestLine(t *testing.T) {
@@ -137,15 +139,11 @@ func FuzzLine(f *testing.F) {
 	f.Add(`set "a b" 'c' \x41; # x`)
 	f.Fuzz(func(t *testing.T, text string) {
 		commands, err := parse.Line(text)
-		if err != nil {
-			return
+		if syntax, ok := errors.AsType[*parse.SyntaxError](err); ok {
+			require.Less(t, syntax.At, len(text), "the caret stands outside the line")
 		}
 		for _, words := range commands {
-			for _, w := range words {
-				if w.Start < 0 || w.Start >= len(text) {
-					t.Fatalf("word %q starts outside the line", w.Text)
-				}
-			}
+			require.NotEmpty(t, words)
 		}
 	})
 }

@@ -40,7 +40,7 @@ func (f ByteForm) Append(dst, b []byte) []byte {
 	case Base64:
 		return base64.StdEncoding.AppendEncode(append(dst, "b64:"...), b)
 	case EscapeAll:
-		return appendEscapedAll(dst, b)
+		return append(appendHexEscapes(append(dst, '"'), b), '"')
 	default:
 		return AppendQuoted(dst, b)
 	}
@@ -99,10 +99,6 @@ func EscapeField(b []byte, all bool) string {
 	return text
 }
 
-func appendEscapedAll(dst, b []byte) []byte {
-	return append(appendHexEscapes(append(dst, '"'), b), '"')
-}
-
 func appendHexEscapes(dst, b []byte) []byte {
 	const digits = "0123456789ABCDEF"
 	for _, c := range b {
@@ -140,12 +136,8 @@ func HumanBytes(n int64) string {
 // terminal: control characters become escapes.
 func SafeText(text string) string {
 	quoted := AppendQuoted(nil, []byte(text))
-	plain := make([]byte, 0, len(quoted))
-	for i := 1; i < len(quoted)-1; i++ {
-		if quoted[i] == '\\' && (quoted[i+1] == '"' || quoted[i+1] == '\\') {
-			i++
-		}
-		plain = append(plain, quoted[i])
-	}
-	return string(plain)
+	return unquoter.Replace(string(quoted[1 : len(quoted)-1]))
 }
+
+// unquoter undoes the two escapes that are needed only inside quotes.
+var unquoter = strings.NewReplacer(`\"`, `"`, `\\`, `\`)

@@ -27,12 +27,10 @@ type lineWriter func(p *Printer, buf []byte, columns []Column, row []any, first 
 var lineWriters = map[Format]lineWriter{JSONL: appendJSONRow, CSV: appendCSVRow, YAML: appendYAMLRow, Plain: appendPlainRow}
 
 func (r *lineResult) Row(values ...any) error {
-	if b, ok := r.alone(values); ok {
-		r.count++
-		_, err := r.p.Out.Write(b)
-		return err
+	buf, alone := r.alone(values)
+	if !alone {
+		buf = r.write(r.p, nil, r.shape.Columns, values, r.count == 0)
 	}
-	buf := r.write(r.p, nil, r.shape.Columns, values, r.count == 0)
 	r.count++
 	_, err := r.p.Out.Write(buf)
 	return err

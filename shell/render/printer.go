@@ -244,15 +244,18 @@ func (p *Printer) footer(rows int, withRows bool, s Summary) {
 	if s.Where.Index != 0 {
 		parts = append(parts, fmt.Sprintf("index %d", s.Where.Index))
 	}
-	fmt.Fprintln(p.Err, p.dim(strings.Join(parts, ", ")))
+	fmt.Fprintln(p.Err, p.styled(dim, strings.Join(parts, ", ")))
 }
 
-// dim greys text on a terminal.
-func (p *Printer) dim(text string) string {
+// The parameters of the ANSI escape sequence that selects a style.
+const bold, dim, red = "1", "2", "31"
+
+// styled returns text in a style if the output has colours, and otherwise as it is.
+func (p *Printer) styled(style, text string) string {
 	if !p.Terminal {
 		return text
 	}
-	return "\x1b[2m" + text + "\x1b[0m"
+	return "\x1b[" + style + "m" + text + "\x1b[0m"
 }
 
 func plural(n int, noun string) string {
@@ -272,7 +275,7 @@ func (p *Printer) PrintFailure(f Failure) {
 	if f.Code != "" {
 		what += " (" + SafeText(f.Code) + ")"
 	}
-	fmt.Fprintf(p.Err, "%s %s\n", p.alarm("error:"), what)
+	fmt.Fprintf(p.Err, "%s %s\n", p.styled(red, "error:"), what)
 	if f.Cause != "" {
 		fmt.Fprintf(p.Err, "cause: %s\n", SafeText(f.Cause))
 	}
@@ -282,12 +285,4 @@ func (p *Printer) PrintFailure(f Failure) {
 	if f.At != "" {
 		fmt.Fprintf(p.Err, "at:    %s\n", SafeText(f.At))
 	}
-}
-
-// alarm reddens text on a terminal.
-func (p *Printer) alarm(text string) string {
-	if !p.Terminal {
-		return text
-	}
-	return "\x1b[31m" + text + "\x1b[0m"
 }

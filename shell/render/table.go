@@ -2,6 +2,7 @@ package render
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -79,8 +80,8 @@ func (r *tableResult) upright(columns []int, cells [][]string, widths []int) err
 			line.WriteString("  ")
 		}
 		text := strings.TrimRight(line.String(), " ")
-		if n == 0 && r.p.Terminal {
-			text = "\x1b[1m" + text + "\x1b[0m"
+		if n == 0 {
+			text = r.p.styled(bold, text)
 		}
 		if _, err := fmt.Fprintln(r.p.Out, text); err != nil {
 			return err
@@ -147,29 +148,11 @@ func (r *tableResult) numeric(column int) bool {
 	return false
 }
 
-// number gives the value of a number.
+// number converts a value of one of the types that are aligned and sorted as numbers.
 func number(value any) (float64, bool) {
-	switch v := value.(type) {
-	case int:
-		return float64(v), true
-	case int32:
-		return float64(v), true
-	case int64:
-		return float64(v), true
-	case uint16:
-		return float64(v), true
-	case uint32:
-		return float64(v), true
-	case uint64:
-		return float64(v), true
-	case float64:
-		return v, true
-	case Size:
-		return float64(v), true
-	case Rate:
-		return float64(v), true
-	case time.Duration:
-		return float64(v), true
+	switch value.(type) {
+	case int, int32, int64, uint16, uint32, uint64, float64, Size, Rate, time.Duration:
+		return reflect.ValueOf(value).Convert(reflect.TypeFor[float64]()).Float(), true
 	}
 	return 0, false
 }

@@ -18,14 +18,10 @@ import (
 
 var csvHeader = []string{"hash_key", "sort_key", "value", "expires"}
 
-type csvWriter struct {
-	out *bufio.Writer
-	csv *csv.Writer
-}
+type csvWriter struct{ csv *csv.Writer }
 
 func newCSVWriter(w io.Writer, resume bool) (*csvWriter, error) {
-	out := bufio.NewWriterSize(w, 1<<20)
-	c := &csvWriter{out, csv.NewWriter(out)}
+	c := &csvWriter{csv.NewWriter(bufio.NewWriterSize(w, 1<<20))} // package csv adopts the buffer, and flushes it
 	if resume {
 		return c, nil
 	}
@@ -44,7 +40,7 @@ func field(b []byte) string { return render.EscapeField(b, false) }
 
 func (w *csvWriter) Flush() error {
 	w.csv.Flush()
-	return errors.Join(w.csv.Error(), w.out.Flush())
+	return w.csv.Error()
 }
 
 func (w *csvWriter) End() error { return w.Flush() }
@@ -97,11 +93,8 @@ func newCSVReader(r io.Reader, columns Columns) (*csvReader, error) {
 	}
 	c.header = header
 	find := func(name, usual string, needed bool) (int, error) {
-		if name == "" {
-			name = usual
-		} else {
-			needed = true
-		}
+		needed = needed || name != ""
+		name = cmp.Or(name, usual)
 		i := slices.Index(header, name)
 		if i < 0 && needed {
 			return -1, fmt.Errorf("csv: there is no column %q among %s; --hash_key_column, --sort_key_column and --value_column name those to take", name, strings.Join(header, ", "))
@@ -115,9 +108,6 @@ func newCSVReader(r io.Reader, columns Columns) (*csvReader, error) {
 	c.expires, c.ttl = slices.Index(header, csvHeader[3]), slices.Index(header, "ttl_seconds")
 	return c, cmp.Or(errs[:]...)
 }
-
-// Offset is behind what was read, with lines that are held.
-func (r *csvReader) Offset() int64 { return r.offset }
 
 func (r *csvReader) Next() (Record, error) {
 	for len(r.pending) == 0 {

@@ -119,7 +119,8 @@ func (r *lineReader) next() ([]byte, error) {
 
 type jsonlReader struct{ lineReader }
 
-func (r *jsonlReader) Offset() int64 { return r.offset }
+// Offset is the end of the last line read. For CSV that includes lines that are held back.
+func (r *lineReader) Offset() int64 { return r.offset }
 
 func (r *jsonlReader) Next() (Record, error) {
 	for {

@@ -100,10 +100,4 @@ var errNoKey = errors.New("it has no hash key")
 const maxLine = 300 << 20
 
 // shorten keeps the head of a line for messages.
-func shorten(text string) string {
-	const shown = 4096
-	if len(text) > shown {
-		return text[:shown]
-	}
-	return text
-}
+func shorten(text string) string { return text[:min(len(text), 4096)] }
