@@ -50,6 +50,10 @@ type aerospikeCursor struct {
 // maxNamedRefusals are listed; the rest is counted.
 const maxNamedRefusals = 10
 
+// runCopyAerospike copies Lua modules, index definitions and records, in that order. A resumed run
+// repeats the first two. What the table refuses does not stop the copy, but makes it fail at the
+// end. The summary gives the start of the first run, from which to choose --since for a second
+// pass.
 func runCopyAerospike(ctx context.Context, c *verbRun) error {
 	a, err := c.aerospikeCopy(ctx)
 	if err != nil {
@@ -89,7 +93,8 @@ func runCopyAerospike(ctx context.Context, c *verbRun) error {
 	}})
 }
 
-// resumeAerospike lets a copy go on from a cursor file, and keep that up to date.
+// resumeAerospike loads the cursor file, if there is one, and has the copy update it. The source's
+// address is not part of a copy's identity, so it can be resumed through another node.
 func resumeAerospike(a *transfer.Aerospike, since, path string) (*aerospikeCursor, error) {
 	what := fmt.Sprintf("namespace %q, set %q, since %q, to %q", a.From.Namespace, a.Set, since, a.To.Name())
 	cursor := &aerospikeCursor{Copy: what, Began: time.Now(), Since: a.Since}
@@ -132,6 +137,8 @@ func (c *verbRun) aerospikeCopy(ctx context.Context) (a *transfer.Aerospike, err
 	})
 }
 
+// aerospikeSource reads the flags that describe the source. The password comes from a file, which
+// keeps it out of the history and the process list.
 func (c *verbRun) aerospikeSource(table string) (transfer.AerospikeCluster, error) {
 	from := transfer.AerospikeCluster{Seed: c.text(0), Namespace: c.optional(1, table), User: c.flagText("source_user"), Alternate: c.flagOn("alternate")}
 	if from.User != "" {

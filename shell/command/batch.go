@@ -12,7 +12,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// batchVerbs work on records of several hash keys, which is not one step.
+// batchVerbs work on records of several hash keys. The client sends a batch as several concurrent
+// requests, so it is not atomic and may fail in part.
 func batchVerbs() []verb {
 	return []verb{
 		{
@@ -52,6 +53,8 @@ func (c *verbRun) batchKeys() (keys []client.Key, err error) {
 	return keys, err
 }
 
+// runBatchGet prints the records that exist, in the order of the arguments. Missing ones are
+// counted and do not change the exit status. Any other failure prints no record at all.
 func runBatchGet(ctx context.Context, c *verbRun) error {
 	keys, err := c.batchKeys()
 	if err != nil {
@@ -76,7 +79,8 @@ func runBatchGet(ctx context.Context, c *verbRun) error {
 	})
 }
 
-// batchError adds how many records were written nevertheless.
+// batchError reduces the per-record results of a batch to one error, which says how many records
+// were written nevertheless. It modifies errs.
 func batchError(errs []error, err error) error {
 	err = firstOf(errs, err)
 	done := len(slices.DeleteFunc(errs, func(e error) bool { return e != nil }))

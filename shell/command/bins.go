@@ -23,7 +23,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// binVerbs work on tables of model bins, which Aerospike's clients use.
+// binVerbs work on tables of the model bins. They speak Aerospike's protocol, over a connection of
+// their own for each command.
 func binVerbs() []verb {
 	return []verb{
 		{
@@ -65,7 +66,8 @@ func binVerbs() []verb {
 	}
 }
 
-// binLine is a record as JSON, from which it can be made again.
+// binLine is a line of bins export. The digest identifies the record; the key is known only if its
+// writer sent it. On import either will do, and the generation is ignored.
 type binLine struct {
 	Set        string                     `json:"set,omitempty"`
 	Key        json.RawMessage            `json:"key,omitempty"`
@@ -227,11 +229,14 @@ func runBinsDel(ctx context.Context, c *verbRun) error {
 	})
 }
 
-// binOperations are the words of bins operate.
+// binOperations maps the words of bins operate to operation codes. The protocol has none for
+// removing a bin: that is a write without a value.
 var binOperations = map[string]byte{
 	"write": bins.OpWrite, "add": bins.OpAdd, "append": bins.OpAppend, "prepend": bins.OpPrepend, "read": bins.OpRead, "remove": bins.OpWrite, "touch": bins.OpTouch,
 }
 
+// binOps parses the operations after the set and key. touch has no argument, read and remove take
+// NAME, and the others NAME=VALUE.
 func (c *verbRun) binOps() (ops []bins.Op, err error) {
 	for words := c.args[2:]; len(words) > 0; {
 		word := parse.Text(words[0])
@@ -258,7 +263,8 @@ func (c *verbRun) binOps() (ops []bins.Op, err error) {
 	return ops, nil
 }
 
-// binValue reads a value as JSON; what is none is text as it stands.
+// binValue parses a value as JSON if all of it is JSON, and otherwise takes it as a string. null is
+// a string too, because writing it would delete the bin.
 func binValue(text string) (particle byte, data []byte) {
 	if particle, data, err := bins.ParseJSON([]byte(text)); err == nil && particle != bins.ParticleNone && json.Valid([]byte(text)) {
 		return particle, data
@@ -354,6 +360,8 @@ func runBinsExport(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// runBinsImport writes one record at a time and stops at the first bad one. It cannot be resumed,
+// but can be repeated, because each write replaces a whole record.
 func runBinsImport(ctx context.Context, c *verbRun) error {
 	path, in := c.text(0), c.session.Stdin
 	switch {

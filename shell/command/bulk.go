@@ -51,6 +51,8 @@ func copyFlags(f *pflag.FlagSet) {
 	f.BoolP("no_ttl", "e", false, "let the copies live for ever")
 }
 
+// runCopyData scans the table and writes each page to the target. The copy is not a snapshot, and
+// deletes nothing from the target. It keeps expiry times, but not versions or write times.
 func runCopyData(ctx context.Context, c *verbRun) error {
 	if err := c.need("target_app_name"); err != nil {
 		return err
@@ -128,8 +130,9 @@ func (c *verbRun) target(ctx context.Context) (*client.Table, func(), error) {
 	return conn.Table(name), func() { conn.Close() }, nil
 }
 
-// entriesOf turns rows into what a batch writes, leaving out those that died on
-// the way. A record never lives longer than the one it was copied from.
+// entriesOf converts rows to the entries of a batch, which alias them. Writes take a TTL and not a
+// time, so the remaining life is computed from now and rounded down to seconds. A record with less
+// than a second left is dropped, because a TTL of 0 would make it permanent.
 func entriesOf(rows []client.Row, now time.Time) (entries []client.Entry, expired int) {
 	for _, row := range rows {
 		e := client.Entry{HashKey: row.HashKey, SortKey: row.SortKey, Value: row.Value}
@@ -161,7 +164,8 @@ func firstOf(errs []error, err error) error {
 	return cmp.Or(cmp.Or(errs...), err)
 }
 
-// setMissing writes the records that are not there and counts the others.
+// setMissing writes the records that do not exist and counts the others. It starts all conditional
+// writes at once, and waits for every one of them even after an error.
 func setMissing(ctx context.Context, t *client.Table, entries []client.Entry) (kept int64, err error) {
 	pending := make([]*client.Deferred[client.CheckResult], len(entries))
 	for i, e := range entries {
@@ -267,6 +271,8 @@ func runClearData(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// wipeAll has the servers delete records without a scan. For a table of bins that is Aerospike's
+// truncation of all sets.
 func wipeAll(ctx context.Context, t *client.Table, model string, w client.Wipe) error {
 	if model != modelBins {
 		return t.Wipe(ctx, w)
@@ -315,6 +321,7 @@ func dataSizeFlags(f *pflag.FlagSet) {
 	f.BoolP("json", "j", false, "the same as -o json")
 }
 
+// runDataSize shows the sizes that the replica servers report. It reads no records.
 func runDataSize(ctx context.Context, c *verbRun) error {
 	only := c.optional(0, "")
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {

@@ -43,7 +43,8 @@ func changesFlags(f *pflag.FlagSet) {
 	f.IntP("count", "n", 0, "end after so many changes, with a cursor file at the end of their page; 0 = never")
 }
 
-// followed is what the cursor file has.
+// followed is the content of a cursor file: a position in the feed, and the length that the output
+// file had at that position.
 type followed struct {
 	Cursor client.ChangesCursor
 	File   string // last element of --to: no other file is cut back to Bytes
@@ -61,6 +62,8 @@ type sink interface {
 	io.Closer
 }
 
+// runChanges follows a table's feed. Only a file has a default cursor file. Without a cursor the
+// feed starts at the present, or with --copy at the existing records.
 func runChanges(ctx context.Context, c *verbRun) error {
 	if len(c.args) > 0 {
 		defer func(used string) { c.session.Table = used }(c.session.Table)
@@ -97,7 +100,8 @@ func runChanges(ctx context.Context, c *verbRun) error {
 	return c.follow(ctx, follower, out, kept)
 }
 
-// keepEvery is how often it is written down how far a follower is.
+// keepEvery is the least time between two checkpoints while following. Each one syncs the output
+// and the cursor file; a longer interval repeats more changes after a crash.
 const keepEvery = time.Second
 
 // follow writes the cursor before the first line, and then only between pages: inside one, the

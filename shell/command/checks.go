@@ -16,7 +16,9 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// checkVerbs write if a condition holds.
+// checkVerbs write if a condition holds. The server evaluates the check and applies the writes in
+// one atomic step. Their -o is the operand, as in the Pegasus shell, so the output format has to be
+// given as --output.
 func checkVerbs() []verb {
 	return []verb{
 		{
@@ -128,6 +130,8 @@ func (c *verbRun) putFlags() (client.Put, error) {
 	return client.Put{SortKey: sortKey, Value: value, TTL: ttl}, cmp.Or(c.need("set_sort_key", "set_value"), keyErr, valueErr, ttlErr)
 }
 
+// runCheckAndMutate takes its mutations from the arguments or, if there are none, from the
+// following lines. The timeout starts only when all have been read.
 func runCheckAndMutate(ctx context.Context, c *verbRun) error {
 	check, err := c.check()
 	if err != nil {

@@ -25,6 +25,8 @@ func expiryVerbs() []verb {
 	}
 }
 
+// runExpire refuses a TTL of 0. The protocol reads it as "no expiry", the opposite of what the
+// command would seem to say.
 func runExpire(ctx context.Context, c *verbRun) error {
 	ttl, err := c.ttl(2)
 	if err != nil {

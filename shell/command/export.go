@@ -64,6 +64,8 @@ type exporter struct {
 // stream is the name of standard input or output.
 const stream = "-"
 
+// runExport prepares the walk before it opens the file, so that a wrong filter or a missing table
+// does not destroy an earlier export under --overwrite.
 func runExport(ctx context.Context, c *verbRun) error {
 	path := c.text(0)
 	format, err := c.fileFormat(path)

@@ -31,7 +31,8 @@ var commonFlags = []struct {
 	{"like", "", "rows with a cell that matches a regular expression", true},
 }
 
-// commonMark tells the flags above from the verb's own in the help.
+// commonMark is the annotation that identifies a common flag. A verb may define a flag of the same
+// name with another meaning, which must then not change the session.
 const commonMark = "common"
 
 func addCommonFlags(flags *pflag.FlagSet, v *verb) {
@@ -110,6 +111,9 @@ func commonSwitch(flags *pflag.FlagSet, name string) bool {
 	return given && text == "true"
 }
 
+// applyOutputFlags changes p, a copy of the session's printer. If several byte forms are given,
+// --escape_all wins over --b64, and that over --hex. Column names cannot be checked yet, because a
+// verb declares its columns only when it opens its result.
 func applyOutputFlags(p *render.Printer, flags *pflag.FlagSet) (err error) {
 	if text, ok := commonFlag(flags, "output"); ok {
 		if p.Format, err = render.ParseFormat(text); err != nil {

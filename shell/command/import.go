@@ -33,8 +33,13 @@ func importFlags(f *pflag.FlagSet) {
 	f.String("resume", "", "file to go on from, as an interrupted run names it")
 }
 
-// importer writes the records of a file, a batch at a time. After a batch that is
-// written the place in the file is safe to go on from.
+// importer writes the records of a file, one batch at a time. The next batch is read only when
+// every record of the last one has been written or rejected, so a single count says how far it is.
+//
+// A record that cannot be parsed, or that the table will never accept, is appended to the rejects
+// file. The import then continues, but ends with status 1. Any other error stops it and saves a
+// resume file. The batch that failed is repeated whole, which is harmless because a write replaces
+// its record.
 type importer struct {
 	c           *verbRun
 	t           *client.Table
@@ -111,6 +116,8 @@ func (c *verbRun) openImport(ctx context.Context) (*importer, error) {
 	return m, nil
 }
 
+// open opens the input and, with --resume, skips what is done. A CSV file whose columns have to be
+// named was not written by export, so by default its backslashes are not escapes.
 func (m *importer) open(path string, format transfer.Format) (err error) {
 	in := m.c.session.Stdin
 	switch {
@@ -171,6 +178,8 @@ func (m *importer) close() {
 	m.rejects.Close()
 }
 
+// run imports batches until the input ends. --max_errors is checked between batches, so the last
+// one may exceed it.
 func (m *importer) run(ctx context.Context) error {
 	defer m.bar.end()
 	for {
@@ -210,6 +219,7 @@ func (m *importer) step(ctx context.Context) (end bool, err error) {
 	return read < size, nil
 }
 
+// show updates the progress by the fraction of the file that has been read.
 func (m *importer) show(read int) {
 	m.bar.add(int64(read), 0)
 	if m.file == nil {
@@ -287,8 +297,9 @@ func refusedLine(e client.Entry) map[string]any {
 	return line
 }
 
-// reject keeps what could not be imported, one object a line. A refused record is
-// a line that import reads.
+// reject appends a line to the rejects file, with the cause as its member "error". The file is
+// created at the first reject and never truncated, so the rejects of a batch that is repeated
+// appear twice.
 func (m *importer) reject(cause error, line map[string]any) (err error) {
 	m.state.Rejected++
 	m.bar.add(0, 1)

@@ -24,8 +24,11 @@ type invocation struct {
 	called  string // the name it was called by, which may be another
 	begin   time.Time
 	result  render.Result
-	rowErr  error // the first of row
-	exit    int
+	// rowErr is the first write error of row, which done reports.
+	rowErr error
+	// exit is the status if the verb returns no error. It is not 0 after a negative answer, or
+	// after an import with rejects.
+	exit int
 }
 
 // open starts the result. columns are the JSON names of a row's values; line
@@ -46,7 +49,8 @@ func (i *invocation) row(values ...any) {
 	}
 }
 
-// done ends the result; without rows none need have been opened.
+// done ends the result. A verb without rows need not have opened one. An error means that the
+// output could not be produced; the operation itself has succeeded.
 func (i *invocation) done(s render.Summary) error {
 	if i.rowErr != nil {
 		return i.rowErr
@@ -76,7 +80,8 @@ const (
 	codeNotMet   = "CONDITION_NOT_MET"
 )
 
-// fail ends the result with an error and gives the exit status.
+// fail prints err as the end of the result, after any rows, and returns the exit status. It also
+// notes for Session.Stops that the status stems from an error and not from a negative answer.
 func (i *invocation) fail(err error) int {
 	f := failureOf(err, i.verb)
 	i.session.failed = i.verb != "table drop" // scripts drop what may not be there
@@ -203,7 +208,9 @@ func (c *verbRun) ttl(n int) (time.Duration, error) {
 	return seconds("ttl_in_seconds", c.text(n))
 }
 
-// seconds reads a TTL: seconds, or a duration with units.
+// seconds parses a TTL: a number of seconds, a Go duration, or whole days or weeks such as 7d. Only
+// a plain 0 yields zero, which means no expiry; a duration below one second is refused rather than
+// rounded to it. The upper bound is that of the protocol's 32-bit field.
 func seconds(name, text string) (time.Duration, error) {
 	if n, err := strconv.ParseInt(text, 10, 32); err == nil && n >= 0 {
 		return time.Duration(n) * time.Second, nil
@@ -222,7 +229,8 @@ func seconds(name, text string) (time.Duration, error) {
 	return d.Truncate(time.Second), nil
 }
 
-// moment reads a flag: a time, or how long ago it was.
+// moment parses a flag that is either a time in RFC 3339 or an age. An age is subtracted from the
+// local clock, while servers compare the result with times from theirs.
 func (c *verbRun) moment(name string) (time.Time, error) {
 	text := c.flagText(name)
 	if t, err := time.Parse(time.RFC3339, text); err == nil && t.Unix() >= 0 { // the zero time would mean no bound
@@ -235,7 +243,8 @@ func (c *verbRun) moment(name string) (time.Time, error) {
 	return time.Now().Add(-age), nil
 }
 
-// flagBytes is the value of a flag as bytes; nil when the flag was not given.
+// flagBytes decodes a flag like a key or value. The result is nil only if the flag was not given;
+// an empty value yields an empty slice. Each call reads a file or standard input again.
 func (c *verbRun) flagBytes(name string) ([]byte, error) {
 	if !c.flags.Changed(name) {
 		return nil, nil

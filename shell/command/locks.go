@@ -38,7 +38,8 @@ func identityFlag(f *pflag.FlagSet) {
 	f.String("identity", "", "of the session, as session list shows it; default: host and process")
 }
 
-// orderedTable is the table in use, which has to be an ordered one.
+// orderedTable returns the current table, and refuses one that is known to have another model. If
+// the model cannot be looked up, it leaves the decision to the servers.
 func (c *verbRun) orderedTable(ctx context.Context) (*client.Ordered, error) {
 	t, _, err := c.session.existingTable(ctx)
 	if err != nil {
@@ -50,6 +51,8 @@ func (c *verbRun) orderedTable(ctx context.Context) (*client.Ordered, error) {
 	return t.Ordered(), nil
 }
 
+// openSession starts a session whose timeout is the value of the named flag. Its heartbeats run
+// until the caller closes or abandons it.
 func (c *verbRun) openSession(o *client.Ordered, timeoutFlag string) (*client.Session, error) {
 	identity := c.flagText("identity")
 	if identity == "" {
@@ -59,6 +62,10 @@ func (c *verbRun) openSession(o *client.Ordered, timeoutFlag string) (*client.Se
 	return o.Session(identity, c.flagDuration(timeoutFlag))
 }
 
+// runLock acquires a lock, which is an ephemeral record, and releases it by closing its session.
+// The session is closed after an error too, since a write with an unknown outcome may have taken
+// the lock. Closing ignores the cancellation of ctx: otherwise Ctrl-C would leave the lock held
+// until the session times out.
 func runLock(ctx context.Context, c *verbRun) error {
 	value, err := c.keys(1) // one or none
 	if err != nil {
@@ -86,6 +93,8 @@ func runLock(ctx context.Context, c *verbRun) error {
 	return c.done(summaryWith("released", "version", lock.Version))
 }
 
+// hold waits until the lock is to be released. An interrupt is a normal end; only losing the lock
+// is an error. The version that it prints grows with each holder and can serve as a fencing token.
 func (c *verbRun) hold(ctx context.Context, lock *client.Lock) error {
 	var over <-chan time.Time
 	if length := c.flagDuration("hold"); length > 0 {
@@ -118,6 +127,8 @@ func runSessionList(ctx context.Context, c *verbRun) error {
 	return c.done(render.Summary{})
 }
 
+// runSessionEnd ends all sessions with an identity. A client has one in each partition where it
+// owns records. A session that expires between being listed and being ended counts as ended.
 func runSessionEnd(ctx context.Context, c *verbRun) error {
 	identity := c.text(0)
 	p := plan{act: "end the sessions of " + quoted(identity), radius: "its ephemeral records and locks", object: identity, lost: true}

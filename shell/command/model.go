@@ -13,7 +13,8 @@ import (
 	"github.com/arionkv/arion/shell/parse"
 )
 
-// tableNamedIn finds the value of --table, which decides what other flags there are.
+// tableNamedIn returns the value of the last --table. It cannot use the flag parser, because the
+// table's model decides which flags the verb has.
 func tableNamedIn(args []string) (table string) {
 	for i, arg := range args {
 		if name, ok := strings.CutPrefix(arg, "--table="); ok {
@@ -53,7 +54,8 @@ var modelAdvice = map[string]string{
 	modelBins:    "bins get <set> <key>, bins operate or bins scan; help bins lists them",
 }
 
-// onModel marks verbs that work on tables of one model only.
+// onModel marks verbs as working on tables of one model only. The mark is not checked before a
+// request, which would cost a query to the meta servers; blameModel uses it to explain a failure.
 func onModel(model string, lists ...[]verb) []verb {
 	verbs := slices.Concat(lists...)
 	for i := range verbs {
@@ -109,6 +111,8 @@ func (i *invocation) blameModel(ctx context.Context, v *verb, err error) error {
 	return err
 }
 
+// wrongModel returns the error for a table of another model, or nil if model is the needed one or
+// unknown.
 func (i *invocation) wrongModel(needed, model string, exit int) error {
 	if model == "" || model == needed {
 		return nil

@@ -11,7 +11,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// multiVerbs work on several records of one hash key.
+// multiVerbs work on several records of one hash key. Those are stored in one partition, so each
+// verb is a single request and its writes are atomic.
 func multiVerbs() []verb {
 	return []verb{
 		{
@@ -100,7 +101,9 @@ func multiGetRangeFlags(f *pflag.FlagSet) {
 	f.BoolP("reverse", "r", false, "take records from the end of the range")
 }
 
-// rangeFlags are those of every command on a range of sort keys.
+// rangeFlags are those of every command on a range of sort keys. The two booleans are declared as
+// strings because the Pegasus shell takes their value as a separate word, as in "-a false", which
+// pflag does not allow for a boolean flag.
 func rangeFlags(f *pflag.FlagSet) {
 	f.StringP("start_inclusive", "a", "true", "whether the start belongs to the range")
 	f.StringP("stop_inclusive", "b", "false", "whether the stop belongs to the range")
@@ -143,6 +146,7 @@ func runMultiGetSortKeys(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// runMultiDel reports the number of sort keys that were named, whether or not they existed.
 func runMultiDel(ctx context.Context, c *verbRun) error {
 	sortKeys, err := c.keys(1)
 	if err != nil {
@@ -177,7 +181,9 @@ func (c *verbRun) records(hashKey []byte, got client.Records, noValue bool) erro
 	return c.answered(fetched(len(got.Records), "key-value pairs", got.Complete))
 }
 
-// fetched is the closing line of the multi-gets, worded as scripts know it.
+// fetched returns the closing line of a multi-get, in the words of the Pegasus shell. A result is
+// incomplete if a limit on count or size has cut it off. That is not an error, and there is no
+// cursor; hash_scan reads any amount.
 func fetched(n int, noun string, complete bool) render.Summary {
 	ending := "fetch completed."
 	if !complete {

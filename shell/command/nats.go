@@ -51,6 +51,8 @@ func openNATS(to string) (sink, error) {
 	return &natsSink{conn: conn, js: js, subject: subject}, nil
 }
 
+// put publishes a change without waiting, unless natsWindow are unacknowledged. The message ID
+// consists of the fields that identify a change in the feed, so a repetition has the same one.
 func (s *natsSink) put(ctx context.Context, c *client.Change, line []byte) error {
 	id := fmt.Sprintf("%x-%x-%d-%s", c.Group, c.Version, c.Place, hex.EncodeToString(c.Key))
 	f, err := s.js.PublishAsync(s.subject, line, jetstream.WithMsgID(id))

@@ -13,8 +13,9 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// orderedForms are what some verbs are while the table in use is an ordered one: a record has
-// one key there.
+// orderedForms returns the variants of verbs for ordered tables, where a record has one key. They
+// are not in the registry: formFor substitutes one for the verb of the same name. Keys are UTF-8
+// text, so forms such as hex: apply only to values.
 func orderedForms() []verb {
 	return []verb{
 		{
@@ -81,6 +82,8 @@ func (c *verbRun) writeOptions() (options []client.WriteOption) {
 	return options
 }
 
+// runOrderedSet writes a record. With --ephemeral it abandons the session instead of closing it,
+// which would delete the record at once. The servers end the session when its timeout has passed.
 func runOrderedSet(ctx context.Context, c *verbRun) error {
 	value, err := c.bytes(1)
 	if err != nil {
@@ -143,6 +146,8 @@ func (c *verbRun) orderedRecords(alone int, line func(p *render.Printer, row []a
 
 var comparisons = map[string]client.Comparison{"floor": client.Floor, "ceiling": client.Ceiling, "lower": client.Lower, "higher": client.Higher}
 
+// getOrdered reads the record for get and exist. --nearest has to ask every partition, so it cannot
+// be combined with a partition key.
 func (c *verbRun) getOrdered(ctx context.Context, o *client.Ordered) (client.OrderedRecord, error) {
 	switch {
 	case c.flags.Changed("nearest"):
@@ -201,6 +206,8 @@ func runOrderedExist(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// runOrderedDel deletes a record or a range. A range is deleted in one partition after another, so
+// a failure may leave part of it.
 func runOrderedDel(ctx context.Context, c *verbRun) error {
 	options := c.writeOptions()
 	if len(c.args) == 2 && c.text(1) == "" {
@@ -217,6 +224,8 @@ func runOrderedDel(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// runOrderedScan prints a range in the order of its keys, or of an index. It offers no cursor,
+// since a scan can be continued from the last key shown.
 func runOrderedScan(ctx context.Context, c *verbRun) error {
 	t, err := c.session.table(ctx)
 	if err != nil {

@@ -44,6 +44,8 @@ func anotherCopy(path, what string) error {
 	return usagef(path + " is the cursor of another copy (" + what + "); name another file")
 }
 
+// runCopyOxia copies a namespace; see transfer.Oxia. The cursor file stays after success, so that
+// repeating the command copies only the changes since.
 func runCopyOxia(ctx context.Context, c *verbRun) error {
 	t, count, err := c.session.existingTable(ctx)
 	if err != nil {
@@ -109,6 +111,7 @@ func readCursor(path string, to any) error {
 	return nil
 }
 
+// writeCursor saves a checkpoint as JSON, atomically and durably. It does nothing if path is empty.
 func writeCursor(path string, v any) error {
 	if path == "" {
 		return nil

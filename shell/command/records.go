@@ -61,6 +61,8 @@ func runSet(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// runGet prints only the value for people and for -o raw. The other formats include the keys, so
+// that a line of -o jsonl or -o csv can be imported.
 func runGet(ctx context.Context, c *verbRun) error {
 	if c.flagOn("detailed") {
 		return runGetDetailed(ctx, c)
@@ -78,6 +80,7 @@ func runGet(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// runDel succeeds whether or not the record existed, since the reply to a delete does not tell.
 func runDel(ctx context.Context, c *verbRun) error {
 	return c.onRecord(ctx, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
 		if c.flags.Changed("if_version") {
@@ -105,6 +108,7 @@ func (c *verbRun) existence(there bool) error {
 	return c.answered(summaryWith("True", "exist", true))
 }
 
+// runTTL prints "Infinite", or null for programs, for a record without expiry.
 func runTTL(ctx context.Context, c *verbRun) error {
 	return c.onRecord(ctx, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
 		ttl, err := t.TTL(ctx, hashKey, sortKey)
@@ -133,7 +137,9 @@ func runIncr(ctx context.Context, c *verbRun) error {
 	})
 }
 
-// onTable runs f on the current table, within the time of one command.
+// onTable runs f on the current table. One session timeout covers connecting, routing and all
+// retries. Verbs decode their arguments first, so that a usage error sends no write and time spent
+// on standard input does not count.
 func (c *verbRun) onTable(ctx context.Context, f func(context.Context, *client.Table) error) error {
 	ctx, cancel := context.WithTimeout(ctx, c.session.Timeout)
 	defer cancel()
@@ -144,7 +150,9 @@ func (c *verbRun) onTable(ctx context.Context, f func(context.Context, *client.T
 	return f(ctx, t)
 }
 
-// onRecord is onTable for the record that the first two arguments name.
+// onRecord is onTable for the record that the first two arguments name. If f returns
+// client.ErrNotFound or client.ErrVersion, the command ends with a negative answer instead of an
+// error.
 func (c *verbRun) onRecord(ctx context.Context, f func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error) error {
 	var hashKey, sortKey []byte
 	if err := c.decodeArgs(&hashKey, &sortKey); err != nil {

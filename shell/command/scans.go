@@ -116,8 +116,8 @@ func runFullScan(ctx context.Context, c *verbRun) error {
 	return c.scan(ctx, selected)
 }
 
-// scanners gives at most split scanners over the table, or one over the
-// partition that the flag names.
+// scanners divides the table among at most split scanners, or returns one for the partition of
+// --partition. No records are read yet.
 func (c *verbRun) scanners(ctx context.Context, o client.ScanOptions, split int) ([]*client.Scanner, error) {
 	t, count, err := c.session.existingTable(ctx)
 	if err != nil {
@@ -137,7 +137,9 @@ func (c *verbRun) scanners(ctx context.Context, o client.ScanOptions, split int)
 // errEnough ends a walk early.
 var errEnough = errors.New("enough records")
 
-// show prints the records of a scanner that pass, up to max_count.
+// show prints the selected records, up to --limit. If it stops early it offers a cursor: in the
+// summary when the limit is reached, and in the advice of the error otherwise. A scan that reaches
+// its limit is reported as incomplete even if no record follows, because it does not look ahead.
 func (c *verbRun) show(ctx context.Context, s *client.Scanner, selected selection) error {
 	limit, shown := c.limit(), 0
 	rows, err := c.scanRows(ctx, selected.NoValue)
@@ -218,7 +220,8 @@ func (e *stopped) shownCursor() string {
 	return "file:" + f.Name()
 }
 
-// scanRows opens the result and gives what prints a record.
+// scanRows opens the result and returns the function that prints a record. With --detailed, the
+// partition is computed from the key and the partition count at the start of the scan.
 func (c *verbRun) scanRows(ctx context.Context, noValue bool) (func(client.Row) error, error) {
 	if !c.flagOn("detailed") {
 		return c.openRecords(noValue), nil
@@ -240,8 +243,11 @@ func (c *verbRun) scanRows(ctx context.Context, noValue bool) (func(client.Row) 
 	}, nil
 }
 
-// walk hands every row of a scanner to f until it gives an error. The session's
-// time limit is that of each page.
+// walk passes every row of a scanner to f until f returns an error, and closes the scanner. The
+// session's timeout applies to each page.
+//
+// With a limit it takes the rows from the scanner singly, so that the cursor is exactly after the
+// last row shown. That does not change the size of the pages fetched from the server.
 func (c *verbRun) walk(ctx context.Context, s *client.Scanner, limit int, f func(client.Row) error) error {
 	defer s.Close()
 	for {
@@ -289,6 +295,8 @@ type totals struct {
 	Last map[uint64][]byte
 }
 
+// runCountData counts by scanning, so on a table that is being written the result is not that of
+// any one moment. Values are fetched only for --stat_size or a filter on them.
 func runCountData(ctx context.Context, c *verbRun) error {
 	selected, err := readSelection(c.pegasusFilter)
 	if err != nil {
@@ -344,6 +352,8 @@ func (c *verbRun) showTotals(t totals) error {
 	return p.done()
 }
 
+// runMultiDelRange deletes page by page, so a failure may leave part of the range. Repeating the
+// command finishes it. The whole is not bounded by the session's timeout.
 func runMultiDelRange(ctx context.Context, c *verbRun) error {
 	selected, err := c.rangeSelection()
 	if err != nil {

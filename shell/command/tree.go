@@ -14,7 +14,8 @@ import (
 	"github.com/arionkv/arion/shell/parse"
 )
 
-// execute runs a verb and gives its exit status.
+// execute parses the arguments, runs a verb and returns its exit status. Every run has a new flag
+// set, so that no value carries over to the next command.
 func (i *invocation) execute(ctx context.Context, v *verb, args []string) int {
 	flags := pflag.NewFlagSet(v.name(), pflag.ContinueOnError)
 	misuse := v.parseArgs(flags, args)
@@ -76,6 +77,7 @@ func (v *verb) addFlags(flags *pflag.FlagSet) {
 	}
 }
 
+// underscores normalizes flag names, so that --dry-run and --dry_run are one flag.
 func underscores(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 	return pflag.NormalizedName(strings.ReplaceAll(name, "-", "_"))
 }
@@ -97,9 +99,9 @@ func plural(arguments int) string {
 	return strconv.Itoa(arguments) + " arguments are"
 }
 
-// Tree gives the verbs as commands of cobra: `arion table list` on the command
-// line of the system, with its help and shell completion. run gets the words that
-// followed, flags included.
+// Tree returns the verbs as cobra commands, for `arion table list` on the system's command line.
+// Cobra only finds the verb and provides completion and manual pages. It parses no flags: run gets
+// all words, including the verb's name, so that they take the same path as at the prompt.
 func Tree(run func(words []string) error, complete func(words []string, last string) []string) []*cobra.Command {
 	var roots []*cobra.Command
 	byPath := map[string]*cobra.Command{}

@@ -38,7 +38,8 @@ type verb struct {
 
 const unlimited = -1
 
-// name is the words that call the verb.
+// name returns the canonical name: the words of the synopsis before its first argument or flag.
+// Messages, JSON output and Session.Allow use it whichever alias was typed.
 func (v *verb) name() string {
 	end := len(v.use)
 	for _, mark := range []string{" <", " [", " -"} {
@@ -106,6 +107,8 @@ func fillRegistry() {
 	}
 }
 
+// enter registers a verb under its name and its aliases. Two verbs with one name are a programming
+// error, which the first test to run any command reveals.
 func enter(v *verb) {
 	registry.names = append(registry.names, v.name())
 	for _, name := range append([]string{v.name()}, v.aliases...) {
@@ -172,7 +175,7 @@ func Changes(words []string) bool {
 	return v != nil && v.changes
 }
 
-// Each calls f with name, synopsis, sentence and examples of each verb.
+// Each calls f for every verb, in the order of the help. Variants for ordered tables are left out.
 func Each(f func(group, name, use, short, example string)) {
 	for _, g := range allGroups() {
 		for _, v := range g.verbs {

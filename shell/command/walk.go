@@ -37,12 +37,16 @@ type tableWalk struct {
 	pace     pace
 	bar      *progress
 
+	// mu guards state while the scanners run. Each changes only its own cursor. The verb guards
+	// what state.Extra points to.
 	mu    sync.Mutex
 	state walkState
 	path  string // of the file to resume from; empty = nothing is kept
 }
 
-// walkState is what the file holds. Nothing in it is secret but keys.
+// walkState is the content of a resume file. Cursors and Done have one element per scanner, and
+// Records counts the selected records of all finished pages. Cursors contain keys, so the file is
+// readable only by its owner.
 type walkState struct {
 	Format  int             `json:"format"`
 	Verb    string          `json:"verb"`
@@ -69,12 +73,15 @@ func (c *verbRun) pace() pace {
 	return pace{rate: rate}
 }
 
-// resumeFile is where the verb keeps how far it is on a table, unless --resume says.
+// resumeFile returns the default path of a resume file. The process ID keeps concurrent shells
+// apart. Within one shell, a later run of the verb on the same table replaces or removes the file.
 func (c *verbRun) resumeFile(table string) string {
 	return filepath.Join(os.TempDir(), fmt.Sprintf("arion-%s-%s-%d.resume", c.verb, table, os.Getpid()))
 }
 
-// scopeFlags choose records, what is read of them, or where they go.
+// scopeFlags choose records, what is read of them, or where they go. A flag of that kind must be
+// listed here: otherwise it could change on --resume, and clear_data would take a command with only
+// that filter for one that wipes the table.
 var scopeFlags = []string{
 	"hash_key_filter_type", "hash_key_filter_pattern", "sort_key_filter_type", "sort_key_filter_pattern", "value_filter_type", "value_filter_pattern",
 	"partition", "target_cluster_name", "target_app_name", "no_overwrite", "no_ttl", "format", "stat_size",
@@ -103,7 +110,9 @@ func (c *verbRun) checkScope(begun string) error {
 	return nil
 }
 
-// newWalk prepares the walk; nothing is read yet.
+// newWalk prepares a new walk, or the one saved in the file of --resume. extra is nil, or points to
+// state of the verb that is saved and restored with the cursors. The verb must update it only for
+// pages that succeed, since the others are processed again.
 func (c *verbRun) newWalk(ctx context.Context, selected selection, extra any) (*tableWalk, error) {
 	t, err := c.session.table(ctx)
 	if err != nil {
@@ -123,9 +132,12 @@ func (c *verbRun) newWalk(ctx context.Context, selected selection, extra any) (*
 	return w, w.start(ctx, selected.options())
 }
 
-// walkScanners are as many as may be useful: each has its place when the walk resumes.
+// walkScanners bounds the parts into which a table is divided. It is independent of --lanes, so
+// that a walk can be resumed with more or fewer of those.
 const walkScanners = 32
 
+// start records the initial cursors and discards the scanners. A new walk thus runs exactly like a
+// resumed one.
 func (w *tableWalk) start(ctx context.Context, o client.ScanOptions) error {
 	o.Reuse = true
 	scanners, err := w.c.scanners(ctx, o, walkScanners)
@@ -258,6 +270,8 @@ func (w *tableWalk) advance(i int, at client.Cursor, records int64) {
 	w.bar.add(records, 0)
 }
 
+// finished marks a scanner as done. The number of records is not known in advance, so progress is
+// shown as the fraction of scanners that have finished.
 func (w *tableWalk) finished(i int) {
 	w.mu.Lock()
 	w.state.Done[i] = true
@@ -285,8 +299,8 @@ func (e *partial) advise(f render.Failure) render.Failure {
 	return f
 }
 
-// worthResuming: the same would fail again when the table is not there or the
-// command was wrong or refused.
+// worthResuming reports whether to suggest resuming after a failure. With a missing table, a wrong
+// command or missing rights, the error's own advice is more useful.
 func worthResuming(exit int) bool {
 	return exit != ExitNotFound && exit != ExitUsage && exit != ExitRefused
 }

@@ -65,8 +65,10 @@ func (e *SyntaxError) Error() string { return fmt.Sprintf("%s at byte %d", e.Tex
 // Line splits text into commands of words. Empty commands are left out.
 func Line(text string) ([][]Word, error) { return Expand(text, nil) }
 
-// Expand is Line with variables: ${name} stands for a value, which is taken as it
-// is, but not in single quotes. Without variables nothing is replaced.
+// Expand is Line with variables: ${name} stands for a value, except in single quotes. The value
+// stays within its word, whatever blanks or semicolons it has. With a nil map nothing is replaced.
+//
+// After an error no commands are returned, so that no part of a faulty line is run.
 func Expand(text string, variables map[string]string) ([][]Word, error) {
 	s := scanner{text: text, variables: variables}
 	var commands [][]Word
@@ -270,6 +272,7 @@ func (s *scanner) escape(out []byte) ([]byte, error) {
 	}
 }
 
+// hexDigits reads exactly count digits. start is the offset of the escape, for the error.
 func (s *scanner) hexDigits(start, count int) (uint64, error) {
 	end := min(s.at+count, len(s.text))
 	n, err := strconv.ParseUint(s.text[s.at:end], 16, 32)

@@ -110,11 +110,12 @@ func appendMember(buf []byte, name string, value any) []byte {
 	return appendJSON(append(buf, ':'), jsonValue(value))
 }
 
+// appendJSON appends the encoding of value, or null if it has none, such as NaN. Earlier rows have
+// been written by then, so failing would leave an unfinished object.
 func appendJSON(buf []byte, value any) []byte {
 	var text bytes.Buffer
 	e := json.NewEncoder(&text)
 	e.SetEscapeHTML(false) // "help <command>" is to be read by people, too
-	// The values are strings, numbers, booleans and small lists: no error.
 	if err := e.Encode(value); err != nil {
 		return append(buf, "null"...)
 	}

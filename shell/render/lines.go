@@ -48,6 +48,9 @@ func (r *lineResult) alone(values []any) ([]byte, bool) {
 	return b, ok
 }
 
+// Done ends a result. Every line of these formats is a row, so the fields of the summary are
+// printed only if the result has no columns. The text of a negative answer goes to Err, where a
+// pipe cannot take it for a value.
 func (r *lineResult) Done(s Summary) error {
 	switch {
 	case len(r.shape.Columns) == 0 && len(s.Fields) > 0:

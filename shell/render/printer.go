@@ -155,7 +155,8 @@ type Result interface {
 // People tells whether a person reads what is printed.
 func (p *Printer) People() bool { return p.Format == Table || p.Format == Wide }
 
-// Begin starts the result of one command.
+// Begin starts the result of one command. Nothing is written yet, and a mistake in the View is
+// reported by Row or Done. A Result is not safe for concurrent use.
 func (p *Printer) Begin(shape Shape) Result {
 	if len(shape.Columns) > 0 && !p.View.empty() {
 		if len(p.View.Columns) > 0 {
@@ -182,7 +183,8 @@ func (p *Printer) Quote(b []byte) string {
 	return string(p.Bytes.Append(nil, head)) + note
 }
 
-// Text writes one value for people.
+// Text formats one value for people. Strings may come from servers or other users, so their control
+// characters are escaped. A duration is a number of milliseconds, without a unit.
 func (p *Printer) Text(value any) string {
 	switch v := value.(type) {
 	case nil:
@@ -229,6 +231,8 @@ func rateDigits(rate float64) int {
 	return 0
 }
 
+// footer writes the line with row count, time and origin to Err. A failure to write it does not
+// fail the command.
 func (p *Printer) footer(rows int, withRows bool, s Summary) {
 	if p.Quiet || s.Local {
 		return

@@ -8,7 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// tableResult writes for people.
+// tableResult writes the formats for people. Widths are counted in runes, so double-width
+// characters disturb the alignment.
 type tableResult struct {
 	p     *Printer
 	shape Shape

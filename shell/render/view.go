@@ -20,6 +20,7 @@ type pickedResult struct {
 	picked []int   // the columns that it gets
 }
 
+// Row applies View.Like to all values of a row, including those in columns that are not shown.
 func (r *pickedResult) Row(values ...any) error {
 	if like := r.p.View.Like; like != nil {
 		if !slices.ContainsFunc(values, func(v any) bool { return v != nil && like.MatchString(r.searched(v)) }) {
@@ -68,6 +69,8 @@ func (r *pickedResult) Done(s Summary) error {
 	return r.inner.Done(s)
 }
 
+// Fail prints the rows that were held for sorting before the error, since the cursor of a failed
+// scan lies behind them.
 func (r *pickedResult) Fail(f Failure, took time.Duration) error {
 	if r.pass() != nil && r.inner == nil { // the view itself is wrong
 		r.inner = r.p.begin(r.shape)

@@ -59,8 +59,9 @@ const (
 	idleRounds = 15
 )
 
-// Records copies those of all partitions that are not done. Partitions that move meanwhile are
-// asked of their new masters.
+// Records copies the records of all partitions that are not in Done. After a transient error it
+// fetches the partition map again, so partitions that have moved are read from their new masters.
+// It returns nil even if records were refused; Refused is told of those.
 func (a *Aerospike) Records(ctx context.Context) error {
 	for p := range a.pending {
 		a.pending[p] = !slices.Contains(a.Done, uint16(p))
@@ -108,7 +109,9 @@ type partitionScan struct {
 	partitions []uint16
 }
 
-// plan divides what is pending into scans. In the order of partitions they take turns among the nodes.
+// plan groups the pending partitions by master into scans. Scans are ordered by their first
+// partition, so that those running at once tend to go to different nodes. A partition without a
+// master is left out, and round reports it.
 func (a *Aerospike) plan(masters map[uint16]aerospikePeer) (scans []*partitionScan) {
 	last := map[aerospikePeer]*partitionScan{}
 	for p := range uint16(aerospike.Partitions) {
@@ -174,6 +177,8 @@ type restorer struct {
 	incomplete map[uint16]bool // partitions with a refused record, which the next run reads again
 }
 
+// add buffers a record and writes a full batch. The scan is not read meanwhile, so a slow target
+// slows the source down and memory stays bounded.
 func (w *restorer) add(ctx context.Context, r *client.BinRecord) error {
 	switch {
 	case len(r.Digest) != aerospike.DigestLen:

@@ -40,6 +40,8 @@ func withPort(address, port string) string {
 	return address
 }
 
+// connect opens a connection and logs in. With TLS a node is verified under the name that the peer
+// list gives it, and otherwise under that of the configuration.
 func (c *AerospikeCluster) connect(ctx context.Context, p aerospikePeer) (*client.Bins, error) {
 	dial := func(ctx context.Context, address string) (net.Conn, error) {
 		plain := &net.Dialer{Timeout: aerospikeDialTimeout}
@@ -53,6 +55,8 @@ func (c *AerospikeCluster) connect(ctx context.Context, p aerospikePeer) (*clien
 	return client.AerospikeNode{Address: p.address, Namespace: c.Namespace, User: c.User, Password: c.Password, Dial: dial}.Bins(ctx)
 }
 
+// ask sends one info command over a new connection. The protocol reports errors in the text of the
+// answer, which would otherwise be parsed as an empty list.
 func (c *AerospikeCluster) ask(ctx context.Context, p aerospikePeer, command string) (string, error) {
 	b, err := c.connect(ctx, p)
 	if err != nil {
@@ -75,7 +79,9 @@ func (c *AerospikeCluster) Check(ctx context.Context) error {
 	return err
 }
 
-// masters says which node has which partition, as far as the nodes can be reached.
+// masters returns the master of each partition. A node reports only its own partitions, so all are
+// asked. The map is usable in spite of an error, which matters only if a partition is missing from
+// it.
 func (c *AerospikeCluster) masters(ctx context.Context) (masters map[uint16]aerospikePeer, unreached error) {
 	transport, addresses := "clear", "std"
 	if c.TLS != nil {
@@ -111,7 +117,9 @@ func parsePeers(text string) (peers []aerospikePeer) {
 	return peers
 }
 
-// parseMastered reads the first bitmap of "namespace:regime,columns,bitmap,…;…".
+// parseMastered returns the partitions of which a node is the master. Its answer has the form
+// "namespace:regime,columns,bitmap,…;…", with a bitmap in base64 for each replica. The first is
+// that of masters, and its highest bit is partition 0.
 func parseMastered(replicas, namespace string) (partitions []uint16) {
 	for entry := range strings.SplitSeq(replicas, ";") {
 		columns := strings.Split(entry, ",")
@@ -155,6 +163,8 @@ func (a *Aerospike) Indexes(ctx context.Context) (copied int, err error) {
 	return a.define(ctx, all)
 }
 
+// createIndex returns the command that creates a listed index in namespace. Two values are spelt
+// differently in a listing. It modifies x.
 func createIndex(namespace string, x map[string]string) string {
 	command := "sindex-create:namespace=" + namespace
 	if strings.EqualFold(x["indextype"], "none") { // as old servers list the default
@@ -196,6 +206,8 @@ func (a *Aerospike) Scripts(ctx context.Context) (copied int, err error) {
 // definition is an info command that creates something.
 type definition struct{ what, command string }
 
+// define sends the commands to the target and counts those that it accepts. A refusal is reported
+// and skipped, but a failed call ends it.
 func (a *Aerospike) define(ctx context.Context, all []definition) (made int, err error) {
 	to, err := a.To.Bins(ctx)
 	if err != nil {

@@ -126,7 +126,9 @@ func (r *binaryReader) Next() (Record, error) {
 	return r.record()
 }
 
-// end gives io.EOF if the file ends with its end mark, which has no checksum.
+// end returns io.EOF if nothing follows the end mark. The mark has no checksum, so this is what
+// tells it from a record whose first byte was damaged. Its count is not checked, since in a resumed
+// export it covers only the last run.
 func (r *binaryReader) end() error {
 	if _, err := r.in.Discard(8); err != nil {
 		return r.damaged(err)
@@ -140,12 +142,14 @@ func (r *binaryReader) end() error {
 // damaged returns a fatal error for the current position. It never wraps io.EOF, which callers
 // would mistake for the end of a complete file.
 func (r *binaryReader) damaged(cause error) error {
-	if errors.Is(cause, io.EOF) { // callers would take it for the end of a whole file
+	if errors.Is(cause, io.EOF) {
 		cause = errCut
 	}
 	return fmt.Errorf("record %d at byte %d: damaged: %w", r.count+1, r.offset, cause)
 }
 
+// record reads what follows a record's mark. The lengths have to be used before the checksum can be
+// verified, so each is bounded first.
 func (r *binaryReader) record() (Record, error) {
 	var n [4]uint64
 	for i, most := range []uint64{maxKey, maxValue, maxValue, 1 << 40} {

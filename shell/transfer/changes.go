@@ -52,7 +52,8 @@ type jsonBin struct {
 	Value jsonBytes `json:"value"`
 }
 
-// ChangeLine is a change as JSON.
+// ChangeLine encodes a change as one line of JSON, without a newline; see docs/changes.md. Times
+// are in UTC. Only a put without bins has the member "value", and has it even if it is empty.
 func ChangeLine(c *client.Change) ([]byte, error) {
 	line := jsonChange{Change: c.Kind.String(), HashKey: c.HashKey, SortKey: c.SortKey, Set: string(c.Set), UserKey: c.UserKey, Existed: c.Existed,
 		Group: strconv.FormatUint(c.Group, 16), Version: c.Version, Place: c.Place, Written: c.Written.UTC(), Expires: c.Expires.UTC(), Ends: c.Ends}

@@ -57,6 +57,9 @@ type Columns struct {
 	Literal bool
 }
 
+// csvReader finds the rows itself and uses encoding/csv only to split one into cells. That lets it
+// go back after a stray quote; see row. With Spread a row yields several records, which wait in
+// pending.
 type csvReader struct {
 	lineReader
 	first             int64      // line at which the last row began
@@ -152,7 +155,8 @@ func (r *csvReader) row() ([]string, error) {
 	return nil, &Malformed{Line: first.number, Text: shorten(first.text), Cause: err}
 }
 
-// quoted adds the lines that belong to a quoted cell of the first one.
+// quoted appends lines to first while a quoted cell is open. A quote inside a cell is doubled, so a
+// cell is open exactly if the number of quotes so far is odd.
 func (r *csvReader) quoted(first string) (more []textLine, text string, err error) {
 	open := strings.Count(first, `"`)%2 == 1
 	if !open {
@@ -245,6 +249,8 @@ func (r *csvReader) cell(text string) ([]byte, error) {
 	return parse.Field(text)
 }
 
+// spreadOut makes a record of each cell other than the hash key and the expiry. If one cell is
+// malformed, the row yields none.
 func (r *csvReader) spreadOut(record Record, cells []string) error {
 	var all []Record
 	for i, text := range cells {

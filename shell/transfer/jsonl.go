@@ -48,7 +48,8 @@ func (b jsonBytes) MarshalJSON() ([]byte, error) {
 	return json.Marshal(map[string]string{"b64": base64.StdEncoding.EncodeToString(b)})
 }
 
-// parseBytes reads the object or a string.
+// parseBytes decodes a plain string or the object of jsonBytes. b64 takes precedence, because -o
+// jsonl prints a lossy utf8 beside it.
 func parseBytes(text []byte) ([]byte, error) {
 	var plain string
 	if json.Unmarshal(text, &plain) == nil && text[0] == '"' {
@@ -174,6 +175,8 @@ func quotedList(fields map[string]json.RawMessage) string {
 	return cmp.Or(strings.Join(names, ", "), "none")
 }
 
+// setField decodes one member. It relies on being called in the order of the names, so that expires
+// takes precedence over ttl_seconds. A TTL counts from the time of reading.
 func (r *Record) setField(name string, text []byte) (err error) {
 	switch name {
 	case "hash_key":

@@ -56,7 +56,8 @@ type Oxia struct {
 // OxiaState is how far a copy is, by shard.
 type OxiaState map[int64]*OxiaPlace
 
-// OxiaPlace is where a copy is in a shard.
+// OxiaPlace is the progress in one shard. It advances only after the target has acknowledged the
+// writes. A resumed scan starts at Last and so copies that record again.
 type OxiaPlace struct {
 	Last    string // key copied
 	Copied  bool   // all records are; changes follow
@@ -79,8 +80,11 @@ const (
 	quiet = time.Second
 )
 
-// Run copies all records, then the changes since it began. With follow it goes on with
-// changes until ctx is done.
+// Run copies all records, then the changes since it began. With follow it continues with changes
+// until ctx is done, and that is not an error.
+//
+// Calls to the source are not retried. After an error, such as a change of leader there, run it
+// again with the State last given to Keep. Keep and Copied are never called concurrently.
 func (o *Oxia) Run(ctx context.Context, follow bool) error {
 	o.shards, o.conns, o.sessions = nil, map[string]*grpc.ClientConn{}, map[[2]int64]*client.Session{}
 	defer func() {
@@ -112,6 +116,8 @@ func (o *Oxia) Run(ctx context.Context, follow bool) error {
 	return nil // the way that following ends
 }
 
+// dial returns a client for a server, with one connection per address. If From asks for TLS, it is
+// used for all leaders, however they are advertised.
 func (o *Oxia) dial(address string) (wire.OxiaClientClient, error) {
 	if c := o.conns[address]; c != nil {
 		return wire.NewOxiaClientClient(c), nil
@@ -201,6 +207,9 @@ func placeIn(r *wire.Int32HashRange) string {
 	}
 }
 
+// copyShard scans a shard. The position of its notifications is taken before the first record is
+// read and is kept on resuming, so that no write falls between the two phases. Indexes are read
+// even if the scan is done, because each later put replaces the record's index entries.
 func (o *Oxia) copyShard(ctx context.Context, s oxiaShard) error {
 	at := o.State[s.id]
 	if at == nil {
@@ -245,7 +254,8 @@ func (o *Oxia) copyShard(ctx context.Context, s oxiaShard) error {
 	}
 }
 
-// position is that of the last change of a shard.
+// position returns the shard's current offset. A notification stream that is opened without an
+// offset begins with an empty batch that carries it.
 func (s oxiaShard) position(ctx context.Context) (int64, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -294,8 +304,9 @@ func (s oxiaShard) get(ctx context.Context, q *wire.GetRequest) (*wire.GetRespon
 	return page.Gets[0], nil
 }
 
-// put writes a record with its version, and an ephemeral one under a session that stands for
-// its own.
+// put writes a record with its version and index entries. Sessions cannot be transferred, so each
+// session of the source gets a substitute in the target. Run keeps those alive and finally abandons
+// them, which leaves their records for the time ownerLess.
 func (o *Oxia) put(ctx context.Context, s oxiaShard, k string, r *wire.GetResponse) error {
 	if r.Version == nil {
 		return errors.New("the source sent no version")
@@ -372,6 +383,8 @@ func (s oxiaShard) endOnSilence(ctx context.Context, end func(cause error)) {
 	}
 }
 
+// copyChanges applies a batch and saves its offset. Shards take turns, since they share the
+// sessions and State, and perhaps a partition.
 func (o *Oxia) copyChanges(ctx context.Context, s oxiaShard, at *OxiaPlace, batch *wire.NotificationBatch) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -50,7 +50,9 @@ func FormatOf(name string) Format {
 	return JSONL
 }
 
-// Writer writes records. They are in the file after Flush.
+// Writer writes records through a buffer. After a successful Flush the output ends at a record
+// boundary, from where a new Writer can continue. It does not retain records, and neither syncs nor
+// closes the output.
 type Writer interface {
 	Write(Record) error
 	Flush() error
@@ -69,8 +71,8 @@ func NewWriter(f Format, w io.Writer, resume bool) (Writer, error) {
 	return newJSONLWriter(w), nil
 }
 
-// Reader reads records. An *Malformed is of one record: the next call goes on
-// behind it. io.EOF is the end; any other error ends the file as well.
+// Reader reads records, which the caller may keep. After a *Malformed error the next call continues
+// with the following record. io.EOF is the regular end, and any other error is final.
 type Reader interface {
 	Next() (Record, error)
 	// Offset is where the next record begins, in bytes.
