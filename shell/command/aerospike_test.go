@@ -4,8 +4,11 @@ import (
 	"context"
 	"net"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/shell/transfer"
 )
 
 func TestCursorOfACopyFromAerospike(t *testing.T) {
@@ -56,4 +59,25 @@ func TestCopyIsInterruptedWhileItsSourceIsSilent(t *testing.T) {
 		s.ctx = ctx
 		s.ends(ExitInterrupted, verb+source.Addr().String())
 	}
+}
+
+// With --since 2h, a run that is resumed later must not skip what the first would have copied.
+func TestResumedAerospikeCopyKeepsItsTimes(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		table, err := s.table(t.Context())
+		require.NoError(t, err)
+		start := func() (*transfer.Aerospike, time.Time) {
+			a := &transfer.Aerospike{To: table, Since: time.Now().Add(-2 * time.Hour)}
+			cursor, err := resumeAerospike(a, "2h", "c")
+			require.NoError(t, err)
+			return a, cursor.Began
+		}
+		first, began := start()
+		require.NoError(t, first.Keep([]uint16{0, 4095}))
+		time.Sleep(time.Second) // on the simulated clock
+		second, stillBegan := start()
+		require.Equal(t, []uint16{0, 4095}, second.Done)
+		require.WithinDuration(t, first.Since, second.Since, 0)
+		require.WithinDuration(t, began, stillBegan, 0)
+	})
 }

@@ -82,3 +82,14 @@ func TestFilesWithKeysOrValuesArePrivate(t *testing.T) {
 		}
 	})
 }
+
+func TestResumeFileWithoutALengthTruncatesNothing(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.fill("k", 20, "v")
+		resume := s.interrupt("export -l 1 x")
+		path, part := strings.Fields(resume)[1], s.read("x")
+		s.write(path, strings.Replace(s.read(path), `"bytes"`, `"other"`, 1))
+		s.ends(ExitUsage, "export x"+resume)
+		require.Equal(t, part, s.read("x"))
+	})
+}

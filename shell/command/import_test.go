@@ -211,3 +211,31 @@ func TestResumedImportKeepsItsFlags(t *testing.T) {
 		require.Equal(t, "a,1 b,2", s.cells("hash_key,value", "scan --sort value"))
 	})
 }
+
+func TestPrintedRecordsCanBeImported(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		const record = ` "hex:\xff" ",\"\n"`
+		s.ok("set" + record + ` "\\x00\0"`)
+		for _, line := range []string{"get" + record, "scan", "scan -d", "scan --hex", "scan --b64", "scan --escape_all"} {
+			for _, format := range []string{"csv", "jsonl"} {
+				s.Stdin = strings.NewReader(s.ok(line + " -o " + format))
+				s.ok("import - --table other -F " + format)
+				require.Equal(t, s.records("temp"), s.records("other"), "%s as %s", line, format)
+				s.ok("del --table other" + record)
+			}
+		}
+	})
+}
+
+// Some batches have nothing to write, and the file may end with a full one.
+func TestImportWithEveryBatchSize(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		const expired = "x,v,2020-01-01T00:00:00Z\n"
+		s.write("x.csv", "hash_key,value,expires\nbad\n"+expired+"a,v,\n"+expired+"bad\nb,v,\n")
+		for size := range 8 {
+			require.Equal(t, "2\t2\t2", s.ends(ExitFailed, fmt.Sprint("import x.csv -o raw -b ", size)))
+			require.Equal(t, "a b", s.cells("hash_key", "scan --sort hash_key"))
+			s.ok("batch_del a '' b ''")
+		}
+	})
+}

@@ -77,3 +77,13 @@ func TestLockWorksIfTheModelCannotBeLookedUp(t *testing.T) {
 		s.ok("lock /l --hold 1s --table o")
 	})
 }
+
+func TestLockThatCannotBeReleasedSaysSo(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.useOrdered()
+		time.AfterFunc(time.Second, func() { s.refuse(frame.RPCArionUpdate, "ERR_ACL_DENY") })
+		require.NotContains(t, s.ends(ExitRefused, "lock /l --hold 3s --identity me"), "released")
+		s.ends(ExitRefused, "session end me --yes")
+		require.Equal(t, "me", s.cells("identity", "get /l"))
+	})
+}

@@ -2,10 +2,12 @@ package command
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/zeebo/xxh3"
 
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
@@ -112,5 +114,24 @@ func TestOrderedScanWithoutValuesInEveryFormat(t *testing.T) {
 			require.Contains(t, s.ok(line+" --no_value"), "/key")
 			require.NotContains(t, s.out.String(), "secret")
 		}
+	})
+}
+
+func TestPartitionKeyPlacesAnOrderedRecord(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		partitions := s.kv.OrderedPartitions("o", 4)
+		s.ok("use o")
+		keys := strings.Fields("/a /b /c /d /e /f")
+		for _, k := range keys {
+			s.ok("set " + k + " v --partition_key p")
+		}
+		require.Len(t, partitions[uint32(xxh3.HashString("p"))>>30].Sent(), len(keys))
+		require.Equal(t, keys, strings.Fields(s.ok("scan -i")))
+		for _, k := range keys {
+			for _, verb := range []string{"get ", "exist ", "del "} {
+				s.ok(verb + k + " --partition_key p")
+			}
+		}
+		require.Equal(t, "0", s.ok("count_data"))
 	})
 }

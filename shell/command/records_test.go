@@ -1,13 +1,16 @@
 package command
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/test/fakekv"
 )
 
 // A word that cannot be decoded must never be sent as an empty key, value or filter.
@@ -54,5 +57,48 @@ func TestValueThatIsTooLarge(t *testing.T) {
 		require.Contains(t, s.ends(ExitUsage, "set k s v"), "takes 2048 bytes")
 		s.refuse(frame.RPCListApps, "ERR_ACL_DENY")
 		require.Contains(t, s.ends(ExitUsage, "set k s v"), "split the value")
+	})
+}
+
+// docs/shell.md: scripts tell by the status whether a command may be repeated.
+func TestStatusOfEveryRecordVerbUnderFaults(t *testing.T) {
+	reads := []string{
+		"get k s", "get k s --detailed", "exist k s", "ttl k s", "multi_get k", "multi_get k s", "multi_get_range k a z",
+		"multi_get_sortkeys k", "count k", "batch_get k s", "scan k", "scan --count", "count_data",
+	}
+	writes := []string{
+		"set k s v", "set k s v --if_version 1", "del k s", "incr k s", "multi_set k s v", "multi_del k s", "batch_set k s v", "batch_del k s",
+		"compare_exchange k s a b", "check_and_set k -c s -t exist -s s -v v", "check_and_mutate k -c s -t exist del s",
+	}
+	for name, tc := range map[string]struct {
+		fault       fakekv.Action
+		read, write int
+	}{
+		"denied": {fakekv.Action{Error: "ERR_ACL_DENY"}, ExitRefused, ExitRefused},
+		"full":   {fakekv.Action{Error: "ERR_DISK_INSUFFICIENT"}, ExitBusy, ExitBusy},
+		"silent": {fakekv.Action{Silence: true}, ExitUnreachable, ExitInDoubt},
+	} {
+		scenario(t, name, func(t *testing.T, s *testShell) {
+			s.Timeout = 200 * time.Millisecond
+			s.kv.Script(fakekv.Match{Table: "temp"}, 0, tc.fault)
+			for _, line := range slices.Concat(reads, writes) {
+				want := tc.read
+				if slices.Contains(writes, line) {
+					want = tc.write
+				}
+				assert.Equal(t, want, s.run(line), "%s: %s", line, &s.errs)
+				assert.Empty(t, s.out.String(), line)
+				s.Close() // so that a connection that was found silent does not affect the next one
+			}
+		})
+	}
+}
+
+func TestIncrementAtTheBoundsOf64Bits(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		require.Equal(t, "9223372036854775807", s.ok("incr k s 9223372036854775807"))
+		require.Contains(t, s.ends(ExitFailed, "incr k s"), "64 bits")
+		s.rejects(map[string]string{"incr k s 9223372036854775808": "64 bits", "incr k s 1.0": "whole number"})
+		require.Equal(t, "-1", s.ok("incr k s -9223372036854775808"))
 	})
 }

@@ -37,3 +37,42 @@ func TestVariableIsNeitherFlagNorForm(t *testing.T) {
 		require.Equal(t, literal, commands[0][i].Literal, commands[0][i].Text)
 	}
 }
+
+// The mark of Args must neither reach a value nor take a byte of it, also through watch.
+func FuzzMarkLeavesTheTextAlone(f *testing.F) {
+	for _, line := range []string{`--a=${v} -a${v} a${v}`, `--a=\0 a:\0 \0`, "\x00 a\x00 --a\x00=${v}", `-5${v} --a="" -${v}`} {
+		f.Add(line, "\x00x\x00")
+	}
+	f.Fuzz(func(t *testing.T, line, value string) {
+		commands, _ := Expand(line, map[string]string{"v": value})
+		for _, words := range commands {
+			for i, arg := range Args(words) {
+				require.Equal(t, words[i].Text, Text(arg))
+				require.Equal(t, []string{arg}, Args([]Word{WordOf(arg)}))
+			}
+		}
+	})
+}
+
+func TestContinuedLineQuotesNothing(t *testing.T) {
+	commands, err := Line("--dry\\\n-run -f\\\n he\\\nx:00")
+	require.NoError(t, err)
+	require.Equal(t, []string{"--dry-run", "-f", "hex:00"}, Args(commands[0]))
+}
+
+func TestVariablesThatAreNotReplaced(t *testing.T) {
+	commands, err := Line(`${v} "${v}"`)
+	require.NoError(t, err)
+	require.Equal(t, []string{"${v}", "${v}"}, Texts(commands[0]))
+	commands, err = Expand(`$v $ \x24{v} # ${unknown}`, map[string]string{"v": "1"})
+	require.NoError(t, err)
+	require.Equal(t, []string{"$v", "$", "${v}"}, Texts(commands[0]))
+}
+
+func TestFaultyLineYieldsNoCommand(t *testing.T) {
+	for _, rest := range []string{`"open`, `\q`, `${unknown}`, `a"b"`, `a="b"`, `-a"b"`} {
+		commands, err := Expand("del k s; set k s "+rest, map[string]string{})
+		require.Error(t, err, rest)
+		require.Empty(t, commands, rest)
+	}
+}

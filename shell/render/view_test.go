@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"math"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -131,4 +134,14 @@ func TestWideColumnIsShownOnlyWhenNamed(t *testing.T) {
 		out, _ := printed(t, Printer{Format: Table, View: view}, Shape{Columns: Columns("name", "+note")}, Summary{}, []any{"a", "b"})
 		require.Equal(t, want, out)
 	}
+}
+
+func TestEveryKindOfNumberSortsByValue(t *testing.T) {
+	ascending := []any{-20, int32(-3), 0.5, int64(9), uint16(10), uint32(80), Rate(700), Size(2048), time.Second, uint64(math.MaxUint64)}
+	var rows [][]any
+	for i, n := range slices.Backward(ascending) {
+		rows = append(rows, []any{i, n})
+	}
+	out, _ := printed(t, Printer{Format: Plain, View: View{Sort: "n", Columns: []string{"i"}}}, Shape{Columns: Columns("i", "n")}, Summary{}, rows...)
+	require.Equal(t, "0123456789", strings.ReplaceAll(out, "\n", ""))
 }

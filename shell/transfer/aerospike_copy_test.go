@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"maps"
@@ -12,11 +13,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -24,10 +28,11 @@ import (
 // There is one record in each of the first partitions; the copy has done all others before.
 type aerospikeEnds struct {
 	mu      sync.Mutex
-	info    map[string]string // answers by command; others are noted in defined, and answered ok
-	sets    []string          // of the record of each partition
-	results map[int]uint8     // of writes, by partition
-	moving  bool              // the next scan finds a partition gone
+	info    map[string]string  // answers by command; others are noted in defined, and answered ok
+	sets    []string           // of the record of each partition
+	results map[int]uint8      // of writes, by partition
+	moving  bool               // the next scan finds a partition gone
+	scans   []aerospike.Fields // of each scan request
 	written []int
 	defined []string
 	refused []string
@@ -39,14 +44,7 @@ func digestIn(partition int) []byte {
 
 func startAerospikeCopy(t *testing.T, e *aerospikeEnds) *Aerospike {
 	e.info = map[string]string{"peers-clear-std": "1,3000,[]", "replicas": "shop:0,1,/w=="}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	t.Cleanup(func() { l.Close() })
-	go func() {
-		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
-			go e.serve(conn)
-		}
-	}()
+	l := e.listen(t, nil)
 	fake := fakekv.Start(t, fakekv.Options{Nodes: 1})
 	fake.CreateTable("to", 1)
 	c, err := client.Open(t.Context(), fake.Metas(), client.WithDialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -63,6 +61,22 @@ func startAerospikeCopy(t *testing.T, e *aerospikeEnds) *Aerospike {
 		a.Done = append(a.Done, uint16(p))
 	}
 	return a
+}
+
+// listen serves on a new port, with TLS if there is a configuration.
+func (e *aerospikeEnds) listen(t *testing.T, secure *tls.Config) net.Listener {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	if secure != nil {
+		l = tls.NewListener(l, secure)
+	}
+	t.Cleanup(func() { l.Close() })
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			go e.serve(conn)
+		}
+	}()
+	return l
 }
 
 func (e *aerospikeEnds) serve(conn net.Conn) {
@@ -92,6 +106,9 @@ func (e *aerospikeEnds) answer(kind aerospike.Type, body []byte) (out []byte) {
 		return []byte(command + "\t" + cmp.Or(e.info[command], "ok") + "\n")
 	}
 	q, _, _ := aerospike.ParseMessage(body)
+	if len(q.Fields.Get(aerospike.FieldPartitions)) > 0 {
+		e.scans = append(e.scans, q.Fields)
+	}
 	for p := range slices.Chunk(q.Fields.Get(aerospike.FieldPartitions), 2) {
 		m := aerospike.Message{}
 		m.AddField(aerospike.FieldDigest, digestIn(int(p[0])))
@@ -164,4 +181,52 @@ func TestDefinitionsAreCopied(t *testing.T) {
 	e.info["udf-list"] = "ERROR:81:role violation"
 	_, err := a.Scripts(t.Context())
 	require.ErrorContains(t, err, "role violation", "a refusal is no empty list")
+}
+
+func TestSelectionAndRateReachTheSource(t *testing.T) {
+	request := func(choose func(*Aerospike)) aerospike.Fields {
+		e := &aerospikeEnds{sets: []string{"users"}}
+		a := startAerospikeCopy(t, e)
+		choose(a)
+		require.NoError(t, a.Records(t.Context()))
+		return e.scans[0]
+	}
+	all := request(func(*Aerospike) {})
+	require.Equal(t, "shop", string(all.Get(aerospike.FieldNamespace)))
+	require.Empty(t, all.Get(aerospike.FieldFilter))
+	require.Empty(t, all.Get(aerospike.FieldRecordsPerSec))
+
+	some := request(func(a *Aerospike) { a.Set, a.Since = "users", time.Unix(1, 0) })
+	require.Equal(t, "users", string(some.Get(aerospike.FieldSet)))
+	require.Equal(t, "\x93\x04\x91\x42\xd3\x00\x00\x00\x00\x3b\x9a\xca\x00", string(some.Get(aerospike.FieldFilter)), "last update >= 1e9 ns")
+
+	// The scans share the rate. A share of 0 would mean no limit.
+	for rate, share := range map[int]byte{1: 1, 25 * scansAtOnce: 25} {
+		require.Equal(t, []byte{0, 0, 0, share}, request(func(a *Aerospike) { a.PerSecond = rate }).Get(aerospike.FieldRecordsPerSec))
+	}
+}
+
+func TestCheckpointFollowsTheWrites(t *testing.T) {
+	e := &aerospikeEnds{sets: []string{"a", "b"}}
+	a := startAerospikeCopy(t, e)
+	a.Keep = func(done []uint16) error {
+		assert.Equal(t, []int{0, 1}, e.written)
+		assert.Len(t, done, aerospike.Partitions)
+		return io.ErrShortWrite
+	}
+	require.ErrorIs(t, a.Records(t.Context()), io.ErrShortWrite)
+}
+
+func TestRestorerWritesAtItsBounds(t *testing.T) {
+	for name, tc := range map[string]struct{ records, size int }{"count": {restoreRecords, 1}, "bytes": {4, restoreBytes / 4}} {
+		var batches []int
+		w := restorer{Aerospike: &Aerospike{Copied: func(n int) { batches = append(batches, n) }}, to: new(client.Bins)}
+		// A record that has expired is not sent, so no connection is needed.
+		r := &client.BinRecord{Digest: digestIn(0), Expires: time.Unix(1, 0), Bins: []bins.Op{{Value: make([]byte, tc.size)}}}
+		for range 3*tc.records - 1 {
+			require.NoError(t, w.add(t.Context(), r))
+		}
+		require.Equal(t, []int{tc.records, tc.records}, batches, name)
+		require.ErrorIs(t, w.add(t.Context(), new(client.BinRecord)), client.ErrProtocol)
+	}
 }

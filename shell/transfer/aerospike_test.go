@@ -1,9 +1,14 @@
 package transfer
 
 import (
+	"math/rand/v2"
+	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/aerospike"
 )
 
 func TestParsePeers(t *testing.T) {
@@ -29,4 +34,25 @@ func TestPlanScans(t *testing.T) {
 	a.pending[1], a.pending[2], a.pending[3], a.pending[4] = true, true, true, true
 	scans := a.plan(map[uint16]aerospikePeer{0: one, 1: one, 2: two, 3: one})
 	require.Equal(t, []*partitionScan{{one, []uint16{1, 3}}, {two, []uint16{2}}}, scans)
+}
+
+func TestPlanHasEachPendingPartitionOnce(t *testing.T) {
+	var a Aerospike
+	var want, got []uint16
+	r, masters := rand.New(rand.NewPCG(1, 2)), map[uint16]aerospikePeer{}
+	for p := range uint16(aerospike.Partitions) {
+		masters[p] = aerospikePeer{address: strconv.Itoa(r.IntN(3))}
+		if a.pending[p] = r.IntN(4) > 0; a.pending[p] {
+			want = append(want, p)
+		}
+	}
+	scans := a.plan(masters)
+	for _, s := range scans {
+		require.LessOrEqual(t, len(s.partitions), scanPartitions)
+		require.False(t, slices.ContainsFunc(s.partitions, func(p uint16) bool { return masters[p] != s.node }))
+		got = append(got, s.partitions...)
+	}
+	slices.Sort(got)
+	require.Equal(t, want, got)
+	require.LessOrEqual(t, len(scans), len(want)/scanPartitions+3, "only the last scan of a node may be short")
 }

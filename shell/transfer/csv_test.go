@@ -1,10 +1,13 @@
 package transfer
 
 import (
+	"bytes"
+	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
 	"math"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -137,5 +140,35 @@ func TestBoundsOfTTLSeconds(t *testing.T) {
 		}
 		_, err := firstOf(format, fmt.Sprintf(file, int64(math.MaxInt32+1)))
 		require.ErrorAs(t, err, new(*Malformed))
+	}
+}
+
+// The reader finds the ends of rows itself, and must agree with encoding/csv on any valid file.
+func TestRowsAsTheStandardLibraryWritesThem(t *testing.T) {
+	random, pieces := rand.New(rand.NewPCG(1, 2)), []string{"", "a", " ", ",", `"`, "\n", "\n\n", `\`, "é"}
+	cell := func() (text string) {
+		for range 4 {
+			text += pieces[random.IntN(len(pieces))]
+		}
+		return text
+	}
+	rows := [][]string{{"hash_key", "sort_key", "value"}}
+	for range 300 {
+		rows = append(rows, []string{cell() + "k", cell(), cell()})
+	}
+	for _, crlf := range []bool{false, true} {
+		var file bytes.Buffer
+		w := csv.NewWriter(&file)
+		w.UseCRLF = crlf
+		require.NoError(t, w.WriteAll(rows))
+		r, err := NewReader(CSV, &file, Columns{Literal: true})
+		require.NoError(t, err)
+		for _, want := range rows[1:] {
+			got, err := r.Next()
+			require.NoError(t, err)
+			require.Equal(t, want, []string{string(got.HashKey), string(got.SortKey), string(got.Value)})
+		}
+		_, err = r.Next()
+		require.Equal(t, io.EOF, err)
 	}
 }

@@ -3,8 +3,10 @@ package transfer
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"hash/crc32"
 	"io"
+	"strings"
 	"testing"
 	"testing/iotest"
 	"time"
@@ -127,4 +129,22 @@ func TestBufferingHidesNoWriteError(t *testing.T) {
 			require.ErrorIs(t, finish(w), io.ErrClosedPipe, format)
 		}
 	}
+}
+
+// An import skips malformed records, so a reader that did not advance past one would never end.
+func FuzzReadersEnd(f *testing.F) {
+	for _, text := range []string{"", "\"\n\"\n\"", "a,\"b\n\r\n,", `{"hash_key":`, "\x01\x01\x00\x00\x00k", "\x01" + strings.Repeat("\xff", 11)} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		for format, head := range map[Format]string{JSONL: "", CSV: "hash_key,value\n", Binary: "ARIONEXP\x01\x00"} {
+			r, err := NewReader(format, strings.NewReader(head+text), Columns{})
+			require.NoError(t, err)
+			for n := 0; err == nil || errors.As(err, new(*Malformed)); n++ {
+				require.LessOrEqual(t, n, len(text), format)
+				_, err = r.Next()
+				require.LessOrEqual(t, r.Offset(), int64(len(head+text)), format)
+			}
+		}
+	})
 }
