@@ -254,7 +254,9 @@ func runClearData(ctx context.Context, c *verbRun) error {
 		if err != nil {
 			return plan{}, err
 		}
-		model = t.Envs[setting.ModelName]
+		if model = t.Envs[setting.ModelName]; model == modelOrdered || model == modelBins && !wipe.All {
+			return plan{}, c.wrongModel(modelRecords, model, ExitFailed)
+		}
 		return plan{act: fmt.Sprintf("delete %s of table %s", what, quoted(table)), radius: radius(ctx, a, t), object: table, lost: true, agreed: c.flagOn("force")}, nil
 	}
 	return c.change(ctx, look, func(_ context.Context, a *admin.Admin) error {

@@ -97,3 +97,12 @@ func TestDryRunOfClearingATableOfBins(t *testing.T) {
 		require.Contains(t, s.ok("clear_data --dry-run --table b"), "would delete every record")
 	})
 }
+
+func TestDryRunPromisesNoClearingThatServersRefuse(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.useOrdered()
+		s.ok("create b -p 2 --model bins")
+		require.Contains(t, s.ends(ExitFailed, "clear_data --dry-run"), "has the model ordered")
+		require.Contains(t, s.ends(ExitFailed, "clear_data --dry-run --table b -p 1"), "has the model bins")
+	})
+}
