@@ -21,6 +21,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/internal/listen"
+	"github.com/arionkv/arion/internal/socket"
 )
 
 const (
@@ -126,7 +127,7 @@ func (s *session) Stop() {
 }
 
 // Abort implements listen.Session.
-func (s *session) Abort(listen.Reason) { _ = s.nc.Close() }
+func (s *session) Abort(listen.Reason) { _ = socket.Raw(s.nc).Close() }
 
 // serve reads a request and answers it. An error ends the connection.
 func (s *session) serve() error {

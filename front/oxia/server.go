@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/auth"
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/internal/listen"
+	"github.com/arionkv/arion/internal/socket"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 )
@@ -216,4 +217,7 @@ const clientPing = 10 * time.Second
 func (c *conn) Stop() {}
 
 // Abort implements listen.Session.
-func (c *conn) Abort(listen.Reason) { _ = c.Close() }
+func (c *conn) Abort(listen.Reason) {
+	_ = socket.Raw(c).Close() // so that Close cannot wait for the peer
+	_ = c.Close()
+}

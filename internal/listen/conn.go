@@ -166,3 +166,6 @@ func (p *Peeked) Read(b []byte) (int, error) {
 	p.First = p.First[n:]
 	return n, nil
 }
+
+// NetConn returns the wrapped connection, for socket.Raw.
+func (p *Peeked) NetConn() net.Conn { return p.Conn }

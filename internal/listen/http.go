@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/arionkv/arion/internal/socket"
 )
 
 const (
@@ -151,7 +153,10 @@ func (c *httpConn) Run() {
 func (c *httpConn) Stop() {}
 
 // Abort implements Session.
-func (c *httpConn) Abort(Reason) { _ = c.Close() }
+func (c *httpConn) Abort(Reason) {
+	_ = socket.Raw(c).Close() // so that Close cannot wait for the peer
+	_ = c.Close()
+}
 
 // Resting implements Session.
 func (c *httpConn) Resting() time.Duration {

@@ -53,7 +53,8 @@ type Session interface {
 	Resting() time.Duration
 	// Stop reads no more requests. The session ends when those it has are answered.
 	Stop()
-	// Abort closes the connection at once.
+	// Abort closes the connection at once. It is called from the accept loop and must not wait for
+	// the peer; see socket.Raw.
 	Abort(Reason)
 }
 

@@ -19,7 +19,6 @@ package mux
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -409,7 +408,7 @@ func (c *Conn) fail(err error, weight int) {
 	}
 	c.err = err
 	c.dead.Store(true)
-	nc := c.nc
+	nc := socket.Raw(c.nc)
 	lost := c.pending.drain()
 	sent := make([]bool, len(lost))
 	for i := range lost {
@@ -441,9 +440,6 @@ func (c *Conn) fail(err error, weight int) {
 // close the kernel keeps retransmitting. A partitioned server could then receive a write seconds
 // late, after it had been retried elsewhere and overwritten by a newer one.
 func abort(nc net.Conn) {
-	if secure, ok := nc.(*tls.Conn); ok {
-		nc = secure.NetConn() // the closing alert of TLS would wait for the server, too
-	}
 	if tcp, ok := nc.(*net.TCPConn); ok {
 		_ = tcp.SetLinger(0) // fails on a connection that is gone
 	}

@@ -1,6 +1,7 @@
 package mux
 
 import (
+	"context"
 	"crypto/tls"
 	"io"
 	"net"
@@ -8,6 +9,7 @@ import (
 	"net/http/httptest"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -34,4 +36,24 @@ func TestAbandonResetsUnderTLS(t *testing.T) {
 	require.NoError(t, <-ends)
 	c.Abandon()
 	require.ErrorIs(t, <-ends, syscall.ECONNRESET)
+}
+
+// Idle connections are closed by the wheel's goroutine, on which all timeouts of a client depend.
+func TestClosingUnderTLSDoesNotWaitForTheServer(t *testing.T) {
+	web := httptest.NewTLSServer(nil) // for its certificate
+	web.Close()
+	synctest.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		p := testPool(t, func(o *Options) {
+			o.TLS = &tls.Config{InsecureSkipVerify: true}
+			o.Dial = func(context.Context, string, string) (net.Conn, error) { return near, nil }
+		})
+		_, err := p.Node("peer:1").Conn(0)
+		require.NoError(t, err)
+		require.NoError(t, tls.Server(far, web.TLS).Handshake())
+		synctest.Wait()
+		start := time.Now()
+		p.Close()
+		require.Zero(t, time.Since(start))
+	})
 }

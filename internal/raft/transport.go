@@ -17,6 +17,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/internal/admission"
+	"github.com/arionkv/arion/internal/socket"
 )
 
 // transport carries raft messages and snapshots over TCP. dragonboat has one of
@@ -354,7 +355,7 @@ func (c *messageConn) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ended = true
-	c.conn.Close()
+	socket.Raw(c.conn).Close()
 }
 
 // SendMessageBatch implements raftio.IConnection. Messages that the gate or the guard withholds are

@@ -387,6 +387,6 @@ func (c *conn) abortLocked(reason closeReason) {
 	c.countLocked(int64(-c.waitingLocked()))
 	c.out, c.large, c.largeBytes = nil, nil, 0
 	c.srv.metrics.closes.WithLabelValues(string(reason)).Inc()
-	_ = c.nc.Close() // nothing can be done about a failure, and nothing is lost
+	_ = socket.Raw(c.nc).Close() // nothing can be done about a failure, and nothing is lost
 	c.notifyLocked()
 }
