@@ -11,7 +11,7 @@ const tcpNotsentLowat = 25
 // LimitUnsent bounds the bytes that the system takes for nc before they can be sent.
 // Without it a peer that does not read costs 4 MB of the system's memory.
 func LimitUnsent(nc net.Conn, bytes int) {
-	sc, ok := nc.(syscall.Conn)
+	sc, ok := Raw(nc).(syscall.Conn)
 	if !ok {
 		return
 	}
