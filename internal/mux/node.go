@@ -57,6 +57,9 @@ func (n *Node) connect(lane int, try bool) (*Conn, error) {
 	if c := n.lanes[lane].Load(); c != nil && !c.dead.Load() {
 		return c, nil
 	}
+	if n.pool.ctx.Err() != nil {
+		return nil, ErrClosed
+	}
 	if n.failures >= n.pool.opts.BreakerFailures {
 		n.probeLocked()
 		if try && n.probe != nil {

@@ -3,7 +3,9 @@ package mux
 import (
 	"context"
 	"crypto/tls"
+	"maps"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -133,15 +135,12 @@ func (p *Pool) drop(c *Conn) {
 func (p *Pool) Close() {
 	p.mu.Lock()
 	p.closed = true
-	conns := make([]*Conn, 0, len(p.conns))
-	for c := range p.conns {
-		conns = append(conns, c)
-	}
+	conns := slices.Collect(maps.Keys(p.conns))
 	p.mu.Unlock()
-	p.cancel()
 	for _, c := range conns {
 		c.fail(ErrClosed, 0)
 	}
+	p.cancel() // only now, or requests that wait for a dial would get its error instead
 	p.wg.Wait()
 }
 
