@@ -8,7 +8,6 @@ import (
 	"net"
 	"os"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -136,21 +135,14 @@ func firstBytes(nc net.Conn) ([]byte, Reason) {
 // greeting is the placeholder Session of a connection whose protocol is not known yet. It lets
 // shutdown and eviction treat such a connection like any other idle one.
 type greeting struct {
-	nc     net.Conn
-	since  time.Time
-	closed atomic.Bool
+	nc    net.Conn
+	since time.Time
 }
 
-func (g *greeting) Run()         {}
-func (g *greeting) Stop()        { g.Abort(Shutdown) }
-func (g *greeting) Abort(Reason) { g.closed.Store(true); _ = g.nc.Close() }
-
-func (g *greeting) Resting() time.Duration {
-	if g.closed.Load() {
-		return 0
-	}
-	return time.Since(g.since)
-}
+func (g *greeting) Run()                   {}
+func (g *greeting) Stop()                  { g.Abort(Shutdown) }
+func (g *greeting) Abort(Reason)           { _ = g.nc.Close() }
+func (g *greeting) Resting() time.Duration { return time.Since(g.since) }
 
 // Peeked is a connection with its first bytes put back.
 type Peeked struct {

@@ -20,19 +20,19 @@ func (s *Server) enter(c *conn) error {
 	if err == nil {
 		return nil
 	}
-	resting := s.resting(c)
+	resting := s.takeResting(c)
 	if resting == nil {
 		return err
 	}
 	s.gate.Replace(c.nc)
-	resting.Abort(MadeRoom)
+	resting.current().Abort(MadeRoom)
 	return nil
 }
 
-// resting picks a connection to evict in favour of c, or returns nil. It takes the longest idle one
+// takeResting picks a connection to evict in favour of c, or returns nil. It takes the longest idle one
 // in a sample, considering only c's own address and addresses with more connections. A flood from
 // one address therefore cannot displace lighter users.
-func (s *Server) resting(c *conn) (found Session) {
+func (s *Server) takeResting(c *conn) (found *conn) {
 	from := admission.AddressOf(c.nc)
 	least := s.gate.From(from)
 	longest := restingAfter
@@ -46,10 +46,10 @@ func (s *Server) resting(c *conn) (found Session) {
 		if a := admission.AddressOf(other.nc); a != from && s.gate.From(a) <= least {
 			continue
 		}
-		session := other.current()
-		if rest := session.Resting(); rest > longest {
-			found, longest = session, rest
+		if rest := other.current().Resting(); rest > longest {
+			found, longest = other, rest
 		}
 	}
+	delete(s.conns, found) // it takes a moment to end, and must not make room twice
 	return found
 }

@@ -102,3 +102,28 @@ func TestGreedyAddressEvictsNobodyElse(t *testing.T) {
 		require.Equal(t, 7.0, s.refusals(t, tooMany))
 	})
 }
+
+// stubborn is a front whose sessions are always idle, and end only when the channel is closed.
+type stubborn chan struct{}
+
+func (stubborn) Match([]byte) bool               { return true }
+func (s stubborn) Open(net.Conn, []byte) Session { return s }
+func (stubborn) Close(context.Context) error     { return nil }
+func (s stubborn) Run()                          { <-s }
+func (stubborn) Resting() time.Duration          { return time.Hour }
+func (stubborn) Stop()                           {}
+func (stubborn) Abort(Reason)                    {}
+
+// A session takes a moment to end. A burst of connections in that moment must not pass the limit.
+func TestIdleConnectionMakesRoomOnlyOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		front := make(stubborn)
+		defer close(front)
+		s := New(Options{MaxConns: 2, Fronts: []Front{front}})
+		defer s.visit(1, "IDLE").Close()
+		for range 5 {
+			defer s.visit(1, "").Close()
+		}
+		require.Equal(t, 2, s.gate.Open(), "the evicted connection and its successor")
+	})
+}
