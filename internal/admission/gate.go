@@ -40,7 +40,8 @@ func NewGate(max int, nodes *Nodes) *Gate {
 // Enter lets a connection in, or says why not. Leave must follow when it is closed.
 func (g *Gate) Enter(nc net.Conn) error {
 	from := AddressOf(nc)
-	trusted := from.IsLoopback() || g.nodes != nil && g.nodes.Know(from)
+	_, local := nc.RemoteAddr().(*net.UnixAddr)
+	trusted := local || from.IsLoopback() || g.nodes != nil && g.nodes.Know(from)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	left := g.max - g.open

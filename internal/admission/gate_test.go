@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"fmt"
 	"net"
 	"net/netip"
 	"testing"
@@ -95,4 +96,18 @@ func TestDescriptorsAreKept(t *testing.T) {
 			require.False(t, spareFile(nc, false), "strangers get no more than nodes")
 		}
 	}
+}
+
+type unixVisit struct{ net.Conn }
+
+func (unixVisit) RemoteAddr() net.Addr { return &net.UnixAddr{Name: "@", Net: "unix"} }
+
+func TestLocalSocketMayUseTheReserve(t *testing.T) {
+	g := NewGate(16, nil)
+	for i := range 15 {
+		require.NoError(t, g.Enter(visit{from: fmt.Sprint("10.0.0.", i)}))
+	}
+	require.ErrorIs(t, g.Enter(visit{from: "10.0.1.1"}), ErrFull)
+	require.NoError(t, g.Enter(unixVisit{}))
+	require.ErrorIs(t, g.Enter(unixVisit{}), ErrFull)
 }
