@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/lni/dragonboat/v4/raftpb"
 	"github.com/sirupsen/logrus"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/internal/obs"
@@ -61,63 +61,51 @@ const (
 	maxIdleMessages = 256
 	maxMessages     = 4096 // in a batch, of 304 bytes each; dragonboat queues half as many
 	minEntryBytes   = 32   // of an entry on the wire, on average; it takes 80
-	uncountedFrames = 2 << 10
+	// maxEnvelope bounds a message without its entries. It has only numbers and an empty snapshot;
+	// real snapshots arrive as chunks.
+	maxEnvelope = 1 << 10
 )
 
 // crowded rejects an encoded batch with implausibly many messages or entries for its size, before
-// decoding allocates memory for them. The field numbers 1 and 11 are those of MessageBatch.Requests
-// and Message.Entries.
+// decoding allocates memory for them. It also rejects whatever it cannot parse: dragonboat's
+// decoder is more lenient than this one, and loops for ever on some negative lengths.
 func crowded(body []byte) error {
-	if len(body) <= uncountedFrames {
-		return nil
-	}
+	const requestsField, entriesField = 1, 11 // of MessageBatch and of Message
 	messages, entries := 0, 0
-	eachField(body, 1, func(message []byte) {
+	valid := eachField(body, requestsField, func(message []byte) bool {
 		messages++
-		eachField(message, 11, func([]byte) { entries++ })
+		return eachField(message, entriesField, func([]byte) bool { entries++; return true })
 	})
+	if !valid {
+		return fmt.Errorf("%w: %d bytes are no batch of messages", errWire, len(body))
+	}
 	if messages > maxMessages || entries > maxMessages+len(body)/minEntryBytes {
 		return fmt.Errorf("%w: %d messages and %d entries in %d bytes", errWire, messages, entries, len(body))
 	}
 	return nil
 }
 
-// eachField calls visit for each length-delimited occurrence of a field in a protobuf message,
-// without allocating. It stops silently at malformed input and leaves the error to the real
-// decoder.
-func eachField(b []byte, field uint64, visit func(value []byte)) {
-	const varint, fixed64, bytes, fixed32 = 0, 1, 2, 5
+// eachField calls visit for each occurrence of a length-delimited field in a protobuf message,
+// without allocating. It returns false if visit does, if the message is malformed, or if its other
+// fields exceed maxEnvelope.
+func eachField(b []byte, field protowire.Number, visit func(value []byte) bool) bool {
+	others := 0
 	for len(b) > 0 {
-		tag, n := binary.Uvarint(b)
-		if n <= 0 {
-			return
+		number, kind, n := protowire.ConsumeField(b)
+		if n < 0 || kind == protowire.StartGroupType {
+			return false
+		}
+		if number == field {
+			_, _, tag := protowire.ConsumeTag(b)
+			if value, _ := protowire.ConsumeBytes(b[tag:]); kind != protowire.BytesType || !visit(value) {
+				return false
+			}
+		} else {
+			others += n
 		}
 		b = b[n:]
-		size := uint64(0)
-		switch tag & 7 {
-		case fixed64:
-			size = 8
-		case fixed32:
-			size = 4
-		case varint, bytes:
-			v, n := binary.Uvarint(b)
-			if n <= 0 {
-				return
-			}
-			if b = b[n:]; tag&7 == bytes {
-				size = v
-			}
-		default:
-			return
-		}
-		if size > uint64(len(b)) {
-			return
-		}
-		if tag == field<<3|bytes {
-			visit(b[:size])
-		}
-		b = b[size:]
 	}
+	return others <= maxEnvelope
 }
 
 // frames splits a batch into batches of at most fullFrame bytes and maxMessages messages, and sends
