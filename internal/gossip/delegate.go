@@ -45,7 +45,7 @@ func (d *delegate) GetBroadcasts(overhead, limit int) [][]byte {
 func (d *delegate) LocalState(join bool) []byte {
 	var later []delta
 	if join {
-		later = d.reports.deltas(func(n delta, full uint64) bool { return n.seq > full })
+		later = d.reports.laterDeltas()
 	}
 	return encodeState(d.reports.state(), later...)
 }
@@ -68,7 +68,7 @@ func (d *delegate) MergeRemoteState(b []byte, join bool) {
 		// The first set is the sender's own. Its deltas will be no news here and so will not be
 		// carried on, although this may be the only node that it knows yet.
 		if join && i == 0 {
-			for _, n := range g.reports.deltas(func(n delta, _ uint64) bool { return n.node == o.node }) {
+			for _, n := range g.reports.deltasOf(o.node) {
 				g.broadcast(n)
 			}
 		}

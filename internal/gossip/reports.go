@@ -205,16 +205,32 @@ func (s *reports) state() []origin {
 	return out
 }
 
-// deltas returns up to maxQueuedDeltas of the latest reports. wanted chooses them; full is the
-// sequence number of their node's full set.
-func (s *reports) deltas(wanted func(n delta, full uint64) bool) (out []delta) {
+// laterDeltas returns the reports that are newer than their node's full set, which state leaves out.
+func (s *reports) laterDeltas() (out []delta) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for node, l := range s.lives {
-		for _, e := range l.entries {
-			if n := (delta{node, l.boot, e.seq, e.report}); len(out) < maxQueuedDeltas && wanted(n, l.full) {
-				out = append(out, n)
-			}
+		out = l.appendDeltas(out, node, l.full)
+	}
+	return out
+}
+
+// deltasOf returns the latest reports of one node.
+func (s *reports) deltasOf(node int64) []delta {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if l := s.lives[node]; l != nil {
+		return l.appendDeltas(nil, node, 0)
+	}
+	return nil
+}
+
+// appendDeltas appends the reports with a sequence number above after, until out has
+// maxQueuedDeltas. A receiver would refuse a state with more.
+func (l *life) appendDeltas(out []delta, node int64, after uint64) []delta {
+	for _, e := range l.entries {
+		if e.seq > after && len(out) < maxQueuedDeltas {
+			out = append(out, delta{node, l.boot, e.seq, e.report})
 		}
 	}
 	return out
