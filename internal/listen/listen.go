@@ -110,10 +110,8 @@ func New(o Options) *Server {
 	}
 	return &Server{
 		opts: o, gate: admission.NewGate(o.MaxConns, o.Nodes), throttle: obs.NewThrottle(10 * time.Second),
-		open: obs.Registered(o.Registerer, prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "arion_connections", Help: "Open connections of all protocols."})),
-		refused: obs.Registered(o.Registerer, prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "arion_connections_refused_total", Help: "Connections closed before a protocol was known, by reason."}, []string{"reason"})),
+		open:      obs.Gauge(o.Registerer, "arion_connections", "Open connections of all protocols."),
+		refused:   obs.Counters(o.Registerer, "arion_connections_refused_total", "Connections closed before a protocol was known, by reason.", "reason"),
 		listeners: map[net.Listener]struct{}{}, conns: map[*conn]struct{}{},
 	}
 }

@@ -75,9 +75,8 @@ func New(c *config.Config, d Deps) (*Node, error) {
 		return nil, err
 	}
 	if certs := trust.Certs; certs != nil {
-		obs.Registered(d.Registerer(), prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "arion_certificate_end_timestamp_seconds", Help: "When the certificate of this server ends, in Unix time.",
-		}, func() float64 { return float64(certs.End().Unix()) }))
+		obs.GaugeFunc(d.Registerer(), "arion_certificate_end_timestamp_seconds", "When the certificate of this server ends, in Unix time.",
+			func() float64 { return float64(certs.End().Unix()) })
 		if err := certs.Trouble(); err != nil {
 			d.Log.WithError(err).Warn("certificate")
 		}

@@ -224,10 +224,7 @@ func (o Options) deploymentID() uint64 {
 }
 
 func (h *Host) start(started bool) (err error) {
-	m, err := newMetrics(h.o.Registerer, &h.wal, h.delays)
-	if err != nil {
-		return fmt.Errorf("raft metrics: %w", err)
-	}
+	m := newMetrics(h.o.Registerer)
 	hold := time.Duration(h.o.ElectionTicks-holdMarginTicks) * h.o.Tick
 	h.guard = newGuard(hold, time.Now)
 	h.guard.short.end = h.LogEnd
@@ -255,6 +252,7 @@ func (h *Host) start(started bool) (err error) {
 	}
 	h.workers = workersOf(nh)
 	h.nh.Store(nh)
+	registerLog(h.o.Registerer, h.wal.Load(), h.delays)
 	h.background.Go(h.watchLog)
 	return nil
 }

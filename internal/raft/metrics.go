@@ -1,11 +1,11 @@
 package raft
 
 import (
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/raft/wal"
 )
 
@@ -19,67 +19,33 @@ type metrics struct {
 // synced notes how long a sync of the log took.
 func (m *metrics) synced(d time.Duration) { m.sync.Observe(d.Seconds()) }
 
-func newMetrics(r prometheus.Registerer, log *atomic.Pointer[wal.Store], d *delays) (*metrics, error) {
-	m := &metrics{
-		withheld: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "arion_raft_messages_withheld_total",
-			Help: "Raft messages not sent because a promise to a leader forbids it, or because requests are not forwarded.",
-		}),
-		refused: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "arion_raft_messages_refused_total",
-			Help: "Raft messages received that no correct peer sends.",
-		}),
-		badConns: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "arion_raft_bad_connections_total",
-			Help: "Raft connections closed because of what arrived on them.",
-		}),
-		sync: prometheus.NewHistogram(prometheus.HistogramOpts{
+func newMetrics(r prometheus.Registerer) *metrics {
+	return &metrics{
+		withheld: obs.Counter(r, "arion_raft_messages_withheld_total",
+			"Raft messages not sent because a promise to a leader forbids it, or because requests are not forwarded."),
+		refused:  obs.Counter(r, "arion_raft_messages_refused_total", "Raft messages received that no correct peer sends."),
+		badConns: obs.Counter(r, "arion_raft_bad_connections_total", "Raft connections closed because of what arrived on them."),
+		sync: obs.Registered(r, prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:    "arion_raft_log_sync_seconds",
 			Help:    "How long a sync of the raft log took. Every write waits for one.",
 			Buckets: prometheus.ExponentialBuckets(25e-6, 2, 18), // to 3.3 s
-		}),
+		})),
 	}
-	if r == nil {
-		return m, nil
-	}
-	for _, c := range append(logGauges(log, d), m.withheld, m.refused, m.badConns, m.sync) {
-		if err := r.Register(c); err != nil {
-			return nil, err
-		}
-	}
-	return m, nil
 }
 
-// logGauges show the log, which is opened later.
-func logGauges(log *atomic.Pointer[wal.Store], d *delays) []prometheus.Collector {
-	stat := func(get func(wal.Stats) uint64) func() float64 {
-		return func() float64 {
-			if s := log.Load(); s != nil {
-				return float64(get(s.Stats()))
-			}
-			return 0
-		}
-	}
-	return []prometheus.Collector{
-		prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "arion_raft_log_written_bytes_total",
-			Help: "Bytes written to the raft log.",
-		}, stat(func(s wal.Stats) uint64 { return s.WrittenBytes })),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "arion_raft_log_segments",
-			Help: "Files of the raft log.",
-		}, stat(func(s wal.Stats) uint64 { return s.Segments })),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "arion_raft_log_bytes",
-			Help: "Disk space of the files of the raft log.",
-		}, stat(func(s wal.Stats) uint64 { return s.Bytes })),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "arion_raft_log_live_bytes",
-			Help: "Bytes of entries in the raft log that are still needed.",
-		}, stat(func(s wal.Stats) uint64 { return s.LiveBytes })),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "arion_raft_log_waiting_seconds",
-			Help: "For how long the raft log has held up what is to be saved, because its disk is full or does not answer.",
-		}, func() float64 { return d.pending().Seconds() }),
-	}
+// registerLog exports the state of an open log. Reading these metrics never takes the log's mutex,
+// so they remain available while its disk hangs.
+func registerLog(r prometheus.Registerer, log *wal.Store, d *delays) {
+	obs.Registered(r, prometheus.NewCounterFunc(
+		prometheus.CounterOpts{Name: "arion_raft_log_written_bytes_total", Help: "Bytes written to the raft log."},
+		func() float64 { return float64(log.Stats().WrittenBytes) }))
+	obs.GaugeFunc(r, "arion_raft_log_segments", "Files of the raft log.",
+		func() float64 { return float64(log.Stats().Segments) })
+	obs.GaugeFunc(r, "arion_raft_log_bytes", "Disk space of the files of the raft log.",
+		func() float64 { return float64(log.Stats().Bytes) })
+	obs.GaugeFunc(r, "arion_raft_log_live_bytes", "Bytes of entries in the raft log that are still needed.",
+		func() float64 { return float64(log.Stats().LiveBytes) })
+	obs.GaugeFunc(r, "arion_raft_log_waiting_seconds",
+		"For how long the raft log has held up what is to be saved, because its disk is full or does not answer.",
+		func() float64 { return d.pending().Seconds() })
 }

@@ -91,8 +91,7 @@ func FuzzDeliver(f *testing.F) {
 	require.NoError(f, err)
 	f.Add(chunk)
 	l, _ := test.NewNullLogger()
-	m, err := newMetrics(nil, nil, nil)
-	require.NoError(f, err)
+	m := newMetrics(nil)
 	tr := &transport{
 		guard: newGuard(time.Second, time.Now), gate: newGate(), metrics: m, log: logrus.NewEntry(l),
 		refusals: newRefusals(m.refused, logrus.NewEntry(l)),

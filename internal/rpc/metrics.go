@@ -22,11 +22,10 @@ const (
 	closeSlow            closeReason = "slow_peer" // replies were not read
 	closeMemory          closeReason = "memory"    // no memory for a large frame within the frame timeout
 	closeShutdown        closeReason = closeReason(listen.Shutdown)
-	closeInternal        closeReason = "internal"  // a panic outside a handler
-	outcomeIgnored                   = "IGNORED"   // request label: no answer by intention
-	unknownName                      = "unknown"   // request label: a name no handler has
-	maxCodes                         = 128         // code.Code values that get a cached counter
-	namespace                        = "arion_rpc" // prefix of all metrics here
+	closeInternal        closeReason = "internal" // a panic outside a handler
+	outcomeIgnored                   = "IGNORED"  // request label: no answer by intention
+	unknownName                      = "unknown"  // request label: a name no handler has
+	maxCodes                         = 128        // code.Code values that get a cached counter
 	labelName, labelCode             = "name", "code"
 )
 
@@ -47,25 +46,19 @@ type metrics struct {
 
 func newMetrics(s *Server, reg prometheus.Registerer) *metrics {
 	m := &metrics{
-		requests: obs.Registered(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: namespace + "_requests_total", Help: "Requests ended, by RPC name and frame code."}, []string{labelName, labelCode})),
+		requests: obs.Counters(reg, "arion_rpc_requests_total", "Requests ended, by RPC name and frame code.", labelName, labelCode),
 		latency: obs.Registered(reg, prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: namespace + "_request_duration_seconds", Help: "Time from the parsed frame to the encoded reply.", Buckets: latencyBuckets}, []string{labelName})),
-		bytesIn: obs.Registered(reg, prometheus.NewCounter(prometheus.CounterOpts{
-			Name: namespace + "_received_bytes_total", Help: "Bytes read from framed connections."})),
-		bytesOut: obs.Registered(reg, prometheus.NewCounter(prometheus.CounterOpts{
-			Name: namespace + "_sent_bytes_total", Help: "Bytes written to framed connections."})),
-		closes: obs.Registered(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: namespace + "_connections_closed_total", Help: "Framed connections closed, by reason."}, []string{"reason"})),
-		panics: obs.Registered(reg, prometheus.NewCounter(prometheus.CounterOpts{
-			Name: namespace + "_handler_panics_total", Help: "Panics of handlers and of result encoders."})),
-		duplicates: obs.Registered(reg, prometheus.NewCounter(prometheus.CounterOpts{
-			Name: namespace + "_duplicate_replies_total", Help: "Second answers to a request, which are dropped."})),
+			Name: "arion_rpc_request_duration_seconds", Help: "Time from the parsed frame to the encoded reply.", Buckets: latencyBuckets}, []string{labelName})),
+		bytesIn:    obs.Counter(reg, "arion_rpc_received_bytes_total", "Bytes read from framed connections."),
+		bytesOut:   obs.Counter(reg, "arion_rpc_sent_bytes_total", "Bytes written to framed connections."),
+		closes:     obs.Counters(reg, "arion_rpc_connections_closed_total", "Framed connections closed, by reason.", "reason"),
+		panics:     obs.Counter(reg, "arion_rpc_handler_panics_total", "Panics of handlers and of result encoders."),
+		duplicates: obs.Counter(reg, "arion_rpc_duplicate_replies_total", "Second answers to a request, which are dropped."),
 	}
-	obs.Registered(reg, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: namespace + "_in_flight_requests", Help: "Requests not yet answered."}, func() float64 { return float64(s.inFlight()) }))
-	obs.Registered(reg, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: namespace + "_in_flight_bytes", Help: "Bytes held for requests and unsent replies."}, func() float64 { return float64(s.budget.Used()) }))
+	obs.GaugeFunc(reg, "arion_rpc_in_flight_requests", "Requests not yet answered.",
+		func() float64 { return float64(s.inFlight()) })
+	obs.GaugeFunc(reg, "arion_rpc_in_flight_bytes", "Bytes held for requests and unsent replies.",
+		func() float64 { return float64(s.budget.Used()) })
 	return m
 }
 

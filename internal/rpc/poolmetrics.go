@@ -20,12 +20,10 @@ type poolMetrics struct {
 
 func newPoolMetrics(reg prometheus.Registerer) *poolMetrics {
 	return &poolMetrics{
-		connections: obs.Registered(reg, prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: namespace + "_client_connections", Help: "Open connections to other servers."})),
-		calls: obs.Registered(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: namespace + "_client_calls_total", Help: "Calls to other servers, by RPC name and outcome."}, []string{labelName, labelCode})),
+		connections: obs.Gauge(reg, "arion_rpc_client_connections", "Open connections to other servers."),
+		calls:       obs.Counters(reg, "arion_rpc_client_calls_total", "Calls to other servers, by RPC name and outcome.", labelName, labelCode),
 		latency: obs.Registered(reg, prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: namespace + "_client_call_duration_seconds", Help: "Duration of calls to other servers, failed ones included.", Buckets: latencyBuckets}, []string{labelName})),
+			Name: "arion_rpc_client_call_duration_seconds", Help: "Duration of calls to other servers, failed ones included.", Buckets: latencyBuckets}, []string{labelName})),
 	}
 }
 
