@@ -36,14 +36,13 @@ func (c *conn) current() Session {
 // run serves the connection until it ends.
 func (c *conn) run() {
 	nc, first, why := c.greet()
-	if why == "" {
-		if f := c.frontOf(first); f != nil {
-			c.handOver(f, nc, first)
-			return
-		}
-		why = unknownProtocol
+	if why != "" {
+		c.srv.refuse(c.nc, why)
+	} else if f := c.frontOf(first); f == nil {
+		c.srv.refuse(c.nc, unknownProtocol)
+	} else {
+		c.handOver(f, nc, first)
 	}
-	c.srv.refuse(c.nc, why)
 }
 
 // handOver replaces the greeting with the front's session and runs it to its end. A shutdown during

@@ -163,23 +163,25 @@ func (s *Server) start(nc net.Conn) {
 		return
 	}
 	s.open.Inc()
-	s.mu.Lock()
-	closing := s.closing
-	if !closing {
-		s.conns[c] = struct{}{}
-		s.wg.Add(1)
-	}
-	s.mu.Unlock()
-	if closing {
+	if !s.launch(c) {
 		s.refuse(nc, Shutdown)
 		s.leave(c)
-		return
 	}
-	go func() {
-		defer s.wg.Done()
-		defer s.leave(c)
-		c.run()
-	}()
+}
+
+// launch starts the goroutine of c, unless the server is closing. Checking and starting under one
+// lock ensures that Close sees every connection that it has to wait for.
+func (s *Server) launch(c *conn) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.closing {
+		s.conns[c] = struct{}{}
+		s.wg.Go(func() {
+			defer s.leave(c)
+			c.run()
+		})
+	}
+	return !s.closing
 }
 
 func (s *Server) refuse(nc net.Conn, why Reason) {

@@ -20,6 +20,7 @@ import "C"
 import (
 	_ "embed"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 	"unsafe"
@@ -79,21 +80,19 @@ func MustCompile(sources ...string) (chunks []Chunk) {
 type State struct{ c *C.arion_lua }
 
 // Open makes a sandbox and runs the chunks in it. The caller closes it.
-func Open(l Limits, chunks []Chunk) (*State, error) { return open(l, sandbox(), chunks) }
+func Open(l Limits, chunks []Chunk) (*State, error) { return open(l, slices.Concat(sandbox(), chunks)) }
 
-func open(l Limits, groups ...[]Chunk) (*State, error) {
+func open(l Limits, chunks []Chunk) (*State, error) {
 	s := &State{C.arion_lua_open(C.arion_lua_limits{
 		steps: C.int64_t(l.Steps), cpu_ns: C.int64_t(l.CPU), bytes: C.size_t(l.Bytes), string_bytes: C.size_t(l.StringBytes),
 	})}
 	if s.c == nil {
 		return nil, ErrMemory
 	}
-	for _, chunks := range groups {
-		for _, chunk := range chunks {
-			if _, err := result(C.arion_lua_run(s.c, chars(chunk), C.size_t(len(chunk)))); err != nil {
-				s.Close()
-				return nil, err
-			}
+	for _, chunk := range chunks {
+		if _, err := result(C.arion_lua_run(s.c, chars(chunk), C.size_t(len(chunk)))); err != nil {
+			s.Close()
+			return nil, err
 		}
 	}
 	return s, nil

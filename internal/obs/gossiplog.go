@@ -1,7 +1,6 @@
 package obs
 
 import (
-	"bytes"
 	"io"
 	"strings"
 
@@ -23,12 +22,10 @@ type memberlistWriter struct {
 func (w *memberlistWriter) Write(line []byte) (int, error) {
 	level, text := splitMemberlistLine(line)
 	if level >= logrus.DebugLevel {
-		if w.log.Logger.IsLevelEnabled(level) {
-			w.log.Log(level, text)
-		}
-		return len(line), nil
+		w.log.Log(level, text)
+	} else {
+		w.throttle.Log(w.log, level, throttleKey(text), text)
 	}
-	w.throttle.Log(w.log, level, throttleKey(text), text)
 	return len(line), nil
 }
 
@@ -43,33 +40,19 @@ var memberlistLevels = map[string]logrus.Level{
 }
 
 func splitMemberlistLine(line []byte) (logrus.Level, string) {
-	line = bytes.TrimRight(line, "\r\n")
-	level := logrus.InfoLevel
-	if open := bytes.IndexByte(line, '['); open >= 0 {
-		if length := bytes.IndexByte(line[open:], ']'); length > 0 {
-			if known, ok := memberlistLevels[string(line[open+1:open+length])]; ok {
-				level, line = known, line[open+length+1:]
-			}
-		}
+	level, text := logrus.InfoLevel, string(line)
+	_, tagged, _ := strings.Cut(text, "[")
+	tag, rest, closed := strings.Cut(tagged, "]")
+	if known, ok := memberlistLevels[tag]; ok && closed {
+		level, text = known, rest
 	}
-	text := strings.TrimSpace(string(line))
-	return level, strings.TrimPrefix(text, "memberlist: ")
+	return level, strings.TrimPrefix(strings.TrimSpace(text), "memberlist: ")
 }
 
 // throttleKey is the fixed first part of a line; names and addresses follow a
 // colon or stand in the later words.
 func throttleKey(text string) string {
-	if i := strings.IndexByte(text, ':'); i > 0 {
-		text = text[:i]
-	}
-	const words = 3
-	at := 0
-	for range words {
-		next := strings.IndexByte(text[at:], ' ')
-		if next < 0 {
-			return text
-		}
-		at += next + 1
-	}
-	return text[:at-1]
+	text, _, _ = strings.Cut(text, ":")
+	words := strings.Split(text, " ")
+	return strings.Join(words[:min(len(words), 3)], " ")
 }

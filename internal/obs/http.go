@@ -1,6 +1,7 @@
 package obs
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -34,9 +35,7 @@ type HTTPOptions struct {
 
 // HTTP is the handler of a server's HTTP side. Roles add their paths with Route.
 type HTTP struct {
-	mux   *http.ServeMux
-	start time.Time
-	opts  HTTPOptions
+	mux *http.ServeMux
 
 	console atomic.Bool // there is one
 
@@ -47,16 +46,14 @@ type HTTP struct {
 // NewHTTP makes a handler for /metrics (Prometheus text), /healthz, /readyz,
 // /version, /recentStartTime, /debug/pprof/ and a JSON index of all paths at /.
 func NewHTTP(o HTTPOptions) *HTTP {
-	h := &HTTP{mux: http.NewServeMux(), start: o.Start, opts: o, help: map[string]string{}}
-	if h.start.IsZero() {
-		h.start = time.Now()
-	}
+	h := &HTTP{mux: http.NewServeMux(), help: map[string]string{}}
+	started := cmp.Or(o.Start, time.Now()).Format(time.DateTime)
 	h.mux.HandleFunc("/{$}", h.index)
 	h.help["/"] = "this index"
 	h.Route("/healthz", "200 while the process is fit to live", verdict(o.Health, nil))
 	h.Route("/readyz", "200 while the server can serve requests; below, what it cannot serve", verdict(o.Ready, o.Notes))
-	h.Route("/version", "version and commit", http.HandlerFunc(h.version))
-	h.Route("/recentStartTime", "when the server was started", http.HandlerFunc(h.recentStartTime))
+	h.Route("/version", "version and commit", fixed(struct{ Version, GitCommit string }{o.Version, o.GitCommit}))
+	h.Route("/recentStartTime", "when the server was started", fixed(struct{ RecentStartTime string }{started}))
 	if o.Registry != nil {
 		h.Route("/metrics", "metrics in the Prometheus text format", promhttp.HandlerFor(o.Registry, promhttp.HandlerOpts{}))
 	}
@@ -100,12 +97,9 @@ func (h *HTTP) index(w http.ResponseWriter, r *http.Request) {
 	WriteJSON(w, http.StatusOK, h.help)
 }
 
-func (h *HTTP) version(w http.ResponseWriter, _ *http.Request) {
-	WriteJSON(w, http.StatusOK, struct{ Version, GitCommit string }{h.opts.Version, h.opts.GitCommit})
-}
-
-func (h *HTTP) recentStartTime(w http.ResponseWriter, _ *http.Request) {
-	WriteJSON(w, http.StatusOK, struct{ RecentStartTime string }{h.start.Format(time.DateTime)})
+// fixed answers every request with v.
+func fixed(v any) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) { WriteJSON(w, http.StatusOK, v) }
 }
 
 // WriteJSON answers with v and the status. v must be something that encodes.

@@ -2,7 +2,6 @@ package obs
 
 import (
 	"io"
-	"os"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -13,22 +12,15 @@ import (
 // text: config refuses both before, and a server must be able to log in any
 // case. A nil out is standard error.
 func NewLogger(level, format string, out io.Writer) *logrus.Logger {
-	if out == nil {
-		out = os.Stderr
+	log := logrus.New() // logs to standard error, at level info
+	if out != nil {
+		log.SetOutput(out)
 	}
-	log := logrus.New()
-	log.SetOutput(out)
-	log.SetLevel(parseLevel(level))
+	if parsed, err := logrus.ParseLevel(level); err == nil {
+		log.SetLevel(parsed)
+	}
 	log.SetFormatter(formatter(format))
 	return log
-}
-
-func parseLevel(name string) logrus.Level {
-	level, err := logrus.ParseLevel(name)
-	if err != nil {
-		return logrus.InfoLevel
-	}
-	return level
 }
 
 func formatter(name string) logrus.Formatter {
@@ -42,12 +34,7 @@ func formatter(name string) logrus.Formatter {
 }
 
 // Discard is a logger for tests and for callers that gave none.
-func Discard() *logrus.Entry {
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	log.SetLevel(logrus.PanicLevel)
-	return logrus.NewEntry(log)
-}
+func Discard() *logrus.Entry { return logrus.NewEntry(NewLogger("panic", "text", io.Discard)) }
 
 // libraryInterval is how often one repeated line of a library may appear. A
 // dead peer makes dragonboat and memberlist repeat themselves several times a

@@ -51,26 +51,26 @@ func newRaftLogger(log *logrus.Entry, throttle *Throttle, warn logrus.Level) *ra
 func (l *raftLogger) SetLevel(level logger.LogLevel) { l.level.Store(int64(level)) }
 
 func (l *raftLogger) Debugf(format string, args ...any) {
-	if l.enabled(logger.DEBUG) && l.log.Logger.IsLevelEnabled(logrus.TraceLevel) {
+	if l.enabled(logger.DEBUG) {
 		l.log.Tracef(format, args...)
 	}
 }
 
 func (l *raftLogger) Infof(format string, args ...any) {
-	if l.enabled(logger.INFO) && l.log.Logger.IsLevelEnabled(logrus.DebugLevel) {
+	if l.enabled(logger.INFO) {
 		l.log.Debugf(format, args...)
 	}
 }
 
 func (l *raftLogger) Warningf(format string, args ...any) {
 	if l.enabled(logger.WARNING) && l.log.Logger.IsLevelEnabled(l.warn) {
-		l.throttled(l.warn, format, args)
+		l.throttle.Log(l.log, l.warn, format, fmt.Sprintf(format, args...))
 	}
 }
 
 func (l *raftLogger) Errorf(format string, args ...any) {
 	if l.enabled(logger.ERROR) {
-		l.throttled(logrus.ErrorLevel, format, args)
+		l.throttle.Log(l.log, logrus.ErrorLevel, format, fmt.Sprintf(format, args...))
 	}
 }
 
@@ -82,15 +82,3 @@ func (l *raftLogger) Panicf(format string, args ...any) {
 }
 
 func (l *raftLogger) enabled(level logger.LogLevel) bool { return l.level.Load() >= int64(level) }
-
-func (l *raftLogger) throttled(level logrus.Level, format string, args []any) {
-	suppressed, ok := l.throttle.Allow(format)
-	if !ok {
-		return
-	}
-	log := l.log
-	if suppressed > 0 {
-		log = log.WithField("suppressed", suppressed)
-	}
-	log.Logf(level, format, args...)
-}

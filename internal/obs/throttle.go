@@ -1,6 +1,7 @@
 package obs
 
 import (
+	"maps"
 	"sync"
 	"time"
 
@@ -74,11 +75,7 @@ func (t *Throttle) makeRoomLocked(now time.Time) {
 	if len(t.keys) < maxThrottleKeys {
 		return
 	}
-	for key, k := range t.keys {
-		if now.Sub(k.last) >= t.interval {
-			delete(t.keys, key)
-		}
-	}
+	maps.DeleteFunc(t.keys, func(_ string, k *throttled) bool { return now.Sub(k.last) >= t.interval })
 	if len(t.keys) >= maxThrottleKeys {
 		clear(t.keys)
 	}
