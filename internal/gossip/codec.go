@@ -178,34 +178,23 @@ func (d *decoder) kind(want byte) {
 	}
 }
 
-func (d *decoder) int() int64 {
-	v := d.Uint()
-	if v > math.MaxInt64 {
+// atMost returns v, or fails if it is above limit.
+func (d *decoder) atMost(v, limit uint64) uint64 {
+	if v > limit {
 		d.Fail("number out of range")
 		return 0
 	}
-	return int64(v)
+	return v
 }
 
-func (d *decoder) int32() int32 {
-	v := d.Uint()
-	if v > math.MaxInt32 {
-		d.Fail("number out of range")
-		return 0
-	}
-	return int32(v)
-}
+func (d *decoder) int() int64   { return int64(d.atMost(d.Uint(), math.MaxInt64)) }
+func (d *decoder) int32() int32 { return int32(d.atMost(d.Uint(), math.MaxInt32)) }
 
 func (d *decoder) text() string { return d.Text(int(d.Byte())) }
 
 // count reads a number of elements of at least width bytes each.
 func (d *decoder) count(width, limit int) int {
-	n := d.Count(width)
-	if n > limit {
-		d.Fail("count")
-		return 0
-	}
-	return n
+	return int(d.atMost(uint64(d.Count(width)), uint64(limit)))
 }
 
 func (d *decoder) report() *arion.ReplicaReport {

@@ -127,21 +127,25 @@ type alive Gossip
 // NotifyAlive refuses what is no node of ours, and more nodes than a cluster has:
 // memberlist remembers whatever it hears of.
 func (a *alive) NotifyAlive(n *memberlist.Node) error {
-	e, err := decodeEndpoint(n.Meta)
-	switch {
-	case err != nil:
-		return err
-	case memberName(e.NodeID, e.Boot) != n.Name:
-		return fmt.Errorf("%w: node %x under another name", errMalformed, e.NodeID)
-	case !a.members.room(e.NodeID):
+	e, err := endpointOf(n)
+	if err == nil && !a.members.room(e.NodeID) {
 		return fmt.Errorf("there are %d members already", maxOrigins)
 	}
-	return nil
+	return err
+}
+
+// endpointOf decodes a member's metadata, which must match its name.
+func endpointOf(n *memberlist.Node) (*arion.NodeEndpoint, error) {
+	e, err := decodeEndpoint(n.Meta)
+	if err == nil && memberName(e.NodeID, e.Boot) != n.Name {
+		err = fmt.Errorf("%w: node %x under another name", errMalformed, e.NodeID)
+	}
+	return e, err
 }
 
 func (g *Gossip) member(n *memberlist.Node, alive bool) {
-	endpoint, err := decodeEndpoint(n.Meta)
-	if err != nil || memberName(endpoint.NodeID, endpoint.Boot) != n.Name {
+	endpoint, err := endpointOf(n)
+	if err != nil {
 		g.metrics.malformed.Inc()
 		return
 	}

@@ -28,6 +28,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/internal/wait"
 )
 
 // The profile. A silent node is suspected after a missed probe round (0.5 s, of which 0.3 s wait for the ack, then
@@ -145,8 +146,7 @@ func Open(o Options) (*Gossip, error) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	g.cancel = cancel
-	g.done.Add(1)
-	go g.joinLoop(ctx)
+	g.done.Go(func() { g.joinLoop(ctx) })
 	return g, nil
 }
 
@@ -196,22 +196,14 @@ func hostPort(addr string) (string, int, error) {
 	if err != nil {
 		return "", 0, fmt.Errorf("gossip address %q: %w", addr, err)
 	}
-	if host != "" {
-		host, err = resolve(host)
+	if host == "" {
+		return "", int(port), nil
 	}
-	return host, int(port), err
-}
-
-// resolve turns a name into an IP text, which is all that memberlist takes.
-func resolve(host string) (string, error) {
-	if net.ParseIP(host) != nil {
-		return host, nil
-	}
-	ips, err := net.LookupHost(host)
+	ips, err := net.LookupHost(host) // returns an IP address as it is
 	if err != nil || len(ips) == 0 {
-		return "", fmt.Errorf("gossip address %q: %w", host, err)
+		return "", 0, fmt.Errorf("gossip address %q: %w", host, err)
 	}
-	return ips[0], nil
+	return ips[0], int(port), nil
 }
 
 // setEndpoint stores the endpoint as the bytes that other nodes get.
@@ -243,15 +235,7 @@ func (g *Gossip) Addr() string { return g.list.LocalNode().Address() }
 // joinLoop keeps asking the seeds that are not members: at start until one answers, later to heal a cluster that a long
 // cut has split for good in memberlist's eyes.
 func (g *Gossip) joinLoop(ctx context.Context) {
-	defer g.done.Done()
-	wait := time.NewTimer(0)
-	defer wait.Stop()
-	for pause := firstRejoin; ; pause = min(2*pause, rejoinInterval) {
-		select {
-		case <-ctx.Done():
-			return
-		case <-wait.C:
-		}
+	for pause := firstRejoin; ctx.Err() == nil; pause = min(2*pause, rejoinInterval) {
 		g.rekey()
 		for _, seed := range g.absentSeeds() {
 			if ctx.Err() != nil {
@@ -262,7 +246,7 @@ func (g *Gossip) joinLoop(ctx context.Context) {
 				g.log.WithError(err).WithField("seed", seed).Debug("gossip seed not reached")
 			}
 		}
-		wait.Reset(pause)
+		wait.Sleep(ctx, pause)
 	}
 }
 

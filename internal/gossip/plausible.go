@@ -114,8 +114,5 @@ func (d *decoder) msgpackUint() (v uint64) {
 	for range 1 << ((tag - uint8Tag) % 4) {
 		v = v<<8 | uint64(d.Byte())
 	}
-	if v > math.MaxInt32 {
-		d.Fail("number")
-	}
-	return v
+	return d.atMost(v, math.MaxInt32)
 }

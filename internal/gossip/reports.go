@@ -42,7 +42,7 @@ type life struct {
 
 // reports keeps what every node reported last, this one included.
 type reports struct {
-	self, boot int64
+	self int64
 
 	mu     sync.Mutex
 	lives  map[int64]*life
@@ -50,7 +50,7 @@ type reports struct {
 }
 
 func (s *reports) init(self, boot int64) {
-	s.self, s.boot = self, boot
+	s.self = self
 	s.lives = map[int64]*life{self: {boot: boot, entries: map[replicaKey]entry{}}}
 }
 

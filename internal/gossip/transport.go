@@ -67,9 +67,8 @@ func (g *Gossip) listen(host string, port int) (*transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.wg.Add(2)
-	go t.accept()
-	go t.receive()
+	t.wg.Go(t.accept)
+	t.wg.Go(t.receive)
 	return t, nil
 }
 
@@ -138,23 +137,13 @@ func (t *transport) Shutdown() (err error) {
 	return err
 }
 
-func (t *transport) closed() bool {
-	select {
-	case <-t.stop:
-		return true
-	default:
-		return false
-	}
-}
-
 // receive hands packets over.
 func (t *transport) receive() {
-	defer t.wg.Done()
 	buf := make([]byte, largestPacket+1)
 	for {
 		n, from, err := t.udp.ReadFrom(buf)
 		switch {
-		case t.closed():
+		case errors.Is(err, net.ErrClosed):
 			return
 		case err != nil:
 			t.refuse("cannot receive gossip", nil, err)
@@ -172,13 +161,9 @@ func (t *transport) receive() {
 }
 
 func (t *transport) accept() {
-	defer t.wg.Done()
 	for {
 		c, err := t.tcp.Accept()
-		if t.closed() {
-			if err == nil {
-				_ = c.Close()
-			}
+		if errors.Is(err, net.ErrClosed) {
 			return
 		}
 		if err != nil {
@@ -191,14 +176,12 @@ func (t *transport) accept() {
 			_ = c.Close()
 			continue
 		}
-		t.wg.Add(1)
-		go t.greet(c)
+		t.wg.Go(func() { t.greet(c) })
 	}
 }
 
 // greet waits for the message of a peer and hands it over.
 func (t *transport) greet(c net.Conn) {
-	defer t.wg.Done()
 	s := t.stream(c, t.nodes != nil && t.nodes.Know(admission.AddressOf(c)))
 	s.entered = true
 	err := s.receive(plausible)
