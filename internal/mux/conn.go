@@ -149,11 +149,17 @@ func (c *Conn) Send(frame []byte, sink Sink, attempt uint32, now wheel.Time) (in
 		seq = c.sendLocked(frame, sink, attempt)
 		wake = c.forwardAndRelock(now)
 	}
+	c.wakeAndUnlock(wake)
+	return seq, nil
+}
+
+// wakeAndUnlock releases c.mu and, if wake is set, wakes the writer. The lock goes first because
+// the writer needs it at once.
+func (c *Conn) wakeAndUnlock(wake bool) {
 	c.mu.Unlock()
 	if wake {
 		c.wake <- struct{}{}
 	}
-	return seq, nil
 }
 
 // forwardAndRelock arranges for wbuf to be written. If a write is in progress, or the reader is
@@ -256,11 +262,7 @@ func (c *Conn) SendOneway(frame []byte) {
 		return
 	}
 	c.sendLocked(frame, nil, 0)
-	wake := c.wakeLocked()
-	c.mu.Unlock()
-	if wake {
-		c.wake <- struct{}{}
-	}
+	c.wakeAndUnlock(c.wakeLocked())
 }
 
 // Forget cancels a pending request and reports whether it may have reached the server. A small
@@ -277,18 +279,13 @@ func (c *Conn) Forget(seq int32) (sent bool) {
 	if e.bulk != nil {
 		c.bulks.forgotten(e.bulk, c.node.pool.wheel.Now())
 	}
-	wake := e.bulk != nil && !c.writing && c.bulks.ready() && c.wakeLocked()
-	c.mu.Unlock()
-	if wake {
-		c.wake <- struct{}{}
-	}
+	c.wakeAndUnlock(e.bulk != nil && !c.writing && c.bulks.ready() && c.wakeLocked())
 	return sent
 }
 
 // run dials, reads and writes until the connection ends.
 func (c *Conn) run() {
 	p := c.node.pool
-	defer p.wg.Done()
 	start := time.Now()
 	nc, err := p.dial(c.node.addr)
 	p.opts.onConnect(c.node.addr, time.Since(start), err)
@@ -301,11 +298,7 @@ func (c *Conn) run() {
 		p.opts.onDisconnect(c.node.addr, ErrClosed)
 		return
 	}
-	p.wg.Add(1)
-	go func() {
-		defer p.wg.Done()
-		c.read(nc)
-	}()
+	p.wg.Go(func() { c.read(nc) })
 	c.write(nc)
 }
 
@@ -421,10 +414,9 @@ func (c *Conn) fail(err error, weight int) {
 	c.node.pool.wheel.Disarm(&c.timer)
 	if nc != nil {
 		if len(lost) > 0 {
-			abort(nc)
-		} else {
-			nc.Close()
+			discardUnsent(nc)
 		}
+		nc.Close()
 		c.node.pool.opts.onDisconnect(c.node.addr, err)
 	}
 	c.node.ended(c, weight)
@@ -436,14 +428,13 @@ func (c *Conn) fail(err error, weight int) {
 	}
 }
 
-// abort resets a connection, discarding data that the kernel has not delivered. After a normal
-// close the kernel keeps retransmitting. A partitioned server could then receive a write seconds
-// late, after it had been retried elsewhere and overwritten by a newer one.
-func abort(nc net.Conn) {
+// discardUnsent makes Close reset the connection and drop what the kernel has not delivered. After
+// a normal close the kernel keeps retransmitting. A partitioned server could then receive a write
+// seconds late, after it had been retried elsewhere and overwritten by a newer one.
+func discardUnsent(nc net.Conn) {
 	if tcp, ok := nc.(*net.TCPConn); ok {
 		_ = tcp.SetLinger(0) // fails on a connection that is gone
 	}
-	nc.Close()
 }
 
 // Abandon ends the connection: every waiting request is told that it is lost, and

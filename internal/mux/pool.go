@@ -119,8 +119,7 @@ func (p *Pool) launch(c *Conn) bool {
 		return false
 	}
 	p.conns[c] = struct{}{}
-	p.wg.Add(1)
-	go c.run()
+	p.wg.Go(c.run)
 	return true
 }
 
@@ -208,7 +207,7 @@ func (p *Pool) Connect(ctx context.Context, addr string) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := c.Call(ctx, append([]byte(nil), p.ping...)); err != nil {
+	if _, err := c.Call(ctx, p.ping); err != nil {
 		return nil, err
 	}
 	return c, nil

@@ -94,10 +94,7 @@ func (c *Conn) flush() (waiting int) {
 	default:
 		wake = c.wakeLocked()
 	}
-	c.mu.Unlock()
-	if wake {
-		c.wake <- struct{}{}
-	}
+	c.wakeAndUnlock(wake)
 	return waiting
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A reset shows that the kernel has dropped what it had not sent; see abort.
+// A reset shows that the kernel has dropped what it had not sent; see discardUnsent.
 func TestAbandonResetsUnderTLS(t *testing.T) {
 	web := httptest.NewTLSServer(nil) // for its certificate
 	defer web.Close()

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -100,7 +99,7 @@ func (c *conn) Run() {
 	defer c.srv.opts.Guard.Vacate(&c.slot)
 	defer func() {
 		if v := recover(); v != nil {
-			c.srv.panicked("connection", caught{v, debug.Stack()})
+			c.srv.panicked("connection", v)
 			c.abort(closeInternal)
 		}
 	}()
@@ -328,15 +327,11 @@ func (c *conn) notifyLocked() {
 func (c *conn) finish(reason closeReason) {
 	switch reason {
 	case closePeer:
-		timer := time.NewTimer(lingerTimeout)
-		defer timer.Stop()
-		c.wait(c.idleLocked, timer.C)
+		c.wait(c.idleLocked, time.After(lingerTimeout))
 	case closeShutdown:
 		c.wait(c.idleLocked, make(chan time.Time)) // Close ends it by abort
 	default:
-		timer := time.NewTimer(time.Second)
-		defer timer.Stop()
-		c.wait(func() bool { return !c.writing }, timer.C)
+		c.wait(func() bool { return !c.writing }, time.After(time.Second))
 	}
 	c.abort(reason)
 	c.forgetBuffers()

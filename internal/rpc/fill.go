@@ -56,9 +56,7 @@ func (c *conn) affordRoom() closeReason {
 		if c.srv.now()-since >= int64(c.srv.opts.frameTimeout) {
 			return closeMemory
 		}
-		timer := time.NewTimer(again)
-		c.wait(func() bool { return c.stopping }, timer.C)
-		timer.Stop()
+		c.wait(func() bool { return c.stopping }, time.After(again))
 		if reason := c.stopReason(); reason != "" {
 			return reason
 		}

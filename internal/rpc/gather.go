@@ -1,10 +1,6 @@
 package rpc
 
-import (
-	"runtime/debug"
-
-	"github.com/arionkv/arion/idl/pegasus/code"
-)
+import "github.com/arionkv/arion/idl/pegasus/code"
 
 // BatchHandler serves requests of one name that arrived together, in the order
 // they came; there is at least one. It ends each of them as a Handler does, under
@@ -42,7 +38,7 @@ func (c *conn) runBatch() {
 	batch := c.batch.requests
 	defer func() {
 		if v := recover(); v != nil {
-			c.srv.panicked(c.batch.route.name, caught{v, debug.Stack()})
+			c.srv.panicked(c.batch.route.name, v)
 			for _, r := range batch {
 				if !r.ended.Load() {
 					r.Fail(code.Unknown)

@@ -62,14 +62,6 @@ type PoolOptions struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-func (o PoolOptions) withDefaults() PoolOptions {
-	if o.Log == nil {
-		o.Log = obs.Discard()
-	}
-	o.maxCalls = cmp.Or(o.maxCalls, defaultMaxCalls)
-	return o
-}
-
 // Pool calls other servers over one multiplexed connection per address. Safe for
 // concurrent use. Its memory grows with the number of addresses ever called,
 // which is the number of nodes.
@@ -84,7 +76,7 @@ type Pool struct {
 
 // NewPool makes a pool. Close it.
 func NewPool(o PoolOptions) *Pool {
-	o = o.withDefaults()
+	o.Log, o.maxCalls = cmp.Or(o.Log, obs.Discard()), cmp.Or(o.maxCalls, defaultMaxCalls)
 	p := &Pool{opts: o, metrics: newPoolMetrics(o.Registerer), throttle: obs.NewThrottle(10 * time.Second), wheel: wheel.New()}
 	m := peerOptions
 	m.MaxPending, m.TLS, m.Dial = o.maxCalls, o.TLS, o.Dial
@@ -124,25 +116,18 @@ func (p *Pool) Call(ctx context.Context, addr, name string, arg, result frame.Me
 // CallPartition is Call for what concerns a partition of a table, which the header names
 // beside the RPC.
 func (p *Pool) CallPartition(ctx context.Context, addr string, h frame.Header, arg, result frame.Message) error {
-	ctx, cancel := p.bounded(ctx)
-	defer cancel()
+	if _, has := ctx.Deadline(); !has {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, callTimeout)
+		defer cancel()
+	}
 	name, start := h.Name, time.Now()
 	err := p.call(ctx, addr, h, arg, result)
 	p.metrics.observe(name, err, time.Since(start))
-	if err == nil {
-		return nil
-	}
-	if _, isCode := err.(*code.Error); isCode {
+	if _, isCode := err.(*code.Error); isCode || err == nil {
 		return err
 	}
 	return fmt.Errorf("call %s at %s: %w", name, addr, err)
-}
-
-func (p *Pool) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
-	if _, has := ctx.Deadline(); has {
-		return ctx, func() {}
-	}
-	return context.WithTimeout(ctx, callTimeout)
 }
 
 func (p *Pool) call(ctx context.Context, addr string, h frame.Header, arg, result frame.Message) error {
@@ -162,7 +147,7 @@ func (p *Pool) call(ctx context.Context, addr string, h frame.Header, arg, resul
 }
 
 func timeoutMS(ctx context.Context) int32 {
-	deadline, _ := ctx.Deadline() // bounded has set one
+	deadline, _ := ctx.Deadline() // CallPartition has set one
 	ms := time.Until(deadline).Milliseconds()
 	return int32(min(max(ms, 1), math.MaxInt32))
 }

@@ -1,10 +1,6 @@
 package rpc
 
-import (
-	"runtime/debug"
-
-	"github.com/arionkv/arion/idl/pegasus/code"
-)
+import "github.com/arionkv/arion/idl/pegasus/code"
 
 // maxQueue is the number of queued requests at which the connection stops being read. They run one
 // at a time, so a longer queue would only add latency.
@@ -70,7 +66,7 @@ func (c *conn) run(r *Request, work func()) {
 // directly.
 func (c *conn) rescue(r *Request) {
 	if v := recover(); v != nil {
-		c.srv.panicked(r.route.name, caught{v, debug.Stack()})
+		c.srv.panicked(r.route.name, v)
 		if !r.ended.Load() {
 			r.Fail(code.Unknown)
 		}

@@ -87,7 +87,11 @@ func (r *Request) Fail(c code.Code) {
 // Ignore ends the request without an answer.
 func (r *Request) Ignore() {
 	if r.claim() {
-		r.conn.settle(r, outcomeIgnored)
+		r.conn.mu.Lock()
+		r.conn.endLocked(r, 0)
+		r.conn.mu.Unlock()
+		r.route.countOutcome(outcomeIgnored)
+		r.conn.release(r)
 	}
 }
 
@@ -102,7 +106,7 @@ func (r *Request) KnowsHostPorts() { r.conn.hostPorts.Store(true) }
 
 // PortOffset is what to add to the rpc ports of the servers that this peer is sent to.
 func (r *Request) PortOffset() int {
-	if o := &r.conn.srv.opts; o.AnonymousPort != 0 && listen.OnPort(r.conn.nc, o.AnonymousPort) {
+	if o := &r.conn.srv.opts; listen.OnPort(r.conn.nc, o.AnonymousPort) {
 		return o.AnonymousOffset
 	}
 	return 0

@@ -104,15 +104,6 @@ func (c *conn) makeRoomLocked(size int) {
 	c.out = newLargeOut(gatherOut)
 }
 
-// settle ends a request that gets no reply.
-func (c *conn) settle(r *Request, outcome string) {
-	c.mu.Lock()
-	c.endLocked(r, 0)
-	c.mu.Unlock()
-	r.route.countOutcome(outcome)
-	c.release(r)
-}
-
 // endLocked exchanges the request's share of the budget for that of its reply.
 func (c *conn) endLocked(r *Request, outBytes int) {
 	c.inFlight--
