@@ -1,6 +1,8 @@
 package raft
 
 import (
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -52,10 +54,7 @@ func (c *commits) release() {
 	defer c.conn.Unlock()
 	c.armed = false
 	b := c.batch
-	b.Requests = make([]raftpb.Message, 0, len(c.held))
-	for _, m := range c.held {
-		b.Requests = append(b.Requests, m)
-	}
+	b.Requests = slices.AppendSeq(make([]raftpb.Message, 0, len(c.held)), maps.Values(c.held))
 	clear(c.held)
 	if len(b.Requests) > 0 {
 		_ = c.send(b) // the next message finds out too

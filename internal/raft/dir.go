@@ -121,13 +121,10 @@ func dropTornFiles(dir string) error {
 	for _, name := range []string{flagFile, hostIDFile} {
 		path := filepath.Join(dir, name)
 		_, err := readFlag(path)
-		if err == nil || errors.Is(err, fs.ErrNotExist) {
-			continue
+		if errors.Is(err, errTornFlag) {
+			err = os.Remove(path)
 		}
-		if !errors.Is(err, errTornFlag) {
-			return err
-		}
-		if err := os.Remove(path); err != nil {
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
@@ -173,10 +170,7 @@ func adaptFlags(dir string, workers uint64) error {
 		return nil
 	}
 	status.Hostname, status.StepWorkerCount = "", workers
-	body, err = status.Marshal()
-	if err != nil {
-		return err
-	}
+	body = raftpb.MustMarshal(&status)
 	return durable.ReplaceFile(path, append(flagSum(body), body...))
 }
 

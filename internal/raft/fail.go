@@ -31,34 +31,18 @@ func (h *Host) Fail(shardID, replicaID uint64, reason error) {
 
 // failed holds the replicas that have failed and not been started again, by the
 // names of dragonboat's directories for their snapshots.
-type failed struct {
-	mu   sync.RWMutex
-	dirs map[string]bool
-}
+type failed struct{ dirs sync.Map }
 
 func snapshotDir(shardID, replicaID uint64) string {
 	return fmt.Sprintf("snapshot-%d-%d", shardID, replicaID)
 }
 
-func (f *failed) add(shardID, replicaID uint64) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.dirs == nil {
-		f.dirs = map[string]bool{}
-	}
-	f.dirs[snapshotDir(shardID, replicaID)] = true
-}
-
-func (f *failed) remove(shardID, replicaID uint64) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	delete(f.dirs, snapshotDir(shardID, replicaID))
-}
+func (f *failed) add(shardID, replicaID uint64)    { f.dirs.Store(snapshotDir(shardID, replicaID), nil) }
+func (f *failed) remove(shardID, replicaID uint64) { f.dirs.Delete(snapshotDir(shardID, replicaID)) }
 
 func (f *failed) owns(dir string) bool {
-	f.mu.RLock()
-	defer f.mu.RUnlock()
-	return f.dirs[dir]
+	_, found := f.dirs.Load(dir)
+	return found
 }
 
 // refusals are messages that no correct peer sends: counted, and logged now and then.

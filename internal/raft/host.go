@@ -2,7 +2,6 @@ package raft
 
 import (
 	"cmp"
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -115,7 +114,7 @@ type Host struct {
 	refusals *refusals
 	failed   failed
 	delays   *delays
-	nh       atomic.Pointer[dragonboat.NodeHost]
+	nh       *dragonboat.NodeHost
 	wal      atomic.Pointer[wal.Store] // nil until dragonboat has opened it
 	self     Target
 	close    sync.Once
@@ -250,8 +249,7 @@ func (h *Host) start(started bool) (err error) {
 	if err != nil {
 		return fmt.Errorf("raft log in %s: %w", h.o.Dir, err)
 	}
-	h.workers = workersOf(nh)
-	h.nh.Store(nh)
+	h.nh, h.workers = nh, workersOf(nh)
 	registerLog(h.o.Registerer, h.wal.Load(), h.delays)
 	h.background.Go(h.watchLog)
 	return nil
@@ -285,7 +283,7 @@ func (h *Host) nodeHostConfig(started bool, t *transport, m *metrics) config.Nod
 }
 
 // NodeHost returns dragonboat's side, for what this package does not wrap.
-func (h *Host) NodeHost() *dragonboat.NodeHost { return h.nh.Load() }
+func (h *Host) NodeHost() *dragonboat.NodeHost { return h.nh }
 
 // Self is the target of this host.
 func (h *Host) Self() Target { return h.self }
@@ -382,8 +380,7 @@ func (h *Host) Unsubscribe(shardID, replicaID uint64) { h.hub.drop(shardID, repl
 
 // HasReplica reports whether the raft log holds this replica.
 func (h *Host) HasReplica(shardID, replicaID uint64) bool {
-	nh := h.nh.Load()
-	return nh != nil && nh.HasNodeInfo(shardID, replicaID)
+	return h.nh.HasNodeInfo(shardID, replicaID)
 }
 
 // LogEnd is the index of the last entry in the log of a replica. Not known if the log
@@ -431,19 +428,12 @@ func (h *Host) SyncLog() {
 // Close stops all replicas and the host. It is idempotent and returns after at
 // most closeWait; replicas should have been closed before.
 func (h *Host) Close() error {
-	h.close.Do(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), closeWait)
-		defer cancel()
-		h.err = h.stop(ctx)
-	})
+	h.close.Do(func() { h.err = h.stop() })
 	return h.err
 }
 
-func (h *Host) stop(ctx context.Context) error {
-	nh := h.nh.Load()
-	if nh == nil {
-		return nil
-	}
+func (h *Host) stop() error {
+	late := time.After(closeWait)
 	close(h.closing)
 	h.background.Wait()
 	done := make(chan error, 1)
@@ -453,13 +443,13 @@ func (h *Host) stop(ctx context.Context) error {
 				done <- fmt.Errorf("close raft: %v", r)
 			}
 		}()
-		nh.Close()
+		h.nh.Close()
 		done <- nil
 	}()
 	select {
 	case err := <-done:
 		return err
-	case <-ctx.Done():
+	case <-late:
 		return fmt.Errorf("close raft: not finished after %v", closeWait)
 	}
 }

@@ -58,9 +58,8 @@ func errorKind(err error) string {
 // Messages and entries take more memory than they have bytes on the wire, up to a
 // hundred times if they are empty. Those of a peer are not.
 const (
-	maxIdleMessages = 256
-	maxMessages     = 4096 // in a batch, of 304 bytes each; dragonboat queues half as many
-	minEntryBytes   = 32   // of an entry on the wire, on average; it takes 80
+	maxMessages   = 4096 // in a batch, of 304 bytes each; dragonboat queues half as many
+	minEntryBytes = 32   // of an entry on the wire, on average; it takes 80
 	// maxEnvelope bounds a message without its entries. It has only numbers and an empty snapshot;
 	// real snapshots arrive as chunks.
 	maxEnvelope = 1 << 10

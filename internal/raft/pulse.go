@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/lni/dragonboat/v4/raftpb"
+
+	"github.com/arionkv/arion/internal/socket"
 )
 
 // beat says that a replica is idle in a term, with its log committed up to an index. A
@@ -115,7 +117,7 @@ func (t *transport) sendPulses(ctx context.Context, addr string, pulses <-chan [
 	var conn net.Conn
 	hangUp := func() {
 		if conn != nil {
-			conn.Close()
+			socket.Raw(conn).Close()
 			conn = nil
 		}
 	}

@@ -3,6 +3,7 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 	"sync/atomic"
 
@@ -75,11 +76,7 @@ func (r *registry) Remove(shardID, replicaID uint64) {
 func (r *registry) RemoveShard(shardID uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for k := range r.peers {
-		if k.ShardID == shardID {
-			delete(r.peers, k)
-		}
-	}
+	maps.DeleteFunc(r.peers, func(k raftio.NodeInfo, _ *peer) bool { return k.ShardID == shardID })
 }
 
 // Resolve returns the address and the key of the connection that carries the

@@ -86,8 +86,7 @@ func (t *transport) Start() error {
 	t.mu.Lock()
 	t.listener, t.conns, t.stop = l, map[net.Conn]struct{}{}, stop
 	t.mu.Unlock()
-	t.wg.Add(1)
-	go t.accept(l)
+	t.wg.Go(func() { t.accept(l) })
 	pulses := &pulser{t: t, lines: map[string]*pulseLine{}}
 	t.wg.Go(func() { t.pacer.run(ctx, pulses.tick) })
 	return nil
@@ -111,7 +110,6 @@ func (t *transport) Close() error {
 }
 
 func (t *transport) accept(l net.Listener) {
-	defer t.wg.Done()
 	for {
 		c, err := l.Accept()
 		if errors.Is(err, net.ErrClosed) {
@@ -136,16 +134,14 @@ func (t *transport) accept(l net.Listener) {
 			return
 		}
 		t.conns[c] = struct{}{}
-		t.wg.Add(1)
 		t.mu.Unlock()
-		go t.serve(c)
+		t.wg.Go(func() { t.serve(c) })
 	}
 }
 
 // serve runs one inbound connection. Only protocol violations, panics and memory refusals are
 // reported; an ordinary I/O error ends it silently.
 func (t *transport) serve(c net.Conn) {
-	defer t.wg.Done()
 	defer func() {
 		c.Close()
 		t.inlet.gate.Leave(c)
@@ -177,7 +173,6 @@ func (t *transport) receive(c net.Conn) error {
 	in := t.inlet.intake(newBufferedConn(c))
 	defer in.Release()
 	var buf []byte
-	var batch raftpb.MessageBatch
 	var snapshot inbound
 	for {
 		if buf, err = readFrame(in); err != nil {
@@ -185,7 +180,7 @@ func (t *transport) receive(c net.Conn) error {
 		}
 		switch kind {
 		case kindMessages:
-			err = t.deliverBatch(buf, &batch, c.RemoteAddr())
+			err = t.deliverBatch(buf, c.RemoteAddr())
 		case kindPulses:
 			err = t.sleepers.hear(buf)
 		default:
@@ -195,20 +190,17 @@ func (t *transport) receive(c net.Conn) error {
 			return err
 		}
 		in.Proven = true
-		if cap(batch.Requests) > maxIdleMessages {
-			batch = raftpb.MessageBatch{} // do not keep the memory of the largest frame for ever
-		}
 	}
 }
 
 // deliverBatch decodes a frame and passes its messages through the gate, the guard and the pacer to
-// dragonboat. A rejected message is dropped alone; only an undecodable frame is an error. batch is
-// scratch space, which can be reused because dragonboat copies the messages.
-func (t *transport) deliverBatch(body []byte, batch *raftpb.MessageBatch, peer net.Addr) error {
-	if err := decodeBatch(body, batch); err != nil {
+// dragonboat. A rejected message is dropped alone; only an undecodable frame is an error.
+func (t *transport) deliverBatch(body []byte, peer net.Addr) error {
+	var b raftpb.MessageBatch
+	if err := decodeBatch(body, &b); err != nil {
 		return err
 	}
-	all := batch.Requests
+	all := b.Requests
 	kept := all[:0]
 	for i := range all {
 		m := &all[i]
@@ -220,12 +212,10 @@ func (t *transport) deliverBatch(body []byte, batch *raftpb.MessageBatch, peer n
 			kept = append(kept, *m)
 		}
 	}
-	b := *batch
 	b.Requests = kept
 	if b = t.pacer.hold(b); len(b.Requests) > 0 {
 		t.handle(b)
 	}
-	clear(all) // do not hold on to entries
 	return nil
 }
 
@@ -236,7 +226,6 @@ func decodeBatch(body []byte, batch *raftpb.MessageBatch) (err error) {
 	if err := crowded(body); err != nil {
 		return err
 	}
-	*batch = raftpb.MessageBatch{Requests: batch.Requests[:0]}
 	if err := batch.Unmarshal(body); err != nil {
 		return fmt.Errorf("%w: %w", errWire, err)
 	}
@@ -332,12 +321,10 @@ func (c *messageConn) connect() error {
 	}
 	closed := make(chan struct{})
 	c.conn, c.closed = conn, closed
-	c.t.wg.Add(1)
-	go func() {
-		defer c.t.wg.Done()
+	c.t.wg.Go(func() {
 		defer close(closed)
 		_, _ = io.Copy(io.Discard, conn) // ends with the connection
-	}()
+	})
 	return nil
 }
 

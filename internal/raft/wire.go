@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"io"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/arionkv/arion/internal/admission"
@@ -95,15 +96,13 @@ func writeFrame(c net.Conn, body []byte) error {
 	if _, err := bufs.WriteTo(c); err != nil {
 		return err
 	}
-	for rest := body[min(len(body), ioStep):]; len(rest) > 0; {
+	for step := range slices.Chunk(body[min(len(body), ioStep):], ioStep) {
 		if err := c.SetWriteDeadline(time.Now().Add(ioTimeout)); err != nil {
 			return err
 		}
-		n, err := c.Write(rest[:min(len(rest), ioStep)])
-		if err != nil {
+		if _, err := c.Write(step); err != nil {
 			return err
 		}
-		rest = rest[n:]
 	}
 	return nil
 }

@@ -99,9 +99,8 @@ func FuzzDeliver(f *testing.F) {
 		pacer: &pacer{learn: func(uint64, uint64, string) {}},
 	}
 	tr.gate.enter(3, 2, 4, nil)
-	var memory raftpb.MessageBatch
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if err := tr.deliverBatch(b, &memory, nil); err != nil {
+		if err := tr.deliverBatch(b, nil); err != nil {
 			require.ErrorIs(t, err, errWire)
 		}
 		if err := tr.deliverChunk(b, &inbound{}); err != nil {
