@@ -1,10 +1,8 @@
 package wal
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/lni/dragonboat/v4/raftio"
@@ -72,9 +70,3 @@ const maxListed = 8
 
 // Unwrap makes it an ErrDamaged.
 func (e *DamageError) Unwrap() error { return ErrDamaged }
-
-func sortIDs(ids []raftio.NodeInfo) {
-	slices.SortFunc(ids, func(a, b raftio.NodeInfo) int {
-		return cmp.Or(cmp.Compare(a.ShardID, b.ShardID), cmp.Compare(a.ReplicaID, b.ReplicaID))
-	})
-}

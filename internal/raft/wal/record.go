@@ -130,7 +130,7 @@ func parseRecord(data []byte, segment, pos uint64) (length int, synced uint64, e
 		return 0, 0, errNoRecord
 	}
 	rec := data[:n]
-	if err := checkItems(rec); err != nil {
+	if err := eachItem(rec, checkPayload); err != nil {
 		return 0, 0, err
 	}
 	if recordSum(rec) != binary.LittleEndian.Uint32(rec[32:]) {
@@ -139,17 +139,10 @@ func parseRecord(data []byte, segment, pos uint64) (length int, synced uint64, e
 	return int(n), binary.LittleEndian.Uint64(rec[24:]), nil
 }
 
-// checkItems checks that the items fill the record, and their sums.
-func checkItems(rec []byte) error {
-	for off := recordLen; off < len(rec); {
-		it, next, err := parseItem(rec, off)
-		if err != nil {
-			return err
-		}
-		if crc32.Checksum(it.payload, castagnoli) != it.crc {
-			return errNoRecord
-		}
-		off = next
+// checkPayload verifies the checksum of an item.
+func checkPayload(it item) error {
+	if crc32.Checksum(it.payload, castagnoli) != it.crc {
+		return errNoRecord
 	}
 	return nil
 }
@@ -178,7 +171,7 @@ func itemHeader(h []byte) item {
 	}
 }
 
-// eachItem hands the items of a valid record to f.
+// eachItem hands the items of a record to f. It returns errNoRecord unless they fill it exactly.
 func eachItem(rec []byte, f func(item) error) error {
 	for off := recordLen; off < len(rec); {
 		it, next, err := parseItem(rec, off)

@@ -1,12 +1,15 @@
 package wal
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 
@@ -205,12 +208,7 @@ func (s *Store) checkNewer(n string, seq uint64) error {
 }
 
 func (s *Store) lists(seq uint64) bool {
-	for _, g := range s.segs {
-		if g.seq == seq {
-			return true
-		}
-	}
-	return s.next != nil && s.next.seq == seq
+	return s.next != nil && s.next.seq == seq || slices.ContainsFunc(s.segs, func(g *segment) bool { return g.seq == seq })
 }
 
 func parseName(n string) (seq uint64, ok bool) {
@@ -536,8 +534,7 @@ func (s *Store) checkReplicas() error {
 
 // losses returns the first gap of each replica that has one.
 func (s *Store) losses() (losses []Loss) {
-	ids := s.ids()
-	for _, id := range ids {
+	for _, id := range s.ids() {
 		if from, to, missing := s.replicas[id].gap(); missing {
 			losses = append(losses, Loss{id.ShardID, id.ReplicaID, from, to})
 		}
@@ -546,12 +543,9 @@ func (s *Store) losses() (losses []Loss) {
 }
 
 func (s *Store) ids() []raftio.NodeInfo {
-	ids := make([]raftio.NodeInfo, 0, len(s.replicas))
-	for id := range s.replicas {
-		ids = append(ids, id)
-	}
-	sortIDs(ids)
-	return ids
+	return slices.SortedFunc(maps.Keys(s.replicas), func(a, b raftio.NodeInfo) int {
+		return cmp.Or(cmp.Compare(a.ShardID, b.ShardID), cmp.Compare(a.ReplicaID, b.ReplicaID))
+	})
 }
 
 // survey adds a list of the lost entries to a DamageError, by replaying every readable record and

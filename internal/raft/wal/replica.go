@@ -118,15 +118,22 @@ func (r *replica) truncate(index uint64) {
 	if r.last < index {
 		return
 	}
+	i := r.splitAt(index)
+	r.drop(i, len(r.pages))
+	r.last = index - 1
+	r.cut()
+	r.compacted = min(r.compacted, r.last)
+}
+
+// splitAt makes sure that no page has entries on both sides of index, and returns the position of
+// the first page that begins at index or later.
+func (r *replica) splitAt(index uint64) int {
 	i := r.search(index)
 	if i < len(r.pages) && r.pages[i].first < index {
 		r.split(i, index)
 		i++
 	}
-	r.drop(i, len(r.pages))
-	r.last = index - 1
-	r.cut()
-	r.compacted = min(r.compacted, r.last)
+	return i
 }
 
 // split makes two pages of page i, the second beginning with index.
@@ -169,20 +176,8 @@ func (r *replica) drop(i, j int) {
 // move notes that entries [first, first+count) are at another place now.
 func (r *replica) move(first uint64, count uint32, at place) {
 	next := first + uint64(count)
-	i := r.search(first)
-	if i < len(r.pages) && r.pages[i].first < first {
-		r.split(i, first)
-		i++
-	}
-	j := i
-	for j < len(r.pages) && r.pages[j].next <= next {
-		j++
-	}
-	if j < len(r.pages) && r.pages[j].first < next {
-		r.split(j, next)
-		j++
-	}
-	r.drop(i, j)
+	i := r.splitAt(first)
+	r.drop(i, r.splitAt(next))
 	at.seg.live += at.bytes
 	if i > 0 && r.pages[i-1].extend(first, count, at) {
 		return
@@ -204,14 +199,7 @@ func (r *replica) compact(index uint64) bool {
 
 // prune drops what is not needed, so that pages begin behind compacted. truncate
 // and append keep that by themselves: they only shorten the end and add to it.
-func (r *replica) prune() {
-	i := r.search(r.compacted + 1)
-	if i < len(r.pages) && r.pages[i].first <= r.compacted {
-		r.split(i, r.compacted+1)
-		i++
-	}
-	r.drop(0, i)
-}
+func (r *replica) prune() { r.drop(0, r.splitAt(r.compacted+1)) }
 
 // reset makes the log empty and end at index.
 func (r *replica) reset(index uint64) {

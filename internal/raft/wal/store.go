@@ -424,9 +424,7 @@ func (s *Store) removedLocked(r *replica) {
 	r.reset(0)
 	r.dirty = false
 	delete(s.replicas, r.id)
-	off := len(s.buf)
-	s.buf = beginItem(s.buf, itemRemoved, 0, r.id.ShardID, r.id.ReplicaID, 0, 0)
-	s.buf = endItem(s.buf, off)
+	s.buf = appendBlob(s.buf, itemRemoved, 0, r.id.ShardID, r.id.ReplicaID, 0, nil)
 }
 
 // ImportSnapshot implements raftio.ILogDB: the replica begins anew with ss.

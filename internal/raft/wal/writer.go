@@ -28,6 +28,8 @@ import (
 const (
 	// maxItemBytes ends an item with entries: reading one entry reads its item.
 	maxItemBytes = 64 << 10
+	// maxItemEntries ends an item of small entries, which are decoded from its start to find one.
+	maxItemEntries = 1000
 	// maxRecordBytes ends a record of many replicas. One replica's update is
 	// never cut: half of it would be a state without its entries.
 	maxRecordBytes = 8 << 20
@@ -50,7 +52,7 @@ func updateBound(u *pb.Update) int {
 	for i := range u.EntriesToSave {
 		payload += fieldsBound + len(u.EntriesToSave[i].Cmd)
 	}
-	items := 2 + payload/maxItemBytes*2 + len(u.EntriesToSave)/1000
+	items := 2 + payload/maxItemBytes*2 + len(u.EntriesToSave)/maxItemEntries
 	return n + payload + min(items, len(u.EntriesToSave))*(itemLen+8)
 }
 
@@ -165,7 +167,7 @@ func (s *Store) entriesLocked(r *replica, entries []pb.Entry, kind uint16) error
 	for len(entries) > 0 {
 		off, first, n := len(s.buf), entries[0].Index, 0
 		s.buf = beginItem(s.buf, kind, 0, r.id.ShardID, r.id.ReplicaID, first, 0)
-		for n < len(entries) && len(s.buf)-off < maxItemBytes && n < 1000 {
+		for n < len(entries) && len(s.buf)-off < maxItemBytes && n < maxItemEntries {
 			s.buf = appendEntry(s.buf, &entries[n])
 			n++
 		}
@@ -333,9 +335,7 @@ func (s *Store) checkpointLocked() error {
 // replaying it clears what the other items then set.
 func (s *Store) metaLocked(r *replica) {
 	shard, id := r.id.ShardID, r.id.ReplicaID
-	off := len(s.buf)
-	s.buf = beginItem(s.buf, itemRange, 0, shard, id, r.last, 0)
-	s.buf = endItem(s.buf, off)
+	s.buf = appendBlob(s.buf, itemRange, 0, shard, id, r.last, nil)
 	s.stateLocked(r)
 	if r.snapshot != nil {
 		s.buf = appendBlob(s.buf, itemSnapshot, 0, shard, id, r.snapIndex, r.snapshot)
