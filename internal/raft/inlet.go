@@ -90,19 +90,20 @@ func crowded(body []byte) error {
 func eachField(b []byte, field protowire.Number, visit func(value []byte) bool) bool {
 	others := 0
 	for len(b) > 0 {
-		number, kind, n := protowire.ConsumeField(b)
-		if n < 0 || kind == protowire.StartGroupType {
+		number, kind, tag := protowire.ConsumeTag(b)
+		if tag < 0 || kind == protowire.StartGroupType {
 			return false
 		}
-		if number == field {
-			_, _, tag := protowire.ConsumeTag(b)
-			if value, _ := protowire.ConsumeBytes(b[tag:]); kind != protowire.BytesType || !visit(value) {
-				return false
-			}
-		} else {
-			others += n
+		n := protowire.ConsumeFieldValue(number, kind, b[tag:])
+		if n < 0 {
+			return false
 		}
-		b = b[n:]
+		if number != field {
+			others += tag + n
+		} else if value, _ := protowire.ConsumeBytes(b[tag:]); kind != protowire.BytesType || !visit(value) {
+			return false
+		}
+		b = b[tag+n:]
 	}
 	return others <= maxEnvelope
 }
