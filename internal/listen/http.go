@@ -184,10 +184,12 @@ func (c *httpConn) SetWriteDeadline(t time.Time) error {
 // Write gives each write at most httpMoveTimeout, so that a client that stops reading does not
 // occupy a turn for all of httpWriteTimeout.
 func (c *httpConn) Write(b []byte) (int, error) {
-	if soon := time.Now().Add(httpMoveTimeout); c.until.IsZero() || soon.Before(c.until) {
-		if err := c.Conn.SetWriteDeadline(soon); err != nil {
-			return 0, err
-		}
+	deadline := time.Now().Add(httpMoveTimeout)
+	if !c.until.IsZero() && c.until.Before(deadline) {
+		deadline = c.until
+	}
+	if err := c.Conn.SetWriteDeadline(deadline); err != nil {
+		return 0, err
 	}
 	return c.Conn.Write(b)
 }
