@@ -30,8 +30,11 @@ import (
 type Limits struct {
 	Steps int64 // instructions and function calls of one Call
 	// CPU is the processor time of one Call. It ends scripts whose steps are few and costly.
-	CPU   time.Duration
-	Bytes int // of the whole state
+	CPU time.Duration
+	// Bytes bounds the whole state. At the limit Lua collects garbage and tries again, except for
+	// the buffers in which library functions build long strings. A script can thus get ErrMemory
+	// although its live data would fit.
+	Bytes int
 	// StringBytes bounds one string, and with that the time of one step.
 	StringBytes int
 }

@@ -145,10 +145,13 @@ local function scan(pattern, s, i, previous)
   end
 end
 
+-- integer converts an argument as the C library does: 2.0 and "2" are taken, 1.5 is an error.
+local function integer(n) return (n + 0) | 0 end
+
 local function arguments(s, p, i)
-  s, p, i = sub(s, 1), sub(p, 1), i or 1 -- numbers become strings, all else is refused
+  s, p, i = sub(s, 1), sub(p, 1), integer(i or 1) -- numbers become strings, all else is refused
   if i < 0 then i = #s + i + 1 end
-  return s, p, i < 1 and 1 or i | 0
+  return s, p, i < 1 and 1 or i
 end
 
 function string.find(s, p, i, plain)
@@ -194,6 +197,7 @@ end
 
 function string.gsub(s, p, by, most)
   s, p = arguments(s, p)
+  most = most and integer(most)
   local pattern, parts, count, previous = compile(p, true), {}, 0, nil
   while not most or count < most do
     local first, after, values = scan(pattern, s, previous or 1, previous)

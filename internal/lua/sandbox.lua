@@ -67,6 +67,9 @@ local function ascending(a, b) return a < b end
 
 function table.sort(t, less) return sort(t, less or ascending) end
 
+-- integer converts a position as the C library does: 2.0 and "2" are taken, 1.5 is an error.
+local function integer(n) return (n + 0) | 0 end
+
 -- The length of a table can be huge although it is small, so these loop in Lua.
 local function move(from, first, last, at, to)
   to = to or from
@@ -77,7 +80,8 @@ local function move(from, first, last, at, to)
   end
   return to
 end
-table.move = move
+
+function table.move(from, first, last, at, to) return move(from, integer(first), integer(last), integer(at), to) end
 
 function table.insert(t, ...)
   local n, at, value = #t, ...
@@ -85,13 +89,15 @@ function table.insert(t, ...)
     t[n + 1] = at
     return
   end
+  if select("#", ...) ~= 2 then error("wrong number of arguments to 'insert'", 2) end
+  at = integer(at)
   if at < 1 or at > n + 1 then error("bad argument #2 to 'insert' (position out of bounds)", 2) end
   move(t, at, n, at + 1)[at] = value
 end
 
 function table.remove(t, at)
   local n = #t
-  at = at or n
+  at = at and integer(at) or n
   if at ~= n and (at < 1 or at > n + 1) then error("bad argument #2 to 'remove' (position out of bounds)", 2) end
   local value = t[at]
   move(t, at + 1, n, at)[at > n and at or n] = nil
