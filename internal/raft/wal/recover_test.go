@@ -1,0 +1,155 @@
+package wal
+
+import (
+	"encoding/binary"
+	"errors"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/lni/dragonboat/v4/raftio"
+	pb "github.com/lni/dragonboat/v4/raftpb"
+	"github.com/stretchr/testify/require"
+)
+
+func TestRecordsWithGoodChecksumsMustMakeSense(t *testing.T) {
+	entries := func(index uint64, count uint32) []byte {
+		return endItem(beginItem(nil, itemEntries, 0, 1, 2, index, count), 0)
+	}
+	for want, item := range map[string][]byte{
+		"0 entries from 3":                    entries(3, 0),
+		"1 entries from 0":                    entries(0, 1),
+		"2 entries from 18446744073709551615": entries(math.MaxUint64, 2),
+		"Lost: entries 3 to 6":                entries(7, 1),
+		"state of 3 bytes":                    appendBlob(nil, itemState, 0, 1, 2, 0, []byte("odd")),
+		"item of kind 99":                     appendBlob(nil, 99, 0, 1, 2, 0, nil),
+		"committed 3, but its log ends at 2":  appendState(nil, 1, 2, pb.State{Term: 3, Commit: 3}, 0),
+	} {
+		d := newMemDisk()
+		s := openUnkept(t, d)
+		save(t, s, putOf(1, 1, 2, 10))
+		require.NoError(t, s.save(len(item), func() { s.buf = append(s.buf, item...) }))
+		_, err := openTiny(&hookedDisk{d, func(op string) error {
+			require.Contains(t, []string{"open", "size", "read", "list"}, op, "the advice says that nothing was changed")
+			return nil
+		}})
+		require.ErrorIs(t, err, ErrDamaged, want)
+		require.ErrorContains(t, err, want)
+	}
+}
+
+func TestIdleLogVouchesForItsLastRecordOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newMemDisk()
+		s := testStore(t, d, false)
+		defer s.Close()
+		last := s.cur.offset(s.Durable())
+		require.NoError(t, s.SaveRaftState([]pb.Update{put(1, 10)}, 1))
+		openRotten := func() error {
+			image := d.clone()
+			image.names[segmentName(1)].now[last] ^= 1
+			_, err := openTiny(image)
+			return err
+		}
+		require.NoError(t, openRotten(), "it cannot be told from a torn write yet")
+		time.Sleep(tick + 1)
+		require.ErrorIs(t, openRotten(), ErrDamaged)
+		written := s.Stats().WrittenBytes
+		time.Sleep(10 * tick)
+		require.Equal(t, written, s.Stats().WrittenBytes)
+	})
+}
+
+// After a crash of the process, raft acts on records that may be in the page cache only.
+func TestWhatRecoveryFindsIsMadeDurable(t *testing.T) {
+	d := newMemDisk()
+	s := openUnkept(t, d)
+	d.sync = errDisk
+	require.Error(t, s.SaveRaftState([]pb.Update{putOf(1, 1, 1, 10)}, 1))
+	d.sync = nil
+	entriesOf(t, openUnkept(t, d), 1, 1, 1)
+	entriesOf(t, openUnkept(t, syncedPart(d.kept)), 1, 1, 1)
+}
+
+func TestHeaderMustBeThatOfItsSegment(t *testing.T) {
+	const size = 2 * headerLen
+	newer := encodeHeader(1, size)
+	newer[8]++
+	binary.LittleEndian.PutUint32(newer[12:], headerSum(newer))
+	for _, tc := range []struct {
+		header  []byte
+		want    string
+		damaged bool
+	}{
+		{encodeHeader(2, size), "header is of segment 2", true},
+		{encodeHeader(1, size+1), "header says 8193 bytes", true},
+		{newer, "start the newer build", false},
+	} {
+		d := newMemDisk()
+		openUnkept(t, d)
+		copy(d.names[segmentName(1)].now, tc.header)
+		_, err := openTiny(d)
+		require.ErrorContains(t, err, tc.want)
+		require.Equal(t, tc.damaged, errors.Is(err, ErrDamaged), tc.want)
+	}
+}
+
+func TestManifestWithAGoodChecksumMustMatchTheSegments(t *testing.T) {
+	whole := newMemDisk()
+	s := openUnkept(t, whole)
+	for i := range uint64(3) {
+		save(t, s, putOf(1, i+1, 1, 10))
+		nextSegment(t, s)
+	}
+	for want, spoil := range map[string]func(*manifest){
+		"0 segments make no sense": func(m *manifest) { m.Segments = nil },
+		"format 0":                 func(m *manifest) { m.Format = 0 },
+		"bytes makes no sense":     func(m *manifest) { slices.Reverse(m.Segments) },
+		"where segment 1 ends":     func(m *manifest) { m.Segments[0].End = 0 },
+		"goes on for 8 bytes":      func(m *manifest) { m.Segments[0].End += 8 },
+		"Lost: entries 2 to 2":     func(m *manifest) { m.Segments = slices.Delete(m.Segments, 1, 2) },
+		"it is an old copy":        func(m *manifest) { m.Segments = m.Segments[:3] },
+	} {
+		d, m := whole.clone(), s.listLocked()
+		spoil(&m)
+		d.put(manifestFile, m.encode())
+		_, err := openTiny(d)
+		require.ErrorIs(t, err, ErrDamaged, want)
+		require.ErrorContains(t, err, want)
+		require.Len(t, d.names, len(whole.names), want)
+	}
+}
+
+func TestLookingAtALogChangesNothing(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "log")
+	_, err := OpenReadOnly(dir)
+	require.ErrorIs(t, err, ErrDamaged)
+	require.NoDirExists(t, dir)
+
+	s, err := Open(Options{Dir: dir, maxSegment: tinySegment})
+	require.NoError(t, err)
+	require.NoError(t, errors.Join(s.SaveRaftState([]pb.Update{putOf(1, 1, 2, 10)}, 1), s.Close()))
+	leftover := filepath.Join(dir, sparePrefix+"new")
+	require.NoError(t, os.WriteFile(leftover, nil, 0o600))
+
+	s, err = OpenReadOnly(dir)
+	require.NoError(t, err)
+	require.ErrorContains(t, s.RemoveNodeData(1, 2), "for reading only")
+	entriesOf(t, s, 1, 1, 2)
+	require.NoError(t, s.Close())
+	require.FileExists(t, leftover)
+}
+
+func TestDamageNamesOnlySoManyReplicas(t *testing.T) {
+	for _, n := range []int{maxListed, maxListed + 3} {
+		for _, e := range []*DamageError{{Lost: make([]Loss, n)}, {Replicas: make([]raftio.NodeInfo, n)}} {
+			require.Equal(t, maxListed, strings.Count(e.Error(), " of group "))
+			require.Equal(t, n > maxListed, strings.Contains(e.Error(), " 3 more. "), e.Error())
+		}
+	}
+}
