@@ -170,3 +170,13 @@ func TestMissingLogIsRefused(t *testing.T) {
 	_, err := Open(o)
 	require.ErrorIs(t, err, wal.ErrDamaged)
 }
+
+// Without its settings the directory would pass for a new one, in which a missing log is no error.
+func TestLostSettingsAreNotMadeAnew(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, flagFile), nil, 0o600))
+	for range 2 {
+		_, err := prepareDir(dir, 1)
+		require.ErrorContains(t, err, "holds a raft log but no settings.json")
+	}
+}

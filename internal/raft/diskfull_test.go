@@ -151,3 +151,35 @@ func TestFullDiskElsewhere(t *testing.T) {
 	require.NotErrorIs(t, err, statemachine.ErrSnapshotAborted)
 	require.NoError(t, f.Close())
 }
+
+// crampedFile takes two bytes with each write, and reports a full disk for the rest.
+type crampedFile struct {
+	vfs.File
+	content []byte
+}
+
+func (f *crampedFile) Sync() error                 { return syscall.ENOSPC }
+func (f *crampedFile) Write(b []byte) (int, error) { return f.WriteAt(b, int64(len(f.content))) }
+
+func (f *crampedFile) WriteAt(b []byte, at int64) (int, error) {
+	f.content = append(f.content[:at], b[:min(len(b), 2)]...)
+	if len(b) > 2 {
+		return 2, syscall.EDQUOT
+	}
+	return len(b), nil
+}
+
+func TestPartialWritesAreContinuedAndSyncsAreNot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := new(crampedFile)
+		f := snapshotFile{disk, snapshotFS{vfs.Default, silent(), new(failed)}, "1" + receivedSuffix}
+		n, err := f.Write([]byte("abcde"))
+		require.NoError(t, err)
+		m, err := f.WriteAt([]byte("VWXYZ"), 4)
+		require.NoError(t, err)
+		require.Equal(t, []any{5, 5, "abcdVWXYZ"}, []any{n, m, string(disk.content)})
+		require.ErrorIs(t, f.Sync(), syscall.ENOSPC)
+		f.dir = "1" + savedSuffix
+		require.ErrorIs(t, f.Sync(), statemachine.ErrSnapshotAborted)
+	})
+}

@@ -1,6 +1,8 @@
 package raft
 
 import (
+	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -180,4 +182,47 @@ func TestGuardKeepsTheLogsStartFromRootedReplicas(t *testing.T) {
 	require.True(t, replicate(7, 4, 1), "an empty log refuses it by itself, which makes the leader go back")
 	require.True(t, replicate(7, 3, 0))
 	require.True(t, replicate(8, 4, 0))
+}
+
+// The rules that leases rest on, judged from the history of what has left. Messages are withheld
+// exactly when a rule demands it.
+func TestPromisesHoldForRandomMessages(t *testing.T) {
+	type sent struct {
+		*raftpb.Message
+		at   time.Time
+		vote bool
+	}
+	for seed := range uint64(30) {
+		rnd := rand.New(rand.NewPCG(seed, 0))
+		g, c := newTestGuard()
+		var history []sent
+		for step := range uint64(100) {
+			c.sleep(time.Duration(rnd.IntN(3)) * hold / 3)
+			term, kind := 1+step/10+rnd.Uint64N(3), rnd.IntN(4)
+			m := sent{[]*raftpb.Message{grant(term), campaign(term), ack(term), hinted(message(raftpb.Heartbeat, 2, 1, term), 1)}[kind], c.now(), kind < 2}
+			m.ShardID = rnd.Uint64N(2)
+			forbidden := slices.ContainsFunc(history, func(old sent) bool {
+				tooSoon := m.vote && !old.vote && m.at.Sub(old.at) < hold
+				outvoted := !m.vote && old.vote && m.Term < old.Term
+				return old.ShardID == m.ShardID && (tooSoon || outvoted)
+			})
+			require.Equal(t, !forbidden, g.outgoing(m.Message), "seed %d, step %d", seed, step)
+			if !forbidden {
+				history = append(history, m)
+			}
+		}
+	}
+}
+
+func TestHostThatWithholdsVotesStillFollows(t *testing.T) {
+	g, c := newTestGuard()
+	require.True(t, g.incoming(hinted(message(raftpb.RequestVote, 3, 2, 5), 3)), "not even a transfer gets a vote")
+	for _, withheld := range []bool{true, false} {
+		(&Host{guard: g}).WithholdVotes(withheld)
+		for _, m := range []*raftpb.Message{grant(5), preGrant(5), campaign(5), hinted(campaign(5), 2)} {
+			require.Equal(t, !withheld, g.outgoing(m), m.Type)
+		}
+		require.Equal(t, withheld, g.outgoing(ack(4)), "only a vote that has left ends the old term")
+		c.sleep(hold)
+	}
 }

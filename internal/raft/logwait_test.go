@@ -2,8 +2,11 @@ package raft
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/sirupsen/logrus"
+	"github.com/sirupsen/logrus/hooks/test"
 	"github.com/stretchr/testify/require"
 )
 
@@ -11,4 +14,24 @@ func TestStuckLog(t *testing.T) {
 	require.NoError(t, stuckLog(0))
 	require.NoError(t, stuckLog(time.Second), "a new segment on a slow disk")
 	require.EqualError(t, stuckLog(7*time.Second), "the raft log has waited for its disk for 7s: it is full or does not answer")
+}
+
+func TestStuckLogIsReportedOnceAndSoIsItsEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, lines := test.NewNullLogger()
+		h := &Host{log: logrus.NewEntry(log), delays: newDelays(time.Now), closing: make(chan struct{})}
+		defer close(h.closing)
+		go h.watchLog()
+		for _, took := range []time.Duration{logPatience - 1, time.Minute} {
+			h.delays.begin(1)
+			time.Sleep(took)
+			h.delays.end(1)
+			time.Sleep(5 * time.Second)
+			require.Equal(t, took, h.LogDelay())
+		}
+		all := lines.AllEntries()
+		require.Len(t, all, 2)
+		require.Equal(t, logrus.ErrorLevel, all[0].Level)
+		require.Equal(t, "raft log goes on", all[1].Message)
+	})
 }

@@ -99,3 +99,29 @@ func TestRegistry(t *testing.T) {
 	require.Empty(t, resolve(9, 2))
 	require.NotEmpty(t, resolve(8, 1))
 }
+
+// A full disk must not cut a node off from a peer that has moved.
+func TestAddressIsUsedEvenIfItCannotBeStored(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "missing")
+	b, err := OpenBook(dir)
+	require.NoError(t, err)
+	require.Error(t, b.Set(map[Target]string{NodeTarget(1): "a:1"}))
+	require.Equal(t, "a:1", b.Lookup(NodeTarget(1)))
+
+	require.NoError(t, os.Mkdir(dir, 0o755))
+	require.NoError(t, b.Set(map[Target]string{NodeTarget(2): "b:1"}))
+	b, err = OpenBook(dir)
+	require.NoError(t, err)
+	require.Equal(t, "a:1", b.Lookup(NodeTarget(1)))
+}
+
+func TestFirstShardsOfTablesDoNotShareOneConnection(t *testing.T) {
+	r, used := newRegistry(&Book{addrs: map[Target]string{"peer": "a:1"}}), map[string]bool{}
+	for table := range uint64(10) {
+		r.Add(table<<32, 1, "peer")
+		_, connection, err := r.Resolve(table<<32, 1)
+		require.NoError(t, err)
+		used[connection] = true
+	}
+	require.Len(t, used, connectionsPerPeer)
+}
