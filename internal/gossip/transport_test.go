@@ -2,13 +2,19 @@ package gossip
 
 import (
 	"encoding/binary"
+	"errors"
+	"io"
 	"net"
+	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/hashicorp/memberlist"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/admission"
+	"github.com/arionkv/arion/internal/obs"
 )
 
 // message is what a stream carries: a label and memberlist's bytes.
@@ -89,4 +95,95 @@ func TestStatesOfAnySize(t *testing.T) {
 		require.NoError(t, other.Close())
 		require.NoError(t, g.Close())
 	}
+}
+
+// withPipes runs a transport without sockets. Afterwards it must hold nothing.
+func withPipes(t *testing.T, run func(*testing.T, *transport)) {
+	synctest.Test(t, func(t *testing.T) {
+		port := &transport{
+			streams: make(chan net.Conn, maxStreams), stop: make(chan struct{}), turns: make(chan struct{}, handledAtOnce),
+			gate: admission.NewGate(maxStreams, nil), budget: admission.NewBudget(maxArriving), log: obs.Discard(), quiet: obs.NewThrottle(0),
+		}
+		run(t, port)
+		close(port.stop)
+		port.wg.Wait()
+		for len(port.streams) > 0 {
+			require.NoError(t, (<-port.streams).Close())
+		}
+		require.Equal(t, []any{0, 0, int64(0)}, []any{port.gate.Open(), len(port.turns), port.budget.Used()})
+	})
+}
+
+// arrive is a peer that connects and sends b, as far as it is read.
+func (t *transport) arrive(b []byte) net.Conn {
+	near, far := net.Pipe()
+	t.gate.Replace(far)
+	t.wg.Go(func() { t.greet(far) })
+	_, _ = near.Write(b)
+	synctest.Wait()
+	return near
+}
+
+func TestOnlyWholeMessagesTakeTurns(t *testing.T) {
+	withPipes(t, func(t *testing.T, port *transport) {
+		ping := message(t, kindPing, 0x80)
+		for cut := range ping {
+			port.arrive(ping[:cut])
+		}
+		for range handledAtOnce + 2 {
+			port.arrive(ping)
+		}
+		for range 2 {
+			require.Len(t, port.streams, handledAtOnce)
+			s := <-port.streams
+			require.NoError(t, errors.Join(s.Close(), s.Close()))
+			synctest.Wait()
+		}
+		port.arrive(ping) // still waits for its turn at the shutdown
+	})
+}
+
+func TestEncryptedMessagesPassOnlyWhereThereAreKeys(t *testing.T) {
+	for _, tc := range []struct {
+		keyed  bool
+		kind   byte
+		passed int
+	}{{false, kindEncrypted, 0}, {true, kindEncrypted, 1}, {true, kindPing, 1}, {true, kindCompressed, 0}, {true, kindAck, 0}} {
+		withPipes(t, func(t *testing.T, port *transport) {
+			port.keyed = tc.keyed
+			port.arrive(message(t, tc.kind, 0))
+			require.Len(t, port.streams, tc.passed, "%+v", tc)
+		})
+	}
+}
+
+func TestAnswerLeavesWholeAndWithoutATurn(t *testing.T) {
+	withPipes(t, func(t *testing.T, port *transport) {
+		peer := port.arrive(message(t, kindPing, 0))
+		s := <-port.streams
+		_, _ = io.WriteString(s, "ab")
+		_, _ = io.WriteString(s, "c")
+		port.budget.Add(maxArriving)
+		_, err := s.Write(make([]byte, admission.Modest+1))
+		require.ErrorIs(t, err, admission.ErrMemory)
+		port.budget.Add(-maxArriving)
+
+		port.wg.Go(func() { _ = s.Close() })
+		synctest.Wait()
+		require.Empty(t, port.turns, "a peer that does not read holds nobody up")
+		got, _ := io.ReadAll(peer)
+		require.Equal(t, "\x00\x00\x00\x03abc", string(got))
+	})
+}
+
+func TestClaimsInEveryWidthOfMessagePack(t *testing.T) {
+	for number, want := range map[string]bool{
+		"\x05": true, "\xcc\x05": true, "\xcd\x00\x05": true, "\xd1\x00\x05": true, "\xd3\x00\x00\x00\x00\x00\x00\x00\x05": true,
+		"\x06": false, "\xcd\x05\x00": false, "\xff": false, "\xca\x00\x00\x00\x00": false,
+		"\xcf\x40\x00\x00\x00\x00\x00\x00\x00": false, // times the size of a node, this wraps to 0
+	} {
+		state := "\x06\x83\xa4Join\xc3\xa5Nodes" + number + "\xacUserStateLen\x00" + strings.Repeat("x", 100)
+		require.Equal(t, want, plausible([]byte(state)), "%q", number)
+	}
+	require.True(t, packed([]byte{kindCompound, 1, 0, 2, kindCompound, 0}), "nesting could hide a compressed message")
 }

@@ -1,0 +1,89 @@
+package gossip
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/arion"
+)
+
+// In whatever order messages arrive, a node knows what it would know had they come as they were sent.
+func TestOrderOfArrivalDoesNotMatter(t *testing.T) {
+	for seed := range uint64(100) {
+		rnd, want := rand.New(rand.NewPCG(seed, 0)), map[int32]*arion.ReplicaReport{}
+		var s reports
+		s.init(1, 1)
+		var messages []func()
+		for step := range int64(16) {
+			boot, seq, r := 1+step/8, uint64(1+step%8), report(1, rnd.Int32N(4), 1, step, 1)
+			full := rnd.IntN(4) == 0
+			if full || seq == 1 {
+				clear(want)
+			}
+			if want[r.Shard] = r; full {
+				messages = append(messages, func() { s.takeFull(origin{2, boot, seq, []*arion.ReplicaReport{r}}) })
+			} else {
+				messages = append(messages, func() { s.takeDelta(delta{2, boot, seq, r}) })
+			}
+		}
+		for _, i := range rnd.Perm(2 * len(messages)) {
+			messages[i/2]()
+		}
+		require.ElementsMatch(t, slices.Collect(maps.Values(want)), s.of(2), "seed %d", seed)
+		s.forget(2, 2)
+		require.Zero(t, s.others)
+	}
+}
+
+func TestWhichChangesTravelAtOnce(t *testing.T) {
+	for want, changes := range [][]*arion.ReplicaReport{
+		{{}, {LeaseValid: true}, {AppliedIndex: 1}, {SizeBytes: 1}},
+		{{State: 1}, {Term: 1}, {LeaderReplicaID: 1}, {EndSlot: 1}, {ReplicaID: 1}, {Shard: 1}, {TableID: 1}},
+	} {
+		for _, r := range changes {
+			g, _ := offline(1)
+			g.reports.setOwn([]*arion.ReplicaReport{{}})
+			g.SetReports([]*arion.ReplicaReport{r})
+			require.Len(t, g.packets(), want, r)
+			require.Equal(t, []*arion.ReplicaReport{r}, g.reports.state()[0].reports)
+		}
+	}
+}
+
+func TestKnownReplicasStayCurrentAtTheLimit(t *testing.T) {
+	var s reports
+	s.init(1, 1)
+	s.others = maxStateReports - 1
+	both := []*arion.ReplicaReport{report(1, 0, 1, 1, 1), report(1, 1, 1, 1, 1)}
+	require.True(t, s.takeDelta(delta{2, 1, 1, both[0]}))
+	require.False(t, s.takeDelta(delta{2, 1, 2, both[1]}))
+	require.False(t, s.takeFull(origin{2, 1, 2, both}))
+	require.True(t, s.takeDelta(delta{2, 1, 3, both[0]}))
+	require.True(t, s.takeFull(origin{2, 1, 4, both[1:]}))
+	require.True(t, s.takeDelta(delta{2, 2, 1, both[0]}), "a restart frees what the node had")
+}
+
+func TestJoinSpreadsOnlyTheNewcomersOwnReports(t *testing.T) {
+	g, _ := offline(1)
+	r := report(1, 0, 1, 1, 1)
+	state := encodeState([]origin{{2, 1, 1, []*arion.ReplicaReport{r}}, {3, 1, 1, []*arion.ReplicaReport{r}}})
+	(*delegate)(g).MergeRemoteState(state, false)
+	require.Empty(t, g.packets())
+	(*delegate)(g).MergeRemoteState(state, true)
+	require.Equal(t, [][]byte{delta{2, 1, 1, r}.encode()}, g.packets())
+	require.Empty(t, g.reports.laterDeltas())
+}
+
+func TestStateForANewcomerStaysReadable(t *testing.T) {
+	g, _ := offline(1)
+	for i := range int64(maxQueuedDeltas + 1) {
+		g.reports.takeDelta(delta{2 + i%2, 1, 1, report(1, 0, i, 1, 1)})
+	}
+	_, later, err := decodeState((*delegate)(g).LocalState(true))
+	require.NoError(t, err)
+	require.Len(t, later, maxQueuedDeltas)
+}
