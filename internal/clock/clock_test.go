@@ -2,6 +2,7 @@ package clock
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -260,5 +261,86 @@ func TestNodeAsksOftenOnlyAtItsStart(t *testing.T) {
 		require.Less(t, w.nodes[0].Pause(), Interval)
 		w.pass(wait)
 		require.Equal(t, Interval, w.nodes[0].Pause(), "%d nodes", nodes)
+	}
+}
+
+// tell gives a node an instant answer: so many clocks say that the time is ahead of the true one.
+func (w *world) tell(n *node, clocks int32, ahead time.Duration) {
+	n.Learn(w.now, &arion.ClockAnswer{Scale: 1, AtUs: w.now.UnixMicro(), Clocks: clocks, TimeUs: ahead.Microseconds()})
+}
+
+func TestWallClockIsUsedUpToTheTolerance(t *testing.T) {
+	w := newWorld(t, 0)
+	n := w.add()
+	w.tell(n, Enough, 0)
+	for _, limit := range []time.Duration{500 * time.Millisecond, -500 * time.Millisecond} {
+		n.skew = limit
+		require.Equal(t, limit, w.off(n))
+		n.skew += limit / 1000
+		require.Zero(t, w.off(n))
+	}
+}
+
+func TestWhenALeapIsBelieved(t *testing.T) {
+	for name, tc := range map[string]struct{ told, want []time.Duration }{ // in seconds, one answer per second
+		"small steps at once":         {[]time.Duration{1, 2, 1}, []time.Duration{1, 2, 1}},
+		"a leap after three seconds":  {[]time.Duration{9, 9, 9, 9}, []time.Duration{0, 0, 0, 9}},
+		"backwards too":               {[]time.Duration{-2, -2, -2, -2}, []time.Duration{0, 0, 0, -2}},
+		"the old time starts it over": {[]time.Duration{9, 9, 0, 9, 9, 9, 9}, []time.Duration{0, 0, 0, 0, 0, 0, 9}},
+		"so does another leap":        {[]time.Duration{9, 9, 5, 5, 5, 5}, []time.Duration{0, 0, 0, 0, 0, 5}},
+	} {
+		w := newWorld(t, 0)
+		n := w.add()
+		w.tell(n, Enough, 0)
+		for i, ahead := range tc.told {
+			w.now = w.now.Add(time.Second)
+			w.tell(n, Enough, ahead*time.Second)
+			require.Equal(t, tc.want[i]*time.Second, w.off(n), "%s, answer %d", name, i)
+		}
+	}
+}
+
+func TestThreeClocksOverruleTwoAtOnce(t *testing.T) {
+	w := newWorld(t, 0)
+	n := w.add()
+	w.tell(n, 1, 0)
+	require.False(t, n.Known(), "that may be its own")
+	w.tell(n, 2, 0)
+	require.True(t, n.Known())
+	w.tell(n, 3, time.Hour)
+	require.Equal(t, time.Hour, w.off(n))
+}
+
+func TestTimeSpentInTheMetaServerIsNoDistance(t *testing.T) {
+	w := newWorld(t, 3)
+	w.pass(5 * time.Second)
+	n, sent := w.add(), w.now
+	w.now = w.now.Add(4 * time.Second)
+	n.Learn(sent, w.board.Answer(4, nil, sent))
+	require.True(t, n.Known())
+	require.Zero(t, w.off(n))
+}
+
+// Two of five clocks jump about while nodes restart and the meta leader changes.
+func TestMinorityOfWildClocksMovesNobody(t *testing.T) {
+	for seed := range uint64(10) {
+		rnd, w := rand.New(rand.NewPCG(seed, 0)), newWorld(t, 5)
+		w.pass(5 * time.Second)
+		for step := range 100 {
+			switch n := w.nodes[rnd.IntN(5)]; rnd.IntN(5) {
+			case 0:
+				n.restart(w)
+			case 1:
+				w.board = newBoard(w.running)
+			case 2:
+				n.way = time.Duration(rnd.IntN(50)) * time.Millisecond
+			default:
+				w.nodes[rnd.IntN(2)].skew = time.Duration(rnd.IntN(2001)-1000) * time.Hour
+			}
+			w.pass(3 * time.Second)
+			for i, n := range w.nodes {
+				require.LessOrEqual(t, w.off(n).Abs(), Tolerance, "seed %d, step %d, node %d", seed, step, i)
+			}
+		}
 	}
 }
