@@ -3,6 +3,7 @@ package cursor_test
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -63,4 +64,25 @@ func TestFaults(t *testing.T) {
 			t.Errorf("%s: the first fault does not stick", name)
 		}
 	}
+}
+
+func TestCountIsBoundedByTheBytesBehindIt(t *testing.T) {
+	for claim, ok := range map[uint64]bool{0: true, 3: true, 4: false, 1 << 62: false, 1<<64 - 1: false} {
+		c := cursor.New(append(binary.AppendUvarint(nil, claim), make([]byte, 15)...), errMessage)
+		if n := c.Count(4); c.OK() != ok || n > 3 {
+			t.Errorf("a claim of %d elements gives %d, ok %v", claim, n, c.OK())
+		}
+	}
+}
+
+func ExampleCursor() {
+	for _, message := range []string{"\x02hi\x07", "\x02hi", "\x02hi\x07!"} {
+		c := cursor.New([]byte(message), errors.New("bad greeting"))
+		text, n := c.Text(c.Count(1)), c.Uint()
+		fmt.Println(text, n, c.Finish())
+	}
+	// Output:
+	// hi 7 <nil>
+	// hi 0 bad greeting: number
+	// hi 7 bad greeting: trailing bytes
 }

@@ -74,3 +74,33 @@ func TestCloseWaitsForRequestsUntilItsDeadline(t *testing.T) {
 		})
 	}
 }
+
+func TestFirstBytesMayComeAndGoOneByOne(t *testing.T) {
+	simulate(t, Options{}, nil, func(t *testing.T, s *Server) {
+		v := s.visit(1, "")
+		pass(time.Hour)
+		for _, b := range []byte("ONE more") {
+			_, err := v.Write([]byte{b})
+			require.NoError(t, err)
+			pass(greetTimeout / FirstBytes)
+		}
+		require.Equal(t, "ONE more", v.got.String())
+	})
+}
+
+func TestRefusalsAreCountedByReason(t *testing.T) {
+	simulate(t, Options{TLS: testCertificate(), RefusePlain: true}, nil, func(t *testing.T, s *Server) {
+		s.visit(1, "ONE ")
+		s.visit(1, "ON")
+		s.visit(1, "\x16\x03\x01\x00\x04junk")
+		for _, words := range []string{"\x16\x03\x01\x00", "ONE "} { // TLS inside of TLS is no protocol
+			secure := s.connectTLS(1).(*tls.Conn)
+			require.NoError(t, secure.Handshake())
+			require.Equal(t, words != "ONE ", visit(secure, words).ended.Load())
+		}
+		pass(greetTimeout)
+		for _, why := range []Reason{plain, timedOut, noTLS, unknownProtocol} {
+			require.Equal(t, 1.0, s.refusals(t, why), why)
+		}
+	})
+}

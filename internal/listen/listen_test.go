@@ -9,8 +9,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -194,4 +196,25 @@ func TestAcceptErrors(t *testing.T) {
 	require.Empty(t, l.errs, "transient errors were passed over")
 	require.NoError(t, s.Close(t.Context()))
 	require.NoError(t, s.Serve(inner), "a closed server serves nothing and says nothing")
+}
+
+func TestAcceptBacksOffToASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start, errs := time.Now(), append(slices.Repeat([]error{syscall.EMFILE}, 10), io.EOF)
+		require.ErrorIs(t, New(Options{MaxConns: 1}).Serve(&failingListener{NewHanded(), errs}), io.EOF)
+		require.Equal(t, (5+10+20+40+80+160+320+640+1000+1000)*time.Millisecond, time.Since(start))
+	})
+}
+
+func TestCloseGivesUpOnASessionThatNeverEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		front, start := make(stubborn), time.Now()
+		defer close(front)
+		s := New(Options{MaxConns: 2, Fronts: []Front{front}})
+		defer s.visit(1, "HANG").Close()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		require.ErrorIs(t, s.Close(ctx), context.DeadlineExceeded)
+		require.Equal(t, time.Minute+time.Second, time.Since(start))
+	})
 }

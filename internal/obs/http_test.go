@@ -67,3 +67,20 @@ func TestHTTPWithoutChecks(t *testing.T) {
 	WriteJSON(w, http.StatusOK, make(chan int))
 	require.Equal(t, http.StatusInternalServerError, w.Code)
 }
+
+func TestOnlyBrowsersAreSentToTheConsole(t *testing.T) {
+	h := NewHTTP(HTTPOptions{})
+	sentTo := func(accept string) string {
+		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil)
+		r.Header.Set("Accept", accept)
+		h.ServeHTTP(w, r)
+		return w.Header().Get("Location")
+	}
+	require.Empty(t, sentTo("text/html"), "there is none")
+	h.RouteConsole(fixed("console"))
+	require.Equal(t, "/console/", sentTo("text/html,*/*;q=0.8"))
+	require.Empty(t, sentTo("*/*"))
+	for _, path := range []string{"/console/app.js", "/api/v1/tables"} {
+		require.JSONEq(t, `"console"`, get(h, path).Body.String())
+	}
+}

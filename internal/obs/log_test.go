@@ -138,3 +138,33 @@ func FuzzMemberlistLine(f *testing.F) {
 		}
 	})
 }
+
+func TestRaftLevelsAreLowered(t *testing.T) {
+	for pkg, warning := range map[string]string{"raft": "debug", "config": "debug", "transport": "warning"} {
+		log, lines := test.NewNullLogger()
+		log.SetLevel(logrus.TraceLevel)
+		r := newRaftLogger(logrus.NewEntry(log), NewThrottle(0), warnLevel(pkg))
+		r.SetLevel(logger.DEBUG)
+		var got []string
+		for _, say := range []func(string, ...any){r.Debugf, r.Infof, r.Warningf, r.Errorf} {
+			say("%d%% full", 99)
+			require.Equal(t, "99% full", lines.LastEntry().Message)
+			got = append(got, lines.LastEntry().Level.String())
+		}
+		require.Equal(t, []string{"trace", "debug", warning, "error"}, got, pkg)
+	}
+}
+
+func TestGossipLinesAreThrottledByKindAndNotByPeer(t *testing.T) {
+	log, lines := test.NewNullLogger()
+	log.SetLevel(logrus.DebugLevel)
+	w := MemberlistLogWriter(logrus.NewEntry(log)).(*memberlistWriter)
+	w.throttle = NewThrottle(time.Hour)
+	for format, want := range map[string]int{"[ERR] cannot reach node %d": 1, "[ERR] cannot reach seed %d": 1, "[WARN] lost: %d": 1, "[DEBUG] ping: %d": 3} {
+		lines.Reset()
+		for peer := range 3 {
+			fmt.Fprintf(w, format, peer)
+		}
+		require.Len(t, lines.AllEntries(), want, format)
+	}
+}

@@ -23,3 +23,11 @@ func TestCall(t *testing.T) {
 	require.Contains(t, r.Call("help", []string{"nope"}), "no command 'nope'")
 	require.Panics(t, func() { r.Add(Command{Name: "echo"}) })
 }
+
+// The audit log learns of a failure from the text of the answer alone.
+func TestOutcomeRecognizesEveryFailureOfCall(t *testing.T) {
+	r := New()
+	require.NoError(t, Outcome(r.Call("help", nil)))
+	require.Equal(t, ErrFailed, Outcome(r.Call("help", []string{"secret"})))
+	require.Equal(t, ErrFailed, Outcome(r.Call("secret", nil)))
+}

@@ -49,3 +49,12 @@ func TestStagesFollowEachOther(t *testing.T) {
 	require.Equal(t, begin.Add(7), spans[2].EndTime())
 	require.Equal(t, "busy", spans[2].Status().Description)
 }
+
+func TestRequestContinuesItsClientsTrace(t *testing.T) {
+	recorder, parent := tracetest.NewSpanRecorder(), [24]byte{0: 1, 15: 2, 16: 3, 23: 4}
+	newTracer(0, sdk.WithSpanProcessor(recorder)).Record(Request{Parent: &parent, Stages: []Stage{{"raft", 5}}})
+	stage, request := recorder.Ended()[0], recorder.Ended()[1]
+	require.Equal(t, "01000000000000000000000000000002", stage.SpanContext().TraceID().String())
+	require.Equal(t, "0300000000000004", request.Parent().SpanID().String())
+	require.Equal(t, request.SpanContext(), stage.Parent())
+}

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -33,41 +34,69 @@ func newProbe(w *Wheel) *probe {
 
 func (w *Wheel) empty() bool { return w.first() == Never }
 
-func TestFiresOnceAndNotEarly(t *testing.T) {
-	w := New()
-	defer w.Close()
-	var probes []*probe
-	var due []Time
-	for range 500 {
-		p := newProbe(w)
-		when := w.Now() + Time(rand.N(200*time.Millisecond)) - Time(20*time.Millisecond)
-		w.Arm(&p.Timer, when)
-		probes, due = append(probes, p), append(due, when)
-	}
-	require.Eventually(t, w.empty, time.Minute, time.Millisecond)
-	time.Sleep(2 * Tick)
-	for i, p := range probes {
-		require.EqualValues(t, 1, p.fired.Load())
-		require.GreaterOrEqual(t, Time(p.at.Load()), due[i])
-	}
+func simulate(t *testing.T, run func(*testing.T, *Wheel)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := New()
+		defer w.Close()
+		run(t, w)
+	})
 }
 
-func TestDisarmAndRearm(t *testing.T) {
-	w := New()
-	defer w.Close()
-	a, b := newProbe(w), newProbe(w)
-	w.Disarm(&a.Timer) // never armed
-	w.Arm(&a.Timer, w.Now()+Time(20*time.Millisecond))
-	w.Arm(&b.Timer, w.Now()+Time(time.Hour))
-	w.Disarm(&a.Timer)
-	w.Disarm(&a.Timer)
-	w.Arm(&b.Timer, w.Now()+Time(10*time.Millisecond))
-	require.Eventually(t, func() bool { return b.fired.Load() == 1 }, time.Minute, time.Millisecond)
-	time.Sleep(30 * time.Millisecond)
-	require.Zero(t, a.fired.Load())
-	// After a sleep with nothing armed the wheel wakes again.
-	w.Arm(&a.Timer, w.Now())
-	require.Eventually(t, func() bool { return a.fired.Load() == 1 }, time.Minute, time.Millisecond)
+// Timers are armed, moved and disarmed at random, for the past and for several turns ahead. Each
+// fires once for its last setting, never early and at most a tick late.
+func TestTimersAgreeWithAListOfDeadlines(t *testing.T) {
+	simulate(t, func(t *testing.T, w *Wheel) {
+		rnd, due := rand.New(rand.NewPCG(1, 0)), map[*probe]Time{}
+		span := func() time.Duration {
+			return time.Duration(rnd.IntN(9)) * []time.Duration{1, Tick / 2, 33 * Tick, slots * Tick / 2}[rnd.IntN(4)]
+		}
+		probes := make([]*probe, 8)
+		for i := range probes {
+			probes[i] = newProbe(w)
+		}
+		for step := range 2000 {
+			if p := probes[rnd.IntN(len(probes))]; rnd.IntN(4) == 0 {
+				w.Disarm(&p.Timer)
+				delete(due, p)
+			} else {
+				in := span() - Tick
+				w.Arm(&p.Timer, w.At(time.Now().Add(in)))
+				due[p] = w.Now() + Time(max(in, 0))
+			}
+			time.Sleep(span() / 4)
+			synctest.Wait()
+			for _, p := range probes {
+				when, armed := due[p]
+				if fired, late := p.fired.Swap(0), Time(p.at.Load())-when; fired > 0 {
+					require.True(t, armed && fired == 1 && late >= 0 && late <= Time(Tick), "step %d: fired %d times, %d ns late", step, fired, late)
+					delete(due, p)
+				} else if armed && w.Now() >= when+Time(Tick) {
+					t.Fatalf("step %d: a timer has not fired", step)
+				}
+			}
+		}
+	})
+}
+
+type wakeFunc func(Time)
+
+func (f wakeFunc) Wake(now Time) { f(now) }
+
+func TestCallbackMayArmItsTimer(t *testing.T) {
+	simulate(t, func(t *testing.T, w *Wheel) {
+		var timer Timer
+		calls := make(chan Time, 3)
+		timer.Wake = wakeFunc(func(now Time) {
+			if calls <- now; len(calls) < cap(calls) {
+				w.Arm(&timer, now)
+			}
+		})
+		w.Arm(&timer, 1)
+		time.Sleep(time.Second)
+		for i := range Time(3) {
+			require.Equal(t, (i+1)*Time(Tick), <-calls)
+		}
+	})
 }
 
 func TestCloseWakesAll(t *testing.T) {
@@ -80,14 +109,17 @@ func TestCloseWakesAll(t *testing.T) {
 	require.Eventually(t, func() bool { return p.fired.Load() == 2 }, time.Minute, time.Millisecond)
 }
 
-func TestTimersBeyondOneTurn(t *testing.T) {
-	w := New()
-	defer w.Close()
-	p, q := newProbe(w), newProbe(w)
-	w.Arm(&p.Timer, w.Now()+slots*Time(Tick)+Time(50*time.Millisecond))
-	w.Arm(&q.Timer, w.Now()+Time(100*time.Millisecond))
-	require.Eventually(t, func() bool { return q.fired.Load() == 1 }, time.Minute, time.Millisecond)
-	require.Zero(t, p.fired.Load(), "same slot, next turn")
+func TestNoTimerIsMissedAfterAStallOfSeveralTurns(t *testing.T) {
+	simulate(t, func(t *testing.T, w *Wheel) {
+		const stall = 3 * slots * Tick
+		var fired atomic.Int32
+		w.Arm(&Timer{Wake: wakeFunc(func(Time) { time.Sleep(stall) })}, 1)
+		for slot := range Time(slots) {
+			w.Arm(&Timer{Wake: wakeFunc(func(Time) { fired.Add(1) })}, (2+slot)*Time(Tick))
+		}
+		time.Sleep(Tick + stall + 1)
+		require.EqualValues(t, slots, fired.Load())
+	})
 }
 
 func TestConcurrentUse(t *testing.T) {
@@ -143,17 +175,13 @@ func TestFirst(t *testing.T) {
 
 // A wheel whose timers are far away sleeps, and wakes for one that is near.
 func TestSleepsUntilTheFirst(t *testing.T) {
-	w := New()
-	defer w.Close()
-	far, near := newProbe(w), newProbe(w)
-	w.Arm(&far.Timer, w.Now()+Time(7*time.Second))
-	asleep := func() bool {
-		return Time(w.wakeAt.Load()) != Never && Time(w.wakeAt.Load())*Time(Tick) > w.Now()+Time(time.Second)
-	}
-	require.Eventually(t, asleep, time.Minute, time.Millisecond)
-	w.Arm(&near.Timer, w.Now()+Time(10*time.Millisecond))
-	require.Eventually(t, func() bool { return near.fired.Load() == 1 }, time.Minute, time.Millisecond)
-	require.Zero(t, far.fired.Load())
+	simulate(t, func(t *testing.T, w *Wheel) {
+		for _, ticks := range []Time{1000, 10} {
+			w.Arm(&newProbe(w).Timer, ticks*Time(Tick))
+			synctest.Wait()
+			require.EqualValues(t, ticks, w.wakeAt.Load())
+		}
+	})
 }
 
 func BenchmarkArmDisarm(b *testing.B) {
