@@ -60,7 +60,8 @@ func (g *Gate) Enter(nc net.Conn) error {
 	return nil
 }
 
-// Replace lets a connection in for which another one is being closed.
+// Replace admits a connection without checking any limit, because the caller is closing another one
+// for it. Both count until Leave is called for each.
 func (g *Gate) Replace(nc net.Conn) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

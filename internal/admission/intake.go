@@ -16,8 +16,9 @@ type Reader interface {
 	SetReadDeadline(time.Time) error
 }
 
-// Intake receives the messages of one connection. Their memory is taken from a budget,
-// and as the bytes arrive: a length that is only claimed costs nothing.
+// Intake receives the messages of one connection, on one goroutine. It charges their memory to a
+// budget step by step, so a peer that announces a huge message and sends nothing ties up at most
+// stepBytes for one Step.
 type Intake struct {
 	From   Reader
 	Budget *Budget
@@ -37,7 +38,9 @@ const (
 	maxKept   = 4 * stepBytes
 )
 
-// Next reads the next n bytes. They are valid until the call after.
+// Next reads n bytes, which are valid until the next call. The caller has to bound n. Next leaves a
+// read deadline set on the connection. After an error, part of the message may have been consumed,
+// and the connection must be closed.
 func (in *Intake) Next(n int) ([]byte, error) {
 	if cap(in.buf) > maxKept || cap(in.buf) > keptBytes && in.Budget.Tight() {
 		in.Release()

@@ -10,6 +10,9 @@ const maxNodes = 4096
 
 // Nodes are the addresses of the cluster's nodes, as far as they have been heard of. The
 // zero Nodes is empty and ready.
+//
+// Gossip adds the addresses, and they are never removed. Being listed gives access to reserved
+// connections and memory, but proves no identity. It is safe for concurrent use.
 type Nodes struct {
 	mu  sync.RWMutex
 	set map[netip.Addr]struct{}

@@ -16,8 +16,10 @@ const (
 	followFor = 10 * time.Second
 )
 
-// Board is where the leading meta server lays the clocks of all nodes side by side.
-// The scale is its own running time. Safe for concurrent use.
+// Board computes the median of all nodes' clocks on the meta leader. It is safe for concurrent use.
+//
+// It is neither stored nor replicated, and uses only the monotonic clock of its process. The
+// cluster's time survives a change of leader in the nodes, which vote with what they hold.
 type Board struct {
 	now   func() time.Time
 	scale int64
@@ -41,8 +43,9 @@ func newBoard(now func() time.Time) *Board {
 	return &Board{now: now, born: now(), scale: 1 + rand.Int64N(1<<62), clocks: map[int64]reading{}}
 }
 
-// Answer takes what a node told of its clock, in a request that came at came, and
-// tells it the cluster's time.
+// Answer records a node's vote and returns the median. came is when the request arrived, which lets
+// the node subtract the time spent here from its round trip. A reading against the scale of another
+// Board cannot be compared and is ignored; the answer supplies the right scale.
 func (b *Board) Answer(node int64, r *arion.ClockReading, came time.Time) *arion.ClockAnswer {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -86,8 +89,8 @@ func (b *Board) Follow() {
 	b.follow = b.now().Add(followFor)
 }
 
-// Ahead is how far the wall clock of each node is ahead of the cluster's time. Below
-// Enough clocks they are held against a time that the nodes do not go by.
+// Ahead returns how far each node's wall clock is ahead of the median, by node id. With fewer than
+// Enough clocks, the nodes may not be using that median.
 func (b *Board) Ahead() map[int64]time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()

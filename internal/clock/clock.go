@@ -34,22 +34,22 @@ import (
 const (
 	// Tolerance is how far from the cluster's time a node may be by its own clock.
 	Tolerance = 500 * time.Millisecond
-	// Enough clocks have a median that one wrong clock cannot be.
+	// Enough is the smallest number of clocks in which a single wrong one is outvoted.
 	Enough = 3
-	// pace is the share of the running time, one in so many, by which the cluster's
-	// time may be slower or faster: what has ten minutes to live gets nine at least.
+	// pace limits how fast the cluster's time follows the wall clocks: it gains or loses at most
+	// 1/pace of the elapsed time. A record with a TTL of ten minutes thus lives at least nine.
 	pace = 10
-	// leap is a difference that no drift explains. A leap of the cluster's time must
-	// be told for as long as leapFor before it is believed: the answers of a meta
-	// server that has just woken up are wrong for a moment.
+	// leap is a difference too large to be drift. A leap of the cluster's time is accepted only
+	// after it has been reported for leapFor, because a meta server that has just resumed from
+	// suspension gives wrong answers until the nodes have voted again.
 	leap    = time.Second
 	leapFor = 3 * time.Second
-	// Interval is how often a node compares its clock. Until it has heard of the median
-	// it asks more often, for a while: it must know before it leads anything.
+	// Interval is how often a node compares its clock. For the first hurryFor after its start it
+	// asks every hurry until it has a median, so as to know the time before it stamps any write.
 	Interval = time.Second
 	hurry    = 100 * time.Millisecond
 	hurryFor = 10 * time.Second
-	// A measured place on the scale gets vaguer by one part in so many.
+	// driftShare is the assumed drift between two monotonic clocks: 1 ms per second.
 	driftShare = 1000
 )
 
@@ -68,7 +68,8 @@ type Clock struct {
 	o    Options
 	born time.Time
 	held atomic.Pointer[moment] // the cluster's time; nil: not known
-	// seen is what was told last where it is not held.
+	// seen is the last median that was not accepted. It only serves to report the difference
+	// between two clocks that disagree.
 	seen atomic.Pointer[moment]
 
 	mu          sync.Mutex
@@ -116,11 +117,17 @@ func (c *Clock) wall(now time.Time) int64 {
 }
 
 // Now is the time of day. It has no monotonic reading: for spans use time.Now.
+//
+// It can step backwards, by a correction of the median or when the wall clock leaves Tolerance.
 func (c *Clock) Now() time.Time { return time.UnixMicro(c.micro(c.running())) }
 
-// UnixMS is the time of day at an instant that time.Now gave.
+// UnixMS converts a result of time.Now to the cluster's time, in Unix milliseconds. It takes no
+// lock, and saves a caller that already has the time from reading the clock again.
 func (c *Clock) UnixMS(now time.Time) uint64 { return uint64(max(0, c.micro(now)/1000)) }
 
+// micro returns the wall clock if it is within Tolerance of the held time, or if none is held, and
+// otherwise the held time. The test is made at each call, so a jump of the wall clock is ignored
+// immediately and not only after the next comparison.
 func (c *Clock) micro(now time.Time) int64 {
 	wall, held := c.wall(now), c.held.Load()
 	if held == nil {
@@ -163,7 +170,8 @@ func (c *Clock) Off() (time.Duration, bool) {
 	return time.Duration(c.wall(now)-held.on(now)) * time.Microsecond, true
 }
 
-// Reading is what the next request to the leading meta server tells of this clock.
+// Reading returns this node's vote, to be sent to the meta leader. The first one is empty, since a
+// node can express its clock only after an answer has given it the scale.
 func (c *Clock) Reading() *arion.ClockReading {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -186,7 +194,8 @@ func (c *Clock) vote(now time.Time) int64 {
 	return near(wall, held.on(now), now.Sub(held.at)/pace)
 }
 
-// wakeLocked makes up for the sleep of the machine, during which running time stands.
+// wakeLocked advances the held time and the scale by the time that the machine was suspended. The
+// monotonic clock stands still meanwhile, so a correct wall clock would seem to have jumped.
 func (c *Clock) wakeLocked() {
 	slept := c.sleep.slept(c.running).Microseconds()
 	if slept == 0 {
@@ -198,9 +207,9 @@ func (c *Clock) wakeLocked() {
 	}
 }
 
-// Learn takes the answer to the request that was sent at sent. The way there and back
-// counts as equally long; an answer that took long says little and is passed over as
-// long as an earlier one says more.
+// Learn processes the meta leader's answer, which may be nil, to a request sent at sent. Call it as
+// soon as the answer arrives, since any delay counts as time on the network. Both directions are
+// assumed to take equally long.
 func (c *Clock) Learn(sent time.Time, a *arion.ClockAnswer) {
 	if a == nil || a.Scale == 0 {
 		return
@@ -221,8 +230,9 @@ func (c *Clock) Learn(sent time.Time, a *arion.ClockAnswer) {
 	c.tellLocked()
 }
 
-// plausible judges the time of too few clocks: two that agree are taken to be right, so
-// that a leap is noticed afterwards. If they differ, each node goes by its own.
+// plausible decides whether to accept a median of only two clocks. It must agree with this node's
+// wall clock or with the time already held. Two clocks cannot outvote each other, but having agreed
+// once they can notice a later jump.
 func (c *Clock) plausible(told *moment) bool {
 	held, wall := c.held.Load(), c.wall(told.at)
 	return near(wall, told.us, Tolerance) == wall || held != nil && told.agrees(held)
@@ -263,6 +273,8 @@ func (m *moment) agrees(o *moment) bool {
 }
 
 // tellLocked logs once when the wall clock goes wrong, and when it is right again.
+//
+// The two thresholds differ so that a clock that hovers around Tolerance does not fill the log.
 func (c *Clock) tellLocked() {
 	off, known := c.Off()
 	if !known || c.o.Log == nil {

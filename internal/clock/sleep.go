@@ -6,15 +6,16 @@ import (
 	"time"
 )
 
-// sleep finds out that the machine slept (a laptop, a suspended guest): its uptime
-// went on, running time did not.
+// sleep detects that the machine was suspended, by comparing its uptime, which includes such
+// periods, with the monotonic clock, which does not. Clock.mu guards it.
 type sleep struct {
 	uptime func() time.Duration
 	at     time.Time
 	up     time.Duration
 }
 
-// slept is the sleep since the call before.
+// slept returns how long the machine was suspended since the last usable reading. Up to leap is
+// ignored as noise.
 func (s *sleep) slept(running func() time.Time) time.Duration {
 	now, up := running(), s.uptime()
 	if up == 0 || running().Sub(now) > leap/10 {

@@ -9,6 +9,9 @@ import (
 
 // Cursor stands at the next unread byte of a message. The first fault sticks;
 // every later read gives zero.
+//
+// A decoder can therefore read all fields without checks, and call Finish once. It must not act on
+// the values before that.
 type Cursor struct {
 	buf       []byte
 	err       error

@@ -59,7 +59,8 @@ func decodeEndpoint(b []byte) (*arion.NodeEndpoint, error) {
 	return e, d.Finish()
 }
 
-// delta is the news about one replica.
+// delta is the report of one replica. node and boot identify the process that made it, which need
+// not be the sender, and seq counts that process's calls of SetReports.
 type delta struct {
 	node, boot int64
 	seq        uint64
@@ -93,6 +94,9 @@ func (n delta) encode() []byte {
 	return appendReport(appendDeltaHeader(nil, n.node, n.boot, n.seq), n.report)
 }
 
+// decodeDelta reads a packet of packDelta. All of its deltas have the same origin and sequence
+// number. Like the other decoders it copies what it returns, and the result is meaningless after an
+// error.
 func decodeDelta(b []byte) ([]delta, error) {
 	d := newDecoder(b)
 	d.kind(kindDelta)
@@ -154,7 +158,9 @@ func decodeState(b []byte) (out []origin, later []delta, err error) {
 	return out, later, d.Finish()
 }
 
-// appendReport writes the fields that gossip carries. Members and error texts go with SYNC only.
+// appendReport writes a byte for the state, one for flags, and nine varints. Negative numbers
+// become 0, as the receiver would refuse them. Member lists and error texts are left out; the meta
+// servers get those with the periodic sync call.
 func appendReport(b []byte, r *arion.ReplicaReport) []byte {
 	flags := byte(0)
 	if r.LeaseValid {

@@ -16,6 +16,8 @@ type delegate Gossip
 func (d *delegate) NodeMeta(int) []byte { return *d.meta.Load() }
 
 // NotifyMsg takes a packet of another node. The bytes are only valid during the call.
+//
+// Only reports that were new here are broadcast again, which is what ends their spread.
 func (d *delegate) NotifyMsg(b []byte) {
 	g := (*Gossip)(d)
 	deltas, err := decodeDelta(b)
@@ -50,7 +52,8 @@ func (d *delegate) LocalState(join bool) []byte {
 	return encodeState(d.reports.state(), later...)
 }
 
-// MergeRemoteState takes the other side of such an exchange.
+// MergeRemoteState merges the result of a peer's LocalState. The whole message is decoded first, so
+// a malformed one changes nothing.
 func (d *delegate) MergeRemoteState(b []byte, join bool) {
 	g := (*Gossip)(d)
 	origins, later, err := decodeState(b)
@@ -92,6 +95,7 @@ func (g *Gossip) broadcast(n delta) {
 	}
 }
 
+// broadcast is an encoded delta in memberlist's queue. It implements memberlist.NamedBroadcast.
 type broadcast struct {
 	name string
 	msg  []byte
@@ -143,6 +147,8 @@ func endpointOf(n *memberlist.Node) (*arion.NodeEndpoint, error) {
 	return e, err
 }
 
+// member handles a join, update or death. A live member's IP address becomes entitled to the
+// connections that ports reserve for nodes, and a dead member's reports are dropped.
 func (g *Gossip) member(n *memberlist.Node, alive bool) {
 	endpoint, err := endpointOf(n)
 	if err != nil {

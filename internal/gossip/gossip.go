@@ -1,12 +1,21 @@
-// Package gossip lets all nodes of a cluster know each other and what their replicas do.
+// Package gossip tells every node which other nodes are alive and what their replicas are doing.
+// Membership and failure detection come from hashicorp/memberlist; the replica reports ride on its
+// messages.
 //
-// What it tells is a hint: who seems alive, who says that it leads what. It may start a plan or save a question; it never
-// decides who owns data. Bytes from the network that make no sense are counted and dropped.
+// All of it is only a hint. It may start a repair or direct a request to a leader, but it never
+// decides who owns data. Malformed input is counted and dropped.
 //
-// A node's name in the protocol is its generated id and its boot counter. A restarted node, or one with a new address, is
-// therefore a new member and never in conflict with its former self, whose death is ignored once the newer boot is known.
+// A member's name consists of its node id and its boot counter. A restarted node is therefore a new
+// member, and never conflicts with its former self even if its address has changed.
 //
-// Files: codec.go the bytes, members.go who is there, reports.go what they report, delegate.go the side that memberlist calls.
+// A changed report takes three paths, from the fastest to the most reliable:
+//
+//	tellMetas   one UDP packet straight to each meta server
+//	broadcast   UDP packets to random members, which pass on what is new to them
+//	LocalState  the periodic exchange of everything with one random member, over TCP
+//
+// members.go and reports.go hold the state, codec.go its encoding, and delegate.go the callbacks
+// from memberlist. transport.go and plausible.go protect the port from hostile peers.
 package gossip
 
 import (
@@ -31,20 +40,22 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 )
 
-// The profile. A silent node is suspected after a missed probe round (0.5 s, of which 0.3 s wait for the ack, then
-// indirect and TCP probes) and declared dead suspicionMult rounds later: 1.5 to 2 s in all for up to ten nodes, growing
-// with log10 of their number. On a loaded machine memberlist's own awareness stretches both by up to awareness times, so a
-// node that is itself short of CPU accuses others late. A false death costs a line in a list, nothing more, since data
-// moves only after a confirmation over RPC.
+// These settings tune memberlist. A node is suspected after it misses a probe round (0.5 s, of
+// which 0.3 s are the wait for a direct ack), and declared dead suspicionMult rounds later. That
+// makes 1.5 to 2 s for up to ten nodes, and grows with the logarithm of their number. A node that
+// is itself slow stretches its probe rounds by a factor of up to awareness, so that it accuses
+// others later. A false death is cheap, since data moves only after a confirmation over RPC.
 const (
-	probeInterval   = 500 * time.Millisecond
-	probeTimeout    = 300 * time.Millisecond
-	suspicionMult   = 3
-	awareness       = 8
-	gossipInterval  = 100 * time.Millisecond // a report crosses ten nodes in two or three of these
-	gossipFanout    = 3
-	pushPull        = 7 * time.Second // whole state with one random node; heals what packets lost
-	toTheDead       = 30 * time.Second
+	probeInterval  = 500 * time.Millisecond
+	probeTimeout   = 300 * time.Millisecond
+	suspicionMult  = 3
+	awareness      = 8
+	gossipInterval = 100 * time.Millisecond // a report crosses ten nodes in two or three of these
+	gossipFanout   = 3
+	pushPull       = 7 * time.Second // whole state with one random node; heals what packets lost
+	// toTheDead is how long a dead member still gets gossip, which lets it refute its death.
+	toTheDead = 30 * time.Second
+	// streamTimeout bounds dialling, and each step of an exchange over TCP.
 	streamTimeout   = 3 * time.Second
 	rejoinInterval  = 3 * time.Second       // seeds that are not members are tried again this often
 	firstRejoin     = 25 * time.Millisecond // and sooner at first, since they often start together with this node
@@ -66,24 +77,27 @@ type Options struct {
 	AdvertiseAddr string              // empty: BindAddr
 	Seeds         []string            // gossip addresses to join through; may contain this node
 	Cluster       string              // packets of another cluster are dropped
-	// Keys, of 16, 24 or 32 bytes, encrypt everything; the first is the one to send with. They
-	// are asked for again and again, since files change. Nil: plain.
+	// Keys returns the encryption keys, of 16, 24 or 32 bytes. The first is used for sending, and
+	// all are tried on what arrives. It is called every few seconds, so that keys can be rotated
+	// without a restart. If it is nil, nothing is encrypted.
 	Keys func() [][]byte
-	// SendPlain and PlainToo are for a cluster that moves over: the first sends without
-	// encryption, the second also takes what came without.
+	// SendPlain and PlainToo let a running cluster turn encryption on in steps. The first sends
+	// without encryption, and the second also accepts unencrypted messages.
 	SendPlain, PlainToo bool
 
 	Log        *logrus.Entry
 	Registerer prometheus.Registerer // may be nil
 	Nodes      *admission.Nodes      // is told the addresses of members; may be nil
 
-	// OnMember is told of each change of a member, OnReport of what a node (this one excepted) reports: changes, or with
-	// full its whole set. Both run on the network's goroutines and must not block. The pointers may be kept, not changed.
+	// OnMember is called when a member joins, changes or dies. OnReport is called with another
+	// node's reports: with full set they replace all earlier ones, otherwise they are changes. Both
+	// may be nil. They run concurrently on memberlist's goroutines and must not block. The values
+	// may be kept but not modified.
 	OnMember func(Member)
 	OnReport func(nodeID int64, reports []*arion.ReplicaReport, full bool)
 }
 
-// Gossip is one node's place in the cluster.
+// Gossip is one node's membership in the cluster. It is safe for concurrent use.
 type Gossip struct {
 	opts      Options
 	log       *logrus.Entry
@@ -115,8 +129,9 @@ func (w logWriter) Write(line []byte) (int, error) {
 	return w.out.Write(line)
 }
 
-// Open binds the address and starts to join through the seeds in the background: a cluster whose nodes start in any order
-// comes together. The error is about this node only.
+// Open binds the address and starts joining in the background. Unreachable seeds are no error, so
+// the nodes of a cluster may start in any order. OnMember is called for this node itself before
+// Open returns.
 func Open(o Options) (*Gossip, error) {
 	if o.Log == nil {
 		o.Log = obs.Discard()
@@ -150,6 +165,7 @@ func Open(o Options) (*Gossip, error) {
 	return g, nil
 }
 
+// config translates the options for memberlist, and creates g.ring if there are keys.
 func (g *Gossip) config() (*memberlist.Config, error) {
 	conf := memberlist.DefaultLANConfig()
 	conf.Name = memberName(g.opts.Endpoint.NodeID, g.opts.Endpoint.Boot)
@@ -187,6 +203,8 @@ func (g *Gossip) config() (*memberlist.Config, error) {
 	return conf, nil
 }
 
+// hostPort splits an address and resolves its host, since memberlist takes only IP addresses. It
+// may block on DNS.
 func hostPort(addr string) (string, int, error) {
 	host, text, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -232,8 +250,9 @@ func (g *Gossip) learnPort() error {
 // Addr is the address that this node advertises.
 func (g *Gossip) Addr() string { return g.list.LocalNode().Address() }
 
-// joinLoop keeps asking the seeds that are not members: at start until one answers, later to heal a cluster that a long
-// cut has split for good in memberlist's eyes.
+// joinLoop keeps contacting the seeds that are not live members, and reloads the keys. It runs
+// until Close because memberlist forgets dead members: after a long network partition, the two
+// sides would otherwise never talk again.
 func (g *Gossip) joinLoop(ctx context.Context) {
 	for pause := firstRejoin; ctx.Err() == nil; pause = min(2*pause, rejoinInterval) {
 		g.rekey()
@@ -250,6 +269,8 @@ func (g *Gossip) joinLoop(ctx context.Context) {
 	}
 }
 
+// absentSeeds returns the seeds at which no live member is known. Names are resolved each time, and
+// one that does not resolve is left for the next round.
 func (g *Gossip) absentSeeds() []string {
 	there := g.members.addresses()
 	var out []string
@@ -266,8 +287,9 @@ func (g *Gossip) absentSeeds() []string {
 // Members returns every node heard of, this one included, the alive ones first.
 func (g *Gossip) Members() []Member { return g.members.all() }
 
-// EachReport calls f for the last that each node has reported of each of its replicas. f must be quick, and must not
-// change the report.
+// EachReport calls f with the latest report of every known replica, in no particular order. It
+// holds the mutex of the reports, so f must be quick and must not call back into g. f must not
+// modify the report.
 func (g *Gossip) EachReport(f func(nodeID int64, r *arion.ReplicaReport)) { g.reports.each(f) }
 
 // SetReports gives the state of all replicas of this node, replacing what was given before. A replica whose state, term or

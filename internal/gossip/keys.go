@@ -5,8 +5,11 @@ import (
 	"slices"
 )
 
-// rekey goes over to the keys as they are now. A key is replaced in three steps, each on all
-// nodes before the next: the new one second, the new one first, the old one gone.
+// rekey brings the keyring in line with Options.Keys. An invalid key leaves the old ones in use.
+//
+// An operator rotates a key in three steps, finishing each on all nodes before the next: add the
+// new key in second place, move it to the front, remove the old one. At every moment, each node can
+// then decrypt what any other sends.
 func (g *Gossip) rekey() {
 	if g.ring == nil {
 		return

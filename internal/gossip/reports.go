@@ -29,14 +29,15 @@ type entry struct {
 	seq    uint64
 }
 
-// life is what one life of a node reported. Sequence numbers grow within a boot; a later boot starts over.
+// life holds what one process of a node has reported. Sequence numbers start over with each boot.
 type life struct {
 	boot int64
 	full uint64 // sequence number of the newest whole set seen; 0 before the first
 	// whole is that set as it was received, and is what gets passed on. Later deltas are kept out
 	// of it: relayed under the set's lower sequence number, they could be overwritten by older
 	// deltas.
-	whole   []*arion.ReplicaReport
+	whole []*arion.ReplicaReport
+	// entries is the current view: whole, overlaid with the deltas that are newer.
 	entries map[replicaKey]entry
 }
 
@@ -74,7 +75,8 @@ func (s *reports) setOwn(full []*arion.ReplicaReport) ([]*arion.ReplicaReport, u
 	return changed, own.full
 }
 
-// urgent reports whether others should not wait for the next exchange of whole states.
+// urgent reports whether a change affects where requests must go, and so is broadcast at once.
+// Sizes and applied indexes change with every write, and wait for the next full exchange.
 func urgent(a, b *arion.ReplicaReport) bool {
 	return a.State != b.State || a.Term != b.Term || a.LeaderReplicaID != b.LeaderReplicaID || a.EndSlot != b.EndSlot
 }
@@ -130,8 +132,9 @@ func (s *reports) takeFull(o origin) bool {
 	return true
 }
 
-// lifeLocked finds the current life of a node, starts a newer one, or gives nil for this node itself, a ghost, or one node
-// too many.
+// lifeLocked returns the record of a node's process. A newer boot discards all that the older one
+// reported. The result is nil if the message must be ignored: it is about this node, from an
+// earlier boot, or would exceed maxOrigins.
 func (s *reports) lifeLocked(node, boot int64) *life {
 	l := s.lives[node]
 	switch {
@@ -149,7 +152,9 @@ func (s *reports) lifeLocked(node, boot int64) *life {
 	return l
 }
 
-// forget drops what a dead life reported, so that it is not passed on for ever.
+// forget drops the reports of a dead process. It leaves no tombstone, because the death may be a
+// false alarm. A peer that has not heard of it yet can therefore bring the reports back, and a
+// report is no evidence that its node is alive.
 func (s *reports) forget(node, boot int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -26,12 +26,13 @@ const (
 	largestPacket = 2 * packetSize
 )
 
-// transport carries memberlist's packets over UDP and its streams over TCP. memberlist
-// has one of its own, which lets any number of strangers in and believes the lengths
-// they claim.
+// transport carries memberlist's packets over UDP and its streams over TCP. It replaces
+// memberlist's own, which accepts any number of connections and trusts the lengths that they claim.
 //
-// On a stream each side sends one message, its length (u32 BE) before it. So memberlist
-// gets it whole: it never waits for a peer with memory in its hands.
+// On a stream, each side sends one message, preceded by its length as a big-endian uint32. An
+// inbound message is received completely before memberlist sees the connection, so memberlist never
+// holds memory while it waits for a slow peer. Three limits apply in turn: gate for connections,
+// budget for the bytes received, and turns for the messages being decoded.
 type transport struct {
 	udp     *net.UDPConn
 	tcp     *net.TCPListener
@@ -137,7 +138,8 @@ func (t *transport) Shutdown() (err error) {
 	return err
 }
 
-// receive hands packets over.
+// receive passes UDP packets to memberlist until the socket is closed. The buffer has one byte to
+// spare because the kernel truncates silently: a packet that fills it was too large.
 func (t *transport) receive() {
 	buf := make([]byte, largestPacket+1)
 	for {
@@ -180,7 +182,8 @@ func (t *transport) accept() {
 	}
 }
 
-// greet waits for the message of a peer and hands it over.
+// greet receives a peer's message, waits for a turn and hands the stream to memberlist, which then
+// has to close it. c must have entered the gate.
 func (t *transport) greet(c net.Conn) {
 	s := t.stream(c, t.nodes != nil && t.nodes.Know(admission.AddressOf(c)))
 	s.entered = true
@@ -210,8 +213,9 @@ func (t *transport) refuse(what string, c net.Conn, err error) {
 	t.quiet.Log(log, logrus.WarnLevel, what, what)
 }
 
-// stream is a connection that carries one message each way. What is written leaves when
-// the other side's message is asked for, or at the end.
+// stream adds the framing to a connection, for one goroutine. memberlist writes a message in
+// several pieces and does not mark its end, so writes are buffered. A request is sent with the
+// first Read, and a response on Close.
 type stream struct {
 	net.Conn
 	t       *transport
@@ -224,6 +228,7 @@ type stream struct {
 	once    sync.Once
 }
 
+// stream wraps c. A known peer may use the part of the budget that is withheld from strangers.
 func (t *transport) stream(c net.Conn, known bool) *stream {
 	return &stream{Conn: c, t: t, intake: &admission.Intake{From: c, Budget: t.budget, Step: streamTimeout, Proven: known}}
 }
@@ -283,7 +288,8 @@ func (s *stream) Read(b []byte) (int, error) {
 	return s.in.Read(b)
 }
 
-// Close sends what was written and gives everything back.
+// Close sends what was written and releases the stream's share of all limits. The turn goes first,
+// so that a peer that does not read its response holds up nobody else.
 func (s *stream) Close() (err error) {
 	s.once.Do(func() {
 		if s.turn {

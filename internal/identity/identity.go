@@ -40,9 +40,9 @@ type Identity struct {
 	Format int    `json:"format"`
 	NodeID ID     `json:"node_id"`
 	Role   string `json:"role"`
-	// Boot grows with each start, so that gossip knows the later of two lives. It is
-	// the time of the start, in Unix seconds, where that has gone on: then it grows
-	// from an older copy of the directory too.
+	// Boot increases with each start, so that gossip can order the processes of a node. It is the
+	// start time in Unix seconds, or the previous value plus one if that is larger. A plain counter
+	// would go back when the directory is restored from an older copy.
 	Boot    int64  `json:"boot"`
 	Cluster string `json:"cluster"` // cluster name given at the first start
 	Created string `json:"created"` // RFC 3339, for people only

@@ -9,7 +9,8 @@ import (
 const (
 	// restingAfter is how long a connection must have been idle before it may be evicted.
 	restingAfter = time.Second
-	// evictionSample is how many connections are looked at for one that rests.
+	// evictionSample bounds the connections examined for each newcomer, since the search runs in
+	// the accept loop with the server's mutex held. Go's map order varies the sample.
 	evictionSample = 64
 )
 

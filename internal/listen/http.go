@@ -73,7 +73,6 @@ func Scheme(r *http.Request) string {
 // inTurn limits concurrent requests and answers 503 beyond the limit. Requests with a body have a
 // separate limit, so that slow uploads cannot block the others. Health checks are exempt.
 func inTurn(h http.Handler) http.Handler {
-	// Who sends a body may be slow about it, and then only others like him wait.
 	looks, posts := make(chan struct{}, httpTurns), make(chan struct{}, httpTurns)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		turns := looks
@@ -116,7 +115,8 @@ func (f *HTTP) Open(nc net.Conn, first []byte) Session {
 	return &httpConn{Peeked: Peeked{Conn: nc, First: first}, front: f, busy: true, since: time.Now(), closed: make(chan struct{})}
 }
 
-// Close implements Front.
+// Close implements Front. Idle connections are closed at once, and the others when their request
+// has been answered or ctx ends.
 func (f *HTTP) Close(ctx context.Context) error {
 	f.begin.Do(func() { close(f.served) }) // it never began, and will not
 	err := f.server.Shutdown(ctx)
@@ -128,7 +128,8 @@ func (f *HTTP) Close(ctx context.Context) error {
 	return err
 }
 
-// httpConn is a connection of net/http, and its Session.
+// httpConn is both the net.Conn that net/http serves and the Session that the Server sees. Its
+// Close method is how the session learns that net/http is done with the connection.
 type httpConn struct {
 	Peeked
 	front  *HTTP

@@ -34,7 +34,8 @@ const FirstBytes = 4
 type Front interface {
 	// Match reports whether connections of the front begin with these FirstBytes bytes.
 	Match(first []byte) bool
-	// Open takes a connection whose first bytes have been read. It must not wait.
+	// Open takes over a connection and must not block. first has already been read from nc; Peeked
+	// puts it back. nc is a *tls.Conn if the client began with TLS. The session has to close it.
 	Open(nc net.Conn, first []byte) Session
 	// Close is called once the server accepts no more and all sessions were told to
 	// stop. It ends what the front runs beside them, and gives up when ctx ends.
@@ -87,7 +88,10 @@ type Options struct {
 	Registerer  prometheus.Registerer // nil keeps metrics unregistered
 }
 
-// Server accepts connections for its fronts.
+// Server accepts connections for its fronts. Each connection has one goroutine, which identifies
+// the protocol and then runs the session. It counts against the limit until Session.Run returns.
+//
+// Server.mu is taken before the mutex of a connection or a session.
 type Server struct {
 	opts     Options
 	gate     *admission.Gate
@@ -198,10 +202,15 @@ func (s *Server) leave(c *conn) {
 	delete(s.conns, c)
 }
 
-// Close stops the server: 1. accept no more, 2. read no more requests, 3. let
-// those in flight end and their replies go out, until ctx ends, 4. close what is
-// left. It returns ctx's error if step 4 cut anything off, and may be called
-// more than once. Handlers that never return are not waited for.
+// Close stops the server in four steps:
+//
+// 1. The listeners are closed.
+// 2. Sessions stop reading requests, and the fronts are closed.
+// 3. Requests in flight may finish and send their replies, until ctx ends.
+// 4. The remaining connections are aborted.
+//
+// It returns ctx's error if it came to step 4, after which it waits at most another second, even if
+// a handler never returns. It may be called more than once.
 func (s *Server) Close(ctx context.Context) error {
 	for _, c := range s.beginClose() {
 		c.current().Stop()

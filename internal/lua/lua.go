@@ -10,6 +10,10 @@
 //	host.metatable(value)        is the real metatable of a value
 //
 // They add the functions to it that State.Call calls.
+//
+// The limits are enforced in state.c, by a debug hook and an allocator. The hook cannot interrupt a
+// function of Lua's C library, so sandbox.lua and pattern.lua replace those that could run for long
+// with versions written in Lua.
 package lua
 
 // #cgo CFLAGS: -I/usr/include/lua5.4 -O2 -Wall
@@ -26,7 +30,9 @@ import (
 	"unsafe"
 )
 
-// Limits bound a State.
+// Limits bound a State. All must be set; zero does not mean unlimited. Instructions are counted in
+// hundreds, so a script may slightly overrun Steps. Whether it reaches CPU depends on the machine,
+// so two servers may get different outcomes from the same script.
 type Limits struct {
 	Steps int64 // instructions and function calls of one Call
 	// CPU is the processor time of one Call. It ends scripts whose steps are few and costly.
@@ -49,7 +55,8 @@ var (
 // maxMessage bounds the text of an error, which scripts choose.
 const maxMessage = 1024
 
-// Chunk is trusted code, compiled.
+// Chunk is trusted code, compiled once and usable in any number of states. Lua does not verify
+// bytecode, so a Chunk must never come from outside the program.
 type Chunk []byte
 
 var (
@@ -79,7 +86,9 @@ func MustCompile(sources ...string) (chunks []Chunk) {
 	return chunks
 }
 
-// State is an interpreter, for one goroutine at a time.
+// State is an interpreter, for one goroutine at a time. Its memory is outside of the Go heap and is
+// freed only by Close. Globals persist from one Call to the next, so scripts that must not
+// influence each other need separate states.
 type State struct{ c *C.arion_lua }
 
 // Open makes a sandbox and runs the chunks in it. The caller closes it.
@@ -103,6 +112,10 @@ func open(l Limits, chunks []Chunk) (*State, error) {
 
 // Call calls a function of the host with a string, and returns a copy of the string that it
 // returns. The error is that of a limit, or has the text that was raised.
+//
+// Each call gets the full allowance of steps and processor time. It occupies an operating system
+// thread and cannot be cancelled. After an error the state remains usable, with whatever the script
+// had changed until then.
 func (s *State) Call(name string, arg []byte) ([]byte, error) {
 	return result(C.arion_lua_call(s.c, chars([]byte(name)), C.size_t(len(name)), chars(arg), C.size_t(len(arg))))
 }
@@ -117,6 +130,7 @@ func (s *State) Close() {
 
 func chars(b []byte) *C.char { return (*C.char)(unsafe.Pointer(unsafe.SliceData(b))) }
 
+// result copies the outcome of a call, whose text is valid only until the state is used again.
 func result(r C.arion_lua_result) ([]byte, error) {
 	switch r.status {
 	case C.ARION_LUA_OK:

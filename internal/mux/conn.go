@@ -246,6 +246,9 @@ func (c *Conn) sendBulkLocked(frame []byte, sink Sink, attempt uint32) (seq int3
 func (c *Conn) readyLocked() bool { return len(c.wbuf) > 0 || c.bulks.ready() }
 
 // sentLocked reports whether a request may have reached the server.
+//
+// Small requests are located by their offset in the stream. One counts as sent as soon as its first
+// byte has been taken for a write, even if that write then fails.
 func (c *Conn) sentLocked(e *entry) bool {
 	if e.bulk != nil {
 		return e.bulk.begun != 0
@@ -391,8 +394,11 @@ func send(nc net.Conn, bufs net.Buffers) error {
 	return err
 }
 
-// fail ends the connection, once, and tells every waiting request. weight is how
-// much it counts against the server.
+// fail ends the connection and tells every pending request whether it may have been sent. Only the
+// first call counts. weight is added to the failures of the server's circuit breaker.
+//
+// The sinks are called last, so a sink that retries finds the socket closed and the breaker up to
+// date. fail may run on the wheel's goroutine and must not block.
 func (c *Conn) fail(err error, weight int) {
 	c.mu.Lock()
 	if c.err != nil {
@@ -557,6 +563,7 @@ func notSent(err error) error {
 	return fmt.Errorf("%w: %w", ErrNotSent, err)
 }
 
+// waiter is the Sink of Call. Closing done publishes the other fields.
 type waiter struct {
 	done  chan struct{}
 	reply Reply

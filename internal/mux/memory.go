@@ -22,8 +22,8 @@ func TakeMemory(n int) []byte {
 	return (*b)[:n]
 }
 
-// GiveMemory returns what TakeMemory gave. Most frames are kept by whoever they were
-// for, and never return.
+// GiveMemory recycles a buffer from TakeMemory, after which no slice of it may be used. Calling it
+// is optional: most frames stay with their receiver and are left to the garbage collector.
 func GiveMemory(b []byte) {
 	if b = b[:cap(b)]; len(b) > 0 && len(b) <= maxIdleMemory {
 		memories.Put(&b)

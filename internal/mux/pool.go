@@ -28,8 +28,8 @@ type Options struct {
 	DialTimeout time.Duration // includes the TLS handshake
 	TLS         *tls.Config   // nil = plain TCP
 	Dial        func(ctx context.Context, network, addr string) (net.Conn, error)
-	// Greet speaks first on each connection; nil = nobody does. The connection is given up if
-	// it fails.
+	// Greet, if set, has each new connection to itself before any request is sent, for example to
+	// log in. If it fails, the queued requests fail as not sent.
 	Greet func(context.Context, net.Conn) error
 
 	PingAfter   time.Duration // silence under load before asking
@@ -44,6 +44,8 @@ type Options struct {
 	BreakerPause    time.Duration
 	BreakerPauseMax time.Duration
 
+	// These hooks may be called concurrently and must not block. OnConnect reports every attempt to
+	// connect, and OnDisconnect follows once for each that succeeded.
 	OnConnect    func(addr string, took time.Duration, err error)
 	OnDisconnect func(addr string, err error)
 	OnBreaker    func(addr string, open bool)
@@ -86,7 +88,7 @@ type Pool struct {
 	conns  map[*Conn]struct{}
 }
 
-// NewPool makes an empty pool.
+// NewPool makes an empty pool. The caller owns w, and must close the pool before the wheel.
 func NewPool(o Options, w *wheel.Wheel) *Pool {
 	p := &Pool{opts: o, wheel: w, ping: frame.AppendRequest(nil, &frame.Header{Name: frame.RPCArionPing}, &base.Blob{}), conns: map[*Conn]struct{}{}}
 	p.ctx, p.cancel = context.WithCancel(context.Background())

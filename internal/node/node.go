@@ -1,5 +1,6 @@
-// Package node is what every server of a cluster has, whatever its role: it makes raft,
-// gossip, a port and connections to others out of the settings.
+// Package node holds the wiring that meta and replica servers share. From the configuration it
+// builds the raft host, gossip, the client port and the pool of connections to other servers, all
+// with the same TLS mode. The caller owns these parts and has to close them.
 package node
 
 import (
@@ -86,7 +87,8 @@ func New(c *config.Config, d Deps) (*Node, error) {
 
 func (n *Node) log(component string) *logrus.Entry { return n.Log.WithField("component", component) }
 
-// Endpoint is how others know the server, but for its life, which may begin later.
+// Endpoint describes this server to the others. The number of its life is left out, since
+// identity.Identity.Begin can assign it only once the raft log is open.
 func (n *Node) Endpoint(role arion.NodeRole, id identity.Identity) *arion.NodeEndpoint {
 	return &arion.NodeEndpoint{
 		NodeID: int64(id.NodeID), Role: role, Boot: id.Boot,

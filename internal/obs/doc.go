@@ -1,5 +1,6 @@
-// Package obs is what every server shows of itself: the logger and its adapters
-// for the libraries that bring their own, and the HTTP handler with metrics,
-// health and profiles. It holds no state of a server, so that several servers
-// live in one process.
+// Package obs provides logging, metrics and the HTTP pages for health checks and profiles. It also
+// routes the logs of dragonboat and memberlist into ours.
+//
+// Loggers and registries are passed in and not global, so that several servers can run in one
+// process. The exception is InstallRaftLogger.
 package obs

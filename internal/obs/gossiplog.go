@@ -29,8 +29,8 @@ func (w *memberlistWriter) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// memberlistLevels: an error of memberlist's is a ping that failed or a stream
-// that broke. The next round repairs it, so it wants nobody's attention.
+// memberlistLevels maps memberlist's tags to our levels. Its errors become warnings: they are
+// failed pings and broken streams, which the next round repairs without an operator.
 var memberlistLevels = map[string]logrus.Level{
 	"DEBUG": logrus.DebugLevel,
 	"INFO":  logrus.InfoLevel,

@@ -34,6 +34,8 @@ type HTTPOptions struct {
 }
 
 // HTTP is the handler of a server's HTTP side. Roles add their paths with Route.
+//
+// It checks no credentials. Package node wraps it with access control.
 type HTTP struct {
 	mux *http.ServeMux
 
@@ -115,8 +117,7 @@ func WriteJSON(w http.ResponseWriter, status int, v any) {
 	_, _ = w.Write(append(body, '\n'))
 }
 
-// verdict answers 200, and the notes, or 503 with the reason. A nil check is always
-// content.
+// verdict answers 503 with the error of check, or else 200 with the notes. Both may be nil.
 func verdict(check func() error, notes func() []string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if check != nil {

@@ -6,8 +6,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Registered puts a collector on the registry, or returns the one of the same
-// name that is there already: two servers of a process may share a registry.
+// Registered registers c and returns it, or returns the equal collector that is registered already.
+// Always use the result. With a nil reg the collector works but is not exported. It panics if the
+// name is taken with other labels or another help text.
 func Registered[C prometheus.Collector](reg prometheus.Registerer, c C) C {
 	if reg == nil {
 		return c

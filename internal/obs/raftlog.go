@@ -32,9 +32,9 @@ func warnLevel(pkg string) logrus.Level {
 	return logrus.WarnLevel
 }
 
-// raftLogger lowers dragonboat's levels by what follows from a line: its info
-// reports every step of every group, which is our debug. The format text is the
-// throttle key, since the arguments differ on every repetition.
+// raftLogger implements dragonboat's logger. Its info lines report every step of every group, so
+// they become debug lines, and its debug lines become trace lines. Warnings and errors are
+// throttled by their format string, since the arguments differ with each repetition.
 type raftLogger struct {
 	log      *logrus.Entry
 	throttle *Throttle

@@ -15,6 +15,10 @@ const maxThrottleKeys = 1024
 
 // Throttle lets one line per key and interval through and counts the rest.
 // Safe for concurrent use.
+//
+// It has no timer. Suppressed lines are reported only with the next line of their key, so the count
+// of a final burst is never logged. Keys must not contain text that a peer chooses, or the peer
+// could flood the log by varying it.
 type Throttle struct {
 	interval time.Duration
 	now      func() time.Time

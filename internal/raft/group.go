@@ -24,8 +24,9 @@ type Group struct {
 	// Rooted: the group began with data that is not in its log. A replica with an
 	// empty log is then not given the log from its start, only a snapshot.
 	Rooted bool
-	// Check judges the commands that peers send, before they enter the log. What it
-	// refuses is sent again, so this replica stays behind until it can read it.
+	// Check validates the commands that peers send before they enter the log, where an unreadable
+	// one would fail again at every restart. The leader resends what is refused, so this replica
+	// stays behind until it can read it. Check is called concurrently; nil accepts everything.
 	Check Check
 	// SnapshotEntries is the number of entries between truncations of the log,
 	// CompactionOverhead how many of them stay for slow followers.
@@ -182,8 +183,9 @@ func (h *Host) Stop(shardID, replicaID uint64) error {
 	return err
 }
 
-// RemoveData deletes the log of a replica that is no member of its group any
-// more and is stopped. It must never be started again under the same id.
+// RemoveData deletes the log of a stopped replica that has left its group. It waits, bounded by
+// ctx, for the replica to be unloaded. The replica's votes are forgotten with the log, so its id
+// must never be used again.
 func (h *Host) RemoveData(ctx context.Context, shardID, replicaID uint64) error {
 	if !h.HasReplica(shardID, replicaID) {
 		return nil

@@ -176,6 +176,9 @@ func (g *guard) isRooted(shardID, replicaID uint64) bool {
 	return g.rooted[raftio.GetNodeInfo(shardID, replicaID)]
 }
 
+// shardLocked returns the promise for a shard. A new one lasts until hold after the start of the
+// process, which covers whatever the previous process may have promised. Promises are kept per
+// shard and never dropped, so restarting a replica does not release it from one.
 func (g *guard) shardLocked(id uint64) *promise {
 	p := g.shards[id]
 	if p == nil {

@@ -128,7 +128,11 @@ type Host struct {
 	transport *transport
 }
 
-// Open starts a host. Install the logger (obs.InstallRaftLogger) before.
+// Open recovers the log in o.Dir, or creates one, and starts listening. It starts no replica. Call
+// obs.InstallRaftLogger before. A log that is corrupt, or missing from a directory that was used
+// before, gives wal.ErrDamaged.
+//
+// The directory is marked as used only at the end, so a first start that crashes can be repeated.
 func Open(o Options) (*Host, error) {
 	o, err := o.checked()
 	if err != nil {
@@ -222,6 +226,9 @@ func (o Options) deploymentID() uint64 {
 	return f.Sum64() | 1
 }
 
+// start creates the NodeHost, which opens the log and starts the transport through the factories in
+// nodeHostConfig. Ticks and messages can therefore arrive before it returns. They find no replica
+// at the gate and none among the sleepers.
 func (h *Host) start(started bool) (err error) {
 	m := newMetrics(h.o.Registerer)
 	hold := time.Duration(h.o.ElectionTicks-holdMarginTicks) * h.o.Tick
@@ -299,8 +306,9 @@ func (h *Host) ElectionTimeout() time.Duration {
 	return time.Duration(h.o.ElectionTicks) * h.o.Tick
 }
 
-// Lease is how long after its begin a completed ReadIndex proves that no other
-// leader exists.
+// Lease is how long a successful ReadIndex proves that there is no other leader. It counts from the
+// moment at which the ReadIndex was requested, since followers may have made their promise at any
+// time after that. See guard.
 func (h *Host) Lease() time.Duration {
 	return time.Duration(h.o.ElectionTicks-leaseMarginTicks) * h.o.Tick
 }
@@ -417,8 +425,9 @@ func (h *Host) LogShort(shardID, replicaID uint64) bool {
 	return h.guard.short.stuck(shardID, replicaID)
 }
 
-// SyncLog returns once all that has been applied is durable in the log. With
-// SyncInterval 0 that is so already.
+// SyncLog returns once all applied entries are durable in the log. A state machine must not become
+// durable ahead of the log, or a power failure would leave it with entries that the log lacks.
+// Without a SyncInterval there is nothing to do.
 func (h *Host) SyncLog() {
 	if h.o.SyncInterval != 0 {
 		_ = h.wal.Load().Sync() // the log has failed then, and the process stops

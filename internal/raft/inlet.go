@@ -46,8 +46,9 @@ func (i inlet) refuse(log *logrus.Entry, c net.Conn, err error) {
 	i.quiet.Log(log, logrus.WarnLevel, errorKind(err), "raft connection refused")
 }
 
+// errorKind is the key by which an error is throttled. It leaves out details that the peer chose.
 func errorKind(err error) string {
-	for _, kind := range []error{errWire, admission.ErrMemory} {
+	for _, kind := range []error{errWire, errPanic, admission.ErrMemory} {
 		if errors.Is(err, kind) {
 			return kind.Error()
 		}

@@ -13,7 +13,9 @@ import (
 // LogDir is the directory of the log, below that of the deployment.
 const LogDir = "log"
 
-// logFactory makes dragonboat use package wal.
+// logFactory makes dragonboat use package wal. dragonboat chooses the directory, and opens and
+// closes the store. made gives the Host access to it as well, for reading the logs of replicas that
+// are not running.
 type logFactory struct {
 	wal.Options
 	made    *atomic.Pointer[wal.Store]

@@ -9,7 +9,9 @@ import (
 	"github.com/arionkv/arion/internal/listen"
 )
 
-// greet reads the hello of a peer, inside of TLS if it began with that.
+// greet reads a peer's hello and returns the connection to use from then on. A TLS ClientHello is
+// longer than ours, so reading helloLen bytes is safe for both. If they begin a handshake, they are
+// put back and the hello is read again inside TLS. t.tlsIn decides whose certificate counts.
 func (t *transport) greet(c net.Conn) (net.Conn, []byte, error) {
 	hello := make([]byte, helloLen)
 	if _, err := io.ReadFull(c, hello); err != nil {

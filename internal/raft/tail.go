@@ -8,8 +8,9 @@ import (
 	"github.com/arionkv/arion/internal/raft/logread"
 )
 
-// End is the last entry of a replica's log, which tells whose log is the most
-// complete: the one of the higher term or, in the same term, index.
+// End describes the last entry of a replica's log. It is used to choose among the survivors of a
+// group that has lost its majority. As in an election, the log with the higher term is the more
+// complete, and within a term the one with the higher index.
 type End struct {
 	Term, Index uint64
 	// Command is the last one proposed by anybody that is near the end; nil if there

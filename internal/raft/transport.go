@@ -313,7 +313,8 @@ type messageConn struct {
 	mu      sync.Mutex // of all that sends
 }
 
-// connect dials and begins to watch for the peer's close. A peer sends nothing.
+// connect dials the peer and starts a goroutine that closes c.closed when the connection ends.
+// Peers never send on it, so a read returns only then.
 func (c *messageConn) connect() error {
 	conn, err := c.dial()
 	if err != nil {
@@ -403,6 +404,8 @@ func (c *messageConn) sendFrame(batch raftpb.MessageBatch) error {
 	return err
 }
 
+// snapshotConn sends the chunks of one snapshot. Unlike messageConn it never redials, since the
+// receiver requires all chunks in order on one connection.
 type snapshotConn struct{ conn net.Conn }
 
 func (c *snapshotConn) SendChunk(chunk raftpb.Chunk) error {

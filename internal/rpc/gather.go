@@ -30,7 +30,9 @@ func (c *conn) gather(r *Request) {
 	}
 }
 
-// runBatch hands over what has gathered.
+// runBatch calls the handler with the gathered requests. They already count as in flight, so it has
+// to run before the reading goroutine waits for anything; flush sees to that. If the handler
+// panics, the requests that it has not answered fail.
 func (c *conn) runBatch() {
 	if len(c.batch.requests) == 0 {
 		return

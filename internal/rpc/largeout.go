@@ -34,6 +34,7 @@ const (
 // idle connections keep small ones. Each holds one size.
 var largeOuts [outClasses]sync.Pool // of *[]byte
 
+// outClass is the index of the smallest pooled size that holds n bytes. It may exceed the pools.
 func outClass(n int) int { return max(0, bits.Len(uint(n-1))-bits.Len(minPooledOut-1)) }
 
 // newLargeOut gives memory for at least n bytes.
@@ -48,6 +49,8 @@ func newLargeOut(n int) []byte {
 	return make([]byte, 0, minPooledOut<<class)
 }
 
+// putLargeOut recycles b if its capacity is exactly one of the pooled sizes, and ignores it
+// otherwise. Any output buffer that is no longer used may be passed.
 func putLargeOut(b []byte) {
 	class := outClass(cap(b))
 	if class >= outClasses || cap(b) != minPooledOut<<class {

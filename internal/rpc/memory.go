@@ -1,6 +1,3 @@
-// What a connection takes of the server's budget: holds for requests and replies, lent
-// for its buffers.
-
 package rpc
 
 import (
@@ -47,7 +44,8 @@ func (c *conn) lend(n int) bool {
 	return true
 }
 
-// keepLocked says whether an output buffer may stay for the next replies.
+// keepLocked reports whether an output buffer of this capacity may be kept for later replies. If
+// so, it charges the budget for the growth over the one kept before.
 func (c *conn) keepLocked(size int) bool {
 	if size > maxIdleOut || c.closed || c.srv.budget.Tight() {
 		return false
@@ -58,7 +56,8 @@ func (c *conn) keepLocked(size int) bool {
 	return true
 }
 
-// forgetBuffers gives up what a connection that rests does not need.
+// forgetBuffers releases the buffers of an idle or closed connection. Only the reading goroutine
+// may call it, and any unread input is lost.
 func (c *conn) forgetBuffers() {
 	c.in = inbuf{}
 	c.mu.Lock()

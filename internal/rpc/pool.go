@@ -104,11 +104,13 @@ func (p *Pool) Close() {
 	})
 }
 
-// Call sends arg to the RPC of a server and reads its answer into result, which
-// must be new; blobs in it have memory of their own. Errors: *code.Error for a
-// frame error and for ERR_BUSY when too many calls wait, ErrUnreachable at once
-// while a server cannot be reached, ErrConnectionLost, ErrPoolClosed, a decode
-// error, or ctx's error, after which the outcome is unknown.
+// Call sends arg to a server and decodes the answer into result, which must be a new value and then
+// owns its bytes. It never retries. The error tells whether the server may have acted:
+//
+//   - ErrUnreachable: the call was not sent.
+//   - *code.Error: the server's refusal, or ERR_BUSY if too many calls to it are waiting.
+//   - ErrConnectionLost, ErrPoolClosed or ctx's error alone: the outcome is unknown.
+//   - A decoding error: the server has answered.
 func (p *Pool) Call(ctx context.Context, addr, name string, arg, result frame.Message) error {
 	return p.CallPartition(ctx, addr, frame.Header{Name: name}, arg, result)
 }

@@ -134,6 +134,9 @@ func (s *Server) inFlight() int {
 
 // panicked records a panic that was caught: a request must not end a process
 // that serves others.
+//
+// failure is either the result of recover, passed from the deferred function while the stack still
+// shows the panic, or a caught.
 func (s *Server) panicked(where string, failure any) {
 	s.metrics.panics.Inc()
 	stack := debug.Stack()

@@ -13,9 +13,9 @@ import (
 // asks again as soon as it is answered, both ends look at their socket for a moment
 // before they wait.
 const (
-	// spinFor is how long: what a peer takes that has to be woken itself.
+	// spinFor bounds the polling. It leaves time for a peer that first has to be woken itself.
 	spinFor = 100 * time.Microsecond
-	// maxPause is how many waits go without after looking in vain.
+	// maxPause is the largest number of reads that skip polling after it has found nothing.
 	maxPause = 1 << 10
 )
 
@@ -37,9 +37,9 @@ func (all *Spinners) New(nc net.Conn) *Spinner {
 	return &Spinner{all: all, direct: NewReader(nc)}
 }
 
-// Read is the connection's Read. With hope, which says that bytes are likely to come
-// at once, it looks for them for a moment before it waits: if no other connection was
-// read since, as long as it pays, and seldom when not.
+// Read reads from the connection. hope says that data is expected at once. The socket is then
+// polled for up to spinFor before the goroutine parks, unless another connection was read in
+// between, the machine has one processor, TLS is in use, or recent polls were in vain.
 func (s *Spinner) Read(b []byte, hope bool) (int, error) {
 	alone := s.all.last.Load() == s
 	if !alone {
@@ -63,6 +63,7 @@ func (s *Spinner) due() bool {
 	return false
 }
 
+// ended backs off exponentially: after each failure in a row, 1, 3, 7 and so on reads skip polling.
 func (s *Spinner) ended(found bool) {
 	if found {
 		s.pause = 0

@@ -47,13 +47,16 @@ type Timer struct {
 	next, prev *Timer // prev is nil for the first of its slot
 	when       Time
 	slot       uint16
-	shard      uint8
-	armed      bool
+	// shard is 1 plus the index of the timer's shard, or 0 until it is first armed.
+	shard uint8
+	armed bool
 }
 
 // Waker is woken by a timer.
 type Waker interface{ Wake(now Time) }
 
+// shard is one wheel. Its mutex also guards the links of the timers in it. The padding keeps the
+// mutex of the next shard off the cache line of the last fields.
 type shard struct {
 	mu    sync.Mutex
 	slot  [slots]*Timer      // the first of each
@@ -68,8 +71,9 @@ type shard struct {
 type Wheel struct {
 	base   time.Time
 	shards []shard
-	// wakeAt is the tick until which the goroutine sleeps, Never while it is looking
-	// for it: who arms a timer for an earlier one kicks it.
+	// wakeAt is the tick until which the goroutine sleeps. Arm wakes it for an earlier timer. While
+	// the goroutine is running, wakeAt is Never, so every Arm leaves a kick behind and a timer
+	// added to a shard that was already searched is not missed.
 	wakeAt atomic.Int64
 
 	kick chan struct{}
@@ -88,6 +92,9 @@ func New() *Wheel {
 
 // Close stops the goroutine, then wakes every armed timer a last time. A timer
 // armed later is woken at once, so nothing waits for a wheel that is gone.
+//
+// These last calls come before the timers are due. Close must be called only once, and not from a
+// callback.
 func (w *Wheel) Close() {
 	close(w.quit)
 	<-w.done
@@ -112,7 +119,9 @@ func (w *Wheel) Now() Time { return Time(time.Since(w.base)) }
 // At converts a wall clock moment.
 func (w *Wheel) At(t time.Time) Time { return Time(t.Sub(w.base)) }
 
-// Arm sets t to fire at when, in place of an earlier setting.
+// Arm sets t to fire at when, replacing any earlier setting. A time in the past fires within a
+// tick. The callback never runs on the caller's goroutine, so the caller may hold a lock that the
+// callback takes.
 func (w *Wheel) Arm(t *Timer, when Time) {
 	if t.shard == 0 {
 		t.shard = uint8(rand.IntN(len(w.shards))) + 1

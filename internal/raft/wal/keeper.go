@@ -207,6 +207,9 @@ func (s *Store) release() error {
 
 // prepare makes the next segment when the one in use is half full, or when somebody
 // waits for it.
+//
+// The segment is published as s.next only after the manifest lists it. If writing the manifest
+// fails, it may list the segment nevertheless, so makeNext leaves the file to release.
 func (s *Store) prepare() error {
 	s.mu.Lock()
 	want, half := s.want, s.leftLocked() < s.cur.room()/2
@@ -257,7 +260,8 @@ func (s *Store) makeNext(seq uint64, want int64) (*segment, error) {
 	return g, nil
 }
 
-// listLocked is the manifest of what is in use and prepared.
+// listLocked returns the manifest of the segments in use and the prepared one. It also updates the
+// statistics, which is all that some callers want.
 func (s *Store) listLocked() manifest {
 	m := manifest{Format: format}
 	for _, g := range s.segs {

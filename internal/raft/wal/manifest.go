@@ -16,6 +16,9 @@ const (
 
 // manifest lists the segments, oldest first. The last may not be in use yet. A
 // segment that is not listed holds nothing any more.
+//
+// Segments are freed in any order, so a gap in the file names means nothing. Only this list lets
+// recovery tell a freed segment from a lost one.
 type manifest struct {
 	Format   int          `json:"format"`
 	Segments []listedFile `json:"segments"`

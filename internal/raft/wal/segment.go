@@ -31,6 +31,9 @@ type segment struct {
 }
 
 // offset is where the record at pos is in the file.
+//
+// A position counts the bytes of all records since the log was created, without segment headers and
+// unused tails. The base of a segment therefore equals the end of the one written before it.
 func (g *segment) offset(pos uint64) int64 { return headerLen + int64(pos-g.base) }
 
 // used is how much was written to a full segment.

@@ -36,6 +36,10 @@ type Options struct {
 }
 
 // Store is the raft log of a node. All methods are safe for concurrent use.
+//
+// The state in memory changes before its record is written, so a concurrent reader may see an
+// update whose save has not returned yet. The first failed write or sync of a record fails all
+// later saves. A disk that has no room for the next segment is no failure: saves wait for space.
 type Store struct {
 	o    Options
 	disk disk
@@ -59,7 +63,7 @@ type Store struct {
 	// commit index again, and compacted entries merely reappear.
 	dirty []*replica
 	// attested is up to where a record says that the log was durable, dataEnd is
-	// behind the last record that says anything else. See keeper.attest.
+	// behind the last record that says anything else. See attest.
 	attested, dataEnd uint64
 	want              int64 // bytes the next segment must take
 	meanWrite         int   // bytes, over the last writes
@@ -172,6 +176,9 @@ func (s *Store) GetBootstrapInfo(shard, id uint64) (b pb.Bootstrap, err error) {
 
 // SaveRaftState implements raftio.ILogDB. It does not wait for the disk when
 // nothing changed but commit indexes.
+//
+// After a crash, each update is present entirely or not at all. That does not hold for the call as
+// a whole, which may be split into several records.
 func (s *Store) SaveRaftState(updates []pb.Update, _ uint64) error {
 	if replicates(updates) {
 		// The goroutines that send the entries are ready, on this processor, which the
@@ -410,7 +417,8 @@ func (s *Store) CompactEntriesTo(uint64, uint64, uint64) (<-chan struct{}, error
 	return done, nil
 }
 
-// RemoveNodeData implements raftio.ILogDB.
+// RemoveNodeData implements raftio.ILogDB. The removal is durable on return, and the space is freed
+// later by the keeper.
 func (s *Store) RemoveNodeData(shard, id uint64) error {
 	return s.save(itemLen, func() {
 		if r := s.replicas[key(shard, id)]; r != nil {
@@ -420,6 +428,8 @@ func (s *Store) RemoveNodeData(shard, id uint64) error {
 	})
 }
 
+// removedLocked forgets a replica and appends the item that says so. r may still be in s.dirty.
+// Clearing its flag keeps endLocked from appending its state, which would recreate it on replay.
 func (s *Store) removedLocked(r *replica) {
 	r.reset(0)
 	r.dirty = false

@@ -42,7 +42,9 @@ const (
 	fieldsBound = 96
 )
 
-// updateBound is the most an update can take in a record.
+// updateBound is an upper bound on the bytes that an update adds to a record. Space is reserved by
+// it before encoding, so too low a value would let a record run past the end of its segment. Each
+// item costs its header and less than 8 bytes of padding.
 func updateBound(u *pb.Update) int {
 	n := itemLen + stateLen
 	if !pb.IsEmptySnapshot(u.Snapshot) {
@@ -137,7 +139,8 @@ func (s *Store) endLocked() {
 	s.dataEnd = s.end
 }
 
-// finishLocked completes a record, which may be empty.
+// finishLocked seals the current record, even if it has no items. The header alone is useful, since
+// it records how far the log was synced; see attest.
 func (s *Store) finishLocked() {
 	endRecord(s.buf, s.start, s.cur.seq, s.end, s.synced)
 	s.attested = s.synced
@@ -314,7 +317,9 @@ func (s *Store) switchLocked() error {
 	return nil
 }
 
-// checkpointLocked writes what is known of all replicas, durably.
+// checkpointLocked writes and syncs the first record of a segment. It repeats everything about
+// every replica except the entries, so an older segment is needed only for those. s.buf must be
+// empty.
 func (s *Store) checkpointLocked() error {
 	s.beginLocked()
 	off := len(s.buf)
