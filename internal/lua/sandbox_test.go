@@ -109,7 +109,6 @@ func TestRealMetatablesAreOutOfReach(t *testing.T) {
 func TestStateServesOnAfterAnyFailure(t *testing.T) {
 	l := small
 	l.Bytes, l.StringBytes = 1<<20, 1<<16
-	s := sandboxed(t, l)
 	for source, want := range map[string]string{
 		`while true do end`: ErrSteps.Error(),
 		`local t, s = {}, ("x"):rep(1e4) for i = 1, 1e3 do t[i] = s .. i end`: ErrMemory.Error(),
@@ -117,6 +116,7 @@ func TestStateServesOnAfterAnyFailure(t *testing.T) {
 		`error(("x"):rep(5000), 0)`:                                           strings.Repeat("x", maxMessage),
 		"\n\nerror('mine')":                                                   "test:3: mine",
 	} {
+		s := sandboxed(t, l)
 		_, err := s.Call("eval", []byte(source))
 		require.EqualError(t, err, want)
 		// This takes more than half of the steps and of the memory. It avoids long results of
