@@ -24,7 +24,7 @@ import (
 
 // Bins connects to a table of model bins. Close it.
 func (t *Table) Bins(ctx context.Context) (*Bins, error) {
-	b := &Bins{table: t.name}
+	b := &Bins{table: t.name, timeouts: t.c.cfg.timeouts}
 	b.connect = func(ctx context.Context) error {
 		if err := b.dialLeader(ctx, t.c); err != nil || t.c.cfg.prove == nil {
 			return err
@@ -47,7 +47,7 @@ type AerospikeNode struct {
 
 // Bins connects to the node, for tools that move data. Its scans find only the partitions that it has.
 func (n AerospikeNode) Bins(ctx context.Context) (*Bins, error) {
-	b := &Bins{table: n.Namespace}
+	b := &Bins{table: n.Namespace, timeouts: defaults().timeouts}
 	b.connect = func(ctx context.Context) error {
 		if err := b.dial(ctx, n.Address, n.Dial); err != nil || n.User == "" {
 			return err
@@ -99,7 +99,7 @@ func (b *Bins) dial(ctx context.Context, addr string, dial func(context.Context,
 
 func (b *Bins) login(ctx context.Context, proof aerospike.Fields) error {
 	m := aerospike.Admin{Command: aerospike.AdminLogin, Fields: proof}
-	return b.exchange(ctx, "login", m.AppendTo(aerospike.AppendFrameHeader(nil, aerospike.TypeAdmin)), false, func(body []byte) (bool, error) {
+	return b.exchange(ctx, "login", m.AppendTo(aerospike.AppendFrameHeader(nil, aerospike.TypeAdmin)), false, b.timeouts.Meta, func(body []byte) (bool, error) {
 		answer, _, err := aerospike.CutAdmin(body)
 		if err == nil && answer.Result != aerospike.OK && answer.Result != securityOff {
 			err = fmt.Errorf("%w (result %d)", auth.ErrUnproven, answer.Result)
@@ -142,7 +142,7 @@ func (b *Bins) Close() error {
 
 func (b *Bins) info(ctx context.Context, op, command string, write bool) (answer string, err error) {
 	frame := append(aerospike.AppendFrameHeader(nil, aerospike.TypeInfo), command+"\n"...)
-	err = b.exchange(ctx, op, frame, write, func(body []byte) (bool, error) {
+	err = b.exchange(ctx, op, frame, write, b.timeouts.Scan, func(body []byte) (bool, error) {
 		answer = strings.TrimSpace(strings.TrimPrefix(string(body), command))
 		return false, nil
 	})
@@ -152,9 +152,12 @@ func (b *Bins) info(ctx context.Context, op, command string, write bool) (answer
 // one sends a request that has a single reply; it is the binCall used outside transactions. An
 // error code from the server is returned along with the reply and leaves the connection open.
 func (b *Bins) one(ctx context.Context, op string, m aerospike.Message) (answer aerospike.Message, err error) {
-	write := m.Info2 != 0
-	m.Timeout = millisecondsLeft(ctx)
-	err = b.exchange(ctx, op, m.Frame(), write, func(body []byte) (_ bool, err error) {
+	write, timeout := m.Info2 != 0, b.timeouts.Read
+	if write {
+		timeout = b.timeouts.Write
+	}
+	m.Timeout = millisecondsLeft(ctx, timeout)
+	err = b.exchange(ctx, op, m.Frame(), write, timeout, func(body []byte) (_ bool, err error) {
 		if answer, _, err = aerospike.ParseMessage(body); err != nil {
 			err = b.failure(op, ErrProtocol, err, write)
 		}
@@ -168,7 +171,7 @@ func (b *Bins) one(ctx context.Context, op string, m aerospike.Message) (answer 
 
 // stream makes a call that has many answers, and gives take all but the one that ends them.
 func (b *Bins) stream(ctx context.Context, op string, m aerospike.Message, write bool, take func(*aerospike.Message) error) error {
-	return b.exchange(ctx, op, m.Frame(), write, func(body []byte) (more bool, err error) {
+	return b.exchange(ctx, op, m.Frame(), write, b.timeouts.Scan, func(body []byte) (more bool, err error) {
 		for len(body) > 0 && err == nil {
 			var answer aerospike.Message
 			if answer, body, err = aerospike.ParseMessage(body); err != nil {
@@ -189,7 +192,7 @@ func (b *Bins) stream(ctx context.Context, op string, m aerospike.Message, write
 // frame must start with a frame header, whose length is filled in here. Each body is newly
 // allocated, so take may retain it. Cancelling ctx closes the socket to interrupt the I/O. If write
 // is set, an I/O error after the whole frame was written is an unknown outcome.
-func (b *Bins) exchange(ctx context.Context, op string, frame []byte, write bool, take func(body []byte) (more bool, err error)) (err error) {
+func (b *Bins) exchange(ctx context.Context, op string, frame []byte, write bool, timeout time.Duration, take func(body []byte) (more bool, err error)) (err error) {
 	if ctx.Err() != nil {
 		return b.broken(ctx, op, ctx.Err(), false)
 	}
@@ -204,12 +207,12 @@ func (b *Bins) exchange(ctx context.Context, op string, frame []byte, write bool
 		}
 	}()
 	aerospike.EndFrame(frame, 0)
-	_ = nc.SetWriteDeadline(deadlineOf(ctx)) // fails on a closed connection only, as the write does
+	_ = nc.SetWriteDeadline(deadlineOf(ctx, timeout)) // fails on a closed connection only, as the write does
 	if _, err := nc.Write(frame); err != nil {
 		return b.broken(ctx, op, err, false)
 	}
 	for {
-		body, err := b.receive(deadlineOf(ctx))
+		body, err := b.receive(deadlineOf(ctx, timeout))
 		if err != nil {
 			return b.broken(ctx, op, err, write)
 		}
@@ -245,16 +248,15 @@ func (b *Bins) broken(ctx context.Context, op string, cause error, unknown bool)
 	return b.failure(op, ErrUnavailable, cause, unknown)
 }
 
-// deadlineOf returns the deadline of ctx, or else the default scan timeout from now, regardless of
-// WithTimeouts. It is evaluated for each frame, so without a deadline a scan can run for as long as
-// data keeps arriving.
-func deadlineOf(ctx context.Context) time.Time {
+// deadlineOf returns the deadline of ctx, or else timeout from now. It is evaluated for each frame,
+// so without a deadline a scan can run for as long as data keeps arriving.
+func deadlineOf(ctx context.Context, timeout time.Duration) time.Time {
 	if deadline, has := ctx.Deadline(); has {
 		return deadline
 	}
-	return time.Now().Add(defaults().timeouts.Scan)
+	return time.Now().Add(timeout)
 }
 
-func millisecondsLeft(ctx context.Context) uint32 {
-	return uint32(min(max(time.Until(deadlineOf(ctx)).Milliseconds(), 1), math.MaxInt32))
+func millisecondsLeft(ctx context.Context, timeout time.Duration) uint32 {
+	return uint32(min(max(time.Until(deadlineOf(ctx, timeout)).Milliseconds(), 1), math.MaxInt32))
 }

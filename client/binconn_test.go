@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -115,5 +116,35 @@ func TestBinsLogInBeforeAnythingElse(t *testing.T) {
 				require.NoError(t, table.Close())
 			}
 		}
+	})
+}
+
+func TestBinsObeyTheTimeoutsOfTheirClient(t *testing.T) {
+	limits := client.Timeouts{Read: time.Second, Write: 2 * time.Second, Scan: 3 * time.Second}
+	simulate(t, func(t *testing.T, s *sim) {
+		told := make(chan uint32, 1)
+		silent := &binServer{answer: func(m message) []message { told <- m.Timeout; return []message{} }}
+		dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
+			if slices.Contains(s.Metas(), addr) {
+				return s.net.Dial(ctx, network, addr)
+			}
+			return silent.dial(ctx, addr)
+		}
+		ctx := t.Context()
+		table := must(s.open(t, client.WithTimeouts(limits), client.WithDialer(dial)).Bins(ctx))
+		defer table.Close()
+		start := time.Now()
+		expect := func(took time.Duration, toldMS uint32, err error) {
+			t.Helper()
+			require.ErrorIs(t, err, client.ErrTimeout)
+			require.Equal(t, took, time.Since(start))
+			require.Equal(t, toldMS, <-told)
+			start = time.Now()
+		}
+		expect(limits.Read, 1000, errOf(table.Get(ctx, ada.Set, ada.Digest)))
+		expect(limits.Write, 2000, errOf(table.Operate(ctx, ada, addOne, client.BinWrite{})))
+		expect(limits.Scan, 3000, errOf(table.Restore(ctx, []*client.BinRecord{ada})))
+		expect(limits.Scan, 0, table.Scan(ctx, "", 0, nil))
+		expect(7*time.Second, 7000, errOf(table.Get(within(t, 7*time.Second), ada.Set, ada.Digest)))
 	})
 }

@@ -22,9 +22,13 @@ import (
 
 // Bins reads and writes a table of model bins. It has one connection, to any server that has a part
 // of the table, and is for one goroutine. After a connection has failed, the next call makes another.
+//
+// Without a deadline in the context, Timeouts.Read and Timeouts.Write bound a call on one record,
+// and Timeouts.Scan bounds the wait for each reply of any other call. No call is retried.
 type Bins struct {
-	table   string
-	connect func(context.Context) error // sets the fields below; nil once closed
+	table    string
+	timeouts Timeouts
+	connect  func(context.Context) error // sets the fields below; nil once closed
 
 	addr string
 	nc   net.Conn // nil: none
@@ -175,7 +179,7 @@ func (b *Bins) batch(ctx context.Context, op string, rows []aerospike.Row) (refu
 		return nil, nil
 	}
 	m, write := aerospike.Batch(rows), rows[0].Info2 != 0
-	m.Timeout = millisecondsLeft(ctx)
+	m.Timeout = millisecondsLeft(ctx, b.timeouts.Scan)
 	refused, open := map[int]error{}, make(map[uint32]bool, len(rows))
 	for i := range rows {
 		open[rows[i].Index] = true
