@@ -47,6 +47,9 @@ type Deferred[T any] struct {
 	err   error
 	fired bool // value and err are set
 	busy  bool // callbacks are queued to run, running, or wait for another Deferred
+	// canceled is set while a Cancel has not yet shown up as ErrCanceled in the chain. It may have
+	// come between two asynchronous steps, and is then passed on to the next one.
+	canceled bool
 
 	// first and more form the queue of callbacks. The head is stored inline so that a single
 	// callback needs no slice.
@@ -182,12 +185,17 @@ func (d *Deferred[T]) run() {
 			d.more = d.more[1:]
 		}
 		v, err := d.value, d.err
+		d.canceled = d.canceled && !errors.Is(err, ErrCanceled)
 		d.mu.Unlock()
 		v, inner, err := c.invoke(v, err)
 		d.mu.Lock()
 		if inner != nil {
 			d.cancel = inner.asCanceler()
+			canceled := d.canceled
 			d.mu.Unlock()
+			if canceled {
+				inner.Cancel()
+			}
 			inner.AddBoth(func(v T, err error) (T, error) {
 				d.resume(v, err)
 				return v, err
@@ -240,7 +248,7 @@ func (d *Deferred[T]) settleLocked() {
 		w.wake <- struct{}{} // has room: one token per enlisting
 		w = next
 	}
-	d.waiters = nil
+	d.waiters, d.canceled = nil, false
 	if d.done != nil {
 		close(d.done)
 		d.done = nil
@@ -324,13 +332,14 @@ func (d *Deferred[T]) leave(w *waiter) {
 }
 
 // Cancel gives up; see the description of the type. It does nothing once the
-// Deferred has fired, except to a chained one that is being waited for.
+// Deferred has fired, except to a chained one that is being waited for or is about to be.
 func (d *Deferred[T]) Cancel() { d.cancelWith(nil) }
 
 func (d *Deferred[T]) cancelWith(cause error) {
 	d.mu.Lock()
 	c := d.cancel
 	idle := d.settledLocked()
+	d.canceled = !idle
 	d.mu.Unlock()
 	switch {
 	case idle:

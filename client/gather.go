@@ -24,31 +24,13 @@ func Then[T, U any](d *Deferred[T], f func(T) (U, error)) *Deferred[U] {
 
 // ThenAsync is Then for a step that is asynchronous itself.
 func ThenAsync[T, U any](d *Deferred[T], f func(T) *Deferred[U]) *Deferred[U] {
-	u := &Deferred[U]{exec: d.exec, cancel: d.asCanceler()}
-	d.AddBoth(func(v T, err error) (T, error) {
-		var zero U
-		if err != nil {
-			u.fire(zero, err)
-			return v, err
-		}
-		inner, panicked := guard(func(v T) (*Deferred[U], error) { return f(v), nil }, v)
-		if panicked == nil && inner == nil {
-			panicked = errors.New("chained callback returned no Deferred")
-		}
-		if panicked != nil {
-			u.fire(zero, panicked)
-			return v, err
-		}
-		u.mu.Lock()
-		u.cancel = inner.asCanceler()
-		u.mu.Unlock()
-		inner.AddBoth(func(w U, err error) (U, error) {
-			u.fire(w, err)
-			return w, err
-		})
-		return v, err
+	// A chain has one type, so the value of d travels beside it.
+	var value T
+	ready := Then(d, func(v T) (zero U, _ error) {
+		value = v
+		return zero, nil
 	})
-	return u
+	return ready.Chain(func(U) *Deferred[U] { return f(value) })
 }
 
 func guard[T, U any](f func(T) (U, error), v T) (out U, err error) {

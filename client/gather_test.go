@@ -65,3 +65,38 @@ func TestCancelReachesTheStepThatIsRunning(t *testing.T) {
 		require.ErrorIs(t, outcomeOf(started[finished]).Err, ErrCanceled)
 	}
 }
+
+// While the function of a step runs, there is nothing yet that a Cancel could be passed on to.
+func TestCancelBetweenTwoStepsReachesTheSecond(t *testing.T) {
+	for name, chain := range map[string]func(*Deferred[int], func(int) *Deferred[int]) *Deferred[int]{
+		"ThenAsync": ThenAsync[int, int], "Chain": (*Deferred[int]).Chain,
+	} {
+		first, finish := NewDeferred[int]()
+		second, _ := NewDeferred[int]()
+		var whole *Deferred[int]
+		whole = chain(first, func(int) *Deferred[int] {
+			whole.Cancel()
+			return second
+		})
+		finish(1, nil)
+		require.ErrorIs(t, outcomeOf(second).Err, ErrCanceled, name)
+		require.ErrorIs(t, outcomeOf(whole).Err, ErrCanceled, name)
+	}
+}
+
+func TestCancelDoesNotOutliveItsEffect(t *testing.T) {
+	next, finish := NewDeferred[int]()
+	step := func(int) *Deferred[int] { return next }
+	handled, _ := NewDeferred[int]()
+	handled.AddErrback(func(error) (int, error) { return 0, nil }).Chain(step).Cancel()
+
+	late, fire := NewDeferred[int]()
+	late.AddCallback(func(v int) (int, error) { late.Cancel(); return v, nil })
+	fire(1, nil)
+	late.Cancel()
+	late.Chain(step)
+
+	finish(2, nil)
+	require.Equal(t, Outcome[int]{Value: 2}, outcomeOf(handled), "an errback has dealt with it")
+	require.Equal(t, Outcome[int]{Value: 2}, outcomeOf(late), "the chain had ended when the step was added")
+}
