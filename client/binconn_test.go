@@ -148,3 +148,16 @@ func TestBinsObeyTheTimeoutsOfTheirClient(t *testing.T) {
 		expect(7*time.Second, 7000, errOf(table.Get(within(t, 7*time.Second), ada.Set, ada.Digest)))
 	})
 }
+
+// Servers truncate shard by shard, and answer so when one of them has no leader.
+func TestTruncateThatTimedOutMayHaveDeletedRecords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table := must(scripted(func(w io.Writer, command []byte) {
+			writeFrame(w, aerospike.TypeInfo, fmt.Appendf(nil, "%s\tERROR:9:try again\n", bytes.TrimSpace(command)))
+		}).Bins(t.Context()))
+		defer table.Close()
+		err := table.Truncate(t.Context(), "people", time.Time{})
+		require.True(t, client.IsUnknownOutcome(err), "%v", err)
+		require.ErrorIs(t, err, client.ErrTimeout)
+	})
+}

@@ -276,10 +276,13 @@ func (b *Bins) Truncate(ctx context.Context, set string, before time.Time) error
 		command += fmt.Sprintf(";lut=%d", max(before.Sub(time.Unix(0, 1)).Nanoseconds(), 1))
 	}
 	answer, err := b.info(ctx, "truncate", command, true)
-	if err == nil && answer != "ok" {
-		return b.failure("truncate", ErrServer, errors.New(answer), false)
+	switch {
+	case err != nil || answer == "ok":
+		return err
+	case strings.HasPrefix(answer, fmt.Sprintf("ERROR:%d:", aerospike.Timeout)): // some shards may be done
+		return b.failure("truncate", ErrTimeout, errors.New(answer), true)
 	}
-	return err
+	return b.failure("truncate", ErrServer, errors.New(answer), false)
 }
 
 // Info sends one command of Aerospike's info protocol and returns the answer, which may tell of an error.
