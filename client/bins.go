@@ -87,15 +87,18 @@ func (b *Bins) Operate(ctx context.Context, r *BinRecord, ops []bins.Op, w BinWr
 }
 
 func (b *Bins) operate(ctx context.Context, r *BinRecord, ops []bins.Op, w BinWrite, call binCall) ([]bins.Op, error) {
-	if err := b.checkOps("operate", ops); err != nil {
+	if err := b.check("operate", r, ops); err != nil {
 		return nil, err
 	}
 	answer, err := call(ctx, "operate", b.operation(r, ops, w))
 	return binRecordOf(&answer).Bins, err
 }
 
-// checkOps refuses what the length fields of the protocol cannot express. Servers have lower limits.
-func (b *Bins) checkOps(op string, ops []bins.Op) error {
+// check refuses what the length fields of the protocol cannot express. Servers have lower limits.
+func (b *Bins) check(op string, r *BinRecord, ops []bins.Op) error {
+	if len(r.Digest) != aerospike.DigestLen {
+		return invalid(op, b.table, "a digest of %d bytes; BinDigest makes one of %d", len(r.Digest), aerospike.DigestLen)
+	}
 	if len(ops) > math.MaxUint16 {
 		return invalid(op, b.table, "%d operations are too many for one request", len(ops))
 	}
@@ -150,7 +153,7 @@ func (b *Bins) Restore(ctx context.Context, records []*BinRecord) (refused map[i
 	var rows []aerospike.Row
 	refused = map[int]error{}
 	for i, r := range records {
-		if err := b.checkOps("restore", r.Bins); err != nil {
+		if err := b.check("restore", r, r.Bins); err != nil {
 			refused[i] = err
 			continue
 		}

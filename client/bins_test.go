@@ -311,3 +311,15 @@ func TestFieldsOfAScanRequest(t *testing.T) {
 		require.NotEqual(t, all.Get(aerospike.FieldQueryID), last().Fields.Get(aerospike.FieldQueryID))
 	})
 }
+
+// In a batch a digest has no length field, so a wrong one would shift all rows behind it.
+func TestRestoreRefusesADigestOfAnotherLength(t *testing.T) {
+	withBins(t, func(t *testing.T, s *binServer, table *client.Bins) {
+		s.always(message{Timeout: 2}, lastAnswer)
+		refused, err := table.Restore(t.Context(), []*client.BinRecord{{Digest: make([]byte, 19)}, {Digest: make([]byte, 21)}, ada})
+		require.NoError(t, err)
+		require.Len(t, refused, 2)
+		require.ErrorIs(t, refused[0], client.ErrInvalidArgument)
+		require.ErrorContains(t, refused[1], "21 bytes")
+	})
+}
