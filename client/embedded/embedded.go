@@ -22,7 +22,8 @@ import (
 // Options of a Reader. The zero value is fine.
 type Options struct {
 	// StartTimeout is how long Open waits until the copy has caught up; 0 = a minute. An older
-	// copy is served then, if there is one: Behind says how old it is.
+	// copy is served then, if there is one: Behind says how old it is. If there is none, Open keeps
+	// waiting for as long as each such period brings further records.
 	StartTimeout time.Duration
 	// NeverStale makes Open fail instead.
 	NeverStale bool
@@ -55,6 +56,7 @@ type Record struct{ SortKey, Value []byte }
 func Open(ctx context.Context, metas []string, table, dir string, o Options) (*Reader, error) {
 	o.StartTimeout = cmp.Or(o.StartTimeout, time.Minute)
 	f := &follower{o: o, metas: metas, table: table, caughtUp: make(chan struct{}), stopped: make(chan struct{})}
+	f.deadline = time.Now().Add(o.StartTimeout)
 	for began := time.Now(); ; {
 		w, err := openWriterOf(dir, table)
 		if err == nil {
@@ -64,7 +66,7 @@ func Open(ctx context.Context, metas []string, table, dir string, o Options) (*R
 		if !o.Shared || !errors.Is(err, ErrLocked) {
 			return nil, err
 		}
-		late := time.Since(began) > o.StartTimeout
+		late := f.overdue(dir)
 		r, err := openComplete(dir, table)
 		if errors.Is(err, client.ErrInvalidArgument) {
 			return nil, err
@@ -101,18 +103,21 @@ func (f *follower) open(ctx context.Context) (*Reader, error) {
 		return nil, errors.Join(err, f.w.close())
 	}
 	f.begin(r, f.run)
-	timer := time.NewTimer(f.o.StartTimeout)
-	defer timer.Stop()
-	select {
-	case <-f.caughtUp:
-		r.generation() // maps the copy, so that it can be read even if its files are removed
-		return r, nil
-	case <-f.stopped:
-		return nil, errors.Join(f.lastError(), r.Close())
-	case <-timer.C:
-		err = fmt.Errorf("the copy has not caught up after %v", f.o.StartTimeout)
-	case <-ctx.Done():
-		err = ctx.Err()
+	f.deadline = time.Now().Add(f.o.StartTimeout)
+	for err == nil {
+		select {
+		case <-f.caughtUp:
+			r.generation() // maps the copy, so that it can be read even if its files are removed
+			return r, nil
+		case <-f.stopped:
+			return nil, errors.Join(f.lastError(), r.Close())
+		case <-time.After(time.Until(f.deadline)):
+			if f.overdue(r.dir) {
+				err = fmt.Errorf("the copy has not caught up after %v", f.o.StartTimeout)
+			}
+		case <-ctx.Done():
+			err = ctx.Err()
+		}
 	}
 	if !f.o.NeverStale && ctx.Err() == nil && r.until() > 0 {
 		return r, nil
@@ -121,6 +126,21 @@ func (f *follower) open(ctx context.Context) (*Reader, error) {
 		err = fmt.Errorf("%w: %w", err, last)
 	}
 	return nil, errors.Join(err, r.Close())
+}
+
+// overdue reports whether Open has waited long enough. It extends the deadline while the first copy
+// advances, in this process or another: a copy cannot be resumed, so a table that takes longer than
+// StartTimeout could otherwise never be opened.
+func (f *follower) overdue(dir string) bool {
+	if time.Now().Before(f.deadline) {
+		return false
+	}
+	h, err := openHead(dir)
+	if err != nil || h.load(untilAt) > 0 || h.load(receivedAt) <= f.received {
+		return true
+	}
+	f.deadline, f.received = time.Now().Add(f.o.StartTimeout), h.load(receivedAt)
+	return false
 }
 
 // standBy waits until nobody else writes the copy, and follows then.

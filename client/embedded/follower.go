@@ -31,6 +31,11 @@ type follower struct {
 	// have gathered meanwhile are done together.
 	wipes []wipe
 
+	// deadline ends the waiting of Open, and received is the writer's count of changes when it was
+	// last extended. Both belong to the goroutine of Open.
+	deadline time.Time
+	received uint64
+
 	caughtUp chan struct{} // closed once the copy is as new as Open
 	once     sync.Once
 	stopped  chan struct{}
@@ -115,6 +120,8 @@ func (f *follower) hopeless(err error) bool {
 
 // follow applies changes until something fails.
 func (f *follower) follow() error {
+	received := field(f.w.current, receivedAt)
+	atomic.StoreUint64(received, 0) // a copy that keeps starting over does not advance
 	c, err := client.Open(f.ctx, f.metas, f.o.Client...)
 	if err != nil {
 		return err
@@ -139,6 +146,7 @@ func (f *follower) follow() error {
 			f.w.cursor = "" // the next round copies anew
 		case err != nil:
 		case next.Kind != 0:
+			atomic.AddUint64(received, 1)
 			err = f.take(&next)
 		default:
 			err = f.checkpoint(changes, &p)

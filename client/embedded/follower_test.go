@@ -4,6 +4,7 @@ package embedded
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -12,8 +13,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
@@ -328,5 +331,45 @@ func TestTableThatKeepsNoChanges(t *testing.T) {
 		off.Remove()
 		time.Sleep(time.Second)
 		require.Equal(t, "a=2", contents(r))
+	})
+}
+
+// enlarge adds so many records, one to a page, that a copy takes several times the result.
+func (s *source) enlarge() time.Duration {
+	for i := range 60 {
+		s.Put("other", fmt.Sprint(i), "x")
+	}
+	start := time.Now()
+	require.NoError(s.t, s.open(Options{}).Close())
+	require.NoError(s.t, os.RemoveAll(s.dir))
+	return time.Since(start) / 4
+}
+
+// A copy cannot be resumed, so giving up at StartTimeout would keep a large table from ever being read.
+func TestFirstCopyMayTakeLongerThanTheStartTimeout(t *testing.T) {
+	withSource(t, func(t *testing.T, s *source) {
+		o, opened := Options{Shared: true, StartTimeout: s.enlarge()}, make(chan error)
+		for range 2 { // one copies, and the other waits for it
+			go func() {
+				r, err := s.try("temp", o)
+				if err == nil {
+					assert.Len(t, r.Scan([]byte("other"), nil), 60)
+				}
+				opened <- err
+			}()
+			synctest.Wait()
+		}
+		require.NoError(t, errors.Join(<-opened, <-opened))
+	})
+}
+
+func TestFirstCopyThatStallsIsGivenUp(t *testing.T) {
+	withSource(t, func(t *testing.T, s *source) {
+		timeout := s.enlarge()
+		time.AfterFunc(timeout*3/2, s.cluster.Node(0).Stop)
+		start := time.Now()
+		_, err := s.try("temp", Options{StartTimeout: timeout})
+		require.ErrorContains(t, err, "not caught up")
+		require.Equal(t, 3*timeout, time.Since(start), "at the end of the first period without a record")
 	})
 }

@@ -25,6 +25,7 @@ import (
 //	          "ARIONEMB" │ format u64 │ generation u64 │ until u64: Unix ms up to which it is complete
 //	          and for who writes next: boot u64 │ end of the log u64 │ live bytes u64 │ place of the last position u64
 //	          │ which of two rooms has a newer position u64, 0 = none │ 2 × 1880 bytes: length u64, position
+//	          │ changes that the writer has received since it connected u64
 //	          and in the last 256 bytes the name of the table, padded with zeros; valid if until is not 0
 //	N.log     records of generation N, appended; 16 bytes in front: "ARIONLOG" │ format u64
 //	N.index   a hash table over them: "ARIONIDX" │ format u64 │ number of slots u64 │ … 64 bytes │ slots
@@ -67,6 +68,7 @@ const (
 	roomAt        = 64
 	roomsAt       = 72
 	roomSize      = 1880
+	receivedAt    = roomsAt + 2*roomSize
 	tableAt       = currentSize - 256
 	logHeader     = 16
 	indexHeader   = 64
