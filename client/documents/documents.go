@@ -35,6 +35,12 @@ func Open(ctx context.Context, c *client.Client, table string) (*Table, error) {
 	return t, nil
 }
 
+// Ping checks that a meta server answers and still has the table.
+func (t *Table) Ping(ctx context.Context) error {
+	_, err := admin.New(t.t.Client()).QueryTable(ctx, t.t.Name())
+	return err
+}
+
 func (t *Table) keyOf(d Document) ([]byte, error) {
 	value := d[t.primary]
 	if len(value) == 0 {

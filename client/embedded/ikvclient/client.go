@@ -254,6 +254,6 @@ func (w *writer) DropAllFields() error {
 }
 
 func (w *writer) HealthCheck() (bool, error) {
-	err := w.do(func(context.Context, *documents.Table) error { return nil })
+	err := w.do(func(ctx context.Context, t *documents.Table) error { return t.Ping(ctx) })
 	return err == nil, err
 }

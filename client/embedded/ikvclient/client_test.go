@@ -163,3 +163,29 @@ func TestWhatReadersSeeOfEachWrite(t *testing.T) {
 	after(w.DropFieldsByNamePrefix([]string{"i"}), "ada,,")
 	after(w.DropAllFields(), ",,")
 }
+
+// startWriter returns a writer of the new table "users", whose primary key is "id".
+func startWriter(t *testing.T) (*fakekv.Cluster, IKVWriter) {
+	cluster := fakekv.Start(t, fakekv.Options{})
+	a, err := admin.Open(t.Context(), cluster.Metas())
+	require.NoError(t, err)
+	defer a.Close()
+	_, err = a.CreateTable(t.Context(), "users", admin.CreateOptions{Partitions: 2, Envs: map[string]string{setting.PrimaryKey: "id"}})
+	require.NoError(t, err)
+	o, _ := options(t, cluster.Metas()...).Build()
+	w, err := IKVClientFactory{}.CreateNewWriter(&o)
+	require.NoError(t, err)
+	require.NoError(t, w.Startup())
+	t.Cleanup(func() { require.NoError(t, w.Shutdown()) })
+	return cluster, w
+}
+
+func TestEachHealthCheckOfAWriterAsksTheCluster(t *testing.T) {
+	cluster, w := startWriter(t)
+	healthy, err := w.HealthCheck()
+	require.True(t, healthy, "%v", err)
+	cluster.DropTable("users")
+	healthy, err = w.HealthCheck()
+	require.ErrorIs(t, err, client.ErrTableNotFound)
+	require.False(t, healthy)
+}
