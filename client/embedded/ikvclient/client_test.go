@@ -189,3 +189,11 @@ func TestEachHealthCheckOfAWriterAsksTheCluster(t *testing.T) {
 	require.ErrorIs(t, err, client.ErrTableNotFound)
 	require.False(t, healthy)
 }
+
+func TestBuilderLeavesTheDocumentsThatItBuiltAlone(t *testing.T) {
+	b := NewIKVDocumentBuilder().PutStringField("id", "ada")
+	first, _ := b.Build()
+	second, _ := b.PutStringField("id", "bob").Build()
+	require.Equal(t, "ada", string(first.fields["id"]))
+	require.Equal(t, "bob", string(second.fields["id"]))
+}

@@ -4,6 +4,7 @@ package ikvclient
 
 import (
 	"fmt"
+	"maps"
 
 	"github.com/arionkv/arion/client/documents"
 )
@@ -37,4 +38,6 @@ func (b *IKVDocumentBuilder) PutBytesField(name string, value []byte) *IKVDocume
 }
 
 // Build returns the document.
-func (b *IKVDocumentBuilder) Build() (IKVDocument, error) { return b.d, b.err }
+func (b *IKVDocumentBuilder) Build() (IKVDocument, error) {
+	return IKVDocument{maps.Clone(b.d.fields)}, b.err
+}
