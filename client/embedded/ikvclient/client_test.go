@@ -197,3 +197,9 @@ func TestBuilderLeavesTheDocumentsThatItBuiltAlone(t *testing.T) {
 	require.Equal(t, "ada", string(first.fields["id"]))
 	require.Equal(t, "bob", string(second.fields["id"]))
 }
+
+func TestMetaServersAreReadAsTheShellReadsThem(t *testing.T) {
+	o, err := options(t, "a:1", " b:1", "").Build()
+	require.NoError(t, err)
+	require.Equal(t, []string{"a:1", "b:1"}, o.metas)
+}

@@ -23,11 +23,8 @@ type ClientOptionsBuilder struct {
 
 // NewClientOptionsBuilder returns one with the cluster that ARION_META and ARION_CERT name.
 func NewClientOptionsBuilder() *ClientOptionsBuilder {
-	b := &ClientOptionsBuilder{o: ClientOptions{cert: os.Getenv("ARION_CERT")}}
-	if metas := os.Getenv("ARION_META"); metas != "" {
-		b.o.metas = strings.Split(metas, ",")
-	}
-	return b
+	metas := strings.Fields(strings.ReplaceAll(os.Getenv("ARION_META"), ",", " "))
+	return &ClientOptionsBuilder{o: ClientOptions{metas: metas, cert: os.Getenv("ARION_CERT")}}
 }
 
 func (b *ClientOptionsBuilder) set(place *string, name, value string) *ClientOptionsBuilder {
