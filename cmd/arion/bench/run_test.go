@@ -171,3 +171,16 @@ func TestTimelineShowsTheSecondOfAStall(t *testing.T) {
 	require.Equal(t, []int64{5, 0, 20}, perSecond)
 	require.Equal(t, []int{4, 1}, []int{strings.Count(progress.String(), "\n"), strings.Count(progress.String(), "warm-up")})
 }
+
+// The end of a partition costs no call. Counted as one, it would double the rate of pages here.
+func TestScanCountsOnlyPages(t *testing.T) {
+	r := simulate(t, "scan", func(o *Options, c *fakekv.Cluster) {
+		o.Operations = 8
+		for n := range int64(100) {
+			hashKey, sortKey := layout{1}.keys(n, nil, nil)
+			c.Put("temp", hashKey, sortKey, nil)
+		}
+	})
+	require.InDelta(t, 200, r.RecordsPerSecond*r.Seconds, 1e-6, "four partitions, twice")
+	require.GreaterOrEqual(t, r.Reads.P50, int64(10_000))
+}

@@ -198,7 +198,8 @@ func (s *slot) counted(v int64, err error) (int64, error) {
 // scanPage reads the next page of the slot's partition. The slots take the partitions
 // in turn, so that fewer slots than partitions still read them all.
 func (s *slot) scanPage() {
-	if s.scanner == nil {
+	first := s.scanner == nil
+	if first {
 		all, err := s.table.UnorderedScanners(context.Background(), maxConnections, client.ScanOptions{PageSize: scanPage, Reuse: true})
 		if err != nil {
 			s.finish(sample{err: err})
@@ -208,7 +209,12 @@ func (s *slot) scanPage() {
 		s.index += len(s.run.slots)
 	}
 	s.scanner.NextPageAsync().AddBoth(func(rows []client.Row, err error) ([]client.Row, error) {
-		s.gotPage(rows, err)
+		if errors.Is(err, io.EOF) && !first { // the end came with the previous page, and is no operation
+			s.scanner = nil
+			s.scanPage()
+		} else {
+			s.gotPage(rows, err)
+		}
 		return nil, nil
 	})
 }
