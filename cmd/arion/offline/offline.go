@@ -39,8 +39,9 @@ func Open(dir string) (*Node, error) {
 		return nil, fmt.Errorf("%s is no data directory of a node: %w", dir, err)
 	}
 	n := &Node{Dir: dir}
-	// A node of a onebox is locked by the lock of the onebox.
-	for _, path := range []string{filepath.Join(dir, dirlock.FileName), filepath.Join(dir, "..", dirlock.FileName)} {
+	// A node of a onebox is locked by the lock of the onebox. If dir is a symbolic link, the onebox
+	// may be above the link, where Join leads, or above its target, where the kernel does.
+	for _, path := range []string{filepath.Join(dir, dirlock.FileName), filepath.Join(dir, "..", dirlock.FileName), filepath.Clean(dir) + "/../" + dirlock.FileName} {
 		if err := n.lock(path); err != nil {
 			n.Close()
 			return nil, err

@@ -165,3 +165,15 @@ func TestDumpEndsWhenItsReaderDoes(t *testing.T) {
 	require.NoError(t, in.Close())
 	require.ErrorIs(t, <-done, io.ErrClosedPipe)
 }
+
+func TestRunningOneboxIsSeenThroughALink(t *testing.T) {
+	box, link := t.TempDir(), filepath.Join(t.TempDir(), "node")
+	require.NoError(t, os.Mkdir(filepath.Join(box, "replica1"), 0o700))
+	require.NoError(t, os.Symlink(filepath.Join(box, "replica1"), link))
+	require.NoError(t, os.WriteFile(filepath.Join(link, identity.FileName), []byte("{}"), 0o600))
+	running, err := dirlock.Acquire(box)
+	require.NoError(t, err)
+	defer running.Release()
+	_, err = Open(link)
+	require.ErrorContains(t, err, "stop it first")
+}
