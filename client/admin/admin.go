@@ -7,6 +7,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -119,26 +120,55 @@ type operation struct {
 	changes bool
 }
 
-// outcomeOf reads the err field of replies.
-func outcomeOf(e *base.ErrorCode, hint string) error {
-	c, ok := code.Parse(e.String())
-	switch {
-	case ok && c == code.OK:
-		return nil
-	case !ok && hint == "":
-		hint = e.String()
-	}
-	return &code.Error{Code: c, Hint: hint}
+// response is a generated reply. Servers refuse most calls inside of a successful reply, in its
+// field err.
+type response interface {
+	client.Message
+	GetErr() *base.ErrorCode
 }
 
-func (a *Admin) meta(ctx context.Context, c operation, arg, reply client.Message, outcome func() error) error {
-	return c.wrap(a.c.MetaCall(ctx, c.rpc, arg, reply, c.repeatable, outcome))
+// outcomeOf returns the refusal in a reply, or nil. The protocol has three names for the field that
+// explains it. A code that this client does not know is kept as text.
+func outcomeOf(reply response) error {
+	c, known := code.Parse(reply.GetErr().String())
+	if known && c == code.OK {
+		return nil
+	}
+	e := &code.Error{Code: c}
+	switch r := reply.(type) {
+	case interface{ GetHintMessage() string }:
+		e.Hint = r.GetHintMessage()
+	case interface{ GetHintMsg() string }:
+		e.Hint = r.GetHintMsg()
+	case interface{ GetErrHint() string }:
+		e.Hint = r.GetErrHint()
+	}
+	if !known && e.Hint == "" {
+		e.Hint = reply.GetErr().String()
+	}
+	return e
+}
+
+// meta runs a call on whichever meta server takes it and fills in reply, whose fields mean nothing
+// after an error.
+func (a *Admin) meta(ctx context.Context, c operation, arg client.Message, reply response) error {
+	return c.wrap(a.c.MetaCall(ctx, c.rpc, arg, reply, c.repeatable, func() error { return outcomeOf(reply) }))
+}
+
+// askNode makes one attempt of a call on the server at addr. It is for calls that change no stored
+// state, and never reports an unknown outcome.
+func (a *Admin) askNode(ctx context.Context, op, addr, rpc string, arg client.Message, reply response) error {
+	err := a.c.NodeCall(ctx, addr, rpc, arg, reply)
+	if err == nil {
+		err = outcomeOf(reply)
+	}
+	return operation{op: op, target: addr, repeatable: true}.wrap(err)
 }
 
 // Meta runs any call of the meta service, for those without a method here.
 // outcome reads the error of the reply; see client.Client.MetaCall.
 func (a *Admin) Meta(ctx context.Context, rpc string, arg, reply client.Message, repeatable bool, outcome func() error) error {
-	return a.meta(ctx, operation{op: rpc, rpc: rpc, repeatable: repeatable}, arg, reply, outcome)
+	return operation{op: rpc, repeatable: repeatable}.wrap(a.c.MetaCall(ctx, rpc, arg, reply, repeatable, outcome))
 }
 
 // Node runs any call of a single node.
@@ -207,7 +237,7 @@ type Node struct {
 func (a *Admin) ListNodes(ctx context.Context) ([]Node, error) {
 	reply := wire.NewConfigurationListNodesResponse()
 	err := a.meta(ctx, operation{op: "list-nodes", rpc: frame.RPCListNodes, repeatable: true},
-		wire.NewConfigurationListNodesRequest(), reply, func() error { return outcomeOf(reply.Err, "") })
+		wire.NewConfigurationListNodesRequest(), reply)
 	if err != nil {
 		return nil, err
 	}
@@ -250,7 +280,7 @@ func (f Facts) Get(name string) string {
 func (a *Admin) ClusterInfo(ctx context.Context) (Facts, error) {
 	reply := wire.NewConfigurationClusterInfoResponse()
 	err := a.meta(ctx, operation{op: "cluster-info", rpc: frame.RPCClusterInfo, repeatable: true},
-		wire.NewConfigurationClusterInfoRequest(), reply, func() error { return outcomeOf(reply.Err, "") })
+		wire.NewConfigurationClusterInfoRequest(), reply)
 	if err != nil {
 		return nil, err
 	}
@@ -274,26 +304,17 @@ const (
 	levelRead    Level = 10000 // asks for the present one
 )
 
-func (l Level) String() string {
-	switch l {
-	case LevelStopped:
-		return "stopped"
-	case LevelBlind:
-		return "blind"
-	case LevelFrozen:
-		return "freezed"
-	case LevelSteady:
-		return "steady"
-	case LevelLively:
-		return "lively"
-	}
-	return fmt.Sprintf("level(%d)", int(l))
+// levelNames are spelled as in Pegasus's tools.
+var levelNames = map[Level]string{
+	LevelStopped: "stopped", LevelBlind: "blind", LevelFrozen: "freezed", LevelSteady: "steady", LevelLively: "lively",
 }
+
+func (l Level) String() string { return cmp.Or(levelNames[l], fmt.Sprintf("level(%d)", int(l))) }
 
 // ParseLevel reads the name of a level.
 func ParseLevel(s string) (Level, error) {
-	for _, l := range []Level{LevelStopped, LevelBlind, LevelFrozen, LevelSteady, LevelLively} {
-		if l.String() == s {
+	for l, name := range levelNames {
+		if name == s {
 			return l, nil
 		}
 	}
@@ -311,20 +332,16 @@ func (a *Admin) SetLevel(ctx context.Context, l Level) (old Level, err error) {
 }
 
 func (a *Admin) controlMeta(ctx context.Context, op string, l Level) (Level, error) {
-	arg := wire.NewConfigurationMetaControlRequest()
-	arg.Level = wire.MetaFunctionLevel(l)
+	arg := &wire.ConfigurationMetaControlRequest{Level: wire.MetaFunctionLevel(l)}
 	reply := wire.NewConfigurationMetaControlResponse()
-	err := a.meta(ctx, operation{op: op, rpc: frame.RPCControlMeta, repeatable: true, changes: l != levelRead}, arg, reply,
-		func() error { return outcomeOf(reply.Err, "") })
+	err := a.meta(ctx, operation{op: op, rpc: frame.RPCControlMeta, repeatable: true, changes: l != levelRead}, arg, reply)
 	return Level(reply.OldLevel), err
 }
 
 // RemoteCommand runs a command on the server at addr, of either role, and gives
 // its text. An unknown command gives a text that says so, not an error.
 func (a *Admin) RemoteCommand(ctx context.Context, addr, command string, args ...string) (string, error) {
-	arg := wire.NewCommand()
-	arg.Cmd, arg.Arguments = command, args
 	var reply base.String
-	err := a.c.NodeCall(ctx, addr, frame.RPCCLICall, arg, &reply)
+	err := a.c.NodeCall(ctx, addr, frame.RPCCLICall, &wire.Command{Cmd: command, Arguments: args}, &reply)
 	return reply.V, operation{op: "remote-command", target: addr}.wrap(err)
 }

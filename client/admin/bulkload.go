@@ -21,13 +21,11 @@ const (
 // ControlBulkLoad pauses, resumes or cancels the bulk load of a table.
 func (a *Admin) ControlBulkLoad(ctx context.Context, table string, order LoadOrder) error {
 	arg, reply := &wire.ControlBulkLoadRequest{AppName: table, Type: order}, wire.NewControlBulkLoadResponse()
-	return a.meta(ctx, operation{op: "control-bulk-load", target: table, rpc: frame.RPCControlBulkLoad}, arg, reply,
-		func() error { return outcomeOf(reply.Err, reply.GetHintMsg()) })
+	return a.meta(ctx, operation{op: "control-bulk-load", target: table, rpc: frame.RPCControlBulkLoad}, arg, reply)
 }
 
 // ClearBulkLoad forgets how the last bulk load of a table has ended.
 func (a *Admin) ClearBulkLoad(ctx context.Context, table string) error {
 	arg, reply := &wire.ClearBulkLoadStateRequest{AppName: table}, wire.NewClearBulkLoadStateResponse()
-	return a.meta(ctx, operation{op: "clear-bulk-load", target: table, rpc: frame.RPCClearBulkLoad}, arg, reply,
-		func() error { return outcomeOf(reply.Err, reply.HintMsg) })
+	return a.meta(ctx, operation{op: "clear-bulk-load", target: table, rpc: frame.RPCClearBulkLoad}, arg, reply)
 }

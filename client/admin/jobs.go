@@ -19,8 +19,7 @@ type CompactOptions struct {
 
 // StartCompaction compacts a whole table in the background.
 func (a *Admin) StartCompaction(ctx context.Context, table string, o CompactOptions) error {
-	arg := wire.NewStartAppManualCompactRequest()
-	arg.AppName, arg.Bottommost = table, &o.Bottommost
+	arg := &wire.StartAppManualCompactRequest{AppName: table, Bottommost: &o.Bottommost}
 	if !o.Trigger.IsZero() {
 		arg.TriggerTime = new(o.Trigger.Unix())
 	}
@@ -31,48 +30,39 @@ func (a *Admin) StartCompaction(ctx context.Context, table string, o CompactOpti
 		arg.MaxRunningCount = new(saturated(o.MaxRunning))
 	}
 	reply := wire.NewStartAppManualCompactResponse()
-	return a.meta(ctx, operation{op: "start-compaction", target: table, rpc: frame.RPCStartManualCompact}, arg, reply,
-		func() error { return outcomeOf(reply.Err, reply.HintMsg) })
+	return a.meta(ctx, operation{op: "start-compaction", target: table, rpc: frame.RPCStartManualCompact}, arg, reply)
 }
 
 // CompactionProgress gives the progress of a compaction, 0 to 100; ErrState if
 // none is running.
 func (a *Admin) CompactionProgress(ctx context.Context, table string) (int, error) {
-	arg := wire.NewQueryAppManualCompactRequest()
-	arg.AppName = table
+	arg := &wire.QueryAppManualCompactRequest{AppName: table}
 	reply := wire.NewQueryAppManualCompactResponse()
-	err := a.meta(ctx, operation{op: "query-compaction", target: table, rpc: frame.RPCQueryManualCompactStatus, repeatable: true},
-		arg, reply, func() error { return outcomeOf(reply.Err, reply.HintMsg) })
+	err := a.meta(ctx, operation{op: "query-compaction", target: table, rpc: frame.RPCQueryManualCompactStatus, repeatable: true}, arg, reply)
 	return int(reply.GetProgress()), err
 }
 
 // DoublePartitions gives a table twice its partitions, which to must name. No data
 // moves, and clients learn of it by themselves.
 func (a *Admin) DoublePartitions(ctx context.Context, table string, to int) error {
-	arg := wire.NewStartPartitionSplitRequest()
-	arg.AppName, arg.NewPartitionCount_ = table, saturated(to)
+	arg := &wire.StartPartitionSplitRequest{AppName: table, NewPartitionCount_: saturated(to)}
 	reply := wire.NewStartPartitionSplitResponse()
-	return a.meta(ctx, operation{op: "double-partitions", target: table, rpc: frame.RPCStartPartitionSplit}, arg, reply,
-		func() error { return outcomeOf(reply.Err, reply.HintMsg) })
+	return a.meta(ctx, operation{op: "double-partitions", target: table, rpc: frame.RPCStartPartitionSplit}, arg, reply)
 }
 
 // AtomicIdempotent tells whether a table logs atomic writes as plain ones.
 func (a *Admin) AtomicIdempotent(ctx context.Context, table string) (bool, error) {
-	arg := wire.NewConfigurationGetAtomicIdempotentRequest()
-	arg.AppName = table
+	arg := &wire.ConfigurationGetAtomicIdempotentRequest{AppName: table}
 	reply := wire.NewConfigurationGetAtomicIdempotentResponse()
-	err := a.meta(ctx, operation{op: "get-atomic-idempotent", target: table, rpc: frame.RPCGetAtomicIdempotent, repeatable: true},
-		arg, reply, func() error { return outcomeOf(reply.Err, reply.HintMessage) })
+	err := a.meta(ctx, operation{op: "get-atomic-idempotent", target: table, rpc: frame.RPCGetAtomicIdempotent, repeatable: true}, arg, reply)
 	return reply.AtomicIdempotent, err
 }
 
 // SetAtomicIdempotent changes it.
 func (a *Admin) SetAtomicIdempotent(ctx context.Context, table string, on bool) error {
-	arg := wire.NewConfigurationSetAtomicIdempotentRequest()
-	arg.AppName, arg.AtomicIdempotent = table, on
+	arg := &wire.ConfigurationSetAtomicIdempotentRequest{AppName: table, AtomicIdempotent: on}
 	reply := wire.NewConfigurationSetAtomicIdempotentResponse()
-	return a.meta(ctx, operation{op: "set-atomic-idempotent", target: table, rpc: frame.RPCSetAtomicIdempotent, repeatable: true, changes: true},
-		arg, reply, func() error { return outcomeOf(reply.Err, reply.HintMessage) })
+	return a.meta(ctx, operation{op: "set-atomic-idempotent", target: table, rpc: frame.RPCSetAtomicIdempotent, repeatable: true, changes: true}, arg, reply)
 }
 
 // Disk is one disk of a node, with the partitions on it.
@@ -84,16 +74,10 @@ type Disk struct {
 
 // QueryDisks asks a node about its disks; an empty table means all tables.
 func (a *Admin) QueryDisks(ctx context.Context, addr, table string) ([]Disk, error) {
-	arg := wire.NewQueryDiskInfoRequest()
-	arg.AppName, arg.Node1 = table, &base.RPCAddress{}
+	arg := &wire.QueryDiskInfoRequest{AppName: table, Node1: &base.RPCAddress{}}
 	reply := wire.NewQueryDiskInfoResponse()
-	c := operation{op: "query-disks", target: addr, repeatable: true}
-	err := a.c.NodeCall(ctx, addr, frame.RPCQueryDiskInfo, arg, reply)
-	if err == nil {
-		err = outcomeOf(reply.Err, "")
-	}
-	if err != nil {
-		return nil, c.wrap(err)
+	if err := a.askNode(ctx, "query-disks", addr, frame.RPCQueryDiskInfo, arg, reply); err != nil {
+		return nil, err
 	}
 	disks := make([]Disk, 0, len(reply.DiskInfos))
 	for _, d := range reply.DiskInfos {

@@ -39,8 +39,7 @@ type Step struct {
 // sends the steps although others are under way.
 func (a *Admin) Propose(ctx context.Context, p PartitionID, force bool, steps ...Step) error {
 	c := operation{op: "propose", rpc: frame.RPCProposeBalancer}
-	arg := wire.NewConfigurationBalancerRequest()
-	arg.Gpid, arg.Force = p.gpid(), force
+	arg := &wire.ConfigurationBalancerRequest{Gpid: p.gpid(), Force: force}
 	for _, s := range steps {
 		target, err := addressOf(s.Target)
 		if err != nil {
@@ -53,7 +52,7 @@ func (a *Admin) Propose(ctx context.Context, p PartitionID, force bool, steps ..
 		arg.ActionList = append(arg.ActionList, &wire.ConfigurationProposalAction{Target: target, Node: node, Type: s.Kind})
 	}
 	reply := wire.NewConfigurationBalancerResponse()
-	return a.meta(ctx, c, arg, reply, func() error { return outcomeOf(reply.Err, "") })
+	return a.meta(ctx, c, arg, reply)
 }
 
 func (c operation) invalid(err error) error {
@@ -82,17 +81,13 @@ const (
 // of reads, at the node that leads the partition. Only a query gives a key, as the
 // server spells it; before there is one it fails with ErrBusy.
 func (a *Admin) DetectHotkey(ctx context.Context, addr string, p PartitionID, writes bool, what HotkeyAction) (string, error) {
-	arg := wire.NewDetectHotkeyRequest()
-	arg.Pid, arg.Action, arg.Type = p.gpid(), what, wire.HotkeyType_READ
+	arg := &wire.DetectHotkeyRequest{Pid: p.gpid(), Action: what, Type: wire.HotkeyType_READ}
 	if writes {
 		arg.Type = wire.HotkeyType_WRITE
 	}
 	reply := wire.NewDetectHotkeyResponse()
-	err := a.c.NodeCall(ctx, addr, frame.RPCDetectHotkey, arg, reply)
-	if err == nil {
-		err = outcomeOf(reply.Err, reply.GetErrHint())
-	}
-	return reply.GetHotkeyResult_(), operation{op: "detect-hotkey", target: addr, repeatable: true}.wrap(err)
+	err := a.askNode(ctx, "detect-hotkey", addr, frame.RPCDetectHotkey, arg, reply)
+	return reply.GetHotkeyResult_(), err
 }
 
 // Stuck is a partition that cannot choose a leader by itself.
@@ -105,11 +100,9 @@ type Stuck struct {
 // Diagnose lists the partitions whose replicas are all down and of which no safe
 // leader could be found.
 func (a *Admin) Diagnose(ctx context.Context) ([]Stuck, error) {
-	arg := wire.NewDddDiagnoseRequest()
-	arg.Pid = PartitionID{-1, -1}.gpid()
+	arg := &wire.DddDiagnoseRequest{Pid: PartitionID{-1, -1}.gpid()}
 	reply := wire.NewDddDiagnoseResponse()
-	err := a.meta(ctx, operation{op: "diagnose", rpc: frame.RPCDDDDiagnose, repeatable: true}, arg, reply,
-		func() error { return outcomeOf(reply.Err, "") })
+	err := a.meta(ctx, operation{op: "diagnose", rpc: frame.RPCDDDDiagnose, repeatable: true}, arg, reply)
 	if err != nil {
 		return nil, err
 	}
@@ -137,12 +130,8 @@ type NodeState struct {
 // NodeState asks a node about itself and all its replicas.
 func (a *Admin) NodeState(ctx context.Context, addr string) (NodeState, error) {
 	reply := arion.NewStatusResponse()
-	err := a.c.NodeCall(ctx, addr, frame.RPCArionStatus, arion.NewStatusRequest(), reply)
-	if err == nil {
-		err = outcomeOf(reply.Err, "")
-	}
-	if err != nil {
-		return NodeState{}, operation{op: "status", target: addr, repeatable: true}.wrap(err)
+	if err := a.askNode(ctx, "status", addr, frame.RPCArionStatus, arion.NewStatusRequest(), reply); err != nil {
+		return NodeState{}, err
 	}
 	s := NodeState{Replicas: reply.Replicas}
 	if reply.Node != nil {

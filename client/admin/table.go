@@ -30,21 +30,11 @@ const (
 	StatusRecalling Status = 7
 )
 
-func (s Status) String() string {
-	switch s {
-	case StatusAvailable:
-		return "available"
-	case StatusCreating:
-		return "creating"
-	case StatusDropping:
-		return "dropping"
-	case StatusDropped:
-		return "dropped"
-	case StatusRecalling:
-		return "recalling"
-	}
-	return "unknown"
+var statusNames = map[Status]string{
+	StatusAvailable: "available", StatusCreating: "creating", StatusDropping: "dropping", StatusDropped: "dropped", StatusRecalling: "recalling",
 }
+
+func (s Status) String() string { return cmp.Or(statusNames[s], "unknown") }
 
 // Table describes a table.
 type Table struct {
@@ -101,14 +91,12 @@ func (a *Admin) CreateTable(ctx context.Context, name string, o CreateOptions) (
 		return 0, &Error{Op: c.op, Target: name, Kind: client.ErrInvalidArgument,
 			Hint: "the number of partitions must be a power of two" + hint}
 	}
-	arg := wire.NewConfigurationCreateAppRequest()
-	arg.AppName = name
-	arg.Options = wire.NewCreateAppOptions()
-	arg.Options.PartitionCount, arg.Options.ReplicaCount = int32(o.Partitions), saturated(o.Replicas)
-	arg.Options.SuccessIfExist, arg.Options.AppType, arg.Options.IsStateful = !o.FailIfExists, "pegasus", true
-	arg.Options.Envs = o.Envs
+	arg := &wire.ConfigurationCreateAppRequest{AppName: name, Options: &wire.CreateAppOptions{
+		PartitionCount: int32(o.Partitions), ReplicaCount: saturated(o.Replicas), Envs: o.Envs,
+		SuccessIfExist: !o.FailIfExists, AppType: "pegasus", IsStateful: true,
+	}}
 	reply := wire.NewConfigurationCreateAppResponse()
-	err := a.meta(ctx, c, arg, reply, func() error { return outcomeOf(reply.Err, reply.GetHintMessage()) })
+	err := a.meta(ctx, c, arg, reply)
 	if code.Of(err) == code.InvalidParameters {
 		err = a.existing(ctx, c, o, err)
 	}
@@ -139,26 +127,20 @@ type DropOptions struct {
 
 // DropTable drops a table.
 func (a *Admin) DropTable(ctx context.Context, name string, o DropOptions) error {
-	arg := wire.NewConfigurationDropAppRequest()
-	arg.AppName = name
-	arg.Options = wire.NewDropAppOptions()
-	arg.Options.SuccessIfNotExist = !o.FailIfMissing
+	arg := &wire.ConfigurationDropAppRequest{AppName: name, Options: &wire.DropAppOptions{SuccessIfNotExist: !o.FailIfMissing}}
 	if o.Reserve > 0 {
 		arg.Options.ReserveSeconds = new(int64(math.Ceil(o.Reserve.Seconds())))
 	}
 	reply := wire.NewConfigurationDropAppResponse()
-	return a.meta(ctx, operation{op: "drop-table", target: name, rpc: frame.RPCDropApp, repeatable: !o.FailIfMissing, changes: true},
-		arg, reply, func() error { return outcomeOf(reply.Err, "") })
+	return a.meta(ctx, operation{op: "drop-table", target: name, rpc: frame.RPCDropApp, repeatable: !o.FailIfMissing, changes: true}, arg, reply)
 }
 
 // RecallTable brings a dropped table back, with its data, under newName if that
 // is not empty.
 func (a *Admin) RecallTable(ctx context.Context, id int32, newName string) (Table, error) {
-	arg := wire.NewConfigurationRecallAppRequest()
-	arg.AppID, arg.NewAppName_ = id, newName
+	arg := &wire.ConfigurationRecallAppRequest{AppID: id, NewAppName_: newName}
 	reply := wire.NewConfigurationRecallAppResponse()
-	err := a.meta(ctx, operation{op: "recall-table", target: newName, rpc: frame.RPCRecallApp}, arg, reply,
-		func() error { return outcomeOf(reply.Err, "") })
+	err := a.meta(ctx, operation{op: "recall-table", target: newName, rpc: frame.RPCRecallApp}, arg, reply)
 	if err != nil || reply.Info == nil {
 		return Table{}, err
 	}
@@ -167,20 +149,16 @@ func (a *Admin) RecallTable(ctx context.Context, id int32, newName string) (Tabl
 
 // RenameTable gives a table another name; id and data stay.
 func (a *Admin) RenameTable(ctx context.Context, oldName, newName string) error {
-	arg := wire.NewConfigurationRenameAppRequest()
-	arg.OldAppName, arg.NewAppName_ = oldName, newName
+	arg := &wire.ConfigurationRenameAppRequest{OldAppName: oldName, NewAppName_: newName}
 	reply := wire.NewConfigurationRenameAppResponse()
-	return a.meta(ctx, operation{op: "rename-table", target: oldName, rpc: frame.RPCRenameApp}, arg, reply,
-		func() error { return outcomeOf(reply.Err, reply.HintMessage) })
+	return a.meta(ctx, operation{op: "rename-table", target: oldName, rpc: frame.RPCRenameApp}, arg, reply)
 }
 
 // ListTables lists the tables in a state, StatusUnknown for all, by id.
 func (a *Admin) ListTables(ctx context.Context, s Status) ([]Table, error) {
-	arg := wire.NewConfigurationListAppsRequest()
-	arg.Status = wire.AppStatus(s)
+	arg := &wire.ConfigurationListAppsRequest{Status: wire.AppStatus(s)}
 	reply := wire.NewConfigurationListAppsResponse()
-	err := a.meta(ctx, operation{op: "list-tables", rpc: frame.RPCListApps, repeatable: true}, arg, reply,
-		func() error { return outcomeOf(reply.Err, reply.GetHintMessage()) })
+	err := a.meta(ctx, operation{op: "list-tables", rpc: frame.RPCListApps, repeatable: true}, arg, reply)
 	if err != nil {
 		return nil, err
 	}
@@ -287,8 +265,7 @@ func (a *Admin) waitFor(ctx context.Context, name string, done func(Routing) boo
 
 // SetEnvs sets envs of a table, all or none.
 func (a *Admin) SetEnvs(ctx context.Context, table string, envs map[string]string) error {
-	arg := wire.NewConfigurationUpdateAppEnvRequest()
-	arg.AppName, arg.Op = table, wire.AppEnvOperation_APP_ENV_OP_SET
+	arg := &wire.ConfigurationUpdateAppEnvRequest{AppName: table, Op: wire.AppEnvOperation_APP_ENV_OP_SET}
 	arg.Keys = slices.Sorted(maps.Keys(envs))
 	for _, k := range arg.Keys {
 		arg.Values = append(arg.Values, envs[k])
@@ -300,8 +277,7 @@ func (a *Admin) SetEnvs(ctx context.Context, table string, envs map[string]strin
 // ReplaceEnv is a compare-and-set of one table setting: it stores value only if the setting still
 // equals old, where "" means unset for both. It also succeeds if the setting already equals value.
 func (a *Admin) ReplaceEnv(ctx context.Context, table, key, old, value string) error {
-	arg := wire.NewConfigurationUpdateAppEnvRequest()
-	arg.AppName, arg.Op = table, wire.AppEnvOperation_APP_ENV_OP_SET
+	arg := &wire.ConfigurationUpdateAppEnvRequest{AppName: table, Op: wire.AppEnvOperation_APP_ENV_OP_SET}
 	arg.Keys, arg.Were, arg.Values = []string{key}, []string{old}, []string{value}
 	if value == "" {
 		arg.Op, arg.Values = wire.AppEnvOperation_APP_ENV_OP_DEL, nil
@@ -317,44 +293,37 @@ func (a *Admin) ReplaceEnv(ctx context.Context, table, key, old, value string) e
 
 // DelEnvs deletes envs of a table; the text says which there were.
 func (a *Admin) DelEnvs(ctx context.Context, table string, keys ...string) (string, error) {
-	arg := wire.NewConfigurationUpdateAppEnvRequest()
-	arg.AppName, arg.Op, arg.Keys = table, wire.AppEnvOperation_APP_ENV_OP_DEL, keys
+	arg := &wire.ConfigurationUpdateAppEnvRequest{AppName: table, Op: wire.AppEnvOperation_APP_ENV_OP_DEL, Keys: keys}
 	return a.updateEnvs(ctx, "del-envs", arg)
 }
 
 // ClearEnvs deletes the envs of a table that begin with prefix and a dot, or all
 // if prefix is empty; the text says which there were.
 func (a *Admin) ClearEnvs(ctx context.Context, table, prefix string) (string, error) {
-	arg := wire.NewConfigurationUpdateAppEnvRequest()
-	arg.AppName, arg.Op, arg.ClearPrefix = table, wire.AppEnvOperation_APP_ENV_OP_CLEAR, &prefix
+	arg := &wire.ConfigurationUpdateAppEnvRequest{AppName: table, Op: wire.AppEnvOperation_APP_ENV_OP_CLEAR, ClearPrefix: &prefix}
 	return a.updateEnvs(ctx, "clear-envs", arg)
 }
 
 func (a *Admin) updateEnvs(ctx context.Context, op string, arg *wire.ConfigurationUpdateAppEnvRequest) (string, error) {
 	reply := wire.NewConfigurationUpdateAppEnvResponse()
-	err := a.meta(ctx, operation{op: op, target: arg.AppName, rpc: frame.RPCUpdateAppEnv, repeatable: true, changes: true}, arg, reply,
-		func() error { return outcomeOf(reply.Err, reply.HintMessage) })
+	err := a.meta(ctx, operation{op: op, target: arg.AppName, rpc: frame.RPCUpdateAppEnv, repeatable: true, changes: true}, arg, reply)
 	return reply.HintMessage, err
 }
 
 // ReplicaCount reads how many replicas a table wants.
 func (a *Admin) ReplicaCount(ctx context.Context, table string) (int, error) {
-	arg := wire.NewConfigurationGetMaxReplicaCountRequest()
-	arg.AppName = table
+	arg := &wire.ConfigurationGetMaxReplicaCountRequest{AppName: table}
 	reply := wire.NewConfigurationGetMaxReplicaCountResponse()
-	err := a.meta(ctx, operation{op: "get-replica-count", target: table, rpc: frame.RPCGetMaxReplicaCount, repeatable: true},
-		arg, reply, func() error { return outcomeOf(reply.Err, reply.HintMessage) })
+	err := a.meta(ctx, operation{op: "get-replica-count", target: table, rpc: frame.RPCGetMaxReplicaCount, repeatable: true}, arg, reply)
 	return int(reply.MaxReplicaCount), err
 }
 
 // SetReplicaCount changes how many replicas a table wants and gives the old
 // number. The replicas themselves follow.
 func (a *Admin) SetReplicaCount(ctx context.Context, table string, n int) (old int, err error) {
-	arg := wire.NewConfigurationSetMaxReplicaCountRequest()
-	arg.AppName, arg.MaxReplicaCount = table, saturated(n)
+	arg := &wire.ConfigurationSetMaxReplicaCountRequest{AppName: table, MaxReplicaCount: saturated(n)}
 	reply := wire.NewConfigurationSetMaxReplicaCountResponse()
-	err = a.meta(ctx, operation{op: "set-replica-count", target: table, rpc: frame.RPCSetMaxReplicaCount, repeatable: true, changes: true},
-		arg, reply, func() error { return outcomeOf(reply.Err, reply.HintMessage) })
+	err = a.meta(ctx, operation{op: "set-replica-count", target: table, rpc: frame.RPCSetMaxReplicaCount, repeatable: true, changes: true}, arg, reply)
 	return int(reply.OldMaxReplicaCount), err
 }
 
