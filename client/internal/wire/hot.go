@@ -119,16 +119,7 @@ func DecodeValue(body []byte) (status int32, value []byte, err error) {
 		}
 	}
 	f := fieldsOf(body)
-	for f.next() {
-		switch {
-		case f.id == 1 && f.typ == typeI32:
-			status = f.i32()
-		case f.id == 2 && f.typ == typeStruct:
-			value = f.blob()
-		default:
-			f.skip()
-		}
-	}
+	f.read(&status, &value)
 	return status, value, f.err("read_response")
 }
 
@@ -144,18 +135,7 @@ func DecodeNumber(body []byte) (status int32, n int64, err error) {
 		}
 	}
 	f := fieldsOf(body)
-	for f.next() {
-		switch {
-		case f.id == 1 && f.typ == typeI32:
-			status = f.i32()
-		case f.id == 2 && f.typ == typeI32:
-			n = int64(f.i32())
-		case f.id == 2 && f.typ == typeI64:
-			n = int64(f.u64())
-		default:
-			f.skip()
-		}
-	}
+	f.read(&status, &n)
 	return status, n, f.err("response")
 }
 
@@ -167,7 +147,7 @@ func DecodeDecree(body []byte) (decree int64) {
 	for f.next() {
 		switch {
 		case f.id >= 4 && f.typ == typeI64:
-			decree = int64(f.u64())
+			decree = f.i64()
 		case f.typ == typeStruct: // the value that was checked, a blob
 			f.blob()
 		default:
@@ -183,14 +163,13 @@ func DecodeDecree(body []byte) (decree int64) {
 // fields walks a struct. It reads flat structs only: a nested one that nobody
 // asked for cannot be skipped, since blobs carry the struct tag too.
 type fields struct {
-	decoder
+	b   []byte // not read yet
+	bad bool   // sticks; reads give zeros once b has run out
 	id  int16
 	typ byte
 }
 
-func fieldsOf(body []byte) fields {
-	return fields{decoder: decoder{b: body, bad: body == nil}}
-}
+func fieldsOf(body []byte) fields { return fields{b: body, bad: body == nil} }
 
 func (f *fields) next() bool {
 	if f.bad {
@@ -201,6 +180,38 @@ func (f *fields) next() bool {
 	}
 	f.id = f.i16()
 	return !f.bad
+}
+
+// read decodes a struct up to its end. Field 1 is stored in to[0], field 2 in to[1], and so on. As in
+// generated code, a field with an unknown ID or another type is skipped, and a missing one leaves its
+// variable alone.
+func (f *fields) read(to ...any) {
+	for f.next() {
+		if f.id < 1 || int(f.id) > len(to) || !f.store(to[f.id-1]) {
+			f.skip()
+		}
+	}
+}
+
+// store reads the current field into the variable that to points to, and reports whether their types
+// fit. An int64 takes integers of either width.
+func (f *fields) store(to any) bool {
+	if p, ok := to.(*[]byte); ok && f.typ == typeStruct {
+		*p = f.blob()
+	} else if p, ok := to.(*int32); ok && f.typ == typeI32 {
+		*p = f.i32()
+	} else if p, ok := to.(*int64); ok && f.typ == typeI32 {
+		*p = int64(f.i32())
+	} else if ok && f.typ == typeI64 {
+		*p = f.i64()
+	} else if p, ok := to.(*bool); ok && f.typ == typeBool {
+		*p = f.u8() != 0
+	} else if p, ok := to.(*[]Found); ok && f.typ == typeList {
+		*p = f.founds()
+	} else {
+		return false
+	}
+	return true
 }
 
 // skip discards the value of the current field. The bare numbers are Thrift's types bool (2), byte
@@ -229,51 +240,28 @@ func (f *fields) err(what string) error {
 	return nil
 }
 
-// decoder takes values off the front of b. Running out sets bad and gives zeros
-// from there on.
-type decoder struct {
-	b   []byte
-	bad bool
-}
-
-func (d *decoder) take(n int) []byte {
-	if n < 0 || n > len(d.b) {
-		d.bad, d.b = true, nil
+// take returns the next n bytes. Their capacity is clipped, so that a caller who appends to one value
+// cannot overwrite the next.
+func (f *fields) take(n int) []byte {
+	if n < 0 || n > len(f.b) {
+		f.bad, f.b = true, nil
 		return nil
 	}
-	b := d.b[:n:n]
-	d.b = d.b[n:]
+	b := f.b[:n:n]
+	f.b = f.b[n:]
 	return b
 }
 
-func (d *decoder) u8() byte {
-	if b := d.take(1); b != nil {
-		return b[0]
+// number reads a big-endian integer of size bytes.
+func (f *fields) number(size int) (n int64) {
+	for _, b := range f.take(size) {
+		n = n<<8 | int64(b)
 	}
-	return 0
+	return n
 }
 
-func (d *decoder) i16() int16 {
-	if b := d.take(2); b != nil {
-		return int16(binary.BigEndian.Uint16(b))
-	}
-	return 0
-}
-
-func (d *decoder) u32() uint32 {
-	if b := d.take(4); b != nil {
-		return binary.BigEndian.Uint32(b)
-	}
-	return 0
-}
-
-func (d *decoder) i32() int32 { return int32(d.u32()) }
-
-func (d *decoder) u64() uint64 {
-	if b := d.take(8); b != nil {
-		return binary.BigEndian.Uint64(b)
-	}
-	return 0
-}
-
-func (d *decoder) blob() []byte { return d.take(int(d.i32())) }
+func (f *fields) u8() byte     { return byte(f.number(1)) }
+func (f *fields) i16() int16   { return int16(f.number(2)) }
+func (f *fields) i32() int32   { return int32(f.number(4)) }
+func (f *fields) i64() int64   { return f.number(8) }
+func (f *fields) blob() []byte { return f.take(int(f.i32())) }

@@ -2,7 +2,6 @@ package wire
 
 import (
 	"encoding/binary"
-	"fmt"
 )
 
 // Row is one record of a range reply. Slices alias what was decoded.
@@ -82,7 +81,7 @@ func (r *RowReader) toList() {
 		case f.id == 2 && f.typ == typeList:
 			r.left = f.rows()
 		case f.id == 3 && f.typ == typeI64:
-			r.rows.Context = int64(f.u64())
+			r.rows.Context = f.i64()
 		case f.id == 100 && f.typ == typeI32:
 			r.rows.EndSlot = f.i32()
 		default:
@@ -137,20 +136,9 @@ func plainRow(b []byte, to *Row) (rest []byte) {
 }
 
 func (f *fields) row() (r Row) {
-	in := fields{decoder: f.decoder}
-	for in.next() {
-		switch {
-		case in.id == 1 && in.typ == typeStruct:
-			r.Key = in.blob()
-		case in.id == 2 && in.typ == typeStruct:
-			r.Value = in.blob()
-		case in.id == 3 && in.typ == typeI32:
-			r.Expire = in.u32()
-		default:
-			in.skip()
-		}
-	}
-	f.decoder = in.decoder
+	var expire int32
+	f.read(&r.Key, &r.Value, &expire)
+	r.Expire = uint32(expire)
 	return r
 }
 
@@ -160,36 +148,14 @@ type Found struct{ HashKey, SortKey, Value []byte }
 // DecodeFound reads a BATCH_GET reply; its records alias body.
 func DecodeFound(body []byte) (status int32, found []Found, err error) {
 	f := fieldsOf(body)
-	for f.next() {
-		switch {
-		case f.id == 1 && f.typ == typeI32:
-			status = f.i32()
-		case f.id == 2 && f.typ == typeList:
-			found = f.founds()
-		default:
-			f.skip()
-		}
-	}
+	f.read(&status, &found)
 	return status, found, f.err("batch_get_response")
 }
 
 func (f *fields) founds() []Found {
 	all := make([]Found, f.rows())
 	for i := range all {
-		in := fields{decoder: f.decoder}
-		for in.next() {
-			switch {
-			case in.id == 1 && in.typ == typeStruct:
-				all[i].HashKey = in.blob()
-			case in.id == 2 && in.typ == typeStruct:
-				all[i].SortKey = in.blob()
-			case in.id == 3 && in.typ == typeStruct:
-				all[i].Value = in.blob()
-			default:
-				in.skip()
-			}
-		}
-		if f.decoder = in.decoder; f.bad {
+		if f.read(&all[i].HashKey, &all[i].SortKey, &all[i].Value); f.bad {
 			return nil
 		}
 	}
@@ -206,30 +172,13 @@ type Check struct {
 // DecodeCheck reads the reply to a conditional write.
 func DecodeCheck(body []byte) (c Check, err error) {
 	f := fieldsOf(body)
-	for f.next() {
-		switch {
-		case f.id == 1 && f.typ == typeI32:
-			c.Status = f.i32()
-		case f.id == 2 && f.typ == typeBool:
-			c.Returned = f.u8() != 0
-		case f.id == 3 && f.typ == typeBool:
-			c.Exist = f.u8() != 0
-		case f.id == 4 && f.typ == typeStruct:
-			c.Value = f.blob()
-		default:
-			f.skip()
-		}
-	}
+	f.read(&c.Status, &c.Returned, &c.Exist, &c.Value)
 	return c, f.err("check response")
 }
 
 // DecodeText reads a reply that is bare text.
 func DecodeText(body []byte, to *string) error {
-	d := decoder{b: body, bad: body == nil}
-	b := d.blob()
-	if d.bad {
-		return fmt.Errorf("%w: text", ErrMalformed)
-	}
-	*to = string(b)
-	return nil
+	f := fieldsOf(body)
+	*to = string(f.blob())
+	return f.err("text")
 }
