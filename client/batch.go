@@ -77,7 +77,6 @@ func (t *Table) BatchGetAsync(ctx context.Context, keys []Key) *Deferred[[]GetRe
 			return r.Err
 		})
 	g := &batchGet{batch: b, keys: cloneKeys(keys)}
-	b.open.Add(1)
 	all := make([]int, 0, len(keys))
 	for i, k := range keys {
 		if err := checkKey("batch-get", t.name, k.HashKey, false); err != nil {
@@ -120,10 +119,13 @@ type batch[T any] struct {
 	open atomic.Int64
 }
 
+// newBatch returns a batch with one reference held. The caller must call end after it has started
+// all parts. errOf says whether an item counts as failed.
 func newBatch[T any](ctx context.Context, t *Table, op string, out []T, errOf func(*T) error) *batch[T] {
 	b := &batch[T]{t: t, op: op, out: out, errOf: errOf}
 	b.ctx, b.stop = context.WithCancel(ctx)
-	b.d = &Deferred[[]T]{exec: t.c.exec, cancel: stopper(b.stop)}
+	b.d = &Deferred[[]T]{exec: t.c.exec, source: stopper(b.stop)}
+	b.open.Add(1)
 	return b
 }
 
@@ -250,11 +252,8 @@ func (g *batchGet) deliver(group []int, found map[string][]byte, err error) {
 // decodeFound returns the values of a reply, indexed by encoded key (see key.Append).
 func decodeFound(c *pendingCall, body []byte) (map[string][]byte, error) {
 	status, list, err := wire.DecodeFound(c.keep(body))
-	if err != nil {
-		return nil, c.badDecode(err)
-	}
-	if status != 0 {
-		return nil, c.badStatus(status)
+	if err := c.check(status, err); err != nil {
+		return nil, err
 	}
 	found := make(map[string][]byte, len(list))
 	for _, f := range list {
@@ -290,16 +289,14 @@ func (t *Table) BatchSetAsync(ctx context.Context, entries []Entry) *Deferred[[]
 	for _, indexes := range groups {
 		first := entries[indexes[0]]
 		if len(indexes) == 1 {
-			b.open.Add(1)
-			t.set(first.HashKey, first.SortKey, first.Value, first.TTL).startPart(b.ctx, byCaller, b.done(indexes))
+			t.set(first.HashKey, first.SortKey, first.Value, first.TTL).startPart(b.ctx, byCaller, b.part(indexes))
 			continue
 		}
 		records := make([]Record, len(indexes))
 		for n, i := range indexes {
 			records[n] = Record{entries[i].SortKey, entries[i].Value}
 		}
-		b.open.Add(1)
-		t.multiSet(first.HashKey, records, first.TTL).startPart(b.ctx, byCaller, b.done(indexes))
+		t.multiSet(first.HashKey, records, first.TTL).startPart(b.ctx, byCaller, b.part(indexes))
 	}
 	b.end()
 	return b.d
@@ -317,16 +314,15 @@ func (t *Table) BatchDelAsync(ctx context.Context, keys []Key) *Deferred[[]error
 		return string(keys[i].HashKey), len(keys[i].HashKey) > 0
 	})
 	for _, indexes := range groups {
-		b.open.Add(1)
 		if first := keys[indexes[0]]; len(indexes) == 1 {
-			t.del(first.HashKey, first.SortKey).startPart(b.ctx, byCaller, b.done(indexes))
+			t.del(first.HashKey, first.SortKey).startPart(b.ctx, byCaller, b.part(indexes))
 			continue
 		}
 		sortKeys := make([][]byte, len(indexes))
 		for n, i := range indexes {
 			sortKeys[n] = keys[i].SortKey
 		}
-		t.multiDel(keys[indexes[0]].HashKey, sortKeys).startPart(b.ctx, byCaller, b.done(indexes))
+		t.multiDel(keys[indexes[0]].HashKey, sortKeys).startPart(b.ctx, byCaller, b.part(indexes))
 	}
 	b.end()
 	return b.d
@@ -358,16 +354,14 @@ func groupBy[K comparable](n int, of func(int) (k K, together bool)) [][]int {
 
 type writeBatch struct{ *batch[error] }
 
-// newWriteBatch returns a batch with one reference held. The caller must call end after it has
-// started all parts.
 func newWriteBatch(ctx context.Context, t *Table, op string, n int) writeBatch {
-	b := writeBatch{newBatch(ctx, t, op, make([]error, n), func(e *error) error { return *e })}
-	b.open.Add(1)
-	return b
+	return writeBatch{newBatch(ctx, t, op, make([]error, n), func(e *error) error { return *e })}
 }
 
-// done gives what to do with the outcome of the entries at indexes.
-func (b writeBatch) done(indexes []int) func(nothing, error) {
+// part takes a reference for the call that writes the entries at indexes. The function that it
+// returns stores the outcome of that call and releases the reference.
+func (b writeBatch) part(indexes []int) func(nothing, error) {
+	b.open.Add(1)
 	return func(_ nothing, err error) {
 		for _, i := range indexes {
 			b.out[i] = err

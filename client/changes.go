@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
@@ -206,9 +204,8 @@ type changesPage struct {
 // changesCursor is the content of a ChangesCursor, which is this structure as JSON in unpadded
 // URL-safe base64.
 type changesCursor struct {
-	Format int
-	Table  string
-	At     []followed
+	cursorHead
+	At []followed
 }
 
 // Changes begins to follow the table and returns once that has an effect: what is written
@@ -216,9 +213,11 @@ type changesCursor struct {
 func (t *Table) Changes(ctx context.Context, o ChangesOptions) (*Changes, error) {
 	c := &Changes{t: t, o: o, out: make(chan *changesPage)}
 	if o.Cursor != "" {
-		if err := c.resume(o.Cursor); err != nil {
-			return nil, err
+		var d changesCursor
+		if err := decodeCursor(string(o.Cursor), t.name, &d); err != nil {
+			return nil, invalid(opChanges.name, t.name, "cursor: %w", err)
 		}
+		c.at = d.At
 	} else if err := c.begin(ctx); err != nil {
 		return nil, err
 	}
@@ -244,31 +243,8 @@ func (c *Changes) begin(ctx context.Context) error {
 	return nil
 }
 
-func (c *Changes) resume(cursor ChangesCursor) error {
-	b, err := base64.RawURLEncoding.DecodeString(string(cursor))
-	var d changesCursor
-	if err == nil {
-		err = json.Unmarshal(b, &d)
-	}
-	if err == nil {
-		err = d.check(c.t.name)
-	}
-	if err != nil {
-		return invalid(opChanges.name, c.t.name, "cursor: %w", err)
-	}
-	c.at = d.At
-	return nil
-}
-
-// check verifies that the cursor belongs to table and that its ranges cover all slots in order,
-// without gaps or overlaps.
-func (d *changesCursor) check(table string) error {
-	switch {
-	case d.Format != cursorFormat:
-		return fmt.Errorf("format %d is unknown", d.Format)
-	case d.Table != table:
-		return fmt.Errorf("it belongs to table %q", d.Table)
-	}
+// check verifies that the ranges cover all slots in order, without gaps or overlaps.
+func (d *changesCursor) check() error {
 	next := uint32(0)
 	for _, f := range d.At {
 		if !f.Slots.Valid() || f.Slots.From != next || f.At == (feed.Position{}) {
@@ -286,11 +262,7 @@ func (d *changesCursor) check(table string) error {
 // when Next returns the last change of a page, so a cursor taken within a page replays that page.
 // It is exact whenever Next has just returned a Change with a zero Kind.
 func (c *Changes) Cursor() ChangesCursor {
-	b, err := json.Marshal(changesCursor{Format: cursorFormat, Table: c.t.name, At: c.at})
-	if err != nil {
-		panic(fmt.Sprintf("client: cursor: %v", err)) // plain data always marshals
-	}
-	return ChangesCursor(base64.RawURLEncoding.EncodeToString(b))
+	return ChangesCursor(encodeCursor(changesCursor{cursorHead{cursorFormat, c.t.name}, c.at}))
 }
 
 // Until is the time up to which all changes have been delivered: everything that was

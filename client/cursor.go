@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -16,12 +17,47 @@ type Cursor string
 // cursorFormat begins every cursor; another number is another layout.
 const cursorFormat = 1
 
+// cursorHead is what the cursors of scanners and of change feeds begin with.
+type cursorHead struct {
+	Format int
+	Table  string
+}
+
+// cursorContent is a structure that embeds cursorHead. Cursors come back from applications, so check
+// must reject whatever the code that resumes from one could not cope with.
+type cursorContent interface {
+	belongsTo(table string) error
+	check() error
+}
+
+func (h *cursorHead) belongsTo(table string) error {
+	switch {
+	case h.Format != cursorFormat:
+		return fmt.Errorf("format %d is unknown", h.Format)
+	case h.Table != table:
+		return fmt.Errorf("it belongs to table %q", h.Table)
+	}
+	return nil
+}
+
+func encodeCursor(d any) string {
+	b, _ := json.Marshal(d) // cannot fail for integers, strings and bytes
+	return base64.RawURLEncoding.EncodeToString(b)
+}
+
+func decodeCursor(text, table string, d cursorContent) error {
+	b, err := base64.RawURLEncoding.DecodeString(text)
+	if err == nil {
+		err = json.Unmarshal(b, d)
+	}
+	return cmp.Or(err, d.belongsTo(table), d.check())
+}
+
 // cursorData is the content of a Cursor, which is this structure as JSON in unpadded URL-safe
 // base64. Applications store cursors, so the field names here and in the nested types are a
 // persistent format. No server-side state is referenced.
 type cursorData struct {
-	Format  int
-	Table   string
+	cursorHead
 	Ordered bool `json:",omitempty"`
 	HashKey []byte
 	Bounds  Range
@@ -36,28 +72,15 @@ type cursorData struct {
 func (s *Scanner) Cursor() Cursor {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	d := cursorData{Format: cursorFormat, Table: s.t.name, Ordered: s.ordered, HashKey: s.hashKey,
-		Bounds: s.bounds, Options: s.o, Slots: s.slots, Place: s.delivered, Ended: s.ended}
-	b, err := json.Marshal(d)
-	if err != nil {
-		panic(fmt.Sprintf("client: cursor: %v", err)) // plain data always marshals
-	}
-	return Cursor(base64.RawURLEncoding.EncodeToString(b))
+	return Cursor(encodeCursor(cursorData{cursorHead: cursorHead{cursorFormat, s.t.name}, Ordered: s.ordered, HashKey: s.hashKey,
+		Bounds: s.bounds, Options: s.o, Slots: s.slots, Place: s.delivered, Ended: s.ended}))
 }
 
 // ResumeScan makes a scanner that goes on at a cursor of this table.
 func (t *Table) ResumeScan(c Cursor) (*Scanner, error) {
-	bad := func(err error) error { return invalid("scan", t.name, "cursor: %w", err) }
-	b, err := base64.RawURLEncoding.DecodeString(string(c))
-	if err != nil {
-		return nil, bad(err)
-	}
 	var d cursorData
-	if err := json.Unmarshal(b, &d); err != nil {
-		return nil, bad(err)
-	}
-	if err := d.check(t.name); err != nil {
-		return nil, bad(err)
+	if err := decodeCursor(string(c), t.name, &d); err != nil {
+		return nil, invalid("scan", t.name, "cursor: %w", err)
 	}
 	s := &Scanner{t: t, o: d.Options, ordered: d.Ordered, hashKey: d.HashKey, bounds: d.Bounds, slots: d.Slots, ended: d.Ended}
 	s.beginAt(d.Place)
@@ -65,13 +88,8 @@ func (t *Table) ResumeScan(c Cursor) (*Scanner, error) {
 	return s, nil
 }
 
-func (d *cursorData) check(table string) error {
-	switch {
-	case d.Format != cursorFormat:
-		return fmt.Errorf("format %d is unknown", d.Format)
-	case d.Table != table:
-		return fmt.Errorf("it belongs to table %q", d.Table)
-	case !d.Ordered && (!d.Slots.Valid() || d.Place.Slot > d.Slots.To):
+func (d *cursorData) check() error {
+	if !d.Ordered && (!d.Slots.Valid() || d.Place.Slot > d.Slots.To) {
 		return fmt.Errorf("slot %d of %v", d.Place.Slot, d.Slots)
 	}
 	if len(d.Place.After) == 0 {

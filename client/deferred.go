@@ -59,8 +59,9 @@ type Deferred[T any] struct {
 	// done exists from a call of Done until it is closed. Wait uses the pooled waiters instead.
 	done chan struct{}
 
-	exec   *executor
-	cancel canceler
+	exec *executor
+	// source is what this Deferred waits for, and gets its cancellation. It is nil for NewDeferred.
+	source canceler
 }
 
 // canceler stops what will fire a Deferred; it fires it, unless that has
@@ -190,7 +191,7 @@ func (d *Deferred[T]) run() {
 		v, inner, err := c.invoke(v, err)
 		d.mu.Lock()
 		if inner != nil {
-			d.cancel = inner.asCanceler()
+			d.source = inner
 			canceled := d.canceled
 			d.mu.Unlock()
 			if canceled {
@@ -209,7 +210,7 @@ func (d *Deferred[T]) run() {
 // resume goes on after a chained Deferred.
 func (d *Deferred[T]) resume(v T, err error) {
 	d.mu.Lock()
-	d.value, d.err, d.cancel = v, err, nil
+	d.value, d.err, d.source = v, err, nil
 	d.mu.Unlock()
 	d.run()
 }
@@ -333,11 +334,11 @@ func (d *Deferred[T]) leave(w *waiter) {
 
 // Cancel gives up; see the description of the type. It does nothing once the
 // Deferred has fired, except to a chained one that is being waited for or is about to be.
-func (d *Deferred[T]) Cancel() { d.cancelWith(nil) }
+func (d *Deferred[T]) Cancel() { d.cancel(nil) }
 
-func (d *Deferred[T]) cancelWith(cause error) {
+func (d *Deferred[T]) cancel(cause error) {
 	d.mu.Lock()
-	c := d.cancel
+	c := d.source
 	idle := d.settledLocked()
 	d.canceled = !idle
 	d.mu.Unlock()
@@ -351,20 +352,13 @@ func (d *Deferred[T]) cancelWith(cause error) {
 	}
 }
 
-// asCanceler is a Deferred as the canceler of the one it is chained into.
-func (d *Deferred[T]) asCanceler() canceler { return deferredCanceler[T]{d} }
-
-type deferredCanceler[T any] struct{ d *Deferred[T] }
-
-func (c deferredCanceler[T]) cancel(cause error) { c.d.cancelWith(cause) }
-
 // waitOrCancel waits for d and cancels it if ctx ends first. It then waits again instead of
 // returning ctx.Err(), because the call may have succeeded in the meantime and only its own error
 // tells whether a write may have taken effect.
 func waitOrCancel[T any](ctx context.Context, d *Deferred[T]) (T, error) {
 	v, err := d.Wait(ctx)
 	if err != nil && err == ctx.Err() {
-		d.cancelWith(err)
+		d.cancel(err)
 		return d.Wait(context.Background())
 	}
 	return v, err

@@ -18,7 +18,7 @@ func (t *Table) DelRangeAsync(ctx context.Context, hashKey []byte, r Range) *Def
 	ctx, stop := context.WithCancel(ctx)
 	w := &rangeDeleter{ctx: ctx, stop: stop, hashKey: clone(hashKey),
 		s: t.Scan(hashKey, r, ScanOptions{NoValue: true, PageSize: 100})}
-	w.d = &Deferred[int64]{exec: t.c.exec, cancel: stopper(stop)}
+	w.d = &Deferred[int64]{exec: t.c.exec, source: stopper(stop)}
 	w.unwatch = context.AfterFunc(ctx, func() { w.s.Close() })
 	w.step()
 	return w.d

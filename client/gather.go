@@ -9,7 +9,7 @@ import (
 // the value of d, or with the error of d. The result of d itself stays as it is.
 // Cancelling the new one cancels d.
 func Then[T, U any](d *Deferred[T], f func(T) (U, error)) *Deferred[U] {
-	u := &Deferred[U]{exec: d.exec, cancel: d.asCanceler()}
+	u := &Deferred[U]{exec: d.exec, source: d}
 	d.AddBoth(func(v T, err error) (T, error) {
 		var out U
 		outErr := err
@@ -101,7 +101,7 @@ func watch[T any](ds []*Deferred[T], each func(i int, v T, err error), last func
 }
 
 func gathered[T, U any](ds []*Deferred[T]) *Deferred[U] {
-	u := &Deferred[U]{cancel: cancelAll[T](ds)}
+	u := &Deferred[U]{source: cancelAll[T](ds)}
 	if len(ds) > 0 {
 		u.exec = ds[0].exec
 	}
@@ -112,6 +112,6 @@ type cancelAll[T any] []*Deferred[T]
 
 func (c cancelAll[T]) cancel(cause error) {
 	for _, d := range c {
-		d.cancelWith(cause)
+		d.cancel(cause)
 	}
 }

@@ -42,7 +42,7 @@ func (o *op[T]) finish(body []byte, failed *Error) {
 // newOp prepares a call; the caller fills in o.c.frame.
 func newOp[T any](t *Table, spec *opSpec, hash uint64, decode func(*pendingCall, []byte) (T, error)) *op[T] {
 	o := &op[T]{decode: decode}
-	o.d.exec, o.d.cancel = t.c.exec, &o.c
+	o.d.exec, o.d.source = t.c.exec, &o.c
 	o.c.t, o.c.op, o.c.fin, o.c.hash, o.c.fixed = t, spec, o, hash, anyPartition
 	o.c.buffer = getFrame()
 	return o
@@ -144,6 +144,17 @@ func (c *pendingCall) badStatus(status int32) error {
 	return e
 }
 
+// check returns the error for a body that could not be decoded or has a status other than success.
+func (c *pendingCall) check(status int32, undecodable error) error {
+	switch {
+	case undecodable != nil:
+		return c.badDecode(undecodable)
+	case status != 0:
+		return c.badStatus(status)
+	}
+	return nil
+}
+
 // nothing is the value of calls that have none.
 type nothing = struct{}
 
@@ -154,11 +165,8 @@ func decodeNothing(c *pendingCall, body []byte) (nothing, error) {
 
 func decodeNumber(c *pendingCall, body []byte) (int64, error) {
 	status, n, err := wire.DecodeNumber(body)
-	if err != nil {
-		return 0, c.badDecode(err)
-	}
-	if status != 0 {
-		return 0, c.badStatus(status)
+	if err := c.check(status, err); err != nil {
+		return 0, err
 	}
 	return n, nil
 }

@@ -260,7 +260,7 @@ func (s *Scanner) Close() error {
 
 func (s *Scanner) pageAsync(limit int) *Deferred[[]Row] {
 	r := &pageRequest{s: s, max: limit, d: &Deferred[[]Row]{exec: s.t.c.exec}}
-	r.d.cancel = r
+	r.d.source = r
 	s.mu.Lock()
 	if s.closed {
 		s.mu.Unlock()

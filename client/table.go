@@ -110,11 +110,8 @@ func (t *Table) get(hashKey, sortKey []byte) prepared[[]byte] {
 
 func decodeValue(c *pendingCall, body []byte) ([]byte, error) {
 	status, value, err := wire.DecodeValue(body)
-	if err != nil {
-		return nil, c.badDecode(err)
-	}
-	if status != 0 {
-		return nil, c.badStatus(status)
+	if err := c.check(status, err); err != nil {
+		return nil, err
 	}
 	if c.own != nil {
 		return value, nil
@@ -141,15 +138,11 @@ func (t *Table) exist(hashKey, sortKey []byte) prepared[bool] {
 
 func decodeExist(c *pendingCall, body []byte) (bool, error) {
 	status, _, err := wire.DecodeNumber(body)
-	switch {
-	case err != nil:
-		return false, c.badDecode(err)
-	case status == statusNotFound:
+	if err == nil && status == statusNotFound {
 		return false, nil
-	case status != 0:
-		return false, c.badStatus(status)
 	}
-	return true, nil
+	err = c.check(status, err)
+	return err == nil, err
 }
 
 // TTL gives the time a record has left, in whole seconds, or NoTTL if it never

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"time"
@@ -77,7 +78,7 @@ func (x *Txn) If(checks ...Check) *Txn {
 	for _, c := range checks {
 		test, ok := tests[c.Type]
 		if !ok {
-			x.fail("check of type %d", c.Type)
+			x.err = cmp.Or[error](x.err, invalid(opTxn.name, x.t.name, "check of type %d", c.Type))
 		}
 		x.txn.If = append(x.txn.If, kv.Condition{Test: test, SortKey: c.SortKey, Operand: c.Operand})
 	}
@@ -93,18 +94,10 @@ func (x *Txn) Else(list ...Mutation) *Txn { return x.add(&x.txn.Else, list) }
 func (x *Txn) add(to *[]kv.Mutation, list []Mutation) *Txn {
 	for _, m := range list {
 		at, err := checkTTL(opTxn.name, x.t.name, m.put.TTL)
-		if err != nil && x.err == nil {
-			x.err = err
-		}
+		x.err = cmp.Or(x.err, err)
 		*to = append(*to, kv.Mutation{Kind: m.kind, SortKey: m.put.SortKey, Value: m.put.Value, Expire: uint32(at)})
 	}
 	return x
-}
-
-func (x *Txn) fail(format string, args ...any) {
-	if x.err == nil {
-		x.err = invalid(opTxn.name, x.t.name, format, args...)
-	}
 }
 
 var opTxn = opSpec{name: "txn", class: classWrite, write: true, once: true}
@@ -120,7 +113,7 @@ func (x *Txn) CommitAsync(ctx context.Context) *Deferred[TxnResult] { return x.p
 
 func (x *Txn) prepare() prepared[TxnResult] {
 	if len(x.txn.Then)+len(x.txn.Else) == 0 {
-		x.fail("it has nothing to do")
+		x.err = cmp.Or[error](x.err, invalid(opTxn.name, x.t.name, "it has nothing to do"))
 	}
 	if x.err != nil {
 		return prepared[TxnResult]{err: x.err}
@@ -130,11 +123,9 @@ func (x *Txn) prepare() prepared[TxnResult] {
 
 func decodeTxn(c *pendingCall, body []byte) (TxnResult, error) {
 	resp := arion.NewTxnResponse()
-	if err := wire.Decode(body, resp); err != nil {
-		return TxnResult{}, c.badDecode(err)
-	}
-	if resp.Status != 0 {
-		return TxnResult{}, c.badStatus(resp.Status)
+	err := wire.Decode(body, resp)
+	if err := c.check(resp.Status, err); err != nil {
+		return TxnResult{}, err
 	}
 	r := TxnResult{Held: resp.Held, Version: uint64(resp.Version)}
 	for _, got := range resp.Got {

@@ -77,11 +77,9 @@ func (t *Table) Wipe(ctx context.Context, w Wipe) error {
 // decodeWipe gives the slot to go on with.
 func decodeWipe(c *pendingCall, body []byte) (uint32, error) {
 	resp := arion.NewWipeResponse()
-	if err := wire.Decode(body, resp); err != nil {
-		return 0, c.badDecode(err)
-	}
-	if resp.Status != 0 {
-		return 0, c.badStatus(resp.Status)
+	err := wire.Decode(body, resp)
+	if err := c.check(resp.Status, err); err != nil {
+		return 0, err
 	}
 	return uint32(resp.EndSlot), c.checkShardEnd(resp.EndSlot)
 }
