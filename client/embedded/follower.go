@@ -114,7 +114,7 @@ func (f *follower) hopeless(err error) bool {
 	if errors.Is(err, client.ErrInvalidArgument) { // as a cursor of another table is
 		return true
 	}
-	none := atomic.LoadUint64(field(f.w.current, untilAt)) == 0
+	none := f.w.load(untilAt) == 0
 	return none && (errors.Is(err, client.ErrTableNotFound) || errors.Is(err, client.ErrDisabled))
 }
 

@@ -122,18 +122,21 @@ func (w *writer) openCurrent() error {
 // field is a number in current that other processes look at.
 func field(current []byte, at int) *uint64 { return (*uint64)(unsafe.Pointer(&current[at])) }
 
+func (w *writer) load(at int) uint64     { return atomic.LoadUint64(field(w.current, at)) }
+func (w *writer) store(at int, n uint64) { atomic.StoreUint64(field(w.current, at), n) }
+
 // adopt tries to continue generation n without rebuilding its index. It returns false if the
 // machine has restarted, the previous writer died in the middle of an update, or the files cannot
 // be used.
 func (w *writer) adopt(n uint64) bool {
-	if w.boot == 0 || atomic.LoadUint64(field(w.current, bootAt)) != w.boot {
+	if w.boot == 0 || w.load(bootAt) != w.boot {
 		return false
 	}
 	g, err := openGeneration(w.dir, n, true)
 	if err != nil {
 		return false
 	}
-	end, marked := atomic.LoadUint64(field(w.current, endAt)), atomic.LoadUint64(field(w.current, positionAt))
+	end, marked := w.load(endAt), w.load(positionAt)
 	if end > uint64(len(g.log)) {
 		return false
 	}
@@ -152,7 +155,7 @@ func (w *writer) adopt(n uint64) bool {
 	if err != nil {
 		return false
 	}
-	w.gen, w.file, w.end, w.marked, w.cursor, w.live = g, file, end, marked, cursor, atomic.LoadUint64(field(w.current, liveAt))
+	w.gen, w.file, w.end, w.marked, w.cursor, w.live = g, file, end, marked, cursor, w.load(liveAt)
 	for _, s := range g.slots {
 		if s != 0 {
 			w.used++
@@ -163,7 +166,7 @@ func (w *writer) adopt(n uint64) bool {
 
 // restore goes on with the last generation, or reads its log and makes its index anew.
 func (w *writer) restore() error {
-	n := atomic.LoadUint64(field(w.current, generationAt))
+	n := w.load(generationAt)
 	w.sweep(n)
 	switch {
 	case n == abandoned:
@@ -197,15 +200,15 @@ func (w *writer) restore() error {
 	}
 	*w = *next
 	// The page of "current" may have reached the disk before those of the log that it tells of.
-	atomic.StoreUint64(field(w.current, untilAt), w.markedUntil())
+	w.store(untilAt, w.markedUntil())
 	w.show()
 	return nil
 }
 
 // startEmpty publishes generation n, which is no copy of anything yet.
 func (w *writer) startEmpty(n uint64) error {
-	atomic.StoreUint64(field(w.current, untilAt), 0)
-	atomic.StoreUint64(field(w.current, roomAt), 0)
+	w.store(untilAt, 0)
+	w.store(roomAt, 0)
 	if err := w.begin(n, firstLog, firstSlots); err != nil {
 		return err
 	}
@@ -304,7 +307,7 @@ func (w *writer) publish() {
 		return
 	}
 	w.vouch(0)
-	atomic.StoreUint64(field(w.current, generationAt), w.gen.number)
+	w.store(generationAt, w.gen.number)
 	w.note()
 	w.vouch(w.boot)
 	w.sweep(w.gen.number)
@@ -315,16 +318,16 @@ func (w *writer) note() {
 	if w.hidden {
 		return
 	}
-	atomic.StoreUint64(field(w.current, endAt), w.end)
-	atomic.StoreUint64(field(w.current, liveAt), w.live)
-	atomic.StoreUint64(field(w.current, positionAt), w.marked)
+	w.store(endAt, w.end)
+	w.store(liveAt, w.live)
+	w.store(positionAt, w.marked)
 }
 
 // vouch stores the boot ID under which the index can be trusted. Zero marks it as possibly
 // inconsistent.
 func (w *writer) vouch(boot uint64) {
 	if !w.hidden {
-		atomic.StoreUint64(field(w.current, bootAt), boot)
+		w.store(bootAt, boot)
 	}
 }
 
@@ -432,19 +435,19 @@ func (w *writer) reach(cursor string) {
 		return
 	}
 	if len(cursor) > roomSize-8 { // of very many shards; the marks have to do
-		atomic.StoreUint64(field(w.current, roomAt), 0)
+		w.store(roomAt, 0)
 		return
 	}
-	other := 1 + atomic.LoadUint64(field(w.current, roomAt))&1
+	other := 1 + w.load(roomAt)&1
 	room := w.current[roomsAt+(other-1)*roomSize:]
 	binary.LittleEndian.PutUint64(room, uint64(len(cursor)))
 	copy(room[8:roomSize], cursor)
-	atomic.StoreUint64(field(w.current, roomAt), other)
+	w.store(roomAt, other)
 }
 
 // reached gives what the last process noted by reach, if it did.
 func (w *writer) reached() string {
-	which := atomic.LoadUint64(field(w.current, roomAt))
+	which := w.load(roomAt)
 	if which != 1 && which != 2 {
 		return ""
 	}
@@ -466,7 +469,7 @@ func (w *writer) mark(cursor string, untilMS uint64) error {
 	}
 	w.reach(cursor)
 	if !w.hidden {
-		atomic.StoreUint64(field(w.current, untilAt), untilMS)
+		w.store(untilAt, untilMS)
 	}
 	return nil
 }
@@ -539,7 +542,7 @@ func (w *writer) anew() error {
 func (w *writer) show() {
 	if w.hidden {
 		w.hidden = false
-		atomic.StoreUint64(field(w.current, roomAt), 0) // that is about the old one
+		w.store(roomAt, 0) // that is about the old one
 		w.publish()
 	}
 }
@@ -556,7 +559,7 @@ func (w *writer) removed() bool {
 
 // abandon tells readers to look for another copy. They keep this one until that is complete.
 func (w *writer) abandon() {
-	atomic.StoreUint64(field(w.current, generationAt), abandoned)
+	w.store(generationAt, abandoned)
 }
 
 // sync makes the copy durable as far as it is marked.

@@ -5,6 +5,7 @@ package ikvclient
 import (
 	"errors"
 	"os"
+	"slices"
 	"strings"
 )
 
@@ -82,12 +83,8 @@ func (b *ClientOptionsBuilder) WithFileLogging(_, level string) *ClientOptionsBu
 }
 
 func (b *ClientOptionsBuilder) level(level string) *ClientOptionsBuilder {
-	switch strings.ToLower(level) {
-	case "error", "warn", "info", "debug", "trace":
-	default:
-		if b.err == nil {
-			b.err = errors.New("log level " + level + " is none of error, warn, info, debug and trace")
-		}
+	if b.err == nil && !slices.Contains([]string{"error", "warn", "info", "debug", "trace"}, strings.ToLower(level)) {
+		b.err = errors.New("log level " + level + " is none of error, warn, info, debug and trace")
 	}
 	return b
 }
