@@ -2,7 +2,6 @@ package bench
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"os"
 	"testing"
@@ -94,11 +93,7 @@ func TestVerifyFindsDamage(t *testing.T) {
 }
 
 func TestOpenLoopTellsWhatItCouldNotStart(t *testing.T) {
-	o := Defaults()
-	o.Rate = 1000
-	r := &run{o: o}
-	end := make(chan struct{})
-	time.AfterFunc(50*time.Millisecond, func() { close(end) })
-	r.pace(context.Background(), time.Now(), make(chan *slot), end) // no slot ever comes free
-	require.GreaterOrEqual(t, r.late, int64(45))
+	r := simulate(t, "get", func(o *Options, _ *fakekv.Cluster) { o.Rate = 1000 })
+	require.EqualValues(t, 100, r.Operations, "one slot, and 10 ms for a call")
+	require.InDelta(t, 995-100, r.Late, 1)
 }

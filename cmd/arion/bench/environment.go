@@ -56,8 +56,9 @@ func newEnvironment(ctx context.Context, r *run) Environment {
 		}
 	}
 	for _, addr := range r.o.Metas {
-		if line, err := serverVersion(ctx, r.clients[0], addr); err == nil {
-			e.Server = line
+		var v struct{ Version, GitCommit string }
+		if ask(ctx, r.clients[0], addr, "/version", &v) == nil {
+			e.Server = v.Version + " (" + v.GitCommit + ")"
 			break
 		}
 	}
@@ -79,14 +80,6 @@ func durability(ctx context.Context, c *client.Client, addr string) string {
 		return "in files of a majority of replicas, synced every " + setting.Value
 	}
 	return "synced by a majority of replicas"
-}
-
-func serverVersion(ctx context.Context, c *client.Client, addr string) (string, error) {
-	var v struct{ Version, GitCommit string }
-	if err := ask(ctx, c, addr, "/version", &v); err != nil {
-		return "", err
-	}
-	return v.Version + " (" + v.GitCommit + ")", nil
 }
 
 // ask decodes what a server's HTTP side answers, which is on the same port.
@@ -117,10 +110,7 @@ func (e *Environment) write(b *strings.Builder) {
 // procLine gives what follows the colon of the first line that begins with name,
 // or the first line when name is empty.
 func procLine(path, name string) string {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return "unknown"
-	}
+	text, _ := os.ReadFile(path) // a missing file has no such line
 	for line := range strings.Lines(string(text)) {
 		if name == "" {
 			return strings.TrimSpace(line)

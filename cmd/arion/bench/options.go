@@ -85,11 +85,7 @@ func (o *Options) Validate() error {
 	check(min(o.Warmup, o.TTL) >= 0, "--warmup and --ttl must not be negative")
 	check(o.Operations >= 0, "--operations must not be negative")
 	check(o.ReadShare >= 0 && o.ReadShare <= 1, "--reads must be between 0 and 1")
-	switch o.Distribution {
-	case "", Uniform, Zipfian, Latest:
-	default:
-		check(false, "--distribution %q is none of uniform, zipfian, latest", o.Distribution)
-	}
+	check(slices.Contains([]string{"", Uniform, Zipfian, Latest}, o.Distribution), "--distribution %q is none of uniform, zipfian, latest", o.Distribution)
 	return errors.Join(problems...)
 }
 

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"strconv"
@@ -30,8 +31,7 @@ func ProcessCPU(pid int) time.Duration {
 		return 0
 	}
 	// The second field, the name, is in parentheses and may hold anything.
-	_, rest, _ := strings.Cut(string(text[strings.LastIndexByte(string(text), ')')+1:]), " ")
-	fields := strings.Fields(rest)
+	fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
 	const user, system = 11, 12 // fields 14 and 15, counted from the third
 	if len(fields) <= system {
 		return 0

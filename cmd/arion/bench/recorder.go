@@ -70,14 +70,17 @@ func (r *recorder) add(s sample) {
 		r.sums.failed++
 		return
 	}
-	h := r.latency[s.op]
-	if h == nil {
-		h = newHistogram()
-		r.latency[s.op] = h
-	}
-	_ = h.RecordValue(us)
+	_ = r.histogram(s.op).RecordValue(us)
 	_ = r.second.RecordValue(us)
 	r.sums.add(sums{int64(s.records), int64(s.missing), int64(s.read), int64(s.written), 0})
+}
+
+// histogram is made on first use, so that the report lists only operations that have succeeded.
+func (r *recorder) histogram(op operation) *hdrhistogram.Histogram {
+	if r.latency[op] == nil {
+		r.latency[op] = newHistogram()
+	}
+	return r.latency[op]
 }
 
 // tick moves the last second's latencies into dst and gives the failures so far.
@@ -94,13 +97,9 @@ func (r *recorder) merge(total *recorder) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for op, h := range r.latency {
-		if h == nil {
-			continue
+		if h != nil {
+			total.histogram(operation(op)).Merge(h)
 		}
-		if total.latency[op] == nil {
-			total.latency[op] = newHistogram()
-		}
-		total.latency[op].Merge(h)
 	}
 	total.sums.add(r.sums)
 	for name, n := range r.errors {

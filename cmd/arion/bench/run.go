@@ -124,14 +124,15 @@ func (r *run) close() {
 
 // drive makes the calls and gives the measured time.
 func (r *run) drive(ctx context.Context) time.Duration {
-	stop := context.AfterFunc(ctx, func() { r.stopped.Store(true) })
-	defer stop()
 	start := time.Now()
 	r.measured = start.Add(r.o.Warmup)
 	if r.o.Workload != "load" {
-		t := time.AfterFunc(r.o.Warmup+r.o.Duration, func() { r.stopped.Store(true) })
-		defer t.Stop()
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, r.o.Warmup+r.o.Duration)
+		defer cancel()
 	}
+	stop := context.AfterFunc(ctx, func() { r.stopped.Store(true) })
+	defer stop()
 	unwatch := r.watch(start)
 	if r.o.Rate > 0 {
 		r.openLoop(ctx, start)
@@ -172,11 +173,7 @@ func (r *run) openLoop(ctx context.Context, start time.Time) {
 		s.free = free
 		free <- s
 	}
-	end := make(chan struct{})
-	if r.o.Workload != "load" {
-		defer time.AfterFunc(r.o.Warmup+r.o.Duration, func() { close(end) }).Stop()
-	}
-	r.pace(ctx, start, free, end)
+	r.pace(ctx, start, free)
 	for range r.slots {
 		<-free
 	}
@@ -185,7 +182,7 @@ func (r *run) openLoop(ctx context.Context, start time.Time) {
 // pace starts operations on schedule until the run ends. Start times are computed from start and
 // not from the previous operation, so a stall is followed by a burst and shows up in the latency of
 // every operation that it delayed. This avoids coordinated omission.
-func (r *run) pace(ctx context.Context, start time.Time, free <-chan *slot, end <-chan struct{}) {
+func (r *run) pace(ctx context.Context, start time.Time, free <-chan *slot) {
 	interval := float64(time.Second) / r.o.Rate
 	due := time.NewTimer(0)
 	defer due.Stop()
@@ -195,8 +192,6 @@ func (r *run) pace(ctx context.Context, start time.Time, free <-chan *slot, end 
 			due.Reset(ahead)
 			select {
 			case <-due.C:
-			case <-end:
-				return
 			case <-ctx.Done():
 				return
 			}
@@ -207,10 +202,8 @@ func (r *run) pace(ctx context.Context, start time.Time, free <-chan *slot, end 
 		select {
 		case s := <-free:
 			s.start(at)
-		case <-end:
-			r.late = int64(time.Since(at).Seconds() * r.o.Rate)
-			return
 		case <-ctx.Done():
+			r.late = int64(time.Since(at).Seconds() * r.o.Rate)
 			return
 		}
 	}

@@ -29,11 +29,7 @@ var operationNames = [operations]string{
 
 // writes says whether an operation counts as a write in the report's totals.
 func (op operation) writes() bool {
-	switch op {
-	case opSet, opInsert, opRMW, opBatchSet, opIncr:
-		return true
-	}
-	return false
+	return slices.Contains([]operation{opSet, opInsert, opRMW, opBatchSet, opIncr}, op)
 }
 
 // share is an operation and how many of a hundred calls are of it.
