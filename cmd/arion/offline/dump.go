@@ -1,7 +1,6 @@
 package offline
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -12,8 +11,6 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	metaraft "github.com/arionkv/arion/meta/raft"
 	"github.com/arionkv/arion/replica/command"
-	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/replica/engine/rocks"
 	"github.com/arionkv/arion/replica/record"
 	"github.com/arionkv/arion/replica/shard"
 )
@@ -28,24 +25,13 @@ func (n *Node) Records(o Options) error {
 	}
 	printed := 0
 	for _, r := range replicas {
-		if r.Engine == "" {
-			continue
-		}
-		db, err := rocks.OpenReadOnly(r.Engine)
-		if err != nil {
-			return err
-		}
-		err = db.Each(func(k, v []byte) error {
-			if bytes.HasPrefix(k, engine.InternalPrefix) {
-				return nil
-			}
+		err := eachRecord(r, func(k, v []byte) error {
 			if o.Limit > 0 && printed == o.Limit {
 				return errEnough
 			}
 			printed++
 			return o.record(r, n.models[r.TableID], k, v)
 		})
-		db.Close()
 		if err != nil {
 			return done(err)
 		}

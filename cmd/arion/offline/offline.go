@@ -3,21 +3,24 @@
 package offline
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"syscall"
 
 	"github.com/arionkv/arion/cmd/arion/dirlock"
+	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/raft/logread"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta"
 	metaraft "github.com/arionkv/arion/meta/raft"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/rocks"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/shard"
 )
@@ -33,7 +36,7 @@ type Node struct {
 // refused: its files change underneath.
 func Open(dir string) (*Node, error) {
 	if _, err := os.Stat(filepath.Join(dir, identity.FileName)); err != nil {
-		if matches := glob(dir, "*/"+identity.FileName); len(matches) > 0 {
+		if matches := durable.Glob(dir, "*/"+identity.FileName); len(matches) > 0 {
 			return nil, fmt.Errorf("%s holds several nodes; name one, such as %s", dir, filepath.Dir(matches[len(matches)-1]))
 		}
 		return nil, fmt.Errorf("%s is no data directory of a node: %w", dir, err)
@@ -92,7 +95,7 @@ func (n *Node) Close() {
 // table_id.shard.
 func (n *Node) replicas(only string) ([]shard.Inspection, error) {
 	var found []shard.Inspection
-	for _, file := range glob(n.Dir, "shards/*/replica.json") {
+	for _, file := range durable.Glob(n.Dir, "shards/*/replica.json") {
 		i, err := shard.Inspect(filepath.Dir(file))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", filepath.Dir(file), err)
@@ -127,7 +130,7 @@ func (n *Node) groups(only string) ([]uint64, error) {
 // the trash.
 func (n *Node) groupNames() map[uint64]string {
 	names := map[uint64]string{metaraft.ShardID: "meta"}
-	for _, file := range glob(n.Dir, "*/*/replica.json") {
+	for _, file := range durable.Glob(n.Dir, "*/*/replica.json") {
 		if i, err := shard.Inspect(filepath.Dir(file)); err == nil {
 			names[uint64(i.Group)] = fmt.Sprintf("%d.%d", i.TableID, i.Shard)
 		}
@@ -162,13 +165,23 @@ func (n *Node) eachEntry(only string, from uint64, f func(name string, e logread
 	return nil
 }
 
-// glob finds paths below dir, whose own name is not taken for a pattern.
-func glob(dir, pattern string) []string {
-	paths, _ := fs.Glob(os.DirFS(dir), pattern) // fails for a malformed pattern only
-	for i := range paths {
-		paths[i] = filepath.Join(dir, paths[i])
+// eachRecord passes the rows of a replica's database to f in the order of their keys, without the
+// engine's own bookkeeping. A replica that has not created its database yet has none.
+func eachRecord(r shard.Inspection, f func(k, v []byte) error) error {
+	if r.Engine == "" {
+		return nil
 	}
-	return paths
+	db, err := rocks.OpenReadOnly(r.Engine)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	return db.Each(func(k, v []byte) error {
+		if bytes.HasPrefix(k, engine.InternalPrefix) {
+			return nil
+		}
+		return f(k, v)
+	})
 }
 
 // errEnough ends a walk.

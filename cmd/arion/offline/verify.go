@@ -1,7 +1,6 @@
 package offline
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 
@@ -9,8 +8,6 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	metaraft "github.com/arionkv/arion/meta/raft"
-	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/replica/engine/rocks"
 	"github.com/arionkv/arion/replica/record"
 	"github.com/arionkv/arion/replica/shard"
 )
@@ -52,19 +49,7 @@ func (n *Node) Verify(only string) (*Report, error) {
 // "records" it also checks that the slot stored in the key matches the key's hash.
 func (r *Report) engine(i shard.Inspection, m setting.Model) {
 	name := fmt.Sprintf("shard %d.%d", i.TableID, i.Shard)
-	if i.Engine == "" {
-		return // it was never begun
-	}
-	db, err := rocks.OpenReadOnly(i.Engine)
-	if err != nil {
-		r.problem("%s: %v", name, err)
-		return
-	}
-	defer db.Close()
-	err = db.Each(func(k, v []byte) error {
-		if bytes.HasPrefix(k, engine.InternalPrefix) {
-			return nil
-		}
+	err := eachRecord(i, func(k, v []byte) error {
 		r.Records++
 		if hashKey, sortKey, err := m.SplitKey(k); err != nil {
 			r.problem("%s: key %x: %v", name, k, err)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/raft/logread"
 	"github.com/arionkv/arion/internal/raft/logtest"
 	"github.com/arionkv/arion/kv/key"
@@ -71,10 +72,23 @@ func TestReportOfARuinIsBounded(t *testing.T) {
 
 func TestMissingDatabaseIsAProblemUnlessNeverBegun(t *testing.T) {
 	n := withRows(t, "records", func(*engine.Batch) {})
-	require.NoError(t, os.RemoveAll(glob(n.Dir, "shards/*/db-*")[0]))
+	require.NoError(t, os.RemoveAll(durable.Glob(n.Dir, "shards/*/db-*")[0]))
 	require.Len(t, verified(t, n).Problems, 1)
 	require.Error(t, n.Records(Options{}))
-	require.NoError(t, os.Remove(glob(n.Dir, "shards/*/CURRENT")[0]))
+	require.NoError(t, os.Remove(durable.Glob(n.Dir, "shards/*/CURRENT")[0]))
 	require.Equal(t, &Report{Replicas: 1, Entries: 1}, verified(t, n))
 	require.NoError(t, n.Records(Options{}))
+}
+
+// To pass over it would report a sound directory with one replica less.
+func TestUnreadableDescriptionOfAReplicaFailsEveryCommand(t *testing.T) {
+	dir := t.TempDir()
+	replica := filepath.Join(dir, "shards", "2.7.1-4000000000001007")
+	require.NoError(t, os.MkdirAll(replica, 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(replica, "replica.json"), []byte(`{"form`), 0o600))
+	n := &Node{Dir: dir}
+	_, err := n.Verify("")
+	require.ErrorContains(t, err, replica)
+	require.ErrorContains(t, n.Records(Options{}), replica)
+	require.ErrorContains(t, n.Log(Options{Shard: "2.7"}), replica)
 }

@@ -7,8 +7,8 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 
+	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/replica/engine"
 )
 
@@ -31,14 +31,7 @@ const (
 // other damage is found by RocksDB.
 func checkTables(dir string) error { return checkFiles(tablesIn(dir)...) }
 
-// tablesIn returns the paths of the tables in dir, whose own name must not be read as a pattern.
-func tablesIn(dir string) []string {
-	paths, _ := fs.Glob(os.DirFS(dir), "*.sst") // fails for a malformed pattern only
-	for i, name := range paths {
-		paths[i] = filepath.Join(dir, name)
-	}
-	return paths
-}
+func tablesIn(dir string) []string { return durable.Glob(dir, "*.sst") }
 
 // checkFiles is checkTables for single ones.
 func checkFiles(names ...string) error {
