@@ -296,8 +296,8 @@ type Level int
 
 // The levels.
 const (
-	LevelStopped Level = 100   // no client may ask
-	LevelBlind   Level = 200   // deaths of nodes are not acted upon
+	LevelStopped Level = 100   // Pegasus: no client is served
+	LevelBlind   Level = 200   // Pegasus: dead nodes are ignored
 	LevelFrozen  Level = 300   // no changes
 	LevelSteady  Level = 400   // repair, but no balancing
 	LevelLively  Level = 500   // repair and balancing

@@ -16,6 +16,9 @@ import (
 // errViolations makes a verifying run fail when it found something wrong.
 var errViolations = errors.New("reads contradict what was written, see above")
 
+// newBench returns `arion bench`. The report goes to standard output and the progress lines to
+// standard error, so that the JSON form can be piped. It reads no profile: load goes only to a
+// cluster that a flag or ARION_META names, or to the default address of the onebox.
 func newBench() *cobra.Command {
 	o := bench.Defaults()
 	var metas, format string
@@ -97,6 +100,9 @@ func fromRoot(cmd *cobra.Command, names ...string) error {
 // application with a larger heap would not pay.
 const garbagePercent = 400
 
+// runBench runs the load and prints the report, also after a signal has cut the run short. Failed
+// operations leave the exit status at 0, since they are expected while faults are injected. Only a
+// violation found by --verify makes the command fail.
 func runBench(o bench.Options, format string) error {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(garbagePercent)

@@ -14,8 +14,12 @@ import (
 // usualDays is how long a certificate is valid unless --days says otherwise.
 const usualDays = 730
 
-// newCert makes the commands that issue certificates. They need no cluster, and run where the
-// key of the authority lies: on no server.
+// newCert returns the commands that issue certificates. They work on files alone and belong on the
+// machine that keeps the CA's private key, which should be none of the servers. Below --dir, each
+// certificate has a directory that is handed to its owner as a whole:
+//
+//	nodes/NAME    for a server
+//	clients/NAME  for a person or a program
 func newCert() *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
@@ -47,6 +51,9 @@ func newCert() *cobra.Command {
 	return cmd
 }
 
+// newIssue returns `arion cert node` or `arion cert client`. dir points to the parent's flag, which
+// has no value yet. Issuing under an existing name replaces the files; the former certificate is
+// not revoked by that.
 func newIssue(dir *string, use, short string, node bool) *cobra.Command {
 	var days int
 	args, below, role := cobra.ExactArgs(1), "clients", "client"
@@ -73,6 +80,8 @@ func newIssue(dir *string, use, short string, node bool) *cobra.Command {
 	return cmd
 }
 
+// showCerts prints the role, name and expiry of each certificate. It loads them as a server or
+// client would, and stops at the first directory that cannot be used.
 func showCerts(out io.Writer, dirs []string) error {
 	for _, dir := range dirs {
 		store, err := cert.Open(dir)

@@ -9,6 +9,8 @@ import (
 	"github.com/arionkv/arion/config"
 )
 
+// newReplicaDrain returns `arion replica drain`. It runs beside a live server as a client of the
+// meta servers, and so does not lock the data directory.
 func newReplicaDrain() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{

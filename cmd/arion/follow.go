@@ -24,7 +24,7 @@ import (
 // where the READY line also appears. The process exits when its input is closed, so it does not
 // outlive its parent.
 
-// followOptions is what `arion follow` is told.
+// followOptions holds the flags of `arion follow`. dir may be empty only if stdin is set.
 type followOptions struct {
 	metas        []string
 	table, dir   string
@@ -77,6 +77,7 @@ func newFollow() *cobra.Command {
 // only writes. The goroutine that reads in is not waited for after a signal, since that read cannot
 // be interrupted.
 func (o *followOptions) run(ctx context.Context, in io.Reader, out io.Writer) error {
+	// The derived context also ends with the input, in which case the writer's error is wanted.
 	signalled := ctx.Done()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -122,14 +123,20 @@ func (o *followOptions) follow(ctx context.Context, out io.Writer) error {
 	return r.Close()
 }
 
-// order is a line of the standard input, answered by a line of the standard output.
+// order is one write, as a line of the standard input:
+//
+//	{"do":"delete_fields","document":{"id":"YWRh"},"names":["city"]}
+//
+// Document is used by the first three kinds and must contain the primary key. Names holds field
+// names, or prefixes of them.
 type order struct {
 	Do       string // upsert, delete_fields, delete, drop_fields, drop_prefixes or drop_all
 	Document documents.Document
 	Names    []string
 }
 
-// answer is empty after success.
+// answer is the reply to an order, {} after success. It has no ID: the parent pairs the two by
+// their sequence, so even a malformed line must get exactly one answer.
 type answer struct {
 	Error string `json:"error,omitempty"`
 }
@@ -146,7 +153,9 @@ func (o *followOptions) write(ctx context.Context, in io.Reader, out io.Writer) 
 	for {
 		line, err := lines.ReadBytes('\n')
 		if err != nil {
-			return nil // the program that started this one has ended
+			// The parent has ended. A last line without its newline may be incomplete, and is
+			// dropped.
+			return nil
 		}
 		if table == nil {
 			table, err = o.open(ctx)
@@ -164,6 +173,7 @@ func (o *followOptions) write(ctx context.Context, in io.Reader, out io.Writer) 
 	}
 }
 
+// open connects and looks up the table's primary key. The client lives as long as the process.
 func (o *followOptions) open(ctx context.Context) (*documents.Table, error) {
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()

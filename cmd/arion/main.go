@@ -5,6 +5,13 @@
 // server, and onebox, bench and offline implement the commands of those names. Every command of the
 // shell is also mounted as a subcommand (shell.go), so that `arion table list` runs the same code
 // as `table list` at the prompt.
+//
+// Commands return errors and never exit by themselves. exitCode turns the error into the status:
+//
+//	0      success
+//	1      the command ran and failed
+//	2      the command line or the settings are wrong (usageError)
+//	other  chosen by the shell (exitStatus); see arion shell --help
 package main
 
 import (
@@ -26,7 +33,9 @@ func main() { os.Exit(execute(os.Args[1:])) }
 func execute(args []string) int {
 	root, explain := newRoot()
 	root.SetArgs(args)
-	// What fails before a command runs is a mistake on the command line.
+	// Cobra's own errors have no type, so they are recognized by when they occur: whatever fails
+	// before a command runs is a mistake on the command line. Cobra checks mutually exclusive flags
+	// only after this hook, which therefore has to check them too.
 	began := false
 	root.PersistentPreRun = func(cmd *cobra.Command, _ []string) { began = cmd.ValidateFlagGroups() == nil }
 	var unknown error
@@ -41,8 +50,9 @@ func execute(args []string) int {
 	return exitCode(err)
 }
 
-// untilSignal gives a context that ends at the first SIGINT or SIGTERM, or when the
-// terminal closes, which asks for a clean stop. The second one ends the process at once.
+// untilSignal returns a context that ends at the first SIGINT, SIGTERM or SIGHUP, which asks for a
+// clean stop. It then restores the default handling, so that a second signal ends a process whose
+// clean stop hangs.
 func untilSignal() context.Context {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	context.AfterFunc(ctx, stop)
@@ -61,13 +71,16 @@ func newRoot() (root *cobra.Command, explain func(*cobra.Command, []string) erro
 		Version:       version.Line(),
 		SilenceUsage:  true,
 		SilenceErrors: true,
-		// The flags of the shell stand before its commands, and only there.
+		// The shell's flags are local to the root and parsed on the way to a subcommand. As
+		// persistent flags they would clash with --table of the onebox and --yes of the recovery
+		// commands, which mean something else.
 		TraverseChildren: true,
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
 	var flags shellFlags
 	flags.add(root.Flags())
 	root.AddCommand(newOnebox(), newMeta(), newReplica(), newShell(&flags), newBench(), newFollow(), newCert(), newOffline(), newVersion(), newManual())
+	// Cobra would add this command only in Execute, too late to change it.
 	root.InitDefaultCompletionCmd()
 	completeBashAlone(root)
 	run := addVerbs(root, &flags)
@@ -83,6 +96,8 @@ func newRoot() (root *cobra.Command, explain func(*cobra.Command, []string) erro
 		if words := cmd.Flags().Args(); cmd == root && len(words) > 0 {
 			return run(append([]string{"help"}, words...))
 		}
+		// Cobra answers a mistyped subcommand of a group with the group's help and status 0, which
+		// a script would take for success.
 		if words := cmd.Flags().Args(); !cmd.Runnable() && len(words) > 0 {
 			return usageError{fmt.Errorf("%s has no command %q: --help lists those there are", cmd.CommandPath(), words[0])}
 		}
@@ -105,7 +120,7 @@ func newRoot() (root *cobra.Command, explain func(*cobra.Command, []string) erro
 	return root, explain
 }
 
-// commandNames are those below the command that words name.
+// commandNames lists the visible subcommands of the command that words name, for completion.
 func commandNames(root *cobra.Command, words []string) []string {
 	cmd, rest, err := root.Find(words)
 	if err != nil || len(rest) > 0 {

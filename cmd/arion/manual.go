@@ -10,7 +10,8 @@ import (
 	"github.com/arionkv/arion/internal/version"
 )
 
-// escape keeps the names of arguments, which would be marks of HTML on a page.
+// escape protects argument names such as <table> in the whole command tree. Manual pages are made
+// by way of Markdown, which would take them for HTML tags and drop them.
 func escape(c *cobra.Command) {
 	c.Use = strings.NewReplacer("<", `\<`, ">", `\>`).Replace(c.Use)
 	for _, sub := range c.Commands() {
@@ -18,7 +19,7 @@ func escape(c *cobra.Command) {
 	}
 }
 
-// newManual writes the manual pages that packages have.
+// newManual returns the hidden command with which packaging generates the manual pages.
 func newManual() *cobra.Command {
 	return &cobra.Command{
 		Use: "manual DIR", Short: "Write a manual page for each command", Hidden: true, Args: cobra.ExactArgs(1),

@@ -11,7 +11,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// errDamaged makes a verification fail that found something.
+// errDamaged gives `offline verify` the exit status 1 after it has listed its findings.
 var errDamaged = errors.New("the data directory has problems, see above")
 
 func newOffline() *cobra.Command {
@@ -29,6 +29,8 @@ func newOffline() *cobra.Command {
 	return cmd
 }
 
+// newDump returns a command that prints part of a node's directory with dump. It also returns the
+// options that the flags are bound to, so that the caller can add further flags.
 func newDump(use, short, example string, dump func(*offline.Node, offline.Options) error) (*cobra.Command, *offline.Options) {
 	o := &offline.Options{Out: os.Stdout}
 	var hex, escapeAll bool
@@ -67,6 +69,8 @@ func newVerify() *cobra.Command {
 					return err
 				}
 				for _, p := range report.Problems {
+					// A problem may quote damaged data, which must not reach the terminal as
+					// control characters.
 					fmt.Println("problem: " + render.SafeText(p))
 				}
 				fmt.Printf("%d replicas, %d records, %d log entries, %d problems\n", report.Replicas, report.Records, report.Entries, len(report.Problems))
@@ -81,6 +85,8 @@ func newVerify() *cobra.Command {
 	return cmd
 }
 
+// onNode runs f while no server can start in dir. A directory that cannot be opened is a usage
+// error, so that scripts can tell a wrong path or a running node from damage.
 func onNode(dir string, f func(*offline.Node) error) error {
 	n, err := offline.Open(dir)
 	if err != nil {

@@ -24,6 +24,8 @@ there again at the next start.`,
 		Example: "  arion onebox --dir data/onebox --table temp",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			// An existing directory remembers its layout. Only flags that were typed can contradict
+			// it; their defaults give way.
 			given := cmd.Flags().Changed
 			flags := onebox.Flags{
 				Metas: given("metas"), Replicas: given("replicas"),
@@ -52,6 +54,9 @@ there again at the next start.`,
 	return cmd
 }
 
+// runOnebox serves until ctx ends. One lock on the top directory covers all servers below it, and
+// is taken before the remembered layout is read. The options can be validated only after that
+// layout has been merged into them.
 func runOnebox(ctx context.Context, o *onebox.Options, given onebox.Flags, file string) error {
 	if o.Dir == "" {
 		return usageError{o.Validate()}

@@ -11,8 +11,8 @@ import (
 // quiet machine. An idle server pays 6 to 15 % more for it.
 const procsPerCore = 2
 
-// addProcs is called once, when a server begins. The environment variable has the last
-// word.
+// addProcs multiplies GOMAXPROCS by procsPerCore, unless the environment sets it. It must be called
+// once per process, however many servers that has.
 func addProcs() {
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(procsPerCore * runtime.GOMAXPROCS(0))

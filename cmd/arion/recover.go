@@ -51,7 +51,8 @@ func newMetaRebuild() *cobra.Command {
 	return cmd
 }
 
-// newRescue makes a command that shows first and acts with --yes.
+// newRescue completes cmd as a recovery command, which is a dry run unless it gets --yes. The flag
+// is its own: the shell's --yes in front of the command, which an alias may add, confirms nothing.
 func newRescue(cmd *cobra.Command, run func(ctx context.Context, out io.Writer, cfg *config.Config, yes bool) error) *cobra.Command {
 	var file string
 	var yes bool
@@ -68,7 +69,9 @@ func newRescue(cmd *cobra.Command, run func(ctx context.Context, out io.Writer, 
 	return cmd
 }
 
-// rescue runs f in the locked directory of a stopped meta server and shows the catalog that comes out.
+// rescue runs f with the meta server's directory locked, and prints the resulting catalog and any
+// warnings about it. The lock proves that the server is stopped and keeps a supervisor from
+// starting it meanwhile. A dry run needs it too, since recovery opens the raft log to read it.
 func rescue(out io.Writer, cfg *config.Config, f func(deps meta.Deps) (meta.Survivor, error)) (meta.Survivor, error) {
 	lock, err := dirlock.Acquire(cfg.Node.Dir)
 	if err != nil {
@@ -91,6 +94,9 @@ func rescue(out io.Writer, cfg *config.Config, f func(deps meta.Deps) (meta.Surv
 	return s, nil
 }
 
+// recoverMeta runs `arion meta recover`. The dry run prints the survivor's own index apart from
+// that of the merged catalog, because only the former differs between survivors and tells the
+// operator which one to choose.
 func recoverMeta(ctx context.Context, out io.Writer, cfg *config.Config, yes bool) error {
 	s, err := rescue(out, cfg, func(deps meta.Deps) (meta.Survivor, error) { return meta.Recover(ctx, cfg, deps, yes) })
 	if err != nil {
@@ -134,6 +140,8 @@ func rebuildMeta(ctx context.Context, out io.Writer, cfg *config.Config, from []
 	return nil
 }
 
+// printNextSteps tells the operator how to get from a group of one back to the meta servers in the
+// settings. The others need empty directories because their logs belong to the former group.
 func printNextSteps(out io.Writer, cfg *config.Config) {
 	self := cfg.RPCAddress()
 	fmt.Fprintf(out, "%s is the only meta server now. Next:\n"+

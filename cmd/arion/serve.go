@@ -40,6 +40,8 @@ func serving() context.Context {
 	return ctx
 }
 
+// newServe returns the command that runs one server of a role in the foreground. check validates
+// the settings for that role before anything is created on disk.
 func newServe(role, short string, check func(*config.Config) error, open server.Open) *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
@@ -98,8 +100,8 @@ func loadConfig(file string, validate func(*config.Config) error) (*config.Confi
 	return cfg, nil
 }
 
-// setUpProcess sets what all servers of a process share, once: the log, the heap limit and
-// GOMAXPROCS. It logs the settings with a message.
+// setUpProcess configures what all servers of a process share: the logger, Go's memory limit and
+// GOMAXPROCS. It is called once, and logs the effective settings under the given message.
 func setUpProcess(cfg *config.Config, message string) *logrus.Logger {
 	log := server.NewLogger(cfg.Log)
 	log.WithFields(logrus.Fields(cfg.Effective())).WithField("go_heap_limit", cfg.LimitHeap().String()).Info(message)

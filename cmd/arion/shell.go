@@ -23,7 +23,9 @@ import (
 // line. A flag wins over the environment (ARION_META and so on), that over the
 // profile, that over the default.
 type shellFlags struct {
-	sets                                 []*pflag.FlagSet // where they may be given
+	// sets are the flags of the root command and of `arion shell`, in this order. Both are bound to
+	// the fields below, so a flag may stand before or after the word "shell".
+	sets                                 []*pflag.FlagSet
 	ctx, metas, cert, user               string
 	table, output, timeout               string
 	quiet, yes, hex, b64, raw, escapeAll bool
@@ -51,7 +53,10 @@ const certHelp = "`directory` of the certificate to connect with, as arion cert 
 
 const defaultMeta = "127.0.0.1:34601"
 
-// options resolves each setting and remembers where it comes from.
+// options resolves each setting and records its origin for the shell to show. It reads the profiles
+// file but contacts no server, and all its errors are usage errors.
+//
+// Passwords and tokens have no flag, since other users of a machine can read command lines.
 func (s *shellFlags) options() (shell.Options, error) {
 	o := shell.Options{Profiles: profile.Default(), Version: version.Line(), Quiet: s.quiet, Yes: s.yes, Origins: command.Origins{}}
 	p, err := s.chosen(&o)
@@ -115,6 +120,8 @@ const (
 	byFlag
 )
 
+// given returns the strongest source of a setting other than the profile. An empty environment
+// variable counts as unset, whereas an empty flag counts as given.
 func (s *shellFlags) given(name string) source {
 	if slices.ContainsFunc(s.sets, func(f *pflag.FlagSet) bool { return f.Changed(name) }) {
 		return byFlag
@@ -127,7 +134,8 @@ func (s *shellFlags) given(name string) source {
 
 func envOf(name string) string { return "ARION_" + strings.ToUpper(name) }
 
-// resolve gives the value of a setting: flag, environment, profile, default.
+// resolve returns the value of a setting and notes its origin. On entry *value holds the flag or
+// its default, and it is overwritten if the environment or the profile's value, kept, applies.
 func (s *shellFlags) resolve(name string, value *string, kept string, origins command.Origins) string {
 	switch by := s.given(name); {
 	case by == byFlag:
@@ -199,6 +207,8 @@ out, 4 not found or condition not met, 5 refused, 6 busy, 7 in doubt,
 	return cmd
 }
 
+// parseVariables reads the --var flags. A value may contain further equals signs, and the last flag
+// for a name wins.
 func parseVariables(list []string) (map[string]string, error) {
 	if len(list) == 0 {
 		return nil, nil
@@ -214,6 +224,7 @@ func parseVariables(list []string) (map[string]string, error) {
 	return variables, nil
 }
 
+// status wraps the shell's exit status. The shell has printed its own error by then.
 func status(exit int) error {
 	if exit != 0 {
 		return exitStatus(exit)
@@ -237,6 +248,7 @@ func addVerbs(root *cobra.Command, s *shellFlags) (run func(words []string) erro
 		}
 		return status(shell.RunWords(context.Background(), o, words))
 	}
+	// Completion has nowhere to show an error, so bad settings only lead to no suggestions.
 	complete := func(words []string, last string) []string {
 		o, err := s.options()
 		if err != nil {
@@ -286,6 +298,7 @@ var promptOnly = map[string]bool{
 	"enable_atomic_idempotent": true, "disable_atomic_idempotent": true,
 }
 
+// splitList splits at commas, and drops surrounding spaces and empty entries.
 func splitList(text string) []string {
 	var list []string
 	for _, part := range strings.Split(text, ",") {

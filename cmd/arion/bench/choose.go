@@ -21,6 +21,8 @@ func newChooser(distribution string, total *atomic.Int64) *chooser {
 	return c
 }
 
+// pick returns the number of a record. Uniform and Latest include the records that the run has
+// inserted; Zipfian keeps to those from the start, since its constants depend on their number.
 func (c *chooser) pick(rng *rand.Rand) int64 {
 	switch c.distribution {
 	case Zipfian:
@@ -33,7 +35,8 @@ func (c *chooser) pick(rng *rand.Rand) int64 {
 	return rng.Int64N(c.total.Load())
 }
 
-// zipfSkew is YCSB's.
+// zipfSkew is the exponent that YCSB uses, so that figures can be compared. A larger one
+// concentrates the load on fewer records. The formulas below need it to be less than 1.
 const zipfSkew = 0.99
 
 // zipf draws ranks 0 ≤ k < n with probability proportional to 1/(k+1)^skew, by
@@ -52,6 +55,8 @@ func newZipf(n int64, skew float64) zipf {
 	return z
 }
 
+// rank draws in constant time. The two most popular ranks have their exact probabilities, and the
+// rest come from inverting a continuous approximation of the distribution.
 func (z *zipf) rank(rng *rand.Rand) int64 {
 	u := rng.Float64()
 	switch uz := u * z.zeta; {

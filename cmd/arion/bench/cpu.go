@@ -2,12 +2,16 @@ package bench
 
 import "time"
 
-// cpuUse is CPU time spent, and wall time.
+// cpuUse is either a reading of the CPU clocks, taken at the time at, or the difference of two
+// readings, which are wall apart. Times include user and system mode. A run takes its readings
+// before the warm-up and at the end.
 type cpuUse struct {
 	client, servers, wall time.Duration
 	at                    time.Time
 }
 
+// cpuTimes reads the clocks of this process and of the servers with the given process IDs, which
+// must be on this machine and outlive the run.
 func cpuTimes(servers []int) cpuUse {
 	u := cpuUse{client: ownCPU(), at: time.Now()}
 	for _, pid := range servers {

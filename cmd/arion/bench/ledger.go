@@ -11,10 +11,13 @@ var (
 	errLost  = errors.New("record with an acknowledged write is not there")
 )
 
-// ledger knows the last acknowledged write of every record this run wrote, so
-// that a read can be held against it. At most one write of a record is under
-// way, hence their order is known; after one with an unknown outcome it is not,
-// and the record is only checked for damage from then on.
+// ledger remembers the last acknowledged write of each record that this run has written, so that
+// reads can be checked for staleness. At most one write of a record is in flight, so sequence
+// numbers are in the order in which the writes take effect.
+//
+// A write with an unknown outcome breaks that order, as it may take effect after later ones. From
+// then on the record is checked for corruption only. The ledger assumes that nobody else writes the
+// same records, and grows by one account for each record written.
 type ledger struct {
 	mu       sync.Mutex
 	sequence uint64 // of the last write begun
@@ -24,10 +27,12 @@ type ledger struct {
 type account struct {
 	acked   uint64 // sequence of the last acknowledged write, 0 = none
 	writing bool
-	unsure  bool
+	// unsure is set for good by a write with an unknown outcome.
+	unsure bool
 }
 
-// newLedger starts above the sequences of earlier runs.
+// newLedger takes its first sequence number from the clock, so that a value left by an earlier run
+// counts as older than every write of this one.
 func newLedger(now time.Time) *ledger {
 	return &ledger{sequence: uint64(now.UnixNano()), records: map[int64]*account{}}
 }

@@ -83,6 +83,8 @@ func (s *slot) randomKeys() []client.Key {
 	return keys
 }
 
+// gotBatch completes a batch read. The whole operation counts as failed if any key has failed, but
+// the values that did arrive are still checked for corruption.
 func (s *slot) gotBatch(rs []client.GetResult, err error) ([]client.GetResult, error) {
 	var x sample
 	for i, r := range rs {

@@ -10,7 +10,10 @@ import (
 	"time"
 )
 
-// Options say what to run.
+// Options describe a run. Start from Defaults; the zero value does not pass Validate.
+//
+// Records and SortKeys determine the keys, so a run that reads must have the values of the run that
+// loaded the table. Likewise Verify accepts only values that were written with Verify.
 type Options struct {
 	Metas    []string
 	Table    string
@@ -25,15 +28,19 @@ type Options struct {
 	// ReadShare is the fraction of reads, from 0 to 1, in the workload "mixed".
 	ReadShare float64
 	TTL       time.Duration
-	Seed      uint64
-	Verify    bool // values carry checksum and sequence, reads are checked
+	// Seed fixes the choices of each slot. How the slots interleave still varies between runs.
+	Seed   uint64
+	Verify bool // values carry checksum and sequence, reads are checked
 
-	Connections int           // to each server; the calls in flight are split among them
-	InFlight    int           // calls waiting for an answer at once
-	Rate        float64       // operations per second of the open loop; 0 = closed loop
-	Warmup      time.Duration // not measured
-	Duration    time.Duration // of all workloads but load
-	Operations  int           // ends the run before Duration; 0 = no bound
+	Connections int // to each server; the calls in flight are split among them
+	// InFlight is the number of concurrent operations. In the closed loop more of them raise
+	// throughput until something saturates, and only latency after that. In the open loop it is a
+	// cap, and should be well above Rate times the expected latency.
+	InFlight   int
+	Rate       float64       // operations per second of the open loop; 0 = closed loop
+	Warmup     time.Duration // not measured
+	Duration   time.Duration // of all workloads but load
+	Operations int           // ends the run before Duration; 0 = no bound
 
 	ServerPIDs []int     // processes whose CPU time is reported
 	FsyncDir   string    // where the latency of a sync is measured; empty = not at all

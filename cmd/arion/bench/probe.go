@@ -32,7 +32,8 @@ func probeSync(dir string) (p50, p99 float64) {
 	})
 }
 
-// probeLoopback measures the way of a byte to another goroutine's socket and back.
+// probeLoopback returns the median round trip of one byte over TCP within this process, in
+// microseconds, or 0 if it fails. It shows how much of a small call's latency is the machine's.
 func probeLoopback() float64 {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

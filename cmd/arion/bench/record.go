@@ -8,8 +8,10 @@ import (
 	"math/rand/v2"
 )
 
-// layout names records: neighbours share a hash key, and the sort keys of a hash
-// key are in the order of the numbers.
+// layout maps record numbers to keys. Consecutive records share a hash key, and leading zeros make
+// the keys sort in the order of the numbers. With ten sort keys, record 42 is:
+//
+//	user-0000000004  field-0000000002
 type layout struct{ sortKeys int64 }
 
 const digits = 10
@@ -67,14 +69,16 @@ func newNoise(rng *rand.Rand) noise {
 	return b
 }
 
-// value gives bytes that must not be changed.
+// value returns random bytes of a length drawn uniformly from sizes. They alias z, which all slots
+// share, and must not be modified.
 func (z noise) value(rng *rand.Rand, sizes Sizes) []byte {
 	n := sizes.Min + rng.IntN(sizes.Max-sizes.Min+1)
 	at := rng.IntN(len(z) - n + 1)
 	return z[at : at+n]
 }
 
-// checked makes a value that can be checked, in buf.
+// checked builds a self-describing value in buf. The header overwrites the first random bytes, so
+// verification does not change the size of values; sizes.Min must be at least checkedHeader.
 func (z noise) checked(rng *rand.Rand, sizes Sizes, record int64, sequence uint64, buf []byte) []byte {
 	buf = append(buf[:0], z.value(rng, sizes)...)
 	binary.BigEndian.PutUint32(buf, checkedMagic)
@@ -84,7 +88,8 @@ func (z noise) checked(rng *rand.Rand, sizes Sizes, record int64, sequence uint6
 	return buf
 }
 
-// check reads the sequence of a checked value of record.
+// check verifies that value is intact and was written for this record, and returns its sequence
+// number. Whether it is recent enough is for the ledger to judge.
 func check(value []byte, record int64) (sequence uint64, err error) {
 	switch {
 	case len(value) < checkedHeader || binary.BigEndian.Uint32(value) != checkedMagic:

@@ -20,11 +20,12 @@ func newHistogram() *hdrhistogram.Histogram { return hdrhistogram.New(1, longest
 
 // sample is one finished operation.
 type sample struct {
-	op             operation
-	took           time.Duration
-	records        int // read or written
-	missing        int // records asked for that are not there
-	read, written  int // bytes of keys and values
+	op            operation
+	took          time.Duration
+	records       int // read or written
+	missing       int // records asked for that are not there
+	read, written int // bytes of keys and values
+	// err is the failure of the call. violation is a wrong answer, found by verification.
 	err, violation error
 }
 
@@ -110,7 +111,8 @@ func (r *recorder) merge(total *recorder) {
 	}
 }
 
-// kind is a short name for counting errors.
+// kind names the class under which an error is counted. It leaves out partition, server and
+// attempts, which would give almost every failure a line of its own in the report.
 func kind(err error) string {
 	var e *client.Error
 	if errors.As(err, &e) {

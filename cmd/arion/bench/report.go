@@ -26,6 +26,8 @@ type Report struct {
 	Rate         float64 `json:"open_loop_rate,omitempty"`
 	Verified     bool    `json:"verified"`
 
+	// Seconds runs from the end of the warm-up until the last operation has finished, and so may
+	// exceed Options.Duration. Bytes are those of keys and values, without the protocol.
 	Seconds          float64 `json:"seconds"`
 	Operations       int64   `json:"operations"`
 	PerSecond        float64 `json:"operations_per_second"`
@@ -53,7 +55,8 @@ type Report struct {
 	Environment Environment `json:"environment"`
 }
 
-// Latency describes one kind of operation.
+// Latency summarizes successful operations, including the client's retries. The figures have three
+// significant digits, and anything above a minute counts as a minute.
 type Latency struct {
 	Count int64   `json:"count"`
 	Mean  float64 `json:"mean_us"`
@@ -64,7 +67,8 @@ type Latency struct {
 	Max   int64   `json:"max_us"`
 }
 
-// Second is what one second of a run did.
+// Second summarizes the operations that finished within one second. A stall therefore shows as
+// seconds without operations, followed by one with high latencies.
 type Second struct {
 	At         float64 `json:"at"` // seconds since the start, warm-up included
 	Operations int64   `json:"operations"`

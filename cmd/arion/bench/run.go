@@ -34,12 +34,16 @@ type run struct {
 	noise   noise
 	ledger  *ledger // nil unless verifying
 
-	total    atomic.Int64 // records there are to read
-	next     atomic.Int64 // record that is inserted next
+	// total bounds the records that are chosen, and grows when an insert is acknowledged. Inserts
+	// may finish out of order or fail, so a read can miss a record below it.
+	total atomic.Int64
+	next  atomic.Int64 // record that is inserted next
+	// issued counts the calls of more before the run was stopped.
 	issued   atomic.Int64
 	stopped  atomic.Bool
 	measured time.Time // calls meant to start before are not counted
-	left     sync.WaitGroup
+	// left counts the slots that are still running in the closed loop.
+	left sync.WaitGroup
 
 	clients   []*client.Client
 	slots     []*slot
@@ -84,7 +88,8 @@ func newRun(o Options) *run {
 // recordersPerRun bounds how many connections' goroutines meet on one lock.
 const recordersPerRun = 8
 
-// connect opens the clients and splits the calls in flight among them.
+// connect opens one client per connection and deals the slots out to them. It fetches the routing
+// beforehand, so that a missing table fails the run and not each of its operations.
 func (r *run) connect(ctx context.Context, options ...client.Option) error {
 	for range min(recordersPerRun, r.o.InFlight) {
 		r.recorders = append(r.recorders, newRecorder())
@@ -122,7 +127,9 @@ func (r *run) close() {
 	}
 }
 
-// drive makes the calls and gives the measured time.
+// drive runs the load and returns the measured time. When the duration is over or ctx ends, no
+// further operation starts, but those in flight are waited for and counted. The workload "load" has
+// no duration: stopping early would leave holes for later runs to read.
 func (r *run) drive(ctx context.Context) time.Duration {
 	start := time.Now()
 	r.measured = start.Add(r.o.Warmup)
@@ -174,6 +181,7 @@ func (r *run) openLoop(ctx context.Context, start time.Time) {
 		free <- s
 	}
 	r.pace(ctx, start, free)
+	// Taking back every slot waits for the operations in flight.
 	for range r.slots {
 		<-free
 	}
@@ -232,6 +240,8 @@ func (r *run) watch(start time.Time) (stop func()) {
 // longestTimeline bounds the seconds a report lists, an hour.
 const longestTimeline = 3600
 
+// note closes one second of the timeline. Samples of the warm-up are not recorded, so its progress
+// lines show no operations.
 func (r *run) note(since time.Duration) {
 	h := newHistogram()
 	failed := int64(0)

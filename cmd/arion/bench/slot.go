@@ -39,7 +39,7 @@ type slot struct {
 
 	scanner *client.Scanner
 
-	// Method values, made once.
+	// A method value allocates each time it is formed, so those of the hot paths are formed once.
 	onValue func([]byte, error) ([]byte, error)
 	onWrite func(struct{}, error) (struct{}, error)
 	onCount func(int64, error) (int64, error)
@@ -113,6 +113,7 @@ func (s *slot) start(begin time.Time) {
 	case opSet, opInsert:
 		s.set()
 	case opIncr:
+		// Counters have keys of their own, since the loaded values are not numbers.
 		s.sort = append(s.sort, "-count"...)
 		s.table.IncrAsync(context.Background(), s.hash, s.sort, 1).AddBoth(s.onCount)
 	case opScan:
@@ -129,6 +130,8 @@ func (s *slot) get() {
 	s.table.GetAsync(context.Background(), s.hash, s.sort).AddBoth(s.onValue)
 }
 
+// gotValue completes a read. A missing record is a successful operation and is counted apart. A
+// read-modify-write goes on with a plain write; it is not atomic, and its latency covers both.
 func (s *slot) gotValue(v []byte, err error) ([]byte, error) {
 	x := sample{records: 1, read: s.requested + len(v), err: err}
 	if errors.Is(err, client.ErrNotFound) {
@@ -219,7 +222,7 @@ func (s *slot) scanPage() {
 	})
 }
 
-// scanPage records are what a server returns at most.
+// scanPage is the number of records asked for in one page, the most that a server returns.
 const scanPage = 1000
 
 func (s *slot) gotPage(rows []client.Row, err error) {

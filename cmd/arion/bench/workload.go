@@ -42,7 +42,8 @@ type share struct {
 type workload struct {
 	text         string
 	distribution string // unless the options say otherwise
-	shares       []share
+	// shares add up to 100. They are nil if Options.ReadShare decides.
+	shares []share
 }
 
 // Workloads by name. Those of YCSB are its core workloads, with a hash key's
@@ -100,5 +101,6 @@ func (w *workload) pick(rng *rand.Rand) operation {
 			return s.op
 		}
 	}
+	// Only rounding in the sum of the shares leads here.
 	return w.shares[0].op
 }

@@ -39,6 +39,8 @@ func (n *Node) Records(o Options) error {
 	return nil
 }
 
+// record prints one row. A row that does not decode ends the dump; Verify is the way to list all
+// such rows.
 func (o Options) record(r shard.Inspection, m setting.Model, k, v []byte) error {
 	hashKey, sortKey, err := m.SplitKey(k)
 	if err != nil {
@@ -69,7 +71,8 @@ func (o Options) object(v any) error {
 	return err
 }
 
-// Log prints the entries of the raft logs.
+// Log prints the entries that the raft logs still hold, from the index Options.From on. Being
+// listed does not mean that an entry was committed: a later leader may replace the last ones.
 func (n *Node) Log(o Options) error {
 	printed := 0
 	return done(n.eachEntry(o.Shard, o.From, func(name string, e logread.Entry) error {

@@ -1,5 +1,9 @@
 // Package offline reads the data directory of a stopped node: records, raft log,
 // and whether everything in it can be read. It writes nothing.
+//
+// A replica's state is its RocksDB database plus the tail of the raft log, which a server applies
+// when it starts. This package applies nothing and shows the two apart (dump.go). verify.go checks
+// each by itself; it does not compare a replica with those of other nodes.
 package offline
 
 import (
@@ -110,8 +114,8 @@ func (n *Node) replicas(only string) ([]shard.Inspection, error) {
 	return found, nil
 }
 
-// groups lists the raft groups of a shard named table_id.shard: those of its
-// replicas here. 0 stands for all there are.
+// groups returns the raft groups of this node's replicas of the shard named table_id.shard. For an
+// empty name it returns the group 0, which logread.Each takes for all groups.
 func (n *Node) groups(only string) ([]uint64, error) {
 	if only == "" {
 		return []uint64{0}, nil
@@ -126,8 +130,8 @@ func (n *Node) groups(only string) ([]uint64, error) {
 	return groups, err
 }
 
-// groupNames gives groups the names of their shards, also if the replica is in
-// the trash.
+// groupNames maps raft groups to the names of their shards. It includes replicas in the trash,
+// whose entries may still be in the log that all groups of the node share.
 func (n *Node) groupNames() map[uint64]string {
 	names := map[uint64]string{metaraft.ShardID: "meta"}
 	for _, file := range durable.Glob(n.Dir, "*/*/replica.json") {
@@ -184,7 +188,7 @@ func eachRecord(r shard.Inspection, f func(k, v []byte) error) error {
 	})
 }
 
-// errEnough ends a walk.
+// errEnough stops a walk when Options.Limit is reached. done removes it from the result.
 var errEnough = errors.New("enough")
 
 func done(err error) error {
