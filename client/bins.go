@@ -267,8 +267,9 @@ func (b *Bins) scanRequest(s BinScan) aerospike.Message {
 	return m
 }
 
-// Truncate makes the records of a set vanish, or of all sets if it is empty, that were last written
-// before a time; zero = now.
+// Truncate deletes the records of a set, or of all sets if it is empty, that were last written
+// before the given time; the zero time means now. It is not atomic: after IsUnknownOutcome some
+// shards may have been truncated.
 func (b *Bins) Truncate(ctx context.Context, set string, before time.Time) error {
 	if strings.ContainsAny(set, ";\n") { // the server would take what stands before it for the set
 		return invalid("truncate", b.table, "set %q: a semicolon or line break cannot be part of its name", set)

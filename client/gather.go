@@ -33,6 +33,7 @@ func ThenAsync[T, U any](d *Deferred[T], f func(T) *Deferred[U]) *Deferred[U] {
 	return ready.Chain(func(U) *Deferred[U] { return f(value) })
 }
 
+// guard calls f and turns a panic into a *PanicError, as for any callback.
 func guard[T, U any](f func(T) (U, error), v T) (out U, err error) {
 	c := callback[U]{both: func(U, error) (U, error) { return f(v) }}
 	out, _, err = c.invoke(out, nil)

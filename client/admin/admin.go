@@ -4,6 +4,13 @@
 // Every call takes its time limit from its context, or else from the client's
 // meta time-out. A call that changes something and may not be repeated is not
 // repeated after its outcome became unknown; IsUnknownOutcome tells.
+//
+// The calls are those of Pegasus's admin protocol, in which a table is an "app", its settings are
+// "envs", and leader and followers are "primary" and "secondaries". Most of what only Arion can do
+// is reached through [Admin.RemoteCommand].
+//
+// Nothing is cached. A successful change is committed to the catalog, but the replica servers learn
+// of it only at their next sync with the meta servers.
 package admin
 
 import (
@@ -35,7 +42,7 @@ var (
 	ErrNotReady = errors.New("meta servers not ready")
 )
 
-// Error is a failed call.
+// Error is a failed call. With errors.Is it matches both Kind and Cause.
 type Error struct {
 	Op     string // "create-table"
 	Target string // the table or node
@@ -43,8 +50,9 @@ type Error struct {
 	Hint   string // the server's words, if any
 	// Unknown is set if the change may have been made nevertheless.
 	Unknown bool
-	Kind    error
-	Cause   error
+	// Kind is a sentinel of this package or of package client. Cause may be nil.
+	Kind  error
+	Cause error
 }
 
 func (e *Error) Error() string {
@@ -75,13 +83,14 @@ func (e *Error) Unwrap() []error {
 	return []error{e.Kind, e.Cause}
 }
 
-// IsUnknownOutcome reports whether err is of a change that may have been made.
+// IsUnknownOutcome reports whether err belongs to a change that may have been made nevertheless. It
+// is for the errors of this package, which client.IsUnknownOutcome does not recognize.
 func IsUnknownOutcome(err error) bool {
 	var e *Error
 	return errors.As(err, &e) && e.Unknown
 }
 
-// Admin administers one cluster.
+// Admin administers one cluster. It is safe for concurrent use.
 type Admin struct {
 	c   *client.Client
 	own bool
@@ -99,7 +108,7 @@ func Open(ctx context.Context, metas []string, opts ...client.Option) (*Admin, e
 	return &Admin{c: c, own: true}, nil
 }
 
-// Close ends what Open began.
+// Close closes the client if Open created it, and otherwise does nothing.
 func (a *Admin) Close() error {
 	if !a.own {
 		return nil
@@ -171,7 +180,9 @@ func (a *Admin) Meta(ctx context.Context, rpc string, arg, reply client.Message,
 	return operation{op: rpc, repeatable: repeatable}.wrap(a.c.MetaCall(ctx, rpc, arg, reply, repeatable, outcome))
 }
 
-// Node runs any call of a single node.
+// Node makes one attempt of any call on the server at addr. It assumes that the call changes
+// something, so a lost reply is an unknown outcome. Checking the fields of reply for a refusal is
+// left to the caller.
 func (a *Admin) Node(ctx context.Context, addr, rpc string, arg, reply client.Message) error {
 	return operation{op: rpc, target: addr}.wrap(a.c.NodeCall(ctx, addr, rpc, arg, reply))
 }
@@ -191,6 +202,8 @@ func (c operation) wrap(err error) error {
 	return e
 }
 
+// kindOf chooses the sentinel for err. A server's code takes precedence over the end of the
+// context, because it says why the retries did not succeed in time.
 func kindOf(err error) error {
 	switch code.Of(err) {
 	case code.AppExist:
@@ -248,7 +261,8 @@ func (a *Admin) ListNodes(ctx context.Context) ([]Node, error) {
 	return nodes, nil
 }
 
-// addrOf prefers the numeric address, which is always there.
+// addrOf formats an address that a reply has in two forms, numeric and by host name. It prefers the
+// numeric one, and returns "" if neither is set.
 func addrOf(a *base.RPCAddress, hp *base.HostPort) string {
 	if !a.IsZero() {
 		return a.String()
@@ -291,7 +305,8 @@ func (a *Admin) ClusterInfo(ctx context.Context) (Facts, error) {
 	return facts, nil
 }
 
-// Level is what the meta servers may do by themselves.
+// Level limits what the meta servers do by themselves. Arion has no separate behavior for the two
+// levels below LevelFrozen, which come from Pegasus.
 type Level int
 
 // The levels.
@@ -326,7 +341,8 @@ func (a *Admin) Level(ctx context.Context) (Level, error) {
 	return a.controlMeta(ctx, "get-level", levelRead)
 }
 
-// SetLevel changes the function level and gives the old one.
+// SetLevel changes the level and returns the previous one. If the call was repeated after a lost
+// reply, the previous level may already be l.
 func (a *Admin) SetLevel(ctx context.Context, l Level) (old Level, err error) {
 	return a.controlMeta(ctx, "set-level", l)
 }
@@ -338,8 +354,9 @@ func (a *Admin) controlMeta(ctx context.Context, op string, l Level) (Level, err
 	return Level(reply.OldLevel), err
 }
 
-// RemoteCommand runs a command on the server at addr, of either role, and gives
-// its text. An unknown command gives a text that says so, not an error.
+// RemoteCommand runs a text command on the server at addr, of either role, and returns its output;
+// the command "help" lists them. It is never repeated. The protocol has no status for commands, so
+// one that is unknown or fails says so in its output and returns no error.
 func (a *Admin) RemoteCommand(ctx context.Context, addr, command string, args ...string) (string, error) {
 	var reply base.String
 	err := a.c.NodeCall(ctx, addr, frame.RPCCLICall, &wire.Command{Cmd: command, Arguments: args}, &reply)

@@ -17,7 +17,8 @@ type CompactOptions struct {
 	MaxRunning  int       // partitions at a time per node; 0 = no limit
 }
 
-// StartCompaction compacts a whole table in the background.
+// StartCompaction starts a manual compaction of a whole table and does not wait for it. Poll
+// CompactionProgress to see it finish.
 func (a *Admin) StartCompaction(ctx context.Context, table string, o CompactOptions) error {
 	arg := &wire.StartAppManualCompactRequest{AppName: table, Bottommost: &o.Bottommost}
 	if !o.Trigger.IsZero() {
@@ -42,15 +43,16 @@ func (a *Admin) CompactionProgress(ctx context.Context, table string) (int, erro
 	return int(reply.GetProgress()), err
 }
 
-// DoublePartitions gives a table twice its partitions, which to must name. No data
-// moves, and clients learn of it by themselves.
+// DoublePartitions doubles the number of a table's partitions. to must be the new number, so that
+// calling it again cannot double twice. No data moves, and clients adapt by themselves.
 func (a *Admin) DoublePartitions(ctx context.Context, table string, to int) error {
 	arg := &wire.StartPartitionSplitRequest{AppName: table, NewPartitionCount_: saturated(to)}
 	reply := wire.NewStartPartitionSplitResponse()
 	return a.meta(ctx, operation{op: "double-partitions", target: table, rpc: frame.RPCStartPartitionSplit}, arg, reply)
 }
 
-// AtomicIdempotent tells whether a table logs atomic writes as plain ones.
+// AtomicIdempotent reports whether a table logs atomic writes as the plain writes that they result
+// in. This is an option of Apache Pegasus; on Arion it is always off.
 func (a *Admin) AtomicIdempotent(ctx context.Context, table string) (bool, error) {
 	arg := &wire.ConfigurationGetAtomicIdempotentRequest{AppName: table}
 	reply := wire.NewConfigurationGetAtomicIdempotentResponse()
@@ -58,7 +60,7 @@ func (a *Admin) AtomicIdempotent(ctx context.Context, table string) (bool, error
 	return reply.AtomicIdempotent, err
 }
 
-// SetAtomicIdempotent changes it.
+// SetAtomicIdempotent switches the option that AtomicIdempotent reads. Arion refuses to turn it on.
 func (a *Admin) SetAtomicIdempotent(ctx context.Context, table string, on bool) error {
 	arg := &wire.ConfigurationSetAtomicIdempotentRequest{AppName: table, AtomicIdempotent: on}
 	reply := wire.NewConfigurationSetAtomicIdempotentResponse()

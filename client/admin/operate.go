@@ -10,7 +10,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-// PartitionID names a partition.
+// PartitionID names a partition by the ID of its table, as in Routing.ID, and its index.
 type PartitionID struct{ Table, Index int32 }
 
 func (p PartitionID) gpid() *base.Gpid { return &base.Gpid{AppID: p.Table, PartitionIndex: p.Index} }
@@ -37,6 +37,9 @@ type Step struct {
 
 // Propose asks the meta servers to change the replicas of one partition. force
 // sends the steps although others are under way.
+//
+// On Arion the change affects the whole shard that stores the partition. Success means that it was
+// accepted; replicas are copied and removed afterwards, which QueryTable shows.
 func (a *Admin) Propose(ctx context.Context, p PartitionID, force bool, steps ...Step) error {
 	c := operation{op: "propose", rpc: frame.RPCProposeBalancer}
 	arg := &wire.ConfigurationBalancerRequest{Gpid: p.gpid(), Force: force}
@@ -59,6 +62,7 @@ func (c operation) invalid(err error) error {
 	return &Error{Op: c.op, Target: c.target, Kind: client.ErrInvalidArgument, Cause: err}
 }
 
+// addressOf parses a server's address. The empty string gives the zero address, which means none.
 func addressOf(text string) (*base.RPCAddress, error) {
 	if text == "" {
 		return &base.RPCAddress{}, nil
@@ -77,9 +81,9 @@ const (
 	HotkeyQuery HotkeyAction = wire.DetectAction_QUERY
 )
 
-// DetectHotkey starts, stops or asks the search for a hot key, of writes or else
-// of reads, at the node that leads the partition. Only a query gives a key, as the
-// server spells it; before there is one it fails with ErrBusy.
+// DetectHotkey starts, stops or queries the search for a hot key among the writes or the reads of a
+// partition. addr must be its leader. Only HotkeyQuery returns a key, as the server formats it, and
+// it fails with ErrBusy until one has been found.
 func (a *Admin) DetectHotkey(ctx context.Context, addr string, p PartitionID, writes bool, what HotkeyAction) (string, error) {
 	arg := &wire.DetectHotkeyRequest{Pid: p.gpid(), Action: what, Type: wire.HotkeyType_READ}
 	if writes {
@@ -100,6 +104,7 @@ type Stuck struct {
 // Diagnose lists the partitions whose replicas are all down and of which no safe
 // leader could be found.
 func (a *Admin) Diagnose(ctx context.Context) ([]Stuck, error) {
+	// In this request -1 stands for every table and every partition.
 	arg := &wire.DddDiagnoseRequest{Pid: PartitionID{-1, -1}.gpid()}
 	reply := wire.NewDddDiagnoseResponse()
 	err := a.meta(ctx, operation{op: "diagnose", rpc: frame.RPCDDDDiagnose, repeatable: true}, arg, reply)
@@ -127,7 +132,8 @@ type NodeState struct {
 	Replicas []*arion.ReplicaReport
 }
 
-// NodeState asks a node about itself and all its replicas.
+// NodeState asks the server at addr about itself and its replicas. It needs no meta server, and
+// shows the node's own view. Servers of Apache Pegasus answer client.ErrNotSupported.
 func (a *Admin) NodeState(ctx context.Context, addr string) (NodeState, error) {
 	reply := arion.NewStatusResponse()
 	if err := a.askNode(ctx, "status", addr, frame.RPCArionStatus, arion.NewStatusRequest(), reply); err != nil {

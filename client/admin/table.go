@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// Status is where a table is in its life.
+// Status is the state of a table. The numbers are those of the protocol, hence the gaps.
 type Status int
 
 // The states of a table.
@@ -64,8 +64,8 @@ func unix(seconds int64) time.Time {
 	return time.Unix(seconds, 0)
 }
 
-// DefaultPartitions is how many a new table has. They cost nothing, and bound into how many
-// shards the table can ever be divided.
+// DefaultPartitions is the number of partitions of a new table. A partition is only an entry in the
+// routing table, so many are cheap. A table cannot have more shards than partitions.
 const DefaultPartitions = 256
 
 // CreateOptions of a new table.
@@ -79,6 +79,10 @@ type CreateOptions struct {
 
 // CreateTable makes a table and gives its id. The servers answer when every
 // partition exists; WaitReady tells when every replica does.
+//
+// Without FailIfExists the call is idempotent and is repeated after a lost reply. With it, a
+// repetition could fail on the table that the first attempt created, so the outcome is reported as
+// unknown instead.
 func (a *Admin) CreateTable(ctx context.Context, name string, o CreateOptions) (int32, error) {
 	c := operation{op: "create-table", target: name, rpc: frame.RPCCreateApp, repeatable: !o.FailIfExists, changes: true}
 	o.Partitions, o.Replicas = cmp.Or(o.Partitions, DefaultPartitions), cmp.Or(o.Replicas, 3)
@@ -103,8 +107,9 @@ func (a *Admin) CreateTable(ctx context.Context, name string, o CreateOptions) (
 	return reply.Appid, err
 }
 
-// existing explains why a table cannot be made if the reason is that there is one
-// with other options: the answer of the servers has no words.
+// existing turns refusal into ErrTableExists if there is a table of that name. Servers use the same
+// code for invalid options and for a table that exists with other options, so it takes a second
+// call to tell the two apart.
 func (a *Admin) existing(ctx context.Context, c operation, o CreateOptions, refusal error) error {
 	t, err := a.GetTable(ctx, c.target)
 	if err != nil {
@@ -125,7 +130,8 @@ type DropOptions struct {
 	FailIfMissing bool
 }
 
-// DropTable drops a table.
+// DropTable takes a table out of service and frees its name. Its data is kept for
+// DropOptions.Reserve, during which RecallTable can bring it back.
 func (a *Admin) DropTable(ctx context.Context, name string, o DropOptions) error {
 	arg := &wire.ConfigurationDropAppRequest{AppName: name, Options: &wire.DropAppOptions{SuccessIfNotExist: !o.FailIfMissing}}
 	if o.Reserve > 0 {
@@ -135,8 +141,8 @@ func (a *Admin) DropTable(ctx context.Context, name string, o DropOptions) error
 	return a.meta(ctx, operation{op: "drop-table", target: name, rpc: frame.RPCDropApp, repeatable: !o.FailIfMissing, changes: true}, arg, reply)
 }
 
-// RecallTable brings a dropped table back, with its data, under newName if that
-// is not empty.
+// RecallTable brings a dropped table back with its data, under newName unless that is empty. It
+// takes an ID, from ListTables, because several dropped tables may have had the same name.
 func (a *Admin) RecallTable(ctx context.Context, id int32, newName string) (Table, error) {
 	arg := &wire.ConfigurationRecallAppRequest{AppID: id, NewAppName_: newName}
 	reply := wire.NewConfigurationRecallAppResponse()
@@ -170,7 +176,8 @@ func (a *Admin) ListTables(ctx context.Context, s Status) ([]Table, error) {
 	return tables, nil
 }
 
-// GetTable describes one available table by name.
+// GetTable describes the available table with the given name. It lists all tables to find it, so
+// use ListTables to look at many.
 func (a *Admin) GetTable(ctx context.Context, name string) (Table, error) {
 	tables, err := a.ListTables(ctx, StatusAvailable)
 	if err != nil {
@@ -245,6 +252,9 @@ func (a *Admin) WaitServing(ctx context.Context, name string) error {
 	})
 }
 
+// waitFor polls a table's routing until done accepts it. It waits through a busy table and an
+// election among the meta servers, but not through other errors. The client's timeout bounds each
+// query; only ctx bounds the whole.
 func (a *Admin) waitFor(ctx context.Context, name string, done func(Routing) bool) error {
 	const every = 100 * time.Millisecond
 	for {
@@ -263,7 +273,8 @@ func (a *Admin) waitFor(ctx context.Context, name string, done func(Routing) boo
 	}
 }
 
-// SetEnvs sets envs of a table, all or none.
+// SetEnvs changes the given settings of a table atomically and leaves the others alone. They are
+// listed in docs/table-settings.md.
 func (a *Admin) SetEnvs(ctx context.Context, table string, envs map[string]string) error {
 	arg := &wire.ConfigurationUpdateAppEnvRequest{AppName: table, Op: wire.AppEnvOperation_APP_ENV_OP_SET}
 	arg.Keys = slices.Sorted(maps.Keys(envs))
@@ -318,8 +329,8 @@ func (a *Admin) ReplicaCount(ctx context.Context, table string) (int, error) {
 	return int(reply.MaxReplicaCount), err
 }
 
-// SetReplicaCount changes how many replicas a table wants and gives the old
-// number. The replicas themselves follow.
+// SetReplicaCount changes the desired number of replicas and returns the previous one. It returns
+// before any replica is added or removed; WaitReady waits for added ones.
 func (a *Admin) SetReplicaCount(ctx context.Context, table string, n int) (old int, err error) {
 	arg := &wire.ConfigurationSetMaxReplicaCountRequest{AppName: table, MaxReplicaCount: saturated(n)}
 	reply := wire.NewConfigurationSetMaxReplicaCountResponse()

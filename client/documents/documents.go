@@ -16,7 +16,12 @@ import (
 // Document has the values of fields by their names.
 type Document map[string][]byte
 
-// Table is one of documents.
+// Table writes the documents of one table. It is safe for concurrent use. The name of the primary
+// key is read once, by Open.
+//
+// A write of one document is atomic and is not repeated after a lost reply: client.IsUnknownOutcome
+// is true of its error. A drop is one client.Table.Wipe per name, so after an error it may have
+// been applied to some names or shards only.
 type Table struct {
 	t       *client.Table
 	primary string // name of the field
@@ -65,7 +70,8 @@ func (t *Table) Upsert(ctx context.Context, d Document) error {
 	return t.commit(ctx, hashKey, puts...)
 }
 
-// DeleteFields deletes fields of a document, of which the primary key is enough.
+// DeleteFields deletes the named fields of the document with d's primary key. As in IKV, the field
+// of the primary key may be among them, and the other fields then remain readable.
 func (t *Table) DeleteFields(ctx context.Context, d Document, names ...string) error {
 	hashKey, err := t.keyOf(d)
 	if err != nil || len(names) == 0 {
@@ -78,7 +84,8 @@ func (t *Table) DeleteFields(ctx context.Context, d Document, names ...string) e
 	return t.commit(ctx, hashKey, deletes...)
 }
 
-// Delete deletes a document, of which the primary key is enough.
+// Delete deletes the document with d's primary key. It sends one range deletion, because listing
+// the fields first would miss those that a concurrent Upsert adds.
 func (t *Table) Delete(ctx context.Context, d Document) error {
 	hashKey, err := t.keyOf(d)
 	if err != nil {

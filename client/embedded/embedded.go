@@ -32,7 +32,8 @@ type Options struct {
 	Shared bool
 	// Client are options of the connection.
 	Client []client.Option
-	// OnError, if set, is told what keeps the copy from following. It goes on trying.
+	// OnError, if set, is called with each error that interrupts following, which is retried a
+	// second later. It runs on the goroutine that Close waits for, and so must not call Close.
 	OnError func(error)
 }
 
@@ -53,6 +54,9 @@ type Record struct{ SortKey, Value []byte }
 // Open follows a table into a directory, and returns once the copy has caught up with what
 // had been written when it was called. Where waiting is of no use, it fails at once: the
 // directory has a copy of another table, or none, and there is no such table.
+//
+// ctx bounds only the waiting; the copy follows the table until Close. Having caught up is judged
+// by comparing this machine's clock with the servers' timestamps, and is off by their skew.
 func Open(ctx context.Context, metas []string, table, dir string, o Options) (*Reader, error) {
 	o.StartTimeout = cmp.Or(o.StartTimeout, time.Minute)
 	f := &follower{o: o, metas: metas, table: table, caughtUp: make(chan struct{}), stopped: make(chan struct{})}
@@ -96,7 +100,8 @@ const (
 	takeOverEvery = 300 * time.Millisecond
 )
 
-// open begins to follow, and waits.
+// open starts following with f.w, and waits until the copy has caught up or may be served stale. On
+// failure it closes the writer.
 func (f *follower) open(ctx context.Context) (*Reader, error) {
 	r, err := openReader(f.w.dir, f.table)
 	if err != nil {
@@ -143,7 +148,8 @@ func (f *follower) overdue(dir string) bool {
 	return false
 }
 
-// standBy waits until nobody else writes the copy, and follows then.
+// standBy polls for the directory's lock in the background, and becomes the writer when it gets it.
+// The kernel releases the lock of a process that dies, so this covers crashes too.
 func (f *follower) standBy(r *Reader) {
 	f.once.Do(func() { close(f.caughtUp) }) // there is a copy to go on with
 	f.begin(r, func() {
@@ -266,7 +272,8 @@ func (r *Reader) Get(hashKey, sortKey []byte) (value []byte, ok bool) {
 	return r.AppendValue(nil, hashKey, sortKey)
 }
 
-// AppendValue is Get into memory of the caller.
+// AppendValue is Get that appends the value to dst. It allocates nothing if dst has room and the
+// two keys together have at most 126 bytes.
 func (r *Reader) AppendValue(dst, hashKey, sortKey []byte) (value []byte, ok bool) {
 	if len(hashKey) > key.MaxHashKeyLen {
 		return dst, false
@@ -297,7 +304,8 @@ func (r *Reader) MultiGet(hashKeys, sortKeys [][]byte) [][]byte {
 	return out
 }
 
-// Scan gives the records of a hash key whose sort keys begin so, in their order.
+// Scan returns the records of a hash key whose sort keys begin with prefix, sorted by sort key. The
+// index is unordered, so it visits all records of the hash key whatever the prefix.
 func (r *Reader) Scan(hashKey, prefix []byte) []Record {
 	if len(hashKey) > key.MaxHashKeyLen {
 		return nil
@@ -323,7 +331,8 @@ func (r *Reader) Behind() time.Duration { return max(0, time.Since(r.UpTo())) }
 // UpTo is a time: everything written earlier is in the copy.
 func (r *Reader) UpTo() time.Time { return time.UnixMilli(int64(r.until())) }
 
-// Close ends following. The copy stays for the next Open.
+// Close stops following, syncs the copy and releases the directory for the next Open. Reads remain
+// safe during and after it: the files are unmapped only when the Reader is garbage collected.
 func (r *Reader) Close() (err error) {
 	r.closing.Do(func() {
 		if r.follower != nil {

@@ -47,8 +47,8 @@ type follower struct {
 const (
 	// retryPause follows an error.
 	retryPause = time.Second
-	// markEvery is how often it is written down how far the copy is, syncEvery how often that
-	// is made sure of for the case that the machine stops.
+	// markEvery is how often the cursor is appended to the log and UpTo advances. syncEvery is how
+	// often the log is synced, and bounds what must be fetched again after a power loss.
 	markEvery = time.Second
 	syncEvery = 30 * time.Second
 )
@@ -161,7 +161,9 @@ type progress struct {
 	marked, synced time.Time
 }
 
-// checkpoint runs between pages: it notes the cursor, and now and then marks and syncs the log.
+// checkpoint runs between pages, where the feed's cursor matches exactly what was applied. It saves
+// the cursor each time, and marks and syncs the log when that is due. The first mark of a new copy
+// also makes it visible to readers.
 func (f *follower) checkpoint(changes *client.Changes, p *progress) error {
 	if err := f.wipe(); err != nil {
 		return err
@@ -207,6 +209,8 @@ func (f *follower) wipe() error {
 	})
 }
 
+// take applies one change to the copy, except that it only queues a wipe. The copy's keys are the
+// stored keys without their slot.
 func (f *follower) take(c *client.Change) error {
 	if c.Kind == client.ChangeWipe {
 		kept := *c // so that the others need not be on the heap

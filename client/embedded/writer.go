@@ -51,7 +51,8 @@ type writer struct {
 const (
 	firstLog   = 16 << 20
 	firstSlots = 1 << 14
-	// growth: a new generation has room for so many times what is live.
+	// growth is the size of a new generation relative to its live data. More makes compactions
+	// rarer and lets more overwritten records pile up on disk.
 	growth = 4
 	// maxUsed of the slots, in percent: probing gets long beyond.
 	maxUsed = 70
@@ -98,6 +99,8 @@ func openWriter(dir string) (w *writer, err error) {
 	return w, nil
 }
 
+// openCurrent maps the file "current". A new one is put in place by a rename, so that a reader
+// never maps a file that is still too short.
 func (w *writer) openCurrent() error {
 	path := filepath.Join(w.dir, "current")
 	if unwritten(path) {
@@ -119,7 +122,8 @@ func (w *writer) openCurrent() error {
 	return checkHead(b, currentMagic, path)
 }
 
-// field is a number in current that other processes look at.
+// field points to a number in the mapped file "current". Other processes read it concurrently, so
+// all access must be atomic, and at must be a multiple of 8.
 func field(current []byte, at int) *uint64 { return (*uint64)(unsafe.Pointer(&current[at])) }
 
 func (w *writer) load(at int) uint64     { return atomic.LoadUint64(field(w.current, at)) }
@@ -289,6 +293,8 @@ func (w *writer) begin(n, logSize, slots uint64) error {
 	return nil
 }
 
+// create makes a sparse file of its final size that begins with head. Readers map a file once and
+// as a whole, so it cannot grow later.
 func create(path string, head []byte, size int64) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o644)
 	if err != nil {
@@ -404,7 +410,8 @@ func (w *writer) append(r *record) error {
 	return nil
 }
 
-// write appends a record, then lets a slot lead to it.
+// write appends a record and then points slot, if not nil, to it. The log is written by a system
+// call and not through its mapping, so that a full disk is an error instead of a SIGBUS.
 func (w *writer) write(r *record, slot *uint64, tag uint64) error {
 	w.buf = appendRecord(w.buf[:0], r)
 	if _, err := w.file.WriteAt(w.buf, int64(w.end)); err != nil {
@@ -515,7 +522,8 @@ func (w *writer) grow(more uint64) error {
 	return nil
 }
 
-// replace goes on with another generation.
+// replace continues with the generation of next, and publishes it unless it is hidden. If the
+// generation being left was hidden, no reader has it and its files are removed at once.
 func (w *writer) replace(next *writer) {
 	old, number, hidden := w.file, w.gen.number, w.hidden
 	*w = *next

@@ -15,13 +15,15 @@ import (
 	"github.com/arionkv/arion/client/embedded"
 )
 
-// IKVClientFactory makes readers and writers.
+// IKVClientFactory makes readers and writers. Both are safe for concurrent use and do no I/O before
+// Startup. Startup and Shutdown may be called repeatedly, and in turns.
 type IKVClientFactory struct{}
 
 // IKVReader reads documents from a copy on this machine. A primary key is a string or a
 // []byte.
 type IKVReader interface {
-	// Startup returns when the copy has caught up.
+	// Startup returns when the copy has caught up. If that takes more than a minute and there is an
+	// older copy, it returns with that one, which keeps catching up in the background.
 	Startup() error
 	Shutdown() error
 	// GetBytesValue tells whether there is such a field, and gives its value.
@@ -29,6 +31,7 @@ type IKVReader interface {
 	GetStringValue(primaryKey any, fieldName string) (bool, string, error)
 	// MultiGetBytesValues gives, for each key, the value of each field; nil = there is none.
 	MultiGetBytesValues(primaryKeys []any, fieldNames []string) ([][]byte, error)
+	// HealthCheck reports whether the reader is started. It says nothing of the copy's age.
 	HealthCheck() (bool, error)
 }
 
@@ -74,6 +77,8 @@ func (o *ClientOptions) connection() []client.Option {
 	return []client.Option{client.WithCertificate(o.cert)}
 }
 
+// reader keeps its copy in a directory named after the store, below the mount directory. Readers of
+// one machine may share it. Startup holds mu, so reads wait until it has returned.
 type reader struct {
 	o    ClientOptions
 	mu   sync.RWMutex
@@ -220,6 +225,7 @@ func (w *writer) do(call func(ctx context.Context, t *documents.Table) error) er
 	return call(ctx, t)
 }
 
+// about is do for a call on one document. It rejects an empty one without connecting.
 func (w *writer) about(d *IKVDocument, call func(ctx context.Context, t *documents.Table) error) error {
 	if d == nil || len(d.fields) == 0 {
 		return errors.New("the document is empty")

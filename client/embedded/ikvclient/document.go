@@ -28,7 +28,8 @@ func (b *IKVDocumentBuilder) PutStringField(name, value string) *IKVDocumentBuil
 	return b.PutBytesField(name, []byte(value))
 }
 
-// PutBytesField sets a field.
+// PutBytesField sets a field. value is not copied and must stay unchanged until the document has
+// been written. An empty name or value makes Build fail.
 func (b *IKVDocumentBuilder) PutBytesField(name string, value []byte) *IKVDocumentBuilder {
 	if (name == "" || len(value) == 0) && b.err == nil {
 		b.err = fmt.Errorf("field %q: name or value is empty", name)

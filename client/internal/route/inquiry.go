@@ -71,7 +71,9 @@ func (q *inquiry) withDoubt(err error) error {
 	return fmt.Errorf("%w; before: %w", err, q.unanswered)
 }
 
-// round asks every known server at most once, and those they refer to.
+// round asks each known server at most once, and those that they refer to. Without hedge only one
+// attempt is outstanding at a time. Attempts that are still open at the end are cancelled and
+// waited for, so no goroutine outlives the round.
 func (q *inquiry) round(ctx context.Context) (last verdict) {
 	ctx, cancel := context.WithCancel(ctx)
 	answers := make(chan answer)

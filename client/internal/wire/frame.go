@@ -7,6 +7,13 @@
 // one respect: a blob is tagged as a struct but encoded like a string.
 //
 //	| typeStruct (1) | field ID (2) | length (4) | bytes |
+//
+// The Append functions produce a whole frame whose routing fields and sequence number are still
+// blank; these are set for each attempt. They do not validate their arguments. The decoders get the
+// result struct of a reply, trust none of its lengths, and fail with ErrMalformed.
+//
+// A status is the verdict of the storage, 0 for success. It is distinct from the error name in the
+// reply's header, by which a server says that it did not get that far.
 package wire
 
 import (
@@ -17,6 +24,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
+// Type bytes of Thrift. stop takes the place of one at the end of a struct.
 const (
 	typeBool   = 2
 	typeI32    = 8
@@ -34,6 +42,8 @@ func AppendRequest(dst []byte, rpc string, arg frame.Message) []byte {
 	return frame.AppendRequest(dst, &frame.Header{Name: rpc}, arg)
 }
 
+// appendI32 and its siblings append one field. All IDs in use fit into the lower of their two
+// bytes.
 func appendI32(dst []byte, id byte, v int32) []byte {
 	return binary.BigEndian.AppendUint32(append(dst, typeI32, 0, id), uint32(v))
 }

@@ -52,7 +52,8 @@ type MultiGetLimits struct {
 	NoValue      bool
 }
 
-// AppendMultiGet makes a MultiGet of the records of sort keys.
+// AppendMultiGet makes a MultiGet of the given sort keys, of which there must be at least one. The
+// same RPC reads ranges, and servers take an empty list for that.
 func AppendMultiGet(dst, hashKey []byte, sortKeys [][]byte, l MultiGetLimits) []byte {
 	dst = frame.Begin(dst, frame.RPCMultiGet, typeStruct)
 	dst = appendBlob(dst, 1, hashKey)
@@ -89,6 +90,10 @@ func AppendClearScanner(dst []byte, context int64) []byte {
 	return frame.Finish(dst)
 }
 
+// appendKey appends the value of a blob that holds an encoded key, without building the key first.
+// The hash key must not exceed key.MaxHashKeyLen.
+//
+//	length of the rest (4), length of the hash key (2), hash key, sort key
 func appendKey(dst, hashKey, sortKey []byte) []byte {
 	dst = binary.BigEndian.AppendUint32(dst, uint32(2+len(hashKey)+len(sortKey)))
 	return key.Append(dst, hashKey, sortKey)
@@ -102,7 +107,8 @@ const (
 	statusLen = fieldHead + 4
 )
 
-// plainStatus reads the status at the front; ok is false if something else is there.
+// plainStatus is the start of the fast paths: it reads the status if that is the first field.
+// Thrift allows any order, so ok being false only means that the caller must go field by field.
 func plainStatus(body []byte) (status int32, rest []byte, ok bool) {
 	if len(body) < statusLen || body[0] != typeI32 || body[1] != 0 || body[2] != 1 {
 		return 0, nil, false
@@ -160,8 +166,11 @@ func DecodeDecree(body []byte) (decree int64) {
 	return max(0, decree) // -1: refused before it came to the log
 }
 
-// fields walks a struct. It reads flat structs only: a nested one that nobody
-// asked for cannot be skipped, since blobs carry the struct tag too.
+// fields walks over the fields of a struct. A failure is remembered and checked once, by err.
+//
+// Unknown fields of scalar and string types are skipped, so that newer servers may add them. An
+// unknown struct cannot be skipped, since blobs have the same type byte, and an unknown container
+// is not either: both make the reply malformed.
 type fields struct {
 	b   []byte // not read yet
 	bad bool   // sticks; reads give zeros once b has run out
@@ -171,6 +180,8 @@ type fields struct {
 
 func fieldsOf(body []byte) fields { return fields{b: body, bad: body == nil} }
 
+// next reads the header of a field into id and typ, after which the caller must consume or skip its
+// value. It returns false at the end of the struct and after a failure.
 func (f *fields) next() bool {
 	if f.bad {
 		return false

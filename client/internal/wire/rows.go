@@ -12,9 +12,13 @@ type Row struct {
 
 // Rows is the reply to MULTI_GET, GET_SCANNER and SCAN, but for its records.
 type Rows struct {
-	Status  int32
-	Context int64 // of a scanner; > 0 = live, otherwise finished
-	EndSlot int32 // behind those that the scanner goes through; 0 = those of a partition
+	Status int32
+	// Context identifies the scan on its server if it is positive. Otherwise the server has kept
+	// nothing to continue from.
+	Context int64
+	// EndSlot is the first slot that this scan will not cover. Only Arion sends it; 0 means that
+	// the scan ends with its partition.
+	EndSlot int32
 }
 
 const typeList = 15
@@ -22,7 +26,9 @@ const typeList = 15
 // minRow is the least a row takes on the wire: two empty blobs and a STOP.
 const minRow = 7 + 7 + 1
 
-// RowReader reads a range reply: first Next until it gives false, then End.
+// RowReader reads a range reply row by row, so that the caller can build its own representation in
+// a single pass. Call Next until it returns false, and then End. Until End has succeeded, the rows
+// must not be used: it is the only method that reports a malformed reply.
 type RowReader struct {
 	f    fields
 	left int
@@ -37,7 +43,8 @@ func ReadRows(body []byte) RowReader {
 	return r
 }
 
-// Len is the number of records to come. The reply is long enough to hold them.
+// Len returns the number of rows left. It has been checked against the size of the reply, so it is
+// safe to allocate for that many.
 func (r *RowReader) Len() int { return r.left }
 
 // Next reads a record; false after the last one, and when the reply is broken.
@@ -80,6 +87,7 @@ func (r *RowReader) toList() {
 			r.rows.Status = f.i32()
 		case f.id == 2 && f.typ == typeList:
 			r.left = f.rows()
+		// In a reply to MULTI_GET, field 3 is the table's ID. The type tells them apart.
 		case f.id == 3 && f.typ == typeI64:
 			r.rows.Context = f.i64()
 		case f.id == 100 && f.typ == typeI32:
@@ -90,7 +98,8 @@ func (r *RowReader) toList() {
 	}
 }
 
-// rows reads the head of a list and gives the number of records in it.
+// rows reads the header of a list, its element type and length, and returns the length. It rejects
+// one that the remaining bytes could not hold.
 func (f *fields) rows() int {
 	elem, n := f.u8(), int(f.i32())
 	if n == 0 || f.bad {
@@ -103,9 +112,12 @@ func (f *fields) rows() int {
 	return n
 }
 
-// plainRow reads a row as servers write it: key, value, nothing else or the
-// expiry. It gives no rest for any other, which row then reads: field by field a
-// row takes twice as long, see BenchmarkDecodeRows.
+// plainRow is the fast path for a row as servers write it: key, value and perhaps the expiry, in
+// this order. It returns the bytes after the row, or nil for any other form, which is then left to
+// fields.row. See BenchmarkDecodeRows.
+//
+// Each length check leaves room for what is indexed next: the first for the value's header and the
+// stop byte, the second for the stop byte.
 func plainRow(b []byte, to *Row) (rest []byte) {
 	const head = 7 // type, id, length
 	if len(b) < minRow || b[0] != typeStruct || b[1] != 0 || b[2] != 1 {
@@ -164,7 +176,8 @@ func (f *fields) founds() []Found {
 
 // Check is the reply to CHECK_AND_SET and CHECK_AND_MUTATE.
 type Check struct {
-	Status          int32
+	Status int32
+	// Returned says that the reply describes the checked record. Exist and Value count only then.
 	Returned, Exist bool
 	Value           []byte // aliases what was decoded
 }
