@@ -161,3 +161,32 @@ func TestTruncateThatTimedOutMayHaveDeletedRecords(t *testing.T) {
 		require.ErrorIs(t, err, client.ErrTimeout)
 	})
 }
+
+func TestLoginAtAerospikeSendsNoPassword(t *testing.T) {
+	logins := make(chan aerospike.Fields, 1)
+	node := scripted(func(w io.Writer, body []byte) {
+		login, _, err := aerospike.CutAdmin(body)
+		assert.NoError(t, err)
+		logins <- login.Fields
+		writeFrame(w, aerospike.TypeAdmin, new(aerospike.Admin).AppendTo(nil))
+	})
+	node.User, node.Password = "ada", "secret"
+	require.NoError(t, must(node.Bins(background(t))).Close())
+	fields := <-logins
+	require.Equal(t, "ada", string(fields.Get(aerospike.AdminUser)))
+	require.Regexp(t, `^\$2a\$10\$.{53}$`, string(fields.Get(aerospike.AdminCredential)), "a bcrypt hash")
+	require.NotContains(t, string(fields), "secret")
+}
+
+func TestBatchWithAnUnreadableAnswerIsInDoubt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, answer := range [][]byte{b("HTTP/1.1 400 Bad Request\r\n"), (&message{FieldCount: 3}).Frame()} {
+			table := must(scripted(func(w io.Writer, _ []byte) { _, _ = w.Write(answer) }).Bins(t.Context()))
+			// The first record has no bins, and so its row writes nothing.
+			_, err := table.Restore(t.Context(), []*client.BinRecord{ada, {Digest: bob.Digest, Bins: addOne}})
+			require.True(t, client.IsUnknownOutcome(err), "%q: %v", answer, err)
+			err = table.Scan(t.Context(), "", 0, nil)
+			require.False(t, details(t, err).Unknown, "a scan changes nothing")
+		}
+	})
+}

@@ -176,12 +176,12 @@ func (b *Bins) Restore(ctx context.Context, records []*BinRecord) (refused map[i
 	return refused, err
 }
 
-// batch returns the errors of rows by their indexes. The rows all write, or all read.
+// batch returns the errors of rows by their indexes. It counts as a write if any row does.
 func (b *Bins) batch(ctx context.Context, op string, rows []aerospike.Row) (refused map[int]error, err error) {
 	if len(rows) == 0 {
 		return nil, nil
 	}
-	m, write := aerospike.Batch(rows), rows[0].Info2 != 0
+	m, write := aerospike.Batch(rows), slices.ContainsFunc(rows, func(r aerospike.Row) bool { return r.Info2 != 0 })
 	m.Timeout = millisecondsLeft(ctx, b.timeouts.Scan)
 	refused, open := map[int]error{}, make(map[uint32]bool, len(rows))
 	for i := range rows {
