@@ -2,6 +2,8 @@ package main
 
 import (
 	"os/exec"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -30,4 +32,26 @@ func TestBashFallbackJoinsWords(t *testing.T) {
 		`COMPREPLY=(10.0.0.1:80 10.0.0.1:81); __ltrim_colon_completions 10.0.0.1:8; echo "${COMPREPLY[*]}"`).CombinedOutput()
 	require.NoError(t, err, string(out))
 	require.Equal(t, "80 81\n", string(out))
+}
+
+func TestOnlyTheScriptForBashHasTheFallback(t *testing.T) {
+	isolate(t)
+	for shell, want := range map[string]bool{"bash": true, "zsh": false} {
+		status, script := runLine(t, "completion "+shell)
+		require.Zero(t, status)
+		require.Equal(t, want, strings.HasPrefix(script, bashFallback), shell)
+		require.Contains(t, script, "__complete", "Cobra's own script follows")
+	}
+}
+
+func TestCompletionOffersWhatMakesSenseOutsideThePrompt(t *testing.T) {
+	root, _ := newRoot()
+	names := commandNames(root, nil)
+	require.Subset(t, names, []string{"onebox", "get", "table"})
+	for _, hidden := range []string{"use", "enable", "exit", "manual"} {
+		require.NotContains(t, names, hidden)
+	}
+	require.Equal(t, slices.Compact(slices.Clone(names)), names, "no command of the shell doubles one of the binary")
+	require.Equal(t, []string{"rebuild", "recover"}, commandNames(root, []string{"meta"}))
+	require.Empty(t, commandNames(root, []string{"meta", "nope"}))
 }

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
@@ -19,6 +21,7 @@ import (
 	"github.com/arionkv/arion/client/embedded"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/fakekv"
@@ -97,5 +100,63 @@ func TestFollowersShareACopyAndEndWithTheirParents(t *testing.T) {
 		var out bytes.Buffer
 		require.ErrorIs(t, byHand.run(t.Context(), nil, &out), embedded.ErrLocked)
 		require.Zero(t, out.Len())
+	})
+}
+
+// The orders differ by one word and in how much they delete.
+func TestWhatEachOrderDrops(t *testing.T) {
+	cluster := fakekv.Start(t, fakekv.Options{})
+	rules := make(chan kv.WipeRule, 1)
+	cluster.Script(fakekv.Match{RPC: frame.RPCArionWipe}, 0, fakekv.Action{Answer: func(_ *fakekv.Node, args []byte) frame.Message {
+		var q arion.WipeRequest
+		assert.NoError(t, frame.Decode(args, &q))
+		rule, _ := kv.DecodeWipeRule(q.Rule)
+		rules <- rule
+		return &arion.WipeResponse{EndSlot: key.SlotCount}
+	}})
+	in, parent := io.Pipe()
+	printed, out := io.Pipe()
+	ended, answers := make(chan error), bufio.NewReader(printed)
+	go func() { ended <- (&followOptions{metas: cluster.Metas(), table: "users"}).write(t.Context(), in, out) }()
+	ask := func(order string) string {
+		fmt.Fprintln(parent, order)
+		line, _ := answers.ReadString('\n')
+		return line
+	}
+	require.Contains(t, ask(`{"do":"drop_all"}`), "table not found", "the process goes on, and connects again")
+
+	a, err := admin.Open(t.Context(), cluster.Metas())
+	require.NoError(t, err)
+	defer a.Close()
+	_, err = a.CreateTable(t.Context(), "users", admin.CreateOptions{Partitions: 2, Envs: map[string]string{setting.PrimaryKey: "id"}})
+	require.NoError(t, err)
+	for do, want := range map[string]string{"drop_fields": "id idea job", "drop_prefixes": "id job", "drop_all": ""} {
+		require.Equal(t, "{}\n", ask(`{"do":"`+do+`","names":["i"]}`))
+		rule := <-rules
+		left := slices.DeleteFunc([]string{"i", "id", "idea", "job"}, func(name string) bool { return rule.Matches([]byte(name), 1) })
+		require.Equal(t, want, strings.Join(left, " "), do)
+	}
+	require.Equal(t, "{}\n", ask(`{"do":"drop_prefixes","names":[]}`))
+	require.Empty(t, rules, "no prefixes are not all of them")
+
+	require.NoError(t, printed.Close())
+	fmt.Fprintln(parent, "{}")
+	require.ErrorIs(t, <-ended, io.ErrClosedPipe, "nobody is left to read answers")
+}
+
+func TestFollowerThatIsStoppedBeforeItIsReadySaysNothing(t *testing.T) {
+	memnet.Run(t, func(t *testing.T, n *memnet.Network) {
+		cluster := fakekv.Start(t, fakekv.Options{Listen: n.Listen})
+		cluster.CreateTable("users", 2)
+		cluster.Script(fakekv.Match{RPC: frame.RPCArionChanges}, 0, fakekv.Action{Silence: true})
+		o := followOptions{metas: cluster.Metas(), table: "users", dir: t.TempDir(), options: []client.Option{client.WithDialer(n.Dial)}}
+		ctx, signal := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, signal)
+		var out strings.Builder
+		require.NoError(t, o.run(ctx, nil, &out))
+
+		o.startTimeout = time.Second
+		require.ErrorContains(t, o.run(t.Context(), nil, &out), "not caught up after 1s", "the first has released the directory")
+		require.Empty(t, out.String())
 	})
 }

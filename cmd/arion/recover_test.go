@@ -1,20 +1,25 @@
 package main
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/cmd/arion/dirlock"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/meta"
+	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -95,4 +100,53 @@ func TestNextStepsAfterARescue(t *testing.T) {
 	cfg.Meta.Servers = cfg.Meta.Servers[1:2]
 	printNextSteps(&out, cfg)
 	require.NotContains(t, out.String(), "2.")
+}
+
+// commandsTo answers the text commands to a server with text, and returns those that arrive.
+func commandsTo(t *testing.T, c *fakekv.Cluster, server *fakekv.Node, text string) <-chan string {
+	lines := make(chan string, 8)
+	c.Script(fakekv.Match{RPC: frame.RPCCLICall, Node: server}, 0, fakekv.Action{Answer: func(_ *fakekv.Node, args []byte) frame.Message {
+		var q admin.Command
+		assert.NoError(t, frame.Decode(args, &q))
+		lines <- q.Cmd + " " + strings.Join(q.Arguments, " ")
+		return &base.String{V: text}
+	}})
+	return lines
+}
+
+// A second group beside a running one would give the cluster two catalogs.
+func TestRebuildMergesIntoTheLeaderIfMetaServersRun(t *testing.T) {
+	c, cfg := fakekv.Start(t, fakekv.Options{Metas: 3}), config.Default()
+	cfg.Node.Dir, cfg.Meta.Servers = filepath.Join(t.TempDir(), "data"), c.Metas()
+	for i := range 3 {
+		c.Script(fakekv.Match{RPC: frame.RPCArionStatus, Node: c.Meta(i)}, 0, fakekv.Action{Reply: &arion.StatusResponse{
+			Err: base.ErrorCodeOf(code.OK), Node: &arion.NodeEndpoint{},
+			Replicas: []*arion.ReplicaReport{{ReplicaID: int64(i + 1), LeaderReplicaID: 2}},
+		}})
+	}
+	got := commandsTo(t, c, c.Meta(1), "1 table")
+	for yes, want := range map[bool]string{false: "catalog.merge r:1 r:2", true: "catalog.merge r:1 r:2 yes"} {
+		var out strings.Builder
+		require.NoError(t, rebuildMeta(t.Context(), &out, cfg, []string{"r:1", "r:2"}, yes))
+		require.Equal(t, want, <-got)
+		require.Equal(t, "1 table\n", out.String())
+	}
+	commandsTo(t, c, c.Meta(1), "error: no majority")
+	require.ErrorContains(t, rebuildMeta(t.Context(), io.Discard, cfg, nil, true), "no majority")
+	require.NoDirExists(t, cfg.Node.Dir)
+}
+
+func TestRescueListsTheTablesWhileItHoldsTheLock(t *testing.T) {
+	cfg, left := config.Default(), catalog.New().Draft()
+	cfg.Node.Dir, left.Settings.ClusterName = t.TempDir(), "prod"
+	left.Tables[4] = &catalog.Table{ID: 4, Name: "users", PartitionCount: 8, Status: catalog.StatusAvailable}
+	left.Tables[2] = &catalog.Table{ID: 2, Name: "old", PartitionCount: 2, Status: catalog.StatusDropped}
+	var out strings.Builder
+	_, err := rescue(&out, cfg, func(meta.Deps) (meta.Survivor, error) {
+		require.True(t, locked(cfg.Node.Dir))
+		return meta.Survivor{State: left.State()}, nil
+	})
+	require.NoError(t, err)
+	require.Regexp(t, `"prod".*: 2 tables, 0 replica servers\n  table 2 old, 2 partitions, dropped.*\n  table 4 users, 8 partitions`, out.String())
+	requireUntouched(t, cfg.Node.Dir)
 }

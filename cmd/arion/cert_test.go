@@ -1,0 +1,25 @@
+package main
+
+import (
+	"crypto/tls"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestRenewedCertificateOfANodeHasOnlyItsNewHosts(t *testing.T) {
+	isolate(t)
+	expect(t, "cert --dir pki init", 0, "pki/ca.key")
+	expect(t, "cert --dir pki node n1 old.example.org", 0, "pki/nodes/n1")
+	expect(t, "cert node n1 10.0.0.1 new.example.org --dir pki", 0, "pki/nodes/n1")
+	pair, err := tls.LoadX509KeyPair("pki/nodes/n1/tls.crt", "pki/nodes/n1/tls.key")
+	require.NoError(t, err)
+	for host, valid := range map[string]bool{"10.0.0.1": true, "new.example.org": true, "old.example.org": false} {
+		require.Equal(t, valid, pair.Leaf.VerifyHostname(host) == nil, host)
+	}
+	require.NoFileExists(t, "pki/nodes/n1/ca.key", "this directory goes to the server")
+	require.NoDirExists(t, "certs")
+
+	expect(t, "cert --dir pki client ada 10.0.0.1", statusUsage, "1 arg")
+	expect(t, "cert show pki/nodes/n1 pki/nodes/n2", statusFailed, "n2")
+}

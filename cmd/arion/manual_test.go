@@ -1,0 +1,25 @@
+package main
+
+import (
+	"os"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/stretchr/testify/require"
+)
+
+func TestManualPagesKeepTheNamesOfArguments(t *testing.T) {
+	isolate(t)
+	run := func(*cobra.Command, []string) {}
+	root, table := &cobra.Command{Use: "arion"}, &cobra.Command{Use: "table"}
+	table.AddCommand(&cobra.Command{Use: "rename <old> <new>", Run: run})
+	root.AddCommand(table, newManual())
+	root.SetArgs([]string{"manual", "share/man1"})
+	require.NoError(t, root.Execute())
+
+	page, err := os.ReadFile("share/man1/arion-table-rename.1")
+	require.NoError(t, err)
+	require.Contains(t, string(page), "rename <old> <new>")
+	require.NotContains(t, string(page), "Auto generated", "that line has the day of the build")
+	require.NoFileExists(t, "share/man1/arion-manual.1")
+}
