@@ -248,3 +248,22 @@ func TestDamagedChangesCursors(t *testing.T) {
 		}
 	})
 }
+
+func TestRecordThatDoesNotFitItsModelEndsTheFeed(t *testing.T) {
+	for model, stored := range map[setting.Model][]byte{
+		setting.ModelRecords: {0, 0, 0, 9, 'h'}, // shorter than its hash key
+		setting.ModelOrdered: key.AppendOrdered(key.AppendRow(nil, 0, key.RowRecord), "/a"),
+		setting.ModelBins:    append([]byte{0, 0}, ada.Digest...),
+	} {
+		simulate(t, func(t *testing.T, s *sim) {
+			f := s.Feed("temp", model)
+			c := follow(t, s, client.ChangesOptions{})
+			before := c.Cursor()
+			f.Append(feed.Change{Kind: feed.Put, Key: stored, Value: []byte{0xff}})
+			for _, err := range c.All() {
+				require.ErrorIs(t, err, client.ErrProtocol, model)
+			}
+			require.Equal(t, before, c.Cursor(), "the change is not passed over")
+		})
+	}
+}

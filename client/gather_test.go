@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -99,4 +100,30 @@ func TestCancelDoesNotOutliveItsEffect(t *testing.T) {
 	finish(2, nil)
 	require.Equal(t, Outcome[int]{Value: 2}, outcomeOf(handled), "an errback has dealt with it")
 	require.Equal(t, Outcome[int]{Value: 2}, outcomeOf(late), "the chain had ended when the step was added")
+}
+
+func TestEachWayForThenAsyncToFail(t *testing.T) {
+	for want, step := range map[string]func(int) *Deferred[string]{
+		"no Deferred":       func(int) *Deferred[string] { return nil },
+		"panic in callback": func(int) *Deferred[string] { panic("oops") },
+		errTest.Error():     func(int) *Deferred[string] { return Fail[string](errTest) },
+	} {
+		first := Succeed(1)
+		require.ErrorContains(t, outcomeOf(ThenAsync(first, step)).Err, want)
+		require.Equal(t, Outcome[int]{Value: 1}, outcomeOf(first))
+		require.Equal(t, ErrBusy, outcomeOf(ThenAsync(Fail[int](ErrBusy), step)).Err, "the step does not run")
+	}
+}
+
+func TestCancelRacingWithAResultAlwaysEndsTheChain(t *testing.T) {
+	for range 500 {
+		first, finish := NewDeferred[int]()
+		never, _ := NewDeferred[int]()
+		whole := ThenAsync(ThenAsync(first, Succeed[int]), func(int) *Deferred[int] { return never })
+		var both sync.WaitGroup
+		both.Go(func() { finish(1, nil) })
+		both.Go(whole.Cancel)
+		both.Wait()
+		require.ErrorIs(t, outcomeOf(whole).Err, ErrCanceled)
+	}
 }

@@ -271,3 +271,25 @@ func TestBackoffStaysAtItsBound(t *testing.T) {
 		}
 	}, client.WithHooks(seen), client.WithRetry(client.RetryPolicy{Busy: client.Backoff{Min: time.Millisecond, Max: 8 * time.Millisecond}}))
 }
+
+func TestHedgeThatFailsNeverFailsTheRead(t *testing.T) {
+	for name, spoil := range map[string]func(*sim, *fakekv.Node){
+		"refused": func(s *sim, n *fakekv.Node) { s.Script(fakekv.Match{Node: n}, 0, fakekv.Action{Error: "ERR_ACL_DENY"}) },
+		"silent":  func(s *sim, n *fakekv.Node) { s.Script(fakekv.Match{Node: n}, 0, fakekv.Action{Silence: true}) },
+		"down":    func(_ *sim, n *fakekv.Node) { n.Stop() },
+	} {
+		simulate(t, func(t *testing.T, s *sim) {
+			s.leadAll(0)
+			s.Put("temp", b("h"), b("s"), b("v"))
+			spoil(s, s.Node(1))
+			spoil(s, s.Node(2))
+			leader := s.Script(fakekv.Match{RPC: "GET", Node: s.Node(0)}, 0, fakekv.Action{Delay: 50 * time.Millisecond})
+			start := time.Now()
+			for range 12 { // enough to open the breakers of the followers
+				require.Equal(t, b("v"), must(s.tab.Get(t.Context(), b("h"), b("s"))), name)
+			}
+			require.Equal(t, 12*50*time.Millisecond, time.Since(start), name)
+			require.Equal(t, 12, leader.Hits(), name)
+		}, client.WithHedgedReads(10*time.Millisecond))
+	}
+}

@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -18,6 +19,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/fakekv"
@@ -458,4 +460,26 @@ func TestPartitionScannerKeepsItsRecordsThroughADoubling(t *testing.T) {
 		s.Split("temp")
 		require.ElementsMatch(t, want, collect(t, after))
 	})
+}
+
+func TestScannerCanBeClosedWhereverItsPartitionHasGone(t *testing.T) {
+	for name, change := range map[string]func(*sim){
+		"no leader": func(s *sim) { s.leadAll(-1) },
+		"doubled":   func(s *sim) { s.Split("temp") },
+		"dropped":   func(s *sim) { s.DropTable("temp") },
+		"smaller":   func(s *sim) { s.DropTable("temp"); s.CreateTable("temp", 2) },
+	} {
+		simulate(t, func(t *testing.T, s *sim) {
+			unordered(t, s.Cluster, 100)
+			scan := must(s.tab.PartitionScanner(t.Context(), 7, client.ScanOptions{PageSize: 1, NoPrefetch: true}))
+			must(scan.Next(t.Context()))
+			require.Equal(t, 1, s.OpenScans())
+			change(s)
+			require.Error(t, errOf(s.tab.Get(within(t, time.Second), b("none"), nil))) // refreshes the routing
+
+			require.NoError(t, errors.Join(scan.Close(), scan.Close()), name)
+			synctest.Wait()
+			require.Zero(t, s.Count(frame.RPCClearScanner), "%s: the context may mean another scan elsewhere", name)
+		})
+	}
 }

@@ -206,3 +206,31 @@ func TestSessionWithAPartitionThatFails(t *testing.T) {
 		require.Len(t, keysOf(o.Scan(ctx, "", "")), 1, "the others are closed all the same")
 	})
 }
+
+func TestWaiterWhoGaveUpDoesNotGetTheLockLater(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		o := serveOrdered(t, s)
+		held := must(newSession(t, o, "ada").Lock(t.Context(), "/lock", nil))
+		writes := s.Count(frame.RPCArionUpdate)
+		_, err := newSession(t, o, "bob").Lock(within(t, 550*time.Millisecond), "/lock", nil)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.Equal(t, writes, s.Count(frame.RPCArionUpdate), "waiting costs no log entry")
+		require.NoError(t, held.Unlock(t.Context()))
+		time.Sleep(time.Second)
+		require.ErrorIs(t, errOf(o.Get(t.Context(), "/lock")), client.ErrNotFound)
+	})
+}
+
+func TestMalformedSessionEndsTheListing(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		for _, row := range []*arion.RangeRow{{Key: make([]byte, 7), Value: make([]byte, 4)}, {Key: make([]byte, 8), Value: make([]byte, 3)}} {
+			s.reply(frame.RPCArionRange, &arion.RangeResponse{Rows: []*arion.RangeRow{row}})
+			var errs []error
+			for _, err := range s.tab.Ordered().Sessions(t.Context()) {
+				errs = append(errs, err)
+			}
+			require.Len(t, errs, 1)
+			require.ErrorIs(t, errs[0], client.ErrProtocol)
+		}
+	})
+}

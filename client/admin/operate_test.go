@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -59,5 +60,22 @@ func TestNodeStateOfAServerThatTellsLittle(t *testing.T) {
 		_, err := state(fakekv.Action{Silence: true})
 		require.ErrorIs(t, err, client.ErrTimeout)
 		require.False(t, admin.IsUnknownOutcome(err))
+	})
+}
+
+func TestHotkeyDetectionNamesPartitionAndKind(t *testing.T) {
+	simulate(t, func(t *testing.T, c *fakekv.Cluster, a *admin.Admin) {
+		node, p := c.Node(1).Addr(), admin.PartitionID{Table: 2, Index: 7}
+		for writes, kind := range map[bool]wire.HotkeyType{false: wire.HotkeyType_READ, true: wire.HotkeyType_WRITE} {
+			var hot string
+			q := exchange[wire.DetectHotkeyRequest](t, c, frame.RPCDetectHotkey, &wire.DetectHotkeyResponse{Err: success, HotkeyResult_: new("ada")}, func() (err error) {
+				hot, err = a.DetectHotkey(t.Context(), node, p, writes, admin.HotkeyQuery)
+				return err
+			})
+			require.Equal(t, &wire.DetectHotkeyRequest{Type: kind, Action: wire.DetectAction_QUERY, Pid: &base.Gpid{AppID: 2, PartitionIndex: 7}}, q)
+			require.Equal(t, "ada", hot)
+		}
+		c.Script(fakekv.Match{}, 1, fakekv.Action{Reply: &wire.DetectHotkeyResponse{Err: base.ErrorCodeOf(code.Busy), ErrHint: new("none yet")}})
+		require.ErrorContains(t, errOf(a.DetectHotkey(t.Context(), node, p, true, admin.HotkeyQuery)), "none yet")
 	})
 }

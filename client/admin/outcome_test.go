@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -68,4 +69,31 @@ func TestProposalWithoutAnAddressIsNotSent(t *testing.T) {
 	err := a.Propose(ctx, admin.PartitionID{}, false, admin.Step{Kind: admin.StepAdd, Node: "10.0.0.1:1"}, admin.Step{Kind: admin.StepRemove, Node: "?"})
 	require.ErrorIs(t, err, client.ErrInvalidArgument)
 	require.Zero(t, c.Count("PROPOSE_BALANCER"))
+}
+
+func TestUntypedCallsAreRepeatedOnlyIfAllowed(t *testing.T) {
+	simulate(t, func(t *testing.T, c *fakekv.Cluster, a *admin.Admin) {
+		arg, reply := wire.NewConfigurationListNodesRequest(), wire.NewConfigurationListNodesResponse()
+		loseOne := func() { c.Script(fakekv.Match{RPC: frame.RPCListNodes}, 1, fakekv.Action{Disconnect: true}) }
+		frozen := func() error { return code.Errorf(code.StateFreezed, "%d nodes", len(reply.Infos)) }
+		loseOne()
+		require.True(t, admin.IsUnknownOutcome(a.Meta(t.Context(), frame.RPCListNodes, arg, reply, false, frozen)))
+		loseOne()
+		require.True(t, admin.IsUnknownOutcome(a.Node(t.Context(), c.Meta(0).Addr(), frame.RPCListNodes, arg, reply)))
+		require.Equal(t, 2, c.Count(frame.RPCListNodes))
+
+		loseOne()
+		err := a.Meta(t.Context(), frame.RPCListNodes, arg, reply, true, frozen)
+		require.ErrorIs(t, err, admin.ErrFrozen)
+		require.ErrorContains(t, err, "3 nodes", "the caller judges a reply that is filled in")
+	})
+}
+
+func TestCommandForANodeThatIsDownSurelyDidNotRun(t *testing.T) {
+	simulate(t, func(t *testing.T, c *fakekv.Cluster, a *admin.Admin) {
+		c.Node(1).Stop()
+		_, err := a.RemoteCommand(t.Context(), c.Node(1).Addr(), "help")
+		require.ErrorIs(t, err, client.ErrUnavailable)
+		require.False(t, admin.IsUnknownOutcome(err), "%v", err)
+	})
 }

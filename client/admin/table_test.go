@@ -3,6 +3,7 @@ package admin_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -127,5 +128,43 @@ func TestServingNeedsLeadersAndReadyNeedsReplicas(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(1050*time.Millisecond, cancel)
 		require.ErrorIs(t, a.WaitReady(ctx, "temp"), client.ErrCanceled)
+	})
+}
+
+func TestFieldsOfADroppedTable(t *testing.T) {
+	simulate(t, func(t *testing.T, c *fakekv.Cluster, a *admin.Admin) {
+		info := &wire.AppInfo{
+			AppID: 3, AppName: "old", Status: wire.AppStatus_AS_DROPPED, PartitionCount: 8, MaxReplicaCount: 5,
+			Envs: map[string]string{"k": "v"}, CreateSecond: -1, DropSecond: 200, ExpireSecond: 300,
+		}
+		var got []admin.Table
+		q := exchange[wire.ConfigurationListAppsRequest](t, c, frame.RPCListApps, &wire.ConfigurationListAppsResponse{Err: success, Infos: []*wire.AppInfo{info}}, func() (err error) {
+			got, err = a.ListTables(t.Context(), admin.StatusDropped)
+			return err
+		})
+		require.Equal(t, wire.AppStatus_AS_DROPPED, q.Status)
+		require.Equal(t, []admin.Table{{
+			ID: 3, Name: "old", Status: admin.StatusDropped, Partitions: 8, Replicas: 5, Envs: info.Envs,
+			Dropped: time.Unix(200, 0), Purged: time.Unix(300, 0),
+		}}, got)
+	})
+}
+
+func TestStatesAndLevelsHaveTheNumbersOfTheProtocol(t *testing.T) {
+	for _, s := range []admin.Status{admin.StatusAvailable, admin.StatusCreating, admin.StatusDropping, admin.StatusDropped, admin.StatusRecalling} {
+		require.Equal(t, wire.AppStatus(s).String(), "AS_"+strings.ToUpper(s.String()))
+	}
+	for _, name := range []string{"stopped", "blind", "freezed", "steady", "lively"} {
+		require.Equal(t, "fl_"+name, wire.MetaFunctionLevel(must(admin.ParseLevel(name))).String())
+	}
+	require.Equal(t, "unknown level(7)", fmt.Sprint(admin.Status(99), admin.Level(7)))
+}
+
+// Each query is bounded by the client's timeout of five seconds, and the waiting is not.
+func TestWaitReadyOutlastsALongElection(t *testing.T) {
+	simulate(t, func(t *testing.T, c *fakekv.Cluster, a *admin.Admin) {
+		election := c.Script(fakekv.Match{RPC: frame.RPCQueryConfig}, 0, fakekv.Action{Error: "ERR_SERVICE_NOT_ACTIVE"})
+		time.AfterFunc(12*time.Second, election.Remove)
+		require.NoError(t, a.WaitReady(t.Context(), "temp"))
 	})
 }

@@ -4,6 +4,7 @@ package embedded
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -11,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -371,5 +373,52 @@ func TestFirstCopyThatStallsIsGivenUp(t *testing.T) {
 		_, err := s.try("temp", Options{StartTimeout: timeout})
 		require.ErrorContains(t, err, "not caught up")
 		require.Equal(t, 3*timeout, time.Since(start), "at the end of the first period without a record")
+	})
+}
+
+func TestOpenDoesNotChaseATableThatIsBeingWritten(t *testing.T) {
+	withSource(t, func(t *testing.T, s *source) {
+		require.NoError(t, s.open(Options{}).Close())
+		s.Put("h", "a", "2")
+		var writer sync.WaitGroup
+		defer writer.Wait()
+		writer.Go(func() { // ten times as fast as the feed delivers
+			for range 500 {
+				time.Sleep(time.Millisecond)
+				s.Put("other", "n", "x")
+			}
+		})
+		start := time.Now()
+		require.Equal(t, "a=2", contents(s.open(Options{})))
+		require.Less(t, time.Since(start), 100*time.Millisecond)
+	})
+}
+
+func TestContextOfOpenBoundsOnlyTheWaiting(t *testing.T) {
+	withSource(t, func(t *testing.T, s *source) {
+		ctx, cancel := context.WithCancel(t.Context())
+		r, err := Open(ctx, s.cluster.Metas(), "temp", s.dir, Options{Client: []client.Option{client.WithDialer(s.net.Dial)}})
+		cancel()
+		require.NoError(t, err)
+		defer r.Close()
+		s.Put("h", "a", "2")
+		time.Sleep(50 * time.Millisecond)
+		require.Equal(t, "a=2", contents(r), "and a change is visible before the next mark")
+	})
+}
+
+func TestFirstCopyThatKeepsStartingOverIsGivenUp(t *testing.T) {
+	withSource(t, func(t *testing.T, s *source) {
+		every := s.enlarge()
+		var spoiler sync.WaitGroup
+		defer spoiler.Wait()
+		spoiler.Go(func() {
+			for range 100 {
+				time.Sleep(every)
+				s.LoseHistory()
+			}
+		})
+		_, err := s.try("temp", Options{StartTimeout: 2 * time.Second})
+		require.ErrorIs(t, err, client.ErrChangesLost)
 	})
 }

@@ -223,3 +223,61 @@ func TestLongestCursorLeavesItsNeighboursAlone(t *testing.T) {
 	require.NoError(t, checkTable(w.current, w.dir, "temp"))
 	require.NoError(t, w.close())
 }
+
+// A directory in the place of a file makes its creation fail, also for root.
+func TestFailedCompactionKeepsTheOldGeneration(t *testing.T) {
+	for _, path := range []func(string, uint64) string{logPath, indexPath} {
+		w, r := openTest(t, t.TempDir())
+		put(t, w, "h", "a", "1", 0)
+		require.NoError(t, w.mark("cursor", 1000))
+		blocked := path(w.dir, w.gen.number+1)
+		require.NoError(t, os.Mkdir(blocked, 0o700))
+		require.ErrorContains(t, w.grow(0), blocked)
+		require.ErrorContains(t, w.anew(), blocked)
+		put(t, w, "h", "b", "2", 0)
+		require.Equal(t, "a=1 b=2", contents(r))
+
+		require.NoError(t, os.Remove(blocked))
+		require.NoError(t, w.grow(0))
+		require.Equal(t, []any{"a=1 b=2", "cursor"}, []any{contents(r), w.cursor})
+		require.NoError(t, w.close())
+	}
+}
+
+func TestFailedRecoveryKeepsTheLogAndReleasesTheLock(t *testing.T) {
+	dir := t.TempDir()
+	w, _ := openTest(t, dir)
+	put(t, w, "h", "a", "1", 0)
+	require.NoError(t, w.mark("cursor", 1000))
+	blocked := indexPath(dir, w.gen.number+1)
+	require.NoError(t, os.Mkdir(blocked, 0o700))
+	losePower(t, w, w.end)
+	_, err := openWriter(dir)
+	require.ErrorContains(t, err, blocked)
+
+	require.NoError(t, os.Remove(blocked))
+	w, r := openTest(t, dir)
+	require.Equal(t, []any{"a=1", "cursor"}, []any{contents(r), w.cursor})
+	require.NoError(t, w.close())
+}
+
+// An idle table fills the log too, with a mark every second.
+func TestRecordsAndMarksAtTheVeryEndOfALog(t *testing.T) {
+	const logSize, overhead = 4096, logHeader + recordHeader + len("..ha")
+	for free := 0; free <= 56; free += alignment {
+		dir := t.TempDir()
+		w, _ := openTest(t, dir)
+		small, err := w.successor(w.gen.number+1, logSize, 8)
+		require.NoError(t, err)
+		w.replace(small)
+		w.show()
+		value := strings.Repeat("v", logSize-overhead-free)
+		put(t, w, "h", "a", value, 0)
+		require.NoError(t, w.mark("cursor", 1000))
+		losePower(t, w, w.end)
+
+		w, r := openTest(t, dir)
+		require.Equal(t, []any{"a=" + value, "cursor"}, []any{contents(r), w.cursor}, "%d bytes free", free)
+		require.NoError(t, w.close())
+	}
+}

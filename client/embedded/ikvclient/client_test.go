@@ -5,6 +5,7 @@ package ikvclient
 import (
 	"bytes"
 	"errors"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -202,4 +203,72 @@ func TestMetaServersAreReadAsTheShellReadsThem(t *testing.T) {
 	o, err := options(t, "a:1", " b:1", "").Build()
 	require.NoError(t, err)
 	require.Equal(t, []string{"a:1", "b:1"}, o.metas)
+}
+
+func TestLongestPrimaryKey(t *testing.T) {
+	cluster, w := startWriter(t)
+	writes := cluster.Script(fakekv.Match{RPC: frame.RPCArionTxn}, 0, fakekv.Action{Reply: &arion.TxnResponse{Held: true}})
+	for length, want := range map[int]error{1: nil, 65534: nil, 65535: client.ErrInvalidArgument} {
+		d := document("id=" + strings.Repeat("k", length))
+		require.ErrorIs(t, w.UpsertFields(d), want)
+		require.ErrorIs(t, w.DeleteFields(d, []string{"city"}), want)
+		require.ErrorIs(t, w.DeleteDocument(d), want)
+	}
+	require.Equal(t, 6, writes.Hits())
+}
+
+// Repeating it could undo what another writer has done in between.
+func TestWriteWithoutAnAnswerIsInDoubt(t *testing.T) {
+	cluster, w := startWriter(t)
+	later := cluster.Script(fakekv.Match{RPC: frame.RPCArionTxn}, 0, fakekv.Action{Reply: &arion.TxnResponse{Held: true}})
+	cluster.Script(fakekv.Match{RPC: frame.RPCArionTxn}, 1, fakekv.Action{Disconnect: true})
+	require.True(t, client.IsUnknownOutcome(w.UpsertFields(document())))
+	require.Zero(t, later.Hits())
+	require.NoError(t, w.UpsertFields(document()))
+	require.NoError(t, errors.Join(w.Shutdown(), w.Startup(), w.UpsertFields(document())), "it can be started again")
+}
+
+func TestDropStopsAtItsFirstFailure(t *testing.T) {
+	cluster, w := startWriter(t)
+	for _, drop := range []func([]string) error{w.DropFieldsByName, w.DropFieldsByNamePrefix} {
+		refused := cluster.Script(fakekv.Match{RPC: frame.RPCArionWipe}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})
+		require.NoError(t, drop(nil), "an empty list sends nothing")
+		cluster.Script(fakekv.Match{RPC: frame.RPCArionWipe}, 1, fakekv.Action{Reply: &arion.WipeResponse{EndSlot: key.SlotCount}})
+		require.ErrorIs(t, drop([]string{"a", "b", "c"}), client.ErrDenied)
+		require.Equal(t, 1, refused.Hits())
+	}
+}
+
+func TestWriterWithALostCertificateDoesNotConnect(t *testing.T) {
+	o, _ := options(t, "m:1").WithCertificate(filepath.Join(t.TempDir(), "lost")).Build()
+	w, _ := IKVClientFactory{}.CreateNewWriter(&o)
+	require.NoError(t, w.Startup())
+	require.ErrorContains(t, w.DropAllFields(), "/lost")
+}
+
+func TestStoresShareAMountDirectory(t *testing.T) {
+	cluster, mount := fakekv.Start(t, fakekv.Options{}), t.TempDir()
+	for store, value := range map[string]string{"users": "\xff\x00", "empty": ""} {
+		cluster.CreateTable(store, 2)
+		cluster.Feed(store, setting.ModelRecords).Put("ada", "photo", value)
+		o, _ := options(t, cluster.Metas()...).WithStoreName(store).WithMountDirectory(mount).Build()
+		r, _ := IKVClientFactory{}.CreateNewReader(&o)
+		healthy, _ := r.HealthCheck()
+		require.False(t, healthy)
+		require.NoError(t, r.Startup())
+		defer r.Shutdown()
+		healthy, _ = r.HealthCheck()
+		require.True(t, healthy)
+
+		_, own, _ := r.GetBytesValue([]byte("ada"), "photo")
+		clear(own) // the caller's, and no part of the copy
+		found, text, err := r.GetStringValue("ada", "photo")
+		require.Equal(t, []any{true, value, nil}, []any{found, text, err})
+		values, _ := r.MultiGetBytesValues([]any{"ada", strings.Repeat("k", 1<<16)}, []string{"photo", "city"})
+		require.Equal(t, [][]byte{[]byte(value), nil, nil, nil}, values, "only what is absent is nil")
+		values, _ = r.MultiGetBytesValues([]any{"ada"}, nil)
+		require.Empty(t, values, "no fields are not all of them")
+		_, err = r.MultiGetBytesValues([]any{"ada", nil}, []string{"photo"})
+		require.ErrorContains(t, err, "string or []byte")
+	}
 }
