@@ -284,7 +284,15 @@ func (m *machine) adopt(parentDir string, s command.Split) error {
 			return err
 		}
 	}
-	return m.begin(func(st apply.State) apply.State { return st.Child(m.place.id.Slots) })
+	return m.beginWith(func(e engine.Engine, st apply.State) (apply.State, error) {
+		var b engine.Batch
+		if s.Attempt > 1 {
+			// Since the first attempt the parent has built its indexes over its own slots only. One
+			// that it calls ready may lack the records of this shard.
+			apply.ForgetIndexes(&b, &st)
+		}
+		return st.Child(m.place.id.Slots), e.Apply(&b)
+	})
 }
 
 // begin makes what lies in adoptedDir the live engine, with the bookkeeping of a

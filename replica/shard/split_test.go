@@ -16,6 +16,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
@@ -445,4 +446,25 @@ func TestRequestsWaitForAChildOnlyBriefly(t *testing.T) {
 		child.follows(1, firstTerm+1)
 		require.False(t, child.TakesOver(), "another replica has led")
 	})
+}
+
+// Between two attempts the parent builds its indexes over the slots that it has kept.
+func TestChildOfARepeatedSplitBuildsItsIndexesAgain(t *testing.T) {
+	def := bins.Index{Bin: "n", Type: bins.ParticleInteger}
+	for _, attempt := range []int32{1, 2} {
+		s, split := newSolo(t), command.Split{At: half, Attempt: attempt}
+		if attempt > 1 {
+			s.update(s.entry(command.KindSplit, firstSplit.AppendTo(nil)))
+		}
+		s.write(&kv.Index{Slots: s.Slots(), Do: kv.IndexAdd, Def: def}, &kv.Index{Slots: s.Slots(), Do: kv.IndexBuild, Def: def})
+		s.update(s.entry(command.KindSplit, split.AppendTo(nil)))
+		require.True(t, s.Indexes().Find(def.ID()).Ready)
+
+		child := closedSolo(t, identity{Group: 2, Slots: key.Slots{From: half, To: key.SlotCount}, Rooted: true})
+		require.NoError(t, child.machine.adopt(s.dir, split))
+		for range 2 {
+			require.Equal(t, attempt == 1, child.Indexes().Find(def.ID()) != nil, "attempt %d", attempt)
+			child.restart()
+		}
+	}
 }
