@@ -141,10 +141,10 @@ func (r *replayed) take(version uint64, batch []byte) error {
 		}
 		return nil
 	})
-	if err != nil || r.batch.Size() < replayBytes {
+	if err != nil {
 		return err
 	}
-	return r.end()
+	return r.endIfFull()
 }
 
 // clear replays a drop or wipe by deleting the affected records at once. A live shard would only
@@ -188,6 +188,9 @@ func (r *replayed) clear(c *feed.Change) error {
 			if gone(page.Key(i), value, h) {
 				r.batch.Delete(page.Key(i))
 			}
+			if err := r.endIfFull(); err != nil {
+				return err
+			}
 		}
 	}
 }
@@ -196,4 +199,11 @@ func (r *replayed) end() error {
 	err := r.engine.Apply(&r.batch)
 	r.batch.Reset()
 	return err
+}
+
+func (r *replayed) endIfFull() error {
+	if r.batch.Size() < replayBytes {
+		return nil
+	}
+	return r.end()
 }

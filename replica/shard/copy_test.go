@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/faulty"
 )
 
@@ -126,4 +127,29 @@ func TestFollowerCatchesUpBeforeItIsCopied(t *testing.T) {
 		require.ErrorIs(t, err, kv.ErrTimeout)
 		require.Empty(t, s.files(pinPrefix+"*"))
 	})
+}
+
+// measured notes the size of the largest batch.
+type measured struct {
+	engine.Engine
+	largest int
+}
+
+func (e *measured) Apply(b *engine.Batch) error {
+	e.largest = max(e.largest, b.Size())
+	return e.Engine.Apply(b)
+}
+
+func TestReplayedWipeDeletesInBoundedBatches(t *testing.T) {
+	const keyBytes = 32 << 10
+	s := newSolo(t)
+	for i := range 3 * replayBytes / keyBytes {
+		s.write(&kv.Put{Key: key.AppendStored(nil, []byte{byte(i)}, make([]byte, keyBytes))})
+	}
+	e := &measured{Engine: s.live()}
+	r := replayed{engine: e, slots: key.AllSlots}
+	require.NoError(t, r.clear(&feed.Change{Kind: feed.Wipe, Key: (&kv.WipeRule{What: kv.WipeAll}).AppendTo(nil), Slots: key.AllSlots}))
+	require.NoError(t, r.end())
+	require.Zero(t, s.sum().Records)
+	require.Less(t, e.largest, replayBytes+2*keyBytes)
 }
