@@ -24,7 +24,7 @@ func TestReadyWithFailedReplicas(t *testing.T) {
 				return nil, damage
 			},
 		},
-		log:    log.WithField("component", "host"),
+		ctx: t.Context(), log:    log.WithField("component", "host"),
 		slots:  map[ref]*slot{},
 		tables: map[int32]*table.Table{1: {}},
 	}

@@ -101,3 +101,17 @@ func engineIndex(t *testing.T, opener engine.Opener, dir string) uint64 {
 	require.NoError(t, err)
 	return state.AppliedIndex
 }
+
+// The new replica would take the engine away from under the rest of the log, which has acknowledged writes.
+func TestGroupIsNotFormedAnewWhileTheServerStops(t *testing.T) {
+	h, all := returned(t)
+	h.ctx, h.cancel = context.WithCancel(t.Context())
+	var opened []int64
+	h.o.Open = func(a *arion.ReplicaAssignment, _ string, _ shard.Replay, _ func()) (*shard.Shard, error) {
+		opened = append(opened, a.Group)
+		h.cancel()
+		return nil, os.ErrClosed
+	}
+	h.open(newSlot(&arion.ReplicaAssignment{TableID: 2, Shard: 3, Group: 303, ReplicaID: 5, FormedFrom: 2, FormedFromGroup: 203}))
+	require.Equal(t, []int64{all["survivor"].Group}, opened)
+}

@@ -207,18 +207,28 @@ func (h *Host) dirOf(a *arion.ReplicaAssignment) string {
 	return shard.DirOf(filepath.Join(h.o.Dir, shardsDir), a.TableID, a.Shard, a.ReplicaID, a.Group)
 }
 
-// openShard opens the replica. A first opening that has to replay archived changes can take long,
-// and goes through aside.
-func (h *Host) openShard(a *arion.ReplicaAssignment, replay shard.Replay) (p *shard.Shard, err error) {
-	open := func() error {
-		p, err = h.o.Open(a, h.dirOf(a), replay, h.Poke)
+// openShard provides the replica's initial data, if it needs any, and opens it. A first opening that
+// has to replay archived changes can take long, and goes through aside.
+func (h *Host) openShard(s *slot) (p *shard.Shard, err error) {
+	h.prepareSource(s.assignment)
+	if err := h.ctx.Err(); err != nil {
+		return nil, err // the source may not have applied its whole log; the next start goes on
+	}
+	if err := h.restore(s); err != nil {
+		return nil, err
+	}
+	h.mu.Lock()
+	a := *s.assignment
+	a.SkipEntries = s.order.SkipEntries
+	h.mu.Unlock()
+	dir, replay := h.dirOf(&a), h.replay(s)
+	if replay == nil || shard.HasData(dir) {
+		return h.o.Open(&a, dir, replay, h.Poke)
+	}
+	err = h.aside(func() error {
+		p, err = h.o.Open(&a, dir, replay, h.Poke)
 		return err
-	}
-	if replay != nil && !shard.HasData(h.dirOf(a)) {
-		err = h.aside(open)
-		return p, err
-	}
-	err = open()
+	})
 	return p, err
 }
 
@@ -226,27 +236,16 @@ func (h *Host) openShard(a *arion.ReplicaAssignment, replay shard.Replay) (p *sh
 // is kept in s.err for the next report, and converge retries after reopenDelay. h.mu must not be
 // held.
 func (h *Host) open(s *slot) {
-	h.prepareSource(s.assignment)
-	if err := h.restore(s); err != nil {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		s.err, s.retryAt = err, time.Now().Add(reopenDelay)
-		h.log.WithError(err).WithField("shard", s.id.String()).Error("replica cannot begin")
-		return
-	}
-	h.mu.Lock()
-	a := *s.assignment
-	a.SkipEntries = s.order.SkipEntries
-	h.mu.Unlock()
-	p, err := h.openShard(&a, h.replay(s))
+	p, err := h.openShard(s)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if err != nil {
-		s.err, s.retryAt = err, time.Now().Add(reopenDelay)
-		h.log.WithError(err).WithField("shard", s.id.String()).Error("replica does not open")
+	if s.err = err; err != nil {
+		s.retryAt = time.Now().Add(reopenDelay)
+		if h.ctx.Err() == nil {
+			h.log.WithError(err).WithField("shard", s.id.String()).Error("replica does not open")
+		}
 		return
 	}
-	s.err = nil
 	s.replica = h.newReplica(s.id, p, h.dirOf(s.assignment))
 	if t := h.tables[s.id.table]; t != nil {
 		s.replica.use(t)
