@@ -427,8 +427,8 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 	}
 	h.notice, h.demanded = resp.Hint, resp.Demanded
 	for _, r := range resp.Gone {
-		if s := h.slots[ref{r.Group, r.ReplicaID}]; s != nil {
-			s.gone = true
+		if s := h.slots[ref{r.Group, r.ReplicaID}]; s != nil && !s.gone {
+			s.gone, s.retryAt = true, time.Time{} // the pause after a failure may be an hour
 		}
 	}
 	if resp.Unchanged {

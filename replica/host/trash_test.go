@@ -58,3 +58,10 @@ func TestUnrecognisedDirectoriesAreNeverDiscarded(t *testing.T) {
 	require.Contains(t, settled(t, h, all), "parent")
 	require.DirExists(t, aside)
 }
+
+func TestStuckReplicaIsDiscardedWithoutItsPause(t *testing.T) {
+	h, all := returned(t)
+	h.slots[refOf(all["former"])].retryAt = time.Now().Add(lastingDelay)
+	h.accept(&arion.SyncResponse{Unchanged: true, Gone: refs(all["former"])})
+	require.NotContains(t, settled(t, h, all), "former")
+}
