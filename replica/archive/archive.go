@@ -140,6 +140,9 @@ func (r *Runner) archive(ctx context.Context, t Target) error {
 	if err != nil {
 		return err
 	}
+	// An idle shard starts its feed with the next entry. That must come first, or the versions before
+	// it would count as lost.
+	_ = wait.Callback(ctx, t.Source.PushClock)
 	cut, begin := t.Source.ChangesBegin()
 	s := backup.Series{Table: t.Table, Shard: t.Shard, History: begin.History}
 	head, err := s.Head(ctx, at)
@@ -149,15 +152,7 @@ func (r *Runner) archive(ctx context.Context, t Target) error {
 	if err != nil {
 		return err
 	}
-	for behind := false; ctx.Err() == nil; {
-		if t.Dropped && complete(&head) {
-			<-ctx.Done()
-			break
-		}
-		if !behind {
-			// An empty entry shows up to when nothing was written. Without it the rest is archived all the same.
-			_ = wait.Callback(ctx, t.Source.PushClock)
-		}
+	for ctx.Err() == nil {
 		out, err := r.next(t, s, &head)
 		if errors.Is(err, kv.ErrDenied) { // they are kept from the next entry on
 			wait.Sleep(ctx, soon)
@@ -166,7 +161,7 @@ func (r *Runner) archive(ctx context.Context, t Target) error {
 		if err != nil {
 			return err
 		}
-		behind = len(out.Page) >= pageBytes
+		behind := len(out.Page) >= pageBytes
 		if err := extend(ctx, at, s, &head, out); err != nil {
 			return err
 		}
@@ -176,8 +171,13 @@ func (r *Runner) archive(ctx context.Context, t Target) error {
 		if err := s.SetHead(ctx, at, head); err != nil {
 			return err
 		}
-		if r.note(ctx, t, out.UntilMS); !behind {
+		r.note(ctx, t, out.UntilMS)
+		if t.Dropped && complete(&head) {
+			<-ctx.Done()
+		} else if !behind {
 			wait.Sleep(ctx, every)
+			// An empty entry shows up to when nothing was written. Without it the rest is archived all the same.
+			_ = wait.Callback(ctx, t.Source.PushClock)
 		}
 	}
 	return nil

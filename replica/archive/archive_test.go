@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
+	"github.com/sirupsen/logrus/hooks/test"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/backup"
@@ -308,4 +311,43 @@ func TestLossesAreNamed(t *testing.T) {
 		require.EqualValues(t, 9, h.Losses[i].UnixMS, "when it was ordered, not up to when it deletes")
 	}
 	require.ErrorIs(t, noteLosses(&h, page[:len(page)-1]), feed.ErrMalformed)
+}
+
+// unfollowed is an idle shard whose table has just been told to keep its changes. That takes effect
+// with the next entry.
+type unfollowed struct {
+	*shardOf
+	lostEntries int
+}
+
+func (s *unfollowed) PushClock(done func(error)) {
+	if s.lostEntries--; s.lostEntries >= 0 {
+		done(kv.ErrTimeout)
+		return
+	}
+	s.from = cmp.Or(s.from, s.now+1)
+	s.shardOf.PushClock(done)
+}
+
+func (s *unfollowed) ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error) {
+	if s.from == 0 {
+		return shard.Changes{}, kv.ErrDenied
+	}
+	return s.shardOf.ChangesAfter(at, maxBytes)
+}
+
+func TestWhatPrecedesTheFeedIsNoGap(t *testing.T) {
+	for lost := range 3 {
+		archived(t, func(r *Runner, open func(string) (store.Store, error)) {
+			logged := test.NewLocal(r.log.Logger)
+			r.Tick([]Target{{Table: 5, URL: "file:x", Source: &unfollowed{&shardOf{slots: whole, now: 100}, lost}}})
+			pass(time.Duration(lost) * soon)
+			at, err := open("file:x")
+			require.NoError(t, err)
+			older := backup.Manifest{Tables: []backup.Table{{Number: 5, Shards: []backup.Shard{{Slots: whole, At: feed.Position{History: history, Version: 50}}}}}}
+			assert.NoError(t, older.Verify(t.Context(), at, nil, nil), "a backup from before is still sound")
+			assert.Empty(t, logged.AllEntries())
+			assert.EqualValues(t, 102, r.Oldest())
+		})
+	}
 }
