@@ -177,7 +177,7 @@ func (c *Checkpoint) Fetch(ctx context.Context, f File, to io.Writer) error {
 	}
 	defer r.Close()
 	sum := md5.New() //nolint:gosec // as above
-	n, err := io.Copy(io.MultiWriter(to, sum), io.LimitReader(r, f.Size+1))
+	n, err := io.Copy(io.MultiWriter(to, sum), io.LimitReader(store.Stoppable(ctx, r), f.Size+1))
 	if err == nil && (n != f.Size || hex.EncodeToString(sum.Sum(nil)) != f.MD5) {
 		err = fmt.Errorf("%w: %s has other content than when it was put there", backup.ErrDamaged, path.Join(c.dir, f.Name))
 	}

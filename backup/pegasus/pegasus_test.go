@@ -2,6 +2,7 @@ package pegasus
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"maps"
 	"os"
@@ -134,4 +135,13 @@ func TestFetchStopsAtTheAnnouncedSize(t *testing.T) {
 	s := storeOf(t, oneBackup, files{"c/9/users_7/0/chkpt/1.sst": "abc, and enough to fill a disk"})
 	require.ErrorIs(t, fetchFirst(t, s, &got), backup.ErrDamaged)
 	require.LessOrEqual(t, got.Len(), 4)
+}
+
+// A server that stops waits for its restores, and a directory does not look at the context.
+func TestFetchEndsWithItsContext(t *testing.T) {
+	c, err := readFiles(t.Context(), storeOf(t, oneBackup), "c/9/users_7/0/chkpt", checkpointName)
+	require.NoError(t, err)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	require.ErrorIs(t, c.Fetch(ctx, c.Files[0], io.Discard), context.Canceled)
 }
