@@ -89,47 +89,57 @@ func (s *sealed) Put(ctx context.Context, name string, size int64, r io.Reader) 
 	return s.Store.Put(ctx, name, saltLen+int64(n), io.MultiReader(bytes.NewReader(salt), content))
 }
 
+// Get consumes the leading zero byte, so that a wrong key is detected when the object is opened.
 func (s *sealed) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	r, err := s.Store.Get(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	o := &opened{Closer: r, name: name}
-	if err := s.decrypt(r, o); err != nil {
+	o := &opened{source: source{ReadCloser: r}, name: name}
+	salt, err := io.ReadAll(io.LimitReader(r, saltLen)) // too short a one leaves nothing that would open
+	if err == nil {
+		o.plain, err = sio.DecryptReader(&o.source, s.config(salt, name))
+	}
+	if err == nil {
+		_, err = io.CopyN(io.Discard, o, 1)
+	}
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open %s: %w", name, err), r.Close())
 	}
 	return o, nil
 }
 
-// decrypt sets o up to read the plaintext of r. It consumes the leading zero byte, so a wrong key
-// is detected when the object is opened.
-func (s *sealed) decrypt(r io.Reader, o *opened) error {
-	salt, err := io.ReadAll(io.LimitReader(r, saltLen)) // too short a one leaves nothing that would open
-	if err != nil {
-		return err
-	}
-	if o.Reader, err = sio.DecryptReader(r, s.config(salt, o.name)); err != nil {
-		return err
-	}
-	_, err = io.CopyN(io.Discard, o, 1)
-	return err
-}
-
 // ErrSealed: an encrypted object fails its authentication.
 var ErrSealed = errors.New("does not open with this key, or was changed")
 
+// source remembers why an encrypted object could not be read. The decryption cannot tell a lost
+// connection from an object that was cut short, and only the latter is damage.
+type source struct {
+	io.ReadCloser
+	failure error
+}
+
+func (s *source) Read(b []byte) (int, error) {
+	n, err := s.ReadCloser.Read(b)
+	if err != nil && err != io.EOF {
+		s.failure = err
+	}
+	return n, err
+}
+
+// opened reads the plaintext of an object.
 type opened struct {
-	io.Reader
-	io.Closer
-	name string
+	source
+	plain io.Reader
+	name  string
 }
 
 func (o *opened) Read(b []byte) (int, error) {
-	n, err := o.Reader.Read(b)
-	if errors.As(err, new(sio.Error)) {
+	n, err := o.plain.Read(b)
+	if o.failure != nil {
+		err = fmt.Errorf("read %s: %w", o.name, o.failure)
+	} else if errors.As(err, new(sio.Error)) {
 		err = fmt.Errorf("%s %w: %w", o.name, ErrSealed, err)
-	} else if err != nil && err != io.EOF {
-		err = fmt.Errorf("read %s: %w", o.name, err)
 	}
 	return n, err
 }
