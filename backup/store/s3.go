@@ -1,7 +1,9 @@
 package store
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -28,14 +30,14 @@ const amazon = "https://s3.amazonaws.com"
 // environment variables, in the AWS credentials file, and finally in its IAM role.
 func openS3(u *url.URL) (Store, error) {
 	q := u.Query()
+	endpoint := cmp.Or(q.Get("endpoint"), amazon)
+	if u.User != nil || strings.Contains(endpoint, "@") {
+		return nil, errors.New("keys do not belong in the URL: give each server AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	}
 	for name := range q {
 		if name != "endpoint" && name != "region" {
 			return nil, fmt.Errorf("%s: unknown option %q, there are endpoint and region", u.Redacted(), name)
 		}
-	}
-	endpoint := q.Get("endpoint")
-	if endpoint == "" {
-		endpoint = amazon
 	}
 	at, err := url.Parse(endpoint)
 	if err != nil || at.Host == "" || at.Scheme != "http" && at.Scheme != "https" {

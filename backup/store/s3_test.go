@@ -1,0 +1,124 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/iotest"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// scriptedS3 opens a bucket whose requests are all answered by handle.
+func scriptedS3(t *testing.T, handle http.HandlerFunc) Store {
+	srv := httptest.NewServer(handle)
+	t.Cleanup(srv.Close)
+	t.Setenv("AWS_ACCESS_KEY_ID", "id")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	s, err := Options{}.Open("s3://backups/prefix?region=north&endpoint=" + srv.URL)
+	require.NoError(t, err)
+	return s
+}
+
+func names(t *testing.T, s Store, prefix string) (all []string) {
+	objects, err := s.List(t.Context(), prefix)
+	require.NoError(t, err)
+	for _, o := range objects {
+		all = append(all, o.Name)
+	}
+	return all
+}
+
+// URLs are kept in the catalog and shown to everybody who lists the plans.
+func TestKeysInTheURLAreRefused(t *testing.T) {
+	for _, url := range []string{"s3://id:hunter2@backups/x", "s3://id:hunter2@/x", "s3://backups?endpoint=https://id:hunter2@host"} {
+		_, err := Options{}.Open(url)
+		require.ErrorContains(t, err, "AWS_ACCESS_KEY_ID", url)
+		require.NotContains(t, err.Error(), "hunter2")
+	}
+}
+
+func TestDeniedAccessIsNotAbsence(t *testing.T) {
+	s := scriptedS3(t, func(w http.ResponseWriter, r *http.Request) {
+		assert.Regexp(t, `Credential=id/\d+/north/s3/`, r.Header.Get("Authorization"))
+		_, _ = io.Copy(io.Discard, r.Body)
+		w.WriteHeader(http.StatusForbidden)
+	})
+	_, errHas := s.Has(t.Context(), "name")
+	_, errList := s.List(t.Context(), "name")
+	errPut := s.Put(t.Context(), "name", 1, strings.NewReader("x"))
+	for call, err := range []error{errHas, errList, errPut, readError(t, s, "name"), s.Remove(t.Context(), "name")} {
+		require.ErrorContains(t, err, "s3://backups/prefix/name", call)
+		require.NotErrorIs(t, err, ErrNotExist, call)
+	}
+}
+
+// The files of a manifest that a listing left out would be collected as garbage.
+func TestListingIsCompleteOrFails(t *testing.T) {
+	const page = `<ListBucketResult><IsTruncated>%v</IsTruncated><NextContinuationToken>more</NextContinuationToken>` +
+		`<Contents><Key>prefix/%s</Key></Contents></ListBucketResult>`
+	var denied atomic.Bool
+	s := scriptedS3(t, func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.FormValue("continuation-token") == "":
+			fmt.Fprintf(w, page, true, "first")
+		case denied.Load():
+			w.WriteHeader(http.StatusForbidden)
+		default:
+			fmt.Fprintf(w, page, false, "second")
+		}
+	})
+	require.Equal(t, []string{"first", "second"}, names(t, s, ""))
+
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err := s.List(ended, "")
+	require.ErrorIs(t, err, context.Canceled)
+
+	denied.Store(true)
+	_, err = s.List(t.Context(), "")
+	require.Error(t, err)
+}
+
+// The hash of what has arrived would be wrong, and the backup be called damaged.
+func TestInterruptedDownloadIsNotTheEndOfTheObject(t *testing.T) {
+	s := scriptedS3(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Length", "100")
+		w.Header().Set("Last-Modified", "Thu, 17 Dec 2026 03:00:00 GMT")
+		fmt.Fprint(w, "the beginning")
+	})
+	require.Error(t, readError(t, s, "name"))
+}
+
+func TestPrefixesOfABucketAreApart(t *testing.T) {
+	url := fakeS3(t)
+	at := func(prefix string) Store {
+		s, err := Options{}.Open(strings.Replace(url, "/some/prefix", prefix, 1))
+		require.NoError(t, err)
+		return s
+	}
+	put(t, at("/prod"), "a", "1")
+	put(t, at("/production"), "b", "2")
+	require.Equal(t, []string{"a"}, names(t, at("/prod/"), ""))
+	require.Equal(t, []string{"prod/a", "production/b"}, names(t, at(""), ""))
+}
+
+// The saver withholds the last bytes of a file whose hash is wrong.
+func TestFailedLastReadMakesNoObject(t *testing.T) {
+	for _, url := range []string{"file:.", fakeS3(t)} {
+		for _, key := range [][]byte{nil, make([]byte, keyLen)} {
+			s, err := Options{Dir: t.TempDir(), Key: key}.Open(url)
+			require.NoError(t, err)
+			content := io.MultiReader(strings.NewReader("all but on"), iotest.ErrReader(os.ErrInvalid))
+			require.Error(t, s.Put(t.Context(), "name", 11, content), url)
+			require.Empty(t, names(t, s, ""), url)
+		}
+	}
+}
