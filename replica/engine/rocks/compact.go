@@ -13,6 +13,9 @@ import (
 
 // Compact implements engine.Engine.
 func (s *store) Compact(ctx context.Context, o engine.CompactOptions) error {
+	if err := ctx.Err(); err != nil { // the flag below is set by another goroutine, perhaps too late
+		return err
+	}
 	if err := s.enter(); err != nil {
 		return err
 	}
