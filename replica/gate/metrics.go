@@ -46,8 +46,8 @@ func newMetrics(o Options) *metrics {
 }
 
 // loads is a Prometheus collector that reads the counters of the open replicas at scrape time, so a
-// shard's series disappear with its replica. The sums per table drop when a replica closes. To
-// limit the number of series, individual operations are reported only per table.
+// shard's series disappear with its replica, and those of a table with its last one. To limit the
+// number of series, individual operations are reported only per table.
 type loads struct {
 	host                                      *host.Host
 	requests, bytes, byOp, bytesByOp, waiting *prometheus.Desc
@@ -63,8 +63,8 @@ func newLoads(h *host.Host) *loads {
 		requests:  desc("shard_requests_total", "Requests answered by a replica since it opened.", "table", "shard", "kind"),
 		bytes:     desc("shard_bytes_total", "User data moved by a replica since it opened.", "table", "shard", "kind"),
 		hot:       desc("shard_hottest_key_share", "Share of the hottest hash key in a shard's recent requests.", "table", "shard", "kind"),
-		byOp:      desc("requests_total", "Requests answered by the open replicas of a table.", "table", "operation"),
-		bytesByOp: desc("bytes_total", "User data moved by the open replicas of a table.", "table", "operation"),
+		byOp:      desc("requests_total", "Requests answered by the replicas of a table.", "table", "operation"),
+		bytesByOp: desc("bytes_total", "User data moved by the replicas of a table.", "table", "operation"),
 		throttled: desc("throttled_total", "Requests delayed or rejected by the rates of a table.", "table", "kind", "outcome"),
 		durations: desc("request_duration_seconds", "Time to answer requests on records, of all protocols.", "table", "kind"),
 		waiting:   desc("throttle_waiting", "Requests held back now."),
@@ -76,60 +76,41 @@ func (l *loads) Describe(out chan<- *prometheus.Desc) { prometheus.DescribeByCol
 
 // Collect implements prometheus.Collector.
 func (l *loads) Collect(out chan<- prometheus.Metric) {
+	out <- prometheus.MustNewConstMetric(l.waiting, prometheus.GaugeValue, float64(l.host.Throttles().Waiting()))
+	tables := map[string]*host.Replica{}
+	l.host.Each(func(_, index int32, r *host.Replica) {
+		if t := r.Table(); t != nil {
+			tables[t.Name] = r
+			l.shard(out, r, t.Name, strconv.Itoa(int(index)))
+		}
+	})
+	for name, r := range tables {
+		l.table(out, name, r.TableLoad.Sums(), &r.Throttle.Counts)
+	}
+}
+
+// table emits the series of one table, omitting empty histograms.
+func (l *loads) table(out chan<- prometheus.Metric, name string, sums load.Sums, c *throttle.Counts) {
 	counter := func(d *prometheus.Desc, v uint64, labels ...string) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v), labels...)
 	}
-	out <- prometheus.MustNewConstMetric(l.waiting, prometheus.GaugeValue, float64(l.host.Throttles().Waiting()))
-	l.latencies(out)
-	tables := map[string]*load.Totals{}
-	l.host.Each(func(_, index int32, r *host.Replica) {
-		t := r.Table()
-		if t == nil {
-			return
-		}
-		sum := tables[t.Name]
-		if sum == nil {
-			sum = new(load.Totals)
-			tables[t.Name] = sum
-			c := &r.Throttle.Counts
-			for kind, o := range map[string]*throttle.Outcome{"read": &c.Read, "write": &c.Write, "backup": &c.Backup} {
-				counter(l.throttled, o.Delayed.Load(), t.Name, kind, "delayed")
-				counter(l.throttled, o.Rejected.Load(), t.Name, kind, "rejected")
-			}
-		}
-		l.shard(out, r, t.Name, strconv.Itoa(int(index)), sum)
-	})
-	for name, sum := range tables {
-		for o := range load.Ops {
-			counter(l.byOp, sum.Requests[o], name, o.String())
-			counter(l.bytesByOp, sum.Bytes[o], name, o.String())
-		}
+	for o := range load.Ops {
+		counter(l.byOp, sums.Requests[o], name, o.String())
+		counter(l.bytesByOp, sums.Bytes[o], name, o.String())
 	}
-}
-
-// latencies emits the read and write latency histograms of each table, omitting empty ones.
-func (l *loads) latencies(out chan<- prometheus.Metric) {
-	sums := map[[2]string]load.Histogram{}
-	add := func(labels [2]string, latency *load.Latency) {
-		h := sums[labels]
-		h.Add(latency)
-		sums[labels] = h
+	for kind, o := range map[string]*throttle.Outcome{"read": &c.Read, "write": &c.Write, "backup": &c.Backup} {
+		counter(l.throttled, o.Delayed.Load(), name, kind, "delayed")
+		counter(l.throttled, o.Rejected.Load(), name, kind, "rejected")
 	}
-	l.host.Each(func(_, _ int32, r *host.Replica) {
-		if t := r.Table(); t != nil {
-			add([2]string{t.Name, "read"}, &r.Load.ReadLatency)
-			add([2]string{t.Name, "write"}, &r.Load.WriteLatency)
-		}
-	})
-	for labels, h := range sums {
+	for kind, h := range map[string]load.Histogram{"read": sums.Reads, "write": sums.Writes} {
 		if h.Count > 0 {
-			out <- prometheus.MustNewConstHistogram(l.durations, h.Count, h.Seconds, h.Buckets, labels[:]...)
+			out <- prometheus.MustNewConstHistogram(l.durations, h.Count, h.Seconds, h.Buckets, name, kind)
 		}
 	}
 }
 
-// shard emits the read and write series of one replica and adds its counts per operation to sum.
-func (l *loads) shard(out chan<- prometheus.Metric, r *host.Replica, table, index string, sum *load.Totals) {
+// shard emits the read and write series of one replica.
+func (l *loads) shard(out chan<- prometheus.Metric, r *host.Replica, table, index string) {
 	t := r.Load.Totals()
 	var requests, bytes [2]uint64
 	for o := range load.Ops {
@@ -139,8 +120,6 @@ func (l *loads) shard(out chan<- prometheus.Metric, r *host.Replica, table, inde
 		}
 		requests[kind] += t.Requests[o]
 		bytes[kind] += t.Bytes[o]
-		sum.Requests[o] += t.Requests[o]
-		sum.Bytes[o] += t.Bytes[o]
 	}
 	for kind, name := range []string{"read", "write"} {
 		out <- prometheus.MustNewConstMetric(l.requests, prometheus.CounterValue, float64(requests[kind]), table, index, name)

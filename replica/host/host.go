@@ -186,8 +186,9 @@ type Replica struct {
 	*shard.Shard
 	// Reads answers its reads.
 	Reads *read.Reader
-	// Load counts its requests.
-	Load *load.Load
+	// Load counts its requests, and TableLoad those of all replicas of its table on this node.
+	Load      *load.Load
+	TableLoad *load.Table
 	// Throttle is the account of its table on this node.
 	Throttle *throttle.Table
 	id       shardID

@@ -246,7 +246,7 @@ func (h *Host) open(s *slot) {
 		}
 		return
 	}
-	s.replica = h.newReplica(s.id, p, h.dirOf(s.assignment))
+	s.replica = h.newReplicaLocked(s.id, p, h.dirOf(s.assignment))
 	if t := h.tables[s.id.table]; t != nil {
 		s.replica.use(t)
 	}
@@ -254,9 +254,17 @@ func (h *Host) open(s *slot) {
 	h.Poke() // the meta leader waits for this report
 }
 
-func (h *Host) newReplica(id shardID, p *shard.Shard, dir string) *Replica {
+// newReplicaLocked wraps an opened shard. It shares the sums of the table's other open replicas; the
+// first one starts them from zero.
+func (h *Host) newReplicaLocked(id shardID, p *shard.Shard, dir string) *Replica {
+	sums := new(load.Table)
+	for _, s := range h.slots {
+		if s.id.table == id.table && s.replica != nil {
+			sums = s.replica.TableLoad
+		}
+	}
 	return &Replica{
-		Shard: p, Load: &load.Load{}, Throttle: h.o.Throttles.Table(id.table), id: id, made: p.Made(), dir: dir,
+		Shard: p, Load: sums.Open(), TableLoad: sums, Throttle: h.o.Throttles.Table(id.table), id: id, made: p.Made(), dir: dir,
 		Reads: &read.Reader{Contexts: h.o.Scans.Shard(id.table)},
 	}
 }
@@ -279,6 +287,7 @@ func (h *Host) detach(s *slot) error {
 		return nil
 	}
 	r.Reads.Contexts.Clear()
+	defer r.TableLoad.Close(r.Load) // after the last answers
 	return r.Close()
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -83,4 +84,15 @@ func TestWhatTheMetasHearOfAFailure(t *testing.T) {
 		require.Equal(t, want, r.State, err)
 		require.Equal(t, want == arion.ReplicaState_FAILED, r.StuckIndex == 7)
 	}
+}
+
+func TestCountsOfATableOutliveOneOfItsReplicas(t *testing.T) {
+	n := startNode(t)
+	n.assign(assigned(0), assigned(1))
+	stays := n.leader(0)
+	stays.Load.Count(load.Put, 1)
+	n.leader(1).Load.Count(load.Put, 10)
+	n.tell(func(r *arion.SyncResponse) { r.Replicas, r.Gone = r.Replicas[:1], refs(assigned(1)) })
+	n.await("trash", func() bool { return len(n.Reports()) == 1 })
+	require.EqualValues(t, 11, stays.TableLoad.Sums().Bytes[load.Put])
 }
