@@ -171,16 +171,23 @@ func (r *Runner) archive(ctx context.Context, t Target) error {
 		if err := s.SetHead(ctx, at, head); err != nil {
 			return err
 		}
-		r.note(ctx, t, out.UntilMS)
-		if t.Dropped && complete(&head) {
-			<-ctx.Done()
-		} else if !behind {
-			wait.Sleep(ctx, every)
-			// An empty entry shows up to when nothing was written. Without it the rest is archived all the same.
-			_ = wait.Callback(ctx, t.Source.PushClock)
+		if r.note(ctx, t, out.UntilMS); !behind {
+			t.rest(ctx, &head)
 		}
 	}
 	return nil
+}
+
+// rest waits between two rounds without a backlog, and for good once the archive of a dropped table
+// is complete. The empty entry shows up to when nothing was written. If it fails, what was written is
+// archived all the same.
+func (t Target) rest(ctx context.Context, head *backup.Head) {
+	if t.Dropped && complete(head) {
+		<-ctx.Done()
+	}
+	if wait.Sleep(ctx, every); ctx.Err() == nil {
+		_ = wait.Callback(ctx, t.Source.PushClock)
+	}
 }
 
 // next reads the changes behind the head. If some are gone it moves the head over the gap, from which only
