@@ -62,8 +62,7 @@ func (h *Host) maintainReplica(r *Replica, t *table.Table, all *targets) {
 		h.log.WithError(err).WithField("shard", r.Name()).Warn("storage settings of the table are not in force")
 	}
 	if l := t.Settings.BulkLoad; l.ID != 0 {
-		group, replica := r.Member()
-		all.loads = append(all.loads, bulkload.Target{Group: group, Replica: replica, Load: l, MaxValueSize: t.Settings.MaxValueSize, Shard: r})
+		all.loads = append(all.loads, bulkload.Target{Group: r.Group(), Replica: r.ReplicaID(), Load: l, MaxValueSize: t.Settings.MaxValueSize, Shard: r})
 	}
 	all.compactions = append(all.compactions, compact.Target{
 		ID: compact.ID{Table: r.id.table, Shard: r.id.shard}, Dir: r.dir, Schedule: t.Settings.Compaction, Compact: r.Compact,

@@ -32,9 +32,6 @@ const loadTruncateRetry = time.Second
 // their results change, so its other fields may be stale.
 func (p *Shard) LoadState() apply.State { return *p.machine.loadState.Load() }
 
-// Member is the number of the raft group, and the id of this replica in it.
-func (p *Shard) Member() (group, replica int64) { return p.Group(), int64(p.replicaID) }
-
 // Staging is where the replica keeps the files of bulk loads.
 func (p *Shard) Staging() Staging { return Staging(p.machine.place.dir) }
 
@@ -159,10 +156,8 @@ func (p *Shard) truncateLoad(again bool) <-chan time.Time {
 	if st.Loads == nil || st.Loads.Version <= st.Cut || p.o.keepLog { // below the cut it was in the log of another group
 		return nil
 	}
-	if log, err := p.nodeHost.GetLogReader(p.shardID); err == nil {
-		if first, _ := log.GetRange(); first > st.Loads.Index {
-			return nil
-		}
+	if p.firstIndex() > st.Loads.Index {
+		return nil
 	}
 	if again && p.leadership.get().mine {
 		p.PushClock(func(error) {}) // raft takes no second snapshot at one index

@@ -128,50 +128,31 @@ func (p *Shard) CopyFrom(at feed.Position, from []byte, maxBytes int) (Changes, 
 		return Changes{}, kv.ErrUnknown
 	}
 	defer h.Release()
-	slots := p.Slots()
-	lower, upper := slots.Bounds()
+	lower, upper := p.Slots().Bounds()
 	if bytes.Compare(from, lower) > 0 {
 		lower = from
 	}
-	it, err := h.NewIter(engine.IterOptions{Lower: lower, Upper: upper, Bulk: true, Label: "copy"})
-	if err != nil {
-		return Changes{}, err
-	}
-	defer it.Close()
-	var page engine.Page
 	var w feed.Writer
-	for now := p.NowSec(); ; {
-		if err := it.Next(copyRows, changesBytes, &page); err != nil || page.Len() == 0 {
-			p.NoteDamage(err)
-			return out, err
+	now := p.NowSec()
+	err = scanRecords(h, engine.IterOptions{Lower: lower, Upper: upper, Bulk: true, Label: "copy"}, func(k, value []byte, stored record.Header) error {
+		if stored.ExpiredAt(now) || row.Dropped(drops, k, value, stored.Index, stored.WriteTimeMS) {
+			return nil
 		}
-		for i := range page.Len() {
-			stored, value, err := record.Decode(page.Value(i))
-			if err != nil {
-				return Changes{}, fmt.Errorf("copy %x: %w: %w", page.Key(i), engine.ErrCorruption, err)
-			}
-			if stored.ExpiredAt(now) || row.Dropped(drops, page.Key(i), value, stored.Index, stored.WriteTimeMS) {
-				continue
-			}
-			w.Reset(stored.WriteTimeMS)
-			w.Put(page.Key(i), value, stored.Expire, false)
-			w.End()
-			out.Page = feed.AppendBatch(out.Page, stored.Index, w.Bytes())
-			if len(out.Page) >= maxBytes {
-				out.Next = append(bytes.Clone(page.Key(i)), 0)
-				return out, nil
-			}
+		w.Reset(stored.WriteTimeMS)
+		w.Put(k, value, stored.Expire, false)
+		w.End()
+		if out.Page = feed.AppendBatch(out.Page, stored.Index, w.Bytes()); len(out.Page) < maxBytes {
+			return nil
 		}
-	}
+		out.Next = append(bytes.Clone(k), 0)
+		return errEnough
+	})
+	p.NoteDamage(err)
+	return out, err
 }
 
-// Page sizes for iterating over records (copyRows) and over rows of changes (changesRows).
-// changesBytes bounds both kinds of page.
-const (
-	copyRows     = 1024
-	changesRows  = 256
-	changesBytes = 1 << 20
-)
+// changesRows replaces pageRows for the feed, whose consumers come often and for few rows.
+const changesRows = 256
 
 // eachChange calls visit for the changes of the versions from from on and below to, until
 // it returns false.
@@ -189,7 +170,7 @@ func (p *Shard) eachChange(from, to uint64, visit func(version uint64, batch []b
 	defer it.Close()
 	var page engine.Page
 	for {
-		if err := it.Next(changesRows, changesBytes, &page); err != nil || page.Len() == 0 {
+		if err := it.Next(changesRows, pageBytes, &page); err != nil || page.Len() == 0 {
 			p.NoteDamage(err)
 			return err
 		}

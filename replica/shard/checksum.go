@@ -27,24 +27,15 @@ type Checksum struct {
 	Sum          string `json:"checksum"` // hex
 }
 
-const (
-	checksumRows  = 1000
-	checksumBytes = 1 << 20
-	// checksumLen is how much of the SHA-256 is shown: enough to tell replicas
-	// apart, short enough to be compared by eye.
-	checksumLen = 12
-)
+// checksumLen is how much of the SHA-256 is shown: enough to tell replicas apart, short enough to be
+// compared by eye.
+const checksumLen = 12
 
 // Checksum reads everything the replica holds, in one view, beside writes. A
 // record counts as live if it has not expired by the shard clock: whether one
 // that has is still stored depends on the compactions of each replica.
-func (p *Shard) Checksum(ctx context.Context) (Checksum, error) {
-	sum, err := p.checksum(ctx)
-	p.NoteDamage(err)
-	return sum, err
-}
-
-func (p *Shard) checksum(ctx context.Context) (Checksum, error) {
+func (p *Shard) Checksum(ctx context.Context) (sum Checksum, err error) {
+	defer func() { p.NoteDamage(err) }()
 	h, err := p.Acquire()
 	if err != nil {
 		return Checksum{}, err
@@ -56,7 +47,7 @@ func (p *Shard) checksum(ctx context.Context) (Checksum, error) {
 		return Checksum{}, err
 	}
 	defer it.Close()
-	sum, err := p.machine.digest(it, func(int) bool { return ctx.Err() == nil })
+	sum, err = p.machine.digest(it, func(int) bool { return ctx.Err() == nil })
 	if ctx.Err() != nil {
 		return Checksum{}, ctx.Err()
 	}
@@ -68,10 +59,10 @@ var errGivenUp = errors.New("given up")
 // digest computes the checksum from it, which must iterate over the whole engine in reverse. goOn
 // is called with the size of each page and may block to limit the rate; false yields errGivenUp.
 func (m *machine) digest(it engine.Iter, goOn func(bytes int) bool) (Checksum, error) {
-	sum := summer{digest: sha256.New(), made: m.place.id.Slots}
+	sum := summer{digest: sha256.New(), made: m.place.id.Slots, internal: internalRows{}}
 	var page engine.Page
 	for {
-		err := it.Next(checksumRows, checksumBytes, &page)
+		err := it.Next(pageRows, pageBytes, &page)
 		if err == nil && page.Len() == 0 {
 			return sum.result()
 		}
@@ -107,7 +98,7 @@ func (s *summer) add(page *engine.Page) error {
 			continue
 		}
 		if bytes.HasPrefix(k, engine.InternalPrefix) {
-			s.internal = append(s.internal, [2][]byte{bytes.Clone(k), bytes.Clone(v)})
+			s.internal[string(k)] = bytes.Clone(v)
 			continue
 		}
 		if err := s.load(); err != nil {
@@ -161,14 +152,10 @@ func (s *summer) result() (Checksum, error) {
 }
 
 // internalRows serves the internal rows of the view to apply.Load.
-type internalRows [][2][]byte
+type internalRows map[string][]byte
 
 // Get implements apply.Reader.
 func (r internalRows) Get(key, dst []byte) ([]byte, bool, error) {
-	for _, row := range r {
-		if bytes.Equal(row[0], key) {
-			return append(dst, row[1]...), true, nil
-		}
-	}
-	return dst, false, nil
+	value, found := r[string(key)]
+	return append(dst, value...), found, nil
 }

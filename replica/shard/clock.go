@@ -45,29 +45,23 @@ func (m *machine) deleteExpired(h *Handle) error {
 }
 
 func (m *machine) deleteExpiredIn(h *Handle, lower, upper []byte) error {
-	it, err := h.NewIter(engine.IterOptions{Lower: lower, Upper: upper, ValuePrefix: record.HeaderLen, Bulk: true, Label: "clock"})
-	if err != nil {
+	store := func() error {
+		defer m.endBatch()
+		return m.store(h)
+	}
+	clock := m.applier.State().ClockSec()
+	headers := engine.IterOptions{Lower: lower, Upper: upper, ValuePrefix: record.HeaderLen, Bulk: true, Label: "clock"}
+	err := scanRecords(h, headers, func(k, _ []byte, head record.Header) error {
+		if head.ExpiredAt(clock) {
+			m.batch.Delete(k)
+		}
+		if m.batch.Size() < pageBytes {
+			return nil
+		}
+		return store()
+	})
+	if err != nil || m.batch.Len() == 0 {
 		return err
 	}
-	defer it.Close()
-	clock := m.applier.State().ClockSec()
-	var page engine.Page
-	for {
-		if err := it.Next(checksumRows, checksumBytes, &page); err != nil || page.Len() == 0 {
-			return err
-		}
-		for i := range page.Len() {
-			if head, _, err := record.Decode(page.Value(i)); err != nil {
-				return err
-			} else if head.ExpiredAt(clock) {
-				m.batch.Delete(page.Key(i))
-			}
-		}
-		if m.batch.Len() > 0 {
-			if err := m.store(h); err != nil {
-				return err
-			}
-			m.endBatch()
-		}
-	}
+	return store()
 }

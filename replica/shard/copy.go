@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"math"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/arionkv/arion/kv"
@@ -59,9 +60,7 @@ func (c *Copy) Release() { c.m.removePin(c.Dir) }
 // checkpoint writes a checkpoint of the live engine into a new pin directory. The caller removes it
 // with removePin; one left by a crash is removed when the replica next opens.
 func (m *machine) checkpoint() (dir string, err error) {
-	m.pinMu.Lock()
 	dir = m.place.path(m.place.fresh(pinPrefix))
-	m.pinMu.Unlock()
 	h, err := m.engines.acquire()
 	if err != nil {
 		return "", err
@@ -76,7 +75,7 @@ func (m *machine) checkpoint() (dir string, err error) {
 
 // RestoreDir is where, in the directory of a replica that begins with a backup, the files of
 // it are put before the replica opens for the first time.
-func RestoreDir(dir string) string { return (&place{dir: dir}).path(adoptedDir) }
+func RestoreDir(dir string) string { return filepath.Join(dir, adoptedDir) }
 
 // adoptRestored makes the backup in RestoreDir the replica's first engine. If replay is not nil,
 // archived changes are applied on top of it first. The restored shard starts a new history with an
@@ -170,29 +169,12 @@ func (r *replayed) clear(c *feed.Change) error {
 		return err
 	}
 	lower, upper := slots.Bounds()
-	it, err := r.engine.NewIter(engine.IterOptions{Lower: lower, Upper: upper, Bulk: true, Label: "restore"})
-	if err != nil {
-		return err
-	}
-	defer it.Close()
-	var page engine.Page
-	for {
-		if err := it.Next(copyRows, changesBytes, &page); err != nil || page.Len() == 0 {
-			return errors.Join(err, r.end())
+	return scanRecords(r.engine, engine.IterOptions{Lower: lower, Upper: upper, Bulk: true, Label: "restore"}, func(k, value []byte, h record.Header) error {
+		if gone(k, value, h) {
+			r.batch.Delete(k)
 		}
-		for i := range page.Len() {
-			h, value, err := record.Decode(page.Value(i))
-			if err != nil {
-				return fmt.Errorf("record %x: %w: %w", page.Key(i), engine.ErrCorruption, err)
-			}
-			if gone(page.Key(i), value, h) {
-				r.batch.Delete(page.Key(i))
-			}
-			if err := r.endIfFull(); err != nil {
-				return err
-			}
-		}
-	}
+		return r.endIfFull()
+	})
 }
 
 func (r *replayed) end() error {

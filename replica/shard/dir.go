@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/kv/key"
@@ -67,13 +68,15 @@ type identity struct {
 	Started bool `json:"started,omitempty"`
 }
 
-// place manages the directory of an open replica. It has no lock of its own: once raft runs,
-// callers of fresh hold machine.pinMu.
+// place manages the directory of an open replica. Its live engine changes only before raft starts
+// the replica, and in calls that raft serialises.
 type place struct {
 	dir  string
 	id   identity
 	live string // content of CURRENT, "" before the first engine
-	next int    // number of the next db- or pin- directory
+
+	mu   sync.Mutex // backups take checkpoints concurrently with raft's calls
+	next int        // number of the next db- or pin- directory
 }
 
 // openPlace prepares dir for the replica. A directory of another replica is
@@ -206,8 +209,10 @@ func numberOf(name string) int {
 	return 0
 }
 
-// fresh returns an unused name. Not for concurrent use.
+// fresh returns an unused name. It creates nothing.
 func (p *place) fresh(prefix string) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	name := fmt.Sprintf("%s%06d", prefix, p.next)
 	p.next++
 	return name
@@ -221,4 +226,13 @@ func (p *place) setLive(name string) error {
 	}
 	p.live = name
 	return nil
+}
+
+// complete durably renames a directory that was written under name with tmpSuffix. Until then a
+// crash leaves something that sweep removes.
+func (p *place) complete(name string) error {
+	if err := os.Rename(p.path(name+tmpSuffix), p.path(name)); err != nil {
+		return err
+	}
+	return durable.SyncDir(p.dir)
 }

@@ -41,12 +41,17 @@ func (p *Shard) CopyPart(from []byte, maxBytes int) (Part, error) {
 	} else {
 		out.Page = apply.AppendRules(nil, st.Drops, slots, st.Version())
 	}
-	it, err := h.NewIter(engine.IterOptions{Lower: out.From, Upper: upper, Bulk: true, Label: "duplicate"})
+	err = scanRecords(h, engine.IterOptions{Lower: out.From, Upper: upper, Bulk: true, Label: "duplicate"}, func(k, value []byte, stored record.Header) error {
+		if st.Remembers(stored) && !row.Dropped(st.Drops, k, value, stored.Index, stored.WriteTimeMS) {
+			out.Page = apply.AppendCopied(out.Page, k, value, stored)
+		}
+		if len(out.Page) < maxBytes {
+			return nil
+		}
+		out.To, out.Last = append(bytes.Clone(k), 0), false
+		return errEnough
+	})
 	if err != nil {
-		return Part{}, err
-	}
-	defer it.Close()
-	if err := out.read(it, &st, maxBytes); err != nil {
 		p.NoteDamage(err)
 		return Part{}, err
 	}
@@ -54,31 +59,6 @@ func (p *Shard) CopyPart(from []byte, maxBytes int) (Part, error) {
 		return Part{}, fmt.Errorf("%w: the shard was split meanwhile", kv.ErrBusy)
 	}
 	return out, nil
-}
-
-// read fills the page from it. If it stops at maxBytes, it lowers To to just after the last key
-// read and clears Last.
-func (p *Part) read(it engine.Iter, st *apply.State, maxBytes int) error {
-	var page engine.Page
-	for {
-		if err := it.Next(copyRows, changesBytes, &page); err != nil || page.Len() == 0 {
-			return err
-		}
-		for i := range page.Len() {
-			k := page.Key(i)
-			stored, value, err := record.Decode(page.Value(i))
-			if err != nil {
-				return fmt.Errorf("copy %x: %w: %w", k, engine.ErrCorruption, err)
-			}
-			if st.Remembers(stored) && !row.Dropped(st.Drops, k, value, stored.Index, stored.WriteTimeMS) {
-				p.Page = apply.AppendCopied(p.Page, k, value, stored)
-			}
-			if len(p.Page) >= maxBytes {
-				p.To, p.Last = append(bytes.Clone(k), 0), false
-				return nil
-			}
-		}
-	}
 }
 
 // Sent returns the cursor that NoteSent last stored for a duplication, or nil if there is none. It

@@ -115,9 +115,7 @@ func (s *engines) close() {
 // it or their time is up.
 func (s *engines) retire(h *Handle) {
 	h.Release() // that of being live
-	s.wg.Add(1)
-	go func() {
-		defer s.wg.Done()
+	s.wg.Go(func() {
 		s.waitIdle(h)
 		if err := h.Engine.Close(); err != nil {
 			s.log.WithError(err).Error("engine closed with an error")
@@ -127,7 +125,7 @@ func (s *engines) retire(h *Handle) {
 				s.log.WithError(err).Warn("replaced engine directory stays until the next start")
 			}
 		}
-	}()
+	})
 }
 
 func (s *engines) waitIdle(h *Handle) {

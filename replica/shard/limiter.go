@@ -19,26 +19,13 @@ func NewLimiter(bytesPerSec int64) *Limiter { return &Limiter{bytesPerSec: bytes
 
 // Wait blocks until n more bytes may go. It returns false if stop closes first.
 func (l *Limiter) Wait(n int, stop <-chan struct{}) bool {
-	select {
-	case <-stop:
-		return false
-	default:
+	if l != nil && l.bytesPerSec > 0 && !isClosed(stop) {
+		select {
+		case <-stop:
+		case <-time.After(l.reserve(n, time.Now())):
+		}
 	}
-	if l == nil || l.bytesPerSec <= 0 {
-		return true
-	}
-	pause := l.reserve(n, time.Now())
-	if pause <= 0 {
-		return true
-	}
-	t := time.NewTimer(pause)
-	defer t.Stop()
-	select {
-	case <-stop:
-		return false
-	case <-t.C:
-		return true
-	}
+	return !isClosed(stop)
 }
 
 // reserve books n bytes and returns how long to wait before sending them. A caller waits only for

@@ -1,9 +1,6 @@
 package shard
 
-import (
-	"github.com/arionkv/arion/internal/raft"
-	"github.com/arionkv/arion/replica/command"
-)
+import "github.com/arionkv/arion/internal/raft"
 
 // LogEnd is how far the log of a closed replica goes.
 type LogEnd struct {
@@ -15,13 +12,8 @@ type LogEnd struct {
 func EndOfLog(host *raft.Host, group, replicaID int64) (LogEnd, error) {
 	end, err := host.End(uint64(group), uint64(replicaID))
 	l := LogEnd{Term: end.Term, Index: end.Index}
-	if err != nil || end.Command == nil {
-		return l, err
+	if _, e, unreadable := decodeEntry(end.Command); unreadable == nil {
+		l.WrittenMS = e.StampMS
 	}
-	if body, err := LoggedCommand(end.Command); err == nil {
-		if e, err := command.Decode(body); err == nil {
-			l.WrittenMS = e.StampMS
-		}
-	}
-	return l, nil
+	return l, err
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/sirupsen/logrus"
 
-	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -108,19 +106,17 @@ type machine struct {
 	indexes   atomic.Pointer[kv.Indexes]
 	loadState atomic.Pointer[apply.State]
 	kept      atomic.Pointer[kept]
-	// splits and changed, if set, are told before and after a split is applied. They must not block.
+	// splits and changed are told before and after a split is applied. They must not block.
 	splits, changed func()
 	// pending tells that the run holds entries which the engine does not.
 	pending bool
 	// ingesting is the entry of the run, if that ingests a bulk load.
 	ingesting *command.Load
 
-	// pinMu guards place.fresh: backups take checkpoints concurrently with raft's calls.
-	pinMu   sync.Mutex
 	closing sync.Once
 	stop    <-chan struct{}
 	done    chan struct{} // closed by Close
-	// closed, if set, is told after done was closed. It must not block.
+	// closed is told after done was closed. It must not block.
 	closed func()
 }
 
@@ -136,27 +132,13 @@ var _ statemachine.IOnDiskStateMachine = (*machine)(nil)
 // openEngine opens the live engine before raft starts: an error here concerns
 // one shard, an error from Open would stop the process.
 func (m *machine) openEngine() error {
-	if m.engines.live.Load() != nil {
-		return nil // see begin
+	switch {
+	case m.engines.live.Load() != nil:
+		return nil // see beginWith
+	case m.place.live == "":
+		return m.switchTo(m.place.fresh(dbPrefix), false)
 	}
-	name, fresh := m.place.live, m.place.live == ""
-	if fresh {
-		name = m.place.fresh(dbPrefix)
-	}
-	dir := m.place.path(name)
-	e, err := m.opener.Open(dir, engine.Options{MustExist: !fresh, BeforeFlush: m.syncLog})
-	if err != nil {
-		return err
-	}
-	st, err := apply.Load(e, m.place.id.Slots)
-	if err == nil && fresh {
-		err = m.place.setLive(name)
-	}
-	if err != nil {
-		return errors.Join(err, e.Close())
-	}
-	m.use(e, dir, st)
-	return nil
+	return m.switchTo(m.place.live, true)
 }
 
 // use makes e, whose state is st, the live engine.
@@ -308,7 +290,7 @@ func (m *machine) endBatch() {
 func (m *machine) applyEntry(h *Handle, e statemachine.Entry) error {
 	env, entry, err := decodeEntry(e.Cmd)
 	if err != nil && m.skips(e.Index) {
-		entry, err = nothing()
+		entry, err = command.Entry{Header: command.Header{Kind: command.KindNoop}}, nil
 	}
 	if err != nil {
 		return m.stuck(h, e, err)
@@ -395,21 +377,26 @@ func (m *machine) answerMine(run runTimes) {
 	}
 }
 
-// store writes the run to the engine. While the disk is full it retries, and so blocks the shard,
-// until there is space or raft stops.
+// store writes the run to the engine.
 func (m *machine) store(h *Handle) error {
+	if err := m.withSpace(func() error { return m.write(h) }); err != nil {
+		return fmt.Errorf("entries up to %d: %w", m.applier.State().AppliedIndex, err)
+	}
+	return nil
+}
+
+// withSpace repeats write while the disk is full, and so blocks the shard, until there is space or
+// raft stops. The entries are committed, so they cannot be refused any more.
+func (m *machine) withSpace(write func() error) error {
 	for {
-		err := m.write(h)
-		if err == nil {
-			return nil
-		}
+		err := write()
 		if !errors.Is(err, engine.ErrNoSpace) {
-			return fmt.Errorf("entries up to %d: %w", m.applier.State().AppliedIndex, err)
+			return err
 		}
 		m.log.WithError(err).Error("disk is full, shard waits for space")
 		select {
 		case <-m.stop:
-			return fmt.Errorf("entries up to %d, closed while it waited: %w", m.applier.State().AppliedIndex, err)
+			return err
 		case <-time.After(spaceRetry):
 		}
 	}
@@ -436,17 +423,7 @@ func (m *machine) flush() error {
 		return err
 	}
 	defer h.Release()
-	for {
-		err := h.Flush()
-		if err == nil || !errors.Is(err, engine.ErrNoSpace) {
-			return err
-		}
-		select {
-		case <-m.stop:
-			return err
-		case <-time.After(spaceRetry):
-		}
-	}
+	return m.withSpace(h.Flush)
 }
 
 var errNothingApplied = errors.New("no entry has been applied yet")
@@ -527,40 +504,42 @@ func (m *machine) RecoverFromSnapshot(r io.Reader, stop <-chan struct{}) error {
 // receive writes a snapshot into a temporary directory, renames that once it is complete and
 // synced, and switches to it.
 func (m *machine) receive(r io.Reader, stop <-chan struct{}) error {
-	m.pinMu.Lock()
 	name := m.place.fresh(dbPrefix)
-	m.pinMu.Unlock()
-	tmp, dir := m.place.path(name+tmpSuffix), m.place.path(name)
-	err := readStream(r, tmp, func() bool { return isClosed(stop) })
+	err := readStream(r, m.place.path(name+tmpSuffix), func() bool { return isClosed(stop) })
 	if err == nil {
-		err = os.Rename(tmp, dir)
+		err = m.place.complete(name)
 	}
 	if err == nil {
-		err = durable.SyncDir(filepath.Dir(dir))
+		err = m.switchTo(name, true)
 	}
 	if err != nil {
 		return fmt.Errorf("receive snapshot: %w", err) // the directory is swept at the next start
 	}
-	return m.switchTo(name, dir)
+	m.damage.Store(nil)
+	m.log.WithField("index", m.applied.Load()).Info("replica continues from a snapshot")
+	return nil
 }
 
-// switchTo makes the database in dir the live engine. CURRENT changes only after the database has
-// been opened and its state read, so an unusable snapshot leaves the old engine in place.
-func (m *machine) switchTo(name, dir string) error {
-	e, err := m.opener.Open(dir, engine.Options{MustExist: true, BeforeFlush: m.syncLog})
+// switchTo opens the database of that name and makes it the live engine.
+func (m *machine) switchTo(name string, mustExist bool) error {
+	e, err := m.opener.Open(m.place.path(name), engine.Options{MustExist: mustExist, BeforeFlush: m.syncLog})
 	if err != nil {
-		return fmt.Errorf("open snapshot: %w", err)
+		return err
 	}
+	return m.install(e, name)
+}
+
+// install makes e, which is open in the directory of that name, the live engine, or closes it. CURRENT
+// changes only after its state has been read, so an unusable database leaves the old one in place.
+func (m *machine) install(e engine.Engine, name string) error {
 	st, err := apply.Load(e, m.place.id.Slots)
-	if err == nil {
+	if err == nil && name != m.place.live {
 		err = m.place.setLive(name)
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("open snapshot: %w", err), e.Close())
+		return errors.Join(err, e.Close())
 	}
-	m.use(e, dir, st)
-	m.damage.Store(nil)
-	m.log.WithField("index", st.AppliedIndex).Info("replica continues from a snapshot")
+	m.use(e, m.place.path(name), st)
 	return nil
 }
 
@@ -579,9 +558,7 @@ func (m *machine) Close() error {
 	m.closing.Do(func() {
 		m.engines.close()
 		close(m.done)
-		if m.closed != nil {
-			m.closed()
-		}
+		m.closed()
 	})
 	return nil
 }

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -166,8 +167,9 @@ func (p *Shard) ChangeMember(ctx context.Context, op arion.MemberOp, replicaID, 
 	if done || err != nil {
 		return err
 	}
-	if configIndex == 0 {
-		configIndex = int64(now.configIndex)
+	configIndex = cmp.Or(configIndex, int64(now.configIndex))
+	if op == arion.MemberOp_PROMOTE { // raft insists on the node that the member was added with
+		nodeID = cmp.Or(nodeID, now.find(replicaID).NodeID)
 	}
 	// Evidence for a lease counts members as they are now.
 	p.lease.revoke()
@@ -208,33 +210,11 @@ func (p *Shard) requestChange(op arion.MemberOp, replicaID uint64, nodeID int64,
 	case arion.MemberOp_ADD_NONVOTING:
 		return p.nodeHost.RequestAddNonVoting(p.shardID, replicaID, string(raft.NodeTarget(nodeID)), configIndex, memberTimeout)
 	case arion.MemberOp_PROMOTE:
-		// raft insists on the target that the member was added with.
-		m, err := p.targetOf(replicaID, nodeID)
-		if err != nil {
-			return nil, err
-		}
-		return p.nodeHost.RequestAddReplica(p.shardID, replicaID, m, configIndex, memberTimeout)
+		return p.nodeHost.RequestAddReplica(p.shardID, replicaID, string(raft.NodeTarget(nodeID)), configIndex, memberTimeout)
 	case arion.MemberOp_REMOVE:
 		return p.nodeHost.RequestDeleteReplica(p.shardID, replicaID, configIndex, memberTimeout)
 	}
 	return nil, fmt.Errorf("member operation %d", op)
-}
-
-// targetOf returns the raft address of a member. A nodeID of 0 is looked up in the membership.
-func (p *Shard) targetOf(replicaID uint64, nodeID int64) (string, error) {
-	if nodeID != 0 {
-		return string(raft.NodeTarget(nodeID)), nil
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), memberTimeout)
-	defer cancel()
-	now, err := p.askMembers(ctx)
-	if err != nil {
-		return "", err
-	}
-	if m := now.find(int64(replicaID)); m != nil {
-		return string(raft.NodeTarget(m.NodeID)), nil
-	}
-	return "", dragonboat.ErrRejected
 }
 
 func (p *Shard) awaitChange(ctx context.Context, state *dragonboat.RequestState) error {
@@ -248,12 +228,11 @@ func (p *Shard) awaitChange(ctx context.Context, state *dragonboat.RequestState)
 		case res.Dropped():
 			return kv.ErrNotLeader
 		}
-		return fmt.Errorf("%w: membership change of %v is not confirmed", kv.ErrTimeout, p.id)
 	case <-ctx.Done():
-		return fmt.Errorf("%w: membership change of %v is not confirmed", kv.ErrTimeout, p.id)
 	case <-p.closing:
 		return errClosing
 	}
+	return fmt.Errorf("%w: membership change of %v is not confirmed", kv.ErrTimeout, p.id)
 }
 
 func changeError(err error) error {

@@ -1,13 +1,14 @@
 package shard
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/arionkv/arion/replica/apply"
+	"github.com/arionkv/arion/replica/engine"
 )
 
 // A group that lost its majority for good can be formed anew from one replica.
@@ -20,16 +21,13 @@ import (
 func (m *machine) adoptFrom(dir string) error {
 	to := m.place.path(adoptedDir)
 	if _, err := os.Stat(to); errors.Is(err, fs.ErrNotExist) {
-		live, err := os.ReadFile(filepath.Join(dir, currentFile))
-		if errors.Is(err, fs.ErrNotExist) {
-			return ErrBaseLost
+		live, err := readCurrent(dir)
+		if live == "" {
+			return cmp.Or(err, ErrBaseLost)
 		}
-		if err != nil {
-			return err
-		}
-		if err := moveBase(filepath.Join(dir, filepath.Base(strings.TrimSpace(string(live)))), to); err != nil {
+		if err := moveBase(filepath.Join(dir, live), to); err != nil {
 			return err
 		}
 	}
-	return m.begin(func(st apply.State) apply.State { return st.Reformed(m.place.id.Group) })
+	return m.beginWith(func(_ engine.Engine, st apply.State) (apply.State, error) { return st.Reformed(m.place.id.Group), nil })
 }

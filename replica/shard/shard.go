@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/clock"
 	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -522,14 +523,12 @@ const (
 // follower waits for that, since with an old clock it would keep all that has
 // expired since the last write.
 func (p *Shard) Compact(ctx context.Context, o engine.CompactOptions) error {
-	var err error
-	if p.leadership.get().mine {
-		err = p.pushClock(ctx)
-	} else {
-		err = p.awaitClock(ctx)
-	}
-	if err != nil {
-		return err
+	if !p.leadership.get().mine {
+		if err := p.awaitClock(ctx); err != nil {
+			return err
+		}
+	} else if err := wait.Callback(ctx, p.PushClock); err != nil && ctx.Err() == nil {
+		p.log.WithError(err).Warn("compaction goes by an old clock")
 	}
 	h, err := p.Acquire()
 	if err != nil {
@@ -541,32 +540,15 @@ func (p *Shard) Compact(ctx context.Context, o engine.CompactOptions) error {
 	return err
 }
 
-// pushClock waits until the clock has reached the present. That it could not is
-// no reason not to compact.
-func (p *Shard) pushClock(ctx context.Context) error {
-	pushed := make(chan error, 1)
-	p.PushClock(func(err error) { pushed <- err })
-	select {
-	case err := <-pushed:
-		if err != nil {
-			p.log.WithError(err).Warn("compaction goes by an old clock")
-		}
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // awaitClock waits until the shard clock is within clockSlack of the time of the call. After
 // clockWait it gives up and returns nil: the compaction then merely purges less.
 func (p *Shard) awaitClock(ctx context.Context) error {
 	wanted := p.o.Clock.UnixMS(time.Now().Add(-clockSlack))
-	patience := time.NewTimer(clockWait)
-	defer patience.Stop()
+	patience := time.After(clockWait)
 	for p.ClockMS() < wanted {
 		select {
 		case <-time.After(clockPoll):
-		case <-patience.C:
+		case <-patience:
 			return nil
 		case <-p.closing:
 			return errClosing
@@ -595,11 +577,9 @@ func (p *Shard) close() error {
 	p.reader.close(errClosing)
 	// 4. raft stops, which ends what is in flight, and closes the engine.
 	err := p.o.Raft.Stop(p.shardID, p.replicaID)
-	t := time.NewTimer(closeTimeout)
-	defer t.Stop()
 	select {
 	case <-p.machine.done:
-	case <-t.C:
+	case <-time.After(closeTimeout):
 		return errors.Join(err, fmt.Errorf("close shard %v: raft has not let go of it after %v", p.id, closeTimeout))
 	}
 	// 5. Nobody calls anymore.

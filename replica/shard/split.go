@@ -186,9 +186,7 @@ func (m *machine) beforeSplit(h *Handle, entry command.Entry) error {
 	if err := m.endRun(h); err != nil {
 		return err
 	}
-	if m.splits != nil {
-		m.splits()
-	}
+	m.splits()
 	start := time.Now()
 	log := m.log.WithField("at_slot", s.At).WithField("attempt", s.Attempt)
 	if err := m.makeBase(h, s); err != nil {
@@ -216,10 +214,7 @@ func (m *machine) makeBase(h *Handle, s command.Split) error {
 	}
 	err := h.Checkpoint(tmp)
 	if err == nil {
-		err = os.Rename(tmp, m.place.path(name))
-	}
-	if err == nil {
-		err = durable.SyncDir(m.place.dir)
+		err = m.place.complete(name)
 	}
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(tmp))
@@ -269,7 +264,7 @@ func (m *machine) publishOwned(st apply.State) {
 		next.given, next.cut = key.Slots{From: st.Slots.To, To: old.slots.To}, time.Now()
 	}
 	m.owned.Store(next)
-	if old != nil && m.changed != nil {
+	if old != nil {
 		m.changed()
 	}
 }
@@ -295,15 +290,12 @@ func (m *machine) adopt(parentDir string, s command.Split) error {
 	})
 }
 
-// begin makes what lies in adoptedDir the live engine, with the bookkeeping of a
-// group that has no log yet, and leaves it open: after a split requests are waiting.
-func (m *machine) begin(first func(apply.State) apply.State) error {
-	return m.beginWith(func(_ engine.Engine, st apply.State) (apply.State, error) { return first(st), nil })
-}
-
-// beginWith is begin with a function that may also modify the engine. The new state is flushed
-// before CURRENT names the engine. After a crash between the two steps, first is called again on
-// its own result.
+// beginWith makes what lies in adoptedDir the live engine, and leaves it open: after a split
+// requests are waiting. first returns the state of a group that has no log yet, and may modify the
+// engine.
+//
+// The new state is flushed before CURRENT names the engine. After a crash between the two steps,
+// first is called again on its own result.
 func (m *machine) beginWith(first func(engine.Engine, apply.State) (apply.State, error)) error {
 	e, err := m.opener.Open(m.place.path(adoptedDir), engine.Options{MustExist: true, BeforeFlush: m.syncLog})
 	if err != nil {
@@ -321,17 +313,10 @@ func (m *machine) beginWith(first func(engine.Engine, apply.State) (apply.State,
 		st.AppendTo(&b)
 		err = errors.Join(e.Apply(&b), e.Flush())
 	}
-	if err == nil {
-		err = m.place.setLive(adoptedDir)
-	}
-	if err == nil {
-		st, err = apply.Load(e, m.place.id.Slots) // as after a restart
-	}
 	if err != nil {
 		return errors.Join(err, e.Close())
 	}
-	m.use(e, m.place.path(adoptedDir), st)
-	return nil
+	return m.install(e, adoptedDir)
 }
 
 // moveBase durably renames a database directory. It returns ErrBaseLost if there is none.
@@ -369,11 +354,12 @@ func (p *Shard) root() {
 	}
 }
 
-func (p *Shard) truncated() bool {
-	log, err := p.nodeHost.GetLogReader(p.shardID)
-	if err != nil {
-		return false
+func (p *Shard) truncated() bool { return p.firstIndex() > 1 }
+
+// firstIndex returns the index of the oldest entry in the raft log, or 0 if raft has stopped.
+func (p *Shard) firstIndex() (first uint64) {
+	if log, err := p.nodeHost.GetLogReader(p.shardID); err == nil {
+		first, _ = log.GetRange()
 	}
-	first, _ := log.GetRange()
-	return first > 1
+	return first
 }

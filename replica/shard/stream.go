@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"sort"
 	"strings"
 	"syscall"
 	"time"
@@ -55,7 +54,7 @@ type throttle func(bytes int) bool
 // writeStream encodes the files of dir in name order. dir must contain only regular files, which
 // must not change meanwhile. It returns errStopped if more aborts the transfer.
 func writeStream(w io.Writer, dir string, more throttle) error {
-	names, err := plainFiles(dir)
+	files, err := os.ReadDir(dir)
 	if err != nil {
 		return err
 	}
@@ -65,32 +64,19 @@ func writeStream(w io.Writer, dir string, more throttle) error {
 	}
 	var total uint64
 	buf := make([]byte, copyBuffer)
-	for _, name := range names {
-		n, err := writeFile(w, filepath.Join(dir, name), name, buf, more)
+	for _, f := range files {
+		if !f.Type().IsRegular() || !validName(f.Name()) {
+			return fmt.Errorf("checkpoint %s holds %q, which is no plain file", dir, f.Name())
+		}
+		n, err := writeFile(w, filepath.Join(dir, f.Name()), f.Name(), buf, more)
 		if err != nil {
 			return err
 		}
 		total += n
 	}
-	end := binary.BigEndian.AppendUint32([]byte{endMark}, uint32(len(names)))
+	end := binary.BigEndian.AppendUint32([]byte{endMark}, uint32(len(files)))
 	_, err = w.Write(binary.BigEndian.AppendUint64(end, total))
 	return err
-}
-
-func plainFiles(dir string) ([]string, error) {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	names := make([]string, 0, len(entries))
-	for _, e := range entries {
-		if !e.Type().IsRegular() {
-			return nil, fmt.Errorf("checkpoint %s holds %s, which is no plain file", dir, e.Name())
-		}
-		names = append(names, e.Name())
-	}
-	sort.Strings(names)
-	return names, nil
 }
 
 func writeFile(w io.Writer, path, name string, buf []byte, more throttle) (uint64, error) {
@@ -102,9 +88,6 @@ func writeFile(w io.Writer, path, name string, buf []byte, more throttle) (uint6
 	st, err := f.Stat()
 	if err != nil {
 		return 0, err
-	}
-	if !validName(name) {
-		return 0, fmt.Errorf("checkpoint file name %q", name)
 	}
 	size := uint64(st.Size())
 	head := binary.BigEndian.AppendUint64([]byte{fileMark, byte(len(name))}, size)

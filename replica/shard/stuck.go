@@ -6,8 +6,6 @@ import (
 	"slices"
 
 	"github.com/lni/dragonboat/v4/statemachine"
-
-	"github.com/arionkv/arion/replica/command"
 )
 
 // StuckError is the reason of a replica that stopped in front of a log entry which it
@@ -27,8 +25,7 @@ func (e *StuckError) Unwrap() error { return e.Err }
 // StuckIndex is the entry in front of which a replica has stopped, or 0 if err is
 // another reason.
 func StuckIndex(err error) int64 {
-	var stuck *StuckError
-	if errors.As(err, &stuck) {
+	if stuck, ok := errors.AsType[*StuckError](err); ok {
 		return int64(stuck.Index)
 	}
 	return 0
@@ -36,10 +33,8 @@ func StuckIndex(err error) int64 {
 
 // stuck stores the writes that precede an undecodable entry and returns the StuckError for it.
 func (m *machine) stuck(h *Handle, e statemachine.Entry, err error) error {
-	if m.batch.Len() > 0 {
-		if err := m.endRun(h); err != nil {
-			return err
-		}
+	if err := m.endRun(h); err != nil {
+		return err
 	}
 	return &StuckError{e.Index, fmt.Errorf("%w (%d bytes: %.32x)", err, len(e.Cmd), e.Cmd)}
 }
@@ -56,9 +51,4 @@ func (m *machine) skips(index uint64) bool {
 	}
 	m.log.WithField("index", index).Warn("log entry that cannot be read is passed over by order of an operator")
 	return true
-}
-
-// nothing is an entry without effect.
-func nothing() (command.Entry, error) {
-	return command.Decode(command.AppendHeader(nil, command.Header{Kind: command.KindNoop}))
 }

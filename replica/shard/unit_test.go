@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
@@ -37,9 +38,9 @@ func TestStreamRoundTrip(t *testing.T) {
 	require.NoError(t, writeStream(&stream, from, always))
 	to := filepath.Join(t.TempDir(), "db")
 	require.NoError(t, readStream(bytes.NewReader(stream.Bytes()), to, never))
-	names, err := plainFiles(from)
+	names, err := fs.Glob(os.DirFS(from), "*")
 	require.NoError(t, err)
-	got, err := plainFiles(to)
+	got, err := fs.Glob(os.DirFS(to), "*")
 	require.NoError(t, err)
 	require.Equal(t, names, got)
 	for _, name := range names {
