@@ -72,7 +72,7 @@ func sumOf(name string, content []byte) []byte {
 }
 
 func putSummed(ctx context.Context, at store.Store, name string, content []byte) error {
-	return at.Put(ctx, name, int64(len(content)+sha256.Size), bytes.NewReader(slices.Concat(content, sumOf(name, content))))
+	return putAll(ctx, at, name, slices.Concat(content, sumOf(name, content)))
 }
 
 // readSummed refuses an object that was changed, cut short or put under another name.
@@ -90,10 +90,7 @@ func readSummed(ctx context.Context, at store.Store, name string) ([]byte, error
 
 // SetHead says how far the series is.
 func (s Series) SetHead(ctx context.Context, at store.Store, h Head) error {
-	text, err := json.Marshal(h)
-	if err != nil {
-		return err
-	}
+	text, _ := json.Marshal(h) // plain data always marshals
 	return putSummed(ctx, at, s.dir()+headName, text)
 }
 

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -89,11 +88,8 @@ func Remove(ctx context.Context, s store.Store, ids []string, key []byte, now ti
 	if len(garbage) == 0 {
 		return nil
 	}
-	text, err := json.Marshal(garbage)
-	if err != nil {
-		return err
-	}
-	return s.Put(ctx, garbageDir+plan.Stamp(now)+manifestSuffix, int64(len(text)), bytes.NewReader(text))
+	text, _ := json.Marshal(garbage) // plain data always marshals
+	return putAll(ctx, s, garbageDir+plan.Stamp(now)+manifestSuffix, text)
 }
 
 func readAllManifests(ctx context.Context, s store.Store) (all []*Manifest, err error) {

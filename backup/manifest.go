@@ -166,7 +166,7 @@ func (m *Manifest) Write(ctx context.Context, s store.Store) error {
 	}
 	sum := sha256.Sum256(text)
 	text = fmt.Appendf(text, "\n%x\n", sum)
-	return s.Put(ctx, manifestName(m.ID), int64(len(text)), bytes.NewReader(text))
+	return putAll(ctx, s, manifestName(m.ID), text)
 }
 
 // Whole checks that every file of the manifest is in the store; if not, the error wraps ErrDamaged.
@@ -240,6 +240,10 @@ func (f *File) check() error {
 	return nil
 }
 
+func putAll(ctx context.Context, s store.Store, name string, content []byte) error {
+	return s.Put(ctx, name, int64(len(content)), bytes.NewReader(content))
+}
+
 func readAll(ctx context.Context, s store.Store, name string) ([]byte, error) {
 	r, err := s.Get(ctx, name)
 	if err != nil {
@@ -281,7 +285,7 @@ func Claim(ctx context.Context, s store.Store, cluster string) error {
 	owner, err := readAll(ctx, s, clusterObject)
 	switch {
 	case errors.Is(err, store.ErrNotExist):
-		return s.Put(ctx, clusterObject, int64(len(cluster)), strings.NewReader(cluster))
+		return putAll(ctx, s, clusterObject, []byte(cluster))
 	case err != nil:
 		return err
 	case string(owner) != cluster:

@@ -75,9 +75,7 @@ func (s *sealed) config(salt []byte, name string) sio.Config {
 
 func (s *sealed) Put(ctx context.Context, name string, size int64, r io.Reader) error {
 	salt := make([]byte, saltLen)
-	if _, err := rand.Read(salt); err != nil {
-		return err
-	}
+	_, _ = rand.Read(salt) // never fails
 	content, err := sio.EncryptReader(io.MultiReader(strings.NewReader("\x00"), r), s.config(salt, name))
 	if err != nil {
 		return err

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -18,7 +17,6 @@ const trashHours = 24
 
 // keepTrash makes what is in the trash older while the server runs.
 func (h *Host) keepTrash() {
-	defer h.wg.Done()
 	hourly := time.NewTicker(time.Hour)
 	defer hourly.Stop()
 	for {
@@ -42,36 +40,21 @@ func ageTrash(dir string, removeLog func(group, replicaID int64) error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if err != nil {
-		return err
-	}
-	var errs []error
+	errs := []error{err}
 	for _, e := range entries {
 		path := filepath.Join(trash, e.Name())
-		name, hours, ours := trashAge(e.Name())
-		switch {
-		case !ours:
-		case hours+1 >= trashHours:
+		parts := trashName.FindStringSubmatch(e.Name())
+		if parts == nil {
+			continue // somebody else has put it there
+		}
+		if hours, _ := strconv.Atoi(parts[2]); hours+1 < trashHours { // no age is 0
+			errs = append(errs, os.Rename(path, filepath.Join(trash, fmt.Sprintf("%s.%dh", parts[1], hours+1))))
+		} else {
 			errs = append(errs, deleteReplica(path, removeLog))
-		default:
-			errs = append(errs, os.Rename(path, filepath.Join(trash, fmt.Sprintf("%s.%dh", name, hours+1))))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// trashName is that of a replica's directory, and when it was moved aside.
-var trashName = regexp.MustCompile(`^\d+\.\d+\.\d+-[0-9a-f]+\.\d+$`)
-
-// trashAge reads the name that toTrash gave, with or without an age.
-func trashAge(entry string) (name string, hours int, ours bool) {
-	name = entry
-	if at := strings.LastIndexByte(entry, '.'); at > 0 && strings.HasSuffix(entry, "h") {
-		var err error
-		if hours, err = strconv.Atoi(entry[at+1 : len(entry)-1]); err != nil {
-			return entry, 0, false
-		}
-		name = entry[:at]
-	}
-	return name, hours, trashName.MatchString(name)
-}
+// trashName matches the name that toTrash gave, and the age in hours behind it if there is one.
+var trashName = regexp.MustCompile(`^(\d+\.\d+\.\d+-[0-9a-f]+\.\d+)(?:\.(\d{1,9})h)?$`)

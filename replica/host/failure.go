@@ -21,9 +21,7 @@ func (h *Host) giveUp(s *slot) {
 	h.mu.Lock()
 	failure := s.replica.Failure()
 	h.mu.Unlock()
-	if err := h.detach(s); err != nil {
-		h.log.WithError(err).WithField("shard", s.id.String()).Warn("failed replica closed with an error")
-	}
+	h.close(s)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s.err, s.retryAt = failure, time.Now().Add(retryDelay(failure, s.order.SkipEntries))

@@ -244,9 +244,8 @@ func Open(o Options) (*Host, error) {
 	if len(h.slots) > 0 {
 		o.Learn(before.Place.ClusterID, before.Nodes)
 	}
-	h.wg.Add(2)
-	go h.run()
-	go h.keepTrash()
+	h.wg.Go(h.run)
+	h.wg.Go(h.keepTrash)
 	return h, nil
 }
 
@@ -338,7 +337,6 @@ func (h *Host) Each(f func(tableID, shard int32, r *Replica)) {
 }
 
 func (h *Host) run() {
-	defer h.wg.Done()
 	for {
 		h.round()
 		time.Sleep(h.rest())
@@ -384,8 +382,7 @@ func (h *Host) round() {
 
 // complain warns once when the metas fall silent; the data path goes on.
 func (h *Host) complain(err error) {
-	var refused *refusal
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*refusal](err); ok {
 		h.refuse(refused)
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
@@ -61,13 +62,8 @@ func (l *metaLink) order() []string {
 	if l.leader == "" {
 		return l.servers
 	}
-	order := []string{l.leader}
-	for _, s := range l.servers {
-		if s != l.leader {
-			order = append(order, s)
-		}
-	}
-	return order
+	others := slices.DeleteFunc(slices.Clone(l.servers), func(s string) bool { return s == l.leader })
+	return append([]string{l.leader}, others...)
 }
 
 // ask sends the report to addr and follows at most one redirect to the leader. It returns a

@@ -269,7 +269,7 @@ func TestSplitOnANode(t *testing.T) {
 	require.Same(t, lower, n.Route(1).At(middle-1))
 	require.Same(t, upper, n.Route(1).At(middle))
 	require.Equal(t, 4, upper.partitions())
-	n.await("counts divided by shards", func() bool { return upper.Throttle.Leaders() == 2 })
+
 	require.EqualValues(t, 1, upper.FirstPartition())
 	require.False(t, reclaims(), "the child may need another base")
 

@@ -63,7 +63,7 @@ func newSlot(a *arion.ReplicaAssignment) *slot {
 // opening it will be tried again. The caller holds h.mu.
 func (h *Host) report(s *slot) *arion.ReplicaReport {
 	if s.replica != nil {
-		return h.describe(s.id, s.replica)
+		return h.describe(s.replica)
 	}
 	a := s.assignment
 	r := &arion.ReplicaReport{

@@ -45,15 +45,10 @@ func (h *Host) proposeSplitLocked(s *slot) {
 	log.Info("leader proposes to split its shard")
 	s.replica.Split(want, func(err error) {
 		// On a goroutine of the shard, which must not wait for the host.
-		go func() {
-			h.mu.Lock()
-			s.splitting = false
-			h.mu.Unlock()
-			if err != nil {
-				log.WithError(err).Warn("split entry not confirmed, it is proposed again if need be")
-			}
-			h.Poke()
-		}()
+		go h.endSplitStep(s)
+		if err != nil {
+			log.WithError(err).Warn("split entry not confirmed, it is proposed again if need be")
+		}
 	})
 }
 
@@ -65,11 +60,16 @@ func (h *Host) prepareSplitLocked(s *slot, want command.Split) {
 	r := s.replica
 	h.wg.Go(func() {
 		_ = r.PrepareSplit() // the checkpoint meets the same error, and tells of it
-		h.mu.Lock()
-		s.splitting = false
-		h.mu.Unlock()
-		h.Poke()
+		h.endSplitStep(s)
 	})
+}
+
+// endSplitStep lets the next round take the following step, and starts that round now.
+func (h *Host) endSplitStep(s *slot) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	s.splitting = false
+	h.Poke()
 }
 
 // purgeLocked lets compactions drop foreign records, removes bases that nobody is

@@ -80,7 +80,7 @@ func (h *Host) maintainLeader(r *Replica, t *table.Table, all *targets) {
 		return
 	}
 	if n := len(t.Settings.Duplicates); n > 0 {
-		all.duplicates = append(all.duplicates, duplicateTargets(r.id, r, t)...)
+		all.duplicates = append(all.duplicates, duplicateTargets(r, t)...)
 		r.ForgetChanges(max(changes.Keep, h.o.Duplicates.Needs(r.Shard, n)), changes.MaxBytes)
 	} else if changes.Keep > 0 {
 		r.ForgetChanges(changes.Keep, changes.MaxBytes)
@@ -89,30 +89,30 @@ func (h *Host) maintainLeader(r *Replica, t *table.Table, all *targets) {
 		all.indexes = append(all.indexes, index.Target{Shard: r.Shard, Want: t.Settings.Indexes})
 	}
 	if (!t.Settings.Rules.None() || r.Drops() != nil) && t.Settings.Model != setting.ModelOrdered {
-		all.sweeps = append(all.sweeps, sweepTarget(r.id, r, &t.Settings))
+		all.sweeps = append(all.sweeps, sweepTarget(r, &t.Settings))
 	}
 }
 
-func duplicateTargets(id shardID, r *Replica, t *table.Table) (all []duplicate.Target) {
+func duplicateTargets(r *Replica, t *table.Table) (all []duplicate.Target) {
 	for _, d := range t.Settings.Duplicates {
 		all = append(all, duplicate.Target{
-			Number: uint64(t.Number), Table: t.Name, Shard: id.shard, Model: t.Settings.Model, To: d,
+			Number: uint64(t.Number), Table: t.Name, Shard: r.id.shard, Model: t.Settings.Model, To: d,
 			Ends: t.Settings.Deny.Writes && !t.Settings.BulkLoad.Running(), Source: r.Shard,
 		})
 	}
 	return all
 }
 
-func sweepTarget(id shardID, r *Replica, by *setting.Values) sweep.Target {
+func sweepTarget(r *Replica, by *setting.Values) sweep.Target {
 	return sweep.Target{
-		Table: id.table, Shard: id.shard, Rules: by.Rules, Drops: r.Drops(), Model: by.Model,
+		Table: r.id.table, Shard: r.id.shard, Rules: by.Rules, Drops: r.Drops(), Model: by.Model,
 		Acquire: func() (sweep.View, error) { return r.Acquire() },
 		Barrier: r.ReadBarrier, Sweep: r.Sweep, NowSec: r.NowSec,
 	}
 }
 
-// held counts the partitions of a table that this node leads and follows, and the shards that it leads.
-type held struct{ leaders, followers, ledShards int }
+// held counts the partitions of a table that this node leads and follows.
+type held struct{ leaders, followers int }
 
 // share tells each table's throttle what fraction of the table's traffic this node should expect.
 // For ordinary requests that is the fraction of partitions led here. Backup requests go to
@@ -123,7 +123,6 @@ func (h *Host) share(serving map[shardID]*Replica) {
 	for id, r := range serving {
 		n := count[id.table]
 		if r.Leading() {
-			n.ledShards++
 			n.leaders += r.partitions()
 		} else {
 			n.followers += r.partitions()
@@ -142,9 +141,7 @@ func (h *Host) share(serving map[shardID]*Replica) {
 		if t.ReplicaCount <= 1 {
 			backups = float64(n.leaders) / partitions
 		}
-		account := h.o.Throttles.Table(id)
-		account.SetShares(float64(n.leaders)/partitions, backups)
-		account.SetLeaders(n.ledShards)
+		h.o.Throttles.Table(id).SetShares(float64(n.leaders)/partitions, backups)
 	}
 }
 
@@ -169,12 +166,12 @@ func (r *Replica) FirstPartition() int32 {
 }
 
 // describe is the replica's report with what the host knows of it.
-func (h *Host) describe(id shardID, r *Replica) *arion.ReplicaReport {
+func (h *Host) describe(r *Replica) *arion.ReplicaReport {
 	report := r.Report()
 	if r.Leading() {
 		report.WritesPerSec, report.BusySlot = int32(r.Load.Rates(time.Now()).Writes()), int32(r.Load.Heat.Middle())
 	}
-	status := h.o.Compactions.Status(compact.ID{Table: id.table, Shard: id.shard})
+	status := h.o.Compactions.Status(compact.ID{Table: r.id.table, Shard: r.id.shard})
 	report.CompactionState = compactionStates[status.State]
 	if !status.Began.IsZero() {
 		report.CompactedUnixSec = status.Began.Unix()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -108,7 +109,7 @@ func (t *Target) wants(id uint64) bool {
 // work proposes steps until the shard's indexes match t.Want or a step fails. After each build step
 // it sleeps as long as the step took.
 func (t *Target) work(ctx context.Context) error {
-	for step := t.next(); step != nil; step = t.next() {
+	for step := t.next(); step != nil && ctx.Err() == nil; step = t.next() {
 		began := time.Now()
 		if step.Do == kv.IndexBuild {
 			var err error
@@ -120,14 +121,10 @@ func (t *Target) work(ctx context.Context) error {
 			return err
 		}
 		if step.Do == kv.IndexBuild { // writes of clients get half of the time at least
-			select {
-			case <-ctx.Done():
-				return ctx.Err()
-			case <-time.After(time.Since(began)):
-			}
+			wait.Sleep(ctx, time.Since(began))
 		}
 	}
-	return nil
+	return ctx.Err()
 }
 
 // next returns the step that brings the shard closer to t.Want, or nil. Unwanted indexes are
@@ -186,12 +183,7 @@ func (t *Target) end(slots key.Slots, from []byte) ([]byte, error) {
 func (t *Target) do(ctx context.Context, step *kv.Index) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	done := make(chan error, 1)
-	t.Write(step, func(_ kv.Outcome, err error) { done <- err })
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return wait.Callback(ctx, func(done func(error)) {
+		t.Write(step, func(_ kv.Outcome, err error) { done(err) })
+	})
 }

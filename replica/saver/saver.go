@@ -79,6 +79,12 @@ type Saver struct {
 
 // task is a copy that is queued, running or finished. Saver.mu guards its status.
 type task struct {
+	s *Saver
+	// The arguments of the first call of Save.
+	url     string
+	r       Source
+	dir     string
+	index   uint64
 	status  Status
 	unasked *time.Timer // gives it up
 	cancel  context.CancelFunc
@@ -101,10 +107,10 @@ func (s *Saver) Save(id ID, url string, r Source, dir string, index uint64) Stat
 	t := s.tasks[id]
 	if t == nil {
 		ctx, cancel := context.WithCancel(context.Background())
-		t = &task{cancel: cancel}
+		t = &task{s: s, url: url, r: r, dir: dir, index: index, cancel: cancel}
 		t.unasked = time.AfterFunc(patience, func() { s.giveUp(id, t) })
 		s.tasks[id] = t
-		s.done.Go(func() { s.run(ctx, id, t, &copying{s: s, task: t, url: url, r: r, dir: dir, index: index}) })
+		s.done.Go(func() { s.run(ctx, id, t) })
 	}
 	t.unasked.Reset(patience)
 	status := t.status
@@ -135,7 +141,7 @@ func (s *Saver) Close() {
 	s.done.Wait()
 }
 
-func (s *Saver) run(ctx context.Context, id ID, t *task, c *copying) {
+func (s *Saver) run(ctx context.Context, id ID, t *task) {
 	defer t.cancel()
 	select {
 	case s.turns <- struct{}{}:
@@ -145,7 +151,7 @@ func (s *Saver) run(ctx context.Context, id ID, t *task, c *copying) {
 	}
 	log := s.o.Log.WithField("backup", id.Backup).WithField("shard", fmt.Sprintf("%d.%d", id.Table, id.Shard))
 	begin := time.Now()
-	out, err := c.run(ctx)
+	out, err := t.run(ctx)
 	s.mu.Lock()
 	t.status.Err, t.status.Shard = err, out
 	if out != nil {
@@ -160,48 +166,38 @@ func (s *Saver) run(ctx context.Context, id ID, t *task, c *copying) {
 	log.WithFields(logrus.Fields{"sent_bytes": sent, "duration": time.Since(begin).String()}).Info("shard is in the backup")
 }
 
-// copying is one copy on its way.
-type copying struct {
-	s     *Saver
-	task  *task
-	url   string
-	r     Source
-	dir   string // of the replica
-	index uint64
-}
-
-func (c *copying) run(ctx context.Context) (*backup.Shard, error) {
-	to, err := c.s.o.Open(c.url)
+func (t *task) run(ctx context.Context) (*backup.Shard, error) {
+	to, err := t.s.o.Open(t.url)
 	if err != nil {
 		return nil, err
 	}
-	db, err := c.r.Copy(ctx, c.index)
+	db, err := t.r.Copy(ctx, t.index)
 	if err != nil {
 		return nil, err
 	}
 	defer db.Release()
-	slots := c.r.Slots() // after it: what a split gives away is looked for elsewhere
-	files, err := c.files(ctx, db.Dir)
+	slots := t.r.Slots() // after it: what a split gives away is looked for elsewhere
+	files, err := t.files(ctx, db.Dir)
 	if err != nil {
 		return nil, err
 	}
 	for _, f := range files {
-		if err := c.send(ctx, to, db.Dir, f); err != nil {
+		if err := t.send(ctx, to, db.Dir, f); err != nil {
 			return nil, fmt.Errorf("%s: %w", f.Name, err)
 		}
 	}
-	return &backup.Shard{Slots: slots, Node: c.s.o.Node, UntilMS: db.UntilMS, At: db.At, Files: files}, nil
+	return &backup.Shard{Slots: slots, Node: t.s.o.Node, UntilMS: db.UntilMS, At: db.At, Files: files}, nil
 }
 
-func (c *copying) note(change func(*Status)) {
-	c.s.mu.Lock()
-	change(&c.task.status)
-	c.s.mu.Unlock()
+func (t *task) note(change func(*Status)) {
+	t.s.mu.Lock()
+	change(&t.status)
+	t.s.mu.Unlock()
 }
 
 // send puts a file into the store, unless an earlier backup has.
-func (c *copying) send(ctx context.Context, to store.Store, dir string, f backup.File) error {
-	object := backup.ObjectOf(f.SHA256, c.s.o.Key)
+func (t *task) send(ctx context.Context, to store.Store, dir string, f backup.File) error {
+	object := backup.ObjectOf(f.SHA256, t.s.o.Key)
 	there, err := to.Has(ctx, object)
 	if err != nil {
 		return err
@@ -212,12 +208,12 @@ func (c *copying) send(ctx context.Context, to store.Store, dir string, f backup
 			return err
 		}
 		defer in.Close()
-		if err := to.Put(ctx, object, f.Size, &paced{ctx: ctx, r: in, wait: c.s.o.Wait, left: f.Size, sum: f.SHA256, hash: sha256.New()}); err != nil {
+		if err := to.Put(ctx, object, f.Size, &paced{ctx: ctx, r: in, wait: t.s.o.Wait, left: f.Size, sum: f.SHA256, hash: sha256.New()}); err != nil {
 			return err
 		}
-		c.note(func(s *Status) { s.Sent += f.Size })
+		t.note(func(s *Status) { s.Sent += f.Size })
 	}
-	c.note(func(s *Status) { s.Done += f.Size })
+	t.note(func(s *Status) { s.Done += f.Size })
 	return nil
 }
 
@@ -251,12 +247,12 @@ const sumsFile = "SUMS"
 
 // files lists the files of a checkpoint with their hashes. Table files never change, so their
 // hashes are cached in sumsFile from one backup to the next.
-func (c *copying) files(ctx context.Context, dir string) ([]backup.File, error) {
+func (t *task) files(ctx context.Context, dir string) ([]backup.File, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
-	known, next := c.sums(), map[string]string{}
+	known, next := t.sums(), map[string]string{}
 	var files []backup.File
 	for _, e := range entries {
 		info, err := e.Info()
@@ -274,10 +270,11 @@ func (c *copying) files(ctx context.Context, dir string) ([]backup.File, error) 
 			next[mark] = f.SHA256
 		}
 		files = append(files, f)
-		c.note(func(s *Status) { s.Total += f.Size })
+		t.note(func(s *Status) { s.Total += f.Size })
 	}
-	if err := c.keep(next); err != nil {
-		c.s.o.Log.WithError(err).Warn("hashes of files are not kept")
+	text, _ := json.Marshal(next) // plain data always marshals
+	if err := durable.ReplaceFile(filepath.Join(t.dir, sumsFile), text); err != nil {
+		t.s.o.Log.WithError(err).Warn("hashes of files are not kept")
 	}
 	return files, nil
 }
@@ -294,20 +291,12 @@ func markOf(info fs.FileInfo) string {
 
 // sums loads the cache of hashes. A missing or corrupt file only means that everything is hashed
 // again.
-func (c *copying) sums() map[string]string {
+func (t *task) sums() map[string]string {
 	known := map[string]string{}
-	if text, err := os.ReadFile(filepath.Join(c.dir, sumsFile)); err == nil && json.Unmarshal(text, &known) != nil {
+	if text, err := os.ReadFile(filepath.Join(t.dir, sumsFile)); err == nil && json.Unmarshal(text, &known) != nil {
 		return map[string]string{}
 	}
 	return known
-}
-
-func (c *copying) keep(sums map[string]string) error {
-	text, err := json.Marshal(sums)
-	if err != nil {
-		return err
-	}
-	return durable.ReplaceFile(filepath.Join(c.dir, sumsFile), text)
 }
 
 func hashOf(ctx context.Context, path string) (string, error) {

@@ -21,6 +21,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/setting"
@@ -108,18 +109,18 @@ type Runner struct {
 	running id     // zero = none
 	rules   uint64 // digest of those that it goes by
 	stop    context.CancelFunc
-	notYet  map[id]wait
+	notYet  map[id]pause
 }
 
-// wait is when a shard has to be looked at again under these rules.
-type wait struct {
+// pause is when a shard has to be looked at again under these rules.
+type pause struct {
 	rules uint64
 	at    time.Time
 }
 
 // NewRunner makes a Runner. Close ends it.
 func NewRunner(log *logrus.Entry) *Runner {
-	r := &Runner{log: log, notYet: map[id]wait{}}
+	r := &Runner{log: log, notYet: map[id]pause{}}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
 }
@@ -178,7 +179,7 @@ func (r *Runner) startLocked(k id, t Target) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.running = id{}
-		r.notYet[k] = wait{t.digest(), next}
+		r.notYet[k] = pause{t.digest(), next}
 	})
 }
 
@@ -220,10 +221,8 @@ func (p *pass) run() (next time.Time, err error) {
 		if err := p.page(); err != nil {
 			return next, err
 		}
-		select {
-		case <-p.ctx.Done():
+		if wait.Sleep(p.ctx, time.Since(began)); p.ctx.Err() != nil {
 			return next, p.ctx.Err()
-		case <-time.After(time.Since(began)):
 		}
 	}
 	return time.Now().Add(again), nil
@@ -328,14 +327,7 @@ func (p *pass) step(next command.Pass, changes []command.Change) error {
 
 // wait makes a call with a callback into one that blocks.
 func (p *pass) wait(call func(done func(error))) error {
-	done := make(chan error, 1)
-	call(func(err error) { done <- err })
-	select {
-	case err := <-done:
-		return err
-	case <-p.ctx.Done():
-		return p.ctx.Err()
-	case <-time.After(stepTimeout):
-		return errors.New("no answer in time")
-	}
+	ctx, cancel := context.WithTimeout(p.ctx, stepTimeout)
+	defer cancel()
+	return wait.Callback(ctx, call)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
 )
 
@@ -58,14 +59,4 @@ func keys(s ...string) (out [][]byte) {
 }
 
 // successor is the least key above all that start with prefix; nil if none.
-func successor(prefix string) []byte {
-	b := []byte(prefix)
-	for len(b) > 0 && b[len(b)-1] == 0xff {
-		b = b[:len(b)-1]
-	}
-	if len(b) == 0 {
-		return nil
-	}
-	b[len(b)-1]++
-	return b
-}
+func successor(prefix string) []byte { return key.Successor([]byte(prefix)) }

@@ -90,7 +90,7 @@ func (k *keeper) relieve(ctx context.Context, o *Opener) {
 		if bytes < minFlushBytes {
 			return
 		}
-		_ = all[i].startFlush()
+		_ = all[i].flush(false)
 		all = append(all[:i], all[i+1:]...)
 	}
 }
@@ -110,15 +110,6 @@ func (s *store) activeBytes() uint64 {
 	}
 	defer s.leave()
 	return uint64(C.arion_active_memtable_bytes(s.c))
-}
-
-// startFlush switches the memtable and returns before it is on disk.
-func (s *store) startFlush() error {
-	if err := s.enter(); err != nil {
-		return err
-	}
-	defer s.leave()
-	return s.take("flush", C.arion_flush(s.c, 0))
 }
 
 // reconsider makes RocksDB check for files that are due for periodic compaction. That writes a

@@ -6,6 +6,7 @@ import "C"
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -167,13 +168,10 @@ func (o *Opener) dirsLocked() (dirs []string) {
 }
 
 // stores lists the open databases; each may close any time.
-func (o *Opener) stores() (all []*store) {
+func (o *Opener) stores() []*store {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for s := range o.open {
-		all = append(all, s)
-	}
-	return all
+	return slices.Collect(maps.Keys(o.open))
 }
 
 // admit registers a database that is about to be opened, so that Close refuses to free the shared

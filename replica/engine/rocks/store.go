@@ -102,12 +102,15 @@ func (s *store) Apply(b *engine.Batch) error {
 }
 
 // Flush implements engine.Engine.
-func (s *store) Flush() error {
+func (s *store) Flush() error { return s.flush(true) }
+
+// flush switches to a new memtable. With wait it returns only once the old ones are on disk.
+func (s *store) flush(wait bool) error {
 	if err := s.enter(); err != nil {
 		return err
 	}
 	defer s.leave()
-	return s.take("flush", C.arion_flush(s.c, 1))
+	return s.take("flush", C.arion_flush(s.c, flag(wait)))
 }
 
 // SetClock implements engine.Engine.

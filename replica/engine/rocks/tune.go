@@ -6,7 +6,6 @@ import "C"
 import (
 	"cmp"
 	"fmt"
-	"strings"
 
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
@@ -40,12 +39,6 @@ func (s *store) Tune(t setting.Tuning) error {
 		return err
 	}
 	defer s.leave()
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s;write_buffer_size=%d", text, cmp.Or(t.MemtableBytes, s.opener.cfg.MemtableBytes))
-	fill := C.int(1)
-	if t.NoCacheFill {
-		fill = 0
-	}
-	options := []byte(b.String())
-	return s.take("tune", C.arion_tune(s.c, ptr(options), C.size_t(len(options)), fill))
+	options := fmt.Appendf(nil, "%s;write_buffer_size=%d", text, cmp.Or(t.MemtableBytes, s.opener.cfg.MemtableBytes))
+	return s.take("tune", C.arion_tune(s.c, ptr(options), C.size_t(len(options)), flag(!t.NoCacheFill)))
 }
