@@ -261,7 +261,7 @@ func (t *task) files(ctx context.Context, dir string) ([]backup.File, error) {
 		}
 		f := backup.File{Name: e.Name(), Size: info.Size()}
 		mark := markOf(info)
-		if f.SHA256 = known[mark]; f.SHA256 == "" {
+		if f.SHA256 = known[mark]; len(f.SHA256) != 2*sha256.Size {
 			if f.SHA256, err = hashOf(ctx, filepath.Join(dir, f.Name)); err != nil {
 				return nil, err
 			}
