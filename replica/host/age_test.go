@@ -1,9 +1,12 @@
 package host
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -25,4 +28,23 @@ func TestTrashAges(t *testing.T) {
 	left, err := os.ReadDir(filepath.Join(dir, "trash"))
 	require.NoError(t, err)
 	require.Len(t, left, 4, "what is not ours stays")
+}
+
+func TestTrashIsKeptForADayOfUptime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, all := returned(t)
+		h.ctx, h.cancel = context.WithTimeout(t.Context(), 48*time.Hour)
+		began := time.Now()
+		var removed []time.Duration
+		h.o.RemoveLog = func(int64, int64) error {
+			if removed = append(removed, time.Since(began)); len(removed) == 1 {
+				return os.ErrPermission
+			}
+			return nil
+		}
+		require.NoError(t, h.toTrash(all["former"]))
+		h.keepTrash()
+		require.Equal(t, []time.Duration{24 * time.Hour, 25 * time.Hour}, removed)
+		require.NoError(t, os.Remove(filepath.Join(h.o.Dir, "trash")), "it is empty")
+	})
 }

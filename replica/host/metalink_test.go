@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -115,4 +117,44 @@ func TestSyncLeavesOutWhatTheMetasHave(t *testing.T) {
 		}
 		require.Equal(t, step.sent, sent, step.name)
 	}
+}
+
+// stalled are meta servers of which the first never answers.
+type stalled struct{ metas }
+
+func (s *stalled) Call(ctx context.Context, addr, name string, arg, result frame.Message) error {
+	if addr == "a" {
+		<-ctx.Done()
+	}
+	return s.metas.Call(ctx, addr, name, arg, result)
+}
+
+func TestStalledMetaServerCostsOneTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &stalled{metas{answers: map[string]func(*arion.SyncResponse) error{"b": leads}}}
+		l := metaLink{pool: m, servers: []string{"a", "b"}, clock: clock.New(clock.Options{})}
+		closing, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		defer cancel()
+		_, err := l.sync(closing, arion.NewSyncRequest())
+		require.Error(t, err)
+
+		began := time.Now()
+		for range 2 {
+			_, err := l.sync(t.Context(), arion.NewSyncRequest())
+			require.NoError(t, err)
+		}
+		require.Equal(t, syncTimeout, time.Since(began))
+		require.Equal(t, []string{"a", "a", "b", "b"}, m.asked)
+	})
+}
+
+func TestExpulsionIsHeardAmongOtherFailures(t *testing.T) {
+	m := &metas{answers: map[string]func(*arion.SyncResponse) error{"b": func(r *arion.SyncResponse) error {
+		r.Err, r.Hint, r.Expelled = base.ErrorCodeOf(code.InconsistentState), "runs elsewhere", true
+		return nil
+	}}}
+	l := metaLink{pool: m, servers: []string{"a", "b", "c"}, clock: clock.New(clock.Options{})}
+	_, err := l.sync(t.Context(), arion.NewSyncRequest())
+	refused, _ := errors.AsType[*refusal](err)
+	require.Equal(t, &refusal{"meta server b: runs elsewhere", true}, refused)
 }

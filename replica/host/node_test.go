@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -90,14 +91,17 @@ func startNode(t *testing.T) *node {
 	return n
 }
 
-func openRaft(t *testing.T, dir string) *raft.Host {
+func openRaft(t *testing.T, dir string) (h *raft.Host) {
 	obs.InstallRaftLogger(obs.Discard())
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, l.Close())
-	h, err := raft.Open(raft.Options{Dir: filepath.Join(dir, "raft"), Cluster: "test", NodeID: estateNode, Address: l.Addr().String(),
-		Tick: 20 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20, Log: obs.Discard()})
-	require.NoError(t, err)
+	for try := 1; h == nil; try++ { // somebody else may take the port in between
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		require.NoError(t, l.Close())
+		require.NoError(t, os.RemoveAll(filepath.Join(dir, "raft")))
+		h, err = raft.Open(raft.Options{Dir: filepath.Join(dir, "raft"), Cluster: "test", NodeID: estateNode, Address: l.Addr().String(),
+			Tick: 20 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20, Log: obs.Discard()})
+		require.True(t, err == nil || try < 5, err)
+	}
 	t.Cleanup(func() { require.NoError(t, h.Close()) })
 	return h
 }

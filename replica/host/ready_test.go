@@ -24,7 +24,8 @@ func TestReadyWithFailedReplicas(t *testing.T) {
 				return nil, damage
 			},
 		},
-		ctx: t.Context(), log:    log.WithField("component", "host"),
+		ctx:    t.Context(),
+		log:    log.WithField("component", "host"),
 		slots:  map[ref]*slot{},
 		tables: map[int32]*table.Table{1: {}},
 	}

@@ -1,13 +1,18 @@
 package host
 
 import (
+	"context"
 	"fmt"
+	"maps"
+	"math/rand/v2"
 	"os"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
@@ -95,4 +100,93 @@ func TestCountsOfATableOutliveOneOfItsReplicas(t *testing.T) {
 	n.tell(func(r *arion.SyncResponse) { r.Replicas, r.Gone = r.Replicas[:1], refs(assigned(1)) })
 	n.await("trash", func() bool { return len(n.Reports()) == 1 })
 	require.EqualValues(t, 11, stays.TableLoad.Sums().Bytes[load.Put])
+}
+
+// Whatever the metas say, a replica opens only by the last answer that was obeyed, and goes only if
+// such an answer has given it up.
+func TestRandomAnswersAgainstAModel(t *testing.T) {
+	for seed := range uint64(8) {
+		h, all := returned(t)
+		r, names := rand.New(rand.NewPCG(seed, 0)), slices.Sorted(maps.Keys(all))
+		var wanted, gone []*arion.ReplicaAssignment
+		pick := func(oneIn int) (some []*arion.ReplicaAssignment) {
+			for _, name := range names {
+				if r.IntN(oneIn) == 0 {
+					some = append(some, all[name])
+				}
+			}
+			return some
+		}
+		h.o.Open = func(a *arion.ReplicaAssignment, _ string, _ shard.Replay, _ func()) (*shard.Shard, error) {
+			assert.Contains(t, wanted, a, "seed %d", seed)
+			return nil, os.ErrClosed
+		}
+		for range 12 {
+			givenUp, judged := pick(8), r.IntN(3) > 0
+			answer := &arion.SyncResponse{
+				Place: &arion.CatalogPlace{ClusterID: 1}, Judged: &arion.CatalogPlace{ClusterID: 2},
+				Replicas: pick(2), Gone: refs(givenUp...), Unchanged: r.IntN(3) == 0,
+			}
+			if judged {
+				answer.Judged, gone = new(h.obeyed), append(gone, givenUp...)
+			}
+			if judged && !answer.Unchanged {
+				wanted = answer.Replicas
+			}
+			for _, s := range h.slots {
+				s.retryAt = time.Time{}
+			}
+			require.Equal(t, judged, h.obey(answer) == nil)
+			names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(gone, all[name]) && !slices.Contains(wanted, all[name]) })
+			require.ElementsMatch(t, names, settled(t, h, all), "seed %d", seed)
+		}
+	}
+}
+
+func TestOpeningsAreBoundedAndEndWithTheHost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, _ := returned(t)
+		h.ctx, h.cancel = context.WithCancel(t.Context())
+		var begun atomic.Int32
+		h.o.Open = func(*arion.ReplicaAssignment, string, shard.Replay, func()) (*shard.Shard, error) {
+			begun.Add(1)
+			time.Sleep(time.Second)
+			return nil, os.ErrClosed
+		}
+		answer := &arion.SyncResponse{Place: &arion.CatalogPlace{}}
+		for i := range int32(300) {
+			answer.Replicas = append(answer.Replicas, assigned(i))
+		}
+		h.accept(answer)
+		h.converge()
+		time.Sleep(1500 * time.Millisecond)
+		h.converge()
+		require.Len(t, h.tasks, 300-2*maxOpening, "none is queued twice")
+		require.Equal(t, syncInterval/4, h.rest())
+		h.cancel()
+		h.wg.Wait()
+		require.EqualValues(t, 2*maxOpening, begun.Load())
+	})
+}
+
+func TestOpenReplicaThatTurnsOutOutdatedClosesAndKeepsItsData(t *testing.T) {
+	n := startNode(t)
+	r := n.leader(0)
+	require.NoError(t, put(r.Shard, 1))
+	n.mu.Lock()
+	n.o.LogEnd = func(int64, int64) (shard.LogEnd, error) { return shard.LogEnd{}, nil }
+	n.mu.Unlock()
+	outdated := assigned(0)
+	outdated.Outdated = true
+	n.assign(outdated)
+	n.awaitState(0, arion.ReplicaState_LOST)
+	require.Nil(t, n.Route(1))
+	require.NoError(t, n.Close())
+	require.True(t, shard.HasData(r.Dir()))
+
+	end, err := shard.EndOfLog(n.raft, r.Group(), 1)
+	require.NoError(t, err)
+	require.GreaterOrEqual(t, end.Index, r.AppliedIndex())
+	require.Positive(t, end.Term)
+	require.Positive(t, end.WrittenMS, "operators choose among copies by it")
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/table"
 )
 
@@ -25,4 +26,23 @@ func TestTenuresOfDepartedReplicasEnd(t *testing.T) {
 		h.publishLocked()
 		require.Empty(t, h.serving.Load().departed)
 	})
+}
+
+// Clients keep coming to the server that led, also when its replica has been moved away.
+func TestOnlyLeadersLeaveATenure(t *testing.T) {
+	n := startNode(t)
+	leader, _ := n.leaderAndFollower()
+	leading := func() map[key.Slots]bool {
+		all := map[key.Slots]bool{}
+		for _, tenure := range n.Tenures(1) {
+			require.EqualValues(t, 8, tenure.Route.Partitions)
+			require.NotContains(t, all, tenure.Slots)
+			all[tenure.Slots] = tenure.Leading
+		}
+		return all
+	}
+	require.Equal(t, map[key.Slots]bool{key.AllSlots: false, leader.Slots(): true}, leading())
+	n.tell(func(r *arion.SyncResponse) { r.Tables = nil })
+	n.assign()
+	require.Equal(t, map[key.Slots]bool{key.AllSlots: false, leader.Slots(): false}, leading())
 }
