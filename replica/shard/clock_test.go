@@ -139,3 +139,17 @@ func TestFollowerCompactsOnceItsLeaderHasPushedTheClock(t *testing.T) {
 		require.Empty(t, s.value("brief"))
 	})
 }
+
+func TestClockBackDeletesInBoundedBatches(t *testing.T) {
+	const keyBytes, records = 32 << 10, 140
+	s := newSolo(t)
+	s.update(s.entry(command.KindNoop, nil))
+	s.numbered(records, keyBytes, record.SecondsAt(s.stampMS)-1)
+	e := &measured{Engine: s.live().Engine}
+	s.live().Engine = e
+	s.stampMS -= 60_000
+	s.update(s.entry(command.KindClockBack, nil))
+	require.Equal(t, s.stampMS, s.ClockMS())
+	require.EqualValues(t, records/2, s.sum().Records)
+	require.Less(t, e.largest, pageBytes+2*keyBytes)
+}

@@ -1,16 +1,20 @@
 package shard
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/engine/mem"
 )
 
@@ -99,4 +103,36 @@ func TestCompareDue(t *testing.T) {
 	eventually(t, "the others answer", heard)
 	require.False(t, p.CompareDue(now.Add(compareSoon)))
 	require.True(t, p.CompareDue(now.Add(compareAgain)))
+}
+
+// A sum of another state than that at the marker would get a sound replica replaced.
+func TestInterruptedDigestGivesNoWrongSum(t *testing.T) {
+	for name, interrupt := range map[string]func(*solo) (index int64, sum string){
+		"newer marker": func(s *solo) (int64, string) {
+			s.update(s.entryOf(incrOf("n")), s.entry(command.KindCompare, nil))
+			return 4, s.sum().Sum
+		},
+		"snapshot": func(s *solo) (int64, string) {
+			require.NoError(s.t, s.machine.RecoverFromSnapshot(bytes.NewReader(s.snapshot()), nil))
+			return 0, ""
+		},
+		"failed read": func(s *solo) (int64, string) {
+			s.faults.Add(faulty.Fault{Op: faulty.Next, Err: errInjected})
+			return 2, ""
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSolo(t)
+			s.faults.Add(faulty.Fault{Op: faulty.Next, Times: 1, Delay: time.Second})
+			s.update(s.entryOf(incrOf("n")), s.entry(command.KindCompare, nil))
+			synctest.Wait()
+			index, sum := interrupt(s)
+			s.machine.engines.wg.Wait()
+			var r arion.ReplicaReport
+			s.reportComparison(&r)
+			require.Equal(t, index, r.MarkerIndex, name)
+			require.Equal(t, sum, r.MarkerSum, name)
+			require.False(t, s.Comparing(), name)
+		})
+	}
 }

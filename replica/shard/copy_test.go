@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
@@ -152,4 +153,37 @@ func TestReplayedWipeDeletesInBoundedBatches(t *testing.T) {
 	require.NoError(t, r.end())
 	require.Zero(t, s.sum().Records)
 	require.Less(t, e.largest, replayBytes+2*keyBytes)
+}
+
+// Replayed changes bypass package apply, which is what maintains the indexes.
+func TestIndexesSurviveARestoreOnlyWithoutAReplay(t *testing.T) {
+	s, def := newSolo(t), bins.Index{Bin: "n", Type: bins.ParticleInteger}
+	s.write(&kv.Index{Slots: key.AllSlots, Do: kv.IndexAdd, Def: def}, &kv.Index{Slots: key.AllSlots, Do: kv.IndexBuild, Def: def})
+	for _, replay := range []Replay{nil, s.replay} {
+		restored := s.restoring()
+		require.NoError(t, restored.machine.adoptRestored(replay))
+		restored.restart()
+		require.Equal(t, replay == nil, restored.Indexes().Find(def.ID()) != nil)
+	}
+}
+
+func TestReplayedTruncateSparesOtherSetsAndLaterWrites(t *testing.T) {
+	for set, left := range map[string]uint64{"a": 3, "": 2} {
+		s := newSolo(t)
+		writeBoth := func(name string) {
+			for _, set := range []string{"a", "b"} {
+				const writeOfANumber = "\x00\x00\x00\x0d\x02\x01\x00\x01n12345678"
+				s.write(&kv.Operate{Key: []byte("\x00\x10" + set + name), Set: []byte(set), Ops: []byte(writeOfANumber)})
+			}
+		}
+		s.KeepChanges(true)
+		writeBoth("old")
+		restored := s.restoring()
+		s.stampMS += 10
+		writeBoth("new")
+		s.write(&kv.Drop{Slots: key.AllSlots, Set: []byte(set), BeforeMS: s.stampMS})
+		require.NoError(t, restored.machine.adoptRestored(s.replay))
+		require.Equal(t, left, restored.sum().Records)
+		require.Equal(t, s.visible(), restored.visible())
+	}
 }

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -8,6 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/engine/mem"
 )
 
@@ -74,5 +78,50 @@ func TestReformed(t *testing.T) {
 				eventually(t, name+" on the replica that joined", func() bool { v, _ := peek(joined, name); return v != "" })
 			}
 		})
+	}
+}
+
+// failEachEngineCall repeats the beginning of a replica with a later call failing each time, and a
+// crash after it. prepare makes the replica and says how it begins.
+func failEachEngineCall(t *testing.T, prepare func() (s *solo, begin func() error), check func(*solo)) {
+	for _, op := range []faulty.Op{faulty.Open, faulty.Get, faulty.Apply, faulty.Flush} {
+		s, begin := prepare()
+		for skip := 0; !HasData(s.dir); skip++ {
+			s.faults.Add(faulty.Fault{Op: op, Skip: skip, Times: 1, Err: errInjected})
+			if err := begin(); err != nil || skip == 0 {
+				require.ErrorIs(t, err, errInjected, op)
+			}
+			s.kill()
+			s.begin()
+		}
+		s.restart()
+		require.Zero(t, s.AppliedIndex(), "the new group has no log yet")
+		check(s)
+	}
+}
+
+func TestFormingAnewMayFailAtEachEngineCall(t *testing.T) {
+	failEachEngineCall(t, func() (*solo, func() error) {
+		survivor, s := newSolo(t), closedSolo(t, identity{Group: 2, Slots: key.AllSlots, Rooted: true})
+		survivor.KeepChanges(true)
+		survivor.write(putOf("k", "v"))
+		require.NoError(t, survivor.machine.Close())
+		return s, func() error { return s.machine.adoptFrom(survivor.dir) }
+	}, func(s *solo) {
+		require.Equal(t, "v", s.value("k"))
+		require.EqualValues(t, 2, s.Place().History)
+		require.Greater(t, s.machine.kept.Load().base, uint64(1<<32), "the lost replicas may have handed out more versions")
+		require.NoError(t, s.replay(feed.Position{}, func(uint64, []byte) error { return errors.New("a change of the old history is left") }))
+	})
+}
+
+func TestGroupIsNotFormedFromNothing(t *testing.T) {
+	for current, want := range map[string]string{"": "no base", "db-000007": "no base", "../db-000001": "damaged"} {
+		source, s := t.TempDir(), closedSolo(t, identity{Group: 2, Slots: key.AllSlots, Rooted: true})
+		if current != "" {
+			require.NoError(t, os.WriteFile(filepath.Join(source, currentFile), []byte(current), 0o600))
+		}
+		require.ErrorContains(t, s.machine.adoptFrom(source), want)
+		require.False(t, HasData(s.dir))
 	}
 }

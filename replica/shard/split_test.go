@@ -468,3 +468,27 @@ func TestChildOfARepeatedSplitBuildsItsIndexesAgain(t *testing.T) {
 		}
 	}
 }
+
+// The replicas of a child begin apart, and must agree on its versions however often each has tried.
+func TestAdoptionMayFailAtEachEngineCall(t *testing.T) {
+	moved, upper := nameOf(1, 1), key.Slots{From: half, To: key.SlotCount}
+	failEachEngineCall(t, func() (*solo, func() error) {
+		parent, s := newSolo(t), closedSolo(t, identity{Group: 2, Slots: upper, Rooted: true})
+		parent.write(incrOf(moved), incrOf(moved))
+		parent.update(parent.entry(command.KindSplit, firstSplit.AppendTo(nil)))
+		return s, func() error { return s.machine.adopt(parent.dir, firstSplit) }
+	}, func(s *solo) {
+		require.Equal(t, "2", s.value(moved))
+		require.Equal(t, upper, s.Slots())
+		require.Equal(t, kept{history: 1, base: 2, cut: 2}, *s.machine.kept.Load())
+	})
+}
+
+func TestEachSplitCostsOneCompaction(t *testing.T) {
+	s := newSolo(t)
+	require.True(t, s.PurgePending(half))
+	require.NoError(t, s.Purged(half))
+	s.restart()
+	require.False(t, s.PurgePending(half))
+	require.True(t, s.PurgePending(half/2))
+}
