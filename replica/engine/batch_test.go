@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -98,4 +99,38 @@ func FuzzParseBatch(f *testing.F) {
 			t.Fatalf("%d records, Len says %d", n, p.Len())
 		}
 	})
+}
+
+// The lengths lie on both sides of where a varint grows, and all arguments come from one buffer.
+func TestBatchAgainstAList(t *testing.T) {
+	r, buf := rand.New(rand.NewPCG(1, 0)), make([]byte, 130)
+	var want []string
+	b := new(Batch)
+	for step := range 400 {
+		buf[0], buf[1] = byte(step%200), 0xff
+		k, v := buf[:[]int{0, 1, 127, 128}[r.IntN(4)]], buf[1:128+r.IntN(2)]
+		switch r.IntN(8) {
+		case 0:
+			b.Reset()
+			want = nil
+		case 1:
+			var err error
+			b, err = ParseBatch(b.Repr())
+			require.NoError(t, err)
+		case 2:
+			b.Delete(k)
+			want = append(want, fmt.Sprintf(`0 %q ""`, k))
+		case 3:
+			b.DeleteRange(k, v)
+			want = append(want, fmt.Sprintf("15 %q %q", k, v))
+		default:
+			h := record.Header{Index: uint64(step), Origin: record.Origin{Table: r.Uint64N(2)}}
+			b.PutHeader(k, h, v)
+			want = append(want, fmt.Sprintf("1 %q %q", k, record.Append(nil, h, v)))
+		}
+		clear(buf)
+		require.Equal(t, want, listed(b), step)
+		require.Equal(t, len(want), b.Len())
+		require.Equal(t, b.Size(), len(b.Repr()))
+	}
 }

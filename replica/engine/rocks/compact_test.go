@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
 )
 
@@ -17,4 +19,45 @@ func TestCancelledCompactionDoesNotBegin(t *testing.T) {
 	for range 100 {
 		require.ErrorIs(t, s.Compact(ctx, engine.CompactOptions{}), context.Canceled)
 	}
+}
+
+// Otherwise each compaction of new records would rewrite the change feed.
+func TestChangesGetFilesOfTheirOwn(t *testing.T) {
+	for prefix, files := range map[string]uint64{string(engine.IndexPrefix): 1, string(engine.LogPrefix): 2} {
+		s := open(t, newOpener(t, DefaultConfig()), t.TempDir())
+		require.NoError(t, s.Apply(putsOf("record", prefix+"row")))
+		require.NoError(t, s.Compact(t.Context(), engine.CompactOptions{}))
+		require.Equal(t, files, s.Stats().TableFiles, "%q", prefix)
+	}
+}
+
+func TestLastLevelIsRewrittenUnlessSkipped(t *testing.T) {
+	for bottom, dropped := range map[setting.Bottom]uint64{setting.BottomOnce: 10, setting.BottomForce: 10, setting.BottomSkip: 0} {
+		s := open(t, newOpener(t, DefaultConfig()), t.TempDir())
+		fill(t, s, 10, 100)
+		require.NoError(t, s.Compact(t.Context(), engine.CompactOptions{}))
+		s.SetClock(101)
+		require.NoError(t, s.Compact(t.Context(), engine.CompactOptions{Bottom: bottom}))
+		require.Equal(t, dropped, s.Stats().FilterDropped, bottom)
+	}
+}
+
+func TestExpiredRecordDoesNotUncoverAnOlderOne(t *testing.T) {
+	s := open(t, newOpener(t, DefaultConfig()), t.TempDir())
+	s.SetClock(101)
+	for _, expire := range []uint32{0, 100} {
+		fill(t, s, 10, expire)
+		require.NoError(t, s.Compact(t.Context(), engine.CompactOptions{}))
+	}
+	require.Empty(t, keysIn(t, s, engine.IterOptions{}))
+}
+
+func TestEachDatabaseHasItsOwnClockAndSlots(t *testing.T) {
+	o := newOpener(t, DefaultConfig())
+	s, other := open(t, o, t.TempDir()), open(t, o, t.TempDir())
+	other.SetClock(101)
+	other.Purge(key.Slots{To: 1})
+	fill(t, s, 10, 100)
+	require.NoError(t, s.Compact(t.Context(), engine.CompactOptions{}))
+	require.Len(t, keysIn(t, s, engine.IterOptions{}), 10)
 }

@@ -25,3 +25,24 @@ func TestDamagedPropertiesOfASingleTable(t *testing.T) {
 	require.ErrorIs(t, ReadTable(path, nil), engine.ErrCorruption)
 	require.ErrorIs(t, s.Ingest([]string{path}), engine.ErrCorruption)
 }
+
+// The ingested applied index would vouch for writes that a crash has lost.
+func TestIngestMakesEarlierWritesDurable(t *testing.T) {
+	o, crashed := newOpener(t, DefaultConfig()), t.TempDir()
+	s := open(t, o, t.TempDir())
+	require.NoError(t, s.Apply(putsOf("a")))
+	require.NoError(t, s.Ingest([]string{tableOf(t, "y", "z")}))
+	require.NoError(t, s.Apply(putsOf("later")))
+	snapshotFiles(t, s.dir, crashed)
+	require.Equal(t, []string{"a", "y", "z"}, keysIn(t, open(t, o, crashed), engine.IterOptions{}))
+}
+
+// After a crash in the middle of an ingestion the same files are used again.
+func TestIngestDoesNotRewriteItsFiles(t *testing.T) {
+	s, table, kept := open(t, newOpener(t, tiny()), t.TempDir()), tableOf(t, "a"), t.TempDir()
+	require.NoError(t, os.Link(table, filepath.Join(kept, "table")))
+	before := contentsOf(t, kept)
+	require.NoError(t, s.Apply(putsOf("a"))) // so that the table needs a sequence number
+	require.NoError(t, s.Ingest([]string{table}))
+	require.Equal(t, before, contentsOf(t, kept))
+}

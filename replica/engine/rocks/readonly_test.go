@@ -2,6 +2,7 @@ package rocks
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -125,4 +126,19 @@ func TestWhatIsNoTableIsCorruption(t *testing.T) {
 		require.ErrorIs(t, ReadTable(path, nil), engine.ErrCorruption, "%d bytes", len(content))
 	}
 	require.ErrorIs(t, ReadTable(path+".absent", nil), errNoFile)
+}
+
+// An iterator passes over deletes in silence, and the load would leave those records alive.
+func TestTableWithDeletesIsRefused(t *testing.T) {
+	for _, remove := range []func(*engine.Batch){
+		func(b *engine.Batch) { b.Delete([]byte("b")) },
+		func(b *engine.Batch) { b.DeleteRange([]byte("b"), []byte("c")) },
+	} {
+		s, b := open(t, newOpener(t, tiny()), t.TempDir()), putsOf("a")
+		remove(b)
+		require.NoError(t, errors.Join(s.Apply(b), s.Close()))
+		err := ReadTable(tablesIn(s.dir)[0], nil)
+		require.ErrorIs(t, err, engine.ErrCorruption)
+		require.ErrorContains(t, err, "only puts")
+	}
 }

@@ -2,7 +2,10 @@ package rocks
 
 import (
 	"context"
+	"io/fs"
+	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -36,4 +39,41 @@ func TestTune(t *testing.T) {
 	}
 	require.NoError(t, s.Close())
 	require.ErrorIs(t, s.Tune(setting.Tuning{}), engine.ErrClosed)
+}
+
+func TestWhichReadsFillTheCache(t *testing.T) {
+	const size = 512 << 10
+	s := open(t, newOpener(t, DefaultConfig()), t.TempDir())
+	incompressible(t, s, size)
+	require.NoError(t, s.Close())
+
+	o := newOpener(t, DefaultConfig())
+	s = open(t, o, s.dir)
+	before, _ := o.SharedBytes()
+	for _, tc := range []struct{ bulk, off, fills bool }{{bulk: true}, {off: true}, {fills: true}} {
+		require.NoError(t, s.Tune(setting.Tuning{NoCacheFill: tc.off}))
+		keysIn(t, s, engine.IterOptions{Bulk: tc.bulk})
+		after, _ := o.SharedBytes()
+		require.Equal(t, tc.fills, after > before+size/2, "%+v", tc)
+	}
+}
+
+// optionsOf returns the newest of the files in which RocksDB notes its settings.
+func optionsOf(t *testing.T, s *store) string {
+	names, err := fs.Glob(os.DirFS(s.dir), "OPTIONS-*")
+	require.NoError(t, err)
+	text, err := os.ReadFile(filepath.Join(s.dir, slices.Max(names)))
+	require.NoError(t, err)
+	return string(text)
+}
+
+func TestZeroTuningUndoesEveryOther(t *testing.T) {
+	s := open(t, newOpener(t, DefaultConfig()), t.TempDir())
+	opened := optionsOf(t, s)
+	for _, tuning := range []setting.Tuning{{Scenario: setting.ScenarioPreferWrite}, {Scenario: setting.ScenarioBulkLoad}, {MemtableBytes: 16 << 20}} {
+		require.NoError(t, s.Tune(tuning))
+		require.NotEqual(t, opened, optionsOf(t, s), tuning)
+		require.NoError(t, s.Tune(setting.Tuning{}))
+		require.Equal(t, opened, optionsOf(t, s), tuning)
+	}
 }
