@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -101,4 +102,33 @@ func TestListOfGarbageRemovesOnlyFiles(t *testing.T) {
 	require.NoError(t, Remove(p.ctx, p, nil, nil, time.Now()))
 	_, err := Read(p.ctx, p, "b")
 	require.NoError(t, err)
+}
+
+// Under another key all files have other names, so each would look like garbage.
+func TestWrongKeyCollectsNothing(t *testing.T) {
+	p := newPlace(t)
+	with := func(key []byte) store.Store {
+		s, err := store.Options{Dir: p.dir, Key: key}.Open("file:.")
+		require.NoError(t, err)
+		return s
+	}
+	p.key = bytes.Repeat([]byte{1}, 32)
+	p.Store = with(p.key)
+	p.backup("b", "p", feed.Position{}, p.file("needed"))
+	for _, key := range [][]byte{nil, make([]byte, 32)} {
+		require.Error(t, Retire(p.ctx, with(key), "p", 0, nil, key, time.Unix(0, 0)))
+		require.Error(t, Remove(p.ctx, with(key), nil, key, time.Unix(0, 0)))
+	}
+	left, err := p.List(p.ctx, "")
+	require.NoError(t, err)
+	require.Len(t, left, 2)
+}
+
+func TestStrangeObjectsAreNamedAndLeftAlone(t *testing.T) {
+	for _, name := range []string{"garbage/notes", "garbage/20200101-000000.json", "changes/notes", "changes/5/0-7/notes"} {
+		p, objects := inMemory(t)
+		objects[name] = []byte("text")
+		require.ErrorContains(t, Remove(p.ctx, p, nil, nil, time.Unix(1_800_000_000, 0)), name)
+		require.Contains(t, objects, name)
+	}
 }

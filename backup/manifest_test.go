@@ -1,10 +1,14 @@
 package backup
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -66,4 +70,35 @@ func TestPlaceWithoutBackups(t *testing.T) {
 	require.NoError(t, p.Put(p.ctx, manifestDir+"README", 0, strings.NewReader("")))
 	_, err := Latest(p.ctx, p)
 	require.ErrorIs(t, err, store.ErrNotExist)
+}
+
+func TestEveryByteOfAManifestIsChecked(t *testing.T) {
+	p, objects := inMemory(t)
+	m := &Manifest{ID: "b", Modules: map[string]string{"f.lua": "t = {\n}\n"}} // looks like the end of the JSON
+	require.NoError(t, m.Write(p.ctx, p))
+	got, err := Read(p.ctx, p, "b")
+	require.NoError(t, err)
+	require.Equal(t, m, got)
+
+	sound := objects[manifestName("b")]
+	for i := range len(sound) - 1 { // the last newline may be missing
+		flipped := bytes.Clone(sound)
+		flipped[i] ^= 1
+		for _, objects[manifestName("b")] = range [][]byte{flipped, sound[:i]} {
+			_, err := Read(p.ctx, p, "b")
+			require.ErrorIs(t, err, ErrDamaged, i)
+		}
+	}
+}
+
+// After a rollback the older release cannot tell which files the manifest needs.
+func TestManifestOfANewerReleaseStopsTheCollection(t *testing.T) {
+	p, objects := inMemory(t)
+	body := []byte("{\n \"Format\": 2\n}")
+	objects[manifestName("b")] = fmt.Appendf(nil, "%s\n%x\n", body, sha256.Sum256(body))
+	p.file("needed")
+	err := Remove(p.ctx, p, nil, nil, time.Unix(0, 0))
+	require.ErrorContains(t, err, "newer release")
+	require.NotErrorIs(t, err, ErrDamaged)
+	require.Len(t, objects, 2)
 }

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math/rand/v2"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -350,4 +352,90 @@ func TestWhatPrecedesTheFeedIsNoGap(t *testing.T) {
 			assert.EqualValues(t, 102, r.Oldest())
 		})
 	}
+}
+
+// backlogged answers its first reads with a full page each.
+type backlogged struct {
+	*shardOf
+	pages uint64
+}
+
+func (s *backlogged) ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error) {
+	if at.Version >= s.pages {
+		return s.shardOf.ChangesAfter(at, maxBytes)
+	}
+	at.Version++
+	c := feed.Change{Kind: feed.Put, Key: []byte("key"), Value: make([]byte, maxBytes), TimeMS: at.Version}
+	return shard.Changes{Page: c.AppendTo(nil, at.Version), At: at, UntilMS: at.Version}, nil
+}
+
+func TestBacklogIsArchivedWithoutAPauseAndBeforeADropIsNoted(t *testing.T) {
+	archived(t, func(r *Runner, open func(string) (store.Store, error)) {
+		r.Tick([]Target{{Table: 5, URL: "file:x", Source: &backlogged{&shardOf{slots: whole, from: 1, now: 100}, 1}, Dropped: true}})
+		synctest.Wait()
+		at, err := open("file:x")
+		require.NoError(t, err)
+		head, err := backup.Series{Table: 5, History: history}.Head(t.Context(), at)
+		require.NoError(t, err)
+		require.EqualValues(t, 1, head.Page)
+		require.EqualValues(t, 101, head.Version, "one empty entry")
+		require.Greater(t, head.DroppedMS, uint64(100), "a restore to before the drop has the last writes")
+	})
+}
+
+// A former leader goes on for a while, and overwrites the head with what it knows.
+func TestOverlappingLeadersArchiveEachChange(t *testing.T) {
+	for seed := range uint64(3) {
+		archived(t, func(first *Runner, open func(string) (store.Store, error)) {
+			second := New(open, first.log)
+			defer second.Close()
+			r, s := rand.New(rand.NewPCG(seed, 0)), &shardOf{slots: whole, from: 1}
+			led := []Target{{Table: 5, URL: "file:x", Source: s}}
+			var want []uint64
+			for v := uint64(100); v <= 1000; v += 100 {
+				s.write(v)
+				want = append(want, v)
+				[]*Runner{first, second}[r.IntN(2)].Tick(led[:min(r.IntN(3), 1)])
+				pass(time.Duration(1 + r.Int64N(int64(every))))
+			}
+			first.Close()
+			second.Tick(led)
+			pass(every)
+			at, err := open("file:x")
+			require.NoError(t, err)
+			got, err := versions(t, at, backup.Shard{Slots: whole}, 0, 1000)
+			require.NoError(t, err, "seed %d", seed)
+			require.Equal(t, want, got, "seed %d", seed)
+		})
+	}
+}
+
+// A new head would forget the losses, and call a gap the beginning.
+func TestUnreadableHeadIsNotReplaced(t *testing.T) {
+	archived(t, func(r *Runner, open func(string) (store.Store, error)) {
+		at, err := open("file:x")
+		require.NoError(t, err)
+		require.NoError(t, at.Put(t.Context(), "changes/5/0-7/head", 4, strings.NewReader("torn")))
+		logged := test.NewLocal(r.log.Logger)
+		r.Tick([]Target{{Table: 5, URL: "file:x", Source: &shardOf{slots: whole, from: 1}}})
+		pass(2 * pause)
+		require.Len(t, logged.AllEntries(), 3)
+		_, err = backup.Series{Table: 5, History: history}.Head(t.Context(), at)
+		require.ErrorIs(t, err, backup.ErrDamaged)
+	})
+}
+
+func TestLagIsThatOfTheSlowestShardStillLed(t *testing.T) {
+	archived(t, func(r *Runner, _ func(string) (store.Store, error)) {
+		var led []Target
+		for i := range int32(3) {
+			led = append(led, Target{Shard: i, URL: "file:x", Source: &shardOf{slots: whole, from: 1, now: 100 * uint64(i)}})
+		}
+		for i := range led {
+			r.Tick(led[i:])
+			synctest.Wait()
+			require.EqualValues(t, 100*i+2, r.Oldest())
+		}
+		require.EqualValues(t, 1, led[0].Source.(*shardOf).now, "nothing is proposed to a shard that is no longer led")
+	})
 }
