@@ -32,14 +32,19 @@ const (
 	headName   = "head"
 )
 
-// Series is the archived changes of a shard.
+// Series names the archived changes of one shard within one history. A shard that is formed anew
+// starts another series, which continues no backup from before.
 type Series struct {
 	Table   int64 // number
 	Shard   int32
 	History uint64
 }
 
-// Head is how far a series is.
+// Head records how far a series extends. The archiver rewrites it after every page, and also while
+// the shard is idle. The pages alone could not tell a quiet shard from one whose last pages are
+// missing.
+//
+// The versions are ordered From <= Begin <= Page <= Version.
 type Head struct {
 	Slots     key.Slots // of the shard
 	From      uint64    // version above which the changes are the shard's own: where it was cut off
@@ -56,6 +61,7 @@ func (s Series) dir() string {
 	return fmt.Sprintf("%s%x/%x-%x/", changesDir, uint64(s.Table), s.Shard, s.History)
 }
 
+// pageName pads the versions, so that a store lists pages in the order in which they are replayed.
 func pageName(from, to uint64) string { return fmt.Sprintf("%016x-%016x", from, to) }
 
 // Append stores the page with the versions in (from, to]. Call SetHead afterwards, so that the head
@@ -64,6 +70,7 @@ func (s Series) Append(ctx context.Context, at store.Store, from, to uint64, pag
 	return putSummed(ctx, at, s.dir()+pageName(from, to), page)
 }
 
+// sumOf includes the name, which is all that says where in a series a page belongs.
 func sumOf(name string, content []byte) []byte {
 	h := sha256.New()
 	h.Write([]byte(name))
@@ -112,7 +119,9 @@ type archived struct {
 	Head
 }
 
-// seriesOf lists those of a table, parents before the shards that were cut off them.
+// seriesOf lists the series of a table by shard number, which puts parents before the shards that
+// were split off them. Replay depends on that order: the early changes of a key are in the parent's
+// series, and the later ones in the child's. A series without a head is left out.
 func seriesOf(ctx context.Context, at store.Store, table int64) (all []archived, err error) {
 	objects, err := at.List(ctx, fmt.Sprintf("%s%x/", changesDir, uint64(table)))
 	if err != nil {
@@ -265,6 +274,10 @@ type history struct {
 
 // removeChanges deletes the archived pages that no remaining backup can be rolled forward with.
 // Pages younger than garbageAge are kept, since a backup in progress may need them.
+//
+// The shards that share a history count their versions separately after a split, so the lowest
+// version in any backup decides for all of them. Heads are never deleted, so that a reader notices
+// which pages are missing.
 func removeChanges(ctx context.Context, at store.Store, backups []*Manifest, now time.Time) error {
 	oldest := map[history]uint64{}
 	for _, m := range backups {

@@ -70,7 +70,8 @@ type Manifest struct {
 	Modules map[string]string `json:",omitempty"`
 }
 
-// Table is one of a backup.
+// Table describes a table in a backup. Number, unlike Name and ID, is never that of another table,
+// and links the backup to the archived changes.
 type Table struct {
 	Name       string
 	ID         int32
@@ -91,7 +92,8 @@ type Shard struct {
 	Files   []File
 }
 
-// File is one of a RocksDB database.
+// File describes one file of a shard's RocksDB checkpoint. Size and hash are those of the
+// plaintext, also in an encrypted store.
 type File struct {
 	Name   string
 	Size   int64
@@ -157,7 +159,9 @@ func ObjectOf(sum string, key []byte) string {
 
 func manifestName(id string) string { return manifestDir + id + manifestSuffix }
 
-// Write puts the manifest. Its last line is the hash of the rest.
+// Write stores the manifest, which makes the backup visible; all its files must be in the store by
+// then. The object is indented JSON followed by a line with its SHA-256. Read relies on the
+// indentation to find where the JSON ends.
 func (m *Manifest) Write(ctx context.Context, s store.Store) error {
 	m.Format = manifestFormat
 	text, err := json.MarshalIndent(m, "", " ")
@@ -253,7 +257,8 @@ func readAll(ctx context.Context, s store.Store, name string) ([]byte, error) {
 	return text, errors.Join(err, r.Close())
 }
 
-// IDs names the backups, the oldest first.
+// IDs lists the backups without reading them. An id starts with the time at which the backup began,
+// so the order of names is oldest first.
 func IDs(ctx context.Context, s store.Store) (ids []string, err error) {
 	objects, err := s.List(ctx, manifestDir)
 	for _, o := range objects {
@@ -325,6 +330,10 @@ func (c *checked) Read(b []byte) (int, error) {
 
 // Verify reads all files of a backup, and the changes archived since, and says what is wrong
 // with them. progress is told the bytes of files that were read.
+//
+// It goes on after a bad file and returns all problems joined. A file that several shards share is
+// read once. The databases are not opened, so this proves that the store has what was uploaded, and
+// not that the replicas were sound.
 func (m *Manifest) Verify(ctx context.Context, s store.Store, key []byte, progress func(bytes int64)) error {
 	var bad []error
 	seen := map[string]bool{}

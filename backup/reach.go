@@ -21,7 +21,7 @@ const (
 	sameLossMS = 5000
 )
 
-// Note adds a loss to those of the head.
+// Note records a mass deletion, and forgets the oldest one if there would be more than maxLosses.
 func (h *Head) Note(l plan.Loss) {
 	h.Losses = append(h.Losses[max(0, len(h.Losses)+1-maxLosses):], l)
 }
@@ -57,6 +57,8 @@ func (t *Table) Reach(ctx context.Context, at store.Store) (plan.Reach, error) {
 	return r, nil
 }
 
+// lastStamp returns the time of the last change in a page. The following page may begin in the same
+// millisecond, so the page is complete only up to the one before.
 func lastStamp(ctx context.Context, at store.Store, page string) (ms uint64, err error) {
 	_, err = readPage(ctx, at, page, 0, math.MaxUint64, func(_ uint64, batch []byte) error {
 		ms = feed.Stamp(batch)

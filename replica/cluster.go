@@ -8,7 +8,8 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// gossiped is the gate's view of the cluster.
+// gossiped is the gate's view of the cluster, from which it guesses where to forward a request. It
+// may be out of date: a server that no longer leads refuses the request.
 type gossiped struct{ *Server }
 
 // EachReport implements gate.Cluster.

@@ -9,7 +9,9 @@ import (
 	"github.com/arionkv/arion/replica/host"
 )
 
-// registerGauges makes the metrics of all replicas together that doctor looks at.
+// registerGauges registers the metrics that summarize all replicas of the node, for alerts and for
+// the shell's doctor. They are computed at each scrape. Lags are those of the worst shard, because
+// a restore or a switchover can go no further than that one.
 func (s *Server) registerGauges(reg prometheus.Registerer) error {
 	gauge := func(name, help string, value func() float64) error {
 		return reg.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "arion_replica_" + name, Help: help}, value))

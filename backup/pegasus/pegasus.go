@@ -40,6 +40,9 @@ const (
 func Is(id string) bool { return strings.Contains(id, "/") }
 
 // List finds the backups in a place, the oldest first.
+//
+// Backups may lie at any depth, so it lists the whole store. One without a backup_info is
+// unfinished and left out. If that file is unreadable, the backup is listed with Trouble set.
 func List(ctx context.Context, s store.Store) ([]plan.Summary, error) {
 	objects, err := s.List(ctx, "")
 	if err != nil {
@@ -121,12 +124,15 @@ func Open(ctx context.Context, s store.Store, id, table string) (*Table, error) 
 	return nil, fmt.Errorf("%w: backup %s has no table %q", store.ErrNotExist, id, table)
 }
 
+// isFolderOf reports whether only an id follows the table's name. The prefix "users_" also matches
+// "users_old_7", which belongs to another table.
 func isFolderOf(folder, table string) bool {
 	_, err := strconv.Atoi(strings.TrimPrefix(folder, table+"_"))
 	return err == nil
 }
 
-// Checkpoint is the files of a partition: its database, or what is to be loaded into it.
+// Checkpoint lists the files of one partition, in a backup or in a bulk load. Their names have been
+// checked to be plain, so they are safe to join to a local directory.
 type Checkpoint struct {
 	UnixMS int64  `json:"checkpoint_timestamp"`
 	Files  []File `json:"files"`

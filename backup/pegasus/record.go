@@ -28,7 +28,8 @@ type Value struct {
 	Data    []byte // aliases what it was read from
 }
 
-// Form is that of the values of a database.
+// Form is Pegasus's data version, 0 to 2, which selects the layout of a Value. Values of the first
+// two carry no mark, so it has to come from the database or from whoever orders a bulk load.
 type Form int
 
 // FormOf reads what lies at VersionKey; nothing is the oldest form.

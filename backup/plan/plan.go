@@ -1,4 +1,7 @@
-// Package plan has what people are told of backups, and what the catalog keeps of them.
+// Package plan holds the schedules of backups as the catalog stores them, and the reports that meta
+// servers give about backups and restores. It does no I/O and reads no clock.
+//
+// A Plan is a value: Begin and End return the next state, and package meta/backups commits it.
 package plan
 
 import (
@@ -77,8 +80,8 @@ func (p Plan) Begin(now time.Time) Plan {
 	return p
 }
 
-// after is when the next backup is due. Backups stay at the time of day at which the first was
-// to begin.
+// after returns the next time of the form First + n*Every; now must not be before First. A late
+// start thus does not shift the schedule, and missed backups are not made up for.
 func (p Plan) after(now time.Time) int64 {
 	missed := (now.Unix() - p.First) / p.Every
 	return p.First + (missed+1)*p.Every

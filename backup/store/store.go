@@ -27,15 +27,22 @@ type Object struct {
 	Modified time.Time
 }
 
-// Store keeps objects. Names are paths with slashes.
+// Store keeps objects. Names are paths with slashes. It is safe for concurrent use, also by several
+// servers. There are no conditional writes: of two puts under one name, either may win.
+//
+// A failure must never look like absence. Garbage collection deletes the files of every manifest
+// that it does not find.
 type Store interface {
-	// Put makes or replaces an object of size bytes, whole or not at all.
+	// Put creates or replaces an object of size bytes. Readers see the old content or the new,
+	// never a part. If r fails before size bytes, nothing changes; after other errors the outcome
+	// is unknown.
 	Put(ctx context.Context, name string, size int64, r io.Reader) error
 	// Get opens an object. Errors wrap ErrNotExist if there is none.
 	Get(ctx context.Context, name string) (io.ReadCloser, error)
 	// Has tells whether there is an object.
 	Has(ctx context.Context, name string) (bool, error)
-	// List finds the objects whose names begin so, in their order.
+	// List returns all objects whose names begin with prefix, at any depth, sorted bytewise by
+	// name.
 	List(ctx context.Context, prefix string) ([]Object, error)
 	// Remove deletes an object; one that does not exist is fine.
 	Remove(ctx context.Context, name string) error
@@ -43,7 +50,8 @@ type Store interface {
 
 // Options say what may be opened, and how.
 type Options struct {
-	// Dir is the directory below which file:// may go; empty forbids it.
+	// Dir is the directory below which file: URLs must lie; empty forbids them. URLs come from
+	// clients, who must not be able to read or write just anywhere on a server.
 	Dir string
 	// Key, if set, is 32 bytes with which everything is encrypted.
 	Key []byte

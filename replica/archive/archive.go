@@ -95,7 +95,8 @@ func (r *Runner) Tick(targets []Target) {
 	}
 }
 
-// note remembers up to when the changes of a shard are archived; at first, when that began.
+// note records a shard's progress for Oldest. Tick starts it at the present, so that the lag grows
+// even if the store can never be reached.
 func (r *Runner) note(ctx context.Context, t Target, untilMS uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -123,6 +124,8 @@ func (r *Runner) Close() {
 	r.done.Wait()
 }
 
+// run archives a shard until ctx ends. After an error it starts again from the head in the store,
+// since a put that failed may have taken effect all the same.
 func (r *Runner) run(ctx context.Context, t Target) {
 	log := r.log.WithField("table_number", t.Table).WithField("shard", t.Shard)
 	for ctx.Err() == nil {

@@ -104,7 +104,8 @@ func (f guardedFile) WriteAt(b []byte, offset int64) (int, error) {
 	return f.File.WriteAt(b, offset)
 }
 
-// list finds the partitions that may have records of the shard, in the order of their slots.
+// list finds the partitions of the source that overlap the shard, in slot order. It goes by the
+// source's partition count, which need not match how the table is sharded now.
 func (j *job) list(ctx context.Context) (all []partition, err error) {
 	at, err := j.runner.o.Open(j.Load.URL)
 	if err != nil {
@@ -131,6 +132,10 @@ func (j *job) list(ctx context.Context) (all []partition, err error) {
 }
 
 // read fetches a file into dir, checks it, and hands the shard's records to visit.
+//
+// The file comes from outside the cluster. Each record is checked, including those of other shards:
+// the sorter relies on their order, and one that lies in the wrong partition would otherwise be
+// left out in silence. Errors for such defects are fatal for the load.
 func (j *job) read(ctx context.Context, dir string, p partition, f pegasus.File, visit visitor) error {
 	local, err := os.Create(filepath.Join(dir, "fetched"))
 	if err != nil {

@@ -108,7 +108,8 @@ func (s *sorter) drain(visit visitor) error {
 	return s.runs.merge(visit)
 }
 
-// run reads sorted items back.
+// run reads one sorted run back from the scratch file. number is its position among the runs, and
+// decides between equal keys. head is overwritten by each call of next.
 type run struct {
 	in     *bufio.Reader
 	number int

@@ -9,8 +9,10 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// cursor is how far the changes of a shard have got. It is kept in the shard's own log, so that
-// whoever leads next goes on, and so do both halves after a split.
+// cursor records how far a shard has been sent to one destination. It is stored through the shard's
+// log, as JSON, so the next leader resumes from it, and so do both halves after a split. The stored
+// cursor may lag behind what was sent, but is never ahead of it. Table is 0 until the duplication
+// has begun.
 type cursor struct {
 	Table uint64 // random number of the table that takes over
 	At    feed.Position
@@ -18,18 +20,20 @@ type cursor struct {
 	Slots key.Slots
 	// UntilMS says that everything was sent that was written before.
 	UntilMS uint64
-	// Copying says that there is more to copy, from a stored key on. At is where the changes begin
-	// then.
+	// Copying is set during the initial copy, which continues at the stored key From. At stays at
+	// the position from before the copy until that is finished.
 	Copying bool   `json:",omitempty"`
 	From    []byte `json:",omitempty"`
-	// Anew says, before Table is known, that this is not the first beginning: a copy is due.
+	// Anew is set when a sender starts over. It forces a copy even if the duplication was set up
+	// without one, because the destination may have missed changes.
 	Anew bool `json:",omitempty"`
 	// BeganMS is when the copy began, and Places are where it went.
 	BeganMS uint64  `json:",omitempty"`
 	Places  []place `json:",omitempty"`
 }
 
-// place is a shard of the table that takes over.
+// place describes a shard of the destination as it was when the duplication began. Its children
+// keep its history, so a split there does not invalidate the cursor.
 type place struct {
 	Slots   key.Slots
 	History uint64

@@ -10,6 +10,9 @@ import (
 
 // IterSet keeps the open iterators of one engine, so that Close can name and
 // free them. It is for engines. The zero IterSet is ready.
+//
+// It is safe for concurrent use. The owner of an iterator may close it while CloseAll does, so
+// freeing one twice must be harmless.
 type IterSet struct {
 	mu   sync.Mutex
 	next uint64

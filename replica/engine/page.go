@@ -5,6 +5,10 @@ import "slices"
 // Page holds rows packed into one buffer, filled by MultiGet or Iter.Next. A
 // Page is reused: slices returned by Key and Value are valid until the next
 // call that fills the same Page. The zero Page is ready.
+//
+// Rows hold offsets and not slices. The memory thus contains no Go pointers, which is what allows C
+// to fill a whole page in one call. The offsets limit a page to 4 GB. A Page is not for concurrent
+// use.
 type Page struct {
 	buf     []byte
 	rows    []Row

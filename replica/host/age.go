@@ -15,7 +15,8 @@ import (
 // of the wall clock cannot empty the trash.
 const trashHours = 24
 
-// keepTrash makes what is in the trash older while the server runs.
+// keepTrash ages the trash once an hour until the host closes. A begun hour is lost at a restart,
+// so the trash may be kept for longer than trashHours.
 func (h *Host) keepTrash() {
 	hourly := time.NewTicker(time.Hour)
 	defer hourly.Stop()

@@ -2,8 +2,11 @@ package host
 
 import "time"
 
-// compare has one of the shards led here compared, if one is due and this node is
-// not busy with another.
+// compare starts the comparison of at most one shard led here. It starts none while any replica of
+// the node is computing a digest, as all digests share one limit on the rate of reading.
+//
+// CompareDue is called for every replica all the same, because that is how a leader notices that a
+// voter has been away.
 func (h *Host) compare(serving map[shardID]*Replica, now time.Time) {
 	var next *Replica
 	busy := false

@@ -27,7 +27,8 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// keepCopy puts the copy of the catalog that came with an answer beside the data.
+// keepCopy stores the copy of the catalog that came with an answer, if any. After a failure
+// h.copied stays as it was, so the next SYNC tells the metas that the node still lacks this copy.
 func (h *Host) keepCopy(resp *arion.SyncResponse) {
 	if len(resp.Catalog) == 0 {
 		return

@@ -11,6 +11,9 @@ import (
 // Disk watches the free space under a node's directory. Writes are refused
 // before the file system is full: raft and RocksDB wait for space when they
 // cannot write, and a full disk needs room to be compacted.
+//
+// It is safe for concurrent use. Full and Space return the last measurement, which the host renews
+// in every round, so the low water must exceed what the node can write between two rounds.
 type Disk struct {
 	dir      string
 	lowWater atomic.Int64 // bytes

@@ -16,6 +16,9 @@ const shardsDir = "shards"
 
 // find makes a slot for every replica that lies on the disk. They are reported to the
 // metas, which say what becomes of them; until then they stay closed.
+//
+// A directory that is unreadable, or has another name than its replica.json implies, gets no slot
+// here. An operator's copy of a replica is therefore never discarded together with the original.
 func (h *Host) find() error {
 	entries, err := os.ReadDir(filepath.Join(h.o.Dir, shardsDir))
 	if errors.Is(err, fs.ErrNotExist) {

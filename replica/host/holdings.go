@@ -31,7 +31,8 @@ func (h *Host) Holdings() (*arion.HoldingsResponse, error) {
 	return r, err
 }
 
-// held describes the replicas on the disk.
+// held describes the replicas on the disk, whether or not they are assigned. One that cannot be
+// read is left out, so that it does not keep the others from being used for the rebuild.
 func (h *Host) held() ([]*arion.HeldReplica, error) {
 	dir := filepath.Join(h.o.Dir, shardsDir)
 	entries, err := os.ReadDir(dir)

@@ -68,9 +68,9 @@ const (
 	reopenDelay = 5 * time.Second
 )
 
-// OpenFunc opens the replica of an assignment with its data in dir. The replica
-// calls changed when its leadership or membership changed.
-// One that begins with a backup may go on with replay.
+// OpenFunc opens the replica of an assignment with its data in dir. The replica calls changed when
+// its leadership or membership has changed. replay is nil unless the table is restored to a point
+// in time. Several calls run at once, but never two for the same shard.
 type OpenFunc func(a *arion.ReplicaAssignment, dir string, replay shard.Replay, changed func()) (*shard.Shard, error)
 
 // Options of a Host. All fields are needed.
@@ -80,7 +80,7 @@ type Options struct {
 	Metas    []string // rpc addresses of the meta servers
 	Pool     caller
 	Open     OpenFunc
-	// Clock is compared with every report.
+	// Clock is the node's clock. Each SYNC compares it with that of the cluster.
 	Clock *clock.Clock
 	// RemoveLog frees the raft log of a replica that is gone for good.
 	RemoveLog func(group, replicaID int64) error
@@ -101,11 +101,13 @@ type Options struct {
 	// Scans holds the open scans of all shards of the node.
 	Scans *read.ContextTable
 	Disk  *Disk
-	// Troubles say why the node should not lead now, or nil. SetUnfit is told when
-	// the first comes and when the last has gone.
+	// Troubles are checked in every round. Each returns a reason why the node should not lead, or
+	// nil. SetUnfit is called with true when the first reason appears, and with false when the last
+	// has gone.
 	Troubles []func() error
 	SetUnfit func(bool)
-	// Throttles follows the envs of the tables. Its maker closes it.
+	// Throttles is given the rate limits of the tables. Close leaves it open: the server must
+	// release the requests that it holds back before it closes the host.
 	Throttles *throttle.Keeper
 	// Compactions does the manual compactions; Close closes it.
 	Compactions *compact.Runner
@@ -119,7 +121,8 @@ type Options struct {
 	BulkLoads *bulkload.Runner
 	// Archives writes changes into stores; Close closes it.
 	Archives *archive.Runner
-	// Engines makes databases of what OpenForeign reads.
+	// Engines and OpenForeign serve restores from Apache Pegasus, whose records are read with the
+	// latter and written into a new database of the former.
 	Engines     engine.Opener
 	OpenForeign func(dir string) (engine.Foreign, error)
 	// Sweeps applies the tables' compaction rules; Close closes it.
@@ -215,6 +218,9 @@ func (r *Replica) Leading() bool {
 
 // Open starts the sync loop. It does not wait for a meta server: a node that
 // starts first must not fail, it just has nothing to serve yet.
+//
+// It fails if obeyed.json is unreadable, since the node could then not recognize an outdated
+// catalog. A damaged copy of the catalog is only logged, because the metas send a new one.
 func Open(o Options) (*Host, error) {
 	before, err := ReadObeyed(o.Dir)
 	if err != nil {
@@ -380,7 +386,9 @@ func (h *Host) round() {
 	h.maintain(time.Now())
 }
 
-// complain warns once when the metas fall silent; the data path goes on.
+// complain handles a round without a usable answer. A refusal makes the node unready. Silence does
+// not, since the shards serve without the metas; it is logged once, after more than three
+// intervals.
 func (h *Host) complain(err error) {
 	if refused, ok := errors.AsType[*refusal](err); ok {
 		h.refuse(refused)
@@ -395,6 +403,9 @@ func (h *Host) complain(err error) {
 	}
 }
 
+// request builds the SYNC of a round. KnownVersion is the desired state that this process has in
+// memory, and is 0 after a start, so that the first answer is complete. Obeyed comes from the disk
+// and lets the metas check that their catalog is not older than the node's data.
 func (h *Host) request(reports []*arion.ReplicaReport) *arion.SyncRequest {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -445,7 +456,8 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 	h.publishLocked()
 }
 
-// ReleaseLevel is what every server of the cluster knows; 0 before a meta server has told.
+// ReleaseLevel returns the level at which the cluster was last finalized, which all of its servers
+// support. It is 0 until a meta server has answered.
 func (h *Host) ReleaseLevel() int32 { return h.releaseLevel.Load() }
 
 // acceptRules installs new access rules. If they cannot be parsed, the previous ones stay in force.
@@ -461,7 +473,8 @@ func (h *Host) acceptRules(text string) {
 	h.rules.Store(rules)
 }
 
-// Rules say who may do what; nil before a meta server has told.
+// Rules returns the access rules, or nil until a meta server has answered. The pointer stays the
+// same as long as their text does.
 func (h *Host) Rules() *auth.Rules { return h.rules.Load() }
 
 // Modules are the sources of user-defined functions, by file name. Do not change them.
@@ -519,6 +532,9 @@ func (h *Host) Reports() []*arion.ReplicaReport {
 
 // Close stops the loop and closes every replica: leaders are handed over first
 // so that clients wait for an election as rarely as possible.
+//
+// The background runners stop before the replicas, which they read from and propose to. Tasks that
+// are still queued are abandoned; the next start derives them again from the assignments.
 func (h *Host) Close() error {
 	h.cancel()
 	h.wg.Wait()

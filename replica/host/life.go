@@ -31,7 +31,8 @@ func (l Life) reported() []*arion.NodeLife {
 var errOutdated = errors.New("closed for good: it lies in an older copy of the node's directory, or of its raft log, and has forgotten what it promised since; " +
 	"a new one is made from the others, or from this one by `shard.recover`")
 
-// noteLife lets the node forget lives that the metas will not ask for.
+// noteLife calls Life.Accepted after the first answer that was obeyed. Until then the node has to
+// remember its earlier lives, because it does not know which of them the metas have recorded last.
 func (h *Host) noteLife() {
 	h.mu.Lock()
 	due := h.synced && !h.noted
@@ -45,7 +46,8 @@ func (h *Host) noteLife() {
 	}
 }
 
-// expelLocked closes every replica: another process speaks for them.
+// expelLocked closes every replica, because another process runs under this node's id. Two
+// processes must not vote as one member. A replica that is being opened is closed by a later round.
 func (h *Host) expelLocked() {
 	for _, s := range h.slots {
 		if s.replica != nil && !s.busy {
@@ -71,8 +73,9 @@ func (h *Host) reportOutdated(s *slot, r *arion.ReplicaReport) {
 	}
 }
 
-// withoutLog is what a replica reports whose log is lost and whose data is there: how far that goes only opening it would
-// tell. It is the last choice to go on from, and better than none.
+// withoutLog is the index reported for a replica that has data but no log. Its true index is
+// unknown without opening it. This value ranks it above a replica that has nothing, and not above
+// any other.
 const withoutLog = 1
 
 // LogPosition is up to where the node's raft log is durable.

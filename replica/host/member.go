@@ -9,6 +9,10 @@ import (
 
 // ChangeMember carries out one step of a membership change on the shard that
 // this node leads. The meta leader repeats a step until the reports show it.
+//
+// The request arrives outside of SYNC, so it gets two checks of its own. It is refused while the
+// node disagrees with the catalog, and if it names another raft group: a shard that was formed anew
+// keeps its number but not its group.
 func (h *Host) ChangeMember(ctx context.Context, req *arion.ChangeMemberRequest) error {
 	if why := h.refusal(); why != "" {
 		return code.Errorf(code.InconsistentState, "the meta servers are not obeyed: %s", why)

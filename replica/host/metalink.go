@@ -97,6 +97,8 @@ func (l *metaLink) call(ctx context.Context, addr string, req *arion.SyncRequest
 	if err == nil && resp.Err.Code() == code.IncompleteData {
 		resp, err = l.send(ctx, addr, req)
 	}
+	// Without a positive answer it is unknown which report the metas have, so the next one is
+	// complete.
 	l.reportID = 0
 	if err == nil && resp.Err.Code() == code.OK {
 		l.reportID, l.reported = req.ReportID, make(map[ref]*arion.ReplicaReport, len(req.Replicas))

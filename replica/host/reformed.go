@@ -18,10 +18,15 @@ const (
 	settleTimeout = time.Minute
 )
 
-// prepareSource prepares the replica on this node from which a group is formed anew.
-// It may have been killed with much of its data in the raft log only, so it is opened once more, applies the whole log, and is
-// closed, which writes everything to its engine. Without the old replica there is
-// nothing to do; opening the new one says what is missing.
+// prepareSource brings the engine of a surviving replica up to date, before a group that is formed
+// anew takes it over.
+//
+// The engine has only what was flushed, and acknowledged writes may be in the raft log alone. The
+// survivor cannot learn which of its last entries were committed, so all count as committed. It is
+// then opened to apply them, and closed, which flushes.
+//
+// Failures are only logged: the majority is lost, and the engine as it is may be the best that is
+// left. If there is no survivor here, opening the new replica reports that.
 func (h *Host) prepareSource(a *arion.ReplicaAssignment) {
 	if a.FormedFrom == 0 || a.Join || shard.HasData(h.dirOf(a)) {
 		return

@@ -18,6 +18,13 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
+// Each founding replica of a restored table fetches the backup by itself, so the data passes
+// through neither raft nor the meta servers. Within the replica's directory it goes through three
+// stages, and a restart continues from the one that it finds:
+//  1. restored/ is being filled, by copyFiles or, for a backup of Apache Pegasus, by convert.
+//  2. shard.RestoreDir holds the complete database. Only archived changes are still to be read.
+//  3. The shard has replayed those, if any, and made the database its live engine (shard.HasData).
+
 // maxRestoring limits the concurrent restores on a node.
 const maxRestoring = 2
 
@@ -106,6 +113,8 @@ type source struct {
 	store store.Store
 }
 
+// sourceOf reads the manifest and finds the one shard of the backup that held all of slots. It is
+// matched by slots because shard numbers of the new table need not be those of the old one.
 func (h *Host) sourceOf(from setting.Source, slots key.Slots) (*source, error) {
 	st, err := h.o.Stores.Open(from.URL)
 	if err != nil {

@@ -41,8 +41,12 @@ func (r *Route) Slots(partition int32) key.Slots {
 	return key.PartitionSlots(partition, r.Partitions)
 }
 
-// At is the replica here whose shard has a slot, or had it before a split; nil if there is
+// At returns the local replica whose shard has a slot, or had it before a split; nil if there is
 // none. It does not lock or allocate.
+//
+// A split gives away the upper slots, so of the shards that were made with a slot, the one that
+// starts last is the youngest. If the child is not open here, the parent is returned, and the
+// caller has to check its present slots.
 func (r *Route) At(slot uint16) *Replica {
 	behind := sort.Search(len(r.shards), func(i int) bool { return r.shards[i].made.From > uint32(slot) })
 	if behind == 0 || !r.shards[behind-1].made.Has(slot) {

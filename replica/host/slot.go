@@ -41,18 +41,25 @@ type slot struct {
 	// assignment is what the replica is opened with. It does not change while the slot is busy or
 	// open, so a task may read it without the lock.
 	assignment *arion.ReplicaAssignment
-	order      *arion.ReplicaAssignment // the newest, with what is to be done; see split.go
-	splitting  bool                     // a split is being prepared, or its entry is not answered yet
-	prepared   command.Split            // the last that the replica was prepared for
-	purged     uint32                   // end slot of the last compaction for the sake of a split
-	wanted     bool                     // assigned to this node by the last desired state
-	gone       bool                     // the catalog has said that its data may go
-	busy       bool
-	replica    *Replica // nil unless open
-	err        error    // of the last attempt to open
-	retryAt    time.Time
-	end        *shard.LogEnd          // of its log, if it is outdated
-	progress   atomic.Pointer[string] // of what goes before its first opening
+	// order is the newest assignment. It carries what may change while the replica is open: splits,
+	// entries to skip, and whether the replica is outdated.
+	order *arion.ReplicaAssignment
+
+	// The progress of a split, see split.go. None of it is durable, as each step may be repeated.
+	splitting bool          // a split is being prepared, or its entry is not answered yet
+	prepared  command.Split // the last one for which the engine was flushed
+	purged    uint32        // the shard's end slot when reclaim was last started
+
+	// The data is discarded only if gone is set and wanted is not. Once set, gone stays set.
+	wanted bool // assigned to this node by the last desired state
+	gone   bool // the catalog has said that its data may go
+
+	busy     bool
+	replica  *Replica               // nil unless open
+	err      error                  // why the replica last failed, or could not be opened or discarded
+	retryAt  time.Time              // no task starts before then
+	end      *shard.LogEnd          // cached by reportOutdated
+	progress atomic.Pointer[string] // of a restore, which writes it without the lock
 }
 
 func newSlot(a *arion.ReplicaAssignment) *slot {
@@ -276,7 +283,9 @@ func (h *Host) close(s *slot) {
 	}
 }
 
-// detach takes the replica out of service, then closes it.
+// detach removes the replica from the routes and then closes it, without holding h.mu: that may
+// take an election. Open scans end first, since they hold on to the engine. Requests that have
+// already found the replica are answered or refused by the shard.
 func (h *Host) detach(s *slot) error {
 	h.mu.Lock()
 	r := s.replica

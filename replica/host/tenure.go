@@ -53,7 +53,9 @@ func (h *Host) Tenures(id int32) (all []Tenure) {
 
 func (t Tenure) forgotten() bool { return time.Since(t.Until) > tenureMemory }
 
-// departures returns the tenures of the replicas that are not in next, and the earlier ones.
+// departures computes next.departed: the tenures of the replicas that requests reach in s but not
+// in next, and those of s.departed that have not expired. A Tenure is a copy, and does not keep the
+// closed replica in memory.
 func (s *serving) departures(next *serving) (all []Tenure) {
 	if s == nil {
 		return nil

@@ -30,6 +30,9 @@ type targets struct {
 
 // maintain does what open replicas need about once a second: figures, shares of
 // rates, engine settings, compactions and comparisons.
+//
+// It needs no answer from the metas. Whether a replica leads is only sampled, so a runner may go on
+// until the next round after leadership has moved, at the same time as that of the new leader.
 func (h *Host) maintain(now time.Time) {
 	serving := h.serving.Load().replicas
 	all := targets{compactions: make([]compact.Target, 0, len(serving))}
@@ -79,6 +82,8 @@ func (h *Host) maintainLeader(r *Replica, t *table.Table, all *targets) {
 	if t.Dropped {
 		return
 	}
+	// A duplication that is behind extends the time for which changes are kept, and an archive does
+	// not. The size limit holds in any case.
 	if n := len(t.Settings.Duplicates); n > 0 {
 		all.duplicates = append(all.duplicates, duplicateTargets(r, t)...)
 		r.ForgetChanges(max(changes.Keep, h.o.Duplicates.Needs(r.Shard, n)), changes.MaxBytes)
@@ -93,6 +98,8 @@ func (h *Host) maintainLeader(r *Replica, t *table.Table, all *targets) {
 	}
 }
 
+// duplicateTargets returns one target per destination. A running bulk load adds records even though
+// writes are denied, so the duplication must not report itself drained until that is over.
 func duplicateTargets(r *Replica, t *table.Table) (all []duplicate.Target) {
 	for _, d := range t.Settings.Duplicates {
 		all = append(all, duplicate.Target{

@@ -45,7 +45,9 @@ func (h *Heat) Count(slot uint16, write bool) {
 	h.counts[kind][int(slot)*ops.HeatRanges/key.SlotCount].Add(1)
 }
 
-// tick puts the counts of a minute away once it is over.
+// tick moves the current counts into the history when a new minute begins. A stored byte is 0 for
+// no requests, and otherwise 1 plus the logarithm of their number. Requests from before the first
+// tick belong to no known minute and are discarded.
 func (h *Heat) tick(minute int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -22,6 +22,9 @@ type Latency struct {
 }
 
 // Observe counts a request, and reports whether it is one of those whose sender is counted.
+//
+// A bucket includes its upper bound, as in Prometheus. Its counter also drives the sampling, which
+// saves each request a second shared counter or a random number.
 func (l *Latency) Observe(took time.Duration) (sampled bool) {
 	took = max(took, 1)
 	l.micros.Add(uint64(took.Microseconds()))

@@ -110,7 +110,8 @@ func (l *Load) Totals() (t Totals) {
 	return t
 }
 
-// Tick takes a sample for the rates; about once a second.
+// Tick samples the counts for Rates, and should be called about once a second. It keeps the newest
+// sample that is at least Window old, so that rates cover a whole window.
 func (l *Load) Tick(now time.Time) {
 	l.Heat.tick(now.Unix() / 60)
 	l.mu.Lock()

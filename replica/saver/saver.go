@@ -48,7 +48,8 @@ type Options struct {
 	Open func(url string) (store.Store, error)
 	Key  []byte // that names of files are made with, see backup.ObjectOf
 	Node string // address, for the manifest
-	// Wait takes bytes that are to be sent, and holds them back if there are many.
+	// Wait limits the rate of uploads. It blocks until that many more bytes may be sent, and
+	// returns false if stop is closed first.
 	Wait func(bytes int, stop <-chan struct{}) bool
 	Log  *logrus.Entry
 }
@@ -141,6 +142,8 @@ func (s *Saver) Close() {
 	s.done.Wait()
 }
 
+// run waits for a turn, makes the copy and leaves the result for the next poll. The checkpoint is
+// taken only after the wait, so queued tasks hold on to no disk space.
 func (s *Saver) run(ctx context.Context, id ID, t *task) {
 	defer t.cancel()
 	select {
@@ -166,6 +169,8 @@ func (s *Saver) run(ctx context.Context, id ID, t *task) {
 	log.WithFields(logrus.Fields{"sent_bytes": sent, "duration": time.Since(begin).String()}).Info("shard is in the backup")
 }
 
+// run uploads a checkpoint of the replica. Files that a failed attempt has uploaded stay in the
+// store: the next attempt skips them, or else they are collected as garbage.
 func (t *task) run(ctx context.Context) (*backup.Shard, error) {
 	to, err := t.s.o.Open(t.url)
 	if err != nil {
@@ -247,6 +252,9 @@ const sumsFile = "SUMS"
 
 // files lists the files of a checkpoint with their hashes. Table files never change, so their
 // hashes are cached in sumsFile from one backup to the next.
+//
+// A cached hash is kept even if an upload contradicts it. The file has then most likely been
+// damaged since, and hashing it again would put the damage into the backup.
 func (t *task) files(ctx context.Context, dir string) ([]backup.File, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

@@ -21,13 +21,15 @@ import (
 // A "follower" in this file is such a consumer, not a raft follower. Its position is a history and
 // a version. Versions of different histories cannot be compared; see apply.State.History.
 
-// kept says which changes a replica has for followers.
+// kept is an immutable record of the part of the feed that the replica has. The entry at log index
+// i has version base+i. from is the oldest version whose changes are stored, or 0 if the feed is
+// off, and bytes is their total size.
 type kept struct {
 	history, base, cut, from uint64 // see apply.State
 	bytes                    uint64
 }
 
-// publishChanges tells followers, after it has been stored.
+// publishChanges makes the feed's bounds in st visible to consumers. st must have been stored.
 func (m *machine) publishChanges(st apply.State) {
 	now := kept{st.History, st.Base, st.Cut, st.ChangesFrom, st.ChangesBytes}
 	if old := m.kept.Load(); old == nil || *old != now {
@@ -45,10 +47,11 @@ func (m *machine) retractChanges(st apply.State) {
 	}
 }
 
-// Changes are what a follower is given.
+// Changes is one page of the feed, or of a copy, for a consumer.
 type Changes struct {
 	Page []byte // see feed.AppendBatch
-	// At is where it is once it has taken them over.
+	// At is the consumer's position once it has processed the page. It may advance even if the page
+	// is empty, because entries that change nothing use up versions too.
 	At feed.Position
 	// UntilMS says that all changes are there that were written before this time, by the
 	// clock of the shard.
@@ -57,7 +60,9 @@ type Changes struct {
 	Next []byte
 }
 
-// KeepChanges says whether changes are written down from now on.
+// KeepChanges turns the change feed on or off. The leader stamps the setting into each entry that
+// it proposes, so that all replicas switch at the same index. An idle shard does not switch until
+// its next entry.
 func (p *Shard) KeepChanges(on bool) { p.follow.Store(on) }
 
 // ChangesBegin returns the version at which the shard began as a child or a re-formed group, and
@@ -154,8 +159,9 @@ func (p *Shard) CopyFrom(at feed.Position, from []byte, maxBytes int) (Changes, 
 // changesRows replaces pageRows for the feed, whose consumers come often and for few rows.
 const changesRows = 256
 
-// eachChange calls visit for the changes of the versions from from on and below to, until
-// it returns false.
+// eachChange calls visit for the changes of the versions in [from, to), oldest first, until it
+// returns false. The rows are stored newest first (see engine.LogPrefix), hence the reverse
+// iterator. batch is valid only during the call.
 func (p *Shard) eachChange(from, to uint64, visit func(version uint64, batch []byte) bool) error {
 	h, err := p.Acquire()
 	if err != nil {

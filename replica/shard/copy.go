@@ -19,7 +19,11 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// Copy is a consistent copy of a replica's database, for as long as it is read.
+// Copy is a checkpoint of a replica's database. It hard-links the table files, so it costs disk
+// space only as compactions replace them.
+//
+// Writes go on while it is taken. At is read before the checkpoint and UntilMS after it, so they
+// are bounds; the exact position is in the state stored in the copy.
 type Copy struct {
 	Dir string
 	// UntilMS is a time by the clock of the shard: nothing in the copy was written later.
@@ -111,7 +115,12 @@ func (m *machine) adoptRestored(replay Replay) error {
 // It must yield the same changes on every replica of the shard.
 type Replay func(after feed.Position, visit func(version uint64, batch []byte) error) error
 
-// replayed carries changes out.
+// replayed applies archived changes directly to the engine of a replica that raft has not started
+// yet.
+//
+// The shard's state is stored only at the very end. After a crash the replay therefore starts again
+// from the backup's position, over a partial result. That is harmless, because the changes carry
+// whole values: repeating them in order leads to the same records.
 type replayed struct {
 	engine engine.Engine
 	state  apply.State
@@ -119,7 +128,7 @@ type replayed struct {
 	batch  engine.Batch
 }
 
-// replayBytes is the size of a batch.
+// replayBytes is the size at which a batch is applied. It bounds the memory of a restore.
 const replayBytes = 1 << 20
 
 // take applies the archived changes of one version, preserving their version and write times.
@@ -177,6 +186,7 @@ func (r *replayed) clear(c *feed.Change) error {
 	})
 }
 
+// end applies the pending batch, without making it durable.
 func (r *replayed) end() error {
 	err := r.engine.Apply(&r.batch)
 	r.batch.Reset()

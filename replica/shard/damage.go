@@ -15,10 +15,10 @@ import (
 // leadership: of two damaged ones each may hand over to the other.
 const damageRetry = time.Second
 
-// NoteDamage tells the replica what a use of its engine came to. If stored bytes
-// turn out to be damaged it stops leading as soon as another replica can, and
-// reports itself as failed, so that the metas replace it. It goes on voting and,
-// where nobody else can lead, serving what it can read: it may be the last.
+// NoteDamage takes the result of any use of the engine, and ignores all but engine.ErrCorruption. A
+// damaged replica stops leading as soon as another one can, and reports itself as failed, so that
+// the metas replace it. It goes on voting and, where nobody else can lead, serving what it can
+// read: it may be the last copy.
 func (p *Shard) NoteDamage(err error) {
 	if !errors.Is(err, engine.ErrCorruption) || !p.machine.damage.CompareAndSwap(nil, &err) {
 		return
@@ -58,8 +58,8 @@ func (p *Shard) yield() <-chan time.Time {
 	return time.After(damageRetry)
 }
 
-// markDamaged makes the replica refuse to open from now on: what stopped the
-// process while it applied an entry would stop it again.
+// markDamaged makes the replica refuse to open from now on. The entry that met the corruption would
+// be applied again, and stop it in the same way.
 func (p *place) markDamaged(err error) error {
 	return durable.ReplaceFile(p.path(damagedFile), []byte(err.Error()+"\n"))
 }

@@ -23,6 +23,10 @@ type Part struct {
 
 // CopyPart reads the last writes of records from a stored key on, also those of records that are
 // deleted or have expired. The first part begins with what was wiped or dropped.
+//
+// Consecutive parts cover the shard's keys without a gap, since the receiver treats a key that is
+// in the range but not in the page as deleted. For the same reason a part that was read during a
+// split is refused with kv.ErrBusy.
 func (p *Shard) CopyPart(from []byte, maxBytes int) (Part, error) {
 	h, err := p.Acquire()
 	if err != nil {

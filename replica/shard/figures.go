@@ -10,9 +10,9 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// figures asks the engine about itself for reports, once a second while it works
-// and seldom while nothing has been written: with hundreds of idle shards the
-// questions took a thirtieth of what the server did.
+// figures caches the engine's statistics for reports. They are refreshed for each report while the
+// engine is busy, and otherwise every restInterval: with hundreds of idle shards, collecting them
+// took a thirtieth of the server's processor time.
 type figures struct {
 	mu      sync.Mutex
 	handle  *Handle

@@ -2,7 +2,8 @@ package shard
 
 import "github.com/arionkv/arion/internal/raft"
 
-// LogEnd is how far the log of a closed replica goes.
+// LogEnd describes the last entry in the log of a closed replica, committed or not. It serves to
+// choose among outdated copies of a shard, none of which may be opened.
 type LogEnd struct {
 	Term, Index uint64
 	WrittenMS   uint64 // Unix time of the last command near the end, 0 = there is none

@@ -6,10 +6,11 @@ import (
 	"github.com/lni/dragonboat/v4"
 )
 
-// A log is truncated after so many entries, whatever their size: with values of
-// 1 MB that would be 50 GB. longLog counts bytes, too.
+// longLog triggers truncations of the raft log by size. Raft itself counts only entries, and with
+// values of 1 MB would let the log grow to 50 GB.
 //
-// It belongs to the machine, which adds, and to one goroutine, which truncates.
+// The state machine counts, and truncateLong truncates on a goroutine of its own, because a
+// truncation has to wait for the state machine to flush.
 type longLog struct {
 	bytes, entries uint64 // since the last truncation ordered here; of the machine
 	due            chan keepEntries

@@ -79,6 +79,9 @@ func writeStream(w io.Writer, dir string, more throttle) error {
 	return err
 }
 
+// writeFile encodes one file and returns the size of its content. The CRC protects only the
+// transfer. Damage that is already in a table travels along, and is found by the checksums of its
+// blocks when they are read.
 func writeFile(w io.Writer, path, name string, buf []byte, more throttle) (uint64, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -224,6 +227,8 @@ func (s *streamReader) file() error {
 	return nil
 }
 
+// content copies size bytes to f and returns the CRC, continued from sum. size has not been
+// verified yet, so nothing is allocated by it.
 func (s *streamReader) content(f *os.File, size uint64, sum uint32) (uint32, error) {
 	for left := size; left > 0; {
 		piece := s.buf[:min(left, uint64(len(s.buf)))]

@@ -22,12 +22,16 @@ const (
 	MaxHold = 5 * time.Second
 )
 
-// account is the time, on the keeper's clock in nanoseconds, until which what
-// was let in is paid for.
+// account is a leaky bucket in one number. Each admitted request moves paid forward by the time
+// that the limit allots to it: 10 ms at 100 requests per second. paid is in nanoseconds on the
+// keeper's clock, and its lead over the present is the backlog.
 type account struct{ paid atomic.Int64 }
 
-// charge books cost nanoseconds unless that must wait longer than most, and
-// returns the wait.
+// charge adds cost nanoseconds to the account and returns how long the request has to wait, which
+// is the backlog beyond slack. If that exceeds most, nothing is added and ok is false.
+//
+// The wait does not depend on the request's own cost, so even one that exceeds a whole second's
+// allowance gets through, and those behind it pay. Idle time earns no credit beyond slack.
 func (a *account) charge(cost, now int64, slack, most time.Duration) (wait time.Duration, ok bool) {
 	for {
 		paid := a.paid.Load()

@@ -11,7 +11,8 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// Compact implements engine.Engine.
+// Compact implements engine.Engine. The call into C may last for minutes, and Close has to wait for
+// it. RocksDB polls a flag meanwhile, which is set when either ctx ends or Close begins.
 func (s *store) Compact(ctx context.Context, o engine.CompactOptions) error {
 	if err := ctx.Err(); err != nil { // the flag below is set by another goroutine, perhaps too late
 		return err

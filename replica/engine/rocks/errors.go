@@ -41,7 +41,9 @@ func markOf(code int32, text string) error {
 	return marks[code]
 }
 
-// take turns a result into an error and frees its text.
+// take converts a result into an error that wraps one of marks, and frees its text. It must be
+// called exactly once for each result that may be a failure. ARION_NOT_FOUND and ARION_TOO_SMALL
+// have no text and give nil, so callers check those codes themselves.
 func take(op, dir string, r C.arion_result) error {
 	if r.err == nil {
 		return nil

@@ -5,7 +5,11 @@ import "C"
 
 import "runtime/cgo"
 
-// hook is an engine.Options.BeforeFlush as C knows it, 0 if there is none.
+// hook is the cgo.Handle of an engine.Options.BeforeFlush, or 0 if there is none. C must not keep a
+// Go pointer, hence the handle.
+//
+// RocksDB also flushes on its own, when a memtable is full, so calling the function from Flush
+// would not be enough. It runs on one of the flush threads that all databases share.
 type hook uintptr
 
 func newHook(f func()) hook {

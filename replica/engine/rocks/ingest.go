@@ -36,7 +36,9 @@ func (w *tableWriter) Close() {
 	w.c = nil
 }
 
-// Ingest implements engine.Engine.
+// Ingest implements engine.Engine. The files are linked into the database and not copied. Once the
+// database has had a background error, such as a full disk, Ingest fails until it is reopened; see
+// ErrorKeeper in db.h.
 func (s *store) Ingest(paths []string) error {
 	if err := s.enter(); err != nil {
 		return err

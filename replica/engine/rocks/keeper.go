@@ -51,7 +51,9 @@ func (k *keeper) halt() {
 	<-k.done
 }
 
-// noteActive is called after every write with the active memtables' bytes.
+// noteActive is called after every write, with the size of the active memtables of all databases.
+// It only wakes the keeper and never blocks, so the writer does not wait for another database's
+// flush.
 func (k *keeper) noteActive(bytes uint64) {
 	if bytes < k.limit {
 		return

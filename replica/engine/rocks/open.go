@@ -16,6 +16,10 @@ import (
 )
 
 // Open opens or creates the database in dir. The parent of a new dir is synced.
+//
+// The store is registered first and counts as closed until RocksDB has opened it. That keeps
+// Opener.Close from freeing the shared parts meanwhile, without holding a lock that would make
+// databases open one by one.
 func (o *Opener) Open(dir string, opts engine.Options) (engine.Engine, error) {
 	s := &store{dir: dir, opener: o}
 	s.closed.Store(true) // the keeper sees it before it is open

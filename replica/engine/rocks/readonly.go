@@ -37,6 +37,9 @@ func (r *ReadOnly) Each(f func(key, value []byte) error) error {
 }
 
 // ReadTable is Each for a single table file that another program has written.
+//
+// A file that is no table, is not sorted bytewise, or holds anything but puts gives
+// engine.ErrCorruption. f may have seen some records before damage is found.
 func ReadTable(path string, f func(key, value []byte) error) error {
 	if err := checkFiles(path); err != nil {
 		return err

@@ -58,7 +58,8 @@ func (s *store) leave() { s.mu.RUnlock() }
 // fit costs a second lookup.
 const getRoom = 512
 
-// Get implements engine.Engine.
+// Get implements engine.Engine. It loops because a value that did not fit may have been replaced by
+// a still larger one before the next lookup.
 func (s *store) Get(key, dst []byte) ([]byte, bool, error) {
 	if err := s.enter(); err != nil {
 		return dst, false, err
