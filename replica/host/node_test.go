@@ -3,8 +3,8 @@ package host
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -93,15 +93,12 @@ func startNode(t *testing.T) *node {
 
 func openRaft(t *testing.T, dir string) (h *raft.Host) {
 	obs.InstallRaftLogger(obs.Discard())
-	for try := 1; h == nil; try++ { // somebody else may take the port in between
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		require.NoError(t, l.Close())
-		require.NoError(t, os.RemoveAll(filepath.Join(dir, "raft")))
-		h, err = raft.Open(raft.Options{Dir: filepath.Join(dir, "raft"), Cluster: "test", NodeID: estateNode, Address: l.Addr().String(),
-			Tick: 20 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20, Log: obs.Discard()})
-		require.True(t, err == nil || try < 5, err)
-	}
+	l, err := net.Listen("tcp", "127.0.0.1:0") // kept, so that nobody else is given the port
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = l.Close() })
+	h, err = raft.Open(raft.Options{Dir: filepath.Join(dir, "raft"), Cluster: "test", NodeID: estateNode, Address: fmt.Sprint("127.0.0.77:", l.Addr().(*net.TCPAddr).Port),
+		Tick: 20 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20, Log: obs.Discard()})
+	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, h.Close()) })
 	return h
 }
