@@ -96,7 +96,6 @@ const (
 	FieldFunction        FieldType = 31
 	FieldArguments       FieldType = 32 // a MessagePack list
 	FieldFunctionMode    FieldType = 33
-	FieldBinNames        FieldType = 40
 	FieldBatch           FieldType = 41
 	FieldBatchWithSet    FieldType = 42
 	FieldFilter          FieldType = 43

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"net"
 	"net/netip"
 
 	"github.com/apache/thrift/lib/go/thrift"
@@ -22,12 +21,6 @@ const (
 	kindMask = 3
 	kindIPv4 = 1
 )
-
-// NewRPCAddress packs an IPv4 address and a port; zero if ip is not IPv4.
-func NewRPCAddress(ip net.IP, port uint16) RPCAddress {
-	a, _ := netip.AddrFromSlice(ip)
-	return RPCAddressOf(netip.AddrPortFrom(a, port))
-}
 
 // RPCAddressOf packs an address; zero if ap is not IPv4 (or IPv4 mapped).
 func RPCAddressOf(ap netip.AddrPort) RPCAddress {
@@ -53,9 +46,6 @@ func ParseRPCAddress(s string) (RPCAddress, error) {
 	}
 	return a, nil
 }
-
-// RPCAddressFromRaw takes the packed form as it stands.
-func RPCAddressFromRaw(raw int64) RPCAddress { return RPCAddress{raw: raw} }
 
 // Raw gives the packed form; 0 for a nil address.
 func (a *RPCAddress) Raw() int64 {

@@ -3,7 +3,7 @@ package base_test
 import (
 	"context"
 	"encoding/hex"
-	"net"
+	"net/netip"
 	"testing"
 
 	"github.com/apache/thrift/lib/go/thrift"
@@ -33,12 +33,12 @@ func TestPayloads(t *testing.T) {
 		text  string
 	}{
 		{"blob", base.BlobOf([]byte("ab")), base.NewBlob(), "000000026162", `"ab"`},
-		{"error", base.ErrorCodeOf(code.OK), base.NewErrorCode(), "000000064552525f4f4b", "ERR_OK"},
-		{"strange error", &base.ErrorCode{Errno: "ERR_X"}, base.NewErrorCode(), "000000054552525f58", "ERR_X"},
-		{"gpid", &base.Gpid{AppID: 2, PartitionIndex: 7}, base.NewGpid(), "0000000700000002", "2.7"},
-		{"negative gpid", &base.Gpid{AppID: -1, PartitionIndex: -1}, base.NewGpid(), "ffffffffffffffff", "-1.-1"},
+		{"error", base.ErrorCodeOf(code.OK), new(base.ErrorCode), "000000064552525f4f4b", "ERR_OK"},
+		{"strange error", &base.ErrorCode{Errno: "ERR_X"}, new(base.ErrorCode), "000000054552525f58", "ERR_X"},
+		{"gpid", &base.Gpid{AppID: 2, PartitionIndex: 7}, new(base.Gpid), "0000000700000002", "2.7"},
+		{"negative gpid", &base.Gpid{AppID: -1, PartitionIndex: -1}, new(base.Gpid), "ffffffffffffffff", "-1.-1"},
 		{"address", &address, &base.RPCAddress{}, "7f00000187f10001", "127.0.0.1:34801"},
-		{"host port", &base.HostPort{Host: "h", Port: 34801, Kind: base.HostPortSingle}, base.NewHostPort(), "000000016887f101", "h:34801"},
+		{"host port", &base.HostPort{Host: "h", Port: 34801, Kind: base.HostPortSingle}, new(base.HostPort), "000000016887f101", "h:34801"},
 		{"i64", &base.Int64{V: -2}, &base.Int64{}, "fffffffffffffffe", "-2"},
 		{"string", &base.String{V: "ok"}, &base.String{}, "000000026f6b", "ok"},
 	} {
@@ -65,7 +65,7 @@ func TestNilIsWrittenEmpty(t *testing.T) {
 	}{
 		{(*base.Blob)(nil), "00000000"},
 		{(*base.ErrorCode)(nil), "0000000b4552525f554e4b4e4f574e"},
-		{base.NewErrorCode(), "0000000b4552525f554e4b4e4f574e"},
+		{new(base.ErrorCode), "0000000b4552525f554e4b4e4f574e"},
 		{(*base.Gpid)(nil), "0000000000000000"},
 		{(*base.RPCAddress)(nil), "0000000000000000"},
 		{(*base.HostPort)(nil), "00000000000000"},
@@ -78,24 +78,25 @@ func TestNilIsWrittenEmpty(t *testing.T) {
 }
 
 func TestRPCAddress(t *testing.T) {
-	a := base.NewRPCAddress(net.ParseIP("10.1.2.3"), 65535)
+	a := base.RPCAddressOf(netip.MustParseAddrPort("10.1.2.3:65535"))
 	require.Equal(t, "10.1.2.3:65535", a.String())
 	require.Equal(t, &base.HostPort{Host: "10.1.2.3", Port: 65535, Kind: base.HostPortSingle}, a.HostPort())
-	again := base.RPCAddressFromRaw(a.Raw())
+	again := base.RPCAddressOf(netip.MustParseAddrPort("[::ffff:10.1.2.3]:65535"))
 	require.True(t, a.Equals(&again))
 
 	var none base.RPCAddress
 	require.True(t, none.IsZero())
 	require.Empty(t, none.String())
 	require.Nil(t, none.HostPort())
-	group := base.RPCAddressFromRaw(2)
+	var group base.RPCAddress
+	require.NoError(t, group.Read(ctx, binproto.NewReader([]byte{7: 2})))
 	require.Contains(t, group.String(), "invalid")
 
 	for _, bad := range []string{"", "localhost:1", "1.2.3.4", "[::1]:80", "1.2.3.4:70000"} {
 		_, err := base.ParseRPCAddress(bad)
 		require.Error(t, err, bad)
 	}
-	v6 := base.NewRPCAddress(net.ParseIP("::1"), 1)
+	v6 := base.RPCAddressOf(netip.MustParseAddrPort("[::1]:1"))
 	require.True(t, v6.IsZero())
 }
 

@@ -15,9 +15,6 @@ import (
 //	+---------------+---------------+
 type Gpid struct{ AppID, PartitionIndex int32 }
 
-// NewGpid makes the zero Gpid, as generated code expects.
-func NewGpid() *Gpid { return &Gpid{} }
-
 // Raw packs the id; 0 for a nil Gpid.
 func (g *Gpid) Raw() int64 {
 	if g == nil {

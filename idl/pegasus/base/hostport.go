@@ -1,6 +1,7 @@
 package base
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"strconv"
@@ -12,7 +13,6 @@ import (
 const (
 	HostPortNone   int8 = 0
 	HostPortSingle int8 = 1
-	HostPortGroup  int8 = 2
 )
 
 // HostPort is an address whose host may be a name: i32 length, host text, u16
@@ -22,9 +22,6 @@ type HostPort struct {
 	Port uint16
 	Kind int8
 }
-
-// NewHostPort makes the empty HostPort, as generated code expects.
-func NewHostPort() *HostPort { return &HostPort{} }
 
 // IsZero reports that there is no address.
 func (h *HostPort) IsZero() bool { return h == nil || h.Kind == HostPortNone }
@@ -45,7 +42,7 @@ func (h *HostPort) Read(ctx context.Context, p thrift.TProtocol) (err error) {
 
 // Write encodes the address. Nil is written with kind 0, which peers cannot read.
 func (h *HostPort) Write(ctx context.Context, p thrift.TProtocol) error {
-	v := h.value()
+	v := cmp.Or(h, &HostPort{})
 	if err := p.WriteString(ctx, v.Host); err != nil {
 		return err
 	}
@@ -53,13 +50,6 @@ func (h *HostPort) Write(ctx context.Context, p thrift.TProtocol) error {
 		return err
 	}
 	return p.WriteByte(ctx, v.Kind)
-}
-
-func (h *HostPort) value() HostPort {
-	if h == nil {
-		return HostPort{}
-	}
-	return *h
 }
 
 // String gives "host:port", or "" for none.

@@ -11,9 +11,6 @@ import (
 // ErrorCode is an error by name: i32 length, then the name.
 type ErrorCode struct{ Errno string }
 
-// NewErrorCode makes an unset ErrorCode, as generated code expects.
-func NewErrorCode() *ErrorCode { return &ErrorCode{} }
-
 // ErrorCodeOf makes the ErrorCode of c.
 func ErrorCodeOf(c code.Code) *ErrorCode { return &ErrorCode{Errno: c.String()} }
 
@@ -59,9 +56,6 @@ func (e *ErrorCode) String() string {
 
 // TaskCode is a call by name, in the same form.
 type TaskCode struct{ Name string }
-
-// NewTaskCode makes an unset TaskCode, as generated code expects.
-func NewTaskCode() *TaskCode { return &TaskCode{} }
 
 func (t *TaskCode) Read(ctx context.Context, p thrift.TProtocol) (err error) {
 	t.Name, err = p.ReadString(ctx)

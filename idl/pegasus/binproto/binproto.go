@@ -1,6 +1,6 @@
 // Package binproto is the strict form of thrift's binary protocol over a byte
 // slice. Reader and Writer both satisfy thrift.TProtocol, so generated code
-// runs on them; calling the half a type does not have gives ErrDirection.
+// runs on them; to write to a Reader or read from a Writer is a bug, and panics.
 //
 // A Reader treats its input as hostile: it never panics, never allocates by a
 // length it has not checked against the bytes left, and bounds nesting.
@@ -19,7 +19,6 @@ var (
 	ErrDepth     = newError(thrift.DEPTH_LIMIT, "values nested too deep")
 	ErrType      = newError(thrift.INVALID_DATA, "unknown type tag")
 	ErrVersion   = newError(thrift.BAD_VERSION, "message header is not strict version 1")
-	ErrDirection = newError(thrift.NOT_IMPLEMENTED, "reading from a writer or writing to a reader")
 )
 
 func newError(id int, text string) error {
@@ -40,24 +39,11 @@ const (
 // minSize is the least number of bytes a value of the type takes, 0 for a tag
 // that may not occur. Special types (blob, gpid) carry the struct tag, so a
 // struct counts one byte.
-func minSize(t thrift.TType) int {
-	switch t {
-	case thrift.BOOL, thrift.BYTE, thrift.STRUCT:
-		return 1
-	case thrift.I16:
-		return 2
-	case thrift.I32, thrift.STRING:
-		return 4
-	case thrift.I64, thrift.DOUBLE:
-		return 8
-	case thrift.SET, thrift.LIST:
-		return 5
-	case thrift.MAP:
-		return 6
-	case thrift.UUID:
-		return 16
-	}
-	return 0
+func minSize(t thrift.TType) int { return int(minSizes[t]) }
+
+var minSizes = [256]uint8{
+	thrift.BOOL: 1, thrift.BYTE: 1, thrift.I16: 2, thrift.I32: 4, thrift.I64: 8, thrift.DOUBLE: 8, thrift.UUID: 16,
+	thrift.STRUCT: 1, thrift.STRING: 4, thrift.SET: 5, thrift.LIST: 5, thrift.MAP: 6,
 }
 
 // fixedSize is the size of a type whose values all have the same, else 0.

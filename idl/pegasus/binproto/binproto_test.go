@@ -111,15 +111,11 @@ func TestReaderRefuses(t *testing.T) {
 		{"struct without stop", []byte{thrift.BYTE, 0, 1, 5}, skip(thrift.STRUCT), binproto.ErrTruncated},
 		{"old message header", []byte{0, 0, 0, 1, 'x', 1, 0, 0, 0, 0}, readMessage, binproto.ErrVersion},
 		{"message name past the end", []byte{0x80, 1, 0, 1, 0, 0, 1, 0}, readMessage, binproto.ErrSize},
-		{"writing", nil, func(r *binproto.Reader) error { return r.WriteI32(ctx, 1) }, binproto.ErrDirection},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			require.ErrorIs(t, tc.read(binproto.NewReader(tc.in)), tc.want)
 		})
 	}
-	var w binproto.Writer
-	_, err := w.ReadI32(ctx)
-	require.ErrorIs(t, err, binproto.ErrDirection)
 }
 
 func readBlob(r *binproto.Reader) error {

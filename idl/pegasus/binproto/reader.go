@@ -11,14 +11,13 @@ import (
 // Reader reads values from a byte slice it does not own. Byte slices it returns
 // alias that slice; strings are copies. It is not safe for concurrent use.
 type Reader struct {
-	noWrite
+	thrift.TProtocol // nil: stands in for the methods that write
+
 	buf []byte
 	pos int
 	// elements counts the container elements announced since Reset; see maxElements.
 	elements int
 }
-
-var _ thrift.TProtocol = (*Reader)(nil)
 
 // NewReader makes a Reader over b.
 func NewReader(b []byte) *Reader { return &Reader{buf: b} }

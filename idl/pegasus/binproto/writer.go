@@ -11,11 +11,10 @@ import (
 // Writer appends values to Buf, which the caller may set, take and reuse. It
 // copies everything it is given. Writing cannot fail for lack of room.
 type Writer struct {
-	noRead
+	thrift.TProtocol // nil: stands in for the methods that read
+
 	Buf []byte
 }
-
-var _ thrift.TProtocol = (*Writer)(nil)
 
 // Reset empties Buf and keeps its memory.
 func (w *Writer) Reset() { w.Buf = w.Buf[:0] }

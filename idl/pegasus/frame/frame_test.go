@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
+	"net/netip"
 	"runtime"
 	"strings"
 	"testing"
@@ -228,7 +229,7 @@ func TestNilFieldsAreWritten(t *testing.T) {
 
 // Maps whose keys are addresses have pointers for keys in Go.
 func TestMapKeyedByAddress(t *testing.T) {
-	a := base.RPCAddressFromRaw(0x7f00000187f10001)
+	a := base.RPCAddressOf(netip.MustParseAddrPort("127.0.0.1:34801"))
 	sent := admin.NewQueryBulkLoadResponse()
 	sent.BulkLoadStates = []map[*base.RPCAddress]*admin.PartitionBulkLoadState{{&a: {DownloadProgress: 50}}}
 	sent.HpBulkLoadStates = []map[*base.HostPort]*admin.PartitionBulkLoadState{{a.HostPort(): {IsPaused: true}}}

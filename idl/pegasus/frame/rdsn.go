@@ -78,9 +78,7 @@ func parseRDSNRequest(b []byte) (h Header, args []byte, err error) {
 	case h.Context&contextRequest == 0:
 		return Header{}, nil, broken("message is not a call")
 	}
-	var r binproto.Reader
-	r.Reset(b[rdsnLen:])
-	args, err = argument(&r)
+	args, err = argument(binproto.NewReader(b[rdsnLen:]))
 	return h, args, err
 }
 
@@ -99,9 +97,7 @@ func parseRDSNReply(b []byte) (h Header, body []byte, err error) {
 	h.Error = internErr(errName)
 	h.Name = intern(trimReply([]byte(h.Name)))
 	if h.Error == errOK {
-		var r binproto.Reader
-		r.Reset(b[rdsnLen:])
-		body, _ = argument(&r)
+		body, _ = argument(binproto.NewReader(b[rdsnLen:]))
 	}
 	return h, body, nil
 }
