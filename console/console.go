@@ -55,10 +55,7 @@ func New(metas []string, authority string) *Console {
 	c.logins.open = func(ctx context.Context, proof command.Proof) (*client.Client, error) {
 		return client.Open(ctx, metas, proof.Options()...)
 	}
-	pages, err := fs.Sub(web, "web")
-	if err != nil {
-		panic(err) // the name is that of the line above
-	}
+	pages, _ := fs.Sub(web, "web") // fails for a malformed name only
 	c.mux.Handle("GET "+Path, http.StripPrefix(Path, fresh(http.FileServerFS(pages))))
 	c.mux.Handle("GET "+API+"openapi.yaml", http.StripPrefix(API, fresh(http.FileServerFS(pages))))
 	for _, r := range c.routes() {

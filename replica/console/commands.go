@@ -20,11 +20,7 @@ import (
 )
 
 // queryCompact prints one line per selected replica with the state of its manual compaction.
-func (c *Console) queryCompact(args []string) (string, error) {
-	replicas, err := c.replicas(args)
-	if err != nil {
-		return "", err
-	}
+func (c *Console) queryCompact(replicas []shown) (string, error) {
 	var b strings.Builder
 	for _, r := range replicas {
 		st := c.o.Host.Compactions().Status(compact.ID{Table: r.table, Shard: r.index})
@@ -37,11 +33,7 @@ func (c *Console) queryCompact(args []string) (string, error) {
 	return b.String(), nil
 }
 
-func (c *Console) queryEnvs(args []string) (string, error) {
-	replicas, err := c.replicas(args)
-	if err != nil {
-		return "", err
-	}
+func queryEnvs(replicas []shown) (string, error) {
 	envs := make(map[string]map[string]string, len(replicas))
 	for _, r := range replicas {
 		envs[r.Name()] = r.Table().Envs
@@ -82,11 +74,7 @@ type hotKeyLine struct {
 
 // hotKeys lists the most requested hash keys of each selected replica, for reads and writes
 // separately. The counts are estimates from a sketch.
-func (c *Console) hotKeys(args []string) (string, error) {
-	replicas, err := c.replicas(args)
-	if err != nil {
-		return "", err
-	}
+func hotKeys(replicas []shown) (string, error) {
 	lines := []hotKeyLine{}
 	second := time.Now().Unix()
 	for _, r := range replicas {
@@ -104,11 +92,7 @@ func (c *Console) hotKeys(args []string) (string, error) {
 
 // hotClients lists the busiest clients of each selected replica. Clients are sampled, so the counts
 // are scaled up by load.ClientSample.
-func (c *Console) hotClients(args []string) (string, error) {
-	replicas, err := c.replicas(args)
-	if err != nil {
-		return "", err
-	}
+func hotClients(replicas []shown) (string, error) {
 	clients := []ops.HotClient{}
 	for _, r := range replicas {
 		for _, k := range r.Load.Clients.Top(hotKeysShown, time.Now().Unix()) {
@@ -132,10 +116,7 @@ func (c *Console) heat(args []string) (string, error) {
 	if err != nil || minutes < 1 || minutes > heatMinutes {
 		return "", fmt.Errorf("%q is no number of minutes from 1 to %d", args[0], heatMinutes)
 	}
-	replicas, err := c.replicas(nil)
-	if err != nil {
-		return "", err
-	}
+	replicas, _ := c.replicas(nil) // only selectors can fail
 	ranges, tables := 1, map[string]*ops.Heat{}
 	if len(args) == 2 {
 		ranges = ops.HeatRanges
@@ -160,11 +141,7 @@ func (c *Console) heat(args []string) (string, error) {
 }
 
 // rates lists the request and byte rates of the selected replicas, busiest first.
-func (c *Console) rates(args []string) (string, error) {
-	replicas, err := c.replicas(args)
-	if err != nil {
-		return "", err
-	}
+func rates(replicas []shown) (string, error) {
 	now := time.Now()
 	lines := make([]ops.Traffic, 0, len(replicas))
 	for _, r := range replicas {

@@ -44,20 +44,20 @@ func New(o Options) *Console { return &Console{o} }
 // Register adds the remote commands.
 func (c *Console) Register(r *remotecmd.Registry) {
 	for _, cmd := range []remotecmd.Command{
-		{Name: "perf-counters", Args: "", Help: "all counters as JSON", Run: c.counters(func(string, string) bool { return true })},
+		{Name: "perf-counters", Help: "all counters as JSON", Run: c.counters(func(string, string) bool { return true })},
 		{Name: "perf-counters-by-substr", Args: "text...", Help: "counters with one of the texts in their name", Run: c.counters(strings.Contains)},
 		{Name: "perf-counters-by-prefix", Args: "text...", Help: "counters whose name begins so", Run: c.counters(strings.HasPrefix)},
 		{Name: "perf-counters-by-postfix", Args: "text...", Help: "counters whose name ends so", Run: c.counters(strings.HasSuffix)},
 		{Name: "flush-log", Help: "write out the log, which is never held back here", Run: func([]string) (string, error) { return "Flush done.", nil }},
 		{Name: "reset-log-start-level", Args: "[debug|info|warning|error]", Help: "change the log level; without one, back to the configured", Run: c.resetLogLevel},
-		{Name: "replica.query-compact", Args: "[table[.shard]...]", Help: "state of manual compactions", Run: c.queryCompact},
-		{Name: "replica.query-app-envs", Args: "[table[.shard]...]", Help: "envs in force, per replica", Run: c.queryEnvs},
-		{Name: "replica.hot-clients", Args: "[table[.shard]...]", Help: "machines that sent most requests in the last seconds, per replica", Run: c.hotClients},
-		{Name: "replica.hot-keys", Args: "[table[.shard]...]", Help: "hottest hash keys of the last seconds, per replica", Run: c.hotKeys},
-		{Name: "replica.bulk-loads", Args: "", Help: "how far the replicas here are with their bulk loads", Run: c.bulkLoads},
+		{Name: "replica.query-compact", Args: "[table[.shard]...]", Help: "state of manual compactions", Run: c.onReplicas(c.queryCompact)},
+		{Name: "replica.query-app-envs", Args: "[table[.shard]...]", Help: "envs in force, per replica", Run: c.onReplicas(queryEnvs)},
+		{Name: "replica.hot-clients", Args: "[table[.shard]...]", Help: "machines that sent most requests in the last seconds, per replica", Run: c.onReplicas(hotClients)},
+		{Name: "replica.hot-keys", Args: "[table[.shard]...]", Help: "hottest hash keys of the last seconds, per replica", Run: c.onReplicas(hotKeys)},
+		{Name: "replica.bulk-loads", Help: "how far the replicas here are with their bulk loads", Run: c.bulkLoads},
 		{Name: "replica.ingest", Args: "JSON", Help: "for meta servers: the shards that have staged a bulk load", Run: c.ingest},
-		{Name: "replica.duplications", Args: "", Help: "how far the shards led here are that are sent to other clusters", Run: c.duplications},
-		{Name: "replica.rates", Args: "[table[.shard]...]", Help: "requests and bytes per second of replicas, busiest first", Run: c.rates},
+		{Name: "replica.duplications", Help: "how far the shards led here are that are sent to other clusters", Run: c.duplications},
+		{Name: "replica.rates", Args: "[table[.shard]...]", Help: "requests and bytes per second of replicas, busiest first", Run: c.onReplicas(rates)},
 		{Name: "replica.heat", Args: "minutes [table]", Help: "requests of the last minutes, up to a day, by table, or by ranges of one", Run: c.heat},
 	} {
 		r.Add(cmd)
@@ -78,6 +78,17 @@ func (c *Console) HTTP(h *obs.HTTP) http.Handler {
 		}
 		h.ServeHTTP(w, r)
 	})
+}
+
+// onReplicas makes a command whose arguments select the replicas that it describes.
+func (c *Console) onReplicas(describe func([]shown) (string, error)) func([]string) (string, error) {
+	return func(selectors []string) (string, error) {
+		replicas, err := c.replicas(selectors)
+		if err != nil {
+			return "", err
+		}
+		return describe(replicas)
+	}
 }
 
 // shown is a replica with the place of its shard.

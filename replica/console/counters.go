@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/arionkv/arion/replica/load"
@@ -56,10 +54,7 @@ func (c *Console) allCounters(now time.Time) []counter {
 
 func (c *Console) nodeCounters() []counter {
 	capacity, available := c.o.Host.Disk().Space()
-	ratio := 0.0
-	if capacity > 0 {
-		ratio = float64(100 * available / capacity)
-	}
+	ratio := float64(100 * available / max(capacity, 1))
 	virtual, resident := processMemory()
 	cache, memtables := c.shared()
 	const stub, server, app = "replica*eon.replica_stub*", "replica*server*", "replica*app.pegasus*"
@@ -86,16 +81,9 @@ func (c *Console) shared() (cache, memtables uint64) {
 
 // processMemory reads virtual and resident bytes; zeros where /proc lacks them.
 func processMemory() (virtual, resident int64) {
-	raw, err := os.ReadFile("/proc/self/statm")
-	f := strings.Fields(string(raw))
-	if err != nil || len(f) < 2 {
-		return 0, 0
-	}
-	pages := func(text string) int64 {
-		n, _ := strconv.ParseInt(text, 10, 64)
-		return n * int64(os.Getpagesize())
-	}
-	return pages(f[0]), pages(f[1])
+	pages, _ := os.ReadFile("/proc/self/statm")
+	_, _ = fmt.Sscan(string(pages), &virtual, &resident)
+	return virtual * int64(os.Getpagesize()), resident * int64(os.Getpagesize())
 }
 
 // replicaCounters returns the counters that Pegasus's tools sum per table and node. The tools know

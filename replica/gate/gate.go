@@ -29,7 +29,6 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/internal/obs"
-	"github.com/arionkv/arion/internal/remotecmd"
 	"github.com/arionkv/arion/internal/tracing"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/host"
@@ -79,9 +78,6 @@ func (g *Gate) Close() {
 	g.parked.close()
 	g.ranges.close()
 }
-
-// SlowLog is the command that shows the slow requests.
-func (g *Gate) SlowLog() remotecmd.Command { return g.slowLog.command() }
 
 // Outdated tells whether an id of a table is that of a former number of partitions.
 func (g *Gate) Outdated(who *auth.Caller, table int32) bool {

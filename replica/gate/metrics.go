@@ -124,18 +124,10 @@ func (l *loads) shard(out chan<- prometheus.Metric, r *host.Replica, table, inde
 	for kind, name := range []string{"read", "write"} {
 		out <- prometheus.MustNewConstMetric(l.requests, prometheus.CounterValue, float64(requests[kind]), table, index, name)
 		out <- prometheus.MustNewConstMetric(l.bytes, prometheus.CounterValue, float64(bytes[kind]), table, index, name)
-		out <- prometheus.MustNewConstMetric(l.hot, prometheus.GaugeValue, hottest(r.Load, kind == 1), table, index, name)
+		share := 0.0 // while there are too few requests to tell
+		if hot, ok := sketchOf(r.Load, kind == 1).Hot(time.Now().Unix()); ok {
+			share = hot.Share
+		}
+		out <- prometheus.MustNewConstMetric(l.hot, prometheus.GaugeValue, share, table, index, name)
 	}
-}
-
-// hottest is the share of the hottest key, 0 while there is too little to say.
-func hottest(l *load.Load, writes bool) float64 {
-	sketch := &l.Reads
-	if writes {
-		sketch = &l.Writes
-	}
-	if hot, ok := sketch.Hot(time.Now().Unix()); ok {
-		return hot.Share
-	}
-	return 0
 }

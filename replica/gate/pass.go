@@ -15,6 +15,8 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/hotkey"
+	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/replica/table"
 	"github.com/arionkv/arion/replica/throttle"
@@ -196,13 +198,16 @@ func (p *Pass) checkReleaseLevel() error {
 
 // observe shows a hash key to the sketches of hot keys.
 func (p *Pass) observe(hashKey []byte) {
-	sketch := &p.replica.Load.Reads
-	if p.Op.Write() {
-		sketch = &p.replica.Load.Writes
-	}
 	if len(hashKey) > 0 {
-		sketch.Observe(hashKey, p.begin.Unix())
+		sketchOf(p.replica.Load, p.Op.Write()).Observe(hashKey, p.begin.Unix())
 	}
+}
+
+func sketchOf(l *load.Load, writes bool) *hotkey.Sketch {
+	if writes {
+		return &l.Writes
+	}
+	return &l.Reads
 }
 
 // accept goes on with a request that was held back, on the queue's goroutine.

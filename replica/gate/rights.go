@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 
@@ -90,9 +91,4 @@ func (g *Gate) refusal(err error) error {
 	return fmt.Errorf("%w: %w", kv.ErrForbidden, err)
 }
 
-func (r *Request) needs() auth.Rights {
-	if r.Needs != 0 {
-		return r.Needs
-	}
-	return needs(r.Op)
-}
+func (r *Request) needs() auth.Rights { return cmp.Or(r.Needs, needs(r.Op)) }

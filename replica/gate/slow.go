@@ -7,6 +7,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/internal/tracing"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/hotkey"
 )
@@ -25,12 +26,11 @@ func (p *Pass) describeIfSlow(now time.Time) *ops.SlowRequest {
 		return nil
 	}
 	r := &ops.SlowRequest{UnixMS: now.UnixMilli(), Partition: p.Partition,
-		Request: p.Op.String(), TookMS: milliseconds(took), Client: p.caller.Peer()}
-	r.HashKey = loggedKey(p.hashKey)
+		Request: p.Op.String(), TookMS: milliseconds(took), Client: p.caller.Peer(), HashKey: loggedKey(p.hashKey)}
 	var stages []string
 	for _, st := range p.stages(now) {
-		if st.took > 0 {
-			stages = append(stages, fmt.Sprintf("%s %v", st.name, milliseconds(st.took)))
+		if st.Took > 0 {
+			stages = append(stages, fmt.Sprintf("%s %v", st.Name, milliseconds(st.Took)))
 		}
 	}
 	r.Stages = strings.Join(stages, ", ")
@@ -56,30 +56,25 @@ func (p *Pass) logSlow(r *ops.SlowRequest) {
 	}).Warn("slow request")
 }
 
-type stage struct {
-	name string
-	took time.Duration
-}
-
 // stages divides the request's duration at the timestamps that it collected. A stage without a
 // timestamp gets 0, and its time counts towards the next one.
-func (p *Pass) stages(now time.Time) []stage {
+func (p *Pass) stages(now time.Time) []tracing.Stage {
 	last := p.begin
-	until := func(name string, t time.Time) stage {
+	until := func(name string, t time.Time) tracing.Stage {
 		if t.IsZero() || t.Before(last) {
-			return stage{name: name}
+			return tracing.Stage{Name: name}
 		}
-		st := stage{name, t.Sub(last)}
+		st := tracing.Stage{Name: name, Took: t.Sub(last)}
 		last = t
 		return st
 	}
 	held := until("held", p.admitted)
 	if p.Op.Write() {
-		return []stage{
+		return []tracing.Stage{
 			held,
 			until("queue", p.trace.Proposed), until("raft", p.trace.Applying),
 			until("apply", p.trace.Stored), until("reply", now),
 		}
 	}
-	return []stage{held, until("barrier", p.barrier), until("queue", p.started), until("engine", now)}
+	return []tracing.Stage{held, until("barrier", p.barrier), until("queue", p.started), until("engine", now)}
 }

@@ -23,8 +23,8 @@ func TestStages(t *testing.T) {
 	names := func(p *Pass) map[string]time.Duration {
 		out := map[string]time.Duration{}
 		for _, s := range p.stages(at(100)) {
-			if s.took > 0 {
-				out[s.name] = s.took / time.Millisecond
+			if s.Took > 0 {
+				out[s.Name] = s.Took / time.Millisecond
 			}
 		}
 		return out

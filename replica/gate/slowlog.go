@@ -13,37 +13,32 @@ import (
 // slowKept requests are kept for the command, the newest of all tables: enough for a bad minute, and some 100 KB.
 const slowKept = 256
 
-// slowLog is a ring of requests.
+// slowLog holds the latest slow requests of all tables. It is safe for concurrent use.
 type slowLog struct {
-	mu    sync.Mutex
-	kept  []ops.SlowRequest
-	start int // of the oldest, once the ring is full
+	mu   sync.Mutex
+	kept []ops.SlowRequest // oldest first
 }
 
 func (l *slowLog) add(r ops.SlowRequest) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.kept) < slowKept {
-		l.kept = append(l.kept, r)
-		return
-	}
-	l.kept[l.start] = r
-	l.start = (l.start + 1) % slowKept
+	l.kept = append(l.kept[max(len(l.kept)+1-slowKept, 0):], r)
 }
 
-// newestFirst copies the ring.
+// newestFirst returns a copy. It is never nil, which JSON would show as null.
 func (l *slowLog) newestFirst() []ops.SlowRequest {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	all := append(slices.Clone(l.kept[l.start:]), l.kept[:l.start]...)
+	all := append([]ops.SlowRequest{}, l.kept...)
 	slices.Reverse(all)
 	return all
 }
 
-func (l *slowLog) command() remotecmd.Command {
+// SlowLog returns the remote command that lists the slow requests as JSON.
+func (g *Gate) SlowLog() remotecmd.Command {
 	return remotecmd.Command{Name: "replica.slow-log", Help: fmt.Sprintf("the last %d requests over their tables' slow query thresholds", slowKept),
 		Run: func([]string) (string, error) {
-			text, err := json.Marshal(append([]ops.SlowRequest{}, l.newestFirst()...))
+			text, err := json.Marshal(g.slowLog.newestFirst())
 			return string(text), err
 		}}
 }

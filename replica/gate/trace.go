@@ -25,9 +25,7 @@ func (p *Pass) export(now time.Time, slow bool, refused error) {
 	if refused != nil { // the shard may not have got to note its times
 		r.Stages = []tracing.Stage{{Name: "refused", Took: now.Sub(p.begin)}}
 	} else {
-		for _, s := range p.stages(now) {
-			r.Stages = append(r.Stages, tracing.Stage{Name: s.name, Took: s.took})
-		}
+		r.Stages = p.stages(now)
 	}
 	p.gate.tracer.Record(r)
 }
