@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -204,14 +205,7 @@ func (g *Guard) MayAnywhere(c *Caller, want Rights) bool {
 	if !g.On() || c.mayAll() {
 		return true
 	}
-	if c != nil {
-		for _, held := range g.standingOf(c).grants {
-			if held.rights&want == want {
-				return true
-			}
-		}
-	}
-	return false
+	return c != nil && slices.ContainsFunc(g.standingOf(c).grants, func(held grant) bool { return held.rights&want == want })
 }
 
 // ErrRefused is what every *Refusal is.

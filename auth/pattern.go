@@ -62,16 +62,7 @@ func (p Parts) Whole() bool { return p.of == nil }
 
 // Has reports whether a name is in the parts. It does not allocate.
 func (p Parts) Has(name []byte) bool {
-	if p.Whole() {
-		return true
-	}
-	var have Rights
-	for i := range p.of.grants {
-		if g := &p.of.grants[i]; fits(g.part, name) && fits(g.tables, p.table) {
-			have |= g.rights
-		}
-	}
-	return have&p.want == p.want
+	return p.where(func(part pattern) bool { return fits(part, name) })
 }
 
 // HasAll reports whether every name with a prefix is in the parts.

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -287,28 +288,21 @@ func (r *Rules) add(others *Rules) error {
 // Free compares others with r. free holds the users and roles whose names r does not use. taken
 // lists those that exist in both with different definitions. Identical ones are in neither.
 func (r *Rules) Free(others *Rules) (free *Rules, taken []string) {
-	free = &Rules{Users: map[string]User{}, Roles: map[string]Role{}}
-	if r == nil {
-		r = &Rules{}
-	}
-	if others == nil {
-		others = &Rules{}
-	}
-	for name, role := range others.Roles {
-		if old, there := r.Roles[name]; !there {
-			free.Roles[name] = role
-		} else if mustText(old) != mustText(role) {
-			taken = append(taken, "role "+name)
+	r, others = cmp.Or(r, &Rules{}), cmp.Or(others, &Rules{})
+	roles, takenRoles := freeOf("role", r.Roles, others.Roles)
+	users, takenUsers := freeOf("user", r.Users, others.Users)
+	return &Rules{Users: users, Roles: roles}, append(takenRoles, takenUsers...)
+}
+
+func freeOf[T any](kind string, own, others map[string]T) (free map[string]T, taken []string) {
+	free = map[string]T{}
+	for _, name := range slices.Sorted(maps.Keys(others)) {
+		if old, there := own[name]; !there {
+			free[name] = others[name]
+		} else if mustText(old) != mustText(others[name]) {
+			taken = append(taken, kind+" "+name)
 		}
 	}
-	for name, u := range others.Users {
-		if old, there := r.Users[name]; !there {
-			free.Users[name] = u
-		} else if mustText(old) != mustText(u) {
-			taken = append(taken, "user "+name)
-		}
-	}
-	slices.Sort(taken)
 	return free, taken
 }
 

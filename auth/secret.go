@@ -50,10 +50,7 @@ func Credential(password string) (string, error) {
 	if password == "" || len(password) > maxPassword {
 		return "", fmt.Errorf("a password has 1 to %d bytes", maxPassword)
 	}
-	salt, err := bcryptBase64.DecodeString(aerospikeSalt)
-	if err != nil {
-		return "", err
-	}
+	salt, _ := bcryptBase64.DecodeString(aerospikeSalt) // a constant
 	key := append([]byte(password), 0)
 	c, err := blowfish.NewSaltedCipher(key, salt)
 	if err != nil {
@@ -78,14 +75,14 @@ func HashPassword(password string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return HashCredential(credential)
+	return HashCredential(credential), nil
 }
 
 // HashCredential is HashPassword for what Credential makes of a password.
-func HashCredential(credential string) (string, error) {
+func HashCredential(credential string) string {
 	salt := make([]byte, saltLen)
 	rand.Read(salt) // never fails
-	return encodeHash(salt, argon2.IDKey([]byte(credential), salt, argonPasses, argonMemoryKB, 1, argonKeyLen)), nil
+	return encodeHash(salt, argon2.IDKey([]byte(credential), salt, argonPasses, argonMemoryKB, 1, argonKeyLen))
 }
 
 // encodeHash writes a hash in the PHC string format, which names its parameters.

@@ -20,7 +20,7 @@ func TestAuthorityFindsItsOwnAmongSeveralCertificates(t *testing.T) {
 		require.NoError(t, err)
 		renewed := issue(t, a, Request{Name: "n2", Node: true})
 		require.NoError(t, renewed.current().pair.Leaf.CheckSignatureFrom(next.cert))
-		require.NoError(t, renewed.verifyNode(chain(waiting)), "a server that is not renewed yet")
+		require.NoError(t, renewed.Client().VerifyConnection(chain(waiting)), "a server that is not renewed yet")
 	}
 }
 

@@ -86,22 +86,15 @@ func (s *Store) stampOf() string {
 }
 
 func read(dir string) (*files, error) {
-	ca, err := os.ReadFile(filepath.Join(dir, AuthorityFile))
+	f, err := readTrust(filepath.Join(dir, AuthorityFile))
 	if err != nil {
-		return nil, fmt.Errorf("certificates: %w", err)
-	}
-	f := &files{roots: x509.NewCertPool()}
-	if !f.roots.AppendCertsFromPEM(ca) {
-		return nil, fmt.Errorf("certificates: %s holds none", filepath.Join(dir, AuthorityFile))
+		return nil, err
 	}
 	f.pair, err = tls.LoadX509KeyPair(filepath.Join(dir, CertFile), filepath.Join(dir, KeyFile))
 	if err != nil {
 		return nil, fmt.Errorf("certificates in %s: %w", dir, err)
 	}
 	if f.gossip, err = readGossipKeys(filepath.Join(dir, GossipFile)); err != nil {
-		return nil, err
-	}
-	if f.nodes, err = readNodeNames(dir); err != nil {
 		return nil, err
 	}
 	f.server = f.serverConfig()
@@ -163,7 +156,7 @@ func (s *Store) Client() *tls.Config {
 		MinVersion: tls.VersionTLS13,
 		// Instead of the usual check, which wants the host's name, VerifyConnection makes ours.
 		InsecureSkipVerify: true,
-		VerifyConnection:   s.verifyNode,
+		VerifyConnection:   func(cs tls.ConnectionState) error { return s.current().verifyNode(cs) },
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			f := s.current()
 			if err := f.valid(s.dir, time.Now(), "the clock here"); err != nil {
@@ -197,40 +190,38 @@ func (s *Store) ValidForServer(now time.Time) error {
 // Believe is like Store.Client for a client without a certificate of its own. It trusts the
 // authorities in file, which it reads once.
 func Believe(file string) (*tls.Config, error) {
+	f, err := readTrust(file)
+	if err != nil {
+		return nil, err
+	}
+	return &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, VerifyConnection: f.verifyNode}, nil // as in Client
+}
+
+// readTrust reads what it takes to recognize a server: the authorities, and the NodesFile beside them.
+func readTrust(file string) (*files, error) {
+	f := &files{roots: x509.NewCertPool()}
 	ca, err := os.ReadFile(file)
-	roots := x509.NewCertPool()
-	if err == nil && !roots.AppendCertsFromPEM(ca) {
+	if err == nil && !f.roots.AppendCertsFromPEM(ca) {
 		err = errors.New(file + " holds none")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("certificate of the authority: %w", err)
 	}
-	nodes, err := readNodeNames(filepath.Dir(file))
-	if err != nil {
-		return nil, err
-	}
-	return &tls.Config{
-		MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, // as in Client
-		VerifyConnection: func(cs tls.ConnectionState) error { return verifyNode(cs, roots, nodes) },
-	}, nil
-}
-
-func (s *Store) verifyNode(cs tls.ConnectionState) error {
-	f := s.current()
-	return verifyNode(cs, f.roots, f.nodes)
+	f.nodes, err = readNodeNames(filepath.Dir(file))
+	return f, err
 }
 
 // verifyNode replaces the verification that InsecureSkipVerify turns off. It checks the chain, its
 // dates and the node role, but not the host name.
-func verifyNode(cs tls.ConnectionState, roots *x509.CertPool, nodes nodeNames) error {
+func (f *files) verifyNode(cs tls.ConnectionState) error {
 	between := x509.NewCertPool()
 	for _, c := range cs.PeerCertificates[1:] {
 		between.AddCert(c)
 	}
-	if _, err := cs.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: between}); err != nil {
+	if _, err := cs.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: f.roots, Intermediates: between}); err != nil {
 		return fmt.Errorf("the server's certificate: %w", err)
 	}
-	return nodes.mustBeNode(cs.PeerCertificates)
+	return f.nodes.mustBeNode(cs.PeerCertificates)
 }
 
 // End is when the certificate in use ends.

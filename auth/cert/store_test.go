@@ -153,9 +153,9 @@ func TestWarningComesThirtyDaysBeforeClientsRefuseAServer(t *testing.T) {
 		require.NoError(t, server.Trouble())
 		time.Sleep(time.Second)
 		require.ErrorContains(t, server.Trouble(), "renew it")
-		require.NoError(t, client.verifyNode(chain(server)))
+		require.NoError(t, client.Client().VerifyConnection(chain(server)))
 		time.Sleep(30 * day)
-		require.ErrorContains(t, client.verifyNode(chain(server)), "expired")
+		require.ErrorContains(t, client.Client().VerifyConnection(chain(server)), "expired")
 	})
 }
 

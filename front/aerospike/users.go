@@ -51,11 +51,11 @@ var noPassword = sync.OnceValue(func() string {
 // hashed here, so that only the hash goes to the meta servers. noPassword yields an empty hash.
 func addPassword(c *auth.Change, user string, f aerospike.Fields) uint8 {
 	credential, hash := string(f.Get(aerospike.AdminPassword)), ""
+	if credential == "" {
+		return aerospike.InvalidPassword
+	}
 	if credential != noPassword() {
-		var err error
-		if hash, err = auth.HashCredential(credential); err != nil || credential == "" {
-			return aerospike.InvalidPassword
-		}
+		hash = auth.HashCredential(credential)
 	}
 	c.Steps = append(c.Steps, auth.Change{Do: auth.DoPassword, User: user, Hash: hash})
 	return aerospike.OK
