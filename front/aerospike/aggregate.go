@@ -78,12 +78,7 @@ func (s *session) sendValues(values []udf.Value, err error) error {
 }
 
 // replyOp answers with a message of one operation.
-func (s *session) replyOp(op []byte) {
-	begin := len(s.out)
-	s.reply(&aerospike.Message{OpCount: 1})
-	s.out = append(s.out, op...)
-	aerospike.EndFrame(s.out, begin)
-}
+func (s *session) replyOp(op []byte) { s.reply(&aerospike.Message{OpCount: 1, Ops: op}) }
 
 // recordOf converts a message of a scan to the input of a function. Its values alias m.
 func recordOf(m *aerospike.Message, now time.Time) *udf.Record {

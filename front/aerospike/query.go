@@ -54,7 +54,7 @@ type query struct {
 	pass      gate.Pass
 	request   *aerospike.Message
 	namespace []byte
-	set       []byte // nil = all
+	set       []byte // empty = all
 	filter    *bins.Filter
 	ops       []bins.Op // what is wanted of a record; none = all bins
 	noBins    bool
@@ -114,17 +114,12 @@ func (q *query) read(m *aerospike.Message) uint8 {
 	if partitions%2 != 0 || digests%aerospike.DigestLen != 0 || partitions/2+digests/aerospike.DigestLen > aerospike.Partitions {
 		return aerospike.Parameter
 	}
-	if set := f.Get(aerospike.FieldSet); len(set) > 0 {
-		q.set = set
-	}
+	q.set, q.left = f.Get(aerospike.FieldSet), cmp.Or(f.Uint64(aerospike.FieldMaxRecords), everyRecord)
 	if e := f.Get(aerospike.FieldFilter); e != nil {
 		var code uint8
 		if q.filter, code = bins.NewFilter(e); code != aerospike.OK {
 			return code
 		}
-	}
-	if q.left = f.Uint64(aerospike.FieldMaxRecords); q.left == 0 {
-		q.left = everyRecord
 	}
 	q.perSec, q.noBins = f.Uint32(aerospike.FieldRecordsPerSec), m.Info1&aerospike.Info1NoBins != 0
 	for rest := m.Ops; len(rest) > 0; {
@@ -299,11 +294,7 @@ func (q *query) Query(slots key.Slots) (kv.Query, error) {
 
 // maxRows limits a page to the records still wanted and, under a rate limit, to one second's worth.
 func (q *query) maxRows() int {
-	n := int(min(q.left, math.MaxInt32))
-	if q.perSec > 0 {
-		n = min(n, int(q.perSec))
-	}
-	return n
+	return int(min(q.left, cmp.Or(uint64(q.perSec), everyRecord), math.MaxInt32))
 }
 
 // wants is the kv.Range.Where of a scan. It advances q.last even for rejected records, so that a
@@ -316,7 +307,7 @@ func (q *query) wants(stored []byte, rec *kv.Record) bool {
 		q.damaged(stored[key.SlotLen:])
 		return false
 	}
-	if q.set != nil && !bytes.Equal(q.set, q.row.Set) {
+	if len(q.set) > 0 && !bytes.Equal(q.set, q.row.Set) {
 		return false
 	}
 	if q.filter == nil && len(q.ops) == 0 {
@@ -354,18 +345,15 @@ func (q *query) AppendRecord(dst, digest []byte, rec *kv.Record) []byte {
 	dst = append(dst, make([]byte, aerospike.MessageHeaderLen)...)
 	dst = aerospike.AppendField(dst, aerospike.FieldNamespace, q.namespace)
 	dst = aerospike.AppendField(dst, aerospike.FieldDigest, digest)
-	if len(q.row.Set) > 0 {
-		dst = aerospike.AppendField(dst, aerospike.FieldSet, q.row.Set)
-		m.FieldCount++
+	optional := func(t aerospike.FieldType, value []byte) {
+		if len(value) > 0 {
+			dst = aerospike.AppendField(dst, t, value)
+			m.FieldCount++
+		}
 	}
-	if len(q.row.UserKey) > 0 {
-		dst = aerospike.AppendField(dst, aerospike.FieldUserKey, q.row.UserKey)
-		m.FieldCount++
-	}
-	if len(q.resume) > 0 {
-		dst = aerospike.AppendField(dst, aerospike.FieldResumeValues, q.resume)
-		m.FieldCount++
-	}
+	optional(aerospike.FieldSet, q.row.Set)
+	optional(aerospike.FieldUserKey, q.row.UserKey)
+	optional(aerospike.FieldResumeValues, q.resume)
 	switch {
 	case q.noBins:
 	case len(q.ops) > 0:

@@ -256,11 +256,11 @@ func (s *session) last(code uint8) {
 	s.reply(&aerospike.Message{Result: code, Info3: aerospike.Info3Last})
 }
 
-// reply answers with a message that has neither fields nor operations.
+// reply appends a frame with one message, which must have no fields.
 func (s *session) reply(m *aerospike.Message) {
-	begin := len(s.out)
-	s.out = m.AppendHeader(aerospike.AppendFrameHeader(s.out, aerospike.TypeMessage))
-	aerospike.EndFrame(s.out, begin)
+	begin := s.beginFrame()
+	s.out = append(m.AppendHeader(s.out), m.Ops...)
+	s.endFrame(begin)
 }
 
 // beginFrame starts a frame of messages in out, and returns its place for endFrame.

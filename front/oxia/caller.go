@@ -24,20 +24,17 @@ type proven struct {
 
 // ServerHandshake implements credentials.TransportCredentials.
 func (p proven) ServerHandshake(nc net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return nc, caller{nc.(*conn)}, nil
+	return nc, nc.(*conn), nil
 }
 
-// caller leads from a request to its connection.
-type caller struct{ *conn }
-
 // AuthType implements credentials.AuthInfo.
-func (caller) AuthType() string { return "arion" }
+func (*conn) AuthType() string { return "arion" }
 
 // connectionOf is that of a request; an empty one for the server's own.
 func connectionOf(ctx context.Context) *conn {
 	if p, ok := peer.FromContext(ctx); ok {
-		if c, ok := p.AuthInfo.(caller); ok {
-			return c.conn
+		if c, ok := p.AuthInfo.(*conn); ok {
+			return c
 		}
 	}
 	return &conn{}

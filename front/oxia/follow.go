@@ -76,7 +76,7 @@ func (s *service) GetNotifications(q *wire.NotificationsRequest, stream grpc.Ser
 	if r.shard.whole() {
 		return s.notifyWhole(q, stream)
 	}
-	var after uint64
+	after := uint64(max(q.GetStartOffsetExclusive(), 0))
 	if q.StartOffsetExclusive == nil {
 		if after, err = r.position(); err != nil {
 			return err
@@ -85,8 +85,6 @@ func (s *service) GetNotifications(q *wire.NotificationsRequest, stream grpc.Ser
 		if err := stream.Send(&wire.NotificationBatch{Shard: q.Shard, Offset: int64(after), Timestamp: uint64(time.Now().UnixMilli())}); err != nil {
 			return err
 		}
-	} else {
-		after = uint64(max(*q.StartOffsetExclusive, 0))
 	}
 	return r.changes(after, stream.Send)
 }
@@ -132,13 +130,8 @@ func (r *reader) position() (last uint64, err error) {
 	defer r.free(c)
 	c.key = key.AppendRow(nil, r.shard.slot(), key.RowCounters)
 	c.found = func(rec *kv.Record) { _, last = kv.Counters(rec.Value) }
-	if err := r.run(r.ctx, c); err != nil {
-		return 0, r.refusal(r.ctx, r.shard, err)
-	}
-	if c.status != kv.OK && c.status != kv.NotFound {
-		return 0, unreadable(c.status)
-	}
-	return last, nil
+	err = r.outcome(c, r.run(r.ctx, c))
+	return last, err
 }
 
 // numberOf reads what key.AppendNumbered has appended.
@@ -151,8 +144,7 @@ func numberOf(k []byte) uint64 {
 
 // batch decodes a key.RowChange row into notifications, sorted by key.
 func (r *reader) batch(k []byte, rec *kv.Record) (*wire.NotificationBatch, error) {
-	out := &wire.NotificationBatch{Shard: int64(r.shard), Timestamp: rec.WriteTimeMS}
-	out.Offset = int64(numberOf(k))
+	out := &wire.NotificationBatch{Shard: int64(r.shard), Timestamp: rec.WriteTimeMS, Offset: int64(numberOf(k))}
 	for rest := rec.Value; len(rest) > 0; {
 		var e kv.Event
 		var err error

@@ -1,6 +1,7 @@
 package oxia
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"slices"
@@ -159,10 +160,7 @@ func (a *account) receive(m any, decode func(any) error) (cost int, err error) {
 	p := parcel{message: m.(proto.Message), account: a}
 	err = decode(&p)
 	a.decoded.Add(int64(p.cost))
-	if err != nil {
-		return p.cost, err
-	}
-	return p.cost, p.refusal
+	return p.cost, cmp.Or(err, p.refusal)
 }
 
 // metered returns a service whose methods are all streams, and whose messages travel as parcels.

@@ -60,6 +60,18 @@ func (r *reader) read(c *shardRequest, tookAny func() bool) error {
 	}
 }
 
+// outcome converts the result of a read to a gRPC status; nil if the read has succeeded. err is what
+// run or read returned for c. That a get has found nothing is no failure.
+func (r *reader) outcome(c *shardRequest, err error) error {
+	switch {
+	case err != nil:
+		return r.refusal(r.ctx, r.shard, err)
+	case c.status == kv.OK, c.status == kv.NotFound && c.request.Op.Point():
+		return nil
+	}
+	return unreadable(c.status)
+}
+
 // shard checks the shard that a request names.
 func (s *service) shard(ctx context.Context, id *int64) (shardID, error) {
 	switch {
@@ -159,14 +171,12 @@ func (r *reader) lookup(gets []*wire.GetRequest) (out []*wire.GetResponse, err e
 			out, broken = append(out, found), cmp.Or(broken, err)
 		}
 	})
-	switch err := r.read(c, func() bool { return len(out) > 0 }); {
-	case errors.Is(err, kv.ErrForbidden):
-		r.singly = true
+	err = r.read(c, func() bool { return len(out) > 0 })
+	if r.singly = errors.Is(err, kv.ErrForbidden); r.singly {
 		return nil, nil
-	case err != nil:
-		return nil, r.refusal(r.ctx, r.shard, err)
-	case c.status != kv.OK:
-		return nil, unreadable(c.status)
+	}
+	if err := r.outcome(c, err); err != nil {
+		return nil, err
 	}
 	for !c.more && len(out) < len(keys) {
 		out = append(out, notFound)
@@ -257,13 +267,9 @@ func (r *reader) page(q *kv.Range, take func(k []byte, rec *kv.Record) error) (m
 	}
 	err = r.read(c, func() bool { return last != nil })
 	r.waited = c.wait && c.forwarded
-	switch {
-	case taken != nil:
-		return false, taken
+	switch err = cmp.Or(taken, r.outcome(c, err)); {
 	case err != nil:
-		return false, r.refusal(r.ctx, r.shard, err)
-	case c.status != kv.OK:
-		return false, unreadable(c.status)
+		return false, err
 	case c.more && last == nil:
 		return false, r.refusal(r.ctx, r.shard, kv.ErrBusy) // its time was up at once
 	case last == nil:
@@ -290,13 +296,8 @@ func (r *reader) record(k []byte, by *kv.IndexKey) (out *wire.GetResponse, err e
 			out, broken = response(k, rec)
 		}
 	}
-	switch err := r.read(c, func() bool { return false }); {
-	case err != nil:
-		return nil, r.refusal(r.ctx, r.shard, err)
-	case c.status != kv.OK && c.status != kv.NotFound:
-		return nil, unreadable(c.status)
-	}
-	return out, broken
+	err = r.outcome(c, r.read(c, func() bool { return false }))
+	return out, cmp.Or(err, broken)
 }
 
 // response converts a stored record and its order-encoded key to the wire format, copying both.

@@ -113,9 +113,6 @@ func (r *reader) lastOf(name string) (last string, err error) {
 			}
 			return nil
 		})
-		if err != nil {
-			return "", err
-		}
 	}
-	return last, nil
+	return last, err
 }

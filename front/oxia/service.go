@@ -47,10 +47,8 @@ func (s *service) close() {
 
 // pause sleeps for d. It returns false early if the call ends or the server closes.
 func (s *service) pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(d):
 		return true
 	case <-ctx.Done():
 	case <-s.closing:

@@ -80,10 +80,7 @@ func (s *service) writeWhole(ctx context.Context, q *wire.WriteRequest) (*wire.W
 		return err
 	}
 	for _, put := range q.Puts {
-		place := put.Key
-		if put.PartitionKey != nil {
-			place = *put.PartitionKey
-		}
+		place := *cmp.Or(put.PartitionKey, &put.Key)
 		if err := write(p.of(place), &wire.WriteRequest{Puts: []*wire.PutRequest{put}}); err != nil {
 			return nil, err
 		}
@@ -253,9 +250,6 @@ func (r *reader) positionAt(unixMS uint64) (position uint64, err error) {
 			}
 			return nil
 		})
-		if err != nil {
-			return 0, err
-		}
 	}
-	return position, nil
+	return position, err
 }

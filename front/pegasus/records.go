@@ -67,17 +67,18 @@ func (s *Records) Register(m *rpc.Mux) {
 		frame.RPCArionScan:      {op: load.GetScanner, query: getScanner, scan: true, wide: true, onward: true},
 		frame.RPCScan:           {op: load.Scan, query: scan, scan: true, wide: true},
 	} {
-		m.Handle(name, func(req *rpc.Request) {
-			if !k.wide && s.outdated(req) {
-				return
-			}
-			c := s.newCall(req, &k)
-			c.pass.Enter(c.request(), time.Now())
-		})
+		m.Handle(name, func(req *rpc.Request) { s.serve(req, &k) })
 	}
 	m.HandleBatch(frame.RPCGet, s.gets)
 	m.Handle(frame.RPCClearScanner, s.clearScanner)
 	m.Handle(frame.RPCDuplicate, s.duplicate)
+}
+
+func (s *Records) serve(req *rpc.Request, k *kind) {
+	if k.wide || !s.outdated(req) {
+		c := s.newCall(req, k)
+		c.pass.Enter(c.request(), time.Now())
+	}
 }
 
 // outdated reports whether it has refused req because the client may be using an old partition
@@ -97,15 +98,11 @@ func (s *Records) outdated(req *rpc.Request) bool {
 // gets serves the gets that were read from a connection together. They pass the gate individually,
 // but a gate.Burst batches their lookups.
 func (s *Records) gets(reqs []*rpc.Request) {
-	now := time.Now()
 	if len(reqs) == 1 {
-		if !s.outdated(reqs[0]) {
-			c := s.newCall(reqs[0], &get)
-			c.pass.Enter(c.request(), now)
-		}
+		s.serve(reqs[0], &get)
 		return
 	}
-	b := gate.NewBurst(now)
+	b := gate.NewBurst(time.Now())
 	defer b.Answer()
 	for _, req := range reqs {
 		if !s.outdated(req) {
