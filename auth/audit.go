@@ -17,8 +17,9 @@ type Event struct {
 	Stranger bool
 }
 
-// Audit records a call that administers, and any that was refused. What servers ask of each other
-// is left out: it was recorded where it entered the cluster.
+// Audit records a call that needs more than Read or List, and any call that was refused. Calls
+// between servers are left out, because they were recorded where they entered the cluster. Requests
+// for records are audited by the gate instead, if their table asks for it.
 func (g *Guard) Audit(c *Caller, e Event) {
 	if g == nil || g.Record == nil || c.Node() || e.Want&^(Read|List) == 0 && !e.Refused() {
 		return

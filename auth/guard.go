@@ -36,8 +36,9 @@ type Guard struct {
 	swept  atomic.Int64 // time of the last sweep, in nanoseconds since epoch
 }
 
-// NewGuard makes a guard. rules gives those in force, the same pointer as long as they are;
-// it is called for each question, and gives nil while the server has not heard of them.
+// NewGuard returns a Guard that enforces rights if on is set. rules is called for every check and
+// must be cheap. It returns nil until the server has received the rules. It must return the same
+// pointer for as long as they are unchanged, because cached rights are validated by comparing it.
 func NewGuard(on bool, rules func() *Rules) *Guard {
 	g := &Guard{Peer: cert.PeerOf, on: on, rules: rules, turns: make(chan struct{}, 1), slowTurns: make(chan struct{}, 1)}
 	g.usage = usage{meters: map[meterKey]*Meter{}, connections: map[string]int{}, unproven: map[Origin]*visits{}}
@@ -77,8 +78,9 @@ type Caller struct {
 // Server is the caller of what a server does of its own accord.
 var Server = &Caller{name: "server", node: true}
 
-// Connected is who is at the other end of a connection, by its certificate. The handshake
-// must be over.
+// Connected returns the initial identity of a connection, whose TLS handshake must be complete. A
+// peer on a Unix socket is root, and one with a certificate is the user that it names. Any other is
+// judged by its address (see User.From), unless AnonymousPort excludes the port that it dialled.
 func (g *Guard) Connected(nc net.Conn) *Caller {
 	if _, local := nc.RemoteAddr().(*net.UnixAddr); local {
 		return &Caller{name: cert.Root} // whoever may open the socket may read the catalog's files
@@ -137,8 +139,9 @@ func (g *Guard) Name(c *Caller) string {
 
 func (c *Caller) mayAll() bool { return c != nil && (c.node || c.name == cert.Root) }
 
-// May is nil if the caller has all these rights on the whole table, and a *Refusal if not. The table
-// "" is the cluster. No rights at all ask whether he has any, if only on a part.
+// May returns nil if the caller has all the wanted rights on the whole table, and otherwise a
+// *Refusal. The table "" stands for the cluster. With want 0 it asks whether the caller has any
+// right on any part of the table, which decides whether the caller may learn that the table exists.
 func (g *Guard) May(c *Caller, want Rights, table string) error {
 	parts, err := g.Parts(c, want, table)
 	if err == nil && !parts.Whole() {
@@ -168,7 +171,8 @@ const (
 	StrangerTimeout = 5 * time.Second // to finish a request once it is begun
 )
 
-// Stranger reports that the caller has proven nothing and is granted nothing.
+// Stranger reports whether the caller is unauthenticated and has no rights by its address either.
+// Such a caller can only log in, so fronts hold it to StrangerBytes and StrangerTimeout.
 func (g *Guard) Stranger(c *Caller) bool { return (c == nil || c.name == "") && !g.MayAnywhere(c, 0) }
 
 // Starting reports that the server has not heard of the rules yet. A refusal is not final then:
@@ -200,7 +204,8 @@ func (g *Guard) Enter(c *Caller, n Need) error {
 	return nil
 }
 
-// MayAnywhere says whether there may be a table on which the caller has these rights.
+// MayAnywhere reports whether one of the caller's grants includes all the wanted rights, whichever
+// tables it covers and whether or not they exist. With want 0 any grant will do.
 func (g *Guard) MayAnywhere(c *Caller, want Rights) bool {
 	if !g.On() || c.mayAll() {
 		return true

@@ -18,8 +18,11 @@ func Basic(user, password string) string {
 	return "Basic " + base64.StdEncoding.EncodeToString([]byte(user+":"+password))
 }
 
-// Authorize proves a user by the text of an Authorization header: `Bearer` and a token, or `Basic`
-// with name and password. The same one is believed without a look at the password for a while.
+// Authorize authenticates a caller by an Authorization header: Bearer with a token, or Basic with a
+// name and password. Every failure is ErrUnproven.
+//
+// HTTP and gRPC clients send the header with each request, so successes are cached per header and
+// client address. The cache holds a keyed hash of the header, never the secret itself.
 func (g *Guard) Authorize(header string, from net.Addr) (*Caller, error) {
 	rules := g.rules() // before the check: a password that changes meanwhile must not be remembered
 	key := loginKey{sha256.Sum256(append(g.secret[:], header...)), addressOf(from)}

@@ -51,7 +51,8 @@ type Identity struct {
 	Expiry time.Time
 }
 
-// external proves a user by a token of the provider, until the token expires.
+// external authenticates a caller by a token of the OIDC provider. The groups are those in the
+// token, so removing a user from a group at the provider takes effect only with the next token.
 func (g *Guard) external(p Provider, token string, from net.Addr) (*Caller, error) {
 	if p == (Provider{}) || g.Verify == nil {
 		return nil, ErrUnproven

@@ -56,6 +56,10 @@ var epoch = time.Now()
 
 // bucket is a token bucket in one word (the generic cell rate algorithm): the time since epoch, in
 // nanoseconds, at which all that was taken is paid for.
+//
+// At 10 requests a second, each request moves that time forward by 100 ms, starting from now if it
+// lies in the past. Requests are refused while it is a whole burst ahead. An idle user can thus
+// send ten at once and then one every 100 ms, with no lock and no timer to refill the bucket.
 type bucket struct{ paidAt atomic.Int64 }
 
 // price returns the nanoseconds that n units take at the given rate, which must not be 0.

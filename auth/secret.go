@@ -44,8 +44,9 @@ const (
 
 var bcryptBase64 = base64.NewEncoding("./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789").WithPadding(base64.NoPadding)
 
-// Credential is what Aerospike's clients make of a password: 60 characters. Hashes are of
-// these, so that one password serves every protocol.
+// Credential returns the 60 characters that Aerospike's clients send in place of a password. Stored
+// hashes are made from these, so that one password serves every protocol. The algorithm is bcrypt,
+// written out here because package bcrypt does not let its caller choose the salt.
 func Credential(password string) (string, error) {
 	if password == "" || len(password) > maxPassword {
 		return "", fmt.Errorf("a password has 1 to %d bytes", maxPassword)

@@ -44,7 +44,8 @@ func (g *Guard) Session(user string, session []byte, from net.Addr) (*Caller, er
 	return c, nil
 }
 
-// Own reports whether a session is that of a caller who is proven already.
+// Own reports whether session was issued to c by this process and has not expired. It authenticates
+// nobody: c must have been established by other means, such as a certificate.
 func (g *Guard) Own(c *Caller, session []byte) bool {
 	const endLen = 8
 	return c != nil && len(session) >= endLen && hmac.Equal(session[endLen:], g.seal(session[:endLen], c)) &&

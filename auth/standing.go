@@ -99,7 +99,9 @@ func (s *standing) add(g Granted, role Role) {
 	}
 }
 
-// on gives the rights on all of a table, and those on at least a part of it; "" is the cluster.
+// on returns the rights that hold on all of a table, and those that hold on at least a part of it.
+// The table "" is the cluster, on which a grant for a part gives nothing. Such a grant never gives
+// administrative rights either, whatever its role; see partRights.
 func (s *standing) on(table string) (whole, some Rights) {
 	for i := range s.grants {
 		switch g := &s.grants[i]; {

@@ -118,6 +118,9 @@ func (v *visitor) viewOf(before, now *ops.Cluster, r *http.Request) clusterView 
 	return view
 }
 
+// viewOf builds the overview from two surveys. Rates are computed from their difference, and
+// everything else from now. Findings come sorted by severity, so the first decides the state. Lists
+// are empty rather than nil, because the pages do not expect null.
 func viewOf(before, now *ops.Cluster) clusterView {
 	found := ops.Findings(before, now)
 	v := clusterView{At: now.At, State: "well", Summary: ops.Summary(now, found), Known: now.Nodes != nil || now.Limited,
@@ -194,7 +197,8 @@ func viewOfLoad(l ops.Load) loadView {
 	return loadView{known(l.Reads), known(l.Writes), known(l.Scans)}
 }
 
-// known gives nil for what JSON has no number for.
+// known returns nil for NaN and infinities, which encoding/json refuses. Package ops uses NaN for a
+// figure that it could not measure.
 func known(x float64) *float64 {
 	if math.IsNaN(x) || math.IsInf(x, 0) {
 		return nil

@@ -74,7 +74,8 @@ func (l *looks) take(ctx context.Context, c survey.Cluster) (before, now *ops.Cl
 	return before, now
 }
 
-// look asks for as much as the visitor may see. What went wrong is part of the result.
+// look surveys the cluster. For a user who may not list the cluster it falls back to the tables on
+// which that user has rights. Failures are recorded in the result, for the overview to show.
 func look(ctx context.Context, c survey.Cluster) *ops.Cluster {
 	now, err := c.LookWhole(ctx)
 	if errors.Is(err, client.ErrDenied) {

@@ -116,6 +116,8 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, a)
 }
 
+// readRun decodes a request and returns the words of its command. Words take precedence over Line,
+// which is split by the shell's rules and must hold exactly one command.
 func readRun(w http.ResponseWriter, r *http.Request) (req runRequest, words []parse.Word, err error) {
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest)).Decode(&req); err != nil {
 		return req, nil, fmt.Errorf("the request is not the JSON expected: %w", err)
@@ -168,7 +170,8 @@ func (v *visitor) complete(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, map[string]any{"last": last, "fitting": fitting})
 }
 
-// output keeps what a command writes, and stops one that writes too much.
+// output collects what a command writes, up to maxOutput. Once a write has been refused all later
+// ones fail too, so that a truncated result cannot pass for a whole one.
 type output struct {
 	written []byte
 	full    bool

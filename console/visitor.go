@@ -51,7 +51,9 @@ func (l *logins) newVisitor(proof command.Proof) *visitor {
 // named reports whether the visitor has credentials.
 func (v *visitor) named() bool { return v.proof != command.Proof{} }
 
-// connect gives the client that all pages share.
+// connect returns the visitor's client, opening it on first use. v.mu is held meanwhile, so
+// concurrent requests wait for one connection instead of each logging in. A failure is not
+// remembered, and the next request tries again.
 func (v *visitor) connect(ctx context.Context) (*client.Client, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -248,7 +250,9 @@ func (l *logins) leaveLocked(key string) {
 	}
 }
 
-// login takes a user and a password, or a token, and gives a cookie for them.
+// login verifies a user and password, or a token, and sets a cookie. The cookie is a random key
+// into l.visitors and says nothing about the credentials. Scripts cannot read it, and browsers do
+// not send it with requests from other sites.
 func (l *logins) login(w http.ResponseWriter, r *http.Request) {
 	proof := command.Proof{Cert: l.authority}
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxLogin)).Decode(&struct {
@@ -299,7 +303,8 @@ func (l *logins) close() {
 	l.closing.Wait()
 }
 
-// refuseLogin answers those whom the servers do not believe, or cannot be asked about.
+// refuseLogin answers 401 if the credentials are missing or were rejected, and 502 if the servers
+// could not be asked. It does not reveal whether the user exists.
 func refuseLogin(w http.ResponseWriter, err error) {
 	switch {
 	case errors.Is(err, errNoLogin):

@@ -24,8 +24,8 @@ func Encrypted(nc net.Conn) bool {
 	return secure
 }
 
-// PeerOf says who is at the other end of a connection, where no NodesFile counts. A handshake must
-// be over.
+// PeerOf returns the identity in the certificate at the other end of a connection, whose handshake
+// must be complete. It recognizes servers by NodeUnit alone; Store.PeerOf honours a NodesFile.
 func PeerOf(nc net.Conn) Peer { return nodeNames(nil).peer(chainOf(nc)) }
 
 // PeerOf says who is at the other end of a connection. A handshake must be over.
@@ -63,6 +63,8 @@ func readNodeNames(dir string) (nodeNames, error) {
 	return names, nil
 }
 
+// peer reads the identity from the first certificate of a chain. It verifies nothing, and relies on
+// the TLS handshake to have checked the chain.
 func (n nodeNames) peer(chain []*x509.Certificate) Peer {
 	if len(chain) == 0 {
 		return Peer{}

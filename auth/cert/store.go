@@ -36,7 +36,8 @@ type Store struct {
 	problem error // why newer files are not
 }
 
-// files are those of one moment.
+// files is one consistent reading of the directory. It is never modified, so a handshake can go on
+// using it while the Store loads the next.
 type files struct {
 	pair   tls.Certificate // with Leaf
 	roots  *x509.CertPool

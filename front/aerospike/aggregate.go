@@ -64,6 +64,8 @@ func (s *session) stream(m *aerospike.Message, partitions []byte) error {
 	return s.sendValues(stream.Finish())
 }
 
+// sendValues buffers the output of a stream function, one message per value, and flushes about
+// every frameBytes. It takes the function's error too, so that calls can be nested.
 func (s *session) sendValues(values []udf.Value, err error) error {
 	if err != nil {
 		return err

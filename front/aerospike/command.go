@@ -98,6 +98,8 @@ func (s *session) message(body []byte) error {
 	return nil
 }
 
+// single serves a request for one record. It takes the same path as a batch of one row, but its
+// answer is not followed by a final message.
 func (s *session) single(m *aerospike.Message) {
 	c := s.front.newCommand(s)
 	defer s.front.release(c)

@@ -85,7 +85,8 @@ func (f *find) readCursors(fields aerospike.Fields) uint8 {
 	return aerospike.OK
 }
 
-// run answers a query by index.
+// run answers an index query one shard at a time, always taking the shard of the lowest partition
+// that is still wanted. The shard is looked up anew in each round, so the query follows splits.
 func (f *find) run() error {
 	if f.code = f.read(f.request); f.code == aerospike.OK {
 		f.code = cmp.Or(f.readIndex(f.request), f.readCursors(f.request.Fields))
@@ -190,7 +191,8 @@ func (f *find) interrupted(begun bool) (all bool, err error) {
 	return false, nil
 }
 
-// rest is a request for the partitions of the shard at hand.
+// rest builds the request that asks the leader for the remainder of the current shard. Partitions
+// that have a cursor are named by digest and index value, and the others by number.
 func (f *find) rest() []byte {
 	var partitions, digests, values []byte
 	for slot := range f.cursors.in(f.part) {

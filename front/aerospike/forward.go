@@ -187,7 +187,9 @@ func (s *session) takeAnswers(l *link, commands []*command) error {
 // indexAt is where the answer to a row has its index.
 const indexAt = 14
 
-// batchOf makes a request of commands. Their places in it are their indexes.
+// batchOf encodes commands as a batch that is marked as forwarded. Rows are numbered by their
+// position rather than by the client's index, so that takeAnswers can find the command of each
+// answer.
 func batchOf(commands []*command, filter []byte, until time.Time) []byte {
 	rows := make([]aerospike.Row, len(commands))
 	for i, c := range commands {

@@ -142,7 +142,9 @@ func (s *session) inOrder(queue []*command, began time.Time) {
 	}
 }
 
-// worker makes a session without a connection, for another goroutine that works for the same caller.
+// worker returns a session without a connection, for another goroutine that acts for the same
+// caller. It has its own wait group and memory balance. Its user must settle that balance or take
+// it over.
 func (s *session) worker() *session { return &session{front: s.front, who: s.who, remote: s.remote} }
 
 // runHere tries commands once, on this node. Then each has an answer or a refusal.
@@ -151,7 +153,9 @@ func (s *session) runHere(commands ...*command) {
 	s.running.Wait()
 }
 
-// call applies a function, and leaves the command with an answer or a refusal.
+// call applies a function and leaves the command with an answer or a refusal. It needs the rights
+// to read and to write, since a script may do either. If other writes keep changing the record
+// until the deadline, the result is KeyBusy, and the function has changed nothing.
 func (s *session) call(c *command, until time.Time) {
 	if c.refusal = s.allows(auth.Read|auth.Write, c.request.Fields); c.refusal != nil {
 		return

@@ -45,7 +45,10 @@ func (s *session) info(body []byte) {
 	aerospike.EndFrame(s.out, begin)
 }
 
-// question is a command: NAME, NAME/ARGUMENT/… or NAME:KEY=VALUE;…
+// question is a parsed info command. "sets/test/users" has the name sets and two args;
+// "truncate:namespace=test;set=users" has the name truncate and two keys. Of a repeated key the
+// last counts. The protocol has no escapes, so text that is put into a command for another server
+// must not contain its separators.
 type question struct {
 	name string
 	args []string

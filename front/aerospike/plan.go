@@ -124,8 +124,9 @@ func (s *session) agree(fields aerospike.Fields) (plan, uint8) {
 	return nil, aerospike.Unavailable
 }
 
-// survey makes a plan of what the nodes lead now. It is false if all say that they do not know the
-// namespace.
+// survey asks all nodes which slots they lead and drafts a plan from the answers. The draft may
+// have gaps or overlaps; see complete. known is false only if every node has answered and none has
+// the namespace, since a silent node might be the one that does.
 func (s *session) survey(namespace string) (p plan, known bool) {
 	command, v := askLed+":namespace="+namespace, s.front.view()
 	answers, all := s.askPeers(command, time.Now().Add(watchTimeout))
@@ -176,7 +177,8 @@ func (s *session) propose(id planID, text string) (p plan) {
 	return p
 }
 
-// askNode sends a command in text to another node, if that seems alive.
+// askNode sends an info command to a node that gossip lists as alive. It tries twice, so the
+// command must be idempotent.
 func (f *Front) askNode(node int64, command string) (answer string, ok bool) {
 	for _, p := range f.o.Peers() {
 		for try := 0; p.NodeID == node && try < 2; try++ { // a kept connection may be from before a restart

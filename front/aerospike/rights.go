@@ -44,7 +44,9 @@ func (s *session) allows(want auth.Rights, f aerospike.Fields) error {
 	return s.front.o.Gate.AllowsSet(s.who, want, string(f.Get(aerospike.FieldNamespace)), f.Get(aerospike.FieldSet))
 }
 
-// blind reports a write whose answer tells nothing of the bins, so that the right to write is enough.
+// blind reports whether a write's answer reveals nothing about the stored bins, so that the Write
+// right is enough. A filter reveals them by whether it passes, and operations on lists and maps by
+// their results.
 func (c *command) blind() bool {
 	for i := range c.ops {
 		switch c.ops[i].Code {

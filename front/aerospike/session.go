@@ -129,7 +129,9 @@ func (s *session) Stop() {
 // Abort implements listen.Session.
 func (s *session) Abort(listen.Reason) { _ = socket.Raw(s.nc).Close() }
 
-// serve reads a request and answers it. An error ends the connection.
+// serve reads one frame and answers it. An error ends the connection. The wait for a header has no
+// deadline, because clients keep idle connections in their pools indefinitely and do not repeat a
+// write that fails on one.
 func (s *session) serve() error {
 	s.large.Rest()
 	header, err := s.in.Peek(aerospike.FrameHeaderLen)
@@ -194,7 +196,8 @@ func (s *session) patient() {
 	}
 }
 
-// answer puts the answer to a frame into out.
+// answer dispatches a frame by its type and appends the reply to s.out. Long replies are flushed
+// along the way. A compressed frame is unpacked and dispatched again.
 func (s *session) answer(kind aerospike.Type, body []byte) error {
 	switch kind {
 	case aerospike.TypeInfo:

@@ -50,6 +50,8 @@ func (s *session) walk(selection *aerospike.Message, partitions []byte, take fun
 	return reader.flush()
 }
 
+// recordsIn parses reply frames back into records, which alias them. Any result other than OK,
+// including a partition that is handed back, becomes a queryError.
 func recordsIn(frames []byte) (records []aerospike.Message, err error) {
 	eachFrame(frames, func(frame []byte) {
 		for body := frame[aerospike.FrameHeaderLen:]; len(body) > 0 && err == nil; {

@@ -120,8 +120,13 @@ func (s *service) update(ctx context.Context, c *shardRequest) error {
 	return nil
 }
 
-// run carries the request out, here or at the server that leads the partition. It tries
-// again while that is busy or not known. A write must have an id (kv.Once) for that.
+// run executes the request here or at the leader of its partition, and retries for gate.Patience
+// while there is no leader or it is busy. The server does the waiting because the Python and Node
+// clients never retry. A write must have an id (kv.Once), which makes it safe to repeat after a
+// lost answer.
+//
+// Errors are those of package kv, for refusal to convert. After a read without an error, the caller
+// must still check c.status.
 func (s *service) run(ctx context.Context, c *shardRequest) error {
 	retry := gate.Retry{Until: time.Now().Add(gate.Patience), Stop: s.closing, Write: c.request.Op.Write(), Once: true, Busy: true}
 	for {
@@ -218,7 +223,9 @@ func (c *shardRequest) Query(key.Slots) (kv.Query, error) {
 	return &c.query, nil
 }
 
-// Written implements gate.Caller.
+// Written implements gate.Caller. kv.Late means that the write's id was outside the window in which
+// the shard remembers outcomes. The shard cannot tell whether an earlier attempt was applied, so
+// the outcome is unknown.
 func (c *shardRequest) Written(out kv.Outcome) {
 	switch c.out = out; out.Status {
 	case kv.OK:
@@ -260,7 +267,8 @@ func (c *shardRequest) Found(status kv.Status, r *kv.Record, _ uint32) {
 	}
 }
 
-// Rows implements gate.Caller.
+// Rows implements gate.Caller. The records have already gone to the query's collect callback, so
+// only the status is of interest.
 func (c *shardRequest) Rows(rows kv.Rows) {
 	c.status, c.more = rows.Status, rows.Status == kv.Incomplete
 	if c.more {

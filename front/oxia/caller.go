@@ -30,7 +30,8 @@ func (p proven) ServerHandshake(nc net.Conn) (net.Conn, credentials.AuthInfo, er
 // AuthType implements credentials.AuthInfo.
 func (*conn) AuthType() string { return "arion" }
 
-// connectionOf is that of a request; an empty one for the server's own.
+// connectionOf returns the connection on which a call arrived. For the server's own work, such as
+// expiring sessions, it returns an empty conn, which has no socket and no limit on forwarding.
 func connectionOf(ctx context.Context) *conn {
 	if p, ok := peer.FromContext(ctx); ok {
 		if c, ok := p.AuthInfo.(*conn); ok {
@@ -123,6 +124,8 @@ type identified struct {
 
 func (i identified) Context() context.Context { return i.ctx }
 
+// callerOf returns the identity that identify stored in ctx. Without one it returns nil, which has
+// no rights while access control is on.
 func callerOf(ctx context.Context) *auth.Caller {
 	who, _ := ctx.Value(asker{}).(*auth.Caller)
 	return who

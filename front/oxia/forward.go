@@ -64,6 +64,8 @@ func (s *service) assigned(n namespace, shard shardID) string {
 	return n.leaders[shard.partition()]
 }
 
+// ask sends one RPC about c's partition and classifies its error. A request that was never sent
+// gives kv.ErrNotLeader, and one that may have arrived gives kv.ErrTimeout.
 func (s *service) ask(ctx context.Context, leader, name string, c *shardRequest, arg, result frame.Message) error {
 	header := frame.Header{Name: name, AppID: c.request.Table, PartitionIndex: c.request.Partition}
 	return kvcode.ErrorOfCall(s.pool.CallPartition(ctx, leader, header, arg, result))
@@ -85,7 +87,9 @@ func (s *service) forwardUpdate(ctx context.Context, leader string, c *shardRequ
 	return c.err
 }
 
-// onceUntil is the time until which a write may be repeated. The shard judges it by its own clock.
+// onceUntil returns the Unix millisecond until which a write may be repeated under its id. The
+// shard judges it by its own clock, which can be ahead of this node's, so the later of the two is
+// used. Twice the retry time leaves a margin for skew against a remote leader.
 func (s *service) onceUntil(c *shardRequest) uint64 {
 	now := max(s.clock.UnixMS(time.Now()), s.gate.ClockMS(c.request.Table, c.request.Partition))
 	return now + uint64(2*gate.DoubtPatience.Milliseconds())
@@ -154,6 +158,9 @@ func (s *service) carry(req *rpc.Request, c *shardRequest, answer func()) {
 }
 
 // serveUpdate is the receiving side of forwardUpdate.
+//
+// Arion's own client sends these calls too, so nothing in them is trusted: the gate checks the
+// sender's rights, and the partition is taken from the frame header rather than from the update.
 func (s *service) serveUpdate(req *rpc.Request) {
 	arg, d := arion.NewUpdateRequest(), new(kv.Decoder)
 	if !req.DecodeOrFail(arg) {

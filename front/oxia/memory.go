@@ -55,7 +55,8 @@ func newMemory(limit int64) *memory {
 	}
 }
 
-// account is the part of one connection.
+// account tracks the memory of one connection. Each change is also made to the shared budgets,
+// which therefore hold the sums over all open accounts. It is safe for concurrent use.
 type account struct {
 	of  *memory
 	cut func(held int64) // ends the connection; must not block
@@ -189,7 +190,9 @@ func (m *memory) shed() {
 	}
 }
 
-// reclaim cuts off stalled connections while memory is short.
+// reclaim closes connections that have held more than admission.Modest for stallTime without
+// releasing anything, but only while memory is short. It is called by those who wait for memory, so
+// an idle server cuts nobody off and needs no background goroutine.
 func (m *memory) reclaim(now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

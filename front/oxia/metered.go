@@ -92,7 +92,8 @@ type parcel struct {
 	refusal error
 }
 
-// patientCodec is for parcels. It fails on no request, see parcel.refusal.
+// patientCodec encodes and decodes parcels. Unmarshal never fails, because grpc would report that
+// as an internal error of the server. It leaves the reason in parcel.refusal instead.
 type patientCodec struct{ encoding.CodecV2 }
 
 func (c patientCodec) Marshal(v any) (mem.BufferSlice, error) {
@@ -155,7 +156,8 @@ func countItems(b []byte, of protoreflect.MessageDescriptor) (items int) {
 	return items
 }
 
-// receive has grpc decode a request into m. The cost is to be given back, also after an error.
+// receive reads the next request into m with decode, which is grpc's RecvMsg. The caller must pass
+// cost to endRequest eventually, even after an error.
 func (a *account) receive(m any, decode func(any) error) (cost int, err error) {
 	p := parcel{message: m.(proto.Message), account: a}
 	err = decode(&p)
@@ -196,6 +198,8 @@ func compressed(ctx context.Context) bool {
 	return ok && s.RecvCompress() != "" && s.RecvCompress() != encoding.Identity
 }
 
+// meterStream wraps a handler so that the call and its messages are charged to the connection's
+// account. A call for which there is no room is refused before its request is read.
 func meterStream(desc grpc.StreamDesc) grpc.StreamHandler {
 	return func(srv any, ss grpc.ServerStream) error {
 		if compressed(ss.Context()) {

@@ -72,7 +72,9 @@ func (r *reader) outcome(c *shardRequest, err error) error {
 	return unreadable(c.status)
 }
 
-// shard checks the shard that a request names.
+// shard validates the shard id of a request and notes its table on the connection. An id that
+// cannot exist is answered like one that is led elsewhere, as the protocol prescribes. Errors are
+// gRPC statuses.
 func (s *service) shard(ctx context.Context, id *int64) (shardID, error) {
 	switch {
 	case id == nil:
@@ -247,6 +249,8 @@ func nearest(c wire.KeyComparisonType, all kv.Span, k, next []byte) kv.Range {
 //
 // take is called for each row, with the key stripped of its row prefix. It runs on a shared read
 // worker and must not block or retain its arguments. Errors are those of take, or gRPC statuses.
+//
+// more is false after an error, so a loop over pages needs no other exit.
 func (r *reader) page(q *kv.Range, take func(k []byte, rec *kv.Record) error) (more bool, err error) {
 	c := r.newCall(r.ctx, r.shard, load.Scan)
 	defer r.free(c)

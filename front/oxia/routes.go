@@ -83,7 +83,9 @@ func (r *routes) byName(ctx context.Context, name string, maxAge time.Duration) 
 	return namespace{}, errNoNamespace
 }
 
-// byShard is byName for the namespace of a shard. It does not wait while that is in use.
+// byShard returns the namespace of a shard, or errNoNamespace if the table or the partition does
+// not exist. It is on the path of forwarded requests, so it accepts a cached route and refreshes it
+// in the background; see cached.recent.
 func (r *routes) byShard(ctx context.Context, shard shardID) (namespace, error) {
 	r.mu.Lock()
 	route := r.tables[shard.table()]

@@ -17,6 +17,10 @@ import (
 const searchPause = 250 * time.Millisecond
 
 // GetSequenceUpdates sends the last key of a sequence, at once and whenever it has changed.
+//
+// Keys in between may be skipped, which the protocol allows. Their numbers have a fixed width, so
+// they can be compared as strings. A lower key than the last one sent is confirmed with the leader
+// first.
 func (s *service) GetSequenceUpdates(q *wire.GetSequenceUpdatesRequest, stream grpc.ServerStreamingServer[wire.GetSequenceUpdatesResponse]) error {
 	r, err := s.findSequence(stream.Context(), q)
 	if err != nil {

@@ -99,7 +99,8 @@ func New(o Options) *Server {
 // Match implements listen.Front. It recognizes the start of the HTTP/2 connection preface.
 func (s *Server) Match(first []byte) bool { return string(first) == "PRI " }
 
-// Open implements listen.Front.
+// Open implements listen.Front. The grpc server is started with the first connection. It accepts
+// from s.conns, a listener that conn.Run feeds.
 func (s *Server) Open(nc net.Conn, first []byte) listen.Session {
 	s.begin.Do(func() {
 		go func() {
@@ -175,6 +176,8 @@ func (c *conn) cutOff(held int64) {
 
 func (c *conn) touch() { c.last.Store(time.Now().UnixNano()) }
 
+// Read is called by grpc's single reader goroutine. It charges request bytes to the account as they
+// arrive, because grpc buffers them before any handler sees them.
 func (c *conn) Read(b []byte) (int, error) {
 	n, err := c.Peeked.Read(b)
 	c.touch()

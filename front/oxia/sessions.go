@@ -241,7 +241,8 @@ func (s *service) newUpdate(ctx context.Context, shard shardID) *shardRequest {
 	return c
 }
 
-// CreateSession begins a session.
+// CreateSession opens a session with a replicated write. Records put under it are deleted when it
+// is closed, or when no heartbeat has arrived for its timeout.
 func (s *service) CreateSession(ctx context.Context, q *wire.CreateSessionRequest) (*wire.CreateSessionResponse, error) {
 	shard, timeout := shardID(q.Shard), time.Duration(q.SessionTimeoutMs)*time.Millisecond
 	if timeout < shortestSession || timeout > longestSession {

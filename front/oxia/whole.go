@@ -108,7 +108,9 @@ func (s *service) writeWhole(ctx context.Context, q *wire.WriteRequest) (*wire.W
 	return out, nil
 }
 
-// get finds the one record, or the nearest of all shards.
+// get answers a get on a whole namespace. For a comparison or an index it asks every partition for
+// its nearest record and keeps the best: the largest for FLOOR and LOWER, and otherwise the
+// smallest. The partitions are read one after another, not from a common snapshot.
 func (p parts) get(g *wire.GetRequest) (best *wire.GetResponse, err error) {
 	if exact(g) {
 		_, best, err = p.holder(g)
@@ -226,7 +228,8 @@ func (s *service) notifyWhole(q *wire.NotificationsRequest, stream grpc.ServerSt
 	return group.Wait()
 }
 
-// positions are those in each shard for an offset of a watermark; the present ones for nil.
+// positions converts an offset of the merged stream to the position in each partition after which
+// to resume. A nil offset gives the current positions.
 func (p parts) positions(offset *int64) (after []uint64, err error) {
 	after = make([]uint64, len(p))
 	for i := 0; i < len(p) && err == nil; i++ {

@@ -15,7 +15,8 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// Write carries out one request.
+// Write executes one request. A failed condition is a status in the response and does not affect
+// the request's other operations. DeadlineExceeded means that the outcome is unknown.
 func (s *service) Write(ctx context.Context, q *wire.WriteRequest) (*wire.WriteResponse, error) {
 	shard, err := s.shard(ctx, q.Shard)
 	if err == nil {
@@ -167,6 +168,8 @@ func expected(version *int64) int64 {
 // never is a version that no record has.
 const never = 1<<63 - 1
 
+// putStep translates a put. With sequence deltas it becomes an append, whose key is chosen when the
+// log entry is applied. The step aliases the value of p.
 func putStep(p *wire.PutRequest) kv.Step {
 	step := kv.Step{
 		Act: kv.ActPut, Key: ordered(p.Key), Value: p.Value, If: expected(p.ExpectedVersionId),

@@ -112,7 +112,9 @@ func (c *recordRequest) forward(hop *gate.Hop, retry *gate.Retry) (reply payload
 	}
 }
 
-// payload is an argument or a result as it came, with the STOP that ended its frame.
+// payload is an encoded argument or result that is relayed without being decoded. Read takes the
+// rest of the frame, including the STOP byte that ends it. Write leaves that byte out, because the
+// new frame adds its own.
 type payload []byte
 
 func (p *payload) Read(_ context.Context, from thrift.TProtocol) error {

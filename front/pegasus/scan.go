@@ -72,7 +72,9 @@ func GetScannerQuery(req *rrdb.GetScannerRequest, l Limits, partition key.Slots)
 	return q, nil
 }
 
-// withinHashKey is what the bounds of a request select of one hash key.
+// withinHashKey returns the span of stored keys that the request's bounds select within one hash
+// key. Clients send keys without the slot that storage puts in front. All records of a hash key
+// share that slot, so prefixing both bounds with it keeps their order.
 func withinHashKey(req *rrdb.GetScannerRequest, hashKey []byte) kv.Span {
 	s := kv.Span{Lower: from(req.StartKey.Bytes(), req.StartInclusive), Upper: key.Successor(key.Append(nil, hashKey, nil))}
 	// python ends a scan of one hash key by a stop key that lacks the length

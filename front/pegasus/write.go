@@ -113,7 +113,8 @@ func readMultiRemove(_ *Write, args []byte) (kv.Write, error) {
 	return op, nil
 }
 
-// readIncr: an expiry of 0 keeps that of the record, a negative one clears it.
+// readIncr translates an increment. Its expiry has three meanings: 0 keeps that of the record, a
+// negative number removes it, and a positive one replaces it.
 func readIncr(w *Write, args []byte) (kv.Write, error) {
 	var req rrdb.IncrRequest
 	err := frame.Decode(args, &req)
@@ -231,6 +232,7 @@ func replyCheckAndSet(_ *Write, from Origin, out kv.Outcome) frame.Message {
 	}
 }
 
+// replyCheckAndMutate reuses the reply of check_and_set, whose Thrift struct has the same fields.
 func replyCheckAndMutate(w *Write, from Origin, out kv.Outcome) frame.Message {
 	return (*rrdb.CheckAndMutateResponse)(replyCheckAndSet(w, from, out).(*rrdb.CheckAndSetResponse))
 }

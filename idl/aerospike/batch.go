@@ -12,7 +12,8 @@ type Row struct {
 // fullRow is the kind of row that has all four infos, generation and TTL.
 const fullRow = 0x1e
 
-// Batch makes one request of several.
+// Batch combines commands into one request. Every row is written in full, never as a repetition of
+// the one before. The layout has no timeout per row, and only 16 bits of the generation.
 func Batch(rows []Row) Message {
 	b := AppendField(nil, FieldBatch, nil)
 	b = append(binary.BigEndian.AppendUint32(b, uint32(len(rows))), 0)

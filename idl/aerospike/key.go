@@ -13,12 +13,14 @@ const (
 	DigestLen = 20
 )
 
-// PartitionOf is the partition of a digest.
+// PartitionOf returns the partition of a digest: the low 12 bits of its first two bytes, read
+// little-endian.
 func PartitionOf(digest []byte) int {
 	return int(binary.LittleEndian.Uint16(digest)) % Partitions
 }
 
-// Digest names a record of a set. The first byte of the key is its type.
+// Digest computes the identity of a record, as clients do. key is a type byte followed by the
+// user's key. The namespace is not hashed, and the set cannot be recovered from a digest.
 func Digest(set string, key []byte) []byte {
 	h := ripemd160.New()
 	h.Write([]byte(set)) // never fails, as below

@@ -24,7 +24,8 @@ const (
 	MonitorBinCommit  = "fwd"
 )
 
-// MonitorDigest names the monitor of a transaction.
+// MonitorDigest returns the digest of the record that holds a transaction's state. It depends on
+// the id alone, so whoever finds a lock can look up whether its transaction has committed.
 func MonitorDigest(id uint64) []byte {
 	const integerKey = 1
 	return Digest(MonitorSet, binary.BigEndian.AppendUint64([]byte{integerKey}, id))

@@ -1,6 +1,14 @@
 // Package console is what a replica server shows to operators and their tools:
 // remote commands, figures under the names that the Pegasus tools ask for, and
 // the HTTP paths behind them.
+//
+// There are three views of the same figures. counters.go serves rates under the names that
+// Pegasus's admin-cli reads, entities.go serves running totals in the JSON form of its C++ shell,
+// and commands.go has the commands behind Arion's shell and web console. All of them describe this
+// node only, and the tools add up the nodes.
+//
+// Nothing here checks rights. That is done before a command or path is dispatched; see auth.Command
+// and auth.Path. The web console is the top-level package console.
 package console
 
 import (
@@ -97,8 +105,9 @@ type shown struct {
 	*host.Replica
 }
 
-// replicas lists the open replicas in order; selectors are table ids or
-// shards such as 2.0, none selects all.
+// replicas lists the open replicas, sorted by table and shard. A selector is a table id or a shard
+// such as 2.0, and no selectors select everything. It fails if a selector is malformed, or if the
+// selectors together match nothing.
 func (c *Console) replicas(selectors []string) ([]shown, error) {
 	for _, s := range selectors {
 		table, index, ok := strings.Cut(s, ".")

@@ -58,7 +58,8 @@ func list(q url.Values, name string) []string {
 
 func passes(list []string, v string) bool { return len(list) == 0 || slices.Contains(list, v) }
 
-// apply reduces an entity to what was asked for; false if nothing is left of it.
+// apply removes the metrics and fields of e that were not asked for, and reports whether any are
+// left. A metric always keeps its name, and is removed if that is all it has.
 func (f filters) apply(e *entity) bool {
 	if !passes(f.types, e.Type) || !passes(f.ids, e.ID) {
 		return false
@@ -196,7 +197,9 @@ func throttled(r shown) []map[string]any {
 // latencyMetric is the histogram of internal/rpc.
 const latencyMetric = "arion_rpc_request_duration_seconds"
 
-// profilerEntities are the latencies by call, from the histograms since start.
+// profilerEntities returns the latency percentiles of each RPC that has been served. They are
+// estimated from histograms that count since the server started, so they follow a change in latency
+// only slowly.
 func (c *Console) profilerEntities() (out []entity) {
 	families, err := c.o.Gatherer.Gather()
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 // maxCompactionsBound is far above what disks bear.
 const maxCompactionsBound = 1000
 
-// liveSettings can change while the server runs.
+// liveSettings returns the settings that /updateConfig may change. A change affects this node only
+// and is lost at a restart.
 func (c *Console) liveSettings() []*settings.Setting {
 	disk, runner := c.o.Host.Disk(), c.o.Host.Compactions()
 	return []*settings.Setting{

@@ -33,6 +33,9 @@ func needs(op load.Op) auth.Rights {
 // forbidden makes the checks that need no storage access: the table's model and deny settings, the
 // size of the request, free disk space and the connection's memory. The order of the cases decides
 // which error a client sees when several apply.
+//
+// Leadership is not checked here, so a follower gives these refusals too. Only the shard can tell
+// whether it still leads when the request is carried out.
 func (p *Pass) forbidden() error {
 	write, deny := p.Op.Write(), p.table.Settings.Deny
 	denied := deny.Reads

@@ -17,7 +17,9 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// Follow asks for the changes of a shard.
+// Follow asks for one page of a shard's change feed. The server keeps no state between pages: the
+// consumer passes the position of one answer as After of its next request, and may do so at a new
+// leader. The zero After asks for the current position.
 type Follow struct {
 	Who      *auth.Caller
 	Table    int32
@@ -31,7 +33,9 @@ type Follow struct {
 	From []byte
 }
 
-// Changes are those of a shard, with its slots.
+// Changes is one page of the feed. Slots are those that the shard held after the page was read. A
+// consumer that sees them shrink has met a split, and must follow the missing slots at the new
+// shard.
 type Changes struct {
 	shard.Changes
 	Slots key.Slots
@@ -97,7 +101,7 @@ func (g *Gate) awaitChanges(ctx context.Context, f Follow) (Changes, error) {
 	}
 }
 
-// source is what a Follow reads.
+// source is the part of a replica that a Follow reads. Tests substitute their own pages.
 type source interface {
 	ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error)
 	CopyFrom(at feed.Position, from []byte, maxBytes int) (shard.Changes, error)

@@ -40,6 +40,9 @@ func (g *Gate) Duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 	})
 }
 
+// duplicate is Duplicate without the audit log. A page is validated before it is proposed, and one
+// that is refused here has changed nothing. It counts against the sender's quota, but the table's
+// throttle does not apply.
 func (g *Gate) duplicate(who *auth.Caller, table int32, slot uint16, sender uint64, w *kv.Duplicate, done func(Duplicated, error)) {
 	size := 0
 	if w != nil {

@@ -119,6 +119,9 @@ func UntilDeposed(deposed func() bool) (ctx context.Context, stop func()) {
 	return ctx, watchLeader(ctx, cancel, deposed)
 }
 
+// watchLeader calls cancel once leaderTimeout has passed and deposed reports true. Until then it is
+// only a timer, so a request that is answered promptly starts no goroutine. The caller must call
+// stop, which also cancels ctx.
 func watchLeader(ctx context.Context, cancel func(), deposed func() bool) (stop func()) {
 	watch := time.AfterFunc(leaderTimeout, func() {
 		defer cancel()
@@ -179,7 +182,9 @@ func (r *Retry) Wait(ctx context.Context) bool {
 	return false
 }
 
-// Outcome is what to tell the client when err was the result of the last attempt.
+// Outcome converts the result of the last attempt to the error for the client. If any attempt at a
+// write went unanswered, a later refusal proves nothing, and the outcome is reported as unknown
+// (kv.ErrTimeout). An unanswered read has no effect and is reported as kv.ErrBusy.
 func (r *Retry) Outcome(err error) error {
 	switch {
 	case err != nil && r.doubt:
@@ -196,7 +201,11 @@ func InDoubt(last error) error {
 }
 
 // Moved reports whether a request was refused because this server has given up the leadership of
-// its shard, and when it did. The caller completes the hop.
+// its shard, and when it did. It consults the host's record of past leaderships, so it works even
+// after the replica has left the node.
+//
+// It is false for refusals that the new leader would repeat, and for callers who may not know of
+// the table. The front must fill in Peer, and Write or Key, before it forwards the hop.
 func (g *Gate) Moved(r Request, refusal error) (h Hop, at time.Time, ok bool) {
 	if !Elsewhere(refusal) {
 		return h, at, false

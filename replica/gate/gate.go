@@ -79,13 +79,16 @@ func (g *Gate) Close() {
 	g.ranges.close()
 }
 
-// Outdated tells whether an id of a table is that of a former number of partitions.
+// Outdated reports whether a table id belongs to an earlier partition count. A table gets a further
+// id when its partitions are doubled, and the old ones keep working. Fronts use this to prompt
+// clients to fetch new routes.
 func (g *Gate) Outdated(who *auth.Caller, table int32) bool {
 	r := g.host.Route(table)
 	return r != nil && r.Stale && g.guard.MayAnywhere(who, 0) // see Hidden
 }
 
-// Drop forgets a range that was left open.
+// Drop releases the cursor of a scan that its client has abandoned. An unknown cursor is ignored.
+// It checks no rights; see Allows.
 func (g *Gate) Drop(table, partition int32, id kv.Resume) {
 	if r, ok := g.host.Partition(table, partition); ok {
 		r.Reads.Drop(id)

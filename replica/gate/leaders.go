@@ -130,6 +130,10 @@ func (g *group) learn(leader, term int64) {
 	}
 }
 
+// describe reduces a group to this node's view of it. Replicas are numbered in the order of their
+// ids, starting at the leader and wrapping around. With the replicas 3, 5 and 8 and 5 leading, 8 is
+// copy 1 and 3 is copy 2. Nodes that have heard the same gossip thus claim different columns of
+// Aerospike's partition map without talking to each other.
 func (d *directory) describe(g *group) Shard {
 	out := Shard{Slots: g.slots}
 	if node := cmp.Or(g.replicas[g.leader], g.initial[g.leader]); node != d.self {

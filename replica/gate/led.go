@@ -28,8 +28,10 @@ func (g *Gate) Led(m setting.Model) (all []Led) {
 	return all
 }
 
-// Applied is closed once something is written that was not there before the call; nil if
-// the partition is not here.
+// Applied returns a channel that is closed when the local replica next applies a write. It returns
+// nil, which blocks for ever in a select, if the partition has no replica here. To miss no write,
+// take the channel first, then read, then wait. Writes to other partitions of the same shard close
+// it too.
 func (g *Gate) Applied(table, partition int32) <-chan struct{} {
 	if r, ok := g.host.Partition(table, partition); ok {
 		return r.Applied()

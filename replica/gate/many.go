@@ -109,6 +109,8 @@ func (b *Burst) read(r *host.Replica) {
 	r.Reads.GetMany(b.view, b.keys, &b.record, b.onAnswer, b.onLarge)
 }
 
+// found answers the i-th get of the group. b.record is overwritten for the next one. The clock is
+// read only for the first, so all gets of a group are accounted with the same latency.
 func (b *Burst) found(i int, s kv.Status, err error) {
 	p := b.group[i]
 	if p.unreadable(err) {

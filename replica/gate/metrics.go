@@ -12,6 +12,8 @@ import (
 	"github.com/arionkv/arion/replica/throttle"
 )
 
+// metrics holds the counters that the gate increments itself. Those that every request touches are
+// kept by the replicas, where they need no lookup by label; see loads.
 type metrics struct {
 	slow      *prometheus.CounterVec
 	forwarded prometheus.Counter

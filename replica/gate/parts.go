@@ -55,6 +55,8 @@ func (f fence) admitsHop(h *Hop) bool {
 	return checked && f.admits(&h.Request, h.Write, h.Key)
 }
 
+// admitsWrite checks a write to a table of records or an ordered table. One step outside the fence
+// refuses the whole update. A wipe concerns all hash keys and is never admitted.
 func (f fence) admitsWrite(w kv.Write) bool {
 	switch w := w.(type) {
 	case *kv.Put, *kv.Remove, *kv.Add, *kv.Mutate, *kv.Txn:
@@ -143,7 +145,8 @@ func (f fence) hasKey(stored []byte) bool {
 	}
 }
 
-// orderedRow is 0 for what is no row of an ordered table.
+// orderedRow splits a stored key of an ordered table into the kind of its row and the rest. The
+// kind is 0 for a key that is too short, and in tables of other models.
 func (f fence) orderedRow(stored []byte) (key.Row, []byte) {
 	if f.model != setting.ModelOrdered || len(stored) < key.RowPrefixLen {
 		return 0, nil
@@ -182,7 +185,8 @@ func (f fence) ownEvents(events []byte) (own []byte) {
 	return own
 }
 
-// showsChange filters a feed.
+// showsChange reports whether a change of the feed may be sent to the caller. A deletion that could
+// concern a visible record is always sent, or the consumer's copy would keep that record for ever.
 func (f fence) showsChange(c *feed.Change) bool {
 	switch {
 	case c.Kind == feed.Wipe: // concerns every hash key

@@ -140,7 +140,9 @@ func (p *Pass) find() (err error) {
 	return p.charge()
 }
 
-// decode asks the front for a write or the key of a get. A query is asked for by its worker.
+// decode obtains the write, or the key of a get, from the front. It runs after the checks that need
+// only the header, so that a refused request costs no parsing. Queries are decoded later by a
+// worker, which keeps that work off the connection's goroutine.
 func (p *Pass) decode() (err error) {
 	switch {
 	case p.Op.Write():
@@ -241,7 +243,9 @@ func (p *Pass) proceed(inline bool) {
 	}
 }
 
-// submit gives the request to its replica.
+// submit hands the request to its replica. A read may go ahead at once if it accepts stale data or
+// the leader's lease is valid. Otherwise it waits for a read barrier, which fails unless this
+// replica leads. submit is called again for a request that was parked during a split.
 func (p *Pass) submit(inline bool) {
 	switch {
 	case p.Op.Write():
@@ -278,7 +282,8 @@ func (p *Pass) dispatch(inline bool) {
 	}
 }
 
-// written ends a write.
+// written is the shard's callback for a write. A nil err means that out is the outcome, which may
+// well be a failed condition. After kv.ErrTimeout the write may still be applied.
 func (p *Pass) written(out kv.Outcome, err error) {
 	if err != nil {
 		p.failed(err)
@@ -336,7 +341,8 @@ func (p *Pass) account(bytes int, now time.Time) *ops.SlowRequest {
 	return slow
 }
 
-// conclude ends a request that was answered.
+// conclude ends a request that was answered. A slow one is logged only now, so that its client does
+// not wait for the log as well.
 func (p *Pass) conclude(slow *ops.SlowRequest) {
 	if slow != nil {
 		p.logSlow(slow)

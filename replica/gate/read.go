@@ -15,7 +15,9 @@ func (p *Pass) readQueued() {
 	p.read()
 }
 
-// read runs a read on the replica's engine and answers.
+// read runs a read on the replica's engine and answers it. Leadership must have been confirmed,
+// unless the request accepts stale data. The reference from Acquire keeps the engine open if the
+// replica is closed meanwhile.
 func (p *Pass) read() {
 	if !p.affords() {
 		p.busy()
@@ -73,6 +75,10 @@ func (p *Pass) found(s kv.Status, r *kv.Record, nowSec uint32, now time.Time) {
 }
 
 // query decodes and runs a read of several records. It runs on a worker.
+//
+// The caller's parts of the table restrict it twice: keys that the query names must lie inside
+// them, and rows that it comes across are filtered. For a query that another server has forwarded,
+// the parts are those in Request.Within.
 func (p *Pass) query(v read.View) {
 	if p.asked == nil {
 		q, err := p.caller.Query(p.slots)

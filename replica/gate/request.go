@@ -40,7 +40,9 @@ type Request struct {
 	Unmetered bool
 }
 
-// slotIn is the slot of the key if the client tells one of its partition, and else the first.
+// slotIn returns the slot by which the request is routed within a partition. The client's hash is
+// used only if it falls into that partition. Otherwise, as for scans, the first slot stands for the
+// partition.
 func (r *Request) slotIn(partition key.Slots) uint16 {
 	if s := key.SlotOf(r.Hash); r.Keyed && partition.Has(s) {
 		return s

@@ -83,7 +83,9 @@ func (q *parked) run() {
 	}
 }
 
-// takeAll appends the requests that have come to those that still wait.
+// takeAll appends the new arrivals to the requests that still wait. If there are none at all, it
+// clears busy under the same lock. A concurrent add therefore either is seen here or starts a new
+// goroutine.
 func (q *parked) takeAll(waiting []*Pass) []*Pass {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -92,7 +94,9 @@ func (q *parked) takeAll(waiting []*Pass) []*Pass {
 	return waiting
 }
 
-// unpark lets the request go on or refuses it; false if it has to wait longer.
+// unpark looks up the replica of the request's slot again and submits or refuses the request. It
+// returns false if the split is still in progress. The checks of admit are not repeated, so quota
+// and throttle are charged only once.
 func (p *Pass) unpark() bool {
 	if route := p.gate.host.Route(p.Table); route != nil && route.At(p.slot) != nil {
 		p.replica = route.At(p.slot)

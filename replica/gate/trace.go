@@ -9,7 +9,12 @@ import (
 // traced is a Caller whose protocol can name the client's span.
 type traced interface{ TraceParent() *[24]byte }
 
-// export gives the request to the tracer, which must not be nil. It runs before the answer, which ends the Caller's request.
+// export offers a finished request to the tracer, which must not be nil. Requests that were slow,
+// or that their client traces, are recorded up to the tracer's rate limit; the others are sampled.
+// Spans contain neither keys nor values.
+//
+// It must run before the Caller is answered, because the answer may recycle the request that holds
+// the client's span id.
 func (p *Pass) export(now time.Time, slow bool, refused error) {
 	var parent *[24]byte
 	if c, ok := p.caller.(traced); ok {

@@ -1,5 +1,10 @@
 // Package service answers the calls about a replica server: those of admin tools and
 // of meta servers. Records are served by fronts, through replica/gate.
+//
+// Handlers are called on the goroutine that reads the connection, so those that wait for raft, the
+// disk or a backup store start their own. The RPC server has checked the caller against auth.Calls
+// by then. Only remote commands are authorized here, because their rights depend on the command's
+// name.
 package service
 
 import (

@@ -31,7 +31,8 @@ func (r *Reader) Remaining() int { return len(r.buf) - r.pos }
 // Rest gives the bytes not read yet, without consuming them.
 func (r *Reader) Rest() []byte { return r.buf[r.pos:] }
 
-// take consumes n bytes, n >= 0.
+// take consumes n bytes, n >= 0. The result's capacity is clipped, so that appending to a decoded
+// key cannot overwrite the rest of the frame.
 func (r *Reader) take(n int) ([]byte, error) {
 	if n > len(r.buf)-r.pos {
 		return nil, ErrTruncated

@@ -65,6 +65,7 @@ func thft1Size(b []byte) (n, need int, err error) {
 	return n, n, nil
 }
 
+// parseTHFTRequest parses a whole frame whose version and lengths RequestSize has checked.
 func parseTHFTRequest(b []byte) (h Header, args []byte, err error) {
 	var body []byte
 	if binary.BigEndian.Uint32(b[4:]) == 0 {
@@ -211,6 +212,8 @@ func (h *Header) writeMeta(w *binproto.Writer) {
 	w.Stop()
 }
 
+// writeTHFTReply appends a reply and fills in its length last. After an error, part of the frame is
+// left in w for the caller to cut off.
 func writeTHFTReply(w *binproto.Writer, h *Header, errName string, result Message) error {
 	start := len(w.Buf)
 	w.Buf = append(w.Buf, 0, 0, 0, 0)
