@@ -52,7 +52,7 @@ func (v *visitor) mayChange(r *http.Request) error {
 		return nil
 	}
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
-	forwarded := r.Header.Get("Forwarded") + r.Header.Get("X-Forwarded-For") + r.Header.Get("Via")
+	forwarded := r.Header.Get("Forwarded") + r.Header.Get("X-Forwarded-For") + r.Header.Get("X-Real-Ip") + r.Header.Get("Via")
 	if err != nil || !from.Addr().Unmap().IsLoopback() || forwarded != "" {
 		return errRemote
 	}

@@ -114,3 +114,48 @@ func TestClosed(t *testing.T) {
 	_, err = v.connect(t.Context())
 	require.ErrorIs(t, err, client.ErrClosed)
 }
+
+func TestOnlyADirectLocalBrowserMayChangeWithoutALogin(t *testing.T) {
+	anonymous, ada := new(visitor), &visitor{proof: command.Proof{User: "ada"}}
+	for from, want := range map[string]error{
+		"127.0.0.2:5": nil, "[::1]:5": nil, "[::ffff:127.0.0.1]:5": nil, "[::ffff:10.0.0.1]:5": errRemote, "0.0.0.0:5": errRemote, "": errRemote,
+	} {
+		require.Equal(t, want, anonymous.mayChange(&http.Request{RemoteAddr: from}), from)
+		require.NoError(t, ada.mayChange(&http.Request{RemoteAddr: from}), "the servers decide")
+	}
+	for _, header := range []string{"Forwarded", "X-Forwarded-For", "Via", "X-Real-Ip"} {
+		require.Equal(t, errRemote, anonymous.mayChange(&http.Request{RemoteAddr: "127.0.0.1:5", Header: http.Header{header: {"127.0.0.1"}}}), header)
+	}
+}
+
+func TestLoginsAllowAnyNameButNoOtherSite(t *testing.T) {
+	c := New(nil, secured)
+	for _, tc := range []struct {
+		method, path, site string
+		want               error
+	}{
+		{"POST", API + "run", "same-origin", nil},
+		{"POST", API + "run", "", nil},   // a script
+		{"GET", Path, "cross-site", nil}, // a link in an alert
+		{"GET", API + "cluster", "cross-site", errSite},
+		{"POST", API + "login", "cross-site", errSite},
+		{"POST", API + "run", "same-site", errSite}, // another host of the domain, which is sent the cookie
+	} {
+		r := httptest.NewRequest(tc.method, "https://db.example.com"+tc.path, nil)
+		r.Header.Set("Sec-Fetch-Site", tc.site)
+		require.Equal(t, tc.want, c.mayRead(r), tc)
+	}
+	for _, host := range []string{"localhost.evil.example", "127.0.0.1.evil.example:80"} {
+		require.Equal(t, errName, New(nil, unsecured).mayRead(httptest.NewRequest("GET", "http://"+host+Path, nil)))
+	}
+}
+
+func TestHidingTakesEffectWithTheNextRequest(t *testing.T) {
+	s := newSite(t, fakekv.Options{}, unsecured)
+	s.kv.Put("temp", []byte("k"), []byte("s"), []byte("v"))
+	require.Equal(t, command.ExitOK, s.run("get k s", nil).Exit)
+	s.says(map[string]string{"console.hides-contents": "true"})
+	require.Equal(t, command.ExitRefused, s.run("get k s", nil).Exit)
+	require.Equal(t, http.StatusForbidden, s.request(API+"changes?table=temp", "").Code)
+	require.Equal(t, command.ExitOK, s.run("table list", nil).Exit)
+}
