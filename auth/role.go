@@ -89,7 +89,10 @@ func ParseNetwork(text string) (netip.Prefix, error) {
 	if err != nil {
 		return p, fmt.Errorf("%q is no network; say 10.1.0.0/16, or 10.1.2.3 for one address", text)
 	}
-	return p.Masked(), nil
+	if p = p.Masked(); p.Addr().Is4In6() { // the addresses of callers are unmapped, and would never match
+		p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)
+	}
+	return p, nil
 }
 
 // changeRole applies a change to a custom role. Like apply, it may modify r before it fails.

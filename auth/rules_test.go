@@ -118,3 +118,12 @@ func TestTextBehindAChangeIsNotIgnored(t *testing.T) {
 	_, err := ParseChange(first + "\n")
 	require.NoError(t, err)
 }
+
+// Callers are compared by their IPv4 address even if a dual-stack socket shows it in the form of IPv6.
+func TestNetworkMayBeWrittenAsMappedIPv4(t *testing.T) {
+	for text, want := range map[string]string{"::ffff:10.1.2.3/112": "10.1.0.0/16", "::ffff:10.1.2.3/96": "0.0.0.0/0", "::ffff:10.1.2.3/64": "::/64"} {
+		got, err := ParseNetwork(text)
+		require.NoError(t, err)
+		require.Equal(t, want, got.String())
+	}
+}
