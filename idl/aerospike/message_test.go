@@ -1,6 +1,7 @@
 package aerospike
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/hex"
 	"math"
@@ -76,4 +77,18 @@ func TestFieldsOfATransaction(t *testing.T) {
 	}
 	_, ok = Fields(AppendField(nil, FieldTransaction, make([]byte, 8))).Txn()
 	require.False(t, ok, "the write would be made outside any transaction")
+}
+
+// The messages of a batch share a buffer, and servers add fields to some of them.
+func TestAppendingToAParsedMessageLeavesItsFrameAlone(t *testing.T) {
+	one := Message{OpCount: 1, Ops: AppendOp(nil, 1, 0, "bin", nil)}
+	one.AddField(FieldSet, []byte("s"))
+	body := bytes.Repeat(one.Frame()[FrameHeaderLen:], 2)
+	before := bytes.Clone(body)
+	m, _, err := ParseMessage(body)
+	require.NoError(t, err)
+	_ = append(m.Fields.Get(FieldSet), 'x')
+	m.AddField(FieldFilter, nil)
+	AppendOp(m.Ops, 1, 0, "x", nil)
+	require.Equal(t, before, body)
 }

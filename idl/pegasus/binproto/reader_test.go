@@ -1,0 +1,46 @@
+package binproto_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/apache/thrift/lib/go/thrift"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/binproto"
+)
+
+// Generated code allocates by the count. It must be refused exactly when the smallest elements would not fit.
+func TestCountIsBoundedByTheSmallestElement(t *testing.T) {
+	smallest := map[byte]int{
+		thrift.BOOL: 1, thrift.BYTE: 1, thrift.STRUCT: 1, thrift.I16: 2, thrift.I32: 4, thrift.STRING: 4,
+		thrift.LIST: 5, thrift.SET: 5, thrift.MAP: 6, thrift.I64: 8, thrift.DOUBLE: 8, thrift.UUID: 16,
+	}
+	three := func(room int, tags ...byte) *binproto.Reader {
+		return binproto.NewReader(slices.Concat(tags, []byte{0, 0, 0, 3}, make([]byte, room)))
+	}
+	for tag := range 256 {
+		size, known := smallest[byte(tag)]
+		wants := map[int]error{3 * size: nil, 3*size - 1: binproto.ErrSize}
+		if !known {
+			wants = map[int]error{100: binproto.ErrType}
+		}
+		for room, want := range wants {
+			_, _, err := three(room, byte(tag)).ReadListBegin(ctx)
+			require.Equal(t, want, err, "list of %d", tag)
+			_, _, _, err = three(room+3, byte(tag), thrift.BOOL).ReadMapBegin(ctx)
+			require.Equal(t, want, err, "map from %d", tag)
+			_, _, _, err = three(room+3, thrift.BOOL, byte(tag)).ReadMapBegin(ctx)
+			require.Equal(t, want, err, "map to %d", tag)
+		}
+	}
+}
+
+// Names of tables and settings outlive the buffer of their request.
+func TestStringIsACopy(t *testing.T) {
+	input := []byte("\x00\x00\x00\x04temp")
+	name, err := binproto.NewReader(input).ReadString(ctx)
+	require.NoError(t, err)
+	clear(input)
+	require.Equal(t, "temp", name)
+}
