@@ -2,6 +2,8 @@ package auth_test
 
 import (
 	"fmt"
+	"net"
+	"time"
 
 	"github.com/arionkv/arion/auth"
 )
@@ -24,3 +26,25 @@ func Example() {
 	// true false
 	// the user shop lacks the right drop on table orders; `grant` gives it
 }
+
+// Clients that cannot log in are known by their network, and a role limits how fast they may go.
+func ExampleGuard_Meter() {
+	rules, _ := auth.ParseRules(`{
+		"roles": {"slow": {"rights": "read", "quota": {"reads": 2}}},
+		"users": {"reports": {"from": ["10.0.0.0/8"], "grants": [{"role": "slow", "tables": "*"}]}}}`)
+	guard := auth.NewGuard(true, func() *auth.Rules { return rules })
+
+	now := time.Now()
+	for range 3 { // connections, which share the quota
+		who := guard.Connected(officeConn{})
+		fmt.Println(guard.Name(who), guard.Meter(who).Take(false, 0, now))
+	}
+	// Output:
+	// reports true
+	// reports true
+	// reports false
+}
+
+type officeConn struct{ net.Conn }
+
+func (officeConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(10, 1, 2, 3)} }

@@ -100,8 +100,8 @@ func (s *standing) add(g Granted, role Role) {
 }
 
 // on returns the rights that hold on all of a table, and those that hold on at least a part of it.
-// The table "" is the cluster, on which a grant for a part gives nothing. Such a grant never gives
-// administrative rights either, whatever its role; see partRights.
+// The table "" is the cluster, on which a grant for a part gives nothing. On a table,
+// such a grant gives no more than List and partRights, whatever its role.
 func (s *standing) on(table string) (whole, some Rights) {
 	for i := range s.grants {
 		switch g := &s.grants[i]; {
