@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -140,5 +141,13 @@ func TestSubscribersBeyondTheWaitingOnesAreServedToo(t *testing.T) {
 			c.write(puts(k))
 			require.Equal(t, []string{k}, keysOf(receive(t, s)))
 		}
+	}
+}
+
+func TestDamagedNotificationsAreNotSentInPart(t *testing.T) {
+	whole := kv.AppendEvent(nil, &kv.Event{What: kv.RemovedRange, Key: ordered("from"), End: ordered("to")})
+	for n := 1; n < len(whole); n++ {
+		_, err := new(reader).batch(nil, &kv.Record{Value: slices.Concat(whole, whole[:n])})
+		require.Equal(t, codes.Internal, status.Code(err), n)
 	}
 }

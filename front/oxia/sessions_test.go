@@ -3,6 +3,9 @@ package oxia
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -11,6 +14,7 @@ import (
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/test/gatetest"
@@ -121,4 +125,45 @@ func TestNewLeaderExpiresOnlyTheSilent(t *testing.T) {
 	require.Equal(t, noSession, infoOf(c.beat(silent)).GetReason(), "too late, though it may not be closed yet")
 	leader.Await("the expiry", func() bool { return c.own(silent, "silent") != wire.Status_OK })
 	require.Equal(t, []string{"lively"}, c.list(bounds{}))
+}
+
+// live skips its search until the earliest deadline. The model looks at every session each time.
+func TestDeadlinesAgainstModel(t *testing.T) {
+	rnd, now := rand.New(rand.NewPCG(1, 2)), time.Unix(1000, 0)
+	l, deadlines, expired := &live{expiry: map[int64]time.Time{}}, map[int64]time.Time{}, map[int64]bool{}
+	for range 2000 {
+		now = now.Add(time.Duration(rnd.IntN(10)) * time.Second)
+		switch id := rnd.Int64N(4); rnd.IntN(3) {
+		case 0:
+			deadlines[id] = now.Add(time.Duration(2+rnd.IntN(60)) * time.Second)
+			require.Equal(t, !expired[id], l.renew(id, deadlines[id]))
+		case 1:
+			delete(l.expiry, id)
+			delete(deadlines, id)
+			delete(expired, id)
+		default:
+			for id, at := range deadlines {
+				if now.After(at) {
+					expired[id] = true
+				}
+			}
+			require.ElementsMatch(t, slices.Collect(maps.Keys(expired)), l.expired(now))
+		}
+	}
+}
+
+func TestMoreSessionsExpireThanOneWriteCloses(t *testing.T) {
+	n, c := alone(t)
+	x := n.service.sessions
+	open := x.newUpdate(x.ctx, shardID(c.shard))
+	open.write.Steps = slices.Repeat([]kv.Step{{Act: kv.ActOpenSession, Timeout: 300_000}}, maxClosed+2)
+	require.NoError(t, x.update(x.ctx, open))
+	var ids []int64
+	owned := puts()
+	for i, s := range open.out.Steps {
+		ids, owned.Puts = append(ids, s.Session), append(owned.Puts, &wire.PutRequest{Key: fmt.Sprint(i), SessionId: &s.Session})
+	}
+	c.write(owned)
+	x.expire(n.Gate.Led(setting.ModelOrdered)[0], ids[1:])
+	require.Equal(t, []string{"0"}, c.list(bounds{}))
 }

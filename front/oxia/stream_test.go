@@ -178,3 +178,17 @@ func TestNothingIsAppliedBehindASequenceThatFails(t *testing.T) {
 		require.Equal(t, []string{"before", first}, c.list(bounds{}))
 	}
 }
+
+func TestStreamToAWholeNamespaceRoutesEachRequest(t *testing.T) {
+	t.Parallel()
+	c := serve(t, gatetest.Options{Shards: 2}).dial("root")
+	s := c.at(wholePartition).writeStream()
+	for _, q := range []*wire.WriteRequest{puts("foo", "bar"), puts("baz", "my-key"), deletes("bar")} {
+		require.NoError(t, s.Send(q))
+		got := receive(t, s)
+		require.Len(t, got.Puts, len(q.Puts))
+		require.Len(t, got.Deletes, len(q.Deletes))
+	}
+	require.Equal(t, []string{"baz", "foo"}, c.at(0).list(bounds{}))
+	require.Equal(t, []string{"my-key"}, c.at(1).list(bounds{}))
+}

@@ -1,9 +1,16 @@
 package oxia
 
 import (
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/test/gatetest"
 )
 
 // The server routes Python's keys to the shard whose range other clients find their hash in.
@@ -35,4 +42,53 @@ func TestWatermarkWaitsForTheSlowestShard(t *testing.T) {
 	require.EqualValues(t, 70*wholeStep, w.next())
 	w.advance(1, 60)
 	require.EqualValues(t, 70*wholeStep+1, w.next())
+}
+
+// Of two shards, the hash of foo is in the first and that of bar in the second.
+func TestWholeNamespaceHonoursPartitionKeys(t *testing.T) {
+	t.Parallel()
+	c := serve(t, gatetest.Options{Shards: 2}).dial("root").at(wholePartition)
+	away := only(&wire.PutRequest{Key: "foo", Value: []byte("away"), PartitionKey: new("bar")})
+	c.write(away)
+	require.Equal(t, []string{"foo"}, c.at(1).list(bounds{}))
+	require.Equal(t, []string{"away"}, c.values(gets("foo")...), "a get carries no partition key")
+	c.write(puts("foo"))
+	require.Equal(t, []string{"foo"}, c.values(gets("foo")...), "the key's own shard comes first")
+
+	c.write(&wire.WriteRequest{Deletes: []*wire.DeleteRequest{{Key: "foo", PartitionKey: new("bar")}}})
+	require.Empty(t, c.at(1).list(bounds{}))
+	c.write(away)
+	for _, want := range []wire.Status{wire.Status_OK, wire.Status_OK, wire.Status_KEY_NOT_FOUND} {
+		require.Equal(t, want, c.write(deletes("foo")).Deletes[0].Status)
+	}
+}
+
+// An answer from the other shards alone would pass for "not found", or name the wrong neighbour.
+func TestWholeNamespaceFailsIfAnyShardDoes(t *testing.T) {
+	_, other := pair(t, gatetest.Options{Shards: 2})
+	c := other.dial("root").at(wholePartition)
+	c.write(puts("foo", "bar"))
+	id := c.session()
+	for name, call := range map[string]func() error{
+		"get": func() error { return errorOf(c.tryRead(gets("absent")...)) },
+		"higher": func() error {
+			return errorOf(c.tryRead(&wire.GetRequest{ComparisonType: wire.KeyComparisonType_HIGHER}))
+		},
+		"list":      func() error { return errorOf(drain(c.List(c.ctx, &wire.ListRequest{Shard: &c.shard}))) },
+		"put":       func() error { return c.try(puts("foo", "bar")) },
+		"delete":    func() error { return c.try(deletes("absent")) },
+		"range":     func() error { return c.try(deletesRange("x", "y")) },
+		"heartbeat": func() error { return c.beat(id) },
+	} {
+		for failing := range int32(2) {
+			var hops atomic.Int32
+			other.intercept.Store(new(func(send func() error) error {
+				if hops.Add(1)-1 == failing {
+					return &code.Error{Code: code.OperationDisabled}
+				}
+				return send()
+			}))
+			require.Equal(t, codes.PermissionDenied, status.Code(call()), "%s, hop %d", name, failing)
+		}
+	}
 }

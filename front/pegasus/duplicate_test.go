@@ -1,6 +1,9 @@
 package pegasus
 
 import (
+	"encoding/binary"
+	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +16,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/gatetest"
 )
 
 func entry(name string, arg frame.Message) *rrdb.DuplicateEntry {
@@ -67,4 +71,38 @@ func TestDuplicatesKeepTheirExpiry(t *testing.T) {
 	p.call(frame.RPCGetScanner, q, got)
 	require.Len(t, got.Kvs, 2)
 	require.Equal(t, []int32{-1, -2}, []int32{*got.Kvs[0].ExpireTsSeconds, *got.Kvs[1].ExpireTsSeconds})
+}
+
+// The bytes are put together by hand, as a server of Pegasus sends them. It does not ask for its
+// timestamps to be compared, so the last write to arrive wins.
+func TestDuplicatesOfPegasusApplyInTheOrderOfArrival(t *testing.T) {
+	_, p := alone(t)
+	sized := func(s string) string { return string(binary.BigEndian.AppendUint32(nil, uint32(len(s)))) + s }
+	p.put("h", "s", "local")
+	for _, micros := range []uint64{math.MaxInt64, 1} {
+		value := fmt.Sprint(micros)
+		put := "\x0c\x00\x01" + sized("\x00\x01hs") + "\x0c\x00\x02" + sized(value) + "\x00"
+		one := "\x0a\x00\x01" + string(binary.BigEndian.AppendUint64(nil, micros)) +
+			"\x0c\x00\x02" + sized(frame.RPCPut) +
+			"\x0c\x00\x03" + sized("\x0c\x00\x00"+put+"\x00") +
+			"\x03\x00\x04\x7f" + "\x02\x00\x05\x00" + "\x00" // cluster 127; no verification
+		var got payload
+		require.Equal(t, code.OK, p.call(frame.RPCDuplicate, new(payload("\x0f\x00\x01\x0c\x00\x00\x00\x01"+one+"\x00\x00")), &got))
+		require.Equal(t, "\x08\x00\x01\x00\x00\x00\x00", string(got[:7]))
+		require.Equal(t, value, p.get("h", "s"))
+	}
+}
+
+// Whatever an operator can mend must make the sender try again, not abort.
+func TestSenderOfDuplicatesIsToldToWait(t *testing.T) {
+	t.Parallel()
+	var entries []*rrdb.DuplicateEntry
+	for _, hashKey := range strings.Split("abcdefgh", "") {
+		entries = append(entries, entry(frame.RPCPut, &rrdb.UpdateRequest{Key: recordKey(hashKey, "")}))
+	}
+	for name, o := range map[string]gatetest.Options{
+		"full disk": {DiskFull: true}, "other partitions": {Shards: 2}, "other model": {Envs: map[string]string{setting.ModelName: "bins"}},
+	} {
+		require.Equal(t, code.StatusBusy, serve(t, name, o).dial("root").duplicate(entries...), name)
+	}
 }
