@@ -8,7 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -40,4 +42,14 @@ func TestChangesCall(t *testing.T) {
 			require.Equal(t, status, s.request(API+"changes?table=temp", "").Code)
 		}
 	})
+}
+
+func TestChangeOfBinsIsShownDecoded(t *testing.T) {
+	view, err := viewOfChange(&client.Change{Kind: client.ChangePut, UserKey: []byte("\x03ada"), Bins: []client.Bin{
+		{Name: "age", Type: bins.ParticleInteger, Value: []byte{7: 36}}, {Name: "likes", Type: bins.ParticleList, Value: []byte{0x92, 1, 2}},
+	}})
+	require.NoError(t, err)
+	require.JSONEq(t, `"ada"`, string(view.Key))
+	require.JSONEq(t, "36", string(view.Bins["age"]))
+	require.JSONEq(t, "[1, 2]", string(view.Bins["likes"]))
 }

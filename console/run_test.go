@@ -120,3 +120,40 @@ func TestNoWayOfWritingGetsAroundTheBoundOnOutput(t *testing.T) {
 	_, err = io.Copy(new(output), io.LimitReader(strings.NewReader(text), maxOutput+1))
 	require.Error(t, err)
 }
+
+// The pages send what a user has typed into a form as words.
+func TestWordsAreTakenLiterally(t *testing.T) {
+	s := newSite(t, fakekv.Options{}, unsecured)
+	const value = "a b; drop temp # 'c"
+	a := fetch[runAnswer](s, "run", `{"table": "temp", "line": "drop temp", "words": ["set", "k", "s", "`+value+`"]}`)
+	require.Equal(t, command.ExitOK, a.Exit)
+	require.Nil(t, a.Plan, "a record needs no confirmation")
+	require.Contains(t, string(s.run("get k s", nil).Result), value)
+}
+
+func TestAnswerIsEitherTextOrJSON(t *testing.T) {
+	s := newSite(t, fakekv.Options{}, unsecured)
+	for _, line := range []string{"table list", "table show nosuch"} {
+		asJSON, asText := s.run(line, nil), fetch[runAnswer](s, "run", `{"text": true, "line": "`+line+`"}`)
+		require.Equal(t, line == "table list", asJSON.Exit == command.ExitOK)
+		require.Equal(t, asJSON.Exit, asText.Exit)
+		require.True(t, asJSON.Result != nil && asJSON.Text == "", asJSON)
+		require.True(t, asText.Result == nil && asText.Text != "", asText)
+	}
+}
+
+func TestBurstOfCommandsLeavesFewSessions(t *testing.T) {
+	v := New(nil, secured).logins.newVisitor(command.Proof{User: "ada"})
+	defer v.close()
+	taken := map[*command.Session]bool{}
+	for range 2 * idleSessions {
+		taken[v.session()] = true
+	}
+	require.Len(t, taken, 2*idleSessions, "a session runs one command at a time")
+	for s := range taken {
+		require.Equal(t, v.proof, s.Proof)
+		v.release(s)
+	}
+	require.Len(t, v.sessions, idleSessions)
+	require.True(t, taken[v.session()])
+}

@@ -2,6 +2,7 @@ package console
 
 import (
 	"encoding/base64"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -129,4 +130,60 @@ func TestEndOfALogin(t *testing.T) {
 		}
 		require.EqualValues(t, 2, s.opened.Load())
 	})
+}
+
+func TestHowLoginsAreKept(t *testing.T) {
+	basic := func(password string) string {
+		return "Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte("ada:"+password))
+	}
+	scenario(t, "a password is checked once in a while", secured, func(t *testing.T, s *site) {
+		for _, step := range []struct {
+			pause  time.Duration
+			checks int32
+		}{{0, 1}, {proofLife - time.Second, 1}, {2 * time.Second, 2}, {time.Second, 2}} {
+			time.Sleep(step.pause)
+			require.True(t, s.admits(basic("right")))
+			require.Equal(t, step.checks, s.opened.Load())
+		}
+		require.False(t, s.admits(basic("wrong")))
+	})
+	scenario(t, "guesses evict nobody", secured, func(t *testing.T, s *site) {
+		ada := s.login()
+		for i := range 2 * maxVisitors {
+			require.False(t, s.admits(basic(fmt.Sprint(i))))
+		}
+		require.True(t, s.admits(ada))
+	})
+	scenario(t, "a planted cookie does not become a login", secured, func(t *testing.T, s *site) {
+		const planted = "Cookie: " + cookie + "=planted"
+		require.Equal(t, http.StatusOK, s.request(API+"login", `{"token":"right"}`, planted).Code)
+		require.Equal(t, http.StatusUnauthorized, s.request(API+"heat", "", planted, basic("right")).Code)
+	})
+	scenario(t, "a login cannot choose whom to trust", secured, func(t *testing.T, s *site) {
+		key := s.request(API+"login", `{"token":"right","Cert":"/etc/arion/root"}`).Result().Cookies()[0].Value
+		require.Equal(t, command.Proof{Cert: secured, Token: "right"}, s.logins.find(key).proof)
+	})
+	scenario(t, "the overview never shows a token", secured, func(t *testing.T, s *site) {
+		w := s.request(API+"cluster", "", "Authorization: Bearer right")
+		require.Contains(t, w.Body.String(), `"user":"a token"`)
+		require.Equal(t, "no-store", w.Header().Get("Cache-Control"))
+	})
+	scenario(t, "no password is sent to an open cluster", unsecured, func(t *testing.T, s *site) {
+		require.Equal(t, http.StatusBadRequest, s.request(API+"login", `{"user":"ada","password":"right"}`).Code)
+		require.Zero(t, s.opened.Load())
+	})
+}
+
+func TestNoVisitorIsLeftOpen(t *testing.T) {
+	l := &New(nil, secured).logins
+	first, second, late := l.newVisitor(command.Proof{}), l.newVisitor(command.Proof{}), l.newVisitor(command.Proof{})
+	require.Same(t, first, l.enter("key", first))
+	require.Same(t, first, l.enter("key", second), "two requests logged in at once")
+	l.closing.Wait()
+	require.True(t, second.closed.Load() && !first.closed.Load())
+	l.close()
+	l.enter("key", late)
+	l.closing.Wait()
+	require.True(t, first.closed.Load() && late.closed.Load())
+	require.Empty(t, l.visitors)
 }

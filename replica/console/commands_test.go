@@ -2,6 +2,8 @@ package console
 
 import (
 	"encoding/json"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -103,4 +105,28 @@ func TestCountersHaveTheNamesThatToolsParse(t *testing.T) {
 		}
 		require.Equal(t, want, names, line)
 	}
+}
+
+func TestCommandsAndPagesAboutTheReplicasOfATable(t *testing.T) {
+	envs := map[string]string{"default_ttl": "60"}
+	c, replicas := serving(t, gatetest.Options{Follows: true, Envs: envs})
+	require.Equal(t, map[string]map[string]string{"1.1": envs, "1.3": envs}, answer[map[string]map[string]string](t, c, "replica.query-app-envs 1.3 1.1"))
+	require.Equal(t, []ops.Traffic{{Shard: "1.2", Table: "t"}}, answer[[]ops.Traffic](t, c, "replica.rates 1.2"))
+	text, err := c.queryCompact(replicas[:2])
+	require.NoError(t, err)
+	require.Equal(t, "1.0: idle\n1.1: idle\n", text)
+
+	w := httptest.NewRecorder()
+	c.duplication(w, httptest.NewRequest(http.MethodGet, "/replica/duplication?appid=1", nil))
+	require.JSONEq(t, "{}", w.Body.String())
+}
+
+func TestMalformedOrdersToIngestAreRefused(t *testing.T) {
+	c := newConsole(t)
+	for _, args := range [][]string{nil, {"{}", "{}"}, {"[]"}, {`{"group": {}}`}, {`{"7": {}`}} {
+		_, err := c.ingest(args)
+		require.Error(t, err, args)
+	}
+	_, err := c.ingest([]string{`{"7": {}}`})
+	require.NoError(t, err, "the replica may have left this node")
 }
