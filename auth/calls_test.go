@@ -42,3 +42,15 @@ func TestWhoMayRunWhatShowsKeysOrMovesRecords(t *testing.T) {
 		require.Equal(t, "operator admin", holders(t, Path(path), "*"), path)
 	}
 }
+
+func TestPathsThatNeedNoRight(t *testing.T) {
+	for want, paths := range map[Rights]string{
+		0:       "/ /healthz /readyz /console/ /console/app.js /api/v1/run",
+		List:    "/metrics /configs /healthz/x /consoles /api/v2/run /meta/console/",
+		Control: "/debug/pprof/heap",
+	} {
+		for path := range strings.FieldsSeq(paths) {
+			require.Equal(t, want, Path(path), path)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -56,4 +57,24 @@ func FuzzProofs(f *testing.F) {
 		_, err = g.Session("ada", session, nil)
 		require.ErrorIs(t, err, ErrUnproven)
 	})
+}
+
+func TestNobodyIsProvenBeforeTheRulesAreKnown(t *testing.T) {
+	g := guardOf(new(*Rules))
+	require.True(t, g.Starting())
+	for _, token := range []string{"arion_1", "a.b.c"} {
+		_, err := g.Authorize(Bearer(token), nil)
+		require.ErrorIs(t, err, ErrUnproven)
+	}
+	require.False(t, opens(g, "ada", g.NewSession(&Caller{name: "ada"})))
+	require.NoError(t, g.May(Server, all, ""), "or the rules could never arrive")
+}
+
+func TestSettingsOfAProviderAreBounded(t *testing.T) {
+	c := provider
+	for size, fits := range map[int]bool{maxProvider - 200: true, maxProvider: false} {
+		c.OIDC.Authority = strings.Repeat("x", size)
+		_, err := new(Rules).With(c)
+		require.Equal(t, fits, err == nil, size)
+	}
 }

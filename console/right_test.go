@@ -159,3 +159,14 @@ func TestHidingTakesEffectWithTheNextRequest(t *testing.T) {
 	require.Equal(t, http.StatusForbidden, s.request(API+"changes?table=temp", "").Code)
 	require.Equal(t, command.ExitOK, s.run("table list", nil).Exit)
 }
+
+func TestOnlyAClearNoShowsRecords(t *testing.T) {
+	for said, shown := range map[string]bool{"false": true, "true": false, "maybe": false} {
+		scenario(t, said, unsecured, func(t *testing.T, s *site) {
+			s.says(map[string]string{"console.hides-contents": said})
+			v, err := s.logins.who(nil)
+			require.NoError(t, err)
+			require.Equal(t, shown, v.maySeeRecords(t.Context()) == nil)
+		})
+	}
+}

@@ -187,3 +187,15 @@ func TestNoVisitorIsLeftOpen(t *testing.T) {
 	require.True(t, first.closed.Load() && late.closed.Load())
 	require.Empty(t, l.visitors)
 }
+
+// A visitor holds a password and connections, even if its browser never comes back.
+func TestExpiredVisitorIsClosedByTheNextLogin(t *testing.T) {
+	l := &New(nil, secured).logins
+	defer l.close()
+	gone := l.enter("gone", l.newVisitor(command.Proof{User: "ada"}))
+	gone.seen = gone.seen.Add(-visitorLife - time.Second)
+	l.enter("next", l.newVisitor(command.Proof{User: "bob"}))
+	l.closing.Wait()
+	require.True(t, gone.closed.Load())
+	require.Len(t, l.visitors, 1)
+}

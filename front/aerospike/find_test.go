@@ -117,3 +117,10 @@ func TestEachKindOfIndexThroughAFollower(t *testing.T) {
 		require.ElementsMatch(t, tc.want, c.numbers(two("").with(aerospike.FieldIndexName, fmt.Sprint("x", i))), tc.definition)
 	}
 }
+
+func TestEachDigestToResumeNeedsItsValue(t *testing.T) {
+	for values, want := range map[string]uint8{"": aerospike.Parameter, u64(1)[1:]: aerospike.Parameter, u64(1): aerospike.OK, u64(1) + u64(2): aerospike.Parameter} {
+		m := inSet("s").with(aerospike.FieldDigests, digestOf("s", 1)).with(aerospike.FieldResumeValues, values)
+		require.Equal(t, want, new(find).readCursors(m.Fields), "%d bytes", len(values))
+	}
+}

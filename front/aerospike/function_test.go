@@ -190,3 +190,11 @@ func TestFunctionInATransaction(t *testing.T) {
 	c.expect(aerospike.OK, rolling(1, aerospike.Info4RollBack).in(x))
 	require.Equal(t, 2, number(c.call(count)))
 }
+
+func TestFreeTurnIsNotTakenAfterTheDeadline(t *testing.T) {
+	turn := make(semaphore, 1)
+	for range 20 {
+		require.False(t, turn.acquire(time.Unix(1, 0)))
+	}
+	require.Empty(t, turn)
+}

@@ -65,3 +65,17 @@ func TestUsersAreListedWithQuotasAndConnections(t *testing.T) {
 		}
 	}
 }
+
+func TestPasswordIsHashedBeforeItLeavesTheServer(t *testing.T) {
+	set := func(credential string) (auth.Change, uint8) {
+		return userChange(&aerospike.Admin{Command: aerospike.AdminSetPassword, Fields: aerospike.AppendField(nil, aerospike.AdminPassword, []byte(credential))}, "ada")
+	}
+	_, result := set("")
+	require.Equal(t, aerospike.InvalidPassword, result)
+	change, result := set("the credential")
+	require.Zero(t, result)
+	require.NotContains(t, change.Text(), "the credential")
+	require.Contains(t, change.Text(), "$argon2id$")
+	_, err := new(auth.Rules).With(change)
+	require.ErrorIs(t, err, auth.ErrNoUser, "a mistyped name makes no new user")
+}

@@ -9,6 +9,9 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -86,4 +89,25 @@ func TestClientsAreToldApartByTheirAgents(t *testing.T) {
 		want.self, want.bound = "db:1", true
 		require.Equal(t, want, s.audience(metadata.NewIncomingContext(t.Context(), metadata.Pairs("user-agent", agent, ":authority", "db:6648"))), agent)
 	}
+}
+
+// NAMESPACE_NOT_FOUND would make a client give up for good.
+func TestNamespaceIsNotDeniedWhileNoMetaAnswers(t *testing.T) {
+	t.Parallel()
+	n := serve(t, gatetest.Options{})
+	front := New(Options{Gate: n.Gate, Pool: n, Clock: n.Clock, MaxBytes: 64 << 20, Log: obs.Discard()})
+	port := n.Port(rpc.NewMux(), front)
+	n.listen = func(user string) string { return n.Listen(port, user) }
+	c := n.dial("root")
+	for _, name := range []string{"t", "nosuch"} {
+		require.Equal(t, notInitialized, infoOf(errorOf(c.assignments(name).Recv())).GetReason(), name)
+	}
+	require.Equal(t, unavailable, infoOf(c.at(wholePartition).try(puts("a"))).GetReason())
+	c.write(puts("a"))
+	require.Equal(t, []string{"a"}, c.values(gets("a")...), "a shard that is led here needs no meta server")
+}
+
+func TestClientsAreToldTheOrderToMergeBy(t *testing.T) {
+	require.Equal(t, wire.KeySorting_KEY_SORTING_HIERARCHICAL, assignments("t", namespace{}, false).Namespaces["t"].KeySorting)
+	require.Equal(t, wire.KeySorting_KEY_SORTING_NATURAL, assignments("t", namespace{order: setting.Natural}, false).Namespaces["t"].KeySorting)
 }

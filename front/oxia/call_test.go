@@ -124,3 +124,11 @@ func TestReusedWriteIDEndsNoSessionOfAnother(t *testing.T) {
 	require.Empty(t, n.service.sessions.silent(time.Now().Add(time.Second)))
 	require.Equal(t, code.InvalidParameters, got)
 }
+
+func TestUpdateMayEndEarlyOnlyAtABoundaryBehindAnInvalidStep(t *testing.T) {
+	steps := []kv.Step{{Act: kv.ActAppend}, {Act: kv.ActPut}, {Act: kv.ActBoundary}, {Act: kv.ActPut}}
+	for n, want := range []bool{false, false, false, true} {
+		require.Equal(t, want, outcomesFit(steps, []kv.StepOutcome{{Status: kv.Invalid}, {}, {}}[:n]), n)
+		require.False(t, outcomesFit(steps, []kv.StepOutcome{{Status: kv.Unmet}, {}, {}}[:n]), n)
+	}
+}

@@ -15,6 +15,8 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -148,4 +150,10 @@ func TestForwardedAnswersCountForTheQuota(t *testing.T) {
 	direct.put("h", "", strings.Repeat("v", 100_000))
 	require.Len(t, old[0].get("h", ""), 100_000)
 	require.Equal(t, code.Busy, old[0].repeat(frame.RPCGet, recordKey("h", ""), nil))
+}
+
+// Its client has given up by then, and may have written something newer at the leader.
+func TestWriteThatWaitedTooLongInItsLaneIsNotSent(t *testing.T) {
+	_, err := new(recordRequest).forward(&gate.Hop{Request: gate.Request{Op: load.Put}}, &gate.Retry{Until: time.Unix(1, 0)})
+	require.True(t, gate.Elsewhere(err), "it is known not to have been done")
 }

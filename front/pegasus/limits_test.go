@@ -5,8 +5,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/apache/thrift/lib/go/thrift"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/binproto"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/kv"
@@ -43,4 +46,22 @@ func TestLongestHashKeyWorksInEveryCall(t *testing.T) {
 	p.call(frame.RPCBatchGet, &rrdb.BatchGetRequest{Keys: []*rrdb.FullKey{{HashKey: bytesOf(longest), SortKey: bytesOf("1")}}}, batch)
 	confined.StartKey, confined.StopKey = recordKey(longest, ""), recordKey(longest, "2")
 	require.Equal(t, []int{2, 1, 2, 1}, []int{int(count.Count), len(batch.Data), len(p.scan(everything())), len(p.scan(confined))})
+}
+
+// Its length would not fit into a stored key, and name the records of another hash key.
+func TestOverlongHashKeyMakesNoQuery(t *testing.T) {
+	long := base.BlobOf(make([]byte, key.MaxHashKeyLen+1))
+	multi := MultiGet{MultiGetRequest: rrdb.MultiGetRequest{HashKey: long}}
+	require.Nil(t, multi.Query(DefaultLimits(), key.AllSlots))
+	require.Nil(t, SortKeyCountQuery(long.Data, key.AllSlots))
+	require.Nil(t, BatchGetQuery(&rrdb.BatchGetRequest{Keys: []*rrdb.FullKey{{HashKey: bytesOf("h")}, {HashKey: long}}}, DefaultLimits(), key.AllSlots))
+}
+
+func TestClaimedSortKeysTakeNoMemory(t *testing.T) {
+	var q MultiGet
+	thousand := append([]byte{thrift.LIST, 0, 2, thrift.STRUCT, 0, 0, 3, 0xe8}, make([]byte, 3999)...)
+	require.ErrorIs(t, frame.Decode(thousand, &q), binproto.ErrSize)
+	require.Zero(t, cap(q.lookup.Keys))
+	require.NoError(t, frame.Decode(append(thousand, 0, thrift.STOP), &q))
+	require.Len(t, q.lookup.Keys, 1000)
 }

@@ -133,3 +133,14 @@ func TestDenialOfReadsPausesTheFeed(t *testing.T) {
 		}
 	}
 }
+
+func TestFeedBeginsWithoutAWriteOnceItIsTurnedOn(t *testing.T) {
+	n := node(t, gatetest.Options{})
+	n.Set(setting.KeepChanges, "3600")
+	first, err := n.Gate.Changes(t.Context(), follow("bob", feed.Position{}))
+	require.NoError(t, err)
+	put("root", "apple", "v").at(t, n)
+	next, err := n.Gate.Changes(t.Context(), follow("bob", first.At))
+	require.NoError(t, err)
+	require.Contains(t, string(next.Page), "apple")
+}

@@ -8,7 +8,9 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -57,4 +59,12 @@ func TestPegasusMustHaveTheSamePartitions(t *testing.T) {
 	}
 	require.NoError(t, fromPegasus(n, "dan", 1, pageOf(time.Now(), "v", "abc")))
 	require.Equal(t, "v", get("bob", "abc").at(t, n).value)
+}
+
+// Once stored, such a row would be taken for a damaged disk.
+func TestMalformedBinsOfAnotherClusterAreNotStored(t *testing.T) {
+	n := node(t, gatetest.Options{Envs: map[string]string{setting.ModelName: "bins"}})
+	w := ofArion(time.Now(), "no row")
+	w.Sender = kv.SenderBins
+	require.ErrorIs(t, duplicate(n, "root", w), row.ErrMalformed)
 }

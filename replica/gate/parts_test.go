@@ -170,3 +170,14 @@ func TestFenceOfOrderedRows(t *testing.T) {
 	}
 	require.False(t, f.admitsQuery(&kv.Lookup{Prefix: append(records, own...), Keys: [][]byte{other}}))
 }
+
+func TestFenceChecksEveryKeyOfALookup(t *testing.T) {
+	f := fence{Parts: auth.ReadableParts([]string{"a*"}), model: setting.ModelRecords}
+	own, other := key.AppendStored(nil, []byte("a"), []byte("b")), key.AppendStored(nil, []byte("b"), []byte("a"))
+	require.True(t, f.admitsQuery(&kv.Lookup{Keys: [][]byte{own, own}}))
+	for _, keys := range [][][]byte{{own, other}, {other, own}, {own, own[:3]}} {
+		require.False(t, f.admitsQuery(&kv.Lookup{Keys: keys}))
+	}
+	f.model = setting.ModelOrdered
+	require.False(t, f.admitsStep(&kv.Step{Act: 200, Key: key.AppendOrdered(nil, "a")}), "a kind of step that is added later")
+}
