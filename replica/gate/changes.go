@@ -69,12 +69,9 @@ func (g *Gate) awaitChanges(ctx context.Context, f Follow) (Changes, error) {
 	tick := time.NewTicker(clockEvery)
 	defer tick.Stop()
 	for {
-		r, parts, err := g.leader(f.Who, auth.Read, f.Table, f.Slot)
+		r, parts, err := g.followed(&f)
 		if err != nil {
 			return Changes{}, err
-		}
-		if r.Table().Settings.Deny.Reads {
-			return Changes{}, errFeedDenied
 		}
 		// Taken before the read, so that a write between the read and the wait is not missed.
 		applied := r.Applied()
@@ -99,6 +96,15 @@ func (g *Gate) awaitChanges(ctx context.Context, f Follow) (Changes, error) {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// followed returns the replica that f is to read, and the parts of the table that its caller may see.
+func (g *Gate) followed(f *Follow) (*host.Replica, auth.Parts, error) {
+	r, parts, err := g.leader(f.Who, auth.Read, f.Table, f.Slot)
+	if err == nil && r.Table().Settings.Deny.Reads {
+		err = errFeedDenied
+	}
+	return r, parts, err
 }
 
 // source is the part of a replica that a Follow reads. Tests substitute their own pages.
