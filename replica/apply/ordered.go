@@ -209,14 +209,14 @@ func (u *update) replace(s *kv.Step, k []byte, out *kv.StepOutcome) error {
 		out.Status = kv.Unmet
 		return nil
 	}
-	st := kv.Stamps{Version: u.draw(), CreatedMS: u.stampMS, Session: s.Session, Identity: s.Identity, Indexes: s.Indexes}
+	st := kv.Stamps{Version: s.Version, CreatedMS: u.stampMS, Session: s.Session, Identity: s.Identity, Indexes: s.Indexes}
 	event := kv.Event{What: kv.Created, Key: stored[key.RowPrefixLen:]}
 	if exists {
 		st.Modifications, st.CreatedMS, event.What = old.Modifications+1, old.CreatedMS, kv.Modified
 		u.untie(&old, k)
 	}
-	if s.Version != kv.Drawn {
-		st.Version = s.Version
+	if s.Version == kv.Drawn {
+		st.Version = u.draw()
 	}
 	if s.Modifications != kv.Drawn {
 		st.Modifications = s.Modifications

@@ -202,7 +202,7 @@ func TestOverriddenNumbersDoNotSetTheCounter(t *testing.T) {
 	out := r.do(steps(copied, next)).Steps
 	require.Equal(t, []int64{500, 40}, []int64{out[0].Stamps.Version, out[0].Stamps.Modifications})
 	require.EqualValues(t, 41, out[1].Stamps.Modifications)
-	require.Less(t, out[1].Stamps.Version, int64(500))
+	require.Zero(t, out[1].Stamps.Version, "the first that is drawn")
 }
 
 func TestSessionWithAGivenNumber(t *testing.T) {
