@@ -10,8 +10,8 @@ import (
 
 // Update changes records of one partition of an ordered table, all in one atomic step of
 // the log. Each step sees those before it. One that is refused leaves the others as they
-// are; its outcome says why. A step that has more to delete than MaxRemoved is the last that
-// is carried out and has an outcome: the caller goes on with its Rest and the steps behind it.
+// are; its outcome says why. A step that is stopped by MaxRemoved is the last that is
+// carried out and has an outcome: the caller goes on with its Rest and the steps behind it.
 type Update struct {
 	Partition uint16 // its first slot
 	Once      Once
@@ -91,21 +91,21 @@ type StepOutcome struct {
 	Stamps Stamps // of a record that was put
 	// WriteTimeMS is that of the record.
 	WriteTimeMS uint64
-	// Key is that of a record that was appended. Of an ActRemoveRange it is where to go on,
-	// and of an ActCloseSession it says that the session is still there, with more records:
-	// a step deletes MaxRemoved of them at most.
+	// Key is that of a record that was appended. For other acts it is set only if MaxRemoved has
+	// ended the update at this step; for an ActRemoveRange it is then where to continue.
 	Key     []byte
 	Session int64 // that was opened
 }
 
-// MaxRemoved is the most records that one step deletes. It bounds how long a range deletion or the
-// end of a session holds up the other writes of the shard.
+// MaxRemoved is the most records that the range deletions and closing sessions of one request
+// delete together. An Update with several requests also ends at the first ActBoundary by which it
+// has deleted that many. This bounds its memory, and how long it holds up the shard's other writes.
 const MaxRemoved = 10_000
 
 // Rest returns the step that continues s if out shows that s stopped at MaxRemoved. The caller
 // submits it in a new Update, so a deletion of that size is not atomic.
 func (s *Step) Rest(out *StepOutcome) (rest Step, more bool) {
-	if len(out.Key) == 0 || s.Act != ActRemoveRange && s.Act != ActCloseSession {
+	if len(out.Key) == 0 || s.Act != ActRemoveRange && s.Act != ActCloseSession && s.Act != ActBoundary {
 		return Step{}, false
 	}
 	rest = *s

@@ -113,7 +113,7 @@ type op struct {
 	nowSec     uint32 // stampMS in seconds since 2016
 	defaultTTL uint32
 	slot       uint16 // of the hash key of a Mutate or Txn
-	made       int    // bytes of the values written and returned so far, see maxMade
+	made       int    // bytes written, deleted and returned so far, see maxMade
 	told       toldSlots
 	// restamp is set once a Duplicate has moved the clock. It may have left no change that shows this, so
 	// the next write begins a new version, whose row in the feed has the new time.
@@ -230,6 +230,7 @@ func (o *op) erase(key []byte) {
 
 // purge deletes a key from the engine, without a tombstone record or an entry in the change feed.
 func (o *op) purge(key []byte) {
+	o.made += overhead + len(key)
 	o.batch.Delete(key)
 	o.run.add(pending{key: key, gone: true})
 }

@@ -95,14 +95,7 @@ func TestRangeDeletesWithinARunAgainstASet(t *testing.T) {
 }
 
 func TestRangeThatHitsTheLimitDoesNotCountAsCleared(t *testing.T) {
-	r := newReplica(t)
-	var b engine.Batch
-	for i := range kv.MaxRemoved + 1 {
-		k := key.AppendOrdered(key.AppendRow(nil, 0, key.RowRecord), fmt.Sprintf("%05d", i))
-		b.PutHeader(k, record.Header{}, (&kv.Stamps{Session: kv.NoSession}).AppendTo(nil))
-	}
-	require.NoError(t, r.engine.Apply(&b))
-
+	r := withRecords(t, kv.MaxRemoved+1)
 	outs := r.at(now, steps(rangeStep("", "z"), plainStep(kv.ActPut, "zz")), steps(rangeStep("", "z")))
 	require.Len(t, outs[0].Steps, 1, "the put waits for the rest of the range")
 	require.Equal(t, key.AppendOrdered(nil, "10000"), outs[0].Steps[0].Key)

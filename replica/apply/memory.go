@@ -2,6 +2,7 @@ package apply
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
@@ -12,8 +13,8 @@ import (
 // process, and again at each start. The bounds here decide outcomes, so they are the same
 // on all servers.
 const (
-	// maxMade is how many bytes of values an entry may write and return before further
-	// such writes are postponed.
+	// maxMade is how many bytes of values an entry may write and return, and of keys delete,
+	// before further such writes are postponed.
 	maxMade = 8 << 20
 	// maxTxnRead bounds the values that one Txn gets or gives a new expiry.
 	maxTxnRead = 2 * setting.LargestValue
@@ -23,14 +24,16 @@ const (
 	overhead = 64
 )
 
-// amplifies reports whether a small write can rewrite or return large stored values. Only such
-// writes are ever postponed.
+// amplifies reports whether a small write can rewrite or return large stored values, or delete many
+// records. Only such writes are ever postponed.
 func amplifies(w kv.Write) bool {
 	switch w := w.(type) {
 	case *kv.Operate, *kv.TxnStep, *kv.Txn:
 		return true
 	case *kv.Mutate:
 		return w.If.Show
+	case *kv.Update:
+		return slices.ContainsFunc(w.Steps, func(s kv.Step) bool { return s.Act == kv.ActRemoveRange || s.Act == kv.ActCloseSession })
 	}
 	return false
 }

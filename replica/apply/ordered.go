@@ -24,13 +24,16 @@ type update struct {
 	version   uint64 // of the next record; sessions draw from it, too
 	position  uint64 // of the last change
 	events    []kv.Event
+	// removed counts the records that range deletions and closing sessions have deleted. It may
+	// rise to maxRemoved within the current request.
+	removed, maxRemoved int
 }
 
 // update applies the steps of w in order. Each step has its own status, and one that fails does not
-// undo or stop the others. The update ends early, with out.Steps shorter than w.Steps, at a removal
-// that hits kv.MaxRemoved and at the first kv.ActBoundary behind an invalid step.
+// undo or stop the others. The update ends early, with out.Steps shorter than w.Steps, where
+// kv.MaxRemoved says so and at the first kv.ActBoundary behind an invalid step.
 func (o *op) update(w *kv.Update, out *kv.Outcome) error {
-	u := update{op: o, partition: w.Partition}
+	u := update{op: o, partition: w.Partition, maxRemoved: kv.MaxRemoved}
 	if w.Once != (kv.Once{}) {
 		if done, err := u.done(w.Once, out); done || err != nil {
 			return err
@@ -162,6 +165,12 @@ func (u *update) step(s *kv.Step, out *kv.StepOutcome) error {
 		u.put(u.row(key.RowSession, number(out.Session)), value, 0)
 	case kv.ActCloseSession:
 		return u.closeSession(s.Session, out)
+	case kv.ActBoundary:
+		// Each request has a limit of its own, so that its neighbors cannot make it non-atomic.
+		u.maxRemoved = u.removed + kv.MaxRemoved
+		if u.removed >= kv.MaxRemoved {
+			out.Key = key.AppendOrdered(nil, "") // any key says that the update ends here
+		}
 	}
 	return nil
 }
@@ -281,12 +290,11 @@ func (u *update) discard(stored []byte, st *kv.Stamps) {
 	u.erase(stored)
 }
 
-// removeRange deletes up to kv.MaxRemoved records in [s.Key, s.End). If more remain, out.Key is the
-// first of them. It emits one event for the whole range.
+// removeRange deletes the records in [s.Key, s.End). If the request reaches kv.MaxRemoved, out.Key
+// is the first that remains. It emits one event for the whole range.
 func (u *update) removeRange(s *kv.Step, out *kv.StepOutcome) error {
-	n := 0
 	discard := func(k []byte, rec found) (bool, error) {
-		if n++; n > kv.MaxRemoved {
+		if u.removed++; u.removed > u.maxRemoved {
 			out.Key = bytes.Clone(k[key.RowPrefixLen:])
 			return false, nil
 		}
@@ -311,7 +319,7 @@ func (u *update) removeRange(s *kv.Step, out *kv.StepOutcome) error {
 // closeSession ends a session and deletes what it owns: the records whose last put named
 // it.
 //
-// If there are more than kv.MaxRemoved, it sets out.Key and leaves the session open, so that the
+// If the request reaches kv.MaxRemoved, it sets out.Key and leaves the session open, so that the
 // step can be repeated for the rest.
 func (u *update) closeSession(id int64, out *kv.StepOutcome) error {
 	session := u.row(key.RowSession, number(id))
@@ -319,9 +327,8 @@ func (u *update) closeSession(id int64, out *kv.StepOutcome) error {
 		out.Status = kv.NotFound
 		return err
 	}
-	n := 0
 	err := u.walk(u.row(key.RowOwned, number(id)), u.row(key.RowOwned, number(id+1)), false, func(owned []byte, _ found) (bool, error) {
-		if n++; n > kv.MaxRemoved {
+		if u.removed++; u.removed > u.maxRemoved {
 			out.Key = bytes.Clone(owned[key.RowPrefixLen+8:])
 			return false, nil
 		}
