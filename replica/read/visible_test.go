@@ -29,7 +29,9 @@ func found(t *testing.T, v View, k []byte) map[string]bool {
 		"lookup":  &kv.Lookup{Keys: [][]byte{k}},
 		"range":   &kv.Range{Span: all, Want: want},
 		"reverse": &kv.Range{Span: all, Want: want, Reverse: true},
-		"count":   &kv.Range{Span: all, Where: func([]byte, *kv.Record) bool { return true }},
+		"keys":    &kv.Range{Span: all, Want: kv.Want{As: keysOnly{}, NoValues: true}},
+		"count":   &kv.Range{Span: all},
+		"where":   &kv.Range{Span: all, Where: func([]byte, *kv.Record) bool { return true }},
 		"find":    &kv.Find{Slots: key.AllSlots, Index: byAge.ID(), Where: func(_, _ []byte, _ *kv.Record) bool { return true }},
 		"txn":     &kv.TxnGet{Key: k},
 	} {

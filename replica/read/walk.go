@@ -78,10 +78,16 @@ func (w *walk) run(s *scratch) (ending, error) {
 	}
 }
 
-// options asks the engine for record headers only if neither the reply nor Where needs the values.
+// options asks the engine for as little of each value as the walk needs.
 func (w *walk) options() engine.IterOptions {
+	// The longest header, and the beginning of the value up to the end of the longest set name.
+	const headerAndSet = 512
 	o := engine.IterOptions{Lower: w.Lower, Upper: w.Upper, Reverse: w.Reverse, Label: "read"}
-	if (w.NoValues || w.As == nil) && w.Where == nil {
+	switch {
+	case w.As != nil && !w.NoValues, w.Where != nil: // all of it
+	case w.now.drops != nil:
+		o.ValuePrefix = headerAndSet
+	default:
 		o.ValuePrefix = record.HeaderLen
 	}
 	return o
