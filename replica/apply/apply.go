@@ -102,9 +102,7 @@ const maxIdleRecord = 64 << 10
 // op is what the operations of one entry share.
 type op struct {
 	*Applier
-	// state is the engine, without the writes of the current run. It shadows the shard's
-	// bookkeeping, which is therefore spelled o.Applier.state.
-	state      Storage
+	storage    Storage // the engine, without the writes of the current run
 	batch      *engine.Batch
 	version    uint64 // of what the entry writes
 	follow     bool   // changes are noted
@@ -128,7 +126,7 @@ type op struct {
 //
 // An error means that storage failed or lied, or that the caller replays an
 // entry. The batch is then unusable and so is the Applier.
-func (a *Applier) Apply(state Storage, e command.Entry, index uint64, batch *engine.Batch, outcomes []kv.Outcome) ([]kv.Outcome, error) {
+func (a *Applier) Apply(storage Storage, e command.Entry, index uint64, batch *engine.Batch, outcomes []kv.Outcome) ([]kv.Outcome, error) {
 	if index <= a.state.AppliedIndex {
 		return nil, fmt.Errorf("apply %v: entry %d after entry %d", a.Identity, index, a.state.AppliedIndex)
 	}
@@ -151,7 +149,7 @@ func (a *Applier) Apply(state Storage, e command.Entry, index uint64, batch *eng
 	previous := a.state.AppliedIndex
 	a.state.AppliedIndex, a.state.ClockMS = index, stamp
 	o := op{
-		Applier: a, state: state, batch: batch, version: a.state.Version(), follow: e.Follow, previous: previous,
+		Applier: a, storage: storage, batch: batch, version: a.state.Version(), follow: e.Follow, previous: previous,
 		stampMS: stamp, nowSec: record.SecondsAt(stamp), defaultTTL: e.DefaultTTL,
 	}
 	o.beginChanges()
@@ -200,28 +198,32 @@ func (o *op) store(key, value []byte, expire uint32) { o.put(key, value, o.expir
 
 // put writes a record that expires at expire, 0 = never.
 func (o *op) put(key, value []byte, expire uint32) {
-	if expire > 0 && o.Applier.state.DeletesFrom > 0 {
+	if expire > 0 && o.state.DeletesFrom > 0 {
 		expire = max(expire, o.nowSec) // one that has expired already is remembered as long as a delete
 	}
 	o.notePut(key, value, expire)
-	o.leave(key, value, record.Header{Expire: expire, Index: o.version, WriteTimeMS: o.stampMS})
+	o.putQuietly(key, value, o.header(expire))
 }
 
-// leave writes a record with the given header to the batch and the overlay, but not to the change
-// feed. The overlay keeps key and value without copying, so both must stay unchanged until the run
-// ends.
-func (o *op) leave(key, value []byte, h record.Header) {
+// header returns the header of a record that the current operation writes.
+func (o *op) header(expire uint32) record.Header {
+	return record.Header{Expire: expire, Index: o.version, WriteTimeMS: o.stampMS}
+}
+
+// putQuietly writes a row to the batch and the overlay, but not to the change feed. The overlay
+// keeps key and value without copying, so both must stay unchanged until the run ends.
+func (o *op) putQuietly(key, value []byte, h record.Header) {
 	o.made += len(value)
 	o.batch.PutHeader(key, h, value)
-	o.run.add(pending{key: key, value: value, expire: h.Expire, index: h.Index, timeMS: h.WriteTimeMS, origin: h.Origin})
+	o.run.add(pending{key: key, found: found{h, value}})
 }
 
 // erase removes a record. key must stay unchanged until the run ends.
 //
 // In a duplicated table it leaves a tombstone; see KeepDeletesMS.
 func (o *op) erase(key []byte) {
-	if o.Applier.state.DeletesFrom > 0 {
-		o.bury(key)
+	if o.state.DeletesFrom > 0 {
+		o.putTombstone(key)
 		return
 	}
 	o.noteRemove(key)
@@ -244,13 +246,10 @@ func (o *op) expiry(expire uint32) uint32 {
 	return uint32(min(uint64(o.nowSec)+uint64(o.defaultTTL), math.MaxUint32))
 }
 
-// found is a live record.
+// found is a decoded row, from the engine or from the overlay. Its Index is the version of the write.
 type found struct {
-	value  []byte // valid until the next lookup
-	expire uint32
-	index  uint64 // of the write
-	timeMS uint64
-	origin record.Origin
+	record.Header
+	value []byte // valid until the next lookup
 }
 
 // lookup returns the record of key if it is live at the entry's time.
@@ -267,29 +266,35 @@ func (o *op) lookup(key []byte) (rec found, ok bool, err error) {
 // written is lookup for a record that may have expired, or be hidden by a drop.
 func (o *op) written(key []byte) (rec found, ok bool, err error) {
 	if p, hit := o.run.find(key); hit {
-		return p.found(), !p.gone, nil
+		return p.found, !p.gone, nil
 	}
-	stored, ok, err := o.state.Get(key, o.buf[:0])
+	stored, ok, err := o.storage.Get(key, o.buf[:0])
 	if err == nil && ok {
 		o.buf = stored
 		rec, err = decode(key, stored)
 	}
 	if err == nil && o.follow { // mostly it is written next
-		o.facts.swap(key, !ok || !o.visible(key, &rec), rec.expire)
+		o.facts.swap(key, !ok || !o.visible(key, &rec), rec.Expire)
 	}
 	return rec, ok && err == nil, err
+}
+
+// corrupt wraps the error of a stored row that cannot be decoded. It must not become an outcome:
+// replicas whose copy is sound would decide differently.
+func corrupt(what string, key []byte, err error) error {
+	return fmt.Errorf("%s %x: %w: %w", what, key, engine.ErrCorruption, err)
 }
 
 func decode(key, stored []byte) (found, error) {
 	h, value, err := record.Decode(stored)
 	if err != nil {
-		return found{}, fmt.Errorf("record %x: %w: %w", key, engine.ErrCorruption, err)
+		return found{}, corrupt("record", key, err)
 	}
-	return found{value, h.Expire, h.Index, h.WriteTimeMS, h.Origin}, nil
+	return found{h, value}, nil
 }
 
-// judge takes the stored bytes of key apart, if they are a live record.
-func (o *op) judge(key, stored []byte) (rec found, ok bool, err error) {
+// decodeLive decodes the stored bytes of key. ok is false if the record has expired or was wiped.
+func (o *op) decodeLive(key, stored []byte) (rec found, ok bool, err error) {
 	if rec, err = decode(key, stored); err != nil || !o.visible(key, &rec) {
 		return found{}, false, err
 	}
@@ -299,15 +304,11 @@ func (o *op) judge(key, stored []byte) (rec found, ok bool, err error) {
 // visible tells whether a stored record is there for clients. Those of model bins may be dropped
 // all the same, see kv/bins/row.
 func (o *op) visible(key []byte, rec *found) bool {
-	return !(record.Header{Expire: rec.expire}).ExpiredAt(o.nowSec) && !o.Applier.state.Drops.Wiped(key, rec.index, rec.timeMS)
+	return !rec.ExpiredAt(o.nowSec) && !o.state.Drops.Wiped(key, rec.Index, rec.WriteTimeMS)
 }
 
 // live tells whether a write of the run left a record that is still there.
-func (o *op) live(p *pending) bool {
-	return !p.gone && o.visible(p.key, &found{expire: p.expire, index: p.index, timeMS: p.timeMS})
-}
-
-func (p *pending) found() found { return found{p.value, p.expire, p.index, p.timeMS, p.origin} }
+func (o *op) live(p *pending) bool { return !p.gone && o.visible(p.key, &p.found) }
 
 // keyOf builds the stored key of a record of a Mutate or Txn. It lives until the run ends.
 //

@@ -27,7 +27,7 @@ const (
 )
 
 // loadsKey holds Loads: the fields of LastLoad, then of each loadTime, big endian.
-var loadsKey = append(bytes.Clone(engine.InternalPrefix), "load"...)
+var loadsKey = internalKey("load")
 
 // Loads is what a shard knows of its bulk loads. It never changes; nil is none.
 type Loads struct {
@@ -70,7 +70,7 @@ func (s State) Ingests(e command.Entry) (command.Load, bool) {
 // files. On ingestion the shard's version jumps to the one that the plan reserved. An entry with an
 // outdated plan is ignored.
 func (o *op) bulkLoad(e command.Entry) {
-	st := &o.Applier.state
+	st := &o.state
 	before := *st
 	before.AppliedIndex = o.previous
 	l, ingests := before.Ingests(e)
@@ -128,16 +128,11 @@ func (l *Loads) appendTo(b *engine.Batch) {
 	b.PutHeader(loadsKey, record.Header{}, value)
 }
 
-func readLoads(r Reader) (*Loads, error) {
-	stored, found, err := r.Get(loadsKey, nil)
-	if err != nil || !found {
-		return nil, err
-	}
-	_, value, _ := record.Decode(stored) // an error leaves too short a value
+func decodeLoads(value []byte) (*Loads, error) {
 	l, each := new(Loads), binary.Size(loadTime{})
 	n, err := binary.Decode(value, binary.BigEndian, &l.LastLoad)
 	if err != nil || (len(value)-n)%each != 0 {
-		return nil, fmt.Errorf("read bulk loads %.64x: %w", stored, engine.ErrCorruption)
+		return nil, fmt.Errorf("%d bytes are no list of bulk loads", len(value))
 	}
 	l.times = make([]loadTime, (len(value)-n)/each)
 	_, err = binary.Decode(value[n:], binary.BigEndian, l.times)

@@ -92,7 +92,7 @@ func (o *op) seek() error {
 		return nil
 	}
 	defer func() { c.sought, c.places = c.sought[:0], c.places[:0] }()
-	err := o.state.MultiGet(c.sought, &c.page)
+	err := o.storage.MultiGet(c.sought, &c.page)
 	if errors.Is(err, engine.ErrTooMuch) {
 		for i, key := range c.sought {
 			if o.stored(key) {
@@ -106,7 +106,7 @@ func (o *op) seek() error {
 			continue
 		}
 		var live bool
-		if _, live, err = o.judge(c.sought[i], c.page.Value(i)); live {
+		if _, live, err = o.decodeLive(c.sought[i], c.page.Value(i)); live {
 			c.feed.Existed(c.places[i])
 		}
 	}
@@ -136,10 +136,10 @@ func (o *op) known(key []byte, gone bool, expire uint32) (existed, known bool) {
 // stored reports whether the engine has a live record for key, ignoring the run's writes. It has
 // its own buffer, so the result of an earlier lookup stays valid. An error is saved for endChanges.
 func (o *op) stored(key []byte) (live bool) {
-	stored, found, err := o.state.Get(key, o.changes.buf[:0])
+	stored, found, err := o.storage.Get(key, o.changes.buf[:0])
 	if err == nil && found {
 		o.changes.buf = stored
-		_, live, err = o.judge(key, stored)
+		_, live, err = o.decodeLive(key, stored)
 	}
 	if o.changes.err == nil {
 		o.changes.err = err
@@ -153,7 +153,7 @@ func (o *op) endChanges() error {
 	if o.settle(); o.changes.err != nil {
 		return o.changes.err
 	}
-	st := &o.Applier.state
+	st := &o.state
 	if o.follow == (st.ChangesFrom == 0) {
 		o.batch.DeleteRange(ChangesRange(1, o.version))
 		st.ChangesFrom, st.ChangesBytes = 0, 0
@@ -172,7 +172,7 @@ func (o *op) endChanges() error {
 // forget deletes the oldest changes.
 func (o *op) forget(body []byte) error {
 	f, err := command.DecodeForget(body)
-	st := &o.Applier.state
+	st := &o.state
 	if err != nil || st.ChangesFrom == 0 || f.Version < st.ChangesFrom || f.Version >= o.version {
 		return err
 	}

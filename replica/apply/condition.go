@@ -25,11 +25,7 @@ func (o *op) check(w *kv.Mutate, out *kv.Outcome) error {
 // holds evaluates a condition on a record. For kv.IfVersion, an absent record has version 0.
 func holds(c *kv.Condition, rec found, exists bool) kv.Status {
 	if c.Test == kv.IfVersion {
-		version := uint64(0)
-		if exists {
-			version = rec.index
-		}
-		return met(version == binary.BigEndian.Uint64(c.Operand))
+		return met(rec.Index == binary.BigEndian.Uint64(c.Operand))
 	}
 	return test(c.Test, rec.value, exists, c.Operand)
 }

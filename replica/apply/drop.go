@@ -2,7 +2,6 @@ package apply
 
 import (
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
 )
 
@@ -12,7 +11,7 @@ import (
 // which the rule can be forgotten.
 
 // dropsKey holds what was dropped, as kv.Drops has it.
-var dropsKey = append(append([]byte(nil), engine.InternalPrefix...), "drops"...)
+var dropsKey = internalKey("drops")
 
 // drop hides records by the time of their last write. If that is to be now, the shard's
 // clock moves on by a millisecond, so that records written so far are older and all that
@@ -22,7 +21,7 @@ func (o *op) drop(w *kv.Drop, out *kv.Outcome) {
 	if w.BeforeMS > 0 {
 		before = min(w.BeforeMS, before)
 	}
-	st := &o.Applier.state
+	st := &o.state
 	next, ok := st.Drops.With(w.Set, before, o.version+1)
 	if !ok {
 		out.Status = kv.Invalid
@@ -39,14 +38,14 @@ func (o *op) drop(w *kv.Drop, out *kv.Outcome) {
 func (o *op) advance(toMS uint64) {
 	if toMS > o.stampMS {
 		o.settle()
-		o.stampMS, o.nowSec, o.Applier.state.ClockMS = toMS, record.SecondsAt(toMS), toMS
+		o.stampMS, o.nowSec, o.state.ClockMS = toMS, record.SecondsAt(toMS), toMS
 	}
 }
 
 // wipe hides records by their sort keys, if they were written before it. What follows in the
 // entry has a higher version, so that it is not concerned.
 func (o *op) wipe(w *kv.Wipe, out *kv.Outcome) error {
-	st := &o.Applier.state
+	st := &o.state
 	before := o.stampMS + 1 // other clusters judge by it
 	next, ok := st.Drops.WithWipe(w.WipeRule, o.version+1, before)
 	if !ok {
@@ -67,7 +66,7 @@ func (o *op) wipe(w *kv.Wipe, out *kv.Outcome) error {
 
 // forgetDrops forgets those up to a version, once a sweep has deleted all that they hide.
 func (o *op) forgetDrops(version uint64) {
-	if st := &o.Applier.state; st.Drops != nil && version > 0 && st.DeletesFrom == 0 { // else they tell what comes too late
+	if st := &o.state; st.Drops != nil && version > 0 && st.DeletesFrom == 0 { // else they tell what comes too late
 		o.setDrops(st.Drops.After(version))
 	}
 }
@@ -76,11 +75,11 @@ func (o *op) forgetDrops(version uint64) {
 // old rules first, and the existence cache is invalidated.
 func (o *op) setDrops(d *kv.Drops) {
 	o.settle()
-	o.Applier.state.Drops = d
+	o.state.Drops = d
 	o.facts.forget()
 	if d == nil {
 		o.batch.Delete(dropsKey)
 		return
 	}
-	o.batch.PutHeader(dropsKey, record.Header{Index: o.version, WriteTimeMS: o.stampMS}, d.AppendTo(nil))
+	o.batch.PutHeader(dropsKey, o.header(0), d.AppendTo(nil))
 }

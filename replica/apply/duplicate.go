@@ -12,7 +12,6 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/command"
-	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
 )
 
@@ -33,11 +32,9 @@ const KeepDeletesMS = 24 * 60 * 60 * 1000
 // maxCleared limits the records that one call of clear examines.
 const maxCleared = 10_000
 
-var sentPrefix = append(append([]byte(nil), engine.InternalPrefix...), "sent"...)
-
 // SentKey returns the internal key under which a duplication's cursor is stored.
 func SentKey(duplication uint64) []byte {
-	return binary.BigEndian.AppendUint64(sentPrefix[:len(sentPrefix):len(sentPrefix)], duplication)
+	return binary.BigEndian.AppendUint64(internalKey("sent"), duplication)
 }
 
 // sent stores the cursor of an outgoing duplication, or deletes it if it is empty.
@@ -59,7 +56,7 @@ func (o *op) sent(body []byte) error {
 // table settings, so it infers that the table is duplicated from the entries that duplication
 // causes.
 func (o *op) keepDeletes() {
-	st := &o.Applier.state
+	st := &o.state
 	if st.DuplicatedMS = st.ClockMS; st.DeletesFrom == 0 {
 		st.DeletesFrom = st.ClockMS
 	}
@@ -68,7 +65,7 @@ func (o *op) keepDeletes() {
 // endDeletes turns tombstones off once no duplication has been seen for KeepDeletesMS. When the
 // shard's clock is set back, it lowers the two timestamps with it.
 func (o *op) endDeletes(k command.Kind) {
-	st := &o.Applier.state
+	st := &o.state
 	switch {
 	case st.DeletesFrom == 0:
 	case st.ClockMS > st.DuplicatedMS+KeepDeletesMS:
@@ -78,9 +75,9 @@ func (o *op) endDeletes(k command.Kind) {
 	}
 }
 
-// bury replaces a live record by a tombstone. Deleting an absent record leaves none, because such a
+// putTombstone replaces a live record by a tombstone. Deleting an absent record leaves none, because such a
 // delete is not sent to other clusters either.
-func (o *op) bury(key []byte) {
+func (o *op) putTombstone(key []byte) {
 	p, hit := o.run.find(key)
 	if hit && !o.live(p) || !hit && !o.stored(key) {
 		return
@@ -89,7 +86,7 @@ func (o *op) bury(key []byte) {
 		o.facts.swap(key, true, 0)
 		o.changes.feed.Remove(key)
 	}
-	o.leave(key, nil, record.Header{Expire: o.nowSec, Index: o.version, WriteTimeMS: o.stampMS})
+	o.putQuietly(key, nil, o.header(o.nowSec))
 }
 
 // duplicate applies changes from another cluster. The shard's clock is advanced past each accepted
@@ -143,46 +140,55 @@ func (o *op) takeOver(c *feed.Change) error {
 		return o.takeDrop(c)
 	}
 	h := record.Header{Expire: c.Expire, Index: o.version, WriteTimeMS: c.TimeMS, Origin: record.Origin(c.Origin)}
-	before, stands, existed, err := o.last(c.Key)
-	if err != nil || o.outdated(c) || stands && o.compare(&h, &before) <= 0 {
+	// Tombstones and expired records count only until a compaction could have removed them, or
+	// replicas would decide differently.
+	before, stored, err := o.written(c.Key)
+	if err != nil || o.outdated(c) || stored && o.state.Remembers(before.Header) && o.compare(&h, &before.Header) <= 0 {
 		return err
 	}
+	existed := stored && o.visible(c.Key, &before)
 	o.advance(c.TimeMS + 1)
-	value, live := c.Value, c.Kind == feed.Put && !h.ExpiredAt(o.nowSec)
-	if !live { // it is remembered from now on, however long it was on its way
+	value := c.Value
+	if c.Kind == feed.Remove || h.ExpiredAt(o.nowSec) { // it is remembered from now on, however long it was on its way
 		value, h.Expire = nil, o.nowSec
 	}
 	if err := o.reindexStored(c.Key, value, h.Expire); err != nil {
 		return err
 	}
-	if o.follow && (live || existed) {
-		o.changes.feed.From(c.Origin, c.TimeMS)
-		if live {
-			o.changes.feed.Put(c.Key, value, c.Expire, existed)
-		} else {
-			o.changes.feed.Remove(c.Key)
-		}
-	}
-	if o.follow {
-		o.facts.swap(c.Key, !live, h.Expire)
-	}
-	o.leave(c.Key, value, h)
+	o.putForeign(c.Key, value, h, existed)
 	return nil
+}
+
+// putForeign stores a record or tombstone with the time and origin that it has in another cluster.
+// The feed passes both on, so that a third cluster ranks the write alike. A tombstone for a record
+// that did not exist is no change.
+func (o *op) putForeign(key, value []byte, h record.Header, existed bool) {
+	o.putQuietly(key, value, h)
+	if !o.follow {
+		return
+	}
+	gone := h.ExpiredAt(o.nowSec)
+	o.facts.swap(key, gone, h.Expire)
+	switch {
+	case !gone:
+		o.changes.feed.From(feed.Origin(h.Origin), h.WriteTimeMS)
+		o.changes.feed.Put(key, value, h.Expire, existed)
+	case existed:
+		o.changes.feed.From(feed.Origin(h.Origin), h.WriteTimeMS)
+		o.changes.feed.Remove(key)
+	}
 }
 
 // outdated reports whether a write of another cluster is older than a wipe or a drop of its record.
 func (o *op) outdated(c *feed.Change) bool {
-	drops := o.Applier.state.Drops
-	if drops == nil {
-		return false
-	}
+	drops := o.state.Drops
 	r, err := row.Decode(c.Value) // only tables of model bins have drops of sets
 	return drops.Outdates(c.Key, c.TimeMS) || err == nil && drops.HidesRecord(c.Key, r.Set, 0, c.TimeMS)
 }
 
 // reindexStored is reindex for a record that has not been read yet.
 func (o *op) reindexStored(key, after []byte, expire uint32) error {
-	if o.Applier.state.Indexes == nil {
+	if o.state.Indexes == nil {
 		return nil
 	}
 	before, _, err := o.lookup(key)
@@ -194,7 +200,7 @@ func (o *op) reindexStored(key, after []byte, expire uint32) error {
 
 // dropped reports whether the set of a visible record was dropped after its last write.
 func (o *op) dropped(key []byte, rec *found) bool {
-	return row.Dropped(o.Applier.state.Drops, key, rec.value, rec.index, rec.timeMS)
+	return row.Dropped(o.state.Drops, key, rec.value, rec.Index, rec.WriteTimeMS)
 }
 
 // compare orders two writes of a record and is positive if a wins. The later write time wins; ties
@@ -208,15 +214,6 @@ func (o *op) compare(a, b *record.Header) int {
 	}
 	x, y := from(a), from(b)
 	return cmp.Or(cmp.Compare(a.WriteTimeMS, b.WriteTimeMS), cmp.Compare(x.Table, y.Table), cmp.Compare(x.Version, y.Version))
-}
-
-// last returns the header of the most recent write of key. exists reports that the record is live.
-// stands reports that the write counts in conflict resolution. Tombstones and expired records count
-// only until a compaction could have removed them, or replicas would decide differently.
-func (o *op) last(key []byte) (h record.Header, stands, exists bool, err error) {
-	rec, ok, err := o.written(key)
-	h = record.Header{Expire: rec.expire, Index: rec.index, WriteTimeMS: rec.timeMS, Origin: rec.origin}
-	return h, ok && o.Applier.state.Remembers(h), ok && o.visible(key, &rec), err
 }
 
 // AppendCopied appends the last write of a stored record to a page of changes, also if the record
@@ -249,13 +246,13 @@ func (o *op) takeWipe(c *feed.Change) error {
 	if err != nil {
 		return err
 	}
-	next, ok := o.Applier.state.Drops.WithForeignWipe(rule, o.version+1, c.TimeMS, c.Slots)
+	next, ok := o.state.Drops.WithForeignWipe(rule, o.version+1, c.TimeMS, c.Slots)
 	return o.takeRule(c, next, ok)
 }
 
 // takeDrop hides what another cluster has dropped.
 func (o *op) takeDrop(c *feed.Change) error {
-	next, ok := o.Applier.state.Drops.WithForeign(c.Key, c.TimeMS, o.version+1, c.Slots)
+	next, ok := o.state.Drops.WithForeign(c.Key, c.TimeMS, o.version+1, c.Slots)
 	return o.takeRule(c, next, ok)
 }
 
@@ -269,7 +266,7 @@ func (o *op) takeRule(c *feed.Change, next *kv.Drops, fits bool) error {
 	if !fits {
 		return errTooManyRules
 	}
-	if next == o.Applier.state.Drops {
+	if next == o.state.Drops {
 		return nil
 	}
 	o.advance(c.TimeMS + 1)
@@ -307,22 +304,19 @@ func (o *op) clear(w *kv.Duplicate, out *kv.Outcome) error {
 			out.Next = bytes.Clone(k)
 			return false, nil
 		}
-		had := rec.index <= w.Copied.Known
-		if rec.origin.Table == w.Table {
-			had = rec.timeMS < w.Copied.BeganMS
+		had := rec.Index <= w.Copied.Known
+		if rec.Origin.Table == w.Table {
+			had = rec.WriteTimeMS < w.Copied.BeganMS
 		}
 		if _, there := slices.BinarySearchFunc(copied, k, bytes.Compare); there || !had || o.dropped(k, &rec) {
 			return true, nil
 		}
-		k = o.run.keep(func(b []byte) []byte { return append(b, k...) })
+		k = o.run.clone(k)
 		o.reindex(k, rec.value, nil, 0)
-		from, at := record.Origin{Table: w.Table}, w.Copied.BeganMS-1
-		if o.follow {
-			o.changes.feed.From(feed.Origin(from), at)
-			o.changes.feed.Remove(k)
-			o.facts.swap(k, true, 0)
-		}
-		o.leave(k, nil, record.Header{Expire: o.nowSec, Index: o.version, WriteTimeMS: at, Origin: from})
+		// The delete is dated just before the copy, so that it loses against whatever the sender
+		// has written since.
+		h := record.Header{Expire: o.nowSec, Index: o.version, WriteTimeMS: w.Copied.BeganMS - 1, Origin: record.Origin{Table: w.Table}}
+		o.putForeign(k, nil, h, true)
 		return true, nil
 	})
 }

@@ -9,11 +9,10 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/replica/record"
 )
 
 // indexesKey holds the definitions, as kv.Indexes has them.
-var indexesKey = append(append([]byte(nil), engine.InternalPrefix...), "indexes"...)
+var indexesKey = internalKey("indexes")
 
 // AppendIndexEntry appends the key of an entry. It has no value, and the expiry of the record.
 //
@@ -38,7 +37,7 @@ func CutIndexEntry(entry []byte) (value, stored []byte, ok bool) {
 // records of one key range, while reindex covers the writes that happen between steps. A step that
 // does not fit the current state of the index changes nothing and has status Unmet.
 func (o *op) index(w *kv.Index, out *kv.Outcome) error {
-	st := &o.Applier.state
+	st := &o.state
 	next, ok := st.Indexes.After(w)
 	if !ok {
 		out.Status = kv.Unmet
@@ -48,7 +47,7 @@ func (o *op) index(w *kv.Index, out *kv.Outcome) error {
 	switch w.Do {
 	case kv.IndexDrop:
 		from := AppendIndexEntry(nil, id, nil, nil)
-		o.batch.DeleteRange(from, append(bytes.Clone(from), bytes.Repeat([]byte{0xff}, maxEntryKey)...))
+		o.batch.DeleteRange(from, key.Successor(from))
 	case kv.IndexBuild:
 		lower, upper := st.Slots.Bounds()
 		if bytes.Compare(w.From, lower) > 0 { // what a split left behind differs between replicas
@@ -58,7 +57,7 @@ func (o *op) index(w *kv.Index, out *kv.Outcome) error {
 			upper = w.To
 		}
 		err := o.walk(lower, upper, false, func(stored []byte, rec found) (bool, error) {
-			o.enter(&w.Def, bytes.Clone(stored), rec.value, rec.expire)
+			o.enter(&w.Def, stored, rec.value, rec.Expire)
 			return true, nil
 		})
 		if err != nil {
@@ -66,7 +65,7 @@ func (o *op) index(w *kv.Index, out *kv.Outcome) error {
 		}
 	}
 	st.Indexes = next
-	o.batch.PutHeader(indexesKey, record.Header{Index: o.version, WriteTimeMS: o.stampMS}, next.AppendTo(nil))
+	o.batch.PutHeader(indexesKey, o.header(0), next.AppendTo(nil))
 	return nil
 }
 
@@ -76,18 +75,14 @@ func ForgetIndexes(b *engine.Batch, st *State) {
 	if st.Indexes != nil {
 		st.Indexes = nil
 		b.Delete(indexesKey)
-		b.DeleteRange(engine.IndexPrefix, append(bytes.Clone(engine.IndexPrefix), bytes.Repeat([]byte{0xff}, maxEntryKey)...))
+		b.DeleteRange(engine.IndexPrefix, key.Successor(engine.IndexPrefix))
 	}
 }
-
-// maxEntryKey exceeds the length of an entry's key after the index id, so that many 0xff bytes form
-// an upper bound.
-const maxEntryKey = bins.IndexValueLen + key.SlotLen + 256
 
 // reindex keeps the indexes right while a record changes: before and after are its stored values,
 // nil if there is none. Entries of a record that has expired go with it.
 func (o *op) reindex(stored, before, after []byte, expire uint32) {
-	all := o.Applier.state.Indexes
+	all := o.state.Indexes
 	if all == nil {
 		return
 	}
@@ -100,19 +95,16 @@ func (o *op) reindex(stored, before, after []byte, expire uint32) {
 
 // enter adds a record to an index.
 func (o *op) enter(x *bins.Index, stored, value []byte, expire uint32) {
-	h := record.Header{Expire: expire, Index: o.version, WriteTimeMS: o.stampMS}
+	h := o.header(expire)
 	o.eachEntry(x, stored, value, func(entry []byte) { o.batch.PutHeader(entry, h, nil) })
 }
 
 // eachEntry calls do with the key of every entry that a record has in index x. The keys count
 // towards the log entry's memory budget.
 func (o *op) eachEntry(x *bins.Index, stored, value []byte, do func(entry []byte)) {
-	if value == nil {
-		return
-	}
 	r, err := row.Decode(value)
 	if err != nil || x.Set != "" && string(r.Set) != x.Set {
-		return // what is damaged is found by those who read it
+		return // no record or another set; damage is reported by those who read the record
 	}
 	id := x.ID()
 	x.Entries(r.Bins, func(v [bins.IndexValueLen]byte, _ []byte) bool {

@@ -2,7 +2,8 @@ package apply
 
 import (
 	"bytes"
-	"math"
+	"strconv"
+	"strings"
 )
 
 // parseInt reads text as C's strtoll with base 0 does, over the whole of it:
@@ -10,50 +11,14 @@ import (
 // Pegasus stores counters as such text, and clients rely on what it accepts.
 func parseInt(text []byte) (int64, bool) {
 	text = bytes.TrimLeft(text, " \t\n\v\f\r")
-	negative := false
-	if len(text) > 0 && (text[0] == '+' || text[0] == '-') {
-		negative = text[0] == '-'
-		text = text[1:]
-	}
-	magnitude, ok := parseDigits(text)
-	switch {
-	case !ok:
-		return 0, false
-	case negative && magnitude <= -math.MinInt64:
-		return -int64(magnitude), true // of 2^63 too: it wraps onto itself
-	case negative || magnitude > math.MaxInt64:
+	// Go's syntax is that of C plus underscores and the prefixes 0b and 0o.
+	digits := bytes.TrimLeft(text, "+-")
+	if bytes.IndexByte(digits, '_') >= 0 || len(digits) > 1 && strings.IndexByte("bBoO", digits[1]) >= 0 {
 		return 0, false
 	}
-	return int64(magnitude), true
-}
-
-// parseDigits reads an unsigned number with its base prefix. It refuses what
-// does not fit in 64 bits.
-func parseDigits(text []byte) (n uint64, ok bool) {
-	base := uint64(10)
-	switch {
-	case len(text) > 2 && text[0] == '0' && text[1]|0x20 == 'x':
-		base, text = 16, text[2:]
-	case len(text) > 1 && text[0] == '0':
-		base, text = 8, text[1:]
+	n, err := strconv.ParseInt(string(text), 0, 64)
+	if err != nil {
+		return 0, false
 	}
-	for _, c := range text {
-		d := digit(c)
-		if d >= base || n > (math.MaxUint64-d)/base {
-			return 0, false
-		}
-		n = n*base + d
-	}
-	return n, len(text) > 0
-}
-
-// digit returns the value of a digit up to f, or something larger than any base.
-func digit(c byte) uint64 {
-	switch {
-	case c >= '0' && c <= '9':
-		return uint64(c - '0')
-	case c|0x20 >= 'a' && c|0x20 <= 'f':
-		return uint64(c|0x20-'a') + 10
-	}
-	return math.MaxUint8
+	return n, true
 }

@@ -20,6 +20,7 @@ func TestParseInt(t *testing.T) {
 		{"0x10", 16, true}, {"0X1f", 31, true}, {"-0xFf", -255, true},
 		{"0x", 0, false}, {"0xg", 0, false}, {"x10", 0, false}, {"0x-1", 0, false}, {"0x0x1", 0, false},
 		{"0012", 10, true}, {"-017", -15, true}, {"00", 0, true}, {"-0", 0, true}, {"08", 0, false}, {"0b1", 0, false},
+		{"-0B1", 0, false}, {"0o7", 0, false}, {"+0O7", 0, false}, {"0_7", 0, false}, {"0x_1", 0, false}, {"0xb", 11, true}, {"1x1", 0, false},
 		{"9223372036854775807", math.MaxInt64, true}, {"9223372036854775808", 0, false},
 		{"-9223372036854775808", math.MinInt64, true}, {"-9223372036854775809", 0, false},
 		{"0x7fffffffffffffff", math.MaxInt64, true}, {"0x8000000000000000", 0, false},

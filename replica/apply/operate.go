@@ -1,12 +1,9 @@
 package apply
 
 import (
-	"fmt"
-
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/bins/txn"
-	"github.com/arionkv/arion/replica/engine"
 )
 
 // operate carries out the operations of a request on a record of named values.
@@ -42,12 +39,12 @@ func (o *op) operate(w *kv.Operate, out *kv.Outcome) error {
 func (o *op) evaluate(w *kv.Operate, rec found, exists bool, out *kv.Outcome) (row.After, error) {
 	var before *kv.Record
 	if exists {
-		before = &kv.Record{Value: rec.value, Expire: rec.expire, Version: rec.index, WriteTimeMS: rec.timeMS}
+		before = &kv.Record{Value: rec.value, Expire: rec.Expire, Version: rec.Index, WriteTimeMS: rec.WriteTimeMS}
 	}
-	now := row.Now{MS: o.stampMS, Sec: o.nowSec, DefaultTTL: o.defaultTTL, Drops: o.Applier.state.Drops}
+	now := row.Now{MS: o.stampMS, Sec: o.nowSec, DefaultTTL: o.defaultTTL, Drops: o.state.Drops}
 	after, operated, err := row.Write(w, before, now)
 	if err != nil {
-		return after, fmt.Errorf("record %x: %w: %w", w.Key, engine.ErrCorruption, err)
+		return after, corrupt("record", w.Key, err)
 	}
 	out.Operated = own(operated)
 	return after, nil

@@ -3,11 +3,9 @@ package apply
 import (
 	"bytes"
 	"encoding/binary"
-	"fmt"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/engine"
 )
 
 // changeLife is for how many seconds the changes of an ordered table can be read.
@@ -84,7 +82,7 @@ func (u *update) done(o kv.Once, out *kv.Outcome) (bool, error) {
 		return false, err
 	case known:
 		if out.Steps, err = kv.CutStepOutcomes(bytes.Clone(rec.value)); err != nil {
-			err = fmt.Errorf("outcome of update %x: %w: %w", o.ID, engine.ErrCorruption, err)
+			err = corrupt("outcome of update", u.once(o), err)
 		}
 		return true, err
 	case u.stampMS >= o.UntilMS || o.UntilMS-u.stampMS > maxOnce:
@@ -113,13 +111,9 @@ func number(n int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n
 
 // load reads the partition's counters, which are zero before its first update.
 func (u *update) load() error {
-	k := u.row(key.RowCounters)
-	rec, ok, err := u.lookup(k)
-	if err != nil || !ok {
-		return err
-	}
+	rec, _, err := u.lookup(u.row(key.RowCounters))
 	u.version, u.position = kv.Counters(rec.value)
-	return nil
+	return err
 }
 
 // writeChange stores the pending events as one notification batch at the next position, even if
@@ -189,7 +183,7 @@ func (u *update) stamped(stored []byte) (st kv.Stamps, exists bool, err error) {
 		return kv.Stamps{}, false, err
 	}
 	if st, _, err = kv.CutStamps(rec.value); err != nil {
-		err = fmt.Errorf("record %x: %w: %w", stored, engine.ErrCorruption, err)
+		err = corrupt("record", stored, err)
 	}
 	return st, true, err
 }
@@ -275,7 +269,7 @@ func (u *update) remove(s *kv.Step, out *kv.StepOutcome) error {
 		return err
 	case !exists && s.If < 0:
 		out.Status = kv.NotFound
-	case !exists || s.If != kv.IfWhatever && s.If != st.Version:
+	case !expected(s.If, &st, exists):
 		out.Status = kv.Unmet
 	default:
 		u.discard(stored, &st)
@@ -300,9 +294,9 @@ func (u *update) removeRange(s *kv.Step, out *kv.StepOutcome) error {
 		}
 		st, _, err := kv.CutStamps(rec.value)
 		if err != nil {
-			return false, fmt.Errorf("record %x: %w: %w", k, engine.ErrCorruption, err)
+			return false, corrupt("record", k, err)
 		}
-		u.discard(u.run.keep(func(b []byte) []byte { return append(b, k...) }), &st)
+		u.discard(u.run.clone(k), &st)
 		return true, nil
 	}
 	u.note(kv.Event{What: kv.RemovedRange, Key: s.Key, End: s.End})

@@ -5,8 +5,6 @@ import (
 	"hash/maphash"
 
 	"github.com/google/btree"
-
-	"github.com/arionkv/arion/replica/record"
 )
 
 // maxIdleWrites and maxIdleArena bound the memory an Applier keeps between
@@ -34,13 +32,10 @@ type overlay struct {
 
 // pending is one write of the run. The slices alias the entry or the arena.
 type pending struct {
-	key, value []byte
-	expire     uint32
-	gone       bool
-	index      uint64 // of the write
-	timeMS     uint64
-	origin     record.Origin
-	older      int32 // previous write with the same hash, or none
+	key []byte
+	found
+	gone  bool  // the write is a delete, and found is zero
+	older int32 // previous write with the same hash, or none
 }
 
 const none = -1
@@ -69,6 +64,11 @@ func (v *overlay) keep(build func([]byte) []byte) []byte {
 	return v.arena[n:len(v.arena):len(v.arena)]
 }
 
+// clone returns a copy of b that lives until the run ends.
+func (v *overlay) clone(b []byte) []byte {
+	return v.keep(func(dst []byte) []byte { return append(dst, b...) })
+}
+
 func (v *overlay) add(p pending) { v.writes = append(v.writes, p) }
 
 // find returns the latest write to key in this run, which may be a delete. The random hash seed
@@ -79,10 +79,7 @@ func (v *overlay) find(key []byte) (*pending, bool) {
 	}
 	v.index()
 	i, ok := v.latest[maphash.Bytes(v.seed, key)]
-	if !ok {
-		return nil, false
-	}
-	for ; i != none; i = v.writes[i].older {
+	for ; ok && i != none; i = v.writes[i].older {
 		if bytes.Equal(v.writes[i].key, key) {
 			return &v.writes[i], true
 		}

@@ -15,8 +15,8 @@ import (
 // Real collisions cannot be found with a random seed, so the chain is made by hand.
 func TestOverlayTellsCollidingKeysApart(t *testing.T) {
 	var v overlay
-	v.add(pending{key: []byte("a"), index: 1})
-	v.add(pending{key: []byte("b"), index: 2})
+	v.add(pending{key: []byte("a"), gone: true})
+	v.add(pending{key: []byte("b")})
 	v.index()
 	v.writes[1].older = 0
 	for hash := range v.latest {
@@ -24,7 +24,7 @@ func TestOverlayTellsCollidingKeysApart(t *testing.T) {
 	}
 	p, hit := v.find([]byte("a"))
 	require.True(t, hit)
-	require.EqualValues(t, 1, p.index)
+	require.True(t, p.gone)
 
 	v.writes[1].older = none
 	_, hit = v.find([]byte("a"))

@@ -44,7 +44,7 @@ func (o *op) split(body []byte) error {
 	if err != nil {
 		return err
 	}
-	if st := &o.Applier.state; st.News(c) {
+	if st := &o.state; st.News(c) {
 		st.Slots.To, st.SplitAttempt = c.At, c.Attempt
 	}
 	return nil
@@ -56,7 +56,7 @@ func (o *op) split(body []byte) error {
 // The gate has checked this before, but a split may have entered the log ahead of the write since.
 // For a Txn, or a Mutate with a hash key, owns also sets o.slot for keyOf.
 func (o *op) owns(w kv.Write) bool {
-	slots := o.Applier.state.Slots
+	slots := o.state.Slots
 	switch w := w.(type) {
 	case *kv.Put:
 		return slots.Owns(w.Key)
@@ -90,7 +90,7 @@ func (o *op) owns(w kv.Write) bool {
 // ownsAll looks at the sort keys where there is no hash key: each has a slot of its own
 // then.
 func (o *op) ownsAll(w *kv.Mutate) bool {
-	slots := o.Applier.state.Slots
+	slots := o.state.Slots
 	if len(w.HashKey) > 0 {
 		o.slot = key.SlotOf(key.Hash(w.HashKey, nil))
 		return slots.Has(o.slot)

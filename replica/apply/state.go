@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -62,8 +63,11 @@ type State struct {
 	Loads *Loads
 }
 
-// stateKey sorts behind the keys of all records.
-var stateKey = append(append([]byte(nil), engine.InternalPrefix...), "state"...)
+// internalKey names a row of bookkeeping. These sort behind the keys of all records, so no scan of a
+// client reaches them, and both halves of a split inherit them.
+func internalKey(name string) []byte { return slices.Concat(engine.InternalPrefix, []byte(name)) }
+
+var stateKey = internalKey("state")
 
 // Load reads the bookkeeping. A new shard has nothing but the slots that it was made
 // with: every replica begins so, also one that joins after a split. Errors wrap ErrFormat,
@@ -77,23 +81,19 @@ func Load(r Reader, made key.Slots) (State, error) {
 		return State{Slots: made}, nil
 	}
 	h, value, err := record.Decode(stored)
-	if err != nil || len(value) < 1 {
-		return State{}, fmt.Errorf("load shard state %x: %w", stored, engine.ErrCorruption)
-	}
-	if value[0] != Format {
+	if len(value) > 0 && value[0] != Format {
 		return State{}, fmt.Errorf("load shard state: %w %d, this build knows %d: start the node with the newer release", ErrFormat, value[0], Format)
 	}
-	if len(value) != stateLen {
+	if err != nil || len(value) != stateLen {
 		return State{}, fmt.Errorf("load shard state %x: %w", stored, engine.ErrCorruption)
 	}
 	st := State{
 		AppliedIndex: h.Index, ClockMS: h.WriteTimeMS,
 		Slots:        key.Slots{From: binary.BigEndian.Uint32(value[1:]), To: binary.BigEndian.Uint32(value[5:])},
 		SplitAttempt: int32(binary.BigEndian.Uint32(value[9:])),
-		Base:         binary.BigEndian.Uint64(value[13:]), History: binary.BigEndian.Uint64(value[21:]),
-		ChangesFrom: binary.BigEndian.Uint64(value[29:]), ChangesBytes: binary.BigEndian.Uint64(value[37:]),
-		Cut:         binary.BigEndian.Uint64(value[45:]),
-		DeletesFrom: binary.BigEndian.Uint64(value[53:]), DuplicatedMS: binary.BigEndian.Uint64(value[61:]),
+	}
+	for i, field := range st.wideFields() {
+		*field = binary.BigEndian.Uint64(value[wideFieldsAt+8*i:])
 	}
 	if !st.Slots.Valid() {
 		return State{}, fmt.Errorf("load shard state %x: %w", stored, engine.ErrCorruption)
@@ -102,7 +102,7 @@ func Load(r Reader, made key.Slots) (State, error) {
 		st.Indexes, err = loadRow(r, indexesKey, kv.DecodeIndexes)
 	}
 	if err == nil {
-		st.Loads, err = readLoads(r)
+		st.Loads, err = loadRow(r, loadsKey, decodeLoads)
 	}
 	return st, err
 }
@@ -123,7 +123,12 @@ func loadRow[T any](r Reader, k []byte, decode func([]byte) (T, error)) (v T, er
 	return v, err
 }
 
-const stateLen = 69
+const wideFieldsAt, stateLen = 13, 69
+
+// wideFields lists the fields of 64 bits in their stored order.
+func (s *State) wideFields() [7]*uint64 {
+	return [...]*uint64{&s.Base, &s.History, &s.ChangesFrom, &s.ChangesBytes, &s.Cut, &s.DeletesFrom, &s.DuplicatedMS}
+}
 
 // AppendTo adds the bookkeeping to a batch. It is stored as a record whose
 // header says it: index and write time are the last entry's, and the value is
@@ -146,13 +151,9 @@ func (s State) AppendTo(b *engine.Batch) {
 	binary.BigEndian.PutUint32(value[1:], s.Slots.From)
 	binary.BigEndian.PutUint32(value[5:], s.Slots.To)
 	binary.BigEndian.PutUint32(value[9:], uint32(s.SplitAttempt))
-	binary.BigEndian.PutUint64(value[13:], s.Base)
-	binary.BigEndian.PutUint64(value[21:], s.History)
-	binary.BigEndian.PutUint64(value[29:], s.ChangesFrom)
-	binary.BigEndian.PutUint64(value[37:], s.ChangesBytes)
-	binary.BigEndian.PutUint64(value[45:], s.Cut)
-	binary.BigEndian.PutUint64(value[53:], s.DeletesFrom)
-	binary.BigEndian.PutUint64(value[61:], s.DuplicatedMS)
+	for i, field := range s.wideFields() {
+		binary.BigEndian.PutUint64(value[wideFieldsAt+8*i:], *field)
+	}
 	b.PutHeader(stateKey, h, value[:])
 }
 

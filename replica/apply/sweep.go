@@ -4,12 +4,10 @@ import (
 	"bytes"
 
 	"github.com/arionkv/arion/replica/command"
-	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/replica/record"
 )
 
 // sweepKey holds the pass of the last sweep.
-var sweepKey = append(append([]byte(nil), engine.InternalPrefix...), "sweep"...)
+var sweepKey = internalKey("sweep")
 
 // LoadPass reads how far the last sweep of a shard is.
 func LoadPass(r Reader) (command.Pass, error) { return loadRow(r, sweepKey, command.DecodePass) }
@@ -32,10 +30,7 @@ func (o *op) sweep(body []byte) error {
 		}
 	}
 	o.forgetDrops(s.Swept)
-	value := s.Next.AppendTo(nil)
-	h := record.Header{Index: o.version, WriteTimeMS: o.stampMS}
-	o.batch.PutHeader(sweepKey, h, value)
-	o.run.add(pending{key: sweepKey, value: value, index: h.Index, timeMS: h.WriteTimeMS})
+	o.putQuietly(sweepKey, s.Next.AppendTo(nil), o.header(0))
 	return nil
 }
 
@@ -53,9 +48,9 @@ func (o *op) pass() (command.Pass, error) {
 func (o *op) change(c command.Change) error {
 	rec, ok, err := o.written(c.Key)
 	switch {
-	case err != nil || !ok || rec.index != c.Index || rec.timeMS != c.WriteTimeMS:
+	case err != nil || !ok || rec.Index != c.Index || rec.WriteTimeMS != c.WriteTimeMS:
 		return err
-	case !o.Applier.state.Slots.Owns(c.Key):
+	case !o.state.Slots.Owns(c.Key):
 		// It has left the shard in a split. If that is tried again, the new shard begins with this
 		// one's rules, which are about to be forgotten.
 		if o.dropped(c.Key, &rec) {
@@ -64,9 +59,7 @@ func (o *op) change(c command.Change) error {
 	case c.Expire == 0:
 		o.sweepAway(c.Key, &rec)
 	case o.visible(c.Key, &rec) && !o.dropped(c.Key, &rec): // a new version would escape the drop
-		// The looked-up value is the next lookup's memory; the overlay needs it until
-		// the run ends.
-		value := bytes.Clone(rec.value)
+		value := o.run.clone(rec.value)
 		o.reindex(c.Key, value, value, c.Expire)
 		o.store(c.Key, value, c.Expire)
 	}
@@ -78,7 +71,7 @@ func (o *op) sweepAway(key []byte, rec *found) {
 	o.reindex(key, rec.value, nil, 0)
 	// A tombstone for a dropped record would be a new delete to other clusters, and undo what they have
 	// written since the drop.
-	if o.visible(key, rec) && (o.Applier.state.DeletesFrom == 0 || !o.dropped(key, rec)) {
+	if o.visible(key, rec) && (o.state.DeletesFrom == 0 || !o.dropped(key, rec)) {
 		o.erase(key)
 		return
 	}

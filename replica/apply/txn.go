@@ -47,7 +47,7 @@ func (o *op) txn(w *kv.Txn, out *kv.Outcome) error {
 		}
 		if m.Kind == kv.KindRemoveRange {
 			o.eraseAmong(append(inRanges[i], written...), k, o.rangeEnd(w.HashKey, m))
-		} else if err := o.txnStep(k, m, out); err != nil {
+		} else if err := o.mutation(k, m, out); err != nil {
 			return err
 		}
 	}
@@ -66,9 +66,8 @@ func (o *op) eraseAmong(keys [][]byte, lower, upper []byte) {
 	}
 }
 
-// txnStep applies one mutation of a kv.Txn to the record of k. It sees the effects of those before it, and is
-// unrelated to kv.TxnStep, for which see transact.
-func (o *op) txnStep(k []byte, m *kv.Mutation, out *kv.Outcome) error {
+// mutation applies one step of a kv.Txn, other than a range delete, to the record of k.
+func (o *op) mutation(k []byte, m *kv.Mutation, out *kv.Outcome) error {
 	switch m.Kind {
 	case kv.KindPut:
 		o.store(k, m.Value, m.Expire)
@@ -79,17 +78,14 @@ func (o *op) txnStep(k []byte, m *kv.Mutation, out *kv.Outcome) error {
 		if err != nil || !exists {
 			return err
 		}
-		o.store(k, o.run.keep(func(b []byte) []byte { return append(b, rec.value...) }), m.Expire)
+		o.store(k, o.run.clone(rec.value), m.Expire)
 	case kv.KindGet:
 		rec, exists, err := o.lookup(k)
 		if err != nil {
 			return err
 		}
-		got := kv.Got{Exists: exists}
-		if exists {
-			got.Record = kv.Record{Value: bytes.Clone(rec.value), Expire: rec.expire, Version: rec.index, WriteTimeMS: rec.timeMS}
-		}
-		out.Got = append(out.Got, got)
+		got := kv.Record{Value: bytes.Clone(rec.value), Expire: rec.Expire, Version: rec.Index, WriteTimeMS: rec.WriteTimeMS}
+		out.Got = append(out.Got, kv.Got{Exists: exists, Record: got})
 	}
 	return nil
 }

@@ -2,16 +2,13 @@ package apply
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
-	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/replica/record"
 )
 
 // This file applies the steps of transactions that span records, and possibly shards, in tables of
@@ -65,13 +62,13 @@ type lockCount struct {
 // heldLock is a stored lock. Its row is valid until the next lookup.
 type heldLock struct {
 	txn.Lock
-	index, timeMS uint64 // of the last write under it
+	provisional found // Row and Expire, with the version and time of the last write under the lock
 }
 
 // lock returns the lock on a record, or nil. The first call after a start or a split counts the
 // shard's locks, so that later calls can skip the lookup while there are none.
 func (o *op) lock(stored []byte) (*heldLock, error) {
-	if slots := o.Applier.state.Slots; o.locks.of != slots {
+	if slots := o.state.Slots; o.locks.of != slots {
 		o.locks = lockCount{of: slots}
 		if err := o.eachLock(func([]byte, *heldLock) { o.locks.n++ }); err != nil {
 			return nil, err
@@ -90,13 +87,14 @@ func (o *op) lock(stored []byte) (*heldLock, error) {
 func decodeLock(k []byte, rec found) (*heldLock, error) {
 	l, err := txn.DecodeLock(rec.value)
 	if err != nil {
-		return nil, fmt.Errorf("lock %x: %w: %w", k, engine.ErrCorruption, err)
+		return nil, corrupt("lock", k, err)
 	}
-	return &heldLock{l, rec.index, rec.timeMS}, nil
+	rec.value, rec.Expire = l.Row, l.Expire
+	return &heldLock{l, rec}, nil
 }
 
 func (o *op) eachLock(visit func(rowKey []byte, l *heldLock)) error {
-	lower, upper := LockRow.Bounds(o.Applier.state.Slots)
+	lower, upper := LockRow.Bounds(o.state.Slots)
 	return o.walk(lower, upper, false, func(k []byte, rec found) (bool, error) {
 		l, err := decodeLock(k, rec)
 		if err == nil {
@@ -104,11 +102,6 @@ func (o *op) eachLock(visit func(rowKey []byte, l *heldLock)) error {
 		}
 		return true, err
 	})
-}
-
-// putTxnRow stores a row of transaction state without adding it to the change feed.
-func (o *op) putTxnRow(k, value []byte, expire uint32) {
-	o.leave(k, value, record.Header{Expire: expire, Index: o.version, WriteTimeMS: o.stampMS})
 }
 
 // transact applies one step of a transaction. Conflicts never wait: they are reported in
@@ -133,8 +126,7 @@ func (o *op) transact(s *kv.TxnStep, out *kv.Outcome) error {
 	case s.Do == kv.TxnFirstWrite:
 		out.Operated.Code = txn.AlreadyLocked
 	default:
-		provisional := found{value: l.Row, expire: l.Expire, index: l.index, timeMS: l.timeMS}
-		return o.writeProvisional(s, l.Deadline, provisional, l.Live(o.nowSec), out)
+		return o.writeProvisional(s, l.Deadline, l.provisional, l.Live(o.nowSec), out)
 	}
 	return nil
 }
@@ -150,9 +142,9 @@ func (o *op) lockAndWrite(s *kv.TxnStep, out *kv.Outcome) error {
 	if err != nil {
 		return err
 	}
-	version := txn.Absent(deleted.index)
-	if exists && !row.Dropped(o.Applier.state.Drops, s.Key, rec.value, rec.index, rec.timeMS) {
-		version = txn.Present(rec.index)
+	version := txn.Absent(deleted.Index)
+	if exists && !o.dropped(s.Key, &rec) {
+		version = txn.Present(rec.Index)
 	}
 	if !txn.MayLock(s.Seen, version) {
 		out.Operated.Code = txn.VersionMismatch
@@ -163,7 +155,7 @@ func (o *op) lockAndWrite(s *kv.TxnStep, out *kv.Outcome) error {
 		return err
 	case out.Operated.Code == bins.OK:
 		o.locks.n++
-	case rec.index == o.version: // the rest of this entry may change it under the same version
+	case rec.Index == o.version: // the rest of this entry may change it under the same version
 		out.Seen = txn.Unverifiable
 	default:
 		out.Seen = version
@@ -182,7 +174,7 @@ func (o *op) writeProvisional(s *kv.TxnStep, deadline uint32, rec found, exists 
 	if !after.Remove {
 		l.Row = after.Row.AppendTo(nil)
 	}
-	o.putTxnRow(LockRow.Key(s.Key), o.run.keep(l.AppendTo), 0)
+	o.putQuietly(LockRow.Key(s.Key), o.run.keep(l.AppendTo), o.header(0))
 	return nil
 }
 
@@ -209,7 +201,7 @@ func (o *op) roll(s *kv.TxnStep, l *heldLock) error {
 	default:
 		o.reindex(s.Key, rec.value, nil, 0)
 		o.erase(s.Key)
-		o.putTxnRow(DeletedKey(s.Key), nil, 0)
+		o.putQuietly(DeletedKey(s.Key), nil, o.header(0))
 	}
 	return nil
 }
@@ -218,9 +210,9 @@ func (o *op) roll(s *kv.TxnStep, l *heldLock) error {
 // for the commit: by then the drop may be swept and forgotten.
 func (o *op) dropProvisional() error {
 	return o.eachLock(func(k []byte, l *heldLock) {
-		if row.Dropped(o.Applier.state.Drops, k[len(k)-engine.IndexedLen:], l.Row, l.index, l.timeMS) {
+		if o.dropped(k[len(k)-engine.IndexedLen:], &l.provisional) {
 			l.Row = nil
-			o.putTxnRow(bytes.Clone(k), o.run.keep(l.AppendTo), 0)
+			o.putQuietly(bytes.Clone(k), o.run.keep(l.AppendTo), o.header(0))
 		}
 	})
 }
@@ -237,7 +229,7 @@ func (o *op) monitorStep(s *kv.TxnStep, out *kv.Operated) error {
 	var m txn.Monitor
 	if exists {
 		if m, err = txn.DecodeMonitor(rec.value); err != nil {
-			return fmt.Errorf("monitor %x: %w: %w", s.Key, engine.ErrCorruption, err)
+			return corrupt("monitor", s.Key, err)
 		}
 	}
 	next, code := m.After(s, o.nowSec)
@@ -247,9 +239,9 @@ func (o *op) monitorStep(s *kv.TxnStep, out *kv.Operated) error {
 	case next.State == txn.StateNone:
 		o.purge(k)
 	case next.Finished():
-		o.putTxnRow(k, o.run.keep(next.AppendTo), o.nowSec+txn.KeepDecisionSec)
+		o.putQuietly(k, o.run.keep(next.AppendTo), o.header(o.nowSec+txn.KeepDecisionSec))
 	default:
-		o.putTxnRow(k, o.run.keep(next.AppendTo), 0)
+		o.putQuietly(k, o.run.keep(next.AppendTo), o.header(0))
 	}
 	return nil
 }

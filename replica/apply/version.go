@@ -38,7 +38,7 @@ func (o *op) nextVersion() error {
 	if err := o.endChanges(); err != nil {
 		return err
 	}
-	o.Applier.state.Base++
+	o.state.Base++
 	o.version++
 	o.told, o.restamp = toldSlots{}, false
 	o.beginChanges()

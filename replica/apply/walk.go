@@ -84,7 +84,7 @@ func (o *op) walk(lower, upper []byte, backwards bool, visit func(key []byte, re
 	if bytes.Compare(lower, upper) >= 0 {
 		return nil
 	}
-	it, err := o.state.NewIter(engine.IterOptions{Lower: lower, Upper: upper, Reverse: backwards, Label: "apply"})
+	it, err := o.storage.NewIter(engine.IterOptions{Lower: lower, Upper: upper, Reverse: backwards, Label: "apply"})
 	if err != nil {
 		return fmt.Errorf("iterate: %w", err)
 	}
@@ -125,10 +125,10 @@ func (o *op) nearer(below *stored, written *pending, backwards bool) (k []byte, 
 		case written != nil && bytes.Equal(k, written.key):
 			below.row++
 		case written == nil || (bytes.Compare(k, written.key) < 0) != backwards:
-			rec, live, err = o.judge(k, below.page.Value(below.row))
+			rec, live, err = o.decodeLive(k, below.page.Value(below.row))
 			below.row++
 			return k, rec, live, err
 		}
 	}
-	return written.key, written.found(), o.live(written), nil
+	return written.key, written.found, o.live(written), nil
 }

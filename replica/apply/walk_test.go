@@ -19,7 +19,7 @@ func TestWalkAgainstAMap(t *testing.T) {
 	name := func() string { return strings.Repeat("a", rnd.IntN(4)) + strings.Repeat("\x00", rnd.IntN(3)) }
 	for range 50 {
 		r, live := newReplica(t), map[string]string{}
-		o := op{Applier: r.Applier, state: r.engine, batch: new(engine.Batch), nowSec: now}
+		o := op{Applier: r.Applier, storage: r.engine, batch: new(engine.Batch), nowSec: now}
 		for i := range 20 {
 			if i == 12 {
 				require.NoError(t, r.engine.Apply(o.batch))

@@ -75,7 +75,7 @@ func (o *op) add(w *kv.Add, out *kv.Outcome) error {
 	}
 	expire := w.Expire
 	if exists && w.KeepExpire {
-		expire = rec.expire
+		expire = rec.Expire
 	}
 	text := o.run.keep(func(b []byte) []byte { return strconv.AppendInt(b, out.Sum, 10) })
 	o.store(w.Key, text, expire)
@@ -93,7 +93,7 @@ func add(stored []byte, delta int64) (int64, kv.Status) {
 		return 0, kv.Invalid
 	}
 	sum := old + delta
-	if (sum > old) != (delta > 0) && delta != 0 {
+	if (sum > old) != (delta > 0) {
 		return old, kv.Invalid
 	}
 	return sum, kv.OK
