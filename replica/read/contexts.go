@@ -1,6 +1,7 @@
 package read
 
 import (
+	"cmp"
 	"container/list"
 	"math/rand/v2"
 	"sync"
@@ -80,18 +81,8 @@ type scanContext struct {
 // NewContextTable makes an empty table; zero options take their default.
 func NewContextTable(o ContextOptions) *ContextTable {
 	d := DefaultContextOptions()
-	if o.TTL <= 0 {
-		o.TTL = d.TTL
-	}
-	if o.PerShard <= 0 {
-		o.PerShard = d.PerShard
-	}
-	if o.Total <= 0 {
-		o.Total = d.Total
-	}
-	if o.Bytes <= 0 {
-		o.Bytes = d.Bytes
-	}
+	o.TTL, o.Bytes = cmp.Or(o.TTL, d.TTL), cmp.Or(o.Bytes, d.Bytes)
+	o.PerShard, o.Total = cmp.Or(o.PerShard, d.PerShard), cmp.Or(o.Total, d.Total)
 	if o.Now == nil {
 		o.Now = time.Now
 	}

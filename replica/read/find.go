@@ -96,7 +96,7 @@ func (f *finding) examine(src Source, values, keys [][]byte, p *engine.Page) (mo
 		return false, nil
 	}
 	err = src.MultiGet(keys, p)
-	if n := len(keys) / 2; err != nil && errors.Is(err, engine.ErrTooMuch) && n > 0 {
+	if n := len(keys) / 2; errors.Is(err, engine.ErrTooMuch) && n > 0 {
 		if more, err := f.examine(src, values[:n], keys[:n], p); more || err != nil {
 			return more, err
 		}

@@ -51,11 +51,11 @@ func (r *Reader) readRows(v View, q *kv.Range) (rows kv.Rows, left []byte, err e
 	}
 	s := getScratch()
 	defer putScratch(s)
-	end, err := w.run(s)
-	if end == limited {
+	more, err := w.run(s)
+	if more && w.atLimit() { // a limit takes precedence over running out of time
 		left = w.next
 	}
-	rows, err = w.out.answer(end != complete, err)
+	rows, err = w.out.answer(more, err)
 	rows.Next = w.next
 	return rows, left, err
 }

@@ -36,43 +36,31 @@ type walk struct {
 	out      *rows
 	examined int
 	late     bool
-	next     []byte // first row not examined, if ended by a limit
+	next     []byte // first row not examined, if the walk has ended early
 }
 
-// ending says why a walk stopped.
-type ending int
-
-const (
-	complete ending = iota // no row of the range is left
-	limited                // rows are left
-	timedOut               // rows are left, and the time is up
-)
-
-// run walks through pages, which it reads into s.
-func (w *walk) run(s *scratch) (ending, error) {
+// run reads the range page by page into s. more reports that a limit or the time has ended the walk
+// while rows were left.
+func (w *walk) run(s *scratch) (more bool, err error) {
 	if w.Empty() {
-		return complete, nil
+		return false, nil
 	}
 	it, err := w.src.NewIter(w.options())
 	if err != nil {
-		return complete, fmt.Errorf("iterate: %w", err)
+		return false, fmt.Errorf("iterate: %w", err)
 	}
 	defer it.Close()
 	for {
 		rows, size := w.want()
 		if err := it.Next(rows, size, &s.page); err != nil {
-			return complete, fmt.Errorf("iterate: %w", err)
+			return false, fmt.Errorf("iterate: %w", err)
 		}
 		if s.page.Len() == 0 {
-			return complete, nil
+			return false, nil
 		}
 		s.filled()
-		more, err := w.examine(&s.page)
-		if err != nil {
-			return complete, err
-		}
-		if more {
-			return w.stopped(), nil
+		if more, err := w.examine(&s.page); more || err != nil {
+			return more, err
 		}
 		w.late = w.timer.late()
 	}
@@ -141,13 +129,4 @@ func (w *walk) examine(p *engine.Page) (more bool, err error) {
 		}
 	}
 	return false, nil
-}
-
-// stopped classifies a walk that ended early. Reaching a limit takes precedence over running out of
-// time.
-func (w *walk) stopped() ending {
-	if w.atLimit() {
-		return limited
-	}
-	return timedOut
 }
