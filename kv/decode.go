@@ -139,8 +139,7 @@ func (d *Decoder) read(b []byte, keep bool) (kind Kind, err error) {
 		d.add = Add{Delta: int64(f.u64()), Expire: f.u32(), KeepExpire: f.flag(), Key: f.all()}
 		valid = d.add.Valid()
 	case KindMutate:
-		d.mutate = Mutate{HashKey: f.block(), If: f.condition(), Mutations: d.mutate.Mutations[:0]}
-		valid = d.mutations(&f, keep) && d.mutate.validHead()
+		valid = d.readMutate(&f, keep)
 	case KindTxn:
 		valid = d.readTxn(&f, keep)
 	case KindOperate:
@@ -148,15 +147,15 @@ func (d *Decoder) read(b []byte, keep bool) (kind Kind, err error) {
 	case KindUpdate:
 		valid = d.readUpdate(&f, keep)
 	case KindDrop:
-		d.drop = f.drop()
+		d.drop = Drop{Slots: f.slots(), BeforeMS: f.u64(), Set: f.all()}
 		valid = d.drop.Valid()
 	case KindTxnStep:
 		d.txnStep, valid = f.txnStep()
 	case KindIndex:
-		d.index = f.index()
+		d.index = Index{Slots: f.slots(), Do: IndexStep(f.u8()), Def: f.indexDef(), From: f.block(), To: f.all()}
 		valid = d.index.Valid()
 	case KindWipe:
-		d.wipe = f.wipe()
+		d.wipe = Wipe{Slots: f.slots(), WipeRule: f.wipeRule()}
 		valid = d.wipe.Valid() && len(f.rest) == 0
 	case KindDuplicate:
 		d.duplicate = f.duplicate()
@@ -168,17 +167,25 @@ func (d *Decoder) read(b []byte, keep bool) (kind Kind, err error) {
 	return kind, nil
 }
 
-// mutations reads the rest of f as the mutations of a Mutate, of which there must be at least one.
-func (d *Decoder) mutations(f *fields, keep bool) (valid bool) {
-	valid = len(f.rest) > 0
+func (d *Decoder) readMutate(f *fields, keep bool) (valid bool) {
+	m := &d.mutate
+	*m = Mutate{HashKey: f.block(), If: f.condition(), Mutations: m.Mutations[:0]}
+	return m.validHead() && len(f.rest) > 0 && f.mutations(&m.Mutations, false, keep)
+}
+
+// mutations reads the rest of f as the mutations of a Mutate, or as a branch of a Txn, which allows
+// more kinds. See Decoder.read for keep.
+func (f *fields) mutations(into *[]Mutation, inTxn, keep bool) (valid bool) {
 	for len(f.rest) > 0 {
 		m := f.mutation()
-		valid = valid && m.valid()
+		if !m.valid() && !(inTxn && m.validInTxn()) {
+			return false
+		}
 		if keep {
-			d.mutate.Mutations = append(d.mutate.Mutations, m)
+			*into = append(*into, m)
 		}
 	}
-	return valid
+	return !f.bad
 }
 
 // fields is a cursor over encoded bytes with a sticky error. After a short read bad is set and all

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"encoding/binary"
 	"hash/fnv"
 	"math"
@@ -33,10 +34,6 @@ func (d *Drop) Size() int { return 1 + 4 + 4 + 8 + len(d.Set) }
 func (d *Drop) AppendTo(dst []byte) []byte {
 	dst = appendSlots(append(dst, byte(KindDrop)), d.Slots)
 	return append(binary.BigEndian.AppendUint64(dst, d.BeforeMS), d.Set...)
-}
-
-func (f *fields) drop() Drop {
-	return Drop{Slots: f.slots(), BeforeMS: f.u64(), Set: f.all()}
 }
 
 // Drops holds the bulk deletions that are in effect in a shard. Like range tombstones, they hide
@@ -83,16 +80,18 @@ func (d *Drops) find(set string) (int, bool) {
 	return slices.BinarySearchFunc(d.rules, set, func(r dropRule, set string) int { return strings.Compare(r.set, set) })
 }
 
+// shallowCopy returns a Drops that shares its lists with d. A list must be cloned before it is
+// changed, because readers may be using d.
+func (d *Drops) shallowCopy() *Drops { return new(*cmp.Or(d, &Drops{})) }
+
 // With returns a copy of d that also hides the records of set written before beforeMS and version.
 // An empty set stands for all sets, and replaces the rules that it makes redundant. The cutoff of
 // an existing rule never moves back. If maxDrops would be exceeded, With returns d and false.
 func (d *Drops) With(set []byte, beforeMS, version uint64) (*Drops, bool) {
-	next := new(Drops)
-	if d != nil {
-		next.wiped, next.foreign = d.wiped, d.foreign
-		next.rules = slices.DeleteFunc(slices.Clone(d.rules), func(old dropRule) bool {
-			return len(set) == 0 && len(old.set) > 0 && old.beforeMS <= beforeMS
-		})
+	next := d.shallowCopy()
+	next.rules = slices.Clone(next.rules)
+	if len(set) == 0 {
+		next.rules = slices.DeleteFunc(next.rules, func(old dropRule) bool { return old.beforeMS <= beforeMS })
 	}
 	i, ok := next.find(string(set))
 	switch {
@@ -185,17 +184,14 @@ func DecodeDrops(b []byte) (*Drops, error) {
 		d, _ = d.With(set, before, version)
 	}
 	for n := f.u32(); n > 0 && !f.bad; n-- {
-		if d == nil {
-			d = new(Drops)
-		}
+		d = d.shallowCopy()
 		rule := dropRule{beforeMS: f.u64(), version: f.u64(), set: string(f.take(uint64(f.u8())))}
 		d.foreign = append(d.foreign, foreignDrop{rule, f.slots()})
 	}
 	for len(f.rest) > 0 {
 		w := wiped{version: f.u64(), beforeMS: f.u64(), slots: f.slots()}
 		if w.WipeRule = f.wipeRule(); !w.valid() || !w.slots.Valid() {
-			f.bad = true
-			break
+			return nil, ErrMalformed
 		}
 		d, _ = d.withWipe(w)
 	}

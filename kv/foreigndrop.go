@@ -25,10 +25,7 @@ func (f foreignDrop) covers(o foreignDrop) bool {
 // WithForeign is like With for a drop received from another cluster. It returns d itself and true
 // if an existing rule covers the drop, as happens when it is delivered twice.
 func (d *Drops) WithForeign(set []byte, beforeMS, version uint64, slots key.Slots) (*Drops, bool) {
-	rule, next := foreignDrop{dropRule{string(set), beforeMS, version}, slots}, new(Drops)
-	if d != nil {
-		*next = *d
-	}
+	rule, next := foreignDrop{dropRule{string(set), beforeMS, version}, slots}, d.shallowCopy()
 	if slices.ContainsFunc(next.foreign, func(old foreignDrop) bool { return old.covers(rule) }) {
 		return d, true
 	}

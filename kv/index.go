@@ -65,10 +65,6 @@ func (f *fields) indexDef() bins.Index {
 	return x
 }
 
-func (f *fields) index() Index {
-	return Index{Slots: f.slots(), Do: IndexStep(f.u8()), Def: f.indexDef(), From: f.block(), To: f.all()}
-}
-
 // IndexState is an index of a shard.
 type IndexState struct {
 	bins.Index

@@ -90,7 +90,7 @@ func cutRawOp(b []byte) (body, rest []byte, ok bool) {
 		return nil, b, false
 	}
 	n := uint64(binary.BigEndian.Uint32(b))
-	if n < opHead || n > uint64(len(b)-4) || n < opHead+uint64(b[4+opHead-1]) {
+	if n > uint64(len(b)-4) || n < opHead+uint64(b[4+opHead-1]) {
 		return nil, b, false
 	}
 	end := 4 + int(n)

@@ -2,7 +2,6 @@ package kv
 
 import (
 	"encoding/binary"
-	"errors"
 	"slices"
 
 	"github.com/arionkv/arion/kv/key"
@@ -230,10 +229,8 @@ func (s *Step) size() int {
 // AppendTo implements Write.
 func (u *Update) AppendTo(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(append(dst, byte(KindUpdate)), u.Partition)
-	if o := u.Once; o == (Once{}) {
-		dst = append(dst, 0)
-	} else {
-		dst = append(dst, 1)
+	dst = appendBool(dst, u.Once != (Once{}))
+	if o := u.Once; o != (Once{}) {
 		for _, n := range [...]uint64{o.ID[0], o.ID[1], o.UntilMS} {
 			dst = binary.BigEndian.AppendUint64(dst, n)
 		}
@@ -328,137 +325,4 @@ func (f *fields) step() Step {
 		s.Session = f.i64()
 	}
 	return s
-}
-
-// ErrStamps marks bytes that do not begin with stamps, or are no events.
-var ErrStamps = errors.New("malformed stamps of a record")
-
-// AppendTo appends the stamps as they lie in front of a value:
-//
-//	version │ modifications │ created │ session + 1 │ identity │ indexes │ as many times: index │ key
-//
-// All are uvarints, texts with their length in front.
-func (s *Stamps) AppendTo(dst []byte) []byte {
-	for _, n := range [...]uint64{uint64(s.Version), uint64(s.Modifications), s.CreatedMS, uint64(s.Session + 1)} {
-		dst = binary.AppendUvarint(dst, n)
-	}
-	dst = appendText(dst, s.Identity)
-	dst = binary.AppendUvarint(dst, uint64(len(s.Indexes)))
-	for _, x := range s.Indexes {
-		dst = appendText(appendText(dst, x.Index), x.Key)
-	}
-	return dst
-}
-
-func appendText(dst, text []byte) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)
-}
-
-// CutStamps splits what is stored for a record. Stamps and value alias stored.
-func CutStamps(stored []byte) (s Stamps, value []byte, err error) {
-	c := cutter{rest: stored}
-	s.Version, s.Modifications, s.CreatedMS = int64(c.number()), int64(c.number()), c.number()
-	s.Session = int64(c.number()) - 1
-	s.Identity = c.text()
-	for n := c.number(); n > 0 && !c.bad; n-- {
-		s.Indexes = append(s.Indexes, IndexKey{c.text(), c.text()})
-	}
-	if c.bad {
-		return Stamps{}, nil, ErrStamps
-	}
-	return s, c.rest, nil
-}
-
-// AppendStepOutcomes appends what became of the steps of an Update:
-//
-//	as many times: status u8 │ stamps │ write time │ key │ session
-//
-// See Stamps.AppendTo for the forms.
-func AppendStepOutcomes(dst []byte, steps []StepOutcome) []byte {
-	for i := range steps {
-		s := &steps[i]
-		dst = s.Stamps.AppendTo(append(dst, byte(s.Status)))
-		dst = appendText(binary.AppendUvarint(dst, s.WriteTimeMS), s.Key)
-		dst = binary.AppendUvarint(dst, uint64(s.Session))
-	}
-	return dst
-}
-
-// CutStepOutcomes reads them. They alias stored.
-func CutStepOutcomes(stored []byte) (steps []StepOutcome, err error) {
-	for len(stored) > 0 {
-		s := StepOutcome{Status: Status(stored[0])}
-		if s.Stamps, stored, err = CutStamps(stored[1:]); err != nil {
-			return nil, err
-		}
-		c := cutter{rest: stored}
-		s.WriteTimeMS, s.Key, s.Session = c.number(), c.text(), int64(c.number())
-		if c.bad {
-			return nil, ErrStamps
-		}
-		steps, stored = append(steps, s), c.rest
-	}
-	return steps, nil
-}
-
-// AppendEvent appends an event as changes are stored:
-//
-//	what u8 │ version │ key │ end
-func AppendEvent(dst []byte, e *Event) []byte {
-	dst = binary.AppendUvarint(append(dst, byte(e.What)), uint64(e.Version))
-	return appendText(appendText(dst, e.Key), e.End)
-}
-
-// CutEvent takes an event off stored, which it aliases.
-func CutEvent(stored []byte) (e Event, rest []byte, err error) {
-	if len(stored) == 0 {
-		return Event{}, nil, ErrStamps
-	}
-	c := cutter{rest: stored[1:]}
-	e = Event{What: What(stored[0]), Version: int64(c.number()), Key: c.text(), End: c.text()}
-	if c.bad {
-		return Event{}, nil, ErrStamps
-	}
-	return e, c.rest, nil
-}
-
-// cutter is like fields for the formats that use uvarints.
-type cutter struct {
-	rest []byte
-	bad  bool
-}
-
-func (c *cutter) number() uint64 {
-	n, w := binary.Uvarint(c.rest)
-	if w <= 0 {
-		c.rest, c.bad = nil, true
-		return 0
-	}
-	c.rest = c.rest[w:]
-	return n
-}
-
-func (c *cutter) text() []byte {
-	n := c.number()
-	if n > uint64(len(c.rest)) {
-		c.rest, c.bad = nil, true
-		return nil
-	}
-	b := c.rest[:n:n]
-	c.rest = c.rest[n:]
-	return b
-}
-
-// AppendCounters appends the two numbers that a partition counts on with: the version of
-// its next record, and the position of its last change.
-func AppendCounters(dst []byte, version, position uint64) []byte {
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, version), position)
-}
-
-// Counters reads them; those of a new partition are 0.
-func Counters(stored []byte) (version, position uint64) {
-	if len(stored) < 16 {
-		return 0, 0
-	}
-	return binary.BigEndian.Uint64(stored), binary.BigEndian.Uint64(stored[8:])
 }

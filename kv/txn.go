@@ -84,7 +84,8 @@ func (t *Txn) AppendTo(dst []byte) []byte {
 	return dst
 }
 
-// readTxn decodes a Txn into d.txn, reusing its slices. See read for keep.
+// readTxn decodes a Txn into d.txn, reusing its slices. See read for keep. Neither branch has a
+// count: Then is a length-prefixed block, and Else takes the rest of the write.
 func (d *Decoder) readTxn(f *fields, keep bool) (valid bool) {
 	t := &d.txn
 	*t = Txn{HashKey: f.block(), If: t.If[:0], Then: t.Then[:0], Else: t.Else[:0]}
@@ -97,22 +98,5 @@ func (d *Decoder) readTxn(f *fields, keep bool) (valid bool) {
 		}
 	}
 	then := fields{rest: f.block()}
-	valid = then.branch(&t.Then, keep) && valid
-	valid = f.branch(&t.Else, keep) && valid
-	f.bad = f.bad || then.bad
-	return valid
-}
-
-// branch decodes mutations until f is exhausted. Neither branch of a Txn has a count: Then is a
-// length-prefixed block, and Else takes the rest of the write.
-func (f *fields) branch(into *[]Mutation, keep bool) (valid bool) {
-	valid = true
-	for len(f.rest) > 0 {
-		m := f.mutation()
-		valid = valid && m.validInTxn()
-		if keep {
-			*into = append(*into, m)
-		}
-	}
-	return valid
+	return valid && then.mutations(&t.Then, true, keep) && f.mutations(&t.Else, true, keep)
 }

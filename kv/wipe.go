@@ -65,7 +65,7 @@ func (r *WipeRule) covers(o *WipeRule) bool {
 	case WipeAll:
 		return true
 	case WipePrefix:
-		return o.What != WipeAll && bytes.HasPrefix(o.Name, r.Name)
+		return bytes.HasPrefix(o.Name, r.Name) // a WipeAll has no name, and a prefix is never empty
 	}
 	return o.What == WipeName && bytes.Equal(o.Name, r.Name)
 }
@@ -102,10 +102,6 @@ func (w *Wipe) Size() int { return 1 + 4 + 4 + w.size() }
 func (w *Wipe) AppendTo(dst []byte) []byte {
 	dst = appendSlots(append(dst, byte(KindWipe)), w.Slots)
 	return w.WipeRule.AppendTo(dst)
-}
-
-func (f *fields) wipe() Wipe {
-	return Wipe{Slots: f.slots(), WipeRule: f.wipeRule()}
 }
 
 // wiped is a WipeRule in effect. Stored records are compared with it by version (Drops.Wiped).
@@ -154,11 +150,8 @@ func (d *Drops) WithForeignWipe(r WipeRule, version, beforeMS uint64, slots key.
 
 // withWipe returns a copy of d with w added and the rules that w supersedes removed.
 func (d *Drops) withWipe(w wiped) (*Drops, bool) {
-	next := new(Drops)
-	if d != nil {
-		next.rules, next.foreign = d.rules, d.foreign
-		next.wiped = slices.DeleteFunc(slices.Clone(d.wiped), func(old wiped) bool { return w.covers(&old) })
-	}
+	next := d.shallowCopy()
+	next.wiped = slices.DeleteFunc(slices.Clone(next.wiped), func(old wiped) bool { return w.covers(&old) })
 	if len(next.wiped) >= maxWiped {
 		return d, false
 	}

@@ -3,6 +3,7 @@ package key
 import (
 	"bytes"
 	"encoding/binary"
+	"strings"
 )
 
 // In an ordered table keys with fewer slashes come first, and on one level a slash
@@ -47,13 +48,8 @@ const (
 // with two slashes counts as one level less, so that "/a//" is the end of what lies
 // directly below "/a/".
 func AppendOrdered(dst []byte, k string) []byte {
-	levels := 0
-	for i := range len(k) {
-		if k[i] == '/' {
-			levels++
-		}
-	}
-	if len(k) >= 2 && k[len(k)-2:] == "//" {
+	levels := strings.Count(k, "/")
+	if strings.HasSuffix(k, "//") {
 		levels--
 	}
 	dst = binary.BigEndian.AppendUint16(dst, uint16(min(levels, maxLevels)))

@@ -26,7 +26,7 @@ func Sequence(name string) (lower, upper []byte) {
 func SequenceParts(name, k string) (parts []uint64, ok bool) {
 	rest, ok := strings.CutPrefix(k, name)
 	for ok && len(rest) > 0 {
-		if len(rest) < SequencePartLen || rest[0] != '-' || rest[1] == '+' {
+		if len(rest) < SequencePartLen || rest[0] != '-' {
 			return nil, false
 		}
 		n, err := strconv.ParseUint(rest[1:SequencePartLen], 10, 64)

@@ -3,9 +3,11 @@ package setting
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"hash/fnv"
 	"math"
+	"slices"
 
 	"github.com/arionkv/arion/kv/key"
 )
@@ -23,24 +25,22 @@ func (r *Rules) None() bool { return r == nil || len(r.ops) == 0 }
 
 // operation deletes a record or changes its expiry, if all of its rules match.
 type operation struct {
-	update *update // nil deletes
+	update update // nil deletes
 	rules  []rule
 }
 
-// update computes a new expiry. value is a number of seconds for the kinds fromNow and fromCurrent,
-// and a Unix time for timestamp.
-type update struct {
-	kind  string
-	value int64
-}
+// update computes a record's new expiry from its present one and the time, all in seconds since
+// 2016. The result may exceed 32 bits; 0 leaves the record alone.
+type update func(expire, now int64) int64
 
-// rule is one condition.
-type rule struct {
-	on      string
-	match   string
-	pattern []byte
-	// TTL range in seconds from now, for ttlRange.
-	start, stop uint32
+// rule is one condition on a record. Times are as for update.
+type rule func(hashKey, sortKey []byte, expire, now int64) bool
+
+// matchers are the values of match_type.
+var matchers = map[string]func(key, pattern []byte) bool{
+	"SMT_MATCH_ANYWHERE": bytes.Contains,
+	"SMT_MATCH_PREFIX":   bytes.HasPrefix,
+	"SMT_MATCH_POSTFIX":  bytes.HasSuffix,
 }
 
 // The words of the env.
@@ -55,10 +55,6 @@ const (
 	onHashKey = "FRT_HASHKEY_PATTERN"
 	onSortKey = "FRT_SORTKEY_PATTERN"
 	onTTL     = "FRT_TTL_RANGE"
-
-	anywhere = "SMT_MATCH_ANYWHERE"
-	prefix   = "SMT_MATCH_PREFIX"
-	postfix  = "SMT_MATCH_POSTFIX"
 )
 
 // Limits on the size of the setting, which bound the work per record.
@@ -119,7 +115,7 @@ func compactionRules(text string) (*Rules, error) {
 }
 
 // parseUpdate parses the action of an operation. It returns nil without an error for a deletion.
-func parseUpdate(kind, params string) (*update, error) {
+func parseUpdate(kind, params string) (update, error) {
 	switch kind {
 	case opDelete:
 		return nil, nil
@@ -134,15 +130,23 @@ func parseUpdate(kind, params string) (*update, error) {
 	if err := json.Unmarshal([]byte(params), &p); err != nil {
 		return nil, fmt.Errorf("params of %s: %w", kind, err)
 	}
-	switch p.Type {
-	case fromNow, fromCurrent, timestamp:
-	default:
-		return nil, fmt.Errorf("update type %q is unknown", p.Type)
-	}
 	if p.Value < 0 || p.Value > math.MaxUint32 || p.Type == timestamp && p.Value <= key.EpochUnix {
 		return nil, fmt.Errorf("value %d of %s is out of range", p.Value, p.Type)
 	}
-	return &update{p.Type, p.Value}, nil
+	switch p.Type {
+	case fromNow:
+		return func(_, now int64) int64 { return max(now+p.Value, 1) }, nil
+	case timestamp:
+		return func(_, _ int64) int64 { return p.Value - key.EpochUnix }, nil
+	case fromCurrent:
+		return func(expire, _ int64) int64 {
+			if expire == 0 { // nothing can be added to a TTL that the record does not have
+				return 0
+			}
+			return expire + p.Value
+		}, nil
+	}
+	return nil, fmt.Errorf("update type %q is unknown", p.Type)
 }
 
 func parseRule(kind, params string) (rule, error) {
@@ -153,95 +157,51 @@ func parseRule(kind, params string) (rule, error) {
 		Stop    *int64 `json:"stop_ttl"`
 	}
 	if err := json.Unmarshal([]byte(params), &p); err != nil {
-		return rule{}, fmt.Errorf("params of %s: %w", kind, err)
+		return nil, fmt.Errorf("params of %s: %w", kind, err)
 	}
 	switch kind {
 	case onHashKey, onSortKey:
-		if p.Match != anywhere && p.Match != prefix && p.Match != postfix {
-			return rule{}, fmt.Errorf("match_type %q is unknown", p.Match)
-		}
-		if len(p.Pattern) == 0 || len(p.Pattern) > maxPattern {
-			return rule{}, fmt.Errorf("want a pattern of 1 to %d bytes", maxPattern)
-		}
-		return rule{on: kind, match: p.Match, pattern: []byte(p.Pattern)}, nil
+		return patternRule(kind, p.Match, []byte(p.Pattern))
 	case onTTL:
 		if p.Start == nil || p.Stop == nil || *p.Start < 0 || *p.Stop < *p.Start || *p.Stop > math.MaxUint32 {
-			return rule{}, fmt.Errorf("want start_ttl and stop_ttl, 0 <= start_ttl <= stop_ttl")
+			return nil, errors.New("want start_ttl and stop_ttl, 0 <= start_ttl <= stop_ttl")
 		}
-		return rule{on: kind, start: uint32(*p.Start), stop: uint32(*p.Stop)}, nil
+		return func(_, _ []byte, expire, now int64) bool {
+			if expire == 0 { // a record that never expires matches only the range 0 to 0
+				return *p.Stop == 0
+			}
+			return *p.Start <= expire-now && expire-now <= *p.Stop
+		}, nil
 	}
-	return rule{}, fmt.Errorf("rule type %q is unknown", kind)
+	return nil, fmt.Errorf("rule type %q is unknown", kind)
+}
+
+func patternRule(on, match string, pattern []byte) (rule, error) {
+	matches := matchers[match]
+	switch {
+	case matches == nil:
+		return nil, fmt.Errorf("match_type %q is unknown", match)
+	case len(pattern) == 0 || len(pattern) > maxPattern:
+		return nil, fmt.Errorf("want a pattern of 1 to %d bytes", maxPattern)
+	case on == onHashKey:
+		return func(hashKey, _ []byte, _, _ int64) bool { return matches(hashKey, pattern) }, nil
+	}
+	return func(_, sortKey []byte, _, _ int64) bool { return matches(sortKey, pattern) }, nil
 }
 
 // Judge decides about a live record at nowSec (seconds since 2016). change is
 // false if it stays as it is; otherwise expire is its new expiry, 0 to delete it.
 func (r *Rules) Judge(hashKey, sortKey []byte, expireSec, nowSec uint32) (expire uint32, change bool) {
-	for i := range r.ops {
-		if !r.ops[i].matches(hashKey, sortKey, expireSec, nowSec) {
+	fails := func(holds rule) bool { return !holds(hashKey, sortKey, int64(expireSec), int64(nowSec)) }
+	for _, op := range r.ops {
+		if slices.ContainsFunc(op.rules, fails) {
 			continue
 		}
-		if r.ops[i].update == nil {
+		if op.update == nil {
 			return 0, true
 		}
-		expire = r.ops[i].update.apply(expireSec, nowSec)
+		expire = uint32(min(op.update(int64(expireSec), int64(nowSec)), math.MaxUint32))
 		return expire, expire != 0 && expire != expireSec
 	}
 	return 0, false
-}
-
-func (o *operation) matches(hashKey, sortKey []byte, expire, now uint32) bool {
-	for i := range o.rules {
-		x := &o.rules[i]
-		ok := false
-		switch x.on {
-		case onHashKey:
-			ok = x.matches(hashKey)
-		case onSortKey:
-			ok = x.matches(sortKey)
-		case onTTL:
-			ok = x.holds(expire, now)
-		}
-		if !ok {
-			return false
-		}
-	}
-	return true
-}
-
-func (x *rule) matches(b []byte) bool {
-	switch x.match {
-	case prefix:
-		return bytes.HasPrefix(b, x.pattern)
-	case postfix:
-		return bytes.HasSuffix(b, x.pattern)
-	}
-	return bytes.Contains(b, x.pattern)
-}
-
-// holds reports whether a record's remaining TTL lies in the rule's inclusive range. A record that
-// never expires matches only the range 0 to 0.
-func (x *rule) holds(expire, now uint32) bool {
-	if expire == 0 {
-		return x.start == 0 && x.stop == 0
-	}
-	left := int64(expire) - int64(now)
-	return left >= int64(x.start) && left <= int64(x.stop)
-}
-
-// apply returns the new expiry; 0 leaves the record alone. Nothing can be added
-// to a time to live that a record does not have.
-func (u *update) apply(expire, now uint32) uint32 {
-	var at int64
-	switch u.kind {
-	case fromNow:
-		at = int64(now) + u.value
-	case fromCurrent:
-		if expire == 0 {
-			return 0
-		}
-		at = int64(expire) + u.value
-	case timestamp:
-		at = u.value - key.EpochUnix
-	}
-	return uint32(min(max(at, 1), math.MaxUint32))
 }

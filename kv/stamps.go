@@ -1,0 +1,125 @@
+package kv
+
+import (
+	"encoding/binary"
+	"errors"
+)
+
+// This file has the stored values of an ordered table; package key has their keys. Log entries are
+// short-lived and use fixed widths. These values stay on disk, so most of their numbers are uvarints.
+
+// ErrStamps marks bytes that do not begin with stamps, or are no events.
+var ErrStamps = errors.New("malformed stamps of a record")
+
+// AppendTo appends the stamps as they lie in front of a value:
+//
+//	version │ modifications │ created │ session + 1 │ identity │ indexes │ as many times: index │ key
+//
+// All are uvarints, texts with their length in front.
+func (s *Stamps) AppendTo(dst []byte) []byte {
+	for _, n := range [...]uint64{uint64(s.Version), uint64(s.Modifications), s.CreatedMS, uint64(s.Session + 1)} {
+		dst = binary.AppendUvarint(dst, n)
+	}
+	dst = appendText(dst, s.Identity)
+	dst = binary.AppendUvarint(dst, uint64(len(s.Indexes)))
+	for _, x := range s.Indexes {
+		dst = appendText(appendText(dst, x.Index), x.Key)
+	}
+	return dst
+}
+
+func appendText(dst, text []byte) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)
+}
+
+// CutStamps splits what is stored for a record. Stamps and value alias stored.
+func CutStamps(stored []byte) (s Stamps, value []byte, err error) {
+	f := fields{rest: stored}
+	s.Version, s.Modifications, s.CreatedMS = int64(f.uvarint()), int64(f.uvarint()), f.uvarint()
+	s.Session = int64(f.uvarint()) - 1
+	s.Identity = f.text()
+	for n := f.uvarint(); n > 0 && !f.bad; n-- {
+		s.Indexes = append(s.Indexes, IndexKey{f.text(), f.text()})
+	}
+	if f.bad {
+		return Stamps{}, nil, ErrStamps
+	}
+	return s, f.rest, nil
+}
+
+// AppendStepOutcomes appends what became of the steps of an Update:
+//
+//	as many times: status u8 │ stamps │ write time │ key │ session
+//
+// See Stamps.AppendTo for the forms.
+func AppendStepOutcomes(dst []byte, steps []StepOutcome) []byte {
+	for i := range steps {
+		s := &steps[i]
+		dst = s.Stamps.AppendTo(append(dst, byte(s.Status)))
+		dst = appendText(binary.AppendUvarint(dst, s.WriteTimeMS), s.Key)
+		dst = binary.AppendUvarint(dst, uint64(s.Session))
+	}
+	return dst
+}
+
+// CutStepOutcomes reads them. They alias stored.
+func CutStepOutcomes(stored []byte) (steps []StepOutcome, err error) {
+	for len(stored) > 0 {
+		s := StepOutcome{Status: Status(stored[0])}
+		if s.Stamps, stored, err = CutStamps(stored[1:]); err != nil {
+			return nil, err
+		}
+		f := fields{rest: stored}
+		s.WriteTimeMS, s.Key, s.Session = f.uvarint(), f.text(), int64(f.uvarint())
+		if f.bad {
+			return nil, ErrStamps
+		}
+		steps, stored = append(steps, s), f.rest
+	}
+	return steps, nil
+}
+
+// AppendEvent appends an event as changes are stored:
+//
+//	what u8 │ version │ key │ end
+func AppendEvent(dst []byte, e *Event) []byte {
+	dst = binary.AppendUvarint(append(dst, byte(e.What)), uint64(e.Version))
+	return appendText(appendText(dst, e.Key), e.End)
+}
+
+// CutEvent takes an event off stored, which it aliases.
+func CutEvent(stored []byte) (e Event, rest []byte, err error) {
+	f := fields{rest: stored}
+	e = Event{What: What(f.u8()), Version: int64(f.uvarint()), Key: f.text(), End: f.text()}
+	if f.bad {
+		return Event{}, nil, ErrStamps
+	}
+	return e, f.rest, nil
+}
+
+func (f *fields) uvarint() uint64 {
+	n, width := binary.Uvarint(f.rest)
+	if width <= 0 {
+		f.rest, f.bad = nil, true
+		return 0
+	}
+	f.rest = f.rest[width:]
+	return n
+}
+
+// text reads what appendText has written.
+func (f *fields) text() []byte { return f.take(f.uvarint()) }
+
+// AppendCounters appends the two numbers that a partition counts on with: the version of
+// its next record, and the position of its last change.
+func AppendCounters(dst []byte, version, position uint64) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, version), position)
+}
+
+// Counters reads them; those of a new partition are 0.
+func Counters(stored []byte) (version, position uint64) {
+	if len(stored) < 16 {
+		return 0, 0
+	}
+	return binary.BigEndian.Uint64(stored), binary.BigEndian.Uint64(stored[8:])
+}
