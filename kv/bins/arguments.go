@@ -11,10 +11,7 @@ type arguments struct {
 
 // any returns the next value as it is.
 func (a *arguments) any() []byte {
-	if a.left == 0 {
-		a.bad = true
-	}
-	if a.bad {
+	if a.bad = a.bad || a.left == 0; a.bad {
 		return nil
 	}
 	var v []byte

@@ -13,24 +13,19 @@ const bitsPartial = 8 // besides the write… flags: do it as far as there are b
 
 // callBits carries out an operation on bytes.
 func callBits(s *scope, v value, b []byte, changes bool) (after, result value, code uint8) {
-	q := parse(b)
-	if q.args.bad {
-		return v, value{}, Parameter
-	}
-	after, code = s.within(v, q.path, changes, func(v value) (value, uint8) {
+	return s.callAtPath(v, b, changes, func(v value, q request) (after, result value, code uint8) {
 		switch {
 		case v.particle != ParticleNone && !v.isBytes():
-			return v, BinType
+			code = BinType
 		case !s.left.spend(8 * len(v.data)):
-			return v, Parameter
+			code = Parameter
 		case changes:
-			return changeBits(v, &q)
+			v, code = changeBits(v, &q)
+		default:
+			result, code = readBits(v, &q)
 		}
-		var code uint8
-		result, code = readBits(v, &q)
-		return v, code
+		return v, result, code
 	})
-	return after, result, code
 }
 
 // field is a range of bits in a blob. Operations extract it into a left-aligned buffer with from,
@@ -68,7 +63,7 @@ func (f field) from(b []byte) []byte {
 	shift := f.offset % 8
 	for i := range out {
 		out[i] = b[i] << shift
-		if shift > 0 && i+1 < len(b) {
+		if i+1 < len(b) {
 			out[i] |= b[i+1] >> (8 - shift)
 		}
 	}
@@ -88,7 +83,7 @@ func (f field) into(b, bits []byte) {
 			mask <<= 8 - left
 		}
 		b[i] = b[i]&^(mask>>shift) | bits[i]&mask>>shift
-		if mask <<= 8 - shift; shift > 0 && mask != 0 {
+		if mask <<= 8 - shift; mask != 0 {
 			b[i+1] = b[i+1]&^mask | bits[i]<<(8-shift)&mask
 		}
 	}
@@ -222,8 +217,8 @@ var bitChanges = [...]bitChange{
 	5:  {bitsAny, false, inField(combine(func(old, by byte) byte { return old ^ by }))},
 	6:  {bitsAny, false, inField(combine(func(old, by byte) byte { return old & by }))},
 	7:  {bitsAny, false, inField(invert)},
-	8:  {bitsAny, false, inField(shiftLeft)},
-	9:  {bitsAny, false, inField(shiftRight)},
+	8:  {bitsAny, false, inField(shift(true))},
+	9:  {bitsAny, false, inField(shift(false))},
 	10: {bitsWhole, false, inField(sum(false))},
 	11: {bitsWhole, false, inField(sum(true))},
 	12: {bitsWhole, false, inField(setInteger)},
@@ -366,35 +361,24 @@ func invert(a *arguments, _ field) (int64, func(field, []byte) uint8) {
 	}
 }
 
-func shiftLeft(a *arguments, _ field) (int64, func(field, []byte) uint8) {
-	by, flags := a.place(), a.integerOr(0)
-	a.bad = a.bad || by < 0
-	return flags, func(f field, bits []byte) uint8 {
-		kept := field{by, f.size - by}.bitsOrNone(bits)
-		clear(bits)
-		copy(bits, kept)
-		return OK
-	}
-}
-
-func shiftRight(a *arguments, _ field) (int64, func(field, []byte) uint8) {
-	by, flags := a.place(), a.integerOr(0)
-	a.bad = a.bad || by < 0
-	return flags, func(f field, bits []byte) uint8 {
-		old := bytes.Clone(bits)
-		clear(bits)
-		if by < f.size {
-			field{by, f.size - by}.into(bits, old)
+// shift builds the operations that shift a field to the left or right. Zeros come in, and bits that
+// leave the field are lost rather than moved into its neighbors.
+func shift(left bool) fieldChange {
+	return func(a *arguments, _ field) (int64, func(field, []byte) uint8) {
+		by, flags := a.place(), a.integerOr(0)
+		a.bad = a.bad || by < 0
+		return flags, func(f field, bits []byte) uint8 {
+			old, tail := bytes.Clone(bits), field{by, f.size - by}
+			switch clear(bits); {
+			case by >= f.size:
+			case left:
+				copy(bits, tail.from(old))
+			default:
+				tail.into(bits, old)
+			}
+			return OK
 		}
-		return OK
 	}
-}
-
-func (f field) bitsOrNone(b []byte) []byte {
-	if f.size <= 0 {
-		return nil
-	}
-	return f.from(b)
 }
 
 func setInteger(a *arguments, f field) (int64, func(field, []byte) uint8) {

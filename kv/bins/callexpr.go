@@ -10,7 +10,7 @@ func callExpression(c *compiler, a *arguments) expression {
 	const changes = 0x40 // the result is not what the operation returns, but what it has made of its value
 	is, module, request := a.dataType(), a.integer(), a.any()
 	on := c.next(a, typeUnknown)
-	if a.bad || module&^changes >= int64(len(modules)) || module < 0 || modules[module&^changes] == nil {
+	if a.bad || module&^changes >= int64(len(modules)) || module < 0 {
 		return c.wrong()
 	}
 	call := modules[module&^changes]

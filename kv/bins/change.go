@@ -1,8 +1,6 @@
 package bins
 
-import (
-	"math"
-)
+import "math"
 
 // What operations that change values have in common.
 

@@ -1,8 +1,6 @@
 package bins
 
-import (
-	"slices"
-)
+import "slices"
 
 // collection is a list or a map taken apart. Its elements alias the value that it was
 // made of, and are never written to.
@@ -97,7 +95,7 @@ func (c *collection) only(at []int) *collection {
 //
 // The result is cached in c.ranks and must not be modified.
 func (c *collection) ranked() []int {
-	if c.ranks != nil || len(c.values) == 0 {
+	if c.ranks != nil {
 		return c.ranks
 	}
 	if c.kind == kindList && c.flags&ordered != 0 {
@@ -142,9 +140,6 @@ func (c *collection) put(key, v []byte) {
 
 // remove takes out the elements at some indexes, which are in any order.
 func (c *collection) remove(at []int) {
-	if len(at) == 0 {
-		return
-	}
 	gone := make([]bool, len(c.values))
 	for _, i := range at {
 		gone[i] = true
@@ -167,12 +162,10 @@ func without(all [][]byte, gone []bool) [][]byte {
 
 // sort brings the elements in the order that a collection of its kind is stored in.
 func (c *collection) sort() {
-	by := c.values
 	if c.kind == kindMap {
-		by = c.keys
-	}
-	if c.kind == kindMap || c.flags&ordered != 0 {
-		c.sortBy(by)
+		c.sortBy(c.keys)
+	} else if c.flags&ordered != 0 {
+		c.sortBy(c.values)
 	}
 }
 

@@ -1,8 +1,6 @@
 package bins
 
-import (
-	"math"
-)
+import "math"
 
 // Expressions are compiled once, which finds all that is wrong with them, and then
 // evaluated for records. They come as MessagePack: a list begins with a code and is an

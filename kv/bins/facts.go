@@ -1,8 +1,6 @@
 package bins
 
-import (
-	"encoding/binary"
-)
+import "encoding/binary"
 
 // What expressions may know of a record.
 

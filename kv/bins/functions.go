@@ -28,9 +28,9 @@ func init() { // not a literal, since these functions compile their arguments
 		9: contains,
 
 		// Boolean logic, in which an operand may also be unknown.
-		16: junction(operand.isFalse, true), // and
-		17: junction(operand.isTrue, false), // or
-		18: not,
+		16: junction(operand.isFalse, true),                                                // and
+		17: junction(operand.isTrue, false),                                                // or
+		18: convert(typeBool, func(o operand) operand { return boolOperand(o.isFalse()) }), // not
 		19: exactlyOne,
 
 		// Arithmetic. Integers wrap around, and are never converted to floats implicitly.
@@ -72,7 +72,7 @@ func init() { // not a literal, since these functions compile their arguments
 		37: arithmetic{integers: func(a, by int64) int64 { return int64(uint64(a) >> (by & 63)) }, operands: 2}.compile,
 		38: arithmetic{integers: func(a, by int64) int64 { return a >> (by & 63) }, operands: 2}.compile,
 		39: convert(typeInteger, func(o operand) operand { return integerOperand(int64(bits.OnesCount64(uint64(o.number)))) }),
-		40: firstBit(func(n uint64) int { return bits.LeadingZeros64(n) }),
+		40: firstBit(bits.LeadingZeros64),
 		41: firstBit(func(n uint64) int { return 63 - bits.TrailingZeros64(n) }),
 
 		50: arithmetic{

@@ -121,16 +121,9 @@ func (p *place) isPoint() bool { return p.radius == 0 && p.polygons == nil }
 // has reports whether v lies in one of p's polygons, outside its holes, or in p's circle. A point
 // contains nothing, not even itself.
 func (p *place) has(v vector) bool {
+	around := func(ring []vector) bool { return surrounds(ring, v) }
 	for _, rings := range p.polygons {
-		inside := false
-		for i, ring := range rings {
-			if in := surrounds(ring, v); i == 0 {
-				inside = in
-			} else if in {
-				inside = false
-			}
-		}
-		if inside {
+		if around(rings[0]) && !slices.ContainsFunc(rings[1:], around) {
 			return true
 		}
 	}

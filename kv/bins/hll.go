@@ -8,31 +8,21 @@ const hllFold = 8
 
 // callHLL carries out an operation on a sketch.
 func callHLL(s *scope, v value, b []byte, changes bool) (after, result value, code uint8) {
-	q := parse(b)
-	if q.args.bad {
-		return v, value{}, Parameter
-	}
-	after, code = s.within(v, q.path, changes, func(v value) (value, uint8) {
-		k := readSketch(v.data)
-		switch {
+	return s.callAtPath(v, b, changes, func(v value, q request) (after, result value, code uint8) {
+		switch k := readSketch(v.data); {
 		case v.particle != ParticleNone && (v.particle != ParticleHLL || k == nil):
-			return v, BinType
+			code = BinType
 		case !s.left.spend(8*(len(b)+len(v.data)) + 1<<maxIndex):
-			return v, Parameter
-		}
-		var after *sketch
-		var code uint8
-		if changes {
-			after, result, code = changeHLL(k, &q)
-		} else {
+			code = Parameter
+		case changes:
+			if k, result, code = changeHLL(k, &q); k != nil {
+				v = k.value()
+			}
+		default:
 			result, code = readHLL(k, &q)
 		}
-		if code != OK || after == nil {
-			return v, code
-		}
-		return after.value(), OK
+		return v, result, code
 	})
-	return after, result, code
 }
 
 // hllReads has the operations that read a sketch, by number from firstHLLRead on.
@@ -156,19 +146,23 @@ func changeHLL(k *sketch, q *request) (after *sketch, result value, code uint8) 
 		return nil, value{}, Parameter
 	case code != OK && code != Parameter && flags&writeNoFail != 0:
 		return nil, value{}, OK
-	case code != OK:
-		return nil, value{}, code
 	}
-	return after, result, OK
+	return after, result, code
+}
+
+// writable checks the write flags of an operation on k, which may be nil. All operations know
+// writeCreateOnly and writeNoFail; others are the further flags that this one knows.
+func (k *sketch) writable(flags, others int64) uint8 {
+	if flags&^(writeCreateOnly|writeNoFail|others) != 0 {
+		return Parameter
+	}
+	return writable(k != nil, flags, true)
 }
 
 // hllInit makes an empty sketch.
 func hllInit(k *sketch, a *arguments) (*sketch, value, int64, uint8) {
 	index, minhash, flags := a.integerOr(-1), a.integerOr(-1), a.integerOr(0)
-	if flags&^(writeCreateOnly|writeUpdateOnly|writeNoFail) != 0 {
-		return nil, value{}, flags, Parameter
-	}
-	if code := writable(k != nil, flags, true); code != OK {
+	if code := k.writable(flags, writeUpdateOnly); code != OK {
 		return nil, value{}, flags, code
 	}
 	fresh, code := k.like(index, minhash)
@@ -191,7 +185,7 @@ func (k *sketch) like(index, minhash int64) (*sketch, uint8) {
 	if minhash < 0 {
 		minhash = int64(k.minhash)
 	}
-	if index < 0 || index > maxIndex || minhash > maxMinhash {
+	if index > maxIndex || minhash > maxMinhash {
 		return nil, Parameter
 	}
 	fresh := newSketch(int(index), int(minhash))
@@ -204,10 +198,7 @@ func (k *sketch) like(index, minhash int64) (*sketch, uint8) {
 // hllAdd adds the values of a list, and returns how many registers have changed.
 func hllAdd(k *sketch, a *arguments) (*sketch, value, int64, uint8) {
 	values, index, minhash, flags := a.patterns(), a.integerOr(-1), a.integerOr(-1), a.integerOr(0)
-	if flags&^(writeCreateOnly|writeNoFail) != 0 {
-		return nil, value{}, flags, Parameter
-	}
-	if code := writable(k != nil, flags, true); code != OK {
+	if code := k.writable(flags, 0); code != OK {
 		return nil, value{}, flags, code
 	}
 	switch fresh, code := k.like(index, minhash); {
@@ -230,10 +221,10 @@ func hllAdd(k *sketch, a *arguments) (*sketch, value, int64, uint8) {
 // hllSetUnion makes k the union of itself and others.
 func hllSetUnion(k *sketch, a *arguments) (*sketch, value, int64, uint8) {
 	ks, flags := a.sketches(), a.integerOr(0)
-	if a.bad || len(ks) == 0 || flags&^(writeCreateOnly|writeUpdateOnly|writeNoFail|hllFold) != 0 {
+	if a.bad || len(ks) == 0 {
 		return nil, value{}, flags, Parameter
 	}
-	if code := writable(k != nil, flags, true); code != OK {
+	if code := k.writable(flags, writeUpdateOnly|hllFold); code != OK {
 		return nil, value{}, flags, code
 	}
 	if k != nil {

@@ -156,40 +156,33 @@ func (x *Index) source(stored []byte) (found value) {
 func (x *Index) Values(stored []byte, do func(data []byte) (more bool)) {
 	found := x.source(stored)
 	if x.Of == Whole {
-		if x.takes(found.particle) {
+		if x.takes(found) {
 			do(found.data)
 		}
 		return
 	}
-	h := head{}
-	if found.particle == ParticleList || found.particle == ParticleMap {
-		h = next(found.data)
+	// Keys and values alternate in a map, so every second item is wanted there.
+	particle, step, at := byte(ParticleList), 1, 0
+	if x.Of != Elements {
+		particle, step, at = ParticleMap, 2, int(x.Of-MapKeys)
 	}
-	step, at := 1, 0
-	switch {
-	case x.Of == Elements && h.kind == kindList:
-	case x.Of != Elements && h.kind == kindMap:
-		if step = 2; x.Of == MapValues {
-			at = 1
-		}
-	default:
+	if found.particle != particle {
 		return
 	}
-	rest := found.data[h.size:]
-	for i := range h.count {
+	h := next(found.data)
+	for i, rest := 0, found.data[h.size:]; i < h.count; i++ {
 		var v []byte
-		if v, rest = cut(rest); v == nil {
-			return
-		}
-		if i%step != at {
+		if v, rest = cut(rest); i%step != at {
 			continue
 		}
-		if one := unpacked(v); x.takes(one.particle) && !do(one.data) {
+		if one := unpacked(v); x.takes(one) && !do(one.data) {
 			return
 		}
 	}
 }
 
-func (x *Index) takes(particle byte) bool {
-	return particle == x.Type || x.Type == ParticleBytes && particle >= ParticleJava && particle <= ParticleErlang
+// takes reports whether v has the indexed type. An index of blobs also takes those that are marked
+// with a client's language.
+func (x *Index) takes(v value) bool {
+	return v.particle == x.Type || x.Type == ParticleBytes && v.isBytes()
 }

@@ -38,11 +38,10 @@ var ErrJSON = errors.New("no value of a bin")
 // value is written in the "b64" form with its particle type.
 func AppendJSON(dst []byte, particle byte, data []byte) []byte {
 	v := value{particle, data}
-	if !v.sound() {
-		return appendB64(dst, particle, data)
-	}
-	if out, ok := appendJSON(dst, v.packed(), maxJSONDepth); ok {
-		return out
+	if v.sound() {
+		if out, ok := appendJSON(dst, v.packed(), maxJSONDepth); ok {
+			return out
+		}
 	}
 	return appendB64(dst, particle, data)
 }
@@ -119,13 +118,9 @@ func appendJSONFloat(dst []byte, f float64) []byte {
 }
 
 func appendJSONCollection(dst, b []byte, h head, depth int) ([]byte, bool) {
-	var items [][]byte
-	for rest := b[h.size:]; len(items) < h.count; {
-		var v []byte
-		if v, rest = cut(rest); v == nil {
-			return dst, false
-		}
-		items = append(items, v)
+	items, rest := make([][]byte, h.count), b[h.size:]
+	for i := range items {
+		items[i], rest = cut(rest) // sound has checked the framing
 	}
 	begin, between, end := punctuation(h, items)
 	dst = append(dst, begin...)

@@ -1,8 +1,6 @@
 package bins
 
-import (
-	"slices"
-)
+import "slices"
 
 // Write flags of list operations, as numbered by the protocol.
 const (

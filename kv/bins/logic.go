@@ -74,17 +74,6 @@ func junction(wins func(operand) bool, otherwise bool) function {
 	}
 }
 
-func not(c *compiler, a *arguments) expression {
-	e := c.next(a, typeBool)
-	return expression{typeBool, func(s *scope) operand {
-		o := e.eval(s)
-		if o.is != typeBool {
-			return unknown
-		}
-		return boolOperand(o.isFalse())
-	}}
-}
-
 // exactlyOne compiles the test that exactly one operand is true. Evaluation stops with false at the
 // second true operand, or with unknown at the first unknown one.
 func exactlyOne(c *compiler, a *arguments) expression {

@@ -76,26 +76,18 @@ func (c *collection) merge(add *collection) {
 		c.put(add.keys[0], add.values[0])
 		return
 	}
-	all := collection{kind: kindMap}
-	for i, j := 0, 0; i < len(c.keys) || j < len(add.keys); {
-		order := -1
-		if i == len(c.keys) {
-			order = 1
-		} else if j < len(add.keys) {
-			order = compare(c.keys[i], add.keys[j])
+	var keys, values [][]byte
+	for j, key := range add.keys {
+		// Move the old entries in front of key over, and skip the one that it replaces.
+		n, found := c.findKey(key)
+		keys = append(append(keys, c.keys[:n]...), key)
+		values = append(append(values, c.values[:n]...), add.values[j])
+		if found {
+			n++
 		}
-		if order < 0 {
-			all.keys, all.values = append(all.keys, c.keys[i]), append(all.values, c.values[i])
-			i++
-			continue
-		}
-		all.keys, all.values = append(all.keys, add.keys[j]), append(all.values, add.values[j])
-		j++
-		if order == 0 {
-			i++
-		}
+		c.keys, c.values = c.keys[n:], c.values[n:]
 	}
-	c.keys, c.values, c.ranks = all.keys, all.values, nil
+	c.keys, c.values, c.ranks = append(keys, c.keys...), append(values, c.values...), nil
 }
 
 // increment adds to or subtracts from the value of a key, creating the entry and the map if

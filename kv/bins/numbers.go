@@ -1,8 +1,6 @@
 package bins
 
-import (
-	"math"
-)
+import "math"
 
 // arithmetic describes a numeric operator that folds its operands from left to right. They must be
 // all integers or all floats.
@@ -61,7 +59,7 @@ func (f arithmetic) join(a, b operand) operand {
 	return unknown
 }
 
-// convert makes something else of a number of one type.
+// convert builds a function of one argument of type from. Unknown stays unknown.
 //
 // f is also called once at compile time, with a zero operand, to learn its result type.
 func convert(from dataType, f func(operand) operand) function {

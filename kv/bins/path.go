@@ -33,6 +33,20 @@ func parse(b []byte) (q request) {
 	return q
 }
 
+// callAtPath is what the callers for bits, sketches and text share. It parses a request and runs do
+// on the value at the end of its path. do returns that value as it is afterwards, and its result.
+func (s *scope) callAtPath(v value, b []byte, changes bool, do func(value, request) (after, result value, code uint8)) (after, result value, code uint8) {
+	q := parse(b)
+	if q.args.bad {
+		return v, value{}, Parameter
+	}
+	after, code = s.within(v, q.path, changes, func(v value) (after value, code uint8) {
+		after, result, code = do(v, q)
+		return after, code
+	})
+	return after, result, code
+}
+
 // call reads [number, argument, …].
 func call(b []byte) (arguments, int64) {
 	h := next(b)
@@ -113,15 +127,15 @@ func (s *step) where() *arguments { return &arguments{rest: s.to, left: 1} }
 // beyond the end, can be created.
 func (s *step) find(c *collection) (i int, found bool, code uint8) {
 	a := s.where()
-	p, code := stepHows[s.kind&stepHow](c, a)
+	p, _ := stepHows[s.kind&stepHow](c, a) // out of range picks nothing
 	switch {
 	case a.bad:
 		return 0, false, Parameter
-	case code == OK && len(p.at) > 0:
+	case len(p.at) > 0:
 		return p.at[0], true, OK
 	case s.kind&stepMake == 0:
 		return 0, false, NotApplicable
-	case s.in() == kindMap && s.kind&stepHow == stepByKey:
+	case s.kind&stepHow == stepByKey:
 		i, _ = c.findKey(s.to)
 		return i, false, OK
 	case s.in() == kindList && s.kind&stepHow == stepByIndex:

@@ -1,8 +1,6 @@
 package bins
 
-import (
-	"sort"
-)
+import "sort"
 
 // An operation that gets or removes elements picks them first, by place, by value or,
 // in maps, by key. Lists and maps have this in common.

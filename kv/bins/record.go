@@ -52,18 +52,10 @@ func (r *record) decode(b []byte) bool {
 	if b == nil {
 		return true
 	}
-	if len(b) == 0 || b[0] != formatVersion {
-		return false
-	}
 	r.bins, r.size, r.live = r.room[:0], len(b), len(b)
-	for b = b[1:]; len(b) > 0; {
-		one, rest, ok := cutBin(b)
-		if !ok {
-			return false
-		}
-		r.bins, b = append(r.bins, one), rest
-	}
-	return true
+	return Each(b, func(name []byte, particle byte, data []byte) {
+		r.bins = append(r.bins, bin{name, value{particle, data}})
+	})
 }
 
 // cutBin takes the first bin off b.

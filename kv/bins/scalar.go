@@ -108,9 +108,8 @@ func (v value) checked() (value, uint8) {
 		}
 		return k.value(), OK // with our own estimate
 	case ParticleList, ParticleMap:
-		particle := v.particle
-		v = value{particle, stored(v.data)}
-		valid = v.data != nil && unpacked(v.data).particle == particle
+		v.data = stored(v.data)
+		valid = unpacked(v.data).particle == v.particle
 	default:
 		valid = v.isText() || v.isBytes()
 	}

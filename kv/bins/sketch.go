@@ -150,13 +150,10 @@ func intersection(ks []*sketch) (common, all float64, code uint8) {
 		return common, all, OK
 	}
 	if len(ks) > maxIntersected {
-		code = Parameter
-		for _, k := range ks {
-			if k.minhash > 0 {
-				code = NotApplicable
-			}
+		if slices.ContainsFunc(ks, func(k *sketch) bool { return k.minhash > 0 }) {
+			return 0, 0, NotApplicable
 		}
-		return 0, 0, code
+		return 0, 0, Parameter
 	}
 	ranks := make([]*sketch, len(ks))
 	for i, k := range ks {

@@ -26,32 +26,25 @@ type textCall struct {
 
 // callText carries out an operation on text.
 func callText(s *scope, v value, b []byte, changes bool) (after, result value, code uint8) {
-	q := parse(b)
-	if q.args.bad {
-		return v, value{}, Parameter
-	}
-	after, code = s.within(v, q.path, changes, func(v value) (value, uint8) {
+	return s.callAtPath(v, b, changes, func(v value, q request) (after, result value, code uint8) {
 		c := textCall{text: string(v.data), args: &q.args, left: &s.left}
 		switch {
 		case v.particle != ParticleNone && !v.isText():
-			return v, BinType
+			c.code = BinType
 		case !utf8.Valid(v.data):
-			return v, NotApplicable
+			c.code = NotApplicable
 		case !c.spend(perTextByte * (len(v.data) + len(b))):
-			return v, c.code
 		case changes:
-			return c.change(v, &q)
+			v, c.code = c.change(v, &q)
 		case q.number >= int64(len(textReads)):
-			return v, Parameter
-		case v.particle == ParticleNone:
-			return v, OK
+			c.code = Parameter
+		case v.particle != ParticleNone:
+			if result = textReads[q.number](&c); q.args.bad {
+				c.code = Parameter
+			}
 		}
-		if result = textReads[q.number](&c); q.args.bad {
-			return v, Parameter
-		}
-		return v, c.code
+		return v, result, c.code
 	})
-	return after, result, code
 }
 
 // textReads holds the operations that read text, indexed by opcode.
