@@ -121,3 +121,14 @@ func FuzzDecodeDrops(f *testing.F) {
 		}
 	})
 }
+
+// Apply passes a drop on unless the very same Drops come back.
+func TestCoveredForeignDropChangesNothing(t *testing.T) {
+	d, _ := (*Drops)(nil).WithForeign([]byte("a"), 5, 1, lowSlots)
+	for beforeMS, covered := range map[uint64]bool{4: true, 5: true, 6: false} {
+		next, ok := d.WithForeign([]byte("a"), beforeMS, 2, lowSlots)
+		require.True(t, ok)
+		require.Equal(t, covered, next == d, beforeMS)
+		require.Len(t, next.foreign, 1)
+	}
+}

@@ -40,3 +40,23 @@ func TestStepsOfAnIndex(t *testing.T) {
 		require.ErrorIs(t, err, ErrMalformed)
 	}
 }
+
+func TestBuildStepMustAdvance(t *testing.T) {
+	state := &Indexes{All: []IndexState{{Index: indexOfB, Next: []byte("m")}}}
+	_, taken := state.After(&Index{Do: IndexBuild, Def: indexOfB, From: []byte("m"), To: []byte("m")})
+	require.False(t, taken)
+}
+
+// Writes skip all work for indexes while these are nil.
+func TestShardWithoutIndexesHasNil(t *testing.T) {
+	state, _ := (&Indexes{All: []IndexState{{Index: indexOfB}}}).After(&Index{Do: IndexDrop, Def: indexOfB})
+	require.Nil(t, state)
+	state, err := DecodeIndexes(state.AppendTo(nil))
+	require.NoError(t, err)
+	require.Nil(t, state)
+}
+
+func TestStoredIndexIsValidatedAgain(t *testing.T) {
+	_, err := DecodeIndexes((&Indexes{All: []IndexState{{Index: bins.Index{Bin: "b", Type: 99}}}}).AppendTo(nil))
+	require.ErrorIs(t, err, ErrMalformed)
+}

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -71,4 +72,28 @@ func TestSlotsOfASpan(t *testing.T) {
 		lower, upper := want.Bounds()
 		require.Equal(t, want, Span{lower, upper}.Slots())
 	}
+}
+
+func TestRangeOfSortKeys(t *testing.T) {
+	b := []byte("b")
+	for want, s := range map[string]SortKeys{"abc": {}, "bc": {From: b}, "a": {To: b}, "": {To: []byte{}}} {
+		got := slices.DeleteFunc([]byte("abc"), func(c byte) bool { return !s.Has([]byte{c}) })
+		require.Equal(t, want, string(got))
+	}
+}
+
+type countedReleases struct {
+	Encoded
+	n int
+}
+
+func (c *countedReleases) Release() { c.n++ }
+
+// The memory goes into a pool, from which two readers would get it if it were put there twice.
+func TestRowsAreReleasedOnce(t *testing.T) {
+	var encoded countedReleases
+	rows := Rows{Count: 1, Encoded: &encoded}
+	rows.Release()
+	rows.Release()
+	require.Equal(t, 1, encoded.n)
 }

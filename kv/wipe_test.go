@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -33,5 +35,55 @@ func TestWipesAgainstAPlainList(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestWhatAWipeMatches(t *testing.T) {
+	a := []byte("a")
+	for _, c := range []struct {
+		rule WipeRule
+		want []string
+	}{
+		{WipeRule{What: WipeAll}, []string{"", "a", "ab", "ba"}},
+		{WipeRule{What: WipeAll, Spare: a}, []string{"", "ab", "ba"}},
+		{WipeRule{What: WipePrefix, Name: a}, []string{"a", "ab"}},
+		{WipeRule{What: WipePrefix, Name: a, Spare: a}, []string{"ab"}},
+		{WipeRule{What: WipeName, Name: a, BeforeMS: 6}, []string{"a"}},
+		{WipeRule{What: WipeName, Name: a, BeforeMS: 5}, []string{}},
+	} {
+		got := slices.DeleteFunc([]string{"", "a", "ab", "ba"}, func(sortKey string) bool { return !c.rule.Matches([]byte(sortKey), 5) })
+		require.Equal(t, c.want, got, "%+v", c.rule)
+	}
+}
+
+// A table that is wiped every hour must not run into the limit of rules.
+func TestRepeatedWipesWithASparedKeyDoNotPileUp(t *testing.T) {
+	var d *Drops
+	for i, spare := range []string{"id", "id", ""} {
+		d, _ = d.WithWipe(WipeRule{What: WipeAll, Spare: []byte(spare)}, uint64(i+1), 5)
+		require.Len(t, d.wiped, 1)
+	}
+}
+
+func TestLateWritesOfOtherClustersAreJudgedByTheLatestWipe(t *testing.T) {
+	var d *Drops
+	require.False(t, d.Outdates(recordKey, 0) || d.Wiped(recordKey, 0, 0))
+	for i, beforeMS := range []uint64{10, 5} { // the clock was set back
+		d, _ = d.WithWipe(WipeRule{What: WipeAll}, uint64(i+1), beforeMS)
+		require.True(t, d.Outdates(recordKey, 9))
+		require.False(t, d.Outdates(recordKey, 10))
+	}
+}
+
+// An unknown way of matching would wipe everything.
+func TestDamagedWipeRulesAreRefused(t *testing.T) {
+	good, unknown := WipeRule{What: WipeAll}, WipeRule{What: WipePrefix + 1, Name: []byte("n")}
+	for _, b := range [][]byte{unknown.AppendTo(nil), append(good.AppendTo(nil), 0)} {
+		_, err := DecodeWipeRule(b)
+		require.ErrorIs(t, err, ErrMalformed)
+	}
+	for _, w := range []wiped{{WipeRule: unknown, slots: lowSlots}, {WipeRule: good}} {
+		_, err := DecodeDrops((&Drops{wiped: []wiped{w}}).AppendTo(nil))
+		require.ErrorIs(t, err, ErrMalformed)
 	}
 }

@@ -114,3 +114,40 @@ func TestBitsOutOfBounds(t *testing.T) {
 		{b, list(13, 0, 1), Parameter},
 	})
 }
+
+func TestResizingInOneDirectionOnly(t *testing.T) {
+	const growOnly, shrinkOnly = 2, 4
+	b := bytesOf(1, 2)
+	requireExamples(t, OpBitsModify, []example{
+		{b, list(0, 1, 0, growOnly), Parameter},
+		{b, list(0, 2, 0, growOnly), b},
+		{b, list(0, 3, 0, growOnly), bytesOf(1, 2, 0)},
+		{b, list(0, 1, 0, shrinkOnly), bytesOf(1)},
+		{b, list(0, 2, 0, shrinkOnly), b},
+		{b, list(0, 3, 0, shrinkOnly), Parameter},
+		{b, list(0, -1), Parameter},
+	})
+}
+
+func TestPartialFieldMustBeginInside(t *testing.T) {
+	requireExamples(t, OpBitsModify, []example{
+		{bytesOf(0), list(7, 7, 8, bitsPartial), bytesOf(1)},
+		{bytesOf(0), list(7, 8, 8, bitsPartial), NotApplicable},
+	})
+}
+
+func TestBase64OfARange(t *testing.T) {
+	const fromEnd = 1
+	b := bytesOf('a', 'b', 'c')
+	requireExamples(t, OpBitsRead, []example{
+		{b, list(55), "YWJj"},
+		{b, list(55, 0, 2), "YWI="},
+		{b, list(55, -3, 1, fromEnd), "YWI="},
+		{b, list(55, 3, 0), ""},
+		{b, list(55, 1, 3), NotApplicable},
+		{b, list(55, 2, 2, fromEnd), NotApplicable},
+		{b, list(55, -4, 1), Parameter},
+		{b, list(55, 1, -1), Parameter},
+		{b, list(55, 1), Parameter},
+	})
+}

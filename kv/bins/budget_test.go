@@ -129,3 +129,43 @@ func TestEstimateOfSaturatedSketch(t *testing.T) {
 		require.EqualValues(t, 1<<60, n.integer(), "%v", request[0])
 	}
 }
+
+// Each of these is a few bytes long and works through a whole bin, so it must cost in proportion to that.
+func TestWorkOnABinIsPaidFor(t *testing.T) {
+	const n = 4000
+	text, numbers := textValue(strings.Repeat("a", n)), listOf(times(n/2, 2, 1)...)
+	place := shape("Point", "[1,2%s]", strings.Repeat(" ", n))
+	asText, asGeo := binOf(typeText, "b"), binOf(typeGeo, "b")
+	for name, c := range map[string]struct {
+		bin  value
+		op   Op
+		each budget // at least, for a byte or an element
+	}{
+		"comparing":            {text, onB(OpExpRead, list(exEq, asText, asText)), 2},
+		"turning into text":    {text, onB(OpToText), 1},
+		"the same, evaluated":  {text, onB(OpExpRead, list(99, asText)), 1},
+		"matching":             {text, onB(OpTextRead, 16, "^b{100}"), 100},
+		"matching, evaluated":  {text, onB(OpExpRead, list(exRegex, 1, plain("^b{100}"), asText)), 100},
+		"replacing no match":   {text, onB(OpTextModify, 66, list("^b{100}", "")), 100},
+		"parsing a place":      {place, onB(OpExpRead, list(exGeo, asGeo, asGeo)), 2 * perGeoByte},
+		"storing a place":      {place, onB(OpExpWrite, asGeo), perGeoByte},
+		"sorting":              {numbers, onB(OpCDTModify, 13), perElement},
+		"finding a rank":       {numbers, onB(OpCDTRead, 21, returnValue, 0), perElement},
+		"judging each element": {numbers, onB(OpCDTRead, selectInPath, list(stepChildren, append(list(exAnd), times(50, false)...)), selectValues), 50},
+		"joining":              {listOf(times(n, "")...), onB(OpCDTRead, 28, strings.Repeat("-", 50)), 50},
+	} {
+		r := run{scope: scope{left: maxWork}}
+		r.rec.set("b", c.bin)
+		require.Equal(t, OK, r.all([]Op{c.op}, false), name)
+		require.GreaterOrEqual(t, maxWork-r.left, n*c.each, name)
+	}
+}
+
+// A selection inside an expression is compiled again for each element around it.
+func TestCompilingIsPaidFor(t *testing.T) {
+	e := pack(append(list(exAnd), times(100, true)...))
+	for left, want := range map[budget]bool{100 * perElement: false, 110 * perElement: true} {
+		_, valid := compile(e, &left)
+		require.Equal(t, want, valid)
+	}
+}

@@ -96,3 +96,32 @@ func TestCellsOfAClientAreNotStored(t *testing.T) {
 	after, _, _ := attempt(t, nil, writeOf("b", value{ParticleGeo, sent}))
 	require.Equal(t, point, after)
 }
+
+func TestCoordinatesMustFitTheTypeOfShape(t *testing.T) {
+	const triangle = "[[0,0],[0,1],[1,1]]"
+	shapes := map[string]string{"Point": "[1,2]", "AeroCircle": "[[1,2],3]", "Polygon": "[" + triangle + "]", "MultiPolygon": "[[" + triangle + "]]"}
+	for _, name := range []string{"Point", "AeroCircle", "Polygon", "MultiPolygon", "Other"} {
+		for of, coordinates := range shapes {
+			require.Equal(t, name == of, newPlace(shape(name, "%s", coordinates).data[geoHead:]) != nil, "%s with those of a %s", name, of)
+		}
+	}
+}
+
+func TestOnlyAPointAndARegionMeet(t *testing.T) {
+	places := []value{shape("Point", "[1,1]"), shape("AeroCircle", "[[1,1],5000]"), shape("Polygon", "[[[0,0],[0,2],[2,2],[2,0]]]")}
+	for i, a := range places {
+		for j, b := range places {
+			requireExpressions(t, nil, list(exGeo, a, b), (i == 0) != (j == 0))
+		}
+		requireExpressions(t, nil, list(exGeo, a, binOf(typeGeo, "absent")), NotApplicable, list(exGeo, a, geoText(nil)), NotApplicable)
+	}
+}
+
+// The ray that counts crossings runs exactly through two corners here, each of which belongs to two edges.
+func TestPointOnTheMeridianOfACorner(t *testing.T) {
+	for _, ring := range []string{"[0,2],[2,0],[0,-2],[-2,0]", "[-2,0],[0,-2],[2,0],[0,2]"} {
+		for lat, inside := range map[int]bool{-3: false, -1: true, 0: true, 3: false} {
+			requireExpressions(t, nil, list(exGeo, shape("Point", "[0,%d]", lat), shape("Polygon", "[[%s]]", ring)), inside)
+		}
+	}
+}

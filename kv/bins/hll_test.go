@@ -115,3 +115,56 @@ func TestForgedSketches(t *testing.T) {
 	after, _, _ := attempt(t, nil, write(with(5, 99)))
 	require.Equal(t, good, after, "the cached count is not believed")
 }
+
+func TestEachSketchOperationHasItsOwnFlags(t *testing.T) {
+	k := sketchOf(t, 6, 0, 0, 5)
+	requireExamples(t, OpHLLModify, []example{
+		{k, list(0, 6, 0, hllFold|writeNoFail), Parameter},
+		{k, list(1, list(1), 6, 0, hllFold), Parameter},
+		{k, list(2, list(k), 16), Parameter},
+		{k, list(2, list(k), writeUpdateOnly|hllFold), k},
+		{k, list(1, list(5), 6, 0, writeNoFail), sketchOf(t, 6, 0, 0, 6)},
+	})
+}
+
+// Bits that are wrong in themselves are the fault of the request, which no flag excuses.
+func TestBitsThatDoNotFitTheStoredSketch(t *testing.T) {
+	wide, fine := newSketch(4, 51).value(), newSketch(14, 0).value()
+	requireExamples(t, OpHLLModify, []example{
+		{wide, list(0, 14, -1), NotApplicable},
+		{fine, list(0, -1, 51), NotApplicable},
+		{wide, list(0, 14, -1, writeNoFail), wide},
+		{wide, list(0, 14, 51, writeNoFail), Parameter},
+		{wide, list(0, 3, 0), Parameter},
+		{wide, list(0, 17, -1), Parameter},
+		{wide, list(0, -1, 52), Parameter},
+		{nil, list(0, 3, -1), Parameter},
+		{wide, list(1, list(1), 5, 51), NotApplicable},
+		{wide, list(1, list(1), 4, 0), NotApplicable},
+	})
+}
+
+func TestFoldingAtTheEndsOfItsRange(t *testing.T) {
+	k := sketchOf(t, 6, 0, 0, 50)
+	requireExamples(t, OpHLLModify, []example{
+		{k, list(4, 4), sketchOf(t, 4, 0, 0, 50)},
+		{k, list(4, 6), k},
+		{k, list(4, 16), NotApplicable},
+		{k, list(4, 17), Parameter},
+	})
+}
+
+func TestSketchOfTheRightLengthForImpossibleBits(t *testing.T) {
+	for _, c := range [][2]byte{{3, 0}, {17, 0}, {4, 3}, {4, 52}, {14, 51}} {
+		b := make([]byte, 11+(6+int(c[1]))<<c[0]/8)
+		b[1], b[2] = c[0], c[1]
+		require.Equal(t, Parameter, codeOf(nil, writeOf("b", value{ParticleHLL, b})), c)
+	}
+}
+
+func TestEmptySketchesHaveNothingInCommon(t *testing.T) {
+	for _, minhash := range []int{0, 8} {
+		k := newSketch(4, minhash).value()
+		requireExamples(t, OpHLLRead, []example{{k, list(53, list(k)), 0}})
+	}
+}

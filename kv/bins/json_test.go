@@ -74,3 +74,37 @@ func FuzzAppendJSON(f *testing.F) {
 		require.True(t, json.Valid(text), "%s", text)
 	})
 }
+
+func TestWhatHasNoFormInJSONIsShownAsBytes(t *testing.T) {
+	for _, v := range []value{
+		{ParticleMap, pack(1)}, {ParticleList, []byte{0x90, 1}}, {ParticleList, []byte{0x91, 0x91}},
+		listOf(wildcard), listOf(nested(maxJSONDepth, 1)), {ParticleFloat, []byte{1}},
+	} {
+		var shown struct {
+			B64  []byte
+			Type byte
+		}
+		require.NoError(t, json.Unmarshal(AppendJSON(nil, v.particle, v.data), &shown))
+		require.Equal(t, v, value{shown.Type, shown.B64})
+	}
+}
+
+func TestJSONOfOddKeysAndNumbers(t *testing.T) {
+	for text, v := range map[string]value{
+		`{"float":"NaN"}`:                       float(math.NaN()),
+		`-0.0`:                                  float(math.Copysign(0, -1)),
+		`{"map":[[{"b64":"/w==","type":3},1]]}`: alone(pairs{"\xff", 1}),
+	} {
+		require.Equal(t, text, string(AppendJSON(nil, v.particle, v.data)))
+		particle, data, err := ParseJSON([]byte(text))
+		require.NoError(t, err)
+		require.Equal(t, v, value{particle, data})
+	}
+}
+
+func TestTaggedJSONNeedsTheRightContent(t *testing.T) {
+	for _, text := range []string{`{"map":"x"}`, `{"geo":[]}`, `{"float":"x"}`, `{"hll":"!"}`, `{"b64":"","type":1}`, `{"b64":"","type":24}`} {
+		_, _, err := ParseJSON([]byte("[" + text + "]"))
+		require.ErrorIs(t, err, ErrJSON, text)
+	}
+}

@@ -121,3 +121,20 @@ func TestJoinUndoesSplit(t *testing.T) {
 	}
 	requireExamples(t, OpCDTRead, []example{{list("a", 1), list(numberOfJoin), Parameter}, {list("a"), list(numberOfJoin, 1), Parameter}})
 }
+
+func TestIncrementMakesAListOfTheGivenOrder(t *testing.T) {
+	requireExamples(t, OpCDTModify, []example{
+		{nil, list(12, 0, 5, ordered), flagged(list(5), ordered)},
+		{list(1, 2), list(12, 0, 5, ordered), list(6, 2)},
+	})
+}
+
+func TestAddingNoUniqueValuesToAnEmptyList(t *testing.T) {
+	requireExamples(t, OpCDTModify, []example{{list(), list(2, list(), 0, listUnique), list()}})
+}
+
+func TestWildcardCoversAllThatFollowsIt(t *testing.T) {
+	a, b := pack(list(list(wildcard, 1), 2)), pack(list(list(7, 8, 9), 3))
+	require.Zero(t, compare(a, b))
+	require.Zero(t, compare(b, a))
+}

@@ -1,6 +1,7 @@
 package bins
 
 import (
+	"math"
 	"slices"
 	"testing"
 )
@@ -129,4 +130,42 @@ func TestSelectionsInMaps(t *testing.T) {
 		{m, list(selectInPath, second, selectChange, nil), flagged(pairs{1, 30, "a", nil, "b", nil, "c", 20}, ordered)},
 		{m, list(selectInPath, list(stepChildren, true), selectChange, list(exRemove)), flagged(pairs{}, ordered)},
 	})
+}
+
+func TestStepSaysTheOrderOfWhatItMakes(t *testing.T) {
+	l, m := list(list(1)), pairs{0, list(1)}
+	for kind, want := range map[int]any{
+		0x10 | 0x40: l, 0x10 | 0x80: l, 0x10 | 0xc0: flagged(l, ordered),
+		0x22 | 0x40: m, 0x22 | 0x80: flagged(m, ordered), 0x22 | 0xc0: flagged(m, ordered|byValue),
+	} {
+		requireExamples(t, OpCDTModify, []example{{nil, list(inPath, list(kind, 0), list(1, 1)), want}})
+	}
+}
+
+func TestOnlyKeysAndListIndexesAreMade(t *testing.T) {
+	appendAt := func(kind, to any) []any { return list(inPath, list(kind, to), list(1, 1)) }
+	requireExamples(t, OpCDTModify, []example{
+		{list(), appendAt(0x11|makeFilled, 0), NotApplicable},
+		{list(), appendAt(0x13|makeFilled, 0), NotApplicable},
+		{list(), appendAt(0x10|makeFilled, -1), NotApplicable},
+		{list(), appendAt(0x10|makeFilled, MaxBytes+1), TooBig},
+		{pairs{}, appendAt(0x20|makeFilled, 0), NotApplicable},
+		{pairs{}, appendAt(0x21|makeFilled, 0), NotApplicable},
+		{pairs{}, appendAt(0x23|makeFilled, 0), NotApplicable},
+		{pairs{}, appendAt(0x22|makeFilled, 1.5), Parameter},
+	})
+}
+
+func TestUnknownKindsOfSteps(t *testing.T) {
+	for _, kind := range list(0x14, 0x1f, 0x24, 0x00, 0x110, math.Float64frombits(0x10)) {
+		requireExamples(t, OpCDTRead, []example{
+			{list(list()), list(inPath, list(kind, 0), list(16)), Parameter},
+			{list(list()), list(selectInPath, list(kind, 0), selectValues), Parameter},
+		})
+	}
+	requireExamples(t, OpCDTRead, []example{{nil, list(selectInPath, list(0x22, plain("untyped")), selectValues), Parameter}})
+}
+
+func TestSelectionReachesTheDeepestElement(t *testing.T) {
+	requireExamples(t, OpCDTRead, []example{{nested(maxDepth, 7), list(selectInPath, times(maxDepth, stepChildren, true), selectValues), list(7)}})
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -81,5 +82,20 @@ func TestRecordsOfOtherClusters(t *testing.T) {
 		"a good bin behind a bad one": append(with(ParticleList, nil), with(ParticleList, pack(list()))[1:]...),
 	} {
 		require.False(t, Valid(b), name)
+	}
+}
+
+func TestDamagedFramingOfARecord(t *testing.T) {
+	for name, b := range map[string]string{
+		"another format":          "\x02\x01b\x03\x01x",
+		"a length without an end": "\x01\x01b\x03\x80",
+		"a length beyond 64 bits": "\x01\x01b\x03" + strings.Repeat("\xff", 10) + "\x01",
+		"a bin without a type":    "\x01\x01b\x00\x00",
+		"a type in a gap":         "\x01\x01b\x05\x00",
+		"a type behind the last":  "\x01\x01b\x18\x00",
+		"half a head of GeoJSON":  "\x01\x01b\x17\x02\x00\x00",
+	} {
+		require.False(t, Valid([]byte(b)), name)
+		require.Equal(t, ServerError, codeOf([]byte(b), Op{Code: OpRead}), name)
 	}
 }

@@ -1,6 +1,12 @@
 package bins
 
-import "testing"
+import (
+	"encoding/binary"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
 
 // In a basic expression, which clients send by default, these signs are operators only in some places.
 func TestAnchorsAndStarsOfBasicExpressions(t *testing.T) {
@@ -35,4 +41,21 @@ func TestFlagsOfRegularExpressions(t *testing.T) {
 		list(exRegex, 0, plain(`\(a\)\1`), "aa"), Parameter, // no back references
 		list(exRegex, extended, plain(`a(?=b)`), "ab"), Parameter, // no look-around
 	)
+}
+
+// Inside a set nothing may be escaped, so its end has to be found exactly.
+func TestEndOfABracketExpression(t *testing.T) {
+	for _, set := range []string{`[a]`, `[ab+]`, `[]+]`, `[^]+]`, `[^^]`, `[[:alpha:]+]`, `[[:alpha:][:digit:]+]`, `[a:]`, `[[]`} {
+		require.Equal(t, set+`\+[[:digit:]]`, basicToExtended(set+`+[[:digit:]]`))
+	}
+	require.Equal(t, `a$|b\$c$`, basicToExtended(`a$\|b$c$`))
+}
+
+func TestLongestPattern(t *testing.T) {
+	for n, want := range map[int]any{maxPattern: false, maxPattern + 1: Parameter} {
+		pattern := strings.Repeat("a", n)
+		requireExamples(t, OpTextRead, []example{{"b", list(16, pattern), want}})
+		untyped := raw(string(binary.BigEndian.AppendUint16([]byte{0xda}, uint16(n))) + pattern)
+		requireExpressions(t, nil, list(exRegex, 0, untyped, "b"), want)
+	}
 }

@@ -1,6 +1,8 @@
 package key
 
 import (
+	"bytes"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -24,4 +26,27 @@ func TestNaturalForm(t *testing.T) {
 			}
 		}
 	}
+}
+
+// Bounds of ranges come from clients, and can end anywhere.
+func TestEveryBeginningOfARowCanBeFlattened(t *testing.T) {
+	k := AppendOrdered(nil, "a/b")
+	for _, row := range [][]byte{append(AppendRow(nil, 7, RowRecord), k...), AppendIndex(nil, 7, "i", k)} {
+		whole := bytes.Clone(row)
+		FlattenRow(whole)
+		require.Contains(t, string(whole), "\x00\x00a/b")
+		for n := range row {
+			part := bytes.Clone(row[:n])
+			FlattenRow(part)
+			require.Equal(t, whole[:n], part)
+
+			ordered, _ := RecordOf(part)
+			require.True(t, strings.HasPrefix("a/b", string(AppendUnordered(nil, ordered))))
+		}
+	}
+}
+
+func TestOnlyTheMarkOfASlashStandsForOne(t *testing.T) {
+	require.False(t, Is(AppendOrdered(nil, "a-b"), "a/b"))
+	require.False(t, Is(AppendOrdered(nil, "a/b"), "a-b"))
 }

@@ -29,3 +29,11 @@ func TestKeysOfASequenceRiseWithinItsRange(t *testing.T) {
 		}
 	}
 }
+
+func TestKeysThatOnlyLookLikeThoseOfASequence(t *testing.T) {
+	const nineteen = "0000000000000000001"
+	for _, k := range []string{"-0" + nineteen, "q_0" + nineteen, "q-+" + nineteen, "q--" + nineteen, "q-" + nineteen, "q-2" + nineteen} {
+		_, ok := SequenceParts("q", k)
+		require.False(t, ok, k)
+	}
+}

@@ -69,3 +69,23 @@ func TestBounds(t *testing.T) {
 	last := append([]byte{0xff, 0xff}, Append(nil, bytes.Repeat([]byte{0xff}, MaxHashKeyLen), []byte{0xff})...)
 	require.Negative(t, bytes.Compare(last, StoredEnd))
 }
+
+func TestRangesOfSlotsAgainstTheirMembers(t *testing.T) {
+	var ranges []Slots
+	for n := range uint32(25) {
+		s := Slots{SlotCount - 3 + n/5, SlotCount - 3 + n%5}
+		if s.Valid() {
+			ranges = append(ranges, s)
+		}
+	}
+	require.Len(t, ranges, 6, "the last three slots make so many ranges")
+	for _, outer := range ranges {
+		for _, inner := range ranges {
+			all := true
+			for slot := inner.From; slot < inner.To; slot++ {
+				all = all && outer.Owns([]byte{byte(slot >> 8), byte(slot)})
+			}
+			require.Equal(t, all, outer.Holds(inner), "%v and %v", outer, inner)
+		}
+	}
+}

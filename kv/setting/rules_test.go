@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/key"
 )
 
 // text builds the env: op type, op params, then pairs of rule type and params.
@@ -121,4 +123,35 @@ func TestLimitsOfRules(t *testing.T) {
 		_, err = compactionRules(env(most + 1))
 		require.ErrorContains(t, err, fmt.Sprint("1 to ", most))
 	}
+}
+
+func TestLimitsOfTimesInRules(t *testing.T) {
+	update := func(kind string, n int64) string {
+		return text(opUpdateTTL, fmt.Sprintf(`{"type":%q,"value":%d}`, kind, n), onHashKey, hashA)
+	}
+	ttl := func(params string) string { return text(opDelete, "", onTTL, params) }
+	for taken, refused := range map[string]string{
+		update(fromNow, 0):                           update(fromNow, -1),
+		update(fromCurrent, math.MaxUint32):          update(fromCurrent, math.MaxUint32+1),
+		update(timestamp, key.EpochUnix+1):           update(timestamp, key.EpochUnix), // which would mean never
+		ttl(`{"start_ttl":0,"stop_ttl":4294967295}`): ttl(`{"start_ttl":0,"stop_ttl":4294967296}`),
+		ttl(`{"start_ttl":5,"stop_ttl":5}`):          ttl(`{"stop_ttl":5}`),
+	} {
+		require.NoError(t, Check("user_specified_compaction", taken))
+		require.Error(t, Check("user_specified_compaction", refused), refused)
+	}
+}
+
+// "Whatever has less than a minute left" must not delete the records that never expire.
+func TestRecordsOutsideARangeOfTTLsStay(t *testing.T) {
+	const now = 1000
+	digests := map[uint64]bool{}
+	for params, expire := range map[string]uint32{`{"start_ttl":0,"stop_ttl":60}`: 0, soon: now + 9, noExpiry: now + 1} {
+		r, err := compactionRules(text(opDelete, "", onTTL, params))
+		require.NoError(t, err)
+		_, change := r.Judge(nil, nil, expire, now)
+		require.False(t, change, params)
+		digests[r.Digest] = true
+	}
+	require.Len(t, digests, 3, "a sweep notices by the digest that the rules have changed")
 }

@@ -1,6 +1,7 @@
 package setting
 
 import (
+	"fmt"
 	"math"
 	"strings"
 	"testing"
@@ -82,4 +83,27 @@ func FuzzSettings(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestMostDuplications(t *testing.T) {
+	var all []Duplication
+	for id := range uint64(8) {
+		all = append(all, Duplication{ID: id + 1, Metas: []string{"a:1"}, Table: "t"})
+	}
+	require.NoError(t, Check(DuplicateTo, DuplicationsText(all)))
+	for _, last := range []Duplication{{ID: 8, Table: "t"}, {ID: 8, Metas: all[0].Metas}, {ID: 8, Metas: all[0].Metas, Table: "t", PegasusID: -1}} {
+		all[7] = last
+		require.ErrorContains(t, Check(DuplicateTo, DuplicationsText(all)), "duplication 7")
+	}
+}
+
+func TestPausedLoadRunsUntilItHasEnded(t *testing.T) {
+	for state, running := range map[string]bool{"staging": true, "ingesting": true, "succeeded": false, "failed": false, "cancelled": false, "cleared": false} {
+		l, err := ParseBulkLoad(fmt.Sprintf(`{"id":1,"paused":true,"state":%q}`, state))
+		require.NoError(t, err)
+		require.Equal(t, running, l.Running(), state)
+
+		l.ID = 0
+		require.Error(t, Check(BulkLoadName, l.String()), "0 means that there never was a load")
+	}
 }

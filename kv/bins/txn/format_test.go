@@ -26,3 +26,21 @@ func TestLayoutsOfLockAndMonitor(t *testing.T) {
 		require.ErrorIs(t, err, ErrMalformed, "%q", damaged)
 	}
 }
+
+// A delete leaves a lock without a row, and a finished monitor has no digests.
+func TestShortestLocksAndMonitors(t *testing.T) {
+	l, err := DecodeLock((&Lock{ID: 1}).AppendTo(nil))
+	require.NoError(t, err)
+	require.False(t, l.Live(0))
+	for state, finished := range map[State]bool{StateOpen: false, StateCommitted: false, StateRetired: true, StateAborted: true} {
+		m, err := DecodeMonitor(Monitor{State: state}.AppendTo(nil))
+		require.NoError(t, err)
+		require.Equal(t, finished, m.Finished(), state)
+	}
+}
+
+func TestProvisionalVersionExpiresLikeARecord(t *testing.T) {
+	for expire, live := range map[uint32]bool{0: true, 99: false, 100: false, 101: true} {
+		require.Equal(t, live, (&Lock{Expire: expire, Row: []byte("row")}).Live(100), expire)
+	}
+}
