@@ -1,10 +1,12 @@
 package apply
 
 import (
+	"encoding/binary"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
@@ -128,4 +130,29 @@ func TestDamagedLoads(t *testing.T) {
 		_, err = Load(r.engine, key.AllSlots)
 		require.ErrorIs(t, err, engine.ErrCorruption, n)
 	}
+}
+
+func TestFeedRowsOfALoadGetItsTime(t *testing.T) {
+	const version = 2 * loadVersions
+	l := &Loads{times: []loadTime{{version, 99}}}
+	for v, want := range map[uint64]uint64{version + 1: 1, version: 99, version - loadVersions/2 + 1: 99, version - loadVersions/2: 1} {
+		batch := binary.BigEndian.AppendUint64(nil, 1)
+		l.SetTime(ChangesKey(v), batch)
+		require.Equal(t, want, feed.Stamp(batch), v)
+	}
+	for _, k := range [][]byte{ChangesKey(version), enc("h", "s")} {
+		cut := []byte{1}
+		l.SetTime(k, cut)
+		require.Equal(t, []byte{1}, cut, "a reader has asked for less than the header")
+	}
+}
+
+func TestRestoredTableForgetsTheIDsOfLoadsForGood(t *testing.T) {
+	r := newReplica(t)
+	r.ingest(now, r.State().PlanLoad(5))
+	var b engine.Batch
+	ForgetBulkLoad(&b, &r.state)
+	require.NoError(t, r.engine.Apply(&b))
+	r.restart()
+	require.True(t, r.ingest(now, r.State().PlanLoad(1)))
 }

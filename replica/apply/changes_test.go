@@ -162,3 +162,11 @@ func TestRangesOfChangesHoldTheirVersions(t *testing.T) {
 		require.False(t, ok, "%q", k)
 	}
 }
+
+func TestLateForgetDoesNotTurnTheFeedOn(t *testing.T) {
+	r := newReplica(t)
+	r.do(put("h", "a", "unnoticed", 0))
+	r.do(put("h", "b", "unnoticed", 0))
+	r.run(command.Forget{Version: 1}.AppendTo(command.AppendHeader(nil, command.Header{Kind: command.KindForget, Follow: true})))
+	require.EqualValues(t, 3, r.State().ChangesFrom, "a follower at version 1 would miss the second put")
+}

@@ -109,3 +109,21 @@ func TestForgetIndexesLeavesItsNeighborsAlone(t *testing.T) {
 	require.Empty(t, entriesOf(t, r.engine))
 	require.Len(t, r.dump(), before-2, "the definition and one entry; not the lock, nor the feed")
 }
+
+func TestBuildStepReadsOnlyItsOwnRange(t *testing.T) {
+	r := newReplica(t)
+	r.at(now, countIn(1, "a"), countIn(2, "a"), countIn(3, "a"), indexStep(kv.IndexAdd, indexOfN))
+	step := indexStep(kv.IndexBuild, indexOfN)
+	step.To = []byte{2, 0}
+	r.do(step)
+	step.From, step.To = step.To, []byte{3, 0}
+	require.Equal(t, 1, r.rowsReadBy(step))
+}
+
+func TestIndexEntryNeedsAValueAndASlot(t *testing.T) {
+	entry := AppendIndexEntry(nil, 1, []byte("8 bytes!"), []byte{0, 1})
+	for n := range len(entry) + 1 {
+		_, _, ok := CutIndexEntry(entry[:n])
+		require.Equal(t, n == len(entry), ok)
+	}
+}

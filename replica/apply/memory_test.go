@@ -74,3 +74,25 @@ func TestIndexEntriesCountAsMemory(t *testing.T) {
 	require.Less(t, b.Size(), 2*maxMade)
 	require.True(t, outs[len(outs)-1].Postponed)
 }
+
+func TestResultsOfOperationsCountAsMemory(t *testing.T) {
+	out := kv.Outcome{Operated: &kv.Operated{Results: []bins.Result{{Value: make([]byte, 1000)}, {}}}}
+	require.Equal(t, 1000+2*overhead, returned(&out))
+}
+
+func TestNewExpiriesCountAsReadsOfATxn(t *testing.T) {
+	r := newReplica(t)
+	o := op{Applier: r.Applier, storage: r.engine}
+	for n, want := range map[int]bool{maxTxnRead >> 20: true, maxTxnRead>>20 + 1: false} {
+		expiries := slices.Repeat([]kv.Mutation{{Kind: kv.KindExpire, SortKey: []byte("s")}}, n)
+		fits, err := o.readsFit([]byte("h"), slices.Insert(expiries, 0, set("s", megabyte, 0)))
+		require.NoError(t, err)
+		require.Equal(t, want, fits, n)
+	}
+}
+
+func TestTxnWithoutARangeWalksNothing(t *testing.T) {
+	r := newReplica(t)
+	r.do(put("h", "s", "v", 0))
+	require.Zero(t, r.rowsReadBy(txnOf(get("a"), drop("b"), set("c", "z", 0))))
+}

@@ -245,6 +245,7 @@ func TestSequenceInTheNaturalOrder(t *testing.T) {
 	r, s := newReplica(t), plainStep(kv.ActAppend, "/events/")
 	key.Flatten(s.Key)
 	s.Deltas = []uint64{3}
-	r.do(steps(s))
+	r.do(steps(s, plainStep(kv.ActPut, "z")))
+	require.Equal(t, 1, r.rowsReadBy(steps(s)), "keys behind the sequence are not looked at")
 	require.Equal(t, "\x00\x00/events/-00000000000000000006", string(r.do(steps(s)).Steps[0].Key))
 }

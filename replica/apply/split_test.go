@@ -150,3 +150,11 @@ func TestSplitNeverLeavesAShardEmpty(t *testing.T) {
 		require.Equal(t, want, st.News(command.Split{At: at, Attempt: 1}), at)
 	}
 }
+
+// Without a condition there is no record of the empty sort key whose slot would count.
+func TestUnconditionalMutateWithoutHashKeyInTheUpperHalf(t *testing.T) {
+	r, sortKey := newReplica(t), hashKeyIn(upper)
+	r.Applier = New(r.Identity, State{Slots: upper})
+	r.do(mutate("", set(sortKey, "v", 0)))
+	r.requireStored("", sortKey, "v", 0)
+}

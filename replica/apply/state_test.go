@@ -141,3 +141,20 @@ func TestRunEndsWithItsState(t *testing.T) {
 	_, err = r.Apply(r.engine, e, 2, &b, nil)
 	require.NoError(t, err)
 }
+
+func TestEveryFieldOfTheStateIsLoaded(t *testing.T) {
+	r := newReplica(t)
+	reloaded := func(st State) (State, error) {
+		var b engine.Batch
+		st.AppendTo(&b)
+		require.NoError(t, r.engine.Apply(&b))
+		return Load(r.engine, key.AllSlots)
+	}
+	want := State{AppliedIndex: 1, ClockMS: 2, Slots: upper, SplitAttempt: 3, Base: 4, Cut: 5, History: 6, ChangesFrom: 7, ChangesBytes: 8, DeletesFrom: 9, DuplicatedMS: 10}
+	got, err := reloaded(want)
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+
+	_, err = reloaded(State{AppliedIndex: 1})
+	require.ErrorIs(t, err, engine.ErrCorruption, "a shard without slots would refuse every write")
+}

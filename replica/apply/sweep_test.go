@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -169,4 +170,29 @@ func TestIndexEntriesFollowASweep(t *testing.T) {
 	change.Index, change.Expire = 2, 0
 	r.run(sweepEntry(now, command.Sweep{Changes: []command.Change{change}}))
 	require.Empty(t, entriesOf(t, r.engine))
+}
+
+func TestWhatASweepTellsTheFeed(t *testing.T) {
+	for name, c := range map[string]struct {
+		before          []kv.Write
+		duplicated      bool
+		told, tombstone bool
+	}{
+		"live":              {nil, false, true, false},
+		"live, duplicated":  {nil, true, true, true},
+		"wiped":             {[]kv.Write{wipeName("s")}, false, false, false},
+		"wiped, duplicated": {[]kv.Write{wipeName("s")}, true, false, false},
+	} {
+		r := newReplica(t)
+		if c.duplicated {
+			r.run(sentEntry(now, 1, "cursor"))
+		}
+		r.followed(now, append([]kv.Write{put("h", "s", "v", 0)}, c.before...)...)
+		s := command.Sweep{Changes: []command.Change{r.seen("h", "s", 0)}}
+		version := r.run(s.AppendTo(command.AppendHeader(nil, command.Header{Kind: command.KindSweep, Follow: true})))[0].Version
+		require.Equal(t, c.told, slices.Equal(r.changesOf(version), []string{"2 h/s= was |"}), name)
+		_, value, stored := r.stored("h", "s")
+		require.Empty(t, value, name)
+		require.Equal(t, c.tombstone, stored, name)
+	}
 }
