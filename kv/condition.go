@@ -10,10 +10,11 @@ type Condition struct {
 	Show bool
 }
 
-// Test is how a Condition looks at a record. The numbers are on disk.
+// Test is the predicate of a Condition. The numbers are on disk, and replica/apply relies on the
+// order of the groups below. A record that has expired or was wiped counts as absent.
 type Test uint8
 
-// The tests. Those from IfExists on fail where there is no record.
+// The tests. Those from IfExists to IfIntGreater fail where there is no record.
 const (
 	NoTest          Test = iota
 	IfAny                // holds; for a write that only wants to see the record
@@ -40,8 +41,8 @@ const (
 	IfIntGreaterOrEqual
 	IfIntGreater
 
-	// IfVersion: it was written with the version that the operand has, u64 big-endian. No
-	// record has 0.
+	// IfVersion holds if Record.Version equals the operand, a big-endian u64. Unlike the tests
+	// above it can hold for an absent record, which has version 0.
 	IfVersion
 
 	endOfTests

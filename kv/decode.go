@@ -8,7 +8,8 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// ErrMalformed marks bytes that no valid Write has made.
+// ErrMalformed marks bytes that are not the encoding of a valid Write. Leaders validate writes
+// before they propose them, so in a log entry this means damage or a bug.
 var ErrMalformed = errors.New("malformed write")
 
 // Decoder decodes writes into memory of its own, so that it costs no allocation.
@@ -240,6 +241,7 @@ func (f *fields) flag() bool {
 
 func (f *fields) slots() key.Slots { return key.Slots{From: f.u32(), To: f.u32()} }
 
+// block reads a u32 length and that many bytes.
 func (f *fields) block() []byte { return f.take(uint64(f.u32())) }
 
 func (f *fields) all() []byte { return f.take(uint64(len(f.rest))) }
@@ -252,6 +254,7 @@ func (f *fields) condition() Condition {
 	return c
 }
 
+// mutation reads one mutation. It accepts any kind; the caller knows which ones are allowed.
 func (f *fields) mutation() Mutation {
 	m := Mutation{Kind: Kind(f.u8()), SortKey: f.block()}
 	switch m.Kind {

@@ -20,7 +20,7 @@ type Drop struct {
 	// BeforeMS is the cutoff in Unix milliseconds: records written before it are dropped. Zero
 	// means now.
 	BeforeMS uint64
-	// Set is whose records go; none = all. It is at most 255 bytes long.
+	// Set names the set to truncate, in at most 255 bytes. Empty means all sets.
 	Set []byte
 }
 
@@ -43,6 +43,10 @@ func (d *Drop) AppendTo(dst []byte) []byte {
 //
 // A Drops is immutable and can be shared between goroutines; the With methods return a modified
 // copy. A nil *Drops is empty and is a valid receiver for every method except AppendTo.
+//
+// A rule lives in three stages. Apply adds it, which takes effect at once. The leader's sweep then
+// deletes the hidden records through the log. The last step of that sweep removes the rule (see
+// After), unless the table is duplicated and still needs it to reject late writes.
 type Drops struct {
 	rules   []dropRule // by set; that of all sets is the first, with the empty name
 	wiped   []wiped
@@ -60,11 +64,13 @@ func (r *dropRule) hides(version, writtenMS uint64) bool {
 	return writtenMS < r.beforeMS && version < r.version
 }
 
-// maxDrops bounds the rules of a shard. Each set has one at most.
+// maxDrops bounds the truncated sets of a shard; each set has one rule at most. All rules are
+// stored in one row, which is rewritten whenever one of them changes.
 const maxDrops = 4096
 
-// Hides reports whether a record of a set is gone. Version and time, in Unix milliseconds, are
-// those of its last write.
+// Hides reports whether a local truncation hides a record of set. version and writtenMS are those
+// of the record's last write. Readers use HidesRecord, which also knows the truncations of other
+// clusters.
 func (d *Drops) Hides(set []byte, version, writtenMS uint64) bool {
 	if d == nil || len(d.rules) == 0 {
 		return false
@@ -105,7 +111,8 @@ func (d *Drops) With(set []byte, beforeMS, version uint64) (*Drops, bool) {
 	return next, true
 }
 
-// Newest is the version of the last of the drops, 0 if there are none.
+// Newest returns the version of the latest rule of any kind, or 0 if there is none. A sweep that
+// has worked by d may forget the rules up to this version, and no later ones.
 func (d *Drops) Newest() (version uint64) {
 	if d == nil {
 		return 0
@@ -139,7 +146,8 @@ func (d *Drops) After(version uint64) *Drops {
 	return next
 }
 
-// Digest tells different drops apart; it is 0 for none.
+// Digest returns a hash of all rules, or 0 for nil. It is the same on all replicas and after a
+// restart, so a sweep can tell by it whether there is new work.
 func (d *Drops) Digest() uint64 {
 	if d == nil {
 		return 0

@@ -16,12 +16,14 @@ import (
 // harmless. SenderPegasus is the exception to this rule.
 type Duplicate struct {
 	Sender Sender
-	// Table is the random number of the table that sends; those of Pegasus have none.
+	// Table is the random number that identifies the sending table among all clusters. It is 0 for
+	// SenderPegasus, and only then.
 	Table uint64
-	// Slots are those that the changes are about. A shard that lacks some does not do it.
+	// Slots encloses all changes of the page. A shard that does not own all of them applies nothing
+	// and reports Outcome.Foreign.
 	Slots key.Slots
-	// Page are the changes, see feed.AppendBatch: puts, removes, wipes and drops. There is one of a
-	// record and version at most, see feed.ReadLast.
+	// Page holds the puts, removes, wipes and drops in the format of feed.AppendBatch. A record may
+	// have only one change per version; see feed.ReadLast.
 	Page []byte
 	// Copied is set if the page belongs to a full copy of the table rather than to its change feed.
 	Copied Copied
@@ -44,15 +46,16 @@ const (
 // have had, but that is missing from the page, was deleted there without the deletion having been
 // delivered.
 type Copied struct {
-	// From and To are stored keys: the page has all records from From on and below To. An empty
-	// To is no copy.
+	// From and To are stored keys. The page has every record of the sender in [From, To). To is
+	// empty if the page is not part of a copy.
 	From, To []byte
-	// BeganMS is when the copy began, by the clock of the sender. Known is the version here up to
-	// which it had taken over all changes then.
+	// BeganMS is the sender's clock when the copy began. Known is a version of the receiving shard:
+	// by that time the sender had applied the receiver's changes up to it.
 	BeganMS, Known uint64
 }
 
-// LatestMS is the time of the newest change.
+// LatestMS returns the latest time in d. Applying d may advance the shard's clock that far, which
+// would expire records early, so the gate refuses times far in the future.
 func (d *Duplicate) LatestMS() (ms uint64) {
 	_ = d.Each(func(_ uint64, c *feed.Change) error {
 		ms = max(ms, c.TimeMS)
@@ -61,7 +64,8 @@ func (d *Duplicate) LatestMS() (ms uint64) {
 	return max(ms, d.Copied.BeganMS)
 }
 
-// Each calls visit for the changes, with their versions.
+// Each calls visit for the changes in order, each with its version in the sending shard. It stops
+// at the first error, which is that of visit or wraps feed.ErrMalformed.
 func (d *Duplicate) Each(visit func(version uint64, c *feed.Change) error) error {
 	for rest := d.Page; len(rest) > 0; {
 		version, batch, behind, err := feed.CutBatch(rest)
@@ -87,6 +91,7 @@ func (d *Duplicate) Valid() bool {
 		return false // beyond the records lies the shard's own state
 	}
 	return d.Each(func(_ uint64, c *feed.Change) error {
+		// A record's header has 48 bits for the time.
 		if c.TimeMS >= 1<<48 || !d.allows(c) {
 			return errNotDuplicated
 		}

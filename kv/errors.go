@@ -2,8 +2,8 @@ package kv
 
 import "errors"
 
-// What keeps an operation from being carried out, by what the caller can do. Errors
-// with more to say wrap one of these.
+// The classes of errors, one for each way in which a caller can react. More specific errors wrap
+// one of them, and each front maps the classes to the codes of its protocol.
 var (
 	// ErrNotLeader: another replica is to be asked, or will be soon.
 	ErrNotLeader = errors.New("this replica does not lead the shard")

@@ -20,7 +20,7 @@ const (
 	MatchSuffix
 )
 
-// Trivial reports that everything passes.
+// Trivial reports whether every key passes, in which case a scan need not decode its keys.
 func (f Filter) Trivial() bool { return f.Match == MatchAll || len(f.Pattern) == 0 }
 
 // Passes reports whether b fulfils the condition.

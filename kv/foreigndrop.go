@@ -14,7 +14,8 @@ type foreignDrop struct {
 	slots key.Slots
 }
 
-// maxForeignDrops bounds them in a shard: a set has one for each shard that sends.
+// maxForeignDrops bounds these rules in a shard. It is higher than maxDrops because one truncation
+// arrives as a rule from each sending shard.
 const maxForeignDrops = 4 * maxDrops
 
 // covers reports whether f makes o redundant.

@@ -21,8 +21,8 @@ type Index struct {
 	Slots key.Slots
 	Do    IndexStep
 	Def   bins.Index
-	// From and To are the stored keys between which an IndexBuild puts records into the index, the
-	// first included; it does nothing unless all before From are in it. No To is the end.
+	// From and To are the stored keys [From, To) that an IndexBuild backfills. From must equal
+	// IndexState.Next. An empty To means the end of the shard. Other steps leave both empty.
 	From, To []byte
 }
 
@@ -65,7 +65,8 @@ func (f *fields) indexDef() bins.Index {
 	return x
 }
 
-// IndexState is an index of a shard.
+// IndexState is a secondary index and the progress of its backfill in one shard. Writes maintain an
+// index that is not ready, but queries are refused, since they would miss records.
 type IndexState struct {
 	bins.Index
 	// Next is the stored key at which the backfill continues. Ready is set once it has finished.
@@ -76,10 +77,10 @@ type IndexState struct {
 // Indexes is the immutable list of a shard's secondary indexes. A nil *Indexes is empty.
 type Indexes struct{ All []IndexState }
 
-// MaxIndexes bounds those of a table.
+// MaxIndexes bounds the indexes of a table. Every write of a record goes through all of them.
 const MaxIndexes = 256
 
-// Find returns an index, or nil.
+// Find returns the index with the given bins.Index.ID, or nil. The result must not be modified.
 func (x *Indexes) Find(id uint64) *IndexState {
 	if x == nil {
 		return nil
@@ -92,7 +93,9 @@ func (x *Indexes) Find(id uint64) *IndexState {
 	return nil
 }
 
-// After returns the indexes after a step. It is false if that changes nothing.
+// After returns the indexes as a step leaves them, without modifying x. It returns x and false if
+// the step does not fit: it is repeated or late, as can happen after a change of leader, or it
+// would exceed MaxIndexes.
 func (x *Indexes) After(step *Index) (next *Indexes, ok bool) {
 	old := x.Find(step.Def.ID())
 	next = new(Indexes)
@@ -160,12 +163,13 @@ type Find struct {
 	Index uint64
 	// Lower and Upper are the first and last value, see bins.IndexValue.
 	Lower, Upper [bins.IndexValueLen]byte
-	// At is the entry, a value and a stored key, after which to begin; the read moves it on. Empty
-	// = at the beginning.
+	// At is the cursor: the indexed value and stored key of the last entry dealt with, or empty at
+	// first. The read updates it in place, so the same Find can be submitted for the next page.
 	At []byte
 	// Wants, if set, leaves out entries before their records are read.
 	Wants func(value, stored []byte) bool
-	// Where leaves out records for which it is false, and is given an entry taken apart.
+	// Where is required, and decides whether a record is returned. It must check that the record
+	// still has the entry's value, because the two are not read from one snapshot.
 	Where func(value, stored []byte, r *Record) bool
 	// KeyFrom is where the part of stored keys begins that is returned.
 	KeyFrom int

@@ -11,6 +11,9 @@ import (
 // Operate carries out the operations of one request on a record of a table of model
 // bins, if the record is as the request wants it. What that means is in package
 // kv/bins/row.
+//
+// The log holds the request rather than its result, so every replica evaluates the filter and the
+// operations. A small change to a large record thus makes a small entry.
 type Operate struct {
 	Key  []byte // as stored: the slot, then what names the record
 	Mode Mode
@@ -33,8 +36,8 @@ type Operate struct {
 	Ops []byte
 }
 
-// Mode says what an Operate does beside its operations, and when it must not be done.
-// The numbers are on disk.
+// Mode is a set of flags with the preconditions and side effects of an Operate. The numbers are on
+// disk.
 type Mode uint8
 
 // The modes, which can be joined.

@@ -7,10 +7,12 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Update changes records of one partition of an ordered table, all in one atomic step of
-// the log. Each step sees those before it. One that is refused leaves the others as they
-// are; its outcome says why. A step that is stopped by MaxRemoved is the last that is
-// carried out and has an outcome: the caller goes on with its Rest and the steps behind it.
+// Update changes records of one partition of an ordered table. Its steps are applied in order
+// within one log entry, and each sees the effects of those before it. A step that is refused does
+// not affect the others; its outcome says why.
+//
+// If MaxRemoved stops a step, that step is the last to have an outcome. The caller continues with a
+// new Update of Step.Rest and the steps that follow.
 type Update struct {
 	Partition uint16 // its first slot
 	Once      Once
@@ -53,11 +55,12 @@ type Step struct {
 
 	// If is the version that the record must have; or IfNew, or IfWhatever.
 	If int64
-	// Session is that which owns the record, or is closed; or NoSession. One that is opened
-	// gets this number, or the next one if it is not more than 0.
+	// Session is the owner of a record that is put, or NoSession. For ActCloseSession it is the
+	// session to close. For ActOpenSession a positive number is used as the id, and any other lets
+	// the partition draw one.
 	Session int64
-	// Version and Modifications are what a put record has instead of what it would get;
-	// or Drawn.
+	// Version and Modifications override the numbers of a put, for tools that migrate records. They
+	// are normally Drawn. An overridden version does not move the partition's counter.
 	Version, Modifications int64
 	Timeout                uint32 // of an ActOpenSession, in milliseconds
 	Identity               []byte // of whoever puts the record or opens the session
@@ -128,7 +131,9 @@ type Stamps struct {
 	Indexes       []IndexKey
 }
 
-// Event is what became of a record, or of a range of them.
+// Event is one item of a notification: a record was put or deleted, or a range was deleted. The
+// events of a request are stored together in a row of kind key.RowChange. They are separate from
+// the change feed of package feed, and carry no values.
 type Event struct {
 	What    What
 	Version int64  // of a record that was put

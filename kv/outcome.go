@@ -8,8 +8,8 @@ type Outcome struct {
 	// Foreign is set if a split has moved the records to another shard. Nothing was written, and
 	// the other fields are meaningless.
 	Foreign bool
-	// Postponed says that the writes before it have used up the memory of their log entry.
-	// Nothing was done here either.
+	// Postponed is set if earlier writes have used up the memory budget of the log entry. Nothing
+	// was written, and the leader proposes the write again, so fronts never see this.
 	Postponed bool
 	// Version is that of the records written. It is higher for each log entry of a shard, and
 	// for each write of a record that follows a Txn on it.
@@ -26,7 +26,8 @@ type Outcome struct {
 	// Got is what the gets of a Txn have found, in their order. Its Status is OK if Then was
 	// done, Unmet if Else was.
 	Got []Got
-	// Next is where a part of a copy is to be gone on with, nil if all of it is done.
+	// Next is set if a Duplicate of a copy has examined only part of its range. It is the
+	// Copied.From with which the sender has to continue.
 	Next []byte
 	// Steps are those of an Update.
 	Steps []StepOutcome

@@ -7,7 +7,8 @@ type Record struct {
 	Value []byte
 	// Expire is the second from which the record is gone, since key.EpochUnix; 0 = never.
 	Expire uint32
-	// Version is higher for each write of the shard.
+	// Version is that of the log entry that wrote the record; see Outcome.Version. It rises with
+	// the log, also across splits, but records written by one entry may share it.
 	Version uint64
 	// WriteTimeMS is the leader's clock at the write, in Unix milliseconds.
 	WriteTimeMS uint64
@@ -35,8 +36,8 @@ type Range struct {
 	Span
 	// HashKeys and SortKeys leave out what does not pass.
 	HashKeys, SortKeys Filter
-	// Unhashed, if set, leaves out all but records without a hash key. These lie where
-	// their sort keys place them, so that no span has those between two sort keys.
+	// Unhashed, if set, selects only records with an empty hash key and a sort key in this range.
+	// Such records are placed by the hash of their sort keys, so no Span can express the range.
 	Unhashed *SortKeys
 	// Where, if set, leaves out records for which it is false. It is given the whole stored
 	// key, and may keep nothing of either.
@@ -44,7 +45,8 @@ type Range struct {
 	// Reverse goes from the end of the span to its begin. The answer is in the order of
 	// keys nevertheless.
 	Reverse bool
-	// MaxExamined ends the read after so many records, those left out included; 0 = none.
+	// MaxExamined ends the read after so many stored rows, including expired and filtered ones; 0 =
+	// no limit. It bounds the work of a read whose filter lets little through.
 	MaxExamined int
 	// KeyFrom is where the part of stored keys begins that is returned.
 	KeyFrom int

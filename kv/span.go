@@ -23,7 +23,9 @@ func SpanOf(hashKey, prefix []byte) Span {
 	return Span{Lower: lower, Upper: key.Successor(lower)}
 }
 
-// Slots are those in which keys of the span can lie.
+// Slots returns the slots in which keys of the span can lie. An Upper that is a bare slot excludes
+// that slot; a longer one includes it. A bound shorter than a slot is taken as open, so the result
+// may be too wide but is never too narrow.
 func (s Span) Slots() key.Slots {
 	if s.Empty() {
 		return key.Slots{}

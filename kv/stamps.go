@@ -62,7 +62,7 @@ func AppendStepOutcomes(dst []byte, steps []StepOutcome) []byte {
 	return dst
 }
 
-// CutStepOutcomes reads them. They alias stored.
+// CutStepOutcomes decodes what AppendStepOutcomes wrote. The outcomes alias stored.
 func CutStepOutcomes(stored []byte) (steps []StepOutcome, err error) {
 	for len(stored) > 0 {
 		s := StepOutcome{Status: Status(stored[0])}
@@ -110,13 +110,13 @@ func (f *fields) uvarint() uint64 {
 // text reads what appendText has written.
 func (f *fields) text() []byte { return f.take(f.uvarint()) }
 
-// AppendCounters appends the two numbers that a partition counts on with: the version of
-// its next record, and the position of its last change.
+// AppendCounters appends the value of a partition's key.RowCounters row: the next number for a
+// record version or session id, and the position of the last batch of events.
 func AppendCounters(dst []byte, version, position uint64) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, version), position)
 }
 
-// Counters reads them; those of a new partition are 0.
+// Counters decodes what AppendCounters wrote. A new partition has no such row; nil gives zeros.
 func Counters(stored []byte) (version, position uint64) {
 	if len(stored) < 16 {
 		return 0, 0

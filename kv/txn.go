@@ -13,7 +13,9 @@ import (
 // across shards for tables of model bins.
 type Txn struct {
 	HashKey []byte
-	If      []Condition // what they would show is not shown
+	// If is evaluated in order, up to the first condition that does not hold. Condition.Show is
+	// ignored; use a KindGet instead.
+	If []Condition
 	// Mutations of a Txn may also be of KindRemoveRange, KindGet and KindExpire. Each sees
 	// what those before it have done.
 	Then, Else []Mutation
@@ -72,6 +74,7 @@ func (t *Txn) AppendTo(dst []byte) []byte {
 	for i := range t.If {
 		dst = t.If[i].appendTo(dst)
 	}
+	// The length of Then is filled in once it is known.
 	at := len(dst)
 	dst = append(dst, 0, 0, 0, 0)
 	for i := range t.Then {

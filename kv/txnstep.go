@@ -6,7 +6,8 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// DigestLen is the length of what names a record of a table of model bins.
+// DigestLen is the length of a digest, the hash of set and user key by which clients address a
+// record in a table of model bins.
 const DigestLen = 20
 
 // TxnStep is one step of a transaction over several records of a table of model bins, which may

@@ -17,7 +17,7 @@ type Wipe struct {
 	WipeRule
 }
 
-// WipeRule says which records.
+// WipeRule selects records by their sort keys and, optionally, by the time of their last write.
 type WipeRule struct {
 	What WhatToWipe
 	Name []byte // sort key, or beginning of sort keys
@@ -124,7 +124,8 @@ func (w *wiped) covers(o *wiped) bool {
 	return w.beforeMS >= o.beforeMS && w.slots.Holds(o.slots) && w.WipeRule.covers(&o.WipeRule)
 }
 
-// maxWiped bounds the rules of a shard: each read looks at them.
+// maxWiped bounds the wipe rules of a shard. They are searched linearly for every record that is
+// read, until a sweep has removed them.
 const maxWiped = 1000
 
 // WithWipe returns a copy of d in which r hides the records older than version. beforeMS is the

@@ -6,11 +6,15 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Write is an operation that changes records of one partition: a *Put, a *Remove, an
-// *Add, a *Mutate, a *Txn, a *Wipe or a *Duplicate; an *Update of an ordered table; an *Operate, a *TxnStep, a *Drop or an *Index of
-// one of model bins. All of it is done or nothing, in the order of the shard's log.
+// Write is an operation that changes records of one shard; the package comment lists the
+// implementations. Writes are applied in the order of the shard's log, and what one of them changes
+// becomes visible at once.
 //
-// It may alias the request that it came by until there is an Outcome.
+// A Write may alias the buffer of its request, which must stay unchanged until there is an Outcome.
+//
+// A new kind needs a Kind, a case in Decoder, and in replica/apply a case in both op.owns and
+// op.dispatch. Whatever Valid accepts must decode: an entry that does not stops the shard on every
+// replica.
 type Write interface {
 	// Valid reports whether the operation makes sense, whatever is stored. Only valid
 	// ones may be encoded.
@@ -96,8 +100,8 @@ type Mutation struct {
 	Expire  uint32 // of a put or an expire, as in Put
 }
 
-// HashKeyOf is the hash key whose records w changes, or what names the record where there
-// are no hash keys. It aliases w.
+// HashKeyOf returns the hash key whose records w changes, or the digest in a table of model bins.
+// It is empty for writes that can concern many, such as an Update or a Wipe. It aliases w.
 func HashKeyOf(w Write) []byte {
 	var stored []byte
 	switch w := w.(type) {

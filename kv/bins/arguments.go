@@ -9,7 +9,8 @@ type arguments struct {
 	bad  bool
 }
 
-// any returns the next value as it is.
+// any returns the encoding of the next argument. Only its framing is checked, so it must not be
+// stored or passed to compare; use stored or pattern for that.
 func (a *arguments) any() []byte {
 	if a.bad = a.bad || a.left == 0; a.bad {
 		return nil
@@ -42,7 +43,8 @@ func (a *arguments) integer() int64 {
 	return int64(h.number)
 }
 
-// integerOr returns the next argument if there is one.
+// integerOr reads an optional integer. Only trailing arguments can be left out; one of another type
+// is an error rather than the default.
 func (a *arguments) integerOr(otherwise int64) int64 {
 	if a.left == 0 {
 		return otherwise
@@ -76,6 +78,8 @@ func (a *arguments) patterns() [][]byte {
 	return a.collection(kindList, a.pattern()).values
 }
 
+// collection opens v, which must be of kind k. After an error it returns an empty collection, so
+// that the caller can go on until it checks a.bad.
 func (a *arguments) collection(k kind, v []byte) *collection {
 	if a.bad = a.bad || next(v).kind != k; a.bad {
 		return &collection{kind: k}

@@ -42,8 +42,8 @@ type Op struct {
 	Value    []byte
 }
 
-// Env is what an operation may know besides the bins. All but the time is for
-// expressions alone.
+// Env is the metadata of a record and the present time. Only expressions read it. For a write all
+// of it must come from the log entry and the stored record, never from the node.
 type Env struct {
 	NowMS uint64 // stamp of the log entry: Unix time in milliseconds
 
@@ -54,8 +54,8 @@ type Env struct {
 	Key       []byte // the user's key, its type first, if it is stored
 }
 
-// Result is what one operation has returned. Operations that have nothing to say have
-// none, also where the protocol wants an empty one.
+// Result is a value that an operation has returned. An operation without a value has no Result,
+// even where the protocol answers with an empty one; Op lets a front fill such gaps.
 type Result struct {
 	Op       int // the operation's place in the request
 	Name     string
@@ -210,7 +210,8 @@ func init() { // not a literal, since operations inside expressions lead back he
 // not touch the record, so bin operations and expressions can share it.
 type caller func(s *scope, v value, request []byte, changes bool) (after, result value, code uint8)
 
-// onBin makes an operation on the value of a bin.
+// onBin turns a caller into an operation on the bin that the Op names. If a modification finds no
+// bin and creates none, the record does not count as changed.
 func onBin(call caller, changes bool) operation {
 	return func(r *run, op *Op) (value, uint8) {
 		after, result, code := call(&r.scope, r.rec.get(op.Name), op.Value, changes)

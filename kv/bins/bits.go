@@ -56,7 +56,8 @@ func (f field) in(there int, partial bool) (field, uint8) {
 	return f, OK
 }
 
-// from takes the field out of its bytes. What is behind its last bit is 0.
+// from copies the field out of b into new bytes, left-aligned and padded with zero bits. The field
+// must lie within b; see in.
 func (f field) from(b []byte) []byte {
 	out := make([]byte, (f.size+7)/8)
 	b = b[f.offset/8:]
@@ -73,7 +74,8 @@ func (f field) from(b []byte) []byte {
 	return out
 }
 
-// into puts the bits of a field in their place.
+// into overwrites the field in b with left-aligned bits, and leaves the bits around it alone.
+// Unless the field begins on a byte boundary, each byte of bits is spread over two bytes of b.
 func (f field) into(b, bits []byte) {
 	b = b[f.offset/8:]
 	shift := f.offset % 8
@@ -170,6 +172,8 @@ func find(f field, b []byte, one, last bool) int {
 	return -1
 }
 
+// readInteger returns a field of up to 64 bits as a number. An optional argument says that it is
+// signed.
 func readInteger(f field, bits []byte, a *arguments) value {
 	signed := a.integerOr(0)
 	if a.bad = a.bad || f.size > 64; a.bad {
@@ -239,6 +243,7 @@ func changeBits(v value, q *request) (value, uint8) {
 	if code == OK {
 		var b []byte
 		if b, code = do(slices.Clone(v.data), flags&bitsPartial != 0); code == OK {
+			// A blob keeps the mark of its language, and a new one is plain bytes.
 			return value{max(v.particle, ParticleBytes), b}, OK
 		}
 	}
@@ -381,6 +386,7 @@ func shift(left bool) fieldChange {
 	}
 }
 
+// setInteger overwrites a field of up to 64 bits with the lowest bits of a number.
 func setInteger(a *arguments, f field) (int64, func(field, []byte) uint8) {
 	n, flags := a.integer(), a.integerOr(0)
 	a.bad = a.bad || f.size > 64

@@ -36,7 +36,9 @@ func (b *budget) spend(work int) bool {
 
 func (b *budget) exhausted() bool { return *b < 0 }
 
-// storable checks the result of an expression: a list that the request has quoted can be anything.
+// storable converts the result of an expression to a value for a bin or element. It has to be
+// validated like one from a client, since literals may contain wildcards, unsorted maps or invalid
+// GeoJSON.
 func (s *scope) storable(o operand) (value, uint8) {
 	price := perCheckedByte
 	if o.is == typeGeo {

@@ -41,7 +41,9 @@ func (c cell) number() (n uint64) {
 // Morton code encodes the level, which keeps equal codes of different levels apart.
 func regionEntry(number uint64, level int) uint64 { return regionMark | 1<<(3*level) | number }
 
-// bounds is a ball that holds a region. The globe has radius 1.
+// bounds returns a ball in space that contains the region, on a globe of radius 1. It need not be
+// the smallest: a larger one only makes queries check more candidates. slack allows for rounding,
+// and a radius of 2 contains the whole globe from any center on it.
 func (p *place) bounds() (center vector, radius float64) {
 	const slack, everything = 1e-9, 2
 	if p.polygons == nil {

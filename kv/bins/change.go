@@ -11,7 +11,8 @@ const (
 	writeNoFail     = 4 // do nothing instead of failing
 )
 
-// writable says whether a value may be changed, or made if there is none.
+// writable checks the flags writeCreateOnly and writeUpdateOnly against whether the bin exists.
+// makes says that the operation is able to create it.
 func writable(exists bool, flags int64, makes bool) uint8 {
 	switch {
 	case exists && flags&writeCreateOnly != 0:
@@ -30,6 +31,8 @@ func (c *collection) create(order int64) {
 	}
 }
 
+// setOrder changes the order flags of a collection, and creates an empty one if there is none. A
+// list that becomes ordered is sorted; its former order cannot be restored.
 func setOrder(c *collection, a *arguments) (value, uint8) {
 	order := a.integer()
 	if a.bad {
@@ -84,8 +87,8 @@ func (h *head) float() float64 {
 	return float64(int64(h.number))
 }
 
-// truncated cuts the fraction off. What does not fit into an integer becomes the least
-// one, as on the original's machines: Go leaves open what it is.
+// truncated rounds towards zero. NaN and numbers out of range become the least integer, as on x86.
+// Go leaves their conversion to the processor, so replicas on ARM would otherwise differ.
 func truncated(f float64) int64 {
 	if f >= -1<<63 && f < 1<<63 {
 		return int64(f)

@@ -1,6 +1,7 @@
 package bins
 
-// maxDepth is how deep lists and maps may lie inside each other.
+// maxDepth bounds the nesting of a client's value, the steps of a path and the nesting of an
+// expression. All three are processed recursively, and a stack overflow cannot be recovered from.
 const maxDepth = 64
 
 // stored validates and normalizes a value from a client: maps are sorted by key and ordered lists
@@ -31,6 +32,7 @@ type check struct {
 	disorder bool // there is a list or map in an order in which it is not stored
 }
 
+// value consumes one value with all that is nested in it. depth counts the collections around it.
 func (c *check) value(depth int) (valid bool) {
 	h := next(c.rest)
 	c.rest = c.rest[h.size:]
@@ -63,6 +65,8 @@ func (c *check) list(h *head, depth int) bool {
 	return true
 }
 
+// entries consumes the content of a map. Equal neighbors count as disorder, which leaves it to
+// arranged to find all duplicate keys after sorting.
 func (c *check) entries(h *head, depth int) bool {
 	for i, last := 0, c.rest; i < h.count; i += 2 {
 		this := c.rest

@@ -8,6 +8,9 @@ import "slices"
 // The elements of a map are always in the order of its keys, as they are when stored,
 // so that an element's index is its place for both. Only an ordered list is in the order
 // of its values.
+//
+// Nothing is kept between operations. Each opens the collection, changes these slices and packs it
+// again, which takes time in proportion to its size; scope.open charges for that.
 type collection struct {
 	kind   kind     // kindList or kindMap
 	flags  byte     // the order that it wants to have
@@ -15,7 +18,9 @@ type collection struct {
 	values [][]byte
 	ranks  []int // see ranked
 	absent bool  // there is no such list or map, see create
-	left   *budget
+	// left is charged for sorting and filling. It is nil, which is unlimited, for collections that
+	// are not from scope.open.
+	left *budget
 }
 
 // open splits a validated list or map into its top-level elements. It charges no budget; see
@@ -150,6 +155,7 @@ func (c *collection) remove(at []int) {
 	}
 }
 
+// without filters all in place, which is safe because each collection owns its outer slices.
 func without(all [][]byte, gone []bool) [][]byte {
 	kept := all[:0]
 	for i := range all {
@@ -169,7 +175,8 @@ func (c *collection) sort() {
 	}
 }
 
-// sortBy brings the elements in the order of their keys or values.
+// sortBy sorts the elements stably by by, which is c.keys or c.values. Elements that are in order
+// already cost no budget.
 func (c *collection) sortBy(by [][]byte) {
 	if slices.IsSortedFunc(by, compare) {
 		return

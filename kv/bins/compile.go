@@ -62,7 +62,8 @@ func (c *compiler) expression(b []byte) expression {
 	return e
 }
 
-// literal is a value that stands for itself.
+// literal compiles a constant. A wildcard or infinity on its own evaluates to unknown; inside a
+// quoted list they are kept, and take effect in comparisons.
 func (c *compiler) literal(b []byte) expression {
 	switch {
 	case !argument(b):
@@ -86,8 +87,8 @@ func (c *compiler) next(a *arguments, is dataType) expression {
 	return e
 }
 
-// all compiles the arguments that are left, at least one. They have the same type, which
-// is returned if it was typeUnknown.
+// all compiles the remaining arguments, of which there must be at least one, and all of type is. If
+// that is typeUnknown, the first argument with a definite type decides. The type is returned.
 func (c *compiler) all(a *arguments, is dataType) ([]expression, dataType) {
 	es := make([]expression, 0, a.left)
 	for {

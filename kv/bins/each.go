@@ -1,7 +1,8 @@
 package bins
 
-// Each calls do for each bin of a stored record, in order, and reports whether it is one.
-// It costs less than Apply where all bins are wanted. Name and value alias stored.
+// Each calls do for each bin of a stored record, in order, without allocating. Name and value alias
+// stored. It returns false if the record is malformed, by which time the bins in front of the
+// damage have been visited. The content of lists and maps is not checked.
 func Each(stored []byte, do func(name []byte, particle byte, value []byte)) bool {
 	if len(stored) == 0 || stored[0] != formatVersion {
 		return false

@@ -111,9 +111,11 @@ type expression struct {
 // compiled is a whole expression, with what is needed to evaluate it.
 type compiled struct {
 	expression
-	variables int  // how many it has
-	work      int  // that it is at least
-	metadata  bool // it depends on more than the bins
+	variables int // how many it has
+	// work is charged for each evaluation. It is the length of the source: no part is evaluated
+	// twice, and functions whose cost depends on their operands charge that themselves.
+	work     int
+	metadata bool // it depends on more than the bins
 }
 
 // run evaluates c with a fresh set of variables. It restores the previous set afterwards, because a

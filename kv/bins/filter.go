@@ -4,8 +4,8 @@ package bins
 // goroutines.
 type Filter struct{ when compiled }
 
-// NewFilter compiles an expression, as it comes in a request. The code is Parameter if it
-// is none, or none that is true or false; then the request must be refused.
+// NewFilter compiles an encoded expression, which the Filter may alias. The code is Parameter if it
+// is malformed or not boolean, and the request must then be refused before any record is read.
 func NewFilter(expression []byte) (*Filter, uint8) {
 	c, valid := compile(expression, new(maxWork))
 	if !valid || c.is != typeBool && c.is != typeUnknown {
@@ -35,7 +35,8 @@ func (r *run) expRead(op *Op) (value, uint8) {
 	return o.value(), code
 }
 
-// evaluate returns unknown only if the flags allow it.
+// evaluate compiles and runs the [expression, flags] of an operation. It sees what earlier
+// operations of the request have written. An unknown result is NotApplicable without expMayFail.
 func (r *run) evaluate(op *Op) (o operand, flags int64, code uint8) {
 	h := next(op.Value)
 	a := arguments{rest: op.Value[h.size:], left: h.count, bad: h.kind != kindList}

@@ -9,7 +9,8 @@ import (
 // in assembly, and some machines round a*b+c once instead of twice. What is replicated
 // must not differ, so these compute with more bits than they return, by integers.
 
-// precise is how many bits they compute with.
+// precise is the number of mantissa bits in intermediate results, against 53 in a float64. The
+// margin absorbs the rounding errors of the series and of repeated squaring.
 const precise = 192
 
 func newFloat(f float64) *big.Float { return new(big.Float).SetPrec(precise).SetFloat64(f) }
@@ -50,6 +51,7 @@ var ln2 = twiceArtanh(new(big.Float).Quo(newFloat(1), newFloat(3)))
 // power is x to the y.
 func power(x, y float64) float64 {
 	fraction := y != math.Trunc(y)
+	// x-x differs from 0 exactly for NaN and the infinities.
 	if x == 0 || x == 1 || y == 0 || x-x != 0 || y-y != 0 || x < 0 && fraction {
 		return math.Pow(x, y) // cases with a rule of their own: nothing is computed
 	}

@@ -49,7 +49,9 @@ type place struct {
 
 const earthRadiusMeters = 6_371_000
 
-// newPlace reads GeoJSON; nil if it is none of the shapes known.
+// newPlace parses a GeoJSON Point, Polygon or MultiPolygon, or Aerospike's AeroCircle, optionally
+// wrapped in a Feature. It returns nil for anything else. Positions are [longitude, latitude] in
+// degrees. Rings need not repeat their first corner, and are not checked for crossing themselves.
 func newPlace(text []byte) *place {
 	type geometry struct {
 		Type        string

@@ -115,6 +115,9 @@ func hllDescribe(k *sketch, _ *arguments) (value, uint8) {
 }
 
 // hllMayContain returns 1 if all values of a list may have been added, else 0.
+//
+// Adding a value raises its register to a certain height, so a lower register proves that it was
+// not added. False positives become more frequent as the sketch fills.
 func hllMayContain(k *sketch, a *arguments) (value, uint8) {
 	for _, v := range a.patterns() {
 		if i, least := k.place(v); k.get(i) < least {
@@ -124,8 +127,9 @@ func hllMayContain(k *sketch, a *arguments) (value, uint8) {
 	return integer(1), OK
 }
 
-// hllChanges has the operations that change a sketch, or make one where k is nil. They
-// return the sketch afterwards, nil for no change.
+// hllChanges holds the operations that modify a sketch, by opcode. k is a private copy that they
+// may change, or nil if the bin is missing. They return the sketch to store, which must be nil
+// after a failure, and the write flags that they have read.
 var hllChanges = [...]func(k *sketch, a *arguments) (after *sketch, result value, flags int64, code uint8){
 	hllInit,
 	hllAdd,

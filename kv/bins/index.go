@@ -78,7 +78,8 @@ func (x *Index) path() []step {
 	return steps
 }
 
-// maxIndexSource bounds a context or an expression: each write reads it.
+// maxIndexSource bounds the bytes of a context or expression, which are parsed again for every
+// write of an indexed record.
 const maxIndexSource = 16 << 10
 
 // maxNameLen is the length of a name of a bin or set that a byte can tell.
@@ -117,6 +118,9 @@ func indexNumber(n uint64) (v [IndexValueLen]byte) {
 
 // Entries calls do with each index entry of a record and the value that it came from, until do
 // returns false. Repeated elements give repeated entries, and a GeoJSON region gives several.
+//
+// Apply finds the entries to delete by calling this on the old record. The result must therefore
+// depend on nothing but x and stored.
 func (x *Index) Entries(stored []byte, do func(entry [IndexValueLen]byte, data []byte) (more bool)) {
 	if x.Of == Members {
 		return

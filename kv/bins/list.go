@@ -45,7 +45,8 @@ func (c *collection) addAll(a *arguments, add [][]byte) (value, uint8) {
 	return size(c, a)
 }
 
-// insert adds elements in front of an index.
+// insert adds elements in front of an index and returns the new length. An index beyond the end
+// pads the list with nil, but only if something is added in the end.
 func (c *collection) insert(a *arguments, at int, add [][]byte) (value, uint8) {
 	flags := a.integerOr(0)
 	switch {

@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// relation compares two operands of the same type.
+// relation builds a comparison of two operands. Different types are a compile error, also integer
+// against float. If either operand is unknown, so is the result, even for "not equal".
 func relation(holds func(order int) bool) function {
 	return func(c *compiler, a *arguments) expression {
 		x := c.next(a, typeUnknown)

@@ -175,7 +175,8 @@ func collectionHead(k kind, b []byte, size, n int) head {
 	return h
 }
 
-// sizes has the size of values that the first byte alone tells: numbers and short text.
+// sizes gives the length of the numbers and short strings whose first byte determines it, and 0 for
+// all others. It lets cut skip the most common elements without decoding a head.
 var sizes = func() (s [256]uint8) {
 	for c := range s {
 		switch {

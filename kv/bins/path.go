@@ -108,7 +108,9 @@ func (s *step) in() kind {
 	return kindList
 }
 
-// order is that of a list or map which is made because it is absent.
+// order returns the flags for the collection that the step looks into, should that have to be
+// created. The order of the element that it leads to comes from the next step, or from the
+// operation.
 func (s *step) order() int64 {
 	switch making := s.kind & stepMake; {
 	case making == makeOrdered && s.in() == kindMap:
@@ -201,7 +203,8 @@ func (s *scope) within(v value, path []step, changes bool, end func(value) (valu
 	return path[0].put(c, i, found, child.packed())
 }
 
-// put returns the collection with an element where find has said.
+// put stores v at the place that find has returned, and encodes the collection. In an ordered list
+// the changed element may move.
 func (s *step) put(c *collection, i int, found bool, v []byte) (value, uint8) {
 	if c.left.exhausted() { // each step on the way back could fill a long list
 		return value{}, Parameter

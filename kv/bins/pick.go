@@ -5,7 +5,8 @@ import "sort"
 // An operation that gets or removes elements picks them first, by place, by value or,
 // in maps, by key. Lists and maps have this in common.
 
-// pick is the elements that an operation is about.
+// pick is a selection of elements. Besides which they are, it remembers how they were selected,
+// because that decides the shape and order of the result (see returns.go).
 type pick struct {
 	at []int // their indexes, in the order in which they are returned
 	// one is set where there can be no more than one element: it is returned by itself.
@@ -196,7 +197,8 @@ func (c *collection) asRanks(p pick) pick {
 	return p
 }
 
-// inverted picks all other elements.
+// inverted returns the complement of p. It is in the order of ranks if p was selected by rank, and
+// in the order of indexes otherwise.
 func (c *collection) inverted(p pick) pick {
 	taken := make([]bool, len(c.values))
 	for _, i := range p.at {

@@ -33,8 +33,8 @@ type bin struct {
 	value
 }
 
-// record is a decoded record. A bin that was removed stays in its place with
-// ParticleNone.
+// record is a decoded record. A bin that is removed keeps its place, with ParticleNone, so that the
+// positions in byName stay valid; encode leaves it out.
 type record struct {
 	bins    []bin
 	room    [8]bin         // for bins, unless there are more

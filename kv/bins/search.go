@@ -6,6 +6,10 @@ import "bytes"
 type Span struct{ Lower, Upper [IndexValueLen]byte }
 
 // Search is what a query asks of an index.
+//
+// A query has two stages. It scans Spans for candidates, and then asks Matches about each record.
+// The second stage removes collisions of hashes, places that are only near the region, and records
+// that have changed in between.
 type Search struct {
 	// Spans hold the entries of all that is wanted, and maybe more. They are in order.
 	Spans  []Span

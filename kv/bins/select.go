@@ -150,7 +150,8 @@ func (x *selection) into(v value, path []branch) (value, uint8) {
 	return c.only(at).value(), OK
 }
 
-// children returns the indexes of those that a step goes to.
+// children returns the indexes of the elements of c that a step selects. Unlike in a plain path, a
+// missing element or a collection of the other kind is no error: the step just selects nothing.
 func (x *selection) children(c *collection, b *branch) (at []int, code uint8) {
 	switch {
 	case b.kind == stepChildren:
@@ -177,7 +178,8 @@ func (x *selection) children(c *collection, b *branch) (at []int, code uint8) {
 	return x.accepted(c, at, b.when)
 }
 
-// accepted returns those for which an expression is true.
+// accepted evaluates when for each of the elements at, and returns those for which it is true. An
+// unknown result fails the operation unless selectNoFail is set.
 func (x *selection) accepted(c *collection, at []int, when *compiled) (accepted []int, code uint8) {
 	for _, i := range at {
 		x.s.element = c.element(i)

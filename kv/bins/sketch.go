@@ -51,7 +51,8 @@ func (k *sketch) valid() bool {
 		k.minhash <= maxMinhash && k.index+k.minhash <= maxHashBits
 }
 
-// readSketch reads a stored one; nil if it is none.
+// readSketch decodes a sketch, or returns nil if its parameters or length are wrong. The registers
+// are copied, so the result may be modified. The stored count is ignored.
 func readSketch(b []byte) *sketch {
 	if len(b) < sketchHead {
 		return nil
@@ -65,6 +66,7 @@ func readSketch(b []byte) *sketch {
 	return k
 }
 
+// value encodes the sketch, with a count that is estimated anew.
 func (k *sketch) value() value {
 	b := append(make([]byte, 0, sketchHead+k.bytes()), 0, byte(k.index), byte(k.minhash))
 	b = binary.BigEndian.AppendUint64(b, uint64(k.count()))
@@ -102,8 +104,10 @@ func (k *sketch) place(v []byte) (i int, least uint64) {
 	return int(first) & (k.size() - 1), uint64(rank)<<k.minhash | minhash
 }
 
-// as returns the same sketch with fewer bits. Without any minhash bits, those of the index
-// can be fewer too.
+// as folds the sketch to fewer bits, and returns k itself if it has these already. Registers whose
+// indexes agree in their low bits are merged. That is exact, because the rank comes from another
+// half of the hash than the index. The minhash bits follow the index in the hash, so the index can
+// only shrink if they are dropped.
 func (k *sketch) as(index, minhash int) *sketch {
 	if index == k.index && minhash == k.minhash {
 		return k
@@ -141,6 +145,9 @@ func union(ks []*sketch) *sketch {
 const maxIntersected = 3
 
 // intersection estimates how many values are in all of some sketches, and how many in any.
+//
+// Sketches with the same minhash and index bits are compared register by register. All others fall
+// back to inclusion and exclusion, which takes a union for each subset.
 func intersection(ks []*sketch) (common, all float64, code uint8) {
 	if u := union(ks); u != nil && u.minhash > 0 {
 		all = float64(u.count())

@@ -90,6 +90,7 @@ func (c *textCall) overwrite() string {
 	return c.text[:at] + with + c.text[at+len(covered):]
 }
 
+// replace reads a pair of texts and replaces up to most occurrences of the first by the second.
 func (c *textCall) replace(most int) string {
 	part, with := c.args.textPair()
 	part = c.spelled(part)
@@ -100,6 +101,8 @@ func (c *textCall) replace(most int) string {
 	return strings.Replace(c.text, part, with, n)
 }
 
+// repeated returns n copies of s. n is capped in the check of the size so that the product cannot
+// overflow.
 func (c *textCall) repeated(s string, n int) string {
 	if !c.require(n >= 0, Parameter) || !c.fits(len(s)*min(n, MaxBytes+1)) {
 		return ""

@@ -30,6 +30,9 @@ func (c *collection) withRanks(first, count int) []int {
 	return at
 }
 
+// rankHeap is a heap of indexes into values. Which of two equal elements comes first depends on how
+// container/heap sifts, and decides which one a removal by rank takes. The recorded vectors pin
+// that behavior.
 type rankHeap struct {
 	values   [][]byte
 	at       []int

@@ -52,13 +52,14 @@ const (
 	stampLen = 8
 )
 
-// Change is what became of a record. Expiry is no change: whoever follows judges it.
+// Change is one item of the feed. Expiry produces no change, so a consumer that keeps records has
+// to drop them itself by Expire.
 type Change struct {
 	Kind Kind
 	// Existed says that there was a record before. Copies and bulk loads never say so.
 	Existed bool
-	// Ends says that an atomic step ends here. All changes of a step, or none, are to be
-	// taken over.
+	// Ends marks the last change of an atomic write. A consumer that publishes its state only at
+	// these marks never shows half of a write.
 	Ends   bool
 	Key    []byte // as it is stored
 	Value  []byte
@@ -100,7 +101,8 @@ func (w *Writer) Reset(stampMS uint64) {
 	w.buf, w.last = binary.BigEndian.AppendUint64(w.buf[:0], stampMS), 0
 }
 
-// From says that the next change was written at a time in another table.
+// From gives the next change, and only that one, the origin and time that it has in another table.
+// The zero Origin leaves it a local change.
 func (w *Writer) From(o Origin, writtenMS uint64) { w.from, w.fromMS = o, writtenMS }
 
 // Put records that a value was stored. It returns the offset of the change, for a caller that
@@ -135,7 +137,8 @@ func (w *Writer) slots(s key.Slots) {
 	w.buf = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(w.buf, s.From), s.To)
 }
 
-// End ends an atomic step.
+// End marks the last change as the end of an atomic write. It has no effect if nothing was added
+// since the previous call.
 func (w *Writer) End() {
 	if w.last > 0 {
 		w.buf[w.last] |= ends
@@ -180,7 +183,8 @@ func (w *Writer) string(s []byte) {
 	w.buf = append(binary.AppendUvarint(w.buf, uint64(len(s))), s...)
 }
 
-// Stamp is that of a batch, 0 for what is none.
+// Stamp returns the time of a batch in Unix milliseconds, or 0 if it is too short to have one. Only
+// the first eight bytes are needed.
 func Stamp(batch []byte) uint64 {
 	if len(batch) < stampLen {
 		return 0
@@ -188,7 +192,8 @@ func Stamp(batch []byte) uint64 {
 	return binary.BigEndian.Uint64(batch)
 }
 
-// SetStamp changes that of a batch in place.
+// SetStamp changes the time of a batch in place, and with it that of its local changes. Bulk loads
+// need this, because their rows are written before the time is known.
 func SetStamp(batch []byte, stampMS uint64) {
 	if len(batch) >= stampLen {
 		binary.BigEndian.PutUint64(batch, stampMS)
@@ -299,6 +304,7 @@ func (c *Change) readSlots(b []byte) (rest []byte, ok bool) {
 	return b[8:], c.Slots.Valid()
 }
 
+// cut splits off a string with a uvarint length, without copying it.
 func cut(b []byte) (s, rest []byte, ok bool) {
 	n, w := binary.Uvarint(b)
 	if w <= 0 || n > uint64(len(b)-w) {

@@ -64,6 +64,9 @@ func CutBatch(page []byte) (version uint64, batch, rest []byte, err error) {
 
 // Filter copies the changes of a page that pass, with their versions and atomic steps. Errors wrap
 // ErrMalformed.
+//
+// If the change that ends an atomic write is left out, the mark moves to the last one kept. Batches
+// that become empty are omitted, so the versions in the result may have gaps.
 func Filter(page []byte, pass func(*Change) bool) ([]byte, error) {
 	out, w := []byte{}, Writer{}
 	for len(page) > 0 {

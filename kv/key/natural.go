@@ -3,7 +3,8 @@ package key
 // A table with the natural order keeps all keys on level 0, with their slashes as they are,
 // so that they sort by their bytes. AppendUnordered reads both forms.
 
-// Flat reports whether an ordered key is on level 0.
+// Flat reports whether an ordered key is on level 0. That is true of every key in a table with the
+// natural order, and of keys without a slash in either order.
 func Flat(ordered []byte) bool { return len(ordered) < levelsLen || ordered[0]|ordered[1] == 0 }
 
 // Flatten changes an ordered key, in place, to its form in the natural order. It does not

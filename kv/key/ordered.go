@@ -75,7 +75,8 @@ func AppendUnordered(dst, ordered []byte) []byte {
 	return dst
 }
 
-// Ordered reports whether b can be what AppendOrdered made.
+// Ordered reports whether b is long enough to be an ordered key. It does not check that the level
+// fits the slashes, which it need not in the natural order.
 func Ordered(b []byte) bool { return len(b) >= levelsLen }
 
 func replace(b []byte, old, by byte) {

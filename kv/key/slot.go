@@ -27,8 +27,8 @@ const (
 	SlotLen = 2
 )
 
-// StoredEnd is above every stored key: the last slot, and a length that no hash key has.
-// Do not modify.
+// StoredEnd is above the key of every record: it is the last slot followed by a length that no hash
+// key has. A shard's own rows lie from here upwards. Do not modify.
 var StoredEnd = []byte{0xff, 0xff, 0xff, 0xff}
 
 // SlotOf gives the slot of a hash.

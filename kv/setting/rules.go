@@ -14,6 +14,9 @@ import (
 
 // Rules are the operations of user_specified_compaction in order; the first whose
 // rules all match decides about a record. See docs/design/0003.
+//
+// Despite the name of the setting, the engine's compactions do not run them: each replica would do
+// so at another time. The leader judges the records and proposes its decisions as a sweep.
 type Rules struct {
 	ops []operation
 	// Digest names the text that the rules came from; 0 for no rules.

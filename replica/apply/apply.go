@@ -53,7 +53,8 @@ type Reader interface {
 	Get(key, dst []byte) (value []byte, found bool, err error)
 }
 
-// Storage is the state below the run. engine.Engine is one.
+// Storage is the engine's content before the current run. engine.Engine implements it. Apply only
+// reads from it; all writes go to the batch.
 type Storage interface {
 	Reader
 	MultiGet(keys [][]byte, p *engine.Page) error
@@ -99,7 +100,9 @@ func (a *Applier) AppendState(batch *engine.Batch) {
 // maxIdleRecord bounds the record buffer an Applier keeps between runs.
 const maxIdleRecord = 64 << 10
 
-// op is what the operations of one entry share.
+// op is the context in which one log entry is applied. It lives for one call of Apply. The version
+// and the time start as the entry's, and can rise from one write to the next; see nextVersion and
+// advance.
 type op struct {
 	*Applier
 	storage    Storage // the engine, without the writes of the current run
@@ -143,7 +146,9 @@ func (a *Applier) Apply(storage Storage, e command.Entry, index uint64, batch *e
 	if e.Kind != command.KindClockBack {
 		stamp = max(stamp, a.state.ClockMS)
 	}
-	if !e.Follow || stamp < a.state.ClockMS { // records change unnoticed, or are deleted at once
+	// The cache is not maintained while the feed is off. And if the clock goes back, a fact could
+	// call a record live that has expired and was deleted.
+	if !e.Follow || stamp < a.state.ClockMS {
 		a.facts.forget()
 	}
 	previous := a.state.AppliedIndex
@@ -164,6 +169,8 @@ func (a *Applier) Apply(storage Storage, e command.Entry, index uint64, batch *e
 	return outcomes, nil
 }
 
+// apply dispatches on the kind of entry. KindNoop, KindCompare and KindClockBack have no case:
+// their only effect here is on the clock and the applied index.
 func (o *op) apply(e command.Entry, outcomes []kv.Outcome) ([]kv.Outcome, error) {
 	var err error
 	switch e.Kind {
@@ -196,7 +203,8 @@ func (o *op) apply(e command.Entry, outcomes []kv.Outcome) ([]kv.Outcome, error)
 // key must stay unchanged until the run ends.
 func (o *op) store(key, value []byte, expire uint32) { o.put(key, value, o.expiry(expire)) }
 
-// put writes a record that expires at expire, 0 = never.
+// put writes a record and adds it to the change feed. expire is final here: 0 means never. key and
+// value must stay unchanged until the run ends.
 func (o *op) put(key, value []byte, expire uint32) {
 	if expire > 0 && o.state.DeletesFrom > 0 {
 		expire = max(expire, o.nowSec) // one that has expired already is remembered as long as a delete
@@ -263,7 +271,9 @@ func (o *op) lookup(key []byte) (rec found, ok bool, err error) {
 	return rec, true, nil
 }
 
-// written is lookup for a record that may have expired, or be hidden by a drop.
+// written is like lookup, but also returns records that have expired or are hidden. Whether an
+// expired record is still stored depends on this replica's compactions, so the caller must not let
+// that decide anything that clients can see.
 func (o *op) written(key []byte) (rec found, ok bool, err error) {
 	if p, hit := o.run.find(key); hit {
 		return p.found, !p.gone, nil
@@ -273,7 +283,9 @@ func (o *op) written(key []byte) (rec found, ok bool, err error) {
 		o.buf = stored
 		rec, err = decode(key, stored)
 	}
-	if err == nil && o.follow { // mostly it is written next
+	// A record that is read is usually written next, and the feed then needs to know whether it
+	// existed.
+	if err == nil && o.follow {
 		o.facts.swap(key, !ok || !o.visible(key, &rec), rec.Expire)
 	}
 	return rec, ok && err == nil, err
@@ -301,8 +313,8 @@ func (o *op) decodeLive(key, stored []byte) (rec found, ok bool, err error) {
 	return rec, true, nil
 }
 
-// visible tells whether a stored record is there for clients. Those of model bins may be dropped
-// all the same, see kv/bins/row.
+// visible reports whether a record has neither expired nor been wiped. It does not look at
+// truncated sets, which takes decoding the value; see dropped.
 func (o *op) visible(key []byte, rec *found) bool {
 	return !rec.ExpiredAt(o.nowSec) && !o.state.Drops.Wiped(key, rec.Index, rec.WriteTimeMS)
 }

@@ -71,6 +71,8 @@ func (s State) Ingests(e command.Entry) (command.Load, bool) {
 // outdated plan is ignored.
 func (o *op) bulkLoad(e command.Entry) {
 	st := &o.state
+	// Package shard has asked Ingests before this entry was applied. Ask with the same index, so
+	// that both come to the same answer.
 	before := *st
 	before.AppliedIndex = o.previous
 	l, ingests := before.Ingests(e)

@@ -85,7 +85,9 @@ func (o *op) notePut(key, value []byte, expire uint32) {
 // live, and one that reads storage must decide under the same conditions.
 func (o *op) settle() { o.changes.err = errors.Join(o.changes.err, o.seek()) }
 
-// seek finds out which of the records existed that were put.
+// seek looks up the keys of the puts that are still unresolved, and marks their changes if a live
+// record was there. If the values are too large for one MultiGet, it reads them one by one, with
+// the same result.
 func (o *op) seek() error {
 	c := &o.changes
 	if len(c.sought) == 0 {
@@ -154,6 +156,7 @@ func (o *op) endChanges() error {
 		return o.changes.err
 	}
 	st := &o.state
+	// The entry says whether the feed is on now, and the state whether it was before.
 	if o.follow == (st.ChangesFrom == 0) {
 		o.batch.DeleteRange(ChangesRange(1, o.version))
 		st.ChangesFrom, st.ChangesBytes = 0, 0
@@ -169,7 +172,8 @@ func (o *op) endChanges() error {
 	return nil
 }
 
-// forget deletes the oldest changes.
+// forget deletes the feed up to a version that the leader has chosen. A version outside of what is
+// kept comes from an outdated proposal, and is ignored.
 func (o *op) forget(body []byte) error {
 	f, err := command.DecodeForget(body)
 	st := &o.state

@@ -34,7 +34,9 @@ func (o *op) drop(w *kv.Drop, out *kv.Outcome) {
 	o.setDrops(next)
 }
 
-// advance moves the shard's clock on, so that what follows is written later.
+// advance raises the shard's clock to toMS for the rest of the entry and all later ones. As in a
+// hybrid logical clock, this makes the order of write times agree with the order of events even if
+// the leader's clock is behind.
 func (o *op) advance(toMS uint64) {
 	if toMS > o.stampMS {
 		o.settle()
@@ -64,9 +66,10 @@ func (o *op) wipe(w *kv.Wipe, out *kv.Outcome) error {
 	return nil
 }
 
-// forgetDrops forgets those up to a version, once a sweep has deleted all that they hide.
+// forgetDrops removes the rules up to a version, once a sweep has deleted all that they hide. A
+// duplicated table keeps them, since older writes may still arrive from another cluster.
 func (o *op) forgetDrops(version uint64) {
-	if st := &o.state; st.Drops != nil && version > 0 && st.DeletesFrom == 0 { // else they tell what comes too late
+	if st := &o.state; st.Drops != nil && version > 0 && st.DeletesFrom == 0 {
 		o.setDrops(st.Drops.After(version))
 	}
 }

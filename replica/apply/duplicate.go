@@ -98,6 +98,8 @@ func (o *op) duplicate(w *kv.Duplicate, out *kv.Outcome) error {
 	}
 	o.keepDeletes()
 	err := w.Each(func(version uint64, c *feed.Change) error {
+		// A change without an origin was written in the sending table itself. Others were relayed
+		// by it, and keep theirs.
 		if c.Origin == (feed.Origin{}) {
 			c.Origin = feed.Origin{Table: w.Table, Version: version}
 		}
@@ -183,6 +185,7 @@ func (o *op) putForeign(key, value []byte, h record.Header, existed bool) {
 func (o *op) outdated(c *feed.Change) bool {
 	drops := o.state.Drops
 	r, err := row.Decode(c.Value) // only tables of model bins have drops of sets
+	// The write has no version here yet. With 0, its time alone decides.
 	return drops.Outdates(c.Key, c.TimeMS) || err == nil && drops.HidesRecord(c.Key, r.Set, 0, c.TimeMS)
 }
 

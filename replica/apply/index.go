@@ -11,6 +11,14 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
+// Secondary indexes are local to a shard. An entry is written in the same batch as its record, so
+// the two never disagree after a crash. Entries go straight to the batch: apply never reads them,
+// and they are not part of the change feed.
+//
+// An entry carries its record's expiry, so compactions drop both without a write. Truncation leaves
+// entries in place until the sweep deletes their records; queries skip them, because they check
+// every record.
+
 // indexesKey holds the definitions, as kv.Indexes has them.
 var indexesKey = internalKey("indexes")
 
@@ -79,8 +87,9 @@ func ForgetIndexes(b *engine.Batch, st *State) {
 	}
 }
 
-// reindex keeps the indexes right while a record changes: before and after are its stored values,
-// nil if there is none. Entries of a record that has expired go with it.
+// reindex updates all indexes for a change of one record. before and after are its values, nil for
+// none. It deletes all old entries and then writes all new ones, so that those that stay get the
+// new expiry.
 func (o *op) reindex(stored, before, after []byte, expire uint32) {
 	all := o.state.Indexes
 	if all == nil {

@@ -50,7 +50,8 @@ const (
 	factFlags = factUsed | factGone
 )
 
-// NewKnown makes one that takes up to so many bytes.
+// NewKnown returns a cache of up to the given size, at 16 bytes per key. The memory is allocated at
+// first use. A smaller cache costs more reads in tables with a change feed, and changes no result.
 func NewKnown(bytes int64) *Known { return &Known{bytes: bytes} }
 
 func (k *Known) allocate() {
@@ -95,7 +96,8 @@ type knowledge struct {
 	begun  bool
 }
 
-// Remember makes the Applier use memory that it shares with others.
+// Remember lets the Applier use the shared cache k. Without one, it asks the overlay and the
+// engine.
 func (a *Applier) Remember(k *Known) { a.facts.shared = k }
 
 // forget invalidates all facts of this Applier in constant time. The next swap draws new hash

@@ -8,7 +8,8 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// changeLife is for how many seconds the changes of an ordered table can be read.
+// changeLife is the TTL of a batch of events in seconds, and thus for how long a client can resume
+// its notifications. The rows expire like records, so nothing has to trim them.
 const changeLife = 3600
 
 // update carries out the steps of a kv.Update. What it keeps beside the records, such as
@@ -188,7 +189,7 @@ func (u *update) stamped(stored []byte) (st kv.Stamps, exists bool, err error) {
 	return st, true, err
 }
 
-// expected judges the version that a step expects.
+// expected reports whether the condition kv.Step.If holds for a record.
 func expected(want int64, st *kv.Stamps, exists bool) bool {
 	return want == kv.IfWhatever || want == kv.IfNew && !exists || exists && want == st.Version
 }

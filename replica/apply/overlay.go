@@ -40,6 +40,8 @@ type pending struct {
 
 const none = -1
 
+// reset empties the overlay for the next run. The arena is reused, so all that keep has returned
+// becomes invalid; outcomes must never alias it.
 func (v *overlay) reset() {
 	if cap(v.writes) > maxIdleWrites {
 		v.writes, v.latest = nil, nil

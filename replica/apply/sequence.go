@@ -26,7 +26,8 @@ func (u *update) extend(s *kv.Step, out *kv.StepOutcome) error {
 	return u.replace(s, out.Key, out)
 }
 
-// last is the numbers in the last key of a sequence; nil if it has none.
+// last returns the numbers in the highest key of a sequence, or nil if it has none. It walks
+// backwards, and skips other keys that happen to lie in the sequence's range.
 func (u *update) last(name string, flat bool) (parts []uint64, err error) {
 	lower, upper := key.Sequence(name)
 	if flat {

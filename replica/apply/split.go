@@ -28,7 +28,9 @@ func (s State) Child(slots key.Slots) State {
 // behind the lost ones, and versions that clients saw there must not be used again.
 const lostVersions = 1 << 32
 
-// Reformed is the state that a group begins with that was formed anew from one replica.
+// Reformed returns the first state of a raft group that is founded on one replica's data, after the
+// loss of a majority or from a backup. The data may lack writes that others have seen, so the group
+// starts a new History: positions in the old feed become invalid, and consumers have to copy anew.
 func (s State) Reformed(group int64) State {
 	s.Base, s.AppliedIndex = s.Version()+lostVersions, 0
 	s.Cut = s.Base
@@ -39,6 +41,9 @@ func (s State) Reformed(group int64) State {
 
 // split makes the shard give up the slots from a certain one on. From here on operations
 // on their records are refused, in this entry's order.
+//
+// The records stay in the engine. The split may have to be tried again, and the new shard is then
+// made from them once more.
 func (o *op) split(body []byte) error {
 	c, err := command.DecodeSplit(body)
 	if err != nil {

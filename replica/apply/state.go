@@ -51,8 +51,9 @@ type State struct {
 	// ChangesFrom is the version from which on changes are kept for followers, 0 = none
 	// are; and ChangesBytes what they take.
 	ChangesFrom, ChangesBytes uint64
-	// DeletesFrom is since when deleted and expired records are kept for a while, since the
-	// table is duplicated, and DuplicatedMS when it last was. Unix milliseconds, 0 = they are not.
+	// DeletesFrom is the time since which tombstones are kept because the table is duplicated, and
+	// DuplicatedMS the time of the last sign of duplication. Both are in Unix milliseconds, and 0
+	// while no tombstones are kept.
 	DeletesFrom, DuplicatedMS uint64
 	// Drops are records that are gone though they are stored. They are written when they
 	// change, and not with the rest.
@@ -163,7 +164,9 @@ func (s State) Version() uint64 { return s.Base + s.AppliedIndex }
 // ClockSec is ClockMS in seconds since 2016.
 func (s State) ClockSec() uint32 { return record.SecondsAt(s.ClockMS) }
 
-// PurgeSec is the second for engine.SetClock: what expired before it may be gone.
+// PurgeSec returns the second for engine.SetClock: compactions may drop what expired before it. It
+// is the shard's clock, or KeepDeletesMS behind it in a duplicated table. It does not fall below
+// DeletesFrom, because some replicas may have dropped what expired before duplication began.
 func (s State) PurgeSec() uint32 {
 	if s.DeletesFrom == 0 {
 		return s.ClockSec()

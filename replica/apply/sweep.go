@@ -9,7 +9,8 @@ import (
 // sweepKey holds the pass of the last sweep.
 var sweepKey = internalKey("sweep")
 
-// LoadPass reads how far the last sweep of a shard is.
+// LoadPass reads the progress of the shard's last sweep. It is replicated, so a new leader
+// continues where the old one stopped, and does not extend the same TTL twice.
 func LoadPass(r Reader) (command.Pass, error) { return loadRow(r, sweepKey, command.DecodePass) }
 
 // sweep carries out a step of a pass: decisions that the leader has made about

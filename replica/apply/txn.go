@@ -38,6 +38,8 @@ func (o *op) txn(w *kv.Txn, out *kv.Outcome) error {
 		out.Status = kv.Invalid
 		return err
 	}
+	// The ranges were read before the first step, so a range delete must also consider the keys
+	// that the branch has put since.
 	var written [][]byte
 	for i := range branch {
 		o.told.add(o.slot)

@@ -34,6 +34,9 @@ func (o *op) outdatesTold(w kv.Write) bool {
 }
 
 // nextVersion gives the rest of the entry a version of its own, with its own row of changes.
+//
+// A version is State.Base plus the raft index. Raising Base shifts the versions of all later
+// entries too, so none is used twice.
 func (o *op) nextVersion() error {
 	if err := o.endChanges(); err != nil {
 		return err

@@ -50,6 +50,7 @@ func (v *overlay) next(lower, upper []byte, backwards bool) *pending {
 	return out
 }
 
+// The most rows and bytes that a walk fetches from the engine at once.
 const (
 	walkRows  = 256
 	walkBytes = 1 << 20
@@ -95,6 +96,8 @@ func (o *op) walk(lower, upper []byte, backwards bool, visit func(key []byte, re
 		if err != nil {
 			return fmt.Errorf("iterate: %w", err)
 		}
+		// The overlay is searched anew for each row, since visit may have written to it. The bounds
+		// shrink as the walk proceeds, and serve as its cursor there.
 		written := o.run.next(lower, upper, backwards)
 		if !ok && written == nil {
 			return nil

@@ -31,6 +31,8 @@ func (o *op) write(encoded []byte) (out kv.Outcome, err error) {
 	return out, err
 }
 
+// dispatch applies a decoded write. It does not know the table's model; that a write fits it has
+// been checked before it was proposed.
 func (o *op) dispatch(w kv.Write, out *kv.Outcome) (err error) {
 	switch w := w.(type) {
 	case *kv.Put:

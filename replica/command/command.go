@@ -153,7 +153,8 @@ func Decode(b []byte) (Entry, error) {
 	return e, e.check()
 }
 
-// check looks at the body: apply has no answer to one that is damaged.
+// check validates the whole body before any of it is applied, since apply cannot take back the
+// first writes of an entry when it finds a later one damaged.
 func (e Entry) check() (err error) {
 	switch e.Kind {
 	case KindWrites:

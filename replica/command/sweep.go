@@ -13,7 +13,7 @@ import (
 //	│ expect, as a block │ next, as a block │ swept u64 BE │ changes to the end │
 //	└────────────────────┴──────────────────┴──────────────┴────────────────────┘
 //	block:  length uvarint │ Pass
-//	change: length uvarint │ encoded key │ index u64 BE │ write time u64 BE │ expire u32 BE
+//	change: length uvarint │ stored key │ index u64 BE │ write time u64 BE │ expire u32 BE
 type Sweep struct {
 	// Expect is the stored pass from which the step was planned. If it is still stored, the step
 	// takes effect and replaces it by Next. Otherwise the step does nothing.
@@ -35,13 +35,13 @@ type Pass struct {
 	Rules uint64 // a digest of the rules
 	Began uint32 // seconds since 2016
 	Done  bool
-	From  []byte // encoded key of the first record not looked at; not if Done
+	From  []byte // stored key of the first record not looked at; not if Done
 }
 
 // Change is the decision about one record. It holds for the version that was
 // written at Index and WriteTimeMS, and for no other.
 type Change struct {
-	Key         []byte // encoded
+	Key         []byte // as stored
 	Index       uint64
 	WriteTimeMS uint64
 	// Expire is the new expiry in seconds since 2016; 0 deletes.
@@ -127,7 +127,8 @@ func DecodeSweep(b []byte) (s Sweep, err error) {
 	return s, nil
 }
 
-// cutBlock takes a length and as many bytes off b.
+// cutBlock splits off a uvarint length and that many bytes. A length padded with a zero byte is
+// refused, so that each sweep has only one encoding.
 func cutBlock(b []byte) (block, rest []byte, err error) {
 	n, w := binary.Uvarint(b)
 	if w <= 0 || (w > 1 && b[w-1] == 0) || n > uint64(len(b)-w) {

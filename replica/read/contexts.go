@@ -175,6 +175,8 @@ func (t *ContextTable) newIDLocked() kv.Resume {
 	}
 }
 
+// makeRoomLocked evicts scans until one more of the given size fits. A shard at its own limit loses
+// its own scans. The client of an evicted scan gets NotFound for its next batch.
 func (t *ContextTable) makeRoomLocked(c *Contexts, size int) {
 	for c.idle.Len() >= t.opts.PerShard {
 		t.evictLocked(c.idle.Front())
@@ -191,6 +193,8 @@ func (t *ContextTable) evictLocked(e *list.Element) {
 
 // expireLocked drops contexts past their deadline. All live equally long, so
 // the longest idle is the next to die.
+//
+// There is no timer. Parking, taking and counting scans all call this first.
 func (t *ContextTable) expireLocked() {
 	now := t.opts.Now()
 	for e := t.idle.Front(); e != nil; e = t.idle.Front() {

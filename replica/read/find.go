@@ -76,7 +76,9 @@ func (f *finding) run(src Source) (more bool, err error) {
 	}
 }
 
-// choose keeps what is wanted of a page of entries.
+// choose collects the entries of a page whose records are to be read. Entries are sorted by value
+// and not by slot, so those of other slots, also ones left behind by a split, are skipped one by
+// one.
 func (f *finding) choose(page *engine.Page) {
 	f.entries, f.keys = f.entries[:0], f.keys[:0]
 	for i := range page.Len() {

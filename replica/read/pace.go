@@ -20,9 +20,8 @@ const (
 // for an estimate.
 type pace struct{ record atomic.Int64 }
 
-// first keys are as many as fill a page if they are like the records found before:
-// record is their length on average, quick to rise and slow to fall, so that a
-// table with a few large ones is read with care.
+// first returns the number of keys for the first lookup of a request: as many as fill a page if the
+// records have the estimated size.
 func (p *pace) first() int {
 	record := int(p.record.Load())
 	if record == 0 {

@@ -26,6 +26,8 @@ type rows struct {
 
 var rowsPool = sync.Pool{New: func() any { return new(rows) }}
 
+// newRows takes a rows from the pool; answer must follow. A read that only counts builds no reply,
+// and so asks for no memory.
 func newRows(w *kv.Want, reversed bool, afford func(bytes int) bool) *rows {
 	p := rowsPool.Get().(*rows)
 	*p = rows{Want: *w, body: p.body[:0], ends: p.ends[:0], reversed: reversed}

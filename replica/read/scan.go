@@ -40,6 +40,9 @@ func newScan(q *kv.Range) *scan {
 
 // resume goes on with a scan. Once a split has taken away some of what it has not seen yet it
 // is refused, and stays open for the shard that has those slots now.
+//
+// Handles exist only in the memory of one process. One that has expired, was evicted or was issued
+// by another node gets NotFound.
 func (r *Reader) resume(v View, id kv.Resume) (kv.Rows, error) {
 	switch span, here := r.Contexts.left(id); {
 	case v.ownsSpan(span):
@@ -60,6 +63,7 @@ func (r *Reader) Drop(id kv.Resume) { r.Contexts.take(id) }
 func (r *Reader) scan(v View, s *scan) (kv.Rows, error) {
 	rows, left, err := r.readRows(v, &s.Range)
 	if left != nil {
+		// left has not been examined. Upper is exclusive, so it becomes the very next key above.
 		if s.Reverse {
 			s.Upper = append(left, 0)
 		} else {

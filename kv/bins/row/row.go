@@ -69,7 +69,7 @@ func (r *Row) AppendTo(dst []byte) []byte {
 	return append(dst, r.Bins...)
 }
 
-// next is the generation after another one.
+// next returns the following generation. It skips 0, which stands for a record that does not exist.
 func next(generation uint16) uint16 {
 	if generation++; generation == 0 {
 		return 1
@@ -87,7 +87,9 @@ type Request struct {
 	NowMS   uint64       // Unix time in milliseconds
 }
 
-// Read answers a request about a record that is there. The results alias it.
+// Read answers a request for an existing record; the caller has checked expiry and drops. The
+// results alias the record. A refusal is reported in out.Code, and an error means that the row is
+// damaged.
 func Read(rec *kv.Record, q *Request) (out kv.Operated, err error) {
 	r, err := Decode(rec.Value)
 	if err != nil {

@@ -132,6 +132,8 @@ func (w *writing) check(now Now) uint8 {
 	})
 }
 
+// env returns the metadata that expressions see, which is that from before the write. A new record
+// already has the set and user key of the request.
 func (w *writing) env(now Now) bins.Env {
 	r := w.old
 	if !w.exists {

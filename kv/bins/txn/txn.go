@@ -49,6 +49,10 @@ func Present(written uint64) uint64 { return present | written%absent }
 
 // Absent is the version of a record that does not exist. deleted is the version of the shard at
 // which a transaction last deleted a record of the same slot.
+//
+// Without it, a record that was created and deleted again between a read and its verification would
+// look unchanged. One number per slot avoids a tombstone per record, at the price of needless
+// conflicts with deletes of other records in the slot.
 func Absent(deleted uint64) uint64 { return absent | deleted%absent }
 
 // MayLock reports whether a record that was seen at a version, 0 = not at all, is still as it was.
