@@ -137,3 +137,18 @@ func TestContextsConcurrently(t *testing.T) {
 	require.Zero(t, table.Stats().Open)
 	require.Zero(t, table.Stats().Bytes)
 }
+
+// Evictions tell an operator that limits are too low, so an abandoned scan must not count as one.
+func TestExpiredScansAreNeitherOpenNorEvicted(t *testing.T) {
+	table, clock := newTable(ContextOptions{TTL: time.Minute, Total: 1})
+	shard := table.Shard(1)
+	abandon := func() {
+		shard.put(named("a"))
+		clock.now = clock.now.Add(time.Minute)
+	}
+	abandon()
+	require.Zero(t, shard.Len())
+	abandon()
+	abandon()
+	require.Equal(t, ContextStats{Expired: 3}, table.Stats())
+}

@@ -54,3 +54,23 @@ func TestShardRecoversFromALargeRecord(t *testing.T) {
 		require.Empty(t, large, "the place is given back")
 	}
 }
+
+func TestOnlyGetsOfLargeRecordsTakeAPlace(t *testing.T) {
+	for size, places := range map[int64]int{0: 0, largeRecord - 1: 0, largeRecord: 1} {
+		var r Reader
+		r.pace.record.Store(size)
+		entered := r.pace.enter()
+		require.Len(t, large, places)
+		r.pace.leave(entered)
+		_, isLarge := r.Large()
+		require.Equal(t, entered, isLarge)
+	}
+}
+
+// The gate asks Large before it reads the records that were handed back, to reserve memory for them.
+func TestRefusedBatchMarksTheRecordsAsLarge(t *testing.T) {
+	var r Reader
+	r.GetMany(View{Engine: narrow{}, Slots: key.AllSlots}, [][]byte{digestKey(0, 0), digestKey(0, 1)}, new(kv.Record), nil, func(int) {})
+	_, isLarge := r.Large()
+	require.True(t, isLarge)
+}
