@@ -113,6 +113,11 @@ func (s *service) update(ctx context.Context, c *shardRequest) error {
 		earlier = append(earlier, c.out.Steps[:last]...)
 		c.write.Steps = c.write.Steps[last:]
 		c.write.Steps[0] = rest
+		// Requests behind an invalid step must not be applied, which the next update cannot know.
+		end := slices.IndexFunc(c.write.Steps, func(s kv.Step) bool { return s.Act == kv.ActBoundary })
+		if end >= 0 && slices.ContainsFunc(earlier, func(o kv.StepOutcome) bool { return o.Status == kv.Invalid }) {
+			c.write.Steps = c.write.Steps[:end+1]
+		}
 	}
 	if len(earlier) > 0 {
 		c.out.Steps = append(earlier, c.out.Steps...)

@@ -1,0 +1,38 @@
+package oxia
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/test/gatetest"
+)
+
+// An update ends behind the request that reaches kv.MaxRemoved. The later ones follow in another
+// update, unless the stream has failed by then.
+func TestRequestsBehindALargeRemoval(t *testing.T) {
+	t.Parallel()
+	for status, rest := range map[kv.Status]int{kv.OK: 2, kv.Invalid: 1} {
+		leader := &scripted{outcomes: [][]kv.StepOutcome{{{Status: status}, {}, {Key: ordered("")}}, make([]kv.StepOutcome, rest)}}
+		n, mux := serve(t, gatetest.Options{Follows: true}), rpc.NewMux()
+		mux.Handle(frame.RPCArionUpdate, leader.update)
+		n.SetLeader(n.Listen(n.Port(mux), gatetest.Server))
+
+		removal := deletesRange("r", "s")
+		removal.Puts = nextOf("q").Puts
+		got, err := n.answerTogether("root", removal, puts("behind"))
+		if status == kv.OK {
+			require.NoError(t, err)
+			require.Len(t, got, 2)
+		} else {
+			require.ErrorContains(t, err, `sequence "q"`)
+		}
+		leader.mu.Lock()
+		sent := leader.got[1].Steps
+		leader.mu.Unlock()
+		require.Len(t, sent, rest, "the boundary, and the put unless the sequence has failed")
+	}
+}
