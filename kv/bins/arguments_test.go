@@ -139,3 +139,13 @@ func TestUnknownOpcodesAreRefused(t *testing.T) {
 		requireExpressions(t, nil, list(number), Parameter)
 	}
 }
+
+// Opcode 0 would be the length of the text.
+func TestGoodPathDoesNotMakeUpForAMissingOpcode(t *testing.T) {
+	requireExamples(t, OpTextRead, []example{{list("a"), list(inPath, list(stepList, 0), list()), Parameter}})
+}
+
+// A count of 2^64-1 is read as -1.
+func TestNegativeCountMeansAll(t *testing.T) {
+	requireExamples(t, OpCDTRead, []example{{list(1, 2, 3), list(24, returnValue, 1, -1), list(2, 3)}})
+}

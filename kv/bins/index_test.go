@@ -80,3 +80,11 @@ func TestMalformedSearches(t *testing.T) {
 		require.Equal(t, c.want, code)
 	}
 }
+
+// The corners of these have no center, or one that is far from much of the region.
+func TestHugePolygonsAreCoveredByTheWholeGlobe(t *testing.T) {
+	for _, ring := range []string{"[0,0],[90,0],[180,0],[-90,0]", "[0,1],[1,1],[2,1],[120,1],[-120,1]"} {
+		_, radius := newPlace(shape("Polygon", "[[%s]]", ring).data[geoHead:]).bounds()
+		require.Equal(t, 2.0, radius, ring)
+	}
+}

@@ -110,3 +110,10 @@ func TestValuesAreStoredInOrder(t *testing.T) {
 		require.Equal(t, pack(c[1]), Pack(particle, data))
 	}
 }
+
+// Callers allocate by the count before they have seen the elements.
+func TestHeadAnnouncesNoMoreElementsThanThereAreBytes(t *testing.T) {
+	for b, want := range map[string]kind{"\x92\x01\x01": kindList, "\x92\x01": invalid, "\x81\x01\x01": kindMap, "\x81\x01": invalid} {
+		require.Equal(t, want, next([]byte(b)).kind, "%x", b)
+	}
+}

@@ -219,3 +219,9 @@ func TestWhatCanBeTurnedIntoText(t *testing.T) {
 		requireExamples(t, OpToText, []example{{c[0], nil, c[1]}})
 	}
 }
+
+func TestFloatInTextNeedsMoreThanAFraction(t *testing.T) {
+	for text, want := range map[string]bool{"1.5": true, "-.5": true, "v1.5": false, "1.5.1": false, "1.": false} {
+		requireExamples(t, OpTextRead, []example{{text, list(10, 2), want}})
+	}
+}

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"encoding/binary"
 	"fmt"
 	"math"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/command"
 )
@@ -69,4 +71,22 @@ func TestDuplicatedTableKeepsSweptRulesForLateWrites(t *testing.T) {
 	r.run(sweepEntry(now+2*keepDeletesSec, r.sweepOfDrops()))
 	r.restart()
 	require.Nil(t, r.State().Drops, "duplication has ended")
+}
+
+func TestTruncationBeyondTheLimitIsNotAcknowledged(t *testing.T) {
+	// The stored form of as many foreign rules as a shard takes; adding them one by one is slow.
+	const limit = 16384
+	stored := binary.BigEndian.AppendUint32(make([]byte, 4), limit)
+	for i := range limit {
+		stored = fmt.Appendf(append(stored, make([]byte, 16)...), "\x05%05d\x00\x00\x00\x00\x00\x00\x00\x01", i)
+	}
+	full, err := kv.DecodeDrops(stored)
+	require.NoError(t, err)
+
+	r := newReplica(t)
+	r.state.Drops = full
+	drop := fromBins(now+5, feed.Change{Kind: feed.Drop, Key: []byte("few"), Slots: key.AllSlots})
+	require.Equal(t, kv.Invalid, r.followed(now, drop)[0].Status)
+	require.Zero(t, r.State().ChangesBytes)
+	require.Equal(t, stampAt(now), r.State().ClockMS)
 }

@@ -74,3 +74,10 @@ func TestOutcomesOwnTheirBytes(t *testing.T) {
 		}
 	}
 }
+
+// An idle shard would otherwise keep its last log entries alive.
+func TestOverlayLetsGoOfEntriesWhenItsRunEnds(t *testing.T) {
+	r := newReplica(t)
+	r.do(put("h", "s", "v", 0))
+	require.Zero(t, r.Applier.run.writes[:1][0])
+}
