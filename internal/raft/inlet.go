@@ -56,17 +56,22 @@ func errorKind(err error) string {
 	return err.Error()
 }
 
-// Messages and entries take more memory than they have bytes on the wire, up to a
-// hundred times if they are empty. Those of a peer are not.
+// Decoded messages and entries take up to a hundred times the memory that they have on the wire, so
+// their numbers are limited too. Each limit follows from one that the sender observes. It must not
+// be a guess at what is usual: a leader repeats a refused message for ever.
 const (
-	maxMessages   = 4096 // in a batch, of 304 bytes each; dragonboat queues half as many
-	minEntryBytes = 32   // of an entry on the wire, on average; it takes 80
+	maxMessages = 4096 // in a batch, of 304 bytes each; frames never sends more
+	// maxEntries bounds the entries of a batch, of 80 bytes each. The sender counts at least
+	// entryWeight for each (Entry.SizeUpperLimit), against sendBytes when it fills a message and
+	// against fullFrame when it fills a frame. The factor is a margin.
+	maxEntries  = 2 * max(sendBytes, fullFrame) / entryWeight
+	entryWeight = 128
 	// maxEnvelope bounds a message without its entries. It has only numbers and an empty snapshot;
 	// real snapshots arrive as chunks.
 	maxEnvelope = 1 << 10
 )
 
-// crowded rejects an encoded batch with implausibly many messages or entries for its size, before
+// crowded rejects an encoded batch with more messages or entries than any peer sends, before
 // decoding allocates memory for them. It also rejects whatever it cannot parse: dragonboat's
 // decoder is more lenient than this one, and loops for ever on some negative lengths.
 func crowded(body []byte) error {
@@ -79,7 +84,7 @@ func crowded(body []byte) error {
 	if !valid {
 		return fmt.Errorf("%w: %d bytes are no batch of messages", errWire, len(body))
 	}
-	if messages > maxMessages || entries > maxMessages+len(body)/minEntryBytes {
+	if messages > maxMessages || entries > maxEntries {
 		return fmt.Errorf("%w: %d messages and %d entries in %d bytes", errWire, messages, entries, len(body))
 	}
 	return nil
