@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/lni/dragonboat/v4/raftpb"
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // inbound tracks the single snapshot that a connection carries. dragonboat writes chunks to a file
@@ -108,6 +109,44 @@ func soundHeader(b []byte) error {
 		return unsound("snapshot of version %d with %d of %d sessions", h.Version, used, room)
 	}
 	return nil
+}
+
+// plainChunk reports whether an encoded chunk is safe to decode. dragonboat skips unknown protobuf
+// groups recursively, and a frame of nested ones overflows the stack. That ends the process in
+// spite of any recover, so each part that dragonboat parses must be short or free of groups.
+func plainChunk(body []byte) bool {
+	const membership, fileInfo = 10, 18 // the fields of a Chunk that are messages
+	return allFields(body, func(number protowire.Number, _ protowire.Type, value []byte) bool {
+		if number == membership {
+			return allFields(value, plainMember)
+		}
+		return number != fileInfo || len(value) <= maxEnvelope
+	})
+}
+
+// plainMember checks an element of one of the maps of a Membership. There dragonboat ignores the
+// wire types, and would parse the content of a string that stands in place of a number as fields.
+func plainMember(set protowire.Number, _ protowire.Type, element []byte) bool {
+	const removed, mapValue = 3, 2
+	return allFields(element, func(number protowire.Number, kind protowire.Type, _ []byte) bool {
+		if number == mapValue && set != removed {
+			return kind == protowire.BytesType // a target
+		}
+		return kind == protowire.VarintType
+	})
+}
+
+// allFields reports whether b is a protobuf message without groups, whose fields all satisfy ok.
+// value is nil unless the field is length-delimited.
+func allFields(b []byte, ok func(number protowire.Number, kind protowire.Type, value []byte) bool) bool {
+	for len(b) > 0 {
+		number, kind, value, n := nextField(b)
+		if n < 0 || !ok(number, kind, value) {
+			return false
+		}
+		b = b[n:]
+	}
+	return true
 }
 
 // deliverChunk hands over the next part of a snapshot. Whatever dragonboat finds

@@ -1,6 +1,9 @@
 package raft
 
 import (
+	"bytes"
+	"math"
+	"strings"
 	"testing"
 
 	"github.com/lni/dragonboat/v4/raftpb"
@@ -68,4 +71,47 @@ func TestLaterChunksContinueTheFirst(t *testing.T) {
 		change(&c)
 		require.Equal(t, name == "", in.accept(&c) == nil, name)
 	}
+}
+
+// nestedGroups is an unknown protobuf field that dragonboat skips with one recursive call per
+// level. A frame has room for enough levels to overflow the stack, which no recover survives.
+func nestedGroups(depth int) []byte {
+	const start, end = 11<<3 | 3, 11<<3 | 4
+	return append(bytes.Repeat([]byte{start}, depth), bytes.Repeat([]byte{end}, depth)...)
+}
+
+func TestNestedGroupsNeverReachTheDecoder(t *testing.T) {
+	const membership, voters, removed, fileInfo = 10, 2, 3, 18
+	deep := nestedGroups(maxEnvelope)
+	for name, body := range map[string][]byte{
+		"in the chunk":        deep,
+		"in the file's info":  protoField(fileInfo, deep),
+		"in the membership":   protoField(membership, deep),
+		"in a member":         protoField(membership, protoField(voters, deep)),
+		"disguised as an id":  protoField(membership, protoField(voters, protoField(1, deep))),
+		"disguised as a flag": protoField(membership, protoField(removed, protoField(2, deep))),
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, err := decodeChunk(body)
+			require.ErrorIs(t, err, errWire)
+		})
+	}
+	t.Run("in a change of members", func(t *testing.T) {
+		change := raftpb.MustMarshal(&raftpb.ConfigChange{Type: raftpb.RemoveNode, ReplicaID: 3})
+		require.ErrorIs(t, soundChange(append(change, deep...)), errUnsound)
+	})
+}
+
+// A group remembers every replica that it has ever removed, and the data may be any bytes.
+func TestChunkOfAnOldGroupIsAccepted(t *testing.T) {
+	sent := firstChunk()
+	sent.Data = nestedGroups(100)
+	sent.Filepath = strings.Repeat("long/", 800) + sent.Filepath
+	sent.Membership.Removed = map[uint64]bool{}
+	for i := range uint64(5000) {
+		sent.Membership.Removed[math.MaxUint64-i] = true
+	}
+	got, err := decodeChunk(raftpb.MustMarshal(&sent))
+	require.NoError(t, err)
+	require.Equal(t, sent, got)
 }

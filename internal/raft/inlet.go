@@ -96,22 +96,36 @@ func crowded(body []byte) error {
 func eachField(b []byte, field protowire.Number, visit func(value []byte) bool) bool {
 	others := 0
 	for len(b) > 0 {
-		number, kind, tag := protowire.ConsumeTag(b)
-		if tag < 0 || kind == protowire.StartGroupType {
-			return false
-		}
-		n := protowire.ConsumeFieldValue(number, kind, b[tag:])
+		number, kind, value, n := nextField(b)
 		if n < 0 {
 			return false
 		}
 		if number != field {
-			others += tag + n
-		} else if value, _ := protowire.ConsumeBytes(b[tag:]); kind != protowire.BytesType || !visit(value) {
+			others += n
+		} else if kind != protowire.BytesType || !visit(value) {
 			return false
 		}
-		b = b[tag+n:]
+		b = b[n:]
 	}
 	return others <= maxEnvelope
+}
+
+// nextField parses the first field of a protobuf message. n is its length with the tag, or negative
+// if it is malformed or a group.
+func nextField(b []byte) (number protowire.Number, kind protowire.Type, value []byte, n int) {
+	number, kind, tag := protowire.ConsumeTag(b)
+	switch {
+	case tag < 0 || kind == protowire.StartGroupType:
+		n = -1
+	case kind == protowire.BytesType:
+		value, n = protowire.ConsumeBytes(b[tag:])
+	default:
+		n = protowire.ConsumeFieldValue(number, kind, b[tag:])
+	}
+	if n >= 0 {
+		n += tag
+	}
+	return number, kind, value, n
 }
 
 // frames splits a batch into batches of at most fullFrame bytes and maxMessages messages, and sends

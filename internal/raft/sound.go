@@ -96,7 +96,12 @@ func soundEntry(e *raftpb.Entry, check Check) error {
 	return nil
 }
 
+// soundChange checks an encoded membership change. A real one has four numbers and a target. The
+// limit on its length bounds the decoder's recursion; see plainChunk.
 func soundChange(cmd []byte) error {
+	if len(cmd) > maxEnvelope {
+		return unsound("change of the members of %d bytes", len(cmd))
+	}
 	var c raftpb.ConfigChange
 	if err := c.Unmarshal(cmd); err != nil {
 		return unsound("change of the members: %v", err)

@@ -234,6 +234,9 @@ func decodeBatch(body []byte, batch *raftpb.MessageBatch) (err error) {
 
 func decodeChunk(body []byte) (chunk raftpb.Chunk, err error) {
 	defer recoverAs(&err)
+	if !plainChunk(body) {
+		return chunk, fmt.Errorf("%w: %d bytes are no chunk of a snapshot", errWire, len(body))
+	}
 	if err := chunk.Unmarshal(body); err != nil {
 		return chunk, fmt.Errorf("%w: %w", errWire, err)
 	}
