@@ -142,6 +142,11 @@ func (s *Store) open() error {
 	if err != nil {
 		return err
 	}
+	// After a crash of the process, the manifest just read may not be durable yet. It has to be
+	// before files are removed or written on its word.
+	if err := s.disk.SyncDir(); err != nil {
+		return err
+	}
 	if err := s.removeUnlisted(); err != nil {
 		return err
 	}

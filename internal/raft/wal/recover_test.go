@@ -153,3 +153,20 @@ func TestDamageNamesOnlySoManyReplicas(t *testing.T) {
 		}
 	}
 }
+
+// A process may be killed after it has renamed a new manifest and before it has synced the
+// directory. Its successor writes to the segment listed there, so it must finish that sync first.
+func TestManifestThatRecoveryFindsIsMadeDurable(t *testing.T) {
+	d := newMemDisk()
+	killed := openUnkept(t, d)
+	old := d.kept[manifestFile]
+	killed.want = 1
+	require.NoError(t, killed.prepare())
+	d.kept[manifestFile] = old
+
+	s := openUnkept(t, d)
+	nextSegment(t, s)
+	save(t, s, putOf(1, 1, 1, 10))
+
+	entriesOf(t, openUnkept(t, syncedPart(d.kept)), 1, 1, 1)
+}
