@@ -41,3 +41,22 @@ func SyncDir(dir string) error {
 	}
 	return errors.Join(d.Sync(), d.Close())
 }
+
+// MkdirAll is os.MkdirAll, and also makes the name of each directory that it creates durable.
+// Otherwise a power failure could take a new directory away with all the synced files in it.
+func MkdirAll(dir string, perm os.FileMode) error { return mkdirAll(dir, perm, SyncDir) }
+
+func mkdirAll(dir string, perm os.FileMode, syncDir func(string) error) error {
+	var parents []string // of the directories that are missing
+	for d := filepath.Clean(dir); d != filepath.Dir(d); d = filepath.Dir(d) {
+		if _, err := os.Stat(d); err == nil {
+			break
+		}
+		parents = append(parents, filepath.Dir(d))
+	}
+	err := os.MkdirAll(dir, perm)
+	for i := 0; err == nil && i < len(parents); i++ {
+		err = syncDir(parents[i])
+	}
+	return err
+}

@@ -3,6 +3,7 @@ package durable
 import (
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -31,4 +32,28 @@ func TestFailureKeepsTheOldContent(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "old", string(got))
 	require.Error(t, SyncDir(filepath.Join(path, "none")))
+}
+
+// Other directories are left alone, since the server may have no right to read them.
+func TestMkdirAllSyncsTheParentOfEachNewDirectory(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, step := range []struct {
+		dir  string
+		want []string
+	}{
+		{"a", []string{"."}},
+		{"a/b/c/", []string{"a", "a/b"}},
+		{"a/b", nil},
+	} {
+		var synced []string
+		require.NoError(t, mkdirAll(step.dir, 0o700, func(parent string) error {
+			require.DirExists(t, step.dir)
+			synced = append(synced, parent)
+			return nil
+		}))
+		require.ElementsMatch(t, step.want, synced, step.dir)
+	}
+	require.ErrorIs(t, mkdirAll("x/y", 0o700, func(string) error { return syscall.EIO }), syscall.EIO)
+	require.NoError(t, os.WriteFile("file", nil, 0o600))
+	require.ErrorIs(t, MkdirAll("file", 0o700), syscall.ENOTDIR)
 }

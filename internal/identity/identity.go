@@ -75,7 +75,7 @@ func (id *ID) UnmarshalText(b []byte) error {
 // Open reads the identity of dir, or makes one at the first start. dir is created
 // when missing. Before anybody hears of this start, Begin must record it.
 func Open(dir, role, cluster string) (Identity, error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := durable.MkdirAll(dir, 0o755); err != nil {
 		return Identity{}, fmt.Errorf("node directory: %w", err)
 	}
 	path := filepath.Join(dir, FileName)

@@ -77,7 +77,7 @@ func writeSettings(dir string, s settings) error {
 // prepareDir makes dir ready for dragonboat, which will have so many step workers, and
 // reports whether the host has been open before.
 func prepareDir(dir string, workers int) (started bool, err error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := durable.MkdirAll(dir, 0o755); err != nil {
 		return false, err
 	}
 	s, found, err := readSettings(dir)

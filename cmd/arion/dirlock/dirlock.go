@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/arionkv/arion/internal/durable"
 )
 
 // FileName is the lock file inside the directory. It stays after the process;
@@ -27,7 +29,7 @@ type Lock struct{ file *os.File }
 // caller must keep the Lock reachable: the garbage collector would otherwise close the file and so
 // release the lock.
 func Acquire(dir string) (*Lock, error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := durable.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
 	path := filepath.Join(dir, FileName)

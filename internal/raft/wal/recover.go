@@ -8,12 +8,13 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/lni/dragonboat/v4/raftio"
+
+	"github.com/arionkv/arion/internal/durable"
 )
 
 // Recovery replays every segment in the manifest, oldest first, to rebuild the replicas' state and
@@ -72,7 +73,7 @@ func newStore(o Options, readOnly bool) (*Store, error) {
 	s.cond = sync.NewCond(&s.mu)
 	if s.disk == nil {
 		if !readOnly {
-			if err := os.MkdirAll(o.Dir, 0o755); err != nil {
+			if err := durable.MkdirAll(o.Dir, 0o755); err != nil {
 				return nil, err
 			}
 		}
