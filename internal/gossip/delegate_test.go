@@ -27,7 +27,7 @@ func offline(id int64) (*Gossip, *view) {
 	g := &Gossip{log: obs.Discard(), metrics: newMetrics(nil), opts: Options{
 		Endpoint: &arion.NodeEndpoint{NodeID: id, Boot: 1}, OnMember: v.onMember, OnReport: v.onReport, Nodes: new(admission.Nodes),
 	}}
-	g.reports.init(id, 1)
+	g.reports.init(id, 1, &g.members)
 	g.queue = &memberlist.TransmitLimitedQueue{NumNodes: g.members.count, RetransmitMult: 1}
 	return g, v
 }
@@ -205,4 +205,44 @@ func TestLeaderIsKnownInWhateverOrderNodesJoin(t *testing.T) {
 		}
 		assert.EqualValues(t, 2, seenByB.term(2, 1, 0, 1), order)
 	}
+}
+
+// News of a death takes a moment to spread. A peer that lacks it still passes the dead node's reports
+// on, and they would then circulate for ever and direct requests to that node.
+func TestReportsOfADeadNodeDoNotComeBack(t *testing.T) {
+	r := report(1, 0, 1, 1, 1)
+	for name, tc := range map[string]struct {
+		then  func(*Gossip)
+		shown bool
+	}{
+		"it stays dead":                               {func(*Gossip) {}, false},
+		"it was a false alarm":                        {func(g *Gossip) { (*events)(g).NotifyJoin(peerNode(2, 1)) }, true},
+		"its next boot reports before it is a member": {func(g *Gossip) { (*delegate)(g).NotifyMsg(delta{2, 2, 1, r}.encode()) }, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g, _ := offline(1)
+			(*events)(g).NotifyJoin(peerNode(2, 1))
+			(*events)(g).NotifyLeave(peerNode(2, 1))
+			(*delegate)(g).MergeRemoteState(encodeState([]origin{{2, 1, 1, []*arion.ReplicaReport{r}}}, delta{2, 1, 2, r}), false)
+			tc.then(g)
+
+			shown := false
+			g.EachReport(func(int64, *arion.ReplicaReport) { shown = true })
+			assert.Equal(t, tc.shown, shown)
+			newcomer, told := offline(3)
+			join(newcomer, g)
+			assert.Equal(t, tc.shown, len(told.reports[2]) > 0, "passed on")
+		})
+	}
+}
+
+// A server goes on serving for a moment after it has said goodbye.
+func TestNodeThatHasLeftStillSeesItsOwnReports(t *testing.T) {
+	g, _ := offline(1)
+	g.SetReports([]*arion.ReplicaReport{report(1, 0, 1, 1, 1)})
+	(*events)(g).NotifyJoin(peerNode(1, 1))
+	(*events)(g).NotifyLeave(peerNode(1, 1))
+	var nodes []int64
+	g.EachReport(func(node int64, _ *arion.ReplicaReport) { nodes = append(nodes, node) })
+	require.Equal(t, []int64{1}, nodes)
 }

@@ -92,7 +92,7 @@ type Options struct {
 	// OnMember is called when a member joins, changes or dies. OnReport is called with another
 	// node's reports: with full set they replace all earlier ones, otherwise they are changes. Both
 	// may be nil. They run concurrently on memberlist's goroutines and must not block. The values
-	// may be kept but not modified.
+	// may be kept but not modified. A report may arrive after its node has died.
 	OnMember func(Member)
 	OnReport func(nodeID int64, reports []*arion.ReplicaReport, full bool)
 }
@@ -143,7 +143,7 @@ func Open(o Options) (*Gossip, error) {
 	if err := g.setEndpoint(o.Endpoint); err != nil {
 		return nil, err
 	}
-	g.reports.init(o.Endpoint.NodeID, o.Endpoint.Boot)
+	g.reports.init(o.Endpoint.NodeID, o.Endpoint.Boot, &g.members)
 	conf, err := g.config()
 	if err != nil {
 		return nil, err
@@ -289,7 +289,7 @@ func (g *Gossip) Members() []Member { return g.members.all() }
 
 // EachReport calls f with the latest report of every known replica, in no particular order. It
 // holds the mutex of the reports, so f must be quick and must not call back into g. f must not
-// modify the report.
+// modify the report. Nodes known to be dead are left out.
 func (g *Gossip) EachReport(f func(nodeID int64, r *arion.ReplicaReport)) { g.reports.each(f) }
 
 // SetReports gives the state of all replicas of this node, replacing what was given before. A replica whose state, term or

@@ -146,7 +146,7 @@ func TestTooLongEndpoint(t *testing.T) {
 
 func TestGhostsAndGaps(t *testing.T) {
 	var s reports
-	s.init(1, 1)
+	s.init(1, 1, new(members))
 	require.True(t, s.takeFull(origin{2, 1, 5, []*arion.ReplicaReport{report(1, 0, 1, 1, 1), report(1, 1, 1, 1, 1)}}))
 	require.True(t, s.takeDelta(delta{2, 1, 7, report(1, 0, 1, 3, 1)}))
 	require.False(t, s.takeDelta(delta{2, 1, 6, report(1, 0, 1, 2, 1)}), "older than the last delta")

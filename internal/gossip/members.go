@@ -40,6 +40,14 @@ func (m *members) put(e *arion.NodeEndpoint, alive bool) bool {
 	return true
 }
 
+// dead reports whether a process is known to have died. One that was never heard of is not.
+func (m *members) dead(nodeID, boot int64) bool {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	v, known := m.byID[nodeID]
+	return known && !v.Alive && boot <= v.Endpoint.Boot
+}
+
 // room reports whether a node is known, or may become so. Dead ones make room.
 func (m *members) room(nodeID int64) bool {
 	m.mu.Lock()

@@ -44,14 +44,16 @@ type life struct {
 // reports keeps what every node reported last, this one included.
 type reports struct {
 	self int64
+	// members tells who is dead. Its mutex is taken after mu.
+	members *members
 
 	mu     sync.Mutex
 	lives  map[int64]*life
 	others int // entries of all lives but our own
 }
 
-func (s *reports) init(self, boot int64) {
-	s.self = self
+func (s *reports) init(self, boot int64, m *members) {
+	s.self, s.members = self, m
 	s.lives = map[int64]*life{self: {boot: boot, entries: map[replicaKey]entry{}}}
 }
 
@@ -152,9 +154,21 @@ func (s *reports) lifeLocked(node, boot int64) *life {
 	return l
 }
 
-// forget drops the reports of a dead process. It leaves no tombstone, because the death may be a
-// false alarm. A peer that has not heard of it yet can therefore bring the reports back, and a
-// report is no evidence that its node is alive.
+// livingLocked iterates over the processes whose reports are shown and passed on: this one, and all
+// others that are not known to be dead.
+//
+// Reports of a dead process keep arriving from peers that have not heard of its death. They are
+// hidden rather than refused, because the death may be a false alarm. When a network partition
+// heals, a node's reports arrive before the news that it is alive.
+func (s *reports) livingLocked(yield func(int64, *life) bool) {
+	for node, l := range s.lives {
+		if (node == s.self || !s.members.dead(node, l.boot)) && !yield(node, l) {
+			return
+		}
+	}
+}
+
+// forget drops the reports of a dead process. See livingLocked for those that arrive later.
 func (s *reports) forget(node, boot int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -185,7 +199,7 @@ func (s *reports) of(node int64) []*arion.ReplicaReport {
 func (s *reports) each(f func(node int64, r *arion.ReplicaReport)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for node, l := range s.lives {
+	for node, l := range s.livingLocked {
 		for _, e := range l.entries {
 			f(node, e.report)
 		}
@@ -199,7 +213,7 @@ func (s *reports) state() []origin {
 	defer s.mu.Unlock()
 	out := []origin{s.lives[s.self].origin(s.self)}
 	total := len(out[0].reports)
-	for node, l := range s.lives {
+	for node, l := range s.livingLocked {
 		if node == s.self || l.full == 0 {
 			continue
 		}
@@ -214,7 +228,7 @@ func (s *reports) state() []origin {
 func (s *reports) laterDeltas() (out []delta) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for node, l := range s.lives {
+	for node, l := range s.livingLocked {
 		out = l.appendDeltas(out, node, l.full)
 	}
 	return out

@@ -16,7 +16,7 @@ func TestOrderOfArrivalDoesNotMatter(t *testing.T) {
 	for seed := range uint64(100) {
 		rnd, want := rand.New(rand.NewPCG(seed, 0)), map[int32]*arion.ReplicaReport{}
 		var s reports
-		s.init(1, 1)
+		s.init(1, 1, new(members))
 		var messages []func()
 		for step := range int64(16) {
 			boot, seq, r := 1+step/8, uint64(1+step%8), report(1, rnd.Int32N(4), 1, step, 1)
@@ -56,7 +56,7 @@ func TestWhichChangesTravelAtOnce(t *testing.T) {
 
 func TestKnownReplicasStayCurrentAtTheLimit(t *testing.T) {
 	var s reports
-	s.init(1, 1)
+	s.init(1, 1, new(members))
 	s.others = maxStateReports - 1
 	both := []*arion.ReplicaReport{report(1, 0, 1, 1, 1), report(1, 1, 1, 1, 1)}
 	require.True(t, s.takeDelta(delta{2, 1, 1, both[0]}))
