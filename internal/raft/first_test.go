@@ -2,6 +2,7 @@ package raft
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/lni/dragonboat/v4/raftpb"
@@ -39,4 +40,36 @@ func TestEager(t *testing.T) {
 		require.NoError(t, hear(m))
 	}
 	require.Equal(t, 2, asked)
+}
+
+// Campaigning against an election that is under way, or against a leader, would only disturb it.
+func TestWhatEndsTheEarlyCampaign(t *testing.T) {
+	for kind, ends := range map[raftpb.MessageType]bool{
+		raftpb.RequestVote: true, raftpb.Heartbeat: true, raftpb.Replicate: true, raftpb.InstallSnapshot: true,
+		raftpb.LocalTick: false, raftpb.Unreachable: false, raftpb.RequestPreVote: false,
+	} {
+		var last raftpb.MessageType
+		hear := eager(7, func(m raftpb.Message) error { last = m.Type; return nil })
+		require.NoError(t, hear(raftpb.Message{Type: kind, From: 2}))
+		require.NoError(t, hear(localMessage(1, 7, localCampaign)))
+		require.Equal(t, ends, last != raftpb.Election, kind)
+	}
+}
+
+// Thousands of new groups may wait for an absent peer, and Close waits for all their campaigns.
+func TestEarlyCampaignSlowsDownAndEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var asked []time.Time
+		h := &Host{o: Options{Tick: time.Second, ElectionTicks: 10}, closing: make(chan struct{})}
+		h.transport = &transport{pacer: &pacer{handle: func(raftpb.MessageBatch) { asked = append(asked, time.Now()) }}}
+		h.campaign(Group{})
+		require.Equal(t, firstPause, asked[1].Sub(asked[0]))
+		require.Less(t, len(asked), 40)
+		require.Less(t, asked[len(asked)-1].Sub(asked[0]), h.ElectionTimeout())
+
+		close(h.closing)
+		start := time.Now()
+		h.campaign(Group{})
+		require.Zero(t, time.Since(start))
+	})
 }

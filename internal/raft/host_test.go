@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -115,4 +116,69 @@ func TestWhenAHostMaySpeakForItsSleepers(t *testing.T) {
 	require.Zero(t, healthyFor())
 	h.SetUnfit(false)
 	require.Equal(t, 30, healthyFor(), "three of dragonboat's ticks without a pass")
+}
+
+func TestLogOfAReplicaThatDoesNotRun(t *testing.T) {
+	h := sharedHost(t, func(o *Options) { o.SyncInterval = time.Hour })
+	log := h.wal.Load()
+	add := func(t *testing.T, shard uint64, e raftpb.Entry) {
+		last, _ := h.LogEnd(shard, 1)
+		e.Index, e.Term = last+1, 4
+		require.NoError(t, log.SaveRaftState([]raftpb.Update{{ShardID: shard, ReplicaID: 1, State: raftpb.State{Term: 4}, EntriesToSave: []raftpb.Entry{e}}}, 1))
+	}
+
+	// The meta servers take a node whose position has gone back for a restored copy.
+	t.Run("the position counts only what is synced", func(t *testing.T) {
+		add(t, 1, raftpb.Entry{}) // synced for its term
+		before := h.LogPosition()
+		add(t, 1, raftpb.Entry{})
+		require.Equal(t, before, h.LogPosition())
+		h.SyncLog()
+		require.Greater(t, h.LogPosition(), before)
+	})
+	t.Run("the last command is found behind some elections", func(t *testing.T) {
+		add(t, 2, raftpb.Entry{Type: raftpb.EncodedEntry, Cmd: []byte("\x00older")})
+		add(t, 2, raftpb.Entry{Type: raftpb.EncodedEntry, Cmd: []byte("\x00last")})
+		for _, want := range append(slices.Repeat([]string{"last"}, tailEntries), "") {
+			end, err := h.End(2, 1)
+			require.NoError(t, err)
+			require.Equal(t, want, string(end.Command))
+			add(t, 2, raftpb.Entry{})
+		}
+	})
+	t.Run("a forced commit includes the last change of members", func(t *testing.T) {
+		require.NoError(t, log.SaveBootstrapInfo(3, 1, raftpb.Bootstrap{Join: true}))
+		add(t, 3, changeEntry(1, raftpb.ConfigChange{Type: raftpb.AddNode, ReplicaID: 1, Address: "a", Initialize: true}))
+		require.NoError(t, h.CommitAll(3, 1))
+		m, err := h.CommittedMembers(3, 1)
+		require.NoError(t, err)
+		require.Equal(t, map[uint64]Target{1: "a"}, m.Voting)
+	})
+}
+
+// Leadership goes only to a follower that was heard lately and can write. Of a pulse and a
+// heartbeat response the later one counts, and in doubt the response, which alone can say "unfit".
+func TestSilenceGoesByTheLatestSignOfLife(t *testing.T) {
+	const tick = time.Second
+	for name, tc := range map[string]struct {
+		answered, want time.Duration
+		fit            bool
+	}{
+		"response after the pulse":  {tick, tick, false},
+		"perhaps in the same tick":  {4 * tick, 4 * tick, false},
+		"response before the pulse": {4*tick + 1, 3 * tick, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			group := sleepingGroup(t)
+			group[1].mute = true
+			group.run(3)
+			g, c := newTestGuard()
+			g.hear(7, 2, true)
+			c.sleep(tc.answered)
+
+			silence, fit := (&Host{o: Options{Tick: tick}, guard: g, sleepers: group[0].host}).Silence(7, 2)
+			require.Equal(t, tc.want, silence)
+			require.Equal(t, tc.fit, fit)
+		})
+	}
 }

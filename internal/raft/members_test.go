@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lni/dragonboat/v4"
+	"github.com/lni/dragonboat/v4/raftpb"
 	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/stretchr/testify/require"
 
@@ -79,4 +80,26 @@ func TestCommittedMembers(t *testing.T) {
 
 	_, err = h.CommittedMembers(shard, 9)
 	require.Error(t, err)
+}
+
+// A lost catalog is rebuilt from these memberships, so a change that dragonboat rejects must not count.
+func TestWhichCommittedChangesTakeEffect(t *testing.T) {
+	m := &raftpb.Membership{Addresses: map[uint64]string{1: "a", 2: "b"}, NonVotings: map[uint64]string{3: "c"}}
+	for name, tc := range map[string]struct {
+		kind    raftpb.ConfigChangeType
+		replica uint64
+		target  string
+		want    bool
+	}{
+		"promotion":                        {raftpb.AddNode, 3, "c", true},
+		"promotion on another node":        {raftpb.AddNode, 3, "d", false},
+		"non-voter added again":            {raftpb.AddNonVoting, 3, "c", false},
+		"demotion":                         {raftpb.AddNonVoting, 1, "a", false},
+		"voter moved to another node":      {raftpb.AddNode, 1, "d", false},
+		"second replica beside a voter":    {raftpb.AddNonVoting, 4, "a", false},
+		"removal of one of two voters":     {raftpb.RemoveNode, 1, "", true},
+		"removal of one that never joined": {raftpb.RemoveNode, 4, "", true},
+	} {
+		require.Equal(t, tc.want, acceptsChange(m, &raftpb.ConfigChange{Type: tc.kind, ReplicaID: tc.replica, Address: tc.target}), name)
+	}
 }

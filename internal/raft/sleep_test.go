@@ -226,3 +226,24 @@ func TestLateStopOfAFormerReplicaLeavesItsSuccessorTicking(t *testing.T) {
 	g.run(3)
 	require.Equal(t, 3, g[0].ticks)
 }
+
+// A follower that slept on the word of anybody but its leader would never notice that leader's death.
+func TestOnlyTheLeadersOwnBeatKeepsAFollowerAsleep(t *testing.T) {
+	for name, tc := range map[string]struct {
+		beat
+		asleep int
+	}{
+		"the leader's":         {beat{shardID: 7, from: 1, to: 2, term: 2, commit: 9}, 1},
+		"another follower's":   {beat{shardID: 7, from: 3, to: 2, term: 2, commit: 9}, 0},
+		"for a former replica": {beat{shardID: 7, from: 1, to: 4, term: 2, commit: 9}, 0},
+		"for another group":    {beat{shardID: 8, from: 1, to: 2, term: 2, commit: 9}, 0},
+	} {
+		g := sleepingGroup(t)
+		g[0].mute = true
+		for range 2 * testElectionTicks {
+			require.NoError(t, g[1].host.hear(tc.appendTo(nil)))
+			g.run(1)
+		}
+		require.Equal(t, tc.asleep, g.asleep()[1], name)
+	}
+}

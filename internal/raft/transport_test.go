@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,6 +18,8 @@ import (
 	"github.com/lni/dragonboat/v4/raftio"
 	"github.com/lni/dragonboat/v4/raftpb"
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/sirupsen/logrus"
+	logtest "github.com/sirupsen/logrus/hooks/test"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/internal/admission"
@@ -221,4 +224,72 @@ func TestLargestNumbersFitTheEnvelope(t *testing.T) {
 	body := raftpb.MustMarshal(new(paced(strings.Repeat("h", 253)+":65535", m, soundAppend())))
 	require.NoError(t, crowded(body))
 	require.Zero(t, testing.AllocsPerRun(100, func() { _ = crowded(body) }))
+}
+
+// halfCloser is a pipe that can end its sending side, like TCP.
+type halfCloser struct {
+	net.Conn
+	ended func()
+}
+
+func (c halfCloser) CloseWrite() error { c.ended(); return nil }
+
+// The last chunks of a snapshot may still be on their way when the sender is done.
+func TestSnapshotSenderWaitsForTheReceiverToClose(t *testing.T) {
+	for takes, want := range map[time.Duration]time.Duration{time.Second: time.Second, time.Hour: closeTimeout} {
+		synctest.Test(t, func(t *testing.T) {
+			near, far := net.Pipe()
+			start := time.Now()
+			(&snapshotConn{halfCloser{near, func() { time.AfterFunc(takes, func() { far.Close() }) }}}).Close()
+			require.Equal(t, want, time.Since(start))
+			_, err := near.Read(nil)
+			require.ErrorIs(t, err, io.ErrClosedPipe)
+		})
+	}
+}
+
+// dragonboat tells raft that a peer is unreachable only if sending returns an error.
+func TestFailedRedialIsReported(t *testing.T) {
+	withPort(t, func(t *testing.T, p *port) {
+		near, far := net.Pipe()
+		c := &messageConn{t: p.transport, dial: func() (net.Conn, error) { return near, nil }}
+		require.NoError(t, c.connect())
+		defer c.Close()
+		far.Close()
+		synctest.Wait()
+		c.dial = func() (net.Conn, error) { return nil, syscall.ECONNREFUSED }
+		require.ErrorIs(t, c.SendMessageBatch(paced("source", soundAppend())), syscall.ECONNREFUSED)
+	})
+}
+
+// Strangers may use three quarters of the port's memory. The rest keeps replication going.
+func TestPeerThatHasSentAFrameMayUseTheReserve(t *testing.T) {
+	withPort(t, func(t *testing.T, p *port) {
+		const taken = maxArriving * 3 / 4
+		p.inlet.budget.Add(taken)
+		defer p.inlet.budget.Add(-taken)
+		small, large := framed(make([]byte, beatLen)), framed(make([]byte, 1000*beatLen))
+
+		p.connect(helloOf(kindPulses), large)
+		require.Zero(t, p.open())
+		require.Equal(t, 1, p.counted("bad_connections"))
+
+		p.connect(helloOf(kindPulses), small, large)
+		require.Equal(t, 1, p.open())
+	})
+}
+
+// The errors quote what the peer sent, which must not get each of them past the throttle.
+func TestStrangerCannotFloodTheLog(t *testing.T) {
+	withPort(t, func(t *testing.T, p *port) {
+		log, lines := logtest.NewNullLogger()
+		p.log, p.refusals.log = logrus.NewEntry(log), logrus.NewEntry(log)
+		for i := range 10 {
+			p.connect(helloOf(byte(100 + i)))
+			p.connect(helloOf(kindMessages), batchOf(message(raftpb.Heartbeat, uint64(1+i), 2, 0)))
+		}
+		require.Len(t, lines.AllEntries(), 2, "one for connections and one for messages")
+		require.Equal(t, 10, p.counted("bad_connections"))
+		require.Equal(t, 10, p.counted("messages_refused"))
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"math/rand"
 	"reflect"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "github.com/lni/dragonboat/v4/raftpb"
@@ -103,4 +104,23 @@ func TestIntervalSyncs(t *testing.T) {
 	require.Equal(t, 1, syncs(pb.Update{EntriesToSave: entry(2, pb.ConfigChangeEntry)}))
 	require.Equal(t, 1, syncs(pb.Update{State: pb.State{Term: 2, Vote: 2, Commit: 1}, EntriesToSave: entry(3, pb.EncodedEntry)}))
 	require.NoError(t, s.Close())
+}
+
+// The interval is the operator's bound on what a power failure can take.
+func TestEntriesAreDurableAfterOneInterval(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const interval = 100 * time.Millisecond
+		d := newMemDisk()
+		s, err := Open(Options{disk: d, maxSegment: smallSegment, SyncInterval: interval})
+		require.NoError(t, err)
+		defer s.Close()
+		save(t, s, putOf(1, 1, 1, 10)) // synced at once, for its vote
+		for index := uint64(2); index < 5; index++ {
+			save(t, s, putOf(1, index, 1, 10))
+			entriesOf(t, afterPowerFailure(t, d), 1, 1, index-1)
+			time.Sleep(interval)
+			synctest.Wait()
+			entriesOf(t, afterPowerFailure(t, d), 1, 1, index)
+		}
+	})
 }

@@ -1,12 +1,17 @@
 package wal
 
 import (
+	"errors"
 	"slices"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/lni/dragonboat/v4/raftio"
 	pb "github.com/lni/dragonboat/v4/raftpb"
+	"github.com/sirupsen/logrus"
+	logtest "github.com/sirupsen/logrus/hooks/test"
 	"github.com/stretchr/testify/require"
 )
 
@@ -341,4 +346,68 @@ func TestWritersPassAStuckMover(t *testing.T) {
 	close(hold)
 	require.NoError(t, <-moved)
 	require.NoError(t, s.Close())
+}
+
+// Writers should find the next segment ready, but an idle log should not reserve one.
+func TestNextSegmentIsPreparedAtHalf(t *testing.T) {
+	s := openUnkept(t, newMemDisk())
+	third := int(s.cur.room() / 3)
+	for i, segments := range []uint64{1, 2} {
+		save(t, s, putOf(1, uint64(i+1), 1, third))
+		require.NoError(t, errors.Join(s.tidy(), s.tidy()))
+		require.Equal(t, segments, s.Stats().Segments)
+		require.EqualValues(t, 1, s.cur.seq)
+	}
+}
+
+// A checkpoint grows with the replicas, and may outgrow the segment that was prepared for it.
+func TestPreparedSegmentThatIsTooSmallIsReplaced(t *testing.T) {
+	d := newMemDisk()
+	s, err := openTiny(d)
+	require.NoError(t, err)
+	const replicas = 60
+	replaced := false
+	for shard := range uint64(replicas) {
+		prepared := s.next
+		save(t, s, putOf(shard+1, 1, 1, 10))
+		replaced = replaced || prepared != nil && prepared != s.next && listed(s, prepared.seq) != prepared
+		require.NoError(t, s.tidy())
+	}
+	require.True(t, replaced)
+	s = afterPowerFailure(t, d)
+	for shard := range uint64(replicas) {
+		entriesOf(t, s, shard+1, 1, 1)
+	}
+}
+
+func TestLargeBuffersGoAfterAQuietTick(t *testing.T) {
+	large := make([]byte, 0, maxIdleBuffer+1)
+	s := &Store{idle: large, buf: large[:8], bursts: true}
+	s.trim()
+	require.NotZero(t, cap(s.idle), "it was needed a moment ago")
+	s.trim()
+	require.Zero(t, cap(s.idle))
+	require.Len(t, s.buf, 8, "records that are not written yet must stay")
+	s.buf = large
+	s.trim()
+	require.Zero(t, cap(s.buf))
+}
+
+// The keeper tries every second. The operator is warned before any writer has to wait, but less often.
+func TestFullDiskIsReportedAtIntervals(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, lines := logtest.NewNullLogger()
+		d := newMemDisk()
+		d.space = 2 * headerLen // the first segment
+		s, err := Open(Options{disk: d, maxSegment: smallSegment, Log: logrus.NewEntry(log)})
+		require.NoError(t, err)
+		defer s.Close()
+		save(t, s, putOf(1, 1, 1, 2500))
+
+		time.Sleep(warnEvery * 5 / 2)
+		synctest.Wait()
+
+		require.Len(t, lines.AllEntries(), 3)
+		require.ErrorIs(t, lines.LastEntry().Data[logrus.ErrorKey].(error), syscall.ENOSPC)
+	})
 }

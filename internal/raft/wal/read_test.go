@@ -117,3 +117,56 @@ func TestEachWalksWhatIsLeftInOrder(t *testing.T) {
 	require.Equal(t, " 3.2", walk(3, 2, nil))
 	require.Equal(t, " 1.1", walk(0, 0, io.EOF))
 }
+
+// The index knows of an entry before the file has it. A reader must not take that for damage.
+func TestEntryInTheWriteBufferCanBeRead(t *testing.T) {
+	s := openUnkept(t, newMemDisk())
+	_, err := s.recordLocked([]pb.Update{putOf(1, 1, 3, 10)})
+	require.NoError(t, err)
+	entriesOf(t, s, 1, 1, 3)
+}
+
+func TestCachedTermDoesNotOutliveItsEntry(t *testing.T) {
+	for name, drop := range map[string]func(*Store) error{
+		"compacted": func(s *Store) error { return s.RemoveEntriesTo(1, 2, 3) },
+		"cut off":   func(s *Store) error { return s.SaveRaftState([]pb.Update{putOf(1, 2, 1, 10)}, 1) },
+		"removed":   func(s *Store) error { return s.RemoveNodeData(1, 2) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := openUnkept(t, newMemDisk())
+			termOf3 := func() []pb.Entry {
+				got, _, err := s.IterateEntries(nil, 0, 1, 2, 3, 4, 0)
+				require.NoError(t, err)
+				return got
+			}
+			save(t, s, putOf(1, 1, 3, 10))
+			require.Len(t, termOf3(), 1)
+			require.NoError(t, drop(s))
+			require.Empty(t, termOf3())
+		})
+	}
+}
+
+// Checksums do not reveal an item that was written wrongly. It must give an error, and neither a
+// panic nor a shorter log.
+func TestItemThatLacksItsEntriesIsAnError(t *testing.T) {
+	for name, rest := range map[string][]byte{
+		"one is missing":          nil,
+		"another index":           appendEntry(nil, &pb.Entry{Index: 3}),
+		"half a length":           {1, 0},
+		"a length beyond the end": {2, 0, 0, 0, 0x7f},
+		"no entry":                {1, 0, 0, 0, 0x55},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newMemDisk()
+			s := openUnkept(t, d)
+			item := appendEntry(beginItem(nil, itemEntries, 0, 1, 2, 1, 2), &pb.Entry{Index: 1})
+			item = endItem(append(item, rest...), 0)
+			require.NoError(t, s.save(len(item), func() { s.buf = append(s.buf, item...) }))
+
+			got, _, err := openUnkept(t, d).IterateEntries(nil, 0, 1, 2, 1, 3, 1<<20)
+			require.ErrorContains(t, err, "entries of replica 2 of group 1 from 2")
+			require.Empty(t, got)
+		})
+	}
+}

@@ -170,3 +170,48 @@ func TestManifestThatRecoveryFindsIsMadeDurable(t *testing.T) {
 
 	entriesOf(t, openUnkept(t, syncedPart(d.kept)), 1, 1, 1)
 }
+
+// The segment that records a removal may be freed while an older one still mentions the replica.
+// The only evidence left is that later checkpoints do not list it.
+func TestRemovedReplicaStaysGoneWithoutItsRemovalRecord(t *testing.T) {
+	d := newMemDisk()
+	s := openUnkept(t, d)
+	save(t, s, putOf(1, 1, 1, 10)) // keeps segment 1
+	save(t, s, putOf(2, 1, 1, 10))
+	nextSegment(t, s)
+	remove(t, s, 2)
+	nextSegment(t, s)
+	require.NoError(t, s.tidy())
+	require.Nil(t, listed(s, 2))
+
+	s = afterPowerFailure(t, d)
+	_, known := s.LastIndex(2, 2)
+	require.False(t, known)
+	entriesOf(t, s, 1, 1, 1)
+}
+
+// A last segment without a readable checkpoint looks as if it had only been prepared. Believing that
+// wrongly would silently drop the newest votes and entries.
+func TestUnreadableCheckpointOfTheLastSegment(t *testing.T) {
+	for name, tc := range map[string]struct {
+		then func(*Store) error
+		want error
+	}{
+		"nothing follows, so it was torn": {func(*Store) error { return nil }, nil},
+		"a record follows":                {func(s *Store) error { return s.CommitAll(1, 2) }, ErrDamaged},
+		"the manifest says it is in use":  {func(s *Store) error { return s.writeManifest(s.listLocked()) }, ErrDamaged},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newMemDisk()
+			s := openUnkept(t, d)
+			save(t, s, putOf(1, 1, 1, 3000))
+			require.NoError(t, s.prepare())
+			require.NoError(t, s.switchLocked())
+			require.NoError(t, tc.then(s))
+			d.names[segmentName(2)].now[headerLen] ^= 1
+
+			_, err := openTiny(d)
+			require.ErrorIs(t, err, tc.want)
+		})
+	}
+}

@@ -1,12 +1,15 @@
 package wal
 
 import (
+	"errors"
 	"math"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
 	pb "github.com/lni/dragonboat/v4/raftpb"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -145,4 +148,34 @@ func TestOlderSnapshotChangesNothing(t *testing.T) {
 		require.Equal(t, []uint64{5, 3}, []uint64{got.Index, got.Term})
 		entriesOf(t, s, 1, 1, 9)
 	}
+}
+
+// A flush runs without the mutex. Were the segment changed meanwhile, its end would be recorded
+// before its last records are durable.
+func TestChangeOfSegmentWaitsForTheFlushUnderWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, release := &hookedDisk{memDisk: newMemDisk()}, make(chan struct{})
+		s, err := openTiny(d)
+		require.NoError(t, err)
+		s.want = 1
+		require.NoError(t, s.prepare())
+		var first atomic.Bool
+		d.before = func(string) error {
+			if first.CompareAndSwap(false, true) {
+				<-release
+			}
+			return nil
+		}
+		small, large := startSaves(s, 1), make(chan error, 1)
+		go func() { large <- s.SaveRaftState([]pb.Update{putOf(2, 1, 1, 5000)}, 1) }()
+		synctest.Wait()
+		assert.EqualValues(t, 1, s.cur.seq)
+
+		close(release)
+		require.NoError(t, errors.Join(<-small, <-large))
+		require.EqualValues(t, 2, s.cur.seq)
+		s = afterPowerFailure(t, d.memDisk)
+		entriesOf(t, s, 1, 1, 1)
+		entriesOf(t, s, 2, 1, 1)
+	})
 }
