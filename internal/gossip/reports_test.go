@@ -87,3 +87,30 @@ func TestStateForANewcomerStaysReadable(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, later, maxQueuedDeltas)
 }
+
+// A full set replaces all that the callback knew of a node. One that was overtaken by a delta
+// must not take the callback back to a former leader.
+func TestLateFullSetIsReportedWithTheNewerDeltas(t *testing.T) {
+	g, told := offline(1)
+	old, current := report(1, 0, 1, 1, 1), report(1, 0, 1, 2, 3)
+	(*delegate)(g).NotifyMsg(delta{2, 1, 6, current}.encode())
+	(*delegate)(g).MergeRemoteState(encodeState([]origin{{2, 1, 5, []*arion.ReplicaReport{old}}}), false)
+
+	require.EqualValues(t, 2, told.term(2, 1, 0, 1))
+	require.Equal(t, origin{2, 1, 5, []*arion.ReplicaReport{old}}, g.reports.state()[1], "it is passed on as it came")
+}
+
+// When a node dies, many shards elect at once. No report may displace that of another replica.
+func TestEveryChangedReplicaIsBroadcast(t *testing.T) {
+	g, _ := offline(1)
+	var all []*arion.ReplicaReport
+	for i := range int32(400) { // several packets, and names such as 1.11 and 11.1
+		all = append(all, report(i/20, i%20, 1, 1, 1))
+	}
+	g.SetReports(all)
+	other, told := offline(2)
+	for _, packet := range g.packets() {
+		(*delegate)(other).NotifyMsg(packet)
+	}
+	require.Len(t, told.reports[1], len(all))
+}

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/memberlist"
 	"github.com/stretchr/testify/require"
@@ -186,4 +188,54 @@ func TestClaimsInEveryWidthOfMessagePack(t *testing.T) {
 		require.Equal(t, want, plausible([]byte(state)), "%q", number)
 	}
 	require.True(t, packed([]byte{kindCompound, 1, 0, 2, kindCompound, 0}), "nesting could hide a compressed message")
+}
+
+// UDP may lose packets, so they are sent until the good one has come through several times.
+func TestHostilePacketsNeverReachMemberlist(t *testing.T) {
+	g, _ := offline(1)
+	port, err := g.listen("127.0.0.1", 0)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, port.Shutdown()) }()
+	own := port.udp.LocalAddr().String()
+	largest := bytes.Repeat([]byte{kindAck}, largestPacket)
+	for passed, deadline := 0, time.Now().Add(patience); passed < 3; {
+		require.True(t, time.Now().Before(deadline))
+		for _, packet := range [][]byte{{}, make([]byte, largestPacket+1), {kindCompressed, 0}, largest} {
+			_, err := port.WriteTo(packet, own)
+			require.NoError(t, err)
+		}
+		select {
+		case got := <-port.packets:
+			if got.From.String() == own { // nodes of other tests may still know this port
+				require.Equal(t, largest, got.Buf)
+				passed++
+			}
+		case <-time.After(time.Second):
+		}
+	}
+}
+
+func TestAnnouncedLengthIsJudgedBeforeTheMessageArrives(t *testing.T) {
+	for length, kept := range map[uint32]time.Duration{0: 0, maxMessage: streamTimeout, maxMessage + 1: 0} {
+		withPipes(t, func(t *testing.T, port *transport) {
+			start := time.Now()
+			_, _ = io.ReadAll(port.arrive(binary.BigEndian.AppendUint32(nil, length)))
+			require.Equal(t, kept, time.Since(start), "%d bytes", length)
+		})
+	}
+}
+
+// memberlist's decoder takes other forms of the header, in which a huge claim would go unseen.
+func TestOnlyTheUsualHeaderIsPlausible(t *testing.T) {
+	const usual = "\x06\x83\xa4Join\xc3\xa5Nodes\x00\xacUserStateLen\x00"
+	require.True(t, plausible([]byte(usual)))
+	for name, change := range map[string][2]string{
+		"a fourth field":        {"\x83", "\x84"},
+		"an array":              {"\x83", "\x93"},
+		"a longer form of name": {"\xa5", "\xd9\x05"},
+		"an unknown name":       {"Nodes", "nodes"},
+		"no boolean":            {"\xc3", "\xcc"},
+	} {
+		require.False(t, plausible([]byte(strings.Replace(usual, change[0], change[1], 1))), name)
+	}
 }

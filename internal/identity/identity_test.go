@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -53,4 +55,27 @@ func TestDataWithoutIdentityIsRefused(t *testing.T) {
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, "raft", "x"), 0o755))
 	_, err := Open(dir, RoleReplica, "c")
 	require.ErrorContains(t, err, "holds data in raft")
+}
+
+// Gossip ignores a process whose boot is lower than one that it has seen of the same node.
+func TestBootNeverGoesBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, backup := t.TempDir(), t.TempDir()
+		start := func(dir string) int64 {
+			id, err := Open(dir, RoleReplica, "c")
+			require.NoError(t, err)
+			_, err = id.Begin(dir, 0)
+			require.NoError(t, err)
+			return id.Boot
+		}
+		last := start(dir)
+		require.NoError(t, os.CopyFS(backup, os.DirFS(dir)))
+		for range 2 {
+			boot := start(dir)
+			require.Greater(t, boot, last, "within one second")
+			last = boot
+		}
+		time.Sleep(time.Minute)
+		require.Greater(t, start(backup), last, "restored from an older copy")
+	})
 }

@@ -104,3 +104,20 @@ func TestRefusalsAreCountedByReason(t *testing.T) {
 		}
 	})
 }
+
+// slowOpener is a front that takes a second to open a session. That runs until it is stopped.
+type slowOpener struct{ stubborn }
+
+func (f slowOpener) Open(net.Conn, []byte) Session { time.Sleep(time.Second); return f }
+func (f slowOpener) Stop()                         { close(f.stubborn) }
+
+// Close stops the sessions that it finds. One that is just being opened must not be missed.
+func TestSessionThatOpensDuringCloseIsStopped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := New(Options{MaxConns: 2, Fronts: []Front{slowOpener{make(stubborn)}}})
+		s.visit(1, "SLOW")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		require.NoError(t, s.Close(ctx))
+	})
+}

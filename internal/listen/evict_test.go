@@ -127,3 +127,43 @@ func TestIdleConnectionMakesRoomOnlyOnce(t *testing.T) {
 		require.Equal(t, 2, s.gate.Open(), "the evicted connection and its successor")
 	})
 }
+
+// On a full port, a newcomer displaces an address that has more connections, but not an equal.
+func TestNewcomerEvictsOnlyHeavierUsers(t *testing.T) {
+	simulate(t, Options{MaxConns: 3}, nil, func(t *testing.T, s *Server) {
+		oldest := s.visit(1, "")
+		pass(time.Minute)
+		second := s.visit(1, "")
+		s.visit(2, "ONE ")
+		pass(time.Minute)
+
+		require.False(t, s.visit(3, "ONE ").ended.Load())
+		require.True(t, oldest.ended.Load())
+
+		require.True(t, s.visit(3, "ONE ").ended.Load(), "each address has one now")
+		require.False(t, second.ended.Load())
+	})
+}
+
+// counting is a front whose sessions are busy, and count how often they are asked.
+type counting struct {
+	stubborn
+	asked *int
+}
+
+func (f counting) Open(net.Conn, []byte) Session { return f }
+func (f counting) Resting() time.Duration        { *f.asked++; return 0 }
+
+// A flood at a full port must not cost a pass over all connections for each attempt.
+func TestSearchForAnIdleConnectionIsBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		front := counting{make(stubborn), new(int)}
+		defer close(front.stubborn)
+		s := New(Options{MaxConns: 3 * evictionSample, Fronts: []Front{front}})
+		for *front.asked == 0 {
+			defer s.visit(1, "BUSY").Close()
+		}
+		require.Greater(t, s.gate.Open(), evictionSample)
+		require.Equal(t, evictionSample, *front.asked)
+	})
+}

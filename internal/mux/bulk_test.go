@@ -290,3 +290,16 @@ func TestLargeRepliesAreHandedOver(t *testing.T) {
 		require.Equal(t, len(value), cap(value))
 	}
 }
+
+// The expected values follow from RFC 6298, section 2, with two deviations in place of four.
+func TestEstimateOfTheTimeForAnAnswer(t *testing.T) {
+	var e estimate
+	e.add(800)
+	require.EqualValues(t, 800+2*400, e.likely())
+	e.add(1600)
+	require.EqualValues(t, 900+2*500, e.likely())
+	e.add(100)
+	require.EqualValues(t, 800+2*575, e.likely())
+	e.atLeast(1)
+	require.EqualValues(t, 800+2*575, e.likely(), "a caller that gives up early says nothing about the server")
+}

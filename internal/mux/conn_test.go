@@ -1,6 +1,7 @@
 package mux
 
 import (
+	"bytes"
 	"io"
 	"math"
 	"math/rand/v2"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/mux/wheel"
+	"github.com/arionkv/arion/internal/socket"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -377,4 +379,56 @@ func TestAbandonedRequestsDoNotArrive(t *testing.T) {
 	require.Equal(t, calls, lost)
 	close(begin)
 	require.ErrorIs(t, <-arrived, syscall.ECONNRESET, "the rest was sent after all")
+}
+
+func TestRequestBeyondMaxPendingMayBeRepeated(t *testing.T) {
+	withPending(t, 2, func(t *testing.T, c *Conn, far net.Conn, got *outcomes) {
+		p := c.node.pool
+		for name, makeRoom := range map[string]func(){
+			"answered":  func() { deliver(t, far, replyTo(1, "")) },
+			"forgotten": func() { c.Forget(2) },
+		} {
+			_, err := c.Call(t.Context(), p.ping)
+			require.ErrorIs(t, err, ErrBusy)
+			require.ErrorIs(t, err, ErrNotSent)
+			makeRoom()
+			_, err = c.Send(p.ping, got, 0, p.wheel.Now())
+			require.NoError(t, err, name)
+		}
+	})
+}
+
+// A lone caller writes to the socket itself. What a full socket does not take goes back to the
+// buffer, and the offsets must still tell which request may have left and where each one lies.
+func TestDirectWriteToAFullSocket(t *testing.T) {
+	accepted, done := make(chan net.Conn), make(chan struct{})
+	defer close(done)
+	nc, err := net.Dial("tcp", server(t, func(nc net.Conn) { accepted <- nc; <-done }))
+	require.NoError(t, err)
+	defer nc.Close()
+	far := <-accepted
+	socket.LimitUnsent(nc, BulkFrame)
+	c := newConn(patientPool(t).Node("peer:1"), 0) // without a writer, which would take the rest
+	c.direct = socket.NewWriter(nc)
+
+	var want []byte
+	sendAndForget := func() (sent bool) {
+		b := request("RPC_X", BulkFrame/2)
+		seq, err := c.Send(b, new(collector), 0, 1)
+		require.NoError(t, err)
+		frame.SetSeq(b, seq)
+		if sent = c.Forget(seq); !sent {
+			frame.Spoil(b)
+		}
+		want = append(want, b...)
+		return sent
+	}
+	for sendAndForget() {
+		require.Less(t, len(want), 256*mb, "the socket never fills")
+	}
+
+	require.NoError(t, nc.Close())
+	got, err := io.ReadAll(far)
+	require.NoError(t, err)
+	require.True(t, bytes.Equal(want, append(got, c.wbuf...)))
 }

@@ -142,3 +142,24 @@ func TestNothingIsSentAfterAFailedGreeting(t *testing.T) {
 		require.Equal(t, []int32{0, 1}, []int32{s.requests.Load(), s.ended.Load()})
 	})
 }
+
+// A server that restarts takes all lanes with it. That is one failure, and worth one pause.
+func TestFurtherLanesDoNotProlongThePause(t *testing.T) {
+	const lanes = 4
+	withPeer(t, func(o *Options) {
+		o.Lanes, o.BreakerFailures, o.BreakerPause, o.BreakerPauseMax = lanes, 1, time.Second, time.Hour
+	}, func(t *testing.T, _ *peer, p *Pool) {
+		var conns []*Conn
+		for lane := range uint64(lanes) {
+			c, err := p.Node("peer:1").Conn(lane)
+			require.NoError(t, err)
+			conns = append(conns, c)
+		}
+		for _, c := range conns {
+			c.Abandon()
+		}
+		require.ErrorIs(t, callPeer(p), ErrOpen)
+		time.Sleep(time.Second)
+		require.NoError(t, callPeer(p))
+	})
+}

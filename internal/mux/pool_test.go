@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -129,5 +130,45 @@ func TestSilenceCountsFromTheRequest(t *testing.T) {
 		c.Abandon()
 		require.Empty(t, sink.told)
 		require.Empty(t, sink.lost)
+	})
+}
+
+// Gauges of open connections rest on this pairing, however a connection ends.
+func TestEachConnectIsFollowedByOneDisconnect(t *testing.T) {
+	for name, beforeItIsUp := range map[string]bool{"in use": false, "while it is dialled": true} {
+		var open atomic.Int32
+		withPeer(t, func(o *Options) {
+			o.OnConnect = func(string, time.Duration, error) { open.Add(1); time.Sleep(time.Second) }
+			o.OnDisconnect = func(string, error) { open.Add(-1) }
+		}, func(t *testing.T, s *peer, p *Pool) {
+			c, err := p.Node("peer:1").Conn(0)
+			require.NoError(t, err)
+			if !beforeItIsUp {
+				require.NoError(t, callPeer(p))
+			}
+			synctest.Wait()
+			require.EqualValues(t, 1, open.Load(), name)
+			c.Abandon()
+			c.Abandon()
+			p.Close()
+			synctest.Wait()
+			require.Zero(t, open.Load(), name)
+			require.EqualValues(t, 1, s.ended.Load(), name)
+		})
+	}
+}
+
+// A request that overtook the login would run without rights. A login may take longer than a dial
+// or a ping, and its deadline must not end the connection later.
+func TestRequestsWaitForASlowGreeting(t *testing.T) {
+	withPeer(t, func(o *Options) {
+		o.Greet = func(ctx context.Context, _ net.Conn) error { time.Sleep(greetTimeout - 1); return ctx.Err() }
+	}, func(t *testing.T, s *peer, p *Pool) {
+		start := time.Now()
+		require.NoError(t, callPeer(p))
+		require.Equal(t, greetTimeout-1, time.Since(start))
+		time.Sleep(time.Second)
+		require.NoError(t, callPeer(p))
+		require.EqualValues(t, 1, s.dials.Load())
 	})
 }

@@ -30,3 +30,19 @@ func TestStrangersCannotFloodTheAuditLogOrHideUsers(t *testing.T) {
 		require.Contains(t, log.String(), "suppressed=9")
 	})
 }
+
+// The caller is not told why its token was refused, so the log is the operator's only help. It
+// must not contain the token, and a stranger must not be able to fill it.
+func TestRefusedTokenIsLoggedSparingly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		n := &Node{Config: config.Default(), Deps: Deps{Log: logrus.NewEntry(obs.NewLogger("info", "text", &log))}}
+		n.OpenGuard(func() *auth.Rules { return new(auth.Rules) })
+		for range 5 {
+			_, err := n.Guard.Verify(auth.Provider{}, "my-secret")
+			require.Error(t, err)
+		}
+		require.Equal(t, 1, strings.Count(log.String(), "OIDC token refused"))
+		require.NotContains(t, log.String(), "my-secret")
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -47,5 +48,35 @@ func TestEachFrameHasItsOwnTime(t *testing.T) {
 			_, got := p.reply()
 			require.Equal(t, "v", got)
 		}
+	})
+}
+
+// A frame that waits for memory has not been accepted, so a shutdown owes it nothing.
+func TestCloseEndsTheWaitForMemory(t *testing.T) {
+	piped(t, func(t *testing.T, r *rig, p *peer) {
+		r.budget.Add(r.opts.MaxInFlightBytes)
+		defer r.budget.Add(-r.opts.MaxInFlightBytes)
+		go func() { _, _ = p.Write(request(rpcEcho, 1, text(strings.Repeat("x", 2*maxReadBuf)))) }()
+		time.Sleep(time.Second)
+
+		start := time.Now()
+		require.NoError(t, r.port.Close(t.Context()))
+		require.Zero(t, time.Since(start))
+		require.EqualValues(t, 1, r.closed(t, closeShutdown))
+	})
+}
+
+// A large frame is paid for as it arrives. It must not be charged again, and refused, when it is
+// complete.
+func TestLargeFrameThatArrivesAsMemoryRunsOut(t *testing.T) {
+	piped(t, func(t *testing.T, r *rig, p *peer) {
+		b := request(rpcHold, 1, text(strings.Repeat("x", 2*maxReadBuf)))
+		p.send(b[:len(b)-1])
+		synctest.Wait()
+		r.budget.Add(r.opts.MaxInFlightBytes)
+		defer r.budget.Add(-r.opts.MaxInFlightBytes)
+		p.send(b[len(b)-1:])
+		synctest.Wait()
+		require.Equal(t, 1, r.heldCount())
 	})
 }

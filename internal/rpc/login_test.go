@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"io"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -95,4 +96,21 @@ func TestDroppedTokenEndsItsConnection(t *testing.T) {
 	r.rules.Store(&auth.Rules{Users: map[string]auth.User{"ada": {Grants: r.rules.Load().Users["ada"].Grants}}})
 	require.Equal(t, "ERR_BUSY", p.outcome(rpcForViewers, text("")))
 	p.expectClosed()
+}
+
+// Before it has logged in, a caller can make the server hold only a small frame.
+func TestLargeFramesNeedALogin(t *testing.T) {
+	r := newGuardedRig(t)
+	large := request(rpcForViewers, 1, text(strings.Repeat("x", auth.StrangerBytes)))
+
+	stranger := r.dialTLS(t)
+	stranger.send(large[:100]) // the announced length decides
+	require.Empty(t, stranger.expectClosed())
+	require.EqualValues(t, 1, r.closed(t, closeFrame))
+
+	viewer := r.dialTLS(t)
+	require.Equal(t, "ERR_OK", viewer.login(r.token))
+	viewer.send(large)
+	_, got := viewer.reply()
+	require.Len(t, got, auth.StrangerBytes)
 }

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -202,4 +204,21 @@ func TestPoolGarbage(t *testing.T) {
 			require.NoError(t, far.Close())
 		})
 	}
+}
+
+// Neither a code from a newer release nor a missing one may pass for success.
+func TestUnknownCodeIsAnError(t *testing.T) {
+	for _, name := range []string{"ERR_OF_THE_FUTURE", ""} {
+		require.Equal(t, &code.Error{Code: code.Unknown, Hint: name}, frameError(name))
+	}
+}
+
+func TestDeadlineFitsTheHeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for left, want := range map[time.Duration]int32{-time.Second: 1, time.Microsecond: 1, time.Second: 1000, 1000 * time.Hour: math.MaxInt32} {
+			ctx, cancel := context.WithTimeout(t.Context(), left)
+			require.Equal(t, want, timeoutMS(ctx), left)
+			cancel()
+		}
+	})
 }

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"net"
 	"testing"
 	"testing/synctest"
 
@@ -9,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
 func TestDueAgainAfterItsInterval(t *testing.T) {
@@ -60,4 +63,28 @@ func TestPanicWhileEncodingLeavesNoHalfReply(t *testing.T) {
 		require.Equal(t, "ERR_UNKNOWN", h.Error)
 		require.Equal(t, "ERR_OK", p.outcome(rpcEcho, text("")))
 	})
+}
+
+// Old clients cannot parse every code in a frame. The substitute must make them retry exactly when
+// the original would have.
+func TestSubstituteCodeKeepsTheRetryBehaviour(t *testing.T) {
+	old, native := new(Request), &Request{Header: frame.Header{Proto: frame.ProtoRDSN}}
+	for c := range code.Code(maxCodes) {
+		got := old.readable(c)
+		require.True(t, got.FrameSafe(), c)
+		for _, class := range []code.Class{code.ClassRetryHere, code.ClassRetryElsewhere} {
+			require.Equal(t, c.Class() == class, got.Class() == class, "%v becomes %v", c, got)
+		}
+		require.Equal(t, c, native.readable(c))
+	}
+}
+
+// A client that came through the port for anonymous callers must be sent to that of other servers.
+func TestPortOffsetAppliesOnlyOnTheAnonymousPort(t *testing.T) {
+	nc := newRig(t, nil).dial(t).Conn
+	local := nc.LocalAddr().(*net.TCPAddr).Port
+	for anonymous, want := range map[int]int{0: 0, local + 1: 0, local: 7} {
+		r := &Request{conn: &conn{nc: nc, srv: NewServer(Options{AnonymousPort: anonymous, AnonymousOffset: 7})}}
+		require.Equal(t, want, r.PortOffset())
+	}
 }
