@@ -136,6 +136,8 @@ func encodeState(origins []origin, later ...delta) []byte {
 	return b
 }
 
+// decodeState is the inverse of encodeState. Each count is checked against the remaining bytes
+// and against its limit before the elements are allocated.
 func decodeState(b []byte) (out []origin, later []delta, err error) {
 	d := newDecoder(b)
 	d.kind(kindState)

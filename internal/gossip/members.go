@@ -59,6 +59,8 @@ func (m *members) room(nodeID int64) bool {
 	return len(m.byID) < maxOrigins
 }
 
+// all returns a copy of the members, the live ones first and then by node id. Dead ones stay
+// listed until room needs their place.
 func (m *members) all() []Member {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

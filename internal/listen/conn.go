@@ -115,6 +115,8 @@ func (c *conn) greet() (net.Conn, []byte, Reason) {
 // IsTLS reports whether first, which must have at least two bytes, begins a TLS handshake record.
 func IsTLS(first []byte) bool { return first[0] == 0x16 && first[1] == 0x03 }
 
+// firstBytes reads the bytes that identify the protocol, and no more. On success it leaves no
+// read deadline behind.
 func firstBytes(nc net.Conn) ([]byte, Reason) {
 	b := make([]byte, FirstBytes)
 	if _, err := io.ReadFull(nc, b[:1]); err != nil {

@@ -52,6 +52,8 @@ type bulks struct {
 	refused []*bulk
 }
 
+// newBulk copies only the header, to stamp it with seq. The request itself is not modified,
+// since an earlier attempt on another connection may still be writing it.
 func newBulk(request []byte, sink Sink, seq int32) *bulk {
 	n := frame.HeadLen(request)
 	b := &bulk{head: append([]byte(nil), request[:n]...), body: request[n:], size: int64(len(request)), seq: seq}

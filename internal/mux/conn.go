@@ -514,6 +514,8 @@ func (c *Conn) check(now wheel.Time) error {
 	return nil
 }
 
+// pingLocked queues a ping and leaves it to the writer. It is exempt from MaxPending: a
+// connection that is full of unanswered requests is the one that most needs checking.
 func (c *Conn) pingLocked(now wheel.Time) {
 	if c.pending.n == 0 {
 		c.busySince = now

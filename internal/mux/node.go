@@ -51,6 +51,9 @@ func (n *Node) conn(hint uint64, try bool) (*Conn, error) {
 	return n.connect(lane, try)
 }
 
+// connect is the slow path of conn. It looks at the lane again under n.mu, so that concurrent
+// callers share one dial. Probes start only here, so a server that nobody asks for is not
+// probed.
 func (n *Node) connect(lane int, try bool) (*Conn, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

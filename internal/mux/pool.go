@@ -149,6 +149,8 @@ func (p *Pool) Close() {
 // password checks of other clients.
 const greetTimeout = 10 * time.Second
 
+// dial connects and greets on behalf of a Conn. Many requests may wait for it, so it runs under
+// the pool's context and not that of any caller.
 func (p *Pool) dial(addr string) (net.Conn, error) {
 	nc, err := p.Dial(p.ctx, addr)
 	if err != nil || p.opts.Greet == nil {

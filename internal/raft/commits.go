@@ -22,7 +22,9 @@ type commits struct {
 	conn *sync.Mutex // of the connection; guards what follows too
 	send func(raftpb.MessageBatch) error
 
-	batch raftpb.MessageBatch // without messages
+	// batch is the envelope in which the held messages will be sent. held has the latest of each
+	// shard, and armed is set while a timer is due to release them.
+	batch raftpb.MessageBatch
 	held  map[uint64]raftpb.Message
 	armed bool
 }

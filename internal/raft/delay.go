@@ -34,6 +34,8 @@ func (d *delays) begin(worker uint64) {
 	d.since[worker] = d.now()
 }
 
+// end records that a worker's save has returned. Only the longest duration is kept, so when that
+// expires, the shorter ones that came after it are forgotten with it.
 func (d *delays) end(worker uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -43,6 +43,8 @@ type settings struct {
 	Started bool `json:"started"`
 }
 
+// readSettings reads settings.json. A missing file is no error, but an unreadable one is: with
+// default settings, a lost log would be taken for a first start.
 func readSettings(dir string) (s settings, found bool, err error) {
 	path := filepath.Join(dir, settingsFile)
 	raw, err := os.ReadFile(path)

@@ -79,6 +79,8 @@ func (s snapshotFS) open(name string, open func(string) (vfs.File, error)) (f vf
 	return snapshotFile{f, s, dir}, nil
 }
 
+// snapshotFile is a file of a snapshot that is being saved or received. A write that is retried
+// continues after the bytes that the disk has already taken.
 type snapshotFile struct {
 	vfs.File
 	fs  snapshotFS

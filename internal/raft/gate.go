@@ -116,6 +116,8 @@ func (r *resident) hasSent(index uint64) bool {
 	return index <= r.sent
 }
 
+// noteBalk records whether a message with entries was rejected. One that is accepted ends the
+// run of rejections; see balkTime.
 func (r *resident) noteBalk(balks bool, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -150,6 +152,8 @@ func (g *gate) outgoing(m *raftpb.Message) bool {
 	return m.Type != raftpb.HeartbeatResp || r.follows(time.Now())
 }
 
+// note learns from a message that the replica sends. Incoming messages never raise term or sent
+// directly, since those are what they are judged by.
 func (r *resident) note(m *raftpb.Message) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

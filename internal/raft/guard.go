@@ -95,6 +95,8 @@ type promise struct {
 	heard map[uint64]answer
 }
 
+// answer is a member's latest heartbeat response: when it arrived, and whether its host said
+// that it cannot write.
 type answer struct {
 	at    time.Time
 	unfit bool

@@ -170,6 +170,7 @@ func Open(o Options) (*Host, error) {
 	return h, nil
 }
 
+// checked validates the options and returns them with defaults filled in and Dir made absolute.
 func (o Options) checked() (Options, error) {
 	o.Listen = cmp.Or(o.Listen, o.Address)
 	if o.files == nil {
@@ -441,6 +442,8 @@ func (h *Host) Close() error {
 	return h.err
 }
 
+// stop ends our own goroutines first, since campaigns deliver messages to dragonboat. If it
+// times out, dragonboat is still closing in the background and may hold the directory's lock.
 func (h *Host) stop() error {
 	late := time.After(closeWait)
 	close(h.closing)

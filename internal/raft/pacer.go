@@ -99,6 +99,8 @@ const (
 	localCampaign
 )
 
+// localMessage makes a message from this host to one of its replicas. Its From is 0, which is
+// how isLocal tells it from a peer's.
 func localMessage(shardID, replicaID uint64, kind localKind) raftpb.Message {
 	return raftpb.Message{Type: raftpb.NoOP, ShardID: shardID, To: replicaID, Hint: uint64(kind)}
 }

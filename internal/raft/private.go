@@ -47,6 +47,9 @@ type coreState interface {
 	settled() (followers []uint64, ok bool)
 }
 
+// privateState implements coreState by reading dragonboat's unexported fields, so the replica's
+// raft mutex must be held. position may run for every message and uses pointers that were looked
+// up once. settled is rare enough for reflection.
 type privateState struct {
 	raft                 reflect.Value
 	term, leader, commit *uint64
@@ -58,6 +61,8 @@ func newPrivateState(raft reflect.Value) *privateState {
 
 func (p *privateState) position() (term, leader, commit uint64) { return *p.term, *p.leader, *p.commit }
 
+// settled requires that every voter has the whole log and that the leader has applied it. A
+// group with a non-voting member or a leadership transfer under way never counts as settled.
 func (p *privateState) settled() (followers []uint64, ok bool) {
 	of := p.raft.FieldByName
 	// A limit on the rate is lifted by ticks only, and keeps out the proposals that would bring them.

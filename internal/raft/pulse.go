@@ -25,6 +25,8 @@ func (b beat) appendTo(dst []byte) []byte {
 	return dst
 }
 
+// eachBeat decodes a pulse. A malformed one is refused before any beat is visited. visit may
+// overwrite the beats up to the current one, which Fault.onPulse relies on.
 func eachBeat(pulse []byte, visit func(beat)) error {
 	if len(pulse)%beatLen != 0 {
 		return fmt.Errorf("%w: pulse of %d bytes", errWire, len(pulse))

@@ -99,6 +99,8 @@ func (r *registry) Resolve(shardID, replicaID uint64) (addr, connection string, 
 	return "", "", fmt.Errorf("%w: replica %d of shard %x", errUnknownPeer, replicaID, shardID)
 }
 
+// connectionKeys are prefixed to an address. dragonboat keeps one queue and one connection per
+// distinct key, so the messages of a shard stay on one connection.
 var connectionKeys = [connectionsPerPeer]string{"0-", "1-", "2-"}
 
 func (r *registry) Close() error { return nil }

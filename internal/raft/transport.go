@@ -109,6 +109,8 @@ func (t *transport) Close() error {
 	return nil
 }
 
+// accept starts a goroutine for each connection that the inlet admits, until l is closed.
+// Connections are registered under t.mu, so each is either seen by Close or closed here.
 func (t *transport) accept(l net.Listener) {
 	for {
 		c, err := l.Accept()
@@ -232,6 +234,7 @@ func decodeBatch(body []byte, batch *raftpb.MessageBatch) (err error) {
 	return nil
 }
 
+// decodeChunk is decodeBatch for a part of a snapshot. All its errors are errWire.
 func decodeChunk(body []byte) (chunk raftpb.Chunk, err error) {
 	defer recoverAs(&err)
 	if !plainChunk(body) {

@@ -277,6 +277,7 @@ func (c *conn) enterLocked(n int64) (paid bool) {
 	return c.takeLocked(n, 0)
 }
 
+// stopReason returns why the reading goroutine has to end, or "" if it may go on.
 func (c *conn) stopReason() closeReason {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -337,6 +338,9 @@ func (c *conn) finish(reason closeReason) {
 	c.forgetBuffers()
 }
 
+// idleLocked reports whether every request has ended and all replies have been handed to the
+// socket. A partly received frame does not count, so it does not protect a connection from
+// eviction.
 func (c *conn) idleLocked() bool {
 	return c.inFlight == 0 && c.pendingLocked() == 0 && !c.writing
 }

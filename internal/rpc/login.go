@@ -63,6 +63,8 @@ func (c *conn) refuses(r *Request) bool {
 	return err != nil
 }
 
+// frameTimeout is how long a partial frame may go without progress. Callers without proof or
+// rights get less.
 func (c *conn) frameTimeout() time.Duration {
 	if c.srv.opts.Guard.Stranger(c.who) {
 		return min(c.srv.opts.frameTimeout, auth.StrangerTimeout)

@@ -36,6 +36,8 @@ func (c *conn) mayGoOnLocked() bool {
 	return len(c.queue) > 0 && (c.closed || c.readsLocked())
 }
 
+// workOff runs queued work without c.mu. When the peer falls behind, it exits instead of
+// waiting, and freeLocked or abortLocked starts another.
 func (c *conn) workOff() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -41,6 +41,8 @@ func (m manifest) encode() []byte {
 	return fmt.Appendf(line, "%08x\n", crc32.Checksum(line, castagnoli))
 }
 
+// decodeManifest is the inverse of encode. The file is replaced atomically and cannot be torn,
+// so every error other than a newerFormatError means damage.
 func decodeManifest(raw []byte) (manifest, error) {
 	line, sum, ok := bytes.Cut(raw, []byte{'\n'})
 	var m manifest

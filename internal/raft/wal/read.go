@@ -171,6 +171,8 @@ func (s *Store) unpinLocked(rd *reader) {
 	rd.pins = rd.pins[:0]
 }
 
+// release returns rd to the pool, unless a large entry has grown its buffer. Its segments must
+// have been unpinned.
 func (rd *reader) release() {
 	rd.win.seg = nil
 	if cap(rd.win.buf) <= 2*readAhead {

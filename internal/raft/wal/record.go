@@ -162,6 +162,8 @@ func parseItem(rec []byte, off int) (it item, next int, err error) {
 	return it, off + itemLen + align(int(n)), nil
 }
 
+// itemHeader decodes the first itemLen bytes of h without validating them. It leaves payload and
+// off unset.
 func itemHeader(h []byte) item {
 	return item{
 		kind: binary.LittleEndian.Uint16(h), flags: binary.LittleEndian.Uint16(h[2:]),
@@ -218,6 +220,8 @@ func eachEntry(payload []byte, f func(e *pb.Entry, raw []byte) bool) (err error)
 // stateLen is the length of the payload of an itemState.
 const stateLen = 32
 
+// appendState appends an itemState. Besides raft's hard state it carries the index up to which
+// the log is compacted, which tells recovery that entries in freed segments are not lost.
 func appendState(dst []byte, shard, replica uint64, st pb.State, compacted uint64) []byte {
 	start := len(dst)
 	dst = beginItem(dst, itemState, 0, shard, replica, 0, 0)
@@ -237,6 +241,7 @@ func parseState(p []byte) (st pb.State, compacted uint64, err error) {
 	return st, compacted, nil
 }
 
+// appendBlob appends a complete item whose payload is encoded already, or empty.
 func appendBlob(dst []byte, kind, flags uint16, shard, replica, index uint64, blob []byte) []byte {
 	start := len(dst)
 	dst = beginItem(dst, kind, flags, shard, replica, index, 0)

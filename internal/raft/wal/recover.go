@@ -65,6 +65,8 @@ func OpenReadOnly(dir string) (*Store, error) {
 	return s, nil
 }
 
+// newStore creates the directory unless readOnly is set, and returns a Store that has read
+// nothing and runs no goroutines. Until Open starts those, recovery needs no mutex.
 func newStore(o Options, readOnly bool) (*Store, error) {
 	s := &Store{
 		o: o, disk: o.disk, replicas: map[raftio.NodeInfo]*replica{},
@@ -378,6 +380,8 @@ func (s *Store) findLast() ([]byte, error) {
 	return data, nil
 }
 
+// readSegment reads a whole file, into buf if that is large enough. Recovery passes one buffer
+// from segment to segment, so whatever it keeps of a payload has to be copied.
 func readSegment(g *segment, buf []byte) ([]byte, error) {
 	if int64(cap(buf)) < g.size {
 		buf = make([]byte, g.size)

@@ -56,6 +56,8 @@ func headerSum(h []byte) uint32 {
 	return crc32.Update(crc32.Checksum(h[:12], castagnoli), castagnoli, h[16:])
 }
 
+// checkHeader verifies that a file is the segment that the manifest lists. The checksum comes
+// first, so that a damaged version number is not mistaken for a newer format.
 func checkHeader(h []byte, seq uint64, size int64) error {
 	switch {
 	case len(h) < headerLen || string(h[:8]) != segmentMagic || binary.LittleEndian.Uint32(h[12:]) != headerSum(h[:headerLen]):

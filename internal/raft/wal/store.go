@@ -113,6 +113,8 @@ func key(shard, replica uint64) raftio.NodeInfo {
 	return raftio.NodeInfo{ShardID: shard, ReplicaID: replica}
 }
 
+// replicaLocked returns a replica, creating it if necessary. Only paths that write may use it:
+// the next checkpoint would record a replica that was created by a mere lookup.
 func (s *Store) replicaLocked(id raftio.NodeInfo) *replica {
 	r := s.replicas[id]
 	if r == nil {

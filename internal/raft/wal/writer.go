@@ -272,6 +272,8 @@ func (s *Store) flushAndRelock(sync bool) {
 	s.cond.Broadcast()
 }
 
+// writeOut writes buf at the log position pos, and syncs if asked to. It does not need s.mu, but
+// the caller must be the only writer, and has to advance written and synced afterwards.
 func (s *Store) writeOut(seg *segment, buf []byte, pos uint64, sync bool) error {
 	if len(buf) > 0 {
 		if _, err := seg.file.WriteAt(buf, seg.offset(pos)); err != nil {
