@@ -14,7 +14,16 @@ const snapshotFormat = 1
 
 // Snapshot encodes the whole state. Equal states give equal bytes. Lookup structures such as names
 // and shares are left out, and rebuilt by load.
-func (s *State) Snapshot() []byte { return encode([]byte{snapshotFormat}, s.fields) }
+func (s *State) Snapshot() []byte {
+	// Shards make up most of a large catalog. Growing the buffer step by step would allocate six
+	// times its final size.
+	const shardBytes = 160 // with three replicas, and a part of what its table takes
+	size := 1
+	for _, t := range s.tables {
+		size += shardBytes * len(t.Shards)
+	}
+	return encode(append(make([]byte, 0, size), snapshotFormat), s.fields)
+}
 
 // Restore reads what Snapshot wrote. Bytes of a newer format, and damaged ones, give ErrMalformed.
 func Restore(b []byte) (*State, error) {
