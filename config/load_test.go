@@ -3,6 +3,7 @@ package config
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -150,4 +151,16 @@ func TestValidateReportsEverything(t *testing.T) {
 	var problems Problems
 	require.ErrorAs(t, err, &problems)
 	require.Len(t, problems, 3)
+}
+
+// The same mistake must give the same message at every start, even if two settings are equally
+// close to the mistyped name, and in whatever order the environment lists its variables.
+func TestMessageAboutTheEnvironmentIsStable(t *testing.T) {
+	environ := []string{"ARION_RAFT_TIK=1s", "ARION_NODE_XXXE=a"}
+	first := checkEnvNames(environ)
+	require.ErrorContains(t, first, "ARION_NODE_XXXE is not a setting; did you mean ARION_NODE_NAME?", "as close as ARION_NODE_ZONE")
+	for range 20 {
+		slices.Reverse(environ)
+		require.Equal(t, first, checkEnvNames(environ))
+	}
 }
