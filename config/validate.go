@@ -62,8 +62,9 @@ func (c *Config) ValidateMeta() error {
 	var p Problems
 	p.check(slices.Contains(c.Meta.Servers, c.RPCAddress()), "meta.servers",
 		"%v does not hold this server's own address %s", c.Meta.Servers, c.RPCAddress())
-	p.check(c.Raft.Listen == "" && c.Raft.Advertise == "", "raft.listen",
-		"must stay empty on a meta server: the others derive it from meta.servers")
+	const derived = "must stay empty on a meta server: the others derive it from meta.servers"
+	p.check(c.Raft.Listen == "", "raft.listen", derived)
+	p.check(c.Raft.Advertise == "", "raft.advertise", derived)
 	return p.orNil()
 }
 

@@ -125,6 +125,6 @@ func TestMetaServerHasNoRaftAddressOfItsOwn(t *testing.T) {
 	for _, name := range []string{"raft.listen", "raft.advertise"} {
 		c, err := Load("samples/meta.toml", map[string]any{name: "10.0.0.1:7000"})
 		require.NoError(t, err)
-		require.ErrorContains(t, c.ValidateMeta(), "must stay empty")
+		require.ErrorContains(t, c.ValidateMeta(), name+" must stay empty")
 	}
 }
