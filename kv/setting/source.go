@@ -31,8 +31,14 @@ func (s Source) String() string {
 	if s.SkipBad {
 		until = skipBad
 	}
-	return fmt.Sprintf("%s %s %s %s", s.URL, s.Backup, until, s.Table)
+	return fmt.Sprintf("%s %s %s %s", escapeBlanks(s.URL), escapeBlanks(s.Backup), until, s.Table)
 }
+
+// Blanks separate the parts of a Source, but may also occur in the name of a directory.
+var (
+	escapeBlanks   = strings.NewReplacer("%", "%25", " ", "%20").Replace
+	unescapeBlanks = strings.NewReplacer("%25", "%", "%20", " ").Replace
+)
 
 func source(text string) (s Source, err error) {
 	if text == "" {
@@ -42,7 +48,7 @@ func source(text string) (s Source, err error) {
 	if len(parts) != 4 {
 		return s, errors.New("not URL, backup, moment and table")
 	}
-	s = Source{URL: parts[0], Backup: parts[1], Table: parts[3], SkipBad: parts[2] == skipBad}
+	s = Source{URL: unescapeBlanks(parts[0]), Backup: unescapeBlanks(parts[1]), Table: parts[3], SkipBad: parts[2] == skipBad}
 	if !s.SkipBad {
 		s.UntilMS, err = strconv.ParseUint(parts[2], 10, 64)
 	}

@@ -171,3 +171,20 @@ func TestUsersOfABackupAreCheckedLikeAnyOthers(t *testing.T) {
 		l.refuses("backup.users file:./ "+l.save(backup.Manifest{Plan: "p", Rules: rules})+" add", why)
 	}
 }
+
+// Replica servers find the backup through a setting of the new table. Whatever directory a backup
+// can be made in must survive the trip through that setting.
+func TestRestoreFromADirectoryWithABlank(t *testing.T) {
+	for _, dir := range []string{"old backups", "old%20backups"} {
+		l := newLeader(t, 1)
+		want := setting.Source{URL: here + dir, Backup: "my cluster/17", Table: "a"}
+		l.savePegasus(dir+"/"+want.Backup, 4)
+
+		_, err := l.run("backup.restore", want.URL, want.Backup, "a", "b", "until=-", "replicas=-")
+		require.NoError(t, err)
+
+		got, problems := setting.Parse(l.state.TableNamed("b").Envs)
+		require.Empty(t, problems)
+		require.Equal(t, want, got.Source)
+	}
+}
