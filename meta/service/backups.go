@@ -100,7 +100,8 @@ func (s *Service) enterPlan(ctx context.Context, state *catalog.State, p plan.Pl
 		return "", err
 	}
 	s.forgetPlans(ctx, state, p.Name)
-	if _, err := s.commit(ctx, &catalog.ChangePlan{Name: p.Name, Was: was, Now: p.Text()}); err != nil {
+	r, err := s.submit(ctx, &catalog.ChangePlan{Name: p.Name, Was: was, Now: p.Text()})
+	if err := cmp.Or(err, r.Err()); err != nil {
 		return "", err
 	}
 	return p.Run, nil

@@ -271,3 +271,11 @@ func TestRestoreThatCannotBeginIsRefusedWithACode(t *testing.T) {
 		require.Contains(t, []code.Code{code.InvalidParameters, code.Corruption}, code.Of(err))
 	}
 }
+
+// A tool that is told of a failed file operation sends its operator to the wrong place.
+func TestPlanThatTheCatalogRefusesIsNoFailureOfTheStore(t *testing.T) {
+	l := newLeader(t, 1)
+	l.create("a", 1)
+	l.beforeNextProposal(func() { l.setPlan(plan.Plan{Name: "daily"}) })
+	require.Equal(t, code.TryAgain, codeOf(l.addPolicy(l.ctx, dailyPolicy())))
+}
