@@ -59,7 +59,10 @@ func (s *Service) registered(ctx context.Context, state *catalog.State, q *arion
 	if c.Outdated {
 		log.Error("node runs on an older copy of its directory: its replicas stay closed, and are made anew from the others where those are a majority")
 	}
-	return s.o.Group.State(), nil
+	if state = s.o.Group.State(); state.Node(n.ID) == nil {
+		return nil, code.Errorf(code.TryAgain, "the node was forgotten while it registered")
+	}
+	return state, nil
 }
 
 func (s *Service) registration(q *arion.SyncRequest) catalog.Node {

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -77,4 +78,27 @@ func TestNodeThatIsAheadStaysRefused(t *testing.T) {
 	require.Equal(t, code.InconsistentState, l.sync(l.ctx, q, l.now, "").Err.Code())
 	l.must(&catalog.RenameTable{OldName: "a", NewName: "b"})
 	require.Equal(t, code.InconsistentState, l.sync(l.ctx, q, l.now, "").Err.Code())
+}
+
+// followed is a group that commits another command right behind the next proposal, before the
+// proposer looks at the catalog again.
+type followed struct {
+	*leader
+	by catalog.Command
+}
+
+func (g followed) Propose(ctx context.Context, c catalog.Command) (catalog.Result, error) {
+	g.o.Group = g.leader
+	defer g.must(g.by)
+	return g.leader.Propose(ctx, c)
+}
+
+// An operator may forget a dead node just as it starts again.
+func TestNodeThatIsForgottenWhileItRegistersTriesAgain(t *testing.T) {
+	l := newLeader(t, 0)
+	l.o.Group = followed{l, &catalog.ForgetNode{NodeID: 1}}
+	require.NotPanics(t, func() {
+		require.Equal(t, code.TryAgain, l.sync(l.ctx, syncOf(1, "c", nil), l.now, "").Err.Code())
+	})
+	require.Equal(t, code.OK, l.sync(l.ctx, syncOf(1, "c", nil), l.now, "").Err.Code())
 }
