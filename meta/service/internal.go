@@ -194,20 +194,20 @@ func (s *Service) addCommands() {
 	s.o.Commands.Add(remotecmd.Command{Name: "server-stat", Help: "short status of this server", Run: func([]string) (string, error) {
 		return s.status(), nil
 	}})
-	s.o.Commands.Add(remotecmd.Command{Name: "meta.live_percentage", Help: "share of known replica servers that are alive",
-		Run: func([]string) (string, error) { return s.livePercentage(), nil }})
 }
 
+// status is the answer to server-stat. A follower receives no SYNC, and so does not say how many
+// nodes are alive.
 func (s *Service) status() string {
 	state := s.o.Group.State()
 	leader, self := s.leaderAddress()
-	role := "follower"
+	alive, all := s.countNodes(state)
+	role, nodes := "follower", fmt.Sprint(all)
 	if self {
-		role = "leader"
+		role, nodes = "leader", fmt.Sprintf("%d alive of %d", alive, all)
 	}
-	alive, nodes := s.countNodes(state)
-	return fmt.Sprintf("meta %s, leader=%s, level=%s, tables=%d, nodes=%d alive of %d, catalog index=%d, requests running=%d",
-		role, leader, state.Settings.Level, len(state.Tables()), alive, nodes, state.Index, s.running.Load())
+	return fmt.Sprintf("meta %s, leader=%s, level=%s, tables=%d, nodes=%s, catalog index=%d, requests running=%d",
+		role, leader, state.Settings.Level, len(state.Tables()), nodes, state.Index, s.running.Load())
 }
 
 func (s *Service) countNodes(state *catalog.State) (alive, all int) {
@@ -223,10 +223,10 @@ func (s *Service) countNodes(state *catalog.State) (alive, all int) {
 	return alive, all
 }
 
-func (s *Service) livePercentage() string {
-	alive, all := s.countNodes(s.o.Group.State())
+func (s *Service) livePercentage(_ context.Context, state *catalog.State, _ []string) (string, error) {
+	alive, all := s.countNodes(state)
 	if all == 0 {
-		return "100"
+		return "100", nil
 	}
-	return fmt.Sprint(100 * alive / all)
+	return fmt.Sprint(100 * alive / all), nil
 }

@@ -72,16 +72,17 @@ func TestNodeGetsNoAssignmentsUntilItsRegistrationIsCommitted(t *testing.T) {
 }
 
 func TestReplacedNodesAreNotCountedAsDead(t *testing.T) {
-	require.Equal(t, "100", newLeader(t, 0).livePercentage())
+	require.Equal(t, "100", newLeader(t, 0).o.Commands.Call("meta.live_percentage", nil))
 	l := newLeader(t, 4)
 	l.must(&catalog.RegisterNode{Node: catalog.Node{ID: 5, RPCAddress: address(1)}})
 	l.silence(1, 2)
 	require.Equal(t, "75", l.o.Commands.Call("meta.live_percentage", nil))
+	require.Regexp(t, "^meta leader.*nodes=3 alive of 4", l.status())
 	page := fromJSON[struct{ Details map[string]row }](t, l.request(http.MethodGet, "/meta/nodes", "").Body.String())
 	require.Equal(t, row{"address": address(1), "status": "ALIVE"}, page.Details[address(1)])
 
 	l.leads, l.elsewhere = false, 2
-	require.Regexp(t, "^meta follower, leader=10.0.1.2:9000.*nodes=3 alive of 4", l.callAs("", &admin.Command{Cmd: "server-stat"}))
+	require.Regexp(t, "^meta follower, leader=10.0.1.2:9000.*nodes=4,", l.callAs("", &admin.Command{Cmd: "server-stat"}))
 	require.Empty(t, l.calls, "it is about this process")
 }
 
@@ -98,4 +99,11 @@ func TestForwardedCommandGoesNoFurther(t *testing.T) {
 		require.Equal(t, code.Busy, code.Of(err), name)
 	}
 	require.Empty(t, l.calls)
+}
+
+// Nodes sync with the leader only, so to a follower all of them look dead after a while.
+func TestFollowerDoesNotCallNodesDead(t *testing.T) {
+	l := forwardingTo(t, rpc.ErrUnreachable, "75")
+	require.NotContains(t, l.o.Commands.Call("server-stat", nil), "alive")
+	require.Equal(t, "75", l.o.Commands.Call("meta.live_percentage", nil), "the answer of the leader")
 }

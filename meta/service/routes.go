@@ -80,6 +80,7 @@ func (s *Service) commandTable() []leaderCommand {
 		{"balance.plan", "", "what level lively would move, without moving it", s.balancePlan},
 
 		{"meta.list", "", "meta servers, and which one leads", s.metaList},
+		{"meta.live_percentage", "", "share of known replica servers that are alive", s.livePercentage},
 		{"meta.add", "ADDR", "make a place for a new meta server; start it with meta.join then", s.metaAdd},
 		{"meta.remove", "ADDR|REPLICA-ID", "take a meta server out of the group, alive or dead", s.metaRemove},
 
