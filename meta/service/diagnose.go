@@ -55,7 +55,7 @@ func (s *Service) diagnosis(state *catalog.State, t reconcile.Trouble) *admin.Dd
 		d := &admin.DddNodeInfo{Node: s.resolver.address(n.RPCAddress), HpNode: hostPort(n.RPCAddress), DropTimeMs: n.AwaySinceUnixSec * 1000,
 			Ballot: -1, LastCommittedDecree: -1, LastPreparedDecree: -1}
 		if report := s.o.Tracker.Report(r.NodeID, t.TableID, t.Shard, r.ID); report != nil {
-			d.IsCollected, d.Ballot = true, report.Term
+			d.IsCollected, d.Ballot = true, report.Term+table.Shards[t.Shard].TermBase
 			d.LastCommittedDecree, d.LastPreparedDecree = report.AppliedIndex, report.AppliedIndex
 		}
 		info.Dropped = append(info.Dropped, d)

@@ -99,7 +99,7 @@ func (s *Service) partitionRows(state *catalog.State, t *catalog.Table) map[stri
 			secondaries = append(secondaries, addressOf(state, f.NodeID))
 		}
 		out[strconv.Itoa(i)] = row{
-			"pidx": strconv.Itoa(i), "ballot": text(max(v.Term, 1)), "primary": primary, "secondaries": "[" + strings.Join(secondaries, ",") + "]",
+			"pidx": strconv.Itoa(i), "ballot": text(max(v.Term, t.Shards[shard].Term, 1)), "primary": primary, "secondaries": "[" + strings.Join(secondaries, ",") + "]",
 			"replica_count": fmt.Sprintf("%d/%d", living(v), t.ReplicaCount),
 		}
 	}

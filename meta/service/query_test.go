@@ -20,6 +20,7 @@ func TestBallotDoesNotGoBackWhenTheRecordedLeaderIsRemoved(t *testing.T) {
 	l.must(&catalog.ConfirmLeaders{Events: []catalog.LeaderEvent{{TableID: 1, Term: 7, ReplicaID: 3}}})
 	l.must(&catalog.RemoveReplica{TableID: 1, ReplicaID: 3})
 	require.EqualValues(t, 7, l.shardConfig(l.state, l.state.Table(1), 0).Ballot)
+	require.Equal(t, "7", l.partitionRows(l.state, l.state.Table(1))["0"]["ballot"], "nor on the page /meta/app")
 }
 
 // cutOff is a leader that reaches no quorum and does not know it yet.
