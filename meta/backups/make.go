@@ -231,7 +231,7 @@ func (k *Keeper) shard(ctx context.Context, p plan.Plan, r *run, t *backup.Table
 func (k *Keeper) choose(ctx context.Context, table, number int32, before string, failures map[string]int) (node string, index int64, err error) {
 	state := k.o.Group.State()
 	t := state.Table(table)
-	if t == nil || int(number) >= len(t.Shards) {
+	if t == nil || !t.Live() || int(number) >= len(t.Shards) {
 		return "", 0, errDropped
 	}
 	serving, leader := k.serving(state, t, number)

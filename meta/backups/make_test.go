@@ -343,3 +343,84 @@ func TestReplicaOnItsWayOutIsNotCopied(t *testing.T) {
 		require.Equal(t, "n3", chosen)
 	})
 }
+
+// Another replica has other files, so changing to it uploads the whole shard. That is worth it after
+// four unanswered calls in a row, but not for a network that drops some now and then.
+func TestCopyMovesOnlyAfterFourLostCallsInARow(t *testing.T) {
+	for answers, want := range map[string]string{"xxx": "n2", "xxx.xxx.xxx": "n2", ".xxxx": "n3"} {
+		withNodes(t, func(t *testing.T, n *nodes) {
+			script := strings.NewReader(answers) // x is lost, and a dot is not finished yet
+			n.copying = func(_ string, _ *arion.BackupRequest, r *arion.BackupResponse) error {
+				switch next, _ := script.ReadByte(); next {
+				case 'x':
+					return io.ErrUnexpectedEOF
+				case '.':
+					r.Manifest = nil
+				}
+				return nil
+			}
+			r := new(run)
+			s, err := n.keeper.shard(t.Context(), plan.Plan{Run: "id"}, r, &backup.Table{ID: 1}, 0, "n2")
+			require.NoError(t, err)
+			require.Equal(t, want, s.Node, answers)
+			require.Equal(t, want != "n2", r.Moved == 1, "the operator is told why it takes longer")
+		})
+	}
+}
+
+// Shards that were cut finer during the backup may not fit the partitions that it began with.
+func TestManifestHasThePartitionCountOfItsEnd(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		n.copying = func(string, *arion.BackupRequest, *arion.BackupResponse) error {
+			n.must(&catalog.DoublePartitions{Name: "a", Count: 8})
+			return nil
+		}
+		m, _, err := n.backUp(t.Context(), "a")
+		require.NoError(t, err)
+		require.EqualValues(t, 8, m.Tables[0].Partitions)
+	})
+}
+
+// A split that hangs must fail the backup, not keep its plan busy for ever.
+func TestBackupGivesUpOnAChildThatNeverComes(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		n.must(&catalog.SplitShard{TableID: 1}, &catalog.CutShard{TableID: 1})
+		_, _, err := n.backUp(t.Context(), "a")
+		require.ErrorContains(t, err, "no shard had slot 32768")
+		require.Empty(t, n.ids())
+	})
+}
+
+// An operator may drop the very table that cannot be copied.
+func TestTableThatIsDroppedInTheMiddleOfItsCopyIsOnlyMissing(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		n.copying = func(_ string, q *arion.BackupRequest, r *arion.BackupResponse) error {
+			if q.TableID == 1 {
+				n.must(&catalog.DropTable{Name: "a", SuccessIfNotExist: true})
+				r.Err = base.ErrorCodeOf(code.ObjectNotFound)
+			}
+			return nil
+		}
+		m, r, err := n.backUp(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, []string{"a"}, r.missing)
+		require.NotNil(t, m.Table("b"))
+	})
+}
+
+// boastful are nodes that confirm everything, and do nothing.
+type boastful struct{}
+
+func (boastful) Call(_ context.Context, _, _ string, _, result frame.Message) error {
+	result.(*arion.BackupResponse).Err = base.ErrorCodeOf(code.OK)
+	return nil
+}
+
+// A node may see a mirror of the store, from which its own writes never come back.
+func TestProbeMustBeSeenToDisappear(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		n.keeper.o.Caller = boastful{}
+		_, err := n.keeper.Check(t.Context(), "file:x")
+		require.ErrorContains(t, err, "is still there")
+	})
+}
