@@ -59,15 +59,15 @@ func (pic *picture) hasSuccessor(q *shardView) bool {
 }
 
 // hasRoom reports whether some node could take a further replica of the shard, ignoring the limits
-// on concurrent copies. A shard whose membership is changing also counts, so that a drain is not
-// reported as stuck while it uses the last free node.
+// on concurrent copies. A shard whose membership is changing, or that has a replica to spare, also
+// counts, so that a drain is not reported as stuck while it uses the last free node.
 func (pic *picture) hasRoom(q *shardView) bool {
 	for id, n := range pic.nodes {
 		if _, holds := q.p.On(id); !holds && n.leads() && !n.full {
 			return true
 		}
 	}
-	return q.p.Changing()
+	return q.p.Changing() || q.voters() > int(q.table.ReplicaCount)
 }
 
 // Trouble is a shard that is not as it should be, with what is done about it or what it waits for.
