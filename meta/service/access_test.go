@@ -119,3 +119,70 @@ func TestOnlyWhoMayGrantBacksUpTheUsers(t *testing.T) {
 		require.Regexp(t, tc.want, text.V, "%v", tc)
 	}
 }
+
+// Whoever may list the users must not get what is needed to guess their passwords offline.
+func TestRulesAreShownWithoutHashesButSentWithThem(t *testing.T) {
+	l := newLeader(t, 1)
+	const hash = "SECRET"
+	l.says("access.change " + auth.Change{Do: auth.DoPassword, User: "bob", Hash: hash}.Text())
+
+	shown := l.says("access.show")
+	require.Contains(t, shown, "bob")
+	require.NotContains(t, shown, hash)
+	require.Contains(t, l.sync(l.ctx, syncOf(1, "c", nil), l.now, "").Rules, hash, "replica servers check logins themselves")
+}
+
+// The leader answers a forwarded request with all tables, since it does not know the client.
+func TestFollowerHidesTablesInTheAnswerOfTheLeader(t *testing.T) {
+	l, r := newLeader(t, 0), admin.NewConfigurationListAppsResponse()
+	l.leads, l.elsewhere = false, 2
+	l.guard("reader", "own")
+	l.answer = func(_, _ string, _, result frame.Message) error {
+		all := result.(*admin.ConfigurationListAppsResponse)
+		all.Err, all.Infos = base.ErrorCodeOf(code.OK), []*admin.AppInfo{{AppName: "secret"}, {AppName: "own"}}
+		return nil
+	}
+
+	l.client()(frame.RPCListApps, &nothing{}, r)
+	require.Len(t, r.Infos, 1)
+	require.Equal(t, "own", r.Infos[0].AppName)
+}
+
+// A forwarded request skips the check of rights and names its own actor. Not even an administrator
+// may send one.
+func TestClientCannotPoseAsAForwardingServer(t *testing.T) {
+	l := newLeader(t, 1)
+	l.create("a", 1)
+	l.guard("admin", "*")
+	call := l.dial()
+
+	require.Error(t, call(frame.RPCRenameApp+forwarded, &admin.ConfigurationRenameAppRequest{OldAppName: "a", NewAppName_: "b"}, &nothing{}))
+	require.Error(t, call(remoteCommand+forwarded, &admin.Command{Cmd: "node.drain", Arguments: []string{address(1)}}, new(base.String)))
+	require.Empty(t, l.proposed)
+}
+
+// The audit log tells a change that was made from one that was allowed but failed.
+func TestAuditLogHasTheOutcomeOfAllowedChanges(t *testing.T) {
+	l, records := newLeader(t, 1), make(chan auth.Event, 1)
+	l.create("a", 1)
+	l.guard("admin", "*")
+	l.o.Guard.Record = func(e auth.Event) { records <- e }
+	call := l.client()
+	recorded := func(name string, q, r frame.Message) auth.Event {
+		call(name, q, r)
+		require.Len(t, records, 1, "it is written before the answer is sent")
+		return <-records
+	}
+	rename := &admin.ConfigurationRenameAppRequest{OldAppName: "a", NewAppName_: "b"}
+
+	made := recorded(frame.RPCRenameApp, rename, &nothing{})
+	require.NoError(t, made.Err)
+	require.Equal(t, "a,b", made.Table)
+
+	again := recorded(frame.RPCRenameApp, rename, &nothing{})
+	require.Equal(t, code.AppNotExist, code.Of(again.Err))
+
+	command := recorded(remoteCommand, &admin.Command{Cmd: "node.drain"}, new(base.String))
+	require.Error(t, command.Err)
+	require.False(t, command.Refused())
+}

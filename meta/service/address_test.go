@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/meta/catalog"
 )
 
 func TestAddressesWithoutIPv4AreToldApart(t *testing.T) {
@@ -77,4 +79,64 @@ func TestNoHostPortIsLeftForOldClients(t *testing.T) {
 		stripHostPorts(m)
 		require.NotContains(t, string(frame.AppendMessage(nil, m)), "10.0.", "%T", m)
 	}
+}
+
+// Go clients of Pegasus come in two generations, of which one fails on host_port fields and the
+// other without them. Only the newer sets success_if_exist.
+func TestWhichRequestRevealsANewerClient(t *testing.T) {
+	require.True(t, readsHostPorts(&admin.ConfigurationCreateAppRequest{Options: options(1, true)}))
+	require.False(t, readsHostPorts(&admin.ConfigurationCreateAppRequest{Options: options(1, false)}))
+	require.False(t, readsHostPorts(&admin.ConfigurationCreateAppRequest{}))
+	require.False(t, readsHostPorts(&admin.QueryCfgRequest{}))
+}
+
+// withNames gives each node the address nodeI:9001, of which the name service knows only these.
+func (l *leader) withNames(known ...int64) {
+	ips := map[string][]netip.Addr{}
+	for _, id := range known {
+		ips[fmt.Sprint("node", id)] = []netip.Addr{at(id).AddrPort().Addr()}
+	}
+	l.resolver.dns = func(_ context.Context, _, host string) ([]netip.Addr, error) { return ips[host], nil }
+	for _, n := range l.state.Nodes() {
+		l.must(&catalog.RegisterNode{Node: catalog.Node{ID: n.ID, RPCAddress: fmt.Sprintf("node%d:9001", n.ID)}})
+	}
+}
+
+// Clients pair the two lists of secondaries by position.
+func TestFollowerWithoutAnAddressIsInNeitherList(t *testing.T) {
+	l := newLeader(t, 3)
+	l.withNames(1, 3)
+	p := l.shardConfig(l.state, l.create("a", 1, 2, 3), 0)
+
+	require.Equal(t, at(1), p.Primary)
+	require.Equal(t, "node1", p.HpPrimary.Host)
+	require.Equal(t, []*base.RPCAddress{at(3)}, p.Secondaries)
+	require.Equal(t, []*base.HostPort{hostPort("node3:9001")}, p.HpSecondaries)
+}
+
+// An outage of the name service must not take the leaders out of all routes.
+func TestNameThatNoLongerResolvesKeepsItsAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLeader(t, 0)
+		l.withNames(1)
+		require.Equal(t, at(1), l.resolver.address("node1:9001"))
+
+		l.withNames()
+		time.Sleep(2 * resolvedFor)
+		require.Equal(t, at(1), l.resolver.address("node1:9001"))
+	})
+}
+
+// Names come from requests, too.
+func TestResolverRemembersABoundedNumberOfNames(t *testing.T) {
+	r := resolver{dns: func(context.Context, string, string) ([]netip.Addr, error) {
+		return []netip.Addr{netip.IPv4Unspecified()}, nil
+	}}
+	for i := range 3 * catalog.MaxNodes {
+		r.lookup(fmt.Sprint("host", i))
+		if i+1 == catalog.MaxNodes {
+			require.Len(t, r.names, catalog.MaxNodes, "the largest cluster fits")
+		}
+	}
+	require.Less(t, len(r.names), 3*catalog.MaxNodes)
 }

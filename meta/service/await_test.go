@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,8 +10,10 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/raft"
 )
 
 func TestChangeWaitsForTheLivingNodesOfItsTable(t *testing.T) {
@@ -78,4 +81,84 @@ func TestDropIsSharedWithARepetitionButNotWithALaterDrop(t *testing.T) {
 			require.Nil(t, l.state.TableNamed("a"))
 		})
 	}
+}
+
+// tableChanges are requests that each succeed on the table a, with one replica in a cluster of two.
+var tableChanges = map[string]func(*leader) (any, error){
+	"drop": func(l *leader) (any, error) {
+		return l.dropTable(l.ctx, &admin.ConfigurationDropAppRequest{AppName: "a"})
+	},
+	"set a setting": func(l *leader) (any, error) {
+		return l.updateEnvs(l.ctx, &admin.ConfigurationUpdateAppEnvRequest{
+			AppName: "a", Op: admin.AppEnvOperation_APP_ENV_OP_SET, Keys: []string{"default_ttl"}, Values: []string{"1"},
+		})
+	},
+	"compact": func(l *leader) (any, error) {
+		return l.startCompaction(l.ctx, &admin.StartAppManualCompactRequest{AppName: "a"})
+	},
+	"double the partitions": func(l *leader) (any, error) {
+		return l.startSplit(l.ctx, &admin.StartPartitionSplitRequest{AppName: "a", NewPartitionCount_: 8})
+	},
+	"raise the replica count": func(l *leader) (any, error) {
+		return l.setReplicaCount(l.ctx, &admin.ConfigurationSetMaxReplicaCountRequest{AppName: "a", MaxReplicaCount: 2})
+	},
+	"duplicate": func(l *leader) (any, error) {
+		return l.addDuplication(l.ctx, &admin.DuplicationAddRequest{AppName: "a", RemoteClusterName: "x:1"})
+	},
+	"load": func(l *leader) (any, error) {
+		l.putFile(loadInfo, `{"app_id":1,"partition_count":4}`)
+		return l.startBulkLoad(l.ctx, &admin.StartBulkLoadRequest{AppName: "a", ClusterName: "c", FileProviderType: localProvider, RemoteRootPath: "root"})
+	},
+}
+
+// forEachTableChange runs a test in virtual time for each of tableChanges. The node of the table
+// hears of no further change.
+func forEachTableChange(t *testing.T, test func(t *testing.T, l *leader, change func() (code.Code, error))) {
+	for name, request := range tableChanges {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l := newLeader(t, 2)
+				l.create("a", 1)
+				l.o.Tracker.Synced(&arion.SyncRequest{Node: &arion.NodeEndpoint{NodeID: 1}, KnownVersion: int64(l.state.Version)})
+				test(t, l, func() (code.Code, error) {
+					r, err := request(l)
+					return codeOf(r.(interface{ GetErr() *base.ErrorCode }), err), err
+				})
+			})
+		})
+	}
+}
+
+// Scripts write right after they have changed a table, and expect the change to be in force.
+func TestEveryChangeOfATableWaitsForItsNodes(t *testing.T) {
+	forEachTableChange(t, func(t *testing.T, _ *leader, change func() (code.Code, error)) {
+		began := time.Now()
+		got, _ := change()
+		require.Equal(t, code.OK, got, "the change stands though the node never hears of it")
+		require.Equal(t, notifyTimeout, time.Since(began))
+	})
+}
+
+// A handler validates against one state and its command is applied to a later one. The answer must
+// be that of the later one, and a refusal is not worth a wait.
+func TestEveryChangeOfATableNoticesThatItWasRenamedMeanwhile(t *testing.T) {
+	forEachTableChange(t, func(t *testing.T, l *leader, change func() (code.Code, error)) {
+		began := time.Now()
+		l.beforeNextProposal(func() { l.must(&catalog.RenameTable{OldName: "a", NewName: "b"}) })
+		got, _ := change()
+		require.Equal(t, code.AppNotExist, got)
+		require.Zero(t, time.Since(began))
+	})
+}
+
+// The Result that comes with an error is zero, which reads as success. The error must reach run
+// intact, which decides by it whether to try again.
+func TestEveryChangeOfATablePassesOnTheErrorOfRaft(t *testing.T) {
+	forEachTableChange(t, func(t *testing.T, l *leader, change func() (code.Code, error)) {
+		for _, why := range []error{context.DeadlineExceeded, raft.ErrNotLeader} {
+			l.o.Group = undecided{l, why}
+			_, err := change()
+			require.ErrorIs(t, err, why)
+		}
+	})
 }

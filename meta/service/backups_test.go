@@ -13,6 +13,10 @@ import (
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/meta/catalog"
 )
@@ -152,4 +156,27 @@ func TestOfTwoPlansWithOneNameTheFirstStays(t *testing.T) {
 	_, err := l.run("backup.create", "p", here, "every=-", "keep=2")
 	require.ErrorContains(t, err, "changed meanwhile")
 	require.Equal(t, 1, l.plan("p").Keep)
+}
+
+func TestBoundsOfAPlan(t *testing.T) {
+	for _, tc := range []struct{ good, bad, why string }{
+		{"every=60 keep=-", "every=59 keep=-", "too often"},
+		{"every=2147483647 keep=-", "every=2147483648 keep=-", "every=N"},
+		{"every=- keep=1", "every=- keep=0", "keep=N"},
+		{"every=90 keep=70", "keep=70 every=90", "every=N"},
+	} {
+		l := newLeader(t, 0)
+		l.refuses("backup.create p file:./ "+tc.bad, tc.why)
+		l.says("backup.create p file:./ " + tc.good)
+	}
+}
+
+// The operator hears of a directory that is not shared at once, and not from an alert at night.
+func TestPlanNeedsAStoreThatTheNodesSee(t *testing.T) {
+	l := newLeader(t, 1)
+	l.answer = func(_, _ string, _, result frame.Message) error {
+		result.(*arion.BackupResponse).Err = base.ErrorCodeOf(code.ObjectNotFound)
+		return nil
+	}
+	l.refuses("backup.create p file:./ every=- keep=-", address(1)+" do not share")
 }

@@ -2,6 +2,7 @@ package service
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/ops"
@@ -141,4 +143,55 @@ func TestCommandLoadsFilesOfAnyTableButTakesNoState(t *testing.T) {
 	l.says("bulk_load.start a " + setting.BulkLoad{URL: "file:root/c/a", State: setting.LoadIngesting, Paused: true}.String())
 	require.Equal(t, setting.LoadStaging, l.load().State)
 	require.False(t, l.load().Paused)
+}
+
+// answerStaged has the two replicas of withLoadFiles report that they are ready to ingest load 1,
+// as members of this raft group.
+func (l *leader) answerStaged(group int64) {
+	var reports []ops.ReplicaLoad
+	for id := int64(1); id <= 2; id++ {
+		r := ops.ReplicaLoad{ID: 1, Group: group, Replica: id, Leads: id == 1, Staged: ops.Staged{Plan: "p"}}
+		r.Slots = key.AllSlots
+		reports = append(reports, r)
+	}
+	l.answer = func(_, _ string, _, result frame.Message) (err error) {
+		result.(*base.String).V, err = asJSON(reports)
+		return err
+	}
+}
+
+// An operator whose cancel was acknowledged counts on nothing being loaded.
+func TestDriverDoesNotOverwriteACancel(t *testing.T) {
+	l, _ := withLoadFiles(t)
+	l.putLoad(setting.BulkLoad{ID: 1, State: setting.LoadStaging})
+	l.answerStaged(l.state.Shard(1, 0).Group)
+	l.beforeNextProposal(func() { l.putLoad(setting.BulkLoad{ID: 1, State: setting.LoadCancelled}) })
+
+	l.driveLoad(l.ctx, l.state, l.state.Table(1))
+	require.Equal(t, setting.LoadCancelled, l.load().State)
+}
+
+// Loads of two tables that begin in the same millisecond have the same id.
+func TestReportsOfAnotherTableDoNotMoveALoadOn(t *testing.T) {
+	l, _ := withLoadFiles(t)
+	l.putLoad(setting.BulkLoad{ID: 1, State: setting.LoadStaging})
+	l.answerStaged(l.create("b", 1, 2).Shards[0].Group)
+
+	l.driveLoad(l.ctx, l.state, l.state.Table(1))
+	require.Equal(t, setting.LoadStaging, l.load().State)
+}
+
+// The driver sleeps while there is nothing to do. A dead node would hold up each of its rounds.
+func TestDriverWakesForANewLoadAndAsksOnlyLivingNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, _ := withLoadFiles(t)
+		l.silence(2)
+		l.DriveBulkLoads()
+		synctest.Wait()
+
+		l.putLoad(setting.BulkLoad{ID: 1, State: setting.LoadStaging})
+		time.Sleep(3*loadPoll + time.Millisecond)
+		l.Close()
+		require.Equal(t, slices.Repeat([]string{address(1) + " " + remoteCommand}, 3), l.calls)
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -177,4 +178,56 @@ func TestHearsay(t *testing.T) {
 	require.Equal(t, at(1), ask("a").(*admin.QueryCfgResponse).Partitions[0].Primary)
 	require.Nil(t, ask("b"))
 	require.Nil(t, l.hearsay(&admin.ConfigurationListAppsRequest{}))
+}
+
+// expelled is a meta server that was taken out of the group.
+type expelled struct{ *leader }
+
+func (expelled) Removed() bool { return true }
+
+// A removed server never hears of a change again. Clients that still have its address must be sent
+// on at once, and not be given its ever older routes.
+func TestRemovedServerSendsClientsAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, began := newLeader(t, 1), time.Now()
+		q := &admin.QueryCfgRequest{AppName: l.create("a", 1).Name}
+		l.leads, l.o.Group = false, expelled{l}
+
+		c := method[admin.QueryCfgRequest, admin.QueryCfgResponse]{serve: l.queryConfig, fail: l.noConfig}
+		require.Equal(t, code.ServiceNotActive, answer(l.ctx, l.Service, c, q, true).Err.Code())
+		require.Zero(t, time.Since(began))
+		require.Nil(t, l.hearsay(q)())
+	})
+}
+
+// Local knowledge is only a fallback. Here the leader knows that the table has been dropped.
+func TestAnswerOfTheLeaderGoesBeforeLocalRoutes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLeader(t, 1)
+		l.create("a", 1)
+		l.leads, l.elsewhere = false, 2
+		l.answer = func(_, _ string, _, result frame.Message) error {
+			time.Sleep(routeTimeout - time.Millisecond)
+			result.(*admin.QueryCfgResponse).Err = base.ErrorCodeOf(code.ObjectNotFound)
+			return nil
+		}
+
+		c := method[admin.QueryCfgRequest, admin.QueryCfgResponse]{fail: l.noConfig}
+		require.Equal(t, code.ObjectNotFound, answer(l.ctx, l.Service, c, &admin.QueryCfgRequest{AppName: "a"}, true).Err.Code())
+	})
+}
+
+// Thousands of requests may be waiting for a dead leader. None of them may spin.
+func TestAttemptsToReachTheLeaderAreSpaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLeader(t, 0)
+		l.leads, l.elsewhere = false, 2
+		ctx, cancel := context.WithTimeout(l.ctx, 10*forwardPause-time.Millisecond)
+		defer cancel()
+
+		c := method[admin.ConfigurationListAppsRequest, admin.ConfigurationListAppsResponse]{fail: listReply}
+		r := run(ctx, l.Service, c, &admin.ConfigurationListAppsRequest{}, true)
+		require.Len(t, l.calls, 10)
+		require.Contains(t, r.GetHintMessage(), l.o.Address(2))
+	})
 }

@@ -147,3 +147,32 @@ type from struct {
 }
 
 func (f from) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(f.ip)} }
+
+// Tools look these keys up by name, and scripts wait for the counts to reach zero.
+func TestClusterInfoOfAnUnevenCluster(t *testing.T) {
+	l := newLeader(t, 3)
+	l.create("a", 1, 2)
+	l.create("b", 1, 2)
+	l.create("dropped", 1)
+	l.must(&catalog.DropTable{Name: "dropped"})
+	l.silence(3)
+
+	facts := fromJSON[row](t, l.request(http.MethodGet, "/meta/cluster", "").Body.String())
+	require.Equal(t, "steady", facts["meta_function_level"])
+	require.Equal(t, "1.00", facts["primary_replica_count_stddev"], "of 2 and 0")
+	require.Equal(t, "0.00", facts["total_replica_count_stddev"], "neither the dropped table nor the dead node counts")
+	require.JSONEq(t, `{"move_pri":1,"copy_pri":0,"copy_sec":0,"total":1}`, facts["balance_operation_count"])
+
+	l.report()
+	require.Equal(t, 1, l.balanceCounts(l.state).CopySec, "the third node is back")
+}
+
+// Tools know nodes by address only. A server with a new disk must not appear as both alive and dead.
+func TestAddressIsListedOnce(t *testing.T) {
+	l := newLeader(t, 1)
+	l.must(&catalog.RegisterNode{Node: catalog.Node{ID: 9, RPCAddress: address(1)}})
+	l.silence(1)
+	r, err := l.listNodes(l.ctx, &admin.ConfigurationListNodesRequest{})
+	require.NoError(t, err)
+	require.Equal(t, []*admin.NodeInfo{{Status: admin.NodeStatus_NS_ALIVE, Node: at(1), HpNode: hostPort(address(1))}}, r.Infos)
+}

@@ -1,10 +1,13 @@
 package service
 
 import (
+	"context"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -182,4 +185,42 @@ func TestRefusedServersAreInTheSummaryOfTheStatus(t *testing.T) {
 	text, err := l.run("repair.status")
 	require.NoError(t, err)
 	require.Regexp(t, `^1 shards .* 1 replica servers do not obey.*\n1\.0 `, text)
+}
+
+// A command waits for an election. If none comes, it says so and leaves no doubt about its outcome.
+func TestCommandWithoutALeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, began := newLeader(t, 1), time.Now()
+		l.leads = false
+		require.Equal(t, "error: no meta server leads", l.callAs("", &admin.Command{Cmd: "node.drain", Arguments: []string{address(1)}}))
+		require.Equal(t, writeTimeout, time.Since(began))
+		require.Empty(t, l.calls)
+	})
+}
+
+// A leader that is cut off may have been deposed. It must neither show its catalog nor act on it.
+func TestNoCommandRunsWithoutAQuorum(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLeader(t, 1)
+		l.o.Group = cutOff{l}
+		for name := range l.leaderCommands {
+			_, err := l.run(name, address(1))
+			require.ErrorIs(t, err, context.DeadlineExceeded, name)
+		}
+		require.Empty(t, l.proposed)
+	})
+}
+
+// Node ids are random, so the node that was replaced may sort before or behind its successor.
+func TestAddressMeansTheNodeThatHasItNow(t *testing.T) {
+	for _, ids := range [][]int64{{1, 2}, {2, 1}} {
+		l := newLeader(t, 0)
+		for _, id := range ids {
+			l.must(&catalog.RegisterNode{Node: catalog.Node{ID: id, RPCAddress: address(1)}})
+		}
+		n, err := nodeNamed(l.state, address(1))
+		require.NoError(t, err)
+		require.Equal(t, ids[1], n.ID)
+		require.Same(t, n, l.nodeAt(l.state, address(1)), "for the tools of Pegasus, too")
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/track"
 )
@@ -76,4 +77,24 @@ func TestLargeCatalogIsCopiedLessOften(t *testing.T) {
 		l.now = l.now.Add(time.Second)
 	}
 	require.Equal(t, []int{0, 6, 12}, sent)
+}
+
+// The tracker counts a replaced node as alive for some more seconds, but its disk is gone.
+func TestReplacedNodeKeepsNoCopy(t *testing.T) {
+	l := newLeader(t, 2)
+	l.must(&catalog.RegisterNode{Node: catalog.Node{ID: 9, RPCAddress: address(1)}})
+	l.report()
+	require.Equal(t, []int64{9, 2}, l.copyHolders(l.state))
+}
+
+// An answer beyond the size of a frame would cut the node off from its assignments.
+func TestCatalogThatIsTooLargeIsNotSent(t *testing.T) {
+	l, megabyte := newLeader(t, 1), strings.Repeat("x", 1<<20)
+	for i := range maxCopy >> 20 {
+		l.must(&catalog.ChangePlan{Name: fmt.Sprint(i), Now: megabyte})
+	}
+	r := l.sync(l.ctx, syncOf(1, "c", nil), l.now, "")
+	require.Equal(t, code.OK, r.Err.Code())
+	require.Zero(t, len(r.Catalog))
+	require.False(t, l.copyDue(l.state, 1), "nor is it encoded again for every SYNC")
 }

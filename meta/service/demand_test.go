@@ -2,11 +2,14 @@ package service
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/code"
 )
 
 func TestDemand(t *testing.T) {
@@ -22,4 +25,23 @@ func TestDemand(t *testing.T) {
 	require.Equal(t, []int32{2}, d.among(reports, now))
 	require.Empty(t, d.among(reports, now.Add(2*demandLife)))
 	require.Empty(t, d.asked)
+}
+
+// A restarting node opens first what clients are waiting for.
+func TestQueryForRoutesHurriesTheNodeThatOpensTheTable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, q := newLeader(t, 1), syncOf(1, "c", nil)
+		for _, name := range []string{"idle", "wanted"} {
+			table := l.create(name, 1)
+			q.Replicas = append(q.Replicas, &arion.ReplicaReport{
+				TableID: table.ID, TableNumber: table.Number, Group: table.Shards[0].Group, ReplicaID: 1, State: arion.ReplicaState_KEPT,
+			})
+		}
+		require.Equal(t, code.OK, codeOf(l.queryConfig(l.ctx, &admin.QueryCfgRequest{AppName: "wanted"})))
+
+		time.Sleep(demandLife)
+		require.Equal(t, []int32{2}, l.sync(l.ctx, q, time.Now(), "").Demanded)
+		time.Sleep(time.Millisecond)
+		require.Empty(t, l.sync(l.ctx, q, time.Now(), "").Demanded)
+	})
 }

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"testing"
 
@@ -128,4 +129,40 @@ func TestTableIsNotDuplicatedToItself(t *testing.T) {
 	}
 	require.Empty(t, l.proposed)
 	require.Equal(t, code.OK, l.addDup("a", l.o.Address(1), "b").Err.Code())
+}
+
+// There are three ways to give a table a duplication, and none may pass the check of its model.
+func TestOrderedTableIsNotDuplicatedByAnyRequest(t *testing.T) {
+	const to = `[{"id":1,"metas":["x:1"],"table":"a"}]`
+	l, o := newLeader(t, 1), options(1, false)
+	o.Envs = map[string]string{setting.ModelName: "ordered", setting.DuplicateTo: to}
+	require.Equal(t, code.InvalidParameters, l.createAsked(o))
+
+	delete(o.Envs, setting.DuplicateTo)
+	require.Equal(t, code.OK, l.createAsked(o))
+	require.Equal(t, code.InvalidParameters, l.addDup("a", "x:1", "").Err.Code())
+	require.Equal(t, code.InvalidParameters, codeOf(l.updateEnvs(l.ctx, &admin.ConfigurationUpdateAppEnvRequest{
+		AppName: "a", Op: admin.AppEnvOperation_APP_ENV_OP_SET, Keys: []string{setting.DuplicateTo}, Values: []string{to},
+	})))
+	require.Empty(t, l.dups("a"))
+}
+
+// The shell sets options that the tools of Pegasus do not know, and ids wider than theirs. A new id
+// would make it another duplication.
+func TestToolsLeaveTheRestOfADuplicationAlone(t *testing.T) {
+	l := newLeader(t, 1)
+	l.create("a", 1)
+	l.setEnv("a", setting.DuplicateTo, fmt.Sprintf(`[{"id":%d,"metas":["x:1"],"table":"t","pegasus_id":2}]`, 1<<40|1<<31|7))
+	stored := func() setting.Duplication {
+		_, all, err := duplications(l.state, "a")
+		require.NoError(t, err)
+		return all[0]
+	}
+	want := stored()
+	want.Paused = true
+
+	require.Equal(t, code.OK, l.setDup("a", 7, admin.DuplicationStatus_DS_PAUSE))
+	require.Equal(t, want, stored())
+	require.Equal(t, code.OK, codeOf(l.modifyDuplication(l.ctx, &admin.DuplicationModifyRequest{AppName: "a", Dupid: 7})))
+	require.Equal(t, want, stored(), "a request about the fail mode does not resume it")
 }

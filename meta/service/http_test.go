@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -72,4 +74,32 @@ func TestStatusOfTablesInTheWordsOfPegasus(t *testing.T) {
 		require.Equal(t, r["app_name"], r["status"])
 	}
 	require.Len(t, page.Healthy, 1, "only a table that should serve can be unhealthy")
+}
+
+// A leader without a quorum must not show its catalog, nor redirect the client to itself for ever.
+func TestPageOfALeaderThatIsCutOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, began := newLeader(t, 0), time.Now()
+		l.o.Group = cutOff{l}
+		require.Equal(t, http.StatusServiceUnavailable, l.request(http.MethodGet, "/meta/apps", "").Code)
+		require.Equal(t, readTimeout, time.Since(began))
+	})
+}
+
+// Tools know only partitions, so each shard counts for as many as it stores.
+func TestHealthIsWeighedByPartitions(t *testing.T) {
+	l := newLeader(t, 3)
+	l.must(&catalog.CreateTable{
+		Name: "a", Number: catalog.DrawNumber(), PartitionCount: 8, ReplicaCount: 2,
+		Placement: [][]int64{{1, 2}, {1, 3}, {3, 1}}, FirstSlots: []uint32{0, 0xa000, 0xe000}, // 5, 2 and 1 partitions
+	})
+	l.create("healthy", 1)
+	l.silence(3)
+
+	page := fromJSON[struct {
+		Health  map[string]row `json:"healthy_info"`
+		Summary row
+	}](t, l.request(http.MethodGet, "/meta/apps?detail", "").Body.String())
+	require.Subset(t, page.Health["1"], row{"fully_healthy": "5", "unhealthy": "3", "read_unhealthy": "1", "write_unhealthy": "1"})
+	require.Subset(t, page.Summary, row{"fully_healthy_app_count": "1", "unhealthy_app_count": "1"})
 }

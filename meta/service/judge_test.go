@@ -188,3 +188,71 @@ func TestRefusedNodeGetsNoCatalogAndIsNotRegistered(t *testing.T) {
 	}
 	require.Empty(t, l.proposed)
 }
+
+// Meta servers that were wiped have no tables, and applications would create theirs anew, empty. A
+// cluster that has tables is not stopped by a server that strays in from a namesake.
+func TestNodeOfANamesakeBlocksOnlyAnEmptyCatalog(t *testing.T) {
+	for hasTables, want := range map[bool]code.Code{false: code.InconsistentState, true: code.OK} {
+		l := newLeader(t, 1)
+		if hasTables {
+			l.create("other", 1)
+		}
+		q := syncOf(9, "c", &arion.CatalogPlace{ClusterID: 7})
+		q.Replicas = held(1)
+		require.Equal(t, code.InconsistentState, l.sync(l.ctx, q, l.now, "").Err.Code())
+		require.Equal(t, want, l.createAsked(options(1, false)))
+	}
+}
+
+// A node may be empty because a later catalog has moved its replicas away. An older copy would have
+// it start them again, without their logs, under ids that have voted.
+func TestEmptyNodeThatIsAheadIsRefusedIfItWouldBeGivenReplicas(t *testing.T) {
+	l := newLeader(t, 2)
+	l.create("a", 1)
+	later := &arion.CatalogPlace{ClusterID: l.state.Settings.ClusterID, Era: 5, Version: 99}
+	require.Equal(t, code.InconsistentState, l.sync(l.ctx, syncOf(1, "c", later), l.now, "").Err.Code())
+
+	r := l.sync(l.ctx, syncOf(2, "c", later), l.now, "")
+	require.Equal(t, code.OK, r.Err.Code())
+	require.Equal(t, later, r.Judged, "the answer names the place that it was given for")
+}
+
+// A refused node asks every second. An era for each request would push the real history out.
+func TestNodeThatIsAheadEndsOneEraOnly(t *testing.T) {
+	l := newLeader(t, 1)
+	l.create("a", 1)
+	ahead := &arion.CatalogPlace{ClusterID: l.state.Settings.ClusterID, Era: l.state.Place().Era, Version: 99}
+	for range 3 {
+		l.sync(l.ctx, syncOf(1, "c", ahead), l.now, "")
+	}
+	require.Len(t, l.state.History(), 2)
+}
+
+// A node that was away may discard a table only once it is purged, and only on the word of a
+// catalog that it may obey.
+func TestWhenANodeMayDiscardADroppedTable(t *testing.T) {
+	l := newLeader(t, 1)
+	table := l.create("a", 1)
+	goneFor := func(obeyed *arion.CatalogPlace) []*arion.ReplicaRef {
+		q := syncOf(1, "c", obeyed)
+		q.Replicas = []*arion.ReplicaReport{{TableID: 1, TableNumber: table.Number, Group: table.Shards[0].Group, ReplicaID: 1}}
+		return l.sync(l.ctx, q, l.now, "").Gone
+	}
+
+	l.must(&catalog.DropTable{Name: "a", ReserveSec: 1})
+	require.Empty(t, goneFor(nil))
+
+	l.must(&catalog.PurgeTables{Passed: []catalog.Passed{{TableID: 1, Sec: 1}}})
+	require.Empty(t, goneFor(&arion.CatalogPlace{ClusterID: l.state.Settings.ClusterID, Era: 5}), "it may have been recalled in that era")
+	require.Equal(t, []*arion.ReplicaRef{{Group: table.Shards[0].Group, ReplicaID: 1}}, goneFor(nil))
+}
+
+// The reconciler records the name a moment after the first election. Until then the settings count.
+func TestClusterWithoutARecordedNameGoesByItsSettings(t *testing.T) {
+	l := newLeader(t, 0)
+	require.Nil(t, l.judge(catalog.New(), syncOf(1, "c", nil)))
+	require.NotNil(t, l.judge(catalog.New(), syncOf(1, "", nil)))
+
+	l.o.Cluster = "mistyped"
+	require.Nil(t, l.judge(l.state, syncOf(1, "c", nil)), "afterwards the catalog does")
+}

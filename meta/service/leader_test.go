@@ -239,3 +239,20 @@ func (g overtaken) Propose(ctx context.Context, c catalog.Command) (catalog.Resu
 }
 
 func (l *leader) beforeNextProposal(f func()) { l.o.Group = overtaken{l, f} }
+
+// createShards makes the table a, of four partitions, with the nodes of each shard as given. Unlike
+// create, it has nothing reported.
+func (l *leader) createShards(placement ...[]int64) *catalog.Table {
+	l.t.Helper()
+	r := l.must(&catalog.CreateTable{Name: "a", Number: catalog.DrawNumber(), PartitionCount: 4, ReplicaCount: int32(len(placement[0])), Placement: placement})
+	l.proposed = nil
+	return l.state.Table(r.TableID)
+}
+
+// hanging is a network on which every call takes as long as its caller allows.
+type hanging struct{}
+
+func (hanging) Call(ctx context.Context, _, _ string, _, _ frame.Message) error {
+	<-ctx.Done()
+	return ctx.Err()
+}

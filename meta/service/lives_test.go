@@ -3,12 +3,14 @@ package service
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/meta/catalog"
 )
 
@@ -101,4 +103,79 @@ func TestNodeThatIsForgottenWhileItRegistersTriesAgain(t *testing.T) {
 		require.Equal(t, code.TryAgain, l.sync(l.ctx, syncOf(1, "c", nil), l.now, "").Err.Code())
 	})
 	require.Equal(t, code.OK, l.sync(l.ctx, syncOf(1, "c", nil), l.now, "").Err.Code())
+}
+
+// livedSync is the SYNC of node 1 at a position of its log. The last of its lives is the present one.
+func livedSync(log int64, lives ...*arion.NodeLife) *arion.SyncRequest {
+	q := syncOf(1, "c", nil)
+	q.Node.Life, q.Log, q.Lives = lives[len(lives)-1].Number, log, lives
+	return q
+}
+
+// A thousand nodes sync every second. That must cost neither a log entry nor a call.
+func TestUsualSyncCostsNothing(t *testing.T) {
+	l := newLeader(t, 0)
+	for _, log := range []int64{10, 10, 20} {
+		l.now = l.now.Add(time.Second)
+		require.Equal(t, code.OK, l.sync(l.ctx, livedSync(log, &arion.NodeLife{Number: 5}), l.now, "").Err.Code())
+	}
+	require.Len(t, l.proposed, 1, "the registration")
+	require.Empty(t, l.calls)
+}
+
+// A restart must continue from the last position that was heard of, whether that is still in this
+// leader's memory or only a former leader has recorded it.
+func TestRestartIsJudgedByTheLatestKnownPosition(t *testing.T) {
+	first := &arion.NodeLife{Number: 5}
+	for name, hear := range map[string]func(*leader){
+		"tracker": func(l *leader) { l.sync(l.ctx, livedSync(200, first), l.now, "") },
+		"catalog": func(l *leader) { l.must(&catalog.NotePlaces{Places: map[int64]identity.Place{1: {Life: 5, Log: 200}}}) },
+	} {
+		for from, outdated := range map[int64]bool{199: true, 200: false} {
+			l := newLeader(t, 0)
+			l.sync(l.ctx, livedSync(100, first), l.now, "")
+			l.createShards([]int64{1})
+			hear(l)
+
+			r := l.sync(l.ctx, livedSync(900, first, &arion.NodeLife{Number: 6, Log: from}), l.now, "")
+			require.Equal(t, outdated, r.Replicas[0].Outdated, "%s, restarted at %d", name, from)
+		}
+	}
+}
+
+// Two machines that boot from one image find nobody at the old address, so both pass that check.
+func TestOfTwoCopiesThatStartTogetherOneRegisters(t *testing.T) {
+	l, first := newLeader(t, 0), &arion.NodeLife{Number: 5}
+	l.sync(l.ctx, livedSync(100, first), l.now, "")
+	start := func(life int64) code.Code {
+		q := livedSync(100, first, &arion.NodeLife{Number: life, Log: 100})
+		q.Node.RPCAddress = address(life)
+		return l.sync(l.ctx, q, l.now, "").Err.Code()
+	}
+
+	l.beforeNextProposal(func() { require.Equal(t, code.OK, start(6)) })
+	require.Equal(t, code.InvalidState, start(7))
+	require.Equal(t, address(6), l.state.Node(1).RPCAddress)
+}
+
+// Where addresses are handed out anew at each start, another node may answer at the old one.
+func TestOtherNodeAtTheOldAddressIsNoSecondLife(t *testing.T) {
+	l, q := newLeader(t, 1), syncOf(1, "c", nil)
+	q.Node.RPCAddress, q.Node.Life = address(2), 6
+	l.answer = statusOf(address(1), 9, 5)
+	require.Equal(t, code.OK, l.sync(l.ctx, q, l.now, "").Err.Code())
+	require.Equal(t, address(2), l.state.Node(1).RPCAddress)
+}
+
+func TestWhatANodeSaysOfItselfReachesTheCatalog(t *testing.T) {
+	l, q := newLeader(t, 0), syncOf(1, "c", nil)
+	q.Log, q.Node = 7, &arion.NodeEndpoint{
+		NodeID: 1, Role: arion.NodeRole_REPLICA, Boot: 2, Life: 3, ReleaseLevel: 4,
+		RPCAddress: "h:1", RaftAddress: "h:2", GossipAddress: "h:3", Version: "v", Zone: "z",
+	}
+	l.sync(l.ctx, q, l.now, "")
+	require.Equal(t, &catalog.Node{
+		ID: 1, Boot: 2, Place: identity.Place{Life: 3, Log: 7}, ReleaseLevel: 4, State: catalog.NodeActive, RegisteredUnixSec: l.now.Unix(),
+		RPCAddress: "h:1", RaftAddress: "h:2", GossipAddress: "h:3", Version: "v", Zone: "z",
+	}, l.state.Node(1))
 }

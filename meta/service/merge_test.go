@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/reconcile"
 )
@@ -123,5 +125,73 @@ func TestYoungLeaderDoesNotMerge(t *testing.T) {
 		l, _ := withLostTable(t)
 		l.o.Tracker.Lead()
 		l.refuses("catalog.merge yes", "just begun to lead")
+	})
+}
+
+// The operator decides by the dry run, so it must name each table that clients would see changed.
+func TestDryRunOfAMergeNamesWhatWouldChange(t *testing.T) {
+	for want, lost := range map[string]catalog.Command{
+		"table 1 a becomes b, 4 partitions, available": &catalog.RenameTable{OldName: "a", NewName: "b"},
+		"table 1 a becomes a, 4 partitions, dropped":   &catalog.DropTable{Name: "a"},
+		"table 1 a becomes a, 8 partitions, available": &catalog.DoublePartitions{Name: "a", Count: 8},
+	} {
+		l := newLeader(t, 1)
+		l.create("a", 1)
+		l.create("unchanged", 1)
+		before := l.state
+		l.must(lost)
+		require.Equal(t, []string{want}, tablesBack(before, l.state))
+	}
+}
+
+// Looking must not lift the block on new tables, as a real merge does.
+func TestDryRunOfAMergeForgetsNoRefusal(t *testing.T) {
+	l, h := withLostTable(t)
+	l.sync(l.ctx, syncHolding(h), l.now, "")
+	require.Contains(t, l.says("catalog.merge"), "nothing was changed")
+	require.True(t, l.o.Tracker.Disobeyed())
+}
+
+// A merge of only some of the named servers would be taken for complete.
+func TestMergeNeedsEveryServerThatIsNamed(t *testing.T) {
+	l, _ := withLostTable(t)
+	holds := l.answer
+	l.answer = func(addr, name string, arg, result frame.Message) error {
+		if addr == address(2) {
+			return rpc.ErrUnreachable
+		}
+		return holds(addr, name, arg, result)
+	}
+	l.refuses("catalog.merge "+address(1)+" "+address(2)+" yes", address(2))
+}
+
+// The command is sent again if its answer is lost.
+func TestSecondMergeFindsEverythingKnown(t *testing.T) {
+	l, _ := withLostTable(t)
+	l.says("catalog.merge " + address(1) + " yes")
+	before := l.state.Tables()
+	l.silence()
+	require.Regexp(t, "^server .* knew 1 of them, now 1\ndone$", l.says("catalog.merge "+address(1)+" yes"))
+	require.Equal(t, before, l.state.Tables())
+}
+
+// A late server syncs every second, but reading its logs may take minutes.
+func TestLateServerIsMergedOnceAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, h := withLostTable(t)
+		l.state.Node(1).Missing = true
+		l.o.Caller = hanging{}
+
+		l.running.Store(maxRunning) // an attempt that finds no room must not block later ones
+		l.takeIn(l.state, h.Node)
+		l.running.Store(0)
+
+		for range 3 {
+			l.takeIn(l.state, h.Node)
+			time.Sleep(writeTimeout)
+			require.EqualValues(t, 1, l.running.Load())
+		}
+		time.Sleep(mergeTimeout)
+		require.Zero(t, l.running.Load())
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/meta/catalog"
 )
 
@@ -43,4 +44,42 @@ func TestOnlyTheLeaderCountsTrouble(t *testing.T) {
 	}, gauges())
 	l.leads = false
 	require.Equal(t, map[string]int{"tables AVAILABLE": 3, "tables DROPPED": 1}, gauges())
+}
+
+// gauge returns the value of a gauge without labels.
+func (l *leader) gauge(name string) float64 {
+	registry := prometheus.NewPedanticRegistry()
+	registry.MustRegister(l.Collector())
+	families, err := registry.Gather()
+	require.NoError(l.t, err)
+	for _, f := range families {
+		if f.GetName() == name {
+			return f.Metric[0].Gauge.GetValue()
+		}
+	}
+	l.t.Fatalf("there is no gauge %s", name)
+	return 0
+}
+
+// Replicas that disagree all serve, so no other gauge shows them. They count in a dropped table,
+// too, since it may be recalled.
+func TestShardsThatDifferAreCounted(t *testing.T) {
+	l := newLeader(t, 2)
+	l.create("a", 1, 2)
+	require.Zero(t, l.gauge("arion_meta_shards_differing"))
+
+	l.reportOf(1, arion.ReplicaReport{MarkerIndex: 5, MarkerSum: "x"})
+	l.reportOf(2, arion.ReplicaReport{MarkerIndex: 5, MarkerSum: "y"})
+	require.EqualValues(t, 1, l.gauge("arion_meta_shards_differing"))
+	l.must(&catalog.DropTable{Name: "a"})
+	require.EqualValues(t, 1, l.gauge("arion_meta_shards_differing"))
+}
+
+// An alert for a group without a leader needs a zero from the followers, not a missing series.
+func TestFollowerSaysThatItDoesNotLead(t *testing.T) {
+	l := newLeader(t, 0)
+	require.EqualValues(t, 1, l.gauge("arion_meta_leader"))
+	l.leads = false
+	require.Zero(t, l.gauge("arion_meta_leader"))
+	require.EqualValues(t, l.state.Index, l.gauge("arion_meta_catalog_index"))
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -222,4 +223,64 @@ func TestTextsMeanTheSameToTheirReaders(t *testing.T) {
 
 	l.must(&catalog.WithEvents{Command: catalog.NewEra(), Events: []catalog.Event{{Text: "older"}, {Text: "newer", Warning: true}}})
 	require.Equal(t, []ops.Event{{Text: "newer", Warning: true}, {Text: "older"}}, fromJSON[[]ops.Event](t, l.says("event.list")))
+}
+
+func TestColumnsOfTheNodeList(t *testing.T) {
+	l := newLeader(t, 3)
+	l.must(&catalog.RegisterNode{Node: catalog.Node{ID: 1, RPCAddress: address(1), Zone: "east"}})
+	l.create("a", 1, 2)
+	l.create("b", 1)
+	l.must(&catalog.AddReplica{TableID: 1, NodeID: 3})
+	l.must(&catalog.SetNodeState{NodeID: 2, State: catalog.NodeDraining})
+	l.must(&catalog.NoteAway{NodeID: 2, UnixSec: l.now.Unix()})
+	l.silence(2)
+
+	require.Equal(t, `address id alive state zone replicas leaders copies away
+10.0.0.1:9001 0000000000000001 true active east 2 2 1 -
+10.0.0.2:9001 0000000000000002 false draining - 1 0 0 10s
+10.0.0.3:9001 0000000000000003 true active - 1 0 1 -
+`, l.says("node.list"))
+
+	l.must(&catalog.NoteAway{NodeID: 2, UnixSec: l.now.Unix() + 60})
+	require.Contains(t, l.says("node.list"), " 0 0s\n", "a former leader's clock was ahead")
+}
+
+// After a large failure the lists are cut, but their first line must still tell its true extent.
+func TestLongListsAreCutAndCountedInFull(t *testing.T) {
+	l := newLeader(t, 2)
+	l.must(&catalog.CreateTable{Name: "a", Number: catalog.DrawNumber(), PartitionCount: 512, ReplicaCount: 1, Placement: slices.Repeat([][]int64{{1}}, 512)})
+	status := l.says("repair.status")
+	require.Regexp(t, "^512 shards", status)
+	require.Equal(t, 1+maxShown, strings.Count(status, "\n"))
+
+	l.report()
+	moves := l.says("balance.plan")
+	require.Regexp(t, "^256 replicas", moves)
+	require.Equal(t, 1+maxShown, strings.Count(moves, "\n"))
+}
+
+// The delay before an empty server is filled is the one in force, not the one of the configuration.
+func TestEmptyServerWaitsForTheRepairDelayInForce(t *testing.T) {
+	l := newLeader(t, 1)
+	l.create("a", 1)
+	l.says("setting replica_repair_delay 1h")
+	l.must(&catalog.RegisterNode{Node: catalog.Node{ID: 9, RPCAddress: address(1), RegisteredUnixSec: l.now.Unix()}})
+
+	l.now = l.now.Add(time.Hour - time.Second)
+	require.Contains(t, l.says("node.refused"), "after the repair delay, 1h0m0s")
+	l.now = l.now.Add(time.Second)
+	require.Equal(t, "no replica server is refused", l.says("node.refused"))
+}
+
+// A node that has lost two disks in a row waits for both, and each has to be given up by itself.
+func TestEachLostDiskIsGivenUpByItself(t *testing.T) {
+	l := newLeader(t, 0)
+	for id := int64(1); id <= 3; id++ {
+		l.must(&catalog.RegisterNode{Node: catalog.Node{ID: id, RPCAddress: address(1), RegisteredUnixSec: l.now.Unix()}})
+		l.create(fmt.Sprint("t", id), id)
+	}
+	require.Len(t, ops.Refusals(l.says("node.refused")), 1, "only the server that runs is waiting")
+	require.Contains(t, l.says("node.replace "+address(1)), "node 0000000000000001 is given up")
+	require.Contains(t, l.says("node.replace "+address(1)), "node 0000000000000002 is given up")
+	l.refuses("node.replace "+address(1), "does not wait")
 }

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -278,4 +279,83 @@ func TestPlanThatTheCatalogRefusesIsNoFailureOfTheStore(t *testing.T) {
 	l.create("a", 1)
 	l.beforeNextProposal(func() { l.setPlan(plan.Plan{Name: "daily"}) })
 	require.Equal(t, code.TryAgain, codeOf(l.addPolicy(l.ctx, dailyPolicy())))
+}
+
+// Tools name a backup by the time of its start alone, which plans that are due together share.
+func TestWhichBackupARestoreMeans(t *testing.T) {
+	began := time.Unix(startUnixSec, 0)
+	id := func(name string) string { return plan.Plan{Name: name}.ID(began) }
+	for name, tc := range map[string]struct {
+		policy string
+		ids    []string
+		want   string
+	}{
+		"that of the policy":                {"daily", []string{id(onceName(1)), id("daily")}, id("daily")},
+		"never that of another":             {"daily", []string{id(onceName(1)), id("not-daily")}, ""},
+		"without a policy, the table's own": {"", []string{id(onceName(1)), id("daily")}, id(onceName(1))},
+		"or else any":                       {"", []string{id("daily")}, id("daily")},
+	} {
+		q := &admin.ConfigurationRestoreRequest{AppID: 1, PolicyName: tc.policy, TimeStamp: began.UnixMilli()}
+		require.Equal(t, tc.want, backupMeant(tc.ids, q), name)
+		slices.Reverse(tc.ids)
+		require.Equal(t, tc.want, backupMeant(tc.ids, q), name)
+	}
+}
+
+// A name may have belonged to several tables over time. The id says which one the tool wants.
+func TestRestoreRefusesAnotherTableOfTheName(t *testing.T) {
+	l := newLeader(t, 2)
+	l.save(backup.Manifest{Plan: "p", Tables: savedTable("a", 7)})
+	_, err := l.startRestore(l.ctx, &admin.ConfigurationRestoreRequest{
+		BackupProviderName: localProvider, TimeStamp: l.now.UnixMilli(), AppName: "a", AppID: 8, NewAppName_: "b",
+	})
+	require.ErrorContains(t, err, "has the id 7")
+	require.Empty(t, l.proposed)
+}
+
+// A plan without tables means all of them. Adding one by a tool must not narrow it to that one.
+func TestPlanOfAllTablesAsAPolicy(t *testing.T) {
+	l := withPolicy(t)
+	l.create("dropped", 1)
+	l.must(&catalog.DropTable{Name: "dropped"})
+	l.says("backup.create all file:./sub every=86400 keep=-")
+	require.Equal(t, code.OK, codeOf(l.modifyPolicy(l.ctx, &modifyPolicyRequest{PolicyName: "all", AddAppids: []int32{1}})))
+	require.Empty(t, l.plan("all").Tables)
+
+	r, err := l.queryPolicies(l.ctx, &admin.ConfigurationQueryBackupPolicyRequest{})
+	require.NoError(t, err)
+	require.Equal(t, "all", r.Policys[0].PolicyName, "policies are in the order of their names")
+	require.Equal(t, []int32{1, 2}, r.Policys[0].AppIds)
+	require.Equal(t, "file:./sub", r.Policys[0].BackupProviderType, "a policy has no field for the path")
+}
+
+// Unlike backup.create, a policy makes its first backup at the time of day that was asked for.
+func TestPolicyWaitsForItsTimeOfDay(t *testing.T) {
+	l := withPolicy(t)
+	p := l.plan("daily")
+	require.Empty(t, p.Run)
+	require.Equal(t, "03:30", time.Unix(p.Next, 0).Format("15:04"))
+	require.Greater(t, p.Next, l.now.Unix())
+}
+
+// Writing back the plan as it was read would cancel the backup that the keeper has just begun.
+func TestModifiedPolicyDoesNotOverwriteTheKeeper(t *testing.T) {
+	l := withPolicy(t)
+	running := l.plan("daily").Begin(l.now)
+	l.beforeNextProposal(func() { l.setPlan(running) })
+	require.Equal(t, code.TryAgain, codeOf(l.modifyPolicy(l.ctx, &modifyPolicyRequest{PolicyName: "daily", IsDisable: new(true)})))
+	require.Equal(t, running, l.plan("daily"))
+}
+
+// "There is no backup" and "the store cannot be read" call for different actions.
+func TestUnreadableStoreIsNotShownAsEmpty(t *testing.T) {
+	l := withPolicy(t)
+	require.Equal(t, code.OK, codeOf(l.startBackup(l.ctx, &admin.StartBackupAppRequest{BackupProviderType: localProvider, AppID: 1})))
+	l.o.Stores.Dir = "" // the next leader lacks backup.dir
+
+	require.Equal(t, code.FileOperationFailed, codeOf(l.queryBackup(l.ctx, &admin.QueryBackupStatusRequest{AppID: 1})))
+	require.Equal(t, code.FileOperationFailed, codeOf(l.queryPolicies(l.ctx, &admin.ConfigurationQueryBackupPolicyRequest{})))
+	for _, command := range []string{"backup.list file:./", "backup.users file:./ id look", "backup.check file:./ id a b until=- replicas=-"} {
+		l.refuses(command, "backup.dir")
+	}
 }

@@ -109,3 +109,46 @@ func TestProposalsThatTheStateOfTheShardForbids(t *testing.T) {
 		require.Equal(t, before, l.state.Edited, name)
 	}
 }
+
+// proposeStep sends a proposal of one step, without a target, for a partition of table 1.
+func (l *leader) proposeStep(partition int32, kind admin.ConfigType, nodeID int64) code.Code {
+	return codeOf(l.propose(l.ctx, &admin.ConfigurationBalancerRequest{
+		Gpid:       &base.Gpid{AppID: 1, PartitionIndex: partition},
+		ActionList: []*admin.ConfigurationProposalAction{{Node: at(nodeID), Type: kind}},
+	}))
+}
+
+// Tools name a partition and an IP address; the catalog knows shards, and may know nodes by name.
+func TestProposalIsTranslatedToAShardAndANode(t *testing.T) {
+	const add = admin.ConfigType_CT_ADD_SECONDARY_FOR_LB
+	l := newLeader(t, 2)
+	l.withNames(1, 2)
+	l.createShards([]int64{1}, []int64{1})
+	require.Equal(t, code.InvalidParameters, l.proposeStep(3, add, 2), "a step without a target needs a leader")
+
+	l.report()
+	require.Equal(t, code.InvalidParameters, l.proposeStep(4, add, 2))
+	require.Equal(t, code.OK, l.proposeStep(3, add, 2))
+	require.Equal(t, []catalog.Command{&catalog.AddReplica{TableID: 1, Shard: 1, NodeID: 2, Why: catalog.ForOperator}}, l.proposed)
+}
+
+// A transfer to a dead replica stops writes until raft gives it up.
+func TestLeaderResignsOnlyToAReplicaAtWork(t *testing.T) {
+	const resign = admin.ConfigType_CT_DOWNGRADE_TO_SECONDARY
+	l := newLeader(t, 3)
+	group := l.create("a", 1, 2, 3).Shards[0].Group
+	var sent []frame.Message
+	l.answer = func(_, _ string, arg, result frame.Message) error {
+		sent = append(sent, arg)
+		result.(*arion.ChangeMemberResponse).Err = base.ErrorCodeOf(code.Busy)
+		return nil
+	}
+
+	l.silence(2)
+	require.Equal(t, code.Busy, l.proposeStep(0, resign, 1), "the tool gets the answer of the node")
+	l.silence(2, 3)
+	require.Equal(t, code.InvalidParameters, l.proposeStep(0, resign, 1))
+	require.Equal(t, []frame.Message{
+		&arion.ChangeMemberRequest{TableID: 1, Group: group, Op: arion.MemberOp_TRANSFER_LEADER, ReplicaID: 3, NodeID: 3},
+	}, sent)
+}

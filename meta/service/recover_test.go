@@ -140,3 +140,31 @@ func TestStoppedShardSkipsTheEntryAndKeepsItsReplicas(t *testing.T) {
 	l.says("shard.recover a yes")
 	require.Equal(t, []catalog.Command{&catalog.SkipEntry{TableID: 1, Index: 40}}, l.proposed)
 }
+
+// The survivor may be replaced, or the shard recovered by somebody else, while its node is asked.
+// A second recovery would give up what was written since the first.
+func TestTwoRecoveriesAtOnceFormOneGroup(t *testing.T) {
+	l := newLeader(t, 3)
+	group := l.create("a", 1, 2, 3).Shards[0].Group
+	l.silence(1, 2)
+	l.answer = statusOf(address(3), 3, 1, &arion.ReplicaReport{TableID: 1, Group: group, ReplicaID: 3})
+	l.beforeNextProposal(func() { l.says("shard.recover a yes") })
+
+	_, err := l.run("shard.recover", "a", "yes")
+	require.ErrorContains(t, err, "has no replica 3")
+	require.Equal(t, group, l.state.Shard(1, 0).FormedFromGroup)
+}
+
+// Recovery loses writes, so naming one shard must leave its neighbours waiting for their nodes.
+func TestRecoverOfOneShardLeavesTheOthersOfItsTable(t *testing.T) {
+	l := newLeader(t, 2)
+	table := l.createShards([]int64{1, 2}, []int64{1, 2})
+	l.silence(1)
+	l.answer = statusOf(address(2), 2, 1,
+		&arion.ReplicaReport{TableID: 1, Shard: 0, Group: table.Shards[0].Group, ReplicaID: 2, Term: 5},
+		&arion.ReplicaReport{TableID: 1, Shard: 1, Group: table.Shards[1].Group, ReplicaID: 2, Term: 8})
+
+	l.says("shard.recover a.1 yes")
+	require.Equal(t, table.Shards[0], *l.state.Shard(1, 0))
+	require.EqualValues(t, 8, l.state.Shard(1, 1).TermBase)
+}

@@ -188,3 +188,42 @@ func TestRestoreFromADirectoryWithABlank(t *testing.T) {
 		require.Equal(t, want, got.Source)
 	}
 }
+
+// Pegasus and its tools write plain files. A cluster that encrypts its own backups must still be
+// able to take their data over.
+func TestFilesOfPegasusAreReadWithoutTheKey(t *testing.T) {
+	l, load := withLoadFiles(t)
+	l.o.Stores.Key = make([]byte, 32)
+	l.savePegasus("c/17", 4)
+
+	require.Contains(t, l.says("backup.list file:./"), `"c/17"`)
+	l.says("backup.restore file:./ c/17 a b until=- replicas=-")
+	require.Equal(t, code.OK, codeOf(l.startBulkLoad(l.ctx, load)))
+}
+
+// A restore can be asked for again after a lost answer, but not with another source: the operator
+// would wait for one backup and get the other.
+func TestNameOfARunningRestoreIsNotGivenToAnother(t *testing.T) {
+	l := newLeader(t, 2)
+	l.stalled = true
+	from := func(planName string) string {
+		return " file:./ " + l.save(backup.Manifest{Plan: planName, Tables: savedTable("a", 1)}) + " a b until=- replicas=-"
+	}
+	first := from("first")
+	l.says("backup.restore" + first)
+	require.False(t, fromJSON[plan.Preview](t, l.says("backup.check"+first)).NameTaken)
+	l.refuses("backup.restore"+from("second"), "is being created")
+}
+
+// Abandoning purges at once. A table that has just begun to serve may have taken writes.
+func TestAbandonSparesARestoreThatHasJustFinished(t *testing.T) {
+	l := newLeader(t, 2)
+	l.stalled = true
+	l.says("backup.restore file:./ " + l.save(backup.Manifest{Plan: "p", Tables: savedTable("a", 1)}) + " a b until=- replicas=-")
+	l.beforeNextProposal(func() { l.must(&catalog.TableReady{TableID: 1}) })
+
+	_, err := l.run("backup.abandon", "b")
+	require.ErrorContains(t, err, "not being created")
+	require.NotNil(t, l.state.TableNamed("b"))
+	require.Equal(t, "[]", l.says("backup.restores"))
+}

@@ -171,13 +171,8 @@ func TestActorSurvivesForwarding(t *testing.T) {
 
 // client returns a function that calls l over loopback. The frame of each reply must be without error.
 func (l *leader) client() func(name string, arg, result frame.Message) {
-	addr, pool := l.listen(), rpc.NewPool(rpc.PoolOptions{})
-	l.t.Cleanup(pool.Close)
-	return func(name string, arg, result frame.Message) {
-		ctx, cancel := context.WithTimeout(l.t.Context(), time.Minute)
-		defer cancel()
-		require.NoError(l.t, pool.Call(ctx, addr, name, arg, result), name)
-	}
+	call := l.dial()
+	return func(name string, arg, result frame.Message) { require.NoError(l.t, call(name, arg, result), name) }
 }
 
 // nothing stands for any request with no field set, and for a reply that is not looked at.
@@ -208,4 +203,39 @@ func TestClosedServiceSaysBusyInTheReply(t *testing.T) {
 	l.Close()
 	l.client()(frame.RPCListApps, &nothing{}, r)
 	require.Equal(t, code.Busy, r.Err.Code())
+}
+
+// dial is client for calls whose frame may carry an error.
+func (l *leader) dial() func(name string, arg, result frame.Message) error {
+	addr, pool := l.listen(), rpc.NewPool(rpc.PoolOptions{})
+	l.t.Cleanup(pool.Close)
+	return func(name string, arg, result frame.Message) error {
+		ctx, cancel := context.WithTimeout(l.t.Context(), time.Minute)
+		defer cancel()
+		return pool.Call(ctx, addr, name, arg, result)
+	}
+}
+
+// A leader that dies with a question in hand must not cost the client its answer.
+func TestEveryQuestionIsForwardedAgain(t *testing.T) {
+	l, sent := newLeader(t, 0), new(atomic.Int64)
+	l.leads, l.elsewhere = false, 2
+	l.answer = func(_, _ string, _, result frame.Message) error {
+		l.changed.Fire() // spares the pause between attempts
+		if sent.Add(1) == 1 {
+			return rpc.ErrConnectionLost
+		}
+		reflect.ValueOf(result).Elem().FieldByName("Err").Set(reflect.ValueOf(base.ErrorCodeOf(code.OK)))
+		return nil
+	}
+	call := l.client()
+	for _, name := range []string{
+		frame.RPCQueryConfig, frame.RPCListApps, frame.RPCListNodes, frame.RPCClusterInfo, frame.RPCDDDDiagnose,
+		frame.RPCQueryManualCompactStatus, frame.RPCGetMaxReplicaCount, frame.RPCGetAtomicIdempotent, frame.RPCQueryPartitionSplit,
+		frame.RPCQueryBackupStatus, frame.RPCQueryBackupPolicy, frame.RPCQueryRestoreStatus,
+		frame.RPCQueryDuplication, frame.RPCListDuplication, frame.RPCQueryBulkLoadStatus,
+	} {
+		call(name, &nothing{}, &nothing{})
+		require.Greater(t, sent.Swap(0), int64(1), name)
+	}
 }

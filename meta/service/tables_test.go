@@ -2,8 +2,11 @@ package service
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -12,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/track"
 )
 
 func options(replicas int32, ifNew bool) *admin.CreateAppOptions {
@@ -281,4 +285,122 @@ func TestReplicaCountCanBeLoweredWhileNodesAreDead(t *testing.T) {
 	l.create("a", 1, 2, 3)
 	l.silence(2, 3)
 	require.Equal(t, code.OK, codeOf(l.setReplicaCount(l.ctx, &admin.ConfigurationSetMaxReplicaCountRequest{AppName: "a", MaxReplicaCount: 2})))
+}
+
+// createAsked sends the request of a client for the table a.
+func (l *leader) createAsked(o *admin.CreateAppOptions) code.Code {
+	ctx, cancel := context.WithTimeout(l.ctx, createTimeout)
+	defer cancel()
+	c := method[admin.ConfigurationCreateAppRequest, admin.ConfigurationCreateAppResponse]{writes: true, serve: l.createTable, fail: createFailure}
+	return run(ctx, l.Service, c, &admin.ConfigurationCreateAppRequest{AppName: "a", Options: o}, true).Err.Code()
+}
+
+// The tracker needs some seconds to notice a crash. A table that was placed on that node meanwhile
+// would not come up.
+func TestNewTableGoesToANodeThatAnswers(t *testing.T) {
+	l := newLeader(t, 3)
+	l.create("load", 2)
+	l.answer = statusOf(address(2), 2, 1)
+	require.Equal(t, code.OK, l.createAsked(options(1, false)))
+	require.EqualValues(t, 2, l.state.TableNamed("a").Shards[0].Replicas[0].NodeID, "though the others are emptier")
+}
+
+// Applications create their table at every start. That must work while nodes are down.
+func TestCreatingAnExistingTableNeedsNoNodes(t *testing.T) {
+	l := newLeader(t, 3)
+	l.create("a", 1, 2, 3)
+	l.silence(3)
+	require.Equal(t, code.OK, l.createAsked(options(3, true)))
+	require.Empty(t, l.calls)
+	require.Empty(t, l.proposed)
+}
+
+// Clients do not retry a creation that is refused for too few nodes, and cannot undo one that took
+// the name of a lost table. A new leader therefore waits for the nodes before it decides.
+func TestNewLeaderHearsTheNodesBeforeItCreates(t *testing.T) {
+	q := syncOf(1, "c", nil)
+	for name, tc := range map[string]struct {
+		gossipSaysDead bool
+		afterASecond   func(*track.Tracker)
+		want           code.Code
+		takes          time.Duration
+	}{
+		"the node syncs":       {false, func(tr *track.Tracker) { tr.Synced(q) }, code.OK, time.Second},
+		"it holds lost tables": {false, func(tr *track.Tracker) { tr.Refused(q, track.Refusal{Node: q.Node, Blocks: true}) }, code.InconsistentState, time.Second},
+		"it is starting":       {true, func(tr *track.Tracker) { tr.Synced(q) }, code.OK, time.Second},
+		"it stays away":        {true, func(*track.Tracker) {}, code.InvalidParameters, 4 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l, began := newLeader(t, 1), time.Now()
+			l.o.Tracker = track.New(4*time.Second, time.Now)
+			l.o.Tracker.Member(1, 1, !tc.gossipSaysDead)
+			time.AfterFunc(time.Second, func() { tc.afterASecond(l.o.Tracker) })
+
+			require.Equal(t, tc.want, l.createAsked(options(1, false)), name)
+			require.InDelta(t, tc.takes, time.Since(began), float64(forwardPause), name)
+		})
+	}
+}
+
+// Many tables of one shard, created in a row, must not all be led by the same node. None of them
+// has reported a leader yet.
+func TestLeadersOfSmallTablesAreSpread(t *testing.T) {
+	l, leaders := newLeader(t, 3), map[int64]int{}
+	for i := range 6 {
+		r, err := l.createTable(l.ctx, &admin.ConfigurationCreateAppRequest{AppName: fmt.Sprint("t", i), Options: options(3, false)})
+		require.NoError(t, err)
+		leaders[l.state.Shard(r.Appid, 0).Replicas[0].NodeID]++
+	}
+	require.Equal(t, map[int64]int{1: 2, 2: 2, 3: 2}, leaders)
+}
+
+func TestNewTableIsSpreadOverZones(t *testing.T) {
+	l := newLeader(t, 3)
+	for id, zone := range map[int64]string{1: "east", 2: "east", 3: "west"} {
+		l.must(&catalog.RegisterNode{Node: catalog.Node{ID: id, RPCAddress: address(id), Zone: zone}})
+	}
+	l.create("load", 3)
+	require.Equal(t, code.OK, l.createAsked(options(2, false)))
+	_, inWest := l.state.TableNamed("a").Shards[0].On(3)
+	require.True(t, inWest, "though it is the fullest node")
+}
+
+// A client that has given up polls for its table, so the work must go on without the request.
+func TestTimeoutCancelsNeitherCreationNorRecall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLeader(t, 1)
+		l.stalled = true
+		require.Equal(t, code.Timeout, l.createAsked(options(1, false)))
+		l.must(&catalog.TableReady{TableID: 1})
+
+		l.must(&catalog.DropTable{Name: "a"})
+		ctx, cancel := context.WithTimeout(l.ctx, time.Second)
+		defer cancel()
+		_, err := l.recallTable(ctx, &admin.ConfigurationRecallAppRequest{AppID: 1})
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.Equal(t, code.BusyCreating, routable(l.state.TableNamed("a")))
+	})
+}
+
+func TestCreationOfATableThatIsDroppedAtOnceDoesNotHang(t *testing.T) {
+	l := newLeader(t, 1)
+	l.o.Group = followed{l, &catalog.DropTable{Name: "a"}}
+	require.Equal(t, code.AppDropped, l.createAsked(options(1, false)))
+}
+
+// A table that is being restored has its name for hours before it has its data.
+func TestNoWorkBeginsOnATableThatDoesNotServeYet(t *testing.T) {
+	l := newLeader(t, 2)
+	l.stalled = true
+	l.create("a", 1)
+	before := l.state.Edited
+
+	require.Equal(t, code.AppDropped, codeOf(l.startCompaction(l.ctx, &admin.StartAppManualCompactRequest{AppName: "a"})))
+	require.Equal(t, code.AppDropped, codeOf(l.querySplit(l.ctx, &admin.QuerySplitRequest{AppName: "a"})))
+	require.Equal(t, code.InvalidState, codeOf(l.startBackup(l.ctx, &admin.StartBackupAppRequest{AppID: 1, BackupProviderType: localProvider})))
+	l.refuses("backup.create p file:./ every=- keep=- a", "there is no table")
+	l.refuses(`bulk_load.start a {"url":"file:./"}`, "there is no table")
+	l.silence(1)
+	require.Contains(t, l.says("shard.recover all yes"), "no shard of these")
+	require.Equal(t, before, l.state.Edited)
 }
