@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/code"
 )
 
 // TestHistory: a copy that is put back goes on to any version, and never knows what the nodes have seen elsewhere.
@@ -122,4 +124,12 @@ func TestCatalogRecognizesItsAncestorsAndNoOthers(t *testing.T) {
 			require.Equal(t, slices.Contains(b.passed, p), b.Judge(p) == Followed, "%v in %v", p, b.History())
 		}
 	}
+}
+
+// Zero stands for "has obeyed no catalog". It must never become a place in the history.
+func TestEraNeedsItsNumbers(t *testing.T) {
+	s := withNodes(t, 1)
+	require.Zero(t, s.Place())
+	refused(t, s, &BeginEra{Number: 0, ClusterID: 1}, code.InvalidParameters)
+	refused(t, s, &BeginEra{Number: 1, ClusterID: 0}, code.InvalidParameters)
 }

@@ -2,13 +2,16 @@ package catalog
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/identity"
 )
 
 // refused applies a command that must fail, and leave no trace.
@@ -133,4 +136,60 @@ func TestRemovedIDsAgainstASet(t *testing.T) {
 		}
 	}
 	require.Equal(t, []IDs{{1, 20}}, p.Removed, "years of repairs take no room")
+}
+
+// Each case makes a command of a given size, which is taken at the limit and refused just beyond.
+func TestSizesOfCommands(t *testing.T) {
+	s := after(t, withNodes(t, 1), &RecordMeta{1, 1, "m"}, tableOn("t", []int64{1}), &TableReady{1})
+	x := func(n int) string { return strings.Repeat("x", n) }
+	places := func(n int) Command {
+		c := &NotePlaces{map[int64]identity.Place{}}
+		for id := range int64(n) {
+			c.Places[id] = identity.Place{}
+		}
+		return c
+	}
+	for name, tc := range map[string]struct {
+		limit  int
+		of     func(size int) Command
+		beyond code.Code
+	}{
+		"name of the cluster":   {MaxNameLen, func(n int) Command { return &NameCluster{x(n)} }, code.InvalidParameters},
+		"name of a plan":        {MaxNameLen, func(n int) Command { return &ChangePlan{Name: x(n), Now: "p"} }, code.InvalidParameters},
+		"name of a module":      {MaxNameLen, func(n int) Command { return &PutModule{File: x(n), Source: "s"} }, code.InvalidParameters},
+		"text of a plan":        {maxPlanLen, func(n int) Command { return &ChangePlan{Name: "p", Now: x(n)} }, code.CapacityExceeded},
+		"text of modules":       {maxModulesBytes, func(n int) Command { return &PutModule{File: "m", Source: x(n)} }, code.CapacityExceeded},
+		"address of a founder":  {MaxAddressLen, func(n int) Command { return &RecordMeta{2, 2, x(n)} }, code.InvalidParameters},
+		"address of a new meta": {MaxAddressLen, func(n int) Command { return &AddMeta{x(n)} }, code.InvalidParameters},
+		"id of a meta":          {maxMetaID, func(n int) Command { return &RecordMeta{uint64(n), 2, "a"} }, code.InvalidParameters},
+		"replica count":         {MaxReplicas, func(n int) Command { return &SetReplicaCount{"t", int32(n)} }, code.InvalidParameters},
+		"leaders":               {maxLeaderEvents, func(n int) Command { return &ConfirmLeaders{make([]LeaderEvent, n)} }, code.InvalidParameters},
+		"places":                {MaxNodes, places, code.InvalidParameters},
+	} {
+		t.Run(name, func(t *testing.T) {
+			after(t, s, tc.of(tc.limit))
+			refused(t, s, tc.of(tc.limit+1), tc.beyond)
+		})
+	}
+}
+
+// Ids must not wrap around to those of tables that nodes may still hold.
+func TestTableIDsRunOut(t *testing.T) {
+	last := tableOn("last", []int64{1})
+	last.Above = math.MaxInt32 - 1
+	refused(t, after(t, withNodes(t, 1), last), tableOn("more", []int64{1}), code.CapacityExceeded)
+}
+
+// Up to level freezed the reconciler moves no replicas, so nothing may begin that needs it to.
+// Settings and the level itself can always be changed.
+func TestWhatEachLevelAllows(t *testing.T) {
+	running := after(t, withNodes(t, 2), tableOn("t", []int64{1}), &TableReady{1})
+	work := []Command{tableOn("u", []int64{1}), &SetReplicaCount{"t", 2}}
+	for _, level := range []Level{LevelStopped, LevelBlind, LevelFreezed} {
+		s := after(t, running, &SetLevel{level}, &UpdateEnvs{Name: "t", Op: EnvClear})
+		for _, c := range work {
+			refused(t, s, c, code.StateFreezed)
+			after(t, s, &SetLevel{LevelSteady}, c)
+		}
+	}
 }

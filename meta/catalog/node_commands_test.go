@@ -71,3 +71,36 @@ func TestFirstLeaderOfTheHighestTermIsRecorded(t *testing.T) {
 func TestReplacedNodeDoesNotHoldUpAnUpgrade(t *testing.T) {
 	after(t, withNodes(t, 1), &RegisterNode{Node: Node{ID: 2, RPCAddress: "node001", ReleaseLevel: 1}}, &RaiseRelease{1})
 }
+
+// A rolling restart relies on a relieved node staying so until it is resumed. Nor may a node choose
+// its own state.
+func TestRestartKeepsTheStateThatAnOperatorSet(t *testing.T) {
+	for _, state := range []NodeState{NodeActive, NodeDraining, NodeRelieved} {
+		s := after(t, withNodes(t, 1), &SetNodeState{1, state}, &NoteAway{1, 5},
+			&RegisterNode{Node: Node{ID: 1, Boot: 2, RPCAddress: "node001", State: NodeReplaced}})
+		require.Equal(t, state, s.Node(1).State)
+		require.Zero(t, s.Node(1).AwaySinceUnixSec, "a %s node that registers is back", state)
+	}
+}
+
+// Containers that restart together may get each other's addresses. Neither has lost its disk.
+func TestNodesSwapTheirAddresses(t *testing.T) {
+	s := after(t, withNodes(t, 2), tableOn("t", []int64{1, 2}), &RegisterNode{Node: Node{ID: 1, RPCAddress: "node002"}})
+	require.Equal(t, NodeReplaced, s.Node(2).State)
+
+	s = after(t, s, &RegisterNode{Node: Node{ID: 2, RPCAddress: "node001"}})
+	for _, n := range s.Nodes() {
+		require.Equal(t, NodeActive, n.State)
+		require.Empty(t, s.ReplacedAt(n.RPCAddress))
+		require.Equal(t, []int32{1}, s.TablesOn(n.ID))
+	}
+}
+
+func TestCertificateMovesWithItsNodeAndIsFreedWithIt(t *testing.T) {
+	shows := func(id int64, addr string) Command {
+		return &RegisterNode{Node: Node{ID: id, RPCAddress: addr, Cert: "one"}}
+	}
+	s := after(t, New(), shows(1, "a"), shows(1, "b"))
+	refused(t, s, shows(2, "a"), code.InconsistentState)
+	after(t, s, &ForgetNode{1}, shows(2, "a"))
+}

@@ -96,3 +96,42 @@ func TestReplaceCatalog(t *testing.T) {
 	require.Equal(t, version+1, s.Version)
 	require.Equal(t, Followed, s.Judge(Place{Era: 5, Version: 1}))
 }
+
+// Without an era of its own, the new group would continue the last one of the lost group, and accept
+// nodes that have seen more of that than it has.
+func TestOnlyAnUnusedGroupWithAnEraTakesACatalog(t *testing.T) {
+	c := &ReformMetas{Catalog: string(after(t, New(), NewEra()).Snapshot()), ReplicaID: 3, NodeID: 1, Address: "m"}
+	refused(t, New(), c, code.InvalidState)
+	refused(t, after(t, withNodes(t, 1), NewEra()), c, code.InvalidState)
+	refused(t, after(t, New(), NewEra(), &RecordMeta{1, 1, "m"}), c, code.InvalidState)
+	after(t, New(), NewEra(), c)
+}
+
+// Each new group counts its log from 1, but a node that sees a version for the second time would
+// take it for what it already has.
+func TestVersionsRiseThroughAnySeriesOfRecoveries(t *testing.T) {
+	s, logIndex := after(t, New(), NewEra()), uint64(1)
+	apply := func(c Command) {
+		var r Result
+		logIndex++
+		s, r = s.Apply(logIndex, c)
+		require.NoError(t, r.Err())
+	}
+	for i, step := range []string{"reform", "merge", "merge", "reform", "reform", "merge"} {
+		d := s.Draft()
+		d.Seen += 50
+		image := string(d.State().Snapshot())
+		if step == "reform" {
+			s, logIndex = New(), 0
+			apply(NewEra())
+			apply(&ReformMetas{Catalog: image, ReplicaID: uint64(i + 1), NodeID: 1, Address: "m"})
+		} else {
+			apply(&ReplaceCatalog{Index: s.Index, Catalog: image})
+		}
+		recovered := s.VersionFor(1)
+		require.Greater(t, recovered, d.Seen, "step %d", i)
+
+		apply(&NameCluster{"c"})
+		require.Equal(t, recovered+1, s.Version, "step %d", i)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/kv/key"
 )
 
 func TestShardOfFiveReplicasCanStillReplaceOne(t *testing.T) {
@@ -35,4 +36,26 @@ func TestNewGroupForgetsEntriesToSkipButNotItsTerm(t *testing.T) {
 	require.Empty(t, s.Shard(1, 0).Skip)
 	require.EqualValues(t, 30, s.Shard(1, 0).TermBase, "the survivor was behind")
 	refused(t, s, reform, code.ObjectNotFound)
+}
+
+// A replica without a vote may have no data yet, so it is no reason to let the last voter go.
+func TestLastVoterStaysUntilItsReplacementVotes(t *testing.T) {
+	s := after(t, withNodes(t, 2), tableOn("t", []int64{1}), &AddReplica{TableID: 1, NodeID: 2, Replaces: 1})
+	refused(t, s, &RetireReplica{1, 0, 1}, code.InvalidState)
+	refused(t, s, &RemoveReplica{1, 0, 1}, code.NotEnoughMember)
+	after(t, s, &PromoteReplica{1, 0, 2}, &RetireReplica{1, 0, 1}, &RemoveReplica{1, 0, 1})
+}
+
+// A rebuild leaves placeholders for shards whose servers were not reached. A replica of one would
+// start empty and hide that records are missing.
+func TestPlaceholderIsStoredButGetsNoReplica(t *testing.T) {
+	d := inTheMiddleOfASplit(t).Draft()
+	d.Tables[2].Shards = []Shard{{}, {Slots: key.AllSlots}} // the first only keeps a number free
+	s, err := Restore(d.State().Snapshot())
+	require.NoError(t, err)
+
+	for shard := range int32(2) {
+		refused(t, s, &AddReplica{TableID: 2, Shard: shard, NodeID: 1}, code.InvalidState)
+		refused(t, s, &AdoptReplica{2, shard, 1, 1, true}, code.InvalidState)
+	}
 }

@@ -97,3 +97,19 @@ func TestWhichChangesWakeANodeThatHoldsNothing(t *testing.T) {
 		require.Equal(t, next.Index, next.Edited, "copies of the catalog need it in any case")
 	}
 }
+
+// Whatever the size of the cluster, enough nodes hear of a change to tell a catalog that lacks it,
+// and they are spread over the range of addresses.
+func TestWitnessesInClustersOfAnySize(t *testing.T) {
+	for _, size := range []int64{1, witnesses - 1, witnesses, witnesses + 1, 2*witnesses - 1, 100} {
+		s := after(t, withNodes(t, size), tableOn("t", []int64{1}))
+		told, last := int64(0), int64(0)
+		for _, n := range s.Nodes() {
+			if s.VersionFor(n.ID) == s.Version {
+				told, last = told+1, n.ID
+			}
+			require.LessOrEqual(t, n.ID-last, size/witnesses, "nodes in a row that are not told, of %d", size)
+		}
+		require.Equal(t, min(size, witnesses), told)
+	}
+}
