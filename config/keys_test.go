@@ -39,3 +39,25 @@ func TestUnknownKeyIsAnErrorWhereverItIsWritten(t *testing.T) {
 	_, err := Load("", map[string]any{"raft.tikc": "1s"})
 	require.ErrorContains(t, err, "tikc")
 }
+
+// Three sections have a key called listen, so a line number must go by the section, too.
+func TestLineOfASettingInAFileAsPeopleWriteIt(t *testing.T) {
+	for name, text := range map[string]string{
+		"plain":               "[rpc]\nlisten = 'h:1'\n[raft]\nlisten = []",
+		"Windows line ends":   "[rpc]\r\nlisten = 'h:1'\r\n[raft]\r\nlisten = []\r\n",
+		"capitals and blanks": "[rpc]\nlisten = 'h:1'\n  [ Raft ] # a = b\n\tLISTEN=[]",
+		"dotted keys":         "rpc.listen = 'h:1'\n\n\nraft.listen = []",
+	} {
+		_, err := loadText(t, "a.toml", text)
+		require.ErrorContains(t, err, "raft.listen in line 4 takes a text", name)
+	}
+}
+
+// The hint is for a value without quotes. Beside one that has them it would mislead.
+func TestQuotesAreSuggestedOnlyWhereThereAreNone(t *testing.T) {
+	for value, hinted := range map[string]bool{`100ms`: true, `"100ms" x`: false} {
+		_, err := loadText(t, "a.toml", "[raft]\ntick = "+value)
+		require.ErrorContains(t, err, "raft.tick")
+		require.Equal(t, hinted, strings.Contains(err.Error(), "stand in quotes"), err)
+	}
+}

@@ -3,6 +3,7 @@ package config
 import (
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -163,4 +164,40 @@ func TestMessageAboutTheEnvironmentIsStable(t *testing.T) {
 		slices.Reverse(environ)
 		require.Equal(t, first, checkEnvNames(environ))
 	}
+}
+
+// A bare 100 would be nanoseconds or bytes. No setting may take it, in a file or from the environment.
+func TestEveryDurationAndSizeNeedsAUnit(t *testing.T) {
+	for section := range reflect.TypeFor[Config]().Fields() {
+		for field := range section.Type.Fields() {
+			if field.Type.Kind() != reflect.Int64 {
+				continue
+			}
+			name := section.Tag.Get("mapstructure") + "." + field.Tag.Get("mapstructure")
+			t.Run(name, func(t *testing.T) {
+				_, err := loadText(t, "a.toml", name+" = 100")
+				require.ErrorContains(t, err, "needs a unit")
+
+				t.Setenv(envName(name), "100")
+				_, err = Load("", nil)
+				require.ErrorContains(t, err, "from "+envName(name))
+			})
+		}
+	}
+}
+
+// Templates for containers leave variables empty. That must not turn encryption off.
+func TestEmptyVariableLeavesTheFileInForce(t *testing.T) {
+	t.Setenv("ARION_TLS_CERTS", "")
+	c, err := loadText(t, "a.toml", "[tls]\ncerts = '/certs'")
+	require.NoError(t, err)
+	require.Equal(t, "/certs", c.TLS.Certs)
+}
+
+// The position in meta.servers is a founder's id, so lists are neither merged nor sorted.
+func TestListOfTheEnvironmentReplacesThatOfTheFile(t *testing.T) {
+	t.Setenv("ARION_META_SERVERS", "z:1,y:1,x:1")
+	c, err := loadText(t, "a.toml", "[meta]\nservers = ['a:1', 'b:1', 'c:1', 'd:1', 'e:1']")
+	require.NoError(t, err)
+	require.Equal(t, []string{"z:1", "y:1", "x:1"}, c.Meta.Servers)
 }

@@ -50,3 +50,13 @@ func TestHeapLimitOfTheEnvironmentWins(t *testing.T) {
 	require.EqualValues(t, 45*GB, debug.SetMemoryLimit(int64(70*GB))) // as GOMEMLIMIT does
 	require.Equal(t, 70*GB, c.LimitHeap())
 }
+
+// The budget replaces the single settings, so that a leftover one cannot exceed it.
+func TestBudgetWinsOverItsParts(t *testing.T) {
+	c, err := Load("", map[string]any{"node.memory": "1000MB", "replica.block_cache": "8GB", "rpc.max_in_flight_bytes": "8GB"})
+	require.NoError(t, err)
+	require.Equal(t, 400*MB, c.Replica.BlockCache)
+	require.Equal(t, 150*MB, c.Replica.WriteBuffer)
+	require.Equal(t, 100*MB, c.RPC.MaxInFlightBytes)
+	require.Equal(t, 50*MB, c.Raft.MaxInMemLog)
+}
