@@ -225,3 +225,49 @@ func TestFailureKeepsTheTimeOfTheLastGoodBackup(t *testing.T) {
 		require.EqualValues(t, 77, last.Whole)
 	})
 }
+
+// unanswered commits each proposal and loses its answer.
+type unanswered struct{ *group }
+
+func (g unanswered) Propose(ctx context.Context, c catalog.Command) (catalog.Result, error) {
+	_, _ = g.group.Propose(ctx, c)
+	return catalog.Result{}, context.DeadlineExceeded
+}
+
+// Without answers, the keeper has to read from the catalog what it has done. It must neither begin
+// a backup twice nor skip the deletion of old ones.
+func TestPlanRunsThoughNoProposalIsAnswered(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		began := time.Now()
+		n.keeper.o.Group = unanswered{n.group}
+		p := n.runSlowly(plan.Plan{Every: 100, First: began.Unix(), Keep: 2})
+		time.Sleep(200 * time.Second)
+		require.Equal(t, []string{p.ID(began.Add(100 * time.Second)), p.ID(began.Add(200 * time.Second))}, n.ids())
+	})
+}
+
+// The plan may have been cancelled and made again just as its backup ended.
+func TestResultIsNotWrittenIntoAnotherRun(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		p := plan.Plan{Name: "p"}.Begin(noon)
+		n.must(&catalog.ChangePlan{Name: "p", Now: p.Text()})
+		_, noted := n.keeper.finish(t.Context(), "p", plan.Result{ID: p.ID(noon.Add(-time.Hour))})
+		require.False(t, noted)
+		require.Equal(t, p, n.plan(t, "p"))
+	})
+}
+
+// While backups fail, the old ones are all there is.
+func TestFailedBackupRetiresNothing(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		for range 2 {
+			_, _, err := n.backUp(t.Context())
+			require.NoError(t, err)
+		}
+		time.Sleep(time.Second)
+		n.apart = "n2"
+		n.runSlowly(plan.Plan{Keep: 1})
+		require.NotEmpty(t, n.plan(t, "p").Last.Error)
+		require.Len(t, n.ids(), 2)
+	})
+}

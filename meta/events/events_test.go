@@ -182,3 +182,32 @@ func TestFormerValuesAreHiddenToo(t *testing.T) {
 		require.NotContains(t, fmt.Sprint(list), "SECRET")
 	}
 }
+
+// What begins in the timeline also ends there, under the name that operators know.
+func TestEndsOfLongOperationsAreInTheTimeline(t *testing.T) {
+	double, split := &catalog.DoublePartitions{Name: "t", Count: 256}, &catalog.SplitShard{TableID: 1, Shard: 5}
+	create := &catalog.CreateTable{Name: "u", Number: catalog.DrawNumber(), PartitionCount: 1, ReplicaCount: 1, Placement: [][]int64{{1}}}
+	for want, steps := range map[string][]catalog.Command{
+		"t shard 1.5: split cancelled": {double, split, &catalog.CancelSplit{TableID: 1, Shard: 5}},
+		"t shard 1.5: split finished": {
+			double, split, &catalog.CutShard{TableID: 1, Shard: 5},
+			&catalog.SpawnChild{TableID: 1, Shard: 5, Attempt: 1, Replicas: []int64{1, 2}}, &catalog.ChildReady{TableID: 1, Shard: 5},
+		},
+		"u could not be created": {create, &catalog.AbandonTable{TableID: 2}},
+		"t recalled":             {&catalog.DropTable{Name: "t"}, &catalog.RecallTable{TableID: 1}},
+	} {
+		last := len(steps) - 1
+		list := eventsOf(t, stateAfter(t, steps[:last]...), steps[last])
+		require.Len(t, list, 1, want)
+		require.Equal(t, want, list[0].Subject+" "+list[0].Text)
+	}
+}
+
+// The timeline is part of every snapshot, and a user's name may come from an identity provider.
+func TestLongActorIsCutBetweenCharacters(t *testing.T) {
+	ctx := WithActor(t.Context(), "a"+strings.Repeat("€", maxText))
+	c := Attach(ctx, catalog.New(), &catalog.RaiseRelease{Level: 1}, time.UnixMilli(1234))
+	require.Equal(t, []catalog.Event{{
+		UnixMS: 1234, Kind: kindSetting, Subject: "cluster", Text: "upgrade finalized at release level 1", By: "a" + strings.Repeat("€", 99) + "…",
+	}}, c.(*catalog.WithEvents).Events)
+}

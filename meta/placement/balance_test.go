@@ -224,3 +224,32 @@ func TestNewNodeGetsAPartOfEachTable(t *testing.T) {
 	}
 	require.Equal(t, map[int32]int{0: 2, 1: 2, 2: 2}, got)
 }
+
+// The planner leaves dead and drained nodes out of the picture, though shards still name them.
+func TestNodeOutsideThePictureNeitherGivesNorTakes(t *testing.T) {
+	moved := 0
+	for seed := range int64(100) {
+		p := draw(rand.New(rand.NewSource(seed)))
+		absent := p.Nodes[0].ID
+		p.Nodes = p.Nodes[1:]
+		for _, m := range slices.Concat(Replicas(p, 1000), Leaders(p, 1000), Evacuation(p, 1000)) {
+			if moved++; m.From == absent || m.To == absent {
+				t.Fatalf("seed %d: %+v", seed, m)
+			}
+		}
+	}
+	require.Greater(t, moved, 100)
+}
+
+// A dry run plans everything, and the reconciler only as much as it may start. It must be the
+// beginning of the same plan.
+func TestLimitCutsThePlanOfReplicasShort(t *testing.T) {
+	for seed := range int64(50) {
+		p := draw(rand.New(rand.NewSource(seed)))
+		all := Replicas(p, 1000)
+		require.Empty(t, Replicas(p, 0))
+		for limit := 1; limit < len(all); limit *= 3 {
+			require.Equal(t, all[:limit], Replicas(p, limit), "seed %d", seed)
+		}
+	}
+}

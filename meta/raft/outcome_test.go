@@ -76,3 +76,19 @@ func TestStopWaitsForNoSuccessorUnlessThereIsOneToWaitFor(t *testing.T) {
 		})
 	}
 }
+
+// A server that wins an election and then loses its quorum never begins its era.
+func TestBarrierOfAnElectedServerEndsWithItsRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := &Group{self: 1}
+		g.leader.Store(&leadership{replica: 2, term: 1})
+		g.onLeader(1, 2)
+		leader, _ := g.Leader()
+		require.Zero(t, leader, "requests must not be forwarded to the former leader")
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := g.Barrier(ctx)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+	})
+}

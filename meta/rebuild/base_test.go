@@ -54,3 +54,19 @@ func TestClusterWithTheMostReplicasIsRebuilt(t *testing.T) {
 		}
 	}
 }
+
+// A catalog that was put back from a copy leaves two histories, of which neither contains the other.
+func TestOfTwoBranchesTheLongerIsTheBase(t *testing.T) {
+	short := newWorld(t, 2)
+	long := *short
+	short.do(catalog.NewEra())
+	long.do(catalog.NewEra())
+	long.create("t", 1, 2)
+
+	from := []*arion.HoldingsResponse{short.holds(1, short.s), long.holds(2, long.s)}
+	for range 2 {
+		got, _, _ := Base(cluster, nil, from)
+		require.Equal(t, long.s.Snapshot(), got.Snapshot())
+		slices.Reverse(from)
+	}
+}

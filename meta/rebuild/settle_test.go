@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/meta/catalog"
 )
 
@@ -163,4 +164,27 @@ func TestNewNameOfATableIsNeverThatOfAnother(t *testing.T) {
 	w.create("t", 1, 1)
 	s := rebuild([]*arion.HoldingsResponse{w.holds(1, nil), stopped}).State
 	require.Equal(t, []string{"t-2", "t-2x", "t"}, []string{s.Table(1).Name, s.Table(2).Name, s.Table(3).Name})
+}
+
+// The parent waits for its child to have a leader. If the child is unknown, or another split has
+// happened since, it would wait for ever, and its membership stay frozen.
+func TestWhatIsLeftOfASplitAfterAMerge(t *testing.T) {
+	child := func(from, to uint32) catalog.Shard {
+		return catalog.Shard{Group: 2, Base: 1, Slots: key.Slots{From: from, To: to}}
+	}
+	for name, tc := range map[string]struct {
+		end    uint32 // of the parent, as its server was told
+		others []catalog.Shard
+		want   string
+	}{
+		"no child yet":                   {key.SlotCount, nil, "at 8000, attempt 1, child 0"},
+		"another server knows the child": {key.SlotCount, []catalog.Shard{child(0x8000, key.SlotCount)}, "at 8000, attempt 1, child 1"},
+		"nobody knows the child":         {0x8000, nil, "none"},
+		"it has split again":             {key.SlotCount, []catalog.Shard{child(0x8000, key.SlotCount), child(0x4000, 0x8000)}, "none"},
+	} {
+		parent := catalog.Shard{Group: 1, Slots: key.Slots{To: tc.end}, SplitAt: 0x8000, Attempt: 1}
+		table := &catalog.Table{Shards: append([]catalog.Shard{parent}, tc.others...)}
+		settleSlots(table)
+		require.Equal(t, tc.want, splitText(&table.Shards[0]), name)
+	}
 }

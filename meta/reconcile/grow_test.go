@@ -76,3 +76,15 @@ func TestBusyChildIsLedElsewhere(t *testing.T) {
 	parent.Writes = 1
 	require.Empty(t, relief(pic, k), "another node would be as busy")
 }
+
+// The number decides how many shards a table gets. Only machines that would take them may count.
+func TestProcessorsOfNodesInService(t *testing.T) {
+	f := newFleet(t, 4)
+	f.run(1)
+	require.Equal(t, 32, Processors(f.w.s, f.tracker))
+
+	f.w.must(&catalog.SetNodeState{NodeID: 1, State: catalog.NodeDraining})
+	f.setAlive(2, false)
+	f.run(10)
+	require.Equal(t, 16, Processors(f.w.s, f.tracker))
+}

@@ -181,3 +181,15 @@ func TestDesired(t *testing.T) {
 	require.Empty(t, tables)
 	require.Empty(t, replicas)
 }
+
+// The recorded node id is what later shows that a meta server has lost its directory. It is
+// therefore entered once, and not again when gossip sees another at the address.
+func TestMetaServerIsRecordedWhenItIsFirstSeen(t *testing.T) {
+	s := state(t, &catalog.RecordMeta{ReplicaID: 2, NodeID: 20, Address: "b"}, &catalog.AddMeta{Address: "c"})
+	in := input(0)
+	in.Metas = map[uint64]catalog.Meta{1: {NodeID: 10, Address: "a"}, 2: {NodeID: 99, Address: "b"}, 3: {NodeID: 30, Address: "c"}}
+	require.Equal(t, []catalog.Command{
+		&catalog.RecordMeta{ReplicaID: 1, NodeID: 10, Address: "a"},
+		&catalog.RecordMeta{ReplicaID: 3, NodeID: 30, Address: "c"},
+	}, planOnce(s, &fakeView{}, in).Commands)
+}

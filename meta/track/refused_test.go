@@ -89,3 +89,45 @@ func TestHighestTable(t *testing.T) {
 	tr.Holds([]*arion.ReplicaReport{{TableID: 7}})
 	require.EqualValues(t, 12, tr.HighestTable())
 }
+
+// The version and the log position of a refused node belong to another history. Taken over, they
+// would say that it knows this catalog.
+func TestRefusedSyncLeavesVersionAndPlaceAlone(t *testing.T) {
+	tr, _ := newTracker()
+	q := request(11, 1)
+	q.KnownVersion, q.Log = 5, 50
+	tr.Synced(q)
+
+	q.KnownVersion, q.Log = 9, 90
+	tr.Refused(q, Refusal{Node: q.Node})
+	require.EqualValues(t, 5, tr.KnownVersion(11))
+	require.EqualValues(t, 50, tr.Place(11).Log)
+}
+
+func TestGossipDoesNotSpeakForARefusedNode(t *testing.T) {
+	tr, _ := newTracker()
+	q := request(11, 1)
+	tr.Refused(q, Refusal{Node: q.Node})
+	tr.Member(11, 1, true)
+	tr.Heard(11, []*arion.ReplicaReport{report(1, 5, 1)})
+
+	require.False(t, tr.Alive(11))
+	require.False(t, tr.Rumoured(11))
+	require.False(t, tr.Awaited([]*catalog.Node{{ID: 11}}), "it has had its say")
+}
+
+// A server that holds lost tables blocks creations even when it is stopped. Wiping it, which gives
+// it a new node id, is one way to end that.
+func TestRefusalEndsWhenTheAddressIsAccepted(t *testing.T) {
+	tr, clk := newTracker()
+	at := func(id int64, addr string) *arion.SyncRequest {
+		return &arion.SyncRequest{Node: &arion.NodeEndpoint{NodeID: id, RPCAddress: addr}}
+	}
+	tr.Refused(at(1, "a:1"), Refusal{Blocks: true})
+	clk.pass(time.Hour)
+	tr.Synced(at(2, "b:1"))
+	require.True(t, tr.Disobeyed())
+
+	tr.Synced(at(3, "a:1"))
+	require.False(t, tr.Disobeyed())
+}

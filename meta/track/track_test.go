@@ -256,3 +256,95 @@ func TestGossipDuringAQuestionCausesAnother(t *testing.T) {
 	tr.Told(11, []*arion.ReplicaReport{report(1, 5, 0)})
 	require.True(t, tr.Rumoured(11))
 }
+
+// Verdicts wait while the leader is young. By the end of that time a silent node must show as dead,
+// or they would be given on its old reports.
+func TestYouthEndsWhenSilentNodesShow(t *testing.T) {
+	tr, clk := newTracker()
+	tr.sync(1, 1)
+	clk.pass(time.Hour)
+	tr.Lead()
+
+	clk.pass(tr.suspectAfter - 1)
+	require.True(t, tr.Young())
+	require.True(t, tr.Alive(1))
+	clk.pass(1)
+	require.False(t, tr.Young())
+	require.False(t, tr.Alive(1))
+}
+
+// Gossip may take long to notice that a node has restarted.
+func TestRestartOutdatesWhatGossipSaid(t *testing.T) {
+	for _, gossipSaid := range []bool{true, false} {
+		tr, clk := newTracker()
+		tr.Member(1, 1, gossipSaid)
+		tr.sync(1, 2)
+		clk.pass(tr.suspectAfter - 1)
+		require.True(t, tr.Alive(1))
+		clk.pass(1)
+		require.False(t, tr.Alive(1))
+	}
+}
+
+// An answer that was overtaken by a SYNC of the same term must not bring an earlier state back.
+func TestLateAnswerDoesNotLowerTheIndex(t *testing.T) {
+	tr, _ := newTracker()
+	newer, older := report(1, 5, 1), report(1, 5, 0)
+	newer.AppliedIndex, older.AppliedIndex = 8, 7
+	tr.Synced(request(11, 1, newer))
+	tr.Told(11, []*arion.ReplicaReport{older})
+	require.Same(t, newer, tr.Report(11, 1, 0, 1))
+}
+
+// A leader that has lost its quorum steps down within its term, while followers still name it.
+func TestLeaderIsUpOnlyByItsOwnWord(t *testing.T) {
+	failed := report(1, 5, 1)
+	failed.State = arion.ReplicaState_FAILED
+	for name, own := range map[string]*arion.ReplicaReport{
+		"stepped down":        report(1, 5, 0),
+		"led an earlier term": report(1, 4, 1),
+		"failed":              failed,
+	} {
+		tr, _ := newTracker()
+		own.WritesPerSec = 1000
+		tr.Synced(request(11, 1, own))
+		tr.Synced(request(12, 1, report(2, 5, 1)))
+		tr.Synced(request(13, 1, report(3, 6, 0)))
+
+		v := tr.Shard(table(), 0)
+		require.False(t, v.LeaderUp, name)
+		require.Zero(t, v.Writes, "old load must not split the shard")
+		require.Len(t, v.Secondaries(), 2, "either may be the next leader")
+	}
+}
+
+// Reports arrive at different times, so a follower may seem to be ahead of its leader.
+func TestWhichReplicaEachFigureComesFrom(t *testing.T) {
+	tr, _ := newTracker()
+	follower, leader := report(1, 5, 2), report(2, 5, 2)
+	follower.AppliedIndex, follower.SizeBytes, follower.WritesPerSec, follower.BusySlot = 90, 900, 9, 99
+	leader.AppliedIndex, leader.SizeBytes, leader.WritesPerSec, leader.BusySlot = 80, 800, 8, 88
+	tr.Synced(request(11, 1, follower))
+	tr.Synced(request(12, 1, leader))
+
+	v := tr.Shard(table(), 0)
+	require.EqualValues(t, 90, v.Applied)
+	require.EqualValues(t, 900, v.SizeBytes)
+	require.EqualValues(t, 80, v.LeaderApplied())
+	require.EqualValues(t, 8, v.Writes)
+	require.EqualValues(t, 88, v.BusySlot)
+}
+
+// A node that cannot look at its disk for once must not lose its mark as full. A negative version
+// must not wrap around to "knows everything".
+func TestSyncWithMissingOrWrongFigures(t *testing.T) {
+	tr, _ := newTracker()
+	q, full := request(1, 1), arion.DiskStat{CapacityBytes: 100}
+	q.Disk = &full
+	tr.Synced(q)
+
+	q.Disk, q.KnownVersion = nil, -1
+	tr.Synced(q)
+	require.Equal(t, full, tr.Disk(1))
+	require.Zero(t, tr.KnownVersion(1))
+}
