@@ -13,7 +13,8 @@ import (
 	"github.com/pelletier/go-toml/v2"
 )
 
-// located says in which line a file is no TOML, and which setting that is about.
+// located adds the line and the setting to a syntax error in a TOML file. Other errors, and those
+// of other formats, are returned as they are.
 func located(err error, path string) error {
 	keys := keysByLine(path)
 	first := map[string]int{} // what stands there twice is told better than by the parser
@@ -38,7 +39,8 @@ func located(err error, path string) error {
 	return err
 }
 
-// mistyped says which settings have a value of another kind than they take, and where.
+// mistyped rewrites the decoder's error, which speaks of Go types, as Problems: for each setting,
+// where its value came from and what kind of value it takes.
 func mistyped(err error, path string, overrides map[string]any) error {
 	var problems Problems
 	for _, e := range decodeErrors(err) {
@@ -89,7 +91,8 @@ func kindOf(v reflect.Value) string {
 	return "a text in quotes"
 }
 
-// origin says where a value comes from; empty for a flag.
+// origin describes where the value of key was given, following the precedence of Load. It is empty
+// for an override, and if the line cannot be found.
 func origin(key, path string, overrides map[string]any) string {
 	if _, set := overrides[key]; set {
 		return ""
@@ -125,7 +128,8 @@ func checkKeys(keys []string, path string) error {
 	return problems.orNil()
 }
 
-// meant is the setting whose name is closest.
+// meant returns the known name with the smallest edit distance to key, counting two swapped letters
+// as one edit. The first wins a tie, so known must be in a fixed order.
 func meant(key string, known []string) string {
 	return slices.MinFunc(known, func(a, b string) int {
 		return edlib.OSADamerauLevenshteinDistance(key, a) - edlib.OSADamerauLevenshteinDistance(key, b)

@@ -99,6 +99,9 @@ func plain(value any) any {
 	return value
 }
 
+// decodeHook converts text to durations, sizes and comma-separated lists, which is the only form in
+// which the environment can give them. requireUnit must come first, while a number can still be
+// told from parsed text.
 func decodeHook() mapstructure.DecodeHookFunc {
 	return mapstructure.ComposeDecodeHookFunc(
 		requireUnit,

@@ -50,7 +50,8 @@ func unwrap(c Command) Command {
 	return c
 }
 
-// newest keeps the last EventsPerKind of each kind, in place.
+// newest filters all in place, keeping the last EventsPerKind events of each kind in their order.
+// The slice must not be shared with a published state.
 func newest(all []Event) []Event {
 	left := map[string]int{}
 	for _, e := range all {

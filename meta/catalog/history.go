@@ -107,7 +107,8 @@ func (s *State) JudgeNode(id int64, p Place) Standing {
 	return s.Judge(p)
 }
 
-// Judge says how p stands to the catalog.
+// Judge reports whether this catalog has passed through p. The caller has to compare cluster ids
+// first: a place in another cluster's history is Unknown, like one that this catalog has lost.
 func (s *State) Judge(p Place) Standing {
 	switch {
 	case slices.ContainsFunc(s.history, func(e Era) bool { return e.Number == p.Era }):

@@ -12,8 +12,8 @@ const (
 	maxModulesBytes = 2 << 20
 )
 
-// PutModule registers, replaces or removes a module of user-defined functions. The proposer has
-// compiled it.
+// PutModule registers, replaces or removes a module of user-defined functions. The source is opaque
+// here. A command that changes nothing succeeds without notifying the nodes.
 type PutModule struct {
 	File   string
 	Source string // empty removes it

@@ -19,7 +19,8 @@ func (c *SetLevel) apply(s *State) Result {
 	return Result{Value: int64(old)}
 }
 
-// NameCluster records the cluster's name, once.
+// NameCluster records the cluster's name, which the first leader takes from its configuration. From
+// then on nodes are judged by the recorded name, and it cannot be changed.
 type NameCluster struct{ Name string }
 
 func (c *NameCluster) fields(f *codec) { f.values(&c.Name) }

@@ -99,7 +99,8 @@ func (c *RetireReplica) apply(s *State) Result {
 	return Result{TableID: t.ID}
 }
 
-// RestoreReplica takes a retirement back, before raft has carried it out.
+// RestoreReplica withdraws a retirement, because the quorum has come to need the replica. If raft
+// has removed it already, the reconciler finds that out from the reports and replaces it as lost.
 type RestoreReplica struct {
 	TableID, Shard int32
 	ReplicaID      int64
@@ -221,7 +222,8 @@ func (c *SetReplicaCount) apply(s *State) Result {
 	return Result{TableID: t.ID, Value: old}
 }
 
-// ReplicaCountDone records that every shard of a table has as many replicas as wanted.
+// ReplicaCountDone removes CountEnv, which allows the next change of the count. The proposer has
+// checked that all shards have followed; the command does not check it again.
 type ReplicaCountDone struct{ TableID int32 }
 
 func (c *ReplicaCountDone) fields(f *codec) { f.values(&c.TableID) }

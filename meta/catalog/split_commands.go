@@ -152,7 +152,9 @@ func (c *CutShard) apply(s *State) Result {
 	return Result{TableID: t.ID}
 }
 
-// RetryCut asks for the split entry of a shard once more, since too few of its replicas have a base for the child.
+// RetryCut starts another attempt at a split, because too few replicas have a base for the child.
+// Bases of different attempts are never combined, so all replicas of the child start from the same
+// log position.
 type RetryCut struct {
 	TableID, Shard int32
 	Attempt        int32 // the one that did not work
@@ -224,7 +226,8 @@ func (s *Shard) voters() int {
 	return n
 }
 
-// ChildReady records that the child of a shard has a leader: the split is done.
+// ChildReady ends a split once the child has a leader. Only now may the parent's membership change
+// again, and its replicas discard the records of the upper slots.
 type ChildReady struct{ TableID, Shard int32 } // of the parent
 
 func (c *ChildReady) fields(f *codec) { f.values(&c.TableID, &c.Shard) }

@@ -210,7 +210,8 @@ func (c *TableReady) apply(s *State) Result {
 	return Result{TableID: t.ID}
 }
 
-// AbandonTable takes a table away that could not be created. Nobody was told that it exists, so nothing is lost.
+// AbandonTable purges a table that is still being created, without a retention time. No client has
+// been routed to it. If TableReady commits first, this command is refused.
 type AbandonTable struct{ TableID int32 }
 
 func (c *AbandonTable) fields(f *codec) { f.values(&c.TableID) }
@@ -274,7 +275,7 @@ func (t *Table) Revive() {
 	t.Status, t.DropUnixSec, t.ExpireUnixSec, t.LeftSec = StatusAvailable, 0, 0, 0
 }
 
-// busy refuses on a table that is on its way into existence.
+// busy returns a refusal if t is being created or recalled, and otherwise the zero Result.
 func busy(t *Table) Result {
 	if t.Status == StatusCreating || t.Status == StatusRecalling {
 		return refuse(code.BusyCreating, "table %q is being created", t.Name)

@@ -124,7 +124,9 @@ func (t *Table) KnownAs(id int32) bool {
 	return slices.ContainsFunc(t.Routes, func(r Route) bool { return r.ID == id })
 }
 
-// ByPartition gives the shard of each partition.
+// ByPartition returns, for each partition, the index of the shard that stores it. Neighbouring
+// partitions do not have neighbouring slots (see key.PartitionAt): of two equal shards, one has the
+// even partitions and the other the odd ones. The slice is built anew by each call.
 func (t *Table) ByPartition() []int32 {
 	out := make([]int32, t.PartitionCount)
 	for i := range t.Shards {
@@ -281,7 +283,8 @@ type Node struct {
 	Taken             Place          // up to which what the node knew was taken into a catalog that had lost it; zero: it never was
 }
 
-// Same reports whether b carries the same registration facts as n, whatever their state and time.
+// Same reports whether registering b would tell the catalog nothing new about n. It ignores what
+// the meta servers note themselves, and the log position, which NotePlaces records in batches.
 func (n *Node) Same(b *Node) bool {
 	return n.ID == b.ID && n.Boot == b.Boot && n.Place.Life == b.Place.Life && n.RPCAddress == b.RPCAddress && n.RaftAddress == b.RaftAddress &&
 		n.GossipAddress == b.GossipAddress && n.Version == b.Version && n.Zone == b.Zone && n.Cert == b.Cert

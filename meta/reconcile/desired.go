@@ -48,11 +48,15 @@ func Current(s *catalog.State, q *arion.SyncRequest) bool {
 		o.Era == s.Place().Era && o.Version == q.KnownVersion && s.VersionFor(q.Node.NodeID) <= known && known < s.Version
 }
 
-// Knows reports whether a node has heard of all changes of a table that concern it.
+// Knows reports whether a node has acted on all changes of t that concern it. A change to a shard
+// elsewhere raises t.Version without the node being told, hence the minimum.
 func Knows(s *catalog.State, v View, nodeID int64, t *catalog.Table) bool {
 	return v.KnownVersion(nodeID) >= min(t.Version, s.VersionFor(nodeID))
 }
 
+// assignments returns the node's replicas of t. Leaving and outdated ones are included, since they
+// stay assigned until RemoveReplica. In a restored table only the original shards start from the
+// backup; the child of a split starts from its parent.
 func assignments(t *catalog.Table, nodeID int64) []*arion.ReplicaAssignment {
 	var out []*arion.ReplicaAssignment
 	for i := range t.Shards {
@@ -97,6 +101,8 @@ func routes(t *catalog.Table) []*arion.TableRoute {
 	return out
 }
 
+// endpoints returns the addresses of the nodes. A replaced node is left out, because its address
+// now leads to another.
 func endpoints(s *catalog.State) []*arion.NodeEndpoint {
 	var out []*arion.NodeEndpoint
 	for _, n := range s.Nodes() {

@@ -94,6 +94,8 @@ func (pic *picture) unknown(q *shardView) *arion.ReplicaMember {
 	return nil
 }
 
+// removeStray removes a member from raft that the catalog has already given up. Nothing is left to
+// record afterwards. A voter stays for as long as the others alone would have no quorum.
 func (p *Plan) removeStray(pic *picture, q *shardView, m *arion.ReplicaMember) {
 	if !m.Voting || pic.quorumWithout(q, m.ReplicaID) {
 		p.change(pic, q, arion.MemberOp_REMOVE, catalog.Replica{ID: m.ReplicaID, NodeID: m.NodeID}, nil)
@@ -117,7 +119,8 @@ func (p *Plan) remove(pic *picture, q *shardView, r track.Replica) {
 	p.change(pic, q, arion.MemberOp_REMOVE, r.Replica, &catalog.RemoveReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: r.ID})
 }
 
-// quorumWithout reports whether the members but for one have a majority that is at work.
+// quorumWithout reports whether the group could still commit without the replica. It counts raft's
+// voters, not the catalog's, and as working only those that follow the current leader.
 func (pic *picture) quorumWithout(q *shardView, replicaID int64) bool {
 	voters, working := 0, 0
 	for _, m := range q.Members {
@@ -292,7 +295,8 @@ func (pic *picture) uselessness(q *shardView, r track.Replica) int {
 	return score
 }
 
-// crowded: another replica of the shard is in the same zone.
+// crowded reports whether another replica of the shard is in the same zone as r. Nodes without a
+// zone are never crowded.
 func (pic *picture) crowded(q *shardView, r track.Replica) bool {
 	n := pic.nodes[r.NodeID]
 	return n != nil && n.Zone != "" && slices.ContainsFunc(q.Replicas, func(o track.Replica) bool {

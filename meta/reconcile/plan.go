@@ -179,7 +179,8 @@ func (p *Plan) confirm(pic *picture) {
 	}
 }
 
-// unconfirmed: the catalog does not have the present leader.
+// unconfirmed reports whether the catalog lacks the shard's current leader: a newer term was
+// reported, or a recovery has kept the term and cleared the leader.
 func (q *shardView) unconfirmed() bool { return q.Term > q.p.Term || q.p.Leader == 0 && q.p.Term > 0 }
 
 // places records how far nodes have come, so that an older copy of a node's directory is recognised: now and then those of all
@@ -197,6 +198,8 @@ func (p *Plan) places(s *catalog.State, v View, in Input) {
 	}
 }
 
+// poke selects the live nodes that have assignments to fetch. They would do so with their next
+// SYNC, but clients may be waiting for the change.
 func (p *Plan) poke(s *catalog.State, v View) {
 	for _, n := range s.Nodes() {
 		if n.State != catalog.NodeReplaced && v.KnownVersion(n.ID) < s.VersionFor(n.ID) && v.Alive(n.ID) {

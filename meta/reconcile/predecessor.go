@@ -20,7 +20,8 @@ func Predecessor(s *catalog.State, n *catalog.Node, k Knobs, nowUnixSec int64) *
 	return nil
 }
 
-// givenUp: nobody waits any more for the disk of a node that was replaced.
+// givenUp reports whether the repair delay has passed since n was replaced. It goes by the time of
+// day, and a clock that is set back only prolongs the wait.
 func givenUp(n *catalog.Node, k Knobs, nowUnixSec int64) bool {
 	return time.Duration(nowUnixSec-n.AwaySinceUnixSec)*time.Second >= k.RepairDelay
 }

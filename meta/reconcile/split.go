@@ -187,10 +187,13 @@ func leaderHasSplit(parent *catalog.Shard, w track.View) bool {
 	return false
 }
 
+// hasSplit reports whether r has applied the split entry of the current attempt.
 func hasSplit(parent *catalog.Shard, r track.Replica) bool {
 	return r.EndSlot == parent.SplitAt && r.SplitAttempt == parent.Attempt
 }
 
+// hasBase reports whether a replica of the child could start on r's node now. A base on a node that
+// is down would not help the child to elect a leader.
 func hasBase(parent *catalog.Shard, r track.Replica) bool {
 	return hasSplit(parent, r) && r.BaseReady && r.NodeUp && r.State == arion.ReplicaState_SERVING
 }

@@ -79,7 +79,8 @@ func (l *Loop) ask(ctx context.Context, n *catalog.Node, now time.Time) {
 	})
 }
 
-// confirmedDead are the nodes whose death was confirmed a moment ago.
+// confirmedDead returns the nodes that have failed a probe within deadFor. It forgets older
+// verdicts, and those about nodes that the tracker considers alive again.
 func (l *Loop) confirmedDead(now time.Time) map[int64]bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

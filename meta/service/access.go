@@ -42,7 +42,8 @@ func (s *Service) whoami(who *auth.Caller) string {
 	return string(b)
 }
 
-// audit records a call with its outcome.
+// audit records an admin RPC with its outcome. It runs before the reply is sent, and only on the
+// server that the client called, so the audit logs of all meta servers have to be read together.
 func (s *Service) audit(req *rpc.Request, name string, q any, outcome code.Code) {
 	e := auth.Event{Remote: req.Remote, Call: name, Table: strings.Join(tablesOf(s.o.Group.State(), q), ","), Want: auth.Calls[name].Want}
 	if outcome == code.ACLDeny {
@@ -146,7 +147,9 @@ func tablesOf(state *catalog.State, q any) []string {
 	return []string{""}
 }
 
-// hideTables takes those out of an answer that the caller may not see.
+// hideTables removes the tables that who may not list from a list of tables, and leaves other
+// replies alone. Filtering, instead of refusing, lets a user with rights on a few tables use tools
+// that begin by listing all of them.
 func (s *Service) hideTables(who *auth.Caller, r any) {
 	if list, ok := r.(*admin.ConfigurationListAppsResponse); ok && s.o.Guard.On() {
 		list.Infos = slices.DeleteFunc(list.Infos, func(t *admin.AppInfo) bool { return s.o.Guard.May(who, auth.List, t.AppName) != nil })

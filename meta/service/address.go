@@ -19,7 +19,9 @@ const (
 	resolvedFor    = 30 * time.Second // a name that moved is found again after this
 )
 
-// resolver turns "host:port" into the packed IPv4 form that the protocol carries. Nodes may advertise names.
+// resolver turns "host:port" into the packed IPv4 form that the Pegasus protocol carries. Nodes may
+// advertise names, and one routing reply needs an address for every replica, so answers are cached.
+// The lock is not held during a lookup; concurrent requests may repeat it.
 type resolver struct {
 	dns func(ctx context.Context, network, host string) ([]netip.Addr, error)
 
@@ -70,7 +72,8 @@ func (r *resolver) lookup(host string) netip.Addr {
 	return known.ip
 }
 
-// hostPort is the host_port form of an address text, with the name kept; nil if there is none.
+// hostPort converts "host:port" to the protocol's newer form of an address, which keeps the name
+// unresolved. It returns nil for any other text.
 func hostPort(text string) *base.HostPort {
 	host, portText, err := net.SplitHostPort(text)
 	port, err2 := strconv.ParseUint(portText, 10, 16)
@@ -113,8 +116,9 @@ func stripPartition(p *admin.PartitionConfiguration) {
 	p.HpPrimary, p.HpSecondaries, p.HpLastDrops = nil, nil, nil
 }
 
-// shiftRoutes adds an offset to the ports in routes. It replaces addresses and their lists, since the
-// partitions of a shard share them.
+// shiftRoutes adds offset to the ports in a routing reply, so that a client that came in by the
+// anonymous port (tls.anonymous_port_offset) is sent to that of the replica servers. It replaces
+// addresses and their lists instead of changing them, since the partitions of a shard share them.
 func shiftRoutes(m frame.Message, offset int) {
 	routes, ok := m.(*admin.QueryCfgResponse)
 	if !ok || offset == 0 {

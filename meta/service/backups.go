@@ -207,7 +207,8 @@ func (s *Service) listBackups(ctx context.Context, _ *catalog.State, args []stri
 	return asJSON(out)
 }
 
-// foreignBackups are those that Apache Pegasus has made, which does not encrypt.
+// foreignBackups lists the backups that Apache Pegasus has made at url. The store is opened without
+// this cluster's key, because Pegasus does not encrypt.
 func (s *Service) foreignBackups(ctx context.Context, url string) ([]plan.Summary, error) {
 	at, err := store.Options{Dir: s.o.Stores.Dir}.Open(url)
 	if err != nil {

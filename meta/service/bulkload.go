@@ -40,7 +40,9 @@ func loadOf(t *catalog.Table) (l setting.BulkLoad) {
 	return l
 }
 
-// setLoad replaces the load of a table, unless it has changed since t was read.
+// setLoad stores l as the load of t and waits briefly for the nodes to learn of it. It is a
+// compare-and-swap against the value in t: if the load has changed since, nothing is stored and the
+// error has the code VersionOutdated.
 func (s *Service) setLoad(ctx context.Context, t *catalog.Table, l setting.BulkLoad) error {
 	r, err := s.submit(ctx, &catalog.UpdateEnvs{
 		Name: t.Name, Op: catalog.EnvSet, Keys: []string{setting.BulkLoadName}, Values: []string{l.String()}, Were: []string{t.Envs[setting.BulkLoadName]},
@@ -122,6 +124,7 @@ func (s *Service) startLoadCommand(ctx context.Context, _ *catalog.State, args [
 	return "OK", s.beginLoad(ctx, t, l)
 }
 
+// listLoads serves bulk_load.list. Each running load costs a call to every live node.
 func (s *Service) listLoads(ctx context.Context, state *catalog.State, _ []string) (string, error) {
 	all := []ops.TableLoad{}
 	for _, t := range state.Tables() {
@@ -163,7 +166,8 @@ func (s *Service) loadProgress(ctx context.Context, state *catalog.State, t *cat
 	return ops.SumLoad(t.Name, l, shards)
 }
 
-// tellNodes runs a remote command on all living nodes. The answers of those that fail are empty.
+// tellNodes runs a remote command on all live nodes at once, and returns the answers in the order
+// of state.Nodes. That of a node that is dead, fails or exceeds loadAskTimeout is empty.
 func (s *Service) tellNodes(ctx context.Context, state *catalog.State, command string, args ...string) []string {
 	ctx, cancel := context.WithTimeout(ctx, loadAskTimeout)
 	defer cancel()

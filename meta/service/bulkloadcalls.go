@@ -107,7 +107,10 @@ var loadStatus = map[setting.LoadState]admin.BulkLoadStatus{
 	setting.LoadCancelled: admin.BulkLoadStatus_BLS_CANCELED,
 }
 
-// queryBulkLoad shows each replica with the progress of the whole table, which is what tools average.
+// queryBulkLoad reports a table's last load. Tools expect a figure for each replica of each
+// partition and average them. Loads go by shards here, so every replica is shown with the progress
+// of the whole table. A failed load has the code Corruption whatever its cause, which is in the
+// hint.
 func (s *Service) queryBulkLoad(ctx context.Context, q *admin.QueryBulkLoadRequest) (*admin.QueryBulkLoadResponse, error) {
 	t, err := s.loadTable(ctx, q.AppName)
 	if err != nil {
@@ -137,6 +140,7 @@ func (s *Service) queryBulkLoad(ctx context.Context, q *admin.QueryBulkLoadReque
 	return r, nil
 }
 
+// replicaLoad describes a load in the two phases of Pegasus. Staging is shown as downloading.
 func replicaLoad(sum ops.TableLoad) *admin.PartitionBulkLoadState {
 	r := &admin.PartitionBulkLoadState{DownloadStatus: base.ErrorCodeOf(code.OK), IsPaused: sum.Load.Paused, IsCleanedUp: !sum.Load.Running()}
 	switch sum.Load.State {

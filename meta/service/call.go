@@ -184,7 +184,8 @@ func forward[Q, R any, PQ request[Q], PR response[R]](ctx context.Context, s *Se
 	return c.fail(code.Timeout, "the leading meta server did not answer: whether this took effect is unknown"), true
 }
 
-// unserved is the answer when time ran out without a leader that answered.
+// unserved builds the reply to a request that ran out of time without reaching a leader. A write is
+// certain not to have been executed, and both codes tell the client to try another server.
 func unserved[Q, R any](s *Service, c method[Q, R]) *R {
 	if addr, self := s.leaderAddress(); addr != "" && !self {
 		return c.fail(code.ForwardToOthers, "the leading meta server "+addr+" cannot be reached from here")

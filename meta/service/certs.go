@@ -52,7 +52,8 @@ func (s *Service) soleHolder(ctx context.Context, state *catalog.State, n *catal
 	return nil
 }
 
-// runs reports whether a node answers under its id.
+// runs reports whether n answers at its address within whoTimeout. An answer with another node id,
+// as from a server with a new disk, does not count.
 func (s *Service) runs(ctx context.Context, n *catalog.Node) bool {
 	ctx, cancel := context.WithTimeout(ctx, whoTimeout)
 	defer cancel()

@@ -31,6 +31,8 @@ func (s *Service) compareClock(req *rpc.Request) {
 	req.Reply(r)
 }
 
+// isMeta reports whether nodeID belongs to a member of the meta group. A member that gossip has not
+// seen yet is recorded with the id 0, which must match nobody.
 func isMeta(state *catalog.State, nodeID int64) bool {
 	for _, m := range state.LiveMetas() {
 		if m.NodeID == nodeID && nodeID != 0 {
@@ -40,6 +42,8 @@ func isMeta(state *catalog.State, nodeID int64) bool {
 	return false
 }
 
+// clockList serves clock.list, from the readings that servers have recently sent to this leader. A
+// server that is down, or refused, is missing from it.
 func (s *Service) clockList(_ context.Context, state *catalog.State, _ []string) (string, error) {
 	clocks := s.o.Clocks.Ahead()
 	var rows [][]string
@@ -54,7 +58,8 @@ func (s *Service) clockList(_ context.Context, state *catalog.State, _ []string)
 	return text, nil
 }
 
-// addressOf names a server of any role.
+// addressOf returns the RPC address of a replica or meta server, for messages. If the catalog does
+// not know the server, it returns the id in hexadecimal.
 func addressOf(state *catalog.State, nodeID int64) string {
 	if n := state.Node(nodeID); n != nil {
 		return n.RPCAddress

@@ -14,7 +14,8 @@ import (
 	"github.com/arionkv/arion/meta/reconcile"
 )
 
-// listNodes answers which replica servers there are, the alive ones first.
+// listNodes lists the replica servers with the requested status, live ones first; NS_INVALID
+// selects all. Replaced nodes are left out, because tools identify a node by its address alone.
 func (s *Service) listNodes(ctx context.Context, q *admin.ConfigurationListNodesRequest) (*admin.ConfigurationListNodesResponse, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {

@@ -90,7 +90,8 @@ func (s *Service) acceptForwarded(req *rpc.Request) {
 	}()
 }
 
-// commandText is what remotecmd makes of a result.
+// commandText encodes the result of a command as the single string that the RPC returns, in the
+// same way as package remotecmd. The error's code and type are lost; only its text travels.
 func commandText(text string, err error) string {
 	if err != nil {
 		return "error: " + err.Error()
@@ -98,7 +99,8 @@ func commandText(text string, err error) string {
 	return text
 }
 
-// addLeaderCommand makes a command known to this server, whether it leads or not.
+// addLeaderCommand registers c twice: in leaderCommands, through which RPCs run it with their
+// actor, and in the registry of remote commands, so that help lists it.
 func (s *Service) addLeaderCommand(c leaderCommand) {
 	s.leaderCommands[c.name] = c
 	s.o.Commands.Add(remotecmd.Command{Name: c.name, Args: c.args, Help: c.help, Run: func(args []string) (string, error) {
@@ -216,7 +218,8 @@ func nodeNamed(state *catalog.State, name string) (*catalog.Node, error) {
 	return found, nil
 }
 
-// since gives the age of a moment in seconds.
+// since returns the time that has passed since unixSec, in whole seconds. It is never negative,
+// though the moment may have been stamped by a leader whose clock was ahead.
 func (s *Service) since(unixSec int64) time.Duration {
 	return time.Duration(max(0, s.o.Now().Unix()-unixSec)) * time.Second
 }

@@ -56,7 +56,9 @@ func compactable(state *catalog.State, name string) (*catalog.Table, code.Code, 
 	return t, code.OK, ""
 }
 
-// compactionCommand translates the request; hint says what is wrong with it.
+// compactionCommand translates a request into table settings, or explains in hint why it is
+// invalid. Level, bottommost and trigger time are always written, so that nothing is inherited from
+// an earlier compaction. Only the limit on concurrent ones stays unless the request names it.
 func compactionCommand(q *admin.StartAppManualCompactRequest, now int64) (cmd *catalog.UpdateEnvs, hint string) {
 	cmd = &catalog.UpdateEnvs{Name: q.AppName, Op: catalog.EnvSet}
 	set := func(key, value string) { cmd.Keys, cmd.Values = append(cmd.Keys, key), append(cmd.Values, value) }
@@ -88,7 +90,9 @@ func compactionCommand(q *admin.StartAppManualCompactRequest, now int64) (cmd *c
 	return cmd, ""
 }
 
-// queryCompaction tells how many of a table's replicas have been compacted since the newest request, in percent.
+// queryCompaction reports the percentage of a table's replicas that have been compacted since the
+// latest request. It goes by the reports of the nodes, so it stays below 100 while a node that has
+// not done its part is down.
 func (s *Service) queryCompaction(ctx context.Context, q *admin.QueryAppManualCompactRequest) (*admin.QueryAppManualCompactResponse, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {

@@ -31,7 +31,8 @@ type copies struct {
 	after   map[int64]time.Time // by node: when the next one may go
 }
 
-// copyDue reports whether a node is a holder, and its pause is over.
+// copyDue reports whether node is one of the holders and may be sent a copy now. The holders are
+// chosen again every copyPause, and sooner if there are too few or the number of nodes has changed.
 func (s *Service) copyDue(state *catalog.State, node int64) bool {
 	c, now := &s.copies, s.o.Now()
 	c.mu.Lock()
@@ -54,7 +55,10 @@ func (c *copies) pause(node int64, n int, now time.Time) {
 	c.after[node] = now.Add(max(copyPause, time.Duration(n)*time.Second/copyRate))
 }
 
-// copyFor puts a copy of the catalog into the answer to a node that is to keep one and has an older one.
+// copyFor adds a snapshot of the catalog to the SYNC reply r if the node is a holder and its copy
+// lacks an edit. The snapshot is encoded for each reply, which is why the pause also follows one
+// that turns out to be too large to send. Call it only for a node that judge has accepted: a
+// refused one may hold the last copy of a newer catalog.
 func (s *Service) copyFor(state *catalog.State, q *arion.SyncRequest, r *arion.SyncResponse) {
 	if q.CatalogCopy >= int64(state.Edited) || !s.copyDue(state, q.Node.NodeID) {
 		return

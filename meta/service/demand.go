@@ -28,7 +28,8 @@ func (d *demand) note(table int32, now time.Time) {
 	d.asked[table] = now
 }
 
-// among returns the tables in demand of which one of these replicas is not open yet.
+// among returns, in ascending order, the tables in demand for which replicas has one that is not
+// open yet. It also forgets the demand that has expired.
 func (d *demand) among(replicas []*arion.ReplicaReport, now time.Time) (tables []int32) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -110,6 +110,7 @@ func queryDuplicationReply(c code.Code, _ string) *admin.DuplicationQueryRespons
 	return &admin.DuplicationQueryResponse{Err: base.ErrorCodeOf(c), EntryList: []*admin.DuplicationEntry{}}
 }
 
+// queryDuplication lists the duplications of a table, including those that the shell has set up.
 func (s *Service) queryDuplication(ctx context.Context, q *admin.DuplicationQueryRequest) (*admin.DuplicationQueryResponse, error) {
 	state, err := s.o.Group.Barrier(ctx)
 	if err != nil {
@@ -141,6 +142,8 @@ func listDuplicationsReply(c code.Code, hint string) *admin.DuplicationListRespo
 	return &admin.DuplicationListResponse{Err: base.ErrorCodeOf(c), HintMessage: hint, AppStates: map[string]*admin.DuplicationAppState{}}
 }
 
+// listDuplications lists the duplications of all available tables that match a pattern, which has
+// the same meaning as in listTables. Tables without any are left out.
 func (s *Service) listDuplications(ctx context.Context, q *admin.DuplicationListRequest) (*admin.DuplicationListResponse, error) {
 	tables, err := s.listTables(ctx, &admin.ConfigurationListAppsRequest{
 		Status: admin.AppStatus_AS_AVAILABLE, AppNamePattern: &q.AppNamePattern, MatchType: &q.MatchType,

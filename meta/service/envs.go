@@ -47,7 +47,9 @@ func envReply(c code.Code, hint string) *admin.ConfigurationUpdateAppEnvResponse
 	return &admin.ConfigurationUpdateAppEnvResponse{Err: base.ErrorCodeOf(c), HintMessage: hint}
 }
 
-// envCommand translates the request; hint says what is wrong with it.
+// envCommand translates a request, or explains in hint why it is invalid. Only keys that are set
+// are validated, so that an unknown one can still be deleted. An empty prefix clears everything,
+// and is therefore told apart from a missing one.
 func envCommand(q *admin.ConfigurationUpdateAppEnvRequest) (cmd *catalog.UpdateEnvs, hint string) {
 	cmd = &catalog.UpdateEnvs{Name: q.AppName, Keys: q.Keys}
 	switch q.Op {

@@ -20,6 +20,8 @@ import (
 // knows it, but the leader writes the event, so the actor travels with a forwarded request. The
 // request types are those of Pegasus and have no field for it; attributed adds one on the wire.
 
+// listEvents serves event.list: the whole timeline, newest first. The order is that of the log, so
+// times may be out of order across a change of leaders.
 func listEvents(_ context.Context, state *catalog.State, _ []string) (string, error) {
 	list := []ops.Event{}
 	for _, e := range slices.Backward(state.Events()) {
@@ -55,6 +57,8 @@ type attributed struct {
 	actor   string
 }
 
+// attribute wraps a request that is about to be forwarded so that it carries the actor of ctx. The
+// leader reads it with forwardedActor.
 func attribute(ctx context.Context, request frame.Message) frame.Message {
 	if actor := events.Actor(ctx); actor != "" {
 		return &attributed{request, actor}

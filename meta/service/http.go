@@ -87,6 +87,8 @@ func (s *Service) appPage(state *catalog.State, r *http.Request) (any, int, stri
 	return out, http.StatusOK, ""
 }
 
+// partitionRows returns the routing table of t as rows by partition index. Partitions of one shard
+// differ only in that index.
 func (s *Service) partitionRows(state *catalog.State, t *catalog.Table) map[string]row {
 	out := map[string]row{}
 	for i, shard := range t.ByPartition() {
@@ -192,7 +194,9 @@ func (s *Service) nodesPage(state *catalog.State, r *http.Request) (any, int, st
 		"alive_node_count": strconv.Itoa(alive), "unalive_node_count": strconv.Itoa(all - alive)}}, http.StatusOK, ""
 }
 
-// carried counts the leaders and the replicas of live tables, by node.
+// carried counts, by node, the shards that it leads and the replicas that it holds, leaving out
+// dropped tables. A leader counts until its successor is known, even if its node is dead, and
+// shards without any are counted under node 0.
 func (s *Service) carried(tables []*catalog.Table) (leads, held map[int64]int) {
 	leads, held = map[int64]int{}, map[int64]int{}
 	for _, t := range tables {

@@ -77,6 +77,9 @@ func (s *Service) listMetas(req *rpc.Request) {
 	req.Reply(r)
 }
 
+// acceptSync decodes a SYNC on the connection's goroutine and serves it on another. Unlike admin
+// RPCs it is never forwarded: the leader needs the node's own certificate, and an undelayed clock
+// reading.
 func (s *Service) acceptSync(req *rpc.Request) {
 	came, q := time.Now(), arion.NewSyncRequest()
 	if !req.DecodeOrFail(q) {
@@ -189,7 +192,8 @@ func desiredState(state *catalog.State, q *arion.SyncRequest) *arion.SyncRespons
 	return r
 }
 
-// addCommands enters the remote commands that need the service; those that every server has come from outside.
+// addCommands registers server-stat, which describes this process and is not forwarded. Commands
+// that every role has, such as server-info, are already in the registry.
 func (s *Service) addCommands() {
 	s.o.Commands.Add(remotecmd.Command{Name: "server-stat", Help: "short status of this server", Run: func([]string) (string, error) {
 		return s.status(), nil
@@ -210,6 +214,8 @@ func (s *Service) status() string {
 		role, leader, state.Settings.Level, len(state.Tables()), nodes, state.Index, s.running.Load())
 }
 
+// countNodes counts the replica servers that were not replaced. alive is meaningful only on the
+// leader.
 func (s *Service) countNodes(state *catalog.State) (alive, all int) {
 	for _, n := range state.Nodes() {
 		if n.State == catalog.NodeReplaced {

@@ -65,6 +65,8 @@ func (s *Service) registered(ctx context.Context, state *catalog.State, q *arion
 	return state, nil
 }
 
+// registration returns what a SYNC says about its sender, as a catalog entry. The certificate is
+// added by bindCert, and the state by the catalog.
 func (s *Service) registration(q *arion.SyncRequest) catalog.Node {
 	e := q.Node
 	return catalog.Node{

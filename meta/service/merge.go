@@ -108,7 +108,8 @@ func (s *Service) awaitWarmUp(ctx context.Context) error {
 	return nil
 }
 
-// forgotten are the servers that are refused because they know more than the catalog.
+// forgotten returns the addresses of the servers that are refused because they know more than the
+// catalog. Those refused for belonging to another cluster have nothing to merge.
 func (s *Service) forgotten() []string {
 	var out []string
 	for _, r := range s.o.Tracker.Refusals() {
@@ -163,7 +164,8 @@ func (s *Service) holdings(ctx context.Context, state *catalog.State, addr strin
 	return h, nil
 }
 
-// replicasBack says what the merged catalog makes of the replicas that lie on servers.
+// replicasBack returns a line for each server, with how many of its replicas the catalog knows
+// before and after the merge.
 func replicasBack(old, merged *catalog.State, from []*arion.HoldingsResponse) []string {
 	var out []string
 	for _, h := range from {
@@ -191,7 +193,8 @@ func knows(s *catalog.State, r *arion.HeldReplica) bool {
 	return there
 }
 
-// tablesBack says which tables the merged catalog has besides, or other than the one in use.
+// tablesBack returns a line for each table that the merge adds, renames, drops, recalls or gives
+// more partitions. Changed settings are not listed.
 func tablesBack(old, merged *catalog.State) []string {
 	var out []string
 	for _, t := range merged.Tables() {

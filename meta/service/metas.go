@@ -33,6 +33,8 @@ func (s *Service) metaServers() []string {
 	return out
 }
 
+// metaList serves meta.list. The column "state" is what the catalog says, and "role" what a probe
+// has just found. Removed members stay in the list, since operators wait for that word.
 func (s *Service) metaList(ctx context.Context, state *catalog.State, _ []string) (string, error) {
 	leader, _ := s.o.Group.Leader()
 	idle := s.idleMetas(ctx, state, leader)

@@ -7,7 +7,8 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// collector computes the meta role's gauges when they are asked for.
+// collector computes the gauges of the meta role at each scrape, from the local catalog and
+// tracker. It takes no read barrier, so metrics remain available without a quorum.
 type collector struct{ s *Service }
 
 var (

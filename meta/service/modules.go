@@ -18,7 +18,9 @@ func (s *Service) putModule(ctx context.Context, _ *catalog.State, args []string
 	return "", err
 }
 
-// restoreModules adds the modules of a backup that the cluster lacks, for a table that can use them.
+// restoreModules adds the Lua modules of a backup, if t is of the model that uses them. Modules
+// belong to the whole cluster, so one that exists is never replaced: other tables may depend on it.
+// Each is committed by itself, and after an error some may have been added.
 func (s *Service) restoreModules(ctx context.Context, from setting.Source, t *backup.Table) error {
 	if v, _ := setting.Parse(t.Envs); v.Model != setting.ModelBins {
 		return nil

@@ -15,7 +15,8 @@ import (
 
 var errArguments = errors.New("wrong arguments, see help")
 
-// lines formats rows in columns.
+// lines aligns rows in columns, with at least two blanks between them. Package ops parses several
+// of these texts for the shell and the console, so their columns are an interface.
 func lines(rows [][]string) string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
@@ -101,7 +102,8 @@ func (s *Service) drainStatus(_ context.Context, state *catalog.State, args []st
 	return lines(rows), nil
 }
 
-// stuck counts what has nowhere to go.
+// stuck counts what should leave a node but has nowhere to go: the leaders of a relieved node, and
+// otherwise its replicas.
 func stuck(n reconcile.NodeStatus) int {
 	if n.State == catalog.NodeRelieved {
 		return n.StuckLeaders
@@ -234,9 +236,11 @@ func (s *Service) repairStatus(_ context.Context, state *catalog.State, _ []stri
 	return lines(rows), nil
 }
 
-// maxShown bounds a text for people.
+// maxShown bounds the rows of a list of shards or moves. The first line still gives the full count.
 const maxShown = 200
 
+// balancePlan serves balance.plan. Nothing of the plan is kept; at level lively the reconciler
+// makes its own, a few moves at a time.
 func (s *Service) balancePlan(_ context.Context, state *catalog.State, _ []string) (string, error) {
 	replicas, leaders := reconcile.Balance(state, s.o.Tracker)
 	rows := [][]string{{fmt.Sprintf("%d replicas and %d leaders would move; the meta level is %s", len(replicas), len(leaders), state.Settings.Level)}}

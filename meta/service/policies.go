@@ -75,7 +75,8 @@ func millisOf(id string) int64 {
 	return began.UnixMilli()
 }
 
-// backupError gives a code to what went wrong with a plan or its store. Errors of the catalog stay as they are.
+// backupError gives a code to an error of a plan or its store. Without one, failure would report it
+// as a timeout with an unknown outcome. Errors of raft and of the catalog stay as they are.
 func backupError(err error) error {
 	var known *code.Error
 	switch {
@@ -197,9 +198,11 @@ func queryBackupReply(c code.Code, hint string) *admin.QueryBackupStatusResponse
 // leastPolicy is the shortest interval that tools know of.
 const leastPolicy = 86400
 
+// validInterval applies to the requests of Pegasus tools only; backup.create allows leastEvery.
 func validInterval(seconds int64) bool { return seconds >= leastPolicy && seconds <= mostEvery }
 
-// startOf is the next time of day "hh:mm", by the clock of this server. 24:0 is now.
+// startOf returns the next moment, now included, at which the time of day is "hh:mm" in the time
+// zone of now. The hour 24 stands for now.
 func startOf(text string, now time.Time) (time.Time, error) {
 	var hour, minute int
 	if n, err := fmt.Sscanf(text, "%d:%d", &hour, &minute); n != 2 || err != nil || hour < 0 || hour > 24 || minute < 0 || minute > 59 {
@@ -215,6 +218,7 @@ func startOf(text string, now time.Time) (time.Time, error) {
 	return at, nil
 }
 
+// namesOf translates table ids into names. It fails unless all of the tables are available.
 func namesOf(state *catalog.State, ids []int32) (names []string, err error) {
 	for _, id := range ids {
 		t := state.Table(id)

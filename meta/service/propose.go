@@ -179,7 +179,8 @@ func (p *proposal) safe(replicaID int64) bool {
 	return 2*working > others
 }
 
-// successor is any other replica at work.
+// successor returns the first settled replica that follows the leader, or the zero Replica, which
+// transfer refuses.
 func (p *proposal) successor() catalog.Replica {
 	for _, r := range p.view.Replicas {
 		if r.Settled() && r.Follows && r.ID != p.view.Leader.ID {
@@ -189,7 +190,8 @@ func (p *proposal) successor() catalog.Replica {
 	return catalog.Replica{}
 }
 
-// transfer asks the node of the present leader to hand over.
+// transfer asks the node of the shard's leader to hand over, and returns its answer. The catalog is
+// not involved, so this works at any meta level, and at level lively the balancer may undo it.
 func (p *proposal) transfer(ctx context.Context, to catalog.Replica) code.Code {
 	from := p.state.Node(p.view.Leader.NodeID)
 	switch {
@@ -206,7 +208,8 @@ func (p *proposal) transfer(ctx context.Context, to catalog.Replica) code.Code {
 	return answer.Err.Code()
 }
 
-// noTarget: a step without a target is meant for the leader.
+// noTarget reports whether an action leaves open which node is to execute it. In Pegasus that means
+// the primary, so the shard must have one. A target that is given is not used.
 func noTarget(a *admin.ConfigurationProposalAction) bool {
 	return a.Target.IsZero() && (a.HpTarget == nil || a.HpTarget.Host == "")
 }

@@ -83,7 +83,8 @@ func (s *Service) recoverMatching(ctx context.Context, state *catalog.State, mat
 	return lines(rows), nil
 }
 
-// shardsNamed reads all, a table's name or id, or one with the number of a shard.
+// shardsNamed parses "all", TABLE or TABLE.SHARD into a predicate on shards. Table names may
+// contain dots, so the whole text is tried as a table first.
 func shardsNamed(state *catalog.State, name string) (func(*catalog.Table, int32) bool, error) {
 	if name == "all" {
 		return func(*catalog.Table, int32) bool { return true }, nil
@@ -97,7 +98,8 @@ func shardsNamed(state *catalog.State, name string) (func(*catalog.Table, int32)
 	return nil, fmt.Errorf("%q is neither a table nor a shard", name)
 }
 
-// tableByText finds a table by name or id, nil if there is none. A dropped one goes by its name as long as no other one has it.
+// tableByText finds the table that an operator means, or returns nil. It tries the names of live
+// tables, then ids, then the names of dropped tables, of which the one created last wins.
 func tableByText(state *catalog.State, text string) *catalog.Table {
 	if t := state.TableNamed(text); t != nil {
 		return t
@@ -105,7 +107,7 @@ func tableByText(state *catalog.State, text string) *catalog.Table {
 	if id, err := strconv.ParseInt(text, 10, 32); err == nil {
 		return state.Table(int32(id))
 	}
-	for _, t := range slices.Backward(state.Tables()) { // of several, the last one dropped is mostly meant
+	for _, t := range slices.Backward(state.Tables()) {
 		if t.Name == text {
 			return t
 		}
@@ -246,7 +248,8 @@ func (s *Service) survivor(state *catalog.State, v track.View, answering map[int
 	return best, copies, nil
 }
 
-// unusable: the replica is out of reach, cannot be opened, or is a new one that has received nothing yet.
+// unusable reports whether r is out of reach, cannot be opened, or is a new replica that has
+// received nothing yet. Forming a group from that last kind would give an empty shard.
 func unusable(r track.Replica) bool {
 	empty := !r.Voting && r.State == arion.ReplicaState_SERVING && r.Applied == 0
 	return empty || !r.NodeUp || r.Outdated || r.State == arion.ReplicaState_LOST || r.State == arion.ReplicaState_FAILED

@@ -42,7 +42,8 @@ func (s *Service) savedByPegasus(ctx context.Context, from setting.Source) (*bac
 	return &backup.Table{Name: t.Name, ID: t.ID, Partitions: partitions, Replicas: t.Replicas, Envs: t.Envs}, at, nil
 }
 
-// saved finds a table of a backup.
+// saved reads the description of a table in a backup of Arion or of Pegasus, which the form of the
+// backup's id tells apart. It also returns the opened store. Data files are not looked at.
 func (s *Service) saved(ctx context.Context, from setting.Source) (*backup.Table, store.Store, error) {
 	if pegasus.Is(from.Backup) {
 		return s.savedByPegasus(ctx, from)
@@ -124,7 +125,8 @@ func restoreArguments(args []string) (from setting.Source, name string, replicas
 	return setting.Source{URL: args[0], Backup: args[1], Table: args[2], UntilMS: uint64(until)}, args[3], int32(count), errors.Join(err, err2)
 }
 
-// restoreTable makes the table and does not wait for it: replica servers get the files.
+// restoreTable serves backup.restore and returns the id of the new table, without waiting for its
+// replicas to fetch their files. While they do, the same command returns the same id.
 func (s *Service) restoreTable(ctx context.Context, _ *catalog.State, args []string) (string, error) {
 	from, name, replicas, err := restoreArguments(args)
 	if err != nil {
@@ -165,7 +167,9 @@ func (s *Service) checkRestore(ctx context.Context, state *catalog.State, args [
 	return asJSON(plan.Preview{Reach: reach, NameTaken: old != nil && old.Status != catalog.StatusCreating, Duplicated: t.Envs[setting.DuplicateTo] != ""})
 }
 
-// source finds a table of a backup, and checks that all is there that its restore needs.
+// source is saved with checks that the files of an Arion backup exist, and that the archive reaches
+// the requested moment. A restore that stalls is never abandoned automatically, so whatever can be
+// known is checked before the table is created.
 func (s *Service) source(ctx context.Context, from setting.Source) (*backup.Table, store.Store, error) {
 	t, at, err := s.saved(ctx, from)
 	if err == nil && len(t.Shards) > 0 {

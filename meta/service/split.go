@@ -71,7 +71,7 @@ func querySplitReply(c code.Code, hint string) *admin.QuerySplitResponse {
 	return &admin.QuerySplitResponse{Err: base.ErrorCodeOf(c), Status: map[int32]admin.SplitStatus{}, HintMsg: optional(hint)}
 }
 
-// shardNamed reads a table's name or id with the number of a shard.
+// shardNamed parses TABLE.SHARD, where TABLE is as for tableByText and may itself contain dots.
 func shardNamed(state *catalog.State, name string) (*catalog.Table, int32, error) {
 	at := strings.LastIndexByte(name, '.')
 	if at > 0 {
@@ -84,6 +84,8 @@ func shardNamed(state *catalog.State, name string) (*catalog.Table, int32, error
 	return nil, 0, fmt.Errorf("%q is no shard, want TABLE.SHARD as shard.list shows it", name)
 }
 
+// shardList serves shard.list. Shards are in the order of their numbers, which after a split is not
+// that of their slots. Tables that are still being created are left out.
 func (s *Service) shardList(_ context.Context, state *catalog.State, args []string) (string, error) {
 	if len(args) > 1 {
 		return "", errArguments

@@ -48,7 +48,8 @@ func (s *Service) createTable(ctx context.Context, q *admin.ConfigurationCreateA
 	return s.created(ctx, r)
 }
 
-// make places a table and enters it into the catalog.
+// make chooses the nodes for c and proposes it, without waiting for the table to serve. A refusal
+// by the catalog is in the Result, for example if a chosen node has been drained meanwhile.
 func (s *Service) make(ctx context.Context, c *catalog.CreateTable) (r catalog.Result, err error) {
 	if c.Placement, err = s.place(ctx, c); err != nil {
 		return r, err
@@ -225,6 +226,8 @@ func (s *Service) awaitAvailable(ctx context.Context, id int32) error {
 	}
 }
 
+// dropTable drops a table, which stays recallable for the time in the request or else for
+// meta.drop_reserve. The request cannot ask for an immediate purge: zero means the default.
 func (s *Service) dropTable(ctx context.Context, q *admin.ConfigurationDropAppRequest) (*admin.ConfigurationDropAppResponse, error) {
 	cmd := &catalog.DropTable{Name: q.AppName, NowUnixSec: s.o.Now().Unix(), ReserveSec: int64(s.o.Reserve.Seconds())}
 	if o := q.Options; o != nil {
@@ -349,7 +352,8 @@ func matcher(q *admin.ConfigurationListAppsRequest) (func(string) bool, code.Cod
 	return nil, code.InvalidParameters
 }
 
-// appInfo describes a table as the admin tools know it.
+// appInfo describes a table for admin tools. The id is the table's own, which after a doubling of
+// its partitions differs from the one in routing replies. Envs is shared with the catalog.
 func appInfo(t *catalog.Table) *admin.AppInfo {
 	envs := t.Envs
 	if envs == nil {

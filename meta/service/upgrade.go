@@ -13,14 +13,17 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// build is what one server runs.
+// build is the release that one server runs. level is the highest release level that it supports.
+// For a meta server that does not answer, version and level are unknown and left zero.
 type build struct {
 	address, role, version string
 	level                  int32
 	answers                bool
 }
 
-// builds lists every server. Replica servers register their build in the catalog; meta servers are asked.
+// builds lists every server that an upgrade has to include. Replica servers register their build in
+// the catalog, but meta servers are asked. Their list joins raft's voters with the catalog's
+// members, since a founder may not be recorded yet and a joining server does not vote yet.
 func (s *Service) builds(ctx context.Context, state *catalog.State) []build {
 	ctx, cancel := context.WithTimeout(ctx, whoTimeout)
 	defer cancel()

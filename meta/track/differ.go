@@ -34,8 +34,9 @@ func (a comparison) alike(b comparison) (alike, known bool) {
 	return false, a.opened < b.marker && b.marker <= a.applied
 }
 
-// Differing lists the replicas whose contents are not those of the others. sure: a majority agrees against them. If not, nobody
-// knows who is right, and all that are not alike are listed.
+// Differing compares the checksums of the replicas. If sure is true, a majority of the voters agree
+// with each other, and ids are the replicas that differ and may be replaced. Otherwise nobody can
+// tell which are right, and ids are all that take part in a disagreement.
 func (v *View) Differing() (ids []int64, sure bool) {
 	voters := 0
 	agree := map[int64]int{} // how many voters are like it, itself included

@@ -24,12 +24,15 @@ func (t *Tracker) Refused(req *arion.SyncRequest, r Refusal) {
 	t.changed.Fire()
 }
 
-// Disobeyed reports whether a node that holds tables of this cluster does not obey this server.
+// Disobeyed reports whether a refused node seems to know a later catalog than this one. That does
+// not expire when the node stops. It ends with an accepted SYNC from its address, with
+// ForgetRefusal, or with Lead.
 func (t *Tracker) Disobeyed() bool {
 	return slices.ContainsFunc(t.Refusals(), func(r Refusal) bool { return r.Blocks })
 }
 
-// Holds takes what a node has on its disk, whether the catalog knows the tables or not.
+// Holds notes the highest table id among a node's replicas, for HighestTable. It is called before
+// the node is judged, since the ids that matter most are those that the catalog does not know.
 func (t *Tracker) Holds(replicas []*arion.ReplicaReport) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -129,7 +129,8 @@ func (t *Tracker) nodeLocked(id int64) *node {
 	return n
 }
 
-// Member takes what gossip says about a node.
+// Member records whether gossip sees a node. boot counts the node's starts, so that late news of an
+// earlier process's death is not held against the present one.
 func (t *Tracker) Member(id, boot int64, isAlive bool) {
 	t.mu.Lock()
 	n := t.nodeLocked(id)
@@ -340,7 +341,8 @@ func (t *Tracker) aliveLocked(n *node) bool {
 	return silence < t.suspectAfter
 }
 
-// KnownVersion is the version of the desired state that the node says it has applied.
+// KnownVersion returns the catalog version that the node had acted on at its last accepted SYNC, or
+// 0 if it has not synced with this server.
 func (t *Tracker) KnownVersion(id int64) uint64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -381,7 +383,7 @@ type View struct {
 	LeaderUp  bool              // the leader itself says that it leads and serves, and its node is alive
 	Followers []catalog.Replica // other replicas that exist and serve on live nodes
 	Applied   int64             // highest applied index heard of
-	SizeBytes int64             // of the leader, or of the largest replica
+	SizeBytes int64             // of the largest replica
 	Writes    int64             // a second, in the last ones
 	BusySlot  uint32            // that halves them, 0 = not known
 
