@@ -2,6 +2,8 @@ package command
 
 import (
 	"encoding/json"
+	"fmt"
+	"maps"
 	"os"
 	"strings"
 	"testing"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -152,4 +155,73 @@ func TestInterruptHidesNoUnsavedCursor(t *testing.T) {
 		require.True(t, json.Valid([]byte(text)), text)
 		require.NotContains(t, text, `"ok":true`)
 	})
+}
+
+// feedMirror is a consumer of printed changes that knows nothing but docs/changes.md. It holds
+// the last put of each hash key.
+type feedMirror map[string]printedChange
+
+type printedChange struct {
+	Change         string
+	HashKey        struct{ UTF8 string } `json:"hash_key"`
+	Value          struct{ UTF8 string }
+	Version, Place int
+	Slot           uint16
+	Slots          key.Slots
+}
+
+func (m feedMirror) apply(c printedChange) {
+	switch c.Change {
+	case "put":
+		m[c.HashKey.UTF8] = c
+	case "delete":
+		delete(m, c.HashKey.UTF8)
+	case "wipe":
+		maps.DeleteFunc(m, func(_ string, r printedChange) bool {
+			copiedAfterwards := r.Place == 0 && r.Version >= c.Version
+			return c.Slots.Has(r.Slot) && !copiedAfterwards
+		})
+	}
+}
+
+// A wipe can fall between any two pages of a copy, and records can be written again in the same
+// millisecond, so that their times do not tell the order. The documented rule must still lead to
+// the content of the table, also if the copy is resumed from its cursor.
+func TestMirrorOfACopySurvivesAWipe(t *testing.T) {
+	for _, resumed := range []bool{false, true} {
+		scenario(t, fmt.Sprint("resumed=", resumed), func(t *testing.T, s *testShell) {
+			for pages := 1; pages <= 4; pages++ {
+				table := s.kv.Feed("temp", setting.ModelRecords)
+				table.Split(key.SlotCount / 2)
+				for _, k := range strings.Fields("a b c d e f") {
+					table.Put(k, "", "old")
+				}
+				mirror, printed := feedMirror{}, 0
+				s.Printer.Out = writerFunc(func(line []byte) {
+					var c printedChange
+					require.NoError(t, json.Unmarshal(line, &c))
+					mirror.apply(c)
+					if printed++; printed == pages {
+						table.Wipe(kv.WipeRule{What: kv.WipeAll})
+						for _, k := range strings.Fields("a c e f g") {
+							table.Put(k, "", "new")
+						}
+						table.Remove("c", "")
+					}
+				})
+				line := fmt.Sprint("changes --copy --cursor_file c", pages)
+				if resumed {
+					s.ok(line + " -n 3")
+				}
+				s.ctrlCAfter(300 * time.Millisecond)
+				s.ok(line)
+
+				got := map[string]string{}
+				for k, r := range mirror {
+					got[k] = r.Value.UTF8
+				}
+				require.Equal(t, map[string]string{"a": "new", "e": "new", "f": "new", "g": "new"}, got, "wipe after page %d", pages)
+			}
+		})
+	}
 }
