@@ -2,7 +2,6 @@ package command
 
 import (
 	"context"
-	"encoding/hex"
 	"fmt"
 	"net/url"
 	"strings"
@@ -53,8 +52,11 @@ func openNATS(to string) (sink, error) {
 
 // put publishes a change without waiting, unless natsWindow are unacknowledged. The message ID
 // consists of the fields that identify a change in the feed, so a repetition has the same one.
+//
+// A wipe or drop from before a split arrives once for each new shard. Those parts differ only in
+// their slots, and the stream must keep them all.
 func (s *natsSink) put(ctx context.Context, c *client.Change, line []byte) error {
-	id := fmt.Sprintf("%x-%x-%d-%s", c.Group, c.Version, c.Place, hex.EncodeToString(c.Key))
+	id := fmt.Sprintf("%x-%x-%d-%x-%x-%x", c.Group, c.Version, c.Place, c.Key, c.Slots.From, c.Slots.To)
 	f, err := s.js.PublishAsync(s.subject, line, jetstream.WithMsgID(id))
 	if err != nil {
 		return fmt.Errorf("publish: %w", err)
