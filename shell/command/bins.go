@@ -272,6 +272,8 @@ func binValue(text string) (particle byte, data []byte) {
 	return bins.ParticleString, []byte(text)
 }
 
+// runBinsOperate applies all operations in one atomic step. It both writes and prints rows, so it
+// checks --columns and --sort first: a usage error promises that nothing was sent.
 func runBinsOperate(ctx context.Context, c *verbRun) error {
 	key, err := c.binKey()
 	if err != nil {
@@ -291,6 +293,10 @@ func runBinsOperate(ctx context.Context, c *verbRun) error {
 			return err
 		}
 	}
+	shape := render.Shape{Verb: c.verb, Columns: render.Columns("bin", "value"), Alone: 2}
+	if err := c.session.Printer.CheckView(shape.Columns); err != nil {
+		return err
+	}
 	return c.onBins(ctx, func(ctx context.Context, b *client.Bins) error {
 		results, err := b.Operate(ctx, key, ops, w)
 		if err != nil {
@@ -299,7 +305,6 @@ func runBinsOperate(ctx context.Context, c *verbRun) error {
 		if len(results) == 0 {
 			return c.done(render.Summary{Text: "OK"})
 		}
-		shape := render.Shape{Verb: c.verb, Columns: render.Columns("bin", "value"), Alone: 2}
 		shape.Line = func(p *render.Printer, row []any) string { return p.Text(row[0]) + " = " + p.Text(row[1]) }
 		c.result = c.session.Printer.Begin(shape)
 		for _, r := range results {

@@ -141,3 +141,13 @@ func TestBinsImportRefusesUnknownFields(t *testing.T) {
 		require.Empty(t, s.ok("bins scan"))
 	})
 }
+
+// Status 2 invites the user to correct the command and repeat it, which must not add twice.
+func TestMisspeltColumnKeepsOperateFromWriting(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		const line = "bins operate users ada add n=1 read n"
+		s.ends(ExitUsage, line+" --columns valeu")
+		s.ends(ExitUsage, line+" --sort -valeu")
+		require.Equal(t, "1", s.cells("value", line))
+	})
+}

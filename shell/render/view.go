@@ -20,8 +20,19 @@ type pickedResult struct {
 	picked []int   // the columns that it gets
 }
 
+// CheckView returns the error that the View would cause in a result with these columns. It writes
+// nothing, so a command can call it before it changes data.
+func (p *Printer) CheckView(columns []Column) error {
+	return (&pickedResult{p: p, shape: Shape{Columns: columns}}).pass()
+}
+
 // Row applies View.Like to all values of a row, including those in columns that are not shown.
 func (r *pickedResult) Row(values ...any) error {
+	if r.inner == nil { // a misspelt column must not have to wait for the end of a scan
+		if err := r.pass(); err != nil {
+			return err
+		}
+	}
 	if like := r.p.View.Like; like != nil {
 		if !slices.ContainsFunc(values, func(v any) bool { return v != nil && like.MatchString(r.searched(v)) }) {
 			return nil

@@ -145,3 +145,14 @@ func TestEveryKindOfNumberSortsByValue(t *testing.T) {
 	out, _ := printed(t, Printer{Format: Plain, View: View{Sort: "n", Columns: []string{"i"}}}, Shape{Columns: Columns("i", "n")}, Summary{}, rows...)
 	require.Equal(t, "0123456789", strings.ReplaceAll(out, "\n", ""))
 }
+
+// A scan ends at the first error of Row. It must not read a whole table only to report a typo.
+func TestUnknownColumnIsReportedAtTheFirstRow(t *testing.T) {
+	for name, view := range map[string]View{
+		"the row is held for sorting": {Sort: "x"},
+		"the row is filtered out":     {Columns: []string{"x"}, Like: regexp.MustCompile("other")},
+	} {
+		r := (&Printer{View: view}).Begin(Shape{Columns: Columns("a")})
+		require.ErrorAs(t, r.Row("v"), new(*UnknownColumn), name)
+	}
+}
