@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -114,10 +115,13 @@ func (s *testShell) types(lines ...string) {
 	}
 }
 
+var loneEmptyCell = regexp.MustCompile(`(?m)^""$`)
+
 // cells gives columns of a result: commas between cells, blanks between rows.
 func (s *testShell) cells(columns, line string) string {
 	s.t.Helper()
 	_, rows, _ := strings.Cut(s.ok(line+" -o csv --columns "+columns), "\n")
+	rows = strings.TrimRight(loneEmptyCell.ReplaceAllString(rows, ""), "\n")
 	return strings.ReplaceAll(rows, "\n", " ")
 }
 

@@ -117,7 +117,11 @@ func appendCSVRow(p *Printer, buf []byte, columns []Column, row []any, first boo
 	return appendCSV(buf, cells)
 }
 
+// appendCSV appends one row. A single empty cell is quoted, because readers skip blank lines.
 func appendCSV(buf []byte, cells []string) []byte {
+	if len(cells) == 1 && cells[0] == "" {
+		return append(buf, `""`+"\n"...)
+	}
 	var text bytes.Buffer
 	w := csv.NewWriter(&text)
 	_ = w.Write(cells) // a bytes.Buffer takes everything

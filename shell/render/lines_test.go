@@ -1,6 +1,8 @@
 package render
 
 import (
+	"encoding/csv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -34,4 +36,12 @@ func TestResultsWithoutRows(t *testing.T) {
 		out, _ = printed(t, Printer{Format: format}, Shape{}, end)
 		require.Equal(t, want.fields, out, format)
 	}
+}
+
+// Readers of CSV skip blank lines, so a row of one empty cell must not be printed as one.
+func TestRowOfOneEmptyCellIsStillARow(t *testing.T) {
+	out, _ := printed(t, Printer{Format: CSV}, Shape{Columns: Columns("v")}, Summary{}, []any{Bytes("")}, []any{"a"}, []any{nil})
+	rows, err := csv.NewReader(strings.NewReader(out)).ReadAll()
+	require.NoError(t, err)
+	require.Equal(t, [][]string{{"v"}, {""}, {"a"}, {""}}, rows)
 }
