@@ -38,6 +38,7 @@ func (i *invocation) execute(ctx context.Context, v *verb, args []string) int {
 func (v *verb) parseArgs(flags *pflag.FlagSet, args []string) error {
 	v.addFlags(flags)
 	if err := flags.ParseAll(args, func(f *pflag.Flag, arg string) error { return setFlag(flags, f, arg) }); err != nil {
+		_ = flags.Set("help", "false") // a word such as -hello begins with -h, but is a mistake
 		return &usageError{text: err.Error(), try: "usage: " + v.use}
 	}
 	return v.checkArgs(flags.Args())

@@ -44,3 +44,12 @@ func TestNoVerbHasAFlagNamedLiteral(t *testing.T) {
 		assert.Nil(t, flags.Lookup("literal"), name)
 	}
 }
+
+// Help ends with status 0, which a script would take for a completed write.
+func TestWordThatBeginsLikeTheHelpFlagIsAMistake(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ends(ExitUsage, "set k s -hello")
+		s.ends(ExitUsage, "multi_del_range k a z -h prefix -x k")
+		require.Equal(t, s.ok("help set"), s.ok("set -h"), "help needs no arguments")
+	})
+}
