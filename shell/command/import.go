@@ -131,6 +131,9 @@ func (m *importer) open(path string, format transfer.Format) (err error) {
 	case m.c.flags.Changed("resume"):
 		return usagef("standard input cannot be gone on with; import a file to resume")
 	}
+	if isFileAt(in, m.rejectsPath) { // each reject would be read and rejected again, until the disk is full
+		return usagef("the rejects would be appended to the input; name another file with --rejects")
+	}
 	columns := transfer.Columns{
 		HashKey: m.c.flagText("hash_key_column"), SortKey: m.c.flagText("sort_key_column"),
 		Value: m.c.flagText("value_column"), Spread: m.c.flagOn("spread"),
@@ -144,6 +147,14 @@ func (m *importer) open(path string, format transfer.Format) (err error) {
 		return m.skipDone(resume)
 	}
 	return nil
+}
+
+// isFileAt reports whether r reads the file at path, under whatever name it was opened.
+func isFileAt(r io.Reader, path string) bool {
+	f, _ := r.(*os.File)
+	opened, openErr := f.Stat() // fails for nil
+	named, nameErr := os.Stat(path)
+	return openErr == nil && nameErr == nil && os.SameFile(opened, named)
 }
 
 // skipDone reads over what an interrupted run has written.

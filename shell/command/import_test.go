@@ -2,6 +2,7 @@ package command
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -237,5 +238,21 @@ func TestImportWithEveryBatchSize(t *testing.T) {
 			require.Equal(t, "a b", s.cells("hash_key", "scan --sort hash_key"))
 			s.ok("batch_del a '' b ''")
 		}
+	})
+}
+
+// An import that read its own rejects would reject them again, without end.
+func TestRejectsNeverGoIntoTheInput(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		const bounded = " -b 1 --max_errors 3"
+		s.write("stdin.rejects", "no record\n")
+		file, err := os.Open("stdin.rejects")
+		require.NoError(t, err)
+		defer file.Close()
+		s.Stdin = file
+
+		s.ends(ExitUsage, "import stdin.rejects --rejects ./stdin.rejects"+bounded)
+		s.ends(ExitUsage, "import -"+bounded)
+		require.Equal(t, "no record\n", s.read("stdin.rejects"))
 	})
 }
