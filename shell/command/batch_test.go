@@ -2,6 +2,7 @@ package command
 
 import (
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -36,5 +37,21 @@ func TestBatchThatFailsInPart(t *testing.T) {
 		s.kv.Script(fakekv.Match{Table: "temp", Partition: 2}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})
 		s.ends(ExitRefused, "batch_get "+a+" s "+b+" s")
 		require.Empty(t, s.out.String())
+	})
+}
+
+// The status of a batch is about all of its records, whichever of them failed first.
+func TestStatusOfABatchHidesNoWrite(t *testing.T) {
+	scenario(t, "one record is invalid and one is written", func(t *testing.T, s *testShell) {
+		s.write("long", strings.Repeat("k", key.MaxHashKeyLen+1))
+		s.ends(ExitUsage, "batch_set file:long s v")
+		s.ends(ExitFailed, "batch_set file:long s v short s v")
+		require.Equal(t, 1, s.kv.Len("temp"))
+	})
+	scenario(t, "one record is refused and one is unanswered", func(t *testing.T, s *testShell) {
+		s.write("x.csv", "hash_key,value\n"+hashKeyIn(0)+",v\n"+hashKeyIn(1)+",v\n")
+		s.kv.Script(fakekv.Match{Table: "temp", Partition: 1}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})
+		s.kv.Script(fakekv.Match{Table: "temp", Partition: 2}, 0, fakekv.Action{Apply: true, Silence: true})
+		s.ends(ExitInDoubt, "import x.csv")
 	})
 }

@@ -276,7 +276,7 @@ func (m *importer) write(ctx context.Context, batch []client.Entry) error {
 		m.state.Written += int64(len(batch))
 		return nil
 	}
-	if len(errs) != len(batch) {
+	if len(errs) != len(batch) || client.IsUnknownOutcome(err) {
 		return err
 	}
 	for i, e := range errs {
@@ -316,7 +316,7 @@ func (m *importer) reject(cause error, line map[string]any) (err error) {
 	m.bar.add(0, 1)
 	if m.rejects == nil {
 		if m.rejects, err = os.OpenFile(m.rejectsPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600); err != nil {
-			return usagef("rejects: " + err.Error())
+			return fmt.Errorf("rejects: %w", err)
 		}
 	}
 	line["error"] = cause.Error()

@@ -86,8 +86,10 @@ func TestImportOfForeignFiles(t *testing.T) {
 		require.Equal(t, 2, s.kv.Len("temp"))
 	})
 	scenario(t, "a reject that cannot be kept ends it", func(t *testing.T, s *testShell) {
-		s.write("x.jsonl", "no record\n")
-		s.rejects(map[string]string{"import x.jsonl --rejects nowhere/bad": "nowhere/bad"})
+		s.write("x.csv", "hash_key,value\na,1\nno record\nb,2\n")
+		resume := s.advisedFlags(ExitFailed, "import x.csv -b 1 --rejects nowhere/bad")
+		require.Contains(t, s.errs.String(), "nowhere/bad")
+		require.Contains(t, s.ends(ExitFailed, "import x.csv"+resume), `2 records imported into "temp", 1 rejected`)
 	})
 	scenario(t, "waiting for the rate prolongs no life", func(t *testing.T, s *testShell) {
 		expires := time.Now().Add(100 * time.Second).UTC().Format(time.RFC3339)

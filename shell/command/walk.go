@@ -296,6 +296,9 @@ func (e *partial) advise(f render.Failure) render.Failure {
 	if e.path != "" && worthResuming(f.Exit) {
 		f.Try = "the same with --resume " + e.path
 	}
+	if f.Exit == ExitUsage && e.records > 0 { // that status promises that nothing was sent
+		f.Exit = ExitFailed
+	}
 	return f
 }
 
