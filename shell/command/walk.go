@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -73,10 +74,10 @@ func (c *verbRun) pace() pace {
 	return pace{rate: rate}
 }
 
-// resumeFile returns the default path of a resume file. The process ID keeps concurrent shells
-// apart. Within one shell, a later run of the verb on the same table replaces or removes the file.
+// resumeFile returns a new path for a resume file. Its random part keeps a later run from replacing
+// or removing the file, and other users of the directory from planting a link there.
 func (c *verbRun) resumeFile(table string) string {
-	return filepath.Join(os.TempDir(), fmt.Sprintf("arion-%s-%s-%d.resume", c.verb, table, os.Getpid()))
+	return filepath.Join(os.TempDir(), fmt.Sprintf("arion-%s-%s-%.10s.resume", c.verb, table, rand.Text()))
 }
 
 // scopeFlags choose records, what is read of them, or where they go. A flag of that kind must be

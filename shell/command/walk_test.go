@@ -256,3 +256,14 @@ func TestWhatIsWiped(t *testing.T) {
 		require.Empty(t, requests)
 	})
 }
+
+// An interrupted run can be resumed whatever the shell has done since.
+func TestLaterRunsLeaveAResumeFileAlone(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.fill("k", 20, "v")
+		resume := s.interrupt("export first -l 1")
+		s.interrupt("export second")
+		s.ok("export third")
+		require.EqualValues(t, 20, s.object("export first" + resume)["records"])
+	})
+}
