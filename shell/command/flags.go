@@ -63,7 +63,7 @@ func addCommonFlags(flags *pflag.FlagSet, v *verb) {
 // That function is valid, and must be called, even if there is an error.
 func (i *invocation) override(flags *pflag.FlagSet) (restore func(), err error) {
 	s := i.session
-	printer, table, timeout := s.Printer, s.Table, s.Timeout
+	printer, table, timeout, connected := s.Printer, s.Table, s.Timeout, s.client != nil
 	tableText, hasTable := commonFlag(flags, "table")
 	timeoutText, hasTimeout := commonFlag(flags, "timeout")
 	if f := flags.Lookup("timeout_ms"); f != nil && f.Changed { // its name in the scans of the Pegasus shell
@@ -77,6 +77,9 @@ func (i *invocation) override(flags *pflag.FlagSet) (restore func(), err error) 
 		}
 		if hasTimeout {
 			s.Timeout = timeout
+			if !connected {
+				s.Close() // a client keeps the timeout with which it was opened
+			}
 		}
 		if traced {
 			s.trace.to(nil)

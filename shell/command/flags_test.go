@@ -56,3 +56,13 @@ func TestNoArgumentMakesAVerbPanic(t *testing.T) {
 		})
 	}
 }
+
+// The first command opens the client, whose default timeouts bound the steps of verbs such as
+// multi_del_range. They must not remain those of that command's flag.
+func TestTimeoutOfTheFirstCommandDoesNotLast(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("incr k s --timeout 50ms")
+		s.kv.Script(fakekv.Match{Table: "temp"}, 0, fakekv.Action{Delay: 200 * time.Millisecond})
+		s.ok("multi_del_range k a z")
+	})
+}
