@@ -33,7 +33,11 @@ func (w *csvWriter) Write(r Record) error {
 	if !r.Expires.IsZero() {
 		at = r.Expires.UTC().Format(time.RFC3339)
 	}
-	return w.csv.Write([]string{field(r.HashKey), field(r.SortKey), field(r.Value), at})
+	hashKey := field(r.HashKey)
+	if len(r.HashKey)+len(r.SortKey) == 0 {
+		hashKey = "hex:" // a row with two empty cells for its keys would be rejected
+	}
+	return w.csv.Write([]string{hashKey, field(r.SortKey), field(r.Value), at})
 }
 
 func field(b []byte) string { return render.EscapeField(b, false) }

@@ -31,9 +31,10 @@ func FuzzRoundTrip(f *testing.F) {
 	for _, text := range []string{"hex", "b64", "hex:00", `\`, `\"`, `\.`, `"`, " a, b ", "\r\n", "\xff\x00", "\ufeff", "\ufffd", "null"} {
 		f.Add(text, text, text, uint32(0))
 	}
+	f.Add("", "", "both keys are empty", uint32(0))
 	f.Add("", "the hash key is empty", "", uint32(2_000_000_000))
 	f.Fuzz(func(t *testing.T, hashKey, sortKey, value string, expires uint32) {
-		if hashKey+sortKey == "" || len(hashKey) > maxKey {
+		if len(hashKey) > maxKey {
 			return
 		}
 		want := Record{HashKey: []byte(hashKey), SortKey: []byte(sortKey), Value: []byte(value)}
