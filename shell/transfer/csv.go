@@ -93,6 +93,9 @@ func NewReader(f Format, r io.Reader, columns Columns) (Reader, error) {
 }
 
 func newCSVReader(r io.Reader, columns Columns) (*csvReader, error) {
+	if columns.Spread && columns.SortKey+columns.Value != "" {
+		return nil, errors.New("--spread makes sort keys and values of all other columns; leave out --sort_key_column and --value_column")
+	}
 	c := &csvReader{lineReader: lineReader{in: bufio.NewReaderSize(r, 1<<20)}, spread: columns.Spread, literal: columns.Literal}
 	header, err := c.row()
 	if err != nil {

@@ -82,6 +82,8 @@ func TestCSVColumns(t *testing.T) {
 		{name: "others of any order", text: "\ufeffv,x,id\n1,2,a\n", columns: Columns{HashKey: "id", Value: "v"}, want: []Record{record("a", "", "1")}},
 		{name: "spread", text: "name,id,age\nann,a,7\n", columns: Columns{HashKey: "id", Spread: true}, want: []Record{record("a", "name", "ann"), record("a", "age", "7")}},
 		{name: "spread, with nothing to spread", text: "id\na\n", columns: Columns{HashKey: "id", Spread: true}, malformed: "it has no other column"},
+		{name: "spread, with a sort key", text: "hash_key,s,v\n", columns: Columns{SortKey: "s", Spread: true}, refused: "--spread"},
+		{name: "spread, with a value", text: "hash_key,s,v\n", columns: Columns{Value: "v", Spread: true}, refused: "--spread"},
 		{name: "a column that is not there", text: "id,value\na,1\n", columns: Columns{HashKey: "id", SortKey: "s"}, refused: `there is no column "s" among id, value`},
 		{name: "no value", text: "hash_key,v\na,1\n", refused: `there is no column "value"`},
 		{name: "no key", text: "hash_key,value\n,1\n", malformed: "it has no hash key"},
