@@ -225,3 +225,19 @@ func TestMirrorOfACopySurvivesAWipe(t *testing.T) {
 		})
 	}
 }
+
+// Continuing at the present would leave a silent gap, so every further run must fail as well.
+func TestLostChangesAreNeverSkipped(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		const line = "changes --copy --to f -n 1"
+		table := s.kv.Feed("temp", setting.ModelRecords)
+		table.Put("a", "", "v")
+		s.ok(line)
+		table.LoseHistory()
+		table.Put("b", "", "v")
+		for range 2 {
+			require.Contains(t, s.ends(ExitFailed, line), "begin anew with --copy")
+			require.Equal(t, "a", changedKeys(t, s.read("f")))
+		}
+	})
+}

@@ -48,6 +48,7 @@ var remedies = []struct {
 	{client.ErrTimeout, ExitUnreachable, "nodes shows who is alive; timeout <ms> gives more time"},
 	{client.ErrUnavailable, ExitUnreachable, "nodes shows who is alive; app <table> -d shows who leads"},
 	{client.ErrNotSupported, ExitFailed, "server_info shows the versions: this server does not offer it"},
+	{client.ErrChangesLost, ExitFailed, "begin anew with --copy, and with new files for the output and the cursor"},
 	{admin.ErrTableExists, ExitFailed, "table show <table> tells what it is like"},
 	{admin.ErrBusy, ExitBusy, "the same command again in a moment"},
 	{admin.ErrFrozen, ExitBusy, "nodes shows who is alive: perhaps too few are"},
