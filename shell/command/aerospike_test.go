@@ -2,12 +2,17 @@ package command
 
 import (
 	"context"
+	"fmt"
 	"net"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/shell/transfer"
 )
 
@@ -80,4 +85,52 @@ func TestResumedAerospikeCopyKeepsItsTimes(t *testing.T) {
 		require.WithinDuration(t, first.Since, second.Since, 0)
 		require.WithinDuration(t, began, stillBegan, 0)
 	})
+}
+
+// emptyAerospike returns a server that is the master of all partitions of the namespace temp.
+func emptyAerospike() *binServer {
+	return &binServer{info: map[string]string{"namespaces": "temp", "replicas": "temp:0,1," + strings.Repeat("/", 684)}}
+}
+
+// What the target refuses does not stop the copy, but a script must not take it for complete.
+func TestAerospikeCopyWithRefusalsFailsAtItsEnd(t *testing.T) {
+	s, server := newShell(t), emptyAerospike()
+	for i := range 11 {
+		server.info["sindex-list:b64=true"] += fmt.Sprintf("ns=temp:indexname=i%d;", i)
+		server.info[fmt.Sprint("sindex-create:namespace=temp;indexname=i", i)] = "FAIL:4:no bin"
+	}
+	text := s.ends(ExitFailed, "copy_aerospike --set users "+server.replaceNodes(s))
+	require.Contains(t, text, "11 refused")
+	require.Equal(t, 10, strings.Count(text, "no bin"), "only the first are named")
+
+	scans, _ := server.received()
+	require.NotEmpty(t, scans)
+	require.Equal(t, "users", string(scans[0].Fields.Get(aerospike.FieldSet)))
+}
+
+func TestAerospikeCopyChecksBeforeItReads(t *testing.T) {
+	s, server := newShell(t), emptyAerospike()
+	server.info["namespace/other"] = "type=unknown"
+	line := "copy_aerospike " + server.replaceNodes(s) + " temp"
+	s.write("torn", "{")
+
+	require.Contains(t, s.ends(ExitFailed, line+" --table other"), "--model bins")
+	require.Contains(t, s.ends(ExitFailed, line+" --cursor_file torn"), "delete torn")
+	s.rejects(map[string]string{line + " --since ''": "--since", line + " --source_ca missing": "missing"})
+	scans, _ := server.received()
+	require.Empty(t, scans)
+}
+
+// Editors end a file with a newline, which is no part of the password. Blanks are.
+func TestPasswordOfAnAerospikeSource(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c := &verbRun{args: []string{"db"}, flags: pflag.NewFlagSet("", pflag.ContinueOnError)}
+	copyAerospikeFlags(c.flags)
+	require.NoError(t, c.flags.Parse(strings.Fields("--source_user ada --source_password_file password --alternate")))
+	for _, ending := range []string{"", "\n", "\r\n"} {
+		require.NoError(t, os.WriteFile("password", []byte(" a b "+ending), 0o600))
+		source, err := c.aerospikeSource("shop")
+		require.NoError(t, err)
+		require.Equal(t, transfer.AerospikeCluster{Seed: "db", Namespace: "shop", User: "ada", Password: " a b ", Alternate: true}, source)
+	}
 }

@@ -1,9 +1,11 @@
 package command
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -53,5 +55,16 @@ func TestStatusOfABatchHidesNoWrite(t *testing.T) {
 		s.kv.Script(fakekv.Match{Table: "temp", Partition: 1}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})
 		s.kv.Script(fakekv.Match{Table: "temp", Partition: 2}, 0, fakekv.Action{Apply: true, Silence: true})
 		s.ends(ExitInDoubt, "import x.csv")
+	})
+}
+
+// Partitions answer in any order and leave out what is missing. Values must stay with their keys.
+func TestBatchGetKeepsTheOrderOfItsArguments(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		slow, fast := hashKeyIn(0), hashKeyIn(1)
+		s.ok(fmt.Sprintf("batch_set %s a 1 %s b 2", slow, fast))
+		s.kv.Script(fakekv.Match{Table: "temp", Partition: 1}, 0, fakekv.Action{Delay: 10 * time.Millisecond})
+		line := fmt.Sprintf("batch_get %[1]s missing %[1]s a %[2]s b %[1]s a", slow, fast)
+		require.Equal(t, "a,1 b,2 a,1", s.cells("sort_key,value", line))
 	})
 }

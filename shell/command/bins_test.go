@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
 )
 
@@ -149,5 +150,83 @@ func TestMisspeltColumnKeepsOperateFromWriting(t *testing.T) {
 		s.ends(ExitUsage, line+" --columns valeu")
 		s.ends(ExitUsage, line+" --sort -valeu")
 		require.Equal(t, "1", s.cells("value", line))
+	})
+}
+
+// In the protocol a TTL of 0 is the table's default and not "never", and a generation of 0 is a
+// condition and not its absence.
+func TestFlagsOfBinsReachTheServer(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		var server binServer
+		server.replaceNodes(s)
+		for _, tc := range []struct {
+			line            string
+			ttl, generation uint32
+			conditional     bool
+		}{
+			{line: "bins operate s k touch"},
+			{line: "bins operate s k touch --ttl 1d", ttl: 86400},
+			{line: "bins operate s k touch --ttl never", ttl: math.MaxUint32},
+			{line: "bins operate s k write n=1 --if_generation 0", conditional: true},
+			{line: "bins del s k"},
+			{line: "bins del s k --if_generation 65535", conditional: true, generation: 65535},
+		} {
+			request := server.requestOf(s, tc.line)
+			assert.Equal(t, tc.ttl, request.TTL, tc.line)
+			assert.Equal(t, tc.generation, request.Generation, tc.line)
+			assert.Equal(t, tc.conditional, request.Info2&aerospike.Info2GenerationEqual != 0, tc.line)
+		}
+		scan := server.requestOf(s, "bins scan --limit 7")
+		require.Equal(t, binary.BigEndian.AppendUint64(nil, 7), scan.Fields.Get(aerospike.FieldMaxRecords))
+	})
+}
+
+// An import restores a record as the file has it. Neither bins of an older record nor the table's
+// default TTL may be added, and the generation in the file is no condition.
+func TestImportedBinsReplaceTheirRecord(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		var server binServer
+		server.replaceNodes(s)
+		for expires, ttl := range map[string]uint32{`null`: math.MaxUint32, `"2030-01-01T00:00:01Z"`: 1, `"2030-01-01T02:00:00+01:00"`: 3600} {
+			s.write("x", `{"key":"ada","generation":7,"bins":{"n":1},"expires":`+expires+`}`)
+			request := server.requestOf(s, "bins import x")
+			require.Equal(t, ttl, request.TTL, expires)
+			require.NotZero(t, request.Info3&aerospike.Info3CreateOrReplace)
+			require.Zero(t, request.Info2&aerospike.Info2GenerationEqual)
+		}
+	})
+}
+
+// The exit statuses of docs/shell.md hold for this protocol too.
+func TestStatusOfARefusedWriteOfBins(t *testing.T) {
+	for _, tc := range []struct {
+		name   string
+		result uint8
+		status int
+	}{
+		{"another generation", aerospike.WrongGeneration, ExitNotFound},
+		{"no right", aerospike.RoleViolation, ExitRefused},
+		{"overloaded", aerospike.Overload, ExitBusy},
+		{"no leader", aerospike.Unavailable, ExitUnreachable},
+		{"timed out on the server", aerospike.Timeout, ExitInDoubt},
+	} {
+		scenario(t, tc.name, func(t *testing.T, s *testShell) {
+			(&binServer{results: []uint8{tc.result, tc.result}}).replaceNodes(s)
+			s.ok("create b -p 2 --model bins")
+			s.ends(tc.status, "bins operate s k add n=1 --if_generation 1 --table b")
+			s.ends(tc.status, "bins del s k --if_generation 1 --table b")
+		})
+	}
+}
+
+// Nothing is sent after the refusal, and an expired record does not count as written.
+func TestImportOfBinsStopsAtARefusedRecord(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		server := binServer{results: []uint8{aerospike.OK, aerospike.OutOfSpace}}
+		server.replaceNodes(s)
+		s.write("x", `{"key":0,"bins":{"n":1},"expires":"2020-01-01T00:00:00Z"}`+strings.Repeat(`{"key":1,"bins":{"n":1}}`, 3))
+		require.Contains(t, s.ends(ExitBusy, "bins import x"), "1 records were done")
+		requests, _ := server.received()
+		require.Len(t, requests, 2)
 	})
 }

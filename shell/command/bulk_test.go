@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -104,5 +105,61 @@ func TestDryRunPromisesNoClearingThatServersRefuse(t *testing.T) {
 		s.ok("create b -p 2 --model bins")
 		require.Contains(t, s.ends(ExitFailed, "clear_data --dry-run"), "has the model ordered")
 		require.Contains(t, s.ends(ExitFailed, "clear_data --dry-run --table b -p 1"), "has the model bins")
+	})
+}
+
+// A table of bins is cleared by truncating all its sets. Without its bound, --before would take
+// every record.
+func TestClearingBinsKeepsItsBound(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		const truncate = "truncate:namespace=b;set="
+		server := binServer{info: map[string]string{truncate + ";lut=1999999999": "ERROR::no quorum"}}
+		server.replaceNodes(s)
+		s.ok("create b -p 2 --model bins")
+		s.ok("use b")
+
+		s.ok("clear_data -f")
+		s.ok("clear_data -f --before 1970-01-01T00:00:01Z")
+		_, commands := server.received()
+		require.Equal(t, []string{truncate, truncate + ";lut=999999999"}, commands)
+
+		require.Contains(t, s.ends(ExitFailed, "clear_data -f --before 1970-01-01T00:00:02Z"), "no quorum")
+	})
+}
+
+// Deleting record by record is for servers that cannot wipe, not for those that refuse to.
+func TestRefusedWipeIsNotCircumvented(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.fill("k", 3, "v")
+		s.refuse(frame.RPCArionWipe, "ERR_ACL_DENY")
+		s.ends(ExitRefused, "clear_data -f")
+		require.Equal(t, 3, s.kv.Len("temp"))
+	})
+}
+
+// docs/shell.md: the timeout applies to each step, and not to the whole.
+func TestBulkVerbsOutlastTheTimeout(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.fill("k", 8, "v")
+		s.Timeout = 100 * time.Millisecond
+		s.kv.Script(fakekv.Match{Table: "temp"}, 0, fakekv.Action{Delay: 30 * time.Millisecond})
+		for _, line := range []string{"export x -l 1", "copy_data -a other -l 1", "clear_data -f -l 1", "import x -b 1"} {
+			begin := time.Now()
+			s.ok(line)
+			require.Greater(t, time.Since(begin), s.Timeout, line)
+		}
+		require.Equal(t, 8, s.kv.Len("temp"))
+	})
+}
+
+// A record can expire between being read and being written. It is then not counted as copied.
+func TestRecordThatExpiresDuringACopy(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("set k a v")
+		s.ok("set k b v 1")
+		result := s.object("copy_data -a other -l 1 -b 1 --rate 1") // the second page waits for a second
+		require.EqualValues(t, 1, result["copied"])
+		require.EqualValues(t, 1, result["expired"])
+		require.Equal(t, "a", s.cells("sort_key", "scan --table other"))
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -239,5 +240,44 @@ func TestLostChangesAreNeverSkipped(t *testing.T) {
 			require.Contains(t, s.ends(ExitFailed, line), "begin anew with --copy")
 			require.Equal(t, "a", changedKeys(t, s.read("f")))
 		}
+	})
+}
+
+// A process that is killed takes no last checkpoint. Whatever the two files hold at some moment
+// must lead to every change exactly once, and the cursor must not stay at the beginning.
+func TestChangesResumeFromAnyMoment(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		const all = "abcdefghijklmnop"
+		type files struct{ output, cursor string }
+		s.feedOf(strings.Split(all, "")...)
+		s.ctrlCAfter(2 * keepEvery)
+		status := make(chan int)
+		go func() { status <- s.run("changes --to f") }()
+		var moments []files
+		for range 4 {
+			time.Sleep(keepEvery * 2 / 5)
+			synctest.Wait()
+			moments = append(moments, files{s.read("f"), s.read("f.cursor")})
+		}
+		require.Equal(t, ExitOK, <-status)
+		require.NotEmpty(t, moments[0].output, "lines do not wait for a checkpoint")
+		require.NotEqual(t, moments[0].cursor, moments[3].cursor)
+
+		for i, left := range moments {
+			s.write("f", left.output)
+			s.write("f.cursor", left.cursor)
+			s.ctrlCAfter(2 * keepEvery)
+			s.ok("changes --to f")
+			require.Equal(t, all, changedKeys(t, s.read("f")), "moment %d", i)
+		}
+	})
+}
+
+// The last lines before --count is reached are written only by the final checkpoint.
+func TestLastChangeThatCannotBePrintedFailsTheCommand(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.feedOf("ab")
+		s.Printer.Out = new(closedPipe)
+		s.ends(ExitFailed, "changes -n 1")
 	})
 }

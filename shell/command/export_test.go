@@ -93,3 +93,29 @@ func TestResumeFileWithoutALengthTruncatesNothing(t *testing.T) {
 		require.Equal(t, part, s.read("x"))
 	})
 }
+
+// A new file would hold only the rest of the table, and look complete.
+func TestResumedExportNeedsItsFile(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.fill("k", 20, "v")
+		resume := s.interrupt("export x -l 1")
+		require.NoError(t, os.Remove("x"))
+		s.ends(ExitUsage, "export x --overwrite"+resume)
+		require.NoFileExists(t, "x")
+	})
+}
+
+// "export - | import -" must work for an empty table too, and whatever the shell prints otherwise.
+func TestExportedStreamHoldsNothingButRecords(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.Printer.Quiet = false
+		for records := range 2 {
+			s.fill("k", records, "v")
+			for _, format := range []string{"jsonl", "csv", "binary"} {
+				s.ok("export - -o json -F " + format)
+				s.Stdin = strings.NewReader(s.out.String())
+				require.EqualValues(t, records, s.object("import - --table other -F " + format)["written"], format)
+			}
+		}
+	})
+}

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -64,5 +65,27 @@ func TestTimeoutOfTheFirstCommandDoesNotLast(t *testing.T) {
 		s.ok("incr k s --timeout 50ms")
 		s.kv.Script(fakekv.Match{Table: "temp"}, 0, fakekv.Action{Delay: 200 * time.Millisecond})
 		s.ok("multi_del_range k a z")
+	})
+}
+
+// The order of the flags does not matter, and a flag overrides the setting of the session.
+func TestPrecedenceOfByteForms(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("set k s v")
+		require.Equal(t, "b64:dg==", s.ok("get k s --b64 --hex"))
+		require.Equal(t, `"\x76"`, s.ok("get k s --escape-all --b64"))
+		s.ok("escape_all true")
+		require.Equal(t, "hex:76", s.ok("get k s --hex"))
+	})
+}
+
+// A program that asks for JSON must be able to parse the answer to a mistake as well.
+func TestMistakesArePrintedInTheChosenFormat(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for _, line := range []string{"get k -o json", "get k s -o json --nonsense", "get k s --timeout never -o json", "data_size a b -j"} {
+			var answer struct{ Code string }
+			require.NoError(t, json.Unmarshal([]byte(s.ends(ExitUsage, line)), &answer), line)
+			require.Equal(t, "USAGE", answer.Code, line)
+		}
 	})
 }

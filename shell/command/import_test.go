@@ -258,3 +258,26 @@ func TestRejectsNeverGoIntoTheInput(t *testing.T) {
 		require.Equal(t, "no record\n", s.read("stdin.rejects"))
 	})
 }
+
+// With --rate an import spends most of its time waiting. Ctrl-C ends the wait, and loses no batch.
+func TestImportInterruptedWhileItWaits(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.write("x.csv", "hash_key,value\na,1\nb,2\nc,3\nd,4\ne,5\n")
+		s.ctrlCAfter(300 * time.Millisecond)
+		resume := s.advisedFlags(ExitInterrupted, "import x.csv -b 2 --rate 10")
+		require.Equal(t, 4, s.kv.Len("temp"), "the batches of 0 and 200 ms")
+		require.EqualValues(t, 5, s.object("import x.csv" + resume)["written"])
+		require.Equal(t, 5, s.kv.Applied("PUT"))
+	})
+}
+
+// The rejects may be all that is left of records that came through a pipe.
+func TestRejectsOfEarlierImportsAreKept(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for _, line := range []string{"first", "second"} {
+			s.Stdin = strings.NewReader(line)
+			s.ends(ExitFailed, "import -")
+		}
+		require.Regexp(t, `^.*"text":"first".*\n.*"text":"second".*\n$`, s.read("stdin.rejects"))
+	})
+}

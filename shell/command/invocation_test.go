@@ -1,6 +1,8 @@
 package command
 
 import (
+	"bytes"
+	"encoding/json"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -11,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/shell/parse"
+	"github.com/arionkv/arion/shell/render"
 )
 
 func TestMomentsAndAges(t *testing.T) {
@@ -70,4 +73,35 @@ func TestVariableNeverSelectsAForm(t *testing.T) {
 		s.runExpanded("set /k v --table=${v}", "o")
 		s.runExpanded("scan --limit=${v} -n${v}", "1")
 	})
+}
+
+// The place of a call is noted by a hook that outlives the command. It must be that of this
+// command's call, or be absent.
+func TestResultNamesOnlyItsOwnServer(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for partition, node := range []string{node0, node1, node2} {
+			result := s.object("set " + hashKeyIn(int32(partition)) + " s v")
+			require.EqualValues(t, partition, result["partition"])
+			require.Equal(t, node, result["node"])
+		}
+		require.NotContains(t, s.ends(ExitNotFound, "bins get users ada -o json"), `"node"`)
+		require.NotContains(t, s.object("batch_set a s v b s v"), "node")
+	})
+}
+
+// The caret under a syntax error needs a line of its own for people, and must not break JSON.
+func TestComplaintAboutALine(t *testing.T) {
+	const shown = "get \\q\n    ^"
+	var out bytes.Buffer
+	s := Session{Printer: &render.Printer{Out: &out, Err: &out, Format: render.Table}}
+	require.Equal(t, ExitUsage, s.Complain("unknown escape", shown))
+	require.Equal(t, "error: unknown escape (USAGE)\n  get \\q\n      ^\n", out.String())
+
+	for _, s.Printer.Format = range []render.Format{render.JSON, render.JSONL} {
+		var answer struct{ Error struct{ Cause string } }
+		out.Reset()
+		s.Complain("unknown escape", shown)
+		require.NoError(t, json.Unmarshal(out.Bytes(), &answer))
+		require.Equal(t, shown, answer.Error.Cause)
+	}
 }

@@ -2,6 +2,7 @@ package command
 
 import (
 	"fmt"
+	"os"
 	"testing"
 	"time"
 
@@ -85,5 +86,19 @@ func TestLockThatCannotBeReleasedSaysSo(t *testing.T) {
 		require.NotContains(t, s.ends(ExitRefused, "lock /l --hold 3s --identity me"), "released")
 		s.ends(ExitRefused, "session end me --yes")
 		require.Equal(t, "me", s.cells("identity", "get /l"))
+	})
+}
+
+// The session decides how long the lock of a dead shell stays, and names its holder to operators.
+// The version is the fencing token, so it must be that of the lock's record.
+func TestSessionAndVersionOfALock(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		table := s.useOrdered()
+		s.ends(ExitUsage, "lock /l --session_timeout 6m")
+		result := s.object("lock /l --hold 1s --session_timeout 3s")
+		opening := table.Sent()[0]
+		require.EqualValues(t, 3000, opening.Timeout)
+		require.Regexp(t, fmt.Sprintf("^shell-.*-%d$", os.Getpid()), string(opening.Identity))
+		require.EqualValues(t, 2, result["version"], "the record is the second write")
 	})
 }

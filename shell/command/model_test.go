@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -55,5 +56,37 @@ func TestVerbOfAnotherModel(t *testing.T) {
 		s.kv.Meta(0).Stop()
 		time.Sleep(time.Minute)
 		s.ok("get /k")
+	})
+}
+
+// A script of many reads must not ask the meta servers before each of them.
+func TestModelIsLookedUpOnceInItsLife(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("incr k s")
+		require.Zero(t, s.kv.Count(frame.RPCListApps), "a verb without variants needs no model")
+		s.ok("get k s")
+		time.Sleep(modelLife - time.Millisecond)
+		s.ok("get k s")
+		require.Equal(t, 1, s.kv.Count(frame.RPCListApps))
+		time.Sleep(time.Millisecond)
+		s.ok("get k s")
+		require.Equal(t, 2, s.kv.Count(frame.RPCListApps))
+	})
+}
+
+// "del a c" deletes one record or a whole range, depending on the model. The variant must be chosen
+// by the same --table that the flag parser picks, which is the last.
+func TestLastTableFlagChoosesTheVariant(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("set a c v")
+		s.useOrdered("a", "b", "c")
+		require.Contains(t, s.ok("del --help"), "del <key> [end]")
+
+		s.ok("del a c --table o --table=temp")
+		require.Zero(t, s.kv.Len("temp"))
+		require.Equal(t, "a b c", s.cells("key", "scan"))
+
+		s.ok("del a c --table=temp --table 'o'")
+		require.Equal(t, "c", s.cells("key", "scan"))
 	})
 }

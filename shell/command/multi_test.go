@@ -103,3 +103,23 @@ func TestFailedRangeDeletionSaysWhatIsGone(t *testing.T) {
 		require.Contains(t, text, fmt.Sprint(records-s.kv.Len("temp"), " records were done"))
 	})
 }
+
+// A multi-get that a limit cuts off still has status 0, so its summary has to tell.
+func TestLimitedRangeSaysWhetherItIsComplete(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("multi_set k a 1 b 2 c 3")
+		for _, tc := range []struct {
+			flags, sortKeys string
+			complete        bool
+		}{
+			{"-n 4", "a b c", true},
+			{"-n 2", "a b", false},
+			{"-n 2 --reverse", "b c", false}, // taken from the end, but listed in ascending order
+		} {
+			line := "multi_get_range k '' '' " + tc.flags
+			require.Equal(t, tc.sortKeys, s.cells("sort_key", line), line)
+			require.Equal(t, tc.complete, s.object(line)["completed"], line)
+			require.Equal(t, !tc.complete, strings.Contains(s.ok(line), "not completed"), line)
+		}
+	})
+}

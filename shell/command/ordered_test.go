@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/zeebo/xxh3"
 
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -133,5 +134,40 @@ func TestPartitionKeyPlacesAnOrderedRecord(t *testing.T) {
 			}
 		}
 		require.Equal(t, "0", s.ok("count_data"))
+	})
+}
+
+// With --index the bounds are keys of the index, and not those of the records.
+func TestScanOfAnIndexTakesItsBoundsThere(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.useOrdered()
+		requests := capture(s, frame.RPCArionRange, arion.NewRangeRequest, arion.NewRangeResponse())
+		s.ok("scan --index state new old")
+		request := <-requests
+		require.Equal(t, key.AppendIndex(nil, 0, "state", key.AppendOrdered(nil, "new")), request.Lower)
+		require.Equal(t, key.AppendIndex(nil, 0, "state", key.AppendOrdered(nil, "old")), request.Upper)
+	})
+}
+
+// Keys of an ordered table are text, in which a colon means nothing. Values are bytes.
+func TestFormsApplyOnlyToOrderedValues(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.useOrdered()
+		s.ok("set hex:61 hex:61")
+		s.ends(ExitUsage, "set hex:61 hex:z")
+		s.ends(ExitNotFound, "get a")
+		require.Equal(t, `hex:61 => "a"`, s.ok("get a --nearest higher"))
+	})
+}
+
+// Servers recognize the retries of one command, but would apply a second command again. A script
+// must therefore not be told that an unanswered write has failed.
+func TestUnansweredOrderedWriteIsInDoubt(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.useOrdered()
+		s.kv.Script(fakekv.Match{RPC: frame.RPCArionUpdate}, 0, fakekv.Action{Silence: true})
+		for _, line := range []string{"set /q v --next", "set /a v --new", "del /a --if_version 1"} {
+			s.ends(ExitInDoubt, line+" --timeout 200ms")
+		}
 	})
 }

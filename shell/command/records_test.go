@@ -1,6 +1,8 @@
 package command
 
 import (
+	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -100,5 +102,53 @@ func TestIncrementAtTheBoundsOf64Bits(t *testing.T) {
 		require.Contains(t, s.ends(ExitFailed, "incr k s"), "64 bits")
 		s.rejects(map[string]string{"incr k s 9223372036854775808": "64 bits", "incr k s 1.0": "whole number"})
 		require.Equal(t, "-1", s.ok("incr k s -9223372036854775808"))
+	})
+}
+
+// Ctrl-C does not take back a request that has been sent, and the user has to know.
+func TestInterruptedWriteMayHaveHappened(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.kv.Script(fakekv.Match{Table: "temp"}, 0, fakekv.Action{Apply: true, Silence: true})
+		s.ctrlCAfter(100 * time.Millisecond)
+		require.Contains(t, s.ends(ExitInterrupted, "incr k s"), "may have been executed")
+		s.ctrlCAfter(100 * time.Millisecond)
+		require.NotContains(t, s.ends(ExitInterrupted, "get k s"), "may have been executed")
+	})
+}
+
+// A value may come through a pipe from a program that takes longer than the command's timeout.
+func TestTimeOnStandardInputDoesNotCount(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for _, line := range []string{"set k s -", "multi_set k s -", "batch_set k s -", "check_and_set k -c s -t exist -s s -v -"} {
+			in, producer := io.Pipe()
+			s.Stdin = in
+			time.AfterFunc(100*time.Millisecond, func() {
+				fmt.Fprint(producer, line)
+				producer.Close()
+			})
+			s.ok(line + " --timeout 50ms")
+			require.Equal(t, line, s.ok("get k s -o raw"))
+		}
+	})
+}
+
+// An empty value is a value. Every verb that reports on a record tells it from a missing one.
+func TestEmptyValueIsNotAMissingRecord(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("set k empty ''")
+		for _, tc := range []struct{ line, empty, missing string }{
+			{"get k %s", `"value":{"utf8":""}`, `"code":"NOT_FOUND"`},
+			{"exist k %s", `"exist":true`, `"exist":false`},
+			{"ttl k %s", `"ttl_seconds":null`, `"code":"NOT_FOUND"`},
+			{"batch_get k %s", `"not_found":0`, `"not_found":1`},
+			{"compare_exchange k %s a b", `"exist":true,"actual":{"utf8":""}`, `"exist":false`},
+			{"check_and_set k -c %s -t not_empty -s s -v v -r", `"check_value":{"utf8":""}`, `"check_value":null`},
+			{"check_and_mutate k -c %s -t not_exist_or_empty -r del s", `"check_value_exist":true`, `"check_value_exist":false`},
+		} {
+			for sortKey, want := range map[string]string{"empty": tc.empty, "missing": tc.missing} {
+				s.run(fmt.Sprintf(tc.line, sortKey) + " --output json")
+				assert.Contains(t, s.out.String(), want)
+			}
+		}
 	})
 }

@@ -7,10 +7,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -170,5 +172,36 @@ func TestHashKeyIsNotCountedAgain(t *testing.T) {
 		resume := s.advisedFlags(ExitInterrupted, "count_data -d --rate 1") // the second page has to wait
 		require.Regexp(t, `[1-9]\d* records were done`, s.errs.String())
 		require.Equal(t, "2500,1", s.cells("count,hash_key_count", "count_data -d"+resume))
+	})
+}
+
+// A filter on values fetches them in spite of --no_value. They must still not be printed.
+func TestValuesThatWereOnlyTestedStayHidden(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("set user password secret")
+		for _, line := range []string{"scan --value_prefix s", "scan -d --value_prefix s", "hash_scan user '' '' -v prefix -z s"} {
+			for _, format := range render.Formats {
+				text := s.ok(line + " --no_value -o " + string(format))
+				require.Contains(t, text, "password")
+				require.NotContains(t, text, "secret")
+			}
+		}
+	})
+}
+
+// A server keeps an iterator for each open scan. A command that stops early must release it.
+func TestScanThatStopsEarlyIsClosed(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for i := range 2500 {
+			s.kv.Put("temp", []byte("k"), fmt.Append(nil, i), nil)
+		}
+		s.ok("scan k --limit 1")
+		synctest.Wait()
+		require.Zero(t, s.kv.OpenScans())
+
+		s.failCallAfter("PUT", 0)
+		s.ends(ExitBusy, "copy_data -a other -b 1 -l 1")
+		synctest.Wait()
+		require.Zero(t, s.kv.OpenScans())
 	})
 }

@@ -1,6 +1,9 @@
 package command
 
 import (
+	"bytes"
+	"fmt"
+	"io"
 	"regexp"
 	"strings"
 	"testing"
@@ -51,5 +54,54 @@ func TestWordThatBeginsLikeTheHelpFlagIsAMistake(t *testing.T) {
 		s.ends(ExitUsage, "set k s -hello")
 		s.ends(ExitUsage, "multi_del_range k a z -h prefix -x k")
 		require.Equal(t, s.ok("help set"), s.ok("set -h"), "help needs no arguments")
+	})
+}
+
+// Cobra removes the name of a command from its arguments, but help and completion need all words.
+func TestCommandLineAsksTheShellForHelpAndCompletion(t *testing.T) {
+	var ran []string
+	var out bytes.Buffer
+	root := &cobra.Command{Use: "arion"}
+	root.SetOut(&out)
+	root.SetErr(io.Discard)
+	root.AddCommand(Tree(
+		func(words []string) error { ran = words; return nil },
+		func(words []string, last string) []string { return []string{fmt.Sprint(words, last)} },
+	)...)
+
+	root.SetArgs([]string{"help", "bins", "get"})
+	require.NoError(t, root.Execute())
+	require.Equal(t, []string{"help", "bins", "get"}, ran)
+
+	root.SetArgs([]string{cobra.ShellCompRequestCmd, "bins", "get", "users", "ad"})
+	require.NoError(t, root.Execute())
+	require.Contains(t, out.String(), "[bins get users]ad\n")
+}
+
+// A value with an unquoted blank arrives as two words. No part of such a command may be written.
+func TestMalformedWritesSendNothing(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.rejects(map[string]string{
+			"set k":                                    "2 arguments are missing",
+			"set k s a 1 b":                            "1 argument is too many",
+			"set k s two words":                        "ttl_in_seconds",
+			"set k s v -o xml":                         "known are table",
+			"set k s v --like '('":                     "--like",
+			"set k s v --dry-run":                      "unknown flag",
+			"set k s v --if_version ''":                "whole number",
+			"multi_set k a 1 b":                        "has no value",
+			"multi_set k a 1 hex:61 2":                 `"a" is given twice`,
+			"batch_set k s v l s":                      "not complete",
+			"batch_del k s l":                          "not complete",
+			"check_and_set k -c s -t exists -s s -v v": "known are not_exist",
+			"check_and_set k -t not_exist -s s -v v":   "--check_sort_key is missing",
+			"check_and_set k -c s -t not_exist -s s":   "--set_value is missing",
+			"check_and_set k -c s -t not_exist -v v":   "--set_sort_key is missing",
+			"copy_data":                                "--target_app_name is missing",
+			"import x -F xml":                          "--format",
+			"import -":                                 "standard input",
+		})
+		require.Zero(t, s.kv.Len("temp"))
+		require.Zero(t, s.kv.Count("REMOVE"))
 	})
 }

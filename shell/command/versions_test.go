@@ -4,12 +4,14 @@ import (
 	"encoding/binary"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
 )
 
 // The console edits records so: it must not overwrite what somebody else wrote meanwhile.
@@ -32,4 +34,19 @@ func TestWriteUnderAVersion(t *testing.T) {
 			require.Zero(t, s.kv.Count("PUT")+s.kv.Count("REMOVE"), "no write without its condition")
 		})
 	}
+}
+
+// The version is copied from here to --if_version, so it must keep all its digits.
+func TestDetailsOfARecord(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		written, expires := time.Now(), time.Now().Add(time.Hour)
+		details := func(r *arion.VersionedRecord) string {
+			r.Exists, r.Value, r.WriteTimeMs = true, []byte("v"), written.UnixMilli()
+			capture(s, frame.RPCArionGet, arion.NewGetRequest, &arion.GetResponse{Record: r})
+			return s.cells("value,written,version,expires", "get k s --detailed")
+		}
+		head := "v," + written.Format(time.RFC3339)
+		require.Equal(t, head+",9007199254740993,", details(&arion.VersionedRecord{Version: 1<<53 + 1}))
+		require.Equal(t, head+",7,"+s.Printer.Text(moment(expires)), details(&arion.VersionedRecord{Version: 7, Expire: int32(expires.Unix() - key.EpochUnix)}))
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -265,5 +266,40 @@ func TestLaterRunsLeaveAResumeFileAlone(t *testing.T) {
 		s.interrupt("export second")
 		s.ok("export third")
 		require.EqualValues(t, 20, s.object("export first" + resume)["records"])
+	})
+}
+
+// --rate protects the servers, which read a record whether or not the shell's filter keeps it.
+func TestRateCountsRecordsThatAreFilteredOut(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.fill("k", 11, "v")
+		begin := time.Now()
+		s.ok("clear_data -f -v exact -z other -b 1 --rate 10")
+		require.GreaterOrEqual(t, time.Since(begin), time.Second)
+	})
+}
+
+// In the console a resume file would be written to the server's disk, for any user who can read.
+func TestRemoteWalkLeavesNoFile(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.Allow = func(string) error { return nil }
+		s.failCallAfter("GET_SCANNER", 0)
+		require.NotContains(t, s.ends(ExitBusy, "count_data"), "--resume")
+		files, err := os.ReadDir(os.TempDir())
+		require.NoError(t, err)
+		require.Empty(t, files)
+	})
+}
+
+// A part of the table whose cursor is damaged must be neither skipped nor counted from its start.
+func TestDamagedCursorInAResumeFile(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		path := strings.Fields(s.interrupt("count_data -l 1"))[1]
+		var state walkState
+		require.NoError(t, readCursor(path, &state))
+		state.Cursors[slices.Index(state.Done, false)] = "damaged"
+		require.NoError(t, writeCursor(path, state))
+		s.rejects(map[string]string{"count_data --resume " + path: "cursor", "count_data --resume missing": "missing"})
+		require.FileExists(t, path)
 	})
 }

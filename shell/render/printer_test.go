@@ -102,3 +102,37 @@ func TestUnitsForPeopleAndPrograms(t *testing.T) {
 		require.Equal(t, `{"v":`+tc.json+"}\n", out)
 	}
 }
+
+// The footer goes to standard error, and says only what is known.
+func TestFooter(t *testing.T) {
+	for _, tc := range []struct {
+		name    string
+		printer Printer
+		end     Summary
+		want    string
+	}{
+		{name: "no single server", want: "2 rows, 0.0 ms\n"},
+		{name: "a read has no index", end: Summary{Where: Where{Node: "n", Partition: 3}}, want: "2 rows, 0.0 ms, partition 3 on n\n"},
+		{name: "filtered rows do not count", printer: Printer{View: View{Like: regexp.MustCompile("a")}}, want: "1 row, 0.0 ms\n"},
+		{name: "quiet", printer: Printer{Quiet: true}},
+		{name: "no server was asked", end: Summary{Local: true}},
+	} {
+		for _, format := range []Format{Table, CSV, JSONL} {
+			var errs bytes.Buffer
+			tc.printer.Out, tc.printer.Err, tc.printer.Format = io.Discard, &errs, format
+			r := tc.printer.Begin(Shape{Columns: Columns("v")})
+			require.NoError(t, errors.Join(r.Row("a"), r.Row("b"), r.Done(tc.end)))
+			require.Equal(t, tc.want, errs.String(), "%s as %s", tc.name, format)
+		}
+	}
+}
+
+// The sum of incr and the header of an empty scan are written only when the result ends.
+func TestFailedWriteOfAResultWithoutRows(t *testing.T) {
+	for _, format := range Formats {
+		p := Printer{Out: &flakyWriter{failAt: 1}, Format: format, Quiet: true}
+		require.ErrorIs(t, p.Begin(Shape{}).Done(Summary{Text: "7", Fields: []Field{{"n", 7}}}), io.ErrShortWrite, format)
+	}
+	p := Printer{Out: &flakyWriter{failAt: 1}, Format: CSV, Quiet: true}
+	require.ErrorIs(t, p.Begin(Shape{Columns: Columns("v")}).Done(Summary{}), io.ErrShortWrite)
+}

@@ -55,7 +55,7 @@ const (
 	restoreBytes   = 4 << 20
 	// scanTimeout only ends scans whose server hangs: one with a filter may be silent for long.
 	scanTimeout = 6 * time.Hour
-	// After so many rounds without progress, a second apart, the copy gives up.
+	// After so many retries without progress, a second apart, the copy gives up.
 	idleRounds = 15
 )
 
@@ -66,9 +66,15 @@ func (a *Aerospike) Records(ctx context.Context) error {
 	for p := range a.pending {
 		a.pending[p] = !slices.Contains(a.Done, uint16(p))
 	}
+	return a.repeat(ctx, a.round)
+}
+
+// repeat runs rounds until one ends without a transient error. Only rounds that finish no partition
+// count towards giving up, so a copy that takes hours survives any number of short outages.
+func (a *Aerospike) repeat(ctx context.Context, round func(context.Context) error) error {
 	for idle := 0; ; idle++ {
 		before := a.pending
-		err := a.round(ctx)
+		err := round(ctx)
 		if a.pending != before {
 			idle = 0
 		}

@@ -84,3 +84,19 @@ func FuzzInfoAnswers(f *testing.F) {
 		}
 	})
 }
+
+// A module that cannot be read must not be registered as an empty one, and indexes that cannot be
+// listed must not pass for none.
+func TestUnreadableDefinitionsFailTheCopy(t *testing.T) {
+	e := new(aerospikeEnds)
+	a := startAerospikeCopy(t, e)
+	e.info["udf-list"] = "filename=m.lua;"
+	e.info["udf-get:filename=m.lua"] = "error=not_found"
+	e.info["sindex-list:b64=true"] = "ERROR:81:role violation"
+
+	_, err := a.Scripts(t.Context())
+	require.ErrorContains(t, err, "not_found")
+	_, err = a.Indexes(t.Context())
+	require.ErrorContains(t, err, "role violation")
+	require.Empty(t, e.defined)
+}

@@ -1,13 +1,17 @@
 package transfer
 
 import (
+	"context"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/aerospike"
 )
 
@@ -55,4 +59,50 @@ func TestPlanHasEachPendingPartitionOnce(t *testing.T) {
 	slices.Sort(got)
 	require.Equal(t, want, got)
 	require.LessOrEqual(t, len(scans), len(want)/scanPartitions+3, "only the last scan of a node may be short")
+}
+
+// A copy waits for a source that is failing over, but neither for ever nor for an error that
+// waiting cannot mend. It returns the error of its last round.
+func TestWhenAnAerospikeCopyGivesUp(t *testing.T) {
+	for _, tc := range []struct {
+		name     string
+		err      error // of every round
+		progress []int // the rounds, counted from 0, that finish a partition
+		retries  int
+	}{
+		{name: "complete"},
+		{name: "denied", err: client.ErrDenied},
+		{name: "disk full after progress", err: client.ErrDiskFull, progress: []int{0}},
+		{name: "unavailable", err: client.ErrUnavailable, retries: 15},
+		{name: "timed out", err: client.ErrTimeout, retries: 15},
+		{name: "busy", err: client.ErrBusy, retries: 15},
+		{name: "progress in each last retry", err: client.ErrBusy, progress: []int{15, 30}, retries: 45},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var a Aerospike
+			for _, p := range tc.progress {
+				a.pending[p] = true
+			}
+			begin, rounds := time.Now(), 0
+			err := a.repeat(t.Context(), func(context.Context) error {
+				a.pending[rounds] = false
+				rounds++
+				return tc.err
+			})
+			require.Equal(t, tc.err, err, tc.name)
+			require.Equal(t, 1+tc.retries, rounds, tc.name)
+			require.Equal(t, time.Duration(tc.retries)*time.Second, time.Since(begin), tc.name)
+		})
+	}
+}
+
+func TestInterruptEndsThePauseBetweenRounds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, interrupt := context.WithCancel(t.Context())
+		time.AfterFunc(1500*time.Millisecond, interrupt)
+		begin := time.Now()
+		err := new(Aerospike).repeat(ctx, func(context.Context) error { return client.ErrBusy })
+		require.ErrorIs(t, err, context.Canceled)
+		require.Equal(t, 1500*time.Millisecond, time.Since(begin))
+	})
 }

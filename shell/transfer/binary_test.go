@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/key"
 )
 
 func readAll(b []byte) (all []Record, err error) {
@@ -107,4 +109,20 @@ func TestFormats(t *testing.T) {
 	require.Equal(t, CSV, f)
 	_, err = ParseFormat("CSV")
 	require.ErrorContains(t, err, "known are jsonl, csv and binary")
+}
+
+// The file stores "never" as 0, so a time at or before the epoch must not be written as that.
+func TestLongExpiredRecordDoesNotBecomePermanent(t *testing.T) {
+	for _, seconds := range []int64{-1, 0, 1} {
+		got, err := readAll(exportOf(t, Binary, Record{Expires: time.Unix(seconds, 0)}))
+		require.Equal(t, io.EOF, err)
+		require.Equal(t, time.Unix(1, 0), got[0].Expires)
+	}
+}
+
+// The bound that protects the reader from damaged lengths must admit every key of a table.
+func TestLongestHashKeyIsReadBack(t *testing.T) {
+	got, err := readAll(exportOf(t, Binary, Record{HashKey: make([]byte, key.MaxHashKeyLen)}, Record{HashKey: make([]byte, maxKey+1)}))
+	require.Len(t, got, 1)
+	require.ErrorContains(t, err, "record 2")
 }

@@ -174,3 +174,27 @@ func TestRowsAsTheStandardLibraryWritesThem(t *testing.T) {
 		require.Equal(t, io.EOF, err)
 	}
 }
+
+// A cell that cannot be decoded must not become an empty key or value. The reject names the line
+// as an editor counts it, in spite of blank lines and cells that span lines.
+func TestUndecodableCellRejectsItsRow(t *testing.T) {
+	const before = "hash_key,sort_key,value\n\nk,s,\"two\nlines\"\n"
+	for name, row := range map[string]string{"hash key": `\q,s,v`, "sort key": `k,hex:z,v`, "value": `k,s,v\`} {
+		t.Run(name, func(t *testing.T) {
+			r, err := NewReader(CSV, strings.NewReader(before+row+"\nnext,s,v"), Columns{})
+			require.NoError(t, err)
+			_, err = r.Next()
+			require.NoError(t, err)
+
+			var bad *Malformed
+			_, err = r.Next()
+			require.ErrorAs(t, err, &bad)
+			require.EqualValues(t, 5, bad.Line)
+			require.Equal(t, row, bad.Text)
+
+			next, err := r.Next()
+			require.NoError(t, err)
+			require.Equal(t, "next", string(next.HashKey))
+		})
+	}
+}

@@ -63,3 +63,35 @@ func TestSurrogatesInJSON(t *testing.T) {
 		require.Equal(t, want, string(r.HashKey))
 	}
 }
+
+// Between records and inside a quoted cell, the end of the input has a meaning of its own. A failed
+// read there must still be reported as what it is.
+func TestReadErrorAtABoundary(t *testing.T) {
+	for _, tc := range []struct {
+		name   string
+		format Format
+		before string
+	}{
+		{"inside a quoted cell", CSV, "hash_key,value\nk,\"first line\n"},
+		{"before a row", CSV, "hash_key,value\n"},
+		{"after a blank line", JSONL, "\n"},
+		{"before a record", Binary, "ARIONEXP\x01\x00"},
+		{"behind the end mark", Binary, string(exportOf(t, Binary))},
+	} {
+		r, err := NewReader(tc.format, io.MultiReader(strings.NewReader(tc.before), iotest.ErrReader(iotest.ErrTimeout)), Columns{})
+		require.NoError(t, err, tc.name)
+		_, err = r.Next()
+		require.Equal(t, iotest.ErrTimeout, err, tc.name)
+	}
+}
+
+// A file of the wrong format can be a single huge line, which must not be copied to the rejects.
+func TestRejectKeepsOnlyTheHeadOfALongLine(t *testing.T) {
+	line := strings.Repeat("x", 5000)
+	for format, file := range map[Format]string{JSONL: line, CSV: "hash_key,value\n" + line} {
+		var bad *Malformed
+		_, err := firstOf(format, file)
+		require.ErrorAs(t, err, &bad)
+		require.Equal(t, line[:4096], bad.Text, format)
+	}
+}

@@ -253,3 +253,23 @@ func TestOxiaSourcesThatDoNotFit(t *testing.T) {
 		require.Empty(t, copiedRecords(t, o))
 	}
 }
+
+// Starting over would give the same table, but a copy that is interrupted often would never end.
+func TestResumedOxiaCopyRepeatsAtMostOneRecord(t *testing.T) {
+	_, o := startOxiaCopy(t, "a", "b", "c", "d")
+	copied := 0
+	o.Copied = func(n int) { copied += n }
+	o.Keep = func(OxiaState) error {
+		if copied == 3 {
+			return io.ErrClosedPipe
+		}
+		return nil
+	}
+	require.ErrorIs(t, o.Run(t.Context(), false), io.ErrClosedPipe)
+
+	require.NoError(t, o.Run(t.Context(), false))
+	require.Equal(t, 5, copied, "c is copied again, then d")
+
+	require.NoError(t, o.Run(t.Context(), false))
+	require.Equal(t, 5, copied, "a finished scan is not repeated")
+}
