@@ -112,7 +112,8 @@ func resumeAerospike(a *transfer.Aerospike, since, path string) (*aerospikeCurso
 	return cursor, nil
 }
 
-// aerospikeCopy reads the arguments, and checks both ends.
+// aerospikeCopy parses the arguments and checks both ends. Only tables of the model bins appear as
+// namespaces, so the target's model is checked by asking for its namespace.
 func (c *verbRun) aerospikeCopy(ctx context.Context) (a *transfer.Aerospike, err error) {
 	a = &transfer.Aerospike{Set: c.flagText("set"), PerSecond: c.flagInt("rate")}
 	if a.To, err = c.session.table(ctx); err != nil {

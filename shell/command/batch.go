@@ -36,7 +36,7 @@ func batchVerbs() []verb {
 	}
 }
 
-// tuples reads all arguments, of which each record has so many.
+// tuples decodes all arguments, whose number must be a multiple of each.
 func (c *verbRun) tuples(each int) ([][]byte, error) {
 	if len(c.args)%each != 0 {
 		return nil, &usageError{text: "the last record is not complete", try: "usage: " + Usage(c.verb)}
@@ -123,6 +123,8 @@ func runBatchDel(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// runExchange replaces a value atomically. A mismatch is a negative answer that includes the actual
+// value, so that a script can try again without another read.
 func runExchange(ctx context.Context, c *verbRun) error {
 	words, err := c.keys(2)
 	if err != nil {

@@ -77,6 +77,8 @@ type binLine struct {
 	Bins       map[string]json.RawMessage `json:"bins"`
 }
 
+// lineOf converts a record to its JSON form. The first byte of a key is its type, which the
+// protocol calls a particle, so keys are encoded like the values of bins.
 func lineOf(r *client.BinRecord) binLine {
 	line := binLine{Set: r.Set, Digest: hex.EncodeToString(r.Digest), Generation: r.Generation, Expires: r.Expires.UTC(), Bins: map[string]json.RawMessage{}}
 	if len(r.Key) > 0 {
@@ -88,7 +90,8 @@ func lineOf(r *client.BinRecord) binLine {
 	return line
 }
 
-// record is the inverse of lineOf.
+// record is the inverse of lineOf. A digest in the line is taken as it is, and is not checked
+// against the set and key. Whoever edits those in a file has to remove the digest.
 func (l *binLine) record() (*client.BinRecord, error) {
 	r := &client.BinRecord{Set: l.Set, Expires: l.Expires}
 	if len(l.Key) > 0 {
@@ -169,7 +172,8 @@ func (c *verbRun) onBins(ctx context.Context, f func(context.Context, *client.Bi
 	})
 }
 
-// openBins begins a result of records, or of values alone.
+// openBins starts a result with a row for each record. A record whose key is not stored is shown to
+// people as digest:HEX, which the other verbs accept as a key.
 func (c *verbRun) openBins() {
 	shape := render.Shape{Verb: c.verb, Columns: render.Columns("set", "key", "digest", "generation", "expires", "bins"), Alone: 6}
 	shape.Line = func(p *render.Printer, row []any) string {
@@ -314,7 +318,8 @@ func runBinsOperate(ctx context.Context, c *verbRun) error {
 	})
 }
 
-// scanBins is not bound by the time of one command.
+// scanBins calls f for the records of a set, or of all sets if it is empty. The scan is a single
+// streamed request, so it has no cursor and is not bounded by the timeout of a command.
 func (c *verbRun) scanBins(ctx context.Context, set string, limit int, f func(*client.BinRecord) error) error {
 	b, err := c.connectBins(ctx)
 	if err != nil {
@@ -332,6 +337,8 @@ func runBinsScan(ctx context.Context, c *verbRun) error {
 	return c.done(render.Summary{})
 }
 
+// runBinsExport writes all sets as JSON lines. It never overwrites a file, so the one that it
+// removes after a failure is always its own.
 func runBinsExport(ctx context.Context, c *verbRun) error {
 	path, out := c.text(0), c.session.Printer.Out
 	if path != stream {

@@ -206,7 +206,10 @@ func clearDataFlags(f *pflag.FlagSet) {
 	f.BoolP("force", "f", false, "the same as --yes, as the Pegasus shell has it")
 }
 
-// clearing says what clear_data deletes. With wipe.All the servers can do it without a scan.
+// clearing describes what clear_data deletes. With wipe.All the servers can do it without a scan.
+//
+// A resumed run is never a wipe: if its filters were forgotten, it has to reach checkScope.
+// --before requires a wipe, because a scan does not tell when a record was written.
 func (c *verbRun) clearing(ctx context.Context, selected selection) (what string, wipe client.Wipe, err error) {
 	what = "the matching records"
 	if wipe.All = !slices.ContainsFunc(scopeFlags, c.flags.Changed) && !c.flags.Changed("resume"); wipe.All {
@@ -286,8 +289,8 @@ func wipeAll(ctx context.Context, t *client.Table, model string, w client.Wipe) 
 	return errors.Join(b.Truncate(ctx, "", w.Before), b.Close())
 }
 
-// countMatches counts what clear_data would delete. It keeps no place to go on from:
-// a run that deletes would leave out what was only counted.
+// countMatches counts what clear_data would delete. It saves no checkpoint, because a real run that
+// resumed from it would skip the records that were only counted.
 func (c *verbRun) countMatches(ctx context.Context, selected selection) (int64, error) {
 	w, err := c.newWalk(ctx, selected, nil)
 	if err != nil {

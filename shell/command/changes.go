@@ -51,13 +51,14 @@ type followed struct {
 	Bytes  int64  // of that file
 }
 
-// sink takes the lines of changes.
+// sink is the destination of a feed. It is used by one goroutine.
 type sink interface {
-	// put takes a line; it may come again after a restart.
+	// put accepts the line of a change, without a newline, and may buffer it.
 	put(ctx context.Context, c *client.Change, line []byte) error
-	// flush hands on what was put. It is called when there is nothing more at the moment.
+	// flush passes buffered lines on at the end of a page. They need not be durable yet.
 	flush() error
-	// keep makes sure of all lines so far, and says how long the file is, if it is one.
+	// keep returns once all lines so far are durable, and the cursor may advance past them. It
+	// returns the length of a file, and 0 for other sinks.
 	keep(ctx context.Context) (bytes int64, err error)
 	io.Closer
 }
@@ -104,8 +105,13 @@ func runChanges(ctx context.Context, c *verbRun) error {
 // and the cursor file; a longer interval repeats more changes after a crash.
 const keepEvery = time.Second
 
-// follow writes the cursor before the first line, and then only between pages: inside one, the
-// follower's cursor is that of the page's beginning, and lines would come twice.
+// follow delivers changes until --count is reached or the feed ends. kept is the path of the cursor
+// file, or empty.
+//
+// The first checkpoint precedes the first line, so that an output file never has content without a
+// cursor. Later ones are taken only between pages: inside one, the follower's cursor is still that
+// of the page's start, and would not match the file's length. For the same reason --count finishes
+// its page. If the sink fails, no further checkpoint is taken.
 func (c *verbRun) follow(ctx context.Context, follower *client.Changes, out sink, kept string) error {
 	at := followed{File: filepath.Base(c.flagText("to"))}
 	var last time.Time

@@ -209,7 +209,8 @@ func (m *importer) run(ctx context.Context) error {
 	}
 }
 
-// step imports one batch.
+// step imports one batch, and reports whether the input has ended. After an error the counters
+// include a part of the batch, and the caller must reset them.
 func (m *importer) step(ctx context.Context) (end bool, err error) {
 	size := max(1, m.c.flagInt("max_batch_count"))
 	if err := sleep(ctx, m.pace.wait(size)); err != nil { // first: reading turns expiries into TTLs
@@ -266,8 +267,10 @@ func (m *importer) read(size int) (rows []client.Row, read int, err error) {
 	return rows, read, nil
 }
 
-// write sends a batch. A record that no repetition would help is rejected; any
-// other failure ends the import where it stands.
+// write sends a batch. A record that is invalid or too large goes to the rejects file, and any
+// other failure ends the import.
+//
+// The requests of a batch are concurrent. If the input has a key twice, either value may remain.
 func (m *importer) write(ctx context.Context, batch []client.Entry) error {
 	call, cancel := context.WithTimeout(ctx, m.c.session.Timeout)
 	defer cancel()

@@ -17,13 +17,17 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// invocation is one run of one command, from the words to the exit status.
+// invocation is one run of one command, from the words to the exit status. It exists before the
+// verb is known, so that an unknown command is reported like any other error.
 type invocation struct {
 	session *Session
-	verb    string
-	called  string // the name it was called by, which may be another
-	begin   time.Time
-	result  render.Result
+	// verb is the canonical name, or the first word if no verb has that name.
+	verb   string
+	called string // the name it was called by, which may be another
+	begin  time.Time
+	// result is nil until the verb has declared its columns. There is at most one, so that -o json
+	// prints a single object even if the verb fails after some rows.
+	result render.Result
 	// rowErr is the first write error of row, which done reports.
 	rowErr error
 	// exit is the status if the verb returns no error. It is not 0 after a negative answer, or
@@ -97,8 +101,8 @@ func (i *invocation) fail(err error) int {
 	return f.Exit
 }
 
-// adviseOnSize names the limit that a write was over, which the server's answer
-// does not.
+// adviseOnSize names the limit that a write has exceeded. The server's answer does not include it,
+// so this asks the meta servers, and falls back to general advice if that fails.
 func (s *Session) adviseOnSize(err error) string {
 	const split = "split the value"
 	var refused *client.Error
@@ -114,8 +118,8 @@ func (s *Session) adviseOnSize(err error) string {
 	return fmt.Sprintf("the table takes %d bytes; envs set %s <bytes> allows up to %d", limits.MaxValueSize, setting.MaxValueSize, setting.LargestValue)
 }
 
-// answered is done for a command that is one call on one partition: the footer
-// says where it went.
+// answered is like done, and adds the partition and server of the latest call. Verbs that call
+// several partitions use done, since any one of them would be an arbitrary choice.
 func (i *invocation) answered(s render.Summary) error {
 	s.Where = i.session.last.where()
 	return i.done(s)
@@ -272,8 +276,10 @@ func (c *verbRun) flagBool(name string) (bool, error) {
 	return value, nil
 }
 
+// flagInt returns 0 for a verb without the flag. setFlag has refused negative numbers, except for a
+// default such as the -1 of --partition.
 func (c *verbRun) flagInt(name string) int {
-	n, _ := c.flags.GetInt(name) // the flag exists and pflag has parsed it
+	n, _ := c.flags.GetInt(name)
 	return n
 }
 
@@ -287,7 +293,8 @@ func (c *verbRun) flagDuration(name string) time.Duration {
 	return d
 }
 
-// need reports required flags that are missing.
+// need returns a usage error for the first of the flags that was not given. An empty value counts
+// as given, because it is a valid key or value.
 func (c *verbRun) need(names ...string) error {
 	for _, name := range names {
 		if !c.flags.Changed(name) {

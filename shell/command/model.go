@@ -65,7 +65,8 @@ func onModel(model string, lists ...[]verb) []verb {
 }
 
 const (
-	// modelTimeout bounds the question for the model of a table.
+	// modelTimeout bounds the lookup of a model. It precedes the command and does not count towards
+	// its timeout, so it is the delay that unreachable meta servers add to a get.
 	modelTimeout = time.Second
 	// modelLife is how long the answer is used: somebody else may give the name to another table.
 	modelLife = 10 * time.Second
@@ -97,8 +98,9 @@ func (s *Session) modelOf(ctx context.Context, table string) string {
 	return known.name
 }
 
-// blameModel gives the real reason of err if the verb is not for the table in use: servers refuse
-// such a request with a bare code, or wait in vain for a namespace of that name. A usage error asks no server.
+// blameModel replaces err if its likely cause is that the table has another model. Servers refuse
+// such a request with a bare code, and a request for bins waits in vain for its namespace. For a
+// usage error only the cached model is consulted, so that a typo is reported without delay.
 func (i *invocation) blameModel(ctx context.Context, v *verb, err error) error {
 	s := i.session
 	unserved := errors.Is(err, client.ErrTimeout) || errors.Is(err, client.ErrUnavailable)

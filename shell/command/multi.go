@@ -50,6 +50,8 @@ func multiVerbs() []verb {
 	}
 }
 
+// runMultiSet refuses a sort key that is given twice, since one of its values would be lost. The
+// keys are compared after decoding, so a and hex:61 are the same.
 func runMultiSet(ctx context.Context, c *verbRun) error {
 	if len(c.args)%2 == 0 {
 		return &usageError{text: "the last sort key has no value", try: "usage: " + Usage(c.verb)}
@@ -111,6 +113,8 @@ func rangeFlags(f *pflag.FlagSet) {
 	f.StringP("sort_key_filter_pattern", "y", "", "bytes that must occur there")
 }
 
+// runMultiGetRange reads a range with one request. --reverse chooses the end from which a limited
+// number of records is taken; they are listed in ascending order either way.
 func runMultiGetRange(ctx context.Context, c *verbRun) error {
 	selected, err := c.rangeSelection()
 	if err != nil {

@@ -162,6 +162,7 @@ func (c *verbRun) getOrdered(ctx context.Context, o *client.Ordered) (client.Ord
 	return o.Get(ctx, c.text(0))
 }
 
+// runOrderedCount counts by scanning the range, values included, so it costs as much as a scan.
 func runOrderedCount(ctx context.Context, c *verbRun) error {
 	o, err := c.orderedTable(ctx)
 	if err != nil {

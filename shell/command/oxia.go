@@ -34,7 +34,8 @@ func copyOxiaFlags(f *pflag.FlagSet) {
 	f.String("cursor_file", "", "where it is kept how far this is; one that is there is gone on with")
 }
 
-// oxiaCursor is the content of a cursor file.
+// oxiaCursor is the content of a cursor file. Copy identifies the work, because with the cursor of
+// another, finished copy a run would copy nothing and succeed.
 type oxiaCursor struct {
 	Copy   string // what is copied where
 	Shards transfer.OxiaState

@@ -123,6 +123,8 @@ func runTTL(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// runIncr prints the new sum. A missing record counts as 0. The client does not repeat an increment
+// whose answer was lost, and the command then ends with ExitInDoubt.
 func runIncr(ctx context.Context, c *verbRun) error {
 	by, err := strconv.ParseInt(c.optional(2, "1"), 10, 64)
 	if err != nil {

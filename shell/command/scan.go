@@ -26,6 +26,8 @@ func scanFlags(f *pflag.FlagSet) {
 	f.IntP("partition", "p", -1, "only this partition")
 }
 
+// runScan scans one hash key or, without an argument, the table. As in pegic, the range includes
+// --to, whereas hash_scan excludes its stop key by default.
 func runScan(ctx context.Context, c *verbRun) error {
 	s, err := readSelection(c.pegicFilter)
 	from, fromErr := c.flagBytes("from")
@@ -84,6 +86,8 @@ func (c *verbRun) scanner(ctx context.Context, s selection) (*client.Scanner, er
 	return scanners[0], nil
 }
 
+// countScan serves scan --count. It ignores --limit, and offers no cursor after a failure, because
+// a cursor does not carry the count so far. count_data can be resumed.
 func (c *verbRun) countScan(ctx context.Context, s *client.Scanner, selected selection) error {
 	n := 0
 	err := c.walk(ctx, s, 0, func(row client.Row) error {

@@ -178,12 +178,13 @@ func (c *verbRun) show(ctx context.Context, s *client.Scanner, selected selectio
 	return c.done(summary)
 }
 
-// stopped is an error of a scan that can go on where it stood.
+// stopped is the error of a scan that can be resumed from cursor. failureOf takes the message and
+// the exit status from the cause, and replaces the advice.
 type stopped struct {
 	err    error
 	cursor client.Cursor
 	verb   string
-	// noFiles: a long cursor is shown as it is.
+	// noFiles is set in the console, where a file for a long cursor would be on the server.
 	noFiles bool
 }
 

@@ -70,8 +70,8 @@ type Session struct {
 	setBytes   *render.ByteForm
 }
 
-// lastCall remembers where the latest call on a record went, for the footer. It
-// is a hook of the client and told before the call's result is there.
+// lastCall is a hook of the client that remembers where the latest call went, for the footer. The
+// client runs it on its own goroutines, before it hands the call's result to the verb.
 type lastCall struct {
 	mu    sync.Mutex
 	event client.CallEvent
@@ -191,7 +191,10 @@ func (s *Session) connect(ctx context.Context) (*client.Client, error) {
 	return c, nil
 }
 
-// open connects to a cluster; the caller closes what it gives.
+// open connects to a cluster. The caller must close the client.
+//
+// The client's timeouts are fixed here. They are what bounds each step of a verb that sets no
+// deadline itself, such as multi_del_range or the scan of an ordered table.
 func (s *Session) open(ctx context.Context, metas []string, proof Proof) (*client.Client, error) {
 	options := s.options(proof)
 	limit := 2 * s.Timeout // the command's own limit is to come first
@@ -232,7 +235,8 @@ func (p Proof) Options() (all []client.Option) {
 	return all
 }
 
-// table is the current table.
+// table returns a handle of the current table, connecting if necessary. It does not check that the
+// table exists; the first request does.
 func (s *Session) table(ctx context.Context) (*client.Table, error) {
 	if s.Table == "" {
 		return nil, usagef("no table is in use; say: use <table>, or start the shell with --table")

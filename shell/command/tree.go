@@ -34,7 +34,8 @@ func (i *invocation) execute(ctx context.Context, v *verb, args []string) int {
 	return i.exit
 }
 
-// parseArgs reads the words behind the verb's name into an empty set of flags.
+// parseArgs parses the words after the verb's name into an empty flag set. After an error, the
+// flags before the faulty one are still set, so that the error is printed in the chosen format.
 func (v *verb) parseArgs(flags *pflag.FlagSet, args []string) error {
 	v.addFlags(flags)
 	if err := flags.ParseAll(args, func(f *pflag.Flag, arg string) error { return setFlag(flags, f, arg) }); err != nil {
@@ -50,7 +51,8 @@ var flagForms = map[string]string{
 	"duration": "a duration such as 500ms, 10s or 1m", "bool": "true or false", "uint16": "a whole number from 0 to 65535",
 }
 
-// setFlag takes the value of a flag. A number may be negative only where that is the default.
+// setFlag parses the value of a flag. A number may be negative only if it equals the default. Verbs
+// read a negative partition as "all", so a miscalculated one would widen the command.
 func setFlag(flags *pflag.FlagSet, f *pflag.Flag, arg string) error {
 	if f.Value.Type() == "string" { // flagBytes has to know whether it was quoted
 		return flags.Set(f.Name, arg)
@@ -63,7 +65,8 @@ func setFlag(flags *pflag.FlagSet, f *pflag.Flag, arg string) error {
 	return nil
 }
 
-// addFlags enters the flags of the verb, those of all verbs, and help.
+// addFlags declares the verb's own flags first, so that they keep their letters. The scans of the
+// Pegasus shell use -h for a filter, and then only --help asks for help.
 func (v *verb) addFlags(flags *pflag.FlagSet) {
 	flags.SortFlags = false
 	flags.SetNormalizeFunc(underscores)
@@ -132,7 +135,8 @@ func Tree(run func(words []string) error, complete func(words []string, last str
 	return roots
 }
 
-// attach makes cmd run the verb, or list what is below a noun without one.
+// attach makes cmd pass its words to run. v is nil for a noun that is not a verb itself. Aliases
+// are hidden from cobra's lists, unless they are also nouns.
 func attach(cmd *cobra.Command, path string, v *verb, hidden bool, run func([]string) error, complete func([]string, string) []string) {
 	cmd.Hidden = hidden && nouns[path] == ""
 	cmd.DisableFlagParsing = true
@@ -157,7 +161,7 @@ func attach(cmd *cobra.Command, path string, v *verb, hidden bool, run func([]st
 	}
 }
 
-// nouns are the first words of two-word names.
+// nouns describes the first words of multi-word names, for the overview of the command line.
 var nouns = map[string]string{
 	"table": "tables", "envs": "settings of a table", "shard": "what is stored together",
 	"compact": "manual compaction", "cluster": "the cluster", "node": "replica servers", "ctx": "kept clusters", "config": "settings of the shell",

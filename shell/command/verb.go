@@ -119,8 +119,9 @@ func enter(v *verb) {
 	}
 }
 
-// find gives the verb that words begin with, and how many of them name it. Longer
-// names win: "table" alone is another verb than "table list".
+// find returns the verb that words begin with and the length of its name in words, or nil. The
+// longest name wins, so "table list" is not the verb "table" with an argument. Names cannot be
+// abbreviated.
 func find(words []string) (*verb, int) {
 	registry.once.Do(fillRegistry)
 	for n := min(len(words), longestName); n > 0; n-- {

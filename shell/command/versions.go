@@ -14,6 +14,8 @@ func detailedFlag(f *pflag.FlagSet) {
 	f.Bool("detailed", false, "also show version, time of the last write and expiry")
 }
 
+// runGetDetailed shows a record with its version, which is what --if_version takes. Both use calls
+// that only Arion has, while a plain get and set also work with Apache Pegasus.
 func runGetDetailed(ctx context.Context, c *verbRun) error {
 	return c.onRecord(ctx, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
 		r, err := t.GetRecord(ctx, hashKey, sortKey)
@@ -62,7 +64,8 @@ func generationFlag(f *pflag.FlagSet) {
 	f.Uint16("if_generation", 0, "only if the record has this generation; 0 = only if there is none")
 }
 
-// generation is that of --if_generation; nil without the flag.
+// generation returns the value of --if_generation, or nil without the flag. Zero cannot stand for
+// its absence, because it is the condition that the record does not exist.
 func (c *verbRun) generation() *uint16 {
 	if !c.flags.Changed("if_generation") {
 		return nil

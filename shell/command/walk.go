@@ -89,7 +89,8 @@ var scopeFlags = []string{
 	"hash_key_column", "sort_key_column", "value_column", "spread", "escapes", "no_escapes",
 }
 
-// scope is the part of a command that must not change when it is resumed.
+// scope returns the part of a command that must not change when it is resumed. It holds the text of
+// each argument, so it does not notice if the content of a file: pattern has changed.
 func (c *verbRun) scope() string {
 	words := []string{c.verb}
 	for _, text := range c.texts(0) {
@@ -152,6 +153,8 @@ func (w *tableWalk) start(ctx context.Context, o client.ScanOptions) error {
 	return nil
 }
 
+// load restores the state from a resume file, and makes that the file of later checkpoints. It
+// checks the verb, the table's name and the scope, but not which cluster the table was in.
 func (w *tableWalk) load(path string) error {
 	b, err := os.ReadFile(path)
 	if err != nil {
@@ -195,8 +198,9 @@ func (w *tableWalk) run(ctx context.Context, f func(ctx context.Context, rows []
 	return checkpoint(w.path, w.state, w.state.Records, err)
 }
 
-// checkpoint writes the state of work that ended with err to path, and adds to err how to go on.
-// It removes the file of work that is complete. Without a path nothing is kept.
+// checkpoint saves the state of work that ended with err, and adds to err how to resume. If err is
+// nil it removes the file instead. With an empty path, after a usage error, or if the file cannot
+// be written, it returns err unchanged, so that the advice never names a file that does not work.
 func checkpoint(path string, state any, records int64, err error) error {
 	if err == nil {
 		_ = os.Remove(path) // there may be none
@@ -208,7 +212,8 @@ func checkpoint(path string, state any, records int64, err error) error {
 	return &partial{err: err, path: path, records: records}
 }
 
-// partial is an error of work of which a part is done.
+// partial is the error of work that is done in part. records is a lower bound, since requests that
+// failed or were interrupted may have been applied too.
 type partial struct {
 	err     error
 	path    string // to resume from; empty = none

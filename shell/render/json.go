@@ -33,7 +33,8 @@ func (r *jsonResult) Row(values ...any) error {
 	return err
 }
 
-// open writes what comes before the first row.
+// open appends the start of the object, once. It is deferred until there is something to print, so
+// that beginning a result writes nothing.
 func (r *jsonResult) open(buf []byte) []byte {
 	if r.begun {
 		return buf

@@ -39,7 +39,8 @@ func (r *lineResult) Row(values ...any) error {
 // obeysControls reports whether the output is a terminal, with colours or without.
 func (p *Printer) obeysControls() bool { return p.Terminal || p.Screen != nil }
 
-// alone gives the bytes of the one value that -o raw is about.
+// alone returns the value that -o raw prints by itself, if Shape.Alone names one of type Bytes and
+// the output is not a terminal.
 func (r *lineResult) alone(values []any) ([]byte, bool) {
 	if r.p.Format != Plain || r.shape.Alone == 0 || r.p.obeysControls() {
 		return nil, false

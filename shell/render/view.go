@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// pickedResult passes on the rows and columns that the view wants.
+// pickedResult applies a View in front of the writer of a format. It filters first, then sorts, and
+// selects columns last, so that the first two can use columns that are not shown.
 type pickedResult struct {
 	p      *Printer
 	shape  Shape
@@ -89,7 +90,8 @@ func (r *pickedResult) Fail(f Failure, took time.Duration) error {
 	return r.inner.Fail(f, took)
 }
 
-// pass hands the rows to the result of the format.
+// pass sorts the held rows and hands them to the writer. It forgets them even after an error, so
+// that Fail prints no row twice. With no rows it only validates the view.
 func (r *pickedResult) pass() error {
 	defer func() { r.rows = nil }()
 	if err := cmp.Or(r.sort(), r.begin()); err != nil {

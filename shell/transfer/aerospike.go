@@ -93,7 +93,8 @@ func transient(err error) bool {
 	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrTimeout) || errors.Is(err, client.ErrBusy)
 }
 
-// round copies what is pending by the present map, up to the first failure.
+// round scans the pending partitions at their current masters. The first failure cancels the other
+// scans. It returns nil only if no partition is pending any more.
 func (a *Aerospike) round(ctx context.Context) error {
 	masters, unreached := a.From.masters(ctx)
 	group, ctx := errgroup.WithContext(ctx)

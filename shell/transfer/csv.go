@@ -92,6 +92,8 @@ func NewReader(f Format, r io.Reader, columns Columns) (Reader, error) {
 	return &jsonlReader{lineReader{in: bufio.NewReaderSize(r, 1<<20)}}, nil
 }
 
+// newCSVReader reads the header and locates the columns. A column that the user has named must
+// exist. Of the default ones, the sort key and the expiry may be absent.
 func newCSVReader(r io.Reader, columns Columns) (*csvReader, error) {
 	if columns.Spread && columns.SortKey+columns.Value != "" {
 		return nil, errors.New("--spread makes sort keys and values of all other columns; leave out --sort_key_column and --value_column")
@@ -200,6 +202,8 @@ func (r *csvReader) nextLine() (textLine, error) {
 	return textLine{r.line, string(text)}, err
 }
 
+// parse splits one row into cells. Any row but the header must have as many as the header, since an
+// unquoted comma would otherwise shift data into the wrong columns.
 func (r *csvReader) parse(text string) ([]string, error) {
 	in := csv.NewReader(strings.NewReader(text))
 	cells, err := in.Read()

@@ -47,9 +47,10 @@ type Oxia struct {
 	Keep      func(OxiaState) error // writes down how far this is
 	State     OxiaState
 
-	mu       sync.Mutex // held while changes of one shard are copied
-	conns    map[string]*grpc.ClientConn
-	shards   []oxiaShard
+	mu     sync.Mutex // held while changes of one shard are copied
+	conns  map[string]*grpc.ClientConn
+	shards []oxiaShard
+	// sessions holds the substitutes in the target, by shard and session ID of the source.
 	sessions map[[2]int64]*client.Session
 }
 
@@ -135,7 +136,7 @@ func (o *Oxia) dial(address string) (wire.OxiaClientClient, error) {
 	return wire.NewOxiaClientClient(c), nil
 }
 
-// find asks where the shards are.
+// find reads the current assignment of shards to leaders. Later updates of it are not followed.
 func (o *Oxia) find(ctx context.Context) error {
 	c, err := o.dial(o.From)
 	if err != nil {
