@@ -119,7 +119,7 @@ func runBackup(ctx context.Context, c *verbRun) error {
 		}
 		made, err := c.lastBackup(ctx, a, name, id)
 		if err != nil {
-			return err
+			return c.afterJobStart("backup", name, err)
 		}
 		return c.done(render.Summary{Text: fmt.Sprintf("backup %s is whole: %d bytes, %d of them sent", id, made.Bytes, made.Sent),
 			Fields: append(fields, render.Field{Name: "bytes", Value: made.Bytes}, render.Field{Name: "sent", Value: made.Sent})})

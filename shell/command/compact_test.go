@@ -40,7 +40,7 @@ func TestCompaction(t *testing.T) {
 		start(s)
 		s.kv.Script(fakekv.Match{RPC: frame.RPCQueryManualCompactStatus}, 0, fakekv.Action{Silence: true})
 		s.ctrlCAfter(2 * s.Timeout)
-		s.ends(ExitUnreachable, "compact start --wait")
+		s.ends(ExitInDoubt, "compact start --wait")
 	})
 }
 

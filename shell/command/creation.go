@@ -79,5 +79,5 @@ func (c *verbRun) unfinished(ctx context.Context, name string, err error) error 
 				try:   "table list -s all shows when it is available, table show " + quoted(name) + " its replicas"}
 		}
 	}
-	return err
+	return c.afterStart(err, "table "+quoted(name)+" is being created, but was not seen to serve", "table list -s all shows when it is available")
 }

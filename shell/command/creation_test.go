@@ -38,3 +38,12 @@ func TestTableThatIsSlowToComeUp(t *testing.T) {
 		s.ends(ExitInDoubt, "create temp -p 4")
 	})
 }
+
+// The meta servers have accepted the table, so their later silence does not mean "not applied".
+func TestLosingContactWhileATableComesUp(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.kv.SetLeader("temp", 0, -1)
+		time.AfterFunc(wholeTimeout/2, s.kv.Meta(0).Pause)
+		require.Contains(t, s.ends(ExitInDoubt, "create temp -p 4"), "is being created")
+	})
+}

@@ -177,7 +177,7 @@ func (c *verbRun) followSplit(ctx context.Context, a *admin.Admin, name string) 
 	if err != nil || !before.Splitting() {
 		return false, err
 	}
-	if err := c.waitFor(ctx, a, "split", name); err != nil || !before.AwaitsSplit() {
+	if _, err := c.followJob(ctx, a, "split", name); err != nil || !before.AwaitsSplit() {
 		return true, err
 	}
 	after, err := c.namedShard(ctx, a, name)
@@ -198,7 +198,24 @@ var (
 // poll.
 func (c *verbRun) waitFor(ctx context.Context, a *admin.Admin, kind, object string) error {
 	_, err := c.followJob(ctx, a, kind, object)
-	return err
+	return c.afterJobStart(kind, object, err)
+}
+
+// afterJobStart is afterStart for an error that ended the wait for a job.
+func (c *verbRun) afterJobStart(kind, object string, err error) error {
+	job := kind + ":" + object
+	return c.afterStart(err, job+" has started, but was not seen to end", "job wait "+asWord(job)+" goes on waiting")
+}
+
+// afterStart corrects the exit status of an error that came after the verb had changed something.
+// ExitUnreachable and ExitBusy would tell a script that nothing was applied and that it may repeat
+// the command. They become ExitInDoubt, with what has happened and the advice try. Errors that
+// state an outcome, and nil, are returned as they are.
+func (c *verbRun) afterStart(err error, what, try string) error {
+	if err == nil || !slices.Contains([]int{ExitUnreachable, ExitBusy, ExitInDoubt}, failureOf(err, c.verb).Exit) {
+		return err
+	}
+	return &refusal{code: "UNFINISHED", what: what, cause: err.Error(), try: try, exit: ExitInDoubt}
 }
 
 // followJob says how far a job is until it runs no more. ran is false if there was none.

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -139,4 +140,85 @@ func TestNoWaitHangsOnASilentServer(t *testing.T) {
 			s.ends(ExitUnreachable, "job wait "+job)
 		}
 	})
+}
+
+// A script repeats a command after status 3, which promises that nothing was applied. Once a job
+// has started, a failed poll must therefore end with status 7, and say how to go on waiting.
+func TestLosingContactWhileWaitingForAJob(t *testing.T) {
+	faults := map[string]func(*fakekv.Node){"hangs": (*fakekv.Node).Pause, "dies": (*fakekv.Node).Stop}
+	for job, line := range map[string]string{
+		"compact:temp":   "compact start temp",
+		"backup:once":    "backup create file:x",
+		"restore:c":      "backup restore file:x a --as c",
+		"bulk_load:temp": "bulk_load start temp file:x",
+		"drain:" + node2: "node drain " + node2,
+	} {
+		for name, fault := range faults {
+			scenario(t, job+", the meta server "+name, func(t *testing.T, s *testShell) {
+				s.jobsNeverEnd()
+				time.AfterFunc(poll/2, func() { fault(s.kv.Meta(0)) })
+				shown := s.ends(ExitInDoubt, line+" --wait")
+				require.Contains(t, shown, "has started")
+				require.Contains(t, shown, "job wait "+job)
+			})
+		}
+	}
+}
+
+// jobsNeverEnd has the servers accept a job of each kind, and report it as running from then on.
+func (s *testShell) jobsNeverEnd() {
+	s.adminReplies(frame.RPCStartManualCompact, &wire.StartAppManualCompactResponse{Err: codeOK})
+	s.adminReplies(frame.RPCQueryManualCompactStatus, &wire.QueryAppManualCompactResponse{Err: codeOK, Progress: new(int32(1))})
+	s.says("backup.create", "b2")
+	s.says("backup.plans", `[{"Name":"once","Run":"b2"}]`)
+	s.hasBackup("{}")
+	s.says("backup.restores", `[{"Table":"c"}]`)
+	s.says("bulk_load.start", "OK")
+	s.says("bulk_load.list", bulkLoadsWith(setting.LoadStaging, ""))
+	s.says("node.drain", "OK")
+	s.says("node.drain-status", drainMoving)
+}
+
+// adminReplies gives a call the same reply from now on.
+func (s *testShell) adminReplies(rpc string, reply frame.Message) *fakekv.Rule {
+	return s.kv.Script(fakekv.Match{RPC: rpc}, 0, fakekv.Action{Reply: reply})
+}
+
+// textCommandsFailAfter lets n more text commands through, and applies fault to all later ones.
+func (s *testShell) textCommandsFailAfter(n int, fault fakekv.Action) *fakekv.Rule {
+	rule := s.kv.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fault)
+	if n > 0 {
+		s.kv.Script(fakekv.Match{RPC: frame.RPCCLICall}, n, fakekv.Action{Answer: s.texts.answer})
+	}
+	return rule
+}
+
+// The servers turn busy at each text command of a verb in turn. The verb may call itself safe to
+// repeat exactly as long as it has started nothing.
+func TestBusyServerAtEveryStepOfAJob(t *testing.T) {
+	for _, tc := range []struct {
+		line, start string
+		steps       int
+	}{
+		{"backup create file:x --wait", "backup.create", 3},
+		{"backup restore file:x all --users", "backup.restore", 7},
+		{"bulk_load start temp file:x --wait", "bulk_load.start", 2},
+		{"node drain --wait " + node2, "node.drain", 2},
+	} {
+		for step := range tc.steps {
+			scenario(t, fmt.Sprint(tc.start, " step ", step), func(t *testing.T, s *testShell) {
+				s.jobsNeverEnd()
+				s.says("backup.plans", `[{"Name":"once","Last":{"ID":"b2"}}]`)
+				s.says("backup.users", "{}")
+				s.textCommandsFailAfter(step, fakekv.Action{Error: "ERR_BUSY"})
+
+				status := s.run(tc.line)
+				if len(s.asked(tc.start)) > 0 {
+					require.Equal(t, ExitInDoubt, status, s.errs.String())
+				} else {
+					require.Equal(t, ExitBusy, status, s.errs.String())
+				}
+			})
+		}
+	}
 }

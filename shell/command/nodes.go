@@ -193,7 +193,7 @@ func runDrain(ctx context.Context, c *verbRun) error {
 		}
 		if c.flagOn("wait") {
 			if text, err = c.waitDrained(ctx); err != nil {
-				return err
+				return c.afterJobStart("drain", c.text(0), err)
 			}
 		}
 		summary := render.Summary{Text: multiline(text), Fields: []render.Field{{Name: "message", Value: text}}}

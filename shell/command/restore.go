@@ -176,15 +176,21 @@ func (r *restore) run(ctx context.Context, a *admin.Admin) error {
 	for _, warning := range r.warnings {
 		r.say("%s", warning)
 	}
-	for _, table := range r.tables {
+	partly := func(started []string, err error) error {
+		if len(started) == 0 {
+			return err
+		}
+		return r.afterStart(err, "the restore stopped after "+strings.Join(started, ", "), "ls -s all and user list show what is missing")
+	}
+	for i, table := range r.tables {
 		if err := r.one(ctx, a, table); err != nil {
-			return fmt.Errorf("table %s: %w", table, err)
+			return partly(r.tables[:i], fmt.Errorf("table %s: %w", table, err))
 		}
 	}
 	if r.flagOn("users") {
 		users, err := r.savedUsers(ctx, "add")
 		if err != nil {
-			return err
+			return partly(r.tables, err)
 		}
 		r.say("made: %s; left as they are: %s", orNothing(users.Free), orNothing(users.Taken))
 	}
@@ -211,7 +217,7 @@ func (r *restore) one(ctx context.Context, a *admin.Admin, table string) error {
 	case err != nil:
 		return err
 	}
-	return r.checkOutcome(ctx, a, "restore", name)
+	return r.afterJobStart("restore", name, r.checkOutcome(ctx, a, "restore", name))
 }
 
 // savedUsers divides the users and roles of the backup by whether their names are free in this
