@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -138,6 +139,9 @@ func runJobWait(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	return c.administerFor(ctx, jobWait, func(ctx context.Context, a *admin.Admin) error {
+		if kind == "split" {
+			return c.awaitSplit(ctx, a, object)
+		}
 		switch found, err := c.awaitOutcome(ctx, a, kind, object); {
 		case err != nil:
 			return err
@@ -148,13 +152,9 @@ func runJobWait(ctx context.Context, c *verbRun) error {
 	})
 }
 
-// awaitOutcome waits for a job and fails unless it has succeeded. The meta servers keep the result
-// of the last backup, bulk load and drain, so those are found even after their end. Other jobs are
-// found only while they run.
+// awaitOutcome waits for a job other than a split, and fails unless it has succeeded. A short job
+// may end before the first poll, so one that is not running is looked for by what it left behind.
 func (c *verbRun) awaitOutcome(ctx context.Context, a *admin.Admin, kind, object string) (found bool, err error) {
-	if kind == "split" {
-		return c.followSplit(ctx, a, object)
-	}
 	ran, err := c.followJob(ctx, a, kind, object)
 	switch {
 	case err != nil, kind == "bulk_load": // loadJob has checked the result
@@ -165,26 +165,50 @@ func (c *verbRun) awaitOutcome(ctx context.Context, a *admin.Admin, kind, object
 		}
 		return true, err
 	case !ran:
-		return false, nil
+		return c.endedBefore(ctx, a, kind, object)
 	}
 	return true, c.checkOutcome(ctx, a, kind, object)
 }
 
-// followSplit is awaitOutcome for a split. A cancelled split leaves no trace, except that the shard
-// still has all its slots, so the shard is compared before and after.
-func (c *verbRun) followSplit(ctx context.Context, a *admin.Admin, name string) (found bool, err error) {
-	before, err := c.namedShard(ctx, a, name)
-	if err != nil || !before.Splitting() {
-		return false, err
+// endedBefore reports whether a restore or compaction that is not running has succeeded earlier. A
+// missing table is an error, as it is when a restore is abandoned during the wait.
+func (c *verbRun) endedBefore(ctx context.Context, a *admin.Admin, kind, table string) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.session.Timeout)
+	defer cancel()
+	switch kind {
+	case "restore":
+		t, err := a.GetTable(ctx, table)
+		return t.Envs[setting.RestoredFrom] != "", err
+	case "compact":
+		if _, err := a.CompactionProgress(ctx, table); !errors.Is(err, admin.ErrState) {
+			return true, err
+		}
 	}
-	if _, err := c.followJob(ctx, a, "split", name); err != nil || !before.AwaitsSplit() {
-		return true, err
+	return false, nil
+}
+
+// awaitSplit waits until a shard is not splitting, and ends the result. A cancelled split leaves no
+// trace, except that the shard still has all its slots, so the shard is compared before and after.
+// If there is no split to begin with, that cannot be done, and the result only states the slots.
+func (c *verbRun) awaitSplit(ctx context.Context, a *admin.Admin, name string) error {
+	before, err := c.namedShard(ctx, a, name)
+	if err != nil {
+		return err
+	}
+	if !before.Splitting() {
+		return c.done(summaryWith("no split of "+name+" is under way; it has the slots "+before.Slots(), "slots", before.Slots()))
+	}
+	if _, err := c.followJob(ctx, a, "split", name); err != nil {
+		return err
 	}
 	after, err := c.namedShard(ctx, a, name)
-	if err == nil && after.LastSlot == before.LastSlot {
-		err = errors.New("the split was cancelled")
+	if err != nil {
+		return err
 	}
-	return true, err
+	if before.AwaitsSplit() && after.LastSlot == before.LastSlot {
+		return errors.New("the split was cancelled")
+	}
+	return c.done(summaryWith(c.text(0)+" is done", "slots", after.Slots()))
 }
 
 var (

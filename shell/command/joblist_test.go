@@ -9,7 +9,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/client/admin"
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/fakekv"
@@ -39,7 +42,6 @@ func TestJobWait(t *testing.T) {
 		"split":              {"split:temp.0", "shard.list", []string{strings.Replace(twoShards, "serves", "splits", 1), twoShards}, ExitOK},
 		"split that waited":  {"split:temp.0", "shard.list", []string{toSplit, toSplit, strings.Replace(twoShards, "7fff", "3fff", 1)}, ExitOK},
 		"cancelled split":    {"split:temp.0", "shard.list", []string{toSplit, toSplit, twoShards}, ExitFailed},
-		"no split":           {"split:temp.0", "shard.list", []string{twoShards}, ExitNotFound},
 		"loaded before":      {"bulk_load:temp", "bulk_load.list", []string{`[{"table":"temp","load":{"id":1,"state":"succeeded"}}]`}, ExitOK},
 		"failed load":        {"bulk_load:temp", "bulk_load.list", []string{`[{"table":"temp","load":{"id":1,"state":"failed"}}]`}, ExitFailed},
 		"backup":             {"backup:n", "backup.plans", []string{backingUp, `[{"Name":"n","Last":{"ID":"b2"}}]`}, ExitOK},
@@ -221,4 +223,31 @@ func TestBusyServerAtEveryStepOfAJob(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A job on a small table ends before a script gets to wait for it. That must not be an error.
+func TestWaitForAJobThatHasEnded(t *testing.T) {
+	scenario(t, "a restored table names its backup", func(t *testing.T, s *testShell) {
+		s.says("backup.restores", "[]")
+		s.ends(ExitNotFound, "job wait restore:temp")
+		restored := map[string]string{setting.RestoredFrom: "file:x b1"}
+		require.NoError(t, admin.New(s.client).SetEnvs(t.Context(), "temp", restored))
+		require.Equal(t, "restore:temp is done", s.ok("job wait restore:temp"))
+	})
+	scenario(t, "an abandoned restore stops a script", func(t *testing.T, s *testShell) {
+		s.says("backup.restores", "[]")
+		require.True(t, s.Stops(s.run("job wait restore:gone")))
+	})
+	scenario(t, "a compaction stays at 100 percent", func(t *testing.T, s *testShell) {
+		s.adminReplies(frame.RPCQueryManualCompactStatus, &wire.QueryAppManualCompactResponse{Err: base.ErrorCodeOf(code.InvalidState)})
+		s.ends(ExitNotFound, "job wait compact:temp")
+		s.adminReplies(frame.RPCQueryManualCompactStatus, &wire.QueryAppManualCompactResponse{Err: codeOK, Progress: new(int32(100))})
+		s.ok("job wait compact:temp")
+	})
+	scenario(t, "a split leaves no record, so none is claimed", func(t *testing.T, s *testShell) {
+		s.says("shard.list", twoShards)
+		require.NotContains(t, s.ok("job wait split:temp.0"), "is done")
+		require.Equal(t, "0000-7fff", s.object("job wait split:temp.0")["slots"])
+		s.ends(ExitUsage, "job wait split:temp.2")
+	})
 }
