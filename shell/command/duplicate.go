@@ -130,21 +130,18 @@ func runAddDup(ctx context.Context, c *verbRun) error {
 		PegasusID: c.flagInt("pegasus_id"), NoCopy: c.flagOn("no_copy"),
 	}
 	var here admin.Table
+	var all []setting.Duplication
 	look := func(ctx context.Context, a *admin.Admin) (p plan, err error) {
 		p.act = fmt.Sprintf("send table %s to %s of %s", quoted(table), quoted(d.Table), strings.Join(metas, ","))
 		if here, err = a.GetTable(ctx, table); err == nil {
-			err = checkDuplication(d, &here)
-		}
-		return p, err
-	}
-	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
-		all, err := duplicationsOf(&here)
-		if err != nil {
-			return err
+			all, err = duplicationsOf(&here)
 		}
 		if indexOfDestination(all, d) >= 0 {
-			return usagef("the table is sent there already; dup ls shows how far it is")
+			return p, usagef("the table is sent there already; dup ls shows how far it is")
 		}
+		return p, cmp.Or(err, checkDuplication(d, &here))
+	}
+	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := c.makeThere(ctx, a, &d, cert, &here); err != nil {
 			return err
 		}

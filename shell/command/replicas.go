@@ -92,6 +92,9 @@ func runIdempotentOn(ctx context.Context, c *verbRun) error  { return c.setIdemp
 func runIdempotentOff(ctx context.Context, c *verbRun) error { return c.setIdempotent(ctx, false) }
 
 func (c *verbRun) setIdempotent(ctx context.Context, on bool) error {
+	if err := c.needsTable(ctx, c.text(0)); err != nil {
+		return err
+	}
 	act := fmt.Sprintf("set atomic_idempotent of table %s to %t", quoted(c.text(0)), on)
 	if allowed, err := c.proceed(plan{act: act}); !allowed {
 		return err

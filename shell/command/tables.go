@@ -386,7 +386,7 @@ func runRecall(ctx context.Context, c *verbRun) error {
 func (c *verbRun) dropped(ctx context.Context) (int32, error) {
 	name := c.text(0)
 	if id, err := strconv.ParseInt(name, 10, 32); err == nil {
-		return int32(id), nil
+		return int32(id), c.needsDropped(ctx, int32(id))
 	}
 	var ids []string
 	var id int32
@@ -412,7 +412,41 @@ func (c *verbRun) dropped(ctx context.Context) (int32, error) {
 	return id, nil
 }
 
+// needsTable fails a dry run whose table does not exist. A real run leaves the check to the meta
+// servers, which make it atomically with the change.
+func (c *verbRun) needsTable(ctx context.Context, name string) error {
+	if !c.flagOn("dry_run") {
+		return nil
+	}
+	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		_, err := a.GetTable(ctx, name)
+		return err
+	})
+}
+
+// needsDropped is needsTable for a dropped table, given by its id.
+func (c *verbRun) needsDropped(ctx context.Context, id int32) error {
+	if !c.flagOn("dry_run") {
+		return nil
+	}
+	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		tables, err := a.ListTables(ctx, admin.StatusDropped)
+		if err != nil || slices.ContainsFunc(tables, func(t admin.Table) bool { return t.ID == id }) {
+			return err
+		}
+		return &refusal{code: codeNotFound, what: fmt.Sprintf("no dropped table has the id %d", id), try: "ls -s dropped shows the ids", exit: ExitNotFound}
+	})
+}
+
+// runRename changes only the name: the table keeps its id and its data. The session's current table
+// is not adjusted, so a script can put another table in its place and go on.
 func runRename(ctx context.Context, c *verbRun) error {
+	if err := c.needsTable(ctx, c.text(0)); err != nil {
+		return err
+	}
+	if c.flagOn("dry_run") && c.underway(ctx, c.text(1)) != nil {
+		return fmt.Errorf("%s: %w", quoted(c.text(1)), admin.ErrTableExists)
+	}
 	act := fmt.Sprintf("rename table %s to %s", quoted(c.text(0)), quoted(c.text(1)))
 	if allowed, err := c.proceed(plan{act: act, radius: "clients that use the old name fail", object: c.text(0)}); !allowed {
 		return err
