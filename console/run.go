@@ -203,7 +203,7 @@ func (v *visitor) session() *command.Session {
 // closed is checked after the session has been pooled. Checking first could leak a session that
 // arrives just after visitor.close has emptied the pool.
 func (v *visitor) release(s *command.Session) {
-	s.Table, s.Allow, s.More, s.Printer = "", nil, nil, nil
+	s.Table, s.Allow, s.More, s.Queued, s.Printer = "", nil, nil, nil, nil
 	select {
 	case v.sessions <- s:
 	default:

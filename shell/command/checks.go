@@ -135,6 +135,9 @@ func (c *verbRun) putFlags() (client.Put, error) {
 func runCheckAndMutate(ctx context.Context, c *verbRun) error {
 	check, err := c.check()
 	if err != nil {
+		if len(c.args) == 1 && !c.session.Interactive {
+			_, _ = c.askMutations() // skips them, for the reason given there
+		}
 		return err
 	}
 	mutations, err := c.mutations(c.args[1:])
@@ -206,26 +209,28 @@ func isNumber(arg string) bool {
 func (c *verbRun) askMutations() ([]client.Mutation, error) {
 	var all []client.Mutation
 	var mistake error
-	for c.session.More != nil && (mistake == nil || !c.session.Interactive) {
-		text, err := c.session.More("mutation> ")
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			return nil, err
-		}
-		commands, err := parse.Expand(text, c.session.Variables)
-		mistake = cmp.Or(mistake, err)
-		for _, words := range commands {
-			switch words[0].Text {
-			case "ok":
-				return all, mistake
-			case "abort":
-				return nil, mistake
+	for s := c.session; s.More != nil && (mistake == nil || !s.Interactive); {
+		if len(s.Queued) == 0 {
+			text, err := s.More("mutation> ")
+			if errors.Is(err, io.EOF) {
+				break
 			}
-			more, err := c.mutations(parse.Args(words))
-			all, mistake = append(all, more...), cmp.Or(mistake, err)
+			if err != nil {
+				return nil, err
+			}
+			s.Queued, err = parse.Expand(text, s.Variables)
+			mistake = cmp.Or(mistake, err)
+			continue
 		}
+		words := s.Dequeue()
+		switch words[0].Text {
+		case "ok":
+			return all, mistake
+		case "abort":
+			return nil, mistake
+		}
+		more, err := c.mutations(parse.Args(words))
+		all, mistake = append(all, more...), cmp.Or(mistake, err)
 	}
 	return nil, cmp.Or(mistake, usagef("no mutations; give them on the line, or on lines of their own that end with ok"))
 }

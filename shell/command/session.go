@@ -52,6 +52,10 @@ type Session struct {
 	At string
 	// Variables are those of the running script, for commands that parse further lines of it.
 	Variables map[string]string
+	// Queued holds the commands that were entered with the running one, on its line or in one paste,
+	// and have yet to run. check_and_mutate takes its mutations from here before it calls More.
+	// Confirmations and passwords never come from here.
+	Queued [][]parse.Word
 	// More reads one more line for a command that asks for it. io.EOF ends.
 	More func(prompt string) (string, error)
 	// Secret is More without an echo; nil where nobody types.
@@ -88,6 +92,13 @@ func (l *lastCall) where() render.Where {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return render.Where{Table: l.event.Table, Partition: l.event.Partition, Node: l.event.Node, Index: l.event.Index}
+}
+
+// Dequeue removes and returns the first command of Queued, which must not be empty.
+func (s *Session) Dequeue() []parse.Word {
+	words := s.Queued[0]
+	s.Queued = s.Queued[1:]
+	return words
 }
 
 // Quit tells whether exit was typed.

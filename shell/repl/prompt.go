@@ -129,8 +129,8 @@ func (p *prompt) run(ctx context.Context, text string) {
 	}
 	ctx, stop := p.interruptible(ctx)
 	defer stop()
-	for _, words := range commands {
-		status := p.s.Run(ctx, words)
+	for p.s.Queued = commands; len(p.s.Queued) > 0; {
+		status := p.s.Run(ctx, p.s.Dequeue())
 		if p.s.Quit() || p.s.Stops(status) || ctx.Err() != nil {
 			return
 		}

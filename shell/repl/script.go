@@ -47,7 +47,7 @@ func Script(ctx context.Context, s *command.Session, o Options, r io.Reader) int
 	lines := newLines(r, o.Variables)
 	s.More = func(string) (string, error) { return lines.next() }
 	s.Variables = o.Variables
-	defer func() { s.At, s.Variables = "", nil }()
+	defer func() { s.At, s.Variables, s.Queued = "", nil, nil }()
 	status, failed := command.ExitOK, command.ExitOK
 	for !s.Quit() && ctx.Err() == nil {
 		first := lines.number + 1
@@ -63,8 +63,8 @@ func Script(ctx context.Context, s *command.Session, o Options, r io.Reader) int
 			failed = cmp.Or(failed, status)
 		}
 		s.At = o.place(first)
-		for _, words := range commands {
-			status = s.Run(ctx, words)
+		for s.Queued = commands; len(s.Queued) > 0; {
+			status = s.Run(ctx, s.Dequeue())
 			if s.Stops(status) {
 				if !o.KeepGoing || status == command.ExitInterrupted {
 					return status

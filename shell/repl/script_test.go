@@ -108,3 +108,20 @@ func TestInterruptEndsAScriptThatKeepsGoing(t *testing.T) {
 		})
 	}
 }
+
+// runs plays a script in the typist's session, which then is not interactive.
+func (y *typist) runs(o Options, script string) int {
+	y.s.Interactive = false
+	return Script(y.t.Context(), y.s, o, strings.NewReader(script))
+}
+
+// A mistake in the condition must not turn conditional writes into unconditional ones.
+func TestLinesAfterABadCheckAreNotCommands(t *testing.T) {
+	for name, separator := range map[string]string{"lines": "\n", "semicolons": ";"} {
+		atPrompt(t, name, func(t *testing.T, y *typist) {
+			script := strings.Join([]string{"check_and_mutate k -c s -t exsit", "set b 2 60", "ok", "set after s v"}, separator)
+			require.Equal(t, command.ExitUsage, y.runs(Options{KeepGoing: true}, script))
+			require.Equal(t, "after,s,v", y.stored())
+		})
+	}
+}
