@@ -49,7 +49,8 @@ func Script(ctx context.Context, s *command.Session, o Options, r io.Reader) int
 	s.Variables = o.Variables
 	defer func() { s.At, s.Variables, s.Queued = "", nil, nil }()
 	status, failed := command.ExitOK, command.ExitOK
-	for !s.Quit() && ctx.Err() == nil {
+	goesOn := func() bool { return !s.Quit() && ctx.Err() == nil }
+	for goesOn() {
 		first := lines.number + 1
 		text, commands, err := lines.commands()
 		switch {
@@ -63,16 +64,13 @@ func Script(ctx context.Context, s *command.Session, o Options, r io.Reader) int
 			failed = cmp.Or(failed, status)
 		}
 		s.At = o.place(first)
-		for s.Queued = commands; len(s.Queued) > 0; {
+		for s.Queued = commands; len(s.Queued) > 0 && goesOn(); {
 			status = s.Run(ctx, s.Dequeue())
 			if s.Stops(status) {
 				if !o.KeepGoing || status == command.ExitInterrupted {
 					return status
 				}
 				failed = cmp.Or(failed, status)
-			}
-			if s.Quit() {
-				break
 			}
 		}
 	}

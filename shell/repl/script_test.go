@@ -97,7 +97,7 @@ func TestLinesAfterABadMutationAreNotCommands(t *testing.T) {
 }
 
 func TestInterruptEndsAScriptThatKeepsGoing(t *testing.T) {
-	for _, slow := range []string{"get k s", "watch 1m version"} {
+	for _, slow := range []string{"get k s", "watch 1m version", "watch 1m version; use other"} {
 		atPrompt(t, slow, func(t *testing.T, y *typist) {
 			y.kv.Script(fakekv.Match{RPC: "GET"}, 0, fakekv.Action{Silence: true})
 			ctx, cancel := context.WithCancel(t.Context())
