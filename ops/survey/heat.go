@@ -12,9 +12,11 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Heat gives the heat maps of the last minutes: of all tables that were asked anything,
-// with one range each, or of one table with all ranges. Nodes that do not answer are
-// missing in them.
+// Heat returns the heat maps of the last minutes, sorted by table. Without a table it covers all
+// that had requests, with one row each. With a table it has a row for each range of slots.
+//
+// Every node counts the requests that it served itself, so the maps are added up. The requests of a
+// node that does not answer are missing, which is an error only if no node answers.
 func (c Cluster) Heat(ctx context.Context, minutes int, table string) ([]*ops.Heat, error) {
 	nodes, err := c.Admin.ListNodes(ctx)
 	if err != nil {
@@ -22,7 +24,7 @@ func (c Cluster) Heat(ctx context.Context, minutes int, table string) ([]*ops.He
 	}
 	type told struct {
 		addr string
-		maps []*ops.Heat
+		maps []ops.Heat
 		err  error
 	}
 	var asked []*told
@@ -51,11 +53,11 @@ func (c Cluster) Heat(ctx context.Context, minutes int, table string) ([]*ops.He
 				sums[m.Table] = ops.NewHeat(m.Table, now, int64(minutes), ranges)
 				all = append(all, sums[m.Table])
 			}
-			sums[m.Table].Merge(m)
+			sums[m.Table].Merge(&m)
 		}
 	}
 	slices.SortFunc(all, func(a, b *ops.Heat) int { return strings.Compare(a.Table, b.Table) })
-	if len(all) > 0 {
+	if slices.ContainsFunc(asked, func(n *told) bool { return n.err == nil }) {
 		err = nil
 	}
 	return all, err
