@@ -23,11 +23,11 @@ func (d *doctor) certs() {
 		if left >= renewWithin {
 			continue
 		}
-		severity := Warning
+		severity, what := Warning, "its certificate ends soon, and nobody will speak to it then"
 		if left <= 0 {
-			severity = Critical
+			severity, what = Critical, "its certificate has expired"
 		}
-		d.find(severity, subject, "its certificate ends soon, and nobody will speak to it then",
+		d.find(severity, subject, what,
 			"it ends at "+end.UTC().Format(time.RFC3339), "arion cert node NAME, and copy the directory over the old one")
 	}
 }

@@ -24,7 +24,7 @@ func TestLimitsOfFindings(t *testing.T) {
 		within, beyond float64
 	}{
 		{"warning node n1 its certificate", certificate, 30 * 86400, 30*86400 - 1},
-		{"critical node n1 its certificate", certificate, 1, 0},
+		{"critical node n1 its certificate has expired", certificate, 1, 0},
 		{"warning node n1 the disk", free, 15 << 30, 15<<30 - 1},
 		{"critical node n1 the disk", free, 5 << 30, 5<<30 - 1},
 		{"running out of file descriptors", gauge("process_open_fds"), 16000, 16001},
