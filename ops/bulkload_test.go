@@ -2,6 +2,7 @@ package ops
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -81,4 +82,25 @@ func TestCoverageMissesNoSingleSlot(t *testing.T) {
 	for _, holed := range [][]key.Slots{nil, {{From: 1, To: last}}, {{To: last - 1}}, {{To: 8}, {From: 9, To: last}}} {
 		require.False(t, coverAll(holed), "%v", holed)
 	}
+}
+
+// A fatal error ends the load. Whichever shard reports it, no other report may replace it.
+func TestWorstTroubleOfALoadWinsInAnyOrder(t *testing.T) {
+	ascending := []struct{ member, trouble string }{{"staged", ""}, {"silent", "no report"}, {"full", "no space"}, {"damaged", "bad file"}}
+	for i, first := range ascending {
+		for k, second := range ascending {
+			shards := [][]LoadMember{loadMembers(0, "staged "+first.member), loadMembers(1, "staged "+second.member)}
+			got, worst := SumLoad("t", setting.BulkLoad{}, shards), ascending[max(i, k)]
+			require.Contains(t, got.Trouble, worst.trouble, "%s, then %s", first.member, second.member)
+			require.Equal(t, worst.member == "damaged", got.Fatal, "%s, then %s", first.member, second.member)
+		}
+	}
+}
+
+// Replicas that have staged nothing agree with each other, which must not pass for being ready.
+func TestOrderNamesWhatTheLeaderHasStaged(t *testing.T) {
+	reading, staged := loadMembers(0, "reads reads reads"), loadMembers(1, "staged staged dead")
+	slices.Reverse(staged) // the leader need not come first
+	got := SumLoad("t", setting.BulkLoad{}, [][]LoadMember{reading, staged})
+	require.Equal(t, map[int64]LoadOrder{1: {Staged: Staged{"a", 1}, Replicas: []int64{1, 0}}}, got.Ready)
 }

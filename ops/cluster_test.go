@@ -2,6 +2,7 @@ package ops
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -69,4 +70,35 @@ func TestHalfOfTheReplicasIsNoMajority(t *testing.T) {
 			require.False(t, p.Writable() || p.Whole())
 		}
 	}
+}
+
+// told adds lines to the metrics of a server, or replaces the metrics of the same names.
+func told(t *testing.T, s *Server, lines ...string) {
+	set := measured(t, s.Metrics.At, quiet, 0)
+	maps.Copy(set.Samples, measured(t, set.At, strings.Join(lines, "\n"), 0).Samples)
+	s.Metrics = set
+}
+
+// Shards are matched to their table by name, where the id 1 is a prefix of the id 11.
+func TestPlacesOfOneTable(t *testing.T) {
+	shards := []Shard{
+		{Name: "11.0", Leader: "x"},
+		{Name: "1.12", Leader: "a", Followers: []string{"b"}},
+		{Name: "2.1", Leader: "x"},
+		{Name: "1.3"},
+	}
+	require.Equal(t, []Place{
+		{Index: 12, Leader: "a", Followers: []string{"b"}, Replicas: 5},
+		{Index: 3, Replicas: 5},
+	}, PlacesOf(&Table{ID: 1, Replicas: 5}, shards))
+}
+
+// A rolling restart waits until a node has no leaders. A report without ids must not hold it up.
+func TestOnlyAReplicaThatNamesItselfLeads(t *testing.T) {
+	require.Equal(t, 1, Leaders([]*arion.ReplicaReport{
+		{ReplicaID: 2, LeaderReplicaID: 2},
+		{ReplicaID: 2, LeaderReplicaID: 3},
+		{ReplicaID: 2},
+		{},
+	}))
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -252,5 +253,188 @@ arion_replica_shard_requests_total{kind="read",shard="3",table="temp"} %d
 func TestClusterOfWhichNothingIsKnownIsNotWell(t *testing.T) {
 	for want, c := range map[string]*Cluster{"Act now": {Metas: []*Server{{}}, Err: io.EOF}, "you need the role viewer": {Limited: true}} {
 		require.Contains(t, Summary(c, Findings(c, c)), want)
+	}
+}
+
+// Deleting the directory of a meta server is safe only while the others have a majority. Without
+// one, that directory may hold the last copy of the catalog.
+func TestDeletingAMetaDirectoryIsAdvisedOnlyWithAMajority(t *testing.T) {
+	now := healthy(t, end)
+	now.Metas[0].Err = io.EOF
+	require.Contains(t, Findings(now, now)[0].Next, "cluster remove_meta m1, delete the directory")
+
+	now.Metas[1].Idle = "an older copy"
+	found := Findings(now, now)
+	require.NotContains(t, fmt.Sprint(found), "delete")
+	require.Contains(t, found[0].Next, "start m1, m2 with their latest directories")
+}
+
+// During an incident a list of consequences would bury the cause.
+func TestOneCauseIsOneFinding(t *testing.T) {
+	for name, tc := range map[string]struct {
+		spoil func(*Cluster)
+		want  []string
+	}{
+		"a dead node has neither disks, version nor metrics": {
+			func(c *Cluster) { c.Nodes[2] = &Node{Server: Server{Addr: "n3", Err: io.EOF}} },
+			[]string{"critical|node n3|not alive"},
+		},
+		"a full disk is also filling up": {
+			func(c *Cluster) {
+				c.Nodes[0].Free = 0
+				told(t, &c.Nodes[0].Server, "arion_replica_disk_full 1")
+			},
+			[]string{"critical|node n1|refuses writes"},
+		},
+		"without a majority nodes cannot be listed": {
+			func(c *Cluster) { *c = Cluster{Metas: []*Server{{Addr: "m1", Err: io.EOF}}, Err: io.EOF} },
+			[]string{"critical|cluster|no majority", "warning|meta m1|does not answer"},
+		},
+		"shards look lost until the nodes have reported": {
+			func(c *Cluster) {
+				c.Unreported = "just elected"
+				c.Stuck = []Stuck{{Table: 1}}
+				c.Tables[0].Places[0].Leader = ""
+			},
+			[]string{"warning|cluster|still reporting"},
+		},
+		"a backup is overdue because it fails": {
+			func(c *Cluster) {
+				last := plan.Result{ID: "b9", Error: "no space", Whole: end.Unix() - 86400, Missing: []string{"old"}}
+				c.Backups = []plan.Status{{Plan: plan.Plan{Name: "hourly", Every: 3600, Last: last}}}
+			},
+			[]string{"critical|backups hourly|no backup as new|2024-04-30T12:00:02Z; backup b9: no space"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			now := healthy(t, end)
+			tc.spoil(now)
+			requireFindings(t, tc.want, Findings(now, now))
+		})
+	}
+}
+
+// The rules that hold findings back must not hide an independent fault.
+func TestOneFaultDoesNotHideAnother(t *testing.T) {
+	t.Run("a node that waits for its disk", func(t *testing.T) {
+		now := healthy(t, end)
+		now.Refusals = []Refusal{{"n2", "waits", "it is empty"}}
+		now.Tables[0].Places[0].Leader = ""
+		requireFindings(t, []string{"critical|table temp|no leader", "warning|node n2|started empty"}, Findings(now, now))
+	})
+	t.Run("a refused node", func(t *testing.T) {
+		now := healthy(t, end)
+		now.Refusals = []Refusal{{"n2", "refused", "another catalog"}}
+		now.Nodes[2].Alive = false
+		requireFindings(t, []string{"critical|node n2|refused", "critical|node n3|not alive"}, Findings(now, now))
+	})
+	t.Run("stuck shards with the same table or number", func(t *testing.T) {
+		now := healthy(t, end)
+		now.Stuck = []Stuck{{Table: 1, Shard: 3}, {Table: 2, Shard: 0}}
+		now.Nodes[1].Replicas[0].State = arion.ReplicaState_FAILED
+		requireFindings(t, []string{"critical|shard 1.3", "critical|shard 2.0", "warning|node n2|do not work: 1.0|failed"}, Findings(now, now))
+	})
+}
+
+// Only a lost replica of the very shard, with data, shows that an older copy was put back.
+func TestWhatIsNoOldCopy(t *testing.T) {
+	for name, report := range map[string]*arion.ReplicaReport{
+		"an empty directory": {TableID: 1, Shard: 2, State: arion.ReplicaState_LOST},
+		"a damaged replica":  {TableID: 1, Shard: 2, State: arion.ReplicaState_FAILED, AppliedIndex: 7},
+		"another shard":      {TableID: 1, Shard: 3, State: arion.ReplicaState_LOST, AppliedIndex: 7},
+		"another table":      {TableID: 2, Shard: 2, State: arion.ReplicaState_LOST, AppliedIndex: 7},
+	} {
+		now := healthy(t, end)
+		now.Stuck = []Stuck{{Table: 1, Shard: 2}}
+		now.Nodes[0].Replicas[2] = report
+		require.Contains(t, Findings(now, now)[0].Next, "bring the nodes back", name)
+	}
+}
+
+// The advice swaps two tables. It must not be given for a name that merely ends in a number.
+func TestWhichNamesComeFromARebuild(t *testing.T) {
+	findings := func(name string) []Finding {
+		now := healthy(t, end)
+		now.Tables = append(now.Tables, Table{ID: 9, Name: name, Replicas: 3})
+		return Findings(now, now)
+	}
+	for _, name := range []string{"temp-8", "temp-19", "temp9", "logs-9"} {
+		require.Empty(t, findings(name), name)
+	}
+	require.Contains(t, findings("temp-9")[0].Next, "table rename temp temp-new; table rename temp-9 temp")
+}
+
+// Doubling cannot be undone, so it is advised only where partitions are what prevents a split.
+func TestWhenDoublingIsAdvised(t *testing.T) {
+	for name, tc := range map[string]struct {
+		shards, partitions int
+		listed, advised    bool
+	}{
+		"one partition each":          {2, 2, true, true},
+		"one shard has two":           {3, 4, true, false},
+		"a table of one partition":    {1, 1, true, false},
+		"servers that know no shards": {4, 4, false, false},
+	} {
+		now := healthy(t, end)
+		table := &now.Tables[0]
+		table.Places, table.Partitions = table.Places[:tc.shards], tc.partitions
+		if tc.listed {
+			now.Shards = make([]Shard, tc.shards)
+		}
+		require.Equal(t, tc.advised, strings.Contains(fmt.Sprint(Findings(now, now)), "table double temp"), name)
+	}
+}
+
+// An outage of a large cluster must fit on a screen, and still state its size.
+func TestLongListsAreCutAndCounted(t *testing.T) {
+	for count, evidence := range map[int]string{
+		8: "8 of 8: shard 0, 1, 2, 3, 4, 5, 6, 7",
+		9: "9 of 9: shard 0, 1, 2, 3, 4, 5, 6, 7, …",
+	} {
+		now := healthy(t, end)
+		now.Tables[0].Places = nil
+		for i := range count {
+			now.Tables[0].Places = append(now.Tables[0].Places, Place{Index: i})
+		}
+		require.Equal(t, evidence, Findings(now, now)[0].Evidence)
+	}
+	for stuck, findings := range map[int]int{5: 5, 6: 6, 1000: 6} {
+		now := healthy(t, end)
+		now.Stuck = make([]Stuck, stuck)
+		require.Len(t, Findings(now, now), findings)
+	}
+}
+
+// The console judges one snapshot for many viewers. Whatever is missing from it, the findings are
+// the same each time, begin with the worst, offer a next step, and leave the snapshot as it was.
+func TestFindingsOfRandomFaults(t *testing.T) {
+	faults := []func(c *Cluster, i int){
+		func(c *Cluster, i int) { c.Metas[i] = &Server{Addr: c.Metas[i].Addr, Err: io.EOF} },
+		func(c *Cluster, i int) { c.Nodes[i].Alive = false },
+		func(c *Cluster, i int) { c.Nodes[i].Metrics, c.Nodes[i].Err = metrics.Set{}, io.EOF },
+		func(c *Cluster, i int) { c.Nodes[i].Free = int64(i) << 32 },
+		func(c *Cluster, i int) { c.Nodes[i].Version = fmt.Sprint(i) },
+		func(c *Cluster, i int) { c.Nodes[i].Replicas[i].AppliedIndex = 1e6 },
+		func(c *Cluster, i int) { c.Nodes[0].Replicas[i].Error = fmt.Sprint("block ", i) },
+		func(c *Cluster, i int) { c.Tables[0].Places[i].Followers = nil },
+		func(c *Cluster, i int) { c.Tables[0].Replicas = i + 1 },
+		func(c *Cluster, i int) { c.Stuck = append(c.Stuck, Stuck{1, int32(i), "alone"}) },
+	}
+	snapshot := func(seed uint64, at time.Time) *Cluster {
+		random, c := rand.New(rand.NewPCG(seed, 0)), healthy(t, at)
+		for range 10 {
+			faults[random.IntN(len(faults))](c, random.IntN(3))
+		}
+		return c
+	}
+	for seed := range uint64(60) {
+		before, now := snapshot(seed+100, begin), snapshot(seed, end)
+		found := Findings(before, now)
+		require.Equal(t, found, Findings(before, now), "seed %d", seed)
+		require.Equal(t, snapshot(seed, end), now, "seed %d", seed)
+		for i, f := range found {
+			require.LessOrEqual(t, found[max(0, i-1)].Severity, f.Severity, "seed %d", seed)
+			require.NotContains(t, []string{f.Subject, f.What, f.Evidence, f.Next}, "", "seed %d", seed)
+		}
 	}
 }

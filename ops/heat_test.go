@@ -75,3 +75,25 @@ func TestEntryRateAcrossAnElection(t *testing.T) {
 	now.Nodes[1].At = begin.Add(4 * time.Second)
 	require.Equal(t, Rates{0: 10, 3: 0}, EntryRates(before, now)[1])
 }
+
+// Under an even load the hottest shard of top must not change from page to page.
+func TestTieForTheHottestShardGoesToTheFirst(t *testing.T) {
+	rates := Rates{}
+	for shard := 3; shard < 1000; shard++ {
+		rates[shard] = 7
+	}
+	shard, _ := rates.Hottest()
+	require.Equal(t, 3, shard)
+}
+
+// Writes cost far more than reads, so many evenly spread reads must not hide a shard hot with writes.
+func TestReadsDoNotHideHotWrites(t *testing.T) {
+	const line = `arion_replica_shard_requests_total{table="temp",kind=%q,shard="%d"} %d`
+	lines := []string{fmt.Sprintf(line, "write", 2, 400)}
+	for shard := range 4 {
+		lines = append(lines, fmt.Sprintf(line, "read", shard, 100_000))
+	}
+	now := healthy(t, end)
+	told(t, &now.Nodes[0].Server, lines...)
+	require.Equal(t, []Hot{{Table: now.Tables[0], Shard: 2, Kind: "write", Rate: 200}}, HotShards(healthy(t, begin), now))
+}

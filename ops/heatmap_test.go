@@ -2,6 +2,7 @@ package ops
 
 import (
 	"math"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -42,5 +43,26 @@ func TestHeatOfAnotherShapeIsLeftOut(t *testing.T) {
 		h := NewHeat("t", 1000, 3, 1)
 		h.Merge(other)
 		require.Zero(t, h.Requests(), name)
+	}
+}
+
+// With several minutes to a column, servers whose clocks differ must still agree on where columns
+// begin. Then merging their maps equals counting all requests in one.
+func TestMergedHeatEqualsOneCount(t *testing.T) {
+	random := rand.New(rand.NewPCG(4, 4))
+	for _, minutes := range []int64{121, 500, 1440, 10080} {
+		now := 30_000_000 + random.Int64N(100)
+		want, merged := NewHeat("t", now, minutes, HeatRanges), NewHeat("t", now, minutes, HeatRanges)
+		for ahead := range int64(5) {
+			server := NewHeat("t", now+ahead, minutes, HeatRanges)
+			for range 100 {
+				minute, slots := now-random.Int64N(minutes/2), random.IntN(HeatRanges)
+				server.Add(minute, slots, 1, 2)
+				want.Add(minute, slots, 1, 2)
+			}
+			merged.Merge(server)
+		}
+		require.EqualValues(t, 1500, merged.Requests(), "%d minutes", minutes)
+		require.Equal(t, want, merged, "%d minutes", minutes)
 	}
 }

@@ -57,3 +57,17 @@ func FuzzTextsOfMetaServers(f *testing.F) {
 		require.NotEmpty(t, Summary(now, Findings(now, now)))
 	})
 }
+
+// The shell abandons a stuck restore and its table. Trouble that may pass must not count as that.
+func TestOnlyDamageMakesARestoreStuck(t *testing.T) {
+	r := backups.Restore{Table: "t", Replicas: 6, Opened: 2, Notes: []string{"store is away", "still away"}}
+	require.Equal(t, "restore:t: running, left: 4 of 6 replicas; store is away", Restores([]backups.Restore{r})[0].String())
+	r.Damage = "wrong checksum"
+	require.Equal(t, "restore:t: stuck, left: wrong checksum", Restores([]backups.Restore{r})[0].String())
+}
+
+// An incremental backup that takes as long as a full one says why.
+func TestBackupExplainsFullCopies(t *testing.T) {
+	status := backups.Status{Plan: backups.Plan{Run: "b2"}, Now: &backups.Progress{Shards: 4, Moved: 3}}
+	require.Contains(t, Backups([]backups.Status{status})[0].Left, "3 copied in full")
+}

@@ -2,6 +2,7 @@ package ops
 
 import (
 	"fmt"
+	"io"
 	"math"
 	"strings"
 	"testing"
@@ -107,4 +108,56 @@ func TestLimitsOfALateNode(t *testing.T) {
 func TestNodeScrapedOnceIsLeftOutOfServices(t *testing.T) {
 	s := TableServices(timed(t, 1, 100), timed(t, 2, 100, 0))["users"]
 	require.Equal(t, []float64{0.002, 1}, []float64{s.WriteP99, s.Delayed})
+}
+
+// A node that is down has a latency of zero, or of the timeout. Neither is a measurement.
+func TestNodesWithoutAnAnswerAreNoBaseline(t *testing.T) {
+	distant := &Node{Server: Server{Addr: "distant"}, Alive: true, Latency: 200 * time.Millisecond}
+	for name, other := range map[string]*Node{
+		"dead":                {},
+		"refuses connections": {Server: Server{Err: io.EOF}, Alive: true},
+		"timed out":           {Server: Server{Err: io.EOF}, Alive: true, Latency: 2 * time.Second},
+	} {
+		found, usual := late([]*Node{other, distant, other})
+		require.Empty(t, found, name)
+		require.Equal(t, distant.Latency, usual, name)
+	}
+}
+
+// The slowest node of all has its median beyond the last bucket, where there is no bound to print.
+func TestMedianBeyondTheHistogram(t *testing.T) {
+	allWithin := func(bound string) string {
+		return fmt.Sprintf(`%s_bucket{kind="read",le=%q} 50`, durations, bound)
+	}
+	const count = durations + `_count{kind="read"} 50`
+	before, now := healthy(t, begin), healthy(t, end)
+	told(t, &now.Nodes[0].Server, count, allWithin("+Inf"))
+	told(t, &now.Nodes[1].Server, count, allWithin("+Inf"))
+	require.Empty(t, Findings(before, now), "neither stands out")
+
+	told(t, &now.Nodes[1].Server, count, allWithin("0.001"), allWithin("+Inf"))
+	requireFindings(t, []string{"warning|node n1|reads are slow|several seconds, on other nodes up to 1ms"}, Findings(before, now))
+}
+
+// A percentile of a table is that of all its requests, not the worst of its nodes' percentiles.
+func TestPercentileOfATableIsTakenOverAllNodes(t *testing.T) {
+	p99 := func(quick ...int) float64 {
+		return TableServices(timed(t, 1, quick...), timed(t, 2, quick...))["users"].WriteP99
+	}
+	require.Equal(t, 0.002, p99(100, 100, 97), "3 of 300 are slow")
+	require.Equal(t, 0.128, p99(100, 99, 97), "4 of 300 are slow")
+}
+
+// Throttling is set for each table, and must not show up on its neighbour.
+func TestThrottlingIsCountedByTableAndOutcome(t *testing.T) {
+	const text = `arion_replica_throttled_total{table="temp",outcome="rejected"} %d
+arion_replica_throttled_total{table="other",outcome="delayed"} %d`
+	before, now := healthy(t, begin), healthy(t, end)
+	before.Nodes[0].Metrics = measured(t, begin, text, 4)
+	now.Nodes[0].Metrics = measured(t, end, text, 10)
+
+	services := TableServices(before, now)
+	require.Len(t, services, 1, "the other table has been dropped")
+	require.Equal(t, 3.0, services["temp"].Rejected)
+	require.Zero(t, services["temp"].Delayed)
 }

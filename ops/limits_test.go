@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/ops/metrics"
 )
 
@@ -41,5 +42,29 @@ func TestLimitsOfFindings(t *testing.T) {
 		require.NotContains(t, fmt.Sprint(Findings(now, now)), tc.finding)
 		tc.set(now.Nodes[0], tc.beyond)
 		require.Contains(t, fmt.Sprint(Findings(now, now)), tc.finding)
+	}
+}
+
+// A node calls the meta servers once a second, so the interval may hold a single call. It counts
+// only together with the node's history.
+func TestLimitsOfSlowCallsToMetas(t *testing.T) {
+	calls := func(rpc string, fast, slow int) string {
+		bucket := `arion_rpc_client_call_duration_seconds_bucket{name="` + rpc + `",le=`
+		return fmt.Sprintf("%s\"0.1\"} %d\n%[1]s\"+Inf\"} %[3]d", bucket, fast, fast+slow)
+	}
+	for name, tc := range map[string]struct {
+		rpc                              string
+		slowBefore, fast, slow, findings int
+	}{
+		"the second slow call": {frame.RPCArionSync, 1, 0, 1, 0},
+		"the third slow call":  {frame.RPCArionSync, 2, 0, 1, 1},
+		"half are slow":        {frame.RPCArionSync, 0, 5, 5, 0},
+		"most are slow":        {frame.RPCArionSync, 0, 5, 6, 1},
+		"another kind of call": {frame.RPCCLICall, 0, 0, 9, 0},
+	} {
+		before, now := healthy(t, begin), healthy(t, end)
+		told(t, &before.Nodes[0].Server, calls(tc.rpc, 0, tc.slowBefore))
+		told(t, &now.Nodes[0].Server, calls(tc.rpc, tc.fast, tc.slowBefore+tc.slow))
+		require.Len(t, Findings(before, now), tc.findings, name)
 	}
 }

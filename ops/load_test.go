@@ -2,7 +2,9 @@ package ops
 
 import (
 	"errors"
+	"fmt"
 	"math"
+	"strings"
 	"testing"
 	"time"
 
@@ -126,4 +128,30 @@ func TestHealth(t *testing.T) {
 		{Leader: "a", Followers: []string{"b", "c"}, Replicas: 3}, {Leader: "a", Followers: []string{"b"}, Replicas: 3}, {Leader: "a", Replicas: 3}, {Replicas: 3},
 	})
 	require.Equal(t, []int{1, 2, 3}, []int{whole, writable, readable})
+}
+
+// An operation in no class would be missing from top, and one in two classes counted twice.
+func TestEveryOperationIsInOneClass(t *testing.T) {
+	for operations, want := range map[string]Load{
+		"get ttl multi_get batch_get sortkey_count":  {Reads: 1},
+		"put multi_put remove multi_remove incr":     {Writes: 1},
+		"check_and_set check_and_mutate txn operate": {Writes: 1},
+		"get_scanner scan":                           {Scans: 1},
+	} {
+		for operation := range strings.FieldsSeq(operations) {
+			before, now := healthy(t, begin), healthy(t, end)
+			told(t, &now.Nodes[0].Server, fmt.Sprintf(`%s{table="temp",operation=%q} 2`, requests, operation))
+			require.Equal(t, want, TableLoads(before, now)["temp"], operation)
+			require.Equal(t, want, NodeLoads(before, now)[0].Load, operation)
+		}
+	}
+}
+
+// When a node joins between two snapshots, positions shift. Counters are paired by address.
+func TestLoadOfANodeThatHasJoined(t *testing.T) {
+	before, now := timed(t, 1, 100, 100), timed(t, 2, 100, 100)
+	before.Nodes = before.Nodes[1:]
+	loads := NodeLoads(before, now)
+	require.True(t, math.IsNaN(loads[0].Writes))
+	require.Equal(t, 100.0, loads[1].Writes)
 }

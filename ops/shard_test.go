@@ -25,3 +25,29 @@ func TestShardAtIncludesBothEndsAndOneTable(t *testing.T) {
 		require.Equal(t, want != "", found)
 	}
 }
+
+// These are the states of shard.list. job wait goes on while a shard is splitting, and looks for a
+// cancellation only if the split had not begun.
+func TestStatesOfASplit(t *testing.T) {
+	for state, want := range map[string]struct{ splitting, awaits bool }{
+		"serves":                                {},
+		"no leader":                             {},
+		"is to split":                           {true, true},
+		"is to split, but a replica is missing": {true, true},
+		"splits":                                {true, false},
+		"begins":                                {true, false},
+	} {
+		shard := Shards("header\n1.0 0000-00ff 1 0 - - " + state)[0]
+		require.Equal(t, want.splitting, shard.Splitting(), state)
+		require.Equal(t, want.awaits, shard.AwaitsSplit(), state)
+	}
+}
+
+// A line with unreadable slots must not become a shard at slot 0, where proposals would find it.
+func TestUnreadableShardIsLeftOut(t *testing.T) {
+	for _, line := range []string{"1.0 all 8 0 - - serves", "1.0 0000-10000 8 0 - - serves", "1.0 0000-7fff 8 0 - -"} {
+		shards := Shards("header\n" + line + "\n1.1 0100-01ff 8 0 - - serves")
+		require.Len(t, shards, 1, line)
+		require.Equal(t, "0100-01ff", shards[0].Slots())
+	}
+}

@@ -2,6 +2,8 @@ package survey
 
 import (
 	"bytes"
+	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -116,5 +118,54 @@ func TestWhichMetaServersAreTried(t *testing.T) {
 		require.ErrorIs(t, err, client.ErrTimeout)
 		require.Equal(t, 3, asked.Hits())
 		require.Equal(t, c.Timeout, time.Since(begin))
+	})
+}
+
+// A command that the user has interrupted, or sent to the wrong kind of server, goes no further.
+func TestWhenNoOtherMetaServerIsTried(t *testing.T) {
+	onFake(t, "after an interrupt", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		asked := fake.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{Silence: true})
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, cancel)
+		_, err := c.MetaCommand(ctx, "node.forget", "n:1")
+		require.True(t, admin.IsUnknownOutcome(err), "%v", err)
+		require.Equal(t, 1, asked.Hits())
+	})
+	onFake(t, "if the addresses are not those of meta servers", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		fake.Script(fakekv.Match{RPC: frame.RPCClusterInfo}, 0, fakekv.Action{Error: "ERR_HANDLER_NOT_FOUND"})
+		_, err := c.MetaCommand(t.Context(), "node.forget", "n:1")
+		require.ErrorIs(t, err, client.ErrNotSupported)
+		require.Zero(t, fake.Count(frame.RPCCLICall))
+	})
+}
+
+// Each of three meta servers may answer, refuse, be busy or lose its answer. The first answer or
+// refusal ends the command, and a failure is in doubt exactly if an answer was lost before.
+func TestMetaCommandUnderEveryCombinationOfFaults(t *testing.T) {
+	const kinds = "arbl"
+	actions := map[byte]fakekv.Action{
+		'a': {Reply: &base.String{V: "done"}},
+		'r': {Reply: &base.String{V: "error: no"}},
+		'b': {Error: "ERR_BUSY"},
+		'l': {Silence: true},
+	}
+	onFake(t, "of a repeatable command", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		for n := range 4 * 4 * 4 {
+			servers := string([]byte{kinds[n%4], kinds[n/4%4], kinds[n/16]})
+			for i := range 3 {
+				fake.Script(fakekv.Match{RPC: frame.RPCCLICall, Node: fake.Meta(i)}, 0, actions[servers[i]])
+			}
+			tried := servers
+			if i := strings.IndexAny(servers, "ar"); i >= 0 {
+				tried = servers[:i+1]
+			}
+
+			_, err := c.MetaCommand(t.Context(), "node.forget", "n:1")
+			require.Equal(t, strings.HasSuffix(tried, "a"), err == nil, "%s: %v", servers, err)
+			if err != nil {
+				inDoubt := admin.IsUnknownOutcome(err) || strings.HasSuffix(err.Error(), ops.OutcomeUnknown)
+				require.Equal(t, strings.Contains(tried, "l"), inDoubt, "%s: %v", servers, err)
+			}
+		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -169,5 +170,95 @@ func TestWhatASnapshotHolds(t *testing.T) {
 		time.AfterFunc(LookTimeout/2, cancel)
 		_, err := Look(ctx, c.Admin, Detail{})
 		require.ErrorIs(t, err, context.Canceled)
+	})
+}
+
+// answerStatus has all servers report replicas in these states.
+func answerStatus(fake *fakekv.Cluster, states ...arion.ReplicaState) {
+	reply := &arion.StatusResponse{Err: base.ErrorCodeOf(code.OK), Node: &arion.NodeEndpoint{}}
+	for _, state := range states {
+		reply.Replicas = append(reply.Replicas, &arion.ReplicaReport{State: state, Error: "from the report"})
+	}
+	fake.Script(fakekv.Match{RPC: frame.RPCArionStatus}, 0, fakekv.Action{Reply: reply})
+}
+
+// An idle meta server counts as lost for the majority, so only its own report may make it one.
+func TestWhichMetaServerIsIdle(t *testing.T) {
+	const serving, failed = arion.ReplicaState_SERVING, arion.ReplicaState_FAILED
+	for name, tc := range map[string]struct {
+		states     []arion.ReplicaState
+		page, want string
+	}{
+		"it serves":            {[]arion.ReplicaState{serving}, "no leader", ""},
+		"it reports nothing":   {nil, "starting", ""},
+		"its page is empty":    {[]arion.ReplicaState{failed}, "\n", "from the report"},
+		"its page is too long": {[]arion.ReplicaState{failed}, strings.Repeat("x", maxReason+1), strings.Repeat("x", maxReason)},
+	} {
+		onFake(t, name, func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+			answerStatus(fake, tc.states...)
+			fake.ServeHTTP(func(_ *fakekv.Node, w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, tc.page) })
+			require.Equal(t, tc.want, c.idle(t.Context(), c.Metas[0]))
+		})
+	}
+}
+
+// Plans of commands survey every node. They must not pay for disks and metrics that they ignore.
+func TestNodesAreAskedOnlyForWhatIsWanted(t *testing.T) {
+	for _, want := range []Detail{{}, {Disks: true}, {Metrics: true}} {
+		onFake(t, fmt.Sprintf("%+v", want), func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+			answerStatus(fake)
+			fake.ServeHTTP(func(_ *fakekv.Node, w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "up 1") })
+			nodes, err := Nodes(t.Context(), c.Admin, want)
+			require.NoError(t, err)
+			require.Equal(t, want.Disks, fake.Count(frame.RPCQueryDiskInfo) > 0)
+			require.Equal(t, want.Metrics, nodes[0].Metrics.Has("up"))
+		})
+	}
+}
+
+// What could not be asked must become a finding. Otherwise the doctor calls the cluster well.
+func TestGapsOfASnapshotAreFindings(t *testing.T) {
+	for call, finding := range map[string]string{
+		frame.RPCDDDDiagnose:              "do not say which shards are stuck",
+		"QUERY_PARTITION_CONFIG_BY_INDEX": "its shards cannot be found",
+		frame.RPCQueryDiskInfo:            "does not tell about itself",
+		frame.RPCListApps:                 "do not tell of nodes and tables",
+	} {
+		onFake(t, call, func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+			ok := base.ErrorCodeOf(code.OK)
+			answerStatus(fake)
+			fake.ServeHTTP(func(*fakekv.Node, http.ResponseWriter, *http.Request) {})
+			fake.Script(fakekv.Match{RPC: frame.RPCDDDDiagnose}, 0, fakekv.Action{Reply: &wire.DddDiagnoseResponse{Err: ok}})
+			fake.Script(fakekv.Match{RPC: frame.RPCQueryDiskInfo}, 0, fakekv.Action{Reply: &wire.QueryDiskInfoResponse{Err: ok}})
+			findings := func() string {
+				now, _ := c.LookWhole(t.Context()) // the snapshot is valid even with an error
+				return fmt.Sprint(ops.Findings(now, now))
+			}
+			require.NotContains(t, findings(), finding)
+			fake.Script(fakekv.Match{RPC: call}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})
+			require.Contains(t, findings(), finding)
+		})
+	}
+}
+
+// The pause between two snapshots is chosen by the user, and may be long.
+func TestPauseBetweenSnapshots(t *testing.T) {
+	onFake(t, "ends at an interrupt", func(t *testing.T, _ *fakekv.Cluster, c Cluster) {
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Minute, cancel)
+		begin := time.Now()
+		_, _, err := c.LookTwice(ctx, time.Hour)
+		require.ErrorIs(t, err, context.Canceled)
+		require.Equal(t, time.Minute, time.Since(begin))
+	})
+	onFake(t, "is skipped without a majority", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		fake.Meta(1).Pause()
+		fake.Meta(2).Pause()
+		fake.Script(fakekv.Match{RPC: frame.RPCListNodes}, 0, fakekv.Action{Silence: true})
+		begin := time.Now()
+		before, now, err := c.LookTwice(t.Context(), time.Hour)
+		require.NoError(t, err)
+		require.Same(t, before, now)
+		require.LessOrEqual(t, time.Since(begin), 3*LookTimeout)
 	})
 }

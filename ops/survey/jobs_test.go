@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/client"
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -43,4 +44,16 @@ func TestJobsAreThoseThatHaveNotEnded(t *testing.T) {
 			"split:1.1: begins", "backup:night: running", "restore:a: running, left: 2 of 3 replicas", "restore:b: stuck, left: bad file", "bulk_load:d: paused, 7 %",
 		}, got)
 	})
+}
+
+// Operators read an empty list as permission to stop servers, so a partial one is an error.
+func TestNoListOfJobsWithoutTheCompactions(t *testing.T) {
+	for _, call := range []string{frame.RPCListApps, frame.RPCQueryManualCompactStatus} {
+		onFake(t, call, func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+			answerText(fake, "[]")
+			fake.Script(fakekv.Match{RPC: call}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})
+			_, err := c.Jobs(t.Context())
+			require.ErrorIs(t, err, client.ErrDenied)
+		})
+	}
 }
