@@ -17,7 +17,7 @@ type completer struct{ s *command.Session }
 // Do returns the missing suffix of each candidate, and the length in runes of what is typed. A
 // directory gets no trailing blank, so that the path can be continued.
 func (c completer) Do(line []rune, pos int) ([][]rune, int) {
-	words, last, quoted := WordsBefore(string(line[:pos]))
+	words, last, quoted := WordsBefore(strings.Map(undisguised, string(line[:pos])))
 	if quoted {
 		return nil, 0
 	}
@@ -80,7 +80,7 @@ func (p *painter) hint(line []rune, pos int) string {
 	if p.plain || len(line) == 0 || pos != len(line) || line[len(line)-1] == '\n' {
 		return ""
 	}
-	words, last, quoted := WordsBefore(string(line))
+	words, last, quoted := WordsBefore(strings.Map(undisguised, string(line)))
 	if quoted {
 		return ""
 	}
