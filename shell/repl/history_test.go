@@ -2,6 +2,7 @@ package repl
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -55,5 +56,29 @@ func TestOnlyARegularHistoryFileIsMadePrivate(t *testing.T) {
 		info, err := os.Stat(path)
 		require.NoError(t, err)
 		require.Equal(t, want, info.Mode().Perm(), path)
+	}
+}
+
+// The variable names one file for all profiles.
+func TestHistoryVariableWinsOverTheProfile(t *testing.T) {
+	t.Setenv(HistoryEnv, os.DevNull)
+	require.Equal(t, os.DevNull, historyFile("prod"))
+}
+
+// Other shells keep the file open to append to it, so it is replaced only if there is a reason. Its
+// replacement holds keys and values, and must be private from the start.
+func TestWhenTheHistoryFileIsReplaced(t *testing.T) {
+	for text, replaced := range map[string]bool{"a\nb\n": false, "a\nb\na\n": true} {
+		path := filepath.Join(t.TempDir(), "history")
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+		before, err := os.Stat(path)
+		require.NoError(t, err)
+
+		tidy(path)
+		after, err := os.Stat(path)
+		require.NoError(t, err)
+		require.Equal(t, replaced, !os.SameFile(before, after), "%q", text)
+		require.Zero(t, after.Mode().Perm()&0o077)
+		require.NoFileExists(t, path+".tmp")
 	}
 }

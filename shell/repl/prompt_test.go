@@ -3,6 +3,8 @@ package repl
 import (
 	"context"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -206,6 +208,56 @@ func TestMutationsAreSentOnlyAfterOK(t *testing.T) {
 		atPrompt(t, last, func(t *testing.T, y *typist) {
 			y.types("check_and_mutate k -c s -t not_exist", "set a 1", last)
 			require.Equal(t, written, y.kv.Len("temp"))
+		})
+	}
+}
+
+// brokenEditor is a terminal that cannot be read.
+type brokenEditor struct{ editor }
+
+func (brokenEditor) Readline() (string, error) { return "temp", io.ErrClosedPipe }
+
+// A prompt that went on after a read error would spin, and might act on what was half read.
+func TestTerminalThatFails(t *testing.T) {
+	atPrompt(t, "ends the prompt with its error", func(t *testing.T, y *typist) {
+		y.rl = brokenEditor{y}
+		require.ErrorIs(t, y.loop(t.Context()), io.ErrClosedPipe)
+		require.Empty(t, y.saved)
+	})
+	atPrompt(t, "confirms nothing", func(t *testing.T, y *typist) {
+		y.rl = brokenEditor{y}
+		y.run(t.Context(), "enable; drop temp")
+		require.Contains(t, y.shown.String(), io.ErrClosedPipe.Error())
+		require.Zero(t, y.kv.Count(frame.RPCDropApp))
+	})
+}
+
+// Unlike Ctrl-C, the end of the program's context also ends the shell.
+func TestPromptEndsWithItsContext(t *testing.T) {
+	atPrompt(t, "during a command", func(t *testing.T, y *typist) {
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, cancel)
+		y.lines = []string{"watch 1m version", "unread"}
+		require.NoError(t, y.loop(ctx))
+		require.Equal(t, []string{"unread"}, y.lines)
+	})
+}
+
+// A terminal left in bracketed paste mode sends its markers to the next program that reads it.
+func TestPasteModeIsOnOnlyWhileALineIsRead(t *testing.T) {
+	for term, want := range map[string]string{"xterm": strings.Repeat(pasteOn+pasteOff, 3), "dumb": ""} {
+		atPrompt(t, term, func(t *testing.T, y *typist) {
+			t.Setenv("TERM", term)
+			screen, err := os.Create(filepath.Join(t.TempDir(), "screen"))
+			require.NoError(t, err)
+			defer screen.Close()
+			defer func(stdout *os.File) { os.Stdout = stdout }(os.Stdout)
+			os.Stdout = screen
+
+			y.types("version", "half^C") // and the end of input
+			got, err := os.ReadFile(screen.Name())
+			require.NoError(t, err)
+			require.Equal(t, want, string(got))
 		})
 	}
 }

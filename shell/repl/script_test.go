@@ -1,7 +1,9 @@
 package repl
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -122,6 +124,92 @@ func TestLinesAfterABadCheckAreNotCommands(t *testing.T) {
 			script := strings.Join([]string{"check_and_mutate k -c s -t exsit", "set b 2 60", "ok", "set after s v"}, separator)
 			require.Equal(t, command.ExitUsage, y.runs(Options{KeepGoing: true}, script))
 			require.Equal(t, "after,s,v", y.stored())
+		})
+	}
+}
+
+// Every script of three commands, against the rules of docs/shell.md: the first error is the status
+// and stops the script unless it keeps going; otherwise the status is that of the last command.
+func TestStatusOfEveryShortScript(t *testing.T) {
+	type step struct {
+		line    string
+		status  int
+		isError bool
+	}
+	steps := []step{
+		{"set k s v", command.ExitOK, false},
+		{"get none s", command.ExitNotFound, false},
+		{"cluster finalize", command.ExitRefused, true},
+		{`get \q`, command.ExitUsage, true},
+		{"exit", command.ExitOK, false},
+	}
+	model := func(script []step, keepGoing bool) (status, writes int) {
+		firstError := 0
+		for _, x := range script {
+			status = x.status
+			if x == steps[0] {
+				writes++
+			}
+			if x.isError && firstError == 0 {
+				firstError = status
+			}
+			if x.line == "exit" || x.isError && !keepGoing {
+				break
+			}
+		}
+		return cmp.Or(firstError, status), writes
+	}
+	for _, keepGoing := range []bool{false, true} {
+		atPrompt(t, fmt.Sprint("keep going: ", keepGoing), func(t *testing.T, y *typist) {
+			for n := range 5 * 5 * 5 {
+				script := []step{steps[n%5], steps[n/5%5], steps[n/25]}
+				text := script[0].line + "\n" + script[1].line + "\n" + script[2].line
+				status, writes := model(script, keepGoing)
+				s := &command.Session{Metas: y.s.Metas, Table: "temp", Timeout: time.Second, ClientOptions: y.s.ClientOptions, Printer: y.s.Printer}
+				before := y.kv.Count("PUT")
+
+				got := Script(t.Context(), s, Options{KeepGoing: keepGoing}, strings.NewReader(text))
+				s.Close()
+				require.Equal(t, status, got, text)
+				require.Equal(t, writes, y.kv.Count("PUT")-before, text)
+			}
+		})
+	}
+}
+
+// Line numbers are how a failed script is resumed, so they count the lines that commands consume.
+func TestPlaceOfAnError(t *testing.T) {
+	atPrompt(t, "after lines of mutations", func(t *testing.T, y *typist) {
+		y.runs(Options{Name: "f"}, "check_and_mutate k -c s -t not_exist\nset a 1\nok\nnonsense")
+		require.Contains(t, y.shown.String(), "f:4")
+	})
+	atPrompt(t, "is not told for the command line", func(t *testing.T, y *typist) {
+		y.runs(Options{Name: inline}, "nonsense")
+		require.NotContains(t, y.shown.String(), "at:")
+	})
+	atPrompt(t, "does not outlive its script", func(t *testing.T, y *typist) {
+		y.runs(Options{Name: "f"}, "use temp")
+		y.types("nonsense")
+		require.NotContains(t, y.shown.String(), "f:1")
+	})
+}
+
+// A value may be far longer than the 64 KB at which a bufio.Scanner gives up by default.
+func TestLongLineOfAScript(t *testing.T) {
+	atPrompt(t, "of escaped bytes", func(t *testing.T, y *typist) {
+		require.Zero(t, y.runs(Options{}, `set k s "`+strings.Repeat(`\xff`, 20_000)+`"`))
+		value, _ := y.kv.Value("temp", []byte("k"), []byte("s"))
+		require.Len(t, value, 20_000)
+	})
+}
+
+// The missing part may be the filter of a deletion, so a command that was cut off must not run.
+func TestScriptThatEndsInAContinuation(t *testing.T) {
+	for name, end := range map[string]error{"end of file": io.EOF, "read error": io.ErrUnexpectedEOF} {
+		atPrompt(t, name, func(t *testing.T, y *typist) {
+			script := io.MultiReader(strings.NewReader("set k s v\nclear_data -f \\\n"), iotest.ErrReader(end))
+			require.Equal(t, command.ExitUsage, Script(t.Context(), y.s, Options{KeepGoing: true}, script))
+			require.Equal(t, 1, y.kv.Len("temp"))
 		})
 	}
 }
