@@ -1,6 +1,7 @@
 package command
 
 import (
+	"errors"
 	"io"
 	"strings"
 	"testing"
@@ -169,5 +170,52 @@ func TestWhoamiWarnsOfAnOpenCluster(t *testing.T) {
 		require.Equal(t, "ada", s.ok("whoami"))
 		require.Equal(t, auth.Anonymous, s.ok("whoami"))
 		require.Contains(t, s.ok("whoami"), "asks nobody for rights")
+	})
+}
+
+// Whoever rotates tokens drops the first id of a user, so the ids keep their order of creation.
+func TestListsOfUsersAndTokens(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		rules := s.administers("grant shop reader", "grant ada reader")
+		shop := rules.Users["shop"]
+		shop.Tokens, shop.Password = []string{"ff", "00"}, "the-hash"
+		rules.Users["shop"] = shop
+		s.says("access.show", rules.Text())
+
+		require.Equal(t, "shop,ff shop,00", s.cells("user,id", "token list"))
+		require.Equal(t, "ada,false,0 shop,true,2", s.cells("user,password,tokens", "user list"))
+		require.NotContains(t, s.ok("user list -o json"), "the-hash")
+	})
+}
+
+// Half a password would lock its user out.
+func TestPasswordThatCouldNotBeReadIsNotSet(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		t.Setenv(passwordEnv, "")
+		s.Secret = func(string) (string, error) { return "correct ho", io.ErrClosedPipe }
+		s.ends(ExitUsage, "user passwd ada")
+		require.Empty(t, s.asked("access.change"))
+	})
+}
+
+// In a script the question would take the next command for the password.
+func TestPasswordFromTheEnvironmentIsNotAskedFor(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		t.Setenv(passwordEnv, "correct horse")
+		s.More = func(string) (string, error) { return "", errors.New("a line was read") }
+		require.NotEmpty(t, s.administers("user passwd ada").Users["ada"].Password)
+	})
+}
+
+// The answer "no" is for scripts to act on. It does not stop them, as a failure to ask does.
+func TestMissingRightIsAnAnswer(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.administers("grant ada reader")
+		require.Equal(t, true, s.object("can ada read temp")["allowed"])
+		require.False(t, s.Stops(s.run("can ada write temp -o json")))
+		require.Contains(t, s.out.String(), `"allowed":false`)
+
+		s.says("access.show", "error: no leader")
+		require.True(t, s.Stops(s.run("can ada write temp")))
 	})
 }

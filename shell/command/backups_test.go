@@ -2,6 +2,7 @@ package command
 
 import (
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/backup"
+	backups "github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
 )
 
@@ -83,5 +85,51 @@ func TestDamagedBackupIsListedAmongTheOthers(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.says("backup.list", `[{"ID":"b1","Trouble":"cut"},{"ID":"b2","Tables":[{"Name":"a"},{"Name":"b"}]}]`)
 		require.Equal(t, `b1,,cut b2,"a,b",`, s.cells("backup,tables,trouble", "backup list file:x"))
+	})
+}
+
+// backup verify is for the day when the cluster is gone. A sound older backup must not vouch for a
+// damaged newer one, nor for one that does not exist.
+func TestWhichBackupIsVerified(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.Metas = nil
+		url := "file://" + t.TempDir()
+		at, err := store.Options{Dir: "/"}.Open(url)
+		require.NoError(t, err)
+		lost := backup.File{Name: "7.sst", Size: 4, SHA256: strings.Repeat("0", 64)}
+		for id, files := range map[string][]backup.File{"20261216-030000": nil, "20261217-030000": {lost}} {
+			m := backup.Manifest{ID: id, Tables: []backup.Table{{Name: "temp", Shards: []backup.Shard{{Files: files}}}}}
+			require.NoError(t, m.Write(t.Context(), at))
+		}
+
+		verify := "backup verify " + url
+		s.ends(ExitFailed, verify)
+		s.ok(verify + " --backup 20261216-030000")
+		s.ends(ExitFailed, verify+" --backup 20261215-030000")
+		require.Contains(t, s.ends(ExitFailed, verify+" --backup 20261216-030000 --key_file no.key"), "no.key")
+	})
+}
+
+// Without --wait the verb returns at once, with what a script needs to wait later.
+func TestBackupInTheBackground(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("backup.create", "b2")
+		result := s.object("backup create file:x --name n --every 1m")
+		require.Equal(t, "b2", result["backup"])
+		require.Equal(t, "n", result["plan"])
+		require.Empty(t, s.asked("backup.plans"))
+	})
+}
+
+// Monitoring reads the age of the last backup here. A plan that has made none has no time, not 1970.
+func TestLastBackupOfEachPlan(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		text, err := json.Marshal([]backups.Plan{
+			{Name: "new"},
+			{Name: "old", Tables: []string{"a"}, Last: backups.Result{ID: "b1", UnixSec: 86400, Bytes: 9}},
+		})
+		require.NoError(t, err)
+		s.says("backup.plans", string(text))
+		require.Equal(t, "new,all,,,0 old,a,b1,1970-01-02T00:00:00Z,9", s.cells("plan,tables,last,ended,bytes", "backup plans"))
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -60,5 +61,29 @@ func TestBundle(t *testing.T) {
 		s.ctrlCAfter(time.Millisecond)
 		s.ends(ExitInterrupted, "debug bundle b.tgz")
 		require.NoFileExists(t, "b.tgz")
+	})
+}
+
+// A bundle is sent to strangers, and is often taken in the middle of other work.
+func TestBundleIsSafeToTakeAndToSend(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.fill("private", 3, "private")
+		s.says("replica.slow-log", `[{"hash_key":"private"}]`)
+		s.says("replica.hot-keys", `[{"hash_key":"private"}]`)
+		s.Yes = true
+
+		path := s.object("debug bundle")["file"].(string)
+		require.Regexp(t, `^arion-debug-\d{8}-\d{6}\.tar\.gz$`, path)
+		info, err := os.Stat(path)
+		require.NoError(t, err)
+		require.Zero(t, info.Mode().Perm()&0o077, "only its owner reads it")
+
+		files := unpack(t, s.read(path))
+		require.Regexp(t, "^table_id +table", files["cluster/table_list.txt"], "-o json is not for its contents")
+		require.Contains(t, files, "servers/127.0.0.1_50000/goroutines.txt", "meta servers are included")
+		for name, text := range files {
+			require.NotContains(t, text, "private", name)
+		}
+		require.Equal(t, []string{""}, s.asked("setting"), "settings are only read")
 	})
 }

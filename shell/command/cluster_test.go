@@ -55,3 +55,25 @@ func TestClusterInfoNestsOnlyValidObjects(t *testing.T) {
 		require.JSONEq(t, `{"object":{"a":"b c"},"cut":"{\"a\":","name":"7"}`, line)
 	})
 }
+
+// steady is the lowest level at which lost replicas are replaced.
+func TestSwitchingRepairOffIsConfirmed(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.Interactive, s.Enabled = true, true
+		s.types("yes", "freezed")
+		s.ok("cluster level steady")
+		require.Contains(t, s.ends(ExitRefused, "cluster level freezed"), "from steady to freezed")
+		require.Equal(t, "steady", s.object("cluster level")["level"])
+		s.ok("cluster level freezed")
+		require.Equal(t, "freezed", s.object("cluster level")["level"])
+	})
+}
+
+// The servers send settings without a header. The first must not be taken for one.
+func TestEveryClusterSettingIsARow(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("setting", "copies  8  at once\n", "copies  8  at once\ngrace  5m  before repair\n")
+		require.Equal(t, "copies,8,at once", s.cells("setting,value,meaning", "cluster settings copies"))
+		require.Equal(t, "copies,8 grace,5m", s.cells("setting,value", "cluster settings"))
+	})
+}

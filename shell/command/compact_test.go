@@ -76,3 +76,30 @@ func TestStatusAndJobAgreeOnACompaction(t *testing.T) {
 		}
 	})
 }
+
+// The whole verb may take a day, but its request has the usual timeout. And unless that is accepted,
+// the 100 percent of an earlier compaction are not its success.
+func TestCompactionThatDoesNotStart(t *testing.T) {
+	for exit, fault := range map[int]fakekv.Action{ExitInDoubt: {Silence: true}, ExitRefused: {Error: "ERR_ACL_DENY"}} {
+		scenario(t, fmt.Sprint("status ", exit), func(t *testing.T, s *testShell) {
+			s.adminReplies(frame.RPCQueryManualCompactStatus, &wire.QueryAppManualCompactResponse{Err: codeOK, Progress: new(int32(100))})
+			s.kv.Script(fakekv.Match{RPC: frame.RPCStartManualCompact}, 0, fault)
+			s.ctrlCAfter(s.Timeout + time.Second)
+			s.ends(exit, "compact start --wait")
+		})
+	}
+}
+
+// Two operators who both confirm "8 instead of 4" must not end up with 16 partitions.
+func TestDoublingSendsTheCountThatWasConfirmed(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		sent := capture(s, frame.RPCStartPartitionSplit, wire.NewStartPartitionSplitRequest, &wire.StartPartitionSplitResponse{Err: codeOK})
+		s.Interactive, s.Enabled = true, true
+		s.More = func(string) (string, error) {
+			s.kv.Split("temp")
+			return "temp", nil
+		}
+		require.Contains(t, s.ok("table double"), "8 partitions instead of 4")
+		require.EqualValues(t, 8, (<-sent).NewPartitionCount_)
+	})
+}

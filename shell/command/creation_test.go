@@ -47,3 +47,22 @@ func TestLosingContactWhileATableComesUp(t *testing.T) {
 		require.Contains(t, s.ends(ExitInDoubt, "create temp -p 4"), "is being created")
 	})
 }
+
+// On a busy cluster the answer comes too late. The table itself then shows that the request worked.
+func TestCreationWhoseAnswerIsLost(t *testing.T) {
+	for _, flags := range []string{"", "--model records", "--model bins -r 1"} {
+		scenario(t, flags, func(t *testing.T, s *testShell) {
+			s.kv.Script(fakekv.Match{RPC: frame.RPCCreateApp}, 0, fakekv.Action{Apply: true, Silence: true})
+			require.EqualValues(t, 3, s.object("create new -p 2 " + flags)["table_id"])
+		})
+	}
+}
+
+// Scripts use --fail_if_exist to be sure of an empty table. Without an answer, a table of the same
+// shape may be an old one.
+func TestExclusiveCreationNeedsItsAnswer(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.kv.Script(fakekv.Match{RPC: frame.RPCCreateApp}, 0, fakekv.Action{Silence: true})
+		s.ends(ExitInDoubt, "create temp -p 4 --fail_if_exist --timeout 100ms")
+	})
+}

@@ -47,3 +47,39 @@ func TestHotKeyIsLookedForAtTheLeader(t *testing.T) {
 		require.Equal(t, 2, leader.Hits())
 	})
 }
+
+// The numbers are those of Pegasus's protocol: reads 0 and writes 1; start 0, stop 1 and query 2.
+func TestRequestsOfAHotKeyDetection(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		sent := capture(s, frame.RPCDetectHotkey, wire.NewDetectHotkeyRequest, &wire.DetectHotkeyResponse{Err: codeOK})
+		for kind, kindName := range []string{"read", "write"} {
+			for action, actionName := range []string{"start", "stop", "query"} {
+				s.ok("detect_hotkey -a 2 -p 1 -t " + kindName + " -c " + actionName)
+				q := <-sent
+				require.EqualValues(t, kind, q.Type)
+				require.EqualValues(t, action, q.Action)
+				require.Equal(t, &base.Gpid{AppID: 2, PartitionIndex: 1}, q.Pid)
+			}
+		}
+		s.rejects(map[string]string{
+			"detect_hotkey -a 2":               "--partition_index",
+			"detect_hotkey -p 0":               "--app_id",
+			"detect_hotkey -a 2 -p 2":          "has 2 partitions",
+			"detect_hotkey -a 2 -p=-1":         "partition",
+			"detect_hotkey -a 2 -p 0 -t scan":  "read or write",
+			"detect_hotkey -a 2 -p 0 -c reset": "start, stop or query",
+		})
+		require.Empty(t, sent)
+	})
+}
+
+// The names are passed on to shard recover, so they are those of shards, not of partitions.
+func TestDiagnosisNamesShards(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("shard.list", twoShards)
+		last := &wire.PartitionConfiguration{Pid: &base.Gpid{AppID: 1, PartitionIndex: 3}, Primary: &base.RPCAddress{}}
+		s.adminReplies(frame.RPCDDDDiagnose, &wire.DddDiagnoseResponse{Err: codeOK, Partitions: []*wire.DddPartitionInfo{{Config: last, Reason: "alone"}}})
+		require.Equal(t, "1.1,alone", s.cells("shard,reason", "ddd_diagnose -g 1.1"))
+		require.Empty(t, s.cells("shard", "ddd_diagnose -g 1.3"))
+	})
+}

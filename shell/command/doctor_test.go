@@ -1,8 +1,12 @@
 package command
 
 import (
+	"io"
+	"strings"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/ops"
@@ -26,4 +30,36 @@ func TestExitStatusOfDoctor(t *testing.T) {
 			require.Contains(t, s.out.String(), summary)
 		})
 	}
+}
+
+// The doctor is called when servers hang. Waiting for them, and watching, must not use up its timeout.
+func TestDoctorOutlastsItsPatients(t *testing.T) {
+	for _, watch := range []string{"0", "30s"} {
+		scenario(t, "watching for "+watch, func(t *testing.T, s *testShell) {
+			s.Timeout = time.Second
+			s.kv.Node(1).Pause()
+			require.Contains(t, s.ok("doctor --watch_for "+watch), "warning: node "+node1)
+		})
+	}
+}
+
+// Advice is typed in during an incident. A renamed verb or flag must not leave it behind.
+func TestAdviceOfTheDoctorRuns(t *testing.T) {
+	now := &ops.Cluster{
+		NoRepair: "freezed",
+		Nodes:    []*ops.Node{{Server: ops.Server{Addr: node0, Err: io.EOF}, Alive: true, Capacity: 100}},
+		Drains:   ops.Drains(drainStuck),
+		StuckErr: io.EOF,
+		Shards:   make([]ops.Shard, 2),
+		Tables:   []ops.Table{{Name: "temp", Partitions: 2, Replicas: 1, Places: make([]ops.Place, 2), PausedTo: []string{"far:1"}}},
+	}
+	simulate(t, func(t *testing.T, s *testShell) {
+		findings := ops.Findings(now, now)
+		require.Len(t, findings, 10)
+		for _, f := range findings {
+			for line := range strings.SplitSeq(f.Next, "; ") {
+				assert.NotEqual(t, ExitUsage, s.run(line), "%s\n%s", line, &s.errs)
+			}
+		}
+	})
 }

@@ -2,6 +2,7 @@ package command
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -369,5 +370,103 @@ func TestSwitchRespectsOperators(t *testing.T) {
 		s.readyToSwitch()
 		s.ok("dup pause temp")
 		s.rejects(map[string]string{"dup switch temp --dry-run": "dup resume"})
+	})
+}
+
+// A list from a newer release must not be taken for an empty one and overwritten.
+func TestUnreadableDuplicationsAreLeftAlone(t *testing.T) {
+	onTwoSites(t, "by every verb", func(t *testing.T, s *twoSites) {
+		s.set(s.here, setting.DuplicateTo, "[{")
+		for _, verb := range []string{"ls", "pause", "resume", "rm", "switch", "add --to " + s.to} {
+			s.ends(ExitFailed, "dup "+verb+" temp")
+		}
+		require.Equal(t, map[string]string{setting.DuplicateTo: "[{"}, s.temp(s.here).Envs)
+		require.Zero(t, s.far.Count(frame.RPCCreateApp))
+	})
+}
+
+// dup add changes two clusters. Wherever it fails, running it again gives one table and one duplication.
+func TestFailedDupAddIsFinishedByTheNext(t *testing.T) {
+	for name, tc := range map[string]struct {
+		far   bool
+		rpc   string
+		fault fakekv.Action
+	}{
+		"the other cluster is silent":  {true, "", fakekv.Action{Silence: true}},
+		"the answer to create is lost": {true, frame.RPCCreateApp, fakekv.Action{Apply: true, Silence: true}},
+		"the setting is refused":       {false, frame.RPCUpdateAppEnv, fakekv.Action{Error: "ERR_ACL_DENY"}},
+	} {
+		onTwoSites(t, name, func(t *testing.T, s *twoSites) {
+			site := s.kv
+			if tc.far {
+				site = s.far
+			}
+			fault := site.Script(fakekv.Match{RPC: tc.rpc}, 0, tc.fault)
+			require.True(t, s.Stops(s.run("dup add temp --to "+s.to)))
+			require.Empty(t, s.destinations(s.here))
+
+			fault.Remove()
+			s.ok("dup add temp --to " + s.to)
+			require.Len(t, s.destinations(s.here), 1)
+			require.EqualValues(t, 1, s.temp(s.there).ID)
+		})
+	}
+}
+
+// Without a copy, a write to a shard that does not send yet never arrives. So the verb returns only
+// when every shard does.
+func TestDupAddWithoutACopyWaitsForAllShards(t *testing.T) {
+	onTwoSites(t, "to follow", func(t *testing.T, s *twoSites) {
+		s.far.CreateTable("temp", 4)
+		time.AfterFunc(poll/2, func() {
+			id := fmt.Sprint(`"id":`, s.destinations(s.here)[0].ID)
+			s.leaderReports(drainedShard(id+`,"slots":{"to":32768}`), drainedShard(id+`,"state":"starts"`), drainedShard(id))
+		})
+		begin := time.Now()
+		s.ok("dup add temp --pegasus_id 2 --no_copy --to " + s.to)
+		require.Equal(t, 3*poll, time.Since(begin))
+	})
+}
+
+// With several destinations and other names there, a switch touches only the pair that is named.
+func TestSwitchToATableOfAnotherName(t *testing.T) {
+	onTwoSites(t, "which is duplicated onwards", func(t *testing.T, s *twoSites) {
+		s.readyToSwitch()
+		onwards := setting.Duplication{ID: 5, Metas: []string{"third:1"}, Table: "temp"}
+		s.far.CreateTable("copy", 4)
+		require.NoError(t, s.there.SetEnvs(t.Context(), "copy", map[string]string{
+			setting.DenyClients: denyWrites,
+			setting.DuplicateTo: setting.DuplicationsText([]setting.Duplication{onwards}),
+		}))
+		s.sendsTo(onwards, setting.Duplication{ID: 1, Metas: []string{s.to}, Table: "copy"})
+
+		s.ok("dup switch temp --to " + s.to)
+		require.True(t, s.standsBy(s.there), "the table temp over there has no part in it")
+		taken, err := s.there.GetTable(t.Context(), "copy")
+		require.NoError(t, err)
+		require.NotContains(t, taken.Envs, setting.DenyClients)
+		all, err := duplicationsOf(&taken)
+		require.NoError(t, err)
+		require.Len(t, all, 2)
+		require.Equal(t, []setting.Duplication{onwards, {ID: all[1].ID, Metas: []string{meta0}, Table: "temp"}}, all)
+	})
+}
+
+// A failback is the same verb on the other cluster. It reuses both duplications, so nothing is copied.
+func TestSwitchThereAndBack(t *testing.T) {
+	onTwoSites(t, "restores the first state", func(t *testing.T, s *twoSites) {
+		s.readyToSwitch()
+		first := s.temp(s.here).Envs
+		s.ok("dup switch temp")
+		back := s.destinations(s.there)
+		report := drainedShard(fmt.Sprint(`"id":`, back[0].ID))
+		s.far.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{Reply: &base.String{V: report}})
+
+		s.Close()
+		s.Metas = s.far.Metas()
+		s.ok("dup switch temp")
+		require.Equal(t, first, s.temp(s.here).Envs)
+		require.True(t, s.standsBy(s.there))
+		require.Equal(t, back, s.destinations(s.there))
 	})
 }

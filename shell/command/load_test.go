@@ -1,9 +1,12 @@
 package command
 
 import (
+	"encoding/json"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/ops"
 )
 
 func TestReportsOfAllNodesAreJoined(t *testing.T) {
@@ -46,5 +49,23 @@ func TestHotClientsOfATableWithADotInItsName(t *testing.T) {
 		s.kv.CreateTable("temp.1", 2)
 		require.Equal(t, "b", s.cells("client", "hot_clients temp.1"), "the table wins")
 		require.Equal(t, "a", s.cells("client", "hot_clients 1.1"))
+	})
+}
+
+// The busiest table is the one with most reads and writes together, and all four rates add up.
+func TestRatesOfATableAreThoseOfItsShards(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		text, err := json.Marshal([]ops.Traffic{
+			{Table: "read", Leader: true, Reads: 5},
+			{Table: "written", Leader: true, Writes: 6},
+			{Table: "both", Leader: true, Reads: 3, Writes: 4, ReadBytes: 10, WriteBytes: 20},
+		})
+		require.NoError(t, err)
+		s.says("replica.rates", string(text)) // from each of three nodes
+		require.Equal(t, "both written read", s.cells("table", "table rates"))
+		require.Equal(t, "9,12,30,60", s.cells("reads,writes,read_bytes,write_bytes", "table rates --like both"))
+
+		s.kv.Node(1).Pause()
+		s.ends(ExitUnreachable, "table rates") // two thirds would pass for the whole
 	})
 }

@@ -1,7 +1,9 @@
 package command
 
 import (
+	"encoding/json"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -153,4 +155,66 @@ func TestHowLongADrainMayBeStuck(t *testing.T) {
 			require.True(t, s.Stops(s.run(line)), "a script must not switch the node off")
 		})
 	}
+}
+
+// Progress goes to standard error, once for each change, and leaves the result readable by programs.
+func TestProgressOfADrain(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.Printer.Quiet = false
+		further := strings.Replace(drainMoving, "replicas=4", "replicas=1", 1)
+		s.says("node.drain", "OK")
+		s.says("node.drain-status", drainMoving, drainMoving, further, further, drainDone)
+
+		s.ok("node drain --wait -o json " + node2)
+		require.Equal(t, drainMoving+"\n"+further+"\n", s.errs.String())
+		var result struct{ Message string }
+		require.NoError(t, json.Unmarshal(s.out.Bytes(), &result))
+		require.Equal(t, drainDone, result.Message)
+		require.Equal(t, []string{node2}, s.asked("node.drain"), "all replicas, not only leaders")
+	})
+}
+
+// After --leaders the node keeps its replicas for good. Waiting for them to leave would never end.
+func TestRelievedNodeEndsTheWait(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("node.drain", "OK")
+		for _, line := range []string{"node drain --leaders --wait " + node2, "job wait drain:" + node2} {
+			s.says("node.drain-status", drainMoving, node2+" relieved leaders=0 replicas=4 relieved")
+			s.ctrlCAfter(time.Minute)
+			s.ok(line)
+		}
+	})
+}
+
+// Asking about a stuck drain succeeds, and says what to do about that node alone.
+func TestStatusOfSeveralDrains(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.Printer.Quiet = false
+		both := node1 + " draining replicas=2 moving\n" + drainStuck
+		s.says("node.drain-status", both)
+		s.ok("node drain_status")
+		require.Equal(t, both+"\n", s.out.String(), "the first line is no header")
+		require.Contains(t, s.errs.String(), node2+" is stuck")
+		require.NotContains(t, s.errs.String(), node1)
+	})
+}
+
+// The plain list is the first thing to try in an outage, so it depends on no replica server.
+func TestListOfNodesAsksNoNode(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		asked := s.kv.Script(fakekv.Match{Node: s.kv.Node(1)}, 0, fakekv.Action{Silence: true})
+		require.Equal(t, "alive alive alive", s.cells("status", "node list"))
+		require.Zero(t, asked.Hits())
+	})
+}
+
+// The protocol counts megabytes and programs get bytes. A disk may report no capacity at all.
+func TestUnitsOfDisks(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.adminReplies(frame.RPCQueryDiskInfo, &wire.QueryDiskInfoResponse{Err: codeOK, DiskInfos: []*wire.DiskInfo{
+			{Tag: "data", DiskCapacityMb: 3, DiskAvailableMb: 2},
+			{Tag: "lost"},
+		}})
+		require.Equal(t, "data,3145728,2097152,66 lost,0,0,0", s.cells("disk,capacity,free,free_percent", "node disk "+node0))
+	})
 }

@@ -75,3 +75,39 @@ func TestProposalsThatCannotWorkAreNotSent(t *testing.T) {
 		require.Empty(t, requests)
 	})
 }
+
+// Runbooks of Pegasus spell a step as its protocol does. Each name must send the step of that name.
+func TestEveryStepOfProposeIsSentAsNamed(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		sent := s.proposals()
+		for name := range stepKinds {
+			s.ok("propose -g 1.0 -p " + name + " -t " + node0 + " -n " + node1)
+			step := (<-sent).ActionList[0]
+			require.Equal(t, "CT_"+name, step.Type.String())
+			require.Equal(t, node0, step.Target.String())
+			require.Equal(t, node1, step.Node.String())
+		}
+	})
+}
+
+// --force overrides steps that are under way. It is not --yes, nor does --yes imply it.
+func TestForceOfAProposal(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		const line = "propose -g 1.0 -p ADD_SECONDARY -t " + node0 + " -n " + spareNode
+		sent := s.proposals()
+		s.Interactive = true
+		s.ends(ExitRefused, line+" --force")
+		s.ok(line + " --yes")
+		require.False(t, (<-sent).Force)
+		s.ok(line + " --yes --force")
+		require.True(t, (<-sent).Force)
+	})
+}
+
+// A number that wrapped around or was read in part would name some other partition.
+func TestMalformedPartitionsAreRefused(t *testing.T) {
+	for _, text := range []string{"", "1", "1.", ".1", "1.2.3", "-1.0", "1.-1", "1.0x", "4294967297.0", "1.2147483648"} {
+		_, err := partitionID(text)
+		require.True(t, isUsage(err), "%q", text)
+	}
+}

@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"io"
 	"os"
 	"syscall"
 
@@ -24,14 +25,20 @@ func (c *verbRun) untilQuit(ctx context.Context) (context.Context, func()) {
 	}
 	go func() {
 		defer cancel()
-		var key [1]byte
-		for {
-			if _, err := keys.tty.Read(key[:]); err != nil || key[0] == 'q' || key[0] == 'Q' || key[0] == ctrlC {
-				return
-			}
-		}
+		readUntilQuit(keys.tty)
 	}()
 	return ctx, func() { keys.close(); cancel() }
+}
+
+// readUntilQuit discards input up to q, Q, Ctrl-C or an error. It reads single bytes, so that what
+// is typed after the key is left for the prompt.
+func readUntilQuit(tty io.Reader) {
+	var key [1]byte
+	for {
+		if _, err := tty.Read(key[:]); err != nil || key[0] == 'q' || key[0] == 'Q' || key[0] == ctrlC {
+			return
+		}
+	}
 }
 
 const ctrlC = 3

@@ -3,11 +3,16 @@ package command
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	wire "github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/test/fakekv"
 )
 
 func TestWhichServersAreAsked(t *testing.T) {
@@ -122,5 +127,36 @@ func TestUnreadableReportIsNotAnEmptyOne(t *testing.T) {
 			s.says(name, `[{"cut":`)
 			assert.Equal(t, ExitFailed, s.run(line), line)
 		}
+	})
+}
+
+// A command for all servers that skipped a dead one would claim to have reached them all.
+func TestCommandForAllCountsADeadNode(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("flush-log", "done")
+		s.declaresNode1Dead()
+		s.kv.Node(1).Stop()
+		require.Contains(t, s.ends(ExitFailed, "flush_log -o json"), `"succeed_count":2,"failed_count":1`)
+	})
+}
+
+// Servers share one timeout, so they are asked in parallel. The rows keep the order of the list.
+func TestSlowServersAreAskedTogether(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for i, answer := range []string{"slowest", "slower", "slow"} {
+			delay := s.Timeout - time.Duration(i+1)*time.Second
+			s.kv.Script(fakekv.Match{RPC: frame.RPCCLICall, Node: s.kv.Node(i)}, 0, fakekv.Action{Delay: delay, Reply: &base.String{V: answer}})
+		}
+		require.Equal(t, "slowest slower slow", s.cells("message", "remote help -t replica-server"))
+	})
+}
+
+// The shell does not know what a text command means, so it must not interpret its arguments.
+func TestArgumentsOfATextCommandArePassedOn(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		sent := capture(s, frame.RPCCLICall, wire.NewCommand, &base.String{V: "OK"})
+		s.refuse(frame.RPCListNodes, "ERR_ACL_DENY") // a named server needs no list
+		s.ok("remote -l " + node0 + " echo 'two words' '' '--yes' file:x hex:61")
+		require.Equal(t, []string{"two words", "", "--yes", "file:x", "hex:61"}, (<-sent).Arguments)
 	})
 }

@@ -1,10 +1,12 @@
 package command
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -29,6 +31,29 @@ func TestReplicaCount(t *testing.T) {
 			spoil(s)
 			s.ok("table replicas temp 5")
 			require.Equal(t, "5", s.cells("replicas", "table replicas temp"))
+		})
+	}
+}
+
+// All spellings send the value that they name, and report the one that it replaces.
+func TestSettingAtomicIdempotent(t *testing.T) {
+	for line, want := range map[string]bool{
+		"table idempotent other true":     true,
+		"table idempotent other false":    false,
+		"enable_atomic_idempotent other":  true,
+		"disable_atomic_idempotent other": false,
+	} {
+		scenario(t, line, func(t *testing.T, s *testShell) {
+			s.adminReplies(frame.RPCGetAtomicIdempotent, &wire.ConfigurationGetAtomicIdempotentResponse{Err: codeOK, AtomicIdempotent: !want})
+			sent := capture(s, frame.RPCSetAtomicIdempotent, wire.NewConfigurationSetAtomicIdempotentRequest,
+				&wire.ConfigurationSetAtomicIdempotentResponse{Err: codeOK})
+			require.Equal(t, fmt.Sprint(!want), s.cells("atomic_idempotent", "table idempotent other"))
+			require.Empty(t, sent)
+
+			require.Equal(t, !want, s.object(line)["from"])
+			require.Equal(t, &wire.ConfigurationSetAtomicIdempotentRequest{AppName: "other", AtomicIdempotent: want}, <-sent)
+			s.refuse(frame.RPCSetAtomicIdempotent, "ERR_ACL_DENY")
+			s.ends(ExitRefused, line)
 		})
 	}
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -147,5 +148,51 @@ func TestRestartRidesOutFailures(t *testing.T) {
 		s.kv.Node(0).Pause()
 		s.ends(ExitUnreachable, "cluster restart")
 		require.Empty(t, s.asked("node.drain"))
+	})
+}
+
+// With a replica missing already, stopping a node could take the majority of its shard.
+func TestRestartDoesNotBeginOnADegradedCluster(t *testing.T) {
+	for name, spoil := range map[string]func(*testShell){
+		"a shard is not whole": func(s *testShell) { s.kv.SetLeader("other", 1, -1) },
+		"its state is unknown": func(s *testShell) { s.refuse("QUERY_PARTITION_CONFIG_BY_INDEX", "ERR_ACL_DENY") },
+	} {
+		scenario(t, name, func(t *testing.T, s *testShell) {
+			s.oneShard()
+			s.says("node.drain-status", "no node is being drained")
+			spoil(s)
+			s.ctrlCAfter(s.Timeout + poll/2)
+			s.ends(ExitInterrupted, "cluster restart")
+			require.Empty(t, s.asked("node.drain"))
+		})
+	}
+}
+
+// Without the state of the node, the resume at the end might undo an operator's drain.
+func TestRestartNeedsToKnowOfDrains(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.oneShard()
+		s.says("node.drain-status", "error: no leader")
+		s.ends(ExitFailed, "cluster restart")
+		require.Empty(t, s.asked("node.drain"))
+		require.Empty(t, s.asked("node.resume"))
+	})
+}
+
+// A poll that hangs costs one timeout, and the wait as a whole ends after restartWait.
+func TestBoundsOfAWaitForACondition(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.Timeout, s.Printer.Quiet = 7*time.Minute, false
+		c := &verbRun{invocation: &invocation{session: s.Session}}
+		begin, polls := time.Now(), 0
+		err := c.until(t.Context(), "waiting", func(ctx context.Context) bool {
+			polls++
+			<-ctx.Done()
+			return false
+		})
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.Equal(t, restartWait, time.Since(begin))
+		require.Equal(t, 5, polls)
+		require.Equal(t, "waiting\n", s.errs.String())
 	})
 }

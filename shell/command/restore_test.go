@@ -1,6 +1,7 @@
 package command
 
 import (
+	"fmt"
 	"regexp"
 	"testing"
 	"time"
@@ -8,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	backups "github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/test/fakekv"
 )
 
 func TestWhichBackupIsRestored(t *testing.T) {
@@ -161,4 +164,51 @@ func TestBackupMustHaveEndedByTheMoment(t *testing.T) {
 		s.ok("backup restore file:x a --until 1970-01-01T00:00:01Z")
 		s.rejects(map[string]string{"backup restore file:x a --until 1970-01-01T00:00:00.999Z": "no backup from before"})
 	})
+}
+
+// The size in the plan is what an operator compares with the free disk space.
+func TestPlanOfARestoreCountsTheChosenTables(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.hasBackup("{}")
+		s.says("backup.list", `[{"ID":"b1","Tables":[{"Name":"a","Bytes":100},{"Name":"b","Bytes":20}]}]`)
+		require.Contains(t, s.ok("backup restore file:x all --dry-run"), "a, b of backup b1: 120 bytes")
+		require.Contains(t, s.ok("backup restore file:x b --as c --dry-run"), `b of backup b1 as "c": 20 bytes`)
+	})
+}
+
+// An age is turned into a moment once, so that all tables and their checks agree on it however long
+// each takes.
+func TestRestoreSendsWhatItHasChecked(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.hasBackup("{}")
+		s.kv.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{Delay: time.Second, Answer: s.texts.answer})
+		options := fmt.Sprintf(" until=%d replicas=2", time.Now().Add(-time.Hour).UnixMilli())
+
+		s.ok("backup restore file:x all --until 1h -r 2")
+		want := []string{"file:x b1 a a" + options, "file:x b1 b b" + options}
+		require.Equal(t, want, s.asked("backup.check"))
+		require.Equal(t, want, s.asked("backup.restore"))
+	})
+}
+
+// Abandoning deletes a table. Only damage of that very table is a reason for it.
+func TestWhatAFailedRestoreLeaves(t *testing.T) {
+	for name, tc := range map[string]struct {
+		status    string
+		started   int
+		abandoned []string
+	}{
+		"the first is damaged":  {`[{"Table":"a","Damage":"bad"}]`, 1, []string{"a"}},
+		"the second is damaged": {`[{"Table":"b","Damage":"bad"}]`, 2, []string{"b"}},
+		"the poll is refused":   {"error: no leader", 1, nil},
+	} {
+		scenario(t, name, func(t *testing.T, s *testShell) {
+			s.hasBackup("{}")
+			s.kv.CreateTable("a", 2)
+			s.says("backup.restores", tc.status)
+			s.ends(ExitFailed, "backup restore file:x all --wait")
+			require.Len(t, s.asked("backup.restore"), tc.started)
+			require.Equal(t, tc.abandoned, s.asked("backup.abandon"))
+		})
+	}
 }

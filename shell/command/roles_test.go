@@ -1,7 +1,11 @@
 package command
 
 import (
+	"crypto/ed25519"
+	"crypto/x509"
+	"encoding/pem"
 	"math"
+	"math/big"
 	"testing"
 	"time"
 
@@ -56,6 +60,35 @@ func TestRulesForCompletionNeverHoldUpThePrompt(t *testing.T) {
 			begin := time.Now()
 			require.Empty(t, s.knownRules().Users)
 			require.Less(t, time.Since(begin), time.Second)
+		})
+	}
+}
+
+// The servers have no access to the administrator's files, so the certificate itself is sent.
+func TestAuthorityOfAProviderTravelsWithTheRules(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		signer := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+		template := &x509.Certificate{SerialNumber: big.NewInt(1)}
+		der, err := x509.CreateCertificate(nil, template, template, signer.Public(), signer)
+		require.NoError(t, err)
+		authority := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
+
+		const line = "oidc set https://id shop --authority file:ca.crt"
+		s.rejects(map[string]string{line: "ca.crt"})
+		s.write("ca.crt", authority)
+		require.Equal(t, authority, s.administers(line).OIDC.Authority)
+	})
+}
+
+// A user may have the name of a role. Each verb drops only its own kind.
+func TestRoleAndUserOfOneName(t *testing.T) {
+	for line, roleStays := range map[string]bool{"user drop batch": true, "role drop batch": false} {
+		scenario(t, line, func(t *testing.T, s *testShell) {
+			rules := s.administers("role set batch read", "grant batch reader", line)
+			_, hasRole := rules.Role("batch")
+			_, hasUser := rules.Users["batch"]
+			require.Equal(t, roleStays, hasRole)
+			require.Equal(t, !roleStays, hasUser)
 		})
 	}
 }

@@ -3,6 +3,8 @@ package command
 import (
 	"fmt"
 	"math"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -194,5 +196,90 @@ func TestDryRunChecksItsTable(t *testing.T) {
 	onTwoSites(t, "a duplication must be new", func(t *testing.T, s *twoSites) {
 		s.readyToSwitch()
 		s.rejects(map[string]string{"dup add temp --dry-run --to " + s.to: "already"})
+	})
+}
+
+// These verbs each send one request of Pegasus's protocol. A read-only prompt and a dry run send
+// none, and a refusal is neither repeated nor hidden.
+func TestChangesByAdminCall(t *testing.T) {
+	for line, rpc := range map[string]string{
+		"create new -p 2":                frame.RPCCreateApp,
+		"drop temp":                      frame.RPCDropApp,
+		"rename temp new":                frame.RPCRenameApp,
+		"recall other":                   frame.RPCRecallApp,
+		"table double":                   frame.RPCStartPartitionSplit,
+		"table replicas temp 1":          frame.RPCSetMaxReplicaCount,
+		"envs set default_ttl 5":         frame.RPCUpdateAppEnv,
+		"envs del default_ttl":           frame.RPCUpdateAppEnv,
+		"envs clear -a":                  frame.RPCUpdateAppEnv,
+		"compact start":                  frame.RPCStartManualCompact,
+		"bulk_load cancel temp --forced": frame.RPCControlBulkLoad,
+		"bulk_load clear temp":           frame.RPCClearBulkLoad,
+		"shard remove temp.0 " + node1:   frame.RPCProposeBalancer,
+	} {
+		scenario(t, line, func(t *testing.T, s *testShell) {
+			s.ok("drop other")
+			s.says("shard.list", twoShards)
+			sent := s.refuse(rpc, "ERR_ACL_DENY")
+			s.Interactive = true
+
+			require.Contains(t, s.ends(ExitRefused, line), "READ_ONLY")
+			s.ok(line + " --yes --dry-run")
+			require.Zero(t, sent.Hits())
+			require.Contains(t, s.ends(ExitRefused, line+" --yes"), "ERR_ACL_DENY")
+			require.Equal(t, 1, sent.Hits())
+		})
+	}
+}
+
+// This is how a restored table takes the place of a damaged one. The session must not go on using
+// the routing that it knew under the name.
+func TestSwappingTablesByRenaming(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("set k s damaged")
+		s.ok("set k s restored --table other")
+		s.ok("rename temp old")
+		s.ok("rename other temp")
+		require.Equal(t, `"restored"`, s.ok("get k s"))
+		require.Equal(t, `"damaged"`, s.ok("get k s --table old"))
+	})
+}
+
+// Whoever has dropped the wrong table pastes the hint, whatever characters the name has.
+func TestHintOfADropBringsTheTableBack(t *testing.T) {
+	for _, name := range []string{"plain", "a;b", "2024"} {
+		scenario(t, name, func(t *testing.T, s *testShell) {
+			s.Printer.Quiet = false
+			s.kv.CreateTable(name, 2)
+			s.ok("drop " + quoted(name))
+			hint, _, _ := strings.Cut(s.errs.String(), " brings it back")
+			s.ok(hint)
+			s.ok("table show " + quoted(name))
+		})
+	}
+}
+
+// The columns of ls -d are those of Pegasus, by which scripts decide whether to restart the next node.
+func TestHealthOfPartitionsInEveryState(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("drop other")
+		node, err := base.ParseRPCAddress(node0)
+		require.NoError(t, err)
+		routing := &wire.QueryCfgResponse{Err: codeOK, AppID: 1, PartitionCount: 4}
+		for i, followers := range []int{2, 1, 0, 2} {
+			routing.Partitions = append(routing.Partitions, &wire.PartitionConfiguration{
+				Pid: &base.Gpid{AppID: 1, PartitionIndex: int32(i)}, MaxReplicaCount: 3,
+				Primary: &node, Secondaries: slices.Repeat([]*base.RPCAddress{&node}, followers),
+			})
+		}
+		routing.Partitions[3].Primary = new(base.RPCAddress)
+		s.adminReplies("QUERY_PARTITION_CONFIG_BY_INDEX", routing)
+
+		require.Equal(t, "1,3,2,1", s.cells("fully_healthy,unhealthy,write_unhealthy,read_unhealthy", "ls -d"))
+		require.EqualValues(t, 1, s.object("ls -d")["unhealthy_tables"])
+		require.Equal(t, "3 2 1 2", s.cells("replicas", "app temp -d"))
+
+		s.refuse("QUERY_PARTITION_CONFIG_BY_INDEX", "ERR_ACL_DENY")
+		s.ends(ExitRefused, "ls -d")
 	})
 }

@@ -1,7 +1,9 @@
 package command
 
 import (
+	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -21,4 +23,19 @@ func TestTableStatOfUnevenShards(t *testing.T) {
 		s.kv.Node(1).Pause()
 		require.Equal(t, node0+",2,10", s.cells("leader,replicas,writes", "table stat temp"))
 	})
+}
+
+// A rate needs two snapshots. Without the second there is an error, not a table of zeros.
+func TestTableStatBetweenItsSnapshots(t *testing.T) {
+	for exit, event := range map[int]func(*testShell){
+		ExitUnreachable: func(s *testShell) { s.kv.Meta(0).Pause() },
+		ExitNotFound:    func(s *testShell) { s.kv.DropTable("temp") },
+	} {
+		scenario(t, fmt.Sprint("status ", exit), func(t *testing.T, s *testShell) {
+			s.oneShard()
+			time.AfterFunc(time.Second/2, func() { event(s) })
+			s.ends(exit, "table stat temp")
+			require.Empty(t, s.out.String())
+		})
+	}
 }

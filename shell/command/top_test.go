@@ -3,6 +3,8 @@ package command
 import (
 	"bytes"
 	"fmt"
+	"io"
+	"math"
 	"net/http"
 	"strings"
 	"testing"
@@ -113,5 +115,63 @@ func TestTopMeasuresEachInterval(t *testing.T) {
 		s.Printer.Terminal = true
 		time.AfterFunc(3*time.Second, func() { s.refuse(frame.RPCListNodes, "ERR_ACL_DENY") })
 		require.Contains(t, s.ends(ExitRefused, "top"), "\x1b[?25h\x1b[?1049l")
+	})
+}
+
+// Programs find the figures by the names of their columns. JSON has no NaN, so unknown is null.
+func TestRowsOfTopForPrograms(t *testing.T) {
+	begin := time.Unix(1000, 0)
+	before, after := lookAt(t, begin, 1000, 500), lookAt(t, begin.Add(2*time.Second), 21000, 2500)
+	known := func(l load) map[string]any {
+		cells := map[string]any{}
+		for i, cell := range l.all() {
+			if cell != nil {
+				cells[loadColumns[i]] = cell
+			}
+		}
+		return cells
+	}
+	nodes := nodeLoads(before, after)
+	require.Equal(t, map[string]any{
+		"kind": "node", "name": "10.0.0.1:34801", "state": "alive", "leaders": 2, "replicas": 2,
+		"reads": render.Rate(10000), "writes": render.Rate(1000), "scans": render.Rate(0), "failed": render.Rate(1),
+		"read_p99_ms": 1.0, "write_p99_ms": 5.0,
+		"cpu_percent": 100, "memory_bytes": render.Size(67e6), "disk_free_bytes": render.Size(400 << 20),
+	}, known(nodes[0]))
+	require.Equal(t, map[string]any{"kind": "node", "name": "10.0.0.2:34801", "state": "dead", "leaders": 0, "replicas": 0}, known(nodes[1]))
+	require.Nil(t, milliseconds(math.Inf(1)), "beyond the last bucket")
+}
+
+// Each page scrapes every node, so top must neither spin nor go on when nobody reads it.
+func TestTopSparesTheCluster(t *testing.T) {
+	scenario(t, "the shortest interval is 100 ms", func(t *testing.T, s *testShell) {
+		s.servesGets()
+		s.rejects(map[string]string{"top -n 1 -i 99ms": "100ms"})
+		s.ok("top -n 1 -i 100ms")
+	})
+	scenario(t, "a closed pipe ends it", func(t *testing.T, s *testShell) {
+		s.servesGets()
+		reader, writer := io.Pipe()
+		require.NoError(t, reader.Close())
+		s.Printer.Out = writer
+		begin := time.Now()
+		s.ends(ExitFailed, "top -i 1s -n 30 -o jsonl")
+		require.Less(t, time.Since(begin), 30*time.Second)
+	})
+}
+
+// The width is read for every page, since a line that wraps would spoil the redrawing.
+func TestTopFollowsTheWidthOfItsWindow(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		c := &verbRun{invocation: &invocation{session: s.Session}}
+		now := lookAt(t, time.Now(), 0, 0)
+		for _, width := range []int{200, 60, 40, 200} {
+			s.Printer.Screen = func() (int, int) { return width, 50 }
+			s.out.Reset()
+			require.NoError(t, c.showLoad(newScreen(s.Printer), now, now))
+			_, page, _ := strings.Cut(s.out.String(), "\n")
+			require.LessOrEqual(t, widest(page), width)
+			require.Equal(t, width == 200, strings.Contains(page, "disk_free"))
+		}
 	})
 }
