@@ -58,7 +58,7 @@ func tableVerbs() []verb {
 			aliases: []string{"recall"}, min: 1, max: 2, run: runRecall, changes: true,
 		}, {
 			use: "table rename <table> <new_name>", short: "rename a table",
-			example: "rename users accounts --dry-run\ntable rename accounts users --dry-run",
+			example: "rename users accounts --dry-run\ntable rename temp temp_old --dry-run",
 			aliases: []string{"rename"}, min: 2, max: 2, run: runRename, changes: true,
 		}, {
 			use: "table double [table] [new_count]", short: "double the partitions of a table, by which clients address it",
