@@ -451,6 +451,9 @@ func runRename(ctx context.Context, c *verbRun) error {
 	if allowed, err := c.proceed(plan{act: act, radius: "clients that use the old name fail", object: c.text(0)}); !allowed {
 		return err
 	}
+	// The client caches the id of a table by its name, and replica servers go by the id. With that
+	// cache the old name would still reach this table, even after a rename whose answer was lost.
+	defer c.session.Close()
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.RenameTable(ctx, c.text(0), c.text(1)); err != nil {
 			return err
