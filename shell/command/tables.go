@@ -333,10 +333,14 @@ func runDrop(ctx context.Context, c *verbRun) error {
 		return usagef(fmt.Sprintf("--reserve_seconds is not between 0 and %d", uint32(math.MaxUint32)))
 	}
 	options := admin.DropOptions{Reserve: time.Duration(reserve) * time.Second, FailIfMissing: true}
+	recallBy := asWord(c.text(0))
 	look := func(ctx context.Context, a *admin.Admin) (plan, error) {
 		t, err := a.GetTable(ctx, c.text(0))
 		if err != nil {
 			return plan{}, err
+		}
+		if isNumber(t.Name) { // recall would take the name for the id of another table
+			recallBy = fmt.Sprint(t.ID)
 		}
 		left := "it can be recalled for 7 days"
 		if reserve > 0 {
@@ -349,7 +353,7 @@ func runDrop(ctx context.Context, c *verbRun) error {
 			return err
 		}
 		if p := c.session.Printer; p.People() && !p.Quiet {
-			fmt.Fprintln(p.Err, "table recall "+asWord(c.text(0))+" brings it back")
+			fmt.Fprintln(p.Err, "table recall "+recallBy+" brings it back")
 		}
 		return c.done(render.Summary{Text: fmt.Sprintf("drop table %s succeed", quoted(c.text(0)))})
 	})
