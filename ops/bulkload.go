@@ -83,6 +83,7 @@ func SumLoad(name string, l setting.BulkLoad, shards [][]LoadMember) TableLoad {
 // has, and notes what is in the way. Whoever is left out needs a snapshot afterwards.
 func (l *TableLoad) ready(want Staged, members []LoadMember) (order LoadOrder, ok bool) {
 	order.Staged, ok = want, true
+	// lead is the number of voters that have the files, less the number of those that do not.
 	lead := 0
 	for _, m := range members {
 		l.noteTrouble(want, m)

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// renewWithin is how long before its end a certificate is worth a word. It agrees with
-// auth/cert.
+// renewWithin is how long before its expiry a certificate is reported. It agrees with auth/cert.
 const renewWithin = 30 * 24 * time.Hour
 
-// certs finds certificates that end soon, by the clock of whoever asks.
+// certs reports certificates that expire soon or have expired, by the clock of whoever took the
+// snapshot. Servers that do not report a certificate are skipped.
 func (d *doctor) certs() {
 	const metric = "arion_certificate_end_timestamp_seconds"
 	for subject, s := range d.now.servers() {

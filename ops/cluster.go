@@ -41,7 +41,8 @@ type Cluster struct {
 	StuckErr      error // why it is not known which shards are stuck
 }
 
-// Server is a meta or replica server.
+// Server is a meta or replica server. It is queried with several calls, so it can have both an Err
+// and valid data. Metrics.At is zero if the server was not scraped.
 type Server struct {
 	Addr    string
 	Err     error  // why it does not tell about itself, or not all
@@ -49,7 +50,8 @@ type Server struct {
 	Metrics metrics.Set
 }
 
-// Node is a replica server.
+// Node is a replica server. Addr and Alive come from the meta servers, and the rest from the node
+// itself. A dead node is not asked, so it has neither data nor an Err.
 type Node struct {
 	Server
 	Alive    bool // as the meta servers see it
@@ -123,7 +125,8 @@ func PlacesOf(t *Table, shards []Shard) (places []Place) {
 // Whole tells whether it has a leader and all of its replicas.
 func (p Place) Whole() bool { return p.Leader != "" && len(p.Followers)+1 >= p.Replicas }
 
-// Writable tells whether it has a leader and a majority.
+// Writable reports whether there is a leader and a majority of the wanted replicas. It is an
+// estimate while the replica count changes, since raft counts the actual members.
 func (p Place) Writable() bool { return p.Leader != "" && len(p.Followers)+1 > p.Replicas/2 }
 
 // Health counts the places with all replicas, with a leader and a majority, and
@@ -146,7 +149,8 @@ func Health(places []Place) (whole, writable, readable int) {
 // Held counts replicas of a node.
 type Held struct{ Leaders, Followers int }
 
-// HeldBy gives what the meta servers say that each node holds, by address.
+// HeldBy counts the replicas of each node, by address, from the placement that the meta servers
+// know. Unlike Sizes it needs no answer from the nodes.
 func HeldBy(tables []Table) map[string]Held {
 	nodes := map[string]Held{}
 	for _, t := range tables {

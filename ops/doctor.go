@@ -48,7 +48,14 @@ const (
 
 // Findings diagnoses a cluster and returns its problems, most severe first. before is an earlier
 // snapshot, needed to turn counters into rates; it may be the same as now, but not nil. Findings
-// does no I/O: package survey takes the snapshots.
+// does no I/O and changes neither snapshot: package survey takes them.
+//
+// The checks run in three stages: meta servers, nodes, shards. A stage is skipped if the ones
+// before show that its input cannot be trusted. Within one severity, findings keep that order, so a
+// cause tends to come before its consequences.
+//
+// A metric that a server does not report reads as 0. A check for which 0 is not the healthy value
+// must therefore ask whether the metric exists.
 func Findings(before, now *Cluster) []Finding {
 	d := &doctor{before: before, now: now}
 	d.metas()
@@ -104,6 +111,9 @@ func (d *doctor) find(s Severity, subject, what, evidence, next string) {
 
 // metas reports meta servers that are down or idle, and a quorum that is lost or at risk. With a
 // quorum it also reports diverged replicas and disabled repair.
+//
+// Replacing a meta server begins with deleting its directory. That is advised only while the others
+// have a quorum, because otherwise the directory may hold the latest copy of the catalog.
 func (d *doctor) metas() {
 	var dead []string
 	lost := d.now.QuorumLost()
@@ -142,7 +152,9 @@ func (d *doctor) metas() {
 	}
 }
 
-// QuorumLost tells whether too few meta servers are at work to decide anything.
+// QuorumLost reports whether at least half of the voting meta servers are unreachable or idle. This
+// is the view of whoever took the snapshot: the servers may still reach each other. It is false if
+// no meta server was asked.
 func (c *Cluster) QuorumLost() bool {
 	dead := 0
 	for _, m := range c.Metas {
@@ -170,7 +182,9 @@ func (d *doctor) refusals() {
 	}
 }
 
-// nodes passes over those that are refused: they run, and that is a finding already.
+// nodes reports dead and silent nodes. Dead is the verdict of the meta servers, and is critical. A
+// silent node has only failed to answer this survey, and may well be serving. Refused nodes have a
+// finding already.
 func (d *doctor) nodes() {
 	if d.now.Unreported != "" {
 		d.find(Warning, "cluster", "it is not known yet how nodes and shards are: the servers are still reporting", d.now.Unreported, "doctor")
@@ -274,6 +288,8 @@ func (d *doctor) disks() {
 	}
 }
 
+// files reports servers that are close to their limit of open files, or have a low one. Data files
+// and connections both count towards it. A limit of 0 means that it was not reported.
 func (d *doctor) files() {
 	const next = "raise the limit (ulimit -n) and restart it"
 	for subject, s := range d.now.servers() {
@@ -398,8 +414,9 @@ func (d *doctor) hasOldCopies(s Stuck) bool {
 	return false
 }
 
-// names finds tables that a merge of catalogs had to give another name: theirs belongs to a table that was made while the meta
-// servers did not know them. See meta/rebuild.
+// names reports tables that a rebuild of the catalog had to rename to NAME-ID, because a new table
+// took NAME while they were unknown (see meta/rebuild). Clients that ask for NAME then miss the old
+// records. Such a table is recognized by having its own id as the suffix.
 func (d *doctor) names() {
 	ids := map[string]int32{}
 	for _, t := range d.now.Tables {
@@ -495,6 +512,8 @@ func (d *doctor) lags() {
 	}
 }
 
+// hot reports the shards that HotShards finds. The advice begins with hot_keys, because a split
+// cannot spread the load of a single hash key.
 func (d *doctor) hot() {
 	for _, h := range HotShards(d.before, d.now) {
 		d.find(Warning, "shard "+shardName(h.Table.ID, int32(h.Shard)),

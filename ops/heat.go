@@ -17,7 +17,8 @@ func (r Rates) Sum() (sum float64) {
 	return sum
 }
 
-// Hottest gives the shard with the highest rate; the rate is 0 when there is none.
+// Hottest returns the shard with the highest rate, and of equal ones that with the lowest index. If
+// the rate is 0, no shard was used and the index means nothing.
 func (r Rates) Hottest() (index int, rate float64) {
 	for _, i := range slices.Sorted(maps.Keys(r)) {
 		if r[i] > rate {

@@ -22,6 +22,9 @@ type Heat struct {
 
 // NewHeat returns an empty map of the given number of minutes up to now, which is in minutes since
 // the Unix epoch. ranges is HeatRanges, or 1 for a single row.
+//
+// The start is rounded up to a multiple of Step, so less than one column of the oldest minutes may
+// be missing. The last column contains now, and is still filling.
 func NewHeat(table string, now, minutes int64, ranges int) *Heat {
 	step := max(1, (minutes+heatColumns-1)/heatColumns)
 	h := &Heat{Table: table, Step: step, First: (now-minutes)/step*step + step}

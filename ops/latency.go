@@ -12,13 +12,16 @@ import (
 // durations is the histogram of requests on records by table and kind, whatever protocol they came by.
 const durations = "arion_replica_request_duration_seconds"
 
-// Service is how a table was served between two looks.
+// Service holds the latency and throttling of a table between two snapshots. A percentile is the
+// upper bound of a histogram bucket, and +Inf beyond the last one.
 type Service struct {
 	ReadP99, WriteP99 float64 // seconds; NaN without requests
 	Delayed, Rejected float64 // requests a second, by throttling
 }
 
-// TableServices gives the service of each table of now, by name.
+// TableServices returns the Service of each table of now, by name. Only nodes that were scraped in
+// both snapshots count. Their counters are added up before they are compared, so the figures are
+// unreliable for an interval in which a node has restarted.
 func TableServices(before, now *Cluster) map[string]Service {
 	const throttled = "arion_replica_throttled_total"
 	earlier := metricsOf(before.Nodes)
@@ -141,7 +144,9 @@ func upTo(seconds float64) string {
 	return "up to " + time.Duration(math.Round(seconds*1e9)).String()
 }
 
-// upgrade reminds of an upgrade that all replica servers have and nobody has finalized.
+// upgrade notes that every replica server supports a higher release level than the cluster uses. A
+// node without metrics counts as not upgraded, so that the irreversible cluster finalize is not
+// advised while a node is down.
 func (d *doctor) upgrade() {
 	settled := func(n *Node) bool {
 		return n.Metrics.Sum("arion_build_release_level") <= n.Metrics.Sum("arion_cluster_release_level")

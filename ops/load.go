@@ -133,7 +133,8 @@ type Traffic struct {
 	Node       string  `json:"-"`
 }
 
-// ByTable adds up the shards of each table.
+// ByTable adds up the shards of each table, in the order in which the tables first appear. It
+// counts every item, so the caller removes those of followers if it does not want them.
 func ByTable(all []Traffic) []Traffic {
 	var sums []Traffic
 	for _, x := range all {

@@ -18,7 +18,8 @@ type ShardSize struct {
 	at       time.Time // of the leader's report; zero without a leader
 }
 
-// Lag is how many log entries the last follower is behind its leader.
+// Lag returns how many log entries the slowest reported replica is behind the leader. It is 0
+// without a leader. It is never negative, because the leader counts among the replicas.
 func (p ShardSize) Lag() int64 {
 	if p.Leader == "" {
 		return 0

@@ -68,6 +68,7 @@ func (c Cluster) MetaCommand(ctx context.Context, command string, args ...string
 		if err == nil || refused {
 			return text, err
 		}
+		// An unknown outcome is kept. A later "connection refused" would claim that nothing ran.
 		if !admin.IsUnknownOutcome(last) {
 			last = err
 		}
@@ -98,7 +99,8 @@ func (c Cluster) metasByUse(ctx context.Context) ([]string, error) {
 	return servers, nil
 }
 
-// MetaServers are those that the cluster names, or else those known at first.
+// MetaServers returns the addresses that the cluster gives for its meta servers. It never fails:
+// without an answer it returns c.Metas, so that they can still be probed one by one.
 func (c Cluster) MetaServers(ctx context.Context) []string {
 	facts, err := c.Admin.ClusterInfo(ctx)
 	if list := facts.Get("meta_servers"); err == nil && list != "" {

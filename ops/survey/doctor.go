@@ -64,6 +64,8 @@ func (c Cluster) look(ctx context.Context, want Detail) (*ops.Cluster, error) {
 	return metas, err
 }
 
+// answers reports whether any meta server was reached. If none was, the address or the caller's
+// network may be at fault, so that is an error and not a finding of a lost quorum.
 func answers(metas []*ops.Server) bool {
 	return slices.ContainsFunc(metas, func(m *ops.Server) bool { return m.Err == nil })
 }
@@ -94,6 +96,8 @@ func (c Cluster) askLeader(ctx context.Context, now *ops.Cluster) {
 	if text, err := c.MetaCommand(ctx, "node.refused"); err == nil {
 		now.Refusals = ops.Refusals(text)
 	}
+	// A leader refuses repair.status while it waits for the first reports of the nodes. A refusal
+	// with advice is another matter: Understood makes that one for an unknown command.
 	_, err := c.MetaCommand(ctx, "repair.status")
 	var notYet *Refusal
 	if errors.As(err, &notYet) && notYet.Try == "" {

@@ -89,7 +89,8 @@ func (c Cluster) CheckRestore(ctx context.Context, args ...string) (plan.Preview
 	return told[plan.Preview](ctx, c, "backup.check", args...)
 }
 
-// Compaction gives the compaction of a table, nil when none runs.
+// Compaction returns the running manual compaction of a table, or nil. The meta servers answer
+// ErrState if none was requested, and go on answering 100 percent after it has ended.
 func (c Cluster) Compaction(ctx context.Context, table string) (*ops.Job, error) {
 	n, err := c.Admin.CompactionProgress(ctx, table)
 	switch {

@@ -66,8 +66,9 @@ func tableOf(t *admin.Table) ops.Table {
 	return out
 }
 
-// FindShards adds where the shards of all tables are, as the meta servers say. Those of
-// Pegasus do not know the word: each of their partitions is a shard.
+// FindShards adds the placement of all shards to now, with a single call to the meta servers. If
+// that fails, as it does on Apache Pegasus, it asks for the routing of each table and treats each
+// partition as a shard. now.Shards then stays nil, and further errors go into Table.PlacesErr.
 func (c Cluster) FindShards(ctx context.Context, now *ops.Cluster) {
 	shards, err := c.Shards(ctx, "")
 	now.Shards = shards
@@ -144,7 +145,8 @@ func Places(r admin.Routing) (places []ops.Place) {
 // maxMetrics bounds what a server may send: a large node has some ten thousand lines.
 const maxMetrics = 16 << 20
 
-// fetchMetrics asks a server for all that it measures.
+// fetchMetrics scrapes a server. The result is stamped with the local time, so rates do not depend
+// on the server's clock. Anything beyond maxMetrics is ignored.
 func fetchMetrics(ctx context.Context, c *client.Client, addr string) (metrics.Set, error) {
 	resp, err := c.HTTPGet(ctx, addr, "/metrics")
 	if err != nil {
@@ -157,7 +159,9 @@ func fetchMetrics(ctx context.Context, c *client.Client, addr string) (metrics.S
 	return metrics.Parse(time.Now(), io.LimitReader(resp.Body, maxMetrics))
 }
 
-// idle is why a meta server that runs takes no part in the group of them, as it says itself; "" if it does.
+// idle returns why a running meta server is not serving its replica of the catalog. The text is
+// that of its /readyz page, or else the error of the replica. The result is empty if the server
+// takes part, or if its status cannot be had.
 func (c Cluster) idle(ctx context.Context, addr string) string {
 	state, err := c.Admin.NodeState(ctx, addr)
 	takesPart := func(r *arion.ReplicaReport) bool { return r.State == arion.ReplicaState_SERVING }

@@ -143,6 +143,8 @@ func (c *verbRun) lastBackup(ctx context.Context, a *admin.Admin, name, id strin
 	return &plans[i].Last, nil
 }
 
+// runBackupPlans shows one row for each plan. A running backup takes precedence over a failed one
+// in the state, while last, ended and bytes always describe the backup that ended last.
 func runBackupPlans(ctx context.Context, c *verbRun, a *admin.Admin) error {
 	plans, err := c.session.cluster(a).BackupPlans(ctx)
 	if err != nil {

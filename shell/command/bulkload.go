@@ -67,6 +67,8 @@ func (c *verbRun) loadPlan(act string) func(context.Context, *admin.Admin) (plan
 	}
 }
 
+// runStartLoad sends only the URL: the servers read the files, so the shell needs no access to
+// them. A dry run checks the table but not the folder.
 func runStartLoad(ctx context.Context, c *verbRun) error {
 	table := c.text(0)
 	l := setting.BulkLoad{URL: c.text(1), DataVersion: c.flagInt("data_version")}

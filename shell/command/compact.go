@@ -135,6 +135,7 @@ const jobWait = 24 * time.Hour
 // poll is how often a job is asked about.
 const poll = 500 * time.Millisecond
 
+// sleep waits for d, or returns the error of ctx if that ends first.
 func sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
@@ -144,6 +145,8 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
+// runCompactStatus shows the share of the table's replicas that have been compacted since the last
+// request. It counts replicas and not bytes, and stays below 100 while one of them is down.
 func runCompactStatus(ctx context.Context, c *verbRun) error {
 	table, err := c.jobTable()
 	if err != nil {

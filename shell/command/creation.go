@@ -12,8 +12,8 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// wholeTimeout is how long a table that serves is waited for until all of its replicas are at work. Where one is on a server
-// that has just died that may take long.
+// wholeTimeout is how long create waits for all replicas before it settles for a table that serves.
+// A replica that was placed on a server that has just died will not come up until it is replaced.
 const wholeTimeout = 3 * time.Second
 
 // create creates a table and waits until it serves requests. whole reports whether all its replicas
@@ -43,7 +43,8 @@ func (c *verbRun) create(ctx context.Context, name string, o admin.CreateOptions
 	return id, err == nil, c.unfinished(ctx, name, err)
 }
 
-// isAsAsked tells a table that was asked for from another one of its name.
+// isAsAsked reports whether t has the partitions, replicas and model of the request. Other settings
+// are not compared.
 func isAsAsked(t *admin.Table, o admin.CreateOptions) bool {
 	return t.Partitions == o.Partitions && t.Replicas == o.Replicas &&
 		cmp.Or(t.Envs[setting.ModelName], modelRecords) == cmp.Or(o.Envs[setting.ModelName], modelRecords)

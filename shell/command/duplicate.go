@@ -78,7 +78,9 @@ func dupSwitchFlags(f *pflag.FlagSet) {
 	f.String("certs", "", "directory in node.dir/certs of the servers there, with a certificate for this cluster")
 }
 
-// denyWrites is how a table stands by: clients that still write to it get an error.
+// denyWrites is the value of setting.DenyClients that makes a table a standby: clients can read it,
+// and their writes fail. dup switch sets and removes exactly this value, and takes any other for an
+// operator's decision.
 const denyWrites = "standby*write"
 
 // otherCluster resolves --to, a profile or a list of meta servers. cert is what the shell presents
@@ -98,6 +100,8 @@ func (c *verbRun) otherCluster() (metas []string, cert string, err error) {
 	return strings.Split(to, ","), c.session.Cert, nil
 }
 
+// duplicationsOf returns the destinations of t in a new slice. A list that does not parse is an
+// error and not an empty list, since callers write the list back.
 func duplicationsOf(t *admin.Table) ([]setting.Duplication, error) {
 	text := t.Envs[setting.DuplicateTo]
 	if text == "" {
@@ -176,6 +180,7 @@ func checkCerts(name string) error {
 	return nil
 }
 
+// conflictNote says what becomes of a record that both clusters write.
 func conflictNote(d *setting.Duplication) string {
 	if d.ToPegasus() {
 		return "Apache Pegasus keeps the write that arrives last: let only one of the clusters write a record at a time"
@@ -199,7 +204,9 @@ func (c *verbRun) waitBegun(ctx context.Context, a *admin.Admin, d *setting.Dupl
 	return nil
 }
 
-// openOther connects to the cluster that takes over. Pegasus knows no certificates.
+// openOther connects to the destination of d; the caller closes the client. It presents only cert,
+// and to Apache Pegasus nothing. The session's token and password are never sent to another
+// cluster.
 func (c *verbRun) openOther(ctx context.Context, d *setting.Duplication, cert string) (*client.Client, error) {
 	if d.ToPegasus() {
 		cert = ""
@@ -260,6 +267,9 @@ func (c *verbRun) duplications(ctx context.Context, a *admin.Admin) (map[uint64]
 	return ops.SumDuplications(all), err
 }
 
+// runListDups joins the duplications in the tables' settings with what the shard leaders report.
+// The settings decide which rows there are and whether they are paused. Until a shard reports, the
+// lag is left empty, since 0 would mean that the other cluster has everything.
 func runListDups(ctx context.Context, c *verbRun, a *admin.Admin) error {
 	tables, err := a.ListTables(ctx, admin.StatusAvailable)
 	if name := c.optional(0, ""); err == nil && name != "" {
@@ -482,6 +492,8 @@ func (c *verbRun) switchOver(ctx context.Context, here, there *admin.Admin, d *s
 // closeBehind is the lag below which a switch denies writes: clients wait for what is left to send.
 const closeBehind = 5 * time.Second
 
+// waitCaughtUp waits until every shard has finished its copy, sends without an error and lags by
+// less than closeBehind. Nothing has been changed yet, so it is safe to interrupt.
 func (c *verbRun) waitCaughtUp(ctx context.Context, a *admin.Admin, id uint64) error {
 	return c.until(ctx, "waiting until the other cluster is close behind; writes go on", func(ctx context.Context) bool {
 		all, err := c.duplications(ctx, a)
@@ -490,7 +502,8 @@ func (c *verbRun) waitCaughtUp(ctx context.Context, a *admin.Admin, id uint64) e
 	})
 }
 
-// waitDrainedTo waits until all shards have sent their last write.
+// waitDrainedTo waits until all shards have reported for sureAfter that their last write is sent.
+// Any poll that fails or misses a shard starts that period anew.
 func (c *verbRun) waitDrainedTo(ctx context.Context, a *admin.Admin, id uint64) error {
 	var since time.Time
 	return c.until(ctx, "waiting until the last write is sent", func(ctx context.Context) bool {
@@ -529,7 +542,9 @@ func (c *verbRun) planTakeOver(ctx context.Context, here, there *admin.Admin, d 
 	return t, all, err
 }
 
-// takeOver lets the other cluster accept writes and send them here.
+// takeOver lets the other cluster accept writes, and then has it send them here. Writes between the
+// two steps are not lost, because a new duplication begins with a full copy. The table is read
+// again, since the waits before may have been long.
 func (c *verbRun) takeOver(ctx context.Context, here, there *admin.Admin, d *setting.Duplication) error {
 	t, all, err := c.planTakeOver(ctx, here, there, d)
 	if err == nil && t.Envs[setting.DenyClients] == denyWrites {

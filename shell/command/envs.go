@@ -98,6 +98,8 @@ func clearFlags(f *pflag.FlagSet) {
 	f.StringP("prefix", "p", "", "those whose key begins with it and a dot")
 }
 
+// runClearEnvs needs exactly one of --all and --prefix. To the servers an empty prefix means all
+// settings, which an unset variable must not bring about.
 func runClearEnvs(ctx context.Context, c *verbRun) error {
 	prefix := c.flagText("prefix")
 	if c.flagOn("all") == (prefix != "") {

@@ -127,7 +127,7 @@ func runJobShow(ctx context.Context, c *verbRun) error {
 	})
 }
 
-// noJob says that the job does not run: it is done, or never was.
+// noJob ends the result with the answer that there is no such job. It does not stop a script.
 func (c *verbRun) noJob() error {
 	c.exit = ExitNotFound
 	return c.done(render.Summary{Code: codeNotFound, Text: "no job " + c.text(0) + " is running"})
@@ -247,6 +247,8 @@ func (c *verbRun) afterStart(err error, what, try string) error {
 // A nil error means that the job has ended, not that it has succeeded; see awaitOutcome. Cancelling
 // ctx stops the waiting but not the job.
 func (c *verbRun) followJob(ctx context.Context, a *admin.Admin, kind, object string) (ran bool, err error) {
+	// said is the last progress that was printed, and moved the last time that the job was not
+	// stuck. Only a drain can come unstuck by itself, so only that is given time.
 	for said, moved := "", time.Now(); ; ran = true {
 		var j *ops.Job
 		err := c.brief(ctx, func(ctx context.Context) (err error) {
@@ -291,6 +293,9 @@ func (c *verbRun) checkOutcome(ctx context.Context, a *admin.Admin, kind, object
 	})
 }
 
+// runJobCancel sends the command that undoes the state behind a job. It does not look for the job
+// first: the meta servers decide whether it is too late. Bulk loads have a verb of their own,
+// because cancelling one may need --forced.
 func runJobCancel(ctx context.Context, c *verbRun) error {
 	kind, object, err := jobName(c.text(0))
 	if err != nil {

@@ -127,6 +127,8 @@ func runRates(ctx context.Context, c *verbRun) error {
 	return c.done(render.Summary{})
 }
 
+// runHotKeys sorts by the number of requests rather than by the share, so that the only key of a
+// quiet shard does not come first.
 func runHotKeys(ctx context.Context, c *verbRun) error {
 	type hot struct {
 		Shard   string  `json:"shard"`
@@ -170,6 +172,8 @@ func runHotClients(ctx context.Context, c *verbRun) error {
 	return c.done(render.Summary{})
 }
 
+// runSlowLog merges the slow requests of all nodes, newest first. Each node stamps them with its
+// own clock, so the order across nodes is only as exact as their clocks.
 func runSlowLog(ctx context.Context, c *verbRun) error {
 	all, err := gather(ctx, c, "replica.slow-log", func(s *ops.SlowRequest, node string) string { s.Node = node; return s.Shard })
 	if err != nil {

@@ -260,6 +260,8 @@ func runForget(ctx context.Context, c *verbRun) error {
 	return c.nodeChange(ctx, "forget", true, c.tell("node.forget", c.text(0)))
 }
 
+// runDrainStatus shows the lines of the meta servers as they are. Unlike a wait, it succeeds even
+// if a drain is stuck.
 func runDrainStatus(ctx context.Context, c *verbRun) error {
 	text, err := c.meta(ctx, "node.drain-status", c.texts(0)...)
 	if err != nil {
@@ -273,6 +275,8 @@ func diskFlags(f *pflag.FlagSet) {
 	f.StringP("node", "n", "", "only this node, as admin-cli has it")
 }
 
+// runDisks asks the living nodes for their disks, in parallel. A node without an answer is left out
+// of the list of all, but is an error if it was asked for by name.
 func runDisks(ctx context.Context, c *verbRun) error {
 	only := c.optional(0, c.flagText("node"))
 	return c.administer(ctx, func(ctx context.Context, a *admin.Admin) error {

@@ -70,7 +70,8 @@ func flushFlags(f *pflag.FlagSet) {
 // server is an address with its role.
 type server struct{ role, addr string }
 
-// servers lists those that the flags choose.
+// servers lists the servers that the flags choose. Addresses that are given win over --node_type,
+// and are not checked against the cluster, so a server that has not joined can be asked.
 func (c *verbRun) servers(ctx context.Context, a *admin.Admin) ([]server, error) {
 	var list []server
 	for _, flag := range []string{"node_list", "node"} {

@@ -45,6 +45,8 @@ func shardVerbs() []verb {
 	}
 }
 
+// runShards lists the shards of the named table, or else of the current one. Only without either
+// does it list all.
 func runShards(ctx context.Context, c *verbRun, a *admin.Admin) error {
 	shards, err := c.session.cluster(a).Shards(ctx, c.optional(0, c.session.Table))
 	if err != nil {
@@ -110,6 +112,8 @@ func runShardSplit(ctx context.Context, c *verbRun) error {
 	return c.change(ctx, look, c.tell("shard.split", c.texts(0)...))
 }
 
+// runLead moves the leadership to a follower. Pegasus's protocol has no step for that, so it is
+// written as two: the leader steps down, and the follower is promoted.
 func runLead(ctx context.Context, c *verbRun) error {
 	node := c.text(1)
 	return c.propose(ctx, c.placeOfShard, "move the leader of %s to "+node, func(p location) ([]admin.Step, error) {
@@ -133,6 +137,8 @@ func runAddReplica(ctx context.Context, c *verbRun) error {
 	})
 }
 
+// runRemoveReplica takes a replica off a node. It refuses if the shard lists no follower. That
+// check is only for a good message, since the placement may change before the proposal arrives.
 func runRemoveReplica(ctx context.Context, c *verbRun) error {
 	node := c.text(1)
 	return c.propose(ctx, c.placeOfShard, "remove the replica of %s on "+node, func(p location) ([]admin.Step, error) {

@@ -385,8 +385,9 @@ func runRecall(ctx context.Context, c *verbRun) error {
 	})
 }
 
-// dropped gives the id of the dropped table that the first argument names. Several
-// of one name may have been dropped: the person chooses, by the id.
+// dropped returns the id of the dropped table that the first argument names. A number is always
+// taken for an id. Several tables of one name may have been dropped, and then the error lists their
+// ids instead of choosing one.
 func (c *verbRun) dropped(ctx context.Context) (int32, error) {
 	name := c.text(0)
 	if id, err := strconv.ParseInt(name, 10, 32); err == nil {

@@ -56,6 +56,7 @@ func runTableStat(ctx context.Context, c *verbRun) error {
 				return c.shardStats(ops.EntryRates(before, now)[t.ID], ops.Sizes(now.Nodes)[t.ID])
 			}
 		}
+		// The table is not in the snapshot. Asking for it yields the usual error for a missing one.
 		_, err = a.GetTable(ctx, only)
 		return err
 	})

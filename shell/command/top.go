@@ -106,7 +106,8 @@ func pageOf(printer render.Printer, before, after *ops.Cluster) (title, text str
 		after.At.Format(time.TimeOnly), alive, len(after.Nodes), len(after.Tables)), out.String()
 }
 
-// load is a line of the page, of a node or a table; nil is not known.
+// load is one row of the page, for a node or a table. The cells of type any are nil where the
+// figure is unknown or does not apply, so that a node without an answer does not look idle.
 type load struct {
 	kind, name, state             string
 	leaders, replicas             int
@@ -120,6 +121,7 @@ type load struct {
 var loadColumns = []string{"kind", "name", "state", "leaders", "replicas", "reads", "writes", "scans", "failed", "read_p99_ms", "write_p99_ms",
 	"cpu_percent", "memory_bytes", "disk_free_bytes", "bytes", "hottest", "lag"}
 
+// all returns the cells in the order of loadColumns.
 func (l load) all() []any {
 	return []any{l.kind, l.name, orNil(l.state), l.leaders, l.replicas, l.reads, l.writes, l.scans, l.failed, l.readP99, l.writeP99,
 		l.cpu, l.memory, l.disk, l.bytes, l.hottest, l.lag}
@@ -163,6 +165,8 @@ func milliseconds(seconds float64) any {
 	return math.Round(seconds*1e5) / 100
 }
 
+// tableLoads returns a row for each table of after, in the same order, which tableTable relies on.
+// Its replicas are those that the reported shards should have, not those that they have.
 func tableLoads(before, after *ops.Cluster) []load {
 	var all []load
 	sizes, requests, loads := ops.Sizes(after.Nodes), ops.RequestRates(before, after, "read", "write"), ops.TableLoads(before, after)

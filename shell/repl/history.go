@@ -15,8 +15,9 @@ const HistoryEnv = "ARION_HISTORY"
 // historyLines is what a person may scroll back over several weeks.
 const historyLines = 5000
 
-// historyFile is of one profile. It is empty, which means memory only, when there
-// is no home.
+// historyFile returns the path of the history. Each profile has its own, so that a command for one
+// cluster is not recalled on another. Without a home directory the path is empty, and the history
+// is kept in memory only.
 func historyFile(profile string) string {
 	if path := os.Getenv(HistoryEnv); path != "" {
 		return path
@@ -39,8 +40,9 @@ func protect(path string) {
 	}
 }
 
-// tidy drops what the file holds twice, keeping the latest, so that scrolling back
-// meets each line once.
+// tidy removes repeated lines from the history file, keeping the latest of each. It must run before
+// the line editor opens the file, because it replaces the file by a rename. After any failure the
+// file stays as it was.
 func tidy(path string) {
 	f, err := os.Open(path)
 	if err != nil {

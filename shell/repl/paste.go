@@ -41,7 +41,8 @@ func undisguised(r rune) rune {
 	return r
 }
 
-// pasteReader takes the marks out of what a terminal sends.
+// pasteReader filters the terminal's input for the line editor; see take. The editor reads it in a
+// goroutine of its own, so ended is the only field that the prompt may look at.
 type pasteReader struct {
 	in      io.ReadCloser
 	held    []byte // the beginning of what may become a mark

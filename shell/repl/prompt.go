@@ -87,6 +87,7 @@ func (p *prompt) close() {
 
 // loop asks for lines and runs them. Two Ctrl-C in a row at an empty line leave.
 func (p *prompt) loop(ctx context.Context) error {
+	// asked is set after the first of those. ended is when the last command returned.
 	asked, ended := false, time.Time{}
 	for !p.s.Quit() && ctx.Err() == nil {
 		text, err := p.command()
@@ -137,7 +138,9 @@ func (p *prompt) run(ctx context.Context, text string) {
 	}
 }
 
-// command reads a line and as many more as its quotes ask for.
+// command reads a line, and continuation lines while a quote is open or the text ends with a
+// backslash. Other syntax errors are left to run, so that the line gets into the history and can be
+// corrected. With an error it returns what was typed so far.
 func (p *prompt) command() (string, error) {
 	plain, shown := p.text()
 	text, err := p.read(plain, shown)

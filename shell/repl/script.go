@@ -48,6 +48,8 @@ func Script(ctx context.Context, s *command.Session, o Options, r io.Reader) int
 	s.More = func(string) (string, error) { return lines.next() }
 	s.Variables = o.Variables
 	defer func() { s.At, s.Variables, s.Queued = "", nil, nil }()
+	// status is that of the latest command, and failed that of the first error that was passed
+	// over.
 	status, failed := command.ExitOK, command.ExitOK
 	goesOn := func() bool { return !s.Quit() && ctx.Err() == nil }
 	for goesOn() {
@@ -58,6 +60,7 @@ func Script(ctx context.Context, s *command.Session, o Options, r io.Reader) int
 			return cmp.Or(failed, status)
 		case err != nil:
 			status = syntaxError(s, fmt.Sprintf("%s:%d", o.Name, lines.number), text, err)
+			// A read error would repeat for ever, so it ends even a script that keeps going.
 			if !o.KeepGoing || lines.scanner.Err() != nil {
 				return cmp.Or(failed, status)
 			}
@@ -80,7 +83,8 @@ func Script(ctx context.Context, s *command.Session, o Options, r io.Reader) int
 	return cmp.Or(failed, status)
 }
 
-// lines reads commands that may go on over several lines.
+// lines reads a script one command at a time, so that a pipe is run as it arrives. Commands that
+// ask for more input read from it too, which keeps number, that of the last line read, correct.
 type lines struct {
 	scanner   *bufio.Scanner
 	variables map[string]string
