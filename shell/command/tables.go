@@ -453,7 +453,7 @@ func runRename(ctx context.Context, c *verbRun) error {
 		return fmt.Errorf("%s: %w", quoted(c.text(1)), admin.ErrTableExists)
 	}
 	act := fmt.Sprintf("rename table %s to %s", quoted(c.text(0)), quoted(c.text(1)))
-	if allowed, err := c.proceed(plan{act: act, radius: "clients that use the old name fail", object: c.text(0)}); !allowed {
+	if allowed, err := c.proceed(plan{act: act, radius: "running clients may keep using it under the old name until they restart", object: c.text(0)}); !allowed {
 		return err
 	}
 	// The client caches the id of a table by its name, and replica servers go by the id. With that
