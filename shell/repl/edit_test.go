@@ -122,33 +122,33 @@ func TestNoHintWithoutColours(t *testing.T) {
 
 // A hint must never look like a part of a value, or stay on the screen after Enter.
 func TestWhereNoHintIsShown(t *testing.T) {
-p := &painter{width: func() int { return 200 }, prompt: new(5)}
-hint := func(line string) string { return p.hint([]rune(line), utf8.RuneCountInString(line)) }
-require.Contains(t, hint("ls; get k"), "<sort_key>")
-for name, line := range map[string]string{
-"on an empty line": "",
-"in a quote": "get 'k ",
-"in a comment": "get k # ",
-"after Enter": "get k\n",
-"after all arguments": "get k s ",
-"after a semicolon": "get k; ",
-"for an unknown verb": "nonsense ",
-} {
-require.Empty(t, hint(line), name)
-}
+	p := &painter{width: func() int { return 200 }, prompt: new(5)}
+	hint := func(line string) string { return p.hint([]rune(line), utf8.RuneCountInString(line)) }
+	require.Contains(t, hint("ls; get k"), "<sort_key>")
+	for name, line := range map[string]string{
+		"on an empty line":    "",
+		"in a quote":          "get 'k ",
+		"in a comment":        "get k # ",
+		"after Enter":         "get k\n",
+		"after all arguments": "get k s ",
+		"after a semicolon":   "get k; ",
+		"for an unknown verb": "nonsense ",
+	} {
+		require.Empty(t, hint(line), name)
+	}
 }
 
 // The editor counts the runes of the line to place the cursor, so each is painted as exactly one.
 func TestPastedControlCharactersArePaintedAsSymbols(t *testing.T) {
-line := []rune(pasted("a\tb\r\n\x00\x1f é"))
-require.Equal(t, "a␉b⏎␀␟ é", string(new(painter).Paint(line, 0)))
-require.Equal(t, "a\tb\n\x00\x1f é", strings.Map(undisguised, string(line)), "the line itself is untouched")
+	line := []rune(pasted("a\tb\r\n\x00\x1f é"))
+	require.Equal(t, "a␉b⏎␀␟ é", string(new(painter).Paint(line, 0)))
+	require.Equal(t, "a\tb\n\x00\x1f é", strings.Map(undisguised, string(line)), "the line itself is untouched")
 }
 
 // A pasted line end begins a new command, also for completion and hints.
 func TestHelpWithTheLastLineOfAPaste(t *testing.T) {
-line := []rune(pasted("ls\ntable ren"))
-missing, typed := completer{new(command.Session)}.Do(line, len(line))
-require.Equal(t, [][]rune{[]rune("ame ")}, missing)
-require.Equal(t, len("ren"), typed)
+	line := []rune(pasted("ls\ntable ren"))
+	missing, typed := completer{new(command.Session)}.Do(line, len(line))
+	require.Equal(t, [][]rune{[]rune("ame ")}, missing)
+	require.Equal(t, len("ren"), typed)
 }
