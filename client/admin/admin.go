@@ -18,6 +18,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/internal/route"
@@ -86,8 +87,14 @@ func (e *Error) Unwrap() []error {
 // IsUnknownOutcome reports whether err belongs to a change that may have been made nevertheless. It
 // is for the errors of this package, which client.IsUnknownOutcome does not recognize.
 func IsUnknownOutcome(err error) bool {
-	var e *Error
-	return errors.As(err, &e) && e.Unknown
+	// errors.As would stop at the first *Error, and a joined error may have several.
+	switch e := err.(type) {
+	case *Error:
+		return e.Unknown
+	case interface{ Unwrap() []error }:
+		return slices.ContainsFunc(e.Unwrap(), IsUnknownOutcome)
+	}
+	return err != nil && IsUnknownOutcome(errors.Unwrap(err))
 }
 
 // Admin administers one cluster. It is safe for concurrent use.

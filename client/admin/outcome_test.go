@@ -3,6 +3,8 @@ package admin_test
 import (
 	"bytes"
 	"context"
+	"errors"
+	"fmt"
 	"math"
 	"testing"
 	"time"
@@ -96,4 +98,25 @@ func TestCommandForANodeThatIsDownSurelyDidNotRun(t *testing.T) {
 		require.ErrorIs(t, err, client.ErrUnavailable)
 		require.False(t, admin.IsUnknownOutcome(err), "%v", err)
 	})
+}
+
+// A tool that calls several servers joins their errors. One lost reply makes the outcome of the whole
+// unknown, wherever it stands among the others.
+func TestUnknownOutcomeAmongSeveralErrors(t *testing.T) {
+	refused := &admin.Error{Kind: admin.ErrBusy}
+	lost := &admin.Error{Kind: client.ErrTimeout, Unknown: true}
+	for name, tc := range map[string]struct {
+		err  error
+		want bool
+	}{
+		"no error":           {nil, false},
+		"only refusals":      {errors.Join(refused, refused), false},
+		"lost first":         {errors.Join(lost, refused), true},
+		"lost last":          {errors.Join(refused, lost), true},
+		"joined and wrapped": {fmt.Errorf("drain: %w", errors.Join(refused, lost)), true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			require.Equal(t, tc.want, admin.IsUnknownOutcome(tc.err))
+		})
+	}
 }
