@@ -234,3 +234,23 @@ func TestRetriesDoNotLengthenATTL(t *testing.T) {
 		require.WithinDuration(t, start.Add(time.Minute), row.Expires, 0)
 	})
 }
+
+// The function of ThenAsync is a callback of its Deferred like any other. Those added after it may
+// reuse the value's memory, so they must not run before it or beside it.
+func TestThenAsyncKeepsItsPlaceAmongTheCallbacks(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		ctx, answered := t.Context(), make(chan struct{})
+		require.NoError(t, s.tab.Set(ctx, b("h"), nil, b("value")))
+		s.Script(fakekv.Match{RPC: "GET"}, 1, fakekv.Action{Hold: answered})
+
+		read := s.tab.GetAsync(ctx, b("h"), nil)
+		seen := client.ThenAsync(read, func(v []byte) *client.Deferred[string] { return client.Succeed(string(v)) })
+		read.AddCallback(func(v []byte) ([]byte, error) {
+			clear(v)
+			return v, nil
+		})
+		close(answered)
+
+		require.Equal(t, "value", must(seen.Wait(ctx)))
+	}, client.WithCallbackWorkers(1))
+}

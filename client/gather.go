@@ -24,13 +24,14 @@ func Then[T, U any](d *Deferred[T], f func(T) (U, error)) *Deferred[U] {
 
 // ThenAsync is Then for a step that is asynchronous itself.
 func ThenAsync[T, U any](d *Deferred[T], f func(T) *Deferred[U]) *Deferred[U] {
-	// A chain has one type, so the value of d travels beside it.
-	var value T
-	ready := Then(d, func(v T) (zero U, _ error) {
-		value = v
+	// f runs in the chain of d, before later callbacks can modify the value. Only the waiting for
+	// its result, and with it the passing on of a Cancel, is left to the new chain.
+	var inner *Deferred[U]
+	started := Then(d, func(v T) (zero U, _ error) {
+		inner = f(v)
 		return zero, nil
 	})
-	return ready.Chain(func(U) *Deferred[U] { return f(value) })
+	return started.Chain(func(U) *Deferred[U] { return inner })
 }
 
 // guard calls f and turns a panic into a *PanicError, as for any callback.
