@@ -17,8 +17,12 @@ import (
 
 // WithAuthority enables TLS and trusts the servers whose certificates are signed by the CA
 // certificate in file. It does not authenticate the client; add WithToken or WithPassword for that.
+// WithAuthority, WithCertificate and WithTLS replace one another: the last one counts.
 func WithAuthority(file string) Option {
-	return func(c *config) { c.tls, c.certErr = cert.Believe(file) }
+	return func(c *config) {
+		trust, err := cert.Believe(file)
+		c.tls, c.certErr = trust, errors.Join(c.certErr, err)
+	}
 }
 
 // WithToken authenticates with a bearer token, as issued by `arion token create`. The function is

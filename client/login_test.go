@@ -110,3 +110,19 @@ func TestExpiredCertificateIsExplained(t *testing.T) {
 		require.ErrorContains(t, errOf(s.open(t, client.WithCertificate(s.dir+"/user"))), "2030-01-01")
 	})
 }
+
+// A client whose certificate cannot be read must not connect anonymously instead.
+func TestUnreadableCertificateFailsOpenInAnyOrderOfOptions(t *testing.T) {
+	withTLS(t, func(t *testing.T, s *secured) {
+		dialer := client.WithDialer(s.net.Dial)
+		lost := client.WithCertificate(s.dir + "/lost")
+		authority := client.WithAuthority(s.dir + "/user/ca.crt")
+		for _, options := range [][]client.Option{{dialer, authority, lost}, {dialer, lost, authority}} {
+			c, err := client.Open(t.Context(), s.Metas(), options...)
+			if err == nil {
+				require.NoError(t, c.Close())
+			}
+			require.ErrorContains(t, err, "/lost")
+		}
+	})
+}
