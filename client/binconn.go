@@ -69,7 +69,7 @@ func (b *Bins) dialLeader(ctx context.Context, c *Client) error {
 	if err != nil {
 		return c.Table(b.table).routingError("connect", err)
 	}
-	err = &Error{Op: "connect", Table: b.table, Partition: -1, Class: code.ClassRetryElsewhere, Kind: ErrUnavailable}
+	err = &Error{Op: "connect", Table: b.table, Partition: -1, Class: code.ClassRetryElsewhere, Kind: ErrUnavailable, Cause: errNoLeader}
 	tried := map[string]bool{}
 	for _, i := range rand.Perm(len(routing.Partitions)) {
 		p := routing.Partitions[i]
@@ -77,7 +77,7 @@ func (b *Bins) dialLeader(ctx context.Context, c *Client) error {
 		if !p.HpPrimary.IsZero() {
 			addr = p.HpPrimary.String()
 		}
-		if tried[addr] {
+		if tried[addr] || p.Primary.IsZero() && p.HpPrimary.IsZero() {
 			continue
 		}
 		tried[addr] = true

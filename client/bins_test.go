@@ -323,3 +323,15 @@ func TestRestoreRefusesADigestOfAnotherLength(t *testing.T) {
 		require.ErrorContains(t, refused[1], "21 bytes")
 	})
 }
+
+// During an election the routing has the zero address in the place of a leader, which is no server.
+func TestBinsDoNotDialAMissingLeader(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.leadAll(-1)
+		_, err := s.tab.Bins(t.Context())
+		require.EqualError(t, err, "connect temp: partition unavailable: no leader known")
+
+		s.SetLeader("temp", 5, 1)
+		require.NoError(t, must(s.tab.Bins(t.Context())).Close(), "one leader is enough")
+	})
+}
