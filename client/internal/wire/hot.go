@@ -263,16 +263,18 @@ func (f *fields) take(n int) []byte {
 	return b
 }
 
-// number reads a big-endian integer of size bytes.
-func (f *fields) number(size int) (n int64) {
-	for _, b := range f.take(size) {
-		n = n<<8 | int64(b)
+// fixed is take for a number of at most eight bytes, which reads as zero after the end.
+func (f *fields) fixed(size int) []byte {
+	if b := f.take(size); b != nil {
+		return b
 	}
-	return n
+	return zeros[:]
 }
 
-func (f *fields) u8() byte     { return byte(f.number(1)) }
-func (f *fields) i16() int16   { return int16(f.number(2)) }
-func (f *fields) i32() int32   { return int32(f.number(4)) }
-func (f *fields) i64() int64   { return f.number(8) }
+var zeros [8]byte
+
+func (f *fields) u8() byte     { return f.fixed(1)[0] }
+func (f *fields) i16() int16   { return int16(binary.BigEndian.Uint16(f.fixed(2))) }
+func (f *fields) i32() int32   { return int32(binary.BigEndian.Uint32(f.fixed(4))) }
+func (f *fields) i64() int64   { return int64(binary.BigEndian.Uint64(f.fixed(8))) }
 func (f *fields) blob() []byte { return f.take(int(f.i32())) }
