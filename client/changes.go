@@ -218,7 +218,7 @@ func (t *Table) Changes(ctx context.Context, o ChangesOptions) (*Changes, error)
 			return nil, invalid(opChanges.name, t.name, "cursor: %w", err)
 		}
 		c.at = d.At
-	} else if err := c.begin(ctx); err != nil {
+	} else if _, err := c.begin(ctx); err != nil {
 		return nil, err
 	}
 	c.ctx, c.cancel = context.WithCancel(ctx)
@@ -228,19 +228,30 @@ func (t *Table) Changes(ctx context.Context, o ChangesOptions) (*Changes, error)
 	return c, nil
 }
 
-// begin finds the shards and where they are now.
-func (c *Changes) begin(ctx context.Context) error {
+// ChangesClock returns the latest time among the clocks of the table's shards, which advance with
+// each write. A feed whose Until is after it has delivered all that the leaders had applied by this
+// call, whatever the clock of this machine says.
+func (t *Table) ChangesClock(ctx context.Context) (time.Time, error) {
+	return (&Changes{t: t}).begin(ctx)
+}
+
+// begin finds the shards and their present positions, and returns the latest of their clocks. The
+// routing knows only partitions, so it walks the slots: each reply tells where its shard ends.
+func (c *Changes) begin(ctx context.Context) (clock time.Time, _ error) {
 	for slot := uint32(0); slot < key.SlotCount; {
 		f := followed{Slots: key.Slots{From: slot, To: key.SlotCount}}
 		r, err := c.t.changes(ctx, changesCall{at: f})
 		if err != nil {
-			return err
+			return time.Time{}, err
+		}
+		if r.until.After(clock) {
+			clock = r.until
 		}
 		f.Slots.To, f.At, f.Copying = min(r.end, f.Slots.To), r.at, c.o.Copy
 		c.at = append(c.at, f)
 		slot = f.Slots.To
 	}
-	return nil
+	return clock, nil
 }
 
 // check verifies that the ranges cover all slots in order, without gaps or overlaps.

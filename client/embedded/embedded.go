@@ -4,8 +4,6 @@ package embedded
 
 import (
 	"bytes"
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -35,6 +33,9 @@ type Options struct {
 	// OnError, if set, is called with each error that interrupts following, which is retried a
 	// second later. It runs on the goroutine that Close waits for, and so must not call Close.
 	OnError func(error)
+	// OnProgress, if set, is called every five seconds while Open waits, with the number of records
+	// and changes that the writer has received since it connected.
+	OnProgress func(received uint64)
 }
 
 // Reader reads a copy. It is safe for concurrent use.
@@ -50,133 +51,6 @@ type Reader struct {
 
 // Record is a value of a hash key. The slices are the caller's.
 type Record struct{ SortKey, Value []byte }
-
-// Open follows a table into a directory, and returns once the copy has caught up with what
-// had been written when it was called. Where waiting is of no use, it fails at once: the
-// directory has a copy of another table, or none, and there is no such table.
-//
-// ctx bounds only the waiting; the copy follows the table until Close. Having caught up is judged
-// by comparing this machine's clock with the servers' timestamps, and is off by their skew.
-func Open(ctx context.Context, metas []string, table, dir string, o Options) (*Reader, error) {
-	o.StartTimeout = cmp.Or(o.StartTimeout, time.Minute)
-	f := &follower{o: o, metas: metas, table: table, caughtUp: make(chan struct{}), stopped: make(chan struct{})}
-	f.deadline = time.Now().Add(o.StartTimeout)
-	for began := time.Now(); ; {
-		w, err := openWriterOf(dir, table)
-		if err == nil {
-			f.w = w
-			return f.open(ctx)
-		}
-		if !o.Shared || !errors.Is(err, ErrLocked) {
-			return nil, err
-		}
-		late := f.overdue(dir)
-		r, err := openComplete(dir, table)
-		if errors.Is(err, client.ErrInvalidArgument) {
-			return nil, err
-		}
-		if err == nil {
-			if !r.UpTo().Before(began) || late && !o.NeverStale {
-				f.standBy(r)
-				return r, nil
-			}
-			err = r.Close()
-		}
-		if late {
-			return nil, errors.Join(fmt.Errorf("the copy that another process keeps has not caught up after %v", o.StartTimeout), err)
-		}
-		select {
-		case <-time.After(lookAgain):
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-	}
-}
-
-const (
-	// lookAgain is the pause between looks at how far another process is, takeOverEvery that
-	// between attempts to go on in its place.
-	lookAgain     = 20 * time.Millisecond
-	takeOverEvery = 300 * time.Millisecond
-)
-
-// open starts following with f.w, and waits until the copy has caught up or may be served stale. On
-// failure it closes the writer.
-func (f *follower) open(ctx context.Context) (*Reader, error) {
-	r, err := openReader(f.w.dir, f.table)
-	if err != nil {
-		return nil, errors.Join(err, f.w.close())
-	}
-	f.begin(r, f.run)
-	f.deadline = time.Now().Add(f.o.StartTimeout)
-	for err == nil {
-		select {
-		case <-f.caughtUp:
-			r.generation() // maps the copy, so that it can be read even if its files are removed
-			return r, nil
-		case <-f.stopped:
-			return nil, errors.Join(f.lastError(), r.Close())
-		case <-time.After(time.Until(f.deadline)):
-			if f.overdue(r.dir) {
-				err = fmt.Errorf("the copy has not caught up after %v", f.o.StartTimeout)
-			}
-		case <-ctx.Done():
-			err = ctx.Err()
-		}
-	}
-	if !f.o.NeverStale && ctx.Err() == nil && r.until() > 0 {
-		return r, nil
-	}
-	if last := f.lastError(); last != nil {
-		err = fmt.Errorf("%w: %w", err, last)
-	}
-	return nil, errors.Join(err, r.Close())
-}
-
-// overdue reports whether Open has waited long enough. It extends the deadline while the first copy
-// advances, in this process or another: a copy cannot be resumed, so a table that takes longer than
-// StartTimeout could otherwise never be opened.
-func (f *follower) overdue(dir string) bool {
-	if time.Now().Before(f.deadline) {
-		return false
-	}
-	h, err := openHead(dir)
-	if err != nil || h.load(untilAt) > 0 || h.load(receivedAt) <= f.received {
-		return true
-	}
-	f.deadline, f.received = time.Now().Add(f.o.StartTimeout), h.load(receivedAt)
-	return false
-}
-
-// standBy polls for the directory's lock in the background, and becomes the writer when it gets it.
-// The kernel releases the lock of a process that dies, so this covers crashes too.
-func (f *follower) standBy(r *Reader) {
-	f.once.Do(func() { close(f.caughtUp) }) // there is a copy to go on with
-	f.begin(r, func() {
-		for {
-			select {
-			case <-time.After(takeOverEvery):
-			case <-f.ctx.Done():
-				return
-			}
-			if w, err := openWriterOf(r.dir, f.table); err == nil {
-				f.w = w
-				f.run()
-				return
-			}
-		}
-	})
-}
-
-// begin runs in the background until the reader is closed.
-func (f *follower) begin(r *Reader, run func()) {
-	r.follower = f
-	f.ctx, f.cancel = context.WithCancel(context.Background())
-	go func() {
-		defer close(f.stopped)
-		run()
-	}()
-}
 
 // OpenReadOnly reads a copy that another process keeps up to date. It fails while the first
 // copy is being made.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/arionkv/arion/client"
@@ -36,7 +37,7 @@ type follower struct {
 	deadline time.Time
 	received uint64
 
-	caughtUp chan struct{} // closed once the copy is as new as Open
+	caughtUp chan struct{} // closed by serve
 	once     sync.Once
 	stopped  chan struct{}
 
@@ -103,19 +104,29 @@ func (f *follower) reopen() error {
 	return old.close()
 }
 
-// hopeless reports whether err needs an operator's attention, so that Open should fail at once
-// instead of waiting for its timeout. It is always false once the copy has caught up.
-func (f *follower) hopeless(err error) bool {
+// serve ends the start: the copy has caught up, or Open hands it out as it is.
+func (f *follower) serve() { f.once.Do(func() { close(f.caughtUp) }) }
+
+func (f *follower) serving() bool {
 	select {
 	case <-f.caughtUp:
-		return false
+		return true
 	default:
+		return false
+	}
+}
+
+// hopeless reports whether err needs an operator's attention, so that Open should fail at once
+// instead of waiting for its timeout. It is always false once the copy is being served.
+func (f *follower) hopeless(err error) bool {
+	if f.serving() {
+		return false
 	}
 	if errors.Is(err, client.ErrInvalidArgument) { // as a cursor of another table is
 		return true
 	}
 	none := f.w.load(untilAt) == 0
-	return none && (errors.Is(err, client.ErrTableNotFound) || errors.Is(err, client.ErrDisabled))
+	return none && (errors.Is(err, client.ErrTableNotFound) || errors.Is(err, client.ErrDisabled) || errors.Is(err, syscall.ENOSPC))
 }
 
 // follow applies changes until something fails.
@@ -133,6 +144,9 @@ func (f *follower) follow() error {
 		}
 	}
 	p := progress{target: time.Now(), synced: time.Now()}
+	if f.w.cursor != "" && !f.serving() { // a new copy has no backlog from before its start
+		p.target = f.present(f.ctx, p.target)
+	}
 	changes, err := c.Table(f.table).Changes(f.ctx, client.ChangesOptions{Cursor: client.ChangesCursor(f.w.cursor), Copy: f.w.cursor == ""})
 	if err != nil {
 		return err
@@ -186,8 +200,8 @@ func (f *follower) checkpoint(changes *client.Changes, p *progress) error {
 		return err
 	}
 	if reached {
-		p.target = now.Add(markEvery)
-		f.once.Do(func() { close(f.caughtUp) })
+		p.target = until.Add(markEvery)
+		f.serve()
 	}
 	if now.Sub(p.synced) < syncEvery {
 		return nil

@@ -390,7 +390,7 @@ func TestOpenDoesNotChaseATableThatIsBeingWritten(t *testing.T) {
 		})
 		start := time.Now()
 		require.Equal(t, "a=2", contents(s.open(Options{})))
-		require.Less(t, time.Since(start), 100*time.Millisecond)
+		require.Less(t, time.Since(start), 200*time.Millisecond, "delivering all of it takes five seconds")
 	})
 }
 

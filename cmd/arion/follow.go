@@ -114,7 +114,10 @@ func (o *followOptions) follow(ctx context.Context, out io.Writer) error {
 			fmt.Fprintln(os.Stderr, "following goes on after:", last)
 		}
 	}
-	r, err := embedded.Open(ctx, o.metas, o.table, o.dir, embedded.Options{StartTimeout: o.startTimeout, Shared: o.stdin, Client: o.options, OnError: complain})
+	progress := func(received uint64) {
+		fmt.Fprintf(os.Stderr, "catching up with %s: %d records and changes so far\n", o.table, received)
+	}
+	r, err := embedded.Open(ctx, o.metas, o.table, o.dir, embedded.Options{StartTimeout: o.startTimeout, Shared: o.stdin, Client: o.options, OnError: complain, OnProgress: progress})
 	if err != nil {
 		return err
 	}

@@ -24,6 +24,7 @@ type Feed struct {
 	records map[string]feed.Change // by stored key
 	ends    []uint32               // of the shards, ascending
 	model   setting.Model
+	ahead   time.Duration // of the servers' clock
 }
 
 // feedLatency is how long an answer takes. It stands in for the server's wait for changes.
@@ -55,7 +56,7 @@ func (f *Feed) Wipe(rule kv.WipeRule) {
 func (f *Feed) Append(c feed.Change) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	c.TimeMS, c.Ends = uint64(time.Now().UnixMilli()), true
+	c.TimeMS, c.Ends = uint64(time.Now().Add(f.ahead).UnixMilli()), true
 	f.log = append(f.log, c)
 	switch c.Kind {
 	case feed.Put:
@@ -80,6 +81,13 @@ func (f *Feed) Split(slot uint32) {
 	slices.Sort(f.ends)
 }
 
+// SetClockAhead makes the servers' clock differ from that of their clients.
+func (f *Feed) SetClockAhead(by time.Duration) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.ahead = by
+}
+
 // LoseHistory makes all cursors invalid.
 func (f *Feed) LoseHistory() {
 	f.mu.Lock()
@@ -96,7 +104,7 @@ func (f *Feed) answer(_ *Node, args []byte) frame.Message {
 	defer f.mu.Unlock()
 	shard, _ := slices.BinarySearch(f.ends, uint32(q.Slot)+1)
 	out := &arion.ChangesResponse{Err: errName(code.OK), History: int64(f.history), Version: int64(len(f.log)),
-		UntilMs: time.Now().UnixMilli(), EndSlot: int32(f.ends[shard]), Model: int32(f.model)}
+		UntilMs: time.Now().Add(f.ahead).UnixMilli(), EndSlot: int32(f.ends[shard]), Model: int32(f.model)}
 	switch {
 	case q.History == 0:
 	case q.History != out.History:
