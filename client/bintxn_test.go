@@ -206,3 +206,39 @@ func TestTransactGivesUpWithItsContext(t *testing.T) {
 		require.True(t, runs > 40 && runs < 400, "%d runs with pauses that grow to 250 ms", runs)
 	})
 }
+
+// A refused write takes no lock, so the record may still change. If the caller goes on and commits,
+// what it has read of that record must be verified like any other read.
+func TestReadIsStillVerifiedAfterARefusedWrite(t *testing.T) {
+	for name, tc := range map[string]struct {
+		write   uint8
+		history string
+	}{
+		"written": {aerospike.OK, "read list write commit forward close"},
+		"refused": {aerospike.TooBig, "read list write verify commit forward close"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withTxns(t, map[string]uint8{"write": tc.write}, func(t *testing.T, s *txnServer, table *client.Bins) {
+				ctx, tx := t.Context(), table.Begin(0)
+				must(tx.Get(ctx, ada.Set, ada.Digest))
+				_, _ = tx.Operate(ctx, ada, addOne, client.BinWrite{})
+
+				require.NoError(t, tx.Commit(ctx))
+				require.Equal(t, tc.history, s.history())
+			})
+		})
+	}
+}
+
+// Servers find the locks of a dead client through the monitor. A record that it has refused to list
+// must not be written until it is listed, or its lock would never be found.
+func TestRecordIsListedAgainAfterTheMonitorRefusedIt(t *testing.T) {
+	withTxns(t, map[string]uint8{"list": aerospike.Overload}, func(t *testing.T, s *txnServer, table *client.Bins) {
+		ctx, tx := t.Context(), table.Begin(0)
+		require.ErrorIs(t, errOf(tx.Operate(ctx, ada, addOne, client.BinWrite{})), client.ErrBusy)
+		must(tx.Operate(ctx, ada, addOne, client.BinWrite{}))
+
+		require.NoError(t, tx.Commit(ctx))
+		require.Equal(t, "list list write commit forward close", s.history())
+	})
+}

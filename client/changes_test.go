@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/base64"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
@@ -266,4 +268,53 @@ func TestRecordThatDoesNotFitItsModelEndsTheFeed(t *testing.T) {
 			require.Equal(t, before, c.Cursor(), "the change is not passed over")
 		})
 	}
+}
+
+// A feed has everything only when it has passed the clock of every shard, whichever is ahead.
+func TestChangesClockIsTheLatestOfAllShards(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		for _, clocks := range [][2]int64{{7000, 5000}, {5000, 7000}} {
+			answer(t, s, fakekv.Match{RPC: frame.RPCArionChanges}, func(q *arion.ChangesRequest) frame.Message {
+				assert.Zero(t, q.WaitMs, "an idle shard must answer at once")
+				return &arion.ChangesResponse{Err: base.ErrorCodeOf(code.OK), UntilMs: clocks[q.Slot/0x8000], EndSlot: q.Slot + 0x8000}
+			})
+			require.Equal(t, time.UnixMilli(7000), must(s.tab.ChangesClock(t.Context())))
+		}
+	})
+}
+
+// Deletes and drops have no row to decode. A drop has no key either, so Where must not hide it: the
+// consumer would keep records that are gone.
+func TestRemovalsFromATableOfBins(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		f := s.Feed("temp", setting.ModelBins)
+		c := follow(t, s, client.ChangesOptions{Where: func(digest, _ []byte) bool { return bytes.Equal(digest, ada.Digest) }})
+		f.Append(feed.Change{Kind: feed.Remove, Key: append([]byte{0, 0}, bob.Digest...)})
+		f.Append(feed.Change{Kind: feed.Remove, Key: append([]byte{0, 0}, ada.Digest...)})
+		f.Append(feed.Change{Kind: feed.Drop, Key: b("people"), Slots: key.AllSlots})
+
+		got := catchUp(c)
+		require.Len(t, got, 2)
+		require.Equal(t, client.ChangeDelete, got[0].Kind)
+		require.Equal(t, ada.Digest, got[0].HashKey)
+		require.Equal(t, "drop people", fmt.Sprintf("%v %s", got[1].Kind, got[1].Key))
+		require.Equal(t, key.AllSlots, got[1].Slots)
+	})
+}
+
+// A consumer that is slow must not make the client buffer the backlog of a table.
+func TestFeedFetchesOnlyOnePageAhead(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		f := s.Feed("temp", setting.ModelRecords)
+		c := follow(t, s, client.ChangesOptions{})
+		for range 10 {
+			f.Put("h", "s", "v")
+		}
+
+		time.Sleep(time.Second)
+		require.Equal(t, 2, s.Count(frame.RPCArionChanges), "the position, and the first page")
+		must(c.Next())
+		time.Sleep(time.Second)
+		require.Equal(t, 3, s.Count(frame.RPCArionChanges))
+	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -502,4 +503,198 @@ func ExampleTable_Bins() {
 	// Output:
 	// -10 true
 	// 0 false
+}
+
+// A chain can go on with a further call that depends on the result so far.
+func ExampleDeferred_Chain() {
+	t, done := table()
+	defer done()
+	ctx := context.Background()
+	people(t)
+	check(t.Set(ctx, []byte("roles"), []byte("admin"), []byte("p1")))
+
+	name, err := t.GetAsync(ctx, []byte("roles"), []byte("admin")).
+		Chain(func(id []byte) *client.Deferred[[]byte] { return t.GetAsync(ctx, []byte("people"), id) }).
+		Wait(ctx)
+	fmt.Printf("%s %v\n", name, err)
+	// Output: Bob <nil>
+}
+
+// NewDeferred lets other sources of results take part in chains and gathers.
+func ExampleNewDeferred() {
+	d, fire := client.NewDeferred[int]()
+	d.AddCallback(func(n int) (int, error) { return 2 * n, nil })
+	fmt.Println(d.Result())
+
+	fire(21, nil)
+	fire(0, io.EOF) // only the first result counts
+	fmt.Println(d.Result())
+	// Output:
+	// 0 result is not there yet
+	// 42 <nil>
+}
+
+func ExampleTable_Expire() {
+	t, done := table()
+	defer done()
+	ctx, trial := context.Background(), []byte("trial")
+	check(t.SetTTL(ctx, trial, nil, []byte("v"), time.Hour))
+
+	check(t.Expire(ctx, trial, nil, 0)) // keep it for good
+	ttl, err := t.TTL(ctx, trial, nil)
+	fmt.Println(ttl == client.NoTTL, err)
+	// Output: true <nil>
+}
+
+// A consumer starts with a copy of the table, saves its cursor, and later gets what it has missed.
+func ExampleTable_Changes() {
+	cluster, err := fakekv.New(fakekv.Options{})
+	check(err)
+	defer cluster.Close()
+	cluster.CreateTable("users", 2)
+	others := cluster.Feed("users", setting.ModelRecords) // stands for the table's writers
+	ctx := context.Background()
+	c, err := client.Open(ctx, cluster.Metas())
+	check(err)
+	defer c.Close()
+
+	var saved client.ChangesCursor
+	consumeOne := func() {
+		changes, err := c.Table("users").Changes(ctx, client.ChangesOptions{Cursor: saved, Copy: true})
+		check(err)
+		defer changes.Close()
+		for change, err := range changes.All() {
+			check(err)
+			fmt.Printf("%v %s/%s %q\n", change.Kind, change.HashKey, change.SortKey, change.Value)
+			saved = changes.Cursor() // after the change has been dealt with
+			break
+		}
+	}
+	others.Put("ada", "city", "Turin")
+	consumeOne()
+	others.Remove("ada", "city")
+	consumeOne()
+	// Output:
+	// put ada/city "Turin"
+	// delete ada/city ""
+}
+
+// Keys with fewer slashes come first, so the children of a path are one range.
+func ExampleOrdered_Scan() {
+	o, done := orderedTable()
+	defer done()
+	ctx := context.Background()
+	for _, k := range []string{"/jobs", "/jobs/8", "/jobs/7/log", "/jobs/7", "/users/ada"} {
+		_, err := o.Put(ctx, k, nil)
+		check(err)
+	}
+
+	for r, err := range o.Scan(ctx, "/jobs/", "/jobs//") {
+		check(err)
+		fmt.Println(r.Key)
+	}
+	// Output:
+	// /jobs/7
+	// /jobs/8
+}
+
+// If each record is named after the start of its range, Floor finds the range that has a key.
+func ExampleOrdered_Nearest() {
+	o, done := orderedTable()
+	defer done()
+	ctx := context.Background()
+	for start, file := range map[string]string{"000": "first.log", "100": "second.log", "250": "third.log"} {
+		_, err := o.Put(ctx, start, []byte(file))
+		check(err)
+	}
+
+	r, err := o.Nearest(ctx, "199", client.Floor)
+	fmt.Printf("%s %v\n", r.Value, err)
+	// Output: second.log <nil>
+}
+
+// A service announces itself with a record that vanishes when the service does.
+func ExampleOwnedBy() {
+	o, done := orderedTable()
+	defer done()
+	ctx := context.Background()
+
+	session, err := o.Session("web-1", time.Minute)
+	check(err)
+	_, err = o.Put(ctx, "/alive/web-1", []byte("10.0.0.7:80"), client.OwnedBy(session))
+	check(err)
+
+	check(session.Close(ctx)) // after a crash the servers do this, a minute later
+	_, err = o.Get(ctx, "/alive/web-1")
+	fmt.Println(errors.Is(err, client.ErrNotFound))
+	// Output: true
+}
+
+// A holder may be paused for longer than its session lasts. The resource that the lock protects
+// should therefore check the lock's version.
+func ExampleSession_Lock() {
+	o, done := orderedTable()
+	defer done()
+	ctx := context.Background()
+	session, err := o.Session("worker", time.Minute)
+	check(err)
+	defer session.Close(ctx)
+
+	var highest int64
+	resourceAccepts := func(l *client.Lock) bool {
+		highest = max(highest, l.Version)
+		return l.Version == highest
+	}
+
+	former, err := session.Lock(ctx, "/locks/report", nil)
+	check(err)
+	check(former.Unlock(ctx))
+	present, err := session.Lock(ctx, "/locks/report", nil)
+	check(err)
+	fmt.Println(resourceAccepts(present), resourceAccepts(former))
+	// Output: true false
+}
+
+func ExampleBins_Scan() {
+	t, done := table()
+	defer done()
+	ctx := context.Background()
+	accounts, err := t.Bins(ctx)
+	check(err)
+	defer accounts.Close()
+	for name, balance := range map[string]int64{"ada": 30, "bob": 12} {
+		_, err := accounts.Operate(ctx, client.BinName("accounts", name), []bins.Op{client.BinAdd("balance", balance)}, client.BinWrite{})
+		check(err)
+	}
+
+	var total int64
+	err = accounts.Scan(ctx, "accounts", 0, func(r *client.BinRecord) error {
+		balance, _ := r.Int("balance")
+		total += balance
+		return nil
+	})
+	fmt.Println(total, err)
+	// Output: 42 <nil>
+}
+
+// callPrinter is a client.CallHook. A real one would feed CallEvent.Duration into a histogram.
+type callPrinter struct{}
+
+func (callPrinter) OnCall(e client.CallEvent) { fmt.Println(e.Op, e.Table, e.Err) }
+
+func ExampleWithHooks() {
+	cluster, err := fakekv.New(fakekv.Options{})
+	check(err)
+	defer cluster.Close()
+	cluster.CreateTable("temp", 8)
+	ctx := context.Background()
+
+	c, err := client.Open(ctx, cluster.Metas(), client.WithHooks(callPrinter{}))
+	check(err)
+	defer c.Close()
+	check(c.Table("temp").Set(ctx, []byte("h"), nil, nil))
+	_, _ = c.Table("temp").Get(ctx, []byte("none"), nil) // to a hook a missing record is no failure
+	// Output:
+	// set temp <nil>
+	// get temp <nil>
 }

@@ -1,8 +1,12 @@
 package client_test
 
 import (
+	"bytes"
+	"context"
 	"fmt"
+	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -97,4 +101,63 @@ func TestEachHookSeesEachCallOnce(t *testing.T) {
 		require.True(t, missing.Err == nil, "a missing record is no failure, and a nil *Error is not nil")
 		require.Equal(t, []any{int32(-1), "", 0}, []any{unplaced.Partition, unplaced.Node, unplaced.Attempts})
 	}, client.WithHooks(&first), client.WithHooks(&second))
+}
+
+// setTracer traces the calls of Set, all with the same IDs, and no others.
+type setTracer chan client.CallEvent
+
+func (ended setTracer) StartSpan(_ context.Context, op, _ string) *client.Span {
+	if op != "set" {
+		return nil
+	}
+	return &client.Span{
+		TraceID: [16]byte(b("the trace's id..")), SpanID: [8]byte(b("span id.")),
+		End: func(e client.CallEvent) { ended <- e },
+	}
+}
+
+// spanCounter counts the requests on a connection that carry the IDs of setTracer.
+type spanCounter struct {
+	net.Conn
+	seen *atomic.Int64
+}
+
+func (c spanCounter) Write(p []byte) (int, error) {
+	c.seen.Add(int64(bytes.Count(p, b("the trace's id..span id."))))
+	return c.Conn.Write(p)
+}
+
+// A server attaches its spans to the IDs in the request, so each attempt must have them. Request
+// buffers are reused, and the next call must not inherit them.
+func TestEachAttemptOfATracedCallCarriesItsSpan(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		var seen atomic.Int64
+		ended := make(setTracer, 4)
+		tab := s.open(t, client.WithHooks(ended), client.WithDialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
+			nc, err := s.net.Dial(ctx, network, addr)
+			return spanCounter{nc, &seen}, err
+		}))
+		s.refuse("PUT", 2, code.Busy)
+
+		require.NoError(t, tab.Set(t.Context(), b("h"), nil, b("v")))
+		require.Equal(t, b("v"), must(tab.Get(t.Context(), b("h"), nil)))
+
+		require.EqualValues(t, 3, seen.Load())
+		require.Len(t, ended, 1)
+	})
+}
+
+// A span that is never ended is never exported, and the failed calls are the interesting ones.
+func TestSpanEndsAlsoIfNothingWasSent(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		ended := make(setTracer, 1)
+		c := s.open(t, client.WithHooks(ended)).Client()
+
+		require.Error(t, c.Table("none").Set(t.Context(), b("h"), nil, nil))
+		require.ErrorIs(t, (<-ended).Err, client.ErrTableNotFound)
+
+		require.NoError(t, c.Close())
+		require.Error(t, c.Table("temp").Set(t.Context(), b("h"), nil, nil))
+		require.ErrorIs(t, (<-ended).Err, client.ErrClosed)
+	})
 }

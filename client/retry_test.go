@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/memnet"
 )
 
 // retries keeps the events of a client.RetryHook.
@@ -292,4 +293,42 @@ func TestHedgeThatFailsNeverFailsTheRead(t *testing.T) {
 			require.Equal(t, 12, leader.Hits(), name)
 		}, client.WithHedgedReads(10*time.Millisecond))
 	}
+}
+
+// A table with one replica has nobody to hedge to. The read must simply keep waiting for the leader.
+func TestHedgingWithoutFollowers(t *testing.T) {
+	memnet.Run(t, func(t *testing.T, n *memnet.Network) {
+		c := fakekv.Start(t, fakekv.Options{Nodes: 1, Listen: n.Listen})
+		c.CreateTable("temp", 2)
+		c.Put("temp", b("h"), nil, b("v"))
+		slow := c.Script(fakekv.Match{RPC: "GET"}, 0, fakekv.Action{Delay: 100 * time.Millisecond})
+		tab := open(t, c, client.WithDialer(n.Dial), client.WithHedgedReads(10*time.Millisecond)).Table("temp")
+
+		require.Equal(t, b("v"), must(tab.Get(t.Context(), b("h"), nil)))
+		require.Equal(t, 1, slow.Hits())
+	})
+}
+
+// retryLog receives the retries of a client.
+type retryLog chan client.RetryEvent
+
+func (l retryLog) OnRetry(e client.RetryEvent) { l <- e }
+
+// Each reason for a retry has its own exponent. Otherwise a call that was throttled for a while would
+// react slowly when the leader changes.
+func TestBusyRepliesDoNotLengthenThePauseAfterALeaderChange(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		retries := make(retryLog, 8)
+		tab := s.open(t, client.WithHooks(retries))
+		s.refuse("PUT", 1, code.InvalidState)
+		s.refuse("PUT", 4, code.Busy) // the youngest rule goes first
+
+		require.NoError(t, tab.Set(t.Context(), b("h"), nil, nil))
+
+		for _, ms := range []time.Duration{10, 20, 40, 80, 10} {
+			delay, full := (<-retries).Delay, ms*time.Millisecond
+			require.LessOrEqual(t, delay, full)
+			require.GreaterOrEqual(t, delay, full*3/4)
+		}
+	})
 }

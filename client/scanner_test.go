@@ -483,3 +483,34 @@ func TestScannerCanBeClosedWhereverItsPartitionHasGone(t *testing.T) {
 		})
 	}
 }
+
+// Rows stops at an error even if the loop ignores it, which would otherwise spin on a broken table.
+// Neither that nor a break loses a record: the next loop goes on where the last one stopped.
+func TestRowsCanBeLeftAndResumed(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		for _, sortKey := range []string{"a", "b", "c"} {
+			s.Put("temp", b("h"), b(sortKey), nil)
+		}
+		scan := s.tab.Scan(b("h"), client.Range{}, client.ScanOptions{})
+		defer scan.Close()
+
+		s.refuse("GET_SCANNER", 1, code.ACLDeny)
+		var errs []error
+		for _, err := range scan.Rows(t.Context()) {
+			errs = append(errs, err)
+		}
+		require.Len(t, errs, 1)
+		require.ErrorIs(t, errs[0], client.ErrDenied)
+
+		var seen []byte
+		for range 2 {
+			for row, err := range scan.Rows(t.Context()) {
+				seen = append(seen, must(row, err).SortKey...)
+				if len(seen) == 1 {
+					break
+				}
+			}
+		}
+		require.Equal(t, "abc", string(seen))
+	})
+}

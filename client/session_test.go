@@ -234,3 +234,43 @@ func TestMalformedSessionEndsTheListing(t *testing.T) {
 		}
 	})
 }
+
+// Servers expire a session in each partition separately. Its owner has one signal for all its locks,
+// so the loss of any partition must end the whole.
+func TestSessionEndsWithAnyOfItsPartitions(t *testing.T) {
+	for lost := range 3 {
+		simulate(t, func(t *testing.T, s *sim) {
+			o, ctx := serveOrdered(t, s), t.Context()
+			session := newSession(t, o, "ada")
+			for _, k := range []string{"a", "bar", "my-key"} { // of three partitions
+				must(session.Lock(ctx, k, nil))
+			}
+			var parts []client.SessionInfo
+			for info, err := range o.Sessions(ctx) {
+				parts = append(parts, must(info, err))
+			}
+
+			require.NoError(t, o.EndSession(ctx, parts[lost]))
+			time.Sleep(sessionTimeout / 5)
+			require.True(t, ended(session))
+
+			require.NoError(t, session.Close(ctx))
+			require.Empty(t, keysOf(o.Scan(ctx, "", "")), "Close frees the other locks without their timeout")
+		})
+	}
+}
+
+// Opening the session in a further partition may take as long as an election. The locks that it
+// already holds must be renewed meanwhile.
+func TestSlowPartitionDoesNotHoldUpHeartbeats(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		o := serveOrdered(t, s)
+		session := newSession(t, o, "ada")
+		must(session.Lock(t.Context(), "a", nil))
+
+		s.refuse(frame.RPCArionUpdate, 0, code.Busy)
+		_, err := o.Put(within(t, 2*sessionTimeout), "bar", nil, client.OwnedBy(session))
+		require.True(t, client.IsRetryable(err), "%v", err)
+		require.False(t, ended(session))
+	})
+}

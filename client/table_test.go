@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
@@ -310,4 +311,35 @@ func TestContext(t *testing.T) {
 	require.ErrorIs(t, err, client.ErrCanceled)
 	_, err = tab.GetAsync(ctx, b("h"), b("s")).Wait(background(t))
 	require.ErrorIs(t, err, client.ErrCanceled)
+}
+
+// lastErrorOf runs an iteration to its end.
+func lastErrorOf[T any](all func(func(T, error) bool)) (err error) {
+	for _, err = range all {
+	}
+	return err
+}
+
+// These operations look up the partitions or shards by themselves. A table that does not exist has
+// none, and must not be taken for an empty one.
+func TestMissingTableIsNotAnEmptyOne(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		ctx, tab := t.Context(), s.tab.Client().Table("none")
+		o := tab.Ordered()
+		for name, err := range map[string]error{
+			"UnorderedScanners":   errOf(tab.UnorderedScanners(ctx, 1, client.ScanOptions{})),
+			"PartitionScanner":    errOf(tab.PartitionScanner(ctx, 0, client.ScanOptions{})),
+			"Wipe":                tab.Wipe(ctx, client.Wipe{All: true}),
+			"ChangesClock":        errOf(tab.ChangesClock(ctx)),
+			"Ordered.Scan":        lastErrorOf(o.Scan(ctx, "", "")),
+			"Ordered.Last":        errOf(o.Last(ctx, "")),
+			"Ordered.DeleteRange": o.DeleteRange(ctx, "a", "b"),
+			"Ordered.Sessions":    lastErrorOf(o.Sessions(ctx)),
+			"Ordered.EndSession":  o.EndSession(ctx, client.SessionInfo{}),
+			"Index.Scan":          lastErrorOf(o.Index("x").Scan(ctx, "", "")),
+		} {
+			assert.ErrorIs(t, err, client.ErrTableNotFound, name)
+			assert.NotErrorIs(t, err, client.ErrNotFound, name)
+		}
+	})
 }

@@ -120,3 +120,13 @@ func TestUnknownOutcomeAmongSeveralErrors(t *testing.T) {
 		})
 	}
 }
+
+// Many callers only log an error. Its text must warn whoever reads the log not to repeat blindly.
+func TestTextOfAnErrorTellsOfAnUnknownOutcome(t *testing.T) {
+	simulate(t, func(t *testing.T, c *fakekv.Cluster, a *admin.Admin) {
+		require.NotContains(t, a.RenameTable(t.Context(), "none", "new").Error(), "unknown")
+
+		c.Script(fakekv.Match{RPC: "RENAME_APP"}, 1, fakekv.Action{Disconnect: true})
+		require.Regexp(t, `^rename-table temp: .* \(outcome unknown\)$`, a.RenameTable(t.Context(), "temp", "new"))
+	})
+}

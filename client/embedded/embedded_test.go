@@ -108,3 +108,33 @@ func Example() {
 	fmt.Println(string(city), ok)
 	// Output: San Francisco true
 }
+
+// Further processes need neither the servers nor a goroutine to read what one of them keeps.
+func ExampleOpenReadOnly() {
+	cluster, _ := fakekv.New(fakekv.Options{})
+	defer cluster.Close()
+	cluster.CreateTable("users", 2)
+	users := cluster.Feed("users", setting.ModelRecords)
+	users.Put("Alice", "home.street", "Market Street")
+	users.Put("Alice", "job", "engineer")
+	users.Put("Alice", "home.city", "San Francisco")
+	dir, _ := os.MkdirTemp("", "users")
+	defer os.RemoveAll(dir)
+	updater, err := Open(context.Background(), cluster.Metas(), "users", dir, Options{}) // or `arion follow`
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer updater.Close()
+
+	r, err := OpenReadOnly(dir)
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer r.Close()
+	for _, field := range r.Scan([]byte("Alice"), []byte("home.")) {
+		fmt.Printf("%s: %s\n", field.SortKey, field.Value)
+	}
+	// Output:
+	// home.city: San Francisco
+	// home.street: Market Street
+}

@@ -422,3 +422,56 @@ func TestFirstCopyThatKeepsStartingOverIsGivenUp(t *testing.T) {
 		require.ErrorIs(t, err, client.ErrChangesLost)
 	})
 }
+
+// byHand returns a follower without a goroutine, and a feed that has delivered its first page.
+func (s *source) byHand() (*follower, *Reader, *client.Changes) {
+	c, err := client.Open(s.t.Context(), s.cluster.Metas(), client.WithDialer(s.net.Dial))
+	require.NoError(s.t, err)
+	changes, err := c.Table("temp").Changes(s.t.Context(), client.ChangesOptions{})
+	require.NoError(s.t, err)
+	_, err = changes.Next()
+	require.NoError(s.t, err)
+	w, r := openTest(s.t, s.dir)
+	s.t.Cleanup(func() { require.NoError(s.t, errors.Join(changes.Close(), c.Close(), w.close())) })
+	return &follower{w: w, caughtUp: make(chan struct{})}, r, changes
+}
+
+// The feed delivers a wipe only once. If the cursor passed one that could not be written, the copy
+// would keep its records for ever.
+func TestCursorDoesNotPassAWipeThatFailed(t *testing.T) {
+	withSource(t, func(t *testing.T, s *source) {
+		f, r, changes := s.byHand()
+		put(t, f.w, "h", "a", "1", 0)
+		require.NoError(t, f.w.mark("before", 1000))
+		wipeAll := client.Change{Kind: client.ChangeWipe, Slots: key.AllSlots, Wipe: client.Wipe{All: true}}
+		betweenMarks := progress{target: time.Now(), marked: time.Now()}
+
+		writable := f.w.file
+		f.w.file = nil // every write fails
+		require.NoError(t, f.take(&wipeAll))
+		require.Error(t, f.checkpoint(changes, &betweenMarks))
+		require.Equal(t, "before", f.w.reached())
+
+		f.w.file = writable
+		require.NoError(t, f.take(&wipeAll))
+		require.NoError(t, f.checkpoint(changes, &betweenMarks))
+		require.EqualValues(t, changes.Cursor(), f.w.reached())
+		require.Empty(t, contents(r))
+	})
+}
+
+// Open must not return before other processes can tell from the mark that the copy is complete.
+func TestCopyIsNotServedBeforeItsMarkIsWritten(t *testing.T) {
+	withSource(t, func(t *testing.T, s *source) {
+		f, r, changes := s.byHand()
+		writable := f.w.file
+		f.w.file = nil
+		require.Error(t, f.checkpoint(changes, new(progress)))
+		require.False(t, f.serving())
+
+		f.w.file = writable
+		require.NoError(t, f.checkpoint(changes, new(progress)))
+		require.True(t, f.serving())
+		require.Equal(t, changes.Until(), r.UpTo())
+	})
+}

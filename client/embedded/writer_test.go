@@ -281,3 +281,46 @@ func TestRecordsAndMarksAtTheVeryEndOfALog(t *testing.T) {
 		require.NoError(t, w.close())
 	}
 }
+
+// A directory that was renamed counts as removed, and its writer tells the readers to leave it. Opened
+// under the new name it must start over, since it no longer says which generation was complete.
+func TestRenamedDirectoryIsCopiedAnew(t *testing.T) {
+	before, after := filepath.Join(t.TempDir(), "copy"), filepath.Join(t.TempDir(), "copy")
+	w, _ := openTest(t, before)
+	put(t, w, "h", "a", "1", 0)
+	require.NoError(t, w.mark("cursor", 1000))
+	require.NoError(t, os.Rename(before, after))
+	require.NoError(t, w.close())
+
+	w, r := openTest(t, after)
+	require.Empty(t, w.cursor)
+	require.Empty(t, contents(r))
+	_, err := OpenReadOnly(after)
+	require.ErrorContains(t, err, "it is being made")
+	require.NoError(t, w.close())
+}
+
+// Recovery takes a record above the limit for a torn one, and would drop all that follow it.
+func TestRecordThatRecoveryWouldNotAcceptIsRefused(t *testing.T) {
+	w, r := openTest(t, t.TempDir())
+	k := encode(nil, []byte("h"), []byte("a"))
+	err := w.append(&record{key: k, value: make([]byte, maxRecordSize-recordHeader-len(k)+1)})
+	require.ErrorContains(t, err, "too large")
+	require.Empty(t, contents(r))
+	require.NoError(t, w.close())
+}
+
+// After a downgrade the log may have a format that this build would misread.
+func TestLogOfAnotherFormatIsNeitherReadNorReplaced(t *testing.T) {
+	dir := t.TempDir()
+	w, _ := openTest(t, dir)
+	require.NoError(t, w.mark("cursor", 1000))
+	_, err := w.file.WriteAt([]byte{formatNumber + 1}, int64(len(logMagic)))
+	require.NoError(t, err)
+	require.NoError(t, w.close())
+
+	_, err = openWriter(dir)
+	require.ErrorContains(t, err, "has format 2")
+	_, err = OpenReadOnly(dir)
+	require.ErrorContains(t, err, "has format 2")
+}

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -159,4 +161,29 @@ func TestFollowerThatIsStoppedBeforeItIsReadySaysNothing(t *testing.T) {
 		require.ErrorContains(t, o.run(t.Context(), nil, &out), "not caught up after 1s", "the first has released the directory")
 		require.Empty(t, out.String())
 	})
+}
+
+// Following is retried every second. An outage must not put the same line into the log that often,
+// nor anything on the standard output, which the parent process parses.
+func TestLogOfAFollowerDuringAnOutage(t *testing.T) {
+	stderr, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
+	require.NoError(t, err)
+	defer stderr.Close()
+	defer func(old *os.File) { os.Stderr = old }(os.Stderr)
+	os.Stderr = stderr
+
+	memnet.Run(t, func(t *testing.T, n *memnet.Network) {
+		cluster := fakekv.Start(t, fakekv.Options{Nodes: 1, Listen: n.Listen})
+		cluster.CreateTable("users", 2)
+		cluster.Script(fakekv.Match{RPC: frame.RPCArionChanges}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})
+		o := followOptions{metas: cluster.Metas(), table: "users", dir: t.TempDir(), startTimeout: 5500 * time.Millisecond,
+			options: []client.Option{client.WithDialer(n.Dial)}}
+		var out strings.Builder
+		require.ErrorIs(t, o.run(t.Context(), nil, &out), client.ErrDenied)
+		require.Empty(t, out.String())
+	})
+
+	logged, err := os.ReadFile(stderr.Name())
+	require.NoError(t, err)
+	require.Regexp(t, "^following goes on after: .*access denied.*\ncatching up with users: 0 records.*\n$", string(logged))
 }

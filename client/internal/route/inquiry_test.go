@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -90,5 +91,40 @@ func TestPartitionsArePlacedByTheirIndex(t *testing.T) {
 		require.Nil(t, s.Partitions[3].Leader, "in an election")
 		require.Equal(t, c.Node(1).Addr(), s.Partitions[1].Leader.Addr())
 		require.Len(t, s.Partitions[1].Followers, 1)
+	})
+}
+
+// One meta server that sends nonsense must not cut a client off from the routing.
+func TestQueryPassesOverAnUnreadableAnswer(t *testing.T) {
+	simulate(t, func(t *testing.T, c *fakekv.Cluster, m *Metas) {
+		c.Script(fakekv.Match{Node: c.Meta(0)}, 0, fakekv.Action{Error: "ERR_OK"}) // success without a result
+
+		q, err := m.Query(bounded(t), "temp")
+		require.NoError(t, err)
+		require.EqualValues(t, 4, q.PartitionCount)
+		require.Equal(t, c.Meta(1).Addr(), m.order()[0])
+	})
+}
+
+// Calls that keep failing ask for new routing as fast as they get it. Gap bounds that load on the
+// meta servers without delaying the first reaction, and does not delay the closing of the client.
+func TestGapBetweenRefreshes(t *testing.T) {
+	simulate(t, func(t *testing.T, _ *fakekv.Cluster, m *Metas) {
+		ctx, closeClient := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		table := NewTable("temp", Options{Metas: m, Pool: m.pool, Timeout: time.Minute, Gap: time.Second, Context: ctx, WaitGroup: &running})
+		refreshTakes := func() time.Duration {
+			start := time.Now()
+			require.True(t, table.Refresh(table.Current(), nil))
+			running.Wait()
+			return time.Since(start)
+		}
+
+		require.Zero(t, refreshTakes())
+		require.Equal(t, time.Second, refreshTakes())
+		time.Sleep(300 * time.Millisecond)
+		require.Equal(t, 700*time.Millisecond, refreshTakes())
+		closeClient()
+		require.Zero(t, refreshTakes())
 	})
 }

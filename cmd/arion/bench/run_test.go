@@ -184,3 +184,12 @@ func TestScanCountsOnlyPages(t *testing.T) {
 	require.InDelta(t, 200, r.RecordsPerSecond*r.Seconds, 1e-6, "four partitions, twice")
 	require.GreaterOrEqual(t, r.Reads.P50, int64(10_000))
 }
+
+// A mistyped table must fail the run, and not yield a report full of errors with exit status 0.
+func TestMissingTableFailsTheRun(t *testing.T) {
+	o := Defaults()
+	o.Metas, o.Table = fakekv.Start(t, fakekv.Options{}).Metas(), "none"
+	report, err := Run(t.Context(), o)
+	require.ErrorIs(t, err, client.ErrTableNotFound)
+	require.Nil(t, report)
+}

@@ -84,3 +84,11 @@ func TestDumpShowsExpiredRecordsAndNoBookkeeping(t *testing.T) {
 	require.NoError(t, n.Records(Options{Out: &out, Quote: func(b []byte) string { return "<" + string(b) + ">" }}))
 	require.Equal(t, "2.7 <digest> : <> => <v>  index 3, written 1970-01-01T00:00:01.5Z, expires 2016-01-01T00:01:00Z\n", out.String())
 }
+
+// A dump may serve to rescue data, and so must not leave out a row silently.
+func TestDumpFailsAtAKeyThatCannotBeSplit(t *testing.T) {
+	n := withRows(t, "records", func(b *engine.Batch) {
+		b.PutHeader([]byte{0, 0, 0, 9}, record.Header{}, nil) // shorter than its hash key
+	})
+	require.ErrorContains(t, n.Records(Options{}), "shard 2.7: key 00000009")
+}

@@ -2,9 +2,13 @@ package onebox
 
 import (
 	"net"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/config"
 )
 
 func usual(dir string) *Options {
@@ -79,4 +83,62 @@ func TestPortInUseIsNamed(t *testing.T) {
 	o := usual("x")
 	o.MetaPort = l.Addr().(*net.TCPAddr).Port
 	require.ErrorContains(t, o.checkPorts(), l.Addr().String()+", the rpc port of meta1")
+}
+
+// The remedy for a port in use is another --meta-port. Had the failed start recorded its layout, the
+// directory would refuse that flag from then on.
+func TestStartOnAPortInUseRecordsNoLayout(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer l.Close()
+	o := usual(t.TempDir())
+	o.MetaPort = l.Addr().(*net.TCPAddr).Port
+	o.Replicas = 0 // their ports need not be tried
+
+	var out strings.Builder
+	require.ErrorContains(t, Run(t.Context(), o, config.Default(), quiet(), &out), "the rpc port of meta1")
+	require.Empty(t, out.String(), "scripts wait for READY")
+	require.NoFileExists(t, filepath.Join(o.Dir, layoutFile))
+}
+
+// Raft groups remember their members' addresses. Only further replica servers leave those intact.
+func TestOnlyTheNumberOfReplicaServersMayGrow(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, usual(dir).record())
+	for flag, raise := range map[string]func(*Options, *Flags){
+		"--metas":        func(o *Options, f *Flags) { o.Metas, f.Metas = 3, true },
+		"--meta-port":    func(o *Options, f *Flags) { o.MetaPort, f.MetaPort = 34602, true },
+		"--replica-port": func(o *Options, f *Flags) { o.ReplicaPort, f.ReplicaPort = 34802, true },
+	} {
+		t.Run(flag, func(t *testing.T) {
+			o, given := usual(dir), Flags{}
+			raise(o, &given)
+			require.ErrorContains(t, o.Recall(given), "was made with "+flag)
+
+			require.NoError(t, o.Recall(Flags{}), "a default gives way")
+			require.Equal(t, usual(dir), o)
+		})
+	}
+}
+
+func TestBothSidesOfEachLimitOfTheLayout(t *testing.T) {
+	for name, tc := range map[string]struct {
+		set       func(*Options, int)
+		good, bad int
+	}{
+		"most replica servers":         {func(o *Options, n int) { o.Replicas = n }, 16, 17},
+		"most meta servers":            {func(o *Options, n int) { o.Metas = n }, 5, 7},
+		"lowest port":                  {func(o *Options, n int) { o.MetaPort = n }, 1025, 1024},
+		"highest first of three ports": {func(o *Options, n int) { o.ReplicaPort = n }, 65533, 65534},
+		"meta behind the last replica": {func(o *Options, n int) { o.MetaPort = n }, 34804, 34803},
+		"copies of a table":            {func(o *Options, n int) { o.Tables = []Table{{Name: "t", Replicas: n}} }, 3, 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := usual("d")
+			tc.set(o, tc.good)
+			require.NoError(t, o.Validate())
+			tc.set(o, tc.bad)
+			require.Error(t, o.Validate())
+		})
+	}
 }

@@ -1,15 +1,18 @@
 package onebox
 
 import (
+	"context"
 	"net/netip"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/memnet"
 )
 
 func fakeBox(t *testing.T, tables ...Table) (*fakekv.Cluster, *box) {
@@ -69,4 +72,23 @@ func TestServersShareMemoryAndNothingElse(t *testing.T) {
 			}
 		}
 	}
+}
+
+// When the start times out, the error is all that a script shows. It names the partition that did not
+// answer and why.
+func TestPartitionThatNeverServesIsNamed(t *testing.T) {
+	memnet.Run(t, func(t *testing.T, n *memnet.Network) {
+		cluster := fakekv.Start(t, fakekv.Options{Listen: n.Listen})
+		cluster.CreateTable("temp", 4)
+		cluster.Script(fakekv.Match{Table: "temp", Partition: 2 + 1}, 0, fakekv.Action{Error: "ERR_OPERATION_DISABLED"})
+		c, err := client.Open(t.Context(), cluster.Metas(), client.WithDialer(n.Dial))
+		require.NoError(t, err)
+		defer c.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), 5*pollInterval/2)
+		defer cancel()
+
+		err = waitServing(ctx, c.Table("temp"), 4)
+		require.ErrorContains(t, err, "partition 2 of temp does not serve")
+		require.ErrorIs(t, err, client.ErrDisabled)
+	})
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -60,4 +61,15 @@ func TestDrain(t *testing.T) {
 			require.Equal(t, tc.commands, strings.Join(commands, " "))
 		})
 	}
+}
+
+// If the server's certificate cannot be read, the hook must not try without it.
+func TestDrainNeverFallsBackToPlainText(t *testing.T) {
+	cluster, cfg := fakekv.Start(t, fakekv.Options{}), config.Default()
+	cfg.Meta.Servers = cluster.Metas()
+	cfg.TLS.Certs, cfg.TLS.Mode = filepath.Join(t.TempDir(), "lost"), config.TLSRequire
+
+	_, err := Drain(t.Context(), cfg)
+	require.ErrorContains(t, err, cfg.TLS.Certs)
+	require.Zero(t, cluster.Count(""))
 }

@@ -30,3 +30,17 @@ func TestPortInUseIsNamed(t *testing.T) {
 		}
 	}
 }
+
+// Two of the three ports are in no file, so the error must name the setting that moves them.
+func TestAddressThatCannotBeBoundNamesItsSetting(t *testing.T) {
+	const unusable = "127.0.0.1:65536"
+	c := config.Default()
+	c.RPC.Listen, c.Raft.Listen, c.Gossip.Listen = unusable, unusable, unusable
+	require.ErrorContains(t, CheckPorts(c), "set another with rpc.listen")
+
+	c.RPC.Listen = "127.0.0.1:0"
+	require.ErrorContains(t, CheckPorts(c), "unless raft.listen is set")
+
+	c.Raft.Listen = "127.0.0.1:0"
+	require.ErrorContains(t, CheckPorts(c), "unless gossip.listen is set")
+}
