@@ -140,7 +140,8 @@ func (s stopper) cancel(cause error) {
 	}
 }
 
-// end counts a part as done; the last one fires the Deferred.
+// end releases one reference, and the last one fires the Deferred. An item with an unknown outcome
+// is preferred as BatchError.First, so that IsUnknownOutcome is true of the whole batch.
 func (b *batch[T]) end() {
 	if b.open.Add(-1) > 0 {
 		return

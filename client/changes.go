@@ -292,9 +292,9 @@ func (c *Changes) Until() time.Time {
 	return oldest
 }
 
-// Next gives the next change, and waits for one. Between changes it gives one without a
-// kind now and then, when Until has gone on. An error is final: that of the context,
-// ErrChangesLost, or one of the table.
+// Next waits for the next change. After each page, also an empty one, it returns a Change with a
+// zero Kind: that is the moment to save Cursor or look at Until. Outages are retried without limit.
+// An error is final and is returned by all later calls.
 func (c *Changes) Next() (Change, error) {
 	for c.done == nil {
 		if c.now != nil {

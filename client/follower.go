@@ -109,7 +109,11 @@ func (c *Changes) start(f *follower) {
 	})
 }
 
-// step reads one page and hands it over. An error is final.
+// step fetches one page and hands it to the consumer. After a transient error it pauses and returns
+// nil; any error that it returns ends the whole feed.
+//
+// A reply that covers fewer slots than the follower has reveals a split. The follower keeps the
+// lower part, and a new one continues with the rest from the position before this page.
 func (f *follower) step() error {
 	r, err := f.c.t.changes(f.c.ctx, changesCall{at: f.followed, wait: changesWait})
 	if err != nil {
@@ -153,7 +157,8 @@ func (f *follower) step() error {
 	return nil
 }
 
-// advance moves behind a page.
+// advance moves the position past a page. During a copy only the key advances: At stays where the
+// copy began, because the records already copied may have changed since.
 func (f *follower) advance(r *changesReply) {
 	if !f.Copying {
 		f.At, f.until = r.at, r.until
@@ -216,7 +221,8 @@ func (f *follower) describeRule(out *Change, c *feed.Change) bool {
 	return out.Slots.Valid()
 }
 
-// has reports whether a copy holds a change already.
+// has reports whether the copy already reflects the change of a stored key at version. The parts
+// are in key order, so the first whose bound is above the key is the page that covered it.
 func has(copied []copied, stored []byte, version uint64) bool {
 	for _, part := range copied {
 		if part.below == nil || bytes.Compare(stored, part.below) < 0 {

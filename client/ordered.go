@@ -372,8 +372,9 @@ type Index struct {
 // Index is a handle on an index, which need not be made.
 func (o *Ordered) Index(name string) Index { return Index{o, name} }
 
-// Scan gives the records whose keys in the index are from one on and below another, in the
-// order of these.
+// Scan returns the records whose keys in the index lie in [from, to), ordered by those keys; an
+// empty to is no bound. Each entry costs a further read of its record, and is skipped if the record
+// has been deleted or has left that entry in between.
 func (x Index) Scan(ctx context.Context, from, to string) iter.Seq2[OrderedRecord, error] {
 	lower, upper := key.AppendIndex(nil, 0, x.name, key.AppendOrdered(nil, from)), key.AppendIndexEnd(nil, 0, x.name)
 	if to != "" {
@@ -433,7 +434,8 @@ func (o *Ordered) merge(ctx context.Context, lower, upper []byte, take func(plac
 	}
 }
 
-// fill reads the next page once the last one is used up.
+// fill fetches the next page of a partition if its buffer is empty. Servers keep no state for this
+// scan: it resumes at the last key plus a zero byte, which is the smallest key after it.
 func (o *Ordered) fill(ctx context.Context, p *pages, upper []byte) error {
 	for len(p.rows) == 0 && p.next != nil { // only the server knows which bound is the larger
 		resp, err := o.rows(ctx, p.placement, &arion.RangeRequest{Lower: p.next, Upper: upper, MaxRows: pageRows, MaxBytes: pageBytes})

@@ -285,8 +285,9 @@ func (r *pageRequest) cancel(cause error) {
 	}
 }
 
-// serveAndUnlock gives out the rows there are and fetches more if someone waits or
-// prefetching is on.
+// serveAndUnlock hands the buffered rows to the waiting requests in order, and starts a fetch if
+// somebody still waits or prefetching is on. Results are fired and the fetch begins only after mu
+// is released, because either may call back into the scanner on this goroutine.
 func (s *Scanner) serveAndUnlock() {
 	type delivery struct {
 		r    *pageRequest

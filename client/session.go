@@ -36,8 +36,9 @@ type Session struct {
 // heartbeatsPerTimeout is how many heartbeats there are in a session's timeout.
 const heartbeatsPerTimeout = 5
 
-// Session begins one. The identity says in its records who wrote them. A timeout is from 2
-// seconds to 5 minutes.
+// Session starts a session, without I/O. identity is stored in the records that it owns. The
+// timeout, from 2 seconds to 5 minutes, is both how long the session survives an outage and how
+// long the locks of a crashed program stay taken. End it with Close or Abandon.
 func (o *Ordered) Session(identity string, timeout time.Duration) (*Session, error) {
 	if timeout < 2*time.Second || timeout > 5*time.Minute {
 		return nil, invalid("session", o.t.name, "timeout of %v; it is from 2 seconds to 5 minutes", timeout)

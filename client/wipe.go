@@ -53,11 +53,13 @@ func wipeOf(r *kv.WipeRule) Wipe {
 
 var opWipe = opSpec{name: "wipe", class: classWrite, write: true}
 
-// Wipe makes records of the whole table vanish, of all hash keys, in an instant, however many
-// they are. What is written afterwards stays. It goes shard by shard: after an error some may
-// have been done, and calling again does the rest. ErrBusy says that there were a thousand
-// different ones, whose room is still being given back. Servers of Apache Pegasus answer
-// ErrNotSupported.
+// Wipe deletes the matching records of all hash keys, in a time that does not depend on their
+// number. Later writes are not affected.
+//
+// It goes shard by shard and is not atomic: after an error some shards may be done. A repetition,
+// by the caller or by the client after a lost reply, also deletes what was written in between,
+// unless Wipe.Before is set. ErrBusy means that a shard has a thousand wipes whose space is not yet
+// reclaimed. Servers of Apache Pegasus answer ErrNotSupported.
 func (t *Table) Wipe(ctx context.Context, w Wipe) error {
 	rule := w.rule()
 	if prefix, name := len(w.Prefix) > 0, len(w.SortKey) > 0; w.All == (prefix || name) || prefix && name {

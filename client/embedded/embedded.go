@@ -202,7 +202,8 @@ func (r *Reader) until() uint64 { return r.generation().head.load(untilAt) }
 // second while all is well and nobody writes.
 func (r *Reader) Behind() time.Duration { return max(0, time.Since(r.UpTo())) }
 
-// UpTo is a time: everything written earlier is in the copy.
+// UpTo returns a time by the servers' clocks before which every write is in the copy. It advances
+// about once a second, and later writes are usually visible too.
 func (r *Reader) UpTo() time.Time { return time.UnixMilli(int64(r.until())) }
 
 // Close stops following, syncs the copy and releases the directory for the next Open. Reads remain

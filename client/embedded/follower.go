@@ -129,7 +129,9 @@ func (f *follower) hopeless(err error) bool {
 	return none && (errors.Is(err, client.ErrTableNotFound) || errors.Is(err, client.ErrDisabled) || errors.Is(err, syscall.ENOSPC))
 }
 
-// follow applies changes until something fails.
+// follow connects and applies changes until something fails, and never returns nil. Without a
+// cursor it first copies the table into a hidden generation, so that readers keep the old copy
+// until the new one is complete.
 func (f *follower) follow() error {
 	received := field(f.w.current, receivedAt)
 	atomic.StoreUint64(received, 0) // a copy that keeps starting over does not advance

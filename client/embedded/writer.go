@@ -75,7 +75,9 @@ func openWriterOf(dir, table string) (*writer, error) {
 	return w, nil
 }
 
-// openWriter opens the directory, or begins it.
+// openWriter locks dir, creating it if necessary, and recovers what an earlier writer has left. It
+// does not wait for the lock but fails with ErrLocked. Afterwards a generation is published, which
+// may be empty.
 func openWriter(dir string) (w *writer, err error) {
 	if dir, err = filepath.Abs(dir); err != nil { // as for readers
 		return nil, err
@@ -168,7 +170,10 @@ func (w *writer) adopt(n uint64) bool {
 	return true
 }
 
-// restore goes on with the last generation, or reads its log and makes its index anew.
+// restore continues with the published generation if its index can be trusted, and otherwise
+// replays its log into a new one. The old log is removed only after the replay, so that a process
+// that dies here can start over. Records behind the last mark are kept, and the feed delivers them
+// again.
 func (w *writer) restore() error {
 	n := w.load(generationAt)
 	w.sweep(n)
@@ -236,7 +241,7 @@ func hasMagic(path, magic string) bool {
 	return (err == nil || err == io.EOF) && string(bytes.TrimRight(head[:], "\x00")) == magic
 }
 
-// take adds a record of another log.
+// take replays one record, tombstone or mark of another log.
 func (w *writer) take(r *record) error {
 	switch {
 	case r.position:
@@ -247,7 +252,9 @@ func (w *writer) take(r *record) error {
 	return w.append(r)
 }
 
-// sweep removes other generations than the current one, and no file of anybody else.
+// sweep removes the files of all generations except keep. The directory may hold files of the
+// user's, so both the name and the first bytes must be those of a generation, or the file
+// unwritten.
 func (w *writer) sweep(keep uint64) {
 	entries, _ := os.ReadDir(w.dir) // what stays takes room only
 	for _, e := range entries {
@@ -259,7 +266,9 @@ func (w *writer) sweep(keep uint64) {
 	}
 }
 
-// successor is a writer of the same directory whose generation, an empty one, nobody reads yet.
+// successor returns a writer for a new, hidden generation n. It shares the lock and the file
+// "current" with w, and so must not be closed: either it replaces w, or it is dropped and a later
+// sweep removes its files.
 func (w *writer) successor(n, logSize, slots uint64) (*writer, error) {
 	if w.removed() { // the path may lead to the files of another writer by now
 		return nil, errRemoved
@@ -307,7 +316,8 @@ func create(path string, head []byte, size int64) (*os.File, error) {
 	return f, nil
 }
 
-// publish makes the generation the one that everybody reads.
+// publish switches all readers to this generation and unlinks the others. It does nothing while the
+// generation is hidden.
 func (w *writer) publish() {
 	if w.hidden {
 		return
@@ -346,7 +356,8 @@ func (w *writer) remove(key []byte) error {
 	return w.append(&record{key: key, deleted: true})
 }
 
-// wipe deletes the records for which gone is true.
+// wipe appends a tombstone for each key whose newest record gone is true for. It reads the whole
+// log. After an error some of the keys are deleted, and repeating it deletes the rest.
 func (w *writer) wipe(gone func(hashKey, sortKey []byte, written time.Time) bool) error {
 	var keys [][]byte // removing may go on to another generation
 	for at := uint64(logHeader); at < w.end; {
@@ -555,7 +566,9 @@ func (w *writer) show() {
 	}
 }
 
-// removed reports whether the directory is no longer there, or is another one.
+// removed reports whether the directory was deleted, renamed or replaced: its path no longer leads
+// to the file that w has locked. The lock then excludes nobody, and w must not create or remove
+// files under that path.
 func (w *writer) removed() bool {
 	mine, err := w.lock.Stat()
 	if err != nil {
@@ -570,7 +583,7 @@ func (w *writer) abandon() {
 	w.store(generationAt, abandoned)
 }
 
-// sync makes the copy durable as far as it is marked.
+// sync makes the log durable. The index is never synced, since it is rebuilt after a power loss.
 func (w *writer) sync() error { return w.file.Sync() }
 
 func (w *writer) close() error {
