@@ -207,6 +207,6 @@ func (f *follower) giveUp(before *syscall.Statfs_t) error {
 		return err
 	}
 	f.w.sweep(f.w.load(generationAt))
-	return fmt.Errorf("the disk cannot hold table %s: it has at least %d MB, copying takes up to twice its size, and %d MB were free in %s: %w",
+	return fmt.Errorf("the disk cannot hold table %s: its copy has at least %d MB, making it takes up to twice its size, and %d MB were free in %s: %w",
 		f.table, f.w.live>>20, uint64(before.Bavail)*uint64(before.Bsize)>>20, f.w.dir, err)
 }
