@@ -1,4 +1,4 @@
-# Without the package bash-completion, what is used of it.
+# The script below needs one function of the package bash-completion. This stands in for it.
 if ! declare -F _get_comp_words_by_ref >/dev/null; then
     # The words of the line, joined where readline parts them at = and :.
     _get_comp_words_by_ref() {
@@ -8,7 +8,8 @@ if ! declare -F _get_comp_words_by_ref >/dev/null; then
             if ((last < 0)) || [[ $line == [[:blank:]]* ]]; then
                 words[++last]=
             fi
-            line=${line#"${line%%[![:blank:]]*}"}
+            # An empty word is the cursor between two others. It leaves the blanks to the next.
+            [[ ${COMP_WORDS[i]} ]] && line=${line#"${line%%[![:blank:]]*}"}
             line=${line#"${COMP_WORDS[i]}"}
             words[last]+=${COMP_WORDS[i]}
             ((i == COMP_CWORD)) && cword=$last
@@ -16,15 +17,6 @@ if ! declare -F _get_comp_words_by_ref >/dev/null; then
         cur=${words[cword]} prev=
         ((cword > 0)) && prev=${words[cword - 1]}
         return 0
-    }
-
-    # Readline replaces only what follows the last colon.
-    __ltrim_colon_completions() {
-        local head=${1%"${1##*:}"} i
-        [[ $1 == *:* && $COMP_WORDBREAKS == *:* ]] || return 0
-        for i in "${!COMPREPLY[@]}"; do
-            COMPREPLY[i]=${COMPREPLY[i]#"$head"}
-        done
     }
 fi
 

@@ -28,10 +28,6 @@ func TestBashFallbackJoinsWords(t *testing.T) {
 		require.NoError(t, err, string(out))
 		require.Equal(t, tc.want, string(out), tc.line)
 	}
-	out, err := exec.Command(bash, "--norc", "--noprofile", "-c", bashFallback+
-		`COMPREPLY=(10.0.0.1:80 10.0.0.1:81); __ltrim_colon_completions 10.0.0.1:8; echo "${COMPREPLY[*]}"`).CombinedOutput()
-	require.NoError(t, err, string(out))
-	require.Equal(t, "80 81\n", string(out))
 }
 
 func TestOnlyTheScriptForBashHasTheFallback(t *testing.T) {
@@ -54,4 +50,51 @@ func TestCompletionOffersWhatMakesSenseOutsideThePrompt(t *testing.T) {
 	require.Equal(t, slices.Compact(slices.Clone(names)), names, "no command of the shell doubles one of the binary")
 	require.Equal(t, []string{"rebuild", "recover"}, commandNames(root, []string{"meta"}))
 	require.Empty(t, commandNames(root, []string{"meta", "nope"}))
+}
+
+// The whole script runs in a bash without the package bash-completion. A function stands in for the
+// binary: it prints what it is asked, and offers two addresses.
+func TestBashScriptCompletesTheWordAtTheCursor(t *testing.T) {
+	bash, err := exec.LookPath("bash")
+	if err != nil {
+		t.Skip("no bash")
+	}
+	isolate(t)
+	_, script := runLine(t, "completion bash")
+	script += `
+		exec 3>&1
+		arion() { shift; printf '[%s]' "$@" >&3; printf 'db:1\ndb:2\n:4\n'; }
+		compopt() { :; }
+	`
+	for name, tc := range map[string]struct{ readline, want string }{
+		"at the end": {
+			readline: `COMP_LINE='arion drain ' COMP_WORDS=(arion drain '') COMP_CWORD=2`,
+			want:     "[drain][] db:1 db:2",
+		},
+		"after a colon, where only the port is replaced": {
+			readline: `COMP_LINE='arion drain db:' COMP_WORDS=(arion drain db :) COMP_CWORD=3`,
+			want:     "[drain][db:] 1 2",
+		},
+		"between two words": {
+			readline: `COMP_LINE='arion drain  --yes' COMP_WORDS=(arion drain '' --yes) COMP_CWORD=2`,
+			want:     "[drain][] db:1 db:2",
+		},
+		"after a quoted space": {
+			readline: `COMP_LINE='arion "a *" d' COMP_WORDS=(arion '"a *"' d) COMP_CWORD=2`,
+			want:     "[a *][d] db:1 db:2",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			complete := tc.readline + `; __start_arion; printf ' %s' "${COMPREPLY[@]}"`
+			out, err := exec.Command(bash, "--norc", "--noprofile", "-c", script+complete).Output()
+			require.NoError(t, err)
+			require.Equal(t, tc.want, string(out))
+		})
+	}
+}
+
+// The flags that name a cluster may follow the command. Their values must not count as arguments.
+func TestCompletionAfterAClusterFlag(t *testing.T) {
+	isolate(t)
+	expect(t, "__complete set_meta_level --meta 127.0.0.1:1 li", 0, "lively")
 }

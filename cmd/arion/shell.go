@@ -250,6 +250,7 @@ func addVerbs(root *cobra.Command, s *shellFlags) (run func(words []string) erro
 	}
 	// Completion has nowhere to show an error, so bad settings only lead to no suggestions.
 	complete := func(words []string, last string) []string {
+		words = s.take(words)
 		o, err := s.options()
 		if err != nil {
 			return nil
