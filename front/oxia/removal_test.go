@@ -8,6 +8,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -35,4 +36,20 @@ func TestRequestsBehindALargeRemoval(t *testing.T) {
 		leader.mu.Unlock()
 		require.Len(t, sent, rest, "the boundary, and the put unless the sequence has failed")
 	}
+}
+
+// The end of each session is a request of its own, with its own notification and its own
+// kv.MaxRemoved. With a shared limit, a small session could lose only some of its records because
+// others have expired at the same time.
+func TestSessionsThatExpireTogetherEndSeparately(t *testing.T) {
+	n, c := alone(t)
+	first, second := c.session(), c.session()
+	c.own(first, "a")
+	c.own(second, "b")
+	c.own(second, "c")
+	notifications := c.subscribe(nil)
+
+	n.service.sessions.expire(n.Gate.Led(setting.ModelOrdered)[0], []int64{first, second})
+	require.Equal(t, []string{"a"}, keysOf(receive(t, notifications)))
+	require.Equal(t, []string{"b", "c"}, keysOf(receive(t, notifications)))
 }

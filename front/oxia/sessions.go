@@ -219,15 +219,16 @@ func (x *sessions) silent(now time.Time) map[gate.Led][]int64 {
 
 // expire closes the given sessions, provided that this node still leads in the term in which they
 // timed out. The write is never forwarded: to a leader that was paused and replaced, all sessions
-// look dead because their heartbeats went to its successor. Sessions left over after an error are
-// retried in the next round.
+// look dead because their heartbeats went to its successor. Sessions left over after an error or by
+// kv.MaxRemoved are retried in the next round.
 func (x *sessions) expire(led gate.Led, silent []int64) {
 	c := x.newUpdate(x.ctx, shardOf(led.Table, led.Partition))
 	defer x.free(c)
 	for some := range slices.Chunk(silent, maxClosed) {
 		c.write.Steps = c.write.Steps[:0]
 		for _, id := range some {
-			c.write.Steps = append(c.write.Steps, kv.Step{Act: kv.ActCloseSession, Session: id})
+			// The boundary keeps the end of a session atomic, however much the others own.
+			c.write.Steps = append(c.write.Steps, kv.Step{Act: kv.ActCloseSession, Session: id}, kv.Step{Act: kv.ActBoundary})
 		}
 		if x.ctx.Err() != nil || !slices.Contains(x.gate.Led(setting.ModelOrdered), led) || x.runHere(c) != nil {
 			return
