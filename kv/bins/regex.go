@@ -8,7 +8,8 @@ import (
 
 // matches compiles a match against a POSIX regular expression. Package regexp takes time
 // proportional to the length of the text times the size of the program, so the worst case can be
-// charged to the budget before matching.
+// charged to the budget before matching. The program runs once at each position, which includes the
+// end of the text.
 func matches(c *compiler, a *arguments) expression {
 	flags, pattern := a.integer(), a.name()
 	text := c.next(a, typeText)
@@ -21,7 +22,7 @@ func matches(c *compiler, a *arguments) expression {
 	}
 	return expression{typeBool, func(s *scope) operand {
 		o := text.eval(s)
-		if o.is == typeUnknown || !s.left.spend(len(o.data)*steps) {
+		if o.is == typeUnknown || !s.left.spend((len(o.data)+1)*steps) {
 			return unknown
 		}
 		return boolOperand(re.Match(o.data))

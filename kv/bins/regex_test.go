@@ -59,3 +59,13 @@ func TestLongestPattern(t *testing.T) {
 		requireExpressions(t, nil, list(exRegex, 0, untyped, "b"), want)
 	}
 }
+
+// A pattern whose parts are all optional runs its whole program even on empty text. If that were
+// free, a selection over a list of empty strings could hold up the log for minutes.
+func TestMatchingEmptyTextIsPaidFor(t *testing.T) {
+	match, valid := compile(pack(list(exRegex, 1, plain("(a?b?){500}"), "")), new(maxWork))
+	require.True(t, valid)
+
+	require.True(t, match.run(&scope{left: maxWork}).isTrue())
+	require.Equal(t, unknown, match.run(&scope{left: 1000}))
+}
