@@ -16,7 +16,7 @@ func callExpression(c *compiler, a *arguments) expression {
 	call := modules[module&^changes]
 	t := c.template(request)
 	return expression{is, func(s *scope) operand {
-		o := on.eval(s)
+		o := s.inKeyOrder(on.eval(s))
 		request := t.fill(s)
 		if o.is == typeUnknown || request == nil || !s.left.spend(perElement+len(o.data)+perArgumentByte*len(request)) {
 			return unknown
@@ -31,8 +31,22 @@ func callExpression(c *compiler, a *arguments) expression {
 		if is == typeNil && result.particle == ParticleNone {
 			return operand{is: typeNil}
 		}
-		return result.operand().ifIs(is)
+		o = result.operand()
+		o.picked = o.is == typeMap && module&changes == 0
+		return o.ifIs(is)
 	}}
+}
+
+// inKeyOrder prepares an operand for being searched or compared, which needs the keys of a map in
+// order. A call cannot sort its own result, because a client that selects by rank expects that
+// order. If the budget ends here, the caller's next charge fails.
+func (s *scope) inKeyOrder(o operand) operand {
+	if o.picked && s.left.spend(perCheckedByte*len(o.data)) {
+		if sorted := stored(o.data); sorted != nil {
+			o.data = sorted
+		}
+	}
+	return o
 }
 
 // modules maps the protocol's module number to that family of operations.

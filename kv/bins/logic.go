@@ -13,7 +13,7 @@ func relation(holds func(order int) bool) function {
 		x := c.next(a, typeUnknown)
 		y := c.next(a, x.is)
 		return expression{typeBool, func(s *scope) operand {
-			p, q := x.eval(s), y.eval(s)
+			p, q := s.inKeyOrder(x.eval(s)), s.inKeyOrder(y.eval(s))
 			if p.is != q.is || p.is == typeUnknown || !s.left.spend(len(p.data)+len(q.data)) {
 				return unknown
 			}
@@ -39,7 +39,7 @@ func (o operand) compare(other operand) int {
 func contains(c *compiler, a *arguments) expression {
 	v, list := c.next(a, typeUnknown), c.next(a, typeList)
 	return expression{typeBool, func(s *scope) operand {
-		p, q := v.eval(s), list.eval(s)
+		p, q := s.inKeyOrder(v.eval(s)), list.eval(s)
 		if p.is == typeUnknown || q.is == typeUnknown || !s.left.spend(len(p.data)+len(q.data)) {
 			return unknown
 		}
