@@ -209,7 +209,7 @@ func packJSON(dst []byte, v any) ([]byte, error) {
 	case map[string]any:
 		for _, name := range special {
 			if _, ok := v[name]; ok {
-				return packSpecial(dst, name, v)
+				return packTagged(dst, name, v)
 			}
 		}
 		var items []any
@@ -240,6 +240,22 @@ func packPairs(dst []byte, pairs []any) ([]byte, error) {
 		items = append(items, pair...)
 	}
 	return packAll(dst, items)
+}
+
+// tagOptions names the one further member that a tagged form may have. Its value is a byte.
+var tagOptions = map[string]string{"b64": "type", "list": "flags", "map": "flags"}
+
+// packTagged is packSpecial after a check that no member of v would be ignored.
+func packTagged(dst []byte, tag string, v map[string]any) ([]byte, error) {
+	option, hasOption := tagOptions[tag]
+	for _, member := range slices.Sorted(maps.Keys(v)) {
+		n, _ := v[member].(json.Number)
+		_, err := strconv.ParseUint(string(n), 10, 8)
+		if member != tag && (!hasOption || member != option || err != nil) {
+			return nil, fmt.Errorf(`%w: %q does not go with %q: %v; write a map with such keys as {"map":[[key,value],…]}`, ErrJSON, tag, member, v[member])
+		}
+	}
+	return packSpecial(dst, tag, v)
 }
 
 // packSpecial reads an object that says by the name of a member what it is.

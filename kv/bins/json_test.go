@@ -108,3 +108,20 @@ func TestTaggedJSONNeedsTheRightContent(t *testing.T) {
 		require.ErrorIs(t, err, ErrJSON, text)
 	}
 }
+
+// An ordinary object may happen to have a member called "list" or "geo". Taking it for a tagged
+// value would silently drop its other members.
+func TestTaggedJSONLosesNoMember(t *testing.T) {
+	for text, member := range map[string]string{
+		`{"list":[1,2],"owner":"ann"}`: "owner",
+		`{"geo":"EU","map":[]}`:        "map",
+		`{"hll":"AQ==","type":4}`:      "type",
+		`{"b64":"AQ==","flags":1}`:     "flags",
+		`{"b64":"AQ==","type":"text"}`: "type",
+		`{"list":[],"flags":256}`:      "flags",
+	} {
+		_, _, err := ParseJSON([]byte(text))
+		require.ErrorIs(t, err, ErrJSON, text)
+		require.ErrorContains(t, err, `with "`+member)
+	}
+}
