@@ -214,9 +214,8 @@ func (u *update) replace(s *kv.Step, k []byte, out *kv.StepOutcome) error {
 		return nil
 	}
 	st := kv.Stamps{Version: s.Version, CreatedMS: u.stampMS, Session: s.Session, Identity: s.Identity, Indexes: s.Indexes}
-	event := kv.Event{What: kv.Created, Key: stored[key.RowPrefixLen:]}
 	if exists {
-		st.Modifications, st.CreatedMS, event.What = old.Modifications+1, old.CreatedMS, kv.Modified
+		st.Modifications, st.CreatedMS = old.Modifications+1, old.CreatedMS
 		u.untie(&old, k)
 	}
 	if s.Version == kv.Drawn {
@@ -227,7 +226,10 @@ func (u *update) replace(s *kv.Step, k []byte, out *kv.StepOutcome) error {
 	}
 	u.put(stored, u.run.keep(func(b []byte) []byte { return append(st.AppendTo(b), s.Value...) }), 0)
 	u.tie(&st, k)
-	event.Version = st.Version
+	event := kv.Event{What: kv.Created, Version: st.Version, Key: stored[key.RowPrefixLen:]}
+	if st.Modifications != 0 { // the protocol goes by the count, even if that is overridden
+		event.What = kv.Modified
+	}
 	u.note(event)
 	st.Identity, st.Indexes = bytes.Clone(st.Identity), nil
 	out.Stamps, out.WriteTimeMS = st, u.stampMS

@@ -249,3 +249,17 @@ func TestSequenceInTheNaturalOrder(t *testing.T) {
 	require.Equal(t, 1, r.rowsReadBy(steps(s)), "keys behind the sequence are not looked at")
 	require.Equal(t, "\x00\x00/events/-00000000000000000006", string(r.do(steps(s)).Steps[0].Key))
 }
+
+// The protocol calls a put a creation if it leaves the count of modifications at 0. With an
+// override, that need not be the first put of the key.
+func TestEventFollowsTheOverriddenNumbers(t *testing.T) {
+	r, copied := newReplica(t), plainStep(kv.ActPut, "a")
+
+	copied.Version, copied.Modifications = 500, 40
+	r.do(steps(copied))
+	require.Equal(t, oxiaEvent{what: kv.Modified, version: 500}, r.oxiaEvents(0, 1)["a"])
+
+	copied.Version, copied.Modifications = 0, 0
+	r.do(steps(copied))
+	require.Equal(t, oxiaEvent{what: kv.Created, version: 0}, r.oxiaEvents(0, 2)["a"])
+}
