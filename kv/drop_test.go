@@ -102,3 +102,33 @@ func TestEveryKindOfRuleCountsForASweep(t *testing.T) {
 	}
 	require.Len(t, digests, len(stages))
 }
+
+// Readers use a Drops without a lock while apply derives the next one, and the two share lists.
+func TestDerivingDropsLeavesTheOriginalAlone(t *testing.T) {
+	var d *Drops
+	for i, name := range [][]byte{[]byte("a"), []byte("b"), []byte("c")} {
+		version := uint64(i + 1)
+		d, _ = d.With(name, 5, version)
+		d, _ = d.WithForeign(name, 5, version, lowSlots)
+		d, _ = d.WithWipe(WipeRule{What: WipeName, Name: name}, version, 5)
+	}
+	want := d.AppendTo(nil)
+
+	d.WithWipe(WipeRule{What: WipeAll}, 9, 9)
+	require.Equal(t, want, d.AppendTo(nil), "a wipe that replaces the others")
+	d.After(1)
+	require.Equal(t, want, d.AppendTo(nil), "the end of a sweep")
+}
+
+// A sweep forgets the rules that it began with. A set that was truncated again meanwhile has hidden
+// records which the sweep has passed over, so its rule must stay.
+func TestTruncationDuringASweepSurvivesIt(t *testing.T) {
+	for _, set := range [][]byte{[]byte("users"), nil} {
+		d, _ := (*Drops)(nil).With(set, 10, 1)
+		swept := d.Newest()
+
+		d, _ = d.With(set, 20, 3)
+		d = d.After(swept)
+		require.True(t, d.Hides([]byte("users"), 2, 15), "truncating %q", set)
+	}
+}

@@ -60,3 +60,34 @@ func TestStoredIndexIsValidatedAgain(t *testing.T) {
 	_, err := DecodeIndexes((&Indexes{All: []IndexState{{Index: bins.Index{Bin: "b", Type: 99}}}}).AppendTo(nil))
 	require.ErrorIs(t, err, ErrMalformed)
 }
+
+// Several indexes are built at the same time, each at its own pace. Their progress must outlive
+// both the log entry and the buffer from which it was read.
+func TestIndexesProgressIndependently(t *testing.T) {
+	on := func(bin string) bins.Index { return bins.Index{Bin: bin, Type: bins.ParticleInteger} }
+	entry := []byte("m")
+	var state *Indexes
+	for _, step := range []Index{
+		{Do: IndexAdd, Def: on("dropped")},
+		{Do: IndexAdd, Def: on("halfway")},
+		{Do: IndexAdd, Def: on("ready")},
+		{Do: IndexBuild, Def: on("halfway"), To: entry},
+		{Do: IndexBuild, Def: on("ready")},
+		{Do: IndexDrop, Def: on("dropped")},
+	} {
+		var taken bool
+		state, taken = state.After(&step)
+		require.True(t, taken, "%+v", step)
+	}
+	clear(entry)
+
+	stored := state.AppendTo(nil)
+	state, err := DecodeIndexes(stored)
+	require.NoError(t, err)
+	clear(stored)
+
+	require.Equal(t, []IndexState{
+		{Index: on("halfway"), Next: []byte("m")},
+		{Index: on("ready"), Next: []byte{}, Ready: true},
+	}, state.All)
+}

@@ -183,3 +183,39 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+// Rights on a part of a table are checked against this key, so it must be exact.
+func TestHashKeyOf(t *testing.T) {
+	stored := key.AppendStored(nil, []byte("ann"), []byte("city"))
+	for _, c := range []struct {
+		name  string
+		write Write
+		want  string
+	}{
+		{"put", &Put{Key: stored}, "ann"},
+		{"remove", &Remove{Key: stored}, "ann"},
+		{"add", &Add{Key: stored}, "ann"},
+		{"mutate", &Mutate{HashKey: []byte("ann")}, "ann"},
+		{"txn", &Txn{HashKey: []byte("ann")}, "ann"},
+		{"operate", &Operate{Key: []byte("\x01\x02digest")}, "digest"},
+		{"txn step", &TxnStep{Key: []byte("\x01\x02digest")}, "digest"},
+		{"key that is cut short", &Put{Key: stored[:5]}, ""},
+		{"half a slot", &Operate{Key: []byte{1}}, ""},
+		{"wipe", &Wipe{WipeRule: WipeRule{Name: stored}}, ""},
+	} {
+		require.Equal(t, c.want, string(HashKeyOf(c.write)), c.name)
+	}
+}
+
+// Decoded fields point into a log entry that is also sent to other replicas. Appending to one must
+// not overwrite what follows it.
+func TestDecodedFieldsHaveNoSpareCapacity(t *testing.T) {
+	encoded := (&Put{Key: recordKey, Value: []byte("v")}).AppendTo(nil)
+	entry := append(bytes.Clone(encoded), "next write"...)
+	w, err := new(Decoder).Decode(entry[:len(encoded)])
+	require.NoError(t, err)
+
+	_ = append(w.(*Put).Key, '!')
+	_ = append(w.(*Put).Value, '!')
+	require.Equal(t, string(encoded)+"next write", string(entry))
+}

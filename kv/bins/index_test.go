@@ -88,3 +88,28 @@ func TestHugePolygonsAreCoveredByTheWholeGlobe(t *testing.T) {
 		require.Equal(t, 2.0, radius, ring)
 	}
 }
+
+// A record in which an index finds no value has no entry. With an entry for zero, queries would
+// return it.
+func TestRecordsWithoutEntries(t *testing.T) {
+	stored := storedRecord(t, map[string]value{"b": listOf(1), "": alone(pairs{1, nil})})
+	for _, c := range []struct {
+		name   string
+		index  Index
+		stored []byte
+	}{
+		{"index of a set", Index{Set: "s", Of: Members}, stored},
+		{"path beyond the end", Index{Bin: "b", Type: ParticleInteger, Context: string(pack(list(stepList, 1)))}, stored},
+		{"path that would create", Index{Bin: "b", Type: ParticleInteger, Context: string(pack(list(stepList|makeFilled, 1)))}, stored},
+		{"division by zero", Index{Type: ParticleInteger, Expression: string(pack(list(exDiv, 1, 0)))}, stored},
+		{"damaged record", Index{Type: ParticleInteger, Expression: string(pack(7))}, stored[:len(stored)-1]},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			require.NoError(t, c.index.Check())
+			c.index.Entries(c.stored, func(entry [IndexValueLen]byte, _ []byte) bool {
+				t.Errorf("entry %x", entry)
+				return true
+			})
+		})
+	}
+}

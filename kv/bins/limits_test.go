@@ -92,3 +92,33 @@ func TestShortBudgetFailsOrChangesNothing(t *testing.T) {
 	require.Greater(t, passed, 100)
 	require.Equal(t, 8*passed, failed, "nothing is done for less than its price")
 }
+
+// Appending and padding stop at MaxBytes, even if the request removes the bin again so that the
+// limit of records never sees it.
+func TestLargestValueWithinARequest(t *testing.T) {
+	stored := storedRecord(t, map[string]value{"b": bytesOf(0)})
+	for name, growTo := range map[string]func(size int) Op{
+		"append": func(size int) Op {
+			return Op{Code: OpAppend, Name: "b", Particle: ParticleBytes, Value: make([]byte, size-1)}
+		},
+		"resize": func(size int) Op { return onB(OpBitsModify, 0, size) },
+		"insert": func(size int) Op { return onB(OpBitsModify, 1, size, bytesOf()) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			require.Equal(t, OK, codeOf(stored, growTo(MaxBytes), Op{Code: OpDeleteAll}))
+			require.Equal(t, TooBig, codeOf(stored, growTo(MaxBytes+1), Op{Code: OpDeleteAll}))
+		})
+	}
+}
+
+// Each step of a path can pad a list on the way back up. That has to stop with the first list that
+// the budget does not cover, not after all of them have been built.
+func TestPathStopsFillingListsWhenTheBudgetEnds(t *testing.T) {
+	const gap = 1000
+	s := scope{left: gap * perElement / 2}
+	request := list(inPath, times(maxDepth, stepList|makeFilled, gap), list(1, 0))
+
+	_, _, code := callCDT(&s, value{}, pack(request), true)
+	require.Equal(t, Parameter, code)
+	require.Greater(t, s.left, budget(-gap*perElement), "only one list was filled")
+}

@@ -46,3 +46,28 @@ func TestRecordThatDoesNotChangeIsNotEncodedAgain(t *testing.T) {
 		require.Same(t, &stored[0], &next[0], "%v", op)
 	}
 }
+
+// Operations that combine a value with a bin refuse one that they cannot combine, rather than
+// deleting or replacing the bin as a write would.
+func TestOperandsThatCannotBeCombined(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		before  any
+		code    byte
+		operand any
+		want    uint8
+	}{
+		{"adding nothing", 1, OpAdd, nil, Parameter},
+		{"adding nothing to no bin", nil, OpAdd, nil, Parameter},
+		{"appending nothing", "a", OpAppend, nil, Parameter},
+		{"appending a number to a number", 1, OpAppend, 1, Parameter},
+		{"prepending an unchecked list to no bin", nil, OpPrepend, list(wildcard), Parameter},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			op := writeOf("b", alone(c.operand))
+			op.Code = c.code
+			_, _, code := attempt(t, c.before, op)
+			require.Equal(t, c.want, code)
+		})
+	}
+}

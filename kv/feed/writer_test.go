@@ -54,3 +54,35 @@ func TestWriterKeepsOnlyASmallBuffer(t *testing.T) {
 		require.Equal(t, kept, cap(w.buf) > 0)
 	}
 }
+
+// A shard uses one Writer for all its entries. One that changes nothing must yield no batch, and
+// must not set a mark at the place of the last entry's change.
+func TestResetForgetsTheLastBatch(t *testing.T) {
+	var w Writer
+	w.Reset(1)
+	w.From(Origin{Table: 9}, 5)
+	w.Remove([]byte("old"))
+
+	w.Reset(2)
+	w.End()
+	require.Nil(t, w.Bytes())
+
+	w.Remove([]byte("new"))
+	require.Equal(t, []Change{{Kind: Remove, Key: []byte("new"), Existed: true, TimeMS: 2}}, read(t, w.Bytes()))
+}
+
+// Apply looks up in one go which records existed, long after it has noted their puts.
+func TestPutIsMarkedAfterTheBufferHasGrown(t *testing.T) {
+	var w Writer
+	w.Reset(1)
+	w.From(Origin{Table: 9}, 5)
+	first := w.Put([]byte("a"), nil, 0, false)
+	w.End()
+	w.Put([]byte("b"), make([]byte, 4096), 0, false)
+	w.Existed(first)
+
+	got := read(t, w.Bytes())
+	require.True(t, got[0].Existed)
+	require.True(t, got[0].Ends)
+	require.False(t, got[1].Existed)
+}

@@ -90,3 +90,25 @@ func TestTruncationBeyondTheLimitIsNotAcknowledged(t *testing.T) {
 	require.Zero(t, r.State().ChangesBytes)
 	require.Equal(t, stampAt(now), r.State().ClockMS)
 }
+
+// A truncation for which a shard has no room must be refused: its records would stay readable. It
+// must not reach other clusters either.
+func TestTruncationOfOneSetTooMany(t *testing.T) {
+	const limit = 4096
+	truncate := func(set string) kv.Write { return &kv.Drop{Slots: key.AllSlots, Set: []byte(set)} }
+	r := newReplica(t)
+	r.followed(now, countIn(0, "last"), countIn(0, "extra"))
+	for i := range limit - 1 {
+		r.state.Drops, _ = r.state.Drops.With(fmt.Appendf(nil, "%04d", i), 1, 1)
+	}
+	require.Equal(t, kv.OK, r.followed(now, truncate("last"))[0].Status)
+
+	want := r.State()
+	want.AppliedIndex++
+	require.Equal(t, kv.Invalid, r.followed(now, truncate("extra"))[0].Status)
+	require.True(t, want == r.State(), "neither the rules, the clock nor the feed have changed")
+	require.Len(t, r.counters(), 1)
+
+	require.Equal(t, kv.OK, r.followed(now, truncate(""))[0].Status, "this rule replaces all others")
+	require.Empty(t, r.counters())
+}

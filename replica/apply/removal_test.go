@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
 )
@@ -68,4 +69,50 @@ func TestRemovalsCountAsMemoryOfTheirEntry(t *testing.T) {
 	for i, postponed := range []bool{false, true, true, false} {
 		require.Equal(t, postponed, outs[i].Postponed, "update %d", i)
 	}
+}
+
+// A request that removes exactly as much as it may is complete, and its update ends behind it. If
+// the answer is lost, the retry must learn of that end too, or the later requests would be dropped.
+func TestRetryLearnsWhereItsUpdateEnded(t *testing.T) {
+	r := withRecords(t, kv.MaxRemoved)
+	update := &kv.Update{
+		Once:  kv.Once{ID: [2]uint64{1, 2}, UntilMS: stampAt(now + 5)},
+		Steps: []kv.Step{rangeStep("0", "9"), plainStep(kv.ActPut, "5"), {Act: kv.ActBoundary}, plainStep(kv.ActPut, "later")},
+	}
+	for _, attempt := range []string{"first", "retry"} {
+		out := r.do(update).Steps
+		require.Len(t, out, 3, attempt)
+		_, more := update.Steps[2].Rest(&out[2])
+		require.True(t, more, attempt)
+		require.Equal(t, []string{"5"}, slices.Collect(maps.Keys(r.oxiaRecords(0))), attempt)
+		r.restart()
+	}
+}
+
+// Whether a removal is postponed is an outcome, so it must not depend on where a replica's runs
+// end. It must not use up the idempotency token either, since the leader proposes it again as it is.
+func TestPostponedRemovalLeavesNoTrace(t *testing.T) {
+	long := plainStep(kv.ActPut, "a"+megabyte[:maxMade/64])
+	for i := range 64 {
+		long.Indexes = append(long.Indexes, kv.IndexKey{Index: []byte{byte(i)}, Key: key.AppendOrdered(nil, "")})
+	}
+	removal := &kv.Update{
+		Once:  kv.Once{ID: [2]uint64{1, 2}, UntilMS: stampAt(now + 5)},
+		Steps: []kv.Step{plainStep(kv.ActPut, "z"), rangeStep("b", "c")},
+	}
+	h := command.Header{StampMS: stampAt(now)}
+	log := [][]byte{
+		entry(h, steps(long, plainStep(kv.ActPut, "b"))),
+		entry(h, steps(rangeStep("a", "b")), removal),
+		entry(h, removal),
+	}
+	singly, together := newReplica(t), newReplica(t)
+
+	outs := together.run(log...)
+	require.True(t, outs[2].Postponed)
+	require.EqualValues(t, 2, outs[3].Steps[0].Stamps.Version, "the postponed put has drawn no version")
+	require.Equal(t, []string{"z"}, slices.Collect(maps.Keys(together.oxiaRecords(0))))
+
+	require.Equal(t, outs, slices.Concat(singly.run(log[0]), singly.run(log[1]), singly.run(log[2])))
+	require.Equal(t, together.dump(), singly.dump())
 }

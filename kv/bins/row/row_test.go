@@ -207,3 +207,56 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+// A read returns values only if every check and every operation has passed. Generation and expiry
+// are returned in any case.
+func TestRead(t *testing.T) {
+	a := bins.Op{Code: bins.OpRead, Name: "a"}
+	sizeOfA := bins.Op{Code: bins.OpCDTRead, Name: "a", Value: []byte("\x91\x10")}
+	rejecting, _ := bins.NewFilter([]byte(never))
+	for _, c := range []struct {
+		name    string
+		request Request
+		code    uint8
+		results []bins.Result
+	}{
+		{"header only", Request{}, bins.OK, nil},
+		{"one bin", Request{Ops: []bins.Op{a}}, bins.OK, []bins.Result{{Name: "a", Particle: bins.ParticleString, Value: []byte("v")}}},
+		{"failing operation", Request{Ops: []bins.Op{a, sizeOfA}}, bins.BinType, nil},
+		{"filtered", Request{Ops: []bins.Op{a}, Filter: rejecting}, FilteredOut, nil},
+		{"another key", Request{Ops: []bins.Op{a}, UserKey: []byte("\x03bob")}, KeyMismatch, nil},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			c.request.Key, c.request.Set = []byte(storedKey), []byte("set")
+			out, err := Read(existing(5), &c.request)
+			require.NoError(t, err)
+			require.Equal(t, kv.Operated{Code: c.code, Generation: 5, Expire: nowSec + 50, Results: c.results}, out)
+		})
+	}
+}
+
+// Reads ask Dropped, and writes judge for themselves. If the two differed, a write would revive the
+// bins of a record that reads have reported as gone.
+func TestReadsAndWritesAgreeOnTruncations(t *testing.T) {
+	rec := existing(5)
+	for _, c := range []struct {
+		name              string
+		beforeMS, version uint64
+		slots             key.Slots
+		gone              bool
+	}{
+		{"older record", rec.WriteTimeMS + 1, rec.Version + 1, key.AllSlots, true},
+		{"same millisecond", rec.WriteTimeMS, rec.Version + 1, key.AllSlots, false},
+		{"same version", rec.WriteTimeMS + 1, rec.Version, key.AllSlots, false},
+		{"other slots", rec.WriteTimeMS + 1, rec.Version + 1, key.Slots{To: 0x10}, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			then := now
+			then.Drops, _ = then.Drops.WithForeign([]byte("set"), c.beforeMS, c.version, c.slots)
+
+			require.Equal(t, c.gone, Dropped(then.Drops, []byte(storedKey), rec.Value, rec.Version, rec.WriteTimeMS))
+			_, out := write(t, kv.Operate{Mode: kv.MustExist}, rec, then)
+			require.Equal(t, c.gone, out.Code == bins.NotFound)
+		})
+	}
+}
