@@ -93,6 +93,10 @@ func (d *Drops) shallowCopy() *Drops { return new(*cmp.Or(d, &Drops{})) }
 // With returns a copy of d that also hides the records of set written before beforeMS and version.
 // An empty set stands for all sets, and replaces the rules that it makes redundant. The cutoff of
 // an existing rule never moves back. If maxDrops would be exceeded, With returns d and false.
+//
+// Two truncations of a set merge into the later time and the later version. That is exact unless the
+// shard's clock was set back between them: records written in between are then hidden up to the
+// first cutoff, even if the second is earlier.
 func (d *Drops) With(set []byte, beforeMS, version uint64) (*Drops, bool) {
 	next := d.shallowCopy()
 	next.rules = slices.Clone(next.rules)

@@ -51,6 +51,8 @@ func (x *Index) AppendTo(dst []byte) []byte {
 	return append(appendBlock(appendIndexDef(dst, &x.Def), x.From), x.To...)
 }
 
+// appendIndexDef encodes a definition, both for the log and for the stored Indexes. The lengths of
+// set and bin fit in a byte because bins.Index.Check has limited them.
 func appendIndexDef(dst []byte, x *bins.Index) []byte {
 	dst = append(dst, x.Type, byte(x.Of), byte(len(x.Set)))
 	dst = append(append(append(dst, x.Set...), byte(len(x.Bin))), x.Bin...)

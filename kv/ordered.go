@@ -102,6 +102,9 @@ type StepOutcome struct {
 // MaxRemoved is the most records that the range deletions and closing sessions of one request
 // delete together. An Update with several requests also ends at the first ActBoundary by which it
 // has deleted that many. This bounds its memory, and how long it holds up the shard's other writes.
+//
+// Removals that are to be atomic by themselves, such as the ends of unrelated sessions, must
+// therefore be separated by boundaries. The limit decides outcomes, so all replicas must have the same.
 const MaxRemoved = 10_000
 
 // Rest returns the step that continues s if out shows that s stopped at MaxRemoved. The caller

@@ -94,6 +94,7 @@ func (s *TxnStep) AppendTo(dst []byte) []byte {
 	return append(dst, s.Digests...)
 }
 
+// txnStep reads a TxnStep behind its kind. An embedded Operate has its full encoding, kind included.
 func (f *fields) txnStep() (s TxnStep, valid bool) {
 	s = TxnStep{Do: TxnAction(f.u8()), Key: f.take(txnKeyLen), ID: f.u64(), Seconds: f.u32(), Seen: f.u64()}
 	if !s.Do.Writes() {

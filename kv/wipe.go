@@ -37,6 +37,8 @@ const (
 	WipePrefix WhatToWipe = 3
 )
 
+// valid requires a name for all rules but WipeAll. An empty prefix would match every record, and
+// wiping a whole table has to be asked for explicitly.
 func (r *WipeRule) valid() bool {
 	return r.What >= WipeAll && r.What <= WipePrefix && len(r.Name) <= math.MaxUint16 && len(r.Spare) <= math.MaxUint16 && (r.What == WipeAll) == (len(r.Name) == 0)
 }

@@ -23,7 +23,8 @@ func (a *arguments) any() []byte {
 }
 
 // pattern returns a validated value for comparisons. Unlike a stored value, it may contain
-// wildcards and infinity.
+// wildcards and infinity. It is not sorted either: as recorded, a map whose keys are out of order
+// equals no stored map, not even the one that was written with the same bytes.
 func (a *arguments) pattern() []byte {
 	v := a.any()
 	a.bad = a.bad || !argument(v)

@@ -74,6 +74,9 @@ type part struct {
 func (c *compiler) template(request []byte) template {
 	a, number := call(request)
 	if number == selectInPath {
+		// The selection is compiled here only to learn whether it uses metadata, and again for each
+		// evaluation. Its expressions begin at depth 0, so it is the budget that limits how deeply
+		// selections nest.
 		s := scope{left: *c.left}
 		x, _ := newSelection(&s, request)
 		*c.left, c.metadata = s.left, c.metadata || x.usesMetadata()

@@ -4,7 +4,8 @@ import "math"
 
 // What operations that change values have in common.
 
-// What clients may say to those on maps, bits and sketches. Each knows some more.
+// Write flags shared by the operations on maps, bits, sketches and text. In a map the first two
+// apply to each key, and elsewhere to the value as a whole. Lists have their own; see listUnique.
 const (
 	writeCreateOnly = 1
 	writeUpdateOnly = 2

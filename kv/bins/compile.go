@@ -63,7 +63,8 @@ func (c *compiler) expression(b []byte) expression {
 }
 
 // literal compiles a constant. A wildcard or infinity on its own evaluates to unknown; inside a
-// quoted list they are kept, and take effect in comparisons.
+// quoted list they are kept, and take effect in comparisons. The protocol requires the keys of a
+// literal map to be in order, so they are not sorted here.
 func (c *compiler) literal(b []byte) expression {
 	switch {
 	case !argument(b):

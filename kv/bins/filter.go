@@ -21,11 +21,11 @@ func (f *Filter) Match(stored []byte, env Env) bool {
 	return s.rec.decode(stored) && f.when.run(&s).isTrue()
 }
 
-// What clients may say to expressions as operations, besides writeCreateOnly and
-// writeUpdateOnly.
+// Flags of an expression that is run as an operation, besides writeCreateOnly and writeUpdateOnly.
+// None of them excuses a malformed expression or an exhausted budget.
 const (
-	expNilRemoves = 4
-	expNoFail     = 8  // do nothing instead of failing, for these three
+	expNilRemoves = 4  // a result of nil deletes the bin instead of failing
+	expNoFail     = 8  // skip a write that the three lower flags do not allow
 	expMayFail    = 16 // what is unknown is no error
 )
 

@@ -47,6 +47,7 @@ func byIndex(c *collection, a *arguments) (pick, uint8) {
 	return onlyOne(i), OK
 }
 
+// byRank selects one element. A rank has the same bounds as an index, so byIndex resolves it.
 func byRank(c *collection, a *arguments) (pick, uint8) {
 	p, code := byIndex(c, a)
 	if code != OK {
@@ -133,6 +134,8 @@ func byValues(c *collection, a *arguments) (pick, uint8) {
 	return pick{at: marked(taken, true), by: valueOrder, ranks: asked}, OK
 }
 
+// byKeys selects each entry once, in key order, however often its key is listed. The order of the
+// request is kept in pick.asked, because indexes are returned in it.
 func byKeys(c *collection, a *arguments) (pick, uint8) {
 	taken, asked := make([]bool, len(c.keys)), []int{}
 	for _, key := range a.patterns() {

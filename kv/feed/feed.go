@@ -160,6 +160,7 @@ func (w *Writer) Shrink(keep int) {
 	}
 }
 
+// change appends what all kinds begin with: the flags, the origin if From has set one, and the key.
 func (w *Writer) change(k Kind, key []byte, was bool) {
 	w.last = len(w.buf)
 	flags := byte(k)
@@ -264,6 +265,8 @@ func ReadLast(batch []byte, visit func(*Change) error) error {
 	})
 }
 
+// readOrigin reads the time and origin of a replicated change. It rejects the zero Origin, which
+// would pass for a local write, and a time that does not fit the 48 bits of a record's header.
 func (c *Change) readOrigin(b []byte) (rest []byte, ok bool) {
 	if len(b) < 24 {
 		return nil, false

@@ -28,7 +28,8 @@ func AppendBatch(page []byte, version uint64, batch []byte) []byte {
 	return append(binary.AppendUvarint(page, uint64(len(batch))), batch...)
 }
 
-// AppendTo appends a change to a page, as a batch of its own.
+// AppendTo appends a change to a page, as a batch of its own. It keeps the time and the origin, by
+// which another cluster ranks the change, but not the marks Ends and FromPegasus.
 func (c *Change) AppendTo(page []byte, version uint64) []byte {
 	var w Writer
 	w.Reset(c.TimeMS)

@@ -7,15 +7,16 @@ import (
 	"strings"
 )
 
-// Source is the table of a backup that another one begins with.
+// Source names the table in a backup from which a table is restored. The meta server stores it in
+// the setting RestoredFrom, and each replica fetches its own files by it.
 type Source struct {
 	URL, Backup string
-	// UntilMS: changes that were archived since are carried out up to this moment, Unix
-	// milliseconds; 0 = none.
+	// UntilMS is the target of a point-in-time restore, in Unix milliseconds: archived changes are
+	// replayed up to it. Zero restores the backup alone.
 	UntilMS uint64
 	Table   string
-	// SkipBad lets partitions begin empty whose files are missing or damaged, of a backup of
-	// Apache Pegasus. Those have no later changes, so that it stands in the place of UntilMS.
+	// SkipBad leaves a partition empty if its files are missing or damaged. It is for backups of
+	// Apache Pegasus, which have no archived changes, so it takes the place of UntilMS in the text.
 	SkipBad bool
 }
 

@@ -29,7 +29,7 @@ type Values struct {
 	Rules      *Rules // that delete records or change their expiry, nil = none
 }
 
-// Audited says which requests are written down.
+// Audited selects the requests that are written to the audit log.
 type Audited uint8
 
 // The kinds of Audited.
@@ -39,7 +39,8 @@ const (
 	AuditAll
 )
 
-// Changes says what is kept for those who follow a table.
+// Changes configures the retention of a table's change feed. A change is deleted when it is older
+// than Keep, or earlier if the feed of its shard exceeds MaxBytes.
 type Changes struct {
 	Keep     time.Duration // 0 = nothing
 	MaxBytes uint64        // of a shard

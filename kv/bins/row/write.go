@@ -52,10 +52,11 @@ func Write(w *kv.Operate, before *kv.Record, now Now) (After, kv.Operated, error
 		r = writing{Operate: w}
 	}
 	after, out := r.write(now)
+	// A refused write reports the generation and expiry of the record. A refused delete does not.
 	if out.Code != bins.OK && w.Mode&kv.RemoveRecord != 0 {
 		return After{Keep: true}, kv.Operated{Code: out.Code}, nil
 	}
-	if out.Code != bins.OK { // the record stays, and is told of
+	if out.Code != bins.OK {
 		return After{Keep: true}, kv.Operated{Code: out.Code, Generation: r.old.Generation, Expire: r.rec.Expire}, nil
 	}
 	return after, out, nil

@@ -96,6 +96,8 @@ func (m Monitor) After(s *kv.TxnStep, now uint32) (Monitor, uint8) {
 	return m, Committed
 }
 
+// afterOpen handles the steps on an undecided monitor. What reaches its end is a fence or a late
+// commit, and both abort.
 func (m Monitor) afterOpen(s *kv.TxnStep, now uint32) (Monitor, uint8) {
 	switch {
 	case s.Do == kv.TxnExtend:
