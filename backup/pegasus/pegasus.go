@@ -5,7 +5,8 @@
 //	                       /TABLE_APPID/PARTITION/current_checkpoint
 //	                       /TABLE_APPID/PARTITION/chkpt_HOST_PORT/backup_metadata, and what it lists
 //
-// A backup is named by its folder, ROOT/[POLICY/]BACKUP_ID.
+// A backup is named by its folder, ROOT/[POLICY/]BACKUP_ID. A name always has a slash (see Is), so a
+// folder at the top of the store is ./BACKUP_ID, and the store itself is ./ alone.
 package pegasus
 
 import (
@@ -55,6 +56,9 @@ func List(ctx context.Context, s store.Store) ([]plan.Summary, error) {
 			continue
 		}
 		b := plan.Summary{ID: path.Clean(dir), Cluster: strings.Split(dir, "/")[0]}
+		if !Is(b.ID) { // the store begins at ROOT or below it
+			b.ID, b.Cluster = "./"+strings.TrimSuffix(dir, "/"), ""
+		}
 		var info struct {
 			End int64 `json:"end_time_ms"`
 		}
@@ -80,7 +84,7 @@ func List(ctx context.Context, s store.Store) ([]plan.Summary, error) {
 	return all, nil
 }
 
-// Table is one of a backup.
+// Table describes a table in a backup, as its app_metadata does.
 type Table struct {
 	ID         int32             `json:"app_id"`
 	Name       string            `json:"app_name"`
@@ -103,7 +107,8 @@ func Open(ctx context.Context, s store.Store, id, table string) (*Table, error) 
 	} else if !whole {
 		return nil, fmt.Errorf("%w: backup %s is not whole: %s is written last, and is not there", store.ErrNotExist, id, infoName)
 	}
-	objects, err := s.List(ctx, id+"/"+table+"_")
+	prefix := path.Join(id, table+"_")
+	objects, err := s.List(ctx, prefix)
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +121,7 @@ func Open(ctx context.Context, s store.Store, id, table string) (*Table, error) 
 		if err := read(ctx, s, o.Name, t); err != nil {
 			return nil, err
 		}
-		if t.Name != table || dir != id+"/"+table+"_"+strconv.Itoa(int(t.ID)) || t.Partitions < 1 || t.Replicas < 1 {
+		if t.Name != table || dir != prefix+strconv.Itoa(int(t.ID)) || t.Partitions < 1 || t.Replicas < 1 {
 			return nil, fmt.Errorf("%w: %s is that of table %s_%d with %d partitions", backup.ErrDamaged, o.Name, t.Name, t.ID, t.Partitions)
 		}
 		return t, nil
@@ -141,7 +146,7 @@ type Checkpoint struct {
 	at  store.Store
 }
 
-// File is one of a Checkpoint.
+// File describes one file of a Checkpoint. MD5 is in lower-case hex.
 type File struct {
 	Name string `json:"name"`
 	Size int64  `json:"size"`

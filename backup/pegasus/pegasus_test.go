@@ -6,12 +6,15 @@ import (
 	"io"
 	"maps"
 	"os"
+	"strings"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/backup"
+	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
 )
 
@@ -144,4 +147,68 @@ func TestFetchEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	require.ErrorIs(t, c.Fetch(ctx, c.Files[0], io.Discard), context.Canceled)
+}
+
+// An operator may point the URL at any folder above a backup, or at the backup itself. The name
+// that is listed must then lead a restore to this package, and to the table.
+func TestEveryListedBackupOpens(t *testing.T) {
+	for _, tc := range []struct{ folder, id, cluster string }{
+		{"c/policy/9/", "c/policy/9", "c"},
+		{"c/9/", "c/9", "c"},
+		{"9/", "./9", ""},
+		{"", "./", ""},
+	} {
+		t.Run(tc.id, func(t *testing.T) {
+			moved := files{}
+			for name, text := range oneBackup {
+				moved[tc.folder+strings.TrimPrefix(name, "c/9/")] = text
+			}
+			s := storeOf(t, moved)
+
+			all, err := List(t.Context(), s)
+			require.NoError(t, err)
+			require.Len(t, all, 1)
+			require.True(t, Is(all[0].ID))
+			require.Equal(t, tc.id, all[0].ID)
+			require.Equal(t, tc.cluster, all[0].Cluster)
+
+			table, err := Open(t.Context(), s, tc.id, "users")
+			require.NoError(t, err)
+			c, err := table.Partition(t.Context(), 0)
+			require.NoError(t, err)
+			require.Equal(t, tc.folder+"users_7/0/chkpt", c.dir, "S3 does not resolve dots")
+		})
+	}
+}
+
+// The new table is made from these numbers, so each is checked against the folder or for sense.
+func TestImplausibleTableIsDamage(t *testing.T) {
+	const name = "c/9/users_7/meta/app_metadata"
+	for _, tc := range []struct{ good, bad string }{
+		{`"app_id":7`, `"app_id":8`},
+		{`"app_name":"users"`, `"app_name":"orders"`},
+		{`"partition_count":1`, `"partition_count":0`},
+		{`"max_replica_count":3`, `"max_replica_count":0`},
+	} {
+		s := storeOf(t, oneBackup, files{name: strings.Replace(oneBackup[name], tc.good, tc.bad, 1)})
+		_, err := Open(t.Context(), s, "c/9", "users")
+		require.ErrorIs(t, err, backup.ErrDamaged, tc.bad)
+	}
+}
+
+// A restore takes the last backup of the list, and names do not sort by time.
+func TestBackupsAreListedByTimeWithTheirOwnSizes(t *testing.T) {
+	all, err := List(t.Context(), storeOf(t, files{
+		"c/1/backup_info":  `{"end_time_ms":20}`,
+		"c/1/a_1/0/file":   "1",
+		"c/1/a_1/1/file":   "22",
+		"c/1/b_2/0/file":   "4444",
+		"c/10/backup_info": `{"end_time_ms":10}`,
+		"c/10/a_1/0/file":  "88888888",
+	}))
+	require.NoError(t, err)
+	require.Equal(t, []plan.Summary{
+		{ID: "c/10", Cluster: "c", Ended: time.UnixMilli(10), Bytes: 8, Tables: []plan.TableSummary{{Name: "a", Bytes: 8}}},
+		{ID: "c/1", Cluster: "c", Ended: time.UnixMilli(20), Bytes: 7, Tables: []plan.TableSummary{{Name: "a", Bytes: 3}, {Name: "b", Bytes: 4}}},
+	}, all)
 }
