@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/kv/feed"
@@ -163,7 +164,7 @@ func TestDamagedHashesAreMadeAgain(t *testing.T) {
 		onBench(t, nil, func(b *bench) {
 			info, err := os.Stat(filepath.Join(b.dir, "1.sst"))
 			require.NoError(b, err)
-			require.NoError(b, os.WriteFile(filepath.Join(b.home, sumsFile), fmt.Appendf(nil, form, markOf(info)), 0o600))
+			require.NoError(b, os.WriteFile(filepath.Join(b.home, sumsFile), withCRC(fmt.Appendf(nil, form, markOf(info))), 0o600))
 			require.Equal(b, "one", b.restored(b.save("a"))["1.sst"], form)
 		})
 	}
@@ -188,5 +189,36 @@ func TestCloseLeavesNoHalfObject(t *testing.T) {
 		objects, err := b.List(b.Context(), "")
 		require.NoError(b, err)
 		require.Empty(b, objects)
+	})
+}
+
+// A changed digit leaves a hash that looks right, and that no upload would ever match.
+func TestAlteredHashIsMadeAgain(t *testing.T) {
+	onBench(t, nil, func(b *bench) {
+		sum := b.save("a").Shard.Files[0].SHA256
+		cache := filepath.Join(b.home, sumsFile)
+		text, err := os.ReadFile(cache)
+		require.NoError(b, err)
+		require.Contains(b, string(text), sum)
+		altered := strings.Replace(string(text), sum, "0"+sum[1:], 1)
+		require.NoError(b, os.WriteFile(cache, []byte(altered), 0o600))
+
+		require.Equal(b, "one", b.restored(b.save("b"))["1.sst"])
+	})
+}
+
+// Here the hash is right and the table has changed. No repetition may get it into a backup.
+func TestDamagedTableIsNeverUploaded(t *testing.T) {
+	onBench(t, nil, func(b *bench) {
+		object := backup.ObjectOf(b.save("a").Shard.Files[0].SHA256, nil)
+		require.NoError(b, b.Remove(b.Context(), object))
+		b.rot("1.sst")
+
+		for range 2 {
+			require.ErrorContains(b, b.save("b").Err, "1.sst")
+			there, err := b.Has(b.Context(), object)
+			require.NoError(b, err)
+			require.False(b, there)
+		}
 	})
 }

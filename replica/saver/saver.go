@@ -6,6 +6,7 @@
 package saver
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -13,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"hash"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"os"
@@ -247,8 +249,14 @@ func (p *paced) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// sumsFile keeps the hashes of files that do not change, in the directory of the replica.
+// sumsFile keeps the hashes of files that do not change, in the directory of the replica. It has a
+// line of JSON and a line with its checksum, without which damage to this file could not be told
+// from damage to a table.
 const sumsFile = "SUMS"
+
+func withCRC(line []byte) []byte {
+	return fmt.Appendf(nil, "%s\n%08x\n", line, crc32.ChecksumIEEE(line))
+}
 
 // files lists the files of a checkpoint with their hashes. Table files never change, so their
 // hashes are cached in sumsFile from one backup to the next.
@@ -281,7 +289,7 @@ func (t *task) files(ctx context.Context, dir string) ([]backup.File, error) {
 		t.note(func(s *Status) { s.Total += f.Size })
 	}
 	text, _ := json.Marshal(next) // plain data always marshals
-	if err := durable.ReplaceFile(filepath.Join(t.dir, sumsFile), text); err != nil {
+	if err := durable.ReplaceFile(filepath.Join(t.dir, sumsFile), withCRC(text)); err != nil {
 		t.s.o.Log.WithError(err).Warn("hashes of files are not kept")
 	}
 	return files, nil
@@ -301,8 +309,10 @@ func markOf(info fs.FileInfo) string {
 // again.
 func (t *task) sums() map[string]string {
 	known := map[string]string{}
-	if text, err := os.ReadFile(filepath.Join(t.dir, sumsFile)); err == nil && json.Unmarshal(text, &known) != nil {
-		return map[string]string{}
+	text, _ := os.ReadFile(filepath.Join(t.dir, sumsFile))
+	line, _, _ := bytes.Cut(text, []byte("\n"))
+	if !bytes.Equal(text, withCRC(line)) || json.Unmarshal(line, &known) != nil {
+		return nil
 	}
 	return known
 }

@@ -2,8 +2,6 @@ package saver
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"io"
 	"os"
 	"path/filepath"
@@ -14,7 +12,6 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/shard"
@@ -73,20 +70,6 @@ func TestSave(t *testing.T) {
 	second := save("b")
 	require.NoError(t, second.Err)
 	require.EqualValues(t, 6, second.Sent, "the others are there")
-
-	// A file that reads otherwise than it was hashed must not get into the store under that hash.
-	d.write("3.sst", "sound")
-	info, err := os.Stat(filepath.Join(d.dir, "3.sst"))
-	require.NoError(t, err)
-	sum := sha256.Sum256([]byte("other"))
-	known := `{"` + markOf(info) + `":"` + hex.EncodeToString(sum[:]) + `"}`
-	require.NoError(t, os.WriteFile(filepath.Join(home, sumsFile), []byte(known), 0o600))
-	require.ErrorContains(t, save("c").Err, "3.sst")
-	at, err := stores.Open("file:x")
-	require.NoError(t, err)
-	there, err := at.Has(t.Context(), backup.ObjectOf(hex.EncodeToString(sum[:]), nil))
-	require.NoError(t, err)
-	require.False(t, there)
 }
 
 func TestCancelledBackupStopsSending(t *testing.T) {
