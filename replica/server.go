@@ -90,6 +90,9 @@ type Server struct {
 	editing  sync.Mutex // of the indexes of a table
 	// addresses are those of all replica servers, by id, as the metas have told.
 	addresses atomic.Pointer[map[int64]string]
+
+	closeOnce sync.Once
+	closeErr  error
 }
 
 // Open starts a replica server and returns once it listens. It need not have
@@ -266,7 +269,15 @@ func (s *Server) Ready() error {
 //  3. leaders move away and replicas close, which flushes them
 //  4. gossip says good-bye, so that nobody waits for a probe to fail
 //  5. raft, connections to others
+//
+// Later calls wait for the first one and return its result.
 func (s *Server) Close(ctx context.Context) error {
+	s.closeOnce.Do(func() { s.closeErr = s.close(ctx) })
+	return s.closeErr
+}
+
+// close also cleans up after an Open that has failed, so any part may be missing.
+func (s *Server) close(ctx context.Context) error {
 	var errs []error
 	if s.throttle != nil {
 		s.throttle.Close()

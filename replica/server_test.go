@@ -36,3 +36,14 @@ func TestUnusableDirectoryIsAnError(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
 	require.ErrorContains(t, openAt(t, "127.0.0.1:0", file), file)
 }
+
+// Whoever stops a server early will usually have deferred a Close as well.
+func TestCloseMayBeRepeated(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	s := &Server{listener: l}
+
+	require.NoError(t, s.Close(t.Context()))
+	require.ErrorIs(t, l.Close(), net.ErrClosed)
+	require.NoError(t, s.Close(t.Context()), "no part is closed twice")
+}
