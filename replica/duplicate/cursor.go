@@ -45,9 +45,11 @@ func (c *cursor) encode() []byte {
 	return b
 }
 
+// decodeCursor returns the zero cursor if none is stored. One that is unreadable forces a copy, since
+// it is then unknown what the destination lacks.
 func decodeCursor(b []byte) (c cursor) {
 	if json.Unmarshal(b, &c) != nil {
-		return cursor{} // begin anew
+		return cursor{Anew: len(b) > 0}
 	}
 	return c
 }
