@@ -24,7 +24,10 @@ func (h *Host) giveUp(s *slot) {
 	h.close(s)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	s.err, s.retryAt = failure, time.Now().Add(retryDelay(failure, s.order.SkipEntries))
+	s.err = failure
+	if s.wanted || !s.gone { // else it was given up meanwhile, and is discarded at once
+		s.retryAt = time.Now().Add(retryDelay(failure, s.order.SkipEntries))
+	}
 	h.Poke() // the meta leader is to know
 }
 
