@@ -16,6 +16,8 @@ type End struct {
 	// Command is the last one proposed by anybody that is near the end; nil if there
 	// is none.
 	Command []byte
+	// CommandIndex is its index, or 0. A state machine is not shown the entries behind it.
+	CommandIndex uint64
 }
 
 // tailEntries are looked through for a command. Most entries are one.
@@ -48,7 +50,7 @@ func (e End) read(shardID, replicaID uint64, entries []raftpb.Entry) End {
 	e.Term = entries[len(entries)-1].Term
 	for i := range entries {
 		if d, err := logread.Describe(shardID, replicaID, &entries[i]); err == nil && d.Payload != nil {
-			e.Command = d.Payload
+			e.Command, e.CommandIndex = d.Payload, d.Index
 		}
 	}
 	return e

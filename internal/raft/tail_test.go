@@ -27,4 +27,7 @@ func TestEndOfLog(t *testing.T) {
 		State: raftpb.State{Term: 11, Commit: 500}, Snapshot: raftpb.Snapshot{Term: 10, Index: 500},
 	}), "a snapshot stands for its last entry")
 	require.Equal(t, End{Term: 11, Index: 501}, after(raftpb.Update{EntriesToSave: []raftpb.Entry{{Term: 11, Index: 501}}}))
+	require.Equal(t, End{Term: 12, Index: 503, Command: []byte("c"), CommandIndex: 502}, after(raftpb.Update{
+		EntriesToSave: []raftpb.Entry{{Term: 11, Index: 502, Cmd: []byte("c")}, {Term: 12, Index: 503}},
+	}))
 }

@@ -30,6 +30,7 @@ func returned(t *testing.T) (*Host, map[string]*arion.ReplicaAssignment) {
 		log: obs.Discard(), ctx: context.Background(), slots: map[ref]*slot{}, tables: map[int32]*table.Table{},
 		openQueue: make(chan struct{}, maxOpening), poke: make(chan struct{}, 1),
 	}
+	h.o.LogEnd = func(int64, int64) (shard.LogEnd, error) { return shard.LogEnd{}, nil }
 	h.o.Throttles = throttle.NewKeeper()
 	t.Cleanup(h.o.Throttles.Close)
 	h.o.Open = func(*arion.ReplicaAssignment, string, shard.Replay, func()) (*shard.Shard, error) {

@@ -14,7 +14,8 @@ const (
 	// quietFor is how long the applied index must stand still before a replica
 	// that a new one begins with is taken to have applied all it can.
 	quietFor = time.Second
-	// settleTimeout bounds the wait for it.
+	// settleTimeout replaces quietFor while its log is known to hold more. A write stall, or a
+	// single entry that reads all records, can take far longer than a second.
 	settleTimeout = time.Minute
 )
 
@@ -38,8 +39,8 @@ func (h *Host) prepareSource(a *arion.ReplicaAssignment) {
 		return
 	}
 	log := h.log.WithField("shard", shardID{a.TableID, a.Shard}.String()).WithField("replica", a.FormedFrom)
-	err := h.o.CommitAll(a.FormedFromGroup, a.FormedFrom)
-	if err != nil {
+	end, err := h.o.LogEnd(a.FormedFromGroup, a.FormedFrom)
+	if err = errors.Join(err, h.o.CommitAll(a.FormedFromGroup, a.FormedFrom)); err != nil {
 		log.WithError(err).Error("end of the log of a replica that a new group begins with may be lost")
 	}
 	p, err := h.o.Open(old, dir, nil, func() {})
@@ -47,8 +48,8 @@ func (h *Host) prepareSource(a *arion.ReplicaAssignment) {
 		log.WithError(err).Error("replica that a new group begins with does not open, so it begins with what its engine holds")
 		return
 	}
-	h.awaitQuiet(p)
-	log.WithField("applied", p.AppliedIndex()).Warn("replica ends, its shard is formed anew from what it holds")
+	h.awaitReplay(p, end.CommandIndex)
+	log.WithField("applied", p.AppliedIndex()).WithField("logged", end.CommandIndex).Warn("replica ends, its shard is formed anew from what it holds")
 	if err := p.Close(); err != nil {
 		log.WithError(err).Error("replica that a new group begins with closed with an error")
 	}
@@ -59,14 +60,29 @@ func exists(path string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// awaitQuiet waits until p has applied nothing for quietFor, or for settleTimeout at most.
-func (h *Host) awaitQuiet(p *shard.Shard) {
-	deadline := time.Now().Add(settleTimeout)
-	last, since := p.AppliedIndex(), time.Now()
-	for time.Since(since) < quietFor && time.Now().Before(deadline) && h.ctx.Err() == nil {
-		time.Sleep(quietFor / 10) // nothing tells of the end of a replay
-		if now := p.AppliedIndex(); now != last {
-			last, since = now, time.Now()
+// replaying is the part of a shard.Shard that shows how far it has got with its log.
+type replaying interface {
+	AppliedIndex() uint64
+	Failure() error
+}
+
+// awaitReplay waits until p has applied all that it can. logged is the index of the last command in
+// its log, or 0 if that is unknown.
+//
+// Up to there the wait has no limit while p makes progress, since those writes may have been
+// acknowledged. Beyond it the wait as a whole is bounded: members that were taken for lost may still
+// be feeding p.
+func (h *Host) awaitReplay(p replaying, logged uint64) {
+	began := time.Now()
+	applied, moved := p.AppliedIndex(), began
+	for h.ctx.Err() == nil && p.Failure() == nil {
+		idle := time.Since(moved)
+		if idle >= settleTimeout || applied >= logged && (idle >= quietFor || time.Since(began) >= settleTimeout) {
+			return
+		}
+		time.Sleep(quietFor / 10)
+		if now := p.AppliedIndex(); now != applied {
+			applied, moved = now, time.Now()
 		}
 	}
 }

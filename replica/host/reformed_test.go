@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -40,6 +41,7 @@ func TestSurvivorAppliesItsLog(t *testing.T) {
 	opened := 0
 	h := &Host{log: logrus.NewEntry(logrus.New()), o: Options{Dir: dir}, ctx: context.Background()}
 	h.o.CommitAll = func(group, replica int64) error { return nodeHost.CommitAll(uint64(group), uint64(replica)) }
+	h.o.LogEnd = func(group, replica int64) (shard.LogEnd, error) { return shard.EndOfLog(nodeHost, group, replica) }
 	h.log.Logger.SetOutput(obs.Discard().Logger.Out)
 	h.o.Open = func(a *arion.ReplicaAssignment, dir string, _ shard.Replay, changed func()) (*shard.Shard, error) {
 		opened++
@@ -61,6 +63,9 @@ func TestSurvivorAppliesItsLog(t *testing.T) {
 	require.NoError(t, os.RemoveAll(h.dirOf(old)))
 	require.NoError(t, os.CopyFS(h.dirOf(old), os.DirFS(killed)))
 	require.Less(t, engineIndex(t, opener, h.dirOf(old)), applied, "the engine must lack something, or this shows nothing")
+	end, err := h.o.LogEnd(old.Group, old.ReplicaID)
+	require.NoError(t, err)
+	require.Equal(t, applied, end.CommandIndex)
 
 	formed := arion.ReplicaAssignment{TableID: 1, Group: 1<<62 | 2<<12, ReplicaID: 4, MadeEnd: key.SlotCount, FormedFrom: 3, FormedFromGroup: old.Group, InitialMembers: member}
 	opened = 0
@@ -114,4 +119,40 @@ func TestGroupIsNotFormedAnewWhileTheServerStops(t *testing.T) {
 	}
 	h.open(newSlot(&arion.ReplicaAssignment{TableID: 2, Shard: 3, Group: 303, ReplicaID: 5, FormedFrom: 2, FormedFromGroup: 203}))
 	require.Equal(t, []int64{all["survivor"].Group}, opened)
+}
+
+// survivor applies entries at a steady pace, up to the last.
+type survivor struct {
+	began   time.Time
+	pace    time.Duration
+	last    uint64
+	failure error
+}
+
+func (s survivor) AppliedIndex() uint64 { return min(uint64(time.Since(s.began)/s.pace), s.last) }
+func (s survivor) Failure() error       { return s.failure }
+
+// What the survivor has not applied when the wait ends is lost for good. Yet the shard is down
+// meanwhile, so the wait must end if nothing more is to be had.
+func TestReplayIsAwaitedWhileItMakesProgress(t *testing.T) {
+	for _, tc := range []struct {
+		name   string
+		p      survivor
+		logged uint64
+		want   time.Duration
+	}{
+		{"long log", survivor{pace: time.Second / 2, last: 600}, 600, 5 * time.Minute},
+		{"slow entries", survivor{pace: 10 * time.Second, last: 3}, 3, 30*time.Second + quietFor},
+		{"unknown end", survivor{pace: time.Second / 2, last: 10}, 0, 5*time.Second + quietFor},
+		{"stands still", survivor{pace: time.Second, last: 2}, 9, 2*time.Second + settleTimeout},
+		{"fed by others", survivor{pace: time.Second / 2, last: 9999}, 9, settleTimeout},
+		{"failed", survivor{pace: time.Second, failure: shard.ErrNotStaged}, 9, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			h := &Host{ctx: t.Context()}
+			tc.p.began = time.Now()
+			h.awaitReplay(tc.p, tc.logged)
+			require.Equal(t, tc.want, time.Since(tc.p.began), tc.name)
+		})
+	}
 }
