@@ -3,6 +3,7 @@ package shard
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -96,11 +97,13 @@ func (c *cluster) addNode(i int) *node {
 	return n
 }
 
+// freeAddress holds a port on 127.0.0.1 for the whole test, so that the system gives it to nobody
+// else, and returns the same port on another loopback address.
 func freeAddress(t testing.TB) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	defer l.Close()
-	return l.Addr().String()
+	t.Cleanup(func() { _ = l.Close() })
+	return fmt.Sprint("127.0.0.77:", l.Addr().(*net.TCPAddr).Port)
 }
 
 // fault loses what node from sends over a cut link, and holds up the rest.
