@@ -97,7 +97,7 @@ func openRaft(t *testing.T, dir string) (h *raft.Host) {
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	h, err = raft.Open(raft.Options{Dir: filepath.Join(dir, "raft"), Cluster: "test", NodeID: estateNode, Address: fmt.Sprint("127.0.0.77:", l.Addr().(*net.TCPAddr).Port),
-		Tick: 20 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20, Log: obs.Discard()})
+		Tick: 5 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20, Log: obs.Discard()})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, h.Close()) })
 	return h

@@ -51,8 +51,8 @@ func pegasusRestorer(t *testing.T, partitions int32) (r *restorer, own [][]byte)
 	r = newRestorer(t, "c/9", nil)
 	r.o.Engines, r.o.OpenForeign = mem.Opener{}, openJSONDatabase
 	r.o.Stores.Key = make([]byte, 32) // is for our own backups only
-	r.put("c/9/backup_info", "{}")
-	r.put(pegasusTable+"meta/app_metadata", fmt.Sprintf(`{"app_id":7,"app_name":"users","partition_count":%d,"max_replica_count":3}`, partitions))
+	r.putPlain("c/9/backup_info", "{}")
+	r.putPlain(pegasusTable+"meta/app_metadata", fmt.Sprintf(`{"app_id":7,"app_name":"users","partition_count":%d,"max_replica_count":3}`, partitions))
 	all := make([]jsonDatabase, partitions)
 	for n := range byte(64) {
 		stored := key.AppendStored(nil, []byte{n}, nil)
@@ -70,13 +70,20 @@ func pegasusRestorer(t *testing.T, partitions int32) (r *restorer, own [][]byte)
 	return r, own
 }
 
+// putPlain is put without encryption, and without the syncs that would take most of a test's time.
+func (r *restorer) putPlain(name, content string) {
+	file := filepath.Join(r.o.Stores.Dir, name)
+	require.NoError(r.t, os.MkdirAll(filepath.Dir(file), 0o700))
+	require.NoError(r.t, os.WriteFile(file, []byte(content), 0o600))
+}
+
 func (r *restorer) putPartition(index int, db jsonDatabase) {
 	data, err := json.Marshal(db)
 	require.NoError(r.t, err)
 	dir := pegasusTable + strconv.Itoa(index)
-	r.put(dir+"/current_checkpoint", "chkpt")
-	r.put(dir+"/chkpt/data", string(data))
-	r.put(dir+"/chkpt/backup_metadata", fmt.Sprintf(`{"checkpoint_timestamp":%d,"files":[{"name":"data","size":%d,"md5":"%x"}]}`, checkpointMS, len(data), md5.Sum(data)))
+	r.putPlain(dir+"/current_checkpoint", "chkpt")
+	r.putPlain(dir+"/chkpt/data", string(data))
+	r.putPlain(dir+"/chkpt/backup_metadata", fmt.Sprintf(`{"checkpoint_timestamp":%d,"files":[{"name":"data","size":%d,"md5":"%x"}]}`, checkpointMS, len(data), md5.Sum(data)))
 }
 
 // converted restores, and reads the result.
@@ -138,7 +145,7 @@ func TestPegasusValuesKeepExpiryAndWriteTime(t *testing.T) {
 // Of four partitions, 1 and 3 make the upper half.
 func TestBadPartitionIsSkippedOnlyOnRequest(t *testing.T) {
 	r, own := pegasusRestorer(t, 4)
-	r.put(pegasusTable+"1/chkpt/data", "damaged")
+	r.putPlain(pegasusTable+"1/chkpt/data", "damaged")
 	require.ErrorContains(t, r.try(), "partition 1")
 	r.source.SkipBad = true
 	keys, _ := r.converted()
