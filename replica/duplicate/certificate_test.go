@@ -8,6 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/kv/setting"
 )
 
 func TestCertificateIsConfined(t *testing.T) {
@@ -22,4 +25,16 @@ func TestCertificateIsConfined(t *testing.T) {
 		_, err := certificate(dir, name)
 		require.Equal(t, ok, err == nil, "%s: %v", name, err)
 	}
+}
+
+// A client that is shared carries its certificate along. A table that names another one must neither
+// borrow those rights, nor go on without any if its own is unusable.
+func TestClientIsNotSharedBetweenCertificates(t *testing.T) {
+	r := New(time.Now, t.TempDir(), obs.Discard())
+	to := setting.Duplication{Metas: []string{"other:1"}, Certs: "admin"}
+	r.clients[cluster(&to)] = new(client.Client)
+
+	to.Certs = "missing"
+	_, err := r.table(t.Context(), &to)
+	require.ErrorContains(t, err, "missing")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -67,4 +68,47 @@ func TestRequestsToPegasusAreSmallAndInOrder(t *testing.T) {
 			w.put(i%2, strings.Repeat("v", size))
 		}
 	})
+}
+
+// slowPegasus has a thousand partitions, and takes a second for each request.
+type slowPegasus struct {
+	remote
+	begun atomic.Int32
+}
+
+func (*slowPegasus) Partitions(context.Context) (int, error) { return 1024, nil }
+
+func (p *slowPegasus) DuplicateToPegasus(context.Context, int8, []feed.Change) error {
+	p.begun.Add(1)
+	time.Sleep(time.Second)
+	return nil
+}
+
+func TestPartitionsOfPegasusAreWrittenSomeAtATime(t *testing.T) {
+	inWorld(t, toPegasus, func(t *testing.T, w *world) {
+		p := new(slowPegasus)
+		w.runner.connect = func(context.Context, *setting.Duplication) (remote, error) { return p, nil }
+		w.run(0)
+		for n := range 200 {
+			w.put(n, "value")
+		}
+
+		w.run(look)
+		require.EqualValues(t, pegasusCalls, p.begun.Load())
+		w.run(time.Second)
+		require.EqualValues(t, 2*pegasusCalls, p.begun.Load())
+	})
+}
+
+// A copy begins with the wipes that are still in force. Refusing those would make the remedy that
+// errWipe advises fail in the same way.
+func TestCopyToPegasusPassesOverEarlierWipes(t *testing.T) {
+	s := &sending{Target: Target{Source: &world{slots: key.AllSlots}}, runner: &Runner{now: time.Now}}
+	page := (&feed.Change{Kind: feed.Wipe, Slots: key.AllSlots}).AppendTo(nil, 1)
+	page = (&feed.Change{Kind: feed.Put, Key: stored(0)}).AppendTo(page, 2)
+
+	partitions, err := s.byPartition(page, 1, true)
+	require.NoError(t, err)
+	require.Len(t, partitions[0], 1)
+	require.Equal(t, stored(0), partitions[0][0].Key)
 }

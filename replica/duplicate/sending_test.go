@@ -4,16 +4,19 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/ops"
 )
 
 var lowerHalf, upperHalf = key.PartitionSlots(0, 2), key.PartitionSlots(1, 2)
@@ -200,5 +203,169 @@ func TestPegasusIsSentOwnRecordsAndExpiriesAsRemoves(t *testing.T) {
 		w.note(func(f *feed.Writer) { f.Put(w.changes[0].Key, []byte("expired"), 1, true) })
 		w.run(time.Second)
 		require.Equal(t, feed.Remove, w.changes[len(w.records)].Kind)
+	})
+}
+
+// The receiver deletes a record that a part lacks only if the sender had heard of it when the copy
+// began. A later version would make it delete its own recent writes.
+func TestCopyTellsWhatWasKnownWhenItBegan(t *testing.T) {
+	inWorld(t, toArion, func(t *testing.T, w *world) {
+		known, began := uint64(100), nowMS()
+		w.tap().answer = func(_ *kv.Duplicate, d *client.Duplicated) { d.Known = known + uint64(d.Slots.From) }
+		w.fill("value")
+		w.cutAfter(3)
+		w.run(time.Second)
+
+		w.runner.Tick(nil)
+		known, w.fail = 200, nil
+		w.run(time.Second)
+
+		require.Equal(t, w.records, w.there)
+		for _, d := range w.received {
+			require.Equal(t, 100+uint64(d.Slots.From), d.Copied.Known)
+			require.Equal(t, began, d.Copied.BeganMS)
+			require.Equal(t, w.target.Number, d.Table)
+		}
+	})
+}
+
+// The receiver may hold far more in the range of a part than one entry can delete.
+func TestPartIsRepeatedUntilTheReceiverIsThrough(t *testing.T) {
+	inWorld(t, toArion, func(t *testing.T, w *world) {
+		first, _ := key.AllSlots.Bounds()
+		next := map[string][]byte{string(first): []byte("aaaa"), "aaaa": []byte("bbbb")}
+		w.shards = 1
+		w.tap().answer = func(part *kv.Duplicate, d *client.Duplicated) {
+			if part != nil {
+				d.Next = next[string(part.Copied.From)]
+			}
+		}
+		w.run(0)
+
+		var from []string
+		for _, d := range w.received {
+			from = append(from, string(d.Copied.From))
+		}
+		require.Equal(t, []string{string(first), "aaaa", "bbbb"}, from)
+	})
+}
+
+// Changes that came from the destination are not sent back. A copy must have them all the same,
+// because what it lacks is deleted there.
+func TestCopyIncludesWhatCameFromTheDestination(t *testing.T) {
+	for _, copied := range []bool{false, true} {
+		s := &sending{cursor: cursor{Table: 2}, places: []client.Duplicated{{Slots: key.AllSlots}}}
+		requests := s.requests(nil)
+		change := &feed.Change{Kind: feed.Put, Key: stored(0), Origin: feed.Origin{Table: 2}}
+
+		require.NoError(t, s.route(t.Context(), requests, key.AllSlots, 1, change, copied))
+		require.Equal(t, copied, len(requests[0].Page) > 0)
+	}
+}
+
+// A sender that never catches up never probes, so each answer has to be checked.
+func TestBusySenderNoticesARecoveredDestination(t *testing.T) {
+	inWorld(t, toArion, func(t *testing.T, w *world) {
+		w.fill("old")
+		w.run(0)
+
+		w.history++
+		clear(w.there)
+		w.put(0, "new")
+		w.run(look)
+		require.Equal(t, w.records, w.there)
+	})
+}
+
+// Polling alone would add up to half a second to the lag of every write.
+func TestAppliedEntryWakesTheSender(t *testing.T) {
+	inWorld(t, toArion, func(t *testing.T, w *world) {
+		p := w.tap()
+		w.run(0)
+		calls := p.count()
+
+		w.put(0, "value")
+		p.applied <- struct{}{}
+		w.run(0)
+		require.Equal(t, w.records, w.there)
+		require.Equal(t, 1, calls["send"], "the shards there are known, and only one is concerned")
+	})
+}
+
+func TestIdleSenderOnlyProbes(t *testing.T) {
+	inWorld(t, toArion, func(t *testing.T, w *world) {
+		p := w.tap()
+		w.run(0)
+		calls := p.count()
+
+		w.run(3 * probeEvery)
+		require.Equal(t, 3*int(w.shards), calls["send"])
+		require.Zero(t, calls["push"])
+	})
+}
+
+// Operators move their clients to the other cluster once a duplication is drained. Each case spoils
+// one step of the proof, sooner than an ordinary probe would be due.
+func TestDrainingNeedsEachOfItsSteps(t *testing.T) {
+	for _, call := range []string{"push", "barrier", "changes", "send"} {
+		inWorld(t, toArion, func(t *testing.T, w *world) {
+			p := w.tap()
+			w.run(0)
+
+			w.target.Ends = true
+			p.failing(call)
+			for range 10 {
+				require.False(t, w.run(look).Drained, call)
+			}
+
+			p.call = nil
+			require.True(t, w.run(3*pause).Drained, call)
+		})
+	}
+}
+
+// A write that was let in before the denial may be in the log just ahead of the sender's barrier.
+func TestDrainingSendsWhatItsBarrierBringsToLight(t *testing.T) {
+	inWorld(t, toArion, func(t *testing.T, w *world) {
+		w.tap().call = func(name string) error {
+			if name == "push" {
+				w.put(len(w.records), "late")
+			}
+			return nil
+		}
+		w.target.Ends = true
+		for i := 0; !w.run(look / 5).Drained; i++ {
+			require.Less(t, i, 100)
+		}
+		require.NotEmpty(t, w.there)
+		require.Equal(t, w.records, w.there)
+	})
+}
+
+// A switchover that was called off proves nothing about the next one.
+func TestDrainingBeginsAgainAfterWritesWereAllowed(t *testing.T) {
+	inWorld(t, toArion, func(t *testing.T, w *world) {
+		for range 2 {
+			w.target.Ends = true
+			require.False(t, w.run(letIn).Drained)
+			require.True(t, w.run(4*look).Drained)
+			w.target.Ends = false
+			w.run(0)
+		}
+	})
+}
+
+// A duplication is paused to spare a cluster that is in trouble, and stays where it is.
+func TestPausedSenderTouchesNothing(t *testing.T) {
+	inWorld(t, toArion, func(t *testing.T, w *world) {
+		p := w.tap()
+		w.run(0)
+		calls := p.count()
+
+		w.target.To.Paused, w.target.Ends = true, true
+		status := w.run(time.Minute)
+		require.Equal(t, ops.DuplicationPaused, status.State)
+		require.False(t, status.Drained)
+		require.Equal(t, []string{"barrier", "changes", "load"}, slices.Sorted(maps.Keys(calls)))
 	})
 }
