@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/lni/dragonboat/v4"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/internal/clock"
@@ -15,6 +16,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/record"
 )
@@ -152,4 +154,45 @@ func TestClockBackDeletesInBoundedBatches(t *testing.T) {
 	require.Equal(t, s.stampMS, s.ClockMS())
 	require.EqualValues(t, records/2, s.sum().Records)
 	require.Less(t, e.largest, pageBytes+2*keyBytes)
+}
+
+// A record that a write has seen expired must not be read again because this node's clock is
+// behind. On an idle shard, whose clock stands still, records must expire all the same.
+func TestReadsGoByTheLaterOfBothClocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.UnixMilli(soloStartMS - 10_000)))
+		s := newSolo(t)
+		s.write(putOf("k", "v"))
+		stamped := record.SecondsAt(soloStartMS)
+		require.Equal(t, 10*time.Second, s.ClockAhead())
+		require.Equal(t, stamped, s.NowSec())
+
+		time.Sleep(time.Minute)
+		require.Equal(t, -50*time.Second, s.ClockAhead())
+		require.Equal(t, stamped+50, s.NowSec())
+	})
+}
+
+// An idle shard would otherwise keep all that has expired since its last write. If the entry is
+// lost, the compaction is still worth running for what was deleted.
+func TestLeaderPushesTheClockBeforeItCompacts(t *testing.T) {
+	for _, committed := range []bool{true, false} {
+		whileLeading(t, func(t *testing.T, p *proposing) {
+			p.write(p.expiring("brief", 1))
+			p.pass(time.Hour)
+			compacted := make(chan error)
+			go func() { compacted <- p.Compact(t.Context(), engine.CompactOptions{}) }()
+			synctest.Wait()
+			require.Zero(t, p.faults.Calls(faulty.Compact))
+
+			if committed {
+				p.commit(0)
+			} else {
+				p.report(0, (*dragonboat.RequestResult).Timeout)
+			}
+			require.NoError(t, <-compacted)
+			require.Equal(t, 1, p.faults.Calls(faulty.Compact))
+			require.Equal(t, committed, p.value("brief") == "")
+		})
+	}
 }

@@ -37,3 +37,15 @@ func TestUnreadableDirectoryCountsAsHavingData(t *testing.T) {
 	require.NoError(t, os.Symlink(dir, dir))
 	require.True(t, HasData(dir))
 }
+
+// Offline tools print the log with this, and must say so if it was written by a newer release.
+func TestLoggedCommandTakesOffTheEnvelope(t *testing.T) {
+	entry := []byte("\x01" + "proposer" + "sequence" + "command")
+	body, err := LoggedCommand(entry)
+	require.NoError(t, err)
+	require.Equal(t, "command", string(body))
+
+	entry[0]++
+	_, err = LoggedCommand(entry)
+	require.ErrorContains(t, err, "newer release")
+}

@@ -291,3 +291,89 @@ func TestOnlyUnreadableEntriesAreSkipped(t *testing.T) {
 	require.EqualValues(t, 4, StuckIndex(s.halted))
 	require.Equal(t, "2", s.value("n"))
 }
+
+// tuner is an engine that counts the attempts to tune it.
+type tuner struct {
+	engine.Engine
+	refusal  error
+	attempts int
+}
+
+func (e *tuner) Tune(setting.Tuning) error {
+	e.attempts++
+	return e.refusal
+}
+
+// The host passes the settings in every round, and RocksDB writes a file for each change. They are
+// repeated until they have been taken, and no longer.
+func TestEngineIsTunedOnlyWhileItDiffers(t *testing.T) {
+	s := newSolo(t)
+	e := &tuner{Engine: s.live().Engine, refusal: errInjected}
+	s.live().Engine = e
+	changed := setting.Tuning{NoCacheFill: true}
+
+	require.NoError(t, s.Tune(setting.Tuning{}))
+	require.ErrorIs(t, s.Tune(changed), errInjected)
+	e.refusal = nil
+	require.NoError(t, s.Tune(changed))
+	require.NoError(t, s.Tune(changed))
+	require.Equal(t, 2, e.attempts)
+
+	require.NoError(t, s.Tune(setting.Tuning{}))
+	require.Equal(t, 3, e.attempts, "back to the defaults")
+}
+
+// hooking is an opener that runs the hook which each engine would run before a flush.
+type hooking struct{ engine.Opener }
+
+func (h hooking) Open(dir string, o engine.Options) (engine.Engine, error) {
+	if o.BeforeFlush != nil {
+		o.BeforeFlush()
+	}
+	return h.Opener.Open(dir, engine.Options{MustExist: o.MustExist})
+}
+
+// With raft.sync_interval the log is not durable at once. An engine that was flushed ahead of it
+// would be refused after a power failure, so every way to an engine has to install the hook.
+func TestEveryEngineSyncsTheLogBeforeItFlushes(t *testing.T) {
+	source := newSolo(t)
+	source.write(putOf("k", "v"))
+	stream := source.snapshot()
+	require.NoError(t, source.machine.Close())
+
+	for name, open := range map[string]func(*machine) error{
+		"new":      (*machine).openEngine,
+		"snapshot": func(m *machine) error { return m.receive(bytes.NewReader(stream), nil) },
+		"adopted":  func(m *machine) error { return m.adoptFrom(source.dir) },
+	} {
+		m := closedSolo(t, identity{Group: 2, Slots: key.AllSlots}).machine
+		synced := false
+		m.opener, m.syncLog = hooking{m.opener}, func() { synced = true }
+		require.NoError(t, open(m), name)
+		require.True(t, synced, name)
+	}
+}
+
+// An empty database in its place would serve, and answer that no record exists.
+func TestLostDatabaseIsNotMadeAnew(t *testing.T) {
+	s := newSolo(t)
+	dir := s.live().dir
+	s.kill()
+	require.NoError(t, os.RemoveAll(dir))
+
+	s.begin()
+	require.ErrorIs(t, s.machine.openEngine(), engine.ErrNotExist)
+}
+
+// A comparison only reads. If it cannot even begin, the entries behind its marker are applied all the same.
+func TestFailedComparisonDoesNotStopTheReplica(t *testing.T) {
+	s := newSolo(t)
+	s.faults.Add(faulty.Fault{Op: faulty.NewIter, Times: 1, Err: engine.ErrCorruption})
+	s.update(s.entry(command.KindCompare, nil), s.entryOf(incrOf("n")))
+
+	require.NoError(t, s.halted)
+	require.Equal(t, "1", s.value("n"))
+	require.ErrorIs(t, s.Damage(), engine.ErrCorruption)
+	require.False(t, s.Comparing(), "that would hold up all comparisons on the node")
+	require.EqualValues(t, 1, s.live().refs.Load())
+}

@@ -299,3 +299,60 @@ func TestTraceTellsRaftFromTheEngine(t *testing.T) {
 		require.Equal(t, 3*time.Millisecond, trace.Stored.Sub(trace.Applying))
 	})
 }
+
+// When raft lets go of a replica, what it was given may still be committed by the others. What was
+// only queued is safe to repeat elsewhere.
+func TestRemovalAnswersEachWriteByHowFarItGot(t *testing.T) {
+	whileLeading(t, func(t *testing.T, p *proposing) {
+		p.count("proposed", "queued")
+		p.kill()
+		synctest.Wait()
+		p.count("late")
+
+		require.Equal(t, map[string]error{"proposed": kv.ErrTimeout, "queued": errRemoved, "late": errRemoved}, p.answers)
+	})
+}
+
+// A write may be let in before a split and reach the log behind it. Acknowledging it would lose it,
+// because the child begins with what precedes the split.
+func TestWriteOvertakenByASplitIsRefused(t *testing.T) {
+	whileLeading(t, func(t *testing.T, p *proposing) {
+		stays, moves := nameOf(0, 0), nameOf(1, 0)
+		p.Split(firstSplit, func(err error) { assert.NoError(t, err) })
+		p.count(moves, stays)
+		p.commit(0)
+		p.commit(1)
+
+		require.Equal(t, map[string]error{moves: kv.ErrForeign, stays: nil}, p.answers)
+		require.Empty(t, p.value(moves))
+	})
+}
+
+// Nothing wakes the proposer when raft gives an entry up. Unless it looks by itself, the writes
+// behind that entry wait for ever.
+func TestLostEntryDoesNotBlockTheQueue(t *testing.T) {
+	type result = dragonboat.RequestResult
+	for want, is := range map[error]func(*result) bool{kv.ErrNotLeader: (*result).Dropped, kv.ErrTimeout: (*result).Timeout} {
+		whileLeading(t, func(t *testing.T, p *proposing) {
+			p.count("lost", "next")
+			p.pass(3 * lookAgain)
+			p.report(0, is)
+			p.pass(lookAgain)
+
+			require.Equal(t, []int{1, 1}, p.sizes(), "it is not proposed again")
+			p.commit(1)
+			require.Equal(t, map[string]error{"lost": want, "next": nil}, p.answers)
+		})
+	}
+}
+
+// A postponed write has changed nothing, so it can be refused if the queue has closed meanwhile.
+func TestPostponedWriteOfAFormerLeaderIsRefused(t *testing.T) {
+	s := closedSolo(t, identity{})
+	var answers []error
+	w := write{done: func(_ kv.Outcome, err error) { answers = append(answers, err) }}
+	s.proposer.flights = []*flight{{sequence: 1, writes: []write{w, w}}}
+
+	s.proposer.applied(1, []kv.Outcome{{}, {Postponed: true}}, runTimes{})
+	require.Equal(t, []error{nil, kv.ErrNotLeader}, answers)
+}

@@ -492,3 +492,30 @@ func TestEachSplitCostsOneCompaction(t *testing.T) {
 	require.False(t, s.PurgePending(half))
 	require.True(t, s.PurgePending(half/2))
 }
+
+// Writes wait while the checkpoint of a split flushes, so most of that is done ahead.
+func TestPreparingASplitOnlyFlushes(t *testing.T) {
+	s := newSolo(t)
+	s.write(putOf("k", "v"))
+	require.NoError(t, s.PrepareSplit())
+
+	s.restart()
+	require.Equal(t, "v", s.value("k"))
+	require.Empty(t, s.files(basePrefix+"*"))
+}
+
+// The assignment repeats an order until the metas have seen it done, also to a restarted replica.
+func TestEachAttemptAtASplitIsWantedOnce(t *testing.T) {
+	s, second := newSolo(t), firstSplit
+	second.Attempt++
+	for _, split := range []command.Split{firstSplit, second} {
+		require.True(t, s.Wants(split))
+		s.update(s.entry(command.KindSplit, split.AppendTo(nil)))
+		require.False(t, s.Wants(split))
+
+		require.NoError(t, s.machine.Sync())
+		s.restart()
+		require.False(t, s.Wants(split))
+		require.False(t, s.Wants(firstSplit))
+	}
+}

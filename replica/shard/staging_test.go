@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/faulty"
@@ -65,4 +68,73 @@ func TestIngestWaitsOutAFullDisk(t *testing.T) {
 		require.EqualValues(t, 1, s.AppliedIndex())
 		require.Equal(t, "100", s.value("n"))
 	})
+}
+
+// Replicas without the files stop at the entry of a load. If they were half of the voters or more,
+// the shard would stop with them.
+func TestLoadIsProposedOnlyIfAMajorityCanIngestIt(t *testing.T) {
+	for _, tc := range []struct {
+		name        string
+		staged      []int64
+		flush, want error
+		value       string
+	}{
+		{name: "three of four", staged: []int64{1, 2, 3}, value: "100"},
+		{name: "two and a learner", staged: []int64{1, 2, 5}, want: kv.ErrOutdated},
+		{name: "the leader cannot flush", staged: []int64{1, 2, 3}, flush: errInjected, want: errInjected},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			s := reporting(t, new(raft.Host))
+			l := command.Load{Plan: s.LoadState().PlanLoad(5), Records: 1}
+			require.NoError(t, s.stage(l, "100", nil))
+			s.faults.Add(faulty.Fault{Op: faulty.Flush, Times: 1, Err: tc.flush})
+
+			answer := errors.New("no answer")
+			s.Ingest(l, tc.staged, func(err error) { answer = err })
+			s.commitQueued()
+			require.ErrorIs(t, answer, tc.want)
+			require.Equal(t, tc.value, s.value("n"))
+		})
+	}
+}
+
+// Staged files go once the log has ruled their load out. An entry for it that is still on its way
+// must then pass without them, and without effect.
+func TestLateEntryOfAPrunedLoadStopsNobody(t *testing.T) {
+	for name, ruleOut := range map[string]func(*Shard, func(error)){
+		"given up":           func(p *Shard, done func(error)) { p.GiveUpLoad(5, done) },
+		"a later load ended": func(p *Shard, done func(error)) { p.GiveUpLoad(6, done) },
+		"split":              func(p *Shard, done func(error)) { p.Split(firstSplit, done) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSolo(t)
+			s.follows(1, 2)
+			l := command.Load{Plan: s.LoadState().PlanLoad(5), Records: 1}
+			require.NoError(t, s.stage(l, "100", nil))
+
+			ruleOut(s.Shard, func(err error) { require.NoError(t, err) })
+			require.NoError(t, s.Staging().Prune(s.LoadState()))
+			require.Len(t, s.files(stagedPrefix+"*"), 1, "nothing is committed yet")
+			s.commitQueued()
+			require.NoError(t, s.Staging().Prune(s.LoadState()))
+			require.Empty(t, s.files(stagedPrefix+"*"))
+
+			s.update(s.entry(command.KindLoad, l.AppendTo(nil)))
+			require.NoError(t, s.halted)
+			require.Empty(t, s.value("n"))
+		})
+	}
+}
+
+// The files hold the time at which they were staged, and readers are shown that of the entry. A
+// replica that gets them in a snapshot has never seen the entry.
+func TestTimeOfALoadTravelsWithASnapshot(t *testing.T) {
+	leader, s := newSolo(t), newSolo(t)
+	l := command.Load{Plan: leader.LoadState().PlanLoad(5), Records: 1}
+	require.NoError(t, leader.stage(l, "100", nil))
+	leader.update(leader.entry(command.KindLoad, l.AppendTo(nil)))
+
+	require.NoError(t, s.machine.RecoverFromSnapshot(bytes.NewReader(leader.snapshot()), nil))
+	requireCounterTime(t, s.Shard, leader.ClockMS())
+	require.True(t, s.LoadState().LoadEnded(5))
 }
