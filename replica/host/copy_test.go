@@ -79,3 +79,37 @@ func TestHoldings(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, r.Held[0].Sound, "its log is gone")
 }
+
+// The metas count on the copies that nodes report, and send one until it is reported.
+func TestCopyThatWasNotWrittenIsNotReported(t *testing.T) {
+	h := &Host{o: Options{Dir: t.TempDir()}, log: obs.Discard()}
+	h.keepCopy(&arion.SyncResponse{Catalog: []byte("old"), CatalogIndex: 1})
+	require.NoError(t, os.RemoveAll(h.o.Dir))
+
+	h.keepCopy(&arion.SyncResponse{Catalog: []byte("new"), CatalogIndex: 2})
+	require.EqualValues(t, 1, h.copied)
+}
+
+// Other nodes may have a copy of the catalog, but only this one can tell of its replicas. Without
+// its last assignments, though, its answer would pass for that of a node that never had any.
+func TestHoldingsOfADamagedDirectory(t *testing.T) {
+	h, all := returned(t)
+	h.o.Members = func(uint64, uint64) (raft.Members, error) {
+		return raft.Members{NonVoting: map[uint64]raft.Target{9: raft.NodeTarget(8)}}, nil
+	}
+	require.NoError(t, os.WriteFile(filepath.Join(h.o.Dir, copyFile), []byte("damaged"), 0o600))
+	require.NoError(t, os.Remove(filepath.Join(h.dirOf(all["parent"]), "CURRENT")))
+
+	r, err := h.Holdings()
+	require.NoError(t, err)
+	require.Empty(t, r.Catalog)
+	require.Len(t, r.Held, len(all))
+	for _, held := range r.Held {
+		require.Equal(t, held.Group != all["parent"].Group, held.Sound, "one has no database")
+		require.Equal(t, []*arion.ReplicaMember{{ReplicaID: 9, NodeID: 8}}, held.Members, "a learner stays one")
+	}
+
+	require.NoError(t, os.WriteFile(filepath.Join(h.o.Dir, obeyedFile), []byte("{"), 0o600))
+	_, err = h.Holdings()
+	require.ErrorContains(t, err, obeyedFile)
+}

@@ -1,6 +1,8 @@
 package host
 
 import (
+	"math"
+	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -38,4 +40,17 @@ func TestDiskIsLowBeforeItIsFull(t *testing.T) {
 	d.SetLowWater(available / 10 * 7)
 	require.True(t, d.Low())
 	require.False(t, d.Full())
+}
+
+// A failed measurement is not one of zero bytes, which would refuse all writes, nor does it end a
+// refusal.
+func TestUnmeasurableDiskKeepsItsLastVerdict(t *testing.T) {
+	for lowWater, full := range map[int64]bool{1: false, math.MaxInt64 / 2: true} {
+		d := NewDisk(t.TempDir(), lowWater, obs.Discard())
+		require.NoError(t, os.Remove(d.Dir()))
+
+		d.Measure()
+		require.Equal(t, full, d.Full())
+		require.Equal(t, full, d.Trouble() != nil)
+	}
 }

@@ -2,6 +2,7 @@ package host
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -14,8 +15,7 @@ import (
 func TestReplicaGivenUpWhileItClosesDoesNotPause(t *testing.T) {
 	n := startNode(t)
 	r := n.leader(0)
-	n.cancel() // the test takes the steps from here on
-	n.wg.Wait()
+	n.halt()
 	s := n.slots[refOf(assigned(0))]
 
 	n.raft.Fail(uint64(r.Group()), 1, shard.ErrNotStaged)
@@ -23,4 +23,25 @@ func TestReplicaGivenUpWhileItClosesDoesNotPause(t *testing.T) {
 	n.giveUp(s)
 
 	require.Zero(t, s.retryAt)
+}
+
+// An operator's order to skip an entry ends the hour's pause, and reaches the replica that is
+// opened next. The same order in every later answer must not, or a replica that is stuck at another
+// entry would be opened in every round.
+func TestOnlyANewOrderToSkipEndsThePause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, all := returned(t)
+		var opened [][]int64
+		h.o.Open = func(a *arion.ReplicaAssignment, _ string, _ shard.Replay, _ func()) (*shard.Shard, error) {
+			opened = append(opened, a.SkipEntries)
+			return nil, &shard.StuckError{Index: 9}
+		}
+		for _, skip := range [][]int64{nil, nil, {7}, {7}, {7, 9}} {
+			a := *all["present"]
+			a.SkipEntries = skip
+			h.accept(&arion.SyncResponse{Place: &arion.CatalogPlace{}, Replicas: []*arion.ReplicaAssignment{&a}})
+			settled(t, h, all)
+		}
+		require.Equal(t, [][]int64{nil, {7}, {7, 9}}, opened)
+	})
 }

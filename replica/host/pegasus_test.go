@@ -1,6 +1,7 @@
 package host
 
 import (
+	"context"
 	"crypto/md5"
 	"encoding/json"
 	"errors"
@@ -178,4 +179,35 @@ func TestWhatIsNeverSkipped(t *testing.T) {
 		spoil(r)
 		require.Error(t, r.try(), name)
 	}
+}
+
+// A partition may be larger than memory, and a stopping server does not wait for its end.
+func TestConversionWritesAndStopsBatchByBatch(t *testing.T) {
+	r := newRestorer(t, "c/9", nil)
+	e, err := mem.Opener{}.Open(t.TempDir(), engine.Options{})
+	require.NoError(t, err)
+	defer e.Close()
+	c := &conversion{h: r.Host, slots: key.AllSlots, to: e}
+	convertHalfABatch := func() error { return c.record(0, 1, key.Append(nil, []byte("k"), nil), make([]byte, convertBytes/2)) }
+
+	require.NoError(t, convertHalfABatch())
+	require.NoError(t, convertHalfABatch())
+	require.Zero(t, c.batch.Len())
+
+	r.cancel()
+	require.NoError(t, convertHalfABatch())
+	require.ErrorIs(t, convertHalfABatch(), context.Canceled)
+}
+
+// The operator may repair the backup between two attempts, and other replicas may see only the
+// repaired one. Nothing of the first attempt must remain.
+func TestInterruptedConversionStartsOver(t *testing.T) {
+	r, _ := pegasusRestorer(t, 4)
+	r.putPlain(pegasusTable+"3/chkpt/data", "damaged")
+	require.ErrorContains(t, r.try(), "partition 3")
+
+	r.putPartition(1, jsonDatabase{})
+	r.putPartition(3, jsonDatabase{})
+	keys, _ := r.converted()
+	require.Empty(t, keys)
 }

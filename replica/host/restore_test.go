@@ -183,3 +183,34 @@ func TestRestoresTakeTurnsAndHoldUpNoOtherReplica(t *testing.T) {
 		require.Equal(t, 3*time.Hour, time.Since(begin))
 	})
 }
+
+// Replaying an archive may take hours, and counts against the restores. Once the replica has its
+// data, a restart must not make it wait behind those.
+func TestOnlyTheFirstOpeningTakesATurnOfTheRestores(t *testing.T) {
+	r := newRestorer(t, "b", nil)
+	r.source.UntilMS = 1
+	require.NoError(t, os.MkdirAll(r.restoreDir(), 0o700))
+	var turns []int
+	r.o.Open = func(_ *arion.ReplicaAssignment, dir string, _ shard.Replay, _ func()) (*shard.Shard, error) {
+		turns = append(turns, len(r.longQueue))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "CURRENT"), nil, 0o600))
+		return nil, os.ErrClosed
+	}
+
+	for range 2 {
+		_, err := r.openShard(r.slot)
+		require.ErrorIs(t, err, os.ErrClosed)
+	}
+	require.Equal(t, []int{1, 0}, turns)
+}
+
+func TestWaitingRestoreEndsWithTheHost(t *testing.T) {
+	r := newRestorer(t, "b", nil)
+	for range maxRestoring {
+		r.longQueue <- struct{}{}
+	}
+	r.cancel()
+
+	require.ErrorIs(t, r.restore(r.slot), context.Canceled)
+	require.Len(t, r.openQueue, 1, "the worker gives this token back, and would block without it")
+}
