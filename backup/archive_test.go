@@ -103,3 +103,51 @@ func TestChangesStayForTheEarliestShardOfAnyBackup(t *testing.T) {
 		require.Len(t, left, pages+1, "the head stays, so that the gap is noticed")
 	}
 }
+
+// These objects pass their checksums, as those of a faulty writer would. A restore must name them,
+// and not go on without the changes that they stand for.
+func TestSenselessArchiveIsDamage(t *testing.T) {
+	for _, tc := range []struct{ what, name, content string }{
+		{"head that is no JSON", series.dir() + headName, "{"},
+		{"head without slots", series.dir() + headName, `{"UntilMS":100}`},
+		{"series without numbers", "changes/5/x/" + headName, "{}"},
+		{"page without versions", series.dir() + "x", ""},
+		{"page cut within a batch", series.dir() + pageName(20, 30), "\x1e\x7f"},
+	} {
+		t.Run(tc.what, func(t *testing.T) {
+			p, _ := inMemory(t)
+			m := archivedBackup(p)
+			require.NoError(t, putSummed(p.ctx, p, tc.name, []byte(tc.content)))
+
+			err := replay(p, m, 99)
+			require.ErrorIs(t, err, ErrDamaged)
+			require.ErrorContains(t, err, tc.name)
+		})
+	}
+}
+
+// If the engine cannot take a change, the restore must fail and not leave a hole.
+func TestReplayEndsWithTheFirstErrorOfItsVisitor(t *testing.T) {
+	p, _ := inMemory(t)
+	p.pages(series, Head{Slots: key.AllSlots, UntilMS: 100}, [2]uint64{0, 2}, [2]uint64{2, 4})
+	s := Shard{Slots: key.AllSlots, At: feed.Position{History: series.History}}
+	for failAt := uint64(1); failAt <= 4; failAt++ {
+		var last uint64
+		err := s.Changes(p.ctx, p, series.Table, s.At, 50, func(version uint64, _ []byte) error {
+			if last = version; version == failAt {
+				return errAway
+			}
+			return nil
+		})
+		require.ErrorIs(t, err, errAway)
+		require.Equal(t, failAt, last)
+	}
+}
+
+// A head without a time vouches for nothing. One less than its zero would be the end of all time.
+func TestSeriesThatHasJustBegunReachesNowhere(t *testing.T) {
+	p, _ := inMemory(t)
+	p.pages(series, Head{Slots: key.AllSlots})
+	_, err := p.versions(0, 1)
+	require.ErrorIs(t, err, ErrNotArchived)
+}

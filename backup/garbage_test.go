@@ -132,3 +132,18 @@ func TestStrangeObjectsAreNamedAndLeftAlone(t *testing.T) {
 		require.Contains(t, objects, name)
 	}
 }
+
+// Hourly backups collect hourly. A file is listed by the first of them only, and goes exactly a day
+// after that one.
+func TestGarbageIsListedOnce(t *testing.T) {
+	p, objects := inMemory(t)
+	p.file("garbage")
+	first := time.Unix(1_800_000_000, 0)
+	for _, later := range []time.Duration{0, time.Hour, garbageAge - time.Second} {
+		require.NoError(t, Remove(p.ctx, p, nil, nil, first.Add(later)))
+		require.Len(t, objects, 2, "the file and one list after %v", later)
+	}
+
+	require.NoError(t, Remove(p.ctx, p, nil, nil, first.Add(garbageAge)))
+	require.Empty(t, objects)
+}

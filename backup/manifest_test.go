@@ -14,6 +14,7 @@ import (
 
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
 )
 
 // Whoever may write to the store can make a manifest with the right hash.
@@ -101,4 +102,25 @@ func TestManifestOfANewerReleaseStopsTheCollection(t *testing.T) {
 	require.ErrorContains(t, err, "newer release")
 	require.NotErrorIs(t, err, ErrDamaged)
 	require.Len(t, objects, 2)
+}
+
+// A replica begins with the files of one saved shard. One that merely overlaps would leave it
+// without some of its records.
+func TestRestoredShardLiesWithinASavedOne(t *testing.T) {
+	m := &Manifest{Tables: []Table{
+		{Name: "users_old"},
+		{Name: "users", Shards: []Shard{{Slots: key.Slots{To: 10}}, {Slots: key.Slots{From: 10, To: 20}}}},
+	}}
+	require.Nil(t, m.Table("user"))
+	saved := m.Table("users")
+
+	for slots, want := range map[key.Slots]*Shard{
+		{To: 10}:           &saved.Shards[0],
+		{From: 9, To: 10}:  &saved.Shards[0],
+		{From: 10, To: 20}: &saved.Shards[1],
+		{From: 9, To: 11}:  nil,
+		{From: 10, To: 21}: nil,
+	} {
+		require.Same(t, want, saved.Holding(slots), slots)
+	}
 }

@@ -90,3 +90,24 @@ func TestLossesBeyondTheReachAreNotAdvised(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, plan.Reach{UntilMS: 99, Losses: losses[:1]}, r)
 }
+
+// After a shard was formed anew its changes continue no earlier backup. What becomes of them is no
+// fault of that backup.
+func TestVerifyIgnoresOtherHistories(t *testing.T) {
+	p, _ := inMemory(t)
+	m := archivedBackup(p)
+	later := Series{Table: series.Table, History: series.History + 1}
+	p.pages(later, Head{Slots: key.AllSlots, UntilMS: 100}, [2]uint64{50, 52})
+
+	require.NoError(t, m.Verify(p.ctx, p, nil, nil))
+}
+
+// The advice is to restore to just before a loss. A command that is repeated every few seconds must
+// not be merged into one loss for ever.
+func TestWindowOfALossCountsFromItsFirstShard(t *testing.T) {
+	var a archived
+	for _, ms := range []int64{0, sameLossMS - 1, sameLossMS, sameLossMS + 1} {
+		a.Note(plan.Loss{UnixMS: ms, What: "clear"})
+	}
+	require.Equal(t, []plan.Loss{{What: "clear"}, {UnixMS: sameLossMS, What: "clear"}}, lossesOf([]archived{a}))
+}

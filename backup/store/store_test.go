@@ -216,3 +216,41 @@ func TestReadKey(t *testing.T) {
 		require.NotContains(t, err.Error(), "abab", "errors are logged")
 	}
 }
+
+// See Store: the files of a manifest that seems absent are collected. A link to itself stands for a
+// directory that cannot be read, since permissions mean nothing to root.
+func TestUnreadableDirectoryIsNotAnEmptyOne(t *testing.T) {
+	root := t.TempDir()
+	s, err := Options{Dir: root}.Open("file:.")
+	require.NoError(t, err)
+	require.NoError(t, os.Symlink("backups", filepath.Join(root, "backups")))
+
+	_, err = s.List(t.Context(), "backups/")
+	require.Error(t, err)
+	_, err = s.Has(t.Context(), "backups/b")
+	require.Error(t, err)
+	_, err = s.Get(t.Context(), "backups/b")
+	require.Error(t, err)
+	require.NotErrorIs(t, err, ErrNotExist)
+	require.Error(t, s.Remove(t.Context(), "backups/b"))
+
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err = s.List(ended, "")
+	require.ErrorIs(t, err, context.Canceled, "nor is a listing that was cut short")
+}
+
+// Operators link the place of their backups to a mounted share.
+func TestStoreMayBeALink(t *testing.T) {
+	root := t.TempDir()
+	require.NoError(t, os.Symlink(t.TempDir(), filepath.Join(root, "share")))
+	s, err := Options{Dir: root}.Open("file:share")
+	require.NoError(t, err)
+	put(t, s, "name", "content")
+
+	all, err := s.List(t.Context(), "")
+	require.NoError(t, err)
+	require.Len(t, all, 1)
+	require.Equal(t, "name", all[0].Name)
+	require.EqualValues(t, len("content"), all[0].Size)
+}
