@@ -2,7 +2,9 @@ package replica
 
 import (
 	"context"
+	"fmt"
 	"net"
+	"os"
 	"sync"
 	"testing"
 
@@ -90,4 +92,31 @@ func TestWhatTheMetasRefuse(t *testing.T) {
 	require.ErrorContains(t, s.changeAccess(auth.Change{}), "no majority")
 	_, err := s.latestRules()
 	require.Error(t, err, "a refusal is not taken for rules without users")
+}
+
+// The client waits for the answer, so losing every race must end in an error.
+func TestEditOfIndexesGivesUpInTheEnd(t *testing.T) {
+	var m fakeMeta
+	tries := 0
+	err := m.server(t).editIndexes("t", func(all []setting.Index) ([]setting.Index, error) {
+		tries++
+		others, _ := adding(fmt.Sprint("other", tries))(nil)
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.indexes = setting.IndexesText(others)
+		return adding("mine")(all)
+	})
+	require.ErrorContains(t, err, "try again")
+	require.Equal(t, editTries, tries)
+}
+
+// The front turns the error of its own edit into a result code, so it must come back unchanged.
+func TestRefusedEditChangesNothing(t *testing.T) {
+	var m fakeMeta
+	err := m.server(t).editIndexes("t", func(all []setting.Index) ([]setting.Index, error) {
+		all, _ = adding("x")(all)
+		return all, os.ErrExist
+	})
+	require.Equal(t, os.ErrExist, err)
+	require.Zero(t, m.updates)
 }

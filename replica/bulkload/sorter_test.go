@@ -59,3 +59,38 @@ func TestSorterLosesNothingInSilence(t *testing.T) {
 	require.NoError(t, s.add([]byte("00a"), nil, 0))
 	require.ErrorIs(t, s.spill(), os.ErrClosed)
 }
+
+// The visitor writes the output, and fails when the disk is low or the load is cancelled. That ends
+// the drain at once, whether the records are in memory or are being merged.
+func TestDrainEndsWithTheFirstErrorOfItsVisitor(t *testing.T) {
+	for _, limit := range []int{1, sortBytes} {
+		s := newSorter(t, limit)
+		require.NoError(t, s.add([]byte("00a"), nil, 0))
+		require.NoError(t, s.add([]byte("00b"), nil, 0))
+
+		visits := 0
+		err := s.drain(func(_, _ []byte, _ uint32) error {
+			visits++
+			return errAway
+		})
+		require.ErrorIs(t, err, errAway)
+		require.Equal(t, 1, visits)
+	}
+}
+
+// Memory is bounded by the limit, and scratch space by the largest partition.
+func TestSorterReusesItsRoom(t *testing.T) {
+	const limit, records, size = 100, 50, itemHeader + 3
+	s := newSorter(t, limit)
+	for range 3 {
+		for i := range byte(records) {
+			require.NoError(t, s.add([]byte{0, 0, i}, nil, 0))
+			require.Less(t, len(s.items), limit)
+		}
+		require.NoError(t, s.drain(func(_, _ []byte, _ uint32) error { return nil }))
+	}
+
+	info, err := s.scratch.(*os.File).Stat()
+	require.NoError(t, err)
+	require.EqualValues(t, records*size, info.Size())
+}

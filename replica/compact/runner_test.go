@@ -111,3 +111,64 @@ func TestCloseWaitsAndNothingStartsAfterIt(t *testing.T) {
 		require.EqualValues(t, 1, reps.runs.Load())
 	}
 }
+
+// After an outage a node has clients waiting and logs to catch up on. A daily compaction that it
+// has missed waits for its next time.
+func TestRestartDoesNotMakeUpForAMissedNight(t *testing.T) {
+	night, dir := time.Date(2030, 5, 5, 3, 0, 0, 0, time.UTC), t.TempDir()
+	lastWeek := night.AddDate(0, 0, -7)
+	require.NoError(t, Record{Began: lastWeek, Finished: lastWeek}.Save(dir))
+	var now time.Time
+	r := NewRunner(obs.Discard(), func() time.Time { return now })
+	defer r.Close()
+	target := new(replicas).target(dir, 0, setting.Compaction{MaxRunning: 1, Daily: setting.Daily{Minutes: []int{3 * 60}}})
+
+	for _, step := range []struct {
+		after time.Duration
+		want  State
+	}{
+		{time.Second, Finished},
+		{24*time.Hour - time.Second, Finished},
+		{24 * time.Hour, Running},
+	} {
+		now = night.Add(step.after)
+		r.Tick([]Target{target})
+		require.Equal(t, step.want, r.Status(target.ID).State, step.after)
+	}
+}
+
+// The metas compare Began with the time of their request. It must stay that of the last success
+// while another compaction runs, and after that one has failed.
+func TestOnlyASuccessMovesTheRecord(t *testing.T) {
+	dir, before := t.TempDir(), Record{Began: time.UnixMilli(100), Finished: time.UnixMilli(200)}
+	require.NoError(t, before.Save(dir))
+	reps, r := replicas{let: make(chan error)}, NewRunner(obs.Discard(), time.Now)
+	defer r.Close()
+	target := reps.target(dir, 0, asked)
+
+	r.Tick([]Target{target})
+	require.Equal(t, Status{Running, before}, r.Status(target.ID))
+
+	reps.let <- engine.ErrNoSpace
+	r.wg.Wait()
+	require.Equal(t, before, r.Status(target.ID).Record)
+	stored, err := Load(dir)
+	require.NoError(t, err)
+	require.Equal(t, before, stored)
+}
+
+// Only Disabled throws away the work that a compaction has done so far.
+func TestLowerLimitsLetACompactionFinish(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := NewRunner(obs.Discard(), time.Now)
+		defer r.Close()
+		target := new(replicas).target(t.TempDir(), 0, asked)
+		r.Tick([]Target{target})
+
+		r.SetLimit(0)
+		target.Schedule = setting.Compaction{}
+		r.Tick([]Target{target})
+		synctest.Wait()
+		require.Equal(t, Running, r.Status(target.ID).State)
+	})
+}

@@ -62,3 +62,16 @@ func TestOpenItersErrorNamesThem(t *testing.T) {
 	require.Equal(t, `close d: 10 iterators were open: "scan" ["a", "\xff") for 1s;`, e.Error()[:strings.Index(e.Error(), ";")+1])
 	require.True(t, strings.HasSuffix(e.Error(), "and 2 more"))
 }
+
+// C finds the keys of a MultiGet by their lengths alone, and fills the same page while it reads
+// them.
+func TestPackedKeysAreApartFromTheRows(t *testing.T) {
+	var p Page
+	p.UnsafePack([][]byte{[]byte("of an earlier call")})
+	packed, lens := p.UnsafePack([][]byte{[]byte("ab"), nil, []byte("c")})
+	buf, _ := p.UnsafeReserve(8, 3)
+	clear(buf)
+
+	require.Equal(t, "abc", string(packed))
+	require.Equal(t, []uint32{2, 0, 1}, lens)
+}

@@ -96,3 +96,53 @@ func TestEveryByteIsEscapedReversibly(t *testing.T) {
 		require.False(t, strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' }))
 	}
 }
+
+// crowd gives every counter to a key of its own, with eight requests in second 1.
+func crowd(s *Sketch) {
+	for i := range 8 * slots {
+		s.Observe([]byte{byte(i % slots)}, 1)
+	}
+}
+
+// A key that takes over a counter is not blamed for the requests of its predecessor, neither at
+// once nor when the counts have been halved.
+func TestInheritedCountIsNeverReported(t *testing.T) {
+	var s Sketch
+	crowd(&s)
+	for range 20 {
+		s.Observe([]byte("late"), 1)
+	}
+
+	want := Key{Key: []byte("late"), Length: 4, Count: 20, Share: 20.0 / (8*slots + 20)}
+	require.Equal(t, []Key{want}, s.Top(1, 1))
+	want.Count /= 2
+	require.Equal(t, []Key{want}, s.Top(1, 1+halfLife))
+}
+
+// Observe is on the path of every request. It may not wait for an operator's query, and it reuses
+// the memory of the key that it evicts.
+func TestObserveNeitherWaitsNorAllocates(t *testing.T) {
+	var s Sketch
+	s.mu.Lock()
+	s.Observe([]byte("dropped"), 1)
+	s.mu.Unlock()
+	require.Empty(t, s.Top(1, 1))
+
+	crowd(&s)
+	before := s.Top(1, 1)
+	k := []byte{slots}
+	require.Zero(t, testing.AllocsPerRun(100, func() {
+		k[0]++
+		s.Observe(k, 1)
+	}))
+	require.Equal(t, []byte{0}, before[0].Key, "a result does not share that memory")
+}
+
+// An operator's new detection must not be diluted by the requests before it.
+func TestSharesBeginAnewAfterAReset(t *testing.T) {
+	var s Sketch
+	crowd(&s)
+	s.Reset()
+	s.Observe([]byte{0}, 1)
+	require.Equal(t, []Key{{Key: []byte{0}, Length: 1, Count: 1, Share: 1}}, s.Top(slots, 1))
+}

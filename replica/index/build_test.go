@@ -1,6 +1,9 @@
 package index
 
 import (
+	"cmp"
+	"math"
+	"math/rand/v2"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -100,4 +103,46 @@ func TestSilentShardDoesNotHoldUpOthers(t *testing.T) {
 		synctest.Wait()
 		require.True(t, s.indexes.All[0].Ready)
 	})
+}
+
+// The host repeats its list every second, in new slices. That must not interrupt a build.
+func TestUnchangedListLeavesABuildAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, r := slowShard{newShard(t, 1)}, NewRunner(obs.Discard())
+		defer r.Close()
+		r.Tick([]Target{{s, []setting.Index{on("a")}}})
+		time.Sleep(1500 * time.Millisecond)
+		r.Tick([]Target{{s, []setting.Index{on("a")}}})
+		r.wg.Wait()
+		require.True(t, s.indexes.All[0].Ready)
+	})
+}
+
+// Leaders come and go and the operator keeps changing the list. In the end the shard has the
+// indexes last asked for, and each was built over all keys, once, since it was last added.
+func TestInterruptedBuildsCoverEachKeyOnce(t *testing.T) {
+	s, r := newShard(t, 2*stepRows+1), rand.New(rand.NewPCG(1, 0))
+	all := []setting.Index{on("a"), on("b"), on("c")}
+	for range 20 {
+		s.leadsFor = len(s.steps) + r.IntN(6)
+		s.run(all[r.IntN(2) : 2+r.IntN(2)]...)
+	}
+	s.leadsFor = math.MaxInt
+	s.run(all[1:]...)
+
+	const end = "the end"
+	reached := map[string]string{}
+	for _, step := range s.steps {
+		switch bin := step.Def.Bin; step.Do {
+		case kv.IndexAdd:
+			require.NotContains(t, reached, bin)
+			reached[bin] = ""
+		case kv.IndexDrop:
+			delete(reached, bin)
+		case kv.IndexBuild:
+			require.Equal(t, reached[bin], string(step.From))
+			reached[bin] = cmp.Or(string(step.To), end)
+		}
+	}
+	require.Equal(t, map[string]string{"b": end, "c": end}, reached)
 }

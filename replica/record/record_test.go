@@ -5,8 +5,11 @@ import (
 	"errors"
 	"math"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/key"
 )
 
 func TestGoldenBytes(t *testing.T) {
@@ -98,4 +101,21 @@ func FuzzDecode(f *testing.F) {
 			t.Fatalf("round trip: %x became %x", b, again)
 		}
 	})
+}
+
+// Every write encodes a header and every read decodes one.
+func TestCodingCopiesNothing(t *testing.T) {
+	buf, data := make([]byte, 0, 64), []byte("data")
+	var value []byte
+	require.Zero(t, testing.AllocsPerRun(10, func() {
+		buf = Append(buf[:0], fromAfar, data)
+		_, value, _ = Decode(buf)
+	}))
+	require.Same(t, &buf[fromAfar.Len()], &value[0])
+}
+
+// Clients compute expiries with package key, and servers judge them with this one.
+func TestEpochIsThatOfTheClients(t *testing.T) {
+	require.EqualValues(t, time.Date(2016, 1, 1, 0, 0, 0, 0, time.UTC).Unix(), EpochUnix)
+	require.EqualValues(t, key.EpochUnix, EpochUnix)
 }

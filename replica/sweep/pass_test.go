@@ -226,3 +226,52 @@ func TestPassRestsAsLongAsItWorks(t *testing.T) {
 		require.Equal(t, []time.Duration{0, time.Second, 3 * time.Second}, proposed)
 	})
 }
+
+// A decision is about the record as it was read. What a client writes before the step is applied
+// must stay as the client wrote it.
+func TestRecordRewrittenDuringAStepIsLeftAlone(t *testing.T) {
+	p := newShard(t, 2)
+	p.before = func() {
+		if p.steps == 1 {
+			p.do(&kv.Put{Key: encoded(0), Expire: now + 7})
+		}
+	}
+
+	require.Equal(t, []int{0, 2, 0}, p.changesPerStep(p.target(longer)))
+	require.EqualValues(t, now+7, p.expiry(0))
+	require.EqualValues(t, now+600, p.expiry(1))
+}
+
+// The records before the stored position have not been judged by the new rules.
+func TestOtherRulesBeginAtTheFirstRecord(t *testing.T) {
+	p := newShard(t, 3)
+	almostDone := command.Pass{Rules: 99, Began: now, From: []byte{0xff, 0xff}}
+	p.sweep(command.Sweep{Next: almostDone}, func(error) {})
+
+	p.changesPerStep(p.target(longer))
+	for i := range 3 {
+		require.EqualValues(t, now+600, p.expiry(i))
+	}
+}
+
+// A daily pass over large values must neither copy them nor push hot blocks out of the cache.
+func TestPassReadsOnlyHeadersAndBypassesTheCache(t *testing.T) {
+	p := newShard(t, 1)
+	v := &optionsView{View: view{p.engine}}
+	target := p.target(longer)
+	target.Acquire = func() (View, error) { return v, nil }
+
+	p.changesPerStep(target)
+	require.True(t, v.last.Bulk)
+	require.Equal(t, record.HeaderLen, v.last.ValuePrefix)
+}
+
+type optionsView struct {
+	View
+	last engine.IterOptions
+}
+
+func (v *optionsView) NewIter(o engine.IterOptions) (engine.Iter, error) {
+	v.last = o
+	return v.View.NewIter(o)
+}

@@ -297,3 +297,72 @@ func TestPassForgetsOnlyTheWipesItWentBy(t *testing.T) {
 	require.True(t, p.apply.State().Drops.Wiped(hidden, 1, 0))
 	require.False(t, p.apply.State().Drops.Wiped(key.AppendStored(nil, []byte("k"), []byte("first")), 1, 0))
 }
+
+// ticking is a Runner in the time of synctest.
+func ticking(t *testing.T, test func(t *testing.T, tick func(...Target))) {
+	synctest.Test(t, func(t *testing.T) {
+		r := NewRunner(obs.Discard())
+		defer r.Close()
+		test(t, func(targets ...Target) {
+			r.Tick(targets, time.Now())
+			synctest.Wait()
+		})
+	})
+}
+
+// A pass reads a whole shard, so several at once would take the disk from the clients.
+func TestOnePassRunsAtATime(t *testing.T) {
+	ticking(t, func(t *testing.T, tick func(...Target)) {
+		first, second := newShard(t, 1), newShard(t, 1)
+		held, barrier := first.target(longer), make(chan func(error), 2)
+		held.Shard, held.Barrier = 1, func(done func(error)) { barrier <- done }
+
+		tick(held, second.target(longer))
+		tick(second.target(longer), held)
+		require.Len(t, barrier, 1)
+		require.Zero(t, second.steps)
+
+		(<-barrier)(nil)
+		synctest.Wait()
+		tick(held, second.target(longer))
+		require.True(t, first.stored().Done)
+		require.True(t, second.stored().Done)
+	})
+}
+
+// The pause of a day belongs to the rules and drops that the last pass went by.
+func TestNewRulesAndWipesDoNotWaitForTomorrow(t *testing.T) {
+	ticking(t, func(t *testing.T, tick func(...Target)) {
+		p := newShard(t, 1)
+		tick(p.target(longer))
+		require.EqualValues(t, now+600, p.expiry(0))
+
+		target := p.target(strings.Replace(longer, "100", "7", 1))
+		tick(target)
+		require.EqualValues(t, now+607, p.expiry(0))
+
+		p.do(&kv.Wipe{Slots: key.AllSlots, WipeRule: kv.WipeRule{What: kv.WipeAll}})
+		target.Drops = p.apply.State().Drops
+		tick(target)
+		require.Zero(t, p.expiry(0))
+	})
+}
+
+// If each new leader waited a day of its own, a shard that moves daily would never be swept.
+func TestNewLeaderWaitsOnlyForTheRestOfTheDay(t *testing.T) {
+	ticking(t, func(t *testing.T, tick func(...Target)) {
+		p, began := newShard(t, 0), time.Now()
+		target := p.target(longer)
+		target.NowSec = func() uint32 { return now + uint32(time.Since(began).Seconds()) }
+		_, err := p.run(target) // by the former leader
+		require.NoError(t, err)
+
+		time.Sleep(20 * time.Hour)
+		tick(target)
+		require.EqualValues(t, now, p.stored().Began)
+
+		time.Sleep(4 * time.Hour)
+		tick(target)
+		require.Equal(t, target.NowSec(), p.stored().Began)
+	})
+}
