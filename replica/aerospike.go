@@ -19,7 +19,9 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// aerospike makes the front for Aerospike's clients.
+// aerospike creates the front for Aerospike's clients. They know nothing of meta servers, and send
+// changes of users, indexes and functions to any node, so the front is given the means to relay
+// those.
 func (s *Server) aerospike(deps Deps, endpoint *arion.NodeEndpoint) *aerospike.Front {
 	return aerospike.New(aerospike.Options{
 		Gate: s.gate, Guard: s.node.Guard, NodeID: endpoint.NodeID, Address: endpoint.RPCAddress, Cluster: s.cfg.Node.Cluster,

@@ -65,6 +65,8 @@ func (s *Server) eachClockAhead(args []string, visit func(*host.Replica, time.Du
 	return strings.Join(lines, "\n"), nil
 }
 
+// setClockBack waits until the leader has applied the entry. Giving up the wait does not withdraw
+// it.
 func setClockBack(r *host.Replica) error {
 	done := make(chan error, 1)
 	r.SetClockBack(func(err error) { done <- err })

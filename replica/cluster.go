@@ -27,8 +27,8 @@ func (s gossiped) EachReport(f func(gate.Report)) {
 // Address implements gate.Cluster. Only the metas are believed, see learn.
 func (s gossiped) Address(node int64) string { return (*s.addresses.Load())[node] }
 
-// others are the addresses of the other replica servers, by node, but for those that gossip takes
-// for dead.
+// others returns the addresses of the other replica servers by node id, for Aerospike's list of
+// peers. It starts from what the metas have told, and lets gossip add, move and remove servers.
 func (s *Server) others() map[int64]string {
 	all := maps.Clone(*s.addresses.Load())
 	for _, m := range s.gossip.Members() {

@@ -97,6 +97,9 @@ type Server struct {
 
 // Open starts a replica server and returns once it listens. It need not have
 // found a meta server by then; Ready tells.
+//
+// Each part is opened after those that it uses. The new life of the node is recorded with the
+// position of the raft log before any replica can add to it, and connections are accepted last.
 func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err error) {
 	n, err := node.New(cfg, deps.Deps)
 	if err != nil {
@@ -171,6 +174,8 @@ func (s *Server) learn(clusterID int64, nodes []*arion.NodeEndpoint) {
 	}
 }
 
+// openHost creates the runners of background work and starts the host, which owns them from then
+// on.
 func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.Identity) error {
 	open, err := s.opener(deps)
 	if err != nil {

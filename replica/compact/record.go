@@ -33,7 +33,7 @@ type recordJSON struct {
 	FinishedUnixMS int64 `json:"finished_unix_ms"`
 }
 
-// Load reads the record of the replica in dir.
+// Load reads the record of the replica in dir. A missing file gives the zero Record and no error.
 func Load(dir string) (Record, error) {
 	raw, err := os.ReadFile(filepath.Join(dir, recordFile))
 	if errors.Is(err, fs.ErrNotExist) {

@@ -46,6 +46,12 @@ type Status struct {
 }
 
 // Runner compacts the replicas of a node, a few at a time.
+//
+// It keeps no queue. Each Tick derives what is due from the schedules and the records on disk, so a
+// one-time request survives a restart, and one that is withdrawn needs no cleanup. Compactions
+// bypass raft: every replica does its own.
+//
+// It is safe for concurrent use.
 type Runner struct {
 	log   *logrus.Entry
 	now   func() time.Time
@@ -59,7 +65,8 @@ type Runner struct {
 	jobs map[ID]*job
 }
 
-// job is what the Runner knows of a replica.
+// job holds the state of one replica, guarded by Runner.mu. A cancelled compaction stays Running
+// until the engine has returned, so a second one never starts beside it.
 type job struct {
 	target  Target
 	record  Record
@@ -70,8 +77,8 @@ type job struct {
 	seen    bool // by the present Tick
 }
 
-// DefaultLimit: RocksDB has two compaction threads by default, and clients'
-// writes need theirs.
+// DefaultLimit is the number of manual compactions that a node runs at once. It equals the default
+// number of RocksDB's compaction threads, for which more of them would only queue.
 const DefaultLimit = 2
 
 // retryDelay is the pause after a compaction that failed.
@@ -86,7 +93,7 @@ func NewRunner(log *logrus.Entry, now func() time.Time) *Runner {
 	return r
 }
 
-// SetLimit changes the number of compactions at once on the node.
+// SetLimit changes the number of compactions at once on the node. Those that run are not cancelled.
 func (r *Runner) SetLimit(n int) { r.limit.Store(int32(n)) }
 
 // Limit is the number of compactions at once on the node.
@@ -185,6 +192,8 @@ func (r *Runner) dropLocked(id ID, j *job) {
 	delete(r.jobs, id)
 }
 
+// startLocked runs a compaction in the background. Its goroutine gets a copy of the target, which
+// each Tick overwrites.
 func (r *Runner) startLocked(j *job, bottom setting.Bottom, now time.Time) {
 	ctx, cancel := context.WithCancel(r.ctx)
 	j.state, j.cancel = Running, cancel
@@ -222,7 +231,8 @@ func (r *Runner) finish(j *job, t Target, began time.Time, err error) {
 	log.Info("manual compaction finished")
 }
 
-// Status returns what is known of a replica.
+// Status returns the state of a replica and its last successful compaction. It is zero for one that
+// the last Tick did not list.
 func (r *Runner) Status(id ID) Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -54,7 +54,8 @@ func decodeCursor(b []byte) (c cursor) {
 	return c
 }
 
-// placeOf is what was known of the shard that has a slot now, when the copy began.
+// placeOf returns the destination shard that had a slot when the duplication began, or nil if none
+// was recorded.
 func (c *cursor) placeOf(slot uint32) *place {
 	i := slices.IndexFunc(c.Places, func(p place) bool { return p.Slots.From <= slot && slot < p.Slots.To })
 	if i < 0 {

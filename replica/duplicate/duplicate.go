@@ -38,7 +38,8 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// Source is a shard that this node leads.
+// Source is a replica that led its shard when the host last looked. *shard.Shard implements it. It
+// is compared by identity, so a replica that has been reopened gets new senders.
 type Source interface {
 	ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error)
 	CopyPart(from []byte, maxBytes int) (shard.Part, error)
@@ -58,7 +59,8 @@ type remote interface {
 	Partitions(ctx context.Context) (int, error)
 }
 
-// Target is a shard whose changes are to be sent.
+// Target pairs a shard with one destination. A running sender takes only Ends from later calls of
+// Tick.
 type Target struct {
 	Number uint64 // of the table
 	Table  string
@@ -100,6 +102,9 @@ func New(now func() time.Time, certs string, log *logrus.Entry) *Runner {
 
 // Tick sets the complete list of shards and destinations. It starts the missing senders, cancels
 // the others, and closes the clients of clusters that are no longer needed.
+//
+// It does not wait for a cancelled sender, whose last request may therefore overlap with the first
+// of its successor.
 func (r *Runner) Tick(targets []Target) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -138,7 +143,8 @@ func (r *Runner) Close() {
 	r.done.Wait()
 }
 
-// Status says how far the shards led here are.
+// Status returns the progress of each sender, in no particular order. The lag is computed at the
+// time of the call, so it keeps growing while a sender hangs.
 func (r *Runner) Status() []ops.Duplication {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -149,8 +155,12 @@ func (r *Runner) Status() []ops.Duplication {
 	return all
 }
 
-// Known is the version up to which a table of another cluster has what a shard has written, 0 if it
-// is sent nothing.
+// Known returns the version up to which a shard's writes have reached the remote table with that
+// number, or 0 if that is unknown.
+//
+// It serves duplication in the opposite direction. When the remote table sends a copy, a record
+// that the copy lacks may have been deleted there, or may never have arrived. This version tells
+// the two apart; see kv.Copied.
 func (r *Runner) Known(of Source, table uint64) uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -185,6 +195,8 @@ func (r *Runner) Needs(of Source, clusters int) time.Duration {
 	return min(r.now().Sub(time.UnixMilli(int64(oldest)))+noteMargin, maxBehind)
 }
 
+// cluster returns the key of a shared client. It includes the certificate, which determines what
+// the client may do.
 func cluster(d *setting.Duplication) string { return strings.Join(d.Metas, ",") + " " + d.Certs }
 
 // certificate resolves the certificate name in a table's setting to a directory under below. Paths
@@ -238,7 +250,9 @@ func (r *Runner) table(ctx context.Context, d *setting.Duplication) (remote, err
 }
 
 const (
-	// pageBytes is about what is sent at once, and requestBytes the most.
+	// pageBytes is how much of the feed or of a copy one step reads. The changes of one entry are
+	// never divided between pages and can be far larger, so a request is sent early once it exceeds
+	// requestBytes.
 	pageBytes    = 1 << 20
 	requestBytes = 4 << 20
 	sendTimeout  = 10 * time.Second
@@ -269,7 +283,8 @@ type errAnew struct{ why string }
 
 func (e errAnew) Error() string { return "the table is copied anew: " + e.why }
 
-// run sends until ctx ends.
+// run repeats step until ctx ends. No error is final, since an operator may mend the other cluster
+// at any time. Status shows the latest error, and only the first of an outage is logged.
 func (s *sending) run(ctx context.Context) {
 	log := s.runner.log.WithFields(logrus.Fields{"table": s.Table, "shard": s.Shard, "to": s.status.To})
 	failing := false
@@ -339,7 +354,9 @@ func (s *sending) loadCursor(ctx context.Context) error {
 	return err
 }
 
-// note writes the cursor down and waits until that is in the log.
+// note stores the cursor through the log and waits until it is applied. Only then does Needs let go
+// of the changes before it. After an error the next leader may find either cursor, and both are
+// safe.
 func (s *sending) note(ctx context.Context) error {
 	s.cursor.Slots = s.Source.Slots()
 	err := wait.Callback(ctx, func(done func(error)) { s.Source.NoteSent(s.To.ID, s.cursor.encode(), done) })

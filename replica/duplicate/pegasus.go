@@ -78,6 +78,7 @@ func (s *sending) byPartition(page []byte, count int32, copied bool) (map[int32]
 	return partitions, err
 }
 
+// sendPartition sends the changes of one partition in order, and stops at the first failure.
 func (s *sending) sendPartition(ctx context.Context, changes []feed.Change) error {
 	for len(changes) > 0 {
 		n := fitting(changes)

@@ -281,7 +281,8 @@ func (s *sending) follow(ctx context.Context) error {
 	return s.idle(ctx, applied)
 }
 
-// idle is called when all is sent. It waits for the next entry, or a while.
+// idle is called when everything has been sent. It waits for the next entry, or for look at most.
+// The caller got applied before it read the feed, so an entry that came in between is not missed.
 func (s *sending) idle(ctx context.Context, applied <-chan struct{}) error {
 	if err := s.probe(ctx); err != nil {
 		return err
@@ -313,7 +314,7 @@ func (s *sending) watch(ctx context.Context) error {
 	return nil
 }
 
-// request is what one shard is sent.
+// request is the share of a page that goes to one destination shard.
 type request struct {
 	to client.Duplicated
 	kv.Duplicate
@@ -347,7 +348,9 @@ func (s *sending) send(ctx context.Context, page []byte, part *shard.Part) error
 	return s.deliver(ctx, requests)
 }
 
-// eachLast calls visit for the changes of a page, see feed.ReadLast.
+// eachLast calls visit for the changes of a page, but of several writes to one record in one entry
+// only for the last. They have the same time and version, so the receiver would keep the first. See
+// feed.ReadLast.
 func eachLast(page []byte, visit func(version uint64, c *feed.Change) error) error {
 	for rest := page; len(rest) > 0; {
 		version, batch, behind, err := feed.CutBatch(rest)
@@ -419,7 +422,8 @@ func (s *sending) route(ctx context.Context, requests []request, own key.Slots, 
 	return err
 }
 
-// add appends what of a change lies both in own and in the slots of the request.
+// add appends the part of a change that lies both in own and in the slots of the request. After a
+// split the feed still has earlier changes of the other half, which are for that shard to send.
 func (r *request) add(own key.Slots, version uint64, c *feed.Change) {
 	switch c.Kind {
 	case feed.Wipe, feed.Drop:
@@ -453,7 +457,11 @@ func (s *sending) deliver(ctx context.Context, requests []request) error {
 	return err
 }
 
-// request sends one, and again as long as the shard has more of a copied range to look through.
+// request sends one request. The receiver may need several entries to check its own records against
+// a part of a copy. It then answers with the key to go on from, and the request is repeated for the
+// rest of the range.
+//
+// Calls run concurrently, and only read the cursor.
 func (s *sending) request(ctx context.Context, r *request) error {
 	for {
 		d, err := s.to.Duplicate(ctx, uint16(r.Slots.From), s.Number, &r.Duplicate)

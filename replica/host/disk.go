@@ -56,6 +56,9 @@ func (d *Disk) Space() (capacity, available int64) {
 
 // Measure asks the file system and moves the switch. A little hysteresis keeps
 // it from flapping while a compaction frees and takes space.
+//
+// Blocks that are reserved for root do not count as available. If the call fails, the last
+// measurement stays in force.
 func (d *Disk) Measure() {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(d.dir, &st); err != nil {

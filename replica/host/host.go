@@ -342,6 +342,7 @@ func (h *Host) Each(f func(tableID, shard int32, r *Replica)) {
 	}
 }
 
+// run is the sync loop. Pokes that arrive during a round are merged into one further round.
 func (h *Host) run() {
 	for {
 		h.round()

@@ -99,6 +99,9 @@ func (h *Host) purgeLocked(s *slot) {
 
 // reclaim compacts a replica to free the space of the records that it lost in a split. This is not
 // urgent, so a node does it for one replica at a time.
+//
+// Success is recorded in the replica's directory. After a failure it is tried again at the next
+// start of the server; until then ordinary compactions drop the records that they come across.
 func (h *Host) reclaim(id shardID, r *Replica, end uint32) {
 	log := h.log.WithField("shard", id.String())
 	if err := r.DropBases(end); err != nil {

@@ -41,9 +41,14 @@ const (
 // Sketch counts the keys of one sort of requests of one shard. The zero
 // Sketch is ready. Safe for concurrent use.
 type Sketch struct {
+	// These decide without the lock which requests are sampled. A race at the turn of a second only
+	// shifts the point at which sampling begins.
 	second atomic.Int64  // that seen counts
 	seen   atomic.Uint64 // requests in it
 
+	// The first used elements of hashes and items are the counters. The hashes lie apart so that a
+	// search reads few cache lines. total is the weight of all requests, and is halved with the
+	// counts.
 	mu     sync.Mutex
 	hashes [slots]uint64
 	items  [slots]item
@@ -52,6 +57,7 @@ type Sketch struct {
 	halved int64 // second of the last halving
 }
 
+// item is one counter. The weight of the samples of its key lies between count-excess and count.
 type item struct {
 	key    []byte
 	length int // of the whole key
@@ -65,6 +71,8 @@ var seed = maphash.MakeSeed()
 
 // Observe counts one request for key in a second of the wall clock. key is not
 // kept.
+//
+// It never blocks: a request that finds the sketch locked is not counted.
 func (s *Sketch) Observe(key []byte, second int64) {
 	if old := s.second.Load(); old != second && s.second.CompareAndSwap(old, second) {
 		s.seen.Store(0)
@@ -135,7 +143,8 @@ func (s *Sketch) decayLocked(second int64) {
 	}
 }
 
-// Key is a key with what is known of it.
+// Key describes one key of a Sketch. Share and Count leave out what its counter inherited, so apart
+// from the error of sampling they are lower bounds.
 type Key struct {
 	Key    []byte  // the first bytes of a very long one
 	Length int     // of the whole key
@@ -144,6 +153,8 @@ type Key struct {
 }
 
 // Top returns the hottest keys, hottest first, at most n.
+//
+// second is the present Unix time, by which the counts of an idle shard fade. The keys are copies.
 func (s *Sketch) Top(n int, second int64) []Key {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,6 +1,13 @@
-// Package index makes the secondary indexes of shards that a table is to have, and takes away the
-// others. Writes keep an index right from its first step on; older records come in by further steps,
-// which are entries of the shard's log like it. See docs/design/0018.
+// Package index brings the secondary indexes of each shard in line with those that its table
+// defines. See docs/design/0018.
+//
+// The leader does this in steps, each of which is a log entry (kv.Index) that package apply carries
+// out on every replica. The first step adds the index, and from then on every write maintains it.
+// Build steps then index the existing records, one key range each. The last one has no upper bound
+// and marks the index ready.
+//
+// A step names only a range, whose records are read when it is applied, so it cannot conflict with
+// a client's write. All progress is in the shard's state, from which the next leader continues.
 package index
 
 import (
@@ -44,7 +51,8 @@ type Target struct {
 	Want []setting.Index
 }
 
-// Runner does the steps, for one index of a shard at a time.
+// Runner proposes the steps for the shards that a node leads. Shards are worked on concurrently,
+// and each has one step in flight at most. It is safe for concurrent use.
 type Runner struct {
 	log    *logrus.Entry
 	ctx    context.Context
@@ -55,7 +63,8 @@ type Runner struct {
 	running map[Shard]job
 }
 
-// job is the work under way on one shard.
+// job is the work under way on one shard. A cancelled job stays in Runner.running until its
+// goroutine ends, so its successor does not overlap with it.
 type job struct {
 	want   []setting.Index
 	cancel context.CancelFunc
@@ -68,7 +77,8 @@ func NewRunner(log *logrus.Entry) *Runner {
 	return r
 }
 
-// Close waits for the steps under way.
+// Close cancels all work and waits for its goroutines. A step that was proposed may still be
+// applied.
 func (r *Runner) Close() {
 	r.cancel()
 	r.wg.Wait()
@@ -102,6 +112,7 @@ func (r *Runner) Tick(targets []Target) {
 	}
 }
 
+// wants compares definitions and not names, so renaming an index does not rebuild it.
 func (t *Target) wants(id uint64) bool {
 	return slices.ContainsFunc(t.Want, func(x setting.Index) bool { return x.ID() == id })
 }

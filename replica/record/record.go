@@ -59,7 +59,8 @@ type Header struct {
 	Origin Origin
 }
 
-// Origin says where a record was written first.
+// Origin says where a duplicated record was first written. The table is never 0, so the zero Origin
+// can stand for a local write, which stores none.
 type Origin struct {
 	Table   uint64 // the random number of a table, which no other has in any cluster
 	Version uint64 // there
@@ -124,7 +125,9 @@ func Decode(b []byte) (h Header, value []byte, err error) {
 // IndexOf is Header.Index of stored bytes, at least HeaderLen of them.
 func IndexOf(stored []byte) uint64 { return binary.BigEndian.Uint64(stored[indexOffset:]) }
 
-// SetWriteTime changes Header.WriteTimeMS of stored bytes, at least HeaderLen of them, in place.
+// SetWriteTime changes Header.WriteTimeMS of stored bytes, at least HeaderLen of them, in place. It
+// is for the records of a bulk load, whose files are written before the time of its entry is known.
+// Unlike AppendHeader it does not clamp ms.
 func SetWriteTime(stored []byte, ms uint64) {
 	binary.BigEndian.PutUint16(stored[timeOffset:], uint16(ms>>32))
 	binary.BigEndian.PutUint32(stored[timeOffset+2:], uint32(ms))

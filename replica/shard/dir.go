@@ -131,6 +131,7 @@ func (p *place) markStarted() error {
 	return p.writeIdentity(p.id)
 }
 
+// writeIdentity also syncs the parent directory, in which that of the replica may be new.
 func (p *place) writeIdentity(id identity) error {
 	raw, err := json.Marshal(id)
 	if err != nil {

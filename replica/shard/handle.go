@@ -128,6 +128,8 @@ func (s *engines) retire(h *Handle) {
 	})
 }
 
+// waitIdle waits until the last user has released h. Once patience has run out or the replica
+// closes, it waits only for closingPatience more.
 func (s *engines) waitIdle(h *Handle) {
 	select {
 	case <-h.idle:

@@ -47,6 +47,8 @@ func (l *leadership) resign() {
 	}
 }
 
+// replace installs next and wakes those who wait for a change. It fails if old is no longer
+// current, which happens when set and resign race. Only the winner closes old.over.
 func (l *leadership) replace(old, next *standing) bool {
 	if next.ledUntil = old.ledUntil; old.mine {
 		next.ledUntil = time.Now()

@@ -81,7 +81,8 @@ func (l *lease) revokeLocked() {
 	l.begin.Store(nil)
 }
 
-// bar revokes and grants no lease in term any more.
+// bar revokes the lease and refuses new ones up to term. It must precede a transfer of leadership,
+// whose target is elected without waiting for leases to end.
 func (l *lease) bar(term uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

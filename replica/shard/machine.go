@@ -271,7 +271,8 @@ func (m *machine) beginRun(bytes int) {
 	}
 }
 
-// endBatch empties the batch.
+// endBatch empties the batch and lets go of a large one. A node has hundreds of shards, and each
+// would otherwise keep the memory of its largest run.
 func (m *machine) endBatch() {
 	size := m.batch.Size()
 	m.batch.Reset()
@@ -362,6 +363,8 @@ func (m *machine) endRun(h *Handle) error {
 	return nil
 }
 
+// answerMine passes the outcomes of a stored run to the proposer. It then clears them, so that an
+// idle shard does not hold on to the values that they refer to.
 func (m *machine) answerMine(run runTimes) {
 	for i := range m.mine {
 		m.answer(m.mine[i].sequence, m.mine[i].outcomes, run)

@@ -205,6 +205,8 @@ func checkChange(now *membership, op arion.MemberOp, replicaID, nodeID, self int
 	return false, fmt.Errorf("%w: member operation %d", kv.ErrInvalid, op)
 }
 
+// requestChange proposes a change. Raft has no call for a promotion: adding a non-voting member
+// again as a voter is one.
 func (p *Shard) requestChange(op arion.MemberOp, replicaID uint64, nodeID int64, configIndex uint64) (*dragonboat.RequestState, error) {
 	switch op {
 	case arion.MemberOp_ADD_NONVOTING:
@@ -217,6 +219,8 @@ func (p *Shard) requestChange(op arion.MemberOp, replicaID uint64, nodeID int64,
 	return nil, fmt.Errorf("member operation %d", op)
 }
 
+// awaitChange waits until raft has applied a proposed change or given it up. Raft compares the
+// configuration index only when it applies the entry, so a rejection arrives here too.
 func (p *Shard) awaitChange(ctx context.Context, state *dragonboat.RequestState) error {
 	select {
 	case res := <-state.AppliedC():

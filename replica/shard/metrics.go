@@ -60,7 +60,7 @@ func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
 	return m, errors.Join(errs...)
 }
 
-// reasons are what refusals are counted by.
+// reasons maps classes of errors to labels. The texts of errors would make the series unbounded.
 var reasons = map[error]string{
 	kv.ErrNotLeader: "not_leader", kv.ErrBusy: "busy", kv.ErrTooLarge: "too_large", kv.ErrInvalid: "invalid",
 }

@@ -41,7 +41,8 @@ func newReader(p *Shard) *reader {
 	return &reader{p: p, wake: make(chan struct{}, 1)}
 }
 
-// renew asks for a fresh lease in the background.
+// renew asks for a ReadIndex round in the background. Every read in the second half of a lease
+// calls it, so it loads the flag first, and most calls write no shared memory.
 func (r *reader) renew() {
 	if !r.renewing.Load() && r.renewing.CompareAndSwap(false, true) {
 		notify(r.wake)
@@ -84,6 +85,7 @@ func answerReads(reads []func(error), err error) {
 	}
 }
 
+// run is the reader's goroutine. It ends when the shard closes, and leaves no read unanswered.
 func (r *reader) run() {
 	for {
 		select {
@@ -167,6 +169,8 @@ func (r *reader) readIndex(led *standing) error {
 	}
 }
 
+// readOutcome translates raft's result. A leader drops a ReadIndex until it has committed an entry
+// of its own term, because until then its commit index may be too low.
 func readOutcome(res dragonboat.RequestResult) error {
 	switch {
 	case res.Completed():

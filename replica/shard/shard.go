@@ -173,6 +173,8 @@ func Open(ctx context.Context, o Options) (*Shard, error) {
 	return p, nil
 }
 
+// newShard wires the parts together, without I/O or goroutines. The state machine reaches the
+// proposer and raft only through functions, so it can be driven without a raft group.
 func newShard(o Options) *Shard {
 	a := o.Assignment
 	p := &Shard{
@@ -249,6 +251,9 @@ func (p *Shard) openData() error {
 	return nil
 }
 
+// start opens the data, hands the state machine to raft and starts the goroutines. The directory is
+// marked as started only after raft has a log for the replica. In the other order, a crash between
+// the two would look like a lost log.
 func (p *Shard) start(ctx context.Context) error {
 	if err := p.openData(); err != nil {
 		return err
@@ -306,6 +311,8 @@ func (p *Shard) adopt() error {
 	return p.machine.adopt(p.o.ParentDir, command.Split{At: id.Slots.From, Attempt: base.Attempt})
 }
 
+// startRaft subscribes to raft's events before it starts the replica, so that the first election is
+// not missed.
 func (p *Shard) startRaft(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, openWait)
 	defer cancel()
@@ -324,6 +331,7 @@ func (p *Shard) startRaft(ctx context.Context) error {
 
 // The event handlers must not block: raft waits for them.
 
+// onLeader revokes the lease before it publishes the change, because reads look only at the lease.
 func (p *Shard) onLeader(leader, term uint64) {
 	if p.leadership.get().leader != leader || p.leadership.get().term != term {
 		p.lease.revoke()
@@ -333,6 +341,7 @@ func (p *Shard) onLeader(leader, term uint64) {
 	}
 }
 
+// onMembers revokes the lease, which rests on the promises of a majority of the former members.
 func (p *Shard) onMembers() {
 	p.lease.revoke()
 	p.members.stale.Store(true)

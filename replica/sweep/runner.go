@@ -55,17 +55,20 @@ type View interface {
 	Release()
 }
 
-// Target is the leading replica of a shard.
+// Target is the leading replica of a shard, with the rules and drops as they were at one Tick. A
+// pass keeps the Target that it began with.
 type Target struct {
 	Table, Shard int32
 	Rules        *setting.Rules // nil = none
 	Drops        *kv.Drops      // whose records are deleted as well
 	Model        setting.Model  // of the table
-	// Acquire opens what is applied; Barrier says when it is all that is committed.
+	// Acquire borrows the engine. Barrier reports once that holds all that was committed before the
+	// call, and fails on a replica that no longer leads.
 	Acquire func() (View, error)
 	Barrier func(done func(error))
 	Sweep   func(s command.Sweep, done func(error))
-	NowSec  func() uint32
+	// NowSec returns the time by which records expire, in seconds since record.EpochUnix.
+	NowSec func() uint32
 }
 
 // setPrefix is how many bytes of a stored value are read to find the name of its set.
@@ -112,7 +115,8 @@ type Runner struct {
 	notYet  map[id]pause
 }
 
-// pause is when a shard has to be looked at again under these rules.
+// pause holds back the next pass of a shard until a time, unless its digest changes. It only saves
+// work: the stored pass decides what is due, so a restart may forget it.
 type pause struct {
 	rules uint64
 	at    time.Time
@@ -131,8 +135,12 @@ func (r *Runner) Close() {
 	r.wg.Wait()
 }
 
-// Tick starts a pass if one is due and none runs. targets are all shards led
-// by this node whose table has rules; a pass of another shard, or by other rules, is cancelled.
+// Tick starts a pass if one is due and none runs. targets are all shards led by this node that have
+// rules or drops.
+//
+// The running pass is cancelled if its shard is not listed or its rules have changed. New drops do
+// not cancel it, or frequent wipes could keep it from ever finishing. They are left to the next
+// pass.
 func (r *Runner) Tick(targets []Target, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -163,6 +171,8 @@ func (r *Runner) Tick(targets []Target, now time.Time) {
 	}
 }
 
+// startLocked runs a pass in the background. One that fails is paused too, which gives the other
+// shards their turn.
 func (r *Runner) startLocked(k id, t Target) {
 	ctx, cancel := context.WithCancel(r.ctx)
 	r.running, r.rules, r.stop = k, t.rulesDigest(), cancel
@@ -183,7 +193,8 @@ func (r *Runner) startLocked(k id, t Target) {
 	})
 }
 
-// pass is one go at a shard.
+// pass is one leader's attempt to get through a shard. stored is the replicated state as last read
+// from the engine.
 type pass struct {
 	Target
 	ctx    context.Context
@@ -194,8 +205,11 @@ type pass struct {
 // errOvertaken means that a step had no effect because another leader had advanced the pass.
 var errOvertaken = errors.New("another leader sweeps the shard")
 
-// run goes through the shard from where the stored pass is, and returns when
-// to look again.
+// run continues the stored pass, or begins a new one if that has finished a day ago or went by
+// other rules. It returns when the next is due.
+//
+// Continuing is a matter of correctness. A rule may add to a record's present expiry, and would do
+// so twice if a new leader started from the first key.
 func (p *pass) run() (next time.Time, err error) {
 	// What a former leader had in the log is applied after this.
 	if err := p.wait(p.Barrier); err != nil {
@@ -257,7 +271,12 @@ func (p *pass) page() error {
 	return p.step(next, changes)
 }
 
-// judge reads on from the position. from is where to go on, nil at the end.
+// judge reads one page from p.at on and returns the changes that it calls for. from is the first
+// key that was not judged, or nil at the end of the shard.
+//
+// Each page has an iterator of its own, so a long pass keeps neither old files nor a replaced
+// engine alive. A damaged record ends the pass: finishing would forget drops that may still hide
+// this record on the other replicas.
 func (p *pass) judge() (changes []command.Change, from []byte, err error) {
 	v, err := p.Acquire()
 	if err != nil {
@@ -325,7 +344,8 @@ func (p *pass) step(next command.Pass, changes []command.Change) error {
 	return nil
 }
 
-// wait makes a call with a callback into one that blocks.
+// wait blocks until call reports, for stepTimeout at most. A step that has timed out may still be
+// applied; its condition keeps it from taking effect beside a repetition.
 func (p *pass) wait(call func(done func(error))) error {
 	ctx, cancel := context.WithTimeout(p.ctx, stepTimeout)
 	defer cancel()
