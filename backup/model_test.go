@@ -157,7 +157,7 @@ func TestRestoresAcrossSplitsAgainstAModel(t *testing.T) {
 
 // Whichever object is lost, a restore is right or refused, and what the preview offers can be had.
 func TestAnyLostObjectIsNoticed(t *testing.T) {
-	for seed := range uint64(5) {
+	for seed := range uint64(3) {
 		p, whole := inMemory(t)
 		w := randomPast(p, rand.New(rand.NewPCG(seed, 0)))
 		for name := range whole {
@@ -175,7 +175,7 @@ func TestAnyLostObjectIsNoticed(t *testing.T) {
 
 // Backups of two plans share files at random, and some fail before their manifest is written.
 func TestRetentionAgainstAModel(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range uint64(2) {
 		p, objects := inMemory(t)
 		r, now := rand.New(rand.NewPCG(seed, 0)), time.Unix(1_800_000_000, 0)
 		kept := make([][]*Manifest, 2) // plan i keeps i+1

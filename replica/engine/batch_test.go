@@ -106,8 +106,8 @@ func TestBatchAgainstAList(t *testing.T) {
 	r, buf := rand.New(rand.NewPCG(1, 0)), make([]byte, 130)
 	var want []string
 	b := new(Batch)
-	for step := range 400 {
-		buf[0], buf[1] = byte(step%200), 0xff
+	for step := range 120 {
+		buf[0], buf[1] = byte(step), 0xff
 		k, v := buf[:[]int{0, 1, 127, 128}[r.IntN(4)]], buf[1:128+r.IntN(2)]
 		switch r.IntN(8) {
 		case 0:

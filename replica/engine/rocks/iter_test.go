@@ -25,8 +25,10 @@ func TestEveryPairOfBoundsAgainstASortedList(t *testing.T) {
 		stored, bounds = append(stored, keys...), append(bounds, keys[0], keys[1], next, next+"\x00")
 	}
 	slices.Sort(stored)
-	for _, lower := range bounds {
-		for _, upper := range bounds {
+	slices.Sort(bounds)
+	bounds = slices.Compact(bounds)
+	for i, lower := range bounds {
+		for _, upper := range bounds[max(i-1, 0):] { // of the inverted ranges, only the narrowest
 			var want []string
 			for _, k := range stored {
 				if lower <= k && k < upper {

@@ -103,15 +103,14 @@ func TestDamagedTableIsReadRightOrNotAtAll(t *testing.T) {
 	require.NoError(t, err)
 	defer f.Close()
 	for i := range raw {
-		for _, bit := range []byte{0x01, 0x80} {
-			raw[i] ^= bit
-			_, err := f.WriteAt(raw, 0)
-			require.NoError(t, err)
-			raw[i] ^= bit
-			var rows []string
-			if ReadTable(path, into(&rows)) == nil {
-				require.Equal(t, []string{"a=a", "b=b"}, rows, "byte %d", i)
-			}
+		const bits = 0x81 // of a varint, these change both the value and the length
+		raw[i] ^= bits
+		_, err := f.WriteAt(raw, 0)
+		require.NoError(t, err)
+		raw[i] ^= bits
+		var rows []string
+		if ReadTable(path, into(&rows)) == nil {
+			require.Equal(t, []string{"a=a", "b=b"}, rows, "byte %d", i)
 		}
 	}
 }

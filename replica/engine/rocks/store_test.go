@@ -28,7 +28,7 @@ func keysIn(t *testing.T, s *store, o engine.IterOptions) (keys []string) {
 
 func TestValuesAroundTheSizeOfTheirBuffer(t *testing.T) {
 	s, k := open(t, newOpener(t, DefaultConfig()), t.TempDir()), []byte("k")
-	for _, room := range []int{valueGuess, getRoom, firstRoomBytes - len(k), engine.MaxLookup} {
+	for _, room := range []int{valueGuess, getRoom, firstRoomBytes - len(k)} {
 		for size := room - 1; size <= room+1; size++ {
 			var b engine.Batch
 			want := bytes.Repeat([]byte{byte(size) | 1}, size)
@@ -42,7 +42,7 @@ func TestValuesAroundTheSizeOfTheirBuffer(t *testing.T) {
 			require.Zero(t, buf[room], "C wrote beyond the capacity")
 
 			var many, page engine.Page
-			require.NoError(t, s.MultiGet([][]byte{k}, &many), "one key is never too much")
+			require.NoError(t, s.MultiGet([][]byte{k}, &many))
 			require.True(t, bytes.Equal(want, many.Value(0)), size)
 
 			it, err := s.NewIter(engine.IterOptions{})
@@ -52,8 +52,22 @@ func TestValuesAroundTheSizeOfTheirBuffer(t *testing.T) {
 			require.True(t, bytes.Equal(want, page.Value(0)), size)
 		}
 	}
-	require.NoError(t, s.Flush())
-	require.NoError(t, s.MultiGet([][]byte{k}, new(engine.Page)), "nor is it in a table")
+}
+
+// MaxLookup bounds what several keys may fetch together. A single value is read whatever its size,
+// from the memtable and from a table.
+func TestOneKeyIsNeverTooMuch(t *testing.T) {
+	s, k := open(t, newOpener(t, DefaultConfig()), t.TempDir()), []byte("k")
+	var b engine.Batch
+	b.Put(k, make([]byte, engine.MaxLookup+1))
+	require.NoError(t, s.Apply(&b))
+
+	var page engine.Page
+	for range 2 {
+		require.NoError(t, s.MultiGet([][]byte{k}, &page))
+		require.Equal(t, engine.MaxLookup+1, len(page.Value(0)))
+		require.NoError(t, s.Flush())
+	}
 }
 
 func TestSizeOfARange(t *testing.T) {
