@@ -24,10 +24,10 @@ type recordRequest struct {
 
 	write  Write
 	key    base.Blob
-	stored []byte // the same as it is stored
+	stored []byte // key in its stored form
 	reply  GetReply
 	multi  *MultiGet // of a multi_get
-	end    int32     // slot behind those of a scan that goes onward
+	end    int32     // exclusive end slot of a scan that spans partitions
 }
 
 func (s *Records) newCall(req *rpc.Request, k *kind) *recordRequest {
@@ -52,7 +52,7 @@ func (c *recordRequest) End() {
 // maxIdleKey bounds the memory of keys that is kept for the next request.
 const maxIdleKey = 4 << 10
 
-// request is what the header says.
+// request translates the frame header for the gate.
 func (c *recordRequest) request() gate.Request {
 	return gate.Request{
 		Op: c.kind.op, Table: c.AppID, Partition: c.PartitionIndex, Stale: c.Backup, Bytes: len(c.Args),
@@ -60,7 +60,7 @@ func (c *recordRequest) request() gate.Request {
 	}
 }
 
-// origin is what replies say of this server.
+// origin returns the table, partition and server that replies name.
 func (c *recordRequest) origin() Origin {
 	return Origin{TableID: c.AppID, PartitionIndex: c.PartitionIndex, Server: c.records.server}
 }

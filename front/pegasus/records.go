@@ -19,13 +19,13 @@ import (
 type Records struct {
 	gate   *gate.Gate
 	pool   Pool
-	writes lanes  // that are forwarded
+	writes lanes  // keeps forwarded writes in order
 	server string // ip:port, for replies
 	limits Limits
 	calls  sync.Pool // of *recordRequest
 }
 
-// NewRecords makes the calls of a server with that address.
+// NewRecords returns the handlers. server is the address that replies name.
 func NewRecords(g *gate.Gate, pool Pool, server string) *Records {
 	s := &Records{gate: g, pool: pool, server: server, limits: DefaultLimits()}
 	s.calls.New = func() any {
@@ -45,7 +45,7 @@ type kind struct {
 	query func(c *recordRequest, partition key.Slots) (kv.Query, error)
 	scan  bool // the answer goes on with a context; the hash may be the partition's index
 	wide  bool // it is about a partition, or records of several hash keys
-	// onward: the scan goes on behind the partition, and its answer says how far.
+	// onward: the scan continues past the partition, and its answer says how far.
 	onward bool
 }
 

@@ -31,7 +31,7 @@ type conn struct {
 	remote string
 	who    *auth.Caller
 	slot   auth.Slot
-	lapsed bool          // who has no valid token any more
+	lapsed bool          // the caller's token is no longer valid
 	room   chan struct{} // wakes the reading goroutine when it waits
 
 	in           inbuf
@@ -52,15 +52,15 @@ type conn struct {
 
 	mu         sync.Mutex
 	out        []byte   // encoded small replies
-	idle       []byte   // the memory of the out to come
+	idle       []byte   // spare buffer that becomes the next out
 	large      [][]byte // encoded large replies
 	largeBytes int
 	sending    []byte // what is being written
-	sent       int    // of it
+	sent       int    // bytes of sending already written
 	writing    bool   // somebody writes, or will for certain
 	burst      bool   // the reading goroutine will flush
 	queue      []queued
-	queueing   bool // somebody works it off
+	queueing   bool // a goroutine is draining the queue
 	waiting    bool // the reading goroutine waits on room
 	stopping   bool // read no more: the server closes
 	closed     bool
@@ -70,7 +70,7 @@ type conn struct {
 	holds      int64            // bytes of the server's budget for requests and output
 	taken      int64            // bytes of output that the peer's side has ever taken
 	hostPorts  atomic.Bool      // see Request.KnowsHostPorts
-	told       map[notice]int64 // when last, see Request.Due; under mu
+	told       map[notice]int64 // when each notice was last due, see Request.Due; under mu
 	opened     time.Time
 	overdrawn  atomic.Bool // there was no memory for a reply, and the peer has read nothing since; or closed
 }

@@ -30,7 +30,7 @@ type State struct {
 	AppliedIndex uint64
 	// ClockMS is the shard's clock, the largest stamp applied, in Unix
 	// milliseconds. Nothing that expired before it can be seen by a later entry,
-	// which is what allows compactions to purge. It goes back only by a ClockBack,
+	// which is what allows compactions to purge. It goes back only by a KindClockBack entry,
 	// when nothing that had expired is left on any replica.
 	ClockMS uint64
 	// Slots are those whose records the shard holds. A split takes the upper ones away;

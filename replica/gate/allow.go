@@ -67,7 +67,7 @@ func (p *Pass) endsTransaction() bool {
 	if p.Model != setting.ModelBins {
 		return false
 	}
-	w, _ := p.caller.Write() // one that is none is denied
+	w, _ := p.caller.Write() // an undecodable write is denied
 	s, ok := w.(*kv.TxnStep)
 	return ok && !s.Do.Writes() && s.Do != kv.TxnOpen && s.Do != kv.TxnExtend && s.Do != kv.TxnCommit
 }

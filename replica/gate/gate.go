@@ -2,10 +2,10 @@
 // came by. A front says in the language of the store (kv) what is wanted and gets the
 // outcome in it; what every request must pass is here and nowhere else:
 //
-//	the shard is here ─► the caller may ─► the table allows it ─► the key is ours ─► disk, memory
-//	    ─► rates of the table ─► write: the log
-//	                         └─► read: lease or barrier ─► engine
-//	    ─► accounts, slow requests
+//	find the replica ─► rights ─► ownership ─► table settings ─► disk, memory ─► decode ─► quota
+//	    ─► throttle ─┬─► write: raft log
+//	                 └─► read: lease or barrier ─► engine
+//	    ─► statistics, audit log, slow log
 //
 // What is refused because another server leads can be sent there: see Forward.
 //

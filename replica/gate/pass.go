@@ -46,8 +46,8 @@ type Pass struct {
 	slot    uint16    // of the key if the client tells its hash, else the first of slots
 	table   *table.Table
 	held    throttle.Pass
-	parts   auth.Parts  // that the caller is granted
-	meter   *auth.Meter // that was charged
+	parts   auth.Parts  // the subsets of the table that the caller may access
+	meter   *auth.Meter // the quota that was charged, for refunds
 
 	write   kv.Write
 	asked   kv.Query // kept in case it is run again, after a split
@@ -56,7 +56,7 @@ type Pass struct {
 
 	// Times of the stages, zero for those skipped.
 	begin    time.Time
-	admitted time.Time // no more held back
+	admitted time.Time // released by the throttle
 	barrier  time.Time // known to be linearizable
 	started  time.Time // taken from a queue
 	trace    shard.Trace
@@ -100,7 +100,7 @@ func (p *Pass) admit(r Request, now time.Time) bool {
 		p.refuse(err)
 		return false
 	}
-	if p.write != nil && !p.write.Valid() { // nonsense costs no log entry
+	if p.write != nil && !p.write.Valid() { // an invalid write never reaches the log
 		p.written(kv.Outcome{Status: kv.Invalid}, nil)
 		return false
 	}
@@ -165,7 +165,7 @@ func (p *Pass) decode() (err error) {
 	return p.checkReleaseLevel()
 }
 
-// hashKeyOf is that of a stored key, or else of a write; nil if there is none.
+// hashKeyOf returns the hash key of a stored key, or else of a write; nil if there is none.
 func hashKeyOf(m setting.Model, w kv.Write, stored []byte) []byte {
 	if len(stored) == 0 {
 		return kv.HashKeyOf(w)
@@ -212,7 +212,7 @@ func sketchOf(l *load.Load, writes bool) *hotkey.Sketch {
 	return &l.Reads
 }
 
-// accept goes on with a request that was held back, on the queue's goroutine.
+// accept resumes a throttled request, on the goroutine of the throttle's queue.
 func (p *Pass) accept() {
 	p.admitted = time.Now()
 	p.proceed(false)

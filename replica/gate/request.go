@@ -10,12 +10,12 @@ import (
 
 // Request is what the gate must know before it looks at the operation itself.
 type Request struct {
-	Op               load.Op // for the accounts; and it says whether this is a write
+	Op               load.Op // for statistics and rights; also tells writes from reads
 	Table, Partition int32
 	// Model is that of the tables which the front's clients can use.
 	Model setting.Model
 	// Slots, if valid, are those that the request is about, for protocols whose partitions
-	// are not the table's. Partition is for people then.
+	// are not the table's. Partition then only labels the request.
 	Slots key.Slots
 	// Onward adds the partitions that follow in the order of slots, as far as the shard has
 	// them.
@@ -26,7 +26,7 @@ type Request struct {
 	Keyed bool
 	Bytes int  // that the client sent
 	Stale bool // any replica may answer, and the answer may be old
-	// Who asks: the front has it of the Guard. Nil is somebody without any rights.
+	// Who is the identity that the front got from auth.Guard. Nil has no rights.
 	Who *auth.Caller
 	// Needs, unless 0, are the rights that the request needs, instead of those of its Op.
 	Needs auth.Rights

@@ -26,7 +26,7 @@ func (p *Shard) SetClockBack(done func(error)) {
 	p.propose(command.KindClockBack, nil, done)
 }
 
-// setsClockBack reports whether entry is a ClockBack with a stamp earlier than the shard clock.
+// setsClockBack reports whether entry is a KindClockBack with a stamp earlier than the shard clock.
 func (m *machine) setsClockBack(entry command.Entry) bool {
 	return entry.Kind == command.KindClockBack && entry.StampMS < m.applier.State().ClockMS
 }

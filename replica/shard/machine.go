@@ -29,7 +29,7 @@ import (
 //
 // A run ends with the last entry that raft handed over, at maxRunBytes, and wherever the engine
 // must show the state at one exact index: before a split, after a comparison marker, and on both
-// sides of a bulk load or a ClockBack.
+// sides of a bulk load or a KindClockBack entry.
 //
 // A stored run is visible but not yet durable. After a crash the engine is back at its last flush,
 // with the matching applied index, and raft replays the entries that follow.
@@ -63,10 +63,10 @@ type machine struct {
 	limiter *Limiter
 	metrics *Metrics
 	log     *logrus.Entry
-	// answer takes the outcomes of an entry proposed here.
+	// answer is proposer.applied. It takes the outcomes of an entry proposed here.
 	answer func(sequence uint64, outcomes []kv.Outcome, run runTimes)
 	ended  func() // after the answers of a run
-	// proposer is the one in the envelopes of this life.
+	// proposer is the local proposer's id. Only entries that carry it are answered.
 	proposer uint64
 	// halt makes raft stop the replica for a reason, before it returns.
 	halt func(error)

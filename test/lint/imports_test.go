@@ -1,5 +1,5 @@
-// Package lint holds the import rules of the tree (DESIGN: imports point one
-// way, and each large dependency has one home).
+// Package lint enforces the rules of CONTRIBUTING.md on imports and locks, and keeps the
+// names of RPCs in one file.
 package lint
 
 import (
