@@ -14,6 +14,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/wait"
 	metaraft "github.com/arionkv/arion/meta/raft"
 )
@@ -37,7 +38,7 @@ type place struct {
 const (
 	placeFile   = "meta.json"
 	placeFormat = 1
-	usualRaft   = "raft"
+	usualRaft   = identity.RaftDir
 	// placeTries and placePause bound the search for the group that a server is to join.
 	placeTries = 10
 	placePause = time.Second

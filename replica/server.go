@@ -128,7 +128,7 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 		return nil, err
 	}
 	if s.raft, err = s.node.OpenRaft(raft.Options{
-		Dir: filepath.Join(cfg.Node.Dir, "raft"), Address: cfg.RaftAddress(), NodeID: int64(id.NodeID), SyncInterval: cfg.Raft.SyncInterval,
+		Dir: filepath.Join(cfg.Node.Dir, identity.RaftDir), Address: cfg.RaftAddress(), NodeID: int64(id.NodeID), SyncInterval: cfg.Raft.SyncInterval,
 		Sleep: true,
 	}); err != nil {
 		return nil, err

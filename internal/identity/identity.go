@@ -138,11 +138,17 @@ func (id Identity) check(path, role, cluster string) error {
 	return nil
 }
 
+// The directories beside the identity file that hold a server's data.
+const (
+	RaftDir   = "raft"   // the raft log
+	ShardsDir = "shards" // the replicas of a replica server
+)
+
 // fresh makes an identity for an unused directory. Data without node.json is a
 // directory whose identity was lost; guessing one could make this node speak as
 // two different members, so it is refused.
 func fresh(dir, role, cluster string) (Identity, error) {
-	for _, sub := range []string{"raft", "shards"} {
+	for _, sub := range []string{RaftDir, ShardsDir} {
 		if entries, err := os.ReadDir(filepath.Join(dir, sub)); err == nil && len(entries) > 0 {
 			return Identity{}, fmt.Errorf("%s holds data in %s but no %s: restore that file, or move the data away to join as a new node", dir, sub, FileName)
 		}

@@ -8,11 +8,12 @@ import (
 	"path/filepath"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/replica/shard"
 )
 
 // shardsDir holds the directories of the replicas.
-const shardsDir = "shards"
+const shardsDir = identity.ShardsDir
 
 // find makes a slot for every replica that lies on the disk. They are reported to the
 // metas, which say what becomes of them; until then they stay closed.
