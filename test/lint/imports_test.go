@@ -51,10 +51,7 @@ var rules = []rule{
 		in: []string{"front"}, forbids: []string{ours}, allows: []string{"auth", "idl", "internal", "kv", "replica/gate", "replica/load"},
 		instead: "a front translates between a protocol and kv, and asks replica/gate for the rest; what two fronts share goes there or into internal",
 	}, {
-		in: []string{"front"}, except: []string{"front/oxia"}, forbids: []string{"idl/oxia"},
-		instead: "a front knows its own protocol, and the frames between our servers",
-	}, {
-		in: []string{"front"}, except: []string{"front/aerospike"}, forbids: []string{"idl/aerospike"},
+		in: []string{"front"}, forbids: []string{"idl"}, allows: []string{"idl/arion", "idl/pegasus"},
 		instead: "a front knows its own protocol, and the frames between our servers",
 	}, {
 		in: []string{"replica/command", "replica/apply", "replica/shard"}, forbids: []string{"idl", "front"}, allows: []string{"idl/arion"}, tests: true,
@@ -144,6 +141,8 @@ func TestRulesFire(t *testing.T) {
 		{"front/oxia/forward.go", module + "front/pegasus", true},
 		{"front/oxia/forward.go", module + "idl/aerospike", true},
 		{"front/pegasus/write.go", module + "idl/oxia", true},
+		{"front/oxia/write.go", module + "idl/next", true},
+		{"front/next/write.go", module + "idl/next", false},
 		{"front/aerospike/module.go", module + "front/aerospike/udf", false},
 		{"front/oxia/write.go", module + "front/aerospike/udf", true},
 		{"replica/apply/write.go", module + "idl/pegasus/rrdb", true},
@@ -207,10 +206,10 @@ func (r rule) broken(f source) (imported string, bad bool) {
 	return "", false
 }
 
-// sameFront tells whether two packages are parts of one front.
+// sameFront tells whether a is part of a front, and b of the same front or of its protocol.
 func sameFront(a, b string) bool {
 	parts := strings.Split(a, "/")
-	return len(parts) > 1 && parts[0] == "front" && within(b, []string{"front/" + parts[1]})
+	return len(parts) > 1 && parts[0] == "front" && within(b, []string{"front/" + parts[1], "idl/" + parts[1]})
 }
 
 // within tells whether p is one of dirs or below one.
