@@ -66,6 +66,8 @@ func (g *Gate) duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 		err = kv.ErrNoSpace
 	case w.LatestMS() > now+uint64(maxAhead.Milliseconds()):
 		err = fmt.Errorf("%w: the clock of the cluster that sends is ahead by %v, and more than %v is not taken; to wait no longer, mend the clock, write its records again, then dup rm and dup add", kv.ErrBusy, time.Duration(w.LatestMS()-now)*time.Millisecond, maxAhead)
+	default:
+		err = g.checkReleaseLevel(w)
 	}
 	if err != nil {
 		g.guard.Meter(who).Refund(true, size) // the sender will try again

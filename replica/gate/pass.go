@@ -162,7 +162,7 @@ func (p *Pass) decode() (err error) {
 			return errNoWipe
 		}
 	}
-	return p.checkReleaseLevel()
+	return p.gate.checkReleaseLevel(p.write)
 }
 
 // hashKeyOf returns the hash key of a stored key, or else of a write; nil if there is none.
@@ -191,8 +191,8 @@ func (p *Pass) charge() error {
 func (p *Pass) fence() fence { return p.gate.fence(p.Who, p.parts, p.Model) }
 
 // checkReleaseLevel refuses a kind of write that some replica might not be able to read yet.
-func (p *Pass) checkReleaseLevel() error {
-	if err := version.Check(p.write, p.gate.host.ReleaseLevel()); err != nil {
+func (g *Gate) checkReleaseLevel(w kv.Write) error {
+	if err := version.Check(w, g.host.ReleaseLevel()); err != nil {
 		return fmt.Errorf("%w: %w", kv.ErrInvalid, err)
 	}
 	return nil
