@@ -258,7 +258,7 @@ func (c *conn) hasRoomLocked(n int64) bool {
 	if c.inFlight >= o.MaxInFlightPerConn || len(c.queue) >= maxQueue || !c.readsLocked() {
 		return false
 	}
-	return c.holds == 0 || c.srv.budget.Fits(c.holds, n, c.taken >= proof)
+	return c.holds == 0 || c.srv.budget.Fits(c.holds, n, c.taken >= provenReaderBytes)
 }
 
 // enterLocked counts a request as in flight, and reports whether the budget covers its n bytes. A

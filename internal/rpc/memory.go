@@ -17,7 +17,7 @@ import (
 // Those are left out when the connection's share is judged, so that a single large message is not
 // refused on account of itself.
 func (c *conn) takeLocked(n, already int64) bool {
-	if !c.srv.budget.TryAcquire(c.holds-already, n, c.taken >= proof) {
+	if !c.srv.budget.TryAcquire(c.holds-already, n, c.taken >= provenReaderBytes) {
 		return false
 	}
 	c.holds += n
@@ -37,7 +37,7 @@ func (c *conn) lend(n int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	others := c.holds + min(c.lent.Load(), maxReadBuf)
-	if !c.srv.budget.TryAcquire(others, int64(n), c.taken >= proof) {
+	if !c.srv.budget.TryAcquire(others, int64(n), c.taken >= provenReaderBytes) {
 		return false
 	}
 	c.lent.Add(int64(n))

@@ -41,10 +41,10 @@ const (
 	// package keep for it until it is answered.
 	requestCost = 1 << 10
 
-	// proof is how many bytes must have been written to a peer before it counts as reading its
+	// provenReaderBytes is how many bytes must have been written to a peer before it counts as reading its
 	// replies, and may use more of the budget. It exceeds what the socket buffers on both sides
 	// would absorb for a peer that never reads.
-	proof = 16 << 20
+	provenReaderBytes = 16 << 20
 
 	// lookEvery is how often a connection that is waited for and holds memory is
 	// looked at.

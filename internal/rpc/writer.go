@@ -60,7 +60,7 @@ func (c *conn) answer(r *Request, result code.Code, m frame.Message) {
 		c.makeRoomLocked(size)
 		before := len(c.out)
 		c.out, failure = appendReply(c.out, &r.Header, result, m)
-		if grown = len(c.out) - before; grown > shortOut && !c.srv.budget.Fits(c.holds-r.cost, int64(grown), c.taken >= proof) {
+		if grown = len(c.out) - before; grown > shortOut && !c.srv.budget.Fits(c.holds-r.cost, int64(grown), c.taken >= provenReaderBytes) {
 			result = r.noMemory()
 			c.out, _ = appendReply(c.out[:before], &r.Header, result, nil)
 			c.overdrawn.Store(true) // until at least this has gone

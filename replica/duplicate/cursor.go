@@ -28,13 +28,13 @@ type cursor struct {
 	// without one, because the destination may have missed changes.
 	Anew bool `json:",omitempty"`
 	// BeganMS is when the copy began, and Places are where it went.
-	BeganMS uint64  `json:",omitempty"`
-	Places  []place `json:",omitempty"`
+	BeganMS uint64        `json:",omitempty"`
+	Places  []remoteShard `json:",omitempty"`
 }
 
-// place describes a shard of the destination as it was when the duplication began. Its children
+// remoteShard describes a shard of the destination as it was when the duplication began. Its children
 // keep its history, so a split there does not invalidate the cursor.
-type place struct {
+type remoteShard struct {
 	Slots   key.Slots
 	History uint64
 	Known   uint64 // see client.Duplicated; when the copy began
@@ -56,8 +56,8 @@ func decodeCursor(b []byte) (c cursor) {
 
 // placeOf returns the destination shard that had a slot when the duplication began, or nil if none
 // was recorded.
-func (c *cursor) placeOf(slot uint32) *place {
-	i := slices.IndexFunc(c.Places, func(p place) bool { return p.Slots.From <= slot && slot < p.Slots.To })
+func (c *cursor) placeOf(slot uint32) *remoteShard {
+	i := slices.IndexFunc(c.Places, func(p remoteShard) bool { return p.Slots.From <= slot && slot < p.Slots.To })
 	if i < 0 {
 		return nil
 	}

@@ -128,7 +128,7 @@ func TestDueCopySurvivesAChangeOfLeader(t *testing.T) {
 
 // A destination that does not fit is sent a whole copy, and one that fits wrongly stays incomplete.
 func TestWhichDestinationsFitACursor(t *testing.T) {
-	c := cursor{Table: 2, Places: []place{{Slots: lowerHalf, History: 10}, {Slots: upperHalf, History: 11}}}
+	c := cursor{Table: 2, Places: []remoteShard{{Slots: lowerHalf, History: 10}, {Slots: upperHalf, History: 11}}}
 	child := key.Slots{From: lowerHalf.To - 1, To: lowerHalf.To}
 	for _, tc := range []struct {
 		name string

@@ -210,7 +210,7 @@ func (s *sending) begin(ctx context.Context) error {
 		}
 		next.Table = s.places[0].Table
 		for _, d := range s.places {
-			next.Places = append(next.Places, place{d.Slots, d.History, d.Known})
+			next.Places = append(next.Places, remoteShard{d.Slots, d.History, d.Known})
 		}
 	}
 	before := s.cursor

@@ -29,7 +29,7 @@ func TestShardsAreComparedOneAtATime(t *testing.T) {
 		})
 		require.NoError(t, err)
 		defer p.Close()
-		require.Eventually(t, func() bool { return put(p, 0) == nil }, estatePatience, time.Millisecond)
+		require.Eventually(t, func() bool { return put(p, 0) == nil }, testPatience, time.Millisecond)
 		all[shardID{1, i}] = &Replica{Shard: p}
 	}
 	round := func(now time.Time) (marked int) {
@@ -51,5 +51,5 @@ func TestShardsAreComparedOneAtATime(t *testing.T) {
 	require.Equal(t, 1, round(later))
 	require.Equal(t, 1, round(later), "the first digest is not finished")
 	release()
-	require.Eventually(t, func() bool { return round(later) == 2 }, estatePatience, time.Millisecond)
+	require.Eventually(t, func() bool { return round(later) == 2 }, testPatience, time.Millisecond)
 }

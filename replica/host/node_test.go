@@ -96,7 +96,7 @@ func openRaft(t *testing.T, dir string) (h *raft.Host) {
 	l, err := net.Listen("tcp", "127.0.0.1:0") // kept, so that nobody else is given the port
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
-	h, err = raft.Open(raft.Options{Dir: filepath.Join(dir, "raft"), Cluster: "test", NodeID: estateNode, Address: fmt.Sprint("127.0.0.77:", l.Addr().(*net.TCPAddr).Port),
+	h, err = raft.Open(raft.Options{Dir: filepath.Join(dir, "raft"), Cluster: "test", NodeID: testNode, Address: fmt.Sprint("127.0.0.77:", l.Addr().(*net.TCPAddr).Port),
 		Tick: 5 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20, Log: obs.Discard()})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, h.Close()) })
@@ -106,7 +106,7 @@ func openRaft(t *testing.T, dir string) (h *raft.Host) {
 func assigned(index int32) *arion.ReplicaAssignment {
 	return &arion.ReplicaAssignment{
 		TableID: 1, Shard: index, Group: 1<<62 | 1<<12 | int64(index), ReplicaID: 1, MadeEnd: key.SlotCount, KeepBelow: key.SlotCount,
-		InitialMembers: []*arion.ReplicaMember{{ReplicaID: 1, NodeID: estateNode, Voting: true}},
+		InitialMembers: []*arion.ReplicaMember{{ReplicaID: 1, NodeID: testNode, Voting: true}},
 	}
 }
 
@@ -138,7 +138,7 @@ func (n *node) configure(change func(*arion.TableConfig)) {
 
 func (n *node) await(what string, cond func() bool) {
 	n.t.Helper()
-	require.Eventually(n.t, func() bool { n.Poke(); return cond() }, estatePatience, 2*time.Millisecond, what)
+	require.Eventually(n.t, func() bool { n.Poke(); return cond() }, testPatience, 2*time.Millisecond, what)
 }
 
 func (n *node) leader(index int32) (r *Replica) {

@@ -22,9 +22,9 @@ import (
 )
 
 const (
-	estateNode     = 7
-	estatePatience = 30 * time.Second
-	estateWrites   = 20
+	testNode     = 7
+	testPatience = 30 * time.Second
+	testWrites   = 20
 )
 
 // TestSurvivorAppliesItsLog: a replica that was killed, with its writes in the raft log
@@ -48,12 +48,12 @@ func TestSurvivorAppliesItsLog(t *testing.T) {
 		return shard.Open(context.Background(), shard.Options{Assignment: a, Dir: dir, Raft: nodeHost, Opener: opener,
 			Metrics: metrics, Log: obs.Discard(), Changed: func(*shard.Shard) { changed() }})
 	}
-	member := []*arion.ReplicaMember{{ReplicaID: 3, NodeID: estateNode, Voting: true}}
+	member := []*arion.ReplicaMember{{ReplicaID: 3, NodeID: testNode, Voting: true}}
 	old := &arion.ReplicaAssignment{TableID: 1, Group: 1<<62 | 1<<12, ReplicaID: 3, MadeEnd: key.SlotCount, InitialMembers: member}
 	p, err := h.o.Open(old, h.dirOf(old), nil, func() {})
 	require.NoError(t, err)
-	for i := range estateWrites {
-		require.Eventually(t, func() bool { return put(p, byte(i)) == nil }, estatePatience, time.Millisecond)
+	for i := range testWrites {
+		require.Eventually(t, func() bool { return put(p, byte(i)) == nil }, testPatience, time.Millisecond)
 	}
 	// What is on the disk now is what a kill would leave.
 	killed := filepath.Join(t.TempDir(), "killed")

@@ -47,7 +47,7 @@ func TestBackgroundWorkOfALeader(t *testing.T) {
 func (n *node) leaderAndFollower() (leader, follower *Replica) {
 	leads, follows := assigned(1), assigned(2)
 	leads.MadeEnd, follows.FirstSlot = middle/2, middle/2
-	follows.InitialMembers = append(follows.InitialMembers, &arion.ReplicaMember{ReplicaID: 2, NodeID: estateNode + 1, Voting: true})
+	follows.InitialMembers = append(follows.InitialMembers, &arion.ReplicaMember{ReplicaID: 2, NodeID: testNode + 1, Voting: true})
 	n.assign(leads, follows)
 	n.awaitState(2, arion.ReplicaState_SERVING)
 	follower, _ = n.Lookup(1, 2)

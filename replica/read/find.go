@@ -109,7 +109,7 @@ func (f *finding) examine(src Source, values, keys [][]byte, p *engine.Page) (mo
 	}
 	for i, stored := range keys {
 		if p.Found(i) {
-			status, err := judge(stored, p.Value(i), f.now, &f.out.rec)
+			status, err := decodeLive(stored, p.Value(i), f.now, &f.out.rec)
 			if err != nil {
 				return false, err
 			}

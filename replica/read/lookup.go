@@ -95,7 +95,7 @@ func (l *lookup) examine(keys, encoded [][]byte, p *engine.Page) (more bool, err
 		if !p.Found(i) {
 			continue
 		}
-		status, err := judge(encoded[i], p.Value(i), l.now, &l.out.rec)
+		status, err := decodeLive(encoded[i], p.Value(i), l.now, &l.out.rec)
 		if err != nil {
 			return false, err
 		}

@@ -63,7 +63,7 @@ func (r *Reader) getChunk(v View, s *scratch, keys [][]byte, picked []int, rec *
 		case !s.page.Found(row):
 			answer(i, kv.NotFound, nil)
 		default:
-			status, damage := judge(keys[i], s.page.Value(row), v.moment(), rec)
+			status, damage := decodeLive(keys[i], s.page.Value(row), v.moment(), rec)
 			answer(i, status, damage)
 		}
 	}

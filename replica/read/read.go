@@ -108,7 +108,7 @@ func (r *Reader) get(v View, encoded, dst []byte, rec *kv.Record) ([]byte, kv.St
 	if !found {
 		return dst, kv.NotFound, nil
 	}
-	status, err := judge(encoded, stored[len(dst):], v.moment(), rec)
+	status, err := decodeLive(encoded, stored[len(dst):], v.moment(), rec)
 	return stored, status, err
 }
 
@@ -124,9 +124,9 @@ func (r *Reader) check(v *View, stored []byte) (kv.Status, error) {
 	return kv.OK, nil
 }
 
-// judge decodes the stored value of the key encoded. For a live record it fills rec, whose Value
+// decodeLive decodes the stored value of the key encoded. For a live record it fills rec, whose Value
 // then aliases stored. An expired or dropped record is NotFound, and leaves rec unchanged.
-func judge(encoded, stored []byte, now moment, rec *kv.Record) (kv.Status, error) {
+func decodeLive(encoded, stored []byte, now moment, rec *kv.Record) (kv.Status, error) {
 	h, value, err := record.Decode(stored) // directly: passing the header on again costs a scan 5 %
 	switch {
 	case err != nil:

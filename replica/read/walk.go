@@ -119,7 +119,7 @@ func (w *walk) examine(p *engine.Page) (more bool, err error) {
 			return true, nil
 		}
 		w.examined++
-		status, err := judge(k, p.Value(i), w.now, &w.out.rec)
+		status, err := decodeLive(k, p.Value(i), w.now, &w.out.rec)
 		if err != nil {
 			return false, err
 		}

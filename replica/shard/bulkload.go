@@ -33,7 +33,7 @@ const loadTruncateRetry = time.Second
 func (p *Shard) LoadState() apply.State { return *p.machine.loadState.Load() }
 
 // Staging is where the replica keeps the files of bulk loads.
-func (p *Shard) Staging() Staging { return Staging(p.machine.place.dir) }
+func (p *Shard) Staging() Staging { return Staging(p.machine.dataDir.dir) }
 
 // NewTable begins a file that the replica's engine can ingest.
 func (p *Shard) NewTable(path string) (engine.TableWriter, error) {
@@ -96,7 +96,7 @@ func (m *machine) beforeLoad(h *Handle, entry command.Entry) error {
 	if err := m.endRun(h); err != nil {
 		return err
 	}
-	staged, err := Staging(m.place.dir).Staged(l.Plan)
+	staged, err := Staging(m.dataDir.dir).Staged(l.Plan)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -110,7 +110,7 @@ func (m *machine) beforeLoad(h *Handle, entry command.Entry) error {
 // write gives the run to the engine. That of a load is ingested together with the staged files, so after
 // a crash the records are there if and only if their entry counts as applied.
 func (m *machine) write(h *Handle) error {
-	l, staging := m.ingesting, Staging(m.place.dir)
+	l, staging := m.ingesting, Staging(m.dataDir.dir)
 	if l == nil {
 		return h.Apply(m.batch)
 	}

@@ -183,7 +183,7 @@ func TestRestoreBeginsOnce(t *testing.T) {
 	begin := func() kept {
 		m := newShard(p.o).machine
 		defer m.Close()
-		m.place = &place{dir: dir, id: identity{Group: groupOf(1), Slots: key.AllSlots}}
+		m.dataDir = &dataDir{dir: dir, id: identity{Group: groupOf(1), Slots: key.AllSlots}}
 		require.NoError(t, m.adoptRestored(nil))
 		return *m.kept.Load()
 	}

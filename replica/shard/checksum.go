@@ -59,7 +59,7 @@ var errGivenUp = errors.New("given up")
 // digest computes the checksum from it, which must iterate over the whole engine in reverse. goOn
 // is called with the size of each page and may block to limit the rate; false yields errGivenUp.
 func (m *machine) digest(it engine.Iter, goOn func(bytes int) bool) (Checksum, error) {
-	sum := summer{digest: sha256.New(), made: m.place.id.Slots, internal: internalRows{}}
+	sum := summer{digest: sha256.New(), made: m.dataDir.id.Slots, internal: internalRows{}}
 	var page engine.Page
 	for {
 		err := it.Next(pageRows, pageBytes, &page)

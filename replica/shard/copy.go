@@ -64,7 +64,7 @@ func (c *Copy) Release() { c.m.removePin(c.Dir) }
 // checkpoint writes a checkpoint of the live engine into a new pin directory. The caller removes it
 // with removePin; one left by a crash is removed when the replica next opens.
 func (m *machine) checkpoint() (dir string, err error) {
-	dir = m.place.path(m.place.fresh(pinPrefix))
+	dir = m.dataDir.path(m.dataDir.fresh(pinPrefix))
 	h, err := m.engines.acquire()
 	if err != nil {
 		return "", err
@@ -85,15 +85,15 @@ func RestoreDir(dir string) string { return filepath.Join(dir, adoptedDir) }
 // archived changes are applied on top of it first. The restored shard starts a new history with an
 // empty change feed, and its versions continue above those of the backup.
 func (m *machine) adoptRestored(replay Replay) error {
-	if _, err := os.Stat(m.place.path(adoptedDir)); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(m.dataDir.path(adoptedDir)); errors.Is(err, fs.ErrNotExist) {
 		return ErrBaseLost
 	}
 	return m.beginWith(func(e engine.Engine, st apply.State) (_ apply.State, err error) {
-		if st.History == uint64(m.place.id.Group) {
+		if st.History == uint64(m.dataDir.id.Group) {
 			return st, nil // all was done before a crash; once more, and its versions would differ from its peers'
 		}
 		if replay != nil {
-			r := replayed{engine: newHandle(e, "", st.Loads), state: st, slots: m.place.id.Slots}
+			r := replayed{engine: newHandle(e, "", st.Loads), state: st, slots: m.dataDir.id.Slots}
 			if err = replay(feed.Position{History: st.History, Version: st.Version()}, r.take); err == nil {
 				apply.ForgetIndexes(&r.batch, &r.state) // what was replayed is not in them
 				apply.ForgetTransactions(&r.batch)      // their locks would overwrite it
@@ -105,8 +105,8 @@ func (m *machine) adoptRestored(replay Replay) error {
 		if apply.ForgetBulkLoad(&b, &st); err == nil && b.Len() > 0 {
 			err = e.Apply(&b)
 		}
-		st = st.Reformed(m.place.id.Group)
-		st.Slots, st.SplitAttempt = m.place.id.Slots, 0
+		st = st.Reformed(m.dataDir.id.Group)
+		st.Slots, st.SplitAttempt = m.dataDir.id.Slots, 0
 		return st, err
 	})
 }

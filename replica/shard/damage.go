@@ -60,12 +60,12 @@ func (p *Shard) yield() <-chan time.Time {
 
 // markDamaged makes the replica refuse to open from now on. The entry that met the corruption would
 // be applied again, and stop it in the same way.
-func (p *place) markDamaged(err error) error {
+func (p *dataDir) markDamaged(err error) error {
 	return durable.ReplaceFile(p.path(damagedFile), []byte(err.Error()+"\n"))
 }
 
 // damaged is the error of a replica that was marked, or nil.
-func (p *place) damaged() error {
+func (p *dataDir) damaged() error {
 	text, err := os.ReadFile(p.path(damagedFile))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

@@ -68,9 +68,9 @@ type identity struct {
 	Started bool `json:"started,omitempty"`
 }
 
-// place manages the directory of an open replica. Its live engine changes only before raft starts
+// dataDir manages the directory of an open replica. Its live engine changes only before raft starts
 // the replica, and in calls that raft serialises.
-type place struct {
+type dataDir struct {
 	dir  string
 	id   identity
 	live string // content of CURRENT, "" before the first engine
@@ -79,13 +79,13 @@ type place struct {
 	next int        // number of the next db- or pin- directory
 }
 
-// openPlace prepares dir for the replica. A directory of another replica is
+// openDataDir prepares dir for the replica. A directory of another replica is
 // refused.
-func openPlace(dir string, want identity) (*place, error) {
+func openDataDir(dir string, want identity) (*dataDir, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	p := &place{dir: dir}
+	p := &dataDir{dir: dir}
 	var err error
 	if p.id, err = readIdentity(dir); errors.Is(err, fs.ErrNotExist) {
 		want.Format = identityFormat
@@ -123,7 +123,7 @@ func readIdentity(dir string) (identity, error) {
 }
 
 // markStarted records that raft has run the replica.
-func (p *place) markStarted() error {
+func (p *dataDir) markStarted() error {
 	if p.id.Started {
 		return nil
 	}
@@ -132,7 +132,7 @@ func (p *place) markStarted() error {
 }
 
 // writeIdentity also syncs the parent directory, in which that of the replica may be new.
-func (p *place) writeIdentity(id identity) error {
+func (p *dataDir) writeIdentity(id identity) error {
 	raw, err := json.Marshal(id)
 	if err != nil {
 		return err
@@ -143,10 +143,10 @@ func (p *place) writeIdentity(id identity) error {
 	return durable.SyncDir(filepath.Dir(p.dir))
 }
 
-func (p *place) path(name string) string { return filepath.Join(p.dir, name) }
+func (p *dataDir) path(name string) string { return filepath.Join(p.dir, name) }
 
 // sweep removes what a crash left behind and finds the next free number.
-func (p *place) sweep() error {
+func (p *dataDir) sweep() error {
 	entries, err := os.ReadDir(p.dir)
 	if err != nil {
 		return err
@@ -175,7 +175,7 @@ func (p *place) sweep() error {
 
 // lostTrack reports whether CURRENT has gone, or names a directory that is not there. No crash does
 // that. What looks like a leftover may then be the only copy of the data, and is kept for an operator.
-func (p *place) lostTrack(entries []os.DirEntry) bool {
+func (p *dataDir) lostTrack(entries []os.DirEntry) bool {
 	if p.live == "" {
 		return p.id.Started
 	}
@@ -211,7 +211,7 @@ func numberOf(name string) int {
 }
 
 // fresh returns an unused name. It creates nothing.
-func (p *place) fresh(prefix string) string {
+func (p *dataDir) fresh(prefix string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	name := fmt.Sprintf("%s%06d", prefix, p.next)
@@ -221,7 +221,7 @@ func (p *place) fresh(prefix string) string {
 
 // setLive makes the engine directory name the live one. After a crash either
 // the old or the new one is live.
-func (p *place) setLive(name string) error {
+func (p *dataDir) setLive(name string) error {
 	if err := durable.ReplaceFile(p.path(currentFile), []byte(name+"\n")); err != nil {
 		return fmt.Errorf("switch %s to %s: %w", p.dir, name, err)
 	}
@@ -231,7 +231,7 @@ func (p *place) setLive(name string) error {
 
 // complete durably renames a directory that was written under name with tmpSuffix. Until then a
 // crash leaves something that sweep removes.
-func (p *place) complete(name string) error {
+func (p *dataDir) complete(name string) error {
 	if err := os.Rename(p.path(name+tmpSuffix), p.path(name)); err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ func TestLostOrWrongCurrentCostsNoDatabase(t *testing.T) {
 		"flipped bit": func(path string) error { return os.WriteFile(path, []byte("db-000003\n"), 0o644) },
 	} {
 		s := newSolo(t)
-		require.NoError(t, s.machine.place.markStarted())
+		require.NoError(t, s.machine.dataDir.markStarted())
 		s.kill()
 		require.NoError(t, spoil(filepath.Join(s.dir, currentFile)))
 		s.begin()
@@ -47,7 +47,7 @@ func TestUnreadableDirectoryIsRefusedAndLeftAlone(t *testing.T) {
 	} {
 		s := newSolo(t)
 		require.NoError(t, os.WriteFile(filepath.Join(s.dir, tc.file), []byte(tc.content), 0o644))
-		_, err := openPlace(s.dir, s.id)
+		_, err := openDataDir(s.dir, s.id)
 		require.ErrorContains(t, err, tc.want)
 		_, err = Inspect(s.dir)
 		require.ErrorContains(t, err, tc.want)
@@ -59,7 +59,7 @@ func TestUnreadableDirectoryIsRefusedAndLeftAlone(t *testing.T) {
 func TestDirectoryOfAnotherShardIsRefused(t *testing.T) {
 	s := closedSolo(t, identity{})
 	for _, other := range []identity{{TableID: 1}, {Shard: 1}, {Group: 1}} {
-		_, err := openPlace(s.dir, other)
+		_, err := openDataDir(s.dir, other)
 		require.ErrorContains(t, err, "belongs to", "%+v", other)
 	}
 }

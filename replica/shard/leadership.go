@@ -6,50 +6,50 @@ import (
 	"time"
 )
 
-// standing is an immutable record of who leads in which term, as far as this replica knows. Every
+// leaderState is an immutable record of who leads in which term, as far as this replica knows. Every
 // change allocates a new one, so equal pointers prove that nothing changed in between.
-type standing struct {
+type leaderState struct {
 	leader   uint64 // replica id, 0 = unknown
 	term     uint64
 	mine     bool          // this replica leads
 	ledUntil time.Time     // when it last stopped leading; zero if it never has
-	over     chan struct{} // closed when a newer standing is known
+	over     chan struct{} // closed when a newer state is known
 }
 
-// leadership holds the newest standing.
+// leadership holds the newest state.
 type leadership struct {
 	self    uint64
-	current atomic.Pointer[standing]
+	current atomic.Pointer[leaderState]
 	changed chan struct{} // for the proposer
 }
 
 func newLeadership(self uint64) *leadership {
 	l := &leadership{self: self, changed: make(chan struct{}, 1)}
-	l.current.Store(&standing{over: make(chan struct{})})
+	l.current.Store(&leaderState{over: make(chan struct{})})
 	return l
 }
 
-func (l *leadership) get() *standing { return l.current.Load() }
+func (l *leadership) get() *leaderState { return l.current.Load() }
 
-// set records a standing. Called in the order of raft's events.
+// set records a state. Called in the order of raft's events.
 func (l *leadership) set(leader, term uint64) (changed bool) {
 	old := l.current.Load()
 	if term < old.term || leader == old.leader && term == old.term {
 		return false
 	}
-	return l.replace(old, &standing{leader: leader, term: term, mine: leader == l.self, over: make(chan struct{})})
+	return l.replace(old, &leaderState{leader: leader, term: term, mine: leader == l.self, over: make(chan struct{})})
 }
 
 // resign permanently clears the leader. It installs the largest possible term, so that set ignores
 // any raft event that is still on its way.
 func (l *leadership) resign() {
-	for !l.replace(l.current.Load(), &standing{term: ^uint64(0), over: make(chan struct{})}) {
+	for !l.replace(l.current.Load(), &leaderState{term: ^uint64(0), over: make(chan struct{})}) {
 	}
 }
 
 // replace installs next and wakes those who wait for a change. It fails if old is no longer
 // current, which happens when set and resign race. Only the winner closes old.over.
-func (l *leadership) replace(old, next *standing) bool {
+func (l *leadership) replace(old, next *leaderState) bool {
 	if next.ledUntil = old.ledUntil; old.mine {
 		next.ledUntil = time.Now()
 	}

@@ -54,7 +54,7 @@ var largeBatches = sync.Pool{New: func() any { return &engine.Batch{} }}
 // shards. So they return none: where going on would damage this replica, fail
 // ends it alone.
 type machine struct {
-	place   *place
+	dataDir *dataDir
 	engines *engines
 	opener  engine.Opener
 	syncLog func() // before the engine makes writes durable
@@ -135,16 +135,16 @@ func (m *machine) openEngine() error {
 	switch {
 	case m.engines.live.Load() != nil:
 		return nil // see beginWith
-	case m.place.live == "":
-		return m.switchTo(m.place.fresh(dbPrefix), false)
+	case m.dataDir.live == "":
+		return m.switchTo(m.dataDir.fresh(dbPrefix), false)
 	}
-	return m.switchTo(m.place.live, true)
+	return m.switchTo(m.dataDir.live, true)
 }
 
 // use makes e, whose state is st, the live engine.
 func (m *machine) use(e engine.Engine, dir string, st apply.State) {
 	if st.History == 0 { // nothing was applied
-		st.History = uint64(m.place.id.Group)
+		st.History = uint64(m.dataDir.id.Group)
 	}
 	m.applier = apply.New(m.id, st)
 	m.applier.Remember(m.known)
@@ -330,7 +330,7 @@ func (m *machine) applyEntry(h *Handle, e statemachine.Entry) error {
 func (m *machine) fail(reason error) {
 	m.halted = true
 	if errors.Is(reason, engine.ErrCorruption) {
-		if err := m.place.markDamaged(reason); err != nil {
+		if err := m.dataDir.markDamaged(reason); err != nil {
 			m.log.WithError(err).Error("damage of the replica is not recorded")
 		}
 	}
@@ -440,7 +440,7 @@ type pin struct {
 // PrepareSnapshot takes a checkpoint. A failure is kept for SaveSnapshot, since
 // an error from here would leave the stream to the other replica open for ever.
 func (m *machine) PrepareSnapshot() (any, error) {
-	if m.place.id.Rooted && m.applied.Load() == 0 {
+	if m.dataDir.id.Rooted && m.applied.Load() == 0 {
 		// raft lets a receiver pass over a snapshot of index 0, and this one holds
 		// the base.
 		return pin{err: errNothingApplied}, nil
@@ -507,10 +507,10 @@ func (m *machine) RecoverFromSnapshot(r io.Reader, stop <-chan struct{}) error {
 // receive writes a snapshot into a temporary directory, renames that once it is complete and
 // synced, and switches to it.
 func (m *machine) receive(r io.Reader, stop <-chan struct{}) error {
-	name := m.place.fresh(dbPrefix)
-	err := readStream(r, m.place.path(name+tmpSuffix), func() bool { return isClosed(stop) })
+	name := m.dataDir.fresh(dbPrefix)
+	err := readStream(r, m.dataDir.path(name+tmpSuffix), func() bool { return isClosed(stop) })
 	if err == nil {
-		err = m.place.complete(name)
+		err = m.dataDir.complete(name)
 	}
 	if err == nil {
 		err = m.switchTo(name, true)
@@ -525,7 +525,7 @@ func (m *machine) receive(r io.Reader, stop <-chan struct{}) error {
 
 // switchTo opens the database of that name and makes it the live engine.
 func (m *machine) switchTo(name string, mustExist bool) error {
-	e, err := m.opener.Open(m.place.path(name), engine.Options{MustExist: mustExist, BeforeFlush: m.syncLog})
+	e, err := m.opener.Open(m.dataDir.path(name), engine.Options{MustExist: mustExist, BeforeFlush: m.syncLog})
 	if err != nil {
 		return err
 	}
@@ -535,14 +535,14 @@ func (m *machine) switchTo(name string, mustExist bool) error {
 // install makes e, which is open in the directory of that name, the live engine, or closes it. CURRENT
 // changes only after its state has been read, so an unusable database leaves the old one in place.
 func (m *machine) install(e engine.Engine, name string) error {
-	st, err := apply.Load(e, m.place.id.Slots)
-	if err == nil && name != m.place.live {
-		err = m.place.setLive(name)
+	st, err := apply.Load(e, m.dataDir.id.Slots)
+	if err == nil && name != m.dataDir.live {
+		err = m.dataDir.setLive(name)
 	}
 	if err != nil {
 		return errors.Join(err, e.Close())
 	}
-	m.use(e, m.place.path(name), st)
+	m.use(e, m.dataDir.path(name), st)
 	return nil
 }
 

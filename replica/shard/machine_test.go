@@ -133,7 +133,7 @@ func TestFailedReplicaAppliesAndFlushesNoMore(t *testing.T) {
 		require.Empty(t, s.value("second"), name)
 		s.restart()
 		require.Zero(t, s.AppliedIndex(), name)
-		require.NoError(t, s.machine.place.damaged(), "only corruption keeps it closed")
+		require.NoError(t, s.machine.dataDir.damaged(), "only corruption keeps it closed")
 	}
 }
 
@@ -245,7 +245,7 @@ func TestSnapshotThatCannotBeSent(t *testing.T) {
 		require.NoError(t, s.halted)
 		return err
 	}
-	s.machine.place.id.Rooted = true
+	s.machine.dataDir.id.Rooted = true
 	require.Equal(t, statemachine.ErrSnapshotAborted, send(io.Discard), "the receiver would pass over index 0")
 	s.write(putOf("k", "v"))
 	require.NoError(t, send(io.Discard))

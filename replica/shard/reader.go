@@ -147,7 +147,7 @@ var errTryAgain = fmt.Errorf("%w: the leader is not ready to confirm reads", kv.
 
 // readIndex returns nil once a quorum has confirmed this leader after the call
 // and everything committed before the call is applied here.
-func (r *reader) readIndex(led *standing) error {
+func (r *reader) readIndex(led *leaderState) error {
 	state, err := r.p.nodeHost.ReadIndex(r.p.shardID, readIndexTimeout)
 	if err != nil {
 		if errors.Is(err, dragonboat.ErrSystemBusy) || errors.Is(err, dragonboat.ErrShardNotReady) {

@@ -19,7 +19,7 @@ import (
 // adoptFrom makes the engine of the closed replica in dir the first one here. A
 // crash at any point is repeated from where it got to.
 func (m *machine) adoptFrom(dir string) error {
-	to := m.place.path(adoptedDir)
+	to := m.dataDir.path(adoptedDir)
 	if _, err := os.Stat(to); errors.Is(err, fs.ErrNotExist) {
 		live, err := readCurrent(dir)
 		if live == "" {
@@ -29,5 +29,7 @@ func (m *machine) adoptFrom(dir string) error {
 			return err
 		}
 	}
-	return m.beginWith(func(_ engine.Engine, st apply.State) (apply.State, error) { return st.Reformed(m.place.id.Group), nil })
+	return m.beginWith(func(_ engine.Engine, st apply.State) (apply.State, error) {
+		return st.Reformed(m.dataDir.id.Group), nil
+	})
 }

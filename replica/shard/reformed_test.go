@@ -48,13 +48,13 @@ func TestReformed(t *testing.T) {
 			c.nodes[1].stop()
 			c.nodes[2].stop()
 			p := n.shard(0)
-			dir, live := p.machine.place.dir, p.machine.place.live
+			dir, live := p.machine.dataDir.dir, p.machine.dataDir.live
 			require.NoError(t, p.Close())
 			newDir := DirOf(filepath.Dir(dir), table, 0, newID, newGroup)
 			c.reform(1)
 			switch crash {
 			case "after the move":
-				_, err := openPlace(newDir, identity{TableID: table, Group: newGroup, ReplicaID: newID, Rooted: true})
+				_, err := openDataDir(newDir, identity{TableID: table, Group: newGroup, ReplicaID: newID, Rooted: true})
 				require.NoError(t, err)
 				require.NoError(t, os.Rename(filepath.Join(dir, live), filepath.Join(newDir, adoptedDir)))
 			case "no survivor":

@@ -219,7 +219,7 @@ func (p *Shard) openData() error {
 	a := p.o.Assignment
 	known := p.o.Raft.HasReplica(p.shardID, p.replicaID)
 	var err error
-	p.machine.place, err = openPlace(p.o.Dir, identity{
+	p.machine.dataDir, err = openDataDir(p.o.Dir, identity{
 		TableID: a.TableID, TableNumber: a.TableNumber, Shard: a.Shard, Group: a.Group, ReplicaID: p.replicaID,
 		Slots: key.Slots{From: uint32(a.FirstSlot), To: uint32(a.MadeEnd)},
 		Join:  a.Join, Rooted: a.Base != nil || a.FormedFrom != 0 || a.Restored,
@@ -227,13 +227,13 @@ func (p *Shard) openData() error {
 	if err != nil {
 		return err
 	}
-	if known && p.machine.place.live == "" {
+	if known && p.machine.dataDir.live == "" {
 		return ErrDataLost
 	}
-	if p.machine.place.id.Started && p.machine.place.live == "" {
+	if p.machine.dataDir.id.Started && p.machine.dataDir.live == "" {
 		return ErrLogLost // before a new engine is made, beside which the old one would be swept away
 	}
-	if err := p.machine.place.damaged(); err != nil {
+	if err := p.machine.dataDir.damaged(); err != nil {
 		return err
 	}
 	if err := p.adopt(); err != nil {
@@ -242,7 +242,7 @@ func (p *Shard) openData() error {
 	if err := p.machine.openEngine(); err != nil {
 		return err
 	}
-	if !known && (p.machine.place.id.Started || p.machine.applied.Load() > 0) {
+	if !known && (p.machine.dataDir.id.Started || p.machine.applied.Load() > 0) {
 		return errors.Join(ErrLogLost, p.machine.Close())
 	}
 	if err := p.checkLogEnd(); err != nil {
@@ -262,11 +262,11 @@ func (p *Shard) start(ctx context.Context) error {
 		p.o.Raft.Unsubscribe(p.shardID, p.replicaID)
 		return errors.Join(p.Failure(), err, p.machine.Close())
 	}
-	if err := p.machine.place.markStarted(); err != nil {
+	if err := p.machine.dataDir.markStarted(); err != nil {
 		// It may run: only a later loss of the log would go unnoticed.
 		p.log.WithError(err).Warn("start of the replica is not recorded")
 	}
-	if id := p.machine.place.id; id.Rooted && !id.Join && !p.o.keepLog {
+	if id := p.machine.dataDir.id; id.Rooted && !id.Join && !p.o.keepLog {
 		p.wg.Go(p.root)
 	}
 	p.wg.Go(p.proposer.run)
@@ -294,7 +294,7 @@ func (p *Shard) checkLogEnd() error {
 // backup, or the base of a split. It does nothing if there is an engine already, or if the replica
 // joins a running group and will be sent a snapshot.
 func (p *Shard) adopt() error {
-	id, live, base := p.machine.place.id, p.machine.place.live, p.o.Assignment.Base
+	id, live, base := p.machine.dataDir.id, p.machine.dataDir.live, p.o.Assignment.Base
 	if !id.Rooted || id.Join || live != "" {
 		return nil
 	}
@@ -324,7 +324,7 @@ func (p *Shard) startRaft(ctx context.Context) error {
 		members[uint64(m.ReplicaID)] = string(raft.NodeTarget(m.NodeID))
 	}
 	return p.o.Raft.StartOnDisk(ctx, raft.Group{
-		ShardID: p.shardID, ReplicaID: p.replicaID, Members: members, Join: p.machine.place.id.Join, Rooted: p.machine.place.id.Rooted,
+		ShardID: p.shardID, ReplicaID: p.replicaID, Members: members, Join: p.machine.dataDir.id.Join, Rooted: p.machine.dataDir.id.Rooted,
 		Check: p.o.check, SnapshotEntries: p.o.SnapshotEntries, CompactionOverhead: p.o.SnapshotEntries / overheadShare,
 	}, func(uint64, uint64) statemachine.IOnDiskStateMachine { return p.machine })
 }
@@ -478,7 +478,7 @@ func (p *Shard) Group() int64 { return int64(p.shardID) }
 
 // Made is the slots that the shard was made with. It has given the upper ones away since,
 // if it was split.
-func (p *Shard) Made() key.Slots { return p.machine.place.id.Slots }
+func (p *Shard) Made() key.Slots { return p.machine.dataDir.id.Slots }
 
 // InitialMembers are those that the group was born with. Others may have taken their places.
 func (p *Shard) InitialMembers() []*arion.ReplicaMember { return p.o.Assignment.InitialMembers }

@@ -67,7 +67,7 @@ func (s *solo) begin() {
 	}.withDefaults())
 	s.halted, s.stop = nil, make(chan struct{})
 	s.machine.halt, s.machine.stop = func(err error) { s.halted = err }, s.stop
-	s.machine.place, err = openPlace(s.dir, s.id)
+	s.machine.dataDir, err = openDataDir(s.dir, s.id)
 	require.NoError(s.t, err)
 }
 

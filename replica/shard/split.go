@@ -133,7 +133,7 @@ func (p *Shard) DropBases(end uint32) error {
 // they are safe elsewhere.
 func (p *Shard) Purge(end uint32) {
 	m := p.machine
-	keeps := key.Slots{From: m.place.id.Slots.From, To: end}
+	keeps := key.Slots{From: m.dataDir.id.Slots.From, To: end}
 	m.tuneMu.Lock()
 	defer m.tuneMu.Unlock()
 	if keeps == m.keeps {
@@ -158,13 +158,13 @@ func (m *machine) repurge(e engine.Engine) {
 // PurgePending reports whether records in slots from end on may be left: nobody has noted
 // that they were compacted away.
 func (p *Shard) PurgePending(end uint32) bool {
-	raw, err := os.ReadFile(p.machine.place.path(purgedFile))
+	raw, err := os.ReadFile(p.machine.dataDir.path(purgedFile))
 	return err != nil || strings.TrimSpace(string(raw)) != strconv.Itoa(int(end))
 }
 
 // Purged notes that a compaction begun after Purge(end) has gone through everything.
 func (p *Shard) Purged(end uint32) error {
-	return durable.ReplaceFile(p.machine.place.path(purgedFile), fmt.Appendf(nil, "%d\n", end))
+	return durable.ReplaceFile(p.machine.dataDir.path(purgedFile), fmt.Appendf(nil, "%d\n", end))
 }
 
 // beforeSplit ends the run and makes the base, if entry is a split that has not
@@ -208,13 +208,13 @@ func (m *machine) makeBase(h *Handle, s command.Split) error {
 	if m.hasBase(s) {
 		return nil
 	}
-	tmp := m.place.path(name + tmpSuffix)
+	tmp := m.dataDir.path(name + tmpSuffix)
 	if err := os.RemoveAll(tmp); err != nil {
 		return err
 	}
 	err := h.Checkpoint(tmp)
 	if err == nil {
-		err = m.place.complete(name)
+		err = m.dataDir.complete(name)
 	}
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(tmp))
@@ -223,13 +223,13 @@ func (m *machine) makeBase(h *Handle, s command.Split) error {
 }
 
 func (m *machine) hasBase(s command.Split) bool {
-	st, err := os.Stat(m.place.path(baseName(s)))
+	st, err := os.Stat(m.dataDir.path(baseName(s)))
 	return err == nil && st.IsDir()
 }
 
 // dropBases removes bases, whole or not, by the slot of their split and their name.
 func (m *machine) dropBases(drop func(at uint32, name string) bool) error {
-	entries, err := os.ReadDir(m.place.dir)
+	entries, err := os.ReadDir(m.dataDir.dir)
 	if err != nil {
 		return err
 	}
@@ -238,7 +238,7 @@ func (m *machine) dropBases(drop func(at uint32, name string) bool) error {
 		var at uint32
 		var attempt int32
 		if n, _ := fmt.Sscanf(e.Name(), basePrefix+"%x-%d", &at, &attempt); n == 2 && drop(at, e.Name()) {
-			errs = append(errs, os.RemoveAll(m.place.path(e.Name())))
+			errs = append(errs, os.RemoveAll(m.dataDir.path(e.Name())))
 		}
 	}
 	return errors.Join(errs...)
@@ -273,7 +273,7 @@ func (m *machine) publishOwned(st apply.State) {
 // crash at any point is repeated from where it got to: the engine is not live
 // before it has its own bookkeeping.
 func (m *machine) adopt(parentDir string, s command.Split) error {
-	dir := m.place.path(adoptedDir)
+	dir := m.dataDir.path(adoptedDir)
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		if err := moveBase(filepath.Join(parentDir, baseName(s)), dir); err != nil {
 			return err
@@ -286,7 +286,7 @@ func (m *machine) adopt(parentDir string, s command.Split) error {
 			// that it calls ready may lack the records of this shard.
 			apply.ForgetIndexes(&b, &st)
 		}
-		return st.Child(m.place.id.Slots), e.Apply(&b)
+		return st.Child(m.dataDir.id.Slots), e.Apply(&b)
 	})
 }
 
@@ -297,11 +297,11 @@ func (m *machine) adopt(parentDir string, s command.Split) error {
 // The new state is flushed before CURRENT names the engine. After a crash between the two steps,
 // first is called again on its own result.
 func (m *machine) beginWith(first func(engine.Engine, apply.State) (apply.State, error)) error {
-	e, err := m.opener.Open(m.place.path(adoptedDir), engine.Options{MustExist: true, BeforeFlush: m.syncLog})
+	e, err := m.opener.Open(m.dataDir.path(adoptedDir), engine.Options{MustExist: true, BeforeFlush: m.syncLog})
 	if err != nil {
 		return err
 	}
-	st, err := apply.Load(e, m.place.id.Slots)
+	st, err := apply.Load(e, m.dataDir.id.Slots)
 	if err == nil {
 		st, err = first(e, st)
 	}

@@ -148,7 +148,7 @@ func testSplit(t *testing.T, opener engine.Opener) {
 	close(stop)
 	wg.Wait()
 	for _, n := range c.nodes {
-		require.NoDirExists(t, filepath.Join(n.shard(0).machine.place.dir, baseName(firstSplit)))
+		require.NoDirExists(t, filepath.Join(n.shard(0).machine.dataDir.dir, baseName(firstSplit)))
 	}
 
 	// A replica that joins the child gets what is not in the log, too.
@@ -259,11 +259,11 @@ func TestAdoptionGoesOn(t *testing.T) {
 			c.split(firstSplit)
 			c.basesReady(3)
 			n := c.nodes[0]
-			parent := n.shard(0).machine.place.dir
+			parent := n.shard(0).machine.dataDir.dir
 			dir := DirOf(filepath.Dir(parent), table, 1, 1, groupOf(1))
 			from, to := filepath.Join(parent, baseName(firstSplit)), filepath.Join(dir, adoptedDir)
 			move := func() {
-				_, err := openPlace(dir, identity{TableID: table, Shard: 1, Group: groupOf(1), ReplicaID: 1, Rooted: true, Slots: key.Slots{From: half, To: key.SlotCount}})
+				_, err := openDataDir(dir, identity{TableID: table, Shard: 1, Group: groupOf(1), ReplicaID: 1, Rooted: true, Slots: key.Slots{From: half, To: key.SlotCount}})
 				require.NoError(t, err)
 				require.NoError(t, os.Rename(from, to))
 			}
@@ -316,7 +316,7 @@ func TestSplitIsReplayed(t *testing.T) {
 	c.put(0, after, "w")
 	c.basesReady(3)
 	n := c.nodes[0]
-	base := filepath.Join(n.shard(0).machine.place.dir, baseName(firstSplit))
+	base := filepath.Join(n.shard(0).machine.dataDir.dir, baseName(firstSplit))
 	crash.Store(true)
 	n.kill()
 	crash.Store(false)
@@ -379,7 +379,7 @@ func TestSplitSkippedBySnapshot(t *testing.T) {
 			r := n.shard(0).Report()
 			return r.SplitAttempt == 2 && r.BaseReady
 		})
-		require.NoDirExists(t, filepath.Join(n.shard(0).machine.place.dir, baseName(firstSplit)))
+		require.NoDirExists(t, filepath.Join(n.shard(0).machine.dataDir.dir, baseName(firstSplit)))
 	}
 }
 

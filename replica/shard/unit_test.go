@@ -248,7 +248,7 @@ func TestLimiter(t *testing.T) {
 func TestPlaceSweepsLeftovers(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "7.0.1")
 	id := identity{TableID: 7, ReplicaID: 1, Join: true}
-	p, err := openPlace(dir, id)
+	p, err := openDataDir(dir, id)
 	require.NoError(t, err)
 	require.Empty(t, p.live)
 	name := p.fresh(dbPrefix)
@@ -258,7 +258,7 @@ func TestPlaceSweepsLeftovers(t *testing.T) {
 		require.NoError(t, os.Mkdir(p.path(left), 0o755))
 	}
 
-	p, err = openPlace(dir, identity{TableID: 7, ReplicaID: 1})
+	p, err = openDataDir(dir, identity{TableID: 7, ReplicaID: 1})
 	require.NoError(t, err)
 	require.Equal(t, name, p.live)
 	require.True(t, p.id.Join, "what was recorded first counts")
@@ -267,10 +267,10 @@ func TestPlaceSweepsLeftovers(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, entries, 3)
 
-	_, err = openPlace(dir, identity{TableID: 7, ReplicaID: 2})
+	_, err = openDataDir(dir, identity{TableID: 7, ReplicaID: 2})
 	require.ErrorContains(t, err, "belongs to replica 1")
 	require.NoError(t, os.WriteFile(filepath.Join(dir, currentFile), []byte("../elsewhere"), 0o644))
-	_, err = openPlace(dir, id)
+	_, err = openDataDir(dir, id)
 	require.ErrorContains(t, err, "damaged")
 }
 

@@ -90,27 +90,27 @@ func listed(s *Store, seq uint64) *segment {
 // The index holds no page that nobody needs, whatever is cut where: its segment
 // would be kept for ever, and the keeper busy with emptying it.
 func TestPagesAreNeeded(t *testing.T) {
-	for name, cut := range map[string]func(r *replica, to place){
-		"compacted":                      func(r *replica, _ place) { r.compact(12) },
-		"truncated where it begins":      func(r *replica, _ place) { r.compact(12); r.truncate(13) },
-		"moved":                          func(r *replica, to place) { r.compact(12); r.move(13, 8, to) },
-		"moved, as read after a restart": func(r *replica, to place) { r.move(5, 16, to); r.compact(12); r.move(13, 8, to) },
-		"moved one by one": func(r *replica, to place) {
+	for name, cut := range map[string]func(r *replica, to location){
+		"compacted":                      func(r *replica, _ location) { r.compact(12) },
+		"truncated where it begins":      func(r *replica, _ location) { r.compact(12); r.truncate(13) },
+		"moved":                          func(r *replica, to location) { r.compact(12); r.move(13, 8, to) },
+		"moved, as read after a restart": func(r *replica, to location) { r.move(5, 16, to); r.compact(12); r.move(13, 8, to) },
+		"moved one by one": func(r *replica, to location) {
 			r.compact(12)
 			for i := range uint64(8) {
 				r.move(13+i, 1, to)
 			}
 		},
-		"moved with what nobody needs": func(r *replica, to place) { r.compact(12); r.move(5, 16, to) },
-		"the first part moved":         func(r *replica, to place) { r.compact(12); r.move(13, 3, to) },
-		"the last part gone":           func(r *replica, _ place) { r.compact(12); r.truncate(15) },
+		"moved with what nobody needs": func(r *replica, to location) { r.compact(12); r.move(5, 16, to) },
+		"the first part moved":         func(r *replica, to location) { r.compact(12); r.move(13, 3, to) },
+		"the last part gone":           func(r *replica, _ location) { r.compact(12); r.truncate(15) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			old, now := &segment{seq: 1}, &segment{seq: 2}
 			s := &Store{segs: []*segment{old, now}, replicas: map[raftio.NodeInfo]*replica{}}
 			r := s.replicaLocked(key(1, 2))
-			r.append(1, 20, place{old, headerLen, 2000}) // one item
-			cut(r, place{now, headerLen, 800})
+			r.append(1, 20, location{old, headerLen, 2000}) // one item
+			cut(r, location{now, headerLen, 800})
 			require.NoError(t, s.verifyLive())
 		})
 	}

@@ -469,7 +469,7 @@ func (s *Store) apply(rec []byte, g *segment, off int) error {
 		if listed != nil {
 			listed[key(it.shard, it.replica)] = true
 		}
-		return s.applyItem(it, place{seg: g, off: int64(off + it.off), bytes: int64(itemLen + align(len(it.payload)))})
+		return s.applyItem(it, location{seg: g, off: int64(off + it.off), bytes: int64(itemLen + align(len(it.payload)))})
 	})
 	if listed != nil {
 		for id, r := range s.replicas {
@@ -484,7 +484,7 @@ func (s *Store) apply(rec []byte, g *segment, off int) error {
 
 // applyItem replays one item. Gaps in a replica's entries are tolerated at this stage, because a
 // later item may compact or supply them. checkReplicas looks for those that remain.
-func (s *Store) applyItem(it item, at place) error {
+func (s *Store) applyItem(it item, at location) error {
 	r := s.replicaLocked(key(it.shard, it.replica))
 	switch it.kind {
 	case itemEntries, itemMoved:

@@ -49,8 +49,8 @@ type page struct {
 
 const pageRuns = 256
 
-// place is an item with entries.
-type place struct {
+// location is an item with entries.
+type location struct {
 	seg   *segment
 	off   int64 // in the file
 	bytes int64
@@ -58,7 +58,7 @@ type place struct {
 
 // extend adds an item to the page and reports whether it could. The item must lie in the same
 // segment, continue the page's entries, and start within the 16-bit range of starts.
-func (p *page) extend(first uint64, count uint32, at place) bool {
+func (p *page) extend(first uint64, count uint32, at location) bool {
 	if p.seg != at.seg || p.next != first || len(p.offs) >= pageRuns || first-p.first > 0xffff {
 		return false
 	}
@@ -97,7 +97,7 @@ func (r *replica) holder(index uint64) *segment {
 
 // append records entries [first, first+count) as the end of the log. Existing entries from first on
 // are dropped, as when a new leader overwrites them.
-func (r *replica) append(first uint64, count uint32, at place) {
+func (r *replica) append(first uint64, count uint32, at location) {
 	r.truncate(first)
 	r.last = first + uint64(count) - 1
 	at.seg.live += at.bytes
@@ -107,7 +107,7 @@ func (r *replica) append(first uint64, count uint32, at place) {
 	r.pages = append(r.pages, newPage(first, count, at))
 }
 
-func newPage(first uint64, count uint32, at place) page {
+func newPage(first uint64, count uint32, at location) page {
 	p := page{seg: at.seg, first: first, next: first}
 	p.extend(first, count, at)
 	return p
@@ -174,7 +174,7 @@ func (r *replica) drop(i, j int) {
 }
 
 // move notes that entries [first, first+count) are at another place now.
-func (r *replica) move(first uint64, count uint32, at place) {
+func (r *replica) move(first uint64, count uint32, at location) {
 	next := first + uint64(count)
 	i := r.splitAt(first)
 	r.drop(i, r.splitAt(next))

@@ -13,22 +13,22 @@ import (
 // entry lies there. The model is a map from each entry to its item.
 func TestIndexAgreesWithAMap(t *testing.T) {
 	for seed := range uint64(10) {
-		rnd, r, where := rand.New(rand.NewPCG(seed, 0)), new(replica), map[uint64]place{}
+		rnd, r, where := rand.New(rand.NewPCG(seed, 0)), new(replica), map[uint64]location{}
 		segments := []*segment{{}}
 		for step := range int64(300) {
 			if rnd.IntN(15) == 0 {
 				segments = append(segments, new(segment))
 			}
-			at := place{segments[len(segments)-1], 8 * step, 1 + rnd.Int64N(100)}
+			at := location{segments[len(segments)-1], 8 * step, 1 + rnd.Int64N(100)}
 			first, count := r.compacted+1+rnd.Uint64N(r.last-r.compacted+1), 1+rnd.Uint64N(9)
 			switch rnd.IntN(10) {
 			case 0:
 				r.compact(first)
-				maps.DeleteFunc(where, func(i uint64, _ place) bool { return i <= first })
+				maps.DeleteFunc(where, func(i uint64, _ location) bool { return i <= first })
 				count = 0
 			case 1:
 				r.append(first, uint32(count), at)
-				maps.DeleteFunc(where, func(i uint64, _ place) bool { return i >= first })
+				maps.DeleteFunc(where, func(i uint64, _ location) bool { return i >= first })
 			case 2, 3:
 				if count = min(count, r.last+1-first); count > 0 {
 					r.move(first, uint32(count), at)
@@ -45,7 +45,7 @@ func TestIndexAgreesWithAMap(t *testing.T) {
 	}
 }
 
-func compareIndex(r *replica, where map[uint64]place, segments []*segment) error {
+func compareIndex(r *replica, where map[uint64]location, segments []*segment) error {
 	if _, _, missing := r.gap(); missing || r.last-r.compacted != uint64(len(where)) {
 		return fmt.Errorf("entries (%d, %d] for %d, gap: %t", r.compacted, r.last, len(where), missing)
 	}
@@ -68,7 +68,7 @@ func compareIndex(r *replica, where map[uint64]place, segments []*segment) error
 func TestItemsBeyondTheRangeOfAPageAreFound(t *testing.T) {
 	r, g := new(replica), new(segment)
 	for i, count := range []uint32{0xffff, 1, 1} {
-		r.append(r.last+1, count, place{g, int64(8 * i), 8})
+		r.append(r.last+1, count, location{g, int64(8 * i), 8})
 	}
 	for index, want := range map[uint64]uint32{1: 0, 0xffff: 0, 0x10000: 1, 0x10001: 2} {
 		p := &r.pages[r.search(index)]

@@ -116,10 +116,10 @@ func (s *Store) beginLocked() {
 	s.buf = beginRecord(s.buf)
 }
 
-// place is where the item that begins at off in the buffer will be.
-func (s *Store) place(off int) place {
+// location is where the item that begins at off in the buffer will be.
+func (s *Store) location(off int) location {
 	pos := s.end + uint64(off-s.start)
-	return place{seg: s.cur, off: s.cur.offset(pos), bytes: int64(len(s.buf) - off)}
+	return location{seg: s.cur, off: s.cur.offset(pos), bytes: int64(len(s.buf) - off)}
 }
 
 // endLocked completes the record, adding what is dirty. An empty one is dropped.
@@ -177,9 +177,9 @@ func (s *Store) entriesLocked(r *replica, entries []pb.Entry, kind uint16) error
 		putCount(s.buf[off:], uint32(n))
 		s.buf = endItem(s.buf, off)
 		if kind == itemMoved {
-			r.move(first, uint32(n), s.place(off))
+			r.move(first, uint32(n), s.location(off))
 		} else {
-			r.append(first, uint32(n), s.place(off))
+			r.append(first, uint32(n), s.location(off))
 		}
 		entries = entries[n:]
 	}
