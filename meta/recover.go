@@ -118,7 +118,7 @@ func Rebuild(ctx context.Context, cfg *config.Config, deps Deps, from []string, 
 // merge puts what replica servers hold into what is left of the catalog.
 func (s *Survivor) merge(cfg *config.Config, known *catalog.State, from []*arion.HoldingsResponse) {
 	left, ours, notes := rebuild.Base(cfg.Node.Cluster, known, from)
-	r := rebuild.Merge(left, ours, rebuild.Options{Lost: true, NowUnixSec: time.Now().Unix()})
+	r := rebuild.Merge(left, ours, rebuild.Options{Lost: true, NowUnixSec: time.Now().Unix(), ReserveSec: int64(cfg.Meta.DropReserve.Seconds())})
 	s.State, s.Notes = r.State, append(notes, r.Notes...)
 }
 

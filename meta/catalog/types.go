@@ -23,7 +23,7 @@ const (
 	MaxEnvValueLen  = 1 << 16 // bytes; user_specified_compaction is a JSON text of some KiB
 	MaxAddressLen   = 255     // bytes of one address of a node
 	MaxOptions      = 64      // cluster settings changed at run time
-	DefaultReserve  = 604800  // seconds that a dropped table can be recalled (7 days) when the operator names no time
+	DefaultReserve  = 604800  // seconds that a dropped table can be recalled (7 days) if nothing says how long; drops carry meta.drop_reserve
 	maxReserve      = 100 * 365 * 24 * 3600
 	maxLeaderEvents = 1 << 16
 )

@@ -30,6 +30,9 @@ type Options struct {
 	// Led reports whether a shard has a leader at work that this catalog hears from: raft tells all about it. nil: none has.
 	Led        func(t *catalog.Table, index int32) bool
 	NowUnixSec int64
+	// ReserveSec is how long a table that only the replica servers know to be dropped can be recalled.
+	// They do not know the time that its drop named, so catalog.DefaultReserve is the least.
+	ReserveSec int64
 }
 
 // Result is a catalog and what is to be known about it.
@@ -198,7 +201,7 @@ func (m *merger) table(c *arion.TableConfig, h *arion.HoldingsResponse) {
 	}
 	switch {
 	case c.Dropped && t.Live():
-		t.Drop(m.o.NowUnixSec, catalog.DefaultReserve)
+		t.Drop(m.o.NowUnixSec, max(m.o.ReserveSec, catalog.DefaultReserve))
 	case !c.Dropped && !t.Live():
 		t.Revive()
 	}

@@ -397,3 +397,15 @@ func TestMergeDoesNotShortenTheReserveOfADroppedTable(t *testing.T) {
 	w.do(&catalog.AddReplica{TableID: 1, NodeID: 2})
 	require.EqualValues(t, 30*86400, rebuild(w.all(kept)).State.Table(1).LeftSec)
 }
+
+// An operator who keeps dropped tables for a month must not lose one a week after a recovery.
+func TestADropKnownOnlyToReplicasGetsTheConfiguredReserve(t *testing.T) {
+	w := newWorld(t, 2)
+	w.create("t", 1, 1)
+	before := w.s
+	w.do(&catalog.DropTable{Name: "t", ReserveSec: 1})
+	for configured, want := range map[int64]int64{30 * 86400: 30 * 86400, 60: catalog.DefaultReserve} {
+		merged := Merge(before, w.all(nil), Options{Lost: true, ReserveSec: configured})
+		require.EqualValues(t, want, merged.State.Table(1).LeftSec)
+	}
+}

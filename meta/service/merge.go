@@ -128,7 +128,7 @@ func (s *Service) mergeOnce(ctx context.Context, from []*arion.HoldingsResponse,
 		return "", false, err
 	}
 	led := func(t *catalog.Table, index int32) bool { return s.o.Tracker.Shard(t, index).LeaderUp }
-	r := rebuild.Merge(state, from, rebuild.Options{Led: led, NowUnixSec: s.o.Now().Unix()})
+	r := rebuild.Merge(state, from, rebuild.Options{Led: led, NowUnixSec: s.o.Now().Unix(), ReserveSec: int64(s.o.Reserve.Seconds())})
 	text = strings.Join(slices.Concat(tablesBack(state, r.State), replicasBack(state, r.State, from), rebuild.Texts(r.Notes)), "\n")
 	if !really {
 		return text + "\nnothing was changed; with yes it is done", true, nil
