@@ -15,16 +15,11 @@ import (
 // metrics holds the counters that the gate increments itself. Those that every request touches are
 // kept by the replicas, where they need no lookup by label; see loads.
 type metrics struct {
-	slow      *prometheus.CounterVec
 	forwarded prometheus.Counter
 }
 
 func newMetrics(o Options) *metrics {
 	m := &metrics{
-		slow: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "arion_replica_slow_requests_total",
-			Help: "Requests that took longer than the table's slow query threshold.",
-		}, []string{"table"}),
 		forwarded: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "arion_replica_forwarded_total", Help: "Attempts to have another server carry out a request, of all protocols.",
 		}),
@@ -43,7 +38,7 @@ func newMetrics(o Options) *metrics {
 	finalized := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "arion_cluster_release_level", Help: "The release level that the cluster was finalized at.",
 	}, func() float64 { return float64(o.Host.ReleaseLevel()) })
-	o.Registerer.MustRegister(m.slow, m.forwarded, full, build, finalized, newLoads(o.Host))
+	o.Registerer.MustRegister(m.forwarded, full, build, finalized, newLoads(o.Host))
 	return m
 }
 
@@ -53,7 +48,7 @@ func newMetrics(o Options) *metrics {
 type loads struct {
 	host                                      *host.Host
 	requests, bytes, byOp, bytesByOp, waiting *prometheus.Desc
-	throttled, hot, durations                 *prometheus.Desc
+	throttled, hot, durations, slow           *prometheus.Desc
 }
 
 func newLoads(h *host.Host) *loads {
@@ -69,6 +64,7 @@ func newLoads(h *host.Host) *loads {
 		bytesByOp: desc("bytes_total", "User data moved by the replicas of a table.", "table", "operation"),
 		throttled: desc("throttled_total", "Requests delayed or rejected by the rates of a table.", "table", "kind", "outcome"),
 		durations: desc("request_duration_seconds", "Time to answer requests on records, of all protocols.", "table", "kind"),
+		slow:      desc("slow_requests_total", "Requests that took longer than the table's slow query threshold.", "table"),
 		waiting:   desc("throttle_waiting", "Requests held back now."),
 	}
 }
@@ -96,6 +92,7 @@ func (l *loads) table(out chan<- prometheus.Metric, name string, sums load.Sums,
 	counter := func(d *prometheus.Desc, v uint64, labels ...string) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v), labels...)
 	}
+	counter(l.slow, sums.Slow, name)
 	for o := range load.Ops {
 		counter(l.byOp, sums.Requests[o], name, o.String())
 		counter(l.bytesByOp, sums.Bytes[o], name, o.String())

@@ -44,7 +44,6 @@ func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()/100
 func (p *Pass) logSlow(r *ops.SlowRequest) {
 	r.Shard = p.replica.Name()
 	p.replica.Load.Slow.Add(1)
-	p.gate.metrics.slow.WithLabelValues(p.table.Name).Inc()
 	p.gate.slowLog.add(*r)
 	more, ok := p.gate.slow.Allow(p.table.Name)
 	if !ok {

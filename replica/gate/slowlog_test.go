@@ -39,3 +39,17 @@ func TestEverySlowRequestIsKeptButFewAreLogged(t *testing.T) {
 	require.Equal(t, strings.Repeat("9", 64), kept[0].HashKey)
 	require.NotContains(t, text, "SECRET")
 }
+
+// A server on which tables come and go must not collect their series until it restarts.
+func TestCountOfSlowRequestsGoesWithItsTable(t *testing.T) {
+	n := node(t, gatetest.Options{})
+	p := put("root", "k", "v")
+	p.pass.Bind(n.Gate, p)
+	p.pass.Enter(p.Request, time.Now().Add(-time.Minute))
+	p.wait(t)
+	require.Equal(t, map[string]float64{"t": 1}, series(t, n, "slow_requests_total"))
+
+	n.Drain()
+	n.Await("the table to go", func() bool { return len(series(t, n, "bytes_total")) == 0 })
+	require.Empty(t, series(t, n, "slow_requests_total"))
+}

@@ -21,6 +21,7 @@ type Table struct {
 type Sums struct {
 	Totals
 	Reads, Writes Histogram
+	Slow          uint64 // requests over the slow query threshold
 }
 
 func (s *Sums) add(l *Load) {
@@ -28,6 +29,7 @@ func (s *Sums) add(l *Load) {
 		s.Requests[o] += l.ops[o].requests.Load()
 		s.Bytes[o] += l.ops[o].bytes.Load()
 	}
+	s.Slow += l.Slow.Load()
 	s.Reads.Add(&l.ReadLatency)
 	s.Writes.Add(&l.WriteLatency)
 }

@@ -16,6 +16,7 @@ func TestSumsDoNotDependOnWhichReplicasAreOpen(t *testing.T) {
 		i, op, size, took := r.IntN(len(open)), Op(r.IntN(int(Ops))), r.IntN(100), time.Duration(r.IntN(8))*time.Second
 		for _, l := range []*Load{open[i], all} {
 			l.Count(op, size)
+			l.Slow.Add(1)
 			l.Latency(op).Observe(took)
 		}
 		if r.IntN(10) == 0 {
