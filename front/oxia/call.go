@@ -86,7 +86,7 @@ func (s *service) free(c *shardRequest) {
 // then receive from c.done exactly once.
 func (c *shardRequest) enter() {
 	c.err, c.status, c.more, c.forwarded = nil, kv.OK, false, false
-	c.request.Unmetered = c.renew // a session must not end because its user is busy
+	c.request.Heartbeat = c.renew
 	c.pass.Enter(c.request, time.Now())
 }
 

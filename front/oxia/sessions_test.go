@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv"
@@ -166,4 +168,19 @@ func TestMoreSessionsExpireThanOneWriteCloses(t *testing.T) {
 	c.write(owned)
 	x.expire(n.Gate.Led(setting.ModelOrdered)[0], ids[1:])
 	require.Equal(t, []string{"0"}, c.list(bounds{}))
+}
+
+// A heartbeat is carried out as a read. If it were refused like one, denying reads for a moment
+// would end all sessions and delete the records that they own.
+func TestDenialEndsNoSession(t *testing.T) {
+	leader, other := pair(t, gatetest.Options{})
+	direct, forwarded := leader.dial("ada"), other.dial("ada")
+	id := direct.session()
+	for _, rule := range []string{"reconfig*read", "standby*all", "timeout*all", "timeout*read"} {
+		leader.Set(setting.DenyClients, rule)
+		require.NoError(t, direct.beat(id), rule)
+		require.NoError(t, forwarded.beat(id), rule)
+	}
+	_, err := direct.tryRead(gets("a")...)
+	require.Equal(t, codes.PermissionDenied, status.Code(err), "records are still denied")
 }

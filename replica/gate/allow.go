@@ -37,11 +37,7 @@ func needs(op load.Op) auth.Rights {
 // Leadership is not checked here, so a follower gives these refusals too. Only the shard can tell
 // whether it still leads when the request is carried out.
 func (p *Pass) forbidden() error {
-	write, deny := p.Op.Write(), p.table.Settings.Deny
-	denied := deny.Reads
-	if write {
-		denied = deny.Writes && !p.endsTransaction()
-	}
+	write, deny, denied := p.Op.Write(), p.table.Settings.Deny, p.denied()
 	switch {
 	case p.Model != p.table.Settings.Model:
 		return errModel
@@ -59,6 +55,14 @@ func (p *Pass) forbidden() error {
 		return kv.ErrBusy
 	}
 	return nil
+}
+
+// denied reports whether the table's denial of reads or writes applies to the request.
+func (p *Pass) denied() bool {
+	if p.Op.Write() {
+		return p.table.Settings.Deny.Writes && !p.endsTransaction()
+	}
+	return p.table.Settings.Deny.Reads && !p.Heartbeat
 }
 
 // endsTransaction reports whether a write only carries out or forces the decision of a transaction. A

@@ -111,7 +111,7 @@ func (p *Pass) admit(r Request, now time.Time) bool {
 	p.observe(p.hashKey)
 	if p.Op.Write() {
 		p.held = p.replica.Throttle.Write(p.Bytes)
-	} else {
+	} else if !p.Heartbeat {
 		p.held = p.replica.Throttle.Read(p.Stale)
 	}
 	return true

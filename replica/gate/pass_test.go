@@ -208,7 +208,7 @@ func TestQuotaCountsOnlyWhatIsCarriedOut(t *testing.T) {
 	put("root", "a", spree).at(t, n)
 	require.Equal(t, spree, get("fay", "a").at(t, n).value)
 	require.ErrorIs(t, put("fay", "a", "v").at(t, n).err, auth.ErrQuota)
-	require.NoError(t, get("fay", "a").but(func(p *probe) { p.Unmetered = true }).at(t, n).err)
+	require.NoError(t, get("fay", "a").but(func(p *probe) { p.Heartbeat = true }).at(t, n).err)
 }
 
 // sum adds the series of a metric that have a label with some value.

@@ -36,8 +36,10 @@ type Request struct {
 	AnySet bool
 	// Within narrows a scan that another server has forwarded to what its client may read.
 	Within []string
-	// Unmetered exempts a heartbeat from the caller's quota.
-	Unmetered bool
+	// Heartbeat marks the read that keeps a session alive. To refuse it would delete the session's
+	// records, so it is exempt from the caller's quota and from the table's throttle and denial.
+	// Rights are checked as usual. The front must make sure that it reads nothing but a session.
+	Heartbeat bool
 }
 
 // slotIn returns the slot by which the request is routed within a partition. The client's hash is

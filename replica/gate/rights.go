@@ -64,7 +64,7 @@ func (g *Gate) AllowsSet(who *auth.Caller, want auth.Rights, table string, set [
 
 // meter returns the quota to charge for r. A nil Meter admits everything.
 func (g *Gate) meter(r *Request) *auth.Meter {
-	if r.Unmetered {
+	if r.Heartbeat {
 		return nil
 	}
 	return g.guard.Meter(r.Who)

@@ -23,6 +23,7 @@ func TestRatesOfATableCountTheBytesOfRequestsAndAnswers(t *testing.T) {
 	for _, p := range append(together(t, n, get("root", "a"), get("root", "b")), count("root").at(t, n)) {
 		require.Equal(t, kv.ErrBusy, p.err)
 	}
+	require.NoError(t, get("root", "b").but(func(p *probe) { p.Heartbeat = true }).at(t, n).err, "a busy table ends no session")
 	require.EqualValues(t, 6, sum(t, n, "throttled_total", "rejected"))
 }
 
