@@ -60,3 +60,22 @@ func TestWhatTheRulesKeepProvesNothing(t *testing.T) {
 	_, err = g.Authorize("bEARER "+token, nil)
 	require.NoError(t, err, "HTTP's schemes have no case")
 }
+
+// The salt of a credential is fixed. Without a second one, a backup would show who shares a password.
+func TestEqualPasswordsGetDifferentHashes(t *testing.T) {
+	require.NotEqual(t, HashCredential("secret"), HashCredential("secret"))
+}
+
+// Whoever has an IPv6 network has more addresses than a server has memory.
+func TestFailedLoginsTakeBoundedMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var wrong failedLogins
+		from := addressOf(at("fd00::1"))
+		for range maxWrong + 1 {
+			from = from.Next()
+			wrong.note(from)
+		}
+		require.LessOrEqual(t, len(wrong.last), maxWrong)
+		require.True(t, wrong.recent(from), "the one that made room is remembered")
+	})
+}

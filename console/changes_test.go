@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -52,4 +53,19 @@ func TestChangeOfBinsIsShownDecoded(t *testing.T) {
 	require.JSONEq(t, `"ada"`, string(view.Key))
 	require.JSONEq(t, "36", string(view.Bins["age"]))
 	require.JSONEq(t, "[1, 2]", string(view.Bins["likes"]))
+}
+
+// A table that denies reads answers busy. The page keeps its place, so that it can catch up.
+func TestPausedFeed(t *testing.T) {
+	scenario(t, "the cursor stays", unsecured, func(t *testing.T, s *site) {
+		table := s.kv.Feed("temp", setting.ModelRecords)
+		before := fetch[changesView](s, "changes?table=temp", "")
+		s.kv.Script(fakekv.Match{RPC: frame.RPCArionChanges}, 0, fakekv.Action{Error: "ERR_BUSY"})
+		time.Sleep(time.Minute) // polls that are under way end
+		table.Put("k", "", "")
+
+		paused := fetch[changesView](s, "changes?table=temp&cursor="+string(before.Cursor), "")
+		require.Empty(t, paused.Changes)
+		require.Equal(t, before.Cursor, paused.Cursor)
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -54,5 +55,22 @@ func TestOnlyNodesPassTheUsualCheckOfAServer(t *testing.T) {
 		f := issue(t, a, Request{Name: "db.example", Node: isNode, Hosts: []string{"db.example"}}).current()
 		_, err := f.pair.Leaf.Verify(x509.VerifyOptions{Roots: f.roots, DNSName: "db.example"})
 		require.Equal(t, isNode, err == nil, err)
+	}
+}
+
+// The certificate is written last: a directory that has one has all other files too.
+func TestInterruptedIssueLeavesNoCertificate(t *testing.T) {
+	a, r := authority(t), Request{Name: "n1", Node: true, End: time.Now().Add(time.Hour)}
+	for _, file := range []string{AuthorityFile, GossipFile, KeyFile, CertFile} {
+		dir := t.TempDir()
+		obstacle := filepath.Join(dir, file+".new")
+		require.NoError(t, os.Mkdir(obstacle, 0o700))
+		require.ErrorContains(t, a.Issue(dir, r), file)
+		require.NoFileExists(t, filepath.Join(dir, CertFile), file)
+
+		require.NoError(t, os.Remove(obstacle))
+		require.NoError(t, a.Issue(dir, r), file)
+		_, err := read(dir)
+		require.NoError(t, err, file)
 	}
 }

@@ -2,6 +2,7 @@ package aerospike
 
 import (
 	"cmp"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -116,4 +117,18 @@ func TestCostlyRowsRunInSmallerGroups(t *testing.T) {
 	defer s.budget.Add(-taken)
 	alwaysTrue := "\xdc\x10\x01\x10" + strings.Repeat("\xc3", 4096)
 	require.Len(t, c.numbers(batch(slices.Repeat([]request{get("s", 0)}, 50)...).with(aerospike.FieldFilter, alwaysTrue)), 50)
+}
+
+// Once its answers cannot be sent, the rest of a batch would be written for a client that takes it
+// for failed, and may be repeating it.
+func TestBatchEndsWithTheGroupWhoseAnswersAreLost(t *testing.T) {
+	s, c := alone(t)
+	c.expect(aerospike.OK, add("s", 0, 0).op(bins.OpWrite, bins.ParticleBytes, "b", strings.Repeat("x", frameBytes)))
+	rows := slices.Repeat([]request{get("s", 1)}, rowsAtOnce+1)
+	rows[0], rows[rowsAtOnce] = get("s", 0), add("s", 2, 2)
+	one, _ := s.detached()
+	one.sink = func([]byte) error { return io.ErrClosedPipe }
+
+	require.ErrorIs(t, one.batch(new(batch(rows...).Message)), io.ErrClosedPipe)
+	c.expect(aerospike.NotFound, get("s", 2))
 }

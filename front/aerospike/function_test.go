@@ -198,3 +198,17 @@ func TestFreeTurnIsNotTakenAfterTheDeadline(t *testing.T) {
 	}
 	require.Empty(t, turn)
 }
+
+// A client sends no deadline until it has announced a write to its monitor. A lock taken without
+// one would be unknown to the monitor, and its write lost at the commit.
+func TestFunctionCannotWriteInATransactionWithoutADeadline(t *testing.T) {
+	s, c := alone(t)
+	c.fill(1)
+	require.NoError(t, s.putModule("w.lua", "function set(r) r.n = 7 aerospike:update(r) end"))
+	set := about("s", 0).calling("set").with(aerospike.FieldModule, "w")
+
+	c.expect(aerospike.Parameter, set.in(aerospike.Txn{ID: 9}))
+	require.Equal(t, 0, number(c.call(get("s", 0))))
+	c.expect(aerospike.OK, set)
+	require.Equal(t, 7, number(c.call(get("s", 0))))
+}

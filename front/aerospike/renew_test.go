@@ -38,3 +38,19 @@ func TestRenewalYieldsToAWriteInBetween(t *testing.T) {
 		require.Nil(t, r.Fields.Get(aerospike.FieldUserKey), "a read stores no key")
 	}
 }
+
+// A touch would change the version that the transaction has read, and fail its own commit.
+func TestReadInATransactionRenewsNothing(t *testing.T) {
+	s, c := alone(t)
+	c.fill(1)
+	one, _ := s.detached()
+	plain := one.parsed(get("s", 0))[0]
+	plain.copyTo = new(kv.Record)
+	one.runHere(plain)
+	reads := one.parsed(get("s", 0).in(aerospike.Txn{ID: 9}))
+	reads[0].renewal = renewal{1000, plain.copyTo.Version}
+
+	one.renew(reads)
+	require.Zero(t, c.call(get("s", 0)).TTL)
+	c.expect(aerospike.OK, add("s", 0, 1), "nor has it left a lock")
+}

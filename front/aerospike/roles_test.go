@@ -67,3 +67,24 @@ func TestOwnRolesShowThePrivilegesTheyInclude(t *testing.T) {
 		require.Equal(t, want, codes, role)
 	}
 }
+
+// A quota that is not sent stays as it is, whereas 0 lifts it. Clients read the number as signed.
+func TestQuotasOfARole(t *testing.T) {
+	change := func(kind aerospike.FieldType, quota string) (auth.QuotaChange, uint8) {
+		f := aerospike.AppendField(aerospike.AppendField(nil, fRole, []byte("r")), kind, []byte(quota))
+		c, result := roleChange(&aerospike.Admin{Command: aerospike.AdminSetQuotas, Fields: f})
+		return c.Quota, result
+	}
+	got, result := change(aerospike.AdminReadQuota, "\x00\x00\x00\x00")
+	require.Zero(t, result)
+	require.Equal(t, auth.QuotaChange{Reads: new(uint32(0))}, got)
+
+	got, result = change(aerospike.AdminWriteQuota, "\x7f\xff\xff\xff")
+	require.Zero(t, result)
+	require.Equal(t, auth.QuotaChange{Writes: new(uint32(1<<31 - 1))}, got)
+
+	for name, quota := range map[string]string{"negative": "\x80\x00\x00\x00", "short": "\x00\x00\x01", "long": u64(1)} {
+		_, result = change(aerospike.AdminReadQuota, quota)
+		require.Equal(t, aerospike.InvalidQuota, result, name)
+	}
+}

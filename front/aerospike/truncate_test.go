@@ -152,3 +152,13 @@ func TestTruncationIsNotRepeatedWhereItIsDone(t *testing.T) {
 	require.Equal(t, "32768-65536", s.dial(gatetest.Server).ask(truncateHere+":namespace=t;set=s;before=0;done=0-16384,16384-40000"))
 	require.ElementsMatch(t, kept, c.numbers(scan("s")))
 }
+
+// An order from another server that is not understood must not fall back to deleting everything.
+func TestOrderToTruncateNeedsItsTime(t *testing.T) {
+	s, c := alone(t)
+	all, peer := c.fill(2), s.dial(gatetest.Server)
+	for _, before := range []string{"", ";before=", ";before=-1", ";before=now", ";before=18446744073709551616"} {
+		require.Regexp(t, "^ERROR:4:", peer.ask(truncateHere+":namespace=t;set=s"+before), before)
+	}
+	require.ElementsMatch(t, all, c.numbers(scan("s")))
+}

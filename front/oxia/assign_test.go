@@ -18,6 +18,7 @@ import (
 // TestWhereClientsAreSent: to the leader, but for those to whom its death would be an error.
 func TestWhereClientsAreSent(t *testing.T) {
 	three := namespace{table: 1, leaders: []string{"a"}, others: [][]string{{"b", "c"}}}
+	two := namespace{table: 1, leaders: []string{"a"}, others: [][]string{{"b"}}}
 	alone := namespace{table: 1, leaders: []string{"a"}, others: [][]string{nil}}
 	for name, tc := range map[string]struct {
 		to     audience
@@ -33,6 +34,7 @@ func TestWhereClientsAreSent(t *testing.T) {
 		"nor to the server asked":          {audience{self: "b", noRetry: true}, three, "", "c"},
 		"unless it was told before it led": {audience{self: "b", noRetry: true}, three, "a", "a"},
 		"the one that was told has died":   {audience{self: "b", noRetry: true}, three, "d", "c"},
+		"the only follower was asked":      {audience{self: "b", noRetry: true}, two, "", "b"},
 		"there is no other":                {audience{self: "a", noRetry: true, bound: true}, alone, "", "a"},
 	} {
 		t.Run(name, func(t *testing.T) {

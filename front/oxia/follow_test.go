@@ -151,3 +151,19 @@ func TestDamagedNotificationsAreNotSentInPart(t *testing.T) {
 		require.Equal(t, codes.Internal, status.Code(err), n)
 	}
 }
+
+// Notifications show keys, so a denial of reads covers them. They are still recorded, and a
+// subscriber that returns with its offset misses none.
+func TestSubscriberCatchesUpAfterADenialOfReads(t *testing.T) {
+	n, c := alone(t)
+	s := c.subscribe(nil)
+	c.write(puts("before"))
+	offset := receive(t, s).Offset
+
+	n.Set(setting.DenyClients, "timeout*read")
+	c.write(puts("during"))
+	require.Equal(t, codes.PermissionDenied, status.Code(errorOf(c.subscribe(&offset).Recv())))
+
+	n.Set(setting.DenyClients, "")
+	require.Equal(t, []string{"during"}, keysOf(receive(t, c.subscribe(&offset))))
+}

@@ -5,9 +5,12 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -42,4 +45,15 @@ func TestRecordThatLeavesItsEntryDuringARead(t *testing.T) {
 		require.Len(t, got[0].Records, 1, how)
 		require.Equal(t, "job2", got[0].Records[0].GetKey(), how)
 	}
+}
+
+// A record that has left its entry is skipped silently. Damage must not be mistaken for that.
+func TestDamageMetThroughAnIndexIsReported(t *testing.T) {
+	damaged := kv.Record{Value: []byte{0xff}}
+	require.True(t, isIn(damaged.Value, &kv.IndexKey{Index: []byte("x")}))
+	_, err := response(ordered("k"), &damaged)
+	require.Equal(t, codes.Internal, status.Code(err), "a record")
+
+	_, _, err = scan[string]{bounds: bounds{index: new("x")}}.item(nil, storedRow{key: []byte{0xff}})
+	require.Equal(t, codes.Internal, status.Code(err), "an entry")
 }

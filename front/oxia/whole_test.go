@@ -1,6 +1,7 @@
 package oxia
 
 import (
+	"context"
 	"sync/atomic"
 	"testing"
 
@@ -8,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/arionkv/arion/auth"
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/test/gatetest"
@@ -90,5 +92,26 @@ func TestWholeNamespaceFailsIfAnyShardDoes(t *testing.T) {
 			}))
 			require.Equal(t, codes.PermissionDenied, status.Code(call()), "%s, hop %d", name, failing)
 		}
+	}
+}
+
+// The offset of a merged stream is a time, and the clocks of the shards differ. A batch counts as
+// seen only if it is older than that time by more than the overlap.
+func TestResumedStreamRepeatsTheOverlap(t *testing.T) {
+	n, c := alone(t)
+	s := c.subscribe(nil)
+	c.write(puts("k"))
+	b := receive(t, s)
+	p, err := n.service.parts(context.WithValue(t.Context(), asker{}, auth.Server), shardOf(gatetest.Table, wholePartition))
+	require.NoError(t, err)
+	edgeMS := int64(b.Timestamp) + overlap.Milliseconds()
+	for name, tc := range map[string]struct{ offset, after int64 }{
+		"from the beginning":         {-1, 0},
+		"last offset of the overlap": {(edgeMS+1)*wholeStep - 1, 0},
+		"first offset beyond it":     {(edgeMS + 1) * wholeStep, b.Offset},
+	} {
+		after, err := p.positions(&tc.offset)
+		require.NoError(t, err, name)
+		require.Equal(t, []uint64{uint64(tc.after)}, after, name)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -36,4 +37,11 @@ func TestRecordsExpireInEveryReadAndStayExpired(t *testing.T) {
 	p.call(frame.RPCRemove, recordKey("other", ""), nil) // moves the shard's clock
 	skew.Store(0)
 	require.NotContains(t, seenBy(), true)
+}
+
+// A count that was broken off must not pass for the number of records.
+func TestCountThatRanOutOfTimeIsMinusOne(t *testing.T) {
+	reply := CountReply(Origin{}, kv.Rows{Status: kv.Incomplete, Count: 5000})
+	require.EqualValues(t, -1, reply.Count)
+	require.Zero(t, reply.Error)
 }

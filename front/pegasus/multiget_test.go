@@ -60,3 +60,14 @@ func TestLongHashKeys(t *testing.T) {
 	}
 	require.Less(t, size, key.MaxHashKeyLen+2000)
 }
+
+// The decoder is written by hand. A request that lost its sort keys would ask for all records.
+func TestMultiGetCutAtAnyByteIsRefused(t *testing.T) {
+	whole := frame.AppendMessage(nil, &rrdb.MultiGetRequest{
+		HashKey: base.BlobOf([]byte("h")), SortKeys: []*base.Blob{base.BlobOf([]byte("first")), base.BlobOf([]byte("second"))},
+	})
+	for n := range len(whole) {
+		require.Error(t, frame.Decode(whole[:n], new(MultiGet)), "%d bytes", n)
+	}
+	require.NoError(t, frame.Decode(whole, new(MultiGet)))
+}

@@ -144,3 +144,20 @@ func TestFeedBeginsWithoutAWriteOnceItIsTurnedOn(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(next.Page), "apple")
 }
+
+// Embedded readers measure their lag by UntilMS. It has to advance while nobody writes.
+func TestTimeOfAnIdleFeedAdvances(t *testing.T) {
+	n := node(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600"}})
+	first, err := n.Gate.Changes(t.Context(), follow("bob", feed.Position{}))
+	require.NoError(t, err)
+	at := first.At
+	n.Await("a later time", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), 1200*time.Millisecond)
+		defer cancel()
+		got, err := n.Gate.Changes(ctx, follow("bob", at))
+		require.NoError(t, err, "the end of the wait is no error")
+		require.Empty(t, got.Page)
+		at = got.At
+		return got.UntilMS > first.UntilMS
+	})
+}

@@ -181,3 +181,31 @@ func TestFenceChecksEveryKeyOfALookup(t *testing.T) {
 	f.model = setting.ModelOrdered
 	require.False(t, f.admitsStep(&kv.Step{Act: 200, Key: key.AppendOrdered(nil, "a")}), "a kind of step that is added later")
 }
+
+// A deletion of bins does not name its set. Withheld, it would leave the record in a consumer's copy.
+func TestFeedOfOneSetHasAllDeletionsThatMayConcernIt(t *testing.T) {
+	f := fence{auth.ReadableParts([]string{"carts"}), setting.ModelBins, "ada"}
+	require.True(t, f.showsChange(&feed.Change{Kind: feed.Remove, Key: make([]byte, key.SlotLen+kv.DigestLen)}))
+	require.True(t, f.showsChange(&feed.Change{Kind: feed.Drop}), "of all sets")
+	require.False(t, f.showsChange(&feed.Change{Kind: feed.Put, Value: []byte("no row")}), "a value of an unknown set")
+}
+
+// A subscriber resumes by the number of the last row, so rows are emptied and not left out.
+func TestRowOfNotificationsKeepsOnlyTheCallersEvents(t *testing.T) {
+	f := fence{auth.ReadableParts([]string{"a*"}), setting.ModelOrdered, "ada"}
+	event := func(k string) []byte {
+		return kv.AppendEvent(nil, &kv.Event{What: kv.Created, Key: key.AppendOrdered(nil, k)})
+	}
+	own, secret := event("apple"), event("secret")
+	for name, tc := range map[string]struct{ stored, want []byte }{
+		"mixed":          {slices.Concat(secret, own, secret), own},
+		"only of others": {secret, nil},
+		"damaged":        {slices.Concat(own, secret[:len(secret)/2]), own},
+	} {
+		r := kv.Record{Value: bytes.Clone(tc.stored)}
+		borrowed := r.Value
+		require.True(t, f.shows(key.AppendNumbered(nil, 0, key.RowChange, 1), &r), name)
+		require.Equal(t, tc.want, r.Value, name)
+		require.Equal(t, tc.stored, borrowed, "%s: the bytes belong to the engine", name)
+	}
+}

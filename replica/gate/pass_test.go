@@ -414,3 +414,61 @@ func TestNoWipeOfATableThatIsSentToPegasus(t *testing.T) {
 		require.ErrorIs(t, wipe.at(t, n).err, want)
 	}
 }
+
+// decoding is a front with a query of the test's choice, or one that cannot decode its request.
+type decoding struct {
+	*probe
+	query   kv.Query
+	failure error
+}
+
+func (d decoding) Write() (kv.Write, error)          { return d.write, d.failure }
+func (d decoding) Key() ([]byte, error)              { return d.key, d.failure }
+func (d decoding) Query(key.Slots) (kv.Query, error) { return d.query, d.failure }
+
+func (d decoding) at(t *testing.T, n *gatetest.Node) *probe {
+	d.pass.Bind(n.Gate, d)
+	d.pass.Enter(d.Request, time.Now())
+	return d.wait(t)
+}
+
+// A front may return half an operation together with its error. None of it is carried out.
+func TestRequestThatCannotBeDecodedGetsTheErrorOfItsFront(t *testing.T) {
+	n, garbled := node(t, gatetest.Options{}), errors.New("garbled")
+	for _, p := range []*probe{put("root", "a", "v"), get("root", "a"), count("root")} {
+		require.Equal(t, garbled, decoding{probe: p, failure: garbled}.at(t, n).err, p.Op)
+	}
+	require.Equal(t, kv.NotFound, get("root", "a").at(t, n).outcome)
+}
+
+// A scan silently skips what its caller may not see. To do so for a key that was asked for by name
+// would say that the record does not exist.
+func TestQueryThatNamesAForbiddenKeyIsRefusedWhole(t *testing.T) {
+	n := node(t, gatetest.Options{})
+	lookUp := func(keys ...[]byte) error {
+		return decoding{probe: count("ada"), query: &kv.Lookup{Keys: keys}}.at(t, n).err
+	}
+	require.NoError(t, lookUp(stored("apple")))
+	require.ErrorIs(t, lookUp(stored("apple"), stored("secret")), kv.ErrForbidden)
+}
+
+// A replica may leave the node between the admission of a get and its lookup. Each get is then sent
+// elsewhere, and none is told that its record is missing.
+func TestGetsWhoseReplicaClosesBeforeTheyAreRead(t *testing.T) {
+	n := node(t, gatetest.Options{Follows: true})
+	replica, _ := n.Host.Partition(gatetest.Table, 0)
+	single, double := gate.NewBurst(time.Now()), gate.NewBurst(time.Now())
+	var gets []*probe
+	for _, b := range []*gate.Burst{single, double, double} {
+		p := get("root", "a").but(func(p *probe) { p.Stale = true }) // so that it needs no lease
+		p.pass.Bind(n.Gate, p)
+		b.Enter(&p.pass, p.Request)
+		gets = append(gets, p)
+	}
+	require.NoError(t, replica.Close())
+	single.Answer()
+	double.Answer()
+	for _, p := range gets {
+		require.ErrorIs(t, p.wait(t).err, kv.ErrUnknown)
+	}
+}

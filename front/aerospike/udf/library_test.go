@@ -192,3 +192,22 @@ func TestDeepestValue(t *testing.T) {
 	_, err := callOf(fmt.Sprintf(nest, 65)).Apply(&Record{})
 	require.ErrorContains(t, err, "nested too deeply")
 }
+
+// Lua takes nil for an absent entry and false for a failed test, and compares userdata by identity.
+// None of that may show in the collections.
+func TestCollectionsWhereLuaHasOtherHabits(t *testing.T) {
+	for name, tc := range map[string]struct{ body, want string }{
+		"nil is a value of a map":   {`local m = map() m.a = nil return {#m, map.clone(m)}`, `[1,{"a":null}]`},
+		"false is merged":           {`return map.merge(map{a = false}, map{a = true}, function(x) return x end)`, `{"a":false}`},
+		"false is no difference":    {`return map.diff(map{a = false}, map{a = true})`, `{}`},
+		"false is a value of a bin": {`r.b = false return r`, `{"b":false}`},
+		"whole float as a key":      {`local m = map() m[2.0] = 1 m[2] = 5 return {#m, m[2.0]}`, `[1,5]`},
+		"equal bytes are one key":   {`local m = map() m[bytes()] = 1 m[bytes()] = 2 m[""] = 3 return {#m, m[bytes()]}`, `[2,2]`},
+		"length is no element":      {`return type(list{7}.n)`, `"nil"`},
+		"names of hidden fields":    {`local m = map{n = 7, keys = 8, order = 9} return {#m, m}`, `[3,{"keys":8,"n":7,"order":9}]`},
+		"list is joined to itself":  {`local l = list{1, 2} list.concat(l, l) return l`, `[1,2,1,2]`},
+		"removal during iteration":  {`local m, s = map{a = 1, b = 2, c = 3}, "" for k in map.keys(m) do s = s .. k map.remove(m, "b") end return s`, `"ac"`},
+	} {
+		assert.Equal(t, tc.want, returned(t, &Record{}, tc.body).String(), name)
+	}
+}

@@ -189,3 +189,41 @@ func TestNilArgumentsKeepTheirPlaces(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "[3,7]", out.Result.String())
 }
+
+// The decoder in Lua trusts its input, so Go has to refuse what it could not read.
+func TestCallsThatNeverReachTheirFunction(t *testing.T) {
+	for name, tc := range map[string]struct {
+		module, arguments string
+		want              error
+	}{
+		"unknown module":     {"other", "", ErrNotFound},
+		"name of the file":   {"m.lua", "", ErrNotFound},
+		"number for a list":  {"m", "\x01", errArguments},
+		"map for a list":     {"m", "\x80", errArguments},
+		"element is missing": {"m", "\x92\x01", errArguments},
+		"huge count":         {"m", "\xdd\xff\xff\xff\xff", errArguments},
+	} {
+		c := callOf("return r")
+		c.Module, c.Arguments = tc.module, []byte(tc.arguments)
+		_, err := c.Apply(&Record{})
+		assert.ErrorIs(t, err, tc.want, name)
+		_, err = c.Stream()
+		assert.ErrorIs(t, err, tc.want, name)
+	}
+}
+
+// Modules belong to the whole cluster, so one of them must not be able to break the others.
+func TestModulesRunOnlyWhenRequired(t *testing.T) {
+	apply := func(body string) (Outcome, error) {
+		c := callOf(body)
+		c.Modules["outer.lua"] = `return {answer = require("lib").answer + 1}`
+		c.Modules["broken.lua"] = `error("on load")`
+		return c.Apply(&Record{})
+	}
+	out, err := apply(`return require("outer").answer`)
+	require.NoError(t, err)
+	require.Equal(t, "43", out.Result.String())
+
+	_, err = apply(`require "broken"`)
+	require.ErrorContains(t, err, "broken.lua:1: on load")
+}

@@ -44,3 +44,27 @@ func TestStringIsACopy(t *testing.T) {
 	clear(input)
 	require.Equal(t, "temp", name)
 }
+
+// A frame lies in a buffer with the next one behind it, so the input has capacity beyond its end.
+func TestValueThatIsCutShortDoesNotBorrowFromTheNextFrame(t *testing.T) {
+	errorOf := func(_ any, err error) error { return err }
+	r, buffer := new(binproto.Reader), make([]byte, 32)
+	for name, tc := range map[string]struct {
+		size int
+		read func() error
+	}{
+		"bool":   {1, func() error { return errorOf(r.ReadBool(ctx)) }},
+		"i16":    {2, func() error { return errorOf(r.ReadI16(ctx)) }},
+		"i32":    {4, func() error { return errorOf(r.ReadI32(ctx)) }},
+		"i64":    {8, func() error { return errorOf(r.ReadI64(ctx)) }},
+		"double": {8, func() error { return errorOf(r.ReadDouble(ctx)) }},
+		"uuid":   {16, func() error { return errorOf(r.ReadUUID(ctx)) }},
+		"string": {4, func() error { return errorOf(r.ReadString(ctx)) }},
+	} {
+		r.Reset(buffer[:tc.size-1])
+		require.ErrorIs(t, tc.read(), binproto.ErrTruncated, name)
+		r.Reset(buffer[:tc.size])
+		require.NoError(t, tc.read(), name)
+		require.Empty(t, r.Rest(), name)
+	}
+}
