@@ -26,7 +26,8 @@ func (r *reader) indexed(index, start, end string, inclusive bool) kv.Span {
 // order-encoded.
 type entry struct{ secondary, record []byte }
 
-// entries reads a page of them, see reader.page.
+// entries reads the next page of index entries and advances q, as reader.page does. The entries are
+// copies, so their records can be looked up after the read has ended.
 func (r *reader) entries(q *kv.Range) (out []entry, more bool, err error) {
 	more, err = r.page(q, func(k []byte, _ *kv.Record) error {
 		secondary, record, err := key.DecodeIndex(bytes.Clone(k))

@@ -80,7 +80,8 @@ func (s *service) candidates(ctx context.Context, shard shardID) (parts, error) 
 	return parts{r}, err
 }
 
-// readable are the shards of all namespaces that the caller has a right on.
+// readable returns the partitions of all namespaces on which the caller has a right. A namespace
+// whose routes cannot be fetched is left out, since findSequence asks again.
 func (s *service) readable(ctx context.Context) (all parts, err error) {
 	names, err := s.routes.names.fresh(ctx, 0)
 	if err != nil {

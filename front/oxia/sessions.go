@@ -130,7 +130,8 @@ func (x *sessions) follow(led []gate.Led) (unknown []shardID) {
 }
 
 // load reads the stored sessions of a partition and gives a full timeout to those that have no
-// deadline yet. After an error the partition stays unloaded, and watch tries again.
+// deadline yet. After an error the partition stays unloaded, and watch tries again. While
+// the table denies reads, a new leader therefore expires only sessions that it has heard from.
 func (x *sessions) load(shard shardID) {
 	r := &reader{service: x.service, ctx: x.ctx, shard: shard}
 	rows := kv.Range{Span: r.rows(key.RowSession)}

@@ -48,7 +48,8 @@ const clockEvery = time.Second
 
 // errFeedDenied makes a consumer try again, so that it resumes when the denial is lifted. kv.ErrDenied
 // would tell it that the table keeps no changes. Duplication and archives are not affected: they read
-// their shard directly.
+// their shard directly. The table goes on discarding old changes meanwhile, so a denial that outlasts
+// changes.keep can cost a consumer its position.
 var errFeedDenied = fmt.Errorf("%w: the table denies reads, see its "+setting.DenyClients, kv.ErrBusy)
 
 // Changes returns the changes after a position. If there are none it waits for some until ctx is

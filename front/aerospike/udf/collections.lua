@@ -94,7 +94,8 @@ function list.iterator(l)
   end
 end
 
--- A map hides its keys and values, both by an id, and their number n.
+-- A map hides its keys and values, both by an id, and their number n. Whether an entry exists is told
+-- by keys, because its value can be nil. The id is needed since Lua compares userdata by identity.
 local Map, entries
 
 Map, entries = host.class("map", function(t)

@@ -26,6 +26,7 @@ function host.prepare(input)
   os = { time = function(date) return date and error("os.time only tells the present", 2) or now_ms // 1000 end }
   function aerospike.get_current_time() return now_ms end
   math.randomseed(string.unpack(">i8", input, #input - 7))
+  -- A global counts only if the module has set it, or a client could call tostring and the like.
   local builtin, exports, arguments = _G[name], require(module), host.unwrap(host.decode(packed))
   local f = _G[name] ~= builtin and _G[name] or type(exports) == "table" and exports[name]
   if type(f) ~= "function" then error("function not found", 0) end

@@ -20,6 +20,7 @@ function host.read_record(input, i)
   return host.wrap(Record, r), i
 end
 
+-- A bin is decoded when it is first read, so a script does not pay for those that it leaves alone.
 function Record.__index(rec, name)
   local r = state(rec)
   if r.values[name] == nil and r.stored[name] and not r.dirty[name] then r.values[name] = host.decode(r.stored[name]) end
@@ -63,6 +64,8 @@ local function writable(rec)
   return state(rec)
 end
 
+-- save encodes the assigned bins now, so that later changes to a list or map are not written without
+-- another assignment and update. Nothing is stored before the function has returned; see host.apply.
 local function save(r)
   for name in pairs(r.dirty) do
     r.stored[name], r.changes[name] = host.encode(r.values[name]), true

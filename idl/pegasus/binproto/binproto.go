@@ -1,6 +1,8 @@
 // Package binproto is the strict form of thrift's binary protocol over a byte
 // slice. Reader and Writer both satisfy thrift.TProtocol, so generated code
 // runs on them; to write to a Reader or read from a Writer is a bug, and panics.
+// Input cannot cause that: a message's Read is only ever given a Reader and
+// calls only methods that read, whatever the bytes are.
 //
 // A Reader treats its input as hostile: it never panics, never allocates by a
 // length it has not checked against the bytes left, and bounds nesting.
