@@ -27,6 +27,10 @@ type cursor struct {
 	// Anew is set when a sender starts over. It forces a copy even if the duplication was set up
 	// without one, because the destination may have missed changes.
 	Anew bool `json:",omitempty"`
+	// Recovered is set until the end of the first copy after this shard was formed anew. The shard
+	// may have lost records that only the destination still has, so that copy deletes nothing there
+	// but by tombstones.
+	Recovered bool `json:",omitempty"`
 	// BeganMS is when the copy began, and Places are where it went.
 	BeganMS uint64        `json:",omitempty"`
 	Places  []remoteShard `json:",omitempty"`

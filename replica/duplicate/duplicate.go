@@ -301,7 +301,7 @@ func (s *sending) run(ctx context.Context) {
 			continue
 		case errors.As(err, &anew):
 			log.WithField("reason", anew.why).Info("table is copied anew to another cluster")
-			s.cursor = cursor{Anew: true}
+			s.cursor = cursor{Anew: true, At: s.cursor.At, Recovered: s.cursor.Recovered} // see begin
 			continue
 		case !failing:
 			log.WithError(err).Warn("changes are not sent to another cluster, they wait")

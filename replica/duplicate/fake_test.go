@@ -32,6 +32,7 @@ type world struct {
 	records   map[string]string // by stored key
 	batches   [][]byte          // the version of each is its place plus one
 	forgotten uint64
+	recovered uint64 // how often the sending shard was formed anew
 	cursor    []byte
 	locked    bool
 	copies    int
@@ -105,11 +106,11 @@ func (w *world) put(n int, value string) {
 
 func (w *world) ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error) {
 	defer w.lock()()
-	out := shard.Changes{At: feed.Position{History: 1, Version: uint64(len(w.batches))}, UntilMS: nowMS()}
+	out := shard.Changes{At: feed.Position{History: 1 + w.recovered, Version: uint64(len(w.batches))}, UntilMS: nowMS()}
 	if at.History == 0 {
 		return out, nil
 	}
-	if at.Version < w.forgotten {
+	if at.Version < w.forgotten || at.History != out.At.History {
 		return out, kv.ErrOutdated
 	}
 	for v := at.Version; v < out.At.Version; v++ {

@@ -203,6 +203,8 @@ func (s *sending) begin(ctx context.Context) error {
 		return err
 	}
 	next := cursor{Table: pegasusTable, At: now.At, BeganMS: now.UntilMS, UntilMS: now.UntilMS, Copying: !s.To.NoCopy || s.cursor.Anew}
+	earlier := s.cursor.At.History
+	next.Recovered = s.cursor.Recovered || earlier != 0 && earlier != now.At.History
 	if !s.To.ToPegasus() {
 		s.places = nil
 		if err := s.ask(ctx); err != nil {
@@ -233,7 +235,7 @@ func (s *sending) copy(ctx context.Context) error {
 	}
 	s.cursor.From = part.To
 	if part.Last {
-		s.cursor.Copying, s.cursor.From = false, nil
+		s.cursor.Copying, s.cursor.Recovered, s.cursor.From = false, false, nil
 	}
 	if part.Last || s.runner.now().Sub(s.notedAt) > noteEvery {
 		return s.note(ctx)
@@ -375,7 +377,7 @@ func (s *sending) requests(part *shard.Part) []request {
 		if s.Model == setting.ModelBins {
 			r.Sender = kv.SenderBins
 		}
-		if part == nil {
+		if part == nil || s.cursor.Recovered {
 			continue
 		}
 		lower, upper := d.Slots.Bounds()

@@ -277,6 +277,39 @@ func TestBusySenderNoticesARecoveredDestination(t *testing.T) {
 	})
 }
 
+// After a recovery the destination may hold the only copy of some acknowledged writes. Their absence
+// here must not count as a delete, also if the copy has to start over.
+func TestCopyOfARecoveredShardImpliesNoDeletes(t *testing.T) {
+	inWorld(t, toArion, func(t *testing.T, w *world) {
+		impliesDeletes := func() bool {
+			defer func() { w.received = nil }()
+			return slices.ContainsFunc(w.received, func(d kv.Duplicate) bool { return len(d.Copied.To) > 0 })
+		}
+		w.fill("old")
+		w.run(0)
+		require.True(t, impliesDeletes(), "the first copy")
+
+		w.recovered++
+		w.fill("new")
+		w.fail = func(uint16) error {
+			if len(w.received) == 5 { // amid the copy
+				w.history++
+			}
+			return nil
+		}
+		w.run(look)
+		require.NotZero(t, w.history)
+		require.Equal(t, w.records, w.there)
+		require.False(t, impliesDeletes())
+
+		w.fail = nil
+		w.put(0, "missed")
+		w.forgotten = uint64(len(w.batches))
+		w.run(look)
+		require.True(t, impliesDeletes(), "a later copy has to make up for deletes that were never sent")
+	})
+}
+
 // Polling alone would add up to half a second to the lag of every write.
 func TestAppliedEntryWakesTheSender(t *testing.T) {
 	inWorld(t, toArion, func(t *testing.T, w *world) {
