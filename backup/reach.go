@@ -41,6 +41,9 @@ func (t *Table) Reach(ctx context.Context, at store.Store) (plan.Reach, error) {
 		s := &t.Shards[i]
 		line, untilMS, err := s.since(all)
 		r.UntilMS = min(r.UntilMS, int64(untilMS))
+		if s.recoveredAfter(all, untilMS) {
+			r.Gap = fmt.Sprintf("shard %d was recovered since this backup, and changes after that need a newer one", s.Number)
+		}
 		for j := 0; err == nil && j < len(line); j++ {
 			err = line[j].read(ctx, at, s.At.Version, 0, nil)
 			if g, ok := errors.AsType[*gap](err); ok && g.behind != "" {
@@ -55,6 +58,14 @@ func (t *Table) Reach(ctx context.Context, at store.Store) (plan.Reach, error) {
 	// A shard whose archive is behind may have had the same command earlier.
 	r.Losses = slices.DeleteFunc(r.Losses, func(l plan.Loss) bool { return l.UnixMS-1 > r.UntilMS })
 	return r, nil
+}
+
+// recoveredAfter reports whether slots of the shard are archived beyond untilMS in another history,
+// which a backup of this one cannot be rolled forward with.
+func (s *Shard) recoveredAfter(all []archived, untilMS uint64) bool {
+	return slices.ContainsFunc(all, func(a archived) bool {
+		return a.History != s.At.History && a.UntilMS > untilMS+1 && s.Slots.Has(uint16(a.Slots.From))
+	})
 }
 
 // lastStamp returns the time of the last change in a page. The following page may begin in the same

@@ -70,6 +70,23 @@ func TestReachEndsAtAGap(t *testing.T) {
 	require.ErrorContains(t, m.Verify(p.ctx, p, nil, nil), missing)
 }
 
+// Without a gap, a restore to the latest moment would succeed and lack everything since the recovery.
+func TestReachTellsOfARecovery(t *testing.T) {
+	p := newPlace(t)
+	before := archivedBackup(p)
+	recovered := Series{Table: series.Table, History: 8}
+	require.NoError(t, recovered.SetHead(p.ctx, p, Head{Slots: key.AllSlots, Begin: 50, Page: 50, Version: 50, UntilMS: 200}))
+	r, err := before.Tables[0].Reach(p.ctx, p)
+	require.NoError(t, err)
+	require.EqualValues(t, 99, r.UntilMS)
+	require.Contains(t, r.Gap, "shard 0 was recovered")
+
+	after := p.backup("after", "p", feed.Position{History: 8, Version: 50})
+	r, err = after.Tables[0].Reach(p.ctx, p)
+	require.NoError(t, err)
+	require.Equal(t, plan.Reach{UntilMS: 199}, r)
+}
+
 func TestLossesOfShardsAreMerged(t *testing.T) {
 	var a, b archived
 	first, drop, again := plan.Loss{UnixMS: 100, What: "clear"}, plan.Loss{UnixMS: 150, What: "drop"}, plan.Loss{UnixMS: 60_000, What: "clear"}

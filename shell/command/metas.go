@@ -83,6 +83,9 @@ func runRecover(ctx context.Context, c *verbRun) error {
 			refused.Text = strings.ReplaceAll(strings.TrimSpace(refused.Text), "\n", "; ")
 			refused.Try = "doctor tells what each waits for"
 		}
+		if err == nil {
+			c.say("make a backup now: older ones cannot be restored to a moment after a shard was formed anew")
+		}
 		return err
 	})
 }
