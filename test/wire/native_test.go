@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"io"
 	"net"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -74,8 +75,14 @@ func TestNativeProtocol(t *testing.T) {
 		}}, created)
 	require.Equal(t, "ERR_OK", created.Err.Errno)
 
-	routing := admin.NewQueryCfgResponse()
-	meta.call(frame.Header{Name: frame.RPCQueryConfig}, &admin.QueryCfgRequest{AppName: "native"}, routing)
+	// A creation waits for leaders only. Followers are listed once they have reported.
+	var routing *admin.QueryCfgResponse
+	incomplete := func(p *admin.PartitionConfiguration) bool { return len(p.Secondaries) < 2 }
+	require.Eventually(t, func() bool {
+		routing = admin.NewQueryCfgResponse()
+		meta.call(frame.Header{Name: frame.RPCQueryConfig}, &admin.QueryCfgRequest{AppName: "native"}, routing)
+		return !slices.ContainsFunc(routing.Partitions, incomplete)
+	}, patience, 10*time.Millisecond)
 	require.Equal(t, "ERR_OK", routing.Err.Errno)
 	require.Len(t, routing.Partitions, 4)
 	for _, p := range routing.Partitions {
