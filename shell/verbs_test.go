@@ -72,15 +72,15 @@ func (st *stage) run(t *testing.T, script string) int {
 }
 
 // here puts the addresses of the fake cluster for those of the examples.
+// It makes one pass, since the system may have given a fake the port of another example.
 func (st *stage) here(example string) string {
-	for i := range 3 {
-		example = strings.ReplaceAll(example, "127.0.0.1:3480"+string(rune('1'+i)), st.cluster.Node(i).Addr())
-	}
-	for _, meta := range []string{"127.0.0.1:34601", "10.0.0.5:34601"} {
-		example = strings.ReplaceAll(example, meta, st.cluster.Metas()[0])
-	}
-	// What the shell itself would dial must not leave this machine.
-	return strings.NewReplacer("/tmp/", "", "verify s3://", "verify file:///", "10.0.0.5:3000", "127.0.0.1:1").Replace(example)
+	c, meta := st.cluster, st.cluster.Metas()[0]
+	return strings.NewReplacer(
+		"127.0.0.1:34801", c.Node(0).Addr(), "127.0.0.1:34802", c.Node(1).Addr(), "127.0.0.1:34803", c.Node(2).Addr(),
+		"127.0.0.1:34601", meta, "10.0.0.5:34601", meta,
+		// What the shell itself would dial must not leave this machine.
+		"/tmp/", "", "verify s3://", "verify file:///", "10.0.0.5:3000", "127.0.0.1:1",
+	).Replace(example)
 }
 
 // scenery is what examples need to be there before.
