@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"io"
 	"net"
-	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -75,13 +74,11 @@ func TestNativeProtocol(t *testing.T) {
 		}}, created)
 	require.Equal(t, "ERR_OK", created.Err.Errno)
 
-	// A creation waits for leaders only. Followers are listed once they have reported.
 	var routing *admin.QueryCfgResponse
-	incomplete := func(p *admin.PartitionConfiguration) bool { return len(p.Secondaries) < 2 }
 	require.Eventually(t, func() bool {
 		routing = admin.NewQueryCfgResponse()
 		meta.call(frame.Header{Name: frame.RPCQueryConfig}, &admin.QueryCfgRequest{AppName: "native"}, routing)
-		return !slices.ContainsFunc(routing.Partitions, incomplete)
+		return !lacksFollowers(routing)
 	}, patience, 10*time.Millisecond)
 	require.Equal(t, "ERR_OK", routing.Err.Errno)
 	require.Len(t, routing.Partitions, 4)

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -102,10 +103,20 @@ func (p *player) send(e *Exchange) (got Answer) {
 		}
 		got, err = p.conn(target).Send(request, p.patienceFor(e))
 		require.NoError(p.t, err)
+		if r, ok := got.Result.(*admin.QueryCfgResponse); ok && lacksFollowers(r) && time.Now().Before(end) {
+			continue
+		}
 		if got.Error != code.InvalidState.String() || strings.Contains(e.Name, "secondary") || time.Now().After(end) {
 			return got
 		}
 	}
+}
+
+// lacksFollowers reports whether some have yet to report. A creation waits for leaders only.
+func lacksFollowers(r *admin.QueryCfgResponse) bool {
+	return slices.ContainsFunc(r.Partitions, func(p *admin.PartitionConfiguration) bool {
+		return len(p.Secondaries)+1 < int(p.MaxReplicaCount)
+	})
 }
 
 func (p *player) patienceFor(e *Exchange) time.Duration {
