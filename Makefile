@@ -12,6 +12,9 @@ export PATH := $(CURDIR)/.build/go/bin:$(PATH):/usr/local/go/bin
 TEST_TAGS := invariants
 # Longest time of one package's tests.
 TEST_TIMEOUT ?= 10m
+# Packages tested at once. Tests of clusters wait half of their time, so one per processor leaves
+# the machine idle; many more starve their elections.
+TEST_JOBS    ?= $(shell echo $$(($$(nproc) + 1)))
 FUZZ_TIME    ?= 20s
 # Where `make run` keeps its data, and its first port; empty = 34601, or that of the data.
 DIR  ?= data/onebox
@@ -60,7 +63,7 @@ run: build ## start a onebox with table `temp` and open the shell on it
 .PHONY: test
 test: build lint purego ## run everything that CI runs
 	@# lint has vetted; and each test program would sleep for a second before it exits.
-	GORACE=atexit_sleep_ms=0 go test -race -vet=off -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT) ./...
+	GORACE=atexit_sleep_ms=0 go test -race -vet=off -p $(TEST_JOBS) -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT) ./...
 
 .PHONY: lint
 lint: ## formatting, vet, import rules, golangci-lint where installed
