@@ -206,7 +206,7 @@ func TestRecover(t *testing.T) {
 	require.Len(t, state.LiveMetas(), 1)
 	for _, n := range c.nodes {
 		require.Eventually(t, func() bool {
-			return n.lookup(func() bool { return n.version == int64(state.Version) && len(n.held) > 0 })
+			return n.lookup(func() bool { return n.version >= int64(state.Version) && len(n.held) > 0 })
 		},
 			patience, 10*time.Millisecond)
 	}

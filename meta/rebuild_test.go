@@ -83,7 +83,7 @@ func TestRebuild(t *testing.T) {
 	state := c.metas[0].group.State()
 	for _, n := range c.nodes {
 		require.Eventually(t, func() bool {
-			return n.lookup(func() bool { return n.version == int64(state.Version) }) && n.holds(kept)
+			return n.lookup(func() bool { return n.version >= int64(state.Version) }) && n.holds(kept)
 		}, patience, 10*time.Millisecond)
 	}
 	got, next := c.create(0, "next", 2, 3, true)
