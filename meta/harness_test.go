@@ -5,9 +5,7 @@ import (
 	"net"
 	"os"
 	"slices"
-	"strconv"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,6 +21,7 @@ import (
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/test/ports"
 )
 
 const patience = 30 * time.Second
@@ -37,38 +36,6 @@ func testLog(t *testing.T) *logrus.Entry {
 		return obs.Discard()
 	}
 	return obs.NewLogger("debug", "text", os.Stderr).WithField("test", t.Name())
-}
-
-var nextPort atomic.Int32
-
-// freePort finds an rpc port whose raft and gossip ports are free as well.
-func freePort(t *testing.T) int {
-	t.Helper()
-	nextPort.CompareAndSwap(0, int32(42000+os.Getpid()%16000))
-	for range 2000 {
-		p := int(nextPort.Add(1))
-		if tcpFree(p) && tcpFree(p-10000) && tcpFree(p-20000) && udpFree(p-20000) {
-			return p
-		}
-	}
-	t.Fatal("no free port")
-	return 0
-}
-
-func tcpFree(port int) bool {
-	l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
-	if err != nil {
-		return false
-	}
-	return l.Close() == nil
-}
-
-func udpFree(port int) bool {
-	l, err := net.ListenPacket("udp", "127.0.0.1:"+strconv.Itoa(port))
-	if err != nil {
-		return false
-	}
-	return l.Close() == nil
 }
 
 // cluster is some meta servers and fake replica servers in this process.
@@ -86,7 +53,7 @@ func newCluster(t *testing.T, metas, nodes int) *cluster {
 	t.Cleanup(c.pool.Close)
 	var servers []string
 	for range metas {
-		servers = append(servers, "127.0.0.1:"+strconv.Itoa(freePort(t)))
+		servers = append(servers, ports.Address(t))
 	}
 	for i := range metas {
 		conf := config.Default()

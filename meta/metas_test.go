@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/test/ports"
 )
 
 // command runs a remote command through a meta server.
@@ -28,7 +28,7 @@ func (c *cluster) command(meta int, name string, args ...string) string {
 
 // joiner prepares a further meta server that knows the first ones.
 func (c *cluster) joiner() (at int, addr string) {
-	addr = "127.0.0.1:" + strconv.Itoa(freePort(c.t))
+	addr = ports.Address(c.t)
 	conf := config.Default()
 	conf.Node.Dir, conf.Node.Cluster = c.t.TempDir(), "test"
 	conf.RPC.Listen, conf.RPC.Advertise = addr, ""

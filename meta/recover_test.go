@@ -1,7 +1,6 @@
 package meta
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -14,13 +13,14 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/test/ports"
 )
 
 // loneConfig is that of the only meta server of a cluster, which has never run.
 func loneConfig(t *testing.T) *config.Config {
 	cfg := config.Default()
 	cfg.Node.Dir, cfg.Node.Cluster = t.TempDir(), "test"
-	cfg.RPC.Listen = fmt.Sprint("127.0.0.1:", freePort(t))
+	cfg.RPC.Listen = ports.Address(t)
 	cfg.Meta.Servers, cfg.Raft.Tick = []string{cfg.RPC.Listen}, 10*time.Millisecond
 	return cfg
 }

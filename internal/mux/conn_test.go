@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/mux/wheel"
 	"github.com/arionkv/arion/internal/socket"
+	"github.com/arionkv/arion/test/ports"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -150,10 +151,7 @@ func TestHostileServers(t *testing.T) {
 
 // A dial that fails loses requests that surely were not sent.
 func TestNotSent(t *testing.T) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	addr := ln.Addr().String()
-	ln.Close()
+	addr := ports.Address(t)
 	c, err := testPool(t, nil).Node(addr).Conn(0)
 	require.NoError(t, err)
 	var sink collector

@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/test/ports"
 )
 
 // A server that went on would speak in clear, or write backups that are not encrypted.
@@ -67,10 +68,7 @@ func TestRaftPortFollowsTheMode(t *testing.T) {
 	require.NoError(t, err)
 	for mode, want := range map[string]string{config.TLSSend: "no hello", config.TLSRequire: "requires TLS"} {
 		n := start(t, dir, mode)
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		require.NoError(t, l.Close())
-		n.Config.Raft.Listen = l.Addr().String()
+		n.Config.Raft.Listen = ports.Address(t)
 		h, err := n.OpenRaft(raft.Options{Dir: t.TempDir(), Address: n.Config.Raft.Listen})
 		require.NoError(t, err)
 		defer h.Close()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/raft/wal"
+	"github.com/arionkv/arion/test/ports"
 )
 
 func TestMain(m *testing.M) {
@@ -41,7 +42,7 @@ func reopen(t *testing.T, o Options) *Host {
 
 // A container that restarts has another host name: the directory must not care.
 func TestHostNameMayChange(t *testing.T) {
-	o := testOptions(t, t.TempDir(), freeAddress(t))
+	o := testOptions(t, t.TempDir(), ports.Address(t))
 	reopen(t, o)
 
 	// What a start on another machine would have left behind.
@@ -76,21 +77,21 @@ func logFiles(t *testing.T, dir string) []string {
 // The address may change too: members are named by node id.
 func TestAddressMayChange(t *testing.T) {
 	dir := t.TempDir()
-	reopen(t, testOptions(t, dir, freeAddress(t)))
-	reopen(t, testOptions(t, dir, freeAddress(t)))
+	reopen(t, testOptions(t, dir, ports.Address(t)))
+	reopen(t, testOptions(t, dir, ports.Address(t)))
 
-	o := testOptions(t, dir, freeAddress(t))
+	o := testOptions(t, dir, ports.Address(t))
 	o.NodeID = 6
 	_, err := Open(o)
 	require.ErrorContains(t, err, "is that of another server", "another node's directory")
-	o = testOptions(t, dir, freeAddress(t))
+	o = testOptions(t, dir, ports.Address(t))
 	o.Cluster = "other"
 	_, err = Open(o)
 	require.Error(t, err, "another cluster's directory")
 }
 
 func TestTornFirstStart(t *testing.T) {
-	o := testOptions(t, t.TempDir(), freeAddress(t))
+	o := testOptions(t, t.TempDir(), ports.Address(t))
 	require.NoError(t, writeSettings(o.Dir, settings{}))
 	require.NoError(t, os.WriteFile(filepath.Join(o.Dir, flagFile), []byte("abc"), 0o644))
 	require.NoError(t, os.WriteFile(filepath.Join(o.Dir, hostIDFile), nil, 0o644))
@@ -108,7 +109,7 @@ func TestBadSettings(t *testing.T) {
 		"not json":     `log`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := testOptions(t, t.TempDir(), freeAddress(t))
+			o := testOptions(t, t.TempDir(), ports.Address(t))
 			require.NoError(t, os.WriteFile(filepath.Join(o.Dir, settingsFile), []byte(content), 0o644))
 			_, err := Open(o)
 			require.Error(t, err)
@@ -119,12 +120,12 @@ func TestBadSettings(t *testing.T) {
 func TestStrayTuningFileIsRefused(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile(strayFiles[1], []byte("{}"), 0o644))
-	_, err := Open(testOptions(t, t.TempDir(), freeAddress(t)))
+	_, err := Open(testOptions(t, t.TempDir(), ports.Address(t)))
 	require.ErrorContains(t, err, strayFiles[1])
 }
 
 func TestAddressInUse(t *testing.T) {
-	addr := freeAddress(t)
+	addr := ports.Address(t)
 	h, err := Open(testOptions(t, t.TempDir(), addr))
 	require.NoError(t, err)
 	defer h.Close()
@@ -152,7 +153,7 @@ func TestOptionsAreChecked(t *testing.T) {
 
 // The step workers share a log and may be as many as wanted.
 func TestStepWorkersMayChange(t *testing.T) {
-	o := testOptions(t, t.TempDir(), freeAddress(t))
+	o := testOptions(t, t.TempDir(), ports.Address(t))
 	reopen(t, o)
 	o.Workers = 4
 	reopen(t, o)
@@ -162,7 +163,7 @@ func TestStepWorkersMayChange(t *testing.T) {
 
 // A log that was there is not made anew.
 func TestMissingLogIsRefused(t *testing.T) {
-	o := testOptions(t, t.TempDir(), freeAddress(t))
+	o := testOptions(t, t.TempDir(), ports.Address(t))
 	reopen(t, o)
 	for _, f := range logFiles(t, o.Dir) {
 		require.NoError(t, os.RemoveAll(filepath.Dir(f)))

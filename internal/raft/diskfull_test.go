@@ -3,7 +3,6 @@ package raft
 import (
 	"context"
 	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -17,6 +16,8 @@ import (
 	"github.com/lni/vfs"
 	"github.com/sirupsen/logrus"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/ports"
 )
 
 // tightDisk has no room for files while full is set.
@@ -72,10 +73,7 @@ func (s *sum) Close() error { return nil }
 
 // A group goes on while there is no room for its snapshots, and saves one later.
 func TestSnapshotOnFullDisk(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	address := l.Addr().String()
-	require.NoError(t, l.Close())
+	address := ports.Address(t)
 	disk := &tightDisk{IFS: vfs.Default}
 	dir := t.TempDir()
 	o := testOptions(t, dir, address)

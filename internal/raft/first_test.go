@@ -8,11 +8,13 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/ports"
 )
 
 // TestNewGroupElectsAtOnce: nobody waits for a leader that there cannot be.
 func TestNewGroupElectsAtOnce(t *testing.T) {
-	o := testOptions(t, t.TempDir(), freeAddress(t))
+	o := testOptions(t, t.TempDir(), ports.Address(t))
 	o.Tick, o.ElectionTicks = 20*time.Millisecond, 3000 // a minute
 	h, err := Open(o)
 	require.NoError(t, err)

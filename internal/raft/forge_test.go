@@ -19,6 +19,8 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/ports"
 )
 
 // ledger is a state machine that adds up numbers of eight bytes, which is what
@@ -101,7 +103,7 @@ func newTrio(t testing.TB, dir string, adjust ...func(*Options)) *trio {
 	c := &trio{t: t}
 	for i := range c.o {
 		c.o[i] = Options{
-			Dir: filepath.Join(dir, fmt.Sprint(i)), Cluster: "test", NodeID: int64(i + 1), Address: freeAddress(t),
+			Dir: filepath.Join(dir, fmt.Sprint(i)), Cluster: "test", NodeID: int64(i + 1), Address: ports.Address(t),
 			Tick: 20 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20,
 			Log: silent(), Fault: c.record, Sleep: true,
 		}

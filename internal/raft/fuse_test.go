@@ -9,6 +9,8 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/ports"
 )
 
 func TestDisputeTakesBothTimeAndRepetition(t *testing.T) {
@@ -31,7 +33,7 @@ func TestDisputeTakesBothTimeAndRepetition(t *testing.T) {
 }
 
 func TestPanicCostsAMessageOrAReplica(t *testing.T) {
-	h, err := Open(testOptions(t, t.TempDir(), freeAddress(t)))
+	h, err := Open(testOptions(t, t.TempDir(), ports.Address(t)))
 	require.NoError(t, err)
 	defer h.Close()
 	synctest.Test(t, func(t *testing.T) {

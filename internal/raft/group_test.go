@@ -9,11 +9,13 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/ports"
 )
 
 // sharedHost is for several subtests with a shard each, since opening a host writes megabytes.
 func sharedHost(t *testing.T, change func(*Options)) *Host {
-	o := testOptions(t, t.TempDir(), freeAddress(t))
+	o := testOptions(t, t.TempDir(), ports.Address(t))
 	change(&o)
 	h, err := Open(o)
 	require.NoError(t, err)

@@ -12,11 +12,13 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/ports"
 )
 
 // One host serves all of these, since opening one writes megabytes.
 func TestLoneHost(t *testing.T) {
-	o := testOptions(t, t.TempDir(), freeAddress(t))
+	o := testOptions(t, t.TempDir(), ports.Address(t))
 	h, err := Open(o)
 	require.NoError(t, err)
 	defer h.Close()

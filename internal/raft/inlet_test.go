@@ -14,6 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/arionkv/arion/test/ports"
 )
 
 // A frame of empty messages would take a hundred times its length.
@@ -92,7 +94,7 @@ func TestDensestRealTrafficIsAccepted(t *testing.T) {
 	const shard, last = 1, 33_000
 	hosts, addresses := map[uint64]*Host{}, map[int64]string{}
 	for _, id := range []uint64{1, 2, 3} {
-		o := testOptions(t, t.TempDir(), freeAddress(t))
+		o := testOptions(t, t.TempDir(), ports.Address(t))
 		o.NodeID, o.Registerer = int64(id), prometheus.NewRegistry()
 		h, err := Open(o)
 		require.NoError(t, err)

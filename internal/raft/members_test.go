@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/test/ports"
 )
 
 // TestCommittedMembers: the log tells the members as raft has them, with a snapshot and without one, of a replica that runs
@@ -19,7 +20,7 @@ import (
 func TestCommittedMembers(t *testing.T) {
 	const shard, replica = 1<<62 | 7, 1
 	o := Options{
-		Dir: filepath.Join(t.TempDir(), "raft"), Cluster: "test", NodeID: 1, Address: freeAddress(t),
+		Dir: filepath.Join(t.TempDir(), "raft"), Cluster: "test", NodeID: 1, Address: ports.Address(t),
 		Tick: 10 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20, Log: obs.Discard(),
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)

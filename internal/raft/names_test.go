@@ -1,23 +1,12 @@
 package raft
 
 import (
-	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
-
-// freeAddress holds a port on 127.0.0.1 for the whole test, so that the system gives it to nobody
-// else, and returns the same port on another loopback address.
-func freeAddress(t testing.TB) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = l.Close() })
-	return fmt.Sprint("127.0.0.77:", l.Addr().(*net.TCPAddr).Port)
-}
 
 func TestTargets(t *testing.T) {
 	for _, id := range []int64{1, 0x7fffffffffffffff, 0x0123456789abcdef} {

@@ -8,11 +8,13 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/ports"
 )
 
 // Whatever a replica hears can be intercepted, and its term is known.
 func TestIntercept(t *testing.T) {
-	h, err := Open(testOptions(t, t.TempDir(), freeAddress(t)))
+	h, err := Open(testOptions(t, t.TempDir(), ports.Address(t)))
 	require.NoError(t, err)
 	defer func() { require.NoError(t, h.Close()) }()
 	require.NoError(t, h.StartInMemory(t.Context(), Group{ShardID: 1, ReplicaID: 1, Members: map[uint64]string{1: string(h.Self())}},
@@ -51,7 +53,7 @@ func TestStockSizes(t *testing.T) {
 
 // The queue of a step worker is never left empty, which would mean all groups.
 func TestStepQueueHoldsAGroup(t *testing.T) {
-	h, err := Open(testOptions(t, t.TempDir(), freeAddress(t)))
+	h, err := Open(testOptions(t, t.TempDir(), ports.Address(t)))
 	require.NoError(t, err)
 	defer func() { require.NoError(t, h.Close()) }()
 	require.NoError(t, h.StartInMemory(t.Context(), Group{ShardID: 1, ReplicaID: 1, Members: map[uint64]string{1: string(h.Self())}},

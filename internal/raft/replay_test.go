@@ -13,6 +13,8 @@ import (
 	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/sirupsen/logrus"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/ports"
 )
 
 // recorder is a state machine that forgets all it applied after index from, so that
@@ -57,7 +59,7 @@ func TestReplayInSteps(t *testing.T) {
 	log := logrus.New()
 	log.SetOutput(io.Discard)
 	o := Options{
-		Dir: filepath.Join(t.TempDir(), "raft"), Cluster: "test", NodeID: 1, Address: freeAddress(t),
+		Dir: filepath.Join(t.TempDir(), "raft"), Cluster: "test", NodeID: 1, Address: ports.Address(t),
 		Tick: 10 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20, Log: logrus.NewEntry(log),
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)

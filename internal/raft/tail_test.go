@@ -5,11 +5,13 @@ import (
 
 	"github.com/lni/dragonboat/v4/raftpb"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/ports"
 )
 
 // Of several old copies of a replica, the one whose log ends with the highest term and index is recovered.
 func TestEndOfLog(t *testing.T) {
-	h, err := Open(testOptions(t, t.TempDir(), freeAddress(t)))
+	h, err := Open(testOptions(t, t.TempDir(), ports.Address(t)))
 	require.NoError(t, err)
 	defer h.Close()
 	after := func(u raftpb.Update) End {

@@ -12,6 +12,8 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/sirupsen/logrus/hooks/test"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/ports"
 )
 
 func TestFrames(t *testing.T) {
@@ -111,7 +113,7 @@ func FuzzDeliver(f *testing.F) {
 
 // A port scan, a half frame, a stranger: each is closed, and the host lives on.
 func TestStrangersAreRefused(t *testing.T) {
-	o := testOptions(t, t.TempDir(), freeAddress(t))
+	o := testOptions(t, t.TempDir(), ports.Address(t))
 	h, err := Open(o)
 	require.NoError(t, err)
 	defer h.Close()

@@ -3,8 +3,6 @@ package host
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -33,6 +31,7 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/replica/sweep"
 	"github.com/arionkv/arion/replica/throttle"
+	"github.com/arionkv/arion/test/ports"
 )
 
 // node is a whole host, with raft, whose meta server says what the test wants.
@@ -91,12 +90,9 @@ func startNode(t *testing.T) *node {
 	return n
 }
 
-func openRaft(t *testing.T, dir string) (h *raft.Host) {
+func openRaft(t *testing.T, dir string) *raft.Host {
 	obs.InstallRaftLogger(obs.Discard())
-	l, err := net.Listen("tcp", "127.0.0.1:0") // kept, so that nobody else is given the port
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = l.Close() })
-	h, err = raft.Open(raft.Options{Dir: filepath.Join(dir, "raft"), Cluster: "test", NodeID: testNode, Address: fmt.Sprint("127.0.0.77:", l.Addr().(*net.TCPAddr).Port),
+	h, err := raft.Open(raft.Options{Dir: filepath.Join(dir, "raft"), Cluster: "test", NodeID: testNode, Address: ports.Address(t),
 		Tick: 5 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20, Log: obs.Discard()})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, h.Close()) })

@@ -3,9 +3,7 @@ package shard
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -27,6 +25,7 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/test/ports"
 )
 
 func TestMain(m *testing.M) {
@@ -89,21 +88,12 @@ func newCluster(t testing.TB, opener engine.Opener, size int) *cluster {
 }
 
 func (c *cluster) addNode(i int) *node {
-	n := &node{c: c, number: i, dir: filepath.Join(c.t.TempDir(), strconv.Itoa(i)), addr: freeAddress(c.t), shards: map[int32]*Shard{}}
+	n := &node{c: c, number: i, dir: filepath.Join(c.t.TempDir(), strconv.Itoa(i)), addr: ports.Address(c.t), shards: map[int32]*Shard{}}
 	c.mu.Lock()
 	c.nodes = append(c.nodes, n)
 	c.mu.Unlock()
 	n.start()
 	return n
-}
-
-// freeAddress holds a port on 127.0.0.1 for the whole test, so that the system gives it to nobody
-// else, and returns the same port on another loopback address.
-func freeAddress(t testing.TB) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = l.Close() })
-	return fmt.Sprint("127.0.0.77:", l.Addr().(*net.TCPAddr).Port)
 }
 
 // fault loses what node from sends over a cut link, and holds up the rest.

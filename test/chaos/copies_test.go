@@ -21,6 +21,7 @@ import (
 	"github.com/arionkv/arion/replica/engine/rocks"
 	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/ports"
 )
 
 // copyTree copies a directory as an operator would, while its server runs or not.
@@ -162,7 +163,7 @@ func TestCopyBesideTheServer(t *testing.T) {
 	copyTree(t, filepath.Join(p.Dir, "replica1"), clone)
 	settings, err := os.ReadFile(filepath.Join(p.Dir, "replica1.toml"))
 	require.NoError(t, err)
-	listen := fmt.Sprintf("127.0.0.1:%d", cluster.Ports(t, 1))
+	listen := ports.Address(t)
 	text := strings.ReplaceAll(string(settings), p.Addr("replica1"), listen)
 	text = strings.ReplaceAll(text, filepath.Join(p.Dir, "replica1"), clone)
 	path := filepath.Join(t.TempDir(), "clone.toml")

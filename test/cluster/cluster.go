@@ -25,6 +25,7 @@ import (
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/replica"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/test/ports"
 )
 
 // readyTimeout bounds the start of a cluster. Generous: the race detector and a
@@ -72,7 +73,7 @@ func Start(t testing.TB, o Options) *Cluster {
 		o.Replicas = 3
 	}
 	c := &Cluster{t: t, dir: t.TempDir(), nodes: map[string]*node{}, log: testLog(t), net: newNetwork(), opener: o.Opener}
-	first := Ports(t, o.Metas+o.Replicas)
+	first := ports.Reserve(t, o.Metas+o.Replicas)
 	for i := range o.Metas {
 		c.metas = append(c.metas, address(first+i))
 	}

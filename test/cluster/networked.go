@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/arionkv/arion/test/ports"
 )
 
 // Networked is a cluster of real processes, each in a network namespace of its
@@ -116,7 +118,7 @@ func (n *Networked) startAll(o ProcessOptions) {
 		o.Replicas = 3
 	}
 	if !n.CanCut() {
-		n.port = Ports(n.t, o.Metas+o.Replicas+spareHosts)
+		n.port = ports.Reserve(n.t, o.Metas+o.Replicas+spareHosts)
 	}
 	for i := range o.Metas {
 		n.metas = append(n.metas, fmt.Sprintf("meta%d", i+1))

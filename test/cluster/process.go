@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/arionkv/arion/test/ports"
 )
 
 // Processes is a cluster of real processes, made by scripts/cluster.sh, which can
@@ -103,7 +105,7 @@ func StartProcesses(t testing.TB, o ProcessOptions) *Processes {
 	if o.Binary == "" {
 		o.Binary = Binary(t)
 	}
-	first := Ports(t, o.Metas+o.Replicas)
+	first := ports.Reserve(t, o.Metas+o.Replicas)
 	p := &Processes{t: t, Dir: t.TempDir(), arion: o.Binary, addrs: map[string]string{}}
 	p.env = append(append(os.Environ(), "ARION="+o.Binary, smallDisk), o.Env...)
 	for i := range o.Metas {
@@ -289,7 +291,7 @@ type Onebox struct {
 // it.
 func NewOnebox(t testing.TB, table string) *Onebox {
 	t.Helper()
-	o := &Onebox{t: t, Dir: t.TempDir(), arion: Binary(t), port: Ports(t, 4), table: table}
+	o := &Onebox{t: t, Dir: t.TempDir(), arion: Binary(t), port: ports.Reserve(t, 4), table: table}
 	t.Cleanup(o.Kill)
 	return o
 }

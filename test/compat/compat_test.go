@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/ports"
 )
 
 const patience = 2 * time.Minute
@@ -25,7 +26,7 @@ const patience = 2 * time.Minute
 func made(t *testing.T) func() string {
 	t.Helper()
 	dir := t.TempDir()
-	port := cluster.Ports(t, 4)
+	port := ports.Reserve(t, 4)
 	b := start(t, dir, "--meta-port", strconv.Itoa(port), "--replica-port", strconv.Itoa(port+1))
 	b.awaitReady(t)
 	b.kill()

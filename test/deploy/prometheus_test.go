@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/ports"
 )
 
 // Every panel of the dashboard gets data from a real Prometheus that scrapes a real cluster.
@@ -37,7 +38,7 @@ func startPrometheus(t *testing.T, c *cluster.Cluster) (addr string) {
 	for _, name := range c.Names() {
 		targets = append(targets, `"`+c.Addr(name)+`"`)
 	}
-	dir, addr := t.TempDir(), fmt.Sprint("127.0.0.1:", cluster.Ports(t, 1))
+	dir, addr := t.TempDir(), ports.Address(t)
 	settings := filepath.Join(dir, "prometheus.yml")
 	require.NoError(t, os.WriteFile(settings, fmt.Appendf(nil,
 		"scrape_configs: [{job_name: arion, scrape_interval: 1s, static_configs: [{targets: [%s]}]}]", strings.Join(targets, ",")), 0o600))

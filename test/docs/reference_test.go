@@ -31,6 +31,7 @@ import (
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/ports"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write docs/reference anew")
@@ -166,7 +167,7 @@ func metrics(t *testing.T, p *page) {
 
 // registries are those of a meta server and a replica server that have served a write.
 func registries(t *testing.T) (metas, replicas *prometheus.Registry) {
-	first := cluster.Ports(t, 2)
+	first := ports.Reserve(t, 2)
 	addrs := []string{fmt.Sprint("127.0.0.1:", first), fmt.Sprint("127.0.0.1:", first+1)}
 	settings := func(addr string) *config.Config {
 		c := config.Default()

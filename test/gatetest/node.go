@@ -4,8 +4,6 @@ package gatetest
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"math"
 	"net"
@@ -48,6 +46,7 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/replica/sweep"
 	"github.com/arionkv/arion/replica/throttle"
+	"github.com/arionkv/arion/test/ports"
 )
 
 // The one table of a Node.
@@ -136,16 +135,14 @@ func takesWrites(r *host.Replica) bool {
 	return <-done == nil
 }
 
-func (n *Node) openRaft(dir string) (h *raft.Host) {
+func (n *Node) openRaft(dir string) *raft.Host {
 	silenceRaft()
-	l, err := net.Listen("tcp", "127.0.0.1:0") // kept, so that no other node is given the port
-	require.NoError(n.t, err)
-	h, err = raft.Open(raft.Options{
-		Dir: filepath.Join(dir, "raft"), Cluster: "test", NodeID: self, Address: fmt.Sprint("127.0.0.77:", l.Addr().(*net.TCPAddr).Port),
+	h, err := raft.Open(raft.Options{
+		Dir: filepath.Join(dir, "raft"), Cluster: "test", NodeID: self, Address: ports.Address(n.t),
 		Tick: 10 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20, SyncInterval: time.Second, Log: obs.Discard(),
 	})
 	require.NoError(n.t, err)
-	n.t.Cleanup(func() { require.NoError(n.t, errors.Join(h.Close(), l.Close())) })
+	n.t.Cleanup(func() { require.NoError(n.t, h.Close()) })
 	return h
 }
 

@@ -14,12 +14,13 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/ports"
 )
 
 func TestAnonymousPort(t *testing.T) {
 	s, ctx := &secured{}, t.Context()
 	s.certs, s.authority = authority(t)
-	first := cluster.Ports(t, 2)
+	first := ports.Reserve(t, 2)
 	s.Cluster = cluster.Start(t, cluster.Options{Metas: 1, Replicas: 1, Change: func(name string, c *config.Config) {
 		offset := first - int(netip.MustParseAddrPort(c.Meta.Servers[0]).Port())
 		c.TLS = config.TLS{Certs: s.issue(t, name, true), Mode: config.TLSOnly, AnonymousPortOffset: offset}

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"io"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/test/ports"
 )
 
 // startLimit is generous: the race detector and a busy machine slow elections
@@ -114,20 +114,6 @@ func quiet() *logrus.Logger {
 // them.
 func onFreePorts(t *testing.T, o *Options) *Options {
 	t.Helper()
-	for range 100 {
-		o.MetaPort, o.ReplicaPort = freePort(t), freePort(t)
-		if o.Validate() == nil && o.checkPorts() == nil {
-			return o
-		}
-	}
-	t.Fatal("no free ports")
-	return nil
-}
-
-func freePort(t *testing.T) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
+	o.MetaPort, o.ReplicaPort = ports.Reserve(t, o.Metas), ports.Reserve(t, o.Replicas)
+	return o
 }

@@ -1,10 +1,12 @@
-package cluster
+// Package ports reserves loopback ports for tests, against each other and against other test processes.
+package ports
 
 import (
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 	"testing"
 )
@@ -19,13 +21,17 @@ const (
 
 var derived = [...]int{0, 10000, 20000}
 
-// Ports finds n consecutive rpc ports that are free together with those derived
-// from them. They stay reserved against other test processes until the test ends.
-func Ports(t testing.TB, n int) int {
+// tried counts the ports that this process has looked at. The search goes on where it ended: a
+// port that was just released may still be called by the other servers of its test.
+var tried atomic.Int64
+
+// Reserve returns the first of n consecutive rpc ports that are free together with those derived
+// from them. They stay reserved until the test ends, also while nothing listens on them.
+func Reserve(t testing.TB, n int) int {
 	t.Helper()
-	span := lastPort - firstPort
-	for try, p := 0, os.Getpid()*61%span; try < span; try, p = try+n, (p+n)%span {
-		first := firstPort + p
+	const span = lastPort - firstPort
+	for range span / n {
+		first := firstPort + (os.Getpid()*61+int(tried.Add(int64(n)))-n)%span
 		if first+n <= lastPort && reserveAll(t, first, n) {
 			return first
 		}
@@ -34,16 +40,24 @@ func Ports(t testing.TB, n int) int {
 	return 0
 }
 
+// Address reserves one port and returns it as host:port.
+func Address(t testing.TB) string {
+	t.Helper()
+	return address(Reserve(t, 1))
+}
+
+func address(port int) string { return fmt.Sprint("127.0.0.1:", port) }
+
 func reserveAll(t testing.TB, first, n int) bool {
 	var locks []*os.File
 	for p := first; p < first+n; p++ {
 		for _, d := range derived {
-			if lock := reserve(p - d); lock != nil && free(p-d) {
-				locks = append(locks, lock)
-				continue
+			lock := reserve(p - d)
+			locks = append(locks, lock)
+			if lock == nil || !free(p-d) {
+				closeAll(locks)
+				return false
 			}
-			closeAll(locks)
-			return false
 		}
 	}
 	t.Cleanup(func() { closeAll(locks) })
