@@ -44,6 +44,16 @@ func (c *cluster) query(meta int, name string, indices ...int32) *admin.QueryCfg
 	return r
 }
 
+// settled returns the routes of a table once its followers have reported. A creation waits for leaders only.
+func (c *cluster) settled(meta int, name string) (r *admin.QueryCfgResponse) {
+	c.t.Helper()
+	require.Eventually(c.t, func() bool {
+		r = c.query(meta, name)
+		return !slices.ContainsFunc(r.Partitions, func(p *admin.PartitionConfiguration) bool { return len(p.Secondaries)+1 < int(p.MaxReplicaCount) })
+	}, patience, 10*time.Millisecond)
+	return r
+}
+
 // TestCreate walks through the recorded creations of a real server, and where ours answers better.
 func TestCreate(t *testing.T) {
 	t.Parallel()
@@ -80,7 +90,7 @@ func TestCreate(t *testing.T) {
 	c.must(0, "RPC_CM_CREATE_APP", createRequest("a\nb", 4, 1, true, nil), refused)
 	require.Contains(t, refused.GetHintMessage(), `"a\nb" is no name for a table`)
 
-	r := c.query(0, "temp3")
+	r := c.settled(0, "temp3")
 	require.Equal(t, "ERR_OK", r.Err.Errno)
 	require.True(t, r.IsStateful)
 	require.Len(t, r.Partitions, 8)
@@ -99,7 +109,6 @@ func TestCreate(t *testing.T) {
 	require.Empty(t, nosuch.Partitions)
 }
 
-// TestAskedTwice: a client that has no answer after a second sends its request to all metas, and takes what comes first.
 // TestCreateBesideADeadNode: a server that has died a moment ago, which nobody has noticed yet, gets no replica.
 func TestCreateBesideADeadNode(t *testing.T) {
 	c := newCluster(t, 1, 3)
@@ -116,6 +125,7 @@ func TestCreateBesideADeadNode(t *testing.T) {
 	}
 }
 
+// TestAskedTwice: a client that has no answer after a second sends its request to all metas, and takes what comes first.
 func TestAskedTwice(t *testing.T) {
 	c := newCluster(t, 3, 3)
 	c.leader()
@@ -153,7 +163,7 @@ func TestHostPorts(t *testing.T) {
 		require.Nil(t, p.HpPrimary)
 	}
 	c.create(0, "young", 2, 3, true)
-	for _, p := range c.query(0, "young").Partitions {
+	for _, p := range c.settled(0, "young").Partitions {
 		require.NotNil(t, p.HpPrimary)
 		require.Len(t, p.HpSecondaries, 2)
 	}

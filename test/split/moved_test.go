@@ -28,8 +28,11 @@ func TestMovesGoUnnoticed(t *testing.T) {
 	counter := all[slices.IndexFunc(all, func(n string) bool { return key.PartitionIndex(key.Hash([]byte(n), nil), partitions) == last })]
 	f.split()
 	f.done(2)
-	require.NoError(t, old.query())
 	f.eventually("the first increment", func() error {
+		require.NoError(t, old.query())
+		if len(old.routing.Partitions[last].Secondaries) == 0 {
+			return errors.New("no follower has reported")
+		}
 		if ok, _ := old.incr(counter); !ok {
 			return errors.New("refused")
 		}
