@@ -6,7 +6,7 @@ import (
 	"hash/fnv"
 	"math"
 	"slices"
-	"strings"
+	"sort"
 
 	"github.com/arionkv/arion/kv/key"
 )
@@ -48,7 +48,7 @@ func (d *Drop) AppendTo(dst []byte) []byte {
 // deletes the hidden records through the log. The last step of that sweep removes the rule (see
 // After), unless the table is duplicated and still needs it to reject late writes.
 type Drops struct {
-	rules   []dropRule // by set; that of all sets is the first, with the empty name
+	rules   []dropRule // by set, then by version; those of all sets come first, with the empty name
 	wiped   []wiped
 	foreign []foreignDrop // by set
 }
@@ -64,8 +64,13 @@ func (r *dropRule) hides(version, writtenMS uint64) bool {
 	return writtenMS < r.beforeMS && version < r.version
 }
 
-// maxDrops bounds the truncated sets of a shard; each set has one rule at most. All rules are
-// stored in one row, which is rewritten whenever one of them changes.
+// covers reports whether r makes an older rule redundant.
+func (r *dropRule) covers(old dropRule) bool {
+	return (r.set == "" || r.set == old.set) && r.beforeMS >= old.beforeMS
+}
+
+// maxDrops bounds the truncations in effect in a shard. All rules are stored in one row, which is
+// rewritten whenever one of them changes.
 const maxDrops = 4096
 
 // Hides reports whether a local truncation hides a record of set. version and writtenMS are those
@@ -75,15 +80,21 @@ func (d *Drops) Hides(set []byte, version, writtenMS uint64) bool {
 	if d == nil || len(d.rules) == 0 {
 		return false
 	}
-	if all := &d.rules[0]; all.set == "" && all.hides(version, writtenMS) {
-		return true
-	}
-	i, ok := d.find(string(set))
-	return ok && d.rules[i].hides(version, writtenMS)
+	return d.setHides("", version, writtenMS) || d.setHides(string(set), version, writtenMS)
 }
 
-func (d *Drops) find(set string) (int, bool) {
-	return slices.BinarySearchFunc(d.rules, set, func(r dropRule, set string) int { return strings.Compare(r.set, set) })
+func (d *Drops) setHides(set string, version, writtenMS uint64) bool {
+	for i := d.end(set) - 1; i >= 0 && d.rules[i].set == set; i-- {
+		if d.rules[i].hides(version, writtenMS) {
+			return true
+		}
+	}
+	return false
+}
+
+// end returns the position behind the rules for set, where the next one belongs.
+func (d *Drops) end(set string) int {
+	return sort.Search(len(d.rules), func(i int) bool { return d.rules[i].set > set })
 }
 
 // shallowCopy returns a Drops that shares its lists with d. A list must be cloned before it is
@@ -91,27 +102,17 @@ func (d *Drops) find(set string) (int, bool) {
 func (d *Drops) shallowCopy() *Drops { return new(*cmp.Or(d, &Drops{})) }
 
 // With returns a copy of d that also hides the records of set written before beforeMS and version.
-// An empty set stands for all sets, and replaces the rules that it makes redundant. The cutoff of
-// an existing rule never moves back. If maxDrops would be exceeded, With returns d and false.
+// An empty set stands for all sets. If maxDrops would be exceeded, With returns d and false.
 //
-// Two truncations of a set merge into the later time and the later version. That is exact unless the
-// shard's clock was set back between them: records written in between are then hidden up to the
-// first cutoff, even if the second is earlier.
+// The new rule replaces those that it makes redundant. One with a later cutoff stays beside it:
+// merging the two would hide records that a clock which was set back has written between them.
 func (d *Drops) With(set []byte, beforeMS, version uint64) (*Drops, bool) {
-	next := d.shallowCopy()
-	next.rules = slices.Clone(next.rules)
-	if len(set) == 0 {
-		next.rules = slices.DeleteFunc(next.rules, func(old dropRule) bool { return old.beforeMS <= beforeMS })
-	}
-	i, ok := next.find(string(set))
-	switch {
-	case ok:
-		next.rules[i].beforeMS, next.rules[i].version = max(next.rules[i].beforeMS, beforeMS), version
-	case len(next.rules) >= maxDrops:
+	rule, next := dropRule{string(set), beforeMS, version}, d.shallowCopy()
+	next.rules = slices.DeleteFunc(slices.Clone(next.rules), rule.covers)
+	if len(next.rules) >= maxDrops {
 		return d, false
-	default:
-		next.rules = slices.Insert(next.rules, i, dropRule{string(set), beforeMS, version})
 	}
+	next.rules = slices.Insert(next.rules, next.end(rule.set), rule)
 	return next, true
 }
 
@@ -161,7 +162,7 @@ func (d *Drops) Digest() uint64 {
 	return h.Sum64()
 }
 
-// AppendTo appends the stored form: the number of sets u32, for each its time u64, its version
+// AppendTo appends the stored form: the number of drops u32, for each its time u64, its version
 // u64 and its name with the length u8 in front; the same for the drops of other clusters, each with
 // its slots 2 × u32 behind it; then for each wipe its version u64, time u64, slots 2 × u32 and rule.
 func (d *Drops) AppendTo(dst []byte) []byte {

@@ -1,6 +1,8 @@
 package kv
 
 import (
+	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,7 +18,7 @@ func TestDrops(t *testing.T) {
 	for i, r := range []struct {
 		set    string
 		before uint64
-	}{{"few", 10}, {"b", 5}, {"few", 7}, {"", 3}} { // the latest time of a set counts
+	}{{"few", 10}, {"b", 5}, {"few", 7}, {"", 3}} {
 		var ok bool
 		d, ok = d.With([]byte(r.set), r.before, uint64(i+1))
 		require.True(t, ok)
@@ -26,7 +28,7 @@ func TestDrops(t *testing.T) {
 		version, written uint64
 		gone             bool
 	}{
-		{"few", 2, 9, true}, {"few", 2, 10, false}, {"few", 3, 9, false}, {"b", 1, 4, true}, {"b", 1, 5, false},
+		{"few", 0, 9, true}, {"few", 0, 10, false}, {"few", 2, 6, true}, {"few", 3, 9, false}, {"b", 1, 4, true}, {"b", 1, 5, false},
 		{"other", 3, 2, true}, {"other", 3, 3, false}, {"other", 4, 2, false}, {"", 3, 2, true}, {"", 3, 3, false},
 	} {
 		require.Equal(t, tt.gone, d.Hides([]byte(tt.set), tt.version, tt.written), "%+v", tt)
@@ -39,12 +41,32 @@ func TestDrops(t *testing.T) {
 	require.ErrorIs(t, err, ErrMalformed)
 
 	later := d.After(3)
-	require.False(t, later.Hides([]byte("few"), 2, 9), "forgotten")
+	require.False(t, later.Hides([]byte("few"), 0, 9), "forgotten")
 	require.True(t, later.Hides([]byte("few"), 2, 2), "by the drop of all")
 	require.Nil(t, d.After(d.Newest()))
 	covering, ok := d.With(nil, 10, 5)
 	require.True(t, ok)
 	require.Len(t, covering.rules, 1)
+}
+
+// Cutoffs come in any order, as they do when a clock is set back between two truncations.
+func TestDropsHideExactlyWhatEachTruncationDid(t *testing.T) {
+	r, sets := rand.New(rand.NewPCG(1, 0)), []string{"", "a", "b"}
+	for range 100 {
+		var d *Drops
+		var all []dropRule
+		for version := range uint64(8) {
+			rule := dropRule{sets[r.IntN(3)], r.Uint64N(8), version + 1}
+			all = append(all, rule)
+			d, _ = d.With([]byte(rule.set), rule.beforeMS, rule.version)
+		}
+		d = restarted(t, d)
+		for range 100 {
+			set, version, writtenMS := sets[r.IntN(3)], r.Uint64N(9), r.Uint64N(9)
+			want := slices.ContainsFunc(all, func(r dropRule) bool { return (r.set == "" || r.set == set) && r.hides(version, writtenMS) })
+			require.Equal(t, want, d.Hides([]byte(set), version, writtenMS), "%q, version %d, written at %d, after %v", set, version, writtenMS, all)
+		}
+	}
 }
 
 // TestWipesTakeTheirPlaces: a later one replaces those that it covers, and only those.

@@ -20,7 +20,7 @@ const maxForeignDrops = 4 * maxDrops
 
 // covers reports whether f makes o redundant.
 func (f foreignDrop) covers(o foreignDrop) bool {
-	return (f.set == "" || f.set == o.set) && f.beforeMS >= o.beforeMS && f.slots.Holds(o.slots)
+	return f.dropRule.covers(o.dropRule) && f.slots.Holds(o.slots)
 }
 
 // WithForeign is like With for a drop received from another cluster. It returns d itself and true
@@ -62,7 +62,7 @@ func (d *Drops) firstForeign(set string) int {
 	return i
 }
 
-// EachDrop calls visit for each dropped set; the empty name means all sets.
+// EachDrop calls visit for each truncation; the empty name means all sets.
 func (d *Drops) EachDrop(visit func(set string, beforeMS uint64, slots key.Slots)) {
 	if d == nil {
 		return
