@@ -28,8 +28,8 @@ import (
 //  4. answers the writes that this replica proposed.
 //
 // A run ends with the last entry that raft handed over, at maxRunBytes, and wherever the engine
-// must show the state at one exact index: before a split, after a comparison marker, and on both
-// sides of a bulk load or a KindClockBack entry.
+// must show the state at one exact index: before a split, after a comparison marker or a skipped
+// entry, and on both sides of a bulk load or a KindClockBack entry.
 //
 // A stored run is visible but not yet durable. After a crash the engine is back at its last flush,
 // with the matching applied index, and raft replays the entries that follow.
@@ -291,7 +291,7 @@ func (m *machine) endBatch() {
 func (m *machine) applyEntry(h *Handle, e statemachine.Entry) error {
 	env, entry, err := decodeEntry(e.Cmd)
 	if err != nil && m.skips(e.Index) {
-		entry, err = command.Entry{Header: command.Header{Kind: command.KindNoop}}, nil
+		return m.passOver(h, e.Index)
 	}
 	if err != nil {
 		return m.stuck(h, e, err)

@@ -292,6 +292,19 @@ func TestOnlyUnreadableEntriesAreSkipped(t *testing.T) {
 	require.Equal(t, "2", s.value("n"))
 }
 
+// The survivor of a recovery replays its log after the catalog has forgotten the order.
+func TestSkippedEntryIsNotReplayed(t *testing.T) {
+	s := newSolo(t)
+	s.Skip([]int64{2})
+	log := []statemachine.Entry{s.entryOf(incrOf("n")), s.entry(99, nil), s.entryOf(incrOf("n"))}
+	s.update(log...)
+	s.restart()
+	s.Skip(nil)
+	s.update(log[s.AppliedIndex():]...)
+	require.NoError(t, s.halted)
+	require.Equal(t, "2", s.value("n"))
+}
+
 // tuner is an engine that counts the attempts to tune it.
 type tuner struct {
 	engine.Engine

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/lni/dragonboat/v4/statemachine"
+
+	"github.com/arionkv/arion/replica/command"
 )
 
 // StuckError is the reason of a replica that stopped in front of a log entry which it
@@ -51,4 +53,19 @@ func (m *machine) skips(index uint64) bool {
 	}
 	m.log.WithField("index", index).Warn("log entry that cannot be read is passed over by order of an operator")
 	return true
+}
+
+// passOver applies an entry as an empty one, and flushes, so that no replay meets it again. The
+// order may be gone by then: the catalog drops it when the shard is recovered from a survivor, which
+// would stop here and lose the writes that follow.
+func (m *machine) passOver(h *Handle, index uint64) error {
+	empty := command.Entry{Header: command.Header{Kind: command.KindNoop}}
+	if _, err := m.applier.Apply(h, empty, index, m.batch, nil); err != nil {
+		return fmt.Errorf("entry %d: %w", index, err)
+	}
+	m.pending = true
+	if err := m.endRun(h); err != nil {
+		return err
+	}
+	return m.withSpace(h.Flush)
 }
