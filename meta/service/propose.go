@@ -84,8 +84,12 @@ func (p *proposal) read(actions []*admin.ConfigurationProposalAction) code.Code 
 		if !p.force && noTarget(a) && p.view.Leader.ID == 0 {
 			return code.InvalidParameters
 		}
+		to, from := p.to, p.from
 		if c := p.step(a); c != code.OK {
 			return c
+		}
+		if to != nil && to != p.to || from != nil && from.ID != p.from.ID {
+			return code.InvalidParameters // one replica comes and one goes at most
 		}
 	}
 	return code.OK

@@ -27,7 +27,7 @@ func TestPropose(t *testing.T) {
 		kind admin.ConfigType
 		node int64
 	}
-	// The table is on nodes 1, 2 and 3 as replicas 1, 2 and 3, the first leads. Node 4 is free.
+	// The table is on nodes 1, 2 and 3 as replicas 1, 2 and 3, the first leads. Nodes 4 and 5 are free.
 	for _, tc := range []struct {
 		name    string
 		steps   []step
@@ -50,10 +50,13 @@ func TestPropose(t *testing.T) {
 		{name: "a replica goes", steps: []step{{inactive, 3}}, command: &catalog.RetireReplica{TableID: 1, ReplicaID: 3}},
 		{name: "one that is needed", steps: []step{{inactive, 3}}, dead: []int64{2}, want: code.NotEnoughMember},
 		{name: "the dead one", steps: []step{{inactive, 2}}, dead: []int64{2}, command: &catalog.RetireReplica{TableID: 1, ReplicaID: 2}},
+		{name: "two come", steps: []step{{add, 4}, {add, 5}}, want: code.InvalidParameters},
+		{name: "two go", steps: []step{{inactive, 2}, {inactive, 3}}, want: code.InvalidParameters},
+		{name: "one goes in two steps", steps: []step{{inactive, 3}, {admin.ConfigType_CT_REMOVE, 3}}, command: &catalog.RetireReplica{TableID: 1, ReplicaID: 3}},
 		{name: "an unknown server", steps: []step{{add, 9}}, want: code.InvalidParameters},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			l := newLeader(t, 4)
+			l := newLeader(t, 5)
 			table := l.create("a", 1, 2, 3)
 			l.now = l.now.Add(time.Minute)
 			l.report(tc.dead...)
