@@ -111,14 +111,20 @@ func soundHeader(b []byte) error {
 	return nil
 }
 
+// maxMembership bounds the encoded members of a snapshot, in bytes. Decoded they take several times
+// as much, outside the budget for frames. It leaves room for 100,000 replicas that were removed.
+const maxMembership = 1 << 20
+
 // plainChunk reports whether an encoded chunk is safe to decode. dragonboat skips unknown protobuf
 // groups recursively, and a frame of nested ones overflows the stack. That ends the process in
 // spite of any recover, so each part that dragonboat parses must be short or free of groups.
 func plainChunk(body []byte) bool {
 	const membership, fileInfo = 10, 18 // the fields of a Chunk that are messages
+	members := 0
 	return allFields(body, func(number protowire.Number, _ protowire.Type, value []byte) bool {
 		if number == membership {
-			return allFields(value, plainMember)
+			members += len(value)
+			return members <= maxMembership && allFields(value, plainMember)
 		}
 		return number != fileInfo || len(value) <= maxEnvelope
 	})

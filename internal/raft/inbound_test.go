@@ -115,3 +115,13 @@ func TestChunkOfAnOldGroupIsAccepted(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, sent, got)
 }
+
+// The decoder merges a field that is repeated, so the limit is on all its parts together.
+func TestHugeMembershipIsNotDecoded(t *testing.T) {
+	const membership = 10
+	part := protoField(membership, raftpb.MustMarshal(&raftpb.Membership{Removed: map[uint64]bool{1: true}}))
+	_, err := decodeChunk(part)
+	require.NoError(t, err)
+	_, err = decodeChunk(bytes.Repeat(part, 2<<20/len(part)))
+	require.ErrorIs(t, err, errWire)
+}
