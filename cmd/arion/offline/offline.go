@@ -99,7 +99,7 @@ func (n *Node) Close() {
 // table_id.shard.
 func (n *Node) replicas(only string) ([]shard.Inspection, error) {
 	var found []shard.Inspection
-	for _, file := range durable.Glob(n.Dir, "shards/*/replica.json") {
+	for _, file := range durable.Glob(n.Dir, identity.ShardsDir+"/*/replica.json") {
 		i, err := shard.Inspect(filepath.Dir(file))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", filepath.Dir(file), err)
