@@ -9,8 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -61,4 +63,23 @@ func TestNoWayToTheRecordsAvoidsTheAuditLog(t *testing.T) {
 		}
 		require.Equal(t, want, auditLines(n), level)
 	}
+}
+
+func TestEachKeyOfABatchIsAudited(t *testing.T) {
+	n := node(t, gatetest.Options{Envs: map[string]string{"audit": "all"}})
+	var want, got []string
+	q := new(kv.Lookup)
+	for i := range 101 { // two full lines, and one with a single key
+		want = append(want, fmt.Sprint("key", i))
+		q.Keys = append(q.Keys, stored(want[i]))
+	}
+	require.NoError(t, count("bob").but(func(p *probe) { p.Op, p.query = load.BatchGet, q }).at(t, n).err)
+	for _, e := range n.Log.AllEntries() {
+		if e.Data["component"] == "audit" {
+			more, _ := e.Data["more_keys"].([]string)
+			got = append(append(got, e.Data["hash_key"].(string)), more...)
+		}
+	}
+	require.Equal(t, want, got)
+	require.Len(t, auditLines(n), 3)
 }

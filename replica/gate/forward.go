@@ -64,7 +64,7 @@ func (g *Gate) Authorize(h *Hop) (auth.Parts, error) {
 		return parts, errQuota
 	}
 	if t := g.host.Named([]byte(h.TableName)); audited(t, h.Op) {
-		g.audit(t, h.Who, h.Op.String(), h.Peer, hashKeyOf(h.Model, h.Write, h.Key), "forwarded")
+		g.audit(t, h.Who, h.Op.String(), h.Peer, &operands{write: h.Write, key: h.Key}, "forwarded")
 	}
 	g.metrics.forwarded.Inc()
 	return parts, nil

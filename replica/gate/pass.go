@@ -27,7 +27,7 @@ import (
 //  2. If the throttle delays the request, it resumes in accept or is refused by busy.
 //  3. submit hands a write to the shard. A read needs the lease or waits for a read barrier, unless
 //     it accepts stale data, and then goes to dispatch.
-//  4. written, found or query counts the request and gives the result to the Caller. An error goes
+//  4. written, found or runQuery counts the request and gives the result to the Caller. An error goes
 //     to refuse instead, unless the request is parked for a split and submitted again.
 //  5. end resets the Pass and calls Caller.End.
 //
@@ -49,10 +49,7 @@ type Pass struct {
 	parts   auth.Parts  // the subsets of the table that the caller may access
 	meter   *auth.Meter // the quota that was charged, for refunds
 
-	write   kv.Write
-	asked   kv.Query // kept in case it is run again, after a split
-	key     []byte   // of a get, as it is stored
-	hashKey []byte   // nil if there is none, or many
+	operands
 
 	// Times of the stages, zero for those skipped.
 	begin    time.Time
@@ -108,7 +105,7 @@ func (p *Pass) admit(r Request, now time.Time) bool {
 		p.found(kv.NotFound, &kv.Record{}, 0, now)
 		return false
 	}
-	p.observe(p.hashKey)
+	p.observe()
 	if p.Op.Write() {
 		p.held = p.replica.Throttle.Write(p.Bytes)
 	} else if !p.Heartbeat {
@@ -150,11 +147,8 @@ func (p *Pass) decode() (err error) {
 	case p.Op.Point():
 		p.key, err = p.caller.Key()
 	}
-	if err != nil {
+	if err != nil || p.write == nil {
 		return err
-	}
-	if p.hashKey = hashKeyOf(p.Model, p.write, p.key); p.write == nil {
-		return nil
 	}
 	if w, ok := p.write.(*kv.Wipe); ok { // which only now is known to be about this shard
 		w.Slots = p.slots
@@ -163,15 +157,6 @@ func (p *Pass) decode() (err error) {
 		}
 	}
 	return p.gate.checkReleaseLevel(p.write)
-}
-
-// hashKeyOf returns the hash key of a stored key, or else of a write; nil if there is none.
-func hashKeyOf(m setting.Model, w kv.Write, stored []byte) []byte {
-	if len(stored) == 0 {
-		return kv.HashKeyOf(w)
-	}
-	hashKey, _, _ := m.SplitKey(stored) // reads refuse what is no key
-	return hashKey
 }
 
 // charge checks that a decoded request stays within the caller's parts of the table, and charges it
@@ -198,11 +183,10 @@ func (g *Gate) checkReleaseLevel(w kv.Write) error {
 	return nil
 }
 
-// observe shows a hash key to the sketches of hot keys.
-func (p *Pass) observe(hashKey []byte) {
-	if len(hashKey) > 0 {
-		sketchOf(p.replica.Load, p.Op.Write()).Observe(hashKey, p.begin.Unix())
-	}
+// observe shows the keys of the request, as far as it is decoded, to the sketches of hot keys.
+func (p *Pass) observe() {
+	sketch := sketchOf(p.replica.Load, p.Op.Write())
+	p.eachKey(p.Model, func(k []byte) { sketch.Observe(k, p.begin.Unix()) })
 }
 
 func sketchOf(l *load.Load, writes bool) *hotkey.Sketch {

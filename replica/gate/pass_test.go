@@ -45,6 +45,7 @@ type probe struct {
 	gate.Request
 	write            kv.Write
 	key              []byte
+	query            kv.Query // nil: all of the partition
 	overdrawn, broke bool
 
 	pass    gate.Pass
@@ -77,6 +78,9 @@ func (p *probe) Found(s kv.Status, r *kv.Record, _ uint32) {
 }
 
 func (p *probe) Query(slots key.Slots) (kv.Query, error) {
+	if p.query != nil {
+		return p.query, nil
+	}
 	q := new(kv.Range)
 	q.Lower, q.Upper = slots.Bounds()
 	return q, nil

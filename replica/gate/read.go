@@ -33,7 +33,7 @@ func (p *Pass) read() {
 	if v.Engine = eng; p.Op.Point() {
 		p.get(v)
 	} else {
-		p.query(v)
+		p.runQuery(v)
 	}
 }
 
@@ -74,32 +74,32 @@ func (p *Pass) found(s kv.Status, r *kv.Record, nowSec uint32, now time.Time) {
 	p.conclude(slow)
 }
 
-// query decodes and runs a read of several records. It runs on a worker.
+// runQuery decodes and runs a read of several records. It runs on a worker.
 //
 // The caller's parts of the table restrict it twice: keys that the query names must lie inside
 // them, and rows that it comes across are filtered. For a query that another server has forwarded,
 // the parts are those in Request.Within.
-func (p *Pass) query(v read.View) {
-	if p.asked == nil {
+func (p *Pass) runQuery(v read.View) {
+	if p.query == nil {
 		q, err := p.caller.Query(p.slots)
 		if err != nil {
 			p.refuse(err)
 			return
 		}
-		p.asked = q
-		p.observeQuery(q)
+		p.query = q
+		p.observe()
 	}
 	if p.parts.Whole() {
 		p.parts = auth.ReadableParts(p.Within)
 	}
 	if !p.parts.Whole() {
-		if !p.fence().admitsQuery(p.asked) {
+		if !p.fence().admitsQuery(p.query) {
 			p.refuse(p.gate.refusal(p.parts.Refusal()))
 			return
 		}
 		v.Shows = p.fence().shows
 	}
-	rows, err := p.replica.Reads.Query(v, p.asked)
+	rows, err := p.replica.Reads.Query(v, p.query)
 	if p.unreadable(err) {
 		rows.Release()
 		return
@@ -107,22 +107,6 @@ func (p *Pass) query(v read.View) {
 	slow := p.account(rows.Bytes, time.Now())
 	p.caller.Rows(rows)
 	p.conclude(slow)
-}
-
-// observeQuery feeds the hash keys of a query to hot key detection.
-func (p *Pass) observeQuery(q kv.Query) {
-	switch q := q.(type) {
-	case *kv.Range:
-		p.hashKey = q.HashKey
-	case *kv.Lookup:
-		if p.hashKey = q.HashKey; len(q.HashKey)+len(q.Prefix) == 0 { // else the keys are parts of keys
-			for _, k := range q.Keys {
-				hashKey, _, _ := p.Model.SplitKey(k)
-				p.observe(hashKey)
-			}
-		}
-	}
-	p.observe(p.hashKey)
 }
 
 // unreadable handles the error of a read and reports whether it has disposed of the request, in

@@ -27,7 +27,8 @@ func TestHashKeysOfQueries(t *testing.T) {
 		{kv.Resume(1), ""},
 	} {
 		p := Pass{Request: Request{Op: load.MultiGet}, replica: &host.Replica{Load: new(load.Load)}, begin: now}
-		p.observeQuery(tc.query)
+		p.query = tc.query
+		p.observe()
 		got := ""
 		for _, k := range p.replica.Load.Reads.Top(10, now.Unix()) {
 			got += string(k.Key)

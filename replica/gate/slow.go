@@ -26,7 +26,7 @@ func (p *Pass) describeIfSlow(now time.Time) *ops.SlowRequest {
 		return nil
 	}
 	r := &ops.SlowRequest{UnixMS: now.UnixMilli(), Partition: p.Partition,
-		Request: p.Op.String(), TookMS: milliseconds(took), Client: p.caller.Peer(), HashKey: loggedKey(p.hashKey)}
+		Request: p.Op.String(), TookMS: milliseconds(took), Client: p.caller.Peer(), HashKey: p.firstKey()}
 	var stages []string
 	for _, st := range p.stages(now) {
 		if st.Took > 0 {
@@ -35,6 +35,16 @@ func (p *Pass) describeIfSlow(now time.Time) *ops.SlowRequest {
 	}
 	r.Stages = strings.Join(stages, ", ")
 	return r
+}
+
+// firstKey is the key by which the slow log shows a request; "" if it names none.
+func (p *Pass) firstKey() (first string) {
+	p.eachKey(p.Model, func(k []byte) {
+		if first == "" {
+			first = loggedKey(k)
+		}
+	})
+	return first
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()/100) / 10 }

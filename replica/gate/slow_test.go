@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/load"
@@ -48,14 +49,14 @@ func (silent) Peer() string { return "somebody" }
 func TestSlowRequest(t *testing.T) {
 	begin := time.Unix(1000, 0)
 	c := &Pass{
-		Request: Request{Op: load.Get, Table: 2, Partition: 3}, caller: silent{}, hashKey: []byte("user\x01"),
+		Request: Request{Op: load.Get, Table: 2, Partition: 3}, caller: silent{}, operands: operands{key: key.AppendStored(nil, []byte("user\x01"), nil)},
 		table: &table.Table{}, begin: begin,
 	}
 	c.table.Settings.SlowQuery = 100 * time.Millisecond
 	require.Nil(t, c.describeIfSlow(begin.Add(99*time.Millisecond)))
 	require.Equal(t, &ops.SlowRequest{UnixMS: 1000_101, Partition: 3, Request: load.Get.String(), HashKey: `user\x01`, Client: "somebody", TookMS: 101, Stages: "engine 101"},
 		c.describeIfSlow(begin.Add(101*time.Millisecond)))
-	c.hashKey = nil
+	c.key = nil
 	require.Empty(t, c.describeIfSlow(begin.Add(time.Second)).HashKey)
 }
 
@@ -63,7 +64,7 @@ func TestSlowRequest(t *testing.T) {
 func TestAudit(t *testing.T) {
 	log, written := test.NewNullLogger()
 	p := &Pass{
-		Request: Request{Op: load.Get}, caller: silent{}, hashKey: []byte("user\x01"), table: &table.Table{Name: "temp"},
+		Request: Request{Op: load.Get}, caller: silent{}, operands: operands{key: key.AppendStored(nil, []byte("user\x01"), nil)}, table: &table.Table{Name: "temp"},
 		gate: &Gate{log: logrus.NewEntry(log)},
 	}
 	p.audit(nil)

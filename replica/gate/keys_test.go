@@ -1,0 +1,45 @@
+package gate
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+func TestKeysAreShownAsClientsWriteThem(t *testing.T) {
+	stored := func(hashKey string) []byte { return key.AppendStored(nil, []byte(hashKey), []byte("sort")) }
+	ordered := func(k string) []byte { return key.AppendOrdered(nil, k) }
+	records, natural := key.AppendRow(nil, 7, key.RowRecord), ordered("/c/d")
+	key.Flatten(natural)
+	for name, tc := range map[string]struct {
+		model setting.Model
+		operands
+		want []string
+	}{
+		"not decoded":    {},
+		"get":            {operands: operands{key: stored("a")}, want: []string{"a"}},
+		"no hash key":    {operands: operands{key: stored("")}},
+		"no stored key":  {operands: operands{key: []byte{1}}},
+		"put":            {operands: operands{write: &kv.Put{Key: stored("a")}}, want: []string{"a"}},
+		"wipe":           {operands: operands{write: &kv.Wipe{}}},
+		"range":          {operands: operands{query: &kv.Range{Want: kv.Want{HashKey: []byte("a")}}}, want: []string{"a"}},
+		"scan":           {operands: operands{query: &kv.Range{}}},
+		"sort keys":      {operands: operands{query: &kv.Lookup{Keys: [][]byte{stored("x")}, Want: kv.Want{HashKey: []byte("a")}}}, want: []string{"a"}},
+		"batch":          {operands: operands{query: &kv.Lookup{Keys: [][]byte{stored("a"), stored("b")}}}, want: []string{"a", "b"}},
+		"digest":         {setting.ModelBins, operands{key: []byte("..digest")}, []string{"digest"}},
+		"ordered get":    {setting.ModelOrdered, operands{key: key.AppendOrdered(records, "/a/b")}, []string{"/a/b"}},
+		"heartbeat":      {setting.ModelOrdered, operands{key: key.AppendNumbered(nil, 7, key.RowSession, 1)}, nil},
+		"ordered lookup": {setting.ModelOrdered, operands{query: &kv.Lookup{Prefix: records, Keys: [][]byte{ordered("/a"), natural}}}, []string{"/a", "/c/d"}},
+		"update": {setting.ModelOrdered, operands{write: &kv.Update{Steps: []kv.Step{
+			{Act: kv.ActPut, Key: ordered("/a/b")}, {Act: kv.ActOpenSession}, {Act: kv.ActRemove, Key: ordered("c")},
+		}}}, []string{"/a/b", "c"}},
+	} {
+		var got []string
+		tc.eachKey(tc.model, func(k []byte) { got = append(got, string(k)) })
+		require.Equal(t, tc.want, got, name)
+	}
+}
