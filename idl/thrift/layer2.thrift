@@ -47,15 +47,6 @@ struct query_cfg_response {
   5: list<partition_configuration> partitions
 }
 
-// What java puts in front of a request in place of the fixed header.
-struct request_meta {
-  1: i32 app_id
-  2: i32 partition_index
-  3: i32 client_timeout      // milliseconds
-  4: i64 partition_hash      // unsigned
-  5: bool is_backup_request  // a follower may answer
-}
-
 // A table as the tools see it.
 struct app_info {
   1: app_status status = app_status.AS_INVALID
