@@ -1,7 +1,6 @@
 package aerospike
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"slices"
@@ -58,7 +57,10 @@ func (s *session) route(commands []*command) (byLeader map[string][]*command, un
 		hop := gate.Hop{Request: c.gateRequest(), TableName: string(c.request.Fields.Get(aerospike.FieldNamespace)), Peer: s.remote, Key: c.stored}
 		leader := s.front.o.Gate.ShardAt(hop.Table, uint16(hop.Slots.From)).Leader
 		if hop.Table != 0 && leader == "" {
-			c.refusal = cmp.Or(s.front.o.Gate.Knows(s.who, hop.TableName), c.refusal) // a pass calls such a table unknown
+			if err := s.front.o.Gate.Knows(s.who, hop.TableName); err != nil { // a pass calls such a table unknown
+				c.refusal = err
+				s.front.o.Gate.AuditRefusal(s.who, hop.Op, hop.TableName, err)
+			}
 			continue
 		}
 		if !c.writes() && c.request.TTL != 0 && s.allows(auth.Write, c.request.Fields) != nil {

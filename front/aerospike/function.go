@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/load"
 )
 
 // A function is applied to a record by its leader in three steps: read it, run the function, write
@@ -157,7 +158,7 @@ func (s *session) runHere(commands ...*command) {
 // to read and to write, since a script may do either. If other writes keep changing the record
 // until the deadline, the result is KeyBusy, and the function has changed nothing.
 func (s *session) call(c *command, until time.Time) {
-	if c.refusal = s.allows(auth.Read|auth.Write, c.request.Fields); c.refusal != nil {
+	if c.refusal = s.admit(load.Operate, auth.Read|auth.Write, c.request.Fields); c.refusal != nil {
 		return
 	}
 	f := &s.front.functions

@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/bins/txn"
+	"github.com/arionkv/arion/replica/load"
 )
 
 // job is this node's share of a background query, which writes to every matching record. If the
@@ -83,7 +84,7 @@ func (s *session) background(m *aerospike.Message) uint8 {
 // only if this node holds part of the table.
 func (j *job) check() uint8 {
 	f := j.worker.front
-	if err := j.worker.allows(auth.Read|auth.Write, j.request.Fields); err != nil {
+	if err := j.worker.admit(load.Operate, auth.Read|auth.Write, j.request.Fields); err != nil {
 		return codeOf(err)
 	}
 	c := j.command(make([]byte, aerospike.DigestLen), nil)

@@ -22,12 +22,16 @@ import (
 // query dispatches a multi-record request: a background job, an aggregation, an index query or a
 // plain scan. All of them require the Read right.
 func (s *session) query(m *aerospike.Message) error {
-	if err := s.allows(auth.Read, m.Fields); err != nil {
+	op := load.Scan
+	if m.Info2&aerospike.Info2Write != 0 || bytes.Equal(m.Fields.Get(aerospike.FieldFunctionMode), []byte{aerospike.FunctionInBackground}) {
+		op = load.Operate
+	}
+	if err := s.admit(op, auth.Read, m.Fields); err != nil {
 		s.last(codeOf(err))
 		return nil
 	}
 	switch {
-	case m.Info2&aerospike.Info2Write != 0 || bytes.Equal(m.Fields.Get(aerospike.FieldFunctionMode), []byte{aerospike.FunctionInBackground}):
+	case op.Write():
 		s.last(s.background(m))
 		return nil
 	case m.Fields.Get(aerospike.FieldModule) != nil:

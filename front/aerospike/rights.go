@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/replica/load"
 )
 
 // errLapsed ends a connection, so that its client logs in again.
@@ -42,6 +43,15 @@ func (s *session) frameTimeout() time.Duration {
 // allows asks for rights on the namespace and set that a request names.
 func (s *session) allows(want auth.Rights, f aerospike.Fields) error {
 	return s.front.o.Gate.AllowsSet(s.who, want, string(f.Get(aerospike.FieldNamespace)), f.Get(aerospike.FieldSet))
+}
+
+// admit is allows for a request that ends here if the rights are lacking.
+func (s *session) admit(op load.Op, want auth.Rights, f aerospike.Fields) error {
+	err := s.allows(want, f)
+	if err != nil {
+		s.front.o.Gate.AuditRefusal(s.who, op, string(f.Get(aerospike.FieldNamespace)), err)
+	}
+	return err
 }
 
 // blind reports whether a write's answer reveals nothing about the stored bins, so that the Write

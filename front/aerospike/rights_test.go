@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -119,5 +120,30 @@ func TestInfoCommandsThatAdministerAreAudited(t *testing.T) {
 		s.auditQuestion(new(parseQuestion("truncate:ns=t")), answer)
 		e := (*events)[0]
 		require.True(t, e.Err != nil && e.Refused() == refused && e.User == "root" && e.Table == "t", e)
+	}
+}
+
+func TestRefusalsAreAuditedAtEveryServer(t *testing.T) {
+	leader, empty := pair(t)
+	leader.register()
+	for _, s := range []*server{leader, empty} {
+		s.Set(setting.AuditName, "all")
+	}
+	empty.Drain()
+	for _, s := range []*server{leader, empty} {
+		for _, tc := range []struct {
+			request
+			user, want string
+		}{
+			{scan("s").with(aerospike.FieldPartitions, "\x00\x00"), "dan", "dan scan"},
+			{inSet("s").adding(1), "bob", "bob operate"},
+			{about("s", 1).calling("count"), "bob", "bob operate"},
+			{add("s", 1, 1), "bob", "bob "},
+		} {
+			s.dial(tc.user).expect(aerospike.RoleViolation, tc.request)
+			lines := s.AuditLines()
+			require.Len(t, lines, 1, tc.want)
+			require.Regexp(t, "^"+tc.want+".*: not allowed$", lines[0])
+		}
 	}
 }

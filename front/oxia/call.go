@@ -155,7 +155,7 @@ func (s *service) attempt(ctx context.Context, c *shardRequest) error {
 	if !gate.Elsewhere(err) {
 		return err
 	}
-	switch n, unknown := s.namespaceFor(ctx, c.shard()); {
+	switch n, unknown := s.admitTo(ctx, c.shard(), c.request.Op); {
 	case unknown == nil:
 		return s.forward(ctx, c, n)
 	case errors.Is(unknown, errNoNamespace):
@@ -164,14 +164,18 @@ func (s *service) attempt(ctx context.Context, c *shardRequest) error {
 	return err // no meta server answers at present
 }
 
-// namespaceFor returns the namespace of a shard. A caller without any right on it gets
+// admitTo returns the namespace of a shard for a request. A caller without any right on it gets
 // errNoNamespace, so that errors do not reveal which tables exist.
-func (s *service) namespaceFor(ctx context.Context, shard shardID) (namespace, error) {
+func (s *service) admitTo(ctx context.Context, shard shardID, op load.Op) (namespace, error) {
 	n, err := s.routes.byShard(ctx, shard)
-	if err == nil && errors.Is(s.gate.Knows(callerOf(ctx), n.name), kv.ErrForbidden) {
+	if err != nil {
+		return n, err
+	}
+	if err := s.gate.Knows(callerOf(ctx), n.name); errors.Is(err, kv.ErrForbidden) {
+		s.gate.AuditRefusal(callerOf(ctx), op, n.name, err)
 		return namespace{}, errNoNamespace
 	}
-	return n, err
+	return n, nil
 }
 
 // runHere makes one attempt on the local gate and waits for it. On success it updates the session

@@ -2,6 +2,7 @@ package oxia
 
 import (
 	"net"
+	"slices"
 	"sync/atomic"
 	"testing"
 
@@ -151,4 +152,15 @@ func TestServerCompletesFramedCalls(t *testing.T) {
 	require.NoError(t, n.pool.CallPartition(t.Context(), n.address, h, all, got))
 	require.Len(t, got.Rows, 1)
 	require.Empty(t, n.dial("root").list(bounds{}), "the other partition")
+}
+
+// The leader sees only the server that forwards, so that one must name the user.
+func TestServerWithoutAReplicaAuditsItsClients(t *testing.T) {
+	leader, other := pair(t, gatetest.Options{Envs: map[string]string{setting.AuditName: "writes"}})
+	require.NoError(t, other.dial("ada").try(puts("a/b")))
+	require.Error(t, other.dial("ada").try(puts("secret")))
+	require.Error(t, other.dial("eve").try(puts("a/b")))
+	require.NoError(t, errorOf(other.dial("bob").tryRead(gets("a/b")...)))
+	require.Equal(t, []string{"ada put a/b: forwarded", "ada put secret: not allowed", "eve put : not allowed"}, slices.Compact(other.AuditLines()))
+	require.Contains(t, leader.AuditLines()[0], "put a/b: done")
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/load"
 )
 
 // wholePartition is the partition number of a virtual shard that stands for an entire namespace.
@@ -30,7 +31,7 @@ func (s shardID) whole() bool { return s.valid() && s.partition() == wholePartit
 type parts []*reader
 
 func (s *service) parts(ctx context.Context, whole shardID) (parts, error) {
-	n, err := s.namespaceFor(ctx, whole)
+	n, err := s.admitTo(ctx, whole, load.Scan)
 	switch {
 	case errors.Is(err, errNoNamespace):
 		return nil, s.refusal(ctx, whole, s.gate.Hidden(callerOf(ctx)))

@@ -5473,6 +5473,7 @@ func (p *SyncRequest) String() string {
 //   - CatalogIndex
 //   - Rules
 //   - Modules
+//   - Audited
 type SyncResponse struct {
 	Err           *base.ErrorCode      `thrift:"err,1" db:"err" json:"err"`
 	LeaderAddress string               `thrift:"leader_address,2" db:"leader_address" json:"leader_address"`
@@ -5497,6 +5498,7 @@ type SyncResponse struct {
 	ReleaseLevel int32 `thrift:"release_level,27" db:"release_level" json:"release_level"`
 	// unused fields # 28 to 29
 	Modules map[string]string `thrift:"modules,30" db:"modules" json:"modules,omitempty"`
+	Audited map[string]string `thrift:"audited,31" db:"audited" json:"audited,omitempty"`
 }
 
 func NewSyncResponse() *SyncResponse {
@@ -5534,6 +5536,10 @@ func (p *SyncResponse) IsSetClock() bool {
 
 func (p *SyncResponse) IsSetModules() bool {
 	return p.Modules != nil
+}
+
+func (p *SyncResponse) IsSetAudited() bool {
+	return p.Audited != nil
 }
 
 func (p *SyncResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -5743,6 +5749,16 @@ func (p *SyncResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 		case 30:
 			if fieldTypeId == thrift.MAP {
 				if err := p.ReadField30(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 31:
+			if fieldTypeId == thrift.MAP {
+				if err := p.ReadField31(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -6017,6 +6033,34 @@ func (p *SyncResponse) ReadField30(ctx context.Context, iprot thrift.TProtocol) 
 	return nil
 }
 
+func (p *SyncResponse) ReadField31(ctx context.Context, iprot thrift.TProtocol) error {
+	_, _, size, err := iprot.ReadMapBegin(ctx)
+	if err != nil {
+		return thrift.PrependError("error reading map begin: ", err)
+	}
+	tMap := make(map[string]string, thrift.PreallocSize(size))
+	p.Audited = tMap
+	for i := 0; i < size; i++ {
+		var _key22 string
+		if v, err := iprot.ReadString(ctx); err != nil {
+			return thrift.PrependError("error reading field 0: ", err)
+		} else {
+			_key22 = v
+		}
+		var _val23 string
+		if v, err := iprot.ReadString(ctx); err != nil {
+			return thrift.PrependError("error reading field 0: ", err)
+		} else {
+			_val23 = v
+		}
+		p.Audited[_key22] = _val23
+	}
+	if err := iprot.ReadMapEnd(ctx); err != nil {
+		return thrift.PrependError("error reading map end: ", err)
+	}
+	return nil
+}
+
 func (p *SyncResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "sync_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -6080,6 +6124,9 @@ func (p *SyncResponse) Write(ctx context.Context, oprot thrift.TProtocol) error 
 			return err
 		}
 		if err := p.writeField30(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField31(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -6406,6 +6453,32 @@ func (p *SyncResponse) writeField30(ctx context.Context, oprot thrift.TProtocol)
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 30:modules: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *SyncResponse) writeField31(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetAudited() {
+		if err := oprot.WriteFieldBegin(ctx, "audited", thrift.MAP, 31); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 31:audited: ", p), err)
+		}
+		if err := oprot.WriteMapBegin(ctx, thrift.STRING, thrift.STRING, len(p.Audited)); err != nil {
+			return thrift.PrependError("error writing map begin: ", err)
+		}
+		for k, v := range p.Audited {
+			if err := oprot.WriteString(ctx, string(k)); err != nil {
+				return thrift.PrependError(fmt.Sprintf("%T. (0) field write error: ", p), err)
+			}
+			if err := oprot.WriteString(ctx, string(v)); err != nil {
+				return thrift.PrependError(fmt.Sprintf("%T. (0) field write error: ", p), err)
+			}
+		}
+		if err := oprot.WriteMapEnd(ctx); err != nil {
+			return thrift.PrependError("error writing map end: ", err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 31:audited: ", p), err)
 		}
 	}
 	return err
@@ -7310,13 +7383,13 @@ func (p *StatusResponse) ReadField3(ctx context.Context, iprot thrift.TProtocol)
 	tSlice := make([]*ReplicaReport, 0, thrift.PreallocSize(size))
 	p.Replicas = tSlice
 	for i := 0; i < size; i++ {
-		_elem28 := &ReplicaReport{
+		_elem31 := &ReplicaReport{
 			CompactionState: 0,
 		}
-		if err := _elem28.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem28), err)
+		if err := _elem31.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem31), err)
 		}
-		p.Replicas = append(p.Replicas, _elem28)
+		p.Replicas = append(p.Replicas, _elem31)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -7822,11 +7895,11 @@ func (p *MetaListResponse) ReadField2(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*MetaPlace, 0, thrift.PreallocSize(size))
 	p.Metas = tSlice
 	for i := 0; i < size; i++ {
-		_elem30 := &MetaPlace{}
-		if err := _elem30.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem30), err)
+		_elem33 := &MetaPlace{}
+		if err := _elem33.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem33), err)
 		}
-		p.Metas = append(p.Metas, _elem30)
+		p.Metas = append(p.Metas, _elem33)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8001,11 +8074,11 @@ func (p *MetaLifeRequest) ReadField2(ctx context.Context, iprot thrift.TProtocol
 	tSlice := make([]*NodeLife, 0, thrift.PreallocSize(size))
 	p.Lives = tSlice
 	for i := 0; i < size; i++ {
-		_elem32 := &NodeLife{}
-		if err := _elem32.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem32), err)
+		_elem35 := &NodeLife{}
+		if err := _elem35.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem35), err)
 		}
-		p.Lives = append(p.Lives, _elem32)
+		p.Lives = append(p.Lives, _elem35)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8477,11 +8550,11 @@ func (p *HeldReplica) ReadField7(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]*ReplicaMember, 0, thrift.PreallocSize(size))
 	p.Members = tSlice
 	for i := 0; i < size; i++ {
-		_elem34 := &ReplicaMember{}
-		if err := _elem34.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem34), err)
+		_elem37 := &ReplicaMember{}
+		if err := _elem37.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem37), err)
 		}
-		p.Members = append(p.Members, _elem34)
+		p.Members = append(p.Members, _elem37)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8506,13 +8579,13 @@ func (p *HeldReplica) ReadField9(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]int64, 0, thrift.PreallocSize(size))
 	p.Removed = tSlice
 	for i := 0; i < size; i++ {
-		var _elem35 int64
+		var _elem38 int64
 		if v, err := iprot.ReadI64(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem35 = v
+			_elem38 = v
 		}
-		p.Removed = append(p.Removed, _elem35)
+		p.Removed = append(p.Removed, _elem38)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8973,11 +9046,11 @@ func (p *HoldingsResponse) ReadField5(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*TableConfig, 0, thrift.PreallocSize(size))
 	p.Tables = tSlice
 	for i := 0; i < size; i++ {
-		_elem38 := &TableConfig{}
-		if err := _elem38.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem38), err)
+		_elem41 := &TableConfig{}
+		if err := _elem41.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem41), err)
 		}
-		p.Tables = append(p.Tables, _elem38)
+		p.Tables = append(p.Tables, _elem41)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8993,11 +9066,11 @@ func (p *HoldingsResponse) ReadField6(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*ReplicaAssignment, 0, thrift.PreallocSize(size))
 	p.Replicas = tSlice
 	for i := 0; i < size; i++ {
-		_elem39 := &ReplicaAssignment{}
-		if err := _elem39.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem39), err)
+		_elem42 := &ReplicaAssignment{}
+		if err := _elem42.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem42), err)
 		}
-		p.Replicas = append(p.Replicas, _elem39)
+		p.Replicas = append(p.Replicas, _elem42)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9013,11 +9086,11 @@ func (p *HoldingsResponse) ReadField7(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*NodeEndpoint, 0, thrift.PreallocSize(size))
 	p.Nodes = tSlice
 	for i := 0; i < size; i++ {
-		_elem40 := &NodeEndpoint{}
-		if err := _elem40.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem40), err)
+		_elem43 := &NodeEndpoint{}
+		if err := _elem43.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem43), err)
 		}
-		p.Nodes = append(p.Nodes, _elem40)
+		p.Nodes = append(p.Nodes, _elem43)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9042,11 +9115,11 @@ func (p *HoldingsResponse) ReadField9(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*HeldReplica, 0, thrift.PreallocSize(size))
 	p.Held = tSlice
 	for i := 0; i < size; i++ {
-		_elem41 := &HeldReplica{}
-		if err := _elem41.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem41), err)
+		_elem44 := &HeldReplica{}
+		if err := _elem44.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem44), err)
 		}
-		p.Held = append(p.Held, _elem41)
+		p.Held = append(p.Held, _elem44)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -10574,11 +10647,11 @@ func (p *TxnResponse) ReadField4(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]*VersionedRecord, 0, thrift.PreallocSize(size))
 	p.Got = tSlice
 	for i := 0; i < size; i++ {
-		_elem46 := &VersionedRecord{}
-		if err := _elem46.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem46), err)
+		_elem49 := &VersionedRecord{}
+		if err := _elem49.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem49), err)
 		}
-		p.Got = append(p.Got, _elem46)
+		p.Got = append(p.Got, _elem49)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -12664,13 +12737,13 @@ func (p *RangeRequest) ReadField8(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([]string, 0, thrift.PreallocSize(size))
 	p.Within = tSlice
 	for i := 0; i < size; i++ {
-		var _elem48 string
+		var _elem51 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem48 = v
+			_elem51 = v
 		}
-		p.Within = append(p.Within, _elem48)
+		p.Within = append(p.Within, _elem51)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -12686,13 +12759,13 @@ func (p *RangeRequest) ReadField9(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([][]byte, 0, thrift.PreallocSize(size))
 	p.Keys = tSlice
 	for i := 0; i < size; i++ {
-		var _elem49 []byte
+		var _elem52 []byte
 		if v, err := iprot.ReadBinary(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem49 = v
+			_elem52 = v
 		}
-		p.Keys = append(p.Keys, _elem49)
+		p.Keys = append(p.Keys, _elem52)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -13188,11 +13261,11 @@ func (p *RangeResponse) ReadField3(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]*RangeRow, 0, thrift.PreallocSize(size))
 	p.Rows = tSlice
 	for i := 0; i < size; i++ {
-		_elem52 := &RangeRow{}
-		if err := _elem52.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem52), err)
+		_elem55 := &RangeRow{}
+		if err := _elem55.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem55), err)
 		}
-		p.Rows = append(p.Rows, _elem52)
+		p.Rows = append(p.Rows, _elem55)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)

@@ -225,6 +225,7 @@ struct sync_response {
   22: i64 catalog_index         // of that copy
   23: string rules              // who may do what, see auth.ParseRules
   30: optional map<string, string> modules // sources of user-defined functions, by file name
+  31: optional map<string, string> audited // the setting "audit" by table name, of all tables that have it
 }
 
 enum member_op {

@@ -35,6 +35,7 @@ const (
 	CompactOnceBottom = "manual_compact.once.bottommost_level_compaction"
 	CompactOnceLevel  = "manual_compact.once.target_level"
 	MaxValueSize      = "replica.max_value_size"
+	AuditName         = "audit"
 	KeepChanges       = "changes.keep"
 	PrimaryKey        = "ikv.primary_key"
 	KeyOrderName      = "storage.key_order"
@@ -59,7 +60,7 @@ const (
 
 // All lists the settings in the order of their names.
 var All = []Setting{
-	{"audit", "none, writes or all", "none", "write a line for each request, a refused one as well: who, from where, what and on which hash key",
+	{AuditName, "none, writes or all", "none", "write a line for each request, a refused one as well: who, from where, what and on which hash key",
 		into(audited, func(v *Values) *Audited { return &v.Audit })},
 	{IndexesName, "JSON list of objects with name, set, bin, type and of", "", "secondary indexes of a table of model bins; Aerospike's clients set it",
 		into(indexes, func(v *Values) *[]Index { return &v.Indexes })},

@@ -32,6 +32,9 @@ type Values struct {
 // Audited selects the requests that are written to the audit log.
 type Audited uint8
 
+// Covers reports whether a write, or else a read, is selected.
+func (a Audited) Covers(write bool) bool { return a == AuditAll || a == AuditWrites && write }
+
 // The kinds of Audited.
 const (
 	AuditNone Audited = iota

@@ -362,6 +362,7 @@ func TestDeterminism(t *testing.T) {
 func checkDerived(t *testing.T, s *State) {
 	anew := s.Draft().State()
 	require.Equal(t, anew.names, s.names)
+	require.Equal(t, anew.Audited(), s.Audited())
 	require.True(t, slices.Equal(anew.tableIDs, s.tableIDs))
 	require.Equal(t, anew.Nodes(), s.Nodes())
 	for _, n := range s.Nodes() {

@@ -3,6 +3,8 @@ package catalog
 import (
 	"maps"
 	"slices"
+
+	"github.com/arionkv/arion/kv/setting"
 )
 
 // A node that hears of a change fetches all that it should hold, and writes that to its disk. A large cluster changes many
@@ -33,11 +35,44 @@ func (s *State) changedForAll() { s.Version, s.broadcast = s.Index, s.Index }
 // command. t must be the private copy, with all edits made.
 func (s *State) changed(t *Table) {
 	nodes := nodesOf(t.Shards)
-	if old := s.before.Table(t.ID); old != nil {
+	old := s.before.Table(t.ID)
+	if old != nil {
 		maps.Copy(nodes, nodesOf(old.Shards))
 	}
 	t.Version = s.Index
 	s.notify(t.ID, nodes)
+	s.followAudit(old, t)
+}
+
+// Audited returns the audit settings of the live tables that have one, by table name. Every node
+// needs them: one that only forwards a request is the last to know who sent it. Do not change them.
+func (s *State) Audited() map[string]string { return s.audited }
+
+// followAudit tells all nodes if a change of a table alters Audited. Either side may be nil.
+func (s *State) followAudit(old, t *Table) {
+	if now := auditOf(t); now != auditOf(old) || now != "" && t.Name != old.Name {
+		s.findAudited()
+		s.changedForAll()
+	}
+}
+
+func (s *State) findAudited() {
+	s.audited = nil
+	for _, t := range s.tables {
+		if level := auditOf(t); level != "" {
+			if s.audited == nil {
+				s.audited = map[string]string{}
+			}
+			s.audited[t.Name] = level
+		}
+	}
+}
+
+func auditOf(t *Table) string {
+	if t == nil || !t.Live() {
+		return ""
+	}
+	return t.Envs[setting.AuditName]
 }
 
 // changedShard notes that a replica came or went. The other members have nothing to do for that, but hear of it all the same:

@@ -113,3 +113,33 @@ func TestWitnessesInClustersOfAnySize(t *testing.T) {
 		require.Equal(t, min(size, witnesses), told)
 	}
 }
+
+// A node without a replica forwards requests, and must log them under the table's present name.
+func TestEveryNodeHearsWhichTablesAreAudited(t *testing.T) {
+	const bystander = 2
+	audit := func(name, level string) Command {
+		return &UpdateEnvs{Name: name, Op: EnvSet, Keys: []string{"audit"}, Values: []string{level}}
+	}
+	s := after(t, withNodes(t, 2*witnesses), tableOn("t", []int64{4}), &TableReady{1}, tableOn("unready", []int64{4}))
+	for _, step := range []struct {
+		command Command
+		wakes   bool
+		want    map[string]string
+	}{
+		{audit("unready", "all"), true, map[string]string{"unready": "all"}},
+		{&AbandonTable{TableID: 2}, true, nil},
+		{audit("t", "writes"), true, map[string]string{"t": "writes"}},
+		{audit("t", "writes"), false, map[string]string{"t": "writes"}},
+		{&RenameTable{"t", "u"}, true, map[string]string{"u": "writes"}},
+		{&DropTable{Name: "u"}, true, nil},
+		{&RecallTable{TableID: 1, NewName: "v"}, true, map[string]string{"v": "writes"}},
+		{&UpdateEnvs{Name: "v", Op: EnvClear}, true, nil},
+	} {
+		s = after(t, s, step.command)
+		require.Equal(t, step.wakes, s.VersionFor(bystander) == s.Index, "%#v", step.command)
+		require.Equal(t, step.want, s.Audited(), "%#v", step.command)
+		restarted, err := Restore(s.Snapshot())
+		require.NoError(t, err)
+		require.Equal(t, step.want, restarted.Audited())
+	}
+}

@@ -37,10 +37,11 @@ type State struct {
 	plans   map[string]string
 	modules map[string]string
 	// Derived from the above, and not in a snapshot.
-	byAddress []*Node         // all nodes
-	replaced  []*Node         // those in state NodeReplaced
-	shares    map[int64]share // by node id
-	broadcast uint64          // Version of the last change that concerned every node
+	byAddress []*Node           // all nodes
+	replaced  []*Node           // those in state NodeReplaced
+	shares    map[int64]share   // by node id
+	audited   map[string]string // see Audited
+	broadcast uint64            // Version of the last change that concerned every node
 
 	// before is the state to which a command is being applied; nil afterwards.
 	before *State
@@ -183,6 +184,7 @@ func (s *State) deleteTable(id int32) {
 	s.ownTables()
 	at, _ := slices.BinarySearch(s.tableIDs, id)
 	s.tables, s.tableIDs = slices.Delete(s.tables, at, at+1), slices.Delete(slices.Clone(s.tableIDs), at, at+1)
+	s.followAudit(s.before.Table(id), nil)
 }
 
 // editNames returns a private copy of the names, as editTable does of a table.
@@ -238,4 +240,5 @@ func (s *State) load(tables map[int32]*Table) {
 		}
 	}
 	s.sortNodes()
+	s.findAudited()
 }

@@ -186,7 +186,7 @@ func desiredState(state *catalog.State, q *arion.SyncRequest) *arion.SyncRespons
 		return r
 	}
 	r.Rules = state.Rules().Text()
-	r.Modules = state.Modules()
+	r.Modules, r.Audited = state.Modules(), state.Audited()
 	r.ReleaseLevel = state.Settings.ReleaseLevel
 	r.Tables, r.Replicas, r.Nodes = reconcile.Desired(state, q.Node.NodeID)
 	return r

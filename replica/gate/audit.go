@@ -8,19 +8,35 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/load"
-	"github.com/arionkv/arion/replica/table"
 )
 
-// audited reports whether the settings of t, which may be nil, ask for a line about op.
-func audited(t *table.Table, op load.Op) bool {
-	return t != nil && (t.Settings.Audit == setting.AuditAll || t.Settings.Audit == setting.AuditWrites && op.Write())
+// access is what the audit log says of a request. It never has a value.
+type access struct {
+	who                  *auth.Caller
+	peer, request, table string
+	model                setting.Model
+	operands
 }
 
-// audit must run before the Caller is answered, because the key aliases its request.
+// audit must run before the Caller is answered, because the keys alias its request.
 func (p *Pass) audit(refused error) {
-	if audited(p.table, p.Op) {
-		p.gate.audit(p.table, p.Who, p.Op.String(), p.caller.Peer(), &p.operands, outcomeOf(refused))
+	if t := p.table; t != nil && t.Settings.Audit.Covers(p.Op.Write()) {
+		p.gate.audit(access{p.Who, p.caller.Peer(), p.Op.String(), t.Name, p.Model, p.operands}, outcomeOf(refused))
 	}
+}
+
+// auditHop is Pass.audit for a request that leaves this node. The leader logs it too, but in the
+// name of this server.
+func (g *Gate) auditHop(h *Hop, outcome string) {
+	if g.host.Audited(h.TableName).Covers(h.Op.Write()) {
+		g.audit(access{h.Who, h.Peer, h.Op.String(), h.TableName, h.Model, operands{write: h.Write, key: h.Key}}, outcome)
+	}
+}
+
+// AuditRefusal logs a request that a front turns away by the answer of Knows or AllowsSet. These
+// log nothing themselves, since they also filter lists.
+func (g *Gate) AuditRefusal(who *auth.Caller, op load.Op, table string, refused error) {
+	g.auditHop(&Hop{Request: Request{Who: who, Op: op}, TableName: table, Peer: who.Address()}, refused.Error())
 }
 
 // auditPage is Pass.audit for a page of changes, which is read or written without a Pass. op says
@@ -30,8 +46,8 @@ func (g *Gate) auditPage(tableID int32, who *auth.Caller, op load.Op, refused er
 	if op.Write() {
 		request = "duplicate"
 	}
-	if r := g.host.Route(tableID); r != nil && audited(r.Table, op) {
-		g.audit(r.Table, who, request, who.Address(), &operands{}, outcomeOf(refused))
+	if r := g.host.Route(tableID); r != nil && r.Table.Settings.Audit.Covers(op.Write()) {
+		g.audit(access{who: who, peer: who.Address(), request: request, table: r.Table.Name}, outcomeOf(refused))
 	}
 }
 
@@ -39,18 +55,17 @@ func (g *Gate) auditPage(tableID int32, who *auth.Caller, op load.Op, refused er
 // batch more writes to the log, for which other requests of its shard wait.
 const keysPerLine = 50
 
-// audit logs who asked for which keys, but never a value. All keys of a batch are logged, or a
-// client could hide an access behind a harmless one.
-func (g *Gate) audit(t *table.Table, who *auth.Caller, request, peer string, o *operands, outcome string) {
+// audit logs all keys of a batch, or a client could hide an access behind a harmless one.
+func (g *Gate) audit(a access, outcome string) {
 	var keys []string
-	o.eachKey(t.Settings.Model, func(k []byte) { keys = append(keys, loggedKey(k)) })
+	a.eachKey(a.model, func(k []byte) { keys = append(keys, loggedKey(k)) })
 	if len(keys) == 0 {
 		keys = []string{""}
 	}
 	for some := range slices.Chunk(keys, keysPerLine) {
 		line := logrus.Fields{
-			"component": "audit", "user": g.guard.Name(who), "remote": peer, "request": request,
-			"table": t.Name, "hash_key": some[0], "outcome": outcome,
+			"component": "audit", "user": g.guard.Name(a.who), "remote": a.peer, "request": a.request,
+			"table": a.table, "hash_key": some[0], "outcome": outcome,
 		}
 		if len(some) > 1 {
 			line["more_keys"] = some[1:]

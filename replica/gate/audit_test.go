@@ -3,7 +3,6 @@ package gate_test
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -15,18 +14,6 @@ import (
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/test/gatetest"
 )
-
-// auditLines takes the lines that were logged since the last call, as "user request key: outcome".
-func auditLines(n *gatetest.Node) (lines []string) {
-	defer n.Log.Reset()
-	for _, e := range n.Log.AllEntries() {
-		if d := e.Data; d["component"] == "audit" {
-			outcome, _, _ := strings.Cut(d["outcome"].(string), ":")
-			lines = append(lines, fmt.Sprintf("%s %s %s: %s", d["user"], d["request"], d["hash_key"], outcome))
-		}
-	}
-	return lines
-}
 
 // pageOf has a put of each hash key, written at a time.
 func pageOf(written time.Time, value string, hashKeys ...string) []byte {
@@ -61,7 +48,7 @@ func TestNoWayToTheRecordsAvoidsTheAuditLog(t *testing.T) {
 		for _, user := range []string{"bob", "dan"} {
 			_, _ = n.Gate.Changes(t.Context(), follow(user, feed.Position{})) // the line has the outcome
 		}
-		require.Equal(t, want, auditLines(n), level)
+		require.Equal(t, want, n.AuditLines(), level)
 	}
 }
 
@@ -81,5 +68,5 @@ func TestEachKeyOfABatchIsAudited(t *testing.T) {
 		}
 	}
 	require.Equal(t, want, got)
-	require.Len(t, auditLines(n), 3)
+	require.Len(t, n.AuditLines(), 3)
 }

@@ -57,15 +57,14 @@ func (g *Gate) Authorize(h *Hop) (auth.Parts, error) {
 	if err == nil && !parts.Whole() && !g.fence(h.Who, parts, h.Model).admitsHop(h) {
 		err = parts.Refusal()
 	}
+	if err = g.refusal(err); err == nil && !g.meter(&h.Request).Take(h.Op.Write(), h.Bytes, time.Now()) {
+		err = errQuota
+	}
 	if err != nil {
-		return parts, g.refusal(err)
+		g.auditHop(h, err.Error())
+		return parts, err
 	}
-	if !g.meter(&h.Request).Take(h.Op.Write(), h.Bytes, time.Now()) {
-		return parts, errQuota
-	}
-	if t := g.host.Named([]byte(h.TableName)); audited(t, h.Op) {
-		g.audit(t, h.Who, h.Op.String(), h.Peer, &operands{write: h.Write, key: h.Key}, "forwarded")
-	}
+	g.auditHop(h, "forwarded")
 	g.metrics.forwarded.Inc()
 	return parts, nil
 }

@@ -2,6 +2,7 @@ package gate_test
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -38,7 +39,8 @@ func TestHopIsChargedAndAuditedWhereItBegins(t *testing.T) {
 		err := n.Gate.Forward(t.Context(), put("fay", "a", spree).hop(), func(context.Context, string, auth.Parts) error { return step[0] })
 		require.ErrorIs(t, err, step[1])
 	}
-	require.Subset(t, n.Log.LastEntry().Data, logrus.Fields{"user": "fay", "remote": "peer", "hash_key": "a", "outcome": "forwarded"})
+	require.Subset(t, n.Log.LastEntry().Data, logrus.Fields{"remote": "peer", "outcome": kv.ErrBusy.Error() + ": " + auth.ErrQuota.Error()})
+	require.Equal(t, slices.Repeat([]string{"fay put a: forwarded"}, 3), n.AuditLines()[:3])
 }
 
 func TestQueryTakesItsPartsAlong(t *testing.T) {

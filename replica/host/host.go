@@ -41,6 +41,7 @@ import (
 	"github.com/arionkv/arion/internal/clock"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/archive"
 	"github.com/arionkv/arion/replica/bulkload"
 	"github.com/arionkv/arion/replica/compact"
@@ -147,6 +148,7 @@ type Host struct {
 	serving atomic.Pointer[serving]
 	rules   atomic.Pointer[auth.Rules]
 	modules atomic.Pointer[map[string]string]
+	audited atomic.Pointer[map[string]setting.Audited]
 
 	// mu guards the fields from slots to lastSplit, and those of every slot. "This life" below
 	// means since the process started.
@@ -451,6 +453,7 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 	h.releaseLevel.Store(resp.ReleaseLevel)
 	h.acceptRules(resp.Rules)
 	h.modules.Store(new(resp.Modules))
+	h.acceptAudited(resp.Audited)
 	h.o.Learn(resp.Place.ClusterID, resp.Nodes)
 	h.acceptTablesLocked(resp.Tables)
 	h.acceptAssignmentsLocked(resp.Replicas)
@@ -484,6 +487,23 @@ func (h *Host) Modules() map[string]string {
 		return *m
 	}
 	return nil
+}
+
+func (h *Host) acceptAudited(texts map[string]string) {
+	levels := make(map[string]setting.Audited, len(texts))
+	for name, text := range texts {
+		v, _ := setting.Parse(map[string]string{setting.AuditName: text}) // nodes with a replica warn of a bad one
+		levels[name] = v.Audit
+	}
+	h.audited.Store(&levels)
+}
+
+// Audited returns the audit setting of a table, which need not have a replica on this node.
+func (h *Host) Audited(table string) setting.Audited {
+	if levels := h.audited.Load(); levels != nil {
+		return (*levels)[table]
+	}
+	return setting.AuditNone
 }
 
 // acceptTablesLocked replaces the set of known tables and passes their settings on to the throttles

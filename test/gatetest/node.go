@@ -4,10 +4,12 @@ package gatetest
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"math"
 	"net"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -190,6 +192,9 @@ func (n metas) Call(_ context.Context, _, _ string, arg, result frame.Message) e
 	resp := result.(*arion.SyncResponse)
 	resp.Err, resp.Version, resp.ReleaseLevel = base.ErrorCodeOf(code.OK), n.config.Version, version.Level
 	resp.Place, resp.Judged = &arion.CatalogPlace{}, arg.(*arion.SyncRequest).Obeyed
+	if level, ok := n.config.Envs[setting.AuditName]; ok {
+		resp.Audited = map[string]string{TableName: level}
+	}
 	if n.gone {
 		return nil
 	}
@@ -293,6 +298,18 @@ func (n *Node) Drain() {
 	n.mu.Unlock()
 	n.Host.Poke()
 	n.Await("the drain", func() bool { return n.Host.Route(Table) == nil })
+}
+
+// AuditLines takes the lines that were logged since the last call, as "user request key: outcome".
+func (n *Node) AuditLines() (lines []string) {
+	defer n.Log.Reset()
+	for _, e := range n.Log.AllEntries() {
+		if d := e.Data; d["component"] == "audit" {
+			outcome, _, _ := strings.Cut(d["outcome"].(string), ":")
+			lines = append(lines, fmt.Sprintf("%s %s %s: %s", d["user"], d["request"], d["hash_key"], outcome))
+		}
+	}
+	return lines
 }
 
 // Server is the user that stands for another server of the cluster.
