@@ -76,7 +76,7 @@ func (g *Gate) awaitChanges(ctx context.Context, f Follow) (Changes, error) {
 		}
 		// Taken before the read, so that a write between the read and the wait is not missed.
 		applied := r.Applied()
-		out, err := f.read(r, g.fence(f.Who, parts, r.Table().Settings.Model))
+		out, err := f.readThrottled(r, g.fence(f.Who, parts, r.Table().Settings.Model))
 		slots := r.Slots() // after it: what a split gave away meanwhile is not all there
 		if errors.Is(err, kv.ErrDenied) && r.Table().Settings.Changes.Keep > 0 {
 			r.PushClock(func(error) {}) // they are kept from the next entry on
@@ -106,6 +106,27 @@ func (g *Gate) followed(f *Follow) (*host.Replica, auth.Parts, error) {
 		err = errFeedDenied
 	}
 	return r, parts, err
+}
+
+// readThrottled treats a page of a copy as the scan that it is: the table's limits on reads apply,
+// and it is counted. Changes are exempt. The limits on writes bound them already, and a consumer
+// that is held back too long loses its position and must copy everything.
+func (f *Follow) readThrottled(r *host.Replica, within fence) (shard.Changes, error) {
+	if !f.Copy {
+		return f.read(r, within)
+	}
+	held := r.Throttle.Read(false)
+	if !held.Free() {
+		admitted := make(chan bool, 1)
+		held.Hold(func() { admitted <- true }, func() { admitted <- false })
+		if !<-admitted {
+			return shard.Changes{}, kv.ErrBusy
+		}
+	}
+	out, err := f.read(r, within)
+	held.Size(len(out.Page))
+	r.Load.Count(load.Scan, len(out.Page))
+	return out, err
 }
 
 // source is the part of a replica that a Follow reads. Tests substitute their own pages.

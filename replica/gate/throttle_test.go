@@ -6,6 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -47,4 +49,22 @@ func TestRequestRefusedAsBusyCostsTheTableNothing(t *testing.T) {
 	}
 	require.NoError(t, get("root", "a").at(t, n).err)
 	require.Zero(t, sum(t, n, "throttled_total", "rejected"))
+}
+
+func TestCopyIsThrottledAndChangesAreNot(t *testing.T) {
+	n := node(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600", "replica.read_throttling_by_size": "1*reject*0"}})
+	begin, err := n.Gate.Changes(t.Context(), follow("bob", feed.Position{}))
+	require.NoError(t, err)
+	require.NoError(t, put("root", "a", spree).at(t, n).err)
+	whole := follow("bob", begin.At)
+	whole.Copy = true
+	got, err := n.Gate.Changes(t.Context(), whole)
+	require.NoError(t, err)
+	require.Contains(t, string(got.Page), spree)
+	_, err = n.Gate.Changes(t.Context(), whole)
+	require.Equal(t, kv.ErrBusy, err)
+	require.Equal(t, kv.ErrBusy, get("root", "a").at(t, n).err, "the copy has used up the rate")
+	got, err = n.Gate.Changes(t.Context(), follow("bob", begin.At))
+	require.NoError(t, err)
+	require.Contains(t, string(got.Page), spree)
 }
