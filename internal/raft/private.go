@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"fmt"
 	"reflect"
 	"sync"
 	"time"
@@ -132,9 +133,14 @@ func (w *workers) lookAt(shardID uint64) {
 }
 
 // field returns a pointer to an unexported field of an addressable struct. It panics if the field
-// does not exist, but nothing checks that its type is T.
+// is missing or has another type, rather than corrupt memory. A function is only checked to be one,
+// because its parameters may have types that cannot be named here.
 func field[T any](of reflect.Value, name string) *T {
-	return (*T)(unsafe.Pointer(of.FieldByName(name).UnsafeAddr()))
+	f, want := of.FieldByName(name), reflect.TypeFor[T]()
+	if !f.IsValid() || f.Type() != want && (f.Kind() != reflect.Func || want.Kind() != reflect.Func) {
+		panic(fmt.Sprintf("dragonboat's %v has no field %s of type %v", of.Type(), name, want))
+	}
+	return (*T)(unsafe.Pointer(f.UnsafeAddr()))
 }
 
 // What follows are sizes that dragonboat means to be changed, but only by a file in the

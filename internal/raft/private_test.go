@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"reflect"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -66,4 +67,12 @@ func TestStepQueueHoldsAGroup(t *testing.T) {
 		_, ok := (*q.groups)[0]
 		return ok
 	}, 20*time.Second, time.Millisecond)
+}
+
+func TestFieldOfAnotherTypeIsRefused(t *testing.T) {
+	core := reflect.ValueOf(&struct{ term uint32 }{7}).Elem()
+	require.EqualValues(t, 7, *field[uint32](core, "term"))
+	require.Panics(t, func() { field[uint64](core, "term") })
+	require.Panics(t, func() { field[func()](core, "term") })
+	require.Panics(t, func() { field[uint32](core, "commit") })
 }
