@@ -13,7 +13,6 @@ const (
 	RPCCheckAndSet    = "RPC_RRDB_RRDB_CHECK_AND_SET"
 	RPCCheckAndMutate = "RPC_RRDB_RRDB_CHECK_AND_MUTATE"
 	RPCDuplicate      = "RPC_RRDB_RRDB_DUPLICATE"
-	RPCBulkLoad       = "RPC_RRDB_RRDB_BULK_LOAD"
 	RPCGet            = "RPC_RRDB_RRDB_GET"
 	RPCMultiGet       = "RPC_RRDB_RRDB_MULTI_GET"
 	RPCBatchGet       = "RPC_RRDB_RRDB_BATCH_GET"
@@ -105,7 +104,7 @@ var knownNames = func() map[string]string {
 	m := make(map[string]string)
 	for _, name := range [...]string{
 		RPCPut, RPCMultiPut, RPCRemove, RPCMultiRemove, RPCIncr, RPCCheckAndSet,
-		RPCCheckAndMutate, RPCDuplicate, RPCBulkLoad, RPCGet, RPCMultiGet, RPCBatchGet,
+		RPCCheckAndMutate, RPCDuplicate, RPCGet, RPCMultiGet, RPCBatchGet,
 		RPCSortkeyCount, RPCTTL, RPCGetScanner, RPCScan, RPCClearScanner, RPCQueryConfig,
 		RPCCreateApp, RPCDropApp, RPCRecallApp, RPCRenameApp, RPCListApps, RPCListNodes,
 		RPCClusterInfo, RPCControlMeta, RPCProposeBalancer, RPCUpdateAppEnv, RPCDDDDiagnose, RPCStartRecovery,
