@@ -36,7 +36,7 @@ func (h *Host) keepTrash() {
 // been there for trashHours, with its log. Names end with the age, since a full disk has no room for
 // a file that would hold it.
 func ageTrash(dir string, removeLog func(group, replicaID int64) error) error {
-	trash := filepath.Join(dir, "trash")
+	trash := filepath.Join(dir, trashDir)
 	entries, err := os.ReadDir(trash)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -18,6 +18,9 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
+// downloadDir, in a replica's directory, takes the files of a backup until all are there.
+const downloadDir = "restored"
+
 // Each founding replica of a restored table fetches the backup by itself, so the data passes
 // through neither raft nor the meta servers. Within the replica's directory it goes through three
 // stages, and a restart continues from the one that it finds:
@@ -75,7 +78,7 @@ func (h *Host) copyFiles(s *slot, from setting.Source, dir string) error {
 	}
 	log := h.log.WithField("shard", s.id.String()).WithField("backup", from.Backup)
 	log.WithField("files", len(src.Files)).Info("replica begins with a backup")
-	tmp := filepath.Join(dir, "restored")
+	tmp := filepath.Join(dir, downloadDir)
 	if err := os.MkdirAll(tmp, 0o700); err != nil {
 		return err
 	}

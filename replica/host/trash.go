@@ -11,6 +11,9 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
+// trashDir, in the node's directory, holds the replicas that were given up.
+const trashDir = "trash"
+
 // discard closes a replica that the catalog has given up, and moves its data aside
 // unless another one is to begin with it. It is not deleted at once: an operator who
 // made a mistake must not pay with the data.
@@ -53,7 +56,7 @@ func (h *Host) neededLocked(s *slot) bool {
 // toTrash moves the data of a closed replica aside. Its log stays until the trash is
 // emptied: if the process was killed, it is where the last records are.
 func (h *Host) toTrash(a *arion.ReplicaAssignment) error {
-	trash := filepath.Join(h.o.Dir, "trash")
+	trash := filepath.Join(h.o.Dir, trashDir)
 	if err := os.MkdirAll(trash, 0o755); err != nil {
 		return err
 	}
