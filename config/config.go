@@ -6,7 +6,10 @@
 // (ARION_SECTION_KEY), the file, the default.
 package config
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // Config is everything one server process can be told. The same struct serves
 // both roles; a role ignores the section of the other, except Meta.Servers,
@@ -36,7 +39,7 @@ type Node struct {
 type RPC struct {
 	Listen           string `mapstructure:"listen"`              // host:port
 	Advertise        string `mapstructure:"advertise"`           // what others are told to dial; empty = Listen
-	MaxConns         int    `mapstructure:"max_conns"`           // connections beyond this are closed at accept
+	MaxConns         int    `mapstructure:"max_conns"`           // beyond it an idle connection is closed, or else the new one
 	MaxInFlight      int    `mapstructure:"max_in_flight"`       // unanswered requests per connection; beyond, reading pauses
 	MaxInFlightBytes Size   `mapstructure:"max_in_flight_bytes"` // requests and unread replies held by the whole process
 	ThftHostPorts    bool   `mapstructure:"thft_host_ports"`     // write the optional hp_* fields to THFT peers as well
@@ -114,13 +117,19 @@ const (
 	ReadIndex = "read_index"
 )
 
+// The ports at which servers listen, and tools look for them, unless told otherwise.
+const (
+	DefaultMetaPort    = 34601
+	DefaultReplicaPort = 34801
+)
+
 // Default returns the settings of a replica server on loopback. The sample
 // files state each value again with its meaning; a test holds them equal.
 func Default() *Config {
 	return &Config{
 		Node: Node{Dir: "data", Cluster: "arion"},
 		RPC: RPC{
-			Listen:           "127.0.0.1:34801",
+			Listen:           fmt.Sprint("127.0.0.1:", DefaultReplicaPort),
 			MaxConns:         10000,
 			MaxInFlight:      1024,
 			MaxInFlightBytes: 256 * MB,
@@ -134,7 +143,7 @@ func Default() *Config {
 			SnapshotRate:    64 * MB,
 		},
 		Meta: Meta{
-			Servers:      []string{"127.0.0.1:34601"},
+			Servers:      []string{fmt.Sprint("127.0.0.1:", DefaultMetaPort)},
 			SuspectAfter: 5 * time.Second,
 			ReplaceAfter: 5 * time.Minute,
 			DropReserve:  7 * 24 * time.Hour,

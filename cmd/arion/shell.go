@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/shell"
 	"github.com/arionkv/arion/shell/command"
@@ -51,7 +52,7 @@ func (s *shellFlags) add(f *pflag.FlagSet) {
 
 const certHelp = "`directory` of the certificate to connect with, as arion cert client makes it; or ca.crt, for --user"
 
-const defaultMeta = "127.0.0.1:34601"
+var defaultMeta = config.Default().Meta.Servers[0]
 
 // options resolves each setting and records its origin for the shell to show. It reads the profiles
 // file but contacts no server, and all its errors are usage errors.

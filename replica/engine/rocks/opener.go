@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/replica/engine"
 )
 
@@ -43,16 +44,18 @@ type Config struct {
 	PeriodicCompaction time.Duration
 }
 
-// DefaultConfig suits tens of shards on a small machine.
+// DefaultConfig suits tens of shards on a small machine. What operators can set has its default in
+// package config.
 func DefaultConfig() Config {
+	c := config.Default().Replica
 	return Config{
-		BlockCacheBytes:    256 << 20,
-		MemtablesBytes:     64 << 20,
+		BlockCacheBytes:    uint64(c.BlockCache),
+		MemtablesBytes:     uint64(c.WriteBuffer),
 		MemtableBytes:      64 << 20,
 		TableBytes:         64 << 20,
 		LevelBytes:         256 << 20,
 		OpenFiles:          256,
-		Threads:            2,
+		Threads:            c.BackgroundJobs,
 		PeriodicCompaction: 24 * time.Hour,
 	}
 }
