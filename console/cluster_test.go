@@ -67,7 +67,7 @@ arion_replica_request_duration_seconds_count{kind="read",table="temp"} %[1]d
 		return &ops.Cluster{At: at, Nodes: []*ops.Node{
 			{Server: ops.Server{Addr: "a", Metrics: counted}, Alive: true, Replicas: []*arion.ReplicaReport{{TableID: 1, ReplicaID: 1, LeaderReplicaID: 1, SizeBytes: 700}}},
 			{Server: ops.Server{Addr: "b", Err: errors.New("no metrics")}, Alive: true, Replicas: []*arion.ReplicaReport{{TableID: 1, ReplicaID: 2, LeaderReplicaID: 1, SizeBytes: 600}}},
-		}, Tables: []ops.Table{{ID: 1, Name: "temp", Replicas: 3, Places: []ops.Place{
+		}, Tables: []ops.Table{{ID: 1, Name: "temp", Replicas: 3, Places: []ops.Placement{
 			{Index: 0, Leader: "a", Followers: []string{"b", "c"}, Replicas: 3},
 			{Index: 1, Leader: "a", Followers: []string{"b"}, Replicas: 3},
 			{Index: 2, Leader: "a", Replicas: 3},

@@ -40,7 +40,7 @@ func large(tb testing.TB) (before, now *ops.Cluster) {
 		for id := range tables {
 			t := ops.Table{ID: int32(id), Name: fmt.Sprintf("table-%d", id), Partitions: 16, Replicas: 3}
 			for i := range t.Partitions {
-				t.Places = append(t.Places, ops.Place{Index: i, Leader: "a", Followers: []string{"b", "c"}, Replicas: 3})
+				t.Places = append(t.Places, ops.Placement{Index: i, Leader: "a", Followers: []string{"b", "c"}, Replicas: 3})
 			}
 			c.Tables = append(c.Tables, t)
 		}

@@ -53,7 +53,7 @@ func answering(t *testing.T, name string, reply frame.Message) string {
 
 // holdingsOf is the answer of an empty replica server that knows of others.
 func holdingsOf(id int64, others ...string) *arion.HoldingsResponse {
-	h := &arion.HoldingsResponse{Err: base.ErrorCodeOf(code.OK), Node: &arion.NodeEndpoint{NodeID: id}, ClusterName: "test", Obeyed: &arion.CatalogPlace{ClusterID: 7}}
+	h := &arion.HoldingsResponse{Err: base.ErrorCodeOf(code.OK), Node: &arion.NodeEndpoint{NodeID: id}, ClusterName: "test", Obeyed: &arion.CatalogPosition{ClusterID: 7}}
 	for _, addr := range others {
 		h.Nodes = append(h.Nodes, &arion.NodeEndpoint{RPCAddress: addr})
 	}

@@ -126,7 +126,7 @@ type fakeNode struct {
 
 	mu      sync.Mutex
 	version int64
-	obeyed  *arion.CatalogPlace
+	obeyed  *arion.CatalogPosition
 	log     int64 // position
 	held    []*arion.ReplicaAssignment
 	tables  map[int32]*arion.TableConfig
@@ -139,10 +139,10 @@ type fakeNode struct {
 	hint    string
 	gone    []*arion.ReplicaRef
 	cluster string
-	others  []*arion.NodeEndpoint     // all nodes, as the metas know them
-	catalog []byte                    // of the catalog
-	copied  int64                     // its index
-	claim   func(*arion.CatalogPlace) // changes what it says to have obeyed
+	others  []*arion.NodeEndpoint        // all nodes, as the metas know them
+	catalog []byte                       // of the catalog
+	copied  int64                        // its index
+	claim   func(*arion.CatalogPosition) // changes what it says to have obeyed
 }
 
 func newFakeNode(t *testing.T, id int64, metas []string) *fakeNode {
@@ -240,7 +240,7 @@ func (n *fakeNode) take(r *arion.SyncResponse) {
 	if n.lastErr = r.Err.Code(); n.lastErr != code.OK || r.Unchanged {
 		return
 	}
-	n.obeyed, n.others = r.Place, r.Nodes
+	n.obeyed, n.others = r.Position, r.Nodes
 	n.version, n.held, n.tables = r.Version, r.Replicas, map[int32]*arion.TableConfig{}
 	for _, t := range r.Tables {
 		n.tables[t.TableID] = t
@@ -252,7 +252,7 @@ func (n *fakeNode) request() *arion.SyncRequest {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	q := &arion.SyncRequest{Node: n.endpoint, KnownVersion: n.version, Replicas: []*arion.ReplicaReport{}, Disk: &arion.DiskStat{},
-		ClusterName: n.cluster, Obeyed: &arion.CatalogPlace{}, Lives: []*arion.NodeLife{{Number: n.endpoint.Life}}, Log: n.log, CatalogCopy: n.copied}
+		ClusterName: n.cluster, Obeyed: &arion.CatalogPosition{}, Lives: []*arion.NodeLife{{Number: n.endpoint.Life}}, Log: n.log, CatalogCopy: n.copied}
 	if n.obeyed != nil {
 		*q.Obeyed = *n.obeyed
 	}

@@ -18,7 +18,7 @@ func TestLivesOfANode(t *testing.T) {
 	require.Equal(t, code.OK, created)
 	node := c.nodes[0]
 	node.set(func() { node.log = 100 })
-	require.Eventually(t, func() bool { return c.metas[0].tracker.Place(1).Log == 100 }, patience, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return c.metas[0].tracker.Position(1).Log == 100 }, patience, 10*time.Millisecond)
 
 	// sync is what a process with this directory would say. Life 11 is the node's.
 	sync := func(log int64, lives ...*arion.NodeLife) *arion.SyncResponse {
@@ -60,6 +60,6 @@ func TestPlacesReachTheCatalog(t *testing.T) {
 	node := c.nodes[0]
 	for _, log := range []int64{100, 200, 300} {
 		node.set(func() { node.log = log })
-		require.Eventually(t, func() bool { return c.metas[0].group.State().Node(1).Place.Log == uint64(log) }, patience, 10*time.Millisecond)
+		require.Eventually(t, func() bool { return c.metas[0].group.State().Node(1).Position.Log == uint64(log) }, patience, 10*time.Millisecond)
 	}
 }

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// memberInterval spaces the steps of a membership change, and the reports to the witnesses.
+	// memberInterval spaces the steps of a membership change, and the reports of rollback.go.
 	memberInterval = time.Second
 	// memberTimeout bounds one step: reading the membership, probing the peers, and the change
 	// itself.

@@ -138,7 +138,7 @@ func TestServerWithoutALeaderAsksWhetherItWasRemoved(t *testing.T) {
 	withMetas(t, 2, func(t *testing.T, c *scene) {
 		c.must(&catalog.AddMeta{Address: metaAt(3)}) // it is not in the settings
 		c.leader, c.peer(2).hangs = 0, true
-		c.start(3).metas = []*arion.MetaPlace{{ReplicaID: 1}, {ReplicaID: 2, Removed: true}}
+		c.start(3).metas = []*arion.MetaMember{{ReplicaID: 1}, {ReplicaID: 2, Removed: true}}
 		c.keep(time.Minute)
 		require.False(t, c.removed)
 

@@ -88,7 +88,7 @@ func TestUninvited(t *testing.T) {
 	defer cancel()
 	_, err := Open(ctx, c.confs[at], Deps{Log: testLog(t)})
 	require.Error(t, err)
-	_, err = os.Stat(c.confs[at].Node.Dir + "/" + placeFile)
+	_, err = os.Stat(c.confs[at].Node.Dir + "/" + memberFileName)
 	require.ErrorIs(t, err, os.ErrNotExist)
 	c.confs[at].Meta.Join = false
 	_, err = Open(context.Background(), c.confs[at], Deps{Log: testLog(t)})
@@ -191,7 +191,7 @@ func TestRecover(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, s.Metas, 2)
 	require.NotNil(t, s.State.Table(id))
-	p, err := readPlace(c.confs[alone].Node.Dir)
+	p, err := readMemberFile(c.confs[alone].Node.Dir)
 	require.NoError(t, err)
 	require.Empty(t, p.Raft, "nothing was done yet")
 

@@ -65,7 +65,7 @@ func catalogReports(ctx context.Context, c service.Caller, addrs ...string) []ar
 
 // findMember asks the other meta servers at addrs for the members in their catalogs, removed ones
 // included. It returns the first that matches and the address that told of it, or nil and "".
-func (s *Server) findMember(ctx context.Context, addrs []string, match func(*arion.MetaPlace) bool) (m *arion.MetaPlace, by string) {
+func (s *Server) findMember(ctx context.Context, addrs []string, match func(*arion.MetaMember) bool) (m *arion.MetaMember, by string) {
 	addrs = without(addrs, s.self.RPCAddress)
 	for i, r := range askAll[arion.MetaListResponse](ctx, s.peers, askTimeout, addrs, frame.RPCArionMetaList, arion.NewMetaListRequest()) {
 		if r == nil {

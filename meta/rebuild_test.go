@@ -22,7 +22,7 @@ import (
 func (n *fakeNode) holdings() *arion.HoldingsResponse {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	r := &arion.HoldingsResponse{Err: base.ErrorCodeOf(code.OK), Node: n.endpoint, ClusterName: n.cluster, Obeyed: &arion.CatalogPlace{},
+	r := &arion.HoldingsResponse{Err: base.ErrorCodeOf(code.OK), Node: n.endpoint, ClusterName: n.cluster, Obeyed: &arion.CatalogPosition{},
 		Tables: slices.Collect(maps.Values(n.tables)), Replicas: n.held, Nodes: n.others, Catalog: n.catalog}
 	if n.obeyed != nil {
 		r.Obeyed = n.obeyed

@@ -46,9 +46,9 @@ const (
 // id. Naming that directory in meta.json is the commit point: a crash before it changes nothing.
 // Former members that return learn from the survivor that they were removed.
 func Recover(ctx context.Context, cfg *config.Config, deps Deps, confirm bool) (Survivor, error) {
-	p, err := readPlace(cfg.Node.Dir)
+	p, err := readMemberFile(cfg.Node.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return Survivor{}, fmt.Errorf("%s holds no %s: no meta server has run here", cfg.Node.Dir, placeFile)
+		return Survivor{}, fmt.Errorf("%s holds no %s: no meta server has run here", cfg.Node.Dir, memberFileName)
 	}
 	if err != nil {
 		return Survivor{}, err
@@ -82,7 +82,7 @@ func Recover(ctx context.Context, cfg *config.Config, deps Deps, confirm bool) (
 // the given addresses and all that they know of; without any, those that ask this server for orders.
 func Rebuild(ctx context.Context, cfg *config.Config, deps Deps, from []string, confirm bool) (Survivor, error) {
 	s := Survivor{Metas: without(cfg.Meta.Servers, cfg.RPCAddress())}
-	if _, err := readPlace(cfg.Node.Dir); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := readMemberFile(cfg.Node.Dir); !errors.Is(err, fs.ErrNotExist) {
 		return s, fmt.Errorf("%s is the directory of a meta server: start it, or use `arion meta recover`, if it holds the catalog; "+
 			"if it was made after the loss, move it away first", cfg.Node.Dir)
 	}
@@ -112,7 +112,7 @@ func Rebuild(ctx context.Context, cfg *config.Config, deps Deps, from []string, 
 	if err != nil {
 		return s, err
 	}
-	return s, reform(ctx, cfg, deps, place{}, id, s)
+	return s, reform(ctx, cfg, deps, memberFile{}, id, s)
 }
 
 // merge puts what replica servers hold into what is left of the catalog.
@@ -125,7 +125,7 @@ func (s *Survivor) merge(cfg *config.Config, known *catalog.State, from []*arion
 // lastCatalog opens the server's replica of the old group and reads the catalog when the log is
 // replayed. Replay counts as finished when the applied index has stood still for several election
 // timeouts. If a leader appears in that time, the group still has a quorum and recovery is refused.
-func lastCatalog(ctx context.Context, cfg *config.Config, deps Deps, p place) (_ *catalog.State, err error) {
+func lastCatalog(ctx context.Context, cfg *config.Config, deps Deps, p memberFile) (_ *catalog.State, err error) {
 	n, err := node.New(cfg, deps)
 	if err != nil {
 		return nil, err
@@ -183,8 +183,8 @@ const unheardOf = 1000
 // reform creates a single-member group that holds s.State, under an unused replica id and in a new
 // raft directory. Writing meta.json at the end is the commit point. The old raft directory is left
 // in place.
-func reform(ctx context.Context, cfg *config.Config, deps Deps, p place, id identity.Identity, s Survivor) error {
-	next := place{ReplicaID: max(p.ReplicaID, uint64(len(cfg.Meta.Servers))) + 1, Started: true}
+func reform(ctx context.Context, cfg *config.Config, deps Deps, p memberFile, id identity.Identity, s Survivor) error {
+	next := memberFile{ReplicaID: max(p.ReplicaID, uint64(len(cfg.Meta.Servers))) + 1, Started: true}
 	for used := range maps.Keys(s.State.Metas()) {
 		next.ReplicaID = max(next.ReplicaID, used+1)
 	}
@@ -205,7 +205,7 @@ func reform(ctx context.Context, cfg *config.Config, deps Deps, p place, id iden
 
 // firstCommand bootstraps a group with p as its only member, waits until that has elected itself,
 // commits c, and stops the group again.
-func firstCommand(ctx context.Context, cfg *config.Config, deps Deps, p place, c catalog.Command) (err error) {
+func firstCommand(ctx context.Context, cfg *config.Config, deps Deps, p memberFile, c catalog.Command) (err error) {
 	address, err := config.RaftAddressOf(cfg.RPCAddress())
 	if err != nil {
 		return err

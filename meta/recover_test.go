@@ -30,7 +30,7 @@ func TestRebuildWithAMistypedClusterNameMakesNoCatalog(t *testing.T) {
 	cfg.Node.Cluster = "tset"
 	_, err := Rebuild(t.Context(), cfg, Deps{Log: testLog(t)}, []string{answering(t, frame.RPCArionHoldings, holdingsOf(1))}, true)
 	require.ErrorContains(t, err, `"test"`)
-	require.NoFileExists(t, filepath.Join(cfg.Node.Dir, placeFile))
+	require.NoFileExists(t, filepath.Join(cfg.Node.Dir, memberFileName))
 }
 
 func TestRecoverNeedsTheLogOfAMetaServer(t *testing.T) {
@@ -40,7 +40,7 @@ func TestRecoverNeedsTheLogOfAMetaServer(t *testing.T) {
 
 	_, err = identity.Open(cfg.Node.Dir, identity.RoleMeta, cfg.Node.Cluster)
 	require.NoError(t, err)
-	require.NoError(t, place{ReplicaID: 1, Started: true}.write(cfg.Node.Dir))
+	require.NoError(t, memberFile{ReplicaID: 1, Started: true}.write(cfg.Node.Dir))
 	_, err = Recover(t.Context(), cfg, Deps{Log: testLog(t)}, true)
 	require.ErrorContains(t, err, "holds no log of the metas")
 }
@@ -48,20 +48,20 @@ func TestRecoverNeedsTheLogOfAMetaServer(t *testing.T) {
 // Beside a damaged meta.json there may be the only log of the catalog.
 func TestRebuildKeepsOutOfADamagedDirectory(t *testing.T) {
 	cfg := loneConfig(t)
-	require.NoError(t, os.WriteFile(filepath.Join(cfg.Node.Dir, placeFile), []byte("{"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(cfg.Node.Dir, memberFileName), []byte("{"), 0o600))
 	_, err := Rebuild(t.Context(), cfg, Deps{Log: testLog(t)}, nil, true)
 	require.ErrorContains(t, err, "is the directory of a meta server")
 }
 
 func TestInterruptedRecoveryChangesNothingAndCanBeRepeated(t *testing.T) {
-	cfg, old := loneConfig(t), place{Format: placeFormat, ReplicaID: 2, Joined: true, Started: true}
+	cfg, old := loneConfig(t), memberFile{Format: memberFormat, ReplicaID: 2, Joined: true, Started: true}
 	id, err := identity.Open(cfg.Node.Dir, identity.RoleMeta, cfg.Node.Cluster)
 	require.NoError(t, err)
 	state, _ := catalog.New().Apply(1, &catalog.RecordMeta{ReplicaID: 6, NodeID: 6, Address: "lost:1"})
-	attempt := func(s *catalog.State) (place, error) {
+	attempt := func(s *catalog.State) (memberFile, error) {
 		require.NoError(t, old.write(cfg.Node.Dir))
 		failure := reform(t.Context(), cfg, Deps{Log: testLog(t)}, old, id, Survivor{State: s})
-		p, err := readPlace(cfg.Node.Dir)
+		p, err := readMemberFile(cfg.Node.Dir)
 		require.NoError(t, err)
 		return p, failure
 	}
@@ -74,7 +74,7 @@ func TestInterruptedRecoveryChangesNothingAndCanBeRepeated(t *testing.T) {
 	for range 2 { // the second finds a complete log, as after a crash just before meta.json was replaced
 		p, err = attempt(state)
 		require.NoError(t, err)
-		require.Equal(t, place{Format: placeFormat, ReplicaID: 7, Started: true, Raft: "raft-7"}, p)
+		require.Equal(t, memberFile{Format: memberFormat, ReplicaID: 7, Started: true, Raft: "raft-7"}, p)
 	}
 }
 

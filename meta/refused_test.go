@@ -19,22 +19,22 @@ func TestRefused(t *testing.T) {
 		tables  bool // the catalog has some
 		cluster string
 		data    []*arion.ReplicaReport
-		claim   func(*arion.CatalogPlace)
+		claim   func(*arion.CatalogPosition)
 		hint    string // empty: it is accepted
 		blocks  bool
 	}{
 		"name of another cluster": {cluster: "other", data: data, hint: `this is cluster "test"`},
-		"another cluster, no tables here": {data: data, claim: func(p *arion.CatalogPlace) { p.ClusterID++ },
+		"another cluster, no tables here": {data: data, claim: func(p *arion.CatalogPosition) { p.ClusterID++ },
 			hint: "which are of another one with that name", blocks: true},
-		"another cluster":          {tables: true, data: data, claim: func(p *arion.CatalogPlace) { p.ClusterID++ }, hint: "which are of another one with that name"},
-		"another cluster, no data": {claim: func(p *arion.CatalogPlace) { p.ClusterID++ }},
-		"unknown era":              {tables: true, data: data, claim: func(p *arion.CatalogPlace) { p.Era++ }, hint: "it does not know the era", blocks: true},
-		"later version":            {tables: true, data: data, claim: func(p *arion.CatalogPlace) { p.Version += 1000 }, hint: "this catalog is an older copy", blocks: true},
+		"another cluster":          {tables: true, data: data, claim: func(p *arion.CatalogPosition) { p.ClusterID++ }, hint: "which are of another one with that name"},
+		"another cluster, no data": {claim: func(p *arion.CatalogPosition) { p.ClusterID++ }},
+		"unknown era":              {tables: true, data: data, claim: func(p *arion.CatalogPosition) { p.Era++ }, hint: "it does not know the era", blocks: true},
+		"later version":            {tables: true, data: data, claim: func(p *arion.CatalogPosition) { p.Version += 1000 }, hint: "this catalog is an older copy", blocks: true},
 		"same place":               {tables: true, data: data},
-		"no place, known data":     {tables: true, claim: func(p *arion.CatalogPlace) { *p = arion.CatalogPlace{} }},
-		"no place, unknown data": {tables: true, data: data, claim: func(p *arion.CatalogPlace) { *p = arion.CatalogPlace{} },
+		"no place, known data":     {tables: true, claim: func(p *arion.CatalogPosition) { *p = arion.CatalogPosition{} }},
+		"no place, unknown data": {tables: true, data: data, claim: func(p *arion.CatalogPosition) { *p = arion.CatalogPosition{} },
 			hint: "does not know table 77", blocks: true},
-		"unknown era, nothing to do": {claim: func(p *arion.CatalogPlace) { p.Era++ }},
+		"unknown era, nothing to do": {claim: func(p *arion.CatalogPosition) { p.Era++ }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // each mostly waits for its servers

@@ -57,7 +57,7 @@ type peer struct {
 	hangs  bool
 	node   arion.NodeEndpoint
 	report arion.ReplicaReport
-	metas  []*arion.MetaPlace
+	metas  []*arion.MetaMember
 	life   arion.MetaLifeResponse
 	clocks *clock.Board
 	told   []int64 // log positions that were reported to it
@@ -79,10 +79,10 @@ func withMetas(t *testing.T, n uint64, test func(*testing.T, *scene)) {
 			cfg.Meta.Servers, c.members.Voting[id] = append(cfg.Meta.Servers, metaAt(id)), true
 			c.must(&catalog.RecordMeta{ReplicaID: id, NodeID: c.start(id).node.NodeID, Address: metaAt(id)})
 		}
-		self, w := &c.peer(1).node, witnessIn(t, cfg.Node.Dir)
+		self, w := &c.peer(1).node, checkIn(t, cfg.Node.Dir)
 		w.self, w.lives, w.log, w.peers = self, identity.Lives{{Number: 1}}, c.LogPosition, c
 		c.s = &Server{
-			cfg: cfg, log: obs.Discard(), self: self, witness: w, replicaID: 1, raft: c, group: c, peers: c, pool: scenePool{c},
+			cfg: cfg, log: obs.Discard(), self: self, rollback: w, replicaID: 1, raft: c, group: c, peers: c, pool: scenePool{c},
 			id: identity.Identity{Lives: w.lives},
 		}
 		test(t, c)

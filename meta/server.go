@@ -12,7 +12,7 @@
 //	service    answers clients, operators and replica servers
 //
 // This package itself looks after the meta servers' own raft group: which replica id a server has
-// (place.go), whether its directory is fit to vote (wiped.go, witness.go), adding and removing
+// (member.go), whether its directory is fit to vote (wiped.go, rollback.go), adding and removing
 // members (membership.go), and recovery from the loss of a majority (recover.go, collect.go).
 package meta
 
@@ -63,12 +63,12 @@ type Deps = node.Deps
 
 // Server is a running meta server.
 type Server struct {
-	node    *node.Node
-	cfg     *config.Config
-	log     *logrus.Entry
-	id      identity.Identity
-	self    *arion.NodeEndpoint
-	witness *witness
+	node     *node.Node
+	cfg      *config.Config
+	log      *logrus.Entry
+	id       identity.Identity
+	self     *arion.NodeEndpoint
+	rollback *rollbackCheck
 	// refusal is set by stepOut, and read by Ready on other goroutines.
 	refusal  atomic.Pointer[error] // why this server is out of the group, though nobody removed it
 	listener net.Listener
@@ -86,7 +86,7 @@ type Server struct {
 	pool    connections
 	peers   service.Caller // for questions to other meta servers; see peers.go
 	service *service.Service
-	backups *backups.Keeper
+	backups *backups.Scheduler
 	rpc     *listen.Server
 	served  chan error
 
@@ -191,7 +191,7 @@ func (s *Server) configured() (map[uint64]string, error) {
 // checks for a lost or restored directory need its position. The replica starts only after they
 // pass and, unless it is alone, with its votes withheld until announce releases them. Started is
 // recorded last, so that a crash during the first start is not mistaken for a lost log.
-func (s *Server) openGroup(ctx context.Context) (p place, err error) {
+func (s *Server) openGroup(ctx context.Context) (p memberFile, err error) {
 	members, err := s.configured()
 	if err != nil {
 		return p, err
@@ -208,7 +208,7 @@ func (s *Server) openGroup(ctx context.Context) (p place, err error) {
 	if err := s.beginLife(); err != nil {
 		return p, err
 	}
-	if p, err = s.findPlace(ctx); err != nil {
+	if p, err = s.loadMember(ctx); err != nil {
 		return p, err
 	}
 	s.raft.WithholdVotes(len(s.cfg.Meta.Servers) > 1)
@@ -230,17 +230,17 @@ func (s *Server) openGroup(ctx context.Context) (p place, err error) {
 	return p, p.write(s.cfg.Node.Dir)
 }
 
-// beginLife records this start in the identity file and prepares the witness, which reports it to
+// beginLife records this start in the identity file and prepares the rollback check, which reports it to
 // the other meta servers.
 func (s *Server) beginLife() (err error) {
 	if s.id, err = s.id.Begin(s.cfg.Node.Dir, s.raft.LogPosition()); err != nil {
 		return err
 	}
-	if s.witness, err = openWitness(s.cfg.Node.Dir); err != nil {
+	if s.rollback, err = openRollbackCheck(s.cfg.Node.Dir); err != nil {
 		return err
 	}
 	s.self.Life = s.id.Life()
-	s.witness.self, s.witness.lives, s.witness.log, s.witness.peers = s.self, s.id.Lives, s.raft.LogPosition, s.peers
+	s.rollback.self, s.rollback.lives, s.rollback.log, s.rollback.peers = s.self, s.id.Lives, s.raft.LogPosition, s.peers
 	return nil
 }
 
@@ -289,7 +289,7 @@ func (s *Server) startLoop(deps Deps) {
 }
 
 // serve starts answering on the port, which has been bound since the beginning of Open. It must
-// follow startLoop, which makes the backup keeper. The guard reads the rules from the local
+// follow startLoop, which makes the backup scheduler. The guard reads the rules from the local
 // catalog, so a follower enforces a change of rights once it has applied it.
 func (s *Server) serve(deps Deps) {
 	none := new(auth.Rules)
@@ -306,7 +306,7 @@ func (s *Server) serve(deps Deps) {
 	mux := rpc.NewMux()
 	s.service.Register(mux)
 	s.service.DriveBulkLoads()
-	mux.Handle(frame.RPCArionMetaLife, s.witness.accept)
+	mux.Handle(frame.RPCArionMetaLife, s.rollback.accept)
 	s.rpc = s.node.Port(mux, s.http(deps))
 	go func() { s.served <- s.rpc.Serve(s.listener) }()
 	if s.node.Guard.On() {
@@ -411,8 +411,8 @@ func (s *Server) close(ctx context.Context) error {
 	if s.group != nil {
 		errs = append(errs, s.group.Close())
 	}
-	if s.witness != nil {
-		errs = append(errs, s.witness.close())
+	if s.rollback != nil {
+		errs = append(errs, s.rollback.close())
 	}
 	if s.raft != nil {
 		errs = append(errs, s.raft.Close())

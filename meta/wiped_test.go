@@ -28,14 +28,14 @@ func TestEmptyServerStartsOnlyIfNoPeerKnowsAnotherInItsPlace(t *testing.T) {
 		withMetas(t, 3, func(t *testing.T, c *scene) {
 			c.peer(3).report.Members, c.hasLog = tc.members, tc.hasLog
 			began := time.Now()
-			_, err := c.s.findPlace(t.Context())
+			_, err := c.s.loadMember(t.Context())
 			require.Equal(t, tc.takes, time.Since(began), name)
 			if tc.refusal == "" {
 				require.NoError(t, err, name)
 				return
 			}
 			require.ErrorContains(t, err, tc.refusal, name)
-			require.NoFileExists(t, filepath.Join(c.s.cfg.Node.Dir, placeFile), "or the next start would skip the check")
+			require.NoFileExists(t, filepath.Join(c.s.cfg.Node.Dir, memberFileName), "or the next start would skip the check")
 		})
 	}
 }
@@ -60,7 +60,7 @@ func TestPeersThatHangDelayAStartOnlyOnce(t *testing.T) {
 		}
 		for _, start := range []string{"first", "second"} {
 			began := time.Now()
-			_, err := c.s.findPlace(t.Context())
+			_, err := c.s.loadMember(t.Context())
 			require.NoError(t, err)
 			require.Equal(t, askTimeout, time.Since(began), start)
 		}

@@ -98,40 +98,40 @@ type Table struct {
 	Model      string // records, ordered or bins
 	Partitions int    // by which clients address it
 	Replicas   int    // wanted of each shard
-	Places     []Place
+	Places     []Placement
 	PlacesErr  error // why they are not known
 
 	PausedTo []string // meta servers of each cluster to which its duplication is paused
 }
 
-// Place is where a shard lives, or a partition as clients see it.
-type Place struct {
+// Placement is where a shard lives, or a partition as clients see it.
+type Placement struct {
 	Index     int
 	Leader    string // empty = none
 	Followers []string
 	Replicas  int // wanted
 }
 
-// PlacesOf picks the shards of t from those of all tables and returns their placement.
-func PlacesOf(t *Table, shards []Shard) (places []Place) {
+// PlacementsOf picks the shards of t from those of all tables and returns their placement.
+func PlacementsOf(t *Table, shards []Shard) (places []Placement) {
 	for _, s := range shards {
 		if s.Of(t.ID) {
-			places = append(places, Place{Index: s.Number(), Leader: s.Leader, Followers: s.Followers, Replicas: t.Replicas})
+			places = append(places, Placement{Index: s.Number(), Leader: s.Leader, Followers: s.Followers, Replicas: t.Replicas})
 		}
 	}
 	return places
 }
 
 // Whole tells whether it has a leader and all of its replicas.
-func (p Place) Whole() bool { return p.Leader != "" && len(p.Followers)+1 >= p.Replicas }
+func (p Placement) Whole() bool { return p.Leader != "" && len(p.Followers)+1 >= p.Replicas }
 
 // Writable reports whether there is a leader and a majority of the wanted replicas. It is an
 // estimate while the replica count changes, since raft counts the actual members.
-func (p Place) Writable() bool { return p.Leader != "" && len(p.Followers)+1 > p.Replicas/2 }
+func (p Placement) Writable() bool { return p.Leader != "" && len(p.Followers)+1 > p.Replicas/2 }
 
 // Health counts the places with all replicas, with a leader and a majority, and
 // with a leader.
-func Health(places []Place) (whole, writable, readable int) {
+func Health(places []Placement) (whole, writable, readable int) {
 	for _, p := range places {
 		if p.Whole() {
 			whole++

@@ -48,7 +48,7 @@ func healthy(t testing.TB, at time.Time) *Cluster {
 	}
 	for p := range 4 {
 		leader := p%3 + 1
-		place := Place{Index: p, Leader: c.Nodes[leader-1].Addr, Replicas: 3}
+		place := Placement{Index: p, Leader: c.Nodes[leader-1].Addr, Replicas: 3}
 		for i, n := range c.Nodes {
 			n.Replicas = append(n.Replicas, &arion.ReplicaReport{TableID: 1, Shard: int32(p), ReplicaID: int64(i + 1), LeaderReplicaID: int64(leader),
 				State: arion.ReplicaState_SERVING, AppliedIndex: 100, SizeBytes: 1 << 20})
@@ -64,7 +64,7 @@ func healthy(t testing.TB, at time.Time) *Cluster {
 func TestHalfOfTheReplicasIsNoMajority(t *testing.T) {
 	for replicas, majority := range map[int]int{1: 1, 2: 2, 3: 2, 4: 3, 5: 3} {
 		for held := 1; held <= replicas+1; held++ { // one more while a replica moves
-			p := Place{Leader: "a", Followers: make([]string, held-1), Replicas: replicas}
+			p := Placement{Leader: "a", Followers: make([]string, held-1), Replicas: replicas}
 			require.Equal(t, []bool{held >= majority, held >= replicas}, []bool{p.Writable(), p.Whole()}, "%d of %d", held, replicas)
 			p.Leader = ""
 			require.False(t, p.Writable() || p.Whole())
@@ -87,10 +87,10 @@ func TestPlacesOfOneTable(t *testing.T) {
 		{Name: "2.1", Leader: "x"},
 		{Name: "1.3"},
 	}
-	require.Equal(t, []Place{
+	require.Equal(t, []Placement{
 		{Index: 12, Leader: "a", Followers: []string{"b"}, Replicas: 5},
 		{Index: 3, Replicas: 5},
-	}, PlacesOf(&Table{ID: 1, Replicas: 5}, shards))
+	}, PlacementsOf(&Table{ID: 1, Replicas: 5}, shards))
 }
 
 // A rolling restart waits until a node has no leaders. A report without ids must not hold it up.

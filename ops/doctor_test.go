@@ -394,7 +394,7 @@ func TestLongListsAreCutAndCounted(t *testing.T) {
 		now := healthy(t, end)
 		now.Tables[0].Places = nil
 		for i := range count {
-			now.Tables[0].Places = append(now.Tables[0].Places, Place{Index: i})
+			now.Tables[0].Places = append(now.Tables[0].Places, Placement{Index: i})
 		}
 		require.Equal(t, evidence, Findings(now, now)[0].Evidence)
 	}

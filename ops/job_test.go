@@ -53,7 +53,7 @@ func FuzzTextsOfMetaServers(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		now := healthy(t, end)
 		now.Shards, now.Drains, now.Refusals = Shards(text), Drains(text), Refusals(text)
-		now.Tables[0].Places = PlacesOf(&now.Tables[0], now.Shards)
+		now.Tables[0].Places = PlacementsOf(&now.Tables[0], now.Shards)
 		require.NotEmpty(t, Summary(now, Findings(now, now)))
 	})
 }

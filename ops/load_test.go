@@ -124,7 +124,7 @@ func TestHeldBy(t *testing.T) {
 }
 
 func TestHealth(t *testing.T) {
-	whole, writable, readable := Health([]Place{
+	whole, writable, readable := Health([]Placement{
 		{Leader: "a", Followers: []string{"b", "c"}, Replicas: 3}, {Leader: "a", Followers: []string{"b"}, Replicas: 3}, {Leader: "a", Replicas: 3}, {Replicas: 3},
 	})
 	require.Equal(t, []int{1, 2, 3}, []int{whole, writable, readable})

@@ -80,7 +80,7 @@ type Server struct {
 	forwards *rpc.Pool // takes requests to other servers
 	host     *host.Host
 	saver    *saver.Saver
-	throttle *throttle.Keeper
+	throttle *throttle.Registry
 	console  *console.Console
 	gate     *gate.Gate
 	tracer   *tracing.Tracer // nil = off
@@ -182,7 +182,7 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 		return err
 	}
 	log := deps.Log.WithField("component", "host")
-	s.throttle = throttle.NewKeeper()
+	s.throttle = throttle.NewRegistry()
 	disk := host.NewDisk(s.cfg.Node.Dir, int64(s.cfg.Replica.DiskLowWater), log)
 	loads := bulkload.New(bulkload.Options{
 		Open:      store.Options{Dir: s.node.Stores.Dir}.Open, // Pegasus does not encrypt

@@ -37,7 +37,7 @@ meta.servers = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"]
 func holder(t *testing.T, cluster string, id int64, table string) string {
 	c := fakekv.Start(t, fakekv.Options{Nodes: 1})
 	c.Script(fakekv.Match{RPC: frame.RPCArionHoldings}, 0, fakekv.Action{Reply: &arion.HoldingsResponse{
-		Err: base.ErrorCodeOf(code.OK), ClusterName: cluster, Obeyed: &arion.CatalogPlace{ClusterID: id},
+		Err: base.ErrorCodeOf(code.OK), ClusterName: cluster, Obeyed: &arion.CatalogPosition{ClusterID: id},
 		Node:   &arion.NodeEndpoint{NodeID: id, RPCAddress: c.Node(0).Addr()},
 		Tables: []*arion.TableConfig{{TableID: 4, Name: table, PartitionCount: 8, ReplicaCount: 1, Number: id}},
 	}})

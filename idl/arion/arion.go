@@ -244,21 +244,21 @@ func (p *MemberOp) UnmarshalText(text []byte) error {
 //   - ClusterID
 //   - Era
 //   - Version
-type CatalogPlace struct {
+type CatalogPosition struct {
 	ClusterID int64 `thrift:"cluster_id,1" db:"cluster_id" json:"cluster_id"`
 	Era       int64 `thrift:"era,2" db:"era" json:"era"`
 	Version   int64 `thrift:"version,3" db:"version" json:"version"`
 }
 
-func NewCatalogPlace() *CatalogPlace {
-	return &CatalogPlace{}
+func NewCatalogPosition() *CatalogPosition {
+	return &CatalogPosition{}
 }
 
-func (p *CatalogPlace) GetClusterID() int64 {
+func (p *CatalogPosition) GetClusterID() int64 {
 	return p.ClusterID
 }
 
-func (p *CatalogPlace) Read(ctx context.Context, iprot thrift.TProtocol) error {
+func (p *CatalogPosition) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
 	}
@@ -317,7 +317,7 @@ func (p *CatalogPlace) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	return nil
 }
 
-func (p *CatalogPlace) ReadField1(ctx context.Context, iprot thrift.TProtocol) error {
+func (p *CatalogPosition) ReadField1(ctx context.Context, iprot thrift.TProtocol) error {
 	if v, err := iprot.ReadI64(ctx); err != nil {
 		return thrift.PrependError("error reading field 1: ", err)
 	} else {
@@ -326,7 +326,7 @@ func (p *CatalogPlace) ReadField1(ctx context.Context, iprot thrift.TProtocol) e
 	return nil
 }
 
-func (p *CatalogPlace) ReadField2(ctx context.Context, iprot thrift.TProtocol) error {
+func (p *CatalogPosition) ReadField2(ctx context.Context, iprot thrift.TProtocol) error {
 	if v, err := iprot.ReadI64(ctx); err != nil {
 		return thrift.PrependError("error reading field 2: ", err)
 	} else {
@@ -335,7 +335,7 @@ func (p *CatalogPlace) ReadField2(ctx context.Context, iprot thrift.TProtocol) e
 	return nil
 }
 
-func (p *CatalogPlace) ReadField3(ctx context.Context, iprot thrift.TProtocol) error {
+func (p *CatalogPosition) ReadField3(ctx context.Context, iprot thrift.TProtocol) error {
 	if v, err := iprot.ReadI64(ctx); err != nil {
 		return thrift.PrependError("error reading field 3: ", err)
 	} else {
@@ -344,8 +344,8 @@ func (p *CatalogPlace) ReadField3(ctx context.Context, iprot thrift.TProtocol) e
 	return nil
 }
 
-func (p *CatalogPlace) Write(ctx context.Context, oprot thrift.TProtocol) error {
-	if err := oprot.WriteStructBegin(ctx, "catalog_place"); err != nil {
+func (p *CatalogPosition) Write(ctx context.Context, oprot thrift.TProtocol) error {
+	if err := oprot.WriteStructBegin(ctx, "catalog_position"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
 	}
 	if p != nil {
@@ -368,7 +368,7 @@ func (p *CatalogPlace) Write(ctx context.Context, oprot thrift.TProtocol) error 
 	return nil
 }
 
-func (p *CatalogPlace) writeField1(ctx context.Context, oprot thrift.TProtocol) (err error) {
+func (p *CatalogPosition) writeField1(ctx context.Context, oprot thrift.TProtocol) (err error) {
 	if err := oprot.WriteFieldBegin(ctx, "cluster_id", thrift.I64, 1); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field begin error 1:cluster_id: ", p), err)
 	}
@@ -381,7 +381,7 @@ func (p *CatalogPlace) writeField1(ctx context.Context, oprot thrift.TProtocol) 
 	return err
 }
 
-func (p *CatalogPlace) writeField2(ctx context.Context, oprot thrift.TProtocol) (err error) {
+func (p *CatalogPosition) writeField2(ctx context.Context, oprot thrift.TProtocol) (err error) {
 	if err := oprot.WriteFieldBegin(ctx, "era", thrift.I64, 2); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field begin error 2:era: ", p), err)
 	}
@@ -394,7 +394,7 @@ func (p *CatalogPlace) writeField2(ctx context.Context, oprot thrift.TProtocol) 
 	return err
 }
 
-func (p *CatalogPlace) writeField3(ctx context.Context, oprot thrift.TProtocol) (err error) {
+func (p *CatalogPosition) writeField3(ctx context.Context, oprot thrift.TProtocol) (err error) {
 	if err := oprot.WriteFieldBegin(ctx, "version", thrift.I64, 3); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field begin error 3:version: ", p), err)
 	}
@@ -407,11 +407,11 @@ func (p *CatalogPlace) writeField3(ctx context.Context, oprot thrift.TProtocol) 
 	return err
 }
 
-func (p *CatalogPlace) String() string {
+func (p *CatalogPosition) String() string {
 	if p == nil {
 		return "<nil>"
 	}
-	return fmt.Sprintf("CatalogPlace(%+v)", *p)
+	return fmt.Sprintf("CatalogPosition(%+v)", *p)
 }
 
 // Attributes:
@@ -4901,10 +4901,10 @@ type SyncRequest struct {
 	Replicas     []*ReplicaReport `thrift:"replicas,3" db:"replicas" json:"replicas"`
 	Disk         *DiskStat        `thrift:"disk,4" db:"disk" json:"disk"`
 	// unused field # 5
-	Obeyed      *CatalogPlace `thrift:"obeyed,6" db:"obeyed" json:"obeyed,omitempty"`
-	ClusterName string        `thrift:"cluster_name,7" db:"cluster_name" json:"cluster_name"`
-	Lives       []*NodeLife   `thrift:"lives,8" db:"lives" json:"lives"`
-	Log         int64         `thrift:"log,9" db:"log" json:"log"`
+	Obeyed      *CatalogPosition `thrift:"obeyed,6" db:"obeyed" json:"obeyed,omitempty"`
+	ClusterName string           `thrift:"cluster_name,7" db:"cluster_name" json:"cluster_name"`
+	Lives       []*NodeLife      `thrift:"lives,8" db:"lives" json:"lives"`
+	Log         int64            `thrift:"log,9" db:"log" json:"log"`
 	// unused fields # 10 to 19
 	Clock       *ClockReading `thrift:"clock,20" db:"clock" json:"clock,omitempty"`
 	CatalogCopy int64         `thrift:"catalog_copy,21" db:"catalog_copy" json:"catalog_copy"`
@@ -4916,9 +4916,9 @@ func NewSyncRequest() *SyncRequest {
 	return &SyncRequest{}
 }
 
-var SyncRequest_Obeyed_DEFAULT *CatalogPlace
+var SyncRequest_Obeyed_DEFAULT *CatalogPosition
 
-func (p *SyncRequest) GetObeyed() *CatalogPlace {
+func (p *SyncRequest) GetObeyed() *CatalogPosition {
 	if !p.IsSetObeyed() {
 		return SyncRequest_Obeyed_DEFAULT
 	}
@@ -5138,7 +5138,7 @@ func (p *SyncRequest) ReadField4(ctx context.Context, iprot thrift.TProtocol) er
 }
 
 func (p *SyncRequest) ReadField6(ctx context.Context, iprot thrift.TProtocol) error {
-	p.Obeyed = &CatalogPlace{}
+	p.Obeyed = &CatalogPosition{}
 	if err := p.Obeyed.Read(ctx, iprot); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", p.Obeyed), err)
 	}
@@ -5461,7 +5461,7 @@ func (p *SyncRequest) String() string {
 //   - Replicas
 //   - Nodes
 //   - ClusterName
-//   - Place
+//   - Position
 //   - Judged
 //   - Gone
 //   - Hint
@@ -5483,8 +5483,8 @@ type SyncResponse struct {
 	Replicas      []*ReplicaAssignment `thrift:"replicas,6" db:"replicas" json:"replicas"`
 	Nodes         []*NodeEndpoint      `thrift:"nodes,7" db:"nodes" json:"nodes"`
 	ClusterName   string               `thrift:"cluster_name,8" db:"cluster_name" json:"cluster_name"`
-	Place         *CatalogPlace        `thrift:"place,9" db:"place" json:"place,omitempty"`
-	Judged        *CatalogPlace        `thrift:"judged,10" db:"judged" json:"judged,omitempty"`
+	Position      *CatalogPosition     `thrift:"position,9" db:"position" json:"position,omitempty"`
+	Judged        *CatalogPosition     `thrift:"judged,10" db:"judged" json:"judged,omitempty"`
 	Gone          []*ReplicaRef        `thrift:"gone,11" db:"gone" json:"gone"`
 	Hint          string               `thrift:"hint,12" db:"hint" json:"hint"`
 	Expelled      bool                 `thrift:"expelled,13" db:"expelled" json:"expelled"`
@@ -5522,8 +5522,8 @@ func (p *SyncResponse) IsSetErr() bool {
 	return p.Err != nil
 }
 
-func (p *SyncResponse) IsSetPlace() bool {
-	return p.Place != nil
+func (p *SyncResponse) IsSetPosition() bool {
+	return p.Position != nil
 }
 
 func (p *SyncResponse) IsSetJudged() bool {
@@ -5886,15 +5886,15 @@ func (p *SyncResponse) ReadField8(ctx context.Context, iprot thrift.TProtocol) e
 }
 
 func (p *SyncResponse) ReadField9(ctx context.Context, iprot thrift.TProtocol) error {
-	p.Place = &CatalogPlace{}
-	if err := p.Place.Read(ctx, iprot); err != nil {
-		return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", p.Place), err)
+	p.Position = &CatalogPosition{}
+	if err := p.Position.Read(ctx, iprot); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", p.Position), err)
 	}
 	return nil
 }
 
 func (p *SyncResponse) ReadField10(ctx context.Context, iprot thrift.TProtocol) error {
-	p.Judged = &CatalogPlace{}
+	p.Judged = &CatalogPosition{}
 	if err := p.Judged.Read(ctx, iprot); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", p.Judged), err)
 	}
@@ -6268,15 +6268,15 @@ func (p *SyncResponse) writeField8(ctx context.Context, oprot thrift.TProtocol) 
 }
 
 func (p *SyncResponse) writeField9(ctx context.Context, oprot thrift.TProtocol) (err error) {
-	if p.IsSetPlace() {
-		if err := oprot.WriteFieldBegin(ctx, "place", thrift.STRUCT, 9); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T write field begin error 9:place: ", p), err)
+	if p.IsSetPosition() {
+		if err := oprot.WriteFieldBegin(ctx, "position", thrift.STRUCT, 9); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 9:position: ", p), err)
 		}
-		if err := p.Place.Write(ctx, oprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error writing struct: ", p.Place), err)
+		if err := p.Position.Write(ctx, oprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error writing struct: ", p.Position), err)
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T write field end error 9:place: ", p), err)
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 9:position: ", p), err)
 		}
 	}
 	return err
@@ -7561,7 +7561,7 @@ func (p *MetaListRequest) String() string {
 //   - RPCAddress
 //   - Joining
 //   - Removed
-type MetaPlace struct {
+type MetaMember struct {
 	ReplicaID  int64  `thrift:"replica_id,1" db:"replica_id" json:"replica_id"`
 	NodeID     int64  `thrift:"node_id,2" db:"node_id" json:"node_id"`
 	RPCAddress string `thrift:"rpc_address,3" db:"rpc_address" json:"rpc_address"`
@@ -7569,15 +7569,15 @@ type MetaPlace struct {
 	Removed    bool   `thrift:"removed,5" db:"removed" json:"removed"`
 }
 
-func NewMetaPlace() *MetaPlace {
-	return &MetaPlace{}
+func NewMetaMember() *MetaMember {
+	return &MetaMember{}
 }
 
-func (p *MetaPlace) IsSetRemoved() bool {
+func (p *MetaMember) IsSetRemoved() bool {
 	return true
 }
 
-func (p *MetaPlace) Read(ctx context.Context, iprot thrift.TProtocol) error {
+func (p *MetaMember) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
 	}
@@ -7656,7 +7656,7 @@ func (p *MetaPlace) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	return nil
 }
 
-func (p *MetaPlace) ReadField1(ctx context.Context, iprot thrift.TProtocol) error {
+func (p *MetaMember) ReadField1(ctx context.Context, iprot thrift.TProtocol) error {
 	if v, err := iprot.ReadI64(ctx); err != nil {
 		return thrift.PrependError("error reading field 1: ", err)
 	} else {
@@ -7665,7 +7665,7 @@ func (p *MetaPlace) ReadField1(ctx context.Context, iprot thrift.TProtocol) erro
 	return nil
 }
 
-func (p *MetaPlace) ReadField2(ctx context.Context, iprot thrift.TProtocol) error {
+func (p *MetaMember) ReadField2(ctx context.Context, iprot thrift.TProtocol) error {
 	if v, err := iprot.ReadI64(ctx); err != nil {
 		return thrift.PrependError("error reading field 2: ", err)
 	} else {
@@ -7674,7 +7674,7 @@ func (p *MetaPlace) ReadField2(ctx context.Context, iprot thrift.TProtocol) erro
 	return nil
 }
 
-func (p *MetaPlace) ReadField3(ctx context.Context, iprot thrift.TProtocol) error {
+func (p *MetaMember) ReadField3(ctx context.Context, iprot thrift.TProtocol) error {
 	if v, err := iprot.ReadString(ctx); err != nil {
 		return thrift.PrependError("error reading field 3: ", err)
 	} else {
@@ -7683,7 +7683,7 @@ func (p *MetaPlace) ReadField3(ctx context.Context, iprot thrift.TProtocol) erro
 	return nil
 }
 
-func (p *MetaPlace) ReadField4(ctx context.Context, iprot thrift.TProtocol) error {
+func (p *MetaMember) ReadField4(ctx context.Context, iprot thrift.TProtocol) error {
 	if v, err := iprot.ReadBool(ctx); err != nil {
 		return thrift.PrependError("error reading field 4: ", err)
 	} else {
@@ -7692,7 +7692,7 @@ func (p *MetaPlace) ReadField4(ctx context.Context, iprot thrift.TProtocol) erro
 	return nil
 }
 
-func (p *MetaPlace) ReadField5(ctx context.Context, iprot thrift.TProtocol) error {
+func (p *MetaMember) ReadField5(ctx context.Context, iprot thrift.TProtocol) error {
 	if v, err := iprot.ReadBool(ctx); err != nil {
 		return thrift.PrependError("error reading field 5: ", err)
 	} else {
@@ -7701,8 +7701,8 @@ func (p *MetaPlace) ReadField5(ctx context.Context, iprot thrift.TProtocol) erro
 	return nil
 }
 
-func (p *MetaPlace) Write(ctx context.Context, oprot thrift.TProtocol) error {
-	if err := oprot.WriteStructBegin(ctx, "meta_place"); err != nil {
+func (p *MetaMember) Write(ctx context.Context, oprot thrift.TProtocol) error {
+	if err := oprot.WriteStructBegin(ctx, "meta_member"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
 	}
 	if p != nil {
@@ -7731,7 +7731,7 @@ func (p *MetaPlace) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	return nil
 }
 
-func (p *MetaPlace) writeField1(ctx context.Context, oprot thrift.TProtocol) (err error) {
+func (p *MetaMember) writeField1(ctx context.Context, oprot thrift.TProtocol) (err error) {
 	if err := oprot.WriteFieldBegin(ctx, "replica_id", thrift.I64, 1); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field begin error 1:replica_id: ", p), err)
 	}
@@ -7744,7 +7744,7 @@ func (p *MetaPlace) writeField1(ctx context.Context, oprot thrift.TProtocol) (er
 	return err
 }
 
-func (p *MetaPlace) writeField2(ctx context.Context, oprot thrift.TProtocol) (err error) {
+func (p *MetaMember) writeField2(ctx context.Context, oprot thrift.TProtocol) (err error) {
 	if err := oprot.WriteFieldBegin(ctx, "node_id", thrift.I64, 2); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field begin error 2:node_id: ", p), err)
 	}
@@ -7757,7 +7757,7 @@ func (p *MetaPlace) writeField2(ctx context.Context, oprot thrift.TProtocol) (er
 	return err
 }
 
-func (p *MetaPlace) writeField3(ctx context.Context, oprot thrift.TProtocol) (err error) {
+func (p *MetaMember) writeField3(ctx context.Context, oprot thrift.TProtocol) (err error) {
 	if err := oprot.WriteFieldBegin(ctx, "rpc_address", thrift.STRING, 3); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field begin error 3:rpc_address: ", p), err)
 	}
@@ -7770,7 +7770,7 @@ func (p *MetaPlace) writeField3(ctx context.Context, oprot thrift.TProtocol) (er
 	return err
 }
 
-func (p *MetaPlace) writeField4(ctx context.Context, oprot thrift.TProtocol) (err error) {
+func (p *MetaMember) writeField4(ctx context.Context, oprot thrift.TProtocol) (err error) {
 	if err := oprot.WriteFieldBegin(ctx, "joining", thrift.BOOL, 4); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field begin error 4:joining: ", p), err)
 	}
@@ -7783,7 +7783,7 @@ func (p *MetaPlace) writeField4(ctx context.Context, oprot thrift.TProtocol) (er
 	return err
 }
 
-func (p *MetaPlace) writeField5(ctx context.Context, oprot thrift.TProtocol) (err error) {
+func (p *MetaMember) writeField5(ctx context.Context, oprot thrift.TProtocol) (err error) {
 	if p.IsSetRemoved() {
 		if err := oprot.WriteFieldBegin(ctx, "removed", thrift.BOOL, 5); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field begin error 5:removed: ", p), err)
@@ -7798,11 +7798,11 @@ func (p *MetaPlace) writeField5(ctx context.Context, oprot thrift.TProtocol) (er
 	return err
 }
 
-func (p *MetaPlace) String() string {
+func (p *MetaMember) String() string {
 	if p == nil {
 		return "<nil>"
 	}
-	return fmt.Sprintf("MetaPlace(%+v)", *p)
+	return fmt.Sprintf("MetaMember(%+v)", *p)
 }
 
 // Attributes:
@@ -7810,7 +7810,7 @@ func (p *MetaPlace) String() string {
 //   - Metas
 type MetaListResponse struct {
 	Err   *base.ErrorCode `thrift:"err,1" db:"err" json:"err"`
-	Metas []*MetaPlace    `thrift:"metas,2" db:"metas" json:"metas"`
+	Metas []*MetaMember   `thrift:"metas,2" db:"metas" json:"metas"`
 }
 
 func NewMetaListResponse() *MetaListResponse {
@@ -7892,10 +7892,10 @@ func (p *MetaListResponse) ReadField2(ctx context.Context, iprot thrift.TProtoco
 	if err != nil {
 		return thrift.PrependError("error reading list begin: ", err)
 	}
-	tSlice := make([]*MetaPlace, 0, thrift.PreallocSize(size))
+	tSlice := make([]*MetaMember, 0, thrift.PreallocSize(size))
 	p.Metas = tSlice
 	for i := 0; i < size; i++ {
-		_elem33 := &MetaPlace{}
+		_elem33 := &MetaMember{}
 		if err := _elem33.Read(ctx, iprot); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem33), err)
 		}
@@ -8844,7 +8844,7 @@ type HoldingsResponse struct {
 	Err         *base.ErrorCode      `thrift:"err,1" db:"err" json:"err"`
 	Node        *NodeEndpoint        `thrift:"node,2" db:"node" json:"node"`
 	ClusterName string               `thrift:"cluster_name,3" db:"cluster_name" json:"cluster_name"`
-	Obeyed      *CatalogPlace        `thrift:"obeyed,4" db:"obeyed" json:"obeyed"`
+	Obeyed      *CatalogPosition     `thrift:"obeyed,4" db:"obeyed" json:"obeyed"`
 	Tables      []*TableConfig       `thrift:"tables,5" db:"tables" json:"tables"`
 	Replicas    []*ReplicaAssignment `thrift:"replicas,6" db:"replicas" json:"replicas"`
 	Nodes       []*NodeEndpoint      `thrift:"nodes,7" db:"nodes" json:"nodes"`
@@ -8865,9 +8865,9 @@ func (p *HoldingsResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
-var HoldingsResponse_Obeyed_DEFAULT *CatalogPlace
+var HoldingsResponse_Obeyed_DEFAULT *CatalogPosition
 
-func (p *HoldingsResponse) GetObeyed() *CatalogPlace {
+func (p *HoldingsResponse) GetObeyed() *CatalogPosition {
 	if !p.IsSetObeyed() {
 		return HoldingsResponse_Obeyed_DEFAULT
 	}
@@ -9031,7 +9031,7 @@ func (p *HoldingsResponse) ReadField3(ctx context.Context, iprot thrift.TProtoco
 }
 
 func (p *HoldingsResponse) ReadField4(ctx context.Context, iprot thrift.TProtocol) error {
-	p.Obeyed = &CatalogPlace{}
+	p.Obeyed = &CatalogPosition{}
 	if err := p.Obeyed.Read(ctx, iprot); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", p.Obeyed), err)
 	}

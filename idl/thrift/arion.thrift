@@ -25,7 +25,7 @@ enum replica_state {
 // A moment in the life of a catalog. Each meta server that begins to lead begins an
 // era with a random number; a catalog that knows the era, and went as far under it,
 // is the same one or a later one of it.
-struct catalog_place {
+struct catalog_position {
   1: i64 cluster_id             // random, made once for each cluster; 0 = none
   2: i64 era
   3: i64 version                // sync_response.version
@@ -194,7 +194,7 @@ struct sync_request {
   2: i64 known_version          // version of the last sync_response applied
   3: list<replica_report> replicas
   4: disk_stat disk
-  6: optional catalog_place obeyed // newest answer that the node has acted on; zero if it holds no replica
+  6: optional catalog_position obeyed // newest answer that the node has acted on; zero if it holds no replica
   7: string cluster_name        // of the node's settings
   8: list<node_life> lives      // that the node's directory remembers, the present one last
   9: i64 log                    // position up to which the node's raft log is durable
@@ -213,8 +213,8 @@ struct sync_response {
   6: list<replica_assignment> replicas  // all of them; what becomes of others is in gone
   7: list<node_endpoint> nodes
   8: string cluster_name
-  9: optional catalog_place place   // of the catalog that answers
-  10: optional catalog_place judged // sync_request.obeyed: the catalog has found it in its history
+  9: optional catalog_position position // of the catalog that answers
+  10: optional catalog_position judged // sync_request.obeyed: the catalog has found it in its history
   11: list<replica_ref> gone    // of the reported replicas: those whose data may go, also if unchanged
   12: string hint               // why err is not ERR_OK, or why the node is given nothing yet; for people
   13: bool expelled             // another process has the node's place: close all replicas at once
@@ -273,23 +273,23 @@ struct status_response {
   4: i64 log                    // as in sync_request
 }
 
-// RPC_ARION_META_LIST, meta to meta: the places of the metas' own group, as far
+// RPC_ARION_META_LIST, meta to meta: the members of the metas' own group, as far
 // as the asked one has applied its catalog. A server that is to join finds its
-// place so.
+// replica id so.
 struct meta_list_request {}
 
-struct meta_place {
+struct meta_member {
   1: i64 replica_id
   2: i64 node_id       // 0 = not seen yet
   3: string rpc_address
-  4: bool joining      // the place waits for its server
-  // Taken out of the group; such a place is never used again.
+  4: bool joining      // the id waits for its server
+  // Taken out of the group; its id is never used again.
   5: optional bool removed = false
 }
 
 struct meta_list_response {
   1: dsn.error_code err
-  2: list<meta_place> metas
+  2: list<meta_member> metas
 }
 
 // RPC_ARION_META_LIFE, meta to meta: how far the one that calls has come. The
@@ -298,7 +298,7 @@ struct meta_life_request {
   1: node_endpoint node
   2: list<node_life> lives      // as in sync_request
   3: i64 log
-  4: i64 replica_id             // its place in the metas' group
+  4: i64 replica_id             // in the metas' group
 }
 
 struct meta_life_response {
@@ -327,7 +327,7 @@ struct holdings_response {
   1: dsn.error_code err
   2: node_endpoint node
   3: string cluster_name
-  4: catalog_place obeyed         // of the last answer that the node has acted on,
+  4: catalog_position obeyed         // of the last answer that the node has acted on,
   5: list<table_config> tables    // and what it said
   6: list<replica_assignment> replicas
   7: list<node_endpoint> nodes

@@ -45,7 +45,7 @@ type transport struct {
 	nodes  *admission.Nodes
 	sealed bool // all messages are encrypted: memberlist refuses those of strangers
 	keyed  bool // some may be
-	gate   *admission.Gate
+	limit  *admission.ConnLimit
 	budget *admission.Budget
 	turns  chan struct{} // taken while memberlist handles a message
 	log    *logrus.Entry
@@ -56,7 +56,7 @@ type transport struct {
 func (g *Gossip) listen(host string, port int) (*transport, error) {
 	t := &transport{
 		packets: make(chan *memberlist.Packet), streams: make(chan net.Conn), stop: make(chan struct{}),
-		nodes: g.opts.Nodes, gate: admission.NewGate(maxStreams, g.opts.Nodes), budget: admission.NewBudget(maxArriving),
+		nodes: g.opts.Nodes, limit: admission.NewConnLimit(maxStreams, g.opts.Nodes), budget: admission.NewBudget(maxArriving),
 		sealed: g.ring != nil && !g.opts.PlainToo, keyed: g.ring != nil, turns: make(chan struct{}, handledAtOnce),
 		log: g.log, quiet: obs.NewThrottle(10 * time.Second),
 	}
@@ -173,7 +173,7 @@ func (t *transport) accept() {
 			time.Sleep(100 * time.Millisecond) // out of file descriptors, most likely
 			continue
 		}
-		if err := t.gate.Enter(c); err != nil {
+		if err := t.limit.Enter(c); err != nil {
 			t.refuse("gossip connection refused", c, err)
 			_ = c.Close()
 			continue
@@ -208,7 +208,7 @@ func (t *transport) greet(c net.Conn) {
 func (t *transport) refuse(what string, c net.Conn, err error) {
 	log := t.log.WithError(err)
 	if c != nil {
-		log = log.WithFields(logrus.Fields{"peer": c.RemoteAddr().String(), "open": t.gate.Open()})
+		log = log.WithFields(logrus.Fields{"peer": c.RemoteAddr().String(), "open": t.limit.Open()})
 	}
 	t.quiet.Log(log, logrus.WarnLevel, what, what)
 }
@@ -299,7 +299,7 @@ func (s *stream) Close() (err error) {
 		err = errors.Join(s.flush(), s.Conn.Close())
 		s.t.budget.Add(-s.paid)
 		if s.entered {
-			s.t.gate.Leave(s.Conn)
+			s.t.limit.Leave(s.Conn)
 		}
 	})
 	return err

@@ -47,13 +47,13 @@ func TestStrangersOnTheGossipPort(t *testing.T) {
 		hostile := [][]byte{nil, half, message(t, claim(1<<20, 0)...), message(t, claim(0, 20<<20)...), message(t, kindCompressed, 1, 2)}[i%5]
 		go func() { _, _ = c.Write(hostile) }()
 	}
-	eventually(t, "they are in", func() bool { return port.gate.Open() > 20 })
+	eventually(t, "they are in", func() bool { return port.limit.Open() > 20 })
 	other, _ := open(t, 2, 1, arion.NodeRole_REPLICA, []string{g.Addr()}, nil)
 	eventually(t, "a node joins", func() bool {
 		require.LessOrEqual(t, port.budget.Used(), int64(maxArriving))
 		return aliveCount(g) == 2 && aliveCount(other) == 2
 	})
-	eventually(t, "they are cut off", func() bool { return port.budget.Used() == 0 && port.gate.Open() == 0 })
+	eventually(t, "they are cut off", func() bool { return port.budget.Used() == 0 && port.limit.Open() == 0 })
 }
 
 func TestPlausible(t *testing.T) {
@@ -104,7 +104,7 @@ func withPipes(t *testing.T, run func(*testing.T, *transport)) {
 	synctest.Test(t, func(t *testing.T) {
 		port := &transport{
 			streams: make(chan net.Conn, maxStreams), stop: make(chan struct{}), turns: make(chan struct{}, handledAtOnce),
-			gate: admission.NewGate(maxStreams, nil), budget: admission.NewBudget(maxArriving), log: obs.Discard(), quiet: obs.NewThrottle(0),
+			limit: admission.NewConnLimit(maxStreams, nil), budget: admission.NewBudget(maxArriving), log: obs.Discard(), quiet: obs.NewThrottle(0),
 		}
 		run(t, port)
 		close(port.stop)
@@ -112,14 +112,14 @@ func withPipes(t *testing.T, run func(*testing.T, *transport)) {
 		for len(port.streams) > 0 {
 			require.NoError(t, (<-port.streams).Close())
 		}
-		require.Equal(t, []any{0, 0, int64(0)}, []any{port.gate.Open(), len(port.turns), port.budget.Used()})
+		require.Equal(t, []any{0, 0, int64(0)}, []any{port.limit.Open(), len(port.turns), port.budget.Used()})
 	})
 }
 
 // arrive is a peer that connects and sends b, as far as it is read.
 func (t *transport) arrive(b []byte) net.Conn {
 	near, far := net.Pipe()
-	t.gate.Replace(far)
+	t.limit.Replace(far)
 	t.wg.Go(func() { t.greet(far) })
 	_, _ = near.Write(b)
 	synctest.Wait()

@@ -39,8 +39,8 @@ func (l *Life) UnmarshalText(b []byte) (err error) {
 	return nil
 }
 
-// Place is how far a node was when somebody heard of it. Zero: nobody has.
-type Place struct {
+// Position is how far a node was when somebody heard of it. Zero: nobody has.
+type Position struct {
 	Life int64
 	Log  uint64 // position up to which its raft log was durable
 }
@@ -51,7 +51,7 @@ type Lives []Life
 // Knows reports whether a directory, whose raft log ends at a position now, has
 // been at p. One that has not is an older copy: it has forgotten what the node
 // promised in between.
-func (l Lives) Knows(p Place, end uint64) bool {
+func (l Lives) Knows(p Position, end uint64) bool {
 	if p.Life == 0 {
 		return true
 	}

@@ -13,22 +13,22 @@ func TestKnows(t *testing.T) {
 		name  string
 		lives Lives
 		end   uint64 // of the raft log
-		heard Place
+		heard Position
 		want  bool
 	}{
-		{"nobody has heard of the node", Lives{{1, 0}}, 10, Place{}, true},
-		{"the present life, behind what was heard", Lives{{1, 0}}, 10, Place{1, 10}, true},
-		{"a restart", Lives{{1, 0}, {2, 30}}, 30, Place{1, 30}, true},
-		{"a restart after a crash behind the last report", Lives{{1, 0}, {2, 35}}, 35, Place{1, 30}, true},
-		{"starts that the metas did not hear of", Lives{{1, 0}, {2, 30}, {3, 30}, {4, 50}}, 50, Place{1, 30}, true},
-		{"a copy of before the last start", Lives{{1, 0}, {3, 30}}, 30, Place{2, 30}, false},
-		{"a copy of before the last start, started twice", Lives{{1, 0}, {3, 30}, {4, 40}}, 40, Place{2, 30}, false},
-		{"a copy made while the server ran", Lives{{1, 0}, {2, 20}}, 20, Place{1, 30}, false},
-		{"the same, which has written since", Lives{{1, 0}, {2, 20}}, 99, Place{1, 30}, false},
-		{"a copy made while the server ran and wrote nothing more", Lives{{1, 0}, {2, 30}}, 30, Place{1, 30}, true},
-		{"a machine restored with its memory", Lives{{1, 0}}, 20, Place{1, 30}, false},
-		{"a raft log that was lost", Lives{{1, 0}, {2, 8}}, 8, Place{1, 30}, false},
-		{"a directory without lives", nil, 30, Place{1, 30}, false},
+		{"nobody has heard of the node", Lives{{1, 0}}, 10, Position{}, true},
+		{"the present life, behind what was heard", Lives{{1, 0}}, 10, Position{1, 10}, true},
+		{"a restart", Lives{{1, 0}, {2, 30}}, 30, Position{1, 30}, true},
+		{"a restart after a crash behind the last report", Lives{{1, 0}, {2, 35}}, 35, Position{1, 30}, true},
+		{"starts that the metas did not hear of", Lives{{1, 0}, {2, 30}, {3, 30}, {4, 50}}, 50, Position{1, 30}, true},
+		{"a copy of before the last start", Lives{{1, 0}, {3, 30}}, 30, Position{2, 30}, false},
+		{"a copy of before the last start, started twice", Lives{{1, 0}, {3, 30}, {4, 40}}, 40, Position{2, 30}, false},
+		{"a copy made while the server ran", Lives{{1, 0}, {2, 20}}, 20, Position{1, 30}, false},
+		{"the same, which has written since", Lives{{1, 0}, {2, 20}}, 99, Position{1, 30}, false},
+		{"a copy made while the server ran and wrote nothing more", Lives{{1, 0}, {2, 30}}, 30, Position{1, 30}, true},
+		{"a machine restored with its memory", Lives{{1, 0}}, 20, Position{1, 30}, false},
+		{"a raft log that was lost", Lives{{1, 0}, {2, 8}}, 8, Position{1, 30}, false},
+		{"a directory without lives", nil, 30, Position{1, 30}, false},
 	} {
 		t.Run(tc.name, func(t *testing.T) { require.Equal(t, tc.want, tc.lives.Knows(tc.heard, tc.end)) })
 	}
@@ -46,15 +46,15 @@ func TestLivesAreForgotten(t *testing.T) {
 	for n := int64(1000); n < 1000+2*maxLives; n++ {
 		l = l.begin(Life{Number: n}, heard)
 	}
-	require.True(t, l.Knows(Place{Life: heard}, 0))
-	require.True(t, l.Knows(Place{Life: 1000}, 0), "its acceptance may have got lost")
+	require.True(t, l.Knows(Position{Life: heard}, 0))
+	require.True(t, l.Knows(Position{Life: 1000}, 0), "its acceptance may have got lost")
 
 	l = append(l, make(Lives, maxUnheard-len(l)-10)...)
 	for n := int64(2000); n < 2020; n++ {
 		l = l.begin(Life{Number: n}, heard)
 	}
 	require.Len(t, l, maxUnheard)
-	require.True(t, l.Knows(Place{Life: heard}, 0))
+	require.True(t, l.Knows(Position{Life: heard}, 0))
 }
 
 func TestLifeAsText(t *testing.T) {
@@ -84,8 +84,8 @@ func TestBegin(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEqual(t, first.Life(), second.Life())
 	require.EqualValues(t, first.Life(), second.Heard)
-	require.True(t, second.Lives.Knows(Place{first.Life(), 20}, 20))
-	require.False(t, second.Lives.Knows(Place{first.Life(), 21}, 99))
+	require.True(t, second.Lives.Knows(Position{first.Life(), 20}, 20))
+	require.False(t, second.Lives.Knows(Position{first.Life(), 21}, 99))
 }
 
 // Directories are written, restarted and copied at random. The model keeps each one's whole history:
@@ -94,10 +94,10 @@ func TestCopiesKnowOnlyTheirOwnPast(t *testing.T) {
 	type directory struct {
 		lives Lives
 		log   uint64
-		past  map[Place]bool
+		past  map[Position]bool
 	}
-	r, dirs := rand.New(rand.NewPCG(1, 0)), []*directory{{lives: Lives{{Number: 1}}, past: map[Place]bool{}}}
-	var places []Place
+	r, dirs := rand.New(rand.NewPCG(1, 0)), []*directory{{lives: Lives{{Number: 1}}, past: map[Position]bool{}}}
+	var places []Position
 	for step := range int64(300) {
 		d := dirs[r.IntN(len(dirs))]
 		switch r.IntN(10) {
@@ -110,7 +110,7 @@ func TestCopiesKnowOnlyTheirOwnPast(t *testing.T) {
 		default:
 			d.log++
 		}
-		here := Place{d.lives[len(d.lives)-1].Number, d.log}
+		here := Position{d.lives[len(d.lives)-1].Number, d.log}
 		places, d.past[here] = append(places, here), true
 	}
 	for _, d := range dirs {

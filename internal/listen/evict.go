@@ -17,7 +17,7 @@ const (
 // enter admits a connection. At the connection limit it evicts an idle one if it can, so that idle
 // clients cannot lock an operator out.
 func (s *Server) enter(c *conn) error {
-	err := s.gate.Enter(c.nc)
+	err := s.limit.Enter(c.nc)
 	if err == nil {
 		return nil
 	}
@@ -25,7 +25,7 @@ func (s *Server) enter(c *conn) error {
 	if resting == nil {
 		return err
 	}
-	s.gate.Replace(c.nc)
+	s.limit.Replace(c.nc)
 	resting.current().Abort(MadeRoom)
 	return nil
 }
@@ -35,7 +35,7 @@ func (s *Server) enter(c *conn) error {
 // one address therefore cannot displace lighter users.
 func (s *Server) takeResting(c *conn) (found *conn) {
 	from := admission.AddressOf(c.nc)
-	least := s.gate.From(from)
+	least := s.limit.From(from)
 	longest := restingAfter
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -44,7 +44,7 @@ func (s *Server) takeResting(c *conn) (found *conn) {
 		if left--; left < 0 {
 			break
 		}
-		if a := admission.AddressOf(other.nc); a != from && s.gate.From(a) <= least {
+		if a := admission.AddressOf(other.nc); a != from && s.limit.From(a) <= least {
 			continue
 		}
 		if rest := other.current().Resting(); rest > longest {

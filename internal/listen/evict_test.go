@@ -35,7 +35,7 @@ func simulate(t *testing.T, o Options, h http.HandlerFunc, test func(*testing.T,
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		require.NoError(t, s.Close(ctx))
-		require.Zero(t, s.gate.Open())
+		require.Zero(t, s.limit.Open())
 	})
 }
 
@@ -87,7 +87,7 @@ func TestLongestIdleConnectionMakesRoom(t *testing.T) {
 		require.Equal(t, []bool{false, true, false}, []bool{busy.ended.Load(), older.ended.Load(), younger.ended.Load()})
 		require.False(t, s.visit(1, "ONE ").ended.Load())
 		require.True(t, s.visit(1, "ONE ").ended.Load(), "all are busy")
-		require.Equal(t, 3, s.gate.Open())
+		require.Equal(t, 3, s.limit.Open())
 	})
 }
 
@@ -124,7 +124,7 @@ func TestIdleConnectionMakesRoomOnlyOnce(t *testing.T) {
 		for range 5 {
 			defer s.visit(1, "").Close()
 		}
-		require.Equal(t, 2, s.gate.Open(), "the evicted connection and its successor")
+		require.Equal(t, 2, s.limit.Open(), "the evicted connection and its successor")
 	})
 }
 
@@ -163,7 +163,7 @@ func TestSearchForAnIdleConnectionIsBounded(t *testing.T) {
 		for *front.asked == 0 {
 			defer s.visit(1, "BUSY").Close()
 		}
-		require.Greater(t, s.gate.Open(), evictionSample)
+		require.Greater(t, s.limit.Open(), evictionSample)
 		require.Equal(t, evictionSample, *front.asked)
 	})
 }

@@ -94,7 +94,7 @@ type Options struct {
 // Server.mu is taken before the mutex of a connection or a session.
 type Server struct {
 	opts     Options
-	gate     *admission.Gate
+	limit    *admission.ConnLimit
 	throttle *obs.Throttle
 	open     prometheus.Gauge
 	refused  *prometheus.CounterVec
@@ -113,7 +113,7 @@ func New(o Options) *Server {
 		o.Log = obs.Discard()
 	}
 	return &Server{
-		opts: o, gate: admission.NewGate(o.MaxConns, o.Nodes), throttle: obs.NewThrottle(10 * time.Second),
+		opts: o, limit: admission.NewConnLimit(o.MaxConns, o.Nodes), throttle: obs.NewThrottle(10 * time.Second),
 		open:      obs.Gauge(o.Registerer, "arion_connections", "Open connections of all protocols."),
 		refused:   obs.Counters(o.Registerer, "arion_connections_refused_total", "Connections closed before a protocol was known, by reason.", "reason"),
 		listeners: map[net.Listener]struct{}{}, conns: map[*conn]struct{}{},
@@ -161,7 +161,7 @@ func transient(err error) bool {
 func (s *Server) start(nc net.Conn) {
 	c := &conn{srv: s, nc: nc, session: &greeting{nc: nc, since: time.Now()}}
 	if err := s.enter(c); err != nil {
-		log := s.opts.Log.WithError(err).WithFields(logrus.Fields{"remote": nc.RemoteAddr(), "open": s.gate.Open()})
+		log := s.opts.Log.WithError(err).WithFields(logrus.Fields{"remote": nc.RemoteAddr(), "open": s.limit.Open()})
 		s.throttle.Log(log, logrus.WarnLevel, err.Error(), "connection refused")
 		s.refuse(nc, tooMany)
 		return
@@ -196,7 +196,7 @@ func (s *Server) refuse(nc net.Conn, why Reason) {
 // leave forgets a connection that is closed.
 func (s *Server) leave(c *conn) {
 	s.open.Dec()
-	s.gate.Leave(c.nc)
+	s.limit.Leave(c.nc)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.conns, c)

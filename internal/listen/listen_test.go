@@ -59,7 +59,7 @@ func serve(t *testing.T, o Options) (*Server, string) {
 		defer cancel()
 		require.NoError(t, s.Close(ctx))
 		require.NoError(t, <-served)
-		require.Zero(t, s.gate.Open())
+		require.Zero(t, s.limit.Open())
 	})
 	return s, l.Addr().String()
 }
@@ -129,7 +129,7 @@ func TestCloseEndsTheSilent(t *testing.T) {
 	silent, half := dial(t, addr), dial(t, addr)
 	_, err := io.WriteString(half, "ON")
 	require.NoError(t, err)
-	require.Eventually(t, func() bool { return s.gate.Open() == 2 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return s.limit.Open() == 2 }, patience, time.Millisecond)
 	require.NoError(t, s.Close(t.Context()))
 	for _, nc := range []net.Conn{silent, half} {
 		_, err := nc.Read(make([]byte, 1))

@@ -104,7 +104,7 @@ func prepareDir(dir string, workers int) (started bool, err error) {
 
 // checkOwner returns an error if dir belongs to another host. dragonboat would refuse it too, but
 // without naming the owner's address.
-func checkOwner(dir string, self Target, book *Book) error {
+func checkOwner(dir string, self Target, book *AddressBook) error {
 	id, err := readFlag(filepath.Join(dir, hostIDFile))
 	if err != nil || len(id) != 16 {
 		return nil // there is none yet, or dragonboat says what is wrong with it

@@ -21,15 +21,15 @@
 // An incoming message passes these stages. The first four run on the connection's goroutine, the
 // others inside dragonboat with the replica's raft mutex held.
 //
-//	wire.go, inlet.go  framing, checksum, limits on memory
-//	gate.go, sound.go  is the replica running here, and is the message well-formed?
-//	guard.go           drops forwarded requests and other unsafe messages
-//	pacer.go           holds ordinary heartbeats until the next tick
-//	sleep.go           tracks whether the group is idle
-//	first.go           speeds up the first election of a new group
-//	fuse.go            confines a panic of the core to one message or replica
+//	wire.go, limits.go   framing, checksum, limits on memory
+//	validator.go         is the replica running here, and is the message well-formed (validate.go)?
+//	guard.go             drops forwarded requests and other unsafe messages
+//	pacer.go             holds ordinary heartbeats until the next tick
+//	sleep.go             tracks whether the group is idle
+//	first.go             speeds up the first election of a new group
+//	panics.go            confines a panic of the core to one message or replica
 //
-// An outgoing message passes the gate, the guard and commits.go. The filters work by dropping or
+// An outgoing message passes the validator, the guard and commits.go. The filters work by dropping or
 // delaying messages, which raft has to tolerate from any network.
 //
 // Snapshots (inbound.go) and the pulses of sleeping groups (pulse.go) have connections of their

@@ -25,10 +25,10 @@ type Forger struct {
 	Leader, Term, Last uint64
 }
 
-// Torment sends replica to at addr every message of lies, once in the name of each member, and then
+// Attack sends replica to at addr every message of lies, once in the name of each member, and then
 // the given number of randomly mutated messages. The receiver must not crash. The random messages
 // can be plausible enough to corrupt the group.
-func (f Forger) Torment(addr string, to uint64, r *rand.Rand, random int) error {
+func (f Forger) Attack(addr string, to uint64, r *rand.Rand, random int) error {
 	for _, from := range f.Members {
 		for _, messages := range f.lies() {
 			if err := f.tell(addr, f.sign(from, to, messages)...); err != nil {

@@ -134,17 +134,17 @@ func (h *Host) urge(shardID uint64) (stop func()) {
 
 // admit lets messages and ticks through to a replica that has been started.
 //
-// The handlers are installed before the gate opens, so that no message from a peer reaches the core
-// without a fuse.
+// The handlers are installed before the validator opens, so that no message from a peer reaches the core
+// unprotected.
 func (h *Host) admit(g Group, first bool) error {
 	s := &sleeper{shardID: g.ShardID, replicaID: g.ReplicaID, ticked: func() { h.workers.lookAt(g.ShardID) }}
 	term, err := intercept(h.NodeHost(), g.ShardID, func(state coreState, core handler) handler {
-		return s.watch(state, h.o.idleTicks(), eager(g.ReplicaID, h.fused(g.ShardID, g.ReplicaID, core)))
+		return s.watch(state, h.o.idleTicks(), eager(g.ReplicaID, h.recovering(g.ShardID, g.ReplicaID, core)))
 	})
 	if err != nil {
 		return fmt.Errorf("replica %d of shard %x stopped while it was started: %w", g.ReplicaID, g.ShardID, err)
 	}
-	h.gate.enter(g.ShardID, g.ReplicaID, term, g.Check)
+	h.validator.enter(g.ShardID, g.ReplicaID, term, g.Check)
 	h.sleepers.add(s)
 	if first {
 		h.background.Go(func() { h.campaign(g) })
@@ -174,7 +174,7 @@ func (h *Host) bootstrap(g Group) (map[uint64]string, bool, error) {
 // Stop stops a replica without waiting for it to be unloaded, which its state machine's Close
 // signals. A replica that is not running is no error.
 func (h *Host) Stop(shardID, replicaID uint64) error {
-	h.gate.leave(shardID, replicaID)
+	h.validator.leave(shardID, replicaID)
 	h.sleepers.remove(shardID, replicaID)
 	err := h.NodeHost().StopReplica(shardID, replicaID)
 	if errors.Is(err, dragonboat.ErrShardNotFound) || errors.Is(err, dragonboat.ErrClosed) {

@@ -51,10 +51,10 @@ func TestLifeOfAReplica(t *testing.T) {
 		g := Group{ShardID: 4, ReplicaID: 2, Join: true}
 		start(t, g)
 		h.Fail(4, 2, io.ErrUnexpectedEOF)
-		require.Nil(t, h.gate.find(4, 2))
+		require.Nil(t, h.validator.find(4, 2))
 		require.True(t, h.failed.owns(snapshotDir(4, 2)))
 		start(t, g)
-		require.NotNil(t, h.gate.find(4, 2))
+		require.NotNil(t, h.validator.find(4, 2))
 		require.False(t, h.failed.owns(snapshotDir(4, 2)))
 	})
 	t.Run("removal waits for the replica to be unloaded", func(t *testing.T) {

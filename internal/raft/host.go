@@ -103,13 +103,13 @@ const (
 //	ElectionTicks - 2  a follower withholds its vote after an acknowledgement (guard)
 //	ElectionTicks      the shortest election timeout
 type Host struct {
-	o        Options
-	log      *logrus.Entry
-	book     *Book
-	hub      *hub
-	guard    *guard
-	gate     *gate
-	sleepers *sleepers
+	o         Options
+	log       *logrus.Entry
+	book      *AddressBook
+	hub       *hub
+	guard     *guard
+	validator *validator
+	sleepers  *sleepers
 	// refusals are noted in one place, whoever refuses.
 	refusals *refusals
 	failed   failed
@@ -149,7 +149,7 @@ func Open(o Options) (*Host, error) {
 		o: o, log: o.Log, hub: newHub(), self: o.self(), delays: newDelays(time.Now),
 		closing: make(chan struct{}), sleepers: newSleepers(o.HeartbeatTicks, o.ElectionTicks),
 	}
-	if h.book, err = OpenBook(o.Dir); err != nil {
+	if h.book, err = OpenAddressBook(o.Dir); err != nil {
 		return nil, err
 	}
 	if err := checkOwner(o.Dir, h.self, h.book); err != nil {
@@ -229,20 +229,20 @@ func (o Options) deploymentID() uint64 {
 
 // start creates the NodeHost, which opens the log and starts the transport through the factories in
 // nodeHostConfig. Ticks and messages can therefore arrive before it returns. They find no replica
-// at the gate and none among the sleepers.
+// at the validator and none among the sleepers.
 func (h *Host) start(started bool) (err error) {
 	m := newMetrics(h.o.Registerer)
 	hold := time.Duration(h.o.ElectionTicks-holdMarginTicks) * h.o.Tick
 	h.guard = newGuard(hold, time.Now)
 	h.guard.short.end = h.LogEnd
-	h.gate = newGate()
-	h.gate.end = h.LogEnd
+	h.validator = newValidator()
+	h.validator.end = h.LogEnd
 	h.refusals = newRefusals(m.refused, h.log)
 	t := &transport{
-		listen: h.o.Listen, deployment: h.o.deploymentID(), guard: h.guard, gate: h.gate, refusals: h.refusals,
+		listen: h.o.Listen, deployment: h.o.deploymentID(), guard: h.guard, validator: h.validator, refusals: h.refusals,
 		fault: h.o.Fault, metrics: m, log: h.log,
 		tlsIn: h.o.Accept, tlsOut: h.o.Dial, plain: h.o.Accept == nil || h.o.PlainToo,
-		tick: h.o.Tick, registry: h.registry, sleepers: h.sleepers, healthy: h.healthy, inlet: newInlet(h.o.Nodes),
+		tick: h.o.Tick, registry: h.registry, sleepers: h.sleepers, healthy: h.healthy, portLimits: newPortLimits(h.o.Nodes),
 	}
 	h.transport = t
 	defer func() { // dragonboat panics on what it cannot read

@@ -58,7 +58,7 @@ func TestLoneHost(t *testing.T) {
 		require.ErrorContains(t, h.StartInMemory(ended, Group{ShardID: 2, ReplicaID: 2, Join: true}, create), "still loaded")
 		require.True(t, h.HasReplica(2, 1))
 		require.NoError(t, errors.Join(h.Stop(2, 1), h.Stop(2, 1)))
-		require.Nil(t, h.gate.find(2, 1))
+		require.Nil(t, h.validator.find(2, 1))
 	})
 
 	t.Run("an unknown replica leaves no trace", func(t *testing.T) {

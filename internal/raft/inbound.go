@@ -21,50 +21,50 @@ type inbound struct {
 // be closed.
 func (in *inbound) accept(c *raftpb.Chunk) error {
 	if c.HasFileInfo || c.Witness || c.FileChunkId != c.ChunkId || c.ChunkId != in.next {
-		return unsound("chunk %d of a snapshot where %d is due", c.ChunkId, in.next)
+		return invalid("chunk %d of a snapshot where %d is due", c.ChunkId, in.next)
 	}
 	if in.next++; c.ChunkId == 0 {
 		in.first = *c
 		in.first.Data = nil
-		return soundSnapshot(c)
+		return validateSnapshot(c)
 	}
 	f := &in.first
 	if c.ShardID != f.ShardID || c.ReplicaID != f.ReplicaID || c.From != f.From || c.Index != f.Index || c.Filepath != f.Filepath {
-		return unsound("chunk %d is of another snapshot", c.ChunkId)
+		return invalid("chunk %d is of another snapshot", c.ChunkId)
 	}
 	return nil
 }
 
-// soundSnapshot judges a snapshot by its first chunk.
-func soundSnapshot(c *raftpb.Chunk) error {
+// validateSnapshot judges a snapshot by its first chunk.
+func validateSnapshot(c *raftpb.Chunk) error {
 	switch {
 	case c.Term == 0 || c.Index == 0 || c.Index > maxIndex || c.OnDiskIndex > c.Index:
-		return unsound("snapshot of entry %d of term %d, with data up to %d", c.Index, c.Term, c.OnDiskIndex)
+		return invalid("snapshot of entry %d of term %d, with data up to %d", c.Index, c.Term, c.OnDiskIndex)
 	case filepath.Base(c.Filepath) != snapshotName(c.Index):
-		return unsound("snapshot of entry %d in file %q", c.Index, c.Filepath)
+		return invalid("snapshot of entry %d in file %q", c.Index, c.Filepath)
 	}
-	if err := soundMembers(&c.Membership, c.ReplicaID); err != nil {
+	if err := validateMembers(&c.Membership, c.ReplicaID); err != nil {
 		return err
 	}
 	behind := snapshotSumLen
 	if c.ChunkCount == 1 {
 		behind += snapshotTailLen
 	}
-	return soundHeader(c.Data[:max(0, len(c.Data)-behind)])
+	return validateHeader(c.Data[:max(0, len(c.Data)-behind)])
 }
 
-// soundMembers checks that a snapshot's membership includes the receiving replica, has a voter and
+// validateMembers checks that a snapshot's membership includes the receiving replica, has a voter and
 // no witnesses, and contains only valid addresses.
-func soundMembers(m *raftpb.Membership, replicaID uint64) error {
+func validateMembers(m *raftpb.Membership, replicaID uint64) error {
 	_, votes := m.Addresses[replicaID]
 	_, member := m.NonVotings[replicaID]
 	if m.ConfigChangeId == 0 || !votes && !member || len(m.Addresses) == 0 || len(m.Witnesses) > 0 || m.Removed[replicaID] {
-		return unsound("snapshot for replica %d, which is no member in it", replicaID)
+		return invalid("snapshot for replica %d, which is no member in it", replicaID)
 	}
 	for _, members := range []map[uint64]string{m.Addresses, m.NonVotings} {
 		for id, target := range members {
 			if id == 0 || !Target(target).valid() {
-				return unsound("snapshot with member %d at %q", id, target)
+				return invalid("snapshot with member %d at %q", id, target)
 			}
 		}
 	}
@@ -91,22 +91,22 @@ const (
 // snapshotName is the name under which dragonboat looks for the file.
 func snapshotName(index uint64) string { return fmt.Sprintf("snapshot-%016X.gbsnap", index) }
 
-// soundHeader checks that a snapshot file starts as those of this program do: the expected version
+// validateHeader checks that a snapshot file starts as those of this program do: the expected version
 // and checksum type, no compression and no client sessions.
-func soundHeader(b []byte) error {
+func validateHeader(b []byte) error {
 	if len(b) <= snapshotHeaderLen+snapshotSessionsLen {
-		return unsound("snapshot that begins with %d bytes", len(b))
+		return invalid("snapshot that begins with %d bytes", len(b))
 	}
 	n := binary.LittleEndian.Uint64(b)
 	var h raftpb.SnapshotHeader
 	if n > snapshotHeaderLen-8 || h.Unmarshal(b[8:8+n]) != nil {
-		return unsound("snapshot without a header")
+		return invalid("snapshot without a header")
 	}
 	sessions := b[snapshotHeaderLen:]
 	room, used := binary.LittleEndian.Uint64(sessions), binary.LittleEndian.Uint64(sessions[8:])
 	if h.Version != snapshotVersion || h.ChecksumType != raftpb.CRC32IEEE || h.CompressionType != raftpb.NoCompression ||
 		room == 0 || room > maxSessions || used != 0 {
-		return unsound("snapshot of version %d with %d of %d sessions", h.Version, used, room)
+		return invalid("snapshot of version %d with %d of %d sessions", h.Version, used, room)
 	}
 	return nil
 }
@@ -165,7 +165,7 @@ func (t *transport) deliverChunk(body []byte, in *inbound) error {
 	if err := in.accept(&chunk); err != nil {
 		return fmt.Errorf("%w: %w", errWire, err)
 	}
-	if chunk.ChunkId == 0 && t.gate.find(chunk.ShardID, chunk.ReplicaID) == nil {
+	if chunk.ChunkId == 0 && t.validator.find(chunk.ShardID, chunk.ReplicaID) == nil {
 		return fmt.Errorf("%w: snapshot for replica %d of shard %x, which is not here", errWire, chunk.ReplicaID, chunk.ShardID)
 	}
 	return guarded(func() error {

@@ -47,7 +47,7 @@ func TestRulesForTheFirstChunk(t *testing.T) {
 	} {
 		c := firstChunk()
 		spoil(&c)
-		require.ErrorIs(t, new(inbound).accept(&c), errUnsound, name)
+		require.ErrorIs(t, new(inbound).accept(&c), errInvalid, name)
 	}
 }
 
@@ -98,7 +98,7 @@ func TestNestedGroupsNeverReachTheDecoder(t *testing.T) {
 	}
 	t.Run("in a change of members", func(t *testing.T) {
 		change := raftpb.MustMarshal(&raftpb.ConfigChange{Type: raftpb.RemoveNode, ReplicaID: 3})
-		require.ErrorIs(t, soundChange(append(change, deep...)), errUnsound)
+		require.ErrorIs(t, validateChange(append(change, deep...)), errInvalid)
 	})
 }
 

@@ -41,26 +41,26 @@ func TestTargets(t *testing.T) {
 
 func TestBookOutlivesRestarts(t *testing.T) {
 	dir := t.TempDir()
-	b, err := OpenBook(dir)
+	b, err := OpenAddressBook(dir)
 	require.NoError(t, err)
 	require.Empty(t, b.Lookup(NodeTarget(1)))
 	require.NoError(t, b.Set(map[Target]string{NodeTarget(1): "127.0.0.1:1", NodeTarget(2): "127.0.0.1:2"}))
 	require.NoError(t, b.Set(map[Target]string{NodeTarget(1): "127.0.0.1:3"}))
 	require.Error(t, b.Set(map[Target]string{NodeTarget(1): "nowhere"}))
 
-	b, err = OpenBook(dir)
+	b, err = OpenAddressBook(dir)
 	require.NoError(t, err)
 	require.Equal(t, "127.0.0.1:3", b.Lookup(NodeTarget(1)))
 	require.Equal(t, "127.0.0.1:2", b.Lookup(NodeTarget(2)))
 
 	require.NoError(t, os.WriteFile(filepath.Join(dir, bookFile), []byte("{"), 0o644))
-	b, err = OpenBook(dir)
+	b, err = OpenAddressBook(dir)
 	require.NoError(t, err, "a damaged book is an empty one")
 	require.Empty(t, b.Lookup(NodeTarget(1)))
 }
 
 func TestRegistry(t *testing.T) {
-	b, err := OpenBook(t.TempDir())
+	b, err := OpenAddressBook(t.TempDir())
 	require.NoError(t, err)
 	require.NoError(t, b.Set(map[Target]string{NodeTarget(1): "127.0.0.1:1", NodeTarget(2): "127.0.0.1:2"}))
 	r := newRegistry(b)
@@ -95,20 +95,20 @@ func TestRegistry(t *testing.T) {
 // A full disk must not cut a node off from a peer that has moved.
 func TestAddressIsUsedEvenIfItCannotBeStored(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "missing")
-	b, err := OpenBook(dir)
+	b, err := OpenAddressBook(dir)
 	require.NoError(t, err)
 	require.Error(t, b.Set(map[Target]string{NodeTarget(1): "a:1"}))
 	require.Equal(t, "a:1", b.Lookup(NodeTarget(1)))
 
 	require.NoError(t, os.Mkdir(dir, 0o755))
 	require.NoError(t, b.Set(map[Target]string{NodeTarget(2): "b:1"}))
-	b, err = OpenBook(dir)
+	b, err = OpenAddressBook(dir)
 	require.NoError(t, err)
 	require.Equal(t, "a:1", b.Lookup(NodeTarget(1)))
 }
 
 func TestFirstShardsOfTablesDoNotShareOneConnection(t *testing.T) {
-	r, used := newRegistry(&Book{addrs: map[Target]string{"peer": "a:1"}}), map[string]bool{}
+	r, used := newRegistry(&AddressBook{addrs: map[Target]string{"peer": "a:1"}}), map[string]bool{}
 	for table := range uint64(10) {
 		r.Add(table<<32, 1, "peer")
 		_, connection, err := r.Resolve(table<<32, 1)

@@ -10,7 +10,7 @@ import (
 
 // Routes are remembered, and must not outlive what they were made from.
 func TestPulsesFollowTheAddressBook(t *testing.T) {
-	book, err := OpenBook(t.TempDir())
+	book, err := OpenAddressBook(t.TempDir())
 	require.NoError(t, err)
 	tr := &transport{registry: newRegistry(book), sleepers: newSleepers(1, 5), healthy: func() bool { return true }}
 	leader := &sleeper{shardID: 7, replicaID: 1}

@@ -23,7 +23,7 @@ const connectionsPerPeer = 3
 // arrive; the book turns targets into addresses at each question, so a peer that
 // moved is dialled at its new address from the next message on.
 type registry struct {
-	book *Book
+	book *AddressBook
 
 	mu    sync.RWMutex
 	peers map[raftio.NodeInfo]*peer
@@ -41,7 +41,7 @@ type address struct {
 	addr, connection string
 }
 
-func newRegistry(book *Book) *registry {
+func newRegistry(book *AddressBook) *registry {
 	return &registry{book: book, peers: map[raftio.NodeInfo]*peer{}}
 }
 

@@ -28,7 +28,7 @@ func TestMessageReachesRestartedPeer(t *testing.T) {
 		require.NoError(t, err)
 		return c
 	}
-	tr := &transport{log: logrus.NewEntry(logrus.New()), metrics: m, guard: newGuard(0, time.Now), gate: newGate()}
+	tr := &transport{log: logrus.NewEntry(logrus.New()), metrics: m, guard: newGuard(0, time.Now), validator: newValidator()}
 	conn, err := tr.GetConnection(context.Background(), l.Addr().String())
 	require.NoError(t, err)
 	defer conn.Close()
@@ -40,7 +40,7 @@ func TestMessageReachesRestartedPeer(t *testing.T) {
 	require.NoError(t, conn.SendMessageBatch(batch))
 	now := accept()
 	defer now.Close()
-	body, err := readFrame(newInlet(nil).intake(now))
+	body, err := readFrame(newPortLimits(nil).intake(now))
 	require.NoError(t, err)
 	var got raftpb.MessageBatch
 	require.NoError(t, decodeBatch(body, &got))

@@ -30,12 +30,12 @@ type transport struct {
 	deployment uint64
 	cluster    atomic.Uint64
 	guard      *guard
-	gate       *gate
+	validator  *validator
 	refusals   *refusals
 	fault      Fault
 	metrics    *metrics
 	log        *logrus.Entry
-	inlet      inlet
+	portLimits portLimits
 
 	tlsIn, tlsOut *tls.Config // nil: plain
 	plain         bool        // connections without TLS are taken
@@ -109,7 +109,7 @@ func (t *transport) Close() error {
 	return nil
 }
 
-// accept starts a goroutine for each connection that the inlet admits, until l is closed.
+// accept starts a goroutine for each connection that the portLimits admits, until l is closed.
 // Connections are registered under t.mu, so each is either seen by Close or closed here.
 func (t *transport) accept(l net.Listener) {
 	for {
@@ -122,16 +122,16 @@ func (t *transport) accept(l net.Listener) {
 			time.Sleep(100 * time.Millisecond) // out of file descriptors, most likely
 			continue
 		}
-		if err := t.inlet.gate.Enter(c); err != nil {
+		if err := t.portLimits.conns.Enter(c); err != nil {
 			t.metrics.badConns.Inc()
-			t.inlet.refuse(t.log, c, err)
+			t.portLimits.refuse(t.log, c, err)
 			c.Close()
 			continue
 		}
 		t.mu.Lock()
 		if t.conns == nil {
 			t.mu.Unlock()
-			t.inlet.gate.Leave(c)
+			t.portLimits.conns.Leave(c)
 			c.Close()
 			return
 		}
@@ -146,7 +146,7 @@ func (t *transport) accept(l net.Listener) {
 func (t *transport) serve(c net.Conn) {
 	defer func() {
 		c.Close()
-		t.inlet.gate.Leave(c)
+		t.portLimits.conns.Leave(c)
 		t.mu.Lock()
 		delete(t.conns, c)
 		t.mu.Unlock()
@@ -154,7 +154,7 @@ func (t *transport) serve(c net.Conn) {
 	err := t.receive(c)
 	if errors.Is(err, errWire) || errors.Is(err, errPanic) || errors.Is(err, admission.ErrMemory) {
 		t.metrics.badConns.Inc()
-		t.inlet.refuse(t.log, c, err)
+		t.portLimits.refuse(t.log, c, err)
 	}
 }
 
@@ -172,7 +172,7 @@ func (t *transport) receive(c net.Conn) error {
 	if err != nil {
 		return err
 	}
-	in := t.inlet.intake(newBufferedConn(c))
+	in := t.portLimits.intake(newBufferedConn(c))
 	defer in.Release()
 	var buf []byte
 	var snapshot inbound
@@ -195,7 +195,7 @@ func (t *transport) receive(c net.Conn) error {
 	}
 }
 
-// deliverBatch decodes a frame and passes its messages through the gate, the guard and the pacer to
+// deliverBatch decodes a frame and passes its messages through the validator, the guard and the pacer to
 // dragonboat. A rejected message is dropped alone; only an undecodable frame is an error.
 func (t *transport) deliverBatch(body []byte, peer net.Addr) error {
 	var b raftpb.MessageBatch
@@ -206,9 +206,9 @@ func (t *transport) deliverBatch(body []byte, peer net.Addr) error {
 	kept := all[:0]
 	for i := range all {
 		m := &all[i]
-		err := t.gate.admit(m)
+		err := t.validator.admit(m)
 		switch {
-		case errors.Is(err, errUnsound):
+		case errors.Is(err, errInvalid):
 			t.refusals.note(m, peer, err)
 		case err == nil && t.guard.incoming(m):
 			kept = append(kept, *m)
@@ -352,7 +352,7 @@ func (c *messageConn) Close() {
 	socket.Raw(c.conn).Close()
 }
 
-// SendMessageBatch implements raftio.IConnection. Messages that the gate or the guard withholds are
+// SendMessageBatch implements raftio.IConnection. Messages that the validator or the guard withholds are
 // dropped without an error, which to raft looks like loss in the network. Those that c.commits
 // holds back are left out of this batch.
 func (c *messageConn) SendMessageBatch(batch raftpb.MessageBatch) error {
@@ -361,7 +361,7 @@ func (c *messageConn) SendMessageBatch(batch raftpb.MessageBatch) error {
 	c.kept = c.kept[:0]
 	for i := range batch.Requests {
 		m := &batch.Requests[i]
-		if !c.t.gate.outgoing(m) || !c.t.guard.outgoing(m) {
+		if !c.t.validator.outgoing(m) || !c.t.guard.outgoing(m) {
 			c.t.metrics.withheld.Inc()
 			continue
 		}

@@ -40,16 +40,16 @@ func withPort(t *testing.T, run func(*testing.T, *port)) {
 		p := &port{t: t, metricsOf: prometheus.NewRegistry()}
 		m := newMetrics(p.metricsOf)
 		p.transport = &transport{
-			deployment: 7, plain: true, guard: newGuard(hold, time.Now), gate: newGate(), metrics: m, log: silent(),
-			refusals: newRefusals(m.refused, silent()), inlet: newInlet(nil), sleepers: newSleepers(1, 5), pacer: new(pacer),
+			deployment: 7, plain: true, guard: newGuard(hold, time.Now), validator: newValidator(), metrics: m, log: silent(),
+			refusals: newRefusals(m.refused, silent()), portLimits: newPortLimits(nil), sleepers: newSleepers(1, 5), pacer: new(pacer),
 			handle:   func(b raftpb.MessageBatch) { p.messages = append(p.messages, b.Requests...) },
 			listener: listen.NewHanded(), conns: map[net.Conn]struct{}{}, stop: func() {},
 		}
-		p.gate.enter(9, 2, 4, onlyGood)
+		p.validator.enter(9, 2, 4, onlyGood)
 		p.wg.Go(func() { p.accept(p.listener) })
 		defer func() {
 			require.NoError(t, p.Close())
-			require.Zero(t, p.inlet.budget.Used())
+			require.Zero(t, p.portLimits.budget.Used())
 			require.Zero(t, p.open())
 		}()
 		run(t, p)
@@ -67,7 +67,7 @@ func (p *port) connect(first ...[]byte) net.Conn {
 
 func (p *port) open() int {
 	synctest.Wait()
-	return p.inlet.gate.Open()
+	return p.portLimits.conns.Open()
 }
 
 func (p *port) counted(name string) int {
@@ -97,8 +97,8 @@ func TestRefusedMessageIsDroppedAlone(t *testing.T) {
 	withPort(t, func(t *testing.T, p *port) {
 		withoutTerm, elsewhere, forwarded := message(raftpb.Heartbeat, 1, 2, 0), message(raftpb.Heartbeat, 1, 3, 4), message(raftpb.ReadIndex, 1, 2, 4)
 		falseTick := hinted(message(raftpb.NoOP, 0, 2, 4), uint64(localTick))
-		p.connect(helloOf(kindMessages), batchOf(withoutTerm, elsewhere, soundAppend(), forwarded, falseTick), batchOf(soundAppend()))
-		require.Equal(t, []raftpb.Message{*soundAppend(), *soundAppend()}, p.messages)
+		p.connect(helloOf(kindMessages), batchOf(withoutTerm, elsewhere, validateAppend(), forwarded, falseTick), batchOf(validateAppend()))
+		require.Equal(t, []raftpb.Message{*validateAppend(), *validateAppend()}, p.messages)
 		require.Equal(t, 1, p.open())
 		require.Equal(t, 1, p.counted("messages_refused"), "a correct peer may be late to hear that a replica has gone")
 	})
@@ -147,7 +147,7 @@ func TestHowLongASilentPeerIsKept(t *testing.T) {
 func TestPortRefusesANamesakeClusterAndACrowd(t *testing.T) {
 	withPort(t, func(t *testing.T, p *port) {
 		(&Host{transport: p.transport}).SetCluster(5)
-		p.inlet.gate = admission.NewGate(4, nil)
+		p.portLimits.conns = admission.NewConnLimit(4, nil)
 		p.connect(appendHello(nil, kindMessages, 7, 6))
 		require.Zero(t, p.open())
 		for range 3 {
@@ -171,9 +171,9 @@ func TestTroubleWithASnapshotEndsOnlyItsConnection(t *testing.T) {
 	} {
 		withPort(t, func(t *testing.T, p *port) {
 			chunk := firstChunk()
-			p.gate.leave(9, 2)
+			p.validator.leave(9, 2)
 			if p.chunk = tc.take; tc.here {
-				p.gate.enter(chunk.ShardID, chunk.ReplicaID, 1, nil)
+				p.validator.enter(chunk.ShardID, chunk.ReplicaID, 1, nil)
 			}
 			require.NoError(t, (&snapshotConn{p.connect(helloOf(kindSnapshots))}).SendChunk(chunk))
 			require.Equal(t, []int{tc.open, tc.bad}, []int{p.open(), p.counted("bad_connections")}, name)
@@ -221,7 +221,7 @@ func TestLargeFrameMayBeSlowButMustNotStall(t *testing.T) {
 func TestLargestNumbersFitTheEnvelope(t *testing.T) {
 	const n = math.MaxUint64
 	m := &raftpb.Message{Type: raftpb.Replicate, To: n, From: n, ShardID: n, Term: n, LogTerm: n, LogIndex: n, Commit: n, Hint: n, HintHigh: n}
-	body := raftpb.MustMarshal(new(paced(strings.Repeat("h", 253)+":65535", m, soundAppend())))
+	body := raftpb.MustMarshal(new(paced(strings.Repeat("h", 253)+":65535", m, validateAppend())))
 	require.NoError(t, crowded(body))
 	require.Zero(t, testing.AllocsPerRun(100, func() { _ = crowded(body) }))
 }
@@ -258,7 +258,7 @@ func TestFailedRedialIsReported(t *testing.T) {
 		far.Close()
 		synctest.Wait()
 		c.dial = func() (net.Conn, error) { return nil, syscall.ECONNREFUSED }
-		require.ErrorIs(t, c.SendMessageBatch(paced("source", soundAppend())), syscall.ECONNREFUSED)
+		require.ErrorIs(t, c.SendMessageBatch(paced("source", validateAppend())), syscall.ECONNREFUSED)
 	})
 }
 
@@ -266,8 +266,8 @@ func TestFailedRedialIsReported(t *testing.T) {
 func TestPeerThatHasSentAFrameMayUseTheReserve(t *testing.T) {
 	withPort(t, func(t *testing.T, p *port) {
 		const taken = maxArriving * 3 / 4
-		p.inlet.budget.Add(taken)
-		defer p.inlet.budget.Add(-taken)
+		p.portLimits.budget.Add(taken)
+		defer p.portLimits.budget.Add(-taken)
 		small, large := framed(make([]byte, beatLen)), framed(make([]byte, 1000*beatLen))
 
 		p.connect(helloOf(kindPulses), large)

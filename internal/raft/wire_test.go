@@ -27,7 +27,7 @@ func TestFrames(t *testing.T) {
 		}
 		a.Close()
 	}()
-	in := newInlet(nil).intake(b)
+	in := newPortLimits(nil).intake(b)
 	for _, want := range bodies {
 		buf, err := readFrame(in)
 		require.NoError(t, err)
@@ -72,9 +72,9 @@ func FuzzReadFrame(f *testing.F) {
 	f.Add([]byte{0xff, 0xff, 0xff, 0xff, 0, 0, 0, 0, 1})
 	f.Add([]byte{0x01, 0xff, 0, 0, 0, 0, 0, 0, 1}) // claims 32 MB
 	f.Fuzz(func(t *testing.T, b []byte) {
-		inlet := newInlet(nil)
-		body, err := readFrame(inlet.intake(inert{bytes.NewReader(b)}))
-		require.LessOrEqual(t, inlet.budget.Used(), int64(len(b)+2*ioStep), "memory for what did not arrive")
+		portLimits := newPortLimits(nil)
+		body, err := readFrame(portLimits.intake(inert{bytes.NewReader(b)}))
+		require.LessOrEqual(t, portLimits.budget.Used(), int64(len(b)+2*ioStep), "memory for what did not arrive")
 		if err == nil {
 			require.Equal(t, b[frameHeader:frameHeader+len(body)], body)
 		}
@@ -95,12 +95,12 @@ func FuzzDeliver(f *testing.F) {
 	l, _ := test.NewNullLogger()
 	m := newMetrics(nil)
 	tr := &transport{
-		guard: newGuard(time.Second, time.Now), gate: newGate(), metrics: m, log: logrus.NewEntry(l),
+		guard: newGuard(time.Second, time.Now), validator: newValidator(), metrics: m, log: logrus.NewEntry(l),
 		refusals: newRefusals(m.refused, logrus.NewEntry(l)),
 		handle:   func(raftpb.MessageBatch) {}, chunk: func(raftpb.Chunk) bool { return true },
 		pacer: &pacer{learn: func(uint64, uint64, string) {}},
 	}
-	tr.gate.enter(3, 2, 4, nil)
+	tr.validator.enter(3, 2, 4, nil)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if err := tr.deliverBatch(b, nil); err != nil {
 			require.ErrorIs(t, err, errWire)

@@ -35,7 +35,7 @@ const (
 
 // make runs one backup of plan p and writes its manifest. Tables that have disappeared are noted in
 // r.missing, and fail the backup only if none is left.
-func (k *Keeper) make(ctx context.Context, p plan.Plan, r *run) (*backup.Manifest, error) {
+func (k *Scheduler) make(ctx context.Context, p plan.Plan, r *run) (*backup.Manifest, error) {
 	k.sweeping.RLock()
 	defer k.sweeping.RUnlock()
 	at, err := k.Check(ctx, p.To)
@@ -95,7 +95,7 @@ type home struct {
 // homes returns the node from which each shard was last backed up. Using it again keeps the backup
 // incremental, since replicas do not have the same files. This is only an optimization, so errors
 // are ignored.
-func (k *Keeper) homes(ctx context.Context, at store.Store) map[home]string {
+func (k *Scheduler) homes(ctx context.Context, at store.Store) map[home]string {
 	out := map[home]string{}
 	ids, err := backup.IDs(ctx, at)
 	if err != nil {
@@ -120,7 +120,7 @@ func (k *Keeper) homes(ctx context.Context, at store.Store) map[home]string {
 const homesFrom = 8
 
 // table copies all shards of a table, also those that splits make meanwhile.
-func (k *Keeper) table(ctx context.Context, p plan.Plan, r *run, t *backup.Table, homes map[home]string) error {
+func (k *Scheduler) table(ctx context.Context, p plan.Plan, r *run, t *backup.Table, homes map[home]string) error {
 	for waits := 0; ; {
 		now := k.o.Group.State().Table(t.ID)
 		if now == nil || now.Status != catalog.StatusAvailable {
@@ -186,7 +186,7 @@ func covered(t *backup.Table) error {
 	return nil
 }
 
-func (k *Keeper) note(r *run, change func(*plan.Progress)) {
+func (k *Scheduler) note(r *run, change func(*plan.Progress)) {
 	k.mu.Lock()
 	change(&r.Progress)
 	k.mu.Unlock()
@@ -194,7 +194,7 @@ func (k *Keeper) note(r *run, change func(*plan.Progress)) {
 
 // shard backs up one shard, making up to maxTries attempts on different replicas. before is the
 // node that was used last time, or "".
-func (k *Keeper) shard(ctx context.Context, p plan.Plan, r *run, t *backup.Table, number int32, before string) (*backup.Shard, error) {
+func (k *Scheduler) shard(ctx context.Context, p plan.Plan, r *run, t *backup.Table, number int32, before string) (*backup.Shard, error) {
 	var last error
 	failures, moved := map[string]int{}, false // by node
 	for range maxTries {
@@ -228,7 +228,7 @@ func (k *Keeper) shard(ctx context.Context, p plan.Plan, r *run, t *backup.Table
 // before, which keeps the backup incremental, and then a follower. It also returns the log index,
 // obtained from the leader, that the copy must include, so that a lagging follower does not produce
 // a stale backup.
-func (k *Keeper) choose(ctx context.Context, table, number int32, before string, failures map[string]int) (node string, index int64, err error) {
+func (k *Scheduler) choose(ctx context.Context, table, number int32, before string, failures map[string]int) (node string, index int64, err error) {
 	state := k.o.Group.State()
 	t := state.Table(table)
 	if t == nil || !t.Live() || int(number) >= len(t.Shards) {
@@ -248,7 +248,7 @@ func (k *Keeper) choose(ctx context.Context, table, number int32, before string,
 }
 
 // serving gives the addresses of the settled replicas that are at work, and that of their leader, if there is one.
-func (k *Keeper) serving(state *catalog.State, t *catalog.Table, shard int32) (all []string, leader string) {
+func (k *Scheduler) serving(state *catalog.State, t *catalog.Table, shard int32) (all []string, leader string) {
 	for _, replica := range t.Shards[shard].Replicas {
 		n := state.Node(replica.NodeID)
 		report := k.o.Tracker.Report(replica.NodeID, t.ID, shard, replica.ID)
@@ -266,7 +266,7 @@ func (k *Keeper) serving(state *catalog.State, t *catalog.Table, shard int32) (a
 // copied starts a shard's upload on node and polls by repeating the request until the reply carries
 // the shard's manifest. It gives up at once on an error reply, and after four unanswered calls in a
 // row.
-func (k *Keeper) copied(ctx context.Context, r *run, node string, q *arion.BackupRequest) (*backup.Shard, error) {
+func (k *Scheduler) copied(ctx context.Context, r *run, node string, q *arion.BackupRequest) (*backup.Shard, error) {
 	told := arion.BackupResponse{}
 	failures := 0
 	for {
@@ -295,7 +295,7 @@ func (k *Keeper) copied(ctx context.Context, r *run, node string, q *arion.Backu
 }
 
 // told adds what is new since the last answer.
-func (k *Keeper) told(r *run, before, now *arion.BackupResponse) {
+func (k *Scheduler) told(r *run, before, now *arion.BackupResponse) {
 	k.note(r, func(p *plan.Progress) {
 		p.Done += now.DoneBytes - before.DoneBytes
 		p.Total += now.TotalBytes - before.TotalBytes
@@ -306,7 +306,7 @@ func (k *Keeper) told(r *run, before, now *arion.BackupResponse) {
 
 // ask sends one backup request. An error with a non-nil response was reported by the node; with a
 // nil response, the call itself failed.
-func (k *Keeper) ask(ctx context.Context, node string, q *arion.BackupRequest) (*arion.BackupResponse, error) {
+func (k *Scheduler) ask(ctx context.Context, node string, q *arion.BackupRequest) (*arion.BackupResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	resp := arion.NewBackupResponse()
@@ -324,7 +324,7 @@ const probeDir = "probe/"
 // Check opens a backup store, claims it for this cluster, and probes that the live nodes see the
 // same storage. Otherwise a path that is not a shared mount would scatter a backup over the nodes'
 // local disks.
-func (k *Keeper) Check(ctx context.Context, url string) (store.Store, error) {
+func (k *Scheduler) Check(ctx context.Context, url string) (store.Store, error) {
 	at, err := k.o.Stores.Open(url)
 	if err != nil {
 		return nil, err
@@ -355,7 +355,7 @@ func (k *Keeper) Check(ctx context.Context, url string) (store.Store, error) {
 
 // probe writes a file to the store and has a node remove it, which shows that both see the same
 // storage.
-func (k *Keeper) probe(ctx context.Context, at store.Store, url, node string) error {
+func (k *Scheduler) probe(ctx context.Context, at store.Store, url, node string) error {
 	content := []byte(rand.Text())
 	name := probeDir + rand.Text()
 	if err := at.Put(ctx, name, int64(len(content)), bytes.NewReader(content)); err != nil {

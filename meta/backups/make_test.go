@@ -35,8 +35,8 @@ import (
 // nodes are three replica servers, n1 to n3, with the tables a and b. n1 leads, and copies take no time.
 type nodes struct {
 	*bench
-	t      *testing.T
-	keeper *Keeper
+	t         *testing.T
+	scheduler *Scheduler
 	// copying sees each request for a copy, and may change the answer. It may be nil.
 	copying func(addr string, q *arion.BackupRequest, r *arion.BackupResponse) error
 	apart   string // a node with a directory of its own, which has the same name as that of the others
@@ -51,7 +51,7 @@ func withNodes(t *testing.T, test func(*testing.T, *nodes)) {
 		at, err := stores.Open("file:x")
 		require.NoError(t, err)
 		n := &nodes{bench: &bench{&group{state: catalog.New()}, at}, t: t}
-		n.keeper = New(Options{Group: n.group, Caller: n, Tracker: track.New(time.Hour, time.Now), Stores: stores, Log: obs.Discard(), Now: time.Now})
+		n.scheduler = New(Options{Group: n.group, Caller: n, Tracker: track.New(time.Hour, time.Now), Stores: stores, Log: obs.Discard(), Now: time.Now})
 		for id := int64(1); id <= 3; id++ {
 			n.must(&catalog.RegisterNode{Node: catalog.Node{ID: id, RPCAddress: fmt.Sprint("n", id)}})
 		}
@@ -76,7 +76,7 @@ func (n *nodes) must(commands ...catalog.Command) {
 				q.Replicas = append(q.Replicas, &arion.ReplicaReport{TableID: t.ID, Shard: int32(i), ReplicaID: id, Term: 1, LeaderReplicaID: 1, State: arion.ReplicaState_SERVING})
 			}
 		}
-		n.keeper.o.Tracker.Synced(q)
+		n.scheduler.o.Tracker.Synced(q)
 	}
 }
 
@@ -105,7 +105,7 @@ func (n *nodes) Call(ctx context.Context, addr, _ string, arg, result frame.Mess
 func (n *nodes) backUp(ctx context.Context, tables ...string) (*backup.Manifest, *run, error) {
 	time.Sleep(time.Second) // for an id of its own
 	r := new(run)
-	m, err := n.keeper.make(ctx, plan.Plan{Name: "p", To: "file:x", Tables: tables}.Begin(time.Now()), r)
+	m, err := n.scheduler.make(ctx, plan.Plan{Name: "p", To: "file:x", Tables: tables}.Begin(time.Now()), r)
 	return m, r, err
 }
 
@@ -154,7 +154,7 @@ func TestBackupThatFailsLeavesNoManifest(t *testing.T) {
 	for why, spoil := range map[string]func(*nodes){
 		"bad block":           func(n *nodes) { n.failOn("n1", "n2", "n3") },
 		"n2 do not share":     func(n *nodes) { n.apart = "n2" },
-		"it has no leader":    func(n *nodes) { n.keeper.o.Tracker.Synced(&arion.SyncRequest{Node: &arion.NodeEndpoint{NodeID: 1}}) },
+		"it has no leader":    func(n *nodes) { n.scheduler.o.Tracker.Synced(&arion.SyncRequest{Node: &arion.NodeEndpoint{NodeID: 1}}) },
 		"cannot unmarshal":    answer("nonsense"),
 		"no shard had slot 0": answer(backup.Shard{Slots: key.Slots{From: 7, To: key.SlotCount}}),
 		"no shard had slot 7": answer(backup.Shard{Slots: key.Slots{To: 7}}),
@@ -247,7 +247,7 @@ func (n *nodes) runSlowly(p plan.Plan) plan.Plan {
 	p.Name, p.To = "p", "file:x"
 	p = p.Begin(began)
 	n.must(&catalog.ChangePlan{Name: p.Name, Now: p.Text()})
-	go n.keeper.Run(n.t.Context())
+	go n.scheduler.Run(n.t.Context())
 	time.Sleep(30 * time.Second)
 	return p
 }
@@ -303,7 +303,7 @@ func (l *lossy) Call(ctx context.Context, addr, name string, arg, result frame.M
 func TestNoSingleLostAnswerFailsABackup(t *testing.T) {
 	withNodes(t, func(t *testing.T, n *nodes) {
 		network := &lossy{nodes: n}
-		n.keeper.o.Caller = network
+		n.scheduler.o.Caller = network
 		for call := int64(1); network.left.Load() <= 0; call++ {
 			network.left.Store(call)
 			m, r, err := n.backUp(t.Context())
@@ -329,7 +329,7 @@ func TestPlaceBelongsToOneClusterWhateverItsName(t *testing.T) {
 	withNodes(t, func(t *testing.T, n *nodes) {
 		for _, id := range []int64{7, 8, 7} {
 			n.state, _ = catalog.New().Apply(1, &catalog.BeginEra{Number: 1, ClusterID: id})
-			_, err := n.keeper.Check(t.Context(), "file:x")
+			_, err := n.scheduler.Check(t.Context(), "file:x")
 			require.Equal(t, id == 7, err == nil)
 		}
 	})
@@ -338,7 +338,7 @@ func TestPlaceBelongsToOneClusterWhateverItsName(t *testing.T) {
 func TestReplicaOnItsWayOutIsNotCopied(t *testing.T) {
 	withNodes(t, func(t *testing.T, n *nodes) {
 		n.must(&catalog.RetireReplica{TableID: 1, ReplicaID: 2})
-		chosen, _, err := n.keeper.choose(t.Context(), 1, 0, "n2", nil)
+		chosen, _, err := n.scheduler.choose(t.Context(), 1, 0, "n2", nil)
 		require.NoError(t, err)
 		require.Equal(t, "n3", chosen)
 	})
@@ -360,7 +360,7 @@ func TestCopyMovesOnlyAfterFourLostCallsInARow(t *testing.T) {
 				return nil
 			}
 			r := new(run)
-			s, err := n.keeper.shard(t.Context(), plan.Plan{Run: "id"}, r, &backup.Table{ID: 1}, 0, "n2")
+			s, err := n.scheduler.shard(t.Context(), plan.Plan{Run: "id"}, r, &backup.Table{ID: 1}, 0, "n2")
 			require.NoError(t, err)
 			require.Equal(t, want, s.Node, answers)
 			require.Equal(t, want != "n2", r.Moved == 1, "the operator is told why it takes longer")
@@ -419,8 +419,8 @@ func (boastful) Call(_ context.Context, _, _ string, _, result frame.Message) er
 // A node may see a mirror of the store, from which its own writes never come back.
 func TestProbeMustBeSeenToDisappear(t *testing.T) {
 	withNodes(t, func(t *testing.T, n *nodes) {
-		n.keeper.o.Caller = boastful{}
-		_, err := n.keeper.Check(t.Context(), "file:x")
+		n.scheduler.o.Caller = boastful{}
+		_, err := n.scheduler.Check(t.Context(), "file:x")
 		require.ErrorContains(t, err, "is still there")
 	})
 }

@@ -60,10 +60,10 @@ func parse(t *testing.T, d *datadriven.TestData) Command {
 	table, part := int32(num("table")), int32(num("part"))
 	switch d.Cmd {
 	case "node":
-		return &RegisterNode{Node: Node{ID: num("id"), Boot: num("boot"), RPCAddress: arg("addr"), Place: identity.Place{Life: num("life"), Log: uint64(num("log"))}},
+		return &RegisterNode{Node: Node{ID: num("id"), Boot: num("boot"), RPCAddress: arg("addr"), Position: identity.Position{Life: num("life"), Log: uint64(num("log"))}},
 			Former: num("former"), Outdated: d.HasArg("outdated")}
 	case "place":
-		return &NotePlaces{map[int64]identity.Place{num("id"): {Life: num("life"), Log: uint64(num("log"))}}}
+		return &NotePositions{map[int64]identity.Position{num("id"): {Life: num("life"), Log: uint64(num("log"))}}}
 	case "create":
 		c := &CreateTable{Name: arg("name"), Number: DrawNumber(), PartitionCount: int32(num("parts")), ReplicaCount: int32(num("replicas")),
 			SuccessIfExist: d.HasArg("if-exists"), NowUnixSec: num("now")}
@@ -189,8 +189,8 @@ func show(s *State) string {
 	fmt.Fprintf(&b, "version=%d cluster=%q level=%s next=%d\n", s.Version, s.Settings.ClusterName, s.Settings.Level, s.Settings.NextTableID)
 	for _, n := range s.Nodes() {
 		fmt.Fprintf(&b, "node %d boot=%d %s state=%d", n.ID, n.Boot, n.RPCAddress, n.State)
-		if n.Place.Life != 0 {
-			fmt.Fprintf(&b, " place=%d:%d", n.Place.Life, n.Place.Log)
+		if n.Position.Life != 0 {
+			fmt.Fprintf(&b, " place=%d:%d", n.Position.Life, n.Position.Log)
 		}
 		if n.AwaySinceUnixSec != 0 {
 			fmt.Fprintf(&b, " away=%d", n.AwaySinceUnixSec)
@@ -289,8 +289,8 @@ func randomCommand(r *rand.Rand) Command {
 		return &AdoptReplica{id, int32(r.Intn(3)), int64(r.Intn(8)), int64(r.Intn(5)), r.Intn(2) == 0}
 	case *SkipEntry:
 		return &SkipEntry{id, int32(r.Intn(3)), int64(r.Intn(4))}
-	case *NotePlaces:
-		return &NotePlaces{map[int64]identity.Place{int64(id): {Log: uint64(now)}}}
+	case *NotePositions:
+		return &NotePositions{map[int64]identity.Position{int64(id): {Log: uint64(now)}}}
 	case *AddMeta:
 		return &AddMeta{name}
 	case *SetMeta:
@@ -367,7 +367,7 @@ func checkDerived(t *testing.T, s *State) {
 	require.Equal(t, anew.Nodes(), s.Nodes())
 	for _, n := range s.Nodes() {
 		require.Equal(t, anew.TablesOn(n.ID), s.TablesOn(n.ID))
-		require.Equal(t, s.Version, s.VersionFor(n.ID), "in a small cluster every node is a witness")
+		require.Equal(t, s.Version, s.VersionFor(n.ID), "in a small cluster every node is notified")
 	}
 }
 

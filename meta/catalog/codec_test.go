@@ -49,7 +49,7 @@ func TestLengthsAndEnumerationsAreNotTakenOnTrust(t *testing.T) {
 	for name, b := range map[string][]byte{
 		"string":                  body(new(NameCluster), 1<<62),
 		"list":                    body(new(ConfirmLeaders), 1<<62),
-		"map":                     body(new(NotePlaces), math.MaxUint64),
+		"map":                     body(new(NotePositions), math.MaxUint64),
 		"state that would wrap":   body(new(SetMeta), 1, 256+uint64(MetaRemoved)),
 		"text of another package": body(new(ChangeAccess), 1, '{'),
 		"unknown inner command":   body(new(WithEvents), 0, 127),

@@ -62,7 +62,7 @@ var commands = map[kind]Command{
 	29: new(BeginEra),
 	30: new(AdoptReplica),
 	32: new(ReplaceCatalog),
-	34: new(NotePlaces),
+	34: new(NotePositions),
 	40: new(DoublePartitions),
 	41: new(SplitShard),
 	42: new(CancelSplit),

@@ -50,7 +50,7 @@ func everyKindOfChange() []change {
 		{&SpawnChild{1, 0, 2, []int64{2, 3}}, true},
 		{&ChildReady{1, 0}, true},
 
-		{&NotePlaces{map[int64]identity.Place{2: {Log: 9}}}, false},
+		{&NotePositions{map[int64]identity.Position{2: {Log: 9}}}, false},
 		{&NoteAway{2, 1}, false},
 		{&RegisterNode{Node: Node{ID: 2, RPCAddress: "node002", ReleaseLevel: 1}, Outdated: true}, true},
 		{&ReformShard{1, 0, 2, 5, DrawNumber()}, true},

@@ -69,7 +69,7 @@ func TestEveryFieldOfACommandIsInTheLog(t *testing.T) {
 	require.Greater(t, len(all), 40)
 	for _, c := range all {
 		if r, ok := c.(*RegisterNode); ok { // what the metas note of a node begins anew
-			r.Node.AwaySinceUnixSec, r.Node.Missing, r.Node.Taken = 0, false, Place{}
+			r.Node.AwaySinceUnixSec, r.Node.Missing, r.Node.Taken = 0, false, Position{}
 		}
 		b := Encode(c)
 		got, err := Decode(b)

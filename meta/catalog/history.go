@@ -61,18 +61,18 @@ func (s *State) beginEra(number int64) {
 // History lists the eras, the present one last. Do not change it.
 func (s *State) History() []Era { return s.history }
 
-// Place is a moment in the history of a catalog.
-type Place struct {
+// Position is a moment in the history of a catalog.
+type Position struct {
 	Era     int64
 	Version uint64
 }
 
-// Place is the present one; zero before the first era.
-func (s *State) Place() Place {
+// Position is the present one; zero before the first era.
+func (s *State) Position() Position {
 	if len(s.history) == 0 {
-		return Place{}
+		return Position{}
 	}
-	return Place{s.history[len(s.history)-1].Number, s.Version}
+	return Position{s.history[len(s.history)-1].Number, s.Version}
 }
 
 // Standing tells whether a catalog descends from the one that a node last obeyed. Only Followed
@@ -100,7 +100,7 @@ func (s *State) EndOf(era int64) uint64 {
 
 // JudgeNode is Judge for a particular node. It also accepts a place outside the catalog's history
 // if a recovery has merged what the node knew up to there (Node.Taken).
-func (s *State) JudgeNode(id int64, p Place) Standing {
+func (s *State) JudgeNode(id int64, p Position) Standing {
 	if n := s.nodes[id]; n != nil && p.Era != 0 && p.Era == n.Taken.Era && p.Version <= n.Taken.Version {
 		return Followed
 	}
@@ -109,7 +109,7 @@ func (s *State) JudgeNode(id int64, p Place) Standing {
 
 // Judge reports whether this catalog has passed through p. The caller has to compare cluster ids
 // first: a place in another cluster's history is Unknown, like one that this catalog has lost.
-func (s *State) Judge(p Place) Standing {
+func (s *State) Judge(p Position) Standing {
 	switch {
 	case slices.ContainsFunc(s.history, func(e Era) bool { return e.Number == p.Era }):
 		if p.Version > s.EndOf(p.Era) {

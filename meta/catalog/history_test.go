@@ -23,22 +23,22 @@ func TestHistory(t *testing.T) {
 	node := func(id int64, addr string) Command {
 		return &RegisterNode{Node: Node{ID: id, Boot: 1, RPCAddress: addr}}
 	}
-	require.Equal(t, Unknown, New().Judge(Place{}))
+	require.Equal(t, Unknown, New().Judge(Position{}))
 	copied := run(New(), &BeginEra{1, 10}, node(1, "a:1"))
 	require.EqualValues(t, 10, copied.Settings.ClusterID)
-	before := copied.Place()
+	before := copied.Position()
 	later := run(copied, node(2, "b:1"))
-	require.Equal(t, Ahead, copied.Judge(later.Place()), "an older copy of a machine in its own era")
+	require.Equal(t, Ahead, copied.Judge(later.Position()), "an older copy of a machine in its own era")
 
 	later = run(later, &BeginEra{2, 20}, &SetLevel{LevelLively})
 	require.EqualValues(t, 10, later.Settings.ClusterID, "once and for all")
 	require.Equal(t, Followed, later.Judge(before))
-	unchanged := later.Place()
+	unchanged := later.Position()
 	back := run(copied, &BeginEra{3, 30}, node(3, "c:1"), node(4, "d:1"))
 	require.Greater(t, back.Version, later.Version)
 	require.Equal(t, Followed, back.Judge(before))
 	require.Equal(t, Unknown, back.Judge(unchanged))
-	require.Equal(t, Ahead, back.Judge(Place{1, before.Version + 1}), "the era ended elsewhere")
+	require.Equal(t, Ahead, back.Judge(Position{1, before.Version + 1}), "the era ended elsewhere")
 	require.Equal(t, before.Version, back.EndOf(1))
 
 	s := *back
@@ -46,7 +46,7 @@ func TestHistory(t *testing.T) {
 	require.Equal(t, TooOld, s.Judge(unchanged))
 	next := run(&s, &BeginEra{4, 40})
 	require.Len(t, next.History(), maxEras)
-	require.Equal(t, Followed, next.Judge(next.Place()))
+	require.Equal(t, Followed, next.Judge(next.Position()))
 }
 
 // TestGone: data goes when its table was purged or its replica taken out, told by the numbers, and never for being unknown.
@@ -102,11 +102,11 @@ func TestGone(t *testing.T) {
 func TestCatalogRecognizesItsAncestorsAndNoOthers(t *testing.T) {
 	type branch struct {
 		*State
-		passed []Place
+		passed []Position
 	}
 	r, first := rand.New(rand.NewPCG(1, 1)), after(t, New(), NewEra())
-	branches := []*branch{{first, []Place{first.Place()}}}
-	var all []Place
+	branches := []*branch{{first, []Position{first.Position()}}}
+	var all []Position
 	for range 150 {
 		b, c := branches[r.IntN(len(branches))], Command(NewEra())
 		switch n := r.IntN(10); {
@@ -117,7 +117,7 @@ func TestCatalogRecognizesItsAncestorsAndNoOthers(t *testing.T) {
 			c = &NameCluster{Name: "c"}
 		}
 		b.State = after(t, b.State, c)
-		b.passed, all = append(b.passed, b.Place()), append(all, b.Place())
+		b.passed, all = append(b.passed, b.Position()), append(all, b.Position())
 	}
 	for _, b := range branches {
 		for _, p := range all {
@@ -129,7 +129,7 @@ func TestCatalogRecognizesItsAncestorsAndNoOthers(t *testing.T) {
 // Zero stands for "has obeyed no catalog". It must never become a place in the history.
 func TestEraNeedsItsNumbers(t *testing.T) {
 	s := withNodes(t, 1)
-	require.Zero(t, s.Place())
+	require.Zero(t, s.Position())
 	refused(t, s, &BeginEra{Number: 0, ClusterID: 1}, code.InvalidParameters)
 	refused(t, s, &BeginEra{Number: 1, ClusterID: 0}, code.InvalidParameters)
 }

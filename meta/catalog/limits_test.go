@@ -143,9 +143,9 @@ func TestSizesOfCommands(t *testing.T) {
 	s := after(t, withNodes(t, 1), &RecordMeta{1, 1, "m"}, tableOn("t", []int64{1}), &TableReady{1})
 	x := func(n int) string { return strings.Repeat("x", n) }
 	places := func(n int) Command {
-		c := &NotePlaces{map[int64]identity.Place{}}
+		c := &NotePositions{map[int64]identity.Position{}}
 		for id := range int64(n) {
-			c.Places[id] = identity.Place{}
+			c.Positions[id] = identity.Position{}
 		}
 		return c
 	}

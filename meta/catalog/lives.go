@@ -30,25 +30,25 @@ func (s *State) outdate(nodeID int64) {
 	}
 }
 
-// NotePlaces records the log positions that nodes have reported, by node id. A position from
+// NotePositions records the log positions that nodes have reported, by node id. A position from
 // another life, or below the recorded one, is ignored. The version does not change, or every SYNC
 // would cause another.
-type NotePlaces struct{ Places map[int64]identity.Place }
+type NotePositions struct{ Positions map[int64]identity.Position }
 
-func (c *NotePlaces) fields(f *codec) {
-	pairs(f, &c.Places, 3, func(p *identity.Place, f *codec) { f.values(&p.Life, &p.Log) })
+func (c *NotePositions) fields(f *codec) {
+	pairs(f, &c.Positions, 3, func(p *identity.Position, f *codec) { f.values(&p.Life, &p.Log) })
 }
 
-func (c *NotePlaces) apply(s *State) Result {
-	if len(c.Places) > MaxNodes {
+func (c *NotePositions) apply(s *State) Result {
+	if len(c.Positions) > MaxNodes {
 		return refuse(code.InvalidParameters, "more than %d nodes at once", MaxNodes)
 	}
 	var all []*Node
 	// Map order does not matter here: the nodes are independent, and setNodes sorts them.
-	for id, p := range c.Places {
-		if n := s.nodes[id]; n != nil && n.Place.Life == p.Life && n.Place.Log < p.Log {
+	for id, p := range c.Positions {
+		if n := s.nodes[id]; n != nil && n.Position.Life == p.Life && n.Position.Log < p.Log {
 			moved := *n
-			moved.Place = p
+			moved.Position = p
 			all = append(all, &moved)
 		}
 	}

@@ -32,5 +32,5 @@ func TestWhichDifferencesMakeANodeRegisterAgain(t *testing.T) {
 		fill(reflect.ValueOf(&n).Elem().FieldByIndex(field.Index), counting())
 		require.Equal(t, slices.Contains(ignored, field.Name), n.Same(new(Node)), field.Name)
 	}
-	require.True(t, new(Node).Same(&Node{Place: identity.Place{Log: 5}}))
+	require.True(t, new(Node).Same(&Node{Position: identity.Position{Log: 5}}))
 }

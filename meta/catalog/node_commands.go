@@ -59,7 +59,7 @@ func (c *RegisterNode) check(s *State) Result {
 	switch {
 	case n.ID == 0 || n.RPCAddress == "" || tooLong(&n):
 		return refuse(code.InvalidParameters, "a node needs an id and addresses of at most %d bytes", MaxAddressLen)
-	case old != nil && old.Place.Life != c.Former:
+	case old != nil && old.Position.Life != c.Former:
 		return refuse(code.InvalidState, "node %x has begun another life meanwhile", n.ID)
 	case old != nil && old.Cert != "" && old.Cert != n.Cert:
 		return refuse(code.ACLDeny, "node %x has the certificate of %q, not of %q", n.ID, old.Cert, n.Cert)

@@ -26,10 +26,10 @@ func TestDiskThatComesBackTakesItsAddressAgain(t *testing.T) {
 
 func TestRestartKeepsWhatARebuildHasTakenIn(t *testing.T) {
 	d := after(t, withNodes(t, 2), NewEra()).Draft()
-	d.Nodes[1].Taken, d.Nodes[1].Missing = Place{5, 90}, true
+	d.Nodes[1].Taken, d.Nodes[1].Missing = Position{5, 90}, true
 	s := after(t, d.State(), &RegisterNode{Node: Node{ID: 1, Boot: 2, RPCAddress: "a"}})
 	require.False(t, s.Node(1).Missing)
-	for p, want := range map[Place]Standing{{5, 89}: Followed, {5, 90}: Followed, {5, 91}: Unknown, {6, 90}: Unknown, {}: Unknown} {
+	for p, want := range map[Position]Standing{{5, 89}: Followed, {5, 90}: Followed, {5, 91}: Unknown, {6, 90}: Unknown, {}: Unknown} {
 		require.Equal(t, want, s.JudgeNode(1, p), p)
 		require.Equal(t, Unknown, s.JudgeNode(2, p), "each server knows its own replicas only")
 	}

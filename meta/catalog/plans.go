@@ -13,7 +13,7 @@ const (
 )
 
 // ChangePlan creates, replaces or deletes a backup plan by compare-and-swap, since operators and
-// the backup keeper both update plans. The text is opaque here; see package backup/plan.
+// the backup scheduler both update plans. The text is opaque here; see package backup/plan.
 type ChangePlan struct {
 	Name string
 	// Was is the expected text and Now the new one. "" stands for no plan.

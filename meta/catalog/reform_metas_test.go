@@ -56,8 +56,8 @@ func TestReformMetas(t *testing.T) {
 	require.NotNil(t, s.TableNamed("t"))
 	require.EqualValues(t, 6, s.Settings.ClusterID)
 	require.Equal(t, []Era{{5, old.Version}, {7, 0}}, s.History(), "what the old group did not commit is not in the history")
-	require.Equal(t, Followed, s.Judge(old.Place()))
-	require.Equal(t, Ahead, s.Judge(Place{5, old.Version + 1}))
+	require.Equal(t, Followed, s.Judge(old.Position()))
+	require.Equal(t, Ahead, s.Judge(Position{5, old.Version + 1}))
 	require.Equal(t, map[uint64]Meta{3: {NodeID: 12, Address: "b:1"}}, s.LiveMetas())
 	require.Equal(t, MetaRemoved, s.Meta(1).State)
 	restored, err := Restore(s.Snapshot())
@@ -94,7 +94,7 @@ func TestReplaceCatalog(t *testing.T) {
 	version := s.Version
 	apply(&NameCluster{Name: "c"})
 	require.Equal(t, version+1, s.Version)
-	require.Equal(t, Followed, s.Judge(Place{Era: 5, Version: 1}))
+	require.Equal(t, Followed, s.Judge(Position{Era: 5, Version: 1}))
 }
 
 // Without an era of its own, the new group would continue the last one of the lost group, and accept

@@ -10,10 +10,10 @@ import (
 // A node that hears of a change fetches all that it should hold, and writes that to its disk. A large cluster changes many
 // times a second while it repairs itself, so a node only hears of what concerns it. See docs/design/0024.
 
-// witnesses is the number of nodes that are notified of a change to a table whether or not they
+// alwaysNotified is the number of nodes that are notified of a change to a table whether or not they
 // hold a part of it. They can detect a rolled-back catalog even if all affected nodes are down. In
 // a cluster no larger than this, every node is notified of every change.
-const witnesses = 16
+const alwaysNotified = 16
 
 // share indexes the catalog by node, so that a SYNC is answered without looking at all tables.
 type share struct {
@@ -83,10 +83,10 @@ func (s *State) changedShard(t *Table, shard int32) {
 }
 
 // notify raises the version for the given nodes, among which are all that gained or lost a part in the table, and for the
-// witnesses. It owns the map.
+// alwaysNotified ones. It owns the map.
 func (s *State) notify(tableID int32, nodes map[int64]bool) {
-	for i := range min(witnesses, len(s.byAddress)) {
-		nodes[s.byAddress[i*max(witnesses, len(s.byAddress))/witnesses].ID] = true // far apart: neighbours fail together
+	for i := range min(alwaysNotified, len(s.byAddress)) {
+		nodes[s.byAddress[i*max(alwaysNotified, len(s.byAddress))/alwaysNotified].ID] = true // far apart: neighbours fail together
 	}
 	var holders map[int64]bool
 	if t := s.Table(tableID); t != nil {

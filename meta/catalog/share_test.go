@@ -35,7 +35,7 @@ func tableOn(name string, placement ...[]int64) *CreateTable {
 }
 
 func TestWhoHearsOfAChange(t *testing.T) {
-	s := withNodes(t, 2*witnesses) // those with odd ids are witnesses
+	s := withNodes(t, 2*alwaysNotified) // those with odd ids are always notified
 	for _, step := range []struct {
 		command   Command
 		concerned []int64
@@ -75,7 +75,7 @@ func TestSuccessorsOfAStateAreIndependent(t *testing.T) {
 
 func TestWhichChangesWakeANodeThatHoldsNothing(t *testing.T) {
 	const bystander = 2
-	s := after(t, withNodes(t, 2*witnesses), tableOn("t", []int64{4, 6}), &TableReady{1})
+	s := after(t, withNodes(t, 2*alwaysNotified), tableOn("t", []int64{4, 6}), &TableReady{1})
 	restart := func(change func(*Node)) Command {
 		c := &RegisterNode{Node: *s.Node(4)}
 		change(&c.Node)
@@ -100,17 +100,17 @@ func TestWhichChangesWakeANodeThatHoldsNothing(t *testing.T) {
 
 // Whatever the size of the cluster, enough nodes hear of a change to tell a catalog that lacks it,
 // and they are spread over the range of addresses.
-func TestWitnessesInClustersOfAnySize(t *testing.T) {
-	for _, size := range []int64{1, witnesses - 1, witnesses, witnesses + 1, 2*witnesses - 1, 100} {
+func TestNotifiedNodesInClustersOfAnySize(t *testing.T) {
+	for _, size := range []int64{1, alwaysNotified - 1, alwaysNotified, alwaysNotified + 1, 2*alwaysNotified - 1, 100} {
 		s := after(t, withNodes(t, size), tableOn("t", []int64{1}))
 		told, last := int64(0), int64(0)
 		for _, n := range s.Nodes() {
 			if s.VersionFor(n.ID) == s.Version {
 				told, last = told+1, n.ID
 			}
-			require.LessOrEqual(t, n.ID-last, size/witnesses, "nodes in a row that are not told, of %d", size)
+			require.LessOrEqual(t, n.ID-last, size/alwaysNotified, "nodes in a row that are not told, of %d", size)
 		}
-		require.Equal(t, min(size, witnesses), told)
+		require.Equal(t, min(size, alwaysNotified), told)
 	}
 }
 
@@ -120,7 +120,7 @@ func TestEveryNodeHearsWhichTablesAreAudited(t *testing.T) {
 	audit := func(name, level string) Command {
 		return &UpdateEnvs{Name: name, Op: EnvSet, Keys: []string{"audit"}, Values: []string{level}}
 	}
-	s := after(t, withNodes(t, 2*witnesses), tableOn("t", []int64{4}), &TableReady{1}, tableOn("unready", []int64{4}))
+	s := after(t, withNodes(t, 2*alwaysNotified), tableOn("t", []int64{4}), &TableReady{1}, tableOn("unready", []int64{4}))
 	for _, step := range []struct {
 		command Command
 		wakes   bool

@@ -127,5 +127,5 @@ func (n *Node) fields(f *codec) {
 // changes both formats.
 func (n *Node) registration(f *codec) {
 	f.values(&n.ID, &n.Boot, &n.RPCAddress, &n.RaftAddress, &n.GossipAddress, &n.Version, &n.Zone)
-	f.values((*uint8)(&n.State), &n.RegisteredUnixSec, &n.Place.Life, &n.Place.Log, &n.Cert, &n.ReleaseLevel)
+	f.values((*uint8)(&n.State), &n.RegisteredUnixSec, &n.Position.Life, &n.Position.Log, &n.Cert, &n.ReleaseLevel)
 }

@@ -276,16 +276,16 @@ type Node struct {
 	Zone              string
 	State             NodeState
 	RegisteredUnixSec int64
-	AwaySinceUnixSec  int64          // when it fell silent, as the meta leader of that time saw it; 0: it is not away
-	Place             identity.Place // of its directory, when it was heard of last; at most a minute old while the node lives
-	Cert              string         // name in the certificate that it showed first; empty: it showed none yet
-	Missing           bool           // it was not there when the catalog was rebuilt, and has not been heard of since
-	Taken             Place          // up to which what the node knew was taken into a catalog that had lost it; zero: it never was
+	AwaySinceUnixSec  int64             // when it fell silent, as the meta leader of that time saw it; 0: it is not away
+	Position          identity.Position // of its directory, when it was heard of last; at most a minute old while the node lives
+	Cert              string            // name in the certificate that it showed first; empty: it showed none yet
+	Missing           bool              // it was not there when the catalog was rebuilt, and has not been heard of since
+	Taken             Position          // up to which what the node knew was taken into a catalog that had lost it; zero: it never was
 }
 
 // Same reports whether registering b would tell the catalog nothing new about n. It ignores what
 // the meta servers note themselves, and the log position, which NotePlaces records in batches.
 func (n *Node) Same(b *Node) bool {
-	return n.ID == b.ID && n.Boot == b.Boot && n.Place.Life == b.Place.Life && n.RPCAddress == b.RPCAddress && n.RaftAddress == b.RaftAddress &&
+	return n.ID == b.ID && n.Boot == b.Boot && n.Position.Life == b.Position.Life && n.RPCAddress == b.RPCAddress && n.RaftAddress == b.RaftAddress &&
 		n.GossipAddress == b.GossipAddress && n.Version == b.Version && n.Zone == b.Zone && n.Cert == b.Cert
 }

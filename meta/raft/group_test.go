@@ -103,8 +103,8 @@ func TestSuccessorKnowsAllAndBeginsAnEra(t *testing.T) {
 	after := current(t, all)
 	require.Equal(t, "one", after.Settings.ClusterName)
 	require.Equal(t, before.Settings.ClusterID, after.Settings.ClusterID)
-	require.NotEqual(t, before.Place().Era, after.Place().Era)
-	require.Equal(t, catalog.Followed, after.Judge(before.Place()))
+	require.NotEqual(t, before.Position().Era, after.Position().Era)
+	require.Equal(t, catalog.Followed, after.Judge(before.Position()))
 
 	_, r := commit(t, all, &catalog.NameCluster{Name: "two"})
 	require.Equal(t, code.InvalidState, r.Code, "a refusal is a result")

@@ -66,9 +66,9 @@ func newer(a, b *catalog.State) bool {
 	switch {
 	case b == nil:
 		return true
-	case a.Judge(b.Place()) == catalog.Followed:
+	case a.Judge(b.Position()) == catalog.Followed:
 		return a.Index > b.Index
-	case b.Judge(a.Place()) == catalog.Followed:
+	case b.Judge(a.Position()) == catalog.Followed:
 		return false
 	}
 	return a.Index > b.Index

@@ -40,7 +40,7 @@ func TestBaseIsTheNewerOfSurvivorAndCopy(t *testing.T) {
 
 func TestClusterWithTheMostReplicasIsRebuilt(t *testing.T) {
 	server := func(name string, id int64, replicas int) *arion.HoldingsResponse {
-		return &arion.HoldingsResponse{ClusterName: name, Obeyed: &arion.CatalogPlace{ClusterID: id}, Held: make([]*arion.HeldReplica, replicas)}
+		return &arion.HoldingsResponse{ClusterName: name, Obeyed: &arion.CatalogPosition{ClusterID: id}, Held: make([]*arion.HeldReplica, replicas)}
 	}
 	for name, from := range map[string][]*arion.HoldingsResponse{
 		"not that with the most servers": {server(cluster, 7, 9), server(cluster, 1, 0), server(cluster, 1, 0)},

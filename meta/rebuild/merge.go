@@ -115,8 +115,8 @@ func (m *merger) follows(h *arion.HoldingsResponse) bool {
 	return m.base.JudgeNode(h.Node.NodeID, placeOf(h)) == catalog.Followed
 }
 
-func placeOf(h *arion.HoldingsResponse) catalog.Place {
-	return catalog.Place{Era: h.Obeyed.Era, Version: uint64(h.Obeyed.Version)}
+func placeOf(h *arion.HoldingsResponse) catalog.Position {
+	return catalog.Position{Era: h.Obeyed.Era, Version: uint64(h.Obeyed.Version)}
 }
 
 func (m *merger) nodeOf(e *arion.NodeEndpoint, old *catalog.Node) *catalog.Node {

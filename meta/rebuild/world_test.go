@@ -62,12 +62,12 @@ func (w *world) create(name string, shards int32, nodes ...int64) int32 {
 
 // holds is what a server tells that has the newest answer of the metas.
 func (w *world) holds(node int64, copied *catalog.State) *arion.HoldingsResponse {
-	place := w.s.Place()
+	place := w.s.Position()
 	n := w.s.Node(node)
 	h := &arion.HoldingsResponse{
 		Node:        &arion.NodeEndpoint{NodeID: node, Boot: n.Boot, RPCAddress: n.RPCAddress, Role: arion.NodeRole_REPLICA},
 		ClusterName: cluster,
-		Obeyed:      &arion.CatalogPlace{ClusterID: w.s.Settings.ClusterID, Era: place.Era, Version: int64(place.Version)},
+		Obeyed:      &arion.CatalogPosition{ClusterID: w.s.Settings.ClusterID, Era: place.Era, Version: int64(place.Version)},
 	}
 	if copied != nil {
 		h.Catalog = copied.Snapshot()

@@ -3,7 +3,7 @@
 // shards and purges dropped tables.
 //
 // Each round of the Loop has three steps:
-//   - Update the picture, which joins the catalog with the nodes' reports (picture.go).
+//   - Update the cluster state, which joins the catalog with the nodes' reports (state.go).
 //   - Derive a Plan from it, without I/O (plan.go; the rules are in members.go, split.go, grow.go,
 //     balance.go and purge.go).
 //   - Act: propose the plan's catalog commands in order, and start its calls to nodes in the
@@ -40,12 +40,12 @@ func Desired(s *catalog.State, nodeID int64) ([]*arion.TableConfig, []*arion.Rep
 // Current reports whether a node knows all that concerns it. An earlier version says so only if it is one of this very
 // catalog, which is certain in the present era.
 func Current(s *catalog.State, q *arion.SyncRequest) bool {
-	known, o := uint64(q.KnownVersion), cmp.Or(q.Obeyed, &arion.CatalogPlace{})
+	known, o := uint64(q.KnownVersion), cmp.Or(q.Obeyed, &arion.CatalogPosition{})
 	if q.KnownVersion <= 0 || o.ClusterID != 0 && o.ClusterID != s.Settings.ClusterID {
 		return false
 	}
 	return known == s.Version ||
-		o.Era == s.Place().Era && o.Version == q.KnownVersion && s.VersionFor(q.Node.NodeID) <= known && known < s.Version
+		o.Era == s.Position().Era && o.Version == q.KnownVersion && s.VersionFor(q.Node.NodeID) <= known && known < s.Version
 }
 
 // Knows reports whether a node has acted on all changes of t that concern it. A change to a shard

@@ -21,7 +21,7 @@ func TestNodeThatIsCurrentMissesNothing(t *testing.T) {
 		return []any{tables, replicas, len(nodes), w.s.Modules()}
 	}
 	has, syncs, spared := map[int64][]any{}, map[int64]*arion.SyncRequest{}, 0
-	for _, c := range []catalog.Command{ // nodes 10, 12, 13, 15 and 17 are no witnesses
+	for _, c := range []catalog.Command{ // nodes 10, 12, 13, 15 and 17 are not always notified
 		&catalog.CreateTable{Name: "t", Number: catalog.DrawNumber(), PartitionCount: 4, ReplicaCount: 2, Placement: [][]int64{{10, 12}, {13, 15}}},
 		&catalog.TableReady{TableID: 1},
 		&catalog.AddReplica{TableID: 1, NodeID: 17},
@@ -57,7 +57,7 @@ func TestNodeThatIsCurrentMissesNothing(t *testing.T) {
 func syncAt(s *catalog.State, node int64) *arion.SyncRequest {
 	return &arion.SyncRequest{
 		Node: &arion.NodeEndpoint{NodeID: node}, KnownVersion: int64(s.Version),
-		Obeyed: &arion.CatalogPlace{ClusterID: s.Settings.ClusterID, Era: s.Place().Era, Version: int64(s.Version)},
+		Obeyed: &arion.CatalogPosition{ClusterID: s.Settings.ClusterID, Era: s.Position().Era, Version: int64(s.Version)},
 	}
 }
 

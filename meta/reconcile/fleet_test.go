@@ -90,7 +90,7 @@ func (f *fleet) join() {
 	f.w.must(&catalog.RegisterNode{Node: catalog.Node{ID: id, Boot: 1, RPCAddress: addr, RaftAddress: addr, GossipAddress: addr, Zone: zoneOf(id)}})
 	n := &server{worldNode: &worldNode{alive: true}, reports: map[shardID]*arion.ReplicaReport{}, sync: arion.SyncRequest{
 		Node: &arion.NodeEndpoint{NodeID: id, Boot: 1, RPCAddress: addr, RaftAddress: addr, GossipAddress: addr},
-		Disk: &arion.DiskStat{Processors: 8}, Obeyed: &arion.CatalogPlace{},
+		Disk: &arion.DiskStat{Processors: 8}, Obeyed: &arion.CatalogPosition{},
 	}}
 	f.w.nodes[id], f.addresses[addr], f.servers = n.worldNode, n, append(f.servers, n)
 }
@@ -174,9 +174,9 @@ func wireSize(m frame.Message) int { return len(frame.AppendMessage(nil, m)) }
 
 // Numbers have a fixed width on the wire, so sizes can be added up without encoding.
 var (
-	requestBytes = wireSize(&arion.SyncRequest{Node: &arion.NodeEndpoint{}, Disk: &arion.DiskStat{}, Obeyed: &arion.CatalogPlace{}})
+	requestBytes = wireSize(&arion.SyncRequest{Node: &arion.NodeEndpoint{}, Disk: &arion.DiskStat{}, Obeyed: &arion.CatalogPosition{}})
 	reportBytes  = wireSize(&arion.ReplicaReport{Members: members(make([]catalog.Replica, 1))}) // one in three has three
-	answerBytes  = wireSize(&arion.SyncResponse{Err: base.ErrorCodeOf(code.OK), Place: &arion.CatalogPlace{}, Judged: &arion.CatalogPlace{}})
+	answerBytes  = wireSize(&arion.SyncResponse{Err: base.ErrorCodeOf(code.OK), Position: &arion.CatalogPosition{}, Judged: &arion.CatalogPosition{}})
 )
 
 // sync is a SYNC as the replica server and meta/service have it: partial, unless the node has news to fetch.
@@ -200,7 +200,7 @@ func (f *fleet) sync(n *server) {
 		}
 		f.answered += int64(n.answer)
 		q.KnownVersion = int64(s.Version)
-		*q.Obeyed = arion.CatalogPlace{ClusterID: s.Settings.ClusterID, Era: s.Place().Era, Version: q.KnownVersion}
+		*q.Obeyed = arion.CatalogPosition{ClusterID: s.Settings.ClusterID, Era: s.Position().Era, Version: q.KnownVersion}
 	}
 	exchange(0, n.all())
 	f.tracker.Synced(q)
@@ -285,7 +285,7 @@ func (f *fleet) settle(each func()) {
 	const day = 24 * 3600
 	began := f.w.now
 	idle := func() int64 { return f.w.now - max(began, f.lastStep) }
-	for ; len(f.loop.pic.active) > 0 || idle() <= int64(moveAgain/time.Second); each() {
+	for ; len(f.loop.cluster.active) > 0 || idle() <= int64(moveAgain/time.Second); each() {
 		if f.run(1); f.w.now-began > day || idle() > 600 {
 			f.w.t.Fatalf("does not come to rest: %.2000s", f.w.troubles())
 		}

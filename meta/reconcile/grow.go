@@ -54,10 +54,10 @@ func outgrown(t *catalog.Table, shard int32, w track.View, in Input) (at uint32,
 // relief plans at most one leadership transfer, of a busy child of a split to a node with fewer
 // busy leaders. A child starts with its leader on the same node as its parent's, so without this a
 // split would not spread the load at level steady, where general balancing is off.
-func relief(pic *picture, k Knobs) []placement.Move {
+func relief(cluster *clusterState, k Knobs) []placement.Move {
 	var children []*shardView
 	busy := map[int64]int{} // leaders, by node
-	for _, q := range pic.active {
+	for _, q := range cluster.active {
 		if !q.LeaderUp || !k.halfBusy(q.Writes) {
 			continue
 		}
@@ -68,7 +68,7 @@ func relief(pic *picture, k Knobs) []placement.Move {
 	}
 	for _, q := range children {
 		for _, r := range q.Replicas {
-			if to := pic.nodes[r.NodeID]; r.Follows && to != nil && to.leads() && busy[r.NodeID]+1 < busy[q.Leader.NodeID] {
+			if to := cluster.nodes[r.NodeID]; r.Follows && to != nil && to.leads() && busy[r.NodeID]+1 < busy[q.Leader.NodeID] {
 				return []placement.Move{{Table: q.table.ID, Index: q.index, From: q.Leader.NodeID, To: r.NodeID}}
 			}
 		}
@@ -78,15 +78,15 @@ func relief(pic *picture, k Knobs) []placement.Move {
 
 // watchLoad notes since when shards take more writes than one should. Splitting them helps
 // only while there are processors to spare: a busy shard uses two.
-func (l *Loop) watchLoad(pic *picture, now time.Time) {
+func (l *Loop) watchLoad(cluster *clusterState, now time.Time) {
 	busy := map[shardID]bool{}
-	for _, q := range pic.active {
+	for _, q := range cluster.active {
 		// The time begins anew after a split: the first reports still count the writes of both halves.
-		if q.LeaderUp && q.p.SplitAt == 0 && pic.knobs.tooBusy(q.Writes) {
+		if q.LeaderUp && q.p.SplitAt == 0 && cluster.knobs.tooBusy(q.Writes) {
 			busy[shardID{q.table.ID, q.index}] = true
 		}
 	}
-	if len(busy) > 0 && 2*len(busy) >= Processors(pic.state, l.o.Tracker) {
+	if len(busy) > 0 && 2*len(busy) >= Processors(cluster.state, l.o.Tracker) {
 		busy = nil
 	}
 	maps.DeleteFunc(l.busy, func(id shardID, _ time.Time) bool { return !busy[id] })

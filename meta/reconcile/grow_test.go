@@ -63,18 +63,18 @@ func TestBusyChildIsLedElsewhere(t *testing.T) {
 	w := newWorld(t, 1, 3)
 	w.create("t", [][]int64{{1, 2, 3}, {1, 2, 3}})
 	w.settle(10, 0)
-	pic, k := newPicture(w.s, w, Input{}), Knobs{ShardWrites: 10}
-	pic.active = slices.Collect(pic.all)
-	parent, child := pic.active[0], pic.active[1]
+	cluster, k := newPicture(w.s, w, Input{}), Knobs{ShardWrites: 10}
+	cluster.active = slices.Collect(cluster.all)
+	parent, child := cluster.active[0], cluster.active[1]
 	parent.Leader, parent.Writes, child.Writes = child.Leader, 5, 5
-	require.Empty(t, relief(pic, k), "no split has put them together")
+	require.Empty(t, relief(cluster, k), "no split has put them together")
 	child.p.Base = 1
-	moves := relief(pic, k)
+	moves := relief(cluster, k)
 	require.Len(t, moves, 1)
 	require.Equal(t, child.index, moves[0].Index)
 	require.NotEqual(t, child.Leader.NodeID, moves[0].To)
 	parent.Writes = 1
-	require.Empty(t, relief(pic, k), "another node would be as busy")
+	require.Empty(t, relief(cluster, k), "another node would be as busy")
 }
 
 // The number decides how many shards a table gets. Only machines that would take them may count.

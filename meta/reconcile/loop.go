@@ -74,7 +74,7 @@ type Options struct {
 type Loop struct {
 	o         Options
 	leading   bool
-	pic       picture
+	cluster   clusterState
 	creations map[int32]*creation
 	dropped   map[int32]time.Time   // until when the time of dropped tables was counted
 	stages    map[stageID]time.Time // since when parents are at a stage of their split
@@ -164,7 +164,7 @@ func (l *Loop) wait() {
 func (l *Loop) round(ctx context.Context) {
 	stale := l.o.Tracker.TakeChanged() // before any report is read
 	if !l.o.Group.IsLeader() {
-		l.leading, l.pic = false, picture{}
+		l.leading, l.cluster = false, clusterState{}
 		if leader, _ := l.o.Group.Leader(); leader == 0 { // then this server's own knowledge routes clients
 			l.learn(ctx, l.o.Group.State(), l.o.Now())
 		}
@@ -185,9 +185,9 @@ func (l *Loop) round(ctx context.Context) {
 	l.remember(s, now)
 	l.rememberDropped(s, now)
 	in := l.input(s, now)
-	l.pic.update(s, l.o.Tracker, in, stale)
-	l.watchLoad(&l.pic, now)
-	plan := l.pic.plan(l.o.Tracker, in)
+	l.cluster.update(s, l.o.Tracker, in, stale)
+	l.watchLoad(&l.cluster, now)
+	plan := l.cluster.plan(l.o.Tracker, in)
 	l.forgetStages(s)
 	l.tellDiffering(plan.Differ)
 	l.act(ctx, plan, s, now)
@@ -223,7 +223,7 @@ func (l *Loop) act(ctx context.Context, plan Plan, s *catalog.State, now time.Ti
 		switch c := c.(type) {
 		case *catalog.PurgeTables:
 			l.counted(c)
-		case *catalog.NotePlaces:
+		case *catalog.NotePositions:
 			l.noted = now
 		}
 		l.propose(ctx, c)

@@ -145,7 +145,7 @@ func TestFullDiskTakesNothingAndHoldsNobodyUp(t *testing.T) {
 	*f.servers[3].sync.Disk = arion.DiskStat{CapacityBytes: 100, AvailableBytes: 9}
 	f.w.must(&catalog.SetLevel{Level: catalog.LevelLively})
 	f.settle(f.w.check)
-	require.Equal(t, []int{0, 6, 2}, []int{f.w.on(4), f.w.on(5), f.loop.pic.carried[5].leaders})
+	require.Equal(t, []int{0, 6, 2}, []int{f.w.on(4), f.w.on(5), f.loop.cluster.carried[5].leaders})
 	f.setAlive(2, false)
 	f.settle(f.w.check)
 	require.Zero(t, f.w.on(4))

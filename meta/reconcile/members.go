@@ -30,10 +30,10 @@ type Change struct {
 //	remove:  RetireReplica → leadership goes elsewhere → raft: removed → RemoveReplica → its node puts it aside
 //	replace: add, then remove, for the place of a replica that may still come back or is still useful
 //	         remove, then add, for one that cannot: it only weakens the quorum, and its node may be the only place
-func (p *Plan) members(pic *picture, in Input) {
-	for _, q := range pic.active {
-		if q.table.Made() && q.LeaderUp && pic.nodes[q.Leader.NodeID] != nil && len(q.Members) > 0 && !q.held() {
-			p.membersOf(pic, q, in)
+func (p *Plan) members(cluster *clusterState, in Input) {
+	for _, q := range cluster.active {
+		if q.table.Made() && q.LeaderUp && cluster.nodes[q.Leader.NodeID] != nil && len(q.Members) > 0 && !q.held() {
+			p.membersOf(cluster, q, in)
 		}
 	}
 }
@@ -41,30 +41,30 @@ func (p *Plan) members(pic *picture, in Input) {
 // membersOf plans at most one step for a shard with a working leader. It first resolves
 // disagreements between raft and the catalog, then continues a change in progress, and only then
 // considers a new one.
-func (p *Plan) membersOf(pic *picture, q *shardView, in Input) {
+func (p *Plan) membersOf(cluster *clusterState, q *shardView, in Input) {
 	if stray := q.stray(); stray != nil {
-		p.removeStray(pic, q, stray)
+		p.removeStray(cluster, q, stray)
 		return
 	}
-	if m := pic.unknown(q); m != nil {
+	if m := cluster.unknown(q); m != nil {
 		p.command(&catalog.AdoptReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: m.ReplicaID, NodeID: m.NodeID, Voting: m.Voting})
 		return
 	}
 	for _, r := range q.Replicas {
 		switch {
 		case r.Leaving:
-			p.remove(pic, q, r)
+			p.remove(cluster, q, r)
 			return
 		case !r.Voting:
-			p.add(pic, q, r, in)
+			p.add(cluster, q, r, in)
 			return
 		}
 	}
-	p.next(pic, q, in)
+	p.next(cluster, q, in)
 }
 
-func (p *Plan) change(pic *picture, q *shardView, op arion.MemberOp, r catalog.Replica, done catalog.Command) {
-	p.Changes = append(p.Changes, Change{TableID: q.table.ID, Shard: q.index, Group: q.p.Group, On: pic.nodes[q.Leader.NodeID].Node,
+func (p *Plan) change(cluster *clusterState, q *shardView, op arion.MemberOp, r catalog.Replica, done catalog.Command) {
+	p.Changes = append(p.Changes, Change{TableID: q.table.ID, Shard: q.index, Group: q.p.Group, On: cluster.nodes[q.Leader.NodeID].Node,
 		Op: op, Replica: r, ConfigIndex: q.ConfigIndex, Done: done})
 }
 
@@ -83,11 +83,11 @@ func (q *shardView) stray() *arion.ReplicaMember {
 
 // unknown returns a raft member that the catalog does not know and could adopt now, or nil. See
 // catalog.AdoptReplica.
-func (pic *picture) unknown(q *shardView) *arion.ReplicaMember {
+func (cluster *clusterState) unknown(q *shardView) *arion.ReplicaMember {
 	for _, m := range q.Members {
 		_, there := q.p.Find(m.ReplicaID)
 		_, taken := q.p.On(m.NodeID)
-		if !there && !taken && pic.nodes[m.NodeID] != nil && !q.p.Changing() {
+		if !there && !taken && cluster.nodes[m.NodeID] != nil && !q.p.Changing() {
 			return m
 		}
 	}
@@ -96,32 +96,32 @@ func (pic *picture) unknown(q *shardView) *arion.ReplicaMember {
 
 // removeStray removes a member from raft that the catalog has already given up. Nothing is left to
 // record afterwards. A voter stays for as long as the others alone would have no quorum.
-func (p *Plan) removeStray(pic *picture, q *shardView, m *arion.ReplicaMember) {
-	if !m.Voting || pic.quorumWithout(q, m.ReplicaID) {
-		p.change(pic, q, arion.MemberOp_REMOVE, catalog.Replica{ID: m.ReplicaID, NodeID: m.NodeID}, nil)
+func (p *Plan) removeStray(cluster *clusterState, q *shardView, m *arion.ReplicaMember) {
+	if !m.Voting || cluster.quorumWithout(q, m.ReplicaID) {
+		p.change(cluster, q, arion.MemberOp_REMOVE, catalog.Replica{ID: m.ReplicaID, NodeID: m.NodeID}, nil)
 	}
 }
 
 // remove plans the next step for a leaving replica: move leadership away from it, then remove it
 // from raft. The request is sent even if reports show that it is no member, since they may be
 // stale; only the leader's reply triggers RemoveReplica.
-func (p *Plan) remove(pic *picture, q *shardView, r track.Replica) {
+func (p *Plan) remove(cluster *clusterState, q *shardView, r track.Replica) {
 	if r.ID == q.Leader.ID {
-		p.leadElsewhere(pic, q, r.ID)
+		p.leadElsewhere(cluster, q, r.ID)
 		return
 	}
-	if m := q.Member(r.ID); m != nil && m.Voting && !pic.quorumWithout(q, r.ID) {
+	if m := q.Member(r.ID); m != nil && m.Voting && !cluster.quorumWithout(q, r.ID) {
 		// Removing it would cost the quorum, and a leaving replica blocks all other changes,
 		// including repair. Withdraw the retirement.
 		p.command(&catalog.RestoreReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: r.ID})
 		return
 	}
-	p.change(pic, q, arion.MemberOp_REMOVE, r.Replica, &catalog.RemoveReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: r.ID})
+	p.change(cluster, q, arion.MemberOp_REMOVE, r.Replica, &catalog.RemoveReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: r.ID})
 }
 
 // quorumWithout reports whether the group could still commit without the replica. It counts raft's
 // voters, not the catalog's, and as working only those that follow the current leader.
-func (pic *picture) quorumWithout(q *shardView, replicaID int64) bool {
+func (cluster *clusterState) quorumWithout(q *shardView, replicaID int64) bool {
 	voters, working := 0, 0
 	for _, m := range q.Members {
 		if !m.Voting || m.ReplicaID == replicaID {
@@ -137,26 +137,26 @@ func (pic *picture) quorumWithout(q *shardView, replicaID int64) bool {
 
 // leadElsewhere asks the leader to hand over: to the replica that takes its place if there is one, else to the node that
 // leads least.
-func (p *Plan) leadElsewhere(pic *picture, q *shardView, leaving int64) {
+func (p *Plan) leadElsewhere(cluster *clusterState, q *shardView, leaving int64) {
 	best, found := track.Replica{}, false
 	for _, r := range q.Replicas {
 		if !r.Settled() || !r.Follows || r.ID == q.Leader.ID {
 			continue
 		}
-		if !found || pic.rankLeader(r, leaving) < pic.rankLeader(best, leaving) {
+		if !found || cluster.rankLeader(r, leaving) < cluster.rankLeader(best, leaving) {
 			best, found = r, true
 		}
 	}
 	if found {
-		p.Moves = append(p.Moves, Move{TableID: q.table.ID, Shard: q.index, Group: q.p.Group, From: pic.nodes[q.Leader.NodeID].Node, To: best.Replica})
-		pic.nodes[best.NodeID].leaders++
+		p.Moves = append(p.Moves, Move{TableID: q.table.ID, Shard: q.index, Group: q.p.Group, From: cluster.nodes[q.Leader.NodeID].Node, To: best.Replica})
+		cluster.nodes[best.NodeID].leaders++
 	}
 }
 
 // rankLeader ranks a candidate for leadership; lower is better. An active, live node matters most,
 // then being the replacement of the leaving replica, then leading few shards.
-func (pic *picture) rankLeader(r track.Replica, leaving int64) int {
-	n := pic.nodes[r.NodeID]
+func (cluster *clusterState) rankLeader(r track.Replica, leaving int64) int {
+	n := cluster.nodes[r.NodeID]
 	rank := n.leaders
 	if r.Replaces == leaving {
 		rank -= 1 << 20
@@ -169,17 +169,17 @@ func (pic *picture) rankLeader(r track.Replica, leaving int64) int {
 
 // add plans the next step for a replica that is not yet a voter in the catalog. A promotion that
 // raft has already committed is recorded before cancellation is considered.
-func (p *Plan) add(pic *picture, q *shardView, r track.Replica, in Input) {
+func (p *Plan) add(cluster *clusterState, q *shardView, r track.Replica, in Input) {
 	m := q.Member(r.ID)
 	switch {
 	case m != nil && m.Voting:
 		p.command(&catalog.PromoteReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: r.ID})
-	case pic.calledOff(q, r, in):
+	case cluster.calledOff(q, r, in):
 		p.command(&catalog.RetireReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: r.ID})
 	case m == nil && r.Heard && r.NodeUp:
-		p.change(pic, q, arion.MemberOp_ADD_NONVOTING, r.Replica, nil)
+		p.change(cluster, q, arion.MemberOp_ADD_NONVOTING, r.Replica, nil)
 	case m != nil && r.Follows && in.CaughtUp(q, r):
-		p.change(pic, q, arion.MemberOp_PROMOTE, r.Replica, nil)
+		p.change(cluster, q, arion.MemberOp_PROMOTE, r.Replica, nil)
 	}
 }
 
@@ -189,9 +189,9 @@ const absentAfter = 30 * time.Second
 
 // calledOff reports whether to abandon the addition of r, which does not vote yet: either its node
 // has become unsuitable, or the reason for adding it has disappeared.
-func (pic *picture) calledOff(q *shardView, r track.Replica, in Input) bool {
-	n := pic.nodes[r.NodeID]
-	if pic.gone(r) || n.State == catalog.NodeDraining || !n.alive && away(n.Node, in.NowUnixSec) > absentAfter {
+func (cluster *clusterState) calledOff(q *shardView, r track.Replica, in Input) bool {
+	n := cluster.nodes[r.NodeID]
+	if cluster.gone(r) || n.State == catalog.NodeDraining || !n.alive && away(n.Node, in.NowUnixSec) > absentAfter {
 		return true // somewhere else, then
 	}
 	at := slices.IndexFunc(q.Replicas, func(o track.Replica) bool { return o.ID == r.Replaces })
@@ -203,7 +203,7 @@ func (pic *picture) calledOff(q *shardView, r track.Replica, in Input) bool {
 	case catalog.ForRepair:
 		return old.Follows // it came back, with its data
 	case catalog.ForDrain:
-		return pic.nodes[old.NodeID].State == catalog.NodeActive
+		return cluster.nodes[old.NodeID].State == catalog.NodeActive
 	}
 	return false
 }
@@ -222,54 +222,54 @@ func (q *shardView) voters() int {
 // next starts a membership change for a shard that has none in progress. In order of priority it
 // retires a lost or surplus replica, adds a missing one, or starts replacing one on a dead or
 // draining node.
-func (p *Plan) next(pic *picture, q *shardView, in Input) {
+func (p *Plan) next(cluster *clusterState, q *shardView, in Input) {
 	voters, want := q.voters(), int(q.table.ReplicaCount)
-	if victim, ok := pic.victim(q, voters > want); ok {
-		if pic.quorumWithout(q, victim.ID) && (pic.gone(victim) || q.othersWork(victim.ID)) {
+	if victim, ok := cluster.victim(q, voters > want); ok {
+		if cluster.quorumWithout(q, victim.ID) && (cluster.gone(victim) || q.othersWork(victim.ID)) {
 			p.command(&catalog.RetireReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: victim.ID})
-			if n := pic.nodes[victim.NodeID]; n != nil {
+			if n := cluster.nodes[victim.NodeID]; n != nil {
 				n.replicas-- // the next shard sees it, so that they do not all go from one node
 			}
 		}
 		return
 	}
 	if voters < want {
-		p.place(pic, q, 0, catalog.ForRepair, in)
+		p.place(cluster, q, 0, catalog.ForRepair, in)
 		return
 	}
 	for _, r := range q.Replicas {
-		switch n := pic.nodes[r.NodeID]; {
-		case pic.gone(r):
-			p.place(pic, q, r.ID, catalog.ForRepair, in)
+		switch n := cluster.nodes[r.NodeID]; {
+		case cluster.gone(r):
+			p.place(cluster, q, r.ID, catalog.ForRepair, in)
 			return
 		case n.State == catalog.NodeDraining && q.othersWork(r.ID):
-			p.place(pic, q, r.ID, catalog.ForDrain, in)
+			p.place(cluster, q, r.ID, catalog.ForDrain, in)
 			return
 		}
 	}
 }
 
-// place adds a replica if a node can take one now. It counts the copy in the picture, so that the
+// place adds a replica if a node can take one now. It counts the copy in the cluster state, so that the
 // following shards of this round respect the limits and spread over other nodes.
-func (p *Plan) place(pic *picture, q *shardView, replaces int64, why catalog.Reason, in Input) {
-	to, ok := pic.target(q, replaces, in.Knobs)
+func (p *Plan) place(cluster *clusterState, q *shardView, replaces int64, why catalog.Reason, in Input) {
+	to, ok := cluster.target(q, replaces, in.Knobs)
 	if !ok {
 		return
 	}
 	p.command(&catalog.AddReplica{TableID: q.table.ID, Shard: q.index, NodeID: to, Replaces: replaces, Why: why})
-	pic.copying(q, pic.nodes[to], why)
-	pic.nodes[to].replicas++
+	cluster.copying(q, cluster.nodes[to], why)
+	cluster.nodes[to].replicas++
 }
 
 // victim picks the replica that should go before anything else happens: one that can never come back, or the least useful
 // one of too many. A last replica never goes.
-func (pic *picture) victim(q *shardView, tooMany bool) (track.Replica, bool) {
-	if len(q.Replicas) < 2 || !tooMany && !slices.ContainsFunc(q.Replicas, pic.lost) {
+func (cluster *clusterState) victim(q *shardView, tooMany bool) (track.Replica, bool) {
+	if len(q.Replicas) < 2 || !tooMany && !slices.ContainsFunc(q.Replicas, cluster.lost) {
 		return track.Replica{}, false
 	}
 	best, rank := track.Replica{}, 0
 	for _, r := range q.Replicas {
-		score := pic.uselessness(q, r)
+		score := cluster.uselessness(q, r)
 		if best.ID == 0 || score > rank {
 			best, rank = r, score
 		}
@@ -281,10 +281,10 @@ func (pic *picture) victim(q *shardView, tooMany bool) (track.Replica, bool) {
 //
 // The highest score goes first. The conditions are listed from least to most important, and each
 // has a bit of its own, so it outweighs all earlier ones together.
-func (pic *picture) uselessness(q *shardView, r track.Replica) int {
-	n, score := pic.nodes[r.NodeID], 0
+func (cluster *clusterState) uselessness(q *shardView, r track.Replica) int {
+	n, score := cluster.nodes[r.NodeID], 0
 	replaced := slices.ContainsFunc(q.Replicas, func(o track.Replica) bool { return o.Replaces == r.ID })
-	for i, is := range []bool{r.ID != q.Leader.ID, pic.crowded(q, r), n != nil && n.State != catalog.NodeActive, !r.Follows, replaced, pic.gone(r), pic.lost(r)} {
+	for i, is := range []bool{r.ID != q.Leader.ID, cluster.crowded(q, r), n != nil && n.State != catalog.NodeActive, !r.Follows, replaced, cluster.gone(r), cluster.lost(r)} {
 		if is {
 			score |= 1 << (i + 20)
 		}
@@ -297,10 +297,10 @@ func (pic *picture) uselessness(q *shardView, r track.Replica) int {
 
 // crowded reports whether another replica of the shard is in the same zone as r. Nodes without a
 // zone are never crowded.
-func (pic *picture) crowded(q *shardView, r track.Replica) bool {
-	n := pic.nodes[r.NodeID]
+func (cluster *clusterState) crowded(q *shardView, r track.Replica) bool {
+	n := cluster.nodes[r.NodeID]
 	return n != nil && n.Zone != "" && slices.ContainsFunc(q.Replicas, func(o track.Replica) bool {
-		other := pic.nodes[o.NodeID]
+		other := cluster.nodes[o.NodeID]
 		return o.ID != r.ID && other != nil && other.Zone == n.Zone
 	})
 }
@@ -312,8 +312,8 @@ func (q *shardView) othersWork(replicaID int64) bool {
 }
 
 // counted ends changes of replica counts that all shards have followed.
-func (p *Plan) counted(pic *picture) {
-	for _, t := range pic.recounted {
+func (p *Plan) counted(cluster *clusterState) {
+	for _, t := range cluster.recounted {
 		pending := func(q catalog.Shard) bool {
 			return len(q.Replicas) > 0 && len(q.Replicas) != int(t.ReplicaCount) || q.Changing()
 		}
@@ -327,9 +327,9 @@ func (p *Plan) counted(pic *picture) {
 //
 // A node that holds replicas and has been silent for the repair delay is added to p.Ask. Its
 // replicas are replaced only if that direct call fails as well.
-func (p *Plan) silence(pic *picture, in Input) {
-	for _, n := range pic.state.Nodes() {
-		v := pic.nodes[n.ID]
+func (p *Plan) silence(cluster *clusterState, in Input) {
+	for _, n := range cluster.state.Nodes() {
+		v := cluster.nodes[n.ID]
 		switch {
 		case n.State == catalog.NodeReplaced || in.Young:
 		case v.alive && n.AwaySinceUnixSec != 0:
@@ -337,7 +337,7 @@ func (p *Plan) silence(pic *picture, in Input) {
 		case !v.alive && n.AwaySinceUnixSec == 0:
 			p.command(&catalog.NoteAway{NodeID: n.ID, UnixSec: in.NowUnixSec})
 		case !v.alive && away(n, in.NowUnixSec) >= in.Knobs.RepairDelay:
-			if len(pic.state.TablesOn(n.ID)) > 0 {
+			if len(cluster.state.TablesOn(n.ID)) > 0 {
 				p.Ask = append(p.Ask, n)
 			}
 		}

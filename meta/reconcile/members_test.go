@@ -376,8 +376,8 @@ func TestWhichOfTooManyReplicasGoes(t *testing.T) {
 		{"it is lost", func() { w.nodes[5].lost[replicaID{shardID{1, 0}, 5}] = true }, 5},
 	} {
 		step.happens()
-		pic := newPicture(w.s, w, Input{})
-		victim, _ := pic.victim(&pic.table(1).shards[0], true)
+		cluster := newPicture(w.s, w, Input{})
+		victim, _ := cluster.victim(&cluster.table(1).shards[0], true)
 		require.Equal(t, step.want, victim.ID, step.why)
 	}
 }

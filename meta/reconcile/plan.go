@@ -16,7 +16,7 @@ import (
 type View interface {
 	Alive(nodeID int64) bool
 	KnownVersion(nodeID int64) uint64
-	Place(nodeID int64) identity.Place // how far it had come when it was heard of last
+	Position(nodeID int64) identity.Position // how far it had come when it was heard of last
 	Shard(t *catalog.Table, index int32) track.View
 	Disk(nodeID int64) arion.DiskStat
 }
@@ -80,9 +80,9 @@ type Input struct {
 	Waited func(table, parent int32, stage splitStage) time.Duration
 }
 
-// plan decides what should happen next. The picture must be updated before each call.
-func (pic *picture) plan(v View, in Input) Plan {
-	s := pic.state
+// plan decides what should happen next. The cluster state must be updated before each call.
+func (cluster *clusterState) plan(v View, in Input) Plan {
+	s := cluster.state
 	var p Plan
 	if s.Settings.ClusterName == "" && in.Cluster != "" {
 		p.Commands = append(p.Commands, &catalog.NameCluster{Name: in.Cluster})
@@ -100,11 +100,11 @@ func (pic *picture) plan(v View, in Input) Plan {
 	}
 	p.countDown(s, v, in)
 	if in.Confirm {
-		p.confirm(pic)
+		p.confirm(cluster)
 	}
 	p.places(s, v, in)
-	p.split(s, pic.splitting, v, in)
-	p.arrange(pic, in)
+	p.split(s, cluster.splitting, v, in)
+	p.arrange(cluster, in)
 	p.poke(s, v)
 	return p
 }
@@ -171,8 +171,8 @@ func progress(t *catalog.Table, v View) int {
 
 // confirm finds terms that are newer than the recorded ones. They are recorded, so that what routing shows never goes back,
 // not even over a restart of all metas.
-func (p *Plan) confirm(pic *picture) {
-	for _, q := range pic.active {
+func (p *Plan) confirm(cluster *clusterState) {
+	for _, q := range cluster.active {
 		if q.LeaderUp && q.unconfirmed() && len(p.Claims) < maxConfirmed {
 			p.Claims = append(p.Claims, catalog.LeaderEvent{TableID: q.table.ID, Shard: q.index, Term: q.Term, ReplicaID: q.Leader.ID})
 		}
@@ -186,15 +186,15 @@ func (q *shardView) unconfirmed() bool { return q.Term > q.p.Term || q.p.Leader 
 // places records how far nodes have come, so that an older copy of a node's directory is recognised: now and then those of all
 // nodes, in one command, and that of a node that fell silent at once.
 func (p *Plan) places(s *catalog.State, v View, in Input) {
-	heard := map[int64]identity.Place{}
+	heard := map[int64]identity.Position{}
 	for _, n := range s.Nodes() {
-		at := v.Place(n.ID)
-		if at.Life == n.Place.Life && at.Log > n.Place.Log && (in.NotePlaces || !v.Alive(n.ID)) {
+		at := v.Position(n.ID)
+		if at.Life == n.Position.Life && at.Log > n.Position.Log && (in.NotePlaces || !v.Alive(n.ID)) {
 			heard[n.ID] = at
 		}
 	}
 	if len(heard) > 0 {
-		p.command(&catalog.NotePlaces{Places: heard})
+		p.command(&catalog.NotePositions{Positions: heard})
 	}
 }
 

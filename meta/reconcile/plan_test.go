@@ -18,12 +18,12 @@ import (
 type fakeView struct {
 	dead   map[int64]bool
 	known  map[int64]uint64
-	places map[int64]identity.Place
+	places map[int64]identity.Position
 	up     map[int32]track.View // by shard
 }
 
 func (v *fakeView) Alive(id int64) bool                            { return !v.dead[id] }
-func (v *fakeView) Place(id int64) identity.Place                  { return v.places[id] }
+func (v *fakeView) Position(id int64) identity.Position            { return v.places[id] }
 func (v *fakeView) KnownVersion(id int64) uint64                   { return v.known[id] }
 func (v *fakeView) Shard(_ *catalog.Table, index int32) track.View { return v.up[index] }
 
@@ -64,11 +64,11 @@ func input(age time.Duration) Input {
 
 // Places are recorded together now and then, and at once of a node that fell silent.
 func TestPlacesAreNoted(t *testing.T) {
-	v := &fakeView{places: map[int64]identity.Place{1: {Log: 5}, 2: {Log: 7}, 3: {Life: 9, Log: 8}}}
-	noted := func(in Input) map[int64]identity.Place {
+	v := &fakeView{places: map[int64]identity.Position{1: {Log: 5}, 2: {Log: 7}, 3: {Life: 9, Log: 8}}}
+	noted := func(in Input) map[int64]identity.Position {
 		for _, c := range planOnce(state(t), v, in).Commands {
-			if n, ok := c.(*catalog.NotePlaces); ok {
-				return n.Places
+			if n, ok := c.(*catalog.NotePositions); ok {
+				return n.Positions
 			}
 		}
 		return nil
@@ -76,9 +76,9 @@ func TestPlacesAreNoted(t *testing.T) {
 	in := input(0)
 	require.Nil(t, noted(in))
 	v.dead = map[int64]bool{2: true}
-	require.Equal(t, map[int64]identity.Place{2: {Log: 7}}, noted(in))
+	require.Equal(t, map[int64]identity.Position{2: {Log: 7}}, noted(in))
 	in.NotePlaces = true
-	require.Equal(t, map[int64]identity.Place{1: {Log: 5}, 2: {Log: 7}}, noted(in), "the third has begun another life")
+	require.Equal(t, map[int64]identity.Position{1: {Log: 5}, 2: {Log: 7}}, noted(in), "the third has begun another life")
 }
 
 func TestPlan(t *testing.T) {

@@ -151,9 +151,9 @@ func TestPlacesAreRecordedOnceASecond(t *testing.T) {
 		f.loop.round(t.Context())
 		f.loop.wait()
 	}
-	require.EqualValues(t, 1, f.w.s.Node(1).Place.Log)
+	require.EqualValues(t, 1, f.w.s.Node(1).Position.Log)
 	f.run(1)
-	require.EqualValues(t, 5, f.w.s.Node(1).Place.Log)
+	require.EqualValues(t, 5, f.w.s.Node(1).Position.Log)
 	require.Equal(t, 2, f.commands)
 }
 

@@ -182,7 +182,7 @@ func (s simulation) restartAll() {
 		}
 		id := n.sync.Node.NodeID
 		s.w.must(&catalog.SetNodeState{NodeID: id, State: catalog.NodeRelieved})
-		for began := s.w.now; s.loop.pic.carried[id].leaders > 0; s.run(1) {
+		for began := s.w.now; s.loop.cluster.carried[id].leaders > 0; s.run(1) {
 			require.Less(s.t, s.w.now-began, int64(600), "node %d keeps leaders", id)
 		}
 		s.setAlive(id, false)

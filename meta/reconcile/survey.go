@@ -23,16 +23,16 @@ type NodeStatus struct {
 
 // Nodes surveys the replica servers that were not replaced, by address.
 func Nodes(s *catalog.State, v View) []NodeStatus {
-	pic := newPicture(s, v, Input{})
+	cluster := newPicture(s, v, Input{})
 	held, stuck, stuckLeaders := map[int64]int{}, map[int64]int{}, map[int64]int{}
-	for q := range pic.all {
+	for q := range cluster.all {
 		for _, r := range q.p.Replicas {
 			held[r.NodeID]++
-			if n := pic.nodes[r.NodeID]; n != nil && n.State == catalog.NodeDraining && !pic.hasRoom(q) {
+			if n := cluster.nodes[r.NodeID]; n != nil && n.State == catalog.NodeDraining && !cluster.hasRoom(q) {
 				stuck[r.NodeID]++
 			}
 		}
-		if q.LeaderUp && q.table.Live() && !pic.hasSuccessor(q) {
+		if q.LeaderUp && q.table.Live() && !cluster.hasSuccessor(q) {
 			stuckLeaders[q.Leader.NodeID]++
 		}
 	}
@@ -41,7 +41,7 @@ func Nodes(s *catalog.State, v View) []NodeStatus {
 		if n.State == catalog.NodeReplaced {
 			continue
 		}
-		v := pic.nodes[n.ID]
+		v := cluster.nodes[n.ID]
 		out = append(out, NodeStatus{Node: n, Alive: v.alive, Replicas: held[n.ID], Leaders: v.leaders, Copies: v.copies,
 			Stuck: stuck[n.ID], StuckLeaders: stuckLeaders[n.ID]})
 	}
@@ -49,9 +49,9 @@ func Nodes(s *catalog.State, v View) []NodeStatus {
 }
 
 // hasSuccessor reports whether the shard has another settled replica on a node that may lead.
-func (pic *picture) hasSuccessor(q *shardView) bool {
+func (cluster *clusterState) hasSuccessor(q *shardView) bool {
 	for _, r := range q.Replicas {
-		if n := pic.nodes[r.NodeID]; r.ID != q.Leader.ID && r.Settled() && n != nil && n.leads() {
+		if n := cluster.nodes[r.NodeID]; r.ID != q.Leader.ID && r.Settled() && n != nil && n.leads() {
 			return true
 		}
 	}
@@ -61,8 +61,8 @@ func (pic *picture) hasSuccessor(q *shardView) bool {
 // hasRoom reports whether some node could take a further replica of the shard, ignoring the limits
 // on concurrent copies. A shard whose membership is changing, or that has a replica to spare, also
 // counts, so that a drain is not reported as stuck while it uses the last free node.
-func (pic *picture) hasRoom(q *shardView) bool {
-	for id, n := range pic.nodes {
+func (cluster *clusterState) hasRoom(q *shardView) bool {
+	for id, n := range cluster.nodes {
 		if _, holds := q.p.On(id); !holds && n.leads() && !n.full {
 			return true
 		}
@@ -78,15 +78,15 @@ type Trouble struct {
 }
 
 // Troubles lists the unhealthy shards of all tables that have finished creation, dropped ones
-// included. It works on a picture of its own and may run concurrently with the loop.
+// included. It works on a cluster state of its own and may run concurrently with the loop.
 func Troubles(s *catalog.State, v View, k Knobs, nowUnixSec int64) []Trouble {
-	pic := newPicture(s, v, Input{Knobs: k, NowUnixSec: nowUnixSec})
+	cluster := newPicture(s, v, Input{Knobs: k, NowUnixSec: nowUnixSec})
 	var out []Trouble
-	for q := range pic.all {
+	for q := range cluster.all {
 		if !q.table.Made() {
 			continue
 		}
-		if text := pic.trouble(q, k, nowUnixSec); text != "" {
+		if text := cluster.trouble(q, k, nowUnixSec); text != "" {
 			if !q.table.Live() {
 				text = fmt.Sprintf("of the dropped table %q: %s", q.table.Name, text)
 			}
@@ -97,22 +97,22 @@ func Troubles(s *catalog.State, v View, k Knobs, nowUnixSec int64) []Trouble {
 }
 
 // trouble describes the most important problem of a shard, or returns "" if it is healthy.
-func (pic *picture) trouble(q *shardView, k Knobs, now int64) string {
+func (cluster *clusterState) trouble(q *shardView, k Knobs, now int64) string {
 	if !q.LeaderUp {
-		return pic.leaderless(q)
+		return cluster.leaderless(q)
 	}
 	for _, r := range q.Replicas {
 		switch {
 		case r.Leaving:
-			return fmt.Sprintf("replica %d on %s is being removed", r.ID, pic.name(r.NodeID))
+			return fmt.Sprintf("replica %d on %s is being removed", r.ID, cluster.name(r.NodeID))
 		case !r.Voting:
 			return fmt.Sprintf("replica %d is being added on %s (%s): %s, index %d of %d",
-				r.ID, pic.name(r.NodeID), r.Why, strings.ToLower(r.State.String()), r.Applied, q.LeaderApplied())
+				r.ID, cluster.name(r.NodeID), r.Why, strings.ToLower(r.State.String()), r.Applied, q.LeaderApplied())
 		}
 	}
 	for _, r := range q.Replicas {
 		if !r.Follows {
-			return pic.missing(q, r, k, now)
+			return cluster.missing(q, r, k, now)
 		}
 	}
 	if q.unclear {
@@ -121,7 +121,7 @@ func (pic *picture) trouble(q *shardView, k Knobs, now int64) string {
 	}
 	if voters, want := q.voters(), int(q.table.ReplicaCount); voters != want {
 		text := fmt.Sprintf("%d replicas, %d wanted", voters, want)
-		if voters < want && !pic.hasRoom(q) {
+		if voters < want && !cluster.hasRoom(q) {
 			text += ": no node can take another one"
 		}
 		return text
@@ -130,22 +130,22 @@ func (pic *picture) trouble(q *shardView, k Knobs, now int64) string {
 }
 
 // missing says what becomes of a replica that does not follow the leader.
-func (pic *picture) missing(q *shardView, r track.Replica, k Knobs, now int64) string {
-	n := pic.nodes[r.NodeID]
-	text := fmt.Sprintf("replica %d on %s is %s", r.ID, pic.name(r.NodeID), pic.condition(r))
+func (cluster *clusterState) missing(q *shardView, r track.Replica, k Knobs, now int64) string {
+	n := cluster.nodes[r.NodeID]
+	text := fmt.Sprintf("replica %d on %s is %s", r.ID, cluster.name(r.NodeID), cluster.condition(r))
 	switch {
 	case n == nil || n.lost || r.NodeUp:
 	case away(n.Node, now) < k.RepairDelay:
 		return text + fmt.Sprintf(", replaced after %s (%s to go)", k.RepairDelay, (k.RepairDelay-away(n.Node, now)).Round(time.Second))
-	case !pic.hasRoom(q):
+	case !cluster.hasRoom(q):
 		return text + ", and no other node can take its place"
 	}
 	return text
 }
 
 // condition is how a replica that should be at work is not.
-func (pic *picture) condition(r track.Replica) string {
-	n := pic.nodes[r.NodeID]
+func (cluster *clusterState) condition(r track.Replica) string {
+	n := cluster.nodes[r.NodeID]
 	switch {
 	case n == nil || n.lost:
 		return "gone with its node's disk"
@@ -166,7 +166,7 @@ func (pic *picture) condition(r track.Replica) string {
 }
 
 // leaderless says why a shard has no leader, which is a matter of counting who could vote.
-func (pic *picture) leaderless(q *shardView) string {
+func (cluster *clusterState) leaderless(q *shardView) string {
 	if entry, why := q.Stopped(); entry != 0 {
 		return fmt.Sprintf("no leader: its replicas have stopped: %s; start them with the newest release, or `shard.recover` lets them go on behind entry %d",
 			why, entry)
@@ -182,7 +182,7 @@ func (pic *picture) leaderless(q *shardView) string {
 			there++
 			continue
 		}
-		absent = append(absent, fmt.Sprintf("replica %d on %s is %s", r.ID, pic.name(r.NodeID), pic.condition(r)))
+		absent = append(absent, fmt.Sprintf("replica %d on %s is %s", r.ID, cluster.name(r.NodeID), cluster.condition(r)))
 		if r.Outdated {
 			copies++
 		}
@@ -200,8 +200,8 @@ func (pic *picture) leaderless(q *shardView) string {
 	return text + fmt.Sprintf("; it serves again when %d are back, or by `shard.recover`, which may lose writes", voters/2+1)
 }
 
-func (pic *picture) name(nodeID int64) string {
-	if n := pic.nodes[nodeID]; n != nil {
+func (cluster *clusterState) name(nodeID int64) string {
+	if n := cluster.nodes[nodeID]; n != nil {
 		return n.RPCAddress
 	}
 	return nodeText(nodeID)

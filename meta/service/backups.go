@@ -21,7 +21,7 @@ import (
 )
 
 // No table data passes through the commands for backups and restores. A backup is requested by
-// storing a plan in the catalog, which backups.Keeper executes. A restore creates a table with the
+// storing a plan in the catalog, which backups.Scheduler executes. A restore creates a table with the
 // setting RestoredFrom, whose replicas then fetch their own files (see restores.go).
 
 // amount parses an argument of the form name=N, with N from 1 to most. It returns 0 for name=-,
@@ -111,7 +111,7 @@ func (s *Service) enterPlan(ctx context.Context, state *catalog.State, p plan.Pl
 const maxIDLead = time.Minute
 
 // unusedSecond returns the time for the id of a backup that begins now. Ids count whole seconds, and
-// the keeper and the replica servers know a backup by its id alone. The time is therefore moved
+// the scheduler and the replica servers know a backup by its id alone. The time is therefore moved
 // past that of the plan's last backup and of the latest cancelled one, whose plan is gone.
 func (s *Service) unusedSecond(lastID string) time.Time {
 	now := s.o.Now()
@@ -158,7 +158,7 @@ func asJSON(v any) (string, error) {
 	return string(b), err
 }
 
-// cancelBackup deletes a plan. The keeper notices in its next round and stops a running backup.
+// cancelBackup deletes a plan. The scheduler notices in its next round and stops a running backup.
 // Nothing is deleted from the store.
 func (s *Service) cancelBackup(ctx context.Context, state *catalog.State, args []string) (string, error) {
 	if len(args) != 1 {

@@ -111,7 +111,7 @@ func TestNameOfAnOldPlanCanBeUsedAgain(t *testing.T) {
 	require.Equal(t, id, l.plan("p").Run)
 }
 
-// The keeper would take a second backup with the same id for the one that it has finished.
+// The scheduler would take a second backup with the same id for the one that it has finished.
 func TestBackupsWithinOneSecondHaveDifferentIDs(t *testing.T) {
 	l := newLeader(t, 0)
 	first := l.says("backup.create p file:./ every=- keep=-")
@@ -126,7 +126,7 @@ func (l *leader) putFile(name, text string) {
 	require.NoError(l.t, os.WriteFile(path, []byte(text), 0o600))
 }
 
-// The keeper and the replica servers tell backups apart by their ids alone.
+// The scheduler and the replica servers tell backups apart by their ids alone.
 func TestPlanThatIsMadeAgainAtOnceHasANewID(t *testing.T) {
 	l, last := newLeader(t, 0), ""
 	for _, finished := range []bool{false, true, false, false} {

@@ -67,11 +67,11 @@ func (s *Service) catalogReport() *arion.ReplicaReport {
 // can find its replica id or learn of its removal. It reads the local catalog without a barrier and
 // so works without a leader.
 func (s *Service) listMetas(req *rpc.Request) {
-	r := &arion.MetaListResponse{Err: base.ErrorCodeOf(code.OK), Metas: []*arion.MetaPlace{}}
+	r := &arion.MetaListResponse{Err: base.ErrorCodeOf(code.OK), Metas: []*arion.MetaMember{}}
 	metas := s.o.Group.State().Metas()
 	for _, id := range slices.Sorted(maps.Keys(metas)) {
 		m := metas[id]
-		r.Metas = append(r.Metas, &arion.MetaPlace{ReplicaID: int64(id), NodeID: m.NodeID, RPCAddress: m.Address,
+		r.Metas = append(r.Metas, &arion.MetaMember{ReplicaID: int64(id), NodeID: m.NodeID, RPCAddress: m.Address,
 			Joining: m.State == catalog.MetaJoining, Removed: m.State == catalog.MetaRemoved})
 	}
 	req.Reply(r)
@@ -180,7 +180,7 @@ func (s *Service) syncFailure(err error) *arion.SyncResponse {
 func desiredState(state *catalog.State, q *arion.SyncRequest) *arion.SyncResponse {
 	r := syncRefusal(code.OK)
 	r.Version, r.ClusterName = int64(state.Version), state.Settings.ClusterName
-	r.Place, r.Judged = &arion.CatalogPlace{ClusterID: state.Settings.ClusterID, Era: state.Place().Era, Version: r.Version}, q.Obeyed
+	r.Position, r.Judged = &arion.CatalogPosition{ClusterID: state.Settings.ClusterID, Era: state.Position().Era, Version: r.Version}, q.Obeyed
 	if reconcile.Current(state, q) {
 		r.Unchanged = true
 		return r

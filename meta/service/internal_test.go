@@ -55,7 +55,7 @@ func TestMembersAreListedWithoutALeader(t *testing.T) {
 	l.must(&catalog.AddMeta{Address: "b:1"})
 	l.leads = false
 	l.client()(frame.RPCArionMetaList, arion.NewMetaListRequest(), r)
-	require.Equal(t, []*arion.MetaPlace{
+	require.Equal(t, []*arion.MetaMember{
 		{ReplicaID: 1, NodeID: 100, RPCAddress: "a:1"}, {ReplicaID: 2, RPCAddress: "b:1", Removed: true}, {ReplicaID: 3, RPCAddress: "b:1", Joining: true},
 	}, r.Metas)
 }
@@ -66,7 +66,7 @@ func TestNodeGetsNoAssignmentsUntilItsRegistrationIsCommitted(t *testing.T) {
 		l.o.Group = undecided{l, why}
 		r := l.sync(l.ctx, syncOf(1, "c", nil), l.now, "")
 		require.Equal(t, want, r.Err.Code())
-		require.Nil(t, r.Place)
+		require.Nil(t, r.Position)
 		require.False(t, r.Expelled || l.o.Tracker.Alive(1))
 	}
 }

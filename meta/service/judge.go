@@ -19,8 +19,8 @@ import (
 // an old copy, or belong to another cluster. The server is then refused and keeps everything it
 // has. See catalog/history.go and docs/design/0011.
 
-// doubt is why a node is refused.
-type doubt struct {
+// nodeRefusal is why a node is refused.
+type nodeRefusal struct {
 	text string
 	// blocks is set if the node seems to hold tables that this catalog has lost. No table may be
 	// created meanwhile: an application that creates its table when it is missing would take the
@@ -31,39 +31,39 @@ type doubt struct {
 // judge returns why a node must be refused, or nil if it may take assignments from this catalog. A
 // node that names this cluster's id is judged by the last catalog version that it acted on. One
 // that names no cluster id is accepted only if the catalog knows all its tables.
-func (s *Service) judge(state *catalog.State, q *arion.SyncRequest) *doubt {
-	name, obeyed := cmp.Or(state.Settings.ClusterName, s.o.Cluster), cmp.Or(q.Obeyed, &arion.CatalogPlace{})
+func (s *Service) judge(state *catalog.State, q *arion.SyncRequest) *nodeRefusal {
+	name, obeyed := cmp.Or(state.Settings.ClusterName, s.o.Cluster), cmp.Or(q.Obeyed, &arion.CatalogPosition{})
 	ours := fmt.Sprintf("cluster %q (id %016x)", name, state.Settings.ClusterID)
 	switch {
 	case q.ClusterName != name:
-		return &doubt{text: fmt.Sprintf("this is %s, the node belongs to cluster %q (id %016x) by its node.cluster", ours, q.ClusterName, obeyed.ClusterID)}
+		return &nodeRefusal{text: fmt.Sprintf("this is %s, the node belongs to cluster %q (id %016x) by its node.cluster", ours, q.ClusterName, obeyed.ClusterID)}
 	case len(q.Replicas) == 0 && !partial(q) && (obeyed.ClusterID != state.Settings.ClusterID || len(state.TablesOn(q.Node.NodeID)) == 0):
 		return nil // it has nothing to lose, and an older copy gives it nothing to begin anew that goes on elsewhere
 	case obeyed.ClusterID == state.Settings.ClusterID:
-		return judgePlace(state, q.Node.NodeID, catalog.Place{Era: obeyed.Era, Version: uint64(obeyed.Version)})
+		return judgePosition(state, q.Node.NodeID, catalog.Position{Era: obeyed.Era, Version: uint64(obeyed.Version)})
 	case obeyed.ClusterID != 0:
-		return &doubt{fmt.Sprintf("this is %s without the tables that the node holds, which are of another one with that name (id %016x)", ours, obeyed.ClusterID), len(state.Tables()) == 0}
+		return &nodeRefusal{fmt.Sprintf("this is %s without the tables that the node holds, which are of another one with that name (id %016x)", ours, obeyed.ClusterID), len(state.Tables()) == 0}
 	}
 	for _, r := range q.Replicas {
 		if !known(state, r) {
-			return &doubt{fmt.Sprintf("the catalog of %s does not know table %d (%016x), of which the node holds data", ours, r.TableID, r.TableNumber), true}
+			return &nodeRefusal{fmt.Sprintf("the catalog of %s does not know table %d (%016x), of which the node holds data", ours, r.TableID, r.TableNumber), true}
 		}
 	}
 	return nil
 }
 
-// judgePlace explains a node's catalog.Standing. A node that is merely too old to judge does not
+// judgePosition explains a node's catalog.Standing. A node that is merely too old to judge does not
 // block the creation of tables, since it is no evidence of a lost catalog.
-func judgePlace(state *catalog.State, node int64, p catalog.Place) *doubt {
+func judgePosition(state *catalog.State, node int64, p catalog.Position) *nodeRefusal {
 	switch state.JudgeNode(node, p) {
 	case catalog.Followed:
 		return nil
 	case catalog.TooOld:
-		return &doubt{text: "the node was away for so long that the catalog cannot tell any more whether it is the one that the node knows"}
+		return &nodeRefusal{text: "the node was away for so long that the catalog cannot tell any more whether it is the one that the node knows"}
 	case catalog.Ahead:
-		return &doubt{fmt.Sprintf("this catalog is an older copy: the node has seen version %d of an era in which it got to %d", p.Version, state.EndOf(p.Era)), true}
+		return &nodeRefusal{fmt.Sprintf("this catalog is an older copy: the node has seen version %d of an era in which it got to %d", p.Version, state.EndOf(p.Era)), true}
 	}
-	return &doubt{fmt.Sprintf("this catalog is an older copy: it does not know the era %016x, in which the node has seen version %d", p.Era, p.Version), true}
+	return &nodeRefusal{fmt.Sprintf("this catalog is an older copy: it does not know the era %016x, in which the node has seen version %d", p.Era, p.Version), true}
 }
 
 // known reports whether the replica's table is in the catalog or was purged from it. It compares
@@ -78,7 +78,7 @@ func known(state *catalog.State, r *arion.ReplicaReport) bool {
 
 // refuse records a refusal in the tracker, for node.refused and awaitFirstSyncs, and returns the
 // error for the node. The reports that match this catalog are still used for routing.
-func (s *Service) refuse(state *catalog.State, q *arion.SyncRequest, d *doubt) error {
+func (s *Service) refuse(state *catalog.State, q *arion.SyncRequest, d *nodeRefusal) error {
 	held := q.Replicas
 	q.Replicas = reconcile.Ours(state, held)
 	s.o.Tracker.Refused(q, track.Refusal{Node: q.Node, Replicas: len(held), Why: d.text, Blocks: d.blocks})
@@ -91,7 +91,7 @@ func (s *Service) refuse(state *catalog.State, q *arion.SyncRequest, d *doubt) e
 // leader has, as happens when a machine is resumed from a memory snapshot. Without it the catalog
 // would reach that version again with other contents, and the node would be accepted.
 func (s *Service) endStaleEra(ctx context.Context, state *catalog.State, q *arion.SyncRequest) {
-	p, now := q.GetObeyed(), state.Place()
+	p, now := q.GetObeyed(), state.Position()
 	if p != nil && p.Era == now.Era && uint64(p.Version) > now.Version {
 		_, _ = s.o.Group.Propose(ctx, catalog.NewEra()) // the node comes again
 	}

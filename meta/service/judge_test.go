@@ -12,7 +12,7 @@ import (
 )
 
 // syncOf is what a node says that obeyed a catalog until now, nil if it is new.
-func syncOf(node int64, cluster string, obeyed *arion.CatalogPlace) *arion.SyncRequest {
+func syncOf(node int64, cluster string, obeyed *arion.CatalogPosition) *arion.SyncRequest {
 	return &arion.SyncRequest{
 		Node:        &arion.NodeEndpoint{NodeID: node, Boot: 1, Role: arion.NodeRole_REPLICA, RPCAddress: address(node)},
 		ClusterName: cluster, Obeyed: obeyed,
@@ -28,15 +28,15 @@ func held(table int32) []*arion.ReplicaReport {
 func TestJudge(t *testing.T) {
 	l := newLeader(t, 3)
 	table := l.create("a", 1, 2, 3)
-	id, now := l.state.Settings.ClusterID, l.state.Place()
+	id, now := l.state.Settings.ClusterID, l.state.Position()
 	own := []*arion.ReplicaReport{{TableID: table.ID, TableNumber: table.Number, ReplicaID: 1}}
-	place := func(cluster, era int64, version uint64) *arion.CatalogPlace {
-		return &arion.CatalogPlace{ClusterID: cluster, Era: era, Version: int64(version)}
+	place := func(cluster, era int64, version uint64) *arion.CatalogPosition {
+		return &arion.CatalogPosition{ClusterID: cluster, Era: era, Version: int64(version)}
 	}
 	for _, tc := range []struct {
 		name    string
 		cluster string
-		obeyed  *arion.CatalogPlace
+		obeyed  *arion.CatalogPosition
 		holds   []*arion.ReplicaReport
 		doubt   string // empty: it may stay
 		blocks  bool
@@ -79,13 +79,13 @@ func TestSync(t *testing.T) {
 	require.Equal(t, table.Shards[0].Group, r.Replicas[0].Group)
 	require.False(t, r.Unchanged)
 
-	q = syncOf(1, "c", r.Place)
+	q = syncOf(1, "c", r.Position)
 	q.KnownVersion = r.Version
 	r = l.sync(ctx, q, l.now, "")
 	require.True(t, r.Unchanged)
 	require.Empty(t, r.Replicas)
 
-	r = l.sync(ctx, syncOf(2, "c", r.Place), l.now, "")
+	r = l.sync(ctx, syncOf(2, "c", r.Position), l.now, "")
 	require.Empty(t, r.Replicas, "it is the other one's")
 
 	meta := syncOf(1, "c", nil)
@@ -141,7 +141,7 @@ func TestLivesOfANode(t *testing.T) {
 func TestPartialSync(t *testing.T) {
 	l := newLeader(t, 2)
 	table := l.create("a", 1, 2)
-	place := l.sync(t.Context(), syncOf(1, "c", nil), l.now, "").Place
+	place := l.sync(t.Context(), syncOf(1, "c", nil), l.now, "").Position
 	report := &arion.ReplicaReport{TableID: table.ID, TableNumber: table.Number, Group: table.Shards[0].Group, ReplicaID: 1}
 	send := func(id, since int64, reports ...*arion.ReplicaReport) *arion.SyncResponse {
 		q := syncOf(1, "c", place)
@@ -158,7 +158,7 @@ func TestPartialSync(t *testing.T) {
 	r := send(4, 0, report)
 	require.Equal(t, []*arion.ReplicaRef{{Group: report.Group, ReplicaID: 1}}, r.Gone)
 
-	place = r.Place
+	place = r.Position
 	place.Era++ // only a node that holds nothing may come from another history
 	require.Equal(t, code.IncompleteData, send(5, 4).Err.Code())
 	require.Equal(t, code.InconsistentState, send(5, 0, report).Err.Code())
@@ -168,7 +168,7 @@ func TestPartialSync(t *testing.T) {
 func TestReportOfAnotherGroupCountsForNothing(t *testing.T) {
 	l := newLeader(t, 2)
 	table := l.create("a", 1, 2)
-	q := syncOf(2, "c", l.sync(l.ctx, syncOf(2, "c", nil), l.now, "").Place)
+	q := syncOf(2, "c", l.sync(l.ctx, syncOf(2, "c", nil), l.now, "").Position)
 	q.Replicas = []*arion.ReplicaReport{{TableID: 1, TableNumber: 5, Group: 5, ReplicaID: 2, Term: 99, LeaderReplicaID: 2}}
 	r := l.sync(l.ctx, q, l.now, "")
 	require.Equal(t, code.OK, r.Err.Code())
@@ -184,7 +184,7 @@ func TestRefusedNodeGetsNoCatalogAndIsNotRegistered(t *testing.T) {
 		q.Replicas = held(77)
 		r := l.sync(l.ctx, q, l.now, "")
 		require.Empty(t, r.Catalog)
-		require.Nil(t, r.Place)
+		require.Nil(t, r.Position)
 	}
 	require.Empty(t, l.proposed)
 }
@@ -197,7 +197,7 @@ func TestNodeOfANamesakeBlocksOnlyAnEmptyCatalog(t *testing.T) {
 		if hasTables {
 			l.create("other", 1)
 		}
-		q := syncOf(9, "c", &arion.CatalogPlace{ClusterID: 7})
+		q := syncOf(9, "c", &arion.CatalogPosition{ClusterID: 7})
 		q.Replicas = held(1)
 		require.Equal(t, code.InconsistentState, l.sync(l.ctx, q, l.now, "").Err.Code())
 		require.Equal(t, want, l.createAsked(options(1, false)))
@@ -209,7 +209,7 @@ func TestNodeOfANamesakeBlocksOnlyAnEmptyCatalog(t *testing.T) {
 func TestEmptyNodeThatIsAheadIsRefusedIfItWouldBeGivenReplicas(t *testing.T) {
 	l := newLeader(t, 2)
 	l.create("a", 1)
-	later := &arion.CatalogPlace{ClusterID: l.state.Settings.ClusterID, Era: 5, Version: 99}
+	later := &arion.CatalogPosition{ClusterID: l.state.Settings.ClusterID, Era: 5, Version: 99}
 	require.Equal(t, code.InconsistentState, l.sync(l.ctx, syncOf(1, "c", later), l.now, "").Err.Code())
 
 	r := l.sync(l.ctx, syncOf(2, "c", later), l.now, "")
@@ -221,7 +221,7 @@ func TestEmptyNodeThatIsAheadIsRefusedIfItWouldBeGivenReplicas(t *testing.T) {
 func TestNodeThatIsAheadEndsOneEraOnly(t *testing.T) {
 	l := newLeader(t, 1)
 	l.create("a", 1)
-	ahead := &arion.CatalogPlace{ClusterID: l.state.Settings.ClusterID, Era: l.state.Place().Era, Version: 99}
+	ahead := &arion.CatalogPosition{ClusterID: l.state.Settings.ClusterID, Era: l.state.Position().Era, Version: 99}
 	for range 3 {
 		l.sync(l.ctx, syncOf(1, "c", ahead), l.now, "")
 	}
@@ -233,7 +233,7 @@ func TestNodeThatIsAheadEndsOneEraOnly(t *testing.T) {
 func TestWhenANodeMayDiscardADroppedTable(t *testing.T) {
 	l := newLeader(t, 1)
 	table := l.create("a", 1)
-	goneFor := func(obeyed *arion.CatalogPlace) []*arion.ReplicaRef {
+	goneFor := func(obeyed *arion.CatalogPosition) []*arion.ReplicaRef {
 		q := syncOf(1, "c", obeyed)
 		q.Replicas = []*arion.ReplicaReport{{TableID: 1, TableNumber: table.Number, Group: table.Shards[0].Group, ReplicaID: 1}}
 		return l.sync(l.ctx, q, l.now, "").Gone
@@ -243,7 +243,7 @@ func TestWhenANodeMayDiscardADroppedTable(t *testing.T) {
 	require.Empty(t, goneFor(nil))
 
 	l.must(&catalog.PurgeTables{Passed: []catalog.Passed{{TableID: 1, Sec: 1}}})
-	require.Empty(t, goneFor(&arion.CatalogPlace{ClusterID: l.state.Settings.ClusterID, Era: 5}), "it may have been recalled in that era")
+	require.Empty(t, goneFor(&arion.CatalogPosition{ClusterID: l.state.Settings.ClusterID, Era: 5}), "it may have been recalled in that era")
 	require.Equal(t, []*arion.ReplicaRef{{Group: table.Shards[0].Group, ReplicaID: 1}}, goneFor(nil))
 }
 

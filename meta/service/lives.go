@@ -38,14 +38,14 @@ func (s *Service) registered(ctx context.Context, state *catalog.State, q *arion
 	if old != nil {
 		heard := s.heard(old)
 		known := old.State != catalog.NodeReplaced && old.Same(&n)
-		if known && n.Place.Log >= heard.Log {
+		if known && n.Position.Log >= heard.Log {
 			return state, nil
 		}
 		end, err := s.soleLife(ctx, old, q)
 		if err != nil {
 			return nil, err
 		}
-		c.Former, c.Outdated = old.Place.Life, !livesOf(q).Knows(heard, end)
+		c.Former, c.Outdated = old.Position.Life, !livesOf(q).Knows(heard, end)
 		if known && !c.Outdated {
 			return state, nil // the request was on its way for long
 		}
@@ -54,7 +54,7 @@ func (s *Service) registered(ctx context.Context, state *catalog.State, q *arion
 	if err := cmp.Or(err, r.Err()); err != nil {
 		return nil, err
 	}
-	log := s.log.WithFields(logrus.Fields{"node": fmt.Sprintf("%016x", n.ID), "address": n.RPCAddress, "life": fmt.Sprintf("%016x", n.Place.Life)})
+	log := s.log.WithFields(logrus.Fields{"node": fmt.Sprintf("%016x", n.ID), "address": n.RPCAddress, "life": fmt.Sprintf("%016x", n.Position.Life)})
 	log.Info("node registered")
 	if c.Outdated {
 		log.Error("node runs on an older copy of its directory: its replicas stay closed, and are made anew from the others where those are a majority")
@@ -71,7 +71,7 @@ func (s *Service) registration(q *arion.SyncRequest) catalog.Node {
 	e := q.Node
 	return catalog.Node{
 		ID: e.NodeID, Boot: e.Boot, RPCAddress: e.RPCAddress, RaftAddress: e.RaftAddress, GossipAddress: e.GossipAddress,
-		Version: e.Version, ReleaseLevel: e.ReleaseLevel, Zone: e.Zone, RegisteredUnixSec: s.o.Now().Unix(), Place: identity.Place{Life: e.Life, Log: uint64(q.Log)},
+		Version: e.Version, ReleaseLevel: e.ReleaseLevel, Zone: e.Zone, RegisteredUnixSec: s.o.Now().Unix(), Position: identity.Position{Life: e.Life, Log: uint64(q.Log)},
 	}
 }
 
@@ -85,11 +85,11 @@ func livesOf(q *arion.SyncRequest) identity.Lives {
 
 // heard returns the latest known log position of a node. The catalog's value lags by a second or
 // two, so the tracker's is used if it is newer and from the same life.
-func (s *Service) heard(n *catalog.Node) identity.Place {
-	if last := s.o.Tracker.Place(n.ID); last.Life == n.Place.Life && last.Log > n.Place.Log {
+func (s *Service) heard(n *catalog.Node) identity.Position {
+	if last := s.o.Tracker.Position(n.ID); last.Life == n.Position.Life && last.Log > n.Position.Log {
 		return last
 	}
-	return n.Place
+	return n.Position
 }
 
 // soleLife checks for a second process with the same node id by calling the node's registered
@@ -105,7 +105,7 @@ func (s *Service) soleLife(ctx context.Context, old *catalog.Node, q *arion.Sync
 	switch {
 	case there && r.Node.Life == q.Node.Life:
 		return uint64(max(q.Log, r.Log)), nil
-	case !there && old.Place.Life == q.Node.Life:
+	case !there && old.Position.Life == q.Node.Life:
 		// Only the node can tell a request that was late from a machine that was put back with its memory.
 		return 0, code.Errorf(code.Timeout, "%s does not answer", old.RPCAddress)
 	case !there:

@@ -76,7 +76,7 @@ func TestOnlyTheNodeCanSayWhyItsLogWentBack(t *testing.T) {
 func TestNodeThatIsAheadStaysRefused(t *testing.T) {
 	l := newLeader(t, 1)
 	l.create("a", 1)
-	q := syncOf(1, "c", &arion.CatalogPlace{ClusterID: l.state.Settings.ClusterID, Era: l.state.Place().Era, Version: int64(l.state.Version) + 1})
+	q := syncOf(1, "c", &arion.CatalogPosition{ClusterID: l.state.Settings.ClusterID, Era: l.state.Position().Era, Version: int64(l.state.Version) + 1})
 	require.Equal(t, code.InconsistentState, l.sync(l.ctx, q, l.now, "").Err.Code())
 	l.must(&catalog.RenameTable{OldName: "a", NewName: "b"})
 	require.Equal(t, code.InconsistentState, l.sync(l.ctx, q, l.now, "").Err.Code())
@@ -129,7 +129,9 @@ func TestRestartIsJudgedByTheLatestKnownPosition(t *testing.T) {
 	first := &arion.NodeLife{Number: 5}
 	for name, hear := range map[string]func(*leader){
 		"tracker": func(l *leader) { l.sync(l.ctx, livedSync(200, first), l.now, "") },
-		"catalog": func(l *leader) { l.must(&catalog.NotePlaces{Places: map[int64]identity.Place{1: {Life: 5, Log: 200}}}) },
+		"catalog": func(l *leader) {
+			l.must(&catalog.NotePositions{Positions: map[int64]identity.Position{1: {Life: 5, Log: 200}}})
+		},
 	} {
 		for from, outdated := range map[int64]bool{199: true, 200: false} {
 			l := newLeader(t, 0)
@@ -175,7 +177,7 @@ func TestWhatANodeSaysOfItselfReachesTheCatalog(t *testing.T) {
 	}
 	l.sync(l.ctx, q, l.now, "")
 	require.Equal(t, &catalog.Node{
-		ID: 1, Boot: 2, Place: identity.Place{Life: 3, Log: 7}, ReleaseLevel: 4, State: catalog.NodeActive, RegisteredUnixSec: l.now.Unix(),
+		ID: 1, Boot: 2, Position: identity.Position{Life: 3, Log: 7}, ReleaseLevel: 4, State: catalog.NodeActive, RegisteredUnixSec: l.now.Unix(),
 		RPCAddress: "h:1", RaftAddress: "h:2", GossipAddress: "h:3", Version: "v", Zone: "z",
 	}, l.state.Node(1))
 }

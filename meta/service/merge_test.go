@@ -25,7 +25,7 @@ func withLostTable(t *testing.T) (*leader, *arion.HoldingsResponse) {
 	table := l.create("lost", 1)
 	h := &arion.HoldingsResponse{
 		Err: base.ErrorCodeOf(code.OK), Node: syncOf(1, "c", nil).Node, ClusterName: "c",
-		Obeyed: &arion.CatalogPlace{ClusterID: l.state.Settings.ClusterID, Era: l.state.Place().Era, Version: int64(l.state.Version)},
+		Obeyed: &arion.CatalogPosition{ClusterID: l.state.Settings.ClusterID, Era: l.state.Position().Era, Version: int64(l.state.Version)},
 		Held:   []*arion.HeldReplica{{TableID: table.ID, TableNumber: table.Number, Group: table.Shards[0].Group, ReplicaID: 1}},
 	}
 	h.Tables, h.Replicas, h.Nodes = reconcile.Desired(l.state, 1)

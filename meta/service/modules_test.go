@@ -15,7 +15,7 @@ func TestModulesReachEveryNode(t *testing.T) {
 	fetch := func() map[string]string {
 		r := l.sync(l.ctx, q, l.now, "")
 		require.False(t, r.Unchanged)
-		q.KnownVersion, q.Obeyed = r.Version, r.Place
+		q.KnownVersion, q.Obeyed = r.Version, r.Position
 		return r.Modules
 	}
 	require.Empty(t, fetch())

@@ -333,8 +333,8 @@ func (s *Service) entryOf(state *catalog.State, p plan.Plan) *admin.PolicyEntry 
 	}
 }
 
-// modifyPolicy updates a repeating plan by compare-and-swap, and answers TryAgain if the keeper
-// changed it meanwhile. Disabling by force clears Run, which makes the keeper stop the running
+// modifyPolicy updates a repeating plan by compare-and-swap, and answers TryAgain if the scheduler
+// changed it meanwhile. Disabling by force clears Run, which makes the scheduler stop the running
 // backup.
 func (s *Service) modifyPolicy(ctx context.Context, q *admin.ConfigurationModifyBackupPolicyRequest) (*admin.ConfigurationModifyBackupPolicyResponse, error) {
 	state, err := s.o.Group.Barrier(ctx)

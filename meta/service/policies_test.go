@@ -238,7 +238,7 @@ func TestQueryRestore(t *testing.T) {
 	require.Equal(t, code.AppDropped, codeOf(l.queryRestore(l.ctx, q)))
 }
 
-// The keeper writes the manifest first and updates the plan afterwards. A tool that waits for the
+// The scheduler writes the manifest first and updates the plan afterwards. A tool that waits for the
 // end of a backup must not be told in between, or its next request is refused.
 func TestPolicyCanBeDisabledOnceItsBackupHasEnded(t *testing.T) {
 	l := withPolicy(t)
@@ -338,7 +338,7 @@ func TestPolicyWaitsForItsTimeOfDay(t *testing.T) {
 	require.Greater(t, p.Next, l.now.Unix())
 }
 
-// Writing back the plan as it was read would cancel the backup that the keeper has just begun.
+// Writing back the plan as it was read would cancel the backup that the scheduler has just begun.
 func TestModifiedPolicyDoesNotOverwriteTheKeeper(t *testing.T) {
 	l := withPolicy(t)
 	running := l.plan("daily").Begin(l.now)

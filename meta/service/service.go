@@ -82,7 +82,7 @@ type Options struct {
 	Reserve  time.Duration // how long a dropped table stays recallable when the client names no time
 	Commands *remotecmd.Registry
 	Knobs    reconcile.Knobs // where the catalog says nothing
-	Backups  *backups.Keeper
+	Backups  *backups.Scheduler
 	Stores   store.Options
 	Log      *logrus.Entry
 	Now      func() time.Time // the time of day

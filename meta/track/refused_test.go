@@ -101,7 +101,7 @@ func TestRefusedSyncLeavesVersionAndPlaceAlone(t *testing.T) {
 	q.KnownVersion, q.Log = 9, 90
 	tr.Refused(q, Refusal{Node: q.Node})
 	require.EqualValues(t, 5, tr.KnownVersion(11))
-	require.EqualValues(t, 50, tr.Place(11).Log)
+	require.EqualValues(t, 50, tr.Position(11).Log)
 }
 
 func TestGossipDoesNotSpeakForARefusedNode(t *testing.T) {

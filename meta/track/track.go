@@ -65,7 +65,7 @@ type node struct {
 	heard    time.Time // the same, of syncs that were refused, too
 	refused  bool      // the last sync was
 	version  int64     // of the desired state that it applied
-	place    identity.Place
+	place    identity.Position
 	disk     arion.DiskStat
 	rumoured bool      // gossip has news of its replicas
 	asked    time.Time // when it last answered for its replicas, or was given up
@@ -248,7 +248,7 @@ func (t *Tracker) Synced(req *arion.SyncRequest) bool {
 	n.synced, n.version, n.reportID, n.refused = t.now(), req.KnownVersion, req.ReportID, false
 	n.heard = n.synced
 	delete(t.refused, req.Node.RPCAddress)
-	n.place = identity.Place{Life: req.Node.Life, Log: uint64(req.Log)}
+	n.place = identity.Position{Life: req.Node.Life, Log: uint64(req.Log)}
 	if req.Disk != nil {
 		n.disk = *req.Disk
 	}
@@ -352,14 +352,14 @@ func (t *Tracker) KnownVersion(id int64) uint64 {
 	return 0
 }
 
-// Place is how far the node had come when it synced last; zero if it never did.
-func (t *Tracker) Place(id int64) identity.Place {
+// Position is how far the node had come when it synced last; zero if it never did.
+func (t *Tracker) Position(id int64) identity.Position {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if n := t.nodes[id]; n != nil {
 		return n.place
 	}
-	return identity.Place{}
+	return identity.Position{}
 }
 
 // Report returns what the replica's node said of it last, or nil.

@@ -75,7 +75,7 @@ func (c Cluster) FindShards(ctx context.Context, now *ops.Cluster) {
 	for i := range now.Tables {
 		t := &now.Tables[i]
 		if err == nil {
-			t.Places = ops.PlacesOf(t, shards)
+			t.Places = ops.PlacementsOf(t, shards)
 			continue
 		}
 		routing, err := c.Admin.QueryTable(ctx, t.Name)
@@ -135,9 +135,9 @@ func look(ctx context.Context, a *admin.Admin, n *ops.Node, want Detail) {
 }
 
 // Places turns the routing of a table into a report.
-func Places(r admin.Routing) (places []ops.Place) {
+func Places(r admin.Routing) (places []ops.Placement) {
 	for _, p := range r.Partitions {
-		places = append(places, ops.Place{Index: p.Index, Leader: p.Leader, Followers: p.Followers, Replicas: p.Replicas})
+		places = append(places, ops.Placement{Index: p.Index, Leader: p.Leader, Followers: p.Followers, Replicas: p.Replicas})
 	}
 	return places
 }

@@ -50,7 +50,7 @@ func newConsole(t *testing.T) *Console {
 	dir := t.TempDir()
 	cfg := config.Default()
 	cfg.Node.Cluster, cfg.Node.Dir = "c", dir
-	throttles := throttle.NewKeeper()
+	throttles := throttle.NewRegistry()
 	t.Cleanup(throttles.Close)
 	h, err := host.Open(host.Options{
 		Dir: dir, Endpoint: &arion.NodeEndpoint{NodeID: 1}, Pool: alone{}, Disk: host.NewDisk(dir, 1<<20, log), Log: log,

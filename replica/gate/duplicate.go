@@ -22,7 +22,7 @@ const maxAhead = 10 * time.Second
 
 // Duplicated is a shard's reply to a cluster that duplicates into it.
 type Duplicated struct {
-	shard.Place
+	shard.Destination
 	// Known is the version up to which the table that sends has taken over what was written here.
 	Known uint64
 	Next  []byte // see kv.Outcome
@@ -53,7 +53,7 @@ func (g *Gate) duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 		done(Duplicated{}, err)
 		return
 	}
-	out := Duplicated{Place: r.Place(), Known: g.host.Known(r, sender)}
+	out := Duplicated{Destination: r.Destination(), Known: g.host.Known(r, sender)}
 	switch now := r.NowMS(); {
 	case w == nil:
 		done(out, nil)

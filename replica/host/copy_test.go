@@ -56,7 +56,7 @@ func TestHoldings(t *testing.T) {
 		[]byte(`{"format":1,"table_id":1,"table_number":9,"shard":2,"group":4,"replica_id":3}`), 0o644))
 	require.NoError(t, os.WriteFile(filepath.Join(held, "CURRENT"), []byte("db-000001\n"), 0o644))
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, shardsDir, "left over"), 0o755))
-	told := Obeyed{ClusterName: "c", Place: arion.CatalogPlace{ClusterID: 5, Era: 6, Version: 7}, Tables: []*arion.TableConfig{{TableID: 1, Name: "t"}}}
+	told := Obeyed{ClusterName: "c", Position: arion.CatalogPosition{ClusterID: 5, Era: 6, Version: 7}, Tables: []*arion.TableConfig{{TableID: 1, Name: "t"}}}
 	require.NoError(t, told.write(dir))
 
 	h := &Host{o: Options{Dir: dir, Cluster: "c", Endpoint: &arion.NodeEndpoint{NodeID: 8}}, log: obs.Discard()}
@@ -68,7 +68,7 @@ func TestHoldings(t *testing.T) {
 	h.keepCopy(&arion.SyncResponse{Catalog: []byte("all"), CatalogIndex: 1})
 	r, err := h.Holdings()
 	require.NoError(t, err)
-	require.Equal(t, told.Place, *r.Obeyed)
+	require.Equal(t, told.Position, *r.Obeyed)
 	require.Equal(t, "t", r.Tables[0].Name)
 	require.Equal(t, "all", string(r.Catalog))
 	require.Equal(t, []*arion.HeldReplica{{TableID: 1, TableNumber: 9, Shard: 2, Group: 4, ReplicaID: 3, Sound: true, ConfigIndex: 11,

@@ -19,7 +19,7 @@ func TestReplicaGivenUpWhileItClosesDoesNotPause(t *testing.T) {
 	s := n.slots[refOf(assigned(0))]
 
 	n.raft.Fail(uint64(r.Group()), 1, shard.ErrNotStaged)
-	n.accept(&arion.SyncResponse{Place: &arion.CatalogPlace{}, Gone: refs(assigned(0))})
+	n.accept(&arion.SyncResponse{Position: &arion.CatalogPosition{}, Gone: refs(assigned(0))})
 	n.giveUp(s)
 
 	require.Zero(t, s.retryAt)
@@ -39,7 +39,7 @@ func TestOnlyANewOrderToSkipEndsThePause(t *testing.T) {
 		for _, skip := range [][]int64{nil, nil, {7}, {7}, {7, 9}} {
 			a := *all["present"]
 			a.SkipEntries = skip
-			h.accept(&arion.SyncResponse{Place: &arion.CatalogPlace{}, Replicas: []*arion.ReplicaAssignment{&a}})
+			h.accept(&arion.SyncResponse{Position: &arion.CatalogPosition{}, Replicas: []*arion.ReplicaAssignment{&a}})
 			settled(t, h, all)
 		}
 		require.Equal(t, [][]int64{nil, {7}, {7, 9}}, opened)

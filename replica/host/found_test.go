@@ -31,7 +31,7 @@ func returned(t *testing.T) (*Host, map[string]*arion.ReplicaAssignment) {
 		openQueue: make(chan struct{}, maxOpening), poke: make(chan struct{}, 1),
 	}
 	h.o.LogEnd = func(int64, int64) (shard.LogEnd, error) { return shard.LogEnd{}, nil }
-	h.o.Throttles = throttle.NewKeeper()
+	h.o.Throttles = throttle.NewRegistry()
 	t.Cleanup(h.o.Throttles.Close)
 	h.o.Open = func(*arion.ReplicaAssignment, string, shard.Replay, func()) (*shard.Shard, error) {
 		return nil, errors.New("not here")
@@ -75,10 +75,10 @@ func refs(list ...*arion.ReplicaAssignment) (out []*arion.ReplicaRef) {
 func TestOnlyWhatIsGivenUpGoes(t *testing.T) {
 	h, all := returned(t)
 	everything := []string{"former", "present", "lost table's", "survivor", "parent"}
-	place := &arion.CatalogPlace{ClusterID: 1, Era: 2, Version: 3}
+	place := &arion.CatalogPosition{ClusterID: 1, Era: 2, Version: 3}
 	require.ElementsMatch(t, everything, settled(t, h, all), "nobody has said anything")
 
-	h.accept(&arion.SyncResponse{Place: place})
+	h.accept(&arion.SyncResponse{Position: place})
 	require.ElementsMatch(t, everything, settled(t, h, all), "an empty catalog says nothing")
 	for _, r := range h.Reports() {
 		require.Equal(t, arion.ReplicaState_KEPT, r.State)
@@ -88,7 +88,7 @@ func TestOnlyWhatIsGivenUpGoes(t *testing.T) {
 	tables := []*arion.TableConfig{{TableID: 1, PartitionCount: 1}, {TableID: 2, PartitionCount: 16}}
 	formed := &arion.ReplicaAssignment{TableID: 2, Shard: 3, Group: 303, ReplicaID: 5, FormedFrom: 2, FormedFromGroup: 203}
 	child := &arion.ReplicaAssignment{TableID: 2, Shard: 15, Group: 215, ReplicaID: 1, Base: &arion.SplitBase{Parent: 7, ParentReplicaID: 2, ParentGroup: 207}}
-	h.accept(&arion.SyncResponse{Place: place, Tables: tables, Replicas: []*arion.ReplicaAssignment{all["present"], formed, child},
+	h.accept(&arion.SyncResponse{Position: place, Tables: tables, Replicas: []*arion.ReplicaAssignment{all["present"], formed, child},
 		Gone: refs(all["former"], all["survivor"], all["parent"])})
 	require.ElementsMatch(t, []string{"present", "lost table's", "survivor", "parent"}, settled(t, h, all))
 	trash, err := os.ReadDir(filepath.Join(h.o.Dir, "trash"))
@@ -106,30 +106,30 @@ func TestOnlyWhatIsGivenUpGoes(t *testing.T) {
 // catalog was before it does.
 func TestObey(t *testing.T) {
 	h, all := returned(t)
-	place := func(era, version int64) *arion.CatalogPlace {
-		return &arion.CatalogPlace{ClusterID: 1, Era: era, Version: version}
+	place := func(era, version int64) *arion.CatalogPosition {
+		return &arion.CatalogPosition{ClusterID: 1, Era: era, Version: version}
 	}
-	stored := func() arion.CatalogPlace {
+	stored := func() arion.CatalogPosition {
 		o, err := ReadObeyed(h.o.Dir)
 		require.NoError(t, err)
-		require.Equal(t, h.obeyed, o.Place)
-		return o.Place
+		require.Equal(t, h.obeyed, o.Position)
+		return o.Position
 	}
 	tables := []*arion.TableConfig{{TableID: 1, PartitionCount: 1}}
-	answer := &arion.SyncResponse{Place: place(7, 3), Tables: tables, Replicas: []*arion.ReplicaAssignment{all["present"]}}
+	answer := &arion.SyncResponse{Position: place(7, 3), Tables: tables, Replicas: []*arion.ReplicaAssignment{all["present"]}}
 	require.Error(t, h.obey(answer), "of a server that judges nothing")
 	require.False(t, h.synced)
 	answer.Judged = place(6, 3)
 	require.Error(t, h.obey(answer), "judged for another node")
-	answer.Judged = &arion.CatalogPlace{}
+	answer.Judged = &arion.CatalogPosition{}
 	require.NoError(t, h.obey(answer))
 	require.True(t, h.synced)
 	require.Equal(t, *place(7, 3), stored())
 
-	require.NoError(t, h.obey(&arion.SyncResponse{Place: place(8, 3), Judged: place(7, 3), Tables: tables}))
+	require.NoError(t, h.obey(&arion.SyncResponse{Position: place(8, 3), Judged: place(7, 3), Tables: tables}))
 	require.Equal(t, *place(7, 3), stored(), "another leader says the same: a copy from before it is as good")
 	require.NoError(t, os.Mkdir(filepath.Join(h.o.Dir, obeyedFile+".tmp"), 0o755)) // in the way
-	require.Error(t, h.obey(&arion.SyncResponse{Place: place(8, 4), Judged: place(7, 3), Gone: refs(all["former"])}))
+	require.Error(t, h.obey(&arion.SyncResponse{Position: place(8, 4), Judged: place(7, 3), Gone: refs(all["former"])}))
 	require.False(t, h.slots[refOf(all["former"])].gone, "what cannot be noted is not done")
 	require.Equal(t, *place(7, 3), stored())
 }

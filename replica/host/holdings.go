@@ -22,7 +22,7 @@ func (h *Host) Holdings() (*arion.HoldingsResponse, error) {
 	}
 	r := &arion.HoldingsResponse{
 		Err: base.ErrorCodeOf(code.OK), Node: h.o.Endpoint, ClusterName: h.o.Cluster,
-		Obeyed: &obeyed.Place, Tables: obeyed.Tables, Replicas: obeyed.Replicas, Nodes: obeyed.Nodes,
+		Obeyed: &obeyed.Position, Tables: obeyed.Tables, Replicas: obeyed.Replicas, Nodes: obeyed.Nodes,
 	}
 	if r.Catalog, _, err = readCopy(h.o.Dir); err != nil {
 		h.log.WithError(err).Warn("copy of the catalog cannot be used")

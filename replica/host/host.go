@@ -109,7 +109,7 @@ type Options struct {
 	SetUnfit func(bool)
 	// Throttles is given the rate limits of the tables. Close leaves it open: the server must
 	// release the requests that it holds back before it closes the host.
-	Throttles *throttle.Keeper
+	Throttles *throttle.Registry
 	// Compactions does the manual compactions; Close closes it.
 	Compactions *compact.Runner
 	// Stores opens the places of backups.
@@ -157,14 +157,14 @@ type Host struct {
 	tasks    []task  // that wait for openQueue
 	demanded []int32 // tables that clients ask for, sorted
 	tables   map[int32]*table.Table
-	obeyed   arion.CatalogPlace // newest that is on the disk
-	version  int64              // of the desired state applied in this life
-	synced   bool               // a meta leader has answered in this life
-	refused  string             // why the last one was not obeyed, or did not want to be; "" = it was
-	notice   string             // why the metas give the node nothing yet
-	expelled bool               // it was because another process has this node's place
-	noted    bool               // that the metas know this life
-	copied   int64              // index of the copy of the catalog that is kept here
+	obeyed   arion.CatalogPosition // newest that is on the disk
+	version  int64                 // of the desired state applied in this life
+	synced   bool                  // a meta leader has answered in this life
+	refused  string                // why the last one was not obeyed, or did not want to be; "" = it was
+	notice   string                // why the metas give the node nothing yet
+	expelled bool                  // it was because another process has this node's place
+	noted    bool                  // that the metas know this life
+	copied   int64                 // index of the copy of the catalog that is kept here
 	lastSync time.Time
 	// silent is set when the metas have not answered for several rounds.
 	silent    bool
@@ -238,7 +238,7 @@ func Open(o Options) (*Host, error) {
 		link:       metaLink{pool: o.Pool, servers: o.Metas, clock: o.Clock},
 		poke:       make(chan struct{}, 1),
 		slots:      map[ref]*slot{},
-		obeyed:     before.Place,
+		obeyed:     before.Position,
 		copied:     copied,
 		tables:     map[int32]*table.Table{},
 		openQueue:  make(chan struct{}, maxOpening),
@@ -250,7 +250,7 @@ func Open(o Options) (*Host, error) {
 		return nil, err
 	}
 	if len(h.slots) > 0 {
-		o.Learn(before.Place.ClusterID, before.Nodes)
+		o.Learn(before.Position.ClusterID, before.Nodes)
 	}
 	h.wg.Go(h.run)
 	h.wg.Go(h.keepTrash)
@@ -454,7 +454,7 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 	h.acceptRules(resp.Rules)
 	h.modules.Store(new(resp.Modules))
 	h.acceptAudited(resp.Audited)
-	h.o.Learn(resp.Place.ClusterID, resp.Nodes)
+	h.o.Learn(resp.Position.ClusterID, resp.Nodes)
 	h.acceptTablesLocked(resp.Tables)
 	h.acceptAssignmentsLocked(resp.Replicas)
 	h.publishLocked()

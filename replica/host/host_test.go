@@ -110,7 +110,7 @@ func TestSettingsOfTheTableReachTheLog(t *testing.T) {
 func TestUnchangedAnswerTakesNothingAway(t *testing.T) {
 	h, all := returned(t)
 	h.accept(&arion.SyncResponse{
-		Place: &arion.CatalogPlace{}, Version: 5, ReleaseLevel: 2, Modules: map[string]string{"f.lua": ""},
+		Position: &arion.CatalogPosition{}, Version: 5, ReleaseLevel: 2, Modules: map[string]string{"f.lua": ""},
 		Tables: []*arion.TableConfig{{TableID: 1}}, Replicas: []*arion.ReplicaAssignment{all["present"]},
 	})
 	require.Len(t, h.poke, 1, "the metas wait to hear that the version has arrived")
@@ -128,7 +128,7 @@ func TestUnchangedAnswerTakesNothingAway(t *testing.T) {
 func TestOnlyWhatHasChangedIsReplaced(t *testing.T) {
 	h, _ := returned(t)
 	tell := func(tables ...*arion.TableConfig) map[int32]*table.Table {
-		h.accept(&arion.SyncResponse{Place: &arion.CatalogPlace{}, Tables: tables})
+		h.accept(&arion.SyncResponse{Position: &arion.CatalogPosition{}, Tables: tables})
 		return h.Tables()
 	}
 	before := tell(&arion.TableConfig{TableID: 1}, &arion.TableConfig{TableID: 2}, &arion.TableConfig{TableID: 3}, &arion.TableConfig{TableID: 4})

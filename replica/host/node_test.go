@@ -56,7 +56,7 @@ func (n *node) Call(_ context.Context, _, _ string, arg, result frame.Message) e
 	q, r := arg.(*arion.SyncRequest), result.(*arion.SyncResponse)
 	*r = n.desired
 	r.Judged, r.Unchanged = q.Obeyed, q.KnownVersion == r.Version
-	r.Place = &arion.CatalogPlace{ClusterID: 1, Version: r.Version}
+	r.Position = &arion.CatalogPosition{ClusterID: 1, Version: r.Version}
 	return nil
 }
 
@@ -66,7 +66,7 @@ func startNode(t *testing.T) *node {
 	n := &node{t: t, raft: openRaft(t, dir), desired: arion.SyncResponse{Err: base.ErrorCodeOf(code.OK)}}
 	metrics, err := shard.NewMetrics(nil)
 	require.NoError(t, err)
-	throttles := throttle.NewKeeper()
+	throttles := throttle.NewRegistry()
 	t.Cleanup(func() { throttles.Close() })
 	n.Host, err = Open(Options{
 		Dir: dir, Metas: []string{"meta:1"}, Pool: n, Clock: clock.New(clock.Options{}), Log: log, Disk: NewDisk(dir, 0, log), Throttles: throttles,

@@ -28,7 +28,7 @@ const (
 type Obeyed struct {
 	Format      int                        `json:"format"`
 	ClusterName string                     `json:"cluster_name"`
-	Place       arion.CatalogPlace         `json:"place"`
+	Position    arion.CatalogPosition      `json:"position"`
 	Tables      []*arion.TableConfig       `json:"tables"`
 	Replicas    []*arion.ReplicaAssignment `json:"replicas"`
 	Nodes       []*arion.NodeEndpoint      `json:"nodes"`
@@ -92,19 +92,19 @@ var errKept = errors.New("kept closed: the metas neither assign it to this node 
 func (h *Host) obey(resp *arion.SyncResponse) error {
 	h.mu.Lock()
 	known := h.obeyed
-	nothing := len(h.slots) == 0 && len(resp.Replicas) == 0 && known == arion.CatalogPlace{} // to keep, and never was
-	sameCatalog := resp.Place != nil && resp.Place.ClusterID == known.ClusterID && resp.Place.Version == known.Version
+	nothing := len(h.slots) == 0 && len(resp.Replicas) == 0 && known == arion.CatalogPosition{} // to keep, and never was
+	sameCatalog := resp.Position != nil && resp.Position.ClusterID == known.ClusterID && resp.Position.Version == known.Version
 	h.mu.Unlock()
 	switch {
-	case resp.Place == nil || resp.Judged == nil || *resp.Judged != known:
+	case resp.Position == nil || resp.Judged == nil || *resp.Judged != known:
 		return &refusal{why: "the meta servers did not compare their catalog with what this node has seen"}
 	case !resp.Unchanged && !sameCatalog && !nothing: // a later era alone is no news: a copy from before it knows as much
-		o := Obeyed{ClusterName: resp.ClusterName, Place: *resp.Place, Tables: resp.Tables, Replicas: resp.Replicas, Nodes: resp.Nodes}
+		o := Obeyed{ClusterName: resp.ClusterName, Position: *resp.Position, Tables: resp.Tables, Replicas: resp.Replicas, Nodes: resp.Nodes}
 		if err := o.write(h.o.Dir); err != nil {
 			return fmt.Errorf("the answer of the metas is not carried out, it cannot be noted: %w", err)
 		}
 		h.mu.Lock()
-		h.obeyed = *resp.Place
+		h.obeyed = *resp.Position
 		h.mu.Unlock()
 	}
 	h.accept(resp)

@@ -17,7 +17,7 @@ func TestObeyedRoundTrip(t *testing.T) {
 	require.Zero(t, none)
 
 	want := Obeyed{
-		Format: obeyedFormat, ClusterName: "c", Place: arion.CatalogPlace{ClusterID: 1<<62 | 5, Era: 1<<62 | 7, Version: 9},
+		Format: obeyedFormat, ClusterName: "c", Position: arion.CatalogPosition{ClusterID: 1<<62 | 5, Era: 1<<62 | 7, Version: 9},
 		Tables: []*arion.TableConfig{{TableID: 1, Number: 1<<62 | 1<<12, Name: "t", Envs: map[string]string{"a": "b"}}},
 		Replicas: []*arion.ReplicaAssignment{{TableID: 1, ReplicaID: 2, Group: 1<<62 | 1<<12, Base: &arion.SplitBase{Parent: 2},
 			InitialMembers: []*arion.ReplicaMember{{ReplicaID: 2, NodeID: 3, Voting: true}}}},

@@ -55,7 +55,7 @@ func TestFailedOpeningIsRepeatedAfterAPause(t *testing.T) {
 			return nil, os.ErrPermission
 		}
 		for range 12 {
-			h.accept(&arion.SyncResponse{Place: &arion.CatalogPlace{}, Replicas: []*arion.ReplicaAssignment{all["present"]}})
+			h.accept(&arion.SyncResponse{Position: &arion.CatalogPosition{}, Replicas: []*arion.ReplicaAssignment{all["present"]}})
 			settled(t, h, all)
 			time.Sleep(time.Second)
 		}
@@ -124,7 +124,7 @@ func TestRandomAnswersAgainstAModel(t *testing.T) {
 		for range 12 {
 			givenUp, judged := pick(8), r.IntN(3) > 0
 			answer := &arion.SyncResponse{
-				Place: &arion.CatalogPlace{ClusterID: 1}, Judged: &arion.CatalogPlace{ClusterID: 2},
+				Position: &arion.CatalogPosition{ClusterID: 1}, Judged: &arion.CatalogPosition{ClusterID: 2},
 				Replicas: pick(2), Gone: refs(givenUp...), Unchanged: r.IntN(3) == 0,
 			}
 			if judged {
@@ -153,7 +153,7 @@ func TestOpeningsAreBoundedAndEndWithTheHost(t *testing.T) {
 			time.Sleep(time.Second)
 			return nil, os.ErrClosed
 		}
-		answer := &arion.SyncResponse{Place: &arion.CatalogPlace{}}
+		answer := &arion.SyncResponse{Position: &arion.CatalogPosition{}}
 		for i := range int32(300) {
 			answer.Replicas = append(answer.Replicas, assigned(i))
 		}

@@ -194,7 +194,7 @@ var compactionStates = map[compact.State]arion.CompactionState{
 }
 
 // Throttles holds back the requests of the tables.
-func (h *Host) Throttles() *throttle.Keeper { return h.o.Throttles }
+func (h *Host) Throttles() *throttle.Registry { return h.o.Throttles }
 
 // ArchivedUntilMS is up to when the changes of all shards led here are archived, see
 // archive.Runner.Oldest.

@@ -63,7 +63,7 @@ func (s *Service) holdings(req *rpc.Request) {
 	go func() {
 		r, err := s.o.Host.Holdings()
 		if err != nil {
-			r = &arion.HoldingsResponse{Err: base.ErrorCodeOf(kvcode.CodeOf(err)), Node: s.o.Endpoint, Obeyed: &arion.CatalogPlace{}}
+			r = &arion.HoldingsResponse{Err: base.ErrorCodeOf(kvcode.CodeOf(err)), Node: s.o.Endpoint, Obeyed: &arion.CatalogPosition{}}
 		}
 		req.Reply(r)
 	}()

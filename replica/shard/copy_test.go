@@ -39,7 +39,7 @@ func (s *solo) replay(after feed.Position, visit func(uint64, []byte) error) (fa
 
 // visible encodes the records that a client sees, with their versions and times.
 func (s *solo) visible() []byte {
-	all, err := s.CopyFrom(feed.Position{History: s.Place().History}, nil, math.MaxInt)
+	all, err := s.CopyFrom(feed.Position{History: s.Destination().History}, nil, math.MaxInt)
 	require.NoError(s.t, err)
 	return all.Page
 }

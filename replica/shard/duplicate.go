@@ -100,15 +100,15 @@ func (p *Shard) Unlocked() bool {
 	return it.Next(1, 1, &page) == nil && page.Len() == 0
 }
 
-// Place identifies a shard to a cluster that duplicates into it. The sender uses it to route
+// Destination identifies a shard to a cluster that duplicates into it. The sender uses it to route
 // changes and to detect that the destination was replaced.
-type Place struct {
+type Destination struct {
 	Table   uint64 // random number
 	Slots   key.Slots
 	History uint64 // see apply.State
 }
 
-// Place tells where the shard is.
-func (p *Shard) Place() Place {
-	return Place{Table: p.id.Number, Slots: p.Slots(), History: p.machine.kept.Load().history}
+// Destination tells where the shard is.
+func (p *Shard) Destination() Destination {
+	return Destination{Table: p.id.Number, Slots: p.Slots(), History: p.machine.kept.Load().history}
 }

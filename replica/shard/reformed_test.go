@@ -109,7 +109,7 @@ func TestFormingAnewMayFailAtEachEngineCall(t *testing.T) {
 		return s, func() error { return s.machine.adoptFrom(survivor.dir) }
 	}, func(s *solo) {
 		require.Equal(t, "v", s.value("k"))
-		require.EqualValues(t, 2, s.Place().History)
+		require.EqualValues(t, 2, s.Destination().History)
 		require.Greater(t, s.machine.kept.Load().base, uint64(1<<32), "the lost replicas may have handed out more versions")
 		require.NoError(t, s.replay(feed.Position{}, func(uint64, []byte) error { return errors.New("a change of the old history is left") }))
 	})

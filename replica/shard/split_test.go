@@ -404,7 +404,7 @@ func TestBaseHoldsExactlyWhatPrecedesTheSplitEntry(t *testing.T) {
 	require.NoError(t, child.machine.adopt(s.dir, firstSplit))
 	child.restart()
 	require.Equal(t, "1", child.value(moved))
-	require.Equal(t, s.Place().History, child.Place().History, "consumers of the feed go on")
+	require.Equal(t, s.Destination().History, child.Destination().History, "consumers of the feed go on")
 }
 
 // The entry is committed, so the other replicas give the slots up too.

@@ -16,11 +16,11 @@ const (
 
 // held is a request that waits.
 type held struct {
-	due  int64 // on the queue's clock
-	seq  uint64
-	gate *gate // whose retirement ends the wait; nil for an answer that waits
-	of   *Table
-	run  func()
+	due     int64 // on the queue's clock
+	seq     uint64
+	limiter *limiter // whose retirement ends the wait; nil for an answer that waits
+	of      *Table
+	run     func()
 }
 
 // queue runs functions when they are due, on one goroutine. Each function that put accepts runs
@@ -44,7 +44,7 @@ func newQueue(now func() int64) *queue {
 
 // put schedules run after wait, or sooner if g is retired. It returns false, and never calls run,
 // if the queue is full or closed. All functions share one goroutine, so run must not block.
-func (q *queue) put(t *Table, g *gate, wait time.Duration, run func()) bool {
+func (q *queue) put(t *Table, g *limiter, wait time.Duration, run func()) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.closed || len(q.items) >= maxHeld || t.held >= maxHeldPerTable {
@@ -52,7 +52,7 @@ func (q *queue) put(t *Table, g *gate, wait time.Duration, run func()) bool {
 	}
 	q.seq++
 	t.held++
-	h := held{due: q.now() + int64(wait), seq: q.seq, gate: g, of: t, run: run}
+	h := held{due: q.now() + int64(wait), seq: q.seq, limiter: g, of: t, run: run}
 	heap.Push(&q.items, h)
 	if q.items[0].seq == h.seq {
 		q.notify()
@@ -67,13 +67,13 @@ func (q *queue) notify() {
 	}
 }
 
-// refresh releases the requests that wait at a retired gate. They all get the same due time and so
+// refresh releases the requests that wait at a retired limiter. They all get the same due time and so
 // run in order of arrival.
 func (q *queue) refresh() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for i := range q.items {
-		if g := q.items[i].gate; g != nil && g.retired.Load() {
+		if g := q.items[i].limiter; g != nil && g.retired.Load() {
 			q.items[i].due = 0
 		}
 	}

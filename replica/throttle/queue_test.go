@@ -12,13 +12,13 @@ import (
 
 // Writes that one connection has sent in a row must not overtake each other here.
 func TestDelayedRequestsKeepTheirOrder(t *testing.T) {
-	for name, release := range map[string]func(*Keeper){
-		"in time":       func(*Keeper) { time.Sleep(MaxHold) },
-		"by a new rule": func(k *Keeper) { k.Table(1).Update(setting.Throttling{}) },
-		"at the close":  (*Keeper).Close,
+	for name, release := range map[string]func(*Registry){
+		"in time":       func(*Registry) { time.Sleep(MaxHold) },
+		"by a new rule": func(k *Registry) { k.Table(1).Update(setting.Throttling{}) },
+		"at the close":  (*Registry).Close,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			k := NewKeeper()
+			k := NewRegistry()
 			defer k.Close()
 			k.Table(1).Update(setting.Throttling{WriteBytes: rule(t, "1000*delay*100")})
 			passed := make(chan int, 3*maxReady)
@@ -39,7 +39,7 @@ func TestDelayedRequestsKeepTheirOrder(t *testing.T) {
 
 func TestUnchangedRuleKeepsItsDebt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := NewKeeper()
+		k := NewRegistry()
 		defer k.Close()
 		table, rules := k.Table(1), setting.Throttling{ReadBytes: rule(t, "1000*reject*0")}
 		table.Update(rules)

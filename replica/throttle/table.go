@@ -33,24 +33,24 @@ type Counts struct{ Write, Read, Backup Outcome }
 // Table holds the requests of one table on this node. The zero rules let all
 // pass at the cost of an atomic load.
 type Table struct {
-	keeper *Keeper
-	active atomic.Bool // some rule is set
-	gates  [gates]atomic.Pointer[gate]
-	shares [2]atomic.Uint64 // float64 bits: of leaders, of followers
-	Counts Counts
+	registry *Registry
+	active   atomic.Bool // some rule is set
+	limiters [limiters]atomic.Pointer[limiter]
+	shares   [2]atomic.Uint64 // float64 bits: of leaders, of followers
+	Counts   Counts
 
-	rules setting.Throttling // of the last Update; guarded by keeper.mu
+	rules setting.Throttling // of the last Update; guarded by registry.mu
 	held  int                // guarded by the queue's mu
 }
 
-// The gates of a table.
+// The limiters of a table.
 const (
-	gateWrite = iota
-	gateWriteBytes
-	gateRead
-	gateReadBytes
-	gateBackup
-	gates
+	limitWrite = iota
+	limitWriteBytes
+	limitRead
+	limitReadBytes
+	limitBackup
+	limiters
 )
 
 const (
@@ -58,8 +58,8 @@ const (
 	backupShare
 )
 
-// Keeper holds the tables of a node and the queue of requests that wait.
-type Keeper struct {
+// Registry holds the tables of a node and the queue of requests that wait.
+type Registry struct {
 	queue *queue
 	born  time.Time
 
@@ -67,29 +67,29 @@ type Keeper struct {
 	tables map[int32]*Table
 }
 
-// NewKeeper starts the queue. Close ends it.
-func NewKeeper() *Keeper {
-	k := &Keeper{born: time.Now(), tables: map[int32]*Table{}}
+// NewRegistry starts the queue. Close ends it.
+func NewRegistry() *Registry {
+	k := &Registry{born: time.Now(), tables: map[int32]*Table{}}
 	k.queue = newQueue(k.now)
 	return k
 }
 
-func (k *Keeper) now() int64 { return int64(time.Since(k.born)) }
+func (k *Registry) now() int64 { return int64(time.Since(k.born)) }
 
 // Waiting is the number of requests that wait.
-func (k *Keeper) Waiting() int { return k.queue.len() }
+func (k *Registry) Waiting() int { return k.queue.len() }
 
 // Close releases all waiting requests at once. Requests that would have to wait are refused from
 // then on.
-func (k *Keeper) Close() { k.queue.close() }
+func (k *Registry) Close() { k.queue.close() }
 
 // Table returns the account of a table, made when missing.
-func (k *Keeper) Table(id int32) *Table {
+func (k *Registry) Table(id int32) *Table {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	t := k.tables[id]
 	if t == nil {
-		t = &Table{keeper: k}
+		t = &Table{registry: k}
 		t.SetShares(1, 1)
 		k.tables[id] = t
 	}
@@ -97,7 +97,7 @@ func (k *Keeper) Table(id int32) *Table {
 }
 
 // Forget drops the accounts of tables that are not in keep.
-func (k *Keeper) Forget(keep func(id int32) bool) {
+func (k *Registry) Forget(keep func(id int32) bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for id, t := range k.tables {
@@ -125,8 +125,8 @@ func (t *Table) share(i int) float64 { return math.Float64frombits(t.shares[i].L
 // Update puts rules in force. Those that did not change keep their accounts; the
 // requests that wait for one that did are let go.
 func (t *Table) Update(r setting.Throttling) {
-	t.keeper.mu.Lock()
-	defer t.keeper.mu.Unlock()
+	t.registry.mu.Lock()
+	defer t.registry.mu.Unlock()
 	t.updateLocked(r)
 }
 
@@ -141,21 +141,21 @@ func (t *Table) updateLocked(r setting.Throttling) {
 	}
 	t.rules = r
 	t.active.Store(r != setting.Throttling{})
-	t.keeper.queue.refresh()
+	t.registry.queue.refresh()
 }
 
 func (t *Table) replace(i int, r setting.Throttle) {
-	var g *gate
+	var g *limiter
 	if r != (setting.Throttle{}) {
-		g = &gate{rule: r}
+		g = &limiter{rule: r}
 	}
-	if old := t.gates[i].Swap(g); old != nil {
+	if old := t.limiters[i].Swap(g); old != nil {
 		old.retired.Store(true)
 	}
 }
 
-func list(r setting.Throttling) [gates]setting.Throttle {
-	return [gates]setting.Throttle{r.Write, r.WriteBytes, r.Read, r.ReadBytes, r.Backup}
+func list(r setting.Throttling) [limiters]setting.Throttle {
+	return [limiters]setting.Throttle{r.Write, r.WriteBytes, r.Read, r.ReadBytes, r.Backup}
 }
 
 // Pass is a request on its way through. The zero Pass goes through at once.
@@ -163,10 +163,10 @@ type Pass struct {
 	table   *Table
 	refused bool
 	wait    time.Duration
-	gate    *gate // of the wait
+	limiter *limiter // of the wait
 	outcome *Outcome
 	// What was charged at share: one request, and size bytes, which for a read is a guess.
-	requests, bytes *gate
+	requests, bytes *limiter
 	size, share     float64
 }
 
@@ -181,9 +181,9 @@ func (t *Table) Write(size int) Pass {
 	if !t.active.Load() {
 		return Pass{}
 	}
-	share, now := t.share(leaderShare), t.keeper.now()
+	share, now := t.share(leaderShare), t.registry.now()
 	p := Pass{table: t, outcome: &t.Counts.Write}
-	count, bytes := t.gates[gateWrite].Load(), t.gates[gateWriteBytes].Load()
+	count, bytes := t.limiters[limitWrite].Load(), t.limiters[limitWriteBytes].Load()
 	if p.through(count, 1, share, now) && !p.through(bytes, float64(size), share, now) {
 		count.leave(1, share)
 	}
@@ -198,11 +198,11 @@ func (t *Table) Read(backup bool) Pass {
 	if !t.active.Load() {
 		return Pass{}
 	}
-	share, now := t.share(leaderShare), t.keeper.now()
+	share, now := t.share(leaderShare), t.registry.now()
 	p := Pass{table: t, outcome: &t.Counts.Read}
-	count, bytes := t.gates[gateRead].Load(), t.gates[gateReadBytes].Load()
+	count, bytes := t.limiters[limitRead].Load(), t.limiters[limitReadBytes].Load()
 	if backup {
-		p.outcome, share, count = &t.Counts.Backup, t.share(backupShare), t.gates[gateBackup].Load()
+		p.outcome, share, count = &t.Counts.Backup, t.share(backupShare), t.limiters[limitBackup].Load()
 	}
 	p.requests, p.share = count, share
 	if p.through(count, 1, share, now) && bytes != nil {
@@ -216,15 +216,15 @@ func (t *Table) Read(backup bool) Pass {
 	return p
 }
 
-// through adds the verdict of one gate.
-func (p *Pass) through(g *gate, n, share float64, now int64) bool {
+// through adds the verdict of one limiter.
+func (p *Pass) through(g *limiter, n, share float64, now int64) bool {
 	v := g.enter(n, share, now)
 	switch {
 	case v.refuse:
-		p.refused, p.wait, p.gate = true, v.wait, nil
+		p.refused, p.wait, p.limiter = true, v.wait, nil
 		return false
 	case v.wait > p.wait:
-		p.wait, p.gate = v.wait, g
+		p.wait, p.limiter = v.wait, g
 	}
 	return true
 }
@@ -267,7 +267,7 @@ func (p *Pass) Hold(accept, refuse func()) {
 		then()
 		return
 	}
-	if p.table.keeper.queue.put(p.table, p.gate, p.wait, then) {
+	if p.table.registry.queue.put(p.table, p.limiter, p.wait, then) {
 		return
 	}
 	if !p.refused {

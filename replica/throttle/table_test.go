@@ -15,7 +15,7 @@ import (
 // withTable runs a test in fake time.
 func withTable(t *testing.T, rules setting.Throttling, test func(*testing.T, *Table)) {
 	synctest.Test(t, func(t *testing.T) {
-		k := NewKeeper()
+		k := NewRegistry()
 		defer k.Close()
 		k.Table(1).Update(rules)
 		test(t, k.Table(1))
@@ -54,7 +54,7 @@ func TestShortWaitOvertakesALongOne(t *testing.T) {
 		new(table.Write(1)).Hold(nil, func() {})
 		synctest.Wait() // the queue sleeps for a minute
 		require.Equal(t, "refused after 40ms", await(table.Read(false)))
-		require.Equal(t, 1, table.keeper.Waiting())
+		require.Equal(t, 1, table.registry.Waiting())
 	})
 }
 
@@ -110,7 +110,7 @@ func TestReadRefusedForBytesCostsNothing(t *testing.T) {
 
 func TestRequestThatCannotWaitIsRefused(t *testing.T) {
 	withTable(t, setting.Throttling{Write: rule(t, "1*delay*0")}, func(t *testing.T, table *Table) {
-		table.keeper.Close()
+		table.registry.Close()
 		require.Equal(t, "accepted after 0s", await(table.Write(1)))
 		require.Equal(t, "refused after 0s", await(table.Write(1)))
 		require.EqualValues(t, 1, table.Counts.Write.Rejected.Load())

@@ -23,7 +23,7 @@ func load(t *testing.T, rules setting.Throttling, rate, callers int, do func(*Ta
 	t.Helper()
 	var a, r atomic.Int64
 	synctest.Test(t, func(t *testing.T) {
-		nodes := []*Keeper{NewKeeper(), NewKeeper()}
+		nodes := []*Registry{NewRegistry(), NewRegistry()}
 		for i, k := range nodes {
 			k.Table(1).SetShares([]float64{.75, .25}[i], 1)
 			k.Table(1).Update(rules)
@@ -104,7 +104,7 @@ func rule(t *testing.T, format string, args ...any) setting.Throttle {
 
 func TestChangeLetsGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := NewKeeper()
+		k := NewRegistry()
 		defer k.Close()
 		table := k.Table(1)
 		table.Update(setting.Throttling{Write: rule(t, "10*delay*100")})
@@ -126,7 +126,7 @@ func TestChangeLetsGo(t *testing.T) {
 
 func TestTooLongAWaitIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := NewKeeper()
+		k := NewRegistry()
 		defer k.Close()
 		table := k.Table(1)
 		table.Update(setting.Throttling{Write: rule(t, "10*delay*1")})
@@ -144,7 +144,7 @@ func TestTooLongAWaitIsRefused(t *testing.T) {
 
 func TestQueueIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := NewKeeper()
+		k := NewRegistry()
 		table := k.Table(1)
 		table.Update(setting.Throttling{Write: rule(t, "1*reject*60000")})
 		answered := 0
@@ -164,19 +164,19 @@ func TestQueueIsBounded(t *testing.T) {
 
 func TestRefusedBytesGiveTheRequestBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := NewKeeper()
+		k := NewRegistry()
 		defer k.Close()
 		table := k.Table(1)
 		table.Update(setting.Throttling{Write: rule(t, "1000*reject*0"), WriteBytes: rule(t, "10*reject*0")})
 		for range 1000 {
 			table.Write(100)
 		}
-		require.Less(t, table.gates[gateWrite].Load().reject.paid.Load(), k.now()+int64(10*time.Millisecond), "only what was accepted is charged")
+		require.Less(t, table.limiters[limitWrite].Load().reject.paid.Load(), k.now()+int64(10*time.Millisecond), "only what was accepted is charged")
 	})
 }
 
-func TestBackupHasItsOwnGate(t *testing.T) {
-	k := NewKeeper()
+func TestBackupHasItsOwnLimiter(t *testing.T) {
+	k := NewRegistry()
 	defer k.Close()
 	table := k.Table(1)
 	table.Update(setting.Throttling{Backup: rule(t, "1*reject*0")})
@@ -194,7 +194,7 @@ func TestBackupHasItsOwnGate(t *testing.T) {
 }
 
 func TestForget(t *testing.T) {
-	k := NewKeeper()
+	k := NewRegistry()
 	defer k.Close()
 	first := k.Table(1)
 	first.Update(setting.Throttling{Write: rule(t, "1*reject*0")})
@@ -205,7 +205,7 @@ func TestForget(t *testing.T) {
 }
 
 func TestSharesAreSane(t *testing.T) {
-	k := NewKeeper()
+	k := NewRegistry()
 	defer k.Close()
 	table := k.Table(1)
 	for _, v := range []float64{0, -1, 2, math.NaN(), math.Inf(1)} {
@@ -215,7 +215,7 @@ func TestSharesAreSane(t *testing.T) {
 }
 
 func BenchmarkUnlimited(b *testing.B) {
-	k := NewKeeper()
+	k := NewRegistry()
 	defer k.Close()
 	table := k.Table(1)
 	b.ReportAllocs()
@@ -228,7 +228,7 @@ func BenchmarkUnlimited(b *testing.B) {
 }
 
 func BenchmarkLimited(b *testing.B) {
-	k := NewKeeper()
+	k := NewRegistry()
 	defer k.Close()
 	table := k.Table(1)
 	table.Update(setting.Throttling{Write: setting.Throttle{Reject: setting.Limit{PerSec: 1 << 40}}})

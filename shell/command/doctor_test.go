@@ -51,7 +51,7 @@ func TestAdviceOfTheDoctorRuns(t *testing.T) {
 		Drains:   ops.Drains(drainStuck),
 		StuckErr: io.EOF,
 		Shards:   make([]ops.Shard, 2),
-		Tables:   []ops.Table{{Name: "temp", Partitions: 2, Replicas: 1, Places: make([]ops.Place, 2), PausedTo: []string{"far:1"}}},
+		Tables:   []ops.Table{{Name: "temp", Partitions: 2, Replicas: 1, Places: make([]ops.Placement, 2), PausedTo: []string{"far:1"}}},
 	}
 	simulate(t, func(t *testing.T, s *testShell) {
 		findings := ops.Findings(now, now)

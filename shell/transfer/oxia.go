@@ -55,11 +55,11 @@ type Oxia struct {
 }
 
 // OxiaState is how far a copy is, by shard.
-type OxiaState map[int64]*OxiaPlace
+type OxiaState map[int64]*OxiaProgress
 
-// OxiaPlace is the progress in one shard. It advances only after the target has acknowledged the
+// OxiaProgress is the progress in one shard. It advances only after the target has acknowledged the
 // writes. A resumed scan starts at Last and so copies that record again.
-type OxiaPlace struct {
+type OxiaProgress struct {
 	Last    string // key copied
 	Copied  bool   // all records are; changes follow
 	Changes int64  // position of the last change that is copied, too
@@ -218,7 +218,7 @@ func (o *Oxia) copyShard(ctx context.Context, s oxiaShard) error {
 		if err != nil {
 			return err
 		}
-		at = &OxiaPlace{Changes: position}
+		at = &OxiaProgress{Changes: position}
 		o.State[s.id] = at
 	}
 	for _, index := range o.Indexes {
@@ -386,7 +386,7 @@ func (s oxiaShard) endOnSilence(ctx context.Context, end func(cause error)) {
 
 // copyChanges applies a batch and saves its offset. Shards take turns, since they share the
 // sessions and State, and perhaps a partition.
-func (o *Oxia) copyChanges(ctx context.Context, s oxiaShard, at *OxiaPlace, batch *wire.NotificationBatch) error {
+func (o *Oxia) copyChanges(ctx context.Context, s oxiaShard, at *OxiaProgress, batch *wire.NotificationBatch) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, n := range batch.Notifications {

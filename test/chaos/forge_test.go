@@ -61,7 +61,7 @@ func lieTo(t *testing.T, v View, servers []string, r *rand.Rand, random int) {
 			if s.TableID == 0 {
 				f.Shard = 1 // the metas'
 			}
-			require.NoError(t, f.Torment(status.Node.RaftAddress, uint64(s.ReplicaID), r, random), name)
+			require.NoError(t, f.Attack(status.Node.RaftAddress, uint64(s.ReplicaID), r, random), name)
 		}
 	}
 }

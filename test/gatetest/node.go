@@ -149,7 +149,7 @@ func (n *Node) openRaft(dir string) *raft.Host {
 }
 
 func (n *Node) openHost(dir string) {
-	log, groups, throttles := obs.Discard(), n.openRaft(dir), throttle.NewKeeper()
+	log, groups, throttles := obs.Discard(), n.openRaft(dir), throttle.NewRegistry()
 	metrics, err := shard.NewMetrics(n.Registry)
 	require.NoError(n.t, err)
 	n.Clock = clock.New(clock.Options{Log: log, Skew: n.o.Skew})
@@ -191,7 +191,7 @@ func (n metas) Call(_ context.Context, _, _ string, arg, result frame.Message) e
 	defer n.mu.Unlock()
 	resp := result.(*arion.SyncResponse)
 	resp.Err, resp.Version, resp.ReleaseLevel = base.ErrorCodeOf(code.OK), n.config.Version, version.Level
-	resp.Place, resp.Judged = &arion.CatalogPlace{}, arg.(*arion.SyncRequest).Obeyed
+	resp.Position, resp.Judged = &arion.CatalogPosition{}, arg.(*arion.SyncRequest).Obeyed
 	if level, ok := n.config.Envs[setting.AuditName]; ok {
 		resp.Audited = map[string]string{TableName: level}
 	}

@@ -22,7 +22,7 @@ import (
 // databases open one by one.
 func (o *Opener) Open(dir string, opts engine.Options) (engine.Engine, error) {
 	s := &store{dir: dir, opener: o}
-	s.closed.Store(true) // the keeper sees it before it is open
+	s.closed.Store(true) // the maintainer sees it before it is open
 	err := o.admit(s)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", dir, err)

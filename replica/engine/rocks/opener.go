@@ -88,9 +88,9 @@ const (
 // Opener opens databases that share block cache, memtable budget, threads and
 // rate limit.
 type Opener struct {
-	cfg    Config
-	c      *C.arion_opener
-	keeper keeper
+	cfg        Config
+	c          *C.arion_opener
+	maintainer maintainer
 
 	mu     sync.Mutex
 	open   map[*store]struct{}
@@ -111,7 +111,7 @@ func NewOpener(cfg Config) (*Opener, error) {
 		periodic_compaction_sec: C.uint64_t(cfg.PeriodicCompaction / time.Second),
 		open_files:              C.int32_t(cfg.OpenFiles), threads: C.int32_t(cfg.Threads),
 	})}
-	o.keeper.start(o)
+	o.maintainer.start(o)
 	return o, nil
 }
 
@@ -144,7 +144,7 @@ func (o *Opener) Close() error {
 	if done, err := o.beginClose(); done || err != nil {
 		return err
 	}
-	o.keeper.halt()
+	o.maintainer.halt()
 	C.arion_opener_free(o.c)
 	return nil
 }

@@ -98,7 +98,7 @@ func (s *store) Apply(b *engine.Batch) error {
 	if err := s.take("apply", r); err != nil {
 		return err
 	}
-	s.opener.keeper.noteActive(uint64(r.n))
+	s.opener.maintainer.noteActive(uint64(r.n))
 	return nil
 }
 

@@ -83,7 +83,7 @@ func TestSizeOfARange(t *testing.T) {
 	}
 }
 
-// The keeper and the host make these calls without knowing whether the database is still open.
+// The maintainer and the host make these calls without knowing whether the database is still open.
 func TestClosedDatabaseIsNotTouched(t *testing.T) {
 	s := open(t, newOpener(t, tiny()), t.TempDir())
 	fill(t, s, 10, 0)

@@ -9,7 +9,7 @@ import (
 )
 
 // dragonboat panics when a message contradicts a replica's state, which would end the process and
-// every other replica in it. The fuse wraps the function that passes messages to the core, and
+// every other replica in it. recovering wraps the function that passes messages to the core, and
 // recovers from such panics.
 
 // checksFirst are the messages on which the core panics before it has changed
@@ -18,15 +18,15 @@ func checksFirst(t raftpb.MessageType) bool {
 	return t == raftpb.Heartbeat || t == raftpb.Replicate || t == raftpb.InstallSnapshot
 }
 
-// fused wraps next in a fuse. If a panic left the core unchanged (see checksFirst), only the
-// message is dropped. Any other panic or error blows the fuse: the replica ignores all further
+// recovering recovers from the panics of next. If a panic left the core unchanged (see checksFirst), only the
+// message is dropped. Any other panic or error is fatal to it: the replica ignores all further
 // messages and is stopped. Host.Fail runs on its own goroutine, since the handler is called with
 // the replica's raft mutex held.
-func (h *Host) fused(shardID, replicaID uint64, next handler) handler {
-	blown := false
+func (h *Host) recovering(shardID, replicaID uint64, next handler) handler {
+	failed := false
 	var log disputed
 	return func(m raftpb.Message) error {
-		if blown {
+		if failed {
 			return nil
 		}
 		err := guarded(func() error { return next(m) })
@@ -37,7 +37,7 @@ func (h *Host) fused(shardID, replicaID uint64, next handler) handler {
 			log = disputed{}
 		}
 		if err != nil {
-			blown = true
+			failed = true
 			go h.Fail(shardID, replicaID, fmt.Errorf("raft cannot go on after %v: %w", m.Type, err))
 		}
 		return nil

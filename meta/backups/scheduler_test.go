@@ -169,9 +169,9 @@ func (g *deposable) IsLeader() bool { return !g.follows.Load() }
 func TestNextLeaderMakesTheBackupUnderTheSameID(t *testing.T) {
 	withNodes(t, func(t *testing.T, n *nodes) {
 		g := &deposable{group: n.group}
-		n.keeper.o.Group = g
+		n.scheduler.o.Group = g
 		p := n.runSlowly(plan.Plan{})
-		progress, _ := n.keeper.Progress("p")
+		progress, _ := n.scheduler.Progress("p")
 		require.Equal(t, []int{1, 0}, []int{progress.Shards, progress.Finished})
 
 		g.follows.Store(true)
@@ -202,7 +202,7 @@ func TestOnlyPlansThatAreDueBegin(t *testing.T) {
 
 func TestNothingIsRetiredWhileABackupIsMade(t *testing.T) {
 	withNodes(t, func(t *testing.T, n *nodes) {
-		retire := func(keep int) { n.keeper.retire(t.Context(), plan.Plan{Name: "p", To: "file:x", Keep: keep}) }
+		retire := func(keep int) { n.scheduler.retire(t.Context(), plan.Plan{Name: "p", To: "file:x", Keep: keep}) }
 		n.copying = func(string, *arion.BackupRequest, *arion.BackupResponse) error { retire(1); return nil }
 		for range 3 {
 			_, _, err := n.backUp(t.Context(), "a")
@@ -234,12 +234,12 @@ func (g unanswered) Propose(ctx context.Context, c catalog.Command) (catalog.Res
 	return catalog.Result{}, context.DeadlineExceeded
 }
 
-// Without answers, the keeper has to read from the catalog what it has done. It must neither begin
+// Without answers, the scheduler has to read from the catalog what it has done. It must neither begin
 // a backup twice nor skip the deletion of old ones.
 func TestPlanRunsThoughNoProposalIsAnswered(t *testing.T) {
 	withNodes(t, func(t *testing.T, n *nodes) {
 		began := time.Now()
-		n.keeper.o.Group = unanswered{n.group}
+		n.scheduler.o.Group = unanswered{n.group}
 		p := n.runSlowly(plan.Plan{Every: 100, First: began.Unix(), Keep: 2})
 		time.Sleep(200 * time.Second)
 		require.Equal(t, []string{p.ID(began.Add(100 * time.Second)), p.ID(began.Add(200 * time.Second))}, n.ids())
@@ -251,7 +251,7 @@ func TestResultIsNotWrittenIntoAnotherRun(t *testing.T) {
 	withNodes(t, func(t *testing.T, n *nodes) {
 		p := plan.Plan{Name: "p"}.Begin(noon)
 		n.must(&catalog.ChangePlan{Name: "p", Now: p.Text()})
-		_, noted := n.keeper.finish(t.Context(), "p", plan.Result{ID: p.ID(noon.Add(-time.Hour))})
+		_, noted := n.scheduler.finish(t.Context(), "p", plan.Result{ID: p.ID(noon.Add(-time.Hour))})
 		require.False(t, noted)
 		require.Equal(t, p, n.plan(t, "p"))
 	})

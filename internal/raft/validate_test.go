@@ -12,8 +12,8 @@ func changeEntry(index uint64, c raftpb.ConfigChange) raftpb.Entry {
 	return raftpb.Entry{Type: raftpb.ConfigChangeEntry, Index: index, Term: 4, Cmd: raftpb.MustMarshal(&c)}
 }
 
-// soundAppend has one entry of each kind: a proposal, the empty one of a new leader, and a change of members.
-func soundAppend() *raftpb.Message {
+// validateAppend has one entry of each kind: a proposal, the empty one of a new leader, and a change of members.
+func validateAppend() *raftpb.Message {
 	m := message(raftpb.Replicate, 1, 2, 4)
 	m.LogIndex, m.LogTerm, m.Commit = 10, 3, 10
 	m.Entries = []raftpb.Entry{
@@ -34,7 +34,7 @@ func onlyGood(cmd []byte) error {
 // Each case breaks one rule only.
 func TestRulesForAMessage(t *testing.T) {
 	type msg = raftpb.Message
-	require.NoError(t, sound(soundAppend(), onlyGood))
+	require.NoError(t, validate(validateAppend(), onlyGood))
 	for name, spoil := range map[string]func(*msg){
 		"no term":                    func(m *msg) { *m = msg{Type: raftpb.Heartbeat} },
 		"heartbeat with entries":     func(m *msg) { m.Type = raftpb.Heartbeat },
@@ -60,18 +60,18 @@ func TestRulesForAMessage(t *testing.T) {
 		},
 		"address for a target": func(m *msg) { m.Entries[2] = changeEntry(13, raftpb.ConfigChange{ReplicaID: 4, Address: "a:1"}) },
 	} {
-		m := soundAppend()
+		m := validateAppend()
 		spoil(m)
-		require.ErrorIs(t, sound(m, onlyGood), errUnsound, name)
+		require.ErrorIs(t, validate(m, onlyGood), errInvalid, name)
 	}
 }
 
 // A follower that catches up is sent many changes at once.
 func TestAllButOneChangeOfMembersMustBeCommitted(t *testing.T) {
-	m := soundAppend()
+	m := validateAppend()
 	m.Entries = append(m.Entries, changeEntry(14, raftpb.ConfigChange{Type: raftpb.RemoveNode, ReplicaID: 3}))
 	m.Commit = 12
-	require.ErrorIs(t, sound(m, onlyGood), errUnsound)
+	require.ErrorIs(t, validate(m, onlyGood), errInvalid)
 	m.Commit = 13
-	require.NoError(t, sound(m, onlyGood))
+	require.NoError(t, validate(m, onlyGood))
 }

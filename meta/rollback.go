@@ -25,13 +25,13 @@ import (
 // Raft assumes that a member never forgets a vote or an acknowledged entry. A directory restored
 // from a backup breaks that assumption and looks intact from the inside, so the meta servers check
 // each other. Each reports its lives (see internal/identity) and its log position to its peers,
-// which keep the latest in witness.json and object if a report goes backwards.
+// which keep the latest in heard.json and object if a report goes backwards.
 //
 // A starting server follows a leader at once, but stays out of elections until enough peers have
 // raised no objection (see enough). A single objection makes it leave the group.
 
 const (
-	witnessFile = "witness.json"
+	rollbackFile = "heard.json"
 	// noteEvery is how old the file may be while a server writes its log on; a new life is noted before it is answered.
 	noteEvery = time.Minute
 	// objectWithin is how long a restarted server withholds its votes if too few peers answer its
@@ -40,9 +40,9 @@ const (
 	objectWithin = 10 * time.Second
 )
 
-// witness plays both parts of the check: it reports this server's history to the peers (tell), and
+// rollbackCheck plays both parts of the check: it reports this server's history to the peers (tell), and
 // verifies theirs (hear).
-type witness struct {
+type rollbackCheck struct {
 	dir   string
 	self  *arion.NodeEndpoint
 	lives identity.Lives
@@ -54,7 +54,7 @@ type witness struct {
 	told map[string]uint64
 
 	mu    sync.Mutex
-	heard map[int64]heardOf // by place in the group, which is never another server's
+	heard map[int64]heardOf // by replica id in the metas' group, which is never another server's
 	noted time.Time         // when the file was written
 }
 
@@ -65,11 +65,11 @@ type heardOf struct {
 	Address string `json:"address"`
 }
 
-// openWitness loads witness.json. An unreadable file is an error, because starting without it would
+// openRollbackCheck loads heard.json. An unreadable file is an error, because starting without it would
 // silently admit a peer that was rolled back.
-func openWitness(dir string) (*witness, error) {
-	w := &witness{dir: dir, told: map[string]uint64{}, heard: map[int64]heardOf{}}
-	path := filepath.Join(dir, witnessFile)
+func openRollbackCheck(dir string) (*rollbackCheck, error) {
+	w := &rollbackCheck{dir: dir, told: map[string]uint64{}, heard: map[int64]heardOf{}}
+	path := filepath.Join(dir, rollbackFile)
 	raw, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return w, nil
@@ -85,7 +85,7 @@ func openWitness(dir string) (*witness, error) {
 
 // accept serves RPC_ARION_META_LIFE. The check may call another server and sync a file, so it
 // leaves the connection's goroutine.
-func (w *witness) accept(req *rpc.Request) {
+func (w *rollbackCheck) accept(req *rpc.Request) {
 	q := arion.NewMetaLifeRequest()
 	if !req.DecodeOrFail(q) {
 		return
@@ -93,7 +93,7 @@ func (w *witness) accept(req *rpc.Request) {
 	go func() {
 		r := &arion.MetaLifeResponse{Err: base.ErrorCodeOf(code.OK)}
 		var err error
-		if q.Node == nil || q.ReplicaID < 1 || q.ReplicaID > maxPlace {
+		if q.Node == nil || q.ReplicaID < 1 || q.ReplicaID > maxReplicaID {
 			r.Err = base.ErrorCodeOf(code.InvalidParameters)
 		} else if r.Refusal, err = w.hear(q); err != nil {
 			r.Err = base.ErrorCodeOf(code.TryAgain)
@@ -102,13 +102,13 @@ func (w *witness) accept(req *rpc.Request) {
 	}()
 }
 
-// maxPlace is the highest replica id that the catalog allocates. It bounds witness.json.
-const maxPlace = 1 << 16
+// maxReplicaID is the highest replica id that the catalog allocates. It bounds heard.json.
+const maxReplicaID = 1 << 16
 
 // hear checks a peer's report against the last one and records it. A non-empty refusal means that
-// the peer's directory was rolled back, wiped or cloned. An error means only that witness.json
+// the peer's directory was rolled back, wiped or cloned. An error means only that heard.json
 // could not be written, and the peer should report again.
-func (w *witness) hear(q *arion.MetaLifeRequest) (refusal string, err error) {
+func (w *rollbackCheck) hear(q *arion.MetaLifeRequest) (refusal string, err error) {
 	w.mu.Lock()
 	last := w.heard[q.ReplicaID]
 	w.mu.Unlock()
@@ -117,7 +117,7 @@ func (w *witness) hear(q *arion.MetaLifeRequest) (refusal string, err error) {
 		lives = append(lives, identity.Life{Number: l.Number, Log: uint64(l.Log)})
 	}
 	switch {
-	case !lives.Knows(identity.Place{Life: last.Life, Log: last.Log}, uint64(q.Log)):
+	case !lives.Knows(identity.Position{Life: last.Life, Log: last.Log}, uint64(q.Log)):
 		was := "an older copy"
 		if len(lives) == 1 && last.Life != q.Node.Life {
 			was = "new"
@@ -130,7 +130,7 @@ func (w *witness) hear(q *arion.MetaLifeRequest) (refusal string, err error) {
 }
 
 // runs reports whether the process that was heard of is still at its address.
-func (w *witness) runs(last heardOf, nodeID int64) bool {
+func (w *rollbackCheck) runs(last heardOf, nodeID int64) bool {
 	if last.Address == "" {
 		return false
 	}
@@ -143,7 +143,7 @@ func (w *witness) runs(last heardOf, nodeID int64) bool {
 
 // note replaces last with now, unless a concurrent request got there first. A new life is written
 // to disk before note returns; progress within a life at most every noteEvery.
-func (w *witness) note(id int64, now, last heardOf) error {
+func (w *rollbackCheck) note(id int64, now, last heardOf) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.heard[id] != last {
@@ -157,10 +157,10 @@ func (w *witness) note(id int64, now, last heardOf) error {
 	return w.writeLocked()
 }
 
-func (w *witness) writeLocked() error {
+func (w *rollbackCheck) writeLocked() error {
 	raw, err := json.MarshalIndent(w.heard, "", "  ")
 	if err == nil {
-		err = durable.ReplaceFile(filepath.Join(w.dir, witnessFile), append(raw, '\n'))
+		err = durable.ReplaceFile(filepath.Join(w.dir, rollbackFile), append(raw, '\n'))
 	}
 	if err == nil {
 		w.noted = time.Now()
@@ -169,7 +169,7 @@ func (w *witness) writeLocked() error {
 }
 
 // close saves the log positions that note has kept only in memory.
-func (w *witness) close() error {
+func (w *rollbackCheck) close() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.heard) == 0 {
@@ -181,7 +181,7 @@ func (w *witness) close() error {
 // tell reports this server's log position to the peers that have not yet acknowledged it. known
 // counts the peers in addrs that have accepted any report from this process. refusal is a peer's
 // objection; an unreachable peer is not an error.
-func (w *witness) tell(ctx context.Context, replicaID uint64, addrs []string) (known int, refusal error) {
+func (w *rollbackCheck) tell(ctx context.Context, replicaID uint64, addrs []string) (known int, refusal error) {
 	q := &arion.MetaLifeRequest{Node: w.self, Log: int64(w.log()), ReplicaID: int64(replicaID)}
 	for _, l := range w.lives {
 		q.Lives = append(q.Lives, &arion.NodeLife{Number: l.Number, Log: int64(l.Log)})
@@ -217,7 +217,7 @@ func (s *Server) announce(ctx context.Context) {
 	admitted, began := false, time.Now()
 	for ctx.Err() == nil {
 		addrs := s.otherMetas()
-		known, refusal := s.witness.tell(ctx, s.replicaID, addrs)
+		known, refusal := s.rollback.tell(ctx, s.replicaID, addrs)
 		if refusal != nil {
 			s.stepOut(refusal)
 			return

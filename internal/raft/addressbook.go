@@ -19,10 +19,10 @@ const (
 	bookFormat = 1
 )
 
-// Book says where targets listen. It is kept in a file, so that a node that
+// AddressBook says where targets listen. It is kept in a file, so that a node that
 // restarts alone, before any meta server answers, still knows its peers.
 // Safe for concurrent use.
-type Book struct {
+type AddressBook struct {
 	path string
 
 	// generation grows after each change.
@@ -37,10 +37,10 @@ type bookContent struct {
 	Addresses map[Target]string `json:"addresses"`
 }
 
-// OpenBook reads the book of a raft directory. A damaged book is an empty one:
+// OpenAddressBook reads the book of a raft directory. A damaged book is an empty one:
 // its content comes again from the meta servers.
-func OpenBook(dir string) (*Book, error) {
-	b := &Book{path: filepath.Join(dir, bookFile), addrs: map[Target]string{}}
+func OpenAddressBook(dir string) (*AddressBook, error) {
+	b := &AddressBook{path: filepath.Join(dir, bookFile), addrs: map[Target]string{}}
 	raw, err := os.ReadFile(b.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return b, nil
@@ -56,7 +56,7 @@ func OpenBook(dir string) (*Book, error) {
 }
 
 // Lookup returns the address of t, "" if unknown.
-func (b *Book) Lookup(t Target) string {
+func (b *AddressBook) Lookup(t Target) string {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	return b.addrs[t]
@@ -67,7 +67,7 @@ func (b *Book) Lookup(t Target) string {
 //
 // An invalid address rejects the whole call. If only the write fails, the new addresses are in use
 // nevertheless, and reach the file with the next change.
-func (b *Book) Set(addrs map[Target]string) error {
+func (b *AddressBook) Set(addrs map[Target]string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	changed := false

@@ -25,7 +25,7 @@ func TestLargestMemtablesAreFlushedUntilThereIsRoom(t *testing.T) {
 		for _, s := range all {
 			before = append(before, s.activeBytes())
 		}
-		(&keeper{limit: step.limit}).relieve(t.Context(), o)
+		(&maintainer{limit: step.limit}).relieve(t.Context(), o)
 		for i, s := range all {
 			require.Equal(t, slices.Contains(step.flushed, i), s.activeBytes() < before[i], "database %d at the limit %d", i, step.limit)
 		}

@@ -20,7 +20,7 @@ func (v visit) RemoteAddr() net.Addr {
 }
 
 // fill enters until the gate says why not.
-func fill(g *Gate, from string) (n int, err error) {
+func fill(g *ConnLimit, from string) (n int, err error) {
 	for ; ; n++ {
 		if err = g.Enter(visit{from: from}); err != nil {
 			return n, err
@@ -31,7 +31,7 @@ func fill(g *Gate, from string) (n int, err error) {
 func TestSharesOfAddresses(t *testing.T) {
 	nodes := new(Nodes)
 	nodes.Add(netip.MustParseAddr("10.0.0.9"))
-	g := NewGate(1600, nodes)
+	g := NewConnLimit(1600, nodes)
 	for _, tc := range []struct {
 		from string
 		want int
@@ -103,7 +103,7 @@ type unixVisit struct{ net.Conn }
 func (unixVisit) RemoteAddr() net.Addr { return &net.UnixAddr{Name: "@", Net: "unix"} }
 
 func TestLocalSocketMayUseTheReserve(t *testing.T) {
-	g := NewGate(16, nil)
+	g := NewConnLimit(16, nil)
 	for i := range 15 {
 		require.NoError(t, g.Enter(visit{from: fmt.Sprint("10.0.0.", i)}))
 	}

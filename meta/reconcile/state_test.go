@@ -13,19 +13,19 @@ import (
 	"github.com/arionkv/arion/meta/track"
 )
 
-// summary is what plans read of a picture, in a form that can be compared.
-func summary(pic *picture) map[string]any {
-	out := map[string]any{"copies": [2]int{pic.copies, pic.balancing}, "splitting": pic.splitting, "recounted": pic.recounted, "active": len(pic.active)}
-	for _, n := range pic.nodes {
+// summary is what plans read of a cluster state, in a form that can be compared.
+func summary(cluster *clusterState) map[string]any {
+	out := map[string]any{"copies": [2]int{cluster.copies, cluster.balancing}, "splitting": cluster.splitting, "recounted": cluster.recounted, "active": len(cluster.active)}
+	for _, n := range cluster.nodes {
 		out[n.RPCAddress] = *n
 	}
-	for q := range pic.all {
-		out[fmt.Sprint(q.table.ID, ".", q.index)] = []any{q.p, q.View, q.planned, slices.Index(pic.active, q)}
+	for q := range cluster.all {
+		out[fmt.Sprint(q.table.ID, ".", q.index)] = []any{q.p, q.View, q.planned, slices.Index(cluster.active, q)}
 	}
 	return out
 }
 
-// The loop's picture looks only at what has changed. Whatever happens, it is the one that looks at everything.
+// The loop's cluster state looks only at what has changed. Whatever happens, it is the one that looks at everything.
 func TestKeptPictureEqualsANewOne(t *testing.T) {
 	f, r := newFleet(t, 7), rand.New(rand.NewPCG(1, 2))
 	f.w.must(&catalog.SetOption{Name: "replica_repair_delay", Value: int64(5 * time.Second)})
@@ -64,8 +64,8 @@ func TestKeptPictureEqualsANewOne(t *testing.T) {
 		}
 		f.run(1)
 		in := f.loop.input(f.w.s, f.loop.o.Now())
-		f.loop.pic.update(f.w.s, f.tracker, in, f.tracker.TakeChanged())
-		require.Equal(t, summary(newPicture(f.w.s, f.tracker, in)), summary(&f.loop.pic), "step %d", step)
+		f.loop.cluster.update(f.w.s, f.tracker, in, f.tracker.TakeChanged())
+		require.Equal(t, summary(newPicture(f.w.s, f.tracker, in)), summary(&f.loop.cluster), "step %d", step)
 	}
 	require.Positive(t, f.copied)
 }
@@ -89,16 +89,16 @@ func TestRoundLooksOnlyAtTablesWithNews(t *testing.T) {
 	w.settle(5, 0)
 	in := input(0)
 	in.Young = false
-	pic := newPicture(w.s, w, in)
+	cluster := newPicture(w.s, w, in)
 	round := func(stale map[int32]bool) []int32 {
 		v := &countingView{View: w}
-		pic.update(w.s, v, in, stale)
-		pic.plan(v, in)
-		require.Equal(t, summary(newPicture(w.s, w, in)), summary(pic))
+		cluster.update(w.s, v, in, stale)
+		cluster.plan(v, in)
+		require.Equal(t, summary(newPicture(w.s, w, in)), summary(cluster))
 		return v.asked
 	}
 	require.Empty(t, round(map[int32]bool{}))
-	require.Empty(t, pic.active)
+	require.Empty(t, cluster.active)
 	require.Equal(t, []int32{2}, round(map[int32]bool{2: true, 99: true}))
 
 	w.nodes[3].alive = false

@@ -9,18 +9,18 @@ import (
 	"time"
 )
 
-// keeper is the Opener's goroutine for what RocksDB leaves undone across
+// maintainer is the Opener's goroutine for what RocksDB leaves undone across
 // databases.
 //
 // Memory: RocksDB's write buffer manager, over its limit, makes whichever
 // database writes next flush its own memtable, however small, while idle
 // databases hold the memory; many shards then write thousands of tiny
-// files. keeper flushes the largest memtable before that limit is reached.
+// files. maintainer flushes the largest memtable before that limit is reached.
 //
 // Expiry: RocksDB 7.8 looks for files due for periodic compaction only after a
 // flush or compaction of the same database, so an idle one would keep expired
-// records for ever. keeper makes it look.
-type keeper struct {
+// records for ever. maintainer makes it look.
+type maintainer struct {
 	pressure chan struct{}
 	stop     context.CancelFunc
 	done     chan struct{}
@@ -36,25 +36,25 @@ const (
 	looksPerPeriod = 8
 )
 
-func (k *keeper) start(o *Opener) {
+func (k *maintainer) start(o *Opener) {
 	ctx, cancel := context.WithCancel(context.Background())
 	k.pressure, k.done, k.stop = make(chan struct{}, 1), make(chan struct{}), cancel
 	k.limit = o.cfg.MemtablesBytes / pressureDen * pressureNum
-	go pprof.Do(ctx, pprof.Labels("component", "rocks-keeper"), func(ctx context.Context) {
+	go pprof.Do(ctx, pprof.Labels("component", "rocks-maintainer"), func(ctx context.Context) {
 		defer close(k.done)
 		k.run(ctx, o)
 	})
 }
 
-func (k *keeper) halt() {
+func (k *maintainer) halt() {
 	k.stop()
 	<-k.done
 }
 
 // noteActive is called after every write, with the size of the active memtables of all databases.
-// It only wakes the keeper and never blocks, so the writer does not wait for another database's
+// It only wakes the maintainer and never blocks, so the writer does not wait for another database's
 // flush.
-func (k *keeper) noteActive(bytes uint64) {
+func (k *maintainer) noteActive(bytes uint64) {
 	if bytes < k.limit {
 		return
 	}
@@ -64,7 +64,7 @@ func (k *keeper) noteActive(bytes uint64) {
 	}
 }
 
-func (k *keeper) run(ctx context.Context, o *Opener) {
+func (k *maintainer) run(ctx context.Context, o *Opener) {
 	tick := time.NewTicker(o.cfg.PeriodicCompaction / looksPerPeriod)
 	defer tick.Stop()
 	for {
@@ -85,7 +85,7 @@ func (k *keeper) run(ctx context.Context, o *Opener) {
 
 // relieve flushes largest memtables until the pressure is gone. A database that
 // cannot flush is passed over; its own writes report why.
-func (k *keeper) relieve(ctx context.Context, o *Opener) {
+func (k *maintainer) relieve(ctx context.Context, o *Opener) {
 	all := o.stores()
 	for len(all) > 0 && ctx.Err() == nil && uint64(C.arion_active_bytes(o.c)) >= k.limit {
 		i, bytes := largest(all)

@@ -1,5 +1,5 @@
 // Package backups makes the backups that the catalog has plans for, while this meta server
-// leads. Replica servers copy their shards; the keeper asks them for it, and writes down at
+// leads. Replica servers copy their shards; the scheduler asks them for it, and writes down at
 // last what belongs together.
 //
 // A plan in the catalog names the backup in progress (Plan.Run); all other progress is in memory. A
@@ -29,7 +29,7 @@ import (
 	"github.com/arionkv/arion/meta/track"
 )
 
-// Group is the catalog's raft group as the keeper needs it.
+// Group is the catalog's raft group as the scheduler needs it.
 type Group interface {
 	State() *catalog.State
 	IsLeader() bool
@@ -41,7 +41,7 @@ type Caller interface {
 	Call(ctx context.Context, addr, name string, arg, result frame.Message) error
 }
 
-// Options of a Keeper. All are needed.
+// Options of a Scheduler. All are needed.
 type Options struct {
 	Group   Group
 	Tracker *track.Tracker
@@ -52,8 +52,8 @@ type Options struct {
 	Now     func() time.Time // the time of day
 }
 
-// Keeper makes backups. Make it with New and run Run.
-type Keeper struct {
+// Scheduler makes backups. Make it with New and run Run.
+type Scheduler struct {
 	o Options
 
 	// sweeping is held for reading by each running backup, and for writing while old ones are
@@ -73,14 +73,14 @@ type run struct {
 	missing []string // tables that were dropped; of the run's goroutine
 }
 
-// New makes a Keeper.
-func New(o Options) *Keeper { return &Keeper{o: o, runs: map[string]*run{}} }
+// New makes a Scheduler.
+func New(o Options) *Scheduler { return &Scheduler{o: o, runs: map[string]*run{}} }
 
 // round is how often plans are looked at.
 const round = time.Second
 
 // Run works until ctx ends.
-func (k *Keeper) Run(ctx context.Context) {
+func (k *Scheduler) Run(ctx context.Context) {
 	var work sync.WaitGroup
 	defer work.Wait()
 	tick := time.NewTicker(round)
@@ -115,7 +115,7 @@ func (k *Keeper) Run(ctx context.Context) {
 // endOthers cancels the runs that plans no longer asks for. On a follower plans is empty, which
 // cancels all. A finished run is left alone until the plan's next backup starts, because it may
 // still be deleting old backups.
-func (k *Keeper) endOthers(plans map[string]string) {
+func (k *Scheduler) endOthers(plans map[string]string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for name, r := range k.runs {
@@ -128,7 +128,7 @@ func (k *Keeper) endOthers(plans map[string]string) {
 
 // start runs the backup p.Run in the background, unless the plan already has a run. A cancelled run
 // records no result, which leaves the plan for the next leader.
-func (k *Keeper) start(ctx context.Context, p plan.Plan, work *sync.WaitGroup) {
+func (k *Scheduler) start(ctx context.Context, p plan.Plan, work *sync.WaitGroup) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.runs[p.Name] != nil {
@@ -168,7 +168,7 @@ func (k *Keeper) start(ctx context.Context, p plan.Plan, work *sync.WaitGroup) {
 // finish records a result in its plan, retrying until that succeeds, since no further backup can
 // start before. It reads the plan anew each time to preserve an operator's changes. It returns
 // false if the backup was cancelled or ctx has ended.
-func (k *Keeper) finish(ctx context.Context, name string, result plan.Result) (plan.Plan, bool) {
+func (k *Scheduler) finish(ctx context.Context, name string, result plan.Result) (plan.Plan, bool) {
 	for ; ctx.Err() == nil; wait.Sleep(ctx, round) {
 		p, err := plan.Parse(k.o.Group.State().Plans()[name])
 		if err != nil || p.Run != result.ID {
@@ -183,7 +183,7 @@ func (k *Keeper) finish(ctx context.Context, name string, result plan.Result) (p
 
 // change replaces a plan by compare-and-swap. After false it may still have been replaced, if the
 // outcome was unknown, so callers read the plan again.
-func (k *Keeper) change(ctx context.Context, was, now plan.Plan) bool {
+func (k *Scheduler) change(ctx context.Context, was, now plan.Plan) bool {
 	r, err := k.o.Group.Propose(ctx, &catalog.ChangePlan{Name: was.Name, Was: was.Text(), Now: now.Text()})
 	if err = cmp.Or(err, r.Err()); err != nil && ctx.Err() == nil {
 		k.o.Log.WithError(err).WithField("plan", was.Name).Warn("plan of backups is not changed yet")
@@ -192,7 +192,7 @@ func (k *Keeper) change(ctx context.Context, was, now plan.Plan) bool {
 }
 
 // Progress tells how far the backup of a plan is; false if none is under way here.
-func (k *Keeper) Progress(name string) (plan.Progress, bool) {
+func (k *Scheduler) Progress(name string) (plan.Progress, bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if r := k.runs[name]; r != nil {
@@ -202,7 +202,7 @@ func (k *Keeper) Progress(name string) (plan.Progress, bool) {
 }
 
 // used are the backups that tables are being restored from.
-func (k *Keeper) used() (ids []string) {
+func (k *Scheduler) used() (ids []string) {
 	for _, t := range k.o.Group.State().Tables() {
 		if from := strings.Fields(t.Envs[setting.RestoredFrom]); t.Status == catalog.StatusCreating && len(from) > 1 {
 			ids = append(ids, from[1])
@@ -213,7 +213,7 @@ func (k *Keeper) used() (ids []string) {
 
 // retire deletes the backups beyond the plan's Keep, except those being restored. If any backup is
 // running it does nothing; the plan's next successful backup tries again.
-func (k *Keeper) retire(ctx context.Context, p plan.Plan) {
+func (k *Scheduler) retire(ctx context.Context, p plan.Plan) {
 	if p.Keep == 0 || !k.sweeping.TryLock() {
 		return
 	}

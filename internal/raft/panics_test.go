@@ -40,7 +40,7 @@ func TestPanicCostsAMessageOrAReplica(t *testing.T) {
 		var failure error
 		h.Subscribe(9, 2, Events{Failed: func(err error) { failure = err }})
 		handled := 0
-		handle := h.fused(9, 2, func(m raftpb.Message) error {
+		handle := h.recovering(9, 2, func(m raftpb.Message) error {
 			if m.Reject {
 				panic("contradiction")
 			}
@@ -49,13 +49,13 @@ func TestPanicCostsAMessageOrAReplica(t *testing.T) {
 		})
 		for range 2 * disputeCount { // good entries in between show that the leader is not the sender
 			require.NoError(t, handle(raftpb.Message{Type: raftpb.Replicate, Reject: true}))
-			require.NoError(t, handle(*soundAppend()))
+			require.NoError(t, handle(*validateAppend()))
 			time.Sleep(time.Second)
 		}
 		require.NoError(t, failure)
 
 		require.NoError(t, handle(raftpb.Message{Type: raftpb.ReplicateResp, Reject: true}))
-		require.NoError(t, handle(*soundAppend()))
+		require.NoError(t, handle(*validateAppend()))
 		synctest.Wait()
 		require.ErrorContains(t, failure, "contradiction")
 		require.Equal(t, 2*disputeCount, handled, "the core may be half changed")

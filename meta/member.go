@@ -19,11 +19,11 @@ import (
 	metaraft "github.com/arionkv/arion/meta/raft"
 )
 
-// place is the content of meta.json: this server's replica id in the meta group, and how to start
+// memberFile is the content of meta.json: this server's replica id in the meta group, and how to start
 // it. A founding member takes its position in meta.servers, counted from 1; a later member is
 // assigned an id by AddMeta. Once the file exists, the order of meta.servers no longer affects the
 // id.
-type place struct {
+type memberFile struct {
 	Format    int    `json:"format"`
 	ReplicaID uint64 `json:"replica_id"`
 	// Joined is set if the server was added to a running group.
@@ -36,30 +36,30 @@ type place struct {
 }
 
 const (
-	placeFile   = "meta.json"
-	placeFormat = 1
-	usualRaft   = identity.RaftDir
-	// placeTries and placePause bound the search for the group that a server is to join.
-	placeTries = 10
-	placePause = time.Second
+	memberFileName = "meta.json"
+	memberFormat   = 1
+	usualRaft      = identity.RaftDir
+	// joinTries and placePause bound the search for the group that a server is to join.
+	joinTries = 10
+	joinPause = time.Second
 )
 
-// readPlace reads meta.json from dir. Only an error that matches fs.ErrNotExist means a first
+// readMemberFile reads meta.json from dir. Only an error that matches fs.ErrNotExist means a first
 // start; a damaged file must not be treated as one.
-func readPlace(dir string) (place, error) {
-	raw, err := os.ReadFile(filepath.Join(dir, placeFile))
+func readMemberFile(dir string) (memberFile, error) {
+	raw, err := os.ReadFile(filepath.Join(dir, memberFileName))
 	if err != nil {
-		return place{}, err
+		return memberFile{}, err
 	}
-	var p place
-	path := filepath.Join(dir, placeFile)
+	var p memberFile
+	path := filepath.Join(dir, memberFileName)
 	switch err := json.Unmarshal(raw, &p); {
 	case err != nil:
-		return place{}, fmt.Errorf("%s is damaged (%w): restore it, or take this meta server out and add it again", path, err)
-	case p.Format > placeFormat:
-		return place{}, fmt.Errorf("%s has format %d, this build knows up to %d: start it with the newer release", path, p.Format, placeFormat)
+		return memberFile{}, fmt.Errorf("%s is damaged (%w): restore it, or take this meta server out and add it again", path, err)
+	case p.Format > memberFormat:
+		return memberFile{}, fmt.Errorf("%s has format %d, this build knows up to %d: start it with the newer release", path, p.Format, memberFormat)
 	case p.Format < 1 || p.ReplicaID == 0 || p.Raft != filepath.Base(p.Raft) && p.Raft != "":
-		return place{}, fmt.Errorf("%s makes no sense: %s", path, raw)
+		return memberFile{}, fmt.Errorf("%s makes no sense: %s", path, raw)
 	}
 	return p, nil
 }
@@ -67,59 +67,59 @@ func readPlace(dir string) (place, error) {
 // RaftDir returns where a node keeps its raft log, given its data directory. It works for replica
 // servers too, which have no meta.json.
 func RaftDir(dir string) (string, error) {
-	p, err := readPlace(dir)
+	p, err := readMemberFile(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
 	return p.raftDir(dir), nil
 }
 
-func (p place) raftDir(dir string) string { return filepath.Join(dir, cmp.Or(p.Raft, usualRaft)) }
+func (p memberFile) raftDir(dir string) string { return filepath.Join(dir, cmp.Or(p.Raft, usualRaft)) }
 
 // write replaces meta.json atomically and durably.
-func (p place) write(dir string) error {
-	p.Format = placeFormat
+func (p memberFile) write(dir string) error {
+	p.Format = memberFormat
 	raw, err := json.Marshal(p)
 	if err != nil {
 		return err
 	}
-	return durable.ReplaceFile(filepath.Join(dir, placeFile), append(raw, '\n'))
+	return durable.ReplaceFile(filepath.Join(dir, memberFileName), append(raw, '\n'))
 }
 
-// findPlace determines this server's replica id. After a restart it comes from meta.json. At the
+// loadMember determines this server's replica id. After a restart it comes from meta.json. At the
 // first start it comes from the running group if meta.join is set, and otherwise from the position
 // in meta.servers; it is written to disk before raft uses it.
-func (s *Server) findPlace(ctx context.Context) (place, error) {
-	p, err := readPlace(s.cfg.Node.Dir)
+func (s *Server) loadMember(ctx context.Context) (memberFile, error) {
+	p, err := readMemberFile(s.cfg.Node.Dir)
 	if err == nil {
-		err = s.checkPlace(ctx, p)
+		err = s.checkMember(ctx, p)
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		return p, err
 	}
 	at := slices.Index(s.cfg.Meta.Servers, s.cfg.RPCAddress())
-	p = place{ReplicaID: uint64(at) + 1}
+	p = memberFile{ReplicaID: uint64(at) + 1}
 	if s.cfg.Meta.Join && !s.raft.HasReplica(metaraft.ShardID, p.ReplicaID) {
-		if p, err = s.joinPlace(ctx); err != nil {
-			return place{}, err
+		if p, err = s.awaitAddition(ctx); err != nil {
+			return memberFile{}, err
 		}
 	} else if err := s.refuseWiped(p.ReplicaID); err != nil {
-		return place{}, err
+		return memberFile{}, err
 	}
 	return p, p.write(s.cfg.Node.Dir)
 }
 
-// checkPlace returns an error if this server must not resume under its replica id: its log is
+// checkMember returns an error if this server must not resume under its replica id: its log is
 // missing, it was removed from the group, or a peer has seen a later state of its directory.
 // Unreachable peers do not prevent the start.
-func (s *Server) checkPlace(ctx context.Context, p place) error {
+func (s *Server) checkMember(ctx context.Context, p memberFile) error {
 	if p.Started && !s.raft.HasReplica(metaraft.ShardID, p.ReplicaID) {
 		return fmt.Errorf("meta server %s lost its raft log in %s, it must not vote without it: restore the directory, "+
 			"or take the server out (arion cluster remove_meta), delete %s and add it again (arion cluster add_meta)", s.self.RPCAddress, p.raftDir(s.cfg.Node.Dir), s.cfg.Node.Dir)
 	}
 	refused := make(chan error, 1)
 	go func() {
-		_, refusal := s.witness.tell(ctx, p.ReplicaID, s.cfg.Meta.Servers)
+		_, refusal := s.rollback.tell(ctx, p.ReplicaID, s.cfg.Meta.Servers)
 		refused <- refusal
 	}()
 	by, refusal := s.removedSays(ctx, p.ReplicaID, s.cfg.Meta.Servers), <-refused
@@ -141,22 +141,22 @@ func (s *Server) removedError(replicaID uint64, by string) error {
 // does not inform a member that was down during its removal. One answer suffices, even from a
 // lagging follower, since removal is permanent.
 func (s *Server) removedSays(ctx context.Context, replicaID uint64, addrs []string) string {
-	_, by := s.findMember(ctx, addrs, func(m *arion.MetaPlace) bool { return m.ReplicaID == int64(replicaID) && m.Removed })
+	_, by := s.findMember(ctx, addrs, func(m *arion.MetaMember) bool { return m.ReplicaID == int64(replicaID) && m.Removed })
 	return by
 }
 
-// joinPlace asks the running meta servers for the replica id that add_meta has allocated for this
+// awaitAddition asks the running meta servers for the replica id that add_meta has allocated for this
 // address. Only an id in state joining is taken: one that already votes belongs to a directory that
 // this server does not have. It retries, because the catalog of a follower may lag behind.
-func (s *Server) joinPlace(ctx context.Context) (place, error) {
-	mine := func(m *arion.MetaPlace) bool { return m.RPCAddress == s.self.RPCAddress && m.Joining }
-	for range placeTries {
+func (s *Server) awaitAddition(ctx context.Context) (memberFile, error) {
+	mine := func(m *arion.MetaMember) bool { return m.RPCAddress == s.self.RPCAddress && m.Joining }
+	for range joinTries {
 		if m, _ := s.findMember(ctx, s.cfg.Meta.Servers, mine); m != nil {
-			return place{ReplicaID: uint64(m.ReplicaID), Joined: true}, nil
+			return memberFile{ReplicaID: uint64(m.ReplicaID), Joined: true}, nil
 		}
-		if wait.Sleep(ctx, placePause); ctx.Err() != nil {
-			return place{}, ctx.Err()
+		if wait.Sleep(ctx, joinPause); ctx.Err() != nil {
+			return memberFile{}, ctx.Err()
 		}
 	}
-	return place{}, fmt.Errorf("none of the meta servers %v has a place for this one: run `arion cluster add_meta %s` first", s.cfg.Meta.Servers, s.self.RPCAddress)
+	return memberFile{}, fmt.Errorf("none of the meta servers %v has a place for this one: run `arion cluster add_meta %s` first", s.cfg.Meta.Servers, s.self.RPCAddress)
 }

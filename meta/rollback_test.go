@@ -118,47 +118,47 @@ func lifeOf(log int64, lives ...int64) *arion.MetaLifeRequest {
 	return q
 }
 
-func witnessIn(t *testing.T, dir string) *witness {
-	w, err := openWitness(dir)
+func checkIn(t *testing.T, dir string) *rollbackCheck {
+	w, err := openRollbackCheck(dir)
 	require.NoError(t, err)
 	w.self = &arion.NodeEndpoint{RPCAddress: "one"}
 	return w
 }
 
-func refusalOf(t *testing.T, w *witness, q *arion.MetaLifeRequest) string {
+func refusalOf(t *testing.T, w *rollbackCheck, q *arion.MetaLifeRequest) string {
 	refusal, err := w.hear(q)
 	require.NoError(t, err)
 	return refusal
 }
 
-func TestWitnessRemembersOverARestart(t *testing.T) {
+func TestRollbackCheckRemembersOverARestart(t *testing.T) {
 	dir := t.TempDir()
-	w := witnessIn(t, dir)
+	w := checkIn(t, dir)
 	require.Empty(t, refusalOf(t, w, lifeOf(210, 1, 2)))
 	require.Empty(t, refusalOf(t, w, lifeOf(290, 1, 2)))
 	require.NoError(t, w.close())
 
-	w = witnessIn(t, dir)
+	w = checkIn(t, dir)
 	require.Contains(t, refusalOf(t, w, lifeOf(250, 1, 2)), "an older copy")
 	require.Contains(t, refusalOf(t, w, lifeOf(999, 1, 3)), "an older copy")
 	require.Contains(t, refusalOf(t, w, lifeOf(999, 4)), "is new")
 	require.Empty(t, refusalOf(t, w, lifeOf(300, 1, 2, 3)), "those that were refused have changed nothing")
 
-	require.NoError(t, os.Truncate(filepath.Join(dir, witnessFile), 5))
-	_, err := openWitness(dir)
-	require.ErrorContains(t, err, witnessFile)
+	require.NoError(t, os.Truncate(filepath.Join(dir, rollbackFile), 5))
+	_, err := openRollbackCheck(dir)
+	require.ErrorContains(t, err, rollbackFile)
 }
 
-func TestWitnessAcceptsALifeOnlyOnceItIsOnDisk(t *testing.T) {
+func TestRollbackCheckAcceptsALifeOnlyOnceItIsOnDisk(t *testing.T) {
 	dir := t.TempDir()
-	w := witnessIn(t, dir)
+	w := checkIn(t, dir)
 	require.Empty(t, refusalOf(t, w, lifeOf(150, 1)))
 	w.dir = filepath.Join(dir, "missing")
 	_, err := w.hear(lifeOf(200, 1, 2))
 	require.Error(t, err)
 	w.dir = dir
 	require.Empty(t, refusalOf(t, w, lifeOf(200, 1, 2)))
-	require.NotEmpty(t, refusalOf(t, witnessIn(t, dir), lifeOf(300, 1, 3)), "after a crash")
+	require.NotEmpty(t, refusalOf(t, checkIn(t, dir), lifeOf(300, 1, 3)), "after a crash")
 }
 
 func TestWhenAStartingServerMayVote(t *testing.T) {
@@ -172,8 +172,8 @@ func TestWhenAStartingServerMayVote(t *testing.T) {
 	}
 }
 
-func TestSlowRequestDoesNotTakeTheWitnessBack(t *testing.T) {
-	w := witnessIn(t, t.TempDir())
+func TestSlowRequestDoesNotTakeThePositionBack(t *testing.T) {
+	w := checkIn(t, t.TempDir())
 	require.Empty(t, refusalOf(t, w, lifeOf(110, 1)))
 	read := w.heard[2]
 	require.Empty(t, refusalOf(t, w, lifeOf(190, 1)))
@@ -181,12 +181,12 @@ func TestSlowRequestDoesNotTakeTheWitnessBack(t *testing.T) {
 	require.Contains(t, refusalOf(t, w, lifeOf(150, 1)), "an older copy")
 }
 
-func TestWitnessWritesProgressOnceAMinute(t *testing.T) {
+func TestRollbackCheckWritesProgressOnceAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := witnessIn(t, t.TempDir())
+		w := checkIn(t, t.TempDir())
 		for i, onDisk := range []uint64{100, 100, 102, 102, 104} {
 			require.Empty(t, refusalOf(t, w, lifeOf(int64(100+i), 1)))
-			require.Equal(t, onDisk, witnessIn(t, w.dir).heard[2].Log)
+			require.Equal(t, onDisk, checkIn(t, w.dir).heard[2].Log)
 			time.Sleep(30 * time.Second)
 		}
 	})
@@ -196,13 +196,13 @@ func TestPeerIsToldEachPositionUntilItHasAcceptedIt(t *testing.T) {
 	withMetas(t, 3, func(t *testing.T, c *scene) {
 		c.peer(3).life.Err = base.ErrorCodeOf(code.TryAgain) // its disk is full
 		for _, c.log = range []uint64{0, 0, 5, 5} {
-			known, refusal := c.s.witness.tell(t.Context(), 1, c.s.cfg.Meta.Servers)
+			known, refusal := c.s.rollback.tell(t.Context(), 1, c.s.cfg.Meta.Servers)
 			require.NoError(t, refusal)
 			require.Equal(t, 1, known)
 		}
 		require.Equal(t, [][]int64{nil, {0, 5}, {0, 0, 5, 5}}, [][]int64{c.peer(1).told, c.peer(2).told, c.peer(3).told})
 
-		known, _ := c.s.witness.tell(t.Context(), 1, []string{metaAt(3)})
+		known, _ := c.s.rollback.tell(t.Context(), 1, []string{metaAt(3)})
 		require.Zero(t, known, "the consent of a former member does not count")
 	})
 }
@@ -249,7 +249,7 @@ func TestObjectionCountsBeforeAMajorityOfConsents(t *testing.T) {
 	})
 }
 
-func TestRemovedServerIsNoWitnessThoughTheSettingsNameIt(t *testing.T) {
+func TestRemovedServerIsNotAskedThoughTheSettingsNameIt(t *testing.T) {
 	withMetas(t, 3, func(t *testing.T, c *scene) {
 		c.must(leave(2), gone(2), &catalog.AddMeta{Address: metaAt(4)})
 		require.ElementsMatch(t, []string{metaAt(3), metaAt(4)}, c.s.otherMetas())
@@ -267,10 +267,10 @@ func TestDirectoryMayMoveButNotRunTwice(t *testing.T) {
 		"the same process, by another name": {&peer{node: arion.NodeEndpoint{NodeID: 2, Life: 2}}, false},
 	} {
 		withMetas(t, 1, func(t *testing.T, c *scene) {
-			c.peers["two"], c.s.witness.heard[2] = tc.atOldAddress, heardOf{Life: 1, Log: 150, Address: "two"}
+			c.peers["two"], c.s.rollback.heard[2] = tc.atOldAddress, heardOf{Life: 1, Log: 150, Address: "two"}
 			moved := lifeOf(200, 1, 2)
 			moved.Node.RPCAddress = "elsewhere"
-			require.Equal(t, tc.refused, strings.Contains(refusalOf(t, c.s.witness, moved), "a copy of that of two"), name)
+			require.Equal(t, tc.refused, strings.Contains(refusalOf(t, c.s.rollback, moved), "a copy of that of two"), name)
 		})
 	}
 }

@@ -1,4 +1,4 @@
-// Package admission keeps a port from taking more than the process has to give: a Gate
+// Package admission keeps a port from taking more than the process has to give: a ConnLimit
 // for connections and their file descriptors, a Budget for the memory that their peers
 // make it hold, an Intake for messages on their way.
 package admission
@@ -21,9 +21,9 @@ var (
 // from which an operator looks when nothing else works.
 const keptFraction = 16
 
-// Gate limits the connections of a port. An IP address may open another one only while it has fewer
+// ConnLimit limits the connections of a port. An IP address may open another one only while it has fewer
 // than remain free, so no single address gets more than about half. It is safe for concurrent use.
-type Gate struct {
+type ConnLimit struct {
 	max   int
 	nodes *Nodes
 
@@ -32,13 +32,13 @@ type Gate struct {
 	from map[netip.Addr]int
 }
 
-// NewGate makes a gate for at most max connections. nodes may be nil.
-func NewGate(max int, nodes *Nodes) *Gate {
-	return &Gate{max: max, nodes: nodes, from: map[netip.Addr]int{}}
+// NewConnLimit makes a limit for at most max connections. nodes may be nil.
+func NewConnLimit(max int, nodes *Nodes) *ConnLimit {
+	return &ConnLimit{max: max, nodes: nodes, from: map[netip.Addr]int{}}
 }
 
 // Enter lets a connection in, or says why not. Leave must follow when it is closed.
-func (g *Gate) Enter(nc net.Conn) error {
+func (g *ConnLimit) Enter(nc net.Conn) error {
 	from := AddressOf(nc)
 	_, local := nc.RemoteAddr().(*net.UnixAddr)
 	trusted := local || from.IsLoopback() || g.nodes != nil && g.nodes.Know(from)
@@ -62,19 +62,19 @@ func (g *Gate) Enter(nc net.Conn) error {
 
 // Replace admits a connection without checking any limit, because the caller is closing another one
 // for it. Both count until Leave is called for each.
-func (g *Gate) Replace(nc net.Conn) {
+func (g *ConnLimit) Replace(nc net.Conn) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.enterLocked(AddressOf(nc))
 }
 
-func (g *Gate) enterLocked(from netip.Addr) {
+func (g *ConnLimit) enterLocked(from netip.Addr) {
 	g.open++
 	g.from[from]++
 }
 
 // Leave counts a connection no more.
-func (g *Gate) Leave(nc net.Conn) {
+func (g *ConnLimit) Leave(nc net.Conn) {
 	from := AddressOf(nc)
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -85,14 +85,14 @@ func (g *Gate) Leave(nc net.Conn) {
 }
 
 // Open is the number of connections.
-func (g *Gate) Open() int {
+func (g *ConnLimit) Open() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.open
 }
 
 // From is how many of them an address has.
-func (g *Gate) From(a netip.Addr) int {
+func (g *ConnLimit) From(a netip.Addr) int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.from[a]

@@ -24,7 +24,7 @@ func TestUnreadablePlaceIsNeverGuessed(t *testing.T) {
 		`{"format":1}`:                 "makes no sense",
 		`{"format":1,"replica_id":1,"raft":"../other/raft"}`: "makes no sense",
 	} {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, placeFile), []byte(text), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, memberFileName), []byte(text), 0o600))
 		_, err := RaftDir(dir)
 		require.ErrorContains(t, err, why, text)
 	}
@@ -37,7 +37,7 @@ func TestOrderOfTheSettingsCountsAtTheFirstStartOnly(t *testing.T) {
 		for _, join := range []bool{false, false, true} {
 			slices.Reverse(c.s.cfg.Meta.Servers)
 			c.s.cfg.Meta.Join = join
-			p, err := c.s.findPlace(t.Context())
+			p, err := c.s.loadMember(t.Context())
 			require.NoError(t, err)
 			require.Equal(t, []any{uint64(3), false}, []any{p.ReplicaID, p.Joined})
 		}
@@ -50,21 +50,21 @@ func TestJoiningServerTakesOnlyThePlaceThatWaitsForIt(t *testing.T) {
 		c.s.cfg.Meta.Join = true
 		c.stop(2)
 		p := c.peer(3)
-		p.metas = []*arion.MetaPlace{
+		p.metas = []*arion.MetaMember{
 			{ReplicaID: 1, RPCAddress: metaAt(1), Removed: true},
 			{ReplicaID: 4, RPCAddress: metaAt(1)}, // has voted, with a directory that is lost
 			{ReplicaID: 5, RPCAddress: metaAt(5), Joining: true},
 		}
-		_, err := c.s.findPlace(t.Context())
+		_, err := c.s.loadMember(t.Context())
 		require.ErrorContains(t, err, "arion cluster add_meta "+metaAt(1))
 
-		time.AfterFunc(5*placePause, func() {
+		time.AfterFunc(5*joinPause, func() {
 			c.set(func() {
-				p.metas = append(p.metas, &arion.MetaPlace{ReplicaID: 6, RPCAddress: metaAt(1), Joining: true})
+				p.metas = append(p.metas, &arion.MetaMember{ReplicaID: 6, RPCAddress: metaAt(1), Joining: true})
 			})
 		})
 		for range 2 { // the second time from the disk, even without meta.join
-			got, err := c.s.findPlace(t.Context())
+			got, err := c.s.loadMember(t.Context())
 			require.NoError(t, err)
 			require.Equal(t, []any{uint64(6), true}, []any{got.ReplicaID, got.Joined})
 			c.s.cfg.Meta.Join = false
@@ -74,9 +74,9 @@ func TestJoiningServerTakesOnlyThePlaceThatWaitsForIt(t *testing.T) {
 
 func TestSearchForAGroupCanBeInterrupted(t *testing.T) {
 	withMetas(t, 3, func(t *testing.T, c *scene) {
-		ctx, cancel := context.WithTimeout(t.Context(), placePause/2)
+		ctx, cancel := context.WithTimeout(t.Context(), joinPause/2)
 		defer cancel()
-		_, err := c.s.joinPlace(ctx)
+		_, err := c.s.awaitAddition(ctx)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 	})
 }
@@ -84,8 +84,8 @@ func TestSearchForAGroupCanBeInterrupted(t *testing.T) {
 func TestWhatKeepsAServerFromResuming(t *testing.T) {
 	withMetas(t, 3, func(t *testing.T, c *scene) {
 		check := func(started bool) error {
-			clear(c.s.witness.told) // a new process
-			return c.s.checkPlace(t.Context(), place{ReplicaID: 1, Started: started})
+			clear(c.s.rollback.told) // a new process
+			return c.s.checkMember(t.Context(), memberFile{ReplicaID: 1, Started: started})
 		}
 		require.NoError(t, check(false), "a crash during the first start has lost no log")
 		require.ErrorContains(t, check(true), "lost its raft log")
@@ -94,16 +94,16 @@ func TestWhatKeepsAServerFromResuming(t *testing.T) {
 
 		c.peer(2).life.Refusal = "its directory is an older copy"
 		require.ErrorContains(t, check(true), "older copy", "one objection outweighs a consent")
-		c.peer(3).metas = []*arion.MetaPlace{{ReplicaID: 1, Removed: true}}
+		c.peer(3).metas = []*arion.MetaMember{{ReplicaID: 1, Removed: true}}
 		require.ErrorContains(t, check(true), "taken out of the group, says "+metaAt(3), "then no directory would help")
 	})
 }
 
 func TestDamagedPlaceIsNotOverwrittenAsAtAFirstStart(t *testing.T) {
 	withMetas(t, 1, func(t *testing.T, c *scene) {
-		require.NoError(t, os.WriteFile(filepath.Join(c.s.cfg.Node.Dir, placeFile), []byte("{"), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(c.s.cfg.Node.Dir, memberFileName), []byte("{"), 0o600))
 		for range 2 {
-			_, err := c.s.findPlace(t.Context())
+			_, err := c.s.loadMember(t.Context())
 			require.ErrorContains(t, err, "damaged")
 		}
 	})

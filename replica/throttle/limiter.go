@@ -24,7 +24,7 @@ const (
 
 // account is a leaky bucket in one number. Each admitted request moves paid forward by the time
 // that the limit allots to it: 10 ms at 100 requests per second. paid is in nanoseconds on the
-// keeper's clock, and its lead over the present is the backlog.
+// registry's clock, and its lead over the present is the backlog.
 type account struct{ paid atomic.Int64 }
 
 // charge adds cost nanoseconds to the account and returns how long the request has to wait, which
@@ -48,8 +48,8 @@ func (a *account) charge(cost, now int64, slack, most time.Duration) (wait time.
 // add books a difference; a negative one takes back.
 func (a *account) add(cost int64) { a.paid.Add(cost) }
 
-// gate is a rule with its accounts. A changed rule gets a new gate.
-type gate struct {
+// limiter is a rule with its accounts. A changed rule gets a new limiter.
+type limiter struct {
 	rule          setting.Throttle
 	delay, reject account
 	retired       atomic.Bool // what waits for it need not
@@ -57,7 +57,7 @@ type gate struct {
 	mean atomic.Uint64
 }
 
-// verdict is what a gate says to one request.
+// verdict is what a limiter says to one request.
 type verdict struct {
 	refuse bool
 	wait   time.Duration
@@ -71,12 +71,12 @@ func cost(l setting.Limit, n, share float64) int64 {
 
 // enter books n units, or refuses and books nothing.
 //
-// A nil gate admits everything. Otherwise the result depends on the limits that the rule sets:
+// A nil limiter admits everything. Otherwise the result depends on the limits that the rule sets:
 //   - Over a reject limit, the request is refused, and the refusal is delayed by that limit's
 //     pause.
 //   - Over a delay limit alone, it waits for its turn, or is refused if that takes over MaxHold.
 //   - Over a delay limit but within a reject limit, it waits for the delay's pause at most.
-func (g *gate) enter(n, share float64, now int64) verdict {
+func (g *limiter) enter(n, share float64, now int64) verdict {
 	if g == nil {
 		return verdict{}
 	}
@@ -101,7 +101,7 @@ func (g *gate) enter(n, share float64, now int64) verdict {
 
 // soften is the delay beside a reject limit: a wait of at most the pause. Debt
 // beyond that is forgotten, since nobody will pay it.
-func (g *gate) soften(c, now int64) time.Duration {
+func (g *limiter) soften(c, now int64) time.Duration {
 	most := g.rule.Delay.Pause
 	if wait, ok := g.delay.charge(c, now, delaySlack, most); ok {
 		return wait
@@ -110,10 +110,10 @@ func (g *gate) soften(c, now int64) time.Duration {
 }
 
 // leave takes back what enter booked.
-func (g *gate) leave(n, share float64) { g.settle(-n, share) }
+func (g *limiter) leave(n, share float64) { g.settle(-n, share) }
 
 // settle books a difference found afterwards.
-func (g *gate) settle(n, share float64) {
+func (g *limiter) settle(n, share float64) {
 	if g == nil || n == 0 {
 		return
 	}
@@ -127,12 +127,12 @@ func (g *gate) settle(n, share float64) {
 
 // guess is the size a read will probably have: a running mean. Without it all
 // reads that are let in together would be free.
-func (g *gate) guess() float64 { return math.Float64frombits(g.mean.Load()) }
+func (g *limiter) guess() float64 { return math.Float64frombits(g.mean.Load()) }
 
 // meanWeight is the part of the mean that one read makes.
 const meanWeight = 1.0 / 16
 
-func (g *gate) learn(n float64) {
+func (g *limiter) learn(n float64) {
 	// A lost update between two readers changes the mean by a sixteenth.
 	m := g.guess()
 	g.mean.Store(math.Float64bits(m + (n-m)*meanWeight))

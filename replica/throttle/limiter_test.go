@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The model is a leaky bucket that counts bytes, where the gate counts time. At this rate a byte leaks in
+// The model is a leaky bucket that counts bytes, where the limiter counts time. At this rate a byte leaks in
 // each millisecond.
-func TestGateAgainstALeakyBucket(t *testing.T) {
+func TestLimiterAgainstALeakyBucket(t *testing.T) {
 	const ms = time.Millisecond
 	for text, model := range map[string]func(level int) verdict{
 		"4000*reject*70": func(level int) verdict {
@@ -30,7 +30,7 @@ func TestGateAgainstALeakyBucket(t *testing.T) {
 			return verdict{wait: time.Duration(max(0, level-250)) * ms}
 		},
 	} {
-		rnd, g := rand.New(rand.NewPCG(1, 1)), &gate{rule: rule(t, "%s", text)}
+		rnd, g := rand.New(rand.NewPCG(1, 1)), &limiter{rule: rule(t, "%s", text)}
 		level, refused, now := 0, 0, time.Duration(0)
 		for range 2000 {
 			pause, size := 125*rnd.IntN(3), 125*rnd.IntN(6)
@@ -51,7 +51,7 @@ func TestGateAgainstALeakyBucket(t *testing.T) {
 }
 
 func TestDelayBesideARejectLimitIsCappedAndForgotten(t *testing.T) {
-	g := &gate{rule: rule(t, "8*delay*200,16*reject*30")}
+	g := &limiter{rule: rule(t, "8*delay*200,16*reject*30")}
 	var got []string
 	for range 10 {
 		v := g.enter(1, 1, 0)
@@ -62,7 +62,7 @@ func TestDelayBesideARejectLimitIsCappedAndForgotten(t *testing.T) {
 }
 
 func TestHugeCostDoesNotOverflowIntoCredit(t *testing.T) {
-	g := &gate{rule: rule(t, "1*reject*0")}
+	g := &limiter{rule: rule(t, "1*reject*0")}
 	require.False(t, g.enter(16<<20, 1.0/4096, 0).refuse)
 	require.True(t, g.enter(1, 1, int64(time.Hour)).refuse)
 	g.leave(16<<20, 1.0/4096)
@@ -70,7 +70,7 @@ func TestHugeCostDoesNotOverflowIntoCredit(t *testing.T) {
 }
 
 func TestConcurrentRequestsShareOneBurst(t *testing.T) {
-	g := &gate{rule: rule(t, "512*reject*0")}
+	g := &limiter{rule: rule(t, "512*reject*0")}
 	var admitted atomic.Int32
 	var wg sync.WaitGroup
 	for range 4 {

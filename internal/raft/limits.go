@@ -23,26 +23,26 @@ const (
 	maxArriving = maxFrame + maxFrame/2
 )
 
-// inlet limits the connections and the memory that peers of the raft port can take up. Without TLS,
+// portLimits limits the connections and the memory that peers of the raft port can take up. Without TLS,
 // anybody who knows the cluster's name passes for a peer.
-type inlet struct {
-	gate   *admission.Gate
+type portLimits struct {
+	conns  *admission.ConnLimit
 	budget *admission.Budget
 	quiet  *obs.Throttle
 }
 
-func newInlet(nodes *admission.Nodes) inlet {
-	return inlet{admission.NewGate(maxInbound, nodes), admission.NewBudget(maxArriving), obs.NewThrottle(10 * time.Second)}
+func newPortLimits(nodes *admission.Nodes) portLimits {
+	return portLimits{admission.NewConnLimit(maxInbound, nodes), admission.NewBudget(maxArriving), obs.NewThrottle(10 * time.Second)}
 }
 
 // intake receives the frames of a connection.
-func (i inlet) intake(c admission.Reader) *admission.Intake {
+func (i portLimits) intake(c admission.Reader) *admission.Intake {
 	return &admission.Intake{From: c, Budget: i.budget, Step: ioTimeout}
 }
 
 // refuse logs why a connection is closed, rate-limited per kind of error.
-func (i inlet) refuse(log *logrus.Entry, c net.Conn, err error) {
-	log = log.WithError(err).WithFields(logrus.Fields{"peer": c.RemoteAddr().String(), "open": i.gate.Open()})
+func (i portLimits) refuse(log *logrus.Entry, c net.Conn, err error) {
+	log = log.WithError(err).WithFields(logrus.Fields{"peer": c.RemoteAddr().String(), "open": i.conns.Open()})
 	i.quiet.Log(log, logrus.WarnLevel, errorKind(err), "raft connection refused")
 }
 

@@ -10,8 +10,8 @@ import (
 )
 
 // gateOfReplica2 has one replica in a term, with a log of ten entries.
-func gateOfReplica2(term uint64) *gate {
-	g := newGate()
+func gateOfReplica2(term uint64) *validator {
+	g := newValidator()
 	g.end = func(uint64, uint64) (uint64, bool) { return 10, true }
 	g.enter(9, 2, term, onlyGood)
 	return g
@@ -19,17 +19,17 @@ func gateOfReplica2(term uint64) *gate {
 
 func TestMessagesReachOnlyRunningReplicas(t *testing.T) {
 	g := gateOfReplica2(4)
-	require.NoError(t, g.admit(soundAppend()))
+	require.NoError(t, g.admit(validateAppend()))
 	require.ErrorIs(t, g.admit(message(raftpb.Heartbeat, 1, 3, 4)), errNotHere)
 	g.leave(9, 2)
-	require.ErrorIs(t, g.admit(soundAppend()), errNotHere)
+	require.ErrorIs(t, g.admit(validateAppend()), errNotHere)
 }
 
 func TestTermMayLeadOnlySoFar(t *testing.T) {
 	g, far := gateOfReplica2(4), message(raftpb.Heartbeat, 1, 2, 5+maxTermStep)
-	require.ErrorIs(t, g.admit(far), errUnsound)
+	require.ErrorIs(t, g.admit(far), errInvalid)
 	g.outgoing(message(raftpb.RequestPreVoteResp, 2, 1, 5))
-	require.ErrorIs(t, g.admit(far), errUnsound, "the term of a pre-vote may never be")
+	require.ErrorIs(t, g.admit(far), errInvalid, "the term of a pre-vote may never be")
 	g.outgoing(ack(5))
 	require.NoError(t, g.admit(far))
 	require.NoError(t, gateOfReplica2(0).admit(far), "a replica that joins knows no term")
@@ -46,7 +46,7 @@ func TestOnlyEntriesThatExistMayBeAcknowledged(t *testing.T) {
 		return m.LogIndex - 1
 	}
 	require.EqualValues(t, 10, highest())
-	sent := soundAppend()
+	sent := validateAppend()
 	sent.From, sent.To = 2, 1
 	g.outgoing(sent)
 	require.EqualValues(t, 13, highest())
@@ -56,7 +56,7 @@ func TestOnlyEntriesThatExistMayBeAcknowledged(t *testing.T) {
 
 func TestLeaderWithUnreadableEntriesLosesItsFollower(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g, bad := gateOfReplica2(4), soundAppend()
+		g, bad := gateOfReplica2(4), validateAppend()
 		bad.Entries[0].Cmd[1]++
 		// insist repeats the entry, and tells how long the replica went on following.
 		insist := func() time.Duration {
@@ -68,9 +68,9 @@ func TestLeaderWithUnreadableEntriesLosesItsFollower(t *testing.T) {
 		}
 		require.Equal(t, 2*time.Second, insist())
 		require.True(t, g.outgoing(message(raftpb.RequestVoteResp, 2, 3, 5)), "it helps to elect another")
-		require.NoError(t, g.admit(soundAppend()))
+		require.NoError(t, g.admit(validateAppend()))
 		require.Equal(t, 2*time.Second, insist(), "readable entries start the count anew")
-		time.Sleep(balkPause + 1)
+		time.Sleep(rejectPause + 1)
 		require.True(t, g.outgoing(ack(4)))
 	})
 }

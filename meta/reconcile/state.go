@@ -11,10 +11,10 @@ import (
 	"github.com/arionkv/arion/meta/track"
 )
 
-// picture joins the catalog with the nodes' reports, as the input of planning. The loop keeps it
+// clusterState joins the catalog with the nodes' reports, as the input of planning. The loop keeps it
 // between rounds, and update rebuilds only the tables that have changed, so a round in a large,
 // quiet cluster need not visit every shard.
-type picture struct {
+type clusterState struct {
 	state   *catalog.State
 	knobs   Knobs
 	tables  []tableView       // in the order of state.Tables
@@ -80,43 +80,43 @@ type shardView struct {
 // The size of that replica is not taken into account.
 const roomShare = 10 // percent
 
-func newPicture(s *catalog.State, v View, in Input) *picture {
-	pic := new(picture)
-	pic.update(s, v, in, map[int32]bool{})
-	return pic
+func newPicture(s *catalog.State, v View, in Input) *clusterState {
+	cluster := new(clusterState)
+	cluster.update(s, v, in, map[int32]bool{})
+	return cluster
 }
 
-// update brings the picture to the present. stale has the tables whose reports have changed since the last time; update
+// update brings the cluster state to the present. stale has the tables whose reports have changed since the last time; update
 // adds to it.
-func (pic *picture) update(s *catalog.State, v View, in Input, stale map[int32]bool) {
-	if pic.state == nil || pic.knobs != in.Knobs {
-		*pic = picture{knobs: in.Knobs, carried: map[int64]carried{}}
+func (cluster *clusterState) update(s *catalog.State, v View, in Input, stale map[int32]bool) {
+	if cluster.state == nil || cluster.knobs != in.Knobs {
+		*cluster = clusterState{knobs: in.Knobs, carried: map[int64]carried{}}
 	}
-	pic.state, pic.broken = s, in.Broken
-	pic.updateNodes(v, in, stale)
-	pic.alignTables()
+	cluster.state, cluster.broken = s, in.Broken
+	cluster.updateNodes(v, in, stale)
+	cluster.alignTables()
 	for id := range stale {
-		if tv := pic.table(id); tv != nil {
+		if tv := cluster.table(id); tv != nil {
 			tv.stale = true
 		}
 	}
 	for i, t := range s.Tables() {
-		if tv := &pic.tables[i]; tv.table != t || tv.stale {
-			pic.count(tv, -1)
-			*tv = pic.viewOf(t, v)
-			pic.count(tv, 1)
+		if tv := &cluster.tables[i]; tv.table != t || tv.stale {
+			cluster.count(tv, -1)
+			*tv = cluster.viewOf(t, v)
+			cluster.count(tv, 1)
 		}
 	}
-	pic.collect()
-	pic.countLoad()
+	cluster.collect()
+	cluster.countLoad()
 }
 
 // updateNodes rebuilds the node views. If a node's condition has changed, all tables with a replica
 // on it are added to stale.
-func (pic *picture) updateNodes(v View, in Input, stale map[int32]bool) {
-	s, before := pic.state, pic.nodes
+func (cluster *clusterState) updateNodes(v View, in Input, stale map[int32]bool) {
+	s, before := cluster.state, cluster.nodes
 	views := make([]nodeView, len(s.Nodes()))
-	pic.nodes = make(map[int64]*nodeView, len(views))
+	cluster.nodes = make(map[int64]*nodeView, len(views))
 	for i, n := range s.Nodes() {
 		disk := v.Disk(n.ID)
 		lost := n.State == catalog.NodeReplaced && givenUp(n, in.Knobs, in.NowUnixSec)
@@ -125,9 +125,9 @@ func (pic *picture) updateNodes(v View, in Input, stale map[int32]bool) {
 			full: disk.CapacityBytes > 0 && disk.AvailableBytes*100 < disk.CapacityBytes*roomShare,
 		}
 		views[i] = nodeView{Node: n, nodeCondition: now}
-		pic.nodes[n.ID] = &views[i]
+		cluster.nodes[n.ID] = &views[i]
 		if old := before[n.ID]; old == nil || old.nodeCondition != now || old.State != n.State || old.Zone != n.Zone {
-			pic.even = false
+			cluster.even = false
 			for _, id := range s.TablesOn(n.ID) {
 				stale[id] = true
 			}
@@ -136,34 +136,34 @@ func (pic *picture) updateNodes(v View, in Input, stale map[int32]bool) {
 }
 
 // alignTables drops the views of purged tables, and makes empty ones for new tables.
-func (pic *picture) alignTables() {
-	tables := pic.state.Tables()
-	if slices.EqualFunc(pic.tables, tables, func(tv tableView, t *catalog.Table) bool { return tv.table == t || tv.id == t.ID }) {
+func (cluster *clusterState) alignTables() {
+	tables := cluster.state.Tables()
+	if slices.EqualFunc(cluster.tables, tables, func(tv tableView, t *catalog.Table) bool { return tv.table == t || tv.id == t.ID }) {
 		return
 	}
-	for i := range pic.tables {
-		if tv := &pic.tables[i]; pic.state.Table(tv.id) == nil {
-			pic.count(tv, -1)
+	for i := range cluster.tables {
+		if tv := &cluster.tables[i]; cluster.state.Table(tv.id) == nil {
+			cluster.count(tv, -1)
 		}
 	}
 	aligned := make([]tableView, len(tables))
 	for i, t := range tables {
-		aligned[i] = *cmp.Or(pic.table(t.ID), &tableView{id: t.ID})
+		aligned[i] = *cmp.Or(cluster.table(t.ID), &tableView{id: t.ID})
 	}
-	pic.tables = aligned
+	cluster.tables = aligned
 }
 
 // table returns the view of a table, or nil.
-func (pic *picture) table(id int32) *tableView {
-	if at, found := slices.BinarySearchFunc(pic.tables, id, func(tv tableView, id int32) int { return cmp.Compare(tv.id, id) }); found {
-		return &pic.tables[at]
+func (cluster *clusterState) table(id int32) *tableView {
+	if at, found := slices.BinarySearchFunc(cluster.tables, id, func(tv tableView, id int32) int { return cmp.Compare(tv.id, id) }); found {
+		return &cluster.tables[at]
 	}
 	return nil
 }
 
 // all yields every shard that somebody holds.
-func (pic *picture) all(yield func(*shardView) bool) {
-	for _, tv := range pic.tables {
+func (cluster *clusterState) all(yield func(*shardView) bool) {
+	for _, tv := range cluster.tables {
 		for i := range tv.shards {
 			if q := &tv.shards[i]; len(q.p.Replicas) > 0 && !yield(q) {
 				return
@@ -174,7 +174,7 @@ func (pic *picture) all(yield func(*shardView) bool) {
 
 // viewOf builds the view of a table and selects its active shards. The node views must be up to
 // date.
-func (pic *picture) viewOf(t *catalog.Table, v View) tableView {
+func (cluster *clusterState) viewOf(t *catalog.Table, v View) tableView {
 	tv := tableView{id: t.ID, table: t, shards: make([]shardView, len(t.Shards)), recounted: t.Envs[catalog.CountEnv] != ""}
 	for i := range tv.shards {
 		q := &tv.shards[i]
@@ -184,30 +184,30 @@ func (pic *picture) viewOf(t *catalog.Table, v View) tableView {
 			r := &q.Replicas[j]
 			// Look at the table again next round even without news: a failed replica becomes lost
 			// by the passage of time, and a node's liveness may have changed since updateNodes.
-			if n := pic.nodes[r.NodeID]; r.State == arion.ReplicaState_FAILED || n != nil && n.alive != r.NodeUp {
+			if n := cluster.nodes[r.NodeID]; r.State == arion.ReplicaState_FAILED || n != nil && n.alive != r.NodeUp {
 				tv.stale = true
 			}
-			pic.judge(q, r)
+			cluster.judge(q, r)
 		}
 		q.planned = q.forReplicas()
-		tv.splitting = tv.splitting || q.p.SplitAt != 0 || pic.knobs.tooLarge(q.SizeBytes) || pic.knobs.tooBusy(q.Writes)
-		if !pic.quiet(q) {
+		tv.splitting = tv.splitting || q.p.SplitAt != 0 || cluster.knobs.tooLarge(q.SizeBytes) || cluster.knobs.tooBusy(q.Writes)
+		if !cluster.quiet(q) {
 			tv.active = append(tv.active, q)
 		}
 	}
 	return tv
 }
 
-// quiet reports whether a shard needs no attention. Quiet shards are left out of picture.active and
+// quiet reports whether a shard needs no attention. Quiet shards are left out of clusterState.active and
 // are seen only by splitting and balancing, so the trigger of any new rule must be added here.
-func (pic *picture) quiet(q *shardView) bool {
+func (cluster *clusterState) quiet(q *shardView) bool {
 	want := int(q.table.ReplicaCount)
-	if !q.LeaderUp || q.unconfirmed() || len(q.differing) > 0 || pic.knobs.halfBusy(q.Writes) || len(q.Replicas) != want || len(q.Members) != want {
+	if !q.LeaderUp || q.unconfirmed() || len(q.differing) > 0 || cluster.knobs.halfBusy(q.Writes) || len(q.Replicas) != want || len(q.Members) != want {
 		return false
 	}
 	for i := range q.Replicas {
 		r := &q.Replicas[i]
-		if n := pic.nodes[r.NodeID]; n == nil || !n.leads() || n.gone || !r.Settled() || !r.Follows {
+		if n := cluster.nodes[r.NodeID]; n == nil || !n.leads() || n.gone || !r.Settled() || !r.Follows {
 			return false
 		}
 	}
@@ -215,69 +215,69 @@ func (pic *picture) quiet(q *shardView) bool {
 }
 
 // count adds a table to what its nodes carry, or with -1 takes it off.
-func (pic *picture) count(tv *tableView, by int) {
-	pic.even = false
+func (cluster *clusterState) count(tv *tableView, by int) {
+	cluster.even = false
 	for i := range tv.shards {
 		q := &tv.shards[i]
 		for _, r := range q.p.Replicas {
-			c := pic.carried[r.NodeID]
+			c := cluster.carried[r.NodeID]
 			if !r.Leaving {
 				c.replicas += by
 			}
 			if q.LeaderUp && r.ID == q.Leader.ID && q.table.Live() {
 				c.leaders += by
 			}
-			pic.carried[r.NodeID] = c
+			cluster.carried[r.NodeID] = c
 		}
 	}
 }
 
 // collect lists what a plan has to look at.
-func (pic *picture) collect() {
+func (cluster *clusterState) collect() {
 	var dropped []*shardView
-	pic.active, pic.splitting, pic.recounted = make([]*shardView, 0, len(pic.active)), nil, nil
-	for i := range pic.tables {
-		tv := &pic.tables[i]
+	cluster.active, cluster.splitting, cluster.recounted = make([]*shardView, 0, len(cluster.active)), nil, nil
+	for i := range cluster.tables {
+		tv := &cluster.tables[i]
 		switch {
 		case len(tv.active) == 0:
 		case tv.table.Live():
-			pic.active = append(pic.active, tv.active...)
+			cluster.active = append(cluster.active, tv.active...)
 		default:
 			dropped = append(dropped, tv.active...)
 		}
 		if tv.splitting {
-			pic.splitting = append(pic.splitting, tv.table)
+			cluster.splitting = append(cluster.splitting, tv.table)
 		}
 		if tv.recounted {
-			pic.recounted = append(pic.recounted, tv.table)
+			cluster.recounted = append(cluster.recounted, tv.table)
 		}
 	}
-	pic.active = append(pic.active, dropped...)
+	cluster.active = append(cluster.active, dropped...)
 }
 
 // countLoad gives the nodes what they carry and copy.
-func (pic *picture) countLoad() {
-	pic.copies, pic.balancing = 0, 0
-	for id, n := range pic.nodes {
-		n.carried = pic.carried[id]
+func (cluster *clusterState) countLoad() {
+	cluster.copies, cluster.balancing = 0, 0
+	for id, n := range cluster.nodes {
+		n.carried = cluster.carried[id]
 	}
-	for _, q := range pic.active {
+	for _, q := range cluster.active {
 		for _, r := range q.p.Replicas {
-			if !r.Voting && !r.Leaving && pic.nodes[r.NodeID] != nil {
-				pic.copying(q, pic.nodes[r.NodeID], r.Why)
+			if !r.Voting && !r.Leaving && cluster.nodes[r.NodeID] != nil {
+				cluster.copying(q, cluster.nodes[r.NodeID], r.Why)
 			}
 		}
 	}
 }
 
 // copying counts a copy for its target and for its source, which is the leader.
-func (pic *picture) copying(q *shardView, target *nodeView, why catalog.Reason) {
-	pic.copies++
+func (cluster *clusterState) copying(q *shardView, target *nodeView, why catalog.Reason) {
+	cluster.copies++
 	if why == catalog.ForBalance {
-		pic.balancing++
+		cluster.balancing++
 	}
 	target.copies++
-	if source := pic.nodes[q.Leader.NodeID]; source != nil {
+	if source := cluster.nodes[q.Leader.NodeID]; source != nil {
 		source.copies++
 	}
 }
@@ -308,14 +308,14 @@ func (q *shardView) compare() {
 	}
 }
 
-// judge marks a replica as LOST, in the picture only, if it has to be replaced even though its node
+// judge marks a replica as LOST, in the cluster state only, if it has to be replaced even though its node
 // may be healthy:
 //   - it has been in state FAILED for longer than the repair delay;
 //   - raft has removed it, because its retirement was withdrawn too late;
 //   - its checksum differs from that of a majority; or
 //   - its node was restored from an old copy.
-func (pic *picture) judge(q *shardView, r *track.Replica) {
-	failed := r.State == arion.ReplicaState_FAILED && pic.broken != nil && pic.broken(q.table.ID, q.index, r.ID)
+func (cluster *clusterState) judge(q *shardView, r *track.Replica) {
+	failed := r.State == arion.ReplicaState_FAILED && cluster.broken != nil && cluster.broken(q.table.ID, q.index, r.ID)
 	expelled := r.Settled() && len(q.Members) > 0 && q.Member(r.ID) == nil
 	if failed || expelled || r.Differs || r.Outdated {
 		r.State, r.Follows = arion.ReplicaState_LOST, false
@@ -324,16 +324,16 @@ func (pic *picture) judge(q *shardView, r *track.Replica) {
 
 // lost reports whether the replica can never be used again. Such a replica is removed before its
 // replacement is added.
-func (pic *picture) lost(r track.Replica) bool {
-	n := pic.nodes[r.NodeID]
+func (cluster *clusterState) lost(r track.Replica) bool {
+	n := cluster.nodes[r.NodeID]
 	return n == nil || n.lost || r.State == arion.ReplicaState_LOST
 }
 
 // gone reports whether the replica should be replaced: it is lost, or its node is confirmed dead.
 // In the latter case it may still return, so it stays a member until its replacement votes.
-func (pic *picture) gone(r track.Replica) bool {
-	n := pic.nodes[r.NodeID]
-	return pic.lost(r) || n.gone
+func (cluster *clusterState) gone(r track.Replica) bool {
+	n := cluster.nodes[r.NodeID]
+	return cluster.lost(r) || n.gone
 }
 
 // asPlacement is a node as the placement planner sees it.
@@ -343,18 +343,18 @@ func (n *nodeView) asPlacement() placement.Node {
 
 // target picks the node for a new replica of q, or returns false if no copy can start now. The
 // replica being replaced, if any, is ignored when spreading over zones, since it is going to leave.
-func (pic *picture) target(q *shardView, replaced int64, k Knobs) (int64, bool) {
-	if source := pic.nodes[q.Leader.NodeID]; pic.copies >= k.Copies || source == nil || source.copies >= k.CopiesPerNode {
+func (cluster *clusterState) target(q *shardView, replaced int64, k Knobs) (int64, bool) {
+	if source := cluster.nodes[q.Leader.NodeID]; cluster.copies >= k.Copies || source == nil || source.copies >= k.CopiesPerNode {
 		return 0, false
 	}
 	var others []placement.Node
 	for _, r := range q.p.Replicas {
-		if n := pic.nodes[r.NodeID]; n != nil && r.ID != replaced {
+		if n := cluster.nodes[r.NodeID]; n != nil && r.ID != replaced {
 			others = append(others, n.asPlacement())
 		}
 	}
 	to, ok := placement.Target(func(yield func(placement.Node) bool) {
-		for id, n := range pic.nodes {
+		for id, n := range cluster.nodes {
 			c := n.asPlacement()
 			c.Busy = !n.takes(k)
 			if _, holds := q.p.On(id); !holds && n.usable() && !yield(c) {
