@@ -51,14 +51,15 @@ type shardRequest struct {
 	wait    bool // if it is forwarded and finds no rows, the leader waits for the next write
 	renew   bool // key is a session, whose time begins anew
 
-	forwarded bool // another server has answered
-	err       error
-	out       kv.Outcome
-	status    kv.Status
-	found     func(*kv.Record)
-	restart   func()        // if set, called before a read is repeated: the last attempt may have given rows
-	timeout   time.Duration // of the session that is renewed
-	more      bool          // of a query: a limit has left records behind
+	forwarded    bool   // another server has answered
+	authorizedAs string // of a forwarded request, see gate.Request
+	err          error
+	out          kv.Outcome
+	status       kv.Status
+	found        func(*kv.Record)
+	restart      func()        // if set, called before a read is repeated: the last attempt may have given rows
+	timeout      time.Duration // of the session that is renewed
+	more         bool          // of a query: a limit has left records behind
 }
 
 // newCall returns a pooled request on behalf of the client in ctx. Release it with free.

@@ -49,6 +49,7 @@ func (s *service) forward(ctx context.Context, c *shardRequest, n namespace) err
 		Narrows: c.request.Op == load.Scan, Fallback: s.assigned(n, c.shard()),
 	}
 	return s.gate.Forward(ctx, &hop, func(ctx context.Context, leader string, parts auth.Parts) error {
+		c.authorizedAs = hop.TableName
 		if c.forwarded = true; c.request.Op.Write() {
 			return s.forwardUpdate(ctx, leader, c)
 		}
@@ -75,7 +76,7 @@ func (s *service) ask(ctx context.Context, leader, name string, c *shardRequest,
 // local. After a transport error the write may or may not have been applied.
 func (s *service) forwardUpdate(ctx context.Context, leader string, c *shardRequest) error {
 	resp := arion.NewUpdateResponse()
-	if err := s.ask(ctx, leader, frame.RPCArionUpdate, c, &arion.UpdateRequest{Update: c.write.AppendTo(nil)}, resp); err != nil {
+	if err := s.ask(ctx, leader, frame.RPCArionUpdate, c, &arion.UpdateRequest{Update: c.write.AppendTo(nil), AuthorizedAs: &c.authorizedAs}, resp); err != nil {
 		return err
 	}
 	steps, err := kv.CutStepOutcomes(resp.Steps)
@@ -110,6 +111,7 @@ func (s *service) forwardRange(ctx context.Context, leader string, c *shardReque
 			Within: parts.Readable(), Wait: c.wait,
 		}
 	}
+	arg.AuthorizedAs = &c.authorizedAs
 	resp := arion.NewRangeResponse()
 	if err := s.ask(ctx, leader, frame.RPCArionRange, c, arg, resp); err != nil {
 		return err
@@ -173,7 +175,7 @@ func (s *service) serveUpdate(req *rpc.Request) {
 		return
 	}
 	c := s.framed(req, opOf(u.Steps))
-	c.write = *u
+	c.write, c.request.AuthorizedAs = *u, arg.GetAuthorizedAs()
 	c.write.Partition = shardOf(req.AppID, req.PartitionIndex).slot() // clients need not know
 	if c.write.Once != (kv.Once{}) && c.write.Once.UntilMS == 0 {
 		c.write.Once.UntilMS = s.onceUntil(c) // nor have the right time
@@ -242,7 +244,7 @@ func (s *service) serveRange(req *rpc.Request) {
 		})
 	}
 	c := s.framed(req, op)
-	c.key, c.renew = arg.Lower, arg.Renew
+	c.key, c.renew, c.request.AuthorizedAs = arg.Lower, arg.Renew, arg.GetAuthorizedAs()
 	if req.Who().Node() {
 		c.request.Within = arg.Within
 	}

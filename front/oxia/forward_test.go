@@ -3,6 +3,7 @@ package oxia
 import (
 	"net"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -163,4 +164,23 @@ func TestServerWithoutAReplicaAuditsItsClients(t *testing.T) {
 	require.NoError(t, errorOf(other.dial("bob").tryRead(gets("a/b")...)))
 	require.Equal(t, []string{"ada put a/b: forwarded", "ada put secret: not allowed", "eve put : not allowed"}, slices.Compact(other.AuditLines()))
 	require.Contains(t, leader.AuditLines()[0], "put a/b: done")
+}
+
+// The server that forwards still has the old name in its cache, and ada has rights on that only.
+func TestRightsOnAFormerNameAreNotForwarded(t *testing.T) {
+	leader, empty := pair(t, gatetest.Options{Envs: map[string]string{setting.AuditName: "all"}})
+	follower := serve(t, gatetest.Options{Follows: true})
+	follower.SetLeader(leader.address)
+	for _, n := range []*node{empty, follower} {
+		require.NoError(t, n.dial("ada").try(puts("a")))
+	}
+	for _, n := range []*node{leader, follower} {
+		n.Change(func(c *arion.TableConfig) { c.Name = "secret" })
+	}
+	require.Equal(t, []string{"a"}, follower.dial("root").list(bounds{}), "a server with a replica knows the name")
+	var both sync.WaitGroup // each is tried again for gate.Patience
+	both.Go(func() { assert.Error(t, empty.dial("ada").try(puts("after"))) })
+	both.Go(func() { assert.Error(t, errorOf(empty.dial("ada").tryRead(gets("a")...))) })
+	both.Wait()
+	require.Equal(t, []string{"a"}, leader.dial("root").list(bounds{}))
 }

@@ -5453,6 +5453,180 @@ func (p *SyncRequest) String() string {
 }
 
 // Attributes:
+//   - TableID
+//   - Name
+//   - Audit
+type AuditedTable struct {
+	TableID int32  `thrift:"table_id,1" db:"table_id" json:"table_id"`
+	Name    string `thrift:"name,2" db:"name" json:"name"`
+	Audit   string `thrift:"audit,3" db:"audit" json:"audit"`
+}
+
+func NewAuditedTable() *AuditedTable {
+	return &AuditedTable{}
+}
+
+func (p *AuditedTable) GetName() string {
+	return p.Name
+}
+
+func (p *AuditedTable) Read(ctx context.Context, iprot thrift.TProtocol) error {
+	if _, err := iprot.ReadStructBegin(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
+	}
+
+	for {
+		_, fieldTypeId, fieldId, err := iprot.ReadFieldBegin(ctx)
+		if err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T field %d read error: ", p, fieldId), err)
+		}
+		if fieldTypeId == thrift.STOP {
+			break
+		}
+		switch fieldId {
+		case 1:
+			if fieldTypeId == thrift.I32 {
+				if err := p.ReadField1(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 2:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField2(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 3:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField3(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		default:
+			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+				return err
+			}
+		}
+		if err := iprot.ReadFieldEnd(ctx); err != nil {
+			return err
+		}
+	}
+	if err := iprot.ReadStructEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T read struct end error: ", p), err)
+	}
+	return nil
+}
+
+func (p *AuditedTable) ReadField1(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI32(ctx); err != nil {
+		return thrift.PrependError("error reading field 1: ", err)
+	} else {
+		p.TableID = v
+	}
+	return nil
+}
+
+func (p *AuditedTable) ReadField2(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadString(ctx); err != nil {
+		return thrift.PrependError("error reading field 2: ", err)
+	} else {
+		p.Name = v
+	}
+	return nil
+}
+
+func (p *AuditedTable) ReadField3(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadString(ctx); err != nil {
+		return thrift.PrependError("error reading field 3: ", err)
+	} else {
+		p.Audit = v
+	}
+	return nil
+}
+
+func (p *AuditedTable) Write(ctx context.Context, oprot thrift.TProtocol) error {
+	if err := oprot.WriteStructBegin(ctx, "audited_table"); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
+	}
+	if p != nil {
+		if err := p.writeField1(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField2(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField3(ctx, oprot); err != nil {
+			return err
+		}
+	}
+	if err := oprot.WriteFieldStop(ctx); err != nil {
+		return thrift.PrependError("write field stop error: ", err)
+	}
+	if err := oprot.WriteStructEnd(ctx); err != nil {
+		return thrift.PrependError("write struct stop error: ", err)
+	}
+	return nil
+}
+
+func (p *AuditedTable) writeField1(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "table_id", thrift.I32, 1); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 1:table_id: ", p), err)
+	}
+	if err := oprot.WriteI32(ctx, int32(p.TableID)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.table_id (1) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 1:table_id: ", p), err)
+	}
+	return err
+}
+
+func (p *AuditedTable) writeField2(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "name", thrift.STRING, 2); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 2:name: ", p), err)
+	}
+	if err := oprot.WriteString(ctx, string(p.Name)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.name (2) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 2:name: ", p), err)
+	}
+	return err
+}
+
+func (p *AuditedTable) writeField3(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "audit", thrift.STRING, 3); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 3:audit: ", p), err)
+	}
+	if err := oprot.WriteString(ctx, string(p.Audit)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.audit (3) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 3:audit: ", p), err)
+	}
+	return err
+}
+
+func (p *AuditedTable) String() string {
+	if p == nil {
+		return "<nil>"
+	}
+	return fmt.Sprintf("AuditedTable(%+v)", *p)
+}
+
+// Attributes:
 //   - Err
 //   - LeaderAddress
 //   - Version
@@ -5498,7 +5672,7 @@ type SyncResponse struct {
 	ReleaseLevel int32 `thrift:"release_level,27" db:"release_level" json:"release_level"`
 	// unused fields # 28 to 29
 	Modules map[string]string `thrift:"modules,30" db:"modules" json:"modules,omitempty"`
-	Audited map[string]string `thrift:"audited,31" db:"audited" json:"audited,omitempty"`
+	Audited []*AuditedTable   `thrift:"audited,31" db:"audited" json:"audited,omitempty"`
 }
 
 func NewSyncResponse() *SyncResponse {
@@ -5757,7 +5931,7 @@ func (p *SyncResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 				}
 			}
 		case 31:
-			if fieldTypeId == thrift.MAP {
+			if fieldTypeId == thrift.LIST {
 				if err := p.ReadField31(ctx, iprot); err != nil {
 					return err
 				}
@@ -6034,29 +6208,21 @@ func (p *SyncResponse) ReadField30(ctx context.Context, iprot thrift.TProtocol) 
 }
 
 func (p *SyncResponse) ReadField31(ctx context.Context, iprot thrift.TProtocol) error {
-	_, _, size, err := iprot.ReadMapBegin(ctx)
+	_, size, err := iprot.ReadListBegin(ctx)
 	if err != nil {
-		return thrift.PrependError("error reading map begin: ", err)
+		return thrift.PrependError("error reading list begin: ", err)
 	}
-	tMap := make(map[string]string, thrift.PreallocSize(size))
-	p.Audited = tMap
+	tSlice := make([]*AuditedTable, 0, thrift.PreallocSize(size))
+	p.Audited = tSlice
 	for i := 0; i < size; i++ {
-		var _key22 string
-		if v, err := iprot.ReadString(ctx); err != nil {
-			return thrift.PrependError("error reading field 0: ", err)
-		} else {
-			_key22 = v
+		_elem22 := &AuditedTable{}
+		if err := _elem22.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem22), err)
 		}
-		var _val23 string
-		if v, err := iprot.ReadString(ctx); err != nil {
-			return thrift.PrependError("error reading field 0: ", err)
-		} else {
-			_val23 = v
-		}
-		p.Audited[_key22] = _val23
+		p.Audited = append(p.Audited, _elem22)
 	}
-	if err := iprot.ReadMapEnd(ctx); err != nil {
-		return thrift.PrependError("error reading map end: ", err)
+	if err := iprot.ReadListEnd(ctx); err != nil {
+		return thrift.PrependError("error reading list end: ", err)
 	}
 	return nil
 }
@@ -6460,22 +6626,19 @@ func (p *SyncResponse) writeField30(ctx context.Context, oprot thrift.TProtocol)
 
 func (p *SyncResponse) writeField31(ctx context.Context, oprot thrift.TProtocol) (err error) {
 	if p.IsSetAudited() {
-		if err := oprot.WriteFieldBegin(ctx, "audited", thrift.MAP, 31); err != nil {
+		if err := oprot.WriteFieldBegin(ctx, "audited", thrift.LIST, 31); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field begin error 31:audited: ", p), err)
 		}
-		if err := oprot.WriteMapBegin(ctx, thrift.STRING, thrift.STRING, len(p.Audited)); err != nil {
-			return thrift.PrependError("error writing map begin: ", err)
+		if err := oprot.WriteListBegin(ctx, thrift.STRUCT, len(p.Audited)); err != nil {
+			return thrift.PrependError("error writing list begin: ", err)
 		}
-		for k, v := range p.Audited {
-			if err := oprot.WriteString(ctx, string(k)); err != nil {
-				return thrift.PrependError(fmt.Sprintf("%T. (0) field write error: ", p), err)
-			}
-			if err := oprot.WriteString(ctx, string(v)); err != nil {
-				return thrift.PrependError(fmt.Sprintf("%T. (0) field write error: ", p), err)
+		for _, v := range p.Audited {
+			if err := v.Write(ctx, oprot); err != nil {
+				return thrift.PrependError(fmt.Sprintf("%T error writing struct: ", v), err)
 			}
 		}
-		if err := oprot.WriteMapEnd(ctx); err != nil {
-			return thrift.PrependError("error writing map end: ", err)
+		if err := oprot.WriteListEnd(ctx); err != nil {
+			return thrift.PrependError("error writing list end: ", err)
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 31:audited: ", p), err)
@@ -7383,13 +7546,13 @@ func (p *StatusResponse) ReadField3(ctx context.Context, iprot thrift.TProtocol)
 	tSlice := make([]*ReplicaReport, 0, thrift.PreallocSize(size))
 	p.Replicas = tSlice
 	for i := 0; i < size; i++ {
-		_elem31 := &ReplicaReport{
+		_elem30 := &ReplicaReport{
 			CompactionState: 0,
 		}
-		if err := _elem31.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem31), err)
+		if err := _elem30.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem30), err)
 		}
-		p.Replicas = append(p.Replicas, _elem31)
+		p.Replicas = append(p.Replicas, _elem30)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -7895,11 +8058,11 @@ func (p *MetaListResponse) ReadField2(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*MetaMember, 0, thrift.PreallocSize(size))
 	p.Metas = tSlice
 	for i := 0; i < size; i++ {
-		_elem33 := &MetaMember{}
-		if err := _elem33.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem33), err)
+		_elem32 := &MetaMember{}
+		if err := _elem32.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem32), err)
 		}
-		p.Metas = append(p.Metas, _elem33)
+		p.Metas = append(p.Metas, _elem32)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8074,11 +8237,11 @@ func (p *MetaLifeRequest) ReadField2(ctx context.Context, iprot thrift.TProtocol
 	tSlice := make([]*NodeLife, 0, thrift.PreallocSize(size))
 	p.Lives = tSlice
 	for i := 0; i < size; i++ {
-		_elem35 := &NodeLife{}
-		if err := _elem35.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem35), err)
+		_elem34 := &NodeLife{}
+		if err := _elem34.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem34), err)
 		}
-		p.Lives = append(p.Lives, _elem35)
+		p.Lives = append(p.Lives, _elem34)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8550,11 +8713,11 @@ func (p *HeldReplica) ReadField7(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]*ReplicaMember, 0, thrift.PreallocSize(size))
 	p.Members = tSlice
 	for i := 0; i < size; i++ {
-		_elem37 := &ReplicaMember{}
-		if err := _elem37.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem37), err)
+		_elem36 := &ReplicaMember{}
+		if err := _elem36.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem36), err)
 		}
-		p.Members = append(p.Members, _elem37)
+		p.Members = append(p.Members, _elem36)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8579,13 +8742,13 @@ func (p *HeldReplica) ReadField9(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]int64, 0, thrift.PreallocSize(size))
 	p.Removed = tSlice
 	for i := 0; i < size; i++ {
-		var _elem38 int64
+		var _elem37 int64
 		if v, err := iprot.ReadI64(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem38 = v
+			_elem37 = v
 		}
-		p.Removed = append(p.Removed, _elem38)
+		p.Removed = append(p.Removed, _elem37)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9046,11 +9209,11 @@ func (p *HoldingsResponse) ReadField5(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*TableConfig, 0, thrift.PreallocSize(size))
 	p.Tables = tSlice
 	for i := 0; i < size; i++ {
-		_elem41 := &TableConfig{}
-		if err := _elem41.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem41), err)
+		_elem40 := &TableConfig{}
+		if err := _elem40.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem40), err)
 		}
-		p.Tables = append(p.Tables, _elem41)
+		p.Tables = append(p.Tables, _elem40)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9066,11 +9229,11 @@ func (p *HoldingsResponse) ReadField6(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*ReplicaAssignment, 0, thrift.PreallocSize(size))
 	p.Replicas = tSlice
 	for i := 0; i < size; i++ {
-		_elem42 := &ReplicaAssignment{}
-		if err := _elem42.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem42), err)
+		_elem41 := &ReplicaAssignment{}
+		if err := _elem41.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem41), err)
 		}
-		p.Replicas = append(p.Replicas, _elem42)
+		p.Replicas = append(p.Replicas, _elem41)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9086,11 +9249,11 @@ func (p *HoldingsResponse) ReadField7(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*NodeEndpoint, 0, thrift.PreallocSize(size))
 	p.Nodes = tSlice
 	for i := 0; i < size; i++ {
-		_elem43 := &NodeEndpoint{}
-		if err := _elem43.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem43), err)
+		_elem42 := &NodeEndpoint{}
+		if err := _elem42.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem42), err)
 		}
-		p.Nodes = append(p.Nodes, _elem43)
+		p.Nodes = append(p.Nodes, _elem42)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9115,11 +9278,11 @@ func (p *HoldingsResponse) ReadField9(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*HeldReplica, 0, thrift.PreallocSize(size))
 	p.Held = tSlice
 	for i := 0; i < size; i++ {
-		_elem44 := &HeldReplica{}
-		if err := _elem44.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem44), err)
+		_elem43 := &HeldReplica{}
+		if err := _elem43.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem43), err)
 		}
-		p.Held = append(p.Held, _elem44)
+		p.Held = append(p.Held, _elem43)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -10647,11 +10810,11 @@ func (p *TxnResponse) ReadField4(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]*VersionedRecord, 0, thrift.PreallocSize(size))
 	p.Got = tSlice
 	for i := 0; i < size; i++ {
-		_elem49 := &VersionedRecord{}
-		if err := _elem49.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem49), err)
+		_elem48 := &VersionedRecord{}
+		if err := _elem48.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem48), err)
 		}
-		p.Got = append(p.Got, _elem49)
+		p.Got = append(p.Got, _elem48)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -12270,12 +12433,26 @@ func (p *DuplicateResponse) String() string {
 
 // Attributes:
 //   - Update
+//   - AuthorizedAs
 type UpdateRequest struct {
-	Update []byte `thrift:"update,1" db:"update" json:"update"`
+	Update       []byte  `thrift:"update,1" db:"update" json:"update"`
+	AuthorizedAs *string `thrift:"authorized_as,2" db:"authorized_as" json:"authorized_as,omitempty"`
 }
 
 func NewUpdateRequest() *UpdateRequest {
 	return &UpdateRequest{}
+}
+
+var UpdateRequest_AuthorizedAs_DEFAULT string
+
+func (p *UpdateRequest) GetAuthorizedAs() string {
+	if !p.IsSetAuthorizedAs() {
+		return UpdateRequest_AuthorizedAs_DEFAULT
+	}
+	return *p.AuthorizedAs
+}
+func (p *UpdateRequest) IsSetAuthorizedAs() bool {
+	return p.AuthorizedAs != nil
 }
 
 func (p *UpdateRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -12295,6 +12472,16 @@ func (p *UpdateRequest) Read(ctx context.Context, iprot thrift.TProtocol) error 
 		case 1:
 			if fieldTypeId == thrift.STRING {
 				if err := p.ReadField1(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 2:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField2(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -12326,12 +12513,24 @@ func (p *UpdateRequest) ReadField1(ctx context.Context, iprot thrift.TProtocol) 
 	return nil
 }
 
+func (p *UpdateRequest) ReadField2(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadString(ctx); err != nil {
+		return thrift.PrependError("error reading field 2: ", err)
+	} else {
+		p.AuthorizedAs = &v
+	}
+	return nil
+}
+
 func (p *UpdateRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "update_request"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
 	}
 	if p != nil {
 		if err := p.writeField1(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField2(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -12353,6 +12552,21 @@ func (p *UpdateRequest) writeField1(ctx context.Context, oprot thrift.TProtocol)
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 1:update: ", p), err)
+	}
+	return err
+}
+
+func (p *UpdateRequest) writeField2(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetAuthorizedAs() {
+		if err := oprot.WriteFieldBegin(ctx, "authorized_as", thrift.STRING, 2); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 2:authorized_as: ", p), err)
+		}
+		if err := oprot.WriteString(ctx, string(*p.AuthorizedAs)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.authorized_as (2) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 2:authorized_as: ", p), err)
+		}
 	}
 	return err
 }
@@ -12508,17 +12722,19 @@ func (p *UpdateResponse) String() string {
 //   - Within
 //   - Keys
 //   - Wait
+//   - AuthorizedAs
 type RangeRequest struct {
-	Lower    []byte   `thrift:"lower,1" db:"lower" json:"lower"`
-	Upper    []byte   `thrift:"upper,2" db:"upper" json:"upper"`
-	Reverse  bool     `thrift:"reverse,3" db:"reverse" json:"reverse"`
-	NoValues bool     `thrift:"no_values,4" db:"no_values" json:"no_values"`
-	MaxRows  int32    `thrift:"max_rows,5" db:"max_rows" json:"max_rows"`
-	MaxBytes int32    `thrift:"max_bytes,6" db:"max_bytes" json:"max_bytes"`
-	Renew    bool     `thrift:"renew,7" db:"renew" json:"renew"`
-	Within   []string `thrift:"within,8" db:"within" json:"within,omitempty"`
-	Keys     [][]byte `thrift:"keys,9" db:"keys" json:"keys,omitempty"`
-	Wait     bool     `thrift:"wait,10" db:"wait" json:"wait"`
+	Lower        []byte   `thrift:"lower,1" db:"lower" json:"lower"`
+	Upper        []byte   `thrift:"upper,2" db:"upper" json:"upper"`
+	Reverse      bool     `thrift:"reverse,3" db:"reverse" json:"reverse"`
+	NoValues     bool     `thrift:"no_values,4" db:"no_values" json:"no_values"`
+	MaxRows      int32    `thrift:"max_rows,5" db:"max_rows" json:"max_rows"`
+	MaxBytes     int32    `thrift:"max_bytes,6" db:"max_bytes" json:"max_bytes"`
+	Renew        bool     `thrift:"renew,7" db:"renew" json:"renew"`
+	Within       []string `thrift:"within,8" db:"within" json:"within,omitempty"`
+	Keys         [][]byte `thrift:"keys,9" db:"keys" json:"keys,omitempty"`
+	Wait         bool     `thrift:"wait,10" db:"wait" json:"wait"`
+	AuthorizedAs *string  `thrift:"authorized_as,11" db:"authorized_as" json:"authorized_as,omitempty"`
 }
 
 func NewRangeRequest() *RangeRequest {
@@ -12529,12 +12745,24 @@ func (p *RangeRequest) GetKeys() [][]byte {
 	return p.Keys
 }
 
+var RangeRequest_AuthorizedAs_DEFAULT string
+
+func (p *RangeRequest) GetAuthorizedAs() string {
+	if !p.IsSetAuthorizedAs() {
+		return RangeRequest_AuthorizedAs_DEFAULT
+	}
+	return *p.AuthorizedAs
+}
 func (p *RangeRequest) IsSetWithin() bool {
 	return p.Within != nil
 }
 
 func (p *RangeRequest) IsSetKeys() bool {
 	return p.Keys != nil
+}
+
+func (p *RangeRequest) IsSetAuthorizedAs() bool {
+	return p.AuthorizedAs != nil
 }
 
 func (p *RangeRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -12651,6 +12879,16 @@ func (p *RangeRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 					return err
 				}
 			}
+		case 11:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField11(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -12737,13 +12975,13 @@ func (p *RangeRequest) ReadField8(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([]string, 0, thrift.PreallocSize(size))
 	p.Within = tSlice
 	for i := 0; i < size; i++ {
-		var _elem51 string
+		var _elem50 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem51 = v
+			_elem50 = v
 		}
-		p.Within = append(p.Within, _elem51)
+		p.Within = append(p.Within, _elem50)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -12759,13 +12997,13 @@ func (p *RangeRequest) ReadField9(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([][]byte, 0, thrift.PreallocSize(size))
 	p.Keys = tSlice
 	for i := 0; i < size; i++ {
-		var _elem52 []byte
+		var _elem51 []byte
 		if v, err := iprot.ReadBinary(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem52 = v
+			_elem51 = v
 		}
-		p.Keys = append(p.Keys, _elem52)
+		p.Keys = append(p.Keys, _elem51)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -12778,6 +13016,15 @@ func (p *RangeRequest) ReadField10(ctx context.Context, iprot thrift.TProtocol) 
 		return thrift.PrependError("error reading field 10: ", err)
 	} else {
 		p.Wait = v
+	}
+	return nil
+}
+
+func (p *RangeRequest) ReadField11(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadString(ctx); err != nil {
+		return thrift.PrependError("error reading field 11: ", err)
+	} else {
+		p.AuthorizedAs = &v
 	}
 	return nil
 }
@@ -12815,6 +13062,9 @@ func (p *RangeRequest) Write(ctx context.Context, oprot thrift.TProtocol) error 
 			return err
 		}
 		if err := p.writeField10(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField11(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -12973,6 +13223,21 @@ func (p *RangeRequest) writeField10(ctx context.Context, oprot thrift.TProtocol)
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 10:wait: ", p), err)
+	}
+	return err
+}
+
+func (p *RangeRequest) writeField11(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetAuthorizedAs() {
+		if err := oprot.WriteFieldBegin(ctx, "authorized_as", thrift.STRING, 11); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 11:authorized_as: ", p), err)
+		}
+		if err := oprot.WriteString(ctx, string(*p.AuthorizedAs)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.authorized_as (11) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 11:authorized_as: ", p), err)
+		}
 	}
 	return err
 }
@@ -13261,11 +13526,11 @@ func (p *RangeResponse) ReadField3(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]*RangeRow, 0, thrift.PreallocSize(size))
 	p.Rows = tSlice
 	for i := 0; i < size; i++ {
-		_elem55 := &RangeRow{}
-		if err := _elem55.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem55), err)
+		_elem54 := &RangeRow{}
+		if err := _elem54.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem54), err)
 		}
-		p.Rows = append(p.Rows, _elem55)
+		p.Rows = append(p.Rows, _elem54)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)

@@ -204,6 +204,13 @@ struct sync_request {
   23: i64 since_report          // not 0: replicas that serve as in that report are left out; ERR_INCOMPLETE_DATA asks for all
 }
 
+// A live table that has the setting "audit".
+struct audited_table {
+  1: i32 table_id
+  2: string name
+  3: string audit
+}
+
 struct sync_response {
   1: dsn.error_code err
   2: string leader_address      // set when another meta server leads
@@ -225,7 +232,7 @@ struct sync_response {
   22: i64 catalog_index         // of that copy
   23: string rules              // who may do what, see auth.ParseRules
   30: optional map<string, string> modules // sources of user-defined functions, by file name
-  31: optional map<string, string> audited // the setting "audit" by table name, of all tables that have it
+  31: optional list<audited_table> audited // also those of which the node has nothing
 }
 
 enum member_op {
@@ -450,6 +457,7 @@ struct duplicate_response {
 // RPC_ARION_UPDATE: steps that are taken as one, in the form in which the log has them.
 struct update_request {
   1: binary update
+  2: optional string authorized_as // the table name by which a forwarding server has checked rights
 }
 
 struct update_response {
@@ -469,6 +477,7 @@ struct range_request {
   8: optional list<string> within // patterns of the only keys to be returned; absent: all
   9: optional list<binary> keys  // instead of a range: the rows that have one of these behind lower
   10: bool wait          // without rows, answer after the next write, or half a second
+  11: optional string authorized_as // as in update_request
 }
 
 struct range_row {

@@ -44,9 +44,15 @@ func (s *State) changed(t *Table) {
 	s.followAudit(old, t)
 }
 
-// Audited returns the audit settings of the live tables that have one, by table name. Every node
-// needs them: one that only forwards a request is the last to know who sent it. Do not change them.
-func (s *State) Audited() map[string]string { return s.audited }
+// AuditedTable is a live table with the setting "audit", and its value.
+type AuditedTable struct {
+	ID          int32
+	Name, Audit string
+}
+
+// Audited returns all such tables. Every node needs them: one that only forwards a request is the
+// last to know who sent it. Do not change the slice.
+func (s *State) Audited() []AuditedTable { return s.audited }
 
 // followAudit tells all nodes if a change of a table alters Audited. Either side may be nil.
 func (s *State) followAudit(old, t *Table) {
@@ -60,10 +66,7 @@ func (s *State) findAudited() {
 	s.audited = nil
 	for _, t := range s.tables {
 		if level := auditOf(t); level != "" {
-			if s.audited == nil {
-				s.audited = map[string]string{}
-			}
-			s.audited[t.Name] = level
+			s.audited = append(s.audited, AuditedTable{t.ID, t.Name, level})
 		}
 	}
 }

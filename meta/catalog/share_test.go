@@ -124,15 +124,15 @@ func TestEveryNodeHearsWhichTablesAreAudited(t *testing.T) {
 	for _, step := range []struct {
 		command Command
 		wakes   bool
-		want    map[string]string
+		want    []AuditedTable
 	}{
-		{audit("unready", "all"), true, map[string]string{"unready": "all"}},
+		{audit("unready", "all"), true, []AuditedTable{{2, "unready", "all"}}},
 		{&AbandonTable{TableID: 2}, true, nil},
-		{audit("t", "writes"), true, map[string]string{"t": "writes"}},
-		{audit("t", "writes"), false, map[string]string{"t": "writes"}},
-		{&RenameTable{"t", "u"}, true, map[string]string{"u": "writes"}},
+		{audit("t", "writes"), true, []AuditedTable{{1, "t", "writes"}}},
+		{audit("t", "writes"), false, []AuditedTable{{1, "t", "writes"}}},
+		{&RenameTable{"t", "u"}, true, []AuditedTable{{1, "u", "writes"}}},
 		{&DropTable{Name: "u"}, true, nil},
-		{&RecallTable{TableID: 1, NewName: "v"}, true, map[string]string{"v": "writes"}},
+		{&RecallTable{TableID: 1, NewName: "v"}, true, []AuditedTable{{1, "v", "writes"}}},
 		{&UpdateEnvs{Name: "v", Op: EnvClear}, true, nil},
 	} {
 		s = after(t, s, step.command)

@@ -37,11 +37,11 @@ type State struct {
 	plans   map[string]string
 	modules map[string]string
 	// Derived from the above, and not in a snapshot.
-	byAddress []*Node           // all nodes
-	replaced  []*Node           // those in state NodeReplaced
-	shares    map[int64]share   // by node id
-	audited   map[string]string // see Audited
-	broadcast uint64            // Version of the last change that concerned every node
+	byAddress []*Node         // all nodes
+	replaced  []*Node         // those in state NodeReplaced
+	shares    map[int64]share // by node id
+	audited   []AuditedTable  // by id
+	broadcast uint64          // Version of the last change that concerned every node
 
 	// before is the state to which a command is being applied; nil afterwards.
 	before *State

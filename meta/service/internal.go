@@ -186,7 +186,10 @@ func desiredState(state *catalog.State, q *arion.SyncRequest) *arion.SyncRespons
 		return r
 	}
 	r.Rules = state.Rules().Text()
-	r.Modules, r.Audited = state.Modules(), state.Audited()
+	r.Modules = state.Modules()
+	for _, t := range state.Audited() {
+		r.Audited = append(r.Audited, &arion.AuditedTable{TableID: t.ID, Name: t.Name, Audit: t.Audit})
+	}
 	r.ReleaseLevel = state.Settings.ReleaseLevel
 	r.Tables, r.Replicas, r.Nodes = reconcile.Desired(state, q.Node.NodeID)
 	return r

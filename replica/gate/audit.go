@@ -28,7 +28,7 @@ func (p *Pass) audit(refused error) {
 // auditHop is Pass.audit for a request that leaves this node. The leader logs it too, but in the
 // name of this server.
 func (g *Gate) auditHop(h *Hop, outcome string) {
-	if g.host.Audited(h.TableName).Covers(h.Op.Write()) {
+	if g.host.Audited(h.Table, h.TableName).Covers(h.Op.Write()) {
 		g.audit(access{h.Who, h.Peer, h.Op.String(), h.TableName, h.Model, operands{write: h.Write, key: h.Key}}, outcome)
 	}
 }

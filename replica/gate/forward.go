@@ -38,6 +38,8 @@ func Elsewhere(err error) bool {
 // Hop is a request that is to go to another server.
 type Hop struct {
 	Request
+	// TableName decides the rights. A front that sends on only the table's id must send this too,
+	// as Authorize has left it, see Request.AuthorizedAs.
 	TableName string
 	Slot      uint16
 	Peer      string   // address of the client
@@ -53,6 +55,9 @@ type Hop struct {
 // Authorize does for a hop what a Pass does: it checks the rights, charges the quota and writes
 // the audit log. The leader sees a server of the cluster, which may do everything.
 func (g *Gate) Authorize(h *Hop) (auth.Parts, error) {
+	if r := g.host.Route(h.Table); r != nil {
+		h.TableName = r.Table.Name // what a front has cached may be older
+	}
 	parts, err := g.guard.Parts(h.Who, h.needs(), h.TableName)
 	if err == nil && !parts.Whole() && !g.fence(h.Who, parts, h.Model).admitsHop(h) {
 		err = parts.Refusal()

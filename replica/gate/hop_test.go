@@ -75,3 +75,12 @@ func TestMovedKnowsTheTableByEachOfItsIDs(t *testing.T) {
 	_, _, ok = n.Gate.Moved(r, kv.ErrUnknown)
 	require.False(t, ok, "there were two partitions under this id")
 }
+
+func TestHopIsAuditedUnderAFormerName(t *testing.T) {
+	n := node(t, gatetest.Options{Follows: true, Envs: map[string]string{"audit": "all"}})
+	n.Change(func(c *arion.TableConfig) { c.Name = "renamed" })
+	n.Drain()
+	_, err := n.Gate.Authorize(get("bob", "a").hop())
+	require.NoError(t, err, "only the leader can tell")
+	require.Equal(t, []string{"bob get a: forwarded"}, n.AuditLines())
+}

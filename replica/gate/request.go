@@ -36,6 +36,9 @@ type Request struct {
 	AnySet bool
 	// Within narrows a scan that another server has forwarded to what its client may read.
 	Within []string
+	// AuthorizedAs, if set, is the Hop.TableName by which another server has checked its client's
+	// rights. If the table has another name here, that check was worthless and the request is refused.
+	AuthorizedAs string
 	// Heartbeat marks the read that keeps a session alive. To refuse it would delete the session's
 	// records, so it is exempt from the caller's quota and from the table's throttle and denial.
 	// Rights are checked as usual. The front must make sure that it reads nothing but a session.

@@ -41,7 +41,6 @@ import (
 	"github.com/arionkv/arion/internal/clock"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/archive"
 	"github.com/arionkv/arion/replica/bulkload"
 	"github.com/arionkv/arion/replica/compact"
@@ -148,7 +147,7 @@ type Host struct {
 	serving atomic.Pointer[serving]
 	rules   atomic.Pointer[auth.Rules]
 	modules atomic.Pointer[map[string]string]
-	audited atomic.Pointer[map[string]setting.Audited]
+	audited atomic.Pointer[auditedTables]
 
 	// mu guards the fields from slots to lastSplit, and those of every slot. "This life" below
 	// means since the process started.
@@ -453,7 +452,7 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 	h.releaseLevel.Store(resp.ReleaseLevel)
 	h.acceptRules(resp.Rules)
 	h.modules.Store(new(resp.Modules))
-	h.acceptAudited(resp.Audited)
+	h.audited.Store(newAuditedTables(resp.Audited))
 	h.o.Learn(resp.Position.ClusterID, resp.Nodes)
 	h.acceptTablesLocked(resp.Tables)
 	h.acceptAssignmentsLocked(resp.Replicas)
@@ -487,23 +486,6 @@ func (h *Host) Modules() map[string]string {
 		return *m
 	}
 	return nil
-}
-
-func (h *Host) acceptAudited(texts map[string]string) {
-	levels := make(map[string]setting.Audited, len(texts))
-	for name, text := range texts {
-		v, _ := setting.Parse(map[string]string{setting.AuditName: text}) // nodes with a replica warn of a bad one
-		levels[name] = v.Audit
-	}
-	h.audited.Store(&levels)
-}
-
-// Audited returns the audit setting of a table, which need not have a replica on this node.
-func (h *Host) Audited(table string) setting.Audited {
-	if levels := h.audited.Load(); levels != nil {
-		return (*levels)[table]
-	}
-	return setting.AuditNone
 }
 
 // acceptTablesLocked replaces the set of known tables and passes their settings on to the throttles

@@ -193,7 +193,7 @@ func (n metas) Call(_ context.Context, _, _ string, arg, result frame.Message) e
 	resp.Err, resp.Version, resp.ReleaseLevel = base.ErrorCodeOf(code.OK), n.config.Version, version.Level
 	resp.Position, resp.Judged = &arion.CatalogPosition{}, arg.(*arion.SyncRequest).Obeyed
 	if level, ok := n.config.Envs[setting.AuditName]; ok {
-		resp.Audited = map[string]string{TableName: level}
+		resp.Audited = []*arion.AuditedTable{{TableID: Table, Name: n.config.Name, Audit: level}}
 	}
 	if n.gone {
 		return nil
