@@ -45,7 +45,7 @@ func (s *service) forward(ctx context.Context, c *shardRequest, n namespace) err
 		}
 	}
 	hop := gate.Hop{
-		Request: c.request, TableName: n.name, Slot: c.shard().slot(), Peer: c.peer, Write: &c.write, Key: c.key,
+		Request: c.request, TableName: n.name, Slot: c.shard().slot(), Peer: c.peer, Write: &c.write, Key: c.key, Query: &c.lookup,
 		Narrows: c.request.Op == load.Scan, Fallback: s.assigned(n, c.shard()),
 	}
 	return s.gate.Forward(ctx, &hop, func(ctx context.Context, leader string, parts auth.Parts) error {

@@ -166,6 +166,13 @@ func TestServerWithoutAReplicaAuditsItsClients(t *testing.T) {
 	require.Contains(t, leader.AuditLines()[0], "put a/b: done")
 }
 
+func TestForwardedBatchIsAuditedWithItsKeys(t *testing.T) {
+	_, other := pair(t, gatetest.Options{Envs: map[string]string{setting.AuditName: "all"}})
+	require.NoError(t, errorOf(other.dial("bob").tryRead(gets("a/b", "secret")...)))
+	require.Equal(t, []string{"secret"}, other.Log.LastEntry().Data["more_keys"])
+	require.Equal(t, []string{"bob batch_get a/b: forwarded"}, other.AuditLines())
+}
+
 // The server that forwards still has the old name in its cache, and ada has rights on that only.
 func TestRightsOnAFormerNameAreNotForwarded(t *testing.T) {
 	leader, empty := pair(t, gatetest.Options{Envs: map[string]string{setting.AuditName: "all"}})

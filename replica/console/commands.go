@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/compact"
 	"github.com/arionkv/arion/replica/hotkey"
@@ -78,12 +79,16 @@ func hotKeys(replicas []shown) (string, error) {
 	lines := []hotKeyLine{}
 	second := time.Now().Unix()
 	for _, r := range replicas {
+		var model setting.Model
+		if t := r.Table(); t != nil {
+			model = t.Settings.Model
+		}
 		for _, s := range []struct {
 			kind   string
 			sketch *hotkey.Sketch
 		}{{"read", &r.Load.Reads}, {"write", &r.Load.Writes}} {
 			for _, k := range s.sketch.Top(hotKeysShown, second) {
-				lines = append(lines, hotKeyLine{r.Name(), s.kind, hotkey.Escape(k.Key), k.Length, k.Share, k.Count})
+				lines = append(lines, hotKeyLine{r.Name(), s.kind, hotkey.Text(model, k.Key), k.Length, k.Share, k.Count})
 			}
 		}
 	}

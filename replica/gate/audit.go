@@ -21,6 +21,9 @@ type access struct {
 // audit must run before the Caller is answered, because the keys alias its request.
 func (p *Pass) audit(refused error) {
 	if t := p.table; t != nil && t.Settings.Audit.Covers(p.Op.Write()) {
+		if refused != nil && p.write == nil && p.key == nil {
+			_ = p.takeOperands() // refused by its header; what cannot be decoded is logged without a key
+		}
 		p.gate.audit(access{p.Who, p.caller.Peer(), p.Op.String(), t.Name, p.Model, p.operands}, outcomeOf(refused))
 	}
 }
@@ -29,7 +32,7 @@ func (p *Pass) audit(refused error) {
 // name of this server.
 func (g *Gate) auditHop(h *Hop, outcome string) {
 	if g.host.Audited(h.Table, h.TableName).Covers(h.Op.Write()) {
-		g.audit(access{h.Who, h.Peer, h.Op.String(), h.TableName, h.Model, operands{write: h.Write, key: h.Key}}, outcome)
+		g.audit(access{h.Who, h.Peer, h.Op.String(), h.TableName, h.Model, operands{h.Write, h.Key, h.Query}}, outcome)
 	}
 }
 
@@ -51,14 +54,18 @@ func (g *Gate) auditPage(tableID int32, who *auth.Caller, op load.Op, refused er
 	}
 }
 
-// keysPerLine keeps a line below the size at which log collectors cut it. Fewer would cost a large
-// batch more writes to the log, for which other requests of its shard wait.
-const keysPerLine = 50
+const (
+	// auditKeyLen is how many bytes of a key are logged: enough to tell long paths apart.
+	auditKeyLen = 1 << 10
+	// keysPerLine keeps usual lines below the size at which log collectors cut them. Fewer would cost
+	// a large batch more writes to the log, for which other requests of its shard wait.
+	keysPerLine = 50
+)
 
 // audit logs all keys of a batch, or a client could hide an access behind a harmless one.
 func (g *Gate) audit(a access, outcome string) {
 	var keys []string
-	a.eachKey(a.model, func(k []byte) { keys = append(keys, loggedKey(k)) })
+	a.eachKey(a.model, func(k []byte) { keys = append(keys, loggedKey(a.model, k, auditKeyLen)) })
 	if len(keys) == 0 {
 		keys = []string{""}
 	}

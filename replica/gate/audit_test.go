@@ -34,7 +34,7 @@ func fromPegasus(n *gatetest.Node, user string, partition int32, page []byte) er
 // Every reader may follow the changes, and every writer may send what looks like a duplication.
 func TestNoWayToTheRecordsAvoidsTheAuditLog(t *testing.T) {
 	n := node(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600"}})
-	writes := []string{"dan put a: done", "bob put : not allowed", "ada put secret: not allowed", "dan duplicate : done", "ada duplicate : not allowed"}
+	writes := []string{"dan put a: done", "bob put a: not allowed", "ada put secret: not allowed", "dan duplicate : done", "ada duplicate : not allowed"}
 	reads := []string{"bob get a: done", "bob scan : done", "bob changes : done", "dan changes : not allowed"}
 	for level, want := range map[string][]string{"": nil, "writes": writes, "all": slices.Concat(writes, reads)} {
 		n.Set("audit", level)
@@ -69,4 +69,18 @@ func TestEachKeyOfABatchIsAudited(t *testing.T) {
 	}
 	require.Equal(t, want, got)
 	require.Len(t, n.AuditLines(), 3)
+}
+
+// undecodable is a front whose decoder fails and returns what another request has left in it.
+type undecodable struct{ *probe }
+
+func (u undecodable) Write() (kv.Write, error) { return u.write, kv.ErrInvalid }
+
+func TestUndecodableWriteIsAuditedWithoutAKey(t *testing.T) {
+	n := node(t, gatetest.Options{Envs: map[string]string{"audit": "all"}})
+	p := put("dan", "of somebody else", "v")
+	p.pass.Bind(n.Gate, undecodable{p})
+	p.pass.Enter(p.Request, time.Now())
+	require.Equal(t, kv.ErrInvalid, p.wait(t).err)
+	require.Equal(t, []string{"dan put : " + kv.ErrInvalid.Error()}, n.AuditLines())
 }

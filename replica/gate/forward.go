@@ -45,6 +45,7 @@ type Hop struct {
 	Peer      string   // address of the client
 	Write     kv.Write // of a write
 	Key       []byte   // of a get, as it is stored
+	Query     kv.Query // of a read of several records, for the audit log; may be nil
 	// Narrows says that the front hands a query's parts to the leader, see Request.Within. Else
 	// a query needs the right to the whole table, or set.
 	Narrows bool

@@ -6,8 +6,8 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// operands are what a request names. At most one of write, key and query is set, and none before
-// the request is decoded. They alias the front's buffers.
+// operands are what a request names: a write, a key or a query. The others are nil or empty, as all
+// are before the request is decoded. They alias the front's buffers.
 type operands struct {
 	write kv.Write
 	key   []byte   // of a get, as it is stored

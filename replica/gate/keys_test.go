@@ -43,3 +43,9 @@ func TestKeysAreShownAsClientsWriteThem(t *testing.T) {
 		require.Equal(t, tc.want, got, name)
 	}
 }
+
+func TestLoggedKeys(t *testing.T) {
+	require.Equal(t, `ab\x00`, loggedKey(setting.ModelRecords, []byte("ab\x00"), 3))
+	require.Equal(t, "/a/...", loggedKey(setting.ModelOrdered, []byte("/a/b"), 3))
+	require.Equal(t, "digest:a1f1", loggedKey(setting.ModelBins, []byte{0xa1, 0xf1}, 3))
+}

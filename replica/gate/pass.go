@@ -140,14 +140,8 @@ func (p *Pass) find() (err error) {
 // decode obtains the write, or the key of a get, from the front. It runs after the checks that need
 // only the header, so that a refused request costs no parsing. Queries are decoded later by a
 // worker, which keeps that work off the connection's goroutine.
-func (p *Pass) decode() (err error) {
-	switch {
-	case p.Op.Write():
-		p.write, err = p.caller.Write()
-	case p.Op.Point():
-		p.key, err = p.caller.Key()
-	}
-	if err != nil || p.write == nil {
+func (p *Pass) decode() error {
+	if err := p.takeOperands(); err != nil || p.write == nil {
 		return err
 	}
 	if w, ok := p.write.(*kv.Wipe); ok { // which only now is known to be about this shard
@@ -157,6 +151,21 @@ func (p *Pass) decode() (err error) {
 		}
 	}
 	return p.gate.checkReleaseLevel(p.write)
+}
+
+// takeOperands asks the front for the write or the key. After an error neither is set, since a
+// pooled decoder may return what is left of another request.
+func (p *Pass) takeOperands() (err error) {
+	switch {
+	case p.Op.Write():
+		p.write, err = p.caller.Write()
+	case p.Op.Point():
+		p.key, err = p.caller.Key()
+	}
+	if err != nil {
+		p.operands = operands{}
+	}
+	return err
 }
 
 // charge checks that a decoded request stays within the caller's parts of the table, and charges it

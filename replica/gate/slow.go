@@ -8,6 +8,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/internal/tracing"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/hotkey"
 )
@@ -15,7 +16,13 @@ import (
 // slowKeyLen is how much of a hash key the log shows.
 const slowKeyLen = 64
 
-func loggedKey(k []byte) string { return hotkey.Escape(k[:min(len(k), slowKeyLen)]) }
+// loggedKey shows at most limit bytes of a key, and "..." if it has more.
+func loggedKey(m setting.Model, k []byte, limit int) string {
+	if len(k) > limit {
+		return hotkey.Text(m, k[:limit]) + "..."
+	}
+	return hotkey.Text(m, k)
+}
 
 // describeIfSlow returns nil unless the request took as long as its table's threshold. It must run
 // before the Caller is answered, because the hash key aliases its request.
@@ -41,7 +48,7 @@ func (p *Pass) describeIfSlow(now time.Time) *ops.SlowRequest {
 func (p *Pass) firstKey() (first string) {
 	p.eachKey(p.Model, func(k []byte) {
 		if first == "" {
-			first = loggedKey(k)
+			first = loggedKey(p.Model, k, slowKeyLen)
 		}
 	})
 	return first

@@ -36,7 +36,7 @@ func TestEverySlowRequestIsKeptButFewAreLogged(t *testing.T) {
 	require.NoError(t, errors.Join(err, json.Unmarshal([]byte(text), &kept)))
 	require.Len(t, kept, 10)
 	require.Equal(t, "1.0", kept[0].Shard)
-	require.Equal(t, strings.Repeat("9", 64), kept[0].HashKey)
+	require.Equal(t, strings.Repeat("9", 64)+"...", kept[0].HashKey)
 	require.NotContains(t, text, "SECRET")
 }
 

@@ -1,6 +1,18 @@
 package hotkey
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// Text writes a key of a table as the shell takes it.
+func Text(m setting.Model, key []byte) string {
+	if m == setting.ModelBins {
+		return fmt.Sprintf("digest:%x", key)
+	}
+	return Escape(key)
+}
 
 // Escape writes bytes as the tools print and read them: printable ASCII as it
 // is, backslash and quotes behind a backslash, everything else as \xHH.
