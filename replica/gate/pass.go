@@ -192,8 +192,12 @@ func (g *Gate) checkReleaseLevel(w kv.Write) error {
 	return nil
 }
 
-// observe shows the keys of the request, as far as it is decoded, to the sketches of hot keys.
+// observe shows the keys of the request, as far as it is decoded, to the sketches of hot keys. What
+// a follower will refuse or forward is left to the leader's.
 func (p *Pass) observe() {
+	if !p.Stale && !p.replica.Leading() {
+		return
+	}
 	sketch := sketchOf(p.replica.Load, p.Op.Write())
 	p.eachKey(p.Model, func(k []byte) { sketch.Observe(k, p.begin.Unix()) })
 }

@@ -476,3 +476,12 @@ func TestGetsWhoseReplicaClosesBeforeTheyAreRead(t *testing.T) {
 		require.ErrorIs(t, p.wait(t).err, kv.ErrUnknown)
 	}
 }
+
+func TestFollowerCountsOnlyTheKeysThatItServes(t *testing.T) {
+	n := node(t, gatetest.Options{Follows: true})
+	require.ErrorIs(t, get("root", "refused").at(t, n).err, kv.ErrNotLeader)
+	require.NoError(t, get("root", "served").but(func(p *probe) { p.Stale = true }).at(t, n).err)
+	top := n.Host.Route(gatetest.Table).At(0).Load.Reads.Top(10, time.Now().Unix())
+	require.Len(t, top, 1)
+	require.Equal(t, "served", string(top[0].Key))
+}

@@ -26,7 +26,7 @@ func TestHashKeysOfQueries(t *testing.T) {
 		{&kv.Lookup{Prefix: key.AppendStored(nil, nil, nil), Keys: [][]byte{whole}}, ""},
 		{kv.Resume(1), ""},
 	} {
-		p := Pass{Request: Request{Op: load.MultiGet}, replica: &host.Replica{Load: new(load.Load)}, begin: now}
+		p := Pass{Request: Request{Op: load.MultiGet, Stale: true}, replica: &host.Replica{Load: new(load.Load)}, begin: now}
 		p.query = tc.query
 		p.observe()
 		got := ""
