@@ -20,3 +20,13 @@ func (s *Scanner) DecodeForTest(body []byte) (rows int, err error) {
 	a.memory.free()
 	return rows, nil
 }
+
+// CloseAsAFetchBegins closes the scanner in the moment between the decision to fetch and the fetch,
+// in which the caller of Next is already running.
+func (s *Scanner) CloseAsAFetchBegins() error {
+	s.mu.Lock()
+	s.fetching = true
+	s.mu.Unlock()
+	defer s.fetch()
+	return s.Close()
+}

@@ -34,9 +34,10 @@ var (
 // fetch gets the next page. One fetch runs at a time; it owns s.at.
 func (s *Scanner) fetch() {
 	s.mu.Lock()
-	if s.closed {
+	if s.closed { // Close has left the context to the fetch
 		s.fetching = false
 		s.mu.Unlock()
+		s.clear(s.at)
 		return
 	}
 	s.mu.Unlock()

@@ -127,3 +127,15 @@ func TestRowsOfLargePagesAreTheCallersUnlessReused(t *testing.T) {
 		require.True(t, bytes.Equal(value(0), kept.Value))
 	})
 }
+
+func TestScannerClosedAsAFetchBeginsFreesTheServer(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		fill(s.Cluster, "h", 5)
+		scanner := s.tab.Scan(b("h"), client.Range{}, client.ScanOptions{PageSize: 2, NoPrefetch: true})
+		must(scanner.NextPage(t.Context()))
+		require.Equal(t, 1, s.OpenScans())
+		require.NoError(t, scanner.CloseAsAFetchBegins())
+		synctest.Wait()
+		require.Zero(t, s.OpenScans())
+	})
+}
