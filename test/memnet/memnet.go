@@ -23,6 +23,10 @@ const socketBuffer = 64 << 10
 type Network struct {
 	mu        sync.Mutex
 	listeners map[string]*bufconn.Listener
+
+	// dialing lets one Dial at a time make its pipes, which start timers that are due at once. Go 1.26
+	// runs all timers of a bubble in one context of the race detector, and crashes if two run together.
+	dialing sync.Mutex
 }
 
 // Run runs a test on a simulated clock that begins in 2030; the year 2000 of synctest is before
@@ -70,7 +74,22 @@ func (n *Network) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	if ln == nil {
 		return nil, syscall.ECONNREFUSED
 	}
-	return ln.DialContext(ctx)
+	n.dialing.Lock()
+	unlock := sync.OnceFunc(n.dialing.Unlock)
+	defer unlock()
+	return ln.DialContext(beforeWait{ctx, unlock})
+}
+
+// beforeWait calls a function when somebody is about to wait for the context: bufconn has then made
+// its pipes, and waits for Accept.
+type beforeWait struct {
+	context.Context
+	call func()
+}
+
+func (c beforeWait) Done() <-chan struct{} {
+	c.call()
+	return c.Context.Done()
 }
 
 type listener struct {
