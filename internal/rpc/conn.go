@@ -231,7 +231,8 @@ func (c *conn) beginBurst() {
 // flushAfter, so that the first replies of a long burst do not wait for the last.
 func (c *conn) admit(n, now int64) (paid bool, reason closeReason) {
 	c.mu.Lock()
-	due := c.waitingLocked() >= flushBytes || now-c.burstSince > int64(flushAfter)
+	waiting := c.waitingLocked()
+	due := waiting >= flushBytes || waiting >= flushAloneBytes && c.spin.Alone() || now-c.burstSince > int64(flushAfter)
 	if !due && c.hasRoomLocked(n) {
 		paid = c.enterLocked(n)
 		c.mu.Unlock()

@@ -2,6 +2,8 @@ package rpc
 
 import (
 	"fmt"
+	"runtime"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -103,4 +105,24 @@ func TestHandlersAreRegisteredOnce(t *testing.T) {
 	require.Panics(t, func() { m.Handle("A", echo) })
 	require.Panics(t, func() { m.HandleBatch("B", func([]*Request) {}) })
 	require.Panics(t, func() { m.HandleBatch("C", nil) })
+}
+
+// The client of a server with nothing else to do need not wait for the end of its burst.
+func TestLoneConnectionGetsItsFirstRepliesEarly(t *testing.T) {
+	if runtime.NumCPU() == 1 {
+		t.Skip("client and server cannot work at the same time")
+	}
+	const rpcLater = "RPC_TEST_LATER"
+	read := make(chan struct{})
+	defer close(read)
+	r := newRig(t, func(o *Options) {
+		o.Mux.Handle(rpcMany, func(req *Request) { req.Reply(&base.String{V: strings.Repeat("v", flushAloneBytes)}) })
+		o.Mux.Handle(rpcLater, func(req *Request) { <-read; echo(req) })
+	})
+	p := r.dial(t)
+	p.send(request(rpcEcho, 0, text("the listener has read this one")))
+	p.reply()
+	p.send(append(request(rpcMany, 1, text("")), request(rpcLater, 2, text(""))...))
+	_, first := p.reply()
+	require.Len(t, first, flushAloneBytes)
 }

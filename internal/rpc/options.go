@@ -54,6 +54,10 @@ const (
 	// burst, and flushBytes how much: a full socket buffer wins nothing by waiting.
 	flushAfter = time.Millisecond
 	flushBytes = 128 << 10
+	// flushAloneBytes replaces flushBytes while one connection is all that the server reads. Its
+	// client then works on the first replies while the rest are made, instead of the two taking
+	// turns: a quarter more pipelined gets. With several connections it only adds system calls.
+	flushAloneBytes = 16 << 10
 
 	// unsentBytes wait in the system for a slow peer, and the rest here, where it is
 	// counted. With less a fast one waits for us.

@@ -55,6 +55,10 @@ func (s *Spinner) Read(b []byte, hope bool) (int, error) {
 	return s.direct.Read(b)
 }
 
+// Alone reports whether a processor is likely to be idle: there are several, and no other
+// connection has begun a read since this one.
+func (s *Spinner) Alone() bool { return manyProcessors && s.all.last.Load() == s }
+
 func (s *Spinner) due() bool {
 	if s.left == 0 {
 		return true
