@@ -51,15 +51,14 @@ type shardRequest struct {
 	wait    bool // if it is forwarded and finds no rows, the leader waits for the next write
 	renew   bool // key is a session, whose time begins anew
 
-	forwarded    bool   // another server has answered
-	authorizedAs string // of a forwarded request, see gate.Request
-	err          error
-	out          kv.Outcome
-	status       kv.Status
-	found        func(*kv.Record)
-	restart      func()        // if set, called before a read is repeated: the last attempt may have given rows
-	timeout      time.Duration // of the session that is renewed
-	more         bool          // of a query: a limit has left records behind
+	forwarded bool // another server has answered
+	err       error
+	out       kv.Outcome
+	status    kv.Status
+	found     func(*kv.Record)
+	restart   func()        // if set, called before a read is repeated: the last attempt may have given rows
+	timeout   time.Duration // of the session that is renewed
+	more      bool          // of a query: a limit has left records behind
 }
 
 // newCall returns a pooled request on behalf of the client in ctx. Release it with free.
@@ -172,11 +171,19 @@ func (s *service) admitTo(ctx context.Context, shard shardID, op load.Op) (names
 	if err != nil {
 		return n, err
 	}
-	if err := s.gate.Knows(callerOf(ctx), n.name); errors.Is(err, kv.ErrForbidden) {
+	if err := s.hides(ctx, n); err != nil {
 		s.gate.AuditRefusal(callerOf(ctx), op, n.name, err)
 		return namespace{}, errNoNamespace
 	}
 	return n, nil
+}
+
+// hides returns the refusal for a caller who must not learn that a namespace exists, or else nil.
+func (s *service) hides(ctx context.Context, n namespace) error {
+	if err := s.gate.Knows(callerOf(ctx), n.name); errors.Is(err, kv.ErrForbidden) {
+		return err
+	}
+	return nil
 }
 
 // runHere makes one attempt on the local gate and waits for it. On success it updates the session

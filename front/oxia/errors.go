@@ -3,7 +3,6 @@ package oxia
 import (
 	"cmp"
 	"context"
-	"errors"
 	"strconv"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
@@ -56,7 +55,7 @@ func (s *service) refusal(ctx context.Context, shard shardID, err error) error {
 	switch class {
 	case kv.ErrNotLeader, kv.ErrUnknown, kv.ErrForeign:
 		about := map[string]string{"shard": strconv.FormatInt(int64(shard), 10)}
-		if n, err := s.routes.byShard(ctx, shard); err == nil && !errors.Is(s.gate.Knows(callerOf(ctx), n.name), kv.ErrForbidden) {
+		if n, err := s.routes.byShard(ctx, shard); err == nil && s.hides(ctx, n) == nil {
 			if leader := cmp.Or(s.gate.ShardAt(n.table, shard.slot()).Leader, s.assigned(n, shard)); leader != "" && !shard.whole() {
 				about["leader"] = leader
 			}

@@ -49,11 +49,10 @@ func (s *service) forward(ctx context.Context, c *shardRequest, n namespace) err
 		Narrows: c.request.Op == load.Scan, Fallback: s.assigned(n, c.shard()),
 	}
 	return s.gate.Forward(ctx, &hop, func(ctx context.Context, leader string, parts auth.Parts) error {
-		c.authorizedAs = hop.TableName
 		if c.forwarded = true; c.request.Op.Write() {
-			return s.forwardUpdate(ctx, leader, c)
+			return s.forwardUpdate(ctx, leader, hop.TableName, c)
 		}
-		return s.forwardRange(ctx, leader, c, parts)
+		return s.forwardRange(ctx, leader, hop.TableName, c, parts)
 	})
 }
 
@@ -74,9 +73,9 @@ func (s *service) ask(ctx context.Context, leader, name string, c *shardRequest,
 
 // forwardUpdate sends c.write to leader and delivers the outcome through c.Written, as if it were
 // local. After a transport error the write may or may not have been applied.
-func (s *service) forwardUpdate(ctx context.Context, leader string, c *shardRequest) error {
+func (s *service) forwardUpdate(ctx context.Context, leader, authorizedAs string, c *shardRequest) error {
 	resp := arion.NewUpdateResponse()
-	if err := s.ask(ctx, leader, frame.RPCArionUpdate, c, &arion.UpdateRequest{Update: c.write.AppendTo(nil), AuthorizedAs: &c.authorizedAs}, resp); err != nil {
+	if err := s.ask(ctx, leader, frame.RPCArionUpdate, c, &arion.UpdateRequest{Update: c.write.AppendTo(nil), AuthorizedAs: &authorizedAs}, resp); err != nil {
 		return err
 	}
 	steps, err := kv.CutStepOutcomes(resp.Steps)
@@ -99,7 +98,7 @@ func (s *service) onceUntil(c *shardRequest) uint64 {
 // forwardRange performs a read of any kind at the leader and replays the rows into c's callbacks,
 // so that handlers treat local and forwarded reads alike. The leader sees this server as the
 // caller; parts tells it which keys the client may read.
-func (s *service) forwardRange(ctx context.Context, leader string, c *shardRequest, parts auth.Parts) error {
+func (s *service) forwardRange(ctx context.Context, leader, authorizedAs string, c *shardRequest, parts auth.Parts) error {
 	arg := &arion.RangeRequest{Lower: c.key, Upper: []byte{}, Renew: c.renew}
 	as := c.query.As
 	if c.request.Op == load.BatchGet {
@@ -111,7 +110,7 @@ func (s *service) forwardRange(ctx context.Context, leader string, c *shardReque
 			Within: parts.Readable(), Wait: c.wait,
 		}
 	}
-	arg.AuthorizedAs = &c.authorizedAs
+	arg.AuthorizedAs = &authorizedAs
 	resp := arion.NewRangeResponse()
 	if err := s.ask(ctx, leader, frame.RPCArionRange, c, arg, resp); err != nil {
 		return err
