@@ -39,7 +39,7 @@ const (
 	memberFileName = "meta.json"
 	memberFormat   = 1
 	usualRaft      = identity.RaftDir
-	// joinTries and placePause bound the search for the group that a server is to join.
+	// joinTries and joinPause bound the search for the group that a server is to join.
 	joinTries = 10
 	joinPause = time.Second
 )

@@ -80,7 +80,7 @@ func told(t *testing.T, s *Server, lines ...string) {
 }
 
 // Shards are matched to their table by name, where the id 1 is a prefix of the id 11.
-func TestPlacesOfOneTable(t *testing.T) {
+func TestPlacementsOfOneTable(t *testing.T) {
 	shards := []Shard{
 		{Name: "11.0", Leader: "x"},
 		{Name: "1.12", Leader: "a", Followers: []string{"b"}},

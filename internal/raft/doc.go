@@ -4,7 +4,7 @@
 // number of raft groups (shards). What this package adds to it:
 //
 //   - Targets. Members of a group are named by node, not by address, so that a
-//     node may move: see Target and Book.
+//     node may move: see Target and AddressBook.
 //   - A transport of our own with a guard that keeps the promises leases rest
 //     on, and that keeps requests from being forwarded between replicas: see
 //     guard.go.

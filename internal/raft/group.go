@@ -134,8 +134,8 @@ func (h *Host) urge(shardID uint64) (stop func()) {
 
 // admit lets messages and ticks through to a replica that has been started.
 //
-// The handlers are installed before the validator opens, so that no message from a peer reaches the core
-// unprotected.
+// The handlers are installed before the validator admits messages for the replica, so that none
+// reaches the core unprotected.
 func (h *Host) admit(g Group, first bool) error {
 	s := &sleeper{shardID: g.ShardID, replicaID: g.ReplicaID, ticked: func() { h.workers.lookAt(g.ShardID) }}
 	term, err := intercept(h.NodeHost(), g.ShardID, func(state coreState, core handler) handler {

@@ -23,7 +23,7 @@ const (
 	maxArriving = maxFrame + maxFrame/2
 )
 
-// portLimits limits the connections and the memory that peers of the raft port can take up. Without TLS,
+// portLimits bounds the connections and the memory that peers of the raft port can take up. Without TLS,
 // anybody who knows the cluster's name passes for a peer.
 type portLimits struct {
 	conns  *admission.ConnLimit

@@ -18,7 +18,7 @@ func checksFirst(t raftpb.MessageType) bool {
 	return t == raftpb.Heartbeat || t == raftpb.Replicate || t == raftpb.InstallSnapshot
 }
 
-// recovering recovers from the panics of next. If a panic left the core unchanged (see checksFirst), only the
+// recovering returns next with its panics caught. If a panic left the core unchanged (see checksFirst), only the
 // message is dropped. Any other panic or error is fatal to it: the replica ignores all further
 // messages and is stopped. Host.Fail runs on its own goroutine, since the handler is called with
 // the replica's raft mutex held.

@@ -109,7 +109,7 @@ func (t *transport) Close() error {
 	return nil
 }
 
-// accept starts a goroutine for each connection that the portLimits admits, until l is closed.
+// accept starts a goroutine for each connection that portLimits admits, until l is closed.
 // Connections are registered under t.mu, so each is either seen by Close or closed here.
 func (t *transport) accept(l net.Listener) {
 	for {

@@ -9,7 +9,7 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 )
 
-// validator validates incoming messages before dragonboat sees them. It has no access to the core, so it
+// validator checks incoming messages before dragonboat sees them. It has no access to the core, so it
 // learns each local replica's term and last sent index from outgoing messages. The validator protects
 // against faulty peers; the guard, by contrast, restricts correct ones so that leases are safe.
 type validator struct {

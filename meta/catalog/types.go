@@ -284,7 +284,7 @@ type Node struct {
 }
 
 // Same reports whether registering b would tell the catalog nothing new about n. It ignores what
-// the meta servers note themselves, and the log position, which NotePlaces records in batches.
+// the meta servers note themselves, and the log position, which NotePositions records in batches.
 func (n *Node) Same(b *Node) bool {
 	return n.ID == b.ID && n.Boot == b.Boot && n.Position.Life == b.Position.Life && n.RPCAddress == b.RPCAddress && n.RaftAddress == b.RaftAddress &&
 		n.GossipAddress == b.GossipAddress && n.Version == b.Version && n.Zone == b.Zone && n.Cert == b.Cert

@@ -24,7 +24,7 @@ const (
 	restInterval   = 5 * time.Millisecond   // between rounds when much happens: reports come in bursts
 	restShare      = 3                      // and so many times as long as the last round took
 	confirmEvery   = 2 * time.Second        // leaders move in bursts too, and each command costs a log entry
-	placesEvery    = time.Second            // a copy of a node's directory that is older than this and one sync is recognised, also after a crash of all metas
+	positionsEvery = time.Second            // a copy of a node's directory that is older than this and one sync is recognised, also after a crash of all metas
 	proposeTimeout = 5 * time.Second
 	pokeTimeout    = 2 * time.Second
 	pokeAgain      = 300 * time.Millisecond // a node that was called is given this long before the next call
@@ -197,12 +197,12 @@ func (l *Loop) round(ctx context.Context) {
 func (l *Loop) input(s *catalog.State, now time.Time) Input {
 	return Input{
 		NowUnixSec: l.o.Wall().Unix(), Cluster: l.o.Cluster, Confirm: now.Sub(l.confirmed) >= confirmEvery, Metas: l.o.Metas(),
-		NotePlaces: now.Sub(l.noted) >= placesEvery,
-		Refused:    l.o.Tracker.Disobeyed(),
-		Dropped:    func(id int32) time.Duration { return now.Sub(l.dropped[id]) },
-		Stalled:    func(id int32) time.Duration { return now.Sub(l.creations[id].moved) },
-		Served:     func(id int32) time.Duration { return now.Sub(l.creations[id].served) },
-		Young:      l.o.Tracker.Young(), Knobs: l.o.Knobs.With(s), Dead: l.confirmedDead(now),
+		NotePositions: now.Sub(l.noted) >= positionsEvery,
+		Refused:       l.o.Tracker.Disobeyed(),
+		Dropped:       func(id int32) time.Duration { return now.Sub(l.dropped[id]) },
+		Stalled:       func(id int32) time.Duration { return now.Sub(l.creations[id].moved) },
+		Served:        func(id int32) time.Duration { return now.Sub(l.creations[id].served) },
+		Young:         l.o.Tracker.Young(), Knobs: l.o.Knobs.With(s), Dead: l.confirmedDead(now),
 		CaughtUp: func(q *shardView, r track.Replica) bool { return l.caughtUp(q, r, now) },
 		Broken:   l.brokenSince(now.Add(-l.o.Knobs.With(s).RepairDelay)),
 		Resting:  l.shifts.idle,

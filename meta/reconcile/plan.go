@@ -57,15 +57,15 @@ type Move struct {
 
 // Input of a plan besides the catalog and the view.
 type Input struct {
-	NowUnixSec int64                             // the time of day
-	Refused    bool                              // a replica server does not obey this catalog
-	Dropped    func(tableID int32) time.Duration // running time of a dropped table that was not counted yet
-	Cluster    string                            // name to record if there is none
-	Confirm    bool                              // leaders may be recorded now
-	NotePlaces bool                              // those of all nodes may be recorded now
-	Stalled    func(tableID int32) time.Duration // how long it has seen no further replica of it come to work
-	Metas      map[uint64]catalog.Meta           // meta servers heard of, by replica id
-	Served     func(tableID int32) time.Duration // how long all shards of a table in creation have had leaders
+	NowUnixSec    int64                             // the time of day
+	Refused       bool                              // a replica server does not obey this catalog
+	Dropped       func(tableID int32) time.Duration // running time of a dropped table that was not counted yet
+	Cluster       string                            // name to record if there is none
+	Confirm       bool                              // leaders may be recorded now
+	NotePositions bool                              // those of all nodes may be recorded now
+	Stalled       func(tableID int32) time.Duration // how long it has seen no further replica of it come to work
+	Metas         map[uint64]catalog.Meta           // meta servers heard of, by replica id
+	Served        func(tableID int32) time.Duration // how long all shards of a table in creation have had leaders
 
 	Young    bool                                         // this leader has not had time to hear from all nodes
 	Knobs    Knobs                                        // in force
@@ -189,7 +189,7 @@ func (p *Plan) places(s *catalog.State, v View, in Input) {
 	heard := map[int64]identity.Position{}
 	for _, n := range s.Nodes() {
 		at := v.Position(n.ID)
-		if at.Life == n.Position.Life && at.Log > n.Position.Log && (in.NotePlaces || !v.Alive(n.ID)) {
+		if at.Life == n.Position.Life && at.Log > n.Position.Log && (in.NotePositions || !v.Alive(n.ID)) {
 			heard[n.ID] = at
 		}
 	}

@@ -77,7 +77,7 @@ func TestPlacesAreNoted(t *testing.T) {
 	require.Nil(t, noted(in))
 	v.dead = map[int64]bool{2: true}
 	require.Equal(t, map[int64]identity.Position{2: {Log: 7}}, noted(in))
-	in.NotePlaces = true
+	in.NotePositions = true
 	require.Equal(t, map[int64]identity.Position{1: {Log: 5}, 2: {Log: 7}}, noted(in), "the third has begun another life")
 }
 

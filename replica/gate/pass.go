@@ -138,8 +138,8 @@ func (p *Pass) find() (err error) {
 }
 
 // decode obtains the write, or the key of a get, from the front. It runs after the checks that need
-// only the header, so that a refused request costs no parsing. Queries are decoded later by a
-// worker, which keeps that work off the connection's goroutine.
+// only the header, so that a refused request costs no parsing unless it is audited. Queries are
+// decoded later by a worker, which keeps that work off the connection's goroutine.
 func (p *Pass) decode() error {
 	if err := p.takeOperands(); err != nil || p.write == nil {
 		return err

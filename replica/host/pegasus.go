@@ -36,7 +36,7 @@ func (h *Host) convert(s *slot, from setting.Source, dir string) error {
 		return fmt.Errorf("restore from %s: %w", from, err)
 	}
 	c := &conversion{h: h, slots: slotsOf(s.assignment), fetched: filepath.Join(dir, "fetched")}
-	tmp := filepath.Join(dir, downloadDir)
+	tmp := filepath.Join(dir, restoringDir)
 	if err := errors.Join(os.RemoveAll(tmp), os.MkdirAll(dir, 0o700)); err != nil { // half of it is none
 		return err
 	}

@@ -18,15 +18,15 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// downloadDir, in a replica's directory, takes the files of a backup until all are there.
-const downloadDir = "restored"
-
 // Each founding replica of a restored table fetches the backup by itself, so the data passes
 // through neither raft nor the meta servers. Within the replica's directory it goes through three
 // stages, and a restart continues from the one that it finds:
 //  1. restored/ is being filled, by copyFiles or, for a backup of Apache Pegasus, by convert.
 //  2. shard.RestoreDir holds the complete database. Only archived changes are still to be read.
 //  3. The shard has replayed those, if any, and made the database its live engine (shard.HasData).
+
+// restoringDir is the directory of the first stage.
+const restoringDir = "restored"
 
 // maxRestoring limits the concurrent restores on a node.
 const maxRestoring = 2
@@ -78,7 +78,7 @@ func (h *Host) copyFiles(s *slot, from setting.Source, dir string) error {
 	}
 	log := h.log.WithField("shard", s.id.String()).WithField("backup", from.Backup)
 	log.WithField("files", len(src.Files)).Info("replica begins with a backup")
-	tmp := filepath.Join(dir, downloadDir)
+	tmp := filepath.Join(dir, restoringDir)
 	if err := os.MkdirAll(tmp, 0o700); err != nil {
 		return err
 	}
