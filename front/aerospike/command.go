@@ -26,9 +26,10 @@ import (
 // may modify the command from other goroutines.
 type command struct {
 	anyCaller
-	pass    gate.Pass
-	request aerospike.Message // aliases what the client sent
-	index   uint32            // of a row; answers carry it
+	pass     gate.Pass
+	attempts gate.Attempts
+	request  aerospike.Message // aliases what the client sent
+	index    uint32            // of a row; answers carry it
 
 	digest  []byte
 	set     []byte
@@ -67,7 +68,7 @@ func (f *Front) release(c *command) {
 	// Not the whole structure: the pass is bound to it.
 	c.session, c.request, c.index, c.digest, c.set, c.userKey, c.filter = nil, aerospike.Message{}, 0, nil, nil, nil, nil
 	c.ops, c.write, c.refusal, c.answer = c.ops[:0], kv.Operate{}, nil, answer
-	c.txn = nil
+	c.txn, c.attempts = nil, gate.Attempts{}
 	f.commands.Put(c)
 }
 
@@ -278,10 +279,10 @@ func (c *command) writes() bool { return c.request.Info2&aerospike.Info2Write !=
 // gateRequest describes the command to the gate, including the rights that it needs. A write whose
 // result can reveal the contents of bins also needs the right to read.
 func (c *command) gateRequest() gate.Request {
-	partition := aerospike.PartitionOf(c.digest)
+	partition, namespace := aerospike.PartitionOf(c.digest), c.request.Fields.Get(aerospike.FieldNamespace)
 	r := gate.Request{
-		Op: load.Get, Table: c.session.front.table(c.request.Fields.Get(aerospike.FieldNamespace)), Partition: int32(partition), Model: setting.ModelBins, Slots: slotsOf(partition),
-		Bytes: len(c.request.Fields) + len(c.request.Ops), Who: c.session.who, Set: c.set,
+		Op: load.Get, Table: c.session.front.table(namespace), Partition: int32(partition), Model: setting.ModelBins, Slots: slotsOf(partition),
+		Bytes: len(c.request.Fields) + len(c.request.Ops), Who: c.session.who, Set: c.set, Named: namespace, Attempts: &c.attempts,
 	}
 	switch {
 	case c.write.Mode&kv.RemoveRecord != 0:

@@ -59,7 +59,7 @@ func (s *session) route(commands []*command) (byLeader map[string][]*command, un
 		if hop.Table != 0 && leader == "" {
 			if err := s.front.o.Gate.Knows(s.who, hop.TableName); err != nil { // a pass calls such a table unknown
 				c.refusal = err
-				s.front.o.Gate.AuditRefusal(s.who, hop.Op, hop.TableName, err)
+				s.front.o.Gate.AuditRefusal(hop.Request, hop.TableName, err)
 			}
 			continue
 		}

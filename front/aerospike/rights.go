@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 )
 
@@ -49,7 +50,7 @@ func (s *session) allows(want auth.Rights, f aerospike.Fields) error {
 func (s *session) admit(op load.Op, want auth.Rights, f aerospike.Fields) error {
 	err := s.allows(want, f)
 	if err != nil {
-		s.front.o.Gate.AuditRefusal(s.who, op, string(f.Get(aerospike.FieldNamespace)), err)
+		s.front.o.Gate.AuditRefusal(gate.Request{Who: s.who, Op: op}, string(f.Get(aerospike.FieldNamespace)), err)
 	}
 	return err
 }

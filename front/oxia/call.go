@@ -134,6 +134,8 @@ func (s *service) update(ctx context.Context, c *shardRequest) error {
 // must still check c.status.
 func (s *service) run(ctx context.Context, c *shardRequest) error {
 	retry := gate.Retry{Until: time.Now().Add(gate.Patience), Stop: s.closing, Write: c.request.Op.Write(), Once: true, Busy: true}
+	c.request.Attempts = new(gate.Attempts)
+	defer func() { c.request.Attempts = nil }() // c may go on with other keys
 	for {
 		err := s.attempt(ctx, c)
 		if errors.Is(err, errNoNamespace) {
@@ -172,7 +174,7 @@ func (s *service) admitTo(ctx context.Context, shard shardID, op load.Op) (names
 		return n, err
 	}
 	if err := s.hides(ctx, n); err != nil {
-		s.gate.AuditRefusal(callerOf(ctx), op, n.name, err)
+		s.gate.AuditRefusal(gate.Request{Who: callerOf(ctx), Op: op, Table: n.table}, n.name, err)
 		return namespace{}, errNoNamespace
 	}
 	return n, nil

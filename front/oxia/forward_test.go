@@ -191,3 +191,18 @@ func TestRightsOnAFormerNameAreNotForwarded(t *testing.T) {
 	both.Wait()
 	require.Equal(t, []string{"a"}, leader.dial("root").list(bounds{}))
 }
+
+func TestRepeatedForwardIsAuditedOnce(t *testing.T) {
+	_, other := pair(t, gatetest.Options{Envs: map[string]string{setting.AuditName: "writes"}})
+	lost := 0
+	other.intercept.Store(new(func(send func() error) error {
+		if lost++; lost <= 3 {
+			return rpc.ErrConnectionLost
+		}
+		return send()
+	}))
+	c := other.dial("ada")
+	require.NoError(t, c.try(puts("a")))
+	require.NoError(t, c.try(puts("a")))
+	require.Equal(t, []string{"ada put a: forwarded", "ada put a: forwarded"}, other.AuditLines())
+}

@@ -101,6 +101,7 @@ func (c *recordRequest) forward(hop *gate.Hop, retry *gate.Retry) (reply payload
 		return nil, err
 	}
 	hop.Peer, hop.Fallback = c.Remote, c.records.server // this server may be elected again
+	hop.Attempts = new(gate.Attempts)
 	header := frame.Header{Name: c.Name, AppID: c.AppID, PartitionIndex: c.PartitionIndex, PartitionHash: c.PartitionHash, Reroutes: true}
 	send := func(ctx context.Context, leader string, _ auth.Parts) error {
 		return kvcode.ErrorOfCall(c.records.pool.CallPartition(ctx, leader, header, new(payload(c.Args)), &reply))

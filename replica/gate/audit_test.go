@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -83,4 +84,37 @@ func TestUndecodableWriteIsAuditedWithoutAKey(t *testing.T) {
 	p.pass.Enter(p.Request, time.Now())
 	require.Equal(t, kv.ErrInvalid, p.wait(t).err)
 	require.Equal(t, []string{"dan put : " + kv.ErrInvalid.Error()}, n.AuditLines())
+}
+
+func TestAttemptsWithTheSameOutcomeAreAuditedOnce(t *testing.T) {
+	n := node(t, gatetest.Options{Follows: true, Envs: map[string]string{"audit": "all"}})
+	attempts := new(gate.Attempts)
+	for range 3 {
+		p := put("dan", "a", "v").but(func(p *probe) { p.Attempts = attempts })
+		require.ErrorIs(t, p.at(t, n).err, kv.ErrNotLeader)
+		_, err := n.Gate.Authorize(p.hop())
+		require.NoError(t, err)
+	}
+	require.Equal(t, []string{"dan put a: " + kv.ErrNotLeader.Error(), "dan put a: forwarded"}, n.AuditLines())
+}
+
+func TestStrangersCannotFloodTheAuditLog(t *testing.T) {
+	n := node(t, gatetest.Options{Envs: map[string]string{"audit": "all"}})
+	began := time.Now()
+	for range 500 {
+		require.ErrorIs(t, put("", "a", "v").at(t, n).err, kv.ErrForbidden)
+	}
+	lines := n.AuditLines()
+	require.NotEmpty(t, lines)
+	require.LessOrEqual(t, len(lines), 1+int(time.Since(began).Seconds()))
+}
+
+func TestCallerWithoutAnyRightIsAuditedWhereTheTableIsNot(t *testing.T) {
+	n := node(t, gatetest.Options{Follows: true, Envs: map[string]string{"audit": "all"}})
+	n.Drain()
+	require.ErrorIs(t, put("nobody", "a", "v").at(t, n).err, kv.ErrForbidden)
+	byName := get("nobody", "a").but(func(p *probe) { p.Table, p.Named = 0, []byte(gatetest.TableName) })
+	require.ErrorIs(t, byName.at(t, n).err, kv.ErrForbidden)
+	require.Equal(t, gatetest.TableName, n.Log.LastEntry().Data["table"])
+	require.Equal(t, []string{"nobody put : not allowed", "nobody get : not allowed"}, n.AuditLines())
 }

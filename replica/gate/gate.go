@@ -63,12 +63,14 @@ type Gate struct {
 	metrics   *metrics
 	slow      *obs.Throttle
 	slowLog   slowLog
+	strangers *obs.Throttle // of their lines in the audit log
 }
 
 // New makes a gate. Close it after the fronts.
 func New(o Options) *Gate {
 	return &Gate{
 		host: o.Host, guard: o.Guard, tracer: o.Tracer, log: o.Log, ranges: newWorkers(), metrics: newMetrics(o), slow: obs.NewThrottle(slowLogInterval),
+		strangers: obs.NewThrottle(strangerInterval),
 		directory: directory{self: o.Node, cluster: o.Cluster, local: o.Host.Each},
 	}
 }

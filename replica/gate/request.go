@@ -39,6 +39,10 @@ type Request struct {
 	// AuthorizedAs, if set, is the Hop.TableName by which another server has checked its client's
 	// rights. If the table has another name here, that check was worthless and the request is refused.
 	AuthorizedAs string
+	// Named is the table's name if the client gave that, for the audit log when Table is not known.
+	Named []byte
+	// Attempts is set by a front that may try the request more than once.
+	Attempts *Attempts
 	// Heartbeat marks the read that keeps a session alive. To refuse it would delete the session's
 	// records, so it is exempt from the caller's quota and from the table's throttle and denial.
 	// Rights are checked as usual. The front must make sure that it reads nothing but a session.

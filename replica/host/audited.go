@@ -5,27 +5,34 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// auditedTables holds the audit settings of the whole cluster. It is immutable.
+// AuditedTable is what every node knows of a table with the setting "audit".
+type AuditedTable struct {
+	Name  string
+	Audit setting.Audited
+}
+
+// auditedTables holds those of the whole cluster. It is immutable.
 type auditedTables struct {
-	byID   map[int32]setting.Audited
-	byName map[string]setting.Audited
+	byID   map[int32]AuditedTable
+	byName map[string]AuditedTable
 }
 
 func newAuditedTables(tables []*arion.AuditedTable) *auditedTables {
-	a := &auditedTables{map[int32]setting.Audited{}, map[string]setting.Audited{}}
+	a := &auditedTables{map[int32]AuditedTable{}, map[string]AuditedTable{}}
 	for _, t := range tables {
 		v, _ := setting.Parse(map[string]string{setting.AuditName: t.Audit}) // nodes with a replica warn of a bad one
-		a.byID[t.TableID], a.byName[t.Name] = v.Audit, v.Audit
+		a.byID[t.TableID] = AuditedTable{t.Name, v.Audit}
+		a.byName[t.Name] = a.byID[t.TableID]
 	}
 	return a
 }
 
-// Audited returns the audit setting of a table, which need not have a replica on this node. The
+// Audited finds a table, which need not have a replica on this node; zero if it is not audited. The
 // name counts only if the id is 0, for unknown: around a rename it may be out of date.
-func (h *Host) Audited(id int32, name string) setting.Audited {
+func (h *Host) Audited(id int32, name string) AuditedTable {
 	switch a := h.audited.Load(); {
 	case a == nil:
-		return setting.AuditNone
+		return AuditedTable{}
 	case id == 0:
 		return a.byName[name]
 	default:
