@@ -5,10 +5,11 @@ import "fmt"
 // Level is the highest release level that this build knows; see docs/design/0030-events-and-upgrades.md. A release that adds
 // a kind of log entry or message raises it, with a line here:
 //
-//	0: everything in 0.1.0
+//	0: everything that commit 0b606ae2 writes
+//	1: the entries listed in docs/upgrading.md
 //
 // A server reads it once, when it starts. Only tests assign to it, to stand in for another build.
-var Level int32
+var Level int32 = 1
 
 // Gated is implemented by catalog commands and writes that are newer than level 0.
 type Gated interface {

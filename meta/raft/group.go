@@ -127,6 +127,7 @@ func (g *Group) onLeader(replica, term uint64) {
 // as the leader. The new era distinguishes everything that it hands out from what a restored copy
 // of the catalog would; see catalog/history.go.
 func (g *Group) beginEras(ctx context.Context) {
+	clusterID := catalog.DrawNumber() // the same in every attempt, so that a founder recognises its cluster
 	for ctx.Err() == nil {
 		changed := g.changed.Wait()
 		mine := g.leader.Load()
@@ -134,7 +135,7 @@ func (g *Group) beginEras(ctx context.Context) {
 			_ = wait(ctx, changed)
 			continue
 		}
-		if g.beginEra(ctx) != nil {
+		if g.beginEra(ctx, clusterID) != nil {
 			time.Sleep(retryPause) // whatever it was: an era too many does no harm
 			continue
 		}
@@ -144,10 +145,21 @@ func (g *Group) beginEras(ctx context.Context) {
 	}
 }
 
-func (g *Group) beginEra(ctx context.Context) error {
+// beginEra also starts a cluster that this server has just founded at the server's own release level:
+// a new cluster has no earlier release to go back to.
+func (g *Group) beginEra(ctx context.Context, clusterID int64) error {
 	ctx, cancel := context.WithTimeout(ctx, beginTimeout)
 	defer cancel()
-	_, err := g.propose(ctx, catalog.NewEra())
+	era := catalog.NewEra()
+	era.ClusterID = clusterID
+	if _, err := g.propose(ctx, era); err != nil {
+		return err
+	}
+	s := g.State()
+	if s.Settings.ClusterID != clusterID || s.Settings.ReleaseLevel >= g.releaseLevel || len(s.Nodes()) > 0 {
+		return nil
+	}
+	_, err := g.propose(ctx, &catalog.RaiseRelease{Level: g.releaseLevel})
 	return err
 }
 

@@ -75,7 +75,7 @@ func TestUpgrade(t *testing.T) {
 		c.Restart(name)
 	}
 	finalize := command(t, c.Metas()[0], "upgrade.finalize")
-	says(c, "nothing to finalize", finalize)
+	says(c, fmt.Sprintf("nothing to finalize: the release level is %d,", old), finalize) // a new cluster starts there
 
 	restart("replica1", next)
 	says(c, c.Addr("meta1")+" knows only level", finalize)
