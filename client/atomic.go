@@ -104,6 +104,11 @@ func (t *Table) checkAndSet(spec *opSpec, hashKey []byte, c Check, p Put) prepar
 	if err != nil {
 		return prepared[CheckResult]{err: err}
 	}
+	return t.checkAndSetAt(spec, hashKey, c, p, at)
+}
+
+// checkAndSetAt takes checked arguments, and the protocol's moment of expiry in place of p.TTL.
+func (t *Table) checkAndSetAt(spec *opSpec, hashKey []byte, c Check, p Put, at int32) prepared[CheckResult] {
 	req := &rrdb.CheckAndSetRequest{
 		HashKey: base.BlobOf(hashKey), CheckSortKey: base.BlobOf(c.SortKey),
 		CheckType: rrdb.CasCheckType(c.Type), CheckOperand: base.BlobOf(c.Operand),

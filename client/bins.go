@@ -149,6 +149,9 @@ func (b *Bins) operation(r *BinRecord, ops []bins.Op, w BinWrite) aerospike.Mess
 // Restore replaces up to 5,000 records by copies from elsewhere, with their generation and expiry.
 // Those that have expired are passed over. refused has the error of each record that was not written,
 // by its place. The call may be repeated.
+//
+// The protocol sends a TTL, which a server counts from its own clock. A record that got another
+// expiry time than its own is therefore written again with a corrected TTL.
 func (b *Bins) Restore(ctx context.Context, records []*BinRecord) (refused map[int]error, err error) {
 	var rows []aerospike.Row
 	refused = map[int]error{}
@@ -171,13 +174,43 @@ func (b *Bins) Restore(ctx context.Context, records []*BinRecord) (refused map[i
 		m.AddField(aerospike.FieldGeneration, binary.BigEndian.AppendUint32(nil, uint32(r.Generation)))
 		rows = append(rows, aerospike.Row{Index: uint32(i), Digest: r.Digest, Message: m})
 	}
-	byServer, err := b.batch(ctx, "restore", rows)
-	maps.Copy(refused, byServer)
+	for round := 0; round < restoreRounds && len(rows) > 0 && err == nil; round++ {
+		var byServer map[int]error
+		stored := map[uint32]uint32{}
+		byServer, err = b.batchWith(ctx, "restore", rows, func(index uint32, answer *aerospike.Message) { stored[index] = answer.TTL })
+		maps.Copy(refused, byServer)
+		rows = misdated(rows, records, stored)
+	}
 	return refused, err
+}
+
+// restoreRounds bounds how often Restore writes a record. A correction fails only if the server's
+// clock reaches another second while it is under way.
+const restoreRounds = 8
+
+// misdated returns the rows whose stored expiry is not that of their record, with corrected TTLs.
+func misdated(rows []aerospike.Row, records []*BinRecord, stored map[uint32]uint32) (again []aerospike.Row) {
+	for _, row := range rows {
+		want := records[row.Index].Expires
+		if want.IsZero() || stored[row.Index] == 0 {
+			continue
+		}
+		late := aerospike.ExpiryEpochUnix + int64(stored[row.Index]) - want.Unix()
+		if ttl := max(1, int64(row.TTL)-late); ttl != int64(row.TTL) {
+			row.TTL = uint32(ttl)
+			again = append(again, row)
+		}
+	}
+	return again
 }
 
 // batch returns the errors of rows by their indexes. It counts as a write if any row does.
 func (b *Bins) batch(ctx context.Context, op string, rows []aerospike.Row) (refused map[int]error, err error) {
+	return b.batchWith(ctx, op, rows, func(uint32, *aerospike.Message) {})
+}
+
+// batchWith is batch, and passes the answer for each row that succeeded to done.
+func (b *Bins) batchWith(ctx context.Context, op string, rows []aerospike.Row, done func(index uint32, answer *aerospike.Message)) (refused map[int]error, err error) {
 	if len(rows) == 0 {
 		return nil, nil
 	}
@@ -195,7 +228,9 @@ func (b *Bins) batch(ctx context.Context, op string, rows []aerospike.Row) (refu
 		delete(open, index)
 		if answer.Result != aerospike.OK {
 			refused[int(index)] = b.refusal(op, answer.Result, write)
+			return nil
 		}
+		done(index, answer)
 		return nil
 	})
 	if err == nil && len(open) > 0 {

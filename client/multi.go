@@ -204,15 +204,20 @@ func (t *Table) MultiSetTTLAsync(ctx context.Context, hashKey []byte, records []
 }
 
 func (t *Table) multiSet(hashKey []byte, records []Record, ttl time.Duration) prepared[nothing] {
+	at, err := checkTTL(opMultiSet.name, t.name, ttl)
+	if err != nil {
+		return prepared[nothing]{err: err}
+	}
+	return t.multiSetAt(hashKey, records, at)
+}
+
+// multiSetAt is multiSet with the protocol's moment of expiry.
+func (t *Table) multiSetAt(hashKey []byte, records []Record, at int32) prepared[nothing] {
 	if err := checkKey(opMultiSet.name, t.name, hashKey, true); err != nil {
 		return prepared[nothing]{err: err}
 	}
 	if len(records) == 0 {
 		return prepared[nothing]{err: invalid(opMultiSet.name, t.name, "no records")}
-	}
-	at, err := checkTTL(opMultiSet.name, t.name, ttl)
-	if err != nil {
-		return prepared[nothing]{err: err}
 	}
 	req := &rrdb.MultiPutRequest{HashKey: base.BlobOf(hashKey), Kvs: make([]*rrdb.KeyValue, len(records)), ExpireTsSeconds: at}
 	for i, r := range records {

@@ -194,11 +194,16 @@ func (t *Table) SetTTLAsync(ctx context.Context, hashKey, sortKey, value []byte,
 }
 
 func (t *Table) set(hashKey, sortKey, value []byte, ttl time.Duration) prepared[nothing] {
-	if err := checkKey(opSet.name, t.name, hashKey, false); err != nil {
-		return prepared[nothing]{err: err}
-	}
 	at, err := checkTTL(opSet.name, t.name, ttl)
 	if err != nil {
+		return prepared[nothing]{err: err}
+	}
+	return t.setAt(hashKey, sortKey, value, at)
+}
+
+// setAt is set with the protocol's moment of expiry.
+func (t *Table) setAt(hashKey, sortKey, value []byte, at int32) prepared[nothing] {
+	if err := checkKey(opSet.name, t.name, hashKey, false); err != nil {
 		return prepared[nothing]{err: err}
 	}
 	o := newOp(t, &opSet, key.Hash(hashKey, sortKey), decodeNothing)

@@ -1,0 +1,80 @@
+package client
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"github.com/arionkv/arion/kv/key"
+)
+
+// SetRows writes rows as a scan delivers them, each with its own expiry time. It is meant for
+// copying records: unlike a TTL, that time depends neither on this machine's clock nor on how long
+// the copy takes. Fractions of a second are dropped. A row without an expiry time gets the table's
+// default TTL, and one whose time has passed replaces its record and is then invisible.
+//
+// Grouping, atomicity and results are those of BatchSet.
+func (t *Table) SetRows(ctx context.Context, rows []Row) ([]error, error) {
+	return waitOrCancel(ctx, t.SetRowsAsync(ctx, rows))
+}
+
+// SetRowsAsync is SetRows without waiting.
+func (t *Table) SetRowsAsync(ctx context.Context, rows []Row) *Deferred[[]error] {
+	type group struct {
+		hashKey string
+		expires int64
+	}
+	b := newWriteBatch(ctx, t, "set-rows", len(rows))
+	groups := groupBy(len(rows), func(i int) (group, bool) {
+		return group{string(rows[i].HashKey), rows[i].Expires.Unix()}, len(rows[i].HashKey) > 0
+	})
+	for _, indexes := range groups {
+		t.setGroup(rows, indexes).startPart(b.ctx, byCaller, b.part(indexes))
+	}
+	b.end()
+	return b.d
+}
+
+// setGroup prepares the write of the rows at indexes, which share their hash key and expiry time.
+func (t *Table) setGroup(rows []Row, indexes []int) prepared[nothing] {
+	first := rows[indexes[0]]
+	at, err := checkExpires(opSet.name, t.name, first.Expires)
+	if err != nil {
+		return prepared[nothing]{err: err}
+	}
+	if len(indexes) == 1 {
+		return t.setAt(first.HashKey, first.SortKey, first.Value, at)
+	}
+	records := make([]Record, len(indexes))
+	for n, i := range indexes {
+		records[n] = Record{rows[i].SortKey, rows[i].Value}
+	}
+	return t.multiSetAt(first.HashKey, records, at)
+}
+
+// SetRowIfAbsentAsync writes a row as SetRows does, unless its record exists; Passed says whether it
+// was written. It is a CheckAndSet, so the hash key must not be empty.
+func (t *Table) SetRowIfAbsentAsync(ctx context.Context, row Row) *Deferred[CheckResult] {
+	at, err := checkExpires(opCheckAndSet.name, t.name, row.Expires)
+	if err == nil {
+		err = checkKey(opCheckAndSet.name, t.name, row.HashKey, true)
+	}
+	if err != nil {
+		return prepared[CheckResult]{err: err}.async(ctx)
+	}
+	absent := Check{SortKey: row.SortKey, Type: ValueNotExist}
+	return t.checkAndSetAt(&opCheckAndSet, row.HashKey, absent, Put{SortKey: row.SortKey, Value: row.Value}, at).async(ctx)
+}
+
+// checkExpires is the inverse of expiresAt. A time before the protocol's epoch becomes its first
+// second, because 0 would mean never.
+func checkExpires(op, table string, expires time.Time) (int32, error) {
+	if expires.IsZero() {
+		return 0, nil
+	}
+	at := max(1, expires.Unix()-key.EpochUnix)
+	if at > math.MaxUint32 {
+		return 0, invalid(op, table, "expiry time %s; the latest is %s", expires.UTC().Format(time.RFC3339), expiresAt(math.MaxUint32).UTC().Format(time.RFC3339))
+	}
+	return int32(uint32(at)), nil
+}
