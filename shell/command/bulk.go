@@ -74,8 +74,8 @@ func runCopyData(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	err = w.run(ctx, func(ctx context.Context, rows []client.Row) error {
-		entries, expired := entriesOf(rows, time.Now())
-		kept, err := c.copyPage(ctx, target, entries)
+		alive, expired := unexpired(rows, time.Now())
+		kept, err := c.copyPage(ctx, target, alive)
 		if err != nil {
 			return err
 		}
@@ -130,29 +130,27 @@ func (c *verbRun) target(ctx context.Context) (*client.Table, func(), error) {
 	return conn.Table(name), func() { conn.Close() }, nil
 }
 
-// entriesOf converts rows to the entries of a batch, which alias them. Writes take a TTL and not a
-// time, so the remaining life is computed from now and rounded down to seconds. A record with less
-// than a second left is dropped, because a TTL of 0 would make it permanent.
-func entriesOf(rows []client.Row, now time.Time) (entries []client.Entry, expired int) {
+// unexpired returns the rows that are still alive at now, and counts the others. Expiry times are
+// stored as whole seconds.
+func unexpired(rows []client.Row, now time.Time) (alive []client.Row, expired int) {
 	for _, row := range rows {
-		e := client.Entry{HashKey: row.HashKey, SortKey: row.SortKey, Value: row.Value}
-		if !row.Expires.IsZero() {
-			if e.TTL = row.Expires.Sub(now).Truncate(time.Second); e.TTL <= 0 {
-				expired++
-				continue
-			}
+		if !hasExpired(row.Expires, now) {
+			alive = append(alive, row)
 		}
-		entries = append(entries, e)
 	}
-	return entries, expired
+	return alive, len(rows) - len(alive)
+}
+
+func hasExpired(expires, now time.Time) bool {
+	return !expires.IsZero() && expires.Unix() <= now.Unix()
 }
 
 // copyPage writes records, and counts those that --no_overwrite leaves alone.
-func (c *verbRun) copyPage(ctx context.Context, t *client.Table, entries []client.Entry) (kept int64, err error) {
+func (c *verbRun) copyPage(ctx context.Context, t *client.Table, rows []client.Row) (kept int64, err error) {
 	if c.flagOn("no_overwrite") {
-		return setMissing(ctx, t, entries)
+		return setMissing(ctx, t, rows)
 	}
-	return 0, c.brief(ctx, func(ctx context.Context) error { return firstOf(t.BatchSet(ctx, entries)) })
+	return 0, c.brief(ctx, func(ctx context.Context) error { return firstOf(t.SetRows(ctx, rows)) })
 }
 
 // firstOf gives the error of one record of a batch, which says more than that of the whole. One
@@ -166,12 +164,11 @@ func firstOf(errs []error, err error) error {
 
 // setMissing writes the records that do not exist and counts the others. It starts all conditional
 // writes at once, and waits for every one of them even after an error.
-func setMissing(ctx context.Context, t *client.Table, entries []client.Entry) (kept int64, err error) {
-	pending := make([]*client.Deferred[client.CheckResult], len(entries))
-	for i, e := range entries {
-		if len(e.HashKey) > 0 {
-			pending[i] = t.CheckAndSetAsync(ctx, e.HashKey, client.Check{SortKey: e.SortKey, Type: client.ValueNotExist},
-				client.Put{SortKey: e.SortKey, Value: e.Value, TTL: e.TTL})
+func setMissing(ctx context.Context, t *client.Table, rows []client.Row) (kept int64, err error) {
+	pending := make([]*client.Deferred[client.CheckResult], len(rows))
+	for i, row := range rows {
+		if len(row.HashKey) > 0 {
+			pending[i] = t.SetRowIfAbsentAsync(ctx, row)
 		}
 	}
 	for i, d := range pending {
@@ -180,7 +177,7 @@ func setMissing(ctx context.Context, t *client.Table, entries []client.Entry) (k
 		if d != nil {
 			r, e = d.Wait(ctx)
 		} else if err == nil {
-			r.Passed, e = lookAndSet(ctx, t, entries[i])
+			r.Passed, e = lookAndSet(ctx, t, rows[i])
 		}
 		if err = cmp.Or(err, e); err == nil && !r.Passed {
 			kept++
@@ -191,11 +188,11 @@ func setMissing(ctx context.Context, t *client.Table, entries []client.Entry) (k
 
 // lookAndSet writes a record unless it exists. The protocol has no conditional write for records
 // without a hash key, so a write by somebody else between the two steps is overwritten.
-func lookAndSet(ctx context.Context, t *client.Table, e client.Entry) (written bool, err error) {
-	if exists, err := t.Exist(ctx, e.HashKey, e.SortKey); exists || err != nil {
+func lookAndSet(ctx context.Context, t *client.Table, row client.Row) (written bool, err error) {
+	if exists, err := t.Exist(ctx, row.HashKey, row.SortKey); exists || err != nil {
 		return false, err
 	}
-	return true, t.SetTTL(ctx, e.HashKey, e.SortKey, e.Value, e.TTL)
+	return true, firstOf(t.SetRows(ctx, []client.Row{row}))
 }
 
 func clearDataFlags(f *pflag.FlagSet) {

@@ -221,7 +221,7 @@ func (m *importer) step(ctx context.Context) (end bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	batch, expired := entriesOf(rows, now)
+	batch, expired := unexpired(rows, now)
 	m.state.Expired += int64(expired)
 	if err := m.write(ctx, batch); err != nil {
 		return false, err
@@ -271,10 +271,10 @@ func (m *importer) read(size int) (rows []client.Row, read int, err error) {
 // other failure ends the import.
 //
 // The requests of a batch are concurrent. If the input has a key twice, either value may remain.
-func (m *importer) write(ctx context.Context, batch []client.Entry) error {
+func (m *importer) write(ctx context.Context, batch []client.Row) error {
 	call, cancel := context.WithTimeout(ctx, m.c.session.Timeout)
 	defer cancel()
-	errs, err := m.t.BatchSet(call, batch)
+	errs, err := m.t.SetRows(call, batch)
 	if err == nil {
 		m.state.Written += int64(len(batch))
 		return nil
@@ -303,10 +303,10 @@ func (m *importer) write(ctx context.Context, batch []client.Entry) error {
 
 // refusedLine returns a record as the members of a JSONL line, so that it can be imported from the
 // rejects file once the cause is mended.
-func refusedLine(e client.Entry) map[string]any {
+func refusedLine(e client.Row) map[string]any {
 	line := map[string]any{"hash_key": render.JSONBytes(e.HashKey), "sort_key": render.JSONBytes(e.SortKey), "value": render.JSONBytes(e.Value)}
-	if e.TTL > 0 {
-		line["expires"] = time.Now().Add(e.TTL).UTC().Format(time.RFC3339)
+	if !e.Expires.IsZero() {
+		line["expires"] = e.Expires.UTC().Format(time.RFC3339)
 	}
 	return line
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
@@ -137,13 +136,16 @@ func TestNoOverwriteWithoutHashKeys(t *testing.T) {
 	require.Equal(t, `"new"`, s.ok(`get "" b --table other`))
 }
 
-func TestCopiesNeverLiveLonger(t *testing.T) {
-	now := time.Unix(1000, 0)
-	entries, expired := entriesOf([]client.Row{
-		{}, {Expires: now.Add(1900 * time.Millisecond)}, {Expires: now.Add(900 * time.Millisecond)}, {Expires: now.Add(-time.Hour)},
-	}, now)
-	require.Equal(t, []client.Entry{{}, {TTL: time.Second}}, entries)
-	require.Equal(t, 2, expired, "a TTL of 0 would be for ever")
+func TestCopiesKeepTheirExpiryTimes(t *testing.T) {
+	for _, flags := range []string{"", "--no_overwrite"} {
+		scenario(t, flags, func(t *testing.T, s *testShell) {
+			s.ok("set k s v 100")
+			s.ok("set '' s v 200")
+			time.Sleep(1500 * time.Millisecond) // on the simulated clock
+			s.ok("copy_data -a other " + flags)
+			require.Equal(t, s.cells("expires", "scan -d --sort hash_key"), s.cells("expires", "scan -d --sort hash_key --table other"))
+		})
+	}
 }
 
 func TestScanInPieces(t *testing.T) {
