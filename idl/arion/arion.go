@@ -5648,6 +5648,7 @@ func (p *AuditedTable) String() string {
 //   - Rules
 //   - Modules
 //   - Audited
+//   - Metas
 type SyncResponse struct {
 	Err           *base.ErrorCode      `thrift:"err,1" db:"err" json:"err"`
 	LeaderAddress string               `thrift:"leader_address,2" db:"leader_address" json:"leader_address"`
@@ -5673,6 +5674,7 @@ type SyncResponse struct {
 	// unused fields # 28 to 29
 	Modules map[string]string `thrift:"modules,30" db:"modules" json:"modules,omitempty"`
 	Audited []*AuditedTable   `thrift:"audited,31" db:"audited" json:"audited,omitempty"`
+	Metas   []string          `thrift:"metas,32" db:"metas" json:"metas,omitempty"`
 }
 
 func NewSyncResponse() *SyncResponse {
@@ -5714,6 +5716,10 @@ func (p *SyncResponse) IsSetModules() bool {
 
 func (p *SyncResponse) IsSetAudited() bool {
 	return p.Audited != nil
+}
+
+func (p *SyncResponse) IsSetMetas() bool {
+	return p.Metas != nil
 }
 
 func (p *SyncResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -5933,6 +5939,16 @@ func (p *SyncResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 		case 31:
 			if fieldTypeId == thrift.LIST {
 				if err := p.ReadField31(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 32:
+			if fieldTypeId == thrift.LIST {
+				if err := p.ReadField32(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -6227,6 +6243,28 @@ func (p *SyncResponse) ReadField31(ctx context.Context, iprot thrift.TProtocol) 
 	return nil
 }
 
+func (p *SyncResponse) ReadField32(ctx context.Context, iprot thrift.TProtocol) error {
+	_, size, err := iprot.ReadListBegin(ctx)
+	if err != nil {
+		return thrift.PrependError("error reading list begin: ", err)
+	}
+	tSlice := make([]string, 0, thrift.PreallocSize(size))
+	p.Metas = tSlice
+	for i := 0; i < size; i++ {
+		var _elem23 string
+		if v, err := iprot.ReadString(ctx); err != nil {
+			return thrift.PrependError("error reading field 0: ", err)
+		} else {
+			_elem23 = v
+		}
+		p.Metas = append(p.Metas, _elem23)
+	}
+	if err := iprot.ReadListEnd(ctx); err != nil {
+		return thrift.PrependError("error reading list end: ", err)
+	}
+	return nil
+}
+
 func (p *SyncResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "sync_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -6293,6 +6331,9 @@ func (p *SyncResponse) Write(ctx context.Context, oprot thrift.TProtocol) error 
 			return err
 		}
 		if err := p.writeField31(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField32(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -6642,6 +6683,29 @@ func (p *SyncResponse) writeField31(ctx context.Context, oprot thrift.TProtocol)
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 31:audited: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *SyncResponse) writeField32(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetMetas() {
+		if err := oprot.WriteFieldBegin(ctx, "metas", thrift.LIST, 32); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 32:metas: ", p), err)
+		}
+		if err := oprot.WriteListBegin(ctx, thrift.STRING, len(p.Metas)); err != nil {
+			return thrift.PrependError("error writing list begin: ", err)
+		}
+		for _, v := range p.Metas {
+			if err := oprot.WriteString(ctx, string(v)); err != nil {
+				return thrift.PrependError(fmt.Sprintf("%T. (0) field write error: ", p), err)
+			}
+		}
+		if err := oprot.WriteListEnd(ctx); err != nil {
+			return thrift.PrependError("error writing list end: ", err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 32:metas: ", p), err)
 		}
 	}
 	return err
@@ -7123,12 +7187,32 @@ func (p *ChangeMemberResponse) String() string {
 
 // Attributes:
 //   - Version
+//   - Metas
+//   - ClusterID
 type PokeRequest struct {
-	Version int64 `thrift:"version,1" db:"version" json:"version"`
+	Version   int64    `thrift:"version,1" db:"version" json:"version"`
+	Metas     []string `thrift:"metas,2" db:"metas" json:"metas,omitempty"`
+	ClusterID *int64   `thrift:"cluster_id,3" db:"cluster_id" json:"cluster_id,omitempty"`
 }
 
 func NewPokeRequest() *PokeRequest {
 	return &PokeRequest{}
+}
+
+var PokeRequest_ClusterID_DEFAULT int64
+
+func (p *PokeRequest) GetClusterID() int64 {
+	if !p.IsSetClusterID() {
+		return PokeRequest_ClusterID_DEFAULT
+	}
+	return *p.ClusterID
+}
+func (p *PokeRequest) IsSetMetas() bool {
+	return p.Metas != nil
+}
+
+func (p *PokeRequest) IsSetClusterID() bool {
+	return p.ClusterID != nil
 }
 
 func (p *PokeRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -7148,6 +7232,26 @@ func (p *PokeRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 		case 1:
 			if fieldTypeId == thrift.I64 {
 				if err := p.ReadField1(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 2:
+			if fieldTypeId == thrift.LIST {
+				if err := p.ReadField2(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 3:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField3(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -7179,12 +7283,49 @@ func (p *PokeRequest) ReadField1(ctx context.Context, iprot thrift.TProtocol) er
 	return nil
 }
 
+func (p *PokeRequest) ReadField2(ctx context.Context, iprot thrift.TProtocol) error {
+	_, size, err := iprot.ReadListBegin(ctx)
+	if err != nil {
+		return thrift.PrependError("error reading list begin: ", err)
+	}
+	tSlice := make([]string, 0, thrift.PreallocSize(size))
+	p.Metas = tSlice
+	for i := 0; i < size; i++ {
+		var _elem32 string
+		if v, err := iprot.ReadString(ctx); err != nil {
+			return thrift.PrependError("error reading field 0: ", err)
+		} else {
+			_elem32 = v
+		}
+		p.Metas = append(p.Metas, _elem32)
+	}
+	if err := iprot.ReadListEnd(ctx); err != nil {
+		return thrift.PrependError("error reading list end: ", err)
+	}
+	return nil
+}
+
+func (p *PokeRequest) ReadField3(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 3: ", err)
+	} else {
+		p.ClusterID = &v
+	}
+	return nil
+}
+
 func (p *PokeRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "poke_request"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
 	}
 	if p != nil {
 		if err := p.writeField1(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField2(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField3(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -7206,6 +7347,44 @@ func (p *PokeRequest) writeField1(ctx context.Context, oprot thrift.TProtocol) (
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 1:version: ", p), err)
+	}
+	return err
+}
+
+func (p *PokeRequest) writeField2(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetMetas() {
+		if err := oprot.WriteFieldBegin(ctx, "metas", thrift.LIST, 2); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 2:metas: ", p), err)
+		}
+		if err := oprot.WriteListBegin(ctx, thrift.STRING, len(p.Metas)); err != nil {
+			return thrift.PrependError("error writing list begin: ", err)
+		}
+		for _, v := range p.Metas {
+			if err := oprot.WriteString(ctx, string(v)); err != nil {
+				return thrift.PrependError(fmt.Sprintf("%T. (0) field write error: ", p), err)
+			}
+		}
+		if err := oprot.WriteListEnd(ctx); err != nil {
+			return thrift.PrependError("error writing list end: ", err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 2:metas: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *PokeRequest) writeField3(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetClusterID() {
+		if err := oprot.WriteFieldBegin(ctx, "cluster_id", thrift.I64, 3); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 3:cluster_id: ", p), err)
+		}
+		if err := oprot.WriteI64(ctx, int64(*p.ClusterID)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.cluster_id (3) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 3:cluster_id: ", p), err)
+		}
 	}
 	return err
 }
@@ -7546,13 +7725,13 @@ func (p *StatusResponse) ReadField3(ctx context.Context, iprot thrift.TProtocol)
 	tSlice := make([]*ReplicaReport, 0, thrift.PreallocSize(size))
 	p.Replicas = tSlice
 	for i := 0; i < size; i++ {
-		_elem30 := &ReplicaReport{
+		_elem34 := &ReplicaReport{
 			CompactionState: 0,
 		}
-		if err := _elem30.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem30), err)
+		if err := _elem34.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem34), err)
 		}
-		p.Replicas = append(p.Replicas, _elem30)
+		p.Replicas = append(p.Replicas, _elem34)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8058,11 +8237,11 @@ func (p *MetaListResponse) ReadField2(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*MetaMember, 0, thrift.PreallocSize(size))
 	p.Metas = tSlice
 	for i := 0; i < size; i++ {
-		_elem32 := &MetaMember{}
-		if err := _elem32.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem32), err)
+		_elem36 := &MetaMember{}
+		if err := _elem36.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem36), err)
 		}
-		p.Metas = append(p.Metas, _elem32)
+		p.Metas = append(p.Metas, _elem36)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8130,6 +8309,692 @@ func (p *MetaListResponse) String() string {
 		return "<nil>"
 	}
 	return fmt.Sprintf("MetaListResponse(%+v)", *p)
+}
+
+// Attributes:
+//   - Tables
+type MetasRequest struct {
+	Tables []int32 `thrift:"tables,1" db:"tables" json:"tables"`
+}
+
+func NewMetasRequest() *MetasRequest {
+	return &MetasRequest{}
+}
+
+func (p *MetasRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
+	if _, err := iprot.ReadStructBegin(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
+	}
+
+	for {
+		_, fieldTypeId, fieldId, err := iprot.ReadFieldBegin(ctx)
+		if err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T field %d read error: ", p, fieldId), err)
+		}
+		if fieldTypeId == thrift.STOP {
+			break
+		}
+		switch fieldId {
+		case 1:
+			if fieldTypeId == thrift.LIST {
+				if err := p.ReadField1(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		default:
+			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+				return err
+			}
+		}
+		if err := iprot.ReadFieldEnd(ctx); err != nil {
+			return err
+		}
+	}
+	if err := iprot.ReadStructEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T read struct end error: ", p), err)
+	}
+	return nil
+}
+
+func (p *MetasRequest) ReadField1(ctx context.Context, iprot thrift.TProtocol) error {
+	_, size, err := iprot.ReadListBegin(ctx)
+	if err != nil {
+		return thrift.PrependError("error reading list begin: ", err)
+	}
+	tSlice := make([]int32, 0, thrift.PreallocSize(size))
+	p.Tables = tSlice
+	for i := 0; i < size; i++ {
+		var _elem38 int32
+		if v, err := iprot.ReadI32(ctx); err != nil {
+			return thrift.PrependError("error reading field 0: ", err)
+		} else {
+			_elem38 = v
+		}
+		p.Tables = append(p.Tables, _elem38)
+	}
+	if err := iprot.ReadListEnd(ctx); err != nil {
+		return thrift.PrependError("error reading list end: ", err)
+	}
+	return nil
+}
+
+func (p *MetasRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
+	if err := oprot.WriteStructBegin(ctx, "metas_request"); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
+	}
+	if p != nil {
+		if err := p.writeField1(ctx, oprot); err != nil {
+			return err
+		}
+	}
+	if err := oprot.WriteFieldStop(ctx); err != nil {
+		return thrift.PrependError("write field stop error: ", err)
+	}
+	if err := oprot.WriteStructEnd(ctx); err != nil {
+		return thrift.PrependError("write struct stop error: ", err)
+	}
+	return nil
+}
+
+func (p *MetasRequest) writeField1(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "tables", thrift.LIST, 1); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 1:tables: ", p), err)
+	}
+	if err := oprot.WriteListBegin(ctx, thrift.I32, len(p.Tables)); err != nil {
+		return thrift.PrependError("error writing list begin: ", err)
+	}
+	for _, v := range p.Tables {
+		if err := oprot.WriteI32(ctx, int32(v)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T. (0) field write error: ", p), err)
+		}
+	}
+	if err := oprot.WriteListEnd(ctx); err != nil {
+		return thrift.PrependError("error writing list end: ", err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 1:tables: ", p), err)
+	}
+	return err
+}
+
+func (p *MetasRequest) String() string {
+	if p == nil {
+		return "<nil>"
+	}
+	return fmt.Sprintf("MetasRequest(%+v)", *p)
+}
+
+// Attributes:
+//   - TableID
+//   - Number
+//   - Name
+//   - Dropped
+//   - Version
+type TableName struct {
+	TableID int32  `thrift:"table_id,1" db:"table_id" json:"table_id"`
+	Number  int64  `thrift:"number,2" db:"number" json:"number"`
+	Name    string `thrift:"name,3" db:"name" json:"name"`
+	Dropped bool   `thrift:"dropped,4" db:"dropped" json:"dropped"`
+	Version int64  `thrift:"version,5" db:"version" json:"version"`
+}
+
+func NewTableName() *TableName {
+	return &TableName{}
+}
+
+func (p *TableName) GetName() string {
+	return p.Name
+}
+
+func (p *TableName) Read(ctx context.Context, iprot thrift.TProtocol) error {
+	if _, err := iprot.ReadStructBegin(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
+	}
+
+	for {
+		_, fieldTypeId, fieldId, err := iprot.ReadFieldBegin(ctx)
+		if err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T field %d read error: ", p, fieldId), err)
+		}
+		if fieldTypeId == thrift.STOP {
+			break
+		}
+		switch fieldId {
+		case 1:
+			if fieldTypeId == thrift.I32 {
+				if err := p.ReadField1(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 2:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField2(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 3:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField3(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 4:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField4(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 5:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField5(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		default:
+			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+				return err
+			}
+		}
+		if err := iprot.ReadFieldEnd(ctx); err != nil {
+			return err
+		}
+	}
+	if err := iprot.ReadStructEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T read struct end error: ", p), err)
+	}
+	return nil
+}
+
+func (p *TableName) ReadField1(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI32(ctx); err != nil {
+		return thrift.PrependError("error reading field 1: ", err)
+	} else {
+		p.TableID = v
+	}
+	return nil
+}
+
+func (p *TableName) ReadField2(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 2: ", err)
+	} else {
+		p.Number = v
+	}
+	return nil
+}
+
+func (p *TableName) ReadField3(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadString(ctx); err != nil {
+		return thrift.PrependError("error reading field 3: ", err)
+	} else {
+		p.Name = v
+	}
+	return nil
+}
+
+func (p *TableName) ReadField4(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 4: ", err)
+	} else {
+		p.Dropped = v
+	}
+	return nil
+}
+
+func (p *TableName) ReadField5(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 5: ", err)
+	} else {
+		p.Version = v
+	}
+	return nil
+}
+
+func (p *TableName) Write(ctx context.Context, oprot thrift.TProtocol) error {
+	if err := oprot.WriteStructBegin(ctx, "table_name"); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
+	}
+	if p != nil {
+		if err := p.writeField1(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField2(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField3(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField4(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField5(ctx, oprot); err != nil {
+			return err
+		}
+	}
+	if err := oprot.WriteFieldStop(ctx); err != nil {
+		return thrift.PrependError("write field stop error: ", err)
+	}
+	if err := oprot.WriteStructEnd(ctx); err != nil {
+		return thrift.PrependError("write struct stop error: ", err)
+	}
+	return nil
+}
+
+func (p *TableName) writeField1(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "table_id", thrift.I32, 1); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 1:table_id: ", p), err)
+	}
+	if err := oprot.WriteI32(ctx, int32(p.TableID)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.table_id (1) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 1:table_id: ", p), err)
+	}
+	return err
+}
+
+func (p *TableName) writeField2(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "number", thrift.I64, 2); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 2:number: ", p), err)
+	}
+	if err := oprot.WriteI64(ctx, int64(p.Number)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.number (2) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 2:number: ", p), err)
+	}
+	return err
+}
+
+func (p *TableName) writeField3(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "name", thrift.STRING, 3); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 3:name: ", p), err)
+	}
+	if err := oprot.WriteString(ctx, string(p.Name)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.name (3) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 3:name: ", p), err)
+	}
+	return err
+}
+
+func (p *TableName) writeField4(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "dropped", thrift.BOOL, 4); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 4:dropped: ", p), err)
+	}
+	if err := oprot.WriteBool(ctx, bool(p.Dropped)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.dropped (4) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 4:dropped: ", p), err)
+	}
+	return err
+}
+
+func (p *TableName) writeField5(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "version", thrift.I64, 5); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 5:version: ", p), err)
+	}
+	if err := oprot.WriteI64(ctx, int64(p.Version)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.version (5) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 5:version: ", p), err)
+	}
+	return err
+}
+
+func (p *TableName) String() string {
+	if p == nil {
+		return "<nil>"
+	}
+	return fmt.Sprintf("TableName(%+v)", *p)
+}
+
+// Attributes:
+//   - Err
+//   - ClusterID
+//   - Metas
+//   - Servers
+//   - Tables
+type MetasResponse struct {
+	Err       *base.ErrorCode `thrift:"err,1" db:"err" json:"err"`
+	ClusterID int64           `thrift:"cluster_id,2" db:"cluster_id" json:"cluster_id"`
+	Metas     []string        `thrift:"metas,3" db:"metas" json:"metas"`
+	Servers   []string        `thrift:"servers,4" db:"servers" json:"servers"`
+	Tables    []*TableName    `thrift:"tables,5" db:"tables" json:"tables"`
+}
+
+func NewMetasResponse() *MetasResponse {
+	return &MetasResponse{}
+}
+
+var MetasResponse_Err_DEFAULT *base.ErrorCode
+
+func (p *MetasResponse) GetErr() *base.ErrorCode {
+	if !p.IsSetErr() {
+		return MetasResponse_Err_DEFAULT
+	}
+	return p.Err
+}
+
+func (p *MetasResponse) GetClusterID() int64 {
+	return p.ClusterID
+}
+
+func (p *MetasResponse) IsSetErr() bool {
+	return p.Err != nil
+}
+
+func (p *MetasResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
+	if _, err := iprot.ReadStructBegin(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
+	}
+
+	for {
+		_, fieldTypeId, fieldId, err := iprot.ReadFieldBegin(ctx)
+		if err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T field %d read error: ", p, fieldId), err)
+		}
+		if fieldTypeId == thrift.STOP {
+			break
+		}
+		switch fieldId {
+		case 1:
+			if fieldTypeId == thrift.STRUCT {
+				if err := p.ReadField1(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 2:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField2(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 3:
+			if fieldTypeId == thrift.LIST {
+				if err := p.ReadField3(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 4:
+			if fieldTypeId == thrift.LIST {
+				if err := p.ReadField4(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 5:
+			if fieldTypeId == thrift.LIST {
+				if err := p.ReadField5(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		default:
+			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+				return err
+			}
+		}
+		if err := iprot.ReadFieldEnd(ctx); err != nil {
+			return err
+		}
+	}
+	if err := iprot.ReadStructEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T read struct end error: ", p), err)
+	}
+	return nil
+}
+
+func (p *MetasResponse) ReadField1(ctx context.Context, iprot thrift.TProtocol) error {
+	p.Err = &base.ErrorCode{}
+	if err := p.Err.Read(ctx, iprot); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", p.Err), err)
+	}
+	return nil
+}
+
+func (p *MetasResponse) ReadField2(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 2: ", err)
+	} else {
+		p.ClusterID = v
+	}
+	return nil
+}
+
+func (p *MetasResponse) ReadField3(ctx context.Context, iprot thrift.TProtocol) error {
+	_, size, err := iprot.ReadListBegin(ctx)
+	if err != nil {
+		return thrift.PrependError("error reading list begin: ", err)
+	}
+	tSlice := make([]string, 0, thrift.PreallocSize(size))
+	p.Metas = tSlice
+	for i := 0; i < size; i++ {
+		var _elem40 string
+		if v, err := iprot.ReadString(ctx); err != nil {
+			return thrift.PrependError("error reading field 0: ", err)
+		} else {
+			_elem40 = v
+		}
+		p.Metas = append(p.Metas, _elem40)
+	}
+	if err := iprot.ReadListEnd(ctx); err != nil {
+		return thrift.PrependError("error reading list end: ", err)
+	}
+	return nil
+}
+
+func (p *MetasResponse) ReadField4(ctx context.Context, iprot thrift.TProtocol) error {
+	_, size, err := iprot.ReadListBegin(ctx)
+	if err != nil {
+		return thrift.PrependError("error reading list begin: ", err)
+	}
+	tSlice := make([]string, 0, thrift.PreallocSize(size))
+	p.Servers = tSlice
+	for i := 0; i < size; i++ {
+		var _elem41 string
+		if v, err := iprot.ReadString(ctx); err != nil {
+			return thrift.PrependError("error reading field 0: ", err)
+		} else {
+			_elem41 = v
+		}
+		p.Servers = append(p.Servers, _elem41)
+	}
+	if err := iprot.ReadListEnd(ctx); err != nil {
+		return thrift.PrependError("error reading list end: ", err)
+	}
+	return nil
+}
+
+func (p *MetasResponse) ReadField5(ctx context.Context, iprot thrift.TProtocol) error {
+	_, size, err := iprot.ReadListBegin(ctx)
+	if err != nil {
+		return thrift.PrependError("error reading list begin: ", err)
+	}
+	tSlice := make([]*TableName, 0, thrift.PreallocSize(size))
+	p.Tables = tSlice
+	for i := 0; i < size; i++ {
+		_elem42 := &TableName{}
+		if err := _elem42.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem42), err)
+		}
+		p.Tables = append(p.Tables, _elem42)
+	}
+	if err := iprot.ReadListEnd(ctx); err != nil {
+		return thrift.PrependError("error reading list end: ", err)
+	}
+	return nil
+}
+
+func (p *MetasResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
+	if err := oprot.WriteStructBegin(ctx, "metas_response"); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
+	}
+	if p != nil {
+		if err := p.writeField1(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField2(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField3(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField4(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField5(ctx, oprot); err != nil {
+			return err
+		}
+	}
+	if err := oprot.WriteFieldStop(ctx); err != nil {
+		return thrift.PrependError("write field stop error: ", err)
+	}
+	if err := oprot.WriteStructEnd(ctx); err != nil {
+		return thrift.PrependError("write struct stop error: ", err)
+	}
+	return nil
+}
+
+func (p *MetasResponse) writeField1(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "err", thrift.STRUCT, 1); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 1:err: ", p), err)
+	}
+	if err := p.Err.Write(ctx, oprot); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T error writing struct: ", p.Err), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 1:err: ", p), err)
+	}
+	return err
+}
+
+func (p *MetasResponse) writeField2(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "cluster_id", thrift.I64, 2); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 2:cluster_id: ", p), err)
+	}
+	if err := oprot.WriteI64(ctx, int64(p.ClusterID)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.cluster_id (2) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 2:cluster_id: ", p), err)
+	}
+	return err
+}
+
+func (p *MetasResponse) writeField3(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "metas", thrift.LIST, 3); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 3:metas: ", p), err)
+	}
+	if err := oprot.WriteListBegin(ctx, thrift.STRING, len(p.Metas)); err != nil {
+		return thrift.PrependError("error writing list begin: ", err)
+	}
+	for _, v := range p.Metas {
+		if err := oprot.WriteString(ctx, string(v)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T. (0) field write error: ", p), err)
+		}
+	}
+	if err := oprot.WriteListEnd(ctx); err != nil {
+		return thrift.PrependError("error writing list end: ", err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 3:metas: ", p), err)
+	}
+	return err
+}
+
+func (p *MetasResponse) writeField4(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "servers", thrift.LIST, 4); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 4:servers: ", p), err)
+	}
+	if err := oprot.WriteListBegin(ctx, thrift.STRING, len(p.Servers)); err != nil {
+		return thrift.PrependError("error writing list begin: ", err)
+	}
+	for _, v := range p.Servers {
+		if err := oprot.WriteString(ctx, string(v)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T. (0) field write error: ", p), err)
+		}
+	}
+	if err := oprot.WriteListEnd(ctx); err != nil {
+		return thrift.PrependError("error writing list end: ", err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 4:servers: ", p), err)
+	}
+	return err
+}
+
+func (p *MetasResponse) writeField5(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "tables", thrift.LIST, 5); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 5:tables: ", p), err)
+	}
+	if err := oprot.WriteListBegin(ctx, thrift.STRUCT, len(p.Tables)); err != nil {
+		return thrift.PrependError("error writing list begin: ", err)
+	}
+	for _, v := range p.Tables {
+		if err := v.Write(ctx, oprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error writing struct: ", v), err)
+		}
+	}
+	if err := oprot.WriteListEnd(ctx); err != nil {
+		return thrift.PrependError("error writing list end: ", err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 5:tables: ", p), err)
+	}
+	return err
+}
+
+func (p *MetasResponse) String() string {
+	if p == nil {
+		return "<nil>"
+	}
+	return fmt.Sprintf("MetasResponse(%+v)", *p)
 }
 
 // Attributes:
@@ -8237,11 +9102,11 @@ func (p *MetaLifeRequest) ReadField2(ctx context.Context, iprot thrift.TProtocol
 	tSlice := make([]*NodeLife, 0, thrift.PreallocSize(size))
 	p.Lives = tSlice
 	for i := 0; i < size; i++ {
-		_elem34 := &NodeLife{}
-		if err := _elem34.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem34), err)
+		_elem46 := &NodeLife{}
+		if err := _elem46.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem46), err)
 		}
-		p.Lives = append(p.Lives, _elem34)
+		p.Lives = append(p.Lives, _elem46)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8713,11 +9578,11 @@ func (p *HeldReplica) ReadField7(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]*ReplicaMember, 0, thrift.PreallocSize(size))
 	p.Members = tSlice
 	for i := 0; i < size; i++ {
-		_elem36 := &ReplicaMember{}
-		if err := _elem36.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem36), err)
+		_elem48 := &ReplicaMember{}
+		if err := _elem48.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem48), err)
 		}
-		p.Members = append(p.Members, _elem36)
+		p.Members = append(p.Members, _elem48)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8742,13 +9607,13 @@ func (p *HeldReplica) ReadField9(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]int64, 0, thrift.PreallocSize(size))
 	p.Removed = tSlice
 	for i := 0; i < size; i++ {
-		var _elem37 int64
+		var _elem49 int64
 		if v, err := iprot.ReadI64(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem37 = v
+			_elem49 = v
 		}
-		p.Removed = append(p.Removed, _elem37)
+		p.Removed = append(p.Removed, _elem49)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9209,11 +10074,11 @@ func (p *HoldingsResponse) ReadField5(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*TableConfig, 0, thrift.PreallocSize(size))
 	p.Tables = tSlice
 	for i := 0; i < size; i++ {
-		_elem40 := &TableConfig{}
-		if err := _elem40.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem40), err)
+		_elem52 := &TableConfig{}
+		if err := _elem52.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem52), err)
 		}
-		p.Tables = append(p.Tables, _elem40)
+		p.Tables = append(p.Tables, _elem52)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9229,11 +10094,11 @@ func (p *HoldingsResponse) ReadField6(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*ReplicaAssignment, 0, thrift.PreallocSize(size))
 	p.Replicas = tSlice
 	for i := 0; i < size; i++ {
-		_elem41 := &ReplicaAssignment{}
-		if err := _elem41.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem41), err)
+		_elem53 := &ReplicaAssignment{}
+		if err := _elem53.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem53), err)
 		}
-		p.Replicas = append(p.Replicas, _elem41)
+		p.Replicas = append(p.Replicas, _elem53)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9249,11 +10114,11 @@ func (p *HoldingsResponse) ReadField7(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*NodeEndpoint, 0, thrift.PreallocSize(size))
 	p.Nodes = tSlice
 	for i := 0; i < size; i++ {
-		_elem42 := &NodeEndpoint{}
-		if err := _elem42.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem42), err)
+		_elem54 := &NodeEndpoint{}
+		if err := _elem54.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem54), err)
 		}
-		p.Nodes = append(p.Nodes, _elem42)
+		p.Nodes = append(p.Nodes, _elem54)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9278,11 +10143,11 @@ func (p *HoldingsResponse) ReadField9(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*HeldReplica, 0, thrift.PreallocSize(size))
 	p.Held = tSlice
 	for i := 0; i < size; i++ {
-		_elem43 := &HeldReplica{}
-		if err := _elem43.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem43), err)
+		_elem55 := &HeldReplica{}
+		if err := _elem55.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem55), err)
 		}
-		p.Held = append(p.Held, _elem43)
+		p.Held = append(p.Held, _elem55)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9495,17 +10360,29 @@ func (p *HoldingsResponse) String() string {
 //   - Shard
 //   - Probe
 //   - Index
+//   - Step
+//   - Cut
 type BackupRequest struct {
-	URL     string `thrift:"url,1" db:"url" json:"url"`
-	Backup  string `thrift:"backup,2" db:"backup" json:"backup"`
-	TableID int32  `thrift:"table_id,3" db:"table_id" json:"table_id"`
-	Shard   int32  `thrift:"shard,4" db:"shard" json:"shard"`
-	Probe   string `thrift:"probe,5" db:"probe" json:"probe"`
-	Index   int64  `thrift:"index,6" db:"index" json:"index"`
+	URL     string  `thrift:"url,1" db:"url" json:"url"`
+	Backup  string  `thrift:"backup,2" db:"backup" json:"backup"`
+	TableID int32   `thrift:"table_id,3" db:"table_id" json:"table_id"`
+	Shard   int32   `thrift:"shard,4" db:"shard" json:"shard"`
+	Probe   string  `thrift:"probe,5" db:"probe" json:"probe"`
+	Index   int64   `thrift:"index,6" db:"index" json:"index"`
+	Step    *string `thrift:"step,7" db:"step" json:"step,omitempty"`
+	Cut     *int64  `thrift:"cut,8" db:"cut" json:"cut,omitempty"`
 }
 
 func NewBackupRequest() *BackupRequest {
 	return &BackupRequest{}
+}
+
+func (p *BackupRequest) IsSetStep() bool {
+	return p.Step != nil
+}
+
+func (p *BackupRequest) IsSetCut() bool {
+	return p.Cut != nil
 }
 
 func (p *BackupRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -9582,6 +10459,26 @@ func (p *BackupRequest) Read(ctx context.Context, iprot thrift.TProtocol) error 
 					return err
 				}
 			}
+		case 7:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField7(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 8:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField8(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -9651,6 +10548,24 @@ func (p *BackupRequest) ReadField6(ctx context.Context, iprot thrift.TProtocol) 
 	return nil
 }
 
+func (p *BackupRequest) ReadField7(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadString(ctx); err != nil {
+		return thrift.PrependError("error reading field 7: ", err)
+	} else {
+		p.Step = &v
+	}
+	return nil
+}
+
+func (p *BackupRequest) ReadField8(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 8: ", err)
+	} else {
+		p.Cut = &v
+	}
+	return nil
+}
+
 func (p *BackupRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "backup_request"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -9672,6 +10587,12 @@ func (p *BackupRequest) Write(ctx context.Context, oprot thrift.TProtocol) error
 			return err
 		}
 		if err := p.writeField6(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField7(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField8(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -9758,6 +10679,36 @@ func (p *BackupRequest) writeField6(ctx context.Context, oprot thrift.TProtocol)
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 6:index: ", p), err)
+	}
+	return err
+}
+
+func (p *BackupRequest) writeField7(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetStep() {
+		if err := oprot.WriteFieldBegin(ctx, "step", thrift.STRING, 7); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 7:step: ", p), err)
+		}
+		if err := oprot.WriteString(ctx, string(*p.Step)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.step (7) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 7:step: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *BackupRequest) writeField8(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetCut() {
+		if err := oprot.WriteFieldBegin(ctx, "cut", thrift.I64, 8); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 8:cut: ", p), err)
+		}
+		if err := oprot.WriteI64(ctx, int64(*p.Cut)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.cut (8) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 8:cut: ", p), err)
+		}
 	}
 	return err
 }
@@ -10810,11 +11761,11 @@ func (p *TxnResponse) ReadField4(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]*VersionedRecord, 0, thrift.PreallocSize(size))
 	p.Got = tSlice
 	for i := 0; i < size; i++ {
-		_elem48 := &VersionedRecord{}
-		if err := _elem48.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem48), err)
+		_elem60 := &VersionedRecord{}
+		if err := _elem60.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem60), err)
 		}
-		p.Got = append(p.Got, _elem48)
+		p.Got = append(p.Got, _elem60)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -11156,18 +12107,24 @@ func (p *WipeResponse) String() string {
 //   - WaitMs
 //   - Copy
 //   - CopyFrom
+//   - Transactions
 type ChangesRequest struct {
-	Slot     int32  `thrift:"slot,1" db:"slot" json:"slot"`
-	History  int64  `thrift:"history,2" db:"history" json:"history"`
-	Version  int64  `thrift:"version,3" db:"version" json:"version"`
-	MaxBytes int32  `thrift:"max_bytes,4" db:"max_bytes" json:"max_bytes"`
-	WaitMs   int32  `thrift:"wait_ms,5" db:"wait_ms" json:"wait_ms"`
-	Copy     bool   `thrift:"copy,6" db:"copy" json:"copy"`
-	CopyFrom []byte `thrift:"copy_from,7" db:"copy_from" json:"copy_from"`
+	Slot         int32  `thrift:"slot,1" db:"slot" json:"slot"`
+	History      int64  `thrift:"history,2" db:"history" json:"history"`
+	Version      int64  `thrift:"version,3" db:"version" json:"version"`
+	MaxBytes     int32  `thrift:"max_bytes,4" db:"max_bytes" json:"max_bytes"`
+	WaitMs       int32  `thrift:"wait_ms,5" db:"wait_ms" json:"wait_ms"`
+	Copy         bool   `thrift:"copy,6" db:"copy" json:"copy"`
+	CopyFrom     []byte `thrift:"copy_from,7" db:"copy_from" json:"copy_from"`
+	Transactions *bool  `thrift:"transactions,8" db:"transactions" json:"transactions,omitempty"`
 }
 
 func NewChangesRequest() *ChangesRequest {
 	return &ChangesRequest{}
+}
+
+func (p *ChangesRequest) IsSetTransactions() bool {
+	return p.Transactions != nil
 }
 
 func (p *ChangesRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -11254,6 +12211,16 @@ func (p *ChangesRequest) Read(ctx context.Context, iprot thrift.TProtocol) error
 					return err
 				}
 			}
+		case 8:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField8(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -11332,6 +12299,15 @@ func (p *ChangesRequest) ReadField7(ctx context.Context, iprot thrift.TProtocol)
 	return nil
 }
 
+func (p *ChangesRequest) ReadField8(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 8: ", err)
+	} else {
+		p.Transactions = &v
+	}
+	return nil
+}
+
 func (p *ChangesRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "changes_request"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -11356,6 +12332,9 @@ func (p *ChangesRequest) Write(ctx context.Context, oprot thrift.TProtocol) erro
 			return err
 		}
 		if err := p.writeField7(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField8(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -11455,6 +12434,21 @@ func (p *ChangesRequest) writeField7(ctx context.Context, oprot thrift.TProtocol
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 7:copy_from: ", p), err)
+	}
+	return err
+}
+
+func (p *ChangesRequest) writeField8(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetTransactions() {
+		if err := oprot.WriteFieldBegin(ctx, "transactions", thrift.BOOL, 8); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 8:transactions: ", p), err)
+		}
+		if err := oprot.WriteBool(ctx, bool(*p.Transactions)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.transactions (8) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 8:transactions: ", p), err)
+		}
 	}
 	return err
 }
@@ -12061,15 +13055,19 @@ func (p *DuplicateRequest) String() string {
 //   - History
 //   - Known
 //   - CopyNext
+//   - TakesMarks
+//   - Restored
 type DuplicateResponse struct {
-	Err       *base.ErrorCode `thrift:"err,1" db:"err" json:"err"`
-	Hint      string          `thrift:"hint,2" db:"hint" json:"hint"`
-	Table     int64           `thrift:"table,3" db:"table" json:"table"`
-	FirstSlot int32           `thrift:"first_slot,4" db:"first_slot" json:"first_slot"`
-	EndSlot   int32           `thrift:"end_slot,5" db:"end_slot" json:"end_slot"`
-	History   int64           `thrift:"history,6" db:"history" json:"history"`
-	Known     int64           `thrift:"known,7" db:"known" json:"known"`
-	CopyNext  []byte          `thrift:"copy_next,8" db:"copy_next" json:"copy_next"`
+	Err        *base.ErrorCode `thrift:"err,1" db:"err" json:"err"`
+	Hint       string          `thrift:"hint,2" db:"hint" json:"hint"`
+	Table      int64           `thrift:"table,3" db:"table" json:"table"`
+	FirstSlot  int32           `thrift:"first_slot,4" db:"first_slot" json:"first_slot"`
+	EndSlot    int32           `thrift:"end_slot,5" db:"end_slot" json:"end_slot"`
+	History    int64           `thrift:"history,6" db:"history" json:"history"`
+	Known      int64           `thrift:"known,7" db:"known" json:"known"`
+	CopyNext   []byte          `thrift:"copy_next,8" db:"copy_next" json:"copy_next"`
+	TakesMarks *bool           `thrift:"takes_marks,9" db:"takes_marks" json:"takes_marks,omitempty"`
+	Restored   *bool           `thrift:"restored,10" db:"restored" json:"restored,omitempty"`
 }
 
 func NewDuplicateResponse() *DuplicateResponse {
@@ -12099,6 +13097,14 @@ func (p *DuplicateResponse) GetEndSlot() int32 {
 
 func (p *DuplicateResponse) IsSetErr() bool {
 	return p.Err != nil
+}
+
+func (p *DuplicateResponse) IsSetTakesMarks() bool {
+	return p.TakesMarks != nil
+}
+
+func (p *DuplicateResponse) IsSetRestored() bool {
+	return p.Restored != nil
 }
 
 func (p *DuplicateResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -12195,6 +13201,26 @@ func (p *DuplicateResponse) Read(ctx context.Context, iprot thrift.TProtocol) er
 					return err
 				}
 			}
+		case 9:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField9(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 10:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField10(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -12281,6 +13307,24 @@ func (p *DuplicateResponse) ReadField8(ctx context.Context, iprot thrift.TProtoc
 	return nil
 }
 
+func (p *DuplicateResponse) ReadField9(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 9: ", err)
+	} else {
+		p.TakesMarks = &v
+	}
+	return nil
+}
+
+func (p *DuplicateResponse) ReadField10(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 10: ", err)
+	} else {
+		p.Restored = &v
+	}
+	return nil
+}
+
 func (p *DuplicateResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "duplicate_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -12308,6 +13352,12 @@ func (p *DuplicateResponse) Write(ctx context.Context, oprot thrift.TProtocol) e
 			return err
 		}
 		if err := p.writeField8(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField9(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField10(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -12420,6 +13470,36 @@ func (p *DuplicateResponse) writeField8(ctx context.Context, oprot thrift.TProto
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 8:copy_next: ", p), err)
+	}
+	return err
+}
+
+func (p *DuplicateResponse) writeField9(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetTakesMarks() {
+		if err := oprot.WriteFieldBegin(ctx, "takes_marks", thrift.BOOL, 9); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 9:takes_marks: ", p), err)
+		}
+		if err := oprot.WriteBool(ctx, bool(*p.TakesMarks)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.takes_marks (9) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 9:takes_marks: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *DuplicateResponse) writeField10(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetRestored() {
+		if err := oprot.WriteFieldBegin(ctx, "restored", thrift.BOOL, 10); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 10:restored: ", p), err)
+		}
+		if err := oprot.WriteBool(ctx, bool(*p.Restored)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.restored (10) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 10:restored: ", p), err)
+		}
 	}
 	return err
 }
@@ -12975,13 +14055,13 @@ func (p *RangeRequest) ReadField8(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([]string, 0, thrift.PreallocSize(size))
 	p.Within = tSlice
 	for i := 0; i < size; i++ {
-		var _elem50 string
+		var _elem62 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem50 = v
+			_elem62 = v
 		}
-		p.Within = append(p.Within, _elem50)
+		p.Within = append(p.Within, _elem62)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -12997,13 +14077,13 @@ func (p *RangeRequest) ReadField9(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([][]byte, 0, thrift.PreallocSize(size))
 	p.Keys = tSlice
 	for i := 0; i < size; i++ {
-		var _elem51 []byte
+		var _elem63 []byte
 		if v, err := iprot.ReadBinary(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem51 = v
+			_elem63 = v
 		}
-		p.Keys = append(p.Keys, _elem51)
+		p.Keys = append(p.Keys, _elem63)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -13526,11 +14606,11 @@ func (p *RangeResponse) ReadField3(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]*RangeRow, 0, thrift.PreallocSize(size))
 	p.Rows = tSlice
 	for i := 0; i < size; i++ {
-		_elem54 := &RangeRow{}
-		if err := _elem54.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem54), err)
+		_elem66 := &RangeRow{}
+		if err := _elem66.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem66), err)
 		}
-		p.Rows = append(p.Rows, _elem54)
+		p.Rows = append(p.Rows, _elem66)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)

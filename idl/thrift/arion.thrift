@@ -233,6 +233,7 @@ struct sync_response {
   23: string rules              // who may do what, see auth.ParseRules
   30: optional map<string, string> modules // sources of user-defined functions, by file name
   31: optional list<audited_table> audited // also those of which the node has nothing
+  32: optional list<string> metas // rpc addresses of the present meta servers, also if unchanged
 }
 
 enum member_op {
@@ -262,6 +263,9 @@ struct change_member_response {
 // RPC_ARION_POKE, meta to replica server: sync now.
 struct poke_request {
   1: i64 version
+  // For a node that does not report: where the meta servers of this cluster are.
+  2: optional list<string> metas
+  3: optional i64 cluster_id
 }
 
 struct poke_response {
@@ -297,6 +301,28 @@ struct meta_member {
 struct meta_list_response {
   1: dsn.error_code err
   2: list<meta_member> metas
+}
+
+// RPC_ARION_METAS, from a client or a server to any server: where the meta servers are, as
+// far as it knows.
+struct metas_request {
+  1: list<i32> tables           // whose names a replica server that reaches no meta server asks for
+}
+
+struct table_name {
+  1: i32 table_id
+  2: i64 number                 // as in table_config, like the others
+  3: string name
+  4: bool dropped
+  5: i64 version
+}
+
+struct metas_response {
+  1: dsn.error_code err
+  2: i64 cluster_id             // 0 = not known yet
+  3: list<string> metas         // rpc addresses
+  4: list<string> servers       // of some replica servers, which can be asked when the metas have moved
+  5: list<table_name> tables    // for servers only, and only from one that is in touch with the metas
 }
 
 // RPC_ARION_META_LIFE, meta to meta: how far the one that calls has come. The
@@ -351,6 +377,8 @@ struct backup_request {
   4: i32 shard
   5: string probe               // name of an object that the node is to read and remove
   6: i64 index                  // of the shard's log: the copy has it
+  7: optional string step       // of the cut of a table with transactions: hold, pin or release; pinned copies the pin
+  8: optional i64 cut           // names the attempt at a cut
 }
 
 struct backup_response {
@@ -419,6 +447,7 @@ struct changes_request {
   // from which their changes are to be followed, and copy_from the stored key to go on with.
   6: bool copy
   7: binary copy_from
+  8: optional bool transactions  // the page may have the marks of transactions, see package kv/feed
 }
 
 struct changes_response {
@@ -449,6 +478,8 @@ struct duplicate_response {
   6: i64 history                 // see changes_request
   7: i64 known                   // version up to which the table that sends has what was written here
   8: binary copy_next            // of a part of a copy: where to go on with it; empty: it is done
+  9: optional bool takes_marks   // the receiver reads the marks of transactions in changes
+  10: optional bool restored     // the table was made from a backup
 }
 
 // What follows is about a partition of an ordered table. Servers that do not lead it pass

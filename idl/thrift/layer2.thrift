@@ -35,6 +35,7 @@ struct partition_configuration {
 struct query_cfg_request {
   1: string app_name
   2: list<i32> partition_indices  // empty = all
+  100: optional bool wants_number  // Arion's own: asks for table_number
 }
 
 // One entry per wanted partition. A meta server that does not lead answers
@@ -45,6 +46,7 @@ struct query_cfg_response {
   3: i32 partition_count
   4: bool is_stateful  // true when answered, false when forwarded
   5: list<partition_configuration> partitions
+  100: optional i64 table_number  // Arion's own: random, and unlike app_id never that of another table
 }
 
 // A table as the tools see it.

@@ -658,9 +658,12 @@ func (p *PartitionConfiguration) String() string {
 // Attributes:
 //   - AppName
 //   - PartitionIndices
+//   - WantsNumber
 type QueryCfgRequest struct {
 	AppName          string  `thrift:"app_name,1" db:"app_name" json:"app_name"`
 	PartitionIndices []int32 `thrift:"partition_indices,2" db:"partition_indices" json:"partition_indices"`
+	// unused fields # 3 to 99
+	WantsNumber *bool `thrift:"wants_number,100" db:"wants_number" json:"wants_number,omitempty"`
 }
 
 func NewQueryCfgRequest() *QueryCfgRequest {
@@ -669,6 +672,10 @@ func NewQueryCfgRequest() *QueryCfgRequest {
 
 func (p *QueryCfgRequest) GetAppName() string {
 	return p.AppName
+}
+
+func (p *QueryCfgRequest) IsSetWantsNumber() bool {
+	return p.WantsNumber != nil
 }
 
 func (p *QueryCfgRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -698,6 +705,16 @@ func (p *QueryCfgRequest) Read(ctx context.Context, iprot thrift.TProtocol) erro
 		case 2:
 			if fieldTypeId == thrift.LIST {
 				if err := p.ReadField2(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 100:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField100(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -751,6 +768,15 @@ func (p *QueryCfgRequest) ReadField2(ctx context.Context, iprot thrift.TProtocol
 	return nil
 }
 
+func (p *QueryCfgRequest) ReadField100(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 100: ", err)
+	} else {
+		p.WantsNumber = &v
+	}
+	return nil
+}
+
 func (p *QueryCfgRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "query_cfg_request"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -760,6 +786,9 @@ func (p *QueryCfgRequest) Write(ctx context.Context, oprot thrift.TProtocol) err
 			return err
 		}
 		if err := p.writeField2(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField100(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -806,6 +835,21 @@ func (p *QueryCfgRequest) writeField2(ctx context.Context, oprot thrift.TProtoco
 	return err
 }
 
+func (p *QueryCfgRequest) writeField100(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetWantsNumber() {
+		if err := oprot.WriteFieldBegin(ctx, "wants_number", thrift.BOOL, 100); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 100:wants_number: ", p), err)
+		}
+		if err := oprot.WriteBool(ctx, bool(*p.WantsNumber)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.wants_number (100) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 100:wants_number: ", p), err)
+		}
+	}
+	return err
+}
+
 func (p *QueryCfgRequest) String() string {
 	if p == nil {
 		return "<nil>"
@@ -819,12 +863,15 @@ func (p *QueryCfgRequest) String() string {
 //   - PartitionCount
 //   - IsStateful
 //   - Partitions
+//   - TableNumber
 type QueryCfgResponse struct {
 	Err            *base.ErrorCode           `thrift:"err,1" db:"err" json:"err"`
 	AppID          int32                     `thrift:"app_id,2" db:"app_id" json:"app_id"`
 	PartitionCount int32                     `thrift:"partition_count,3" db:"partition_count" json:"partition_count"`
 	IsStateful     bool                      `thrift:"is_stateful,4" db:"is_stateful" json:"is_stateful"`
 	Partitions     []*PartitionConfiguration `thrift:"partitions,5" db:"partitions" json:"partitions"`
+	// unused fields # 6 to 99
+	TableNumber *int64 `thrift:"table_number,100" db:"table_number" json:"table_number,omitempty"`
 }
 
 func NewQueryCfgResponse() *QueryCfgResponse {
@@ -842,6 +889,10 @@ func (p *QueryCfgResponse) GetErr() *base.ErrorCode {
 
 func (p *QueryCfgResponse) IsSetErr() bool {
 	return p.Err != nil
+}
+
+func (p *QueryCfgResponse) IsSetTableNumber() bool {
+	return p.TableNumber != nil
 }
 
 func (p *QueryCfgResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -901,6 +952,16 @@ func (p *QueryCfgResponse) Read(ctx context.Context, iprot thrift.TProtocol) err
 		case 5:
 			if fieldTypeId == thrift.LIST {
 				if err := p.ReadField5(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 100:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField100(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -978,6 +1039,15 @@ func (p *QueryCfgResponse) ReadField5(ctx context.Context, iprot thrift.TProtoco
 	return nil
 }
 
+func (p *QueryCfgResponse) ReadField100(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 100: ", err)
+	} else {
+		p.TableNumber = &v
+	}
+	return nil
+}
+
 func (p *QueryCfgResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "query_cfg_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -996,6 +1066,9 @@ func (p *QueryCfgResponse) Write(ctx context.Context, oprot thrift.TProtocol) er
 			return err
 		}
 		if err := p.writeField5(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField100(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -1077,6 +1150,21 @@ func (p *QueryCfgResponse) writeField5(ctx context.Context, oprot thrift.TProtoc
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 5:partitions: ", p), err)
+	}
+	return err
+}
+
+func (p *QueryCfgResponse) writeField100(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetTableNumber() {
+		if err := oprot.WriteFieldBegin(ctx, "table_number", thrift.I64, 100); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 100:table_number: ", p), err)
+		}
+		if err := oprot.WriteI64(ctx, int64(*p.TableNumber)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.table_number (100) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 100:table_number: ", p), err)
+		}
 	}
 	return err
 }
