@@ -310,9 +310,14 @@ func (b *Bins) Truncate(ctx context.Context, set string, before time.Time) error
 		return invalid("truncate", b.table, "set %q: a semicolon or line break cannot be part of its name", set)
 	}
 	command := fmt.Sprintf("truncate:namespace=%s;set=%s", b.table, set)
+	if set == "" {
+		command = "truncate-namespace:namespace=" + b.table
+	}
 	if !before.IsZero() {
-		// The bound is inclusive, and 0 would mean now. Sub saturates where UnixNano would wrap.
-		command += fmt.Sprintf(";lut=%d", max(before.Sub(time.Unix(0, 1)).Nanoseconds(), 1))
+		// The bound is inclusive. Sub saturates where UnixNano would wrap. Servers refuse times
+		// up to the protocol's epoch, which is years before any record.
+		const earliest = (aerospike.ExpiryEpochUnix + 1) * int64(time.Second)
+		command += fmt.Sprintf(";lut=%d", max(before.Sub(time.Unix(0, 1)).Nanoseconds(), earliest))
 	}
 	answer, err := b.info(ctx, "truncate", command, true)
 	switch {

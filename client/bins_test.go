@@ -227,8 +227,11 @@ func TestTruncateNamesExactlyOneSet(t *testing.T) {
 		for _, set := range []string{";", "people;old", "people\nx"} {
 			assert.ErrorIs(t, table.Truncate(t.Context(), set, time.Time{}), client.ErrInvalidArgument)
 		}
-		require.NoError(t, table.Truncate(t.Context(), "people", time.Unix(2, 0)))
-		require.Equal(t, []string{"truncate:namespace=test;set=people;lut=1999999999"}, s.infos)
+		require.NoError(t, table.Truncate(t.Context(), "people", time.Unix(1_700_000_000, 0)))
+		require.NoError(t, table.Truncate(t.Context(), "", time.Unix(2, 0)))
+		require.Equal(t, []string{
+			"truncate:namespace=test;set=people;lut=1699999999999999999", "truncate-namespace:namespace=test;lut=1262304001000000000",
+		}, s.infos)
 	})
 }
 
@@ -254,7 +257,7 @@ func TestNumbersOfBinRequestsDoNotWrap(t *testing.T) {
 		for _, before := range []time.Time{time.Unix(0, 1), time.Now().AddDate(-600, 0, 0), time.Now().AddDate(570, 0, 0)} {
 			require.NoError(t, table.Truncate(ctx, "s", before))
 		}
-		require.Regexp(t, `lut=1 .*lut=1 .*lut=9\d{18}$`, strings.Join(s.infos, " "))
+		require.Regexp(t, `lut=1262304001000000000 .*lut=1262304001000000000 .*lut=9\d{18}$`, strings.Join(s.infos, " "))
 	})
 }
 

@@ -112,18 +112,18 @@ func TestDryRunPromisesNoClearingThatServersRefuse(t *testing.T) {
 // every record.
 func TestClearingBinsKeepsItsBound(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
-		const truncate = "truncate:namespace=b;set="
-		server := binServer{info: map[string]string{truncate + ";lut=1999999999": "ERROR::no quorum"}}
+		const truncate = "truncate-namespace:namespace=b"
+		server := binServer{info: map[string]string{truncate + ";lut=1577836801999999999": "ERROR::no quorum"}}
 		server.replaceNodes(s)
 		s.ok("create b -p 2 --model bins")
 		s.ok("use b")
 
 		s.ok("clear_data -f")
-		s.ok("clear_data -f --before 1970-01-01T00:00:01Z")
+		s.ok("clear_data -f --before 2020-01-01T00:00:01Z")
 		_, commands := server.received()
-		require.Equal(t, []string{truncate, truncate + ";lut=999999999"}, commands)
+		require.Equal(t, []string{truncate, truncate + ";lut=1577836800999999999"}, commands)
 
-		require.Contains(t, s.ends(ExitFailed, "clear_data -f --before 1970-01-01T00:00:02Z"), "no quorum")
+		require.Contains(t, s.ends(ExitFailed, "clear_data -f --before 2020-01-01T00:00:02Z"), "no quorum")
 	})
 }
 
