@@ -36,7 +36,7 @@ var rules = []rule{
 		in: []string{"idl"}, forbids: []string{ours}, allows: []string{"idl"},
 		instead: "idl is the contract and stands alone; move the code to the package that needs it",
 	}, {
-		in: []string{"config"}, forbids: []string{ours}, allows: []string{"config"},
+		in: []string{"config"}, forbids: []string{ours}, allows: []string{"config", "internal/textfile"},
 		instead: "config holds plain values; let the consumer turn them into its own types",
 	}, {
 		in: []string{"kv"}, forbids: []string{ours}, allows: []string{"kv"},
@@ -60,7 +60,7 @@ var rules = []rule{
 		in: []string{"client"}, forbids: []string{ours}, allows: []string{"auth", "client", "idl", "kv", "internal/mux", "internal/socket"},
 		instead: "client may use auth, idl, kv, internal/mux and internal/socket only, so that users can import it without the servers",
 	}, {
-		in: []string{"shell"}, forbids: []string{ours}, allows: []string{"auth", "backup", "shell", "client", "config", "idl", "kv", "ops", "internal/durable"},
+		in: []string{"shell"}, forbids: []string{ours}, allows: []string{"auth", "backup", "shell", "client", "config", "idl", "kv", "ops", "internal/durable", "internal/textfile"},
 		instead: "shell speaks to servers through client only",
 	}, {
 		in: []string{"ops"}, except: []string{"ops/survey"}, forbids: []string{ours, "net", "os"}, allows: []string{"ops", "backup/plan", "idl/arion", "idl/pegasus/frame", "kv"},

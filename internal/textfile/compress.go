@@ -1,0 +1,141 @@
+package textfile
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zstd"
+)
+
+// maxWindow bounds the memory of the zstd decoder. Only --long and --ultra write larger windows.
+const maxWindow = 32 << 20
+
+// otherFiles are the first bytes of files that are often mistaken for text, with what to do instead.
+var otherFiles = []struct{ magic, advice string }{
+	{"PK\x03\x04", "a ZIP archive or a workbook; unpack it, or save the sheet as CSV"},
+	{"\xd0\xcf\x11\xe0", "an Excel workbook; save the sheet as CSV"},
+	{"\xfd7zXZ", "compressed with xz; unpack it, or use gzip or zstd"},
+	{"BZh91AY", "compressed with bzip2; unpack it, or use gzip or zstd"},
+	{"PAR1\x15", "a Parquet file; convert it to CSV or JSON Lines"},
+}
+
+// Decompress returns the content of r, which may be compressed with gzip or zstd. The first bytes
+// decide, not a file name. The result needs no closing.
+func Decompress(r io.Reader) (*bufio.Reader, error) {
+	in := bufio.NewReader(&failingForGood{r: r})
+	switch {
+	case HasPrefix(in, "\x1f\x8b"):
+		z, err := gzip.NewReader(in)
+		if err != nil {
+			return nil, damaged("gzip", err)
+		}
+		return bufio.NewReader(&failingForGood{r: z, compression: "gzip"}), nil
+	case HasPrefix(in, "\x28\xb5\x2f\xfd"), HasPrefix(in, "\x50\x2a\x4d\x18"): // pzstd begins with a skippable frame
+		z, err := zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
+		if err != nil {
+			return nil, damaged("zstd", err)
+		}
+		return bufio.NewReader(&failingForGood{r: z, compression: "zstd"}), nil
+	}
+	for _, f := range otherFiles {
+		if HasPrefix(in, f.magic) {
+			return nil, errors.New("the file is " + f.advice)
+		}
+	}
+	return in, nil
+}
+
+// HasPrefix reports whether in begins with prefix. It waits for a further byte only while all
+// before it match. A read error counts as a mismatch; the readers of Decompress report it again.
+func HasPrefix(in *bufio.Reader, prefix string) bool {
+	for n := 1; n <= len(prefix); n++ {
+		if head, _ := in.Peek(n); string(head) != prefix[:n] {
+			return false
+		}
+	}
+	return true
+}
+
+// failingForGood repeats its first error, which bufio.Reader.Peek would report only once.
+type failingForGood struct {
+	r           io.Reader
+	compression string // that r undoes; empty = none
+	err         error
+}
+
+func (f *failingForGood) Read(p []byte) (n int, err error) {
+	if f.err == nil {
+		n, f.err = f.r.Read(p)
+		if f.compression != "" && f.err != nil && !errors.Is(f.err, io.EOF) {
+			f.err = damaged(f.compression, f.err)
+		}
+	}
+	return n, f.err
+}
+
+func damaged(compression string, err error) error {
+	if errors.Is(err, zstd.ErrWindowSizeExceeded) || errors.Is(err, zstd.ErrDecoderSizeExceeded) {
+		return fmt.Errorf("the zstd window is larger than the limit of %d MiB; unpack the file first", maxWindow>>20)
+	}
+	return fmt.Errorf("the %s data is damaged or cut off: %w", compression, err)
+}
+
+// Ending returns the extension of a file name in lower case, ignoring one that names a compression:
+// ".csv" for "PEOPLE.CSV.GZ".
+func Ending(name string) string {
+	name = strings.ToLower(name)
+	if ext := filepath.Ext(name); ext == ".gz" || ext == ".zst" || ext == ".zstd" {
+		name = strings.TrimSuffix(name, ext)
+	}
+	return filepath.Ext(name)
+}
+
+// Compressor writes a file that is compressed if its name says so. After Flush the output is a
+// complete file, to which a new Compressor can append: both formats allow concatenation.
+type Compressor struct {
+	out io.Writer
+	z   interface {
+		io.WriteCloser
+		Reset(io.Writer)
+	} // nil: no compression
+	open bool // z has begun a stream
+}
+
+// NewCompressor compresses with gzip for a name that ends in .gz, and with zstd for .zst or .zstd.
+func NewCompressor(out io.Writer, name string) (*Compressor, error) {
+	c := &Compressor{out: out}
+	var err error
+	switch strings.ToLower(filepath.Ext(name)) {
+	case ".gz":
+		c.z, c.open = gzip.NewWriter(out), true
+	case ".zst", ".zstd":
+		c.z, err = zstd.NewWriter(out, zstd.WithEncoderConcurrency(1), zstd.WithZeroFrames(true))
+		c.open = true
+	}
+	return c, err
+}
+
+func (c *Compressor) Write(p []byte) (int, error) {
+	if c.z == nil {
+		return c.out.Write(p)
+	}
+	if !c.open {
+		c.z.Reset(c.out)
+		c.open = true
+	}
+	return c.z.Write(p)
+}
+
+// Flush ends the current compressed stream.
+func (c *Compressor) Flush() error {
+	if !c.open {
+		return nil
+	}
+	c.open = false
+	return c.z.Close()
+}

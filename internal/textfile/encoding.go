@@ -1,0 +1,149 @@
+package textfile
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"io"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/encoding/unicode/utf32"
+)
+
+// Raw is the name of the encoding that converts and checks nothing.
+const Raw = "raw"
+
+const utf8Name = "UTF-8"
+
+// marks are the byte order marks. That of UTF-32LE begins with that of UTF-16LE, so it comes first.
+var marks = []struct {
+	mark, name string
+	encoding   encoding.Encoding
+}{
+	{"\xef\xbb\xbf", utf8Name, nil},
+	{"\xff\xfe\x00\x00", "UTF-32", utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM)},
+	{"\x00\x00\xfe\xff", "UTF-32", utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM)},
+	{"\xff\xfe", "UTF-16", utf16LE},
+	{"\xfe\xff", "UTF-16", utf16BE},
+}
+
+var (
+	utf16LE = unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
+	utf16BE = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
+)
+
+// charset converts a file to UTF-8. Text that cannot be converted is passed on as invalid UTF-8, so
+// that the caller can reject the record that holds it and go on.
+type charset struct {
+	name       string // empty while it is open whether the file is UTF-8 or Windows-1252
+	transcoded bool
+	guessedAt  int64 // the first line that was taken for Windows-1252
+}
+
+// open returns in as UTF-8, as far as its encoding is known from a byte order mark, from name, or
+// from the zero bytes of UTF-16. A mark takes precedence over any name but Raw.
+func (c *charset) open(in *bufio.Reader, name string) (io.Reader, error) {
+	if strings.EqualFold(name, Raw) {
+		c.name = Raw
+		return in, nil
+	}
+	named, err := lookUp(name)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range marks {
+		if HasPrefix(in, m.mark) {
+			_, err := in.Discard(len(m.mark))
+			return c.from(in, m.name, m.encoding), err
+		}
+	}
+	if name != "" {
+		return c.from(in, name, named), nil
+	}
+	switch head, _ := in.Peek(2); { // the next read repeats an error
+	case len(head) < 2:
+	case head[0] != 0 && head[1] == 0:
+		return c.from(in, "UTF-16", utf16LE), nil
+	case head[0] == 0 && head[1] != 0:
+		return c.from(in, "UTF-16", utf16BE), nil
+	}
+	return in, nil
+}
+
+// lookUp returns nil for UTF-8 and for the empty name.
+func lookUp(name string) (encoding.Encoding, error) {
+	if name == "" {
+		return nil, nil
+	}
+	e, err := htmlindex.Get(name)
+	if err != nil || e == encoding.Replacement {
+		return nil, fmt.Errorf("the encoding %q is unknown; try utf-8, utf-16le, windows-1252, windows-1251, shift_jis, gbk or raw", name)
+	}
+	if e == unicode.UTF8 {
+		return nil, nil
+	}
+	return e, nil
+}
+
+func (c *charset) from(in io.Reader, name string, e encoding.Encoding) io.Reader {
+	if c.name, c.transcoded = name, e != nil; e == nil {
+		return in
+	}
+	return e.NewDecoder().Reader(in)
+}
+
+var replacement = []byte(string(utf8.RuneError))
+
+// convert finishes the conversion of a piece of a line. A file of unknown encoding is UTF-8 from its
+// first character beyond ASCII that is valid as such. Until then, Western text is Windows-1252.
+func (c *charset) convert(text []byte, line int64) []byte {
+	switch {
+	case c.transcoded && bytes.Contains(text, replacement): // what decoders put for invalid input
+		return bytes.ReplaceAll(text, replacement, []byte{0xff})
+	case c.name != "" || isASCII(text):
+		return text
+	case isWestern(text):
+		if converted, err := charmap.Windows1252.NewDecoder().Bytes(text); err == nil {
+			if c.guessedAt == 0 {
+				c.guessedAt = line
+			}
+			return converted
+		}
+	}
+	if c.guessedAt == 0 {
+		c.name = utf8Name
+	}
+	return text
+}
+
+func isASCII(text []byte) bool {
+	for _, b := range text {
+		if b >= utf8.RuneSelf {
+			return false
+		}
+	}
+	return true
+}
+
+// isWestern reports whether text is plausible as Windows-1252. It is not if it holds a character of
+// UTF-8, a byte that this encoding lacks, or the long runs of high bytes of other scripts.
+func isWestern(text []byte) bool {
+	const longestRun = 3
+	run := 0
+	for i, b := range text {
+		if b < utf8.RuneSelf {
+			run = 0
+			continue
+		}
+		run++
+		if _, size := utf8.DecodeRune(text[i:]); size > 1 || run > longestRun || charmap.Windows1252.DecodeByte(b) == utf8.RuneError {
+			return false
+		}
+	}
+	return true
+}

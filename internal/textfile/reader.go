@@ -1,0 +1,203 @@
+package textfile
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"unicode/utf8"
+)
+
+const (
+	// pieceSize is the most that Reader.Piece takes from the file at once.
+	pieceSize = 64 << 10
+	// longLine is the length from which a line gets a buffer of the full limit. Growing step by step
+	// would take several times the line's size, while pages that are never touched cost nothing.
+	longLine = 4 << 20
+)
+
+// Piece is a line, or a part of a long one.
+type Piece struct {
+	Line int64  // counted from 1
+	Text []byte // without End; valid until the next read
+	End  string // "\n", "\r\n" or "\r"; empty if More is set, and at the end of the file
+	More bool   // the line goes on in the next piece
+}
+
+// Reader reads a text file as UTF-8. Its errors are final; io.EOF is the regular end.
+type Reader struct {
+	scanner *bufio.Scanner
+	charset charset
+	line    int64   // of the scanner's next piece
+	again   []Piece // given back by Unread; the last comes first
+	long    []byte  // assembles lines of several pieces
+	err     error
+}
+
+// NewReader reads r, which may be compressed. encoding is a name such as "windows-1251", Raw, or
+// empty to detect UTF-8, UTF-16, UTF-32 and Windows-1252.
+func NewReader(r io.Reader, encoding string) (*Reader, error) {
+	in, err := Decompress(r)
+	if err != nil {
+		return nil, err
+	}
+	t := &Reader{line: 1}
+	text, err := t.charset.open(in, encoding)
+	if err != nil {
+		return nil, err
+	}
+	t.scanner = bufio.NewScanner(text)
+	t.scanner.Buffer(make([]byte, 0, 2*pieceSize), 2*pieceSize)
+	t.scanner.Split(splitPieces)
+	return t, nil
+}
+
+// splitPieces cuts behind a line end, or after about pieceSize bytes between two characters. The
+// cuts do not depend on how the input arrives.
+func splitPieces(data []byte, atEOF bool) (int, []byte, error) {
+	text, end := cutLine(data[:min(len(data), pieceSize+1)])
+	n := len(text) + len(end)
+	switch {
+	case len(text) >= pieceSize && len(data) > pieceSize:
+		for n = pieceSize; n > pieceSize-utf8.UTFMax && !utf8.RuneStart(data[n]); {
+			n--
+		}
+	case n == 0, !atEOF && n == len(data) && (end == "" || end == "\r"): // an LF may follow
+		return 0, nil, nil
+	}
+	return n, data[:n], nil
+}
+
+// cutLine returns the first line of data and its end, which is empty if there is none.
+func cutLine(data []byte) (text []byte, end string) {
+	// Searching in blocks keeps a file without any LF, or any CR, from being scanned once per line.
+	const block = 512
+	for from := 0; from < len(data); from += block {
+		part := data[from:min(len(data), from+block)]
+		lf := bytes.IndexByte(part, '\n')
+		if lf >= 0 {
+			part = part[:lf]
+		}
+		switch cr := bytes.IndexByte(part, '\r'); {
+		case cr >= 0 && bytes.HasPrefix(data[from+cr:], []byte("\r\n")):
+			return data[:from+cr], "\r\n"
+		case cr >= 0:
+			return data[:from+cr], "\r"
+		case lf >= 0:
+			return data[:from+lf], "\n"
+		}
+	}
+	return data, ""
+}
+
+// Piece returns the next line, or the next part of a long one.
+func (r *Reader) Piece() (Piece, error) {
+	if len(r.again) > 0 {
+		return r.reread(), nil
+	}
+	if r.err != nil {
+		return Piece{}, r.err
+	}
+	scanned := r.scanner.Scan()
+	text, end := cutLine(r.scanner.Bytes())
+	if !scanned || end == "" && r.scanner.Err() != nil { // half a line before a read error is no line
+		r.err = cmp.Or(r.scanner.Err(), io.EOF)
+		return Piece{}, r.err
+	}
+	p := Piece{Line: r.line, Text: r.charset.convert(text, r.line), End: end, More: end == "" && len(text) >= pieceSize-utf8.UTFMax}
+	if end != "" {
+		r.line++
+	}
+	return p, nil
+}
+
+// Unread gives text back, to be read before what was given back earlier. p.Text may hold several
+// lines, of which p.Line is the first. It must not change until it has been read; the text of the
+// latest read can be given back without a copy.
+func (r *Reader) Unread(p Piece) { r.again = append(r.again, p) }
+
+func (r *Reader) reread() Piece {
+	held := &r.again[len(r.again)-1]
+	p := *held
+	text, end := cutLine(p.Text)
+	if end == "" {
+		r.again = r.again[:len(r.again)-1]
+		return p
+	}
+	held.Line, held.Text = p.Line+1, p.Text[len(text)+len(end):]
+	return Piece{Line: p.Line, Text: text, End: end}
+}
+
+// Line returns the next whole line. One of more than limit bytes is an error, which is reported
+// without reading on to its end.
+func (r *Reader) Line(limit int) (Piece, error) {
+	line, err := r.Piece()
+	if err != nil || !line.More && len(line.Text) <= limit {
+		return line, err
+	}
+	r.long = r.long[:0]
+	for p := line; ; {
+		if len(r.long)+len(p.Text) > limit {
+			r.again, r.err = nil, fmt.Errorf("line %d is longer than the limit of %d MiB", line.Line, limit>>20)
+			return Piece{}, r.err
+		}
+		if r.long = Append(r.long, p.Text, limit); !p.More {
+			return Piece{Line: line.Line, Text: r.long, End: p.End}, nil
+		}
+		if p, err = r.Piece(); err != nil && !errors.Is(err, io.EOF) {
+			return Piece{}, err
+		}
+	}
+}
+
+// Append is append for a buffer that never exceeds limit, and that may come close to it.
+func Append(buffer, text []byte, limit int) []byte {
+	if n := len(buffer) + len(text); n > cap(buffer) && n > longLine {
+		buffer = append(make([]byte, 0, limit), buffer...)
+	}
+	return append(buffer, text...)
+}
+
+// Check returns an error if text, which r has delivered, was not valid in the file's encoding.
+func (r *Reader) Check(text []byte) error {
+	if r.charset.name == Raw || utf8.Valid(text) {
+		return nil
+	}
+	return fmt.Errorf("it is not valid %s", cmp.Or(r.charset.name, "UTF-8 or Windows-1252"))
+}
+
+// Guessed returns the first line that was read as Windows-1252 for want of a better guess, or 0.
+func (r *Reader) Guessed() int64 { return r.charset.guessedAt }
+
+// ReadAll returns a small file as UTF-8 with LF line ends. It fails beyond limit bytes.
+func ReadAll(in io.Reader, limit int) ([]byte, error) {
+	r, err := NewReader(in, "")
+	if err != nil {
+		return nil, err
+	}
+	var all []byte
+	for {
+		line, err := r.Line(limit)
+		if errors.Is(err, io.EOF) {
+			return all, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		if err := r.Check(line.Text); err != nil {
+			return nil, fmt.Errorf("line %d: %w; save the file as UTF-8", line.Line, err)
+		}
+		if all = append(append(all, line.Text...), '\n'); len(all) > limit {
+			return nil, fmt.Errorf("line %d: the file is larger than the limit of %d MiB", line.Line, limit>>20)
+		}
+	}
+}
+
+// IsFence reports whether a line opens or closes a code block of Markdown, as in a file that was
+// copied from a page or a chat.
+func IsFence(line []byte) bool {
+	rest, ok := bytes.CutPrefix(line, []byte("```"))
+	return ok && len(bytes.TrimFunc(rest, func(r rune) bool { return r == ' ' || 'a' <= r && r <= 'z' })) == 0
+}
