@@ -5,8 +5,11 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"math"
 	"time"
+	"unicode"
+	"unicode/utf16"
 	"unicode/utf8"
 )
 
@@ -113,14 +116,40 @@ func appendMember(buf []byte, name string, value any) []byte {
 
 // appendJSON appends the encoding of value, or null if it has none, such as NaN. Earlier rows have
 // been written by then, so failing would leave an unfinished object.
-func appendJSON(buf []byte, value any) []byte {
+func appendJSON(buf []byte, value any) []byte { return AppendSafeJSON(buf, encodeJSON(value)) }
+
+// AppendSafeJSON appends encoded JSON with escapes for the characters that a terminal would obey or
+// hide. JSON itself requires them only below U+0020.
+func AppendSafeJSON(buf, text []byte) []byte {
+	for i := 0; i < len(text); i++ {
+		if text[i] < unicode.MaxASCII {
+			continue
+		}
+		r, size := utf8.DecodeRune(text[i:])
+		if !isHidden(r) {
+			i += size - 1
+			continue
+		}
+		buf = append(buf, text[:i]...)
+		for _, unit := range utf16.AppendRune(nil, r) {
+			buf = fmt.Appendf(buf, `\u%04x`, unit)
+		}
+		text, i = text[i+size:], -1
+	}
+	return append(buf, text...)
+}
+
+// isHidden is true of controls, and of format characters such as those that reverse the text.
+func isHidden(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp) }
+
+func encodeJSON(value any) []byte {
 	var text bytes.Buffer
 	e := json.NewEncoder(&text)
 	e.SetEscapeHTML(false) // "help <command>" is to be read by people, too
 	if err := e.Encode(value); err != nil {
-		return append(buf, "null"...)
+		return []byte("null")
 	}
-	return append(buf, bytes.TrimSuffix(text.Bytes(), []byte("\n"))...)
+	return bytes.TrimSuffix(text.Bytes(), []byte("\n"))
 }
 
 // jsonValue gives what stands for a value in JSON. Keys and values are objects:

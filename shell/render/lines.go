@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-	"unicode"
 	"unicode/utf8"
 )
 
@@ -113,9 +112,17 @@ func appendCSVRow(p *Printer, buf []byte, columns []Column, row []any, first boo
 	}
 	cells := make([]string, len(row))
 	for i, value := range row {
-		cells[i] = p.cell(value)
+		cells[i] = p.csvCell(value)
 	}
 	return appendCSV(buf, cells)
+}
+
+// csvCell is cell, made safe for spreadsheets.
+func (p *Printer) csvCell(value any) string {
+	if b, ok := value.(Bytes); ok && cmp.Or(p.Bytes, Quoted) == Quoted {
+		return CSVField(b)
+	}
+	return defuse(p.cell(value))
 }
 
 // appendCSV appends one row. A single empty cell is quoted, because readers skip blank lines.
@@ -161,11 +168,14 @@ func appendYAMLRow(_ *Printer, buf []byte, columns []Column, row []any, _ bool) 
 
 // appendYAML writes JSON, which is YAML once the characters are escaped that only JSON allows.
 func appendYAML(buf []byte, value any) []byte {
-	for _, r := range string(appendJSON(nil, jsonValue(value))) {
-		if unicode.IsControl(r) || r == 0xfeff || r == 0xfffe || r == 0xffff {
-			buf = fmt.Appendf(buf, `\u%04x`, r)
-		} else {
+	for _, r := range string(encodeJSON(jsonValue(value))) {
+		switch {
+		case !isHidden(r) && r != 0xfffe && r != 0xffff:
 			buf = utf8.AppendRune(buf, r)
+		case r > 0xffff: // YAML has no surrogate pairs
+			buf = fmt.Appendf(buf, `\U%08x`, r)
+		default:
+			buf = fmt.Appendf(buf, `\u%04x`, r)
 		}
 	}
 	return buf
