@@ -46,6 +46,7 @@ type Options struct {
 	File      string // -f
 	Variables map[string]string
 	KeepGoing bool
+	Encoding  string // of a script; empty = detected
 }
 
 // longestShown is what a terminal shows of one value; pipes get all of it.
@@ -114,7 +115,7 @@ func Run(ctx context.Context, o Options) int {
 	}
 	ctx, stop := interruptible(ctx)
 	defer stop()
-	script := repl.Options{Name: "stdin", Variables: o.Variables, KeepGoing: o.KeepGoing}
+	script := repl.Options{Name: "stdin", Variables: o.Variables, KeepGoing: o.KeepGoing, Encoding: o.Encoding}
 	switch {
 	case o.Command != "":
 		s.Stdin, script.Name = os.Stdin, "-e"

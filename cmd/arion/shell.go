@@ -169,6 +169,7 @@ func newShell(s *shellFlags) *cobra.Command {
 	var run, file string
 	var variables []string
 	var keepGoing bool
+	var encoding string
 	cmd := &cobra.Command{
 		Use:   "shell",
 		Short: "Work with tables and records, at a prompt or in scripts",
@@ -190,7 +191,7 @@ out, 4 not found or condition not met, 5 refused, 6 busy, 7 in doubt,
 			if err != nil {
 				return err
 			}
-			o.Command, o.File, o.KeepGoing = run, file, keepGoing
+			o.Command, o.File, o.KeepGoing, o.Encoding = run, file, keepGoing, encoding
 			if o.Variables, err = parseVariables(variables); err != nil {
 				return err
 			}
@@ -204,6 +205,7 @@ out, 4 not found or condition not met, 5 refused, 6 busy, 7 in doubt,
 	f.StringVarP(&file, "file", "f", "", "file of commands to run")
 	f.StringArrayVar(&variables, "var", nil, "what ${name} stands for in a script, name=value; repeatable")
 	f.BoolVar(&keepGoing, "keep-going", false, "go on after an error; the first one is the exit status")
+	f.StringVar(&encoding, "encoding", "", "encoding of a script, such as windows-1251, or raw to keep its bytes; default: detected")
 	cmd.MarkFlagsMutuallyExclusive("execute", "file")
 	return cmd
 }

@@ -3,7 +3,7 @@
 package repl
 
 import (
-	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -11,6 +11,8 @@ import (
 	"io"
 	"strings"
 
+	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
@@ -18,7 +20,7 @@ import (
 
 // maxLine bounds one command with its continuation lines: a value of the
 // largest size, every byte written as \xHH, still fits.
-const maxLine = 5 * parse.MaxFile
+const maxLine = 4*setting.LargestValue + 1<<20
 
 // inline is the name of commands given on the command line: they have no place
 // worth telling.
@@ -29,6 +31,7 @@ type Options struct {
 	Name      string            // for messages: a file name or "-e"
 	Variables map[string]string // what ${name} stands for; nil = nothing is replaced
 	KeepGoing bool              // run what comes after an error
+	Encoding  string            // as textfile.NewReader takes it
 }
 
 // place names a line in errors.
@@ -44,7 +47,14 @@ func (o Options) place(line int) string {
 // stop the script, and count as its status when they come last. With KeepGoing
 // the first error is the status.
 func Script(ctx context.Context, s *command.Session, o Options, r io.Reader) int {
-	lines := newLines(r, o.Variables)
+	if o.Name == inline {
+		o.Encoding = textfile.Raw // the system's shell has passed the bytes that are meant
+	}
+	in, err := textfile.NewReader(r, o.Encoding)
+	if err != nil {
+		return s.Complain(o.Name+": "+err.Error(), "")
+	}
+	lines := &lines{in: in, options: o, warnings: s.Printer.Err}
 	s.More = func(string) (string, error) { return lines.next() }
 	s.Variables = o.Variables
 	defer func() { s.At, s.Variables, s.Queued = "", nil, nil }()
@@ -61,7 +71,7 @@ func Script(ctx context.Context, s *command.Session, o Options, r io.Reader) int
 		case err != nil:
 			status = syntaxError(s, fmt.Sprintf("%s:%d", o.Name, lines.number), text, err)
 			// A read error would repeat for ever, so it ends even a script that keeps going.
-			if !o.KeepGoing || lines.scanner.Err() != nil {
+			if !o.KeepGoing || lines.broken {
 				return cmp.Or(failed, status)
 			}
 			failed = cmp.Or(failed, status)
@@ -86,45 +96,74 @@ func Script(ctx context.Context, s *command.Session, o Options, r io.Reader) int
 // lines reads a script one command at a time, so that a pipe is run as it arrives. Commands that
 // ask for more input read from it too, which keeps number, that of the last line read, correct.
 type lines struct {
-	scanner   *bufio.Scanner
-	variables map[string]string
-	number    int
-}
-
-func newLines(r io.Reader, variables map[string]string) *lines {
-	scanner := bufio.NewScanner(r)
-	scanner.Buffer(nil, maxLine)
-	return &lines{scanner: scanner, variables: variables}
+	in       *textfile.Reader
+	options  Options
+	warnings io.Writer
+	number   int
+	end      string // of the last line read
+	broken   bool   // nothing more can be read
 }
 
 func (l *lines) next() (string, error) {
-	// After a read error the scanner hands out the half line that it has.
-	if !l.scanner.Scan() || l.scanner.Err() != nil {
-		return "", cmp.Or(l.scanner.Err(), io.EOF)
+	line, err := l.in.Line(maxLine)
+	if errors.Is(err, io.EOF) {
+		return "", err
 	}
-	l.number++
-	return l.scanner.Text(), nil
+	l.number, l.end = l.number+1, line.End
+	if err == nil {
+		if err = l.in.Check(line.Text); err != nil {
+			err = fmt.Errorf("%w; --encoding names another encoding, or raw to keep the bytes", err)
+		}
+	}
+	if l.broken = err != nil; l.broken {
+		return "", err
+	}
+	if l.in.Guessed() == line.Line {
+		_, _ = fmt.Fprintf(l.warnings, "warning: %s: the script is not UTF-8 and is read as Windows-1252; --encoding names another encoding, or raw to keep the bytes\n",
+			render.SafeText(l.options.place(l.number)))
+	}
+	return string(line.Text), nil
 }
 
 // commands reads the next line and as many more as its quotes ask for.
 func (l *lines) commands() (text string, commands [][]parse.Word, err error) {
 	text, err = l.next()
-	if err != nil {
+	if err != nil || len(text) < 20 && textfile.IsFence([]byte(text)) {
 		return "", nil, err
 	}
 	for {
-		commands, err = parse.Expand(text, l.variables)
+		commands, err = parse.Expand(text, l.options.Variables)
 		if !errors.Is(err, parse.ErrIncomplete) {
 			return text, commands, err
 		}
-		more, end := l.next()
-		if errors.Is(end, io.EOF) {
-			return text, nil, &parse.SyntaxError{At: len(text), Text: "a quote is open at the end"}
+		if text, err = l.continued(text); err != nil {
+			return text, nil, err
 		}
-		if end != nil {
-			return text, nil, end
+	}
+}
+
+// continued adds lines to an incomplete command, up to the first that can complete it.
+func (l *lines) continued(text string) (string, error) {
+	all := []byte(text)
+	for quoted := !strings.HasSuffix(text, `\`); ; {
+		joint := "\n"
+		if l.end == "\r" && !bytes.HasSuffix(all, []byte(`\`)) { // a part of a quoted value
+			joint = l.end
 		}
-		text += "\n" + more
+		more, err := l.next()
+		if errors.Is(err, io.EOF) {
+			return string(all), &parse.SyntaxError{At: len(all), Text: "a quote is open at the end"}
+		}
+		if err != nil {
+			return text, err
+		}
+		if l.broken = len(all)+len(more) > maxLine; l.broken {
+			return text, fmt.Errorf("the command is longer than the limit of %d MiB", maxLine>>20)
+		}
+		all = append(textfile.Append(all, []byte(joint), maxLine+1), more...)
+		if !quoted || strings.ContainsAny(more, `"'\`) {
+			return string(all), nil
+		}
 	}
 }
 
