@@ -33,6 +33,7 @@ type Verifier struct {
 	mu       sync.Mutex
 	provider auth.Provider
 	client   *http.Client
+	keys     *lastKeys
 	tokens   *oidc.IDTokenVerifier
 	err      error     // of the last discovery
 	next     time.Time // of the next one
@@ -56,7 +57,7 @@ func (v *Verifier) Verify(p auth.Provider, token string) (auth.Identity, error) 
 	switch confirmed, said := claims["email_verified"]; {
 	case user == "":
 		return auth.Identity{}, fmt.Errorf("the token lacks the claim %q", p.UserClaim)
-	case p.UserClaim == "email" && said && confirmed != true:
+	case p.UserClaim == "email" && said && confirmed != true && confirmed != "true": // some providers send a string
 		return auth.Identity{}, fmt.Errorf("the provider has not verified the address %q", user)
 	}
 	return auth.Identity{User: user, Groups: names(claims[p.GroupsClaim]), Expiry: verified.Expiry}, nil
@@ -76,18 +77,19 @@ func names(claim any) (all []string) {
 }
 
 // discover returns the token verifier for p, and builds a new one every keysLife. If that fails the
-// old one stays in use. The lock is held during the request, so concurrent logins wait for a single
-// discovery.
+// old one stays in use, and if only the keys cannot be fetched, the new one gets the last ones. The
+// lock is held during the request, so concurrent logins wait for a single discovery.
 func (v *Verifier) discover(p auth.Provider) (*oidc.IDTokenVerifier, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if p != v.provider {
 		v.provider, v.client, v.tokens, v.next = p, newClient(p.Authority), nil, time.Time{}
+		v.keys = new(lastKeys)
 	}
 	if time.Now().After(v.next) {
 		var found *oidc.Provider
 		if found, v.err = oidc.NewProvider(oidc.ClientContext(context.Background(), v.client), p.Issuer); v.err == nil {
-			v.tokens = found.Verifier(&oidc.Config{ClientID: p.Audience})
+			v.tokens = found.VerifierContext(oidc.ClientContext(context.Background(), v.keys.client(v.client)), &oidc.Config{ClientID: p.Audience})
 		}
 		if v.next = time.Now().Add(keysLife); v.tokens == nil {
 			v.next = time.Now().Add(fetchEvery)
