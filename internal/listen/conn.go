@@ -55,6 +55,7 @@ func (c *conn) handOver(f Front, nc net.Conn, first []byte) {
 	if c.srv.isClosing() {
 		s.Stop() // perhaps it was the greeting that was told to
 	}
+	defer c.endWithCertificate(nc, s)()
 	s.Run()
 }
 

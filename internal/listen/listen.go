@@ -68,12 +68,13 @@ const (
 	// MadeRoom: the connection was idle and was closed to admit a new one.
 	MadeRoom Reason = "resting"
 
-	tooMany         Reason = "too_many" // no room, and no idle connection to close
-	unknownProtocol Reason = "magic"    // first bytes of no protocol spoken here
-	noTLS           Reason = "tls"      // a TLS hello on a plain port, or a handshake that failed
-	plain           Reason = "plain"    // no TLS, where it is required
-	timedOut        Reason = "timeout"  // the first bytes did not arrive in time
-	gone            Reason = "peer"     // closed before it said anything
+	tooMany         Reason = "too_many"    // no room, and no idle connection to close
+	unknownProtocol Reason = "magic"       // first bytes of no protocol spoken here
+	noTLS           Reason = "tls"         // a TLS hello on a plain port, or a handshake that failed
+	plain           Reason = "plain"       // no TLS, where it is required
+	timedOut        Reason = "timeout"     // the first bytes did not arrive in time
+	expired         Reason = "certificate" // the client's has ended
+	gone            Reason = "peer"        // closed before it said anything
 )
 
 // Options of a Server.
@@ -82,6 +83,7 @@ type Options struct {
 	TLS         *tls.Config           // nil: no connection may begin with TLS
 	RefusePlain bool                  // TCP connections must begin with TLS
 	PlainPort   int                   // a local port that is exempt from that, and has the first front only; 0: none
+	Lasting     func(net.Conn) bool   // connections that may outlive their certificate; nil: none
 	MaxConns    int                   // required; a quarter of the descriptors is kept for files whatever it is
 	Nodes       *admission.Nodes      // some connections are kept for them; may be nil
 	Log         *logrus.Entry         // nil discards

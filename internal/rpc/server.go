@@ -65,6 +65,8 @@ func (s *Server) listen() *listen.Server {
 	return listen.New(listen.Options{
 		Fronts: fronts, TLS: o.TLS, RefusePlain: o.RefusePlain, PlainPort: o.AnonymousPort,
 		MaxConns: o.MaxConns, Nodes: o.Nodes, Log: o.Log, Registerer: o.Registerer,
+		// Servers whose certificates have all run out keep their cluster going until these are renewed.
+		Lasting: func(nc net.Conn) bool { return o.Guard.Connected(nc).Node() },
 	})
 }
 
