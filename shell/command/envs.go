@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -77,7 +78,7 @@ func runSetEnvs(ctx context.Context, c *verbRun) error {
 	if err := checkEnvs(envs); err != nil {
 		return err
 	}
-	return c.onEnvs(ctx, "set "+describeEnvs(envs), false, func(ctx context.Context, a *admin.Admin, table string) error {
+	return c.onEnvs(ctx, "set "+describeEnvs(envs), nil, false, func(ctx context.Context, a *admin.Admin, table string) error {
 		if err := a.SetEnvs(ctx, table, envs); err != nil {
 			return err
 		}
@@ -87,7 +88,8 @@ func runSetEnvs(ctx context.Context, c *verbRun) error {
 
 func runDelEnvs(ctx context.Context, c *verbRun) error {
 	keys := c.texts(0)
-	return c.onEnvs(ctx, "delete "+strings.Join(keys, ", "), false, func(ctx context.Context, a *admin.Admin, table string) error {
+	named := func(key string) bool { return slices.Contains(keys, key) }
+	return c.onEnvs(ctx, "delete "+strings.Join(keys, ", "), named, false, func(ctx context.Context, a *admin.Admin, table string) error {
 		hint, err := a.DelEnvs(ctx, table, keys...)
 		return c.envsGone("del app envs succeed", hint, err)
 	})
@@ -109,7 +111,8 @@ func runClearEnvs(ctx context.Context, c *verbRun) error {
 	if prefix != "" {
 		what += " below " + quoted(prefix)
 	}
-	return c.onEnvs(ctx, what, true, func(ctx context.Context, a *admin.Admin, table string) error {
+	below := func(key string) bool { return prefix == "" || strings.HasPrefix(key, prefix+".") }
+	return c.onEnvs(ctx, what, below, true, func(ctx context.Context, a *admin.Admin, table string) error {
 		hint, err := a.ClearEnvs(ctx, table, prefix)
 		return c.envsGone("clear app envs succeed", hint, err)
 	})
@@ -128,19 +131,61 @@ func (c *verbRun) envsGone(text, hint string, err error) error {
 }
 
 // onEnvs runs f as a change to the settings of the current table. what begins the sentence of the
-// plan. If naming is set, an interactive user must confirm by typing the table's name.
-func (c *verbRun) onEnvs(ctx context.Context, what string, naming bool, f func(ctx context.Context, a *admin.Admin, table string) error) error {
+// plan. deletes, unless nil, selects the settings that go; the plan then names the work that ends with
+// them, and so does a remark afterwards. If naming is set, an interactive user must confirm by typing
+// the table's name.
+func (c *verbRun) onEnvs(ctx context.Context, what string, deletes func(key string) bool, naming bool, f func(ctx context.Context, a *admin.Admin, table string) error) error {
 	table := c.session.Table
 	if table == "" {
 		return usagef("no table is in use; say: use <table>")
 	}
+	ends := ""
 	look := func(ctx context.Context, a *admin.Admin) (plan, error) {
 		t, err := a.GetTable(ctx, table)
 		p := plan{act: what + " of table " + quoted(table), radius: fmt.Sprintf("%d partitions", t.Partitions)}
+		if ends = strings.Join(endsWith(t.Envs, deletes), "; "); ends != "" {
+			p.radius += "; this ends " + ends
+		}
 		if naming {
 			p.object = table
 		}
 		return p, err
 	}
-	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error { return f(ctx, a, table) })
+	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+		err := f(ctx, a, table)
+		if err == nil && ends != "" {
+			c.say("this has ended %s", ends)
+		}
+		return err
+	})
+}
+
+// endsWith names the work and the protection that a table loses with the settings that deletes
+// selects. Setting them again does not bring back what was missed meanwhile.
+func endsWith(envs map[string]string, deletes func(key string) bool) (ends []string) {
+	v, _ := setting.Parse(envs) // what does not parse is not in force
+	goes := func(key string) bool { return deletes != nil && deletes(key) }
+	for _, d := range v.Duplicates {
+		if goes(setting.DuplicateTo) {
+			ends = append(ends, fmt.Sprintf("the duplication to %s of %s", quoted(d.Table), strings.Join(d.Metas, ",")))
+		}
+	}
+	if kept := v.Changes.Keep > 0; kept && v.Changes.Archive != "" && (goes(setting.ArchiveChanges) || goes(setting.KeepChanges)) {
+		ends = append(ends, "the archive of changes in "+v.Changes.Archive)
+	}
+	if v.Changes.Keep > 0 && goes(setting.KeepChanges) {
+		ends = append(ends, "the change feed")
+	}
+	for _, index := range v.Indexes {
+		if goes(setting.IndexesName) {
+			ends = append(ends, "the index "+quoted(index.Name))
+		}
+	}
+	if rule := envs[setting.DenyClients]; rule != "" && goes(setting.DenyClients) {
+		ends = append(ends, "the denial "+rule)
+	}
+	if v.Audit.Covers(true) && goes(setting.AuditName) {
+		ends = append(ends, "the audit log")
+	}
+	return ends
 }
