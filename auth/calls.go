@@ -57,6 +57,7 @@ var Calls = map[string]Need{
 	frame.RPCArionRange:     {OnTable, Read},
 
 	frame.RPCQueryConfig:              {OnTable, 0},
+	frame.RPCArionMetas:               {OnTable, 0}, // on whichever table
 	frame.RPCCreateApp:                {OnTable, Create},
 	frame.RPCDropApp:                  {OnTable, Drop},
 	frame.RPCRecallApp:                {OnTable, Create},

@@ -115,6 +115,8 @@ type pendingCall struct {
 	// sameCount, if not 0, is the partition count for which the request was built. If the routing
 	// shows another count, the call fails with errRecount instead of being misrouted.
 	sameCount int32
+	// pin is set if the call is one of several that must go to the same table.
+	pin *pin
 
 	start    wheel.Time
 	deadline wheel.Time
@@ -247,6 +249,10 @@ func (c *pendingCall) dispatchAndUnlock(now wheel.Time) {
 		return
 	}
 	c.snap = snap
+	if !c.pin.admits(snap.Number) {
+		c.failAndUnlock(ErrTableReplaced)
+		return
+	}
 	if (c.sameCount != 0 && c.sameCount != snap.Count) || c.fixed >= snap.Count {
 		c.failAndUnlock(errRecount)
 		return
@@ -295,7 +301,7 @@ func (c *pendingCall) sendLocked(now wheel.Time) error {
 // time left until the deadline, at least 1 ms.
 func (c *pendingCall) address(now wheel.Time) frame.Route {
 	left := max(1, time.Duration(c.deadline-now).Milliseconds())
-	return frame.Route{TableID: c.snap.TableID, Partition: c.placed, Hash: c.hash, TimeoutMS: int32(min(left, 1<<30))}
+	return frame.Route{TableID: c.snap.TableID, Partition: c.placed, Hash: c.hash, TimeoutMS: int32(min(left, 1<<30)), NameTag: c.snap.NameTag}
 }
 
 // nextWake is when a call that was sent needs attention.
@@ -320,6 +326,10 @@ func (c *pendingCall) OnReply(attempt uint32, r mux.Reply) {
 		c.hedge.conn = nil
 	} else {
 		c.primary.conn = nil
+	}
+	if r.OK() && !c.pin.answered(c.snap.Number) { // a parallel call was answered by another table
+		c.failAndUnlock(ErrTableReplaced)
+		return
 	}
 	if r.OK() {
 		c.own = r.Own

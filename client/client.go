@@ -54,7 +54,8 @@ type Client struct {
 
 // Open connects to the cluster whose meta servers listen at metas ("host:port").
 // It returns as soon as one of them has answered anything, and fails if none
-// does before ctx ends or, without a deadline, within the meta time-out.
+// does before ctx ends or, without a deadline, within the meta time-out. From then on
+// the client finds meta servers that replace these by itself.
 func Open(ctx context.Context, metas []string, opts ...Option) (*Client, error) {
 	cfg := defaults()
 	for _, o := range opts {
@@ -71,6 +72,7 @@ func Open(ctx context.Context, metas []string, opts ...Option) (*Client, error) 
 		c.Close()
 		return nil, fmt.Errorf("open client: %w", err)
 	}
+	c.wg.Go(func() { c.metas.Follow(c.ctx) })
 	return c, nil
 }
 
@@ -203,6 +205,11 @@ func (c *Client) MetaCall(ctx context.Context, rpc string, arg, reply Message, r
 	}
 	return c.metas.Call(ctx, rpc, arg, reply, repeatable, outcome)
 }
+
+// MetaServers asks the cluster where its meta servers are now, and returns the addresses of those
+// that answer, for a program that keeps them for its next Open. It returns nil if no server tells,
+// as those of Apache Pegasus do not.
+func (c *Client) MetaServers(ctx context.Context) []string { return c.metas.Learn(ctx) }
 
 // QueryRouting asks a meta server for the routing of a table, as it is now.
 func (c *Client) QueryRouting(ctx context.Context, table string) (*admin.QueryCfgResponse, error) {

@@ -64,7 +64,8 @@ type cursorData struct {
 	Options ScanOptions
 	Slots   key.Slots // that an unordered scanner goes through
 	Place   place
-	Ended   bool `json:",omitempty"`
+	Ended   bool  `json:",omitempty"`
+	Number  int64 `json:",omitempty"` // of the table, see pin
 }
 
 // Cursor gives the present place. Records that were fetched and not delivered yet
@@ -73,7 +74,7 @@ func (s *Scanner) Cursor() Cursor {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return Cursor(encodeCursor(cursorData{cursorHead: cursorHead{cursorFormat, s.t.name}, Ordered: s.ordered, HashKey: s.hashKey,
-		Bounds: s.bounds, Options: s.o, Slots: s.slots, Place: s.delivered, Ended: s.ended}))
+		Bounds: s.bounds, Options: s.o, Slots: s.slots, Place: s.delivered, Ended: s.ended, Number: s.pin.number.Load()}))
 }
 
 // ResumeScan makes a scanner that goes on at a cursor of this table.
@@ -82,7 +83,8 @@ func (t *Table) ResumeScan(c Cursor) (*Scanner, error) {
 	if err := decodeCursor(string(c), t.name, &d); err != nil {
 		return nil, invalid("scan", t.name, "cursor: %w", err)
 	}
-	s := &Scanner{t: t, o: d.Options, ordered: d.Ordered, hashKey: d.HashKey, bounds: d.Bounds, slots: d.Slots, ended: d.Ended}
+	s := &Scanner{t: t, pin: new(pin), o: d.Options, ordered: d.Ordered, hashKey: d.HashKey, bounds: d.Bounds, slots: d.Slots, ended: d.Ended}
+	s.pin.number.Store(d.Number)
 	s.beginAt(d.Place)
 	s.at.over = d.Ended
 	return s, nil

@@ -52,7 +52,7 @@ func (w *rangeDeleter) delete(rows []Row) {
 	for i := range rows {
 		keys[i] = rows[i].SortKey
 	}
-	w.s.t.multiDel(w.hashKey, keys).startPart(w.ctx, byClient, func(_ nothing, err error) {
+	w.s.t.multiDel(w.hashKey, keys).pinned(w.s.pin).startPart(w.ctx, byClient, func(_ nothing, err error) {
 		if err != nil {
 			w.end(err)
 			return

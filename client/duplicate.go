@@ -23,6 +23,8 @@ type Duplicated struct {
 	History uint64    // another one says that it may lack what it had before
 	Known   uint64    // version up to which the sender has what was written there
 	Next    []byte    // of a part of a copy: the key to go on with, empty if it is done
+	// Restored says that the table was made from a backup.
+	Restored bool
 }
 
 // ErrShardSplit: the shard no longer has all that a request is about.
@@ -52,7 +54,7 @@ func decodeDuplicated(c *pendingCall, body []byte) (Duplicated, error) {
 	case code.OK:
 		return Duplicated{
 			Table: uint64(resp.Table), Slots: key.Slots{From: uint32(resp.FirstSlot), To: uint32(resp.EndSlot)},
-			History: uint64(resp.History), Known: uint64(resp.Known), Next: clone(resp.CopyNext),
+			History: uint64(resp.History), Known: uint64(resp.Known), Next: clone(resp.CopyNext), Restored: resp.Restored != nil && *resp.Restored,
 		}, nil
 	case code.ChildRegistered:
 		return Duplicated{}, ErrShardSplit

@@ -262,6 +262,8 @@ func (c *pendingCall) errorLocked(err error) *Error {
 		if e.Kind == ErrTooLarge {
 			e.Cause = fmt.Errorf("the request has %d bytes, and the table's %s is smaller", len(c.frame), setting.MaxValueSize)
 		}
+	case errors.Is(err, ErrTableReplaced):
+		e.Kind, e.Class, e.Cause = ErrTableNotFound, code.ClassPermanent, err
 	case err == ErrOverloaded:
 		e.Kind, e.Class = err, code.ClassRetryHere
 	case err == mux.ErrSlow:

@@ -62,6 +62,8 @@ type Row struct {
 type Scanner struct {
 	t *Table
 	o ScanOptions
+	// pin is shared by the scanners that are made together.
+	pin *pin
 	// hashKey and bounds are set for an ordered scanner.
 	ordered bool
 	hashKey []byte
@@ -129,7 +131,7 @@ func (t *Table) Scan(hashKey []byte, r Range, o ScanOptions) *Scanner {
 	if o.SortKeys.Type == NoFilter {
 		o.SortKeys = r.Filter
 	}
-	return &Scanner{t: t, o: o.owned(), ordered: true, hashKey: clone(hashKey),
+	return &Scanner{t: t, pin: new(pin), o: o.owned(), ordered: true, hashKey: clone(hashKey),
 		bounds: Range{Start: clone(r.Start), Stop: clone(r.Stop), StartExclusive: r.StartExclusive, StopInclusive: r.StopInclusive}}
 }
 
@@ -150,6 +152,7 @@ func (t *Table) UnorderedScanners(ctx context.Context, maxSplit int, o ScanOptio
 	for i := range n {
 		const all = key.SlotCount
 		scanners[i] = t.scanSlots(key.Slots{From: uint32(i * count / n * (all / count)), To: uint32((i + 1) * count / n * (all / count))}, o)
+		scanners[i].pin = scanners[0].pin
 	}
 	return scanners, nil
 }
@@ -167,7 +170,7 @@ func (t *Table) PartitionScanner(ctx context.Context, index int, o ScanOptions) 
 }
 
 func (t *Table) scanSlots(slots key.Slots, o ScanOptions) *Scanner {
-	s := &Scanner{t: t, o: o.owned(), slots: slots}
+	s := &Scanner{t: t, pin: new(pin), o: o.owned(), slots: slots}
 	s.beginAt(place{Slot: slots.From})
 	return s
 }

@@ -65,9 +65,9 @@ func (t *Table) Wipe(ctx context.Context, w Wipe) error {
 	if prefix, name := len(w.Prefix) > 0, len(w.SortKey) > 0; w.All == (prefix || name) || prefix && name {
 		return invalid(opWipe.name, t.name, "it takes exactly one of All, SortKey and Prefix")
 	}
-	arg := &arion.WipeRequest{Rule: rule.AppendTo(nil)}
+	arg, same := &arion.WipeRequest{Rule: rule.AppendTo(nil)}, new(pin)
 	for slot := uint32(0); slot < key.SlotCount; {
-		end, err := prepare(t, &opWipe, key.HashIn(uint16(slot)), frame.RPCArionWipe, arg, decodeWipe).wait(ctx)
+		end, err := prepare(t, &opWipe, key.HashIn(uint16(slot)), frame.RPCArionWipe, arg, decodeWipe).pinned(same).wait(ctx)
 		if err != nil {
 			return err
 		}

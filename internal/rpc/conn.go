@@ -185,6 +185,8 @@ func (c *conn) dispatch(n int, paid bool, now int64) closeReason {
 	case c.srv.opts.Guard.On() && c.refuses(r):
 	case err != nil:
 		r.Fail(code.InvalidParameters)
+	case c.srv.opts.Mux.misnamed(r):
+		r.Fail(code.ObjectNotFound)
 	case r.route.batch != nil:
 		c.gather(r)
 	default:

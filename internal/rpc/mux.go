@@ -12,6 +12,7 @@ type Handler func(*Request)
 type Mux struct {
 	handlers map[string]Handler
 	batched  map[string]BatchHandler
+	renamed  func(*Request) bool
 }
 
 // NewMux returns an empty Mux, which answers everything ERR_HANDLER_NOT_FOUND.
@@ -30,6 +31,13 @@ func (m *Mux) HandleBatch(name string, h BatchHandler) {
 	m.check(name, h == nil)
 	m.batched[name] = h
 }
+
+// CheckNames sets the test of requests that carry a frame.Header.NameTag, whatever their call. If it
+// reports that the table has another name, the request fails with ERR_OBJECT_NOT_FOUND, which makes
+// its client look the name up again.
+func (m *Mux) CheckNames(renamed func(*Request) bool) { m.renamed = renamed }
+
+func (m *Mux) misnamed(r *Request) bool { return r.NameTag != 0 && m.renamed != nil && m.renamed(r) }
 
 func (m *Mux) check(name string, missing bool) {
 	_, single := m.handlers[name]

@@ -89,6 +89,14 @@ func (g *Gate) Outdated(who *auth.Caller, table int32) bool {
 	return r != nil && r.Stale && g.guard.MayAnywhere(who, 0) // see Hidden
 }
 
+// Renamed reports whether a table has another name than the one that a client has found its id by,
+// of which nameTag is the tag. The name may belong to another table by now. For a caller without any
+// right it is false, so that the refusal which follows tells nothing about names.
+func (g *Gate) Renamed(who *auth.Caller, table int32, nameTag uint32) bool {
+	r := g.host.Route(table)
+	return r != nil && r.Table.NameTag != nameTag && g.guard.MayAnywhere(who, 0)
+}
+
 // Drop releases the cursor of a scan that its client has abandoned. An unknown cursor is ignored.
 // It checks no rights; see Allows.
 func (g *Gate) Drop(table, partition int32, id kv.Resume) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -14,6 +15,7 @@ type Table struct {
 	ID             int32
 	Number         int64 // random, unlike the id never that of another table
 	Name           string
+	NameTag        uint32 // frame.TagOf the name
 	PartitionCount int32
 	// Routes are the ids under which clients know the table, each with the partition
 	// count that goes with it.
@@ -31,7 +33,7 @@ type Table struct {
 // server, a hand-made catalog) keeps its default, and the error says which.
 func New(c *arion.TableConfig) (*Table, error) {
 	t := &Table{
-		ID: c.TableID, Number: c.Number, Name: c.Name, PartitionCount: c.PartitionCount, Routes: c.Routes,
+		ID: c.TableID, Number: c.Number, Name: c.Name, NameTag: frame.TagOf(c.Name), PartitionCount: c.PartitionCount, Routes: c.Routes,
 		Version: c.Version, Dropped: c.Dropped, ReplicaCount: c.ReplicaCount, Envs: c.Envs,
 	}
 	var err error
@@ -40,4 +42,11 @@ func New(c *arion.TableConfig) (*Table, error) {
 		return t, fmt.Errorf("table %s: %w", c.Name, err)
 	}
 	return t, nil
+}
+
+// Named returns the view with the name and the state of being dropped that n has.
+func (t *Table) Named(n *arion.TableName) *Table {
+	next := *t
+	next.Name, next.NameTag, next.Dropped = n.Name, frame.TagOf(n.Name), n.Dropped
+	return &next
 }

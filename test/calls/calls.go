@@ -108,5 +108,6 @@ var All = map[string]Call{
 	frame.RPCArionHoldings:     make2[arion.HoldingsRequest, arion.HoldingsResponse](),
 	frame.RPCArionMetaList:     make2[arion.MetaListRequest, arion.MetaListResponse](),
 	frame.RPCArionMetaLife:     make2[arion.MetaLifeRequest, arion.MetaLifeResponse](),
+	frame.RPCArionMetas:        make2[arion.MetasRequest, arion.MetasResponse](),
 	frame.RPCArionClock:        make2[arion.ClockRequest, arion.ClockResponse](),
 }

@@ -252,7 +252,7 @@ func (c *Cluster) Applied(rpc string) int {
 
 func sumLocked(m map[string]int, rpc string) (n int) {
 	for name, k := range m {
-		if matchName(rpc, name) && name != pingRPC {
+		if matchName(rpc, name) && !unprompted(name) {
 			n += k
 		}
 	}

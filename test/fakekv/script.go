@@ -9,6 +9,10 @@ import (
 
 const pingRPC = "RPC_ARION_PING"
 
+// unprompted reports whether clients make a call of their own accord. Such calls are not counted, and
+// only a Match with their full name selects them.
+func unprompted(rpc string) bool { return rpc == pingRPC || rpc == frame.RPCArionMetas }
+
 // Match selects calls. Zero fields match everything.
 type Match struct {
 	RPC       string // "GET", "SCAN" or a full name
@@ -95,7 +99,7 @@ func (m *Match) covers(c *Cluster, n *Node, h *frame.Header) bool {
 	if m.Node != nil && m.Node != n {
 		return false
 	}
-	if !matchName(m.RPC, h.Name) || (h.Name == pingRPC && m.RPC != pingRPC) {
+	if !matchName(m.RPC, h.Name) || (unprompted(h.Name) && m.RPC != h.Name) {
 		return false
 	}
 	if m.Table != "" {

@@ -146,6 +146,9 @@ func (q *inquiry) take(a answer) verdict {
 		q.metas.prefer(a.addr)
 		return v
 	}
+	if v.retry {
+		q.metas.troubled()
+	}
 	v.err = fmt.Errorf("meta %s: %w", a.addr, v.err)
 	if q.unanswered == nil && errors.Is(v.err, ErrUnanswered) {
 		q.unanswered = v.err

@@ -3,7 +3,8 @@
 //
 // Table caches the routing of one table as an immutable Snapshot, which calls read without a lock.
 // There is no periodic refresh. Metas sends both routing queries and administrative calls;
-// inquiry.go implements their failover between meta servers.
+// inquiry.go implements their failover between meta servers, and members.go finds those that have
+// replaced the ones that the client was given.
 package route
 
 import (
@@ -38,11 +39,17 @@ type Metas struct {
 	mu    sync.Mutex
 	addrs []string
 	first int // the one that answered last
+
+	// See members.go.
+	given   int           // the first so many of addrs came from the caller, and stay
+	cluster int64         // 0 = not known yet
+	servers []string      // some replica servers
+	trouble chan struct{} // signalled when a meta server has failed
 }
 
 // NewMetas makes the set; addrs must not be empty.
 func NewMetas(pool *mux.Pool, addrs []string) *Metas {
-	return &Metas{pool: pool, addrs: slices.Clone(addrs)}
+	return &Metas{pool: pool, addrs: slices.Clone(addrs), given: len(addrs), trouble: make(chan struct{}, 1)}
 }
 
 // order lists the servers, the preferred one first.
@@ -84,7 +91,7 @@ func (m *Metas) Call(ctx context.Context, rpc string, arg, result frame.Message,
 // Query asks for the routing of a table. A missing table is code.ObjectNotFound.
 func (m *Metas) Query(ctx context.Context, table string) (*admin.QueryCfgResponse, error) {
 	var got *admin.QueryCfgResponse
-	q := inquiry{metas: m, request: encode(ctx, frame.RPCQueryConfig, &admin.QueryCfgRequest{AppName: table}), hedge: true}
+	q := inquiry{metas: m, request: encode(ctx, frame.RPCQueryConfig, &admin.QueryCfgRequest{AppName: table, WantsNumber: new(true)}), hedge: true}
 	q.read = func(body []byte) verdict {
 		got = admin.NewQueryCfgResponse()
 		if err := wire.Decode(body, got); err != nil {
@@ -99,6 +106,7 @@ func (m *Metas) Query(ctx context.Context, table string) (*admin.QueryCfgRespons
 	if err != nil {
 		return nil, err
 	}
+	m.noteLeaders(got)
 	return got, nil
 }
 

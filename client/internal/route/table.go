@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/mux"
 	"github.com/arionkv/arion/kv/key"
 )
@@ -27,6 +28,10 @@ type Partition struct {
 type Snapshot struct {
 	TableID, Count int32
 	Partitions     []Partition
+	// Number tells this table from others that have had its name, and NameTag makes servers refuse
+	// requests once it has another name. Both are 0 if the meta server does not tell the number.
+	Number  int64
+	NameTag uint32
 }
 
 // Pick places a partition hash.
@@ -140,6 +145,9 @@ func (t *Table) snapshot(q *admin.QueryCfgResponse) (*Snapshot, error) {
 		return nil, fmt.Errorf("%w: routing with %d partitions", wire.ErrMalformed, q.PartitionCount)
 	}
 	s := &Snapshot{TableID: q.AppID, Count: q.PartitionCount, Partitions: make([]Partition, q.PartitionCount)}
+	if q.TableNumber != nil {
+		s.Number, s.NameTag = *q.TableNumber, frame.TagOf(t.name)
+	}
 	for _, p := range q.Partitions {
 		if p.Pid == nil || p.Pid.PartitionIndex < 0 || p.Pid.PartitionIndex >= s.Count {
 			return nil, fmt.Errorf("%w: routing of partition %v", wire.ErrMalformed, p.Pid)

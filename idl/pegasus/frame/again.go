@@ -34,11 +34,13 @@ type Route struct {
 	TableID, Partition int32
 	Hash               uint64
 	TimeoutMS          int32
+	NameTag            uint32 // see Header
 }
 
 // SetRoute fills in the header of a frame of version 0, and sets Header.Reroutes.
 func SetRoute(b []byte, r Route) {
 	binary.BigEndian.PutUint32(b[12:], reroutesMark)
+	binary.BigEndian.PutUint32(b[nameTagAt:], r.NameTag)
 	binary.BigEndian.PutUint32(b[24:], uint32(r.TableID))
 	binary.BigEndian.PutUint32(b[28:], uint32(r.Partition))
 	binary.BigEndian.PutUint32(b[32:], uint32(r.TimeoutMS))
@@ -54,6 +56,7 @@ func AppendBackup(dst, b []byte, r Route) []byte {
 
 func appendVersion1(dst, b []byte, r Route, h Header) []byte {
 	h.AppID, h.PartitionIndex, h.TimeoutMS, h.PartitionHash = r.TableID, r.Partition, r.TimeoutMS, r.Hash
+	h.NameTag = r.NameTag
 	w := binproto.Writer{Buf: dst}
 	at := h.beginTHFT1(&w)
 	w.Buf = append(w.Buf, b[thft0Len:]...)

@@ -109,6 +109,10 @@ type Header struct {
 	// and wants a refusal rather than to be forwarded. Arion's clients and servers set it.
 	Reroutes bool
 
+	// NameTag is the TagOf the name by which the sender has found AppID, or 0 if it does not tell.
+	// THFT version 0 carries it only together with Reroutes.
+	NameTag uint32
+
 	// Error is the error name of a reply.
 	Error string
 

@@ -79,6 +79,7 @@ const (
 	RPCArionHoldings     = "RPC_ARION_HOLDINGS"
 	RPCArionMetaList     = "RPC_ARION_META_LIST"
 	RPCArionMetaLife     = "RPC_ARION_META_LIFE"
+	RPCArionMetas        = "RPC_ARION_METAS"
 	RPCArionClock        = "RPC_ARION_CLOCK"
 	RPCArionBackup       = "RPC_ARION_BACKUP"
 
@@ -115,7 +116,7 @@ var knownNames = func() map[string]string {
 		RPCCLICall, RPCQueryDiskInfo, RPCReplicaDiskMigrate, RPCDetectHotkey, RPCAddNewDisk, RPCQueryReplicaInfo,
 		RPCQueryAppInfo, RPCNegotiation, RPCArionSync, RPCArionPoke, RPCArionChangeMember, RPCArionStatus, RPCArionHoldings,
 		RPCArionMetaList, RPCArionMetaLife, RPCArionClock, RPCArionPing, RPCArionBackup, RPCArionGet, RPCArionScan, RPCArionTxn, RPCArionWipe, RPCArionChanges, RPCArionDuplicate,
-		RPCArionUpdate, RPCArionRange, RPCArionLogin,
+		RPCArionUpdate, RPCArionRange, RPCArionLogin, RPCArionMetas,
 	} {
 		m[name] = name
 	}

@@ -95,7 +95,7 @@ func parseTHFTRequest(b []byte) (h Header, args []byte, err error) {
 }
 
 func thft0Header(b []byte) Header {
-	return Header{
+	h := Header{
 		Proto:          ProtoTHFT0,
 		AppID:          int32(binary.BigEndian.Uint32(b[24:])),
 		PartitionIndex: int32(binary.BigEndian.Uint32(b[28:])),
@@ -104,6 +104,10 @@ func thft0Header(b []byte) Header {
 		PartitionHash:  binary.BigEndian.Uint64(b[40:]),
 		Reroutes:       binary.BigEndian.Uint32(b[12:]) == reroutesMark,
 	}
+	if h.Reroutes {
+		h.NameTag = binary.BigEndian.Uint32(b[nameTagAt:])
+	}
+	return h
 }
 
 // readMeta reads a request_meta by hand: it is on the path of every java call,
@@ -136,6 +140,10 @@ func (h *Header) readMetaField(r *binproto.Reader, t thrift.TType, id int16) (er
 		h.PartitionHash = uint64(v)
 	case id == 5 && t == thrift.BOOL:
 		h.Backup, err = r.ReadBool(background)
+	case id == nameTagField && t == thrift.I32:
+		var v int32
+		v, err = r.ReadI32(background)
+		h.NameTag = uint32(v)
 	case id == traceField && t == thrift.STRING:
 		var b []byte
 		if b, err = r.Blob(); len(b) == len(TraceParent{}) {
@@ -170,12 +178,12 @@ func writeTHFTRequest(w *binproto.Writer, h *Header, arg Message) {
 
 // writeTHFT0 writes the header after the magic; the body length is set later.
 func (h *Header) writeTHFT0(w *binproto.Writer) {
-	b, crc := w.Buf, uint32(0)
+	b, crc, tag := w.Buf, uint32(0), uint32(0)
 	if h.Reroutes {
-		crc = reroutesMark
+		crc, tag = reroutesMark, h.NameTag
 	}
 	for _, v := range [...]uint32{
-		0, thft0Len, crc, 0, 0,
+		0, thft0Len, crc, 0, tag,
 		uint32(h.AppID), uint32(h.PartitionIndex), uint32(h.TimeoutMS), uint32(h.ThreadHash),
 	} {
 		b = binary.BigEndian.AppendUint32(b, v)
@@ -208,6 +216,10 @@ func (h *Header) writeMeta(w *binproto.Writer) {
 	if h.Trace != nil {
 		w.FieldHeader(thrift.STRING, traceField)
 		_ = w.WriteBinary(background, h.Trace[:])
+	}
+	if h.NameTag != 0 {
+		w.FieldHeader(thrift.I32, nameTagField)
+		_ = w.WriteI32(background, int32(h.NameTag))
 	}
 	w.Stop()
 }
