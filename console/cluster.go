@@ -99,7 +99,7 @@ func (v *visitor) cluster(w http.ResponseWriter, r *http.Request) {
 	asked, err := v.ask(r.Context())
 	if err != nil {
 		now := &ops.Cluster{At: time.Now()}
-		for _, addr := range v.metas {
+		for _, addr := range v.metas() {
 			now.Metas = append(now.Metas, &ops.Server{Addr: addr, Err: err})
 		}
 		answer(w, http.StatusOK, v.viewOf(now, now, r))

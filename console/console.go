@@ -51,9 +51,14 @@ type Console struct {
 // are made on first use. authority is the path of the cluster's CA certificate if the cluster
 // requires authentication. If it is empty, there is no login.
 func New(metas []string, authority string) *Console {
+	return Following(func() []string { return metas }, authority)
+}
+
+// Following is New for meta servers that may be replaced: each new connection asks for them.
+func Following(metas func() []string, authority string) *Console {
 	c := &Console{mux: http.NewServeMux(), logins: logins{metas: metas, authority: authority, visitors: map[string]*visitor{}}}
 	c.logins.open = func(ctx context.Context, proof command.Proof) (*client.Client, error) {
-		return client.Open(ctx, metas, proof.Options()...)
+		return client.Open(ctx, metas(), proof.Options()...)
 	}
 	pages, _ := fs.Sub(web, "web") // fails for a malformed name only
 	c.mux.Handle("GET "+Path, http.StripPrefix(Path, fresh(http.FileServerFS(pages))))

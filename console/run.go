@@ -194,7 +194,7 @@ func (v *visitor) session() *command.Session {
 	case s := <-v.sessions:
 		return s
 	default:
-		return &command.Session{Metas: v.metas, Proof: v.proof, Timeout: command.DefaultTimeout, Stdin: strings.NewReader("")}
+		return &command.Session{Metas: v.metas(), Proof: v.proof, Timeout: command.DefaultTimeout, Stdin: strings.NewReader("")}
 	}
 }
 

@@ -24,7 +24,7 @@ import (
 // of these, so the servers check each user's rights as for any other client. In a cluster without
 // authentication all requests use one anonymous visitor.
 type visitor struct {
-	metas    []string
+	metas    func() []string
 	proof    command.Proof
 	open     opener
 	looks    looks
@@ -79,7 +79,7 @@ func (v *visitor) connect(ctx context.Context) (*client.Client, error) {
 // ask returns a survey.Cluster that queries the servers over the visitor's connection.
 func (v *visitor) ask(ctx context.Context) (survey.Cluster, error) {
 	conn, err := v.connect(ctx)
-	return survey.Cluster{Admin: admin.New(conn), Metas: v.metas, Timeout: timeout}, err
+	return survey.Cluster{Admin: admin.New(conn), Metas: v.metas(), Timeout: timeout}, err
 }
 
 func (v *visitor) close() error {
@@ -114,7 +114,7 @@ var errNoLogin = errors.New("log in first")
 // Logins exist only in this process's memory, along with their passwords or tokens, which are
 // needed to reconnect. A cookie is thus valid on one server and until it restarts.
 type logins struct {
-	metas     []string
+	metas     func() []string
 	authority string // empty: everybody is let in
 	open      opener
 

@@ -306,6 +306,7 @@ func (s *Server) serve(deps Deps) {
 	mux := rpc.NewMux()
 	s.service.Register(mux)
 	s.service.DriveBulkLoads()
+	s.service.InviteNodes()
 	mux.Handle(frame.RPCArionMetaLife, s.rollback.accept)
 	s.rpc = s.node.Port(mux, s.http(deps))
 	go func() { s.served <- s.rpc.Serve(s.listener) }()

@@ -145,7 +145,9 @@ func rebuildMeta(ctx context.Context, out io.Writer, cfg *config.Config, from []
 func printNextSteps(out io.Writer, cfg *config.Config) {
 	self := cfg.RPCAddress()
 	fmt.Fprintf(out, "%s is the only meta server now. Next:\n"+
-		"1. Start it as usual, then look at everything: arion --meta %s doctor\n", self, self)
+		"1. Start it as usual, then look at everything: arion --meta %s doctor\n"+
+		"   Running replica servers find it within about ten seconds. One that was not running, or is of an earlier release,\n"+
+		"   needs this address in its meta.servers and a restart if it does not.\n", self, self)
 	others := slices.DeleteFunc(slices.Clone(cfg.Meta.Servers), func(a string) bool { return a == self })
 	if len(others) > 0 {
 		fmt.Fprintln(out, "2. Add the others one by one. Each starts with an empty directory and meta.join = true, after:")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,7 +49,7 @@ var (
 // While none of them answers, their last answer stays in use. It is safe for concurrent use.
 type routes struct {
 	pool  Caller
-	metas []string
+	metas func() []string
 	self  string              // address of this server
 	local func() []gate.Table // the ordered tables with a replica here
 
@@ -61,9 +62,12 @@ type routes struct {
 }
 
 func newRoutes(o Options) *routes {
-	r := &routes{pool: o.Pool, metas: o.Metas, self: o.Self, tables: map[int32]*cached[namespace]{}}
+	r := &routes{pool: o.Pool, metas: o.KnownMetas, self: o.Self, tables: map[int32]*cached[namespace]{}}
 	r.local = func() []gate.Table { return o.Gate.Tables(setting.ModelOrdered) }
 	r.names.fetch = r.fetchNames
+	if r.metas == nil {
+		r.metas = func() []string { return o.Metas }
+	}
 	return r
 }
 
@@ -75,12 +79,23 @@ func (r *routes) byName(ctx context.Context, name string, maxAge time.Duration) 
 		if err != nil {
 			return namespace{}, err
 		}
-		if n, err := r.route(t.ID).fresh(ctx, maxAge); err != nil || n.name == name {
+		route := r.route(t.ID)
+		n, err := route.fresh(ctx, maxAge)
+		if failed := route.failure(); err == nil && failed != nil && r.renamed(t.ID, name) {
+			return namespace{}, failed
+		}
+		if err != nil || n.name == name {
 			return n, err
 		}
 		maxAge = 0
 	}
 	return namespace{}, errNoNamespace
+}
+
+// renamed reports whether this node has the table under another name. While no meta server answers,
+// it still hears of renames from other replica servers, and the cached routes do not.
+func (r *routes) renamed(table int32, name string) bool {
+	return slices.ContainsFunc(r.local(), func(t gate.Table) bool { return t.ID == table && t.Name != name })
 }
 
 // byShard returns the namespace of a shard, or errNoNamespace if the table or the partition does
@@ -231,10 +246,10 @@ func (r *routes) fetchNames() (map[int32]gate.Table, error) {
 // the error code from result after a call.
 func (r *routes) askMetas(name string, arg, result frame.Message, verdict func() code.Code) error {
 	var failures []error
-	first := int(r.answering.Load())
-	for i := range r.metas {
-		at := (first + i) % len(r.metas)
-		addr := r.metas[at]
+	first, metas := int(r.answering.Load()), r.metas()
+	for i := range metas {
+		at := (first + i) % len(metas)
+		addr := metas[at]
 		bounded, cancel := context.WithTimeout(context.Background(), metaTimeout)
 		err := r.pool.Call(bounded, addr, name, arg, result)
 		cancel()

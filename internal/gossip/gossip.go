@@ -25,6 +25,7 @@ import (
 	"io"
 	"log"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -76,6 +77,7 @@ type Options struct {
 	BindAddr      string              // host:port, UDP and TCP; port 0 picks one
 	AdvertiseAddr string              // empty: BindAddr
 	Seeds         []string            // gossip addresses to join through; may contain this node
+	MoreSeeds     func() []string     // those that became known later; may be nil
 	Cluster       string              // packets of another cluster are dropped
 	// Keys returns the encryption keys, of 16, 24 or 32 bytes. The first is used for sending, and
 	// all are tried on what arrives. It is called every few seconds, so that keys can be rotated
@@ -274,7 +276,11 @@ func (g *Gossip) joinLoop(ctx context.Context) {
 func (g *Gossip) absentSeeds() []string {
 	there := g.members.addresses()
 	var out []string
-	for _, seed := range g.opts.Seeds {
+	seeds := g.opts.Seeds
+	if g.opts.MoreSeeds != nil {
+		seeds = slices.Compact(slices.Sorted(slices.Values(slices.Concat(seeds, g.opts.MoreSeeds()))))
+	}
+	for _, seed := range seeds {
 		host, port, err := hostPort(seed)
 		if err != nil || there[seed] || there[net.JoinHostPort(host, strconv.Itoa(port))] {
 			continue

@@ -23,6 +23,7 @@ import (
 	"github.com/arionkv/arion/internal/remotecmd"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/internal/whereabouts"
 )
 
 // Deps are what a server gets from its process.
@@ -123,13 +124,27 @@ func (n *Node) OpenGossip(self *arion.NodeEndpoint, onMember func(gossip.Member)
 	}
 	o := gossip.Options{
 		Endpoint: self, BindAddr: n.Config.GossipListen(), AdvertiseAddr: n.Config.GossipAddress(),
-		Seeds: seeds, Cluster: n.Config.Node.Cluster,
+		Seeds: seeds, MoreSeeds: n.learntSeeds, Cluster: n.Config.Node.Cluster,
 		Log: n.log("gossip"), Registerer: n.Registerer(), Nodes: &n.Peers, OnMember: onMember, OnReport: onReport,
 	}
 	if t := n.Trust; t.Certs != nil {
 		o.Keys, o.SendPlain, o.PlainToo = t.Certs.GossipKeys, !t.sends(), !t.Required()
 	}
 	return gossip.Open(o)
+}
+
+// Metas returns the addresses at which the meta servers may be: those that the server with these
+// settings has stored in its directory, and the configured ones.
+func Metas(cfg *config.Config) []string {
+	return whereabouts.Open(cfg.Node.Dir, cfg.Meta.Servers).Addresses()
+}
+
+// learntSeeds returns the gossip addresses of the meta servers that Metas finds.
+func (n *Node) learntSeeds() []string {
+	cfg := *n.Config
+	cfg.Meta.Servers = Metas(n.Config)
+	seeds, _ := cfg.GossipSeeds() // the configured ones remain
+	return seeds
 }
 
 // Pool makes the connections to other servers.

@@ -31,6 +31,7 @@ func (s *Service) registerInternal(mux *rpc.Mux) {
 		req.Reply(&arion.StatusResponse{Err: base.ErrorCodeOf(code.OK), Node: s.o.Self, Replicas: []*arion.ReplicaReport{s.catalogReport()}})
 	})
 	mux.Handle(frame.RPCArionMetaList, s.listMetas)
+	mux.Handle(frame.RPCArionMetas, s.tellMetas)
 	mux.Handle(frame.RPCArionClock, s.compareClock)
 	mux.Handle(frame.RPCNegotiation, func(req *rpc.Request) {
 		req.Reply(&admin.NegotiationResponse{Status: admin.NegotiationStatus_SASL_AUTH_DISABLE, Msg: base.NewBlob()})
@@ -145,6 +146,7 @@ func (s *Service) sync(ctx context.Context, q *arion.SyncRequest, came time.Time
 	if old := s.predecessor(state, state.Node(q.Node.NodeID)); old != nil {
 		r.Hint = s.tellUnmounted(q.Node, old)
 	}
+	r.Metas = s.metaServers()
 	s.copyFor(state, q, r)
 	return r
 }

@@ -61,6 +61,9 @@ func (s *Service) config(state *catalog.State, t *catalog.Table, q *admin.QueryC
 		Err: base.ErrorCodeOf(code.OK), AppID: t.Route().ID, PartitionCount: t.PartitionCount, IsStateful: true,
 		Partitions: []*admin.PartitionConfiguration{},
 	}
+	if q.WantsNumber != nil && *q.WantsNumber {
+		r.TableNumber = new(t.Number)
+	}
 	shards, known := t.ByPartition(), make([]*admin.PartitionConfiguration, len(t.Shards))
 	for _, i := range wanted(q.PartitionIndices, t.PartitionCount) {
 		shard := shards[i]

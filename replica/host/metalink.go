@@ -7,12 +7,14 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/clock"
+	"github.com/arionkv/arion/internal/whereabouts"
 )
 
 // syncTimeout bounds one SYNC with one meta server. A stalled meta server must
@@ -29,18 +31,27 @@ type caller interface {
 }
 
 // metaLink finds the leading meta server and exchanges SYNC with it. Used by one
-// goroutine.
+// goroutine, but for metas, failing and hearsay.
 type metaLink struct {
 	pool    caller
 	servers []string // configured meta servers
-	leader  string   // last one that answered as leader, "" = unknown
+	metas   *whereabouts.List
+	leader  string // last one that answered as leader, "" = unknown
 	clock   *clock.Clock
+	// failing is when the calls began to fail that no meta server has answered since; nil while one
+	// does. Other goroutines read it.
+	failing atomic.Pointer[time.Time]
+	hearsay hearsay // from other replica servers
 
 	reportID int64                        // of the last SYNC, if it was taken; else 0
 	reported map[ref]*arion.ReplicaReport // all replicas at that time; reports are never changed
 }
 
-// sync asks the known leader first, then every configured server, following one
+func newMetaLink(o Options) metaLink {
+	return metaLink{pool: o.Pool, servers: o.Metas, metas: whereabouts.Open(o.Dir, o.Metas), clock: o.Clock}
+}
+
+// sync asks the known leader first, then every other known server, following one
 // referral from each. It returns the first answer that is ERR_OK.
 func (l *metaLink) sync(ctx context.Context, req *arion.SyncRequest) (*arion.SyncResponse, error) {
 	var failures []error
@@ -64,6 +75,14 @@ func (l *metaLink) order() []string {
 	}
 	others := slices.DeleteFunc(slices.Clone(l.servers), func(s string) bool { return s == l.leader })
 	return append([]string{l.leader}, others...)
+}
+
+// unansweredFor returns for how long no meta server has answered at all, not even with a refusal.
+func (l *metaLink) unansweredFor() time.Duration {
+	if since := l.failing.Load(); since != nil {
+		return time.Since(*since)
+	}
+	return 0
 }
 
 // ask sends the report to addr and follows at most one redirect to the leader. It returns a
@@ -139,8 +158,10 @@ func (l *metaLink) send(ctx context.Context, addr string, req *arion.SyncRequest
 	req.Clock = l.clock.Reading()
 	sent := time.Now()
 	if err := l.pool.Call(ctx, addr, frame.RPCArionSync, req, resp); err != nil {
+		l.failing.CompareAndSwap(nil, &sent)
 		return nil, fmt.Errorf("meta server %s: %w", addr, err)
 	}
+	l.failing.Store(nil)
 	l.clock.Learn(sent, resp.Clock)
 	if resp.Err == nil {
 		return nil, fmt.Errorf("meta server %s: reply without a code", addr)

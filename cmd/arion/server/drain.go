@@ -33,12 +33,13 @@ func Drain(ctx context.Context, cfg *config.Config) (status string, err error) {
 	if err != nil {
 		return "", err
 	}
-	conn, err := client.Open(ctx, cfg.Meta.Servers, client.WithTLS(trust.Dialer()))
+	metas := node.Metas(cfg)
+	conn, err := client.Open(ctx, metas, client.WithTLS(trust.Dialer()))
 	if err != nil {
 		return "", err
 	}
 	defer conn.Close()
-	cluster, addr := survey.Cluster{Admin: admin.New(conn), Metas: cfg.Meta.Servers, Timeout: drainCallTimeout}, cfg.RPCAddress()
+	cluster, addr := survey.Cluster{Admin: admin.New(conn), Metas: metas, Timeout: drainCallTimeout}, cfg.RPCAddress()
 	if status, err = cluster.MetaCommand(ctx, "node.drain-status", addr); err != nil || len(ops.Drains(status)) > 0 {
 		return status, err
 	}

@@ -69,7 +69,7 @@ func newConsole(cfg *config.Config) *console.Console {
 	if cfg.TLS.Certs != "" && (cfg.TLS.Mode == config.TLSRequire || cfg.TLS.Mode == config.TLSOnly) {
 		authority = filepath.Join(cfg.TLS.Certs, cert.AuthorityFile)
 	}
-	return console.New(cfg.Meta.Servers, authority)
+	return console.Following(func() []string { return node.Metas(cfg) }, authority)
 }
 
 // ReplicaOptions is what a process adds to the settings of a replica server.

@@ -1,0 +1,58 @@
+// Package whereabouts lets clients and servers find meta servers that were replaced after they were
+// configured. It answers RPC_ARION_METAS for both roles, and keeps the list in a node's directory.
+package whereabouts
+
+import (
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strconv"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/rpc"
+)
+
+// maxServers bounds the replica servers that an answer names. One that still runs is enough.
+const maxServers = 16
+
+// Serve answers RPC_ARION_METAS with what known returns. Any right on any table will do, as for
+// routes. known gets the tables whose names are asked for only if the caller is a server.
+func Serve(req *rpc.Request, guard *auth.Guard, known func(tables []int32) *arion.MetasResponse) {
+	q := arion.NewMetasRequest()
+	if !req.DecodeOrFail(q) {
+		return
+	}
+	if !guard.MayAnywhere(req.Who(), 0) {
+		req.Fail(code.ACLDeny)
+		return
+	}
+	if len(q.Tables) > 0 && guard.Enter(req.Who(), auth.Need{Scope: auth.ForNodes}) != nil {
+		q.Tables = nil
+	}
+	r := known(q.Tables)
+	r.Err, r.Metas, r.Servers = base.ErrorCodeOf(code.OK), shifted(r.Metas, req.PortOffset()), shifted(Some(r.Servers, maxServers), req.PortOffset())
+	req.Reply(r)
+}
+
+// Some returns up to n of the addresses, chosen at random, in a new slice.
+func Some(addrs []string, n int) []string {
+	addrs = slices.Clone(addrs)
+	rand.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
+	return addrs[:min(n, len(addrs))]
+}
+
+// shifted returns the addresses for a client of the anonymous port, which lies offset above the
+// usual one on every server.
+func shifted(addrs []string, offset int) []string {
+	out := make([]string, 0, len(addrs))
+	for _, addr := range addrs {
+		host, port, _ := net.SplitHostPort(addr)
+		if n, err := strconv.Atoi(port); err == nil {
+			out = append(out, net.JoinHostPort(host, strconv.Itoa(n+offset)))
+		}
+	}
+	return out
+}
