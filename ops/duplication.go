@@ -22,6 +22,11 @@ type Duplication struct {
 	// Drained says that the table denies writes, and that all were sent that it took before.
 	Drained bool      `json:"drained"`
 	Slots   key.Slots `json:"slots"`
+	// Into is the number of the table there that all this is about. It is 0 before the duplication has
+	// begun, for Apache Pegasus, and from a server of an earlier release.
+	Into uint64 `json:"into,omitempty"`
+	// Metas are the meta servers that the other cluster has named, if To lacks some of them.
+	Metas string `json:"metas,omitempty"`
 }
 
 // DuplicationSummary is how far a table is.

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth/cert"
-	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -32,9 +31,9 @@ func TestCertificateIsConfined(t *testing.T) {
 func TestClientIsNotSharedBetweenCertificates(t *testing.T) {
 	r := New(time.Now, t.TempDir(), obs.Discard())
 	to := setting.Duplication{Metas: []string{"other:1"}, Certs: "admin"}
-	r.clients[cluster(&to)] = new(client.Client)
+	r.clients[cluster(&to)] = new(link)
 
 	to.Certs = "missing"
-	_, err := r.table(t.Context(), &to)
+	_, err := r.table(t.Context(), &to, nil)
 	require.ErrorContains(t, err, "missing")
 }

@@ -11,7 +11,8 @@
 //
 // Errors are retried from the cursor. The sender starts over with a full copy (errAnew) if the
 // changes it needs are gone, if it is more than maxBehind behind, or if the other table has been
-// replaced or may have lost data. The receiving side is in packages gate and apply.
+// replaced or may have lost data. The other table is the one that has its name now. The receiving
+// side is in packages gate and apply.
 package duplicate
 
 import (
@@ -20,6 +21,7 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -85,17 +87,17 @@ type Runner struct {
 	certs   string
 	now     func() time.Time
 	log     *logrus.Entry
-	connect func(context.Context, *setting.Duplication) (remote, error)
+	connect func(ctx context.Context, d *setting.Duplication, learnt []string) (remote, error)
 
 	done    sync.WaitGroup
 	mu      sync.Mutex
 	running map[id]*sending
-	clients map[string]*client.Client // by cluster
+	clients map[string]*link // by cluster
 }
 
 // New makes a Runner. now is the node's clock, certs the directory with certificates for other clusters.
 func New(now func() time.Time, certs string, log *logrus.Entry) *Runner {
-	r := &Runner{certs: certs, now: now, log: log, running: map[id]*sending{}, clients: map[string]*client.Client{}}
+	r := &Runner{certs: certs, now: now, log: log, running: map[id]*sending{}, clients: map[string]*link{}}
 	r.connect = r.table
 	return r
 }
@@ -118,6 +120,7 @@ func (r *Runner) Tick(targets []Target) {
 				Table: t.Table, Shard: t.Shard, ID: t.To.ID, To: strings.Join(t.To.Metas, ","), As: t.To.Table, State: ops.DuplicationStarts,
 				UntilMS: uint64(r.now().UnixMilli()),
 			}}
+			s.ends(t.Ends)
 			r.running[i] = s
 			r.done.Go(func() { s.run(ctx) })
 		}
@@ -132,7 +135,7 @@ func (r *Runner) Tick(targets []Target) {
 	for name, c := range r.clients {
 		if !clusters[name] {
 			delete(r.clients, name)
-			r.done.Go(func() { _ = c.Close() })
+			c.end()
 		}
 	}
 }
@@ -215,14 +218,14 @@ func certificate(below, name string) (dir string, err error) {
 }
 
 // table returns the destination table, connecting on first use. All senders to one cluster with the
-// same certificate share a client.
-func (r *Runner) table(ctx context.Context, d *setting.Duplication) (remote, error) {
+// same certificate share a client. learnt are meta servers to try besides those of d.
+func (r *Runner) table(ctx context.Context, d *setting.Duplication, learnt []string) (remote, error) {
 	name := cluster(d)
 	r.mu.Lock()
-	c := r.clients[name]
+	l := r.clients[name]
 	r.mu.Unlock()
-	if c != nil {
-		return c.Table(d.Table), nil
+	if l != nil {
+		return l.Table(d.Table), nil
 	}
 	options := []client.Option{client.WithTimeouts(client.Timeouts{Write: sendTimeout})}
 	if d.Certs != "" {
@@ -232,7 +235,7 @@ func (r *Runner) table(ctx context.Context, d *setting.Duplication) (remote, err
 		}
 		options = append(options, client.WithCertificate(dir))
 	}
-	c, err := client.Open(ctx, d.Metas, options...)
+	c, err := client.Open(ctx, slices.Concat(learnt, without(d.Metas, learnt)), options...)
 	if err != nil {
 		return nil, err
 	}
@@ -241,12 +244,12 @@ func (r *Runner) table(ctx context.Context, d *setting.Duplication) (remote, err
 	if ctx.Err() != nil || r.clients[name] != nil { // ended, or another shard was faster
 		_ = c.Close()
 	} else {
-		r.clients[name] = c
+		r.clients[name] = r.newLink(c, d.ToPegasus())
 	}
-	if c = r.clients[name]; c == nil {
+	if l = r.clients[name]; l == nil {
 		return nil, context.Cause(ctx)
 	}
-	return c.Table(d.Table), nil
+	return l.Table(d.Table), nil
 }
 
 const (
@@ -301,7 +304,7 @@ func (s *sending) run(ctx context.Context) {
 			continue
 		case errors.As(err, &anew):
 			log.WithField("reason", anew.why).Info("table is copied anew to another cluster")
-			s.cursor = cursor{Anew: true, At: s.cursor.At, Recovered: s.cursor.Recovered} // see begin
+			s.cursor = s.cursor.anew()
 			continue
 		case !failing:
 			log.WithError(err).Warn("changes are not sent to another cluster, they wait")
@@ -322,11 +325,14 @@ func (s *sending) step(ctx context.Context) error {
 	if s.To.Paused {
 		return s.watch(ctx)
 	}
-	to, err := s.runner.connect(ctx, &s.To)
+	to, err := s.runner.connect(ctx, &s.To, s.learnt())
 	if err != nil {
 		return err
 	}
 	s.to = to
+	if err := s.keepMetas(ctx); err != nil {
+		return err
+	}
 	switch {
 	case s.cursor.Table == 0:
 		return s.begin(ctx)

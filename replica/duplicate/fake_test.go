@@ -42,6 +42,7 @@ type world struct {
 
 	there    map[string]string
 	number   uint64 // of the table there
+	restored bool
 	shards   int32
 	history  uint64
 	requests int
@@ -57,7 +58,7 @@ func inWorld(t *testing.T, to setting.Duplication, test func(*testing.T, *world)
 		w := &world{runner: New(time.Now, "", logrus.NewEntry(log)), records: map[string]string{}, there: map[string]string{}, number: 2, shards: 2}
 		w.slots = key.AllSlots
 		w.target = Target{Number: 7, To: to, Source: w}
-		w.runner.connect = func(context.Context, *setting.Duplication) (remote, error) { return w, nil }
+		w.runner.connect = func(context.Context, *setting.Duplication, []string) (remote, error) { return w, nil }
 		defer w.runner.Close()
 		defer w.lock()()
 		test(t, w)
@@ -175,7 +176,7 @@ func (w *world) Slots() key.Slots {
 
 func (w *world) Duplicate(_ context.Context, slot uint16, _ uint64, d *kv.Duplicate) (client.Duplicated, error) {
 	defer w.lock()()
-	out := client.Duplicated{Table: w.number, History: w.history, Slots: key.PartitionSlots(key.PartitionAt(slot, w.shards), w.shards)}
+	out := client.Duplicated{Table: w.number, History: w.history, Restored: w.restored, Slots: key.PartitionSlots(key.PartitionAt(slot, w.shards), w.shards)}
 	if w.fail != nil {
 		if err := w.fail(slot); err != nil {
 			return out, err

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
@@ -115,6 +116,9 @@ func (s *sending) tell(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.at = s.cursor
+	if s.status.Metas = strings.Join(s.learnt(), ","); !s.To.ToPegasus() {
+		s.status.Into = s.cursor.Table
+	}
 	if s.status.Error = ""; s.cursor.UntilMS > 0 {
 		s.status.UntilMS = s.cursor.UntilMS
 	}
@@ -157,6 +161,9 @@ func (s *sending) ask(ctx context.Context) error {
 		if d.Table == s.Number {
 			return errItself
 		}
+		if len(places) > 0 && d.Table != places[0].Table {
+			return client.ErrTableReplaced
+		}
 		places = append(places, d)
 		slot = max(d.Slots.To, slot+1)
 	}
@@ -189,12 +196,38 @@ func (s *sending) probe(ctx context.Context) error {
 
 var errReplaced = errAnew{"the table there is another one, or was recovered from a replica that lacked some"}
 
+var errRestored = errors.New("the table there was restored from a backup, and a copy of this one, which takes no writes, would undo that: " +
+	"dup rm here ends it, and dup add then copies all the same")
+
+// spareRestored keeps a standby from copying itself into a restored table that has replaced its
+// destination. That is the way back to the active side, where somebody has rolled back bad writes which
+// the standby still has.
+func (s *sending) spareRestored(ctx context.Context) error {
+	s.mu.Lock()
+	standsBy := s.end != endNone
+	s.mu.Unlock()
+	if !standsBy || s.cursor.Former == 0 || s.To.ToPegasus() {
+		return nil
+	}
+	s.places = nil
+	if err := s.ask(ctx); err != nil {
+		return err
+	}
+	if there := s.places[0]; there.Restored && there.Table != s.cursor.Former {
+		return errRestored
+	}
+	return nil
+}
+
 // begin starts a duplication by recording the feed position from which changes are sent after the
 // copy.
 //
 // The cursor is stored twice. The first write makes the shard retain deletes, and comes before the
 // position is read. The second makes the position known to future leaders.
 func (s *sending) begin(ctx context.Context) error {
+	if err := s.spareRestored(ctx); err != nil {
+		return err
+	}
 	if err := s.note(ctx); err != nil {
 		return err
 	}
@@ -203,6 +236,7 @@ func (s *sending) begin(ctx context.Context) error {
 		return err
 	}
 	next := cursor{Table: pegasusTable, At: now.At, BeganMS: now.UntilMS, UntilMS: now.UntilMS, Copying: !s.To.NoCopy || s.cursor.Anew}
+	next.Metas, next.Given = s.cursor.Metas, s.cursor.Given
 	earlier := s.cursor.At.History
 	next.Recovered = s.cursor.Recovered || earlier != 0 && earlier != now.At.History
 	if !s.To.ToPegasus() {

@@ -26,6 +26,8 @@ type Duplicated struct {
 	// Known is the version up to which the table that sends has taken over what was written here.
 	Known uint64
 	Next  []byte // see kv.Outcome
+	// Restored says that the table was made from a backup.
+	Restored bool
 }
 
 // Duplicate applies changes of another cluster. It ignores the table's denial of writes, so that a
@@ -53,7 +55,7 @@ func (g *Gate) duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 		done(Duplicated{}, err)
 		return
 	}
-	out := Duplicated{Destination: r.Destination(), Known: g.host.Known(r, sender)}
+	out := Duplicated{Destination: r.Destination(), Known: g.host.Known(r, sender), Restored: r.Table().Settings.Source != setting.Source{}}
 	switch now := r.NowMS(); {
 	case w == nil:
 		done(out, nil)

@@ -9,10 +9,10 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
+	"net"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/pflag"
 
@@ -54,6 +54,10 @@ func duplicateVerbs() []verb {
 			example: "dup rm temp --dry-run\ndup rm temp --to 10.0.1.1:34601 --dry-run",
 			aliases: []string{"remove_dup", "duplication remove"}, min: 1, max: 1, flags: dupToFlag, run: runRemoveDup, changes: true,
 		}, {
+			use: "dup move <table> <metas>", short: "name other meta servers of the cluster that a table is sent to; nothing is copied anew",
+			example: "dup move temp 10.0.1.4:34601,10.0.1.5:34601 --dry-run\ndup move temp 10.0.1.4:34601 --to 10.0.1.1:34601 --dry-run",
+			min:     2, max: 2, flags: dupToFlag, run: runMoveDup, changes: true, related: []string{"dup ls"},
+		}, {
 			use: "dup switch <table>", short: "let the other cluster take over: deny writes here, wait until the last is there, send changes back",
 			example: "dup switch temp --dry-run\ndup switch temp --to 10.0.1.1:34601 --dry-run",
 			min:     1, max: 1, flags: dupSwitchFlags, run: runSwitchDup, changes: true, related: []string{"dup ls"},
@@ -76,6 +80,7 @@ func dupFlags(f *pflag.FlagSet) {
 func dupSwitchFlags(f *pflag.FlagSet) {
 	dupToFlag(f)
 	f.String("certs", "", "directory in node.dir/certs of the servers there, with a certificate for this cluster")
+	f.Bool(keepLaterFlag, false, "switch although this table was restored, and the one there may have the writes that the restore has undone")
 }
 
 // denyWrites is the value of setting.DenyClients that makes a table a standby: clients can read it,
@@ -140,7 +145,7 @@ func runAddDup(ctx context.Context, c *verbRun) error {
 		if here, err = a.GetTable(ctx, table); err == nil {
 			all, err = duplicationsOf(&here)
 		}
-		if indexOfDestination(all, d) >= 0 {
+		if indexOfDestination(c.withPresentMetas(ctx, a, all), d) >= 0 {
 			return p, usagef("the table is sent there already; dup ls shows how far it is")
 		}
 		return p, cmp.Or(err, checkDuplication(d, &here))
@@ -234,6 +239,9 @@ func (c *verbRun) makeThere(ctx context.Context, here *admin.Admin, d *setting.D
 		return usagef("the table there is for clients of another protocol, see its " + setting.ModelName)
 	case err == nil && there.ID == like.ID && sameServers(metasOf(ctx, here), metasOf(ctx, a)):
 		return usagef("that is this very table; name another cluster with --to, or another table with --as")
+	case err == nil && olderThanRestored(&there, like):
+		c.say("%s", laterWritesNote)
+		return nil
 	case !errors.Is(err, client.ErrTableNotFound):
 		return err
 	}
@@ -257,14 +265,47 @@ func metasOf(ctx context.Context, a *admin.Admin) []string {
 // duplications collects the progress of all duplications from the shard leaders, by id. After an
 // error the result may be partial.
 func (c *verbRun) duplications(ctx context.Context, a *admin.Admin) (map[uint64]ops.DuplicationSummary, error) {
-	var all []ops.Duplication
-	err := c.askReplicas(ctx, a, "replica.duplications", func(_ string, text []byte) error {
+	all, err := c.duplicationReports(ctx, a)
+	return ops.SumDuplications(all), err
+}
+
+// duplicationReports is duplications shard by shard.
+func (c *verbRun) duplicationReports(ctx context.Context, a *admin.Admin) (all []ops.Duplication, err error) {
+	err = c.askReplicas(ctx, a, "replica.duplications", func(_ string, text []byte) error {
 		var some []ops.Duplication
 		err := json.Unmarshal(text, &some)
 		all = append(all, some...)
 		return err
 	})
-	return ops.SumDuplications(all), err
+	return all, err
+}
+
+// withPresentMetas returns copies of duplications of the cluster a with the meta servers added that
+// their senders have learnt of, as far as those answer. The copies are for finding and reaching a
+// destination, and not to be written back.
+func (c *verbRun) withPresentMetas(ctx context.Context, a *admin.Admin, all []setting.Duplication) []setting.Duplication {
+	if len(all) == 0 {
+		return nil
+	}
+	reports, _ := c.duplicationReports(ctx, a) // the addresses of the setting remain
+	all = slices.Clone(all)
+	for i := range all {
+		all[i].Metas = presentMetas(&all[i], reports)
+	}
+	return all
+}
+
+// presentMetas returns the meta servers of d, followed by those that only reports name.
+func presentMetas(d *setting.Duplication, reports []ops.Duplication) []string {
+	metas := slices.Clone(d.Metas)
+	for _, r := range reports {
+		for addr := range strings.SplitSeq(r.Metas, ",") {
+			if r.ID == d.ID && addr != "" && !slices.Contains(metas, addr) {
+				metas = append(metas, addr)
+			}
+		}
+	}
+	return metas
 }
 
 // runListDups joins the duplications in the tables' settings with what the shard leaders report.
@@ -299,7 +340,11 @@ func runListDups(ctx context.Context, c *verbRun, a *admin.Admin) error {
 			if d.Paused {
 				state = ops.DuplicationPaused
 			}
-			c.row(t.Name, strings.Join(d.Metas, ","), d.Table, string(state), behind, sum.Shards, orNil(sum.Error))
+			to := strings.Join(d.Metas, ",")
+			if sum.Metas != "" && !sameServers(d.Metas, strings.Split(sum.Metas, ",")) { // all were replaced
+				to = sum.Metas
+			}
+			c.row(t.Name, to, d.Table, string(state), behind, sum.Shards, orNil(sum.Error))
 		}
 	}
 	return c.done(render.Summary{})
@@ -342,12 +387,16 @@ func (c *verbRun) findDuplication(ctx context.Context, a *admin.Admin, t *admin.
 	named := func(d setting.Duplication) bool {
 		return (metas == nil || sameServers(d.Metas, metas)) && (as == "" || d.Table == as)
 	}
-	switch at = slices.IndexFunc(all, named); {
+	known := all
+	if metas != nil && !slices.ContainsFunc(all, named) {
+		known = c.withPresentMetas(ctx, a, all)
+	}
+	switch at = slices.IndexFunc(known, named); {
 	case len(all) == 0:
 		err = &refusal{code: "NOT_FOUND", what: "table " + quoted(t.Name) + " is sent nowhere", try: "dup add begins it", exit: ExitNotFound}
 	case at < 0:
 		err = &refusal{code: "NOT_FOUND", what: "table " + quoted(t.Name) + " is not sent there", try: "dup ls shows where it is sent", exit: ExitNotFound}
-	case slices.ContainsFunc(all[at+1:], named):
+	case slices.ContainsFunc(known[at+1:], named):
 		err = usagef("the table is sent to several; say which with --to and --as, as dup ls shows them")
 	}
 	return all, at, err
@@ -362,198 +411,23 @@ func runPauseDup(act string, paused bool) func(context.Context, *verbRun) error 
 	}
 }
 
+// runMoveDup keeps the id of the duplication, and with it the cursors. Should the addresses be those of
+// another cluster after all, the senders find another table there and copy anew.
+func runMoveDup(ctx context.Context, c *verbRun) error {
+	metas := strings.Split(c.text(1), ",")
+	for _, addr := range metas {
+		if _, _, err := net.SplitHostPort(addr); err != nil {
+			return usagef(quoted(addr) + " is not an address such as 10.0.1.1:34601")
+		}
+	}
+	return c.onDuplication(ctx, "use "+c.text(1)+" for the", func(all []setting.Duplication, i int) []setting.Duplication {
+		all[i].Metas = metas
+		return all
+	})
+}
+
 func runRemoveDup(ctx context.Context, c *verbRun) error {
 	return c.onDuplication(ctx, "end the sending of", func(all []setting.Duplication, i int) []setting.Duplication { return slices.Delete(all, i, i+1) })
-}
-
-// sureAfter is how long all shards must report continuously that they are drained. It allows time
-// for the setting that denies writes to reach every server, so that a newly elected leader denies
-// them too.
-const sureAfter = 3 * time.Second
-
-// runSwitchDup checks both clusters before it changes either, because a switch that stops halfway
-// leaves clients with nowhere to write. A dry run checks only the local one.
-func runSwitchDup(ctx context.Context, c *verbRun) error {
-	if err := checkCerts(c.flagText("certs")); err != nil {
-		return err
-	}
-	table := c.text(0)
-	var d setting.Duplication
-	var t admin.Table
-	look := func(ctx context.Context, a *admin.Admin) (p plan, err error) {
-		all, at, err := c.findDuplication(ctx, a, &t)
-		if err == nil {
-			d = all[at]
-			p = plan{act: fmt.Sprintf("deny writes to table %s, and let %s take over", quoted(table), strings.Join(d.Metas, ",")), object: table}
-			err = checkHandOver(&t, &d)
-		}
-		return p, err
-	}
-	return c.changeFor(ctx, jobWait, look, func(ctx context.Context, a *admin.Admin) error {
-		there, err := c.reachOther(ctx, a, &d)
-		if err != nil {
-			return &refusal{
-				code: "UNAVAILABLE", what: "the other cluster cannot take over, and nothing was changed: " + err.Error(),
-				try: "dup ls shows how far it is behind", exit: failureOf(err, c.verb).Exit,
-			}
-		}
-		defer there.Close()
-		if err := c.switchOver(ctx, a, admin.New(there), &d); err != nil {
-			return &refusal{
-				code: "UNAVAILABLE", what: fmt.Sprintf("the switch is not finished, and table %s may deny writes: %v", quoted(table), err),
-				try: "dup switch again goes on; envs del " + setting.DenyClients + " --table " + asWord(table) + " gives it up", exit: exitHalfDone(err),
-			}
-		}
-		back := ", and sends changes back"
-		if d.ToPegasus() {
-			back = ""
-		}
-		return c.done(render.Summary{Text: fmt.Sprintf("table %s of %s has all writes and takes over%s; let the clients go there", quoted(d.Table), strings.Join(d.Metas, ","), back)})
-	})
-}
-
-// checkHandOver returns what keeps the local table t from becoming the standby of d.
-func checkHandOver(t *admin.Table, d *setting.Duplication) error {
-	if d.Paused {
-		return usagef("it is paused; dup resume goes on")
-	}
-	if l, _ := setting.ParseBulkLoad(t.Envs[setting.BulkLoadName]); l.Running() { // denying writes does not stop it
-		return &refusal{code: "BUSY", what: "a bulk load is running, and would overwrite what clients write there", try: "bulk_load status shows how far it is", exit: ExitBusy}
-	}
-	// A table has one rule of denial. Replacing an operator's could let clients read again.
-	if rule := t.Envs[setting.DenyClients]; rule != "" && rule != denyWrites {
-		return &refusal{code: "DENIAL_SET", what: "the table denies clients by the rule " + rule + ", which a switch would replace",
-			try: "envs set " + setting.DenyClients + " " + denyWrites + " --table " + asWord(t.Name) + ", then dup switch again", exit: ExitFailed}
-	}
-	return nil
-}
-
-// exitHalfDone is the exit status of a command that err has stopped after it may have changed something.
-func exitHalfDone(err error) int {
-	if isCanceled(err) {
-		return ExitInterrupted
-	}
-	return ExitInDoubt
-}
-
-// reachOther connects to the other cluster and checks that its table can take over. Unless there
-// is an error, the caller closes conn.
-func (c *verbRun) reachOther(ctx context.Context, here *admin.Admin, d *setting.Duplication) (conn *client.Client, err error) {
-	cert := c.session.Cert
-	if c.flagText("to") != "" {
-		if _, cert, err = c.otherCluster(); err != nil {
-			return nil, err
-		}
-	}
-	err = c.brief(ctx, func(ctx context.Context) error {
-		if conn, err = c.openOther(ctx, d, cert); err != nil {
-			return err
-		}
-		if d.ToPegasus() {
-			_, err = conn.Table(d.Table).Partitions(ctx)
-		} else {
-			_, _, err = c.planTakeOver(ctx, here, admin.New(conn), d)
-		}
-		if err != nil {
-			return errors.Join(err, conn.Close())
-		}
-		return nil
-	})
-	return conn, err
-}
-
-// switchOver performs a planned failover. It waits until the lag is small, denies writes here,
-// waits until the remaining changes have been sent, and only then enables writes on the other side
-// and sets up duplication back. The first wait keeps the write outage short. The last step is
-// skipped for Apache Pegasus.
-//
-// Nothing is rolled back after an error, so the table may be left denying writes. Every step is
-// idempotent, and running the command again completes the switch.
-func (c *verbRun) switchOver(ctx context.Context, here, there *admin.Admin, d *setting.Duplication) error {
-	if err := c.waitCaughtUp(ctx, here, d.ID); err != nil {
-		return err
-	}
-	err := c.brief(ctx, func(ctx context.Context) error {
-		t, err := here.GetTable(ctx, c.text(0)) // the wait may have been long
-		if err := cmp.Or(err, checkHandOver(&t, d)); err != nil {
-			return err
-		}
-		return here.SetEnvs(ctx, t.Name, map[string]string{setting.DenyClients: denyWrites})
-	})
-	if err == nil {
-		err = c.waitDrainedTo(ctx, here, d.ID)
-	}
-	if err != nil || d.ToPegasus() {
-		return err
-	}
-	return c.brief(ctx, func(ctx context.Context) error { return c.takeOver(ctx, here, there, d) })
-}
-
-// closeBehind is the lag below which a switch denies writes: clients wait for what is left to send.
-const closeBehind = 5 * time.Second
-
-// waitCaughtUp waits until every shard has finished its copy, sends without an error and lags by
-// less than closeBehind. Nothing has been changed yet, so it is safe to interrupt.
-func (c *verbRun) waitCaughtUp(ctx context.Context, a *admin.Admin, id uint64) error {
-	return c.until(ctx, "waiting until the other cluster is close behind; writes go on", func(ctx context.Context) bool {
-		all, err := c.duplications(ctx, a)
-		sum := all[id]
-		return err == nil && sum.Whole && sum.State == ops.DuplicationFollows && sum.Error == "" && sum.BehindMS < closeBehind.Milliseconds()
-	})
-}
-
-// waitDrainedTo waits until all shards have reported for sureAfter that their last write is sent.
-// Any poll that fails or misses a shard starts that period anew.
-func (c *verbRun) waitDrainedTo(ctx context.Context, a *admin.Admin, id uint64) error {
-	var since time.Time
-	return c.until(ctx, "waiting until the last write is sent", func(ctx context.Context) bool {
-		all, err := c.duplications(ctx, a)
-		if sum := all[id]; err != nil || !sum.Whole || !sum.Drained {
-			since = time.Time{}
-			return false // a node may be restarting
-		}
-		if since.IsZero() {
-			since = time.Now()
-		}
-		return time.Since(since) > sureAfter
-	})
-}
-
-// planTakeOver reads the table in the other cluster, and returns it with the duplications that it
-// is to have after the switch. An existing duplication back to this table is kept, because a new
-// one would begin with a full copy. It fails if an operator has paused that one or denied writes.
-func (c *verbRun) planTakeOver(ctx context.Context, here, there *admin.Admin, d *setting.Duplication) (t admin.Table, all []setting.Duplication, err error) {
-	if t, err = there.GetTable(ctx, d.Table); err == nil {
-		all, err = duplicationsOf(&t)
-	}
-	if err != nil {
-		return t, nil, err
-	}
-	if v, _ := setting.Parse(t.Envs); v.Deny.Writes && t.Envs[setting.DenyClients] != denyWrites {
-		return t, nil, fmt.Errorf("the table there denies writes by the rule %s; run envs del %s there", t.Envs[setting.DenyClients], setting.DenyClients)
-	}
-	back := setting.Duplication{ID: rand.Uint64() | 1, Metas: c.session.cluster(here).MetaServers(ctx), Table: c.text(0), Certs: c.flagText("certs")}
-	switch i := indexOfDestination(all, back); {
-	case i < 0:
-		all = append(all, back)
-	case all[i].Paused:
-		err = errors.New("the duplication back to this cluster is paused; run dup resume there")
-	}
-	return t, all, err
-}
-
-// takeOver lets the other cluster accept writes, and then has it send them here. Writes between the
-// two steps are not lost, because a new duplication begins with a full copy. The table is read
-// again, since the waits before may have been long.
-func (c *verbRun) takeOver(ctx context.Context, here, there *admin.Admin, d *setting.Duplication) error {
-	t, all, err := c.planTakeOver(ctx, here, there, d)
-	if err == nil && t.Envs[setting.DenyClients] == denyWrites {
-		_, err = there.DelEnvs(ctx, d.Table, setting.DenyClients)
-	}
-	if err != nil || setting.DuplicationsText(all) == t.Envs[setting.DuplicateTo] {
-		return err
-	}
-	return setDuplications(ctx, there, &t, all)
 }
 
 // indexOfDestination finds the duplication that goes to the same cluster and table as d, or is -1.

@@ -247,12 +247,6 @@ func TestDupSwitch(t *testing.T) {
 		s.ok("dup switch temp")
 		require.Equal(t, back, s.destinations(s.there), "a new id would copy the table again")
 	})
-	onTwoSites(t, "lifts no denial that an operator has set", func(t *testing.T, s *twoSites) {
-		s.readyToSwitch()
-		s.set(s.there, setting.DenyClients, "reconfig*read")
-		s.ok("dup switch temp")
-		require.Equal(t, "reconfig*read", s.temp(s.there).Envs[setting.DenyClients])
-	})
 	onTwoSites(t, "changes no setting of Pegasus", func(t *testing.T, s *twoSites) {
 		s.readyToSwitch()
 		s.sendsTo(setting.Duplication{ID: 1, Metas: []string{s.to}, Table: "temp", PegasusID: 2})
@@ -349,6 +343,7 @@ func TestSwitchRespectsOperators(t *testing.T) {
 	for cause, decide := range map[string]func(*twoSites){
 		"paused":        func(s *twoSites) { s.set(s.there, setting.DuplicateTo, paused) },
 		"timeout*write": func(s *twoSites) { s.set(s.there, setting.DenyClients, "timeout*write") },
+		"reconfig*read": func(s *twoSites) { s.set(s.there, setting.DenyClients, "reconfig*read") },
 		"reconfig*all":  func(s *twoSites) { s.set(s.here, setting.DenyClients, "reconfig*all") },
 	} {
 		onTwoSites(t, cause+" before", func(t *testing.T, s *twoSites) {
