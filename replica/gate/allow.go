@@ -9,9 +9,6 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// keyRoom is the allowance for keys and protocol overhead on top of the table's maximum value size.
-const keyRoom = 128 << 10
-
 var errModel = fmt.Errorf("%w: the table is for clients of another protocol, see its "+setting.ModelName, kv.ErrInvalid)
 
 // ErrStandby denies a request because the table is a standby for another cluster. Fronts answer it
@@ -31,7 +28,7 @@ func needs(op load.Op) auth.Rights {
 }
 
 // forbidden makes the checks that need no storage access: the table's model and deny settings, the
-// size of the request, free disk space and the connection's memory. The order of the cases decides
+// size of the request and the connection's memory. The order of the cases decides
 // which error a client sees when several apply.
 //
 // Leadership is not checked here, so a follower gives these refusals too. Only the shard can tell
@@ -49,12 +46,24 @@ func (p *Pass) forbidden() error {
 		return ErrStandby
 	case denied:
 		return kv.ErrDenied
-	case write && p.Bytes > p.table.Settings.MaxValueSize+keyRoom:
+	case write && p.Bytes > maxRequestBytes(&p.table.Settings):
 		return kv.ErrTooLarge
 	case write && p.gate.host.Disk().Full():
 		return kv.ErrNoSpace
 	case !write && p.caller.Overdrawn():
 		return kv.ErrBusy
+	}
+	return nil
+}
+
+// unfit makes the checks that need the decoded write: the size of its values, and free disk space.
+// A full disk still takes deletes, which are the way to free it.
+func (p *Pass) unfit() error {
+	switch disk, limit := p.gate.host.Disk(), p.table.Settings.MaxValueSize; {
+	case p.write.Size() > limit && valueBytes(p.write) > limit: // the first is cheaper
+		return kv.ErrTooLarge
+	case disk.Full() && (disk.Exhausted() || !freesSpace(p.write)):
+		return kv.ErrNoSpace
 	}
 	return nil
 }
@@ -75,7 +84,11 @@ func (p *Pass) endsTransaction() bool {
 	}
 	w, _ := p.caller.Write() // an undecodable write is denied
 	s, ok := w.(*kv.TxnStep)
-	return ok && !s.Do.Writes() && s.Do != kv.TxnOpen && s.Do != kv.TxnExtend && s.Do != kv.TxnCommit
+	return ok && isEndStep(s)
+}
+
+func isEndStep(s *kv.TxnStep) bool {
+	return !s.Do.Writes() && s.Do != kv.TxnOpen && s.Do != kv.TxnExtend && s.Do != kv.TxnCommit
 }
 
 // misplaced reports whether a get asks for a key outside the partition that the client addressed.

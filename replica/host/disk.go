@@ -34,6 +34,17 @@ func NewDisk(dir string, lowWater int64, log *logrus.Entry) *Disk {
 // Full reports whether writes are to be refused.
 func (d *Disk) Full() bool { return d.full.Load() }
 
+// maxReserve bounds Reserve. It is room for a memtable to be flushed, without which RocksDB does not
+// resume after a full disk.
+const maxReserve = 64 << 20
+
+// Reserve is the free space, in bytes, that compactions leave to the raft log and to flushes.
+func (d *Disk) Reserve() int64 { return min(d.LowWater()/4, maxReserve) }
+
+// Exhausted reports whether even deletes are to be refused, because the raft log is about to have no
+// room for them.
+func (d *Disk) Exhausted() bool { return d.available.Load() < d.Reserve()/2 }
+
 // Low measures, and reports whether less than twice the low water is free. Work that can wait stops
 // there, so that it is never the reason why writes are refused.
 func (d *Disk) Low() bool {
