@@ -223,6 +223,13 @@ type Sizer interface {
 	SizeOf(lower, upper []byte) uint64
 }
 
+// Verifier is an Engine that can check the files of its checkpoints. They are links and plain copies,
+// so damage on the disk would otherwise pass unseen into a backup or another replica.
+type Verifier interface {
+	// VerifyFile reads a whole file of a checkpoint, and returns ErrCorruption if it is damaged.
+	VerifyFile(path string) error
+}
+
 // Options are the settings of one engine; shared ones belong to the Opener.
 type Options struct {
 	// MustExist refuses to create: a directory that lost its database must not

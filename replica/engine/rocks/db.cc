@@ -87,6 +87,21 @@ arion_result arion_flush(arion_db* d, int wait) {
   return Result(s.ok() && o.wait && d->errors->EverFailed() ? AwaitFlushes(d) : s);
 }
 
+// Verification reads a file once, from front to back.
+static rocksdb::ReadOptions Verifying() {
+  rocksdb::ReadOptions o;
+  o.fill_cache = false;
+  o.readahead_size = 1 << 20;
+  return o;
+}
+
+arion_result arion_verify(arion_db* d) { return Result(d->db->VerifyChecksum(Verifying())); }
+
+arion_result arion_verify_table(const char* path, size_t len) {
+  const rocksdb::Options o;
+  return Result(rocksdb::VerifySstFileChecksum(o, rocksdb::EnvOptions(o), Verifying(), std::string(path, len)));
+}
+
 struct arion_flag {
   std::atomic<bool> set{false};
 };

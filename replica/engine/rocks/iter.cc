@@ -6,6 +6,7 @@
 #include <cstring>
 
 #include "db.h"
+#include "readwatch.h"
 
 using rocksdb::Slice;
 
@@ -20,6 +21,7 @@ struct arion_iter {
   uint32_t value_prefix;
   std::unique_ptr<rocksdb::SstFileReader> table;  // if not of a database; outlives it
   std::unique_ptr<rocksdb::Iterator> it;
+  rocksdb::Status failed;  // the first read that failed; see ReadWatch
 
   // All keys of [lower, upper) belong to the hash key of lower. Then tables
   // whose filter does not know the hash key need not be opened.
@@ -82,6 +84,7 @@ arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, con
     o.fill_cache = false;
     o.readahead_size = kBulkReadahead;
   }
+  const arion::ReadWatch watch(&i->failed);
   i->it.reset(d->db->NewIterator(o));
   return i;
 }
@@ -111,9 +114,10 @@ void arion_iter_free(arion_iter* it) { delete it; }
 
 arion_result arion_iter_next(arion_iter* i, size_t max_rows, size_t max_bytes, char* buf, size_t cap, arion_row* rows,
                              size_t* bytes) {
+  const arion::ReadWatch watch(&i->failed);
   i->Start();
   size_t n = 0, used = 0;
-  for (; i->it->Valid() && n < max_rows && (n == 0 || used < max_bytes); i->Step(), n++) {
+  for (; i->failed.ok() && i->it->Valid() && n < max_rows && (n == 0 || used < max_bytes); i->Step(), n++) {
     const Slice key = i->it->key(), value = i->Value();
     const size_t need = key.size() + value.size();
     if (need > cap - used) {
@@ -126,5 +130,5 @@ arion_result arion_iter_next(arion_iter* i, size_t max_rows, size_t max_bytes, c
     used += need;
   }
   *bytes = used;
-  return Result(i->it->status(), n);
+  return Result(i->failed.ok() ? i->it->status() : i->failed, n);
 }

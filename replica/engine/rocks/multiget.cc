@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "db.h"
+#include "readwatch.h"
 
 using rocksdb::DB;
 using rocksdb::PinnableSlice;
@@ -90,9 +91,11 @@ class Walk {
     // The iterator keeps a pointer to its bound, and goes before MultiGet begins.
     const std::string upper = keys_[order_.back()].ToString() + '\0';
     const Slice upper_slice = upper;
+    Status failed;
+    const arion::ReadWatch watch(&failed);
     const bool found = FindAll(&upper_slice);
     it_.reset();
-    return found;
+    return found && failed.ok();
   }
 
   arion_result Finish(arion_values** held) {

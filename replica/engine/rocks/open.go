@@ -58,7 +58,7 @@ func (s *store) open(opts engine.Options) error {
 func prepare(dir string, mustExist bool) error {
 	_, err := os.Stat(filepath.Join(dir, "CURRENT"))
 	if err == nil {
-		return checkTables(dir)
+		return checkDatabase(dir)
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -58,7 +58,10 @@ static void SetSizes(Options& o, const arion_config& c) {
   o.max_write_buffer_number = 4;  // writes go on while earlier memtables are flushed
   o.arena_block_size = ARION_ARENA_BLOCK_BYTES;
   o.max_open_files = c.open_files;
-  o.max_background_jobs = c.threads + (c.threads + 1) / 2;
+  // One flush at a time: when one of two concurrent flushes fails, RocksDB 7.8 can put their
+  // files in the wrong order, or delete the file of the other.
+  o.max_background_flushes = 1;
+  o.max_background_compactions = c.threads;
   o.target_file_size_base = c.table_bytes;
   o.max_bytes_for_level_base = c.level_bytes;
   o.level_compaction_dynamic_level_bytes = true;

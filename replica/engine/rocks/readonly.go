@@ -15,7 +15,7 @@ type ReadOnly struct{ s store }
 
 // OpenReadOnly opens the database in dir.
 func OpenReadOnly(dir string) (*ReadOnly, error) {
-	if err := checkTables(dir); err != nil {
+	if err := checkDatabase(dir); err != nil {
 		return nil, fmt.Errorf("open %s: %w", dir, err)
 	}
 	var c *C.arion_db
@@ -34,6 +34,11 @@ func (r *ReadOnly) Each(f func(key, value []byte) error) error {
 	}
 	defer it.Close()
 	return each(it, f)
+}
+
+// Get is engine.Engine.Get.
+func (r *ReadOnly) Get(key, dst []byte) (value []byte, found bool, err error) {
+	return r.s.Get(key, dst)
 }
 
 // ReadTable is Each for a single table file that another program has written.

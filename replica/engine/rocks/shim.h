@@ -113,6 +113,10 @@ void arion_values_copy(arion_values* held, char* buf, arion_row* rows);
 arion_result arion_apply(arion_db* d, const char* repr, size_t len);
 arion_result arion_flush(arion_db* d, int wait);
 
+// These check the checksum of every block: of all live tables, and of one table file.
+arion_result arion_verify(arion_db* d);
+arion_result arion_verify_table(const char* path, size_t len);
+
 // See engine.TableWriter; repr is that of a batch.
 arion_result arion_table_new(const char* path, size_t len, arion_table** out);
 arion_result arion_table_append(arion_table* t, const char* repr, size_t len);

@@ -27,8 +27,7 @@ const (
 
 // checkTables finds the damage that would end the process. RocksDB parses the block of
 // properties before it verifies its checksum, and asserts, in Debian's build, that the
-// hash index which a damaged bit announces is there. Properties never have one. All
-// other damage is found by RocksDB.
+// hash index which a damaged bit announces is there. Properties never have one.
 func checkTables(dir string) error { return checkFiles(tablesIn(dir)...) }
 
 func tablesIn(dir string) []string { return durable.Glob(dir, "*.sst") }

@@ -256,6 +256,14 @@ func (e *cached) SizeOf(lower, upper []byte) uint64 {
 	return 0
 }
 
+// VerifyFile implements engine.Verifier, if the engine does.
+func (e *cached) VerifyFile(path string) error {
+	if v, ok := e.Engine.(engine.Verifier); ok {
+		return v.VerifyFile(path)
+	}
+	return nil
+}
+
 // Purge implements engine.Purger, if the engine does.
 func (e *cached) Purge(owned key.Slots) {
 	if p, ok := e.Engine.(engine.Purger); ok {
