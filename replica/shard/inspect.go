@@ -14,6 +14,7 @@ type Inspection struct {
 	ReplicaID          uint64
 	TableNumber, Group int64
 	Slots              key.Slots // that the shard was made with
+	Dir                string    // of the replica
 	Engine             string    // directory of the live engine; empty before the first
 }
 
@@ -24,7 +25,7 @@ func Inspect(dir string) (Inspection, error) {
 	if err != nil {
 		return Inspection{}, err
 	}
-	i := Inspection{TableID: id.TableID, Shard: id.Shard, ReplicaID: id.ReplicaID, TableNumber: id.TableNumber, Group: id.Group, Slots: id.Slots}
+	i := Inspection{TableID: id.TableID, Shard: id.Shard, ReplicaID: id.ReplicaID, TableNumber: id.TableNumber, Group: id.Group, Slots: id.Slots, Dir: dir}
 	live, err := readCurrent(dir)
 	if live != "" {
 		i.Engine = filepath.Join(dir, live)

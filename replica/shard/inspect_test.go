@@ -13,7 +13,7 @@ import (
 
 func TestInspectionFindsTheLiveEngineAndChangesNothing(t *testing.T) {
 	s := closedSolo(t, identity{TableID: 1, Shard: 2, ReplicaID: 3, TableNumber: 4, Group: 5, Slots: key.AllSlots})
-	want := Inspection{TableID: 1, Shard: 2, ReplicaID: 3, TableNumber: 4, Group: 5, Slots: key.AllSlots}
+	want := Inspection{TableID: 1, Shard: 2, ReplicaID: 3, TableNumber: 4, Group: 5, Slots: key.AllSlots, Dir: s.dir}
 	got, err := Inspect(s.dir)
 	require.NoError(t, err)
 	require.Equal(t, want, got)

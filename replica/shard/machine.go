@@ -94,6 +94,7 @@ type machine struct {
 
 	damage      atomic.Pointer[error] // see Shard.NoteDamage
 	noteDamage  func(error)
+	yields      func() bool // see Shard.Yields
 	compared    atomic.Pointer[comparison]
 	compareRate *Limiter
 	marker      uint64 // of the run, 0 = none
@@ -459,7 +460,7 @@ func (m *machine) SaveSnapshot(ctx any, w io.Writer, stop <-chan struct{}) error
 	defer m.removePin(p.dir)
 	start := time.Now()
 	out := &countingWriter{w: w}
-	err := writeStream(out, p.dir, func(n int) bool { return m.limiter.Wait(n, stop) })
+	err := writeStream(out, p.dir, func(n int) bool { return m.limiter.Wait(n, stop) }, m.checkSent)
 	m.metrics.snapshotSent.Add(float64(out.n))
 	log := m.log.WithFields(logrus.Fields{"bytes": out.n, "duration": time.Since(start).String()})
 	switch {

@@ -53,7 +53,8 @@ type throttle func(bytes int) bool
 
 // writeStream encodes the files of dir in name order. dir must contain only regular files, which
 // must not change meanwhile. It returns errStopped if more aborts the transfer.
-func writeStream(w io.Writer, dir string, more throttle) error {
+// check sees each file before it is sent, and ends the stream with its error.
+func writeStream(w io.Writer, dir string, more throttle, check func(path string) error) error {
 	files, err := os.ReadDir(dir)
 	if err != nil {
 		return err
@@ -68,6 +69,9 @@ func writeStream(w io.Writer, dir string, more throttle) error {
 		if !f.Type().IsRegular() || !validName(f.Name()) {
 			return fmt.Errorf("checkpoint %s holds %q, which is no plain file", dir, f.Name())
 		}
+		if err := check(filepath.Join(dir, f.Name())); err != nil {
+			return err
+		}
 		n, err := writeFile(w, filepath.Join(dir, f.Name()), f.Name(), buf, more)
 		if err != nil {
 			return err
@@ -80,8 +84,7 @@ func writeStream(w io.Writer, dir string, more throttle) error {
 }
 
 // writeFile encodes one file and returns the size of its content. The CRC protects only the
-// transfer. Damage that is already in a table travels along, and is found by the checksums of its
-// blocks when they are read.
+// transfer.
 func writeFile(w io.Writer, path, name string, buf []byte, more throttle) (uint64, error) {
 	f, err := os.Open(path)
 	if err != nil {

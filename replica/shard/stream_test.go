@@ -26,11 +26,11 @@ func TestStreamHasTheDocumentedLayout(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "db")
 	require.NoError(t, readStream(iotest.OneByteReader(bytes.NewReader(streamOf(2, "b", "a"))), dir, never))
 	var again bytes.Buffer
-	require.NoError(t, writeStream(&again, dir, always))
+	require.NoError(t, writeStream(&again, dir, always, anyFile))
 	require.Equal(t, streamOf(2, "a", "b"), again.Bytes())
 
 	for n := range again.Len() {
-		require.ErrorIs(t, writeStream(&shortWriter{n}, dir, always), errInjected, "the receiver goes after %d bytes", n)
+		require.ErrorIs(t, writeStream(&shortWriter{n}, dir, always, anyFile), errInjected, "the receiver goes after %d bytes", n)
 	}
 }
 
@@ -58,3 +58,5 @@ func TestWellFormedStreamsThatAreRefused(t *testing.T) {
 		require.NoFileExists(t, filepath.Join(dir, currentFile), name)
 	}
 }
+
+func anyFile(string) error { return nil }

@@ -35,7 +35,7 @@ func checkpointDir(t testing.TB, files map[string]int) string {
 func TestStreamRoundTrip(t *testing.T) {
 	from := checkpointDir(t, map[string]int{"CURRENT": 16, "000001.sst": 3*copyBuffer + 5, "empty": 0, "one": 1})
 	var stream bytes.Buffer
-	require.NoError(t, writeStream(&stream, from, always))
+	require.NoError(t, writeStream(&stream, from, always, anyFile))
 	to := filepath.Join(t.TempDir(), "db")
 	require.NoError(t, readStream(bytes.NewReader(stream.Bytes()), to, never))
 	names, err := fs.Glob(os.DirFS(from), "*")
@@ -56,7 +56,7 @@ func TestStreamRoundTrip(t *testing.T) {
 func TestStreamDamage(t *testing.T) {
 	from := checkpointDir(t, map[string]int{"a": 40, "b": 3})
 	var stream bytes.Buffer
-	require.NoError(t, writeStream(&stream, from, always))
+	require.NoError(t, writeStream(&stream, from, always, anyFile))
 	read := func(b []byte) error {
 		return readStream(bytes.NewReader(b), filepath.Join(t.TempDir(), "db"), never)
 	}
@@ -75,20 +75,20 @@ func TestStreamDamage(t *testing.T) {
 func TestStreamStops(t *testing.T) {
 	from := checkpointDir(t, map[string]int{"a": 4 * copyBuffer})
 	pieces := 0
-	err := writeStream(io.Discard, from, func(int) bool { pieces++; return pieces < 3 })
+	err := writeStream(io.Discard, from, func(int) bool { pieces++; return pieces < 3 }, anyFile)
 	require.ErrorIs(t, err, errStopped)
 	var stream bytes.Buffer
-	require.NoError(t, writeStream(&stream, from, always))
+	require.NoError(t, writeStream(&stream, from, always, anyFile))
 	err = readStream(&stream, filepath.Join(t.TempDir(), "db"), func() bool { return true })
 	require.ErrorIs(t, err, errStopped)
 	require.NoError(t, os.Mkdir(filepath.Join(from, "dir"), 0o755))
-	require.Error(t, writeStream(io.Discard, from, always), "a directory would be lost")
+	require.Error(t, writeStream(io.Discard, from, always, anyFile), "a directory would be lost")
 }
 
 func FuzzReadStream(f *testing.F) {
 	from := checkpointDir(f, map[string]int{"CURRENT": 16, "x": 100})
 	var stream bytes.Buffer
-	require.NoError(f, writeStream(&stream, from, always))
+	require.NoError(f, writeStream(&stream, from, always, anyFile))
 	f.Add(stream.Bytes())
 	f.Add([]byte("ARSN\x01\x00\x00\x00\x01\x02\xff\xff\xff\xff\xff\xff\xff\xff.."))
 	f.Add([]byte("ARSN\x01\x00\x00\x00\x01\x04\x00\x00\x00\x00\x00\x00\x00\x01../x"))
@@ -100,7 +100,7 @@ func FuzzReadStream(f *testing.F) {
 		require.LessOrEqual(t, len(outside), 1, "wrote outside its directory")
 		if err == nil {
 			var again bytes.Buffer
-			require.NoError(t, writeStream(&again, filepath.Join(parent, "db"), always))
+			require.NoError(t, writeStream(&again, filepath.Join(parent, "db"), always, anyFile))
 		}
 	})
 }
