@@ -46,6 +46,12 @@ func (h *Host) keepCopy(resp *arion.SyncResponse) {
 	h.mu.Unlock()
 }
 
+// CheckCopy reports whether the copy of the catalog in a node's directory, if there is one, is damaged.
+func CheckCopy(dir string) error {
+	_, _, err := readCopy(dir)
+	return err
+}
+
 // readCopy returns the copy of the catalog in a node's directory and its index; none if there is none.
 func readCopy(dir string) (catalog []byte, index int64, err error) {
 	path := filepath.Join(dir, copyFile)

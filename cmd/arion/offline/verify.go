@@ -28,7 +28,7 @@ func (r *Report) problem(format string, args ...any) {
 	}
 }
 
-// Verify reads all databases and raft logs of the node, or only those of the named shard, checking
+// Verify reads all files of the node outside its trash, or only those of the named shard, checking
 // their checksums and consistency. Damage is listed in the Report. An error means that the replicas
 // could not even be listed.
 func (n *Node) Verify(only string) (*Report, error) {
@@ -40,8 +40,12 @@ func (n *Node) Verify(only string) (*Report, error) {
 	for _, r := range replicas {
 		report.Replicas++
 		report.engine(r, n.models[r.TableID])
+		report.replicaFiles(r)
 	}
 	report.log(n, only)
+	if only == "" {
+		report.node(n)
+	}
 	return report, nil
 }
 
@@ -61,6 +65,9 @@ func (r *Report) engine(i shard.Inspection, m setting.Model) {
 		}
 		return nil
 	})
+	if err == nil && i.Engine != "" {
+		err = verifyDatabase(i.Engine, i.Slots)
+	}
 	if err != nil {
 		r.problem("%s: %v", name, err)
 	}

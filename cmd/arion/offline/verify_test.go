@@ -49,7 +49,7 @@ func TestVerifyJudgesEachRowByItsModel(t *testing.T) {
 			b.PutHeader(misplaced, record.Header{}, nil)
 			b.PutHeader(malformed, record.Header{}, nil)
 			b.Put(noRecord, []byte("?"))
-			b.Put(append(bytes.Clone(engine.InternalPrefix), "state"...), []byte("?"))
+			b.Put(append(bytes.Clone(engine.InternalPrefix), "other"...), []byte("?"))
 		}))
 		require.EqualValues(t, 3, report.Records)
 		require.Len(t, report.Problems, len(want), model)

@@ -1,0 +1,82 @@
+package offline
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/identity"
+	"github.com/arionkv/arion/internal/raft/logread"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/meta"
+	"github.com/arionkv/arion/replica/apply"
+	"github.com/arionkv/arion/replica/compact"
+	"github.com/arionkv/arion/replica/engine/rocks"
+	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/shard"
+)
+
+// verifyDatabase checks what a walk over the records leaves out: the other blocks, and the shard's bookkeeping.
+func verifyDatabase(dir string, made key.Slots) error {
+	db, err := rocks.OpenReadOnly(dir)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	if err := db.Verify(); err != nil {
+		return err
+	}
+	_, err = apply.Load(db, made)
+	return err
+}
+
+// replicaFiles checks what lies in a replica's directory beside its database.
+func (r *Report) replicaFiles(i shard.Inspection) {
+	name := fmt.Sprintf("shard %d.%d", i.TableID, i.Shard)
+	r.check(name, i.Flaw())
+	_, err := compact.Load(i.Dir)
+	r.check(name, err)
+	for _, base := range i.Bases() {
+		r.check(name, verifyDatabase(base, i.Slots))
+	}
+	for _, table := range i.StagedTables() {
+		r.check(name, rocks.VerifyFile(table))
+	}
+}
+
+// node checks the files that belong to no replica.
+func (r *Report) node(n *Node) {
+	for _, dir := range durable.Glob(n.Dir, identity.ShardsDir+"/*") {
+		if shard.Nameless(dir) {
+			r.problem("%s holds a database and no replica.json", dir)
+		}
+	}
+	_, err := host.ReadObeyed(n.Dir)
+	r.check("node", err)
+	r.check("node", host.CheckCopy(n.Dir))
+	r.check("node", checkJSON(filepath.Join(n.Dir, identity.FileName)))
+	raftDir, err := meta.RaftDir(n.Dir)
+	if _, missing := os.Stat(raftDir); err != nil || missing != nil {
+		return // reported with the log
+	}
+	for _, path := range durable.Glob(raftDir, "*.json") {
+		r.check("log", checkJSON(path))
+	}
+	r.check("log", logread.CheckSnapshots(raftDir))
+}
+
+func (r *Report) check(subject string, err error) {
+	if err != nil {
+		r.problem("%s: %v", subject, err)
+	}
+}
+
+func checkJSON(path string) error {
+	raw, err := os.ReadFile(path)
+	if err == nil && !json.Valid(raw) {
+		return fmt.Errorf("%s is damaged", path)
+	}
+	return err
+}
