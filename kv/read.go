@@ -46,7 +46,8 @@ type Range struct {
 	// keys nevertheless.
 	Reverse bool
 	// MaxExamined ends the read after so many stored rows, including expired and filtered ones; 0 =
-	// no limit. It bounds the work of a read whose filter lets little through.
+	// no limit. It bounds the work of a read whose filter lets little through. A read that can be
+	// continued only behind its last record does not count deleted rows, and goes on until it has a record.
 	MaxExamined int
 	// KeyFrom is where the part of stored keys begins that is returned.
 	KeyFrom int

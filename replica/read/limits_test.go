@@ -33,14 +33,15 @@ func (p *part) fill(t testing.TB, n, dead int, value string) {
 	p.storeRows(t, rows)
 }
 
-// TestExpiredRecordsCountAsExamined is what the C++ client's range tests want.
+// TestExpiredRecordsCountAsExamined is what the C++ client's range tests want, except that a reply is
+// never both empty and incomplete.
 func TestExpiredRecordsCountAsExamined(t *testing.T) {
 	tests := []struct {
 		dead          int
 		limit         int32
 		status, count int
 	}{
-		{3000, 3500, 7, 0}, {500, 3500, 7, 2500}, {2950, 100, 7, 50}, {2950, 10, 7, 10}, {0, 0, 7, 3000}, {0, 5000, 7, 3000},
+		{3000, 3500, 0, 1000}, {500, 3500, 7, 2500}, {2950, 100, 7, 50}, {2950, 10, 7, 10}, {0, 0, 7, 3000}, {0, 5000, 7, 3000},
 	}
 	n := newNode(t, mem.Opener{}, 1000)
 	for i, tt := range tests {

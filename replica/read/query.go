@@ -43,7 +43,7 @@ func (v *View) ownsSpan(s kv.Span) bool { return s.Empty() || v.Slots.Holds(s.Sl
 
 // readRows reads a range until its end or a limit. left is the first key not examined if a limit of
 // rows, bytes or memory ended the read. It is nil at the end of the range and also after a timeout,
-// so a scan that runs out of time is not kept open.
+// so a scan that runs out of time is not kept open, unless it has met no live record yet.
 func (r *Reader) readRows(v View, q *kv.Range) (rows kv.Rows, left []byte, err error) {
 	w := walk{
 		Range: q, src: v.Engine, now: v.moment(), timer: r.timer(v.Time),
@@ -52,7 +52,7 @@ func (r *Reader) readRows(v View, q *kv.Range) (rows kv.Rows, left []byte, err e
 	s := getScratch()
 	defer putScratch(s)
 	more, err := w.run(s)
-	if more && w.atLimit() { // a limit takes precedence over running out of time
+	if more && (w.atLimit() || !w.metLive) { // a limit takes precedence over running out of time
 		left = w.next
 	}
 	rows, err = w.out.answer(more, err)

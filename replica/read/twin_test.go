@@ -76,11 +76,17 @@ func (w *twin) multiGet(req *rrdb.MultiGetRequest, maxRows, maxExamined, maxByte
 	if req.Reverse {
 		slices.Reverse(in)
 	}
-	size := 0
-	for i, x := range in {
-		if i == maxExamined || len(got) == maxRows || size >= maxBytes {
+	size, examined := 0, 0
+	for _, x := range in {
+		if examined == maxExamined && len(got) == 0 {
+			examined = 0
+		}
+		if examined == maxExamined || len(got) == maxRows || size >= maxBytes {
 			status = 7
 			break
+		}
+		if !w.dead(x) || x.value != "" && !req.NoValue { // else it looks like a tombstone
+			examined++
 		}
 		if w.dead(x) || !wanted[x] || !passes(req.SortKeyFilterType, pattern, x.sort) {
 			continue

@@ -24,6 +24,9 @@ const (
 
 // walk goes through a range until a limit or the end. It examines one row more
 // than a limit allows only to learn that there is one.
+//
+// A client without a cursor goes on from the last key that it got, so its walk must not end on expired
+// or deleted rows with nothing to show. See goesOnByKey.
 type walk struct {
 	*kv.Range
 	src   Source
@@ -34,7 +37,9 @@ type walk struct {
 	shows func(stored []byte, r *kv.Record) bool // see View
 
 	out      *rows
-	examined int
+	examined int  // rows that count towards MaxExamined
+	dead     int  // rows that have expired, or were deleted and are still stored
+	metLive  bool // whether or not it was wanted
 	late     bool
 	next     []byte // first row not examined, if the walk has ended early
 }
@@ -62,7 +67,7 @@ func (w *walk) run(s *scratch) (more bool, err error) {
 		if more, err := w.examine(&s.page); more || err != nil {
 			return more, err
 		}
-		w.late = w.timer.late()
+		w.late = w.timer.late() && (w.metLive || !w.goesOnByKey())
 	}
 }
 
@@ -93,7 +98,7 @@ func (w *walk) want() (rows, size int) {
 	if w.keep == nil && w.shows == nil && w.Where == nil {
 		rows = within(w.MaxRows, w.out.count, rows)
 	}
-	return rows + 1, within(w.MaxBytes, w.out.bytes-pageSlack, pageBytes)
+	return max(rows, min(w.dead, pageRows-1)) + 1, within(w.MaxBytes, w.out.bytes-pageSlack, pageBytes)
 }
 
 // within returns what is left of limit after used, capped at most. A limit of 0 or less means none.
@@ -108,6 +113,35 @@ func (w *walk) full() bool { return w.late || w.atLimit() }
 
 func (w *walk) atLimit() bool { return reached(w.MaxExamined, w.examined) || w.out.full() }
 
+// goesOnByKey reports whether the caller can continue only behind a record that it was given. A scan has
+// its handle, a read with a Where is told Rows.Next, and a count does not continue at all.
+func (w *walk) goesOnByKey() bool { return !w.Open && w.Where == nil && w.As != nil }
+
+// charge counts a row towards MaxExamined. For a caller that goes on by key the count begins anew as long
+// as there is nothing to return, and deleted rows are free: Pegasus's storage never shows those to it.
+func (w *walk) charge(stored []byte, live bool) {
+	if w.metLive = w.metLive || live; !live {
+		w.dead++
+	}
+	if !w.goesOnByKey() {
+		w.examined++
+		return
+	}
+	if live || hasExpired(stored, w.now) {
+		w.examined++
+	}
+	if w.out.count == 0 && reached(w.MaxExamined, w.examined) {
+		w.examined = 0
+	}
+}
+
+// hasExpired tells an expired record from one that was wiped, and from the tombstone of a duplicated
+// table, which is an expired record without a value.
+func hasExpired(stored []byte, now moment) bool {
+	h, value, err := record.Decode(stored)
+	return err == nil && h.ExpiredAt(now.sec) && len(value) > 0
+}
+
 // examine adds the rows of a page that are live and pass all filters. If the walk is full while a
 // row remains, it saves that key in w.next and returns true.
 func (w *walk) examine(p *engine.Page) (more bool, err error) {
@@ -118,7 +152,6 @@ func (w *walk) examine(p *engine.Page) (more bool, err error) {
 			w.next = bytes.Clone(k)
 			return true, nil
 		}
-		w.examined++
 		status, err := decodeLive(k, p.Value(i), w.now, &w.out.rec)
 		if err != nil {
 			return false, err
@@ -127,6 +160,7 @@ func (w *walk) examine(p *engine.Page) (more bool, err error) {
 			(w.Where == nil || w.Where(k, &w.out.rec)) {
 			w.out.add(k[w.KeyFrom:])
 		}
+		w.charge(p.Value(i), status == kv.OK)
 	}
 	return false, nil
 }
