@@ -201,7 +201,7 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 		Life: host.Life{
 			Lives: id.Lives, Log: s.raft.LogPosition, Accepted: func() error { return id.Accepted(s.cfg.Node.Dir) },
 		},
-		Disk: disk, Troubles: []func() error{disk.Trouble, host.SlowLog(s.raft.LogDelay)}, SetUnfit: s.raft.SetUnfit,
+		Disk: disk, Troubles: []func() error{disk.Trouble, host.SlowLog(s.raft.LogDelay), s.raft.SlowDisk}, SetUnfit: s.raft.SetUnfit,
 		Throttles:   s.throttle,
 		Stores:      s.node.Stores,
 		Engines:     deps.Opener,

@@ -22,6 +22,7 @@ type delays struct {
 	longest time.Duration        // of those that ended since at
 	at      time.Time
 	last    time.Time // when a save ended last
+	slow    slowRun
 }
 
 func newDelays(now func() time.Time) *delays {
@@ -93,5 +94,8 @@ func (l timedLog) SaveRaftState(updates []raftpb.Update, worker uint64) error {
 	l.stepped(worker)
 	l.delays.begin(worker)
 	defer l.delays.end(worker)
+	if isOrdinary(updates) {
+		defer l.delays.noteOrdinary(l.delays.now())
+	}
 	return l.ILogDB.SaveRaftState(updates, worker)
 }

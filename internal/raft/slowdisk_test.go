@@ -1,0 +1,40 @@
+package raft
+
+import (
+	"testing"
+	"time"
+
+	"github.com/lni/dragonboat/v4/raftpb"
+	"github.com/stretchr/testify/require"
+)
+
+func TestDiskIsSlowOnlyIfItIsNeverFast(t *testing.T) {
+	c := &clock{t: time.Now()}
+	d := newDelays(c.now)
+	saves := func(n int, each time.Duration) error {
+		for range n {
+			began := c.now()
+			c.sleep(each)
+			d.noteOrdinary(began)
+		}
+		return d.slowDisk()
+	}
+	require.NoError(t, saves(3, 2*time.Second), "too few")
+	require.NoError(t, saves(1, time.Millisecond))
+	require.NoError(t, saves(10, 400*time.Millisecond), "too brief")
+	require.ErrorContains(t, saves(3, 500*time.Millisecond), "last 13 writes of the raft log took 400ms or more")
+	require.NoError(t, saves(1, time.Millisecond), "mended")
+	require.Error(t, saves(20, 400*time.Millisecond))
+	c.sleep(delayMemory + time.Second)
+	require.NoError(t, d.slowDisk(), "forgotten while idle")
+	require.NoError(t, saves(1, 400*time.Millisecond))
+}
+
+func TestOnlySmallSavesWithEntriesTellOfTheDisk(t *testing.T) {
+	of := func(bytes int) []raftpb.Update {
+		return []raftpb.Update{{}, {EntriesToSave: []raftpb.Entry{{Cmd: make([]byte, bytes)}}}}
+	}
+	require.False(t, isOrdinary([]raftpb.Update{{}}))
+	require.True(t, isOrdinary(of(0)))
+	require.False(t, isOrdinary(of(ordinarySaveBytes+1)))
+}
