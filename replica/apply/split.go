@@ -1,6 +1,10 @@
 package apply
 
 import (
+	"encoding/binary"
+
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/command"
@@ -37,6 +41,18 @@ func (s State) Reformed(group int64) State {
 	s.History, s.ChangesFrom, s.ChangesBytes = uint64(group), 0, 0
 	s.DeletesFrom, s.DuplicatedMS = 0, 0
 	return s
+}
+
+// restoreBits bounds the versions that a restore skips. Transactions of Aerospike's clients carry 56 bits of a
+// version, which leaves room for a thousand restores of restores.
+const restoreBits = 46
+
+// Restored is Reformed for a group that begins with a backup. Other tables may begin with the same one,
+// so it skips a number of versions that depends on the group: a version that a client has from one
+// table must not pass a check in another. Releases of level 0 call Reformed, and all replicas must agree.
+func (s State) Restored(group int64) State {
+	s.Base += xxhash.Sum64(binary.BigEndian.AppendUint64(nil, uint64(group))) >> (64 - restoreBits)
+	return s.Reformed(group)
 }
 
 // split makes the shard give up the slots from a certain one on. From here on operations
