@@ -47,6 +47,14 @@ func (s *Shard) Slots() string { return fmt.Sprintf("%04x-%04x", s.FirstSlot, s.
 // does not serve yet. It depends on the wording of the states in shard.list.
 func (s *Shard) Splitting() bool { return strings.Contains(s.State, "split") || s.State == "begins" }
 
+// Unserved says which slots a stuck split has left to nobody, and why; "" if there are none.
+func (s *Shard) Unserved() string {
+	if why, stuck := strings.CutPrefix(s.State, "splits, but "); stuck {
+		return why
+	}
+	return ""
+}
+
 // AwaitsSplit says that a split is wanted and has not begun, so that it can still be cancelled.
 func (s *Shard) AwaitsSplit() bool { return strings.HasPrefix(s.State, "is to split") }
 

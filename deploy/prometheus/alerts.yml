@@ -27,6 +27,14 @@ groups:
         annotations:
           summary: "{{ $value }} shards neither read nor write"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#shards-have-no-leader
+      - alert: ArionSplitStuck
+        expr: >-
+          arion_meta_splits_stuck > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} splits are stuck, and nobody serves the slots that they have given up"
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-split-is-stuck
       - alert: ArionReplicasMissing
         expr: >-
           arion_meta_shards{health="partial"} * on (instance) group_left () arion_meta_leader > 0

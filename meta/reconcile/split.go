@@ -1,12 +1,14 @@
 package reconcile
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/track"
 )
@@ -240,4 +242,31 @@ func SplitTrouble(t *catalog.Table, shard int32, v View) string {
 		}
 	}
 	return ""
+}
+
+// Unserved describes the slots that a shard has given up in a split for which no child can be made; ""
+// if there are none. The usual pause of a split does not count. A child that exists and has no leader
+// is reported like any such shard.
+func Unserved(parent *catalog.Shard, w track.View) string {
+	if !parent.Cut() || parent.Child != 0 {
+		return ""
+	}
+	voters, bases, failed := 0, 0, 0
+	for _, r := range w.Replicas {
+		if !r.Settled() {
+			continue
+		}
+		voters++
+		switch {
+		case hasBase(parent, r):
+			bases++
+		case hasSplit(parent, r), !r.NodeUp:
+			failed++
+		}
+	}
+	if parent.Attempt <= 1 && (2*failed < voters || !leaderHasSplit(parent, w)) {
+		return ""
+	}
+	return fmt.Sprintf("nobody serves slots %v: %d of %d replicas have made the checkpoint for the new shard, in attempt %d",
+		key.Slots{From: parent.SplitAt, To: parent.Slots.To}, bases, voters, parent.Attempt)
 }

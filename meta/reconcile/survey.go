@@ -101,6 +101,9 @@ func (cluster *clusterState) trouble(q *shardView, k Knobs, now int64) string {
 	if !q.LeaderUp {
 		return cluster.leaderless(q)
 	}
+	if why := Unserved(q.p, q.View); why != "" {
+		return "its split is stuck, " + why
+	}
 	for _, r := range q.Replicas {
 		switch {
 		case r.Leaving:

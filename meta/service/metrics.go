@@ -5,6 +5,7 @@ import (
 
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/reconcile"
 )
 
 // collector computes the gauges of the meta role at each scrape, from the local catalog and
@@ -18,6 +19,7 @@ var (
 	nodesDesc     = desc("nodes", "Registered replica servers by liveness, as the leader sees them.", "alive")
 	shardsDesc    = desc("shards", "Shards of available tables by health, as the leader sees them.", "health")
 	differingDesc = desc("shards_differing", "Shards whose replicas do not hold the same records, as the leader sees them.")
+	unservedDesc  = desc("splits_stuck", "Shards that have given up slots in a split which no other shard serves, as the leader sees them.")
 	backupsDesc   = desc("backup_plans", "Plans of backups by state: failed, if the last one has; overdue, if there is no good one as new as planned; else good.", "state")
 	runningDesc   = desc("requests_running", "Requests being worked on.")
 )
@@ -31,7 +33,7 @@ func (s *Service) Collector() prometheus.Collector { return collector{s} }
 
 // Describe names the gauges.
 func (c collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{leaderDesc, indexDesc, tablesDesc, nodesDesc, shardsDesc, differingDesc, backupsDesc, runningDesc} {
+	for _, d := range []*prometheus.Desc{leaderDesc, indexDesc, tablesDesc, nodesDesc, shardsDesc, differingDesc, unservedDesc, backupsDesc, runningDesc} {
 		ch <- d
 	}
 }
@@ -72,9 +74,22 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(shardsDesc, health.partial, "partial")
 	gauge(shardsDesc, health.dead, "no_leader")
 	gauge(differingDesc, health.differing)
+	gauge(unservedDesc, c.stuckSplits(state))
 	for state, n := range c.plans(state) {
 		gauge(backupsDesc, n, state)
 	}
+}
+
+// stuckSplits counts the shards of available tables that reconcile.Unserved describes.
+func (c collector) stuckSplits(state *catalog.State) (n int) {
+	for _, t := range state.Tables() {
+		for i := range t.Shards {
+			if p := &t.Shards[i]; t.Status == catalog.StatusAvailable && p.Cut() && reconcile.Unserved(p, c.s.o.Tracker.Shard(t, int32(i))) != "" {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 // plans counts the backup plans by state. All three states are always present, so that an alert

@@ -136,6 +136,9 @@ func (s *Service) shardState(t *catalog.Table, shard int32) string {
 	case t.Unborn(shard):
 		return "begins"
 	case p.Cut():
+		if why := reconcile.Unserved(p, s.o.Tracker.Shard(t, shard)); why != "" {
+			return "splits, but " + why
+		}
 		return "splits"
 	case p.SplitAt != 0:
 		if why := reconcile.SplitTrouble(t, shard, s.o.Tracker); why != "" {
