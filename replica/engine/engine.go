@@ -200,6 +200,9 @@ type CompactOptions struct {
 	From, To []byte
 	// Bottom says what becomes of the last level, where most records lie.
 	Bottom setting.Bottom
+	// Gradual rewrites few files at a time, and gives their space back before it goes on. That
+	// needs less free space and leaves smaller files.
+	Gradual bool
 }
 
 // Tuner is an Engine whose settings can change while it runs. The engine that

@@ -21,6 +21,12 @@ func (s *store) Compact(ctx context.Context, o engine.CompactOptions) error {
 		return err
 	}
 	defer s.leave()
+	if o.Gradual {
+		if err := s.limitCompactions(1); err != nil {
+			return err
+		}
+		defer func() { _ = s.limitCompactions(usualCompactionTables) }() // the lower limit only costs time
+	}
 	to := o.To
 	if to == nil {
 		to = engine.InternalPrefix
@@ -40,6 +46,14 @@ func (s *store) Compact(ctx context.Context, o engine.CompactOptions) error {
 	default:
 		return engine.ErrClosed
 	}
+}
+
+// usualCompactionTables is RocksDB's default for the input of one compaction, in tables.
+const usualCompactionTables = 25
+
+// limitCompactions bounds the input of each compaction to so many tables, as far as their overlap allows.
+func (s *store) limitCompactions(tables uint64) error {
+	return s.take("set options", C.arion_limit_compactions(s.c, C.uint64_t(tables*s.opener.cfg.TableBytes)))
 }
 
 // cancelFlag wraps the C flag that cancels a compaction. A context callback may still be running

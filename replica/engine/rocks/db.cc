@@ -124,6 +124,10 @@ arion_result arion_compact(arion_db* d, const char* from, size_t from_len, const
   return Result(d->db->CompactRange(o, &begin, &end));
 }
 
+arion_result arion_limit_compactions(arion_db* d, uint64_t input_bytes) {
+  return Result(d->db->SetOptions({{"max_compaction_bytes", std::to_string(input_bytes)}}));
+}
+
 arion_result arion_reconsider(arion_db* d, uint64_t periodic_compaction_sec) {
   return Result(d->db->SetOptions({{"periodic_compaction_seconds", std::to_string(periodic_compaction_sec)}}));
 }
@@ -144,6 +148,10 @@ static uint64_t FilesAt(DB* db, int level) {
 
 uint64_t arion_active_memtable_bytes(arion_db* d) {
   return IntProperty(d->db, DB::Properties::kCurSizeActiveMemTable);
+}
+
+uint64_t arion_active_memtable_deletes(arion_db* d) {
+  return IntProperty(d->db, DB::Properties::kNumDeletesActiveMemTable);
 }
 
 uint64_t arion_size_of(arion_db* d, const char* from, size_t from_len, const char* to, size_t to_len) {

@@ -20,6 +20,9 @@ import (
 // Expiry: RocksDB 7.8 looks for files due for periodic compaction only after a
 // flush or compaction of the same database, so an idle one would keep expired
 // records for ever. maintainer makes it look.
+//
+// Deletes: a table with many of them is compacted at once, but in a memtable they
+// slow range reads until it is full. maintainer flushes it.
 type maintainer struct {
 	pressure chan struct{}
 	stop     context.CancelFunc
@@ -34,6 +37,8 @@ const (
 	minFlushBytes = 2 * C.ARION_ARENA_BLOCK_BYTES
 	// looksPerPeriod bounds how late a due compaction may start.
 	looksPerPeriod = 8
+	// deletesInterval is the least time between two flushes of a database for its deletes.
+	deletesInterval = 10 * time.Second
 )
 
 func (k *maintainer) start(o *Opener) {
@@ -67,12 +72,18 @@ func (k *maintainer) noteActive(bytes uint64) {
 func (k *maintainer) run(ctx context.Context, o *Opener) {
 	tick := time.NewTicker(o.cfg.PeriodicCompaction / looksPerPeriod)
 	defer tick.Stop()
+	deletes := time.NewTicker(deletesInterval)
+	defer deletes.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-k.pressure:
 			k.relieve(ctx, o)
+		case <-deletes.C:
+			for _, s := range o.stores() {
+				s.flushDeletes()
+			}
 		case <-tick.C:
 			for _, s := range o.stores() {
 				if ctx.Err() == nil {
@@ -112,6 +123,17 @@ func (s *store) activeBytes() uint64 {
 	}
 	defer s.leave()
 	return uint64(C.arion_active_memtable_bytes(s.c))
+}
+
+// flushDeletes begins a flush if the memtable holds many deletes. Errors are left to the database's writes.
+func (s *store) flushDeletes() {
+	if s.enter() != nil {
+		return
+	}
+	defer s.leave()
+	if C.arion_active_memtable_deletes(s.c) >= C.ARION_MANY_DELETES {
+		_ = s.take("flush", C.arion_flush(s.c, 0))
+	}
 }
 
 // reconsider makes RocksDB check for files that are due for periodic compaction. That writes a

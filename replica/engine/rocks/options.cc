@@ -6,6 +6,7 @@
 #include <rocksdb/rate_limiter.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/checkpoint.h>
+#include <rocksdb/utilities/table_properties_collectors.h>
 #include <rocksdb/write_buffer_manager.h>
 
 #include <algorithm>
@@ -89,7 +90,7 @@ static void SetFrugal(Options& o) {
   o.stats_persist_period_sec = 0;
   o.table_cache_numshardbits = 2;
   o.max_manifest_file_size = 16 << 20;
-  o.manifest_preallocation_size = 64 << 10;  // the default reserves 4 MB of disk each
+  o.allow_fallocate = false;  // a manifest would take 4 MB of disk at once, and a table that is begun 70 MB
   o.skip_stats_update_on_db_open = true;
   o.max_file_opening_threads = 1;  // the default starts 15 threads, twice, for each database; several open at once anyway
 }
@@ -113,6 +114,8 @@ arion_opener* arion_opener_new(const arion_config* c) {
   o.table_factory.reset(NewTables(opener->cache));
   o.prefix_extractor = arion::HashKeyPrefix();
   o.sst_partitioner_factory = arion::LogApart();
+  o.table_properties_collector_factories = {
+      rocksdb::NewCompactOnDeletionCollectorFactory(/*window=*/2 * ARION_MANY_DELETES, ARION_MANY_DELETES)};
   SetSizes(o, *c);
   SetWritePath(o);
   SetFrugal(o);

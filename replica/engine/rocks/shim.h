@@ -38,6 +38,10 @@ enum {
 // 1 MB, is too much for a thousand idle ones.
 enum { ARION_ARENA_BLOCK_BYTES = 32 << 10 };
 
+// So many deletes close together slow the range reads that step over them by milliseconds, and
+// are compacted away without waiting for further writes.
+enum { ARION_MANY_DELETES = 16 << 10 };
+
 typedef struct {
   uint64_t n;  // meaning depends on the call
   char* err;
@@ -95,6 +99,7 @@ void arion_set_owned(arion_db* d, uint32_t from, uint32_t to);  // slots; to 0: 
 arion_result arion_background_error(arion_db* d);  // ARION_ERROR if one stands
 void arion_get_stats(arion_db* d, arion_stats* out);
 uint64_t arion_active_memtable_bytes(arion_db* d);
+uint64_t arion_active_memtable_deletes(arion_db* d);
 uint64_t arion_size_of(arion_db* d, const char* from, size_t from_len, const char* to, size_t to_len);
 int arion_has_tables(arion_db* d);
 
@@ -130,6 +135,7 @@ void arion_flag_free(arion_flag* f);
 // bottom is an setting.Bottom.
 arion_result arion_compact(arion_db* d, const char* from, size_t from_len, const char* to, size_t to_len,
                            int bottom, arion_flag* cancel);
+arion_result arion_limit_compactions(arion_db* d, uint64_t input_bytes);
 // Lets RocksDB look again for files due for periodic compaction, which it does
 // by itself only after a flush or a compaction.
 arion_result arion_reconsider(arion_db* d, uint64_t periodic_compaction_sec);
