@@ -87,6 +87,7 @@ func Findings(before, now *Cluster) []Finding {
 	// incomplete and these checks would raise false alarms.
 	if now.Nodes != nil && len(d.refused) == 0 && now.Unreported == "" {
 		d.stuck()
+		d.unserved()
 		d.names()
 		d.shards()
 		d.failed()
@@ -267,27 +268,6 @@ func (d *doctor) pausedDuplications() {
 	}
 }
 
-// disks reports little free space. A node refuses writes at a threshold of its own, which is
-// critical whatever the percentage. A capacity of zero means that the disks were not reported.
-func (d *doctor) disks() {
-	for _, n := range d.now.Nodes {
-		if n.Capacity == 0 {
-			continue
-		}
-		percent := 100 * n.Free / n.Capacity
-		evidence := fmt.Sprintf("%.1f of %.1f GB free, %d %%", float64(n.Free)/(1<<30), float64(n.Capacity)/(1<<30), percent)
-		switch {
-		case n.Metrics.Sum("arion_replica_disk_full") > 0:
-			d.find(Critical, "node "+n.Addr, "it refuses writes for lack of disk space", evidence+"; replica.disk_low_water says when",
-				"free space or add a node; node disk; table stat")
-		case percent < diskCritical:
-			d.find(Critical, "node "+n.Addr, "the disk is filling up", evidence, "node disk; table stat")
-		case percent < diskWarning:
-			d.find(Warning, "node "+n.Addr, "the disk is filling up", evidence, "node disk; table stat")
-		}
-	}
-}
-
 // files reports servers that are close to their limit of open files, or have a low one. Data files
 // and connections both count towards it. A limit of 0 means that it was not reported.
 func (d *doctor) files() {
@@ -398,6 +378,17 @@ func (d *doctor) stuck() {
 	}
 	if all := len(d.now.Stuck); all > shown {
 		d.find(Critical, "cluster", "more shards have no leader", fmt.Sprintf("%d in all", all), "ddd_diagnose")
+	}
+}
+
+// unserved reports slots that a shard has given up in a split, and that no other shard has taken over.
+// Every shard may have a leader meanwhile.
+func (d *doctor) unserved() {
+	for _, s := range d.now.Shards {
+		if why := s.Unserved(); why != "" {
+			d.find(Critical, "shard "+s.Name, "its split is stuck: a part of its records can be neither read nor written", why,
+				"look for \"no base\" in the logs of its nodes, and mend their disks; the split then goes on by itself")
+		}
 	}
 }
 

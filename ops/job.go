@@ -2,6 +2,7 @@ package ops
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -48,6 +49,21 @@ func Splits(shards []Shard) (jobs []Job) {
 // Compaction is the job that rewrites the data of a table.
 func Compaction(table string, percent int) Job {
 	return Job{Kind: "compact", Object: table, State: "running", Percent: percent}
+}
+
+// WaitingCompactionsCommand asks a replica server for the compactions that lack disk space. Each line of
+// the answer has the form "TABLE_ID.SHARD: why".
+const WaitingCompactionsCommand = "replica.compactions-waiting"
+
+// WaitingCompaction describes the first of some shards that such an answer names; "" if it names none.
+func WaitingCompaction(answer string, shards []Shard) string {
+	for line := range strings.Lines(answer) {
+		name, why, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		if slices.ContainsFunc(shards, func(s Shard) bool { return s.Name == name }) {
+			return "shard " + name + " waits for disk space and tries again by itself: " + why
+		}
+	}
+	return ""
 }
 
 // Backups are the jobs that copy tables into a store.

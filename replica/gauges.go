@@ -2,10 +2,12 @@ package replica
 
 import (
 	"errors"
+	"path/filepath"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/replica/host"
 )
 
@@ -37,6 +39,9 @@ func (s *Server) registerGauges(reg prometheus.Registerer) error {
 			}
 			return behind
 		}),
+		gauge("trash_bytes", "Disk space of the replicas that were given up and are not deleted yet.", func() float64 { return float64(s.host.TrashBytes()) }),
+		gauge("raft_log_bytes", "Disk space of the raft log.", func() float64 { return float64(host.DirBytes(filepath.Join(s.cfg.Node.Dir, identity.RaftDir))) }),
+		gauge("compactions_without_space", "Replicas whose last compaction was stopped to leave the disk its reserve.", s.compactionsWithoutSpace),
 		gauge("changes_cut_short", "Shards led here whose changes are deleted for lack of room before their time.", func() float64 {
 			cut := 0
 			s.host.Each(func(_, _ int32, r *host.Replica) {

@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/remotecmd"
 	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/console"
 	"github.com/arionkv/arion/replica/host"
@@ -132,6 +133,14 @@ func (s *Server) commands() *remotecmd.Registry {
 	r.Add(remotecmd.Command{
 		Name: "replica.compare", Args: "[table.shard]", Run: s.compare,
 		Help: "have the shards that this server leads compared now; those that differ are in repair.status of the metas",
+	})
+	r.Add(remotecmd.Command{
+		Name: "replica.empty-trash", Args: "yes", Run: s.emptyTrash,
+		Help: "delete the replicas in trash/ for good, without waiting for their day to end",
+	})
+	r.Add(remotecmd.Command{
+		Name: ops.WaitingCompactionsCommand, Run: s.waitingCompactions,
+		Help: "replicas whose requested compaction lacks disk space",
 	})
 	return r
 }

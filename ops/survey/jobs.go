@@ -99,7 +99,33 @@ func (c Cluster) Compaction(ctx context.Context, table string) (*ops.Job, error)
 	case err != nil:
 		return nil, err
 	}
-	return new(ops.Compaction(table, n)), nil
+	job := ops.Compaction(table, n)
+	if why := c.CompactionWaits(ctx, table); why != "" {
+		job.State, job.Left = "stuck", why
+	}
+	return &job, nil
+}
+
+// CompactionWaits asks the nodes of a table whether a replica lacks the space to be compacted, and
+// describes the first. It is empty also if they do not say.
+func (c Cluster) CompactionWaits(ctx context.Context, table string) string {
+	shards, _ := c.Shards(ctx, table)
+	var nodes []string
+	for _, s := range shards {
+		nodes = append(append(nodes, s.Leader), s.Followers...)
+	}
+	slices.Sort(nodes)
+	nodes = slices.DeleteFunc(slices.Compact(nodes), func(addr string) bool { return addr == "" })
+	answers := make([]string, len(nodes))
+	AtOnce(ctx, nodes, func(ctx context.Context, addr string) {
+		answers[slices.Index(nodes, addr)], _ = Understood(c.Admin.RemoteCommand(ctx, addr, ops.WaitingCompactionsCommand))
+	})
+	for i, text := range answers {
+		if why := ops.WaitingCompaction(text, shards); why != "" {
+			return "on " + nodes[i] + ", " + why
+		}
+	}
+	return ""
 }
 
 // Drains lists the nodes that are taken out of service.

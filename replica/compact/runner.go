@@ -43,6 +43,8 @@ type Target struct {
 type Status struct {
 	State State
 	Record
+	// Waits is the error of the last attempt at a compaction that is due, if it lacked disk space.
+	Waits error
 }
 
 // Runner compacts the replicas of a node, a few at a time.
@@ -74,7 +76,8 @@ type job struct {
 	since   time.Time // when its daily times became known
 	cancel  context.CancelFunc
 	retryAt time.Time
-	seen    bool // by the present Tick
+	waits   error // see Status
+	seen    bool  // by the present Tick
 }
 
 // DefaultLimit is the number of manual compactions that a node runs at once. It equals the default
@@ -83,6 +86,9 @@ const DefaultLimit = 2
 
 // retryDelay is the pause after a compaction that failed.
 const retryDelay = time.Minute
+
+// spaceDelay is the pause after a compaction that ran out of disk space. Somebody is likely to be freeing some.
+const spaceDelay = 10 * time.Second
 
 // NewRunner returns a Runner that starts compactions only from Tick. now supplies the wall-clock
 // time for schedules.
@@ -139,7 +145,7 @@ func (r *Runner) Tick(targets []Target) {
 			continue
 		}
 		if !due {
-			j.state = rest(j.record)
+			j.state, j.waits = rest(j.record), nil
 			continue
 		}
 		j.state = Queued
@@ -169,6 +175,9 @@ func (r *Runner) meetLocked(t Target, now time.Time) {
 	}
 	if !slices.Equal(j.target.Schedule.Daily.Minutes, t.Schedule.Daily.Minutes) {
 		j.since = now
+	}
+	if j.waits != nil && j.target.Schedule.Once != t.Schedule.Once { // asked for again, perhaps after making room
+		j.waits, j.retryAt = nil, time.Time{}
 	}
 	j.target, j.seen = t, true
 	if t.Schedule.Disabled && j.state == Running {
@@ -215,13 +224,16 @@ func (r *Runner) finish(j *job, t Target, began time.Time, err error) {
 	log := r.log.WithFields(logrus.Fields{"table": t.ID.Table, "shard": t.ID.Shard, "took": rec.Finished.Sub(began).String()})
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err != nil {
+	if j.waits = nil; err != nil {
 		j.state, j.retryAt = rest(j.record), rec.Finished.Add(retryDelay)
 		switch {
 		case errors.Is(err, context.Canceled):
 			j.retryAt = time.Time{}
 			log.Info("manual compaction stopped")
 		case errors.Is(err, engine.ErrClosed):
+		case errors.Is(err, engine.ErrNoSpace):
+			j.state, j.retryAt, j.waits = Queued, rec.Finished.Add(spaceDelay), err
+			log.WithError(err).Warn("manual compaction waits for disk space")
 		default:
 			log.WithError(err).Warn("manual compaction failed")
 		}
@@ -237,7 +249,7 @@ func (r *Runner) Status(id ID) Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if j := r.jobs[id]; j != nil {
-		return Status{State: j.state, Record: j.record}
+		return Status{State: j.state, Record: j.record, Waits: j.waits}
 	}
 	return Status{}
 }

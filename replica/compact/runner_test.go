@@ -147,7 +147,7 @@ func TestOnlyASuccessMovesTheRecord(t *testing.T) {
 	target := reps.target(dir, 0, asked)
 
 	r.Tick([]Target{target})
-	require.Equal(t, Status{Running, before}, r.Status(target.ID))
+	require.Equal(t, Status{State: Running, Record: before}, r.Status(target.ID))
 
 	reps.let <- engine.ErrNoSpace
 	r.wg.Wait()

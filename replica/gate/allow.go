@@ -56,16 +56,30 @@ func (p *Pass) forbidden() error {
 	return nil
 }
 
-// unfit makes the checks that need the decoded write: the size of its values, and free disk space.
-// A full disk still takes deletes, which are the way to free it.
+// errSplitting refuses a wipe or truncation in the middle of a split. Its rule knows no slots, so a child
+// that is made by a later attempt would inherit it and lose records, with no change in its feed.
+var errSplitting = fmt.Errorf("%w: the shard is being split, and takes no wipe or truncation until that is over", kv.ErrBusy)
+
+// unfit makes the checks that need the decoded write: the size of its values, free disk space, and
+// whether a split forbids it. A full disk still takes deletes, which are the way to free it.
 func (p *Pass) unfit() error {
 	switch disk, limit := p.gate.host.Disk(), p.table.Settings.MaxValueSize; {
 	case p.write.Size() > limit && valueBytes(p.write) > limit: // the first is cheaper
 		return kv.ErrTooLarge
 	case disk.Full() && (disk.Exhausted() || !freesSpace(p.write)):
 		return kv.ErrNoSpace
+	case deletesByRule(p.write) && p.replica.HoldsChild():
+		return errSplitting
 	}
 	return nil
+}
+
+func deletesByRule(w kv.Write) bool {
+	switch w.(type) {
+	case *kv.Wipe, *kv.Drop:
+		return true
+	}
+	return false
 }
 
 // denied reports whether the table's denial of reads or writes applies to the request.

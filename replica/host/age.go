@@ -15,18 +15,24 @@ import (
 // of the wall clock cannot empty the trash.
 const trashHours = 24
 
-// keepTrash ages the trash once an hour until the host closes. A begun hour is lost at a restart,
-// so the trash may be kept for longer than trashHours.
+// keepTrash ages the trash once an hour until the host closes, and empties it while the disk is low.
+// A begun hour is lost at a restart, so the trash may be kept for longer than trashHours.
 func (h *Host) keepTrash() {
 	hourly := time.NewTicker(time.Hour)
 	defer hourly.Stop()
 	for {
+		var err error
 		select {
 		case <-h.ctx.Done():
 			return
 		case <-hourly.C:
+			h.trashMu.Lock()
+			err = ageTrash(h.o.Dir, h.o.RemoveLog)
+			h.trashMu.Unlock()
+		case <-h.diskLow:
+			_, err = h.emptyTrash(h.o.Disk.Low)
 		}
-		if err := ageTrash(h.o.Dir, h.o.RemoveLog); err != nil {
+		if err != nil {
 			h.log.WithError(err).Warn("trash is not emptied")
 		}
 	}

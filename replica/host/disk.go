@@ -2,6 +2,8 @@ package host
 
 import (
 	"fmt"
+	"io/fs"
+	"path/filepath"
 	"sync/atomic"
 	"syscall"
 
@@ -101,3 +103,16 @@ func (d *Disk) SetLowWater(bytes int64) { d.lowWater.Store(bytes) }
 
 // Dir is the directory that is watched.
 func (d *Disk) Dir() string { return d.dir }
+
+// DirBytes is the size of the files below dir. Those that cannot be read, or go meanwhile, count as empty.
+func DirBytes(dir string) (bytes int64) {
+	_ = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
+		if err == nil && e.Type().IsRegular() {
+			if info, err := e.Info(); err == nil {
+				bytes += info.Size()
+			}
+		}
+		return nil
+	})
+	return bytes
+}

@@ -18,7 +18,8 @@
 //
 // The host is conservative with data. After a start it opens nothing until a meta leader has
 // answered. A replica that is merely missing from the assignments is kept. Only one that the
-// catalog explicitly declares gone is moved to the trash, and deleted a day later (trash.go).
+// catalog explicitly declares gone is moved to the trash, and deleted a day later or when the disk
+// runs low (trash.go, space.go).
 package host
 
 import (
@@ -172,6 +173,11 @@ type Host struct {
 	openQueue  chan struct{} // semaphore of maxOpening
 	longQueue  chan struct{} // semaphore of maxRestoring, see aside
 	reclaiming chan struct{} // semaphore of one compaction after a split
+	tight      chan struct{} // semaphore of one compaction that is short of space
+
+	relieving atomic.Bool // a compaction for a full disk is under way
+	trashMu   sync.Mutex  // held while the trash is aged or emptied
+	diskLow   chan struct{}
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -199,6 +205,9 @@ type Replica struct {
 	made     key.Slots // that the shard was made with
 	dir      string
 	table    atomic.Pointer[table.Table]
+	// handedOver is the slot from which on the metas have seen other shards take over; 0 = none.
+	handedOver atomic.Uint32
+	relief     relief
 }
 
 // Name is that of the shard: 2.7, the id of the table and its number.
@@ -243,6 +252,8 @@ func Open(o Options) (*Host, error) {
 		openQueue:  make(chan struct{}, maxOpening),
 		longQueue:  make(chan struct{}, maxRestoring),
 		reclaiming: make(chan struct{}, 1),
+		tight:      make(chan struct{}, 1),
+		diskLow:    make(chan struct{}, 1),
 	}
 	h.serving.Store(&serving{})
 	if err := h.find(); err != nil {
@@ -385,6 +396,7 @@ func (h *Host) round() {
 	}
 	h.noteLife()
 	h.split()
+	h.relieve(time.Now())
 	h.maintain(time.Now())
 }
 

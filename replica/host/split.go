@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/arionkv/arion/replica/command"
@@ -20,10 +21,15 @@ func (h *Host) split() {
 		if s.replica == nil || !s.wanted {
 			continue
 		}
+		s.replica.handedOver.Store(uint32(s.order.KeepBelow))
 		h.proposeSplitLocked(s)
 		h.purgeLocked(s)
 	}
 }
+
+// HoldsChild reports whether the replica has given up slots in a split whose child does not serve yet.
+// If the split is tried again, the child is made from this replica as it is then.
+func (r *Replica) HoldsChild() bool { return r.Slots().To < cmp.Or(r.handedOver.Load(), r.made.To) }
 
 // proposeSplitLocked advances an ordered split by one step. Every replica prepares for it, and then
 // the leader proposes the entry. The proposal is repeated until it takes effect; a duplicate entry
@@ -116,7 +122,7 @@ func (h *Host) reclaim(id shardID, r *Replica, end uint32) {
 	if !r.PurgePending(end) {
 		return
 	}
-	err := r.Compact(h.ctx, engine.CompactOptions{})
+	err := h.compactor(r)(h.ctx, engine.CompactOptions{})
 	if err == nil {
 		err = r.Purged(end)
 	}

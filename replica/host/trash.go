@@ -1,13 +1,16 @@
 package host
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -69,10 +72,45 @@ func (h *Host) toTrash(a *arion.ReplicaAssignment) error {
 	return err
 }
 
-// deleteReplica permanently deletes a replica. The raft log is removed first, because only the
-// directory says which log belongs to it.
+// EmptyTrash deletes all replicas in the trash now, and returns how many there were.
+func (h *Host) EmptyTrash() (int, error) { return h.emptyTrash(func() bool { return true }) }
+
+// emptyTrash deletes replicas from the trash, the oldest first, as long as needed says so.
+func (h *Host) emptyTrash(needed func() bool) (deleted int, err error) {
+	h.trashMu.Lock()
+	defer h.trashMu.Unlock()
+	for _, dir := range trashed(h.o.Dir) {
+		if h.ctx.Err() != nil || !needed() {
+			break
+		}
+		if failed := deleteReplica(dir, h.o.RemoveLog); failed != nil {
+			err = errors.Join(err, failed)
+			continue
+		}
+		deleted++
+		h.log.WithField("dir", dir).Warn("replica is deleted from the trash before its time, to free disk space")
+	}
+	return deleted, err
+}
+
+// trashed lists the replicas in the trash of a node's directory, in the order in which they came there.
+func trashed(dir string) []string {
+	all := slices.DeleteFunc(durable.Glob(dir, trashDir+"/*"), func(path string) bool { return !trashName.MatchString(filepath.Base(path)) })
+	since := func(path string) string { return filepath.Ext(trashName.FindStringSubmatch(filepath.Base(path))[1]) }
+	slices.SortStableFunc(all, func(a, b string) int { return cmp.Compare(since(a), since(b)) })
+	return all
+}
+
+// TrashBytes is the size of the files in the trash.
+func (h *Host) TrashBytes() int64 { return DirBytes(filepath.Join(h.o.Dir, trashDir)) }
+
+// deleteReplica permanently deletes a replica. Its database goes first, since removing the raft log
+// is a write, and the disk may be full. The rest goes last, because it says which log is the replica's.
 func deleteReplica(dir string, removeLog func(group, replicaID int64) error) error {
 	if i, err := shard.Inspect(dir); err == nil && i.Group != 0 {
+		if err := os.RemoveAll(i.Engine); err != nil {
+			return err
+		}
 		if err := removeLog(i.Group, int64(i.ReplicaID)); err != nil {
 			return err
 		}

@@ -95,7 +95,7 @@ func compactFlags(f *pflag.FlagSet) {
 	tableFlag(f)
 	f.IntP("target_level", "l", -1, "level to end in; -1 = chosen by the server")
 	f.IntP("max_concurrent_running_count", "c", 0, "shards at a time on each node; 0 = all")
-	f.BoolP("bottommost_level_compaction", "b", false, "rewrite the last level as well")
+	f.BoolP("bottommost_level_compaction", "b", true, "rewrite the last level as well, where most expired records lie; -b=false leaves it")
 	f.BoolP("wait", "w", false, "wait until it is done, showing how far it is")
 }
 
@@ -160,6 +160,13 @@ func runCompactStatus(ctx context.Context, c *verbRun) error {
 		if err != nil {
 			return err
 		}
-		return c.done(render.Summary{Text: fmt.Sprintf("%d %%", n), Fields: []render.Field{{Name: "running", Value: n < 100}, {Name: "percent", Value: n}}})
+		status := render.Summary{Text: fmt.Sprintf("%d %%", n), Fields: []render.Field{{Name: "running", Value: n < 100}, {Name: "percent", Value: n}}}
+		if n < 100 {
+			if why := c.session.cluster(a).CompactionWaits(ctx, table); why != "" {
+				status.Text += "; " + why
+				status.Fields = append(status.Fields, render.Field{Name: "waits", Value: why})
+			}
+		}
+		return c.done(status)
 	})
 }

@@ -1,0 +1,40 @@
+package ops
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/arion"
+)
+
+func TestDoctorSaysWhatTakesTheSpace(t *testing.T) {
+	c := healthy(t, time.Now())
+	n := c.Nodes[0]
+	n.Capacity, n.Free, c.DroppedTables = 1000<<20, 100<<20, map[int32]string{2: "old"}
+	n.Replicas = []*arion.ReplicaReport{{TableID: 1, SizeBytes: 50 << 20}, {TableID: 1, Shard: 1, SizeBytes: 50 << 20}, {TableID: 2, SizeBytes: 400 << 20}}
+	told(t, &n.Server, "arion_replica_disk_full 1", "arion_replica_trash_bytes 209715200", "arion_replica_raft_log_bytes 52428800",
+		"arion_replica_compactions_without_space 2")
+	found := Findings(c, c)
+	require.Len(t, found, 2)
+	require.Contains(t, found[0].Evidence,
+		"used by the dropped table old 400 MB, the trash 200 MB, kept changes and other files 150 MB, table temp 100 MB, the raft log 50 MB")
+	require.Contains(t, found[1].What, "compactions lack the room")
+}
+
+func TestDoctorReportsSlotsThatNobodyServes(t *testing.T) {
+	c := healthy(t, time.Now())
+	c.Shards = Shards("header\n1.0 0000-7fff 4 0 n1 n2,n3 splits\n1.1 8000-ffff 4 0 n1 n2,n3 splits, but nobody serves slots c000-ffff: why\n")
+	found := Findings(c, c)
+	require.Len(t, found, 1)
+	require.Equal(t, []any{Critical, "shard 1.1", "nobody serves slots c000-ffff: why"}, []any{found[0].Severity, found[0].Subject, found[0].Evidence})
+	require.Len(t, Splits(c.Shards), 2)
+}
+
+func TestOnlyWaitingCompactionsOfTheTableCount(t *testing.T) {
+	shards := []Shard{{Name: "1.0"}}
+	require.Empty(t, WaitingCompaction("no compaction waits for disk space", shards))
+	require.Empty(t, WaitingCompaction("11.0: full", shards))
+	require.Contains(t, WaitingCompaction("11.0: other\n1.0: full: very", shards), "shard 1.0 waits for disk space and tries again by itself: full: very")
+}
