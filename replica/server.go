@@ -229,6 +229,7 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	})
 	commands.Add(s.gate.SlowLog())
 	mux := rpc.NewMux()
+	mux.CheckNames(func(r *rpc.Request) bool { return s.gate.Renamed(r.Who(), r.AppID, r.NameTag) })
 	s.forwards = s.node.Trust.Pool() // of its own, since many requests may wait for a leader
 	pegasus.NewRecords(s.gate, s.forwards, endpoint.RPCAddress).Register(mux)
 	arionfront.New(s.gate).Register(mux)
@@ -240,7 +241,7 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 		Host: s.host, Guard: s.node.Guard, Endpoint: endpoint, Commands: commands, Saver: s.saver, Stores: s.node.Stores,
 	}).Register(mux)
 	ordered := oxia.New(oxia.Options{
-		Gate: s.gate, Pool: s.forwards, Clock: s.clock, Metas: s.cfg.Meta.Servers, Self: endpoint.RPCAddress,
+		Gate: s.gate, Pool: s.forwards, Clock: s.clock, KnownMetas: s.host.Metas, Self: endpoint.RPCAddress,
 		MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Log: deps.Log.WithField("component", "oxia"),
 	})
 	ordered.Register(mux)

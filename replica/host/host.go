@@ -243,7 +243,7 @@ func Open(o Options) (*Host, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	h := &Host{
 		o: o, log: o.Log, ctx: ctx, cancel: cancel,
-		link:       metaLink{pool: o.Pool, servers: o.Metas, clock: o.Clock},
+		link:       newMetaLink(o),
 		poke:       make(chan struct{}, 1),
 		slots:      map[ref]*slot{},
 		obeyed:     before.Position,
@@ -262,6 +262,8 @@ func Open(o Options) (*Host, error) {
 	if len(h.slots) > 0 {
 		o.Learn(before.Position.ClusterID, before.Nodes)
 	}
+	h.learnPeers(before.Nodes)
+	h.wg.Go(h.keepInTouch)
 	h.wg.Go(h.run)
 	h.wg.Go(h.keepTrash)
 	return h, nil
@@ -506,7 +508,7 @@ func (h *Host) acceptTablesLocked(configs []*arion.TableConfig) {
 	tables := make(map[int32]*table.Table, len(configs))
 	for _, c := range configs {
 		old := h.tables[c.TableID]
-		if old != nil && old.Version == c.Version && old.Dropped == c.Dropped {
+		if old != nil && old.Version == c.Version && old.Dropped == c.Dropped && old.Name == c.Name {
 			tables[c.TableID] = old
 			continue
 		}
