@@ -34,6 +34,19 @@ type Operate struct {
 	// Ops are the operations as the protocol has them, see CutOp. None are needed to
 	// remove the record.
 	Ops []byte
+	// Level1 selects the rules of release level 1 for the filter and the operations; see
+	// bins.Env.Level0. The entry carries the choice so that older ones still apply as they did.
+	Level1 bool
+	// Job is set if the write is part of a background job.
+	Job *JobStep
+}
+
+// ReleaseLevel implements version.Gated.
+func (o *Operate) ReleaseLevel() int32 {
+	if o.Level1 || o.Job != nil {
+		return 1
+	}
+	return 0
 }
 
 // Mode is a set of flags with the preconditions and side effects of an Operate. The numbers are on
@@ -109,7 +122,7 @@ func (o *Operate) Valid() bool {
 	}
 	removes := o.Mode&RemoveRecord != 0
 	return ok && removes == (n == 0) && len(o.Key) > key.SlotLen && len(o.Key) <= math.MaxUint8 &&
-		len(o.Set) <= math.MaxUint8 && o.Mode <= allModes && (o.Generation == 0 || o.hasGeneration())
+		len(o.Set) <= math.MaxUint8 && o.Mode <= allModes && (o.Generation == 0 || o.hasGeneration()) && (o.Job == nil || o.Job.valid())
 }
 
 func (o *Operate) hasGeneration() bool {
@@ -125,6 +138,8 @@ const (
 	hasFilter
 	hasIfVersion
 	dropsUserKey // nothing follows
+	isLevel1     // nothing follows
+	hasJob
 )
 
 // fields returns the presence bits of the optional fields. The decoder compares them with the bits
@@ -147,6 +162,12 @@ func (o *Operate) fields() (has byte) {
 	}
 	if o.DropUserKey {
 		has |= dropsUserKey
+	}
+	if o.Level1 {
+		has |= isLevel1
+	}
+	if o.Job != nil {
+		has |= hasJob
 	}
 	return has
 }
@@ -172,6 +193,9 @@ func (o *Operate) Size() int {
 	}
 	if has&hasIfVersion != 0 {
 		n += 8
+	}
+	if has&hasJob != 0 {
+		n += jobStepLen
 	}
 	return n
 }
@@ -199,6 +223,9 @@ func (o *Operate) AppendTo(dst []byte) []byte {
 	if has&hasIfVersion != 0 {
 		dst = binary.BigEndian.AppendUint64(dst, *o.IfVersion)
 	}
+	if has&hasJob != 0 {
+		dst = o.Job.AppendTo(dst)
+	}
 	return append(dst, o.Ops...)
 }
 
@@ -225,7 +252,10 @@ func (f *fields) operate() (o Operate, valid bool) {
 	if has&hasIfVersion != 0 {
 		o.IfVersion = new(f.u64())
 	}
-	o.DropUserKey = has&dropsUserKey != 0
+	if has&hasJob != 0 {
+		o.Job = f.jobStep()
+	}
+	o.DropUserKey, o.Level1 = has&dropsUserKey != 0, has&isLevel1 != 0
 	o.Ops = f.all()
 	return o, has == o.fields() && o.Valid()
 }

@@ -11,6 +11,14 @@ import (
 // It is a write outside any transaction, and is answered with txn.Blocked if one has locked the
 // record.
 func (o *op) operate(w *kv.Operate, out *kv.Outcome) error {
+	if w.Job != nil {
+		return o.jobStep(w, out)
+	}
+	return o.operateOnRecord(w, out)
+}
+
+// operateOnRecord is operate without regard to w.Job.
+func (o *op) operateOnRecord(w *kv.Operate, out *kv.Outcome) error {
 	if l, err := o.lock(w.Key); err != nil || l != nil {
 		out.Operated = &kv.Operated{Code: txn.Blocked}
 		return err

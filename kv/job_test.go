@@ -1,0 +1,30 @@
+package kv
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestLayoutOfAJobStep(t *testing.T) {
+	const stored = "\x00\x01hash of twenty bytes"
+	w := &Operate{Key: []byte(stored), Mode: RemoveRecord, Level1: true, Job: &JobStep{ID: 1, Until: 2, End: JobAborted}, Ops: []byte{}}
+	step := be64(1) + be32(2) + "\xf1"
+	encoded := "\x10\x08\xc0\x16" + stored + step
+	require.Equal(t, encoded, string(w.AppendTo(nil)))
+	require.Len(t, encoded, w.Size())
+	got, err := new(Decoder).Decode([]byte(encoded))
+	require.NoError(t, err)
+	require.Equal(t, w, got)
+
+	require.Equal(t, w.Job, DecodeJobStep([]byte(step)))
+	for _, bad := range []string{"", step[1:], step + "\x00", be64(1) + be32(2) + "\x01"} {
+		require.Nil(t, DecodeJobStep([]byte(bad)))
+	}
+}
+
+func TestNewerOperatesWaitForTheReleaseLevel(t *testing.T) {
+	require.Zero(t, new(Operate).ReleaseLevel())
+	require.EqualValues(t, 1, (&Operate{Level1: true}).ReleaseLevel())
+	require.EqualValues(t, 1, (&Operate{Job: new(JobStep)}).ReleaseLevel())
+}

@@ -1,0 +1,76 @@
+package apply
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/replica/engine"
+)
+
+// jobEndRow takes the place of the lane in the key of the row that says how a job has ended.
+const jobEndRow = 0xff
+
+// jobKey returns the key of a row with the progress of a background job:
+//
+//	engine.TxnPrefix │ 'j' │ job u64 │ lane u8
+//
+// The key is too short to end with a stored key. Compactions therefore remove the row when it has
+// expired, but not after a split, and both halves of a shard go on from the same progress.
+func jobKey(id uint64, lane byte) []byte {
+	return append(binary.BigEndian.AppendUint64(slices.Concat(engine.TxnPrefix, []byte{'j'}), id), lane)
+}
+
+// jobStep applies a write of a background job, unless the job has ended or has passed the record.
+func (o *op) jobStep(w *kv.Operate, out *kv.Outcome) error {
+	switch end, err := o.jobEnd(w.Job); {
+	case err != nil:
+		return err
+	case end != 0:
+		out.Operated = &kv.Operated{Code: end, Generation: uint16((o.state.Slots.To + kv.JobSlots - 1) / kv.JobSlots)}
+		return nil
+	}
+	lane := jobKey(w.Job.ID, kv.JobLane(w.Key))
+	last, _, err := o.lookup(lane)
+	if err != nil {
+		return err
+	}
+	if bytes.Compare(w.Key, last.value) <= 0 {
+		out.Operated = &kv.Operated{Code: kv.JobPassed}
+		return nil
+	}
+	if err := o.operateOnRecord(w, out); err != nil {
+		return err
+	}
+	if out.Operated.Code == bins.OK {
+		o.putQuietly(lane, w.Key, o.header(w.Job.Until))
+	}
+	return nil
+}
+
+// jobEnd returns how a job has ended in this shard, or 0 if it has not. If s is the first step to end
+// it, that is recorded here.
+func (o *op) jobEnd(s *kv.JobStep) (uint8, error) {
+	if o.nowSec >= s.Until { // its rows have expired, so a write might be applied again
+		return kv.JobFailed, nil
+	}
+	k := jobKey(s.ID, jobEndRow)
+	rec, ended, err := o.lookup(k)
+	switch {
+	case err != nil:
+		return 0, err
+	case ended && (len(rec.value) != 1 || !kv.JobEnded(rec.value[0])):
+		return 0, corrupt("job", k, errors.New("unknown outcome"))
+	case ended:
+		return rec.value[0], nil
+	case s.End != 0:
+		for lane := range byte(kv.JobLanes) {
+			o.purge(jobKey(s.ID, lane))
+		}
+		o.putQuietly(k, []byte{s.End}, o.header(s.Until))
+	}
+	return s.End, nil
+}
