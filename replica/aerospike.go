@@ -35,7 +35,7 @@ func (s *Server) aerospike(deps Deps, endpoint *arion.NodeEndpoint) *aerospike.F
 		Change: s.changeAccess, EditIndexes: s.editIndexes, TLS: s.node.Trust.Dialer(),
 		Modules: s.host.Modules, PutModule: func(file, source string) error { return s.commandMeta("udf.put", file, source) },
 		Refresh: s.host.Poke, JobsDir: filepath.Join(s.cfg.Node.Dir, "jobs"),
-		Rules:    s.latestRules,
+		Rules: s.latestRules, ReleaseLevel: s.host.ReleaseLevel,
 		MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Log: deps.Log.WithField("component", "aerospike"),
 	})
 }
@@ -116,11 +116,11 @@ func (s *Server) tryIndexes(name string, edit func([]setting.Index) ([]setting.I
 	}
 	i := slices.IndexFunc(list.Infos, func(t *admin.AppInfo) bool { return t.AppName == name })
 	if i < 0 {
-		return false, fmt.Errorf("there is no namespace %q", name)
+		return false, fmt.Errorf("%w %q", aerospike.ErrNoNamespace, name)
 	}
 	v, _ := setting.Parse(list.Infos[i].Envs) // what does not parse is not in force
 	if v.Model != setting.ModelBins {
-		return false, fmt.Errorf("there is no namespace %q", name)
+		return false, fmt.Errorf("%w %q", aerospike.ErrNoNamespace, name)
 	}
 	next, err := edit(slices.Clone(v.Indexes))
 	if err != nil || slices.Equal(next, v.Indexes) {

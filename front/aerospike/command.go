@@ -127,6 +127,9 @@ func (c *command) read(digest, filter []byte) uint8 {
 	if len(c.digest) != aerospike.DigestLen || len(c.set) > maxSet {
 		return aerospike.Parameter
 	}
+	if s := c.session; f.Get(aerospike.FieldJob) != nil && s.nc != nil && s.front.o.Guard.Enter(s.who, auth.Need{Scope: auth.ForNodes}) != nil {
+		return aerospike.RoleViolation
+	}
 	c.stored = appendStored(c.stored[:0], c.digest)
 	if code, done := c.readTxn(); done {
 		return code

@@ -97,7 +97,12 @@ var kinds = [256]kind{
 // writeForm builds c.write from the request. A delete ignores any operations and the TTL.
 func (c *command) writeForm(filter []byte) uint8 {
 	m := &c.request
-	w := kv.Operate{Key: c.stored, Set: c.set, UserKey: c.userKey, TTL: m.TTL, Mode: modeOf(m), Filter: filter}
+	w := kv.Operate{Key: c.stored, Set: c.set, UserKey: c.userKey, TTL: m.TTL, Mode: modeOf(m), Filter: filter, Level1: c.session.front.level1()}
+	if step := m.Fields.Get(aerospike.FieldJob); step != nil {
+		if w.Job = kv.DecodeJobStep(step); w.Job == nil || c.txn != nil {
+			return aerospike.Parameter
+		}
+	}
 	if w.Mode&(kv.GenerationEqual|kv.GenerationGreater) != 0 {
 		w.Generation = uint16(m.Generation)
 	} else if g := m.Fields.Uint32(aerospike.FieldGeneration); g != 0 {

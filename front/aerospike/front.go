@@ -20,7 +20,7 @@
 //	batch                    batch.go, which makes a command of each row
 //	scan, index query        query.go, find.go, forwardquery.go
 //	Lua function             function.go, aggregate.go, package udf
-//	background query         job.go, plan.go, jobstatus.go
+//	background query         job.go, plan.go, jobwrite.go, jobresume.go, jobstatus.go
 //	transaction              txn.go; resolver.go finishes abandoned ones
 //	info (text) command      info.go, index.go, module.go, sets.go, truncate.go
 //	login, users and roles   admin.go, users.go, roles.go
@@ -69,11 +69,13 @@ type Options struct {
 	PutModule func(file, source string) error
 	// Refresh makes this node look for changes of the catalog now. It does not wait.
 	Refresh func()
-	// JobsDir holds the marker files of background jobs, and is created on demand. It must survive
+	// JobsDir holds the files of background jobs, and is created on demand. It must survive
 	// restarts and contain nothing else, because old files in it are deleted.
 	JobsDir string
 	// Rules fetches the current access rules, without password hashes, from the meta servers.
 	Rules func() (*auth.Rules, error)
+	// ReleaseLevel is the cluster's; see package version.
+	ReleaseLevel func() int32
 	// TLS is how connections to the others begin; nil: plain.
 	TLS *tls.Config
 	// MaxBytes bounds the memory of requests and answers.
@@ -103,7 +105,7 @@ type Front struct {
 	functions functions
 }
 
-// New returns a Front and starts its transaction resolver, which runs until Close.
+// New returns a Front and starts its transaction resolver and its unfinished jobs, which run until Close.
 func New(o Options) *Front {
 	f := &Front{o: o, budget: admission.NewBudget(o.MaxBytes), throttle: obs.NewThrottle(logInterval)}
 	f.views.node = nodeName(o.NodeID)
@@ -119,8 +121,12 @@ func New(o Options) *Front {
 		return c
 	}
 	f.resolver = startResolver(f)
+	f.jobs.resume(f.restoreJob)
 	return f
 }
+
+// level1 reports whether all servers know the log entries and commands of release level 1.
+func (f *Front) level1() bool { return f.o.ReleaseLevel != nil && f.o.ReleaseLevel() >= 1 }
 
 // Match implements listen.Front.
 func (f *Front) Match(first []byte) bool { return aerospike.Detect(first) }

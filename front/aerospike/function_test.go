@@ -121,9 +121,9 @@ func TestModules(t *testing.T) {
 		"filename=a", "filename=../a.lua", "filename=a,b.lua", "udf-type=JS", "content=", "content=%",
 		"content=" + encoded("\xff"), "content=" + encoded(strings.Repeat(" ", maxModuleBytes+1)),
 	} {
-		require.Regexp(t, "^ERROR:4:", c.ask(put+";"+mistake))
+		require.Regexp(t, "^ERROR:4:", c.ask(withArgument(put, mistake)))
 	}
-	require.Regexp(t, "^error=compile_error;file=a.lua;line=3;message=.", c.ask(put+";content="+encoded("\n\nend")))
+	require.Regexp(t, "^error=compile_error;file=a.lua;line=3;message=.", c.ask(withArgument(put, "content="+encoded("\n\nend"))))
 	require.Regexp(t, "^ERROR:81:", s.dial("eve").ask(put))
 	require.Empty(t, c.ask("udf-list"))
 

@@ -46,6 +46,7 @@ type server struct {
 	sources map[string]string
 
 	metasDown atomic.Bool
+	level0    atomic.Bool // the cluster has not been finalized
 }
 
 var (
@@ -61,8 +62,14 @@ func serve(t *testing.T, o gatetest.Options) *server {
 	s.Front = New(Options{
 		Gate: s.Gate, Guard: s.Guard, NodeID: s.self.NodeID, Address: "10.0.0.1:3000", Cluster: "test", MaxBytes: testBudget,
 		JobsDir: t.TempDir(), Log: obs.Discard(), Refresh: func() {}, EditIndexes: s.editIndexes, Change: s.changeRules,
-		Peers:     func() (p []Peer) { s.locked(func() { p = slices.Clone(s.peers) }); return p },
-		Modules:   func() (m map[string]string) { s.locked(func() { m = maps.Clone(s.sources) }); return m },
+		Peers:   func() (p []Peer) { s.locked(func() { p = slices.Clone(s.peers) }); return p },
+		Modules: func() (m map[string]string) { s.locked(func() { m = maps.Clone(s.sources) }); return m },
+		ReleaseLevel: func() int32 {
+			if s.level0.Load() {
+				return 0
+			}
+			return s.Host.ReleaseLevel()
+		},
 		PutModule: s.putModule, Rules: func() (*auth.Rules, error) { return s.Rules.Load().Shown(), nil },
 	})
 	s.relay.connect = func(network, address string, _ time.Duration) (net.Conn, error) {

@@ -14,12 +14,21 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
+// maxIndexName bounds the name of a new index. Tables may have longer ones, which can still be dropped.
+const maxIndexName = 63
+
 // indexDefinition parses the index that a sindex-create command describes. Depending on their
 // version, clients send either "indexdata=BIN,TYPE" or "bin=BIN;type=TYPE".
 func indexDefinition(q *question) (setting.Index, error) {
 	bin, kind := q.keys["bin"], q.keys["type"]
 	if data := q.keys["indexdata"]; data != "" {
+		if bin != "" || kind != "" {
+			return setting.Index{}, errors.New("indexdata stands in place of bin and type")
+		}
 		bin, kind, _ = strings.Cut(data, ",")
+	}
+	if len(q.keys["indexname"]) > maxIndexName {
+		return setting.Index{}, fmt.Errorf("the name of an index has at most %d bytes", maxIndexName)
 	}
 	if kind = strings.ToLower(kind); kind == "integer" {
 		kind = "numeric"
@@ -34,6 +43,9 @@ func indexDefinition(q *question) (setting.Index, error) {
 	}.Parse()
 }
 
+// ErrNoNamespace is what Options.EditIndexes wraps if there is no such table of model bins.
+var ErrNoNamespace = errors.New("there is no namespace")
+
 var (
 	errIndexCount  = fmt.Errorf("a namespace has at most %d indexes, drop one", kv.MaxIndexes)
 	errIndexExists = errors.New("another index has that name")
@@ -42,35 +54,44 @@ var (
 // createIndex adds an index to the table's settings. Creating an identical index again succeeds. It
 // waits briefly for the other nodes to learn of the index, but not for it to be built.
 func (s *session) createIndex(_ *view, q *question) string {
-	x, err := indexDefinition(q)
-	if err == nil {
-		err = s.editIndexes(q.namespace(), func(all []setting.Index) ([]setting.Index, error) {
-			switch i := slices.IndexFunc(all, func(o setting.Index) bool { return o.Name == x.Name }); {
-			case i < 0 && len(all) >= kv.MaxIndexes:
-				return nil, errIndexCount
-			case i < 0:
-				return append(all, x), nil
-			case all[i] != x:
-				return nil, errIndexExists
-			}
-			return all, nil
-		})
+	if refusal := s.mayEditIndexes(q, "set", "bin", "type", "indexdata", "indextype", "context", "exp"); refusal != "" {
+		return refusal
 	}
+	x, err := indexDefinition(q)
+	if err != nil {
+		return infoError(aerospike.Parameter, err)
+	}
+	err = s.front.o.EditIndexes(q.namespace(), func(all []setting.Index) ([]setting.Index, error) {
+		switch i := slices.IndexFunc(all, func(o setting.Index) bool { return o.Name == x.Name }); {
+		case i < 0 && len(all) >= kv.MaxIndexes:
+			return nil, errIndexCount
+		case i < 0:
+			return append(all, x), nil
+		case all[i] != x:
+			return nil, errIndexExists
+		}
+		return all, nil
+	})
 	if err == nil {
 		s.awaitEverywhere(fmt.Sprintf("sindex-exists:namespace=%s;indexname=%s", q.namespace(), x.Name), "true")
 	}
 	return indexAnswer(err)
 }
 
-// deleteIndex removes an index from the table's settings. A missing index is not an error.
+// deleteIndex removes an index from the table's settings. A missing index is not an error. The name
+// alone identifies the index, although some clients send its set as well.
 func (s *session) deleteIndex(_ *view, q *question) string {
-	return indexAnswer(s.editIndexes(q.namespace(), func(all []setting.Index) ([]setting.Index, error) {
-		return slices.DeleteFunc(all, func(x setting.Index) bool { return x.Name == q.keys["indexname"] }), nil
+	named := func(x setting.Index) bool { return x.Name == q.keys["indexname"] }
+	if refusal := s.mayEditIndexes(q, "set"); refusal != "" {
+		return refusal
+	}
+	return indexAnswer(s.front.o.EditIndexes(q.namespace(), func(all []setting.Index) ([]setting.Index, error) {
+		return slices.DeleteFunc(all, named), nil
 	}))
 }
 
 func indexAnswer(err error) string {
-	code := aerospike.Parameter
+	code := aerospike.ServerError
 	switch {
 	case err == nil:
 		return "ok"
@@ -78,19 +99,19 @@ func indexAnswer(err error) string {
 		code = aerospike.TooManyIndexes
 	case errors.Is(err, errIndexExists):
 		code = aerospike.IndexExists
-	case errors.Is(err, auth.ErrRefused):
-		code = aerospike.RoleViolation
+	case errors.Is(err, ErrNoNamespace):
+		code = aerospike.UnknownNamespace
 	}
 	return infoError(code, err)
 }
 
-// editIndexes requires the Metadata right and applies edit to the namespace's list of indexes. edit
-// is called again if another server changed the list concurrently.
-func (s *session) editIndexes(namespace string, edit func([]setting.Index) ([]setting.Index, error)) error {
-	if err := s.front.o.Guard.May(s.who, auth.Metadata, namespace); err != nil {
-		return err
+// mayEditIndexes checks the Metadata right and the arguments of a command that names an index. It
+// returns the answer that refuses the command, or "".
+func (s *session) mayEditIndexes(q *question, optional ...string) (refusal string) {
+	if err := s.front.o.Guard.May(s.who, auth.Metadata, q.namespace()); err != nil {
+		return infoError(aerospike.RoleViolation, err)
 	}
-	return s.front.o.EditIndexes(namespace, edit)
+	return q.checkArguments([]string{"namespace", "indexname"}, optional...)
 }
 
 // index finds the index that a command names. A namespace that the caller may not see is treated as

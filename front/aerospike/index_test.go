@@ -2,6 +2,7 @@ package aerospike
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,7 +17,7 @@ func TestLifeOfAnIndex(t *testing.T) {
 	s, c := alone(t)
 	require.Equal(t, "ok", c.ask(createN))
 	require.Equal(t, "ok", c.ask("sindex-create:ns=t;set=s;indexname=by_n;indexdata=n,INTEGER"), "the same, by an older client")
-	require.Regexp(t, "^ERROR:200:", c.ask(createN+";bin=m"))
+	require.Regexp(t, "^ERROR:200:", c.ask(withArgument(createN, "bin=m")))
 	for _, list := range []string{"sindex", "sindex/t", "sindex-list", "sindex-list:ns=t"} {
 		require.Regexp(t, "^ns=t:indexname=by_n:set=s:bin=n:type=numeric:[^;]*state=(RW|WO)$", c.ask(list))
 	}
@@ -35,8 +36,11 @@ func TestRefusedIndexes(t *testing.T) {
 	t.Parallel()
 	s := serve(t, gatetest.Options{Follows: true}) // which builds none
 	c := s.dial("root")
-	for _, mistake := range []string{"indexname=", "bin=", "type=float", "indextype=tree", "context=%", "exp=%"} {
-		require.Regexp(t, "^ERROR:4:", c.ask(createN+";"+mistake), mistake)
+	for _, mistake := range []string{
+		"indexname=", "bin=", "type=float", "indextype=tree", "context=%", "exp=%",
+		"set=", "sets=s", "indexdata=n,numeric", "context=", "set=" + strings.Repeat("s", 64), "indexname=" + strings.Repeat("i", 64),
+	} {
+		require.Regexp(t, "^ERROR:4:", c.ask(withArgument(createN, mistake)), mistake)
 	}
 	var most []setting.Index
 	for i := range kv.MaxIndexes {

@@ -53,6 +53,8 @@ type question struct {
 	name string
 	args []string
 	keys map[string]string
+	// repeated is a key that the command has more than once.
+	repeated string
 }
 
 func parseQuestion(text string) question {
@@ -60,7 +62,10 @@ func parseQuestion(text string) question {
 	if name, rest, ok := strings.Cut(q.name, ":"); ok {
 		q.name, q.keys = name, map[string]string{}
 		for pair := range strings.SplitSeq(rest, ";") {
-			if k, v, _ := strings.Cut(pair, "="); k != "" {
+			if k, v, _ := strings.Cut(pair, "="); pair != "" {
+				if _, again := q.keys[k]; again {
+					q.repeated = k
+				}
 				q.keys[k] = v
 			}
 		}
@@ -167,6 +172,8 @@ func init() { // not a literal, since some lead back here
 		askLed:                 forServers((*session).tellLed),
 		offerPlan:              forServers((*session).takePlan),
 		askShare:               forServers((*session).tellShare),
+		appointDeputy:          forServers((*session).becomeDeputy),
+		"query-abort-all":      (*session).abortAllJobs,
 		"query-show":           (*session).showJob,
 		"query-abort":          (*session).abortJob,
 	}

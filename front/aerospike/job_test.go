@@ -71,6 +71,11 @@ func TestRefusedJobs(t *testing.T) {
 	c.expect(aerospike.NoIndex, sound.with(aerospike.FieldIndexRange, rangeOfN(0, 1)))
 	c.expect(aerospike.UnknownNamespace, sound.with(aerospike.FieldNamespace, "none"))
 	c.expect(aerospike.UnknownNamespace, sound.with(aerospike.FieldNamespace, "x;namespace=t"))
+	c.expect(aerospike.Parameter, inSet("s").adding(1), "a put without its digest")
+	c.expect(aerospike.Parameter, inSet("s").flags(0, aerospike.Info2Write|aerospike.Info2Delete, 0, 0).asJob(1), "a delete without its digest")
+	for _, limit := range []aerospike.FieldType{aerospike.FieldUserKey, aerospike.FieldPartitions, aerospike.FieldDigests, aerospike.FieldMaxRecords} {
+		c.expect(aerospike.Parameter, sound.with(limit, u64(1)), "field %d would be ignored", limit)
+	}
 	require.NoError(t, errors.Join(os.Remove(s.jobs.dir), os.WriteFile(s.jobs.dir, nil, 0o600)))
 	c.expect(aerospike.ServerError, sound, "after a crash it would pass for done")
 	require.Empty(t, c.ask("query-show"))
@@ -97,13 +102,15 @@ func TestBusyJobsWaitAndCanBeAborted(t *testing.T) {
 
 func TestIncompleteJobNeverPassesForDone(t *testing.T) {
 	leader, follower := pair(t)
+	leader.level0.Store(true)
+	follower.level0.Store(true)
 	c, other, write := leader.dial("root"), follower.dial("root"), inSet("s").adding(1).asJob(7)
 	c.fill(3)
 	leader.Set(setting.DenyClients, "timeout*write")
 	other.expect(aerospike.OK, write)
 	c.expect(aerospike.OK, write)
 	for _, s := range []*server{leader, follower} {
-		require.Regexp(t, "^ERROR:1:.*only some.*3 writes were not carried out", s.awaitJob(7))
+		require.Regexp(t, "^ERROR:1:.*only some.* [1-3] writes were not carried out", s.awaitJob(7))
 	}
 	require.Contains(t, c.ask("query-show"), "status=failed")
 

@@ -55,8 +55,9 @@ func TestFullHistoryForgetsTheOldestFinishedJob(t *testing.T) {
 	require.False(t, a.marked(2))
 }
 
-func TestShutdownFailsARunningJob(t *testing.T) {
+func TestShutdownFailsAJobThatCannotBeResumed(t *testing.T) {
 	s, c := alone(t)
+	s.level0.Store(true)
 	c.fill(3)
 	c.lock(1) // which holds the job up
 	c.expect(aerospike.OK, inSet("s").adding(1).asJob(1))

@@ -1,7 +1,9 @@
 package aerospike
 
 import (
+	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/arionkv/arion/auth"
@@ -21,55 +23,122 @@ const (
 	shareAborted = "done(user-aborted)"
 	shareUnasked = "unasked" // the client has not sent the job there: it may want some nodes only
 	shareLost    = "the server was restarted, or has forgotten the job"
+	shareSilent  = "the server does not answer"
+	// shareSuspended is the state of a share that will be resumed, on a server that is shutting down.
+	shareSuspended = "suspended"
 )
 
-// state returns the state of this node's share of the job: one of the constants above, or the text
-// of the error that ended it.
-func (j *job) state() string {
-	switch err := j.done.Load(); {
-	case err == nil:
-		return shareActive
-	case *err == nil:
-		return shareDone
-	case j.aborted.Load():
-		return shareAborted
-	default:
-		return (*err).Error()
-	}
+// unattended reports whether a state leaves a share to the next node of its succession.
+func unattended(state string) bool {
+	return state == shareLost || state == shareSilent || state == shareSuspended
 }
 
-// tellShare answers askShare. Plans are kept only in memory, so a node that knows neither the job
-// nor its plan may have restarted, and reports its share as lost.
+// stateOf returns the state of a share that has ended with err: one of the constants above, or the text
+// of a failure. errorOf is the reverse.
+func stateOf(err error) string {
+	if err == nil {
+		return shareDone
+	}
+	return err.Error()
+}
+
+func errorOf(state string) error {
+	if state == shareDone {
+		return nil
+	}
+	return errors.New(state)
+}
+
+// state returns the state of the share on this node.
+func (j *job) state() string {
+	if err := j.done.Load(); err != nil {
+		return stateOf(*err)
+	}
+	return shareActive
+}
+
+// tellShare answers askShare, about this node's own share or about that of the owner which it names.
 func (s *session) tellShare(_ *view, q *question) string {
 	id, _ := q.id()
-	switch j, lost := s.front.jobs.find(id); {
+	owner, err := strconv.ParseInt(q.keys["owner"], 10, 64)
+	if err != nil {
+		owner = s.front.o.NodeID
+	}
+	return s.front.shareState(planID{q.namespace(), id}, owner)
+}
+
+// shareState returns what this node knows of a share. Plans are kept only in memory, so a node that knows
+// neither the job nor its plan may have restarted, and reports its share as lost.
+func (f *Front) shareState(id planID, owner int64) string {
+	if owner != f.o.NodeID {
+		if j := f.jobs.latest(func(j *job) bool { return j.id == id && j.deputyOf == owner }); j != nil {
+			return j.state()
+		}
+		return shareLost
+	}
+	switch j, lost := f.jobs.find(id.query); {
 	case j != nil:
 		return j.state()
-	case !lost && s.front.plans.keep(planID{q.namespace(), id}, "") != "":
+	case !lost && f.plans.keep(id, "") != "":
 		return shareUnasked
 	}
 	return shareLost
 }
 
-// wholeState returns the state of the first share that is not done, and the address of its node.
-// Other nodes are asked only once the local share is done, and a node that has reported completion
-// is not asked again. An unreachable node counts as a failure.
+// stateAt returns the state of the share of nodes[0], according to the first of the nodes that attends
+// to it. If none does, it returns that of the owner.
+func (j *job) stateAt(nodes []int64) (state string) {
+	for i, node := range nodes {
+		there := j.stateOn(node, nodes[0])
+		if !unattended(there) {
+			return there
+		}
+		if i == 0 {
+			state = there
+		}
+	}
+	return state
+}
+
+// stateOn asks one node about the share of owner.
+func (j *job) stateOn(node, owner int64) string {
+	f := j.worker.front
+	switch {
+	case node == f.o.NodeID && owner == j.owner():
+		return j.state()
+	case node == f.o.NodeID:
+		return f.shareState(j.id, owner)
+	}
+	if state, ok := f.askNode(node, fmt.Sprintf("%s:namespace=%s;id=%d;owner=%d", askShare, j.id.namespace, j.id.query, owner)); ok {
+		return state
+	}
+	return shareSilent
+}
+
+// wholeState returns the state of the first share that is not done, and the address of its owner.
+// Other nodes are asked only once the local share has ended, and not again about a share that is done.
+// A share that nobody attends to counts as a failure.
 func (j *job) wholeState() (state, address string) {
 	f := j.worker.front
-	if state = j.state(); state != shareDone {
+	if state = j.state(); state != shareDone && (!j.resumable || !unattended(state)) {
 		return state, f.o.Address
 	}
-	for _, other := range j.plan {
-		if _, known := j.finished.Load(other.NodeID); known || other.NodeID == f.o.NodeID || len(other.Slots) == 0 {
+	for _, one := range j.plan {
+		if _, known := j.finished.Load(one.NodeID); known || len(one.Slots) == 0 {
 			continue
 		}
-		switch state, ok := f.askNode(other.NodeID, fmt.Sprintf("%s:namespace=%s;id=%d", askShare, j.id.namespace, j.id.query)); {
-		case !ok:
-			return "the server does not answer", other.Address
-		case state == shareDone:
-			j.finished.Store(other.NodeID, true)
-		case state != shareUnasked:
-			return state, other.Address
+		nodes := []int64{one.NodeID}
+		if j.resumable {
+			nodes = j.plan.succession(one.NodeID)
+		}
+		switch state := j.stateAt(nodes); state {
+		case shareDone:
+			j.finished.Store(one.NodeID, true)
+		case shareSuspended:
+			return shareActive, one.Address
+		case shareUnasked:
+		default:
+			return state, one.Address
 		}
 	}
 	return shareDone, ""
@@ -88,10 +157,16 @@ func (s *session) mayKnow(j *job) bool {
 // reported as not found.
 func (s *session) showJob(_ *view, q *question) string {
 	id, ok := q.id()
-	if !ok {
+	switch {
+	case !ok && len(q.keys) > 0:
+		return infoError(aerospike.Parameter, "'id' is not the number of a job")
+	case !ok:
 		return s.listJobs()
 	}
 	j, lost := s.front.jobs.find(id)
+	if j == nil { // a node without a share of its own remembers the job over a restart only as a deputy
+		j = s.front.jobs.latest(func(j *job) bool { return j.id.query == id })
+	}
 	switch {
 	case lost:
 		return incomplete(s.front.o.Address, shareLost)
@@ -106,7 +181,7 @@ func (s *session) showJob(_ *view, q *question) string {
 }
 
 func isFailure(state string) bool {
-	return state != shareActive && state != shareDone && state != shareAborted
+	return state != shareActive && state != shareDone && state != shareAborted && state != shareSuspended
 }
 
 // listJobs tells of this node's shares.
@@ -117,7 +192,7 @@ func (s *session) listJobs() string {
 		if isFailure(state) {
 			state = "failed"
 		}
-		if s.mayKnow(j) {
+		if j.deputyOf == 0 && s.mayKnow(j) {
 			texts = append(texts, j.describe(state))
 		}
 	}
@@ -137,12 +212,37 @@ func (j *job) describe(state string) string {
 
 // abortJob asks this node's share of a job to stop. It neither waits nor undoes any writes.
 func (s *session) abortJob(_ *view, q *question) string {
-	id, _ := q.id()
-	j, _ := s.front.jobs.find(id)
-	if j == nil || j.done.Load() != nil || s.front.o.Gate.AllowsSet(s.who, auth.Write, j.id.namespace, []byte(j.set)) != nil {
+	if refusal := q.checkArguments([]string{"id"}); refusal != "" {
+		return refusal
+	}
+	id, ok := q.id()
+	if !ok {
+		return infoError(aerospike.Parameter, "'id' is not the number of a job")
+	}
+	if s.abort(func(j *job) bool { return j.id.query == id }) == 0 {
 		return infoError(aerospike.NotFound, "id not active")
 	}
-	j.aborted.Store(true)
-	j.worker.stopping.Store(true)
 	return "ok"
+}
+
+// abortAllJobs answers query-abort-all, for the jobs on sets that the caller may write.
+func (s *session) abortAllJobs(_ *view, q *question) string {
+	if refusal := q.checkArguments(nil); refusal != "" {
+		return refusal
+	}
+	return fmt.Sprint("number-of-queries-killed:", s.abort(func(*job) bool { return true }))
+}
+
+// abort stops the running shares that match, and returns the number of their jobs. The share of another
+// node is aborted only if this one takes it over.
+func (s *session) abort(matches func(*job) bool) int {
+	ids := map[planID]bool{}
+	for _, j := range s.front.jobs.list() {
+		if matches(j) && j.done.Load() == nil && s.front.o.Gate.AllowsSet(s.who, auth.Write, j.id.namespace, []byte(j.set)) == nil {
+			j.aborted.Store(true)
+			j.worker.stopping.Store(true)
+			ids[j.id] = true
+		}
+	}
+	return len(ids)
 }

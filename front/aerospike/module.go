@@ -8,6 +8,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -72,6 +73,9 @@ func (s *session) putModule(_ *view, q *question) string {
 	if err := s.mayChangeModules(); err != nil {
 		return infoError(aerospike.RoleViolation, err)
 	}
+	if refusal := q.checkArguments([]string{"filename", "content"}, "content-len", "udf-type"); refusal != "" {
+		return refusal
+	}
 	file, source, err := moduleOf(q)
 	if err != nil {
 		return infoError(aerospike.Parameter, err)
@@ -98,6 +102,8 @@ func moduleOf(q *question) (file, source string, err error) {
 		err = errors.New("the file name of a module has letters, digits and _-$./ and ends in .lua")
 	case kind != "" && kind != "0" && !strings.EqualFold(kind, "LUA"):
 		err = errors.New("modules are written in Lua")
+	case q.keys["content-len"] != "" && q.keys["content-len"] != strconv.Itoa(len(q.keys["content"])):
+		err = errors.New("content-len is not the length of content")
 	case err != nil || len(b) == 0 || len(b) > maxModuleBytes || !utf8.Valid(b):
 		err = fmt.Errorf("the content of a module is 1 to %d bytes of UTF-8, in base64", maxModuleBytes)
 	}
@@ -107,6 +113,9 @@ func moduleOf(q *question) (file, source string, err error) {
 func (s *session) removeModule(_ *view, q *question) string {
 	if err := s.mayChangeModules(); err != nil {
 		return infoError(aerospike.RoleViolation, err)
+	}
+	if refusal := q.checkArguments([]string{"filename"}); refusal != "" {
+		return refusal
 	}
 	return s.storeModule(q.keys["filename"], "")
 }

@@ -53,10 +53,12 @@ func (p plan) complete() bool {
 	return next == key.SlotCount
 }
 
-func (p plan) partitionsOf(node int64) []byte {
+func (p plan) partitionsOf(node int64) []byte { return partitionsIn(p.slotsOf(node)) }
+
+func (p plan) slotsOf(node int64) []key.Slots {
 	for _, s := range p {
 		if s.NodeID == node {
-			return partitionsIn(s.Slots)
+			return s.Slots
 		}
 	}
 	return nil

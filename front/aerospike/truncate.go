@@ -33,8 +33,12 @@ func (s *session) truncate(_ *view, q *question) string {
 	if _, err := s.truncateRight(name, q.keys["set"]); err != nil {
 		return infoError(codeOf(err), err)
 	}
-	if strings.Contains(name, ";") { // the other servers would read a second name behind it
-		return infoError(aerospike.Parameter, "the name of a namespace has no semicolon")
+	required := []string{"namespace", "set"}
+	if q.name == "truncate-namespace" {
+		required = required[:1]
+	}
+	if refusal := q.checkArguments(required, "lut"); refusal != "" {
+		return refusal
 	}
 	before, err := beforeMS(q.keys["lut"], time.Now())
 	if err != nil {
@@ -81,13 +85,15 @@ func (s *session) askPeers(command string, until time.Time) (out []string, all b
 // beforeMS converts the inclusive last-update time of a truncate command, in Unix nanoseconds, to
 // the exclusive kv.Drop.BeforeMS. An absent time gives 0, which means now.
 func beforeMS(lut string, now time.Time) (uint64, error) {
-	if lut == "" || lut == "0" {
+	if lut == "" {
 		return 0, nil
 	}
 	ns, err := strconv.ParseInt(lut, 10, 64)
 	switch {
 	case err != nil || ns < 0:
 		return 0, errors.New("lut is no time in nanoseconds")
+	case ns/1e6 <= aerospike.ExpiryEpochUnix*1000: // 0, or a time in another unit
+		return 0, errors.New("lut is before 2010; it counts nanoseconds since 1970")
 	case ns > now.UnixNano():
 		return 0, errors.New("would truncate in the future")
 	}
@@ -106,6 +112,9 @@ func (s *session) truncateHere(_ *view, q *question) string {
 	before, err := strconv.ParseUint(q.keys["before"], 10, 64)
 	if err != nil {
 		return infoError(aerospike.Parameter, err)
+	}
+	if _, named := q.keys["set"]; !named { // servers send an empty one for all sets
+		return argumentError("set", "is missing")
 	}
 	done := new(covered)
 	done.add(q.keys["done"])

@@ -22,9 +22,9 @@ func TestTruncateThroughAFollower(t *testing.T) {
 	c := follower.dial("root")
 	c.fill(10)
 	c.expect(aerospike.OK, add("other", 1, 50))
-	require.Equal(t, "ok", c.ask("truncate:namespace=t;set=s;lut=1000000000"))
+	require.Equal(t, "ok", c.ask("truncate:namespace=t;set=s;lut=1500000000000000000"))
 	for _, lut := range []any{"soon", -1, time.Now().Add(time.Hour).UnixNano()} {
-		require.Regexp(t, "^ERROR:4:", c.ask(fmt.Sprint("truncate:namespace=t;lut=", lut)))
+		require.Regexp(t, "^ERROR:4:", c.ask(fmt.Sprint("truncate:namespace=t;set=s;lut=", lut)))
 	}
 	require.Equal(t, "ns=t:set=other:objects=1:tombstones=0;ns=t:set=s:objects=10:tombstones=0;", leader.dial("bob").ask("sets"))
 
@@ -42,6 +42,9 @@ func TestTruncateStaysWithinTheRights(t *testing.T) {
 	for _, try := range [][2]string{
 		{"bob", "truncate:namespace=t"},
 		{"ada", "truncate:namespace=t"},
+		{"bob", "truncate-namespace:namespace=t"},
+		{"ada", "truncate-namespace:namespace=t"},
+		{"ada", "truncate-namespace:namespace=t;set=s"},
 		{"ada", "truncate:namespace=t;set=secret"},
 		{"ada", "truncate:namespace=t;set=s;set=secret"},
 		{"ada", truncateHere + ":namespace=t;before=0"},
@@ -84,6 +87,7 @@ func TestTruncateAsksUntilEveryShardIsDone(t *testing.T) {
 	} {
 		withPeers(t, func(t *testing.T, p *fakePeers) {
 			p.o.Gate = node.Gate
+			time.Sleep(time.Until(time.Unix(1_600_000_000, 0))) // the simulated clock begins in 2000
 			for address, answers := range map[string][]string{"1": tc.first, "3": tc.third} {
 				if answers == nil {
 					continue
@@ -93,7 +97,7 @@ func TestTruncateAsksUntilEveryShardIsDone(t *testing.T) {
 					if command == "node" {
 						return address
 					}
-					assert.Regexp(t, "^"+truncateHere+":namespace=u;set=s;before=6;done=", command)
+					assert.Regexp(t, "^"+truncateHere+":namespace=u;set=s;before=1500000000006;done=", command)
 					if name == "an election" && n.Load() > 0 {
 						assert.Equal(t, low, parseQuestion(command).keys["done"])
 					}
@@ -101,20 +105,21 @@ func TestTruncateAsksUntilEveryShardIsDone(t *testing.T) {
 				})
 			}
 			s, began := &session{front: p.Front, who: auth.Server}, time.Now()
-			assert.Regexp(t, tc.want, s.truncate(nil, new(parseQuestion("truncate:ns=u;set=s;lut=5999999"))), name)
+			assert.Regexp(t, tc.want, s.truncate(nil, new(parseQuestion("truncate:ns=u;set=s;lut=1500000000005999999"))), name)
 			assert.LessOrEqual(t, time.Since(began), truncateTimeout+lookAgain)
 		})
 	}
 }
 
 func TestTimeOfATruncationIsInclusive(t *testing.T) {
-	now := time.UnixMilli(9)
-	for lut, want := range map[string]uint64{"": 0, "0": 0, "1": 1, "4999999": 5, "5000000": 6, "9000000": 10} {
-		got, err := beforeMS(lut, now)
+	const ms = 1_500_000_000_000
+	now := time.UnixMilli(ms + 9)
+	for ns, want := range map[int64]uint64{1: 1, 4999999: 5, 5000000: 6, 9000000: 10} {
+		got, err := beforeMS(fmt.Sprint(ms*1_000_000+ns), now)
 		require.NoError(t, err)
-		require.Equal(t, want, got, lut)
+		require.Equal(t, ms+want, got, ns)
 	}
-	_, err := beforeMS("9000001", now)
+	_, err := beforeMS(fmt.Sprint(ms*1_000_000+9000001), now)
 	require.EqualError(t, err, "would truncate in the future")
 }
 
@@ -138,7 +143,7 @@ func TestRefusedTruncationSaysWhy(t *testing.T) {
 	all := leader.dial("root").fill(3)
 	leader.Set(setting.DenyClients, "timeout*write")
 	for _, s := range []*server{leader, follower} {
-		require.Regexp(t, "^ERROR:10:", s.dial("root").ask("truncate:namespace=t"))
+		require.Regexp(t, "^ERROR:10:", s.dial("root").ask("truncate-namespace:namespace=t"))
 	}
 	require.ElementsMatch(t, all, leader.dial("root").numbers(scan("s")))
 }
@@ -160,5 +165,6 @@ func TestOrderToTruncateNeedsItsTime(t *testing.T) {
 	for _, before := range []string{"", ";before=", ";before=-1", ";before=now", ";before=18446744073709551616"} {
 		require.Regexp(t, "^ERROR:4:", peer.ask(truncateHere+":namespace=t;set=s"+before), before)
 	}
+	require.Regexp(t, "^ERROR:4:", peer.ask(truncateHere+":namespace=t;before=0"), "nor without its set")
 	require.ElementsMatch(t, all, c.numbers(scan("s")))
 }

@@ -102,6 +102,8 @@ const (
 
 	// FieldGeneration is Arion's own, for copies: the generation that a write gives the record, u32.
 	FieldGeneration FieldType = 200
+	// FieldJob is Arion's own, between servers: the kv.JobStep of a write of a background job.
+	FieldJob FieldType = 201
 )
 
 // FunctionInBackground is the FieldFunctionMode of a job; an aggregation has another.

@@ -1,6 +1,9 @@
 package bins
 
-import "bytes"
+import (
+	"bytes"
+	"slices"
+)
 
 // Span is a range of the values of an index, both ends included.
 type Span struct{ Lower, Upper [IndexValueLen]byte }
@@ -52,4 +55,33 @@ func (s *Search) Matches(entry, stored []byte) (found bool) {
 		return !found
 	})
 	return found
+}
+
+// Least returns the lowest entry in the spans under which a record is wanted, and how many such entries
+// it has, counting repeated ones.
+func (s *Search) Least(stored []byte) (least [IndexValueLen]byte, count int) {
+	s.index.Entries(stored, func(v [IndexValueLen]byte, data []byte) bool {
+		if slices.ContainsFunc(s.Spans, func(span Span) bool { return span.has(v) }) && s.wanted(data) {
+			if count++; count == 1 || bytes.Compare(v[:], least[:]) < 0 {
+				least = v
+			}
+		}
+		return true
+	})
+	return least, count
+}
+
+// Finds reports whether the query would lead to a record.
+func (s *Search) Finds(stored []byte) bool {
+	_, count := s.Least(stored)
+	return count > 0
+}
+
+// MayRepeat reports whether one record can have several entries in the spans.
+func (s *Search) MayRepeat() bool {
+	return s.index.Type == ParticleGeo || s.index.Of != Whole && s.Spans[0].Lower != s.Spans[0].Upper
+}
+
+func (s *Span) has(v [IndexValueLen]byte) bool {
+	return bytes.Compare(s.Lower[:], v[:]) <= 0 && bytes.Compare(v[:], s.Upper[:]) <= 0
 }

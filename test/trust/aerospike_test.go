@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -75,8 +76,9 @@ func TestAerospikeLogin(t *testing.T) {
 			require.Contains(t, c.Ask(command), "ERROR:81")
 		}
 		job := aerospike.AppendField(nil, aerospike.FieldNamespace, []byte("test"))
+		job = aerospike.AppendField(job, aerospike.FieldQueryID, fmt.Appendf(nil, "%8.8s", name))
 		touch := aerospike.AppendOp(nil, bins.OpTouch, bins.ParticleNone, "", nil)
-		require.Equal(t, aerospike.OK, c.Call(aerospike.Message{Info2: aerospike.Info2Write, FieldCount: 1, OpCount: 1}, job, touch)[0].Result, "servers may agree on a plan")
+		require.Equal(t, aerospike.OK, c.Call(aerospike.Message{Info2: aerospike.Info2Write, FieldCount: 2, OpCount: 1}, job, touch)[0].Result, "servers may agree on a plan")
 	}
 	last := s.Replicas()[len(s.Replicas())-1]
 	c := dial(last)

@@ -34,10 +34,10 @@ var frontCalls = map[auth.Need]map[string]string{
 	onTable(auth.Metadata):                       {"Aerospike info": "sindex-create sindex-delete"},
 	{Scope: auth.OnCluster, Want: auth.Grant}:    {"Aerospike": "admin"},
 	{Scope: auth.OnCluster, Want: auth.Metadata}: {"Aerospike info": "udf-put udf-remove"},
-	{Scope: auth.ForNodes}:                       {"Aerospike info": "arion-job arion-led arion-plan arion-refresh arion-truncate"},
+	{Scope: auth.ForNodes}:                       {"Aerospike info": "arion-deputy arion-job arion-led arion-plan arion-refresh arion-truncate"},
 	{Scope: auth.ForAll}:                         {"Aerospike info": "build status"},
 	{Scope: loggedIn}: {"Aerospike info": `cluster-name edition features namespace namespaces node partition-generation partitions
-		peers-clear-alt peers-clear-std peers-generation peers-tls-alt peers-tls-std query-abort query-show rack-ids racks release replicas
+		peers-clear-alt peers-clear-std peers-generation peers-tls-alt peers-tls-std query-abort query-abort-all query-show rack-ids racks release replicas
 		roster service service-clear-alt service-clear-std service-tls-alt service-tls-std sindex sindex-exists sindex-list sindex-stat
 		statistics udf-get udf-list user-agent-set version
 		arion-udf-hash cluster-stable feature-key get-config rebalance-generation services sets xdr-set-filter`},

@@ -148,7 +148,7 @@ func (w *world) audit(t *testing.T) {
 		require.NoError(t, err)
 	}
 	change(t, w.root, w.Metas()[0], auth.Change{Do: auth.DoPassword, User: "ada", Hash: "secret"})
-	w.aerospike(t, server, cert.Root).Ask("truncate:namespace=test")
+	w.aerospike(t, server, cert.Root).Ask("truncate:namespace=test;set=few")
 	var lines []string
 	for _, e := range log.AllEntries() {
 		if e.Data["component"] == "audit" {

@@ -1,0 +1,65 @@
+package aerospike
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/arionkv/arion/idl/aerospike"
+)
+
+// maxNamespace is the length of the longest name of a namespace.
+const maxNamespace = 31
+
+// maxArgument has the longest value of the arguments that are names.
+var maxArgument = map[string]int{"namespace": maxNamespace, "set": maxSet}
+
+// argumentAliases maps the spellings of older clients to the present ones.
+var argumentAliases = map[string]string{"ns": "namespace", "trid": "id"}
+
+// checkArguments validates the arguments of an info command that deletes or creates something. It
+// returns the answer that refuses the command, or "" if there is nothing wrong with them.
+//
+// Leaving an optional argument out usually widens such a command, to all sets or all times. So an
+// argument that is empty, misspelt or given twice is an error, and is never treated as left out.
+func (q *question) checkArguments(required []string, optional ...string) (refusal string) {
+	if len(q.args) > 0 {
+		return infoError(aerospike.Parameter, fmt.Sprintf("the arguments of %s are written as %[1]s:name=value;name=value", q.name))
+	}
+	given, repeated := map[string]string{}, q.repeated
+	for name, value := range q.keys {
+		if present, ok := argumentAliases[name]; ok {
+			name = present
+		}
+		if _, twice := given[name]; twice {
+			repeated = name
+		}
+		given[name] = value
+	}
+	for _, name := range required {
+		if _, ok := given[name]; !ok {
+			return argumentError(name, "is missing")
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		switch limit, limited := maxArgument[name]; {
+		case !slices.Contains(required, name) && !slices.Contains(optional, name):
+			return infoError(aerospike.Parameter, fmt.Sprintf("%s has no argument '%.64s'", q.name, name))
+		case name == repeated:
+			return infoError(aerospike.Parameter, fmt.Sprintf("'%s' is given twice", name))
+		case given[name] == "":
+			return argumentError(name, "is empty")
+		case limited && len(given[name]) > limit:
+			return argumentError(name, fmt.Sprintf("has more than %d bytes", limit))
+		}
+	}
+	return ""
+}
+
+func argumentError(name, problem string) string {
+	code := aerospike.Parameter
+	if name == "namespace" {
+		code = aerospike.UnknownNamespace
+	}
+	return infoError(code, fmt.Sprintf("'%s' %s", name, problem))
+}
