@@ -144,6 +144,9 @@ func (p *Pass) decode() error {
 	if err := p.takeOperands(); err != nil || p.write == nil {
 		return err
 	}
+	if err := p.unfit(); err != nil {
+		return err
+	}
 	if w, ok := p.write.(*kv.Wipe); ok { // which only now is known to be about this shard
 		w.Slots = p.slots
 		if slices.ContainsFunc(p.table.Settings.Duplicates, setting.Duplication.ToPegasus) {

@@ -61,14 +61,14 @@ func (h *Host) maintain(now time.Time) {
 
 // maintainReplica is the work that each replica does on its own files.
 func (h *Host) maintainReplica(r *Replica, t *table.Table, all *targets) {
-	if err := r.Tune(t.Settings.Tuning); err != nil {
+	if err := r.Tune(h.tuning(t)); err != nil {
 		h.log.WithError(err).WithField("shard", r.Name()).Warn("storage settings of the table are not in force")
 	}
 	if l := t.Settings.BulkLoad; l.ID != 0 {
 		all.loads = append(all.loads, bulkload.Target{Group: r.Group(), Replica: r.ReplicaID(), Load: l, MaxValueSize: t.Settings.MaxValueSize, Shard: r})
 	}
 	all.compactions = append(all.compactions, compact.Target{
-		ID: compact.ID{Table: r.id.table, Shard: r.id.shard}, Dir: r.dir, Schedule: t.Settings.Compaction, Compact: r.Compact,
+		ID: compact.ID{Table: r.id.table, Shard: r.id.shard}, Dir: r.dir, Schedule: t.Settings.Compaction, Compact: h.compactor(r),
 	})
 }
 

@@ -184,7 +184,7 @@ func (t *task) run(ctx context.Context) (*backup.Shard, error) {
 	}
 	defer db.Release()
 	slots := t.r.Slots() // after it: what a split gives away is looked for elsewhere
-	files, err := t.files(ctx, db.Dir)
+	files, err := t.files(ctx, db)
 	if err != nil {
 		return nil, err
 	}
@@ -263,8 +263,11 @@ func withCRC(line []byte) []byte {
 //
 // A cached hash is kept even if an upload contradicts it. The file has then most likely been
 // damaged since, and hashing it again would put the damage into the backup.
-func (t *task) files(ctx context.Context, dir string) ([]backup.File, error) {
-	entries, err := os.ReadDir(dir)
+//
+// A file is verified when it is first hashed, and after the hash, so that no damage falls between
+// this check and that of the upload.
+func (t *task) files(ctx context.Context, db *shard.Copy) ([]backup.File, error) {
+	entries, err := os.ReadDir(db.Dir)
 	if err != nil {
 		return nil, err
 	}
@@ -278,7 +281,10 @@ func (t *task) files(ctx context.Context, dir string) ([]backup.File, error) {
 		f := backup.File{Name: e.Name(), Size: info.Size()}
 		mark := markOf(info)
 		if f.SHA256 = known[mark]; len(f.SHA256) != 2*sha256.Size {
-			if f.SHA256, err = hashOf(ctx, filepath.Join(dir, f.Name)); err != nil {
+			if f.SHA256, err = hashOf(ctx, filepath.Join(db.Dir, f.Name)); err != nil {
+				return nil, err
+			}
+			if err := db.Verify(f.Name); err != nil {
 				return nil, err
 			}
 		}

@@ -199,7 +199,7 @@ func newShard(o Options) *Shard {
 		splits:  p.announceCommit,
 		changed: func() { notify(p.members.wake) },
 		halt:    func(err error) { o.Raft.Fail(p.shardID, p.replicaID, err) },
-		long:    newLongLog(), compareRate: o.CompareRate, noteDamage: p.NoteDamage,
+		long:    newLongLog(), compareRate: o.CompareRate, noteDamage: p.NoteDamage, yields: p.Yields,
 		closed: func() { p.proposer.queue.signal() },
 		done:   make(chan struct{}),
 	}
