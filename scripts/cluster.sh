@@ -11,7 +11,8 @@
 # launch does only that, and waits for nothing.
 # --secure makes certificates first, in DIR/certs: connect with --cert DIR/certs/clients/root.
 # status prints `NAME PID ADDRESS STATE` per server; STATE is running, paused
-# or dead. kill is kill -9; stop asks politely first.
+# or dead. kill is kill -9; stop asks politely first. Both return once the
+# ports and the directories are free.
 #
 # Per server, DIR holds NAME.toml (settings), NAME.log, NAME.pid and NAME/ (data).
 set -euo pipefail
@@ -98,12 +99,15 @@ signal() {
   kill "-$1" "$pid"
 }
 
-# A process that ends loses its command line first. It keeps its ports and locks
-# until its last thread has given the memory back.
+# A process that ends loses its command line first, and its first thread may be a
+# zombie long before the last one has closed the sockets and released the locks.
 is_ending() {
-  local pid
+  local pid stat fields exiting=4 # PF_EXITING in the kernel's flags
   pid=$(cat "$dir/$1.pid" 2>/dev/null) || return 1
-  ! grep -qs . "/proc/$pid/cmdline" && compgen -G "/proc/$pid/task/*/fd/*" >/dev/null
+  stat=$(cat "/proc/$pid/stat" 2>/dev/null) || return 1
+  read -ra fields <<<"${stat##*) }"
+  local state=${fields[0]} flags=${fields[6]} threads=${fields[17]}
+  ((flags & exiting)) && { [[ $state != [ZX] ]] || ((threads > 1)); }
 }
 
 wait_gone() {
@@ -120,6 +124,7 @@ port_taken() { (exec 3<>"/dev/tcp/${1%:*}/${1#*:}") 2>/dev/null; }
 launch() {
   local name=$1
   if pid_of "$name" >/dev/null; then return; fi
+  wait_gone "$name" || fail "the former process of $name is still ending"
   if port_taken "$(address_of "$name")"; then
     fail "another process has $(address_of "$name"), the port of $name; choose others with --meta-port and --replica-port"
   fi
@@ -231,7 +236,7 @@ cmd_stop() {
   for name in $(names); do
     if ! wait_gone "$name"; then
       echo "$name did not stop within ${stop_timeout}s, killed" >&2
-      signal KILL "$name"
+      cmd_kill "$name"
     fi
     rm -f "$dir/$name.pid"
   done

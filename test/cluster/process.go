@@ -226,14 +226,17 @@ func (p *Processes) waitGone(name string) error {
 	return fmt.Errorf("%s is still there after %v", name, readyTimeout)
 }
 
-// zombie tells a process that only its parent has not noticed to have ended.
+// zombie tells a process that only its parent has not noticed to have ended. Its first thread turns
+// into a zombie while the others may still hold the ports and locks, so they are counted too.
 func zombie(pid int) bool {
 	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return true
 	}
 	_, rest, _ := strings.Cut(string(raw), ") ")
-	return strings.HasPrefix(rest, "Z")
+	const threads = 17 // index of num_threads after the name, see proc(5)
+	fields := strings.Fields(rest)
+	return len(fields) > threads && fields[0] == "Z" && fields[threads] == "1"
 }
 
 // Restart starts a server, ending it before if it runs, and waits until it is
