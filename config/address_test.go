@@ -17,7 +17,7 @@ func TestOwnAddressesOfRaftAndGossip(t *testing.T) {
 		c := Default()
 		c.RPC.Listen, c.RPC.Advertise = "0.0.0.0:34801", "outside:40001"
 		c.Raft.Listen, c.Raft.Advertise = tc.listen, tc.advertise
-		c.Gossip = Gossip{tc.listen, tc.advertise}
+		c.Gossip = Gossip{Listen: tc.listen, Advertise: tc.advertise}
 
 		require.Regexp(t, tc.binds, c.RaftListen(), name)
 		require.Regexp(t, tc.binds, c.GossipListen(), name)

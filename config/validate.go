@@ -53,6 +53,7 @@ func (c *Config) Validate() error {
 	c.validateReplica(&p)
 	c.validateBackup(&p)
 	c.validateLog(&p)
+	c.validateRetired(&p)
 	return p.orNil()
 }
 

@@ -1,0 +1,77 @@
+package config
+
+import (
+	"encoding/base64"
+	"errors"
+	"iter"
+	"reflect"
+	"slices"
+)
+
+// retiredTag marks a field whose setting has no effect any more, and gives the reason. Load accepts
+// such a setting, so that old files keep working, but Settings does not list it.
+const retiredTag = "retired"
+
+// retiredSetting is a field with the retiredTag.
+type retiredSetting struct {
+	key, reason string
+	value       reflect.Value
+}
+
+func (c *Config) retired() iter.Seq[retiredSetting] {
+	return func(yield func(retiredSetting) bool) {
+		for section, values := range reflect.ValueOf(c).Elem().Fields() {
+			for field, value := range values.Fields() {
+				key := section.Tag.Get("mapstructure") + "." + field.Tag.Get("mapstructure")
+				if reason := field.Tag.Get(retiredTag); reason != "" && !yield(retiredSetting{key, reason, value}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// accepted lists every key that Load takes, with its default.
+func accepted() []Setting {
+	c := Default()
+	all := c.Settings()
+	for r := range c.retired() {
+		all = append(all, Setting{Key: r.key, Value: plain(r.value.Interface())})
+	}
+	return all
+}
+
+func isRetired(key string) bool {
+	return slices.ContainsFunc(slices.Collect(Default().retired()), func(r retiredSetting) bool { return r.key == key })
+}
+
+// Warnings names the settings of c that are accepted but have no effect.
+func (c *Config) Warnings() []Problem {
+	var all []Problem
+	for r := range c.retired() {
+		if !r.value.IsZero() {
+			all = append(all, Problem{Key: r.key, Text: "has no effect and can be removed: " + r.reason})
+		}
+	}
+	return all
+}
+
+// validateRetired rejects gossip.key. Ignoring it would send in the clear what the operator wants encrypted.
+func (c *Config) validateRetired(p *Problems) {
+	p.check(c.Gossip.Key == "", "gossip.key",
+		"is not supported any more, and gossip would be unencrypted: remove it and set tls.certs, which encrypts all traffic (see docs/security.md)")
+}
+
+// KeyBytes decodes Key. It returns nil if there is none.
+//
+// Deprecated: servers take the gossip key from the directory that TLS.Certs names.
+func (g Gossip) KeyBytes() ([]byte, error) {
+	if g.Key == "" {
+		return nil, nil
+	}
+	key, err := base64.StdEncoding.DecodeString(g.Key)
+	if err != nil || !slices.Contains([]int{16, 24, 32}, len(key)) {
+		return nil, errors.New("gossip.key is not base64 of 16, 24 or 32 bytes")
+	}
+	return key, nil
+}
