@@ -6,7 +6,9 @@ import (
 	"os"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/arionkv/arion/cmd/arion/dirformat"
 	"github.com/arionkv/arion/cmd/arion/offline"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -49,7 +51,7 @@ func newDump(use, short, example string, dump func(*offline.Node, offline.Option
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.Shard, "shard", "", "only this one, table_id.shard; default: all")
+	shardFlag(f, &o.Shard)
 	f.IntVar(&o.Limit, "limit", 0, "stop after so many; 0 = all")
 	f.BoolVar(&o.JSON, "json", false, "an object per line")
 	f.BoolVar(&hex, "hex", false, "print keys and values as hex:…")
@@ -81,13 +83,23 @@ func newVerify() *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&shard, "shard", "", "only this one, table_id.shard; default: all")
+	shardFlag(cmd.Flags(), &shard)
 	return cmd
+}
+
+// shardFlag declares --shard, and --partition as its former name.
+func shardFlag(f *pflag.FlagSet, shard *string) {
+	f.StringVar(shard, "shard", "", "only this one, table_id.shard; default: all")
+	f.StringVar(shard, "partition", "", "the former name of --shard")
+	f.Lookup("partition").Hidden = true
 }
 
 // onNode runs f while no server can start in dir. A directory that cannot be opened is a usage
 // error, so that scripts can tell a wrong path or a running node from damage.
 func onNode(dir string, f func(*offline.Node) error) error {
+	if err := dirformat.Check(dir); err != nil {
+		return usageError{err}
+	}
 	n, err := offline.Open(dir)
 	if err != nil {
 		return usageError{err}

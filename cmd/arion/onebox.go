@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/arionkv/arion/cmd/arion/dirlock"
 	"github.com/arionkv/arion/cmd/arion/onebox"
 	"github.com/arionkv/arion/config"
 )
@@ -61,7 +60,7 @@ func runOnebox(ctx context.Context, o *onebox.Options, given onebox.Flags, file 
 	if o.Dir == "" {
 		return usageError{o.Validate()}
 	}
-	lock, err := dirlock.Acquire(o.Dir)
+	lock, err := takeDir(o.Dir)
 	if err != nil {
 		return err
 	}

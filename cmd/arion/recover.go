@@ -9,7 +9,6 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/spf13/cobra"
 
-	"github.com/arionkv/arion/cmd/arion/dirlock"
 	"github.com/arionkv/arion/cmd/arion/server"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/node"
@@ -73,7 +72,7 @@ func newRescue(cmd *cobra.Command, run func(ctx context.Context, out io.Writer, 
 // warnings about it. The lock proves that the server is stopped and keeps a supervisor from
 // starting it meanwhile. A dry run needs it too, since recovery opens the raft log to read it.
 func rescue(out io.Writer, cfg *config.Config, f func(deps meta.Deps) (meta.Survivor, error)) (meta.Survivor, error) {
-	lock, err := dirlock.Acquire(cfg.Node.Dir)
+	lock, err := takeDir(cfg.Node.Dir)
 	if err != nil {
 		return meta.Survivor{}, err
 	}

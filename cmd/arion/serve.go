@@ -9,6 +9,7 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/spf13/cobra"
 
+	"github.com/arionkv/arion/cmd/arion/dirformat"
 	"github.com/arionkv/arion/cmd/arion/dirlock"
 	"github.com/arionkv/arion/cmd/arion/server"
 	"github.com/arionkv/arion/config"
@@ -65,7 +66,7 @@ func newServe(role, short string, check func(*config.Config) error, open server.
 // The data directory is locked first and released last, so a second process fails before it touches
 // any data. Shutdown gets a fresh context because ctx is already cancelled by then.
 func serve(ctx context.Context, cfg *config.Config, role string, open server.Open) error {
-	lock, err := dirlock.Acquire(cfg.Node.Dir)
+	lock, err := takeDir(cfg.Node.Dir)
 	if err != nil {
 		return err
 	}
@@ -88,6 +89,14 @@ func serve(ctx context.Context, cfg *config.Config, role string, open server.Ope
 	return srv.Close(closing)
 }
 
+// takeDir locks a data directory. One that this build cannot open is left exactly as it is.
+func takeDir(dir string) (*dirlock.Lock, error) {
+	if err := dirformat.Check(dir); err != nil {
+		return nil, err
+	}
+	return dirlock.Acquire(dir)
+}
+
 // loadConfig reads the settings of a server. What is wrong with them is a usageError.
 func loadConfig(file string, validate func(*config.Config) error) (*config.Config, error) {
 	cfg, err := config.Load(file, nil)
@@ -105,6 +114,9 @@ func loadConfig(file string, validate func(*config.Config) error) (*config.Confi
 func setUpProcess(cfg *config.Config, message string) *logrus.Logger {
 	log := server.NewLogger(cfg.Log)
 	log.WithFields(logrus.Fields(cfg.Effective())).WithField("go_heap_limit", cfg.LimitHeap().String()).Info(message)
+	for _, p := range cfg.Warnings() {
+		log.WithField("setting", p.Key).Warn(p.Key + " " + p.Text)
+	}
 	addProcs()
 	return log
 }

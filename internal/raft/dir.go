@@ -35,6 +35,10 @@ const (
 	stableHostDir  = "host"
 )
 
+// partitionsFormat is the format that commit 849759f wrote, which is older than settingsFormat in spite of its
+// number. The next format must therefore be 3.
+const partitionsFormat = 2
+
 // settings are what we know of a directory.
 type settings struct {
 	Format int `json:"format"`
@@ -58,6 +62,8 @@ func readSettings(dir string) (s settings, found bool, err error) {
 		return settings{}, false, fmt.Errorf("%s is damaged: %w", path, err)
 	}
 	switch {
+	case s.Format == partitionsFormat:
+		return settings{}, false, fmt.Errorf("%s was written by an earlier release, whose data must be copied: see docs/upgrading.md", path)
 	case s.Format > settingsFormat:
 		return settings{}, false, fmt.Errorf("%s has format %d, this build knows up to %d: start the node with the newer release",
 			path, s.Format, settingsFormat)

@@ -104,7 +104,8 @@ func TestTornFirstStart(t *testing.T) {
 
 func TestBadSettings(t *testing.T) {
 	for name, content := range map[string]string{
-		"newer format": `{"format":2}`,
+		"newer format": `{"format":3}`,
+		"849759f":      `{"format":2}`,
 		"no format":    `{"started":true}`,
 		"not json":     `log`,
 	} {
