@@ -44,7 +44,7 @@ func TestGolden(t *testing.T) {
 				return
 			}
 			memnet.Run(t, func(t *testing.T, network *memnet.Network) {
-				replay(t, file, &golden{cluster: startTemp(t, fakekv.Options{Listen: network.Listen}), oxia: "<oxia>"}, client.WithDialer(network.Dial))
+				replay(t, file, &golden{cluster: startTemp(t, fakekv.Options{Listen: network.Listen}), oxia: "<oxia>", network: network}, client.WithDialer(network.Dial))
 			})
 		})
 	}
@@ -65,6 +65,8 @@ type golden struct {
 	session *command.Session
 	dir     string
 	oxia    string // address of one to copy from
+	network *memnet.Network
+	source  string // address of another cluster, once there is one
 }
 
 func (g *golden) run(t *testing.T, d *datadriven.TestData) string {
@@ -93,6 +95,13 @@ func (g *golden) run(t *testing.T, d *datadriven.TestData) string {
 		require.NoError(t, at.Put(t.Context(), backup.ObjectOf(f.SHA256, nil), f.Size, strings.NewReader("content")))
 		m := backup.Manifest{ID: "20261217-030000", Tables: []backup.Table{{Name: "temp", Shards: []backup.Shard{{Files: []backup.File{f}}}}}}
 		require.NoError(t, m.Write(t.Context(), at))
+		return ""
+	case "source": // a cluster to copy from
+		source := fakekv.Start(t, fakekv.Options{Listen: g.network.Listen})
+		source.CreateTable("legacy", 4)
+		source.CreateTable("gone", 4)
+		source.DropTable("gone")
+		g.source = source.Metas()[0]
 		return ""
 	case "advance":
 		var seconds int
@@ -147,7 +156,7 @@ func (g *golden) real(text string) string {
 	for i := range 3 {
 		text = strings.ReplaceAll(text, fmt.Sprintf("<node%d>", i+1), g.cluster.Node(i).Addr())
 	}
-	return strings.NewReplacer("<dir>", g.dir, "<oxia>", g.oxia).Replace(text)
+	return strings.NewReplacer("<dir>", g.dir, "<oxia>", g.oxia, "<source>", g.source).Replace(text)
 }
 
 var (
@@ -167,6 +176,9 @@ func (g *golden) stable(text string) string {
 		text = strings.ReplaceAll(text, g.cluster.Node(i).Addr(), fmt.Sprintf("<node%d>", i+1))
 	}
 	text = strings.NewReplacer(g.dir, "<dir>", g.oxia, "<oxia>").Replace(text)
+	if g.source != "" {
+		text = strings.ReplaceAll(text, g.source, "<source>")
+	}
 	text = cursor.ReplaceAllString(text, "<cursor>")
 	text = token.ReplaceAllString(text, "<token>")
 	text = elapsed.ReplaceAllString(text, "${1}T$2")

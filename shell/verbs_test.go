@@ -152,6 +152,9 @@ func TestDryRunSendsNothing(t *testing.T) {
 			if before := scenery[name]; before != "" {
 				st.run(t, st.here(before))
 			}
+			if name == "copy_cluster" {
+				line = strings.Replace(line, "127.0.0.1:35601", fakekv.Start(t, fakekv.Options{}).Metas()[0], 1)
+			}
 			before := map[string]int{}
 			for _, rpc := range changing {
 				before[rpc] = st.cluster.Count(rpc)

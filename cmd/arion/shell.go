@@ -75,6 +75,9 @@ func (s *shellFlags) options() (shell.Options, error) {
 		Cert: s.resolve("cert", &s.cert, p.Cert, o.Origins), User: s.resolve("user", &s.user, "", o.Origins),
 		Password: os.Getenv(envOf("password")), Token: os.Getenv(envOf("token")),
 	}
+	if o.Proof.Cert == "" {
+		o.Proof.Refusal = p.Check()
+	}
 	o.Table = s.resolve("table", &s.table, p.Table, o.Origins)
 	if o.Format, err = render.ParseFormat(s.resolve("output", &s.output, p.Output, o.Origins)); err != nil {
 		return o, usageError{err}
@@ -102,7 +105,7 @@ func (s *shellFlags) chosen(o *shell.Options) (*profile.Profile, error) {
 	case meta != byNobody && meta >= ctx:
 		return nil, nil
 	}
-	p, err := o.Profiles.Get(s.resolve("ctx", &s.ctx, "", o.Origins))
+	p, err := o.Profiles.Lookup(s.resolve("ctx", &s.ctx, "", o.Origins))
 	if errors.Is(err, profile.ErrUnknown) {
 		err = fmt.Errorf("%w: arion ctx list shows those there are, arion ctx add keeps one", err)
 	}

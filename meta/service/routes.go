@@ -73,6 +73,7 @@ func (s *Service) commandTable() []leaderCommand {
 		{"repair.status", "", "shards that are not as they should be, and what is done about it", s.repairStatus},
 		{"catalog.merge", "[ADDR...] [yes]", "take what replica servers know into the catalog, which has lost it; without an address those that are refused", s.mergeAsked},
 		{"shard.recover", "all|TABLE|TABLE.SHARD [yes]", "form shards anew that lost their majority for good, from the best replica left; may lose writes", s.recover},
+		{"partition.recover", "all|TABLE|TABLE.PARTITION [yes]", "deprecated: shard.recover for the shard that stores the partition", s.recoverPartition},
 		{"event.list", "", "the cluster's timeline as JSON, newest first", listEvents},
 		{"upgrade.status", "", "version and release level of every server", s.upgradeStatus},
 		{"upgrade.finalize", "", "raise the release level to what all servers know; none can go back afterwards", s.finalizeUpgrade},

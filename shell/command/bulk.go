@@ -116,6 +116,8 @@ func (c *verbRun) target(ctx context.Context) (*client.Table, func(), error) {
 	metas, proof := strings.Split(cluster, ","), Proof{Cert: c.session.Cert}
 	if p, err := c.session.Profiles.Get(cluster); err == nil && p != nil {
 		metas, proof.Cert = p.Metas, p.Cert
+	} else if errors.Is(err, profile.ErrFormerTLS) {
+		return nil, nil, usagef(err.Error())
 	} else if !strings.Contains(cluster, ":") && errors.Is(err, profile.ErrUnknown) {
 		return nil, nil, usagef(err.Error() + "; ctx list shows them")
 	}
@@ -332,11 +334,11 @@ func runDataSize(ctx context.Context, c *verbRun) error {
 			return err
 		}
 		sizes := ops.Sizes(now.Nodes)
-		columns := render.Columns("table", "shards", "bytes", "all_replicas_bytes", "replicas")
 		if c.flagOn("detailed") {
-			columns = render.Columns("table", "shard", "leader", "bytes", "all_replicas_bytes", "replicas")
+			c.columnsWithFormer([]string{"partition"}, "table", "shard", "leader", "bytes", "all_replicas_bytes", "replicas")
+		} else {
+			c.columnsWithFormer([]string{"partitions"}, "table", "shards", "bytes", "all_replicas_bytes", "replicas")
 		}
-		c.open(columns, nil)
 		found := false
 		for _, t := range now.Tables {
 			if only != "" && t.Name != only {
@@ -355,11 +357,11 @@ func runDataSize(ctx context.Context, c *verbRun) error {
 func (c *verbRun) sizeRows(t ops.Table, size ops.TableSize) {
 	if !c.flagOn("detailed") {
 		sum := size.Total()
-		c.row(t.Name, len(size), render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Replicas)
+		c.row(t.Name, len(size), render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Replicas, t.Partitions)
 		return
 	}
 	for _, i := range slices.Sorted(maps.Keys(size)) {
 		p := size[i]
-		c.row(t.Name, i, orNil(p.Leader), render.Size(p.Bytes), render.Size(p.AllBytes), p.Replicas)
+		c.row(t.Name, i, orNil(p.Leader), render.Size(p.Bytes), render.Size(p.AllBytes), p.Replicas, i)
 	}
 }

@@ -104,14 +104,14 @@ func runDiagnose(ctx context.Context, c *verbRun) error {
 			return err
 		}
 		shards, _ := c.session.cluster(a).Shards(ctx, "") // without them partitions count as shards
-		c.columns("shard", "reason", "nodes")
+		c.columnsWithFormer([]string{"partition_id"}, "shard", "reason", "nodes")
 		stuck := 0
 		for _, s := range found {
 			id := fmt.Sprintf("%d.%d", s.Partition.Table, survey.ShardOf(shards, s.Partition))
 			if only != "" && !strings.HasPrefix(id+".", only+".") {
 				continue
 			}
-			c.row(id, s.Reason, s.Dropped)
+			c.row(id, s.Reason, s.Dropped, fmt.Sprintf("%d.%d", s.Partition.Table, s.Partition.Index))
 			stuck++
 		}
 		return c.done(render.Summary{Text: fmt.Sprintf("%d shards are stuck", stuck)})

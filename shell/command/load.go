@@ -120,9 +120,9 @@ func runRates(ctx context.Context, c *verbRun) error {
 		all = ops.ByTable(all)
 	}
 	slices.SortStableFunc(all, func(x, y ops.Traffic) int { return cmp.Compare(y.Reads+y.Writes, x.Reads+x.Writes) })
-	c.columns("table", "shard", "leader", "reads", "writes", "read_bytes", "write_bytes")
+	c.columnsWithFormer([]string{"partition"}, "table", "shard", "leader", "reads", "writes", "read_bytes", "write_bytes")
 	for _, x := range all {
-		c.row(x.Table, orNil(x.Shard), orNil(x.Node), render.Rate(x.Reads), render.Rate(x.Writes), render.Size(x.ReadBytes), render.Size(x.WriteBytes))
+		c.row(x.Table, orNil(x.Shard), orNil(x.Node), render.Rate(x.Reads), render.Rate(x.Writes), render.Size(x.ReadBytes), render.Size(x.WriteBytes), orNil(x.Shard))
 	}
 	return c.done(render.Summary{})
 }
@@ -143,9 +143,9 @@ func runHotKeys(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	slices.SortStableFunc(all, func(x, y hot) int { return cmp.Compare(y.Recent, x.Recent) })
-	c.columns("shard", "kind", "hash_key", "share_percent", "requests", "node")
+	c.columnsWithFormer([]string{"partition_id"}, "shard", "kind", "hash_key", "share_percent", "requests", "node")
 	for _, h := range all {
-		c.row(h.Shard, h.Kind, c.shownKey(h.HashKey), int(100*h.Share), int64(h.Recent), h.node)
+		c.row(h.Shard, h.Kind, c.shownKey(h.HashKey), int(100*h.Share), int64(h.Recent), h.node, h.Shard)
 	}
 	return c.done(render.Summary{})
 }

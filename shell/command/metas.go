@@ -71,14 +71,14 @@ func metaChange(command, act string) func(context.Context, *verbRun) error {
 // what they would do, and that becomes the plan. In a dry run their refusal is shown as the answer.
 func runRecover(ctx context.Context, c *verbRun) error {
 	look := func(ctx context.Context, _ *admin.Admin) (plan, error) {
-		text, err := c.meta(ctx, "shard.recover", c.text(0))
+		text, err := c.meta(ctx, c.recoverCommand(), c.text(0))
 		if _, refused := errors.AsType[*survey.Refusal](err); refused && c.flagOn("dry_run") {
 			text, err = err.Error(), nil
 		}
 		return plan{act: "recover " + c.text(0), radius: strings.Join(strings.Fields(text), " "), object: c.text(0), lost: true}, err
 	}
 	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
-		err := c.tell("shard.recover", c.text(0), "yes")(ctx, a)
+		err := c.tell(c.recoverCommand(), c.text(0), "yes")(ctx, a)
 		if refused, ok := errors.AsType[*survey.Refusal](err); ok { // for each shard on a line of its own
 			refused.Text = strings.ReplaceAll(strings.TrimSpace(refused.Text), "\n", "; ")
 			refused.Try = "doctor tells what each waits for"

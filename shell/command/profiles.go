@@ -52,11 +52,15 @@ func ctxFlags(f *pflag.FlagSet) {
 	f.String("default_timeout", "", "longest time of one command, such as 10s")
 	f.String("default_output", "", "output format")
 	f.String("client_cert", "", "directory of the certificate to connect with, as `arion cert client` makes it")
+	formerTLSFlags(f)
 }
 
 // runCtxAdd saves or replaces a profile without contacting its cluster. Its timeout and format are
 // validated now, since later shells will start with them.
 func runCtxAdd(_ context.Context, c *verbRun) error {
+	if err := c.rejectFormerTLS(); err != nil {
+		return err
+	}
 	p := &profile.Profile{
 		Name: c.text(0), Metas: strings.Split(c.text(1), ","), Table: c.flagText("default_table"),
 		Timeout: c.flagText("default_timeout"), Output: c.flagText("default_output"),
@@ -112,6 +116,9 @@ func (c *verbRun) kept(name string) (*profile.Profile, error) {
 	if errors.Is(err, profile.ErrUnknown) {
 		return nil, usagef(err.Error() + "; ctx list shows them")
 	}
+	if errors.Is(err, profile.ErrFormerTLS) {
+		return nil, usagef(err.Error())
+	}
 	return p, err
 }
 
@@ -156,15 +163,17 @@ func runCtxList(_ context.Context, c *verbRun) error {
 	if err != nil {
 		return err
 	}
-	c.columns("context", "used", "meta", "table", "timeout", "output", "cert")
+	c.columnsWithFormer([]string{"tls", "tls_key"}, "context", "used", "meta", "table", "timeout", "output", "cert")
 	for _, p := range all {
-		c.row(p.Name, p.Name == used, p.Metas, orNil(p.Table), orNil(p.Timeout), orNil(p.Output), orNil(p.Cert))
+		tls, key := formerTLSCells(p)
+		c.row(p.Name, p.Name == used, p.Metas, orNil(p.Table), orNil(p.Timeout), orNil(p.Output), orNil(p.Cert), tls, key)
 	}
 	return c.done(render.Summary{Local: true})
 }
 
 func runCtxRemove(_ context.Context, c *verbRun) error {
-	if _, err := c.kept(c.text(0)); err != nil {
+	if p, _ := c.session.Profiles.Lookup(c.text(0)); p == nil || p.Name != c.text(0) {
+		_, err := c.kept(c.text(0)) // which says why
 		return err
 	}
 	if err := c.session.Profiles.Remove(c.text(0)); err != nil {

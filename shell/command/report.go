@@ -16,9 +16,11 @@ func metaReport(command string, columns ...string) func(context.Context, *verbRu
 			return err
 		}
 		sentence, found, _ := strings.Cut(strings.TrimSpace(text), "\n")
-		c.columns(columns...)
+		c.columnsWithFormer([]string{"message"}, columns...)
+		var whole any = strings.TrimSpace(text) // in the first row only
 		for line := range strings.Lines(found) {
-			c.row(cellsOf(line, len(columns))...)
+			c.row(append(cellsOf(line, len(columns)), whole)...)
+			whole = nil
 		}
 		return c.done(render.Summary{Text: sentence, Fields: []render.Field{{Name: "message", Value: sentence}}})
 	}

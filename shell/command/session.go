@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"strings"
 	"sync"
@@ -207,6 +208,9 @@ func (s *Session) connect(ctx context.Context) (*client.Client, error) {
 // The client's timeouts are fixed here. They are what bounds each step of a verb that sets no
 // deadline itself, such as multi_del_range or the scan of an ordered table.
 func (s *Session) open(ctx context.Context, metas []string, proof Proof) (*client.Client, error) {
+	if proof.Refusal != nil {
+		return nil, usagef(proof.Refusal.Error())
+	}
 	options := s.options(proof)
 	limit := 2 * s.Timeout // the command's own limit is to come first
 	options = append(options, client.WithHooks(&s.last, &s.trace),
@@ -228,10 +232,15 @@ type Proof struct {
 	Cert           string
 	Token          string
 	User, Password string
+	// Refusal, if set, is why no connection may be made with these credentials.
+	Refusal error
 }
 
 // Options are those of the client.
 func (p Proof) Options() (all []client.Option) {
+	if p.Refusal != nil {
+		return []client.Option{client.WithDialer(func(context.Context, string, string) (net.Conn, error) { return nil, p.Refusal })}
+	}
 	if at, err := os.Stat(p.Cert); err == nil && !at.IsDir() {
 		all = append(all, client.WithAuthority(p.Cert))
 	} else if p.Cert != "" {

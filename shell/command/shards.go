@@ -116,7 +116,7 @@ func runShardSplit(ctx context.Context, c *verbRun) error {
 // written as two: the leader steps down, and the follower is promoted.
 func runLead(ctx context.Context, c *verbRun) error {
 	node := c.text(1)
-	return c.propose(ctx, c.placeOfShard, "move the leader of %s to "+node, func(p location) ([]admin.Step, error) {
+	return c.propose(ctx, c.placeOfArgument, "move the leader of %s to "+node, func(p location) ([]admin.Step, error) {
 		switch {
 		case p.leader == node:
 			return nil, usagef(node + " leads it already")
@@ -129,7 +129,7 @@ func runLead(ctx context.Context, c *verbRun) error {
 
 func runAddReplica(ctx context.Context, c *verbRun) error {
 	node := c.text(1)
-	return c.propose(ctx, c.placeOfShard, "add a replica of %s on "+node, func(p location) ([]admin.Step, error) {
+	return c.propose(ctx, c.placeOfArgument, "add a replica of %s on "+node, func(p location) ([]admin.Step, error) {
 		if p.leader == node || slices.Contains(p.followers, node) {
 			return nil, usagef(node + " has a replica of it already")
 		}
@@ -141,7 +141,7 @@ func runAddReplica(ctx context.Context, c *verbRun) error {
 // check is only for a good message, since the placement may change before the proposal arrives.
 func runRemoveReplica(ctx context.Context, c *verbRun) error {
 	node := c.text(1)
-	return c.propose(ctx, c.placeOfShard, "remove the replica of %s on "+node, func(p location) ([]admin.Step, error) {
+	return c.propose(ctx, c.placeOfArgument, "remove the replica of %s on "+node, func(p location) ([]admin.Step, error) {
 		switch {
 		case len(p.followers) == 0:
 			return nil, usagef("this is the only replica; it would be lost")

@@ -64,25 +64,25 @@ func runTableStat(ctx context.Context, c *verbRun) error {
 
 func (c *verbRun) tableStats(before, now *ops.Cluster) error {
 	rates, sizes := ops.EntryRates(before, now), ops.Sizes(now.Nodes)
-	c.columns("table", "shards", "led", "writes", "hottest", "bytes", "all_replicas_bytes", "lag")
+	c.columnsWithFormer([]string{"partitions"}, "table", "shards", "led", "writes", "hottest", "bytes", "all_replicas_bytes", "lag")
 	for _, t := range now.Tables {
 		sum, hottest := sizes[t.ID].Total(), any(nil)
 		if index, rate := rates[t.ID].Hottest(); rate > 0 {
 			hottest = fmt.Sprintf("%d (%.0f/s)", index, rate)
 		}
-		c.row(t.Name, len(sizes[t.ID]), sum.Led, render.Rate(rates[t.ID].Sum()), hottest, render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Lag)
+		c.row(t.Name, len(sizes[t.ID]), sum.Led, render.Rate(rates[t.ID].Sum()), hottest, render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Lag, t.Partitions)
 	}
 	return c.done(render.Summary{Text: "writes are log entries per second; an entry holds the writes that came together"})
 }
 
 func (c *verbRun) shardStats(rates ops.Rates, size ops.TableSize) error {
-	c.columns("shard", "leader", "replicas", "writes", "bytes", "applied", "lag")
+	c.columnsWithFormer([]string{"partition"}, "shard", "leader", "replicas", "writes", "bytes", "applied", "lag")
 	for _, i := range slices.Sorted(maps.Keys(size)) {
 		p, lag := size[i], any(nil)
 		if p.Leader != "" {
 			lag = p.Lag()
 		}
-		c.row(i, orNil(p.Leader), p.Replicas, render.Rate(rates[i]), render.Size(p.Bytes), p.Applied, lag)
+		c.row(i, orNil(p.Leader), p.Replicas, render.Rate(rates[i]), render.Size(p.Bytes), p.Applied, lag, i)
 	}
 	return c.done(render.Summary{})
 }

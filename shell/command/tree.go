@@ -120,17 +120,23 @@ func Tree(run func(words []string) error, complete func(words []string, last str
 		}
 		attach(byPath[path], path, v, hidden, run, complete)
 	}
+	addNames := func(v *verb, hidden bool) {
+		for n, name := range append([]string{v.name()}, v.aliases...) {
+			for i, c := range name { // the nouns above it
+				if c == ' ' && byPath[name[:i]] == nil {
+					add(name[:i], nil, hidden || n > 0)
+				}
+			}
+			add(name, v, hidden || n > 0)
+		}
+	}
 	for _, g := range allGroups() {
 		for _, v := range g.verbs {
-			for n, name := range append([]string{v.name()}, v.aliases...) {
-				for i, c := range name { // the nouns above it
-					if c == ' ' && byPath[name[:i]] == nil {
-						add(name[:i], nil, n > 0)
-					}
-				}
-				add(name, v, n > 0)
-			}
+			addNames(v, false)
 		}
+	}
+	for _, v := range registry.former {
+		addNames(v, true)
 	}
 	return roots
 }

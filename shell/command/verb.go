@@ -68,6 +68,7 @@ var registry struct {
 	groups []group
 	byName map[string]*verb // every spelling, words parted by one blank
 	names  []string         // the spellings shown first, in order of the help
+	former []*verb          // deprecated ones, which run but are not listed
 }
 
 func allGroups() []group {
@@ -82,7 +83,7 @@ func fillRegistry() {
 	}{
 		{"Records", [][]verb{onModel(modelRecords, recordVerbs(), expiryVerbs(), multiVerbs(), checkVerbs(), batchVerbs())}},
 		{"Scans", [][]verb{onModel(modelRecords, scanVerbs())}},
-		{"Data in bulk", [][]verb{bulkVerbs(), oxiaVerbs(), aerospikeVerbs(), changesVerbs()}},
+		{"Data in bulk", [][]verb{bulkVerbs(), copyClusterVerbs(), oxiaVerbs(), aerospikeVerbs(), changesVerbs()}},
 		{"Records of named values", [][]verb{onModel(modelBins, binVerbs())}},
 		{"Ordered tables", [][]verb{lockVerbs()}},
 		{"Backups", [][]verb{backupVerbs()}},
@@ -105,6 +106,12 @@ func fillRegistry() {
 		}
 		registry.groups = append(registry.groups, made)
 	}
+	listed := len(registry.names)
+	for _, v := range formerVerbs() {
+		enter(&v)
+		registry.former = append(registry.former, &v)
+	}
+	registry.names = registry.names[:listed]
 }
 
 // enter registers a verb under its name and its aliases. Two verbs with one name are a programming

@@ -25,6 +25,8 @@ type Profile struct {
 	Timeout string   `json:"timeout,omitempty"` // a duration, as in 10s
 	Output  string   `json:"output,omitempty"`
 	Cert    string   `json:"cert,omitempty"` // directory of a certificate, see auth/cert
+	// TLS is set in profiles of commit 849759f that asked for encryption. It is kept as it is; see Check.
+	TLS *FormerTLS `json:"tls,omitempty"`
 }
 
 // Store is the file of profiles.
@@ -114,8 +116,20 @@ func (s Store) save(f *file) error {
 }
 
 // Get gives a profile by name; an empty name means the one in use, which may be
-// none: nil.
+// none: nil. It fails for a profile that does not pass Check.
 func (s Store) Get(name string) (*Profile, error) {
+	p, err := s.Lookup(name)
+	if err == nil && p != nil {
+		err = p.Check()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// Lookup is Get without the check, for callers that do not connect or that check later.
+func (s Store) Lookup(name string) (*Profile, error) {
 	f, err := s.load()
 	if err != nil {
 		return nil, err

@@ -1,0 +1,162 @@
+// Package clustercopy copies the tables of a running cluster that speaks Pegasus's protocol into
+// Arion: their partition counts, settings, records and expiry times. It only reads from the source.
+//
+// Plan decides what becomes of each table, before anything is changed. Run then takes the tables in
+// turn: it creates one, copies its records (records.go), compares both sides (verify.go), and only
+// then gives it the settings that would have disturbed the copy (settings.go).
+package clustercopy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+)
+
+// Copy is one copy of a cluster. Set its exported fields, then call Plan and Run.
+type Copy struct {
+	From, To *admin.Admin
+	Only     []string // the tables to copy; empty = all
+	Replicas int      // of the new tables; 0 = as many as in the source
+	Lanes    int      // scans at a time, at least 1
+
+	// State is what earlier runs have saved, or the zero value.
+	State State
+	// Save stores the state, about once a second while records are copied. Calls do not overlap.
+	Save func(State) error
+	// Began announces a step, such as the copy or the comparison of a table.
+	Began func(step string)
+	// Read reports records of the source that the present step has handled. It is called
+	// concurrently, and may wait in order to limit the rate.
+	Read func(ctx context.Context, records int) error
+
+	mu    sync.Mutex // guards State and saved while the lanes run
+	saved time.Time
+}
+
+// State says how far each table is, by its name.
+type State map[string]*Progress
+
+// Progress is the state of one table. The identities show when a name has passed to another table.
+type Progress struct {
+	Source  identity        `json:"source"`
+	Target  identity        `json:"target"`
+	Cursors []client.Cursor `json:"cursors,omitempty"` // of the scans that have not ended; a finished one is empty
+	Largest int             `json:"largest"`           // bytes of the largest value
+	Differs bool            `json:"differs,omitempty"` // the comparison failed, so the next run begins anew
+	Done    bool            `json:"done,omitempty"`
+	Records int64           `json:"records"` // as counted by the comparison
+}
+
+// identity tells a table from a later one of its name, also in a cluster that was set up anew and counts its ids again.
+type identity struct {
+	ID      int32 `json:"id"`
+	Created int64 `json:"created"`
+}
+
+func identityOf(t admin.Table) identity { return identity{t.ID, t.Created.Unix()} }
+
+// Result describes a table that was copied and found equal.
+type Result struct {
+	Records int64
+	// Expiring counts those of them that were copied but not compared, because they were about to expire.
+	Expiring int64
+	Notes    []string // what differs from the source, in sentences
+}
+
+// ErrDiffers means that the copy of a table does not equal the source.
+var ErrDiffers = errors.New("the copy differs from the source")
+
+// Run copies the table and verifies the copy. After an error, a new Plan and Run with the saved state go on.
+func (c *Copy) Run(ctx context.Context, t Table) (Result, error) {
+	if t.Action == Skip {
+		return Result{Records: c.State[t.Name].Records}, nil
+	}
+	if t.Action != Resume {
+		if err := c.create(ctx, t); err != nil {
+			return Result{}, err
+		}
+	}
+	p := c.State[t.Name]
+	if err := c.To.WaitReady(ctx, t.Name); err != nil {
+		return Result{}, err
+	}
+	c.Began(fmt.Sprintf("copying table %q", t.Name))
+	if err := c.copyRecords(ctx, t.Name, p); err != nil {
+		return Result{}, errors.Join(err, c.Save(c.State))
+	}
+	c.Began(fmt.Sprintf("comparing table %q", t.Name))
+	result, err := c.verify(ctx, t.Name)
+	if p.Differs = errors.Is(err, ErrDiffers); err == nil {
+		result.Notes, err = c.finishSettings(ctx, t, p.Largest)
+	}
+	p.Done, p.Records = err == nil, result.Records
+	return result, errors.Join(err, c.Save(c.State))
+}
+
+// create makes the table in the target, and notes where its scans begin. If the process ends before
+// that is saved, the table is still empty, and the next run replaces it.
+func (c *Copy) create(ctx context.Context, t Table) error {
+	scanners, err := c.scanners(ctx, c.From, t.Name)
+	if err != nil {
+		return err
+	}
+	p := &Progress{Source: identityOf(t.Source)}
+	for _, s := range scanners {
+		p.Cursors = append(p.Cursors, s.Cursor())
+	}
+	if t.Action == Replace {
+		if err := c.drop(ctx, t); err != nil {
+			return err
+		}
+	}
+	_, err = c.To.CreateTable(ctx, t.Name, admin.CreateOptions{
+		Partitions: t.Partitions, Replicas: t.Replicas, Envs: maps.Clone(whileCopying), FailIfExists: true,
+	})
+	if err != nil {
+		return err
+	}
+	created, err := c.To.GetTable(ctx, t.Name)
+	if err != nil {
+		return err
+	}
+	p.Target = identityOf(created)
+	if c.State == nil {
+		c.State = State{}
+	}
+	c.State[t.Name] = p
+	return c.Save(c.State)
+}
+
+// drop looks at the table again, since hours may have passed since the plan. A dropped table can be recalled.
+func (c *Copy) drop(ctx context.Context, t Table) error {
+	now, err := c.To.GetTable(ctx, t.Name)
+	if err != nil {
+		return err
+	}
+	if action, err := c.actionFor(ctx, t.Source, &now); err != nil || action != Replace {
+		return errors.Join(err, fmt.Errorf("table %q of the target has changed since the copy began", t.Name))
+	}
+	return c.To.DropTable(ctx, t.Name, admin.DropOptions{})
+}
+
+// scanParts bounds the scans into which a table is divided. It is independent of Lanes, which may change between runs.
+const scanParts = 32
+
+func (c *Copy) scanners(ctx context.Context, of *admin.Admin, table string) ([]*client.Scanner, error) {
+	return of.Client().Table(table).UnorderedScanners(ctx, scanParts, client.ScanOptions{Expiry: true})
+}
+
+func names(tables []admin.Table) []string {
+	var all []string
+	for _, t := range tables {
+		all = append(all, t.Name)
+	}
+	return slices.Sorted(slices.Values(all))
+}

@@ -1,0 +1,156 @@
+package clustercopy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/bits"
+	"slices"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// Action is what Run does with a table.
+type Action string
+
+// The actions.
+const (
+	Create  Action = "create"  // the target has no such table
+	Replace Action = "replace" // it has an empty one, or a copy that was found to differ
+	Resume  Action = "resume"  // an earlier run was interrupted
+	Skip    Action = "skip"    // an earlier run has finished it, and clients may have changed it since
+)
+
+// Table is the plan for one table.
+type Table struct {
+	Name                 string
+	Source               admin.Table
+	Partitions, Replicas int
+	Action               Action
+}
+
+// Refusal is why a copy cannot begin. Nothing was changed.
+type Refusal struct{ Reason, Advice string }
+
+func (r *Refusal) Error() string { return r.Reason }
+
+// Plan returns the tables to copy, and the dropped tables of the source, which cannot be read. It changes nothing.
+func (c *Copy) Plan(ctx context.Context) (plan []Table, dropped []admin.Table, err error) {
+	if err := c.checkDistinct(ctx); err != nil {
+		return nil, nil, err
+	}
+	sources, dropped, err := c.sources(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	targets, err := c.To.ListTables(ctx, admin.StatusAvailable)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, source := range sources {
+		var target *admin.Table
+		if i := slices.IndexFunc(targets, func(t admin.Table) bool { return t.Name == source.Name }); i >= 0 {
+			target = &targets[i]
+		}
+		action, err := c.actionFor(ctx, source, target)
+		if err != nil {
+			return nil, nil, err
+		}
+		// Pegasus allows any count, Arion only powers of two from 2.
+		partitions := 1 << bits.Len(uint(max(source.Partitions, 2)-1))
+		plan = append(plan, Table{source.Name, source, partitions, cmp.Or(c.Replicas, source.Replicas), action})
+	}
+	return plan, dropped, nil
+}
+
+// checkDistinct goes by the replica servers, because one cluster can be reached by many lists of meta servers.
+func (c *Copy) checkDistinct(ctx context.Context) error {
+	theirs, err := c.From.ListNodes(ctx)
+	if err != nil {
+		return fmt.Errorf("the source: %w", err)
+	}
+	ours, err := c.To.ListNodes(ctx)
+	for _, n := range ours {
+		if n.Alive && slices.ContainsFunc(theirs, func(o admin.Node) bool { return o.Alive && o.Addr == n.Addr }) {
+			return &Refusal{"source and target are the same cluster: both have the server " + n.Addr,
+				"name the new cluster with --meta, and the old one as the argument"}
+		}
+	}
+	return err
+}
+
+func (c *Copy) sources(ctx context.Context) (live, dropped []admin.Table, err error) {
+	all, err := c.From.ListTables(ctx, admin.StatusUnknown)
+	if err != nil {
+		return nil, nil, fmt.Errorf("the source: %w", err)
+	}
+	for _, t := range all {
+		switch {
+		case len(c.Only) > 0 && !slices.Contains(c.Only, t.Name):
+		case t.Status == admin.StatusDropped || t.Status == admin.StatusDropping:
+			dropped = append(dropped, t)
+		case t.Status != admin.StatusAvailable:
+			return nil, nil, &Refusal{fmt.Sprintf("table %q of the source is %s", t.Name, t.Status), "wait until it is available"}
+		case !holdsRecords(t):
+			return nil, nil, &Refusal{fmt.Sprintf("table %q of the source has the model %s, which Pegasus's protocol cannot read", t.Name, t.Envs[setting.ModelName]),
+				"name the tables of the model records after the source, and bring the others by backup restore"}
+		default:
+			live = append(live, t)
+		}
+	}
+	for _, name := range c.Only {
+		if !slices.Contains(names(live), name) {
+			return nil, nil, &Refusal{fmt.Sprintf("the source has no table %q; it has %q", name, names(available(all))), "recall a dropped table there first"}
+		}
+	}
+	return live, dropped, nil
+}
+
+func available(tables []admin.Table) []admin.Table {
+	return slices.DeleteFunc(slices.Clone(tables), func(t admin.Table) bool { return t.Status != admin.StatusAvailable })
+}
+
+func holdsRecords(t admin.Table) bool {
+	return cmp.Or(t.Envs[setting.ModelName], "records") == "records"
+}
+
+// actionFor never lets a copy write into a table that holds somebody else's records. target is nil if there is none.
+func (c *Copy) actionFor(ctx context.Context, source admin.Table, target *admin.Table) (Action, error) {
+	if target == nil {
+		return Create, nil
+	}
+	if p := c.State[source.Name]; p != nil && p.Target == identityOf(*target) && p.Source == identityOf(source) {
+		switch {
+		case p.Done:
+			return Skip, nil
+		case p.Differs:
+			return Replace, nil
+		}
+		return Resume, nil
+	}
+	const advice = "rename or drop it, or name the other tables after the source; to go on with an interrupted copy, give its --cursor_file"
+	if !holdsRecords(*target) {
+		return "", &Refusal{fmt.Sprintf("the target has a table %q of the model %s", target.Name, target.Envs[setting.ModelName]), advice}
+	}
+	empty, err := isEmpty(ctx, c.To.Client().Table(target.Name))
+	if err == nil && !empty {
+		err = &Refusal{fmt.Sprintf("the target has a table %q with records that this copy did not write", target.Name), advice}
+	}
+	return Replace, err
+}
+
+func isEmpty(ctx context.Context, t *client.Table) (bool, error) {
+	scanners, err := t.UnorderedScanners(ctx, 1, client.ScanOptions{NoValue: true, PageSize: 1, NoPrefetch: true})
+	if err != nil {
+		return false, err
+	}
+	defer scanners[0].Close()
+	if _, err = scanners[0].Next(ctx); errors.Is(err, io.EOF) {
+		return true, nil
+	}
+	return false, err
+}

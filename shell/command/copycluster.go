@@ -1,0 +1,173 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/shell/clustercopy"
+	"github.com/arionkv/arion/shell/render"
+)
+
+func copyClusterVerbs() []verb {
+	return []verb{{
+		use: "copy_cluster <source> [table...]", short: "copy all tables of a running Pegasus or earlier Arion into this cluster, and verify them",
+		example: "copy_cluster 127.0.0.1:35601 --dry-run\ncopy_cluster 127.0.0.1:35601 users orders --rate 50000 --cursor_file /tmp/move.cursor",
+		min:     1, max: unlimited, flags: copyClusterFlags, run: runCopyCluster, changes: true, related: []string{"copy_data"},
+	}}
+}
+
+func copyClusterFlags(f *pflag.FlagSet) {
+	f.String("cursor_file", "copy_cluster.cursor", "where progress is kept, so that the same command goes on after an interruption")
+	f.IntP("replica_count", "r", 0, "replicas of the new tables; 0 = as many as in the source")
+	f.IntP("lanes", "l", countLanes, "parts of a table worked on at a time")
+	f.Float64("rate", 0, "most records a second that are read from the source; 0 = no limit")
+}
+
+// clusterCursor is the content of the cursor file. It stays after success, so that repeating the
+// command never overwrites what clients have written since.
+type clusterCursor struct {
+	Format int               `json:"format"`
+	Tables clustercopy.State `json:"tables"`
+}
+
+const clusterCursorFormat = 1
+
+// clusterCopy is one run of copy_cluster.
+type clusterCopy struct {
+	*verbRun
+	job     clustercopy.Copy
+	tables  []clustercopy.Table
+	dropped []admin.Table
+	bar     *progress
+}
+
+func runCopyCluster(ctx context.Context, c *verbRun) error {
+	path, cursor := c.flagText("cursor_file"), clusterCursor{Format: clusterCursorFormat}
+	if c.session.Allow != nil {
+		return usagef("copy_cluster keeps a file, and files are out of reach here")
+	}
+	if err := readCursor(path, &cursor); err != nil {
+		return err
+	}
+	if cursor.Format != clusterCursorFormat {
+		return usagef(fmt.Sprintf("%s has format %d, which this release does not know; name another file", path, cursor.Format))
+	}
+	source, err := c.openSource(ctx)
+	if err != nil {
+		return err
+	}
+	defer source.Client().Close()
+	r, pace := &clusterCopy{verbRun: c, bar: c.progress("records")}, c.pace()
+	r.job = clustercopy.Copy{
+		From: source, Only: c.texts(1), Replicas: c.flagInt("replica_count"), Lanes: max(1, c.flagInt("lanes")), State: cursor.Tables,
+		Save:  func(s clustercopy.State) error { return writeCursor(path, clusterCursor{clusterCursorFormat, s}) },
+		Began: r.began,
+		Read: func(ctx context.Context, n int) error {
+			r.bar.add(int64(n), 0)
+			return sleep(ctx, pace.wait(n))
+		},
+	}
+	// The copy takes the verb's context: it has no time limit, while each of its calls has.
+	return c.change(ctx, r.look, func(context.Context, *admin.Admin) error { return r.copyAll(ctx) })
+}
+
+// openSource connects to a context with its certificate, or to an address without any credentials:
+// those of the session are meant for the target.
+func (c *verbRun) openSource(ctx context.Context) (*admin.Admin, error) {
+	metas, proof := strings.Split(c.text(0), ","), Proof{}
+	if !strings.Contains(c.text(0), ":") {
+		p, err := c.kept(c.text(0))
+		if err != nil {
+			return nil, err
+		}
+		metas, proof.Cert = p.Metas, p.Cert
+	}
+	conn, err := c.session.open(ctx, metas, proof)
+	if err != nil {
+		c.say("the source %s cannot be reached; it must be running, and be named by its meta servers", c.text(0))
+		return nil, err
+	}
+	return admin.New(conn), nil
+}
+
+func (r *clusterCopy) look(ctx context.Context, target *admin.Admin) (p plan, err error) {
+	r.job.To = target
+	r.tables, r.dropped, err = r.job.Plan(ctx)
+	if refused, ok := errors.AsType[*clustercopy.Refusal](err); ok {
+		return p, &usageError{text: refused.Reason, try: refused.Advice}
+	}
+	var steps []string
+	for _, t := range r.tables {
+		steps = append(steps, fmt.Sprintf("%s %s (%d partitions, %d replicas)", t.Action, quoted(t.Name), t.Partitions, t.Replicas))
+		steps = append(steps, t.Notes()...)
+	}
+	for _, t := range r.dropped {
+		steps = append(steps, r.droppedNote(t))
+	}
+	return plan{act: "copy the tables of " + r.text(0), radius: strings.Join(steps, "; ")}, err
+}
+
+func (r *clusterCopy) droppedNote(t admin.Table) string {
+	return fmt.Sprintf("dropped table %s is not copied: to bring it along, run recall %d on the source and copy_cluster again", quoted(t.Name), t.ID)
+}
+
+func (r *clusterCopy) began(step string) {
+	r.bar.end()
+	r.say("%s", step)
+	r.bar = r.progress("records")
+}
+
+// copyAll prints a row for each finished table, also if a later one fails.
+func (r *clusterCopy) copyAll(ctx context.Context) error {
+	r.columns("table", "partitions", "replicas", "records", "state")
+	var records int64
+	notes, dropped := []string{}, []string{}
+	for _, t := range r.tables {
+		result, err := r.job.Run(ctx, t)
+		r.bar.end()
+		if err != nil {
+			r.sayNotes(notes)
+			return r.copyFailure(t, err)
+		}
+		state := "verified"
+		if t.Action == clustercopy.Skip {
+			state, result.Notes = "verified by an earlier run", t.Notes()
+		}
+		if result.Expiring > 0 {
+			result.Notes = append(result.Notes, fmt.Sprintf("%d records were copied but not compared, since they expire within a minute or so", result.Expiring))
+		}
+		for _, note := range result.Notes {
+			notes = append(notes, "table "+quoted(t.Name)+": "+note)
+		}
+		records += result.Records
+		r.row(t.Name, t.Partitions, t.Replicas, result.Records, state)
+	}
+	for _, t := range r.dropped {
+		notes, dropped = append(notes, r.droppedNote(t)), append(dropped, t.Name)
+	}
+	defer r.sayNotes(notes)
+	return r.done(render.Summary{
+		Text:   fmt.Sprintf("All tables are copied and verified. Tables: %d. Records: %d.", len(r.tables), records),
+		Fields: []render.Field{{Name: "copied", Value: records}, {Name: "dropped_tables", Value: dropped}, {Name: "notes", Value: notes}},
+	})
+}
+
+// sayNotes prints what was left out even with --quiet.
+func (r *clusterCopy) sayNotes(notes []string) {
+	for _, note := range notes {
+		fmt.Fprintln(r.session.Printer.Err, "note: "+render.SafeText(note))
+	}
+}
+
+func (r *clusterCopy) copyFailure(t clustercopy.Table, err error) error {
+	if errors.Is(err, clustercopy.ErrDiffers) {
+		return fmt.Errorf("%w. Stop all writers of both tables and repeat the command, which drops this copy and makes it anew", err)
+	}
+	fmt.Fprintln(r.session.Printer.Err, render.SafeText("table "+quoted(t.Name)+" and those after it are not complete; the same command goes on where this one ended"))
+	return err
+}

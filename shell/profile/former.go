@@ -1,0 +1,25 @@
+package profile
+
+import (
+	"errors"
+	"fmt"
+)
+
+// FormerTLS is how commit 849759f described an encrypted connection: by single files, and a reference to the key.
+type FormerTLS struct {
+	CA   string `json:"ca,omitempty"`
+	Cert string `json:"cert,omitempty"`
+	Key  string `json:"key,omitempty"`
+}
+
+// ErrFormerTLS means that a profile asks for encryption in a way that is not supported any more.
+var ErrFormerTLS = errors.New("it asks for TLS by --tls_ca, --tls_cert or --tls_key, which are not supported any more")
+
+// Check returns an error that wraps ErrFormerTLS if connecting with p would be weaker than p asks for.
+func (p *Profile) Check() error {
+	if p.TLS == nil || p.Cert != "" {
+		return nil
+	}
+	return fmt.Errorf("context %q is not used: %w; connect with --cert, or save it again with ctx add --client_cert, "+
+		"giving the directory of a certificate or the file of the authority", p.Name, ErrFormerTLS)
+}
