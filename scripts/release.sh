@@ -19,6 +19,8 @@ notes=$(awk -v version="$version" '/^## / { inside = $2 == version; next } insid
 echo "$version can be released from $(git rev-parse --short HEAD)"
 [[ $* == '' ]] || exit 0
 
-make test test-console test-package
+make released
+[[ -z $(git status --porcelain) ]] || fail 'the lists in test/released/lists lacked new entries, which are now added: commit them'
+make test test-migration test-console test-package
 printf 'Arion %s\n%s\n' "$version" "$notes" >bin/packages/NOTES.md
 echo "To release: git tag -s v$version -F bin/packages/NOTES.md, push the tag, and publish bin/packages."

@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# Builds the program of a commit from git, once, and prints its path.
+#
+#   build-commit.sh COMMIT
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+commit=$(git rev-parse --verify --quiet --short=12 "${1:-}^{commit}") || {
+  echo "error: '${1:-}' is no commit of this clone (a shallow clone needs git fetch --unshallow)" >&2
+  exit 2
+}
+program=$PWD/.build/commits/$commit/arion
+if [[ ! -x $program ]]; then
+  source=$(mktemp -d)
+  trap 'rm -rf "$source"' EXIT
+  git archive "$commit" | tar -x -C "$source"
+  tags=$(sed -n 's/^TAGS *:= *//p' "$source/Makefile")
+  (cd "$source" && go build -trimpath -buildvcs=false -tags "$tags" -o "$program" ./cmd/arion) >&2
+fi
+echo "$program"

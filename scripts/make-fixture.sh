@@ -1,0 +1,24 @@
+#!/usr/bin/env bash
+# Lets the build of a commit write the fixtures that test/released opens: a onebox that was
+# stopped and one that was killed, each with its backups and the files of its clients.
+# Run it for every commit that brings a new format, and commit the result.
+#
+#   make-fixture.sh COMMIT      writes test/released/testdata/COMMIT/{stopped,killed}.tar.gz
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+program=$(scripts/build-commit.sh "${1:-}")
+to=test/released/testdata/$(git rev-parse --short=8 "$1")
+work=$(mktemp -d /tmp/arion-fixture.XXXXXX)
+trap 'rm -rf "$work"' EXIT
+
+# Raft directories are named after the machine, so it gets a neutral name where that is allowed.
+rename=(unshare --uts sh -c 'hostname fixture && exec "$@"' sh)
+"${rename[@]}" true 2>/dev/null || rename=()
+"${rename[@]}" go test -count=1 ./test/released -run TestWriteFixtures -released.program="$program" -released.dir="$work"
+
+mkdir -p "$to"
+for ending in stopped killed; do
+  tar --sparse --sort=name --owner=0 --group=0 --numeric-owner -C "$work/$ending" -c . | gzip -9n >"$to/$ending.tar.gz"
+done
+ls -l "$to"

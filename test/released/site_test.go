@@ -1,0 +1,120 @@
+package released
+
+import (
+	"bufio"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/test/cluster"
+)
+
+// A directory remembers its addresses, so a fixture cannot take whichever ports are free. These lie below
+// the range of test/ports, and a lock keeps other test processes away from them.
+const (
+	metaPort    = 21080
+	replicaPort = 21081
+	patience    = 2 * time.Minute
+)
+
+var metaAddr, replicaAddr = fmt.Sprint("127.0.0.1:", metaPort), fmt.Sprint("127.0.0.1:", replicaPort)
+
+// site is everything that a user of one onebox has stored, below one directory, with the program that works on it.
+type site struct {
+	t       *testing.T
+	dir     string
+	program string
+	env     []string
+}
+
+func newSite(t *testing.T, dir, program string) *site {
+	lock, err := os.OpenFile(filepath.Join(os.TempDir(), "arion-test-fixture-ports"), os.O_CREATE|os.O_RDWR, 0o666)
+	require.NoError(t, err)
+	t.Cleanup(func() { lock.Close() })
+	require.NoError(t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
+	s := &site{t: t, dir: dir, program: program}
+	s.env = []string{"ARION_PROFILES=" + s.path("profiles.json"), "ARION_BACKUP_DIR=" + s.path("backups"), "ARION_REPLICA_DISK_LOW_WATER=1MB"}
+	return s
+}
+
+func (s *site) path(name string) string { return filepath.Join(s.dir, name) }
+
+func (s *site) command(args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(s.t.Context(), s.program, args...)
+	cmd.Dir, cmd.Env = s.dir, append(os.Environ(), s.env...)
+	return cmd
+}
+
+// try runs the program and returns its standard output.
+func (s *site) try(args ...string) (string, error) {
+	var errs strings.Builder
+	cmd := s.command(args...)
+	cmd.Stderr = &errs
+	out, err := cmd.Output()
+	if err != nil {
+		err = fmt.Errorf("arion %s: %w: %s%s", strings.Join(args, " "), err, out, errs.String())
+	}
+	return string(out), err
+}
+
+func (s *site) run(args ...string) string {
+	s.t.Helper()
+	out, err := s.try(args...)
+	require.NoError(s.t, err)
+	return out
+}
+
+// shell runs commands on the onebox.
+func (s *site) shell(script string) string {
+	s.t.Helper()
+	return s.run("shell", "--meta", metaAddr, "--yes", "--timeout", "1m", "-e", script)
+}
+
+// start runs the program until it prints READY. The returned function ends it by a signal and waits for that.
+func (s *site) start(args ...string) (end func(syscall.Signal)) {
+	s.t.Helper()
+	log, err := os.CreateTemp(s.t.TempDir(), "log")
+	require.NoError(s.t, err)
+	defer log.Close()
+	cmd := s.command(args...)
+	cmd.Stderr = log
+	out, err := cmd.StdoutPipe()
+	require.NoError(s.t, err)
+	require.NoError(s.t, cmd.Start())
+	end = func(signal syscall.Signal) {
+		if cmd.ProcessState == nil {
+			_ = cmd.Process.Signal(signal) // it may have ended by itself
+			_ = cmd.Wait()
+		}
+	}
+	s.t.Cleanup(func() {
+		end(syscall.SIGKILL)
+		if s.t.Failed() {
+			text := readFile(s.t, log.Name())
+			s.t.Logf("the log of arion %s ends with:\n%s", args[0], text[max(0, len(text)-6000):])
+		}
+	})
+	late := time.AfterFunc(patience, func() { _ = cmd.Process.Kill() })
+	defer late.Stop()
+	for lines := bufio.NewScanner(out); !strings.HasPrefix(lines.Text(), "READY"); {
+		require.True(s.t, lines.Scan(), "arion %s ended before it was ready", args[0])
+	}
+	return end
+}
+
+func (s *site) connect(o ...client.Option) *client.Client {
+	return cluster.Connect(s.t, []string{metaAddr}, append(o, client.WithTimeouts(client.Timeouts{Read: time.Minute, Write: time.Minute, Scan: time.Minute, Meta: time.Minute}))...)
+}
+
+func (s *site) eventually(what string, check func() error) {
+	s.t.Helper()
+	cluster.Eventually(s.t, patience, what, check)
+}

@@ -1,0 +1,187 @@
+package released
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/embedded"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/test/cluster"
+)
+
+var errDifferent = errors.New("the records differ")
+
+// TestStoredDataOpens gives this build everything that released builds have stored.
+func TestStoredDataOpens(t *testing.T) {
+	archives, err := filepath.Glob("testdata/*/*.tar.gz")
+	require.NoError(t, err)
+	require.Subset(t, archives, []string{"testdata/0b606ae2/killed.tar.gz", "testdata/0b606ae2/stopped.tar.gz"})
+	for _, archive := range archives {
+		t.Run(strings.TrimSuffix(strings.TrimPrefix(archive, "testdata/"), ".tar.gz"), func(t *testing.T) {
+			s := newSite(t, t.TempDir(), cluster.Binary(t))
+			output(t, "tar", "-xzf", filepath.Join("test/released", archive), "--no-same-owner", "-C", s.dir)
+			var want expected
+			require.NoError(t, json.Unmarshal([]byte(readFile(t, s.path("expected.json"))), &want))
+			s.checkFixture(want)
+		})
+	}
+}
+
+func (s *site) checkFixture(want expected) {
+	for _, node := range []string{"meta1", "replica1", "replica2", "replica3"} {
+		require.Contains(s.t, s.run("offline", "verify", "onebox/"+node), " 0 problems")
+	}
+	s.run("backup", "verify", "file://"+s.path("backups/nightly"))
+	copied, err := embedded.OpenReadOnly(s.path("embedded"))
+	require.NoError(s.t, err)
+	s.requireCopy(copied, want.AtBackup["users"])
+
+	end := s.start("onebox", "--dir", "onebox") // as make run does
+	c := s.connect()
+	got := s.contents(c)
+	for part, lines := range want.AtEnd {
+		require.Equal(s.t, lines, got[part], part)
+	}
+	s.checkClientFiles(c, want)
+	s.checkRestores(c, want)
+	s.shell("recall gone")
+	require.Equal(s.t, want.Dropped, s.records(c, "gone"))
+	s.shell("cluster finalize")
+	s.checkWorkGoesOn(c)
+	users := s.records(c, "users")
+	end(syscall.SIGTERM)
+
+	s.checkSecured(want.Token, users)
+}
+
+var keysOfLine = regexp.MustCompile(`^("(?:[^"\\]|\\.)*") ("(?:[^"\\]|\\.)*") ("(?:[^"\\]|\\.)*")`)
+
+// requireCopy looks up each record in an embedded copy, and closes it.
+func (s *site) requireCopy(r *embedded.Reader, records []string) {
+	counts := map[string]int{}
+	for _, line := range records {
+		var parts [3]string
+		for i, quoted := range keysOfLine.FindStringSubmatch(line)[1:] {
+			parts[i], _ = strconv.Unquote(quoted) // recordLine has quoted it
+		}
+		value, found := r.Get([]byte(parts[0]), []byte(parts[1]))
+		require.True(s.t, found, line)
+		require.Equal(s.t, parts[2], string(value), line)
+		counts[parts[0]]++
+	}
+	for hashKey, count := range counts {
+		require.Len(s.t, r.Scan([]byte(hashKey), nil), count, hashKey)
+	}
+	require.NoError(s.t, r.Close())
+}
+
+func (s *site) checkClientFiles(c *client.Client, want expected) {
+	require.Equal(s.t, `"user 0.07"`, strings.TrimSpace(s.run("--ctx", "kept", "-q", "get", "user 0.07", "name")))
+
+	copied, err := embedded.Open(s.t.Context(), []string{metaAddr}, "users", s.path("embedded"), embedded.Options{})
+	require.NoError(s.t, err)
+	s.requireCopy(copied, want.AtEnd["users"])
+
+	for _, format := range []string{"jsonl", "csv", "bin"} {
+		s.shell(fmt.Sprintf("create from_%[1]s -p 2 -r 1; use from_%[1]s; import users.%[1]s", format))
+		require.Equal(s.t, want.AtBackup["users"], s.records(c, "from_"+format), format)
+	}
+	s.shell("create from_bins --model bins -r 1; use from_bins; bins import shop.jsonl")
+	require.Equal(s.t, unordered(want.AtBackup["shop"]), unordered(s.binRecords(c, "from_bins")))
+
+	// Each of the 30 hash keys of the last round had three records written, and five had one more change.
+	before := readFile(s.t, s.path("users.changes"))
+	s.shell(fmt.Sprintf("changes users --copy --to users.changes -n %d", 3*len(want.Changed)+5))
+	added, kept := strings.CutPrefix(readFile(s.t, s.path("users.changes")), before)
+	require.True(s.t, kept, "the feed began anew")
+	var changed []string
+	for line := range strings.Lines(added) {
+		var change struct {
+			HashKey struct{ UTF8 string } `json:"hash_key"`
+		}
+		require.NoError(s.t, json.Unmarshal([]byte(line), &change))
+		changed = append(changed, change.HashKey.UTF8)
+	}
+	require.Equal(s.t, want.Changed, slices.Compact(slices.Sorted(slices.Values(changed))))
+}
+
+// unordered leaves out of the lines of bins what a file of JSON objects does not keep: the generation, and the order of the bins.
+func unordered(lines []string) (all [][]string) {
+	for _, line := range lines {
+		line = regexp.MustCompile(`generation \d+`).ReplaceAllString(line, "")
+		all = append(all, slices.Sorted(strings.FieldsSeq(line)))
+	}
+	return all
+}
+
+func (s *site) checkRestores(c *client.Client, want expected) {
+	restore := func(suffix, flags string) {
+		for _, table := range []string{"users", "shop", "jobs"} {
+			s.shell(fmt.Sprintf("backup restore file:nightly %[1]s --as %[1]s%s -r 1 --wait %s", table, suffix, flags))
+		}
+	}
+	restore("_then", "--backup "+want.Backup)
+	require.Equal(s.t, want.AtBackup["users"], s.records(c, "users_then"))
+	require.Equal(s.t, want.AtBackup["shop"], s.binRecords(c, "shop_then"))
+	require.Equal(s.t, want.AtBackup["jobs"], s.orderedRecords(c, "jobs_then"))
+
+	restore("_last", "--backup "+want.Backup+" --until "+want.Archived)
+	require.Equal(s.t, want.AtEnd["users"], s.records(c, "users_last"))
+	require.Equal(s.t, want.AtEnd["shop"], s.binRecords(c, "shop_last"))
+	require.Equal(s.t, want.AtEnd["jobs"], s.orderedRecords(c, "jobs_last"))
+}
+
+// checkWorkGoesOn writes on top of the old data: the duplication sends it, and the open transaction gives way.
+func (s *site) checkWorkGoesOn(c *client.Client) {
+	_, err := c.Table("users").Incr(s.t.Context(), []byte("user 0.02"), []byte("visits"), 1)
+	require.NoError(s.t, err)
+	require.Contains(s.t, s.settled(c)["mirror"], `"user 0.02" "visits" "8" expires 0`)
+
+	shop := s.bins(c, "shop")
+	for _, name := range []string{lockedFrom, lockedTo} {
+		record := client.BinName("people", name)
+		s.eventually("the open transaction to be undone", func() error {
+			_, err := shop.Operate(s.t.Context(), record, []bins.Op{client.BinAdd("balance", 1)}, client.BinWrite{})
+			return err
+		})
+		got, err := shop.Get(s.t.Context(), record.Set, record.Digest)
+		require.NoError(s.t, err)
+		balance, _ := got.Int("balance")
+		require.EqualValues(s.t, 101, balance, name)
+	}
+}
+
+// checkSecured starts the same directories as separate servers with the old certificates, and logs in as the old user.
+func (s *site) checkSecured(token string, users []string) {
+	require.NoError(s.t, os.Rename(s.path("certs"), s.path("onebox/certs")))
+	script := func(args ...string) {
+		cmd := exec.Command(filepath.Join(Root(s.t), "scripts/cluster.sh"), append(args, "--dir", s.path("onebox"))...)
+		cmd.Env = append(slices.Concat(os.Environ(), s.env), "ARION="+s.program)
+		out, err := cmd.CombinedOutput()
+		require.NoError(s.t, err, "%s", out)
+	}
+	s.t.Cleanup(func() { script("stop") })
+	script("start", "--metas", "1", "--meta-port", strconv.Itoa(metaPort), "--replica-port", strconv.Itoa(replicaPort))
+
+	require.Equal(s.t, users, s.records(s.connect(client.WithCertificate(s.path("onebox/certs/clients/root"))), "users"))
+	for _, proof := range []client.Option{client.WithPassword("ada", password), client.WithToken(func(context.Context) (string, error) { return token, nil })} {
+		table := s.connect(client.WithAuthority(s.path("onebox/certs/ca.crt")), proof).Table("users")
+		_, err := table.Get(s.t.Context(), []byte("user 0.07"), []byte("name"))
+		require.NoError(s.t, err)
+		require.ErrorIs(s.t, table.Del(s.t.Context(), []byte("user 0.07"), []byte("name")), client.ErrDenied)
+	}
+}
