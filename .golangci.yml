@@ -1,4 +1,4 @@
-# golangci-lint v2. `make lint` runs it where it is installed.
+# golangci-lint v2. scripts/lint.sh runs it on code added after the first release.
 version: "2"
 run:
   build-tags: [invariants]
@@ -43,5 +43,8 @@ linters:
     rules:
       # Written by the Thrift compiler.
       - {path: "^idl/(rrdb|admin|arion)/", linters: [revive, staticcheck, gocritic, misspell, errorlint, unconvert]}
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0
 formatters:
   enable: [gofmt]

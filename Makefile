@@ -61,18 +61,28 @@ run: build ## start a onebox with table `temp` and open the shell on it
 	@PORT=$(PORT) scripts/run.sh $(DIR)
 
 .PHONY: test
-test: build lint purego ## run everything that CI runs
+test: build lint purego ## run everything that CI runs; skipped tests are listed at the end, with their reasons
 	@# lint has vetted; and each test program would sleep for a second before it exits.
-	GORACE=atexit_sleep_ms=0 go test -race -vet=off -p $(TEST_JOBS) -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT) ./...
+	GORACE=atexit_sleep_ms=0 scripts/tool.sh gotestsum --format pkgname --format-hide-empty-pkg --format-icons text -- \
+	  -race -vet=off -p $(TEST_JOBS) -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT) ./...
 
 .PHONY: lint
-lint: ## formatting, vet, import rules, golangci-lint where installed
+lint: setup ## formatting, vet, a tidy go.mod, and the linters on code added after the first release
 	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs -r gofmt -l); \
 	  test -z "$$bad" || { echo "not formatted, run gofmt -w on:"; echo "$$bad"; exit 1; }
 	@# stdmethods: Thrift's protocol has a ReadByte of its own.
 	@# trimpath: as in build, or everything would be compiled once more.
 	go vet -trimpath -stdmethods=false -tags $(TEST_TAGS) ./...
-	@if command -v golangci-lint >/dev/null; then golangci-lint run --build-tags $(TEST_TAGS); fi
+	go mod tidy -diff
+	scripts/lint.sh
+
+.PHONY: released
+released: setup ## record new functions, commands, flags, settings, metrics and routes as promised (test/released/lists)
+	go test -tags $(TEST_TAGS) -count=1 ./test/released ./cmd/arion ./shell/command -run TestReleased -released.record
+
+.PHONY: test-migration
+test-migration: build ## build commit 849759f, and copy a stopped and a killed cluster of it by the steps of docs/upgrading.md
+	go test -tags $(TEST_TAGS) -count=1 -v ./test/released -run TestMigration -released.former="$$(scripts/build-commit.sh 849759f)"
 
 .PHONY: purego
 purego: ## check that contract, client and shell need no C compiler

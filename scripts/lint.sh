@@ -1,0 +1,36 @@
+#!/usr/bin/env bash
+# Runs the linters on the code that was added after the first release: golangci-lint on new Go
+# lines, ruff on new Python files, and mypy on those of them that are not tests.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+released=0b606ae2
+git cat-file -e "$released^{commit}" 2>/dev/null || {
+  echo "error: the linters need commit $released to tell new code from old: run git fetch --unshallow, or work in a clone" >&2
+  exit 1
+}
+
+# since FILTER PATTERN lists the files that differ from the release in that way, and those that git does not know yet.
+since() {
+  git diff --name-only --diff-filter="$1" "$released" -- "$2"
+  git ls-files --others --exclude-standard -- "$2"
+}
+
+# Only packages with new lines are analysed. Those of other modules are linted from their own root.
+declare -A packages=()
+while read -r dir; do
+  module=$dir
+  until [[ -e $module/go.mod ]]; do module=$(dirname "$module"); done
+  packages[$module]+=" ./$(realpath --relative-to="$module" "$dir")"
+done < <(since AMR '*.go' | grep -v /testdata/ | xargs -r dirname | sort -u)
+root=$PWD
+for module in "${!packages[@]}"; do
+  read -ra dirs <<<"${packages[$module]}"
+  # trimpath: as in make build, or everything would be compiled once more.
+  (cd "$module" && GOFLAGS="${GOFLAGS:-} -trimpath" "$root/scripts/tool.sh" golangci-lint run --config "$root/.golangci.yml" --new-from-rev "$released" "${dirs[@]}")
+done
+
+mapfile -t python < <(since A '*.py')
+mapfile -t source < <(since A '*.py' | grep -Ev '(^|/)test_[^/]*$')
+if ((${#python[@]})); then scripts/tool.sh ruff check --no-cache --select E,F,W,I,B,UP --line-length 160 "${python[@]}"; fi
+if ((${#source[@]})); then scripts/tool.sh mypy --strict --follow-imports=silent --allow-untyped-calls --cache-dir=.build/mypy "${source[@]}"; fi
