@@ -24,13 +24,19 @@ linters:
   settings:
     errcheck:
       # Closing what was only read has no error worth handling.
-      exclude-functions: [(io.Closer).Close, (*os.File).Close, (net.Conn).Close]
+      exclude-functions:
+        - (io.Closer).Close
+        - (*os.File).Close
+        - (net.Conn).Close
+        - (*github.com/arionkv/arion/client.Client).Close
+        - (*github.com/arionkv/arion/client.Scanner).Close
     govet:
       enable: [nilness, unusedwrite]
       # Thrift's protocol has a ReadByte of its own.
       disable: [stdmethods]
     misspell:
       locale: UK
+      ignore-rules: [finalize, finalized] # as in the command cluster finalize
     revive:
       rules:
         - {name: exported}

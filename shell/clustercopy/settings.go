@@ -63,7 +63,7 @@ func (c *Copy) finishSettings(ctx context.Context, t Table, largest int) (notes 
 	envs, _ := settingsFor(t)
 	notes = t.Notes()
 	usual, _ := setting.Parse(nil) // the defaults
-	if envs[setting.MaxValueSize] == "" && largest > int(usual.MaxValueSize) {
+	if envs[setting.MaxValueSize] == "" && largest > usual.MaxValueSize {
 		envs[setting.MaxValueSize] = strconv.Itoa(largest)
 		notes = append(notes, fmt.Sprintf("setting %s=%d is added, the size of its largest value", setting.MaxValueSize, largest))
 	}

@@ -157,17 +157,21 @@ func (r *clusterCopy) copyAll(ctx context.Context) error {
 	})
 }
 
-// sayNotes prints what was left out even with --quiet.
 func (r *clusterCopy) sayNotes(notes []string) {
 	for _, note := range notes {
-		fmt.Fprintln(r.session.Printer.Err, "note: "+render.SafeText(note))
+		r.warn("note: " + note)
 	}
+}
+
+// warn prints even with --quiet.
+func (r *clusterCopy) warn(text string) {
+	_, _ = fmt.Fprintln(r.session.Printer.Err, render.SafeText(text)) // a failure has nowhere to go
 }
 
 func (r *clusterCopy) copyFailure(t clustercopy.Table, err error) error {
 	if errors.Is(err, clustercopy.ErrDiffers) {
 		return fmt.Errorf("%w. Stop all writers of both tables and repeat the command, which drops this copy and makes it anew", err)
 	}
-	fmt.Fprintln(r.session.Printer.Err, render.SafeText("table "+quoted(t.Name)+" and those after it are not complete; the same command goes on where this one ended"))
+	r.warn("table " + quoted(t.Name) + " and those after it are not complete; the same command goes on where this one ended")
 	return err
 }
