@@ -33,3 +33,13 @@ const (
 	Hierarchical KeyOrder = iota // see key.AppendOrdered
 	Natural                      // by bytes, see key.Flatten
 )
+
+// PythonShards says what Oxia's client for Python, which hashes keys unlike the others, is shown of an
+// ordered table with several partitions.
+type PythonShards uint8
+
+// The choices.
+const (
+	MergedShards PythonShards = iota // one shard, with the records of all clients
+	RealShards                       // a shard for each partition, as by Oxia
+)
