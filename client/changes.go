@@ -88,8 +88,11 @@ type Change struct {
 	// Slots are those whose records a drop or a wipe is about. A record's slot begins its Key.
 	Slots key.Slots
 	// Wipe says which of them a wipe is about; Wipes applies it.
-	Wipe   Wipe
-	copied []copied
+	Wipe Wipe
+	// Transaction is the id of the transaction over several records that made the change, and 0 for
+	// any other change and for a copied record. The changes of one arrive shard by shard.
+	Transaction uint64
+	copied      []copied
 }
 
 // Wipes tells whether a record that was taken over before a ChangeWipe is gone by it. written is

@@ -49,7 +49,7 @@ func (t *Table) changes(ctx context.Context, q changesCall) (changesReply, error
 	slot := uint16(q.at.Slots.From)
 	return prepare(t, &opChanges, key.HashIn(slot), frame.RPCArionChanges, &arion.ChangesRequest{
 		Slot: int32(slot), History: int64(q.at.At.History), Version: int64(q.at.At.Version), MaxBytes: changesPageBytes,
-		WaitMs: int32(q.wait.Milliseconds()), Copy: q.at.Copying, CopyFrom: append([]byte{}, q.at.From...),
+		WaitMs: int32(q.wait.Milliseconds()), Copy: q.at.Copying, CopyFrom: append([]byte{}, q.at.From...), Transactions: new(true),
 	}, decodeChanges).wait(ctx)
 }
 
@@ -186,6 +186,7 @@ func (f *follower) take(page *changesPage, m setting.Model, out Change, c *feed.
 	version := out.Version
 	out.Kind, out.Key, out.Value, out.Existed, out.Ends = ChangeKind(c.Kind), c.Key, c.Value, c.Existed, c.Ends
 	out.Written, out.Expires, out.Origin = time.UnixMilli(int64(c.TimeMS)), expiresAt(c.Expire), c.Origin.Table
+	out.Transaction = c.Txn.ID
 	shown := false
 	if c.Kind == feed.Drop || c.Kind == feed.Wipe {
 		shown = f.describeRule(&out, c)

@@ -31,6 +31,19 @@ type TxnStep struct {
 	Write Operate
 	// Digests are the records that TxnOpen and TxnExtend add, one after the other.
 	Digests []byte
+	// Marked has the step noted in the change feed; see feed.Mark. The gate sets it.
+	Marked bool
+}
+
+// txnMarked is the bit of the encoded action that stands for Marked.
+const txnMarked = 0x80
+
+// ReleaseLevel implements version.Gated.
+func (s *TxnStep) ReleaseLevel() int32 {
+	if s.Marked {
+		return 1
+	}
+	return 0
 }
 
 // TxnAction is what a TxnStep does. The numbers are on disk.
@@ -84,7 +97,11 @@ func (s *TxnStep) Size() int {
 //	│ 19 │ action u8 │ key, 22 │ id u64 │ seconds u32 │ seen u64 │ an operate, or digests │
 //	└────┴───────────┴─────────┴────────┴─────────────┴──────────┴────────────────────────┘
 func (s *TxnStep) AppendTo(dst []byte) []byte {
-	dst = append(append(dst, byte(KindTxnStep), byte(s.Do)), s.Key...)
+	action := byte(s.Do)
+	if s.Marked {
+		action |= txnMarked
+	}
+	dst = append(append(dst, byte(KindTxnStep), action), s.Key...)
 	dst = binary.BigEndian.AppendUint64(dst, s.ID)
 	dst = binary.BigEndian.AppendUint32(dst, s.Seconds)
 	dst = binary.BigEndian.AppendUint64(dst, s.Seen)
@@ -96,7 +113,8 @@ func (s *TxnStep) AppendTo(dst []byte) []byte {
 
 // txnStep reads a TxnStep behind its kind. An embedded Operate has its full encoding, kind included.
 func (f *fields) txnStep() (s TxnStep, valid bool) {
-	s = TxnStep{Do: TxnAction(f.u8()), Key: f.take(txnKeyLen), ID: f.u64(), Seconds: f.u32(), Seen: f.u64()}
+	action := f.u8()
+	s = TxnStep{Do: TxnAction(action &^ txnMarked), Marked: action&txnMarked != 0, Key: f.take(txnKeyLen), ID: f.u64(), Seconds: f.u32(), Seen: f.u64()}
 	if !s.Do.Writes() {
 		s.Digests = f.all()
 		return s, s.Valid()

@@ -86,6 +86,7 @@ func (f *Front) changes(req *rpc.Request) {
 			Who: req.Who(), Table: req.AppID, Slot: uint16(arg.Slot),
 			After:    feed.Position{History: uint64(arg.History), Version: uint64(arg.Version)},
 			MaxBytes: min(int(arg.MaxBytes), maxPage), Afford: req.Afford, Copy: arg.Copy, From: arg.CopyFrom,
+			Marked: arg.Transactions != nil && *arg.Transactions,
 		})
 		switch c := kvcode.CodeOf(err); {
 		case err == nil:

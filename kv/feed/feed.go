@@ -40,6 +40,8 @@ const (
 	// Wipe: all records that a rule is about are gone, those of the slots that the shard had.
 	// Key is the rule, see kv.DecodeWipeRule.
 	Wipe Kind = 4
+	// Mark is no change, but a step of a transaction. Read passes over it; see Marks.
+	Mark Kind = 5
 )
 
 const (
@@ -74,6 +76,8 @@ type Change struct {
 	Origin Origin
 	// FromPegasus says that a cluster of Apache Pegasus has sent it.
 	FromPegasus bool
+	// Txn names the transaction over several records that made the change, if the batch has marks.
+	Txn Txn
 }
 
 // Origin identifies a replicated write by the table that first accepted it and its version there.
@@ -207,13 +211,17 @@ func SetStamp(batch []byte, stampMS uint64) {
 // Local changes store no time of their own. They get the batch's stamp, raised so that they are
 // later than any replicated change before them and not earlier than the cutoff of a preceding drop.
 // Changes in front of a malformed one have been visited by the time the error is returned.
-func Read(batch []byte, visit func(*Change) error) error {
+func Read(batch []byte, visit func(*Change) error) error { return readItems(batch, false, visit) }
+
+// readItems is Read, and visits the marks too if marks is set.
+func readItems(batch []byte, marks bool, visit func(*Change) error) error {
 	if len(batch) < stampLen {
 		return fmt.Errorf("%w: %d bytes", ErrMalformed, len(batch))
 	}
 	stamp, rest := binary.BigEndian.Uint64(batch), batch[stampLen:]
+	var rolled Txn // of the atomic write that is being read
 	for len(rest) > 0 {
-		var c Change
+		c := Change{Txn: rolled}
 		flags := rest[0]
 		c.Kind, c.Existed, c.Ends, c.TimeMS = Kind(flags&kindMask), flags&existed != 0, flags&ends != 0, stamp
 		c.FromPegasus = flags&pegasus != 0
@@ -235,6 +243,12 @@ func Read(batch []byte, visit func(*Change) error) error {
 		}
 		if c.Kind == Drop { // what follows in the entry was written after it
 			stamp = max(stamp, c.TimeMS)
+		}
+		if rolled = (Txn{}); c.Kind == Mark && !c.Ends {
+			rolled = c.Txn
+		}
+		if c.Kind == Mark && !marks {
+			continue
 		}
 		if err := visit(&c); err != nil {
 			return err
@@ -289,6 +303,8 @@ func (c *Change) read(b []byte) (rest []byte, ok bool) {
 		return b, true
 	case Wipe:
 		return c.readSlots(b)
+	case Mark:
+		return c.readMark(b)
 	case Drop:
 		if len(b) < 8 {
 			return nil, false

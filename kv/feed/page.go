@@ -68,24 +68,15 @@ func CutBatch(page []byte) (version uint64, batch, rest []byte, err error) {
 //
 // If the change that ends an atomic write is left out, the mark moves to the last one kept. Batches
 // that become empty are omitted, so the versions in the result may have gaps.
+//
+// Of the marks of transactions only those stay that say which one made a change.
 func Filter(page []byte, pass func(*Change) bool) ([]byte, error) {
 	out, w := []byte{}, Writer{}
 	for len(page) > 0 {
 		version, batch, rest, err := CutBatch(page)
-		if err != nil {
-			return nil, err
+		if err == nil {
+			err = w.filter(batch, pass)
 		}
-		w.Reset(Stamp(batch))
-		err = Read(batch, func(c *Change) error {
-			if pass(c) {
-				w.FromPegasus = c.FromPegasus
-				w.add(c)
-			}
-			if c.Ends {
-				w.End()
-			}
-			return nil
-		})
 		if err != nil {
 			return nil, err
 		}
@@ -94,4 +85,29 @@ func Filter(page []byte, pass func(*Change) bool) ([]byte, error) {
 		}
 	}
 	return out, nil
+}
+
+// FilterBatch is Filter for one batch. It returns nil if no change passes.
+func FilterBatch(batch []byte, pass func(*Change) bool) ([]byte, error) {
+	var w Writer
+	if err := w.filter(batch, pass); err != nil {
+		return nil, err
+	}
+	return w.Bytes(), nil
+}
+
+func (w *Writer) filter(batch []byte, pass func(*Change) bool) error {
+	w.Reset(Stamp(batch))
+	return Read(batch, func(c *Change) error {
+		if pass(c) {
+			if w.FromPegasus = c.FromPegasus; c.Txn.ID != 0 {
+				w.Mark(c.Key, c.Txn)
+			}
+			w.add(c)
+		}
+		if c.Ends {
+			w.End()
+		}
+		return nil
+	})
 }

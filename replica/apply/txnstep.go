@@ -7,6 +7,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/txn"
+	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
 )
@@ -126,9 +127,16 @@ func (o *op) transact(s *kv.TxnStep, out *kv.Outcome) error {
 	case s.Do == kv.TxnFirstWrite:
 		out.Operated.Code = txn.AlreadyLocked
 	default:
-		return o.writeProvisional(s, l.Deadline, l.provisional, l.Live(o.nowSec), out)
+		_, err = o.writeProvisional(s, l.Deadline, l.provisional, l.Live(o.nowSec), out)
 	}
-	return nil
+	return err
+}
+
+// mark notes a step in the change feed, if its entry asks for that.
+func (o *op) mark(s *kv.TxnStep, t feed.Txn) {
+	if o.follow && s.Marked {
+		o.changes.feed.Mark(s.Key, t)
+	}
 }
 
 // lockAndWrite is a transaction's first write of a record. One that the record refuses takes no lock,
@@ -150,11 +158,14 @@ func (o *op) lockAndWrite(s *kv.TxnStep, out *kv.Outcome) error {
 		out.Operated.Code = txn.VersionMismatch
 		return nil
 	}
-	switch err := o.writeProvisional(s, min(s.Seconds, o.nowSec+txn.MaxTimeoutSec), rec, exists, out); {
+	deadline := min(s.Seconds, o.nowSec+txn.MaxTimeoutSec)
+	switch locked, err := o.writeProvisional(s, deadline, rec, exists, out); {
 	case err != nil:
 		return err
 	case out.Operated.Code == bins.OK:
-		o.locks.n++
+		if o.locks.n++; locked {
+			o.mark(s, feed.Txn{ID: s.ID, Step: feed.Locked, Deadline: deadline})
+		}
 	case rec.Index == o.version: // the rest of this entry may change it under the same version
 		out.Seen = txn.Unverifiable
 	default:
@@ -165,17 +176,17 @@ func (o *op) lockAndWrite(s *kv.TxnStep, out *kv.Outcome) error {
 
 // writeProvisional evaluates the step's write against rec and stores the result in the lock row,
 // where an empty Row stands for a delete. A write that leaves the record as it is stores nothing.
-func (o *op) writeProvisional(s *kv.TxnStep, deadline uint32, rec found, exists bool, out *kv.Outcome) error {
+func (o *op) writeProvisional(s *kv.TxnStep, deadline uint32, rec found, exists bool, out *kv.Outcome) (stored bool, _ error) {
 	after, err := o.evaluate(&s.Write, rec, exists, out)
 	if err != nil || after.Keep {
-		return err
+		return false, err
 	}
 	l := txn.Lock{ID: s.ID, Deadline: deadline, Expire: after.Expire}
 	if !after.Remove {
 		l.Row = after.Row.AppendTo(nil)
 	}
 	o.putQuietly(LockRow.Key(s.Key), o.run.keep(l.AppendTo), o.header(0))
-	return nil
+	return true, nil
 }
 
 // roll releases the transaction's lock and, unless the step is a rollback, makes the provisional
@@ -188,8 +199,10 @@ func (o *op) roll(s *kv.TxnStep, l *heldLock) error {
 	o.purge(LockRow.Key(s.Key))
 	o.locks.n--
 	if s.Do == kv.TxnRollBack {
+		o.mark(s, feed.Txn{ID: l.ID, Step: feed.RolledBack, Deadline: l.Deadline})
 		return nil
 	}
+	o.mark(s, feed.Txn{ID: l.ID, Step: feed.RolledForward, Deadline: l.Deadline})
 	next := bytes.Clone(l.Row)
 	rec, _, err := o.lookup(s.Key)
 	switch {
@@ -234,6 +247,9 @@ func (o *op) monitorStep(s *kv.TxnStep, out *kv.Operated) error {
 	}
 	next, code := m.After(s, o.nowSec)
 	out.Code, out.Expire = code, next.Deadline
+	if m.State == txn.StateOpen && next.State == txn.StateCommitted {
+		o.mark(s, feed.Txn{ID: m.ID, Step: feed.Committed, Deadline: m.Deadline, Records: uint32(len(m.Digests) / kv.DigestLen)})
+	}
 	switch {
 	case next.State == m.State && len(next.Digests) == len(m.Digests):
 	case next.State == txn.StateNone:

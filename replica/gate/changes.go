@@ -31,6 +31,8 @@ type Follow struct {
 	// shard.Shard.CopyFrom.
 	Copy bool
 	From []byte
+	// Marked asks for the marks of transactions; see feed.Mark.
+	Marked bool
 }
 
 // Changes is one page of the feed. Slots are those that the shard held after the page was read. A
@@ -112,7 +114,10 @@ func (g *Gate) followed(f *Follow) (*host.Replica, auth.Parts, error) {
 // and it is counted. Changes are exempt. The limits on writes bound them already, and a consumer
 // that is held back too long loses its position and must copy everything.
 func (f *Follow) readThrottled(r *host.Replica, within fence) (shard.Changes, error) {
-	if !f.Copy {
+	switch {
+	case !f.Copy && f.Marked:
+		return f.read(marked{r}, within)
+	case !f.Copy:
 		return f.read(r, within)
 	}
 	held := r.Throttle.Read(false)
@@ -133,6 +138,13 @@ func (f *Follow) readThrottled(r *host.Replica, within fence) (shard.Changes, er
 type source interface {
 	ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error)
 	CopyFrom(at feed.Position, from []byte, maxBytes int) (shard.Changes, error)
+}
+
+// marked is a source whose changes have the marks of transactions.
+type marked struct{ *host.Replica }
+
+func (m marked) ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error) {
+	return m.MarkedChangesAfter(at, maxBytes)
 }
 
 // read returns one page of changes or copied records, reduced to what the caller may see. The

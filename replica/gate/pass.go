@@ -153,6 +153,9 @@ func (p *Pass) decode() error {
 			return errNoWipe
 		}
 	}
+	if step, ok := p.write.(*kv.TxnStep); ok { // marks are written once every replica can read them
+		step.Marked = p.gate.host.ReleaseLevel() >= 1
+	}
 	return p.gate.checkReleaseLevel(p.write)
 }
 

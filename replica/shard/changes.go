@@ -2,6 +2,7 @@ package shard
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"time"
 
@@ -80,6 +81,15 @@ func (p *Shard) ChangesBegin() (cut uint64, from feed.Position) {
 // kv.ErrOutdated means that the consumer cannot continue from at, because the changes have been
 // deleted or the shard has a new history. kv.ErrDenied means that the table keeps no changes.
 func (p *Shard) ChangesAfter(at feed.Position, maxBytes int) (Changes, error) {
+	return p.changesAfter(at, maxBytes, false)
+}
+
+// MarkedChangesAfter is ChangesAfter with the marks of transactions, for readers that know them.
+func (p *Shard) MarkedChangesAfter(at feed.Position, maxBytes int) (Changes, error) {
+	return p.changesAfter(at, maxBytes, true)
+}
+
+func (p *Shard) changesAfter(at feed.Position, maxBytes int, marked bool) (Changes, error) {
 	// The clock is read before the applied index. Entries may be applied between the two reads, and
 	// UntilMS must not cover changes that lie beyond the returned position.
 	clock, k, applied := p.ClockMS(), p.machine.kept.Load(), p.AppliedIndex()
@@ -97,7 +107,13 @@ func (p *Shard) ChangesAfter(at feed.Position, maxBytes int) (Changes, error) {
 		return Changes{At: at, UntilMS: clock}, nil
 	}
 	out := Changes{At: now, UntilMS: clock}
+	var malformed error
 	err := p.eachChange(at.Version+1, now.Version+1, func(version uint64, batch []byte) bool {
+		if !marked {
+			if batch, malformed = feed.Unmarked(batch); batch == nil {
+				return malformed == nil
+			}
+		}
 		out.Page = feed.AppendBatch(out.Page, version, batch)
 		if len(out.Page) < maxBytes {
 			return true
@@ -107,9 +123,9 @@ func (p *Shard) ChangesAfter(at feed.Position, maxBytes int) (Changes, error) {
 		return false
 	})
 	if from := p.machine.kept.Load().from; err == nil && (from == 0 || from > at.Version+1) { // deleted while it was read
-		return p.ChangesAfter(at, maxBytes)
+		return p.changesAfter(at, maxBytes, marked)
 	}
-	return out, err
+	return out, cmp.Or(err, malformed)
 }
 
 // CopyFrom reads a page of live records, starting at the stored key from. Each is encoded as a put

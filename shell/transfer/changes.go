@@ -19,6 +19,7 @@ type jsonChange struct {
 	Set     string     `json:"set,omitempty"`
 	UserKey jsonBytes  `json:"user_key,omitempty"`
 	Bins    []jsonBin  `json:"bins,omitempty"`
+	Omitted bool       `json:"omitted,omitempty"` // the value was too large to be sent
 	Expires time.Time  `json:"expires,omitzero"`
 	Existed bool       `json:"existed"`
 	Group   string     `json:"group"` // more digits than some readers of JSON keep
@@ -28,6 +29,8 @@ type jsonChange struct {
 	// Stamp is the shard's own time, if it is not Written; Origin the table that it was duplicated from.
 	Stamp  time.Time `json:"stamp,omitzero"`
 	Origin string    `json:"origin,omitempty"`
+	// Transaction is the id of a transaction over several records, in hex.
+	Transaction string `json:"transaction,omitempty"`
 	// Ends says that an atomic step ends with this change.
 	Ends bool `json:"ends"`
 	// Slot is that of the record. A drop or a wipe is about those in Slots.
@@ -54,7 +57,16 @@ type jsonBin struct {
 
 // ChangeLine encodes a change as one line of JSON, without a newline; see docs/changes.md. Times
 // are in UTC. Only a put without bins has the member "value", and has it even if it is empty.
-func ChangeLine(c *client.Change) ([]byte, error) {
+func ChangeLine(c *client.Change) ([]byte, error) { return json.Marshal(changeOf(c)) }
+
+// ChangeLineWithoutValue is ChangeLine with the member "omitted" in place of the value or the bins.
+func ChangeLineWithoutValue(c *client.Change) ([]byte, error) {
+	line := changeOf(c)
+	line.Value, line.Bins, line.Omitted = nil, nil, c.Kind == client.ChangePut
+	return json.Marshal(line)
+}
+
+func changeOf(c *client.Change) jsonChange {
 	line := jsonChange{Change: c.Kind.String(), HashKey: c.HashKey, SortKey: c.SortKey, Set: string(c.Set), UserKey: c.UserKey, Existed: c.Existed,
 		Group: strconv.FormatUint(c.Group, 16), Version: c.Version, Place: c.Place, Written: c.Written.UTC(), Expires: c.Expires.UTC(), Ends: c.Ends}
 	if !c.Stamp.Equal(c.Written) {
@@ -62,6 +74,9 @@ func ChangeLine(c *client.Change) ([]byte, error) {
 	}
 	if c.Origin != 0 {
 		line.Origin = strconv.FormatUint(c.Origin, 16)
+	}
+	if c.Transaction != 0 {
+		line.Transaction = strconv.FormatUint(c.Transaction, 16)
 	}
 	if c.Slots.Valid() {
 		line.Slots = &c.Slots
@@ -80,5 +95,5 @@ func ChangeLine(c *client.Change) ([]byte, error) {
 	for _, b := range c.Bins {
 		line.Bins = append(line.Bins, jsonBin{b.Name, b.Type, b.Value})
 	}
-	return json.Marshal(line)
+	return line
 }
