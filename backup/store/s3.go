@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -8,7 +9,9 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"strings"
+	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -16,7 +19,10 @@ import (
 
 // bucket is a Store in a bucket, below a prefix.
 type bucket struct {
-	client *minio.Client
+	client *minio.Client // for the region of the URL; without one it asks the server
+	// local is for the region of the environment, until the bucket turns out to be elsewhere.
+	local  atomic.Pointer[minio.Client]
+	keys   *keyChain
 	name   string
 	prefix string // ends with a slash, or is empty
 }
@@ -46,16 +52,23 @@ func openS3(u *url.URL) (Store, error) {
 	if u.Host == "" {
 		return nil, fmt.Errorf("%s names no bucket: s3://BUCKET/PREFIX", u)
 	}
-	c, err := minio.New(at.Host, &minio.Options{
-		Secure: at.Scheme == "https", Region: q.Get("region"),
-		Creds: credentials.NewChainCredentials([]credentials.Provider{
-			&credentials.EnvAWS{}, &credentials.EnvMinio{}, &credentials.FileAWSCredentials{}, &credentials.IAM{Client: http.DefaultClient},
-		}),
-	})
+	transport, err := newTransport(at.Scheme == "https")
 	if err != nil {
 		return nil, err
 	}
-	b := &bucket{client: c, name: u.Host, prefix: strings.Trim(u.Path, "/")}
+	b := &bucket{keys: newKeyChain(), name: u.Host, prefix: strings.Trim(u.Path, "/")}
+	o := minio.Options{Secure: at.Scheme == "https", Region: q.Get("region"), Transport: transport, Creds: credentials.New(b.keys)}
+	if b.client, err = minio.New(at.Host, &o); err != nil {
+		return nil, err
+	}
+	if region := cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")); o.Region == "" && region != "" {
+		o.Region = region
+		local, err := minio.New(at.Host, &o)
+		if err != nil {
+			return nil, err
+		}
+		b.local.Store(local)
+	}
 	if b.prefix != "" {
 		b.prefix += "/"
 	}
@@ -63,27 +76,71 @@ func openS3(u *url.URL) (Store, error) {
 }
 
 // failed adds the object's URL to err, since S3's messages often lack it, and translates a missing
-// key to ErrNotExist. It returns nil for nil.
+// key to ErrNotExist. A denial also says which credentials were used. It returns nil for nil.
 func (b *bucket) failed(name string, err error) error {
 	if err == nil {
 		return nil
 	}
-	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+	switch reply := minio.ToErrorResponse(err); {
+	case reply.Code == minio.NoSuchKey:
 		err = ErrNotExist
+	case reply.StatusCode == http.StatusForbidden || reply.StatusCode == http.StatusUnauthorized:
+		err = fmt.Errorf("%w (%s; backups need s3:ListBucket, GetObject, PutObject and DeleteObject)", err, b.keys.describe())
 	}
 	return fmt.Errorf("s3://%s/%s%s: %w", b.name, b.prefix, name, err)
 }
 
+// do makes a request in the region of the environment, or else in that of the bucket.
+func (b *bucket) do(request func(*minio.Client) error) error {
+	if c := b.local.Load(); c != nil {
+		if err := request(c); !wrongRegion(err) {
+			return err
+		}
+		b.local.Store(nil)
+	}
+	return request(b.client)
+}
+
+// wrongRegion reports whether S3 may have refused a request for its region. The reply to a HEAD
+// request has no body, so only the status can tell.
+func wrongRegion(err error) bool {
+	status := minio.ToErrorResponse(err).StatusCode
+	return status == http.StatusBadRequest || status == http.StatusMovedPermanently
+}
+
+// wholeBytes is the size up to which the library sends an object in one request. It repeats that
+// only if it can rewind the body. The parts of larger objects it buffers by itself.
+const wholeBytes = 16 << 20
+
 func (b *bucket) Put(ctx context.Context, name string, size int64, r io.Reader) error {
-	_, err := b.client.PutObject(ctx, b.name, b.prefix+name, r, size, minio.PutObjectOptions{ContentType: "application/octet-stream"})
-	return b.failed(name, err)
+	put := func(c *minio.Client, body io.Reader) error {
+		_, err := c.PutObject(ctx, b.name, b.prefix+name, body, size, minio.PutObjectOptions{ContentType: "application/octet-stream"})
+		return err
+	}
+	if size > wholeBytes {
+		if b.local.Load() != nil { // r can be read only once, so the region is settled first
+			_, _ = b.Has(ctx, name) // any other failure shows below
+		}
+		return b.failed(name, put(cmp.Or(b.local.Load(), b.client), r))
+	}
+	content := make([]byte, max(size, 0))
+	if _, err := io.ReadFull(Stoppable(ctx, r), content); err != nil {
+		return b.failed(name, err)
+	}
+	return b.failed(name, b.do(func(c *minio.Client) error { return put(c, bytes.NewReader(content)) }))
 }
 
 func (b *bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
-	o, err := b.client.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
-	if err == nil {
-		_, err = o.Stat() // else a missing object shows with the first read only
-	}
+	var o *minio.Object
+	err := b.do(func(c *minio.Client) (err error) {
+		if o, err = c.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{}); err != nil {
+			return err
+		}
+		if _, err = o.Stat(); err != nil { // else a missing object shows with the first read only
+			_ = o.Close() // it has failed already
+		}
+		return err
+	})
 	if err != nil {
 		return nil, b.failed(name, err)
 	}
@@ -91,7 +148,10 @@ func (b *bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 }
 
 func (b *bucket) Has(ctx context.Context, name string) (bool, error) {
-	_, err := b.client.StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{})
+	err := b.do(func(c *minio.Client) error {
+		_, err := c.StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{})
+		return err
+	})
 	if err != nil && minio.ToErrorResponse(err).StatusCode == http.StatusNotFound {
 		return false, nil
 	}
@@ -99,15 +159,24 @@ func (b *bucket) Has(ctx context.Context, name string) (bool, error) {
 }
 
 func (b *bucket) List(ctx context.Context, prefix string) (all []Object, err error) {
-	for o := range b.client.ListObjects(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true}) {
-		if o.Err != nil {
-			return nil, b.failed(prefix, o.Err)
+	err = b.do(func(c *minio.Client) error {
+		all = nil
+		for o := range c.ListObjects(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true}) {
+			if o.Err != nil {
+				return o.Err
+			}
+			all = append(all, Object{Name: strings.TrimPrefix(o.Key, b.prefix), Size: o.Size, Modified: o.LastModified})
 		}
-		all = append(all, Object{Name: strings.TrimPrefix(o.Key, b.prefix), Size: o.Size, Modified: o.LastModified})
+		return nil
+	})
+	if err != nil {
+		return nil, b.failed(prefix, err)
 	}
 	return all, nil
 }
 
 func (b *bucket) Remove(ctx context.Context, name string) error {
-	return b.failed(name, b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
+	return b.failed(name, b.do(func(c *minio.Client) error {
+		return c.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})
+	}))
 }

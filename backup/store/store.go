@@ -87,6 +87,21 @@ func (o Options) Open(text string) (Store, error) {
 	return s, nil
 }
 
+// Same reports whether two URLs name one place, as far as their text tells.
+func (o Options) Same(a, b string) bool {
+	o.Key = nil
+	x, errX := o.Open(a)
+	y, errY := o.Open(b)
+	return errX == nil && errY == nil && location(x) == location(y)
+}
+
+func location(s Store) any {
+	if b, ok := s.(*bucket); ok {
+		return [...]string{b.client.EndpointURL().Host, b.name, b.prefix}
+	}
+	return s
+}
+
 // dir is a Store of files.
 type dir struct{ root string }
 
@@ -99,6 +114,8 @@ func openDir(u *url.URL, allowed string) (Store, error) {
 		return nil, errors.New("file: targets are forbidden here: the setting backup.dir names the directory below which they may lie")
 	case u.Host != "":
 		return nil, fmt.Errorf("%s: a path begins with three slashes, file:///%s%s", u, u.Host, u.Path)
+	case u.Opaque == "" && u.Path == "":
+		return nil, errors.New("file: names no directory: say file:NAME or file:///DIR")
 	case u.Opaque != "":
 		root = filepath.Join(allowed, u.Opaque)
 	}

@@ -1,0 +1,111 @@
+package store
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/minio/minio-go/v7/pkg/credentials"
+)
+
+const (
+	// roleTimeout bounds a request for the credentials of a role. The metadata service of a machine
+	// that has none may never answer.
+	roleTimeout = 5 * time.Second
+	// anonymousFor is how long requests go unsigned before the sources are asked again.
+	anonymousFor = 10 * time.Second
+)
+
+// keyChain takes credentials from the first source that has some. Without any, requests go unsigned,
+// which some servers allow. The library's chain does the same, but forgets why each source failed,
+// and a wrong role then shows only as "Access Denied".
+type keyChain struct {
+	sources []keySource
+
+	mu       sync.Mutex
+	current  credentials.Provider // nil while requests go unsigned
+	name     string               // of current
+	failures []string
+	asked    time.Time
+}
+
+type keySource struct {
+	name string
+	credentials.Provider
+}
+
+func newKeyChain() *keyChain {
+	c := &keyChain{sources: []keySource{
+		{"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", &credentials.EnvAWS{}},
+		{"the MINIO_ variables", &credentials.EnvMinio{}},
+		{"the credentials file", &credentials.FileAWSCredentials{}},
+	}}
+	role := &credentials.IAM{Client: &http.Client{Timeout: roleTimeout}}
+	switch {
+	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
+		role.Endpoint = os.Getenv("AWS_ENDPOINT_URL_STS")
+		c.sources = append(c.sources, keySource{"the role of the web identity", role})
+	case cmp.Or(os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"), os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI")) != "":
+		c.sources = append(c.sources, keySource{"the container's role", role})
+	case !strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true"):
+		role.Endpoint = os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT")
+		c.sources = append(c.sources, keySource{"the machine's role", role})
+	}
+	return c
+}
+
+// Retrieve implements credentials.Provider.
+func (c *keyChain) Retrieve() (credentials.Value, error) { return c.RetrieveWithCredContext(nil) }
+
+// RetrieveWithCredContext implements credentials.Provider.
+func (c *keyChain) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
+	var found keySource
+	var failures []string
+	value := credentials.Value{SignerType: credentials.SignatureAnonymous}
+	for _, s := range c.sources {
+		v, err := s.RetrieveWithCredContext(cc)
+		if err == nil && v.AccessKeyID != "" && v.SecretAccessKey != "" {
+			found, value = s, v
+			break
+		}
+		_, file := s.Provider.(*credentials.FileAWSCredentials)
+		switch {
+		case file && errors.Is(err, fs.ErrNotExist) && cmp.Or(os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), os.Getenv("AWS_PROFILE")) == "":
+		case err != nil:
+			failures = append(failures, fmt.Sprintf("%s: %v", s.name, err))
+		case v.AccessKeyID != "" || v.SecretAccessKey != "":
+			failures = append(failures, s.name+": only one of the id and the secret is set")
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.current, c.name, c.failures, c.asked = found.Provider, found.name, failures, time.Now()
+	return value, nil
+}
+
+// IsExpired implements credentials.Provider.
+func (c *keyChain) IsExpired() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.current == nil {
+		return time.Since(c.asked) > anonymousFor
+	}
+	return c.current.IsExpired()
+}
+
+// describe says where the credentials of the last request came from, and which sources had failed.
+func (c *keyChain) describe() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	first := "the credentials are from " + c.name
+	if c.current == nil {
+		first = "no credentials were found, so the request was not signed"
+	}
+	return strings.Join(append([]string{first}, c.failures...), "; ")
+}
