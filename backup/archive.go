@@ -53,6 +53,8 @@ type Head struct {
 	Version   uint64    // everything up to here is in the series, or has changed nothing
 	UntilMS   uint64    // everything written before is in it
 	DroppedMS uint64    `json:",omitempty"` // when the table was dropped, while it is
+	// Transactions is set once the series has a mark of a transaction.
+	Transactions bool `json:",omitempty"`
 	// Losses are the newest maxLosses of the shard, the oldest first.
 	Losses []plan.Loss `json:",omitempty"`
 }
@@ -172,6 +174,15 @@ func (s *Shard) since(all []archived) (line []archived, untilMS uint64, err erro
 	return line, untilMS, nil
 }
 
+// reaching is since for series that have to be complete up to untilMS.
+func (s *Shard) reaching(all []archived, untilMS uint64) ([]archived, error) {
+	line, latest, err := s.since(all)
+	if err == nil && latest < untilMS {
+		err = fmt.Errorf("%w: changes of shard %d up to %v", ErrNotArchived, s.Number, time.UnixMilli(int64(untilMS)).UTC())
+	}
+	return line, err
+}
+
 // Changes calls visit with each archived batch that follows the position after and was written no
 // later than untilMS, in an order fit for replay. Batches may include records of slots that the
 // shard no longer owns. If changes are missing the error wraps ErrNotArchived, and some batches may
@@ -181,10 +192,7 @@ func (s *Shard) Changes(ctx context.Context, at store.Store, table int64, after 
 	if err != nil {
 		return err
 	}
-	line, latest, err := s.since(all)
-	if err == nil && latest < untilMS {
-		err = fmt.Errorf("%w: changes of shard %d up to %v", ErrNotArchived, s.Number, time.UnixMilli(int64(untilMS)).UTC())
-	}
+	line, err := s.reaching(all, untilMS)
 	for i := 0; err == nil && i < len(line); i++ { // parents before the shards that were cut off them
 		err = line[i].read(ctx, at, after.Version, untilMS, visit)
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -25,20 +26,37 @@ const (
 	garbageAge = 24 * time.Hour
 )
 
+// fileName matches what ObjectOf returns. Nothing else is collected: a directory may hold other things,
+// even another place for backups.
+var fileName = regexp.MustCompile(`^` + filesDir + `[0-9a-f]{2}/[0-9a-f]{64}$`)
+
 // Retire deletes the backups of a plan except for the newest keep and those named in used; see
-// Remove. A keep of 0 spares none, unlike plan.Plan.Keep, where it means all.
+// Remove. It refuses a keep below 1.
+//
+// Extra backups do not count, or replacing a table by mistake could push out its last backup. The
+// newest keep of them stay too, unless they are older than all the others that stay.
 func Retire(ctx context.Context, s store.Store, plan string, keep int, used []string, key []byte, now time.Time) error {
+	if keep < 1 || plan == "" {
+		return fmt.Errorf("keeping %d backups of plan %q would delete them all", keep, plan)
+	}
 	all, err := readAllManifests(ctx, s)
 	if err != nil {
 		return err
 	}
-	var own []string
-	for _, m := range all {
-		if m.Plan == plan {
-			own = append(own, m.ID)
+	var old []string
+	regular, extra := 0, 0
+	for _, m := range slices.Backward(all) {
+		switch {
+		case m.Plan != plan:
+		case regular < keep && !m.Extra:
+			regular++
+		case regular < keep && extra < keep:
+			extra++
+		case !slices.Contains(used, m.ID):
+			old = append(old, m.ID)
 		}
 	}
-	old := slices.DeleteFunc(own[:max(0, len(own)-keep)], func(id string) bool { return slices.Contains(used, id) })
+	slices.Reverse(old)
 	return Remove(ctx, s, old, key, now)
 }
 
@@ -81,7 +99,7 @@ func Remove(ctx context.Context, s store.Store, ids []string, key []byte, now ti
 	}
 	var garbage []string
 	for _, o := range files {
-		if !needed[o.Name] && !listed[o.Name] {
+		if !needed[o.Name] && !listed[o.Name] && fileName.MatchString(o.Name) {
 			garbage = append(garbage, o.Name)
 		}
 	}
@@ -128,7 +146,7 @@ func sweep(ctx context.Context, s store.Store, list string, needed, listed map[s
 		return nil
 	}
 	for _, name := range names {
-		if !needed[name] && strings.HasPrefix(name, filesDir) {
+		if !needed[name] && fileName.MatchString(name) {
 			if err := s.Remove(ctx, name); err != nil {
 				return err
 			}

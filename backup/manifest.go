@@ -6,11 +6,13 @@
 //	backups/20261217-030000-nightly.json  a manifest: written last, so that a backup is whole or none
 //	files/ab/abcd…                        a file of one or more backups, by the hash of its content
 //	garbage/20261217-030000.json          names of files that no manifest needed any more then
+//	catalogs/CLUSTER                      what has become of the tables; see plan.Catalog
 //	changes/…                             see Series
 //
 // Every manifest lists all files of its backup, so no backup depends on another. Backups are
 // incremental all the same, because a file that is already in the store is not uploaded again. A
-// backup is consistent within each shard, but its shards are copied at different moments.
+// backup is consistent within each shard, but its shards are copied at different moments; see Cut
+// for what that means to transactions.
 //
 // Package replica/saver uploads the files, replica/archive the changes, and replica/host restores
 // from both. Package store gives access to the directory or bucket.
@@ -68,6 +70,10 @@ type Manifest struct {
 	Rules   string `json:",omitempty"` // users, roles and grants, of a backup of everything
 	// Modules are the sources of user-defined functions, by file name.
 	Modules map[string]string `json:",omitempty"`
+	// All says that it has all tables of its time. Backups of the first release never say so.
+	All bool `json:",omitempty"`
+	// Extra says that it was made outside the schedule of its plan; see Retire.
+	Extra bool `json:",omitempty"`
 }
 
 // Table describes a table in a backup. Number, unlike Name and ID, is never that of another table,
@@ -80,6 +86,8 @@ type Table struct {
 	Replicas   int32
 	Envs       map[string]string
 	Shards     []Shard
+	// Cut is set if the table can be restored with whole transactions.
+	Cut *Cut `json:",omitempty"`
 }
 
 // Shard is what one replica held at one moment. Each shard has a moment of its own.
@@ -102,9 +110,9 @@ type File struct {
 
 // Summarize says what a manifest holds.
 func (m *Manifest) Summarize() plan.Summary {
-	s := plan.Summary{ID: m.ID, Plan: m.Plan, Cluster: m.Cluster, Ended: m.Ended, Bytes: m.Bytes()}
+	s := plan.Summary{ID: m.ID, Plan: m.Plan, Cluster: m.Cluster, Ended: m.Ended, Bytes: m.Bytes(), All: m.All || m.Rules != "", Users: m.Rules != ""}
 	for i := range m.Tables {
-		s.Tables = append(s.Tables, plan.TableSummary{Name: m.Tables[i].Name, Bytes: m.Tables[i].Bytes()})
+		s.Tables = append(s.Tables, plan.TableSummary{Name: m.Tables[i].Name, Bytes: m.Tables[i].Bytes(), Number: m.Tables[i].Number})
 	}
 	return s
 }
@@ -130,6 +138,15 @@ func (m *Manifest) Bytes() (n int64) {
 // Table finds one by its name.
 func (m *Manifest) Table(name string) *Table {
 	i := slices.IndexFunc(m.Tables, func(t Table) bool { return t.Name == name })
+	if i < 0 {
+		return nil
+	}
+	return &m.Tables[i]
+}
+
+// Numbered finds a table by its number, or returns nil.
+func (m *Manifest) Numbered(number int64) *Table {
+	i := slices.IndexFunc(m.Tables, func(t Table) bool { return t.Number == number })
 	if i < 0 {
 		return nil
 	}

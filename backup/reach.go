@@ -45,6 +45,10 @@ func (t *Table) Reach(ctx context.Context, at store.Store) (plan.Reach, error) {
 			r.Gap = fmt.Sprintf("shard %d was recovered since this backup, and changes after that need a newer one", s.Number)
 		}
 		for j := 0; err == nil && j < len(line); j++ {
+			if dropped := int64(line[j].DroppedMS); dropped != 0 {
+				r.DroppedMS = min(cmp.Or(r.DroppedMS, dropped), dropped)
+			}
+			r.Transactions = r.Transactions || line[j].Transactions
 			err = line[j].read(ctx, at, s.At.Version, 0, nil)
 			if g, ok := errors.AsType[*gap](err); ok && g.behind != "" {
 				untilMS, err = lastStamp(ctx, at, g.behind)

@@ -44,6 +44,8 @@ type Plan struct {
 	Run  string `json:",omitempty"` // id of the backup under way
 	Next int64  `json:",omitempty"` // unix second when the next is due, 0 = none is
 	Last Result
+	// Extra says that the running backup, or else the last one, is outside the schedule.
+	Extra bool `json:",omitempty"`
 }
 
 // Result is how the last backup of a plan ended.
@@ -73,10 +75,16 @@ func (p Plan) Text() string {
 
 // Begin returns the plan with a backup running from now, and the next one scheduled.
 func (p Plan) Begin(now time.Time) Plan {
-	p.Run, p.Next = p.ID(now), 0
+	p.Run, p.Next, p.Extra = p.ID(now), 0, false
 	if p.Every > 0 {
 		p.Next = p.after(now)
 	}
+	return p
+}
+
+// BeginExtra returns the plan with a backup running from now, which leaves the schedule as it is.
+func (p Plan) BeginExtra(now time.Time) Plan {
+	p.Run, p.Extra = p.ID(now), true
 	return p
 }
 

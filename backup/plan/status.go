@@ -39,12 +39,15 @@ type Summary struct {
 	Tables            []TableSummary
 	Bytes             int64
 	Trouble           string `json:",omitempty"`
+	All               bool   `json:",omitempty"` // it is known to have all tables of its time
+	Users             bool   `json:",omitempty"` // it has users or roles
 }
 
 // TableSummary is a table of a Summary.
 type TableSummary struct {
-	Name  string
-	Bytes int64
+	Name   string
+	Bytes  int64
+	Number int64 `json:",omitempty"` // 0 in a backup of Apache Pegasus
 }
 
 // Restore is a table that is being restored.
@@ -61,6 +64,22 @@ type Preview struct {
 	NameTaken bool `json:",omitempty"`
 	// Duplicated is set if the saved table was sent to other clusters. The restored one is not.
 	Duplicated bool `json:",omitempty"`
+	// Envs are the settings of the saved table, and SavedMS is when the last of its shards was copied.
+	Envs    map[string]string `json:",omitempty"`
+	SavedMS int64             `json:",omitempty"`
+	// Unarchived is set if the table had no changes.archive then, and has no archive here.
+	Unarchived bool `json:",omitempty"`
+	// MayTear is set if the restore cannot keep transactions whole.
+	MayTear    bool        `json:",omitempty"`
+	Incomplete *Incomplete `json:",omitempty"`
+}
+
+// Incomplete describes the transactions that a point-in-time restore leaves out.
+type Incomplete struct {
+	Unknown               bool `json:",omitempty"` // the archive is too long for a preview
+	Transactions, Records int
+	SinceMS               int64    // of the earliest write that is left out
+	Digests               []string // of the first records, in hex
 }
 
 // Reach is how far archived changes go on from a backup of a table.
@@ -68,6 +87,10 @@ type Reach struct {
 	UntilMS int64  // the latest moment that it can be restored to; 0 = none
 	Gap     string `json:",omitempty"` // what is missing, if that is why it is no later
 	Losses  []Loss `json:",omitempty"` // the oldest first
+	// DroppedMS is when the table was dropped, or 0.
+	DroppedMS int64 `json:",omitempty"`
+	// Transactions says that the archive has some.
+	Transactions bool `json:",omitempty"`
 }
 
 // Loss is a moment at which many records went at once: what people restore to just before.

@@ -18,6 +18,11 @@ type Source struct {
 	// SkipBad leaves a partition empty if its files are missing or damaged. It is for backups of
 	// Apache Pegasus, which have no archived changes, so it takes the place of UntilMS in the text.
 	SkipBad bool
+	// Whole marks a restore at release level 1 or later. It keeps transactions whole if the backup has
+	// a cut, and gives the table versions of its own. HorizonMS, which is not before UntilMS, says how
+	// far all replicas read the archive to learn which transactions are complete.
+	Whole     bool
+	HorizonMS uint64
 }
 
 const skipBad = "skip-bad"
@@ -31,6 +36,8 @@ func (s Source) String() string {
 	until := strconv.FormatUint(s.UntilMS, 10)
 	if s.SkipBad {
 		until = skipBad
+	} else if s.Whole {
+		until += "/" + strconv.FormatUint(s.HorizonMS, 10)
 	}
 	return fmt.Sprintf("%s %s %s %s", escapeBlanks(s.URL), escapeBlanks(s.Backup), until, s.Table)
 }
@@ -50,8 +57,13 @@ func source(text string) (s Source, err error) {
 		return s, errors.New("not URL, backup, moment and table")
 	}
 	s = Source{URL: unescapeBlanks(parts[0]), Backup: unescapeBlanks(parts[1]), Table: parts[3], SkipBad: parts[2] == skipBad}
-	if !s.SkipBad {
-		s.UntilMS, err = strconv.ParseUint(parts[2], 10, 64)
+	if s.SkipBad {
+		return s, nil
+	}
+	until, horizon, whole := strings.Cut(parts[2], "/")
+	if s.UntilMS, err = strconv.ParseUint(until, 10, 64); err == nil && whole {
+		s.Whole = true
+		s.HorizonMS, err = strconv.ParseUint(horizon, 10, 64)
 	}
 	return s, err
 }

@@ -37,7 +37,7 @@ const (
 
 // Source is a shard that this node leads.
 type Source interface {
-	ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error)
+	MarkedChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error)
 	ChangesBegin() (cut uint64, from feed.Position)
 	PushClock(done func(error))
 	Slots() key.Slots
@@ -197,7 +197,7 @@ func (t Target) rest(ctx context.Context, head *backup.Head) {
 // a later backup can go on.
 func (r *Runner) next(t Target, s backup.Series, head *backup.Head) (shard.Changes, error) {
 	for {
-		out, err := t.Source.ChangesAfter(feed.Position{History: s.History, Version: head.Version}, pageBytes)
+		out, err := t.Source.MarkedChangesAfter(feed.Position{History: s.History, Version: head.Version}, pageBytes)
 		_, begin := t.Source.ChangesBegin()
 		if !errors.Is(err, kv.ErrOutdated) || begin.History != s.History || head.Version >= begin.Version {
 			return out, err

@@ -30,13 +30,14 @@ func noteDrop(h *backup.Head, dropped bool) {
 }
 
 // noteLosses keeps in the head which changes of a page delete records by a rule, so that the
-// preview of a restore need not read pages.
+// preview of a restore need not read pages. It also notes whether there are transactions.
 func noteLosses(h *backup.Head, page []byte) (err error) {
 	for len(page) > 0 && err == nil {
 		var batch []byte
 		if _, batch, page, err = feed.CutBatch(page); err != nil {
 			break
 		}
+		h.Transactions = h.Transactions || feed.HasMarks(batch)
 		err = feed.Read(batch, func(c *feed.Change) error {
 			if c.Kind == feed.Drop || c.Kind == feed.Wipe {
 				h.Note(plan.Loss{UnixMS: int64(feed.Stamp(batch)), What: describe(c)})

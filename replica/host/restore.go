@@ -138,23 +138,41 @@ func (h *Host) sourceOf(from setting.Source, slots key.Slots) (*source, error) {
 	return &source{held, t, st}, nil
 }
 
-// replay returns the source of archived changes for a point-in-time restore, or nil if the replica
-// needs none.
+// replay returns what a replica that begins with a backup applies to its files: the decisions about
+// transactions, and for a point-in-time restore the archived changes.
 func (h *Host) replay(s *slot) shard.Replay {
 	h.mu.Lock()
 	t := h.tables[s.assignment.TableID]
 	h.mu.Unlock()
-	if t == nil || !s.assignment.Restored || t.Settings.Source.UntilMS == 0 {
+	if t == nil || !s.assignment.Restored || t.Settings.Source.UntilMS == 0 && !t.Settings.Source.Whole {
 		return nil
 	}
 	from, slots := t.Settings.Source, slotsOf(s.assignment)
-	return func(after feed.Position, visit func(uint64, []byte) error) error {
+	r := &shard.ReplaySteps{OwnVersions: from.Whole}
+	if from.Whole && t.Settings.Model == setting.ModelBins {
+		r.Committed = func() ([]uint64, bool, error) {
+			src, err := h.sourceOf(from, slots)
+			if err != nil || src.table.Cut == nil {
+				return nil, false, err
+			}
+			return src.table.Cut.Committed, true, nil
+		}
+	}
+	if from.UntilMS == 0 {
+		return r
+	}
+	r.Changes = func(after feed.Position, visit func(uint64, []byte) error) error {
 		src, err := h.sourceOf(from, slots)
 		if err != nil {
 			return err
 		}
-		return src.Changes(h.ctx, src.store, src.table.Number, after, from.UntilMS, visit)
+		left, err := h.incomplete(from, src)
+		if err != nil {
+			return err
+		}
+		return src.Changes(h.ctx, src.store, src.table.Number, after, from.UntilMS, backup.Without(left, visit))
 	}
+	return r
 }
 
 // slotsOf returns the slots that a replica had when it was created, before any later split.

@@ -158,7 +158,7 @@ func TestReplayEndsAtTheChosenMoment(t *testing.T) {
 	require.NoError(t, series.SetHead(r.ctx, r.at, backup.Head{Slots: slotsOf(r.slot.assignment), Page: 4, UntilMS: 50}))
 	r.source.UntilMS = 30
 	var versions []uint64
-	require.NoError(t, r.replay(r.slot)(feed.Position{History: 7, Version: 1}, func(v uint64, _ []byte) error {
+	require.NoError(t, r.replay(r.slot).Changes(feed.Position{History: 7, Version: 1}, func(v uint64, _ []byte) error {
 		versions = append(versions, v)
 		return nil
 	}))

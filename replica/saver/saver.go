@@ -60,6 +60,8 @@ type Options struct {
 type ID struct {
 	Backup       string
 	Table, Shard int32
+	// Cut, if not 0, says that the copy is made from the checkpoint that Pin has taken.
+	Cut int64
 }
 
 // Status is how far a copy is.
@@ -77,6 +79,7 @@ type Saver struct {
 
 	mu    sync.Mutex
 	tasks map[ID]*task
+	pins  map[ID]*checkpoint // until a task takes them over
 	done  sync.WaitGroup
 }
 
@@ -88,6 +91,7 @@ type task struct {
 	r       Source
 	dir     string
 	index   uint64
+	db      *checkpoint // nil until it is taken; of the task's goroutine
 	status  Status
 	unasked *time.Timer // gives it up
 	cancel  context.CancelFunc
@@ -95,7 +99,7 @@ type task struct {
 
 // New makes a Saver. Close it.
 func New(o Options) *Saver {
-	return &Saver{o: o, turns: make(chan struct{}, atOnce), tasks: map[ID]*task{}}
+	return &Saver{o: o, turns: make(chan struct{}, atOnce), tasks: map[ID]*task{}, pins: map[ID]*checkpoint{}}
 }
 
 // Save starts to copy a shard to the store at url, or returns the progress of the copy with this
@@ -109,8 +113,12 @@ func (s *Saver) Save(id ID, url string, r Source, dir string, index uint64) Stat
 	defer s.mu.Unlock()
 	t := s.tasks[id]
 	if t == nil {
+		db := s.pins[id]
+		if delete(s.pins, id); db == nil && id.Cut != 0 {
+			return Status{Err: errNoPin}
+		}
 		ctx, cancel := context.WithCancel(context.Background())
-		t = &task{s: s, url: url, r: r, dir: dir, index: index, cancel: cancel}
+		t = &task{s: s, url: url, r: r, dir: dir, index: index, db: db, cancel: cancel}
 		t.unasked = time.AfterFunc(patience, func() { s.giveUp(id, t) })
 		s.tasks[id] = t
 		s.done.Go(func() { s.run(ctx, id, t) })
@@ -140,14 +148,20 @@ func (s *Saver) Close() {
 		t.unasked.Stop()
 		t.cancel()
 	}
+	pins := s.pins
+	s.pins = map[ID]*checkpoint{}
 	s.mu.Unlock()
+	for _, db := range pins {
+		db.Release()
+	}
 	s.done.Wait()
 }
 
-// run waits for a turn, makes the copy and leaves the result for the next poll. The checkpoint is
-// taken only after the wait, so queued tasks hold on to no disk space.
+// run waits for a turn, makes the copy and leaves the result for the next poll. Unless it is
+// pinned, the checkpoint is taken only after the wait, so queued tasks hold on to no disk space.
 func (s *Saver) run(ctx context.Context, id ID, t *task) {
 	defer t.cancel()
+	defer t.release()
 	select {
 	case s.turns <- struct{}{}:
 		defer func() { <-s.turns }()
@@ -178,13 +192,14 @@ func (t *task) run(ctx context.Context) (*backup.Shard, error) {
 	if err != nil {
 		return nil, err
 	}
-	db, err := t.r.Copy(ctx, t.index)
-	if err != nil {
-		return nil, err
+	if t.db == nil {
+		if t.db, err = takeCheckpoint(ctx, t.r, t.index); err != nil {
+			return nil, err
+		}
 	}
-	defer db.Release()
-	slots := t.r.Slots() // after it: what a split gives away is looked for elsewhere
-	files, err := t.files(ctx, db)
+	db := t.db
+	defer t.release()
+	files, err := t.files(ctx, db.Copy)
 	if err != nil {
 		return nil, err
 	}
@@ -193,7 +208,14 @@ func (t *task) run(ctx context.Context) (*backup.Shard, error) {
 			return nil, fmt.Errorf("%s: %w", f.Name, err)
 		}
 	}
-	return &backup.Shard{Slots: slots, Node: t.s.o.Node, UntilMS: db.UntilMS, At: db.At, Files: files}, nil
+	return &backup.Shard{Slots: db.slots, Node: t.s.o.Node, UntilMS: db.UntilMS, At: db.At, Files: files}, nil
+}
+
+func (t *task) release() {
+	if t.db != nil {
+		t.db.Release()
+		t.db = nil
+	}
 }
 
 func (t *task) note(change func(*Status)) {

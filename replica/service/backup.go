@@ -22,7 +22,7 @@ const probeTimeout = 10 * time.Second
 
 // backup serves three requests of the meta leader. With Probe set, it checks that this node sees
 // the same store. Without a backup's name, it returns the log index that a copy must include.
-// Otherwise it starts the copy of a shard or reports its progress.
+// Otherwise it starts the copy of a shard or reports its progress. For a step of a cut see cutStep.
 func (s *Service) backup(req *rpc.Request) {
 	arg := arion.NewBackupRequest()
 	if !req.DecodeOrFail(arg) {
@@ -47,6 +47,8 @@ func (s *Service) answerBackup(arg *arion.BackupRequest, resp *arion.BackupRespo
 		return s.probe(arg)
 	case !here:
 		return fmt.Errorf("%w: shard %d.%d is not here", kv.ErrUnknown, arg.TableID, arg.Shard)
+	case arg.Step != nil && *arg.Step != "":
+		return s.cutStep(r, arg, resp)
 	case arg.Backup == "":
 		resp.Index, err = acknowledgedIndex(r)
 		return err
@@ -65,9 +67,17 @@ func acknowledgedIndex(r *host.Replica) (int64, error) {
 	return int64(r.AppliedIndex()), err
 }
 
+func copyID(arg *arion.BackupRequest) saver.ID {
+	id := saver.ID{Backup: arg.Backup, Table: arg.TableID, Shard: arg.Shard}
+	if arg.Cut != nil {
+		id.Cut = *arg.Cut
+	}
+	return id
+}
+
 // save starts the copy or reports its progress. The manifest stays empty until it is complete.
 func (s *Service) save(r *host.Replica, arg *arion.BackupRequest, resp *arion.BackupResponse) error {
-	status := s.o.Saver.Save(saver.ID{Backup: arg.Backup, Table: arg.TableID, Shard: arg.Shard}, arg.URL, r, r.Dir(), uint64(arg.Index))
+	status := s.o.Saver.Save(copyID(arg), arg.URL, r, r.Dir(), uint64(arg.Index))
 	resp.DoneBytes, resp.TotalBytes, resp.SentBytes = status.Done, status.Total, status.Sent
 	if status.Shard == nil || status.Err != nil {
 		return status.Err

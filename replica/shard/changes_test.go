@@ -149,7 +149,8 @@ func TestRestoreReplaysOwnSlots(t *testing.T) {
 	away := true
 	c.tune = func(o *Options) {
 		dir, o.Assignment.Restored, o.Assignment.MadeEnd = o.Dir, true, key.SlotCount/2
-		o.Replay = func(after feed.Position, visit func(uint64, []byte) error) error {
+		o.Replay = &ReplaySteps{}
+		o.Replay.Changes = func(after feed.Position, visit func(uint64, []byte) error) error {
 			require.Equal(t, backup.At, after)
 			if err := p.eachChange(after.Version+1, math.MaxUint64, func(v uint64, b []byte) bool { return visit(v, b) == nil }); !away {
 				return err

@@ -81,39 +81,51 @@ func (m *machine) checkpoint() (dir string, err error) {
 // it are put before the replica opens for the first time.
 func RestoreDir(dir string) string { return filepath.Join(dir, adoptedDir) }
 
-// adoptRestored makes the backup in RestoreDir the replica's first engine. If replay is not nil,
-// archived changes are applied on top of it first. The restored shard starts a new history with an
+// adoptRestored makes the backup in RestoreDir the replica's first engine. What replay has is
+// applied on top of it first. The restored shard starts a new history with an
 // empty change feed, and its versions continue above those of the backup.
 func (m *machine) adoptRestored(replay Replay) error {
 	if _, err := os.Stat(m.dataDir.path(adoptedDir)); errors.Is(err, fs.ErrNotExist) {
 		return ErrBaseLost
 	}
+	if replay == nil {
+		replay = &ReplaySteps{}
+	}
 	return m.beginWith(func(e engine.Engine, st apply.State) (_ apply.State, err error) {
 		if st.History == uint64(m.dataDir.id.Group) {
 			return st, nil // all was done before a crash; once more, and its versions would differ from its peers'
 		}
-		if replay != nil {
-			r := replayed{engine: newHandle(e, "", st.Loads), state: st, slots: m.dataDir.id.Slots}
-			if err = replay(feed.Position{History: st.History, Version: st.Version()}, r.take); err == nil {
-				apply.ForgetIndexes(&r.batch, &r.state) // what was replayed is not in them
-				apply.ForgetTransactions(&r.batch)      // their locks would overwrite it
-				err = r.end()
-			}
-			st = r.state
-		}
+		r := replayed{engine: newHandle(e, "", st.Loads), state: st, slots: m.dataDir.id.Slots}
+		err = r.run(replay)
+		st = r.state
 		var b engine.Batch
 		if apply.ForgetBulkLoad(&b, &st); err == nil && b.Len() > 0 {
 			err = e.Apply(&b)
 		}
-		st = st.Reformed(m.dataDir.id.Group)
+		if replay.OwnVersions {
+			st = st.Restored(m.dataDir.id.Group)
+		} else {
+			st = st.Reformed(m.dataDir.id.Group)
+		}
 		st.Slots, st.SplitAttempt = m.dataDir.id.Slots, 0
 		return st, err
 	})
 }
 
-// Replay calls visit for the archived changes after a position, up to the target time of a restore.
-// It must yield the same changes on every replica of the shard.
-type Replay func(after feed.Position, visit func(version uint64, batch []byte) error) error
+// Replay is what a restore applies to the files of a backup, or nil. It must be the same on every
+// replica of the shard.
+type Replay = *ReplaySteps
+
+// ReplaySteps are the parts of a Replay.
+type ReplaySteps struct {
+	// Committed, if set, returns the transactions whose locks are rolled forward; all other locks are
+	// dropped. If known is false, the backup does not say, and the restored table has to find out.
+	Committed func() (ids []uint64, known bool, err error)
+	// Changes, if set, calls visit for the archived changes after a position, up to the target time.
+	Changes func(after feed.Position, visit func(version uint64, batch []byte) error) error
+	// OwnVersions gives the table versions that no other restore of the backup has.
+	OwnVersions bool
+}
 
 // replayed applies archived changes directly to the engine of a replica that raft has not started
 // yet.
@@ -130,6 +142,30 @@ type replayed struct {
 
 // replayBytes is the size at which a batch is applied. It bounds the memory of a restore.
 const replayBytes = 1 << 20
+
+// run finishes the transactions of the backup, and then applies the archived changes.
+func (r *replayed) run(replay Replay) error {
+	finished := false
+	if replay.Committed != nil {
+		ids, known, err := replay.Committed()
+		if finished = known; err == nil && known {
+			err = r.finish(ids)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if replay.Changes != nil {
+		if err := replay.Changes(feed.Position{History: r.state.History, Version: r.state.Version()}, r.take); err != nil {
+			return err
+		}
+		apply.ForgetIndexes(&r.batch, &r.state) // what was replayed is not in them
+	} else if !finished {
+		return nil
+	}
+	apply.ForgetTransactions(&r.batch) // the locks that are left would overwrite what was replayed
+	return r.end()
+}
 
 // take applies the archived changes of one version, preserving their version and write times.
 // Unlike package apply it maintains no secondary indexes.

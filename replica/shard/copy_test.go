@@ -70,7 +70,7 @@ func TestBackupAndChangesGiveTheOriginal(t *testing.T) {
 		restored := s.restoring()
 		s.writeAtRandom(r, 30)
 		s.write(putOf("last", "v"))
-		require.NoError(t, restored.machine.adoptRestored(s.replay))
+		require.NoError(t, restored.machine.adoptRestored(&ReplaySteps{Changes: s.replay}))
 		require.Equal(t, s.visible(), restored.visible(), "seed %d", seed)
 		require.Zero(t, restored.AppliedIndex(), "the new group has no log yet")
 		require.GreaterOrEqual(t, restored.machine.kept.Load().base, s.AppliedIndex(), "versions must not be used twice")
@@ -87,7 +87,7 @@ func TestRestoreMayFailAtEachEngineCall(t *testing.T) {
 		s.write(putOf("wiped", "v"), &kv.Wipe{Slots: key.AllSlots, WipeRule: kv.WipeRule{What: kv.WipeAll}}, incrOf("n"), incrOf("n"))
 		for skip := 0; !HasData(restored.dir); skip++ {
 			restored.faults.Add(faulty.Fault{Op: op, Skip: skip, Times: 1, Err: errInjected})
-			if err := restored.machine.adoptRestored(s.replay); err != nil || skip == 0 {
+			if err := restored.machine.adoptRestored(&ReplaySteps{Changes: s.replay}); err != nil || skip == 0 {
 				require.ErrorIs(t, err, errInjected, op)
 			}
 			restored.kill()
@@ -106,7 +106,7 @@ func TestReplayedWipeStaysWithinTheSlotsOfItsShard(t *testing.T) {
 	var w feed.Writer
 	w.Reset(s.stampMS)
 	w.Wipe((&kv.WipeRule{What: kv.WipeAll}).AppendTo(nil), key.Slots{From: half, To: key.SlotCount})
-	require.NoError(t, restored.machine.adoptRestored(func(_ feed.Position, visit func(uint64, []byte) error) error { return visit(9, w.Bytes()) }))
+	require.NoError(t, restored.machine.adoptRestored(&ReplaySteps{Changes: func(_ feed.Position, visit func(uint64, []byte) error) error { return visit(9, w.Bytes()) }}))
 	require.Equal(t, "lower", restored.value(nameOf(0, 1)))
 	require.Empty(t, restored.value(nameOf(1, 1)))
 }
@@ -159,7 +159,7 @@ func TestReplayedWipeDeletesInBoundedBatches(t *testing.T) {
 func TestIndexesSurviveARestoreOnlyWithoutAReplay(t *testing.T) {
 	s, def := newSolo(t), bins.Index{Bin: "n", Type: bins.ParticleInteger}
 	s.write(&kv.Index{Slots: key.AllSlots, Do: kv.IndexAdd, Def: def}, &kv.Index{Slots: key.AllSlots, Do: kv.IndexBuild, Def: def})
-	for _, replay := range []Replay{nil, s.replay} {
+	for _, replay := range []Replay{nil, {Changes: s.replay}} {
 		restored := s.restoring()
 		require.NoError(t, restored.machine.adoptRestored(replay))
 		restored.restart()
@@ -182,7 +182,7 @@ func TestReplayedTruncateSparesOtherSetsAndLaterWrites(t *testing.T) {
 		s.stampMS += 10
 		writeBoth("new")
 		s.write(&kv.Drop{Slots: key.AllSlots, Set: []byte(set), BeforeMS: s.stampMS})
-		require.NoError(t, restored.machine.adoptRestored(s.replay))
+		require.NoError(t, restored.machine.adoptRestored(&ReplaySteps{Changes: s.replay}))
 		require.Equal(t, left, restored.sum().Records)
 		require.Equal(t, s.visible(), restored.visible())
 	}

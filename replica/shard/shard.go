@@ -140,6 +140,7 @@ type Shard struct {
 	members    memberCache
 	stall      stall
 	figures    figures
+	hold       commitHold
 	defaultTTL atomic.Uint32
 	follow     atomic.Bool // changes are written down
 	forgetting atomic.Bool // old ones are being deleted
@@ -392,7 +393,12 @@ func (p *Shard) WriteTraced(op kv.Write, t *Trace, done Done) {
 		p.refuse(done, errLongKeys)
 		return
 	}
-	p.enqueue(write{kind: command.KindWrites, op: op, size: op.Size() + repeated, done: done, trace: t})
+	w := write{kind: command.KindWrites, op: op, size: op.Size() + repeated, done: done, trace: t}
+	if commits(op) {
+		p.enqueueCommit(w)
+		return
+	}
+	p.enqueue(w)
 }
 
 // maxRepeatedKeyBytes bounds what one write makes every replica allocate. It leaves room for a
@@ -577,6 +583,7 @@ func (p *Shard) Close() error {
 
 func (p *Shard) close() error {
 	// 1. Leadership goes to another replica; what is queued still goes through.
+	p.endHold(0)
 	p.handOver()
 	// 2. No reads without a quorum from here on.
 	p.lease.close()
@@ -594,6 +601,7 @@ func (p *Shard) close() error {
 	// 5. Nobody calls anymore.
 	p.leadership.resign()
 	p.proposer.queue.close(errClosing)
+	p.endHold(0)
 	p.wg.Wait()
 	p.stall.end(p)
 	p.o.Raft.Unsubscribe(p.shardID, p.replicaID)

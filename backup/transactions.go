@@ -1,0 +1,183 @@
+package backup
+
+import (
+	"container/heap"
+	"context"
+	"errors"
+	"iter"
+	"time"
+
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/kv/bins/txn"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// This file keeps the transactions of a restored table whole; see
+// docs/design/0032-whole-transactions.md.
+
+// Cut describes the transactions that were under way when the shards of a table were copied. No
+// transaction committed between the first and the last of those copies.
+type Cut struct {
+	// Committed are the transactions whose locks a restore rolls forward. It drops all other locks.
+	Committed []uint64 `json:",omitempty"`
+	// Locks has the stored keys of the records that were locked, by transaction.
+	Locks map[uint64][][]byte `json:",omitempty"`
+}
+
+// CutLevel is the release level from which on servers make cuts, and changes have marks.
+const CutLevel = 1
+
+// The steps of a cut, as the meta server asks replica servers for them.
+const (
+	StepFlush   = "flush"   // write the memtables out
+	StepHold    = "hold"    // of a leader: delay commits; answers Held with Committed
+	StepPin     = "pin"     // take the checkpoint that is uploaded later
+	StepRelease = "release" // of a leader: confirm and end the hold; answers Held with Locks
+)
+
+// Held is a leader's answer about the transactions of its shard.
+type Held struct {
+	Slots key.Slots
+	Cut
+}
+
+// HasTransactions reports whether the table's model has transactions over several records.
+func (t *Table) HasTransactions() bool {
+	values, _ := setting.Parse(t.Envs) // it keeps what it can read
+	return values.Model == setting.ModelBins
+}
+
+// LookAhead is how far beyond the moment of a restore the archive can say anything about the
+// transactions that were under way then.
+const LookAhead = (txn.MaxTimeoutSec + 2) * time.Second
+
+// Incomplete finds the transactions that a restore to untilMS has to leave out. It reads the archive
+// of all shards up to horizonMS, which must not be earlier, and depends on nothing beyond that. The
+// table must have a Cut.
+func (t *Table) Incomplete(ctx context.Context, at store.Store, untilMS, horizonMS uint64) (txn.Incomplete, error) {
+	all, err := seriesOf(ctx, at, t.Number)
+	if err != nil {
+		return txn.Incomplete{}, err
+	}
+	var m merge
+	defer m.close()
+	for i := range t.Shards {
+		s := &t.Shards[i]
+		line, err := s.reaching(all, horizonMS)
+		for j := 0; err == nil && j < len(line); j++ {
+			if line[j].Transactions {
+				err = m.add(line[j].Shard, line[j].batches(ctx, at, s.At.Version, horizonMS))
+			}
+		}
+		if err != nil {
+			return txn.Incomplete{}, err
+		}
+	}
+	tracker := txn.NewTracker(untilMS, t.Cut.Committed, t.Cut.Locks)
+	if err := m.each(tracker.Take); err != nil {
+		return txn.Incomplete{}, err
+	}
+	return tracker.End(horizonMS), nil
+}
+
+// Without returns a visitor for Shard.Changes that passes the batches on to visit. It leaves out the
+// changes of the transactions in left, and all later ones of the same records, which build on them.
+func Without(left txn.Incomplete, visit func(version uint64, batch []byte) error) func(uint64, []byte) error {
+	stopped := map[string]bool{}
+	return func(version uint64, batch []byte) error {
+		if len(left.IDs) == 0 {
+			return visit(version, batch)
+		}
+		kept, err := feed.FilterBatch(batch, func(c *feed.Change) bool {
+			if left.IDs[c.Txn.ID] {
+				stopped[string(c.Key)] = true
+			}
+			return c.Kind == feed.Drop || c.Kind == feed.Wipe || !stopped[string(c.Key)]
+		})
+		if err != nil || kept == nil {
+			return err
+		}
+		return visit(version, kept)
+	}
+}
+
+var errStopped = errors.New("no more batches are wanted")
+
+// batches is read as an iterator. An error is its last item.
+func (s archived) batches(ctx context.Context, at store.Store, after, untilMS uint64) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		err := s.read(ctx, at, after, untilMS, func(_ uint64, batch []byte) error {
+			if !yield(batch, nil) {
+				return errStopped
+			}
+			return nil
+		})
+		if err != nil && !errors.Is(err, errStopped) {
+			yield(nil, err)
+		}
+	}
+}
+
+// merge orders the batches of several series by time, and within a millisecond parents before the
+// shards that were split off them. It holds one page of each series.
+type merge struct{ heads []*mergeHead }
+
+type mergeHead struct {
+	shard int32
+	batch []byte
+	next  func() ([]byte, error, bool)
+	stop  func()
+}
+
+func (m *merge) Len() int      { return len(m.heads) }
+func (m *merge) Swap(i, j int) { m.heads[i], m.heads[j] = m.heads[j], m.heads[i] }
+func (m *merge) Push(h any)    { m.heads = append(m.heads, h.(*mergeHead)) }
+
+func (m *merge) Less(i, j int) bool {
+	a, b := feed.Stamp(m.heads[i].batch), feed.Stamp(m.heads[j].batch)
+	return a < b || a == b && m.heads[i].shard < m.heads[j].shard
+}
+
+func (m *merge) Pop() any {
+	h := m.heads[len(m.heads)-1]
+	m.heads = m.heads[:len(m.heads)-1]
+	return h
+}
+
+func (m *merge) add(shard int32, batches iter.Seq2[[]byte, error]) error {
+	h := &mergeHead{shard: shard}
+	h.next, h.stop = iter.Pull2(batches)
+	return m.advance(h)
+}
+
+// advance puts a series into the heap with its next batch, or ends it.
+func (m *merge) advance(h *mergeHead) error {
+	batch, err, more := h.next()
+	if err != nil || !more {
+		h.stop()
+		return err
+	}
+	h.batch = batch
+	heap.Push(m, h)
+	return nil
+}
+
+func (m *merge) each(visit func(batch []byte) error) error {
+	for m.Len() > 0 {
+		if err := visit(m.heads[0].batch); err != nil {
+			return err
+		}
+		if err := m.advance(heap.Pop(m).(*mergeHead)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *merge) close() {
+	for _, h := range m.heads {
+		h.stop()
+	}
+}

@@ -1,0 +1,57 @@
+package saver
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/shard"
+)
+
+// checkpoint is a copy of a replica's database, with the slots that belong to it.
+type checkpoint struct {
+	*shard.Copy
+	slots key.Slots
+}
+
+func takeCheckpoint(ctx context.Context, r Source, index uint64) (*checkpoint, error) {
+	db, err := r.Copy(ctx, index)
+	if err != nil {
+		return nil, err
+	}
+	return &checkpoint{db, r.Slots()}, nil // the slots after it: what a split gives away is looked for elsewhere
+}
+
+var errNoPin = errors.New("the checkpoint of this backup is gone: the server has restarted, or was not asked for too long")
+
+// Pin takes a checkpoint now, which includes the log up to index at least. Save with the same id
+// uploads it; if that is not called within patience, it is removed. The id must have a Cut.
+func (s *Saver) Pin(ctx context.Context, id ID, r Source, index uint64) error {
+	db, err := takeCheckpoint(ctx, r, index)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	repeated := s.pins[id] != nil
+	if !repeated {
+		s.pins[id] = db
+		time.AfterFunc(patience, func() { s.unpin(id) })
+	}
+	s.mu.Unlock()
+	if repeated {
+		db.Release()
+	}
+	return nil
+}
+
+// unpin removes a checkpoint that no task has taken over.
+func (s *Saver) unpin(id ID) {
+	s.mu.Lock()
+	db := s.pins[id]
+	delete(s.pins, id)
+	s.mu.Unlock()
+	if db != nil {
+		db.Release()
+	}
+}

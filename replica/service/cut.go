@@ -1,0 +1,56 @@
+package service
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/arionkv/arion/backup"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/host"
+)
+
+// cutStepTimeout bounds one step of a cut. The meta server waits a little longer.
+const cutStepTimeout = 12 * time.Second
+
+// cutStep carries out one of the steps by which a backup keeps transactions whole.
+func (s *Service) cutStep(r *host.Replica, arg *arion.BackupRequest, resp *arion.BackupResponse) error {
+	if arg.Cut == nil || *arg.Cut == 0 {
+		return fmt.Errorf("%w: step %q names no cut", kv.ErrInvalid, *arg.Step)
+	}
+	if s.o.Host.ReleaseLevel() < backup.CutLevel { // so its changes have no marks yet
+		return fmt.Errorf("%w: this node has not heard of release level %d yet", kv.ErrBusy, backup.CutLevel)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), cutStepTimeout)
+	defer cancel()
+	var held backup.Held
+	var err error
+	switch *arg.Step {
+	case backup.StepFlush:
+		db, err := r.Copy(ctx, uint64(arg.Index))
+		if err == nil {
+			db.Release()
+		}
+		return err
+	case backup.StepPin:
+		return s.o.Saver.Pin(ctx, copyID(arg), r, uint64(arg.Index))
+	case backup.StepHold:
+		if err = r.HoldCommits(ctx, *arg.Cut); err == nil {
+			held.Slots, resp.Index = r.Slots(), int64(r.AppliedIndex())
+			held.Committed, err = r.CommittedTransactions()
+		}
+	case backup.StepRelease:
+		held.Locks, err = r.Locks()
+		err = errors.Join(err, r.ReleaseCommits(ctx, *arg.Cut))
+		held.Slots = r.Slots()
+	default:
+		err = fmt.Errorf("%w: step %q", kv.ErrInvalid, *arg.Step)
+	}
+	if err == nil {
+		resp.Manifest, err = json.Marshal(held)
+	}
+	return err
+}

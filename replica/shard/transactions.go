@@ -1,0 +1,83 @@
+package shard
+
+import (
+	"bytes"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins/txn"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/apply"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
+)
+
+// This file reads the unfinished transactions of a shard for a backup, and finishes them in a
+// restore.
+
+// CommittedTransactions returns the ids of the transactions that have committed in this shard and
+// may still have locks in any.
+func (p *Shard) CommittedTransactions() (ids []uint64, err error) {
+	err = p.eachTxnRow(apply.MonitorRow, func(_, value []byte, _ record.Header) error {
+		m, err := txn.DecodeMonitor(value)
+		if err == nil && m.State == txn.StateCommitted {
+			ids = append(ids, m.ID)
+		}
+		return err
+	})
+	return ids, err
+}
+
+// Locks returns the stored keys of the locked records, by transaction.
+func (p *Shard) Locks() (map[uint64][][]byte, error) {
+	locks := map[uint64][][]byte{}
+	err := p.eachTxnRow(apply.LockRow, func(stored, value []byte, _ record.Header) error {
+		l, err := txn.DecodeLock(value)
+		if err == nil {
+			locks[l.ID] = append(locks[l.ID], bytes.Clone(stored))
+		}
+		return err
+	})
+	return locks, err
+}
+
+func (p *Shard) eachTxnRow(kind apply.TxnRow, visit func(stored, value []byte, h record.Header) error) error {
+	h, err := p.Acquire()
+	if err != nil {
+		return kv.ErrUnknown // closed a moment ago
+	}
+	defer h.Release()
+	err = scanTxnRows(h, kind, p.Slots(), visit)
+	p.NoteDamage(err)
+	return err
+}
+
+// scanTxnRows is scanRecords for locks or monitors. visit gets the stored key that a row is about.
+func scanTxnRows(e engine.Engine, kind apply.TxnRow, slots key.Slots, visit func(stored, value []byte, h record.Header) error) error {
+	lower, upper := kind.Bounds(slots)
+	return scanRecords(e, engine.IterOptions{Lower: lower, Upper: upper, Label: "transactions"}, func(k, value []byte, h record.Header) error {
+		return visit(k[len(k)-engine.IndexedLen:], value, h)
+	})
+}
+
+// finish rolls forward the locks of some transactions. A record is stored together with the removal
+// of its lock and of the indexes, which lack it, so this may be repeated after a crash.
+func (r *replayed) finish(ids []uint64) error {
+	committed := map[uint64]bool{}
+	for _, id := range ids {
+		committed[id] = true
+	}
+	return scanTxnRows(r.engine, apply.LockRow, r.slots, func(stored, value []byte, h record.Header) error {
+		l, err := txn.DecodeLock(value)
+		if err != nil || !committed[l.ID] {
+			return err
+		}
+		apply.ForgetIndexes(&r.batch, &r.state)
+		r.batch.Delete(apply.LockRow.Key(stored))
+		if h.Expire = l.Expire; len(l.Row) > 0 {
+			r.batch.PutHeader(stored, h, l.Row)
+		} else {
+			r.batch.Delete(stored)
+		}
+		return r.endIfFull()
+	})
+}
