@@ -37,6 +37,7 @@ type Cluster struct {
 	Refusals      []Refusal
 	Drains        []Job
 	Backups       []plan.Status
+	Unprotected   []plan.Unprotected
 	Stuck         []Stuck
 	StuckErr      error // why it is not known which shards are stuck
 }

@@ -43,7 +43,7 @@ func (k *Scheduler) make(ctx context.Context, p plan.Plan, r *run) (*backup.Mani
 		return nil, err
 	}
 	state := k.o.Group.State()
-	m := &backup.Manifest{ID: p.Run, Plan: p.Name, Cluster: k.o.Cluster, Modules: state.Modules()}
+	m := &backup.Manifest{ID: p.Run, Plan: p.Name, Cluster: k.o.Cluster, Modules: state.Modules(), All: len(p.Tables) == 0, Extra: p.Extra}
 	if len(p.Tables) == 0 {
 		m.Rules = state.Rules().Text()
 	}
@@ -63,7 +63,11 @@ func (k *Scheduler) make(ctx context.Context, p plan.Plan, r *run) (*backup.Mani
 	}
 	whole := m.Tables[:0]
 	for _, t := range m.Tables {
-		err := k.table(ctx, p, r, &t, homes)
+		save := k.table
+		if needsCut(state, &t) {
+			save = k.wholeTable
+		}
+		err := save(ctx, p, r, &t, homes)
 		switch {
 		case errors.Is(err, errDropped): // the others are worth no less
 			r.missing = append(r.missing, t.Name)
@@ -331,7 +335,7 @@ func (k *Scheduler) Check(ctx context.Context, url string) (store.Store, error) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	if err := backup.Claim(ctx, at, fmt.Sprintf("%s %x", k.o.Cluster, k.o.Group.State().Settings.ClusterID)); err != nil {
+	if err := backup.Claim(ctx, at, k.owner(k.o.Group.State())); err != nil {
 		return nil, err
 	}
 	var work sync.WaitGroup

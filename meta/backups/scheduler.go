@@ -7,7 +7,7 @@
 // after checking that its files exist, so an interrupted backup never looks complete.
 //
 // Shards are copied independently, and tables one after another. A backup by itself is not a
-// snapshot of a single instant across shards.
+// snapshot of a single instant across shards, but it keeps transactions whole (cut.go).
 package backups
 
 import (
@@ -63,6 +63,8 @@ type Scheduler struct {
 
 	mu   sync.Mutex
 	runs map[string]*run // by plan
+
+	memory memory
 }
 
 // run is a backup under way.
@@ -85,6 +87,7 @@ func (k *Scheduler) Run(ctx context.Context) {
 	defer work.Wait()
 	tick := time.NewTicker(round)
 	defer tick.Stop()
+	places := watchers{}
 	for {
 		select {
 		case <-ctx.Done():
@@ -96,6 +99,7 @@ func (k *Scheduler) Run(ctx context.Context) {
 			plans = k.o.Group.State().Plans()
 		}
 		k.endOthers(plans)
+		k.watch(ctx, places, &work)
 		for name, text := range plans {
 			p, err := plan.Parse(text)
 			if err != nil {
@@ -214,7 +218,7 @@ func (k *Scheduler) used() (ids []string) {
 // retire deletes the backups beyond the plan's Keep, except those being restored. If any backup is
 // running it does nothing; the plan's next successful backup tries again.
 func (k *Scheduler) retire(ctx context.Context, p plan.Plan) {
-	if p.Keep == 0 || !k.sweeping.TryLock() {
+	if p.Keep <= 0 || !k.sweeping.TryLock() {
 		return
 	}
 	defer k.sweeping.Unlock()

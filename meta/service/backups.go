@@ -207,6 +207,23 @@ func (s *Service) listBackups(ctx context.Context, _ *catalog.State, args []stri
 	return asJSON(out)
 }
 
+// describePlace serves backup.place.
+func (s *Service) describePlace(ctx context.Context, _ *catalog.State, args []string) (string, error) {
+	if len(args) != 1 {
+		return "", errArguments
+	}
+	place, err := s.o.Backups.Place(ctx, args[0])
+	if err != nil {
+		return "", err
+	}
+	return asJSON(place)
+}
+
+// unprotected serves backup.unprotected.
+func (s *Service) unprotected(ctx context.Context, _ *catalog.State, _ []string) (string, error) {
+	return asJSON(s.o.Backups.Unprotected(ctx))
+}
+
 // foreignBackups lists the backups that Apache Pegasus has made at url. The store is opened without
 // this cluster's key, because Pegasus does not encrypt.
 func (s *Service) foreignBackups(ctx context.Context, url string) ([]plan.Summary, error) {

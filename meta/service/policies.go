@@ -434,7 +434,10 @@ func (s *Service) startRestore(ctx context.Context, q *admin.ConfigurationRestor
 		from.Backup = strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "/")
 		from.SkipBad = q.SkipBadPartition
 	}
-	t, _, err := s.source(ctx, from)
+	t, at, err := s.source(ctx, from)
+	if err == nil {
+		from, err = keepWhole(ctx, s.o.Group.State(), at, t, from, q.NewAppName_)
+	}
 	switch {
 	case errors.Is(err, backup.ErrDamaged):
 		return nil, &code.Error{Code: code.Corruption, Hint: err.Error()}

@@ -127,12 +127,15 @@ func restoreArguments(args []string) (from setting.Source, name string, replicas
 
 // restoreTable serves backup.restore and returns the id of the new table, without waiting for its
 // replicas to fetch their files. While they do, the same command returns the same id.
-func (s *Service) restoreTable(ctx context.Context, _ *catalog.State, args []string) (string, error) {
+func (s *Service) restoreTable(ctx context.Context, state *catalog.State, args []string) (string, error) {
 	from, name, replicas, err := restoreArguments(args)
 	if err != nil {
 		return "", err
 	}
-	t, _, err := s.source(ctx, from)
+	t, at, err := s.source(ctx, from)
+	if err == nil {
+		from, err = keepWhole(ctx, state, at, t, from, name)
+	}
 	if err != nil {
 		return "", err
 	}
@@ -148,6 +151,9 @@ func (s *Service) checkRestore(ctx context.Context, state *catalog.State, args [
 		return "", err
 	}
 	t, at, err := s.source(ctx, from)
+	if err == nil {
+		from, err = keepWhole(ctx, state, at, t, from, name)
+	}
 	if err != nil {
 		return "", err
 	}
@@ -158,13 +164,24 @@ func (s *Service) checkRestore(ctx context.Context, state *catalog.State, args [
 	if _, err := s.place(ctx, c); err != nil {
 		return "", fmt.Errorf("table %s: %w; --replica_count asks for fewer replicas", name, err)
 	}
-	var reach plan.Reach
+	p := plan.Preview{
+		NameTaken: old != nil && old.Status != catalog.StatusCreating, Duplicated: t.Envs[setting.DuplicateTo] != "",
+		Envs: t.Envs, MayTear: t.HasTransactions() && (!from.Whole || t.Cut == nil),
+	}
+	for _, shard := range t.Shards {
+		p.SavedMS = max(p.SavedMS, int64(shard.UntilMS))
+	}
 	if len(t.Shards) > 0 {
-		if reach, err = t.Reach(ctx, at); err != nil { // the backup itself is none the worse for it
-			reach.Gap = err.Error()
+		if p.Reach, err = t.Reach(ctx, at); err != nil { // the backup itself is none the worse for it
+			p.Gap, p.Unarchived = err.Error(), errors.Is(err, backup.ErrNotArchived) && t.Envs[setting.ArchiveChanges] == ""
 		}
 	}
-	return asJSON(plan.Preview{Reach: reach, NameTaken: old != nil && old.Status != catalog.StatusCreating, Duplicated: t.Envs[setting.DuplicateTo] != ""})
+	if from.HorizonMS > 0 && p.Transactions {
+		if p.Incomplete, err = incomplete(ctx, at, t, from); err != nil {
+			return "", err
+		}
+	}
+	return asJSON(p)
 }
 
 // source is saved with checks that the files of an Arion backup exist, and that the archive reaches

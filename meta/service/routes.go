@@ -100,6 +100,8 @@ func (s *Service) commandTable() []leaderCommand {
 		{"backup.plans", "", "backups that are made, as JSON", s.backupPlans},
 		{"backup.cancel", "NAME", "end a plan of backups, with the one under way; what is made stays", s.cancelBackup},
 		{"backup.list", "URL", "backups that lie in a place, as JSON", s.listBackups},
+		{"backup.place", "URL", "what a place for backups records of the tables and plans since, as JSON", s.describePlace},
+		{"backup.unprotected", "", "tables whose archives have no backup to go on from, as JSON", s.unprotected},
 		{"backup.restore", "URL BACKUP TABLE NEW_NAME until=MS|- replicas=N|-", "make a table that begins with one of a backup, and goes on with the changes up to a moment", s.restoreTable},
 		{"backup.check", "URL BACKUP TABLE NEW_NAME until=MS|- replicas=N|-", "fail as backup.restore would, or tell as JSON how far the changes of the table are archived", s.checkRestore},
 		{"backup.users", "URL BACKUP look|add", "users and roles of a backup of all tables, as JSON; add makes those whose names are free", s.restoreUsers},

@@ -105,6 +105,7 @@ func (c Cluster) askLeader(ctx context.Context, now *ops.Cluster) {
 	}
 	now.Drains, _ = c.Drains(ctx)
 	now.Backups, _ = c.BackupPlans(ctx)
+	now.Unprotected, _ = c.Unprotected(ctx)
 	if level, err := c.Admin.Level(ctx); err == nil && level < admin.LevelSteady {
 		now.NoRepair = level.String()
 	}

@@ -1,0 +1,248 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/backup"
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/wait"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// While this server leads, a goroutine for each place of backups or archives keeps the cluster's
+// plan.Catalog there up to date, and starts the backups that cannot wait for their time.
+
+const (
+	// placeTimeout bounds one look at a place, and placePause follows one that has failed.
+	placeTimeout = 30 * time.Second
+	placePause   = 10 * time.Second
+	// rereadEvery is how often an unchanged catalog is compared with the stored one, which a former
+	// leader may have overwritten.
+	rereadEvery = 10 * time.Minute
+	// extraPause is the least time between two extra backups of a plan.
+	extraPause = time.Minute
+	// extraLevel is the release level from which on plans may have the field Extra. An older server
+	// would drop it, and could then never replace the plan.
+	extraLevel = 1
+)
+
+// watchers are the goroutines of the places, by URL. They belong to Run.
+type watchers map[string]context.CancelFunc
+
+// watch starts a goroutine for each new place. One that is no longer used is watched on, since a
+// restore from there has to learn that, until this server stops leading.
+func (k *Scheduler) watch(ctx context.Context, running watchers, work *sync.WaitGroup) {
+	if !k.o.Group.IsLeader() {
+		for _, cancel := range running {
+			cancel()
+		}
+		clear(running)
+		return
+	}
+	state := k.o.Group.State()
+	urls := map[string]bool{}
+	for _, p := range plansOf(state) {
+		urls[p.To] = true
+	}
+	for _, t := range state.Tables() {
+		urls[t.Envs[setting.ArchiveChanges]] = true
+	}
+	for url := range urls {
+		if url != "" && running[url] == nil {
+			ctx, cancel := context.WithCancel(ctx)
+			running[url] = cancel
+			work.Go(func() { (&watcher{k: k, url: url}).run(ctx) })
+		}
+	}
+}
+
+// plansOf returns the plans that can be read, by name.
+func plansOf(state *catalog.State) (all []plan.Plan) {
+	for _, name := range slices.Sorted(maps.Keys(state.Plans())) {
+		if p, err := plan.Parse(state.Plans()[name]); err == nil {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+func covers(p plan.Plan, table string) bool {
+	return len(p.Tables) == 0 || slices.Contains(p.Tables, table)
+}
+
+// watcher looks after one place.
+type watcher struct {
+	k   *Scheduler
+	url string
+	at  store.Store
+
+	stored plan.Catalog
+	readAt time.Time      // when stored was read; zero after a failure
+	seen   *catalog.State // that stored describes
+}
+
+func (w *watcher) run(ctx context.Context) {
+	for ; ctx.Err() == nil; wait.Sleep(ctx, round) {
+		if err := w.look(ctx); err != nil && ctx.Err() == nil {
+			w.k.o.Log.WithError(err).WithField("place", w.url).Warn("a place for backups is not told of the present tables")
+			w.readAt = time.Time{}
+			wait.Sleep(ctx, placePause)
+		}
+	}
+}
+
+func (w *watcher) look(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, placeTimeout)
+	defer cancel()
+	if w.at == nil {
+		if w.at, err = w.k.o.Stores.Open(w.url); err != nil {
+			return err
+		}
+	}
+	state := w.k.o.Group.State()
+	err = w.record(ctx, state)
+	for _, p := range plansOf(state) {
+		if p.To == w.url {
+			err = errors.Join(err, w.catchUp(ctx, state, p))
+		}
+	}
+	return err
+}
+
+// record writes the catalog if it has changed. A damaged one is begun anew.
+func (w *watcher) record(ctx context.Context, state *catalog.State) (err error) {
+	now := w.k.o.Now()
+	if now.Sub(w.readAt) > rereadEvery {
+		if w.stored, err = backup.ReadCatalog(ctx, w.at, state.Settings.ClusterID); err != nil && !errors.Is(err, backup.ErrDamaged) {
+			return err
+		}
+		w.readAt, w.seen = now, nil
+	}
+	if state == w.seen {
+		return nil
+	}
+	if w.seen = state; !w.k.update(&w.stored, state, w.url, false) {
+		return nil
+	}
+	return backup.WriteCatalog(ctx, w.at, state.Settings.ClusterID, w.stored)
+}
+
+// update brings the catalog of the place at url up to date, and reports whether it has changed.
+// Unless everything is set, a table enters it only once it is backed up or archived there.
+func (k *Scheduler) update(c *plan.Catalog, state *catalog.State, url string, everything bool) bool {
+	same := map[string]bool{"": false}
+	here := func(other string) bool {
+		if _, ok := same[other]; !ok {
+			same[other] = k.o.Stores.Same(url, other)
+		}
+		return same[other]
+	}
+	var repeating []plan.Plan
+	plans := slices.DeleteFunc(plansOf(state), func(p plan.Plan) bool { return !here(p.To) })
+	for _, p := range plans {
+		if p.Every > 0 {
+			repeating = append(repeating, plan.Plan{Name: p.Name, To: p.To, Tables: append([]string(nil), p.Tables...), Every: p.Every, Keep: p.Keep})
+		}
+	}
+	listed := map[int64]bool{}
+	for _, t := range c.Tables {
+		listed[t.Number] = true
+	}
+	var present []plan.Known
+	for _, t := range state.Tables() {
+		archived := here(t.Envs[setting.ArchiveChanges])
+		wanted := everything || archived || listed[t.Number] || slices.ContainsFunc(plans, func(p plan.Plan) bool { return covers(p, t.Name) })
+		if wanted && t.Status == catalog.StatusAvailable {
+			present = append(present, plan.Known{Number: t.Number, Names: []plan.Naming{{UnixMS: t.CreateUnixSec * 1000, Name: t.Name}}, Envs: t.Envs, ArchivedHere: archived})
+		}
+	}
+	changed := c.Update(present, k.o.Now().UnixMilli()) || !reflect.DeepEqual(c.Plans, repeating)
+	c.Cluster, c.Plans = k.owner(state), repeating
+	return changed
+}
+
+// owner is how this cluster is named in the places that it claims.
+func (k *Scheduler) owner(state *catalog.State) string {
+	return fmt.Sprintf("%s %x", k.o.Cluster, state.Settings.ClusterID)
+}
+
+// catchUp starts an extra backup of a repeating plan if its last one leaves a table unprotected: a
+// name has gone to another table, or a new table archives changes that nothing leads up to.
+func (w *watcher) catchUp(ctx context.Context, state *catalog.State, p plan.Plan) error {
+	now, pause := w.k.o.Now(), time.Second // ids count seconds
+	if p.Extra {
+		pause = extraPause
+	}
+	if state.Settings.ReleaseLevel < extraLevel || p.Every == 0 || p.Paused || p.Run != "" || p.Failed() || p.Last.ID == "" {
+		return nil
+	}
+	if began, _ := plan.Began(p.Last.ID); now.Sub(began) < pause {
+		return nil
+	}
+	last, err := w.k.manifest(ctx, w.at, w.url, p.Last.ID)
+	if errors.Is(err, store.ErrNotExist) { // the plan was moved here, or the backup deleted
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for _, t := range state.Tables() {
+		if t.Status == catalog.StatusAvailable && covers(p, t.Name) && w.lacks(last, p, t) {
+			w.k.o.Log.WithField("plan", p.Name).WithField("table", t.Name).Info("the last backup lacks the table that has this name now")
+			w.k.change(ctx, p, p.BeginExtra(now))
+			break
+		}
+	}
+	return nil
+}
+
+func (w *watcher) lacks(last *backup.Manifest, p plan.Plan, t *catalog.Table) bool {
+	if saved := last.Table(t.Name); saved != nil {
+		return saved.Number != t.Number
+	}
+	known := w.stored.Table(t.Number)
+	return len(p.Tables) > 0 || known != nil && known.ArchivedHere && last.Numbered(t.Number) == nil
+}
+
+// Place reads the catalogs of the place at url. That of this cluster is brought up to date, so the
+// result does not depend on when it was last written.
+func (k *Scheduler) Place(ctx context.Context, url string) (plan.Place, error) {
+	at, err := k.o.Stores.Open(url)
+	if err != nil {
+		return plan.Place{}, err
+	}
+	owner, err := backup.Owner(ctx, at)
+	if err != nil || owner == "" {
+		return plan.Place{}, err
+	}
+	all, err := backup.Catalogs(ctx, at)
+	if err != nil {
+		return plan.Place{}, err
+	}
+	state := k.o.Group.State()
+	self := k.owner(state)
+	if !slices.ContainsFunc(all, func(c plan.Catalog) bool { return c.Cluster == self }) {
+		all = append(all, plan.Catalog{Cluster: self})
+	}
+	place := plan.Place{Foreign: owner != self}
+	for _, c := range all {
+		if c.Cluster == self {
+			k.update(&c, state, url, owner == self)
+		}
+		if c.Cluster == owner {
+			place.Owner = c
+		} else if len(c.Tables) > 0 {
+			place.Guests = append(place.Guests, c)
+		}
+	}
+	return place, nil
+}

@@ -1,0 +1,166 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/backup"
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+const (
+	// checkTimeout bounds Unprotected. The shell waits a third of its timeout for one meta server.
+	checkTimeout = 2 * time.Second
+	// soundFor is how long an archive counts as sound without being listed again.
+	soundFor = 5 * time.Minute
+	// maxRemembered bounds the manifests, and the sound archives, that are remembered.
+	maxRemembered = 4096
+)
+
+// memory spares reads of the stores.
+type memory struct {
+	mu        sync.Mutex
+	manifests map[saved]*backup.Manifest // without their files
+	sound     map[saved]time.Time
+}
+
+// saved names a backup, or a table in it.
+type saved struct {
+	url, id string
+	table   int64
+}
+
+func remember[V any](m map[saved]V, k saved, v V) map[saved]V {
+	if m == nil || len(m) >= maxRemembered {
+		m = map[saved]V{}
+	}
+	m[k] = v
+	return m
+}
+
+// manifest returns the manifest of a backup without its lists of files. Do not change it.
+func (k *Scheduler) manifest(ctx context.Context, at store.Store, url, id string) (*backup.Manifest, error) {
+	k.memory.mu.Lock()
+	m := k.memory.manifests[saved{url: url, id: id}]
+	k.memory.mu.Unlock()
+	if m != nil {
+		return m, nil
+	}
+	m, err := backup.Read(ctx, at, id)
+	if err != nil {
+		return nil, err
+	}
+	m.Rules, m.Modules = "", nil
+	for i := range m.Tables {
+		m.Tables[i].Cut = nil
+		for j := range m.Tables[i].Shards {
+			m.Tables[i].Shards[j].Files = nil
+		}
+	}
+	k.memory.mu.Lock()
+	defer k.memory.mu.Unlock()
+	k.memory.manifests = remember(k.memory.manifests, saved{url: url, id: id}, m)
+	return m, nil
+}
+
+// Unprotected lists the tables whose archives have no backup to go on from. A table whose place
+// does not answer in time is left out; the lag of its archive tells of that.
+func (k *Scheduler) Unprotected(ctx context.Context) []plan.Unprotected {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	state := k.o.Group.State()
+	byPlace := map[string][]*catalog.Table{}
+	for _, t := range state.Tables() {
+		if url := t.Envs[setting.ArchiveChanges]; url != "" && t.Status == catalog.StatusAvailable {
+			byPlace[url] = append(byPlace[url], t)
+		}
+	}
+	var work sync.WaitGroup
+	var mu sync.Mutex
+	found := map[int32]plan.Unprotected{}
+	for url, tables := range byPlace {
+		work.Go(func() {
+			at, ids, err := k.ownBackups(ctx, state, url)
+			for _, t := range tables {
+				why := err
+				if why == nil {
+					why = k.protects(ctx, at, url, ids, t.Number)
+				}
+				if why != nil && !errors.Is(why, ctx.Err()) {
+					mu.Lock()
+					found[t.ID] = plan.Unprotected{Table: t.Name, Archive: url, Why: why.Error(), Foreign: errors.Is(why, errForeign)}
+					mu.Unlock()
+				}
+			}
+		})
+	}
+	work.Wait()
+	out := []plan.Unprotected{}
+	for _, t := range state.Tables() {
+		if u, ok := found[t.ID]; ok {
+			out = append(out, u)
+		}
+	}
+	return out
+}
+
+var errForeign = errors.New("the place belongs to another cluster")
+
+// ownBackups lists the backups in a place, and fails if this cluster cannot make any there.
+func (k *Scheduler) ownBackups(ctx context.Context, state *catalog.State, url string) (store.Store, []string, error) {
+	at, err := k.o.Stores.Open(url)
+	if err != nil {
+		return nil, nil, err
+	}
+	owner, err := backup.Owner(ctx, at)
+	if err != nil {
+		return nil, nil, err
+	}
+	if owner != "" && owner != k.owner(state) {
+		return nil, nil, fmt.Errorf("%w, %q", errForeign, owner)
+	}
+	ids, err := backup.IDs(ctx, at)
+	return at, ids, err
+}
+
+// protects returns nil if the archive of a table goes on from its newest backup among ids.
+func (k *Scheduler) protects(ctx context.Context, at store.Store, url string, ids []string, table int64) error {
+	for _, id := range slices.Backward(ids) {
+		m, err := k.manifest(ctx, at, url, id)
+		if err != nil {
+			return err
+		}
+		if t := m.Numbered(table); t != nil {
+			return k.goesOn(ctx, at, saved{url, id, table}, t)
+		}
+	}
+	return errors.New("no backup there has this table")
+}
+
+// goesOn checks the pages of an archive by their names. One that has too many for the time given is
+// also remembered as sound, so that the next call gets to the other tables.
+func (k *Scheduler) goesOn(ctx context.Context, at store.Store, s saved, t *backup.Table) error {
+	k.memory.mu.Lock()
+	checked := k.memory.sound[s]
+	k.memory.mu.Unlock()
+	if k.o.Now().Sub(checked) < soundFor || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	switch reach, err := t.Reach(ctx, at); {
+	case err != nil && ctx.Err() == nil:
+		return fmt.Errorf("backup %s: %w", s.id, err)
+	case reach.Gap != "":
+		return fmt.Errorf("backup %s: %s", s.id, reach.Gap)
+	}
+	k.memory.mu.Lock()
+	defer k.memory.mu.Unlock()
+	k.memory.sound = remember(k.memory.sound, s, k.o.Now())
+	return nil
+}
