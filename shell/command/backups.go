@@ -56,9 +56,22 @@ func backupVerbs() []verb {
 	}
 }
 
+// defaultPlan is the plan of backups that were given no --name.
+const defaultPlan = "once"
+
+// refuseEmpty refuses flags that were given without a value, as by a variable that is not set.
+func (c *verbRun) refuseEmpty(flags ...string) error {
+	for _, name := range flags {
+		if c.flags.Changed(name) && c.flagText(name) == "" {
+			return usagef("--" + name + " is empty: give it a value, or leave it out")
+		}
+	}
+	return nil
+}
+
 func backupFlags(f *pflag.FlagSet) {
 	f.String("to", "", "the place; with it all arguments are tables, or the word all")
-	f.String("name", "once", "name of the plan")
+	f.String("name", defaultPlan, "name of the plan")
 	f.String("every", "", "make one again and again, such as every 24h")
 	f.Int("keep", 0, "newest backups of the plan that stay; 0 = all")
 	f.BoolP("wait", "w", false, "wait until it is whole, showing how far it is")
@@ -89,6 +102,12 @@ func orDash[T int | int64](name string, n T) string {
 // runBackup registers a plan. An empty list of tables means all of them. With --wait it succeeds
 // only if the very backup that it started has succeeded.
 func runBackup(ctx context.Context, c *verbRun) error {
+	if err := c.refuseEmpty("to", "name", "every"); err != nil {
+		return err
+	}
+	if c.flagInt("keep") < 0 {
+		return usagef("--keep is negative: give the number of backups that stay, or 0 for all")
+	}
 	every := time.Duration(0)
 	if text := c.flagText("every"); text != "" {
 		var err error
@@ -100,10 +119,17 @@ func runBackup(ctx context.Context, c *verbRun) error {
 	if c.flags.Changed("to") {
 		to, tables = c.flagText("to"), c.texts(0)
 	}
-	if tables = strings.FieldsFunc(strings.Join(tables, ","), func(r rune) bool { return r == ',' }); slices.Equal(tables, []string{"all"}) {
+	named := len(tables) > 0
+	switch tables = strings.FieldsFunc(strings.Join(tables, ","), func(r rune) bool { return r == ',' }); {
+	case named && len(tables) == 0:
+		return usagef("the list of tables is empty: name some, or say all")
+	case slices.Equal(tables, []string{"all"}):
 		tables = nil
 	}
 	p := plan{act: fmt.Sprintf("copy %s to %s", cmp.Or(strings.Join(tables, ", "), "all tables"), to)}
+	if keep := c.flagInt("keep"); keep > 0 {
+		p.act += fmt.Sprintf(", and delete all but the newest %d backups of plan %s there, whatever tables they have", keep, quoted(name))
+	}
 	return c.changeFor(ctx, jobWait, p.fixed, func(ctx context.Context, a *admin.Admin) error {
 		args := append([]string{name, to, orDash("every", int64(every.Seconds())), orDash("keep", c.flagInt("keep"))}, tables...)
 		id, err := c.meta(ctx, "backup.create", args...)
@@ -197,6 +223,9 @@ func runListBackups(ctx context.Context, c *verbRun, a *admin.Admin) error {
 // runVerify reads the backup directly from its store. It needs no cluster, but this process must
 // have access to the store and to the encryption key.
 func runVerify(ctx context.Context, c *verbRun) error {
+	if err := c.refuseEmpty("backup"); err != nil {
+		return err
+	}
 	key, err := store.ReadKey(c.flagText("key_file"))
 	if err != nil {
 		return err

@@ -12,11 +12,11 @@ import (
 
 	backups "github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/ops/survey"
 )
 
 // restore is the state of one backup restore command. A restore always creates a new table and
-// never overwrites one. look picks the backup and has the meta servers check every table, and run
+// never overwrites one. look picks the backups and has the meta servers check every table, and run
 // then starts the restores. The replica servers fetch the files themselves.
 type restore struct {
 	*verbRun
@@ -24,14 +24,22 @@ type restore struct {
 	latest          bool  // as far as the archive goes
 	untilMS         int64 // 0 = the moment of the backup
 
-	id     string // of the backup; it and the tables are chosen by look
-	tables []string
-	// warnings are part of the plan, and are repeated by run because only a dry run shows that.
-	warnings []string
+	id string // of the backup, if the user has chosen one
+
+	// The rest is set by look.
+	all       []backups.Summary
+	place     backups.Place
+	picks     []pick
+	usersFrom string // the backup that has the users
+	// notes name what is left out, and short those of them that make the command fail in the end.
+	notes, short []string
 }
 
 func runRestore(ctx context.Context, c *verbRun) error {
-	r := &restore{verbRun: c, from: c.text(0), table: c.text(1), as: c.flagText("as"), latest: c.flagText("until") == "latest"}
+	r := &restore{verbRun: c, from: c.text(0), table: c.text(1), as: c.flagText("as"), latest: c.flagText("until") == "latest", id: c.flagText("backup")}
+	if err := c.refuseEmpty("backup", "as", "until"); err != nil {
+		return err
+	}
 	switch {
 	case r.table == "all" && r.as != "":
 		return usagef("--as names one table, not all")
@@ -47,61 +55,36 @@ func runRestore(ctx context.Context, c *verbRun) error {
 	return c.changeFor(ctx, jobWait, r.look, r.run)
 }
 
-func (r *restore) wants(t backups.TableSummary) bool { return r.table == "all" || t.Name == r.table }
-
-// choose returns the backup named by id, or else the newest that has the table and is not later
-// than --until. A damaged candidate is an error and is not skipped, so that older data is never
-// restored without the user's knowledge.
-func (r *restore) choose(all []backups.Summary, id string) (*backups.Summary, error) {
-	for _, b := range slices.Backward(all) {
-		if b.Trouble != "" {
-			b.Ended, _ = backups.Began(b.ID) // the zero time if that is not known either
-		}
-		switch {
-		case id != "" && b.ID != id, id == "" && r.untilMS > 0 && b.Ended.UnixMilli() > r.untilMS:
-		case b.Trouble != "":
-			return nil, fmt.Errorf("backup %s: %s; --backup names another one", b.ID, b.Trouble)
-		case slices.ContainsFunc(b.Tables, r.wants):
-			return &b, nil
-		}
-	}
-	what := "backup"
-	if id != "" {
-		what += " " + quoted(id)
-	} else if r.untilMS > 0 {
-		what += " from before " + momentText(r.untilMS)
-	}
-	if r.table != "all" {
-		what += " with table " + quoted(r.table)
-	}
-	return nil, usagef("there is no " + what + " in " + r.from + "; backup list shows them")
-}
-
 // momentText keeps the milliseconds, so that its result can be passed to --until.
 func momentText(unixMS int64) string { return time.UnixMilli(unixMS).UTC().Format(time.RFC3339Nano) }
 
-// look chooses the backup and checks all tables before the first is created, so that a foreseeable
+// look chooses the backups and checks all tables before the first is created, so that a foreseeable
 // failure does not leave half of them restored.
-func (r *restore) look(ctx context.Context, a *admin.Admin) (plan, error) {
-	all, err := r.session.cluster(a).Backups(ctx, r.from)
-	if err != nil {
-		return plan{}, err
+func (r *restore) look(ctx context.Context, a *admin.Admin) (p plan, err error) {
+	r.picks, r.notes, r.short = nil, nil, nil
+	if r.all, err = r.session.cluster(a).Backups(ctx, r.from); err != nil {
+		return p, err
 	}
-	b, err := r.choose(all, r.flagText("backup"))
-	if err != nil {
-		return plan{}, err
+	if err := r.readPlace(ctx, a); err != nil {
+		return p, err
 	}
-	r.id = b.ID
-	bytes := int64(0)
-	for _, t := range b.Tables {
-		if r.wants(t) {
-			r.tables, bytes = append(r.tables, t.Name), bytes+t.Bytes
+	choose := r.chooseOne
+	if r.table == "all" {
+		choose = r.chooseAll
+	}
+	if err := choose(); err != nil {
+		return p, err
+	}
+	details, err := r.preview(ctx, a)
+	if err != nil {
+		return p, err
+	}
+	if r.noteForeignPlace(); r.table == "all" {
+		if err := r.accountForTheRest(); err != nil {
+			return p, err
 		}
 	}
-	p := plan{act: fmt.Sprintf("make %s of backup %s", strings.Join(r.tables, ", "), r.id), radius: fmt.Sprintf("%d bytes for each replica", bytes)}
-	if r.as != "" {
-		p.act += " as " + quoted(r.as)
-	}
+	p = r.describe()
 	if r.flagOn("users") {
 		users, err := r.savedUsers(ctx, "look")
 		if err != nil {
@@ -110,43 +93,147 @@ func (r *restore) look(ctx context.Context, a *admin.Admin) (plan, error) {
 		p.act += ", and " + orNothing(users.Free)
 		p.radius += "; left as they are: " + orNothing(users.Taken)
 	}
-	notes, err := r.preview(ctx, a)
-	if p.radius += notes; r.untilMS > 0 {
+	if p.radius += "\n" + strings.Join(r.report(), "\n") + details; r.untilMS > 0 {
 		p.act += " as of " + momentText(r.untilMS)
 	}
-	return p, err
+	return p, nil
 }
 
-// preview tells of each table how far it is archived and when it lost records, a line for each,
-// and finds out what "latest" is.
-//
-// For several tables, "latest" is the earliest of their archives' ends, so that all are restored to
-// the same point in time.
-func (r *restore) preview(ctx context.Context, a *admin.Admin) (notes string, err error) {
-	var ends []int64
-	for _, table := range r.tables {
-		p, err := r.session.cluster(a).CheckRestore(ctx, r.arguments(table)...)
-		taken := "there is a table " + quoted(cmp.Or(r.as, table)) + " already: rename it, or restore --as another"
+// readPlace reads what has become of the tables since their backups. Servers of the first release
+// cannot tell, and a damaged record must not stand in the way of the backups themselves.
+func (r *restore) readPlace(ctx context.Context, a *admin.Admin) (err error) {
+	r.place, err = r.session.cluster(a).Place(ctx, r.from)
+	if _, refused := errors.AsType[*survey.Refusal](err); !refused {
+		return err
+	}
+	switch older := strings.Contains(err.Error(), "unknown command"); {
+	case !older && r.timed() && r.id == "":
+		return fmt.Errorf("%w; with --backup, tables are chosen by their names in that backup", err)
+	case !older || r.timed():
+		r.note("it is not known what happened to the tables after their backups: %v", err)
+	}
+	return nil
+}
+
+func (r *restore) describe() plan {
+	var names, ids []string
+	bytes := int64(0)
+	for _, p := range r.picks {
+		if names, bytes = append(names, p.Name), bytes+p.Bytes; !slices.Contains(ids, p.backup.ID) {
+			ids = append(ids, p.backup.ID)
+		}
+	}
+	p := plan{act: fmt.Sprintf("make %s of backup %s", strings.Join(names, ", "), strings.Join(ids, ", ")), radius: fmt.Sprintf("%d bytes for each replica", bytes)}
+	if r.as != "" {
+		p.act += " as " + quoted(r.as)
+	}
+	return p
+}
+
+// preview has each table checked and gives it its moment. Of all tables it leaves out those that
+// were dropped by then, and the older of two with one name. It returns lines that tell how far each
+// is archived and when it lost records.
+func (r *restore) preview(ctx context.Context, a *admin.Admin) (details string, _ error) {
+	picks := r.picks
+	r.picks = nil
+	for _, p := range picks {
+		dropped, err := r.check(ctx, a, &p)
+		taken := "there is a table " + quoted(p.name) + " already: rename it, or restore --as another"
 		switch {
 		case err != nil:
 			return "", err
-		case p.NameTaken && !r.flagOn("dry_run"):
+		case dropped:
+			r.note("table %s is not restored: it was dropped; backup restore %s %s --backup %s brings it back", p.name, r.from, p.Name, p.backup.ID)
+			continue
+		case slices.ContainsFunc(r.picks, func(other pick) bool { return other.name == p.name }):
+			r.note("the table %s of backup %s is not restored: a newer one has its name", p.Name, p.backup.ID)
+			continue
+		case p.preview.NameTaken && !r.flagOn("dry_run"):
 			return "", errors.New(taken)
-		case r.latest && (p.Gap != "" || p.UntilMS == 0):
-			return "", fmt.Errorf("%s; --dry-run without --until shows which moments there are", cmp.Or(p.Gap, "this backup has no changes to go on with"))
-		case p.NameTaken:
-			notes += "\nit would be refused, " + taken
+		case p.preview.NameTaken:
+			details += "\nit would be refused, " + taken
 		}
-		if p.Duplicated {
-			warning := "the duplications of " + table + " are not restored; dup add sets them up again"
-			r.warnings, notes = append(r.warnings, warning), notes+"\n"+warning
+		if err := r.account(&p); err != nil {
+			return "", err
 		}
-		ends, notes = append(ends, p.UntilMS), notes+describeReach(table, p.Reach)
+		r.picks, details = append(r.picks, p), details+describeReach(p.Name, p.preview.Reach)
 	}
-	if r.latest {
-		r.untilMS = slices.Min(ends)
+	if len(r.picks) == 0 {
+		return "", errors.New("there is no table to restore: " + strings.Join(r.notes, "; "))
 	}
-	return notes, nil
+	return details, nil
+}
+
+// check sets the moment and the preview of a table, unless it is one of all and was dropped by then.
+func (r *restore) check(ctx context.Context, a *admin.Admin, p *pick) (dropped bool, err error) {
+	p.untilMS = r.untilMS
+	if err = r.ask(ctx, a, p); err != nil && r.table == "all" && p.untilMS > 0 {
+		p.untilMS = 0 // the archive of a dropped table does not go that far
+		if r.ask(ctx, a, p) == nil && r.dropped(p) {
+			return true, nil
+		}
+	}
+	if err != nil || r.dropped(p) || !r.latest {
+		return err == nil && r.dropped(p), err
+	}
+	return false, r.reachLatest(ctx, a, p)
+}
+
+func (r *restore) ask(ctx context.Context, a *admin.Admin, p *pick) (err error) {
+	p.preview, err = r.session.cluster(a).CheckRestore(ctx, r.arguments(p)...)
+	return err
+}
+
+// dropped reports whether a restore of all tables to a moment leaves one out. The archive's time of
+// the drop comes first, since that is what --dry-run offers a moment before.
+func (r *restore) dropped(p *pick) bool {
+	if r.table != "all" || !r.timed() {
+		return false
+	}
+	known := r.place.Owner.Table(p.Number)
+	if p.preview.DroppedMS != 0 && (known == nil || known.Name() == "") {
+		return p.preview.DroppedMS <= r.asOf()
+	}
+	return known != nil && known.DroppedBy(r.asOf())
+}
+
+// reachLatest gives a table the end of its own archive as its moment. If that lies within its
+// backup, the archive goes on from the backup before; without one, the backup is the latest there is.
+func (r *restore) reachLatest(ctx context.Context, a *admin.Admin, p *pick) error {
+	switch {
+	case p.preview.Unarchived && r.table == "all":
+		r.note("table %s has no archive in %s, so its backup is the latest there is", p.name, r.from)
+		return nil
+	case p.preview.Gap != "" || p.preview.UntilMS == 0:
+		return fmt.Errorf("%s; --dry-run without --until shows which moments there are", cmp.Or(p.preview.Gap, "this backup has no changes to go on with"))
+	case p.preview.UntilMS < p.preview.SavedMS:
+		if !r.stepBack(ctx, a, p) {
+			return nil
+		}
+	}
+	if p.untilMS = p.preview.UntilMS; p.preview.Transactions { // which of them are left out depends on the moment
+		return r.ask(ctx, a, p)
+	}
+	return nil
+}
+
+// stepBack replaces p by the table's previous backup, if the archive leads from there to a moment
+// after p's backup began.
+func (r *restore) stepBack(ctx context.Context, a *admin.Admin, p *pick) bool {
+	began, err := backups.Began(p.backup.ID)
+	if err != nil || r.id != "" || p.preview.UntilMS < began.UnixMilli() {
+		return false
+	}
+	before := pick{name: p.name}
+	older := r.all[:slices.IndexFunc(r.all, func(b backups.Summary) bool { return b.ID == p.backup.ID })]
+	if before.savedTable, err = r.newest(older, "", numbered(p.Number)); err != nil || before.backup == nil {
+		return false
+	}
+	if r.ask(ctx, a, &before) != nil || before.preview.Gap != "" || before.preview.UntilMS < max(before.preview.SavedMS, p.preview.UntilMS) {
+		return false
+	}
+	*p = before
+	return true
 }
 
 // describeReach lists the end of a table's change archive and the mass deletions in it, each line
@@ -166,48 +253,47 @@ func describeReach(table string, r backups.Reach) (lines string) {
 
 // arguments are shared by the text commands backup.check and backup.restore, so that the check
 // covers the same request.
-func (r *restore) arguments(table string) []string {
-	return []string{r.from, r.id, table, cmp.Or(r.as, table), orDash("until", r.untilMS), orDash("replicas", r.flagInt("replica_count"))}
+func (r *restore) arguments(p *pick) []string {
+	return []string{r.from, p.backup.ID, p.Name, p.name, orDash("until", p.untilMS), orDash("replicas", r.flagInt("replica_count"))}
 }
 
 // run restores the tables in order and stops at the first error. Tables that were already restored
 // are kept.
 func (r *restore) run(ctx context.Context, a *admin.Admin) error {
-	for _, warning := range r.warnings {
-		r.say("%s", warning)
-	}
-	partly := func(started []string, err error) error {
+	var started []string
+	partly := func(err error) error {
 		if len(started) == 0 {
 			return err
 		}
 		return r.afterStart(err, "the restore stopped after "+strings.Join(started, ", "), "ls -s all and user list show what is missing")
 	}
-	for i, table := range r.tables {
-		if err := r.one(ctx, a, table); err != nil {
-			return partly(r.tables[:i], fmt.Errorf("table %s: %w", table, err))
+	for _, p := range r.picks {
+		if err := r.one(ctx, a, &p); err != nil {
+			return partly(fmt.Errorf("table %s: %w", p.Name, err))
 		}
+		started = append(started, p.name)
 	}
 	if r.flagOn("users") {
 		users, err := r.savedUsers(ctx, "add")
 		if err != nil {
-			return partly(r.tables, err)
+			return partly(err)
 		}
 		r.say("made: %s; left as they are: %s", orNothing(users.Free), orNothing(users.Taken))
 	}
 	if r.flagOn("wait") {
-		return r.done(render.Summary{Text: "restored"})
+		return r.finish("restored")
 	}
-	return r.done(render.Summary{Text: "job list shows how far it is"})
+	return r.finish("job list shows how far it is")
 }
 
 // one starts the restore of one table and, with --wait, waits for it. A restore that gets stuck is
 // abandoned. If the wait is merely interrupted, the restore continues on the servers.
-func (r *restore) one(ctx context.Context, a *admin.Admin, table string) error {
-	if _, err := r.meta(ctx, "backup.restore", r.arguments(table)...); err != nil {
+func (r *restore) one(ctx context.Context, a *admin.Admin, p *pick) error {
+	if _, err := r.meta(ctx, "backup.restore", r.arguments(p)...); err != nil {
 		return err
 	}
-	name := cmp.Or(r.as, table)
-	if r.say("table %s is being restored as %s", table, name); !r.flagOn("wait") {
+	name := p.name
+	if r.say("table %s is being restored as %s", p.Name, name); !r.flagOn("wait") {
 		return nil
 	}
 	switch err := r.waitFor(ctx, a, "restore", name); {
@@ -223,7 +309,7 @@ func (r *restore) one(ctx context.Context, a *admin.Admin, table string) error {
 // savedUsers divides the users and roles of the backup by whether their names are free in this
 // cluster. If do is "add" rather than "look", it also creates the free ones.
 func (r *restore) savedUsers(ctx context.Context, do string) (users backups.Users, err error) {
-	text, err := r.meta(ctx, "backup.users", r.from, r.id, do)
+	text, err := r.meta(ctx, "backup.users", r.from, r.usersFrom, do)
 	if err == nil {
 		err = json.Unmarshal([]byte(text), &users)
 	}

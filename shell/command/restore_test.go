@@ -52,10 +52,10 @@ func (s *testShell) hasBackup(previews ...string) {
 }
 
 func TestRestoreOfAllTables(t *testing.T) {
-	scenario(t, "latest is one moment for all", func(t *testing.T, s *testShell) {
+	scenario(t, "latest is each table's own", func(t *testing.T, s *testShell) {
 		s.hasBackup(`{"UntilMS":9000}`, `{"UntilMS":5000}`)
 		s.ok("backup restore file:x all --until latest -r 1")
-		require.Equal(t, []string{"file:x b1 a a until=5000 replicas=1", "file:x b1 b b until=5000 replicas=1"}, s.asked("backup.restore"))
+		require.Equal(t, []string{"file:x b1 a a until=9000 replicas=1", "file:x b1 b b until=5000 replicas=1"}, s.asked("backup.restore"))
 	})
 	for second, shows := range map[string]string{
 		`{"UntilMS":5000,"NameTaken":true}`: `"b" already`,
