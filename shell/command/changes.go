@@ -41,6 +41,7 @@ func changesFlags(f *pflag.FlagSet) {
 	f.Bool("follow", false, "go on until q or an interrupt, as it does anyway without --count")
 	f.Bool("copy", false, "begin with the records as they are")
 	f.IntP("count", "n", 0, "end after so many changes, with a cursor file at the end of their page; 0 = never")
+	natsFlags(f)
 }
 
 // followed is the content of a cursor file: a position in the feed, and the length that the output
@@ -165,11 +166,14 @@ func deliver(ctx context.Context, out sink, c *client.Change) error {
 // checkpoint. It is refused if it is shorter than that, or if it has content and the checkpoint is
 // for another file.
 func (c *verbRun) openSink(to string, from followed) (sink, error) {
+	if isNATS(to) {
+		return c.connectNATS(to)
+	}
+	if err := c.refuseNATSFlags(); err != nil {
+		return nil, err
+	}
 	if to == stream {
 		return &fileSink{out: bufio.NewWriter(c.session.Printer.Out)}, nil
-	}
-	if strings.HasPrefix(to, "nats://") {
-		return openNATS(to)
 	}
 	if info, err := os.Stat(to); err == nil && info.Size() > 0 && from.File != filepath.Base(to) {
 		return nil, fmt.Errorf("%s exists, and there is no cursor that goes with it", to)
