@@ -84,4 +84,3 @@ func TestOnlyThoseWhoAskGetMarks(t *testing.T) {
 	}
 	require.Equal(t, []feed.Step{feed.Locked, feed.Locked, feed.Committed, feed.RolledForward, feed.Locked}, steps)
 }
-
