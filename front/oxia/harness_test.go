@@ -50,7 +50,7 @@ func serve(t *testing.T, o gatetest.Options) *node {
 	o.Envs[setting.ModelName] = "ordered"
 	n := &node{Node: gatetest.Start(t, o), t: t, o: o, pool: rpc.NewPool(rpc.PoolOptions{})}
 	t.Cleanup(n.pool.Close)
-	n.Server = New(Options{Gate: n.Gate, Pool: n, Clock: n.Clock, Metas: []string{"meta"}, Self: "self:1", MaxBytes: 64 << 20, Log: obs.Discard()})
+	n.Server = New(Options{Gate: n.Gate, Pool: n, Clock: n.Clock, KnownMetas: func() []string { return []string{"meta"} }, Self: "self:1", MaxBytes: 64 << 20, Log: obs.Discard()})
 	mux := rpc.NewMux()
 	n.Register(mux)
 	port := n.Port(mux, n.Server)

@@ -65,9 +65,6 @@ func newRoutes(o Options) *routes {
 	r := &routes{pool: o.Pool, metas: o.KnownMetas, self: o.Self, tables: map[int32]*cached[namespace]{}}
 	r.local = func() []gate.Table { return o.Gate.Tables(setting.ModelOrdered) }
 	r.names.fetch = r.fetchNames
-	if r.metas == nil {
-		r.metas = func() []string { return o.Metas }
-	}
 	return r
 }
 

@@ -61,7 +61,7 @@ func (m *fakeMetas) Call(ctx context.Context, addr, name string, arg, result fra
 func withRoutes(t *testing.T, test func(*testing.T, *routes, *fakeMetas)) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &fakeMetas{tables: map[string]int32{"a": 1}, silent: map[string]bool{}}
-		r := newRoutes(Options{Pool: m, Metas: []string{"m1", "m2"}})
+		r := newRoutes(Options{Pool: m, KnownMetas: func() []string { return []string{"m1", "m2"} }})
 		r.local = func() []gate.Table { return nil }
 		test(t, r, m)
 		time.Sleep(time.Minute) // fetches end
@@ -171,13 +171,13 @@ func TestHostNamesArePreferredToNumbers(t *testing.T) {
 		{Pid: &base.Gpid{}, Primary: number, HpPrimary: name, Secondaries: []*base.RPCAddress{number, number}, HpSecondaries: []*base.HostPort{name}},
 		{Primary: number}, {Pid: &base.Gpid{PartitionIndex: 3}}, {Pid: &base.Gpid{PartitionIndex: -1}}, // these name no partition
 	}}}
-	n, err := newRoutes(Options{Pool: meta, Metas: []string{"m"}}).query("t")
+	n, err := newRoutes(Options{Pool: meta, KnownMetas: func() []string { return []string{"m"} }}).query("t")
 	require.NoError(t, err)
 	require.Equal(t, []string{"db:1", "10.0.0.1:1", ""}, n.leaders)
 	require.Equal(t, [][]string{{"db:1", "10.0.0.1:1"}, nil, nil}, n.others)
 
 	meta.config.Err = base.ErrorCodeOf(code.BusyCreating)
-	_, err = newRoutes(Options{Pool: meta, Metas: []string{"m"}}).query("t")
+	_, err = newRoutes(Options{Pool: meta, KnownMetas: func() []string { return []string{"m"} }}).query("t")
 	require.ErrorIs(t, err, errNoMeta, "clients would take errNoNamespace for final")
 }
 

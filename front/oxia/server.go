@@ -49,7 +49,6 @@ type Options struct {
 	Gate       *gate.Gate
 	Pool       Caller          // reaches other servers
 	Clock      Clock           // that of the cluster
-	Metas      []string        // used without KnownMetas
 	KnownMetas func() []string // addresses of the meta servers, which may change
 	Self       string          // address of this server, as clients are told
 	// MaxBytes bounds the memory of requests and answers.

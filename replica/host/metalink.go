@@ -33,11 +33,10 @@ type caller interface {
 // metaLink finds the leading meta server and exchanges SYNC with it. Used by one
 // goroutine, but for metas, failing and hearsay.
 type metaLink struct {
-	pool    caller
-	servers []string // configured meta servers
-	metas   *whereabouts.List
-	leader  string // last one that answered as leader, "" = unknown
-	clock   *clock.Clock
+	pool   caller
+	metas  *whereabouts.List
+	leader string // last one that answered as leader, "" = unknown
+	clock  *clock.Clock
 	// failing is when the calls began to fail that no meta server has answered since; nil while one
 	// does. Other goroutines read it.
 	failing atomic.Pointer[time.Time]
@@ -48,7 +47,7 @@ type metaLink struct {
 }
 
 func newMetaLink(o Options) metaLink {
-	return metaLink{pool: o.Pool, servers: o.Metas, metas: whereabouts.Open(o.Dir, o.Metas), clock: o.Clock}
+	return metaLink{pool: o.Pool, metas: whereabouts.Open(o.Dir, o.Metas), clock: o.Clock}
 }
 
 // sync asks the known leader first, then every other known server, following one
@@ -71,9 +70,9 @@ func (l *metaLink) sync(ctx context.Context, req *arion.SyncRequest) (*arion.Syn
 
 func (l *metaLink) order() []string {
 	if l.leader == "" {
-		return l.servers
+		return l.metas.Addresses()
 	}
-	others := slices.DeleteFunc(slices.Clone(l.servers), func(s string) bool { return s == l.leader })
+	others := slices.DeleteFunc(l.metas.Addresses(), func(s string) bool { return s == l.leader })
 	return append([]string{l.leader}, others...)
 }
 

@@ -108,6 +108,7 @@ func (h *Host) obey(resp *arion.SyncResponse) error {
 		h.mu.Unlock()
 	}
 	h.accept(resp)
+	h.learnMetas(resp)
 	h.converge() // requests may be waiting for the child of a split
 	h.keepCopy(resp)
 	return nil

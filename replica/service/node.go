@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/remotecmd"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/internal/whereabouts"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/host"
 )
@@ -27,6 +28,7 @@ const memberTimeout = 10 * time.Second
 func (s *Service) Register(m *rpc.Mux) {
 	m.Handle(frame.RPCArionPoke, s.poke)
 	m.Handle(frame.RPCArionStatus, s.status)
+	m.Handle(frame.RPCArionMetas, func(req *rpc.Request) { whereabouts.Serve(req, s.o.Guard, s.o.Host.Whereabouts) })
 	m.Handle(frame.RPCArionHoldings, s.holdings)
 	m.Handle(frame.RPCArionChangeMember, s.changeMember)
 	m.Handle(frame.RPCArionBackup, s.backup)
@@ -42,6 +44,13 @@ func (s *Service) Register(m *rpc.Mux) {
 
 // poke prompts the host to sync with the meta servers. The reply does not wait for the sync.
 func (s *Service) poke(req *rpc.Request) {
+	q := arion.NewPokeRequest()
+	if !req.DecodeOrFail(q) {
+		return
+	}
+	if q.ClusterID != nil {
+		s.o.Host.Invited(*q.ClusterID, q.Metas)
+	}
 	s.o.Host.Poke()
 	req.Reply(&arion.PokeResponse{Err: base.ErrorCodeOf(code.OK)})
 }
