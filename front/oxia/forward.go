@@ -44,16 +44,23 @@ func (s *service) forward(ctx context.Context, c *shardRequest, n namespace) err
 			return kv.ErrBusy
 		}
 	}
-	hop := gate.Hop{
-		Request: c.request, TableName: n.name, Slot: c.shard().slot(), Peer: c.peer, Write: &c.write, Key: c.key, Query: &c.lookup,
-		Narrows: c.request.Op == load.Scan, Fallback: s.assigned(n, c.shard()),
-	}
+	hop := c.hop(n)
+	hop.Fallback = s.assigned(n, c.shard())
 	return s.gate.Forward(ctx, &hop, func(ctx context.Context, leader string, parts auth.Parts) error {
 		if c.forwarded = true; c.request.Op.Write() {
 			return s.forwardUpdate(ctx, leader, hop.TableName, c)
 		}
 		return s.forwardRange(ctx, leader, hop.TableName, c, parts)
 	})
+}
+
+// hop describes the request to the gate of a server that does not carry it out.
+func (c *shardRequest) hop(n namespace) gate.Hop {
+	h := gate.Hop{Request: c.request, TableName: n.name, Slot: c.shard().slot(), Peer: c.peer, Write: &c.write, Key: c.key, Query: &c.lookup}
+	if h.Narrows = c.request.Op == load.Scan; h.Narrows {
+		h.Query = &c.query
+	}
+	return h
 }
 
 // assigned is the leader of a shard as the meta servers told it last; "" for this server or none.

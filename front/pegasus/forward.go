@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/gate"
 )
 
@@ -96,6 +97,10 @@ func (c *recordRequest) forward(hop *gate.Hop, retry *gate.Retry) (reply payload
 		hop.Write, err = c.Write()
 	case hop.Op.Point():
 		hop.Key, err = c.Key()
+	default:
+		if q, malformed := c.Query(key.AllSlots); malformed == nil { // for the audit log; the leader judges it
+			hop.Query = q
+		}
 	}
 	if err != nil {
 		return nil, err

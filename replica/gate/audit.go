@@ -9,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/load"
 )
@@ -36,22 +37,45 @@ type access struct {
 	model                setting.Model
 	attempts             *Attempts
 	operands
+	more logrus.Fields // what else tells which records it is about
 }
 
 func (r *Request) access(peer, table string, o operands) access {
-	return access{r.Who, peer, r.Op.String(), table, r.Model, r.Attempts, o}
+	return access{r.Who, peer, r.Op.String(), table, r.Model, r.Attempts, o, nil}
 }
 
 // audit must run before the Caller is answered, because the keys alias its request.
 func (p *Pass) audit(refused error) {
 	switch t := p.table; {
 	case t == nil && errors.Is(refused, kv.ErrForbidden): // after other refusals it is forwarded, or sent anew
-		p.gate.AuditRefusal(p.Request, string(p.Named), refused)
+		if known := p.gate.host.Audited(p.Table, string(p.Named)); known.Audit.Covers(p.Op.Write()) {
+			p.decodeRefused(refused)
+			p.gate.audit(p.access(p.Who.Address(), known.Name, p.operands), outcomeOf(refused))
+		}
 	case t != nil && t.Settings.Audit.Covers(p.Op.Write()):
-		if refused != nil && p.write == nil && p.key == nil {
-			_ = p.takeOperands() // refused by its header; what cannot be decoded is logged without a key
+		if refused != nil {
+			p.decodeRefused(refused)
 		}
 		p.gate.audit(p.access(p.caller.Peer(), t.Name, p.operands), outcomeOf(refused))
+	}
+}
+
+// decodeRefused takes the operands of a request that was refused by its header. What cannot be decoded
+// is logged without a key. A query that will be tried elsewhere is left alone: a front may prepare to
+// run what it is asked for, and the attempt that ends the request is logged with its keys.
+func (p *Pass) decodeRefused(refused error) {
+	switch {
+	case p.write != nil || p.key != nil || p.query != nil:
+	case p.Op.Write() || p.Op.Point():
+		_ = p.takeOperands()
+	case !Elsewhere(refused) || p.table != nil && p.gate.guard.May(p.Who, 0, p.table.Name) != nil:
+		slots := p.slots
+		if !slots.Valid() {
+			slots = key.AllSlots
+		}
+		if q, err := p.caller.Query(slots); err == nil {
+			p.query = q
+		}
 	}
 }
 
@@ -66,7 +90,31 @@ func (g *Gate) auditHop(h *Hop, outcome string) {
 // AuditRefusal logs a request that a front turns away by the answer of Knows or AllowsSet. These
 // log nothing themselves, since they also filter lists. The name counts if r.Table is 0.
 func (g *Gate) AuditRefusal(r Request, table string, refused error) {
-	g.auditHop(&Hop{Request: r, TableName: table, Peer: r.Who.Address()}, refused.Error())
+	g.AuditRefusedHop(&Hop{Request: r, TableName: table, Peer: r.Who.Address()}, refused)
+}
+
+// AuditRefusedHop is AuditRefusal for a request that names keys.
+func (g *Gate) AuditRefusedHop(h *Hop, refused error) { g.auditHop(h, refused.Error()) }
+
+// auditDuplicate is Pass.audit for a page of a duplication. Every writer may send one, so its keys are
+// logged like those of a batch.
+func (g *Gate) auditDuplicate(tableID int32, who *auth.Caller, w *kv.Duplicate, refused error) {
+	if r := g.host.Route(tableID); r != nil && r.Table.Settings.Audit.Covers(true) {
+		a := access{who: who, peer: who.Address(), request: "duplicate", table: r.Table.Name, model: r.Table.Settings.Model}
+		a.write = w
+		g.audit(a, outcomeOf(refused))
+	}
+}
+
+// auditChanges is Pass.audit for a page of changes, which tells where it begins and ends.
+func (g *Gate) auditChanges(f *Follow, out *Changes, refused error) {
+	if r := g.host.Route(f.Table); r != nil && r.Table.Settings.Audit.Covers(false) {
+		more := logrus.Fields{"slot": f.Slot, "after_version": f.After.Version, "copy": f.Copy}
+		if refused == nil {
+			more["slots"], more["to_version"] = out.Slots.String(), out.At.Version
+		}
+		g.audit(access{who: f.Who, peer: f.Who.Address(), request: "changes", table: r.Table.Name, more: more}, outcomeOf(refused))
+	}
 }
 
 // auditPage is Pass.audit for a page of changes, which is read or written without a Pass. op says
@@ -110,6 +158,7 @@ func (g *Gate) audit(a access, outcome string) {
 	if len(keys) == 0 {
 		keys = []string{""}
 	}
+	log = log.WithFields(a.more).WithFields(a.reach(a.model))
 	for some := range slices.Chunk(keys, keysPerLine) {
 		line := logrus.Fields{
 			"component": "audit", "user": g.guard.Name(a.who), "remote": a.peer, "request": a.request,

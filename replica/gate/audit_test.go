@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
@@ -35,7 +36,7 @@ func fromPegasus(n *gatetest.Node, user string, partition int32, page []byte) er
 // Every reader may follow the changes, and every writer may send what looks like a duplication.
 func TestNoWayToTheRecordsAvoidsTheAuditLog(t *testing.T) {
 	n := node(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600"}})
-	writes := []string{"dan put a: done", "bob put a: not allowed", "ada put secret: not allowed", "dan duplicate : done", "ada duplicate : not allowed"}
+	writes := []string{"dan put a: done", "bob put a: not allowed", "ada put secret: not allowed", "dan duplicate a: done", "ada duplicate a: not allowed"}
 	reads := []string{"bob get a: done", "bob scan : done", "bob changes : done", "dan changes : not allowed"}
 	for level, want := range map[string][]string{"": nil, "writes": writes, "all": slices.Concat(writes, reads)} {
 		n.Set("audit", level)
@@ -116,5 +117,23 @@ func TestCallerWithoutAnyRightIsAuditedWhereTheTableIsNot(t *testing.T) {
 	byName := get("nobody", "a").but(func(p *probe) { p.Table, p.Named = 0, []byte(gatetest.TableName) })
 	require.ErrorIs(t, byName.at(t, n).err, kv.ErrForbidden)
 	require.Equal(t, gatetest.TableName, n.Log.LastEntry().Data["table"])
-	require.Equal(t, []string{"nobody put : not allowed", "nobody get : not allowed"}, n.AuditLines())
+	require.Equal(t, []string{"nobody put a: not allowed", "nobody get a: not allowed"}, n.AuditLines())
+}
+
+func TestRefusedQueriesAreAuditedWithTheirKeys(t *testing.T) {
+	n := node(t, gatetest.Options{Envs: map[string]string{"audit": "all"}})
+	for _, user := range []string{"dan", "stranger"} { // with the wrong right, and with none
+		q := &kv.Lookup{Keys: [][]byte{stored("secret")}}
+		require.Error(t, count(user).but(func(p *probe) { p.Op, p.query = load.BatchGet, q }).at(t, n).err)
+		require.Equal(t, []string{user + " batch_get secret: not allowed"}, n.AuditLines())
+	}
+}
+
+func TestScansAreAuditedWithTheirBounds(t *testing.T) {
+	n := node(t, gatetest.Options{Envs: map[string]string{"audit": "all"}})
+	q := &kv.Range{Span: kv.Span{Lower: stored("a"), Upper: key.StoredEnd}}
+	count("bob").but(func(p *probe) { p.query = q }).at(t, n)
+	line := n.Log.LastEntry().Data
+	require.Equal(t, "a", line["from"])
+	require.Equal(t, q.Slots().String(), line["slots"])
 }

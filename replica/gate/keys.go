@@ -2,6 +2,7 @@ package gate
 
 import (
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -33,11 +34,20 @@ func (o *operands) eachKey(m setting.Model, f func([]byte)) {
 	}
 	switch q := o.query.(type) {
 	case nil:
-		if o.write != nil {
+		if d, ok := o.write.(*kv.Duplicate); ok {
+			_ = d.Each(func(_ uint64, c *feed.Change) error { // a malformed page is refused
+				if c.Kind == feed.Put || c.Kind == feed.Remove {
+					stored(c.Key)
+				}
+				return nil
+			})
+		} else if o.write != nil {
 			named(kv.HashKeyOf(o.write))
 		} else {
 			stored(o.key)
 		}
+	case *kv.TxnGet:
+		stored(q.Key)
 	case *kv.Range:
 		named(q.HashKey)
 	case *kv.Lookup:

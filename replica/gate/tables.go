@@ -55,5 +55,11 @@ func (g *Gate) Tables(m setting.Model) []Table {
 	return out
 }
 
-// KeyOrder is that of the request's table. A Caller may ask in Write, Key and Query.
-func (p *Pass) KeyOrder() setting.KeyOrder { return p.table.Settings.KeyOrder }
+// KeyOrder is that of the request's table. A Caller may ask in Write, Key and Query. These are
+// also called to audit a refusal where the table has no replica; the order is then the default.
+func (p *Pass) KeyOrder() setting.KeyOrder {
+	if p.table == nil {
+		return setting.Hierarchical
+	}
+	return p.table.Settings.KeyOrder
+}
