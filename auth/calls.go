@@ -124,7 +124,8 @@ var commands = map[string]Rights{
 	"perf-counters": List, "perf-counters-by-substr": List, "perf-counters-by-prefix": List, "perf-counters-by-postfix": List,
 	"replica.query-compact": List, "replica.query-app-envs": List, "replica.rates": List, "replica.duplications": List, "replica.clock": List,
 	"event.list": List, "upgrade.status": List, "console.hides-contents": List, "replica.heat": List,
-	"node.list": List, "node.drain-status": List, "node.refused": List, "repair.status": List, "balance.plan": List,
+	"replica.compactions-waiting": List,
+	"node.list":                   List, "node.drain-status": List, "node.refused": List, "repair.status": List, "balance.plan": List,
 	"meta.list": List, "clock.list": List, "shard.list": List,
 	// Backups take records to places that the caller names, and bring them back under other names.
 	"backup.create": Control | Read, "backup.restore": Control | Read | Create,

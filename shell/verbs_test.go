@@ -99,6 +99,7 @@ var scenery = map[string]string{
 	"dup pause":    duplicated,
 	"dup resume":   duplicated,
 	"dup rm":       duplicated,
+	"dup move":     duplicated,
 	"dup switch":   duplicated,
 }
 
