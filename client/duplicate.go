@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,8 @@ type Duplicated struct {
 	Next    []byte    // of a part of a copy: the key to go on with, empty if it is done
 	// Restored says that the table was made from a backup.
 	Restored bool
+	// NowMS is the time of that cluster in Unix milliseconds, or 0 if it does not tell.
+	NowMS uint64
 }
 
 // ErrShardSplit: the shard no longer has all that a request is about.
@@ -53,6 +56,7 @@ func decodeDuplicated(c *pendingCall, body []byte) (Duplicated, error) {
 	switch refused := resp.Err.Code(); refused {
 	case code.OK:
 		return Duplicated{
+			NowMS: uint64(*cmp.Or(resp.NowMs, new(int64))),
 			Table: uint64(resp.Table), Slots: key.Slots{From: uint32(resp.FirstSlot), To: uint32(resp.EndSlot)},
 			History: uint64(resp.History), Known: uint64(resp.Known), Next: clone(resp.CopyNext), Restored: resp.Restored != nil && *resp.Restored,
 		}, nil

@@ -13057,6 +13057,7 @@ func (p *DuplicateRequest) String() string {
 //   - CopyNext
 //   - TakesMarks
 //   - Restored
+//   - NowMs
 type DuplicateResponse struct {
 	Err        *base.ErrorCode `thrift:"err,1" db:"err" json:"err"`
 	Hint       string          `thrift:"hint,2" db:"hint" json:"hint"`
@@ -13068,6 +13069,7 @@ type DuplicateResponse struct {
 	CopyNext   []byte          `thrift:"copy_next,8" db:"copy_next" json:"copy_next"`
 	TakesMarks *bool           `thrift:"takes_marks,9" db:"takes_marks" json:"takes_marks,omitempty"`
 	Restored   *bool           `thrift:"restored,10" db:"restored" json:"restored,omitempty"`
+	NowMs      *int64          `thrift:"now_ms,11" db:"now_ms" json:"now_ms,omitempty"`
 }
 
 func NewDuplicateResponse() *DuplicateResponse {
@@ -13105,6 +13107,10 @@ func (p *DuplicateResponse) IsSetTakesMarks() bool {
 
 func (p *DuplicateResponse) IsSetRestored() bool {
 	return p.Restored != nil
+}
+
+func (p *DuplicateResponse) IsSetNowMs() bool {
+	return p.NowMs != nil
 }
 
 func (p *DuplicateResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -13221,6 +13227,16 @@ func (p *DuplicateResponse) Read(ctx context.Context, iprot thrift.TProtocol) er
 					return err
 				}
 			}
+		case 11:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField11(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -13325,6 +13341,15 @@ func (p *DuplicateResponse) ReadField10(ctx context.Context, iprot thrift.TProto
 	return nil
 }
 
+func (p *DuplicateResponse) ReadField11(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 11: ", err)
+	} else {
+		p.NowMs = &v
+	}
+	return nil
+}
+
 func (p *DuplicateResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "duplicate_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -13358,6 +13383,9 @@ func (p *DuplicateResponse) Write(ctx context.Context, oprot thrift.TProtocol) e
 			return err
 		}
 		if err := p.writeField10(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField11(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -13499,6 +13527,21 @@ func (p *DuplicateResponse) writeField10(ctx context.Context, oprot thrift.TProt
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 10:restored: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *DuplicateResponse) writeField11(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetNowMs() {
+		if err := oprot.WriteFieldBegin(ctx, "now_ms", thrift.I64, 11); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 11:now_ms: ", p), err)
+		}
+		if err := oprot.WriteI64(ctx, int64(*p.NowMs)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.now_ms (11) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 11:now_ms: ", p), err)
 		}
 	}
 	return err

@@ -480,6 +480,7 @@ struct duplicate_response {
   8: binary copy_next            // of a part of a copy: where to go on with it; empty: it is done
   9: optional bool takes_marks   // the receiver reads the marks of transactions in changes
   10: optional bool restored     // the table was made from a backup
+  11: optional i64 now_ms        // the cluster's time, Unix milliseconds
 }
 
 // What follows is about a partition of an ordered table. Servers that do not lead it pass

@@ -193,6 +193,8 @@ func (o *op) apply(e command.Entry, outcomes []kv.Outcome) ([]kv.Outcome, error)
 		err = o.forget(e.Body)
 	case command.KindSent:
 		err = o.sent(e.Body)
+	case command.KindRestamp:
+		err = o.correctTimes(e.Body)
 	case command.KindLoad:
 		o.bulkLoad(e)
 	}

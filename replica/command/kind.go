@@ -32,11 +32,14 @@ const (
 	KindSent Kind = 8
 	// KindLoad ingests the staged files of a bulk load, or gives it up; the body is that of Load.AppendTo.
 	KindLoad Kind = 9
+	// KindRestamp gives records a new time of their last write; the body is that of Restamp.AppendTo.
+	// It needs release level 1.
+	KindRestamp Kind = 10
 )
 
 var kindNames = [...]string{
 	KindWrites: "writes", KindNoop: "noop", KindSplit: "split", KindSweep: "sweep", KindCompare: "compare", KindClockBack: "clock_back",
-	KindForget: "forget", KindSent: "sent", KindLoad: "load",
+	KindForget: "forget", KindSent: "sent", KindLoad: "load", KindRestamp: "restamp",
 }
 
 // String is the name for logs.

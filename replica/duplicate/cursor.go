@@ -35,6 +35,8 @@ type cursor struct {
 	// BeganMS is when the copy began, and Places are where it went.
 	BeganMS uint64        `json:",omitempty"`
 	Places  []remoteShard `json:",omitempty"`
+	// RestampedMS is the last time that was given to writes stamped far ahead, see ahead.go.
+	RestampedMS uint64 `json:",omitempty"`
 	// Former is the Table of the cursor that an Anew one has replaced.
 	Former uint64 `json:",omitempty"`
 	// Metas are the meta servers that the destination has named, and Given those of the setting at
@@ -44,7 +46,7 @@ type cursor struct {
 
 // anew returns the cursor with which a sender starts over; see begin.
 func (c *cursor) anew() cursor {
-	return cursor{Anew: true, At: c.At, Recovered: c.Recovered, Former: cmp.Or(c.Table, c.Former), Metas: c.Metas, Given: c.Given}
+	return cursor{Anew: true, At: c.At, Recovered: c.Recovered, RestampedMS: c.RestampedMS, Former: cmp.Or(c.Table, c.Former), Metas: c.Metas, Given: c.Given}
 }
 
 // remoteShard describes a shard of the destination as it was when the duplication began. Its children

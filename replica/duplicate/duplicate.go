@@ -24,6 +24,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -37,6 +38,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/apply"
+	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -47,6 +49,7 @@ type Source interface {
 	CopyPart(from []byte, maxBytes int) (shard.Part, error)
 	Sent(duplication uint64) ([]byte, error)
 	NoteSent(duplication uint64, cursor []byte, done func(error))
+	Restamp(r command.Restamp, done func(error))
 	Applied() <-chan struct{}
 	PushClock(done func(error))
 	ReadBarrier(done func(error))
@@ -88,6 +91,8 @@ type Runner struct {
 	now     func() time.Time
 	log     *logrus.Entry
 	connect func(ctx context.Context, d *setting.Duplication, learnt []string) (remote, error)
+
+	level atomic.Int32 // see SetReleaseLevel
 
 	done    sync.WaitGroup
 	mu      sync.Mutex
@@ -139,6 +144,9 @@ func (r *Runner) Tick(targets []Target) {
 		}
 	}
 }
+
+// SetReleaseLevel tells the release level of the cluster, which is taken for 0 until then.
+func (r *Runner) SetReleaseLevel(level int32) { r.level.Store(level) }
 
 // Close stops all senders and waits for them. The next leader resumes from the stored cursors.
 func (r *Runner) Close() {

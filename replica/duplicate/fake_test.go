@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -36,7 +37,10 @@ type world struct {
 	cursor    []byte
 	locked    bool
 	copies    int
-	slots     key.Slots
+	restamped int
+	// aheadMS is how far the shard's clock is ahead, and thereAheadMS that of the other cluster.
+	aheadMS, thereAheadMS uint64
+	slots                 key.Slots
 
 	deposed, refusesNotes bool
 
@@ -86,7 +90,7 @@ func stored(n int) []byte { return key.AppendStored(nil, []byte{byte(n)}, nil) }
 
 func (w *world) note(change func(*feed.Writer)) {
 	var f feed.Writer
-	f.Reset(nowMS())
+	f.Reset(nowMS() + w.aheadMS)
 	change(&f)
 	w.batches = append(w.batches, f.Bytes())
 }
@@ -150,6 +154,18 @@ func (w *world) NoteSent(_ uint64, cursor []byte, done func(error)) {
 	done(nil)
 }
 
+func (w *world) Restamp(r command.Restamp, done func(error)) {
+	defer w.lock()()
+	for _, k := range r.Keys {
+		w.note(func(f *feed.Writer) {
+			f.From(feed.Origin{Table: 7, Version: 1}, r.ToMS)
+			f.Put(k, []byte(w.records[string(k)]), 0, true)
+		})
+		w.restamped++
+	}
+	done(nil)
+}
+
 func (w *world) Unlocked() bool {
 	defer w.lock()()
 	return !w.locked
@@ -176,7 +192,7 @@ func (w *world) Slots() key.Slots {
 
 func (w *world) Duplicate(_ context.Context, slot uint16, _ uint64, d *kv.Duplicate) (client.Duplicated, error) {
 	defer w.lock()()
-	out := client.Duplicated{Table: w.number, History: w.history, Restored: w.restored, Slots: key.PartitionSlots(key.PartitionAt(slot, w.shards), w.shards)}
+	out := client.Duplicated{Table: w.number, History: w.history, Restored: w.restored, NowMS: nowMS() + w.thereAheadMS, Slots: key.PartitionSlots(key.PartitionAt(slot, w.shards), w.shards)}
 	if w.fail != nil {
 		if err := w.fail(slot); err != nil {
 			return out, err
@@ -187,6 +203,8 @@ func (w *world) Duplicate(_ context.Context, slot uint16, _ uint64, d *kv.Duplic
 		return out, nil
 	case !d.Valid():
 		return out, kv.ErrInvalid
+	case d.LatestMS() > out.NowMS+farAhead:
+		return out, client.ErrBusy
 	case !out.Slots.Holds(d.Slots):
 		return out, client.ErrShardSplit
 	}

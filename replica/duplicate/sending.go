@@ -113,10 +113,14 @@ func (s *sending) reach(e end) {
 
 // tell publishes the cursor and the result of the last step for Status and Known.
 func (s *sending) tell(err error) {
+	metas := s.learnt()
+	if now := s.runner.metasOf(&s.To); metas != nil && now != nil {
+		metas = now // without those that have gone since
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.at = s.cursor
-	if s.status.Metas = strings.Join(s.learnt(), ","); !s.To.ToPegasus() {
+	if s.status.Metas = strings.Join(metas, ","); !s.To.ToPegasus() {
 		s.status.Into = s.cursor.Table
 	}
 	if s.status.Error = ""; s.cursor.UntilMS > 0 {
@@ -236,7 +240,7 @@ func (s *sending) begin(ctx context.Context) error {
 		return err
 	}
 	next := cursor{Table: pegasusTable, At: now.At, BeganMS: now.UntilMS, UntilMS: now.UntilMS, Copying: !s.To.NoCopy || s.cursor.Anew}
-	next.Metas, next.Given = s.cursor.Metas, s.cursor.Given
+	next.Metas, next.Given, next.RestampedMS = s.cursor.Metas, s.cursor.Given, s.cursor.RestampedMS
 	earlier := s.cursor.At.History
 	next.Recovered = s.cursor.Recovered || earlier != 0 && earlier != now.At.History
 	if !s.To.ToPegasus() {
@@ -370,12 +374,22 @@ func (s *sending) send(ctx context.Context, page []byte, part *shard.Part) error
 	if err := s.ask(ctx); err != nil {
 		return err
 	}
+	wrongAfter, err := s.restampAhead(ctx, page, part != nil)
+	if err != nil {
+		return err
+	}
 	requests := s.requests(part)
 	own := s.Source.Slots()
 	if part != nil { // all that it has: what is not in it counts as deleted
 		own = key.AllSlots
 	}
-	err := eachLast(page, func(version uint64, c *feed.Change) error {
+	err = eachLast(page, func(version uint64, c *feed.Change) error {
+		if ofRecord(c) && c.TimeMS > wrongAfter {
+			if part == nil {
+				return nil // it comes again with its new time
+			}
+			c.TimeMS = s.cursor.BeganMS - 1 // so it does, but left out of a copy it would count as deleted
+		}
 		return s.route(ctx, requests, own, version, c, part != nil)
 	})
 	if err != nil {

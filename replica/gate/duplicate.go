@@ -28,6 +28,7 @@ type Duplicated struct {
 	Next  []byte // see kv.Outcome
 	// Restored says that the table was made from a backup.
 	Restored bool
+	NowMS    uint64 // by which times are judged, see maxAhead
 }
 
 // Duplicate applies changes of another cluster. It ignores the table's denial of writes, so that a
@@ -36,7 +37,7 @@ type Duplicated struct {
 func (g *Gate) Duplicate(who *auth.Caller, table int32, slot uint16, sender uint64, w *kv.Duplicate, done func(Duplicated, error)) {
 	g.duplicate(who, table, slot, sender, w, func(out Duplicated, err error) {
 		if w != nil {
-			g.auditPage(table, who, load.MultiPut, err)
+			g.auditDuplicate(table, who, w, err)
 		}
 		done(out, err)
 	})
@@ -56,7 +57,8 @@ func (g *Gate) duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 		return
 	}
 	out := Duplicated{Destination: r.Destination(), Known: g.host.Known(r, sender), Restored: r.Table().Settings.Source != setting.Source{}}
-	switch now := r.NowMS(); {
+	out.NowMS = r.NowMS()
+	switch now := out.NowMS; {
 	case w == nil:
 		done(out, nil)
 		return
@@ -67,7 +69,7 @@ func (g *Gate) duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 	case g.host.Disk().Full():
 		err = kv.ErrNoSpace
 	case w.LatestMS() > now+uint64(maxAhead.Milliseconds()):
-		err = fmt.Errorf("%w: the clock of the cluster that sends is ahead by %v, and more than %v is not taken; to wait no longer, mend the clock, write its records again, then dup rm and dup add", kv.ErrBusy, time.Duration(w.LatestMS()-now)*time.Millisecond, maxAhead)
+		err = fmt.Errorf("%w: the clock of the cluster that sends is ahead by %v, and more than %v is not taken; it goes on by itself once the clocks agree, or see docs/duplication.md", kv.ErrBusy, time.Duration(w.LatestMS()-now)*time.Millisecond, maxAhead)
 	default:
 		err = g.checkReleaseLevel(w)
 	}
@@ -97,7 +99,7 @@ func (g *Gate) DuplicateFromPegasus(who *auth.Caller, table, partition int32, pa
 	slot := uint16(route.Slots(partition).From)
 	r, _, err := g.leader(who, auth.Write, table, slot)
 	if err != nil {
-		g.auditPage(table, who, load.MultiPut, err)
+		g.auditDuplicate(table, who, &kv.Duplicate{Page: page}, err)
 		done(err)
 		return
 	}

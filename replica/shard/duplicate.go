@@ -83,6 +83,11 @@ func (p *Shard) NoteSent(duplication uint64, cursor []byte, done func(error)) {
 	p.propose(command.KindSent, command.Sent{Duplication: duplication, Cursor: cursor}.AppendTo(nil), done)
 }
 
+// Restamp corrects the times of writes through the raft log. The cluster must be at release level 1.
+func (p *Shard) Restamp(r command.Restamp, done func(error)) {
+	p.propose(command.KindRestamp, r.AppendTo(nil), done)
+}
+
 // Unlocked reports whether it is certain that no transaction holds a lock in the shard.
 func (p *Shard) Unlocked() bool {
 	h, err := p.Acquire()
