@@ -115,6 +115,9 @@ var Calls = map[string]Need{
 	frame.RPCArionMetaLife:     {ForNodes, 0},
 	frame.RPCArionClock:        {ForNodes, 0},
 	frame.RPCArionBackup:       {ForNodes, 0},
+	frame.RPCArionReadCursor:   {ForNodes, 0},
+	frame.RPCArionFindCursor:   {ForNodes, 0},
+	frame.RPCArionKeepCursors:  {ForNodes, 0},
 }
 
 // commands lists the remote commands that require something other than the default, Control on the

@@ -110,4 +110,7 @@ var All = map[string]Call{
 	frame.RPCArionMetaLife:     make2[arion.MetaLifeRequest, arion.MetaLifeResponse](),
 	frame.RPCArionMetas:        make2[arion.MetasRequest, arion.MetasResponse](),
 	frame.RPCArionClock:        make2[arion.ClockRequest, arion.ClockResponse](),
+	frame.RPCArionReadCursor:   make2[rrdb.ReadCursorRequest, rrdb.ReadCursorResponse](),
+	frame.RPCArionFindCursor:   make2[rrdb.FindCursorRequest, rrdb.ScanCursors](),
+	frame.RPCArionKeepCursors:  make2[rrdb.ScanCursors, rrdb.ScanCursors](),
 }

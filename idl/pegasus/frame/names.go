@@ -82,6 +82,9 @@ const (
 	RPCArionMetas        = "RPC_ARION_METAS"
 	RPCArionClock        = "RPC_ARION_CLOCK"
 	RPCArionBackup       = "RPC_ARION_BACKUP"
+	RPCArionReadCursor   = "RPC_ARION_READ_CURSOR"
+	RPCArionFindCursor   = "RPC_ARION_FIND_CURSOR"
+	RPCArionKeepCursors  = "RPC_ARION_KEEP_CURSORS"
 
 	// Calls of Arion's own clients.
 	RPCArionGet       = "RPC_ARION_GET"
@@ -116,7 +119,7 @@ var knownNames = func() map[string]string {
 		RPCCLICall, RPCQueryDiskInfo, RPCReplicaDiskMigrate, RPCDetectHotkey, RPCAddNewDisk, RPCQueryReplicaInfo,
 		RPCQueryAppInfo, RPCNegotiation, RPCArionSync, RPCArionPoke, RPCArionChangeMember, RPCArionStatus, RPCArionHoldings,
 		RPCArionMetaList, RPCArionMetaLife, RPCArionClock, RPCArionPing, RPCArionBackup, RPCArionGet, RPCArionScan, RPCArionTxn, RPCArionWipe, RPCArionChanges, RPCArionDuplicate,
-		RPCArionUpdate, RPCArionRange, RPCArionLogin, RPCArionMetas,
+		RPCArionUpdate, RPCArionRange, RPCArionLogin, RPCArionMetas, RPCArionReadCursor, RPCArionFindCursor, RPCArionKeepCursors,
 	} {
 		m[name] = name
 	}
