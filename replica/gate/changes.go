@@ -58,7 +58,7 @@ var errFeedDenied = fmt.Errorf("%w: the table denies reads, see its "+setting.De
 // done, which is no error. Only the leader answers, because another replica may be behind.
 func (g *Gate) Changes(ctx context.Context, f Follow) (Changes, error) {
 	out, err := g.awaitChanges(ctx, f)
-	g.auditPage(f.Table, f.Who, load.Scan, err)
+	g.auditChanges(&f, &out, err)
 	return out, err
 }
 

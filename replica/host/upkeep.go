@@ -52,6 +52,7 @@ func (h *Host) maintain(now time.Time) {
 	h.o.Compactions.Tick(all.compactions)
 	h.o.Sweeps.Tick(all.sweeps, now)
 	h.o.Archives.Tick(all.archives)
+	h.o.Duplicates.SetReleaseLevel(h.ReleaseLevel())
 	h.o.Duplicates.Tick(all.duplicates)
 	h.o.BulkLoads.Tick(all.loads)
 	h.o.Indexes.Tick(all.indexes)
