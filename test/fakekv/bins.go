@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/base64"
+	"encoding/binary"
 	"io"
 	"maps"
 	"slices"
@@ -56,7 +57,31 @@ var binsInfo = map[string]string{
 func (c *Cluster) binsAnswer(out []byte, m *aerospike.Message) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	digest := string(m.Fields.Get(aerospike.FieldDigest))
+	batch := m.Fields.Get(aerospike.FieldBatch)
+	if batch == nil {
+		return c.binsAnswerLocked(out, m, string(m.Fields.Get(aerospike.FieldDigest)))
+	}
+	for _, r := range BatchRows(batch) {
+		answer, _, _ := aerospike.ParseMessage(c.binsAnswerLocked(nil, &r.Message, string(r.Digest)))
+		answer.Timeout = r.Index
+		out = append(append(answer.AppendHeader(out), answer.Fields...), answer.Ops...)
+	}
+	return appendBins(out, aerospike.Message{Info3: aerospike.Info3Last}, nil, nil)
+}
+
+// BatchRows is the inverse of aerospike.Batch, for the content of its field.
+func BatchRows(field []byte) (rows []aerospike.Row) {
+	be := binary.BigEndian
+	for rest := field[5:]; len(rest) > 0; {
+		r := aerospike.Row{Index: be.Uint32(rest), Digest: rest[4:24]}
+		r.Info1, r.Info2, r.Info3, r.Info4, r.TTL = rest[25], rest[26], rest[27], rest[28], be.Uint32(rest[31:])
+		r.Fields, r.Ops, rest, _ = aerospike.ParseParts(rest[39:], be.Uint16(rest[35:]), be.Uint16(rest[37:]))
+		rows = append(rows, r)
+	}
+	return rows
+}
+
+func (c *Cluster) binsAnswerLocked(out []byte, m *aerospike.Message, digest string) []byte {
 	if digest == "" {
 		for _, digest := range slices.Sorted(maps.Keys(c.bins)) {
 			r, _ := row.Decode(c.bins[digest].Value)
