@@ -99,7 +99,7 @@ func TestFilesKeepBytes(t *testing.T) {
 			require.NoError(t, w.Write(x))
 		}
 		require.NoError(t, w.End())
-		in, err := transfer.NewReader(format, &file, transfer.Columns{})
+		in, err := transfer.NewReader(format, &file, transfer.Options{})
 		require.NoError(t, err)
 		for _, want := range records {
 			got, err := in.Next()
@@ -151,12 +151,12 @@ func FuzzReaders(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for _, format := range []transfer.Format{transfer.JSONL, transfer.CSV, transfer.Binary} {
-			in, err := transfer.NewReader(format, bytes.NewReader(b), transfer.Columns{})
+			in, err := transfer.NewReader(format, bytes.NewReader(b), transfer.Options{})
 			if err != nil {
 				continue
 			}
 			for range len(b) + 2 {
-				if _, err := in.Next(); err != nil && !strings.HasPrefix(err.Error(), "record ") {
+				if _, err := in.Next(); err != nil && !strings.HasPrefix(err.Error(), "line ") {
 					break
 				}
 			}

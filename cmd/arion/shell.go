@@ -247,7 +247,7 @@ func addVerbs(root *cobra.Command, s *shellFlags) (run func(words []string) erro
 		taken[c.Name()] = true
 	}
 	run = func(words []string) error {
-		words = s.take(words)
+		words = s.take(command.KeepImportFlag(words))
 		o, err := s.options()
 		if err != nil {
 			return err

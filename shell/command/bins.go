@@ -1,18 +1,13 @@
 package command
 
 import (
-	"bufio"
 	"context"
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"os"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/pflag"
 
@@ -21,6 +16,7 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/transfer"
 )
 
 // binVerbs work on tables of the model bins. They speak Aerospike's protocol, over a connection of
@@ -56,69 +52,14 @@ func binVerbs() []verb {
 			use:     "bins export <file>",
 			short:   "write the records of named values to a file, - for standard output, one a line as JSON",
 			example: "bins export /tmp/users.jsonl\nbins export - -q",
-			min:     1, max: 1, run: runBinsExport, related: []string{"bins import"},
+			min:     1, max: 1, flags: binsExportFlags, run: runBinsExport, related: []string{"bins import"},
 		}, {
 			use:     "bins import <file>",
-			short:   "write the records of a file of bins export, - for standard input, into the table",
-			example: "bins import /tmp/users.jsonl\nbins import /tmp/users.jsonl -o json",
-			min:     1, max: 1, run: runBinsImport, related: []string{"bins export"},
+			short:   "write the records of a file, - for standard input, into the table: CSV, JSON or a bins export",
+			example: "bins import /tmp/users.jsonl\nbins import people.csv --set users --key_column id",
+			min:     1, max: 1, flags: binsImportFlags, run: runBinsImport, related: []string{"bins export"},
 		},
 	}
-}
-
-// binLine is a line of bins export. The digest identifies the record; the key is known only if its
-// writer sent it. On import either will do, and the generation is ignored.
-type binLine struct {
-	Set        string                     `json:"set,omitempty"`
-	Key        json.RawMessage            `json:"key,omitempty"`
-	Digest     string                     `json:"digest"`
-	Generation uint16                     `json:"generation,omitempty"`
-	Expires    time.Time                  `json:"expires,omitzero"`
-	Bins       map[string]json.RawMessage `json:"bins"`
-}
-
-// lineOf converts a record to its JSON form. The first byte of a key is its type, which the
-// protocol calls a particle, so keys are encoded like the values of bins.
-func lineOf(r *client.BinRecord) binLine {
-	line := binLine{Set: r.Set, Digest: hex.EncodeToString(r.Digest), Generation: r.Generation, Expires: r.Expires.UTC(), Bins: map[string]json.RawMessage{}}
-	if len(r.Key) > 0 {
-		line.Key = bins.AppendJSON(nil, r.Key[0], r.Key[1:])
-	}
-	for _, b := range r.Bins {
-		line.Bins[b.Name] = bins.AppendJSON(nil, b.Particle, b.Value)
-	}
-	return line
-}
-
-// record is the inverse of lineOf. A digest in the line is taken as it is, and is not checked
-// against the set and key. Whoever edits those in a file has to remove the digest.
-func (l *binLine) record() (*client.BinRecord, error) {
-	r := &client.BinRecord{Set: l.Set, Expires: l.Expires}
-	if len(l.Key) > 0 {
-		particle, data, err := bins.ParseJSON(l.Key)
-		if err != nil {
-			return nil, err
-		}
-		r.Key = append([]byte{particle}, data...)
-	}
-	var err error
-	if r.Digest, err = hex.DecodeString(l.Digest); err != nil {
-		return nil, err
-	}
-	if len(r.Digest) == 0 && len(r.Key) > 0 {
-		r.Digest = client.BinDigest(r.Set, r.Key)
-	}
-	if len(r.Digest) != aerospike.DigestLen || len(l.Bins) == 0 {
-		return nil, errors.New("it needs bins, and a key or a digest of 40 hexadecimal digits")
-	}
-	for name, text := range l.Bins {
-		particle, data, err := bins.ParseJSON(text)
-		if err != nil {
-			return nil, fmt.Errorf("bin %s: %w", name, err)
-		}
-		r.Bins = append(r.Bins, bins.Op{Code: bins.OpWrite, Particle: particle, Name: name, Value: data})
-	}
-	return r, nil
 }
 
 // binKey returns the record named by the set and key arguments. The key is digest:HEX, int:N, or
@@ -187,7 +128,7 @@ func (c *verbRun) openBins() {
 }
 
 func (c *verbRun) binRow(r *client.BinRecord) error {
-	line := lineOf(r)
+	line := transfer.BinLineOf(r)
 	values, err := json.Marshal(line.Bins)
 	if err != nil {
 		return err
@@ -335,108 +276,4 @@ func runBinsScan(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	return c.done(render.Summary{})
-}
-
-// runBinsExport writes all sets as JSON lines. It never overwrites a file, so the one that it
-// removes after a failure is always its own.
-func runBinsExport(ctx context.Context, c *verbRun) error {
-	path, out := c.text(0), c.session.Printer.Out
-	if path != stream {
-		file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-		if err != nil {
-			return usagef(err.Error())
-		}
-		defer file.Close()
-		out = file
-	}
-	buffered := bufio.NewWriterSize(out, 1<<20)
-	encoder := json.NewEncoder(buffered)
-	encoder.SetEscapeHTML(false)
-	n := 0
-	err := c.scanBins(ctx, "", 0, func(r *client.BinRecord) error {
-		n++
-		return encoder.Encode(lineOf(r))
-	})
-	if err := errors.Join(err, buffered.Flush()); err != nil {
-		if path != stream {
-			_ = os.Remove(path) // a part would look like the whole, and cannot be resumed
-		}
-		return err
-	}
-	if path == stream {
-		c.say("%d records of %s exported", n, quoted(c.session.Table))
-		return nil
-	}
-	return c.done(render.Summary{
-		Text: fmt.Sprintf("%d records of %s exported to %s", n, quoted(c.session.Table), path), Fields: []render.Field{{Name: "records", Value: n}, {Name: "file", Value: path}},
-	})
-}
-
-// runBinsImport writes one record at a time and stops at the first bad one. It cannot be resumed,
-// but can be repeated, because each write replaces a whole record.
-func runBinsImport(ctx context.Context, c *verbRun) error {
-	path, in := c.text(0), c.session.Stdin
-	switch {
-	case path != stream:
-		file, err := os.Open(path)
-		if err != nil {
-			return usagef(err.Error())
-		}
-		defer file.Close()
-		in = file
-	case in == nil:
-		return usagef("standard input is the terminal or the script itself; give a file")
-	}
-	b, err := c.connectBins(ctx)
-	if err != nil {
-		return err
-	}
-	defer b.Close()
-	written, expired := 0, 0
-	for d := json.NewDecoder(bufio.NewReaderSize(in, 1<<20)); ; {
-		r, err := readBinLine(d)
-		if errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			return afterRecords(int64(written), fmt.Errorf("%s, record %d: %w", path, written+expired+1, err))
-		}
-		done, err := c.importBins(ctx, b, r)
-		if err != nil {
-			return afterRecords(int64(written), fmt.Errorf("%s, record %d: %w", path, written+expired+1, err))
-		}
-		if done {
-			written++
-		} else {
-			expired++
-		}
-	}
-	text := fmt.Sprintf("%d records imported into %s", written, quoted(c.session.Table))
-	if expired > 0 {
-		text += fmt.Sprintf(", %d had expired", expired)
-	}
-	return c.done(render.Summary{Text: text, Fields: []render.Field{{Name: "written", Value: written}, {Name: "expired", Value: expired}}})
-}
-
-func readBinLine(d *json.Decoder) (*client.BinRecord, error) {
-	var line binLine
-	d.DisallowUnknownFields() // a misspelt expires would make the record permanent
-	if err := d.Decode(&line); err != nil {
-		return nil, err
-	}
-	return line.record()
-}
-
-// importBins replaces a record and keeps its expiry time, but not its generation. It returns false,
-// without writing, if the record has less than a second to live.
-func (c *verbRun) importBins(ctx context.Context, b *client.Bins, r *client.BinRecord) (bool, error) {
-	w := client.BinWrite{Replace: true, TTL: -1}
-	if !r.Expires.IsZero() {
-		if w.TTL = time.Until(r.Expires); w.TTL < time.Second {
-			return false, nil
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, c.session.Timeout)
-	defer cancel()
-	_, err := b.Operate(ctx, r, r.Bins, w)
-	return true, err
 }

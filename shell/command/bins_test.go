@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -14,6 +15,9 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/test/fakekv"
 )
 
 func TestValuesOfBins(t *testing.T) {
@@ -86,13 +90,13 @@ func TestFilesOfBins(t *testing.T) {
 			bin.Code, bin.Name = bins.OpWrite, "x"
 			want := client.BinName("users", "ada")
 			want.Bins = []bins.Op{bin}
-			text, err := json.Marshal(lineOf(want))
+			text, err := json.Marshal(transfer.BinLineOf(want))
 			require.NoError(t, err)
-			var line binLine
-			require.NoError(t, json.Unmarshal(text, &line))
-			got, err := line.record()
+			in, err := transfer.NewReader(transfer.JSONL, bytes.NewReader(text), transfer.Options{Model: setting.ModelBins})
 			require.NoError(t, err)
-			require.Equal(t, want, got, "%s", text)
+			got, err := in.Next()
+			require.NoError(t, err)
+			require.Equal(t, want, got.Bins, "%s", text)
 		}
 	})
 	scenario(t, "what has expired stays away", func(t *testing.T, s *testShell) {
@@ -103,7 +107,7 @@ func TestFilesOfBins(t *testing.T) {
 	scenario(t, "a line that is no record is named", func(t *testing.T, s *testShell) {
 		for _, line := range []string{`{"key":`, `{"digest":"xyz","bins":{"n":1}}`, `{"bins":{"n":1}}`, `{"set":"users","key":"ada"}`} {
 			s.write("x", ada+line)
-			require.Regexp(t, "record 2.*1 records were done", s.ends(ExitFailed, "bins import x"))
+			require.Regexp(t, "(?s)1 records imported.*1 rejected.*line 2: ", s.ends(ExitFailed, "bins import x"))
 		}
 	})
 	scenario(t, "an export that failed leaves no file", func(t *testing.T, s *testShell) {
@@ -189,7 +193,7 @@ func TestImportedBinsReplaceTheirRecord(t *testing.T) {
 		server.replaceNodes(s)
 		for expires, ttl := range map[string]uint32{`null`: math.MaxUint32, `"2030-01-01T00:00:01Z"`: 1, `"2030-01-01T02:00:00+01:00"`: 3600} {
 			s.write("x", `{"key":"ada","generation":7,"bins":{"n":1},"expires":`+expires+`}`)
-			request := server.requestOf(s, "bins import x")
+			request := fakekv.BatchRows(server.requestOf(s, "bins import x").Fields.Get(aerospike.FieldBatch))[0]
 			require.Equal(t, ttl, request.TTL, expires)
 			require.NotZero(t, request.Info3&aerospike.Info3CreateOrReplace)
 			require.Zero(t, request.Info2&aerospike.Info2GenerationEqual)
@@ -219,14 +223,22 @@ func TestStatusOfARefusedWriteOfBins(t *testing.T) {
 	}
 }
 
-// Nothing is sent after the refusal, and an expired record does not count as written.
-func TestImportOfBinsStopsAtARefusedRecord(t *testing.T) {
+// A record that the table will never take is rejected with its line. A full disk stops the import.
+func TestImportOfBinsRejectsAndResumes(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
-		server := binServer{results: []uint8{aerospike.OK, aerospike.OutOfSpace}}
+		server := binServer{results: []uint8{aerospike.OK, aerospike.TooBig, aerospike.OutOfSpace}}
 		server.replaceNodes(s)
-		s.write("x", `{"key":0,"bins":{"n":1},"expires":"2020-01-01T00:00:00Z"}`+strings.Repeat(`{"key":1,"bins":{"n":1}}`, 3))
-		require.Contains(t, s.ends(ExitBusy, "bins import x"), "1 records were done")
+		const line = "bins import x.csv --key_column id -b 1"
+		s.write("x.csv", "id,n\na,1\nb,2\nc,3\nd,4\n")
+		resume := s.advisedFlags(ExitBusy, line)
 		requests, _ := server.received()
+		require.Len(t, requests, 3)
+		require.Contains(t, s.ends(ExitUsage, line+resume+" --set other"), "began as")
+
+		require.Contains(t, s.ends(ExitFailed, line+resume), `3 records imported into "temp", 1 rejected`)
+		requests, _ = server.received()
 		require.Len(t, requests, 2)
+		require.Regexp(t, `^{"bins":{"n":2},.*"key":"b","line":3}\n$`, s.read("x.csv.rejects"))
+		require.EqualValues(t, 1, s.object("bins import x.csv.rejects")["written"])
 	})
 }

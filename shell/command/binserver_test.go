@@ -13,6 +13,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/test/fakekv"
 )
 
 // binServer is a scripted server of Aerospike's protocol. The fake cluster stores bins, but ignores
@@ -77,10 +78,23 @@ func (b *binServer) answer(kind aerospike.Type, body []byte) []byte {
 	request, _, _ := aerospike.ParseMessage(body)
 	b.requests = append(b.requests, request)
 	reply := aerospike.Message{Info3: aerospike.Info3Last}
-	if len(b.results) > 0 {
-		reply.Result, b.results = b.results[0], b.results[1:]
+	batch := request.Fields.Get(aerospike.FieldBatch)
+	if batch == nil {
+		reply.Result = b.nextResultLocked()
+		return reply.AppendHeader(nil)
 	}
-	return reply.AppendHeader(nil)
+	var out []byte
+	for _, row := range fakekv.BatchRows(batch) {
+		out = (&aerospike.Message{Timeout: row.Index, Result: b.nextResultLocked()}).AppendHeader(out)
+	}
+	return reply.AppendHeader(out)
+}
+
+func (b *binServer) nextResultLocked() (result uint8) {
+	if len(b.results) > 0 {
+		result, b.results = b.results[0], b.results[1:]
+	}
+	return result
 }
 
 // received returns what has arrived since it was last called.

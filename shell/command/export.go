@@ -7,11 +7,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"strings"
 	"sync"
 
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/textfile"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
 )
@@ -32,16 +35,16 @@ func fileVerbs() []verb {
 }
 
 func exportFlags(f *pflag.FlagSet) {
-	f.StringP("format", "F", "", "jsonl, csv or binary; default: by the ending of the file")
+	f.StringP("format", "F", "", "jsonl, csv, tsv or binary; default: by the ending of the file")
 	tableFilterFlags(f)
 	walkFlags(f)
 	f.Bool("overwrite", false, "replace a file that exists")
 }
 
-// fileFormat is that of the flag, or else of the name.
-func (c *verbRun) fileFormat(name string) (transfer.Format, error) {
+// fileFormat is that of the flag, or else the fallback.
+func (c *verbRun) fileFormat(fallback transfer.Format) (transfer.Format, error) {
 	if !c.flags.Changed("format") {
-		return transfer.FormatOf(name), nil
+		return fallback, nil
 	}
 	f, err := transfer.ParseFormat(c.flagText("format"))
 	if err != nil {
@@ -56,9 +59,33 @@ type exporter struct {
 	mu   sync.Mutex
 	file *os.File // nil: to standard output
 	out  transfer.Writer
+	// packed is what out writes to. Each page is a compressed stream of its own, so that a resumed
+	// export can append to it.
+	packed *textfile.Compressor
 	// Bytes is the length of the file after the last complete page. A resumed export truncates the
 	// file to it, which removes what was written of a page that failed.
 	Bytes int64 `json:"bytes"`
+	// Form is the format and the compression of the file. Earlier releases did not note it, and wrote
+	// plain JSON under most endings.
+	Form string `json:"form,omitempty"`
+}
+
+// checkForm keeps a resumed export from appending another form to its file.
+func (e *exporter) checkForm(c *verbRun, format transfer.Format) error {
+	path := c.text(0)
+	form := string(format)
+	if ext := strings.ToLower(filepath.Ext(path)); ext != textfile.Ending(path) {
+		form += ext
+	}
+	if c.flags.Changed("resume") && e.Form == "" {
+		byEnding := map[string]transfer.Format{".csv": transfer.CSV, ".bin": transfer.Binary, ".arion": transfer.Binary}
+		earlier, _ := c.fileFormat(cmp.Or(byEnding[filepath.Ext(path)], transfer.JSONL)) // the caller has checked the flag
+		if string(earlier) != form {
+			return usagef("--resume: an earlier release began " + path + " as " + string(earlier) + ", which its ending no longer means; export it anew")
+		}
+	}
+	e.Form = form
+	return nil
 }
 
 // stream is the name of standard input or output.
@@ -68,7 +95,7 @@ const stream = "-"
 // does not destroy an earlier export under --overwrite.
 func runExport(ctx context.Context, c *verbRun) error {
 	path := c.text(0)
-	format, err := c.fileFormat(path)
+	format, err := c.fileFormat(transfer.FormatOf(path))
 	if err != nil {
 		return err
 	}
@@ -80,6 +107,9 @@ func runExport(ctx context.Context, c *verbRun) error {
 	e := &exporter{Bytes: -1} // so that a resume file without a length truncates nothing
 	w, err := c.newWalk(ctx, selected, e)
 	if err != nil {
+		return err
+	}
+	if err := e.checkForm(c, format); err != nil {
 		return err
 	}
 	if path == stream {
@@ -155,7 +185,10 @@ func reopenAt(path string, flag int, size int64) (*os.File, error) {
 // run writes the records of a walk. The header is flushed and its length noted before the first
 // page, because a resumed run does not write it again. Only a complete export gets an end mark.
 func (e *exporter) run(ctx context.Context, w *tableWalk, format transfer.Format, to io.Writer) (err error) {
-	if e.out, err = transfer.NewWriter(format, to, w.c.flags.Changed("resume")); err != nil {
+	if e.packed, err = textfile.NewCompressor(to, w.c.text(0)); err != nil {
+		return err
+	}
+	if e.out, err = transfer.NewWriter(format, e.packed, w.c.flags.Changed("resume")); err != nil {
 		return err
 	}
 	if err := e.page(ctx, nil); err != nil {
@@ -164,7 +197,7 @@ func (e *exporter) run(ctx context.Context, w *tableWalk, format transfer.Format
 	if err := w.run(ctx, e.page); err != nil {
 		return err
 	}
-	return e.out.End()
+	return errors.Join(e.out.End(), e.packed.Flush())
 }
 
 // page appends rows to the output. It flushes before it returns, so that the walk's cursor never
@@ -178,7 +211,7 @@ func (e *exporter) page(_ context.Context, rows []client.Row) error {
 			return err
 		}
 	}
-	if err := e.out.Flush(); err != nil || e.file == nil {
+	if err := errors.Join(e.out.Flush(), e.packed.Flush()); err != nil || e.file == nil {
 		return err
 	}
 	at, err := e.file.Seek(0, io.SeekCurrent)

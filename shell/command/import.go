@@ -7,34 +7,19 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"slices"
 	"time"
 
-	"github.com/spf13/pflag"
-
-	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-func importFlags(f *pflag.FlagSet) {
-	f.StringP("format", "F", "", "jsonl, csv or binary; default: by the ending of the file")
-	f.String("hash_key_column", "", "csv: column of the hash key; default hash_key")
-	f.String("sort_key_column", "", "csv: column of the sort key; default sort_key, empty when there is none")
-	f.String("value_column", "", "csv: column of the value; default value")
-	f.Bool("spread", false, "csv: make a record of each other column, with the column's name as sort key")
-	f.Bool("no_escapes", false, "csv: take cells as they stand; the default when columns are named")
-	f.Bool("escapes", false, "csv: undo \\xHH and hex:, as export writes them; the default otherwise")
-	f.IntP("max_batch_count", "b", 2000, "records of one step")
-	f.Float64("rate", 0, "most records a second; 0 = no limit")
-	f.Bool("no_ttl", false, "let the records live for ever")
-	f.String("rejects", "", "file for what cannot be read or is refused; default: FILE.rejects")
-	f.Int64("max_errors", 0, "give up after so many rejects; 0 = never")
-	f.String("resume", "", "file to go on from, as an interrupted run names it")
-}
-
-// importer writes the records of a file, one batch at a time. The next batch is read only when
-// every record of the last one has been written or rejected, so a single count says how far it is.
+// importer writes the records of a file to a table of any model, one batch at a time. The next batch
+// is read only when every record of the last one has been written or rejected, so a single count says
+// how far it is.
 //
 // A record that cannot be parsed, or that the table will never accept, is appended to the rejects
 // file. The import then continues, but ends with status 1. Any other error stops it and saves a
@@ -42,8 +27,11 @@ func importFlags(f *pflag.FlagSet) {
 // its record.
 type importer struct {
 	c           *verbRun
-	t           *client.Table
+	model       setting.Model
+	target      importTarget
 	in          transfer.Reader
+	ended       bool     // in has no more records
+	unreadable  bool     // in has failed
 	file        *os.File // nil: from standard input
 	rejects     *os.File
 	pace        pace
@@ -51,6 +39,9 @@ type importer struct {
 	state       importState
 	path        string // of the file to resume from
 	rejectsPath string
+	repeats     repeatCounter
+	warnings    []string // besides those of the reader
+	causes      []string // of the first rejects
 }
 
 // importState is the content of an import's resume file. The position is a count of records and not
@@ -67,14 +58,54 @@ type importState struct {
 	Expired  int64  `json:"expired"`
 }
 
+// importFormat rises when the records of a file are counted differently. Format 1 counted empty rows,
+// and no record for a column called expires.
+const importFormat = 2
+
 func runImport(ctx context.Context, c *verbRun) error {
-	m, err := c.openImport(ctx)
+	return c.importFile(ctx, setting.ModelRecords)
+}
+
+func runBinsImport(ctx context.Context, c *verbRun) error {
+	return c.importFile(ctx, setting.ModelBins)
+}
+
+func runOrderedImport(ctx context.Context, c *verbRun) error {
+	return c.importFile(ctx, setting.ModelOrdered)
+}
+
+func (c *verbRun) importFile(ctx context.Context, model setting.Model) error {
+	t, err := c.session.table(ctx)
 	if err != nil {
 		return err
 	}
+	if model == setting.ModelRecords || c.flagOn("dry_run") { // or each record would be rejected
+		if err := c.wrongModel(modelNames[model], c.session.modelOf(ctx, t.Name()), ExitFailed); err != nil {
+			return err
+		}
+	}
+	partitions, err := c.session.partitionsOf(ctx, t) // the table must exist, even if nothing is written
+	if err != nil {
+		return err
+	}
+	m := c.newImporter(model, t.Name())
 	defer m.close()
-	err = m.run(ctx)
+	if err := m.open(c.text(0)); err != nil {
+		return err
+	}
+	if c.flagOn("dry_run") {
+		return m.preview(ctx)
+	}
+	var release func() error
+	if m.target, release, err = c.importTarget(ctx, t, model, partitions); err != nil {
+		return err
+	}
+	defer func() { _ = release() }() // every write has been answered
+	if err = m.run(ctx); m.unreadable && m.state.Records == 0 {
+		m.path = "" // there is nothing to resume, and it would not help
+	}
 	if err := checkpoint(m.path, m.state, m.state.Records, err); err != nil {
+		c.printWarnings(m.allWarnings())
 		return err
 	}
 	s := m.state
@@ -84,41 +115,50 @@ func runImport(ctx context.Context, c *verbRun) error {
 	}
 	if s.Rejected > 0 {
 		text += fmt.Sprintf(", %d rejected: see %s", s.Rejected, m.rejectsPath)
-		c.exit = ExitFailed
 	}
-	return c.done(render.Summary{Text: text, Fields: []render.Field{
+	return m.finish(render.Summary{Text: text, Fields: []render.Field{
 		{Name: "written", Value: s.Written}, {Name: "expired", Value: s.Expired}, {Name: "rejected", Value: s.Rejected}}})
 }
 
-func (c *verbRun) openImport(ctx context.Context) (*importer, error) {
+func (c *verbRun) newImporter(model setting.Model, table string) *importer {
 	path := c.text(0)
-	format, err := c.fileFormat(path)
-	if err != nil {
-		return nil, err
-	}
-	t, err := c.session.table(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if err := c.wrongModel(modelRecords, c.session.modelOf(ctx, t.Name()), ExitFailed); err != nil {
-		return nil, err // or each record would be rejected
-	}
-	m := &importer{c: c, t: t, pace: c.pace(), bar: c.progress("records"), path: c.resumeFile(t.Name()), rejectsPath: path + ".rejects"}
+	m := &importer{c: c, model: model, pace: c.pace(), bar: c.progress("records"), path: c.resumeFile(table), rejectsPath: path + ".rejects"}
 	if path == stream {
 		m.path, m.rejectsPath = "", "stdin.rejects"
 	}
 	m.rejectsPath = cmp.Or(c.flagText("rejects"), m.rejectsPath)
-	m.state = importState{Format: walkFormat, File: path, Table: t.Name(), Scope: c.scope()}
-	if err := m.open(path, format); err != nil {
-		m.close()
-		return nil, err
+	m.state = importState{Format: importFormat, File: path, Table: table, Scope: c.scope()}
+	if c.flags.Changed("literal") {
+		m.warnings = append(m.warnings, "--literal is deprecated; say --no_escapes")
 	}
-	return m, nil
+	return m
 }
 
-// open opens the input and, with --resume, skips what is done. A CSV file whose columns have to be
-// named was not written by export, so by default its backslashes are not escapes.
-func (m *importer) open(path string, format transfer.Format) (err error) {
+// finish ends the result of an import that has read its whole file.
+func (m *importer) finish(s render.Summary) error {
+	if m.state.Rejected > 0 {
+		m.c.exit = ExitFailed
+	}
+	if m.state.Written+m.state.Rejected+m.state.Expired == 0 {
+		m.warnings = append(m.warnings, "the file has no records")
+	}
+	return m.c.doneWithWarnings(s, m.allWarnings())
+}
+
+func (m *importer) allWarnings() []string {
+	return slices.Concat(m.warnings, m.in.Warnings(), m.repeats.warnings(), m.causes)
+}
+
+// open opens the input and, with --resume, skips what is done.
+func (m *importer) open(path string) error {
+	options, err := m.c.readOptions(m.model)
+	if err != nil {
+		return err
+	}
+	format, err := m.c.fileFormat("")
+	if err != nil {
+		return err
+	}
 	in := m.c.session.Stdin
 	switch {
 	case path != stream:
@@ -127,20 +167,14 @@ func (m *importer) open(path string, format transfer.Format) (err error) {
 		}
 		in = m.file
 	case in == nil:
-		return usagef("standard input is the terminal or the script itself; say: arion import - < FILE")
+		return usagef("standard input is the terminal or the script itself; give a file, or say: arion " + m.c.verb + " - < FILE")
 	case m.c.flags.Changed("resume"):
 		return usagef("standard input cannot be gone on with; import a file to resume")
 	}
 	if isFileAt(in, m.rejectsPath) { // each reject would be read and rejected again, until the disk is full
 		return usagef("the rejects would be appended to the input; name another file with --rejects")
 	}
-	columns := transfer.Columns{
-		HashKey: m.c.flagText("hash_key_column"), SortKey: m.c.flagText("sort_key_column"),
-		Value: m.c.flagText("value_column"), Spread: m.c.flagOn("spread"),
-	}
-	foreign := columns.Spread || columns.HashKey+columns.SortKey+columns.Value != ""
-	columns.Literal = m.c.flagOn("no_escapes") || foreign && !m.c.flagOn("escapes")
-	if m.in, err = transfer.NewReader(format, in, columns); err != nil {
+	if m.in, err = transfer.NewReader(format, in, options); err != nil {
 		return usagef(path + ": " + err.Error())
 	}
 	if resume := m.c.flagText("resume"); resume != "" {
@@ -163,22 +197,25 @@ func (m *importer) skipDone(path string) error {
 	if err != nil {
 		return usagef("--resume: " + err.Error())
 	}
-	file := m.state.File
-	m.state = importState{} // what the file lacks must not pass for right
-	if err := json.Unmarshal(b, &m.state); err != nil || m.state.Format != walkFormat || m.state.File != file {
-		return usagef("--resume: " + path + " is of no import of " + file)
+	var saved importState
+	if err := json.Unmarshal(b, &saved); err != nil || saved.Format < 1 || saved.Format > importFormat || saved.File != m.state.File {
+		return usagef("--resume: " + path + " is of no import of " + m.state.File)
 	}
-	if m.state.Table != m.t.Name() {
-		return usagef("--resume: that import went into table " + quoted(m.state.Table))
+	if saved.Table != m.state.Table {
+		return usagef("--resume: that import went into table " + quoted(saved.Table))
 	}
-	if err := m.c.checkScope(m.state.Scope); err != nil {
+	if err := m.c.checkScope(saved.Scope); err != nil {
 		return err
 	}
-	m.path = path
-	m.bar.done, m.bar.resumed = m.state.Records, m.state.Records
-	for range m.state.Records {
+	if m.path = path; saved.Format < importFormat {
+		m.warnings = append(m.warnings, "the resume file is of an earlier release, which counted records differently, so the whole file was imported again")
+		return nil
+	}
+	m.state = saved
+	m.bar.done, m.bar.resumed = saved.Records, saved.Records
+	for range saved.Records {
 		if _, err := m.in.Next(); err != nil && !errors.As(err, new(*transfer.Malformed)) {
-			return usagef("--resume: " + file + " is shorter than it was")
+			return usagef("--resume: " + saved.File + " is shorter than it was")
 		}
 	}
 	return nil
@@ -195,12 +232,11 @@ func (m *importer) run(ctx context.Context) error {
 	defer m.bar.end()
 	for {
 		before := m.state
-		end, err := m.step(ctx)
-		if err != nil {
+		if err := m.step(ctx); err != nil {
 			m.state = before // a resumed run reads the batch again, and counts it then
 			return err
 		}
-		if end {
+		if m.ended {
 			return nil
 		}
 		if most, _ := m.c.flags.GetInt64("max_errors"); most > 0 && m.state.Rejected >= most {
@@ -209,26 +245,25 @@ func (m *importer) run(ctx context.Context) error {
 	}
 }
 
-// step imports one batch, and reports whether the input has ended. After an error the counters
-// include a part of the batch, and the caller must reset them.
-func (m *importer) step(ctx context.Context) (end bool, err error) {
-	size := max(1, m.c.flagInt("max_batch_count"))
-	if err := sleep(ctx, m.pace.wait(size)); err != nil { // first: reading turns expiries into TTLs
-		return false, err
+func (m *importer) batchSize() int { return max(1, m.c.flagInt("max_batch_count")) }
+
+// step imports one batch. After an error the counters include a part of the batch, and the caller must
+// reset them.
+func (m *importer) step(ctx context.Context) error {
+	if err := sleep(ctx, m.pace.wait(0)); err != nil { // first: a TTL counts from the time of reading
+		return err
 	}
-	now := time.Now() // before reading, or a ttl_seconds of 1 would be rounded down to nothing
-	rows, read, err := m.read(size)
+	batch, read, err := m.read(m.batchSize())
 	if err != nil {
-		return false, err
+		return err
 	}
-	batch, expired := unexpired(rows, now)
-	m.state.Expired += int64(expired)
+	m.pace.wait(read)
 	if err := m.write(ctx, batch); err != nil {
-		return false, err
+		return err
 	}
 	m.state.Records += int64(read)
 	m.show(read)
-	return read < size, nil
+	return nil
 }
 
 // show updates the progress by the fraction of the file that has been read.
@@ -238,93 +273,66 @@ func (m *importer) show(read int) {
 		return
 	}
 	info, err := m.file.Stat()
-	if err == nil && info.Size() > 0 {
-		m.bar.setPart(min(0.99, float64(m.in.Offset())/float64(info.Size())))
+	if at, seekErr := m.file.Seek(0, io.SeekCurrent); cmp.Or(err, seekErr) == nil && info.Size() > 0 {
+		m.bar.setPart(min(0.99, float64(at)/float64(info.Size())))
 	}
 }
 
-// read consumes up to size records of the input, and returns those that are well formed. The
-// others go to the rejects file, but count in read, as they will when a resumed run skips them.
-func (m *importer) read(size int) (rows []client.Row, read int, err error) {
+// read consumes up to size records of the input, and returns those that are well formed and alive.
+// The others count in read too, as they will when a resumed run skips them.
+func (m *importer) read(size int) (batch *importBatch, read int, err error) {
+	batch = &importBatch{}
+	now := time.Now() // before reading, or a TTL of one second could have expired
 	noTTL := m.c.flagOn("no_ttl")
-	for ; read < size; read++ {
+	for ; read < size && batch.bytes < importBatchBytes; read++ {
 		r, err := m.in.Next()
 		if noTTL {
 			r.Expires = time.Time{}
 		}
 		switch bad, malformed := errors.AsType[*transfer.Malformed](err); {
 		case errors.Is(err, io.EOF):
-			return rows, read, nil
+			m.ended = true
+			return batch, read, nil
 		case malformed:
-			err = m.reject(bad, map[string]any{"line": bad.Line, "text": bad.Text})
-		case err == nil:
-			rows = append(rows, client.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expires: r.Expires})
+			err = m.reject(bad, map[string]any{"text": bad.Text})
+		case err != nil:
+			m.unreadable, err = true, fmt.Errorf("%s: %w", m.state.File, err)
+		case hasExpired(r.Expires, now):
+			m.state.Expired++
+		default:
+			batch.add(r, m.in.Line())
+			m.repeats.see(r, m.in.Line())
 		}
 		if err != nil {
 			return nil, 0, err
 		}
 	}
-	return rows, read, nil
+	return batch, read, nil
 }
 
-// write sends a batch. A record that is invalid or too large goes to the rejects file, and any
-// other failure ends the import.
-//
-// The requests of a batch are concurrent. If the input has a key twice, either value may remain.
-func (m *importer) write(ctx context.Context, batch []client.Row) error {
-	call, cancel := context.WithTimeout(ctx, m.c.session.Timeout)
-	defer cancel()
-	errs, err := m.t.SetRows(call, batch)
-	if err == nil {
-		m.state.Written += int64(len(batch))
-		return nil
-	}
-	if len(errs) != len(batch) || client.IsUnknownOutcome(err) {
+// write sends a batch. A record that is invalid or too large goes to the rejects file, and any other
+// failure ends the import. Of several records with one key, the last that the table takes remains.
+func (m *importer) write(ctx context.Context, batch *importBatch) error {
+	last, replaced := batch.splitRepeats()
+	refused, err := m.target(ctx, last.records)
+	if err != nil {
 		return err
 	}
-	for i, e := range errs {
-		switch {
-		case e == nil:
-			m.state.Written++
-		case errors.Is(e, client.ErrTooLarge) && len(batch) > 1: // perhaps only together with others of its hash key
-			if err := m.write(ctx, batch[i:i+1]); err != nil {
+	m.state.Written += int64(len(batch.records) - len(refused))
+	for _, i := range slices.Sorted(maps.Keys(refused)) {
+		members, err := membersOf(last.records[i])
+		if err != nil {
+			return err
+		}
+		if err := m.reject(&transfer.Malformed{Line: last.lines[i], Cause: refused[i]}, members); err != nil {
+			return err
+		}
+		if earlier := replaced[i]; earlier != nil {
+			m.state.Written -= int64(len(earlier.records))
+			if err := m.write(ctx, earlier); err != nil {
 				return err
 			}
-		case errors.Is(e, client.ErrInvalidArgument) || errors.Is(e, client.ErrTooLarge):
-			if err := m.reject(e, refusedLine(batch[i])); err != nil {
-				return err
-			}
-		default:
-			return e
 		}
-	}
-	return nil
-}
-
-// refusedLine returns a record as the members of a JSONL line, so that it can be imported from the
-// rejects file once the cause is mended.
-func refusedLine(e client.Row) map[string]any {
-	line := map[string]any{"hash_key": render.JSONBytes(e.HashKey), "sort_key": render.JSONBytes(e.SortKey), "value": render.JSONBytes(e.Value)}
-	if !e.Expires.IsZero() {
-		line["expires"] = e.Expires.UTC().Format(time.RFC3339)
-	}
-	return line
-}
-
-// reject appends a line to the rejects file, with the cause as its member "error". The file is
-// created at the first reject and never truncated, so the rejects of a batch that is repeated
-// appear twice.
-func (m *importer) reject(cause error, line map[string]any) (err error) {
-	m.state.Rejected++
-	m.bar.add(0, 1)
-	if m.rejects == nil {
-		if m.rejects, err = os.OpenFile(m.rejectsPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600); err != nil {
-			return fmt.Errorf("rejects: %w", err)
-		}
-	}
-	line["error"] = cause.Error()
-	if err := json.NewEncoder(m.rejects).Encode(line); err != nil {
-		return fmt.Errorf("rejects: %w", err)
 	}
 	return nil
 }

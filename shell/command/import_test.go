@@ -55,6 +55,17 @@ func TestRejectsCanBeImportedLater(t *testing.T) {
 	require.InDelta(t, 3600, s.object("ttl k s")["ttl_seconds"], 600)
 }
 
+func TestLargeRejectKeepsItsValue(t *testing.T) {
+	s := newShell(t)
+	value := strings.Repeat("v", 100_000)
+	s.write("x.csv", "hash_key,value\nk,"+value)
+	refusing := s.refuse("PUT", "ERR_INVALID_DATA")
+	s.ends(ExitFailed, "import x.csv")
+	refusing.Remove()
+	s.ok("import x.csv.rejects")
+	require.Equal(t, value, s.ok("get k '' -o raw"))
+}
+
 func TestImportGivesUp(t *testing.T) {
 	s := newShell(t)
 	s.write("x.csv", "hash_key,value\n"+strings.Repeat("bad\n", 3)+"k,v\n")
@@ -74,7 +85,8 @@ func TestImportOfForeignFiles(t *testing.T) {
 	scenario(t, "backslashes are escapes only in our own", func(t *testing.T, s *testShell) {
 		s.write("x.txt", "hash_key,value\nk,C:\\new\n")
 		for flags, want := range map[string]string{
-			"": "C:\new", "--no_escapes": `C:\new`, "--value_column value": `C:\new`, "--value_column value --escapes": "C:\new",
+			"": `C:\new`, "--escapes": "C:\new", "--no_escapes": `C:\new`, "--literal": `C:\new`,
+			"--value_column value": `C:\new`, "--value_column value --escapes": "C:\new",
 		} {
 			s.ok("import x.txt -F csv " + flags)
 			require.Equal(t, want, s.ok("get k '' -o raw"), flags)
@@ -236,7 +248,7 @@ func TestImportWithEveryBatchSize(t *testing.T) {
 		const expired = "x,v,2020-01-01T00:00:00Z\n"
 		s.write("x.csv", "hash_key,value,expires\nbad\n"+expired+"a,v,\n"+expired+"bad\nb,v,\n")
 		for size := range 8 {
-			require.Equal(t, "2\t2\t2", s.ends(ExitFailed, fmt.Sprint("import x.csv -o raw -b ", size)))
+			require.Equal(t, "2\t2\t2\nwarning: rejected line 2: it has 1 cells, the header has 3", s.ends(ExitFailed, fmt.Sprint("import x.csv -o raw -b ", size)))
 			require.Equal(t, "a b", s.cells("hash_key", "scan --sort hash_key"))
 			s.ok("batch_del a '' b ''")
 		}

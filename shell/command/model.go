@@ -50,8 +50,8 @@ var modelNames = map[setting.Model]string{setting.ModelRecords: modelRecords, se
 // modelAdvice names the commands that work on a table of each model.
 var modelAdvice = map[string]string{
 	modelRecords: "get <hash_key> <sort_key>, set, del, scan or export; create <table> --model bins makes a table of bins",
-	modelOrdered: "get <key>, set, del, exist, scan or count_data",
-	modelBins:    "bins get <set> <key>, bins operate or bins scan; help bins lists them",
+	modelOrdered: "get <key>, set, del, exist, scan, count_data, import or export",
+	modelBins:    "bins get <set> <key>, bins operate, bins scan or bins import; help bins lists them",
 }
 
 // onModel marks verbs as working on tables of one model only. The mark is not checked before a

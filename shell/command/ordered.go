@@ -50,6 +50,12 @@ func orderedForms() []verb {
 				f.Int("limit", 0, "stop after so many records; 0 = all")
 				f.BoolP("no_value", "i", false, "show keys only")
 			},
+		}, {
+			use: "export <file>", short: "write the records and their index entries to a file, - for standard output: jsonl or csv",
+			example: "export /tmp/jobs.jsonl\nexport /tmp/jobs.csv.gz --overwrite", min: 1, max: 1, flags: orderedExportFlags, run: runOrderedExport,
+		}, {
+			use: "import <file>", short: "write the records of a file, - for standard input, into the table",
+			example: "import /tmp/jobs.jsonl\nimport people.csv --key_column id --document", min: 1, max: 1, flags: orderedImportFlags, run: runOrderedImport,
 		},
 	}
 }
@@ -139,6 +145,9 @@ func (c *verbRun) orderedRecords(alone int, line func(p *render.Printer, row []a
 		value := any(render.Bytes(r.Value))
 		if c.flagOn("no_value") {
 			value = nil
+		}
+		if c.session.Printer.Format == render.CSV { // as import reads it
+			r.Key = render.CSVField([]byte(r.Key))
 		}
 		return c.result.Row(r.Key, value, r.Version, r.Modifications, r.Written.UTC().Format(time.RFC3339Nano), r.Identity, r.Ephemeral)
 	}

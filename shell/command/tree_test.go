@@ -38,13 +38,14 @@ func TestSynopsisAgreesWithTheBounds(t *testing.T) {
 	}
 }
 
-// On the command line, package shell removes --literal before a verb sees it.
+// On the command line, package shell removes --literal before a verb sees it. KeepImportFlag makes
+// the one exception.
 func TestNoVerbHasAFlagNamedLiteral(t *testing.T) {
 	for _, name := range Names() {
 		v, _ := find(strings.Fields(name))
 		flags := pflag.NewFlagSet(name, pflag.ContinueOnError)
 		v.addFlags(flags)
-		assert.Nil(t, flags.Lookup("literal"), name)
+		assert.Equal(t, v.name() == "import", flags.Lookup("literal") != nil, name)
 	}
 }
 

@@ -77,7 +77,7 @@ func (c *verbRun) pace() pace {
 // resumeFile returns a new path for a resume file. Its random part keeps a later run from replacing
 // or removing the file, and other users of the directory from planting a link there.
 func (c *verbRun) resumeFile(table string) string {
-	return filepath.Join(os.TempDir(), fmt.Sprintf("arion-%s-%s-%.10s.resume", c.verb, table, rand.Text()))
+	return filepath.Join(os.TempDir(), fmt.Sprintf("arion-%s-%s-%.10s.resume", strings.ReplaceAll(c.verb, " ", "-"), table, rand.Text()))
 }
 
 // scopeFlags choose records, what is read of them, or where they go. A flag of that kind must be
@@ -96,7 +96,7 @@ func (c *verbRun) scope() string {
 	for _, text := range c.texts(0) {
 		words = append(words, asWord(text))
 	}
-	for _, name := range scopeFlags {
+	for _, name := range slices.Concat(scopeFlags, importScopeFlags) {
 		if c.flags.Changed(name) {
 			words = append(words, "--"+name+"="+asWord(c.flagText(name)))
 		}

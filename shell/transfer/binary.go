@@ -96,7 +96,9 @@ func newBinaryReader(r io.Reader) (*binaryReader, error) {
 	return b, nil
 }
 
-func (r *binaryReader) Offset() int64 { return r.offset }
+func (r *binaryReader) Line() int64 { return r.count }
+
+func (r *binaryReader) Warnings() []string { return nil }
 
 // ReadByte feeds the checksum and serves binary.ReadUvarint.
 func (r *binaryReader) ReadByte() (byte, error) {

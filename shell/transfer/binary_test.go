@@ -13,7 +13,7 @@ import (
 )
 
 func readAll(b []byte) (all []Record, err error) {
-	r, err := NewReader(Binary, bytes.NewReader(b), Columns{})
+	r, err := NewReader(Binary, bytes.NewReader(b), Options{})
 	for err == nil {
 		var record Record
 		if record, err = r.Next(); err == nil {
@@ -84,9 +84,8 @@ func TestResume(t *testing.T) {
 				}
 				require.NoError(t, w.Flush())
 			}
-			r, err := NewReader(f, &file, Columns{})
+			r, err := NewReader(f, &file, Options{})
 			require.NoError(t, err)
-			size := int64(file.Len())
 			for _, key := range []string{"a", "b"} {
 				record, err := r.Next()
 				require.NoError(t, err)
@@ -95,20 +94,19 @@ func TestResume(t *testing.T) {
 			}
 			_, err = r.Next()
 			require.True(t, errors.Is(err, io.EOF))
-			require.GreaterOrEqual(t, r.Offset(), size)
 		})
 	}
 }
 
 func TestFormats(t *testing.T) {
-	for name, want := range map[string]Format{"x.csv": CSV, "x.bin": Binary, "a/b.arion": Binary, "x.jsonl": JSONL, "x": JSONL, ".csv": JSONL, "csv": JSONL} {
+	for name, want := range map[string]Format{"x.csv": CSV, "x.bin": Binary, "a/b.arion": Binary, "x.jsonl": JSONL, "x": JSONL, "csv": JSONL, "X.CSV": CSV, "x.tsv.GZ": TSV, "x.bin.zst": Binary} {
 		require.Equal(t, want, FormatOf(name), name)
 	}
 	f, err := ParseFormat("csv")
 	require.NoError(t, err)
 	require.Equal(t, CSV, f)
-	_, err = ParseFormat("CSV")
-	require.ErrorContains(t, err, "known are jsonl, csv and binary")
+	_, err = ParseFormat("xml")
+	require.ErrorContains(t, err, "known are jsonl, json, csv, tsv and binary")
 }
 
 // The file stores "never" as 0, so a time at or before the epoch must not be written as that.

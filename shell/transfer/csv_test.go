@@ -22,19 +22,22 @@ func TestCSVRows(t *testing.T) {
 		values  []string
 		refused []int64
 	}{
-		"plain":               {"k,v\na,1\nb,2\n", []string{"1", "2"}, nil},
-		"no last line end":    {"k,v\r\na,1\r\nb,2", []string{"1", "2"}, nil},
-		"quoted line end":     {"k,v\na,\"1\n1\"\nb,2\n", []string{"1\n1", "2"}, nil},
-		"doubled quotes":      {"k,v\na,\"say \"\"hi\"\"\"\n", []string{`say "hi"`}, nil},
-		"blank lines":         {"k,v\n\na,1\n\nb,2\n\n", []string{"1", "2"}, nil},
-		"stray quote at end":  {"k,v\na,1\nb,2\"\nc,3\nd,4\n", []string{"1", "3", "4"}, []int64{3}},
-		"stray quote, opened": {"k,v\na,\"1\nb,2\nc,3\n", []string{"2", "3"}, []int64{2}},
-		"two stray quotes":    {"k,v\na,\"1\nb,2\nc,\"3\nd,4\n", []string{"2", "4"}, []int64{2, 4}},
-		"too few cells":       {"k,v\na\nb,2\n", []string{"2"}, []int64{2}},
-		"too many cells":      {"k,v\na,1,x\nb,2\n", []string{"2"}, []int64{2}},
+		"plain":                 {"k,v\na,1\nb,2\n", []string{"1", "2"}, nil},
+		"no last line end":      {"k,v\r\na,1\r\nb,2", []string{"1", "2"}, nil},
+		"quoted line end":       {"k,v\na,\"1\n1\"\nb,2\n", []string{"1\n1", "2"}, nil},
+		"doubled quotes":        {"k,v\na,\"say \"\"hi\"\"\"\n", []string{`say "hi"`}, nil},
+		"blank lines":           {"k,v\n\na,1\n\nb,2\n\n", []string{"1", "2"}, nil},
+		"stray quote at end":    {"k,v\na,1\nb,2\"\nc,3\nd,4\n", []string{"1", `2"`, "3", "4"}, nil},
+		"text behind a quote":   {"k,v\na,\"1\"x\nb,2\n", []string{"2"}, []int64{2}},
+		"line ends in a cell":   {"k,v\ra,\"1\r\n2\r3\"\rb\r", []string{"1\r\n2\r3"}, []int64{5}},
+		"a comma shifts a cell": {"k,v,\na,1,\nb,2,x\nc,3,,\n", []string{"1"}, []int64{3, 4}},
+		"stray quote, opened":   {"k,v\na,\"1\nb,2\nc,3\n", []string{"2", "3"}, []int64{2}},
+		"two stray quotes":      {"k,v\na,\"1\nb,2\nc,\"3\nd,4\n", []string{"2", "4"}, []int64{2, 4}},
+		"too few cells":         {"k,v\na\nb,2\n", []string{"2"}, []int64{2}},
+		"too many cells":        {"k,v\na,1,x\nb,2\n", []string{"2"}, []int64{2}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r, err := NewReader(CSV, strings.NewReader(tc.text), Columns{HashKey: "k", Value: "v", Literal: true})
+			r, err := NewReader(CSV, strings.NewReader(tc.text), Options{HashKey: "k", Value: "v", Literal: true})
 			require.NoError(t, err)
 			var values []string
 			var refused []int64
@@ -71,25 +74,25 @@ func TestCSVColumns(t *testing.T) {
 	expiring.Expires = at
 	for _, tc := range []struct {
 		name, text string
-		columns    Columns
+		columns    Options
 		want       []Record
 		refused    string // the file
 		malformed  string // the row
 	}{
 		{name: "as exported", text: "hash_key,sort_key,value,expires\na,s,1,2030-01-31T12:00:00Z\n", want: []Record{expiring}},
 		{name: "escapes", text: "hash_key,value\na,\\x01\n", want: []Record{record("a", "", "\x01")}},
-		{name: "escapes taken as they stand", text: "hash_key,value\na,\\x01\n", columns: Columns{Literal: true}, want: []Record{record("a", "", `\x01`)}},
-		{name: "others of any order", text: "\ufeffv,x,id\n1,2,a\n", columns: Columns{HashKey: "id", Value: "v"}, want: []Record{record("a", "", "1")}},
-		{name: "spread", text: "name,id,age\nann,a,7\n", columns: Columns{HashKey: "id", Spread: true}, want: []Record{record("a", "name", "ann"), record("a", "age", "7")}},
-		{name: "spread, with nothing to spread", text: "id\na\n", columns: Columns{HashKey: "id", Spread: true}, malformed: "it has no other column"},
-		{name: "spread, with a sort key", text: "hash_key,s,v\n", columns: Columns{SortKey: "s", Spread: true}, refused: "--spread"},
-		{name: "spread, with a value", text: "hash_key,s,v\n", columns: Columns{Value: "v", Spread: true}, refused: "--spread"},
-		{name: "a column that is not there", text: "id,value\na,1\n", columns: Columns{HashKey: "id", SortKey: "s"}, refused: `there is no column "s" among id, value`},
+		{name: "escapes taken as they stand", text: "hash_key,value\na,\\x01\n", columns: Options{Literal: true}, want: []Record{record("a", "", `\x01`)}},
+		{name: "others of any order", text: "\ufeffv,x,id\n1,2,a\n", columns: Options{HashKey: "id", Value: "v"}, want: []Record{record("a", "", "1")}},
+		{name: "spread", text: "name,id,age\nann,a,7\n", columns: Options{HashKey: "id", Spread: true}, want: []Record{record("a", "name", "ann"), record("a", "age", "7")}},
+		{name: "spread, with nothing to spread", text: "id\na\n", columns: Options{HashKey: "id", Spread: true}, refused: "no other column"},
+		{name: "spread, with a sort key", text: "hash_key,s,v\n", columns: Options{SortKey: "s", Spread: true}, refused: "--spread"},
+		{name: "spread, with a value", text: "hash_key,s,v\n", columns: Options{Value: "v", Spread: true}, refused: "--spread"},
+		{name: "a column that is not there", text: "id,value\na,1\n", columns: Options{HashKey: "id", SortKey: "s"}, refused: `there is no column "s" among "id", "value"`},
 		{name: "no value", text: "hash_key,v\na,1\n", refused: `there is no column "value"`},
 		{name: "no key", text: "hash_key,value\n,1\n", malformed: "it has no hash key"},
 		{name: "no time", text: "hash_key,value,expires\na,1,soon\n", malformed: "soon"},
-		{name: "no seconds", text: "hash_key,value,ttl_seconds\na,1,1h\n", malformed: "1h"},
-		{name: "an empty file", refused: "csv header"},
+		{name: "no seconds", text: "hash_key,value,ttl_seconds\na,1,1x\n", malformed: "1x"},
+		{name: "an empty file"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			r, err := NewReader(CSV, strings.NewReader(tc.text), tc.columns)
@@ -105,7 +108,7 @@ func TestCSVColumns(t *testing.T) {
 			}
 			_, err = r.Next()
 			if tc.malformed != "" {
-				require.ErrorContains(t, err, "record 2: ")
+				require.ErrorContains(t, err, "line 2: ")
 				require.ErrorContains(t, err, tc.malformed)
 				return
 			}
@@ -116,7 +119,7 @@ func TestCSVColumns(t *testing.T) {
 
 func TestSpreadRowIsTakenWholeOrNotAtAll(t *testing.T) {
 	const file = "hash_key,a,expires,ttl_seconds,b\nbad,1,,,\\q\ngood,1,2030-01-31T12:00:00Z,5,2\n"
-	r, err := NewReader(CSV, strings.NewReader(file), Columns{Spread: true})
+	r, err := NewReader(CSV, strings.NewReader(file), Options{Spread: true, Escapes: true, ExpiresColumn: "expires", TTLColumn: "ttl_seconds"})
 	require.NoError(t, err)
 	_, err = r.Next()
 	require.ErrorAs(t, err, new(*Malformed))
@@ -163,11 +166,14 @@ func TestRowsAsTheStandardLibraryWritesThem(t *testing.T) {
 		w := csv.NewWriter(&file)
 		w.UseCRLF = crlf
 		require.NoError(t, w.WriteAll(rows))
-		r, err := NewReader(CSV, &file, Columns{Literal: true})
+		r, err := NewReader(CSV, &file, Options{Literal: true})
 		require.NoError(t, err)
 		for _, want := range rows[1:] {
 			got, err := r.Next()
 			require.NoError(t, err)
+			if crlf { // the writer puts CRLF inside cells too, and the reader keeps it
+				want = strings.Split(strings.ReplaceAll(strings.Join(want, "|"), "\n", "\r\n"), "|")
+			}
 			require.Equal(t, want, []string{string(got.HashKey), string(got.SortKey), string(got.Value)})
 		}
 		_, err = r.Next()
@@ -181,7 +187,7 @@ func TestUndecodableCellRejectsItsRow(t *testing.T) {
 	const before = "hash_key,sort_key,value\n\nk,s,\"two\nlines\"\n"
 	for name, row := range map[string]string{"hash key": `\q,s,v`, "sort key": `k,hex:z,v`, "value": `k,s,v\`} {
 		t.Run(name, func(t *testing.T) {
-			r, err := NewReader(CSV, strings.NewReader(before+row+"\nnext,s,v"), Columns{})
+			r, err := NewReader(CSV, strings.NewReader(before+row+"\nnext,s,v"), Options{Escapes: true})
 			require.NoError(t, err)
 			_, err = r.Next()
 			require.NoError(t, err)

@@ -13,7 +13,7 @@ import (
 
 // firstOf reads the first record of a file that another program wrote.
 func firstOf(f Format, text string) (Record, error) {
-	r, err := NewReader(f, strings.NewReader(text), Columns{})
+	r, err := NewReader(f, strings.NewReader(text), Options{})
 	if err != nil {
 		return Record{}, err
 	}
@@ -31,7 +31,7 @@ func TestByteOrderMark(t *testing.T) {
 
 // encoding/json would put U+FFFD for the byte, and keys that differ would become one.
 func TestJSONInAnotherEncoding(t *testing.T) {
-	_, err := firstOf(JSONL, "{\"hash_key\":\"M\xfcller\",\"sort_key\":\"\",\"value\":\"\"}")
+	_, err := firstOf(JSONL, "{\"hash_key\":\"\xcc\xee\xf1\xea\xe2\xe0\",\"sort_key\":\"\",\"value\":\"\"}")
 	require.ErrorAs(t, err, new(*Malformed))
 	require.ErrorContains(t, err, "UTF-8")
 }
@@ -40,7 +40,7 @@ func TestReadErrorIsNeitherTheEndNorARejectedLine(t *testing.T) {
 	record := Record{HashKey: []byte("k"), Value: []byte("a value of some length")}
 	for _, f := range []Format{JSONL, CSV, Binary} {
 		file := exportOf(t, f, record, record)
-		r, err := NewReader(f, io.MultiReader(bytes.NewReader(file[:len(file)-15]), iotest.ErrReader(iotest.ErrTimeout)), Columns{})
+		r, err := NewReader(f, io.MultiReader(bytes.NewReader(file[:len(file)-15]), iotest.ErrReader(iotest.ErrTimeout)), Options{})
 		require.NoError(t, err)
 		_, err = r.Next()
 		require.NoError(t, err)
@@ -78,7 +78,7 @@ func TestReadErrorAtABoundary(t *testing.T) {
 		{"before a record", Binary, "ARIONEXP\x01\x00"},
 		{"behind the end mark", Binary, string(exportOf(t, Binary))},
 	} {
-		r, err := NewReader(tc.format, io.MultiReader(strings.NewReader(tc.before), iotest.ErrReader(iotest.ErrTimeout)), Columns{})
+		r, err := NewReader(tc.format, io.MultiReader(strings.NewReader(tc.before), iotest.ErrReader(iotest.ErrTimeout)), Options{})
 		require.NoError(t, err, tc.name)
 		_, err = r.Next()
 		require.Equal(t, iotest.ErrTimeout, err, tc.name)

@@ -21,16 +21,21 @@ func TestJSONLines(t *testing.T) {
 		{line: `{"error":"too large","partition":3,"hash_key":"h","sort_key":"s","value":"v","expires":null}`,
 			want: Record{HashKey: []byte("h"), SortKey: []byte("s"), Value: []byte("v")}},
 		{line: `{"hash_key":"z","sort_key":"s","valeu":"x"}`, refused: `it has no value; its fields are "hash_key", "sort_key", "valeu"`},
-		{line: `{"hash_key":"z","value":"x"}`, refused: "it has no sort_key"},
+		{line: `{"Hash_Key":7,"value":{"a": [1.0, "\u00e9"]}}`, want: Record{HashKey: []byte("7"), Value: []byte(`{"a":[1.0,"\u00e9"]}`)}},
+		{line: `{"hash_key":["z"],"value":"x"}`, refused: "hash_key: a key must be a string or a number"},
+		{line: `{"hash_key":"z","value":"x","value":"y"}`, refused: `the field "value" appears more than once`},
+		{line: `{"hash_key":"z","value":"x",}`, refused: "it is not valid JSON"},
+		{line: `{"hash_key":"z","value":"x"`, refused: "the object is not closed"},
 		{line: `{"hash_key":"z","sort_key":"s","value":"x","tll_seconds":9}`, refused: "tll_seconds: no field is called so"},
-		{line: `{"hash_key":"z","sort_key":"s","value":7}`, refused: "value: it is neither a string nor"},
-		{line: `{"hash_key":"z","sort_key":"s","value":null}`, refused: "value: it is neither a string nor"},
-		{line: `{"hash_key":"z","sort_key":"s","value":"x","ttl_seconds":"9"}`, refused: "ttl_seconds: it is no whole number of seconds"},
-		{line: `{"hash_key":"z","sort_key":"s","value":"x","expires":"soon"}`, refused: "expires: it is no time like"},
+		{line: `{"hash_key":"z","sort_key":"s","value":null}`, refused: "value: it is null"},
+		{line: `{"hash_key":"z","sort_key":"s","value":"x","ttl_seconds":"9x"}`, refused: `ttl_seconds: "9x" is no time to live`},
+		{line: `{"hash_key":"z","sort_key":"s","value":"x","expires":"soon"}`, refused: `expires: "soon" is no time like`},
+		{line: `{"hash_key":"z","value":{"utf8":"x","note":1}}`, refused: "value: an object with utf8 or b64 stands for bytes"},
+		{line: `{"hash_key":"z","value":{"utf8":null}}`, refused: "value: an object with utf8 or b64 stands for bytes"},
 		{line: `["z"]`, refused: "it is no JSON object"},
 		{line: `{}`, refused: "it has no hash_key; its fields are none"},
 	} {
-		r, err := NewReader(JSONL, strings.NewReader("\n"+tc.line), Columns{})
+		r, err := NewReader(JSONL, strings.NewReader("\n"+tc.line), Options{})
 		require.NoError(t, err)
 		got, err := r.Next()
 		if tc.refused == "" {

@@ -1,5 +1,9 @@
-// Package transfer writes records to files and reads them back: jsonl, csv and a
-// compact binary form.
+// Package transfer writes records to files and reads them back: JSON, CSV and a compact binary form.
+//
+// Reading a text file has three steps. Package textfile delivers its lines as UTF-8. A parser of CSV
+// (csvrows.go) or JSON (jsonrows.go) makes rows of named cells. A mapping for the table's model
+// (records.go, bins.go, ordered.go) makes records of each row. What a step leaves out or has to guess
+// becomes a warning, and a row that it cannot use becomes a *Malformed error.
 //
 // It also copies data from running Aerospike and Oxia clusters (aerospike.go, oxia.go) and defines
 // the JSON form of the change feed (changes.go). Flags, progress display and the storage of
@@ -7,17 +11,22 @@
 package transfer
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"time"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/kv/setting"
 )
 
-// Record is one record of a table.
+// Record is one record of a table. That of an ordered table has its key in HashKey.
 type Record struct {
 	HashKey, SortKey, Value []byte
 	Expires                 time.Time // zero = never
+
+	Bins    *client.BinRecord // only for the model bins, where it takes the place of keys and value
+	Ordered *OrderedParts     // only for the model ordered
 }
 
 // Format is the form of a file.
@@ -25,59 +34,51 @@ type Format string
 
 // The forms.
 const (
-	JSONL  Format = "jsonl"  // an object per line, as -o jsonl prints rows
+	JSONL  Format = "jsonl"  // an object per line, as -o jsonl prints rows; also read as an array
 	CSV    Format = "csv"    // a header, then a record per line
+	TSV    Format = "tsv"    // CSV that is written with tabs
 	Binary Format = "binary" // see binary.go
 )
 
+var formatsByEnding = map[string]Format{
+	".jsonl": JSONL, ".ndjson": JSONL, ".json": JSONL, ".csv": CSV, ".tsv": TSV, ".tab": TSV, ".bin": Binary, ".arion": Binary,
+}
+
 // ParseFormat reads the name of a form.
 func ParseFormat(text string) (Format, error) {
-	for _, f := range []Format{JSONL, CSV, Binary} {
-		if text == string(f) {
-			return f, nil
-		}
+	switch f := Format(strings.ToLower(text)); f {
+	case JSONL, CSV, TSV, Binary:
+		return f, nil
+	case "json":
+		return JSONL, nil
 	}
-	return "", fmt.Errorf("unknown file format %q; known are jsonl, csv and binary", text)
+	return "", fmt.Errorf("unknown file format %q; known are jsonl, json, csv, tsv and binary", text)
 }
 
 // FormatOf guesses the form from the name of a file; jsonl when it says nothing.
 func FormatOf(name string) Format {
-	for ending, f := range map[string]Format{".csv": CSV, ".bin": Binary, ".arion": Binary} {
-		if len(name) > len(ending) && strings.HasSuffix(name, ending) {
-			return f
-		}
+	if f, known := formatsByEnding[textfile.Ending(name)]; known {
+		return f
 	}
 	return JSONL
 }
 
-// Writer writes records through a buffer. After a successful Flush the output ends at a record
-// boundary, from where a new Writer can continue. It does not retain records, and neither syncs nor
-// closes the output.
-type Writer interface {
-	Write(Record) error
-	Flush() error
-	// End writes what closes the file; nothing may follow.
-	End() error
-}
+// The limits of text files. docs/import-export.md states them.
+const (
+	// maxCell is the largest value that any table takes.
+	maxCell = setting.LargestValue
+	// maxLine bounds a line or JSON document: the largest value with every byte as \u00XX, and its keys.
+	maxLine = 6*maxCell + 1<<20
+	// maxColumns admits the most bins that a record can have, and its key.
+	maxColumns = 32768
+	// maxDepth admits the 128 levels of a bin, each of which can take three levels of JSON.
+	maxDepth = 400
+)
 
-// NewWriter begins a file, or goes on with one when resume is set.
-func NewWriter(f Format, w io.Writer, resume bool) (Writer, error) {
-	switch f {
-	case CSV:
-		return newCSVWriter(w, resume)
-	case Binary:
-		return newBinaryWriter(w, resume)
-	}
-	return newJSONLWriter(w), nil
-}
-
-// Reader reads records, which the caller may keep. After a *Malformed error the next call continues
-// with the following record. io.EOF is the regular end, and any other error is final.
-type Reader interface {
-	Next() (Record, error)
-	// Offset is where the next record begins, in bytes.
-	Offset() int64
-}
+var (
+	errCellSize = fmt.Errorf("it is larger than the limit of %d MiB", maxCell>>20)
+	errColumns  = fmt.Errorf("it has more than the limit of %d columns", maxColumns)
+)
 
 // Malformed is a record that cannot be read.
 //
@@ -90,16 +91,12 @@ type Malformed struct {
 	Cause error
 }
 
-func (e *Malformed) Error() string { return fmt.Sprintf("record %d: %v", e.Line, e.Cause) }
+func malformed(line int64, text []byte, cause error) *Malformed {
+	const shown = 4096
+	return &Malformed{Line: line, Text: string(text[:min(len(text), shown)]), Cause: cause}
+}
+
+func (e *Malformed) Error() string { return fmt.Sprintf("line %d: %v", e.Line, e.Cause) }
 
 // Unwrap gives the cause.
 func (e *Malformed) Unwrap() error { return e.Cause }
-
-// errNoKey refuses rows without any key. A hash key alone may be empty.
-var errNoKey = errors.New("it has no hash key")
-
-// maxLine bounds a line of a text file: the largest value, every byte escaped.
-const maxLine = 300 << 20
-
-// shorten keeps the head of a line for messages.
-func shorten(text string) string { return text[:min(len(text), 4096)] }

@@ -42,7 +42,7 @@ func FuzzRoundTrip(f *testing.F) {
 			want.Expires = time.Unix(int64(expires), 0)
 		}
 		for _, format := range []Format{JSONL, CSV, Binary} {
-			r, err := NewReader(format, bytes.NewReader(exportOf(t, format, want)), Columns{})
+			r, err := NewReader(format, bytes.NewReader(exportOf(t, format, want)), Options{})
 			require.NoError(t, err)
 			got, err := r.Next()
 			require.NoError(t, err, format)
@@ -86,7 +86,7 @@ func TestRecordsStayValidWhileTheReaderAdvances(t *testing.T) {
 		want = append(want, Record{HashKey: []byte{byte(i)}, SortKey: []byte("s"), Value: bytes.Repeat([]byte{'a' + byte(i)}, size)})
 	}
 	for _, format := range []Format{JSONL, CSV, Binary} {
-		r, err := NewReader(format, bytes.NewReader(exportOf(t, format, want...)), Columns{})
+		r, err := NewReader(format, bytes.NewReader(exportOf(t, format, want...)), Options{})
 		require.NoError(t, err)
 		got := make([]Record, len(want))
 		for i := range got {
@@ -109,12 +109,15 @@ func TestFlushEndsAtARecordBoundary(t *testing.T) {
 			require.NoError(t, w.Flush())
 			ends = append(ends, file.Len())
 		}
-		r, err := NewReader(format, iotest.OneByteReader(&file), Columns{})
-		require.NoError(t, err)
-		for _, end := range ends {
-			_, err := r.Next()
+		for n, end := range ends {
+			r, err := NewReader(format, iotest.OneByteReader(bytes.NewReader(file.Bytes()[:end])), Options{})
 			require.NoError(t, err)
-			require.EqualValues(t, end, r.Offset(), format)
+			for range n + 1 {
+				_, err := r.Next()
+				require.NoError(t, err, format)
+			}
+			_, err = r.Next()
+			require.Contains(t, []error{io.EOF, errCut}, err, format)
 		}
 	}
 }
@@ -138,13 +141,12 @@ func FuzzReadersEnd(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		for format, head := range map[Format]string{JSONL: "", CSV: "hash_key,value\n", Binary: "ARIONEXP\x01\x00"} {
-			r, err := NewReader(format, strings.NewReader(head+text), Columns{})
+		for format, head := range map[Format]string{JSONL: " ", CSV: "hash_key,value\n", Binary: "ARIONEXP\x01\x00"} {
+			r, err := NewReader(format, strings.NewReader(head+text), Options{Encoding: "utf-8"})
 			require.NoError(t, err)
 			for n := 0; err == nil || errors.As(err, new(*Malformed)); n++ {
 				require.LessOrEqual(t, n, len(text), format)
 				_, err = r.Next()
-				require.LessOrEqual(t, r.Offset(), int64(len(head+text)), format)
 			}
 		}
 	})

@@ -1,0 +1,182 @@
+package command
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+func TestExpiryTimesSurviveRoundTrips(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		const file = "hash_key,sort_key,value,expires\nk,s,v,2040-05-06T07:08:09Z\n"
+		s.write("x.csv", file)
+		s.ok("import x.csv")
+		for _, name := range []string{"x.jsonl", "x.bin.zst", "x.tsv.gz", "x.csv"} {
+			time.Sleep(700 * time.Millisecond) // on the simulated clock
+			s.ok("export --overwrite " + name)
+			s.ok("del k s")
+			s.ok("import " + name)
+		}
+		require.Equal(t, file, s.read("x.csv"))
+	})
+}
+
+func TestCompressedExportCanBeResumed(t *testing.T) {
+	for file, magic := range map[string]string{"x.csv.gz": "\x1f\x8b", "x.bin.zst": "\x28\xb5"} {
+		scenario(t, file, func(t *testing.T, s *testShell) {
+			s.fill("k", 20, "v")
+			line := "export -l 1 " + file
+			s.failCallAfter("GET_SCANNER", 2)
+			resume := s.advisedFlags(ExitBusy, line)
+			path := strings.Fields(resume)[1]
+			state := s.read(path)
+			s.write(path, strings.Replace(state, `"form"`, `"other"`, 1))
+			require.Contains(t, s.ends(ExitUsage, line+resume), "an earlier release began")
+			s.write(path, state)
+			s.ok(line + resume)
+			require.Equal(t, magic, s.read(file)[:2])
+			s.ok("import --table other " + file)
+			require.Equal(t, s.records("temp"), s.records("other"))
+		})
+	}
+}
+
+func TestResumeFileOfAnEarlierReleaseSkipsNothing(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.write("x.csv", "hash_key,value\n,\na,1\nb,2\n")
+		s.write("old", `{"format":1,"file":"x.csv","table":"temp","scope":"import x.csv","records":1,"rejected":1}`)
+		require.Contains(t, s.ok("import x.csv --resume old"), "the whole file was imported again")
+		require.Equal(t, 2, s.kv.Len("temp"))
+	})
+}
+
+func TestLastOfRepeatedKeysRemains(t *testing.T) {
+	for _, size := range []int{1, 2, 100} {
+		scenario(t, fmt.Sprint(size), func(t *testing.T, s *testShell) {
+			s.write("x.csv", "hash_key,value,ttl_seconds\nk,1,10\nl,1,\nk,2,20\nk,3,\n")
+			result := s.object(fmt.Sprint("import x.csv -b ", size))
+			require.EqualValues(t, 4, result["written"])
+			require.Regexp(t, "line 4: .* at least 2 ", result["warnings"])
+			require.Equal(t, "3", s.ok("get k '' -o raw"))
+		})
+	}
+	scenario(t, "unless it is refused", func(t *testing.T, s *testShell) {
+		s.write("x.csv", "hash_key,value,expires\nk,1,\nk,2,2999-01-01T00:00:00Z\n")
+		require.Contains(t, s.ends(ExitFailed, "import x.csv"), `1 records imported into "temp", 1 rejected`)
+		require.Equal(t, "1", s.ok("get k '' -o raw"))
+	})
+}
+
+func TestFileThatYieldsNothingFailsUnlessItIsEmpty(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.write("x.csv", "sku,price\n")
+		text := s.ends(ExitFailed, "import x.csv --hash_key_column sku --spread")
+		require.Contains(t, text, "a header but no rows")
+		require.NotContains(t, text, "--resume")
+		s.write("x.csv", "\n")
+		require.Contains(t, s.ok("import x.csv --hash_key_column sku --spread"), "the file has no records")
+		s.ends(ExitNotFound, "import x.csv --table missing")
+	})
+}
+
+func TestDryRunWritesNothing(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		file := "sku;price\nbroken\n"
+		for i := range 15 {
+			file += fmt.Sprintf("k%d;0%d\n", i, i)
+		}
+		s.write("x.csv", file)
+		text := s.ends(ExitFailed, "import x.csv --hash_key_column sku --spread --ttl 1d --dry-run -b 4")
+		require.Regexp(t, `3 +"k0" +"price" +"00" +2030-01-02T00:00:00Z`, text)
+		require.Contains(t, text, `"k9"`)
+		require.NotContains(t, text, `"k10"`)
+		require.Contains(t, text, "15 records would be imported")
+		require.Contains(t, text, "warning: rejected line 2: ")
+		require.Zero(t, s.kv.Len("temp"))
+		require.NoFileExists(t, "x.csv.rejects")
+	})
+}
+
+func TestEditedLineOfBinsIsFoundUnderItsNewName(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("bins operate cats tom write lives=9")
+		line := s.ok("bins export -")
+		s.write("x", strings.Replace(line, "tom", "kit", 1)+"\n"+strings.Replace(line, "cats", "pets", 1))
+		require.Contains(t, s.ok("bins import x"), "warning: line 1 and 1 more: the digest")
+		require.Equal(t, `"cats" "kit" : {"lives":9}`, s.ok("bins get cats kit"))
+		require.Equal(t, `"pets" "tom" : {"lives":9}`, s.ok("bins get pets tom"))
+	})
+}
+
+func TestOrderedTablesSurviveAFile(t *testing.T) {
+	for _, file := range []string{"x.jsonl", "x.csv.gz"} {
+		scenario(t, file, func(t *testing.T, s *testShell) {
+			source, target := s.kv.OrderedPartitions("o", 4), s.kv.OrderedPartitions("same", 4)
+			s.kv.OrderedPartitions("fewer", 2)
+			s.ok("use o")
+			s.ok(`set '/a\n' hex:ff00 --index state=new`)
+			for i := range 8 {
+				s.ok(fmt.Sprintf("set /q/%d =%d --partition_key queue", i, i))
+			}
+			s.ok("set /lock me --ephemeral 1m")
+			require.Regexp(t, `(?s)^9 records .*ephemeral.*: 1$`, s.ok("export "+file))
+			require.EqualValues(t, 9, s.object("import --table same " + file)["written"])
+			for i := range source {
+				require.ElementsMatch(t, permanentPuts(source[i]), permanentPuts(target[i]))
+			}
+			require.Contains(t, s.ends(ExitFailed, "import --table fewer "+file), "in a table of 4 partitions")
+		})
+	}
+	scenario(t, "printed, and from documents", func(t *testing.T, s *testShell) {
+		s.useOrdered(`'C:\new'`)
+		s.write("x.csv", s.ok("scan -o csv"))
+		s.ok(`del 'C:\new'`)
+		s.ok("import x.csv")
+		require.Equal(t, "v", s.ok(`get 'C:\new' -o raw`))
+		s.write("x.json", `[{"path":"/a", "n":1}]`)
+		s.ok("import x.json --key_column path --document")
+		require.Equal(t, `{"path":"/a","n":1}`, s.ok("get /a -o raw"))
+		s.ends(ExitUsage, "export x.bin")
+	})
+}
+
+func permanentPuts(partition *fakekv.Steps) (puts []string) {
+	for _, step := range partition.Sent() {
+		if step.Act == kv.ActPut && step.Session == kv.NoSession {
+			puts = append(puts, fmt.Sprintf("%q %q %q", step.Key, step.Value, step.Indexes))
+		}
+	}
+	return puts
+}
+
+func TestMistakesInTheFlagsOfImport(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.write("x.csv", "hash_key,value\nk,v\n")
+		s.ok("export x.bin")
+		s.rejects(map[string]string{
+			"import x.csv --ttl soon": "--ttl", "import x.csv --ttl=-5": "--ttl", "import x.csv --ttl 1d --no_ttl": "excludes",
+			"import x.csv --delimiter ab": "--delimiter", "import x.csv --encoding morse": "morse", "import x.csv --time_zone Mars": "Mars",
+			"import x.csv --date_order ymd": "--date_order", "import x.bin --spread": "binary", "bins import x.csv --key_type float": "--key_type",
+		})
+		require.Zero(t, s.kv.Len("temp"))
+	})
+}
+
+func TestLiteralIsAFlagOfImportUnlessOnlyTheFileFollows(t *testing.T) {
+	for line, flag := range map[string]bool{
+		"import x --literal": true, "import x --literal -q": true, "import --literal x --meta m": true, "import --literal -F csv x": true,
+		"import --literal x": false, "import -F csv --meta m --literal -x": false, "set k s --literal v": false, "import -- --literal": false,
+	} {
+		want := line
+		if flag {
+			want = strings.Replace(line, "--literal", "--literal=true", 1)
+		}
+		require.Equal(t, want, strings.Join(KeepImportFlag(strings.Fields(line)), " "))
+	}
+}

@@ -1,0 +1,269 @@
+package transfer
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/bins"
+)
+
+// The limits of Aerospike's protocol, in bytes. The server's refusal would not say which it was.
+const (
+	maxBinName = 15
+	maxSetName = 63
+)
+
+// maxBinValues bounds the elements in the lists and maps of a record, each of which takes dozens of
+// bytes while it is converted.
+const maxBinValues = 2_000_000
+
+// BinLine is a line of bins export. The digest identifies the record; the key is known only if its
+// writer sent it. On import either will do, and the generation is ignored.
+type BinLine struct {
+	Set        string                     `json:"set,omitempty"`
+	Key        json.RawMessage            `json:"key,omitempty"`
+	Digest     string                     `json:"digest"`
+	Generation uint16                     `json:"generation,omitempty"`
+	Expires    time.Time                  `json:"expires,omitzero"`
+	Bins       map[string]json.RawMessage `json:"bins"`
+}
+
+// BinLineOf converts a record to its JSON form. The first byte of a key is its type, which the
+// protocol calls a particle, so keys are encoded like the values of bins.
+func BinLineOf(r *client.BinRecord) BinLine {
+	line := BinLine{Set: r.Set, Digest: hex.EncodeToString(r.Digest), Generation: r.Generation, Expires: r.Expires.UTC(), Bins: map[string]json.RawMessage{}}
+	if len(r.Key) > 0 {
+		line.Key = bins.AppendJSON(nil, r.Key[0], r.Key[1:])
+	}
+	for _, b := range r.Bins {
+		line.Bins[b.Name] = bins.AppendJSON(nil, b.Particle, b.Value)
+	}
+	return line
+}
+
+// binRecord maps a row for the model bins. JSON without named columns is a BinLine. In any other row
+// each column becomes a bin.
+func (m *mapper) binRecord(r *row) (record Record, err error) {
+	b := &client.BinRecord{}
+	if b.Set, err = m.setOf(r); err != nil {
+		return record, err
+	}
+	if record.Expires, err = m.expiryOf(r); err != nil {
+		return record, err
+	}
+	if r.json && countValues(r.text) > maxBinValues {
+		return record, fmt.Errorf("it has more than the limit of %d values", maxBinValues)
+	}
+	if r.json && !m.named() {
+		err = m.exportedBins(r, b)
+	} else {
+		err = m.columnBins(r, b)
+	}
+	if err == nil && len(b.Bins) == 0 {
+		err = errors.New("it has no bins, and a record needs at least one")
+	}
+	record.Bins, b.Expires = b, record.Expires
+	return record, err
+}
+
+func (m *mapper) setOf(r *row) (string, error) {
+	take := r.take
+	if m.SetColumn != "" {
+		take = r.need
+	}
+	c, err := take(m.set)
+	var set []byte
+	if err == nil && !r.isNull(c) {
+		set, err = r.bytes(c)
+	}
+	name := cmp.Or(m.Set, string(set))
+	if len(name) > maxSetName {
+		return "", fmt.Errorf("the name of its set is longer than %d bytes", maxSetName)
+	}
+	return name, err
+}
+
+// exportedBins reads a BinLine. Where its digest does not belong to its set and key, those have been
+// edited, and count.
+func (m *mapper) exportedBins(r *row, b *client.BinRecord) (err error) {
+	var all []byte
+	for i := range r.cells {
+		switch c := &r.cells[i]; c.folded {
+		case "bins":
+			all, c.used = c.text, true
+		case "digest":
+			text, _ := r.word(c) // what cannot be read is no digest either
+			if b.Digest, err = hex.DecodeString(text); err != nil || text != "" && len(b.Digest) != aerospike.DigestLen {
+				return errors.New("digest: it is not 40 hexadecimal digits")
+			}
+			c.used = true
+		case "generation":
+			c.used = true
+		}
+	}
+	if len(all) == 0 || all[0] != '{' {
+		return fmt.Errorf("it has no object called bins; its fields are %s, and --key_column imports other documents", r.names())
+	}
+	if b.Key, err = m.exportedKey(r); err != nil {
+		return err
+	}
+	if err := m.checkUnused(r, "set, key, digest, generation, expires, ttl_seconds and bins"); err != nil {
+		return err
+	}
+	switch digest := b.Digest; {
+	case len(b.Key) > 0:
+		if b.Digest = client.BinDigest(b.Set, b.Key); len(digest) > 0 && m.Set == "" && !bytes.Equal(digest, b.Digest) {
+			m.warnings.add(r.line, "the digest is not that of the set and key, so the record is stored under the set and key")
+		}
+	case len(digest) == 0:
+		return errors.New("it has neither a key nor a digest")
+	case m.Set != "":
+		return errors.New("it has no key, without which --set cannot move it: the set is part of the digest")
+	}
+	return eachMember(all, func(name string, text []byte) error {
+		if text[0] == 'n' {
+			m.warnings.add(r.line, "a field is null and is not stored")
+			return nil
+		}
+		particle, data, err := parseBin(text, false)
+		return addBin(b, name, particle, data, err)
+	})
+}
+
+func (m *mapper) exportedKey(r *row) ([]byte, error) {
+	c, err := r.take(m.key)
+	switch {
+	case err != nil || r.isNull(c):
+		return nil, err
+	case m.KeyType != "":
+		return m.binKey(r, c)
+	}
+	particle, data, err := parseBin(c.text, false)
+	if err != nil {
+		return nil, fmt.Errorf("key: %w", err)
+	}
+	return append([]byte{particle}, data...), nil
+}
+
+// columnBins makes a bin of each cell that has no other use. An empty cell of CSV makes none.
+func (m *mapper) columnBins(r *row, b *client.BinRecord) error {
+	key, err := r.need(m.key)
+	if err != nil {
+		return err
+	}
+	if b.Key, err = m.binKey(r, key); err != nil {
+		return err
+	}
+	b.Digest = client.BinDigest(b.Set, b.Key)
+	for i := range r.cells {
+		c := &r.cells[i]
+		if c.used || len(c.text) == 0 || m.skipsNull(r, c) {
+			continue
+		}
+		var particle byte
+		var data []byte
+		if r.json {
+			particle, data, err = parseBin(c.text, true)
+		} else {
+			particle, data, err = m.typedCell(r, c)
+		}
+		if err := addBin(b, c.name, particle, data, err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// binKey returns a key with its type byte.
+func (m *mapper) binKey(r *row, c *cell) ([]byte, error) {
+	text, err := m.keyOf(r, c)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(text) == 0:
+		return nil, errors.New("it has no key")
+	case m.KeyType == "string" || m.KeyType == "" && (!r.json || jsontext.Value(c.text).Kind() != '0'):
+		return append([]byte{bins.ParticleString}, text...), nil
+	}
+	n, err := strconv.ParseInt(string(text), 10, 64)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %.60q is no whole number of 64 bits; --key_type string takes it as text", c.name, text)
+	}
+	return binary.BigEndian.AppendUint64([]byte{bins.ParticleInteger}, uint64(n)), nil
+}
+
+// addBin adds a bin, unless err says that its value could not be read.
+func addBin(b *client.BinRecord, name string, particle byte, data []byte, err error) error {
+	if err := cmp.Or(err, checkBinName(name)); err != nil {
+		return fmt.Errorf("bin %.60q: %w", name, err)
+	}
+	b.Bins = append(b.Bins, bins.Op{Code: bins.OpWrite, Particle: particle, Name: name, Value: data})
+	return nil
+}
+
+func checkBinName(name string) error {
+	if len(name) > maxBinName {
+		return fmt.Errorf("the name is longer than the %d bytes that a bin's may have; rename it, or leave it out with --ignore_columns", maxBinName)
+	}
+	return nil
+}
+
+// parseBin converts a JSON value. In a plain document no object is one of the tagged forms of
+// bins.ParseJSON, even if it has a member called geo or list.
+func parseBin(text []byte, plain bool) (particle byte, data []byte, err error) {
+	if leastDecoded(text) > 2*maxCell { // base64 and digits take more room than what they stand for
+		return 0, nil, errCellSize
+	}
+	if text[0] == '"' {
+		data, err = decodeJSON(text, false)
+		return bins.ParticleString, data, err
+	}
+	if text[0] != '[' && text[0] != '{' {
+		return bins.ParseJSON(text)
+	}
+	if _, err := jsontext.NewDecoder(bytes.NewBuffer(text)).ReadValue(); err != nil { // encoding/json would pass over these
+		return 0, nil, plainJSONError(err)
+	}
+	if plain && bytes.IndexByte(text, '{') >= 0 {
+		d := json.NewDecoder(bytes.NewReader(text))
+		d.UseNumber()
+		var v any
+		if err := d.Decode(&v); err != nil {
+			return 0, nil, err
+		}
+		if text, err = json.Marshal(asPairs(v)); err != nil {
+			return 0, nil, err
+		}
+	}
+	return bins.ParseJSON(text)
+}
+
+// asPairs rewrites the objects in v to the tagged form of a map, whose keys have no meaning.
+func asPairs(v any) any {
+	switch v := v.(type) {
+	case []any:
+		for i := range v {
+			v[i] = asPairs(v[i])
+		}
+	case map[string]any:
+		pairs := make([][2]any, 0, len(v))
+		for _, name := range slices.Sorted(maps.Keys(v)) {
+			pairs = append(pairs, [2]any{name, asPairs(v[name])})
+		}
+		return map[string]any{"map": pairs}
+	}
+	return v
+}

@@ -1,0 +1,213 @@
+package transfer
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// delimiters are those that are detected.
+const delimiters = ",;\t|"
+
+const (
+	// maxTitleLines bounds the search for the header.
+	maxTitleLines = 30
+	// maxHeader bounds a line in that search.
+	maxHeader = 1 << 20
+)
+
+// ParseDelimiter reads the value of --delimiter; empty is 0.
+func ParseDelimiter(text string) (byte, error) {
+	names := map[string]byte{"": 0, "tab": '\t', `\t`: '\t', "comma": ',', "semicolon": ';', "pipe": '|', "space": ' '}
+	if d, known := names[strings.ToLower(text)]; known {
+		return d, nil
+	}
+	if len(text) != 1 || text[0] > '~' || strings.ContainsAny(text, "\"\r\n") {
+		return 0, fmt.Errorf("--delimiter is %q; say tab, or one ASCII character other than a quote", text)
+	}
+	return text[0], nil
+}
+
+// header is a line, read as the names of the columns.
+type header struct {
+	splitter
+	row       // has a cell without text for each column
+	found int // of the columns that the mapping needs
+}
+
+// findHeader reads up to the first line that has the columns which the mapping needs. That settles
+// the delimiter too. It returns nil for a file without any text.
+func findHeader(in *textfile.Reader, m *mapper) (*header, error) {
+	candidates := delimiters
+	if m.Delimiter != 0 {
+		candidates = string(m.Delimiter)
+	}
+	var closest *header
+	var titles []int64
+	for len(titles) < maxTitleLines {
+		line, err := in.Line(maxHeader)
+		switch {
+		case errors.Is(err, io.EOF) && len(titles) == 0:
+			return nil, nil
+		case err != nil && closest != nil:
+			return nil, closest.lacks(m)
+		case err != nil:
+			return nil, err
+		case len(bytes.Trim(line.Text, ` "`+candidates)) == 0 || textfile.IsFence(line.Text):
+			continue
+		}
+		if sep := bytes.Trim(line.Text, `"`); len(titles) == 0 && len(sep) > len("sep=") && bytes.EqualFold(sep[:len("sep=")], []byte("sep=")) {
+			candidates = string(cmp.Or(m.Delimiter, sep[len("sep=")]))
+			continue
+		}
+		h, err := bestHeader(in, line, candidates, m)
+		if err != nil {
+			return nil, err
+		}
+		if h.found == len(m.needed) && h.hasEnough(m) {
+			for _, title := range titles {
+				m.warnings.add(title, "skipped, because it is above the header")
+			}
+			return h, h.check(in, m)
+		}
+		if titles = append(titles, line.Line); closest == nil || h.found > closest.found || len(closest.cells) < 2 && len(h.cells) > 1 && h.found == closest.found {
+			closest = h
+		}
+	}
+	return nil, closest.lacks(m)
+}
+
+// bestHeader tries each delimiter on a line. If the result has the needed columns, the further lines
+// of names with line breaks are consumed.
+func bestHeader(in *textfile.Reader, line textfile.Piece, candidates string, m *mapper) (*header, error) {
+	line.Text = bytes.Clone(line.Text)
+	best := &header{}
+	for _, delimiter := range []byte(candidates) {
+		h, err := readHeader(in, line, splitter{delimiter: delimiter, skipBefore: delimiter != ' '}, m)
+		switch {
+		case err != nil:
+			return nil, err
+		case h.found == len(m.needed) && best.found == h.found && len(h.cells) > 1 && len(best.cells) > 1:
+			return nil, fmt.Errorf("line %d: both %q and %q could separate the columns; --delimiter names the right one", line.Line, best.delimiter, delimiter)
+		case h.found > best.found || h.found == best.found && len(h.cells) > len(best.cells):
+			best = h
+		}
+	}
+	if best.found == len(m.needed) && best.hasEnough(m) {
+		_, _, err := best.splitRow(in, line)
+		return best, err
+	}
+	return best, nil
+}
+
+// readHeader splits a line without consuming those that follow. One that is no row has no columns.
+func readHeader(in *textfile.Reader, line textfile.Piece, s splitter, m *mapper) (*header, error) {
+	whole, fault, err := s.splitRow(in, line)
+	if errors.Is(fault, errColumns) {
+		err = malformed(line.Line, nil, fault)
+	}
+	if err != nil {
+		return nil, err
+	}
+	giveBack(in, whole, len(line.Text), line.End)
+	h := &header{splitter: s, row: row{line: line.Line, text: whole.Text}}
+	if fault != nil {
+		return h, nil
+	}
+	for i := range s.filled(whole.Text) {
+		h.cells = append(h.cells, cell{column: newColumn(trimName(string(s.cell(whole.Text, i))))})
+	}
+	for _, w := range m.needed {
+		if h.has(w) {
+			h.found++
+		}
+	}
+	return h, nil
+}
+
+func (h *header) has(w *wanted) bool {
+	return slices.ContainsFunc(h.cells, func(c cell) bool { return c.folded == w.folded })
+}
+
+// hasEnough reports whether there is anything to store besides the key.
+func (h *header) hasEnough(m *mapper) bool {
+	return len(h.cells) > 1 || !m.Spread && m.Model != setting.ModelBins
+}
+
+// lacks returns the error for a header that does not have all needed and named columns, or nil.
+func (h *header) lacks(m *mapper) error {
+	for _, w := range slices.Concat(m.needed, m.given) {
+		if h.has(w) {
+			continue
+		}
+		advice := w.flag + " names the one to take"
+		switch {
+		case len(h.cells) < 2:
+			advice += ", --delimiter what separates the columns, and --encoding the encoding"
+		case w == m.value && m.Model == setting.ModelRecords:
+			advice += ", and --spread or --document take all"
+		case w == m.value:
+			advice += ", and --document takes all"
+		}
+		return fmt.Errorf("there is no column %q among %s; %s", w.name, h.names(), advice)
+	}
+	if !h.hasEnough(m) {
+		return fmt.Errorf("there is no other column than %s; --delimiter names what separates the columns", h.names())
+	}
+	return nil
+}
+
+// check refuses a header with which every row would fail, or would lose a cell.
+func (h *header) check(in *textfile.Reader, m *mapper) error {
+	if err := checkEncoding(in, h.text); err != nil {
+		return malformed(h.line, nil, err)
+	}
+	if err := h.lacks(m); err != nil {
+		return err
+	}
+	r := row{cells: slices.Clone(h.cells)}
+	m.dropIgnored(&r)
+	for _, w := range []*wanted{m.key, m.sortKey, m.value, m.set, m.expires, m.ttl} {
+		if _, err := r.take(w); err != nil {
+			return err
+		}
+	}
+	seen := map[string]bool{}
+	for _, c := range r.cells {
+		if !m.takesAll() || c.used || c.name == "" {
+			continue
+		}
+		if seen[c.name] {
+			return fmt.Errorf("the column %q appears more than once; rename one, or leave both out with --ignore_columns", c.name)
+		}
+		seen[c.name] = true
+		if err := checkBinName(c.name); err != nil && m.Model == setting.ModelBins {
+			return fmt.Errorf("the column %.60q: %w", c.name, err)
+		}
+	}
+	return nil
+}
+
+// rowSplitter returns the splitter for the rows. If the header has a space after every delimiter, such
+// spaces are not part of the cells, and neither are those before it if it has those too.
+func (h *header) rowSplitter(m *mapper) splitter {
+	s := splitter{delimiter: h.delimiter}
+	s.skipBefore = m.Delimiter == 0 && len(h.cells) > 1
+	s.skipAfter = s.skipBefore
+	for i := 1; i < len(h.cells); i++ {
+		between := h.text[h.spans[i-1].to:h.spans[i].from]
+		s.skipBefore = s.skipBefore && bytes.Contains(between, []byte{h.delimiter, ' '})
+		s.skipAfter = s.skipAfter && s.skipBefore && h.text[max(0, h.spans[i-1].to+bytes.IndexByte(between, h.delimiter)-1)] == ' '
+	}
+	if s.skipBefore {
+		m.warnings.add(0, "the header has a space after each delimiter, so spaces there are not stored; --delimiter keeps them")
+	}
+	return s
+}

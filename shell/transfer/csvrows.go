@@ -1,0 +1,126 @@
+package transfer
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/arionkv/arion/internal/textfile"
+)
+
+// csvRows reads the rows below the header of a CSV file.
+type csvRows struct {
+	splitter
+	in      *textfile.Reader
+	m       *mapper
+	header  *header // nil: the file is empty
+	escapes escapeMode
+	// width is the number of cells in the first row. It exceeds that of the header if the rows end with
+	// a delimiter and the header does not.
+	width int
+	row   row
+}
+
+func newCSVRows(in *textfile.Reader, m *mapper) (*csvRows, error) {
+	h, err := findHeader(in, m)
+	r := &csvRows{in: in, m: m, header: h}
+	if h != nil && err == nil {
+		r.splitter, r.escapes = h.rowSplitter(m), escapeModeOf(&m.Options)
+		m.semicolons = h.delimiter == ';'
+	}
+	return r, err
+}
+
+// atEnd lets a header without rows pass only with export's names: it is the export of an empty table.
+func (r *csvRows) atEnd() error {
+	if r.header != nil && r.m.named() {
+		return errors.New("the file has a header but no rows")
+	}
+	return nil
+}
+
+func (r *csvRows) next() (*row, error) {
+	for r.header != nil {
+		whole, err := r.nextRow()
+		if err != nil {
+			return nil, err
+		}
+		if r.escapes == undecided && r.hasEscapes(whole.Text) {
+			r.escapes = r.decideEscapes(whole)
+			continue
+		}
+		if err := checkEncoding(r.in, whole.Text); err != nil {
+			return nil, malformed(whole.Line, whole.Text, err)
+		}
+		return r.fill(whole), nil
+	}
+	return nil, io.EOF
+}
+
+// nextRow splits the next row that holds data.
+func (r *csvRows) nextRow() (textfile.Piece, error) {
+	for {
+		line, err := r.in.Line(maxLine)
+		if err != nil {
+			return line, err
+		}
+		whole, fault, err := r.splitRow(r.in, line)
+		switch {
+		case err != nil:
+			return whole, err
+		case fault == nil && (r.filled(whole.Text) == 0 || len(r.spans) == 1 && isFiller(whole.Text)):
+			continue
+		case fault == nil && bytes.Equal(bytes.TrimPrefix(whole.Text, []byte("\ufeff")), r.header.text):
+			r.m.warnings.add(whole.Line, "skipped, because it repeats the header")
+			continue
+		case fault == nil:
+			fault = r.checkWidth(whole)
+		}
+		if fault == nil {
+			return whole, nil
+		}
+		if len(whole.Text) > len(line.Text) && !errors.Is(fault, errRowSize) {
+			fault = errOpenQuote
+		}
+		first := giveBack(r.in, whole, len(line.Text), line.End)
+		return first, malformed(first.Line, first.Text, fault)
+	}
+}
+
+// isFiller reports whether a line is the fence of a code block, or the end-of-file mark of DOS.
+func isFiller(line []byte) bool { return textfile.IsFence(line) || string(line) == "\x1a" }
+
+// checkWidth refuses a row whose cells do not line up with the header, as after a delimiter in a cell
+// that has no quotes.
+func (r *csvRows) checkWidth(whole textfile.Piece) error {
+	named, n := len(r.header.cells), len(r.spans)
+	if r.width == 0 {
+		r.width = n
+	}
+	switch {
+	case n < named || r.filled(whole.Text) > named || n > len(r.header.spans) && n != r.width:
+		return fmt.Errorf("it has %d cells, the header has %d", n, named)
+	case n > len(r.header.spans):
+		r.m.warnings.add(whole.Line, "the row has more cells than the header; they are empty and are skipped")
+	}
+	return nil
+}
+
+// fill pairs the cells with their columns.
+func (r *csvRows) fill(whole textfile.Piece) *row {
+	r.row = row{line: whole.Line, text: whole.Text, cells: r.row.cells[:0], escaped: r.escapes >= probablyEscaped}
+	for i, c := range r.header.cells {
+		switch {
+		case c.name != "":
+			r.row.cells = append(r.row.cells, cell{column: c.column, text: r.cell(whole.Text, i)})
+		case !c.unused && !r.isBlank(whole.Text, i):
+			c.unused = true
+			r.m.warnings.add(0, fmt.Sprintf("column %d has no name and is not imported", i+1))
+		}
+	}
+	if text := escapeWarnings[r.escapes]; text != "" && r.hasEscapes(whole.Text) {
+		r.m.warnings.add(whole.Line, text)
+	}
+	return &r.row
+}

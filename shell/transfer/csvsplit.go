@@ -1,0 +1,166 @@
+package transfer
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/arionkv/arion/internal/textfile"
+)
+
+// splitter cuts a row of CSV into cells. encoding/csv cannot serve: it changes the line ends inside
+// cells, has no limits, and cannot go back after a quote that is never closed.
+//
+// A quote has a meaning only at the start of a cell, so 24" monitor needs none.
+type splitter struct {
+	delimiter byte
+	// skipBefore and skipAfter drop the spaces around cells, in a file that pads them all.
+	skipBefore, skipAfter bool
+
+	spans []span
+	at    int // where scan goes on
+	open  int // the start of the quoted cell that scan is in; 0 = none
+}
+
+// span is the place of a cell in its row, without the quotes around it.
+type span struct {
+	from, to int
+	quoted   bool
+}
+
+var (
+	errOpenQuote  = errors.New("a quote is open")
+	errAfterQuote = errors.New(`text follows the closing quote of a cell; write a quote inside a quoted cell as ""`)
+	errRowSize    = fmt.Errorf("a quote is open for more than the limit of %d MiB", maxRow>>20)
+)
+
+// maxRow bounds a row of several lines: the largest value, and its keys.
+const maxRow = maxCell + 1<<20
+
+// split finds the cells of a whole row. It returns errOpenQuote if the row goes on in the next line;
+// scan continues with the longer text then.
+func (s *splitter) split(text []byte) error {
+	s.spans, s.at, s.open = s.spans[:0], 0, 0
+	return s.scan(text)
+}
+
+func (s *splitter) scan(text []byte) error {
+	for s.at <= len(text) {
+		if len(s.spans) == maxColumns {
+			return errColumns
+		}
+		if s.open == 0 {
+			for s.skipBefore && s.at < len(text) && text[s.at] == ' ' {
+				s.at++
+			}
+			if s.at == len(text) || text[s.at] != '"' {
+				s.bareCell(text)
+				continue
+			}
+			s.at++
+			s.open = s.at
+		}
+		if err := s.quotedCell(text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *splitter) bareCell(text []byte) {
+	cell := text[s.at:]
+	if n := bytes.IndexByte(cell, s.delimiter); n >= 0 {
+		cell = cell[:n]
+	}
+	from := s.at
+	if s.at += len(cell) + 1; s.skipAfter {
+		cell = bytes.TrimRight(cell, " ")
+	}
+	s.spans = append(s.spans, span{from: from, to: from + len(cell)})
+}
+
+func (s *splitter) quotedCell(text []byte) error {
+	for {
+		n := bytes.IndexByte(text[s.at:], '"')
+		if n < 0 {
+			s.at = len(text)
+			return errOpenQuote
+		}
+		if s.at += n + 1; s.at == len(text) || text[s.at] != '"' {
+			break
+		}
+		s.at++ // a doubled quote
+	}
+	s.spans, s.open = append(s.spans, span{from: s.open, to: s.at - 1, quoted: true}), 0
+	for s.at < len(text) && text[s.at] == ' ' && s.delimiter != ' ' {
+		s.at++
+	}
+	if s.at < len(text) && text[s.at] != s.delimiter {
+		return errAfterQuote
+	}
+	s.at++
+	return nil
+}
+
+// cell returns the content of cell i, which may alias the row.
+func (s *splitter) cell(text []byte, i int) []byte {
+	cell := text[s.spans[i].from:s.spans[i].to]
+	if s.spans[i].quoted && bytes.IndexByte(cell, '"') >= 0 && (len(cell) <= maxCell || leastDecoded(cell)-bytes.Count(cell, []byte(`""`)) <= maxCell) { // a longer one is refused anyway
+		return bytes.ReplaceAll(cell, []byte(`""`), []byte(`"`))
+	}
+	return cell
+}
+
+// isBlank reports whether cell i is empty, or has only blanks and no quotes.
+func (s *splitter) isBlank(text []byte, i int) bool {
+	cell := text[s.spans[i].from:s.spans[i].to]
+	return len(cell) == 0 || !s.spans[i].quoted && len(bytes.TrimSpace(cell)) == 0
+}
+
+// filled is the number of cells up to the last that is not blank.
+func (s *splitter) filled(text []byte) int {
+	n := len(s.spans)
+	for n > 0 && s.isBlank(text, n-1) {
+		n--
+	}
+	return n
+}
+
+// splitRow splits the row that begins with the line first, and reads further lines while a quote is
+// open. It returns all that it has read as one piece, which giveBack can take. fault says that this is
+// no row, and err that the file cannot be read.
+func (s *splitter) splitRow(in *textfile.Reader, first textfile.Piece) (whole textfile.Piece, fault, err error) {
+	whole, fault = first, s.split(first.Text)
+	if !errors.Is(fault, errOpenQuote) {
+		return whole, fault, nil
+	}
+	if len(first.Text) > maxRow {
+		return whole, errRowSize, nil
+	}
+	whole.Text = bytes.Clone(first.Text)
+	for errors.Is(fault, errOpenQuote) {
+		next, err := in.Line(maxLine)
+		switch {
+		case errors.Is(err, io.EOF):
+			return whole, fault, nil
+		case err != nil:
+			return whole, nil, err
+		case len(whole.Text)+len(next.Text) > maxRow:
+			in.Unread(next)
+			return whole, errRowSize, nil
+		}
+		whole.Text, whole.End = append(append(whole.Text, whole.End...), next.Text...), next.End
+		fault = s.scan(whole.Text)
+	}
+	return whole, fault, nil
+}
+
+// giveBack returns the first line of whole, which is n bytes long and has the given end, and unreads
+// the others. So a stray quote costs one row, and not all up to the next quote.
+func giveBack(in *textfile.Reader, whole textfile.Piece, n int, end string) textfile.Piece {
+	if len(whole.Text) > n {
+		in.Unread(textfile.Piece{Line: whole.Line + 1, Text: whole.Text[n+len(end):], End: whole.End})
+	}
+	return textfile.Piece{Line: whole.Line, Text: whole.Text[:n], End: end}
+}

@@ -1,0 +1,158 @@
+package transfer
+
+import (
+	"fmt"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// isNever reports whether text is one of the ways in which stores say that a record does not expire.
+func isNever(text string) bool {
+	switch strings.ToLower(text) {
+	case "0", "-1", "never", "none", "null", "infinite", "infinity":
+		return true
+	}
+	return false
+}
+
+var (
+	// clock is the time of day and the zone at the end of a date.
+	clock = regexp.MustCompile(`(?i)(?:T|,? +)(\d{1,2}):(\d\d)(?::(\d\d)(?:[.,]\d+)?)? *([AP]M)? *(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?(?: UTC)?$`)
+	// yearLast is a date in which day and month can be confused.
+	yearLast    = regexp.MustCompile(`^(\d{1,2})([/-])(\d{1,2})[/-](\d{4})$`)
+	dateLayouts = []string{
+		"2006-1-2", "2006/1/2", "2006.1.2", "2.1.2006", "20060102",
+		"2 Jan 2006", "2 January 2006", "2-Jan-2006", "Jan 2, 2006", "January 2, 2006", "Jan 2 2006", "January 2 2006", "Mon, 2 Jan 2006",
+	}
+)
+
+// parseTime reads an expiry time; the zero time is never. A date alone is the start of that day.
+// zoned says whether text has a zone of its own, without which it is in zone.
+func parseTime(text string, zone *time.Location, order string) (t time.Time, zoned bool, err error) {
+	if t, err := time.Parse(time.RFC3339, text); err == nil || isNever(text) {
+		return t, true, nil
+	}
+	if n, err := strconv.ParseFloat(text, 64); err == nil && len(text) != len("20060102") {
+		t, err := unixTime(n, text)
+		return t, true, err
+	}
+	date, at := text, make([]string, 6)
+	if found := clock.FindStringSubmatch(text); found != nil {
+		date, at = strings.TrimSuffix(text, found[0]), found
+	}
+	day, err := parseDate(date, order)
+	if err != nil {
+		return time.Time{}, false, err
+	}
+	hour, minute, second := atoi(at[1]), atoi(at[2]), atoi(at[3])
+	if hour > 23 || minute > 59 || second > 59 || at[4] != "" && hour > 12 {
+		return time.Time{}, false, errNoTime(text)
+	}
+	if at[4] != "" {
+		hour = hour%12 + map[string]int{"AM": 0, "PM": 12}[strings.ToUpper(at[4])]
+	}
+	if at[5] != "" {
+		zone = fixedZone(at[5])
+	}
+	return time.Date(day.Year(), day.Month(), day.Day(), hour, minute, second, 0, zone), at[5] != "", nil
+}
+
+func errNoTime(text string) error {
+	return fmt.Errorf("%q is no time like 2030-01-31T12:00:00Z, 2030-01-31 12:00 or 31 Jan 2030", text)
+}
+
+// atoi reads digits that a pattern has matched; none are 0.
+func atoi(digits string) int {
+	n, _ := strconv.Atoi(digits)
+	return n
+}
+
+func fixedZone(name string) *time.Location {
+	if name[0] != '+' && name[0] != '-' {
+		return time.UTC
+	}
+	offset := 3600*atoi(name[1:3]) + 60*atoi(strings.TrimPrefix(name[3:], ":"))
+	if name[0] == '-' {
+		offset = -offset
+	}
+	return time.FixedZone(name, offset)
+}
+
+// unixTime reads seconds or milliseconds since 1970. They are told apart by their size, which works
+// from 2001 on. A smaller number is more likely a TTL, or a spreadsheet's count of days.
+func unixTime(n float64, text string) (time.Time, error) {
+	switch {
+	case 1e9 <= n && n < 1e10:
+		return time.Unix(int64(n), 0), nil
+	case 1e12 <= n && n < 1e13:
+		return time.UnixMilli(int64(n)), nil
+	}
+	return time.Time{}, fmt.Errorf("%s is no Unix time in seconds or milliseconds; format a spreadsheet's serial number as a date, and use --ttl_column for a duration", text)
+}
+
+func parseDate(text, order string) (time.Time, error) {
+	layouts, date := dateLayouts, text
+	if found := yearLast.FindStringSubmatch(text); found != nil {
+		first, second := atoi(found[1]), atoi(found[3])
+		switch date = found[1] + "/" + found[3] + "/" + found[4]; {
+		case order == "dmy" || order == "" && (first > 12 || first == second):
+			layouts = []string{"2/1/2006"}
+		case order == "mdy" || second > 12:
+			layouts = []string{"1/2/2006"}
+		default:
+			return time.Time{}, fmt.Errorf("%q can begin with the day or with the month; say --date_order dmy or mdy", text)
+		}
+	}
+	for _, layout := range layouts {
+		if t, err := time.Parse(layout, date); err == nil {
+			return t, nil
+		}
+	}
+	return time.Time{}, errNoTime(text)
+}
+
+var (
+	durationPart = regexp.MustCompile(`^(\d+(?:\.\d+)?) *([a-z]+)[ ,]*`)
+	isoDuration  = regexp.MustCompile(`^p((?:\d+w)?(?:\d+d)?)(?:t(.+))?$`)
+	stopwatch    = regexp.MustCompile(`^(\d+):([0-5]\d):([0-5]\d)$`)
+	unitSeconds  = map[string]float64{
+		"ms": 1e-3, "s": 1, "sec": 1, "secs": 1, "second": 1, "seconds": 1, "m": 60, "min": 60, "mins": 60, "minute": 60, "minutes": 60,
+		"h": 3600, "hr": 3600, "hrs": 3600, "hour": 3600, "hours": 3600, "d": 86400, "day": 86400, "days": 86400,
+		"w": 604800, "week": 604800, "weeks": 604800,
+	}
+)
+
+// ParseTTL reads a time to live: seconds, or a duration such as 90m, 1d12h, "2 weeks", PT15M or
+// 01:30:00. It is rounded up to seconds. A number below 1, and a word such as never, give 0.
+func ParseTTL(text string) (time.Duration, error) {
+	if isNever(text) {
+		return 0, nil
+	}
+	seconds, err := strconv.ParseFloat(text, 64)
+	ok := err == nil
+	if !ok {
+		seconds, ok = durationSeconds(strings.ToLower(text))
+	}
+	if !ok || math.IsNaN(seconds) || seconds > math.MaxInt32 {
+		return 0, fmt.Errorf("%q is no time to live like 3600, 90m, 12h, 7d or 2 weeks, of at most 68 years", text)
+	}
+	return time.Duration(math.Ceil(max(0, seconds))) * time.Second, nil
+}
+
+func durationSeconds(text string) (seconds float64, ok bool) {
+	if found := isoDuration.FindStringSubmatch(text); found != nil {
+		text = found[1] + found[2]
+	}
+	text = stopwatch.ReplaceAllString(text, "${1}h${2}m${3}s")
+	for ok = text != ""; ok && text != ""; {
+		found := durationPart.FindStringSubmatch(text)
+		if ok = found != nil && unitSeconds[found[2]] > 0; ok {
+			n, _ := strconv.ParseFloat(found[1], 64) // too large a number is infinite, which the caller refuses
+			seconds, text = seconds+n*unitSeconds[found[2]], text[len(found[0]):]
+		}
+	}
+	return seconds, ok
+}

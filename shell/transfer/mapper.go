@@ -1,0 +1,244 @@
+package transfer
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// mapper makes records of rows. This file has what the models share.
+type mapper struct {
+	Options
+	warnings warnings
+	// semicolons separate the cells, as they do where 1.234 is more than a thousand.
+	semicolons bool
+
+	// A column that does not apply to the model or the options is nil.
+	key, sortKey, value, set, expires, ttl *wanted
+	ignore, textColumns                    []*wanted
+
+	needed []*wanted // a header must have them
+	given  []*wanted // the user has named them
+}
+
+func newMapper(o Options) *mapper {
+	m := &mapper{Options: o}
+	for _, name := range o.Ignore {
+		m.ignore = append(m.ignore, m.want(name, "", "--ignore_columns"))
+	}
+	for _, name := range o.Text {
+		m.textColumns = append(m.textColumns, m.want(name, "", "--text_columns"))
+	}
+	if o.Model == setting.ModelRecords {
+		m.key = m.want(o.HashKey, "hash_key", "--hash_key_column")
+	} else {
+		m.key = m.want(o.HashKey, "key", "--key_column")
+	}
+	m.needed = append(m.needed, m.key)
+	if o.Model == setting.ModelRecords && !o.Spread {
+		m.sortKey = m.want(o.SortKey, "sort_key", "--sort_key_column")
+	}
+	if !m.takesAll() {
+		m.value = m.want(o.Value, "value", "--value_column")
+		m.needed = append(m.needed, m.value)
+	}
+	if o.Model == setting.ModelBins {
+		m.set = m.want(o.SetColumn, m.unlessNamed("set"), "--set_column")
+	}
+	if o.Model != setting.ModelOrdered {
+		m.expires = m.want(o.ExpiresColumn, m.unlessNamed("expires"), "--expires_column")
+		m.ttl = m.want(o.TTLColumn, m.unlessNamed("ttl_seconds"), "--ttl_column")
+	}
+	return m
+}
+
+// want returns the column that a flag names, or else the usual one; nil if there is neither.
+func (m *mapper) want(name, usual, flag string) *wanted {
+	if name+usual == "" {
+		return nil
+	}
+	w := &wanted{column: newColumn(cmp.Or(name, usual)), flag: flag}
+	if name != "" {
+		m.given = append(m.given, w)
+	}
+	return w
+}
+
+// unlessNamed withholds a name of export's files once the file is somebody else's, in which a column
+// called expires is data like any other.
+func (m *mapper) unlessNamed(name string) string {
+	if m.named() {
+		return ""
+	}
+	return name
+}
+
+// takesAll reports whether every column is stored under its own name.
+func (m *mapper) takesAll() bool { return m.Spread || m.Document || m.Model == setting.ModelBins }
+
+// records appends the records of a row, of which there is at least one.
+func (m *mapper) records(out []Record, r *row) (_ []Record, err error) {
+	m.dropIgnored(r)
+	if m.Model == setting.ModelRecords {
+		return m.plainRecords(out, r)
+	}
+	var record Record
+	if m.Model == setting.ModelBins {
+		record, err = m.binRecord(r)
+	} else {
+		record, err = m.orderedRecord(r)
+	}
+	return append(out, record), err
+}
+
+func (m *mapper) dropIgnored(r *row) {
+	for _, w := range m.ignore {
+		r.cells = slices.DeleteFunc(r.cells, func(c cell) bool { return w.matches(c.column) })
+	}
+}
+
+func (w *wanted) matches(c *column) bool {
+	if w == nil || w.folded != c.folded {
+		return false
+	}
+	w.seen = true
+	return true
+}
+
+// keyOf returns the content of a key's cell, which may be absent.
+func (m *mapper) keyOf(r *row, c *cell) ([]byte, error) {
+	if c != nil && r.json && (c.text[0] == 'n' || c.text[0] == '[' || c.text[0] == '{' && !(byteColumns[c.folded] && isBytesObject(c.text))) {
+		return nil, fmt.Errorf("%s: a key must be a string or a number", c.name)
+	}
+	key, err := r.bytes(c)
+	if r.json || !m.named() {
+		return key, err
+	}
+	if len(bytes.TrimSpace(key)) < len(key) {
+		m.warnings.add(r.line, "a key begins or ends with a blank, and is stored with it")
+	}
+	if c != nil && c.folded == m.key.folded && slices.ContainsFunc(totals, func(t []byte) bool { return bytes.EqualFold(t, key) }) {
+		m.warnings.add(r.line, "the row looks like a total, and is stored like the others")
+	}
+	return key, err
+}
+
+// totals are what spreadsheets put in the first cell of a row of sums.
+var totals = bytes.Split([]byte("total,totals,subtotal,grand total,sum"), []byte(","))
+
+// valueOf returns the cell of the value column, or with Document the whole row.
+func (m *mapper) valueOf(r *row) ([]byte, error) {
+	if m.Document {
+		return m.document(r)
+	}
+	c, err := r.need(m.value)
+	if err != nil {
+		return nil, err
+	}
+	if r.isNull(c) {
+		return nil, fmt.Errorf("%s: it is null", c.name)
+	}
+	return r.bytes(c)
+}
+
+// document returns a row as a JSON object. The cells of CSV become strings.
+func (m *mapper) document(r *row) ([]byte, error) {
+	if len(r.text) > maxCell {
+		return nil, errCellSize
+	}
+	out := []byte{'{'}
+	for i := range r.cells {
+		c := &r.cells[i]
+		if c.used = true; i > 0 {
+			out = append(out, ',')
+		}
+		var nameErr, err error
+		out, nameErr = jsontext.AppendQuote(out, c.name)
+		if out = append(out, ':'); r.json {
+			out, err = jsontext.AppendFormat(out, c.text, jsontext.PreserveRawStrings(true))
+		} else {
+			out, err = appendQuotedCell(out, r, c)
+		}
+		if err := errors.Join(nameErr, err); err != nil {
+			return nil, fmt.Errorf("%s: %w", c.name, plainJSONError(err))
+		}
+	}
+	return append(out, '}'), nil
+}
+
+func appendQuotedCell(out []byte, r *row, c *cell) ([]byte, error) {
+	b, err := r.bytes(c)
+	if err != nil {
+		return nil, err
+	}
+	return jsontext.AppendQuote(out, b)
+}
+
+// expiryOf reads the time, or else the TTL, of a row. A TTL counts from the time of reading.
+func (m *mapper) expiryOf(r *row) (time.Time, error) {
+	at, atErr := r.take(m.expires)
+	left, leftErr := r.take(m.ttl)
+	atText, atTextErr := r.word(at)
+	leftText, leftTextErr := r.word(left)
+	if err := cmp.Or(atErr, leftErr, atTextErr, leftTextErr); err != nil {
+		return time.Time{}, err
+	}
+	if atText != "" {
+		t, zoned, err := parseTime(atText, cmp.Or(m.Zone, time.UTC), m.DateOrder)
+		if err != nil {
+			return time.Time{}, fmt.Errorf("%s: %w", at.name, err)
+		}
+		if !zoned && m.Zone == nil {
+			m.warnings.add(r.line, "the expiry time names no zone and is taken as UTC; --time_zone names another")
+		}
+		return t, nil
+	}
+	ttl := m.TTL
+	if leftText != "" {
+		var err error
+		if ttl, err = ParseTTL(leftText); err != nil {
+			return time.Time{}, fmt.Errorf("%s: %w", left.name, err)
+		}
+	}
+	if ttl == 0 {
+		return time.Time{}, nil
+	}
+	return time.Now().Add(ttl), nil
+}
+
+// remarks are the columns that scans and files of rejects have besides the record.
+var remarks = map[string]bool{"partition": true, "error": true, "line": true}
+
+// checkUnused reports the cells that no mapping has taken. In a JSON line with export's names they are
+// an error, because a misspelt expires would make the record permanent.
+func (m *mapper) checkUnused(r *row, known string) error {
+	for _, c := range r.cells {
+		switch {
+		case c.used || !m.named() && remarks[c.folded]:
+		case r.json && !m.named():
+			return fmt.Errorf("%.60s: no field is called so; known are %s, and --ignore_columns leaves others out", c.name, known)
+		case !c.unused:
+			c.unused = true
+			m.warnings.add(0, fmt.Sprintf("the column %.60q is not imported%s", c.name, m.adviceOn(c.folded)))
+		}
+	}
+	return nil
+}
+
+func (m *mapper) adviceOn(column string) string {
+	switch {
+	case m.Model == setting.ModelOrdered:
+	case column == "ttl" || column == "ttl_seconds":
+		return "; --ttl_column makes it the time to live"
+	case slices.Contains([]string{"expires", "expiry", "expires_at", "expire", "expiration"}, column):
+		return "; --expires_column makes it the expiry time"
+	}
+	return "; --ignore_columns leaves it out without this warning"
+}

@@ -1,0 +1,85 @@
+package transfer
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/arionkv/arion/kv/bins"
+)
+
+// A cell of CSV becomes a number only if nothing is lost by that. So 007, +49301234, a number of 20
+// digits and the identifier 12e3 stay strings.
+var (
+	fraction         = regexp.MustCompile(`^-?(0|[1-9]\d*)(\.\d+([eE][+-]?\d+)?|[eE][+-]\d+)$`)
+	pointedThousands = regexp.MustCompile(`^-?[1-9]\d{0,2}\.\d{3}$`)
+	// localNumber matches what is a number somewhere, such as 12,5 or 1 234.50.
+	localNumber = regexp.MustCompile(`^-?\d+([,. '\x{a0}\x{202f}]\d{3})*([,.]\d+)?$`)
+)
+
+// longestNumber bounds the cells that are examined.
+const longestNumber = 32
+
+// typedCell returns a cell of CSV as the value of a bin.
+func (m *mapper) typedCell(r *row, c *cell) (particle byte, data []byte, err error) {
+	if data, err = r.bytes(c); err != nil || slices.ContainsFunc(m.textColumns, func(w *wanted) bool { return w.matches(c.column) }) {
+		return bins.ParticleString, data, err
+	}
+	if m.semicolons && !m.DecimalComma && pointedThousands.Match(data) {
+		m.warnings.add(r.line, fmt.Sprintf("the point in the column %.60q is read as a decimal point; with --decimal_comma it is not", c.name))
+	}
+	wasMixed := c.numbers && c.strings
+	particle, bits := parseNumber(data, m.DecimalComma)
+	if particle != bins.ParticleString {
+		c.numbers, data = true, binary.BigEndian.AppendUint64(nil, bits)
+	} else if !c.strings {
+		if c.strings = true; m.isLocalNumber(data) {
+			m.warnings.add(r.line, fmt.Sprintf("%q in the column %.60q is stored as a string; numbers have no thousands separators, and --decimal_comma reads 12,5", data, c.name))
+		}
+	}
+	if c.numbers && c.strings && !wasMixed {
+		m.warnings.add(r.line, fmt.Sprintf("the column %.60q has both numbers and strings; --text_columns stores all as strings", c.name))
+	}
+	return particle, data, nil
+}
+
+// isLocalNumber reports whether a cell that is no number here would be one with other separators.
+func (m *mapper) isLocalNumber(cell []byte) bool {
+	separated := bytes.ContainsAny(cell, ", '\u00a0\u202f") || m.DecimalComma && bytes.IndexByte(cell, '.') >= 0
+	return len(cell) <= longestNumber && separated && localNumber.Match(cell)
+}
+
+// parseNumber returns the type and the bits of a number, or ParticleString for anything else.
+func parseNumber(cell []byte, decimalComma bool) (particle byte, bits uint64) {
+	if len(cell) == 0 || len(cell) > longestNumber || cell[0] != '-' && (cell[0] < '0' || cell[0] > '9') {
+		return bins.ParticleString, 0
+	}
+	text := string(cell)
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil && strconv.FormatInt(n, 10) == text {
+		return bins.ParticleInteger, uint64(n)
+	}
+	if decimalComma {
+		text = commaToPoint.Replace(text)
+	}
+	if f, err := strconv.ParseFloat(text, 64); err == nil && fraction.MatchString(text) && keepsDigits(text, f) {
+		return bins.ParticleFloat, math.Float64bits(f)
+	}
+	return bins.ParticleString, 0
+}
+
+var commaToPoint = strings.NewReplacer(",", ".", ".", ",")
+
+// keepsDigits reports whether f, which was parsed from text, has all its significant digits.
+func keepsDigits(text string, f float64) bool {
+	digits := func(number string) string {
+		mantissa, _, _ := strings.Cut(strings.ToLower(number), "e")
+		return strings.Trim(strings.Replace(mantissa, ".", "", 1), "-0")
+	}
+	want := digits(text)
+	return want == digits(strconv.FormatFloat(f, 'e', max(0, len(want)-1), 64))
+}

@@ -1,0 +1,116 @@
+package transfer
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/arionkv/arion/client"
+)
+
+// OrderedParts is what a record of an ordered table has besides its key and value.
+type OrderedParts struct {
+	Indexes []IndexEntry
+	// PartitionKey places the record in another partition than its key would; see
+	// client.PlacedRecord. It is valid for tables of so many Partitions, or of any number if that is 0.
+	PartitionKey string
+	Partitions   int
+}
+
+// IndexEntry is a key by which an index finds a record.
+type IndexEntry struct {
+	Index string `json:"index"`
+	Key   string `json:"key"`
+}
+
+// OrderedRecord converts a record of a scan.
+func OrderedRecord(r client.PlacedRecord) Record {
+	parts := &OrderedParts{}
+	if r.PartitionKey != "" {
+		parts.PartitionKey, parts.Partitions = r.PartitionKey, r.Partitions
+	}
+	for _, x := range r.Indexes {
+		parts.Indexes = append(parts.Indexes, IndexEntry{x.Index, x.Key})
+	}
+	return Record{HashKey: []byte(r.Key), Value: r.Value, Ordered: parts}
+}
+
+var orderedHeader = []string{"key", "value", "indexes", "partition_key", "partitions"}
+
+// orderedRecord maps a row for the model ordered.
+func (m *mapper) orderedRecord(r *row) (record Record, err error) {
+	key, err := r.need(m.key)
+	if err != nil {
+		return record, err
+	}
+	if record.HashKey, err = m.keyOf(r, key); err != nil {
+		return record, err
+	}
+	switch {
+	case len(key.text) == 0 || len(record.HashKey) == 0 && m.named():
+		return record, errors.New("it has no key")
+	case !utf8.Valid(record.HashKey):
+		return record, errors.New("its key is not UTF-8")
+	}
+	if record.Value, err = m.valueOf(r); err != nil {
+		return record, err
+	}
+	record.Ordered = &OrderedParts{}
+	if !m.named() {
+		if err := m.orderedParts(r, record.Ordered); err != nil {
+			return record, err
+		}
+	}
+	return record, m.checkUnused(r, strings.Join(orderedHeader, ", "))
+}
+
+// orderedParts reads the further columns of an export, and passes over those that a scan prints.
+func (m *mapper) orderedParts(r *row, parts *OrderedParts) error {
+	for i := range r.cells {
+		c := &r.cells[i]
+		if c.used {
+			continue
+		}
+		var err error
+		switch c.used = true; c.folded {
+		case "indexes":
+			parts.Indexes, err = indexesOf(r, c)
+		case "partition_key":
+			var b []byte
+			if !r.isNull(c) {
+				b, err = r.bytes(c)
+			}
+			parts.PartitionKey = string(b)
+		case "partitions":
+			text, _ := r.word(c) // what cannot be read is no number either
+			if parts.Partitions, err = strconv.Atoi(cmp.Or(text, "0")); err != nil {
+				err = fmt.Errorf("partitions: %q is no whole number", text)
+			}
+		case "version", "modifications", "written", "identity", "ephemeral":
+			m.warnings.add(0, "versions, times of writing and owners are not imported")
+		default:
+			c.used = false
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func indexesOf(r *row, c *cell) (entries []IndexEntry, err error) {
+	text, err := r.bytes(c)
+	if err != nil || len(text) == 0 {
+		return nil, err
+	}
+	d := json.NewDecoder(strings.NewReader(string(text)))
+	d.DisallowUnknownFields()
+	if d.Decode(&entries) != nil || d.More() {
+		return nil, errors.New(`indexes: it is no list like [{"index":"state","key":"new"}]`)
+	}
+	return entries, nil
+}

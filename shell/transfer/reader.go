@@ -1,0 +1,223 @@
+package transfer
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// Reader reads records, which the caller may keep. After a *Malformed error the next call continues
+// with the following record. io.EOF is the regular end, and any other error is final.
+type Reader interface {
+	Next() (Record, error)
+	// Line is where the latest record begins. In a binary file it is the record's number.
+	Line() int64
+	// Warnings says what has been left out, changed or guessed so far.
+	Warnings() []string
+}
+
+// Options say how a file is read. The zero value reads what export writes for the model records.
+// Messages name an option by its flag.
+type Options struct {
+	Model setting.Model
+	// FileName helps to find the format if none is given.
+	FileName string
+	// Encoding is as textfile.NewReader takes it.
+	Encoding string
+	// Delimiter separates the cells of CSV; 0 = detected.
+	Delimiter byte
+	// Literal takes the cells of CSV as they stand, and Escapes undoes the escapes that export
+	// writes. With neither, the file decides; see escapes.go.
+	Literal, Escapes bool
+
+	// The columns, or members of JSON objects, that make up a record. Empty names are those that
+	// export writes. HashKey is also the key of the other models.
+	HashKey, SortKey, Value string
+	// Spread makes a record of every other column: the column's name is the sort key, the cell the
+	// value.
+	Spread bool
+	// Document stores the whole row as the value, in the form of a JSON object.
+	Document bool
+	// Ignore lists columns that are left out.
+	Ignore []string
+
+	// ExpiresColumn and TTLColumn hold a time and a duration. TTL is for records that have neither.
+	ExpiresColumn, TTLColumn string
+	TTL                      time.Duration
+	// Zone is that of times that name none; nil = UTC.
+	Zone *time.Location
+	// DateOrder is "dmy" or "mdy", for dates such as 01/02/2031.
+	DateOrder string
+
+	// Set is that of all records of the model bins, and SetColumn holds that of each.
+	Set, SetColumn string
+	// KeyType is "string" or "int"; empty = as JSON has it, and string for CSV.
+	KeyType string
+	// Text lists columns of CSV whose cells are strings even if they look like numbers.
+	Text []string
+	// DecimalComma reads 12,5 and not 12.5 as a number.
+	DecimalComma bool
+}
+
+// named reports whether the user has named the columns, so that export's names have no meaning.
+func (o *Options) named() bool { return o.Spread || o.Document || o.HashKey+o.SortKey+o.Value != "" }
+
+func (o *Options) check() error {
+	switch {
+	case o.Spread && (o.SortKey+o.Value != "" || o.Document):
+		return errors.New("--spread makes sort keys and values of all other columns; leave out --sort_key_column, --value_column and --document")
+	case o.Document && o.Value != "":
+		return errors.New("--document makes the value of the whole row; leave out --value_column")
+	case o.Literal && o.Escapes:
+		return errors.New("--escapes and --no_escapes exclude each other")
+	case o.Set != "" && o.SetColumn != "":
+		return errors.New("--set and --set_column exclude each other")
+	case o.KeyType != "" && o.KeyType != "string" && o.KeyType != "int":
+		return fmt.Errorf("--key_type is %q; say string or int", o.KeyType)
+	case o.DateOrder != "" && o.DateOrder != "dmy" && o.DateOrder != "mdy":
+		return fmt.Errorf("--date_order is %q; say dmy or mdy", o.DateOrder)
+	}
+	return nil
+}
+
+// NewReader reads a file from its beginning. An empty format is found from the content and the name.
+func NewReader(f Format, r io.Reader, o Options) (Reader, error) {
+	if err := o.check(); err != nil {
+		return nil, err
+	}
+	in, err := textfile.Decompress(r)
+	if err != nil {
+		return nil, err
+	}
+	if f == Binary || f == "" && isBinary(in, o.FileName) {
+		if o.Model != setting.ModelRecords || o.named() || o.ExpiresColumn+o.TTLColumn != "" || o.TTL != 0 || len(o.Ignore) > 0 {
+			return nil, errors.New("a binary export is for tables of the model records, and takes no flags for columns and no --ttl")
+		}
+		return newBinaryReader(in)
+	}
+	text, err := textfile.NewReader(in, o.Encoding)
+	if err != nil {
+		return nil, err
+	}
+	if f == "" {
+		f = detectFormat(text, &o)
+	}
+	t := &textReader{text: text, mapper: newMapper(o)}
+	if f == JSONL {
+		t.rows = newJSONRows(text, t.mapper)
+		return t, nil
+	}
+	t.rows, err = newCSVRows(text, t.mapper)
+	return t, err
+}
+
+// jsonStart begins every export in JSON. Earlier releases wrote JSON under all endings but .csv,
+// .bin and .arion in lower case, so it counts for more than an ending.
+const jsonStart = `{"`
+
+func isBinary(in *bufio.Reader, name string) bool {
+	return textfile.HasPrefix(in, binaryMagic) || FormatOf(name) == Binary && !textfile.HasPrefix(in, jsonStart)
+}
+
+// detectFormat tells CSV from JSON by the ending of the name and by the first line.
+func detectFormat(text *textfile.Reader, o *Options) Format {
+	first, err := text.Piece()
+	for err == nil && !first.More && (len(bytes.TrimSpace(first.Text)) == 0 || textfile.IsFence(first.Text)) {
+		first, err = text.Piece()
+	}
+	if err != nil { // the next read repeats it
+		return JSONL
+	}
+	text.Unread(first)
+	start := bytes.TrimSpace(first.Text)
+	byEnding, known := formatsByEnding[textfile.Ending(o.FileName)]
+	switch {
+	case bytes.HasPrefix(start, []byte(jsonStart)):
+		return JSONL
+	case known:
+		return byEnding
+	case len(start) == 0 || start[0] == '{' || start[0] == '[' || start[0] == '/':
+		return JSONL
+	case o.named() || o.Delimiter != 0 || bytes.ContainsAny(start, delimiters):
+		return CSV
+	}
+	return JSONL
+}
+
+// rows is a parser of CSV or JSON.
+type rows interface {
+	// next returns a row that is valid until the next call, or an error as Reader.Next does.
+	next() (*row, error)
+	// atEnd returns an error if the file, which has ended without any row, is not to pass for empty.
+	atEnd() error
+}
+
+// textReader makes records of the rows of a text file.
+type textReader struct {
+	*mapper
+	text    *textfile.Reader
+	rows    rows
+	line    int64
+	pending []Record // of the latest row
+	taken   int
+	any     bool // a record or a malformed row has been returned
+}
+
+func (t *textReader) Next() (Record, error) {
+	if t.taken == len(t.pending) {
+		if err := t.fill(); err != nil {
+			return Record{}, err
+		}
+	}
+	t.taken++
+	return t.pending[t.taken-1], nil
+}
+
+// fill maps the next row. If one of its cells is malformed, the row yields no record at all.
+func (t *textReader) fill() error {
+	t.pending, t.taken = t.pending[:0], 0
+	r, err := t.rows.next()
+	if errors.Is(err, io.EOF) && !t.any {
+		if err := t.rows.atEnd(); err != nil {
+			return err
+		}
+	}
+	t.any = t.any || !errors.Is(err, io.EOF)
+	if err != nil {
+		return err
+	}
+	t.line = r.line
+	if t.pending, err = t.records(t.pending, r); err != nil {
+		t.pending = nil
+		return malformed(r.line, r.text, err)
+	}
+	return nil
+}
+
+func (t *textReader) Line() int64 { return t.line }
+
+func (t *textReader) Warnings() (all []string) {
+	if line := t.text.Guessed(); line > 0 {
+		all = append(all, fmt.Sprintf("line %d is not UTF-8, so the file was read as Windows-1252; --encoding names another encoding, or raw to keep the bytes", line))
+	}
+	for _, n := range t.given {
+		if t.any && !n.seen {
+			all = append(all, fmt.Sprintf("no row has the column %q of %s", n.name, n.flag))
+		}
+	}
+	return append(all, t.warnings.list()...)
+}
+
+// checkEncoding returns an error for a row that is not valid in the file's encoding.
+func checkEncoding(in *textfile.Reader, text []byte) error {
+	if err := in.Check(text); err != nil {
+		return fmt.Errorf("%w; --encoding names another encoding, or raw to keep the bytes of CSV", err)
+	}
+	return nil
+}

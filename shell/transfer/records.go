@@ -1,0 +1,83 @@
+package transfer
+
+import (
+	"errors"
+	"fmt"
+)
+
+// errNoKey refuses rows without any key. A hash key alone may be empty.
+var errNoKey = errors.New("it has no hash key")
+
+// plainRecords maps a row for the model records.
+func (m *mapper) plainRecords(out []Record, r *row) ([]Record, error) {
+	record, err := m.keysOf(r)
+	if err != nil {
+		return nil, err
+	}
+	if record.Expires, err = m.expiryOf(r); err != nil {
+		return nil, err
+	}
+	if m.Spread {
+		return m.spread(out, r, record)
+	}
+	if record.Value, err = m.valueOf(r); err != nil {
+		return nil, err
+	}
+	return append(out, record), m.checkUnused(r, "hash_key, sort_key, value, expires and ttl_seconds")
+}
+
+// keysOf returns a record with the keys of a row. Only export's own forms can make both empty: hex:
+// in CSV, and JSON with its names.
+func (m *mapper) keysOf(r *row) (record Record, err error) {
+	hash, err := r.need(m.key)
+	if err != nil {
+		return record, err
+	}
+	take := r.take
+	if m.SortKey != "" {
+		take = r.need
+	}
+	sort, err := take(m.sortKey)
+	if err != nil {
+		return record, err
+	}
+	if record.HashKey, err = m.keyOf(r, hash); err != nil {
+		return record, err
+	}
+	if record.SortKey, err = m.keyOf(r, sort); err != nil {
+		return record, err
+	}
+	if len(record.HashKey)+len(record.SortKey) == 0 && (len(hash.text) == 0 || r.json && m.named()) {
+		return record, errNoKey
+	}
+	return record, nil
+}
+
+// spread makes a record of each cell other than the hash key and the expiry.
+func (m *mapper) spread(out []Record, r *row, record Record) (_ []Record, err error) {
+	before := len(out)
+	for i := range r.cells {
+		c := &r.cells[i]
+		if c.used || m.skipsNull(r, c) {
+			continue
+		}
+		record.SortKey = []byte(c.name)
+		if record.Value, err = r.bytes(c); err != nil {
+			return nil, err
+		}
+		out = append(out, record)
+	}
+	if len(out) == before {
+		return nil, fmt.Errorf("it has nothing to store besides its %s", m.key.name)
+	}
+	return out, nil
+}
+
+// skipsNull reports whether a member is null, which no table can store.
+func (m *mapper) skipsNull(r *row, c *cell) bool {
+	if !r.isNull(c) {
+		return false
+	}
+	m.warnings.add(r.line, "a field is null and is not stored")
+	return true
+}
