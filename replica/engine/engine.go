@@ -201,7 +201,7 @@ type CompactOptions struct {
 	// Bottom says what becomes of the last level, where most records lie.
 	Bottom setting.Bottom
 	// Gradual rewrites few files at a time, and gives their space back before it goes on. That
-	// needs less free space and leaves smaller files.
+	// needs no more free space than the largest file, but takes longer and leaves smaller files.
 	Gradual bool
 }
 
@@ -248,6 +248,13 @@ type Options struct {
 // engines must not have the same directory.
 type Opener interface {
 	Open(dir string, o Options) (Engine, error)
+}
+
+// Reserver is an Opener whose engines can leave a part of their disk alone.
+type Reserver interface {
+	// KeepFree makes every compaction stop rather than leave fewer bytes free. Compact then returns
+	// ErrNoSpace, and one that an engine has begun by itself is tried again.
+	KeepFree(bytes int64)
 }
 
 // Foreign is a database that another program has made. It is only read.

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/arionkv/arion/replica/engine"
 )
@@ -21,23 +22,16 @@ func (s *store) Compact(ctx context.Context, o engine.CompactOptions) error {
 		return err
 	}
 	defer s.leave()
-	if o.Gradual {
-		if err := s.limitCompactions(1); err != nil {
-			return err
-		}
-		defer func() { _ = s.limitCompactions(usualCompactionTables) }() // the lower limit only costs time
-	}
-	to := o.To
-	if to == nil {
-		to = engine.InternalPrefix
-	}
 	f := &cancelFlag{c: C.arion_flag_new()}
 	defer f.free()
 	defer context.AfterFunc(ctx, f.set)()
 	defer context.AfterFunc(s.life, f.set)()
 
-	err := s.take("compact", C.arion_compact(s.c, ptr(o.From), C.size_t(len(o.From)), ptr(to), C.size_t(len(to)),
-		C.int(o.Bottom), f.c))
+	compact := s.compactRange
+	if o.Gradual {
+		compact = s.compactGradually
+	}
+	err := compact(o, f)
 	switch {
 	case !errors.Is(err, errCancelled):
 		return err
@@ -48,12 +42,56 @@ func (s *store) Compact(ctx context.Context, o engine.CompactOptions) error {
 	}
 }
 
-// usualCompactionTables is RocksDB's default for the input of one compaction, in tables.
-const usualCompactionTables = 25
+func (s *store) compactRange(o engine.CompactOptions, f *cancelFlag) error {
+	to := o.To
+	if to == nil {
+		to = engine.InternalPrefix
+	}
+	err := s.take("compact", C.arion_compact(s.c, ptr(o.From), C.size_t(len(o.From)), ptr(to), C.size_t(len(to)),
+		C.int(o.Bottom), f.c))
+	if errors.Is(err, engine.ErrNoSpace) {
+		s.awaitCleanup()
+	}
+	return err
+}
 
-// limitCompactions bounds the input of each compaction to so many tables, as far as their overlap allows.
-func (s *store) limitCompactions(tables uint64) error {
-	return s.take("set options", C.arion_limit_compactions(s.c, C.uint64_t(tables*s.opener.cfg.TableBytes)))
+// awaitCleanup waits until the output of a compaction that has failed is deleted, which RocksDB does a
+// second after it has reported the error. It gives up if other compactions keep running.
+func (s *store) awaitCleanup() {
+	const patience, poll = 5 * time.Second, 10 * time.Millisecond
+	for began := time.Now(); C.arion_running_compactions(s.c) > 0 && time.Since(began) < patience; {
+		time.Sleep(poll)
+	}
+}
+
+const (
+	// usualCompactionTables is RocksDB's default for the input of one compaction, in tables.
+	usualCompactionTables = 25
+	// piecesPerTable sizes the files of a gradual compaction.
+	piecesPerTable = 8
+)
+
+// compactGradually first tries the usual way in the smallest steps that it has, which is all that is
+// needed if few records survive. If that lacks room, the levels are merged piece by piece.
+func (s *store) compactGradually(o engine.CompactOptions, f *cancelFlag) error {
+	tableBytes := s.opener.cfg.TableBytes
+	if err := s.limitCompactions(tableBytes / piecesPerTable); err != nil {
+		return err
+	}
+	defer func() { _ = s.limitCompactions(usualCompactionTables * tableBytes) }() // the lower limit only costs time
+	err := s.compactRange(o, f)
+	if !errors.Is(err, engine.ErrNoSpace) {
+		return err
+	}
+	if err := s.take("compact", C.arion_compact_piecewise(s.c, C.uint64_t(tableBytes/piecesPerTable), f.c)); err != nil {
+		return err
+	}
+	return s.compactRange(o, f) // for what has expired in tables that nothing was merged into
+}
+
+// limitCompactions bounds the input of each compaction, as far as the overlap of tables allows.
+func (s *store) limitCompactions(bytes uint64) error {
+	return s.take("set options", C.arion_limit_compactions(s.c, C.uint64_t(bytes)))
 }
 
 // cancelFlag wraps the C flag that cancels a compaction. A context callback may still be running

@@ -102,10 +102,6 @@ arion_result arion_verify_table(const char* path, size_t len) {
   return Result(rocksdb::VerifySstFileChecksum(o, rocksdb::EnvOptions(o), Verifying(), std::string(path, len)));
 }
 
-struct arion_flag {
-  std::atomic<bool> set{false};
-};
-
 arion_flag* arion_flag_new(void) { return new arion_flag; }
 void arion_flag_set(arion_flag* f) { f->set.store(true); }
 void arion_flag_free(arion_flag* f) { delete f; }
@@ -153,6 +149,8 @@ uint64_t arion_active_memtable_bytes(arion_db* d) {
 uint64_t arion_active_memtable_deletes(arion_db* d) {
   return IntProperty(d->db, DB::Properties::kNumDeletesActiveMemTable);
 }
+
+uint64_t arion_running_compactions(arion_db* d) { return IntProperty(d->db, DB::Properties::kNumRunningCompactions); }
 
 uint64_t arion_size_of(arion_db* d, const char* from, size_t from_len, const char* to, size_t to_len) {
   const rocksdb::Range range(View(from, from_len), View(to, to_len));

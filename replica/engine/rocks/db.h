@@ -61,6 +61,10 @@ struct arion_db {
   }
 };
 
+struct arion_flag {
+  std::atomic<bool> set{false};
+};
+
 inline arion_result Ok(uint64_t n = 0) { return {n, nullptr, ARION_OK}; }
 arion_result Result(const rocksdb::Status& s, uint64_t n = 0);
 

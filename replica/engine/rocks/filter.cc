@@ -103,6 +103,15 @@ class HashKeyTransform final : public rocksdb::SliceTransform {
   static size_t PrefixLen(const Slice& key) { return key.size() < 4 ? 4 : 4 + BigEndian16(key.data() + 2); }
 };
 
+thread_local const std::vector<std::string>* cuts = nullptr;  // see CutsAt
+
+bool CutBetween(const Slice& before, const Slice& key) {
+  if (cuts == nullptr) return false;
+  const auto next = std::upper_bound(cuts->begin(), cuts->end(), before,
+                                     [](const Slice& k, const std::string& cut) { return k.compare(cut) < 0; });
+  return next != cuts->end() && key.compare(*next) >= 0;
+}
+
 // A compaction of new records takes all files between its first and its last key along.
 // New rows of a log lie in front of the old ones, whose files it leaves alone if no
 // file holds both rows and records.
@@ -111,7 +120,8 @@ class LogPartitioner final : public rocksdb::SstPartitioner {
   const char* Name() const override { return "arion.Log"; }
 
   rocksdb::PartitionerResult ShouldPartition(const rocksdb::PartitionerRequest& r) override {
-    return IsLog(*r.prev_user_key) == IsLog(*r.current_user_key) ? rocksdb::kNotRequired : rocksdb::kRequired;
+    const Slice &before = *r.prev_user_key, &key = *r.current_user_key;
+    return IsLog(before) != IsLog(key) || CutBetween(before, key) ? rocksdb::kRequired : rocksdb::kNotRequired;
   }
 
   bool CanDoTrivialMove(const Slice& smallest, const Slice& largest) override {
@@ -152,6 +162,9 @@ std::shared_ptr<const rocksdb::SliceTransform> HashKeyPrefix() {
   static const auto transform = std::make_shared<const HashKeyTransform>();
   return transform;
 }
+
+CutsAt::CutsAt(const std::vector<std::string>* keys) { cuts = keys; }
+CutsAt::~CutsAt() { cuts = nullptr; }
 
 std::shared_ptr<rocksdb::SstPartitionerFactory> LogApart() {
   static const auto factory = std::make_shared<LogPartitioners>();

@@ -9,6 +9,8 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <string>
+#include <vector>
 
 namespace arion {
 
@@ -33,6 +35,15 @@ std::shared_ptr<const rocksdb::SliceTransform> HashKeyPrefix();
 
 // Gives the rows of engine.LogPrefix files of their own.
 std::shared_ptr<rocksdb::SstPartitionerFactory> LogApart();
+
+// While one lives, the compactions that its thread runs also begin a new file at each of some sorted keys.
+class CutsAt {
+ public:
+  explicit CutsAt(const std::vector<std::string>* keys);
+  ~CutsAt();
+  CutsAt(const CutsAt&) = delete;
+  CutsAt& operator=(const CutsAt&) = delete;
+};
 
 }  // namespace arion
 

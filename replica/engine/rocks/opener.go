@@ -138,6 +138,15 @@ func (o *Opener) Usage() Usage {
 	}
 }
 
+// KeepFree implements engine.Reserver.
+func (o *Opener) KeepFree(bytes int64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.closed {
+		C.arion_set_reserve(o.c, C.uint64_t(max(bytes, 0)))
+	}
+}
+
 // Close frees the shared parts. Databases still open keep them alive, so then
 // it does nothing and returns an error naming them.
 func (o *Opener) Close() error {

@@ -15,17 +15,20 @@
 
 #include "db.h"
 #include "memtable.h"
+#include "reserve.h"
 
 using rocksdb::Env;
 using rocksdb::Options;
 using rocksdb::Status;
 
 struct arion_opener {
+  arion::Reserve reserve;
   std::shared_ptr<rocksdb::Cache> cache;
   Options options;  // of each database
 };
 
 void ErrorKeeper::OnBackgroundError(rocksdb::BackgroundErrorReason, Status* s) {
+  if (s->ok()) return;  // an earlier listener has dealt with it
   std::lock_guard<std::mutex> lock(mu_);
   status_ = *s;
   ever_failed_.store(true);
@@ -110,6 +113,7 @@ arion_opener* arion_opener_new(const arion_config* c) {
   auto* opener = new arion_opener;
   opener->cache = rocksdb::NewLRUCache(c->block_cache_bytes, CacheShardBits(c->block_cache_bytes));
   Options& o = opener->options;
+  o.env = opener->reserve.env.get();
   o.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(c->memtables_bytes, opener->cache);
   o.table_factory.reset(NewTables(opener->cache));
   o.prefix_extractor = arion::HashKeyPrefix();
@@ -130,6 +134,8 @@ uint64_t arion_active_bytes(arion_opener* o) {
   return o->options.write_buffer_manager->mutable_memtable_memory_usage();
 }
 
+void arion_set_reserve(arion_opener* o, uint64_t bytes) { o->reserve.bytes.store(bytes); }
+
 arion_usage arion_get_usage(arion_opener* o) {
   return {o->cache->GetUsage(), o->cache->GetPinnedUsage(), o->options.write_buffer_manager->memory_usage()};
 }
@@ -140,7 +146,7 @@ arion_result arion_open(arion_opener* opener, const char* dir, size_t len, int c
   Options o = opener->options;
   o.create_if_missing = create != 0;
   o.compaction_filter_factory = arion::NewFilterFactory(d->filter);
-  o.listeners = {d->errors};
+  o.listeners = {opener->reserve.listener, d->errors};
   if (hook != 0) o.listeners.push_back(std::make_shared<FlushHook>(hook));
   o.info_log = NewInfoLog(name);
   d->budget = o.write_buffer_manager;

@@ -78,6 +78,7 @@ typedef struct {
 arion_opener* arion_opener_new(const arion_config* c);
 void arion_opener_free(arion_opener* o);
 uint64_t arion_active_bytes(arion_opener* o);  // in memtables still written to
+void arion_set_reserve(arion_opener* o, uint64_t bytes);  // of the disk, see reserve.h
 arion_usage arion_get_usage(arion_opener* o);
 
 // hook, if not 0, is what arion_before_flush is called with. arion_close waits for
@@ -135,6 +136,9 @@ void arion_flag_free(arion_flag* f);
 // bottom is an setting.Bottom.
 arion_result arion_compact(arion_db* d, const char* from, size_t from_len, const char* to, size_t to_len,
                            int bottom, arion_flag* cancel);
+// Merges all tables into the last level with little free space; see piecewise.cc.
+arion_result arion_compact_piecewise(arion_db* d, uint64_t piece_bytes, arion_flag* cancel);
+uint64_t arion_running_compactions(arion_db* d);
 arion_result arion_limit_compactions(arion_db* d, uint64_t input_bytes);
 // Lets RocksDB look again for files due for periodic compaction, which it does
 // by itself only after a flush or a compaction.

@@ -48,6 +48,13 @@ func (o *Opener) SharedBytes() (blockCache, memtables uint64) {
 	return blockCache + o.cache.stats().Bytes, memtables
 }
 
+// KeepFree implements engine.Reserver, if the base does.
+func (o *Opener) KeepFree(bytes int64) {
+	if r, ok := o.base.(engine.Reserver); ok {
+		r.KeepFree(bytes)
+	}
+}
+
 // Stats tells how the cache does.
 func (o *Opener) Stats() Stats { return o.cache.stats() }
 

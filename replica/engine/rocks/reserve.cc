@@ -1,0 +1,85 @@
+// RocksDB's own limit, that of SstFileManager, goes by the size of a compaction's input. It would refuse
+// the very compactions that free a full disk, whose input is mostly deleted. This one goes by the output.
+#include "reserve.h"
+
+#include <rocksdb/file_system.h>
+#include <sys/statvfs.h>
+
+#include <utility>
+
+namespace arion {
+namespace {
+
+using rocksdb::IODebugContext;
+using rocksdb::IOOptions;
+using rocksdb::IOStatus;
+using rocksdb::Slice;
+
+// A file system is not told what a file is for. The listener is, on the same thread and just before.
+thread_local bool compaction_creates = false;
+
+class Listener final : public rocksdb::EventListener {
+ public:
+  const char* Name() const override { return "arion.Reserve"; }
+
+  void OnTableFileCreationStarted(const rocksdb::TableFileCreationBriefInfo& info) override {
+    compaction_creates = info.reason == rocksdb::TableFileCreationReason::kCompaction;
+  }
+
+  // A compaction without room has changed nothing, and its output is deleted. If RocksDB kept the
+  // error, it would start no other one until there is room for a copy of the input.
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* s) override {
+    if (reason == rocksdb::BackgroundErrorReason::kCompaction && s->IsNoSpace()) *s = rocksdb::Status::OK();
+  }
+};
+
+// The output of a compaction. RocksDB appends a megabyte at a time.
+class Output final : public rocksdb::FSWritableFileOwnerWrapper {
+ public:
+  Output(std::unique_ptr<rocksdb::FSWritableFile> file, std::string path, const std::atomic<uint64_t>& reserve)
+      : FSWritableFileOwnerWrapper(std::move(file)), path_(std::move(path)), reserve_(reserve) {}
+
+  IOStatus Append(const Slice& data, const IOOptions& o, IODebugContext* dbg) override {
+    return Fits(data) ? target()->Append(data, o, dbg) : Refusal();
+  }
+
+  IOStatus Append(const Slice& data, const IOOptions& o, const rocksdb::DataVerificationInfo& info,
+                  IODebugContext* dbg) override {
+    return Fits(data) ? target()->Append(data, o, info, dbg) : Refusal();
+  }
+
+ private:
+  bool Fits(const Slice& data) const {
+    struct statvfs st;
+    return statvfs(path_.c_str(), &st) != 0 || uint64_t{st.f_bavail} * st.f_frsize >= reserve_.load() + data.size();
+  }
+
+  static IOStatus Refusal() { return IOStatus::NoSpace("the compaction would take the reserve of the disk"); }
+
+  const std::string path_;
+  const std::atomic<uint64_t>& reserve_;
+};
+
+class Files final : public rocksdb::FileSystemWrapper {
+ public:
+  explicit Files(const std::atomic<uint64_t>& reserve) : FileSystemWrapper(FileSystem::Default()), reserve_(reserve) {}
+
+  const char* Name() const override { return "arion.Reserve"; }
+
+  IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& o,
+                           std::unique_ptr<rocksdb::FSWritableFile>* file, IODebugContext* dbg) override {
+    const bool compaction = std::exchange(compaction_creates, false);
+    IOStatus s = target()->NewWritableFile(path, o, file, dbg);
+    if (s.ok() && compaction) *file = std::make_unique<Output>(std::move(*file), path, reserve_);
+    return s;
+  }
+
+ private:
+  const std::atomic<uint64_t>& reserve_;
+};
+
+}  // namespace
+
+Reserve::Reserve() : env(rocksdb::NewCompositeEnv(std::make_shared<Files>(bytes))), listener(std::make_shared<Listener>()) {}
+
+}  // namespace arion

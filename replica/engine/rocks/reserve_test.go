@@ -1,0 +1,101 @@
+package rocks
+
+import (
+	"math/rand/v2"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/engine"
+)
+
+// crowded is a database of about 12 MB on a file system of its own, in tables of 1 MB: some in the last
+// level, and as many in level 0, each of which overlaps all others. Its deletes are in the memtable.
+type crowded struct {
+	*store
+	rows map[string]string
+}
+
+func newCrowded(t *testing.T, deleted func(row int) bool) *crowded {
+	dir := t.TempDir()
+	if err := syscall.Mount("none", dir, "tmpfs", 0, "size=64m"); err != nil {
+		t.Skipf("mounting a small file system: %v", err)
+	}
+	t.Cleanup(func() { require.NoError(t, syscall.Unmount(dir, 0)) })
+	cfg := DefaultConfig()
+	cfg.TableBytes = 1 << 20
+	c := &crowded{open(t, newOpener(t, cfg), filepath.Join(dir, "db")), map[string]string{}}
+	require.NoError(t, c.Tune(setting.Tuning{Scenario: setting.ScenarioBulkLoad}))
+	const rows, perTable = 3000, 250
+	noise := rand.NewChaCha8([32]byte{})
+	var b engine.Batch
+	for i := range rows {
+		value := make([]byte, 4000)
+		_, _ = noise.Read(value)
+		k := fillKey(i % (rows - 2*perTable)) // the last tables overwrite the first
+		b.Put(k, value)
+		c.rows[string(k)] = string(value)
+		if (i+1)%perTable == 0 {
+			require.NoError(t, c.Apply(&b))
+			require.NoError(t, c.Flush())
+			b.Reset()
+		}
+		if i+1 == rows/2 {
+			require.NoError(t, c.Compact(t.Context(), engine.CompactOptions{}))
+		}
+	}
+	for i := range rows {
+		if deleted(i) {
+			b.Delete(fillKey(i))
+			delete(c.rows, string(fillKey(i)))
+		}
+	}
+	b.DeleteRange(engine.LogPrefix, append(engine.LogPrefix[:len(engine.LogPrefix):len(engine.LogPrefix)], 0xff))
+	require.NoError(t, c.Apply(&b))
+	return c
+}
+
+// leave lets compactions take so many bytes more than the database has now.
+func (c *crowded) leave(t *testing.T, room int64) {
+	var st syscall.Statfs_t
+	require.NoError(t, syscall.Statfs(c.dir, &st))
+	c.opener.KeepFree(int64(st.Bavail)*st.Bsize - room)
+}
+
+func (c *crowded) requireWhole(t *testing.T) {
+	require.NoError(t, (&layered{rows: c.rows}).scan(t, c.store, engine.IterOptions{}, "after the compaction"))
+	require.NoError(t, c.Stats().BackgroundError)
+}
+
+func TestGradualCompactionNeedsRoomForOneTable(t *testing.T) {
+	c := newCrowded(t, func(row int) bool { return row%3 == 0 })
+	c.leave(t, 1800<<10)
+	require.ErrorIs(t, c.Compact(t.Context(), engine.CompactOptions{}), engine.ErrNoSpace)
+	c.requireWhole(t)
+	require.NoError(t, c.Compact(t.Context(), engine.CompactOptions{Gradual: true}))
+	c.requireWhole(t)
+	require.Less(t, int(c.Stats().SizeBytes), len(c.rows)*4400)
+}
+
+func TestCompactionWithoutRoomLeavesTheDatabaseAtWork(t *testing.T) {
+	c := newCrowded(t, func(row int) bool { return row%3 == 0 })
+	c.leave(t, 0)
+	require.ErrorIs(t, c.Compact(t.Context(), engine.CompactOptions{Gradual: true}), engine.ErrNoSpace)
+	c.requireWhole(t)
+
+	// Flushes may use the reserve, and what is all deleted needs next to no room.
+	var b engine.Batch
+	for k := range c.rows {
+		b.Delete([]byte(k))
+	}
+	clear(c.rows)
+	require.NoError(t, c.Apply(&b))
+	require.NoError(t, c.Flush())
+	c.leave(t, 100<<10)
+	require.NoError(t, c.Compact(t.Context(), engine.CompactOptions{Gradual: true}))
+	c.requireWhole(t)
+	require.Less(t, int(c.Stats().SizeBytes), 10<<10)
+}
