@@ -19,7 +19,7 @@ func (d *doctor) disks() {
 		switch {
 		case n.Metrics.Sum("arion_replica_disk_full") > 0:
 			d.find(Critical, subject, "it refuses writes for lack of disk space", evidence+"; replica.disk_low_water says when",
-				"delete records, drop a table with -r 1, or add a node: see \"A disk is full\" in docs/operations.md; node disk; table stat")
+				"node disk; table stat; then delete records, drop a table with -r 1, or add a node, see docs/operations.md")
 		case percent < diskCritical:
 			d.find(Critical, subject, "the disk is filling up", evidence, "node disk; table stat")
 		case percent < diskWarning:

@@ -95,7 +95,7 @@ func compactFlags(f *pflag.FlagSet) {
 	tableFlag(f)
 	f.IntP("target_level", "l", -1, "level to end in; -1 = chosen by the server")
 	f.IntP("max_concurrent_running_count", "c", 0, "shards at a time on each node; 0 = all")
-	f.BoolP("bottommost_level_compaction", "b", true, "rewrite the last level as well, where most expired records lie; -b=false leaves it")
+	f.BoolP("bottommost_level_compaction", "b", false, "rewrite the last level as well; that is done unless -b=false is given")
 	f.BoolP("wait", "w", false, "wait until it is done, showing how far it is")
 }
 
@@ -105,8 +105,10 @@ func runCompact(ctx context.Context, c *verbRun) error {
 	if err != nil {
 		return err
 	}
+	// Most expired records lie in the last level, and nothing else would free their space.
+	bottommost := c.flagOn("bottommost_level_compaction") || !c.flags.Changed("bottommost_level_compaction")
 	options := admin.CompactOptions{
-		TargetLevel: c.flagInt("target_level"), MaxRunning: c.flagInt("max_concurrent_running_count"), Bottommost: c.flagOn("bottommost_level_compaction"),
+		TargetLevel: c.flagInt("target_level"), MaxRunning: c.flagInt("max_concurrent_running_count"), Bottommost: bottommost,
 	}
 	look := func(ctx context.Context, a *admin.Admin) (plan, error) {
 		t, err := a.GetTable(ctx, table)
