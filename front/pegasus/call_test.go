@@ -56,7 +56,11 @@ func TestFrameErrorsOfEveryCall(t *testing.T) {
 				require.Equal(t, tc.read, p.call(call, arg, nil).String(), call)
 			}
 			for call, arg := range writes {
-				require.Equal(t, tc.write, p.call(call, arg, nil).String(), call)
+				want := tc.write
+				if tc.DiskFull && (call == frame.RPCRemove || call == frame.RPCMultiRemove) {
+					want = "ERR_OK" // they are the way to free it
+				}
+				require.Equal(t, want, p.call(call, arg, nil).String(), call)
 			}
 		})
 	}

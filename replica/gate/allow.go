@@ -48,8 +48,6 @@ func (p *Pass) forbidden() error {
 		return kv.ErrDenied
 	case write && p.Bytes > maxRequestBytes(&p.table.Settings):
 		return kv.ErrTooLarge
-	case write && p.gate.host.Disk().Full():
-		return kv.ErrNoSpace
 	case !write && p.caller.Overdrawn():
 		return kv.ErrBusy
 	}

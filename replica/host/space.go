@@ -18,13 +18,11 @@ import (
 // What a node does about a disk that fills up:
 //   - Below twice the low water it empties the trash.
 //   - Below the low water the gate takes only deletes. These free nothing until they are compacted,
-//     and RocksDB's own compactions know no reserve. So the host pauses those, and compacts one
-//     replica after another itself.
-//   - Each compaction that the host starts is stopped before it takes Disk.Reserve.
+//     and RocksDB's own compactions need much room. So the host pauses those, and compacts one
+//     replica after another itself, in small steps.
+//   - No compaction takes Disk.Reserve.
 
 const (
-	// reservePoll is how often a compaction's free space is measured. It writes some megabytes meanwhile.
-	reservePoll = 10 * time.Millisecond
 	// reliefPause is the least time between two compactions of a replica for a full disk.
 	reliefPause = 3 * time.Second
 	// reliefRetry is the pause after one that failed, unless the replica is written to.
@@ -65,14 +63,14 @@ func (h *Host) tuning(t *table.Table) setting.Tuning {
 	return tuning
 }
 
-// compactor returns r.Compact, made to leave the disk its reserve.
+// compactor returns r.Compact, adapted to the free space.
 func (h *Host) compactor(r *Replica) compactFunc {
 	return func(ctx context.Context, o engine.CompactOptions) error { return h.compactWithin(ctx, r, r.Compact, o) }
 }
 
-// compactWithin runs a compaction of r, and fails with engine.ErrNoSpace rather than take the reserve.
-// What it will need cannot be told before, since deleted records need nothing. If a copy of the whole
-// replica would not fit, it goes in small steps and beside no other such compaction.
+// compactWithin runs a compaction of r. What that will need cannot be told before, since deleted records
+// need nothing. If a copy of the whole replica would not fit, it goes in small steps and beside no other
+// such compaction.
 func (h *Host) compactWithin(ctx context.Context, r *Replica, run compactFunc, o engine.CompactOptions) error {
 	_, available := h.o.Disk.Space()
 	if o.Gradual = r.storedBytes() > available-h.o.Disk.LowWater(); o.Gradual {
@@ -83,7 +81,13 @@ func (h *Host) compactWithin(ctx context.Context, r *Replica, run compactFunc, o
 			return ctx.Err()
 		}
 	}
-	return h.o.Disk.keepReserve(ctx, func(ctx context.Context) error { return run(ctx, o) })
+	err := run(ctx, o)
+	if errors.Is(err, engine.ErrNoSpace) {
+		h.o.Disk.Measure()
+		_, available = h.o.Disk.Space()
+		return fmt.Errorf("%w: %d MB are free, and compactions leave %d MB of them alone", engine.ErrNoSpace, available>>20, h.o.Disk.Reserve()>>20)
+	}
+	return err
 }
 
 // storedBytes is the size of the replica's tables and memtables.
@@ -97,38 +101,11 @@ func (r *Replica) storedBytes() int64 {
 	return int64(stats.SizeBytes + stats.MemtableBytes)
 }
 
-// keepReserve runs work, and cancels it when less than the reserve is free. Its error is then engine.ErrNoSpace.
-func (d *Disk) keepReserve(ctx context.Context, work func(context.Context) error) error {
-	d.Measure()
-	before := d.available.Load()
-	lacking := fmt.Errorf("%w: the compaction needs more than the %d MB that are free beside a reserve of %d MB",
-		engine.ErrNoSpace, max(0, before-d.Reserve())>>20, d.Reserve()>>20)
-	if before < d.Reserve() {
-		return lacking
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	ended := make(chan error, 1)
-	go func() { ended <- work(ctx) }()
-	poll := time.NewTicker(reservePoll)
-	defer poll.Stop()
-	for {
-		select {
-		case err := <-ended:
-			if err != nil && errors.Is(context.Cause(ctx), engine.ErrNoSpace) {
-				return lacking
-			}
-			return err
-		case <-poll.C:
-			if d.Measure(); d.available.Load() < d.Reserve() {
-				cancel(lacking)
-			}
-		}
-	}
-}
-
 // relieve frees space if the disk is short of it. It runs in every round.
 func (h *Host) relieve(now time.Time) {
+	if engines, ok := h.o.Engines.(engine.Reserver); ok {
+		engines.KeepFree(h.o.Disk.Reserve())
+	}
 	if h.o.Disk.Low() {
 		select {
 		case h.diskLow <- struct{}{}:

@@ -1,7 +1,6 @@
 package host
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/engine"
 )
 
 const alwaysFull = 1 << 60
@@ -64,7 +62,7 @@ func TestFullDiskHasEachReplicaCompactedOnceAndAfterWrites(t *testing.T) {
 
 	n.Disk().SetLowWater(alwaysFull)
 	n.Disk().Measure()
-	require.Equal(t, setting.ScenarioBulkLoad, n.tuning(r.Table()).Scenario, "the engine's own compactions know no reserve")
+	require.Equal(t, setting.ScenarioBulkLoad, n.tuning(r.Table()).Scenario, "the engine's own compactions need much room")
 	require.Nil(t, later(), "it is only noted")
 	for key := range byte(2) {
 		require.Same(t, r, later())
@@ -75,29 +73,15 @@ func TestFullDiskHasEachReplicaCompactedOnceAndAfterWrites(t *testing.T) {
 	}
 }
 
-func TestCompactionIsStoppedAtTheReserve(t *testing.T) {
-	dir := t.TempDir()
-	if err := syscall.Mount("none", dir, "tmpfs", 0, "size=8m"); err != nil {
-		t.Skipf("mounting a small file system: %v", err)
-	}
-	t.Cleanup(func() { require.NoError(t, syscall.Unmount(dir, 0)) })
-	d := NewDisk(dir, 8<<20, obs.Discard())
-	take := func(bytes int) error { return os.WriteFile(filepath.Join(dir, "output"), make([]byte, bytes), 0o600) }
-	require.NoError(t, d.keepReserve(t.Context(), func(context.Context) error { return take(5 << 20) }))
-	err := d.keepReserve(t.Context(), func(ctx context.Context) error {
-		if err := take(13 << 19); err != nil {
-			return err
-		}
-		<-ctx.Done()
-		return ctx.Err()
-	})
-	require.ErrorIs(t, err, engine.ErrNoSpace)
-	require.ErrorContains(t, err, "more than the 1 MB that are free beside a reserve of 2 MB")
-	require.False(t, d.Exhausted(), "deletes go on")
-	require.ErrorIs(t, d.keepReserve(t.Context(), nil), engine.ErrNoSpace, "none begins")
-	require.NoError(t, take(15<<19))
-	d.Measure()
+func TestDeletesAreTakenWhileHalfOfTheReserveIsFree(t *testing.T) {
+	d := NewDisk(t.TempDir(), 128<<20, obs.Discard())
+	require.EqualValues(t, 32<<20, d.Reserve())
+	d.available.Store(16 << 20)
+	require.False(t, d.Exhausted())
+	d.available.Add(-1)
 	require.True(t, d.Exhausted())
+	d.SetLowWater(alwaysFull)
+	require.EqualValues(t, maxReserve, d.Reserve())
 }
 
 func TestParentHoldsItsChildUntilTheMetasLetGo(t *testing.T) {
