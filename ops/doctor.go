@@ -67,6 +67,7 @@ func Findings(before, now *Cluster) []Finding {
 		d.nodes()
 		d.drains()
 		d.backups()
+		d.archives()
 		d.changes()
 		d.pausedDuplications()
 		d.disks()
