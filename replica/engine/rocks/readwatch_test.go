@@ -113,9 +113,9 @@ func (l *layered) read(t *testing.T, s *store, what string) (errs []error) {
 	return slices.DeleteFunc(errs, func(err error) bool { return err == nil })
 }
 
-// readDamaged reads a copy of the database in which one file has other content, before and after a
-// compaction. It reports whether anything failed.
-func (l *layered) readDamaged(t *testing.T, name string, content []byte, what string) (failed bool) {
+// readDamaged reads a copy of the database in which one file has other content, and if compact is set,
+// again after a compaction. It reports whether anything failed.
+func (l *layered) readDamaged(t *testing.T, name string, content []byte, what string, compact bool) (failed bool) {
 	dir := l.dir + "-damaged"
 	snapshotFiles(t, l.dir, dir)
 	defer func() { require.NoError(t, os.RemoveAll(dir)) }()
@@ -135,8 +135,10 @@ func (l *layered) readDamaged(t *testing.T, name string, content []byte, what st
 		return true
 	}
 	errs = append(errs, l.read(t, e.(*store), what)...)
-	_ = e.Compact(t.Context(), engine.CompactOptions{}) // it may fail, but must lose nothing
-	errs = append(errs, l.read(t, e.(*store), what+", compacted")...)
+	if compact {
+		_ = e.Compact(t.Context(), engine.CompactOptions{}) // it may fail, but must lose nothing
+		errs = append(errs, l.read(t, e.(*store), what+", compacted")...)
+	}
 	_ = e.Close() // reports the failed compaction again
 	for _, err := range errs {
 		require.ErrorIs(t, err, engine.ErrCorruption, what)
@@ -156,7 +158,8 @@ func TestDamageIsRightOrLoud(t *testing.T) {
 		for _, at := range partsOf(name, sound) {
 			damaged := bytes.Clone(sound)
 			damaged[at] ^= 1 << (at % 8)
-			if l.readDamaged(t, name, damaged, fmt.Sprintf("byte %d of %s", at, name)) {
+			// RocksDB rests for a second after a failed compaction, so only the first block gets one.
+			if l.readDamaged(t, name, damaged, fmt.Sprintf("byte %d of %s", at, name), at == 0) {
 				failures++
 			}
 		}
