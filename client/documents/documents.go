@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
@@ -121,6 +122,19 @@ func (t *Table) DropPrefixes(ctx context.Context, prefixes ...string) error {
 		}
 	}
 	return nil
+}
+
+// DropLikeIKV is DropFields and DropPrefixes with the meanings that IKV gives to an empty string, which
+// those refuse: the empty name is that of no field, and the empty prefix that of all but the primary key.
+func (t *Table) DropLikeIKV(ctx context.Context, names, prefixes []string) error {
+	if slices.Contains(prefixes, "") {
+		return t.t.Wipe(ctx, client.Wipe{All: true, Spare: []byte(t.primary)})
+	}
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" })
+	if err := t.DropFields(ctx, names...); err != nil {
+		return err
+	}
+	return t.DropPrefixes(ctx, prefixes...)
 }
 
 // DropAll makes all documents vanish, in an instant.

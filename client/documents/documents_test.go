@@ -94,6 +94,10 @@ func TestOnlyDropAllTakesThePrimaryKey(t *testing.T) {
 	require.Equal(t, []string{"id", "ideal", "job"}, left())
 	require.NoError(t, table.DropPrefixes(t.Context(), "i"))
 	require.Equal(t, []string{"id", "job"}, left())
+	require.NoError(t, table.DropLikeIKV(t.Context(), []string{"", "job"}, nil))
+	require.Equal(t, []string{"id", "idea", "ideal"}, left())
+	require.NoError(t, table.DropLikeIKV(t.Context(), nil, []string{"j", ""}))
+	require.Equal(t, []string{"id"}, left())
 	require.NoError(t, table.DropAll(t.Context()))
 	require.Empty(t, left())
 }

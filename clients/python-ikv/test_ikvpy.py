@@ -11,9 +11,13 @@ import threading
 import time
 import unittest
 
+from ikvpy import utils
+from ikvpy.client import IKVReader, IKVWriter
 from ikvpy.clientoptions import ClientOptionsBuilder
 from ikvpy.document import IKVDocumentBuilder
 from ikvpy.factory import create_new_reader, create_new_writer
+from ikvpy.reader import IKVReaderImpl
+from ikvpy.writer import IKVWriterImpl
 
 
 def options():
@@ -72,6 +76,111 @@ class Options(unittest.TestCase):
             console.seek(0)
             said = console.read().decode()
             self.assertTrue(said.startswith("before\n") and said.endswith("after\n"), said)
+
+
+class NamesOfIKV(unittest.TestCase):
+    def test_documents(self) -> None:
+        class Blob(bytes):
+            pass
+
+        builder = IKVDocumentBuilder().put_bytes_field("photo", Blob(b"x")).put_string_field("city", "Ulm")
+        self.assertEqual(builder.fields, {"photo": b"x", "city": b"Ulm"})
+        self.assertEqual(builder.build().len(), 2)
+
+    def test_mount_directory_has_both_keywords(self) -> None:
+        for keyword in "dir", "mount_directory":
+            built = ClientOptionsBuilder().with_mount_directory(**{keyword: "/x"}).build()
+            self.assertEqual(built.get_ikv_config()["mount_directory"], "/x")
+        self.assertRaises(TypeError, ClientOptionsBuilder().with_mount_directory)
+        self.assertRaises(TypeError, ClientOptionsBuilder().with_mount_directory, "/x", dir="/y")
+
+    def test_stand_ins_need_no_options(self) -> None:
+        class Reader(IKVReader):
+            def get_bytes_value(self, primary_key: str, field_name: str) -> bytes:
+                return b"fake"
+
+        class Writer(IKVWriter):
+            pass
+
+        self.assertEqual(Reader().get_string_value("a", "b"), "fake")
+        writer = Writer()
+        writer.startup()
+        self.assertRaisesRegex(RuntimeError, "no options", writer.drop_all_fields)
+
+    def test_factory(self) -> None:
+        self.assertIsInstance(create_new_reader(options()), IKVReaderImpl)
+        self.assertIsInstance(create_new_writer(options()), IKVWriterImpl)
+        self.assertRaises(TypeError, create_new_reader, None)
+        self.assertRaises(TypeError, create_new_writer, None)
+
+    def test_utils(self) -> None:
+        packed = utils.concat_as_utf8_with_size_prefix([b"\xff"], ["\u00e4", ""])
+        self.assertEqual(packed, b"\1\0\0\0\xff\2\0\0\0\xc3\xa4\0\0\0\0")
+        texts = utils.unpack_size_prefixed_bytes_as_str(packed[5:] + b"\xff" * 4)
+        self.assertEqual(list(texts), ["\u00e4", "", None])
+        self.assertRaises(ValueError, list, utils.unpack_size_prefixed_bytes_as_bytes(packed[:7]))
+        self.assertEqual([utils.compare_semver("1.10.0", v) for v in ("1.9.9", "1.10.0", "2.0.0")], [1, 0, -1])
+        self.assertRaises(ValueError, utils.is_valid_str_or_raise, " ")
+        self.assertRaises(TypeError, utils.is_valid_bytes_or_raise, "x")
+
+    def test_failing_start_names_its_cause_with_console_logging(self) -> None:
+        o = options()
+        o._config.update(console=True, store_name="nosuch")
+        self.assertRaisesRegex(RuntimeError, "cannot follow nosuch: .*nosuch", create_new_reader(o).startup)
+
+
+class Daemons(unittest.TestCase):
+    """A reader in a process whose parent has exited, and whose updater then ends."""
+
+    def check(self, how: str) -> None:
+        with tempfile.TemporaryDirectory() as mount:
+            done = subprocess.run(
+                [sys.executable, "-c", _DAEMON, how],
+                cwd=os.path.dirname(os.path.abspath(__file__)),
+                env={**os.environ, "MOUNT": mount},
+                stdout=subprocess.PIPE,
+                text=True,
+                timeout=120,
+            )
+        self.assertEqual(done.stdout, "follows\n")
+
+    def test_updater_is_killed_after_a_read(self) -> None:
+        self.check("read")
+
+    def test_updater_is_killed_before_the_first_read(self) -> None:
+        self.check("idle")
+
+    def test_all_files_are_closed(self) -> None:
+        self.check("close")
+
+
+_DAEMON = """
+from test_ikvpy import *
+how, reader = sys.argv[1], create_new_reader(options())
+reader.startup()
+parent, pipes = os.getpid(), [reader._process.stdin.fileno(), reader._process.stdout.fileno()]
+if os.fork():
+    os._exit(0)
+eventually(lambda: os.getppid() != parent)
+if how == "close":
+    for pipe in pipes:
+        os.dup2(1, pipe)  # closes it, and gives its number to another file
+if how == "read":
+    reader.get_string_value(how, "turn")
+writer = create_new_writer(options())
+writer.startup()
+for turn in "12":
+    if (how, turn) != ("close", "1"):
+        os.kill(reader._process.pid, signal.SIGKILL)
+    writer.upsert_fields(document(how, turn=turn))
+    eventually(lambda: reader.get_string_value(how, "turn") == turn and reader._owner == os.getpid())
+reader.shutdown()
+writer.shutdown()
+if how == "close":
+    for pipe in pipes:
+        os.fstat(pipe)  # is still open
+print("follows")
+"""
 
 
 class Documents(unittest.TestCase):
@@ -152,6 +261,17 @@ class Documents(unittest.TestCase):
         self.see("gus", "rest", "4")
         self.assertIsNone(self.reader.get_string_value("gus", "tmp_a"))
         self.assertEqual(self.reader.get_string_value("gus", "firstname"), "gus")
+
+    def test_drop_of_the_empty_name_and_prefix(self) -> None:
+        self.writer.upsert_fields(document("oda", city="Hof"))
+        self.writer.drop_fields_by_name([""])
+        self.writer.upsert_fields(document("oda", age="9"))
+        self.see("oda", "age", "9")
+        self.assertEqual(self.reader.get_string_value("oda", "city"), "Hof")
+        self.writer.drop_fields_by_name_prefix([""])
+        self.see("oda", "city", None)
+        self.assertIsNone(self.reader.get_string_value("oda", "age"))
+        self.assertEqual(self.reader.get_string_value("oda", "firstname"), "oda")
 
     def test_threads(self):
         self.writer.upsert_fields(document("hal", city="Bonn"))

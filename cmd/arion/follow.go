@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,8 +22,8 @@ import (
 // With --stdin, `arion follow` is a child process of a client library in another language. The
 // library reads the local copy directly and sends its writes to standard input, one JSON object per
 // line, with field values in base64. Each is answered in order by one JSON line on standard output,
-// where the READY line also appears. The process exits when its input is closed, so it does not
-// outlive its parent.
+// where the READY line also appears, or FAILED and a reason. The process exits when its input is
+// closed, so it does not outlive its parent.
 
 // followOptions holds the flags of `arion follow`. dir may be empty only if stdin is set.
 type followOptions struct {
@@ -100,6 +101,9 @@ func (o *followOptions) run(ctx context.Context, in io.Reader, out io.Writer) er
 	err := o.follow(ctx, out)
 	if ctx.Err() != nil {
 		return nil // was asked to end
+	}
+	if err != nil && o.stdin { // the parent may not be able to read the log
+		fmt.Fprintln(out, "FAILED", strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
 	return err
 }
@@ -206,9 +210,9 @@ func carryOut(ctx context.Context, t *documents.Table, line []byte) error {
 	case "delete":
 		return t.Delete(ctx, w.Document)
 	case "drop_fields":
-		return t.DropFields(ctx, w.Names...)
+		return t.DropLikeIKV(ctx, w.Names, nil)
 	case "drop_prefixes":
-		return t.DropPrefixes(ctx, w.Names...)
+		return t.DropLikeIKV(ctx, nil, w.Names)
 	case "drop_all":
 		return t.DropAll(ctx)
 	}

@@ -248,11 +248,11 @@ func (w *writer) DeleteDocument(d *IKVDocument) error {
 }
 
 func (w *writer) DropFieldsByName(names []string) error {
-	return w.do(func(ctx context.Context, t *documents.Table) error { return t.DropFields(ctx, names...) })
+	return w.do(func(ctx context.Context, t *documents.Table) error { return t.DropLikeIKV(ctx, names, nil) })
 }
 
 func (w *writer) DropFieldsByNamePrefix(prefixes []string) error {
-	return w.do(func(ctx context.Context, t *documents.Table) error { return t.DropPrefixes(ctx, prefixes...) })
+	return w.do(func(ctx context.Context, t *documents.Table) error { return t.DropLikeIKV(ctx, nil, prefixes) })
 }
 
 func (w *writer) DropAllFields() error {

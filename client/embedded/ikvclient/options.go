@@ -94,6 +94,8 @@ func (b *ClientOptionsBuilder) Build() (ClientOptions, error) { return b.o, b.er
 
 func (o *ClientOptions) check() error {
 	switch {
+	case o == nil:
+		return errors.New("the options are missing")
 	case o.store == "":
 		return errors.New("the store name is missing")
 	case o.account == "" || o.passkey == "":

@@ -1,6 +1,7 @@
 """The process `arion follow`, which keeps a copy and writes documents for this one."""
 
 import os
+import select
 import shutil
 import subprocess
 import tempfile
@@ -44,12 +45,16 @@ def start(config, directory=None):
         process = subprocess.Popen(
             args, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, bufsize=0, start_new_session=True
         )
-        if _line(process).startswith(b"READY"):
+        process.pipe_id = _identity(process.stdout.fileno())
+        first = _line(process)
+        if first.startswith(b"READY"):
             return process
         process.stdin.close()
         process.wait()
         said = []
-        if log.readable():  # the console is not, and must stay where it is
+        if first.startswith(b"FAILED "):
+            said = [first[len(b"FAILED ") :].decode(errors="replace").strip()]
+        elif log.readable():  # the console is not, and must stay where it is
             log.seek(0)
             said = log.read().decode(errors="replace").strip().splitlines()[-1:]
         raise RuntimeError(f"cannot follow {config['store_name']}: {said[0] if said else 'see the log'}")
@@ -96,6 +101,37 @@ def stop(process, timeout=5):
 
 def forget(process):
     """Lets a process of the parent alone, in a child."""
-    process.stdin.close()
-    process.stdout.close()
     process.returncode = 0
+    if _has_pipes(process):
+        process.stdin.close()
+        process.stdout.close()
+    else:
+        _stripped.append(process)
+
+
+# Processes whose pipes a daemon has closed. Their numbers may be those of other files by now, which
+# the garbage collector must not close.
+_stripped: "list[subprocess.Popen[bytes]]" = []
+
+
+def _identity(descriptor: int) -> "tuple[int, int]":
+    status = os.fstat(descriptor)
+    return status.st_dev, status.st_ino
+
+
+def _has_pipes(process: "subprocess.Popen[bytes]") -> bool:
+    try:
+        return _identity(process.stdout.fileno()) == process.pipe_id
+    except (OSError, ValueError):
+        return False
+
+
+def lost(process: "subprocess.Popen[bytes]", seconds: float) -> bool:
+    """Waits for so long until a process of the parent has ended, or this one no longer keeps it from
+    ending. Only the parent can wait for the process itself; a child sees its output close."""
+    output = select.poll()
+    try:
+        output.register(process.stdout, 0)  # a closed pipe is always reported
+    except ValueError:
+        return True
+    return not _has_pipes(process) or bool(output.poll(seconds * 1000))

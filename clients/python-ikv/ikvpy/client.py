@@ -1,5 +1,6 @@
 """Readers and writers of documents."""
 
+import abc
 import base64
 import ctypes
 import json
@@ -8,11 +9,14 @@ import struct
 import threading
 import time
 import weakref
+from typing import Optional
 
 from . import _follow
+from .clientoptions import ClientOptions
 
 _ABSENT = -1
 _ROOM = 4096  # for values; longer ones are asked for again
+_CATCH_UP_SECONDS = 5  # that a child's first read waits if it finds the copy without an updater
 
 
 def _load():
@@ -86,41 +90,61 @@ def _list(items):
     return b"".join(struct.pack("=I", len(item)) + item for item in items)
 
 
-class IKVReader:
+class IKVReader(abc.ABC):
     """Reads documents from a copy of the table on this machine. It may be used by several
-    threads, and goes on in a child after fork."""
+    threads, and goes on in a child after fork. A subclass that stands in for it needs no options."""
 
-    def __init__(self, client_options):
-        self._config = client_options.get_ikv_config()
+    def __init__(self, client_options: Optional[ClientOptions] = None):
+        self._config = {} if client_options is None else client_options.get_ikv_config()
         self._copy = None
         self._process = None
         self._owner = None
+        self._directory = None
+        self._keeper = None  # id of the process in which a thread runs _keep
         self._lock = threading.Lock()
+        self._handover = threading.Lock()  # for changes of _process; _keep must not wait for _lock
 
     def startup(self):
         """Returns when the copy has caught up with the table."""
         with self._lock:
             if self._copy:
+                self._adopt()
                 return
+            _readers.add(self)
             _follow.require(self._config, "account_id", "account_passkey", "store_name", "mount_directory")
             # Absolute: the process is started again, maybe when this one is elsewhere.
             directory = os.path.abspath(os.path.join(self._config["mount_directory"], self._config["store_name"]))
             process = _follow.start(self._config, directory)
             try:
-                self._copy = _Copy(directory)
+                copy = _Copy(directory)
             except (OSError, RuntimeError):
                 _follow.stop(process)
                 raise
-            self._process, self._owner = process, os.getpid()
-            threading.Thread(target=_keep, args=(weakref.ref(self), process, directory), daemon=True).start()
+            self._process, self._owner, self._directory = process, os.getpid(), directory
+            self._adopt()
+            self._copy = copy
+
+    def _adopt(self) -> None:
+        """Starts the thread that keeps the updater running, unless this process has it. Threads do not
+        survive fork. The caller holds the lock."""
+        if self._keeper == os.getpid():
+            return
+        inherited, replaced = self._owner != os.getpid(), threading.Event()
+        stale = inherited and _follow.lost(self._process, 0)
+        args = (weakref.ref(self), self._process, self._directory, inherited, replaced)
+        threading.Thread(target=_keep, args=args, daemon=True).start()
+        if stale:
+            replaced.wait(_CATCH_UP_SECONDS)
+        self._keeper = os.getpid()
 
     def shutdown(self):
         """Ends following. The copy stays for the next startup."""
         with self._lock:
             if not self._copy:
                 return
-            process = self._process
-            self._process = self._copy = None
+            with self._handover:
+                process = self._process
+                self._process = self._copy = self._keeper = None
             if self._owner == os.getpid():
                 _follow.stop(process)
             else:
@@ -130,6 +154,10 @@ class IKVReader:
         copy = self._copy
         if copy is None:
             raise RuntimeError("the reader is not started: call startup()")
+        if self._keeper != os.getpid():
+            with self._lock:
+                if self._copy:
+                    self._adopt()
         return copy
 
     def get_bytes_value(self, primary_key, field_name):
@@ -165,31 +193,53 @@ def _values(data):
         at += max(n, 0)
 
 
-def _keep(reader, process, directory):
-    """Starts the process again if it ends while the reader is in use."""
+def _keep(reader, process, directory, inherited: bool, replaced: threading.Event):
+    """Starts the process again if it ends while the reader is in use. An inherited one is the parent's."""
+    pause = 0 if inherited else 1
     while True:
-        process.wait()
+        if inherited:
+            ended = _follow.lost(process, 1)
+        else:
+            ended = process.wait() is not None
         me = reader()
         if me is None or me._process is not process:
             return
         config = me._config
         del me
-        time.sleep(1)
+        if not ended:
+            continue
+        time.sleep(pause)
+        pause = 1
         try:
             process_next = _follow.start(config, directory)
         except (OSError, RuntimeError):
             continue  # the copy is as old as it is; the log has the reason
-        me = reader()
-        if me is None or me._process is not process:
+        if not _replace(reader(), process, process_next):
             _follow.stop(process_next)
             return
-        me._process = process = process_next
+        _follow.forget(process)
+        process, inherited = process_next, False
+        replaced.set()
 
 
+def _replace(reader: Optional[IKVReader], old: object, new: object) -> bool:
+    """Gives a reader a new process, unless it has been shut down meanwhile."""
+    if reader is None:
+        return False
+    with reader._handover:
+        if reader._process is not old:
+            return False
+        reader._process, reader._owner = new, os.getpid()
+        return True
+
+
+_readers: "weakref.WeakSet[IKVReader]" = weakref.WeakSet()
 _writers = weakref.WeakSet()
 
 
 def _after_fork():
+    for reader in list(_readers):
+        reader._lock, reader._handover = threading.Lock(), threading.Lock()
     for writer in list(_writers):
         writer._lock = threading.Lock()
         if writer._process:
@@ -200,13 +250,16 @@ def _after_fork():
 os.register_at_fork(after_in_child=_after_fork)
 
 
-class IKVWriter:
+class IKVWriter(abc.ABC):
     """Writes documents. A call returns when the servers have stored it; what fails is a
-    RuntimeError. It may be used by several threads, and in a child after fork."""
+    RuntimeError. It may be used by several threads, and in a child after fork. A subclass that
+    stands in for it needs no options."""
 
-    def __init__(self, client_options):
-        self._config = client_options.get_ikv_config()
-        _follow.require(self._config, "account_id", "account_passkey", "store_name")
+    def __init__(self, client_options: Optional[ClientOptions] = None):
+        self._config = None
+        if client_options is not None:
+            self._config = client_options.get_ikv_config()
+            _follow.require(self._config, "account_id", "account_passkey", "store_name")
         self._started = False
         self._process = None
         self._lock = threading.Lock()
@@ -232,6 +285,8 @@ class IKVWriter:
         with self._lock:
             if not self._started:
                 raise RuntimeError("the writer is not started: call startup()")
+            if self._config is None:
+                raise RuntimeError("the writer has no options: make it with create_new_writer")
             if not self._process:
                 self._process = _follow.start(self._config)
             try:

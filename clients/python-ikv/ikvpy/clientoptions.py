@@ -58,9 +58,11 @@ class ClientOptionsBuilder:
         """Required, and of no effect."""
         return self._with("account_passkey", passkey)
 
-    def with_mount_directory(self, mount_directory):
-        """Names the directory in which a reader's copies are kept."""
-        return self._with("mount_directory", mount_directory)
+    def with_mount_directory(self, mount_directory=None, *, dir=None):
+        """Names the directory in which a reader's copies are kept. IKV calls the parameter dir."""
+        if mount_directory is not None and dir is not None:
+            raise TypeError("mount_directory and dir are the same parameter: give one")
+        return self._with("mount_directory", dir if mount_directory is None else mount_directory)
 
     def with_meta_servers(self, meta_servers):
         """Names the meta servers of the cluster: a list of "host:port"."""

@@ -5,17 +5,23 @@ class IKVDocument:
     """Made by an IKVDocumentBuilder. `fields` has the values as bytes, by their names."""
 
     def __init__(self, fields):
+        if fields is None:
+            raise ValueError("a document needs fields")
         self.fields = fields
+
+    def len(self) -> int:
+        """The number of fields."""
+        return len(self.fields)
 
     def __len__(self):
         return len(self.fields)
 
 
 class IKVDocumentBuilder:
-    """Gathers fields."""
+    """Gathers fields. `fields` has those so far."""
 
     def __init__(self):
-        self._fields = {}
+        self.fields = {}
 
     def _put(self, name, value):
         if not isinstance(name, str):
@@ -24,7 +30,7 @@ class IKVDocumentBuilder:
             raise ValueError("a field has no name")
         if not value:
             raise ValueError(f"field {name!r} is empty")
-        self._fields[name] = value
+        self.fields[name] = value
         return self
 
     def put_string_field(self, name, value):
@@ -35,10 +41,10 @@ class IKVDocumentBuilder:
 
     def put_bytes_field(self, name, value):
         """Sets a field to bytes."""
-        if type(value) is not bytes:
+        if not isinstance(value, bytes):
             raise TypeError(f"field {name!r} is bytes, not {type(value).__name__}")
         return self._put(name, value)
 
     def build(self):
         """Returns the document."""
-        return IKVDocument(dict(self._fields))
+        return IKVDocument(dict(self.fields))
