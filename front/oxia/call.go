@@ -157,7 +157,7 @@ func (s *service) attempt(ctx context.Context, c *shardRequest) error {
 	if !gate.Elsewhere(err) {
 		return err
 	}
-	switch n, unknown := s.admitTo(ctx, c.shard(), c.request.Op); {
+	switch n, unknown := s.admitTo(ctx, c.shard(), c.hop); {
 	case unknown == nil:
 		return s.forward(ctx, c, n)
 	case errors.Is(unknown, errNoNamespace):
@@ -167,14 +167,15 @@ func (s *service) attempt(ctx context.Context, c *shardRequest) error {
 }
 
 // admitTo returns the namespace of a shard for a request. A caller without any right on it gets
-// errNoNamespace, so that errors do not reveal which tables exist.
-func (s *service) admitTo(ctx context.Context, shard shardID, op load.Op) (namespace, error) {
+// errNoNamespace, so that errors do not reveal which tables exist. hop describes the request for the
+// audit log.
+func (s *service) admitTo(ctx context.Context, shard shardID, hop func(namespace) gate.Hop) (namespace, error) {
 	n, err := s.routes.byShard(ctx, shard)
 	if err != nil {
 		return n, err
 	}
 	if err := s.hides(ctx, n); err != nil {
-		s.gate.AuditRefusal(gate.Request{Who: callerOf(ctx), Op: op, Table: n.table}, n.name, err)
+		s.gate.AuditRefusedHop(new(hop(n)), err)
 		return namespace{}, errNoNamespace
 	}
 	return n, nil

@@ -162,7 +162,7 @@ func TestServerWithoutAReplicaAuditsItsClients(t *testing.T) {
 	require.Error(t, other.dial("ada").try(puts("secret")))
 	require.Error(t, other.dial("eve").try(puts("a/b")))
 	require.NoError(t, errorOf(other.dial("bob").tryRead(gets("a/b")...)))
-	require.Equal(t, []string{"ada put a/b: forwarded", "ada put secret: not allowed", "eve put : not allowed"}, slices.Compact(other.AuditLines()))
+	require.Equal(t, []string{"ada put a/b: forwarded", "ada put secret: not allowed", "eve put a/b: not allowed"}, slices.Compact(other.AuditLines()))
 	require.Contains(t, leader.AuditLines()[0], "put a/b: done")
 }
 

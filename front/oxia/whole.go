@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 )
 
@@ -31,7 +32,9 @@ func (s shardID) whole() bool { return s.valid() && s.partition() == wholePartit
 type parts []*reader
 
 func (s *service) parts(ctx context.Context, whole shardID) (parts, error) {
-	n, err := s.admitTo(ctx, whole, load.Scan)
+	n, err := s.admitTo(ctx, whole, func(n namespace) gate.Hop {
+		return gate.Hop{Request: gate.Request{Who: callerOf(ctx), Op: load.Scan, Table: n.table}, TableName: n.name, Peer: connectionOf(ctx).peer}
+	})
 	switch {
 	case errors.Is(err, errNoNamespace):
 		return nil, s.refusal(ctx, whole, s.gate.Hidden(callerOf(ctx)))
