@@ -12,6 +12,10 @@ import (
 // clients have new routes within seconds, and the table may be renamed unheard of.
 const tenureMemory = time.Minute
 
+// pastTenureMemory is the same for scans. Their clients cannot be told of a move, so they keep coming
+// until they have read the whole table; and the leader checks the table's name for them.
+const pastTenureMemory = 24 * time.Hour
+
 // Tenure says that this node has led a shard, so that clients may still come here for it.
 //
 // The gate uses it to forward the requests of clients whose routes are out of date; see
@@ -30,7 +34,12 @@ func (r *Replica) tenure() (t Tenure, ok bool) {
 }
 
 // Tenures returns those of a table, by one of the ids under which clients know it.
-func (h *Host) Tenures(id int32) (all []Tenure) {
+func (h *Host) Tenures(id int32) []Tenure { return h.tenures(id, tenureMemory) }
+
+// PastTenures is Tenures with those of replicas that have left the node up to a day ago.
+func (h *Host) PastTenures(id int32) []Tenure { return h.tenures(id, pastTenureMemory) }
+
+func (h *Host) tenures(id int32, memory time.Duration) (all []Tenure) {
 	s := h.serving.Load()
 	add := func(t Tenure, ok bool) {
 		for i := 0; ok && i < len(t.Table.Routes); i++ {
@@ -46,12 +55,12 @@ func (h *Host) Tenures(id int32) (all []Tenure) {
 		}
 	}
 	for _, t := range s.departed {
-		add(t, !t.forgotten())
+		add(t, time.Since(t.Until) <= memory)
 	}
 	return all
 }
 
-func (t Tenure) forgotten() bool { return time.Since(t.Until) > tenureMemory }
+func (t Tenure) forgotten() bool { return time.Since(t.Until) > pastTenureMemory }
 
 // departures computes next.departed: the tenures of the replicas that requests reach in s but not
 // in next, and those of s.departed that have not expired. A Tenure is a copy, and does not keep the

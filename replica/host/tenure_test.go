@@ -24,6 +24,10 @@ func TestTenuresOfDepartedReplicasEnd(t *testing.T) {
 		time.Sleep(time.Second)
 		require.Empty(t, h.Tenures(1), "though nothing was published since")
 		h.publishLocked()
+		require.Len(t, h.PastTenures(1), 1)
+		time.Sleep(pastTenureMemory)
+		require.Empty(t, h.PastTenures(1))
+		h.publishLocked()
 		require.Empty(t, h.serving.Load().departed)
 	})
 }

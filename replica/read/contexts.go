@@ -47,7 +47,8 @@ type ContextTable struct {
 
 	mu      sync.Mutex
 	byID    map[kv.Resume]*scanContext
-	idle    list.List // of *scanContext, longest idle first; also by deadline
+	guests  map[int32]*Contexts // by table; see guestsOf
+	idle    list.List           // of *scanContext, longest idle first; also by deadline
 	bytes   int
 	counter uint32
 	stats   ContextStats
@@ -86,7 +87,7 @@ func NewContextTable(o ContextOptions) *ContextTable {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	return &ContextTable{opts: o, byID: make(map[kv.Resume]*scanContext)}
+	return &ContextTable{opts: o, byID: make(map[kv.Resume]*scanContext), guests: map[int32]*Contexts{}}
 }
 
 // Shard returns the contexts of one more shard of a table.
@@ -120,14 +121,23 @@ func (c *Contexts) Len() int {
 }
 
 // put parks a scan and returns its new id, always positive.
-func (c *Contexts) put(s *scan) kv.Resume {
+func (c *Contexts) put(s *scan) kv.Resume { return c.putAs(0, s) }
+
+// putAs is put under the id that another server has given out, unless that is 0. A scan that has the id
+// here already is the same one, and stays.
+func (c *Contexts) putAs(id kv.Resume, s *scan) kv.Resume {
 	t := c.table
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.expireLocked()
-	x := &scanContext{owner: c, scan: s, size: scanSize(&s.Range), deadline: t.opts.Now().Add(t.opts.TTL)}
+	if _, there := t.byID[id]; there {
+		return id
+	}
+	x := &scanContext{id: id, owner: c, scan: s, size: scanSize(&s.Range), deadline: t.opts.Now().Add(t.opts.TTL)}
 	t.makeRoomLocked(c, x.size)
-	x.id = t.newIDLocked()
+	if id == 0 {
+		x.id = t.newIDLocked()
+	}
 	x.all, x.own = t.idle.PushBack(x), c.idle.PushBack(x)
 	t.byID[x.id] = x
 	t.bytes += x.size
