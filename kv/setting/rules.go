@@ -21,6 +21,8 @@ type Rules struct {
 	ops []operation
 	// Digest names the text that the rules came from; 0 for no rules.
 	Digest uint64
+	// Once says that one pass is enough, since no record comes to match later.
+	Once bool
 }
 
 // None reports that there is nothing to do.
@@ -45,6 +47,9 @@ var matchers = map[string]func(key, pattern []byte) bool{
 	"SMT_MATCH_PREFIX":   bytes.HasPrefix,
 	"SMT_MATCH_POSTFIX":  bytes.HasSuffix,
 }
+
+// rulesName is the name of the setting.
+const rulesName = "user_specified_compaction"
 
 // The words of the env.
 const (
@@ -115,6 +120,25 @@ func compactionRules(text string) (*Rules, error) {
 		r.ops = append(r.ops, op)
 	}
 	return r, nil
+}
+
+// CheckNew is Check for a value that is being set. It also refuses an update of the TTL that has no value,
+// which stored rules take for 0, so that every matching record would expire.
+func CheckNew(name, value string) error {
+	if err := Check(name, value); err != nil || name != rulesName {
+		return err
+	}
+	var doc rulesJSON
+	_ = json.Unmarshal([]byte(value), &doc) // Check has decoded it, or it is empty
+	for i, o := range doc.Ops {
+		var p struct {
+			Value *int64 `json:"value"`
+		}
+		if o.Type == opUpdateTTL && (json.Unmarshal([]byte(o.Params), &p) != nil || p.Value == nil) {
+			return fmt.Errorf("env %q: op %d: the params of %s need a value", name, i, opUpdateTTL)
+		}
+	}
+	return nil
 }
 
 // parseUpdate parses the action of an operation. It returns nil without an error for a deletion.

@@ -34,6 +34,8 @@ const (
 	CompactOnce       = "manual_compact.once.trigger_time"
 	CompactOnceBottom = "manual_compact.once.bottommost_level_compaction"
 	CompactOnceLevel  = "manual_compact.once.target_level"
+	CompactOnceTTL    = "manual_compact.once.default_ttl"
+	DefaultTTLName    = "default_ttl"
 	MaxValueSize      = "replica.max_value_size"
 	AuditName         = "audit"
 	KeepChanges       = "changes.keep"
@@ -72,7 +74,7 @@ var All = []Setting{
 		into(seconds, func(v *Values) *time.Duration { return &v.Changes.Keep })},
 	{"changes.max_bytes", "bytes or a size, 1MB to 1024GB", "1073741824", "most that the kept changes of a shard may take; the oldest go first",
 		into(size[uint64](1<<20, 1<<40), func(v *Values) *uint64 { return &v.Changes.MaxBytes })},
-	{"default_ttl", "seconds, 0 = none", "0", "time to live of records written without one",
+	{DefaultTTLName, "seconds, 0 = none", "0", "time to live of records written without one; a single manual compaction gives it to older ones",
 		into(number[uint32](0, maxInt32), func(v *Values) *uint32 { return &v.DefaultTTL })},
 	{DuplicateTo, "JSON list of objects with id, metas, table, certs, paused, pegasus_id and no_copy", "", "tables of other clusters that are sent all changes; `dup add` sets it",
 		into(ParseDuplications, func(v *Values) *[]Duplication { return &v.Duplicates })},
@@ -85,6 +87,8 @@ var All = []Setting{
 		into(number[int](0, maxInt32), func(v *Values) *int { return &v.Compaction.MaxRunning })},
 	{CompactOnceBottom, bottomForm, "", "rewrite the last level in a single compaction, or leave it; without, all but its new files",
 		into(bottom, func(v *Values) *Bottom { return &v.Compaction.Once.Bottom })},
+	{CompactOnceTTL, "seconds@unix seconds", "", "the default_ttl that the compaction of that time gives to records without expiry; asking for the compaction sets it",
+		into(ttlOrder, func(v *Values) *TTLOrder { return &v.Compaction.Once.TTL })},
 	{CompactOnceLevel, levelForm, "-1", "levels follow the size of the data", level},
 	{CompactOnce, "unix seconds", "", "compact each replica whose last compaction began before, once its node's clock is there",
 		into(number[int64](0, maxUnixSec), func(v *Values) *int64 { return &v.Compaction.Once.AtUnixSec })},
@@ -131,7 +135,7 @@ var All = []Setting{
 		into(source, func(v *Values) *Source { return &v.Source })},
 	{Shards, "a power of two, no more than partitions", "", "raft groups that the table begins with, at its creation only; without, as many as the processors can use",
 		into(powerOfTwo, func(v *Values) *int { return &v.Shards })},
-	{"user_specified_compaction", "JSON of ops with rules", "", "delete what matches, or change its time to live",
+	{rulesName, "JSON of ops with rules", "", "delete what matches, or change its time to live",
 		into(compactionRules, func(v *Values) **Rules { return &v.Rules })},
 }
 
@@ -164,7 +168,7 @@ func (s *Setting) put(v *Values, text string) error {
 // CheckAll checks a whole set in the order of names and returns the first fault.
 func CheckAll(envs map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(envs)) {
-		if err := Check(name, envs[name]); err != nil {
+		if err := CheckNew(name, envs[name]); err != nil {
 			return err
 		}
 	}

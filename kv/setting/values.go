@@ -101,6 +101,7 @@ type Once struct {
 	// compacted, as soon as its node's clock has reached it. 0 = never.
 	AtUnixSec int64
 	Bottom    Bottom
+	TTL       TTLOrder // see Values.OrdersTTL
 }
 
 // Daily asks for a compaction at times of day, in the local time of the node.

@@ -19,13 +19,15 @@ func (s *Service) startCompaction(ctx context.Context, q *admin.StartAppManualCo
 	if err != nil {
 		return nil, err
 	}
-	if _, c, hint := compactable(state, q.AppName); c != code.OK {
+	t, c, hint := compactable(state, q.AppName)
+	if c != code.OK {
 		return startCompactionReply(c, hint), nil
 	}
 	cmd, hint := compactionCommand(q, s.o.Now().Unix())
 	if hint != "" {
 		return startCompactionReply(code.InvalidParameters, hint), nil
 	}
+	noteDefaultTTL(state, t, cmd, s.o.Now().Unix())
 	r, err := s.o.Group.Propose(ctx, cmd)
 	if err != nil {
 		return nil, err

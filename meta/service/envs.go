@@ -32,6 +32,7 @@ func (s *Service) updateEnvs(ctx context.Context, q *admin.ConfigurationUpdateAp
 	if hint != "" {
 		return envReply(code.InvalidParameters, hint), nil
 	}
+	noteDefaultTTL(state, t, cmd, s.o.Now().Unix())
 	r, err := s.o.Group.Propose(ctx, cmd)
 	if err != nil {
 		return nil, err
@@ -88,7 +89,7 @@ func checkSet(keys, values []string) string {
 		if k == setting.Shards {
 			return k + " counts at the creation of a table only; `shard.split` makes more shards"
 		}
-		if err := setting.Check(k, values[i]); err != nil {
+		if err := setting.CheckNew(k, values[i]); err != nil {
 			return err.Error()
 		}
 	}

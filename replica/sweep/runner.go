@@ -220,6 +220,9 @@ func (p *pass) run() (next time.Time, err error) {
 	}
 	now := p.NowSec()
 	if p.stored.Done && p.stored.Rules == p.digest() {
+		if p.Rules != nil && p.Rules.Once {
+			return time.Now().Add(again), nil
+		}
 		if age := time.Duration(int64(now)-int64(p.stored.Began)) * time.Second; age.Abs() < again { // the clock may have gone back
 			return time.Now().Add(again - age), nil
 		}
