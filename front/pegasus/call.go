@@ -110,6 +110,10 @@ func (c *recordRequest) Found(s kv.Status, r *kv.Record, now uint32) {
 
 // Rows implements gate.Caller.
 func (c *recordRequest) Rows(rows kv.Rows) {
+	if c.readOn(&rows) {
+		rows.Release()
+		return
+	}
 	if c.kind.op == load.SortKeyCount {
 		c.Reply(CountReply(c.origin(), rows))
 		return
@@ -128,7 +132,7 @@ func (c *recordRequest) Refuse(err error) {
 		c.Fail(code.OperationDisabled)
 	case errors.Is(err, kv.ErrDenied):
 		c.Ignore()
-	case !c.followLeader(err):
+	case !c.reroute(err):
 		c.Fail(kvcode.CodeOf(err))
 	}
 }

@@ -45,15 +45,14 @@ type Pool interface {
 // this server. If it returns true, the request has been answered or is being forwarded; otherwise
 // the caller must answer it. It does not block.
 func (c *recordRequest) followLeader(refusal error) bool {
-	if c.Reroutes || c.Proto != frame.ProtoTHFT0 { // Java and C++ go to the new leader at once, too
+	if !keepsRoutes(c.Request) {
 		return false
 	}
 	hop, moved, ok := c.records.gate.Moved(c.request(), refusal)
 	switch {
 	case !ok || c.Connected().After(moved):
 		return false
-	case !c.kind.wide && time.Since(moved) >= settleTime && c.Due(c.AppID, remindEvery), // no scan is broken off for it
-		!c.Afford(forwardBytes + len(c.Args)):
+	case !c.Afford(forwardBytes + len(c.Args)):
 		c.Fail(code.ObjectNotFound)
 	default:
 		c.records.newCall(c.Request, c.kind).startForward(hop) // c itself ends with its pass

@@ -93,10 +93,10 @@ func TestRightsHoldAcrossTheHop(t *testing.T) {
 	require.NotEqual(t, code.OK, ada.put("secret", "", "w"))
 	require.NotEqual(t, code.OK, ada.repeat(frame.RPCGet, recordKey("secret", ""), nil))
 	require.NotEqual(t, code.OK, ada.repeat(frame.RPCMultiGet, &rrdb.MultiGetRequest{HashKey: bytesOf("secret")}, nil))
-	require.NotEqual(t, code.OK, ada.repeat(frame.RPCGetScanner, everything(), nil))
 	require.Zero(t, former.hops.Load())
 	require.Equal(t, code.OK, ada.put("apple", "", "red"))
 	require.Equal(t, "red", bob.get("apple", ""))
+	require.Equal(t, []string{"apple/"}, ada.scan(everything()))
 }
 
 func TestForwardedWriteIsNeverRepeatedInDoubt(t *testing.T) {

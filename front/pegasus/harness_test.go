@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -30,21 +31,32 @@ type server struct {
 	// intercept, if set, stands between the front and the server that it forwards to.
 	intercept atomic.Pointer[func(send func() error) error]
 	pool      *rpc.Pool
+	records   *Records
+	// name stands for the server's own address, at which other servers reach it.
+	name, address string
 }
 
 func serve(t *testing.T, name string, o gatetest.Options) *server {
 	s := &server{Node: gatetest.Start(t, o), t: t, pool: rpc.NewPool(rpc.PoolOptions{})}
 	t.Cleanup(s.pool.Close)
 	mux := rpc.NewMux()
-	NewRecords(s.Gate, s, name).Register(mux)
+	s.name, s.records = name, NewRecords(s.Gate, s, name)
+	s.records.Peers = func() []string {
+		return slices.DeleteFunc([]string{s.Address(0)}, func(a string) bool { return a == "" })
+	}
+	s.records.Register(mux)
 	port := s.Port(mux)
 	s.listen = func(user string) string { return s.Listen(port, user) }
+	s.address = s.listen(gatetest.Server)
 	return s
 }
 
 func (s *server) CallPartition(ctx context.Context, addr string, h frame.Header, arg, result frame.Message) error {
 	s.hops.Add(1)
 	assert.True(s.t, h.Reroutes, "or it could be forwarded in a circle")
+	if addr == s.name {
+		addr = s.address
+	}
 	send := func() error { return s.pool.CallPartition(ctx, addr, h, arg, result) }
 	if f := s.intercept.Load(); f != nil {
 		return (*f)(send)

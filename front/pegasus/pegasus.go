@@ -7,6 +7,10 @@
 // writes by write.go and put.go, reads by get.go, multiget.go and scan.go. Decoded keys and values
 // alias the request's frame. Rows are encoded while they are read (rows.go).
 //
+// What the addressed shard cannot answer is passed on (reroute.go): requests to a former leader
+// (forward.go, leave.go), scans whose keys are elsewhere (relay.go, cursor.go), and calls about the
+// empty hash key (unhashed.go).
+//
 // A failure is reported at one of two levels. A refusal by the gate is an error name in the frame
 // header, by which clients decide whether to retry or fetch new routes. The outcome of an
 // operation, such as "not found", is a status number in the body of a successful frame. A query

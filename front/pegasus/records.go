@@ -17,6 +17,12 @@ import (
 
 // Records serves the calls that read and write records, through a gate.
 type Records struct {
+	// Peers returns the addresses of the other replica servers that are alive, with which this one exchanges
+	// open scans. It may be set before the first use; there are none to begin with.
+	Peers func() []string
+
+	departure departure
+
 	gate   *gate.Gate
 	pool   Pool
 	writes lanes  // keeps forwarded writes in order
@@ -27,7 +33,7 @@ type Records struct {
 
 // NewRecords returns the handlers. server is the address that replies name.
 func NewRecords(g *gate.Gate, pool Pool, server string) *Records {
-	s := &Records{gate: g, pool: pool, server: server, limits: DefaultLimits()}
+	s := &Records{gate: g, pool: pool, server: server, limits: DefaultLimits(), Peers: func() []string { return nil }}
 	s.calls.New = func() any {
 		c := &recordRequest{records: s}
 		c.pass.Bind(g, c)
@@ -72,12 +78,16 @@ func (s *Records) Register(m *rpc.Mux) {
 	m.HandleBatch(frame.RPCGet, s.gets)
 	m.Handle(frame.RPCClearScanner, s.clearScanner)
 	m.Handle(frame.RPCDuplicate, s.duplicate)
+	m.Handle(frame.RPCArionReadCursor, s.readCursor)
+	m.Handle(frame.RPCArionFindCursor, s.findCursor)
+	m.Handle(frame.RPCArionKeepCursors, s.keepCursors)
 }
 
 func (s *Records) serve(req *rpc.Request, k *kind) {
 	if k.wide || !s.outdated(req) {
-		c := s.newCall(req, k)
-		c.pass.Enter(c.request(), time.Now())
+		c, now := s.newCall(req, k), time.Now()
+		s.departure.note(req, now)
+		c.pass.Enter(c.request(), now)
 	}
 }
 
@@ -102,7 +112,9 @@ func (s *Records) gets(reqs []*rpc.Request) {
 		s.serve(reqs[0], &get)
 		return
 	}
-	b := gate.NewBurst(time.Now())
+	now := time.Now()
+	s.departure.note(reqs[0], now)
+	b := gate.NewBurst(now)
 	defer b.Answer()
 	for _, req := range reqs {
 		if !s.outdated(req) {
@@ -119,8 +131,12 @@ var get = kind{op: load.Get}
 func (s *Records) clearScanner(req *rpc.Request) {
 	defer req.Ignore()
 	var id base.Int64
-	if req.Decode(&id) == nil && s.gate.Allows(req.Who(), load.Scan, req.AppID) == nil {
-		s.gate.Drop(req.AppID, req.PartitionIndex, kv.Resume(id.V))
+	if req.Decode(&id) != nil || s.gate.Allows(req.Who(), load.Scan, req.AppID) != nil {
+		return
+	}
+	s.gate.Drop(req.AppID, req.PartitionIndex, kv.Resume(id.V))
+	if t, ok := s.gate.Addressed(req.Who(), req.AppID); ok { // a relayed scan needs no replica here
+		s.gate.Scans().Forget(t.Table.ID, kv.Resume(id.V))
 	}
 }
 
@@ -133,6 +149,14 @@ func batchGet(c *recordRequest, partition key.Slots) (kv.Query, error) {
 }
 
 func multiGet(c *recordRequest, partition key.Slots) (kv.Query, error) {
+	q, err := multiGetOf(c, partition)
+	if r, ok := q.(*kv.Range); ok && r.Unhashed != nil {
+		return nothing(), nil
+	}
+	return q, err
+}
+
+func multiGetOf(c *recordRequest, partition key.Slots) (kv.Query, error) {
 	c.multi = NewMultiGet()
 	if err := c.Decode(c.multi); err != nil {
 		return nil, err
@@ -141,8 +165,10 @@ func multiGet(c *recordRequest, partition key.Slots) (kv.Query, error) {
 }
 
 func sortKeyCount(c *recordRequest, partition key.Slots) (kv.Query, error) {
-	err := c.Decode(&c.key)
-	return SortKeyCountQuery(c.key.Data, partition), err
+	if err := c.Decode(&c.key); err != nil || len(c.key.Data) == 0 {
+		return nothing(), err
+	}
+	return SortKeyCountQuery(c.key.Data, partition), nil
 }
 
 func getScanner(c *recordRequest, partition key.Slots) (kv.Query, error) {
