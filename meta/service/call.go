@@ -85,11 +85,15 @@ func accept[Q, R any, PQ request[Q], PR response[R]](s *Service, c method[Q, R],
 	if readsHostPorts(q) {
 		req.KnowsHostPorts()
 	}
+	takeOwnIDs(s.o.Group.State, q)
 	reply := func(r *R) {
 		if mayForward {
 			s.audit(req, c.name, q, PR(r).GetErr().Code())
 			s.hideTables(req.Who(), PR(r))
 			shiftRoutes(PR(r), req.PortOffset())
+		}
+		if mayForward && !req.Reroutes {
+			showRouteIDs(s.o.Group.State, PR(r))
 		}
 		if mayForward && !req.HostPorts() {
 			stripHostPorts(PR(r))

@@ -79,7 +79,7 @@ func (s *Service) appPage(state *catalog.State, r *http.Request) (any, int, stri
 		return nil, status, problem
 	}
 	out := map[string]any{"general": row{
-		"app_name": t.Name, "app_id": text(t.ID), "partition_count": text(t.PartitionCount), "max_replica_count": text(t.ReplicaCount),
+		"app_name": t.Name, "app_id": text(t.Route().ID), "partition_count": text(t.PartitionCount), "max_replica_count": text(t.ReplicaCount),
 	}}
 	if r.URL.Query().Has("detail") {
 		out["replicas"], out["nodes"] = s.partitionRows(state, t), s.nodeRows(state, []*catalog.Table{t})
@@ -123,7 +123,7 @@ func (s *Service) appsPage(state *catalog.State, r *http.Request) (any, int, str
 	general, health := map[string]row{}, map[string]row{}
 	healthy := 0
 	for _, t := range state.Tables() {
-		id := text(t.ID)
+		id := text(t.Route().ID)
 		general[id] = row{
 			"app_id": id, "status": statusText(t.Status), "app_name": t.Name, "app_type": tableType,
 			"partition_count": text(t.PartitionCount), "replica_count": text(t.ReplicaCount), "is_stateful": "true",

@@ -105,7 +105,7 @@ func tableByText(state *catalog.State, text string) *catalog.Table {
 		return t
 	}
 	if id, err := strconv.ParseInt(text, 10, 32); err == nil {
-		return state.Table(int32(id))
+		return state.Table(ownID(state, int32(id)))
 	}
 	for _, t := range slices.Backward(state.Tables()) {
 		if t.Name == text {

@@ -177,7 +177,7 @@ func (c *Console) manualCompaction(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	counts, ok := c.o.Host.Compactions().Count(id)
+	counts, ok := c.o.Host.Compactions().Count(c.o.Host.OwnID(id))
 	if !ok {
 		http.Error(w, fmt.Sprintf("app_id=%d has no replica on this node", id), http.StatusNotFound)
 		return

@@ -134,5 +134,7 @@ func (c *Console) replicas(selectors []string) ([]shown, error) {
 }
 
 func selected(s shown, selectors []string) bool {
-	return passes(selectors, s.Name()) || passes(selectors, strconv.Itoa(int(s.table)))
+	routed := strconv.Itoa(int(s.Table().RouteID()))
+	return passes(selectors, s.Name()) || passes(selectors, strconv.Itoa(int(s.table))) ||
+		passes(selectors, routed) || passes(selectors, routed+"."+strconv.Itoa(int(s.index)))
 }

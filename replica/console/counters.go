@@ -90,7 +90,7 @@ func processMemory() (virtual, resident int64) {
 // only partitions, so a shard's figures appear under its first partition.
 func replicaCounters(r shown, now time.Time) (out []counter) {
 	rates := r.Load.Rates(now)
-	partition := fmt.Sprintf("%d.%d", r.table, r.FirstPartition()) // tools look for its leader
+	partition := fmt.Sprintf("%d.%d", r.Table().RouteID(), r.FirstPartition()) // tools look for its leader
 	add := func(metric, kind string, v float64) {
 		out = append(out, counter{"replica*app.pegasus*" + metric + "@" + partition, kind, v})
 	}

@@ -152,7 +152,7 @@ func (c *Console) diskEntity() entity {
 // Storage figures are omitted if the engine is not open.
 func replicaEntity(r shown) entity {
 	t := r.Load.Totals()
-	id := strconv.Itoa(int(r.table))
+	id := strconv.Itoa(int(r.Table().RouteID())) // as in routing replies
 	index := strconv.Itoa(int(r.FirstPartition()))
 	e := entity{"replica", r.Name(), map[string]string{"table_id": id, "partition_id": index, "table_name": r.Table().Name}, nil}
 	add := func(name string, v any) { e.Metrics = append(e.Metrics, value(name, v)) }

@@ -144,6 +144,7 @@ func (s *Service) diskInfo(req *rpc.Request) {
 		if r.Leading() {
 			held = leaders
 		}
+		table = s.idFor(req, table)
 		held[table] = append(held[table], &base.Gpid{AppID: table, PartitionIndex: r.FirstPartition()})
 	})
 	if arg.AppName != "" && len(leaders)+len(followers) == 0 {
@@ -194,7 +195,7 @@ func (s *Service) replicaInfo(req *rpc.Request) {
 			status = admin.PartitionStatus_PS_PRIMARY
 		}
 		resp.Replicas = append(resp.Replicas, &admin.ReplicaInfo{
-			Pid:    &base.Gpid{AppID: r.TableID, PartitionIndex: first},
+			Pid:    &base.Gpid{AppID: s.idFor(req, r.TableID), PartitionIndex: first},
 			Ballot: r.Term, Status: status, AppType: "pegasus", DiskTag: diskTag,
 			LastCommittedDecree: r.AppliedIndex, LastPreparedDecree: r.AppliedIndex, LastDurableDecree: r.AppliedIndex,
 		})
@@ -208,7 +209,7 @@ func (s *Service) tableInfo(req *rpc.Request) {
 		if !t.Dropped {
 			resp.Apps = append(resp.Apps, &admin.AppInfo{
 				Status: admin.AppStatus_AS_AVAILABLE, AppType: "pegasus", AppName: t.Name,
-				AppID: t.ID, PartitionCount: t.PartitionCount, IsStateful: true, InitPartitionCount: -1,
+				AppID: s.idFor(req, t.ID), PartitionCount: t.PartitionCount, IsStateful: true, InitPartitionCount: -1,
 			})
 		}
 	}

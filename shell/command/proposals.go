@@ -65,11 +65,16 @@ func replicasOf(ctx context.Context, a *admin.Admin, id admin.PartitionID) (admi
 	if err != nil {
 		return admin.Table{}, admin.Partition{}, err
 	}
+	// An id that no table has in the list may be that of its routes, after a doubling.
+	listed := slices.ContainsFunc(tables, func(t admin.Table) bool { return t.ID == id.Table })
 	for _, t := range tables {
-		if t.ID != id.Table {
+		if listed && t.ID != id.Table {
 			continue
 		}
 		r, err := a.QueryTable(ctx, t.Name)
+		if err == nil && !listed && r.ID != id.Table {
+			continue
+		}
 		if err == nil && int(id.Index) >= len(r.Partitions) {
 			err = usagef(fmt.Sprintf("table %s has %d partitions, counted from 0", quoted(t.Name), len(r.Partitions)))
 		}
