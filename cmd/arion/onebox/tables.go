@@ -1,9 +1,11 @@
 package onebox
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"golang.org/x/sync/errgroup"
@@ -25,7 +27,10 @@ func (b *box) makeTables(ctx context.Context) error {
 	a := admin.New(c)
 	tables := b.options.tables()
 	group, ctx := errgroup.WithContext(ctx)
-	for _, t := range tables { // side by side: each waits for elections
+	for i, t := range tables { // side by side: each waits for elections
+		if i > 0 && awaitListed(ctx, a, tables[i-1].Name) != nil {
+			return cmp.Or(group.Wait(), ctx.Err())
+		}
 		group.Go(func() error {
 			if err := b.create(ctx, a, t); err != nil {
 				return fmt.Errorf("table %s: %w", t.Name, err)
@@ -41,6 +46,18 @@ func (b *box) makeTables(ctx context.Context) error {
 		})
 	}
 	return group.Wait()
+}
+
+// awaitListed waits until a table has its id, which is long before it serves. Tables thus get their ids in
+// the order of the flags at every start.
+func awaitListed(ctx context.Context, a *admin.Admin, name string) error {
+	return poll(ctx, func() error {
+		all, err := a.ListTables(ctx, admin.StatusUnknown)
+		if err == nil && !slices.ContainsFunc(all, func(t admin.Table) bool { return t.Name == name }) {
+			return client.ErrTableNotFound
+		}
+		return err
+	})
 }
 
 // create makes a table that is not there. Right after the start a meta may not
