@@ -42,6 +42,7 @@ const (
 	PrimaryKey        = "ikv.primary_key"
 	KeyOrderName      = "storage.key_order"
 	ModelName         = "storage.model"
+	PythonShardsName  = "storage.python_shards"
 	ArchiveChanges    = "changes.archive"
 	BulkLoadName      = "storage.bulk_load"
 	DenyClients       = "replica.deny_client_request"
@@ -131,6 +132,8 @@ var All = []Setting{
 		into(keyOrder, func(v *Values) *KeyOrder { return &v.KeyOrder })},
 	{ModelName, "records, ordered or bins", "records", "what its records are, at its creation only: those of Pegasus's clients, of Oxia's or of Aerospike's",
 		into(model, func(v *Values) *Model { return &v.Model })},
+	{PythonShardsName, "merged or real", "merged", "what Oxia's Python client sees of an ordered table, at its creation only: one shard, or its partitions",
+		into(word[PythonShards]("merged", "real"), func(v *Values) *PythonShards { return &v.PythonShards })},
 	{RestoredFrom, "URL, backup, moment and table", "", "what the table began with; `backup restore` sets it",
 		into(source, func(v *Values) *Source { return &v.Source })},
 	{Shards, "a power of two, no more than partitions", "", "raft groups that the table begins with, at its creation only; without, as many as the processors can use",

@@ -15,6 +15,7 @@ type Values struct {
 	IterationTime time.Duration // bound of one range read, 0 = none
 	Model         Model         // what its records are
 	KeyOrder      KeyOrder      // of a table of model ordered
+	PythonShards  PythonShards  // of the same
 	Shards        int           // that a new table begins with, 0 = as many as are useful
 	MaxValueSize  int           // bytes of the largest value, or of those of one request
 

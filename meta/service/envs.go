@@ -80,7 +80,7 @@ func checkSet(keys, values []string) string {
 		return "as many values as keys are needed, and at least one"
 	}
 	for i, k := range keys {
-		if k == setting.ModelName || k == setting.KeyOrderName || k == setting.RestoredFrom {
+		if k == setting.ModelName || k == setting.KeyOrderName || k == setting.PythonShardsName || k == setting.RestoredFrom {
 			return k + " counts at the creation of a table only"
 		}
 		if k == setting.BulkLoadName {
