@@ -105,9 +105,6 @@ func runBackup(ctx context.Context, c *verbRun) error {
 	if err := c.refuseEmpty("to", "name", "every"); err != nil {
 		return err
 	}
-	if c.flagInt("keep") < 0 {
-		return usagef("--keep is negative: give the number of backups that stay, or 0 for all")
-	}
 	every := time.Duration(0)
 	if text := c.flagText("every"); text != "" {
 		var err error
