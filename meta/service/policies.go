@@ -443,7 +443,7 @@ func (s *Service) startRestore(ctx context.Context, q *admin.ConfigurationRestor
 		return nil, &code.Error{Code: code.Corruption, Hint: err.Error()}
 	case err != nil:
 		return nil, invalidParameters("%v", err)
-	case t.ID != q.AppID:
+	case t.ID != q.AppID && t.ID != ownID(s.o.Group.State(), q.AppID):
 		return nil, invalidParameters("table %s has the id %d in backup %s, not %d", q.AppName, t.ID, from.Backup, q.AppID)
 	case s.o.Group.State().TableNamed(q.NewAppName_) != nil:
 		return nil, invalidParameters("there is a table %q", q.NewAppName_)

@@ -69,7 +69,7 @@ func (h *Host) maintainReplica(r *Replica, t *table.Table, all *targets) {
 		all.loads = append(all.loads, bulkload.Target{Group: r.Group(), Replica: r.ReplicaID(), Load: l, MaxValueSize: t.Settings.MaxValueSize, Shard: r})
 	}
 	all.compactions = append(all.compactions, compact.Target{
-		ID: compact.ID{Table: r.id.table, Shard: r.id.shard}, Dir: r.dir, Schedule: t.Settings.Compaction, Compact: h.compactor(r),
+		ID: compact.ID{Table: r.id.table, Shard: r.id.shard}, Dir: r.dir, Schedule: compactionOf(r, &t.Settings), Compact: h.compactor(r),
 	})
 }
 
@@ -94,8 +94,9 @@ func (h *Host) maintainLeader(r *Replica, t *table.Table, all *targets) {
 	if t.Settings.Model == setting.ModelBins {
 		all.indexes = append(all.indexes, index.Target{Shard: r.Shard, Want: t.Settings.Indexes})
 	}
-	if (!t.Settings.Rules.None() || r.Drops() != nil) && t.Settings.Model != setting.ModelOrdered {
-		all.sweeps = append(all.sweeps, sweepTarget(r, &t.Settings))
+	rules := t.Settings.RulesAt(int64(r.NowSec()) + key.EpochUnix)
+	if (!rules.None() || r.Drops() != nil) && t.Settings.Model != setting.ModelOrdered {
+		all.sweeps = append(all.sweeps, sweepTarget(r, rules, t.Settings.Model))
 	}
 }
 
@@ -111,9 +112,9 @@ func duplicateTargets(r *Replica, t *table.Table) (all []duplicate.Target) {
 	return all
 }
 
-func sweepTarget(r *Replica, by *setting.Values) sweep.Target {
+func sweepTarget(r *Replica, rules *setting.Rules, model setting.Model) sweep.Target {
 	return sweep.Target{
-		Table: r.id.table, Shard: r.id.shard, Rules: by.Rules, Drops: r.Drops(), Model: by.Model,
+		Table: r.id.table, Shard: r.id.shard, Rules: rules, Drops: r.Drops(), Model: model,
 		Acquire: func() (sweep.View, error) { return r.Acquire() },
 		Barrier: r.ReadBarrier, Sweep: r.Sweep, NowSec: r.NowSec,
 	}
