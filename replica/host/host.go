@@ -175,8 +175,9 @@ type Host struct {
 	reclaiming chan struct{} // semaphore of one compaction after a split
 	tight      chan struct{} // semaphore of one compaction that is short of space
 
-	relieving atomic.Bool // a compaction for a full disk is under way
-	trashMu   sync.Mutex  // held while the trash is aged or emptied
+	relieving atomic.Bool                    // a compaction for a full disk is under way
+	reliefDue atomic.Pointer[map[int32]bool] // tables with a replica that awaits one
+	trashMu   sync.Mutex                     // held while the trash is aged or emptied
 	diskLow   chan struct{}
 
 	ctx    context.Context

@@ -26,7 +26,7 @@ const (
 	// reliefPause is the least time between two compactions of a replica for a full disk.
 	reliefPause = 3 * time.Second
 	// reliefRetry is the pause after one that failed, unless the replica is written to.
-	reliefRetry = time.Minute
+	reliefRetry = 10 * time.Second
 )
 
 type compactFunc = func(context.Context, engine.CompactOptions) error
@@ -36,11 +36,15 @@ type relief struct {
 	mu      sync.Mutex
 	seen    bool      // since the disk became full
 	applied uint64    // when it was first seen, or when its last compaction began
-	done    bool      // that compaction succeeded
+	done    bool      // that compaction succeeded, and no other is due
 	ended   time.Time // of that compaction
 	took    time.Duration
 	waits   error // of that compaction, if it lacked space
 }
+
+// dueLocked reports whether the disk has been full since the replica was last compacted. It may have room
+// again only because a compaction of the engine has failed, which would take it anew.
+func (f *relief) dueLocked() bool { return f.seen && !f.done }
 
 // CompactionWaits returns why a compaction of the replica was stopped for lack of space, or nil. requested
 // tells one that the table's settings ask for from one that the host has begun because the disk is full.
@@ -53,14 +57,20 @@ func (h *Host) CompactionWaits(r *Replica) (requested bool, why error) {
 	return false, r.relief.waits
 }
 
-// tuning returns the engine settings of a table. On a full disk they are those of a bulk load, under
-// which the engine starts no compaction by itself.
+// tuning returns the engine settings of a table. From a full disk until its replicas are compacted they
+// are those of a bulk load, under which the engine starts no compaction by itself.
 func (h *Host) tuning(t *table.Table) setting.Tuning {
 	tuning := t.Settings.Tuning
-	if h.o.Disk.Full() {
+	if h.o.Disk.Full() || h.relieves(t) {
 		tuning.Scenario = setting.ScenarioBulkLoad
 	}
 	return tuning
+}
+
+// relieves reports whether a replica of t is still to be compacted for a disk that was full.
+func (h *Host) relieves(t *table.Table) bool {
+	due := h.reliefDue.Load()
+	return due != nil && (*due)[t.ID]
 }
 
 // compactor returns r.Compact, adapted to the free space.
@@ -129,23 +139,27 @@ func (h *Host) relieve(now time.Time) {
 func (h *Host) nextToRelieve(now time.Time) *Replica {
 	var written, others []*Replica
 	full, low := h.o.Disk.Full(), h.o.Disk.Low()
-	h.Each(func(_, _ int32, r *Replica) {
+	due := map[int32]bool{}
+	h.Each(func(id, _ int32, r *Replica) {
 		t, f := r.Table(), &r.relief
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		switch applied := r.AppliedIndex(); {
-		case !low:
-			f.seen, f.waits = false, nil
-		case !full, t == nil, t.Settings.Compaction.Disabled:
-			f.waits = nil
+		case t == nil, t.Settings.Compaction.Disabled, f.done && !low:
+			f.seen, f.done, f.waits = false, false, nil
+		case !full && !f.dueLocked():
 		case !f.seen:
 			f.seen, f.applied, f.done, f.ended, f.took = true, applied, false, time.Time{}, 0
 		case applied != f.applied && now.Sub(f.ended) >= max(reliefPause, f.took):
-			written = append(written, r)
+			written, f.done = append(written, r), false
 		case !f.done && now.Sub(f.ended) >= reliefRetry:
 			others = append(others, r)
 		}
+		if f.dueLocked() {
+			due[id] = true
+		}
 	})
+	h.reliefDue.Store(&due)
 	if len(written) == 0 {
 		written = others
 	}

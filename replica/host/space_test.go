@@ -97,3 +97,20 @@ func TestParentHoldsItsChildUntilTheMetasLetGo(t *testing.T) {
 	n.step(parent)
 	require.False(t, r.HoldsChild())
 }
+
+// The engine's own compaction fills the disk, fails and gives the space back, again and again.
+func TestEngineStaysPausedUntilTheReplicaIsCompacted(t *testing.T) {
+	n := startNode(t)
+	r := n.leader(0)
+	n.halt()
+	for _, lowWater := range []int64{alwaysFull, 0} {
+		n.Disk().SetLowWater(lowWater)
+		n.Disk().Measure()
+		n.nextToRelieve(time.Now())
+		require.Equal(t, setting.ScenarioBulkLoad, n.tuning(r.Table()).Scenario)
+	}
+	require.Same(t, r, n.nextToRelieve(time.Now()))
+	n.compactForRelief(r)
+	require.Nil(t, n.nextToRelieve(time.Now()))
+	require.Equal(t, setting.ScenarioNormal, n.tuning(r.Table()).Scenario)
+}
