@@ -65,6 +65,9 @@ type Deps struct {
 	ReadTable bulkload.ReadTable
 	// Also, if set, is a second port, which is served like the first. The server closes it.
 	Also net.Listener
+	// Linger makes Close send Pegasus's clients to the new leaders first, which takes some seconds. It is
+	// for a server whose cluster runs on.
+	Linger bool
 }
 
 // Server is a running replica server.
@@ -83,6 +86,8 @@ type Server struct {
 	throttle *throttle.Registry
 	console  *console.Console
 	gate     *gate.Gate
+	records  *pegasus.Records
+	linger   bool            // see Deps.Linger
 	tracer   *tracing.Tracer // nil = off
 	rpc      *listen.Server
 	served   chan error
@@ -231,7 +236,9 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	mux := rpc.NewMux()
 	mux.CheckNames(func(r *rpc.Request) bool { return s.gate.Renamed(r.Who(), r.AppID, r.NameTag) })
 	s.forwards = s.node.Trust.Pool() // of its own, since many requests may wait for a leader
-	pegasus.NewRecords(s.gate, s.forwards, endpoint.RPCAddress).Register(mux)
+	s.records, s.linger = pegasus.NewRecords(s.gate, s.forwards, endpoint.RPCAddress), deps.Linger
+	s.records.Peers = s.peers
+	s.records.Register(mux)
 	arionfront.New(s.gate).Register(mux)
 	s.saver = saver.New(saver.Options{
 		Open: s.node.Stores.Open, Key: s.node.Stores.Key, Node: endpoint.RPCAddress,
@@ -271,12 +278,12 @@ func (s *Server) Ready() error {
 // Close stops the server. The order is part of the contract with clients:
 //
 //  1. requests held back by a rate go on, new ones are not held any more
-//  2. no new connections or requests; what is in flight is answered
+//  2. no new connections or requests; what is in flight is answered, and open scans are handed over
 //  3. leaders move away and replicas close, which flushes them
 //  4. gossip says good-bye, so that nobody waits for a probe to fail
 //  5. raft, connections to others
 //
-// Later calls wait for the first one and return its result.
+// With Deps.Linger, sendClientsAway precedes all that. Later calls wait for the first one and return its result.
 func (s *Server) Close(ctx context.Context) error {
 	s.closeOnce.Do(func() { s.closeErr = s.close(ctx) })
 	return s.closeErr
@@ -285,12 +292,16 @@ func (s *Server) Close(ctx context.Context) error {
 // close also cleans up after an Open that has failed, so any part may be missing.
 func (s *Server) close(ctx context.Context) error {
 	var errs []error
+	if s.linger {
+		s.sendClientsAway(ctx)
+	}
 	if s.throttle != nil {
 		s.throttle.Close()
 	}
 	if s.rpc != nil {
 		errs = append(errs, s.rpc.Close(ctx))
 		<-s.served
+		s.records.HandOverScans(ctx)
 	} else if s.listener != nil {
 		errs = append(errs, s.listener.Close())
 	}

@@ -102,7 +102,7 @@ func (s *Server) dataVersion(w http.ResponseWriter, r *http.Request) {
 	}
 	versions := map[string]map[string]string{}
 	s.host.Each(func(table, index int32, _ *host.Replica) {
-		if table == int32(id) {
+		if table == s.host.OwnID(int32(id)) {
 			versions[strconv.Itoa(int(index))] = map[string]string{"data_version": "1"}
 		}
 	})

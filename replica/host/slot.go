@@ -284,7 +284,7 @@ func (h *Host) close(s *slot) {
 }
 
 // detach removes the replica from the routes and then closes it, without holding h.mu: that may
-// take an election. Open scans end first, since they hold on to the engine. Requests that have
+// take an election. Open scans stay, for the new leader to continue. Requests that have
 // already found the replica are answered or refused by the shard.
 func (h *Host) detach(s *slot) error {
 	h.mu.Lock()
@@ -295,7 +295,6 @@ func (h *Host) detach(s *slot) error {
 	if r == nil {
 		return nil
 	}
-	r.Reads.Contexts.Clear()
 	defer r.TableLoad.Close(r.Load) // after the last answers
 	return r.Close()
 }

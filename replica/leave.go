@@ -1,0 +1,51 @@
+package replica
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/arionkv/arion/internal/wait"
+	"github.com/arionkv/arion/replica/host"
+)
+
+const (
+	// resignTime bounds the wait for others to take over the leaders of a server that stops.
+	resignTime = time.Second
+	resignPoll = 10 * time.Millisecond
+)
+
+// peers returns the addresses of the other replica servers that are alive.
+func (s *Server) peers() []string { return slices.Sorted(maps.Values(s.others())) }
+
+// sendClientsAway is the first step of a planned stop. The clients of Pegasus for Python, Go and Node learn
+// of a new leader only from the old one, so if any have been here lately, the server gives up its leaders
+// while its port is open, and serves on for some seconds.
+func (s *Server) sendClientsAway(ctx context.Context) {
+	if !s.records.HasRoutedClients() {
+		return
+	}
+	led := s.leaders()
+	s.raft.SetUnfit(true) // or it could be given leaders again
+	s.host.Each(func(_, _ int32, r *host.Replica) { r.Reconsider() })
+	for end := time.Now().Add(resignTime); s.leaders() > 0 && time.Now().Before(end) && ctx.Err() == nil; {
+		wait.Sleep(ctx, resignPoll)
+	}
+	if led > 0 && s.leaders() >= led {
+		return // there is nobody to send them to
+	}
+	s.log.Info("sending clients of Pegasus to the new leaders before the port closes")
+	s.records.SendClientsAway(ctx)
+	s.records.HandOverScans(ctx) // now, so that they can be found while the port closes
+}
+
+// leaders counts the shards that this server leads.
+func (s *Server) leaders() (n int) {
+	s.host.Each(func(_, _ int32, r *host.Replica) {
+		if r.Leading() {
+			n++
+		}
+	})
+	return n
+}
