@@ -56,10 +56,10 @@ func (s *store) compactRange(o engine.CompactOptions, f *cancelFlag) error {
 }
 
 // awaitCleanup waits until the output of a compaction that has failed is deleted, which RocksDB does a
-// second after it has reported the error. It gives up if other compactions keep running.
+// second after it has reported the error. It gives up if other compactions keep running, or at Close.
 func (s *store) awaitCleanup() {
 	const patience, poll = 5 * time.Second, 10 * time.Millisecond
-	for began := time.Now(); C.arion_running_compactions(s.c) > 0 && time.Since(began) < patience; {
+	for began := time.Now(); C.arion_running_compactions(s.c) > 0 && time.Since(began) < patience && s.life.Err() == nil; {
 		time.Sleep(poll)
 	}
 }

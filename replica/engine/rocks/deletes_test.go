@@ -11,11 +11,19 @@ import (
 
 // Until they are compacted, each range read steps over all of them.
 func TestManyDeletesAreCompactedWithoutFurtherWrites(t *testing.T) {
+	t.Run("records on disk", func(t *testing.T) { testManyDeletes(t, true) })
+	t.Run("records in the memtable", func(t *testing.T) { testManyDeletes(t, false) })
+}
+
+func testManyDeletes(t *testing.T, flushed bool) {
 	const rows = 40_000
 	s := open(t, newOpener(t, DefaultConfig()), t.TempDir())
 	fill(t, s, rows, 0)
-	require.NoError(t, s.Flush())
+	if flushed {
+		require.NoError(t, s.Flush())
+	}
 	var b engine.Batch
+	b.Put(engine.InternalPrefix, nil) // as each batch of a shard has its bookkeeping
 	for i := 1; i < rows; i++ {
 		b.Delete(fillKey(i))
 	}
@@ -25,7 +33,7 @@ func TestManyDeletesAreCompactedWithoutFurtherWrites(t *testing.T) {
 		stats := s.Stats()
 		return stats.MemtableKeys == 0 && stats.SizeBytes < 4<<10
 	}, time.Minute, time.Millisecond)
-	require.Len(t, keysIn(t, s, engine.IterOptions{}), 1)
+	require.Len(t, keysIn(t, s, engine.IterOptions{Upper: engine.InternalPrefix}), 1)
 
 	require.NoError(t, s.Apply(putsOf("few")))
 	s.flushDeletes()

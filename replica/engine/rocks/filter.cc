@@ -125,7 +125,9 @@ class LogPartitioner final : public rocksdb::SstPartitioner {
   }
 
   bool CanDoTrivialMove(const Slice& smallest, const Slice& largest) override {
-    return IsLog(smallest) == IsLog(largest);
+    // A flushed file has both records and bookkeeping. If it were only moved into an empty last
+    // level, its deletes would stay there.
+    return IsLog(smallest) == IsLog(largest) && IsInternal(smallest) == IsInternal(largest);
   }
 };
 
