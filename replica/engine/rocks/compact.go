@@ -79,7 +79,8 @@ func (s *store) compactGradually(o engine.CompactOptions, f *cancelFlag) error {
 		return err
 	}
 	defer func() { _ = s.limitCompactions(usualCompactionTables * tableBytes) }() // the lower limit only costs time
-	s.awaitCleanup()                                                              // one that RocksDB has begun may have taken the room
+
+	s.awaitCleanup() // one that RocksDB has begun may have taken the room
 	err := s.compactRange(o, f)
 	if !errors.Is(err, engine.ErrNoSpace) {
 		return err

@@ -1,6 +1,7 @@
 package rocks
 
 import (
+	"bytes"
 	"testing"
 	"time"
 
@@ -33,7 +34,7 @@ func testManyDeletes(t *testing.T, flushed bool) {
 		stats := s.Stats()
 		return stats.MemtableKeys == 0 && stats.SizeBytes < 4<<10
 	}, time.Minute, time.Millisecond)
-	require.Len(t, keysIn(t, s, engine.IterOptions{Upper: engine.InternalPrefix}), 1)
+	require.Len(t, keysIn(t, s, engine.IterOptions{Upper: bytes.Clone(engine.InternalPrefix)}), 1)
 
 	require.NoError(t, s.Apply(putsOf("few")))
 	s.flushDeletes()
