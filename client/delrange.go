@@ -8,13 +8,17 @@ import (
 
 // DelRange deletes a range of the records of a hash key and gives the number of
 // records it found and deleted, also with an error. It reads the keys and deletes
-// them page by page: each page is one atomic step, the whole is not.
+// them page by page: each page is one atomic step, the whole is not. A filter needs both
+// its type and a pattern that is not empty; without either it would select every record.
 func (t *Table) DelRange(ctx context.Context, hashKey []byte, r Range) (int64, error) {
 	return waitOrCancel(ctx, t.DelRangeAsync(ctx, hashKey, r))
 }
 
 // DelRangeAsync is DelRange without waiting.
 func (t *Table) DelRangeAsync(ctx context.Context, hashKey []byte, r Range) *Deferred[int64] {
+	if f := r.Filter; (f.Type == NoFilter) != (len(f.Pattern) == 0) {
+		return Fail[int64](invalid("del-range", t.name, "a filter needs a type and a pattern; to delete the whole range, give neither"))
+	}
 	ctx, stop := context.WithCancel(ctx)
 	w := &rangeDeleter{ctx: ctx, stop: stop, hashKey: clone(hashKey),
 		s: t.Scan(hashKey, r, ScanOptions{NoValue: true, PageSize: 100})}

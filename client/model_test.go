@@ -122,6 +122,11 @@ func (m *recordModel) remove(ctx context.Context, h, s string) {
 		m.del("h", other)
 	case 3:
 		r, in := m.someRange(h)
+		if (r.Filter.Type == client.NoFilter) != (len(r.Filter.Pattern) == 0) { // half a filter
+			_, err := m.tab.DelRange(ctx, m.lend(h), r)
+			require.ErrorIs(m.t, err, client.ErrInvalidArgument)
+			return
+		}
 		require.EqualValues(m.t, len(in), must(await(m, m.tab.DelRangeAsync(ctx, m.lend(h), r))))
 		for _, gone := range in {
 			m.del(h, string(gone.SortKey))

@@ -373,6 +373,11 @@ func (c *verbRun) onDuplication(ctx context.Context, act string, change func(all
 
 // findDuplication reads the table into t, and finds the one among its duplications that the flags name.
 func (c *verbRun) findDuplication(ctx context.Context, a *admin.Admin, t *admin.Table) (all []setting.Duplication, at int, err error) {
+	for _, flag := range []string{"to", "as"} {
+		if c.flags.Changed(flag) && c.flagText(flag) == "" { // an unset variable must not select whichever there is
+			return nil, 0, usagef("--" + flag + " is empty; for the only duplication of a table, leave it out")
+		}
+	}
 	if *t, err = a.GetTable(ctx, c.text(0)); err == nil {
 		all, err = duplicationsOf(t)
 	}
