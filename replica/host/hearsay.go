@@ -19,8 +19,7 @@ import (
 // route them by a name that has passed to another table.
 
 const (
-	// outOfTouch is how long after the last answer of the metas a node begins to ask others, and
-	// stops telling them names.
+	// outOfTouch is how long after the last answer of the metas a node begins to ask others.
 	outOfTouch = 2 * syncInterval
 	// peersAsked is how many it asks each syncInterval, which bounds the calls while all metas are down.
 	peersAsked = 4
@@ -74,17 +73,15 @@ func (h *Host) Invited(clusterID int64, metas []string) {
 }
 
 // Whereabouts tells where the meta servers are, and the names of those of the tables that the node
-// has. It tells no names while it is out of touch itself.
+// has.
 func (h *Host) Whereabouts(tables []int32) *arion.MetasResponse {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	r := &arion.MetasResponse{ClusterID: h.obeyed.ClusterID, Metas: h.link.metas.Members(), Servers: h.link.hearsay.peers}
-	if time.Since(h.lastSync) > outOfTouch {
-		return r
-	}
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(tables))) {
 		if t := h.tables[id]; t != nil {
-			r.Tables = append(r.Tables, &arion.TableName{TableID: id, Number: t.Number, Name: t.Name, Dropped: t.Dropped, Version: t.Version})
+			version := max(t.Version, h.link.hearsay.named[id])
+			r.Tables = append(r.Tables, &arion.TableName{TableID: id, Number: t.Number, Name: t.Name, Dropped: t.Dropped, Version: version})
 		}
 	}
 	return r
