@@ -132,7 +132,7 @@ var commands = map[string]Rights{
 	"meta.list": List, "clock.list": List, "shard.list": List,
 	// Backups take records to places that the caller names, and bring them back under other names.
 	"backup.create": Control | Read, "backup.restore": Control | Read | Create,
-	"backup.plans": List, "backup.restores": List, "access.show": Grant, "access.change": Grant,
+	"backup.plans": List, "backup.restores": List, "backup.unprotected": List, "access.show": Grant, "access.change": Grant,
 	"udf.put":      Metadata,
 	"backup.users": Grant,
 	// A load reads any folder that the servers see, and writes any table.

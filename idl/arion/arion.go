@@ -13055,21 +13055,20 @@ func (p *DuplicateRequest) String() string {
 //   - History
 //   - Known
 //   - CopyNext
-//   - TakesMarks
 //   - Restored
 //   - NowMs
 type DuplicateResponse struct {
-	Err        *base.ErrorCode `thrift:"err,1" db:"err" json:"err"`
-	Hint       string          `thrift:"hint,2" db:"hint" json:"hint"`
-	Table      int64           `thrift:"table,3" db:"table" json:"table"`
-	FirstSlot  int32           `thrift:"first_slot,4" db:"first_slot" json:"first_slot"`
-	EndSlot    int32           `thrift:"end_slot,5" db:"end_slot" json:"end_slot"`
-	History    int64           `thrift:"history,6" db:"history" json:"history"`
-	Known      int64           `thrift:"known,7" db:"known" json:"known"`
-	CopyNext   []byte          `thrift:"copy_next,8" db:"copy_next" json:"copy_next"`
-	TakesMarks *bool           `thrift:"takes_marks,9" db:"takes_marks" json:"takes_marks,omitempty"`
-	Restored   *bool           `thrift:"restored,10" db:"restored" json:"restored,omitempty"`
-	NowMs      *int64          `thrift:"now_ms,11" db:"now_ms" json:"now_ms,omitempty"`
+	Err       *base.ErrorCode `thrift:"err,1" db:"err" json:"err"`
+	Hint      string          `thrift:"hint,2" db:"hint" json:"hint"`
+	Table     int64           `thrift:"table,3" db:"table" json:"table"`
+	FirstSlot int32           `thrift:"first_slot,4" db:"first_slot" json:"first_slot"`
+	EndSlot   int32           `thrift:"end_slot,5" db:"end_slot" json:"end_slot"`
+	History   int64           `thrift:"history,6" db:"history" json:"history"`
+	Known     int64           `thrift:"known,7" db:"known" json:"known"`
+	CopyNext  []byte          `thrift:"copy_next,8" db:"copy_next" json:"copy_next"`
+	// unused field # 9
+	Restored *bool  `thrift:"restored,10" db:"restored" json:"restored,omitempty"`
+	NowMs    *int64 `thrift:"now_ms,11" db:"now_ms" json:"now_ms,omitempty"`
 }
 
 func NewDuplicateResponse() *DuplicateResponse {
@@ -13099,10 +13098,6 @@ func (p *DuplicateResponse) GetEndSlot() int32 {
 
 func (p *DuplicateResponse) IsSetErr() bool {
 	return p.Err != nil
-}
-
-func (p *DuplicateResponse) IsSetTakesMarks() bool {
-	return p.TakesMarks != nil
 }
 
 func (p *DuplicateResponse) IsSetRestored() bool {
@@ -13200,16 +13195,6 @@ func (p *DuplicateResponse) Read(ctx context.Context, iprot thrift.TProtocol) er
 		case 8:
 			if fieldTypeId == thrift.STRING {
 				if err := p.ReadField8(ctx, iprot); err != nil {
-					return err
-				}
-			} else {
-				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
-					return err
-				}
-			}
-		case 9:
-			if fieldTypeId == thrift.BOOL {
-				if err := p.ReadField9(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -13323,15 +13308,6 @@ func (p *DuplicateResponse) ReadField8(ctx context.Context, iprot thrift.TProtoc
 	return nil
 }
 
-func (p *DuplicateResponse) ReadField9(ctx context.Context, iprot thrift.TProtocol) error {
-	if v, err := iprot.ReadBool(ctx); err != nil {
-		return thrift.PrependError("error reading field 9: ", err)
-	} else {
-		p.TakesMarks = &v
-	}
-	return nil
-}
-
 func (p *DuplicateResponse) ReadField10(ctx context.Context, iprot thrift.TProtocol) error {
 	if v, err := iprot.ReadBool(ctx); err != nil {
 		return thrift.PrependError("error reading field 10: ", err)
@@ -13377,9 +13353,6 @@ func (p *DuplicateResponse) Write(ctx context.Context, oprot thrift.TProtocol) e
 			return err
 		}
 		if err := p.writeField8(ctx, oprot); err != nil {
-			return err
-		}
-		if err := p.writeField9(ctx, oprot); err != nil {
 			return err
 		}
 		if err := p.writeField10(ctx, oprot); err != nil {
@@ -13498,21 +13471,6 @@ func (p *DuplicateResponse) writeField8(ctx context.Context, oprot thrift.TProto
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 8:copy_next: ", p), err)
-	}
-	return err
-}
-
-func (p *DuplicateResponse) writeField9(ctx context.Context, oprot thrift.TProtocol) (err error) {
-	if p.IsSetTakesMarks() {
-		if err := oprot.WriteFieldBegin(ctx, "takes_marks", thrift.BOOL, 9); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T write field begin error 9:takes_marks: ", p), err)
-		}
-		if err := oprot.WriteBool(ctx, bool(*p.TakesMarks)); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T.takes_marks (9) field write error: ", p), err)
-		}
-		if err := oprot.WriteFieldEnd(ctx); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T write field end error 9:takes_marks: ", p), err)
-		}
 	}
 	return err
 }

@@ -322,7 +322,7 @@ struct metas_response {
   2: i64 cluster_id             // 0 = not known yet
   3: list<string> metas         // rpc addresses
   4: list<string> servers       // of some replica servers, which can be asked when the metas have moved
-  5: list<table_name> tables    // for servers only, and only from one that is in touch with the metas
+  5: list<table_name> tables    // for servers only
 }
 
 // RPC_ARION_META_LIFE, meta to meta: how far the one that calls has come. The
@@ -478,7 +478,6 @@ struct duplicate_response {
   6: i64 history                 // see changes_request
   7: i64 known                   // version up to which the table that sends has what was written here
   8: binary copy_next            // of a part of a copy: where to go on with it; empty: it is done
-  9: optional bool takes_marks   // the receiver reads the marks of transactions in changes
   10: optional bool restored     // the table was made from a backup
   11: optional i64 now_ms        // the cluster's time, Unix milliseconds
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/load"
 )
 
 // Attempts remembers what the audit log has said of one request, so that hundreds of attempts during
@@ -114,18 +113,6 @@ func (g *Gate) auditChanges(f *Follow, out *Changes, refused error) {
 			more["slots"], more["to_version"] = out.Slots.String(), out.At.Version
 		}
 		g.audit(access{who: f.Who, peer: f.Who.Address(), request: "changes", table: r.Table.Name, more: more}, outcomeOf(refused))
-	}
-}
-
-// auditPage is Pass.audit for a page of changes, which is read or written without a Pass. op says
-// which of the two.
-func (g *Gate) auditPage(tableID int32, who *auth.Caller, op load.Op, refused error) {
-	request := "changes"
-	if op.Write() {
-		request = "duplicate"
-	}
-	if r := g.host.Route(tableID); r != nil && r.Table.Settings.Audit.Covers(op.Write()) {
-		g.audit(access{who: who, peer: who.Address(), request: request, table: r.Table.Name}, outcomeOf(refused))
 	}
 }
 
