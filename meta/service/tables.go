@@ -156,8 +156,10 @@ func createCommand(q *admin.ConfigurationCreateAppRequest, now int64) (*catalog.
 	if err := setting.CheckAll(o.Envs); err != nil {
 		return nil, err
 	}
-	if o.Envs[setting.KeyOrderName] != "" && o.Envs[setting.ModelName] != "ordered" {
-		return nil, errors.New(setting.KeyOrderName + " is for tables of the model ordered; add --model ordered")
+	for _, name := range []string{setting.KeyOrderName, setting.PythonShardsName} {
+		if o.Envs[name] != "" && o.Envs[setting.ModelName] != "ordered" {
+			return nil, errors.New(name + " is for tables of the model ordered; add --model ordered")
+		}
 	}
 	if hint := checkDuplications(o.Envs[setting.ModelName], o.Envs[setting.DuplicateTo]); hint != "" {
 		return nil, errors.New(hint)
