@@ -5,14 +5,11 @@ import (
 	"context"
 	"errors"
 	"math"
-	"net"
 	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv/key"
@@ -29,20 +26,22 @@ const (
 )
 
 // GetShardAssignments streams the servers of a namespace's shards, initially and after each change.
-// Nothing is sent while a partition has no leader. An unchanged assignment is never repeated,
-// because the Python client stops listening after its second message.
+// Nothing is sent while a partition has no leader.
+//
+// The Python client stops listening after its second message, and can then no longer be closed. It gets
+// that message only if it is stranded without it.
 func (s *service) GetShardAssignments(q *wire.ShardAssignmentsRequest, stream grpc.ServerStreamingServer[wire.ShardAssignments]) error {
 	name, ctx := cmp.Or(q.Namespace, defaultNamespace), stream.Context()
 	if err := s.gate.Knows(callerOf(ctx), name); err != nil {
 		return s.refusal(ctx, 0, err)
 	}
-	to := s.audience(ctx)
+	to := audienceOf(ctx)
 	if to.python && !s.pause(ctx, hesitation) {
 		return ctx.Err()
 	}
-	var told namespace
+	var told assignment
 	for maxAge := time.Duration(0); ; maxAge = routeLife {
-		n, err := s.routes.byName(ctx, name, maxAge)
+		n, err := s.present(ctx, name, told.table, maxAge)
 		switch {
 		case errors.Is(err, errNoNamespace):
 			return failure(codes.NotFound, noNamespace, "there is no ordered table "+name+"; `table create "+name+" --model ordered` in the shell makes one", nil)
@@ -50,104 +49,160 @@ func (s *service) GetShardAssignments(q *wire.ShardAssignmentsRequest, stream gr
 			return failure(codes.Unavailable, notInitialized, err.Error(), nil)
 		case err == nil && !slices.Contains(n.leaders, ""):
 			connectionOf(ctx).uses(n.table)
-			n.leaders = to.servers(n, told)
-			if n.table == told.table && slices.Equal(n.leaders, told.leaders) {
+			next := s.assign(n, to)
+			if next.table == told.table && !s.outdated(ctx, to, told, next) {
 				break
 			}
-			if err := stream.Send(assignments(name, n, to.python)); err != nil {
+			if err := stream.Send(next.message(name)); err != nil {
 				return err
 			}
-			told = n
+			told = next
 		}
 		if !s.pause(ctx, assignmentsPause) {
-			return s.ended(ctx)
+			return s.endAssignments(stream, to, told)
 		}
 	}
 }
 
-// audience describes the limitations of a client that affect which servers it is assigned. They are
-// inferred from its user agent and the address that it dialled.
-type audience struct {
-	self string // this server
-	// python listens to two messages only.
-	python bool
-	// noRetry clients never try again, those for Python and Node.
-	noRetry bool
-	// bound ones were given the address of this server alone: nobody else will tell them
-	// where to go when it dies.
-	bound bool
-}
-
-func (s *service) audience(ctx context.Context) audience {
-	md, _ := metadata.FromIncomingContext(ctx)
-	agent := strings.Join(md.Get("user-agent"), " ")
-	python := strings.Contains(agent, "grpc-python")
-	return audience{
-		self: s.routes.self, python: python, noRetry: python || strings.Contains(agent, "grpc-node"),
-		bound: namesOneServer(strings.Join(md.Get(":authority"), ""), s.routes.self),
-	}
-}
-
-// namesOneServer reports whether the address that a client dialled leads to this server alone,
-// on whichever of its ports. Other names may be those of a load balancer.
-func namesOneServer(authority, self string) bool {
-	host, _, _ := net.SplitHostPort(authority) // empty if it is no address
-	own, _, _ := net.SplitHostPort(self)
-	return host == own || host == "localhost"
-}
-
-// servers chooses the address to advertise for each partition; told is the previous assignment.
+// endAssignments ends the stream of a client that has gone, or of a server that stops.
 //
-// Normally that is the leader. A client that could not recover from the leader's failure is sent to
-// a follower, which forwards its requests and retries across the election. Such a client keeps its
-// server where possible, because it may not act on further assignments.
-func (a audience) servers(n, told namespace) []string {
-	out := slices.Clone(n.leaders)
-	for i, leader := range n.leaders {
-		if !a.noRetry && !(a.bound && leader == a.self) || len(n.others[i]) == 0 {
-			continue
-		}
-		before := ""
-		if n.table == told.table && i < len(told.leaders) {
-			before = told.leaders[i]
-		}
-		switch away := slices.IndexFunc(n.others[i], func(o string) bool { return o != a.self }); {
-		case slices.Contains(n.others[i], before) || a.noRetry && before == leader:
-			out[i] = before // as long as it lives
-		case away >= 0:
-			out[i] = n.others[i][away]
-		default:
-			out[i] = n.others[i][0]
+// Oxia's client for Python would ask again, and the first answer after the restart would be the second
+// message that keeps it from closing. One that has other servers to turn to is better off if it stops asking,
+// which it does after a message without its namespace.
+func (s *service) endAssignments(stream grpc.ServerStreamingServer[wire.ShardAssignments], to audience, told assignment) error {
+	ctx := stream.Context()
+	alone := told.table == 0 || slices.ContainsFunc(told.servers, func(s servers) bool { return len(s) == 1 })
+	if to.sdk && !alone && ctx.Err() == nil {
+		if err := stream.Send(&wire.ShardAssignments{}); err != nil {
+			return err
 		}
 	}
-	return out
+	return s.ended(ctx)
 }
 
-// assignments builds the message for a namespace, ordered by hash range. With asOne, a namespace of
-// several partitions is presented as a single shard; see wholePartition.
-func assignments(name string, n namespace, asOne bool) *wire.ShardAssignments {
+// present returns a namespace with the leaders that this server knows from raft and gossip, which is
+// sooner than the meta servers do, and also while those are down. If the name still belongs to the table
+// with the id known, it does not wait for them.
+func (s *service) present(ctx context.Context, name string, known int32, maxAge time.Duration) (n namespace, err error) {
+	if known != 0 {
+		n, err = s.routes.byShard(ctx, shardOf(known, 0))
+	}
+	if err != nil || n.name != name {
+		if n, err = s.routes.byName(ctx, name, maxAge); err != nil {
+			return n, err
+		}
+	}
+	leaders, others := make([]string, len(n.leaders)), make([][]string, len(n.leaders))
+	for i, named := range n.leaders {
+		shard := shardOf(n.table, int32(i))
+		if leaders[i] = cmp.Or(s.gate.ShardAt(n.table, shard.slot()).Leader, named); s.gate.Leads(n.table, int32(i)) {
+			leaders[i] = s.routes.self
+		}
+		others[i] = slices.DeleteFunc(append([]string{named}, n.others[i]...), func(a string) bool { return a == "" || a == leaders[i] })
+		slices.Sort(others[i])
+	}
+	n.leaders, n.others = leaders, others
+	return n, nil
+}
+
+// layout is the way in which the partitions of a namespace are shown as shards.
+type layout int
+
+const (
+	realShards layout = iota
+	oneShard          // see wholePartition
+	sideShards        // see keyedPartition
+)
+
+// assignment is what a client is told of a namespace.
+type assignment struct {
+	table      int32
+	order      setting.KeyOrder
+	partitions int32
+	layout     layout
+	// servers are those of each partition. With a layout other than realShards all calls go to those
+	// of the first, and there are no others.
+	servers []servers
+	inUse   []string // of each of servers, the one that the client is thought to be connected to
+}
+
+func (s *service) assign(n namespace, to audience) assignment {
+	a := assignment{table: n.table, order: n.order, partitions: int32(len(n.leaders))}
+	switch {
+	case !to.python || a.partitions == 1 || n.python == setting.RealShards:
+	case to.sdk && s.upgraded():
+		a.layout = sideShards
+	default:
+		a.layout = oneShard
+	}
+	for i := range n.leaders {
+		if i == 0 || a.layout == realShards {
+			a.servers, a.inUse = append(a.servers, to.serversOf(n, i)), append(a.inUse, n.leaders[i])
+		}
+	}
+	return a
+}
+
+// outdated reports whether a client must be told next. For the Python client it updates told.inUse.
+func (s *service) outdated(ctx context.Context, to audience, told, next assignment) bool {
+	for i, list := range told.servers {
+		switch leader := next.servers[i][0]; {
+		case !to.python && !list.covers(next.servers[i]):
+			return true
+		case to.python && told.inUse[i] != leader:
+			if told.inUse[i] = s.fallback(ctx, list, told.inUse[i]); told.inUse[i] == "" {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// fallback returns the server of a list with which a client that was connected to inUse goes on by
+// itself, or "" if it is stranded.
+func (s *service) fallback(ctx context.Context, list servers, inUse string) string {
+	switch s.probes.of(ctx, inUse) {
+	case serving:
+		return inUse
+	case gone:
+		for _, address := range list {
+			if address != inUse && s.probes.of(ctx, address) == serving {
+				return address
+			}
+		}
+	case silent:
+	}
+	return ""
+}
+
+// message lists the shards, ordered by hash range.
+func (a assignment) message(name string) *wire.ShardAssignments {
 	out := &wire.NamespaceShardsAssignment{ShardKeyRouter: wire.ShardKeyRouter_XXHASH3, KeySorting: wire.KeySorting_KEY_SORTING_HIERARCHICAL}
-	if n.order == setting.Natural {
+	if a.order == setting.Natural {
 		out.KeySorting = wire.KeySorting_KEY_SORTING_NATURAL
 	}
-	if asOne && len(n.leaders) > 1 {
-		out.Assignments = []*wire.ShardAssignment{{
-			Shard: int64(shardOf(n.table, wholePartition)), Leader: n.leaders[0],
-			ShardBoundaries: &wire.ShardAssignment_Int32HashRange{Int32HashRange: &wire.Int32HashRange{MaxHashInclusive: math.MaxUint32}},
-		}}
-		n.leaders = nil
-	}
-	for i, leader := range n.leaders {
-		slots := key.PartitionSlots(int32(i), int32(len(n.leaders)))
+	add := func(partition int32, at servers, minHash, maxHash uint32) {
 		out.Assignments = append(out.Assignments, &wire.ShardAssignment{
-			Shard: int64(shardOf(n.table, int32(i))), Leader: leader,
-			ShardBoundaries: &wire.ShardAssignment_Int32HashRange{Int32HashRange: &wire.Int32HashRange{
-				MinHashInclusive: slots.From << 16, MaxHashInclusive: (slots.To-1)<<16 | math.MaxUint16,
-			}},
+			Shard: int64(shardOf(a.table, partition)), Leader: at.target(),
+			ShardBoundaries: &wire.ShardAssignment_Int32HashRange{Int32HashRange: &wire.Int32HashRange{MinHashInclusive: minHash, MaxHashInclusive: maxHash}},
 		})
 	}
-	slices.SortFunc(out.Assignments, func(a, b *wire.ShardAssignment) int {
-		return cmp.Compare(a.GetInt32HashRange().MinHashInclusive, b.GetInt32HashRange().MinHashInclusive)
-	})
+	switch a.layout {
+	case oneShard:
+		add(wholePartition, a.servers[0], 0, math.MaxUint32)
+	case sideShards:
+		for i := range a.partitions {
+			add(firstSide+i, a.servers[0], 1, 0)
+		}
+		add(keyedPartition, a.servers[0], 0, math.MaxUint32)
+	case realShards:
+		for i := range a.partitions {
+			slots := key.PartitionSlots(i, a.partitions)
+			add(i, a.servers[i], slots.From<<16, (slots.To-1)<<16|math.MaxUint16)
+		}
+		slices.SortFunc(out.Assignments, func(a, b *wire.ShardAssignment) int {
+			return cmp.Compare(a.GetInt32HashRange().MinHashInclusive, b.GetInt32HashRange().MinHashInclusive)
+		})
+	}
 	return &wire.ShardAssignments{Namespaces: map[string]*wire.NamespaceShardsAssignment{name: out}}
 }

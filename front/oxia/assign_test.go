@@ -2,6 +2,7 @@ package oxia
 
 import (
 	"fmt"
+	"net"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,39 +16,89 @@ import (
 	"github.com/arionkv/arion/test/gatetest"
 )
 
-// TestWhereClientsAreSent: to the leader, but for those to whom its death would be an error.
-func TestWhereClientsAreSent(t *testing.T) {
-	three := namespace{table: 1, leaders: []string{"a"}, others: [][]string{{"b", "c"}}}
-	two := namespace{table: 1, leaders: []string{"a"}, others: [][]string{{"b"}}}
-	alone := namespace{table: 1, leaders: []string{"a"}, others: [][]string{nil}}
+func TestClientsAreSentToTheLeader(t *testing.T) {
 	for name, tc := range map[string]struct {
-		to     audience
-		now    namespace
-		before string
-		want   string
+		to      audience
+		servers []string
+		want    string
 	}{
-		"to the leader":                    {audience{self: "a"}, three, "", "a"},
-		"the server asked leads":           {audience{self: "a", bound: true}, three, "", "b"},
-		"and another replica was told":     {audience{self: "a", bound: true}, three, "c", "c"},
-		"the server asked follows":         {audience{self: "b", bound: true}, three, "", "a"},
-		"never to the leader":              {audience{self: "a", noRetry: true}, three, "", "b"},
-		"nor to the server asked":          {audience{self: "b", noRetry: true}, three, "", "c"},
-		"unless it was told before it led": {audience{self: "b", noRetry: true}, three, "a", "a"},
-		"the one that was told has died":   {audience{self: "b", noRetry: true}, three, "d", "c"},
-		"the only follower was asked":      {audience{self: "b", noRetry: true}, two, "", "b"},
-		"there is no other":                {audience{self: "a", noRetry: true, bound: true}, alone, "", "a"},
+		"one that retries":           {audience{}, []string{"10.0.0.2:1", "10.0.0.1:1"}, "10.0.0.2:1"},
+		"others are told the rest":   {audience{noRetry: true}, []string{"10.0.0.2:1", "10.0.0.1:1"}, "ipv4:10.0.0.2:1,10.0.0.1:1"},
+		"IPv6":                       {audience{noRetry: true}, []string{"[::2]:1", "[::1]:1"}, "ipv6:[::2]:1,[::1]:1"},
+		"a single replica":           {audience{noRetry: true}, []string{"10.0.0.2:1"}, "10.0.0.2:1"},
+		"names cannot be listed":     {audience{noRetry: true}, []string{"10.0.0.2:1", "db:1"}, "10.0.0.2:1"},
+		"nor two kinds of addresses": {audience{noRetry: true}, []string{"10.0.0.2:1", "[::1]:1"}, "10.0.0.2:1"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			told := namespace{table: 1, leaders: []string{tc.before}}
-			require.Equal(t, []string{tc.want}, tc.to.servers(tc.now, told))
-		})
+		n := namespace{leaders: tc.servers[:1], others: [][]string{tc.servers[1:]}}
+		require.Equal(t, tc.want, tc.to.serversOf(n, 0).target(), name)
 	}
 }
 
-func TestNamesOneServer(t *testing.T) {
-	for authority, want := range map[string]bool{"10.0.0.1:34801": true, "10.0.0.1:6648": true, "localhost:6648": true, "oxia.svc:6648": false, "": false} {
-		require.Equal(t, want, namesOneServer(authority, "10.0.0.1:34801"), authority)
+func TestWhoIsReassigned(t *testing.T) {
+	python, all := audience{python: true, noRetry: true}, servers{"a", "b", "c"}
+	for name, tc := range map[string]struct {
+		to         audience
+		told, next servers
+		conditions map[string]condition
+		inUse      string // afterwards; "" if the client is reassigned
+	}{
+		"a follower is lost":             {audience{}, all, servers{"a", "c"}, nil, "a"},
+		"a follower is new":              {audience{}, servers{"a", "c"}, all, nil, ""},
+		"the leader has moved":           {audience{}, all, servers{"b", "a", "c"}, nil, ""},
+		"Python, a follower is silent":   {python, all, servers{"a", "c"}, map[string]condition{"b": silent}, "a"},
+		"Python, the leader has moved":   {python, all, servers{"b", "a", "c"}, nil, "a"},
+		"Python goes on by itself":       {python, all, servers{"c", "b"}, map[string]condition{"a": gone}, "b"},
+		"Python's server is silent":      {python, all, servers{"c", "b"}, map[string]condition{"a": silent}, ""},
+		"Python has no server left":      {python, servers{"a", "b"}, servers{"d"}, map[string]condition{"a": gone, "b": gone}, ""},
+		"Python's only server is ending": {python, servers{"a"}, servers{"b"}, map[string]condition{"a": gone}, ""},
+	} {
+		s := &service{probes: &probes{last: map[string]*cached[condition]{}}}
+		for _, address := range all {
+			s.probes.last[address] = &cached[condition]{fetch: func() (condition, error) { return tc.conditions[address], nil }}
+		}
+		told := assignment{servers: []servers{tc.told}, inUse: []string{"a"}}
+		outdated := s.outdated(t.Context(), tc.to, told, assignment{servers: []servers{tc.next}})
+		if require.Equal(t, tc.inUse == "", outdated, name); !outdated {
+			require.Equal(t, tc.inUse, told.inUse[0], name)
+		}
 	}
+}
+
+func TestProbeTellsHowAServerIs(t *testing.T) {
+	n, _ := alone(t)
+	p := &probes{pool: n.pool}
+	require.Equal(t, serving, p.probe(n.address))
+	n.service.leaving.Store(true)
+	require.Equal(t, gone, p.probe(n.address))
+
+	frozen, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	require.Equal(t, silent, p.probe(frozen.Addr().String()))
+	require.NoError(t, frozen.Close())
+	require.Equal(t, gone, p.probe(frozen.Addr().String()))
+}
+
+func TestAssignmentsFollowGossipRatherThanTheMetas(t *testing.T) {
+	t.Parallel()
+	n := serve(t, gatetest.Options{Follows: true})
+	n.assigned.Store(1)
+	s := n.dial("bob", grpc.WithUserAgent("grpc-node-js/1")).assignments("t")
+	require.Equal(t, "127.0.0.1:1", receive(t, s).Namespaces["t"].Assignments[0].Leader)
+	n.SetLeader("127.0.0.1:2")
+	require.Equal(t, "ipv4:127.0.0.1:2,127.0.0.1:1", receive(t, s).Namespaces["t"].Assignments[0].Leader)
+}
+
+func TestPythonIsKeptFromAskingAServerThatRestarts(t *testing.T) {
+	t.Parallel()
+	n := serve(t, gatetest.Options{Follows: true})
+	n.assigned.Store(1)
+	n.SetLeader("127.0.0.1:2")
+	python, other := n.dialPython("bob").assignments("t"), n.dial("bob").assignments("t")
+	receive(t, python)
+	receive(t, other)
+	n.service.close()
+	require.Empty(t, receive(t, python).Namespaces)
+	require.Equal(t, unavailable, infoOf(errorOf(other.Recv())).GetReason())
 }
 
 func (c client) assignments(name string) grpc.ServerStreamingClient[wire.ShardAssignments] {
@@ -81,15 +132,13 @@ func TestAssignmentsFollowTheMetas(t *testing.T) {
 }
 
 func TestClientsAreToldApartByTheirAgents(t *testing.T) {
-	s := &service{routes: &routes{self: "db:1"}}
 	for agent, want := range map[string]audience{
 		"grpc-go/1.75.0":                      {},
 		"grpc-java-netty/1.72.0":              {},
 		"grpc-node-js/1.13.4":                 {noRetry: true},
 		"shop grpc-python/1.74.0 grpc-c/49.0": {noRetry: true, python: true},
 	} {
-		want.self, want.bound = "db:1", true
-		require.Equal(t, want, s.audience(metadata.NewIncomingContext(t.Context(), metadata.Pairs("user-agent", agent, ":authority", "db:6648"))), agent)
+		require.Equal(t, want, audienceOf(metadata.NewIncomingContext(t.Context(), metadata.Pairs("user-agent", agent))), agent)
 	}
 }
 
@@ -97,19 +146,19 @@ func TestClientsAreToldApartByTheirAgents(t *testing.T) {
 func TestNamespaceIsNotDeniedWhileNoMetaAnswers(t *testing.T) {
 	t.Parallel()
 	n := serve(t, gatetest.Options{})
-	front := New(Options{Gate: n.Gate, Pool: n, Clock: n.Clock, MaxBytes: 64 << 20, Log: obs.Discard()})
+	front := New(Options{Gate: n.Gate, Pool: n, Clock: n.Clock, KnownMetas: func() []string { return nil }, MaxBytes: 64 << 20, Log: obs.Discard()})
 	port := n.Port(rpc.NewMux(), front)
 	n.listen = func(user string) string { return n.Listen(port, user) }
 	c := n.dial("root")
 	for _, name := range []string{"t", "nosuch"} {
 		require.Equal(t, notInitialized, infoOf(errorOf(c.assignments(name).Recv())).GetReason(), name)
 	}
-	require.Equal(t, unavailable, infoOf(c.at(wholePartition).try(puts("a"))).GetReason())
+	c.at(wholePartition).write(puts("a"))
 	c.write(puts("a"))
 	require.Equal(t, []string{"a"}, c.values(gets("a")...), "a shard that is led here needs no meta server")
 }
 
 func TestClientsAreToldTheOrderToMergeBy(t *testing.T) {
-	require.Equal(t, wire.KeySorting_KEY_SORTING_HIERARCHICAL, assignments("t", namespace{}, false).Namespaces["t"].KeySorting)
-	require.Equal(t, wire.KeySorting_KEY_SORTING_NATURAL, assignments("t", namespace{order: setting.Natural}, false).Namespaces["t"].KeySorting)
+	require.Equal(t, wire.KeySorting_KEY_SORTING_HIERARCHICAL, assignment{}.message("t").Namespaces["t"].KeySorting)
+	require.Equal(t, wire.KeySorting_KEY_SORTING_NATURAL, assignment{order: setting.Natural}.message("t").Namespaces["t"].KeySorting)
 }

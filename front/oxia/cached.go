@@ -66,6 +66,16 @@ func (c *cached[T]) recent(ctx context.Context, maxAge time.Duration) (T, error)
 	return c.value, nil
 }
 
+// peek is recent without any waiting. known is false until a fetch has succeeded.
+func (c *cached[T]) peek(maxAge time.Duration) (value T, known bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.ended) > maxAge {
+		c.refreshLocked()
+	}
+	return c.value, c.known
+}
+
 // last returns the value, however old; the zero value before the first fetch.
 func (c *cached[T]) last() T {
 	c.mu.Lock()

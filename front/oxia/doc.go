@@ -14,12 +14,16 @@
 // is authenticated (caller.go), charged to its connection's memory account (metered.go, memory.go),
 // and handled by a method of service:
 //
-//	assign.go, routes.go        shard assignments, cached from the meta servers
+//	assign.go, audience.go      shard assignments, and what each client is told
+//	routes.go                   tables and their servers, cached from the meta servers
+//	leave.go                    moving clients off a server that stops or has ceased to lead
 //	write.go, stream.go         single writes and write streams
 //	read.go, scan.go, index.go  gets, lists and range scans
 //	follow.go, sequence.go      notifications and sequence updates
 //	sessions.go                 sessions, which own ephemeral records
 //	whole.go                    a namespace presented as one shard, for the Python client
+//	locate.go, wholewrite.go    one record for a key in that shard
+//	side.go                     further shards, which reveal calls without a partition key
 //
 // Handlers reach the store through a shardRequest and service.run (call.go), which tries the local
 // gate, forwards if necessary, and retries. service.refusal (errors.go) converts the resulting kv

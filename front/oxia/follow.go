@@ -47,6 +47,9 @@ func (r *reader) follow(look func() error) error {
 		if err := look(); err != nil {
 			return err
 		}
+		if r.tenure != nil && r.tenure.over() {
+			return r.refusal(r.ctx, r.shard, kv.ErrNotLeader)
+		}
 		if !r.stale && r.caughtUp != nil {
 			r.caughtUp(asked)
 		}
@@ -73,20 +76,39 @@ func (s *service) GetNotifications(q *wire.NotificationsRequest, stream grpc.Ser
 	if err != nil {
 		return err
 	}
-	if r.shard.whole() {
+	switch {
+	case r.shard.keyed():
+		return s.notifyKeyed(q, stream)
+	case r.shard.whole():
 		return s.notifyWhole(q, stream)
+	case r.shard.side():
+		r.shard = r.shard.behind()
 	}
+	r.endWithTenure()
 	after := uint64(max(q.GetStartOffsetExclusive(), 0))
 	if q.StartOffsetExclusive == nil {
 		if after, err = r.position(); err != nil {
 			return err
 		}
-		// Clients wait for a first message.
+	}
+	// Clients wait for a first message. Python's does so from all shards, and also when it resumes.
+	if q.StartOffsetExclusive == nil || audienceOf(r.ctx).sdk {
 		if err := stream.Send(&wire.NotificationBatch{Shard: q.Shard, Offset: int64(after), Timestamp: uint64(time.Now().UnixMilli())}); err != nil {
 			return err
 		}
 	}
-	return r.changes(after, stream.Send)
+	return r.changes(after, func(b *wire.NotificationBatch) error {
+		b.Shard = q.Shard
+		return stream.Send(b)
+	})
+}
+
+// endWithTenure makes follow end once the leadership has left this server, unless the client is Python's,
+// which would not turn to the new leader.
+func (r *reader) endWithTenure() {
+	if !audienceOf(r.ctx).python {
+		r.tenure = r.tenureOf(r.shard)
+	}
 }
 
 // changes streams the stored notification batches that follow position after. It returns only with

@@ -234,7 +234,11 @@ func (s *service) serveRange(req *rpc.Request) {
 		return
 	}
 	op, ok := rangeOp(arg)
-	if !ok {
+	switch {
+	case !ok && s.leaving.Load():
+		req.Fail(leavingCode)
+		return
+	case !ok:
 		req.Fail(code.InvalidParameters)
 		return
 	}

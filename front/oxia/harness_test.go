@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"maps"
+	"path"
 	"sync/atomic"
 	"testing"
 
@@ -122,6 +123,14 @@ func (n *node) dial(user string, o ...grpc.DialOption) client {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*gatetest.Patience)
 	n.t.Cleanup(cancel)
 	return client{wire.NewOxiaClientClient(n.connect(user, o...)), n.t, ctx, 0}.at(0)
+}
+
+// dialPython connects as Oxia's client for Python does.
+func (n *node) dialPython(user string) client {
+	rename := func(ctx context.Context, d *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, o ...grpc.CallOption) (grpc.ClientStream, error) {
+		return open(ctx, d, cc, "/"+olderName+"/"+path.Base(method), o...)
+	}
+	return n.dial(user, grpc.WithUserAgent("grpc-python/1"), grpc.WithStreamInterceptor(rename))
 }
 
 func (c client) at(partition int32) client {

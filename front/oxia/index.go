@@ -56,6 +56,9 @@ func isIn(stored []byte, by *kv.IndexKey) bool {
 //
 // The entry and the record are read separately, without a snapshot. If the record has left the
 // entry in between, the search starts again. The result is nil if no entry matches.
+//
+// Of several records with the very key that is asked for, FLOOR gives the first, as EQUAL does. Of
+// several with a lower one it gives the last.
 func (r *reader) getByIndex(g *wire.GetRequest) (*wire.GetResponse, error) {
 	index := *g.SecondaryIndexName
 	all := kv.Span{
@@ -67,6 +70,13 @@ func (r *reader) getByIndex(g *wire.GetRequest) (*wire.GetResponse, error) {
 		q := nearest(g.ComparisonType, all, k, key.Successor(k))
 		q.NoValues = true
 		found, _, err := r.entries(&q)
+		if err == nil && len(found) > 0 && g.ComparisonType == wire.KeyComparisonType_FLOOR && key.Is(found[0].secondary, g.Key) {
+			q = nearest(wire.KeyComparisonType_EQUAL, all, k, key.Successor(k))
+			q.NoValues = true
+			if found, _, err = r.entries(&q); err == nil && len(found) == 0 {
+				continue
+			}
+		}
 		if err != nil || len(found) == 0 {
 			return nil, err
 		}

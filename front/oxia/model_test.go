@@ -165,12 +165,16 @@ func (m *model) list(b bounds) (keys []string) {
 
 func (m *model) get(g *wire.GetRequest) *wire.GetResponse {
 	all := m.entries(g.SecondaryIndexName)
-	if g.ComparisonType == wire.KeyComparisonType_FLOOR || g.ComparisonType == wire.KeyComparisonType_LOWER {
+	by := g.ComparisonType
+	if by == wire.KeyComparisonType_FLOOR && slices.ContainsFunc(all, func(e [2]string) bool { return e[0] == g.Key }) {
+		by = wire.KeyComparisonType_EQUAL // the first of them
+	}
+	if by == wire.KeyComparisonType_FLOOR || by == wire.KeyComparisonType_LOWER {
 		slices.Reverse(all)
 	}
 	i := slices.IndexFunc(all, func(e [2]string) bool {
 		c := m.compare(e[0], g.Key)
-		return []bool{c == 0, c <= 0, c >= 0, c < 0, c > 0}[g.ComparisonType]
+		return []bool{c == 0, c <= 0, c >= 0, c < 0, c > 0}[by]
 	})
 	if i < 0 {
 		return &wire.GetResponse{Status: wire.Status_KEY_NOT_FOUND}

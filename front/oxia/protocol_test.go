@@ -117,11 +117,11 @@ func TestShardsShareNothing(t *testing.T) {
 
 func TestHashRangesAreCutEvenlyAndLeadToTheirShards(t *testing.T) {
 	for _, count := range []uint64{1, 2, 8, 1024} {
-		n := namespace{table: math.MaxInt32}
+		n := assignment{table: math.MaxInt32, partitions: int32(count)}
 		for p := range count {
-			n.leaders = append(n.leaders, fmt.Sprint(p))
+			n.servers = append(n.servers, servers{fmt.Sprint(p)})
 		}
-		all, size := assignments("t", n, false).Namespaces["t"].Assignments, math.MaxUint32/count+1
+		all, size := n.message("t").Namespaces["t"].Assignments, math.MaxUint32/count+1
 		require.Len(t, all, int(count))
 		for i, a := range all {
 			hashes, shard := a.GetInt32HashRange(), shardID(a.Shard)

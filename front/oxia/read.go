@@ -31,7 +31,8 @@ type reader struct {
 	wait, waited bool
 	// caughtUp, if set, is told by follow that it has seen all that was written before a time.
 	caughtUp func(time.Time)
-	singly   bool // no lookups, which need a right on the whole table
+	singly   bool    // no lookups, which need a right on the whole table
+	tenure   *tenure // if set, follow ends when it is over
 	memory   *reservation
 }
 
@@ -126,6 +127,9 @@ func (r *reader) getSome(gets []*wire.GetRequest) ([]*wire.GetResponse, error) {
 	get, n := r.get, 0
 	for n < len(gets) && exact(gets[n]) {
 		n++
+	}
+	if r.shard.side() {
+		return []*wire.GetResponse{notFound}, nil
 	}
 	if r.shard.whole() {
 		p, err := r.allParts()

@@ -83,7 +83,7 @@ func TestReadsThatWaitForMemoryLeaveOutNothing(t *testing.T) {
 		short(func(r *reader) {
 			var got []string
 			query := func(r *reader) kv.Range { return kv.Range{Span: r.between(keys[first], "", false)} }
-			require.NoError(t, parts{r}.merge(query, func(_ *reader, row storedRow) error {
+			require.NoError(t, parts{r}.merge(query, false, func(_ *reader, row storedRow) error {
 				got = append(got, string(key.AppendUnordered(nil, row.key)))
 				return nil
 			}))

@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/table"
 )
 
 // Caller reaches other servers. rpc.Pool is one.
@@ -35,9 +36,17 @@ const (
 type namespace struct {
 	name    string
 	order   setting.KeyOrder
+	python  setting.PythonShards
 	table   int32      // 0: there is no such table
 	leaders []string   // of each partition; "" = none known
 	others  [][]string // servers with a further replica of it, that live
+}
+
+// listed is what is known of a table before its routes are.
+type listed struct {
+	ID       int32
+	Name     string
+	settings setting.Values // only those that are fixed at creation are current
 }
 
 var (
@@ -52,10 +61,12 @@ type routes struct {
 	metas func() []string
 	self  string              // address of this server
 	local func() []gate.Table // the ordered tables with a replica here
+	// replicated returns one of those by its id, or nil.
+	replicated func(id int32) *table.Table
 
 	answering atomic.Int32 // the meta server that answered last
 
-	names cached[map[int32]gate.Table] // all ordered tables, with ID, Name and KeyOrder
+	names cached[map[int32]listed] // all ordered tables
 
 	mu     sync.Mutex
 	tables map[int32]*cached[namespace]
@@ -64,6 +75,7 @@ type routes struct {
 func newRoutes(o Options) *routes {
 	r := &routes{pool: o.Pool, metas: o.KnownMetas, self: o.Self, tables: map[int32]*cached[namespace]{}}
 	r.local = func() []gate.Table { return o.Gate.Tables(setting.ModelOrdered) }
+	r.replicated = o.Gate.Replicated
 	r.names.fetch = r.fetchNames
 	return r
 }
@@ -98,21 +110,49 @@ func (r *routes) renamed(table int32, name string) bool {
 // byShard returns the namespace of a shard, or errNoNamespace if the table or the partition does
 // not exist. It is on the path of forwarded requests, so it accepts a cached route and refreshes it
 // in the background; see cached.recent.
-func (r *routes) byShard(ctx context.Context, shard shardID) (namespace, error) {
-	r.mu.Lock()
-	route := r.tables[shard.table()]
-	r.mu.Unlock()
-	if route == nil { // numbers that people make up must not fill the memory
-		if _, err := r.tableOf(ctx, shard.table()); err != nil {
-			return namespace{}, err
-		}
-		route = r.route(shard.table())
+func (r *routes) byShard(ctx context.Context, shard shardID) (n namespace, err error) {
+	n, ok := r.ofReplica(shard.table())
+	if !ok {
+		n, err = r.byTable(ctx, shard.table())
 	}
-	n, err := route.recent(ctx, routeLife)
 	if err == nil && (n.table == 0 || !shard.whole() && int(shard.partition()) >= len(n.leaders)) {
 		return namespace{}, errNoNamespace
 	}
 	return n, err
+}
+
+func (r *routes) byTable(ctx context.Context, id int32) (namespace, error) {
+	r.mu.Lock()
+	route := r.tables[id]
+	r.mu.Unlock()
+	if route == nil { // numbers that people make up must not fill the memory
+		if _, err := r.tableOf(ctx, id); err != nil {
+			return namespace{}, err
+		}
+		route = r.route(id)
+	}
+	return route.recent(ctx, routeLife)
+}
+
+// ofReplica returns a namespace that has a replica here, without waiting for the meta servers: clients
+// turn to this server when another stops, whether those are up or not. Until they have answered, it names no servers.
+func (r *routes) ofReplica(id int32) (namespace, bool) {
+	t := r.replicated(id)
+	if t == nil || t.Settings.Model != setting.ModelOrdered {
+		return namespace{}, false
+	}
+	if names := r.names.last(); names != nil && names[id].ID == 0 && r.names.failure() == nil {
+		return namespace{}, false // it has been dropped, or is newer than the list
+	}
+	n, known := r.route(id).peek(routeLife)
+	if !known {
+		n = namespace{
+			order: t.Settings.KeyOrder, python: t.Settings.PythonShards, table: id,
+			leaders: make([]string, t.PartitionCount), others: make([][]string, t.PartitionCount),
+		}
+	}
+	n.name = t.Name
+	return n, true
 }
 
 // route returns the cache entry of a table, creating it if needed. Callers must first check that
@@ -136,7 +176,7 @@ func (r *routes) fetchNamespace(table int32) (namespace, error) {
 		var n namespace
 		if err == nil {
 			n, err = r.query(t.Name)
-			n.order = t.KeyOrder
+			n.order, n.python = t.settings.KeyOrder, t.settings.PythonShards
 		}
 		if n.table == table || errors.Is(err, errNoMeta) {
 			return n, err
@@ -188,14 +228,14 @@ func addressOf(host *base.HostPort, addr *base.RPCAddress) string {
 }
 
 // tableOf finds an ordered table.
-func (r *routes) tableOf(ctx context.Context, table int32) (gate.Table, error) {
+func (r *routes) tableOf(ctx context.Context, table int32) (listed, error) {
 	return r.lookup(ctx, func(id int32, _ string) bool { return id == table })
 }
 
 // lookup finds the ordered table for which is returns true. Clients treat errNoNamespace as final,
 // so it is returned only after a successful fetch that began during this call, never from the
 // cache.
-func (r *routes) lookup(ctx context.Context, is func(id int32, name string) bool) (gate.Table, error) {
+func (r *routes) lookup(ctx context.Context, is func(id int32, name string) bool) (listed, error) {
 	if t, ok := firstOf(r.names.last(), is); ok {
 		return t, nil
 	}
@@ -204,36 +244,36 @@ func (r *routes) lookup(ctx context.Context, is func(id int32, name string) bool
 		return t, nil
 	}
 	if err = cmp.Or(err, r.names.failure()); err == nil {
-		return gate.Table{}, errNoNamespace
+		return listed{}, errNoNamespace
 	}
 	for _, t := range r.local() { // meta servers without a majority list no tables, but name leaders
-		if is(t.ID, t.Name) {
-			return t, nil
+		if here := r.replicated(t.ID); here != nil && is(t.ID, t.Name) {
+			return listed{t.ID, t.Name, here.Settings}, nil
 		}
 	}
-	return gate.Table{}, err
+	return listed{}, err
 }
 
-func firstOf(names map[int32]gate.Table, is func(int32, string) bool) (gate.Table, bool) {
+func firstOf(names map[int32]listed, is func(int32, string) bool) (listed, bool) {
 	for id, t := range names {
 		if is(id, t.Name) {
 			return t, true
 		}
 	}
-	return gate.Table{}, false
+	return listed{}, false
 }
 
 // fetchNames asks for the names of all ordered tables.
-func (r *routes) fetchNames() (map[int32]gate.Table, error) {
+func (r *routes) fetchNames() (map[int32]listed, error) {
 	q, resp := admin.NewConfigurationListAppsRequest(), admin.NewConfigurationListAppsResponse()
 	q.Status = admin.AppStatus_AS_AVAILABLE
 	if err := r.askMetas(frame.RPCListApps, q, resp, func() code.Code { return resp.Err.Code() }); err != nil {
 		return nil, err
 	}
-	out := map[int32]gate.Table{}
+	out := map[int32]listed{}
 	for _, t := range resp.Infos {
 		if v, _ := setting.Parse(t.Envs); v.Model == setting.ModelOrdered { // what does not parse keeps its default
-			out[t.AppID] = gate.Table{ID: t.AppID, Name: t.AppName, KeyOrder: v.KeyOrder}
+			out[t.AppID] = listed{t.AppID, t.AppName, v}
 		}
 	}
 	return out, nil

@@ -85,9 +85,11 @@ func (s scan[T]) run(r *reader) (err error) {
 			return err
 		}
 	}
-	if s.index == nil && !r.shard.whole() {
+	switch {
+	case r.shard.side():
+	case s.index == nil && !r.shard.whole():
 		err = s.direct(r)
-	} else {
+	default:
 		err = s.merged(r)
 	}
 	if err != nil {
@@ -131,7 +133,7 @@ func (s scan[T]) merged(r *reader) (err error) {
 		}
 	}
 	r.memory.weight = len(p) // a row of each shard is held
-	return p.merge(s.query, func(r *reader, row storedRow) error {
+	return p.merge(s.query, s.index == nil, func(r *reader, row storedRow) error {
 		item, ok, err := s.item(r, row)
 		if !ok || err != nil {
 			return err
@@ -196,8 +198,8 @@ func (s *source) fill() (err error) {
 }
 
 // merge passes the rows of all partitions to take in key order. It buffers one page per partition
-// and divides pageBytes among them.
-func (p parts) merge(query func(*reader) kv.Range, take func(*reader, storedRow) error) error {
+// and divides pageBytes among them. If the rows are records, superseded ones are left out.
+func (p parts) merge(query func(*reader) kv.Range, records bool, take func(*reader, storedRow) error) error {
 	var all []*source
 	for _, r := range p {
 		q := query(r)
@@ -217,9 +219,32 @@ func (p parts) merge(query func(*reader) kv.Range, take func(*reader, storedRow)
 		if first == nil {
 			return nil
 		}
+		if records && p.skipSuperseded(all, first.rows[0].key) {
+			continue
+		}
 		if err := take(first.reader, first.rows[0]); err != nil {
 			return err
 		}
 		first.rows = first.rows[1:]
 	}
+}
+
+// skipSuperseded drops the next row of a source if it is a superseded record of the key k, and
+// reports whether it did. all has one source for each of p.
+func (p parts) skipSuperseded(all []*source, k []byte) bool {
+	var found []instance
+	for _, s := range all {
+		if len(s.rows) > 0 && bytes.Equal(s.rows[0].key, k) {
+			found = append(found, instance{s.reader, &wire.Version{ModifiedTimestamp: s.rows[0].WriteTimeMS}})
+		}
+	}
+	if len(found) < 2 {
+		return false
+	}
+	at, _ := p.resolve(string(key.AppendUnordered(nil, k)), found)
+	if at.superseded != nil {
+		s := all[at.superseded.in.shard.partition()]
+		s.rows = s.rows[1:]
+	}
+	return at.superseded != nil
 }

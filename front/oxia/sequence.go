@@ -1,19 +1,23 @@
 package oxia
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 )
 
-// searchPause caps the backoff between searches for the partition that holds a sequence.
+// searchPause caps the backoff between searches for the namespace that holds a sequence.
 const searchPause = 250 * time.Millisecond
 
 // GetSequenceUpdates sends the last key of a sequence, at once and whenever it has changed.
@@ -22,10 +26,19 @@ const searchPause = 250 * time.Millisecond
 // they can be compared as strings. A lower key than the last one sent is confirmed with the leader
 // first.
 func (s *service) GetSequenceUpdates(q *wire.GetSequenceUpdatesRequest, stream grpc.ServerStreamingServer[wire.GetSequenceUpdatesResponse]) error {
-	r, err := s.findSequence(stream.Context(), q)
+	p, err := s.findSequence(stream.Context(), q)
 	if err != nil {
 		return err
 	}
+	if len(p) > 1 {
+		err := p.followSequence(q, stream)
+		if status.Code(err) == codes.FailedPrecondition {
+			s.pause(stream.Context(), searchPause) // the Python client asks again at once
+		}
+		return err
+	}
+	r := p[0]
+	r.endWithTenure()
 	told := ""
 	return r.follow(func() error {
 		last, err := r.lastOf(q.Key)
@@ -41,22 +54,108 @@ func (s *service) GetSequenceUpdates(q *wire.GetSequenceUpdatesRequest, stream g
 	})
 }
 
-// findSequence returns the shard of a sequence. Where the request leaves several, it waits until
-// one of them has a key of it.
-func (s *service) findSequence(ctx context.Context, q *wire.GetSequenceUpdatesRequest) (*reader, error) {
+// followSequence is GetSequenceUpdates for a request that does not name its partition.
+func (p parts) followSequence(q *wire.GetSequenceUpdatesRequest, stream grpc.ServerStreamingServer[wire.GetSequenceUpdatesResponse]) error {
+	group, ctx := errgroup.WithContext(stream.Context())
+	changed := make(chan struct{}, 1)
+	for _, part := range p {
+		r, seen := &reader{service: part.service, ctx: ctx, shard: part.shard}, ""
+		group.Go(func() error {
+			return r.follow(func() error {
+				last, err := r.lastOf(q.Key)
+				if err == nil && last != seen {
+					seen = last
+					select {
+					case changed <- struct{}{}:
+					default:
+					}
+				}
+				return err
+			})
+		})
+	}
+	group.Go(func() error {
+		for told := ""; ; {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+				return p[0].ended(ctx)
+			}
+			last, err := p.highest(q)
+			if err == nil && last != "" && last != told {
+				told, err = last, stream.Send(&wire.GetSequenceUpdatesResponse{HighestSequenceKey: last})
+			}
+			if err != nil {
+				return err
+			}
+		}
+	})
+	return group.Wait()
+}
+
+// highest returns the last key of a sequence in a namespace, or an error if there may be several
+// sequences of that name. For the Go client, each partition has its own. In a whole shard one sequence
+// can span partitions, see tryAppend, but then has no key twice.
+func (p parts) highest(q *wire.GetSequenceUpdatesRequest) (string, error) {
+	ends, err := p.sequenceEnds(q.Key)
+	switch {
+	case err != nil || len(ends) == 0:
+		return "", err
+	case len(ends) == 1:
+		return ends[0].key, nil
+	case shardID(q.Shard).whole():
+		at, err := p.locate(ends[1].key)
+		if at.superseded == nil && status.Code(err) != codes.FailedPrecondition {
+			return ends[0].key, err
+		}
+	}
+	return "", errSeveralSequences(q.Key)
+}
+
+func errSeveralSequences(name string) error {
+	return status.Errorf(codes.FailedPrecondition, "the sequence %q exists under several partition keys or in several namespaces, "+
+		"and this client does not say which it means; give each sequence a name of its own", name)
+}
+
+// sequenceEnd is the last key of a sequence in one partition.
+type sequenceEnd struct {
+	in  *reader
+	key string
+}
+
+// sequenceEnds returns those of all partitions that have keys of a sequence, the highest first.
+func (p parts) sequenceEnds(name string) ([]sequenceEnd, error) {
+	ends := make([]sequenceEnd, len(p))
+	err := p.each(func(i int, r *reader) (err error) {
+		ends[i].in = p[i]
+		ends[i].key, err = r.lastOf(name)
+		return err
+	})
+	ends = slices.DeleteFunc(ends, func(e sequenceEnd) bool { return e.key == "" })
+	slices.SortFunc(ends, func(a, b sequenceEnd) int { return cmp.Compare(b.key, a.key) })
+	return ends, err
+}
+
+// findSequence returns the partitions of one namespace that may hold a sequence. Where the request
+// leaves several namespaces, it waits until one of them has a key of it.
+func (s *service) findSequence(ctx context.Context, q *wire.GetSequenceUpdatesRequest) (parts, error) {
 	for pause := searchPause / 64; ; pause = min(2*pause, searchPause) {
 		p, err := s.candidates(ctx, shardID(q.Shard))
-		if err != nil {
-			return nil, err
+		if err != nil || len(p) > 0 && p[0].shard.table() == p[len(p)-1].shard.table() {
+			return p, err
 		}
-		if len(p) == 1 {
-			return p[0], nil
-		}
+		var table int32
 		for _, r := range p {
-			last, err := r.lastOf(q.Key)
-			if last != "" || err != nil && q.Shard != 0 { // with 0 the error may be another namespace's
-				return r, err
+			switch last, _ := r.lastOf(q.Key); { // an error may be another namespace's
+			case last == "":
+			case table != 0 && table != r.shard.table():
+				return nil, errSeveralSequences(q.Key)
+			default:
+				table = r.shard.table()
 			}
+		}
+		if table != 0 {
+			return slices.DeleteFunc(p, func(r *reader) bool { return r.shard.table() != table }), nil
 		}
 		if !s.pause(ctx, pause) {
 			return nil, s.ended(ctx)

@@ -1,6 +1,7 @@
 package oxia
 
 import (
+	"fmt"
 	"math"
 	"testing"
 
@@ -53,4 +54,38 @@ func TestSequenceUpdatesSayOnlyWhatIsNew(t *testing.T) {
 			}
 		})
 	}
+}
+
+func appendUnder(partitionKey string) *wire.WriteRequest {
+	return only(&wire.PutRequest{Key: "q", Value: []byte("v"), PartitionKey: &partitionKey, SequenceKeyDelta: []uint64{1}})
+}
+
+func numbered(n int) string { return fmt.Sprintf("q-%020d", n) }
+
+func TestWholeShardHasOneSequenceOfAName(t *testing.T) {
+	_, c := fourPartitions(t)
+	c.at(neitherHome).write(nextOf("q")) // as a copy may leave it
+	s := c.sequence("q")
+	require.Equal(t, numbered(1), receive(t, s).HighestSequenceKey)
+	for i, tenant := range []string{"foo", "foo", "bar", "foo"} {
+		require.Equal(t, numbered(i+2), c.write(appendUnder(tenant)).Puts[0].GetKey())
+		require.Equal(t, numbered(i+2), receive(t, s).HighestSequenceKey)
+		require.Equal(t, []string{"v"}, c.values(gets(numbered(i+2))...))
+	}
+	require.Equal(t, []string{numbered(4)}, c.at(1).list(bounds{}), "others find a key under its partition key")
+}
+
+func TestUpdatesOfSeveralSequencesWithOneNameAreRefused(t *testing.T) {
+	_, c := fourPartitions(t)
+	unnamed := c // as the Go client asks
+	unnamed.shard = 0
+	c.at(0).write(nextOf("q"))
+	c.at(0).write(nextOf("q"))
+	early := unnamed.sequence("q")
+	require.Equal(t, numbered(2), receive(t, early).HighestSequenceKey)
+	c.at(1).write(nextOf("q"))
+	for i, s := range []grpc.ServerStreamingClient[wire.GetSequenceUpdatesResponse]{early, unnamed.sequence("q"), c.sequence("q")} {
+		require.ErrorContains(t, errorOf(s.Recv()), `"q" exists under several partition keys`, "stream %d", i)
+	}
+	require.Equal(t, numbered(1), receive(t, c.at(1).sequence("q")).HighestSequenceKey)
 }

@@ -1,6 +1,7 @@
 package oxia
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"sync"
@@ -33,6 +34,9 @@ const (
 	maxHeaders = 32 << 10
 	// pingInterval is the shortest at which a client may ping. They do each 10 s.
 	pingInterval = 5 * time.Second
+	// pingAfter is after how long a silence a client is pinged, and how long it then has to answer.
+	// Without pings only TCP would find one that has vanished, whose streams hold memory until then.
+	pingAfter = 30 * time.Second
 	// maxRequest is the largest request in bytes. What a table takes is less.
 	maxRequest = 2 * setting.LargestValue
 	// maxStreams bounds the calls under way on one connection.
@@ -44,7 +48,7 @@ const (
 	window = 1 << 20
 )
 
-// Options of a Server. All fields are needed.
+// Options of a Server. All fields are needed but Upgraded.
 type Options struct {
 	Gate       *gate.Gate
 	Pool       Caller          // reaches other servers
@@ -54,6 +58,10 @@ type Options struct {
 	// MaxBytes bounds the memory of requests and answers.
 	MaxBytes int64
 	Log      *logrus.Entry
+	// Upgraded reports whether all replica servers know side shards; nil means that they do.
+	Upgraded func() bool
+
+	pingAfter time.Duration // for tests
 }
 
 // Clock gives the time that log entries are stamped with.
@@ -67,6 +75,8 @@ type Server struct {
 	begin   sync.Once
 	served  chan struct{}
 
+	connections atomic.Int32
+
 	memory *memory
 	log    *logrus.Entry
 }
@@ -78,7 +88,9 @@ type Server struct {
 func New(o Options) *Server {
 	s := &Server{conns: listen.NewHanded(), served: make(chan struct{}), service: newService(o)}
 	s.memory, s.log = newMemory(o.MaxBytes), o.Log
+	ping := cmp.Or(o.pingAfter, pingAfter)
 	s.grpc = grpc.NewServer(
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: ping, Timeout: ping}),
 		grpc.Creds(proven{insecure.NewCredentials()}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: pingInterval, PermitWithoutStream: true}),
 		grpc.MaxRecvMsgSize(maxRequest), grpc.MaxConcurrentStreams(maxStreams),
@@ -150,6 +162,7 @@ type conn struct {
 	closed chan struct{}
 	peer   string
 	table  atomic.Int32 // the last one that a request named; 0 before
+	swept  sweptRanges
 
 	who       *auth.Caller // by certificate or address
 	slot      auth.Slot
@@ -197,6 +210,8 @@ func (c *conn) Close() error {
 
 // Run implements listen.Session: grpc does the work on its own goroutines.
 func (c *conn) Run() {
+	c.front.connections.Add(1)
+	defer c.front.connections.Add(-1)
 	if !c.front.conns.Put(c) {
 		_ = c.Close()
 	}

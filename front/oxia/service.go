@@ -3,6 +3,7 @@ package oxia
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -23,7 +24,11 @@ type service struct {
 	waiting *semaphore.Weighted // see maxWaiting
 
 	sessions *sessions
+	probes   *probes
+	turns    turns       // of the keys that are put through whole shards
+	upgraded func() bool // see Options.Upgraded
 
+	leaving   atomic.Bool // see Server.SendClientsAway
 	closing   chan struct{}
 	closeOnce sync.Once
 }
@@ -36,6 +41,8 @@ func newService(o Options) *service {
 		return c
 	}
 	s.waiting = semaphore.NewWeighted(maxWaiting)
+	s.probes = &probes{pool: o.Pool, last: map[string]*cached[condition]{}}
+	s.upgraded = func() bool { return o.Upgraded == nil || o.Upgraded() }
 	s.sessions = newSessions(s)
 	return s
 }

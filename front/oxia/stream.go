@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"strconv"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
@@ -58,8 +59,11 @@ func (s *service) WriteStream(stream grpc.BidiStreamingServer[wire.WriteRequest,
 		defer close(w.pending)
 		w.err = w.receive()
 	}()
-	for {
+	here, look := s.tenureOf(shard), time.NewTicker(followPause)
+	defer look.Stop()
+	for !here.over() {
 		select {
+		case <-look.C:
 		case first, more := <-w.pending:
 			if !more {
 				return w.err
@@ -71,6 +75,7 @@ func (s *service) WriteStream(stream grpc.BidiStreamingServer[wire.WriteRequest,
 			return errClosing
 		}
 	}
+	return s.refusal(stream.Context(), shard, kv.ErrNotLeader) // what has no answer yet was not written
 }
 
 // shardOfHeader reads the shard id from a stream's gRPC metadata. The namespace header must be
@@ -140,7 +145,7 @@ func (w *writeStream) gather(first write) []write {
 func (w *writeStream) answer(writes []write) error {
 	ctx := w.stream.Context()
 	switch {
-	case w.shard.whole():
+	case w.shard.whole(), w.shard.side():
 		return w.answerEach(writes)
 	case w.moved: // the client sends them again, to the leader, and saves a hop from then on
 		return w.refusal(ctx, w.shard, kv.ErrNotLeader)

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zeebo/xxh3"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
@@ -24,9 +23,10 @@ import (
 // wholePartition is the partition number of a virtual shard that stands for an entire namespace.
 // The Python client routes keys differently from the Go, Java and Node clients, so it would not
 // find their records. It is therefore shown this one shard, and the server does the routing.
+// Oxia's own client for Python gets the variant that side.go describes.
 const wholePartition = 1<<16 - 1
 
-func (s shardID) whole() bool { return s.valid() && s.partition() == wholePartition }
+func (s shardID) whole() bool { return s.valid() && s.partition() >= keyedPartition }
 
 // parts are the readers of all shards of a namespace.
 type parts []*reader
@@ -46,91 +46,6 @@ func (s *service) parts(ctx context.Context, whole shardID) (parts, error) {
 		all[i] = &reader{service: s, ctx: ctx, shard: shardOf(n.table, int32(i)), order: n.order}
 	}
 	return all, nil
-}
-
-// of returns the partition to which the Go, Java and Node clients would route key k.
-func (p parts) of(k string) *reader {
-	return p[key.PartitionAt(uint16(uint32(xxh3.HashString(k))>>16), int32(len(p)))]
-}
-
-// holder performs an exact get and also returns the partition that holds the record. It tries the
-// key's own partition and then all others, because the record may have been written with a
-// partition key, which a get does not carry. A miss therefore costs one read per partition.
-func (p parts) holder(g *wire.GetRequest) (*reader, *wire.GetResponse, error) {
-	home := p.of(g.Key)
-	for i, r := range append(parts{home}, p...) {
-		if i > 0 && r == home {
-			continue
-		}
-		if found, err := r.get(g); found != notFound {
-			return r, found, err
-		}
-	}
-	return home, notFound, nil
-}
-
-// writeWhole routes each operation of a request separately, and range deletions to every partition.
-// It is not atomic: after an error the earlier operations remain applied.
-func (s *service) writeWhole(ctx context.Context, q *wire.WriteRequest) (*wire.WriteResponse, error) {
-	p, err := s.parts(ctx, shardID(*q.Shard))
-	if err != nil {
-		return nil, err
-	}
-	out := &wire.WriteResponse{}
-	write := func(to *reader, one *wire.WriteRequest) error {
-		one.Shard = new(int64(to.shard))
-		got, err := s.Write(ctx, one)
-		out.Puts, out.Deletes = append(out.Puts, got.GetPuts()...), append(out.Deletes, got.GetDeletes()...)
-		return err
-	}
-	for _, put := range q.Puts {
-		place := *cmp.Or(put.PartitionKey, &put.Key)
-		if err := write(p.of(place), &wire.WriteRequest{Puts: []*wire.PutRequest{put}}); err != nil {
-			return nil, err
-		}
-	}
-	for _, d := range q.Deletes {
-		at := p.of(d.GetPartitionKey())
-		if d.PartitionKey == nil {
-			at, _, err = p.holder(&wire.GetRequest{Key: d.Key})
-		}
-		if err == nil {
-			err = write(at, &wire.WriteRequest{Deletes: []*wire.DeleteRequest{d}})
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	for _, d := range q.DeleteRanges {
-		for _, r := range p {
-			if err := write(r, &wire.WriteRequest{DeleteRanges: []*wire.DeleteRangeRequest{d}}); err != nil {
-				return nil, err
-			}
-		}
-		out.DeleteRanges = append(out.DeleteRanges, &wire.DeleteRangeResponse{})
-	}
-	return out, nil
-}
-
-// get answers a get on a whole namespace. For a comparison or an index it asks every partition for
-// its nearest record and keeps the best: the largest for FLOOR and LOWER, and otherwise the
-// smallest. The partitions are read one after another, not from a common snapshot.
-func (p parts) get(g *wire.GetRequest) (best *wire.GetResponse, err error) {
-	if exact(g) {
-		_, best, err = p.holder(g)
-		return best, err
-	}
-	largest := g.ComparisonType == wire.KeyComparisonType_FLOOR || g.ComparisonType == wire.KeyComparisonType_LOWER
-	for _, r := range p {
-		found, err := r.get(g)
-		if err != nil {
-			return nil, err
-		}
-		if best == nil || best.Status != wire.Status_OK || found.Status == wire.Status_OK && (r.nearer(found, best) < 0) != largest {
-			best = found
-		}
-	}
-	return best, nil
 }
 
 // nearer compares two results in the table's key order, by secondary key and then by primary key.

@@ -24,7 +24,8 @@ func TestServerRoutesAsClientsDo(t *testing.T) {
 			p = append(p, &reader{shard: shardOf(3, i)})
 		}
 		var end uint64
-		for _, a := range assignments("n", namespace{table: 3, leaders: make([]string, count)}, false).Namespaces["n"].Assignments {
+		told := assignment{table: 3, partitions: count, servers: make([]servers, count)}
+		for _, a := range told.message("n").Namespaces["n"].Assignments {
 			r := a.GetInt32HashRange()
 			require.EqualValues(t, end, r.MinHashInclusive)
 			end = uint64(r.MaxHashInclusive) + 1
@@ -44,25 +45,6 @@ func TestWatermarkWaitsForTheSlowestShard(t *testing.T) {
 	require.EqualValues(t, 70*wholeStep, w.next())
 	w.advance(1, 60)
 	require.EqualValues(t, 70*wholeStep+1, w.next())
-}
-
-// Of two shards, the hash of foo is in the first and that of bar in the second.
-func TestWholeNamespaceHonoursPartitionKeys(t *testing.T) {
-	t.Parallel()
-	c := serve(t, gatetest.Options{Shards: 2}).dial("root").at(wholePartition)
-	away := only(&wire.PutRequest{Key: "foo", Value: []byte("away"), PartitionKey: new("bar")})
-	c.write(away)
-	require.Equal(t, []string{"foo"}, c.at(1).list(bounds{}))
-	require.Equal(t, []string{"away"}, c.values(gets("foo")...), "a get carries no partition key")
-	c.write(puts("foo"))
-	require.Equal(t, []string{"foo"}, c.values(gets("foo")...), "the key's own shard comes first")
-
-	c.write(&wire.WriteRequest{Deletes: []*wire.DeleteRequest{{Key: "foo", PartitionKey: new("bar")}}})
-	require.Empty(t, c.at(1).list(bounds{}))
-	c.write(away)
-	for _, want := range []wire.Status{wire.Status_OK, wire.Status_OK, wire.Status_KEY_NOT_FOUND} {
-		require.Equal(t, want, c.write(deletes("foo")).Deletes[0].Status)
-	}
 }
 
 // An answer from the other shards alone would pass for "not found", or name the wrong neighbour.

@@ -27,6 +27,8 @@ func (s *service) Write(ctx context.Context, q *wire.WriteRequest) (*wire.WriteR
 		return nil, err
 	case shard.whole():
 		return s.writeWhole(ctx, q)
+	case shard.side():
+		return s.writeSide(ctx, q)
 	}
 	one := []write{{request: q, bytes: proto.Size(q)}}
 	if _, err := s.writeAll(ctx, shard, one); err != nil {
@@ -217,7 +219,7 @@ func written(q *wire.WriteRequest, steps []kv.StepOutcome) (*wire.WriteResponse,
 		case !ok && i >= len(q.Puts):
 			return nil, status.Errorf(codes.Internal, "a delete ended with the status %v", s.Status)
 		case !ok:
-			return nil, status.Errorf(codes.InvalidArgument, "the sequence %q cannot go on: its last key has more numbers than there are deltas, or one would get too large", q.Puts[i].Key)
+			return nil, errSequenceEnds(q.Puts[i].Key)
 		case i < len(q.Puts):
 			out.Puts = append(out.Puts, putResponse(code, s))
 		case i < len(q.Puts)+len(q.Deletes):
@@ -227,6 +229,10 @@ func written(q *wire.WriteRequest, steps []kv.StepOutcome) (*wire.WriteResponse,
 		}
 	}
 	return out, nil
+}
+
+func errSequenceEnds(name string) error {
+	return status.Errorf(codes.InvalidArgument, "the sequence %q cannot go on: its last key has more numbers than there are deltas, or one would get too large", name)
 }
 
 func putResponse(code wire.Status, s *kv.StepOutcome) *wire.PutResponse {

@@ -1,0 +1,121 @@
+package oxia
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/wait"
+)
+
+const (
+	// leaveTime is how long a server that is about to stop serves on after its leaders have moved: several
+	// rounds of gossip and of assignmentsPause.
+	leaveTime = 1500 * time.Millisecond
+	// probeTimeout is after how long without an answer a server counts as silent.
+	probeTimeout = 3 * time.Second
+	// leavingCode answers a probe, which is a range request without bounds, once a server is about to stop.
+	leavingCode = code.InvalidState
+)
+
+// HasClients reports whether any client is connected.
+func (s *Server) HasClients() bool { return s.connections.Load() > 0 }
+
+// SendClientsAway returns once clients have had time to hear of the new leaders. The server must have
+// given up its own, and must go on serving meanwhile.
+func (s *Server) SendClientsAway(ctx context.Context) {
+	s.service.leaving.Store(true)
+	wait.Sleep(ctx, leaveTime)
+}
+
+// condition is what a probe has found out about a server.
+type condition int
+
+const (
+	serving condition = iota
+	// gone servers have closed their port, or are about to. Their clients notice.
+	gone
+	// silent servers are frozen or cut off. Clients that send no pings wait for them indefinitely.
+	silent
+)
+
+// probes finds the conditions of other servers without the meta servers, once for all who ask.
+type probes struct {
+	pool Caller
+
+	mu   sync.Mutex
+	last map[string]*cached[condition] // by address
+}
+
+// of returns the condition of a server; serving if ctx ends first.
+func (p *probes) of(ctx context.Context, address string) condition {
+	p.mu.Lock()
+	last := p.last[address]
+	if last == nil {
+		last = &cached[condition]{fetch: func() (condition, error) { return p.probe(address), nil }}
+		p.last[address] = last
+	}
+	p.mu.Unlock()
+	c, _ := last.fresh(ctx, assignmentsPause)
+	return c
+}
+
+func (p *probes) probe(address string) condition {
+	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
+	defer cancel()
+	question := &arion.RangeRequest{Lower: []byte{}, Upper: []byte{}}
+	for {
+		err := p.pool.CallPartition(ctx, address, frame.Header{Name: frame.RPCArionRange}, question, arion.NewRangeResponse())
+		if refused, answered := errors.AsType[*code.Error](err); answered && refused.Code == leavingCode {
+			return gone
+		} else if answered || err == nil {
+			return serving
+		}
+		// The pool avoids a server after failures of either kind, so only a connection of our own tells them apart.
+		if refusesConnections(ctx, address) {
+			return gone
+		}
+		if wait.Sleep(ctx, assignmentsPause); ctx.Err() != nil {
+			return silent
+		}
+	}
+}
+
+func refusesConnections(ctx context.Context, address string) bool {
+	c, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err == nil {
+		_ = c.Close() // nothing was sent
+	}
+	_, unnamed := errors.AsType[*net.DNSError](err)
+	return unnamed || errors.Is(err, syscall.ECONNREFUSED)
+}
+
+// tenure notices that the leadership of a stream's partition has left this server. Such a stream is
+// ended, so that its client turns to the new leader and does not depend on a follower.
+type tenure struct {
+	*service
+	shard shardID
+	led   bool
+	lost  time.Time // when another leader was first seen
+}
+
+func (s *service) tenureOf(shard shardID) *tenure {
+	return &tenure{service: s, shard: shard, led: s.gate.Leads(shard.table(), shard.partition())}
+}
+
+// over reports whether another server has led long enough for the client to have been told.
+func (t *tenure) over() bool {
+	switch {
+	case t.gate.Leads(t.shard.table(), t.shard.partition()):
+		t.led, t.lost = true, time.Time{}
+	case t.led && t.lost.IsZero() && t.gate.ShardAt(t.shard.table(), t.shard.slot()).Leader != "":
+		t.lost = time.Now()
+	}
+	return !t.lost.IsZero() && time.Since(t.lost) > 2*assignmentsPause
+}

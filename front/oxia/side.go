@@ -1,0 +1,152 @@
+package oxia
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/zeebo/xxh3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// The Python client says that a call has a partition key only by sending it to one shard instead of
+// all. With a single shard, a range deletion under a partition key would look like one of the whole
+// namespace. So the client is shown further shards, which have no hashes and therefore get only the
+// calls that go to all, in this order:
+//
+//	                  hashes   keys, lists, sessions   range deletions        notifications
+//	side shard 0..n   none     nothing                 of that partition      of that partition
+//	keyed shard       all      of all partitions       see deleteKeyedRange   none
+//
+// Notifications thus keep the offsets of their partitions, and resume exactly.
+const (
+	// keyedPartition is the partition number of the keyed shard, which is a whole one.
+	keyedPartition = wholePartition - 1
+	// firstSide is that of the side shard of partition 0. No table has as many partitions.
+	firstSide = 1 << 15
+)
+
+func (s shardID) keyed() bool { return s.valid() && s.partition() == keyedPartition }
+
+func (s shardID) side() bool { return s.valid() && s.partition() >= firstSide && !s.whole() }
+
+// behind returns the partition for which a side shard stands.
+func (s shardID) behind() shardID { return s - firstSide }
+
+// writeSide carries out the range deletions that are sent to a side shard.
+func (s *service) writeSide(ctx context.Context, q *wire.WriteRequest) (*wire.WriteResponse, error) {
+	shard := shardID(*q.Shard).behind()
+	p, err := s.parts(ctx, shard)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(q.Puts)+len(q.Deletes) > 0:
+		return nil, status.Error(codes.InvalidArgument, "this shard has no hashes, so no key belongs to it")
+	}
+	out, err := s.Write(ctx, &wire.WriteRequest{Shard: new(int64(shard)), DeleteRanges: q.DeleteRanges})
+	if err == nil && int(shard.partition()) == len(p)-1 {
+		for _, d := range q.DeleteRanges {
+			connectionOf(ctx).swept.add(shard.table(), d)
+		}
+	}
+	return out, err
+}
+
+// deleteKeyedRange handles a range deletion at the keyed shard. One without a partition key has just
+// been to the side shards, and is done. Any other has a partition key that the server is not told. The
+// records of one partition key lie in one partition, so a range that has records in several is refused.
+func (p parts) deleteKeyedRange(d *wire.DeleteRangeRequest) error {
+	if connectionOf(p[0].ctx).swept.take(p[0].shard.table(), d) || d.EndExclusive == "" {
+		return nil
+	}
+	holders := make(parts, len(p))
+	err := p.each(func(i int, r *reader) error {
+		q := kv.Range{Span: r.between(d.StartInclusive, d.EndExclusive, false), Want: kv.Want{NoValues: true, MaxRows: 1}}
+		_, err := r.page(&q, func([]byte, *kv.Record) error {
+			holders[i] = p[i]
+			return nil
+		})
+		return err
+	})
+	holders = slices.DeleteFunc(holders, func(r *reader) bool { return r == nil })
+	switch {
+	case err != nil || len(holders) == 0:
+		return err
+	case len(holders) == 1:
+		return holders[0].deleteRange(d)
+	}
+	return status.Errorf(codes.FailedPrecondition, "nothing was deleted: the range has records in %d partitions, and the Python client does not send "+
+		"its partition key; delete the keys one by one, or use a table that was created with %s=real", len(holders), setting.PythonShardsName)
+}
+
+// notifyKeyed serves the notifications of the keyed shard: a first message, for which the client waits.
+func (s *service) notifyKeyed(q *wire.NotificationsRequest, stream grpc.ServerStreamingServer[wire.NotificationBatch]) error {
+	ctx := stream.Context()
+	if _, err := s.parts(ctx, shardID(q.Shard)); err != nil {
+		return err
+	}
+	if err := stream.Send(&wire.NotificationBatch{Shard: q.Shard, Timestamp: s.clock.UnixMS(time.Now())}); err != nil {
+		return err
+	}
+	select {
+	case <-ctx.Done():
+	case <-s.closing:
+	}
+	return s.ended(ctx)
+}
+
+const (
+	// sweptLife is how soon after the last side shard a range deletion must reach the keyed shard to be
+	// recognised. A later one counts as having a partition key, which deletes nothing outside its range either.
+	sweptLife = 5 * time.Second
+	maxSwept  = 256
+)
+
+// sweptRanges are the range deletions of a connection that have been to all side shards.
+type sweptRanges struct {
+	mu  sync.Mutex
+	all []sweptRange // oldest first
+}
+
+type sweptRange struct {
+	id rangeID
+	at time.Time
+}
+
+// rangeID stands for a range, whose keys may be long.
+type rangeID struct {
+	table      int32
+	start, end xxh3.Uint128
+}
+
+func idOfRange(table int32, d *wire.DeleteRangeRequest) rangeID {
+	return rangeID{table, xxh3.HashString128(d.StartInclusive), xxh3.HashString128(d.EndExclusive)}
+}
+
+func (s *sweptRanges) add(table int32, d *wire.DeleteRangeRequest) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.all) == maxSwept {
+		s.all = slices.Delete(s.all, 0, 1)
+	}
+	s.all = append(s.all, sweptRange{idOfRange(table, d), time.Now()})
+}
+
+// take reports whether a range was added lately, and forgets it.
+func (s *sweptRanges) take(table int32, d *wire.DeleteRangeRequest) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	id := idOfRange(table, d)
+	i := slices.IndexFunc(s.all, func(r sweptRange) bool { return r.id == id && time.Since(r.at) < sweptLife })
+	if i >= 0 {
+		s.all = slices.Delete(s.all, i, i+1)
+	}
+	return i >= 0
+}

@@ -1,0 +1,18 @@
+package gate
+
+import "github.com/arionkv/arion/replica/table"
+
+// Leads reports whether this server leads the shard of a partition.
+func (g *Gate) Leads(id, partition int32) bool {
+	r, ok := g.host.Partition(id, partition)
+	return ok && r.Leading()
+}
+
+// Replicated returns a table of which this server has a replica, and nil for any other. It must not
+// be modified.
+func (g *Gate) Replicated(id int32) *table.Table {
+	if r := g.host.Route(id); r != nil {
+		return r.Table
+	}
+	return nil
+}
