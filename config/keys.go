@@ -11,6 +11,8 @@ import (
 	"github.com/go-viper/mapstructure/v2"
 	"github.com/hbollon/go-edlib"
 	"github.com/pelletier/go-toml/v2"
+
+	"github.com/arionkv/arion/internal/textfile"
 )
 
 // located adds the line and the setting to a syntax error in a TOML file. Other errors, and those
@@ -147,8 +149,8 @@ type keyLine struct{ name, value string }
 // keysByLine reads the plain forms only: the parser that knows all of them does not
 // tell lines.
 func keysByLine(path string) []keyLine {
-	text, err := os.ReadFile(path)
-	if err != nil || !strings.HasSuffix(path, ".toml") {
+	text, err := fileText(path)
+	if err != nil || textfile.Ending(path) != ".toml" {
 		return nil
 	}
 	section := ""

@@ -36,9 +36,8 @@ func Load(path string, overrides map[string]any) (*Config, error) {
 		return nil, err
 	}
 	if path != "" {
-		v.SetConfigFile(path)
-		if err := v.ReadInConfig(); err != nil {
-			return nil, fmt.Errorf("config %s: %w", path, located(err, path))
+		if err := readFile(v, path); err != nil {
+			return nil, fmt.Errorf("config %s: %w", path, err)
 		}
 		if err := checkKeys(v.AllKeys(), path); err != nil {
 			return nil, fmt.Errorf("config %s: %w", path, err)
