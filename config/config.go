@@ -15,15 +15,16 @@ import (
 // both roles; a role ignores the section of the other, except Meta.Servers,
 // which everybody needs.
 type Config struct {
-	Node    Node    `mapstructure:"node"`
-	RPC     RPC     `mapstructure:"rpc"`
-	Raft    Raft    `mapstructure:"raft"`
-	Gossip  Gossip  `mapstructure:"gossip"`
-	TLS     TLS     `mapstructure:"tls"`
-	Meta    Meta    `mapstructure:"meta"`
-	Replica Replica `mapstructure:"replica"`
-	Backup  Backup  `mapstructure:"backup"`
-	Log     Log     `mapstructure:"log"`
+	Node     Node     `mapstructure:"node"`
+	RPC      RPC      `mapstructure:"rpc"`
+	Raft     Raft     `mapstructure:"raft"`
+	Gossip   Gossip   `mapstructure:"gossip"`
+	TLS      TLS      `mapstructure:"tls"`
+	Kerberos Kerberos `mapstructure:"kerberos"`
+	Meta     Meta     `mapstructure:"meta"`
+	Replica  Replica  `mapstructure:"replica"`
+	Backup   Backup   `mapstructure:"backup"`
+	Log      Log      `mapstructure:"log"`
 }
 
 // Node says who this server is and where its data lives.
@@ -86,6 +87,11 @@ const (
 	TLSRequire = "require" // takes nothing from nodes that do not prove themselves, and asks everybody for rights
 	TLSOnly    = "only"    // as require, and takes nothing plain from clients either
 )
+
+// Kerberos lets Pegasus's clients for Java and C++ prove who they are.
+type Kerberos struct {
+	Keytab string `mapstructure:"keytab"` // file with the keys of the service; empty = clients are told that Kerberos is off
+}
 
 // Meta tells where the meta servers are and how they judge nodes.
 type Meta struct {

@@ -11,6 +11,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/kerberos"
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
@@ -64,6 +65,8 @@ type Node struct {
 	Guard *auth.Guard
 	// Peers are the nodes of the cluster, by address: some connections are kept for them.
 	Peers admission.Nodes
+
+	kerberos *kerberos.Acceptor // nil = off
 }
 
 // New makes a server that is not open yet.
@@ -76,6 +79,10 @@ func New(c *config.Config, d Deps) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	tickets, err := openKerberos(c.Kerberos)
+	if err != nil {
+		return nil, err
+	}
 	if certs := trust.Certs; certs != nil {
 		obs.GaugeFunc(d.Registerer(), "arion_certificate_end_timestamp_seconds", "When the certificate of this server ends, in Unix time.",
 			func() float64 { return float64(certs.End().Unix()) })
@@ -83,7 +90,7 @@ func New(c *config.Config, d Deps) (*Node, error) {
 			d.Log.WithError(err).Warn("certificate")
 		}
 	}
-	return &Node{Config: c, Deps: d, Trust: trust, Stores: store.Options{Dir: c.Backup.Dir, Key: key}}, nil
+	return &Node{Config: c, Deps: d, Trust: trust, Stores: store.Options{Dir: c.Backup.Dir, Key: key}, kerberos: tickets}, nil
 }
 
 func (n *Node) log(component string) *logrus.Entry { return n.Log.WithField("component", component) }
@@ -159,6 +166,7 @@ func (n *Node) Port(mux *rpc.Mux, pages http.Handler, fronts ...listen.Front) *l
 	return rpc.NewPort(rpc.Options{
 		Mux: mux, TLS: n.Trust.Listener(), Guard: n.Guard, HTTP: n.guarded(pages), Fronts: fronts, Log: n.log("rpc"), Registerer: n.Registerer(), Nodes: &n.Peers,
 		RefusePlain:   n.Trust.Mode == config.TLSOnly,
+		Kerberos:      n.kerberos,
 		AnonymousPort: anonymous, AnonymousOffset: n.Config.TLS.AnonymousPortOffset,
 		ThftHostPorts: r.ThftHostPorts, MaxConns: r.MaxConns,
 		MaxInFlightPerConn: r.MaxInFlight, MaxInFlightBytes: int64(r.MaxInFlightBytes),

@@ -31,8 +31,10 @@ type conn struct {
 	remote string
 	who    *auth.Caller
 	slot   auth.Slot
-	lapsed bool          // the caller's token is no longer valid
+	lapsed bool          // the caller's token is no longer valid, or its ticket was refused
 	room   chan struct{} // wakes the reading goroutine when it waits
+
+	negotiation negotiation // owned by the reading goroutine
 
 	in           inbuf
 	kind         frame.Kind

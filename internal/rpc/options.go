@@ -10,6 +10,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/kerberos"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/internal/listen"
@@ -96,6 +97,9 @@ type Options struct {
 	RefusePlain bool             // see listen.Options
 	Guard       *auth.Guard      // nil: everybody may do everything
 	Nodes       *admission.Nodes // some connections are kept for them; may be nil
+
+	// Kerberos, if set, makes the server answer RPC_NEGOTIATION itself, in place of the Mux's handler.
+	Kerberos *kerberos.Acceptor
 
 	MaxConns int // of all protocols; beyond it idle ones are closed, or new ones refused
 	// MaxInFlightPerConn requests may be unanswered before a connection is no longer read. More
