@@ -93,6 +93,7 @@ func OpenReplica(ctx context.Context, cfg *config.Config, log *logrus.Logger, o 
 	}
 	pages := newConsole(cfg)
 	deps.Console = pages
+	deps.Linger = o.Storage == nil // the servers of one process stop together
 	var srv Server
 	if o.Storage != nil {
 		srv, err = openReplicaOn(ctx, cfg, deps, o.Storage)
