@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/test/ports"
 )
@@ -81,6 +82,14 @@ func TestDataSurvivesARestart(t *testing.T) {
 	for _, name := range []string{"temp", "single"} {
 		require.NoError(t, first.table(t, name).Set(ctx, []byte("h"), []byte("s"), []byte(name)))
 	}
+	c, err := client.Open(ctx, strings.Split(first.metas, ","))
+	require.NoError(t, err)
+	for i, want := range o.tables() {
+		made, err := admin.New(c).GetTable(ctx, want.Name)
+		require.NoError(t, err)
+		require.EqualValues(t, i+1, made.ID, "ids follow the order of the flags")
+	}
+	c.Close()
 	first.end(t)
 
 	second := run(t, o)
@@ -93,7 +102,7 @@ func TestDataSurvivesARestart(t *testing.T) {
 
 	other := *o
 	other.Tables = []Table{{Name: "temp", Partitions: 8}}
-	err := Run(ctx, &other, config.Default(), quiet(), io.Discard)
+	err = Run(ctx, &other, config.Default(), quiet(), io.Discard)
 	require.ErrorContains(t, err, "table temp: exists with 4 partitions")
 }
 
