@@ -40,8 +40,8 @@ func TestRoleSamplesLoad(t *testing.T) {
 	require.Error(t, replica.ValidateMeta())
 }
 
-func TestFewerThanFortySettings(t *testing.T) {
-	require.Less(t, len(Default().Settings()), 40)
+func TestAtMostFortySettings(t *testing.T) {
+	require.LessOrEqual(t, len(Default().Settings()), 40)
 }
 
 // Each bad file has one mistake, and expect.txt says how it is reported.

@@ -103,6 +103,9 @@ var rules = []rule{
 		except: []string{"internal/gossip"}, forbids: []string{"github.com/hashicorp/memberlist"}, tests: true,
 		instead: "use internal/gossip",
 	}, {
+		except: []string{"auth/kerberos", "test/kdc"}, forbids: []string{"github.com/jcmturner"}, tests: true,
+		instead: "use auth/kerberos, and test/kdc in tests",
+	}, {
 		except: []string{"config"}, forbids: []string{"github.com/spf13/viper"}, tests: true,
 		instead: "take a config section; viper stays inside config.Load",
 	}, {
