@@ -103,15 +103,6 @@ func (t *ContextTable) Stats() ContextStats {
 	return s
 }
 
-// Clear drops all open scans of the shard. The host calls it when it closes the replica.
-func (c *Contexts) Clear() {
-	c.table.mu.Lock()
-	defer c.table.mu.Unlock()
-	for e := c.idle.Front(); e != nil; e = c.idle.Front() {
-		c.table.removeLocked(e.Value.(*scanContext))
-	}
-}
-
 // Len is the number of open scans of the shard.
 func (c *Contexts) Len() int {
 	c.table.mu.Lock()

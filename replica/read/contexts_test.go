@@ -43,11 +43,11 @@ func TestContextBelongsToItsPartition(t *testing.T) {
 	id := p.put(named("a"))
 	_, ok := q.take(id)
 	require.False(t, ok)
-	q.Clear()
+	table.Forget(2, id)
 	_, ok = p.take(id)
 	require.True(t, ok, "another shard's attempt does not use up the id")
 	id = p.put(named("b"))
-	p.Clear()
+	table.Forget(1, id)
 	_, ok = p.take(id)
 	require.False(t, ok)
 	require.Zero(t, table.Stats().Open)
@@ -130,7 +130,9 @@ func TestContextsConcurrently(t *testing.T) {
 				}
 				p.put(named("left behind"))
 			}
-			p.Clear()
+			for _, open := range table.All() {
+				table.Forget(open.TableID, open.ID)
+			}
 		})
 	}
 	wg.Wait()
