@@ -28,6 +28,10 @@ var differences = map[string]string{
 	"meta.query_cfg:":    "ERR_OBJECT_NOT_FOUND",
 	// Context 0 makes clients ask for a context that does not exist.
 	"get_scanner.startgtstop": "context -1",
+	// Records of the empty hash key lie where their sort keys do, however they were written. Upstream looks
+	// in partition 0 alone, and misses the one that an earlier exchange has put.
+	"multi_get.emptyhash": "status 0, 1 records",
+	"sortkey_count.empty": "status 0, 1 records",
 }
 
 const (
@@ -148,6 +152,10 @@ func outcome(a Answer) string {
 		return r.GetErr().Errno
 	case *rrdb.ScanResponse:
 		return fmt.Sprintf("context %d", min(r.ContextID, 1))
+	case *rrdb.MultiGetResponse:
+		return fmt.Sprintf("status %d, %d records", r.Error, len(r.Kvs))
+	case *rrdb.CountResponse:
+		return fmt.Sprintf("status %d, %d records", r.Error, r.Count)
 	}
 	return a.Error
 }
