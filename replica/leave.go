@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/arionkv/arion/internal/wait"
@@ -20,10 +21,11 @@ const (
 func (s *Server) peers() []string { return slices.Sorted(maps.Values(s.others())) }
 
 // sendClientsAway is the first step of a planned stop. The clients of Pegasus for Python, Go and Node learn
-// of a new leader only from the old one, so if any have been here lately, the server gives up its leaders
-// while its port is open, and serves on for some seconds.
+// of a new leader only from the old one, and those of Oxia fail while they have not heard of it. So if any have
+// been here lately, the server gives up its leaders while its port is open, and serves on for some seconds.
 func (s *Server) sendClientsAway(ctx context.Context) {
-	if !s.records.HasRoutedClients() {
+	routed, connected := s.records.HasRoutedClients(), s.ordered.HasClients()
+	if !routed && !connected {
 		return
 	}
 	led := s.leaders()
@@ -35,9 +37,16 @@ func (s *Server) sendClientsAway(ctx context.Context) {
 	if led > 0 && s.leaders() >= led {
 		return // there is nobody to send them to
 	}
-	s.log.Info("sending clients of Pegasus to the new leaders before the port closes")
-	s.records.SendClientsAway(ctx)
-	s.records.HandOverScans(ctx) // now, so that they can be found while the port closes
+	s.log.Info("sending clients to the new leaders before the port closes")
+	var fronts sync.WaitGroup
+	if connected {
+		fronts.Go(func() { s.ordered.SendClientsAway(ctx) })
+	}
+	if routed {
+		s.records.SendClientsAway(ctx)
+		s.records.HandOverScans(ctx) // now, so that they can be found while the port closes
+	}
+	fronts.Wait()
 }
 
 // leaders counts the shards that this server leads.

@@ -65,7 +65,7 @@ type Deps struct {
 	ReadTable bulkload.ReadTable
 	// Also, if set, is a second port, which is served like the first. The server closes it.
 	Also net.Listener
-	// Linger makes Close send Pegasus's clients to the new leaders first, which takes some seconds. It is
+	// Linger makes Close send clients to the new leaders first, which takes some seconds. It is
 	// for a server whose cluster runs on.
 	Linger bool
 }
@@ -87,6 +87,7 @@ type Server struct {
 	console  *console.Console
 	gate     *gate.Gate
 	records  *pegasus.Records
+	ordered  *oxia.Server
 	linger   bool            // see Deps.Linger
 	tracer   *tracing.Tracer // nil = off
 	rpc      *listen.Server
@@ -247,12 +248,13 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	service.New(service.Options{
 		Host: s.host, Guard: s.node.Guard, Endpoint: endpoint, Commands: commands, Saver: s.saver, Stores: s.node.Stores,
 	}).Register(mux)
-	ordered := oxia.New(oxia.Options{
+	s.ordered = oxia.New(oxia.Options{
 		Gate: s.gate, Pool: s.forwards, Clock: s.clock, KnownMetas: s.host.Metas, Self: endpoint.RPCAddress,
 		MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Log: deps.Log.WithField("component", "oxia"),
+		Upgraded: func() bool { return s.host.ReleaseLevel() >= 1 },
 	})
-	ordered.Register(mux)
-	s.rpc = s.node.Port(mux, s.http(deps), s.aerospike(deps, endpoint), ordered)
+	s.ordered.Register(mux)
+	s.rpc = s.node.Port(mux, s.http(deps), s.aerospike(deps, endpoint), s.ordered)
 	go func() { s.served <- s.rpc.Serve(s.listener) }()
 	if deps.Also != nil {
 		go func() { // ends when s.rpc closes
