@@ -16,6 +16,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -132,6 +134,10 @@ func (a *Authority) Issue(dir string, r Request) error {
 			} else {
 				template.DNSNames = append(template.DNSNames, h)
 			}
+		}
+		// Aerospike's clients check each node by a name, and the one for Go ignores the common name.
+		if !strings.Contains(r.Name, "@") && net.ParseIP(r.Name) == nil && !slices.Contains(template.DNSNames, r.Name) {
+			template.DNSNames = append(template.DNSNames, r.Name)
 		}
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

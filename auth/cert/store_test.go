@@ -124,7 +124,7 @@ func TestDatesAndHostsOfACertificate(t *testing.T) {
 	require.ErrorContains(t, a.Issue(t.TempDir(), Request{Name: "ada", End: now}), "before it begins")
 
 	leaf := s.current().pair.Leaf
-	require.NoError(t, errors.Join(leaf.VerifyHostname("db.example"), leaf.VerifyHostname("10.0.0.1")))
+	require.NoError(t, errors.Join(leaf.VerifyHostname("db.example"), leaf.VerifyHostname("10.0.0.1"), leaf.VerifyHostname("n1")))
 	require.NotEqual(t, a.cert.SerialNumber, leaf.SerialNumber)
 }
 
