@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -50,7 +51,12 @@ func (c *AerospikeCluster) connect(ctx context.Context, p aerospikePeer) (*clien
 		}
 		secure := tls.Dialer{NetDialer: plain, Config: c.TLS.Clone()}
 		secure.Config.ServerName = cmp.Or(p.tlsName, c.TLS.ServerName)
-		return secure.DialContext(ctx, "tcp", address)
+		nc, err := secure.DialContext(ctx, "tcp", address)
+		if p.tlsName != "" && errors.As(err, new(x509.HostnameError)) { // it may be a common name, which Go ignores
+			secure.Config.ServerName = c.TLS.ServerName
+			return secure.DialContext(ctx, "tcp", address)
+		}
+		return nc, err
 	}
 	return client.AerospikeNode{Address: p.address, Namespace: c.Namespace, User: c.User, Password: c.Password, Dial: dial}.Bins(ctx)
 }
