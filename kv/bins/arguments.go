@@ -7,6 +7,8 @@ type arguments struct {
 	rest []byte
 	left int
 	bad  bool
+	// level0 is Env.Level0, for the operations on lists and sketches.
+	level0 bool
 }
 
 // any returns the encoding of the next argument. Only its framing is checked, so it must not be

@@ -119,7 +119,7 @@ func TestGoodElementDoesNotMakeUpForABadOne(t *testing.T) {
 	})
 	requireExamples(t, OpHLLRead, []example{
 		{k, list(52, list(1, k)), Parameter},
-		{k, list(52, list(bytesOf(k.data...), k)), Parameter},
+		{k, list(52, list(bytesOf(k.data[1:]...), k)), Parameter},
 	})
 }
 

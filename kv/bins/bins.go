@@ -52,6 +52,11 @@ type Env struct {
 	Set       string
 	Digest    []byte
 	Key       []byte // the user's key, its type first, if it is stored
+
+	// Level0 selects the rules of release level 0, which differ from the original in some flags of
+	// lists, in sketches, in the size of a record and in some result codes. Log entries that were
+	// written under them must always apply as they did.
+	Level0 bool
 }
 
 // Result is a value that an operation has returned. An operation without a value has no Result,

@@ -166,7 +166,7 @@ func TestFilter(t *testing.T) {
 		{true, list(1, list(70), "users")},
 		{true, list(71)},
 		{false, list(72)},
-		{true, list(1, list(74), len(stored))},
+		{true, list(1, list(74), 96)},
 		{true, list(1, list(80, 3), "ann")},
 		{false, list(1, list(80, 2), 1)},
 		{true, list(7, 0, plain("^b.c$"), list(81, 3, plain("s")))},

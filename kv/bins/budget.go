@@ -47,5 +47,5 @@ func (s *scope) storable(o operand) (value, uint8) {
 	if !s.left.spend(price * len(o.data)) {
 		return value{}, Parameter
 	}
-	return o.value().checked()
+	return s.checked(o.value())
 }

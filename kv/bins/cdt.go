@@ -107,6 +107,9 @@ func (g get) run(remove bool) func(c *collection, a *arguments) (value, uint8) {
 			p = c.inverted(p)
 		}
 		v, code := c.returned(p, returns&^returnInverted)
+		if code == Parameter && !a.level0 { // no such return type
+			code = NotApplicable
+		}
 		if remove && code == OK {
 			c.remove(p.at)
 		}
@@ -130,6 +133,7 @@ func callCDT(s *scope, v value, b []byte, changes bool) (after, result value, co
 		return v, value{}, Parameter
 	}
 	op := &cdtOps[q.number]
+	q.args.level0 = s.env.Level0
 	switch {
 	case op.run == nil || op.changes != changes:
 		return v, value{}, Parameter

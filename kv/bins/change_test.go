@@ -31,6 +31,14 @@ func TestAppendingUniqueValuesAgainstModel(t *testing.T) {
 			}
 		}
 		wantCode, carriedOut := modelRefusal(flags, len(want) < len(old)+len(add), ElementExists)
+		for i, v := range add { // elements that repeat each other have another code, if that is noticed first
+			if wantCode == OK || has(old, v) && order != ordered {
+				break
+			}
+			if has(add[:i], v) {
+				wantCode = NotApplicable
+			}
+		}
 		if !carriedOut {
 			want = old
 		}
@@ -107,11 +115,11 @@ func TestMalformedRequestsOnCollections(t *testing.T) {
 		{l, list(9, 0), Parameter},
 		{l, list(12, 0, "1"), Parameter},
 		{l, list(13, "down"), Parameter},
-		{l, list(32, returnKey, 0), Parameter},
+		{l, list(32, returnKey, 0), NotApplicable},
 		{m, list(67, 1.5, 1), Parameter},
 		{m, list(68, l), Parameter},
 		{m, list(73, nil, 1), Parameter},
-		{m, list(76, 9, 1), Parameter},
+		{m, list(76, 9, 1), NotApplicable},
 	})
 }
 

@@ -47,7 +47,7 @@ func (r *run) evaluate(op *Op) (o operand, flags int64, code uint8) {
 	}
 	o = c.run(&r.scope)
 	if o.is == typeUnknown && flags&expMayFail == 0 {
-		return unknown, 0, NotApplicable
+		return unknown, flags, NotApplicable
 	}
 	return o, flags, OK
 }
@@ -55,11 +55,12 @@ func (r *run) evaluate(op *Op) (o operand, flags int64, code uint8) {
 // expWrite puts the value of an expression into a bin.
 func (r *run) expWrite(op *Op) (value, uint8) {
 	o, flags, code := r.evaluate(op)
-	if code != OK {
+	exists := r.rec.get(op.Name).particle != ParticleNone
+	refusal := writable(exists, flags, true)
+	if code != OK && (code != NotApplicable || refusal == OK || r.env.Level0) { // the flags come before the value
 		return value{}, code
 	}
-	exists := r.rec.get(op.Name).particle != ParticleNone
-	code = writable(exists, flags, true)
+	code = refusal
 	if code == OK && o.is == typeNil && flags&expNilRemoves == 0 {
 		code = NotApplicable
 	}

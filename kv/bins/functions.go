@@ -86,8 +86,8 @@ func init() { // not a literal, since these functions compile their arguments
 
 		// Record metadata. These opcodes must lie between firstMetadata and lastMetadata.
 		64: digestModulo,
-		65: fact(typeInteger, func(*scope) operand { return integerOperand(0) }), // sizes on a device and in memory,
-		73: fact(typeInteger, func(*scope) operand { return integerOperand(0) }), // as the original has them in memory
+		65: fact(typeInteger, deviceSize),
+		73: fact(typeInteger, func(*scope) operand { return integerOperand(0) }), // in memory; the original's, for data on disks
 		66: fact(typeInteger, func(s *scope) operand { return integerOperand(int64(s.env.UpdatedMS) * nsInMS) }),
 		67: fact(typeInteger, func(s *scope) operand { return integerOperand(int64(s.env.NowMS - s.env.UpdatedMS)) }),
 		68: fact(typeInteger, expiresNS),
@@ -95,7 +95,7 @@ func init() { // not a literal, since these functions compile their arguments
 		70: fact(typeText, func(s *scope) operand { return operand{is: typeText, data: []byte(s.env.Set)} }),
 		71: fact(typeBool, func(s *scope) operand { return boolOperand(len(s.env.Key) > 0) }),
 		72: fact(typeBool, func(*scope) operand { return boolOperand(false) }), // a tombstone is no record here
-		74: fact(typeInteger, func(s *scope) operand { return integerOperand(int64(s.rec.size)) }),
+		74: fact(typeInteger, recordSize),
 		80: userKey,
 		81: binValue,
 		82: binParticle,

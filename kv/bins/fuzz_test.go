@@ -52,7 +52,7 @@ func tidy(stored []byte) bool {
 		return false
 	}
 	for _, b := range r.bins {
-		v, code := b.value.checked()
+		v, code := new(scope).checked(b.value)
 		if code != OK || b.particle == ParticleNone || !bytes.Equal(v.data, b.data) {
 			return false
 		}

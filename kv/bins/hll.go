@@ -2,7 +2,7 @@ package bins
 
 // Operations on HyperLogLog sketches.
 
-// hllFold is a write flag that lets a union lower the precision (index bits) of the stored sketch
+// hllFold is a write flag that lets a union lower the precision (index or minhash bits) of the stored sketch
 // to that of a coarser argument.
 const hllFold = 8
 
@@ -16,7 +16,7 @@ func callHLL(s *scope, v value, b []byte, changes bool) (after, result value, co
 			code = Parameter
 		case changes:
 			if k, result, code = changeHLL(k, &q); k != nil {
-				v = k.value()
+				v = k.valueAt(s.env.Level0)
 			}
 		default:
 			result, code = readHLL(k, &q)
@@ -64,9 +64,11 @@ func (a *arguments) sketches() (ks []*sketch) {
 	for _, v := range list {
 		h := next(v)
 		k := readSketch(h.text)
-		a.bad = a.bad || h.kind != kindHLL || k == nil
+		// Some clients cannot mark a sketch as such, and send it as bytes.
+		a.bad = a.bad || k == nil || h.kind != kindHLL && (h.kind != kindBytes || a.level0)
 		ks = append(ks, k)
 	}
+	a.bad = a.bad || len(ks) == 0 && !a.level0
 	return ks
 }
 
@@ -74,10 +76,28 @@ func (a *arguments) sketches() (ks []*sketch) {
 // alone, so that callers can proceed safely and leave the error to readHLL.
 func (k *sketch) with(a *arguments) []*sketch {
 	ks := append([]*sketch{k}, a.sketches()...)
-	if a.bad {
+	switch {
+	case a.bad:
 		return ks[:1]
+	case a.level0:
+		return ks
 	}
-	return ks
+	return alike(ks)
+}
+
+// intersect is intersection for k and the sketches of the next argument. Of more than maxIntersected
+// sketches all need the same minhash bits.
+func (k *sketch) intersect(a *arguments) (common, all float64, code uint8) {
+	peek := *a
+	if others := peek.sketches(); !peek.bad && !a.level0 && len(others) >= maxIntersected {
+		switch minhash := alike(others)[0].minhash; {
+		case minhash == 0:
+			return 0, 0, Parameter
+		case minhash != k.minhash:
+			return 0, 0, NotApplicable
+		}
+	}
+	return intersection(k.with(a))
 }
 
 func hllUnion(k *sketch, a *arguments) (value, uint8) {
@@ -85,7 +105,7 @@ func hllUnion(k *sketch, a *arguments) (value, uint8) {
 	if all == nil {
 		return value{}, NotApplicable
 	}
-	return all.value(), OK
+	return all.valueAt(a.level0), OK
 }
 
 func hllUnionCount(k *sketch, a *arguments) (value, uint8) {
@@ -97,14 +117,14 @@ func hllUnionCount(k *sketch, a *arguments) (value, uint8) {
 }
 
 func hllIntersectCount(k *sketch, a *arguments) (value, uint8) {
-	common, _, code := intersection(k.with(a))
+	common, _, code := k.intersect(a)
 	return integer(int64(min(common, maxEstimate))), code
 }
 
 // hllSimilarity estimates the Jaccard index: the size of the intersection divided by that of the
 // union.
 func hllSimilarity(k *sketch, a *arguments) (value, uint8) {
-	common, all, code := intersection(k.with(a))
+	common, all, code := k.intersect(a)
 	return float(common / all), code
 }
 
@@ -139,7 +159,8 @@ var hllChanges = [...]func(k *sketch, a *arguments) (after *sketch, result value
 }
 
 // changeHLL executes a modifying operation; k is nil if the bin is missing. A nil after means that
-// nothing is to be stored. writeNoFail suppresses every failure but Parameter.
+// nothing is to be stored. writeNoFail excuses only the other flags; at level 0, every failure but
+// Parameter.
 func changeHLL(k *sketch, q *request) (after *sketch, result value, code uint8) {
 	if q.number >= int64(len(hllChanges)) {
 		return nil, value{}, Parameter
@@ -148,7 +169,9 @@ func changeHLL(k *sketch, q *request) (after *sketch, result value, code uint8) 
 	switch {
 	case q.args.bad:
 		return nil, value{}, Parameter
-	case code != OK && code != Parameter && flags&writeNoFail != 0:
+	case flags&(writeCreateOnly|writeUpdateOnly) == writeCreateOnly|writeUpdateOnly && !q.args.level0:
+		return nil, value{}, Parameter
+	case flags&writeNoFail != 0 && (code == BinExists || code == BinNotFound || code == NotApplicable && q.args.level0):
 		return nil, value{}, OK
 	}
 	return after, result, code
@@ -169,15 +192,15 @@ func hllInit(k *sketch, a *arguments) (*sketch, value, int64, uint8) {
 	if code := k.writable(flags, writeUpdateOnly); code != OK {
 		return nil, value{}, flags, code
 	}
-	fresh, code := k.like(index, minhash)
+	fresh, code := k.like(a, index, minhash)
 	return fresh, value{}, flags, code
 }
 
 // like returns an empty sketch with the given numbers of bits. A negative number, or an index of 0,
 // means that of k. k may be nil, in which case index is required and minhash defaults to 0.
-func (k *sketch) like(index, minhash int64) (*sketch, uint8) {
+func (k *sketch) like(a *arguments, index, minhash int64) (*sketch, uint8) {
 	wrong := Parameter
-	if k != nil && (index < 0 || minhash < 0) {
+	if k != nil && (index < 0 || minhash < 0) || k == nil && index == -1 && !a.level0 {
 		wrong = NotApplicable // it is not only the request's fault
 	}
 	switch {
@@ -205,7 +228,8 @@ func hllAdd(k *sketch, a *arguments) (*sketch, value, int64, uint8) {
 	if code := k.writable(flags, 0); code != OK {
 		return nil, value{}, flags, code
 	}
-	switch fresh, code := k.like(index, minhash); {
+	switch fresh, code := k.like(a, index, minhash); {
+	case k != nil && code != Parameter && !a.level0: // the bits are only for a new sketch
 	case code != OK:
 		return nil, value{}, flags, code
 	case k == nil:
@@ -234,14 +258,17 @@ func hllSetUnion(k *sketch, a *arguments) (*sketch, value, int64, uint8) {
 	if k != nil {
 		ks = append(ks, k)
 	}
+	if !a.level0 {
+		ks = alike(ks)
+	}
 	all := union(ks)
-	if all == nil || k != nil && all.index < k.index && flags&hllFold == 0 {
+	if all == nil || k != nil && (all.index < k.index || all.minhash < k.minhash) && flags&hllFold == 0 {
 		return nil, value{}, flags, NotApplicable
 	}
 	return all, value{}, flags, OK
 }
 
-// hllRefreshCount only returns the estimate: the stored count is recomputed on every write.
+// hllRefreshCount only returns the estimate, since no cached count is used.
 func hllRefreshCount(k *sketch, _ *arguments) (*sketch, value, int64, uint8) {
 	if k == nil {
 		return nil, value{}, 0, BinNotFound

@@ -46,7 +46,7 @@ func TestMakingSketches(t *testing.T) {
 		{nil, list(0, 17, 0), Parameter},
 		{nil, list(0, 4, 3), Parameter},
 		{nil, list(0, 4, 52), Parameter},
-		{nil, list(0, -1, -1, writeNoFail), Parameter},
+		{nil, list(0, -1, -1, writeNoFail), NotApplicable},
 		{nil, list(0, 4, 0, writeUpdateOnly), BinNotFound},
 		{nil, list(0, 4, 0, writeUpdateOnly|writeNoFail), nil},
 		{old, list(0, -1, -1), empty(6, 8)},
@@ -82,7 +82,7 @@ func TestUnionsOfSketches(t *testing.T) {
 		{coarse, list(2, list(low)), sketchOf(t, 5, 0, 0, 300)},
 		{low, list(2, list(coarse), hllFold), sketchOf(t, 5, 0, 0, 300)},
 		{low, list(2, list(coarse)), NotApplicable},
-		{low, list(2, list(coarse), writeNoFail), low},
+		{low, list(2, list(coarse), writeNoFail), NotApplicable},
 		{nil, list(2, list(low), writeUpdateOnly), BinNotFound},
 		{nil, list(2, list()), Parameter},
 		{coarse, list(4, 6), NotApplicable},
@@ -112,8 +112,11 @@ func TestForgedSketches(t *testing.T) {
 			{forged, list(inPath, list(stepList, 0), list(50)), BinType},
 		})
 	}
-	after, _, _ := attempt(t, nil, write(with(5, 99)))
-	require.Equal(t, good, after, "the cached count is not believed")
+	after, _, _ := attempt(t, nil, write(with(10, 99)))
+	require.Equal(t, good, after, "a count in the wrong byte order is dropped")
+	after, _, _ = attempt(t, nil, write(with(3, 99)))
+	require.Equal(t, with(3, 99), after.data, "that of the original is kept")
+	requireExamples(t, OpHLLRead, []example{{after, list(50), int(readSketch(good.data).count())}}) // and not believed
 }
 
 func TestEachSketchOperationHasItsOwnFlags(t *testing.T) {
@@ -133,14 +136,14 @@ func TestBitsThatDoNotFitTheStoredSketch(t *testing.T) {
 	requireExamples(t, OpHLLModify, []example{
 		{wide, list(0, 14, -1), NotApplicable},
 		{fine, list(0, -1, 51), NotApplicable},
-		{wide, list(0, 14, -1, writeNoFail), wide},
+		{wide, list(0, 14, -1, writeNoFail), NotApplicable},
 		{wide, list(0, 14, 51, writeNoFail), Parameter},
 		{wide, list(0, 3, 0), Parameter},
 		{wide, list(0, 17, -1), Parameter},
 		{wide, list(0, -1, 52), Parameter},
 		{nil, list(0, 3, -1), Parameter},
-		{wide, list(1, list(1), 5, 51), NotApplicable},
-		{wide, list(1, list(1), 4, 0), NotApplicable},
+		{wide, list(1, list(), 5, 51), wide}, // the bits of an add are for a new sketch
+		{wide, list(1, list(), 4, 0), wide},
 	})
 }
 

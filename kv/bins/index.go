@@ -134,10 +134,13 @@ func (x *Index) Entries(stored []byte, do func(entry [IndexValueLen]byte, data [
 	})
 }
 
+// indexEnv keeps the rules under which existing entries were made, or these could not be found again.
+var indexEnv = Env{Level0: true}
+
 // source is the value that is indexed, or whose elements are; none if the record has none.
 func (x *Index) source(stored []byte) (found value) {
 	if x.Expression != "" {
-		s := scope{left: maxWork}
+		s := scope{env: indexEnv, left: maxWork}
 		if c, valid := compile([]byte(x.Expression), &s.left); valid && s.rec.decode(stored) {
 			return c.run(&s).value()
 		}
@@ -151,7 +154,7 @@ func (x *Index) source(stored []byte) (found value) {
 	if x.Context == "" {
 		return found
 	}
-	s, inner := scope{left: maxWork}, value{}
+	s, inner := scope{env: indexEnv, left: maxWork}, value{}
 	s.within(found, x.path(), false, func(v value) (value, uint8) { inner = v; return v, OK })
 	return inner
 }

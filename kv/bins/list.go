@@ -36,7 +36,7 @@ func (c *collection) addAll(a *arguments, add [][]byte) (value, uint8) {
 		return value{}, Parameter
 	}
 	c.create(order)
-	add, code := c.admitted(add, flags)
+	add, code := c.admitted(a, add, flags)
 	if code != OK {
 		return value{}, code
 	}
@@ -54,7 +54,7 @@ func (c *collection) insert(a *arguments, at int, add [][]byte) (value, uint8) {
 		return value{}, Parameter
 	case c.flags&ordered != 0:
 		return value{}, NotApplicable
-	case len(add) == 0:
+	case len(add) == 0, c.skips(a, at, flags):
 		c.create(0)
 		return size(c, a)
 	}
@@ -62,7 +62,7 @@ func (c *collection) insert(a *arguments, at int, add [][]byte) (value, uint8) {
 	if code != OK {
 		return value{}, code
 	}
-	if add, code = c.admitted(add, flags); code != OK {
+	if add, code = c.admitted(a, add, flags); code != OK {
 		return value{}, code
 	}
 	if len(add) > 0 {
@@ -88,6 +88,11 @@ func (c *collection) reach(i int, flags int64) (int, uint8) {
 	return i, OK
 }
 
+// skips reports whether a write beyond the end of a bounded list is to do nothing instead of failing.
+func (c *collection) skips(a *arguments, i int, flags int64) bool {
+	return i > len(c.values) && flags&listBounded != 0 && flags&listNoFail != 0 && !a.level0
+}
+
 // fill closes a gap between the end and an index with nil.
 func (c *collection) fill(to int) {
 	c.create(0)
@@ -109,22 +114,36 @@ func setElement(c *collection, a *arguments) (value, uint8) {
 	case c.flags&ordered != 0:
 		return value{}, NotApplicable
 	}
+	return value{}, c.overwrite(a, i, v, flags)
+}
+
+// overwrite gives the element at an index a value, as far as the flags allow. For listUnique the element
+// that is replaced does not count.
+func (c *collection) overwrite(a *arguments, i int, v []byte, flags int64) uint8 {
+	if c.skips(a, i, flags) {
+		c.create(0)
+		return OK
+	}
 	i, code := c.reach(i, flags)
 	if code != OK {
-		return value{}, code
+		return code
 	}
-	add, code := c.admitted([][]byte{v}, flags)
+	others := c
+	if i < len(c.values) && flags&listUnique != 0 && !a.level0 {
+		others = &collection{kind: kindList, left: c.left, values: slices.Concat(c.values[:i], c.values[i+1:])}
+	}
+	add, code := others.admitted(a, [][]byte{v}, flags)
 	if len(add) > 0 {
 		c.fill(i)
 		c.values = slices.Replace(c.values, i, min(i+1, len(c.values)), v)
 	}
-	return value{}, code
+	return code
 }
 
 // admitted applies listUnique to the elements to be added. A duplicate fails the operation with
 // ElementExists. With listNoFail nothing is added instead, and with listPartial as well, only the
 // duplicates are left out.
-func (c *collection) admitted(add [][]byte, flags int64) ([][]byte, uint8) {
+func (c *collection) admitted(a *arguments, add [][]byte, flags int64) ([][]byte, uint8) {
 	if flags&listUnique == 0 || len(add) == 0 {
 		return add, OK
 	}
@@ -132,10 +151,39 @@ func (c *collection) admitted(add [][]byte, flags int64) ([][]byte, uint8) {
 	switch {
 	case len(fresh) == len(add):
 		return add, OK
+	case flags&listNoFail == 0 && len(add) > 1 && !a.level0:
+		return c.refuseItems(add, fresh, flags)
 	case flags&listNoFail == 0:
 		return nil, ElementExists
 	case flags&listPartial == 0:
 		return nil, OK
+	}
+	return fresh, OK
+}
+
+// refuseItems is admitted for several elements of which not all are fresh, without listNoFail. The
+// original has another code for elements that repeat each other, and lets listPartial excuse only those
+// that the list has.
+func (c *collection) refuseItems(add, fresh [][]byte, flags int64) ([][]byte, uint8) {
+	old := collection{kind: kindList, left: c.left, values: slices.Clone(c.values)}
+	old.sortBy(old.values)
+	isOld := func(v []byte) bool { _, found := slices.BinarySearchFunc(old.values, v, compare); return found }
+	repeats := func(all [][]byte) bool {
+		return len(all) > 1 && len((&collection{left: c.left}).fresh(all)) < len(all)
+	}
+	considered := add // an ordered list looks for repeats first, another goes element by element
+	switch first := slices.IndexFunc(add, isOld); {
+	case c.flags&ordered != 0:
+	case flags&listPartial != 0:
+		considered = slices.DeleteFunc(slices.Clone(add), isOld)
+	case first >= 0:
+		considered = add[:first]
+	}
+	switch {
+	case repeats(considered):
+		return nil, NotApplicable
+	case flags&listPartial == 0, len(fresh) == 0 && c.flags&ordered == 0:
+		return nil, ElementExists
 	}
 	return fresh, OK
 }
@@ -169,6 +217,32 @@ func incrementElement(c *collection, a *arguments) (value, uint8) {
 		return value{}, Parameter
 	}
 	c.create(order)
+	if a.level0 {
+		return c.incrementAtLevel0(i, by, flags)
+	}
+	if i < 0 {
+		i += len(c.values)
+	}
+	if i < 0 || i > len(c.values) && c.flags&ordered != 0 {
+		return value{}, NotApplicable
+	}
+	var old []byte
+	if i < len(c.values) {
+		old = c.values[i]
+	}
+	sum, code := plus(old, by, false)
+	if code == OK {
+		code = c.overwrite(a, i, sum, flags)
+	}
+	if code != OK {
+		return value{}, code
+	}
+	c.sort()
+	return unpacked(sum), OK // also if listNoFail has left it unwritten
+}
+
+// incrementAtLevel0 is incrementElement as it was when it knew no flag but listBounded.
+func (c *collection) incrementAtLevel0(i int, by []byte, flags int64) (value, uint8) {
 	i, code := c.reach(i, flags)
 	if code != OK {
 		return value{}, code

@@ -354,6 +354,9 @@ func Pack(particle byte, data []byte) []byte {
 	return value{}.packed()
 }
 
+// IsArgumentList reports whether b is a valid list, which may have wildcards and infinity in it.
+func IsArgumentList(b []byte) bool { return next(b).kind == kindList && argument(b) }
+
 // Unpack is the inverse of Pack, and validates its input. ok is false if the value may not be
 // stored. data may alias packed.
 func Unpack(packed []byte) (particle byte, data []byte, ok bool) {

@@ -40,6 +40,7 @@ func (s *scope) callAtPath(v value, b []byte, changes bool, do func(value, reque
 	if q.args.bad {
 		return v, value{}, Parameter
 	}
+	q.args.level0 = s.env.Level0
 	after, code = s.within(v, q.path, changes, func(v value) (after value, code uint8) {
 		after, result, code = do(v, q)
 		return after, code
@@ -178,6 +179,9 @@ func (s *scope) within(v value, path []step, changes bool, end func(value) (valu
 		return after, code
 	}
 	c, code := s.open(v, path[0].in())
+	if code == BinType && (v.particle == ParticleList || v.particle == ParticleMap) && !s.env.Level0 {
+		code = NotApplicable
+	}
 	if code != OK {
 		return v, code
 	}
@@ -192,7 +196,10 @@ func (s *scope) within(v value, path []step, changes bool, end func(value) (valu
 	}
 	var child value
 	if found {
-		if child = unpacked(c.values[i]); child.particle == ParticleNone {
+		switch child = unpacked(c.values[i]); {
+		case len(path) > 1 && child.particle != ParticleList && child.particle != ParticleMap && !s.env.Level0:
+			return v, NotApplicable // BinType is for a path that ends at such a value
+		case child.particle == ParticleNone:
 			return v, BinType // nil is there, which is not the same as nothing
 		}
 	}

@@ -40,8 +40,8 @@ type record struct {
 	room    [8]bin         // for bins, unless there are more
 	byName  map[string]int // places in bins, once there are more than few
 	changed bool
-	size    int // in bytes, as it was stored
-	live    int // bytes of the values now
+	stored  []byte // as it was before any operation
+	live    int    // bytes of the values now
 }
 
 // few is the number of bins up to which find searches linearly instead of building byName.
@@ -52,7 +52,7 @@ func (r *record) decode(b []byte) bool {
 	if b == nil {
 		return true
 	}
-	r.bins, r.size, r.live = r.room[:0], len(b), len(b)
+	r.bins, r.stored, r.live = r.room[:0], b, len(b)
 	return Each(b, func(name []byte, particle byte, data []byte) {
 		r.bins = append(r.bins, bin{name, value{particle, data}})
 	})

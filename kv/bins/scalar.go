@@ -19,7 +19,7 @@ func (r *run) readAll(op int) {
 // write replaces a bin. Writing ParticleNone deletes it, and does not count as a change if it was
 // already missing.
 func (r *run) write(op *Op) (value, uint8) {
-	v, code := value{op.Particle, op.Value}.checked()
+	v, code := r.checked(value{op.Particle, op.Value})
 	if code == OK && (v.particle != ParticleNone || r.rec.get(op.Name).particle != ParticleNone) {
 		r.rec.set(op.Name, v)
 	}
@@ -37,7 +37,7 @@ func (r *run) deleteAll(*Op) (value, uint8) {
 // add increments an integer or float bin by a value of the same type. Integers wrap around. A
 // missing bin is set to the value, even if that is not a number.
 func (r *run) add(op *Op) (value, uint8) {
-	by, code := value{op.Particle, op.Value}.checked()
+	by, code := r.checked(value{op.Particle, op.Value})
 	if code != OK {
 		return value{}, code
 	}
@@ -57,13 +57,18 @@ func (r *run) add(op *Op) (value, uint8) {
 	return value{}, OK
 }
 
-// join appends text to text or bytes to bytes, or prepends it.
+// join appends text to text or bytes to bytes, or prepends it. A missing bin is set to the value,
+// whatever its type.
 func (r *run) join(op *Op) (value, uint8) {
 	v := value{op.Particle, op.Value}
 	old := r.rec.get(op.Name)
-	switch {
-	case !v.isText() && !v.isBytes():
+	switch joinable := v.isText() || v.isBytes(); {
+	case !joinable && (r.env.Level0 || v.particle == ParticleNone):
 		return value{}, Parameter
+	case !joinable && old.particle == ParticleNone:
+		return r.write(op)
+	case !joinable:
+		return value{}, BinType
 	case old.particle == ParticleNone:
 		r.rec.set(op.Name, v)
 		return value{}, OK
@@ -90,7 +95,7 @@ func (v value) isBytes() bool {
 
 // checked validates a value from a client and converts it to its stored form. Other code relies on
 // this, for example when it reads an integer without checking its length.
-func (v value) checked() (value, uint8) {
+func (s *scope) checked(v value) (value, uint8) {
 	valid := false
 	switch v.particle {
 	case ParticleNone:
@@ -106,7 +111,13 @@ func (v value) checked() (value, uint8) {
 		if k == nil {
 			return value{}, Parameter
 		}
-		return k.value(), OK // with our own estimate
+		if s.env.Level0 {
+			return k.valueAt(true), OK
+		}
+		v.data = slices.Clone(v.data)
+		v.data[0] = 0 // no flags are defined
+		ClearForeignCount(v.data)
+		return v, OK
 	case ParticleList, ParticleMap:
 		v.data = stored(v.data)
 		valid = unpacked(v.data).particle == v.particle

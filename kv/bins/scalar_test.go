@@ -60,7 +60,7 @@ func TestOperandsThatCannotBeCombined(t *testing.T) {
 		{"adding nothing", 1, OpAdd, nil, Parameter},
 		{"adding nothing to no bin", nil, OpAdd, nil, Parameter},
 		{"appending nothing", "a", OpAppend, nil, Parameter},
-		{"appending a number to a number", 1, OpAppend, 1, Parameter},
+		{"appending a number to a number", 1, OpAppend, 1, BinType},
 		{"prepending an unchecked list to no bin", nil, OpPrepend, list(wildcard), Parameter},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -17,8 +17,10 @@ import (
 // sketches can be moved.
 //
 //	┌──────────┬──────────┬────────────┬──────────────┬────────────────────────────────┐
-//	│ flags u8 │ index u8 │ minhash u8 │ count u64 BE │ registers of 6 + minhash bits  │
+//	│ flags u8 │ index u8 │ minhash u8 │ count u64 LE │ registers of 6 + minhash bits  │
 //	└──────────┴──────────┴────────────┴──────────────┴────────────────────────────────┘
+//
+// The count is a cache that the original trusts unless it is 0. Arion never reads it.
 type sketch struct {
 	index, minhash int
 	// registers is bit-packed, and padded with spareBytes so that any register can be accessed with
@@ -66,11 +68,29 @@ func readSketch(b []byte) *sketch {
 	return k
 }
 
-// value encodes the sketch, with a count that is estimated anew.
+// value encodes the sketch, without a cached count.
 func (k *sketch) value() value {
 	b := append(make([]byte, 0, sketchHead+k.bytes()), 0, byte(k.index), byte(k.minhash))
-	b = binary.BigEndian.AppendUint64(b, uint64(k.count()))
-	return value{ParticleHLL, append(b, k.registers[:k.bytes()]...)}
+	return value{ParticleHLL, append(b[:sketchHead], k.registers[:k.bytes()]...)}
+}
+
+// valueAt is value under the rules in force. At level 0 it has a count, in the wrong byte order.
+func (k *sketch) valueAt(level0 bool) value {
+	v := k.value()
+	if level0 {
+		binary.BigEndian.PutUint64(v.data[sketchHead-8:], uint64(k.count()))
+	}
+	return v
+}
+
+// ClearForeignCount empties the cached count of an encoded sketch, in place, if it may have been written
+// at level 0. The original would take that for a huge number. An empty cache is always right.
+func ClearForeignCount(sketch []byte) {
+	if len(sketch) >= sketchHead {
+		if count := sketch[sketchHead-8 : sketchHead]; binary.LittleEndian.Uint64(count) > math.MaxUint32 {
+			clear(count)
+		}
+	}
 }
 
 func (k *sketch) size() int  { return 1 << k.index }
@@ -106,8 +126,8 @@ func (k *sketch) place(v []byte) (i int, least uint64) {
 
 // as folds the sketch to fewer bits, and returns k itself if it has these already. Registers whose
 // indexes agree in their low bits are merged. That is exact, because the rank comes from another
-// half of the hash than the index. The minhash bits follow the index in the hash, so the index can
-// only shrink if they are dropped.
+// half of the hash than the index. The minhash bits follow the index in the hash, so those of a folded
+// sketch differ from what its values would give; the original keeps them nevertheless.
 func (k *sketch) as(index, minhash int) *sketch {
 	if index == k.index && minhash == k.minhash {
 		return k
@@ -117,6 +137,22 @@ func (k *sketch) as(index, minhash int) *sketch {
 		few.raise(i&(few.size()-1), k.get(i)>>(k.minhash-minhash))
 	}
 	return few
+}
+
+// alike folds sketches to what they have in common, as the original does before it combines them: the
+// fewest index bits, and no minhash bits unless all have the same number.
+func alike(ks []*sketch) []*sketch {
+	index, minhash := ks[0].index, ks[0].minhash
+	for _, k := range ks {
+		if index = min(index, k.index); k.minhash != minhash {
+			minhash = 0
+		}
+	}
+	folded := make([]*sketch, len(ks))
+	for i, k := range ks {
+		folded[i] = k.as(index, minhash)
+	}
+	return folded
 }
 
 // union returns the register-wise maximum of one or more sketches. Sketches without minhash bits

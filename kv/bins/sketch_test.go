@@ -36,21 +36,28 @@ func TestIntersectionsOfThreeSets(t *testing.T) {
 	}
 }
 
-func TestSketchesThatCannotBeCombined(t *testing.T) {
+func TestUnlikeSketchesAreCombinedByWhatTheyShare(t *testing.T) {
 	base := sketchOf(t, 6, 8, 0, 10)
-	for _, other := range []value{sketchOf(t, 6, 0, 0, 10), sketchOf(t, 6, 9, 0, 10), sketchOf(t, 7, 8, 0, 10)} {
-		requireExamples(t, OpHLLRead, []example{
-			{base, list(51, list(other)), NotApplicable},
-			{base, list(52, list(other)), NotApplicable},
-			{base, list(53, times(maxIntersected, other)), NotApplicable},
+	for _, other := range []value{sketchOf(t, 6, 0, 5, 20), sketchOf(t, 6, 9, 5, 20), sketchOf(t, 7, 4, 5, 20)} {
+		requireExamples(t, OpHLLRead, []example{{base, list(51, list(other)), sketchOf(t, 6, 0, 0, 20)}})
+		requireExamples(t, OpHLLModify, []example{
+			{base, list(2, list(other)), NotApplicable},
+			{base, list(2, list(other), hllFold), sketchOf(t, 6, 0, 0, 20)},
 		})
 	}
+	requireExamples(t, OpHLLRead, []example{
+		{base, list(53, times(maxIntersected, sketchOf(t, 6, 0, 0, 10))), Parameter},
+		{base, list(53, times(maxIntersected, sketchOf(t, 6, 9, 0, 10))), NotApplicable},
+		{base, list(54, times(maxIntersected, base)), 1.0},
+	})
+	_, count := do(t, base, OpHLLRead, 52, list(sketchOf(t, 7, 8, 5, 20)))
+	require.InDelta(t, 20, count.integer(), 3)
 }
 
 func TestAddingCountsChangedRegisters(t *testing.T) {
 	k, changed := do(t, value{}, OpHLLModify, 1, list("a", "b", "a", bytesOf('a')), 16)
 	requireValue(t, 3, changed)
-	require.Equal(t, "\x00\x10\x00\x00\x00\x00\x00\x00\x00\x00\x03", string(k.data[:sketchHead]), "flags, bits and the cached count")
+	require.Equal(t, "\x00\x10\x00\x00\x00\x00\x00\x00\x00\x00\x00", string(k.data[:sketchHead]), "flags, bits and no cached count")
 	_, count := do(t, k, OpHLLModify, 3)
 	requireValue(t, 3, count)
 }

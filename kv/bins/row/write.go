@@ -140,7 +140,9 @@ func (w *writing) env(now Now) bins.Env {
 	if !w.exists {
 		r.Set, r.UserKey = w.Set, w.UserKey
 	}
-	return r.env(w.Key, &w.rec, now.MS)
+	env := r.env(w.Key, &w.rec, now.MS)
+	env.Level0 = !w.Level1
+	return env
 }
 
 func (w *writing) touches() bool {
