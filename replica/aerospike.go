@@ -32,7 +32,7 @@ func (s *Server) aerospike(deps Deps, endpoint *arion.NodeEndpoint) *aerospike.F
 			}
 			return peers
 		},
-		Change: s.changeAccess, EditIndexes: s.editIndexes, TLS: s.node.Trust.Dialer(),
+		Change: s.changeAccess, EditIndexes: s.editIndexes, SetSetting: s.setSetting, TLS: s.node.Trust.Dialer(),
 		Modules: s.host.Modules, PutModule: func(file, source string) error { return s.commandMeta("udf.put", file, source) },
 		Refresh: s.host.Poke, JobsDir: filepath.Join(s.cfg.Node.Dir, "jobs"),
 		Rules: s.latestRules, ReleaseLevel: s.host.ReleaseLevel,
@@ -69,12 +69,12 @@ func (s *Server) latestRules() (rules *auth.Rules, err error) {
 	return rules, err
 }
 
-// callMeta tries the configured meta servers in order until a call succeeds and verdict, which
+// callMeta tries the known meta servers in order until a call succeeds and verdict, which
 // inspects result, returns nil. A call that timed out may have taken effect, so the request can be
 // carried out more than once.
 func (s *Server) callMeta(name string, arg, result frame.Message, verdict func() error) error {
 	var errs []error
-	for _, meta := range s.cfg.Meta.Servers {
+	for _, meta := range s.host.Metas() {
 		ctx, cancel := context.WithTimeout(context.Background(), changeTimeout)
 		err := s.pool.Call(ctx, meta, name, arg, result)
 		cancel()
@@ -136,6 +136,13 @@ func (s *Server) tryIndexes(name string, edit func([]setting.Index) ([]setting.I
 		return failed(reply.Err.Code())
 	})
 	return done, err
+}
+
+// setSetting changes one setting of a table.
+func (s *Server) setSetting(table, name, value string) error {
+	q, reply := admin.NewConfigurationUpdateAppEnvRequest(), admin.NewConfigurationUpdateAppEnvResponse()
+	q.AppName, q.Op, q.Keys, q.Values = table, admin.AppEnvOperation_APP_ENV_OP_SET, []string{name}, []string{value}
+	return s.callMeta(frame.RPCUpdateAppEnv, q, reply, func() error { return failed(reply.Err.Code()) })
 }
 
 func failed(c code.Code) error {

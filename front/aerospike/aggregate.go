@@ -45,7 +45,10 @@ func (s *session) stream(m *aerospike.Message, partitions []byte) error {
 	}
 	defer stream.Close()
 	looked := time.Now()
-	err = s.walk(m, partitions, func(records []aerospike.Message) error {
+	selection := *m
+	selection.Fields, selection.FieldCount = m.Fields.Without(aerospike.FieldUpdated) // a copy
+	selection.AddField(aerospike.FieldUpdated, []byte{1})
+	err = s.walk(&selection, partitions, func(records []aerospike.Message) error {
 		for i := range records {
 			if err := s.sendValues(stream.Feed(recordOf(&records[i], call.Now))); err != nil {
 				return err
@@ -85,7 +88,7 @@ func (s *session) replyOp(op []byte) { s.reply(&aerospike.Message{OpCount: 1, Op
 // recordOf converts a message of a scan to the input of a function. Its values alias m.
 func recordOf(m *aerospike.Message, now time.Time) *udf.Record {
 	r := &udf.Record{
-		Generation: uint16(m.Generation), TTL: secondsLeft(m.TTL, now),
+		Generation: uint16(m.Generation), TTL: secondsLeft(m.TTL, now), UpdatedMS: m.Fields.Uint64(aerospike.FieldUpdated),
 		Set: m.Fields.Get(aerospike.FieldSet), Digest: m.Fields.Get(aerospike.FieldDigest), UserKey: m.Fields.Get(aerospike.FieldUserKey),
 	}
 	for op, rest, ok := kv.CutOp(m.Ops); ok; op, rest, ok = kv.CutOp(rest) {

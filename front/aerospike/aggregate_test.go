@@ -55,7 +55,6 @@ func TestAggregationsAreLimited(t *testing.T) {
 		}
 		s.aggregate(new(scan("s").naming("sum").Message))
 		require.Equal(t, (&aerospike.Message{Info3: aerospike.Info3Last, Result: aerospike.Overload}).Frame(), s.out)
-		require.Regexp(t, "^ERROR:1:.*use a scan", s.listSets(&view{tables: make([]mapped, 1)}, new(question)), "counts share the limit")
 	})
 }
 

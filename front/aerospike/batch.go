@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/bins"
 )
 
 const (
@@ -39,6 +40,10 @@ func (s *session) batch(m *aerospike.Message) error {
 		return nil
 	}
 	r := rowReader{rest: rows[batchHead:], filter: m.Fields.Get(aerospike.FieldFilter)}
+	if code := s.checkFilter(r.filter); code != aerospike.OK {
+		s.last(code)
+		return nil
+	}
 	var commands []*command
 	for left > 0 {
 		commands = commands[:0]
@@ -60,6 +65,20 @@ func (s *session) batch(m *aerospike.Message) error {
 	}
 	s.last(aerospike.OK)
 	return nil
+}
+
+// checkFilter validates the filter of a whole batch, if it has one.
+func (s *session) checkFilter(filter []byte) uint8 {
+	if filter == nil {
+		return aerospike.OK
+	}
+	defer s.hold()()
+	defer s.settle()
+	if !s.affordRequest(new(aerospike.Message), filter) {
+		return aerospike.Overload
+	}
+	_, code := bins.NewFilter(filter)
+	return code
 }
 
 // independent returns the length of the longest prefix of commands that may run concurrently. Reads
@@ -89,6 +108,9 @@ func (s *session) sendRows(commands []*command) error {
 	begin := s.beginFrame()
 	for _, c := range commands {
 		s.out = append(s.out, c.answer...)
+		if t := s.tally(c); !s.forwarded {
+			t.countRow(c)
+		}
 		s.front.release(c)
 		if len(s.out) >= frameBytes { // with what earlier groups have left there
 			s.endFrame(begin)

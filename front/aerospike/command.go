@@ -110,7 +110,9 @@ func (s *session) single(m *aerospike.Message) {
 		return
 	}
 	s.one[0] = c
+	began := time.Now()
 	s.run(s.one[:], nil, m.Timeout)
+	s.tally(c).countSingle(c, time.Since(began))
 	begin := s.beginFrame()
 	s.out = append(s.out, c.answer...)
 	s.endFrame(begin)
@@ -361,12 +363,17 @@ func (c *command) Found(s kv.Status, r *kv.Record, now uint32) {
 		c.refuse(aerospike.ServerError)
 		return
 	}
+	if out.Code == aerospike.OK && len(c.ops) == 0 && c.request.Info1&aerospike.Info1NoBins == 0 {
+		c.refuse(aerospike.Parameter) // it names no bin
+		return
+	}
 	if c.copyTo != nil {
 		*c.copyTo = *r
 		c.copyTo.Value = slices.Clone(r.Value)
 	}
 	if out.Code == aerospike.OK {
 		c.renewal = renewalOf(r, c.request.TTL, now)
+		c.renewal.generation = out.Generation
 	}
 	if !c.session.affordAnswer(&out, len(r.Value)) {
 		out = kv.Operated{Code: aerospike.Overload}

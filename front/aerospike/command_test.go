@@ -54,7 +54,7 @@ func TestPatienceEndsBeforeTheClients(t *testing.T) {
 func TestReleasedCommandKeepsNothing(t *testing.T) {
 	s := offline()
 	c := s.parsed(add("s", 1, 1).below(3).with(aerospike.FieldUserKey, "\x03ada").in(aerospike.Txn{ID: 1, Deadline: math.MaxInt32}))[0]
-	c.index, c.calls, c.copyTo, c.renewal, c.answer = 1, true, new(kv.Record), renewal{1, 1}, make([]byte, maxIdleAnswer+1)
+	c.index, c.calls, c.copyTo, c.renewal, c.answer = 1, true, new(kv.Record), renewal{1, 1, 1}, make([]byte, maxIdleAnswer+1)
 	s.front.release(c)
 	require.Equal(t, &command{stored: c.stored, ops: []bins.Op{}}, c)
 	require.Zero(t, c.ops[:1][0], "it would keep the request's buffer alive")

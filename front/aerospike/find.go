@@ -26,7 +26,13 @@ type find struct {
 	cursors cursors
 	from    kv.Find
 	value   []byte // of the record at hand
+	several bool   // it has further entries in the range
+	// sent has the records of this shard that have been sent and have further entries.
+	sent map[[aerospike.DigestLen]byte]struct{}
 }
+
+// maxSent bounds find.sent to a few megabytes.
+const maxSent = 100_000
 
 // readIndex parses the query's index condition, selects the index and prepares f.search. Exactly
 // one range is supported.
@@ -125,6 +131,7 @@ func (f *find) sendShard() (all bool, err error) {
 		Want: kv.Want{As: f, MaxBytes: pageBytes},
 	}
 	left := f.left
+	clear(f.sent)
 	for spans := f.search.Spans; len(spans) > 0 && f.left > 0; {
 		f.from.Lower, f.from.Upper = spans[0].Lower, spans[0].Upper
 		if !f.page() {
@@ -161,17 +168,39 @@ func (f *find) wanted(value, stored []byte) bool {
 // matches rechecks the record that an index entry points to. The record may have changed, and
 // entries for strings, blobs and locations are lossy. It also saves the value for AppendRecord.
 func (f *find) matches(value, stored []byte, rec *kv.Record) bool {
-	if r, err := row.Decode(rec.Value); err != nil || !f.search.Matches(value, r.Bins) {
+	if _, again := f.sent[[aerospike.DigestLen]byte(stored[key.SlotLen:])]; again {
+		return false
+	}
+	r, err := row.Decode(rec.Value)
+	if err != nil || !f.search.Matches(value, r.Bins) {
 		f.checkBins(stored, r.Bins)
+		return false
+	}
+	if f.search.MayRepeat() && f.repeats(value, stored, r.Bins) {
 		return false
 	}
 	f.value = append(f.value[:0], value...)
 	return f.wants(stored, rec)
 }
 
+// repeats reports whether a lower entry in the range stands for a record. Within a request f.sent tells
+// that, so that a record which gains a lower value meanwhile is not missed. An entry that the client's
+// cursor has passed was met by an earlier request.
+func (f *find) repeats(value, stored, all []byte) bool {
+	least, count := f.search.Least(all)
+	f.several = count > 1
+	return !bytes.Equal(least[:], value) && (len(f.sent) >= maxSent || !f.wanted(least[:], stored))
+}
+
 // AppendRecord implements kv.Encoder. Each record carries its index value, which the client needs
 // along with the digest to resume the query.
 func (f *find) AppendRecord(dst, digest []byte, rec *kv.Record) []byte {
+	if f.several && len(f.sent) < maxSent {
+		if f.sent == nil {
+			f.sent = map[[aerospike.DigestLen]byte]struct{}{}
+		}
+		f.sent[[aerospike.DigestLen]byte(digest)] = struct{}{}
+	}
 	f.resume = binary.LittleEndian.AppendUint64(f.resume[:0], binary.BigEndian.Uint64(f.value)^1<<63)
 	return f.query.AppendRecord(dst, digest, rec)
 }

@@ -133,9 +133,11 @@ func TestForwardedReadRenewsOnlyForWhoMayWrite(t *testing.T) {
 	write.TTL, read.TTL = 1000, 100 // percent: due after a second
 	expiry := int64(c.call(write).TTL) + aerospike.ExpiryEpochUnix
 	leader.Await("the next second", func() bool { return expiry-time.Now().Unix() < 1000 })
-	for i, user := range []string{"bob", "ada"} {
+	for _, user := range []string{"bob", "ada"} {
 		follower.dial(user).expect(aerospike.OK, read)
-		require.EqualValues(t, 1+i, c.call(get("s", 1)).Generation, user)
+		after := c.call(get("s", 1))
+		require.Equal(t, user == "ada", int64(after.TTL)+aerospike.ExpiryEpochUnix > expiry, user)
+		require.EqualValues(t, 1, after.Generation, "a renewal is no write of the client")
 	}
 }
 

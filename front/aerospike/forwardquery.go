@@ -124,6 +124,7 @@ func (q *query) narrowed(info4 byte, partitions, digests, values []byte) []byte 
 	for _, t := range []aerospike.FieldType{
 		aerospike.FieldNamespace, aerospike.FieldSet, aerospike.FieldQueryID, aerospike.FieldRecordsPerSec, aerospike.FieldFilter,
 		aerospike.FieldIndexName, aerospike.FieldIndexRange, aerospike.FieldIndexType, aerospike.FieldIndexContext, aerospike.FieldIndexExpression,
+		aerospike.FieldUpdated,
 	} {
 		add(t, q.request.Fields.Get(t))
 	}

@@ -22,7 +22,8 @@
 //	Lua function             function.go, aggregate.go, package udf
 //	background query         job.go, plan.go, jobwrite.go, jobresume.go, jobstatus.go
 //	transaction              txn.go; resolver.go finishes abandoned ones
-//	info (text) command      info.go, index.go, module.go, sets.go, truncate.go
+//	info (text) command      info.go, index.go, module.go, truncate.go, config.go, stable.go
+//	statistics               figures.go, sets.go, from census.go and traffic.go
 //	login, users and roles   admin.go, users.go, roles.go
 //
 // Servers use this same protocol among themselves, with the flag Info4Forwarded and the info
@@ -37,6 +38,7 @@ import (
 	"crypto/tls"
 	"net"
 	"sync"
+	"time"
 
 	"github.com/sirupsen/logrus"
 
@@ -61,6 +63,8 @@ type Options struct {
 	// EditIndexes replaces the secondary indexes of a table by the result of edit, which must not
 	// retain its argument.
 	EditIndexes func(table string, edit func([]setting.Index) ([]setting.Index, error)) error
+	// SetSetting changes one setting of a table of model bins.
+	SetSetting func(table, name, value string) error
 	// Change applies a change to users or roles. The front has checked the caller's rights.
 	Change func(auth.Change) error
 	// Modules are the sources of user-defined functions by file name, as this node knows them.
@@ -103,11 +107,16 @@ type Front struct {
 
 	plans     plans
 	functions functions
+
+	started  time.Time
+	clients  clients
+	traffic  traffic
+	censuses censuses
 }
 
 // New returns a Front and starts its transaction resolver and its unfinished jobs, which run until Close.
 func New(o Options) *Front {
-	f := &Front{o: o, budget: admission.NewBudget(o.MaxBytes), throttle: obs.NewThrottle(logInterval)}
+	f := &Front{o: o, budget: admission.NewBudget(o.MaxBytes), throttle: obs.NewThrottle(logInterval), started: time.Now()}
 	f.views.node = nodeName(o.NodeID)
 	f.relay = relay{tls: o.TLS, connect: net.DialTimeout, idle: map[string][]*link{}}
 	f.jobs.dir, f.jobs.log = o.JobsDir, o.Log
@@ -140,6 +149,7 @@ func (f *Front) Open(nc net.Conn, first []byte) listen.Session { return newSessi
 func (f *Front) Close(context.Context) error {
 	f.resolver.close()
 	f.jobs.close()
+	f.censuses.close()
 	f.watches.close()
 	f.relay.close()
 	return nil

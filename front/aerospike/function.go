@@ -30,7 +30,7 @@ type functions struct {
 	records      [1024]semaphore
 	calls        semaphore // that hold a copy of a record
 	interpreters semaphore // of those, the ones that run a script
-	scans        semaphore // aggregations, which keep an interpreter for long, and counts of sets
+	scans        semaphore // aggregations, which keep an interpreter for long
 }
 
 func (f *functions) init() {

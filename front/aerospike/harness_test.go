@@ -70,7 +70,8 @@ func serve(t *testing.T, o gatetest.Options) *server {
 			}
 			return s.Host.ReleaseLevel()
 		},
-		PutModule: s.putModule, Rules: func() (*auth.Rules, error) { return s.Rules.Load().Shown(), nil },
+		SetSetting: func(_, name, value string) error { s.Set(name, value); return nil },
+		PutModule:  s.putModule, Rules: func() (*auth.Rules, error) { return s.Rules.Load().Shown(), nil },
 	})
 	s.relay.connect = func(network, address string, _ time.Duration) (net.Conn, error) {
 		return net.Dial(network, address) // a busy machine must not pass for a dead peer
@@ -145,6 +146,7 @@ func (s *server) changeRules(c auth.Change) error {
 type client struct {
 	t *testing.T
 	net.Conn
+	front *Front
 }
 
 func (s *server) dial(user string) *client {
@@ -152,7 +154,7 @@ func (s *server) dial(user string) *client {
 	require.NoError(s.t, err)
 	require.NoError(s.t, nc.SetDeadline(time.Now().Add(2*gatetest.Patience)))
 	s.t.Cleanup(func() { nc.Close() })
-	return &client{s.t, nc}
+	return &client{s.t, nc, s.Front}
 }
 
 func framed(kind aerospike.Type, body []byte) []byte {

@@ -73,7 +73,7 @@ func (s *session) createIndex(_ *view, q *question) string {
 		return all, nil
 	})
 	if err == nil {
-		s.awaitEverywhere(fmt.Sprintf("sindex-exists:namespace=%s;indexname=%s", q.namespace(), x.Name), "true")
+		s.awaitEverywhere(fmt.Sprintf("sindex-exists:namespace=%s;indexname=%s", q.namespace(), x.Name), func(exists string) bool { return exists == "true" })
 	}
 	return indexAnswer(err)
 }
@@ -114,25 +114,54 @@ func (s *session) mayEditIndexes(q *question, optional ...string) (refusal strin
 	return q.checkArguments([]string{"namespace", "indexname"}, optional...)
 }
 
-// index finds the index that a command names. A namespace that the caller may not see is treated as
-// having none.
-func (s *session) index(q *question) (x setting.Index, table int32, ok bool) {
-	name := q.keys["indexname"]
-	if len(q.args) > 1 {
-		name = q.args[1]
+// index finds the index that a command names, in a namespace that this node has.
+func (s *session) index(t *mapped, q *question) (x setting.Index, ok bool) {
+	all := s.front.o.Gate.Indexes(t.ID)
+	if i := slices.IndexFunc(all, func(x setting.Index) bool { return x.Name == q.indexName() }); i >= 0 {
+		return all[i], true
 	}
-	if s.front.o.Gate.Knows(s.who, q.namespace()) == nil {
-		table = s.front.table([]byte(q.namespace()))
-	}
-	all := s.front.o.Gate.Indexes(table)
-	if i := slices.IndexFunc(all, func(x setting.Index) bool { return x.Name == name }); i >= 0 {
-		return all[i], table, true
-	}
-	return x, table, false
+	return x, false
 }
 
-func (s *session) indexExists(_ *view, q *question) string {
-	_, _, ok := s.index(q)
+func (q *question) indexName() string {
+	if len(q.args) > 1 {
+		return q.args[1]
+	}
+	return q.keys["indexname"]
+}
+
+// askHolder passes a question about a namespace of which this node has nothing on to a node that has it.
+// Clients ask all nodes about an index, and wait until all agree. A namespace that the caller may not see
+// is treated as unknown.
+func (s *session) askHolder(q *question, command string) string {
+	name := q.namespace()
+	if name == "" || !nameable(name) || s.front.o.Gate.Knows(s.who, name) != nil {
+		return unknownNamespace
+	}
+	p, known := s.survey(name)
+	for _, one := range p {
+		if one.Slots == nil || one.NodeID == s.front.o.NodeID {
+			continue
+		}
+		index, _, _ := strings.Cut(q.indexName(), ";")
+		if answer, ok := s.front.askNode(one.NodeID, fmt.Sprintf("%s:namespace=%s;indexname=%s", command, name, index)); ok {
+			return answer
+		}
+	}
+	if known {
+		return infoError(aerospike.Timeout, "no server with the namespace answers")
+	}
+	return unknownNamespace
+}
+
+var unknownNamespace = infoError(aerospike.UnknownNamespace, "unknown namespace")
+
+func (s *session) indexExists(v *view, q *question) string {
+	t := v.table(q.namespace())
+	if t == nil {
+		return s.askHolder(q, "sindex-exists")
+	}
+	_, ok := s.index(t, q)
 	return fmt.Sprint(ok)
 }
 
@@ -143,12 +172,16 @@ func (s *session) indexStat(v *view, q *question) string {
 	if len(q.args) == 1 || q.name == "sindex" && len(q.args) == 0 {
 		return s.listIndexes(v, q)
 	}
-	x, table, ok := s.index(q)
+	t := v.table(q.namespace())
+	if t == nil {
+		return s.askHolder(q, "sindex-stat")
+	}
+	x, ok := s.index(t, q)
 	if !ok {
 		return infoError(aerospike.NoIndex, "no index")
 	}
 	percent := 0
-	if s.front.o.Gate.Indexed(table, x.ID()) {
+	if s.front.o.Gate.Indexed(t.ID, x.ID()) {
 		percent = 100
 	}
 	return fmt.Sprintf("load_pct=%d", percent)
@@ -157,6 +190,9 @@ func (s *session) indexStat(v *view, q *question) string {
 // listIndexes describes the indexes of one namespace, or of all. The state is WO (write-only) while
 // an index is being built and RW once it can be queried.
 func (s *session) listIndexes(v *view, q *question) string {
+	if wanted := q.namespace(); wanted != "" && v.table(wanted) == nil {
+		return s.askHolder(q, "sindex-list")
+	}
 	var texts []string
 	for i := range v.tables {
 		t := &v.tables[i]

@@ -21,12 +21,12 @@ func TestLifeOfAnIndex(t *testing.T) {
 	for _, list := range []string{"sindex", "sindex/t", "sindex-list", "sindex-list:ns=t"} {
 		require.Regexp(t, "^ns=t:indexname=by_n:set=s:bin=n:type=numeric:[^;]*state=(RW|WO)$", c.ask(list))
 	}
-	require.Empty(t, c.ask("sindex-list:ns=other"))
+	require.Regexp(t, "^ERROR:20:", c.ask("sindex-list:ns=other"))
 
 	const exists, drop = "sindex-exists:ns=t;indexname=by_n", "sindex-delete:ns=t;indexname=by_n"
 	require.Regexp(t, "^ERROR:81:", s.dial("bob").ask(drop))
 	require.Equal(t, "true", s.dial("bob").ask(exists))
-	require.Equal(t, "false", s.dial("eve").ask(exists))
+	require.Regexp(t, "^ERROR:20:", s.dial("eve").ask(exists), "as for a namespace that does not exist")
 	require.Equal(t, "ok", c.ask(drop))
 	require.Equal(t, "ok", c.ask(drop))
 	require.Regexp(t, "^ERROR:201:", c.ask("sindex-stat:ns=t;indexname=by_n"))

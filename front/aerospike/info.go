@@ -4,9 +4,13 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"runtime"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/internal/version"
 )
 
 // build is the Aerospike release that the server claims to be. Clients select features by it. From
@@ -24,6 +28,7 @@ const maxQuestionBytes = 4 * maxModuleBytes
 // for byte.
 func (s *session) info(body []byte) {
 	begin := len(s.out)
+	s.infoBegan = time.Now()
 	s.out = aerospike.AppendFrameHeader(s.out, aerospike.TypeInfo)
 	v := s.view() // one for all: clients keep the map under the generation beside it
 	if len(bytes.TrimSpace(body)) == 0 {
@@ -115,67 +120,101 @@ var answers map[string]answer
 
 func init() { // not a literal, since some lead back here
 	node := func(s *session, _ *view, _ *question) string { return s.front.views.node }
-	address := func(s *session, _ *view, _ *question) string { return withoutPort(s.front.o.Address) }
-	peers := func(_ *session, v *view, _ *question) string { return v.peersText() }
+	address := func(s *session, _ *view, _ *question) string { return s.front.o.Address }
 	paid := fixed(infoError(aerospike.PaidOnly, "not in this edition"))
 	answers = map[string]answer{
-		"node":                 node,
-		"build":                fixed(build),
-		"cluster-name":         func(s *session, _ *view, _ *question) string { return s.front.o.Cluster },
-		"partition-generation": func(_ *session, v *view, _ *question) string { return fmt.Sprint(v.partitionGeneration) },
-		"peers-generation":     func(_ *session, v *view, _ *question) string { return fmt.Sprint(v.peersGeneration) },
-		"replicas":             replicas,
-		"partitions":           fixed(fmt.Sprint(aerospike.Partitions)),
-		"peers-clear-std":      peers,
-		"peers-clear-alt":      peers,
-		"peers-tls-std":        peers,
-		"peers-tls-alt":        peers,
-		"service-tls-std":      address,
-		"service-tls-alt":      address,
-		"service-clear-std":    address,
-		"service-clear-alt":    address,
-		"service":              address,
-		"user-agent-set":       (*session).setAgent,
-		"truncate":             (*session).truncate,
-		"truncate-namespace":   (*session).truncate,
-		truncateHere:           forServers((*session).truncateHere),
-		"status":               fixed("ok"),
-		"edition":              fixed("arion"),
-		"version":              fixed("arion build " + build),
-		"release":              fixed("edition=arion;version=" + build),
-		"features":             fixed(strings.Join(features, ";")),
-		"namespaces":           func(_ *session, v *view, _ *question) string { return strings.Join(v.names(), ";") },
-		"namespace":            namespaceFigures,
-		"statistics":           statistics,
-		"rack-ids":             rackIDs,
-		"rebalance-generation": func(_ *session, v *view, _ *question) string { return fmt.Sprint(v.partitionGeneration) },
-		"cluster-stable":       clusterKey,
-		"services":             services,
-		"get-config":           configuration,
-		"xdr-set-filter":       paid,
-		"feature-key":          paid,
-		"racks":                paid,
-		"roster":               paid,
-		"sindex":               (*session).indexStat,
-		"sindex-list":          (*session).listIndexes,
-		"sindex-exists":        (*session).indexExists,
-		"sindex-stat":          (*session).indexStat,
-		"sindex-delete":        (*session).deleteIndex,
-		"sindex-create":        (*session).createIndex,
-		"udf-list":             (*session).listModules,
-		"udf-get":              (*session).getModule,
-		"udf-remove":           (*session).removeModule,
-		"udf-put":              (*session).putModule,
-		"sets":                 (*session).listSets,
-		moduleHash:             (*session).moduleHash,
-		refreshCatalog:         forServers(func(s *session, _ *view, _ *question) string { s.front.o.Refresh(); return "ok" }),
-		askLed:                 forServers((*session).tellLed),
-		offerPlan:              forServers((*session).takePlan),
-		askShare:               forServers((*session).tellShare),
-		appointDeputy:          forServers((*session).becomeDeputy),
-		"query-abort-all":      (*session).abortAllJobs,
-		"query-show":           (*session).showJob,
-		"query-abort":          (*session).abortJob,
+		"node":                    node,
+		"name":                    node,
+		"build":                   fixed(build),
+		"build_os":                fixed(runtime.GOOS),
+		"build_arch":              fixed(runtime.GOARCH),
+		"build_sha":               fixed(version.Commit()),
+		"build_time":              unsupported("the time of the build is not recorded"),
+		"build_ee_sha":            paid,
+		"help":                    help,
+		"connection":              fixed("admin=false"),
+		"cluster-name":            func(s *session, _ *view, _ *question) string { return s.front.o.Cluster },
+		"partition-generation":    func(_ *session, v *view, _ *question) string { return fmt.Sprint(v.partitionGeneration) },
+		"peers-generation":        func(_ *session, v *view, _ *question) string { return fmt.Sprint(v.peersGeneration) },
+		"replicas":                replicas,
+		"replicas-all":            replicas,
+		"replicas-master":         replicas,
+		"partitions":              fixed(fmt.Sprint(aerospike.Partitions)),
+		"partition-info":          (*session).partitionInfo,
+		"peers-clear-std":         (*session).listPeers,
+		"peers-clear-alt":         (*session).listPeers,
+		"peers-tls-std":           (*session).listPeers,
+		"peers-tls-alt":           (*session).listPeers,
+		"alumni-clear-std":        (*session).listPeers,
+		"alumni-clear-alt":        (*session).listPeers,
+		"alumni-tls-std":          (*session).listPeers,
+		"alumni-tls-alt":          (*session).listPeers,
+		"service-tls-std":         address,
+		"service-tls-alt":         address,
+		"service-clear-std":       address,
+		"service-clear-alt":       address,
+		"service":                 address,
+		"endpoints":               (*session).endpoints,
+		"user-agent-set":          (*session).setAgent,
+		"user-agents":             (*session).listAgents,
+		"truncate-undo":           unsupported(noUndo),
+		"truncate-namespace-undo": unsupported(noUndo),
+		"truncate":                (*session).truncate,
+		"truncate-namespace":      (*session).truncate,
+		truncateHere:              forServers((*session).truncateHere),
+		"status":                  fixed("ok"),
+		"edition":                 fixed("arion"),
+		"version":                 fixed("arion build " + build),
+		"release":                 fixed("edition=arion;version=" + build),
+		"features":                fixed(strings.Join(features, ";")),
+		"namespaces":              func(_ *session, v *view, _ *question) string { return strings.Join(v.names(), ";") },
+		"namespace":               (*session).namespaceFigures,
+		"statistics":              (*session).statistics,
+		"objects":                 (*session).objects,
+		"histogram":               (*session).histogram,
+		"latencies":               (*session).latencies,
+		"get-stats":               statsOfContext,
+		"health-outliers":         fixed(""), // as the original without enable-health-check
+		"best-practices":          unsupported("they are not checked here, use arion doctor"),
+		"logs":                    fixed("0:stderr"),
+		"log":                     (*session).logLevel,
+		"rack-ids":                rackIDs,
+		"rebalance-generation":    func(_ *session, v *view, _ *question) string { return fmt.Sprint(v.partitionGeneration) },
+		"cluster-stable":          (*session).clusterStable,
+		askReplicas:               forServers((*session).tellReplicas),
+		"services":                services,
+		"services-alternate":      services,
+		"services-alumni":         services,
+		"get-config":              (*session).getConfig,
+		"config-get":              (*session).getConfig,
+		"set-config":              (*session).setConfig,
+		"config-set":              (*session).setConfig,
+		"udf-clear-cache":         fixed("ok"), // there is none
+		"xdr-get-filter":          paid,
+		"xdr-set-filter":          paid,
+		"feature-key":             paid,
+		"racks":                   paid,
+		"roster":                  paid,
+		"sindex":                  (*session).indexStat,
+		"sindex-list":             (*session).listIndexes,
+		"sindex-exists":           (*session).indexExists,
+		"sindex-stat":             (*session).indexStat,
+		"sindex-delete":           (*session).deleteIndex,
+		"sindex-create":           (*session).createIndex,
+		"udf-list":                (*session).listModules,
+		"udf-get":                 (*session).getModule,
+		"udf-remove":              (*session).removeModule,
+		"udf-put":                 (*session).putModule,
+		"sets":                    (*session).listSets,
+		moduleHash:                (*session).moduleHash,
+		refreshCatalog:            forServers(func(s *session, _ *view, _ *question) string { s.front.o.Refresh(); return "ok" }),
+		askLed:                    forServers((*session).tellLed),
+		offerPlan:                 forServers((*session).takePlan),
+		askShare:                  forServers((*session).tellShare),
+		appointDeputy:             forServers((*session).becomeDeputy),
+		"query-abort-all":         (*session).abortAllJobs,
+		"query-show":              (*session).showJob,
+		"query-abort":             (*session).abortJob,
 	}
 }
 
@@ -185,13 +224,27 @@ var features = []string{
 	"udf", "sindex-exists", "cluster-stable",
 }
 
-// setAgent takes note that the client has introduced itself, which it may once.
-func (s *session) setAgent(_ *view, _ *question) string {
-	if s.agent {
-		return infoError(aerospike.Parameter, "already set")
+const noUndo = "a truncation cannot be undone, restore a backup"
+
+// unsupported answers a command for which Arion has nothing true to tell.
+func unsupported(why string) answer { return fixed(infoError(aerospike.Unsupported, why)) }
+
+// help lists the commands for clients.
+func help(*session, *view, *question) string {
+	return strings.Join(slices.DeleteFunc(Questions(), func(name string) bool { return strings.HasPrefix(name, "arion-") }), ";")
+}
+
+// listPeers answers peers-… and alumni-…, which also lists former peers.
+func (s *session) listPeers(v *view, q *question) string {
+	peers := v.peers
+	if strings.HasPrefix(q.name, "alumni") {
+		peers = v.alumni
 	}
-	s.agent = true
-	return "ok"
+	if !strings.Contains(q.name, "-tls-") || s.front.o.TLS == nil {
+		return v.peersText(peers, nil)
+	}
+	until := time.Now().Add(watchTimeout / 2)
+	return v.peersText(peers, func(address string) string { return s.front.watches.tlsName(address, until) })
 }
 
 func (v *view) names() []string {
@@ -202,36 +255,13 @@ func (v *view) names() []string {
 	return names
 }
 
-// namespaceFigures describes a namespace. Only the cluster size, the replica count and the default
-// TTL vary; the other values are constants.
-func namespaceFigures(_ *session, v *view, q *question) string {
-	for i := range v.tables {
-		if t := &v.tables[i]; t.Name == q.namespace() {
-			// Tools divide the sum of the nodes' counts by the effective factor, and nodes count only what they lead.
-			return fmt.Sprintf("ns_cluster_size=%d;effective_replication_factor=1;replication-factor=%d;default-ttl=%d;"+
-				"strong-consistency=true;nsup-period=1;stop_writes=false", len(v.peers)+1, t.Copies, t.DefaultTTL)
-		}
+func services(_ *session, v *view, q *question) string {
+	peers := v.peers
+	if q.name == "services-alumni" {
+		peers = v.alumni
 	}
-	return "type=unknown"
-}
-
-func statistics(s *session, v *view, _ *question) string {
-	return fmt.Sprintf("cluster_size=%d;cluster_key=%s;cluster_integrity=true", len(v.peers)+1, clusterKey(s, v, nil))
-}
-
-// clusterKey returns the XOR of the ids of all visible nodes, which is equal on nodes that agree
-// about the membership.
-func clusterKey(s *session, v *view, _ *question) string {
-	key := s.front.o.NodeID
-	for _, p := range v.peers {
-		key ^= p.NodeID
-	}
-	return nodeName(key)
-}
-
-func services(_ *session, v *view, _ *question) string {
-	addresses := make([]string, len(v.peers))
-	for i, p := range v.peers {
+	addresses := make([]string, len(peers))
+	for i, p := range peers {
 		addresses[i] = p.Address
 	}
 	return strings.Join(addresses, ";")
@@ -244,11 +274,4 @@ func rackIDs(_ *session, v *view, _ *question) string {
 		texts[i] += ":0"
 	}
 	return strings.Join(texts, ";")
-}
-
-func configuration(s *session, v *view, q *question) string {
-	if q.keys["context"] == "namespace" {
-		return namespaceFigures(s, v, &question{args: []string{cmp.Or(q.namespace(), q.keys["id"])}})
-	}
-	return fmt.Sprintf("cluster-name=%s;node-id=%s;batch-max-requests=%d", s.front.o.Cluster, s.front.views.node, maxRows)
 }

@@ -19,9 +19,9 @@ func TestWhoSeesANamespace(t *testing.T) {
 	bob, eve, stranger := s.dial("bob"), s.dial("eve"), s.dial("")
 	for command, shown := range map[string]string{
 		"namespaces": "t", "replicas": "t:0,3,////", "rack-ids": "t:0", "namespace/t": "default-ttl=77;",
-		"get-config:context=namespace;id=t": ";replication-factor=3", "sets/t": "set=s:", "sets/t/s": "objects=2:",
+		"get-config:context=namespace;id=t": "replication-factor=3", "sets/t": "set=s:", "sets/t/s": "objects=2:",
 	} {
-		require.Contains(t, bob.ask(command), shown)
+		require.Contains(t, bob.counted(command), shown)
 		require.NotContains(t, eve.ask(command), shown)
 		require.Regexp(t, "^ERROR:80:", stranger.ask(command))
 	}
@@ -37,7 +37,7 @@ func TestGenerationsMoveWithWhatTheyCover(t *testing.T) {
 		change()
 		return []bool{partitions != c.ask("partition-generation"), peers != c.ask("peers-generation")}
 	}
-	require.Equal(t, c.ask("cluster-stable"), follower.dial("eve").ask("cluster-stable"))
+	require.Equal(t, c.ask("cluster-stable:ignore-migrations=true"), follower.dial("eve").ask("cluster-stable:ignore-migrations=true"))
 	require.Contains(t, c.ask("peers-clear-std"), fmt.Sprintf(",3000,[[%X,,[%s]]]", follower.self.NodeID, follower.self.Address))
 	require.Equal(t, []bool{false, true}, moves(func() { leader.setPeers() }))
 	require.Equal(t, []bool{false, false}, moves(func() { leader.dial("root").fill(1) }))
@@ -73,7 +73,7 @@ func TestEachQuestionGetsOneLine(t *testing.T) {
 			c.ask(name + rest)
 		}
 	}
-	require.Equal(t, "status\tok\nservice;\t10.0.0.1\n", string(c.exchange(framed(aerospike.TypeInfo, []byte("status\n\nservice;")))))
+	require.Equal(t, "status\tok\nservice;\t10.0.0.1:3000\n", string(c.exchange(framed(aerospike.TypeInfo, []byte("status\n\nservice;")))))
 	require.Contains(t, string(c.exchange(framed(aerospike.TypeInfo, nil))), "build\t"+build)
 }
 
@@ -98,7 +98,7 @@ func TestFormsOfACommand(t *testing.T) {
 func TestWhatClientsAskToTendACluster(t *testing.T) {
 	s, c := alone(t)
 	for _, kind := range []string{"clear-std", "clear-alt", "tls-std", "tls-alt"} {
-		require.Equal(t, "10.0.0.1", c.ask("service-"+kind))
+		require.Equal(t, "10.0.0.1:3000", c.ask("service-"+kind))
 		require.Regexp(t, `^-?\d+,3000,\[\]$`, c.ask("peers-"+kind))
 	}
 	require.Regexp(t, `^\d+$`, c.ask("partition-generation"), "-1 makes clients refuse the node")

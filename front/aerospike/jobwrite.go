@@ -138,12 +138,12 @@ func (j *job) take(targets []target, search *bins.Search) error {
 func rounds(targets []target) (all [][]target) {
 	var taken [kv.JobLanes]int
 	for _, t := range targets {
-		round := &taken[kv.JobLane(t.stored[:])]
-		if *round == len(all) {
+		lane := kv.JobLane(t.stored[:])
+		round := taken[lane]
+		if round == len(all) {
 			all = append(all, nil)
 		}
-		all[*round] = append(all[*round], t)
-		*round++
+		all[round], taken[lane] = append(all[round], t), round+1
 	}
 	return all
 }

@@ -28,7 +28,7 @@ const (
 
 var (
 	moduleName   = regexp.MustCompile(`^[\w$-][\w$./-]{0,120}\.lua$`)
-	compilerLine = regexp.MustCompile(`:(\d+): `)
+	compilerLine = regexp.MustCompile(`(?s)^.*?:(\d+): (.*)$`)
 )
 
 func encoded(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
@@ -86,11 +86,11 @@ func (s *session) putModule(_ *view, q *question) string {
 	err = udf.Check(file, source)
 	s.front.functions.interpreters.release()
 	if err != nil {
-		line := "0"
+		line, text := "0", err.Error()
 		if m := compilerLine.FindStringSubmatch(err.Error()); m != nil {
-			line = m[1]
+			line, text = m[1], m[2]
 		}
-		return fmt.Sprintf("error=compile_error;file=%s;line=%s;message=%s", file, line, encoded(err.Error()))
+		return fmt.Sprintf("error=compile_error;file=%s;line=%s;message=%s", file, line, encoded(text))
 	}
 	return s.storeModule(file, source)
 }
@@ -127,7 +127,7 @@ func (s *session) storeModule(file, source string) string {
 	if err := s.front.o.PutModule(file, source); err != nil {
 		return infoError(aerospike.ServerError, err)
 	}
-	s.awaitEverywhere(moduleHash+":filename="+file, hashOf(source))
+	s.awaitEverywhere(moduleHash+":filename="+file, func(hash string) bool { return hash == hashOf(source) })
 	return "ok"
 }
 
@@ -139,14 +139,15 @@ const (
 )
 
 // awaitEverywhere prompts all nodes to refresh the catalog, then polls until every reachable node
-// answers command with want. It is best effort and gives up silently after spreadTimeout.
-func (s *session) awaitEverywhere(command, want string) {
+// gives command a wanted answer. It is best effort and gives up silently after spreadTimeout.
+func (s *session) awaitEverywhere(command string, wanted func(answer string) bool) {
 	until := time.Now().Add(spreadTimeout)
 	s.front.o.Refresh()
 	s.askPeers(refreshCatalog, until)
-	for v := s.view(); time.Now().Before(until); time.Sleep(lookAgain) {
+	for ; time.Now().Before(until); time.Sleep(lookAgain) {
+		v := s.view()
 		answers, _ := s.askPeers(command, until)
-		if !slices.ContainsFunc(append(answers, s.tell(&v, command)), func(a string) bool { return a != want }) {
+		if !slices.ContainsFunc(append(answers, s.tell(&v, command)), func(a string) bool { return !wanted(a) }) {
 			return
 		}
 	}

@@ -62,6 +62,7 @@ type query struct {
 	filter    *bins.Filter
 	ops       []bins.Op // what is wanted of a record; none = all bins
 	noBins    bool
+	updated   bool   // each record goes with the time of its last write
 	left      uint64 // records that are still wanted
 	perSec    uint32 // 0 = as many as there are
 
@@ -126,6 +127,7 @@ func (q *query) read(m *aerospike.Message) uint8 {
 		}
 	}
 	q.perSec, q.noBins = f.Uint32(aerospike.FieldRecordsPerSec), m.Info1&aerospike.Info1NoBins != 0
+	q.updated = f.Get(aerospike.FieldUpdated) != nil
 	for rest := m.Ops; len(rest) > 0; {
 		op, tail, ok := kv.CutOp(rest)
 		if !ok || kinds[op.Code]&isRead == 0 {
@@ -358,17 +360,20 @@ func (q *query) AppendRecord(dst, digest []byte, rec *kv.Record) []byte {
 	optional(aerospike.FieldSet, q.row.Set)
 	optional(aerospike.FieldUserKey, q.row.UserKey)
 	optional(aerospike.FieldResumeValues, q.resume)
+	if q.updated {
+		optional(aerospike.FieldUpdated, binary.BigEndian.AppendUint64(nil, rec.WriteTimeMS))
+	}
 	switch {
 	case q.noBins:
 	case len(q.ops) > 0:
 		for i := range q.results {
 			r := &q.results[i]
-			dst = aerospike.AppendOp(dst, bins.OpRead, r.Particle, r.Name, r.Value)
+			dst = appendBin(dst, bins.OpRead, r.Particle, r.Name, r.Value)
 		}
 		m.OpCount = uint16(len(q.results))
 	default:
 		whole := bins.Each(q.row.Bins, func(name []byte, particle byte, value []byte) {
-			dst = aerospike.AppendOp(dst, bins.OpRead, particle, name, value)
+			dst = appendBin(dst, bins.OpRead, particle, name, value)
 			m.OpCount++
 		})
 		if !whole {

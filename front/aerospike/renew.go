@@ -11,6 +11,8 @@ import (
 type renewal struct {
 	ttl     uint32 // that its last write gave it; 0 = it is not renewed
 	version uint64
+	// generation is kept, so that the client can still write on the condition of what it has read.
+	generation uint16
 }
 
 // renewalOf decides whether a read resets the record's TTL. It does if at most percent of the
@@ -24,7 +26,7 @@ func renewalOf(r *kv.Record, percent, now uint32) renewal {
 	if left := int64(r.Expire) - int64(now); left >= life || 100*left > life*int64(percent) {
 		return renewal{}
 	}
-	return renewal{uint32(life), r.Version}
+	return renewal{ttl: uint32(life), version: r.Version}
 }
 
 // renew resets the TTL of the records that the reads found close to expiry. Each touch is
@@ -45,6 +47,7 @@ func (s *session) renew(reads []*command) {
 			t.refuse(code)
 		}
 		t.write.IfVersion = &c.renewal.version
+		t.write.Mode, t.write.Generation = t.write.Mode|kv.SetGeneration, c.renewal.generation
 		touches = append(touches, t)
 	}
 	if touches == nil {

@@ -13,7 +13,7 @@ import (
 func TestRenewal(t *testing.T) {
 	r := &kv.Record{WriteTimeMS: (key.EpochUnix + 100) * 1000, Expire: 110, Version: 7}
 	require.Zero(t, renewalOf(r, 80, 101))
-	require.Equal(t, renewal{10, 7}, renewalOf(r, 80, 102))
+	require.Equal(t, renewal{10, 7, 0}, renewalOf(r, 80, 102))
 	require.Zero(t, renewalOf(r, 100, 100), "nothing would be gained")
 	require.Zero(t, renewalOf(r, 0, 109))
 	require.Zero(t, renewalOf(r, kv.TTLNever, 109))
@@ -27,7 +27,7 @@ func TestRenewalYieldsToAWriteInBetween(t *testing.T) {
 	for _, read := range reads {
 		read.copyTo = new(kv.Record)
 		one.runHere(read)
-		read.renewal = renewal{1000, read.copyTo.Version}
+		read.renewal = renewal{1000, read.copyTo.Version, 1}
 	}
 	c.numbers(batch(add("s", 1, 10), remove("s", 2)))
 	one.renew(reads)
@@ -48,9 +48,25 @@ func TestReadInATransactionRenewsNothing(t *testing.T) {
 	plain.copyTo = new(kv.Record)
 	one.runHere(plain)
 	reads := one.parsed(get("s", 0).in(aerospike.Txn{ID: 9}))
-	reads[0].renewal = renewal{1000, plain.copyTo.Version}
+	reads[0].renewal = renewal{1000, plain.copyTo.Version, 1}
 
 	one.renew(reads)
 	require.Zero(t, c.call(get("s", 0)).TTL)
 	c.expect(aerospike.OK, add("s", 0, 1), "nor has it left a lock")
+}
+
+func TestRenewalKeepsTheGeneration(t *testing.T) {
+	s, c := alone(t)
+	c.expect(aerospike.OK, add("s", 1, 1).living(100))
+	c.expect(aerospike.OK, add("s", 1, 1).living(100))
+	worker, _ := s.detached()
+	read := worker.parsed(get("s", 1))[0]
+	read.copyTo = new(kv.Record)
+	worker.runHere(read)
+	read.renewal.ttl, read.renewal.version = 5000, read.copyTo.Version
+	before := c.call(get("s", 1))
+	worker.renew([]*command{read})
+	after := c.call(get("s", 1))
+	require.Greater(t, after.TTL, before.TTL+4000)
+	require.EqualValues(t, 2, after.Generation)
 }

@@ -103,7 +103,16 @@ func (c *command) appendResults(results []bins.Result) (n int) {
 }
 
 func (c *command) appendResult(r *bins.Result) {
-	c.answer = aerospike.AppendOp(c.answer, c.ops[r.Op].Code, r.Particle, r.Name, r.Value)
+	c.answer = appendBin(c.answer, c.ops[r.Op].Code, r.Particle, r.Name, r.Value)
+}
+
+// appendBin is aerospike.AppendOp for a value that may come from a stored record.
+func appendBin[T string | []byte](dst []byte, code, particle byte, name T, value []byte) []byte {
+	dst = aerospike.AppendOp(dst, code, particle, name, value)
+	if particle == bins.ParticleHLL {
+		bins.ClearForeignCount(dst[len(dst)-len(value):])
+	}
+	return dst
 }
 
 // readsAll says that the command is a plain get.
@@ -116,7 +125,7 @@ func (c *command) appendAllBins(stored []byte) {
 	r, err := row.Decode(stored)
 	n := uint16(0)
 	if err != nil || !bins.Each(r.Bins, func(name []byte, particle byte, value []byte) {
-		c.answer = aerospike.AppendOp(c.answer, bins.OpRead, particle, name, value)
+		c.answer = appendBin(c.answer, bins.OpRead, particle, name, value)
 		n++
 	}) {
 		c.refuse(aerospike.ServerError)

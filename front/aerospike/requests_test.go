@@ -68,7 +68,7 @@ func TestMap(t *testing.T) {
 	require.EqualValues(t, 0x80>>2|0x80>>3, b[0])
 
 	v = view{peersGeneration: 3, peers: []Peer{{NodeID: -1, Address: "10.0.0.1:34801"}, {NodeID: 10, Address: "10.0.0.2:3000"}}}
-	require.Equal(t, "2,3000,[[FFFFFFFFFFFFFFFF,,[10.0.0.1:34801]],[A,,[10.0.0.2]]]", v.peersText())
+	require.Equal(t, "2,3000,[[FFFFFFFFFFFFFFFF,,[10.0.0.1:34801]],[A,,[10.0.0.2]]]", v.peersText(v.peers, nil))
 }
 
 func TestDigests(t *testing.T) {

@@ -90,7 +90,7 @@ func (s *session) withinQuota(step func() error) error {
 // auditedQuestions are the info commands that administer.
 var auditedQuestions = map[string]bool{
 	"truncate": true, "truncate-namespace": true, "sindex-create": true, "sindex-delete": true, "udf-put": true, "udf-remove": true, "query-abort": true,
-	"query-abort-all": true,
+	"query-abort-all": true, "set-config": true, "config-set": true,
 }
 
 // auditQuestion records an info command with its answer.

@@ -114,7 +114,9 @@ func TestInfoCommandsThatAdministerAreAudited(t *testing.T) {
 		calls = append(calls, e.Call)
 		require.NoError(t, e.Err)
 	}
-	require.Equal(t, []string{"query-abort", "query-abort-all", "sindex-create", "sindex-delete", "truncate", "truncate-namespace", "udf-put", "udf-remove"}, calls)
+	require.Equal(t, []string{
+		"config-set", "query-abort", "query-abort-all", "set-config", "sindex-create", "sindex-delete", "truncate", "truncate-namespace", "udf-put", "udf-remove",
+	}, calls)
 	for answer, refused := range map[string]bool{"ERROR:81:no": true, "ERROR:8:full": false, "error=compile_error": false} {
 		*events = nil
 		s.auditQuestion(new(parseQuestion("truncate:ns=t")), answer)

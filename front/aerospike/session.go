@@ -50,7 +50,7 @@ type session struct {
 	in     *bufio.Reader
 	large  admission.Intake // requests that do not fit into in
 	out    []byte
-	agent  bool      // the client has said what it is
+	agent  string    // what the client has said that it is
 	until  time.Time // write deadline
 
 	forwarded bool // the request is not to be passed on. Anybody may say so: it must never give a right
@@ -58,6 +58,9 @@ type session struct {
 	compress  bool // the request wants its answers compressed
 	// sink takes the answers of a session without a connection, see walk.
 	sink func(frames []byte) error
+
+	infoBegan time.Time // of the present request of info commands, which share one deadline
+	counted   counted   // where the last command was counted
 
 	one     [1]*command    // backs the command list of a single-record request, to save an allocation
 	running sync.WaitGroup // commands under way
@@ -91,6 +94,8 @@ func (s *session) Run() {
 	defer s.settle()
 	defer s.survive()
 	defer s.front.o.Guard.Vacate(&s.slot)
+	s.front.clients.open.Add(1)
+	defer s.front.clients.leave(s)
 	for !s.stopping.Load() {
 		if err := s.serve(); err != nil {
 			if errors.Is(err, aerospike.ErrFrame) || errors.Is(err, aerospike.ErrMessage) || errors.Is(err, admission.ErrMemory) {

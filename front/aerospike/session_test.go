@@ -143,7 +143,7 @@ func piped(t *testing.T, who *auth.Caller) (s *session, c *client, ended func() 
 	var running sync.WaitGroup
 	running.Go(s.Run)
 	t.Cleanup(func() { theirs.Close() })
-	return s, &client{t, theirs}, func() time.Duration {
+	return s, &client{t: t, Conn: theirs}, func() time.Duration {
 		began := time.Now()
 		running.Wait()
 		require.Zero(t, s.front.budget.Used())

@@ -6,61 +6,76 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
 )
 
-// countTimeout bounds a sets command. No counters are maintained, so each one scans the records,
-// and monitoring tools send it repeatedly.
-const countTimeout = 2 * time.Second
-
-var errTooManyToCount = errors.New("the records cannot be counted in time, use a scan")
-
-// listSets answers sets, sets/NAMESPACE and sets/NAMESPACE/SET for the records that this node leads.
+// listSets answers sets, sets/NAMESPACE and sets/NAMESPACE/SET for the replicas on this node.
 func (s *session) listSets(v *view, q *question) string {
 	var b strings.Builder
-	until := time.Now().Add(countTimeout)
-	for _, t := range v.tables {
-		if wanted := q.namespace(); wanted != "" && wanted != t.Name {
+	var failure error
+	for i := range v.tables {
+		t := &v.tables[i]
+		if wanted := q.namespace(); wanted != "" && wanted != t.Name || s.front.o.Guard.May(s.who, auth.Read, t.Name) != nil {
 			continue
 		}
-		if s.front.o.Guard.May(s.who, auth.Read, t.Name) != nil { // they are counted by a scan
-			continue
-		}
-		counts, err := s.countSets(&t, until)
+		sets, err := s.countSets(t)
 		switch {
 		case err != nil:
-			return infoError(aerospike.ServerError, err)
+			failure = err // the others are still begun
 		case len(q.args) > 1:
-			return fmt.Sprintf("objects=%d:tombstones=0;", counts[q.args[1]])
+			return s.describeSet(t, q.args[1], sets[q.args[1]])
 		}
-		for _, set := range slices.Sorted(maps.Keys(counts)) {
+		for _, set := range slices.Sorted(maps.Keys(sets)) {
 			if set != "" && !strings.ContainsAny(set, ":;\t\n") {
-				fmt.Fprintf(&b, "ns=%s:set=%s:objects=%d:tombstones=0;", t.Name, set, counts[set])
+				fmt.Fprintf(&b, "ns=%s:set=%s:%s", t.Name, set, s.describeSet(t, set, sets[set]))
 			}
 		}
+	}
+	if failure != nil {
+		return infoError(aerospike.ServerError, failure)
 	}
 	return b.String()
 }
 
-// countSets counts the records per set by scanning the locally led partitions of t. After an error
-// the counts are incomplete.
-func (s *session) countSets(t *mapped, until time.Time) (map[string]int, error) {
-	if !s.front.functions.scans.acquire(until) {
-		return nil, errTooManyToCount
+func (s *session) describeSet(t *mapped, set string, has amount) string {
+	indexes := 0
+	for _, x := range s.front.o.Gate.Indexes(t.ID) {
+		if x.Set == set {
+			indexes++
+		}
 	}
-	defer s.front.functions.scans.release()
-	counts := map[string]int{}
-	selection := aerospike.Message{Info1: aerospike.Info1Read | aerospike.Info1NoBins, Fields: aerospike.AppendField(nil, aerospike.FieldNamespace, []byte(t.Name))}
-	return counts, s.walk(&selection, partitionsIn(t.Led), func(records []aerospike.Message) error {
-		for i := range records {
-			counts[string(records[i].Fields.Get(aerospike.FieldSet))]++
+	return fmt.Sprintf("objects=%d:tombstones=0:data_used_bytes=%d:sindexes=%d;", has.objects, has.bytes, indexes)
+}
+
+// countSets returns the sets of a namespace, with those that have had records since the node started and
+// those that have an index.
+func (s *session) countSets(t *mapped) (map[string]amount, error) {
+	replicas, err := s.count(t)
+	if err != nil {
+		return nil, err
+	}
+	sets := map[string]amount{}
+	for _, r := range replicas {
+		if r.sets == nil {
+			return nil, errors.New("there are too many sets to list")
 		}
-		if time.Now().After(until) {
-			return errTooManyToCount
+		for set, has := range r.sets {
+			has.add(sets[set])
+			sets[set] = has
 		}
-		return nil
-	})
+	}
+	seen := s.front.traffic.of(t.ID, s.front)
+	seen.noteSets(slices.Collect(maps.Keys(sets))...)
+	empty := seen.notedSets()
+	for _, x := range s.front.o.Gate.Indexes(t.ID) {
+		empty = append(empty, x.Set)
+	}
+	for _, set := range empty {
+		if _, listed := sets[set]; !listed {
+			sets[set] = amount{}
+		}
+	}
+	return sets, nil
 }

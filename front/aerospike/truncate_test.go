@@ -26,7 +26,7 @@ func TestTruncateThroughAFollower(t *testing.T) {
 	for _, lut := range []any{"soon", -1, time.Now().Add(time.Hour).UnixNano()} {
 		require.Regexp(t, "^ERROR:4:", c.ask(fmt.Sprint("truncate:namespace=t;set=s;lut=", lut)))
 	}
-	require.Equal(t, "ns=t:set=other:objects=1:tombstones=0;ns=t:set=s:objects=10:tombstones=0;", leader.dial("bob").ask("sets"))
+	require.Regexp(t, "^ns=t:set=other:objects=1:[^;]*;ns=t:set=s:objects=10:[^;]*;$", leader.dial("bob").counted("sets"))
 
 	require.Equal(t, "ok", follower.dial("ada").ask("truncate:namespace=t;set=s"))
 	c.expect(aerospike.OK, add("s", 3, 1))
@@ -132,7 +132,7 @@ func TestTruncatedRecordsAreGoneForAllReaders(t *testing.T) {
 	require.Equal(t, "ok", s.dial("fay").ask("truncate:namespace=t;set=s"), "without the right to write")
 	require.Equal(t, []uint8{2, 2, 2, 0}, results(c.stream(batch(get("s", 1), get("s", 2).in(aerospike.Txn{ID: 1}), remove("s", 3)))))
 	require.Empty(t, c.numbers(between(0, 9)))
-	require.Empty(t, c.ask("sets"))
+	require.Contains(t, c.counted("sets"), "set=s:objects=0:")
 	require.Equal(t, 1, number(c.call(about("s", 4).calling("count"))))
 	require.EqualValues(t, 1, c.call(add("s", 5, 2).flags(0, aerospike.Info2CreateOnly, 0, 0)).Generation)
 	require.ElementsMatch(t, []int{1, 2}, c.numbers(between(0, 9)))

@@ -33,6 +33,7 @@ func slotsOf(partition int) key.Slots {
 type view struct {
 	tables []mapped
 	peers  []Peer
+	alumni []Peer // all that have been peers, up to maxAlumni
 	rules  *auth.Rules
 
 	partitionGeneration, peersGeneration int
@@ -54,6 +55,9 @@ type views struct {
 	now view
 }
 
+// maxAlumni bounds the former peers that a node remembers.
+const maxAlumni = 256
+
 // nodeName is what clients call a node.
 func nodeName(id int64) string { return fmt.Sprintf("%X", uint64(id)) }
 
@@ -71,6 +75,10 @@ func (f *Front) view() view {
 	if peers := f.watches.up(f.o.Peers()); !slices.Equal(peers, v.now.peers) {
 		v.now.peers = peers
 		v.now.peersGeneration++
+		gone := slices.DeleteFunc(slices.Clone(v.now.alumni), func(old Peer) bool {
+			return slices.ContainsFunc(peers, func(p Peer) bool { return p.NodeID == old.NodeID })
+		})
+		v.now.alumni = slices.Concat(peers, gone[:min(len(gone), maxAlumni)])
 	}
 	return v.now
 }
@@ -113,12 +121,28 @@ func replicas(_ *session, v *view, q *question) string {
 		if columns > 0 {
 			t.copies = t.copies[:min(len(t.copies), columns-1)]
 		}
-		texts[i] = fmt.Sprintf("%s:0,%d,%s", t.Name, 1+len(t.copies), base64.StdEncoding.EncodeToString(bitmap(t.Led)))
+		switch q.name {
+		case "replicas-master":
+			texts[i], t.copies = t.Name+":", nil
+		case "replicas-all":
+			texts[i] = fmt.Sprintf("%s:%d,", t.Name, 1+len(t.copies))
+		default: // with the regime
+			texts[i] = fmt.Sprintf("%s:0,%d,", t.Name, 1+len(t.copies))
+		}
+		texts[i] += base64.StdEncoding.EncodeToString(bitmap(t.Led))
 		for _, slots := range t.copies {
 			texts[i] += "," + base64.StdEncoding.EncodeToString(bitmap(slots))
 		}
 	}
 	return strings.Join(texts, ";")
+}
+
+// table returns the namespace of that name, or nil if the view has none.
+func (v *view) table(name string) *mapped {
+	if i := slices.IndexFunc(v.tables, func(t mapped) bool { return t.Name == name }); i >= 0 {
+		return &v.tables[i]
+	}
+	return nil
 }
 
 // bitmap sets the bit of each partition whose first slot lies in one of the ranges. Partition 0 is
@@ -137,15 +161,24 @@ func bitmap(led []key.Slots) []byte {
 // peers-generation, so that clients see a change on every poll. They drop dead nodes only in a
 // round with such a change. Otherwise a node that died during one round would stall the next for
 // the client's whole timeout, with its partition map out of date.
-func (v *view) peersText() string {
-	texts := make([]string, len(v.peers))
-	for i, p := range v.peers {
-		texts[i] = fmt.Sprintf("[%s,,[%s]]", nodeName(p.NodeID), withoutPort(p.Address))
+//
+// tlsName, unless nil, gives the name against which clients check the certificate of a peer. One whose
+// name is not known is left out, because a client could not connect to it.
+func (v *view) peersText(peers []Peer, tlsName func(address string) string) string {
+	var texts []string
+	for _, p := range peers {
+		name := ""
+		if tlsName != nil {
+			if name = tlsName(p.Address); name == "" {
+				continue
+			}
+		}
+		texts = append(texts, fmt.Sprintf("[%s,%s,[%s]]", nodeName(p.NodeID), name, withoutPort(p.Address)))
 	}
 	return fmt.Sprintf("%d,%s,[%s]", v.peersGeneration-1, defaultPort, strings.Join(texts, ","))
 }
 
-// defaultPort is left out of addresses.
+// defaultPort is left out of the addresses in a list of peers.
 const defaultPort = "3000"
 
 func withoutPort(address string) string {

@@ -67,7 +67,7 @@ func TestFollowerClaimsCopiesOnly(t *testing.T) {
 	c, none, all := s.dial("bob"), encoded(strings.Repeat("\x00", 512)), encoded(strings.Repeat("\xff", 512))
 	require.Empty(t, s.dial("eve").ask("replicas"), "which must not take it from the view of others")
 	require.Equal(t, "t:0,3,"+none+","+all+","+none, c.ask("replicas"))
-	require.Equal(t, "objects=0:tombstones=0;", c.ask("sets/t/s"), "tools add up the counts of all nodes")
+	require.Contains(t, c.counted("namespace/t"), ";master_objects=0;prole_objects=0;")
 }
 
 func TestClientMayLimitTheColumnsOfTheMap(t *testing.T) {

@@ -2,7 +2,11 @@ package aerospike
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -35,6 +39,7 @@ type watches struct {
 type watch struct {
 	asked time.Time // last
 	dead  bool
+	name  string        // see tlsNameOf; that of the last connection
 	link  *link         // nil between two tries
 	tried chan struct{} // closed after the next try
 }
@@ -79,6 +84,37 @@ func (w *watches) tried(address string) <-chan struct{} {
 	return always
 }
 
+// tlsName returns the name in the certificate of a server that is watched, or "" if it has not been
+// reached by the deadline.
+func (w *watches) tlsName(address string, until time.Time) string {
+	select {
+	case <-w.tried(address):
+	case <-time.After(time.Until(until)):
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if one := w.known[address]; one != nil {
+		return one.name
+	}
+	return ""
+}
+
+// tlsNameOf chooses the name against which clients are to check a certificate. Those built on the C
+// library accept its common name and its DNS names, and the Go client its DNS names and addresses. A DNS
+// name is therefore preferred.
+func tlsNameOf(cert *x509.Certificate, address string) string {
+	host, _, _ := net.SplitHostPort(address)
+	for _, name := range append([]string{host, cert.Subject.CommonName}, cert.DNSNames...) {
+		if net.ParseIP(name) == nil && !strings.Contains(name, "*") && cert.VerifyHostname(name) == nil {
+			return name
+		}
+	}
+	if name := cert.Subject.CommonName; name != "" && !strings.ContainsAny(name, ",[]\t\n") { // which would break the list
+		return name
+	}
+	return host
+}
+
 // run watches a server until the front closes or nobody asks any more.
 func (w *watches) run(address string, one *watch) {
 	for {
@@ -107,6 +143,11 @@ func (w *watches) note(address string, one *watch, l *link) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	one.dead, one.link = l == nil, l
+	if l != nil {
+		if conn, ok := l.nc.(*tls.Conn); ok {
+			one.name = tlsNameOf(conn.ConnectionState().PeerCertificates[0], address)
+		}
+	}
 	if one.tried != always {
 		close(one.tried)
 		one.tried = always

@@ -104,6 +104,9 @@ const (
 	FieldGeneration FieldType = 200
 	// FieldJob is Arion's own, between servers: the kv.JobStep of a write of a background job.
 	FieldJob FieldType = 201
+	// FieldUpdated is Arion's own. In a query, with any content, it asks for the time at which each record
+	// was last written; in the answers it holds that, in Unix milliseconds, u64.
+	FieldUpdated FieldType = 202
 )
 
 // FunctionInBackground is the FieldFunctionMode of a job; an aggregation has another.

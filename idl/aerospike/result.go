@@ -7,6 +7,7 @@ const (
 	NotFound          uint8 = 2
 	WrongGeneration   uint8 = 3
 	Parameter         uint8 = 4
+	Unstable          uint8 = 7 // the cluster
 	Timeout           uint8 = 9 // clients may repeat the request
 	Forbidden         uint8 = 10
 	Unavailable       uint8 = 11 // of a partition: another node has it

@@ -31,16 +31,19 @@ var frontCalls = map[auth.Need]map[string]string{
 	onTable(auth.Read):                           {"Oxia": "GetNotifications GetSequenceUpdates KeepAlive List RangeScan Read", "Aerospike": "aggregate batch get query scan"},
 	onTable(auth.Write):                          {"Oxia": "CloseSession CreateSession Write WriteStream", "Aerospike": "delete put", "Aerospike info": "truncate truncate-namespace"},
 	onTable(auth.Read | auth.Write):              {"Aerospike": "background function operate"},
-	onTable(auth.Metadata):                       {"Aerospike info": "sindex-create sindex-delete"},
+	onTable(auth.Metadata):                       {"Aerospike info": "config-set set-config sindex-create sindex-delete"},
 	{Scope: auth.OnCluster, Want: auth.Grant}:    {"Aerospike": "admin"},
 	{Scope: auth.OnCluster, Want: auth.Metadata}: {"Aerospike info": "udf-put udf-remove"},
-	{Scope: auth.ForNodes}:                       {"Aerospike info": "arion-deputy arion-job arion-led arion-plan arion-refresh arion-truncate"},
+	{Scope: auth.ForNodes}:                       {"Aerospike info": "arion-deputy arion-job arion-led arion-plan arion-refresh arion-replicas arion-truncate"},
 	{Scope: auth.ForAll}:                         {"Aerospike info": "build status"},
 	{Scope: loggedIn}: {"Aerospike info": `cluster-name edition features namespace namespaces node partition-generation partitions
 		peers-clear-alt peers-clear-std peers-generation peers-tls-alt peers-tls-std query-abort query-abort-all query-show rack-ids racks release replicas
 		roster service service-clear-alt service-clear-std service-tls-alt service-tls-std sindex sindex-exists sindex-list sindex-stat
 		statistics udf-get udf-list user-agent-set version
-		arion-udf-hash cluster-stable feature-key get-config rebalance-generation services sets xdr-set-filter`},
+		arion-udf-hash cluster-stable feature-key get-config rebalance-generation services sets xdr-set-filter
+		alumni-clear-alt alumni-clear-std alumni-tls-alt alumni-tls-std best-practices build_arch build_ee_sha build_os build_sha build_time
+		config-get connection endpoints get-stats health-outliers help histogram latencies log logs name objects partition-info replicas-all
+		replicas-master services-alternate services-alumni truncate-namespace-undo truncate-undo udf-clear-cache user-agents xdr-get-filter`},
 }
 
 // expect holds what happened to a user, who has the built-in role of his name, against frontCalls.

@@ -23,7 +23,7 @@ trace, debug, info, warn, unpack = print, print, print, print, table.unpack
 -- prepare makes host.invoke, which calls the function with a record or stream and the arguments.
 function host.prepare(input)
   local module, name, packed, now_ms = string.unpack(">s4s4s4i8", input)
-  os = { time = function(date) return date and error("os.time only tells the present", 2) or now_ms // 1000 end }
+  host.now = now_ms // 1000
   function aerospike.get_current_time() return now_ms end
   math.randomseed(string.unpack(">i8", input, #input - 7))
   -- A global counts only if the module has set it, or a client could call tostring and the like.

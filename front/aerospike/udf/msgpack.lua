@@ -3,7 +3,7 @@
 local host = ...
 local wrap, unwrap, metatable, List, Map, map = host.wrap, host.unwrap, host.metatable, host.List, host.Map, map
 local byte, char, sub, pack, unpack = string.byte, string.char, string.sub, string.pack, string.unpack
-local STRING <const>, GEOJSON <const>, EXTENSION <const>, MAX_DEPTH <const> = 3, 23, 0xc7, 64
+local STRING <const>, GEOJSON <const>, EXTENSION <const>, MARKER <const>, MAX_DEPTH <const> = 3, 23, 0xc7, 0xd4, 64
 
 local decode
 
@@ -47,6 +47,7 @@ function decode(s, i)
   if c < 0xc0 then return decode_text(s, i + 1, c & 0x1f) end
   if c == 0xc0 then return nil, i + 1 end
   if c <= 0xc3 then return c == 0xc3, i + 1 end
+  if c == MARKER then return nil, i + 3 end -- wildcard or infinity, which only arguments can have
   if c >= 0xe0 then return c - 0x100, i + 1 end
   local n, after = unpack(formats[c], s, i + 1)
   if c >= 0xca and c <= 0xd3 then return n, after end
@@ -94,3 +95,8 @@ end
 
 function host.decode(s) return (decode(s, 1)) end
 function host.encode(v) return encode(v, 0) end
+
+local function nbytes(class)
+  return function(v) return metatable(v) == class and #encode(v, 0) or error(class.__name .. " expected, got " .. type(v), 2) end
+end
+list.nbytes, map.nbytes = nbytes(List), nbytes(Map)

@@ -16,6 +16,9 @@ type Record struct {
 	Bins        []Bin
 }
 
+// epochMS is the Unix time from which scripts count the last update of a record: 2010-01-01 UTC.
+const epochMS = 1_262_304_000_000
+
 // Bin is a named value.
 type Bin struct {
 	Name string
@@ -65,17 +68,18 @@ func (c *Call) Apply(r *Record) (out Outcome, err error) {
 // encode writes generation u16, time to live u32, last update i64, size u32; set, digest and key as
 // blocks; the number of bins u32; name and value of each as blocks.
 func (r *Record) encode() []byte {
-	size, key := 0, bins.Pack(bins.ParticleNone, nil)
+	var size bins.Size
 	for i := range r.Bins {
-		size += len(r.Bins[i].Name) + len(r.Bins[i].Data)
+		size.AddBin(len(r.Bins[i].Name), r.Bins[i].Particle, r.Bins[i].Data)
 	}
+	key := bins.Pack(bins.ParticleNone, nil)
 	if len(r.UserKey) > 0 {
 		key = bins.Pack(r.UserKey[0], r.UserKey[1:])
 	}
 	b := binary.BigEndian.AppendUint16(nil, r.Generation)
 	b = binary.BigEndian.AppendUint32(b, r.TTL)
-	b = binary.BigEndian.AppendUint64(b, r.UpdatedMS)
-	b = binary.BigEndian.AppendUint32(b, uint32(size))
+	b = binary.BigEndian.AppendUint64(b, max(r.UpdatedMS, epochMS)-epochMS)
+	b = binary.BigEndian.AppendUint32(b, uint32(size.Total(len(r.Set), len(r.UserKey), r.TTL != 0)))
 	b = appendBlock(appendBlock(appendBlock(b, r.Set), bins.Pack(bins.ParticleBytes, r.Digest)), key)
 	b = binary.BigEndian.AppendUint32(b, uint32(len(r.Bins)))
 	for _, bin := range r.Bins {

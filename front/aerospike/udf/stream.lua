@@ -68,3 +68,7 @@ function host.finish()
   for i, stage in ipairs(stages) do push(i + 1, stage.total) end
   return drain()
 end
+
+-- For reduce.
+function math.sum(a, b) return a + b end
+function math.product(a, b) return a * b end

@@ -30,7 +30,7 @@ var files embed.FS
 // library compiles the embedded Lua runtime once, for all interpreters.
 var library = sync.OnceValue(func() []lua.Chunk {
 	var sources []string
-	for _, name := range []string{"collections", "bytes", "msgpack", "record", "stream", "module"} {
+	for _, name := range []string{"collections", "bytes", "msgpack", "record", "stream", "time", "module"} {
 		source, _ := files.ReadFile(name + Suffix) // embedded
 		sources = append(sources, string(source))
 	}
@@ -122,7 +122,7 @@ func (c *Call) prepare(s *lua.State) error {
 	if len(arguments) == 0 {
 		arguments = []byte{0x90}
 	}
-	if particle, _, ok := bins.Unpack(arguments); !ok || particle != bins.ParticleList {
+	if !bins.IsArgumentList(arguments) {
 		return errArguments
 	}
 	input := appendBlock(appendBlock(appendBlock(nil, c.Module), c.Function), arguments)

@@ -28,7 +28,7 @@ func callOf(body string) *Call {
 
 func sample(t testing.TB) *Record {
 	return &Record{
-		Generation: 3, TTL: 60, UpdatedMS: 5, Set: []byte("s"), Digest: make([]byte, 20), UserKey: []byte("\x03ada"),
+		Generation: 3, TTL: 60, UpdatedMS: 1_262_304_000_005, Set: []byte("s"), Digest: make([]byte, 20), UserKey: []byte("\x03ada"),
 		Bins: []Bin{{"n", value(t, "400")}, {"l", value(t, "[1,2,3]")}, {"m", value(t, `{"a":1,"b":2}`)}},
 	}
 }
@@ -48,6 +48,12 @@ func TestLibrary(t *testing.T) {
 		{`local b = bytes(9) bytes.append_int16(b, -2) bytes.append_int32_le(b, 1) b[8] = 65 return {tostring(b), bytes.get_int16(b, 1), bytes.get_string(b, 8, 1)}`, `["FF FE 01 00 00 00 00 41",-2,"A"]`},
 		{`local b = bytes() bytes.append_int64(b, -5) bytes.append_var_int(b, 300) return {bytes.get_int64(b, 1), bytes.get_var_int(b, 9)}`, `[-5,300,2]`},
 		{`info("x") return {require("lib").answer, os.time(), aerospike:get_current_time()}`, `[42,7,7000]`},
+		{`return {list.nbytes(r.l), map.nbytes(r.m), math.sum(2, 3), math.product(2, 3)}`, `[4,9,5,6]`},
+		{`return {record.size(r), record.device_size(r), record.memory_size(r)}`, `[96,96,0]`},
+		{`return {os.time{year = 2010, month = 1, day = 1, hour = 0}, os.time{year = 1970, month = 1, day = 1}}`, `[1262304000,43200]`},
+		{`local d = {year = 2023, month = 14, day = 30, hour = 0} return {os.time(d), d.year, d.month, d.day, d.wday, d.yday}`, `[1709251200,2024,3,1,6,61]`},
+		{`return {os.date("!%F %T %j %a %b %%", 951782400 + 3661), os.date(), os.date("*t", -1).year, os.difftime(5, 3)}`,
+			`["2000-02-29 01:01:01 060 Tue Feb %","Thu Jan  1 00:00:07 1970",1969,2.0]`},
 	} {
 		out, err := callOf(c[0]).Apply(sample(t))
 		require.NoError(t, err, c[0])
@@ -157,7 +163,7 @@ func TestNothingOutlivesACall(t *testing.T) {
 }
 
 func TestScriptsCannotReachOut(t *testing.T) {
-	for _, name := range strings.Fields("io coroutine package load loadfile dofile host os.date os.clock os.execute os.exit os.getenv getmetatable(r).__index") {
+	for _, name := range strings.Fields("io coroutine package load loadfile dofile host os.clock os.execute os.exit os.getenv getmetatable(r).__index") {
 		assert.Equal(t, `"nil"`, returned(t, &Record{}, "return type("+name+")").String(), name)
 	}
 }
@@ -226,4 +232,13 @@ func TestModulesRunOnlyWhenRequired(t *testing.T) {
 
 	_, err = apply(`require "broken"`)
 	require.ErrorContains(t, err, "broken.lua:1: on load")
+}
+
+func TestMarkersAmongTheArgumentsAreNil(t *testing.T) {
+	call := callOf("")
+	call.Modules, call.Module, call.Function = map[string]string{"m.lua": "function f(r, a, b, c) return {a == nil, #b, c} end"}, "m", "f"
+	call.Arguments = []byte("\x93\xd4\xff\x01\x92\xd4\xff\x00\x01\x07") // infinity, [wildcard, 1], 7
+	out, err := call.Apply(sample(t))
+	require.NoError(t, err)
+	require.Equal(t, value(t, `[true,2,7]`), out.Result)
 }

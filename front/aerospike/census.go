@@ -1,0 +1,264 @@
+package aerospike
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/load"
+)
+
+// Shards keep no counts of records: expiry and truncation remove records without touching them. When a
+// tool asks, the node counts the records of its replicas by reading them, which is called a census here.
+// Monitoring asks again and again, so a large table is counted in the background and at intervals.
+
+const (
+	// censusWait is how long a request waits for counts. Clients wait for a second.
+	censusWait = 700 * time.Millisecond
+	// quickCensus is the duration up to which a census is repeated for each request.
+	quickCensus = 200 * time.Millisecond
+	// censusRest is the ratio of the pause after a longer census to its duration.
+	censusRest = 20
+	// maxCountedSets bounds the sets of a replica that are counted one by one.
+	maxCountedSets = 100_000
+)
+
+var errCounting = errors.New("the records are being counted, ask again later")
+
+// amount is a number of records, and their size as bins.Size has it.
+type amount struct{ objects, bytes uint64 }
+
+func (a *amount) add(b amount) { a.objects, a.bytes = a.objects+b.objects, a.bytes+b.bytes }
+
+// counts is what a census has found in one replica. It is not changed afterwards.
+type counts struct {
+	of       gate.Held // as it was before
+	all      amount
+	expiring uint64
+	sets     map[string]amount // nil if there are more than maxCountedSets
+	ttls     linearHistogram
+	sizes    linearHistogram
+	logSizes logHistogram
+}
+
+// census is the state of the counting of one table. censuses.mu guards it.
+type census struct {
+	replicas []*counts // of the last one that succeeded
+	err      error     // of the last one
+	ended    time.Time
+	took     time.Duration
+	running  chan struct{} // closed when the present one ends; nil if there is none
+}
+
+// censuses counts the tables of a node.
+type censuses struct {
+	closed  atomic.Bool
+	working sync.WaitGroup
+
+	mu      sync.Mutex
+	byTable map[int32]*census
+}
+
+func (c *censuses) close() {
+	c.mu.Lock()
+	c.closed.Store(true)
+	c.mu.Unlock()
+	c.working.Wait()
+}
+
+// countedReplica is a replica with its latest counts.
+type countedReplica struct {
+	*counts
+	leads bool
+}
+
+// count returns the counts of all replicas of a table on this node. If a census does not end by the
+// deadline, those of the one before are used.
+func (f *Front) count(table int32, until time.Time) ([]countedReplica, error) {
+	held := f.o.Gate.Held(setting.ModelBins)
+	c := &f.censuses
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	one := c.ofLocked(table, held)
+	held = slices.DeleteFunc(held, func(r gate.Held) bool { return r.Table != table })
+	// One that is under way may have missed the caller's last write.
+	for begun := false; !begun && time.Now().Before(until) && !c.closed.Load(); {
+		if one.running == nil {
+			if _, complete := one.of(held); complete && one.took > quickCensus && time.Since(one.ended) < censusRest*one.took {
+				break
+			}
+			f.beginCensusLocked(one, held)
+			begun = true
+		}
+		if _, complete := one.of(held); complete && one.took > censusWait {
+			break // waiting would be in vain
+		}
+		c.awaitAndRelock(one.running, until)
+	}
+	switch all, complete := one.of(held); {
+	case one.err != nil:
+		return nil, one.err
+	case complete:
+		return all, nil
+	}
+	return nil, errCounting
+}
+
+// ofLocked returns the census of a table, and forgets those of tables that have left the node.
+func (c *censuses) ofLocked(table int32, held []gate.Held) *census {
+	kept := map[int32]*census{table: new(census)}
+	for _, r := range held {
+		if one := c.byTable[r.Table]; one != nil {
+			kept[r.Table] = one
+		}
+	}
+	c.byTable = kept
+	return kept[table]
+}
+
+func (c *censuses) awaitAndRelock(done <-chan struct{}, until time.Time) {
+	c.mu.Unlock()
+	defer c.mu.Lock()
+	select {
+	case <-done:
+	case <-time.After(time.Until(until)):
+	}
+}
+
+// of matches replicas with their counts. complete is false if one has none, as after a split.
+func (c *census) of(held []gate.Held) (all []countedReplica, complete bool) {
+	for _, r := range held {
+		found := countsOf(c.replicas, r)
+		if found == nil {
+			return nil, false
+		}
+		all = append(all, countedReplica{found, r.Leads})
+	}
+	return all, true
+}
+
+func countsOf(all []*counts, r gate.Held) *counts {
+	if i := slices.IndexFunc(all, func(c *counts) bool { return c.of.Group == r.Group && c.of.Slots == r.Slots }); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+func (f *Front) beginCensusLocked(one *census, held []gate.Held) {
+	c, before := &f.censuses, one.replicas
+	one.running = make(chan struct{})
+	c.working.Go(func() {
+		began := time.Now()
+		all, err := f.takeCensus(held, before)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		close(one.running)
+		*one = census{replicas: all, err: err, ended: time.Now(), took: time.Since(began)}
+	})
+}
+
+// takeCensus counts replicas, except for those that cannot have changed since they were counted before.
+func (f *Front) takeCensus(held []gate.Held, before []*counts) (all []*counts, err error) {
+	worker := &session{front: f, who: auth.Server, remote: f.o.Address}
+	err = errors.New("internal error, see the log of the server")
+	defer worker.survive()
+	for _, r := range held {
+		found := countsOf(before, r)
+		if found == nil || found.of.Applied != r.Applied || found.expiring > 0 {
+			c := &counter{anyCaller: anyCaller{session: worker}}
+			if err := c.run(r); err != nil {
+				return nil, fmt.Errorf("the records cannot be counted: %w", err)
+			}
+			found = &c.counts
+		}
+		all = append(all, found)
+	}
+	return all, nil
+}
+
+// counter reads one replica, whether it leads or follows. It is the gate.Caller of each page.
+type counter struct {
+	anyCaller
+	counts
+	pass    gate.Pass
+	next    []byte // where the next page begins; nil at first
+	status  kv.Status
+	nowSec  int64 // since key.EpochUnix
+	damaged bool
+}
+
+func (c *counter) run(r gate.Held) error {
+	f := c.session.front
+	c.counts = counts{of: r, sets: map[string]amount{}, ttls: newLinearHistogram(ttlBuckets, 1), sizes: newLinearHistogram(sizeBuckets, sizeStep)}
+	c.pass.Bind(f.o.Gate, c)
+	for c.status = kv.Incomplete; c.status == kv.Incomplete; {
+		if f.censuses.closed.Load() {
+			return errStopped
+		}
+		c.nowSec = time.Now().Unix() - key.EpochUnix
+		c.session.running.Add(1)
+		c.pass.Enter(gate.Request{Op: load.Scan, Table: r.Table, Model: setting.ModelBins, Slots: r.Slots, Stale: true, Who: c.session.who}, time.Now())
+		c.session.running.Wait()
+		switch {
+		case c.refusal != nil:
+			return c.refusal
+		case c.damaged:
+			return row.ErrMalformed
+		}
+	}
+	if c.status != kv.OK {
+		return queryError(statusCodes[c.status])
+	}
+	return nil
+}
+
+// Query implements gate.Caller.
+func (c *counter) Query(slots key.Slots) (kv.Query, error) {
+	r := &kv.Range{Where: c.note}
+	if r.Lower, r.Upper = slots.Bounds(); c.next != nil {
+		r.Lower = c.next
+	}
+	return r, nil
+}
+
+// Rows implements gate.Caller.
+func (c *counter) Rows(rows kv.Rows) {
+	c.status, c.next = rows.Status, slices.Clone(rows.Next)
+	rows.Release()
+}
+
+// note counts a record, and leaves it out of the page.
+func (c *counter) note(_ []byte, rec *kv.Record) bool {
+	var size bins.Size
+	r, err := row.Decode(rec.Value)
+	if err != nil || !size.AddBins(r.Bins) {
+		c.damaged = true
+		return false
+	}
+	one := amount{1, uint64(size.Total(len(r.Set), len(r.UserKey), rec.Expire != 0))}
+	c.all.add(one)
+	c.sizes.add(one.bytes, 1)
+	c.logSizes.add(one.bytes)
+	if rec.Expire != 0 {
+		c.expiring++
+		c.ttls.add(uint64(max(int64(rec.Expire)-c.nowSec, 0)), 1)
+	}
+	if len(c.sets) > maxCountedSets {
+		c.sets = nil
+	}
+	if c.sets != nil {
+		one.add(c.sets[string(r.Set)])
+		c.sets[string(r.Set)] = one
+	}
+	return false
+}

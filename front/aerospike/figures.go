@@ -1,0 +1,169 @@
+package aerospike
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/key"
+)
+
+// The statistics of a node cover all of its replicas, as in Aerospike: tools add those of all nodes up, and
+// divide by the replication factor. A figure that is not known is left out.
+
+// count returns the counts of a namespace for a caller who may read it.
+func (s *session) count(t *mapped) ([]countedReplica, error) {
+	if err := s.front.o.Guard.May(s.who, auth.Read, t.Name); err != nil {
+		return nil, err
+	}
+	return s.front.count(t.ID, s.infoBegan.Add(censusWait))
+}
+
+// namespaceFigures answers namespace/NAME.
+func (s *session) namespaceFigures(v *view, q *question) string {
+	t := v.table(q.namespace())
+	if t == nil {
+		return "type=unknown"
+	}
+	var b strings.Builder
+	unavailable := aerospike.Partitions
+	for _, p := range s.placements(v, t) {
+		if p.leader != 0 {
+			unavailable--
+		}
+	}
+	fmt.Fprintf(&b, "ns_cluster_size=%d;effective_replication_factor=%d;unavailable_partitions=%d;stop_writes=%t;",
+		len(v.peers)+1, min(t.Copies, len(v.peers)+1), unavailable, s.front.o.Gate.StopsWrites(t.ID))
+	if replicas, err := s.count(t); err == nil {
+		var all, led amount
+		var expiring uint64
+		for _, r := range replicas {
+			all.add(r.all)
+			if r.leads {
+				led.add(r.all)
+				expiring += r.expiring
+			}
+		}
+		fmt.Fprintf(&b, "objects=%d;master_objects=%d;prole_objects=%d;non_replica_objects=0;non_expirable_objects=%d;data_used_bytes=%d;",
+			all.objects, led.objects, all.objects-led.objects, led.objects-expiring, all.bytes)
+		b.WriteString("tombstones=0;master_tombstones=0;prole_tombstones=0;non_replica_tombstones=0;")
+	}
+	s.front.traffic.of(t.ID, s.front).writeCounters(&b)
+	return b.String() + namespaceConfig(t)
+}
+
+// allObjects counts the records of all namespaces that the caller may see.
+func (s *session) allObjects(v *view) (n uint64, err error) {
+	for i := range v.tables {
+		replicas, failure := s.count(&v.tables[i])
+		if failure != nil {
+			err = failure // the others are still begun
+		}
+		for _, r := range replicas {
+			n += r.all.objects
+		}
+	}
+	return n, err
+}
+
+func (s *session) objects(v *view, _ *question) string {
+	n, err := s.allObjects(v)
+	if err != nil {
+		return infoError(aerospike.ServerError, err)
+	}
+	return strconv.FormatUint(n, 10)
+}
+
+// statistics describes the node. The cluster is whole if all servers that are said to be alive answer.
+func (s *session) statistics(v *view, _ *question) string {
+	f := s.front
+	text := fmt.Sprintf("cluster_size=%d;cluster_key=%s;cluster_integrity=%t;uptime=%d;client_connections=%d",
+		len(v.peers)+1, f.clusterKey(v), len(v.peers) >= len(f.o.Peers()), int64(time.Since(f.started).Seconds()), f.clients.open.Load())
+	if n, err := s.allObjects(v); err == nil {
+		text += fmt.Sprintf(";objects=%d;tombstones=0", n)
+	}
+	return text
+}
+
+// histogram describes the records of a namespace that this node leads.
+func (s *session) histogram(v *view, q *question) string {
+	if refusal := q.checkArguments([]string{"namespace", "type"}); refusal != "" {
+		return refusal
+	}
+	t := v.table(q.namespace())
+	if t == nil {
+		return unknownNamespace
+	}
+	replicas, err := s.count(t)
+	if err != nil {
+		return infoError(aerospike.ServerError, err)
+	}
+	ttls, sizes, logSizes := newLinearHistogram(ttlBuckets, 1), newLinearHistogram(sizeBuckets, sizeStep), new(logHistogram)
+	for _, r := range replicas {
+		if r.leads {
+			ttls.merge(&r.ttls)
+			sizes.merge(&r.sizes)
+			logSizes.merge(&r.logSizes)
+		}
+	}
+	switch q.keys["type"] {
+	case "ttl":
+		return ttls.text("seconds")
+	case "object-size":
+		return logSizes.text()
+	case "object-size-linear":
+		return sizes.text("bytes")
+	}
+	return argumentError("type", "is not ttl, object-size or object-size-linear")
+}
+
+// placement says where a partition is, as this node sees it.
+type placement struct {
+	leader  int64 // 0 if no live node is known to lead it
+	replica int   // on this node: 0 if it leads, then the copies; -1 if there is none
+}
+
+func (s *session) placements(v *view, t *mapped) []placement {
+	all := slices.Repeat([]placement{{replica: -1}}, aerospike.Partitions)
+	each := func(slots key.Slots, change func(*placement)) {
+		for p := endOfPartition(slots.From) / slotsPerPartition; p*slotsPerPartition < slots.To; p++ {
+			change(&all[p])
+		}
+	}
+	for _, shard := range s.front.o.Gate.Shards(t.ID) {
+		if i := slices.IndexFunc(v.peers, func(p Peer) bool { return p.Address == shard.Leader }); i >= 0 {
+			each(shard.Slots, func(p *placement) { p.leader = v.peers[i].NodeID })
+		}
+	}
+	for n, copies := range t.copies {
+		for _, slots := range copies {
+			each(slots, func(p *placement) { p.replica = n + 1 })
+		}
+	}
+	for _, slots := range t.Led {
+		each(slots, func(p *placement) { *p = placement{leader: s.front.o.NodeID} })
+	}
+	return all
+}
+
+// partitionInfo lists all partitions, under a row that names the columns. The state is S if this node has
+// a replica, and A if it is absent.
+func (s *session) partitionInfo(v *view, _ *question) string {
+	var b strings.Builder
+	b.WriteString("namespace:partition:state:n_replicas:replica:working_master")
+	for i := range v.tables {
+		t := &v.tables[i]
+		for n, p := range s.placements(v, t) {
+			state := "S"
+			if p.replica < 0 {
+				state = "A"
+			}
+			fmt.Fprintf(&b, ";%s:%d:%s:%d:%d:%s", t.Name, n, state, t.Copies, p.replica, nodeName(p.leader))
+		}
+	}
+	return b.String()
+}

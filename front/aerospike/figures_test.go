@@ -1,0 +1,129 @@
+package aerospike
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/gatetest"
+)
+
+// counted is ask for a command that needs a census. A busy machine may take long for one, and the server
+// would then answer without counts, or with older ones.
+func (c *client) counted(command string) string {
+	c.t.Helper()
+	f := &c.front.censuses
+	f.mu.Lock()
+	f.byTable = nil
+	f.mu.Unlock()
+	_, err := c.front.count(gatetest.Table, time.Now().Add(gatetest.Patience))
+	require.NoError(c.t, err)
+	return c.ask(command)
+}
+
+func TestFiguresOfANamespace(t *testing.T) {
+	s, c := alone(t)
+	c.fill(30)
+	c.expect(aerospike.OK, add("other", 1, 1).living(1000))
+	c.expect(aerospike.NotFound, get("other", 2))
+	require.Subset(t, strings.Split(c.counted("namespace/t"), ";"), strings.Fields(`objects=31 master_objects=31 prole_objects=0
+		non_expirable_objects=30 data_used_bytes=1504 unavailable_partitions=0 replication-factor=3 stop_writes=false
+		batch_sub_write_success=30 client_write_success=1 client_read_not_found=1 client_read_success=0`))
+	require.Equal(t, "31", c.ask("objects"))
+	require.Contains(t, c.ask("statistics"), ";objects=31;")
+	require.Equal(t, "units=bytes:[32-64)=30:[64-128)=1", c.ask("histogram:namespace=t;type=object-size"))
+	require.Contains(t, c.ask("histogram:namespace=t;type=object-size-linear"), ":bucket-width=16:buckets=0,0,0,30,1,0,")
+	require.Regexp(t, `^units=seconds:hist-width=1600:bucket-width=16:buckets=(0,)+1(,0)+$`, c.ask("histogram:namespace=t;type=ttl"))
+	require.Regexp(t, `^\{t\}-read:msec(,[\d.]+){18};\{t\}-write:[^;]*;\{t\}-udf:msec(,0\.0+){18}$`, c.ask("latencies:"))
+	require.NotContains(t, s.dial("ada").ask("namespace/t"), "objects=", "who may read one set only")
+
+	s.Set(setting.DenyClients, "timeout*write")
+	require.Contains(t, c.ask("namespace/t"), "stop_writes=true")
+}
+
+func TestSlowCensusIsNotRepeatedAtOnce(t *testing.T) {
+	s, c := alone(t)
+	c.fill(2)
+	require.Equal(t, "2", c.counted("objects"))
+	s.censuses.mu.Lock()
+	if one := s.censuses.byTable[gatetest.Table]; one.running != nil {
+		s.censuses.awaitAndRelock(one.running, time.Now().Add(gatetest.Patience))
+	}
+	s.censuses.byTable[gatetest.Table].took = time.Hour
+	s.censuses.mu.Unlock()
+	c.fill(5)
+	require.Equal(t, "2", c.ask("objects"))
+	require.Equal(t, "5", c.counted("objects"))
+}
+
+func TestPartitionsAsAFollowerSeesThem(t *testing.T) {
+	leader, follower := pair(t)
+	for s, want := range map[*server]string{leader: "t:4095:S:3:0:%X", follower: "t:4095:[SA]:3:-?1:%X"} {
+		c := s.dial("root")
+		s.Await("the leader", func() bool { return strings.Contains(c.ask("namespace/t"), "unavailable_partitions=0;") })
+		rows := strings.Split(c.ask("partition-info"), ";")
+		require.Len(t, rows, 1+aerospike.Partitions)
+		require.Regexp(t, fmt.Sprintf(want, leader.self.NodeID), rows[aerospike.Partitions])
+	}
+	follower.setPeers()
+	require.Contains(t, follower.dial("root").ask("namespace/t"), "unavailable_partitions=4096;")
+	require.Equal(t, leader.self.Address, follower.dial("root").ask("services-alumni"))
+}
+
+func TestLatenciesAreSharesOfSlowerCommands(t *testing.T) {
+	require.Equal(t, "msec,5.0,50.00,10.00,10.00", latencyText([]uint64{5, 4, 0, 1}, 2*time.Second))
+}
+
+func TestHistogramsMergeWithoutLoss(t *testing.T) {
+	narrow, wide := newLinearHistogram(4, 1), newLinearHistogram(4, 1)
+	narrow.add(3, 1)
+	wide.add(1, 2)
+	wide.add(13, 1)
+	narrow.merge(&wide)
+	require.Equal(t, "units=u:hist-width=16:bucket-width=4:buckets=3,0,0,1", narrow.text("u"))
+}
+
+func TestConfigurationByContext(t *testing.T) {
+	s, c := alone(t)
+	for command, want := range map[string]string{
+		"get-config:context=service":               "^cluster-name=test;",
+		"get-config:context=network":               "^service.access-address=10.0.0.1;service.access-port=3000$",
+		"config-get":                               "^cluster-name=.*access-port",
+		"get-config:context=xdr":                   "^$",
+		"get-config:context=nonsense":              "^ERROR:4:",
+		"get-config:contxt=service":                "^ERROR:4:",
+		"get-config:context=namespace;namespace=u": "^ERROR:20:",
+		"truncate-undo:namespace=t;set=s":          "^ERROR:16:",
+
+		"set-config:context=service;proto-fd-max=9":                 "^ERROR:4:",
+		"set-config:context=namespace;id=t;set=s;default-ttl=1":     "^ERROR:4:",
+		"set-config:context=namespace;id=t;default-ttl=":            "^ERROR:4:",
+		"set-config:context=namespace;id=t;default-ttl=-1":          "^ERROR:4:",
+		"set-config:context=namespace;id=t;default-ttl=4000d":       "^ERROR:4:",
+		"set-config:context=namespace;default-ttl=1":                "^ERROR:20:",
+		"set-config:context=namespace;namespace=none;default-ttl=1": "^ERROR:20:",
+	} {
+		assert.Regexp(t, want, c.ask(command), command)
+	}
+	const change = "set-config:context=namespace;namespace=t;default-ttl=2h"
+	require.Regexp(t, "^ERROR:81:", s.dial("bob").ask(change))
+	require.Contains(t, c.ask("namespace/t"), ";default-ttl=0;")
+	require.Equal(t, "ok", c.ask(change))
+	require.Contains(t, c.ask("namespace/t"), ";default-ttl=7200;")
+}
+
+func TestAgentsOfOpenConnections(t *testing.T) {
+	s, c := alone(t)
+	other := s.dial("root")
+	require.Equal(t, "ok", other.ask("user-agent-set:value=eA=="))
+	require.Equal(t, "user-agent=eA==:count=1", c.ask("user-agents"))
+	require.Regexp(t, "^ERROR:4:", c.ask("user-agent-set:value=a:b"))
+	require.NoError(t, other.Close())
+	s.Await("the agent to go", func() bool { return c.ask("user-agents") == "" })
+}

@@ -1,0 +1,151 @@
+package aerospike
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
+)
+
+// Scripts for rolling restarts wait for cluster-stable before they stop the next server. It therefore
+// asks all servers, and succeeds only if one of them can be spared.
+
+const (
+	// askReplicas is the command by which servers ask each other what they hold.
+	askReplicas = "arion-replicas"
+	// catchUpTime is how long followers get to reach the position that their leaders had at first. It is
+	// well below the second for which clients wait.
+	catchUpTime = 400 * time.Millisecond
+)
+
+// holdings is the answer to askReplicas.
+type holdings struct {
+	Key      string // see clusterKey
+	Replicas []gate.Held
+}
+
+// clusterKey returns the XOR of the ids of all visible nodes, which is equal on nodes that agree
+// about the membership.
+func (f *Front) clusterKey(v *view) string {
+	sum := f.o.NodeID
+	for _, p := range v.peers {
+		sum ^= p.NodeID
+	}
+	return nodeName(sum)
+}
+
+func (s *session) tellReplicas(v *view, _ *question) string {
+	return asJSON(holdings{s.front.clusterKey(v), s.front.o.Gate.Held(setting.ModelBins)})
+}
+
+// clusterStable answers with the cluster's key if the cluster has the given size and its replicas are complete.
+func (s *session) clusterStable(v *view, q *question) string {
+	if refusal := q.checkArguments(nil, "size", "ignore-migrations", "namespace"); refusal != "" {
+		return refusal
+	}
+	if text, given := q.keys["size"]; given {
+		switch size, err := strconv.ParseUint(text, 10, 32); {
+		case err != nil:
+			return argumentError("size", "is not a number of nodes")
+		case size != uint64(len(v.peers)+1):
+			return infoError(aerospike.Unstable, fmt.Sprintf("cluster not specified size: it has %d nodes", len(v.peers)+1))
+		}
+	}
+	switch q.keys["ignore-migrations"] {
+	case "true":
+		return s.front.clusterKey(v)
+	case "false", "":
+	default:
+		return argumentError("ignore-migrations", "is neither true nor false")
+	}
+	if name := q.namespace(); name != "" && s.front.o.Gate.Knows(s.who, name) != nil {
+		return unknownNamespace
+	}
+	switch err := s.awaitComplete(v, q.namespace()); {
+	case errors.Is(err, ErrNoNamespace):
+		return unknownNamespace
+	case err != nil:
+		return infoError(aerospike.Unstable, fmt.Sprint("unstable cluster: ", err))
+	}
+	return s.front.clusterKey(v)
+}
+
+var errBehind = errors.New("a replica is catching up")
+
+// awaitComplete checks the shards of a namespace, or of all if the name is empty. While clients write,
+// followers always lag a little, so they are compared with an earlier position of their leader.
+func (s *session) awaitComplete(v *view, namespace string) error {
+	goals := map[int64]uint64{}
+	for until := time.Now().Add(catchUpTime); ; time.Sleep(lookAgain) {
+		all, err := s.allReplicas(v, namespace)
+		if err == nil {
+			err = completeness(all, goals)
+		}
+		if !errors.Is(err, errBehind) || time.Now().After(until) {
+			return err
+		}
+	}
+}
+
+// allReplicas collects the replicas on all nodes.
+func (s *session) allReplicas(v *view, namespace string) (all []gate.Held, err error) {
+	answers, complete := s.askPeers(askReplicas, time.Now().Add(watchTimeout/2))
+	if !complete {
+		return nil, errors.New("a server does not answer")
+	}
+	for _, answer := range append(answers, s.tellReplicas(v, nil)) {
+		var h holdings
+		switch {
+		case json.Unmarshal([]byte(answer), &h) != nil:
+			return nil, errors.New("a server of an older release cannot tell of its replicas, use arion doctor")
+		case h.Key != s.front.clusterKey(v):
+			return nil, errors.New("the servers do not all see each other")
+		}
+		all = append(all, h.Replicas...)
+	}
+	if namespace != "" {
+		if all = slices.DeleteFunc(all, func(r gate.Held) bool { return r.Name != namespace }); len(all) == 0 {
+			return nil, ErrNoNamespace
+		}
+	}
+	return all, nil
+}
+
+// completeness returns an error unless each slot of each table has one leader, and each shard all of its
+// replicas. goals has the position to be reached in each raft group; that of the leader is entered where
+// there is none yet.
+func completeness(all []gate.Held, goals map[int64]uint64) error {
+	led, copies := map[int32][]key.Slots{}, map[int64]int{}
+	for _, r := range all {
+		copies[r.Group]++
+		if r.Leads {
+			led[r.Table] = append(led[r.Table], r.Slots)
+		}
+		if _, known := goals[r.Group]; r.Leads && !known {
+			goals[r.Group] = r.Applied
+		}
+	}
+	covered := map[int32]bool{}
+	for table, slots := range led {
+		covered[table] = plan{{Slots: slots}}.complete()
+	}
+	var err error
+	for _, r := range all {
+		switch {
+		case !covered[r.Table]:
+			return errors.New("some partitions have no leader")
+		case copies[r.Group] != r.Copies:
+			return fmt.Errorf("some partitions have %d replicas instead of %d", copies[r.Group], r.Copies)
+		case r.Applied < goals[r.Group]:
+			err = errBehind
+		}
+	}
+	return err
+}
