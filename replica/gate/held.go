@@ -27,7 +27,9 @@ func (g *Gate) Held(m setting.Model) (all []Held) {
 			all = append(all, Held{table, t.Name, int(t.ReplicaCount), r.Slots(), r.Leading(), r.Group(), r.AppliedIndex()})
 		}
 	})
-	slices.SortFunc(all, func(a, b Held) int { return cmp.Or(cmp.Compare(a.Table, b.Table), cmp.Compare(a.Slots.From, b.Slots.From)) })
+	slices.SortFunc(all, func(a, b Held) int {
+		return cmp.Or(cmp.Compare(a.Table, b.Table), cmp.Compare(a.Slots.From, b.Slots.From))
+	})
 	return all
 }
 
