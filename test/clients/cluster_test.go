@@ -124,7 +124,7 @@ func killLeader(t *testing.T, c *as.Client, key *as.Key) {
 	await(t, "a leader", func() bool {
 		p, err := as.PartitionForWrite(c.Cluster(), &c.DefaultWritePolicy.BasePolicy, key)
 		if err == nil {
-			leader, err = p.GetMasterNode(c.Cluster())
+			leader, err = p.GetNodeWrite(c.Cluster())
 		}
 		return err == nil
 	})
