@@ -16,7 +16,6 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
-	"github.com/arionkv/arion/replica/table"
 )
 
 // Caller reaches other servers. rpc.Pool is one.
@@ -62,7 +61,7 @@ type routes struct {
 	self  string              // address of this server
 	local func() []gate.Table // the ordered tables with a replica here
 	// replicated returns one of those by its id, or nil.
-	replicated func(id int32) *table.Table
+	replicated func(id int32) *gate.Description
 
 	answering atomic.Int32 // the meta server that answered last
 

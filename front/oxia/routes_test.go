@@ -16,7 +16,6 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
-	"github.com/arionkv/arion/replica/table"
 )
 
 // fakeMetas are two meta servers with ordered tables of one partition.
@@ -64,7 +63,7 @@ func withRoutes(t *testing.T, test func(*testing.T, *routes, *fakeMetas)) {
 		m := &fakeMetas{tables: map[string]int32{"a": 1}, silent: map[string]bool{}}
 		r := newRoutes(Options{Pool: m, KnownMetas: func() []string { return []string{"m1", "m2"} }})
 		r.local = func() []gate.Table { return nil }
-		r.replicated = func(int32) *table.Table { return nil }
+		r.replicated = func(int32) *gate.Description { return nil }
 		test(t, r, m)
 		time.Sleep(time.Minute) // fetches end
 	})
@@ -126,7 +125,7 @@ func TestSilentMetaIsAskedOnce(t *testing.T) {
 func TestRoutesWithoutMajorityOfMetas(t *testing.T) {
 	withRoutes(t, func(t *testing.T, r *routes, m *fakeMetas) {
 		m.noMajority, r.local = true, func() []gate.Table { return []gate.Table{{ID: 1, Name: "a"}} }
-		r.replicated = func(int32) *table.Table { return &table.Table{Name: "a"} }
+		r.replicated = func(int32) *gate.Description { return &gate.Description{Name: "a"} }
 		requireTable(t, r, "a", 1)
 	})
 }
@@ -197,8 +196,8 @@ func TestRouteOfADroppedTableIsForgotten(t *testing.T) {
 func TestReplicaIsRoutedToWithoutEverHearingFromTheMetas(t *testing.T) {
 	withRoutes(t, func(t *testing.T, r *routes, m *fakeMetas) {
 		m.silent["m1"], m.silent["m2"] = true, true
-		r.replicated = func(int32) *table.Table {
-			return &table.Table{Name: "a", PartitionCount: 2, Settings: setting.Values{Model: setting.ModelOrdered}}
+		r.replicated = func(int32) *gate.Description {
+			return &gate.Description{Name: "a", PartitionCount: 2, Settings: setting.Values{Model: setting.ModelOrdered}}
 		}
 		begin := time.Now()
 		n, err := r.byShard(t.Context(), shardOf(1, 1))

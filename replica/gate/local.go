@@ -8,9 +8,12 @@ func (g *Gate) Leads(id, partition int32) bool {
 	return ok && r.Leading()
 }
 
+// Description is what a front may know of a table.
+type Description = table.Table
+
 // Replicated returns a table of which this server has a replica, and nil for any other. It must not
 // be modified.
-func (g *Gate) Replicated(id int32) *table.Table {
+func (g *Gate) Replicated(id int32) *Description {
 	if r := g.host.Route(id); r != nil {
 		return r.Table
 	}
