@@ -109,7 +109,7 @@ func endpoints(s *catalog.State) []*arion.NodeEndpoint {
 		if n.State != catalog.NodeReplaced {
 			out = append(out, &arion.NodeEndpoint{
 				NodeID: n.ID, Role: arion.NodeRole_REPLICA, Boot: n.Boot, RPCAddress: n.RPCAddress,
-				RaftAddress: n.RaftAddress, GossipAddress: n.GossipAddress, Version: n.Version, Zone: n.Zone, ReleaseLevel: n.ReleaseLevel,
+				RaftAddress: n.RaftAddress, GossipAddress: n.GossipAddress, Version: n.Version, Zone: n.Zone,
 			})
 		}
 	}
