@@ -125,9 +125,7 @@ class LogPartitioner final : public rocksdb::SstPartitioner {
   }
 
   bool CanDoTrivialMove(const Slice& smallest, const Slice& largest) override {
-    // A flushed file has both records and bookkeeping. If it were only moved into an empty last
-    // level, its deletes would stay there.
-    return IsLog(smallest) == IsLog(largest) && IsInternal(smallest) == IsInternal(largest);
+    return IsLog(smallest) == IsLog(largest);
   }
 };
 

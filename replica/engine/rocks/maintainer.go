@@ -7,6 +7,8 @@ import (
 	"context"
 	"runtime/pprof"
 	"time"
+
+	"github.com/arionkv/arion/replica/engine"
 )
 
 // maintainer is the Opener's goroutine for what RocksDB leaves undone across
@@ -125,14 +127,24 @@ func (s *store) activeBytes() uint64 {
 	return uint64(C.arion_active_memtable_bytes(s.c))
 }
 
-// flushDeletes begins a flush if the memtable holds many deletes. Errors are left to the database's writes.
+// flushDeletes begins a flush if the memtable holds many deletes; a database that has nothing else is
+// compacted. Errors are left to the database's writes.
 func (s *store) flushDeletes() {
 	if s.enter() != nil {
 		return
 	}
 	defer s.leave()
-	if C.arion_active_memtable_deletes(s.c) >= C.ARION_MANY_DELETES {
+	switch {
+	case C.arion_active_memtable_deletes(s.c) < C.ARION_MANY_DELETES:
+	case C.arion_has_tables(s.c) != 0:
 		_ = s.take("flush", C.arion_flush(s.c, 0))
+	default: // RocksDB would only move the first table to the last level, where its deletes would stay
+		f := &cancelFlag{c: C.arion_flag_new()}
+		defer f.free()
+		defer context.AfterFunc(s.life, f.set)()
+		for range 2 { // that move may overtake the first compaction
+			_ = s.compactRange(engine.CompactOptions{}, f)
+		}
 	}
 }
 
