@@ -134,13 +134,14 @@ func TestJobOutlivesItsServer(t *testing.T) {
 	// A transaction holds the job up at one record, so that it is under way when its server dies.
 	blocker := as.NewWritePolicy(0, 0)
 	blocker.TotalTimeout, blocker.SocketTimeout, blocker.Txn = patience, patience, as.NewTxn()
-	blocker.Txn.SetTimeout(patience)
+	blocker.Txn.SetTimeout(20 * time.Second) // if the abort is abandoned, the lock must end before the job gives up
 	require.NoError(t, c.Touch(blocker, keyOf(t, "job", 0)))
 	task, err := c.QueryExecute(nil, nil, as.NewStatement(namespace, "job"), as.AddOp(as.NewBin("n", 1)))
 	require.NoError(t, err)
 	await(t, "the first writes", func() bool { return written(c, task.TaskId()) > 0 })
 	killLeader(t, c, keyOf(t, "job", 0))
 	await(t, "the client to drop the server", func() bool { return len(c.GetNodes()) == 2 })
+	await(t, "a new leader", func() bool { return c.Put(nil, keyOf(t, "probe", 0), as.BinMap{"n": 0}) == nil })
 	await(t, "the end of the transaction", func() bool { _, err := c.Abort(blocker.Txn); return err == nil })
 	await(t, "the end of the job", func() bool {
 		done, err := task.IsDone()
