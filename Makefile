@@ -41,6 +41,11 @@ test-package: package ## install, upgrade under load and remove the .deb in a fr
 	@scripts/bootstrap.sh mmdebstrap systemd-container
 	test/deploy/package.sh
 
+.PHONY: test-clients
+test-clients: build ## test a secured cluster with Aerospike's clients for Go and Node, which it downloads
+	@command -v npm >/dev/null || scripts/bootstrap.sh npm
+	scripts/test-clients.sh
+
 .PHONY: test-console
 test-console: ## test the console in Chromium, with axe, and the dashboard with Prometheus; screenshots go to bin/screenshots
 	@scripts/bootstrap.sh chromium fonts-inter prometheus $$(command -v npm >/dev/null || echo npm)
