@@ -51,7 +51,6 @@ type Progress struct {
 	Largest int             `json:"largest"`           // bytes of the largest value
 	Differs bool            `json:"differs,omitempty"` // the comparison failed, so the next run begins anew
 	Done    bool            `json:"done,omitempty"`
-	Records int64           `json:"records"` // as counted by the comparison
 }
 
 // identity tells a table from a later one of its name, also in a cluster that was set up anew and counts its ids again.
@@ -75,8 +74,11 @@ var ErrDiffers = errors.New("the copy differs from the source")
 
 // Run copies the table and verifies the copy. After an error, a new Plan and Run with the saved state go on.
 func (c *Copy) Run(ctx context.Context, t Table) (Result, error) {
-	if t.Action == Skip {
-		return Result{Records: c.State[t.Name].Records}, nil
+	if t.Action == Compare {
+		c.Began(fmt.Sprintf("comparing table %q, which an earlier run has copied", t.Name))
+		result, err := c.verify(ctx, t.Name)
+		result.Notes = t.Notes()
+		return result, err
 	}
 	if t.Action != Resume {
 		if err := c.create(ctx, t); err != nil {
@@ -96,7 +98,7 @@ func (c *Copy) Run(ctx context.Context, t Table) (Result, error) {
 	if p.Differs = errors.Is(err, ErrDiffers); err == nil {
 		result.Notes, err = c.finishSettings(ctx, t, p.Largest)
 	}
-	p.Done, p.Records = err == nil, result.Records
+	p.Done = err == nil
 	return result, errors.Join(err, c.Save(c.State))
 }
 

@@ -107,9 +107,13 @@ func TestCopy(t *testing.T) {
 		require.Equal(t, 8, table.Partitions)
 		require.Equal(t, map[string]string{"default_ttl": "5", setting.MaxValueSize: fmt.Sprint(large)}, table.Envs)
 
-		require.NoError(t, to.Client().Table("whole").Del(ctx, []byte("large"), nil))
-		_, err = p.run(p.newCopy("whole"), clustercopy.Skip)
+		_, err = p.run(p.newCopy("whole"), clustercopy.Compare)
 		require.NoError(t, err)
+		require.NoError(t, to.Client().Table("whole").Del(ctx, []byte("large"), nil))
+		for range 2 {
+			_, err = p.run(p.newCopy("whole"), clustercopy.Compare)
+			require.ErrorIs(t, err, clustercopy.ErrDiffers)
+		}
 		require.Len(t, p.lines(to, "whole"), 301, "a finished table belongs to its clients")
 	})
 

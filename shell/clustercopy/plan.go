@@ -22,7 +22,7 @@ const (
 	Create  Action = "create"  // the target has no such table
 	Replace Action = "replace" // it has an empty one, or a copy that was found to differ
 	Resume  Action = "resume"  // an earlier run was interrupted
-	Skip    Action = "skip"    // an earlier run has finished it, and clients may have changed it since
+	Compare Action = "compare" // an earlier run has finished it; it is not written, since clients may use it
 )
 
 // Table is the plan for one table.
@@ -126,7 +126,7 @@ func (c *Copy) actionFor(ctx context.Context, source admin.Table, target *admin.
 	if p := c.State[source.Name]; p != nil && p.Target == identityOf(*target) && p.Source == identityOf(source) {
 		switch {
 		case p.Done:
-			return Skip, nil
+			return Compare, nil
 		case p.Differs:
 			return Replace, nil
 		}

@@ -113,7 +113,7 @@ func (r *clusterCopy) look(ctx context.Context, target *admin.Admin) (p plan, er
 }
 
 func (r *clusterCopy) droppedNote(t admin.Table) string {
-	return fmt.Sprintf("dropped table %s is not copied: to bring it along, run recall %d on the source and copy_cluster again", quoted(t.Name), t.ID)
+	return fmt.Sprintf("dropped table %s is not copied: to bring it along, run recall %d on the source, then copy_cluster with its name", quoted(t.Name), t.ID)
 }
 
 func (r *clusterCopy) began(step string) {
@@ -135,8 +135,8 @@ func (r *clusterCopy) copyAll(ctx context.Context) error {
 			return r.copyFailure(t, err)
 		}
 		state := "verified"
-		if t.Action == clustercopy.Skip {
-			state, result.Notes = "verified by an earlier run", t.Notes()
+		if t.Action == clustercopy.Compare {
+			state = "verified again"
 		}
 		if result.Expiring > 0 {
 			result.Notes = append(result.Notes, fmt.Sprintf("%d records were copied but not compared, since they expire within a minute or so", result.Expiring))
@@ -169,6 +169,10 @@ func (r *clusterCopy) warn(text string) {
 }
 
 func (r *clusterCopy) copyFailure(t clustercopy.Table, err error) error {
+	if errors.Is(err, clustercopy.ErrDiffers) && t.Action == clustercopy.Compare {
+		return fmt.Errorf("%w. An earlier run copied it, so one side was written since. If that was the source, drop the table here and "+
+			"repeat the command. If clients already use it here, name the other tables after the source", err)
+	}
 	if errors.Is(err, clustercopy.ErrDiffers) {
 		return fmt.Errorf("%w. Stop all writers of both tables and repeat the command, which drops this copy and makes it anew", err)
 	}
