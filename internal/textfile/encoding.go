@@ -43,6 +43,7 @@ type charset struct {
 	name       string // empty while it is open whether the file is UTF-8 or Windows-1252
 	transcoded bool
 	guessedAt  int64 // the first line that was taken for Windows-1252
+	doubted    bool  // a line was neither UTF-8 nor Western text
 }
 
 // open returns in as UTF-8, as far as its encoding is known from a byte order mark, from name, or
@@ -107,7 +108,7 @@ func (c *charset) convert(text []byte, line int64) []byte {
 		return bytes.ReplaceAll(text, replacement, []byte{0xff})
 	case c.name != "" || isASCII(text):
 		return text
-	case isWestern(text):
+	case (c.guessedAt > 0 || !utf8.Valid(text)) && isWestern(text, c.doubted):
 		if converted, err := charmap.Windows1252.NewDecoder().Bytes(text); err == nil {
 			if c.guessedAt == 0 {
 				c.guessedAt = line
@@ -115,7 +116,7 @@ func (c *charset) convert(text []byte, line int64) []byte {
 			return converted
 		}
 	}
-	if c.guessedAt == 0 {
+	if c.doubted = true; c.guessedAt == 0 && (utf8.Valid(text) || hasUTF8(text)) {
 		c.name = utf8Name
 	}
 	return text
@@ -124,24 +125,6 @@ func (c *charset) convert(text []byte, line int64) []byte {
 func isASCII(text []byte) bool {
 	for _, b := range text {
 		if b >= utf8.RuneSelf {
-			return false
-		}
-	}
-	return true
-}
-
-// isWestern reports whether text is plausible as Windows-1252. It is not if it holds a character of
-// UTF-8, a byte that this encoding lacks, or the long runs of high bytes of other scripts.
-func isWestern(text []byte) bool {
-	const longestRun = 3
-	run := 0
-	for i, b := range text {
-		if b < utf8.RuneSelf {
-			run = 0
-			continue
-		}
-		run++
-		if _, size := utf8.DecodeRune(text[i:]); size > 1 || run > longestRun || charmap.Windows1252.DecodeByte(b) == utf8.RuneError {
 			return false
 		}
 	}

@@ -16,6 +16,8 @@ const (
 	// longLine is the length from which a line gets a buffer of the full limit. Growing step by step
 	// would take several times the line's size, while pages that are never touched cost nothing.
 	longLine = 4 << 20
+	// endOfFile is Ctrl-Z, with which DOS and the copy command of Windows end a text file.
+	endOfFile = "\x1a"
 )
 
 // Piece is a line, or a part of a long one.
@@ -109,6 +111,8 @@ func (r *Reader) Piece() (Piece, error) {
 	p := Piece{Line: r.line, Text: r.charset.convert(text, r.line), End: end, More: end == "" && len(text) >= pieceSize-utf8.UTFMax}
 	if end != "" {
 		r.line++
+	} else if !p.More && r.charset.name != Raw {
+		p.Text = bytes.TrimRight(p.Text, endOfFile)
 	}
 	return p, nil
 }
@@ -165,7 +169,10 @@ func (r *Reader) Check(text []byte) error {
 	if r.charset.name == Raw || utf8.Valid(text) {
 		return nil
 	}
-	return fmt.Errorf("it is not valid %s", cmp.Or(r.charset.name, "UTF-8 or Windows-1252"))
+	if r.charset.guessedAt > 0 {
+		return errors.New("it is not valid UTF-8 or Windows-1252")
+	}
+	return fmt.Errorf("it is not valid %s", cmp.Or(r.charset.name, utf8Name))
 }
 
 // Guessed returns the first line that was read as Windows-1252 for want of a better guess, or 0.

@@ -68,9 +68,38 @@ func TestWhatCannotBeReadIsNamed(t *testing.T) {
 	}
 }
 
+func TestWesternTextIsRecognised(t *testing.T) {
+	for _, text := range []string{"ÄÖÜ äöüß\n", "ÄÖÜäöüß\nMüller\n", "æøåÆØÅ\n", "¿ñáéíóú?\n", "€€€€\n", "„Gruß“\n", "Zoë\nGruß…\n", "«\u00a0café\u00a0»\n"} {
+		got, err := ReadAll(strings.NewReader(encoded(t, charmap.Windows1252, text)), 1<<20)
+		require.NoError(t, err, text)
+		require.Equal(t, text, string(got))
+	}
+}
+
+func TestLineOfAnotherScriptCostsNoWesternLine(t *testing.T) {
+	file := encoded(t, charmap.Windows1251, "Москва\nда\nпиво\n") + encoded(t, japanese.ShiftJIS, "アイ\n") + "M\xfcller\n"
+	r, err := NewReader(strings.NewReader(file), "")
+	require.NoError(t, err)
+	var valid []string
+	for line, err := r.Line(100); err == nil; line, err = r.Line(100) {
+		if r.Check(line.Text) == nil {
+			valid = append(valid, string(line.Text))
+		}
+	}
+	require.Equal(t, []string{"Müller"}, valid)
+}
+
+func TestOnlyAFinalCtrlZIsDropped(t *testing.T) {
+	for file, want := range map[string]string{"a\x1a": "a\n", "a\r\n\x1a": "a\n\n", "a\x1a\nb\x1ac": "a\x1a\nb\x1ac\n"} {
+		got, err := ReadAll(strings.NewReader(file), 1<<20)
+		require.NoError(t, err)
+		require.Equal(t, want, string(got))
+	}
+}
+
 func TestNamedEncodings(t *testing.T) {
 	for name, tc := range map[string]struct{ file, want string }{
-		"Shift_JIS": {encoded(t, japanese.ShiftJIS, "東京"), "東京"}, "cp1251": {"\xc4\xe0", "Да"}, Raw: {"\xff\xfe\xe9", "\xff\xfe\xe9"}, "latin1": {"\ufeffé", "é"},
+		"Shift_JIS": {encoded(t, japanese.ShiftJIS, "東京"), "東京"}, "cp1251": {"\xc4\xe0", "Да"}, Raw: {"\xff\xfe\xe9\x1a", "\xff\xfe\xe9\x1a"}, "latin1": {"\ufeffé", "é"},
 	} {
 		r, err := NewReader(strings.NewReader(tc.file), name)
 		require.NoError(t, err)
@@ -137,6 +166,6 @@ func FuzzLines(f *testing.F) {
 			require.False(t, bytes.HasSuffix(got, []byte("\r")) && len(line.Text) == 0 && line.End == "\n", "a CRLF was cut in two")
 			got = append(append(got, line.Text...), line.End...)
 		}
-		require.Equal(t, file, string(got))
+		require.Equal(t, strings.TrimRight(file, endOfFile), strings.TrimRight(string(got), endOfFile))
 	})
 }

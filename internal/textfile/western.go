@@ -1,0 +1,78 @@
+package textfile
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+)
+
+// Nearly any bytes are valid Windows-1252, so this file judges whether they read as Western text.
+// There, bytes beyond ASCII come singly or in short runs, while other scripts make whole words of them.
+
+const (
+	// longestRun is the length up to which a run may hold any characters.
+	longestRun = 3
+	// closingMarks can follow the last letter of a word.
+	closingMarks = "…‘’“”–—«»‹›®™\u00a0"
+	symbols      = closingMarks + "€£¥¢§°©„‚•·¿¡²³½¼¾±"
+)
+
+// alphabets are letters of which a longer run may consist. They are narrow, because the same bytes
+// spell Cyrillic and Greek words.
+var alphabets = []string{"äöüßæøåé", "áéíóúüñ", "áéíóúýþæöð", "éèêëç"}
+
+// isWestern reports whether text is plausible as Windows-1252. With strict, which is for a file that
+// has had other text, a short run is not enough: it must be part of a word with ASCII letters.
+func isWestern(text []byte, strict bool) bool {
+	if hasUTF8(text) {
+		return false
+	}
+	for from := 0; from < len(text); from++ {
+		to := from
+		for to < len(text) && text[to] >= utf8.RuneSelf {
+			to++
+		}
+		run := text[from:to]
+		short := len(run) <= longestRun && !slices.ContainsFunc(run, func(b byte) bool { return decode(b) == utf8.RuneError })
+		if short && strict {
+			inWord := from > 0 && isLetter(text[from-1]) || to < len(text) && isLetter(text[to])
+			short = inWord && !slices.ContainsFunc(run, func(b byte) bool { return !isLetter(b) })
+		}
+		if !short && !slices.ContainsFunc(alphabets, func(letters string) bool { return consistsOf(run, letters) }) {
+			return false
+		}
+		from = to
+	}
+	return true
+}
+
+// hasUTF8 reports whether text has a character of UTF-8 beyond ASCII. It passes over one that arises
+// by accident from the last letter of a word and a closing mark, as in „Gruß“.
+func hasUTF8(text []byte) bool {
+	const lastLatinLead, punctuationLead = 0xc5, 0xe2
+	for i, b := range text {
+		_, size := utf8.DecodeRune(text[i:])
+		if size == 1 {
+			continue
+		}
+		marks := !slices.ContainsFunc(text[i+1:i+size], func(b byte) bool { return !strings.ContainsRune(closingMarks, decode(b)) })
+		if !marks || i == 0 || !isLetter(text[i-1]) || b <= lastLatinLead || b == punctuationLead {
+			return true
+		}
+	}
+	return false
+}
+
+func consistsOf(run []byte, letters string) bool {
+	return !slices.ContainsFunc(run, func(b byte) bool {
+		return !strings.ContainsRune(letters, unicode.ToLower(decode(b))) && !strings.ContainsRune(symbols, decode(b))
+	})
+}
+
+// isLetter reports whether b is a letter of ASCII, or one of the accented letters from À on.
+func isLetter(b byte) bool { return (b < utf8.RuneSelf || b >= 'À') && unicode.IsLetter(rune(b)) }
+
+func decode(b byte) rune { return charmap.Windows1252.DecodeByte(b) }
