@@ -123,10 +123,18 @@ func runExport(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	size, _ := e.file.Seek(0, io.SeekCurrent)
-	return c.done(render.Summary{
+	return c.doneWithWarnings(render.Summary{
 		Text:   fmt.Sprintf("%d records of %s exported to %s, %s", w.state.Records, quoted(c.session.Table), path, render.HumanBytes(size)),
 		Fields: []render.Field{{Name: "records", Value: w.state.Records}, {Name: "file", Value: path}, {Name: "bytes", Value: size}},
-	})
+	}, c.endingWarnings())
+}
+
+// endingWarnings reports a file such as x.xlsx, which gets JSON Lines because its ending names no format.
+func (c *verbRun) endingWarnings() []string {
+	if c.flags.Changed("format") || !transfer.HasUnknownEnding(c.text(0)) {
+		return nil
+	}
+	return []string{"the file holds JSON Lines, because export knows no format with its ending; spreadsheets open .csv, and --format names the format"}
 }
 
 // exportStream writes nothing but records to standard output. The summary goes to standard error.

@@ -94,7 +94,7 @@ func runBinsExport(ctx context.Context, c *verbRun) error {
 			return b.Scan(ctx, "", 0, func(r *client.BinRecord) error { return write(transfer.Record{Bins: r}) })
 		},
 	}
-	if transfer.FormatOf(c.text(0)) != transfer.JSONL {
+	if transfer.FormatOf(c.text(0)) != transfer.JSONL || transfer.HasUnknownEnding(c.text(0)) {
 		e.warnings = append(e.warnings, "the file holds JSON Lines in spite of its ending: no other format keeps the types of bins")
 	}
 	return c.exportScan(e)
@@ -119,6 +119,7 @@ func runOrderedExport(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	e := &scanExport{newWriter: func(w io.Writer) (transfer.Writer, error) { return transfer.NewOrderedWriter(format, w) }}
+	e.warnings = c.endingWarnings()
 	e.scan = func(write func(transfer.Record) error) error {
 		ephemeral := 0
 		for r, err := range o.ScanPlaced(ctx) {

@@ -115,6 +115,9 @@ func (m *mapper) exportedBins(r *row, b *client.BinRecord) (err error) {
 		}
 	}
 	if len(all) == 0 || all[0] != '{' {
+		if err := r.wrapped(m.key); err != nil {
+			return err
+		}
 		return fmt.Errorf("it has no object called bins; its fields are %s, and --key_column imports other documents", r.names())
 	}
 	if b.Key, err = m.exportedKey(r); err != nil {
@@ -139,6 +142,9 @@ func (m *mapper) exportedBins(r *row, b *client.BinRecord) (err error) {
 			return nil
 		}
 		particle, data, err := parseBin(text, false)
+		if err == nil {
+			m.warnOfRounding(r, name, text)
+		}
 		return addBin(b, name, particle, data, err)
 	})
 }
@@ -176,7 +182,9 @@ func (m *mapper) columnBins(r *row, b *client.BinRecord) error {
 		var particle byte
 		var data []byte
 		if r.json {
-			particle, data, err = parseBin(c.text, true)
+			if particle, data, err = parseBin(c.text, true); err == nil {
+				m.warnOfRounding(r, c.name, c.text)
+			}
 		} else {
 			particle, data, err = m.typedCell(r, c)
 		}

@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/kv/setting"
 )
 
 // csvRows reads the rows below the header of a CSV file.
@@ -16,6 +17,8 @@ type csvRows struct {
 	m       *mapper
 	header  *header // nil: the file is empty
 	escapes escapeMode
+	// exportHeader says that the header has exactly the columns that export writes for the model.
+	exportHeader bool
 	// width is the number of cells in the first row. It exceeds that of the header if the rows end with
 	// a delimiter and the header does not.
 	width int
@@ -28,6 +31,8 @@ func newCSVRows(in *textfile.Reader, m *mapper) (*csvRows, error) {
 	if h != nil && err == nil {
 		r.splitter, r.escapes = h.rowSplitter(m), escapeModeOf(&m.Options)
 		m.semicolons = h.delimiter == ';'
+		r.exportHeader = r.hasExportHeader()
+		m.keylessAllowed = r.exportHeader && !m.named() && m.Model == setting.ModelRecords
 	}
 	return r, err
 }
@@ -53,6 +58,8 @@ func (r *csvRows) next() (*row, error) {
 		if err := checkEncoding(r.in, whole.Text); err != nil {
 			return nil, malformed(whole.Line, whole.Text, err)
 		}
+		r.warnOfSwallowedRows(whole)
+		r.warnOfSecondHeader(whole)
 		return r.fill(whole), nil
 	}
 	return nil, io.EOF
@@ -70,6 +77,7 @@ func (r *csvRows) nextRow() (textfile.Piece, error) {
 		case err != nil:
 			return whole, err
 		case fault == nil && (r.filled(whole.Text) == 0 || len(r.spans) == 1 && isFiller(whole.Text)):
+			r.warnOfEmptyRecord(whole)
 			continue
 		case fault == nil && bytes.Equal(bytes.TrimPrefix(whole.Text, []byte("\ufeff")), r.header.text):
 			r.m.warnings.add(whole.Line, "skipped, because it repeats the header")

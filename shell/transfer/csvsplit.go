@@ -12,7 +12,8 @@ import (
 // splitter cuts a row of CSV into cells. encoding/csv cannot serve: it changes the line ends inside
 // cells, has no limits, and cannot go back after a quote that is never closed.
 //
-// A quote has a meaning only at the start of a cell, so 24" monitor needs none.
+// A quote has a meaning only at the start of a cell, so 24" monitor needs none. Files with tabs are
+// often written without any quoting, so there "Weird Al" Yankovic is a cell as it stands.
 type splitter struct {
 	delimiter byte
 	// skipBefore and skipAfter drop the spaces around cells, in a file that pads them all.
@@ -92,14 +93,20 @@ func (s *splitter) quotedCell(text []byte) error {
 		}
 		s.at++ // a doubled quote
 	}
-	s.spans, s.open = append(s.spans, span{from: s.open, to: s.at - 1, quoted: true}), 0
+	cell := span{from: s.open, to: s.at - 1, quoted: true}
+	s.open = 0
 	for s.at < len(text) && text[s.at] == ' ' && s.delimiter != ' ' {
 		s.at++
 	}
-	if s.at < len(text) && text[s.at] != s.delimiter {
+	switch {
+	case s.at == len(text) || text[s.at] == s.delimiter:
+		s.spans, s.at = append(s.spans, cell), s.at+1
+	case s.delimiter == '\t' && !bytes.ContainsAny(text[cell.from:cell.to], "\t\r\n"):
+		s.at = cell.from - 1
+		s.bareCell(text)
+	default:
 		return errAfterQuote
 	}
-	s.at++
 	return nil
 }
 

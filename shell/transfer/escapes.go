@@ -6,9 +6,11 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -132,7 +134,11 @@ func (r *csvRows) hasEscapes(text []byte) bool {
 // decideEscapes weighs the row first, which has just been split, and those that follow. It gives them
 // all back to be read again.
 func (r *csvRows) decideEscapes(first textfile.Piece) escapeMode {
-	e := evidence{exportHeader: r.hasExportHeader()}
+	if !r.mayBeFromArion() {
+		r.in.Unread(first)
+		return probablyLiteral
+	}
+	e := evidence{exportHeader: r.exportHeader}
 	e.weigh(r.byteCells(first.Text, nil))
 	if len(first.Text) > lookAhead {
 		r.in.Unread(first)
@@ -160,7 +166,15 @@ func (r *csvRows) decideEscapes(first textfile.Piece) escapeMode {
 
 func (r *csvRows) hasExportHeader() bool {
 	same := func(c cell, name string) bool { return c.folded == name }
-	return slices.EqualFunc(r.header.cells, recordHeader, same) || slices.EqualFunc(r.header.cells, orderedHeader, same)
+	return r.m.Model == setting.ModelRecords && slices.EqualFunc(r.header.cells, recordHeader, same) ||
+		r.m.Model == setting.ModelOrdered && slices.EqualFunc(r.header.cells, orderedHeader, same)
+}
+
+// mayBeFromArion reports whether export or -o csv can have written the header. For an ordered table
+// both write more than key and value, and for bins neither writes a file that can be imported.
+func (r *csvRows) mayBeFromArion() bool {
+	own := func(c cell) bool { return c.folded == "indexes" || c.folded == "modifications" }
+	return r.m.Model == setting.ModelRecords || r.m.Model == setting.ModelOrdered && slices.ContainsFunc(r.header.cells, own)
 }
 
 // evidence is what the cells of a file say of its writer.
@@ -213,10 +227,10 @@ func isForm(cell []byte) bool {
 }
 
 // weighEscapes looks at the backslashes of a cell. Export writes \\, \n, \r, \t and \xHH in capitals.
-// Only the last is rare in other text, unless it is a path such as C:\x64.
+// Only the last is rare in other text, unless it is a path such as C:\x86.
 func (e *evidence) weighEscapes(cell []byte) {
 	const capitals = "0123456789ABCDEF"
-	exported := false
+	exported, allEscaped := false, len(cell) == len(`\xHH`)*bytes.Count(cell, []byte(`\x`))
 	for i := 0; i < len(cell); i++ {
 		if cell[i] != '\\' {
 			continue
@@ -224,7 +238,11 @@ func (e *evidence) weighEscapes(cell []byte) {
 		switch rest := cell[i+1:]; {
 		case len(rest) > 0 && bytes.IndexByte([]byte(`\nrt`), rest[0]) >= 0:
 		case len(rest) >= len("xHH") && rest[0] == 'x' && len(bytes.Trim(rest[1:3], capitals)) == 0:
-			exported = exported || i == 0 || rest[1] != '6' && string(rest[1:3]) != "86"
+			if !allEscaped && !needsEscape(rest[1:3]) && (i > 0 || !escapedStart.Match(cell)) {
+				e.typed = true
+				return
+			}
+			exported = exported || i == 0 || string(rest[1:3]) != "86"
 		default:
 			e.typed = true
 			return
@@ -232,4 +250,16 @@ func (e *evidence) weighEscapes(cell []byte) {
 		i++
 	}
 	e.exported = e.exported || exported
+}
+
+// escapedStart matches the cells whose first character export escapes so that they are not taken for
+// hex:, b64:, a Windows path or JSON.
+var escapedStart = regexp.MustCompile(`^\\x(68ex:|6264:|[4-7].:\\|[57]B)`)
+
+// needsEscape reports whether export writes the byte with these two digits as \xHH: it is not
+// printable ASCII, or it can begin a formula.
+func needsEscape(digits []byte) bool {
+	var b [1]byte
+	_, err := hex.Decode(b[:], digits)
+	return err == nil && (b[0] < ' ' || b[0] > '~' || bytes.Contains([]byte("=+-@"), b[:]))
 }

@@ -22,7 +22,11 @@ var (
 	// clock is the time of day and the zone at the end of a date.
 	clock = regexp.MustCompile(`(?i)(?:T|,? +)(\d{1,2}):(\d\d)(?::(\d\d)(?:[.,]\d+)?)? *([AP]M)? *(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?(?: UTC)?$`)
 	// yearLast is a date in which day and month can be confused.
-	yearLast    = regexp.MustCompile(`^(\d{1,2})([/-])(\d{1,2})[/-](\d{4})$`)
+	yearLast = regexp.MustCompile(`^(\d{1,2})([/-])(\d{1,2})[/-](\d{4})$`)
+	// shortYear is a date whose century, and often whose order, would have to be guessed.
+	shortYear = regexp.MustCompile(`^(\d{1,2}[./ -](\d{1,2}|[A-Za-z]{3,9})[./ -]|[A-Za-z]{3,9} \d{1,2},? )\d\d$`)
+	// plainSpaces replaces the no-break and thin spaces that locales put before PM and before units.
+	plainSpaces = strings.NewReplacer("\u00a0", " ", "\u202f", " ", "\u2009", " ")
 	dateLayouts = []string{
 		"2006-1-2", "2006/1/2", "2006.1.2", "2.1.2006", "20060102",
 		"2 Jan 2006", "2 January 2006", "2-Jan-2006", "Jan 2, 2006", "January 2, 2006", "Jan 2 2006", "January 2 2006", "Mon, 2 Jan 2006",
@@ -39,6 +43,7 @@ func parseTime(text string, zone *time.Location, order string) (t time.Time, zon
 		t, err := unixTime(n, text)
 		return t, true, err
 	}
+	text = plainSpaces.Replace(text)
 	date, at := text, make([]string, 6)
 	if found := clock.FindStringSubmatch(text); found != nil {
 		date, at = strings.TrimSuffix(text, found[0]), found
@@ -94,6 +99,9 @@ func unixTime(n float64, text string) (time.Time, error) {
 }
 
 func parseDate(text, order string) (time.Time, error) {
+	if shortYear.MatchString(text) {
+		return time.Time{}, fmt.Errorf("%q has a two-digit year, which leaves the century open; write the year with four digits", text)
+	}
 	layouts, date := dateLayouts, text
 	if found := yearLast.FindStringSubmatch(text); found != nil {
 		first, second := atoi(found[1]), atoi(found[3])
@@ -118,6 +126,7 @@ var (
 	durationPart = regexp.MustCompile(`^(\d+(?:\.\d+)?) *([a-z]+)[ ,]*`)
 	isoDuration  = regexp.MustCompile(`^p((?:\d+w)?(?:\d+d)?)(?:t(.+))?$`)
 	stopwatch    = regexp.MustCompile(`^(\d+):([0-5]\d):([0-5]\d)$`)
+	capitalM     = regexp.MustCompile(`^[\d.]+ *M($|[^A-Za-z])`)
 	unitSeconds  = map[string]float64{
 		"ms": 1e-3, "s": 1, "sec": 1, "secs": 1, "second": 1, "seconds": 1, "m": 60, "min": 60, "mins": 60, "minute": 60, "minutes": 60,
 		"h": 3600, "hr": 3600, "hrs": 3600, "hour": 3600, "hours": 3600, "d": 86400, "day": 86400, "days": 86400,
@@ -126,12 +135,18 @@ var (
 )
 
 // ParseTTL reads a time to live: seconds, or a duration such as 90m, 1d12h, "2 weeks", PT15M or
-// 01:30:00. It is rounded up to seconds. A number below 1, and a word such as never, give 0.
+// 01:30:00. It is rounded up to seconds. 0, -1 and a word such as never give 0.
 func ParseTTL(text string) (time.Duration, error) {
 	if isNever(text) {
 		return 0, nil
 	}
+	if text = plainSpaces.Replace(text); capitalM.MatchString(text) {
+		return 0, fmt.Errorf("the M in %q can mean months or minutes; write days as in 180d, or minutes as in 6m", text)
+	}
 	seconds, err := strconv.ParseFloat(text, 64)
+	if seconds < 0 && seconds != -1 {
+		return 0, fmt.Errorf("the time to live %s is negative; only 0, -1 and never mean no expiry", text)
+	}
 	ok := err == nil
 	if !ok {
 		seconds, ok = durationSeconds(strings.ToLower(text))

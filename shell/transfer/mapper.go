@@ -19,6 +19,8 @@ type mapper struct {
 	warnings warnings
 	// semicolons separate the cells, as they do where 1.234 is more than a thousand.
 	semicolons bool
+	// keylessAllowed admits one row whose key cells are both empty, as early exports wrote that record.
+	keylessAllowed bool
 
 	// A column that does not apply to the model or the options is nil.
 	key, sortKey, value, set, expires, ttl *wanted
@@ -28,7 +30,7 @@ type mapper struct {
 	given  []*wanted // the user has named them
 }
 
-func newMapper(o Options) *mapper {
+func newMapper(o Options, f Format) *mapper {
 	m := &mapper{Options: o}
 	for _, name := range o.Ignore {
 		m.ignore = append(m.ignore, m.want(name, "", "--ignore_columns"))
@@ -49,12 +51,18 @@ func newMapper(o Options) *mapper {
 		m.value = m.want(o.Value, "value", "--value_column")
 		m.needed = append(m.needed, m.value)
 	}
+	set, expires, ttl := m.unlessNamed("set"), m.unlessNamed("expires"), m.unlessNamed("ttl_seconds")
+	if o.Model == setting.ModelBins && f != JSONL { // bins are never exported as CSV
+		if expires, ttl = "", ""; o.Set != "" {
+			set = ""
+		}
+	}
 	if o.Model == setting.ModelBins {
-		m.set = m.want(o.SetColumn, m.unlessNamed("set"), "--set_column")
+		m.set = m.want(o.SetColumn, set, "--set_column")
 	}
 	if o.Model != setting.ModelOrdered {
-		m.expires = m.want(o.ExpiresColumn, m.unlessNamed("expires"), "--expires_column")
-		m.ttl = m.want(o.TTLColumn, m.unlessNamed("ttl_seconds"), "--ttl_column")
+		m.expires = m.want(o.ExpiresColumn, expires, "--expires_column")
+		m.ttl = m.want(o.TTLColumn, ttl, "--ttl_column")
 	}
 	return m
 }

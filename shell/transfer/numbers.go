@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/arionkv/arion/kv/bins"
 )
 
@@ -81,5 +83,29 @@ func keepsDigits(text string, f float64) bool {
 		return strings.Trim(strings.Replace(mantissa, ".", "", 1), "-0")
 	}
 	want := digits(text)
-	return want == digits(strconv.FormatFloat(f, 'e', max(0, len(want)-1), 64))
+	return want == digits(strconv.FormatFloat(f, 'e', -1, 64)) || want == digits(strconv.FormatFloat(f, 'e', max(0, len(want)-1), 64))
+}
+
+// warnOfRounding reports a number, anywhere in the valid JSON of a bin, that loses digits as a float.
+func (m *mapper) warnOfRounding(r *row, bin string, value []byte) {
+	if value[0] != '"' && bytes.ContainsAny(value, ".eE") && losesDigits(value) {
+		m.warnings.add(r.line, fmt.Sprintf("a number in the bin %.60q has more digits than a float holds, and is rounded; write it as a string to keep them", bin))
+	}
+}
+
+func losesDigits(value []byte) bool {
+	rounded := func(number string) bool {
+		f, err := strconv.ParseFloat(number, 64)
+		return err == nil && strings.ContainsAny(number, ".eE") && !keepsDigits(number, f)
+	}
+	if value[0] != '[' && value[0] != '{' {
+		return rounded(string(value))
+	}
+	d := jsontext.NewDecoder(bytes.NewBuffer(value), lenient...)
+	for token, err := d.ReadToken(); err == nil; token, err = d.ReadToken() {
+		if token.Kind() == '0' && rounded(token.String()) {
+			return true
+		}
+	}
+	return false
 }

@@ -108,7 +108,7 @@ func NewReader(f Format, r io.Reader, o Options) (Reader, error) {
 	if f == "" {
 		f = detectFormat(text, &o)
 	}
-	t := &textReader{text: text, mapper: newMapper(o)}
+	t := &textReader{text: text, mapper: newMapper(o, f)}
 	if f == JSONL {
 		t.rows = newJSONRows(text, t.mapper)
 		return t, nil

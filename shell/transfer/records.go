@@ -27,7 +27,7 @@ func (m *mapper) plainRecords(out []Record, r *row) ([]Record, error) {
 }
 
 // keysOf returns a record with the keys of a row. Only export's own forms can make both empty: hex:
-// in CSV, and JSON with its names.
+// in CSV, one row below its header, and JSON with its names.
 func (m *mapper) keysOf(r *row) (record Record, err error) {
 	hash, err := r.need(m.key)
 	if err != nil {
@@ -48,7 +48,11 @@ func (m *mapper) keysOf(r *row) (record Record, err error) {
 		return record, err
 	}
 	if len(record.HashKey)+len(record.SortKey) == 0 && (len(hash.text) == 0 || r.json && m.named()) {
-		return record, errNoKey
+		if !m.keylessAllowed {
+			return record, errNoKey
+		}
+		m.keylessAllowed = false
+		m.warnings.add(r.line, "both keys are empty, and the record is stored under empty keys")
 	}
 	return record, nil
 }

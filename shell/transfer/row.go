@@ -87,9 +87,25 @@ func (r *row) take(w *wanted) (found *cell, err error) {
 func (r *row) need(w *wanted) (*cell, error) {
 	c, err := r.take(w)
 	if c == nil && err == nil {
+		if err := r.wrapped(w); err != nil {
+			return nil, err
+		}
 		return nil, fmt.Errorf("it has no %s; its fields are %s, and %s names the one to take", w.name, r.names(), w.flag)
 	}
 	return c, err
+}
+
+// wrapped returns an error if a JSON row that lacks w is a wrapper such as {"data":[{…}]}: it has an
+// array of objects that is its only field, or in which w occurs.
+func (r *row) wrapped(w *wanted) error {
+	for _, c := range r.cells {
+		objects := r.json && c.text[0] == '[' && bytes.HasPrefix(bytes.TrimSpace(c.text[1:]), []byte("{"))
+		if objects && (len(r.cells) == 1 || bytes.Contains(c.text, []byte(`"`+w.name+`"`))) {
+			w.seen = true // a warning about its flag would mislead
+			return fmt.Errorf(`it has no %s, and seems to wrap its records in the field %.60q; import that array alone, as jq '.[%.60q]' prints it`, w.name, c.name, c.name)
+		}
+	}
+	return nil
 }
 
 // names lists the first columns for a message.

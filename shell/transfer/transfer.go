@@ -63,6 +63,12 @@ func FormatOf(name string) Format {
 	return JSONL
 }
 
+// HasUnknownEnding reports whether the name of a file has an ending, but not that of a form.
+func HasUnknownEnding(name string) bool {
+	ending := textfile.Ending(name)
+	return ending != "" && formatsByEnding[ending] == ""
+}
+
 // The limits of text files. docs/import-export.md states them.
 const (
 	// maxCell is the largest value that any table takes.
