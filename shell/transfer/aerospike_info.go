@@ -52,7 +52,8 @@ func (c *AerospikeCluster) connect(ctx context.Context, p aerospikePeer) (*clien
 		secure := tls.Dialer{NetDialer: plain, Config: c.TLS.Clone()}
 		secure.Config.ServerName = cmp.Or(p.tlsName, c.TLS.ServerName)
 		nc, err := secure.DialContext(ctx, "tcp", address)
-		if p.tlsName != "" && errors.As(err, new(x509.HostnameError)) { // it may be a common name, which Go ignores
+		// Go ignores a common name. A certificate that has the peer's name only there must be valid for the configured name or the address.
+		if wrong, ok := errors.AsType[x509.HostnameError](err); ok && p.tlsName != "" && wrong.Certificate.Subject.CommonName == p.tlsName {
 			secure.Config.ServerName = c.TLS.ServerName
 			return secure.DialContext(ctx, "tcp", address)
 		}
