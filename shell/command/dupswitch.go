@@ -56,7 +56,11 @@ func runSwitchDup(ctx context.Context, c *verbRun) error {
 			}
 		}
 		defer h.conn.Close()
-		if err := h.switchOver(ctx); err != nil {
+		err = h.switchOver(ctx)
+		if unequal, ok := errors.AsType[*notEqualError](err); ok {
+			return h.refuseUnequal(unequal)
+		}
+		if err != nil {
 			return &refusal{
 				code: "UNAVAILABLE", what: fmt.Sprintf("the switch is not finished, and table %s may deny writes: %v", quoted(table), err),
 				try: "dup switch again goes on; envs del " + setting.DenyClients + " --table " + asWord(table) + " gives it up", exit: exitHalfDone(err),
@@ -218,25 +222,30 @@ func (h *handover) checkRestored(ctx context.Context) error {
 }
 
 // switchOver performs a planned failover. It waits until the lag is small, denies writes here,
-// waits until the remaining changes have been sent, and only then enables writes on the other side
-// and sets up duplication back. The first wait keeps the write outage short. The last step is
-// skipped for Apache Pegasus.
+// waits until the remaining changes have been sent, compares the tables if the duplication was
+// one-way, and only then enables writes on the other side and sets up duplication back. The first
+// wait keeps the write outage short. The last two steps are skipped for Apache Pegasus.
 //
-// Nothing is rolled back after an error, so the table may be left denying writes. Every step is
-// idempotent, and running the command again completes the switch.
+// Only a failed comparison is rolled back, so other errors may leave the table denying writes. Every
+// step is idempotent, and running the command again completes the switch.
 func (h *handover) switchOver(ctx context.Context) error {
 	if err := h.waitCaughtUp(ctx); err != nil {
 		return err
 	}
+	deniedBefore := false
 	err := h.brief(ctx, func(ctx context.Context) error {
 		t, err := h.sameTables(ctx) // the wait may have been long
 		if err := cmp.Or(err, checkHandOver(&t, &h.to)); err != nil {
 			return err
 		}
+		deniedBefore = t.Envs[setting.DenyClients] == denyWrites
 		return h.here.SetEnvs(ctx, t.Name, map[string]string{setting.DenyClients: denyWrites})
 	})
 	if err == nil {
 		err = h.waitDrained(ctx)
+	}
+	if err == nil {
+		err = h.proveEqual(ctx, deniedBefore)
 	}
 	if err != nil {
 		return err
