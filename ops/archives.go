@@ -2,6 +2,12 @@ package ops
 
 // archives reports tables that look protected by changes.archive, but could not be restored from it.
 func (d *doctor) archives() {
+	for _, t := range d.now.Tables {
+		if t.IdleArchive != "" {
+			d.find(Warning, "table "+t.Name, "its changes are not archived: it has no changes.keep", "changes.archive is "+t.IdleArchive,
+				"envs set changes.keep 86400 --table "+t.Name+", then backup create "+t.IdleArchive+" "+t.Name)
+		}
+	}
 	for _, u := range d.now.Unprotected {
 		try := "backup create " + u.Archive + " " + u.Table
 		if u.Foreign {

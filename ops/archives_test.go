@@ -18,3 +18,10 @@ func TestArchiveWithoutABackupIsAFinding(t *testing.T) {
 	require.NotContains(t, found, "backup create file:old", "it would be refused")
 	require.Contains(t, found, "table orders")
 }
+
+func TestArchiveWithoutChangesIsAFinding(t *testing.T) {
+	d := &doctor{now: &Cluster{Tables: []Table{{Name: "users", IdleArchive: "file:b"}, {Name: "orders"}}}}
+	d.archives()
+	require.Len(t, d.found, 1)
+	require.Contains(t, fmt.Sprint(d.found), "envs set changes.keep 86400 --table users")
+}

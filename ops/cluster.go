@@ -103,6 +103,8 @@ type Table struct {
 	PlacesErr  error // why they are not known
 
 	PausedTo []string // meta servers of each cluster to which its duplication is paused
+	// IdleArchive is its changes.archive if nothing goes there, because it keeps no changes.
+	IdleArchive string
 }
 
 // Placement is where a shard lives, or a partition as clients see it.

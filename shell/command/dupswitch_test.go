@@ -6,9 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/idl/pegasus/admin"
-	"github.com/arionkv/arion/idl/pegasus/base"
-	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/fakekv"
@@ -16,7 +13,9 @@ import (
 
 // numberThere makes the far cluster tell that its table has this number.
 func (s *twoSites) numberThere(number int64) {
-	reply := &admin.QueryCfgResponse{Err: base.ErrorCodeOf(code.OK), TableNumber: &number}
+	reply, err := s.there.Client().QueryRouting(s.t.Context(), "temp")
+	require.NoError(s.t, err)
+	reply.TableNumber = &number
 	s.far.Script(fakekv.Match{RPC: frame.RPCQueryConfig}, 0, fakekv.Action{Reply: reply})
 }
 
@@ -83,5 +82,10 @@ func TestDeletingSettingsNamesWhatEnds(t *testing.T) {
 		require.Contains(t, some, "file:nightly")
 		require.NotContains(t, some, "duplication")
 		require.Contains(t, s.ok("envs del duplicate.to --dry-run"), "duplication to")
+		for _, off := range []string{"changes.keep 0", "changes.archive ''"} {
+			require.Contains(t, s.ok("envs set "+off+" --dry-run"), "ends the archive of changes in file:nightly")
+		}
+		require.Contains(t, s.ok("envs set duplicate.to [] --dry-run"), "ends the duplication")
+		require.NotContains(t, s.ok(`envs set changes.keep 5 bins.indexes '[{"name":"by_age","bin":"age","type":"numeric"}]' --dry-run`), "ends")
 	})
 }

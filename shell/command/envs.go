@@ -78,12 +78,28 @@ func runSetEnvs(ctx context.Context, c *verbRun) error {
 	if err := checkEnvs(envs); err != nil {
 		return err
 	}
-	return c.onEnvs(ctx, "set "+describeEnvs(envs), nil, false, func(ctx context.Context, a *admin.Admin, table string) error {
+	return c.onEnvs(ctx, "set "+describeEnvs(envs), switchedOff(envs), false, func(ctx context.Context, a *admin.Admin, table string) error {
 		if err := a.SetEnvs(ctx, table, envs); err != nil {
 			return err
 		}
 		return c.done(render.Summary{Text: "set app envs succeed"})
 	})
+}
+
+// switchedOff selects the settings whose new values end their work, as deleting them would.
+func switchedOff(envs map[string]string) func(key string) bool {
+	v, _ := setting.Parse(envs) // checkEnvs has accepted each
+	off := map[string]bool{
+		setting.KeepChanges:    v.Changes.Keep == 0,
+		setting.ArchiveChanges: v.Changes.Archive == "",
+		setting.DuplicateTo:    len(v.Duplicates) == 0,
+		setting.IndexesName:    len(v.Indexes) == 0,
+		setting.AuditName:      !v.Audit.Covers(true),
+	}
+	return func(key string) bool {
+		_, set := envs[key]
+		return set && off[key]
+	}
 }
 
 func runDelEnvs(ctx context.Context, c *verbRun) error {

@@ -57,7 +57,12 @@ func TestRestoreOfANameThatChangedHands(t *testing.T) {
 	succeeded, successor := ownerOf(knownAs(1, "a")), knownAs(9, "a")
 	successor.Names[0].UnixMS = 20_000
 	succeeded.Guests = []backups.Catalog{{Cluster: "new", Tables: []backups.Known{successor}}}
-	for shows, place := range map[string]backups.Place{"gone to another table": swapped, "file:y now": ownerOf(moved), `cluster "new"`: succeeded} {
+	unset, zero := knownAs(1, "a"), knownAs(1, "a")
+	unset.Envs, zero.Envs = map[string]string{"changes.archive": "file:x"}, map[string]string{"changes.archive": "file:x", "changes.keep": "0"}
+	for shows, place := range map[string]backups.Place{
+		"gone to another table": swapped, "file:y now": ownerOf(moved), `cluster "new"`: succeeded,
+		"changes.keep is unset": ownerOf(unset), "unset or 0": ownerOf(zero),
+	} {
 		scenario(t, "refused unless the backup is named: "+shows, func(t *testing.T, s *testShell) {
 			s.hasPlace("["+nightly+"]", place, archivedTo9)
 			require.Contains(t, s.ends(ExitFailed, "backup restore file:x a --as c --until latest"), shows)

@@ -64,6 +64,9 @@ func (r *restore) account(p *pick) error {
 		if r.latest && known.Name() != "" && !known.ArchivedHere && (archive != "" || p.preview.UntilMS > 0) {
 			return r.fallShort(p, "the latest changes of %s are not in %s: its changes.archive is %s now", p.name, r.from, cmp.Or(archive, "unset"))
 		}
+		if now, _ := setting.Parse(known.Envs); r.latest && archive != "" && now.Changes.Keep == 0 { // as the servers read it
+			return r.fallShort(p, "the latest changes of %s are not in %s: nothing is archived while its changes.keep is unset or 0", p.name, r.from)
+		}
 	}
 	if !r.latest {
 		return nil
