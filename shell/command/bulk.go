@@ -205,6 +205,9 @@ func clearDataFlags(f *pflag.FlagSet) {
 	f.BoolP("force", "f", false, "the same as --yes, as the Pegasus shell has it")
 }
 
+// clockLeeway is how far ahead of this machine's clock --before may be, since it may come from another.
+const clockLeeway = 5 * time.Minute
+
 // clearing describes what clear_data deletes. With wipe.All the servers can do it without a scan.
 //
 // A resumed run is never a wipe: if its filters were forgotten, it has to reach checkScope.
@@ -218,7 +221,9 @@ func (c *verbRun) clearing(ctx context.Context, selected selection) (what string
 	case c.flags.Changed("before") && !wipe.All:
 		err = usagef("--before goes with no filter")
 	case c.flags.Changed("before"): // which is not counted: it would take long, and this does not
-		wipe.Before, err = c.moment("before")
+		if wipe.Before, err = c.moment("before"); time.Until(wipe.Before) > clockLeeway {
+			err = usagef("--before " + quoted(c.flagText("before")) + " is in the future, so every record matches; to delete them all, leave it out")
+		}
 		what += " last written before " + wipe.Before.UTC().Format(time.RFC3339)
 	case c.flagOn("dry_run") && cmp.Or(c.session.modelOf(ctx, c.session.Table), modelRecords) == modelRecords: // no other can be scanned so
 		var n int64

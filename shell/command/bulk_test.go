@@ -111,20 +111,19 @@ func TestDryRunPromisesNoClearingThatServersRefuse(t *testing.T) {
 // A table of bins is cleared by truncating all its sets. Without its bound, --before would take
 // every record.
 func TestClearingBinsKeepsItsBound(t *testing.T) {
-	simulate(t, func(t *testing.T, s *testShell) {
-		const truncate = "truncate-namespace:namespace=b"
-		server := binServer{info: map[string]string{truncate + ";lut=1577836801999999999": "ERROR::no quorum"}}
-		server.replaceNodes(s)
-		s.ok("create b -p 2 --model bins")
-		s.ok("use b")
+	s := newShell(t) // the simulated clock is before these times
+	const truncate = "truncate-namespace:namespace=b"
+	server := binServer{info: map[string]string{truncate + ";lut=1577836801999999999": "ERROR::no quorum"}}
+	server.replaceNodes(s)
+	s.ok("create b -p 2 --model bins")
+	s.ok("use b")
 
-		s.ok("clear_data -f")
-		s.ok("clear_data -f --before 2020-01-01T00:00:01Z")
-		_, commands := server.received()
-		require.Equal(t, []string{truncate, truncate + ";lut=1577836800999999999"}, commands)
+	s.ok("clear_data -f")
+	s.ok("clear_data -f --before 2020-01-01T00:00:01Z")
+	_, commands := server.received()
+	require.Equal(t, []string{truncate, truncate + ";lut=1577836800999999999"}, commands)
 
-		require.Contains(t, s.ends(ExitFailed, "clear_data -f --before 2020-01-01T00:00:02Z"), "no quorum")
-	})
+	require.Contains(t, s.ends(ExitFailed, "clear_data -f --before 2020-01-01T00:00:02Z"), "no quorum")
 }
 
 // Deleting record by record is for servers that cannot wipe, not for those that refuse to.

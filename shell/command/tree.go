@@ -25,8 +25,10 @@ func (i *invocation) execute(ctx context.Context, v *verb, args []string) int {
 	}
 	restore, err := i.override(flags) // for a failure as well: who asks for JSON gets it
 	defer restore()
-	if err = cmp.Or(misuse, err); err == nil {
-		err = v.run(ctx, &verbRun{invocation: i, args: flags.Args(), flags: flags, deletes: v.deletes})
+	c := &verbRun{invocation: i, args: flags.Args(), flags: flags, deletes: v.deletes}
+	// An empty --resume, as from an unset variable, would start anew and without the filters of the first run.
+	if err = cmp.Or(misuse, err, c.refuseEmpty("resume")); err == nil {
+		err = v.run(ctx, c)
 	}
 	if err != nil {
 		return i.fail(i.blameModel(ctx, v, err))

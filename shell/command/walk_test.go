@@ -55,6 +55,7 @@ func TestSlipsClearNothing(t *testing.T) {
 	for _, flags := range []string{
 		"-h prefix", "-s prefix -y ''", "-v anywhere", "-x k", "-z v", "-v ''", "-p 4",
 		"--before 2024", "--before 30501w", "--before 1d -h prefix -x k",
+		"--before 2262-01-01T00:00:00Z", "--resume ''",
 	} {
 		t.Run(flags, func(t *testing.T) {
 			s := newShell(t)
@@ -304,4 +305,11 @@ func TestDamagedCursorInAResumeFile(t *testing.T) {
 		s.rejects(map[string]string{"count_data --resume " + path: "cursor", "count_data --resume missing": "missing"})
 		require.FileExists(t, path)
 	})
+}
+
+func TestEmptyResumeIsRefused(t *testing.T) {
+	s := newShell(t)
+	for _, line := range []string{"count_data", "copy_data", "clear_data -f", "export -", "import -"} {
+		require.Contains(t, s.ends(ExitUsage, line+" --resume ''"), "--resume is empty", line)
+	}
 }
