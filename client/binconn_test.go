@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -124,10 +125,13 @@ func TestBinsObeyTheTimeoutsOfTheirClient(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
 		told := make(chan uint32, 1)
 		silent := &binServer{answer: func(m message) []message { told <- m.Timeout; return []message{} }}
+		var dialling sync.Mutex // the client also dials in the background, to ask for the meta servers
 		dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
 			if slices.Contains(s.Metas(), addr) {
 				return s.net.Dial(ctx, network, addr)
 			}
+			dialling.Lock()
+			defer dialling.Unlock()
 			return silent.dial(ctx, addr)
 		}
 		ctx := t.Context()
