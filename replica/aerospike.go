@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -74,7 +75,7 @@ func (s *Server) latestRules() (rules *auth.Rules, err error) {
 // carried out more than once.
 func (s *Server) callMeta(name string, arg, result frame.Message, verdict func() error) error {
 	var errs []error
-	for _, meta := range s.host.Metas() {
+	for _, meta := range node.Metas(s.cfg) {
 		ctx, cancel := context.WithTimeout(context.Background(), changeTimeout)
 		err := s.pool.Call(ctx, meta, name, arg, result)
 		cancel()
