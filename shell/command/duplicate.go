@@ -80,7 +80,7 @@ func dupFlags(f *pflag.FlagSet) {
 func dupSwitchFlags(f *pflag.FlagSet) {
 	dupToFlag(f)
 	f.String("certs", "", "directory in node.dir/certs of the servers there, with a certificate for this cluster")
-	f.Bool(keepLaterFlag, false, "switch although this table was restored, and the one there may have the writes that the restore has undone")
+	f.Bool(keepLaterFlag, false, "do not compare the tables, and bring here what was written or deleted only there, or what a restore has undone")
 }
 
 // denyWrites is the value of setting.DenyClients that makes a table a standby: clients can read it,
