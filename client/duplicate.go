@@ -28,6 +28,10 @@ type Duplicated struct {
 	Restored bool
 	// NowMS is the time of that cluster in Unix milliseconds, or 0 if it does not tell.
 	NowMS uint64
+	// Tracks says that the cluster takes a kv.Track.
+	Tracks bool
+	// Notes is the page that DuplicateNotes has asked for.
+	Notes []byte
 }
 
 // ErrShardSplit: the shard no longer has all that a request is about.
@@ -45,6 +49,13 @@ func (t *Table) Duplicate(ctx context.Context, slot uint16, sender uint64, chang
 	return prepare(t, &opDuplicate, key.HashIn(slot), frame.RPCArionDuplicate, arg, decodeDuplicated).wait(ctx)
 }
 
+// DuplicateNotes reads what duplications have told the shard of a slot about their transactions: the
+// notes with names from from on and below to; see txn.Arrivals. Next is the name to go on with.
+func (t *Table) DuplicateNotes(ctx context.Context, slot uint16, from, to []byte) (Duplicated, error) {
+	arg := &arion.DuplicateRequest{Slot: int32(slot), Changes: []byte{}, NotesFrom: from, NotesTo: to}
+	return prepare(t, &opDuplicate, key.HashIn(slot), frame.RPCArionDuplicate, arg, decodeDuplicated).wait(ctx)
+}
+
 func decodeDuplicated(c *pendingCall, body []byte) (Duplicated, error) {
 	resp := arion.NewDuplicateResponse()
 	if err := wire.Decode(body, resp); err != nil {
@@ -56,7 +67,7 @@ func decodeDuplicated(c *pendingCall, body []byte) (Duplicated, error) {
 	switch refused := resp.Err.Code(); refused {
 	case code.OK:
 		return Duplicated{
-			NowMS: uint64(*cmp.Or(resp.NowMs, new(int64))),
+			NowMS: uint64(*cmp.Or(resp.NowMs, new(int64))), Tracks: resp.Tracks != nil && *resp.Tracks, Notes: clone(resp.Notes),
 			Table: uint64(resp.Table), Slots: key.Slots{From: uint32(resp.FirstSlot), To: uint32(resp.EndSlot)},
 			History: uint64(resp.History), Known: uint64(resp.Known), Next: clone(resp.CopyNext), Restored: resp.Restored != nil && *resp.Restored,
 		}, nil

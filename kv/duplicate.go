@@ -27,6 +27,8 @@ type Duplicate struct {
 	Page []byte
 	// Copied is set if the page belongs to a full copy of the table rather than to its change feed.
 	Copied Copied
+	// Track tells about the transactions of the sending table.
+	Track Track
 }
 
 // Sender is the kind of table that a Duplicate comes from. The numbers are on disk.
@@ -84,7 +86,7 @@ var errNotDuplicated = errors.New("a change that is not duplicated")
 
 // Valid implements Write.
 func (d *Duplicate) Valid() bool {
-	if d.Sender > SenderPegasus || (d.Table == 0) != (d.Sender == SenderPegasus) || !d.Slots.Valid() {
+	if d.Sender > SenderPegasus || (d.Table == 0) != (d.Sender == SenderPegasus) || !d.Slots.Valid() || !d.validTrack() {
 		return false
 	}
 	if lower, upper := d.Slots.Bounds(); len(d.Copied.To) > 0 && (bytes.Compare(d.Copied.From, lower) < 0 || bytes.Compare(d.Copied.To, upper) > 0) {
@@ -119,21 +121,31 @@ func (d *Duplicate) allows(c *feed.Change) bool {
 
 // Size implements Write.
 func (d *Duplicate) Size() int {
-	return 2 + 8 + 4 + 4 + 2*blockLen + len(d.Copied.From) + len(d.Copied.To) + 8 + 8 + len(d.Page)
+	return 2 + 8 + 4 + 4 + 2*blockLen + len(d.Copied.From) + len(d.Copied.To) + 8 + 8 + d.Track.size() + len(d.Page)
 }
 
 // AppendTo implements Write.
 func (d *Duplicate) AppendTo(dst []byte) []byte {
-	dst = binary.BigEndian.AppendUint64(append(dst, byte(KindDuplicate), byte(d.Sender)), d.Table)
+	sender := byte(d.Sender)
+	if d.Track.On {
+		sender |= duplicateTracked
+	}
+	dst = binary.BigEndian.AppendUint64(append(dst, byte(KindDuplicate), sender), d.Table)
 	dst = appendSlots(dst, d.Slots)
 	dst = appendBlock(appendBlock(dst, d.Copied.From), d.Copied.To)
 	dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, d.Copied.BeganMS), d.Copied.Known)
-	return append(dst, d.Page...)
+	return append(d.Track.appendTo(dst), d.Page...)
 }
 
 func (f *fields) duplicate() Duplicate {
-	return Duplicate{
-		Sender: Sender(f.u8()), Table: f.u64(), Slots: f.slots(),
-		Copied: Copied{From: f.block(), To: f.block(), BeganMS: f.u64(), Known: f.u64()}, Page: f.all(),
+	sender := f.u8()
+	d := Duplicate{
+		Sender: Sender(sender &^ duplicateTracked), Table: f.u64(), Slots: f.slots(),
+		Copied: Copied{From: f.block(), To: f.block(), BeganMS: f.u64(), Known: f.u64()},
 	}
+	if sender&duplicateTracked != 0 {
+		d.Track = f.track()
+	}
+	d.Page = f.all()
+	return d
 }

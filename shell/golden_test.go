@@ -103,6 +103,9 @@ func (g *golden) run(t *testing.T, d *datadriven.TestData) string {
 		source.DropTable("gone")
 		g.source = source.Metas()[0]
 		return ""
+	case "notes":
+		g.notes(t, d)
+		return ""
 	case "advance":
 		var seconds int
 		d.ScanArgs(t, "seconds", &seconds)

@@ -1,6 +1,7 @@
 package arion
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 
@@ -14,7 +15,7 @@ import (
 )
 
 // duplicate applies a page of changes from another Arion cluster. A request without changes only
-// asks for the shard's slots and position. Routing errors fail the RPC; other errors are returned
+// asks for the shard's slots and position, or for its notes. Routing errors fail the RPC; other errors are returned
 // in the response, where there is room for an explanation.
 func (f *Front) duplicate(req *rpc.Request) {
 	arg := arion.NewDuplicateRequest()
@@ -29,7 +30,7 @@ func (f *Front) duplicate(req *rpc.Request) {
 			return
 		}
 	}
-	f.gate.Duplicate(req.Who(), req.AppID, uint16(arg.Slot), uint64(arg.Table), w, func(d gate.Duplicated, err error) {
+	reply := func(d gate.Duplicated, err error) {
 		switch {
 		case errors.Is(err, kv.ErrNotLeader) || errors.Is(err, kv.ErrUnknown):
 			req.Fail(kvcode.CodeOf(err))
@@ -43,9 +44,15 @@ func (f *Front) duplicate(req *rpc.Request) {
 			req.Reply(&arion.DuplicateResponse{
 				Err: base.ErrorCodeOf(code.OK), Table: int64(d.Table), FirstSlot: int32(d.Slots.From), EndSlot: int32(d.Slots.To),
 				History: int64(d.History), Known: int64(d.Known), CopyNext: append([]byte{}, d.Next...), Restored: &d.Restored, NowMs: new(int64(d.NowMS)),
+				Tracks: &d.Tracks, Notes: d.Notes,
 			})
 		}
-	})
+	}
+	if w == nil && len(arg.NotesTo) > 0 {
+		f.gate.DuplicateNotes(req.Who(), req.AppID, uint16(arg.Slot), bytes.Clone(arg.NotesFrom), bytes.Clone(arg.NotesTo), reply)
+		return
+	}
+	f.gate.Duplicate(req.Who(), req.AppID, uint16(arg.Slot), uint64(arg.Table), w, reply)
 }
 
 func refusedDuplicate(err error) *arion.DuplicateResponse {

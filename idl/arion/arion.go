@@ -258,6 +258,9 @@ func (p *CatalogPosition) GetClusterID() int64 {
 	return p.ClusterID
 }
 
+func (p *CatalogPosition) GetVersion() int64 {
+	return p.Version
+}
 func (p *CatalogPosition) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -573,6 +576,10 @@ type NodeEndpoint struct {
 
 func NewNodeEndpoint() *NodeEndpoint {
 	return &NodeEndpoint{}
+}
+
+func (p *NodeEndpoint) GetVersion() string {
+	return p.Version
 }
 
 func (p *NodeEndpoint) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -2544,6 +2551,10 @@ func NewTableConfig() *TableConfig {
 
 func (p *TableConfig) GetName() string {
 	return p.Name
+}
+
+func (p *TableConfig) GetVersion() int64 {
+	return p.Version
 }
 
 func (p *TableConfig) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -5690,6 +5701,10 @@ func (p *SyncResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
+func (p *SyncResponse) GetVersion() int64 {
+	return p.Version
+}
+
 func (p *SyncResponse) GetHint() string {
 	return p.Hint
 }
@@ -7199,6 +7214,10 @@ func NewPokeRequest() *PokeRequest {
 	return &PokeRequest{}
 }
 
+func (p *PokeRequest) GetVersion() int64 {
+	return p.Version
+}
+
 var PokeRequest_ClusterID_DEFAULT int64
 
 func (p *PokeRequest) GetClusterID() int64 {
@@ -8450,6 +8469,9 @@ func (p *TableName) GetName() string {
 	return p.Name
 }
 
+func (p *TableName) GetVersion() int64 {
+	return p.Version
+}
 func (p *TableName) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -11076,6 +11098,10 @@ func (p *VersionedRecord) GetValue() []byte {
 	return p.Value
 }
 
+func (p *VersionedRecord) GetVersion() int64 {
+	return p.Version
+}
+
 func (p *VersionedRecord) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -11657,6 +11683,10 @@ func NewTxnResponse() *TxnResponse {
 	return &TxnResponse{}
 }
 
+func (p *TxnResponse) GetVersion() int64 {
+	return p.Version
+}
+
 func (p *TxnResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 	if _, err := iprot.ReadStructBegin(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
@@ -12123,6 +12153,10 @@ func NewChangesRequest() *ChangesRequest {
 	return &ChangesRequest{}
 }
 
+func (p *ChangesRequest) GetVersion() int64 {
+	return p.Version
+}
+
 func (p *ChangesRequest) IsSetTransactions() bool {
 	return p.Transactions != nil
 }
@@ -12497,6 +12531,10 @@ func (p *ChangesResponse) GetErr() *base.ErrorCode {
 
 func (p *ChangesResponse) GetHint() string {
 	return p.Hint
+}
+
+func (p *ChangesResponse) GetVersion() int64 {
+	return p.Version
 }
 
 func (p *ChangesResponse) GetEndSlot() int32 {
@@ -12876,10 +12914,14 @@ func (p *ChangesResponse) String() string {
 //   - Slot
 //   - Table
 //   - Changes
+//   - NotesFrom
+//   - NotesTo
 type DuplicateRequest struct {
-	Slot    int32  `thrift:"slot,1" db:"slot" json:"slot"`
-	Table   int64  `thrift:"table,2" db:"table" json:"table"`
-	Changes []byte `thrift:"changes,3" db:"changes" json:"changes"`
+	Slot      int32  `thrift:"slot,1" db:"slot" json:"slot"`
+	Table     int64  `thrift:"table,2" db:"table" json:"table"`
+	Changes   []byte `thrift:"changes,3" db:"changes" json:"changes"`
+	NotesFrom []byte `thrift:"notes_from,4" db:"notes_from" json:"notes_from,omitempty"`
+	NotesTo   []byte `thrift:"notes_to,5" db:"notes_to" json:"notes_to,omitempty"`
 }
 
 func NewDuplicateRequest() *DuplicateRequest {
@@ -12888,6 +12930,14 @@ func NewDuplicateRequest() *DuplicateRequest {
 
 func (p *DuplicateRequest) GetTable() int64 {
 	return p.Table
+}
+
+func (p *DuplicateRequest) IsSetNotesFrom() bool {
+	return p.NotesFrom != nil
+}
+
+func (p *DuplicateRequest) IsSetNotesTo() bool {
+	return p.NotesTo != nil
 }
 
 func (p *DuplicateRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -12927,6 +12977,26 @@ func (p *DuplicateRequest) Read(ctx context.Context, iprot thrift.TProtocol) err
 		case 3:
 			if fieldTypeId == thrift.STRING {
 				if err := p.ReadField3(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 4:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField4(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 5:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField5(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -12976,6 +13046,24 @@ func (p *DuplicateRequest) ReadField3(ctx context.Context, iprot thrift.TProtoco
 	return nil
 }
 
+func (p *DuplicateRequest) ReadField4(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBinary(ctx); err != nil {
+		return thrift.PrependError("error reading field 4: ", err)
+	} else {
+		p.NotesFrom = v
+	}
+	return nil
+}
+
+func (p *DuplicateRequest) ReadField5(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBinary(ctx); err != nil {
+		return thrift.PrependError("error reading field 5: ", err)
+	} else {
+		p.NotesTo = v
+	}
+	return nil
+}
+
 func (p *DuplicateRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "duplicate_request"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -12988,6 +13076,12 @@ func (p *DuplicateRequest) Write(ctx context.Context, oprot thrift.TProtocol) er
 			return err
 		}
 		if err := p.writeField3(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField4(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField5(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -13039,6 +13133,36 @@ func (p *DuplicateRequest) writeField3(ctx context.Context, oprot thrift.TProtoc
 	return err
 }
 
+func (p *DuplicateRequest) writeField4(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetNotesFrom() {
+		if err := oprot.WriteFieldBegin(ctx, "notes_from", thrift.STRING, 4); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 4:notes_from: ", p), err)
+		}
+		if err := oprot.WriteBinary(ctx, p.NotesFrom); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.notes_from (4) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 4:notes_from: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *DuplicateRequest) writeField5(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetNotesTo() {
+		if err := oprot.WriteFieldBegin(ctx, "notes_to", thrift.STRING, 5); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 5:notes_to: ", p), err)
+		}
+		if err := oprot.WriteBinary(ctx, p.NotesTo); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.notes_to (5) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 5:notes_to: ", p), err)
+		}
+	}
+	return err
+}
+
 func (p *DuplicateRequest) String() string {
 	if p == nil {
 		return "<nil>"
@@ -13057,6 +13181,8 @@ func (p *DuplicateRequest) String() string {
 //   - CopyNext
 //   - Restored
 //   - NowMs
+//   - Tracks
+//   - Notes
 type DuplicateResponse struct {
 	Err       *base.ErrorCode `thrift:"err,1" db:"err" json:"err"`
 	Hint      string          `thrift:"hint,2" db:"hint" json:"hint"`
@@ -13069,6 +13195,8 @@ type DuplicateResponse struct {
 	// unused field # 9
 	Restored *bool  `thrift:"restored,10" db:"restored" json:"restored,omitempty"`
 	NowMs    *int64 `thrift:"now_ms,11" db:"now_ms" json:"now_ms,omitempty"`
+	Tracks   *bool  `thrift:"tracks,12" db:"tracks" json:"tracks,omitempty"`
+	Notes    []byte `thrift:"notes,13" db:"notes" json:"notes,omitempty"`
 }
 
 func NewDuplicateResponse() *DuplicateResponse {
@@ -13106,6 +13234,14 @@ func (p *DuplicateResponse) IsSetRestored() bool {
 
 func (p *DuplicateResponse) IsSetNowMs() bool {
 	return p.NowMs != nil
+}
+
+func (p *DuplicateResponse) IsSetTracks() bool {
+	return p.Tracks != nil
+}
+
+func (p *DuplicateResponse) IsSetNotes() bool {
+	return p.Notes != nil
 }
 
 func (p *DuplicateResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -13222,6 +13358,26 @@ func (p *DuplicateResponse) Read(ctx context.Context, iprot thrift.TProtocol) er
 					return err
 				}
 			}
+		case 12:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField12(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 13:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField13(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -13326,6 +13482,24 @@ func (p *DuplicateResponse) ReadField11(ctx context.Context, iprot thrift.TProto
 	return nil
 }
 
+func (p *DuplicateResponse) ReadField12(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 12: ", err)
+	} else {
+		p.Tracks = &v
+	}
+	return nil
+}
+
+func (p *DuplicateResponse) ReadField13(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBinary(ctx); err != nil {
+		return thrift.PrependError("error reading field 13: ", err)
+	} else {
+		p.Notes = v
+	}
+	return nil
+}
+
 func (p *DuplicateResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "duplicate_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -13359,6 +13533,12 @@ func (p *DuplicateResponse) Write(ctx context.Context, oprot thrift.TProtocol) e
 			return err
 		}
 		if err := p.writeField11(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField12(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField13(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -13500,6 +13680,36 @@ func (p *DuplicateResponse) writeField11(ctx context.Context, oprot thrift.TProt
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 11:now_ms: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *DuplicateResponse) writeField12(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetTracks() {
+		if err := oprot.WriteFieldBegin(ctx, "tracks", thrift.BOOL, 12); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 12:tracks: ", p), err)
+		}
+		if err := oprot.WriteBool(ctx, bool(*p.Tracks)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.tracks (12) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 12:tracks: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *DuplicateResponse) writeField13(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetNotes() {
+		if err := oprot.WriteFieldBegin(ctx, "notes", thrift.STRING, 13); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 13:notes: ", p), err)
+		}
+		if err := oprot.WriteBinary(ctx, p.Notes); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.notes (13) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 13:notes: ", p), err)
 		}
 	}
 	return err

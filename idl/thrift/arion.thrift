@@ -467,6 +467,8 @@ struct duplicate_request {
   1: i32 slot
   2: i64 table                   // random number of the table that sends
   3: binary changes              // a duplicate as package kv encodes it; empty: only asks
+  4: optional binary notes_from  // instead of changes: read the notes of transactions with names from here
+  5: optional binary notes_to    // and below this; copy_next of the response says where to go on
 }
 
 struct duplicate_response {
@@ -480,6 +482,8 @@ struct duplicate_response {
   8: binary copy_next            // of a part of a copy: where to go on with it; empty: it is done
   10: optional bool restored     // the table was made from a backup
   11: optional i64 now_ms        // the cluster's time, Unix milliseconds
+  12: optional bool tracks       // the cluster keeps notes of the sender's transactions
+  13: optional binary notes      // a page of puts, see package kv/bins/txn
 }
 
 // What follows is about a partition of an ordered table. Servers that do not lead it pass

@@ -97,6 +97,11 @@ func (o *op) duplicate(w *kv.Duplicate, out *kv.Outcome) error {
 		return o.fromPegasus(w)
 	}
 	o.keepDeletes()
+	if w.Track.On {
+		if err := o.trackUnmarked(w); err != nil {
+			return err
+		}
+	}
 	err := w.Each(func(version uint64, c *feed.Change) error {
 		// A change without an origin was written in the sending table itself. Others were relayed
 		// by it, and keep theirs.
@@ -111,6 +116,9 @@ func (o *op) duplicate(w *kv.Duplicate, out *kv.Outcome) error {
 	if errors.Is(err, errTooManyRules) {
 		out.Status = kv.Invalid
 		return nil
+	}
+	if err == nil && w.Track.On {
+		err = o.trackArrived(w)
 	}
 	if err == nil && len(w.Copied.To) > 0 {
 		err = o.clear(w, out)

@@ -47,10 +47,11 @@ func DeletedKey(stored []byte) []byte {
 	return append(deletedRow.Key(stored[:key.SlotLen]), make([]byte, kv.DigestLen)...)
 }
 
-// ForgetTransactions deletes all locks and monitors.
+// ForgetTransactions deletes all locks and monitors, and the notes of duplications.
 func ForgetTransactions(b *engine.Batch) {
 	b.DeleteRange(LockRow.Bounds(key.AllSlots))
 	b.DeleteRange(MonitorRow.Bounds(key.AllSlots))
+	b.DeleteRange(NoteRow.Bounds(key.AllSlots))
 }
 
 // lockCount saves writes a lookup while a shard has no locks. It is derived from what is stored.

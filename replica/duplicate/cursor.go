@@ -37,6 +37,8 @@ type cursor struct {
 	Places  []remoteShard `json:",omitempty"`
 	// RestampedMS is the last time that was given to writes stamped far ahead, see ahead.go.
 	RestampedMS uint64 `json:",omitempty"`
+	// MarkedMS is the time after which changes are sent with their marks, or 0 if they are not; see track.go.
+	MarkedMS uint64 `json:",omitempty"`
 	// Former is the Table of the cursor that an Anew one has replaced.
 	Former uint64 `json:",omitempty"`
 	// Metas are the meta servers that the destination has named, and Given those of the setting at

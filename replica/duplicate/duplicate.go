@@ -46,6 +46,8 @@ import (
 // is compared by identity, so a replica that has been reopened gets new senders.
 type Source interface {
 	ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error)
+	MarkedChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error)
+	SettledBefore(nowMS uint64) (uint64, error)
 	CopyPart(from []byte, maxBytes int) (shard.Part, error)
 	Sent(duplication uint64) ([]byte, error)
 	NoteSent(duplication uint64, cursor []byte, done func(error))

@@ -32,6 +32,8 @@ type sending struct {
 	probedAt time.Time
 	places   []client.Duplicated // shards that take over, in order; none = to be asked for
 
+	settledAt time.Time // of the last report, see track.go
+
 	mu     sync.Mutex
 	status ops.Duplication
 	at     cursor // for Known
@@ -268,7 +270,7 @@ func (s *sending) copy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := s.send(ctx, part.Page, &part); err != nil {
+	if err := s.send(ctx, part.Page, &part, 0); err != nil {
 		return err
 	}
 	s.cursor.From = part.To
@@ -294,15 +296,21 @@ func (s *sending) follow(ctx context.Context) error {
 	if s.cursor.UntilMS+uint64(maxBehind.Milliseconds()) < now {
 		return errAnew{"it was sent nothing for too long"}
 	}
-	out, err := s.Source.ChangesAfter(s.cursor.At, pageBytes)
+	if err := s.beginTracking(ctx); err != nil {
+		return err
+	}
+	out, settledMS, err := s.read(now)
 	if errors.Is(err, kv.ErrOutdated) {
 		return errAnew{err.Error()}
 	}
 	if err != nil {
 		return err
 	}
-	if err := s.send(ctx, out.Page, nil); err != nil {
+	if err := s.send(ctx, out.Page, nil, settledMS); err != nil {
 		return err
+	}
+	if settledMS > 0 {
+		s.settledAt = s.runner.now()
 	}
 	caughtUp := len(out.Page) == 0
 	s.cursor.At, s.cursor.UntilMS = out.At, max(s.cursor.UntilMS, out.UntilMS)
@@ -361,11 +369,11 @@ type request struct {
 }
 
 // send gives the changes of a page to the shards that take them over. part says that it is that of a
-// copy.
+// copy. settledMS is that of kv.Track.
 //
 // After an error some shards may have applied their share. The caller sends the whole page again.
-func (s *sending) send(ctx context.Context, page []byte, part *shard.Part) error {
-	if len(page) == 0 && part == nil {
+func (s *sending) send(ctx context.Context, page []byte, part *shard.Part, settledMS uint64) error {
+	if len(page) == 0 && part == nil && settledMS == 0 {
 		return nil
 	}
 	if s.To.ToPegasus() {
@@ -373,6 +381,9 @@ func (s *sending) send(ctx context.Context, page []byte, part *shard.Part) error
 	}
 	if err := s.ask(ctx); err != nil {
 		return err
+	}
+	if s.tracks() && !s.cursor.fits(&s.places[0]) {
+		return errReplaced // perhaps by a table that would refuse the marks for ever
 	}
 	wrongAfter, err := s.restampAhead(ctx, page, part != nil)
 	if err != nil {
@@ -386,12 +397,17 @@ func (s *sending) send(ctx context.Context, page []byte, part *shard.Part) error
 	err = eachLast(page, func(version uint64, c *feed.Change) error {
 		if ofRecord(c) && c.TimeMS > wrongAfter {
 			if part == nil {
+				settledMS = 0
+				unmarked(requests, wrongAfter)
 				return nil // it comes again with its new time
 			}
 			c.TimeMS = s.cursor.BeganMS - 1 // so it does, but left out of a copy it would count as deleted
 		}
 		return s.route(ctx, requests, own, version, c, part != nil)
 	})
+	if err == nil && s.tracks() {
+		err = s.track(requests, own, page, settledMS)
+	}
 	if err != nil {
 		return err
 	}
@@ -425,6 +441,7 @@ func (s *sending) requests(part *shard.Part) []request {
 		if s.Model == setting.ModelBins {
 			r.Sender = kv.SenderBins
 		}
+		r.Track = kv.Track{On: s.tracks(), UnmarkedMS: s.cursor.MarkedMS}
 		if part == nil || s.cursor.Recovered {
 			continue
 		}
@@ -465,6 +482,9 @@ func (s *sending) route(ctx context.Context, requests []request, own key.Slots, 
 	if !full || copied { // whose parts are small
 		return nil
 	}
+	for i := range requests {
+		unmarked(requests, requests[i].LatestMS()) // the marks follow at the end of the page
+	}
 	err := s.deliver(ctx, requests)
 	for i := range requests {
 		requests[i].Page = nil
@@ -495,13 +515,13 @@ func (s *sending) deliver(ctx context.Context, requests []request) error {
 	errs := make([]error, len(requests))
 	var all sync.WaitGroup
 	for i := range requests {
-		if r := &requests[i]; len(r.Page) > 0 || len(r.Copied.To) > 0 {
+		if r := &requests[i]; len(r.Page) > 0 || len(r.Copied.To) > 0 || r.Track.SettledMS > 0 {
 			all.Go(func() { errs[i] = s.request(ctx, r) })
 		}
 	}
 	all.Wait()
 	err := errors.Join(errs...)
-	if errors.Is(err, client.ErrShardSplit) {
+	if errors.Is(err, client.ErrShardSplit) || err != nil && s.tracks() {
 		s.places = nil
 	}
 	return err

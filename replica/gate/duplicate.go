@@ -29,6 +29,8 @@ type Duplicated struct {
 	// Restored says that the table was made from a backup.
 	Restored bool
 	NowMS    uint64 // by which times are judged, see maxAhead
+	Tracks   bool   // the cluster takes a kv.Track
+	Notes    []byte // see DuplicateNotes
 }
 
 // Duplicate applies changes of another cluster. It ignores the table's denial of writes, so that a
@@ -36,7 +38,7 @@ type Duplicated struct {
 // slot. done is called once, perhaps from the shard's goroutine; w must stay unchanged until then.
 func (g *Gate) Duplicate(who *auth.Caller, table int32, slot uint16, sender uint64, w *kv.Duplicate, done func(Duplicated, error)) {
 	g.duplicate(who, table, slot, sender, w, func(out Duplicated, err error) {
-		if w != nil {
+		if w != nil && (len(w.Page) > 0 || len(w.Copied.To) > 0 || !w.Track.On) { // a mere report touches no record
 			g.auditDuplicate(table, who, w, err)
 		}
 		done(out, err)
@@ -57,7 +59,7 @@ func (g *Gate) duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 		return
 	}
 	out := Duplicated{Destination: r.Destination(), Known: g.host.Known(r, sender), Restored: r.Table().Settings.Source != setting.Source{}}
-	out.NowMS = r.NowMS()
+	out.NowMS, out.Tracks = r.NowMS(), g.host.ReleaseLevel() >= kv.TrackLevel
 	switch now := out.NowMS; {
 	case w == nil:
 		done(out, nil)
@@ -79,7 +81,7 @@ func (g *Gate) duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 		return
 	}
 	r.Load.Count(load.MultiPut, len(w.Page))
-	r.Write(w, func(o kv.Outcome, err error) {
+	r.Write(tracked(w, &out), func(o kv.Outcome, err error) {
 		if err == nil && o.Status != kv.OK {
 			err = fmt.Errorf("%w: the shard holds too many wipes or drops", kv.ErrBusy)
 		}

@@ -61,6 +61,10 @@ func duplicateVerbs() []verb {
 			use: "dup switch <table>", short: "let the other cluster take over: deny writes here, wait until the last is there, send changes back",
 			example: "dup switch temp --dry-run\ndup switch temp --to 10.0.1.1:34601 --dry-run",
 			min:     1, max: 1, flags: dupSwitchFlags, run: runSwitchDup, changes: true, related: []string{"dup ls"},
+		}, {
+			use: "dup torn <table>", short: "on the receiving cluster: list the records of transactions that may have arrived in part",
+			example: "dup torn temp\ndup torn temp -o json",
+			min:     1, max: 1, run: inspect(runTornDup), related: []string{"dup ls", "dup switch"},
 		},
 	}
 }

@@ -1,0 +1,89 @@
+package kv
+
+import (
+	"encoding/binary"
+
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
+)
+
+// TrackLevel is the release level from which a duplication keeps track of transactions.
+const TrackLevel = 1
+
+// Track is what a Duplicate of model bins says about the transactions of the sending table. The
+// receiving shard keeps it as notes; see txn.Arrivals. Times are the sender's, in Unix milliseconds.
+type Track struct {
+	// On says that the other fields count, and that the page may have the marks of transactions.
+	On bool
+	// UnmarkedMS is the time up to which changes may have been sent without their marks.
+	UnmarkedMS uint64
+	// SettledMS, unless it is 0, says that each lock that was taken within Slots before that time is
+	// released, and that its change is in this page or an earlier one.
+	SettledMS uint64
+	Slots     key.Slots
+	// Table and History identify the shard that was sent the earlier pages. Any other ignores SettledMS.
+	Table, History uint64
+}
+
+const (
+	// duplicateTracked is the bit of the encoded Sender that stands for Track.On.
+	duplicateTracked = 0x80
+	trackLen         = 8 + 8 + 4 + 4 + 8 + 8
+)
+
+// ReleaseLevel implements version.Gated.
+func (d *Duplicate) ReleaseLevel() int32 {
+	if d.Track.On {
+		return TrackLevel
+	}
+	return 0
+}
+
+// EachMark calls visit for the marks of transactions in the page. Errors are those of Each.
+func (d *Duplicate) EachMark(visit func(stored []byte, mark feed.Txn) error) error {
+	for rest := d.Page; len(rest) > 0; {
+		_, batch, behind, err := feed.CutBatch(rest)
+		if err == nil {
+			err = feed.Marks(batch, visit)
+		}
+		if err != nil {
+			return err
+		}
+		rest = behind
+	}
+	return nil
+}
+
+// validTrack reports whether the Track and the marks stay within the slots of d.
+func (d *Duplicate) validTrack() bool {
+	t := &d.Track
+	if t.On && (d.Sender != SenderBins || t.SettledMS > 0 && !(t.Slots.Valid() && d.Slots.Holds(t.Slots))) {
+		return false
+	}
+	return d.EachMark(func(stored []byte, _ feed.Txn) error {
+		if !t.On || !d.allows(&feed.Change{Kind: feed.Mark, Key: stored}) {
+			return errNotDuplicated
+		}
+		return nil
+	}) == nil
+}
+
+func (t *Track) size() int {
+	if t.On {
+		return trackLen
+	}
+	return 0
+}
+
+func (t *Track) appendTo(dst []byte) []byte {
+	if !t.On {
+		return dst
+	}
+	be := binary.BigEndian
+	dst = appendSlots(be.AppendUint64(be.AppendUint64(dst, t.UnmarkedMS), t.SettledMS), t.Slots)
+	return be.AppendUint64(be.AppendUint64(dst, t.Table), t.History)
+}
+
+func (f *fields) track() Track {
+	return Track{On: true, UnmarkedMS: f.u64(), SettledMS: f.u64(), Slots: key.Slots{From: f.u32(), To: f.u32()}, Table: f.u64(), History: f.u64()}
+}
