@@ -36,7 +36,7 @@ linters:
       disable: [stdmethods]
     misspell:
       locale: UK
-      ignore-rules: [finalize, finalized] # as in the command cluster finalize
+      ignore-rules: [finalize, finalized, catalog, catalogs] # the spellings of the command and the package
     revive:
       rules:
         - {name: exported}

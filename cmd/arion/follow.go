@@ -103,7 +103,7 @@ func (o *followOptions) run(ctx context.Context, in io.Reader, out io.Writer) er
 		return nil // was asked to end
 	}
 	if err != nil && o.stdin { // the parent may not be able to read the log
-		fmt.Fprintln(out, "FAILED", strings.ReplaceAll(err.Error(), "\n", "; "))
+		_, _ = fmt.Fprintln(out, "FAILED", strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
 	return err
 }

@@ -93,9 +93,10 @@ func duplicatedRules(d *kv.Duplicate) (texts []string) {
 		texts = append(texts, "what a copy lacks in slots "+kv.Span{Lower: d.Copied.From, Upper: d.Copied.To}.Slots().String())
 	}
 	_ = d.Each(func(_ uint64, c *feed.Change) error { // a malformed page is refused
-		if c.Kind == feed.Drop {
+		switch c.Kind {
+		case feed.Drop:
 			texts = append(texts, dropText(c.Key))
-		} else if c.Kind == feed.Wipe {
+		case feed.Wipe:
 			rule, _ := kv.DecodeWipeRule(c.Key)
 			texts = append(texts, wipeText(&rule))
 		}

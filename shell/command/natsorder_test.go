@@ -27,7 +27,7 @@ func (s *scriptedStream) PublishAsync(_ string, line []byte, _ ...jetstream.Publ
 	duplicate, err := s.answer(string(line))
 	if err != nil {
 		a.err <- err
-		return a, nil
+		return a, nil //nolint:nilerr // the failure arrives through the acknowledgement
 	}
 	if a.ok <- (&jetstream.PubAck{Duplicate: duplicate}); !duplicate {
 		s.stored = append(s.stored, string(line))

@@ -119,7 +119,7 @@ func readHeader(in *textfile.Reader, line textfile.Piece, s splitter, m *mapper)
 	giveBack(in, whole, len(line.Text), line.End)
 	h := &header{splitter: s, row: row{line: line.Line, text: whole.Text}}
 	if fault != nil {
-		return h, nil
+		return h, nil //nolint:nilerr // a line that is no row is a title, not a failure
 	}
 	for i := range s.filled(whole.Text) {
 		h.cells = append(h.cells, cell{column: newColumn(trimName(string(s.cell(whole.Text, i))))})

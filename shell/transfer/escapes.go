@@ -261,5 +261,5 @@ var escapedStart = regexp.MustCompile(`^\\x(68ex:|6264:|[4-7].:\\|[57]B)`)
 func needsEscape(digits []byte) bool {
 	var b [1]byte
 	_, err := hex.Decode(b[:], digits)
-	return err == nil && (b[0] < ' ' || b[0] > '~' || bytes.Contains([]byte("=+-@"), b[:]))
+	return err == nil && (b[0] < ' ' || b[0] > '~' || bytes.ContainsAny(b[:], "=+-@"))
 }

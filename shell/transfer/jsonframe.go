@@ -73,7 +73,7 @@ func (f *jsonFramer) advanceInDocument() (bool, error) {
 		return true, nil
 	}
 	if bytes.HasPrefix(f.piece.Text, []byte("{")) && (f.array == 0 || f.fault != nil) {
-		return false, nil
+		return false, nil //nolint:nilerr // the fault belongs to the document, which the caller rejects
 	}
 	f.text = append(f.text, '\n')
 	return true, nil

@@ -122,7 +122,7 @@ func (w *wanted) matches(c *column) bool {
 
 // keyOf returns the content of a key's cell, which may be absent.
 func (m *mapper) keyOf(r *row, c *cell) ([]byte, error) {
-	if c != nil && r.json && (c.text[0] == 'n' || c.text[0] == '[' || c.text[0] == '{' && !(byteColumns[c.folded] && isBytesObject(c.text))) {
+	if c != nil && r.json && (c.text[0] == 'n' || c.text[0] == '[' || c.text[0] == '{' && (!byteColumns[c.folded] || !isBytesObject(c.text))) {
 		return nil, fmt.Errorf("%s: a key must be a string or a number", c.name)
 	}
 	key, err := r.bytes(c)

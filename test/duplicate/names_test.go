@@ -59,10 +59,10 @@ func TestClientsFollowTheName(t *testing.T) {
 	cursor := scan.Cursor()
 	changes, err := cluster.Connect(t, s.Metas()).Table(table).Changes(ctx, client.ChangesOptions{})
 	require.NoError(t, err)
-	defer changes.Close()
+	defer func() { _ = changes.Close() }()
 	local, err := embedded.Open(ctx, s.Metas(), table, t.TempDir(), embedded.Options{})
 	require.NoError(t, err)
-	defer local.Close()
+	defer func() { _ = local.Close() }()
 
 	s.replace()
 	s.set("later", "", "v", 0)
