@@ -238,11 +238,16 @@ func (s *session) abortAllJobs(_ *view, q *question) string {
 func (s *session) abort(matches func(*job) bool) int {
 	ids := map[planID]bool{}
 	for _, j := range s.front.jobs.list() {
-		if matches(j) && j.done.Load() == nil && s.front.o.Gate.AllowsSet(s.who, auth.Write, j.id.namespace, []byte(j.set)) == nil {
+		if matches(j) && j.done.Load() == nil && s.front.o.Gate.AllowsSet(s.who, auth.Write, j.id.namespace, []byte(j.set)) == nil && !j.doneByOwner() {
 			j.aborted.Store(true)
 			j.worker.stopping.Store(true)
 			ids[j.id] = true
 		}
 	}
 	return len(ids)
+}
+
+// doneByOwner reports whether this node stands by for a share that its owner has already finished.
+func (j *job) doneByOwner() bool {
+	return j.deputyOf != 0 && j.stateOn(j.deputyOf, j.deputyOf) == shareDone
 }

@@ -50,7 +50,6 @@ func queryFields(id uint64) []byte {
 
 const (
 	jobRecords = 600 // records that jobs write to
-	jobFailed  = "ERROR:1:the job may have reached only some"
 )
 
 var patientWrite = aerospike.Message{Info2: aerospike.Info2Write, Timeout: 10_000}
@@ -189,10 +188,11 @@ func (f *functionTest) stopServerDuringJob() {
 	f.until(aerospike.OK, func() uint8 { return other.function("bump", patientWrite, queryFields(f.queryID))[0].Result })
 	f.until(aerospike.QueryDuplicate, func() uint8 { return f.conns[busy].function("bump", patientWrite, queryFields(f.queryID))[0].Result })
 	f.Stop(victim)
-	await(f.Cluster, other, f.showJob(), jobFailed)
+	require.Contains(f.t, other.Ask(f.showJob()), "status=active", "the other servers take its share over")
 	f.Restart(victim)
 	back := DialAerospike(f.t, f.Addr(victim))
-	require.Contains(f.t, back.Ask(f.showJob()), jobFailed)
-	require.Contains(f.t, other.Ask(f.showJob()), jobFailed)
+	require.Contains(f.t, back.Ask(f.showJob()), "status=active", "the server resumes its share")
+	require.Equal(f.t, "ok", back.Ask(fmt.Sprint("query-abort:id=", f.queryID)))
+	await(f.Cluster, back, f.showJob(), "status=done(user-aborted)")
 	await(f.Cluster, back, "udf-list", "filename=counter.lua,")
 }
