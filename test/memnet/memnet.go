@@ -12,8 +12,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"google.golang.org/grpc/test/bufconn"
 )
 
 // socketBuffer is how many bytes a writer can be ahead of its reader.
@@ -22,11 +20,7 @@ const socketBuffer = 64 << 10
 // Network connects those who dial with those who listen. The zero value is ready.
 type Network struct {
 	mu        sync.Mutex
-	listeners map[string]*bufconn.Listener
-
-	// dialing lets one Dial at a time make its pipes, which start timers that are due at once. Go 1.26
-	// runs all timers of a bubble in one context of the race detector, and crashes if two run together.
-	dialing sync.Mutex
+	listeners map[string]*listener
 }
 
 // Run runs a test on a simulated clock that begins in 2030; the year 2000 of synctest is before
@@ -56,14 +50,14 @@ func (n *Network) Listen(_, addr string) (net.Listener, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.listeners == nil {
-		n.listeners = map[string]*bufconn.Listener{}
+		n.listeners = map[string]*listener{}
 	}
 	if at.Port() == 0 {
 		at = netip.AddrPortFrom(at.Addr(), uint16(50000+len(n.listeners)))
 	}
-	ln := bufconn.Listen(socketBuffer)
+	ln := &listener{addr: net.TCPAddrFromAddrPort(at), dialed: make(chan net.Conn), closed: make(chan struct{})}
 	n.listeners[at.String()] = ln
-	return listener{ln, net.TCPAddrFromAddrPort(at)}, nil
+	return ln, nil
 }
 
 // Dial is net.Dialer.DialContext. It returns when the connection has been accepted.
@@ -74,27 +68,36 @@ func (n *Network) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	if ln == nil {
 		return nil, syscall.ECONNREFUSED
 	}
-	n.dialing.Lock()
-	unlock := sync.OnceFunc(n.dialing.Unlock)
-	defer unlock()
-	return ln.DialContext(beforeWait{ctx, unlock})
-}
-
-// beforeWait calls a function when somebody is about to wait for the context: bufconn has then made
-// its pipes, and waits for Accept.
-type beforeWait struct {
-	context.Context
-	call func()
-}
-
-func (c beforeWait) Done() <-chan struct{} {
-	c.call()
-	return c.Context.Done()
+	near, far := connected()
+	select {
+	case ln.dialed <- far:
+		return near, nil
+	case <-ln.closed:
+		return nil, syscall.ECONNREFUSED
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 }
 
 type listener struct {
-	net.Listener
-	addr net.Addr
+	addr   net.Addr
+	dialed chan net.Conn
+	closed chan struct{}
+	once   sync.Once
 }
 
-func (l listener) Addr() net.Addr { return l.addr }
+func (l *listener) Accept() (net.Conn, error) {
+	select {
+	case c := <-l.dialed:
+		return c, nil
+	case <-l.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+func (l *listener) Close() error {
+	l.once.Do(func() { close(l.closed) })
+	return nil
+}
+
+func (l *listener) Addr() net.Addr { return l.addr }

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Under the race detector this used to crash the process; see Network.dialing.
+// Under the race detector this used to crash the process; see conn.go.
 func TestManyDialAtOnce(t *testing.T) {
 	Run(t, func(t *testing.T, n *Network) {
 		var all sync.WaitGroup
