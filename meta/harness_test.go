@@ -21,6 +21,7 @@ import (
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/test/ports"
 )
 
@@ -151,7 +152,7 @@ func newFakeNode(t *testing.T, id int64, metas []string) *fakeNode {
 	require.NoError(t, err)
 	n := &fakeNode{
 		endpoint: &arion.NodeEndpoint{NodeID: id, Role: arion.NodeRole_REPLICA, Boot: 1, Life: 10*id + 1, RPCAddress: l.Addr().String(),
-			RaftAddress: "127.0.0.1:1", GossipAddress: "127.0.0.1:2", Version: "test"},
+			RaftAddress: "127.0.0.1:1", GossipAddress: "127.0.0.1:2", Version: "test", ReleaseLevel: version.Level},
 		metas: metas, pool: rpc.NewPool(rpc.PoolOptions{}), poke: make(chan struct{}, 1), term: 2, cluster: "test",
 	}
 	mux := rpc.NewMux()
