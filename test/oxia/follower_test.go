@@ -37,15 +37,15 @@ func TestClientsDependOnTheLeaderAlone(t *testing.T) {
 	k := wire.NewOxiaClientClient(dial(t, place.Leader))
 	followed, err := k.GetNotifications(bounded(t), &wire.NotificationsRequest{Shard: place.Shard})
 	require.NoError(t, err)
+	_, err = followed.Recv() // says where the stream begins; a put before that would not be in it
+	require.NoError(t, err)
 	writes, err := k.WriteStream(metadata.AppendToOutgoingContext(bounded(t), "namespace", "default", "shard-id", fmt.Sprint(place.Shard)))
 	require.NoError(t, err)
 	require.NoError(t, writes.Send(&wire.WriteRequest{Puts: []*wire.PutRequest{put("a")}}))
 	_, err = writes.Recv()
 	require.NoError(t, err)
-	for range 2 {
-		_, err = followed.Recv()
-		require.NoError(t, err)
-	}
+	_, err = followed.Recv()
+	require.NoError(t, err)
 
 	conn, err := client.Open(t.Context(), c.Metas())
 	require.NoError(t, err)

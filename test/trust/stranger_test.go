@@ -32,6 +32,7 @@ import (
 	"github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/cluster"
 )
@@ -173,7 +174,7 @@ func TestCopiedCertificate(t *testing.T) {
 	join := func(name, addr string) string {
 		q := arion.NewSyncRequest()
 		q.ClusterName = "test"
-		q.Node = &arion.NodeEndpoint{NodeID: 77, Role: arion.NodeRole_REPLICA, RPCAddress: addr, Life: 1}
+		q.Node = &arion.NodeEndpoint{NodeID: 77, Role: arion.NodeRole_REPLICA, RPCAddress: addr, Life: 1, ReleaseLevel: version.Level}
 		a, err := dial(t, s.Metas()[0], filepath.Join(s.certs, name)).Send(frame.AppendRequest(nil, &frame.Header{Name: frame.RPCArionSync}, q), patience)
 		require.NoError(t, err)
 		r := a.Result.(*arion.SyncResponse)
