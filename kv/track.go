@@ -57,7 +57,7 @@ func (d *Duplicate) EachMark(visit func(stored []byte, mark feed.Txn) error) err
 // validTrack reports whether the Track and the marks stay within the slots of d.
 func (d *Duplicate) validTrack() bool {
 	t := &d.Track
-	if t.On && (d.Sender != SenderBins || t.SettledMS > 0 && !(t.Slots.Valid() && d.Slots.Holds(t.Slots))) {
+	if t.On && (d.Sender != SenderBins || t.SettledMS > 0 && (!t.Slots.Valid() || !d.Slots.Holds(t.Slots))) {
 		return false
 	}
 	return d.EachMark(func(stored []byte, _ feed.Txn) error {

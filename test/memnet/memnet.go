@@ -55,7 +55,7 @@ func (n *Network) Listen(_, addr string) (net.Listener, error) {
 	if at.Port() == 0 {
 		at = netip.AddrPortFrom(at.Addr(), uint16(50000+len(n.listeners)))
 	}
-	ln := &listener{addr: net.TCPAddrFromAddrPort(at), dialed: make(chan net.Conn), closed: make(chan struct{})}
+	ln := &listener{addr: net.TCPAddrFromAddrPort(at), dialled: make(chan net.Conn), closed: make(chan struct{})}
 	n.listeners[at.String()] = ln
 	return ln, nil
 }
@@ -70,7 +70,7 @@ func (n *Network) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	}
 	near, far := connected()
 	select {
-	case ln.dialed <- far:
+	case ln.dialled <- far:
 		return near, nil
 	case <-ln.closed:
 		return nil, syscall.ECONNREFUSED
@@ -80,15 +80,15 @@ func (n *Network) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 }
 
 type listener struct {
-	addr   net.Addr
-	dialed chan net.Conn
-	closed chan struct{}
-	once   sync.Once
+	addr    net.Addr
+	dialled chan net.Conn
+	closed  chan struct{}
+	once    sync.Once
 }
 
 func (l *listener) Accept() (net.Conn, error) {
 	select {
-	case c := <-l.dialed:
+	case c := <-l.dialled:
 		return c, nil
 	case <-l.closed:
 		return nil, net.ErrClosed
