@@ -1,8 +1,10 @@
 """Helpers that IKV's package exports. A packed list has each item behind its length, a signed
 little-endian number of 32 bits; -1 stands for None."""
 
+from __future__ import annotations
+
 import itertools
-from typing import Iterable, Iterator, Optional, Tuple
+from collections.abc import Iterable, Iterator
 
 _LENGTH_BYTES = 4
 
@@ -33,7 +35,7 @@ def compare_semver(version1: str, version2: str) -> int:
     return -1 if first < second else 1
 
 
-def _numbers(version: str) -> Tuple[int, ...]:
+def _numbers(version: str) -> tuple[int, ...]:
     parts = version.split(".")
     if len(parts) < 3:
         raise ValueError(f"version {version!r} has fewer than three numbers")
@@ -53,7 +55,7 @@ def concat_strings_with_size_prefix(input: Iterable[str] = ()) -> bytearray:
     return concat_as_utf8_with_size_prefix(str_input=input)
 
 
-def unpack_size_prefixed_bytes_as_bytes(input: bytes) -> Iterator[Optional[bytes]]:
+def unpack_size_prefixed_bytes_as_bytes(input: bytes) -> Iterator[bytes | None]:
     """Yields the items of a packed list."""
     rest = memoryview(input)
     while rest:
@@ -65,6 +67,6 @@ def unpack_size_prefixed_bytes_as_bytes(input: bytes) -> Iterator[Optional[bytes
         rest = rest[end:]
 
 
-def unpack_size_prefixed_bytes_as_str(input: bytes) -> Iterator[Optional[str]]:
+def unpack_size_prefixed_bytes_as_str(input: bytes) -> Iterator[str | None]:
     """Yields the items of a packed list as texts."""
     return (None if item is None else item.decode() for item in unpack_size_prefixed_bytes_as_bytes(input))
