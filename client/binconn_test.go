@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -124,14 +123,12 @@ func TestBinsObeyTheTimeoutsOfTheirClient(t *testing.T) {
 	limits := client.Timeouts{Read: time.Second, Write: 2 * time.Second, Scan: 3 * time.Second}
 	simulate(t, func(t *testing.T, s *sim) {
 		told := make(chan uint32, 1)
-		silent := &binServer{answer: func(m message) []message { told <- m.Timeout; return []message{} }}
-		var dialling sync.Mutex // the client also dials in the background, to ask for the meta servers
 		dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
 			if slices.Contains(s.Metas(), addr) {
 				return s.net.Dial(ctx, network, addr)
 			}
-			dialling.Lock()
-			defer dialling.Unlock()
+			// One for each connection, since the client also dials in the background to ask for the meta servers.
+			silent := &binServer{answer: func(m message) []message { told <- m.Timeout; return []message{} }}
 			return silent.dial(ctx, addr)
 		}
 		ctx := t.Context()
