@@ -131,7 +131,7 @@ func (n *Node) OpenGossip(self *arion.NodeEndpoint, onMember func(gossip.Member)
 	}
 	o := gossip.Options{
 		Endpoint: self, BindAddr: n.Config.GossipListen(), AdvertiseAddr: n.Config.GossipAddress(),
-		Seeds: seeds, MoreSeeds: n.learntSeeds, Cluster: n.Config.Node.Cluster,
+		Seeds: seeds, MoreSeeds: n.learntSeeds(), Cluster: n.Config.Node.Cluster,
 		Log: n.log("gossip"), Registerer: n.Registerer(), Nodes: &n.Peers, OnMember: onMember, OnReport: onReport,
 	}
 	if t := n.Trust; t.Certs != nil {
@@ -146,12 +146,16 @@ func Metas(cfg *config.Config) []string {
 	return whereabouts.Open(cfg.Node.Dir, cfg.Meta.Servers).Addresses()
 }
 
-// learntSeeds returns the gossip addresses of the meta servers that Metas finds.
-func (n *Node) learntSeeds() []string {
-	cfg := *n.Config
-	cfg.Meta.Servers = Metas(n.Config)
-	seeds, _ := cfg.GossipSeeds() // the configured ones remain
-	return seeds
+// learntSeeds returns a function that finds the gossip addresses of the meta servers that Metas finds.
+// It runs in the background, so it works on a copy of the settings.
+func (n *Node) learntSeeds() func() []string {
+	configured := *n.Config
+	return func() []string {
+		cfg := configured
+		cfg.Meta.Servers = Metas(&configured)
+		seeds, _ := cfg.GossipSeeds() // the configured ones remain
+		return seeds
+	}
 }
 
 // Pool makes the connections to other servers.
