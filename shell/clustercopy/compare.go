@@ -4,12 +4,8 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"hash/maphash"
 	"slices"
 	"strings"
-	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
@@ -31,21 +27,10 @@ type Side struct {
 // values and expiry times. Records that expire within about a minute of its end are left out. It
 // reports the records that it has read here to read, concurrently.
 func Equal(ctx context.Context, here, there Side, read func(records int)) error {
-	seed, began := maphash.MakeSeed(), time.Now()
-	ours, theirs := &digest{seed: seed, began: began, bySpan: map[int64]sum{}}, &digest{seed: seed, began: began, bySpan: map[int64]sum{}}
-	sides, ctx := errgroup.WithContext(ctx)
-	sides.Go(func() error {
-		return here.scan(ctx, func(rows []client.Row) error { ours.add(rows); read(len(rows)); return nil })
-	})
-	sides.Go(func() error {
-		return there.scan(ctx, func(rows []client.Row) error { theirs.add(rows); return nil })
-	})
-	if err := sides.Wait(); err != nil {
+	ours := scanFunc(here.scan).reporting(func(_ context.Context, records int) error { read(records); return nil })
+	switch want, got, _, err := sumBoth(ctx, ours, there.scan); {
+	case err != nil:
 		return err
-	}
-	ended := time.Now()
-	want, _ := ours.at(ended)
-	switch got, _ := theirs.at(ended); {
 	case got.records != want.records:
 		return fmt.Errorf("%w: %d records here and %d there", ErrDiffers, want.records, got.records)
 	case got != want:

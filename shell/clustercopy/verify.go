@@ -78,23 +78,50 @@ func (d *digest) at(moment time.Time) (alive sum, expiring int64) {
 	return alive, expiring
 }
 
-// verify reads both tables again, and compares keys, values and expiry times. That also shows whether the source was written meanwhile.
-func (c *Copy) verify(ctx context.Context, table string) (Result, error) {
+// scanFunc passes all records of a table to f, which may be called concurrently.
+type scanFunc func(ctx context.Context, f func([]client.Row) error) error
+
+// sumBoth reads two tables at the same time, and returns the sums of their records that are certainly
+// alive at the end. expiring counts the other records of the second.
+func sumBoth(ctx context.Context, first, second scanFunc) (a, b sum, expiring int64, err error) {
 	seed, began := maphash.MakeSeed(), time.Now()
-	source, target := &digest{seed: seed, began: began, bySpan: map[int64]sum{}}, &digest{seed: seed, began: began, bySpan: map[int64]sum{}}
-	sides, inner := errgroup.WithContext(ctx)
-	sides.Go(func() error {
-		return c.readAll(inner, c.From, table, func(rows []client.Row) error { source.add(rows); return c.Read(inner, len(rows)) })
-	})
-	sides.Go(func() error {
-		return c.readAll(inner, c.To, table, func(rows []client.Row) error { target.add(rows); return nil })
-	})
+	sides, ctx := errgroup.WithContext(ctx)
+	start := func(scan scanFunc) *digest {
+		d := &digest{seed: seed, began: began, bySpan: map[int64]sum{}}
+		sides.Go(func() error { return scan(ctx, func(rows []client.Row) error { d.add(rows); return nil }) })
+		return d
+	}
+	ofFirst, ofSecond := start(first), start(second)
 	if err := sides.Wait(); err != nil {
-		return Result{}, err
+		return a, b, 0, err
 	}
 	ended := time.Now()
-	want, _ := source.at(ended)
-	got, expiring := target.at(ended)
+	a, _ = ofFirst.at(ended)
+	b, expiring = ofSecond.at(ended)
+	return a, b, expiring, nil
+}
+
+// reporting returns a scan that also tells read how many records each page has.
+func (scan scanFunc) reporting(read func(ctx context.Context, records int) error) scanFunc {
+	return func(ctx context.Context, f func([]client.Row) error) error {
+		return scan(ctx, func(rows []client.Row) error {
+			if err := f(rows); err != nil {
+				return err
+			}
+			return read(ctx, len(rows))
+		})
+	}
+}
+
+// verify reads both tables again, and compares keys, values and expiry times. That also shows whether the source was written meanwhile.
+func (c *Copy) verify(ctx context.Context, table string) (Result, error) {
+	scanOf := func(cluster *admin.Admin) scanFunc {
+		return func(ctx context.Context, f func([]client.Row) error) error { return c.readAll(ctx, cluster, table, f) }
+	}
+	want, got, expiring, err := sumBoth(ctx, scanOf(c.From).reporting(c.Read), scanOf(c.To))
+	if err != nil {
+		return Result{}, err
+	}
 	switch {
 	case got.records != want.records:
 		return Result{}, fmt.Errorf("%w: table %q has %d records there and %d here", ErrDiffers, table, want.records, got.records)
