@@ -177,6 +177,9 @@ type IterOptions struct {
 	// Bulk marks a walk over much data that is not read again soon: it reads
 	// ahead and leaves the block cache alone.
 	Bulk bool
+	// MemoryOnly makes Next fail with ErrNotInMemory, then and ever after, instead of waiting for
+	// the disk. See MemoryReader.
+	MemoryOnly bool
 	// Label names the iterator in errors of Close.
 	Label string
 }

@@ -14,6 +14,7 @@
 #include <unordered_map>
 
 #include "memtable.h"
+#include "tablefile.h"
 
 using rocksdb::DB;
 using rocksdb::PinnableSlice;
@@ -44,9 +45,11 @@ void arion_set_clock(arion_db* d, uint32_t sec) {
 
 arion_result arion_background_error(arion_db* d) { return Result(d->errors->Get()); }
 
-arion_result arion_get(arion_db* d, const char* key, size_t key_len, char* buf, size_t cap) {
+arion_result arion_get(arion_db* d, const char* key, size_t key_len, char* buf, size_t cap, int memory_only) {
+  const arion::MemoryOnly memory(memory_only != 0);
   PinnableSlice value;
   const Status s = d->db->Get(d->Reads(), d->db->DefaultColumnFamily(), View(key, key_len), &value);
+  if (memory.Missed()) return NotInMemory();
   if (s.IsNotFound()) return {0, nullptr, ARION_NOT_FOUND};
   if (!s.ok()) return Result(s);
   if (value.size() > cap) return {value.size(), nullptr, ARION_TOO_SMALL};

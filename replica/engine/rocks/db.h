@@ -66,6 +66,7 @@ struct arion_flag {
 };
 
 inline arion_result Ok(uint64_t n = 0) { return {n, nullptr, ARION_OK}; }
+inline arion_result NotInMemory() { return {0, nullptr, ARION_NOT_IN_MEMORY}; }
 arion_result Result(const rocksdb::Status& s, uint64_t n = 0);
 
 // Bytes borrowed from Go. An empty slice of Go may have a null pointer, on which

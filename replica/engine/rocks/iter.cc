@@ -7,6 +7,7 @@
 
 #include "db.h"
 #include "readwatch.h"
+#include "tablefile.h"
 
 using rocksdb::Slice;
 
@@ -18,6 +19,7 @@ struct arion_iter {
   std::string lower, upper;
   Slice lower_slice, upper_slice;  // RocksDB keeps pointers to these
   bool has_upper, reverse, started = false;
+  bool memory_only = false, missed = false;
   uint32_t value_prefix;
   std::unique_ptr<rocksdb::SstFileReader> table;  // if not of a database; outlives it
   std::unique_ptr<rocksdb::Iterator> it;
@@ -62,7 +64,7 @@ struct arion_iter {
 };
 
 arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, const char* upper, size_t upper_len,
-                           int has_upper, int reverse, int bulk, uint32_t value_prefix) {
+                           int has_upper, int reverse, int bulk, int memory_only, uint32_t value_prefix) {
   auto* i = new arion_iter;
   i->lower = View(lower, lower_len).ToString();
   i->upper = View(upper, upper_len).ToString();
@@ -71,6 +73,7 @@ arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, con
   i->has_upper = has_upper != 0;
   i->reverse = reverse != 0;
   i->value_prefix = value_prefix;
+  i->memory_only = memory_only != 0;
 
   rocksdb::ReadOptions o = d->Reads();
   if (!i->lower.empty()) o.iterate_lower_bound = &i->lower_slice;
@@ -85,7 +88,9 @@ arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, con
     o.readahead_size = kBulkReadahead;
   }
   const arion::ReadWatch watch(&i->failed);
+  const arion::MemoryOnly memory(i->memory_only);
   i->it.reset(d->db->NewIterator(o));
+  i->missed = memory.Missed();
   return i;
 }
 
@@ -114,10 +119,12 @@ void arion_iter_free(arion_iter* it) { delete it; }
 
 arion_result arion_iter_next(arion_iter* i, size_t max_rows, size_t max_bytes, char* buf, size_t cap, arion_row* rows,
                              size_t* bytes) {
+  if (i->missed) return NotInMemory();
   const arion::ReadWatch watch(&i->failed);
+  const arion::MemoryOnly memory(i->memory_only);
   i->Start();
   size_t n = 0, used = 0;
-  for (; i->failed.ok() && i->it->Valid() && n < max_rows && (n == 0 || used < max_bytes); i->Step(), n++) {
+  for (; !memory.Missed() && i->failed.ok() && i->it->Valid() && n < max_rows && (n == 0 || used < max_bytes); i->Step(), n++) {
     const Slice key = i->it->key(), value = i->Value();
     const size_t need = key.size() + value.size();
     if (need > cap - used) {
@@ -129,6 +136,8 @@ arion_result arion_iter_next(arion_iter* i, size_t max_rows, size_t max_bytes, c
     rows[n] = {static_cast<uint32_t>(used), static_cast<uint32_t>(key.size()), static_cast<uint32_t>(value.size())};
     used += need;
   }
+  i->missed = memory.Missed();
+  if (i->missed) return NotInMemory();
   *bytes = used;
   return Result(i->failed.ok() ? i->it->status() : i->failed, n);
 }

@@ -46,7 +46,7 @@ func (s *store) NewIter(o engine.IterOptions) (engine.Iter, error) {
 	o.Lower, o.Upper = bytes.Clone(o.Lower), bytes.Clone(o.Upper)
 	it := &iter{s: s, roomBytes: firstRoomBytes, roomRows: firstRoomRows}
 	it.c = C.arion_iter_new(s.c, ptr(o.Lower), C.size_t(len(o.Lower)), ptr(o.Upper), C.size_t(len(o.Upper)),
-		flag(o.Upper != nil), flag(o.Reverse), flag(o.Bulk), C.uint32_t(max(o.ValuePrefix, 0)))
+		flag(o.Upper != nil), flag(o.Reverse), flag(o.Bulk), flag(o.MemoryOnly), C.uint32_t(max(o.ValuePrefix, 0)))
 	it.id = s.iters.Add(o, it.free)
 	return it, nil
 }
@@ -69,6 +69,9 @@ func (it *iter) Next(maxRows, maxBytes int, p *engine.Page) error {
 		if r.code == C.ARION_TOO_SMALL {
 			room = int(r.n)
 			continue
+		}
+		if r.code == C.ARION_NOT_IN_MEMORY {
+			return engine.ErrNotInMemory
 		}
 		if err := it.s.take("iterate", r); err != nil {
 			return err
@@ -101,7 +104,14 @@ func (it *iter) free() {
 const valueGuess = 128
 
 // MultiGet implements engine.Engine.
-func (s *store) MultiGet(keys [][]byte, p *engine.Page) error {
+func (s *store) MultiGet(keys [][]byte, p *engine.Page) error { return s.multiGet(keys, p, false) }
+
+// MultiGetFromMemory implements engine.MemoryReader.
+func (s *store) MultiGetFromMemory(keys [][]byte, p *engine.Page) error {
+	return s.multiGet(keys, p, true)
+}
+
+func (s *store) multiGet(keys [][]byte, p *engine.Page, memoryOnly bool) error {
 	p.Reset()
 	if err := s.enter(); err != nil {
 		return err
@@ -115,7 +125,10 @@ func (s *store) MultiGet(keys [][]byte, p *engine.Page) error {
 	// If the buffer is too small, C keeps the values in held, and the lookup is not repeated.
 	var held *C.arion_values
 	r := C.arion_multi_get(s.c, ptr(packed), (*C.uint32_t)(unsafe.SliceData(lens)), C.size_t(len(keys)),
-		ptr(buf), C.size_t(len(buf)), rowPtr(rows), &held)
+		ptr(buf), C.size_t(len(buf)), rowPtr(rows), flag(memoryOnly), &held)
+	if r.code == C.ARION_NOT_IN_MEMORY {
+		return engine.ErrNotInMemory
+	}
 	if err := s.take("multi-get", r); err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@
 
 #include "db.h"
 #include "readwatch.h"
+#include "tablefile.h"
 
 using rocksdb::DB;
 using rocksdb::PinnableSlice;
@@ -197,15 +198,19 @@ class Walk {
 }  // namespace
 
 arion_result arion_multi_get(arion_db* d, const char* packed, const uint32_t* lens, size_t n, char* buf, size_t cap,
-                             arion_row* rows, arion_values** held) {
+                             arion_row* rows, int memory_only, arion_values** held) {
+  const arion::MemoryOnly memory(memory_only != 0);
   std::vector<Slice> keys;
   keys.reserve(n);
   for (size_t i = 0; i < n; packed += lens[i], i++) keys.push_back(View(packed, lens[i]));
   Walk walk(d, keys, buf, cap, rows);
-  if (walk.Run()) return walk.Finish(held);
+  const bool walked = walk.Run();
+  if (memory.Missed()) return NotInMemory();
+  if (walked) return walk.Finish(held);
 
   auto v = std::make_unique<arion_values>();
   const Status s = v->Load(d->db, d->Reads(), keys);
+  if (memory.Missed()) return NotInMemory();
   if (s.IsAborted()) return {0, strdup(s.ToString().c_str()), ARION_TOO_MUCH};
   if (!s.ok()) return Result(s);
   const uint64_t bytes = v->Bytes();

@@ -7,6 +7,8 @@
 
 #include <utility>
 
+#include "tablefile.h"
+
 namespace arion {
 namespace {
 
@@ -62,7 +64,7 @@ class Output final : public rocksdb::FSWritableFileOwnerWrapper {
 
 class Files final : public rocksdb::FileSystemWrapper {
  public:
-  explicit Files(const std::atomic<uint64_t>& reserve) : FileSystemWrapper(FileSystem::Default()), reserve_(reserve) {}
+  explicit Files(const std::atomic<uint64_t>& reserve) : FileSystemWrapper(TableFiles()), reserve_(reserve) {}
 
   const char* Name() const override { return "arion.Reserve"; }
 

@@ -25,6 +25,7 @@ enum {
   ARION_OK,
   ARION_NOT_FOUND,
   ARION_TOO_SMALL,
+  ARION_NOT_IN_MEMORY,
   ARION_ERROR,  // none of those below
   ARION_CORRUPTION,
   ARION_NO_SPACE,
@@ -104,14 +105,15 @@ uint64_t arion_active_memtable_deletes(arion_db* d);
 uint64_t arion_size_of(arion_db* d, const char* from, size_t from_len, const char* to, size_t to_len);
 int arion_has_tables(arion_db* d);
 
-// n = length of the value, copied to buf if it fits in cap.
-arion_result arion_get(arion_db* d, const char* key, size_t key_len, char* buf, size_t cap);
+// n = length of the value, copied to buf if it fits in cap. With memory_only, here and below,
+// ARION_NOT_IN_MEMORY takes the place of a wait for the disk.
+arion_result arion_get(arion_db* d, const char* key, size_t key_len, char* buf, size_t cap, int memory_only);
 
 // keys lie back to back. rows must have room for n. n of the result = bytes of
 // all values; if they do not fit, ARION_TOO_SMALL and *held keeps them for
 // arion_values_copy, which frees it. All keys are seen at one moment.
 arion_result arion_multi_get(arion_db* d, const char* keys, const uint32_t* lens, size_t n, char* buf, size_t cap,
-                             arion_row* rows, arion_values** held);
+                             arion_row* rows, int memory_only, arion_values** held);
 void arion_values_copy(arion_values* held, char* buf, arion_row* rows);
 
 // n of the result = bytes held by memtables of the whole budget that are still
@@ -149,7 +151,7 @@ arion_result arion_reconsider(arion_db* d, uint64_t periodic_compaction_sec);
 arion_result arion_tune(arion_db* d, const char* options, size_t len, int fill_cache);
 
 arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, const char* upper, size_t upper_len,
-                           int has_upper, int reverse, int bulk, uint32_t value_prefix);
+                           int has_upper, int reverse, int bulk, int memory_only, uint32_t value_prefix);
 // Walks one table file that another program has written. ARION_CORRUPTION if it has more than puts.
 arion_result arion_iter_of_table(const char* path, size_t len, arion_iter** out);
 void arion_iter_free(arion_iter* it);

@@ -37,7 +37,10 @@ type store struct {
 	mu     sync.RWMutex
 }
 
-var _ engine.Engine = (*store)(nil)
+var (
+	_ engine.Engine       = (*store)(nil)
+	_ engine.MemoryReader = (*store)(nil)
+)
 
 // enter admits a call into C; leave must follow if it returns nil.
 func (s *store) enter() error {
@@ -58,9 +61,15 @@ func (s *store) leave() { s.mu.RUnlock() }
 // fit costs a second lookup.
 const getRoom = 512
 
-// Get implements engine.Engine. It loops because a value that did not fit may have been replaced by
-// a still larger one before the next lookup.
-func (s *store) Get(key, dst []byte) ([]byte, bool, error) {
+// Get implements engine.Engine.
+func (s *store) Get(key, dst []byte) ([]byte, bool, error) { return s.get(key, dst, false) }
+
+// GetFromMemory implements engine.MemoryReader.
+func (s *store) GetFromMemory(key, dst []byte) ([]byte, bool, error) { return s.get(key, dst, true) }
+
+// get loops because a value that did not fit may have been replaced by a still larger one before the
+// next lookup.
+func (s *store) get(key, dst []byte, memoryOnly bool) ([]byte, bool, error) {
 	if err := s.enter(); err != nil {
 		return dst, false, err
 	}
@@ -70,12 +79,14 @@ func (s *store) Get(key, dst []byte) ([]byte, bool, error) {
 	}
 	for {
 		free := dst[len(dst):cap(dst)]
-		r := C.arion_get(s.c, ptr(key), C.size_t(len(key)), ptr(free), C.size_t(len(free)))
+		r := C.arion_get(s.c, ptr(key), C.size_t(len(key)), ptr(free), C.size_t(len(free)), flag(memoryOnly))
 		switch r.code {
 		case C.ARION_OK:
 			return dst[:len(dst)+int(r.n)], true, nil
 		case C.ARION_NOT_FOUND:
 			return dst, false, nil
+		case C.ARION_NOT_IN_MEMORY:
+			return dst, false, engine.ErrNotInMemory
 		case C.ARION_TOO_SMALL:
 			dst = slices.Grow(dst, int(r.n))
 		default:

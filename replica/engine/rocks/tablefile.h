@@ -1,0 +1,31 @@
+// Reads of table files, which can refuse to wait for the disk.
+#ifndef ARION_ROCKS_TABLEFILE_H
+#define ARION_ROCKS_TABLEFILE_H
+
+#include <rocksdb/file_system.h>
+
+#include <memory>
+
+namespace arion {
+
+// The default file system, with reads that obey MemoryOnly.
+std::shared_ptr<rocksdb::FileSystem> TableFiles();
+
+// While one lives and is on, its thread opens no table and reads only what the page cache holds.
+// Once Missed, whatever RocksDB answers must be discarded. They do not nest.
+class MemoryOnly {
+ public:
+  explicit MemoryOnly(bool on);
+  ~MemoryOnly();
+  MemoryOnly(const MemoryOnly&) = delete;
+  MemoryOnly& operator=(const MemoryOnly&) = delete;
+
+  bool Missed() const { return missed_; }
+
+ private:
+  bool missed_ = false;
+};
+
+}  // namespace arion
+
+#endif
