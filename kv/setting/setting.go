@@ -99,6 +99,13 @@ var All = []Setting{
 	{"manual_compact.periodic.trigger_time", "times of day, such as 3:00,21:00", "", "compact every day at these times, local time of the node",
 		into(timesOfDay, func(v *Values) *[]int { return &v.Compaction.Daily.Minutes })},
 
+	{RedisDatabase, "a number from 0 to 9999", "", "serve a table of model records to Redis's clients as this database; no two tables may have the same",
+		into(databaseNumber, func(v *Values) *string { return &v.Redis.Database })},
+	{RedisPipelines, "strict or key_by_key", "strict", "run the commands of a connection one after another, or those on different keys at the same time",
+		into(across, func(v *Values) *Across { return &v.Redis.Pipelines })},
+	{RedisTransactions, "strict or key_by_key", "strict", "reject a MULTI over several keys, or run it atomically for each key alone",
+		into(across, func(v *Values) *Across { return &v.Redis.Transactions })},
+
 	{"replica.backup_request_throttling", throttleForm, "", "limit of reads that may be stale, per second",
 		into(throttle, func(v *Values) *Throttle { return &v.Throttling.Backup })},
 	{DenyClients, "timeout, reconfig or standby, then *, then all, read or write", "", "refuse clients: timeout gives no answer, reconfig sends them to ask who leads, standby gives an error",

@@ -27,6 +27,7 @@ type Values struct {
 	Throttling Throttling
 	Compaction Compaction
 	Tuning     Tuning
+	Redis      Redis
 	Rules      *Rules // that delete records or change their expiry, nil = none
 }
 

@@ -1,0 +1,46 @@
+package setting
+
+import (
+	"errors"
+	"strconv"
+)
+
+// The settings for Redis's clients.
+const (
+	RedisDatabase     = "redis.database"
+	RedisPipelines    = "redis.pipelines"
+	RedisTransactions = "redis.transactions"
+)
+
+// MaxRedisDatabase is the highest database number.
+const MaxRedisDatabase = 9999
+
+// Redis says how a table of model records is served to Redis's clients.
+type Redis struct {
+	// Database is the number that selects the table, in decimal; empty if it is not served.
+	Database string
+	// Pipelines says whether commands on different keys may overtake each other.
+	Pipelines Across
+	// Transactions says whether one over several keys runs without being atomic, or is rejected.
+	Transactions Across
+}
+
+// Across is how commands on several keys are treated.
+type Across uint8
+
+// The choices.
+const (
+	Strict   Across = iota // what Redis promises holds, or the commands are rejected
+	KeyByKey               // it holds for each key alone
+)
+
+var across = word[Across]("strict", "key_by_key")
+
+// databaseNumber accepts one spelling of each number, because tables are found by comparing texts.
+func databaseNumber(text string) (string, error) {
+	n, err := number(0, MaxRedisDatabase)(text)
+	if err == nil && strconv.Itoa(n) != text {
+		err = errors.New("a number with leading zeros")
+	}
+	return text, err
+}
