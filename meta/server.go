@@ -143,14 +143,14 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 		return nil, fmt.Errorf("meta.servers %v does not contain this server, %s", cfg.Meta.Servers, cfg.RPCAddress())
 	}
 	// The port first: it is what two servers started by mistake collide on, and nothing on disk has been touched yet.
-	if s.listener, err = net.Listen("tcp", cfg.RPC.Listen); err != nil {
+	if s.listener, err = deps.Env.Listen(cfg.RPC.Listen); err != nil {
 		return nil, fmt.Errorf("rpc port: %w", err)
 	}
-	if s.id, err = identity.Open(cfg.Node.Dir, identity.RoleMeta, cfg.Node.Cluster); err != nil {
+	if s.id, err = identity.OpenIn(deps.Env, cfg.Node.Dir, identity.RoleMeta, cfg.Node.Cluster); err != nil {
 		return nil, err
 	}
 	s.self = s.node.Endpoint(arion.NodeRole_META, s.id)
-	if s.clock, err = clock.Open(cfg.Node.Dir, s.log, deps.Registerer()); err != nil {
+	if s.clock, err = clock.OpenIn(deps.Env, cfg.Node.Dir, s.log, deps.Registerer()); err != nil {
 		return nil, err
 	}
 	s.clocks = clock.NewBoard()
@@ -295,7 +295,7 @@ func (s *Server) serve(deps Deps) {
 	none := new(auth.Rules)
 	s.node.OpenGuard(func() *auth.Rules { return cmp.Or(s.group.State().Rules(), none) })
 	s.service = service.New(service.Options{
-		TLS:   s.node.Trust.Dialer(),
+		TLS: s.node.Trust.Dialer(), Env: deps.Env,
 		Group: s.group, Guard: s.node.Guard, Tracker: s.tracker, Clocks: s.clocks, Now: s.clock.Now, Caller: s.pool, Address: s.metaAddress, Self: s.self, Cluster: s.cfg.Node.Cluster,
 		Reserve: s.cfg.Meta.DropReserve, Commands: s.node.Commands("meta"), Knobs: reconcile.DefaultKnobs(s.cfg.Meta.ReplaceAfter), Log: deps.Log.WithField("component", "service"),
 		Backups: s.backups, Stores: s.node.Stores,
@@ -310,7 +310,7 @@ func (s *Server) serve(deps Deps) {
 	mux.Handle(frame.RPCArionMetaLife, s.rollback.accept)
 	s.rpc = s.node.Port(mux, s.http(deps))
 	go func() { s.served <- s.rpc.Serve(s.listener) }()
-	if s.node.Guard.On() {
+	if s.node.Guard.On() && deps.Env.Network == nil { // a simulated network has no Unix sockets
 		s.serveSocket(deps.Log)
 	}
 }

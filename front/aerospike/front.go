@@ -45,13 +45,14 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/admission"
+	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// Options of a Front. All fields are needed but TLS.
+// Options of a Front. All fields are needed but TLS and Env.
 type Options struct {
 	Gate    *gate.Gate
 	Guard   *auth.Guard
@@ -82,6 +83,8 @@ type Options struct {
 	ReleaseLevel func() int32
 	// TLS is how connections to the others begin; nil: plain.
 	TLS *tls.Config
+	// Env supplies the network; the zero value is the real one.
+	Env env.Env
 	// MaxBytes bounds the memory of requests and answers.
 	MaxBytes int64
 	Log      *logrus.Entry
@@ -118,7 +121,7 @@ type Front struct {
 func New(o Options) *Front {
 	f := &Front{o: o, budget: admission.NewBudget(o.MaxBytes), throttle: obs.NewThrottle(logInterval), started: time.Now()}
 	f.views.node = nodeName(o.NodeID)
-	f.relay = relay{tls: o.TLS, connect: net.DialTimeout, idle: map[string][]*link{}}
+	f.relay = relay{tls: o.TLS, connect: o.Env.DialTimeout, idle: map[string][]*link{}}
 	f.jobs.dir, f.jobs.log = o.JobsDir, o.Log
 	f.jobs.removeOldMarks()
 	f.plans.texts = map[planID]string{}

@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/wait"
 )
 
@@ -48,6 +49,7 @@ const (
 // probes finds the conditions of other servers without the meta servers, once for all who ask.
 type probes struct {
 	pool Caller
+	env  env.Env
 
 	mu   sync.Mutex
 	last map[string]*cached[condition] // by address
@@ -78,7 +80,7 @@ func (p *probes) probe(address string) condition {
 			return serving
 		}
 		// The pool avoids a server after failures of either kind, so only a connection of our own tells them apart.
-		if refusesConnections(ctx, address) {
+		if p.refusesConnections(ctx, address) {
 			return gone
 		}
 		if wait.Sleep(ctx, assignmentsPause); ctx.Err() != nil {
@@ -87,8 +89,8 @@ func (p *probes) probe(address string) condition {
 	}
 }
 
-func refusesConnections(ctx context.Context, address string) bool {
-	c, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+func (p *probes) refusesConnections(ctx context.Context, address string) bool {
+	c, err := p.env.Dial(ctx, "tcp", address)
 	if err == nil {
 		_ = c.Close() // nothing was sent
 	}

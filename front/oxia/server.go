@@ -19,6 +19,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/internal/socket"
 	"github.com/arionkv/arion/kv/setting"
@@ -52,6 +53,7 @@ const (
 type Options struct {
 	Gate       *gate.Gate
 	Pool       Caller          // reaches other servers
+	Env        env.Env         // supplies the network; the zero value is the real one
 	Clock      Clock           // that of the cluster
 	KnownMetas func() []string // addresses of the meta servers, which may change
 	Self       string          // address of this server, as clients are told

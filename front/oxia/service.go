@@ -41,7 +41,7 @@ func newService(o Options) *service {
 		return c
 	}
 	s.waiting = semaphore.NewWeighted(maxWaiting)
-	s.probes = &probes{pool: o.Pool, last: map[string]*cached[condition]{}}
+	s.probes = &probes{pool: o.Pool, env: o.Env, last: map[string]*cached[condition]{}}
 	s.upgraded = func() bool { return o.Upgraded == nil || o.Upgraded() }
 	s.sessions = newSessions(s)
 	return s

@@ -29,6 +29,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/env"
 )
 
 const (
@@ -56,6 +57,8 @@ const (
 // Options of New. All may be left out.
 type Options struct {
 	Log *logrus.Entry
+	// Env supplies the running time.
+	Env env.Env
 	// Skew is added to the wall clock, in tests only.
 	Skew   func() time.Duration
 	now    func() time.Time     // running time
@@ -106,7 +109,7 @@ func (c *Clock) running() time.Time {
 	if c.o.now != nil {
 		return c.o.now()
 	}
-	return time.Now()
+	return c.o.Env.Now()
 }
 
 func (c *Clock) wall(now time.Time) int64 {
@@ -123,7 +126,9 @@ func (c *Clock) Now() time.Time { return time.UnixMicro(c.micro(c.running())) }
 
 // UnixMS converts a result of time.Now to the cluster's time, in Unix milliseconds. It takes no
 // lock, and saves a caller that already has the time from reading the clock again.
-func (c *Clock) UnixMS(now time.Time) uint64 { return uint64(max(0, c.micro(now)/1000)) }
+func (c *Clock) UnixMS(now time.Time) uint64 {
+	return uint64(max(0, c.micro(c.o.Env.Running(now))/1000))
+}
 
 // micro returns the wall clock if it is within Tolerance of the held time, or if none is held, and
 // otherwise the held time. The test is made at each call, so a jump of the wall clock is ignored
@@ -217,7 +222,7 @@ func (c *Clock) Learn(sent time.Time, a *arion.ClockAnswer) {
 	now := c.running()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.measureLocked(sent, now, a)
+	c.measureLocked(c.o.Env.Running(sent), now, a)
 	told := &moment{now, c.onScale.on(now) + a.TimeUs}
 	switch enough := a.Clocks >= Enough; {
 	case a.Clocks < 2: // perhaps its own

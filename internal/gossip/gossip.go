@@ -37,6 +37,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/admission"
+	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/wait"
 )
@@ -87,6 +88,7 @@ type Options struct {
 	// without encryption, and the second also accepts unencrypted messages.
 	SendPlain, PlainToo bool
 
+	Env        env.Env // supplies the network; the zero value is the real one
 	Log        *logrus.Entry
 	Registerer prometheus.Registerer // may be nil
 	Nodes      *admission.Nodes      // is told the addresses of members; may be nil

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strconv"
 	"sync"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/internal/admission"
+	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/obs"
 )
 
@@ -34,8 +36,9 @@ const (
 // holds memory while it waits for a slow peer. Three limits apply in turn: gate for connections,
 // budget for the bytes received, and turns for the messages being decoded.
 type transport struct {
-	udp     *net.UDPConn
-	tcp     *net.TCPListener
+	env     env.Env
+	udp     net.PacketConn
+	tcp     net.Listener
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 	stop    chan struct{}
@@ -55,15 +58,15 @@ type transport struct {
 // listen opens both sockets on one port; 0 picks one that is free for both.
 func (g *Gossip) listen(host string, port int) (*transport, error) {
 	t := &transport{
-		packets: make(chan *memberlist.Packet), streams: make(chan net.Conn), stop: make(chan struct{}),
+		env: g.opts.Env, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn), stop: make(chan struct{}),
 		nodes: g.opts.Nodes, limit: admission.NewConnLimit(maxStreams, g.opts.Nodes), budget: admission.NewBudget(maxArriving),
 		sealed: g.ring != nil && !g.opts.PlainToo, keyed: g.ring != nil, turns: make(chan struct{}, handledAtOnce),
 		log: g.log, quiet: obs.NewThrottle(10 * time.Second),
 	}
 	const attempts = 10 // the port that TCP was given may be taken for UDP
-	err := t.bind(net.ParseIP(host), port)
+	err := t.bind(host, port)
 	for i := 1; err != nil && port == 0 && i < attempts; i++ {
-		err = t.bind(net.ParseIP(host), port)
+		err = t.bind(host, port)
 	}
 	if err != nil {
 		return nil, err
@@ -73,15 +76,17 @@ func (g *Gossip) listen(host string, port int) (*transport, error) {
 	return t, nil
 }
 
-func (t *transport) bind(ip net.IP, port int) (err error) {
-	if t.tcp, err = net.ListenTCP("tcp", &net.TCPAddr{IP: ip, Port: port}); err != nil {
+func (t *transport) bind(host string, port int) (err error) {
+	if t.tcp, err = t.env.Listen(net.JoinHostPort(host, strconv.Itoa(port))); err != nil {
 		return err
 	}
-	if t.udp, err = net.ListenUDP("udp", &net.UDPAddr{IP: ip, Port: t.port()}); err != nil {
+	if t.udp, err = t.env.ListenPacket(net.JoinHostPort(host, strconv.Itoa(t.port()))); err != nil {
 		return errors.Join(err, t.tcp.Close())
 	}
 	const burst = 2 << 20 // bytes of packets that may wait while this process has no processor
-	_ = t.udp.SetReadBuffer(burst)
+	if udp, ok := t.udp.(*net.UDPConn); ok {
+		_ = udp.SetReadBuffer(burst)
+	}
 	return nil
 }
 
@@ -121,7 +126,7 @@ func (t *transport) StreamCh() <-chan net.Conn { return t.streams }
 
 // DialTimeout implements memberlist.Transport.
 func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
-	c, err := net.DialTimeout("tcp", addr, timeout)
+	c, err := t.env.DialTimeout("tcp", addr, timeout)
 	if err != nil {
 		return nil, err
 	}

@@ -8,8 +8,6 @@
 package identity
 
 import (
-	"crypto/rand"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,6 +18,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env"
 )
 
 // FileName is the identity file inside a node's directory.
@@ -48,6 +47,8 @@ type Identity struct {
 	Created string `json:"created"` // RFC 3339, for people only
 	Lives   Lives  `json:"lives"`
 	Heard   ID     `json:"heard,omitzero"` // number of the last life that the metas have accepted; 0: none
+
+	env env.Env // draws the numbers of lives
 }
 
 // Life is the number of the present life.
@@ -74,7 +75,10 @@ func (id *ID) UnmarshalText(b []byte) error {
 
 // Open reads the identity of dir, or makes one at the first start. dir is created
 // when missing. Before anybody hears of this start, Begin must record it.
-func Open(dir, role, cluster string) (Identity, error) {
+func Open(dir, role, cluster string) (Identity, error) { return OpenIn(env.Env{}, dir, role, cluster) }
+
+// OpenIn is Open with the random source of e.
+func OpenIn(e env.Env, dir, role, cluster string) (Identity, error) {
 	if err := durable.MkdirAll(dir, 0o755); err != nil {
 		return Identity{}, fmt.Errorf("node directory: %w", err)
 	}
@@ -82,7 +86,7 @@ func Open(dir, role, cluster string) (Identity, error) {
 	id, err := read(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		if id, err = fresh(dir, role, cluster); err == nil {
+		if id, err = fresh(e, dir, role, cluster); err == nil {
 			err = write(path, id)
 		}
 	case err == nil:
@@ -91,14 +95,14 @@ func Open(dir, role, cluster string) (Identity, error) {
 	if err != nil {
 		return Identity{}, err
 	}
-	id.Boot = max(id.Boot+1, time.Now().Unix())
+	id.env, id.Boot = e, max(id.Boot+1, time.Now().Unix())
 	return id, nil
 }
 
 // Begin records a new life of the node; log is the position of the end of its raft
 // log.
 func (id Identity) Begin(dir string, log uint64) (Identity, error) {
-	id.Lives = id.Lives.begin(Life{Number: int64(newID()), Log: log}, int64(id.Heard))
+	id.Lives = id.Lives.begin(Life{Number: int64(newID(id.env)), Log: log}, int64(id.Heard))
 	return id, write(filepath.Join(dir, FileName), id)
 }
 
@@ -147,24 +151,21 @@ const (
 // fresh makes an identity for an unused directory. Data without node.json is a
 // directory whose identity was lost; guessing one could make this node speak as
 // two different members, so it is refused.
-func fresh(dir, role, cluster string) (Identity, error) {
+func fresh(e env.Env, dir, role, cluster string) (Identity, error) {
 	for _, sub := range []string{RaftDir, ShardsDir} {
 		if entries, err := os.ReadDir(filepath.Join(dir, sub)); err == nil && len(entries) > 0 {
 			return Identity{}, fmt.Errorf("%s holds data in %s but no %s: restore that file, or move the data away to join as a new node", dir, sub, FileName)
 		}
 	}
 	return Identity{
-		Format: Format, NodeID: newID(), Role: role, Cluster: cluster,
+		Format: Format, NodeID: newID(e), Role: role, Cluster: cluster,
 		Created: time.Now().UTC().Format(time.RFC3339),
 	}, nil
 }
 
-// newID draws from the kernel, so that clones of one running machine do not draw the same.
-func newID() (id ID) {
+func newID(e env.Env) (id ID) {
 	for id == 0 {
-		var b [8]byte
-		_, _ = rand.Read(b[:]) // never fails
-		id = ID(binary.BigEndian.Uint64(b[:]) >> 1)
+		id = ID(e.Uint64() >> 1)
 	}
 	return id
 }

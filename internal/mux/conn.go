@@ -438,7 +438,7 @@ func (c *Conn) fail(err error, weight int) {
 // a normal close the kernel keeps retransmitting. A partitioned server could then receive a write
 // seconds late, after it had been retried elsewhere and overwritten by a newer one.
 func discardUnsent(nc net.Conn) {
-	if tcp, ok := nc.(*net.TCPConn); ok {
+	if tcp, ok := nc.(interface{ SetLinger(int) error }); ok {
 		_ = tcp.SetLinger(0) // fails on a connection that is gone
 	}
 }

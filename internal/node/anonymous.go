@@ -14,7 +14,7 @@ func (n *Node) ServeAnonymous(s *listen.Server) error {
 	if port == 0 {
 		return nil
 	}
-	l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
+	l, err := n.Env.Listen(net.JoinHostPort(host, strconv.Itoa(port)))
 	if err != nil {
 		return fmt.Errorf("tls.anonymous_port_offset: %w", err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/admission"
+	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/gossip"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/listen"
@@ -33,6 +34,8 @@ type Deps struct {
 	Registry *prometheus.Registry // may be nil
 	// Console is the handler of /console/; nil = none.
 	Console http.Handler
+	// Env is the network, clock and random source; the zero value is the real machine.
+	Env env.Env
 	// Fault interferes with outgoing raft messages, in tests only.
 	Fault raft.Fault
 }
@@ -75,6 +78,7 @@ func New(c *config.Config, d Deps) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	trust.env = d.Env
 	key, err := backupKey(c.Backup.KeyFile)
 	if err != nil {
 		return nil, err
@@ -116,7 +120,7 @@ func (n *Node) OpenRaft(o raft.Options) (*raft.Host, error) {
 	o.Cluster, o.Listen, o.Nodes, o.Fault = n.Config.Node.Cluster, n.Config.RaftListen(), &n.Peers, n.Fault
 	o.Tick, o.ElectionTicks, o.HeartbeatTicks = r.Tick, r.ElectionTicks, r.HeartbeatTicks
 	o.Workers, o.MaxInMemLogBytes = raftWorkers, uint64(r.MaxInMemLog)
-	o.Log, o.Registerer = n.log("raft"), n.Registerer()
+	o.Env, o.Log, o.Registerer = n.Env, n.log("raft"), n.Registerer()
 	if t := n.Trust; t.Certs != nil {
 		o.Accept, o.Dial, o.PlainToo = t.Certs.NodeServer(), t.Dialer(), !t.Required()
 	}
@@ -132,7 +136,7 @@ func (n *Node) OpenGossip(self *arion.NodeEndpoint, onMember func(gossip.Member)
 	o := gossip.Options{
 		Endpoint: self, BindAddr: n.Config.GossipListen(), AdvertiseAddr: n.Config.GossipAddress(),
 		Seeds: seeds, MoreSeeds: n.learntSeeds(), Cluster: n.Config.Node.Cluster,
-		Log: n.log("gossip"), Registerer: n.Registerer(), Nodes: &n.Peers, OnMember: onMember, OnReport: onReport,
+		Env: n.Env, Log: n.log("gossip"), Registerer: n.Registerer(), Nodes: &n.Peers, OnMember: onMember, OnReport: onReport,
 	}
 	if t := n.Trust; t.Certs != nil {
 		o.Keys, o.SendPlain, o.PlainToo = t.Certs.GossipKeys, !t.sends(), !t.Required()
@@ -160,7 +164,7 @@ func (n *Node) learntSeeds() func() []string {
 
 // Pool makes the connections to other servers.
 func (n *Node) Pool() *rpc.Pool {
-	return rpc.NewPool(rpc.PoolOptions{TLS: n.Trust.Dialer(), Log: n.log("pool"), Registerer: n.Registerer()})
+	return rpc.NewPool(rpc.PoolOptions{TLS: n.Trust.Dialer(), Dial: n.Env.Dial, Log: n.log("pool"), Registerer: n.Registerer()})
 }
 
 // Port makes what serves the server's port.

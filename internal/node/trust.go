@@ -6,6 +6,7 @@ import (
 
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/rpc"
 )
 
@@ -16,6 +17,8 @@ import (
 type Trust struct {
 	Certs *cert.Store // nil: nothing is encrypted
 	Mode  string      // of config.TLS
+
+	env env.Env // in which Pool dials
 }
 
 // OpenTrust reads the certificate that the settings name.
@@ -60,4 +63,6 @@ func (t Trust) Listener() *tls.Config {
 }
 
 // Pool makes connections to other servers that are used for a while only.
-func (t Trust) Pool() *rpc.Pool { return rpc.NewPool(rpc.PoolOptions{TLS: t.Dialer()}) }
+func (t Trust) Pool() *rpc.Pool {
+	return rpc.NewPool(rpc.PoolOptions{TLS: t.Dialer(), Dial: t.env.Dial})
+}

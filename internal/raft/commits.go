@@ -19,7 +19,7 @@ const commitDelay = 20 * time.Millisecond
 // Raft loses nothing by it: such messages may get lost anyway, and heartbeats repeat
 // them.
 type commits struct {
-	conn *sync.Mutex // of the connection; guards what follows too
+	conn sync.Locker // of the connection; guards what follows too
 	send func(raftpb.MessageBatch) error
 
 	// batch is the envelope in which the held messages will be sent. held has the latest of each

@@ -19,6 +19,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/internal/admission"
+	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/raft/wal"
 )
 
@@ -59,6 +60,8 @@ type Options struct {
 	Registerer prometheus.Registerer // may be nil
 	Nodes      *admission.Nodes      // some connections are kept for them; may be nil
 
+	// Env supplies the network and the clock; the zero value is the real machine.
+	Env env.Env
 	// Fault is for tests.
 	Fault Fault
 	files config.IFS // for tests; nil = the disk
@@ -233,13 +236,13 @@ func (o Options) deploymentID() uint64 {
 func (h *Host) start(started bool) (err error) {
 	m := newMetrics(h.o.Registerer)
 	hold := time.Duration(h.o.ElectionTicks-holdMarginTicks) * h.o.Tick
-	h.guard = newGuard(hold, time.Now)
+	h.guard = newGuard(hold, h.o.Env.Now)
 	h.guard.short.end = h.LogEnd
 	h.validator = newValidator()
 	h.validator.end = h.LogEnd
 	h.refusals = newRefusals(m.refused, h.log)
 	t := &transport{
-		listen: h.o.Listen, deployment: h.o.deploymentID(), guard: h.guard, validator: h.validator, refusals: h.refusals,
+		env: h.o.Env, listen: h.o.Listen, deployment: h.o.deploymentID(), guard: h.guard, validator: h.validator, refusals: h.refusals,
 		fault: h.o.Fault, metrics: m, log: h.log,
 		tlsIn: h.o.Accept, tlsOut: h.o.Dial, plain: h.o.Accept == nil || h.o.PlainToo,
 		tick: h.o.Tick, registry: h.registry, sleepers: h.sleepers, healthy: h.healthy, portLimits: newPortLimits(h.o.Nodes),
@@ -313,6 +316,9 @@ func (h *Host) ElectionTimeout() time.Duration {
 func (h *Host) Lease() time.Duration {
 	return time.Duration(h.o.ElectionTicks-leaseMarginTicks) * h.o.Tick
 }
+
+// Env is the environment of this host. Leases must be measured by its clock.
+func (h *Host) Env() env.Env { return h.o.Env }
 
 // Silence returns how long ago a member answered a heartbeat or pulse of this host, and
 // whether it said that it can write. It tells something only while this host leads

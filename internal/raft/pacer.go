@@ -7,6 +7,8 @@ import (
 
 	"github.com/lni/dragonboat/v4/raftio"
 	"github.com/lni/dragonboat/v4/raftpb"
+
+	"github.com/arionkv/arion/internal/env"
 )
 
 // pacer is raft's clock. Once a tick it hands dragonboat one batch: the heartbeats and
@@ -23,6 +25,7 @@ import (
 // a tick later: two ticks less than an election timeout and one more are still
 // before the first vote that another replica can ask for.
 type pacer struct {
+	env        env.Env
 	tick       time.Duration
 	deployment uint64
 	handle     raftio.MessageHandler
@@ -65,7 +68,8 @@ func (p *pacer) hold(b raftpb.MessageBatch) raftpb.MessageBatch {
 
 // run ticks until ctx ends. ticks appends those that are due.
 func (p *pacer) run(ctx context.Context, ticks func(context.Context, []raftpb.Message) []raftpb.Message) {
-	t := time.NewTicker(p.tick)
+	period := p.env.Span(p.tick)
+	t := time.NewTicker(period)
 	defer t.Stop()
 	var batch []raftpb.Message
 	for {
@@ -73,6 +77,10 @@ func (p *pacer) run(ctx context.Context, ticks func(context.Context, []raftpb.Me
 		case <-t.C:
 		case <-ctx.Done():
 			return
+		}
+		if drifted := p.env.Span(p.tick); drifted != period {
+			period = drifted
+			t.Reset(period)
 		}
 		p.mu.Lock()
 		batch, p.held = p.held, batch[:0]

@@ -17,7 +17,9 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/internal/admission"
+	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/socket"
+	"github.com/arionkv/arion/internal/wait"
 )
 
 // transport carries raft messages and snapshots over TCP. dragonboat has one of
@@ -26,6 +28,7 @@ import (
 // Connections carry data in one direction; a response travels on a connection that the peer has
 // dialled. Each inbound connection has one goroutine. See wire.go for the format.
 type transport struct {
+	env        env.Env
 	listen     string
 	deployment uint64
 	cluster    atomic.Uint64
@@ -66,7 +69,7 @@ type transportFactory struct{ t *transport }
 // Create implements config.TransportFactory.
 func (f transportFactory) Create(_ config.NodeHostConfig, h raftio.MessageHandler, c raftio.ChunkHandler) raftio.ITransport {
 	f.t.handle, f.t.chunk = h, c
-	f.t.pacer = &pacer{tick: f.t.tick, deployment: f.t.deployment, handle: h, learn: f.t.registry.Add}
+	f.t.pacer = &pacer{env: f.t.env, tick: f.t.tick, deployment: f.t.deployment, handle: h, learn: f.t.registry.Add}
 	return f.t
 }
 
@@ -78,7 +81,7 @@ func (t *transport) Name() string { return "arion-tcp" }
 // Start listens. An address in use is the commonest mistake of an operator, so
 // the error names it.
 func (t *transport) Start() error {
-	l, err := net.Listen("tcp", t.listen)
+	l, err := t.env.Listen(t.listen)
 	if err != nil {
 		return fmt.Errorf("raft listener: %w", err)
 	}
@@ -256,10 +259,14 @@ func recoverAs(err *error) {
 // dial connects to a peer and sends the hello for the given kind of traffic. The hello is not
 // acknowledged, so success does not mean that the peer has accepted it.
 func (t *transport) dial(ctx context.Context, addr string, kind byte) (net.Conn, error) {
-	d := net.Dialer{Timeout: dialTimeout, KeepAlive: 10 * time.Second}
-	c, err := d.DialContext(ctx, "tcp", addr)
+	dialling, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	c, err := t.env.Dial(dialling, "tcp", addr)
 	if err != nil {
 		return nil, err
+	}
+	if tcp, ok := c.(*net.TCPConn); ok {
+		_ = tcp.SetKeepAlivePeriod(10 * time.Second) // the default of 15 s stays otherwise
 	}
 	if err = c.SetDeadline(time.Now().Add(ioTimeout)); err == nil && t.tlsOut != nil {
 		secure := tls.Client(c, t.tlsOut)
@@ -316,7 +323,7 @@ type messageConn struct {
 	kept   []raftpb.Message
 
 	commits commits
-	mu      sync.Mutex // of all that sends
+	mu      wait.Mutex // of all that sends
 }
 
 // connect dials the peer and starts a goroutine that closes c.closed when the connection ends.

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"net"
@@ -70,11 +71,17 @@ func (s *Service) certAt(ctx context.Context, addr string) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, whoTimeout/2)
 	defer cancel()
-	nc, err := (&tls.Dialer{Config: s.o.TLS}).DialContext(ctx, "tcp", addr)
+	plain, err := s.o.Env.Dial(ctx, "tcp", addr)
 	if err != nil {
 		return ""
 	}
+	config := s.o.TLS.Clone()
+	config.ServerName = cmp.Or(config.ServerName, hostOf(addr))
+	nc := tls.Client(plain, config)
 	defer nc.Close()
+	if nc.HandshakeContext(ctx) != nil {
+		return ""
+	}
 	return cert.PeerOf(nc).Name
 }
 

@@ -36,6 +36,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/clock"
+	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/remotecmd"
 	"github.com/arionkv/arion/meta/backups"
@@ -76,6 +77,7 @@ type Options struct {
 	Clocks   *clock.Board
 	Caller   Caller
 	TLS      *tls.Config                   // of connections to other servers; nil: plain
+	Env      env.Env                       // supplies the network; the zero value is the real one
 	Address  func(replicaID uint64) string // rpc address of a meta server, "" if unknown
 	Self     *arion.NodeEndpoint
 	Cluster  string        // name, until the catalog has it

@@ -31,6 +31,7 @@ import (
 
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
@@ -89,6 +90,9 @@ func (t *Target) id() id { return id{t.Source, setting.DuplicationsText([]settin
 
 // Runner duplicates the shards that a node leads. Create it with New and stop it with Close.
 type Runner struct {
+	// Env supplies the network. It may be set before the first Tick.
+	Env env.Env
+
 	certs   string
 	now     func() time.Time
 	log     *logrus.Entry
@@ -237,7 +241,7 @@ func (r *Runner) table(ctx context.Context, d *setting.Duplication, learnt []str
 	if l != nil {
 		return l.Table(d.Table), nil
 	}
-	options := []client.Option{client.WithTimeouts(client.Timeouts{Write: sendTimeout})}
+	options := []client.Option{client.WithTimeouts(client.Timeouts{Write: sendTimeout}), client.WithDialer(r.Env.Dial)}
 	if d.Certs != "" {
 		dir, err := certificate(r.certs, d.Certs)
 		if err != nil {

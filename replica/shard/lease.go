@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/arionkv/arion/internal/env"
 )
 
 // lease is the right to serve reads without asking anybody. See the package
@@ -14,6 +16,7 @@ import (
 type lease struct {
 	length time.Duration
 	now    func() time.Time
+	env    env.Env // converts readings of now to the clock that raft ticks by
 
 	// begin is when the ReadIndex behind the valid lease was begun, nil = none.
 	// Readers look at nothing else.
@@ -43,6 +46,7 @@ func (l *lease) age(now time.Time) (time.Duration, bool) {
 	if begin == nil {
 		return 0, false
 	}
+	now = l.env.Running(now)
 	mono := now.Sub(*begin)
 	wall := time.Duration(now.UnixNano() - begin.UnixNano())
 	return mono, mono < l.length && wall < l.length+wallSlack
@@ -52,7 +56,7 @@ func (l *lease) age(now time.Time) (time.Duration, bool) {
 func (l *lease) start() (begin time.Time, epoch uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.now(), l.epoch
+	return l.env.Running(l.now()), l.epoch
 }
 
 // grant starts a lease on the evidence of a ReadIndex begun at begin in term.

@@ -190,6 +190,7 @@ func newShard(o Options) *Shard {
 	p.log = o.Log.WithFields(logrus.Fields{"table": a.TableID, "shard": a.Shard, "replica": a.ReplicaID})
 	p.leadership = newLeadership(p.replicaID)
 	p.lease = newLease(o.Raft.Lease())
+	p.lease.env = o.Raft.Env()
 	p.members.wake = make(chan struct{}, 1)
 	proposerID := rand.Uint64()
 	p.machine = &machine{
