@@ -1,9 +1,13 @@
 // Package memnet is a network in memory, for tests on the simulated clock of testing/synctest:
 // that clock stands still while a goroutine waits for a real socket.
+//
+// Network.Listen and Network.Dial make connections without faults. Those between two of its Hosts
+// are subject to the Link between them.
 package memnet
 
 import (
 	"context"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"runtime"
@@ -21,6 +25,13 @@ const socketBuffer = 64 << 10
 type Network struct {
 	mu        sync.Mutex
 	listeners map[string]*listener
+	hosts     map[netip.Addr]*Host
+	conns     map[*conn]struct{} // the open ends of connections between hosts
+
+	links   sync.Mutex // guards the rest; no other lock is taken under it
+	faults  map[route]Link
+	latency time.Duration
+	random  rand.PCG
 }
 
 // Run runs a test on a simulated clock that begins in 2030; the year 2000 of synctest is before
@@ -84,6 +95,7 @@ type listener struct {
 	dialled chan net.Conn
 	closed  chan struct{}
 	once    sync.Once
+	release func() // frees the port of a Host; may be nil
 }
 
 func (l *listener) Accept() (net.Conn, error) {
@@ -96,7 +108,12 @@ func (l *listener) Accept() (net.Conn, error) {
 }
 
 func (l *listener) Close() error {
-	l.once.Do(func() { close(l.closed) })
+	l.once.Do(func() {
+		close(l.closed)
+		if l.release != nil {
+			l.release()
+		}
+	})
 	return nil
 }
 
