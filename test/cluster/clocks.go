@@ -12,7 +12,11 @@ import (
 
 // SetClock sets the wall clock of a server wrong by so much, 0 = right again.
 func (c *Cluster) SetClock(name string, by time.Duration) error {
-	return setClock(c.nodes[name].cfg.Node.Dir, by)
+	if m := c.node(name).machine; m != nil {
+		m.clock.setAhead(by)
+		return nil
+	}
+	return setClock(c.Dir(name), by)
 }
 
 // SetClock sets the wall clock of a server wrong by so much, 0 = right again.

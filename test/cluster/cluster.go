@@ -1,14 +1,18 @@
-// Package cluster runs whole clusters for tests, in one process: real servers,
-// real sockets on loopback, real directories. Servers can be stopped and started
-// again on their data; for crashes use scripts/cluster.sh and real processes.
+// Package cluster runs whole clusters for tests, in three ways. Simulate runs real servers in
+// virtual time, on simulated machines that can fail. Start runs them in this process with real
+// sockets, directories and RocksDB. StartProcesses and StartNetworked run the program itself.
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,10 +23,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/cmd/arion/server"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/obs"
-	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/replica"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/test/ports"
@@ -34,62 +36,60 @@ const readyTimeout = 90 * time.Second
 
 // Options of a cluster. Zero values: one meta, three replica servers.
 type Options struct {
+	// Name is that of the cluster; "" = "test".
+	Name            string
 	Metas, Replicas int
 	// Change edits the settings of a server before it starts.
 	Change func(name string, cfg *config.Config)
-	// Opener is what a replica server stores with, instead of RocksDB.
+	// Opener is what a replica server stores with, instead of RocksDB or, in a World, the mem engine.
 	Opener func(name string) engine.Opener
+	// Deps edits what a replica server is opened with, at each start. If it leaves Opener nil, the
+	// server stores with RocksDB.
+	Deps func(name string, deps *replica.Deps)
+	// Log receives the logs of the servers; nil = standard error.
+	Log io.Writer
+	// RealFiles keeps the directories of a World's servers in the real file system.
+	RealFiles bool
 }
 
 // Cluster is a set of servers.
 type Cluster struct {
-	t     testing.TB
-	dir   string
-	metas []string // rpc addresses
-	nodes map[string]*node
-	order []string
-	log   *logrus.Logger
-	net   *network
+	t       testing.TB
+	o       Options
+	world   *World // nil: real time and sockets
+	dir     string
+	backups string
+	log     *logrus.Logger
+	net     *network
 
-	opener func(name string) engine.Opener // nil = RocksDB
-}
-
-type node struct {
-	name string
-	role string
-	cfg  *config.Config
-	mu   sync.Mutex
-	srv  server.Server
+	mu       sync.Mutex
+	nodes    map[string]*node
+	metas    []string // names
+	replicas []string
 }
 
 // Start runs a cluster and waits until every server is ready. The test's end
 // stops it.
 func Start(t testing.TB, o Options) *Cluster {
 	t.Helper()
-	if o.Metas == 0 {
-		o.Metas = 1
+	return start(t, o, nil)
+}
+
+func start(t testing.TB, o Options, w *World) *Cluster {
+	t.Helper()
+	o.Name, o.Metas, o.Replicas = cmp.Or(o.Name, "test"), cmp.Or(o.Metas, 1), cmp.Or(o.Replicas, 3)
+	c := &Cluster{t: t, o: o, world: w, dir: t.TempDir(), nodes: map[string]*node{}, log: testLog(o.Log), net: newNetwork()}
+	if c.backups = filepath.Join(c.dir, "backups"); w != nil {
+		c.backups = w.backups
 	}
-	if o.Replicas == 0 {
-		o.Replicas = 3
+	for range o.Metas {
+		c.add(roleMeta)
 	}
-	c := &Cluster{t: t, dir: t.TempDir(), nodes: map[string]*node{}, log: testLog(t), net: newNetwork(), opener: o.Opener}
-	first := ports.Reserve(t, o.Metas+o.Replicas)
-	for i := range o.Metas {
-		c.metas = append(c.metas, address(first+i))
+	for range o.Replicas {
+		c.add(roleReplica)
 	}
-	for i := range o.Metas + o.Replicas {
-		p := first + i
-		name, role := fmt.Sprintf("meta%d", i+1), "meta"
-		if i >= o.Metas {
-			name, role = fmt.Sprintf("replica%d", i-o.Metas+1), "replica"
-		}
-		n := &node{name: name, role: role, cfg: c.config(name, p)}
-		if o.Change != nil {
-			o.Change(name, n.cfg)
-		}
-		c.nodes[name] = n
-		c.order = append(c.order, name)
-		c.net.byAddr[n.cfg.RaftAddress()] = name
+	for _, name := range c.Names() {
+		c.configure(name)
 	}
 	t.Cleanup(c.stopAll)
 	c.startAll()
@@ -97,141 +97,119 @@ func Start(t testing.TB, o Options) *Cluster {
 	return c
 }
 
-func testLog(t testing.TB) *logrus.Logger {
+func testLog(out io.Writer) *logrus.Logger {
+	if out == nil {
+		out = os.Stderr
+	}
 	level := "error"
 	if v := os.Getenv("ARION_TEST_LOG"); v != "" {
 		level = v
 	}
-	log := obs.NewLogger(level, "text", os.Stderr)
+	log := obs.NewLogger(level, "text", out)
 	obs.InstallRaftLogger(log.WithField("component", "raft"))
 	return log
 }
 
 func address(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
-func (c *Cluster) config(name string, port int) *config.Config {
+// add gives a new server its name, address and directory.
+func (c *Cluster) add(role string) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	names := &c.replicas
+	if role == roleMeta {
+		names = &c.metas
+	}
+	name := fmt.Sprintf("%s%d", role, len(*names)+1)
+	*names = append(*names, name)
 	cfg := config.Default()
-	cfg.Node.Dir, cfg.Node.Name, cfg.Node.Cluster = filepath.Join(c.dir, name), name, "test"
-	cfg.RPC.Listen = address(port)
-	cfg.Meta.Servers = c.metas
+	cfg.Node.Dir, cfg.Node.Name, cfg.Node.Cluster = filepath.Join(c.dir, name), name, c.o.Name
 	cfg.Replica.BlockCache, cfg.Replica.WriteBuffer = 64*config.MB, 32*config.MB
 	cfg.Replica.DiskLowWater = 1 * config.MB
-	cfg.Backup.Dir = filepath.Join(c.dir, "backups")
-	return cfg
+	cfg.Backup.Dir = c.backups
+	n := &node{role: role, cfg: cfg}
+	if c.world != nil {
+		n.machine = c.world.newMachine(c.o.Name + "/" + name)
+		n.addr = netip.AddrPortFrom(n.machine.host.Addr(), simulatedPort).String()
+	} else {
+		n.addr = address(ports.Reserve(c.t, 1))
+	}
+	cfg.RPC.Listen = n.addr
+	c.nodes[name] = n
+	return name
 }
+
+// configure completes the settings of a server, once the meta servers have their addresses.
+func (c *Cluster) configure(name string) string {
+	cfg := c.Config(name)
+	cfg.Meta.Servers = c.Metas()
+	if c.o.Change != nil {
+		c.o.Change(name, cfg)
+	}
+	c.net.name(cfg.RaftAddress(), name)
+	return name
+}
+
+// AddReplica prepares a further replica server and returns its name. Restart starts it.
+func (c *Cluster) AddReplica() string { return c.configure(c.add(roleReplica)) }
+
+// AddMeta prepares a further meta server and returns its name. Its settings list all meta servers.
+// Restart starts it.
+func (c *Cluster) AddMeta() string { return c.configure(c.add(roleMeta)) }
+
+func (c *Cluster) node(name string) *node {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.nodes[name] == nil {
+		panic("cluster: no server is named " + name)
+	}
+	return c.nodes[name]
+}
+
+// Config returns the settings of a server, which may be edited while it is stopped.
+func (c *Cluster) Config(name string) *config.Config { return c.node(name).cfg }
 
 // MetaList is the comma-separated list that clients are given.
-func (c *Cluster) MetaList() string { return strings.Join(c.metas, ",") }
+func (c *Cluster) MetaList() string { return strings.Join(c.Metas(), ",") }
 
 // Metas are the addresses of the meta servers.
-func (c *Cluster) Metas() []string { return c.metas }
+func (c *Cluster) Metas() []string {
+	addrs := c.MetaNames()
+	for i, name := range addrs {
+		addrs[i] = c.node(name).addr
+	}
+	return addrs
+}
 
 // Addr is the rpc address of a server, running or not.
-func (c *Cluster) Addr(name string) string { return c.nodes[name].cfg.RPC.Listen }
+func (c *Cluster) Addr(name string) string { return c.Config(name).RPC.Listen }
 
 // Dir is the directory of a server.
-func (c *Cluster) Dir(name string) string { return c.nodes[name].cfg.Node.Dir }
+func (c *Cluster) Dir(name string) string { return c.Config(name).Node.Dir }
 
 // Names lists the servers, metas first.
-func (c *Cluster) Names() []string { return c.order }
+func (c *Cluster) Names() []string { return append(c.MetaNames(), c.Replicas()...) }
 
 // MetaNames lists the meta servers.
-func (c *Cluster) MetaNames() []string { return c.order[:len(c.metas)] }
+func (c *Cluster) MetaNames() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.metas)
+}
 
 // Replicas lists the replica servers.
-func (c *Cluster) Replicas() []string { return c.order[len(c.metas):] }
-
-func (c *Cluster) startAll() {
-	var wg sync.WaitGroup
-	errs := make([]error, len(c.order))
-	for i, name := range c.order {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
-			errs[i] = c.nodes[name].start(c)
-		}()
-	}
-	wg.Wait()
-	for i, err := range errs {
-		if err != nil {
-			c.t.Fatalf("start %s: %v", c.order[i], err)
-		}
-	}
-}
-
-func (n *node) start(c *Cluster) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	open := c.openReplica
-	if n.role == "meta" {
-		open = server.OpenMeta
-	}
-	srv, err := open(context.Background(), n.cfg, c.log)
-	if err == nil {
-		n.srv = srv
-	}
-	return err
-}
-
-// openReplica is server.OpenReplica with a network that can fail.
-func (c *Cluster) openReplica(ctx context.Context, cfg *config.Config, log *logrus.Logger) (server.Server, error) {
-	var deps replica.Deps
-	deps.Log, deps.Registry = log.WithField("node", cfg.Node.Name), obs.NewRegistry()
-	deps.Fault = raft.LinkFault(func(to string) bool { return c.net.pass(cfg.Node.Name, to) })
-	if c.opener != nil {
-		deps.Opener = c.opener(cfg.Node.Name)
-		return replica.Open(ctx, cfg, deps)
-	}
-	return server.OpenReplicaWith(ctx, cfg, deps)
-}
-
-func (n *node) stop() error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.srv == nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), readyTimeout)
-	defer cancel()
-	err := n.srv.Close(ctx)
-	n.srv = nil
-	return err
-}
-
-// Stop closes a server cleanly.
-func (c *Cluster) Stop(name string) {
-	c.t.Helper()
-	if err := c.nodes[name].stop(); err != nil {
-		c.t.Errorf("stop %s: %v", name, err)
-	}
-}
-
-// Restart starts a stopped server on its data.
-func (c *Cluster) Restart(name string) {
-	c.t.Helper()
-	if err := c.nodes[name].start(c); err != nil {
-		c.t.Fatalf("restart %s: %v", name, err)
-	}
-}
-
-func (c *Cluster) stopAll() {
-	// Replica servers first: they report to the metas.
-	for i := len(c.order) - 1; i >= 0; i-- {
-		if err := c.nodes[c.order[i]].stop(); err != nil {
-			c.t.Errorf("stop %s: %v", c.order[i], err)
-		}
-	}
+func (c *Cluster) Replicas() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.replicas)
 }
 
 // WaitReady waits until every running server says that it can serve.
 func (c *Cluster) WaitReady() {
 	c.t.Helper()
 	c.Eventually("servers are ready", func() error {
-		for _, name := range c.order {
-			n := c.nodes[name]
-			n.mu.Lock()
-			srv := n.srv
-			n.mu.Unlock()
+		for _, name := range c.Names() {
+			srv := c.node(name).server()
 			if srv == nil {
 				continue
 			}
@@ -277,7 +255,7 @@ func Connect(t testing.TB, metas []string, o ...client.Option) *client.Client {
 }
 
 // BackupDir is where file: targets of backups lie.
-func (c *Cluster) BackupDir() string { return filepath.Join(c.dir, "backups") }
+func (c *Cluster) BackupDir() string { return c.backups }
 
 // Log is what all servers write to.
 func (c *Cluster) Log() *logrus.Logger { return c.log }

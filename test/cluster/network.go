@@ -19,6 +19,12 @@ func newNetwork() *network {
 	return &network{byAddr: map[string]string{}, cut: map[[2]string]bool{}, late: map[string]time.Duration{}}
 }
 
+func (n *network) name(raftAddress, name string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.byAddr[raftAddress] = name
+}
+
 // pass decides about a message from a server to a raft address.
 func (n *network) pass(from, to string) bool {
 	n.mu.Lock()
