@@ -12,6 +12,7 @@ using rocksdb::Slice;
 constexpr size_t kHeaderLen = 19;
 constexpr char kFormat = 1;
 constexpr char kForeign = '\x80';
+constexpr char kExact = '\x40';
 constexpr size_t kExpireOffset = 1;
 
 // engine.InternalPrefix.
@@ -141,7 +142,7 @@ class LogPartitioners final : public rocksdb::SstPartitionerFactory {
 }  // namespace
 
 bool FilterDrops(const Slice& key, const Slice& value, uint32_t clock) {
-  if ((IsInternal(key) && !IsAttached(key)) || value.size() < kHeaderLen || (value[0] & ~kForeign) != kFormat) return false;
+  if ((IsInternal(key) && !IsAttached(key)) || value.size() < kHeaderLen || (value[0] & ~(kForeign | kExact)) != kFormat) return false;
   const uint32_t expire = BigEndian32(value.data() + kExpireOffset);
   return expire > 0 && expire < clock;
 }
