@@ -38,6 +38,7 @@ import (
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/internal/tracing"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/replica/archive"
 	"github.com/arionkv/arion/replica/bulkload"
 	"github.com/arionkv/arion/replica/compact"
@@ -93,7 +94,7 @@ type Server struct {
 	rpc      *listen.Server
 	served   chan error
 	self     int64      // id of the node
-	editing  sync.Mutex // of the indexes of a table
+	editing  wait.Mutex // of the indexes of a table
 	// addresses are those of all replica servers, by id, as the metas have told.
 	addresses atomic.Pointer[map[int64]string]
 
@@ -120,17 +121,17 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 	}()
 	// The port first: it is what two servers started by mistake collide on, and
 	// nothing on disk has been touched yet.
-	if s.listener, err = net.Listen("tcp", cfg.RPC.Listen); err != nil {
+	if s.listener, err = deps.Env.Listen(cfg.RPC.Listen); err != nil {
 		return nil, fmt.Errorf("rpc port: %w", err)
 	}
 	if s.tracer, err = tracing.FromEnvironment(ctx, cfg.RPCAddress()); err != nil {
 		return nil, err
 	}
-	id, err := identity.Open(cfg.Node.Dir, identity.RoleReplica, cfg.Node.Cluster)
+	id, err := identity.OpenIn(deps.Env, cfg.Node.Dir, identity.RoleReplica, cfg.Node.Cluster)
 	if err != nil {
 		return nil, err
 	}
-	if s.clock, err = clock.Open(cfg.Node.Dir, s.log, deps.Registry); err != nil {
+	if s.clock, err = clock.OpenIn(deps.Env, cfg.Node.Dir, s.log, deps.Registry); err != nil {
 		return nil, err
 	}
 	if s.raft, err = s.node.OpenRaft(raft.Options{
@@ -194,6 +195,8 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 		Open:      store.Options{Dir: s.node.Stores.Dir}.Open, // Pegasus does not encrypt
 		ReadTable: deps.ReadTable, DiskLow: disk.Low, Log: deps.Log.WithField("component", "bulk_load"),
 	})
+	duplicates := duplicate.New(s.clock.Now, filepath.Join(s.cfg.Node.Dir, "certs"), deps.Log.WithField("component", "duplicate"))
+	duplicates.Env = deps.Env
 	s.host, err = host.Open(host.Options{
 		Dir: s.cfg.Node.Dir, Cluster: s.cfg.Node.Cluster, Endpoint: endpoint, Metas: s.cfg.Meta.Servers,
 		Pool: s.pool, Open: open, Clock: s.clock,
@@ -213,7 +216,7 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 		Engines:     deps.Opener,
 		OpenForeign: deps.OpenForeign,
 		Archives:    archive.New(s.node.Stores.Open, deps.Log.WithField("component", "archive")),
-		Duplicates:  duplicate.New(s.clock.Now, filepath.Join(s.cfg.Node.Dir, "certs"), deps.Log.WithField("component", "duplicate")),
+		Duplicates:  duplicates,
 		BulkLoads:   loads,
 		Compactions: compact.NewRunner(deps.Log.WithField("component", "compact"), s.clock.Now),
 		Sweeps:      sweep.NewRunner(deps.Log.WithField("component", "sweep")),
@@ -249,7 +252,7 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 		Host: s.host, Guard: s.node.Guard, Endpoint: endpoint, Commands: commands, Saver: s.saver, Stores: s.node.Stores,
 	}).Register(mux)
 	s.ordered = oxia.New(oxia.Options{
-		Gate: s.gate, Pool: s.forwards, Clock: s.clock, KnownMetas: s.host.Metas, Self: endpoint.RPCAddress,
+		Gate: s.gate, Pool: s.forwards, Env: deps.Env, Clock: s.clock, KnownMetas: s.host.Metas, Self: endpoint.RPCAddress,
 		MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Log: deps.Log.WithField("component", "oxia"),
 		Upgraded: func() bool { return s.host.ReleaseLevel() >= 1 },
 	})
