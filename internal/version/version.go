@@ -4,7 +4,6 @@ package version
 import (
 	"fmt"
 	"runtime"
-	"runtime/debug"
 	"time"
 )
 
@@ -13,25 +12,6 @@ const Release = "0.1.0"
 
 // started is when the process started, near enough.
 var started = time.Now()
-
-// Commit is the revision the binary was built from, with a plus sign when the
-// tree held changes; "unknown" outside a checkout.
-func Commit() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "unknown"
-	}
-	revision, changed := "unknown", ""
-	for _, s := range info.Settings {
-		switch {
-		case s.Key == "vcs.revision":
-			revision = s.Value[:min(12, len(s.Value))]
-		case s.Key == "vcs.modified" && s.Value == "true":
-			changed = "+"
-		}
-	}
-	return revision + changed
-}
 
 // Line is the whole in one line.
 func Line() string {
