@@ -150,11 +150,11 @@ func (d dir) Put(ctx context.Context, name string, size int64, r io.Reader) erro
 		return err
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
+		return durable.ExplainReadOnly(err)
 	}
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+"-*"+partSuffix)
 	if err != nil {
-		return err
+		return durable.ExplainReadOnly(err)
 	}
 	n, err := io.Copy(Steady(f), Stoppable(ctx, r))
 	if err == nil && n != size {
@@ -277,7 +277,7 @@ func (d dir) Remove(_ context.Context, name string) error {
 		return err
 	}
 	if err := os.Remove(path); !errors.Is(err, os.ErrNotExist) {
-		return err
+		return durable.ExplainReadOnly(err)
 	}
 	return nil
 }
