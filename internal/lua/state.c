@@ -8,6 +8,16 @@
 #include <string.h>
 #include <time.h>
 
+// Every server of a cluster must get the same result from a script.
+#if LUA_VERSION_NUM != 504
+#error "Arion needs Lua 5.4; see docs/install.md"
+#endif
+
+// Only Linux has a clock that is cheaper to read.
+#ifndef CLOCK_MONOTONIC_COARSE
+#define CLOCK_MONOTONIC_COARSE CLOCK_MONOTONIC
+#endif
+
 #if LUA_VERSION_NUM != 504
 #error "Lua 5.4 is needed: see scripts/bootstrap.sh"
 #endif
@@ -45,7 +55,7 @@ static int64_t now_ns(clockid_t clock) {
 
 // The thread's clock costs a system call, so it is read once in a tick of the coarse one.
 static int out_of_time(arion_lua *s) {
-  int64_t tick = now_ns(CLOCK_MONOTONIC_COARSE);
+  int64_t tick = now_ns(CLOCK_MONOTONIC_COARSE) / 1000000 * 1000000; // whole milliseconds
   if (tick == s->last_tick_ns) return 0;
   s->last_tick_ns = tick;
   return now_ns(CLOCK_THREAD_CPUTIME_ID) > s->cpu_deadline_ns;

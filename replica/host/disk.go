@@ -78,8 +78,9 @@ func (d *Disk) Measure() {
 		d.log.WithError(err).Warn("free disk space is unknown")
 		return
 	}
-	available := int64(st.Bavail) * st.Bsize
-	d.capacity.Store(int64(st.Blocks) * st.Bsize)
+	block := uint64(st.Bsize) // its type differs between systems
+	available := int64(st.Bavail * block)
+	d.capacity.Store(int64(st.Blocks * block))
 	d.available.Store(available)
 	d.judge(available)
 }

@@ -64,12 +64,13 @@ const endWait = 10 * time.Second
 
 // ending reports whether a process is gone, or killed and not gone yet.
 func ending(pid string) bool {
-	if _, err := strconv.Atoi(pid); err != nil {
+	number, err := strconv.Atoi(pid)
+	if err != nil {
 		return false
 	}
 	stat, err := os.ReadFile(filepath.Join("/proc", pid, "stat"))
-	if errors.Is(err, fs.ErrNotExist) {
-		return true
+	if errors.Is(err, fs.ErrNotExist) { // or the system has no /proc
+		return errors.Is(syscall.Kill(number, 0), syscall.ESRCH)
 	}
 	_, state, _ := strings.Cut(string(stat), ") ") // Z is a zombie, X one that is gone
 	return err == nil && (strings.HasPrefix(state, "Z") || strings.HasPrefix(state, "X"))

@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"unsafe"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/cespare/xxhash/v2"
 )
 
@@ -46,9 +48,7 @@ func newCache(bytes int64) (*cache, error) {
 	for i := range c.shards {
 		c.shards[i].init(memory[i*each : (i+1)*each])
 	}
-	// Records are looked up at random: with small pages each lookup would miss the
-	// processor's table of pages, too. A kernel without large ones serves as well.
-	_ = syscall.Madvise(memory, syscall.MADV_HUGEPAGE)
+	preferLargePages(memory)
 	runtime.AddCleanup(c, func(memory []byte) { _ = syscall.Munmap(memory) }, memory)
 	return c, nil
 }
@@ -59,7 +59,7 @@ func (c *cache) close() error {
 	for i := range c.shards {
 		c.shards[i].close()
 	}
-	return syscall.Madvise(c.memory, syscall.MADV_DONTNEED)
+	return unix.Madvise(c.memory, unix.MADV_DONTNEED)
 }
 
 // touch prefetches a word into the CPU cache by loading it. The value is unused, so a concurrent
