@@ -45,18 +45,25 @@ func (c *Console) mayRead(r *http.Request) error {
 }
 
 // mayChange returns nil if the request may run commands that modify the cluster. The rights of an
-// authenticated user are left to the servers. An anonymous request must come from a loopback
-// address and carry no proxy headers, since a local reverse proxy makes every client look local.
+// authenticated user are left to the servers. An anonymous request must come from the server's
+// own machine and carry no proxy headers, since a local reverse proxy makes every client look local.
 func (v *visitor) mayChange(r *http.Request) error {
 	if v.named() {
 		return nil
 	}
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	forwarded := r.Header.Get("Forwarded") + r.Header.Get("X-Forwarded-For") + r.Header.Get("X-Real-Ip") + r.Header.Get("Via")
-	if err != nil || !from.Addr().Unmap().IsLoopback() || forwarded != "" {
+	if err != nil || !sameMachine(r, from.Addr()) || forwarded != "" {
 		return errRemote
 	}
 	return nil
+}
+
+// sameMachine reports whether a request came over loopback, or from the very address that it was
+// sent to, which is how a machine reaches a server that does not listen on loopback.
+func sameMachine(r *http.Request, from netip.Addr) bool {
+	to, known := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
+	return from.Unmap().IsLoopback() || known && to.AddrPort().Addr().Unmap() == from.Unmap()
 }
 
 // The commands of the shell that the console runs, by who may. What is in neither list

@@ -2,7 +2,9 @@ package console
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -168,5 +170,12 @@ func TestOnlyAClearNoShowsRecords(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, shown, v.maySeeRecords(t.Context()) == nil)
 		})
+	}
+}
+
+func TestBrowserOnAServerThatListensOnItsOwnAddress(t *testing.T) {
+	ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP("10.0.0.1"), Port: 34601})
+	for from, want := range map[string]error{"10.0.0.1:5": nil, "[::ffff:10.0.0.1]:5": nil, "10.0.0.2:5": errRemote} {
+		require.Equal(t, want, new(visitor).mayChange((&http.Request{RemoteAddr: from}).WithContext(ctx)), from)
 	}
 }
