@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"time"
 
 	"github.com/arionkv/arion/client"
@@ -15,6 +16,38 @@ import (
 // wholeTimeout is how long create waits for all replicas before it settles for a table that serves.
 // A replica that was placed on a server that has just died will not come up until it is replaced.
 const wholeTimeout = 3 * time.Second
+
+// createToFit is create, but settles for one replica on a cluster that cannot have more, unless the
+// user has named a number. It asks for the usual number first, because the meta servers then wait for
+// nodes that are still starting.
+func (c *verbRun) createToFit(ctx context.Context, name string, o admin.CreateOptions) (id int32, whole bool, err error) {
+	id, whole, err = c.create(ctx, name, o)
+	var refused *admin.Error
+	if c.flags.Changed("replica_count") || !errors.As(err, &refused) ||
+		!unexplained(refused) && !errors.Is(err, admin.ErrTableExists) || !c.standalone(ctx) {
+		return id, whole, err
+	}
+	o.Replicas = 1
+	if id, whole, err = c.create(ctx, name, o); err == nil {
+		fmt.Fprintln(c.session.Printer.Err, "the table has one replica, because this cluster has one replica server: its records are lost with that disk")
+	}
+	return id, whole, err
+}
+
+// standalone reports whether the cluster has a single replica server, on loopback, as the packaged
+// settings have it. A server with another address may be the first of several machines.
+func (c *verbRun) standalone(ctx context.Context) bool {
+	var nodes []admin.Node
+	err := c.administerFor(ctx, c.session.Timeout, func(ctx context.Context, a *admin.Admin) (err error) {
+		nodes, err = a.ListNodes(ctx)
+		return err
+	})
+	if err != nil || len(nodes) != 1 {
+		return false
+	}
+	addr, err := netip.ParseAddrPort(nodes[0].Addr)
+	return err == nil && addr.Addr().IsLoopback()
+}
 
 // create creates a table and waits until it serves requests. whole reports whether all its replicas
 // are running too. On a busy cluster the request may time out while the creation goes on, so after

@@ -1,12 +1,15 @@
 package command
 
 import (
+	"net/netip"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -65,4 +68,35 @@ func TestExclusiveCreationNeedsItsAnswer(t *testing.T) {
 		s.kv.Script(fakekv.Match{RPC: frame.RPCCreateApp}, 0, fakekv.Action{Silence: true})
 		s.ends(ExitInDoubt, "create temp -p 4 --fail_if_exist --timeout 100ms")
 	})
+}
+
+func TestOnlyAStandaloneServerGetsOneReplicaUnasked(t *testing.T) {
+	for name, tc := range map[string]struct {
+		flags string
+		nodes []string
+		exit  int
+	}{
+		"one server on loopback":     {"", []string{"127.0.0.1:34801"}, 0},
+		"three replicas were asked":  {"-r 3", []string{"127.0.0.1:34801"}, ExitFailed},
+		"the first of some machines": {"", []string{"10.0.0.1:34801"}, ExitFailed},
+		"two servers":                {"", []string{"127.0.0.1:34801", "127.0.0.1:34802"}, ExitFailed},
+	} {
+		scenario(t, name, func(t *testing.T, s *testShell) {
+			nodes := &wire.ConfigurationListNodesResponse{Err: codeOK}
+			for _, addr := range tc.nodes {
+				at := netip.MustParseAddrPort(addr)
+				nodes.Infos = append(nodes.Infos, &wire.NodeInfo{Status: wire.NodeStatus_NS_ALIVE, Node: new(base.RPCAddress),
+					HpNode: &base.HostPort{Host: at.Addr().String(), Port: at.Port(), Kind: base.HostPortIPv4}})
+			}
+			s.adminReplies(frame.RPCListNodes, nodes)
+			s.kv.Script(fakekv.Match{RPC: frame.RPCCreateApp}, 1,
+				fakekv.Action{Reply: &wire.ConfigurationCreateAppResponse{Err: base.ErrorCodeOf(code.InvalidParameters)}})
+			said := s.ends(tc.exit, "create new -p 2 "+tc.flags)
+			if tc.exit == 0 {
+				require.Contains(t, said, "the table has one replica")
+			} else {
+				require.Contains(t, said, "cannot place it")
+			}
+		})
+	}
 }

@@ -252,7 +252,7 @@ func orNil(text string) any {
 
 func createFlags(f *pflag.FlagSet) {
 	f.IntP("partition_count", "p", admin.DefaultPartitions, "partitions, a power of two from 2; they cost nothing, and shards cannot be more; an ordered table has 1 unless told")
-	f.IntP("replica_count", "r", 3, "replicas of its data")
+	f.IntP("replica_count", "r", 3, "replicas of its data; 1 unless told if the only replica server listens on loopback")
 	f.BoolP("fail_if_exist", "f", false, "fail when the table is there already")
 	f.String("model", "", "what its records are: records, ordered or bins")
 	f.StringP("envs", "e", "", "settings of the table, k1=v1,k2=v2")
@@ -284,7 +284,7 @@ func runCreate(ctx context.Context, c *verbRun) error {
 	if allowed, err := c.proceed(plan{act: act}); !allowed {
 		return err
 	}
-	id, whole, err := c.create(ctx, name, admin.CreateOptions{
+	id, whole, err := c.createToFit(ctx, name, admin.CreateOptions{
 		Partitions: partitions, Replicas: c.flagInt("replica_count"),
 		Envs: envs, FailIfExists: c.flagOn("fail_if_exist"),
 	})
