@@ -79,7 +79,7 @@ func newRoot() (root *cobra.Command, explain func(*cobra.Command, []string) erro
 	root.SetVersionTemplate("{{.Version}}\n")
 	var flags shellFlags
 	flags.add(root.Flags())
-	root.AddCommand(newOnebox(), newMeta(), newReplica(), newShell(&flags), newBench(), newFollow(), newCert(), newOffline(), newVersion(), newManual())
+	root.AddCommand(newOnebox(), newMeta(), newReplica(), newShell(&flags), newBench(), newFollow(), newCert(), newOffline(), newVersion(), newManual(), newKubernetesZone())
 	// Cobra would add this command only in Execute, too late to change it.
 	root.InitDefaultCompletionCmd()
 	completeBashAlone(root)

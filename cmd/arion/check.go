@@ -1,0 +1,71 @@
+//go:build cgo && unix
+
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/arionkv/arion/cmd/arion/dirformat"
+	"github.com/arionkv/arion/cmd/arion/dirlock"
+	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/node"
+	"github.com/arionkv/arion/internal/obs"
+)
+
+// checkSettings implements --check for settings that have been loaded: it reads the certificates and
+// keys that they name, and looks at the directories. It writes no file and opens no port, so it can
+// run beside the server.
+func checkSettings(out io.Writer, cfg *config.Config, role string) error {
+	n, err := node.New(cfg, node.Deps{Log: obs.Discard()})
+	err = errors.Join(err, checkDir("node.dir", cfg.Node.Dir))
+	if err == nil {
+		err = dirformat.Check(cfg.Node.Dir)
+	}
+	if err != nil {
+		return usageError{err}
+	}
+	for _, p := range cfg.Warnings() {
+		fmt.Fprintln(out, "warning:", p.Key, p.Text)
+	}
+	if certs := n.Trust.Certs; certs != nil && certs.Trouble() != nil {
+		fmt.Fprintln(out, "warning:", certs.Trouble())
+	}
+	if cfg.Backup.Dir != "" { // a server starts without it, and may only restore from it
+		if err := checkDir("backup.dir", cfg.Backup.Dir); err != nil {
+			fmt.Fprintln(out, "warning:", err)
+		}
+	}
+	fmt.Fprintf(out, "the settings are valid for a %s server at %s\n", role, cfg.RPCAddress())
+	return nil
+}
+
+// checkDir fails unless this user may write to dir, or create it.
+func checkDir(key, dir string) error {
+	info, err := os.Stat(dir)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && filepath.Dir(dir) != dir:
+		return checkDir(key, filepath.Dir(dir))
+	case err != nil:
+		return fmt.Errorf("%s: %w", key, err)
+	case !info.IsDir():
+		return fmt.Errorf("%s: %s is not a directory", key, dir)
+	}
+	if err := unix.Access(dir, unix.W_OK|unix.X_OK); err != nil {
+		return fmt.Errorf("%s: this user cannot write to %s: %w", key, dir, durable.ExplainReadOnly(err))
+	}
+	return nil
+}
+
+// neverUsed reports whether no server has run in a data directory yet.
+func neverUsed(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, dirlock.FileName))
+	return errors.Is(err, fs.ErrNotExist)
+}

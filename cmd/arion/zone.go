@@ -1,0 +1,48 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/arionkv/arion/cmd/arion/kubernetes"
+)
+
+// newKubernetesZone returns the command of the Helm chart's init container. It is part of the program
+// so that the chart needs no second image.
+func newKubernetesZone() *cobra.Command {
+	var label, account string
+	cmd := &cobra.Command{
+		Use:    "kubernetes-zone NODE FILE.json",
+		Short:  "In a pod, write a settings file whose node.zone is a label of a Kubernetes node",
+		Hidden: true,
+		Args:   cobra.ExactArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			node, file := args[0], args[1]
+			if node == "" {
+				return usageError{errors.New("the name of the node is empty")}
+			}
+			labels, err := kubernetes.NodeLabels(cmd.Context(), account, node)
+			if err != nil {
+				return fmt.Errorf("read the zone of node %s: %w; the chart's value zone.from=none does without", node, err)
+			}
+			zone := labels[label]
+			settings, err := json.Marshal(map[string]any{"node": map[string]string{"zone": zone}})
+			if err != nil {
+				return err
+			}
+			if zone == "" {
+				fmt.Fprintf(cmd.OutOrStdout(), "node %s has no label %s, so this server is a zone of its own\n", node, label)
+			} else {
+				fmt.Fprintf(cmd.OutOrStdout(), "node %s is in zone %s\n", node, zone)
+			}
+			return os.WriteFile(file, settings, 0o644)
+		},
+	}
+	cmd.Flags().StringVar(&label, "label", "topology.kubernetes.io/zone", "label of the node that names its zone")
+	cmd.Flags().StringVar(&account, "account", kubernetes.AccountDir, "directory with the token and ca.crt of the service account")
+	return cmd
+}
