@@ -1,0 +1,27 @@
+//go:build !cgo || !unix
+
+package main
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+)
+
+// A build without cgo, as every cross build is, has no RocksDB. It is the shell and the client tools.
+
+func newOnebox() *cobra.Command  { return notBuilt("onebox") }
+func newMeta() *cobra.Command    { return notBuilt("meta") }
+func newReplica() *cobra.Command { return notBuilt("replica") }
+func newOffline() *cobra.Command { return notBuilt("offline") }
+
+// notBuilt stands in for a command that this build lacks, and says why.
+func notBuilt(name string) *cobra.Command {
+	return &cobra.Command{
+		Use: name, Short: "Not in this build, which has only the shell and the client tools", DisableFlagParsing: true,
+		RunE: func(*cobra.Command, []string) error {
+			return usageError{fmt.Errorf("this build has only the shell and the client tools: arion %s needs one "+
+				"for Linux or macOS, made with a C++ compiler and RocksDB; see docs/install.md", name)}
+		},
+	}
+}
