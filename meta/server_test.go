@@ -318,7 +318,7 @@ func TestClusterQuestions(t *testing.T) {
 	require.Equal(t, []string{"meta_servers", "primary_meta_server", "zookeeper_hosts", "zookeeper_root", "meta_function_level",
 		"balance_operation_count", "primary_replica_count_stddev", "total_replica_count_stddev", "cluster_name"}, info.Keys)
 	require.Equal(t, c.confs[0].RPC.Listen, info.Values[1])
-	require.Equal(t, "steady", info.Values[4])
+	require.Equal(t, "lively", info.Values[4])
 	require.Equal(t, "test", info.Values[8])
 
 	level := func(l admin.MetaFunctionLevel) (string, admin.MetaFunctionLevel) {
@@ -328,9 +328,9 @@ func TestClusterQuestions(t *testing.T) {
 	}
 	err, old := level(admin.MetaFunctionLevel_fl_invalid)
 	require.Equal(t, "ERR_OK", err)
-	require.Equal(t, admin.MetaFunctionLevel_fl_steady, old)
+	require.Equal(t, admin.MetaFunctionLevel_fl_lively, old)
 	_, old = level(admin.MetaFunctionLevel_fl_freezed)
-	require.Equal(t, admin.MetaFunctionLevel_fl_steady, old)
+	require.Equal(t, admin.MetaFunctionLevel_fl_lively, old)
 	got, _ := c.create(0, "frozen", 2, 1, true)
 	require.Equal(t, code.StateFreezed, got)
 	err, _ = level(77)

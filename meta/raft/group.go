@@ -146,7 +146,8 @@ func (g *Group) beginEras(ctx context.Context) {
 }
 
 // beginEra also starts a cluster that this server has just founded at the server's own release level:
-// a new cluster has no earlier release to go back to.
+// a new cluster has no earlier release to go back to. And it switches balancing on in a new cluster. That
+// takes a command, since catalog.New must stay the state to which the logs of older clusters apply.
 func (g *Group) beginEra(ctx context.Context, clusterID int64) error {
 	ctx, cancel := context.WithTimeout(ctx, beginTimeout)
 	defer cancel()
@@ -156,6 +157,12 @@ func (g *Group) beginEra(ctx context.Context, clusterID int64) error {
 		return err
 	}
 	s := g.State()
+	// The first leader names the cluster, so this also holds if the founder has lost its lead just now.
+	if s.Settings.ClusterName == "" && len(s.Nodes()) == 0 && s.Settings.Level == catalog.LevelSteady {
+		if _, err := g.propose(ctx, &catalog.SetLevel{Level: catalog.LevelLively}); err != nil {
+			return err
+		}
+	}
 	if s.Settings.ClusterID != clusterID || s.Settings.ReleaseLevel >= g.releaseLevel || len(s.Nodes()) > 0 {
 		return nil
 	}

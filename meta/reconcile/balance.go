@@ -30,10 +30,11 @@ func (p *Plan) arrange(cluster *clusterState, in Input) {
 	p.members(cluster, in)
 	p.counted(cluster)
 	p.evacuate(cluster)
-	if s.Settings.Level >= catalog.LevelLively && cluster.calm() {
+	switch {
+	case s.Settings.Level == catalog.LevelSteady:
+		p.shift(cluster, relief(cluster, in.Knobs, (*shardView).isChild))
+	case !in.Paused && cluster.calm():
 		p.balance(cluster, in)
-	} else if s.Settings.Level == catalog.LevelSteady {
-		p.shift(cluster, relief(cluster, in.Knobs))
 	}
 }
 
@@ -70,14 +71,46 @@ func (p *Plan) balance(cluster *clusterState, in Input) {
 		return
 	}
 	moves := placement.Replicas(cluster.forReplicas(), in.Knobs.BalanceMoves-cluster.balancing)
-	for _, m := range moves {
-		p.moveReplica(cluster, cluster.find(m), m, in)
+	switch {
+	case len(moves) > 0 && in.Wary:
+		p.found = foundUneven
+	case len(moves) > 0:
+		for _, m := range moves {
+			p.moveReplica(cluster, cluster.find(m), m, in)
+		}
+	case cluster.copies == 0 && in.Resting():
+		p.balanceLeaders(cluster, in)
 	}
-	if len(moves) == 0 && cluster.copies == 0 && in.Resting() {
-		moves = placement.Leaders(cluster.forLeaders(cluster.all), max(maxTransfers, len(cluster.nodes)/4))
+}
+
+// balanceLeaders spreads the leaders of busy shards, and then evens out the numbers with the others.
+func (p *Plan) balanceLeaders(cluster *clusterState, in Input) {
+	moves := relief(cluster, in.Knobs, anyShard)
+	if len(moves) > 0 {
+		p.found = foundBusy
+	} else {
+		moves = placement.Leaders(cluster.forIdleLeaders(), max(maxTransfers, len(cluster.nodes)/4))
+	}
+	switch {
+	case len(moves) == 0:
+		cluster.even, p.found = true, foundEven
+	case in.Wary:
+		p.found = foundUneven
+	default:
 		p.shift(cluster, moves)
-		cluster.even = len(moves) == 0
 	}
+}
+
+// forIdleLeaders is the cluster state for evening out the numbers of leaders. Those of busy shards
+// count, but stay where relief has put them: otherwise each rule could undo the other's moves.
+func (cluster *clusterState) forIdleLeaders() placement.Picture {
+	out := cluster.forLeaders(cluster.all)
+	for i := range out.Shards {
+		if q := &out.Shards[i]; cluster.knobs.halfBusy(cluster.table(q.Table).shards[q.Index].Writes) {
+			q.Nodes = []int64{q.Leader}
+		}
+	}
+	return out
 }
 
 // forReplicas is the cluster state for balancing replicas, among the nodes in service.
@@ -175,7 +208,7 @@ func (p *Plan) shift(cluster *clusterState, moves []placement.Move) {
 // Balance is a dry run of balancing, regardless of the meta level. The leader moves assume that the
 // replica moves have been carried out.
 func Balance(s *catalog.State, v View) (replicas, leaders []placement.Move) {
-	cluster := newPicture(s, v, Input{})
+	cluster := newPicture(s, v, Input{Knobs: Knobs{ShardWrites: DefaultKnobs(0).With(s).ShardWrites}})
 	replicas = placement.Replicas(cluster.forReplicas(), maxPlanned)
 	for _, m := range replicas {
 		q := cluster.find(m)
@@ -184,7 +217,10 @@ func Balance(s *catalog.State, v View) (replicas, leaders []placement.Move) {
 			q.Leader.NodeID = m.To
 		}
 	}
-	return replicas, placement.Leaders(cluster.forLeaders(cluster.all), maxPlanned)
+	if busy := relief(cluster, cluster.knobs, anyShard); len(replicas) == 0 && len(busy) > 0 {
+		return nil, busy
+	}
+	return replicas, placement.Leaders(cluster.forIdleLeaders(), maxPlanned)
 }
 
 // maxPlanned bounds a plan that is only shown.

@@ -285,7 +285,7 @@ func (f *fleet) settle(each func()) {
 	const day = 24 * 3600
 	began := f.w.now
 	idle := func() int64 { return f.w.now - max(began, f.lastStep) }
-	for ; len(f.loop.cluster.active) > 0 || idle() <= int64(moveAgain/time.Second); each() {
+	for ; len(f.loop.cluster.active) > 0 || idle() <= int64((max(moveAgain, nodePause)+5*time.Second)/time.Second); each() {
 		if f.run(1); f.w.now-began > day || idle() > 600 {
 			f.w.t.Fatalf("does not come to rest: %.2000s", f.w.troubles())
 		}

@@ -51,22 +51,25 @@ func outgrown(t *catalog.Table, shard int32, w track.View, in Input) (at uint32,
 	return at, why
 }
 
-// relief plans at most one leadership transfer, of a busy child of a split to a node with fewer
+func (q *shardView) isChild() bool { return q.p.Base != 0 }
+func anyShard(*shardView) bool     { return true }
+
+// relief plans at most one leadership transfer, of a busy shard that may move to a node with fewer
 // busy leaders. A child starts with its leader on the same node as its parent's, so without this a
-// split would not spread the load at level steady, where general balancing is off.
-func relief(cluster *clusterState, k Knobs) []placement.Move {
-	var children []*shardView
+// split would not spread the load. At level steady only children may move.
+func relief(cluster *clusterState, k Knobs, mayMove func(*shardView) bool) []placement.Move {
+	var candidates []*shardView
 	busy := map[int64]int{} // leaders, by node
 	for _, q := range cluster.active {
 		if !q.LeaderUp || !k.halfBusy(q.Writes) {
 			continue
 		}
 		busy[q.Leader.NodeID]++
-		if q.p.Base != 0 && q.movable() {
-			children = append(children, q)
+		if mayMove(q) && q.movable() {
+			candidates = append(candidates, q)
 		}
 	}
-	for _, q := range children {
+	for _, q := range candidates {
 		for _, r := range q.Replicas {
 			if to := cluster.nodes[r.NodeID]; r.Follows && to != nil && to.leads() && busy[r.NodeID]+1 < busy[q.Leader.NodeID] {
 				return []placement.Move{{Table: q.table.ID, Index: q.index, From: q.Leader.NodeID, To: r.NodeID}}

@@ -67,14 +67,14 @@ func TestBusyChildIsLedElsewhere(t *testing.T) {
 	cluster.active = slices.Collect(cluster.all)
 	parent, child := cluster.active[0], cluster.active[1]
 	parent.Leader, parent.Writes, child.Writes = child.Leader, 5, 5
-	require.Empty(t, relief(cluster, k), "no split has put them together")
+	require.Empty(t, relief(cluster, k, (*shardView).isChild), "no split has put them together")
 	child.p.Base = 1
-	moves := relief(cluster, k)
+	moves := relief(cluster, k, (*shardView).isChild)
 	require.Len(t, moves, 1)
 	require.Equal(t, child.index, moves[0].Index)
 	require.NotEqual(t, child.Leader.NodeID, moves[0].To)
 	parent.Writes = 1
-	require.Empty(t, relief(cluster, k), "another node would be as busy")
+	require.Empty(t, relief(cluster, k, (*shardView).isChild), "another node would be as busy")
 }
 
 // The number decides how many shards a table gets. Only machines that would take them may count.

@@ -75,6 +75,7 @@ type Loop struct {
 	o         Options
 	leading   bool
 	cluster   clusterState
+	pace      pace
 	creations map[int32]*creation
 	dropped   map[int32]time.Time   // until when the time of dropped tables was counted
 	stages    map[stageID]time.Time // since when parents are at a stage of their split
@@ -164,7 +165,7 @@ func (l *Loop) wait() {
 func (l *Loop) round(ctx context.Context) {
 	stale := l.o.Tracker.TakeChanged() // before any report is read
 	if !l.o.Group.IsLeader() {
-		l.leading, l.cluster = false, clusterState{}
+		l.leading, l.cluster, l.pace = false, clusterState{}, pace{}
 		if leader, _ := l.o.Group.Leader(); leader == 0 { // then this server's own knowledge routes clients
 			l.learn(ctx, l.o.Group.State(), l.o.Now())
 		}
@@ -187,7 +188,10 @@ func (l *Loop) round(ctx context.Context) {
 	in := l.input(s, now)
 	l.cluster.update(s, l.o.Tracker, in, stale)
 	l.watchLoad(&l.cluster, now)
+	l.pace.observe(&l.cluster, l.o.Tracker.LastManualMove(), now)
+	in.Paused, in.Wary = l.pace.paused(now), l.pace.wary
 	plan := l.cluster.plan(l.o.Tracker, in)
+	l.pace.planned(plan.found, now)
 	l.forgetStages(s)
 	l.tellDiffering(plan.Differ)
 	l.act(ctx, plan, s, now)

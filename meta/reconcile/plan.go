@@ -44,6 +44,8 @@ type Plan struct {
 	Changes  []Change              // of memberships
 	Ask      []*catalog.Node       // whose death has to be confirmed
 	Differ   []replicaID           // replicas that do not hold the same records as the others
+
+	found finding // of balancing
 }
 
 // Move asks the node of a shard's leader to hand over to another replica.
@@ -68,6 +70,8 @@ type Input struct {
 	Served        func(tableID int32) time.Duration // how long all shards of a table in creation have had leaders
 
 	Young    bool                                         // this leader has not had time to hear from all nodes
+	Paused   bool                                         // balancing has to wait; see pace
+	Wary     bool                                         // it only reports an imbalance
 	Knobs    Knobs                                        // in force
 	Dead     map[int64]bool                               // nodes whose death was confirmed a moment ago
 	CaughtUp func(q *shardView, r track.Replica) bool     // the new replica is close enough to vote

@@ -39,6 +39,7 @@ func (s *Service) propose(ctx context.Context, q *admin.ConfigurationBalancerReq
 	if c := p.read(q.ActionList); c != code.OK {
 		return proposeReply(c, ""), nil
 	}
+	s.o.Tracker.NoteManualMove() // first, so that the balancer cannot see the move without the note
 	c, err := p.carryOut(ctx)
 	return proposeReply(c, ""), err
 }
@@ -195,7 +196,7 @@ func (p *proposal) successor() catalog.Replica {
 }
 
 // transfer asks the node of the shard's leader to hand over, and returns its answer. The catalog is
-// not involved, so this works at any meta level, and at level lively the balancer may undo it.
+// not involved, so this works at any meta level, and at level lively the balancer may undo it after its pause.
 func (p *proposal) transfer(ctx context.Context, to catalog.Replica) code.Code {
 	from := p.state.Node(p.view.Leader.NodeID)
 	switch {

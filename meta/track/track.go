@@ -46,6 +46,7 @@ type Tracker struct {
 
 	refused map[string]Refusal // by rpc address
 	tables  int32              // highest table id that any node has reported
+	manual  time.Time          // when an operator last moved a leader or a replica
 }
 
 // Refusal is a node that was turned away since this server leads.

@@ -1,0 +1,17 @@
+package track
+
+import "time"
+
+// NoteManualMove records that an operator moves a leader or a replica now.
+func (t *Tracker) NoteManualMove() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.manual = t.now()
+}
+
+// LastManualMove returns the time of the last NoteManualMove, or the zero time.
+func (t *Tracker) LastManualMove() time.Time {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.manual
+}
