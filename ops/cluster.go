@@ -33,7 +33,8 @@ type Cluster struct {
 
 	DroppedTables map[int32]string // names by id
 	NoRepair      string           // the meta level, if it forbids repair
-	Unreported    string           // why the meta servers do not know yet how nodes and shards are
+	Imbalance     Imbalance
+	Unreported    string // why the meta servers do not know yet how nodes and shards are
 	Refusals      []Refusal
 	Drains        []Job
 	Backups       []plan.Status

@@ -94,6 +94,7 @@ func Findings(before, now *Cluster) []Finding {
 		d.failed()
 		d.lags()
 		d.hot()
+		d.balance()
 	}
 	slices.SortStableFunc(d.found, func(a, b Finding) int { return cmp.Compare(a.Severity, b.Severity) })
 	return d.found

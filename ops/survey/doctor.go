@@ -109,6 +109,10 @@ func (c Cluster) askLeader(ctx context.Context, now *ops.Cluster) {
 	if level, err := c.Admin.Level(ctx); err == nil && level < admin.LevelSteady {
 		now.NoRepair = level.String()
 	}
+	if now.Unreported == "" && now.LooksUneven() {
+		plan, _ := c.MetaCommand(ctx, "balance.plan")
+		now.Imbalance = ops.ParseImbalance(plan)
+	}
 	stuck, err := c.Admin.Diagnose(ctx)
 	now.StuckErr = err
 	for _, s := range stuck {

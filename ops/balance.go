@@ -1,0 +1,67 @@
+package ops
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Imbalance is what the balancer of the meta servers would move.
+type Imbalance struct {
+	Replicas, Leaders int
+	Level             string // of the cluster; it balances by itself at lively
+}
+
+// ParseImbalance reads the first line of balance.plan, and must be kept in step with meta/service.
+// Any other text gives no imbalance.
+func ParseImbalance(text string) (b Imbalance) {
+	if _, err := fmt.Sscanf(text, "%d replicas and %d leaders would move; the meta level is %s", &b.Replicas, &b.Leaders, &b.Level); err != nil {
+		return Imbalance{}
+	}
+	return b
+}
+
+// spread has the fewest and the most of something on one node.
+type spread struct{ fewest, most int }
+
+func spreadOf(counts []int) spread { return spread{slices.Min(counts), slices.Max(counts)} }
+
+func (s spread) uneven() bool { return s.most-s.fewest > 1 }
+
+// spreads counts replicas and leaders on the nodes, of which there must be one.
+func (c *Cluster) spreads() (replicas, leaders spread) {
+	var all, leading []int
+	held := HeldBy(c.Tables)
+	for _, n := range c.Nodes {
+		h := held[n.Addr]
+		all, leading = append(all, h.Leaders+h.Followers), append(leading, h.Leaders)
+	}
+	return spreadOf(all), spreadOf(leading)
+}
+
+// LooksUneven reports whether it is worth asking for a plan, which is costly in a large cluster: all
+// nodes are alive, and one has two replicas or leaders more than another. Zones, drains and full
+// disks may still leave nothing to move.
+func (c *Cluster) LooksUneven() bool {
+	if len(c.Nodes) == 0 || slices.ContainsFunc(c.Nodes, func(n *Node) bool { return !n.Alive }) {
+		return false
+	}
+	replicas, leaders := c.spreads()
+	return replicas.uneven() || leaders.uneven()
+}
+
+// balance notes nodes that carry more than others, if moving something would help.
+func (d *doctor) balance() {
+	b := d.now.Imbalance
+	if b.Replicas+b.Leaders == 0 || len(d.now.Nodes) == 0 {
+		return
+	}
+	replicas, leaders := d.now.spreads()
+	evidence := fmt.Sprintf("a node has %d to %d replicas and %d to %d leaders; moves to make: %d of replicas, %d of leaders",
+		replicas.fewest, replicas.most, leaders.fewest, leaders.most, b.Replicas, b.Leaders)
+	if b.Level == "lively" {
+		d.find(Note, "cluster", "the nodes are not balanced yet", evidence,
+			"cluster plan; balancing goes on by itself, 30 s after nodes have changed and 10 minutes after a move by hand")
+		return
+	}
+	d.find(Note, "cluster", "the nodes are not balanced, and level "+b.Level+" leaves them so", evidence, "cluster plan; cluster level lively")
+}
