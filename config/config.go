@@ -33,7 +33,7 @@ type Node struct {
 	Name    string `mapstructure:"name"`    // shown to people; empty = the rpc address
 	Zone    string `mapstructure:"zone"`    // replicas of a shard are spread over zones; empty = a zone of its own
 	Cluster string `mapstructure:"cluster"` // servers refuse to join a cluster of another name
-	Memory  Size   `mapstructure:"memory"`  // budget of the server, divided by DivideMemory; 0 = the parts are set one by one
+	Memory  Size   `mapstructure:"memory"`  // budget of the server, divided by DivideMemory; 0 = what LoadFor derives from the machine
 }
 
 // RPC is the port that clients and other servers speak to.

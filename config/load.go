@@ -23,6 +23,12 @@ const envPrefix = "ARION"
 // An unknown key is an error wherever it is written: a typo that silently
 // leaves the default in place is found only in production.
 func Load(path string, overrides map[string]any) (*Config, error) {
+	return LoadFor(Resources{}, path, overrides)
+}
+
+// LoadFor is Load for a server that may use r. The settings for memory and threads that are given
+// nowhere are derived from r instead of taken from Default.
+func LoadFor(r Resources, path string, overrides map[string]any) (*Config, error) {
 	v := viper.New()
 	// Only full names are bound: ARION_META belongs to the shell, and must not
 	// be taken for the section meta.
@@ -51,6 +57,10 @@ func Load(path string, overrides map[string]any) (*Config, error) {
 		return nil, fmt.Errorf("config %s: %w", cmp.Or(path, "(no file)"), mistyped(err, path, overrides))
 	}
 	c.DivideMemory()
+	c.fit(r, func(key string) bool {
+		_, overridden := overrides[key]
+		return overridden || v.InConfig(key) || os.Getenv(envName(key)) != ""
+	})
 	if err := c.Validate(); err != nil {
 		return nil, fmt.Errorf("config %s: %w", cmp.Or(path, "(no file)"), err)
 	}

@@ -25,7 +25,7 @@ func TestSampleEqualsDefaults(t *testing.T) {
 	require.NoError(t, err)
 	for _, s := range Default().Settings() {
 		_, key, _ := strings.Cut(s.Key, ".")
-		require.Contains(t, string(text), "\n"+key+" = ", "%s is missing in the sample", s.Key)
+		require.Regexp(t, "\n#?"+key+" = ", string(text), "%s is missing in the sample", s.Key)
 	}
 }
 

@@ -21,6 +21,14 @@ const (
 	smallestInFlightBytes = 64 * MB
 	// smallestRaftLog holds a few entries of the largest size.
 	smallestRaftLog = 8 * MB
+
+	// More of these would only lengthen the replay after a crash, and the queues in an overload.
+	largestWriteBuffer   = 4 * GB
+	largestInFlightBytes = 4 * GB
+	largestRaftLog       = 256 * MB
+
+	// metaHeapShare is that of a meta server, which has no cache.
+	metaHeapShare = 90
 )
 
 // DivideMemory replaces the settings that bound memory by their shares of
@@ -29,10 +37,10 @@ func (c *Config) DivideMemory() {
 	if c.Node.Memory == 0 {
 		return
 	}
-	share := func(percent Size) Size { return c.Node.Memory / 100 * percent }
-	c.Replica.BlockCache, c.Replica.WriteBuffer = share(cacheShare), share(memtableShare)
-	c.RPC.MaxInFlightBytes = max(share(requestShare), smallestInFlightBytes)
-	c.Raft.MaxInMemLog = max(share(raftLogShare), smallestRaftLog)
+	share := func(percent Size) Size { return c.Node.Memory / 100 * percent / MB * MB }
+	c.Replica.BlockCache, c.Replica.WriteBuffer = share(cacheShare), min(share(memtableShare), largestWriteBuffer)
+	c.RPC.MaxInFlightBytes = min(max(share(requestShare), smallestInFlightBytes), largestInFlightBytes)
+	c.Raft.MaxInMemLog = min(max(share(raftLogShare), smallestRaftLog), largestRaftLog)
 }
 
 // HeapLimit is the soft limit of the Go heap, 0 without a budget.
@@ -40,13 +48,18 @@ func (c *Config) HeapLimit() Size { return c.Node.Memory / 100 * heapShare }
 
 // LimitHeap applies HeapLimit to the process, unless the environment variable
 // GOMEMLIMIT has set another. It returns the limit in force, 0 for none.
-func (c *Config) LimitHeap() Size {
+func (c *Config) LimitHeap() Size { return limitHeap(c.HeapLimit()) }
+
+// LimitMetaHeap is LimitHeap for a meta server, whose heap gets nearly all of node.memory.
+func (c *Config) LimitMetaHeap() Size { return limitHeap(c.Node.Memory / 100 * metaHeapShare) }
+
+func limitHeap(limit Size) Size {
 	const ask = -1
 	if set := debug.SetMemoryLimit(ask); set != math.MaxInt64 {
 		return Size(set)
 	}
-	if c.HeapLimit() > 0 {
-		debug.SetMemoryLimit(int64(c.HeapLimit()))
+	if limit > 0 {
+		debug.SetMemoryLimit(int64(limit))
 	}
-	return c.HeapLimit()
+	return limit
 }

@@ -38,7 +38,7 @@ func TestBudgetTooSmall(t *testing.T) {
 func TestLoadDividesMemory(t *testing.T) {
 	c, err := Load("", map[string]any{"node.memory": "1GB"})
 	require.NoError(t, err)
-	require.Equal(t, 1*GB/100*cacheShare, c.Replica.BlockCache)
+	require.Equal(t, 409*MB, c.Replica.BlockCache)
 }
 
 func TestHeapLimitOfTheEnvironmentWins(t *testing.T) {

@@ -14,6 +14,7 @@
 # or dead. kill is kill -9; stop asks politely first. Both return once the
 # ports and the directories are free.
 #
+# The servers divide the memory and the processors of the machine among them.
 # Per server, DIR holds NAME.toml (settings), NAME.log, NAME.pid and NAME/ (data).
 set -euo pipefail
 umask 077 # records and settings are nobody else's business
@@ -131,7 +132,7 @@ launch() {
   write_settings "$name"
   # A session of its own and no inherited descriptors: the server outlives this
   # script and keeps no pipe of its caller open.
-  setsid "$arion" "$(role_of "$name")" --config "$dir/$name.toml" \
+  ARION_SERVERS_PER_MACHINE=$((metas + replicas)) setsid "$arion" "$(role_of "$name")" --config "$dir/$name.toml" \
     </dev/null >>"$dir/$name.log" 2>&1 &
   echo $! >"$dir/$name.pid"
   # Until the new program is in place, its command line is still this script's.
@@ -167,10 +168,6 @@ listen = "$(address_of "$1")"
 
 [meta]
 servers = ["${quoted//,/\", \"}"]
-
-[replica]
-block_cache = "128MB"
-write_buffer = "64MB"
 
 [backup]
 dir = "$dir/backups"

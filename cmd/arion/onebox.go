@@ -18,8 +18,8 @@ func newOnebox() *cobra.Command {
 		Use:   "onebox --dir DIR",
 		Short: "Run a whole cluster in one process on 127.0.0.1",
 		Long: `Runs meta and replica servers on consecutive ports of 127.0.0.1. Prints READY
-and the meta list once every named table serves. Data is kept in --dir and is
-there again at the next start.`,
+and the meta list once every named table serves, and then the address and table for
+each kind of client. Data is kept in --dir and is there again at the next start.`,
 		Example: "  arion onebox --dir data/onebox --table temp",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -71,11 +71,11 @@ func runOnebox(ctx context.Context, o *onebox.Options, given onebox.Flags, file 
 	if err := o.Validate(); err != nil {
 		return usageError{err}
 	}
-	cfg, err := config.Load(file, nil)
+	cfg, err := loadFitted(file, oneboxOfMachine)
 	if err != nil {
 		return usageError{err}
 	}
 	cfg.Meta.Servers = o.MetaList()
-	log := setUpProcess(cfg, "settings shared by all servers")
+	log := setUpProcess(cfg, "settings shared by all servers", true)
 	return onebox.Run(ctx, o, cfg, log, os.Stdout)
 }

@@ -13,8 +13,11 @@ const procsPerCore = 2
 
 // addProcs multiplies GOMAXPROCS by procsPerCore, unless the environment sets it. It must be called
 // once per process, however many servers that has.
-func addProcs() {
-	if os.Getenv("GOMAXPROCS") == "" {
+//
+// A throttled process keeps Go's choice, which follows its CPU quota. More threads would use the
+// quota up early in each period, and the kernel would stop them all for the rest of it.
+func addProcs(throttled bool) {
+	if os.Getenv("GOMAXPROCS") == "" && !throttled {
 		runtime.GOMAXPROCS(procsPerCore * runtime.GOMAXPROCS(0))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/cmd/arion/dirlock"
 	"github.com/arionkv/arion/cmd/arion/server"
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/internal/machine"
 )
 
 func newMeta() *cobra.Command {
@@ -75,7 +76,7 @@ func serve(ctx context.Context, cfg *config.Config, role string, open server.Ope
 		return fmt.Errorf("start %s server: %w", role, err)
 	}
 
-	log := setUpProcess(cfg, "settings")
+	log := setUpProcess(cfg, "settings", role != "meta")
 	srv, err := open(ctx, cfg, log)
 	if err != nil {
 		return fmt.Errorf("start %s server on %s: %w", role, cfg.RPC.Listen, err)
@@ -99,7 +100,7 @@ func takeDir(dir string) (*dirlock.Lock, error) {
 
 // loadConfig reads the settings of a server. What is wrong with them is a usageError.
 func loadConfig(file string, validate func(*config.Config) error) (*config.Config, error) {
-	cfg, err := config.Load(file, nil)
+	cfg, err := loadFitted(file, serverOfMachine)
 	if err == nil {
 		err = validate(cfg)
 	}
@@ -111,12 +112,18 @@ func loadConfig(file string, validate func(*config.Config) error) (*config.Confi
 
 // setUpProcess configures what all servers of a process share: the logger, Go's memory limit and
 // GOMAXPROCS. It is called once, and logs the effective settings under the given message.
-func setUpProcess(cfg *config.Config, message string) *logrus.Logger {
+func setUpProcess(cfg *config.Config, message string, hasStorage bool) *logrus.Logger {
 	log := server.NewLogger(cfg.Log)
-	log.WithFields(logrus.Fields(cfg.Effective())).WithField("go_heap_limit", cfg.LimitHeap().String()).Info(message)
+	limitHeap := cfg.LimitMetaHeap
+	if hasStorage {
+		limitHeap = cfg.LimitHeap
+	}
+	heap := limitHeap()
+	log.WithFields(logrus.Fields(cfg.Effective())).WithField("go_heap_limit", heap.String()).Info(message)
 	for _, p := range cfg.Warnings() {
 		log.WithField("setting", p.Key).Warn(p.Key + " " + p.Text)
 	}
-	addProcs()
+	addProcs(machine.Throttled())
+	logResources(log, cfg, heap, hasStorage)
 	return log
 }

@@ -94,7 +94,7 @@ func TestEnvironmentHasTheLastWordOnProcessors(t *testing.T) {
 	for env, want := range map[string]int{"": 6, "3": 3} {
 		t.Setenv("GOMAXPROCS", env)
 		runtime.GOMAXPROCS(3)
-		addProcs()
+		addProcs(false)
 		require.Equal(t, want, runtime.GOMAXPROCS(0))
 	}
 }

@@ -19,7 +19,9 @@ const (
 	maxPause = 1 << 10
 )
 
-var manyProcessors = runtime.NumCPU() > 1
+// manyProcessors tells that polling takes no time from the peer. Go gives a container with a quota
+// of one processor a GOMAXPROCS of 2, so it takes more than that, or all processors of the machine.
+var manyProcessors = runtime.NumCPU() > 1 && runtime.GOMAXPROCS(0) >= min(3, runtime.NumCPU())
 
 // Spinners are the connections of one server or client. Whoever has more than one busy
 // connection has no processor to spare, so only the one that was read last may spin.

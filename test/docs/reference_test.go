@@ -100,11 +100,14 @@ func settings(t *testing.T, p *page) {
 	p.table("Of a server: in its file, or as `ARION_SECTION_KEY`", "setting", "default", "meaning")
 	section, comment := "", ""
 	for line := range strings.SplitSeq(read(t, root+"config/samples/arion.toml"), "\n") {
-		if text, ok := strings.CutPrefix(line, "#"); ok {
-			comment += text
+		if text, ok := strings.CutPrefix(line, "# "); ok {
+			comment += " " + text
 			continue
 		}
-		if key, value, ok := strings.Cut(line, " = "); ok {
+		key, value, isSetting := strings.Cut(line, " = ")
+		if derived, ok := strings.CutPrefix(key, "#"); ok && isSetting {
+			p.row(section+"."+derived, "[by the machine](../tuning.md#memory-and-threads)", comment)
+		} else if isSetting {
 			p.row(section+"."+key, "`"+value+"`", comment)
 		} else if line != "" {
 			section = strings.Trim(line, "[]")

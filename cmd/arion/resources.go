@@ -1,0 +1,80 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"runtime"
+	"strconv"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/internal/machine"
+)
+
+// The percentages of memory that a process takes by default. What is left holds the page cache,
+// which counts against the limit of a cgroup too, and on a machine without a limit other programs.
+const (
+	ofLimit         = 75
+	serverOfMachine = 50
+	oneboxOfMachine = 25 // it runs beside somebody's work
+)
+
+// neighboursEnv names the variable that tells a server how many share its machine or cgroup, itself
+// included. scripts/cluster.sh sets it.
+const neighboursEnv = "ARION_SERVERS_PER_MACHINE"
+
+// resources returns what this process may plan with. ofMachine is its percentage of a machine
+// without a limit.
+func resources(ofMachine config.Size) (config.Resources, error) {
+	servers := 1
+	if text := os.Getenv(neighboursEnv); text != "" {
+		var err error
+		if servers, err = strconv.Atoi(text); err != nil || servers < 1 {
+			return config.Resources{}, fmt.Errorf("%s is %q, not a number of at least 1", neighboursEnv, text)
+		}
+	}
+	bytes, limited := machine.Memory()
+	percent := ofMachine
+	if limited {
+		percent = ofLimit
+	}
+	return config.Resources{
+		Processors: max(machine.Processors()/servers, 1),
+		Memory:     config.Size(bytes) * percent / 100 / config.Size(servers),
+	}, nil
+}
+
+// loadFitted reads the settings, and derives from the machine those that are not given.
+func loadFitted(file string, ofMachine config.Size) (*config.Config, error) {
+	r, err := resources(ofMachine)
+	if err != nil {
+		return nil, err
+	}
+	return config.LoadFor(r, file, nil)
+}
+
+// logResources says what the process has found, and what follows from that and from the settings.
+func logResources(log *logrus.Logger, cfg *config.Config, heap config.Size, hasStorage bool) {
+	bytes, limited := machine.Memory()
+	found, source := config.Size(bytes)/config.MB*config.MB, "machine"
+	if limited {
+		source = "cgroup"
+	}
+	entry := log.WithFields(logrus.Fields{
+		"processors": machine.Processors(), "gomaxprocs": runtime.GOMAXPROCS(0), "memory": found.String(), "memory_of": source,
+		"node.memory": cfg.Node.Memory.String(), "go_heap_limit": heap.String(),
+	})
+	planned := cfg.Node.Memory
+	if hasStorage {
+		planned = max(planned, cfg.Replica.BlockCache)
+		entry = entry.WithFields(logrus.Fields{
+			"replica.block_cache": cfg.Replica.BlockCache.String(), "replica.write_buffer": cfg.Replica.WriteBuffer.String(),
+			"replica.background_jobs": cfg.Replica.BackgroundJobs,
+		})
+	}
+	entry.Info("resources")
+	if found > 0 && planned > found {
+		log.Warnf("the settings allow %s of memory, but the %s has only %s: the system may kill this process", planned, source, found)
+	}
+}
