@@ -86,7 +86,7 @@ func TestOnlyAStandaloneServerGetsOneReplicaUnasked(t *testing.T) {
 			for _, addr := range tc.nodes {
 				at := netip.MustParseAddrPort(addr)
 				nodes.Infos = append(nodes.Infos, &wire.NodeInfo{Status: wire.NodeStatus_NS_ALIVE, Node: new(base.RPCAddress),
-					HpNode: &base.HostPort{Host: at.Addr().String(), Port: at.Port(), Kind: base.HostPortIPv4}})
+					HpNode: &base.HostPort{Host: at.Addr().String(), Port: at.Port(), Kind: base.HostPortSingle}})
 			}
 			s.adminReplies(frame.RPCListNodes, nodes)
 			s.kv.Script(fakekv.Match{RPC: frame.RPCCreateApp}, 1,
