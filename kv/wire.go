@@ -1,0 +1,200 @@
+package kv
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+)
+
+// Queries, records and outcomes are encoded when one server runs an operation for another. These
+// encodings are never stored, but servers of two releases exchange them during an upgrade. Numbers
+// are unsigned varints, and a byte string is preceded by its length. Writes travel as they are logged.
+
+// ErrWire marks bytes that are not the encoding of a query, of rows or of an outcome.
+var ErrWire = errors.New("malformed message")
+
+// The first byte of an encoded query.
+const (
+	wireLookup = 1
+	wireRange  = 2
+)
+
+// WantOf returns the options of a query that embeds a Want, and nil for any other.
+func WantOf(q Query) *Want {
+	if w, ok := q.(interface{ want() *Want }); ok {
+		return w.want()
+	}
+	return nil
+}
+
+func (w *Want) want() *Want { return w }
+
+// AppendQuery appends a query without its Want.As. It fails with ErrInvalid for one that has a
+// meaning only in this process, because it holds a function or concerns a server-side cursor.
+func AppendQuery(dst []byte, q Query) ([]byte, error) {
+	switch q := q.(type) {
+	case *Lookup:
+		dst = appendCount(appendText(q.Want.appendTo(append(dst, wireLookup)), q.Prefix), q.KeyFrom)
+		dst = appendCount(dst, len(q.Keys))
+		for _, k := range q.Keys {
+			dst = appendText(dst, k)
+		}
+		return dst, nil
+	case *Range:
+		if q.Where == nil && !q.Open {
+			return q.appendTo(append(dst, wireRange)), nil
+		}
+	}
+	return dst, fmt.Errorf("%w: this %T cannot be sent to another server", ErrInvalid, q)
+}
+
+func (q *Range) appendTo(dst []byte) []byte {
+	dst = appendText(appendText(q.Want.appendTo(dst), q.Lower), q.Upper)
+	dst = q.SortKeys.appendTo(q.HashKeys.appendTo(dst))
+	dst = appendCount(appendCount(appendBool(dst, q.Reverse), q.MaxExamined), q.KeyFrom)
+	if dst = appendBool(dst, q.Unhashed != nil); q.Unhashed != nil {
+		dst = appendBool(appendText(appendText(dst, q.Unhashed.From), q.Unhashed.To), q.Unhashed.To == nil)
+	}
+	return dst
+}
+
+func (w *Want) appendTo(dst []byte) []byte {
+	return appendCount(appendCount(appendBool(appendText(dst, w.HashKey), w.NoValues), w.MaxRows), w.MaxBytes)
+}
+
+func (f Filter) appendTo(dst []byte) []byte { return appendText(append(dst, byte(f.Match)), f.Pattern) }
+
+// appendCount appends a length or a limit. A negative limit means none, like 0.
+func appendCount(dst []byte, n int) []byte {
+	return binary.AppendUvarint(dst, uint64(min(max(n, 0), math.MaxInt32)))
+}
+
+// QueryDecoder decodes queries into memory of its own, so that it costs no allocation.
+type QueryDecoder struct {
+	lookup   Lookup
+	scan     Range
+	unhashed SortKeys
+}
+
+// Decode reads what AppendQuery wrote. The result aliases b and the decoder, and is valid until the
+// next Decode. Errors wrap ErrWire.
+func (d *QueryDecoder) Decode(b []byte) (q Query, err error) {
+	f := fields{rest: b}
+	switch f.u8() {
+	case wireLookup:
+		q = d.readLookup(&f)
+	case wireRange:
+		q = d.readRange(&f)
+	}
+	if q == nil || f.bad || len(f.rest) > 0 {
+		return nil, fmt.Errorf("%w: query of %d bytes", ErrWire, len(b))
+	}
+	return q, nil
+}
+
+func (d *QueryDecoder) readLookup(f *fields) *Lookup {
+	q := &d.lookup
+	clear(q.Keys)
+	*q = Lookup{Want: f.want(), Prefix: f.text(), KeyFrom: f.limit(), Keys: q.Keys[:0]}
+	for n := f.limit(); n > 0 && !f.bad; n-- {
+		k := f.text()
+		q.Keys, f.bad = append(q.Keys, k), f.bad || len(k) < q.KeyFrom
+	}
+	return q
+}
+
+func (d *QueryDecoder) readRange(f *fields) *Range {
+	q := &d.scan
+	*q = Range{
+		Want: f.want(), Span: Span{Lower: f.text(), Upper: f.text()}, HashKeys: f.filter(), SortKeys: f.filter(),
+		Reverse: f.flag(), MaxExamined: f.limit(), KeyFrom: f.limit(),
+	}
+	if f.flag() {
+		d.unhashed, q.Unhashed = SortKeys{From: f.text(), To: f.text()}, &d.unhashed
+		if f.flag() {
+			d.unhashed.To = nil
+		}
+	}
+	return q
+}
+
+func (f *fields) want() Want {
+	return Want{HashKey: f.text(), NoValues: f.flag(), MaxRows: f.limit(), MaxBytes: f.limit()}
+}
+
+func (f *fields) filter() Filter { return Filter{Match: Match(f.u8()), Pattern: f.text()} }
+
+// limit reads what appendCount wrote.
+func (f *fields) limit() int {
+	n := f.uvarint()
+	f.bad = f.bad || n > math.MaxInt32
+	return int(min(n, math.MaxInt32))
+}
+
+// Row is a record with the part of its key that the query returns.
+type Row struct {
+	Key []byte
+	Record
+}
+
+// RowEncoder is the Encoder whose output DecodeRows reads.
+type RowEncoder struct{}
+
+// AppendRecord implements Encoder.
+func (RowEncoder) AppendRecord(dst, key []byte, r *Record) []byte {
+	return appendRecord(appendText(dst, key), r)
+}
+
+// Overhead implements Encoder: two lengths, the expiry, the version and the time of the write.
+func (RowEncoder) Overhead() int { return 3*binary.MaxVarintLen32 + 2*binary.MaxVarintLen64 }
+
+func appendRecord(dst []byte, r *Record) []byte {
+	dst = binary.AppendUvarint(appendText(dst, r.Value), uint64(r.Expire))
+	return binary.AppendUvarint(binary.AppendUvarint(dst, r.Version), r.WriteTimeMS)
+}
+
+func (f *fields) record() Record {
+	return Record{Value: f.text(), Expire: uint32(f.uvarint()), Version: f.uvarint(), WriteTimeMS: f.uvarint()}
+}
+
+// DecodeRows appends the rows that a RowEncoder wrote to dst. They alias b. Errors wrap ErrWire.
+func DecodeRows(dst []Row, b []byte) ([]Row, error) {
+	f := fields{rest: b}
+	for len(f.rest) > 0 {
+		dst = append(dst, Row{Key: f.text(), Record: f.record()})
+	}
+	if f.bad {
+		return dst[:0], fmt.Errorf("%w: rows of %d bytes", ErrWire, len(b))
+	}
+	return dst, nil
+}
+
+// AppendOutcome appends the outcome of a write to a table of records, without its Status. Fields that
+// belong to other models, or that never leave the shard, are left out.
+func AppendOutcome(dst []byte, o *Outcome) []byte {
+	dst = binary.AppendUvarint(binary.AppendUvarint(dst, o.Version), uint64(o.Sum))
+	dst = appendText(appendBool(appendBool(dst, o.Shown.Asked), o.Shown.Exists), o.Shown.Value)
+	dst = appendCount(dst, len(o.Got))
+	for i := range o.Got {
+		dst = appendRecord(appendBool(dst, o.Got[i].Exists), &o.Got[i].Record)
+	}
+	return dst
+}
+
+// DecodeOutcome reads what AppendOutcome wrote into o, which then aliases b. It reuses the memory of
+// o.Got. Errors wrap ErrWire.
+func DecodeOutcome(o *Outcome, b []byte) error {
+	f := fields{rest: b}
+	*o = Outcome{
+		Version: f.uvarint(), Sum: int64(f.uvarint()), Shown: Shown{Asked: f.flag(), Exists: f.flag(), Value: f.text()},
+		Got: o.Got[:0],
+	}
+	for n := f.limit(); n > 0 && !f.bad; n-- {
+		o.Got = append(o.Got, Got{Exists: f.flag(), Record: f.record()})
+	}
+	if f.bad || len(f.rest) > 0 {
+		return fmt.Errorf("%w: outcome of %d bytes", ErrWire, len(b))
+	}
+	return nil
+}

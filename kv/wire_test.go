@@ -1,0 +1,96 @@
+package kv
+
+import (
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// fillFields gives every field of v another value that is not zero, except for those with the names in skip.
+func fillFields(v reflect.Value, next *int, skip ...string) {
+	*next++
+	switch v.Kind() {
+	case reflect.Struct:
+		for i := range v.NumField() {
+			if !slices.Contains(skip, v.Type().Field(i).Name) {
+				fillFields(v.Field(i), next, skip...)
+			}
+		}
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		fillFields(v.Elem(), next, skip...)
+	case reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 2, 2))
+		fillFields(v.Index(0), next, skip...)
+		fillFields(v.Index(1), next, skip...)
+	case reflect.Bool:
+		v.SetBool(true)
+	default:
+		v.Set(reflect.ValueOf(*next).Convert(v.Type()))
+	}
+}
+
+func filledQueries() []Query {
+	lookup, scan := &Lookup{KeyFrom: 1}, new(Range)
+	fillFields(reflect.ValueOf(lookup).Elem(), new(int), "As", "KeyFrom")
+	fillFields(reflect.ValueOf(scan).Elem(), new(int), "As", "Where", "Open")
+	return []Query{lookup, scan}
+}
+
+func TestEveryFieldOfAQueryIsSent(t *testing.T) {
+	for _, q := range filledQueries() {
+		b, err := AppendQuery(nil, q)
+		require.NoError(t, err)
+		got, err := new(QueryDecoder).Decode(b)
+		require.NoError(t, err)
+		require.Equal(t, q, got)
+		for n := range len(b) {
+			_, err = new(QueryDecoder).Decode(b[:n])
+			require.ErrorIs(t, err, ErrWire)
+		}
+	}
+}
+
+func TestEveryFieldOfAnOutcomeIsSent(t *testing.T) {
+	var sent, got Outcome
+	fillFields(reflect.ValueOf(&sent).Elem(), new(int), "Status", "Foreign", "Postponed", "Operated", "Seen", "Next", "Steps")
+	b := AppendOutcome(nil, &sent)
+	require.NoError(t, DecodeOutcome(&got, b))
+	require.Equal(t, sent, got)
+	for n := range len(b) {
+		require.ErrorIs(t, DecodeOutcome(&got, b[:n]), ErrWire)
+	}
+}
+
+func TestEveryFieldOfARowIsSent(t *testing.T) {
+	var sent Row
+	fillFields(reflect.ValueOf(&sent).Elem(), new(int))
+	b := RowEncoder{}.AppendRecord(nil, sent.Key, &sent.Record)
+	got, err := DecodeRows(nil, slices.Concat(b, b))
+	require.NoError(t, err)
+	require.Equal(t, []Row{sent, sent}, got)
+	_, err = DecodeRows(nil, b[:len(b)-1])
+	require.ErrorIs(t, err, ErrWire)
+}
+
+func FuzzQueryDecoder(f *testing.F) {
+	for _, q := range filledQueries() {
+		b, err := AppendQuery(nil, q)
+		require.NoError(f, err)
+		f.Add(b)
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		q, err := new(QueryDecoder).Decode(b)
+		if err != nil {
+			require.ErrorIs(t, err, ErrWire)
+			return
+		}
+		b, err = AppendQuery(nil, q)
+		require.NoError(t, err)
+		again, err := new(QueryDecoder).Decode(b)
+		require.NoError(t, err)
+		require.Equal(t, q, again)
+	})
+}
