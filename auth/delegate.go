@@ -1,0 +1,103 @@
+package auth
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"strings"
+	"sync"
+)
+
+// A server that forwards a request tells the leader who its client is, and the leader judges the
+// request as if that client had connected to it. Only a server of the cluster may be believed.
+
+// The flags in the first byte of an encoded identity.
+const (
+	identityNode   = 1 << iota
+	identityBarred // has no rights, whatever its name
+)
+
+// AppendIdentity appends what another server needs to find the caller's rights and quota: a byte of
+// flags, and then the address, the name, the hash of the token and the groups, each ended by a zero
+// byte, which no valid name contains. It appends nothing for nil.
+//
+// It does not say which provider vouches for the caller, so the sender must have found that the
+// caller still has some right.
+func (c *Caller) AppendIdentity(dst []byte) []byte {
+	if c == nil {
+		return dst
+	}
+	var flags byte
+	if c.node {
+		flags |= identityNode
+	}
+	if c.barred || c.expired.Load() {
+		flags |= identityBarred
+	}
+	dst = append(c.from.AppendTo(append(dst, flags)), 0)
+	dst = appendName(appendName(dst, c.name), c.token)
+	for _, group := range c.groups {
+		dst = appendName(dst, group)
+	}
+	return dst
+}
+
+// appendName replaces zero bytes, which a certificate or a provider might supply, so that a name
+// cannot be taken for another name followed by groups.
+func appendName(dst []byte, name string) []byte {
+	return append(append(dst, strings.ReplaceAll(name, "\x00", "\x01")...), 0)
+}
+
+var errIdentity = errors.New("malformed identity")
+
+// maxDelegates and maxDelegateBytes bound the memory of Delegates.
+const (
+	maxDelegates     = 4096
+	maxDelegateBytes = 4 << 10
+)
+
+// Delegates decodes the identities that other servers send. It keeps the callers, because each caches
+// its rights. The zero value is ready, and safe for concurrent use.
+type Delegates struct {
+	mu      sync.RWMutex
+	callers map[string]*Caller
+}
+
+// Caller returns the caller that Caller.AppendIdentity has encoded.
+func (d *Delegates) Caller(identity []byte) (*Caller, error) {
+	d.mu.RLock()
+	c := d.callers[string(identity)]
+	d.mu.RUnlock()
+	if c != nil || len(identity) == 0 {
+		return c, nil
+	}
+	text := string(identity)
+	c, err := parseIdentity(text)
+	if err != nil || len(text) > maxDelegateBytes {
+		return c, err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.callers == nil || len(d.callers) >= maxDelegates {
+		d.callers = map[string]*Caller{}
+	}
+	d.callers[text] = c
+	return c, nil
+}
+
+func parseIdentity(text string) (*Caller, error) {
+	flags := text[0]
+	list, ended := strings.CutSuffix(text[1:], "\x00")
+	names := strings.Split(list, "\x00")
+	if !ended || len(names) < 3 || flags&^(identityNode|identityBarred) != 0 {
+		return nil, errIdentity
+	}
+	c := &Caller{node: flags&identityNode != 0, barred: flags&identityBarred != 0, name: names[1], token: names[2], groups: names[3:]}
+	if names[0] != "" {
+		var err error
+		if c.from, err = netip.ParseAddr(names[0]); err != nil {
+			return nil, fmt.Errorf("%w: %w", errIdentity, err)
+		}
+	}
+	return c, nil
+}
