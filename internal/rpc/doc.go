@@ -56,4 +56,5 @@
 //	buffer.go   pooled memory of single requests
 //	request.go  what a handler sees
 //	pool.go     calls to other servers, over internal/mux
+//	exchange.go such calls without waiting for them
 package rpc
