@@ -118,6 +118,7 @@ var Calls = map[string]Need{
 	frame.RPCArionReadCursor:   {ForNodes, 0},
 	frame.RPCArionFindCursor:   {ForNodes, 0},
 	frame.RPCArionKeepCursors:  {ForNodes, 0},
+	frame.RPCArionForward:      {ForNodes, 0},
 }
 
 // commands lists the remote commands that require something other than the default, Control on the

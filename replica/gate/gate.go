@@ -7,14 +7,16 @@
 //	                 └─► read: lease or barrier ─► engine
 //	    ─► statistics, audit log, slow log
 //
-// What is refused because another server leads can be sent there: see Forward.
+// A front whose clients know neither tables nor leaders fills in a Call, and the gate finds both and
+// runs it here or at another server (call.go, catalog.go, remote.go). A front whose clients route
+// their own requests uses a Pass, and can send what is rejected to the leader with Forward.
 //
 // Point reads run on the goroutine that brought them: under a valid lease they touch
 // memory or a cached block. Reads of several records may take as long as their time
 // limit, so they run on a bounded set of workers. Writes wait for raft and are answered
 // from its goroutines.
 //
-// A front implements Caller, keeps a Pass in its own request object, and calls Pass.Enter. pass.go
+// Such a front implements Caller, keeps a Pass in its own request object, and calls Pass.Enter. pass.go
 // drives the request from there. allow.go holds the checks of the table, rights.go and parts.go
 // those of the user, read.go and many.go run reads, and split.go holds requests back during a
 // split. The change feed (changes.go) and writes from other clusters (duplicate.go) have entry
@@ -22,6 +24,7 @@
 package gate
 
 import (
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -38,12 +41,14 @@ import (
 // rest are counted.
 const slowLogInterval = time.Second
 
-// Options of a Gate. All fields are needed but Tracer, and Guard, without which everybody may do
-// everything.
+// Options of a Gate. All fields are needed but Tracer; Guard, without which everybody may do
+// everything; and Peers and Address, without which a Call reaches only shards that this node leads.
 type Options struct {
 	Host       *host.Host
-	Node       int64 // id of this node
+	Node       int64  // id of this node
+	Address    string // of this node
 	Cluster    Cluster
+	Peers      Peers
 	Guard      *auth.Guard
 	Tracer     *tracing.Tracer // nil = no traces
 	Log        *logrus.Entry
@@ -60,6 +65,12 @@ type Gate struct {
 	ranges    *workers
 	parked    parked
 	directory directory
+	peers     Peers
+	tables    *catalog
+	delegates auth.Delegates
+	remotes   sync.Pool // of *remote
+	closing   chan struct{}
+	closeOnce sync.Once
 	metrics   *metrics
 	slow      *obs.Throttle
 	slowLog   slowLog
@@ -72,11 +83,13 @@ func New(o Options) *Gate {
 		host: o.Host, guard: o.Guard, tracer: o.Tracer, log: o.Log, ranges: newWorkers(), metrics: newMetrics(o), slow: obs.NewThrottle(slowLogInterval),
 		strangers: obs.NewThrottle(strangerInterval),
 		directory: directory{self: o.Node, cluster: o.Cluster, local: o.Host.Each},
+		peers:     o.Peers, tables: newCatalog(o.Peers, o.Address), closing: make(chan struct{}),
 	}
 }
 
-// Close waits for reads that run, and for requests that wait for a split.
+// Close waits for reads that run, and for requests that wait for a split. Calls are not retried any more.
 func (g *Gate) Close() {
+	g.closeOnce.Do(func() { close(g.closing) })
 	g.parked.close()
 	g.ranges.close()
 }

@@ -56,6 +56,11 @@ func (o *operands) eachKey(m setting.Model, f func([]byte)) {
 				stored(k)
 			}
 		}
+	case *kv.Find:
+	default:
+		if want := kv.WantOf(q); want != nil {
+			named(want.HashKey)
+		}
 	}
 }
 

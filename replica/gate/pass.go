@@ -58,8 +58,9 @@ type Pass struct {
 	started  time.Time // taken from a queue
 	trace    shard.Trace
 
-	buf    []byte // stored bytes of a get
-	record kv.Record
+	readSec uint32 // the time by which a query has judged expiry
+	buf     []byte // stored bytes of a get
+	record  kv.Record
 
 	// Callbacks, bound once by Bind because creating a method value per request would allocate.
 	onAccept, onRefuse, onTask func()
@@ -153,6 +154,9 @@ func (p *Pass) decode() error {
 			return errNoWipe
 		}
 	}
+	if w, ok := p.write.(interface{ LimitValues(maxBytes int) }); ok { // their size is known only to apply
+		w.LimitValues(p.table.Settings.MaxValueSize)
+	}
 	if step, ok := p.write.(*kv.TxnStep); ok { // marks are written once every replica can read them
 		step.Marked = p.gate.host.ReleaseLevel() >= 1
 	}
@@ -217,8 +221,20 @@ func sketchOf(l *load.Load, writes bool) *hotkey.Sketch {
 
 // accept resumes a throttled request, on the goroutine of the throttle's queue.
 func (p *Pass) accept() {
-	p.admitted = time.Now()
-	p.proceed(false)
+	if p.admitted = time.Now(); !p.rejectIfLate(p.admitted) {
+		p.proceed(false)
+	}
+}
+
+var errDeadline = fmt.Errorf("%w: the deadline passed before the request could be run", kv.ErrBusy)
+
+// rejectIfLate ends a request whose client no longer waits, and reports whether it has done so.
+func (p *Pass) rejectIfLate(now time.Time) bool {
+	late := !p.Deadline.IsZero() && now.After(p.Deadline)
+	if late {
+		p.refuse(errDeadline)
+	}
+	return late
 }
 
 func (p *Pass) busy() { p.refuse(kv.ErrBusy) }
@@ -275,10 +291,10 @@ func (p *Pass) afterBarrier(err error) {
 // Everything else goes to the workers, and is refused as busy if their queue is full.
 func (p *Pass) dispatch(inline bool) {
 	_, large := p.replica.Reads.Large()
-	switch {
-	case p.Op.Point() && large:
+	switch point := p.Op.Point() || p.Brief; {
+	case point && large:
 		p.caller.Queue(p.onTask)
-	case p.Op.Point() && inline:
+	case point && inline:
 		p.read()
 	case !p.gate.ranges.run(p.onTask):
 		p.busy()

@@ -7,12 +7,14 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/read"
+	"github.com/arionkv/arion/replica/record"
 )
 
 // readQueued is read for a request that has waited for a worker, or for its connection.
 func (p *Pass) readQueued() {
-	p.started = time.Now()
-	p.read()
+	if p.started = time.Now(); !p.rejectIfLate(p.started) {
+		p.read()
+	}
 }
 
 // read runs a read on the replica's engine and answers it. Leadership must have been confirmed,
@@ -51,7 +53,8 @@ func (p *Pass) affords() bool {
 // view captures the replica's state for a read. The caller must acquire the engine afterwards and
 // fill it in; read.View explains the order.
 func (p *Pass) view() read.View {
-	v := read.View{NowSec: p.replica.NowSec(), Time: p.table.Settings.IterationTime, Slots: p.replica.Slots(), Drops: p.replica.Drops(), Indexes: p.replica.Indexes()}
+	nowMS := max(p.replica.NowMS(), p.replica.ClockMS())
+	v := read.View{NowMS: nowMS, NowSec: record.SecondsAt(nowMS), Time: p.table.Settings.IterationTime, Slots: p.replica.Slots(), Drops: p.replica.Drops(), Indexes: p.replica.Indexes()}
 	if !p.Op.Point() {
 		v.Afford = p.caller.Afford
 	}
@@ -92,14 +95,13 @@ func (p *Pass) runQuery(v read.View) {
 	if p.parts.Whole() {
 		p.parts = auth.ReadableParts(p.Within)
 	}
-	if !p.parts.Whole() {
-		if !p.fence().admitsQuery(p.query) {
-			p.refuse(p.gate.refusal(p.parts.Refusal()))
-			return
-		}
-		v.Shows = p.fence().shows
+	p.readSec = v.NowSec
+	rows, allowed, err := p.queryWithin(v)
+	if !allowed {
+		rows.Release()
+		p.refuse(p.gate.refusal(p.parts.Refusal()))
+		return
 	}
-	rows, err := p.replica.Reads.Query(v, p.query)
 	if p.unreadable(err) {
 		rows.Release()
 		return
@@ -107,6 +109,24 @@ func (p *Pass) runQuery(v read.View) {
 	slow := p.account(rows.Bytes, time.Now())
 	p.caller.Rows(rows)
 	p.conclude(slow)
+}
+
+// queryWithin runs the query within the caller's parts of the table.
+func (p *Pass) queryWithin(v read.View) (rows kv.Rows, allowed bool, err error) {
+	if p.parts.Whole() {
+		v.Paged = p.Routed
+		rows, err = p.replica.Reads.Query(v, p.query)
+		return rows, true, err
+	}
+	f := &pageFence{fence: p.fence()}
+	if !f.admitsQuery(p.query) {
+		return rows, false, nil
+	}
+	if v.Shows = f.fence.shows; p.Routed {
+		v.Shows = f.shows
+	}
+	rows, err = p.replica.Reads.Query(v, p.query)
+	return rows, !p.Routed || f.conceal(p.query, &rows), err
 }
 
 // unreadable handles the error of a read and reports whether it has disposed of the request, in

@@ -1,6 +1,8 @@
 package gate
 
 import (
+	"time"
+
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -47,6 +49,14 @@ type Request struct {
 	// records, so it is exempt from the caller's quota and from the table's throttle and denial.
 	// Rights are checked as usual. The front must make sure that it reads nothing but a session.
 	Heartbeat bool
+	// Deadline, unless zero, is when the client stops waiting. A request that is still held back or
+	// queued by then is rejected as busy.
+	Deadline time.Time
+	// Brief marks a query that costs no more than a get, and is run like one.
+	Brief bool
+	// Routed marks the execution of a Call. Attempts that it retries are not audited, and its ranges
+	// are continued by kv.Rows.Next.
+	Routed bool
 }
 
 // slotIn returns the slot by which the request is routed within a partition. The client's hash is

@@ -39,6 +39,8 @@ func valueBytes(w kv.Write) (n int) {
 		return binBytes(w.Ops)
 	case *kv.TxnStep:
 		return binBytes(w.Write.Ops)
+	case interface{ ValueBytes() int }:
+		return w.ValueBytes()
 	}
 	return n
 }

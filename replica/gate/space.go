@@ -24,6 +24,8 @@ func freesSpace(w kv.Write) bool {
 		return !slices.ContainsFunc(w.Steps, func(s kv.Step) bool {
 			return s.Act == kv.ActPut || s.Act == kv.ActAppend || s.Act == kv.ActOpenSession
 		})
+	case interface{ FreesSpace() bool }:
+		return w.FreesSpace()
 	}
 	return false
 }

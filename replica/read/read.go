@@ -45,6 +45,10 @@ type View struct {
 	// NowSec decides expiry, in seconds since 2016. It is the later of the node's clock and the
 	// shard clock, so that records also expire in a shard that nobody writes to.
 	NowSec uint32
+	// NowMS is the same moment in Unix milliseconds.
+	NowMS uint64
+	// Paged says that the caller continues a range at kv.Rows.Next, so a page may be empty.
+	Paged bool
 	// Time bounds one read of several records, 0 = none.
 	Time time.Duration
 	// Afford, if set, takes memory for a reply that outgrows a page; false ends the read

@@ -35,6 +35,7 @@ type walk struct {
 	// keep decides on live rows; nil keeps all.
 	keep  func(encoded []byte) bool
 	shows func(stored []byte, r *kv.Record) bool // see View
+	paged bool                                   // see View
 
 	out      *rows
 	examined int  // rows that count towards MaxExamined
@@ -114,8 +115,8 @@ func (w *walk) full() bool { return w.late || w.atLimit() }
 func (w *walk) atLimit() bool { return reached(w.MaxExamined, w.examined) || w.out.full() }
 
 // goesOnByKey reports whether the caller can continue only behind a record that it was given. A scan has
-// its handle, a read with a Where is told Rows.Next, and a count does not continue at all.
-func (w *walk) goesOnByKey() bool { return !w.Open && w.Where == nil && w.As != nil }
+// its handle, a paged read or one with a Where is told Rows.Next, and a count does not continue at all.
+func (w *walk) goesOnByKey() bool { return !w.Open && !w.paged && w.Where == nil && w.As != nil }
 
 // charge counts a row towards MaxExamined. For a caller that goes on by key the count begins anew as long
 // as there is nothing to return, and deleted rows are free: Pegasus's storage never shows those to it.
@@ -158,7 +159,7 @@ func (w *walk) examine(p *engine.Page) (more bool, err error) {
 		}
 		if status == kv.OK && (w.keep == nil || w.keep(k)) && (w.shows == nil || w.shows(k, &w.out.rec)) &&
 			(w.Where == nil || w.Where(k, &w.out.rec)) {
-			w.out.add(k[w.KeyFrom:])
+			w.out.add(k[min(w.KeyFrom, len(k)):])
 		}
 		w.charge(p.Value(i), status == kv.OK)
 	}

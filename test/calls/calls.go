@@ -113,4 +113,5 @@ var All = map[string]Call{
 	frame.RPCArionReadCursor:   make2[rrdb.ReadCursorRequest, rrdb.ReadCursorResponse](),
 	frame.RPCArionFindCursor:   make2[rrdb.FindCursorRequest, rrdb.ScanCursors](),
 	frame.RPCArionKeepCursors:  make2[rrdb.ScanCursors, rrdb.ScanCursors](),
+	frame.RPCArionForward:      make2[base.Blob, base.Blob](),
 }

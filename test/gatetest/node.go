@@ -80,6 +80,10 @@ type Options struct {
 	Faults *faulty.Plan
 	// Skew, if set, is added to the node's wall clock.
 	Skew func() time.Duration
+	// Peers, if set, lets the gate forward calls and find other tables.
+	Peers gate.Peers
+	// Engines, if set, replaces the engines in memory.
+	Engines engine.Opener
 }
 
 // Node is a replica server without fronts.
@@ -120,7 +124,7 @@ func Start(t testing.TB, o Options) *Node {
 	n.Guard.Peer = n.identify
 	n.openHost(t.TempDir())
 	log, hook := test.NewNullLogger()
-	n.Log, n.Gate = hook, gate.New(gate.Options{Host: n.Host, Node: self, Cluster: n, Guard: n.Guard, Log: logrus.NewEntry(log), Registerer: n.Registry})
+	n.Log, n.Gate = hook, gate.New(gate.Options{Host: n.Host, Node: self, Cluster: n, Peers: o.Peers, Guard: n.Guard, Log: logrus.NewEntry(log), Registerer: n.Registry})
 	t.Cleanup(n.Gate.Close)
 	for p := range o.Shards {
 		n.Await("a shard", func() bool {
@@ -154,6 +158,9 @@ func (n *Node) openHost(dir string) {
 	require.NoError(n.t, err)
 	n.Clock = clock.New(clock.Options{Log: log, Skew: n.o.Skew})
 	var engines engine.Opener = mem.Opener{}
+	if n.o.Engines != nil {
+		engines = n.o.Engines
+	}
 	if n.o.Faults != nil {
 		engines = faulty.Opener{Base: engines, Plan: n.o.Faults}
 	}

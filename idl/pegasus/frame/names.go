@@ -85,6 +85,7 @@ const (
 	RPCArionReadCursor   = "RPC_ARION_READ_CURSOR"
 	RPCArionFindCursor   = "RPC_ARION_FIND_CURSOR"
 	RPCArionKeepCursors  = "RPC_ARION_KEEP_CURSORS"
+	RPCArionForward      = "RPC_ARION_FORWARD"
 
 	// Calls of Arion's own clients.
 	RPCArionGet       = "RPC_ARION_GET"
@@ -119,7 +120,7 @@ var knownNames = func() map[string]string {
 		RPCCLICall, RPCQueryDiskInfo, RPCReplicaDiskMigrate, RPCDetectHotkey, RPCAddNewDisk, RPCQueryReplicaInfo,
 		RPCQueryAppInfo, RPCNegotiation, RPCArionSync, RPCArionPoke, RPCArionChangeMember, RPCArionStatus, RPCArionHoldings,
 		RPCArionMetaList, RPCArionMetaLife, RPCArionClock, RPCArionPing, RPCArionBackup, RPCArionGet, RPCArionScan, RPCArionTxn, RPCArionWipe, RPCArionChanges, RPCArionDuplicate,
-		RPCArionUpdate, RPCArionRange, RPCArionLogin, RPCArionMetas, RPCArionReadCursor, RPCArionFindCursor, RPCArionKeepCursors,
+		RPCArionUpdate, RPCArionRange, RPCArionLogin, RPCArionMetas, RPCArionReadCursor, RPCArionFindCursor, RPCArionKeepCursors, RPCArionForward,
 	} {
 		m[name] = name
 	}

@@ -1,0 +1,371 @@
+package gate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/load"
+)
+
+// Call is one operation on a table of records, which the gate runs at the leader of its shard, on
+// this server or another. Rights, quota, throttling and the audit log apply once, at the leader and
+// in the client's name. See docs/design/0038-forwarding.md.
+//
+// A Call can be started again once it is done, and then costs no allocation. It must not be copied,
+// and neither it nor its operand may be modified in between. Calls that are in flight together have no
+// order, since any of them may have to be retried.
+type Call struct {
+	Who   *auth.Caller
+	Peer  string // the client's address
+	Table TableRef
+	// Op is the kind of request, for statistics and rights. It also selects the operand.
+	Op load.Op
+	// Needs, unless 0, replaces the rights that Op requires.
+	Needs auth.Rights
+
+	// Key is the stored key of a point read.
+	Key []byte
+	// Write concerns one hash key. A *kv.Wipe is applied to the whole table, one shard after the other.
+	Write kv.Write
+	// Query concerns one hash key, or is a forward *kv.Range over any span. It must be one that
+	// kv.AppendQuery accepts. The gate ignores its Want.As and does not modify it.
+	Query kv.Query
+	// CountOnly asks for the number of a query's records instead of the records.
+	CountOnly bool
+
+	// Deadline bounds the wait for a leader and for another server's reply; zero means Patience and
+	// AnswerTimeout. A write that this server has proposed itself is awaited regardless.
+	Deadline time.Time
+	// Trace, if set, is the client's trace and span id.
+	Trace *[24]byte
+	// Afford, if set, reserves memory for a large result, or reports that there is none.
+	Afford func(bytes int) bool
+	// Done is called once by Start, on any goroutine and perhaps before Start returns. It must not block.
+	Done func(*Call)
+
+	Result
+
+	state callState
+}
+
+// Row is a record that a query has found.
+type Row = kv.Row
+
+// Result is the answer to a Call. Its memory is valid until the Call is started again.
+type Result struct {
+	// Err wraps kv.ErrTimeout if the outcome of a write is unknown, or if only a part of a wipe is done.
+	// After any other error nothing has been changed.
+	Err    error
+	Status kv.Status
+	// NowSec is the shard's clock, in seconds since key.EpochUnix.
+	NowSec uint32
+
+	Record  kv.Record  // of a point read
+	Outcome kv.Outcome // of a write
+
+	// Rows and Count are those of a query. A range that has stopped at a limit or at the end of a shard
+	// is kv.Incomplete, perhaps without any rows. It continues with Next as its lower bound, or in
+	// reverse with Next and a zero byte as its upper bound. Next may be shown to the client.
+	Rows  []Row
+	Count int
+	Next  []byte
+}
+
+// callState is the gate's part of a Call. Like a Pass, it belongs to one goroutine at a time.
+type callState struct {
+	gate  *Gate
+	local execution
+	link  Link // made when the call is first forwarded
+
+	ctx      context.Context
+	blocking bool
+	done     chan struct{} // of a blocking call
+	deadline time.Time
+	retry    Retry
+
+	table  *Description
+	slot   uint16
+	wipe   kv.Wipe // with the slots that are left
+	query  []byte  // encoded
+	leader string  // that was asked, "" for this server
+	known  string  // that gossip named at the time
+	buf    []byte  // the request to another server, and then its reply
+}
+
+// Start begins calls and returns without waiting. Gets that this server can answer itself are looked
+// up together, so a front should pass those of a pipeline at once.
+func (g *Gate) Start(calls ...*Call) {
+	now := time.Now()
+	var b *Burst
+	if len(calls) > 1 {
+		b = NewBurst(now)
+		defer b.Answer()
+	}
+	for _, c := range calls {
+		c.reset(context.Background(), g, false)
+		c.begin(now, b)
+	}
+}
+
+// Do runs a call and returns its Err. It ignores Done. The deadline of ctx applies like the call's own,
+// and the end of ctx stops further attempts.
+func (g *Gate) Do(ctx context.Context, c *Call) error {
+	c.reset(ctx, g, true)
+	if err := ctx.Err(); err != nil {
+		c.Err = fmt.Errorf("%w: %w", kv.ErrBusy, err)
+		return c.Err
+	}
+	c.begin(time.Now(), nil)
+	<-c.state.done
+	return c.Err
+}
+
+func (c *Call) reset(ctx context.Context, g *Gate, blocking bool) {
+	s := &c.state
+	if s.gate != g {
+		s.gate, s.link = g, nil
+		s.local.bind(g, (*localClient)(c), c.executed)
+	}
+	if blocking && s.done == nil {
+		s.done = make(chan struct{}, 1)
+	}
+	s.ctx, s.blocking, s.deadline, s.table, s.slot = ctx, blocking, c.Deadline, nil, 0
+	if d, ok := ctx.Deadline(); ok && (s.deadline.IsZero() || d.Before(s.deadline)) {
+		s.deadline = d
+	}
+	s.buf, s.query = reuse(s.buf), reuse(s.query)
+	clear(c.Rows)
+	clear(c.Outcome.Got)
+	c.Result = Result{Rows: c.Rows[:0], Outcome: kv.Outcome{Got: c.Outcome.Got[:0]}}
+}
+
+// reuse empties a buffer, and drops one that is too large to be kept.
+func reuse(b []byte) []byte {
+	if cap(b) > maxIdleBuf {
+		return nil
+	}
+	return b[:0]
+}
+
+func (c *Call) begin(now time.Time, b *Burst) {
+	s := &c.state
+	c.renewRetry(now)
+	if err := c.prepare(); err != nil {
+		c.finish(err)
+		return
+	}
+	if !s.deadline.IsZero() && !now.Before(s.deadline) {
+		c.failed(errDeadline, false)
+		return
+	}
+	c.attempt(now, b)
+}
+
+func (c *Call) renewRetry(now time.Time) {
+	s := &c.state
+	if s.retry = (Retry{Until: s.deadline, Stop: s.gate.closing, Write: c.Op.Write()}); s.deadline.IsZero() {
+		s.retry.Until = now.Add(Patience)
+	}
+}
+
+// prepare checks the operand and finds its slot.
+func (c *Call) prepare() (err error) {
+	s := &c.state
+	if w, ok := c.Write.(*kv.Wipe); ok && c.Op.Write() {
+		s.wipe = kv.Wipe{Slots: key.AllSlots, WipeRule: w.WipeRule}
+	}
+	o := c.operands()
+	if s.slot, err = o.slot(c.Op); err == nil && o.query != nil {
+		s.query, err = kv.AppendQuery(s.query, o.query)
+	}
+	return err
+}
+
+func (c *Call) operands() operands {
+	switch {
+	case c.wipes():
+		return operands{write: &c.state.wipe}
+	case c.Op.Write():
+		return operands{write: c.Write}
+	case c.Op.Point():
+		return operands{key: c.Key}
+	}
+	return operands{query: c.Query}
+}
+
+func (c *Call) wipes() bool {
+	_, wipe := c.Write.(*kv.Wipe)
+	return wipe && c.Op.Write()
+}
+
+// attempt finds the table and dispatches the call. It does not block.
+func (c *Call) attempt(now time.Time, b *Burst) {
+	s := &c.state
+	t, err := s.gate.knownTable(c.Who, c.Table, now)
+	switch {
+	case err != nil:
+		c.failed(err, false)
+	case t != nil:
+		c.dispatch(t, now, b)
+	default:
+		go c.awaitTable()
+	}
+}
+
+func (c *Call) awaitTable() {
+	s := &c.state
+	ctx, cancel := context.WithDeadline(s.ctx, s.retry.Until)
+	t, err := s.gate.fetchTable(ctx, c.Who, c.Table)
+	if cancel(); err != nil {
+		c.failed(err, false)
+		return
+	}
+	c.dispatch(t, time.Now(), nil)
+}
+
+// errReplaced ends a wipe whose table has been replaced by another one half way.
+var errReplaced = fmt.Errorf("%w: another table has taken its place", kv.ErrOutdated)
+
+// dispatch runs the call here if this server leads its shard or is about to, and else forwards it.
+func (c *Call) dispatch(t *Description, now time.Time, b *Burst) {
+	s := &c.state
+	if c.wipes() && s.slot > 0 && t.ID != s.table.ID {
+		c.failed(errReplaced, false)
+		return
+	}
+	if s.table, s.leader = t, ""; !s.gate.serves(t, c.Table, s.slot) {
+		c.forward(now)
+		return
+	}
+	x := &s.local
+	x.operands, x.countOnly, x.trace = c.operands(), c.CountOnly, c.Trace
+	if x.query != nil { // the execution modifies it
+		var err error
+		if x.query, err = x.queries.Decode(s.query); err != nil {
+			c.failed(fmt.Errorf("%w: %w", kv.ErrInvalid, err), false)
+			return
+		}
+	}
+	x.enter(Request{Op: c.Op, Table: t.ID, Who: c.Who, Needs: c.Needs, Deadline: s.deadline}, s.slot, len(s.query), now, b)
+}
+
+// serves reports whether a call for a slot is to be run on this server. During a split it waits here.
+func (g *Gate) serves(t *Description, ref TableRef, slot uint16) bool {
+	route := g.host.Route(t.ID)
+	if route == nil || route.Table != t && !ref.selects(route.Table) {
+		return false
+	}
+	r := route.At(slot)
+	return r != nil && (r.Leading() && r.Slots().Has(slot) || r.TakesOver() || r.HandsOver(slot))
+}
+
+// executed takes the result of an attempt on this server.
+func (c *Call) executed() {
+	x := &c.state.local
+	if x.err != nil {
+		c.failed(x.err, true)
+		return
+	}
+	c.answered(x.reply)
+}
+
+// answered decodes a reply, which must stay valid, and ends the call unless a wipe has to go on.
+func (c *Call) answered(reply []byte) {
+	s := &c.state
+	end, err := c.Result.decode(c.Op, reply)
+	switch {
+	case err != nil:
+		c.failed(err, true)
+	case c.wipes() && c.Status != kv.OK:
+		c.failed(errManyWipes, true)
+	case c.wipes() && end < key.SlotCount:
+		s.slot, s.wipe.Slots = uint16(end), key.Slots{From: end, To: key.SlotCount}
+		c.renewRetry(time.Now())
+		go c.attempt(time.Now(), nil)
+	default:
+		c.finish(nil)
+	}
+}
+
+var errManyWipes = fmt.Errorf("%w: the shard holds too many wipes whose records are not deleted yet", kv.ErrBusy)
+
+// retried reports whether a Call makes another attempt after an error, if there is time.
+func retried(op load.Op, err error) bool {
+	return Elsewhere(err) && !errors.Is(err, ErrNoTable) || !op.Write() && errors.Is(err, kv.ErrTimeout)
+}
+
+// failed handles the error of an attempt. byLeader says that it comes from a Pass, which has written the
+// audit log unless the call is to be retried.
+func (c *Call) failed(err error, byLeader bool) {
+	s := &c.state
+	if !retried(c.Op, err) {
+		if !byLeader {
+			c.audit(err)
+		}
+		c.finish(err)
+		return
+	}
+	go func() {
+		if !errors.Is(err, kv.ErrTimeout) {
+			s.gate.tables.refresh() // the table may have been dropped or renamed
+		}
+		if s.retry.Wait(s.ctx) {
+			c.attempt(time.Now(), nil)
+			return
+		}
+		if Elsewhere(err) {
+			err = fmt.Errorf("%w: %v", errNoLeader, err) //nolint:errorlint // an error has one class
+		}
+		c.audit(err)
+		c.finish(s.retry.Outcome(err))
+	}()
+}
+
+// errNoLeader has the class kv.ErrNotLeader, whose own text would mislead a client that chose no replica.
+var errNoLeader = &leaderError{"no leader of the shard was reached in time, and nothing was changed", kv.ErrNotLeader}
+
+// audit logs a call that has ended without a verdict of its leader.
+func (c *Call) audit(err error) {
+	s := &c.state
+	h := Hop{Request: Request{Op: c.Op, Who: c.Who}, Peer: c.Peer}
+	if s.table != nil {
+		h.Table = s.table.ID
+	} else if t, _ := s.gate.lookUp(c.Table, time.Now()); t != nil {
+		h.Table = t.ID
+	} else if c.Table.Setting == "" {
+		h.TableName = c.Table.Value
+	}
+	o := c.operands()
+	h.Write, h.Key, h.Query = o.write, o.key, o.query
+	s.gate.auditHop(&h, err.Error())
+}
+
+// finish hands the call back to its owner.
+func (c *Call) finish(err error) {
+	s := &c.state
+	if err != nil && c.wipes() && s.slot > 0 {
+		err = fmt.Errorf("%w: only a part of the table is known to be wiped, the slots below %04x; repeat the request (%v)", kv.ErrTimeout, s.slot, err) //nolint:errorlint // an error has one class
+	}
+	c.Err, s.ctx = err, nil
+	if s.blocking {
+		s.done <- struct{}{}
+	} else {
+		c.Done(c)
+	}
+}
+
+// localClient is a Call as the Connection of its execution on this server.
+type localClient Call
+
+func (c *localClient) peer() string { return c.Peer }
+
+func (c *localClient) overdrawn() bool { return false }
+
+func (c *localClient) afford(bytes int) bool { return c.Afford == nil || c.Afford(bytes) }
+
+func (c *localClient) queue(task func()) { go task() }

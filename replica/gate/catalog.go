@@ -1,0 +1,243 @@
+package gate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/internal/cached"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/host"
+)
+
+// TableRef selects a table by its name, or by the value of a setting that no other table has.
+type TableRef struct {
+	Setting string // "" for the name
+	Value   string
+}
+
+// Named selects the table with a name.
+func Named(name string) TableRef { return TableRef{Value: name} }
+
+// WithSetting selects the table in which a setting has a value. Values are compared as text.
+func WithSetting(name, value string) TableRef { return TableRef{name, value} }
+
+// String describes the table for messages.
+func (r TableRef) String() string {
+	if r.Setting == "" {
+		return fmt.Sprintf("%q", r.Value)
+	}
+	return fmt.Sprintf("with %s = %s", r.Setting, r.Value)
+}
+
+func (r TableRef) selects(t *Description) bool { return selects(t, r.Setting, r.Value) }
+
+func selects[T string | []byte](t *Description, setting, value T) bool {
+	if len(setting) == 0 {
+		return !t.Dropped && t.Name == string(value)
+	}
+	return !t.Dropped && len(value) > 0 && t.Envs[string(setting)] == string(value)
+}
+
+// ErrNoTable says that no table matches a TableRef. Its class is kv.ErrUnknown.
+var ErrNoTable error = &leaderError{"there is no table", kv.ErrUnknown}
+
+// FindTable returns a table, which need not have a replica on this node. It waits for the meta servers
+// only if it does not know the table, and otherwise takes no lock. The result must not be modified, and
+// may be some seconds old; a Call is not affected by that, because its leader checks the TableRef.
+//
+// Errors wrap ErrNoTable, kv.ErrForbidden, kv.ErrInvalid if several tables match, or kv.ErrBusy if it is
+// not known whether there is such a table. They do not reveal tables on which the caller has no right.
+func (g *Gate) FindTable(ctx context.Context, who *auth.Caller, ref TableRef) (*Description, error) {
+	t, err := g.knownTable(who, ref, time.Now())
+	if t == nil && err == nil {
+		t, err = g.fetchTable(ctx, who, ref)
+	}
+	if err != nil && retried(0, err) {
+		return nil, fmt.Errorf("%w: the server has not heard from a meta server yet", kv.ErrBusy)
+	}
+	return t, err
+}
+
+// knownTable is FindTable without waiting. It returns neither a table nor an error if fetchTable is needed.
+func (g *Gate) knownTable(who *auth.Caller, ref TableRef, now time.Time) (*Description, error) {
+	switch {
+	case !g.guard.On():
+	case !g.guard.MayAnywhere(who, 0):
+		return nil, g.Hidden(who)
+	case ref.Setting == "" && ref.Value != "":
+		if err := g.Knows(who, ref.Value); err != nil {
+			return nil, err
+		}
+	}
+	t, err := g.lookUp(ref, now)
+	if t == nil || err != nil {
+		return nil, nil //nolint:nilerr,nilnil // an ambiguity may be over by now
+	}
+	return g.visible(who, ref, t)
+}
+
+// visible returns t, unless the caller may not know of it.
+func (g *Gate) visible(who *auth.Caller, ref TableRef, t *Description) (*Description, error) {
+	if t == nil || ref.Setting != "" && g.Knows(who, t.Name) != nil {
+		return nil, fmt.Errorf("%w %v", ErrNoTable, ref)
+	}
+	return t, nil
+}
+
+// lookUp finds a table in what this node knows, or returns nil. What the node has been told about its own
+// replicas goes before the list of all tables, because it is kept up to date.
+func (g *Gate) lookUp(ref TableRef, now time.Time) (*Description, error) {
+	if ref.Setting == "" {
+		if t := g.host.Named([]byte(ref.Value)); t != nil {
+			return t, nil
+		}
+	}
+	t, err := g.tables.list(now).find(ref)
+	if t != nil {
+		if here := g.Replicated(t.ID); here != nil {
+			t = here
+		}
+	}
+	if err != nil || t != nil && ref.selects(t) {
+		return t, err
+	}
+	t = nil
+	if ref.Setting != "" {
+		g.host.Each(func(_, _ int32, r *host.Replica) {
+			if here := r.Table(); here != nil && ref.selects(here) {
+				t = here
+				g.tables.refresh()
+			}
+		})
+	}
+	return t, nil
+}
+
+// fetchTable asks the meta servers. Only a list that was fetched during the call proves that there is no such table.
+func (g *Gate) fetchTable(ctx context.Context, who *auth.Caller, ref TableRef) (*Description, error) {
+	list, err := g.tables.all.Fresh(ctx, 0)
+	if err == nil {
+		err = g.tables.all.Failure()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: cannot look up the table %v: %v", kv.ErrBusy, ref, err) //nolint:errorlint // an error has one class
+	}
+	t, err := list.find(ref)
+	if err != nil {
+		return nil, err
+	}
+	return g.visible(who, ref, t)
+}
+
+const (
+	// listLife is the age at which the use of the list of tables starts another fetch.
+	listLife = 5 * time.Second
+	// doubtLife replaces it, and applies to routes, while calls fail to reach their leader.
+	doubtLife = 250 * time.Millisecond
+)
+
+// catalog caches what the meta servers know of tables. Their last answer stays in use while they are down.
+type catalog struct {
+	peers  Peers
+	self   string // address
+	all    cached.Value[*tableList]
+	last   atomic.Pointer[tableList] // the value of all, for readers that take no lock
+	routes sync.Map                  // *cached.Value[Routes] by tableKey
+}
+
+type tableKey struct {
+	id   int32
+	name string
+}
+
+// tableList is all tables at one moment. It is immutable.
+type tableList struct {
+	fetched time.Time
+	tables  map[TableRef]*Description // nil where several match
+}
+
+func newCatalog(peers Peers, self string) *catalog {
+	c := &catalog{peers: peers, self: self}
+	c.all.Fetch = c.fetch
+	return c
+}
+
+func (c *catalog) fetch() (*tableList, error) {
+	list := &tableList{fetched: time.Now(), tables: map[TableRef]*Description{}}
+	var tables []*Description
+	if c.peers != nil {
+		var err error
+		if tables, err = c.peers.Tables(); err != nil {
+			return nil, err
+		}
+	}
+	for _, t := range tables {
+		list.tables[Named(t.Name)] = t
+		for name, value := range t.Envs {
+			if _, taken := list.tables[WithSetting(name, value)]; taken {
+				list.tables[WithSetting(name, value)] = nil
+			} else if name != "" && value != "" {
+				list.tables[WithSetting(name, value)] = t
+			}
+		}
+	}
+	c.last.Store(list)
+	c.routes.Range(func(k, _ any) bool {
+		if t := list.tables[Named(k.(tableKey).name)]; t == nil || t.ID != k.(tableKey).id {
+			c.routes.Delete(k)
+		}
+		return true
+	})
+	return list, nil
+}
+
+// list returns the last list, or nil, and has an old one replaced in the background.
+func (c *catalog) list(now time.Time) *tableList {
+	l := c.last.Load()
+	if l != nil && now.Sub(l.fetched) > listLife {
+		c.all.Peek(listLife)
+	}
+	return l
+}
+
+// refresh has the list replaced in the background, unless it is very recent.
+func (c *catalog) refresh() { c.all.Peek(doubtLife) }
+
+func (l *tableList) find(ref TableRef) (*Description, error) {
+	if l == nil {
+		return nil, nil //nolint:nilnil // there is none
+	}
+	t, listed := l.tables[ref]
+	if listed && t == nil {
+		return nil, fmt.Errorf("%w: there are several tables %v", kv.ErrInvalid, ref)
+	}
+	return t, nil
+}
+
+// leader returns the other server that leads a slot according to the meta servers, or "". It does not wait
+// for them. They know a new table sooner than gossip does.
+func (c *catalog) leader(t *Description, slot uint16) string {
+	if c.peers == nil {
+		return ""
+	}
+	entry, ok := c.routes.Load(tableKey{t.ID, t.Name})
+	if !ok {
+		entry, _ = c.routes.LoadOrStore(tableKey{t.ID, t.Name}, &cached.Value[Routes]{Fetch: func() (Routes, error) {
+			r, err := c.peers.Routes(t.Name)
+			if errors.Is(err, ErrNoTable) {
+				err = nil
+			}
+			return r, err
+		}})
+	}
+	routes, _ := entry.(*cached.Value[Routes]).Peek(doubtLife)
+	if address := routes.at(slot); address != c.self {
+		return address
+	}
+	return ""
+}

@@ -1,0 +1,268 @@
+package gate
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/load"
+)
+
+// maxPageBytes bounds the keys and values of one result, so that it fits into a reply between servers.
+const maxPageBytes = 16 << 20
+
+// client is the Connection of an execution: the Call itself, or the server that has forwarded it.
+type client interface {
+	peer() string
+	overdrawn() bool
+	afford(bytes int) bool
+	queue(task func())
+}
+
+// execution takes a Call through a Pass at the leader. It encodes the result also for a Call of this
+// server, which gives the Call memory of its own and makes both cases behave alike.
+type execution struct {
+	pass   Pass
+	client client
+	done   func()
+
+	operands
+	countOnly bool
+	trace     *[24]byte
+	queries   kv.QueryDecoder
+	shardEnd  []byte // the upper bound of a range that was cut short
+
+	reply []byte // see Result.decode
+	err   error
+}
+
+// bind makes the execution ready. done is called at the end of each run, with reply or err set.
+func (x *execution) bind(g *Gate, c client, done func()) {
+	x.pass.Bind(g, x)
+	x.client, x.done = c, done
+}
+
+// enter runs the operands for which r is the header. queryBytes is the size of an encoded query. b may be nil.
+func (x *execution) enter(r Request, slot uint16, queryBytes int, now time.Time, b *Burst) {
+	x.reply, x.err, x.shardEnd = reuse(x.reply), nil, nil
+	r.Slots, r.Onward, r.Routed = key.Slots{From: uint32(slot), To: uint32(slot) + 1}, true, true
+	if route := x.pass.gate.host.Route(r.Table); route != nil {
+		r.Partition = key.PartitionAt(slot, route.Partitions)
+	}
+	switch {
+	case x.write != nil:
+		r.Bytes = x.write.Size()
+	case x.query != nil:
+		brief, ok := x.query.(interface{ Brief() bool })
+		r.Bytes, r.Brief = queryBytes, ok && brief.Brief()
+	default:
+		r.Bytes = len(x.key)
+	}
+	if b != nil && r.Op.Point() {
+		b.Enter(&x.pass, r)
+	} else {
+		x.pass.Enter(r, now)
+	}
+}
+
+var errOperand = fmt.Errorf("%w: the operation is malformed, or concerns more than one hash key", kv.ErrInvalid)
+
+// slot returns the slot by which the operand of a Call is routed. It rejects what a Call cannot carry.
+func (o *operands) slot(op load.Op) (slot uint16, err error) {
+	var ok bool
+	switch {
+	case op >= load.Ops:
+	case op.Write():
+		slot, ok = slotOfWrite(o.write)
+	case op.Point():
+		slot, ok = slotOfKey(o.key)
+	default:
+		slot, ok = slotOfQuery(o.query)
+	}
+	if !ok {
+		return 0, errOperand
+	}
+	return slot, nil
+}
+
+func slotOfKey(stored []byte) (slot uint16, ok bool) {
+	if len(stored) < key.SlotLen {
+		return 0, false
+	}
+	return binary.BigEndian.Uint16(stored), true
+}
+
+func slotOfHashKey(hashKey []byte) uint16 { return key.SlotOf(key.Hash(hashKey, nil)) }
+
+func slotOfWrite(w kv.Write) (slot uint16, ok bool) {
+	if w == nil || !w.Valid() {
+		return 0, false
+	}
+	switch w := w.(type) {
+	case *kv.Put:
+		return slotOfKey(w.Key)
+	case *kv.Remove:
+		return slotOfKey(w.Key)
+	case *kv.Add:
+		return slotOfKey(w.Key)
+	case *kv.Mutate: // without a hash key, each sort key has a slot of its own
+		return slotOfHashKey(w.HashKey), len(w.HashKey) > 0
+	case *kv.Wipe:
+		return uint16(w.Slots.From), true
+	}
+	return slotOfHashKey(kv.HashKeyOf(w)), ofOneHashKey(w)
+}
+
+// ofOneHashKey reports whether w changes a table of records under the hash key that kv.HashKeyOf returns.
+// That is assumed of every kind that is not listed, so that a new one needs no change in this package.
+func ofOneHashKey(w kv.Write) bool {
+	switch w.(type) {
+	case nil, *kv.Wipe, *kv.Duplicate, *kv.Update, *kv.Operate, *kv.TxnStep, *kv.Drop, *kv.Index:
+		return false
+	}
+	return true
+}
+
+func slotOfQuery(q kv.Query) (slot uint16, ok bool) {
+	switch q := q.(type) {
+	case *kv.Range:
+		slots := q.Slots()
+		return uint16(slots.From), !q.Reverse || slots.To-slots.From <= 1
+	case *kv.Lookup:
+		if len(q.Prefix) > 0 {
+			return slotOfKey(q.Prefix)
+		}
+		for i, k := range q.Keys {
+			s, ok := slotOfKey(k)
+			if !ok || i > 0 && s != slot {
+				return 0, false
+			}
+			slot = s
+		}
+		return slot, true
+	}
+	if want := kv.WantOf(q); want != nil {
+		return slotOfHashKey(want.HashKey), true
+	}
+	return 0, false
+}
+
+// Write implements Caller.
+func (x *execution) Write() (kv.Write, error) { return x.write, nil }
+
+// Key implements Caller.
+func (x *execution) Key() ([]byte, error) { return x.key, nil }
+
+// Query implements Caller. It confines a range to the shard.
+func (x *execution) Query(shard key.Slots) (kv.Query, error) {
+	want := kv.WantOf(x.query)
+	if !x.countOnly {
+		want.As = kv.RowEncoder{}
+		if want.MaxBytes <= 0 || want.MaxBytes > maxPageBytes {
+			want.MaxBytes = maxPageBytes
+		}
+	}
+	if q, ok := x.query.(*kv.Range); ok && q.Slots().To > shard.To {
+		_, x.shardEnd = shard.Bounds()
+		q.Upper = x.shardEnd
+	}
+	return x.query, nil
+}
+
+// Written implements Caller.
+func (x *execution) Written(out kv.Outcome) {
+	var end uint32
+	if w, ok := x.write.(*kv.Wipe); ok {
+		end = w.Slots.To
+	}
+	x.reply = binary.AppendUvarint(appendReplyHead(x.reply, out.Status, x.pass.replica.NowSec()), uint64(end))
+	x.reply = kv.AppendOutcome(x.reply, &out)
+}
+
+// Found implements Caller.
+func (x *execution) Found(s kv.Status, r *kv.Record, nowSec uint32) {
+	if x.reply = appendReplyHead(x.reply, s, nowSec); s == kv.OK {
+		x.reply = kv.RowEncoder{}.AppendRecord(x.reply, nil, r)
+	}
+}
+
+// Rows implements Caller.
+func (x *execution) Rows(rows kv.Rows) {
+	defer rows.Release()
+	if rows.Status == kv.OK && x.shardEnd != nil {
+		rows.Status, rows.Next = kv.Incomplete, x.shardEnd
+	}
+	x.reply = appendReplyHead(x.reply, rows.Status, x.pass.readSec)
+	x.reply = appendField(binary.AppendUvarint(x.reply, uint64(rows.Count)), rows.Next)
+	if rows.Encoded != nil {
+		x.reply = rows.Encoded.AppendTo(x.reply)
+	}
+}
+
+// Refuse implements Caller. An error without a class gives no assurance about a write.
+func (x *execution) Refuse(err error) {
+	if x.err = err; kv.Class(err) == nil && x.write != nil {
+		x.err = InDoubt(err)
+	}
+}
+
+// End implements Caller.
+func (x *execution) End() {
+	x.operands, x.trace = operands{}, nil
+	x.done()
+}
+
+// TraceParent implements traced.
+func (x *execution) TraceParent() *[24]byte { return x.trace }
+
+// Peer implements Connection.
+func (x *execution) Peer() string { return x.client.peer() }
+
+// Overdrawn implements Connection.
+func (x *execution) Overdrawn() bool { return x.client.overdrawn() }
+
+// Afford implements Connection.
+func (x *execution) Afford(bytes int) bool { return x.client.afford(bytes) }
+
+// Queue implements Connection.
+func (x *execution) Queue(task func()) { x.client.queue(task) }
+
+// pageFence filters the page of a Call for a caller who may read only a part of the table, and keeps the
+// key at which the page ends from revealing a hidden one.
+type pageFence struct {
+	fence
+	last []byte // the last key that was shown
+}
+
+func (f *pageFence) shows(stored []byte, r *kv.Record) bool {
+	shown := f.fence.shows(stored, r)
+	if shown {
+		f.last = append(f.last[:0], stored...)
+	}
+	return shown
+}
+
+// conceal replaces a hidden rows.Next by the key after the last one shown. A page without any has run out
+// of time, and continues at the shortest prefix of Next that makes progress, which is usually its slot.
+// It reports false for a reverse range, which cannot be continued in this way.
+func (f *pageFence) conceal(q kv.Query, rows *kv.Rows) bool {
+	r, ok := q.(*kv.Range)
+	switch {
+	case !ok || rows.Next == nil || f.hasKey(rows.Next):
+	case r.Reverse:
+		return false
+	case f.last != nil:
+		f.last = append(f.last, 0)
+		rows.Next = f.last
+	default:
+		n := key.SlotLen
+		for n < len(rows.Next) && bytes.Compare(rows.Next[:n], r.Lower) <= 0 {
+			n++
+		}
+		rows.Next = rows.Next[:n]
+	}
+	return true
+}

@@ -1,0 +1,207 @@
+package gate
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+)
+
+// Peers is the gate's way to the other servers. Package peer implements it.
+type Peers interface {
+	// NewLink returns a Link whose results go to r.
+	NewLink(r Receiver) Link
+	// Tables asks the meta servers for all tables that clients can use.
+	Tables() ([]*Description, error)
+	// Routes asks the meta servers for the servers of a table. The error is ErrNoTable if there is none.
+	Routes(table string) (Routes, error)
+}
+
+// Link carries requests to Gate.Serve of other servers, one at a time.
+type Link interface {
+	// Send does not wait, and does not keep the request.
+	Send(address string, request []byte, timeout time.Duration)
+}
+
+// Receiver takes the results of a Link. Its methods must not block.
+type Receiver interface {
+	// Receive is called once for each request. The reply is valid during the call only. An error wraps
+	// kv.ErrTimeout if the request may have been run, and kv.ErrNotLeader if it was not sent.
+	Receive(reply []byte, err error)
+	// Abandon reports whether to stop waiting for a slow reply.
+	Abandon() bool
+}
+
+// forward sends the call to the leader of its shard. Gossip names it, or else the meta servers do.
+func (c *Call) forward(now time.Time) {
+	s := &c.state
+	g := s.gate
+	s.known = g.ShardAt(s.table.ID, s.slot).Leader
+	if s.leader = s.known; s.leader == "" {
+		s.leader = g.tables.leader(s.table, s.slot)
+	}
+	if s.leader == "" || g.peers == nil {
+		c.failed(kv.ErrNotLeader, false)
+		return
+	}
+	timeout := AnswerTimeout
+	if !s.deadline.IsZero() {
+		timeout = s.deadline.Sub(now)
+	}
+	if s.link == nil {
+		s.link = g.peers.NewLink((*receiver)(c))
+	}
+	g.metrics.forwarded.Inc()
+	s.buf = c.appendRequest(s.buf[:0], timeout)
+	s.link.Send(s.leader, s.buf, timeout)
+}
+
+// receiver is a Call as the Receiver of its Link.
+type receiver Call
+
+// affordFrom is the size from which the reply to a read is charged to the client's memory.
+const affordFrom = 32 << 10
+
+// Receive implements Receiver.
+func (r *receiver) Receive(reply []byte, err error) {
+	c := (*Call)(r)
+	switch s := &c.state; {
+	case err != nil:
+		c.failed(err, false)
+	case len(reply) >= affordFrom && !c.Op.Write() && !(*localClient)(c).afford(len(reply)):
+		c.finish(fmt.Errorf("%w: no memory for a reply of %d bytes", kv.ErrBusy, len(reply)))
+	default:
+		s.buf = append(s.buf[:0], reply...)
+		c.answered(s.buf)
+	}
+}
+
+// Abandon implements Receiver. A leader that is only slow is waited for, since a request that was sent
+// again would queue up behind itself.
+func (r *receiver) Abandon() bool {
+	s := &r.state
+	now := s.gate.ShardAt(s.table.ID, s.slot).Leader
+	return s.ctx.Err() != nil || now != s.known && now != s.leader
+}
+
+// Forwarded is a request that another server has sent through its Link. The sender must be a server of
+// the cluster, because the request says who its client is.
+type Forwarded interface {
+	Overdrawn() bool
+	Afford(bytes int) bool
+	Queue(task func())
+	// Request is valid until Answer.
+	Request() []byte
+	// Answer sends the reply, and does not keep it. wrote says that a write may have been applied, so the
+	// sender must not be told otherwise if the reply cannot be sent.
+	Answer(reply []byte, wrote bool)
+}
+
+// Serve runs forwarded requests that have arrived together. It does not wait, and forwards none again.
+func (g *Gate) Serve(requests ...Forwarded) {
+	now := time.Now()
+	var b *Burst
+	if len(requests) > 1 {
+		b = NewBurst(now)
+		defer b.Answer()
+	}
+	for _, from := range requests {
+		g.newRemote(from).serve(now, b)
+	}
+}
+
+// remote is the execution of another server's Call.
+type remote struct {
+	execution
+	pool   *sync.Pool
+	from   Forwarded
+	head   requestHead
+	writes kv.Decoder
+}
+
+func (g *Gate) newRemote(from Forwarded) *remote {
+	r, ok := g.remotes.Get().(*remote)
+	if !ok {
+		r = &remote{pool: &g.remotes}
+		r.bind(g, r, r.executed)
+	}
+	r.from = from
+	return r
+}
+
+func (r *remote) serve(now time.Time, b *Burst) {
+	request, slot, size, err := r.decode(now)
+	if err != nil {
+		r.err, r.operands = err, operands{}
+		r.executed()
+		return
+	}
+	r.enter(request, slot, size, now, b)
+}
+
+// decode fills in the execution, and returns the other arguments of its enter.
+func (r *remote) decode(now time.Time) (request Request, slot uint16, size int, err error) {
+	g, h := r.pass.gate, &r.head
+	operand, err := h.decode(r.from.Request())
+	if err == nil {
+		request.Who, err = g.delegates.Caller(h.identity)
+	}
+	if err == nil {
+		err = r.decodeOperand(operand)
+	}
+	if err != nil {
+		return request, 0, 0, fmt.Errorf("%w: the leader cannot read the forwarded request, and may run an older release: %w", kv.ErrInvalid, err)
+	}
+	if route := g.host.Route(h.table); route != nil && !selects(route.Table, h.setting, h.value) {
+		return request, 0, 0, kv.ErrUnknown // the sender looks the table up again
+	}
+	request.Op, request.Table, request.Needs, request.Deadline = h.op, h.table, h.needs, now.Add(h.timeout)
+	r.countOnly, r.trace = h.countOnly, h.trace
+	slot, err = r.operands.slot(h.op)
+	return request, slot, len(operand), err
+}
+
+func (r *remote) decodeOperand(b []byte) (err error) {
+	switch r.operands = (operands{}); {
+	case r.head.op.Write():
+		r.write, err = r.writes.Decode(b)
+	case r.head.op.Point():
+		r.key = b
+	default:
+		r.query, err = r.queries.Decode(b)
+	}
+	return err
+}
+
+func (r *remote) executed() {
+	if r.err != nil {
+		r.reply = appendError(r.reply[:0], r.err)
+	}
+	r.from.Answer(r.reply, r.head.op.Write() && (r.err == nil || kv.Class(r.err) == kv.ErrTimeout)) //nolint:errorlint // Class returns the sentinel
+	r.from, r.head, r.reply = nil, requestHead{}, reuse(r.reply)
+	r.pool.Put(r)
+}
+
+func (r *remote) peer() string { return string(r.head.peer) }
+
+func (r *remote) overdrawn() bool { return r.from.Overdrawn() }
+
+func (r *remote) afford(bytes int) bool { return r.from.Afford(bytes) }
+
+func (r *remote) queue(task func()) { r.from.Queue(task) }
+
+// Routes are the servers of a table as the meta servers know them.
+type Routes struct {
+	// Leaders has the address of each partition's leader, or "" if none is known.
+	Leaders []string
+}
+
+// at returns the leader of a slot, or "".
+func (r Routes) at(slot uint16) string {
+	if len(r.Leaders) == 0 {
+		return ""
+	}
+	return r.Leaders[key.PartitionAt(slot, int32(len(r.Leaders)))]
+}

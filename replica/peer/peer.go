@@ -1,0 +1,118 @@
+// Package peer connects a gate to the other servers. It carries forwarded calls in the frames of
+// internal/rpc, and asks the meta servers about tables, so that the gate itself knows no protocol.
+package peer
+
+import (
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/binproto"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/kvcode"
+	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/gate"
+)
+
+// Peers implements gate.Peers. It is safe for concurrent use.
+type Peers struct {
+	pool      *rpc.Pool
+	metas     func() []string
+	answering atomic.Int32 // the index of the meta server that answered last
+}
+
+// New returns Peers that use a pool. metas returns the addresses of the meta servers.
+func New(pool *rpc.Pool, metas func() []string) *Peers { return &Peers{pool: pool, metas: metas} }
+
+// NewLink implements gate.Peers.
+func (p *Peers) NewLink(r gate.Receiver) gate.Link {
+	l := &link{Receiver: r}
+	l.exchange = p.pool.NewExchange(l)
+	return l
+}
+
+type link struct {
+	gate.Receiver
+	exchange *rpc.Exchange
+	address  string
+	arg      message
+}
+
+// Send implements gate.Link.
+func (l *link) Send(address string, request []byte, timeout time.Duration) {
+	l.address, l.arg.Data = address, request
+	l.exchange.Start(address, frame.RPCArionForward, &l.arg, timeout)
+}
+
+// Receive implements rpc.Receiver.
+func (l *link) Receive(payload []byte, err error) {
+	l.arg.Data = nil
+	if err != nil {
+		l.Receiver.Receive(nil, classify(l.address, err))
+		return
+	}
+	l.Receiver.Receive(bytesOf(payload), nil)
+}
+
+// classify gives the error of a call a class of kv. One that does not prove that the server has left the
+// request alone becomes kv.ErrTimeout.
+func classify(address string, err error) error {
+	if rejection, ok := errors.AsType[*code.Error](err); ok && rejection.Code == code.HandlerNotFound {
+		return fmt.Errorf("%w: the shard's leader %s runs an older release, which takes no forwarded requests: upgrade all servers", kv.ErrInvalid, address)
+	}
+	if err = kvcode.ErrorOfCall(err); kv.Class(err) == nil {
+		return fmt.Errorf("%w: %s: %w", kv.ErrTimeout, address, err)
+	}
+	return err
+}
+
+// message is the argument or the result of a forwarded call, which the gate encodes.
+type message struct{ base.Blob }
+
+// EncodedSize implements frame.Sized.
+func (m *message) EncodedSize() int { return len(m.Data) }
+
+// bytesOf returns the bytes of an encoded message, or nil if it is malformed, which the gate then reports.
+func bytesOf(payload []byte) []byte {
+	var r binproto.Reader
+	r.Reset(payload)
+	b, err := r.Blob()
+	if err != nil {
+		return nil
+	}
+	return b
+}
+
+// Register lets the other servers forward calls to g.
+func Register(m *rpc.Mux, g *gate.Gate) {
+	m.HandleBatch(frame.RPCArionForward, func(requests []*rpc.Request) {
+		batch := make([]gate.Forwarded, 0, 64) // on the stack
+		for _, r := range requests {
+			batch = append(batch, forwarded{r})
+		}
+		g.Serve(batch...)
+	})
+}
+
+// forwarded implements gate.Forwarded.
+type forwarded struct{ r *rpc.Request }
+
+func (f forwarded) Overdrawn() bool { return f.r.Overdrawn() }
+
+func (f forwarded) Afford(bytes int) bool { return f.r.Afford(bytes) }
+
+func (f forwarded) Queue(task func()) { f.r.Queue(task) }
+
+func (f forwarded) Request() []byte { return bytesOf(f.r.Args) }
+
+func (f forwarded) Answer(reply []byte, wrote bool) {
+	if m := (&message{base.Blob{Data: reply}}); wrote {
+		f.r.ReplyWritten(m)
+	} else {
+		f.r.Reply(m)
+	}
+}
