@@ -3,7 +3,7 @@
 //
 // This package only assembles a Server. The work is done in the packages below it:
 //   - gate admits the requests of all protocols, with throttle for rate limits and load and hotkey
-//     for statistics.
+//     for statistics. peer carries those that it forwards to other servers.
 //   - host opens and closes replicas as the meta servers direct.
 //   - shard runs one replica: raft, leases, snapshots and splits.
 //   - command encodes log entries, apply executes them, and read answers reads.
@@ -48,6 +48,7 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/index"
+	"github.com/arionkv/arion/replica/peer"
 	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/saver"
 	"github.com/arionkv/arion/replica/service"
@@ -232,14 +233,16 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	s.openConsole(deps)
 	commands := s.commands()
 	s.node.OpenGuard(s.host.Rules)
+	s.forwards = s.node.Trust.Pool() // of its own, since many requests may wait for a leader
 	s.gate = gate.New(gate.Options{
 		Host: s.host, Node: s.self, Cluster: gossiped{s}, Tracer: s.tracer, Guard: s.node.Guard,
+		Address: endpoint.RPCAddress, Peers: peer.New(s.forwards, s.host.Metas),
 		Log: deps.Log.WithField("component", "gate"), Registerer: deps.Registry,
 	})
 	commands.Add(s.gate.SlowLog())
 	mux := rpc.NewMux()
 	mux.CheckNames(func(r *rpc.Request) bool { return s.gate.Renamed(r.Who(), r.AppID, r.NameTag) })
-	s.forwards = s.node.Trust.Pool() // of its own, since many requests may wait for a leader
+	peer.Register(mux, s.gate)
 	s.records, s.linger = pegasus.NewRecords(s.gate, s.forwards, endpoint.RPCAddress), deps.Linger
 	s.records.Peers = s.peers
 	s.records.Register(mux)
