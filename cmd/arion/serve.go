@@ -1,3 +1,5 @@
+//go:build cgo && unix
+
 package main
 
 import (
@@ -12,7 +14,9 @@ import (
 	"github.com/arionkv/arion/cmd/arion/dirformat"
 	"github.com/arionkv/arion/cmd/arion/dirlock"
 	"github.com/arionkv/arion/cmd/arion/server"
+	"github.com/arionkv/arion/cmd/arion/systemd"
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/machine"
 )
 
@@ -46,19 +50,24 @@ func serving() context.Context {
 // the settings for that role before anything is created on disk.
 func newServe(role, short string, check func(*config.Config) error, open server.Open) *cobra.Command {
 	var file string
+	var checkOnly bool
 	cmd := &cobra.Command{
 		Use:   role + " --config FILE",
 		Short: short,
 		Args:  cobra.NoArgs,
-		RunE: func(_ *cobra.Command, _ []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, err := loadConfig(file, check)
 			if err != nil {
 				return err
+			}
+			if checkOnly {
+				return checkSettings(cmd.OutOrStdout(), cfg, role)
 			}
 			return serve(serving(), cfg, role, open)
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", "settings, see config/samples; the environment (ARION_SECTION_KEY) wins over the file")
+	cmd.Flags().BoolVar(&checkOnly, "check", false, "only check the settings and the files that they name; start nothing")
 	return cmd
 }
 
@@ -67,6 +76,7 @@ func newServe(role, short string, check func(*config.Config) error, open server.
 // The data directory is locked first and released last, so a second process fails before it touches
 // any data. Shutdown gets a fresh context because ctx is already cancelled by then.
 func serve(ctx context.Context, cfg *config.Config, role string, open server.Open) error {
+	first := neverUsed(cfg.Node.Dir)
 	lock, err := takeDir(cfg.Node.Dir)
 	if err != nil {
 		return err
@@ -83,6 +93,7 @@ func serve(ctx context.Context, cfg *config.Config, role string, open server.Ope
 	}
 	log.WithFields(logrus.Fields{"role": role, "address": srv.Addr()}).Info("serving")
 
+	systemd.Report(ctx, srv.Ready, first, log)
 	<-ctx.Done()
 	log.Info("stopping")
 	closing, cancel := context.WithTimeout(context.Background(), server.CloseTimeout)
@@ -95,7 +106,8 @@ func takeDir(dir string) (*dirlock.Lock, error) {
 	if err := dirformat.Check(dir); err != nil {
 		return nil, err
 	}
-	return dirlock.Acquire(dir)
+	lock, err := dirlock.Acquire(dir)
+	return lock, durable.ExplainReadOnly(err)
 }
 
 // loadConfig reads the settings of a server. What is wrong with them is a usageError.
