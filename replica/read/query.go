@@ -47,7 +47,7 @@ func (v *View) ownsSpan(s kv.Span) bool { return s.Empty() || v.Slots.Holds(s.Sl
 func (r *Reader) readRows(v View, q *kv.Range) (rows kv.Rows, left []byte, err error) {
 	w := walk{
 		Range: q, src: v.Engine, now: v.moment(), timer: r.timer(v.Time),
-		keep: keeps(q), shows: v.Shows, out: newRows(&q.Want, q.Reverse, v.Afford),
+		keep: keeps(q), shows: v.Shows, paged: v.Paged, out: newRows(&q.Want, q.Reverse, v.Afford),
 	}
 	s := getScratch()
 	defer putScratch(s)
