@@ -19,8 +19,8 @@ import (
 // table of bins.
 //
 // The admits methods check requests that name their keys, which are refused if any key is outside.
-// The shows methods filter the results of scans and feeds. Kinds of write that the fence does not
-// know are refused.
+// The shows methods filter the results of scans and feeds. Kinds of write and query that the fence
+// does not know are judged by their hash key.
 //
 // In a table of bins the fence relies on the front to name the set (Request.Set) and to touch no
 // record of another one.
@@ -59,8 +59,6 @@ func (f fence) admitsHop(h *Hop) bool {
 // refuses the whole update. A wipe concerns all hash keys and is never admitted.
 func (f fence) admitsWrite(w kv.Write) bool {
 	switch w := w.(type) {
-	case *kv.Put, *kv.Remove, *kv.Add, *kv.Mutate, *kv.Txn:
-		return f.Has(kv.HashKeyOf(w))
 	case *kv.Update:
 		for i := range w.Steps {
 			if !f.admitsStep(&w.Steps[i]) {
@@ -68,8 +66,9 @@ func (f fence) admitsWrite(w kv.Write) bool {
 			}
 		}
 		return true
+	default:
+		return ofOneHashKey(w) && f.Has(kv.HashKeyOf(w))
 	}
-	return false
 }
 
 // admitsStep checks one step of an update. It may modify s: a new session without an id gets one
@@ -121,6 +120,11 @@ func (f fence) admitsQuery(q kv.Query) bool {
 		return len(q.HashKey) == 0 || f.Has(q.HashKey)
 	case kv.Resume, nil:
 		return true
+	case *kv.Find:
+	default:
+		if want := kv.WantOf(q); want != nil && f.model == setting.ModelRecords {
+			return f.Has(want.HashKey)
+		}
 	}
 	return f.model == setting.ModelBins
 }
