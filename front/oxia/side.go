@@ -60,31 +60,22 @@ func (s *service) writeSide(ctx context.Context, q *wire.WriteRequest) (*wire.Wr
 }
 
 // deleteKeyedRange handles a range deletion at the keyed shard. One without a partition key has just
-// been to the side shards, and is done. Any other has a partition key that the server is not told. The
-// records of one partition key lie in one partition, so a range that has records in several is refused.
+// been to the side shards, and is done. Any other has a partition key that the server is not told. Any
+// record in the range may belong to another one, so the deletion is refused unless the range is empty.
 func (p parts) deleteKeyedRange(d *wire.DeleteRangeRequest) error {
 	if connectionOf(p[0].ctx).swept.take(p[0].shard.table(), d) || d.EndExclusive == "" {
 		return nil
 	}
-	holders := make(parts, len(p))
-	err := p.each(func(i int, r *reader) error {
+	return p.each(func(_ int, r *reader) error {
 		q := kv.Range{Span: r.between(d.StartInclusive, d.EndExclusive, false), Want: kv.Want{NoValues: true, MaxRows: 1}}
-		_, err := r.page(&q, func([]byte, *kv.Record) error {
-			holders[i] = p[i]
-			return nil
-		})
+		_, err := r.page(&q, func([]byte, *kv.Record) error { return errKeyedRange })
 		return err
 	})
-	holders = slices.DeleteFunc(holders, func(r *reader) bool { return r == nil })
-	switch {
-	case err != nil || len(holders) == 0:
-		return err
-	case len(holders) == 1:
-		return holders[0].deleteRange(d)
-	}
-	return status.Errorf(codes.FailedPrecondition, "nothing was deleted: the range has records in %d partitions, and the Python client does not send "+
-		"its partition key; delete the keys one by one, or use a table that was created with %s=real", len(holders), setting.PythonShardsName)
 }
+
+var errKeyedRange = status.Error(codes.FailedPrecondition, "nothing was deleted: the Python client does not send the partition key of a range, "+
+	"whose records may belong to others; leave the partition key out to delete them all, delete them one by one, or use a table that was created with "+
+	setting.PythonShardsName+"=real")
 
 // notifyKeyed serves the notifications of the keyed shard: a first message, for which the client waits.
 func (s *service) notifyKeyed(q *wire.NotificationsRequest, stream grpc.ServerStreamingServer[wire.NotificationBatch]) error {
@@ -104,7 +95,7 @@ func (s *service) notifyKeyed(q *wire.NotificationsRequest, stream grpc.ServerSt
 
 const (
 	// sweptLife is how soon after the last side shard a range deletion must reach the keyed shard to be
-	// recognised. A later one counts as having a partition key, which deletes nothing outside its range either.
+	// recognised. A later one counts as having a partition key, which deletes nothing.
 	sweptLife = 5 * time.Second
 	maxSwept  = 256
 )

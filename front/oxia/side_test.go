@@ -37,12 +37,14 @@ func TestRangeUnderAPartitionKeySparesTheOthers(t *testing.T) {
 	for _, tenant := range tenants {
 		c.write(under(tenant, "r-"+tenant, "v", nil))
 	}
-	err := c.try(deletesRange("r", "s"))
-	require.Equal(t, codes.FailedPrecondition, status.Code(err))
-	require.ErrorContains(t, err, "nothing was deleted")
-	c.write(deletesRange("r-bar", "r-bas"))
+	for _, records := range []*wire.WriteRequest{deletesRange("r", "s"), deletesRange("r-bar", "r-bas")} { // in several partitions, and in one
+		err := c.try(records)
+		require.Equal(t, codes.FailedPrecondition, status.Code(err))
+		require.ErrorContains(t, err, "nothing was deleted")
+	}
+	c.write(deletesRange("q", "r"))
 	c.write(deletesRange("r", ""))
-	require.Equal(t, []string{"r-foo", "r-my-key"}, c.list(bounds{}))
+	require.Equal(t, []string{"r-bar", "r-foo", "r-my-key"}, c.list(bounds{}))
 
 	for _, partition := range c.shown() { // as without a partition key
 		if partition == keyedPartition {
