@@ -91,13 +91,21 @@ func (p parts) locate(k string) (location, error) {
 		if err != nil {
 			return location{}, err
 		}
-		if at, ok := p.resolve(k, all); ok {
+		at, ok := p.resolve(k, all)
+		settled := time.Now().After(end)
+		if ok && (settled || !p.mayBeTakenBack(at)) {
 			return at, nil
 		}
-		if time.Now().After(end) || !p[0].pause(p[0].ctx, settlePause) {
+		if settled || !p[0].pause(p[0].ctx, settlePause) {
 			return location{}, errSeveralRecords(k, len(all))
 		}
 	}
+}
+
+// mayBeTakenBack reports whether a record that supersedes another is so new that it may be the work of a
+// creator who has yet to see the other one.
+func (p parts) mayBeTakenBack(at location) bool {
+	return at.superseded != nil && at.current.version.CreatedTimestamp+uint64(settleTime.Milliseconds()) > p[0].clock.UnixMS(time.Now())
 }
 
 // resolve says which of the instances of a key is its record, and reports false if that is open.

@@ -80,6 +80,14 @@ func TestRecordThatAnEarlierReleaseDoubledIsOne(t *testing.T) {
 	}
 }
 
+func TestRefusedWriteLeavesALockAlone(t *testing.T) {
+	_, c := fourPartitions(t)
+	c.at(pythonHome).write(under("", "a", "holder", nil))
+	c.at(goHome).write(under("", "a", "rival, who has not looked yet", nil))
+	require.Equal(t, wire.Status_UNEXPECTED_VERSION_ID, c.write(under("", "a", "third", new(int64(-1)))).Puts[0].Status)
+	require.Equal(t, []string{"holder"}, c.at(pythonHome).values(gets("a")...))
+}
+
 func TestKeyWithSeveralRecordsIsRefused(t *testing.T) {
 	_, c := fourPartitions(t)
 	c.at(goHome).write(puts("a"))

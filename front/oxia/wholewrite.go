@@ -88,7 +88,7 @@ func (p parts) put(put *wire.PutRequest) (*wire.PutResponse, error) {
 // it must never create one, not even if the record has just been deleted: a client that finds none
 // would create a second in own.
 func (p parts) tryPut(put *wire.PutRequest, own *reader) (*wire.PutResponse, error) {
-	at, err := p.locateForWrite(put.Key)
+	at, err := p.locateForWrite(put.Key, put.ExpectedVersionId)
 	if err != nil {
 		return nil, err
 	}
@@ -166,7 +166,7 @@ func (p parts) confirm(own *reader, k string, out *wire.PutResponse) (*wire.PutR
 
 // delete deletes a record where it lies.
 func (p parts) delete(d *wire.DeleteRequest) (*wire.DeleteResponse, error) {
-	at, err := p.locateForWrite(d.Key)
+	at, err := p.locateForWrite(d.Key, d.ExpectedVersionId)
 	switch {
 	case err != nil:
 		return nil, err
@@ -177,10 +177,11 @@ func (p parts) delete(d *wire.DeleteRequest) (*wire.DeleteResponse, error) {
 }
 
 // locateForWrite returns the record of a key, or nil. It deletes a superseded one, which would
-// otherwise come back when the record goes.
-func (p parts) locateForWrite(k string) (*instance, error) {
+// otherwise come back when the record goes. A write that is going to be refused deletes nothing: the older
+// record may be a lock, and the newer one the attempt of a rival, who would then find none in its way.
+func (p parts) locateForWrite(k string, expected *int64) (*instance, error) {
 	at, err := p.locate(k)
-	if old := at.superseded; old != nil {
+	if old := at.superseded; old != nil && (expected == nil || *expected == at.current.version.VersionId) {
 		_, err = old.in.deleteHere(&wire.DeleteRequest{Key: k, ExpectedVersionId: &old.version.VersionId})
 	}
 	return at.current, err
