@@ -92,7 +92,7 @@ func By(identity string) WriteOption {
 }
 
 // Keeping stores the given version and modification count instead of letting the server assign
-// them. It is meant for tools that copy records from another store.
+// them. It is meant for tools that copy records from another store; see Ordered.SkipVersions.
 func Keeping(version, modifications int64) WriteOption {
 	return func(w *orderedWrite) { w.step.Version, w.step.Modifications = version, modifications }
 }
@@ -149,6 +149,16 @@ func (o *Ordered) DeleteRange(ctx context.Context, from, to string) error {
 	step := kv.Step{Act: kv.ActRemoveRange, Key: key.AppendOrdered(nil, from), End: key.AppendOrdered(nil, to)}
 	return o.everywhere(ctx, func(p placement) error {
 		_, err := o.update(ctx, p, step)
+		return err
+	})
+}
+
+// SkipVersions makes all partitions assign versions of at least next from now on. A tool that copies
+// records with Keeping calls it, so that their versions are never assigned again. It fails with
+// ErrInvalidArgument while the cluster is below release level 2.
+func (o *Ordered) SkipVersions(ctx context.Context, next int64) error {
+	return o.everywhere(ctx, func(p placement) error {
+		_, err := o.update(ctx, p, kv.Step{Act: kv.ActSkipVersions, Version: next})
 		return err
 	})
 }

@@ -37,12 +37,17 @@ type Operate struct {
 	// Level1 selects the rules of release level 1 for the filter and the operations; see
 	// bins.Env.Level0. The entry carries the choice so that older ones still apply as they did.
 	Level1 bool
+	// Level2 does the same for release level 2, and needs Level1; see bins.Env.Level1.
+	Level2 bool
 	// Job is set if the write is part of a background job.
 	Job *JobStep
 }
 
 // ReleaseLevel implements version.Gated.
 func (o *Operate) ReleaseLevel() int32 {
+	if o.Level2 {
+		return 2
+	}
 	if o.Level1 || o.Job != nil {
 		return 1
 	}
@@ -122,7 +127,8 @@ func (o *Operate) Valid() bool {
 	}
 	removes := o.Mode&RemoveRecord != 0
 	return ok && removes == (n == 0) && len(o.Key) > key.SlotLen && len(o.Key) <= math.MaxUint8 &&
-		len(o.Set) <= math.MaxUint8 && o.Mode <= allModes && (o.Generation == 0 || o.hasGeneration()) && (o.Job == nil || o.Job.valid())
+		len(o.Set) <= math.MaxUint8 && o.Mode <= allModes && (o.Generation == 0 || o.hasGeneration()) && (o.Job == nil || o.Job.valid()) &&
+		(o.Level1 || !o.Level2)
 }
 
 func (o *Operate) hasGeneration() bool {
@@ -141,6 +147,9 @@ const (
 	isLevel1     // nothing follows
 	hasJob
 )
+
+// isLevel2 is the highest bit of the encoded Mode, since the presence bits are used up.
+const isLevel2 Mode = 1 << 7
 
 // fields returns the presence bits of the optional fields. The decoder compares them with the bits
 // that it has read, which rejects both unknown bits and non-canonical encodings.
@@ -202,8 +211,11 @@ func (o *Operate) Size() int {
 
 // AppendTo implements Write.
 func (o *Operate) AppendTo(dst []byte) []byte {
-	has := o.fields()
-	dst = append(dst, byte(KindOperate), byte(o.Mode), has, byte(len(o.Key)))
+	has, mode := o.fields(), o.Mode
+	if o.Level2 {
+		mode |= isLevel2
+	}
+	dst = append(dst, byte(KindOperate), byte(mode), has, byte(len(o.Key)))
 	dst = append(dst, o.Key...)
 	if o.hasGeneration() {
 		dst = binary.BigEndian.AppendUint16(dst, o.Generation)
@@ -231,7 +243,8 @@ func (o *Operate) AppendTo(dst []byte) []byte {
 
 // operate reads what AppendTo has appended behind the kind.
 func (f *fields) operate() (o Operate, valid bool) {
-	o.Mode = Mode(f.u8())
+	mode := Mode(f.u8())
+	o.Mode, o.Level2 = mode&^isLevel2, mode&isLevel2 != 0
 	has := f.u8()
 	o.Key = f.take(uint64(f.u8()))
 	if o.hasGeneration() {

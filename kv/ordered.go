@@ -44,7 +44,22 @@ const (
 	// of the steps behind it go into a change of their own. If a step before it was Invalid, they
 	// are not carried out: that ends a stream of requests, and its client sends them again.
 	ActBoundary Act = 7
+	// ActSkipVersions raises the partition's counter to Step.Version, if it is lower.
+	ActSkipVersions Act = 8
 )
+
+// MaxSkippedVersion is the highest that ActSkipVersions takes. It leaves the counter room to go on.
+const MaxSkippedVersion = 1 << 62
+
+// ReleaseLevel implements version.Gated.
+func (u *Update) ReleaseLevel() int32 {
+	for i := range u.Steps {
+		if u.Steps[i].Act == ActSkipVersions {
+			return 2
+		}
+	}
+	return 0
+}
 
 // Step is one change. Which fields count depends on the act. Keys are ordered ones, see
 // key.AppendOrdered; numbers of versions and sessions are not negative.
@@ -60,7 +75,7 @@ type Step struct {
 	// the partition draw one.
 	Session int64
 	// Version and Modifications override the numbers of a put, for tools that migrate records. They
-	// are normally Drawn. An overridden version does not move the partition's counter.
+	// are normally Drawn. An overridden version does not move the partition's counter; ActSkipVersions does.
 	Version, Modifications int64
 	Timeout                uint32 // of an ActOpenSession, in milliseconds
 	Identity               []byte // of whoever puts the record or opens the session
@@ -168,6 +183,7 @@ const (
 //	5 open session  │ session i64 │ timeout u32 │ identity
 //	6 close session │ session i64
 //	7 boundary      │
+//	8 skip versions │ version i64
 //
 // Keys, values and identities are blocks.
 
@@ -193,6 +209,8 @@ func (s *Step) valid() bool {
 		return true
 	case ActCloseSession:
 		return s.Session >= 0
+	case ActSkipVersions:
+		return s.Version >= 0 && s.Version <= MaxSkippedVersion
 	}
 	return false
 }
@@ -275,6 +293,8 @@ func (s *Step) appendTo(dst []byte) []byte {
 		dst = appendBlock(binary.BigEndian.AppendUint32(dst, s.Timeout), s.Identity)
 	case ActCloseSession:
 		dst = binary.BigEndian.AppendUint64(dst, uint64(s.Session))
+	case ActSkipVersions:
+		dst = binary.BigEndian.AppendUint64(dst, uint64(s.Version))
 	}
 	return dst
 }
@@ -331,6 +351,8 @@ func (f *fields) step() Step {
 		s.Session, s.Timeout, s.Identity = f.i64(), f.u32(), f.block()
 	case ActCloseSession:
 		s.Session = f.i64()
+	case ActSkipVersions:
+		s.Version = f.i64()
 	}
 	return s
 }

@@ -160,6 +160,8 @@ func (u *update) step(s *kv.Step, out *kv.StepOutcome) error {
 		u.put(u.row(key.RowSession, number(out.Session)), value, 0)
 	case kv.ActCloseSession:
 		return u.closeSession(s.Session, out)
+	case kv.ActSkipVersions:
+		u.version = max(u.version, uint64(s.Version))
 	case kv.ActBoundary:
 		// Each request has a limit of its own, so that its neighbors cannot make it non-atomic.
 		u.maxRemoved = u.removed + kv.MaxRemoved

@@ -205,6 +205,14 @@ func TestOverriddenNumbersDoNotSetTheCounter(t *testing.T) {
 	require.Zero(t, out[1].Stamps.Version, "the first that is drawn")
 }
 
+func TestSkippedVersionsNeverGoBack(t *testing.T) {
+	skip := func(to int64) kv.Step { return kv.Step{Act: kv.ActSkipVersions, Version: to} }
+	r := newReplica(t)
+	r.do(steps(skip(500)))
+	out := r.do(steps(plainStep(kv.ActPut, "a"), skip(7), plainStep(kv.ActPut, "a"))).Steps
+	require.Equal(t, []int64{500, 501}, []int64{out[0].Stamps.Version, out[2].Stamps.Version})
+}
+
 func TestSessionWithAGivenNumber(t *testing.T) {
 	for _, id := range []int64{1, 255, math.MaxInt64} {
 		r, owned := newReplica(t), plainStep(kv.ActPut, "a")

@@ -88,7 +88,11 @@ func runCopyOxia(ctx context.Context, c *verbRun) error {
 		}
 		return err
 	}
-	return c.done(summaryWith(fmt.Sprintf("%d records and changes copied to %s", total, quoted(t.Name())), "copied", total))
+	summary := fmt.Sprintf("%d records and changes copied to %s", total, quoted(t.Name()))
+	if o.VersionsMayRecur {
+		summary += "; the table may assign their versions again: to prevent that, copy anew after `cluster finalize`, with the right to write all keys"
+	}
+	return c.done(summaryWith(summary, "copied", total))
 }
 
 // readCursor decodes a JSON checkpoint into to. If path is empty or the file does not exist, it

@@ -22,6 +22,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -46,10 +47,14 @@ type Oxia struct {
 	Copied    func(records int)     // is told of progress
 	Keep      func(OxiaState) error // writes down how far this is
 	State     OxiaState
+	// VersionsMayRecur is set by Run if the table has refused to skip the copied versions.
+	VersionsMayRecur bool
 
 	mu     sync.Mutex // held while changes of one shard are copied
 	conns  map[string]*grpc.ClientConn
 	shards []oxiaShard
+	// skipped is the version from which the table goes on.
+	skipped int64
 	// sessions holds the substitutes in the target, by shard and session ID of the source.
 	sessions map[[2]int64]*client.Session
 }
@@ -79,6 +84,9 @@ const (
 	ownerLess = 5 * time.Minute
 	// quiet is after how long without a change a shard that answers has told all of them.
 	quiet = time.Second
+	// versionGap is the least distance between the copied versions and those that the table assigns. It covers
+	// the records that the source has deleted, whose versions clients may still hold.
+	versionGap = 1 << 32
 )
 
 // Run copies all records, then the changes since it began. With follow it continues with changes
@@ -101,6 +109,10 @@ func (o *Oxia) Run(ctx context.Context, follow bool) error {
 	}
 	if err := o.find(ctx); err != nil {
 		return fmt.Errorf("namespace %s at %s: %w", o.Namespace, o.From, err)
+	}
+	o.skipped, o.VersionsMayRecur = 0, false
+	if err := o.skipPast(ctx, 0); err != nil {
+		return err
 	}
 	for _, s := range o.shards {
 		if err := o.copyShard(ctx, s); err != nil {
@@ -312,6 +324,9 @@ func (o *Oxia) put(ctx context.Context, s oxiaShard, k string, r *wire.GetRespon
 	if r.Version == nil {
 		return errors.New("the source sent no version")
 	}
+	if err := o.skipPast(ctx, r.Version.GetVersionId()); err != nil {
+		return err
+	}
 	options := append([]client.WriteOption{
 		client.With(s.place), client.Keeping(r.Version.GetVersionId(), r.Version.GetModificationsCount()), client.By(r.Version.GetClientIdentity()),
 	}, s.indexed[k]...)
@@ -328,6 +343,25 @@ func (o *Oxia) put(ctx context.Context, s oxiaShard, k string, r *wire.GetRespon
 	}
 	_, err := o.To.Put(ctx, k, r.Value, options...)
 	return err
+}
+
+// skipPast keeps the table from assigning a version of the source again, for a stale condition would then
+// hold: the former holder of a lock could release that of the next. It concerns all partitions, because a key
+// that is deleted and put again may go to another.
+func (o *Oxia) skipPast(ctx context.Context, version int64) error {
+	version = min(version, kv.MaxSkippedVersion-2*versionGap)
+	if o.VersionsMayRecur || version+versionGap <= o.skipped {
+		return nil
+	}
+	switch err := o.To.SkipVersions(ctx, version+2*versionGap); {
+	case errors.Is(err, client.ErrInvalidArgument), errors.Is(err, client.ErrDenied):
+		o.VersionsMayRecur = true
+	case err != nil:
+		return err
+	default:
+		o.skipped = version + 2*versionGap
+	}
+	return nil
 }
 
 // changes replays a shard's notifications from the saved position. Without follow it stops at the

@@ -85,6 +85,7 @@ func (s *Steps) apply(step kv.Step) (out kv.StepOutcome) {
 			stamps, _, _ := kv.CutStamps(row)
 			return k == session(step.Session) || strings.HasPrefix(k, records) && stamps.Session == step.Session
 		})
+	case kv.ActSkipVersions:
 	case kv.ActRemoveRange:
 		maps.DeleteFunc(s.rows, func(k string, _ []byte) bool { return k >= records+string(step.Key) && k < records+string(step.End) })
 	default:

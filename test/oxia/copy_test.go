@@ -36,6 +36,8 @@ func TestCopyOfNamespace(t *testing.T) {
 		put(fmt.Sprintf("/n/%d", i), client.Under("i", fmt.Sprintf("%02d", i/2)))
 	}
 	put("owned", client.OwnedBy(session))
+	const highest = 1 << 40
+	put("much changed", client.Keeping(highest, 7))
 	put("elsewhere", client.With("another key"))
 
 	o := transfer.Oxia{
@@ -67,6 +69,13 @@ func TestCopyOfNamespace(t *testing.T) {
 	c.Eventually("the copy has followed", same)
 	cancel()
 	require.NoError(t, <-done)
+
+	require.False(t, o.VersionsMayRecur)
+	for i := range 30 { // in all partitions
+		version, err := to.Put(bounded(t), fmt.Sprintf("/n/%d", i), nil)
+		require.NoError(t, err)
+		require.Greater(t, version, int64(highest))
+	}
 }
 
 // shown is all records of a table, in text, or why they cannot be read.
