@@ -97,7 +97,11 @@ var kinds = [256]kind{
 // writeForm builds c.write from the request. A delete ignores any operations and the TTL.
 func (c *command) writeForm(filter []byte) uint8 {
 	m := &c.request
-	w := kv.Operate{Key: c.stored, Set: c.set, UserKey: c.userKey, TTL: m.TTL, Mode: modeOf(m), Filter: filter, Level1: c.session.front.level1()}
+	w := kv.Operate{Key: c.stored, Set: c.set, UserKey: c.userKey, TTL: m.TTL, Mode: modeOf(m), Filter: filter}
+	if level := c.session.front.o.ReleaseLevel; level != nil {
+		now := level()
+		w.Level1, w.Level2 = now >= 1, now >= 2
+	}
 	if step := m.Fields.Get(aerospike.FieldJob); step != nil {
 		if w.Job = kv.DecodeJobStep(step); w.Job == nil || c.txn != nil {
 			return aerospike.Parameter

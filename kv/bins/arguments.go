@@ -9,6 +9,8 @@ type arguments struct {
 	bad  bool
 	// level0 is Env.Level0, for the operations on lists and sketches.
 	level0 bool
+	// level1 is Env.Level1, for the operations on lists.
+	level1 bool
 }
 
 // any returns the encoding of the next argument. Only its framing is checked, so it must not be

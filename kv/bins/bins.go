@@ -57,6 +57,9 @@ type Env struct {
 	// lists, in sketches, in the size of a record and in some result codes. Log entries that were
 	// written under them must always apply as they did.
 	Level0 bool
+	// Level1 selects the rules of release level 1, under which an unordered list returns several results in
+	// another order than the original. Level0 implies it.
+	Level1 bool
 }
 
 // Result is a value that an operation has returned. An operation without a value has no Result,

@@ -106,7 +106,7 @@ func (g get) run(remove bool) func(c *collection, a *arguments) (value, uint8) {
 		default:
 			p = c.inverted(p)
 		}
-		v, code := c.returned(p, returns&^returnInverted)
+		v, code := c.returned(c.inOrderOfOriginal(p, returns, a), returns&^returnInverted)
 		if code == Parameter && !a.level0 { // no such return type
 			code = NotApplicable
 		}
@@ -133,7 +133,7 @@ func callCDT(s *scope, v value, b []byte, changes bool) (after, result value, co
 		return v, value{}, Parameter
 	}
 	op := &cdtOps[q.number]
-	q.args.level0 = s.env.Level0
+	q.args.level0, q.args.level1 = s.env.Level0, s.env.Level0 || s.env.Level1
 	switch {
 	case op.run == nil || op.changes != changes:
 		return v, value{}, Parameter

@@ -107,7 +107,7 @@ func TestRanksAmongEqualElements(t *testing.T) {
 		from := d.IntN(len(vs))
 		to := from + d.IntN(len(vs)-from+1)
 		after, taken := do(t, listOf(vs...), OpCDTModify, 39, returnValue, from, to-from)
-		requireValue(t, rising(vs)[from:to], taken, vs)
+		requireValue(t, rising(vs)[from:to], sorted(taken), vs)
 		requireValue(t, slices.Delete(rising(vs), from, to), sorted(after), vs)
 	}
 }

@@ -1,6 +1,9 @@
 package bins
 
-import "sort"
+import (
+	"slices"
+	"sort"
+)
 
 // An operation that gets or removes elements picks them first, by place, by value or,
 // in maps, by key. Lists and maps have this in common.
@@ -116,15 +119,25 @@ func byValues(c *collection, a *arguments) (pick, uint8) {
 	// single entry repeats them.
 	var asked []int
 	seen := map[[2]int]bool{}
-	for _, v := range a.patterns() {
+	// An unordered list does so too, but a value that is repeated has the place of its last mention.
+	patterns, asList := a.patterns(), c.unorderedList() && !a.level1
+	if asList {
+		slices.Reverse(patterns)
+	}
+	for _, v := range patterns {
 		from := sort.Search(len(ranked), func(i int) bool { return compare(c.values[ranked[i]], v) >= 0 })
 		to := sort.Search(len(ranked), func(i int) bool { return compare(c.values[ranked[i]], v) > 0 })
 		begins[from]++
 		begins[to]--
-		if c.kind == kindMap && !seen[[2]int{from, to}] && c.left.spend(perElement*(to-from)) {
-			seen[[2]int{from, to}] = len(ranked) > 1
-			asked = append(asked, places(c, from, to-from)...)
+		if (c.kind == kindMap || asList) && !seen[[2]int{from, to}] && c.left.spend(perElement*(to-from)) {
+			seen[[2]int{from, to}] = len(ranked) > 1 || asList
+			if asked = append(asked, places(c, from, to-from)...); asList {
+				slices.Reverse(asked[len(asked)-(to-from):])
+			}
 		}
+	}
+	if asList {
+		slices.Reverse(asked)
 	}
 	taken, fitting := make([]bool, len(ranked)), 0
 	for rank, i := range ranked {

@@ -113,7 +113,7 @@ func TestRanksOnBothSidesOfTheHeapLimit(t *testing.T) {
 			vs = append(vs, v)
 		}
 		requireExamples(t, OpCDTRead, []example{
-			{vs, list(26, returnValue, 5, 3), list(5, 6, 7)},
+			{vs, list(26, returnValue, 5, 3), list(7, 6, 5)},
 			{vs, list(26, returnValue, -4, 3), list(n-4, n-3, n-2)},
 			{vs, list(21, returnValue, n), NotApplicable},
 		})

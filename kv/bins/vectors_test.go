@@ -215,9 +215,6 @@ func (o *recorded) run(t *testing.T) string {
 	if o.Result != nil {
 		want = o.Result.value
 	}
-	if o.anyOrder() {
-		got, want = sorted(got), sorted(want)
-	}
 	switch {
 	case code != o.RC:
 		return fmt.Sprintf("code %d", code)
@@ -236,13 +233,6 @@ func (o *recorded) run(t *testing.T) string {
 
 func (v value) equal(other value) bool {
 	return v.particle == other.particle && string(v.data) == string(other.data)
-}
-
-// anyOrder tells operations whose several results come in no useful order: those on
-// lists without an order.
-func (o *recorded) anyOrder() bool {
-	number, _ := o.What.(float64)
-	return o.Kind == "list" && number >= 19 && o.Before != nil && next(o.Before.data).flags == 0
 }
 
 func sorted(v value) value {

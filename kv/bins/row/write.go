@@ -141,7 +141,7 @@ func (w *writing) env(now Now) bins.Env {
 		r.Set, r.UserKey = w.Set, w.UserKey
 	}
 	env := r.env(w.Key, &w.rec, now.MS)
-	env.Level0 = !w.Level1
+	env.Level0, env.Level1 = !w.Level1, !w.Level2
 	return env
 }
 
