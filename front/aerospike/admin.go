@@ -2,8 +2,10 @@ package aerospike
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
@@ -21,7 +23,9 @@ func (s *session) admin(body []byte) error {
 	if s.front.o.Guard.Starting() {
 		answers[0].Result = aerospike.Timeout
 	} else if s.front.o.Guard.On() {
-		answers = s.administer(&m)
+		if answers = s.administer(&m); answers[0].Result == aerospike.OK && changesRules(m.Command) {
+			s.awaitRules()
+		}
 	}
 	begin := len(s.out)
 	s.out = aerospike.AppendFrameHeader(s.out, aerospike.TypeAdmin)
@@ -134,6 +138,39 @@ func (s *session) change(m *aerospike.Admin, user string) (result uint8) {
 	e.Call = "access.change " + c.Redacted()
 	result, e.Err = s.front.commit(c)
 	return result
+}
+
+func changesRules(command uint8) bool {
+	switch command {
+	case aerospike.AdminLogin, aerospike.AdminAuthenticate, aerospike.AdminQueryUsers, aerospike.AdminQueryRoles:
+		return false
+	}
+	return true
+}
+
+// askRules is the info command for a hash of the users and roles that a server goes by.
+const askRules = "arion-rules"
+
+// awaitRules waits briefly for a change to reach all servers, so that the client's next command is judged by it.
+// Servers of an earlier release answer with an error, and are not waited for.
+func (s *session) awaitRules() {
+	if latest, err := s.front.o.Rules(); err == nil {
+		want := hashOfRules(latest)
+		s.awaitEverywhere(askRules, func(hash string) bool { return hash == want || strings.HasPrefix(hash, "ERROR") })
+	}
+}
+
+func (s *session) tellRules(*view, *question) string {
+	guard := s.front.o.Guard
+	if err := guard.May(s.who, auth.Grant, ""); err != nil {
+		return infoError(aerospike.RoleViolation, err)
+	}
+	return hashOfRules(guard.Rules().Shown())
+}
+
+func hashOfRules(shown *auth.Rules) string {
+	text, _ := json.Marshal(shown) // rules are stored as JSON
+	return hashOf(string(text))
 }
 
 // mayChange requires the Grant right, except for changing one's own password. AdminChangePassword

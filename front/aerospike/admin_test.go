@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/crypto/argon2"
@@ -226,4 +227,24 @@ func TestEveryAttemptAtAChangeIsAudited(t *testing.T) {
 	require.Equal(t, []aerospike.Admin{{Result: aerospike.Timeout}}, s.adminCall(aerospike.AdminQueryUsers, nil), "not an empty list")
 	s.who = gatetest.User("bob")
 	attempt("own", aerospike.RoleViolation)
+}
+
+func TestChangeOfRightsIsAcknowledgedWhenAllServersHaveIt(t *testing.T) {
+	node, c := alone(t)
+	latest := c.ask(askRules)
+	require.Contains(t, node.dial("bob").ask(askRules), "ERROR:81")
+	for stale, want := range map[string]time.Duration{hashOf("old"): 5 * lookAgain, "ERROR:4:unrecognized command": 0} {
+		withPeers(t, func(t *testing.T, p *fakePeers) {
+			p.o.Gate, p.o.Guard, p.o.Rules, p.o.Refresh = node.Gate, node.Guard, node.o.Rules, func() {}
+			began := time.Now()
+			p.restart("1", func(string) string {
+				if time.Since(began) < 5*lookAgain {
+					return stale
+				}
+				return latest
+			})
+			(&session{front: p.Front, who: auth.Server}).awaitRules()
+			require.Equal(t, want, time.Since(began))
+		})
+	}
 }

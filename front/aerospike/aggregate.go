@@ -43,13 +43,20 @@ func (s *session) stream(m *aerospike.Message, partitions []byte) error {
 	if err != nil {
 		return err
 	}
-	defer stream.Close()
-	looked := time.Now()
+	defer func() { stream.Close() }()
+	looked, fed := time.Now(), 0
 	selection := *m
 	selection.Fields, selection.FieldCount = m.Fields.Without(aerospike.FieldUpdated) // a copy
 	selection.AddField(aerospike.FieldUpdated, []byte{1})
 	err = s.walk(&selection, partitions, func(records []aerospike.Message) error {
 		for i := range records {
+			// The original sends a result for each partition, so the client's reducer runs even with one
+			// server, and in some clients changes the types of numbers. Two results have the same effect.
+			if fed++; fed == 2 && stream.Reduces() {
+				if stream, err = s.restart(call, stream); err != nil {
+					return err
+				}
+			}
 			if err := s.sendValues(stream.Feed(recordOf(&records[i], call.Now))); err != nil {
 				return err
 			}
@@ -65,6 +72,20 @@ func (s *session) stream(m *aerospike.Message, partitions []byte) error {
 		return err
 	}
 	return s.sendValues(stream.Finish())
+}
+
+// restart sends the result of a stream and replaces it with a new one. After an error it returns the old one,
+// which is still open.
+func (s *session) restart(call *udf.Call, old *udf.Stream) (*udf.Stream, error) {
+	if err := s.sendValues(old.Finish()); err != nil {
+		return old, err
+	}
+	next, err := call.Stream()
+	if err != nil {
+		return old, err
+	}
+	old.Close()
+	return next, nil
 }
 
 // sendValues buffers the output of a stream function, one message per value, and flushes about

@@ -102,8 +102,12 @@ func TestAggregationCountsEachRecordOnce(t *testing.T) {
 	c.fill(10)
 	sum := inSet("s").flags(aerospike.Info1Read, 0, 0, 0).naming("sum").with(aerospike.FieldQueryID, u64(1))
 	require.Empty(t, follower.dial("bob").numbers(sum), "it has no share")
-	require.Equal(t, []int{45}, c.numbers(sum))
-	require.Equal(t, []int{6}, follower.dial("bob").numbers(scan("s").below(4).naming("sum")), "the partitions that were named")
+	reduced := func(parts []int) int {
+		require.Len(t, parts, 2, "the client's reducer must run")
+		return parts[0] + parts[1]
+	}
+	require.Equal(t, 45, reduced(c.numbers(sum)))
+	require.Equal(t, 6, reduced(follower.dial("bob").numbers(scan("s").below(4).naming("sum"))), "the partitions that were named")
 	c.expect(aerospike.UnknownNamespace, sum.with(aerospike.FieldNamespace, "none"))
 	c.expect(aerospike.NoIndex, between(0, 1).naming("sum"))
 	for function, text := range map[string]string{"stumble": "stumbled", "none": "function not found"} {

@@ -208,6 +208,7 @@ func init() { // not a literal, since some lead back here
 		"sets":                    (*session).listSets,
 		moduleHash:                (*session).moduleHash,
 		refreshCatalog:            forServers(func(s *session, _ *view, _ *question) string { s.front.o.Refresh(); return "ok" }),
+		askRules:                  (*session).tellRules,
 		askLed:                    forServers((*session).tellLed),
 		offerPlan:                 forServers((*session).takePlan),
 		askShare:                  forServers((*session).tellShare),

@@ -23,6 +23,7 @@ type job struct {
 	id        planID
 	plan      plan
 	set, kind string // for its status
+	noModule  bool   // its module was not registered when it began
 	worker    *session
 	// deputyOf is the node whose share it is; 0 for this node.
 	deputyOf int64
@@ -77,6 +78,9 @@ func (s *session) background(m *aerospike.Message) uint8 {
 	if code != aerospike.OK {
 		return code
 	}
+	if j.noModule = j.kind == "background-udf" && !f.callOf(j.request.Fields).Registered(); j.noModule {
+		f.o.Log.WithFields(j.logFields()).Warn("a background job names a module that is not registered, and will change nothing")
+	}
 	if j.resumable = f.level1(); !j.resumable || len(j.plan.slotsOf(f.o.NodeID)) == 0 {
 		return f.jobs.begin(j)
 	}
@@ -98,8 +102,8 @@ func (j *job) owner() int64 {
 }
 
 // check rejects a job that would fail for every record, by checking the caller's rights and parsing
-// its write for a dummy digest. The function and the index must exist, too; the index is checked
-// only if this node holds part of the table.
+// its write for a dummy digest. The index must exist, too, which is checked only if this node holds
+// part of the table. The module need not: as in the original, the function then fails for each record.
 func (j *job) check() uint8 {
 	f := j.worker.front
 	if err := j.worker.admit(load.Operate, auth.Read|auth.Write, j.request.Fields); err != nil {
@@ -113,8 +117,6 @@ func (j *job) check() uint8 {
 	switch {
 	case len(c.answer) > 0:
 		return c.result()
-	case c.calls && !f.callOf(c.request.Fields).Registered():
-		return aerospike.FunctionFailed
 	case j.request.Fields.Get(aerospike.FieldIndexRange) != nil && f.table([]byte(j.id.namespace)) != 0:
 		_, code := j.search()
 		return code

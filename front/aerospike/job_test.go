@@ -62,12 +62,18 @@ func TestJobsWriteEachRecordOnce(t *testing.T) {
 	require.Regexp(t, `done\(ok\).*recs-succeeded=0:recs-failed=2`, s.awaitJob(0))
 }
 
+func TestJobWithAnUnknownModuleSaysSo(t *testing.T) {
+	s, c := alone(t)
+	c.fill(3)
+	c.expect(aerospike.OK, inSet("s").naming("count").asJob(1))
+	require.Regexp(t, `done\(unknown-module\).*recs-succeeded=0:recs-failed=3`, s.awaitJob(1))
+}
+
 func TestRefusedJobs(t *testing.T) {
 	s, c := alone(t)
 	sound := inSet("s").adding(1).asJob(1)
 	c.expect(aerospike.Parameter, inSet("s").asJob(1))
 	c.expect(aerospike.Parameter, sound.with(aerospike.FieldFilter, "\x93"))
-	c.expect(aerospike.FunctionFailed, sound.naming("count"))
 	c.expect(aerospike.NoIndex, sound.with(aerospike.FieldIndexRange, rangeOfN(0, 1)))
 	c.expect(aerospike.UnknownNamespace, sound.with(aerospike.FieldNamespace, "none"))
 	c.expect(aerospike.UnknownNamespace, sound.with(aerospike.FieldNamespace, "x;namespace=t"))

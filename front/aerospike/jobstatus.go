@@ -206,6 +206,9 @@ func (j *job) describe(state string) string {
 	if state == shareDone {
 		progress = 100
 	}
+	if state == shareDone && j.noModule && j.succeeded.Load() == 0 {
+		state = "done(unknown-module)"
+	}
 	return fmt.Sprintf("trid=%d:ns=%s:set=%s:status=%s:job-progress=%d.00:recs-succeeded=%d:recs-failed=%d:job-type=%s",
 		j.id.query, j.id.namespace, j.set, state, progress, j.succeeded.Load(), j.failed.Load()+j.missed.Load(), j.kind)
 }

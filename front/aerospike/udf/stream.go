@@ -4,7 +4,10 @@ import "github.com/arionkv/arion/internal/lua"
 
 // Stream is one server's part of an aggregation. Steps and time are limited for each record,
 // memory for all of them together.
-type Stream struct{ state *lua.State }
+type Stream struct {
+	state   *lua.State
+	reduces bool
+}
 
 // Stream calls the function with a stream, which the caller closes.
 func (c *Call) Stream() (*Stream, error) {
@@ -12,12 +15,16 @@ func (c *Call) Stream() (*Stream, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.Call("begin", nil); err != nil {
+	reduces, err := s.Call("begin", nil)
+	if err != nil {
 		s.Close()
 		return nil, err
 	}
-	return &Stream{s}, nil
+	return &Stream{state: s, reduces: len(reduces) > 0}, nil
 }
+
+// Reduces reports whether the client will reduce all that comes out, so that it may come in parts.
+func (s *Stream) Reduces() bool { return s.reduces }
 
 // Feed puts a record in, and returns what comes out.
 func (s *Stream) Feed(r *Record) ([]Value, error) { return s.values("feed", r.encode()) }

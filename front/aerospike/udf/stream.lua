@@ -57,6 +57,7 @@ end
 
 function host.begin()
   if host.invoke(stream) ~= stream then error("the function of an aggregation must return its stream", 0) end
+  return reduced and "reduces" or ""
 end
 
 function host.feed(input)
