@@ -35,6 +35,9 @@ struct disk_info {
   4: i64 disk_available_mb
   5: map<i32,set<dsn.gpid>> holding_primary_replicas    // by table
   6: map<i32,set<dsn.gpid>> holding_secondary_replicas  // by table
+  // Arion only. state is "ok", "full", "failed" or "removing"; trouble says why a disk has failed.
+  100: optional string state
+  101: optional string trouble
 }
 
 // RPC_QUERY_DISK_INFO
