@@ -70,31 +70,6 @@ func Scheme(r *http.Request) string {
 	return "http"
 }
 
-// inTurn limits concurrent requests and answers 503 beyond the limit. Requests with a body have a
-// separate limit, so that slow uploads cannot block the others. Health checks are exempt.
-func inTurn(h http.Handler) http.Handler {
-	looks, posts := make(chan struct{}, httpTurns), make(chan struct{}, httpTurns)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		turns := looks
-		if r.ContentLength != 0 {
-			turns = posts
-			// Fails for none of our connections.
-			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(httpMoveTimeout))
-		}
-		if r.URL.Path == "/readyz" || r.URL.Path == "/healthz" {
-			h.ServeHTTP(w, r)
-			return
-		}
-		select {
-		case turns <- struct{}{}:
-			defer func() { <-turns }()
-			h.ServeHTTP(w, r)
-		default:
-			http.Error(w, "too many requests at once, try again", http.StatusServiceUnavailable)
-		}
-	})
-}
-
 // Match implements Front.
 func (f *HTTP) Match(first []byte) bool {
 	switch string(first) {
