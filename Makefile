@@ -67,7 +67,7 @@ run: build ## start a onebox with table `temp` and open the shell on it
 
 .PHONY: test
 test: build lint purego ## run everything that CI runs; skipped tests are listed at the end, with their reasons
-	@scripts/bootstrap.sh krb5-kdc krb5-admin-server
+	@scripts/bootstrap.sh krb5-kdc krb5-admin-server redis-server curl
 	@# lint has vetted; and each test program would sleep for a second before it exits.
 	GORACE=atexit_sleep_ms=0 scripts/tool.sh gotestsum --format pkgname --format-hide-empty-pkg --format-icons text -- \
 	  -race -vet=off -p $(TEST_JOBS) -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT) ./...

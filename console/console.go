@@ -63,6 +63,7 @@ func Following(metas func() []string, authority string) *Console {
 	pages, _ := fs.Sub(web, "web") // fails for a malformed name only
 	c.mux.Handle("GET "+Path, http.StripPrefix(Path, fresh(http.FileServerFS(pages))))
 	c.mux.Handle("GET "+API+"openapi.yaml", http.StripPrefix(API, fresh(http.FileServerFS(pages))))
+	c.mux.HandleFunc(API+"tables/", misdirected)
 	for _, r := range c.routes() {
 		c.mux.HandleFunc(r.method+" "+API+r.name, r.serve)
 	}
@@ -86,6 +87,15 @@ func (c *Console) routes() []route {
 		{"POST", "run", c.asVisitor((*visitor).run)},
 		{"POST", "complete", c.asVisitor((*visitor).complete)},
 	}
+}
+
+// misdirected answers requests for records on a meta server. A replica server takes them before they
+// reach its console.
+func misdirected(w http.ResponseWriter, _ *http.Request) {
+	answer(w, http.StatusMisdirectedRequest, map[string]string{
+		"code":  "wrong_server",
+		"error": "this is a meta server; records are served by any replica server, whose addresses arion node list shows",
+	})
 }
 
 // asVisitor wraps a handler so that it runs on behalf of the request's user. It responds with 401

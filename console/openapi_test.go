@@ -1,6 +1,7 @@
 package console
 
 import (
+	"maps"
 	"reflect"
 	"strings"
 	"testing"
@@ -24,13 +25,13 @@ type body struct {
 func TestOpenAPI(t *testing.T) {
 	text, err := web.ReadFile("web/openapi.yaml")
 	require.NoError(t, err)
-	var api struct {
-		Paths map[string]map[string]struct {
-			RequestBody body `yaml:"requestBody"`
-			Responses   map[string]body
-		}
+	type call struct {
+		RequestBody body `yaml:"requestBody"`
+		Responses   map[string]body
 	}
+	var api struct{ Paths map[string]map[string]call }
 	require.NoError(t, yaml.Unmarshal(text, &api))
+	maps.DeleteFunc(api.Paths, func(path string, _ map[string]call) bool { return strings.HasPrefix(path, "/tables/") }) // see front/httpapi
 	calls := New(nil, "").routes()
 	require.Len(t, api.Paths, len(calls))
 	for _, c := range calls {

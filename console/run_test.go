@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -129,6 +130,22 @@ func TestWordsAreTakenLiterally(t *testing.T) {
 	require.Equal(t, command.ExitOK, a.Exit)
 	require.Nil(t, a.Plan, "a record needs no confirmation")
 	require.Contains(t, string(s.run("get k s", nil).Result), value)
+}
+
+func TestLiteralWordIsStoredAsItIs(t *testing.T) {
+	s := newSite(t, fakekv.Options{}, unsecured)
+	for _, value := range []string{"--help", "-", "-x", "hex:41", "i64:1"} {
+		a := fetch[runAnswer](s, "run", `{"table": "temp", "words": ["set", "k", "s", "--literal", "`+value+`"]}`)
+		require.Equal(t, command.ExitOK, a.Exit, value)
+		require.Contains(t, string(s.run("get k s", nil).Result), `"`+value+`"`)
+	}
+}
+
+func TestMetaServerNamesTheServersOfRecords(t *testing.T) {
+	w := httptest.NewRecorder()
+	New(nil, unsecured).ServeHTTP(w, httptest.NewRequest(http.MethodPut, "http://localhost"+API+"tables/temp/records/a/b", nil))
+	require.Equal(t, http.StatusMisdirectedRequest, w.Code)
+	require.Contains(t, w.Body.String(), "replica server")
 }
 
 func TestAnswerIsEitherTextOrJSON(t *testing.T) {

@@ -264,7 +264,7 @@ func (l *logins) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if l.authority == "" {
-		refuse(w, http.StatusBadRequest, errors.New("this cluster asks nobody who he is"))
+		refuse(w, http.StatusBadRequest, errors.New("this cluster has no logins"))
 		return
 	}
 	key := rand.Text()

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/front/httpapi"
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/remotecmd"
 	"github.com/arionkv/arion/internal/version"
@@ -89,7 +91,9 @@ func (s *Server) http(deps Deps) http.Handler {
 		h.RouteConsole(deps.Console)
 	}
 	h.Route("/replica/data_version", "data version of a table's shards here: ?app_id=N", http.HandlerFunc(s.dataVersion))
-	return s.console.HTTP(h)
+	records := httpapi.New(httpapi.Options{Gate: s.gate, Now: s.clock.Now, MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes)})
+	h.Route(listen.RecordsPath, "the records of tables, described at /api/v1/openapi.yaml", records)
+	return records.Before(s.console.HTTP(h))
 }
 
 // dataVersion answers what the admin tools compare between clusters before they

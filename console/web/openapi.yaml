@@ -1,11 +1,12 @@
 openapi: 3.1.0
 info:
-  title: Arion console
+  title: Arion
   version: "1"
   description: >-
-    What the pages of the console ask. Every meta and replica server answers, for the whole
-    cluster. Numbers that are not known are null. A refused call answers with another status
-    than 200, and {"error": why}.
+    The paths below /tables are the records of hash-key/sort-key tables, which every replica
+    server serves; see docs/http.md. The other paths are the calls of the console, which every meta
+    and replica server answers for the whole cluster; numbers that are not known are null there.
+    A refused call has a status of 400 or above, and the body {"error": why}.
 servers:
   - url: /api/v1
 security: [{}, {basic: []}, {bearer: []}]
@@ -13,7 +14,210 @@ components:
   securitySchemes:
     basic: {type: http, scheme: basic, description: "user and password, where the cluster asks who one is"}
     bearer: {type: http, scheme: bearer, description: a token of arion user token}
+  parameters:
+    table: &table {name: table, in: path, required: true, schema: {type: string}}
+    hashKeyInPath: &hashKeyInPath {name: hash_key, in: path, required: true, schema: {type: string}, description: 'Percent-encoded bytes, other than "", "." and "..".'}
+    sortKeyInPath: &sortKeyInPath {name: sort_key, in: path, required: true, schema: {type: string}, description: 'Percent-encoded bytes, other than "", "." and "..".'}
+    hashKey: &hashKey {name: hash_key, in: query, required: true, allowEmptyValue: true, schema: {type: string}, description: "Any bytes, percent-encoded."}
+    sortKey: &sortKey {name: sort_key, in: query, required: true, allowEmptyValue: true, schema: {type: string}, description: "Any bytes, percent-encoded."}
+    onlyHashKey: &onlyHashKey {name: hash_key, in: query, allowEmptyValue: true, schema: {type: string}, description: "Only the records of this hash key. Without it, the whole table."}
+    hashKeyPrefix: &hashKeyPrefix {name: hash_key_prefix, in: query, schema: {type: string}, description: "For a whole table. Give at most one of prefix, suffix and contains."}
+    hashKeySuffix: &hashKeySuffix {name: hash_key_suffix, in: query, schema: {type: string}}
+    hashKeyContains: &hashKeyContains {name: hash_key_contains, in: query, schema: {type: string}}
+    sortKeyFrom: &sortKeyFrom {name: sort_key_from, in: query, schema: {type: string}, description: "The lowest sort key, included. Needs a hash key."}
+    sortKeyBelow: &sortKeyBelow {name: sort_key_below, in: query, schema: {type: string}, description: "The sort key at which the range ends, excluded. Needs a hash key."}
+    sortKeyPrefix: &sortKeyPrefix {name: sort_key_prefix, in: query, schema: {type: string}, description: "Give at most one of prefix, suffix and contains."}
+    sortKeySuffix: &sortKeySuffix {name: sort_key_suffix, in: query, schema: {type: string}}
+    sortKeyContains: &sortKeyContains {name: sort_key_contains, in: query, schema: {type: string}}
+    limit: &limit {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 100}, description: The most records of the page.}
+    cursor: &cursor {name: cursor, in: query, schema: {type: string}, description: "That of the previous page, with the same filters and direction."}
+    reverse: &reverse {name: reverse, in: query, schema: {type: boolean}, description: Highest sort key first. Needs a hash key.}
+    keysOnly: &keysOnly {name: keys_only, in: query, schema: {type: boolean}, description: Leave out the values.}
+    base64: &base64 {name: base64, in: query, schema: {type: boolean}, description: Use the members ending in _base64 for text too.}
+    ttl: &ttl {name: ttl, in: query, schema: {type: integer, minimum: 1, maximum: 1576800000}, description: Seconds until the record expires.}
+    newTTL: &newTTL {name: ttl, in: query, required: true, schema: {type: string, pattern: "^([1-9][0-9]*|none)$"}, description: "Seconds until the record expires. With none it gets the table's default, which is usually no TTL."}
+    by: &by {name: by, in: query, schema: {type: integer, format: int64, default: 1}}
+    ifMatch: &ifMatch {name: If-Match, in: header, schema: {type: string}, description: "The ETag that the record must have, or * if it must exist."}
+    ifNoneMatch: &ifNoneMatch {name: If-None-Match, in: header, schema: {type: string}, description: "For a write, * if the record must not exist. For a get, the ETags that the client has."}
+  headers:
+    ETag: &etag {schema: {type: string}, description: "The record's version, in quotes."}
+  responses:
+    error: &error
+      description: Nothing was written, unless the status is 500 or 504.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [code, error]
+            properties:
+              code: &code
+                enum: [invalid, unauthenticated, forbidden, denied_by_table, no_resource, no_table, no_record, wrong_method, not_a_number,
+                  precondition_failed, too_large, unsupported_encoding, wrong_server, throttled, internal, unavailable, outcome_unknown, no_space]
+              error: {type: string, description: "The cause, for people."}
+    value: &value
+      description: The value.
+      headers:
+        ETag: *etag
+        Arion-TTL: {schema: {type: integer}, description: "Whole seconds until the record expires; absent if it does not."}
+      content: {application/octet-stream: {}}
+    written: &written
+      description: A majority of the replicas has the write on disk.
+      headers: {ETag: *etag}
+    sum: &sum
+      description: The sum, which is now the value.
+      content: {application/json: {schema: {type: integer, format: int64}}}
+    page: &page
+      description: A page of records. It may be short or empty before the end.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [records]
+            properties:
+              cursor: {type: string, description: Absent on the last page.}
+              records:
+                type: array
+                items:
+                  type: object
+                  description: Each key and value is present either as UTF-8 text or in base64.
+                  properties:
+                    hash_key: {type: string}
+                    hash_key_base64: &bytes {type: string, contentEncoding: base64}
+                    sort_key: {type: string}
+                    sort_key_base64: *bytes
+                    value: {type: string}
+                    value_base64: *bytes
+                    version: &version {type: string, description: A decimal number.}
+                    ttl: &secondsLeft {type: integer, description: "Whole seconds until the record expires; absent if it does not."}
+    results: &results
+      description: A result for each operation, in their order. The status is 207 if any has failed.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [failed, results]
+            properties:
+              failed: {type: integer, description: A get that finds no record does not count.}
+              results:
+                type: array
+                items:
+                  type: object
+                  required: [status]
+                  properties:
+                    status: {type: integer, description: The one that a request of its own would have had.}
+                    code: *code
+                    error: {type: string}
+                    value: {type: string, description: "Of a get, or the sum of an increment."}
+                    value_base64: *bytes
+                    version: *version
+                    ttl: *secondsLeft
+  requestBodies:
+    value: &newValue
+      description: The value. It is stored as it is, whatever its Content-Type.
+      content: {application/octet-stream: {}}
 paths:
+  /tables/{table}/records/{hash_key}/{sort_key}:
+    get:
+      summary: Read a record.
+      parameters: [*table, *hashKeyInPath, *sortKeyInPath, *ifMatch, *ifNoneMatch]
+      responses: &ofGet {"200": *value, "304": {description: The record has not changed.}, default: *error}
+    put:
+      summary: Write a record.
+      parameters: [*table, *hashKeyInPath, *sortKeyInPath, *ttl, *ifMatch, *ifNoneMatch]
+      requestBody: *newValue
+      responses: &ofWrite {"204": *written, default: *error}
+    patch:
+      summary: Change the TTL of a record.
+      parameters: [*table, *hashKeyInPath, *sortKeyInPath, *newTTL, *ifMatch]
+      responses: *ofWrite
+    delete:
+      summary: Delete a record, if there is one.
+      parameters: [*table, *hashKeyInPath, *sortKeyInPath, *ifMatch]
+      responses: *ofWrite
+  /tables/{table}/records/{hash_key}/{sort_key}/increment:
+    post:
+      summary: Add to a number, which starts at 0. Without ttl the record keeps its own.
+      parameters: [*table, *hashKeyInPath, *sortKeyInPath, *by, *ttl]
+      responses: &ofIncrement {"200": *sum, default: *error}
+  /tables/{table}/record:
+    get:
+      summary: Read a record with any keys.
+      parameters: [*table, *hashKey, *sortKey, *ifMatch, *ifNoneMatch]
+      responses: *ofGet
+    put:
+      summary: Write a record with any keys.
+      parameters: [*table, *hashKey, *sortKey, *ttl, *ifMatch, *ifNoneMatch]
+      requestBody: *newValue
+      responses: *ofWrite
+    patch:
+      summary: Change the TTL of a record with any keys.
+      parameters: [*table, *hashKey, *sortKey, *newTTL, *ifMatch]
+      responses: *ofWrite
+    delete:
+      summary: Delete a record with any keys.
+      parameters: [*table, *hashKey, *sortKey, *ifMatch]
+      responses: *ofWrite
+  /tables/{table}/record/increment:
+    post:
+      summary: Add to a number with any keys.
+      parameters: [*table, *hashKey, *sortKey, *by, *ttl]
+      responses: *ofIncrement
+  /tables/{table}/records/{hash_key}:
+    get:
+      summary: List the records of a hash key, in the order of their sort keys.
+      parameters: [*table, *hashKeyInPath, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix, *sortKeySuffix, *sortKeyContains,
+        *limit, *cursor, *reverse, *keysOnly, *base64]
+      responses: &ofList {"200": *page, default: *error}
+  /tables/{table}/records:
+    get:
+      summary: Scan the table, or list the records of any hash key.
+      parameters: [*table, *onlyHashKey, *hashKeyPrefix, *hashKeySuffix, *hashKeyContains, *sortKeyFrom, *sortKeyBelow,
+        *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *limit, *cursor, *reverse, *keysOnly, *base64]
+      responses: *ofList
+  /tables/{table}/count:
+    get:
+      summary: Count the records of a hash key or of the table.
+      parameters: [*table, *onlyHashKey, *hashKeyPrefix, *hashKeySuffix, *hashKeyContains, *sortKeyFrom, *sortKeyBelow,
+        *sortKeyPrefix, *sortKeySuffix, *sortKeyContains]
+      responses:
+        "200":
+          description: The whole count, never a part of it.
+          content: {application/json: {schema: {type: object, required: [count], properties: {count: {type: integer}}}}}
+        default: *error
+  /tables/{table}/batch:
+    post:
+      summary: Run several operations, independently or as one transaction.
+      parameters: [*table, *base64]
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [operations]
+              additionalProperties: false
+              properties:
+                atomic: {type: boolean, description: "All or nothing. The operations must have one hash key, and cannot be increments."}
+                operations:
+                  type: array
+                  minItems: 1
+                  maxItems: 1000
+                  items:
+                    type: object
+                    required: [op]
+                    additionalProperties: false
+                    description: Both keys are required, each either as text or in base64.
+                    properties:
+                      op: {enum: [get, put, delete, increment]}
+                      hash_key: {type: string}
+                      hash_key_base64: *bytes
+                      sort_key: {type: string}
+                      sort_key_base64: *bytes
+                      value: {type: string, description: Of a put.}
+                      value_base64: *bytes
+                      ttl: {type: integer, minimum: 1, description: "Seconds, for a put or an increment."}
+                      by: {type: integer, format: int64, default: 1, description: Of an increment.}
+                      if_version: {type: string, description: 'For a put or a delete: the version that the record must have, or "0" if it must not exist.'}
+      responses: {"200": *results, "207": *results, default: *error}
   /login:
     post:
       summary: Gives a browser a cookie, by which the next calls are made in the name of a user.
@@ -177,7 +381,10 @@ paths:
       description: >-
         A command that changes the cluster is only planned at first: the answer has plan. It is
         carried out when the same request comes with confirm. Events, slow requests, hot keys, jobs and
-        records are all had this way; docs/reference/commands.md lists the commands.
+        records are all had this way; docs/reference/commands.md lists the commands. A command that fails
+        still has the status 200, so look at exit. Words are read as the shell reads them: --help is a
+        flag, - is an empty input, and hex:41 is one byte. Put the word --literal before each word that
+        comes from elsewhere. Programs that work with records are better served by /tables.
       requestBody:
         content:
           application/json:

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"net/http"
+	"strings"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/cert"
@@ -16,6 +17,10 @@ func (n *Node) guarded(pages http.Handler) http.Handler {
 		return pages
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, listen.RecordsPath) { // the gate checks these, as for any other protocol
+			pages.ServeHTTP(w, r)
+			return
+		}
 		want := auth.Path(r.URL.Path)
 		logsIn := r.Header.Get("Authorization") != "" || auth.ConsolePath(r.URL.Path)
 		switch {

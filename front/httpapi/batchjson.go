@@ -1,0 +1,124 @@
+package httpapi
+
+import (
+	"errors"
+	"strconv"
+
+	jsonv2 "github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/arionkv/arion/kv"
+)
+
+// maxOperations is the most that a batch holds.
+const maxOperations = 1000
+
+// batchJSON is the body of a batch.
+type batchJSON struct {
+	Atomic     bool          `json:"atomic"`
+	Operations operationList `json:"operations"`
+}
+
+// operationJSON is one operation of a batch. See recordJSON for the pairs of members.
+type operationJSON struct {
+	Op            string  `json:"op"`
+	HashKey       *string `json:"hash_key"`
+	HashKeyBase64 *[]byte `json:"hash_key_base64"`
+	SortKey       *string `json:"sort_key"`
+	SortKeyBase64 *[]byte `json:"sort_key_base64"`
+	Value         *string `json:"value"`
+	ValueBase64   *[]byte `json:"value_base64"`
+	TTL           *int64  `json:"ttl"`
+	By            *int64  `json:"by"`
+	IfVersion     *string `json:"if_version"`
+}
+
+type operationList []operationJSON
+
+// UnmarshalJSONFrom stops at maxOperations, since a body of empty objects would otherwise take
+// thirty times its size in memory.
+func (l *operationList) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	if start, err := d.ReadToken(); err != nil || start.Kind() != '[' {
+		return errors.Join(err, errors.New("an array is expected"))
+	}
+	for d.PeekKind() != ']' {
+		if len(*l) == maxOperations {
+			return errTooLarge.because("a batch holds at most %d operations", maxOperations)
+		}
+		*l = append(*l, operationJSON{})
+		if err := jsonv2.UnmarshalDecode(d, &(*l)[len(*l)-1]); err != nil {
+			return err
+		}
+	}
+	_, err := d.ReadToken()
+	return err
+}
+
+// parseBatch reads a body. Unlike encoding/json, the parser refuses repeated members and invalid
+// Unicode, either of which would store something other than what was sent.
+func (r *request) parseBatch(body []byte) (ops []*operation, atomic bool, err error) {
+	var b batchJSON
+	err = jsonv2.Unmarshal(body, &b, jsonv2.RejectUnknownMembers(true))
+	if f, ok := errors.AsType[failure](err); ok {
+		return nil, false, f
+	}
+	if e, ok := errors.AsType[*jsonv2.SemanticError](err); ok { // its own text names Go's types
+		if errors.Is(e, jsonv2.ErrUnknownName) {
+			return nil, false, errInvalid.because("the body has an unknown member at %s", e.JSONPointer)
+		}
+		return nil, false, errInvalid.because("the body has a value of the wrong type or form at %q; see /api/v1/openapi.yaml", e.JSONPointer)
+	}
+	if err != nil {
+		return nil, false, errInvalid.because("the body is not valid JSON: %v", err)
+	}
+	if len(b.Operations) == 0 {
+		return nil, false, errInvalid.because(`the batch has no "operations"`)
+	}
+	for i := range b.Operations {
+		o, err := r.operationOf(&b.Operations[i])
+		if err != nil {
+			return nil, false, errInvalid.because("/operations/%d: %v", i, err)
+		}
+		ops = append(ops, o)
+	}
+	return ops, b.Atomic, nil
+}
+
+var kindOfOp = map[string]kv.Kind{"get": kv.KindGet, "put": kv.KindPut, "delete": kv.KindRemove, "increment": kv.KindAdd}
+
+func (r *request) operationOf(j *operationJSON) (*operation, error) {
+	hashKey, hasHashKey, hashKeyErr := fromMembers("hash_key", j.HashKey, j.HashKeyBase64)
+	sortKey, hasSortKey, sortKeyErr := fromMembers("sort_key", j.SortKey, j.SortKeyBase64)
+	value, hasValue, valueErr := fromMembers("value", j.Value, j.ValueBase64)
+	o := &operation{kind: kindOfOp[j.Op], hashKey: hashKey, sortKey: sortKey, value: value, by: 1}
+	switch err := errors.Join(hashKeyErr, sortKeyErr, valueErr); {
+	case err != nil:
+		return nil, err
+	case o.kind == 0:
+		return nil, errInvalid.because("op must be get, put, delete or increment, not %q", j.Op)
+	case !hasHashKey || !hasSortKey:
+		return nil, errInvalid.because(`hash_key and sort_key must both be given; the empty key is ""`)
+	case hasValue != (o.kind == kv.KindPut):
+		return nil, errInvalid.because("a put needs a value, and no other operation takes one")
+	case j.By != nil && o.kind != kv.KindAdd:
+		return nil, errInvalid.because("only an increment takes by")
+	case j.TTL != nil && o.kind != kv.KindPut && o.kind != kv.KindAdd:
+		return nil, errInvalid.because("only a put or an increment takes a ttl")
+	case j.TTL != nil && (*j.TTL < 1 || *j.TTL > maxTTL):
+		return nil, errInvalid.because("ttl must be from 1 to %d seconds", maxTTL)
+	}
+	if j.By != nil {
+		o.by = *j.By
+	}
+	if j.TTL != nil {
+		o.expire = r.expireAfter(*j.TTL)
+	}
+	if j.IfVersion != nil {
+		version, err := strconv.ParseUint(*j.IfVersion, 10, 64)
+		if err != nil {
+			return nil, errInvalid.because(`if_version must be a record's version, or "0" for a record that must not exist`)
+		}
+		o.requireVersion(version)
+	}
+	return o, o.check()
+}

@@ -1,0 +1,55 @@
+package httpapi
+
+import (
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+)
+
+// refuseWebPages keeps web pages from using a visitor's browser to reach records.
+//
+// Browsers mark every write with an Origin header, and every request to a secure origin with
+// Sec-Fetch-Site. That leaves reads over plain HTTP. A page of another origin cannot see their
+// answers, unless it has pointed its own domain at this server (DNS rebinding). So a request that
+// may come from a browser must name the server by its address, while programs may use any name.
+func refuseWebPages(r *http.Request) error {
+	if site := r.Header.Get("Sec-Fetch-Site"); has(r, "Origin") || site != "" && site != "none" {
+		return errForbidden.because("records are not served to web pages: call them from a program, or use the console")
+	}
+	if mayBeBrowser(r) && !isAddress(r.Host) && !has(r, "Authorization") {
+		return errForbidden.because("this request looks like a browser's by its User-Agent, Referer or Accept-Language, " +
+			"and browsers must name the server by its IP address or as localhost")
+	}
+	return nil
+}
+
+// mayBeBrowser relies on Accept-Language, which every browser sends and no script can remove. Node's
+// fetch sends it too, but with a Sec-Fetch-Mode, which scripts cannot set and which browsers send
+// only together with Sec-Fetch-Site.
+func mayBeBrowser(r *http.Request) bool {
+	if has(r, "Sec-Fetch-Mode") && !has(r, "Sec-Fetch-Site") {
+		return false
+	}
+	return has(r, "Accept-Language") || has(r, "Referer") || strings.HasPrefix(r.UserAgent(), "Mozilla/")
+}
+
+// has also counts a header that is empty.
+func has(r *http.Request, header string) bool { return len(r.Header.Values(header)) > 0 }
+
+func isAddress(host string) bool {
+	if name, _, err := net.SplitHostPort(host); err == nil {
+		host = name
+	}
+	_, err := netip.ParseAddr(strings.Trim(host, "[]"))
+	return err == nil || host == "localhost"
+}
+
+// forbidInterpretation tells browsers and proxies not to run, embed or keep an answer. A stored value
+// may be anybody's HTML or script, and is served from the same origin as the console.
+func forbidInterpretation(h http.Header) {
+	h.Set("Cache-Control", "no-store")
+	h.Set("Content-Security-Policy", "sandbox; default-src 'none'; frame-ancestors 'none'")
+	h.Set("Cross-Origin-Resource-Policy", "same-origin")
+	h.Set("X-Content-Type-Options", "nosniff")
+}

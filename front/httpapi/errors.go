@@ -1,0 +1,101 @@
+package httpapi
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/gate"
+)
+
+// failure is an error as the client gets it. Programs go by Code, and people by Message.
+type failure struct {
+	Status  int    `json:"-"`
+	Code    string `json:"code"`
+	Message string `json:"error"`
+}
+
+func (f failure) Error() string { return f.Message }
+
+// because returns f with a message.
+func (f failure) because(format string, args ...any) error {
+	f.Message = fmt.Sprintf(format, args...)
+	return f
+}
+
+// Nothing was written after any of these, except errOutcomeUnknown and errInternal.
+var (
+	errInvalid         = failure{Status: http.StatusBadRequest, Code: "invalid"}
+	errUnauthenticated = failure{Status: http.StatusUnauthorized, Code: "unauthenticated"}
+	errForbidden       = failure{Status: http.StatusForbidden, Code: "forbidden"}
+	errDenied          = failure{Status: http.StatusForbidden, Code: "denied_by_table"}
+	errNoResource      = failure{Status: http.StatusNotFound, Code: "no_resource"}
+	errNoTable         = failure{Status: http.StatusNotFound, Code: "no_table"}
+	errNoRecord        = failure{Status: http.StatusNotFound, Code: "no_record", Message: "there is no such record"}
+	errMethod          = failure{Status: http.StatusMethodNotAllowed, Code: "wrong_method"}
+	errNotANumber      = failure{Status: http.StatusConflict, Code: "not_a_number", Message: "the value is not a decimal integer, or the sum does not fit in 64 bits"}
+	errPrecondition    = failure{Status: http.StatusPreconditionFailed, Code: "precondition_failed", Message: "a condition on a record's version does not hold"}
+	errTooLarge        = failure{Status: http.StatusRequestEntityTooLarge, Code: "too_large"}
+	errEncoding        = failure{Status: http.StatusUnsupportedMediaType, Code: "unsupported_encoding"}
+	errThrottled       = failure{Status: http.StatusTooManyRequests, Code: "throttled"}
+	errInternal        = failure{Status: http.StatusInternalServerError, Code: "internal"}
+	errUnavailable     = failure{Status: http.StatusServiceUnavailable, Code: "unavailable"}
+	errOutcomeUnknown  = failure{Status: http.StatusGatewayTimeout, Code: "outcome_unknown"}
+	errNoSpace         = failure{Status: http.StatusInsufficientStorage, Code: "no_space"}
+)
+
+var failureOfClass = map[error]failure{
+	kv.ErrNotLeader: errUnavailable, kv.ErrBusy: errUnavailable, kv.ErrForeign: errUnavailable, kv.ErrOutdated: errUnavailable,
+	kv.ErrDenied: errDenied, kv.ErrForbidden: errForbidden, kv.ErrNoSpace: errNoSpace,
+	kv.ErrTooLarge: errTooLarge, kv.ErrInvalid: errInvalid, kv.ErrUnknown: errUnavailable,
+}
+
+// fromGate translates what kept a call from being carried out.
+func fromGate(err error) error {
+	f, known := failureOfClass[kv.Class(err)]
+	switch {
+	case errors.Is(err, kv.ErrTimeout):
+		return errOutcomeUnknown.because("the write may or may not have been applied: %v", err)
+	case errors.Is(err, gate.ErrNoTable):
+		f = errNoTable
+	case errors.Is(err, auth.ErrQuota):
+		f = errThrottled
+	case !known:
+		f = errInternal
+	}
+	return f.because("%v", err)
+}
+
+// fromStatus returns an error for the statuses that mean the same for every operation.
+func fromStatus(s kv.Status) error {
+	switch s {
+	case kv.OK, kv.NotFound, kv.Unmet, kv.Invalid, kv.Incomplete:
+		return nil
+	case kv.Closing:
+		return errUnavailable.because("the replica is closing; try again")
+	default:
+		return errInternal.because("the stored data is %s; run arion doctor", s)
+	}
+}
+
+func asFailure(err error) failure {
+	f, ok := errors.AsType[failure](err)
+	if !ok {
+		f = errInternal
+		f.Message = err.Error()
+	}
+	return f
+}
+
+func writeError(w http.ResponseWriter, err error) {
+	f := asFailure(err)
+	switch f.Status {
+	case http.StatusUnauthorized:
+		w.Header().Set("WWW-Authenticate", `Basic realm="arion", Bearer realm="arion"`)
+	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
+		w.Header().Set("Retry-After", "1")
+	}
+	writeJSON(w, f.Status, f)
+}

@@ -1,0 +1,143 @@
+// Package httpapi serves the records of hash-key/sort-key tables over plain HTTP, below
+// /api/v1/tables/. docs/http.md is its manual, and console/web/openapi.yaml its description.
+//
+// Every request becomes one or more calls of the gate, which finds the table, forwards to the
+// leader, and applies rights, quotas and the audit log as for any other protocol.
+package httpapi
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/internal/listen"
+	"github.com/arionkv/arion/replica/gate"
+)
+
+// requestTimeout bounds a request, from its wait for memory to its last call of the gate. It
+// leaves room for an election, and for counting a large hash key.
+const requestTimeout = 30 * time.Second
+
+// Options are what a Handler needs of its server.
+type Options struct {
+	Gate *gate.Gate
+	// Now returns the cluster's time, from which TTLs count.
+	Now func() time.Time
+	// MaxBytes bounds the memory of all requests and answers in progress.
+	MaxBytes int64
+}
+
+// Handler answers the requests for records. It must get them before any http.ServeMux does,
+// which would redirect a path with an empty segment to that of another record.
+type Handler struct {
+	gate   *gate.Gate
+	now    func() time.Time
+	memory *semaphore.Weighted
+}
+
+// New returns a Handler.
+func New(o Options) *Handler {
+	maxBytes := max(o.MaxBytes, 2*maxBody) // the largest request must fit
+	return &Handler{gate: o.Gate, now: o.Now, memory: semaphore.NewWeighted(maxBytes)}
+}
+
+// Before returns a handler that serves records and leaves all other paths to next.
+func (h *Handler) Before(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, listen.RecordsPath) {
+			h.ServeHTTP(w, r)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// ServeHTTP implements http.Handler.
+func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	forbidInterpretation(w.Header())
+	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+	defer cancel()
+	req := &request{Handler: h, w: w, http: r}
+	defer req.releaseMemory()
+	if err := req.serve(ctx); err != nil {
+		writeError(w, err)
+	}
+}
+
+// serve checks a request in the order of cost. The body is read last, by the endpoint, so that a
+// caller who may not use the server cannot make it hold any.
+func (r *request) serve(ctx context.Context) error {
+	if err := refuseWebPages(r.http); err != nil {
+		return err
+	}
+	if err := r.authenticate(); err != nil {
+		return err
+	}
+	var slot auth.Slot // a request in progress counts as one of its user's connections
+	if err := r.gate.Guard().Occupy(&slot, r.who); err != nil {
+		return errThrottled.because("too many requests of this user at once: %v", err)
+	}
+	defer r.gate.Guard().Vacate(&slot)
+	e, err := r.route()
+	if err != nil {
+		return err
+	}
+	if err := r.params.allowOnly(e.params); err != nil {
+		return err
+	}
+	if err := r.reserveMemory(ctx); err != nil {
+		return err
+	}
+	return e.serve(r, ctx)
+}
+
+// authenticate sets r.who. An Authorization header takes precedence over the connection's
+// certificate or address.
+func (r *request) authenticate() error {
+	guard, conn := r.gate.Guard(), listen.ConnOf(r.http)
+	if guard.Starting() {
+		return errUnavailable.because("the server is starting and does not know the users yet; try again")
+	}
+	r.who = guard.Connected(conn)
+	if header := r.http.Header.Get("Authorization"); header != "" && guard.On() {
+		if !cert.Encrypted(conn) {
+			return errForbidden.because("passwords and tokens are accepted only over TLS: use https")
+		}
+		who, err := guard.Authorize(header, conn.RemoteAddr())
+		if err != nil {
+			guard.Audit(r.who, auth.Event{Remote: r.http.RemoteAddr, Call: "login", Err: err})
+			return errUnauthenticated.because("wrong user, password or token")
+		}
+		r.who = who
+	}
+	if guard.Stranger(r.who) {
+		return errUnauthenticated.because("this cluster requires a login: send a user and password, a token or a client certificate, over https")
+	}
+	return nil
+}
+
+// route parses the URL and returns the endpoint for the request's method.
+func (r *request) route() (endpoint, error) {
+	methods, err := r.parseURL()
+	if err != nil {
+		return endpoint{}, err
+	}
+	method := r.http.Method
+	if method == http.MethodHead { // net/http drops the body
+		method = http.MethodGet
+	}
+	e, ok := methods[method]
+	if !ok {
+		allowed := strings.Join(slices.Sorted(maps.Keys(methods)), ", ")
+		r.w.Header().Set("Allow", allowed)
+		return e, errMethod.because("this resource takes %s, not %s", allowed, r.http.Method)
+	}
+	return e, nil
+}

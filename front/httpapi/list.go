@@ -1,0 +1,147 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"slices"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/load"
+)
+
+const (
+	// defaultLimit and maxLimit are numbers of records in a page.
+	defaultLimit = 100
+	maxLimit     = 10_000
+	// pageBytes of keys and values end a page; the record that crosses the line is still in it.
+	pageBytes = 512 << 10
+	// examinedPerCall bounds the work of one call of the gate when a filter passes few records.
+	examinedPerCall = 10_000
+	// callsPerPage bounds the work for one page, which may therefore be short or empty.
+	callsPerPage = 100
+)
+
+// page is the answer to a listing.
+type page struct {
+	Records []recordJSON `json:"records"`
+	// Cursor is present unless the listing has reached its end.
+	Cursor string `json:"cursor,omitempty"`
+}
+
+// list answers with a page of the records of a hash key, or of the whole table.
+func (r *request) list(ctx context.Context) error {
+	q, err := r.params.selection()
+	if err != nil {
+		return err
+	}
+	limit, err := r.params.integer("limit", defaultLimit, 1, maxLimit)
+	if err != nil {
+		return err
+	}
+	if q.NoValues, err = r.params.flag("keys_only"); err != nil {
+		return err
+	}
+	base64, err := r.params.flag("base64")
+	if err != nil {
+		return err
+	}
+	if err := r.resume(q); err != nil {
+		return err
+	}
+	q.MaxRows, q.MaxBytes = int(limit), pageBytes
+	p, err := r.readPage(ctx, q, base64)
+	if err != nil {
+		return err
+	}
+	writeJSON(r.w, http.StatusOK, p)
+	return nil
+}
+
+// readPage reads q, from as many shards as it takes to reach a limit.
+func (r *request) readPage(ctx context.Context, q *kv.Range, base64 bool) (page, error) {
+	p := page{Records: []recordJSON{}}
+	for calls := 1; ; calls++ {
+		c := gate.Call{Op: load.Scan, Query: q}
+		if len(q.HashKey) > 0 {
+			c.Op = load.MultiGet
+		}
+		more, err := r.readSome(ctx, &c, q)
+		if err != nil {
+			return p, err
+		}
+		if q.Reverse {
+			slices.Reverse(c.Rows)
+		}
+		for i := range c.Rows {
+			record, err := recordOf(&c.Rows[i], c.NowSec, q.NoValues, base64)
+			if err != nil {
+				return p, err
+			}
+			p.Records = append(p.Records, record)
+			q.MaxRows, q.MaxBytes = q.MaxRows-1, q.MaxBytes-len(c.Rows[i].Key)-len(c.Rows[i].Value)
+		}
+		if !more {
+			return p, nil
+		}
+		if q.MaxRows <= 0 || q.MaxBytes <= 0 || calls == callsPerPage {
+			p.Cursor = r.cursorFor(c.Next, q.Reverse)
+			return p, nil
+		}
+	}
+}
+
+// readSome runs c, whose query is q, and narrows q to what is left.
+func (r *request) readSome(ctx context.Context, c *gate.Call, q *kv.Range) (more bool, err error) {
+	q.MaxExamined = examinedPerCall
+	switch err := r.call(ctx, c); {
+	case err != nil:
+		return false, err
+	case c.Status == kv.Incomplete:
+		continueAt(q, c.Next)
+		return true, nil
+	case c.Status != kv.OK:
+		return false, errInvalid.because("the table does not accept this range")
+	}
+	return false, nil
+}
+
+func recordOf(row *gate.Row, now uint32, keysOnly, base64 bool) (recordJSON, error) {
+	record := recordJSON{valueJSON: valueJSON{Version: row.Version, TTL: secondsLeft(&row.Record, now)}}
+	_, hashKey, sortKey, err := key.DecodeStored(row.Key)
+	record.HashKey, record.HashKeyBase64 = textOrBytes(hashKey, base64)
+	record.SortKey, record.SortKeyBase64 = textOrBytes(sortKey, base64)
+	if !keysOnly {
+		record.Value, record.ValueBase64 = textOrBytes(row.Value, base64)
+	}
+	return record, err
+}
+
+// countJSON is the answer to a count.
+type countJSON struct {
+	Count int `json:"count"`
+}
+
+// count answers with the number of selected records. It is the whole number or an error.
+func (r *request) count(ctx context.Context) error {
+	q, err := r.params.selection()
+	if err != nil {
+		return err
+	}
+	var total countJSON
+	for more := true; more; {
+		c := gate.Call{Op: load.Scan, Query: q, CountOnly: true}
+		if len(q.HashKey) > 0 {
+			c.Op = load.SortKeyCount
+		}
+		if more, err = r.readSome(ctx, &c, q); err != nil && ctx.Err() != nil {
+			return errTooLarge.because("the records could not be counted within %v; narrow the range, or use arion count_data", requestTimeout)
+		} else if err != nil {
+			return err
+		}
+		total.Count += c.Count
+	}
+	writeJSON(r.w, http.StatusOK, total)
+	return nil
+}

@@ -1,0 +1,84 @@
+package httpapi
+
+import (
+	"maps"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v3"
+)
+
+type schema struct {
+	Properties map[string]*schema
+	Items      *schema
+}
+
+type content struct {
+	Content map[string]struct{ Schema *schema }
+}
+
+type described struct {
+	Parameters  []struct{ Name, In string }
+	RequestBody content `yaml:"requestBody"`
+	Responses   map[string]content
+}
+
+func TestOpenAPIHasEveryEndpointParameterAndMember(t *testing.T) {
+	const table = "/tables/{table}/"
+	text, err := os.ReadFile("../../console/web/openapi.yaml")
+	require.NoError(t, err)
+	var api struct {
+		Paths map[string]map[string]described
+	}
+	require.NoError(t, yaml.Unmarshal(text, &api))
+	maps.DeleteFunc(api.Paths, func(path string, _ map[string]described) bool { return !strings.HasPrefix(path, table) })
+	require.Len(t, api.Paths, len(resources))
+	for path, methods := range resources {
+		require.Len(t, api.Paths[table+path], len(methods), path)
+		for method, e := range methods {
+			var names []string
+			for _, p := range api.Paths[table+path][strings.ToLower(method)].Parameters {
+				if p.In != "header" && p.Name != "table" {
+					names = append(names, p.Name)
+				}
+			}
+			want := slices.DeleteFunc(slices.Clone(e.params), func(name string) bool { // these filters exclude a hash key
+				return strings.Contains(path, "{hash_key}") && strings.HasPrefix(name, "hash_key_")
+			})
+			require.ElementsMatch(t, want, names, "%s %s", method, path)
+		}
+	}
+	batch := api.Paths[table+"batch"]["post"]
+	for of, c := range map[reflect.Type]content{
+		reflect.TypeFor[page]():        api.Paths[table+"records"]["get"].Responses["200"],
+		reflect.TypeFor[countJSON]():   api.Paths[table+"count"]["get"].Responses["200"],
+		reflect.TypeFor[batchJSON]():   batch.RequestBody,
+		reflect.TypeFor[resultsJSON](): batch.Responses["207"],
+		reflect.TypeFor[failure]():     batch.Responses["default"],
+	} {
+		requireMembers(t, of, c.Content["application/json"].Schema)
+	}
+}
+
+func requireMembers(t *testing.T, of reflect.Type, s *schema) {
+	if of.Kind() == reflect.Slice {
+		requireMembers(t, of.Elem(), s.Items)
+	}
+	if of.Kind() != reflect.Struct {
+		return
+	}
+	members := map[string]reflect.Type{}
+	for _, f := range reflect.VisibleFields(of) {
+		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" && name != "-" {
+			members[name] = f.Type
+		}
+	}
+	require.ElementsMatch(t, slices.Collect(maps.Keys(members)), slices.Collect(maps.Keys(s.Properties)), of.Name())
+	for name, member := range members {
+		requireMembers(t, member, s.Properties[name])
+	}
+}

@@ -1,0 +1,130 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/binary"
+	"time"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/load"
+)
+
+// maxTTL is the longest TTL in seconds, 50 years. Expiry times end in 2152.
+const maxTTL = 50 * 365 * 24 * 60 * 60
+
+// operation concerns one record. It comes from a request of its own or from a batch.
+type operation struct {
+	kind             kv.Kind // KindGet, KindPut, KindRemove, KindExpire or KindAdd
+	hashKey, sortKey []byte
+	value            []byte
+	expire           uint32 // see kv.Put
+	by               int64
+	conditions       []kv.Condition // all on this record
+}
+
+// outcome is what an operation that succeeded has found or left.
+type outcome struct {
+	kv.Record        // after a write, only a Version that is safe to use in a condition, or none
+	now       uint32 // the second at which the record was read
+	sum       int64
+}
+
+// expireAfter returns the expiry time for a TTL; 0 stays 0. It rounds up, so that a record never
+// expires early.
+func (r *request) expireAfter(ttl int64) uint32 {
+	if ttl == 0 {
+		return 0
+	}
+	return uint32(r.now().Add(time.Duration(ttl)*time.Second).Unix() - key.EpochUnix + 1)
+}
+
+// require adds a condition that the record exists, or that it does not.
+func (o *operation) require(test kv.Test) {
+	o.conditions = append(o.conditions, kv.Condition{Test: test, SortKey: o.sortKey})
+}
+
+// requireVersion adds a condition on the record's version, which is 0 if there is no record.
+func (o *operation) requireVersion(version uint64) {
+	o.conditions = append(o.conditions, kv.Condition{Test: kv.IfVersion, SortKey: o.sortKey, Operand: binary.BigEndian.AppendUint64(nil, version)})
+}
+
+func (o *operation) mutation() kv.Mutation {
+	return kv.Mutation{Kind: o.kind, SortKey: o.sortKey, Value: o.value, Expire: o.expire}
+}
+
+func (o *operation) storedKey() []byte { return key.AppendStored(nil, o.hashKey, o.sortKey) }
+
+func checkHashKey(hashKey []byte) error {
+	if len(hashKey) > key.MaxHashKeyLen {
+		return errInvalid.because("the hash key has %d bytes, and the limit is %d", len(hashKey), key.MaxHashKeyLen)
+	}
+	return nil
+}
+
+// check refuses an operation that cannot be carried out, whatever is stored.
+func (o *operation) check() error {
+	switch {
+	case len(o.conditions) > 0 && (o.kind == kv.KindAdd || o.kind == kv.KindGet):
+		return errInvalid.because("a condition is possible only for a put, a delete or a change of the TTL")
+	case len(o.hashKey) == 0 && (len(o.conditions) > 0 || o.kind == kv.KindExpire):
+		return errInvalid.because("a condition or a change of the TTL needs a hash key that is not empty")
+	}
+	return checkHashKey(o.hashKey)
+}
+
+// run carries out an operation that has passed check.
+func (r *request) run(ctx context.Context, o *operation) (outcome, error) {
+	var c gate.Call
+	switch {
+	case o.kind == kv.KindGet:
+		c.Op, c.Key = load.Get, o.storedKey()
+	case o.kind == kv.KindAdd:
+		c.Op, c.Write = load.Incr, &kv.Add{Key: o.storedKey(), Delta: o.by, Expire: o.expire, KeepExpire: o.expire == 0}
+	case o.kind == kv.KindRemove && len(o.conditions) == 0:
+		c.Op, c.Write = load.Remove, &kv.Remove{Key: o.storedKey()}
+	case len(o.hashKey) == 0:
+		c.Op, c.Write = load.Put, &kv.Put{Key: o.storedKey(), Value: o.value, Expire: o.expire}
+	default:
+		return r.runAsTxn(ctx, o)
+	}
+	switch err := r.call(ctx, &c); {
+	case err != nil:
+		return outcome{}, err
+	case c.Status == kv.NotFound:
+		return outcome{}, errNoRecord
+	case c.Status == kv.Invalid && o.kind == kv.KindAdd:
+		return outcome{}, errNotANumber
+	case c.Status != kv.OK:
+		return outcome{}, errInvalid.because("the table does not accept this operation")
+	}
+	return outcome{Record: c.Record, now: c.NowSec, sum: c.Outcome.Sum}, nil
+}
+
+// runAsTxn runs a write as a transaction. Even a plain put needs one for its ETag: puts in the same
+// log entry share a version, whereas a write that follows a transaction on its record gets a new one.
+func (r *request) runAsTxn(ctx context.Context, o *operation) (outcome, error) {
+	txn := &kv.Txn{HashKey: o.hashKey, If: o.conditions, Then: []kv.Mutation{o.mutation()}}
+	c := gate.Call{Op: load.Txn, Write: txn}
+	switch {
+	case o.kind == kv.KindExpire:
+		txn.If = append([]kv.Condition{{Test: kv.IfExists, SortKey: o.sortKey}}, o.conditions...)
+	case len(o.conditions) == 0:
+		c.Op, c.Needs = load.Put, auth.Write
+	}
+	switch err := r.call(ctx, &c); {
+	case err != nil:
+		return outcome{}, err
+	case c.Status == kv.Unmet && len(o.conditions) == 0:
+		return outcome{}, errNoRecord
+	case c.Status == kv.Unmet:
+		return outcome{}, errPrecondition
+	case c.Status != kv.OK:
+		return outcome{}, errInvalid.because("the table does not accept this operation")
+	case o.kind == kv.KindRemove:
+		return outcome{}, nil
+	}
+	return outcome{Record: kv.Record{Version: c.Outcome.Version}}, nil
+}

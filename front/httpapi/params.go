@@ -1,0 +1,81 @@
+package httpapi
+
+import (
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// params are the parameters of a request's path and query, as bytes. One that is given and empty
+// differs from one that is absent.
+type params map[string]string
+
+func parseQuery(query string) (params, error) {
+	values, err := url.ParseQuery(query)
+	if err != nil {
+		return nil, errInvalid.because("the query is malformed: %v", err)
+	}
+	p := make(params, len(values))
+	for name, given := range values {
+		if len(given) > 1 {
+			return nil, errInvalid.because("the parameter %q is given %d times", name, len(given))
+		}
+		p[name] = given[0]
+	}
+	return p, nil
+}
+
+// addFromPath adds the escaped segments of a path.
+func (p params) addFromPath(segments map[string]string) (err error) {
+	for name, segment := range segments {
+		if p.has(name) {
+			return errInvalid.because("%s is given in both the path and the query", name)
+		}
+		if p[name], err = url.PathUnescape(segment); err != nil {
+			return errInvalid.because("%s: %v", name, err)
+		}
+	}
+	return nil
+}
+
+// allowOnly refuses unknown parameters. To ignore a misspelt filter or TTL would be to do something
+// other than what was asked.
+func (p params) allowOnly(known []string) error {
+	for _, name := range slices.Sorted(maps.Keys(p)) {
+		if !slices.Contains(known, name) {
+			return errInvalid.because("unknown parameter %q; this request takes %s", name, strings.Join(known, ", "))
+		}
+	}
+	return nil
+}
+
+func (p params) has(name string) bool {
+	_, ok := p[name]
+	return ok
+}
+
+// integer returns a parameter that must lie between least and most, or absent if it is not given.
+func (p params) integer(name string, absent, least, most int64) (int64, error) {
+	if !p.has(name) {
+		return absent, nil
+	}
+	n, err := strconv.ParseInt(p[name], 10, 64)
+	if err != nil || n < least || n > most {
+		return 0, errInvalid.because("%s must be a whole number from %d to %d, not %q", name, least, most, p[name])
+	}
+	return n, nil
+}
+
+// flag returns a parameter that is true or false. It is true if it is given without a value.
+func (p params) flag(name string) (bool, error) {
+	if p[name] == "" {
+		return p.has(name), nil
+	}
+	on, err := strconv.ParseBool(p[name])
+	if err != nil {
+		return false, errInvalid.because("%s must be true or false, not %q", name, p[name])
+	}
+	return on, nil
+}

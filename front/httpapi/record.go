@@ -1,0 +1,113 @@
+package httpapi
+
+import (
+	"context"
+	"math"
+	"net/http"
+	"strconv"
+
+	"github.com/arionkv/arion/kv"
+)
+
+// ttlHeader has the whole seconds for which a record lives on. A record without a TTL has none.
+const ttlHeader = "Arion-TTL"
+
+// operation returns an operation on the record that the URL names.
+func (r *request) operation(kind kv.Kind) (*operation, error) {
+	for _, name := range []string{"hash_key", "sort_key"} {
+		if !r.params.has(name) {
+			return nil, errInvalid.because("%s is missing; for the empty key, say %[1]s=", name)
+		}
+	}
+	ttl, err := r.params.integer("ttl", 0, 1, maxTTL)
+	if err != nil {
+		return nil, err
+	}
+	o := &operation{kind: kind, hashKey: []byte(r.params["hash_key"]), sortKey: []byte(r.params["sort_key"])}
+	if kind == kv.KindPut {
+		o.value, err = r.body()
+	} else {
+		err = r.refuseBody()
+	}
+	if err == nil && kind != kv.KindGet {
+		err = addPreconditions(o, r.http.Header)
+	}
+	if err != nil {
+		return nil, err
+	}
+	o.expire = r.expireAfter(ttl)
+	return o, o.check()
+}
+
+// get answers with the bytes of a value.
+func (r *request) get(ctx context.Context) error {
+	o, err := r.operation(kv.KindGet)
+	if err != nil {
+		return err
+	}
+	found, err := r.run(ctx, o)
+	if err != nil {
+		return err
+	}
+	r.w.Header().Set("ETag", etag(found.Version))
+	if left := secondsLeft(&found.Record, found.now); left != nil {
+		r.w.Header().Set(ttlHeader, strconv.FormatUint(uint64(*left), 10))
+	}
+	switch ifMatch := entityTags(r.http.Header, "If-Match"); {
+	case len(ifMatch) > 0 && !matches(ifMatch, found.Version):
+		return errPrecondition
+	case matches(strong(entityTags(r.http.Header, "If-None-Match")), found.Version):
+		r.w.WriteHeader(http.StatusNotModified)
+	default:
+		writeBody(r.w, http.StatusOK, "application/octet-stream", found.Value)
+	}
+	return nil
+}
+
+func (r *request) put(ctx context.Context) error { return r.write(ctx, kv.KindPut) }
+
+func (r *request) delete(ctx context.Context) error { return r.write(ctx, kv.KindRemove) }
+
+// patch changes the TTL of a record and leaves its value.
+func (r *request) patch(ctx context.Context) error {
+	if !r.params.has("ttl") {
+		return errInvalid.because("PATCH changes the TTL: give ttl=SECONDS, or ttl=none to remove it")
+	}
+	if r.params["ttl"] == "none" {
+		delete(r.params, "ttl")
+	}
+	return r.write(ctx, kv.KindExpire)
+}
+
+func (r *request) write(ctx context.Context, kind kv.Kind) error {
+	o, err := r.operation(kind)
+	if err != nil {
+		return err
+	}
+	written, err := r.run(ctx, o)
+	if err != nil {
+		return err
+	}
+	if written.Version != 0 {
+		r.w.Header().Set("ETag", etag(written.Version))
+	}
+	r.w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// increment answers with the sum as a decimal number, which is both the stored value and JSON.
+func (r *request) increment(ctx context.Context) error {
+	o, err := r.operation(kv.KindAdd)
+	if err != nil {
+		return err
+	}
+	if o.by, err = r.params.integer("by", 1, math.MinInt64, math.MaxInt64); err != nil {
+		return err
+	}
+	added, err := r.run(ctx, o)
+	if err != nil {
+		return err
+	}
+	writeJSON(r.w, http.StatusOK, added.sum)
+	return nil
+}

@@ -1,0 +1,127 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/replica/gate"
+)
+
+const (
+	// maxBody is the largest request body. It has room for the largest value, 16 MiB, in base64.
+	maxBody = 32 << 20
+	// answerReserve is the memory that each request sets aside for its answer. A larger answer
+	// asks for more when its size is known.
+	answerReserve = 64 << 10
+	// bodyTimeout is how long a client may take to send its body, while it holds memory for it.
+	bodyTimeout = 10 * time.Second
+	// callTimeout is how long one call of the gate waits for a leader and its answer.
+	callTimeout = 10 * time.Second
+)
+
+// request is one HTTP request in progress.
+type request struct {
+	*Handler
+	w      http.ResponseWriter
+	http   *http.Request
+	who    *auth.Caller
+	table  string
+	params params
+
+	mu    sync.Mutex // the operations of a batch run concurrently
+	held  int64      // of Handler.memory
+	spare int64      // the part of held that no answer uses yet
+	ended bool
+}
+
+// reserveMemory waits until there is memory for the body and for a small answer.
+func (r *request) reserveMemory(ctx context.Context) error {
+	size := r.http.ContentLength
+	if size > maxBody {
+		return errBodyTooLarge
+	}
+	if size < 0 { // chunked
+		size = maxBody
+	}
+	if r.memory.Acquire(ctx, size+answerReserve) != nil {
+		return errUnavailable.because("the server's memory for requests is in use; try again")
+	}
+	r.held, r.spare = size+answerReserve, answerReserve
+	return nil
+}
+
+// afford takes memory for a part of the answer. It does not wait, since requests that hold some
+// memory and wait for more could block each other.
+func (r *request) afford(bytes int) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if more := int64(bytes) - r.spare; more > 0 {
+		if r.ended || !r.memory.TryAcquire(more) {
+			return false
+		}
+		r.held, r.spare = r.held+more, r.spare+more
+	}
+	r.spare -= int64(bytes)
+	return true
+}
+
+func (r *request) releaseMemory() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.memory.Release(r.held)
+	r.held, r.spare, r.ended = 0, 0, true
+}
+
+var errBodyTooLarge = errTooLarge.because("the body is larger than %d MiB", maxBody>>20)
+
+// body reads the whole body. Headers that would make it something other than the bytes to be used
+// are refused.
+func (r *request) body() ([]byte, error) {
+	if encoding := r.http.Header.Get("Content-Encoding"); encoding != "" && encoding != "identity" {
+		return nil, errEncoding.because("the body is taken as it is, so it cannot have the Content-Encoding %q", encoding)
+	}
+	if r.http.Header.Get("Content-Range") != "" {
+		return nil, errInvalid.because("a value is written whole, so the request cannot have a Content-Range")
+	}
+	if r.http.ContentLength == 0 {
+		return []byte{}, nil
+	}
+	_ = http.NewResponseController(r.w).SetReadDeadline(time.Now().Add(bodyTimeout)) // fails for none of our connections
+	body, err := io.ReadAll(http.MaxBytesReader(r.w, r.http.Body, maxBody))
+	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
+		return nil, errBodyTooLarge
+	}
+	if err != nil {
+		return nil, errInvalid.because("the body did not arrive whole, so nothing was done: %v", err)
+	}
+	return body, nil
+}
+
+// refuseBody is for requests that take their arguments in the URL. A client that sends a body means
+// something by it, which would be lost.
+func (r *request) refuseBody() error {
+	body, err := r.body()
+	if err == nil && len(body) > 0 {
+		return errInvalid.because("this request takes no body; give its arguments in the query")
+	}
+	return err
+}
+
+// call runs c on the request's table in the name of its caller.
+func (r *request) call(ctx context.Context, c *gate.Call) error {
+	if ctx.Err() != nil {
+		return errUnavailable.because("the request ran out of time before this step, which was not carried out")
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	c.Who, c.Peer, c.Table, c.Afford = r.who, r.http.RemoteAddr, gate.Named(r.table), r.afford
+	if err := r.gate.Do(ctx, c); err != nil {
+		return fromGate(err)
+	}
+	return fromStatus(c.Status)
+}

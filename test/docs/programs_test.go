@@ -1,0 +1,53 @@
+package docs
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/test/cluster"
+)
+
+// oneboxReplica is the address by which the docs reach a replica server.
+const oneboxReplica = "127.0.0.1:34801"
+
+// startTemp returns the address of a server that has no replica of the table temp, or does not lead it.
+func startTemp(t *testing.T) string {
+	c := cluster.Start(t, cluster.Options{Replicas: 2})
+	a := admin.New(cluster.Connect(t, c.Metas()))
+	_, err := a.CreateTable(t.Context(), "temp", admin.CreateOptions{Replicas: 1})
+	require.NoError(t, err)
+	require.NoError(t, a.WaitReady(t.Context(), "temp"))
+	return c.Addr("replica2")
+}
+
+var (
+	// shellExchange is a command after a dollar sign, with the lines that it prints.
+	shellExchange = regexp.MustCompile("(?m)^\\$ (.*)\n((?:[^$`].*\n)*)")
+	anyVersion    = regexp.MustCompile(`"version":"\d+"`)
+)
+
+func TestCurlPrintsWhatIsShown(t *testing.T) {
+	const separator = "=====\n"
+	examples := shellExchange.FindAllStringSubmatch(read(t, root+"docs/http.md"), -1)
+	require.NotEmpty(t, examples)
+	script := "set -e; curl() { command curl --silent --show-error --noproxy '*' \"$@\"; }\n"
+	for _, example := range examples {
+		script += example[1] + "\nprintf '" + separator + "'\n"
+	}
+	bash := exec.CommandContext(t.Context(), "bash", "-c", strings.ReplaceAll(script, oneboxReplica, startTemp(t)))
+	bash.Stderr = os.Stderr
+	out, err := bash.Output()
+	require.NoError(t, err, "%s", out)
+	normal := func(s string) string { return anyVersion.ReplaceAllString(strings.TrimSuffix(s, "\n"), "VERSION") }
+	printed := strings.Split(string(out), separator)
+	for i, example := range examples {
+		assert.Equal(t, normal(example[2]), normal(printed[i]), example[1])
+	}
+}
