@@ -65,7 +65,7 @@ func untilSignal() context.Context {
 func newRoot() (root *cobra.Command, explain func(*cobra.Command, []string) error) {
 	root = &cobra.Command{
 		Use:   "arion",
-		Short: "A replicated key-value store for clients of Apache Pegasus, Aerospike, Oxia and IKV",
+		Short: "A replicated hash-key/sort-key store, also for clients of Redis, Apache Pegasus, Aerospike, Oxia and IKV",
 		Example: "  arion onebox --dir data/onebox\n  arion shell\n  arion --table temp set user1 name Ada\n" +
 			"  arion table list -o json\n  source <(arion completion bash)",
 		Version:       version.Line(),
@@ -117,6 +117,8 @@ func newRoot() (root *cobra.Command, explain func(*cobra.Command, []string) erro
 			return cmd.Help()
 		},
 	})
+	root.InitDefaultHelpCmd()
+	groupByTask(root)
 	return root, explain
 }
 

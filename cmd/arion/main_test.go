@@ -128,7 +128,7 @@ func TestExamplesInTheHelpParse(t *testing.T) {
 	var examples []string
 	var visit func(*cobra.Command)
 	visit = func(c *cobra.Command) {
-		if c.GroupID == verbGroup {
+		if _, isVerb := c.Annotations[shellVerb]; isVerb {
 			return
 		}
 		examples = append(examples, regexp.MustCompile(`(?m)^  arion [a-z].*`).FindAllString(c.Example, -1)...)

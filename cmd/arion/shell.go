@@ -35,10 +35,10 @@ type shellFlags struct {
 func (s *shellFlags) add(f *pflag.FlagSet) {
 	s.sets = append(s.sets, f)
 	f.SortFlags = false
-	f.StringVar(&s.ctx, "ctx", "", "kept cluster to use, see ctx add; default: the one of ctx use")
+	f.StringVar(&s.ctx, "ctx", "", "saved cluster to connect to (see ctx add); default: the one chosen with ctx use")
 	f.StringVar(&s.metas, "meta", defaultMeta, "meta servers, host:port, separated by commas")
 	f.StringVar(&s.cert, "cert", "", certHelp)
-	f.StringVar(&s.user, "user", "", "user with a password, which is asked for or in ARION_PASSWORD; ARION_TOKEN does without")
+	f.StringVar(&s.user, "user", "", "user to log in as; the password is asked for, or read from ARION_PASSWORD. A token in ARION_TOKEN needs no user")
 	f.StringVar(&s.table, "table", "", "table to use")
 	f.StringVarP(&s.output, "output", "o", string(render.Table), "table, wide, json, jsonl, csv, yaml or raw")
 	f.BoolVarP(&s.quiet, "quiet", "q", false, "no footers")
@@ -263,10 +263,9 @@ func addVerbs(root *cobra.Command, s *shellFlags) (run func(words []string) erro
 		}
 		return shell.CompleteWords(o, words, last)
 	}
-	root.AddGroup(&cobra.Group{ID: verbGroup, Title: "Commands of the shell (arion help COMMAND, or arion COMMAND --help):"})
 	for _, c := range command.Tree(run, complete) {
 		if !taken[c.Name()] {
-			c.GroupID = verbGroup
+			c.Annotations = map[string]string{shellVerb: ""}
 			c.Hidden = c.Hidden || promptOnly[c.Name()]
 			root.AddCommand(c)
 		}
@@ -296,7 +295,8 @@ func (s *shellFlags) take(words []string) []string {
 	return rest
 }
 
-const verbGroup = "shell"
+// shellVerb is the annotation of the commands that are the shell's.
+const shellVerb = "shell"
 
 // promptOnly lists commands that are hidden from the binary's help, mostly because they only affect
 // later commands of the same shell.
