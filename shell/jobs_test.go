@@ -44,7 +44,7 @@ func TestJobs(t *testing.T) {
 		{"node drain 127.0.0.1:1", "RPC_CLI_CLI_CALL", &base.String{V: "127.0.0.1:1 is draining"}, 0, []string{"is draining"}},
 		{"node resume 127.0.0.1:1", "RPC_CLI_CLI_CALL", &base.String{V: "error: no node has the address"}, 1, []string{"no node has the address"}},
 		{"cluster settings", "RPC_CLI_CLI_CALL", &base.String{V: "copies  16  replicas copied at once\n"}, 0, []string{"copies   16     replicas copied at once"}},
-		{"remote-command meta x", "RPC_CLI_CLI_CALL", &base.String{V: "{\"a\":1}"}, 0, []string{"meta-server", "1 servers, 0 failed"}},
+		{"remote-command meta x", "RPC_CLI_CLI_CALL", &base.String{V: "{\"a\":1}"}, 0, []string{"meta-server", "1 server, 0 failed"}},
 	} {
 		t.Run(tc.line, simulated(func(t *testing.T, st *stage) {
 			st.session.Timeout = 500 * time.Millisecond

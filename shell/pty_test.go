@@ -190,7 +190,7 @@ func TestPromptInATerminal(t *testing.T) {
 	x.line("enable", "!")
 	x.types("drop warehouse\r")
 	x.waits("repeat warehouse to go on: ")
-	x.line("warehouse", "succeed")
+	x.line("warehouse", "is dropped")
 	x.types("exit\r")
 	x.ends(0)
 }

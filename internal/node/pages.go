@@ -29,7 +29,7 @@ func (n *Node) guarded(pages http.Handler) http.Handler {
 			http.Redirect(w, r, "https://"+r.Host+r.URL.RequestURI(), http.StatusTemporaryRedirect)
 			return
 		default:
-			http.Error(w, "what proves you would be read by anybody on the way: use https", http.StatusForbidden)
+			http.Error(w, "passwords, tokens and the console are served only over TLS: use https", http.StatusForbidden)
 			return
 		}
 		if want == 0 {

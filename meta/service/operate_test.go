@@ -45,7 +45,7 @@ func TestOperations(t *testing.T) {
 		{command: "repair.status", says: "every shard has all of its replicas at work"},
 		{command: "shard.list a", says: "10.0.0.1:9001  10.0.0.2:9001  serves"},
 		{command: "shard.list b", refuses: `table "b" does not exist`},
-		{command: "shard.split a.0 8000", says: "1.0 is to split at slot 8000", then: []catalog.Command{&catalog.SplitShard{TableID: 1, At: 0x8000}}},
+		{command: "shard.split a.0 8000", says: "a.0 will split at slot 8000", then: []catalog.Command{&catalog.SplitShard{TableID: 1, At: 0x8000}}},
 		{command: "shard.split a.0 cancel", says: "stays as it is", then: []catalog.Command{&catalog.CancelSplit{TableID: 1}}},
 		{command: "shard.split a.0 10000", refuses: "is no slot"},
 		{command: "shard.split a.1", refuses: "is no shard"},

@@ -177,5 +177,5 @@ func (s *Service) shardSplit(ctx context.Context, state *catalog.State, args []s
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%d.%d is to split at slot %04x; shard.list shows how far it is", t.ID, shard, r.Value), nil
+	return fmt.Sprintf("%s.%d will split at slot %04x; shard.list shows how far it is", t.Name, shard, r.Value), nil
 }

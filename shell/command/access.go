@@ -313,7 +313,7 @@ func runWhoami(ctx context.Context, c *verbRun) error {
 	}
 	note := ""
 	if !me.Asked {
-		note = " (this cluster asks nobody for rights)"
+		note = " (this cluster does not check rights)"
 	}
 	return c.done(render.Summary{Text: cmp.Or(me.User, auth.Anonymous) + note,
 		Fields: []render.Field{{Name: "user", Value: me.User}, {Name: "rights_asked", Value: me.Asked}}})

@@ -169,7 +169,7 @@ func TestWhoamiWarnsOfAnOpenCluster(t *testing.T) {
 		s.says("whoami", `{"user":"ada","asked":true}`, `{"asked":true}`, `{"user":"ada"}`)
 		require.Equal(t, "ada", s.ok("whoami"))
 		require.Equal(t, auth.Anonymous, s.ok("whoami"))
-		require.Contains(t, s.ok("whoami"), "asks nobody for rights")
+		require.Contains(t, s.ok("whoami"), "does not check rights")
 	})
 }
 

@@ -83,7 +83,7 @@ func runCopyAerospike(ctx context.Context, c *verbRun) error {
 		// Not wrapped: the shell would explain a failure of Aerospike as one of its own cluster.
 		return cmp.Or[error](ctx.Err(), &refusal{code: "COPY_FAILED", exit: ExitFailed, what: c.verb + ": " + err.Error(), try: "the same command again; with --cursor_file it resumes"})
 	}
-	text := fmt.Sprintf("%d records, %d indexes and %d scripts copied to %s", records, indexes, scripts, quoted(a.To.Name()))
+	text := fmt.Sprintf("%s, %s and %s copied to %s", counted(records, "record"), counted(indexes, "index"), counted(scripts, "script"), quoted(a.To.Name()))
 	if refused > 0 {
 		return &refusal{code: "COPY_INCOMPLETE", exit: ExitFailed, what: fmt.Sprintf("%s: %s, but %d refused", c.verb, text, refused), cause: strings.Join(reasons, "; ")}
 	}

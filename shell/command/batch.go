@@ -75,7 +75,7 @@ func runBatchGet(ctx context.Context, c *verbRun) error {
 				return err
 			}
 		}
-		return c.done(summaryWith(fmt.Sprintf("%d key-value pairs got, %d not found.", found, len(keys)-found), "not_found", len(keys)-found))
+		return c.done(summaryWith(fmt.Sprintf("%s, %d not found", counted(found, "record"), len(keys)-found), "not_found", len(keys)-found))
 	})
 }
 

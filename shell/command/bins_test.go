@@ -107,7 +107,7 @@ func TestFilesOfBins(t *testing.T) {
 	scenario(t, "a line that is no record is named", func(t *testing.T, s *testShell) {
 		for _, line := range []string{`{"key":`, `{"digest":"xyz","bins":{"n":1}}`, `{"bins":{"n":1}}`, `{"set":"users","key":"ada"}`} {
 			s.write("x", ada+line)
-			require.Regexp(t, "(?s)1 records imported.*1 rejected.*line 2: ", s.ends(ExitFailed, "bins import x"))
+			require.Regexp(t, "(?s)1 record imported.*1 rejected.*line 2: ", s.ends(ExitFailed, "bins import x"))
 		}
 	})
 	scenario(t, "an export that failed leaves no file", func(t *testing.T, s *testShell) {

@@ -90,7 +90,7 @@ func runCopyData(ctx context.Context, c *verbRun) error {
 	}
 	n := w.state.Records - skipped.Kept - skipped.Expired
 	return c.done(render.Summary{
-		Text:   fmt.Sprintf("%d records copied from %s to %s, %d left as they were", n, quoted(c.session.Table), quoted(target.Name()), skipped.Kept),
+		Text:   fmt.Sprintf("%s copied from %s to %s, %d left as they were", counted(n, "record"), quoted(c.session.Table), quoted(target.Name()), skipped.Kept),
 		Fields: []render.Field{{Name: "copied", Value: n}, {Name: "kept", Value: skipped.Kept}, {Name: "expired", Value: skipped.Expired}},
 	})
 }
@@ -228,7 +228,7 @@ func (c *verbRun) clearing(ctx context.Context, selected selection) (what string
 	case c.flagOn("dry_run") && cmp.Or(c.session.modelOf(ctx, c.session.Table), modelRecords) == modelRecords: // no other can be scanned so
 		var n int64
 		n, err = c.countMatches(ctx, selected)
-		what = fmt.Sprintf("%d records", n)
+		what = counted(n, "record")
 	}
 	return what, wipe, err
 }
@@ -322,7 +322,7 @@ func (c *verbRun) clearData(ctx context.Context, selected selection) error {
 	if err != nil {
 		return err
 	}
-	return c.done(summaryWith(fmt.Sprintf("%d records of %s deleted", w.state.Records, quoted(c.session.Table)), "deleted", w.state.Records))
+	return c.done(summaryWith(fmt.Sprintf("%s of %s deleted", counted(w.state.Records, "record"), quoted(c.session.Table)), "deleted", w.state.Records))
 }
 
 func dataSizeFlags(f *pflag.FlagSet) {

@@ -50,7 +50,7 @@ func runBundle(ctx context.Context, c *verbRun) error {
 	if err = errors.Join(err, b.out.Close(), zipped.Close(), file.Close()); err != nil {
 		return errors.Join(err, os.Remove(path))
 	}
-	text := fmt.Sprintf("%d files in %s; it shows names of tables, servers and users, no records", b.files, path)
+	text := fmt.Sprintf("%s in %s; it shows names of tables, servers and users, no records", counted(b.files, "file"), path)
 	if b.missing > 0 {
 		text += fmt.Sprintf("; %d could not be had, which each says in its place", b.missing)
 	}

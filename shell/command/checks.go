@@ -237,15 +237,15 @@ func (c *verbRun) askMutations() ([]client.Mutation, error) {
 
 // checked shows the outcome of a conditional write.
 func (c *verbRun) checked(result client.CheckResult, check client.Check, what string) error {
-	s := summaryWith(what+" succeed.", "passed", result.Passed)
+	s := summaryWith(c.wording("OK", what+" succeed."), "passed", result.Passed)
 	if !result.Passed {
-		s.Text = what + " failed, because check not passed."
+		s.Text = c.wording("The check did not hold, so nothing was written.", what+" failed, because check not passed.")
 	}
 	if check.ReturnValue {
-		value, text := any(nil), "Check value not exist."
+		value, text := any(nil), c.wording("The checked record does not exist.", "Check value not exist.")
 		if result.Exist {
 			value = render.Bytes(result.Value)
-			text = "Check value: " + c.session.Printer.Text(value)
+			text = c.wording("Checked value: ", "Check value: ") + c.session.Printer.Text(value)
 		}
 		s.Text += "\n" + text
 		s.Fields = append(s.Fields, render.Field{Name: "check_value_exist", Value: result.Exist}, render.Field{Name: "check_value", Value: value})

@@ -61,7 +61,7 @@ func runDouble(ctx context.Context, c *verbRun) error {
 		if count == 0 {
 			count = 2 * t.Partitions
 		}
-		return plan{act: fmt.Sprintf("give table %s %d partitions instead of %d", quoted(table), count, t.Partitions),
+		return plan{act: fmt.Sprintf("give table %s %s instead of %d", quoted(table), counted(count, "partition"), t.Partitions),
 			radius: "no data moves; there is no way back", object: table}, nil
 	}
 	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
@@ -69,7 +69,7 @@ func runDouble(ctx context.Context, c *verbRun) error {
 			return err
 		}
 		return c.done(render.Summary{
-			Text:   fmt.Sprintf("table %s has %d partitions", quoted(table), count),
+			Text:   fmt.Sprintf("table %s has %s", quoted(table), counted(count, "partition")),
 			Fields: []render.Field{{Name: "partitions", Value: count}},
 		})
 	})

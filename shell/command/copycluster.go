@@ -103,7 +103,7 @@ func (r *clusterCopy) look(ctx context.Context, target *admin.Admin) (p plan, er
 	}
 	var steps []string
 	for _, t := range r.tables {
-		steps = append(steps, fmt.Sprintf("%s %s (%d partitions, %d replicas)", t.Action, quoted(t.Name), t.Partitions, t.Replicas))
+		steps = append(steps, fmt.Sprintf("%s %s (%s, %s)", t.Action, quoted(t.Name), counted(t.Partitions, "partition"), counted(t.Replicas, "replica")))
 		steps = append(steps, t.Notes()...)
 	}
 	for _, t := range r.dropped {

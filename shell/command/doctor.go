@@ -46,9 +46,9 @@ func (c *verbRun) showFindings(now *ops.Cluster, findings []ops.Finding) error {
 	}
 	text := "nothing found"
 	if len(findings) > 0 {
-		text = fmt.Sprintf("%d critical, %d warnings, %d notes", counts[ops.Critical], counts[ops.Warning], counts[ops.Note])
+		text = fmt.Sprintf("%d critical, %s, %s", counts[ops.Critical], counted(counts[ops.Warning], "warning"), counted(counts[ops.Note], "note"))
 	}
-	return c.done(render.Summary{Text: fmt.Sprintf("%d nodes, %d tables: %s", len(now.Nodes), len(now.Tables), text), Fields: []render.Field{
+	return c.done(render.Summary{Text: fmt.Sprintf("%s, %s: %s", counted(len(now.Nodes), "node"), counted(len(now.Tables), "table"), text), Fields: []render.Field{
 		{Name: "critical", Value: counts[ops.Critical]}, {Name: "warnings", Value: counts[ops.Warning]}, {Name: "notes", Value: counts[ops.Note]},
 	}})
 }

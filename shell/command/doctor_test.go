@@ -20,8 +20,8 @@ func TestExitStatusOfDoctor(t *testing.T) {
 		exit     int
 	}{
 		"nothing found":                   {nil, ExitOK},
-		"0 critical, 1 warnings, 2 notes": {[]ops.Finding{warning, note, note}, ExitOK},
-		"1 critical, 0 warnings, 1 notes": {[]ops.Finding{critical, note}, ExitFailed},
+		"0 critical, 1 warning, 2 notes": {[]ops.Finding{warning, note, note}, ExitOK},
+		"1 critical, 0 warnings, 1 note": {[]ops.Finding{critical, note}, ExitFailed},
 	} {
 		scenario(t, summary, func(t *testing.T, s *testShell) {
 			c := &verbRun{invocation: &invocation{session: s.Session}}

@@ -82,7 +82,7 @@ func runSetEnvs(ctx context.Context, c *verbRun) error {
 		if err := a.SetEnvs(ctx, table, envs); err != nil {
 			return err
 		}
-		return c.done(render.Summary{Text: "set app envs succeed"})
+		return c.done(render.Summary{Text: c.wording("settings changed", "set app envs succeed")})
 	})
 }
 
@@ -107,7 +107,7 @@ func runDelEnvs(ctx context.Context, c *verbRun) error {
 	named := func(key string) bool { return slices.Contains(keys, key) }
 	return c.onEnvs(ctx, "delete "+strings.Join(keys, ", "), named, false, func(ctx context.Context, a *admin.Admin, table string) error {
 		hint, err := a.DelEnvs(ctx, table, keys...)
-		return c.envsGone("del app envs succeed", hint, err)
+		return c.envsGone(c.wording("settings removed", "del app envs succeed"), hint, err)
 	})
 }
 
@@ -123,14 +123,14 @@ func runClearEnvs(ctx context.Context, c *verbRun) error {
 	if c.flagOn("all") == (prefix != "") {
 		return usagef("say either --all or --prefix; help clear_app_envs")
 	}
-	what := "delete every env"
+	what := "delete every setting"
 	if prefix != "" {
 		what += " below " + quoted(prefix)
 	}
 	below := func(key string) bool { return prefix == "" || strings.HasPrefix(key, prefix+".") }
 	return c.onEnvs(ctx, what, below, true, func(ctx context.Context, a *admin.Admin, table string) error {
 		hint, err := a.ClearEnvs(ctx, table, prefix)
-		return c.envsGone("clear app envs succeed", hint, err)
+		return c.envsGone(c.wording("settings removed", "clear app envs succeed"), hint, err)
 	})
 }
 
@@ -158,7 +158,7 @@ func (c *verbRun) onEnvs(ctx context.Context, what string, deletes func(key stri
 	ends := ""
 	look := func(ctx context.Context, a *admin.Admin) (plan, error) {
 		t, err := a.GetTable(ctx, table)
-		p := plan{act: what + " of table " + quoted(table), radius: fmt.Sprintf("%d partitions", t.Partitions)}
+		p := plan{act: what + " of table " + quoted(table), radius: counted(t.Partitions, "partition")}
 		if ends = strings.Join(endsWith(t.Envs, deletes), "; "); ends != "" {
 			p.radius += "; this ends " + ends
 		}

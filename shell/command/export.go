@@ -124,7 +124,7 @@ func runExport(ctx context.Context, c *verbRun) error {
 	}
 	size, _ := e.file.Seek(0, io.SeekCurrent)
 	return c.doneWithWarnings(render.Summary{
-		Text:   fmt.Sprintf("%d records of %s exported to %s, %s", w.state.Records, quoted(c.session.Table), path, render.HumanBytes(size)),
+		Text:   fmt.Sprintf("%s of %s exported to %s, %s", counted(w.state.Records, "record"), quoted(c.session.Table), path, render.HumanBytes(size)),
 		Fields: []render.Field{{Name: "records", Value: w.state.Records}, {Name: "file", Value: path}, {Name: "bytes", Value: size}},
 	}, c.endingWarnings())
 }
@@ -146,7 +146,7 @@ func (c *verbRun) exportStream(ctx context.Context, format transfer.Format, w *t
 	if err := e.run(ctx, w, format, c.session.Printer.Out); err != nil {
 		return err
 	}
-	c.say("%d records of %s exported", w.state.Records, quoted(c.session.Table))
+	c.say("%s of %s exported", counted(w.state.Records, "record"), quoted(c.session.Table))
 	return nil
 }
 

@@ -31,7 +31,7 @@ func (c *verbRun) exportScan(e *scanExport) error {
 	if path == stream {
 		n, err := c.writeScan(e, c.session.Printer.Out)
 		if err == nil {
-			c.say("%d records of %s exported", n, quoted(c.session.Table))
+			c.say("%s of %s exported", counted(n, "record"), quoted(c.session.Table))
 			c.printWarnings(e.warnings)
 		}
 		return err
@@ -50,7 +50,7 @@ func (c *verbRun) exportScan(e *scanExport) error {
 		return err
 	}
 	return c.doneWithWarnings(render.Summary{
-		Text: fmt.Sprintf("%d records of %s exported to %s", n, quoted(c.session.Table), path), Fields: []render.Field{{Name: "records", Value: n}, {Name: "file", Value: path}},
+		Text: fmt.Sprintf("%s of %s exported to %s", counted(n, "record"), quoted(c.session.Table), path), Fields: []render.Field{{Name: "records", Value: n}, {Name: "file", Value: path}},
 	}, e.warnings)
 }
 

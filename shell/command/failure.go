@@ -43,7 +43,7 @@ var remedies = []struct {
 	{client.ErrBusy, ExitBusy, "the same command again in a moment"},
 	{client.ErrOverloaded, ExitBusy, "the same command again in a moment"},
 	{client.ErrDiskFull, ExitBusy, "nodes -d shows the disks; free space or add a node"},
-	{client.ErrDenied, ExitRefused, "whoami shows as whom the cluster sees you; who may grant gives rights"},
+	{client.ErrDenied, ExitRefused, "whoami shows who you are logged in as; an administrator can give you the right with grant"},
 	{client.ErrDisabled, ExitRefused, "get_app_envs shows what is switched off for the table; after dup switch, write to the other cluster"},
 	{client.ErrTimeout, ExitUnreachable, "nodes shows who is alive; timeout <ms> gives more time"},
 	{client.ErrUnavailable, ExitUnreachable, "nodes shows who is alive; app <table> -d shows who leads"},

@@ -109,7 +109,7 @@ func (c *verbRun) importFile(ctx context.Context, model setting.Model) error {
 		return err
 	}
 	s := m.state
-	text := fmt.Sprintf("%d records imported into %s", s.Written, quoted(c.session.Table))
+	text := fmt.Sprintf("%s imported into %s", counted(s.Written, "record"), quoted(c.session.Table))
 	if s.Expired > 0 {
 		text += fmt.Sprintf(", %d had expired", s.Expired)
 	}

@@ -42,7 +42,7 @@ func (m *importer) preview(ctx context.Context) error {
 	}
 	m.bar.end()
 	s := m.state
-	text := fmt.Sprintf("dry run: %d records would be imported into %s, %d have expired, %d would be rejected", s.Written, quoted(s.Table), s.Expired, s.Rejected)
+	text := fmt.Sprintf("dry run: %s would be imported into %s, %d have expired, %d would be rejected", counted(s.Written, "record"), quoted(s.Table), s.Expired, s.Rejected)
 	return m.finish(render.Summary{Text: text, Local: true, Fields: []render.Field{
 		{Name: "dry_run", Value: true}, {Name: "would_write", Value: s.Written}, {Name: "expired", Value: s.Expired}, {Name: "rejected", Value: s.Rejected}}})
 }

@@ -146,7 +146,7 @@ func runMultiGetSortKeys(ctx context.Context, c *verbRun) error {
 		for _, sortKey := range got.SortKeys {
 			c.row(render.Bytes(sortKey))
 		}
-		return c.answered(fetched(len(got.SortKeys), "sort keys", got.Complete))
+		return c.answered(c.fetched(len(got.SortKeys), "sort key", "sort keys", got.Complete))
 	})
 }
 
@@ -182,18 +182,17 @@ func (c *verbRun) records(hashKey []byte, got client.Records, noValue bool) erro
 			return err
 		}
 	}
-	return c.answered(fetched(len(got.Records), "key-value pairs", got.Complete))
+	return c.answered(c.fetched(len(got.Records), "record", "key-value pairs", got.Complete))
 }
 
-// fetched returns the closing line of a multi-get, in the words of the Pegasus shell. A result is
-// incomplete if a limit on count or size has cut it off. That is not an error, and there is no
-// cursor; hash_scan reads any amount.
-func fetched(n int, noun string, complete bool) render.Summary {
-	ending := "fetch completed."
+// fetched returns the closing line of a multi-get. A result is incomplete if a limit on count or
+// size has cut it off. That is not an error, and there is no cursor; hash_scan reads any amount.
+func (c *verbRun) fetched(n int, noun, pegasusNoun string, complete bool) render.Summary {
+	plain, ending := counted(n, noun), "fetch completed."
 	if !complete {
-		ending = "fetch not completed."
+		plain, ending = plain+"; a limit was reached, and hash_scan reads the rest", "fetch not completed."
 	}
-	return summaryWith(fmt.Sprintf("%d %s got, %s", n, noun, ending), "completed", complete)
+	return summaryWith(c.wording(plain, fmt.Sprintf("%d %s got, %s", n, pegasusNoun, ending)), "completed", complete)
 }
 
 // openRecords starts a result that people see as `"hash" : "sort" => "value"`, and returns the

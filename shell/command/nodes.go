@@ -138,7 +138,7 @@ func (c *verbRun) nodeRows(
 		c.row(append([]any{n.Addr, state}, more(n)...)...)
 	}
 	summary := render.Summary{
-		Text:   fmt.Sprintf("%d nodes, %d alive", len(nodes), alive),
+		Text:   fmt.Sprintf("%s, %d alive", counted(len(nodes), "node"), alive),
 		Fields: []render.Field{{Name: "total", Value: len(nodes)}, {Name: "alive", Value: alive}},
 	}
 	if drains, err := c.session.cluster(a).Drains(ctx); err == nil && len(drains) > 0 { // servers that do not know the question drain nothing
@@ -171,7 +171,7 @@ func (c *verbRun) nodeChange(ctx context.Context, act string, asking bool, then 
 		}
 		for _, n := range nodes {
 			if n.Addr == c.text(0) && n.Err == nil {
-				p.radius = fmt.Sprintf("%d replicas, %d of them leaders", len(n.Replicas), ops.Leaders(n.Replicas))
+				p.radius = fmt.Sprintf("%s, %d as leader", counted(len(n.Replicas), "replica"), ops.Leaders(n.Replicas))
 			}
 		}
 		return p, nil

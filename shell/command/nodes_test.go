@@ -137,7 +137,7 @@ func TestNodeThatIsDead(t *testing.T) {
 func TestPlanOfADrainCountsTheNamedNode(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.oneShard()
-		for node, want := range map[string]string{node0: "1 replicas, 1 of them leaders", node2: "1 replicas, 0 of them leaders", "unknown:1": ""} {
+		for node, want := range map[string]string{node0: "1 replica, 1 as leader", node2: "1 replica, 0 as leader", "unknown:1": ""} {
 			assert.Equal(t, want, s.object("node drain --dry-run " + node)["radius"])
 		}
 	})

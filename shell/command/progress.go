@@ -92,7 +92,7 @@ func (p *progress) text(took time.Duration) string {
 	if part > 0 && part < 1 {
 		parts = append(parts, "ETA "+time.Duration(float64(took)*(1-part)/part).Round(time.Second).String())
 	}
-	return strings.Join(append(parts, fmt.Sprintf("%d errors", p.errors)), ", ")
+	return strings.Join(append(parts, counted(p.errors, "error")), ", ")
 }
 
 // pace holds work down to a number of records a second.

@@ -76,7 +76,7 @@ func replicasOf(ctx context.Context, a *admin.Admin, id admin.PartitionID) (admi
 			continue
 		}
 		if err == nil && int(id.Index) >= len(r.Partitions) {
-			err = usagef(fmt.Sprintf("table %s has %d partitions, counted from 0", quoted(t.Name), len(r.Partitions)))
+			err = usagef(fmt.Sprintf("table %s has %s, counted from 0", quoted(t.Name), counted(len(r.Partitions), "partition")))
 		}
 		if err != nil {
 			return t, admin.Partition{}, err
@@ -118,7 +118,7 @@ func (c *verbRun) propose(ctx context.Context, find func(context.Context, *admin
 		if todo, err = steps(p); err != nil {
 			return plan{}, err
 		}
-		return plan{act: fmt.Sprintf(what, p.subject), radius: fmt.Sprintf("table %s, led by %s, %d replicas", quoted(p.table), p.leader, len(p.followers)+1)}, nil
+		return plan{act: fmt.Sprintf(what, p.subject), radius: fmt.Sprintf("table %s, led by %s, %s", quoted(p.table), p.leader, counted(len(p.followers)+1, "replica"))}, nil
 	}
 	return c.change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.Propose(ctx, p.id, false, todo...); err != nil {

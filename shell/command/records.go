@@ -57,7 +57,11 @@ func runSet(ctx context.Context, c *verbRun) error {
 		if c.flags.Changed("if_version") {
 			return c.writeIfVersion(ctx, t, hashKey, sortKey, client.PutMutation(sortKey, value, ttl))
 		}
-		return c.acknowledge(t.SetTTL(ctx, hashKey, sortKey, value, ttl))
+		err := t.SetTTL(ctx, hashKey, sortKey, value, ttl)
+		if err == nil && ttl > 0 { // a value of two words without quotes is easily taken for one with a TTL
+			return c.answered(render.Summary{Text: c.wording(fmt.Sprintf("OK, expires in %v", ttl), "OK")})
+		}
+		return c.acknowledge(err)
 	})
 }
 

@@ -160,7 +160,7 @@ func (c *verbRun) remote(ctx context.Context, command string, args []string) err
 			c.exit = ExitFailed
 		}
 		return c.done(render.Summary{
-			Text:   fmt.Sprintf("%d servers, %d failed", len(answers), failed),
+			Text:   fmt.Sprintf("%s, %d failed", counted(len(answers), "server"), failed),
 			Fields: []render.Field{{Name: "succeed_count", Value: len(answers) - failed}, {Name: "failed_count", Value: failed}},
 		})
 	})

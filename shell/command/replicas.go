@@ -14,7 +14,7 @@ import (
 // radius describes the size of a table for a plan. The byte count is omitted if it cannot be
 // obtained, so that this never prevents the command itself.
 func radius(ctx context.Context, a *admin.Admin, t admin.Table) string {
-	text := fmt.Sprintf("%d partitions of %d replicas", t.Partitions, t.Replicas)
+	text := fmt.Sprintf("%s of %s", counted(t.Partitions, "partition"), counted(t.Replicas, "replica"))
 	nodes, err := survey.Nodes(ctx, a, survey.Detail{})
 	if err != nil {
 		return text

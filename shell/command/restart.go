@@ -32,7 +32,7 @@ func runRollingRestart(ctx context.Context, c *verbRun) error {
 		if len(nodes) == 0 {
 			return plan{}, usagef("no such node is alive; nodes lists them")
 		}
-		return plan{act: fmt.Sprintf("go through %d nodes", len(nodes)),
+		return plan{act: fmt.Sprintf("go through %s", counted(len(nodes), "node")),
 			radius: "leaders move off each before its restart; you restart it when told to"}, nil
 	}
 	return c.changeFor(ctx, jobWait, look, func(ctx context.Context, a *admin.Admin) error {
@@ -42,7 +42,7 @@ func runRollingRestart(ctx context.Context, c *verbRun) error {
 				return err
 			}
 		}
-		return c.done(render.Summary{Text: fmt.Sprintf("%d nodes restarted", len(nodes)), Fields: []render.Field{{Name: "restarted", Value: len(nodes)}}})
+		return c.done(render.Summary{Text: fmt.Sprintf("%s restarted", counted(len(nodes), "node")), Fields: []render.Field{{Name: "restarted", Value: len(nodes)}}})
 	})
 }
 

@@ -166,7 +166,7 @@ func (c *verbRun) show(ctx context.Context, s *client.Scanner, selected selectio
 		}
 		return &stopped{err: err, cursor: cursor, verb: c.verb, noFiles: c.session.Allow != nil}
 	}
-	summary := summaryWith(fmt.Sprintf("%d key-value pairs got.", shown), "completed", complete)
+	summary := summaryWith(c.wording(counted(shown, "record"), fmt.Sprintf("%d key-value pairs got.", shown)), "completed", complete)
 	if !complete {
 		cursor := string(s.Cursor())
 		summary.Fields = append(summary.Fields, render.Field{Name: "cursor", Value: cursor})

@@ -107,7 +107,7 @@ func (c *verbRun) placeOfShard(ctx context.Context, a *admin.Admin) (location, e
 func runShardSplit(ctx context.Context, c *verbRun) error {
 	look := func(ctx context.Context, a *admin.Admin) (plan, error) {
 		s, err := c.namedShard(ctx, a, c.text(0))
-		return plan{act: "split shard " + s.Name, radius: fmt.Sprintf("%d partitions; writes to it pause for a moment", s.Partitions)}, err
+		return plan{act: "split shard " + s.Name, radius: fmt.Sprintf("%s; writes to it pause for a moment", counted(s.Partitions, "partition"))}, err
 	}
 	return c.change(ctx, look, c.tell("shard.split", c.texts(0)...))
 }

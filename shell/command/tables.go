@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -129,10 +130,10 @@ func runLs(ctx context.Context, c *verbRun) error {
 		if c.flagOn("detailed") {
 			return c.showHealth(ctx, a, tables)
 		}
-		c.columns("table_id", "table", "status", "partitions", "replicas", "envs", "created", "dropped", "+recall_until", "+atomic_idempotent")
+		c.columns("table_id", "table", "status", "partitions", "replicas", "envs", "created", "dropped", "+recall_until", "+atomic_idempotent", "model")
 		for _, t := range tables {
 			c.row(t.ID, t.Name, t.Status.String(), t.Partitions, t.Replicas, len(t.Envs),
-				moment(t.Created), moment(t.Dropped), moment(t.Purged), t.AtomicIdempotent)
+				moment(t.Created), moment(t.Dropped), moment(t.Purged), t.AtomicIdempotent, modelOfTable(t))
 		}
 		return c.done(render.Summary{})
 	})
@@ -169,10 +170,12 @@ func (c *verbRun) showHealth(ctx context.Context, a *admin.Admin, tables []admin
 		c.row(t.ID, t.Name, count, whole, count-whole, count-writable, count-readable)
 	}
 	return c.done(render.Summary{
-		Text:   fmt.Sprintf("%d tables, %d not fully healthy", len(tables), sick),
+		Text:   fmt.Sprintf("%s, %d not fully healthy", counted(len(tables), "table"), sick),
 		Fields: []render.Field{{Name: "unhealthy_tables", Value: sick}},
 	})
 }
+
+func modelOfTable(t admin.Table) string { return cmp.Or(t.Envs[setting.ModelName], modelRecords) }
 
 // moment is a time, nothing when there is none.
 func moment(t time.Time) any {
@@ -202,6 +205,7 @@ func runApp(ctx context.Context, c *verbRun, a *admin.Admin) error {
 	p.add("replicas", t.Replicas)
 	p.add("envs", len(t.Envs))
 	p.add("created", moment(t.Created))
+	p.add("model", modelOfTable(t))
 	return p.done()
 }
 
@@ -237,7 +241,7 @@ func (c *verbRun) partitions(ctx context.Context, a *admin.Admin, table string) 
 		c.row(p.Index, p.Term, held, p.Replicas, orNil(p.Leader), p.Followers)
 	}
 	return c.done(render.Summary{
-		Text:   fmt.Sprintf("%d of %d partitions fully healthy", complete, len(routing.Partitions)),
+		Text:   fmt.Sprintf("%d of %s fully healthy", complete, counted(len(routing.Partitions), "partition")),
 		Fields: []render.Field{{Name: "fully_healthy", Value: complete}},
 	})
 }
@@ -275,10 +279,10 @@ func runCreate(ctx context.Context, c *verbRun) error {
 	if envs[setting.ModelName] == modelOrdered && !c.flags.Changed("partition_count") {
 		partitions = 1 // clients in Python and in other languages find each other's records only so
 	}
-	act := fmt.Sprintf("create table %s with %d partitions of %d replicas", quoted(name), partitions, c.flagInt("replica_count"))
+	act := fmt.Sprintf("create table %s with %s of %s", quoted(name), counted(partitions, "partition"), counted(c.flagInt("replica_count"), "replica"))
 	if c.flagOn("dry_run") {
 		if t := c.underway(ctx, name); t != nil {
-			act = fmt.Sprintf("leave table %s as it is, which exists with %d partitions of %d replicas", quoted(name), t.Partitions, t.Replicas)
+			act = fmt.Sprintf("leave table %s as it is, which exists with %s of %s", quoted(name), counted(t.Partitions, "partition"), counted(t.Replicas, "replica"))
 		}
 	}
 	if allowed, err := c.proceed(plan{act: act}); !allowed {
@@ -292,10 +296,10 @@ func runCreate(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	if !whole {
-		fmt.Fprintln(c.session.Printer.Err, "some of its replicas are not at work yet, which goes on by itself: doctor tells why")
+		fmt.Fprintln(c.session.Printer.Err, "some of its replicas have not started yet; they will by themselves, and doctor tells what they wait for")
 	}
 	return c.done(render.Summary{
-		Text:   fmt.Sprintf("create table %s succeed", quoted(name)),
+		Text:   c.wording("table "+quoted(name)+" is ready", fmt.Sprintf("create table %s succeed", quoted(name))),
 		Fields: []render.Field{{Name: "table_id", Value: id}},
 	})
 }
@@ -355,7 +359,7 @@ func runDrop(ctx context.Context, c *verbRun) error {
 		if p := c.session.Printer; p.People() && !p.Quiet {
 			fmt.Fprintln(p.Err, "table recall "+recallBy+" brings it back")
 		}
-		return c.done(render.Summary{Text: fmt.Sprintf("drop table %s succeed", quoted(c.text(0)))})
+		return c.done(render.Summary{Text: c.wording("table "+quoted(c.text(0))+" is dropped", fmt.Sprintf("drop table %s succeed", quoted(c.text(0))))})
 	})
 }
 
@@ -379,7 +383,7 @@ func runRecall(ctx context.Context, c *verbRun) error {
 				try: "doctor tells what it waits for", exit: exitHalfDone(err)}
 		}
 		return c.done(render.Summary{
-			Text:   fmt.Sprintf("recall table %d succeed, it is %s", id, quoted(t.Name)),
+			Text:   c.wording("table "+quoted(t.Name)+" is back", fmt.Sprintf("recall table %d succeed, it is %s", id, quoted(t.Name))),
 			Fields: []render.Field{{Name: "table", Value: t.Name}},
 		})
 	})
@@ -463,7 +467,8 @@ func runRename(ctx context.Context, c *verbRun) error {
 		if err := a.RenameTable(ctx, c.text(0), c.text(1)); err != nil {
 			return err
 		}
-		return c.done(render.Summary{Text: fmt.Sprintf("rename table %s to %s succeed", quoted(c.text(0)), quoted(c.text(1)))})
+		from, to := quoted(c.text(0)), quoted(c.text(1))
+		return c.done(render.Summary{Text: c.wording("table "+from+" is now called "+to, fmt.Sprintf("rename table %s to %s succeed", from, to))})
 	})
 }
 

@@ -47,7 +47,7 @@ func TestCreate(t *testing.T) {
 	})
 	scenario(t, "a table that lacks replicas is said to", func(t *testing.T, s *testShell) {
 		s.kv.SetLeader("temp", 0, -1)
-		require.Contains(t, s.ok("create temp -p 4"), "not at work yet")
+		require.Contains(t, s.ok("create temp -p 4"), "have not started yet")
 	})
 	scenario(t, "a table that the meta servers give up", func(t *testing.T, s *testShell) {
 		s.kv.SetLeader("temp", 0, -1)

@@ -102,8 +102,8 @@ func pageOf(printer render.Printer, before, after *ops.Cluster) (title, text str
 			alive++
 		}
 	}
-	return fmt.Sprintf("arion top    %s    %d of %d nodes alive, %d tables    q or Ctrl-C ends",
-		after.At.Format(time.TimeOnly), alive, len(after.Nodes), len(after.Tables)), out.String()
+	return fmt.Sprintf("arion top    %s    %d of %s alive, %s    q or Ctrl-C ends",
+		after.At.Format(time.TimeOnly), alive, counted(len(after.Nodes), "node"), counted(len(after.Tables), "table")), out.String()
 }
 
 // load is one row of the page, for a node or a table. The cells of type any are nil where the

@@ -88,8 +88,17 @@ func underscores(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 	return pflag.NormalizedName(strings.ReplaceAll(name, "-", "_"))
 }
 
+// keyHints are for users of stores with a single key, who leave out the sort key.
+var keyHints = map[string]string{
+	"set": `set user1 name Ada; for a single key, leave the sort key empty: set greeting "" hello`,
+	"get": `get user1 name; for a single key: get greeting ""; for all records of a hash key: multi_get user1`,
+	"del": `del user1 name; for a single key: del greeting ""`,
+}
+
 func (v *verb) checkArgs(args []string) error {
 	switch {
+	case len(args) == v.min-1 && keyHints[v.name()] != "" && strings.Contains(v.use, "<sort_key>"):
+		return &usageError{text: "1 argument is missing: a record has two keys, a hash key and a sort key", try: keyHints[v.name()]}
 	case len(args) < v.min:
 		return &usageError{text: plural(v.min-len(args)) + " missing", try: "usage: " + v.use}
 	case v.max >= v.min && len(args) > v.max:
@@ -171,8 +180,8 @@ func attach(cmd *cobra.Command, path string, v *verb, hidden bool, run func([]st
 
 // nouns describes the first words of multi-word names, for the overview of the command line.
 var nouns = map[string]string{
-	"table": "tables", "envs": "settings of a table", "shard": "what is stored together",
-	"compact": "manual compaction", "cluster": "the cluster", "node": "replica servers", "ctx": "kept clusters", "config": "settings of the shell",
+	"table": "tables", "envs": "settings of a table", "shard": "the replicated parts of tables",
+	"compact": "manual compaction", "cluster": "the cluster", "node": "replica servers", "ctx": "saved connections to clusters", "config": "settings of the shell",
 	"key": "keys as they are stored", "job": "work in the background", "backup": "backups", "debug": "finding faults",
 	"bins": "records of named values", "bulk_load": "loading prepared files", "dup": "duplication to other clusters",
 	"user": "users", "role": "roles", "token": "access tokens", "oidc": "logins through an identity provider", "session": "sessions of an ordered table",

@@ -28,6 +28,7 @@ func TestExamplesPrintWhatIsShown(t *testing.T) {
 	require.NoError(t, a.WaitReady(t.Context(), "temp"))
 	var out strings.Builder
 	s := &command.Session{Metas: metas, Table: "temp", Timeout: time.Minute, Printer: &render.Printer{Out: &out, Err: &out, Format: render.Table, Quiet: true}}
+	s.Printer.Screen = func() (int, int) { return 200, 50 } // the pages show a terminal
 	defer s.Close()
 	for _, page := range []string{"README.md", "docs/concepts.md", "docs/data-modelling.md"} {
 		examples := exchange.FindAllStringSubmatch(read(t, root+page), -1)
