@@ -5705,6 +5705,10 @@ func (p *SyncResponse) GetVersion() int64 {
 	return p.Version
 }
 
+func (p *SyncResponse) GetNodes() []*NodeEndpoint {
+	return p.Nodes
+}
+
 func (p *SyncResponse) GetHint() string {
 	return p.Hint
 }
@@ -9922,6 +9926,10 @@ func (p *HoldingsResponse) GetObeyed() *CatalogPosition {
 		return HoldingsResponse_Obeyed_DEFAULT
 	}
 	return p.Obeyed
+}
+
+func (p *HoldingsResponse) GetNodes() []*NodeEndpoint {
+	return p.Nodes
 }
 
 func (p *HoldingsResponse) IsSetErr() bool {

@@ -417,6 +417,8 @@ func (p *QueryReplicaInfoResponse) String() string {
 //   - DiskAvailableMb
 //   - HoldingPrimaryReplicas
 //   - HoldingSecondaryReplicas
+//   - State
+//   - Trouble
 type DiskInfo struct {
 	Tag                      string                 `thrift:"tag,1" db:"tag" json:"tag"`
 	FullDir                  string                 `thrift:"full_dir,2" db:"full_dir" json:"full_dir"`
@@ -424,10 +426,21 @@ type DiskInfo struct {
 	DiskAvailableMb          int64                  `thrift:"disk_available_mb,4" db:"disk_available_mb" json:"disk_available_mb"`
 	HoldingPrimaryReplicas   map[int32][]*base.Gpid `thrift:"holding_primary_replicas,5" db:"holding_primary_replicas" json:"holding_primary_replicas"`
 	HoldingSecondaryReplicas map[int32][]*base.Gpid `thrift:"holding_secondary_replicas,6" db:"holding_secondary_replicas" json:"holding_secondary_replicas"`
+	// unused fields # 7 to 99
+	State   *string `thrift:"state,100" db:"state" json:"state,omitempty"`
+	Trouble *string `thrift:"trouble,101" db:"trouble" json:"trouble,omitempty"`
 }
 
 func NewDiskInfo() *DiskInfo {
 	return &DiskInfo{}
+}
+
+func (p *DiskInfo) IsSetState() bool {
+	return p.State != nil
+}
+
+func (p *DiskInfo) IsSetTrouble() bool {
+	return p.Trouble != nil
 }
 
 func (p *DiskInfo) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -497,6 +510,26 @@ func (p *DiskInfo) Read(ctx context.Context, iprot thrift.TProtocol) error {
 		case 6:
 			if fieldTypeId == thrift.MAP {
 				if err := p.ReadField6(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 100:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField100(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 101:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField101(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -631,6 +664,24 @@ func (p *DiskInfo) ReadField6(ctx context.Context, iprot thrift.TProtocol) error
 	return nil
 }
 
+func (p *DiskInfo) ReadField100(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadString(ctx); err != nil {
+		return thrift.PrependError("error reading field 100: ", err)
+	} else {
+		p.State = &v
+	}
+	return nil
+}
+
+func (p *DiskInfo) ReadField101(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadString(ctx); err != nil {
+		return thrift.PrependError("error reading field 101: ", err)
+	} else {
+		p.Trouble = &v
+	}
+	return nil
+}
+
 func (p *DiskInfo) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "disk_info"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -652,6 +703,12 @@ func (p *DiskInfo) Write(ctx context.Context, oprot thrift.TProtocol) error {
 			return err
 		}
 		if err := p.writeField6(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField100(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField101(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -800,6 +857,36 @@ func (p *DiskInfo) writeField6(ctx context.Context, oprot thrift.TProtocol) (err
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 6:holding_secondary_replicas: ", p), err)
+	}
+	return err
+}
+
+func (p *DiskInfo) writeField100(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetState() {
+		if err := oprot.WriteFieldBegin(ctx, "state", thrift.STRING, 100); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 100:state: ", p), err)
+		}
+		if err := oprot.WriteString(ctx, string(*p.State)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.state (100) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 100:state: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *DiskInfo) writeField101(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetTrouble() {
+		if err := oprot.WriteFieldBegin(ctx, "trouble", thrift.STRING, 101); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 101:trouble: ", p), err)
+		}
+		if err := oprot.WriteString(ctx, string(*p.Trouble)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.trouble (101) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 101:trouble: ", p), err)
+		}
 	}
 	return err
 }
