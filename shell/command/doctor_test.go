@@ -19,7 +19,7 @@ func TestExitStatusOfDoctor(t *testing.T) {
 		findings []ops.Finding
 		exit     int
 	}{
-		"nothing found":                   {nil, ExitOK},
+		"nothing found":                  {nil, ExitOK},
 		"0 critical, 1 warning, 2 notes": {[]ops.Finding{warning, note, note}, ExitOK},
 		"1 critical, 0 warnings, 1 note": {[]ops.Finding{critical, note}, ExitFailed},
 	} {
