@@ -1,0 +1,128 @@
+package object
+
+import (
+	"bytes"
+	"encoding/binary"
+	"hash/fnv"
+)
+
+// Type is what an object consists of.
+type Type uint8
+
+// The types. An object with both a string and fields is a String.
+const (
+	Absent Type = iota
+	String
+	Fields
+)
+
+// head returns the type and the expiry of the object. A point read finds a string more cheaply than
+// a walk does.
+func (r *run) head() (t Type, expiryMS uint64) {
+	rec, t := r.str()
+	if t == Fields {
+		return t, rec.KeyMS
+	}
+	return t, rec.OwnMS
+}
+
+// fingerprint digests the names and versions of all records.
+func (r *run) fingerprint() int64 {
+	digest := fnv.New64a()
+	var b []byte
+	r.walk(nil, false, func(name []byte, rec Record) bool {
+		b = binary.BigEndian.AppendUint64(appendString(b[:0], name), rec.Version)
+		digest.Write(b)
+		return true
+	})
+	return int64(digest.Sum64())
+}
+
+// all returns copies of all records.
+func (r *run) all(values bool) (records []named) {
+	r.walk(nil, values, func(name []byte, rec Record) bool {
+		if !values {
+			rec.Value = nil
+		}
+		records = append(records, keep(name, rec))
+		return true
+	})
+	return records
+}
+
+// clear deletes all records, or none if there are too many. n is their number.
+func (r *run) clear() (n int, f Fault) {
+	records := r.all(false)
+	if !r.mayWrite(0) { // the walk has counted them
+		return 0, TooMuch
+	}
+	for i := range records {
+		r.store.Delete(records[i].name)
+	}
+	return len(records), None
+}
+
+func (r *run) delete(op *Op) Fault {
+	if op.has(IfEqual | IfNotEqual) {
+		rec, t := r.str()
+		if t == Fields {
+			return WrongType
+		}
+		if with, _, _ := op.Args.two(); bytes.Equal(rec.Value, with) != op.has(IfEqual) {
+			r.out.truth(false)
+			return None
+		}
+	}
+	n, f := r.clear()
+	r.out.truth(n > 0)
+	return f
+}
+
+// expire rewrites every record, because the readers of single records know of no other expiry than
+// the one in the record.
+func (r *run) expire(op *Op) Fault {
+	t, current := r.head()
+	at := op.at(r.NowMS)
+	done := t != Absent && op.replaces(current, at)
+	if r.out.truth(done); !done {
+		return None
+	}
+	if r.reached(at) {
+		_, f := r.clear()
+		return f
+	}
+	records := r.all(true)
+	if !r.mayWrite(0) {
+		return TooMuch
+	}
+	for _, rec := range records {
+		if len(rec.name) == 0 {
+			rec.OwnMS = at
+		} else {
+			rec.KeyMS = at
+		}
+		r.store.Put(rec.name, rec.Value, rec.Expiry)
+	}
+	return None
+}
+
+// replaces reports whether the conditions of op let the expiry next replace current. 0 is none.
+func (op *Op) replaces(current, next uint64) bool {
+	if current == 0 {
+		return next != 0 && !op.has(IfPresent|IfLater)
+	}
+	return !op.has(IfAbsent) && (!op.has(IfLater) || next > current) && (!op.has(IfEarlier) || next < current)
+}
+
+// report turns an expiry into a result.
+func (r *run) report(op *Op, exists bool, ms uint64) int64 {
+	switch {
+	case !exists:
+		return Missing
+	case ms == 0:
+		return NoExpiry
+	case op.has(Absolute):
+		return int64(ms)
+	}
+	return int64(ms - r.NowMS)
+}
